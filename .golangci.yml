@@ -44,9 +44,9 @@ linters:
             - "!**/monitor/backend/**"
             - "!**/monitor/routing/**"
             - "!**/monitor/publish/**"
-            - "!**/internal/testdb/**"
-            - "!**/internal/fakedb/**"
-            - "!**/internal/sim/**"
+            - "!**/internal/test/testdb/**"
+            - "!**/internal/test/fakedb/**"
+            - "!**/internal/test/sim/**"
             - "!**/integration/**"
             - "!**/cmd/**"
             - "!**/examples/**"
@@ -67,10 +67,10 @@ linters:
           list-mode: lax
           files:
             - "!$test"
-            - "!**/internal/testdb/**"
+            - "!**/internal/test/testdb/**"
           deny:
             - pkg: github.com/ory/dockertest
-              desc: use the internal/testdb package
+              desc: use the internal/test/testdb package
             - pkg: github.com/stretchr/testify
               desc: testify is for tests
     errcheck:

@@ -23,18 +23,18 @@ build: ## build bin/lockstepd and bin/lockstepctl
 
 .PHONY: setup
 setup: ## get a MariaDB server for the tests, if there is none; LOCKSTEP_DB=11.8 or mysql-9.7 gets that version
-	@internal/setup/setup.sh
+	@internal/test/setup/setup.sh
 
 .PHONY: programs
 programs: ## get the other programs that tests run against: MySQL, mariadb-backup, HAProxy, etcd, ZooKeeper, Consul, Chromium
-	@internal/setup/programs.sh
+	@internal/test/setup/programs.sh
 
 .PHONY: test
 test: setup programs ## go vet, and all tests with the race detector on real servers
 	$(GO) vet ./...
-	$(GO) test -race -vet=off -count=1 -parallel 4 -timeout $(TESTTIMEOUT) $$($(GO) list ./... | grep -v '/internal/sim$$')
+	$(GO) test -race -vet=off -count=1 -parallel 4 -timeout $(TESTTIMEOUT) $$($(GO) list ./... | grep -v '/internal/test/sim$$')
 	@# The simulation runs one coroutine at a time: there the detector finds nothing, and takes eight times as long.
-	$(GO) test -vet=off -count=1 -timeout $(TESTTIMEOUT) ./internal/sim
+	$(GO) test -vet=off -count=1 -timeout $(TESTTIMEOUT) ./internal/test/sim
 	@for m in $(MODULES); do (set -x; cd $$m && $(GO) vet ./... && $(GO) test -count=1 ./...) || exit 1; done
 
 VERSIONS ?= 10.5 10.11 11.8 mysql-9.7
@@ -66,11 +66,11 @@ bench: setup ## run all benchmarks
 DURATION ?= 2m
 .PHONY: sim
 sim: ## run the simulation for DURATION (2m), from the seed FIRST or where the clock is; or replay SEED=N
-	$(GO) test -count=1 -v -timeout 0 -run '^TestInvariants$$' ./internal/sim $(if $(SEED),-seed=$(SEED),-for=$(DURATION) -first=$(or $(FIRST),$$(date +%s)))
+	$(GO) test -count=1 -v -timeout 0 -run '^TestInvariants$$' ./internal/test/sim $(if $(SEED),-seed=$(SEED),-for=$(DURATION) -first=$(or $(FIRST),$$(date +%s)))
 
 .PHONY: sim-pairs
 sim-pairs: ## run every pair of 25 faults at 41 distances: 25,625 runs, about 10 minutes
-	$(GO) test -count=1 -v -timeout 0 -run '^TestPairsOfFaults$$' ./internal/sim -pairs
+	$(GO) test -count=1 -v -timeout 0 -run '^TestPairsOfFaults$$' ./internal/test/sim -pairs
 
 .PHONY: sim-model
 sim-model: ## go through all states of small clusters: election, publication, choice of the primary, failover plans (7 minutes)
@@ -78,11 +78,11 @@ sim-model: ## go through all states of small clusters: election, publication, ch
 
 .PHONY: sim-mutants
 sim-mutants: ## break one rule of the code at a time, and see which invariant notices
-	$(GO) run ./internal/sim/mutants
+	$(GO) run ./internal/test/sim/mutants
 
 .PHONY: sim-bounds
 sim-bounds: ## change one time of the timing at a time, and see from when on an invariant breaks
-	$(GO) run ./internal/sim/mutants -bounds
+	$(GO) run ./internal/test/sim/mutants -bounds
 
 .PHONY: demo
 demo: setup ## a cluster fails over before your eyes; KEEP=1 keeps it running
@@ -90,7 +90,7 @@ demo: setup ## a cluster fails over before your eyes; KEEP=1 keeps it running
 
 .PHONY: lab
 lab: setup programs ## chaos on real servers, with figures; SCENARIO=list|NAME, VERSION=mysql-9.7, REPEAT=3
-	$(if $(filter 10.% 11.% 12.% mysql-%,$(VERSION)),internal/setup/setup.sh $(VERSION) && LOCKSTEP_DB=$(VERSION)) $(GO) run ./integration/lab -scenario '$(SCENARIO)' -repeat $(or $(REPEAT),1) $(if $(RESULTS),-results $(RESULTS))
+	$(if $(filter 10.% 11.% 12.% mysql-%,$(VERSION)),internal/test/setup/setup.sh $(VERSION) && LOCKSTEP_DB=$(VERSION)) $(GO) run ./integration/lab -scenario '$(SCENARIO)' -repeat $(or $(REPEAT),1) $(if $(RESULTS),-results $(RESULTS))
 
 .PHONY: clean
 clean: ## remove what the other targets made in this directory

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/testdb"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"

@@ -7,7 +7,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/browser"
+	"github.com/lockstep-ha/lockstep/internal/test/browser"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/api"
 )

@@ -16,20 +16,20 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/testdb"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// mysqld finds the MySQL server that 'internal/setup/setup.sh mysql-9.7' gets.
+// mysqld finds the MySQL server that 'internal/test/setup/setup.sh mysql-9.7' gets.
 func mysqld(t *testing.T) string {
 	t.Helper()
 	cache, err := os.UserCacheDir()
 	require.NoError(t, err)
 	path := filepath.Join(cache, "lockstep", "servers", testdb.MySQL, "base", "sbin", "mysqld")
 	if _, err := os.Stat(path); err != nil {
-		t.Skip("there is no MySQL server; internal/setup/setup.sh mysql-9.7 gets one")
+		t.Skip("there is no MySQL server; internal/test/setup/setup.sh mysql-9.7 gets one")
 	}
 	return path
 }

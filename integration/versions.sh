@@ -5,7 +5,7 @@
 #
 #   versions.sh [-run REGEXP] VERSION...
 #
-# VERSION is one that internal/setup/setup.sh can get. Of a version of MySQL those
+# VERSION is one that internal/test/setup/setup.sh can get. Of a version of MySQL those
 # tests are run, unless -run says others, that are for MySQL: the others send MariaDB's
 # statements. Environment:
 #   TESTPACKAGES  packages (default: ./integration)
@@ -24,7 +24,7 @@ if [ "${1:-}" = -run ] && [ $# -gt 1 ]; then
 fi
 [ $# -gt 0 ] || { echo "usage: versions.sh [-run REGEXP] VERSION..." >&2; exit 2; }
 
-internal/setup/setup.sh "$@"
+internal/test/setup/setup.sh "$@"
 logs=${TESTLOGS:-$(mktemp -d "${TMPDIR:-/tmp}/lockstep-versions.XXXXXX")}
 mkdir -p "$logs"
 count() { grep -c "^--- $1:" "$log" || true; }

@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/testdb"
-	"github.com/lockstep-ha/lockstep/internal/tracing/tracetest"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/internal/test/tracetest"
 )
 
 // TestTraceOfASwitchover has the daemon send the trace of an operation on real servers.

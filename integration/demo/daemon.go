@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/testdb"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )

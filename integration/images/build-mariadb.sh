@@ -4,12 +4,12 @@
 #
 #   build-mariadb.sh [--force] VERSION...
 #
-# VERSION is 10.5, 10.11 or 11.8; internal/setup/rootfs.sh gets its packages. The
+# VERSION is 10.5, 10.11 or 11.8; internal/test/setup/rootfs.sh gets its packages. The
 # image is lockstep-mariadb:VERSION. One that is up to date is kept, unless --force
 # is given.
 #
 # The image is for tests only: root may log in from anywhere with no password.
-# internal/testdb publishes its ports on 127.0.0.1 and nowhere else.
+# internal/test/testdb publishes its ports on 127.0.0.1 and nowhere else.
 #
 # Needs root, debootstrap and a Docker engine.
 set -eu
@@ -22,8 +22,8 @@ say() { printf 'build-mariadb: %s\n' "$*" >&2; }
 die() { say "$*"; exit 1; }
 
 build() {
-	"$repo/internal/setup/rootfs.sh" "$1"
-	dir=$("$repo/internal/setup/rootfs.sh" --path "$1")
+	"$repo/internal/test/setup/rootfs.sh" "$1"
+	dir=$("$repo/internal/test/setup/rootfs.sh" --path "$1")
 	hash=$({ echo "$dir"; cat "$0"; } | sha256sum | cut -c1-16)
 	have=$(docker image inspect -f '{{ index .Config.Labels "lockstep.hash" }}' "$image:$1" 2>/dev/null || true)
 	if [ -z "$force" ] && [ "$have" = "$hash" ]; then

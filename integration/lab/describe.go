@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/integration/lab/report"
-	"github.com/lockstep-ha/lockstep/internal/testdb"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
 // describe fills in what a report says of the machine and the versions.

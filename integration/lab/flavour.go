@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/testdb"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
 // flavour is in what the servers of a run differ from others: the statements, and what

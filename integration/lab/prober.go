@@ -10,7 +10,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/lockstep-ha/lockstep/internal/testdb"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
 // probeTable takes the rows of the prober; each server has numbers of its own.

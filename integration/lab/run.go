@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/integration/lab/report"
-	"github.com/lockstep-ha/lockstep/internal/testdb"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
 // recoverWithin is how long after the end of a fault all must be well again.

@@ -17,7 +17,7 @@ import (
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	otlp "go.opentelemetry.io/proto/otlp/trace/v1"
 
-	"github.com/lockstep-ha/lockstep/internal/tracing/tracetest"
+	"github.com/lockstep-ha/lockstep/internal/test/tracetest"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )

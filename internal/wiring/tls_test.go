@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/config"
-	"github.com/lockstep-ha/lockstep/internal/testcert"
+	"github.com/lockstep-ha/lockstep/internal/test/testcert"
 )
 
 // A certificate that was renewed is shown to servers without a restart.

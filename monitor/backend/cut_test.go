@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/fakedb"
+	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/testdb"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 

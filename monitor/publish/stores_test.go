@@ -22,7 +22,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/testdb"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 

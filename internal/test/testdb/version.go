@@ -70,7 +70,7 @@ func findPrograms(version string) (programs, error) {
 	return p, nil
 }
 
-// versionDir returns where internal/setup/rootfs.sh has put a version. The link
+// versionDir returns where internal/test/setup/rootfs.sh has put a version. The link
 // is resolved here, so that a server stays with its files when the link changes.
 func versionDir(version string) (string, error) {
 	cache, err := os.UserCacheDir()

@@ -267,7 +267,7 @@ func build(ctx context.Context, dir string, m mutant, binary string) error {
 	if err := os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o600); err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-overlay", filepath.Join(dir, "overlay.json"), "-o", binary, "./internal/sim")
+	cmd := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-overlay", filepath.Join(dir, "overlay.json"), "-o", binary, "./internal/test/sim")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w: %s", err, out)
 	}
@@ -311,7 +311,7 @@ func try(ctx context.Context, dir string, m mutant, seeds int) (rule, runs, seed
 // processor for a run.
 func play(ctx context.Context, binary string, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, binary, args...)
-	cmd.Dir = filepath.Join("internal", "sim")
+	cmd.Dir = filepath.Join("internal", "test", "sim")
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=1600")
 	return cmd.CombinedOutput()
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/fakedb"
+	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 )
 
 func TestFail(t *testing.T) {

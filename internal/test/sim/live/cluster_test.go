@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/sim"
+	"github.com/lockstep-ha/lockstep/internal/test/sim"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"

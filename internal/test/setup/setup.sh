@@ -10,7 +10,7 @@ set -eu
 say() { printf 'setup: %s\n' "$*"; }
 die() { printf 'setup: %s\n' "$*" >&2; exit 1; }
 
-repo=$(cd "$(dirname "$0")/../.." && pwd)
+repo=$(cd "$(dirname "$0")/../../.." && pwd)
 
 find_mariadbd() {
 	for name in mariadbd mysqld; do
@@ -77,7 +77,7 @@ get_versions() {
 		docker_answers || die "LOCKSTEP_BACKEND is docker, and Docker does not answer"
 		"$repo/integration/images/build-mariadb.sh" "$@"
 	else
-		"$repo/internal/setup/rootfs.sh" "$@"
+		"$repo/internal/test/setup/rootfs.sh" "$@"
 	fi
 }
 

@@ -14,13 +14,13 @@ func TestRulesAreThere(t *testing.T) {
 	t.Parallel()
 	for _, m := range mutants {
 		for _, e := range append([]edit{m.edit}, m.too...) {
-			text, err := os.ReadFile(filepath.Join("..", "..", "..", e.file))
+			text, err := os.ReadFile(filepath.Join("..", "..", "..", "..", e.file))
 			require.NoError(t, err)
 			require.Equal(t, 1, strings.Count(string(text), e.from), "%s: %s", m.rule, e.from)
 		}
 	}
 	for _, b := range bounds {
-		text, err := os.ReadFile(filepath.Join("..", "..", "..", b.file))
+		text, err := os.ReadFile(filepath.Join("..", "..", "..", "..", b.file))
 		require.NoError(t, err)
 		require.Equal(t, 1, strings.Count(string(text), b.from), "%s: %s", b.name, b.from)
 	}

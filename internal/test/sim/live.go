@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/fakedb"
+	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
