@@ -15,6 +15,8 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // patience is how long a page may take to do what is waited for.
@@ -33,6 +35,7 @@ type Window struct {
 // installed the test is skipped, or fails in CI.
 func Open(t testing.TB) *Window {
 	t.Helper()
+	suite.Extended(t)
 	var path string
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
 		if p, err := exec.LookPath(name); err == nil && path == "" {

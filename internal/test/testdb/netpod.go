@@ -91,7 +91,7 @@ func newPod(pool *dockertest.Pool, image string, ports int) (*netPod, error) {
 	bindings := map[dc.Port][]dc.PortBinding{}
 	var exposed []string
 	for range ports {
-		port, err := freePort()
+		port, err := ReservePorts(1)
 		if err != nil {
 			return nil, err
 		}

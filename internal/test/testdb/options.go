@@ -32,7 +32,7 @@ const (
 const AppDatabase = "app"
 
 const (
-	startTimeout = 60 * time.Second
+	startTimeout = 3 * time.Minute
 	stopTimeout  = 60 * time.Second
 )
 

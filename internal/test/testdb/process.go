@@ -42,7 +42,7 @@ func newProcess(ctx context.Context, o *Options) (*process, error) {
 		return nil, err
 	}
 	if o.Port == 0 {
-		if o.Port, err = freePort(); err != nil {
+		if o.Port, err = ReservePorts(1); err != nil {
 			return nil, err
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // New starts a server for a test and closes it when the test ends. When the test
@@ -43,11 +45,24 @@ func NewCluster(t testing.TB, n int, opts ClusterOptions) *Cluster {
 // needServer ends the test if there is nothing to run a server with.
 func needServer(t testing.TB, opts *Options) {
 	t.Helper()
+	if opts.Version != "" {
+		NeedVersion(t, opts.Version)
+	}
 	switch _, err := opts.backend(t.Context()); {
 	case errors.Is(err, ErrNoServer) && os.Getenv("LOCKSTEP_NO_SERVERS") == "1":
 		t.Skipf("testdb: %v", err)
 	case err != nil:
 		t.Fatalf("testdb: %v (or set LOCKSTEP_NO_SERVERS=1 to skip such tests)", err)
+	}
+}
+
+// NeedVersion assigns a test to the extended suite because it needs one of [Versions].
+// If that version is not installed, the test is skipped, or fails in CI.
+func NeedVersion(t testing.TB, version string) {
+	t.Helper()
+	suite.Extended(t)
+	if _, err := (&Options{Version: version}).backend(t.Context()); err != nil {
+		suite.Missing(t, err.Error())
 	}
 }
 
@@ -91,9 +106,10 @@ func testContext(t testing.TB) context.Context {
 // Program returns the path of a program that a test runs against, which is on the PATH or
 // where 'make programs' has put it. debian is the package that has it.
 //
-// Where it is not there the test is skipped, or fails in CI.
+// The test becomes part of the extended suite. Without the program the test is skipped, or fails in CI.
 func Program(t testing.TB, name, debian string) string {
 	t.Helper()
+	suite.Extended(t)
 	path, err := exec.LookPath(name)
 	if err == nil {
 		return path
@@ -110,8 +126,6 @@ func Program(t testing.TB, name, debian string) string {
 // Lacking skips a test for want of a file of a Debian package, or fails it in CI.
 func Lacking(t testing.TB, name, debian string) {
 	t.Helper()
-	if os.Getenv("CI") != "" {
-		t.Fatalf("%s is not installed: make programs, or install %s", name, debian)
-	}
-	t.Skipf("SKIPPED: %s is not installed (make programs, or install %s)", name, debian)
+	suite.Extended(t)
+	suite.Missing(t, name+" is not installed: run 'make programs', or install "+debian)
 }

@@ -1,6 +1,7 @@
 package testdb
 
 import (
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -52,11 +53,15 @@ func TestFreePort(t *testing.T) {
 	t.Parallel()
 	seen := map[int]bool{}
 	for range 50 {
-		port, err := freePort()
+		port, err := ReservePorts(1)
 		require.NoError(t, err)
 		require.False(t, seen[port])
 		seen[port] = true
-		require.NoError(t, lookAt(port))
+		require.Error(t, reserve(port), "a reserved port was reserved again")
+		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
+		require.NoError(t, err)
+		require.Error(t, probePort(port), "a port in use was found free")
+		require.NoError(t, l.Close())
 	}
 }
 

@@ -4,15 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
-	"testing"
 	"time"
 )
 
@@ -131,75 +127,4 @@ func sweep(dir string, age time.Duration) {
 		_ = os.RemoveAll(path)
 		_ = lock.Close()
 	}
-}
-
-var ports struct {
-	mu sync.Mutex
-	// claims are the files whose locks keep the ports; they end with the process.
-	claims []*os.File
-}
-
-// claim makes a port this process's own until it ends, also while no server
-// listens on it: test binaries run side by side, and servers restart.
-func claim(port int) (bool, error) {
-	dir, err := cacheDir()
-	if err != nil {
-		return false, err
-	}
-	f, err := os.OpenFile(filepath.Join(dir, "port-"+strconv.Itoa(port)), os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return false, err
-	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return false, f.Close()
-	}
-	ports.claims = append(ports.claims, f)
-	return true, nil
-}
-
-// freePort returns a port that is free now and that nobody has claimed. It is
-// below the ports that the system gives to clients, so that a server finds it
-// free again after a restart, and so that no client can be connected to itself.
-func freePort() (int, error) {
-	ports.mu.Lock()
-	defer ports.mu.Unlock()
-	var last error
-	for range 200 {
-		port := 15000 + rand.IntN(15000)
-		// The claim comes first: to listen for a look at it would get in the way of
-		// whoever has it.
-		mine, err := claim(port)
-		if err != nil || !mine {
-			last = err
-			continue
-		}
-		if last = lookAt(port); last == nil {
-			return port, nil
-		}
-	}
-	return 0, fmt.Errorf("find a free port: %w", last)
-}
-
-// FreePort returns a port of 127.0.0.1 for a program that a test starts: no
-// other test gets it until this process ends.
-func FreePort(tb testing.TB) int {
-	tb.Helper()
-	port, err := freePort()
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return port
-}
-
-// lookAt returns an error if something listens on a port. A process that is
-// started meanwhile would have a copy of the socket until it runs its program,
-// and the port would not be free when lookAt returns: hence the lock.
-func lookAt(port int) error {
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
-	l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port))) //nolint:noctx // it does not wait
-	if err != nil {
-		return err
-	}
-	return l.Close()
 }

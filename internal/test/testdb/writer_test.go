@@ -129,7 +129,7 @@ func TestWriterReadOnly(t *testing.T) {
 func TestWriterTarget(t *testing.T) {
 	t.Parallel()
 	s := New(t, Options{})
-	closed, err := freePort()
+	closed, err := ReservePorts(1)
 	require.NoError(t, err)
 	var target atomic.Value
 	target.Store("")
