@@ -32,6 +32,7 @@ func (r *reader) file(v *values) *File {
 	for _, c := range v.sub("cluster") {
 		f.Clusters = append(f.Clusters, r.cluster(c))
 	}
+	r.portConflicts(f, v.sub("cluster"))
 	names := make([]string, len(f.Clusters))
 	for i, c := range f.Clusters {
 		names[i] = c.Name
@@ -86,6 +87,7 @@ func (r *reader) cluster(v *values) Cluster {
 	r.voters(v, c)
 	r.tlsUse(v, c)
 	c.Operations = r.operations(v, c)
+	c.Ports = r.ports(v, c)
 	return c
 }
 

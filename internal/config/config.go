@@ -112,6 +112,7 @@ type Cluster struct {
 	MonitorName string
 	TLS         TLS
 	Operations  Operations
+	Ports       Ports
 	// Servers has at least one element and is in the order of the file.
 	Servers []Server
 }

@@ -96,7 +96,7 @@ var agentKeys = []key{
 		doc: "Let listen be an address that other hosts reach. They learn which servers may be used, and can change nothing."},
 }
 
-var clusterKeys = slices.Concat(monitorKeys, operationKeys, []key{
+var clusterKeys = slices.Concat(monitorKeys, portKeys, operationKeys, []key{
 	{name: "server", kind: kindList, doc: "A server of the cluster. One or more.", keys: serverKeys},
 })
 
