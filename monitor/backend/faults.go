@@ -83,6 +83,8 @@ func deniedRemedy(user string, err error) string {
 		return fmt.Sprintf("for the account %q, on the primary: %s", user, mend)
 	}
 	if topology.PasswordRefused(uint64(my.Number)) {
+		// Said of every password, so that the hint reveals nothing about this one.
+		out += "; in the configuration file $$ means one $, so write $$$$ for two or use password_file"
 		out += "; where SHOW CREATE USER has REQUIRE SSL, set tls = \"required\", and with REQUIRE X509 tls_cert and tls_key too; where it has unix_socket (error 1698), give the account a password: ALTER USER … IDENTIFIED BY '…'"
 	}
 	if host := deniedAccount.FindStringSubmatch(my.Message); host != nil {

@@ -1,6 +1,10 @@
 package operation
 
-import "time"
+import (
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
 
 // RelayLog says what a failover does with relay log that the candidate has
 // received and not applied.
@@ -31,6 +35,9 @@ type Policy struct {
 	// log in to their primary; ReplicationTLS makes them do so over TLS.
 	ReplicationUser, ReplicationPassword string
 	ReplicationTLS                       bool
+	// ReplicationTLSOptions are, by server name, the certificates and other TLS settings that a
+	// server gets whenever it is pointed at a source. Set ReplicationTLS with them.
+	ReplicationTLSOptions map[string]topology.ReplicationTLS
 
 	// AutoFailover replaces a primary that has failed.
 	AutoFailover bool

@@ -267,7 +267,8 @@ func (pl planner) repoint(i int, connection string, to topology.Server, demote b
 
 // source is how a connection of s is to lead to another server.
 func (pl planner) source(s topology.Server, connection string, to topology.Server) dialect.Source {
-	return dialect.Source{Connection: connection, Address: addressFor(to), User: pl.p.ReplicationUser, Password: pl.p.ReplicationPassword, TLS: pl.tls(s, connection), Delay: pl.delay}
+	return dialect.Source{Connection: connection, Address: addressFor(to), User: pl.p.ReplicationUser, Password: pl.p.ReplicationPassword,
+		TLS: pl.tls(s, connection), TLSOptions: pl.p.ReplicationTLSOptions[s.Name], Delay: pl.delay}
 }
 
 // tls reports whether a connection of s is to use TLS: one that did goes on with it.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/internal/sourcetls"
 )
 
 // Masked stands for a secret in statements that people see.
@@ -114,6 +115,8 @@ type Source struct {
 	Applying bool
 	// Delay is for how many seconds what is received is held back; 0 keeps what the connection has.
 	Delay uint64
+	// TLSOptions are the certificates and other TLS settings of the connection.
+	TLSOptions topology.ReplicationTLS
 }
 
 // ChangeSource sets where a stopped replication connection leads. From 10.10 on
@@ -145,8 +148,9 @@ func ChangeSource(v topology.Version, s Source) (statement, masked string, err e
 		delay = fmt.Sprintf("MASTER_DELAY=%d, ", s.Delay)
 	}
 	text := func(password string) string {
-		return before + fmt.Sprintf("CHANGE MASTER %s TO MASTER_HOST=%s, MASTER_PORT=%s, MASTER_USER=%s, MASTER_PASSWORD=%s, MASTER_SSL=%d, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=1, %sMASTER_USE_GTID=%s",
-			literal(s.Connection), literal(host), port, literal(s.User), literal(password), ssl, delay, position)
+		return before + fmt.Sprintf("CHANGE MASTER %s TO MASTER_HOST=%s, MASTER_PORT=%s, MASTER_USER=%s, MASTER_PASSWORD=%s, MASTER_SSL=%d%s, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=1, %sMASTER_USE_GTID=%s",
+			literal(s.Connection), literal(host), port, literal(s.User), literal(password),
+			ssl, sourcetls.Options(s.TLSOptions, "MASTER", literal), delay, position)
 	}
 	return text(s.Password), text(Masked), nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/internal/sourcetls"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
@@ -117,6 +118,7 @@ func (d Dialect) ChangeSource(s Source) (statement, masked string, err error) {
 	if s.Delay > 0 {
 		position += fmt.Sprintf(", %s_DELAY=%d", p, s.Delay)
 	}
+	position += sourcetls.Options(s.TLSOptions, p, literal)
 	text := func(password string) string {
 		return fmt.Sprintf("%s %s_HOST=%s, %s_PORT=%s, %s_USER=%s, %s_PASSWORD=%s, %s_SSL=%d, GET_%s_PUBLIC_KEY=%d, %s_CONNECT_RETRY=1, %s_HEARTBEAT_PERIOD=1, %s_RETRY_COUNT=0%s%s",
 			change, p, literal(host), p, port, p, literal(s.User), p, literal(password), p, ssl, p, key, p, p, p, position, channel(s.Connection))

@@ -1,0 +1,29 @@
+// Package sourcetls writes the TLS options of CHANGE MASTER, which MariaDB and MySQL share.
+package sourcetls
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Options returns the options that are set, each with a leading comma. The prefix is MASTER
+// or SOURCE; literal quotes a string.
+func Options(t topology.ReplicationTLS, prefix string, literal func(string) string) string {
+	var b strings.Builder
+	for _, o := range []struct{ name, value string }{
+		{"CA", t.CA}, {"CAPATH", t.CAPath}, {"CERT", t.Cert}, {"KEY", t.Key}, {"CRL", t.CRL}, {"CIPHER", t.Cipher},
+	} {
+		if o.value != "" {
+			fmt.Fprintf(&b, ", %s_SSL_%s=%s", prefix, o.name, literal(o.value))
+		}
+	}
+	switch t.Verify {
+	case topology.VerifyOn:
+		fmt.Fprintf(&b, ", %s_SSL_VERIFY_SERVER_CERT=1", prefix)
+	case topology.VerifyOff:
+		fmt.Fprintf(&b, ", %s_SSL_VERIFY_SERVER_CERT=0", prefix)
+	}
+	return b.String()
+}
