@@ -113,7 +113,7 @@ func (m *Monitor) tryLogins(ctx context.Context, fleet Fleet, servers []topology
 			delete(l.refused, s.Name)
 		}
 		if before := l.refusals[s.Name]; l.due(s, now) && before < 2 {
-			l.ask(s.Name, now+loginInterval, func() (refusal, error) {
+			l.ask(ctx, s.Name, now+loginInterval, func() (refusal, error) {
 				r := knock(ctx, f, s, user, password, tls, before > 0)
 				return r, r.err
 			})

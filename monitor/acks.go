@@ -47,7 +47,7 @@ func (m *Monitor) askForAcks(ctx context.Context, fleet Fleet, servers []topolog
 	}
 	if now := m.clock.Now(); a.due(servers[i], now) {
 		server := a.server
-		a.ask(server, now+acksInterval, func() ([]sqlrows.Table, error) { return f.Look(ctx, server, acksStatement) })
+		a.ask(ctx, server, now+acksInterval, func() ([]sqlrows.Table, error) { return f.Look(ctx, server, acksStatement) })
 	}
 }
 

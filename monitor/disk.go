@@ -66,7 +66,7 @@ func (m *Monitor) lookAtDisks(ctx context.Context, fleet Fleet, servers []topolo
 			d.problem[s.Name] = FaultView{Code: "disk_unknown", Server: s.Name, Text: s.Name + ": how full its disks are cannot be seen: " + s.Flavor.String() + " does not show it", Remedy: "set min_free_disk = 0"}
 			continue
 		}
-		d.ask(s.Name, now+diskInterval, func() ([]sqlrows.Table, error) { return f.Look(ctx, s.Name, statement) })
+		d.ask(ctx, s.Name, now+diskInterval, func() ([]sqlrows.Table, error) { return f.Look(ctx, s.Name, statement) })
 	}
 }
 

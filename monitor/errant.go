@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/task"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -29,9 +30,10 @@ const (
 
 // errant is what was found in the binary log of a server that is not joined.
 type errant struct {
-	state string // its gtid_binlog_state at the time
-	text  string
-	done  chan string // buffered; nil while no search is under way
+	state  string // its gtid_binlog_state at the time
+	text   string
+	search task.Task // nil while no search is under way
+	found  *string   // what the search has found, once it has ended
 }
 
 // lookForErrant looks for replicas that have transactions of their own. As the tick
@@ -94,19 +96,12 @@ func (m *Monitor) nameErrant(ctx context.Context, h *hands, c operation.Cluster,
 	if e.state != s.BinlogState.String() {
 		e = errant{state: s.BinlogState.String()}
 	}
-	if e.text == "" && e.done == nil {
-		done := make(chan string, 1)
-		e.done = done
-		go func() { done <- searchBinlogs(ctx, f, s, had) }()
+	if e.text == "" && e.search == nil {
+		found := new(string)
+		e.found, e.search = found, task.Go(ctx, func() { *found = searchBinlogs(ctx, f, s, had) })
 	}
-	if e.done != nil {
-		patience := time.NewTimer(min(errantPatience, m.timing.Interval/4))
-		defer patience.Stop()
-		select {
-		case e.text = <-e.done:
-			e.done = nil
-		case <-patience.C:
-		}
+	if e.search != nil && e.search.WaitFor(min(errantPatience, m.timing.Interval/4)) {
+		e.text, e.search = *e.found, nil
 	}
 	m.ops.errant[name] = e
 	if e.text != "" {

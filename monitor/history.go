@@ -2,10 +2,10 @@ package monitor
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/task"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -40,7 +40,7 @@ func (m *Monitor) askForHistories(ctx context.Context, fleet Fleet, servers []to
 	now := m.clock.Now()
 	for _, s := range servers {
 		if s.Flavor == topology.MariaDB && !s.NoSpace && !m.acks.missing(s.Name) && q.due(s, now) {
-			q.ask(s.Name, now+historyInterval, func() (operation.History, error) {
+			q.ask(ctx, s.Name, now+historyInterval, func() (operation.History, error) {
 				return historyOf(s, func(sql string) ([]sqlrows.Table, error) { return f.Look(ctx, s.Name, sql) }), nil
 			})
 		}
@@ -68,18 +68,15 @@ func (m *Monitor) lookForPurges(ctx context.Context, h *hands) {
 		return
 	}
 	found := make([]operation.History, len(replicas))
-	var wg sync.WaitGroup
-	for k, i := range replicas {
-		wg.Go(func() {
-			found[k] = historyOf(s.servers[i], func(sql string) ([]sqlrows.Table, error) {
-				// It waits for a large commit: not on the connection that holds the lock.
-				ctx, cancel := context.WithTimeout(ctx, m.timing.Interval/4)
-				defer cancel()
-				return f.Look(ctx, s.servers[i].Name, sql)
-			})
+	task.Each(ctx, len(replicas), func(k int) {
+		i := replicas[k]
+		found[k] = historyOf(s.servers[i], func(sql string) ([]sqlrows.Table, error) {
+			// It waits for a large commit: not on the connection that holds the lock.
+			ctx, cancel := task.WithTimeout(ctx, m.timing.Interval/4)
+			defer cancel()
+			return f.Look(ctx, s.servers[i].Name, sql)
 		})
-	}
-	wg.Wait()
+	})
 	for k, i := range replicas {
 		if found[k].Known {
 			m.histories.known[s.servers[i].Name] = found[k]

@@ -1,9 +1,11 @@
 package monitor
 
 import (
+	"context"
 	"sync"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/task"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -36,14 +38,14 @@ func (q *inquiries[T]) due(s topology.Server, now time.Duration) bool {
 func (q *inquiries[T]) open() bool { return q != nil && len(q.pending) > 0 }
 
 // ask asks a server, which is due again after a pause.
-func (q *inquiries[T]) ask(server string, again time.Duration, question func() (T, error)) {
+func (q *inquiries[T]) ask(ctx context.Context, server string, again time.Duration, question func() (T, error)) {
 	q.pending[server], q.next[server] = true, again
-	go func() {
+	task.Go(ctx, func() {
 		value, err := question()
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		q.done = append(q.done, answer[T]{server, value, err})
-	}()
+	})
 }
 
 // answers returns what has come in since it was called last.

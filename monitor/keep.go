@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/task"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -377,7 +378,7 @@ func (m *Monitor) history(ctx context.Context, h *hands, c operation.Cluster) op
 		}
 		limit = m.timing.Interval / 4
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := task.WithTimeout(ctx, limit)
 	defer cancel()
 	found := historyOf(p, func(sql string) ([]sqlrows.Table, error) {
 		if f, able := h.fleet.(looker); able {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/task"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -275,15 +276,14 @@ func (m *Monitor) askServers(ctx context.Context, h *hands, target string, f *op
 		tables []sqlrows.Table
 		err    error
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(factsPatience, m.timing.Timeout))
+	ctx, cancel := task.WithTimeout(ctx, min(factsPatience, m.timing.Timeout))
 	defer cancel()
 	answers := make(chan said, len(h.s.servers))
-	asked := 0
+	var asked []task.Task
 	for _, s := range h.s.servers {
 		if !s.Up() || s.SameAs != "" {
 			continue
 		}
-		asked++
 		d := dialect.Of(s)
 		statements := d.DataSize() + ";" + d.ClientSessions(m.d.cfg.Policy.KeepConnections)
 		if s.Flavor == topology.MySQL {
@@ -293,12 +293,13 @@ func (m *Monitor) askServers(ctx context.Context, h *hands, target string, f *op
 		if s.Name == target {
 			f.Clients = -1
 		}
-		go func() {
+		asked = append(asked, task.Go(ctx, func() {
 			tables, err := fl.Look(ctx, s.Name, statements)
 			answers <- said{s, tables, err}
-		}()
+		}))
 	}
-	for range asked {
+	for _, t := range asked {
+		t.Wait()
 		a := <-answers
 		if _, clones := f.NoClone[a.server.Name]; clones && a.err != nil {
 			f.NoClone[a.server.Name] = "it could not be asked: " + a.err.Error()

@@ -51,7 +51,7 @@ func (m *Monitor) askForSettings(ctx context.Context, fleet Fleet, servers []top
 		}
 		if !s.NoSpace && l.due(s, now) {
 			l.started[s.Name] = s.StartedAt
-			l.ask(s.Name, now+settingsInterval, func() ([]sqlrows.Table, error) {
+			l.ask(ctx, s.Name, now+settingsInterval, func() ([]sqlrows.Table, error) {
 				tables, err := f.Look(ctx, s.Name, dialect.SettingsStatement(s.Flavor))
 				if err != nil {
 					return nil, err

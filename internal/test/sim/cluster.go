@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/task"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -72,6 +73,8 @@ type Options struct {
 	Lax bool `json:"lax,omitempty"`
 	// Block is failover_block, zero for none.
 	Block time.Duration `json:"block,omitempty"`
+	// Checks turns on the disk check with its switchover, and the faults that only background checks find.
+	Checks bool `json:"checks,omitempty"`
 }
 
 func (o Options) timing() locks.Timing {
@@ -120,6 +123,7 @@ func expand(seed uint64) Options {
 	o.Newer = generator(seed, "version").IntN(3) == 0
 	o.Large = generator(seed, "large").IntN(3) == 0
 	o.Strangers = generator(seed, "strangers").IntN(4) == 0
+	o.Checks = generator(seed, "background checks").IntN(5) == 0
 	if b := generator(seed, "block"); b.IntN(4) == 0 {
 		o.Block = time.Duration(10+b.IntN(110)) * time.Second
 	}
@@ -144,6 +148,8 @@ type cluster struct {
 	servers   []*server
 	monitors  []*instance
 	check     *checker
+	recorder  *recorder
+	tasks     []*background
 	slowApply map[string]time.Duration
 	retry     time.Duration // see reconnect
 	writes    *rand.Rand
@@ -260,6 +266,9 @@ func (c *cluster) start(i int) {
 	if o.Apart {
 		cfg.Policy.AutoRejoin, cfg.Policy.EnforceReadOnly = false, false
 	}
+	if o.Checks {
+		cfg.Policy.MinFreeDisk, cfg.Policy.SwitchoverOnLowDisk, cfg.Policy.DrainOnLowDisk = 10, true, true
+	}
 	if o.Block > 0 {
 		cfg.Policy.FailoverBlock = o.Block
 	}
@@ -289,7 +298,7 @@ func (c *cluster) start(i int) {
 		panic(err)
 	}
 	c.monitors[i], m.began = m, c.w.now
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(task.WithScheduler(context.Background(), m))
 	m.cancel = cancel
 	m.ticked = m.Now()
 	c.w.logf("%s starts", m.name)
@@ -413,6 +422,9 @@ func (c *cluster) end() {
 			m.cancel()
 			m.p.stop()
 		}
+	}
+	for _, t := range c.tasks {
+		t.p.stop()
 	}
 	for _, f := range c.busy {
 		f()

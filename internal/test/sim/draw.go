@@ -11,10 +11,9 @@ func draw(seed uint64, o Options) []Fault {
 	var able []fault
 	total := 0
 	for _, f := range faults {
-		if (f.split && o.Calm) || (f.forged && !o.Forged) || (f.lossless && o.Lossy) || (f.storage && !o.WriteProbe) || (f.minority && !o.FenceMinority) || (f.rebuild && !o.Rebuild) {
-			continue
+		if f.possible(o) {
+			able = append(able, f)
 		}
-		able = append(able, f)
 	}
 	// Most runs have a few kinds only: so these meet one another in every order.
 	if few := generator(seed, "kinds"); few.IntN(3) > 0 {
@@ -43,6 +42,17 @@ func draw(seed uint64, o Options) []Fault {
 		f := Fault{At: at, Kind: pick(), A: r.IntN(1 << 20), B: r.IntN(1 << 20), For: length(r)}
 		out = append(out, f)
 	}
+}
+
+// possible reports whether a kind of fault may be drawn under the options.
+func (f fault) possible(o Options) bool {
+	switch {
+	case f.split && o.Calm, f.forged && !o.Forged, f.lossless && o.Lossy:
+		return false
+	case f.storage && !o.WriteProbe, f.minority && !o.FenceMinority, f.rebuild && !o.Rebuild, f.checks && !o.Checks:
+		return false
+	}
+	return true
 }
 
 // length is how long a fault lasts: most are short.

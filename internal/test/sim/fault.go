@@ -33,7 +33,9 @@ type fault struct {
 	lossless bool
 	// rebuild marks those that need a way to copy data.
 	rebuild bool
-	do      func(c *cluster, f Fault)
+	// checks marks those that only background checks find.
+	checks bool
+	do     func(c *cluster, f Fault)
 }
 
 // The random faults come first; the aimed ones are named after the sentence of
@@ -205,6 +207,15 @@ var faults = []fault{
 				}
 			}
 		})
+	}},
+	{kind: "disk fills up", weight: 6, checks: true, do: func(c *cluster, f Fault) {
+		c.servers[f.A%len(c.servers)].conditions.lowDisk = c.w.now + 15*time.Second + f.For
+	}},
+	{kind: "settings drift", weight: 2, checks: true, do: func(c *cluster, f Fault) {
+		c.servers[f.A%len(c.servers)].conditions.drift = c.w.now + time.Minute + f.For
+	}},
+	{kind: "login test is refused", weight: 2, checks: true, do: func(c *cluster, f Fault) {
+		c.servers[f.A%len(c.servers)].conditions.lockedAccount = c.w.now + time.Minute + f.For
 	}},
 	{kind: "locks are released by command", weight: 1, do: func(c *cluster, f Fault) {
 		if l := c.leader(); l != nil && l.frozen <= c.w.now {

@@ -16,6 +16,7 @@ import (
 // ProbeWrite is a write on a connection of its own, which takes until the storage
 // goes on, or until nobody waits for it any more.
 func (m *instance) ProbeWrite(_ context.Context, server, _, _ string, done func(error)) {
+	m.c.recorder.action(m, "write probe", server)
 	w, s := m.c.w, m.c.byName(server)
 	over, connected := false, false
 	finish := func(err error) {
@@ -55,6 +56,7 @@ func (m *instance) ProbeWrite(_ context.Context, server, _, _ string, done func(
 // do with the network of the servers. It takes up to 5 s and can fail; somebody
 // turns the server on again later.
 func (m *instance) fence(_ context.Context, sv topology.Server, done func(error)) {
+	m.c.recorder.action(m, "fence command", sv.Name)
 	c, s := m.c, m.c.byName(sv.Name)
 	works := c.fences.IntN(100) < c.opt.FenceOften
 	c.w.after(time.Duration(c.fences.Int64N(int64(5*time.Second))), func() {

@@ -20,6 +20,7 @@ type instance struct {
 	rate     float64
 	skew     time.Duration
 	p        *proc
+	task     *background // the one that is running; nil for the loop
 	cancel   context.CancelFunc
 	gone     bool // killed or stopped
 	began    time.Duration
@@ -78,19 +79,24 @@ func (m *instance) live(f func()) {
 func (m *instance) goOn() {
 	m.live(func() {
 		m.p.resume()
+		m.c.recorder.view(m)
 		m.c.check.viewed(m)
 	})
 }
 
-// await parks the loop until done is called, or for a time of its own clock.
+// await parks the loop, or the task that calls it, until done is called, or for a time of its own clock.
 func (m *instance) await(limit time.Duration, begin func(done func())) {
+	p, resume := m.p, m.goOn
+	if t := m.task; t != nil {
+		p, resume = t.p, t.resume
+	}
 	over, parked := false, false
 	done := func() {
 		if over {
 			return
 		}
 		if over = true; parked {
-			m.goOn()
+			resume()
 		}
 	}
 	begin(done)
@@ -99,7 +105,7 @@ func (m *instance) await(limit time.Duration, begin func(done func())) {
 	}
 	over, parked = false, true
 	m.c.w.after(m.real(limit), done)
-	m.p.park()
+	p.park()
 }
 
 // Sleep implements monitor.Clock.
@@ -129,6 +135,7 @@ func (m *instance) patience() time.Duration { return min(m.timing.Timeout, m.tim
 
 // Observe implements monitor.Fleet.
 func (m *instance) Observe(context.Context) ([]topology.Server, []locks.Row) {
+	m.c.recorder.action(m, "observe")
 	m.ticked = m.Now()
 	m.await(m.patience(), func(done func()) {
 		left, begun := 1, false
@@ -186,6 +193,7 @@ func (m *instance) Do(_ context.Context, actions []backend.Action) []backend.Out
 		return out
 	}
 	for _, a := range actions {
+		m.c.recorder.action(m, a.Server, a.Kind, a.SQL, a.Limit, a.Patience, a.Session)
 		m.c.check.sent(m, a)
 	}
 	if m.stall > 0 && (actions[0].Kind == backend.Execute || actions[0].Kind == backend.Aside) {
@@ -247,6 +255,9 @@ func (m *instance) limit(a backend.Action) time.Duration {
 
 // Fence has servers set read-only in the greeting of their next connection.
 func (m *instance) Fence(names []string, until time.Duration) {
+	if len(names) > 0 {
+		m.c.recorder.action(m, "fence on connect", names, until)
+	}
 	for _, c := range m.conns {
 		c.fenceUntil = 0
 		for _, n := range names {

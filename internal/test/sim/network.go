@@ -50,6 +50,17 @@ func (n *network) delay(host string) time.Duration {
 	return d
 }
 
+// meanDelay is how long a message between two hosts takes on average.
+func (n *network) meanDelay(a, b string) time.Duration {
+	d := time.Millisecond
+	for _, host := range []string{a, b} {
+		if s := n.slow[host]; s.until > n.c.w.now {
+			d += s.by / 4
+		}
+	}
+	return d
+}
+
 func (n *network) cut(a, b string, until time.Duration) {
 	n.drop[[2]string{a, b}] = max(n.drop[[2]string{a, b}], until)
 }

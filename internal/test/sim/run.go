@@ -50,6 +50,11 @@ func Run(s Script, keep bool) Result {
 	if os.Getenv("LOCKSTEP_SIM_LOG") != "" && keep {
 		c.log = zerolog.New(traceWriter{c.w})
 	}
+	return c.play(s)
+}
+
+// play injects the faults of a script, heals them, and checks how the cluster ends.
+func (c *cluster) play(s Script) Result {
 	for _, f := range s.Faults {
 		c.w.at(f.At, func() { c.inject(f) })
 	}
@@ -82,7 +87,7 @@ func Run(s Script, keep bool) Result {
 		}
 	}
 	c.end()
-	if keep && c.w.failed != nil {
+	if c.w.keep && c.w.failed != nil {
 		for _, sv := range c.servers {
 			c.w.logf("%s", sv)
 		}
@@ -122,7 +127,7 @@ func (c *cluster) heal() time.Duration {
 		}
 	}
 	for _, s := range c.servers {
-		s.full = 0
+		s.full, s.conditions = 0, conditions{}
 		longest = max(longest, s.frozen-c.w.now)
 		s.boot()
 		s.awake(s.flow)

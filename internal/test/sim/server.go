@@ -129,7 +129,8 @@ type server struct {
 	later    []func()                    // what else waits for it
 	pos      positions
 
-	rng *rand.Rand
+	conditions conditions
+	rng        *rand.Rand
 }
 
 // positions are the GTID variables, computed when they are asked for.

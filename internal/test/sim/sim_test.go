@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -151,6 +152,8 @@ func TestSameSeedSameTrace(t *testing.T) {
 		second := Run(s, true)
 		require.Equal(t, first.Sum, second.Sum, "seed %d", s.Seed)
 		require.Equal(t, first.Events, second.Events, "seed %d", s.Seed)
+		hashes := Hash(s, io.Discard)
+		require.Equal(t, hashes, Hash(s, io.Discard), "seed %d", s.Seed)
 	}
 }
 

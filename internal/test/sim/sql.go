@@ -29,6 +29,18 @@ type answer struct {
 	again  bool // the statement has not ended
 }
 
+func newTable(columns []string, rows ...[]string) sqlrows.Table {
+	t := sqlrows.Table{Columns: columns}
+	for _, r := range rows {
+		var row []*string
+		for _, v := range r {
+			row = append(row, &v)
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	return t
+}
+
 func sqlError(code uint16, format string, args ...any) error {
 	return &mysql.MySQLError{Number: code, Message: fmt.Sprintf(format, args...)}
 }
@@ -116,15 +128,7 @@ func (s *server) run(ses *session, sql string, answered func(answer)) {
 // the caller calls finish.
 func (s *server) statement(ses *session, sql string, out *answer) (took time.Duration, finish func()) {
 	table := func(columns []string, rows ...[]string) {
-		t := sqlrows.Table{Columns: columns}
-		for _, r := range rows {
-			var row []*string
-			for _, v := range r {
-				row = append(row, &v)
-			}
-			t.Rows = append(t.Rows, row)
-		}
-		out.tables = append(out.tables, t)
+		out.tables = append(out.tables, newTable(columns, rows...))
 	}
 	switch {
 	case sql == "SELECT 1":

@@ -1,0 +1,119 @@
+package sim
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// conditions are problems of a server that only background checks find. Each lasts until an instant.
+type conditions struct {
+	lowDisk, drift, lockedAccount time.Duration
+}
+
+// Look is a query on a side connection, which holds no lock.
+func (m *instance) Look(ctx context.Context, name, sql string) ([]sqlrows.Table, error) {
+	m.c.recorder.action(m, "look", name, sql)
+	a := m.visit(ctx, name, func(s *server, reply func(answer)) {
+		if tables := s.report(sql); tables != nil {
+			reply(answer{tables: tables})
+			return
+		}
+		s.run(&session{owner: m.name, user: "monitor", alive: true}, sql, reply)
+	})
+	return a.tables, a.err
+}
+
+// LogIn tests the replication account.
+func (m *instance) LogIn(ctx context.Context, name, user, _ string, overTLS bool) error {
+	m.c.recorder.action(m, "login", name, user, overTLS)
+	return m.visit(ctx, name, func(s *server, reply func(answer)) {
+		var a answer
+		if s.conditions.lockedAccount > s.c.w.now {
+			a.err = sqlError(4151, "Access denied, this account is locked")
+		}
+		reply(a)
+	}).err
+}
+
+// visit connects to a server, lets it answer, and blocks the caller until the answer is back. It draws no
+// random number and takes no connection ID, so adding a background check does not change the rest of a run.
+func (m *instance) visit(ctx context.Context, name string, serve func(s *server, reply func(answer))) answer {
+	c, s := m.c, m.c.byName(name)
+	delay := c.net.meanDelay(m.name, s.name)
+	got := answer{err: context.DeadlineExceeded}
+	m.await(m.remaining(ctx, m.timing.Timeout), func(done func()) {
+		reply := func(a answer) { c.w.after(delay, func() { got = a; done() }) }
+		c.w.after(2*delay, func() {
+			switch {
+			case c.net.refused(&m.node, &s.node), c.net.rejected(&m.node, &s.node):
+				reply(answer{err: errNoSession})
+			case !c.net.open(&m.node, &s.node), !c.net.open(&s.node, &m.node):
+			case !s.up:
+				reply(answer{err: errNoSession})
+			case s.full > c.w.now:
+				reply(answer{err: errFull})
+			default:
+				s.awake(func() { serve(s, reply) })
+			}
+		})
+	})
+	return got
+}
+
+var settingsStatement = dialect.SettingsStatement(topology.MariaDB)
+
+// report answers the queries that only background checks send; it returns nil for any other.
+func (s *server) report(sql string) []sqlrows.Table {
+	during := func(until time.Duration, bad, good string) string {
+		if until > s.c.w.now {
+			return bad
+		}
+		return good
+	}
+	variables := []string{"Variable_name", "Value"}
+	switch {
+	case sql == settingsStatement:
+		origin := "COMPILE-TIME"
+		if s.cnf.readOnly {
+			origin = "CONFIG"
+		}
+		return []sqlrows.Table{
+			newTable(variables, []string{"max_allowed_packet", during(s.conditions.drift, "1048576", "16777216")}),
+			newTable([]string{topology.UTCOffset, topology.ReadOnlyOrigin}, []string{"0", origin}),
+		}
+	case sql == mariadb.BinlogProbe:
+		return []sqlrows.Table{newTable([]string{"File", "Binlog_Do_DB", "Binlog_Ignore_DB"}, []string{"bin.000001", "", ""})}
+	case sql == mariadb.DisksStatement:
+		return []sqlrows.Table{
+			newTable([]string{"datadir", "binlog"}, []string{"/data/", "/data/bin"}),
+			newTable([]string{"Path", "Total", "Available"}, []string{"/data", "100000", during(s.conditions.lowDisk, "1000", "50000")}),
+		}
+	case strings.HasPrefix(sql, "SHOW GLOBAL STATUS") && strings.Contains(sql, "yes_tx"):
+		return []sqlrows.Table{newTable(variables,
+			[]string{"Rpl_semi_sync_master_clients", strconv.Itoa(s.semiSyncClients())},
+			[]string{"Rpl_semi_sync_master_wait_sessions", strconv.Itoa(s.unacknowledged())},
+			[]string{"Rpl_semi_sync_master_yes_tx", strconv.Itoa(s.acked)})}
+	case strings.HasPrefix(sql, mariadb.DataSize+";"):
+		return []sqlrows.Table{newTable([]string{"bytes"}, []string{"1048576"}), newTable([]string{"ID", "USER", "HOST"})}
+	}
+	return nil
+}
+
+// semiSyncClients counts the connected replicas that acknowledge.
+func (s *server) semiSyncClients() (n int) {
+	for _, replica := range s.c.servers {
+		for _, l := range replica.links {
+			if l.from == s && l.connected && l.semi {
+				n++
+			}
+		}
+	}
+	return n
+}
