@@ -168,6 +168,8 @@ type cluster struct {
 	meddled   bool // a person has changed settings
 	// acknowledged is when a person has acknowledged a failover last.
 	acknowledged time.Duration
+	// configure lets a test change the configuration of each monitor that starts.
+	configure func(m *instance, cfg *monitor.Config) []monitor.Option
 }
 
 // told is what a person has heard of a command: what comes of one that is accepted is
@@ -291,6 +293,9 @@ func (c *cluster) start(i int) {
 		m.conns = append(m.conns, newConn(&conn{m: m, s: s, former: map[uint64]bool{},
 			server: topology.Server{Settings: topology.Settings{Name: s.name, Address: s.name + ":3306", Votes: 1, Promotion: topology.Neutral}},
 			row:    locks.Row{Server: s.name}}))
+	}
+	if c.configure != nil {
+		options = append(options, c.configure(m, &cfg)...)
 	}
 	var err error
 	m.Monitor, err = monitor.New(cfg, options...)

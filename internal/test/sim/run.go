@@ -69,6 +69,7 @@ func (c *cluster) play(s Script) Result {
 		}
 		c.w.run(c.w.now + 2*time.Minute)
 	}
+	c.describe()
 	if c.w.failed == nil {
 		c.check.converged()
 	}
@@ -88,9 +89,6 @@ func (c *cluster) play(s Script) Result {
 	}
 	c.end()
 	if c.w.keep && c.w.failed != nil {
-		for _, sv := range c.servers {
-			c.w.logf("%s", sv)
-		}
 		for _, t := range c.told {
 			if t.refusal != "" {
 				c.w.logf("%s at %v: %s", t.command, t.at, t.refusal)
@@ -98,6 +96,17 @@ func (c *cluster) play(s Script) Result {
 		}
 	}
 	return Result{Violation: c.w.failed, Sum: c.w.sum.Sum64(), Trace: c.w.trace, Stats: c.stats, Checks: c.check.checks, Events: c.w.seq, Length: c.w.now}
+}
+
+// describe adds the state of the servers and the leader's view of them to the trace.
+func (c *cluster) describe() {
+	for _, s := range c.servers {
+		c.w.logf("STATE %s waiting=%d recorded=%s", s, len(s.waiting), s.state["primary"].value)
+	}
+	if m := c.leader(); m != nil {
+		v := m.View()
+		c.w.logf("STATE %s: %s; pending: %s; faults: %v", m.name, v.Reason, v.Operations.Pending, v.Faults)
+	}
 }
 
 // heal ends all faults and returns by when the cluster must have come together:
