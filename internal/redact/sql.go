@@ -14,8 +14,8 @@ var unescape = strings.NewReplacer(`\\`, `\`, `''`, `'`, `\'`, `'`, `\"`, `"`, `
 
 // passwords returns the start and end of each password in text, without its quotes.
 func passwords(text string) (spans [][2]int) {
-	if !strings.ContainsAny(text, `'"`) {
-		return nil
+	if upper := strings.ToUpper(text); !strings.Contains(upper, "PASSWORD") && !strings.Contains(upper, "IDENTIFIED") {
+		return nil // much faster than the expression
 	}
 	for _, m := range passwordLiteral.FindAllStringSubmatchIndex(text, -1) {
 		spans = append(spans, [2]int{m[2] + 1, m[3]})

@@ -17,7 +17,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
-	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 	mysqldialect "github.com/lockstep-ha/lockstep/topology/mysql"
 )
@@ -194,6 +193,7 @@ func (p *prober) probe(parent context.Context) (changed bool) {
 			// The connection may have taken most of the time: the probe has its own.
 			end()
 			ctx, end = p.begin(parent, p.f.cfg.Timing.Timeout)
+			err = p.retryFence(ctx)
 		} else {
 			p.sess = nil
 			if left, ok := errors.AsType[*leftError](err); ok {
@@ -259,17 +259,6 @@ func (p *prober) probe(parent context.Context) (changed bool) {
 	p.server, p.row = server, row
 	p.mu.Unlock()
 	return server.Evidence != before.Evidence
-}
-
-// fence is what a new connection sends before all else, "" for nothing.
-func (p *prober) fence() string {
-	if p.f.cfg.Now() >= time.Duration(p.fenceUntil.Load()) {
-		return ""
-	}
-	p.mu.Lock()
-	d := dialect.Of(p.server)
-	p.mu.Unlock()
-	return locks.TakeStatement(p.f.cfg.Names, p.f.cfg.Timing.WaitTimeout) + ";" + d.FenceIfHeld(p.f.cfg.Timing.FenceWait())
 }
 
 // use makes a session the one that holds the locks; began is the instant before it
@@ -402,7 +391,7 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 	if server.NoSpace = waits; waits {
 		server.Faults = append(server.Faults, topology.Fault{Code: topology.CodeDiskFull, Text: p.srv.Name + ": its disk is full: what it writes waits for space", Remedy: "make space on the disk with its data and binary log; it goes on within a minute then. A primary that can get none: end it (kill -9), and a replica takes its place. Do not KILL its connections: what they have half written would stay in the binary log"})
 	}
-	server.Faults = append(append(server.Faults, p.lockFaults(row)...), p.shutFaults()...)
+	server.Faults = slices.Concat(server.Faults, p.lockFaults(row), p.shutFaults(), p.fenceFaults(server, row), p.mariadb12Faults(server))
 	return server, row, nil
 }
 

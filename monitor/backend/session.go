@@ -53,7 +53,11 @@ type session struct {
 	lacks []dialect.Grant
 	// account is the one that is logged in, as SQL writes it.
 	account string
-	stop    func()
+	// fenceErr is why the server refused the fence that the session began with.
+	fenceErr error
+	// binlogInInnoDB is true for binlog_storage_engine=innodb.
+	binlogInInnoDB bool
+	stop           func()
 }
 
 var _ locks.Querier = (*session)(nil)
@@ -70,7 +74,7 @@ func (e *leftError) Unwrap() error { return e.err }
 
 // openSession connects, sets the session's wait_timeout at once and makes sure
 // that it talks to the server itself. ctx bounds all of it. What is in first is
-// sent before all else; that the server refuses it is no reason to give up. Where it does
+// sent before all else; a refusal is kept in fenceErr, and the session goes on. Where the server does
 // not answer that in time the error is a *leftError.
 func openSession(ctx context.Context, srv Server, w time.Duration, first string) (*session, error) {
 	s, err := logIn(ctx, srv)
@@ -81,9 +85,9 @@ func openSession(ctx context.Context, srv Server, w time.Duration, first string)
 	// would keep a session to which its own wait_timeout of hours applies.
 	if first != "" {
 		s.net.linger(0)
-		if _, err := s.Query(ctx, first); err != nil && Code(err) == 0 {
+		if _, s.fenceErr = s.Query(ctx, first); s.fenceErr != nil && Code(s.fenceErr) == 0 {
 			s.close()
-			err = fmt.Errorf("fence: %w", err)
+			err = fmt.Errorf("fence: %w", s.fenceErr)
 			if id, known := s.net.greetedAs(); known {
 				err = &leftError{id, err}
 			}
@@ -195,7 +199,7 @@ func (s *session) speak(ctx context.Context) error {
 		if err := mariadb.CheckVersion(s.version); err != nil {
 			return fmt.Errorf("%w: %w", errUnsupported, err)
 		}
-		return nil
+		return s.readBinlogEngine(ctx)
 	}
 	if err := mysqldialect.CheckVersion(s.version); err != nil {
 		return fmt.Errorf("%w: %w", errUnsupported, err)
@@ -252,8 +256,9 @@ func (s *session) probeStatement(names locks.Names) string {
 	return text
 }
 
-// Query implements locks.Querier.
-func (s *session) Query(ctx context.Context, query string) ([]sqlrows.Table, error) {
+// Query implements locks.Querier. All text from a server enters here, so this is where secrets are removed.
+func (s *session) Query(ctx context.Context, query string) (_ []sqlrows.Table, err error) {
+	defer func() { err = redactError(query, err) }()
 	rows, err := s.conn.QueryxContext(ctx, query)
 	if err != nil {
 		return nil, err
@@ -291,7 +296,7 @@ func (s *session) readTable(rows *sqlx.Rows) (sqlrows.Table, error) {
 		values := make([]*string, len(columns))
 		for i, d := range dest {
 			if b, ok := d.(*sql.RawBytes); ok && *b != nil {
-				v := string(*b)
+				v := redactCell(columns[i], string(*b))
 				values[i] = &v
 			}
 		}

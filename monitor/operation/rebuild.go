@@ -281,6 +281,8 @@ func (pl planner) method(k *checks, m Method, t topology.Server, donor int, f Re
 	case m != ByClone || donor < 0:
 	case !t.Up():
 		k.refuse("target_down", "start it, with an empty data directory if need be: it clones the data itself", "%s does not answer: %s", t.Name, t.Why())
+	case !hasClonePlugin(t.Version):
+		k.refuse("no_clone_plugin", "upgrade it, or set rebuild_command", "%s has version %s, and the clone plugin needs 8.0.17", t.Name, t.Version.Text)
 	default:
 		for _, s := range []topology.Server{t, pl.c.Servers[donor]} {
 			if why := f.NoClone[s.Name]; why != "" {
@@ -312,7 +314,7 @@ func (pl planner) unfitDonor(j, target int, f RebuildFacts) (why string, lag boo
 		return s.Rebuilding, false
 	case t.Flavor != topology.FlavorUnknown && s.Flavor != t.Flavor:
 		return fmt.Sprintf("it is %s", s.Flavor), false
-	case t.EverSeen && (s.Version.Major != t.Version.Major || s.Version.Minor != t.Version.Minor):
+	case t.EverSeen && !canCopy(method(pl.p, t, s), s.Version, t.Version):
 		return fmt.Sprintf("it has version %s, and %s has %s", s.Version.Text, t.Name, t.Version.Text), false
 	case j == pl.c.Primary:
 		return "", false

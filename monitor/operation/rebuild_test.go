@@ -56,7 +56,15 @@ func rebuildRefusals() map[string]refused {
 		}
 		return all
 	}
+	versions := func(donor, target string) []topology.Server {
+		servers := mysql(version(target))
+		version(donor)(&servers[0])
+		return servers
+	}
 	return map[string]refused{
+		"clone across old patch levels": {kind: Rebuild, code: "no_donor", servers: versions("8.0.36", "8.0.42"), to: "s2", policy: cloned, text: "it has version 8.0.36"},
+		"clone before the plugin":       {kind: Rebuild, code: "no_clone_plugin", servers: versions("8.0.16", "8.0.16"), to: "s2", policy: cloned, text: "needs 8.0.17"},
+
 		"rebuild without an account":          {kind: Rebuild, code: "no_replication_user", servers: three, to: "s3", policy: func(p *Policy) { copied(p); p.ReplicationUser = "" }, text: "no account is configured"},
 		"rebuild of nobody":                   {kind: Rebuild, code: "no_such_server", servers: three, to: "s9", text: `there is no server "s9"`},
 		"rebuild of the primary":              {kind: Rebuild, code: "is_primary", servers: three, to: "s1", text: "s1 is the primary"},
@@ -411,4 +419,17 @@ func TestRebuildGoesOn(t *testing.T) {
 	require.Empty(t, c.begins, "nothing is copied twice")
 	require.Contains(t, strings.Join(c.sent(0), "\n"), "s3: RESET MASTER; SET GLOBAL gtid_binlog_state='0-1-90'; SET GLOBAL gtid_slave_pos='0-1-90'\n")
 	require.Equal(t, []Phase{Over}, slices.Compact(c.notes))
+}
+
+func TestPatchLevelsThatCanBeCopied(t *testing.T) {
+	v := func(patch int) topology.Version { return topology.Version{Major: 8, Patch: patch} }
+	require.True(t, canCopy(ByClone, v(42), v(37)))
+	require.False(t, canCopy(ByClone, v(42), v(36)))
+	require.True(t, canCopy(ByCommand, v(36), v(42)))
+}
+
+func TestStepShowsNoPassword(t *testing.T) {
+	st := step("promotion SQL", "s1", second, "", "ALTER USER a IDENTIFIED BY 'Zq7'")
+	require.Equal(t, "ALTER USER a IDENTIFIED BY '********'", st.Statement)
+	require.Contains(t, st.sql, "Zq7")
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/redact"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -38,7 +39,7 @@ func newPlanner(c Cluster, p Policy) planner { return planner{c: c, p: p} }
 
 func step(name, server string, limit time.Duration, after string, statements ...string) Step {
 	return Step{Name: name, Server: server, LimitMS: limit.Milliseconds(), After: after,
-		Statement: strings.Join(statements, ";\n"), sql: strings.Join(statements, ";")}
+		Statement: redact.SQL(strings.Join(statements, ";\n")), sql: strings.Join(statements, ";")}
 }
 
 // waitStep only looks.

@@ -53,7 +53,7 @@ func (maria) SetReadOnly(wait time.Duration) string { return mariadb.SetReadOnly
 func (maria) SetWritable() string { return mariadb.SetWritable() }
 
 // FenceIfHeld implements Dialect.
-func (maria) FenceIfHeld(wait time.Duration) string { return mariadb.FenceIfHeld(wait) }
+func (m maria) FenceIfHeld(wait time.Duration) string { return mariadb.FenceIfHeldFor(m.v, wait) }
 
 // StopReceiving implements Dialect.
 func (maria) StopReceiving(c string) string { return mariadb.StopReceiving(c) }

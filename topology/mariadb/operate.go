@@ -376,6 +376,16 @@ func BinlogStart(file string) string {
 
 // FenceIfHeld sets a server read-only if the session variable @lockstep_got is 1:
 // it follows the statement that takes the server lock, in the same round trip.
+// It is for versions before 12.0; see FenceIfHeldFor.
 func FenceIfHeld(wait time.Duration) string {
 	return bounded(wait, "SET GLOBAL read_only=IF(@lockstep_got=1,1,@@global.read_only)")
+}
+
+// FenceIfHeldFor is FenceIfHeld for any version. From 12.0 read_only is an enumeration: IF() yields a string,
+// and '1' is not one of its values. A value stricter than ON is kept.
+func FenceIfHeldFor(v topology.Version, wait time.Duration) string {
+	if !v.AtLeast(12, 0, 0) {
+		return FenceIfHeld(wait)
+	}
+	return bounded(wait, "SET GLOBAL read_only=IF(@lockstep_got=1 AND @@global.read_only='OFF','ON',@@global.read_only)")
 }

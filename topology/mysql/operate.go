@@ -39,7 +39,17 @@ func (Dialect) SetReadOnly(wait time.Duration) string {
 }
 
 // SetWritable lets accounts write. It ends super_read_only too.
-func (Dialect) SetWritable() string { return "SET GLOBAL read_only=0" }
+func (d Dialect) SetWritable() string {
+	if d.Version.AtLeast(8, 0, 26) {
+		return "SET GLOBAL read_only=0"
+	}
+	return "SET GLOBAL read_only=0;" + restartScheduler
+}
+
+// restartScheduler starts an event scheduler that super_read_only has stopped; the variable still shows ON then.
+// From 8.0.26 the server does this itself. Any assignment fails when the scheduler is DISABLED, hence PREPARE.
+const restartScheduler = "SET @lockstep_events=IF(@@global.event_scheduler='ON','SET GLOBAL event_scheduler=ON','DO 0')" +
+	";PREPARE lockstep_events FROM @lockstep_events;EXECUTE lockstep_events;DEALLOCATE PREPARE lockstep_events"
 
 // FenceIfHeld sets a server read-only if the session variable @lockstep_got is 1:
 // it follows the statement that takes the server lock, in the same round trip.
@@ -93,6 +103,10 @@ func (d Dialect) ForgetSource(name string) string {
 	return "RESET " + d.replica() + " ALL" + channel(name)
 }
 
+// retryCount is 68 years of attempts. In 8.0, zero means "unlimited" only for failed connects: the IO thread
+// stops when a reconnect logs in and breaks before the first event.
+const retryCount = 1<<31 - 1
+
 // ChangeSource sets where a channel leads that receives nothing; it must be stopped unless
 // s.Applying is set. Without TLS the public key with
 // which the password is encrypted is asked of the source: caching_sha2_password
@@ -120,8 +134,8 @@ func (d Dialect) ChangeSource(s Source) (statement, masked string, err error) {
 	}
 	position += sourcetls.Options(s.TLSOptions, p, literal)
 	text := func(password string) string {
-		return fmt.Sprintf("%s %s_HOST=%s, %s_PORT=%s, %s_USER=%s, %s_PASSWORD=%s, %s_SSL=%d, GET_%s_PUBLIC_KEY=%d, %s_CONNECT_RETRY=1, %s_HEARTBEAT_PERIOD=1, %s_RETRY_COUNT=0%s%s",
-			change, p, literal(host), p, port, p, literal(s.User), p, literal(password), p, ssl, p, key, p, p, p, position, channel(s.Connection))
+		return fmt.Sprintf("%s %s_HOST=%s, %s_PORT=%s, %s_USER=%s, %s_PASSWORD=%s, %s_SSL=%d, GET_%s_PUBLIC_KEY=%d, %s_CONNECT_RETRY=1, %s_HEARTBEAT_PERIOD=1, %s_RETRY_COUNT=%d%s%s",
+			change, p, literal(host), p, port, p, literal(s.User), p, literal(password), p, ssl, p, key, p, p, p, retryCount, position, channel(s.Connection))
 	}
 	return text(s.Password), text(mariadb.Masked), nil
 }
@@ -259,7 +273,7 @@ func (Dialect) WriteLock() string {
 }
 
 // PreparedTransactions counts the prepared XA transactions, which no session has any more: XA
-// COMMIT works with super_read_only too. XA RECOVER would take a privilege of its own. The server's own
+// COMMIT works with super_read_only too. The server's own
 // transactions, like that which writes mysql.gtid_executed, have no session either, but a table open.
 func (Dialect) PreparedTransactions() string {
 	return "SELECT COUNT(*) AS prepared FROM information_schema.INNODB_TRX WHERE trx_mysql_thread_id=0 AND trx_tables_in_use=0"

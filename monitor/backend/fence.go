@@ -1,0 +1,55 @@
+package backend
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// fencing reports whether a new connection must set the server read-only.
+func (p *prober) fencing() bool { return p.f.cfg.Now() < time.Duration(p.fenceUntil.Load()) }
+
+// fence is what a new connection sends first, "" for nothing. It uses the dialect that the server had last.
+func (p *prober) fence() string {
+	if !p.fencing() {
+		return ""
+	}
+	p.mu.Lock()
+	d := dialect.Of(p.server)
+	p.mu.Unlock()
+	return locks.TakeStatement(p.f.cfg.Names, p.f.cfg.Timing.WaitTimeout) + ";" + d.FenceIfHeld(p.f.cfg.Timing.FenceWait())
+}
+
+// retryFence repeats a refused fence in the dialect of the new session: the server may have been upgraded, or never
+// seen before. A fence that timed out is left to the monitor's next step. The error is that of a broken connection.
+func (p *prober) retryFence(ctx context.Context) error {
+	s := p.sess
+	if s.fenceErr == nil || mariadb.GaveUpWaiting(Code(s.fenceErr)) || !p.fencing() {
+		return nil
+	}
+	_, s.fenceErr = s.Query(ctx, s.dialect.FenceIfHeld(p.f.cfg.Timing.FenceWait()))
+	if s.fenceErr != nil && Code(s.fenceErr) == 0 {
+		return fmt.Errorf("fence: %w", s.fenceErr)
+	}
+	return nil
+}
+
+// fenceFaults reports a refused fence until the server is read-only or published as the primary.
+func (p *prober) fenceFaults(server topology.Server, row locks.Row) []topology.Fault {
+	if server.ReadOnly == topology.Yes || row.PrimaryLock.Holder.Trusted {
+		p.sess.fenceErr = nil
+	}
+	if p.sess.fenceErr == nil {
+		return nil
+	}
+	return []topology.Fault{{
+		Code:   "fence_failed",
+		Text:   fmt.Sprintf("%s came back writable and could not be set read-only, so clients can write to it: %v", p.srv.Name, p.sess.fenceErr),
+		Remedy: "SET GLOBAL read_only=1 on " + p.srv.Name + ", and check the monitor's privileges with lockstepctl check",
+	}}
+}

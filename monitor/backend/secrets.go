@@ -1,0 +1,28 @@
+package backend
+
+import (
+	"errors"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/lockstep-ha/lockstep/internal/redact"
+)
+
+// redactError rewrites the server's message in place, so that errors.As finds no secret either.
+func redactError(query string, err error) error {
+	if my, ok := errors.AsType[*mysql.MySQLError](err); ok {
+		my.Message = redact.Reply(query, my.Message)
+	}
+	return err
+}
+
+// redactCell masks secrets in the columns that hold error text or statements.
+func redactCell(column, value string) string {
+	switch column {
+	case "Last_Error", "Last_IO_Error", "Last_SQL_Error", "ERROR_MESSAGE":
+		return redact.Text(value)
+	case "Info": // of binary log events; it also holds GTIDs, which must stay intact
+		return redact.SQL(value)
+	}
+	return value
+}
