@@ -115,7 +115,7 @@ func (c *Cache[T]) load(ctx context.Context, key string, maxAge time.Duration, l
 	if err != nil {
 		return nil, err
 	}
-	db, fresh := c.r.primary, began
+	db, fresh := c.r.primary(), began
 	if n != nil {
 		db = n.db()
 		if fresh = c.r.freshOf(n); fresh == 0 {

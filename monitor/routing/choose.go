@@ -26,7 +26,7 @@ type choice struct {
 // settle chooses a server and, where it has to be waited for, waits. It returns nil
 // for the primary.
 func (r *Router) settle(ctx context.Context, l Level, c call) (*Node, error) {
-	rc, err := r.bindRead(ctx, l, c, true)
+	rc, err := r.bindRead(ctx, l, c, nil)
 	switch {
 	case err != nil:
 		return nil, err
@@ -57,9 +57,9 @@ func tokenOf(l Level, c call) Token {
 }
 
 // bindRead finds a server for a read. The node of the result is nil for the
-// primary, to which no connection is made here. With lazy no connection is made to
+// primary, to which no connection is made here. Without a user no connection is made to
 // a replica either, unless one has to be waited for.
-func (r *Router) bindRead(ctx context.Context, l Level, c call, lazy bool) (bound, error) {
+func (r *Router) bindRead(ctx context.Context, l Level, c call, user *conn) (bound, error) {
 	token := tokenOf(l, c)
 	var excluded uint64
 	if c.avoid != nil {
@@ -77,11 +77,11 @@ func (r *Router) bindRead(ctx context.Context, l Level, c call, lazy bool) (boun
 			}
 			return bound{}, r.fallBack(l, ch, cause)
 		}
-		if lazy && !ch.wait {
+		if user == nil && !ch.wait {
 			r.chosen(ch, c)
 			return bound{node: ch.node}, nil
 		}
-		conn, err := ch.node.reads.borrow(ctx)
+		conn, err := ch.node.reads.borrow(ctx, user)
 		if err == nil && ch.wait {
 			var has bool
 			if has, err = r.await(ctx, ch.node, conn, token, l); err == nil && !has {

@@ -7,9 +7,11 @@ import (
 	"slices"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/lockstep-ha/lockstep/monitor/routing/internal/statement"
 )
 
-// connector makes conns of one level.
+// connector makes conns of one level. Its address identifies the handle that owns a session.
 type connector struct {
 	r     *Router
 	level Level
@@ -21,7 +23,7 @@ type connector struct {
 
 // Connect implements driver.Connector. It connects to no server but for the first
 // time, which shows whether one can be had.
-func (k connector) Connect(ctx context.Context) (driver.Conn, error) {
+func (k *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	if k.r.closed.Load() {
 		return nil, ErrClosed
 	}
@@ -31,9 +33,9 @@ func (k connector) Connect(ctx context.Context) (driver.Conn, error) {
 	c := &conn{connector: k}
 	if k.r.checker.Load() == nil {
 		// Arguments are converted before it is known where they go.
-		_, err := c.ensure(ctx, k.writes())
+		_, err := c.ensure(ctx, statement.Replica)
 		if errors.Is(err, ErrNoReplica) {
-			_, err = c.ensure(ctx, true) // what follows may be a write
+			_, err = c.ensure(ctx, statement.Primary) // what follows may be a write
 		}
 		c.release()
 		if err != nil {
@@ -44,17 +46,27 @@ func (k connector) Connect(ctx context.Context) (driver.Conn, error) {
 }
 
 // Driver implements driver.Connector.
-func (k connector) Driver() driver.Driver { return mysql.MySQLDriver{} }
+func (k *connector) Driver() driver.Driver { return &mysql.MySQLDriver{} }
+
+// Close implements io.Closer: database/sql calls it when the handle is closed.
+func (k *connector) Close() error {
+	k.r.closeIdle(func(rc *realConn) bool { return rc.user != nil && rc.user.connector == k && !rc.private })
+	return nil
+}
 
 // writes reports whether the handle is for the primary alone.
-func (k connector) writes() bool { return k.pin == nil && k.level.kind == kindStrong && k.fixed }
+func (k *connector) writes() bool { return k.pin == nil && k.level.kind == kindStrong && k.fixed }
 
 // conn is a connection as database/sql knows it. It goes to a server only from the
 // first statement after it is taken from the pool until it is put back: then the
 // server is chosen anew.
 type conn struct {
-	connector
+	*connector
 	real *realConn
+	// parked is the replica connection from which the conn moved to the primary.
+	parked *realConn
+	// last is the pool of the connection that ran the previous statement.
+	last *pool
 	// used counts statements on real.
 	used int
 	// attempts counts failed attempts at the first statement, hold how long it may wait.
@@ -73,6 +85,15 @@ const maxAttempts = 10
 
 // release gives the connection to the server back.
 func (c *conn) release() {
+	if c.tx {
+		c.discard() // begun through Conn.Raw and never ended
+	}
+	if rc := c.parked; rc != nil && rc.private {
+		rc.pool.discard(rc) // the statements that would undo its state went to the primary
+	} else if rc != nil {
+		rc.pool.give(rc)
+	}
+	c.parked = nil
 	if c.real != nil {
 		c.real.pool.give(c.real)
 	}
@@ -103,18 +124,24 @@ func (c *conn) IsValid() bool {
 	return !c.r.closed.Load()
 }
 
-// Close implements driver.Conn.
+// Close implements driver.Conn. The caller relies on it to roll back and to release locks, so
+// neither the session in use nor an idle one with state may be used again.
 func (c *conn) Close() error {
+	c.discard()
 	c.release()
+	c.r.closeIdle(func(rc *realConn) bool { return rc.user == c && rc.private })
 	return nil
 }
 
-// ensure returns the connection to the server for the next statement, which may
-// only go to the primary if write is set.
-func (c *conn) ensure(ctx context.Context, write bool) (*realConn, error) {
-	if c.real != nil && write && !c.real.pool.write && c.pin == nil && c.used == 0 && !c.tx {
-		c.real.pool.give(c.real)
-		c.real = nil
+// ensure returns the server connection for the next statement. Outside a transaction a conn moves
+// from a replica to the primary when it has to; it does not move back before it is released.
+func (c *conn) ensure(ctx context.Context, target statement.Target) (*realConn, error) {
+	if c.writes() || c.parked != nil {
+		target = statement.Primary
+	}
+	onReplica, movable := c.real != nil && !c.real.pool.write, c.pin == nil && !c.tx
+	if target == statement.Primary && onReplica && movable {
+		c.leaveReplica()
 	}
 	if c.real != nil {
 		if !c.real.pool.write {
@@ -134,21 +161,26 @@ func (c *conn) ensure(ctx context.Context, write bool) (*realConn, error) {
 		c.real = nil
 	}
 	var err error
-	if c.real, err = c.bind(ctx, write); err != nil {
+	if c.real, err = c.bind(ctx, target); err != nil {
 		c.attempts, c.hold = 0, patience{} // the next statement may wait anew
 	}
 	return c.real, err
 }
 
 // bind chooses a server and takes a connection to it.
-func (c *conn) bind(ctx context.Context, write bool) (*realConn, error) {
+func (c *conn) bind(ctx context.Context, target statement.Target) (*realConn, error) {
 	if err := c.r.looked(ctx); err != nil {
 		return nil, err
 	}
 	if c.pin != nil {
-		return c.bindPin(ctx)
+		return c.bindReplica(ctx, c.pin)
 	}
-	if !write {
+	if target == statement.LastUsed {
+		if n := c.lastReplica(); n != nil {
+			return c.bindReplica(ctx, n)
+		}
+	}
+	if target == statement.Replica {
 		what, level := callOf(ctx), c.level
 		if what.leveled && !c.fixed {
 			level = what.level
@@ -156,20 +188,20 @@ func (c *conn) bind(ctx context.Context, write bool) (*realConn, error) {
 				return nil, err
 			}
 		}
-		b, err := c.r.bindRead(ctx, level, what, false)
+		b, err := c.r.bindRead(ctx, level, what, c)
 		if err != nil || b.conn != nil {
 			return b.conn, err
 		}
 	} else {
 		c.r.stats.picks[pickWrite].Add(1)
 	}
-	return c.r.bindWrite(ctx, &c.hold)
+	return c.r.bindWrite(ctx, c)
 }
 
-func (c *conn) bindPin(ctx context.Context) (*realConn, error) {
-	rc, err := c.pin.reads.borrow(ctx)
+func (c *conn) bindReplica(ctx context.Context, n *Node) (*realConn, error) {
+	rc, err := n.reads.borrow(ctx, c)
 	if err != nil && ctx.Err() == nil {
-		c.pin.failed()
+		n.failed()
 	}
 	return rc, err
 }
@@ -177,6 +209,7 @@ func (c *conn) bindPin(ctx context.Context) (*realConn, error) {
 // settled notes a statement that was answered.
 func (c *conn) settled() {
 	c.used++
+	c.last = c.real.pool
 	c.attempts, c.hold = 0, patience{}
 	if !c.real.pool.write {
 		c.real.node().worked()
@@ -209,13 +242,14 @@ func (c *conn) judged(err error, query string) (again bool, _ error) {
 		return false, err
 	}
 	rc, f := c.real, classify(err)
-	if query != harmless && !c.tx && rc.pool.write {
+	autocommit := query != harmless && !c.tx && rc.pool.write
+	if autocommit {
 		f = c.r.judge(err, query)
 	}
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		c.used++
 		// The driver closes the connection if the context ends after the statement was sent.
-		if query != harmless && !c.tx && rc.pool.write && !rc.IsValid() {
+		if autocommit && !rc.IsValid() && !plainRead(query) {
 			c.r.stats.unknown.Add(1)
 			return false, &openError{err}
 		}
@@ -309,7 +343,7 @@ func (c *conn) CheckNamedValue(nv *driver.NamedValue) error {
 // Ping implements driver.Pinger.
 func (c *conn) Ping(ctx context.Context) error {
 	for {
-		rc, err := c.ensure(ctx, c.writes())
+		rc, err := c.ensure(ctx, statement.Replica)
 		if err != nil {
 			return err
 		}
@@ -324,15 +358,16 @@ func (c *conn) Ping(ctx context.Context) error {
 
 // QueryContext implements driver.QueryerContext.
 func (c *conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
+	info := statement.Classify(query)
 	for {
-		rc, err := c.ensure(ctx, c.writes())
+		rc, err := c.route(ctx, queryTarget(info), info.Stateful)
 		if err != nil {
 			return nil, err
 		}
 		rows, err := rc.QueryContext(ctx, query, args)
 		if err == nil {
 			c.settled()
-			return c.wrap(ctx, rows), nil
+			return c.wrap(ctx, rows, info), nil
 		}
 		if again, err := c.failed(ctx, err, query); !again {
 			return nil, err
@@ -342,8 +377,9 @@ func (c *conn) QueryContext(ctx context.Context, query string, args []driver.Nam
 
 // ExecContext implements driver.ExecerContext.
 func (c *conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
+	info := statement.Classify(query)
 	for {
-		rc, err := c.ensure(ctx, true)
+		rc, err := c.route(ctx, execTarget(info), info.Stateful)
 		if err != nil {
 			return nil, err
 		}
@@ -359,15 +395,14 @@ func (c *conn) ExecContext(ctx context.Context, query string, args []driver.Name
 	}
 }
 
-// Begin implements driver.Conn.
-func (c *conn) Begin() (driver.Tx, error) {
-	return c.BeginTx(context.Background(), driver.TxOptions{})
-}
-
 // BeginTx implements driver.ConnBeginTx.
 func (c *conn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver.Tx, error) {
+	target := statement.Primary
+	if opts.ReadOnly {
+		target = statement.Replica
+	}
 	for {
-		rc, err := c.ensure(ctx, !opts.ReadOnly || c.writes())
+		rc, err := c.ensure(ctx, target)
 		if err != nil {
 			return nil, err
 		}
@@ -381,9 +416,4 @@ func (c *conn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver.Tx, e
 			return nil, err
 		}
 	}
-}
-
-// Prepare implements driver.Conn.
-func (c *conn) Prepare(query string) (driver.Stmt, error) {
-	return c.PrepareContext(context.Background(), query)
 }

@@ -18,6 +18,7 @@ import (
 var (
 	errReadOnly = &mysql.MySQLError{Number: codeOptionPrevents, Message: "The MariaDB server is running with the --read-only option so it cannot execute this statement"}
 	errDeadlock = &mysql.MySQLError{Number: codeDeadlock, Message: "Deadlock found"}
+	errSnapshot = &mysql.MySQLError{Number: 1020, Message: "Record has changed since last read"}
 )
 
 // once fails the first statement that is named.
@@ -50,22 +51,13 @@ func TestClassify(t *testing.T) {
 	}
 }
 
-func TestFirstWord(t *testing.T) {
-	for _, q := range []string{"INSERT INTO t", " (insert\nINTO t", "/* a */ INSERT", "-- name: Create :exec\nINSERT INTO t", "# a\n--\n/* b */insert(", "-- a\r\nINSERT"} {
-		require.Equal(t, "INSERT", firstWord(q), q)
-	}
-	for _, q := range []string{"", "-- INSERT", "/*! INSERT */", "/* a", "#"} {
-		require.Empty(t, firstWord(q), q)
-	}
-}
-
 // TestWriteOfAHandleForAll: a write needs no replica, though reads may go nowhere else.
 func TestWriteOfAHandleForAll(t *testing.T) {
 	b := newBed(t, 1, func(o *Options) { o.NoFallback = true })
 	db := b.DB(Any)
 	_, err := db.Exec("W")
 	require.NoError(t, err)
-	require.ErrorIs(t, db.QueryRow("R").Err(), ErrNoReplica)
+	require.ErrorIs(t, db.QueryRow("SELECT who").Err(), ErrNoReplica)
 }
 
 // TestWriteIsNotPreparedOnAReplica: the primary goes after it was chosen, and before the driver has
@@ -186,7 +178,7 @@ func TestStatementSentAgain(t *testing.T) {
 		require.Equal(t, "s1", b.where(t.Context(), Any))
 		b = newBed(t, 2, func(o *Options) { o.NoFallback = true })
 		b.stubs["s2"].dialErr = io.EOF
-		err := b.DB(Any).QueryRowContext(t.Context(), "WHO").Scan(new(string))
+		err := b.DB(Any).QueryRowContext(t.Context(), "SELECT who").Scan(new(string))
 		require.ErrorIs(t, err, ErrNoReplica)
 		require.ErrorIs(t, err, io.EOF)
 	})
@@ -218,7 +210,7 @@ func TestTransactions(t *testing.T) {
 		require.NoError(t, b.Retry(t.Context(), write))
 		require.Equal(t, 1, b.stubs["s1"].count("COMMIT"))
 	})
-	for name, failure := range map[string]error{"read-only": errReadOnly, "deadlock": errDeadlock} {
+	for name, failure := range map[string]error{"read-only": errReadOnly, "deadlock": errDeadlock, "snapshot conflict": errSnapshot} {
 		t.Run("a refused commit is repeated: "+name, func(t *testing.T) {
 			b := newBed(t, 2)
 			b.stubs["s1"].fail = once("COMMIT", failure)
@@ -426,9 +418,9 @@ func TestPinnedAndHedged(t *testing.T) {
 	db, err := b.Replica(t.Context(), Any)
 	require.NoError(t, err)
 	var first, again string
-	require.NoError(t, db.QueryRow("WHO").Scan(&first))
+	require.NoError(t, db.QueryRow("SELECT who").Scan(&first))
 	for range 5 {
-		require.NoError(t, db.QueryRow("WHO").Scan(&again))
+		require.NoError(t, db.QueryRow("SELECT who").Scan(&again))
 		require.Equal(t, first, again)
 	}
 	db, err = b.Replica(t.Context(), Strong)
@@ -449,7 +441,7 @@ func TestPinnedAndHedged(t *testing.T) {
 			return "", ctx.Err()
 		}
 		var s string
-		return s, db.QueryRowContext(ctx, "WHO").Scan(&s)
+		return s, db.QueryRowContext(ctx, "SELECT who").Scan(&s)
 	})
 	require.NoError(t, err)
 	require.Equal(t, int32(2), calls.Load())

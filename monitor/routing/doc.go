@@ -8,13 +8,14 @@
 // sqlx and ORMs work as they are:
 //
 //   - [Router.Primary] for writes;
-//   - [Router.DB] and [Router.Connector] for everything: statements that return rows,
-//     and read-only transactions, are reads of a [Level]; Exec and all other
+//   - [Router.DB] and [Router.Connector] for everything: plain queries
+//     and read-only transactions are reads of a [Level]; Exec and all other
 //     transactions go to the primary;
 //   - [Router.Replica] for several reads on one server that is chosen now.
 //
-// SQL is never looked at. A connection to a replica is a read-only session, so that a
-// write that strays there fails.
+// A query that writes or locks, or may do so, goes to the primary too; a hint in a
+// comment overrides that (see [Router.Connector]). Sessions on replicas are read-only,
+// and no session passes from one handle to another.
 //
 // # Levels and tokens
 //
@@ -49,6 +50,6 @@
 //
 // # Not in here
 //
-// No parsing of SQL, no sharding, no distributed transactions, no pool that is shared
+// No rewriting of SQL, no sharding, no distributed transactions, no pool that is shared
 // between processes.
 package routing

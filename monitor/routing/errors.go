@@ -11,6 +11,8 @@ import (
 	"syscall"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/lockstep-ha/lockstep/monitor/routing/internal/statement"
 )
 
 var (
@@ -33,6 +35,8 @@ var (
 	// ErrClosed reports that the router was closed. What its handles say then is from database/sql.
 	ErrClosed = errors.New("the router is closed")
 )
+
+var errDriver = errors.New("this version of go-sql-driver/mysql lacks methods that the router needs")
 
 // changedError is an error of a connection to a server that was the primary.
 type changedError struct {
@@ -87,6 +91,7 @@ const (
 
 // Error codes of servers.
 const (
+	codeRecordChanged     = 1020
 	codeShutdown          = 1053
 	codeForcedClose       = 1080
 	codeLockWait          = 1205
@@ -114,7 +119,7 @@ func (r *Router) single(query string) bool {
 	if r.base.MultiStatements {
 		return false
 	}
-	switch firstWord(query) {
+	switch statement.Verb(query) {
 	case "INSERT", "UPDATE", "DELETE", "REPLACE", "SELECT", "WITH", "LOAD":
 		return true
 	}
@@ -124,27 +129,7 @@ func (r *Router) single(query string) bool {
 // readsFile reports whether a query sends a file, or what a reader of the caller gives: that may
 // be used up by the first attempt, also where the server has undone it.
 func (r *Router) readsFile(query string) bool {
-	return (r.base.MultiStatements || firstWord(query) == "LOAD") && strings.Contains(strings.ToUpper(query), "INFILE")
-}
-
-// firstWord is the first word of a statement, after comments.
-func firstWord(q string) string {
-	for {
-		q = strings.TrimLeft(q, " \t\r\n(")
-		if strings.HasPrefix(q, "#") || strings.HasPrefix(q, "--") {
-			_, q, _ = strings.Cut(q, "\n")
-			continue
-		}
-		if !strings.HasPrefix(q, "/*") || strings.HasPrefix(q, "/*!") || strings.HasPrefix(q, "/*M!") {
-			break
-		}
-		_, q, _ = strings.Cut(q, "*/")
-	}
-	end := strings.IndexFunc(q, func(c rune) bool { return c < 'A' || c > 'z' })
-	if end < 0 {
-		end = len(q)
-	}
-	return strings.ToUpper(q[:end])
+	return (r.base.MultiStatements || statement.Verb(query) == "LOAD") && strings.Contains(strings.ToUpper(query), "INFILE")
 }
 
 func classify(err error) failure {

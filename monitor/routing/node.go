@@ -2,13 +2,11 @@ package routing
 
 import (
 	"cmp"
-	"context"
 	"database/sql"
 	"database/sql/driver"
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -79,15 +77,13 @@ func (r *Router) newNode(s Server, key string) (*Node, error) {
 	if n.weight == 0 && !o.Standby {
 		n.weight = 1
 	}
-	if err := checkAddress(n.address); err != nil {
+	network, addr, err := endpoint(r.base, n.address)
+	if err != nil {
 		return nil, fmt.Errorf("server %s: %w", s.Name, err)
 	}
 	cfg := r.base.Clone()
 	baseHost, _, _ := net.SplitHostPort(cfg.Addr)
-	cfg.Net, cfg.Addr = "tcp", n.address
-	if path, ok := strings.CutPrefix(n.address, unixPrefix); ok {
-		cfg.Net, cfg.Addr = "unix", path
-	}
+	cfg.Net, cfg.Addr = network, addr
 	if o.User != "" {
 		cfg.User, cfg.Passwd = o.User, o.Password
 	}
@@ -97,32 +93,13 @@ func (r *Router) newNode(s Server, key string) (*Node, error) {
 	if cfg.TLS != nil && (cfg.TLS.ServerName == "" || (o.TLS == nil && cfg.TLS.ServerName == baseHost)) {
 		cfg.TLS.ServerName, _, _ = net.SplitHostPort(n.address)
 	}
-	cfg.DialFunc = dialInto
-	var err error
 	if n.connector, err = r.connect(s.Name, cfg); err != nil {
 		return nil, fmt.Errorf("server %s: %w", s.Name, err)
 	}
 	n.reads = pool{node: n}
 	n.writes = pool{node: n, write: true}
-	n.db = sync.OnceValue(func() *sql.DB { return r.handle(connector{r: r, level: Any, pin: n}) })
+	n.db = r.sharedHandle(connector{r: r, level: Any, pin: n})
 	return n, nil
-}
-
-// socketKey is under which the context of a dial carries where to put the socket.
-type socketKey struct{}
-
-// dialInto dials and leaves the socket where the context says, so that it can be
-// cut while a statement is under way.
-func dialInto(ctx context.Context, network, addr string) (net.Conn, error) {
-	var d net.Dialer
-	c, err := d.DialContext(ctx, network, addr)
-	if err != nil {
-		return nil, err
-	}
-	if into, ok := ctx.Value(socketKey{}).(*net.Conn); ok {
-		*into = c
-	}
-	return c, nil
 }
 
 // failed notes a failure of a connection for reads. Enough in a row take the

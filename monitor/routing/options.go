@@ -67,7 +67,8 @@ const (
 type Options struct {
 	// DSN is a data source name of go-sql-driver/mysql without an address:
 	// "app:secret@/shop?parseTime=true". Config is the same in another form; give
-	// one of them.
+	// one of them. Config.DialFunc and networks registered with the driver are used,
+	// with each server's address.
 	DSN    string
 	Config *mysql.Config
 	// Servers are settings of single servers by name. A name that the view does not
@@ -140,7 +141,7 @@ type Options struct {
 	CircuitWait  time.Duration
 
 	// Retries is how often Retry and Write begin again at most, and RetryCodes are
-	// further server error codes for which they do, beside 1205 and 1213. Zero for
+	// further server error codes for which they do, besides 1020, 1205 and 1213. Zero for
 	// the default, negative for never.
 	Retries    int
 	RetryCodes []uint16
@@ -216,7 +217,7 @@ func (o Options) withDefaults() (Options, *mysql.Config, locks.Names, error) {
 		case s.Weight < 0 || s.Weight > maxWeight:
 			bad("server %s: weight is %d: it must be from 1 to %d, or set Standby", name, s.Weight, maxWeight)
 		}
-		if err := checkAddress(s.Address); s.Address != "" && err != nil {
+		if _, _, err := endpoint(cfg, s.Address); s.Address != "" && err != nil {
 			bad("server %s: %w", name, err)
 		}
 	}
@@ -246,9 +247,6 @@ func (o Options) baseConfig(bad func(string, ...any)) *mysql.Config {
 	}
 	if cfg.RejectReadOnly {
 		bad("rejectReadOnly hides the server's error and sends the statement again: leave it out, the router does better")
-	}
-	if cfg.DialFunc != nil {
-		bad("DialFunc is set: the router needs it for itself")
 	}
 	if cfg.Logger == nil || o.Config == nil {
 		cfg.Logger = &mysql.NopLogger{} // every failure is returned or counted

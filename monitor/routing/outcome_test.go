@@ -77,7 +77,7 @@ func TestReplicaOutOfReachIsLeftOut(t *testing.T) {
 	for range 60 {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 		var who string
-		if db.QueryRowContext(ctx, "WHO").Scan(&who) != nil {
+		if db.QueryRowContext(ctx, "SELECT who").Scan(&who) != nil {
 			failed++
 		}
 		cancel()
@@ -137,7 +137,7 @@ func TestHedgeTakesAnotherServer(t *testing.T) {
 		var calls atomic.Int32
 		_, err := Hedge(t.Context(), b.Router, Any, time.Millisecond, func(ctx context.Context, db *sql.DB) (int, error) {
 			i := calls.Add(1) - 1
-			if err := db.QueryRowContext(ctx, "WHO").Scan(&who[i]); err != nil || i == 1 {
+			if err := db.QueryRowContext(ctx, "SELECT who").Scan(&who[i]); err != nil || i == 1 {
 				return 0, err
 			}
 			<-ctx.Done()

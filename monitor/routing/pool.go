@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,24 +32,25 @@ type session interface {
 // at a time.
 type realConn struct {
 	session
+	ownership
 	pool   *pool
 	socket net.Conn
 	gen    uint64
 	// made and used are instants; used is that of the view of the time.
 	made, used time.Duration
 
-	mu     sync.Mutex
-	stale  []driver.Stmt // to be closed by whoever uses the connection next
-	closed bool
+	closed atomic.Bool
+
+	mu         sync.Mutex
+	statements map[string]*prepared
+	unused     []*prepared // to be closed by whoever uses the connection next
 }
 
 func (c *realConn) node() *Node { return c.pool.node }
 
 // close ends the connection.
 func (c *realConn) close() {
-	c.mu.Lock()
-	c.closed, c.stale = true, nil
-	c.mu.Unlock()
+	c.closed.Store(true)
 	c.pool.forget(c)
 	// It is broken or not wanted any more; that it cannot say goodbye changes nothing.
 	_ = c.Close()
@@ -58,27 +60,6 @@ func (c *realConn) close() {
 func (c *realConn) cut() {
 	if c.socket != nil {
 		_ = c.socket.Close() // what waits on it ends
-	}
-}
-
-// drop closes a statement whose user has gone on to another connection.
-func (c *realConn) drop(s driver.Stmt) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.closed {
-		c.stale = append(c.stale, s)
-	}
-}
-
-// tidy closes the statements that were dropped.
-func (c *realConn) tidy() {
-	c.mu.Lock()
-	stale := c.stale
-	c.stale = nil
-	c.mu.Unlock()
-	for _, s := range stale {
-		// A broken connection shows at the next statement.
-		_ = s.Close()
 	}
 }
 
@@ -103,45 +84,47 @@ func (p *pool) idleCount() int {
 	return len(p.idle)
 }
 
-// borrow returns an unused connection that still works, or a new one.
-func (p *pool) borrow(ctx context.Context) (*realConn, error) {
+// borrow returns an unused connection that still works, or a new one. user is nil for the
+// router's own statements.
+func (p *pool) borrow(ctx context.Context, user *conn) (*realConn, error) {
 	for {
-		c := p.pop()
+		c := p.pop(user)
 		if c == nil {
 			break
 		}
-		if c.ResetSession(ctx) != nil {
+		if c.ResetSession(ctx) != nil || c.closeUnused() != nil {
 			c.close()
 			continue
 		}
-		c.tidy()
-		p.out()
+		p.lend(c, user)
 		return c, nil
 	}
 	c, err := p.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
-	p.out()
+	p.lend(c, user)
 	return c, nil
 }
 
-func (p *pool) out() {
+func (p *pool) lend(c *realConn, user *conn) {
+	if user != nil {
+		c.user = user
+	}
 	p.handed.Add(1)
 	p.node.out.Add(1)
 }
 
-func (p *pool) pop() *realConn {
+func (p *pool) pop(user *conn) *realConn {
 	for {
 		p.mu.Lock()
-		n := len(p.idle)
-		if n == 0 {
+		i := reusable(p.idle, user)
+		if i < 0 {
 			p.mu.Unlock()
 			return nil
 		}
-		c := p.idle[n-1]
-		p.idle[n-1] = nil
-		p.idle = p.idle[:n-1]
+		c := p.idle[i]
+		p.idle = slices.Delete(p.idle, i, i+1)
 		p.mu.Unlock()
 		if c.gen == p.gen.Load() && (p.node.r.opts.MaxLifetime == 0 || !p.aged(c)) {
 			return c
@@ -168,15 +151,28 @@ func (p *pool) give(c *realConn) {
 		return
 	}
 	c.used = time.Duration(p.node.r.viewed.Load())
-	p.mu.Lock()
-	// gen is looked at under the lock: revoke empties the list after it has changed it.
-	if c.gen == p.gen.Load() && len(p.idle) < o.MaxIdle && !p.node.r.closed.Load() {
-		p.idle = append(p.idle, c)
-		p.mu.Unlock()
-		return
+	if surplus := p.push(c); surplus != nil {
+		surplus.close()
 	}
-	p.mu.Unlock()
-	c.close()
+}
+
+// push makes a connection idle and returns the one that has to be closed, if any. An older one
+// makes room, so that one handle cannot fill the pool and force the others to reconnect every time.
+func (p *pool) push(c *realConn) (surplus *realConn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := p.node.r
+	// gen is read under the lock: revoke empties the list after it has changed it.
+	if c.gen != p.gen.Load() || r.opts.MaxIdle < 0 || r.closed.Load() {
+		return c
+	}
+	if len(p.idle) >= r.opts.MaxIdle {
+		i := evictable(p.idle)
+		surplus = p.idle[i]
+		p.idle = slices.Delete(p.idle, i, i+1)
+	}
+	p.idle = append(p.idle, c)
+	return surplus
 }
 
 // discard ends a connection that was borrowed.
@@ -231,12 +227,15 @@ func (p *pool) cutOld() {
 }
 
 // prune closes connections that have been unused for too long.
-func (p *pool) prune() {
+func (p *pool) prune() { p.closeIdle(p.aged) }
+
+// closeIdle closes the matching idle connections.
+func (p *pool) closeIdle(match func(*realConn) bool) {
 	var old []*realConn
 	p.mu.Lock()
 	kept := p.idle[:0]
 	for _, c := range p.idle {
-		if p.aged(c) {
+		if match(c) {
 			old = append(old, c)
 		} else {
 			kept = append(kept, c)
@@ -253,10 +252,10 @@ func (p *pool) prune() {
 // dial opens a connection and prepares it for its role.
 func (p *pool) dial(ctx context.Context) (*realConn, error) {
 	n := p.node
-	c := &realConn{pool: p, gen: p.gen.Load()}
+	c := &realConn{pool: p, gen: p.gen.Load(), statements: map[string]*prepared{}}
 	ctx, cancel := context.WithTimeoutCause(ctx, n.r.opts.DialTimeout, fmt.Errorf("no answer within %v", n.r.opts.DialTimeout))
 	defer cancel()
-	dc, err := n.connector.Connect(context.WithValue(ctx, socketKey{}, &c.socket))
+	dc, err := n.connector.Connect(ctx)
 	if err != nil {
 		n.r.stats.connectErrors.Add(1)
 		if cause := context.Cause(ctx); cause != nil {
@@ -267,9 +266,9 @@ func (p *pool) dial(ctx context.Context) (*realConn, error) {
 	s, ok := dc.(session)
 	if !ok {
 		_ = dc.Close()
-		return nil, fmt.Errorf("connect to server %s: the driver's connection lacks methods", n.name)
+		return nil, fmt.Errorf("connect to server %s: %w", n.name, errDriver)
 	}
-	c.session, c.made = s, Now()
+	c.session, c.socket, c.made = s, socketOf(dc), Now()
 	c.used = c.made
 	n.r.learnChecker(s)
 	if p.write {

@@ -28,7 +28,7 @@ func WithTxOptions(t *sql.TxOptions) RetryOption { return func(o *retrying) { o.
 
 // Retry runs fn in a transaction on the primary and commits it. Where the
 // transaction was certainly not committed, because the primary was lost or changed,
-// or the server broke it off for another one (deadlock, lock wait timeout), it is
+// or the server reported a deadlock, lock wait timeout or snapshot conflict, it is
 // begun again, at most Options.Retries times and as long as ctx lasts. fn may thus
 // run several times: what it does beside the database must bear that. An error of
 // fn that is none of these rolls back and is returned as it is.
@@ -58,6 +58,10 @@ func retryPause(attempt int) time.Duration {
 	return full/2 + rand.N(full/2)
 }
 
+// conflictCodes report a conflict with another transaction. MariaDB returns codeRecordChanged under
+// innodb_snapshot_isolation, which is the default from 11.6.2.
+var conflictCodes = []uint16{codeDeadlock, codeLockWait, codeRecordChanged}
+
 // repeatable reports whether a transaction that ended with an error may be begun
 // again.
 func (r *Router) repeatable(err error, unknown bool) bool {
@@ -73,11 +77,11 @@ func (r *Router) repeatable(err error, unknown bool) bool {
 		return r.opts.HoldWrites == 0 && (no.err == nil || worthRepeating(no.err))
 	}
 	code := codeOf(err)
-	return code == codeDeadlock || code == codeLockWait || (code != 0 && slices.Contains(r.opts.RetryCodes, code))
+	return slices.Contains(conflictCodes, code) || (code != 0 && slices.Contains(r.opts.RetryCodes, code))
 }
 
 func (r *Router) once(ctx context.Context, o *sql.TxOptions, fn func(*sql.Tx) error) (err error) {
-	tx, err := r.primary.BeginTx(ctx, o)
+	tx, err := r.primary().BeginTx(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -127,7 +131,7 @@ var ErrNoToken = errors.New("the token of the write is not known")
 // It is not repeated once it was sent, but for what HoldWrites promises.
 func (r *Router) Exec(ctx context.Context, query string, args ...any) (sql.Result, Token, error) {
 	own := NewTracker(Token{})
-	res, err := r.primary.ExecContext(WithTracker(ctx, own), query, args...)
+	res, err := r.primary().ExecContext(WithTracker(ctx, own), query, args...)
 	if t := callOf(ctx).tracker; t != nil {
 		t.Add(own.Token())
 		if own.Strong() {

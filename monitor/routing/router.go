@@ -6,7 +6,6 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,7 +20,7 @@ type Router struct {
 	base     *mysql.Config
 	checkSQL string
 	source   Source
-	primary  *sql.DB
+	primary  func() *sql.DB
 	state    atomic.Pointer[state]
 	moved    broadcast
 	stats    counters
@@ -92,7 +91,8 @@ func Open(source Source, o Options) (*Router, error) {
 	r.state.Store(&state{primaryAt: -1, reason: "the cluster was not looked at yet; if that lasts, OnError of its Source says why"})
 	r.expiry = time.AfterFunc(time.Hour, r.expire)
 	r.expiry.Stop()
-	r.primary = r.handle(connector{r: r, level: Strong, fixed: true})
+	r.primary = r.sharedHandle(connector{r: r, level: Strong, fixed: true})
+	r.primary() // opened now, so that Close always closes it
 	r.done.Go(func() { source.Watch(ctx, r.apply) })
 	r.done.Go(func() { r.report(ctx) })
 	return r, nil
@@ -123,56 +123,27 @@ func (r *Router) Close() error {
 	return errors.Join(errs...)
 }
 
-// handleIdle is how many shells of connections a handle keeps: they hold no
-// connection to a server while they are not in use.
-const handleIdle = 256
-
-// handle opens a database handle that the router closes.
-func (r *Router) handle(c connector) *sql.DB {
-	k := &closing{connector: c}
-	db := sql.OpenDB(k)
-	db.SetMaxIdleConns(handleIdle)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	k.db = db
-	r.handles = append(r.handles, db)
-	return db
-}
-
-// closing is the connector of a handle, which the router forgets when it is closed.
-type closing struct {
-	connector
-	db *sql.DB
-}
-
-// Close implements io.Closer for database/sql.
-func (k *closing) Close() error {
-	k.r.mu.Lock()
-	defer k.r.mu.Unlock()
-	k.r.handles = slices.DeleteFunc(k.r.handles, func(db *sql.DB) bool { return db == k.db })
-	return nil
-}
-
 // Primary returns the handle for writes. Each statement or transaction goes to the
-// server that is the primary when it begins. It is the same handle every time; do
-// not close it. SetMaxOpenConns on it bounds what is in use at a time.
-func (r *Router) Primary() *sql.DB { return r.primary }
+// server that is the primary when it begins. It is the same handle until somebody
+// closes it; the next call then opens another. SetMaxOpenConns on it bounds what is in use.
+func (r *Router) Primary() *sql.DB { return r.primary() }
 
-// DB returns a new handle for programs that want one for everything: statements
-// that return rows are reads of the level, all else (Exec, transactions that are
+// DB returns a new handle for programs that want one for everything: plain
+// queries are reads of the level, all else (Exec, queries that write or lock, transactions that are
 // not read-only) goes to the primary. See Connector. The router closes it. Make it once, not for
 // each request: what differs between requests belongs into their contexts (WithLevel, WithToken).
-func (r *Router) DB(l Level) *sql.DB { return r.handle(connector{r: r, level: l}) }
+func (r *Router) DB(l Level) *sql.DB { return r.openHandle(connector{r: r, level: l}).db }
 
 // Connector is what DB opens, for sql.OpenDB and what is built on it. Query and
 // read-only transactions are reads of the level, chosen anew for each; Exec and all
-// other transactions go to the primary. A statement that returns rows and writes
-// (INSERT ... RETURNING, SELECT ... FOR UPDATE) belongs into a transaction or onto
-// Primary: SQL is not looked at, and connections to replicas are read-only.
+// other transactions go to the primary. So does a query that writes, locks or
+// may do so (INSERT ... RETURNING, FOR UPDATE, CALL, GET_LOCK, stored functions). The
+// comments /*lockstep=primary*/, /*lockstep=replica*/ and /*lockstep=last_used*/
+// override that. Call Connector once for each sql.OpenDB.
 //
 // A context changes the level (WithLevel), and makes reads see writes
 // (WithTracker, WithToken).
-func (r *Router) Connector(l Level) driver.Connector { return connector{r: r, level: l} }
+func (r *Router) Connector(l Level) driver.Connector { return &connector{r: r, level: l} }
 
 // Replica chooses a server for a read and returns the handle to just that server,
 // for as many statements as belong together. It is the handle of Primary where the
@@ -198,7 +169,7 @@ func (r *Router) replica(ctx context.Context, l Level, avoid *Node) (*sql.DB, *N
 	case err != nil:
 		return nil, nil, err
 	case n == nil:
-		return r.primary, nil, nil
+		return r.primary(), nil, nil
 	}
 	return n.db(), n, nil
 }

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"io"
 	"reflect"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/routing/internal/statement"
 )
 
 // PrepareContext implements driver.ConnPrepareContext. Where the session has been used
@@ -16,57 +19,40 @@ import (
 // Exec with arguments, too, which the driver leaves to a prepared statement: the primary that
 // was chosen for it may have gone, and a replica would refuse to prepare it.
 func (c *conn) PrepareContext(ctx context.Context, query string) (driver.Stmt, error) {
-	s := &stmt{c: c, query: query, params: -1}
+	s := &stmt{c: c, query: query, info: statement.Classify(query), params: -1}
 	if (c.real == nil || (c.used == 0 && !c.tx)) && !c.writes() && c.pin == nil {
 		return s, nil
 	}
-	for {
-		rc, err := c.ensure(ctx, c.writes())
-		if err != nil {
-			return nil, err
-		}
-		if _, err = s.on(ctx, rc); err == nil {
-			return s, nil
-		}
-		if again, err := c.failed(ctx, err, harmless); !again {
-			return nil, err
-		}
+	if _, err := s.ready(ctx, queryTarget(s.info)); err != nil {
+		return nil, err
 	}
+	return s, nil
 }
 
 // stmt is a prepared statement as database/sql knows it.
 type stmt struct {
 	c      *conn
 	query  string
+	info   statement.Info
 	params int
-	// made are the statements prepared on servers so far.
-	made []prepared
-}
-
-// prepared is a statement on one connection.
-type prepared struct {
-	rc   *realConn
-	stmt driver.Stmt
+	// made holds the statement on each server connection where it has run.
+	made []*prepared
 }
 
 // on returns the statement as prepared on a connection.
-func (s *stmt) on(ctx context.Context, rc *realConn) (driver.Stmt, error) {
+func (s *stmt) on(ctx context.Context, rc *realConn) (*prepared, error) {
 	for _, p := range s.made {
 		if p.rc == rc {
-			return p.stmt, nil
+			return p, nil
 		}
 	}
-	st, err := rc.PrepareContext(ctx, s.query)
+	p, err := rc.prepare(ctx, s.query)
 	if err != nil {
 		return nil, err
 	}
-	s.params = st.NumInput()
-	// One at a time, as with a bare *sql.DB. The others' connections may be in use elsewhere.
-	for _, p := range s.made {
-		p.rc.drop(p.stmt)
-	}
-	s.made = append(s.made[:0], prepared{rc, st})
-	return st, nil
+	s.params = p.NumInput()
+	s.made = append(slices.DeleteFunc(s.made, func(p *prepared) bool { return p.rc.closed.Load() }), p)
+	return p, nil
 }
 
 // NumInput implements driver.Stmt.
@@ -79,53 +65,40 @@ func (s *stmt) CheckNamedValue(nv *driver.NamedValue) error { return s.c.CheckNa
 func (s *stmt) Close() error {
 	var err error
 	for _, p := range s.made {
+		p.release()
 		if p.rc == s.c.real {
-			err = p.stmt.Close()
-		} else {
-			p.rc.drop(p.stmt)
+			err = p.rc.closeUnused()
 		}
 	}
 	s.made = nil
 	return err
 }
 
-// Exec implements driver.Stmt.
-func (s *stmt) Exec([]driver.Value) (driver.Result, error) { return nil, errNoContext }
-
-// Query implements driver.Stmt.
-func (s *stmt) Query([]driver.Value) (driver.Rows, error) { return nil, errNoContext }
-
-var errNoContext = errors.New("use a statement through database/sql")
-
-// ready returns the statement as prepared on a connection to the right server. Where
-// done is true it has failed for good.
-func (s *stmt) ready(ctx context.Context, write bool) (st driver.Stmt, done bool, err error) {
-	rc, err := s.c.ensure(ctx, write)
-	if err != nil {
-		return nil, true, err
+// ready returns the statement as prepared on a connection to the right server.
+func (s *stmt) ready(ctx context.Context, target statement.Target) (*prepared, error) {
+	for {
+		rc, err := s.c.route(ctx, target, s.info.Stateful)
+		if err != nil {
+			return nil, err
+		}
+		p, err := s.on(ctx, rc)
+		if err == nil {
+			return p, nil
+		}
+		if again, err := s.c.failed(ctx, err, harmless); !again {
+			return nil, err
+		}
 	}
-	if st, err = s.on(ctx, rc); err == nil {
-		return st, false, nil
-	}
-	again, err := s.c.failed(ctx, err, harmless)
-	return nil, !again, err
 }
 
 // ExecContext implements driver.StmtExecContext.
 func (s *stmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
 	for {
-		st, done, err := s.ready(ctx, true)
-		if done {
+		p, err := s.ready(ctx, execTarget(s.info))
+		if err != nil {
 			return nil, err
 		}
-		e, ok := st.(driver.StmtExecContext)
-		if st == nil {
-			continue
-		}
-		if !ok {
-			return nil, errNoContext
-		}
-		res, err := e.ExecContext(ctx, args)
+		res, err := p.ExecContext(ctx, args)
 		if err == nil {
 			s.c.settled()
 			s.c.wroteWith(ctx)
@@ -140,21 +113,14 @@ func (s *stmt) ExecContext(ctx context.Context, args []driver.NamedValue) (drive
 // QueryContext implements driver.StmtQueryContext.
 func (s *stmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
 	for {
-		st, done, err := s.ready(ctx, s.c.writes())
-		if done {
+		p, err := s.ready(ctx, queryTarget(s.info))
+		if err != nil {
 			return nil, err
 		}
-		q, ok := st.(driver.StmtQueryContext)
-		if st == nil {
-			continue
-		}
-		if !ok {
-			return nil, errNoContext
-		}
-		rows, err := q.QueryContext(ctx, args)
+		rows, err := p.QueryContext(ctx, args)
 		if err == nil {
 			s.c.settled()
-			return s.c.wrap(ctx, rows), nil
+			return s.c.wrap(ctx, rows, s.info), nil
 		}
 		if again, err := s.c.failed(ctx, err, s.query); !again {
 			return nil, err
@@ -272,10 +238,10 @@ type fullRows interface {
 
 // wrap makes errors of rows that are still to be read from the primary tell that it
 // was lost.
-func (c *conn) wrap(ctx context.Context, rows driver.Rows) driver.Rows {
+func (c *conn) wrap(ctx context.Context, rows driver.Rows, info statement.Info) driver.Rows {
 	if full, ok := rows.(fullRows); ok && c.real.pool.write {
 		w := &primaryRows{fullRows: full, c: c}
-		if c.writes() || c.tx {
+		if c.writes() || c.tx || info.Needs == statement.Primary {
 			w.ctx = ctx
 		}
 		return w

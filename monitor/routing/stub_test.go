@@ -228,6 +228,6 @@ func (b *bed) position(name, pos string) {
 func (b *bed) where(ctx context.Context, l Level) string {
 	b.t.Helper()
 	var name string
-	require.NoError(b.t, b.DB(l).QueryRowContext(ctx, "WHO").Scan(&name))
+	require.NoError(b.t, b.DB(l).QueryRowContext(ctx, "SELECT who").Scan(&name))
 	return name
 }

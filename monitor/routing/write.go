@@ -67,8 +67,8 @@ const (
 )
 
 // bindWrite returns a connection to the primary that was verified when it was made.
-func (r *Router) bindWrite(ctx context.Context, p *patience) (*realConn, error) {
-	pause := probePause
+func (r *Router) bindWrite(ctx context.Context, user *conn) (*realConn, error) {
+	p, pause := &user.hold, probePause
 	holding := false
 	defer func() {
 		if holding {
@@ -86,7 +86,7 @@ func (r *Router) bindWrite(ctx context.Context, p *patience) (*realConn, error) 
 		wait, tried := lookAgain, false
 		if n != nil {
 			var c *realConn
-			if c, tried, err = r.tryWrite(ctx, n); c != nil {
+			if c, tried, err = r.tryWrite(ctx, n, user); c != nil {
 				return c, nil
 			}
 			switch {
@@ -94,7 +94,7 @@ func (r *Router) bindWrite(ctx context.Context, p *patience) (*realConn, error) 
 				return nil, cmp.Or(err, ctx.Err())
 			case !tried && r.opts.HoldWrites == 0:
 				// Somebody else tries: without holding each finds out for itself.
-				if c, err = r.dialWrite(ctx, n); c != nil {
+				if c, err = r.dialWrite(ctx, n, user); c != nil {
 					return c, nil
 				}
 			case tried:
@@ -147,23 +147,23 @@ func pauseFor(ctx context.Context, moved <-chan struct{}, d time.Duration) error
 
 // tryWrite borrows a connection to the primary. While that is suspect, only one
 // caller at a time does; for the others tried is false.
-func (r *Router) tryWrite(ctx context.Context, n *Node) (c *realConn, tried bool, err error) {
+func (r *Router) tryWrite(ctx context.Context, n *Node, user *conn) (c *realConn, tried bool, err error) {
 	if !n.suspect.Load() {
-		c, err = r.dialWrite(ctx, n)
+		c, err = r.dialWrite(ctx, n, user)
 		return c, true, err
 	}
 	if !n.probing.CompareAndSwap(false, true) {
 		return nil, false, nil
 	}
 	defer n.probing.Store(false)
-	c, err = r.dialWrite(ctx, n)
+	c, err = r.dialWrite(ctx, n, user)
 	return c, true, err
 }
 
 // dialWrite borrows a connection and makes sure that the server is still the
 // primary when it is there.
-func (r *Router) dialWrite(ctx context.Context, n *Node) (*realConn, error) {
-	c, err := n.writes.borrow(ctx)
+func (r *Router) dialWrite(ctx context.Context, n *Node, user *conn) (*realConn, error) {
+	c, err := n.writes.borrow(ctx, user)
 	if err != nil {
 		if ctx.Err() == nil && worthRepeating(err) {
 			r.suspectPrimary(n)

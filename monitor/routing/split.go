@@ -1,0 +1,50 @@
+package routing
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/monitor/routing/internal/statement"
+)
+
+// queryTarget is where a statement goes that was given to Query.
+func queryTarget(info statement.Info) statement.Target { return cmp.Or(info.Hint, info.Needs) }
+
+// execTarget is where a statement goes that was given to Exec, which is called for its effect.
+func execTarget(info statement.Info) statement.Target { return cmp.Or(info.Hint, statement.Primary) }
+
+// plainRead reports whether a query changes nothing, so that its outcome is never in doubt.
+func plainRead(query string) bool { return statement.Classify(query).Needs != statement.Primary }
+
+// route returns the server connection on which a statement is about to run.
+func (c *conn) route(ctx context.Context, target statement.Target, stateful bool) (*realConn, error) {
+	rc, err := c.ensure(ctx, target)
+	if err == nil && stateful {
+		rc.private = true
+	}
+	return rc, err
+}
+
+// leaveReplica frees a conn to move to the primary. Rows may still be open on a replica connection
+// that was used, so that one stays out of the pool until the conn is released.
+func (c *conn) leaveReplica() {
+	if c.used == 0 {
+		c.real.pool.give(c.real)
+	} else {
+		c.parked = c.real
+	}
+	c.real, c.used = nil, 0
+}
+
+// lastReplica returns the replica that ran the conn's previous statement, if it still serves reads.
+func (c *conn) lastReplica() *Node {
+	if c.last == nil || c.last.write {
+		return nil
+	}
+	st := c.r.state.Load()
+	if i := slices.Index(st.nodes, c.last.node); i < 0 || st.eligible(Any, Now())&(1<<i) == 0 {
+		return nil
+	}
+	return c.last.node
+}
