@@ -2,19 +2,16 @@ package main
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"net/netip"
 	"os"
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/textfile"
 )
 
 // tokenEnv holds a token.
 const tokenEnv = "LOCKSTEP_TOKEN"
-
-// maxToken is the size in bytes above which a file holds no token.
-const maxToken = 4096
 
 // access is what lets lockstepctl in where lockstepd asks who it is.
 type access struct{ tokenFile, ca, cert, key string }
@@ -24,28 +21,17 @@ func (a access) token() (string, error) {
 	text, from := os.Getenv(tokenEnv), tokenEnv
 	if a.tokenFile != "" {
 		from = "--token-file " + a.tokenFile
-		info, err := os.Stat(a.tokenFile)
+		secret, err := config.ReadPassword(a.tokenFile)
 		if err != nil {
-			return "", usagef("--token-file: %v", err)
+			return "", usagef("--token-file %v", err)
 		}
-		if !info.Mode().IsRegular() || info.Size() > maxToken {
-			return "", usagef("%s holds no token: it must be a file with nothing else in it", from)
-		}
-		if text, remedy := config.SecretFile(a.tokenFile, info); text != "" {
-			return "", usagef("%s: %s: %s", from, text, remedy)
-		}
-		raw, err := os.ReadFile(a.tokenFile)
-		if err != nil {
-			return "", usagef("--token-file: %v", err)
-		}
-		text = string(raw)
-		if strings.TrimSpace(text) == "" {
+		if text = secret.Reveal(); strings.TrimSpace(text) == "" {
 			return "", usagef("%s is empty", from)
 		}
 	}
 	text = strings.TrimSpace(text)
 	if strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", usagef("%s is no token: it has more than one word; of a line of lockstepd's token file give the last", from)
+		return "", usagef("%s has more than one word: give only the token, the third word of a line in lockstepd's token file", from)
 	}
 	return text, nil
 }
@@ -57,20 +43,16 @@ func (a access) tls() (*tls.Config, error) {
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if a.ca != "" {
-		pem, err := os.ReadFile(a.ca)
-		if err != nil {
+		var err error
+		if c.RootCAs, err = textfile.CertPool(a.ca); err != nil {
 			return nil, usagef("--ca: %v", err)
-		}
-		c.RootCAs = x509.NewCertPool()
-		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, usagef("--ca: %s holds no PEM certificate", a.ca)
 		}
 	}
 	if (a.cert == "") != (a.key == "") {
 		return nil, usagef("--cert and --key belong together: give both")
 	}
 	if a.cert != "" {
-		pair, err := tls.LoadX509KeyPair(a.cert, a.key)
+		pair, err := textfile.KeyPair(a.cert, a.key)
 		if err != nil {
 			return nil, usagef("--cert and --key: %v", err)
 		}

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/textfile"
 )
 
 // file makes the result out of the values of the document, and checks what more
@@ -87,6 +89,7 @@ func (r *reader) cluster(v *values) Cluster {
 	r.voters(v, c)
 	r.tlsUse(v, c)
 	c.Operations = r.operations(v, c)
+	r.replicationTLS(v, &c)
 	c.Ports = r.ports(v, c)
 	return c
 }
@@ -144,12 +147,9 @@ func (r *reader) tlsFile(v *values, name string) string {
 	if path == "" {
 		return ""
 	}
-	f, err := openRegular(path)
-	if err != nil {
-		r.problem(v.path(name), v.printed(name), err.Error(), "")
-		return path
+	if _, _, err := textfile.Read(path, textfile.MaxPEM); err != nil {
+		r.problem(v.path(name), v.printed(name), unreadable(err).text, "")
 	}
-	_ = f.Close()
 	return path
 }
 

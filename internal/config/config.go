@@ -1,6 +1,10 @@
 package config
 
-import "time"
+import (
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
 
 // File is a configuration that was read and checked.
 type File struct {
@@ -185,6 +189,8 @@ type Server struct {
 	User        string
 	Password    Secret
 	TLS         TLS
+	// ReplicationTLS is how this server connects to its source.
+	ReplicationTLS topology.ReplicationTLS
 }
 
 // TLS says how connections to a server are protected.

@@ -2,6 +2,7 @@ package config
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io/fs"
 	"os"
@@ -155,7 +156,7 @@ func TestLoad(t *testing.T) {
 
 	require.NoError(t, os.WriteFile(path, make([]byte, MaxSize+1), 0o600))
 	_, err = Load(path, nil)
-	require.ErrorContains(t, err, "more than 1048576 bytes")
+	require.ErrorContains(t, err, "more than 8388608 bytes")
 }
 
 func TestSecretsDoNotLeak(t *testing.T) {
@@ -196,7 +197,9 @@ func TestScanLines(t *testing.T) {
 		"t": 12, "t[0]": 12, "t[0].u": 13, "t[0].u[0]": 13, "t[0].u[0].k": 14, "t[0].u[1]": 15, "t[0].u[1].v": 16, "t[0].u[1].v.k": 17,
 		"t[1]": 18, "t[1].u": 19, "t[1].u[0]": 19, "t[1].u[0].k": 20,
 	}
-	require.Equal(t, want, scanLines(text))
+	got, exceeded := scanLines(text)
+	require.Nil(t, exceeded)
+	require.Equal(t, want, got)
 }
 
 func TestAddresses(t *testing.T) {
@@ -219,7 +222,7 @@ func TestDuration(t *testing.T) {
 	var d Duration
 	require.NoError(t, d.UnmarshalTOML("1h30m"))
 	require.Equal(t, Duration(90*time.Minute), d)
-	require.EqualError(t, d.UnmarshalTOML(int64(2)), `a duration needs a unit: write "2s"`)
+	require.EqualError(t, d.UnmarshalTOML(int64(2)), `a duration needs a unit: write "2ms" for milliseconds or "2s" for seconds`)
 	require.EqualError(t, d.UnmarshalText([]byte("-1s")), "a duration cannot be negative")
 	for s, v := range map[string]time.Duration{"8h": 8 * time.Hour, "10m": 10 * time.Minute, "1h30m": 90 * time.Minute, "0s": 0, "1m30s": 90 * time.Second} {
 		require.Equal(t, s, Duration(v).String())
@@ -274,8 +277,13 @@ func TestReference(t *testing.T) {
 	require.True(t, slices.ContainsFunc(keys, func(d KeyDoc) bool { return d.Key == "cluster.NAME.server[].address" && d.Required }))
 }
 
+var update = flag.Bool("update", false, "rewrite docs/configuration.md")
+
 func TestReferenceIsUpToDate(t *testing.T) {
+	if *update {
+		require.NoError(t, os.WriteFile("../../docs/configuration.md", []byte(Markdown()), 0o644))
+	}
 	doc, err := os.ReadFile("../../docs/configuration.md")
 	require.NoError(t, err)
-	require.Equal(t, Markdown(), string(doc), "run: go run ./cmd/lockstepd reference > docs/configuration.md")
+	require.Equal(t, Markdown(), string(doc), "run: go test ./internal/config -run Reference -update")
 }

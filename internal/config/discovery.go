@@ -265,7 +265,17 @@ func (r *reader) service(v *values, c Consul, clusters []string) {
 
 // known checks that there is the cluster that a table names.
 func (r *reader) known(v *values, clusters []string) {
-	if name := v.str("cluster"); !slices.Contains(clusters, name) && !v.bad["cluster"] {
-		r.problem(v.path("cluster"), v.printed("cluster"), fmt.Sprintf("there is no cluster %q", name), "the clusters are "+strings.Join(clusters, ", "))
+	r.clusterExists(v, "cluster", v.str("cluster"), clusters)
+}
+
+// clusterExists checks a name in a key against the sorted names of the clusters.
+func (r *reader) clusterExists(v *values, key, name string, clusters []string) {
+	if _, found := slices.BinarySearch(clusters, name); found || v.bad[key] {
+		return
 	}
+	remedy := "use the name of a [cluster.NAME] table"
+	if len(clusters) <= maxListed {
+		remedy = "the clusters are " + strings.Join(clusters, ", ")
+	}
+	r.problem(v.path(key), v.printed(key), fmt.Sprintf("there is no cluster %q", name), remedy)
 }

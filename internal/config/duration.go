@@ -2,6 +2,8 @@ package config
 
 import (
 	"fmt"
+	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -43,7 +45,7 @@ func readDuration(v any) (time.Duration, *fault) {
 	s := ""
 	switch v := v.(type) {
 	case string:
-		s = v
+		s = strings.TrimSpace(v)
 	case int64:
 		return 0, noUnit(strconv.FormatInt(v, 10))
 	case float64:
@@ -54,23 +56,57 @@ func readDuration(v any) (time.Duration, *fault) {
 	if _, err := strconv.ParseFloat(s, 64); err == nil {
 		return 0, noUnit(s)
 	}
-	d, err := time.ParseDuration(s)
+	d, ok := parseDuration(s)
 	switch {
-	case err != nil:
-		return 0, &fault{text: "this is not a duration", remedy: `write it like "2s", "500ms" or "1h30m"; the units are ms, s, m and h`}
+	case !ok:
+		return 0, &fault{text: "this is not a duration", remedy: `write it like "2s", "500ms" or "1h30m"; the units are ms, s, m, h and d`}
 	case d < 0:
 		return 0, &fault{text: "a duration cannot be negative"}
 	}
 	return d, nil
 }
 
+var durationTerm = regexp.MustCompile(`^(\d*\.?\d+)[\s\pZ]*([a-z]+)[\s\pZ]*`)
+
+var durationUnits = map[string]time.Duration{
+	"ms": time.Millisecond, "msec": time.Millisecond, "millisecond": time.Millisecond, "milliseconds": time.Millisecond,
+	"s": time.Second, "sec": time.Second, "secs": time.Second, "second": time.Second, "seconds": time.Second,
+	"m": time.Minute, "min": time.Minute, "mins": time.Minute, "minute": time.Minute, "minutes": time.Minute,
+	"h": time.Hour, "hr": time.Hour, "hrs": time.Hour, "hour": time.Hour, "hours": time.Hour,
+	"d": 24 * time.Hour, "day": 24 * time.Hour, "days": 24 * time.Hour,
+}
+
+// parseDuration extends time.ParseDuration with spaces, days, capitals and spelled-out units.
+func parseDuration(s string) (time.Duration, bool) {
+	if d, err := time.ParseDuration(s); err == nil {
+		return d, true
+	}
+	total := 0.0
+	for rest := strings.ToLower(s); rest != ""; {
+		m := durationTerm.FindStringSubmatch(rest)
+		if m == nil {
+			return 0, false
+		}
+		n, err := strconv.ParseFloat(m[1], 64)
+		unit, known := durationUnits[m[2]]
+		if total += n * float64(unit); err != nil || !known || total >= math.MaxInt64 {
+			return 0, false
+		}
+		rest = rest[len(m[0]):]
+	}
+	return time.Duration(math.Round(total)), s != ""
+}
+
 func noUnit(number string) *fault {
+	if number == "0" {
+		return &fault{text: "a duration needs a unit", remedy: `write "0s"`}
+	}
 	if strings.HasPrefix(number, "-") {
 		return &fault{text: "a duration cannot be negative"}
 	}
 	f := &fault{text: "a duration needs a unit", remedy: `write it like "2s"`}
 	if _, err := time.ParseDuration(number + "s"); err == nil {
-		f.remedy = fmt.Sprintf("write %q", number+"s")
+		f.remedy = fmt.Sprintf("write %q for milliseconds or %q for seconds", number+"ms", number+"s")
 	}
 	return f
 }

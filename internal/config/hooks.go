@@ -3,8 +3,6 @@ package config
 import (
 	"fmt"
 	"net/url"
-	"slices"
-	"strings"
 	"time"
 )
 
@@ -59,8 +57,8 @@ func checkURL(s string) (string, *fault) {
 }
 
 func checkEvent(s string) (string, *fault) {
-	if slices.Contains(EventNames, s) {
-		return s, nil
+	if name, ok := choose(EventNames, s); ok {
+		return name, nil
 	}
 	f := &fault{text: fmt.Sprintf("there is no event %q", s), remedy: "see docs/hooks.md"}
 	if near := nearest(EventNames, s); near != "" {
@@ -93,9 +91,7 @@ func (r *reader) hooks(list []*values, clusters []string) []Hook {
 		}
 		names[h.Name] = true
 		for _, c := range h.Clusters {
-			if !slices.Contains(clusters, c) && !v.bad["clusters"] {
-				r.problem(v.path("clusters"), v.printed("clusters"), fmt.Sprintf("there is no cluster %q", c), "the clusters are "+strings.Join(clusters, ", "))
-			}
+			r.clusterExists(v, "clusters", c, clusters)
 		}
 		out = append(out, h)
 	}

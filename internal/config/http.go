@@ -1,12 +1,9 @@
 package config
 
 import (
-	"bufio"
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"io"
 	"strings"
 )
 
@@ -29,9 +26,8 @@ type Token struct {
 // Limits of token files.
 const (
 	minToken      = 20
-	maxTokenFile  = 256 << 10
 	digestPrefix  = "sha256:"
-	tokenRemedy   = "write a line like: operate anna TOKEN"
+	tokenRemedy   = "write a line like: operate deploy TOKEN"
 	tokenGenerate = "make one with openssl rand -hex 32"
 )
 
@@ -68,29 +64,16 @@ func (r *reader) http(v *values) HTTP {
 func (r *reader) tokens(v *values) []Token {
 	const key = "token_file"
 	at, printed, path := v.path(key), v.printed(key), r.resolve(v.str(key))
-	f, err := openRegular(path)
-	if err != nil {
-		r.problem(at, printed, err.Error(), "")
-		return nil
-	}
-	defer func() { _ = f.Close() }()
-	r.rights(at, printed, path, f)
-	text, err := io.ReadAll(io.LimitReader(f, maxTokenFile+1))
-	switch {
-	case err != nil:
-		r.problem(at, printed, "this file cannot be read: "+reason(err), "")
-		return nil
-	case len(text) > maxTokenFile:
-		r.problem(at, printed, fmt.Sprintf("this file has more than %d bytes", maxTokenFile), "is it the right file?")
+	text, f := readSecretFile(path, maxTokenFile)
+	if f != nil {
+		r.problem(at, printed, f.text, f.remedy)
 		return nil
 	}
 	var out []Token
 	names := map[string]bool{}
 	digests := map[[sha256.Size]byte]bool{}
-	lines := bufio.NewScanner(bytes.NewReader(text))
-	lines.Buffer(nil, maxTokenFile+1)
-	for n := 1; lines.Scan(); n++ {
-		line := strings.TrimSpace(lines.Text())
+	for i, line := range strings.Split(text, "\n") {
+		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
@@ -103,7 +86,7 @@ func (r *reader) tokens(v *values) []Token {
 			wrong = &fault{text: "another line has this token already", remedy: tokenGenerate}
 		}
 		if wrong != nil {
-			r.problem(at, printed, fmt.Sprintf("line %d of this file: %s", n, wrong.text), wrong.remedy)
+			r.problem(at, printed, fmt.Sprintf("line %d of this file: %s", i+1, wrong.text), wrong.remedy)
 			continue
 		}
 		names[t.Name], digests[t.Digest] = true, true
@@ -117,17 +100,17 @@ func (r *reader) tokens(v *values) []Token {
 
 func parseToken(line string) (Token, *fault) {
 	words := strings.Fields(line)
-	if len(words) != 3 {
+	if len(words) < 3 || len(words) > 3 && !strings.HasPrefix(words[3], "#") {
 		return Token{}, &fault{text: "it has not three words: role, name and token", remedy: tokenRemedy}
 	}
-	t := Token{Role: words[0], Name: words[1]}
+	t := Token{Role: strings.ToLower(words[0]), Name: words[1]}
 	if t.Role != RoleRead && t.Role != RoleOperate {
 		return t, &fault{text: "the first word is no role", remedy: "the roles are read and operate"}
 	}
 	if _, f := checkName(t.Name); f != nil {
 		return t, &fault{text: "the second word cannot be a name", remedy: f.remedy}
 	}
-	if digest, ok := strings.CutPrefix(words[2], digestPrefix); ok {
+	if digest, ok := strings.CutPrefix(strings.ToLower(words[2]), digestPrefix); ok {
 		raw, err := hex.DecodeString(digest)
 		if err != nil || len(raw) != sha256.Size {
 			return t, &fault{text: "what follows sha256: is not 64 hexadecimal digits", remedy: "printf %s TOKEN | sha256sum"}

@@ -44,7 +44,7 @@ func TestHTTPProblems(t *testing.T) {
 		mode         os.FileMode
 		want         string
 	}{
-		"mode":           {`token_file = "tokens"`, "read a " + goodToken, 0o660, `others than its owner have access to this file: its mode is 0660: chmod 600 tokens`},
+		"mode":           {`token_file = "tokens"`, "read a " + goodToken, 0o660, `other users can access this file: its mode is 0660: chmod 600 tokens`},
 		"missing":        {`token_file = "none"`, "", 0o600, `F:2: http.token_file = "none": this file cannot be read: no such file or directory`},
 		"empty":          {`token_file = "tokens"`, "# nobody\n", 0o600, "this file has no token"},
 		"words":          {`token_file = "tokens"`, "read " + goodToken, 0o600, "line 1 of this file: it has not three words"},

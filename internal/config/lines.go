@@ -1,24 +1,21 @@
 package config
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/BurntSushi/toml"
 )
 
-// maxDepth is how deep in tables and arrays lines are noted. No key of a
-// configuration is deeper than half of it.
-const maxDepth = 12
-
-// scanLines maps the path of every key, table and array element to the line on
-// which it begins. The text must be valid TOML; of other text it makes no sense,
-// but no harm either.
-func scanLines(text string) map[string]int {
+// scanLines maps the path of every key, table and array element to the line on which it
+// begins. It stops at the first limit that the text exceeds. It takes linear time on any
+// text, but the map is meaningful for valid TOML only.
+func scanLines(text string) (lines map[string]int, exceeded *Problem) {
 	text = strings.TrimPrefix(text, "\ufeff")
 	s := &scanner{text: text, line: 1, lines: map[string]int{}, arrays: map[string]int{}}
 	s.document()
-	return s.lines
+	return s.lines, s.exceeded
 }
 
 type scanner struct {
@@ -27,7 +24,8 @@ type scanner struct {
 	line  int
 	lines map[string]int
 	// arrays counts the elements of each array of tables made of [[headers]].
-	arrays map[string]int
+	arrays   map[string]int
+	exceeded *Problem
 }
 
 // place is where in the document a value belongs.
@@ -103,10 +101,23 @@ func (s *scanner) blank() {
 	}
 }
 
-// note keeps the first line of a place.
+// note keeps the first line of a place, and checks the limits.
 func (s *scanner) note(p place, line int) {
-	if _, ok := s.lines[p.path]; !ok && p.depth <= maxDepth {
+	switch {
+	case p.depth > maxDepth:
+		s.stop(line, "tables and arrays are nested more than %d levels deep", maxDepth)
+	case len(p.path) > maxKeyPath:
+		s.stop(line, "the full name of this key has more than %d bytes", maxKeyPath)
+	case len(s.lines) >= maxEntries:
+		s.stop(line, "the file has more than %d keys and array elements", maxEntries)
+	case s.lines[p.path] == 0:
 		s.lines[p.path] = line
+	}
+}
+
+func (s *scanner) stop(line int, format string, limit int) {
+	if s.at = len(s.text); s.exceeded == nil {
+		s.exceeded = &Problem{Line: line, Text: fmt.Sprintf(format, limit), Remedy: "check that this is the right file; see docs/limits.md"}
 	}
 }
 
@@ -162,7 +173,11 @@ func (s *scanner) header() place {
 // pair reads key = value.
 func (s *scanner) pair(p place) {
 	line := s.line
-	for _, k := range s.key() {
+	keys := s.key()
+	if len(keys) == 0 {
+		return
+	}
+	for _, k := range keys {
 		if p.depth > maxDepth {
 			break
 		}
@@ -194,7 +209,7 @@ func (s *scanner) key() []string {
 			return keys
 		}
 		s.blank()
-		if !s.accept('.') {
+		if len(keys) > maxDepth || !s.accept('.') {
 			return keys
 		}
 	}
@@ -211,15 +226,11 @@ func (s *scanner) value(p place) {
 			if !s.more() || s.accept(']') {
 				return
 			}
-			before, e := s.at, p
-			if p.depth <= maxDepth {
-				e = p.index(i)
-				s.note(e, s.line)
-			}
+			e := p.index(i)
+			s.note(e, s.line)
 			s.value(e)
-			s.blank()
-			if s.accept(','); s.at == before {
-				s.next()
+			if !s.separator(']') {
+				return
 			}
 		}
 	case '{':
@@ -229,11 +240,9 @@ func (s *scanner) value(p place) {
 			if !s.more() || s.accept('}') {
 				return
 			}
-			before := s.at
 			s.pair(p)
-			s.blank()
-			if s.accept(','); s.at == before {
-				s.next()
+			if !s.separator('}') {
+				return
 			}
 		}
 	default:
@@ -241,6 +250,13 @@ func (s *scanner) value(p place) {
 			s.next()
 		}
 	}
+}
+
+// separator moves past the comma after an element. It returns false if neither a comma nor the
+// closing bracket follows, so that a missing bracket is not mistaken for deep nesting.
+func (s *scanner) separator(closing byte) bool {
+	s.blank()
+	return s.accept(',') || s.peek() == closing
 }
 
 // quoted moves past a string of any of the four kinds and returns it with its
@@ -253,6 +269,9 @@ func (s *scanner) quoted() string {
 	}
 	s.at += len(end)
 	for s.more() && !strings.HasPrefix(s.text[s.at:], end) {
+		if len(end) == 1 && s.peek() == '\n' { // a missing quote must not turn later text into keys
+			return s.text[start:s.at]
+		}
 		if q == '"' && s.accept('\\') && !s.more() {
 			break
 		}

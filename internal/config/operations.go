@@ -3,17 +3,14 @@ package config
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
-	"unicode/utf8"
-)
 
-// maxStatements is the size in bytes above which a file of statements is refused.
-const maxStatements = 1 << 16
+	"github.com/lockstep-ha/lockstep/internal/sqlscript"
+	"github.com/lockstep-ha/lockstep/internal/textfile"
+)
 
 // operations reads what the monitor may change, and checks it against the rest of
 // the cluster.
@@ -66,8 +63,8 @@ var SettingNames = []string{
 }
 
 func checkSetting(s string) (string, *fault) {
-	if slices.Contains(SettingNames, s) {
-		return s, nil
+	if name, ok := choose(SettingNames, s); ok {
+		return name, nil
 	}
 	f := &fault{text: "this setting is not compared", remedy: "write one of " + strings.Join(SettingNames, ", ")}
 	if near := nearest(SettingNames, s); near != "" {
@@ -149,7 +146,7 @@ func (r *reader) operationUse(v *values, c Cluster, o Operations) {
 	}
 }
 
-// statements reads the statements of a file, one a line; nil if none is given.
+// statements reads the statements of a file; nil if none is given.
 func (r *reader) statements(v *values, name string) []string {
 	path := r.resolve(v.str(name))
 	if path == "" {
@@ -159,66 +156,21 @@ func (r *reader) statements(v *values, name string) []string {
 		r.problem(v.path(name), v.printed(name), text, remedy)
 		return nil
 	}
-	f, err := openRegular(path)
+	text, _, err := textfile.Read(path, maxStatements)
+	if err == nil {
+		err = textfile.CheckUTF8(text)
+	}
+	if err != nil {
+		return refuse(unreadable(err).text, "")
+	}
+	out, err := sqlscript.Split(text)
 	if err != nil {
 		return refuse(err.Error(), "")
 	}
-	defer func() { _ = f.Close() }()
-	text, err := io.ReadAll(io.LimitReader(f, maxStatements+1))
-	switch {
-	case err != nil:
-		return refuse("this file cannot be read: "+reason(err), "")
-	case len(text) > maxStatements:
-		return refuse(fmt.Sprintf("this file has more than %d bytes", maxStatements), "is it the right file?")
-	case !utf8.Valid(text):
-		return refuse("this file is not text in UTF-8", "is it the right file?")
-	}
-	var out []string
-	for i, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
-		line = strings.TrimSpace(line)
-		if strings.HasPrefix(line, "#") || strings.HasPrefix(line, "--") {
-			continue
-		}
-		if line = strings.TrimRight(line, "; \t"); line == "" {
-			continue
-		}
-		if what := unfinished(line); what != "" {
-			return refuse(fmt.Sprintf("line %d of this file %s", i+1, what), "write each statement on one line, and comments on lines of their own")
-		}
-		out = append(out, line)
-	}
 	if len(out) == 0 {
-		return refuse("this file holds no statement", "write one statement a line, or leave "+name+" out")
+		return refuse("this file contains no statement", "add one, or remove "+name)
 	}
 	return out
-}
-
-// unfinished says why a line would swallow the statement after it when they are
-// sent together: it ends in a comment or in a string.
-func unfinished(line string) string {
-	for i := 0; i < len(line); i++ {
-		rest := line[i:]
-		switch c := line[i]; {
-		case c == '#', rest == "--", strings.HasPrefix(rest, "-- "), strings.HasPrefix(rest, "--\t"):
-			return "ends in a comment"
-		case strings.HasPrefix(rest, "/*"):
-			n := strings.Index(rest[2:], "*/")
-			if n < 0 {
-				return "has a comment without end"
-			}
-			i += n + 3
-		case c == '\'' || c == '"' || c == '`':
-			for i++; i < len(line) && line[i] != c; i++ {
-				if line[i] == '\\' && c != '`' {
-					i++
-				}
-			}
-			if i >= len(line) {
-				return "has a quote without end"
-			}
-		}
-	}
-	return ""
 }
 
 // command reads a program and its arguments; nil if none is given.

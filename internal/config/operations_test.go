@@ -28,10 +28,7 @@ func operationFiles(t *testing.T) string {
 		"none.sql":  {"# nothing\n\n;\n", 0o600},
 		"big.sql":   {strings.Repeat("DO 1\n", maxStatements/5+1), 0o600},
 		"bin.sql":   {"DO 1\xff\n", 0o600},
-		"rem.sql":   {"DO 1\nSET PASSWORD = 'hunter2' -- so\n", 0o600},
-		"hash.sql":  {"DO 1 # so", 0o600},
-		"dash.sql":  {"DO 1; --", 0o600},
-		"long.sql":  {"DO 'a\nb'", 0o600},
+		"long.sql":  {"UPDATE t SET a='hunter2'\nWHERE b", 0o600},
 		"open.sql":  {"DO 1 /* a", 0o600},
 		"fence":     {"#!/bin/sh\n", 0o700},
 		"not-fence": {"#!/bin/sh\n", 0o600},
@@ -145,7 +142,7 @@ func TestOperationProblems(t *testing.T) {
 		"empty variable":             {[]string{repl, `replication_password_env = "EMPTY"`}, []string{`F:6: cluster.main.replication_password_env = "EMPTY": this environment variable is empty: write replication_password = "" instead if the account has no password`}},
 		"no variable":                {[]string{repl, `replication_password_env = "hunter-2"`}, []string{`F:6: cluster.main.replication_password_env = *****: this is not the name of an environment variable`}},
 		"no file":                    {[]string{repl, `replication_password_file = "none"`}, []string{`F:6: cluster.main.replication_password_file = "none": this file cannot be read: no such file or directory`}},
-		"file for all":               {[]string{repl, `replication_password_file = "open"`}, []string{`F:6: cluster.main.replication_password_file = "open": others than its owner have access to this file: its mode is 0644: chmod 600 D/open`}},
+		"file for all":               {[]string{repl, `replication_password_file = "open"`}, []string{`F:6: cluster.main.replication_password_file = "open": other users can access this file: its mode is 0644: chmod 600 D/open`}},
 		"empty file":                 {[]string{repl, `replication_password_file = "empty"`}, []string{`F:6: cluster.main.replication_password_file = "empty": this file is empty: write replication_password = "" instead if the account has no password`}},
 		"user of type":               {[]string{`replication_user = 1`, `replication_password = "x"`, `auto_failover = true`}, []string{`F:5: cluster.main.replication_user = 1: a string is expected, not a whole number`}},
 		"automatic without user": {[]string{`auto_failover = true`, `auto_rejoin = true`}, []string{
@@ -171,7 +168,7 @@ func TestOperationProblems(t *testing.T) {
 			`F:5: cluster.main.dead_primary_delay = "5m1s": out of range: between "0s" and "5m"`,
 			`F:6: cluster.main.failover_timeout = "999ms": out of range: at least "1s"`,
 			`F:7: cluster.main.switchover_timeout = "0s": out of range: at least "1s"`,
-			`F:8: cluster.main.failover_block = 3600: a duration needs a unit: write "3600s"`,
+			`F:8: cluster.main.failover_block = 3600: a duration needs a unit: write "3600ms" for milliseconds or "3600s" for seconds`,
 		}},
 		"negative durations": {[]string{`dead_primary_delay = "-1s"`, `failover_block = "-1s"`}, []string{
 			`F:5: cluster.main.dead_primary_delay = "-1s": a duration cannot be negative`,
@@ -180,26 +177,19 @@ func TestOperationProblems(t *testing.T) {
 		"relay log": {[]string{`relay_log = ""`}, []string{`F:5: cluster.main.relay_log = "": not one of the values of this key: the values are wait, abort, proceed`}},
 		"no files": {[]string{`promotion_sql_file = "none"`, `demotion_sql_file = "."`}, []string{
 			`F:5: cluster.main.promotion_sql_file = "none": this file cannot be read: no such file or directory`,
-			`F:6: cluster.main.demotion_sql_file = ".": this is not a regular file`,
+			`F:6: cluster.main.demotion_sql_file = ".": this file cannot be read: not a regular file`,
 		}},
 		"files without statement": {[]string{`promotion_sql_file = "empty"`, `demotion_sql_file = "none.sql"`}, []string{
-			`F:5: cluster.main.promotion_sql_file = "empty": this file holds no statement: write one statement a line, or leave promotion_sql_file out`,
-			`F:6: cluster.main.demotion_sql_file = "none.sql": this file holds no statement: write one statement a line, or leave demotion_sql_file out`,
+			`F:5: cluster.main.promotion_sql_file = "empty": this file contains no statement: add one, or remove promotion_sql_file`,
+			`F:6: cluster.main.demotion_sql_file = "none.sql": this file contains no statement: add one, or remove demotion_sql_file`,
 		}},
 		"other files": {[]string{`promotion_sql_file = "big.sql"`, `demotion_sql_file = "bin.sql"`}, []string{
-			`F:5: cluster.main.promotion_sql_file = "big.sql": this file has more than 65536 bytes: is it the right file?`,
-			`F:6: cluster.main.demotion_sql_file = "bin.sql": this file is not text in UTF-8: is it the right file?`,
+			`F:5: cluster.main.promotion_sql_file = "big.sql": this file cannot be read: it has more than 65536 bytes`,
+			`F:6: cluster.main.demotion_sql_file = "bin.sql": this file cannot be read: line 1 is not valid UTF-8: save the file as UTF-8`,
 		}},
-		"comments at the end": {[]string{`promotion_sql_file = "rem.sql"`, `demotion_sql_file = "hash.sql"`}, []string{
-			`F:5: cluster.main.promotion_sql_file = "rem.sql": line 2 of this file ends in a comment: write each statement on one line, and comments on lines of their own`,
-			`F:6: cluster.main.demotion_sql_file = "hash.sql": line 1 of this file ends in a comment: write each statement on one line, and comments on lines of their own`,
-		}},
-		"statement of two lines": {[]string{`promotion_sql_file = "long.sql"`, `demotion_sql_file = "open.sql"`}, []string{
-			`F:5: cluster.main.promotion_sql_file = "long.sql": line 1 of this file has a quote without end: write each statement on one line, and comments on lines of their own`,
-			`F:6: cluster.main.demotion_sql_file = "open.sql": line 1 of this file has a comment without end: write each statement on one line, and comments on lines of their own`,
-		}},
-		"bare comment at the end": {[]string{`demotion_sql_file = "dash.sql"`}, []string{
-			`F:5: cluster.main.demotion_sql_file = "dash.sql": line 1 of this file ends in a comment: write each statement on one line, and comments on lines of their own`,
+		"ambiguous and malformed statements": {[]string{`promotion_sql_file = "long.sql"`, `demotion_sql_file = "open.sql"`}, []string{
+			`F:5: cluster.main.promotion_sql_file = "long.sql": line 2 continues the statement of line 1, which has no terminator: end a statement that spans lines with a semicolon`,
+			`F:6: cluster.main.demotion_sql_file = "open.sql": line 1: unterminated comment: close it with */`,
 		}},
 		"rebuild without an account": {[]string{`rebuild_command = ["/bin/sh", "hunter2"]`}, []string{`F:5: cluster.main.rebuild_command = ["/bin/sh", …]: no account is given with which a rebuilt server would log in to the primary: set replication_user and its password`}},
 		"clone without an account":   {[]string{`rebuild_user = "x"`, `rebuild_password = "hunter4"`}, []string{`F:5: cluster.main.rebuild_user = "x": no account is given with which a rebuilt server would log in to the primary: set replication_user and its password`}},

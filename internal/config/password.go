@@ -3,15 +3,11 @@ package config
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
+	"regexp"
 	"strconv"
 	"strings"
 )
-
-// maxPassword is the size in bytes above which a file holds no password.
-const maxPassword = 4096
 
 // givenPasswords are the keys, out of name and its two variants, that a table has.
 func givenPasswords(v *values, name string) []string {
@@ -51,12 +47,16 @@ func (r *reader) password(v *values, name string, required bool) Secret {
 		} else if s == "" {
 			r.problem(at, shownEnv(variable), "this environment variable is empty", noPassword(name)+" instead if the account has no password")
 		}
+		r.whiteSpace(at, shownEnv(variable), Secret(s))
 		return Secret(s)
 	}
 	raw, _ := v.raw[name].(string)
 	if raw != "" && !strings.Contains(raw, "${") && r.mode&0o007 != 0 {
 		r.warn(v.path(name), mask, fmt.Sprintf("every user of this host may read the password: the mode of the file is %04o", r.mode.Perm()),
 			"chmod o= "+r.path+", or use "+name+"_file")
+	}
+	if strings.Contains(raw, "$$") {
+		r.warn(v.path(name), mask, "$$ is read as one $", "for two dollar signs write $$$$, or use "+name+"_file, which is read literally")
 	}
 	s, _ := v.value[name].(Secret)
 	return s
@@ -67,55 +67,48 @@ func noPassword(name string) string { return "write " + name + ` = ""` }
 
 func (r *reader) passwordFile(v *values, name string) Secret {
 	key := name + "_file"
-	at, printed, path := v.path(key), v.printed(key), r.resolve(v.str(key))
-	f, err := openRegular(path)
-	if err != nil {
-		r.problem(at, printed, err.Error(), "")
-		return ""
+	s, f := readPassword(r.resolve(v.str(key)), noPassword(name)+" instead if the account has no password")
+	if f != nil {
+		r.problem(v.path(key), v.printed(key), f.text, f.remedy)
 	}
-	defer func() { _ = f.Close() }()
-	r.rights(at, printed, path, f)
-	text, err := io.ReadAll(io.LimitReader(f, maxPassword+1))
-	s := strings.TrimSuffix(strings.TrimSuffix(string(text), "\n"), "\r")
-	switch {
-	case err != nil:
-		r.problem(at, printed, "this file cannot be read: "+reason(err), "")
-	case len(text) > maxPassword:
-		r.problem(at, printed, fmt.Sprintf("this file has more than %d bytes", maxPassword), "put nothing but the password in it")
-	case s == "":
-		r.problem(at, printed, "this file is empty", noPassword(name)+" instead if the account has no password")
-	}
-	return Secret(s)
+	r.whiteSpace(v.path(key), v.printed(key), s)
+	return s
 }
 
-// rights reports what is wrong with the rights to a file with a secret.
-func (r *reader) rights(at, printed, path string, f *os.File) {
-	info, err := f.Stat()
-	if err != nil {
-		r.problem(at, printed, "this file cannot be read: "+reason(err), "")
-		return
-	}
-	if text, remedy := SecretFile(path, info); text != "" {
-		r.problem(at, printed, text, remedy)
+// whiteSpace warns of white space that is probably not meant to be part of a secret.
+func (r *reader) whiteSpace(at, printed string, secret Secret) {
+	switch s := secret.Reveal(); {
+	case strings.ContainsAny(s, "\r\n"):
+		r.warn(at, printed, "the secret contains a line break, which counts as part of it", "store nothing but the secret (printf %s, not echo)")
+	case strings.TrimSpace(s) != s:
+		r.warn(at, printed, "the secret starts or ends with white space, which counts as part of it", "remove it if the login fails")
 	}
 }
 
-// openRegular opens a file that is neither a directory nor a device nor a pipe, on
-// which opening or reading might hang. The error names neither file nor operation.
-func openRegular(path string) (*os.File, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, errors.New("this file cannot be read: " + reason(err))
+// ReadPassword reads a file that holds one password or token, by the rules of password_file.
+func ReadPassword(path string) (Secret, error) {
+	s, f := readPassword(path, "")
+	if f != nil {
+		return "", fmt.Errorf("%s: %w", path, f)
 	}
-	if !info.Mode().IsRegular() {
-		return nil, errors.New("this is not a regular file")
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, errors.New("this file cannot be read: " + reason(err))
-	}
-	return f, nil
+	return s, nil
 }
+
+// blankLines matches the blank lines around a password, but not spaces on the password's own line.
+var blankLines = regexp.MustCompile(`\A\s*\n|[\r\n]\s*\z`)
+
+func readPassword(path, remedyIfEmpty string) (Secret, *fault) {
+	text, f := readSecretFile(path, maxPassword)
+	if f != nil {
+		return "", f
+	}
+	if text = blankLines.ReplaceAllString(text, ""); text == "" {
+		return "", &fault{"this file is empty", remedyIfEmpty}
+	}
+	return Secret(text), nil
+}
+
+func unreadable(err error) *fault { return &fault{text: "this file cannot be read: " + reason(err)} }
 
 // reason strips the operation and the path off an error.
 func reason(err error) string {

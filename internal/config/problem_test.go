@@ -68,11 +68,11 @@ func TestProblems(t *testing.T) {
 			`F:1: cluster.main: the cluster has no server: write a table [[cluster.main.server]]`,
 		}},
 		"syntax":               {"a = 1\nb = \n", []string{`F:2: this is not valid TOML: expected value but found '\n' instead`}},
-		"syntax of a password": {"[cluster.main]\npassword = 12__34\n", []string{`F:2: cluster.main.password: this is not valid TOML: look at this line and at the one above`}},
-		"bare number":          {in(`interval = 2`), []string{`F:5: cluster.main.interval = 2: a duration needs a unit: write "2s"`}},
-		"bare fraction":        {in(`interval = 2.5`), []string{`F:5: cluster.main.interval = 2.5: a duration needs a unit: write "2.5s"`}},
-		"number as string":     {in(`interval = "2"`), []string{`F:5: cluster.main.interval = "2": a duration needs a unit: write "2s"`}},
-		"duration with space":  {in(`interval = "2 s"`), []string{`F:5: cluster.main.interval = "2 s": this is not a duration: write it like "2s", "500ms" or "1h30m"; the units are ms, s, m and h`}},
+		"syntax of a password": {"[cluster.main]\npassword = 12__34\n", []string{`F:2: cluster.main.password: this is not valid TOML: put text and durations in quotes, and write booleans as true or false`}},
+		"bare number":          {in(`interval = 2`), []string{`F:5: cluster.main.interval = 2: a duration needs a unit: write "2ms" for milliseconds or "2s" for seconds`}},
+		"bare fraction":        {in(`interval = 2.5`), []string{`F:5: cluster.main.interval = 2.5: a duration needs a unit: write "2.5ms" for milliseconds or "2.5s" for seconds`}},
+		"number as string":     {in(`interval = "2"`), []string{`F:5: cluster.main.interval = "2": a duration needs a unit: write "2ms" for milliseconds or "2s" for seconds`}},
+		"decimal comma":        {in(`interval = "2,5 s"`), []string{`F:5: cluster.main.interval = "2,5 s": this is not a duration: write it like "2s", "500ms" or "1h30m"; the units are ms, s, m, h and d`}},
 		"duration of type":     {in(`interval = true`), []string{`F:5: cluster.main.interval = true: a duration is expected, not true or false: write it like "2s" or "500ms"`}},
 		"negative durations": {in(`interval = "-2s"`, `timeout = -1`), []string{
 			`F:5: cluster.main.interval = "-2s": a duration cannot be negative`,
@@ -86,11 +86,11 @@ func TestProblems(t *testing.T) {
 		}},
 		"unknown keys": {in(`intervall = "2s"`, `Timeout = "3s"`, `zzzzzzzzzz = 1`, `listen = ""`) + "nam = \"x\"\ncolour = \"hunter2\"\n", []string{
 			`F:5: cluster.main.intervall: unknown key: did you mean "interval"?`,
-			`F:6: cluster.main.Timeout: unknown key: keys are in lower case: write "timeout"`,
-			`F:7: cluster.main.zzzzzzzzzz: unknown key: the keys here are flavor, user, password, password_file, password_env, interval, timeout, failcount, allow_unsafe_failcount, wait_timeout_floor, lag_limit, quorum, server_lock, primary_lock, trusted_lock_users, passive, monitor_name, tls, tls_ca, tls_cert, tls_key, tls_server_name, write_listen, read_listen, allow_remote, monitor_site, hold_timeout, max_client_connections, proxy_protocol, replication_user, replication_password, replication_password_file, replication_password_env, replication_tls, auto_failover, auto_rejoin, enforce_read_only, enforce_writable, dead_primary_delay, trust_evidence, relay_log, failover_timeout, switchover_timeout, failover_block, max_loss, move_events, move_semi_sync, promotion_sql_file, demotion_sql_file, fence_command, rebuild_command, rebuild_user, rebuild_password, rebuild_password_file, rebuild_password_env, rebuild_timeout, fence_on_lost_majority, state_schema, keep_connections, min_free_disk, drain_on_low_disk, switchover_on_low_disk, may_differ, write_probe, server`,
+			`F:6: cluster.main.Timeout: unknown key: keys are in lower case, with underscores: write "timeout"`,
+			`F:7: cluster.main.zzzzzzzzzz: unknown key: lockstepd reference lists all keys`,
 			`F:8: cluster.main.listen: unknown key: "listen" belongs in [http]`,
 			`F:18: cluster.main.server[2].nam: unknown key: did you mean "name"?`,
-			`F:19: cluster.main.server[2].colour: unknown key: the keys here are name, address, private_address, votes, promotion, maintenance, drain, site, user, password, password_file, password_env, tls`,
+			`F:19: cluster.main.server[2].colour: unknown key: lockstepd reference lists all keys`,
 		}},
 		"unknown tables": {valid + "[htttp]\n[[server]]\n", []string{
 			`F:14: htttp: unknown key: did you mean "http"?`,
@@ -131,8 +131,8 @@ func TestProblems(t *testing.T) {
 		"empty variable":        {withPassword(`password_env = "EMPTY"`), []string{`F:4: cluster.main.password_env = "EMPTY": this environment variable is empty: write password = "" instead if the account has no password`}},
 		"no variable":           {withPassword(`password_env = "hunter-2"`), []string{`F:4: cluster.main.password_env = *****: this is not the name of an environment variable`}},
 		"no file":               {withPassword(`password_file = "none"`), []string{`F:4: cluster.main.password_file = "none": this file cannot be read: no such file or directory`}},
-		"directory":             {withPassword(`password_file = "."`), []string{`F:4: cluster.main.password_file = ".": this is not a regular file`}},
-		"file for all":          {withPassword(`password_file = "open"`), []string{`F:4: cluster.main.password_file = "open": others than its owner have access to this file: its mode is 0644: chmod 600 D/open`}},
+		"directory":             {withPassword(`password_file = "."`), []string{`F:4: cluster.main.password_file = ".": this file cannot be read: not a regular file: name a file in this directory; Kubernetes mounts one file per key of a Secret`}},
+		"file for all":          {withPassword(`password_file = "open"`), []string{`F:4: cluster.main.password_file = "open": other users can access this file: its mode is 0644: chmod 600 D/open`}},
 		"empty file of secrets": {withPassword(`password_file = "empty"`), []string{`F:4: cluster.main.password_file = "empty": this file is empty: write password = "" instead if the account has no password`}},
 		"variables": {in(`monitor_name = "${NONE}"`, `server_lock = "a${"`), []string{
 			`F:5: cluster.main.monitor_name = "${NONE}": the environment variable NONE is not set: set it, or write $${ for the characters themselves`,
@@ -145,8 +145,8 @@ func TestProblems(t *testing.T) {
 		"same lock names": {in(`server_lock = "MaxScale_MariaDBMonitor_Master"`), []string{
 			`F:5: cluster.main.server_lock = "MaxScale_MariaDBMonitor_Master": server_lock and primary_lock are the same name to a server, which disregards case: give them two names`,
 		}},
-		"tls": {in(`tls = "verify_ca"`, `tls_ca = "none"`, `tls_cert = "pem"`), []string{
-			`F:5: cluster.main.tls = "verify_ca": not one of the values of this key: the values are disabled, preferred, required, verify-ca, verify-identity`,
+		"tls": {in(`tls = "verify"`, `tls_ca = "none"`, `tls_cert = "pem"`), []string{
+			`F:5: cluster.main.tls = "verify": not one of the values of this key: the values are disabled, preferred, required, verify-ca, verify-identity`,
 			`F:6: cluster.main.tls_ca = "none": this file cannot be read: no such file or directory`,
 			`F:7: cluster.main.tls_cert = "pem": a certificate is of no use without its key: set tls_key too`,
 		}},
@@ -229,7 +229,6 @@ func FuzzParse(f *testing.F) {
 		f.Add(string(text))
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		scanLines(text)
 		c, err := Parse(filepath.Join(t.TempDir(), "f.toml"), []byte(text), environment("X", "x"))
 		if (c == nil) == (err == nil) {
 			t.Fatalf("either a result or an error: %v, %v", c, err)

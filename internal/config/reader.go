@@ -61,7 +61,13 @@ func (r *reader) lineOf(path string) int {
 	return 0
 }
 
+// full reports whether there are too many problems to read on.
+func (r *reader) full() bool { return len(r.problems) >= maxProblems }
+
 func (r *reader) problem(path, value, text, remedy string) {
+	if r.full() {
+		return
+	}
 	r.problems = append(r.problems, Problem{File: r.path, Line: r.lineOf(path), Key: path, Value: value, Text: text, Remedy: remedy})
 }
 
@@ -76,7 +82,7 @@ func (r *reader) table(at string, keys []key, raw map[string]any) *values {
 		r.key(v, &keys[i])
 	}
 	for _, name := range slices.Sorted(maps.Keys(raw)) {
-		if find(keys, name) == nil {
+		if find(keys, name) == nil && !r.full() {
 			text, remedy := unknown(keys, name)
 			r.problem(childPath(at, name), "", text, remedy)
 		}
@@ -113,7 +119,9 @@ func (r *reader) key(v *values, k *key) {
 		r.problem(path, "", "this key is required", "")
 		v.bad[k.name] = true
 	}
-	v.value[k.name] = k.def
+	if k.def != nil {
+		v.value[k.name] = k.def
+	}
 }
 
 // below reads the tables under a key.
@@ -123,6 +131,14 @@ func (r *reader) below(v *values, k *key, raw any, given bool) []*values {
 		r.problem(path, printFor(k, raw), want+" is expected, not "+typeName(raw), "")
 		v.bad[k.name] = true
 		return nil
+	}
+	tooMany := func(n int) bool {
+		if k.limit == 0 || n <= k.limit {
+			return false
+		}
+		r.problem(path, "", fmt.Sprintf("%d %ss exceed the limit of %d", n, k.name, k.limit), "see docs/limits.md")
+		v.bad[k.name] = true
+		return true
 	}
 	switch k.kind {
 	case kindTable:
@@ -136,6 +152,9 @@ func (r *reader) below(v *values, k *key, raw any, given bool) []*values {
 		m, ok := raw.(map[string]any)
 		if given && !ok {
 			return wrong("a table [" + k.name + ".NAME]")
+		}
+		if tooMany(len(m)) {
+			return nil
 		}
 		var out []*values
 		for _, name := range slices.Sorted(maps.Keys(m)) {
@@ -177,8 +196,14 @@ func (r *reader) below(v *values, k *key, raw any, given bool) []*values {
 				return wrong("a list of tables [[" + path + "]]")
 			}
 		}
+		if tooMany(len(list)) {
+			return nil
+		}
 		var out []*values
 		for i, m := range list {
+			if r.full() {
+				break
+			}
 			out = append(out, r.table(indexPath(path, i), k.keys, m))
 		}
 		return out
@@ -263,7 +288,10 @@ func (r *reader) text(k *key, raw any) (string, *fault) {
 		return "", f
 	}
 	switch {
-	case k.kind == kindEnum && !slices.Contains(k.choices, s):
+	case k.kind == kindEnum:
+		if choice, ok := choose(k.choices, s); ok {
+			return choice, nil
+		}
 		return "", &fault{text: "not one of the values of this key", remedy: "the values are " + strings.Join(k.choices, ", ")}
 	case k.check == nil, s == "" && !k.required && k.def == nil && k.kind != kindStrings:
 		return s, nil

@@ -96,7 +96,7 @@ func Markdown() string {
 	section(&b, "[[proxysql]]", find(schema, "proxysql").doc, proxysqlKeys)
 	section(&b, "[tracing]", find(schema, "tracing").doc, tracingKeys)
 	section(&b, "[cluster.NAME]", find(schema, "cluster").doc, clusterKeys)
-	section(&b, "[[cluster.NAME.server]]", find(clusterKeys, "server").doc, serverKeys)
+	section(&b, "[[cluster.NAME.server]]", find(clusterKeys, "server").doc, find(clusterKeys, "server").keys)
 	return b.String()
 }
 

@@ -48,6 +48,8 @@ type key struct {
 	hide bool
 	// keys are those of a table.
 	keys []key
+	// limit is the maximum number of tables, or 0 for none.
+	limit int
 }
 
 var logLevels = []string{"trace", "debug", "info", "warn", "error"}
@@ -73,7 +75,7 @@ var schema = []key{
 	{name: "haproxy", kind: kindList, doc: "A server of a HAProxy of this site that is kept leading to the primary: see docs/discovery.md.", keys: haproxyKeys},
 	{name: "proxysql", kind: kindList, doc: "A hostgroup of a ProxySQL of this site that is kept holding the primary: see docs/discovery.md.", keys: proxysqlKeys},
 	{name: "tracing", kind: kindTable, doc: "Where a trace of each operation is sent: see docs/tracing.md.", keys: tracingKeys},
-	{name: "cluster", kind: kindNamed, doc: "A replication cluster. One or more, each with a name of its own.", keys: clusterKeys},
+	{name: "cluster", kind: kindNamed, doc: "A replication cluster. One or more, each with a name of its own.", keys: clusterKeys, limit: maxClusters},
 }
 
 var httpKeys = []key{
@@ -96,8 +98,8 @@ var agentKeys = []key{
 		doc: "Let listen be an address that other hosts reach. They learn which servers may be used, and can change nothing."},
 }
 
-var clusterKeys = slices.Concat(monitorKeys, portKeys, operationKeys, []key{
-	{name: "server", kind: kindList, doc: "A server of the cluster. One or more.", keys: serverKeys},
+var clusterKeys = slices.Concat(monitorKeys, portKeys, operationKeys, replicationTLSKeys, []key{
+	{name: "server", kind: kindList, doc: "A server of the cluster. One or more.", keys: slices.Concat(serverKeys, replicationTLSKeys), limit: maxServers},
 })
 
 var monitorKeys = []key{

@@ -67,9 +67,8 @@ func TestSecretFileOfRoot(t *testing.T) {
 	// wrong is what is said of both files.
 	wrong := func(mode, owner, group, newGroup int) string {
 		say := func(line int, key, name string) string {
-			file := filepath.Join(secrets, name)
-			return fmt.Sprintf("%s:%d: %s = \"secrets/%s\": others than its owner have access to this file: its mode is %04o, its owner user %d, its group %d: "+
-				"chown 0:%d %s; chmod 640 %[9]s (of a Secret in Kubernetes: fsGroup: %[8]d, defaultMode: 0440)", path, line, key, name, mode, owner, group, newGroup, file)
+			return fmt.Sprintf("%s:%d: %s = \"secrets/%s\": other users can access this file: its mode is %04o, its owner user %d, its group %d: "+
+				"in Kubernetes set defaultMode: 0440 on the Secret's volume and fsGroup: %d in the pod's securityContext", path, line, key, name, mode, owner, group, newGroup)
 		}
 		return "refused: " + say(2, "http.token_file", "tokens") + "\n" + say(6, "cluster.main.password_file", "password")
 	}
@@ -87,10 +86,10 @@ func TestSecretFileOfRoot(t *testing.T) {
 		"group may write":       {0, group, 0o460, syscall.Credential{Uid: user, Gid: group}, wrong(0o460, 0, group, group)},
 		"group may execute":     {0, group, 0o450, syscall.Credential{Uid: user, Gid: group}, wrong(0o450, 0, group, group)},
 		"another's":             {1, group, 0o440, syscall.Credential{Uid: user, Gid: group}, wrong(0o440, 1, group, group)},
-		"own file, for a group": {user, group, 0o440, syscall.Credential{Uid: user, Gid: group}, "its mode is 0440: chmod 600 " + secrets},
+		"own file, for a group": {user, group, 0o440, syscall.Credential{Uid: user, Gid: group}, wrong(0o440, user, group, group)},
 		"as root, for a group":  {0, other, 0o640, syscall.Credential{}, accepted}, // as a check of the configuration by root
-		"as root, for all":      {0, other, 0o644, syscall.Credential{}, "its mode is 0644: chmod 600 " + secrets},
-		"may not be read":       {0, other, 0o440, syscall.Credential{Uid: user, Gid: group}, "this file cannot be read: permission denied"},
+		"as root, for all":      {0, other, 0o644, syscall.Credential{}, wrong(0o644, 0, other, 0)},
+		"may not be read":       {0, other, 0o440, syscall.Credential{Uid: user, Gid: group}, "this file cannot be read: permission denied: in Kubernetes set defaultMode: 0440"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, file := range []string{"password", "tokens"} {
@@ -109,6 +108,6 @@ func TestSecretFileOfRoot(t *testing.T) {
 
 func TestRights(t *testing.T) {
 	text, remedy := rights{mode: 0o440}.problem("f", process{user: 5, groups: []int{0}})
-	require.Equal(t, "others than its owner have access to this file: its mode is 0440", text, "who owns it is not known")
+	require.Equal(t, "other users can access this file: its mode is 0440", text, "who owns it is not known")
 	require.Equal(t, "chmod 600 f", remedy)
 }

@@ -5,6 +5,9 @@ import (
 	"strings"
 )
 
+// maxListed is the number of names up to which a message lists them all.
+const maxListed = 16
+
 // unknown says what is wrong with a key that is not in a table, and which one may
 // have been meant.
 func unknown(keys []key, name string) (text, remedy string) {
@@ -13,14 +16,20 @@ func unknown(keys []key, name string) (text, remedy string) {
 		names[i] = k.name
 	}
 	text = "unknown key"
-	if find(keys, strings.ToLower(name)) != nil {
-		return text, fmt.Sprintf("keys are in lower case: write %q", strings.ToLower(name))
+	if exact, ok := choose(names, name); ok {
+		return text, fmt.Sprintf("keys are in lower case, with underscores: write %q", exact)
+	}
+	if hint := foreignHint(keys, name); hint != "" {
+		return text, hint
 	}
 	if where := homes(name); len(where) > 0 {
 		return text, fmt.Sprintf("%q belongs in %s", name, strings.Join(where, " or "))
 	}
 	if best := nearest(names, name); best != "" {
 		return text, fmt.Sprintf("did you mean %q?", best)
+	}
+	if len(names) > maxListed {
+		return text, "lockstepd reference lists all keys"
 	}
 	return text, "the keys here are " + strings.Join(names, ", ")
 }

@@ -7,12 +7,13 @@ import (
 	"strings"
 )
 
-// maxPEM is the size limit of a PEM file. A system's whole CA bundle has about 250 kB.
-const maxPEM = 4 << 20
+// MaxPEM is the size limit of a PEM file. A system's whole CA bundle has about 250 kB.
+const MaxPEM = 4 << 20
 
-// PEM returns the content of a PEM file in the form that encoding/pem accepts.
+// PEM returns the content of a PEM file in the form that encoding/pem accepts. The file may
+// be a pipe, as in --ca <(command).
 func PEM(path string) ([]byte, error) {
-	text, _, err := Read(path, maxPEM)
+	text, err := read(path, MaxPEM)
 	// A bundle made with cat has a byte order mark before each of its parts.
 	return []byte(strings.ReplaceAll(text, "\ufeff", "")), err
 }

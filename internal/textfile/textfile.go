@@ -27,20 +27,25 @@ func Read(path string, limit int) (string, fs.FileInfo, error) {
 	if !info.Mode().IsRegular() {
 		return "", nil, &fs.PathError{Op: "open", Path: path, Err: errors.New("not a regular file")}
 	}
+	text, err := read(path, limit)
+	return text, info, err
+}
+
+func read(path string, limit int) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return "", nil, err
+		return "", err
 	}
 	defer func() { _ = f.Close() }()
 	raw, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
 	if err != nil {
-		return "", nil, err
+		return "", err
 	}
 	text, err := Decode(raw, limit)
 	if err != nil {
-		return "", nil, &fs.PathError{Op: "read", Path: path, Err: err}
+		return "", &fs.PathError{Op: "read", Path: path, Err: err}
 	}
-	return text, info, nil
+	return text, nil
 }
 
 var errNotText = errors.New("it is binary, UTF-32 or malformed UTF-16: save it as UTF-8")

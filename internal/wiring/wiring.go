@@ -7,12 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/textfile"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -33,6 +33,7 @@ func Config(c config.Cluster, version string) (monitor.Config, error) {
 		TrustedLockUsers: c.TrustedLockUsers, Passive: c.Passive, LagLimit: c.LagLimit,
 		Policy: policy(c.Operations),
 	}
+	cfg.Policy.ReplicationTLSOptions = replicationTLS(c.Servers)
 	if cfg.LagLimit == 0 {
 		cfg.LagLimit = -1
 	}
@@ -52,6 +53,20 @@ func Config(c config.Cluster, version string) (monitor.Config, error) {
 		})
 	}
 	return cfg, errors.Join(problems...)
+}
+
+// replicationTLS collects the options of the servers that have any; nil if none has.
+func replicationTLS(servers []config.Server) map[string]topology.ReplicationTLS {
+	options := map[string]topology.ReplicationTLS{}
+	for _, s := range servers {
+		if s.ReplicationTLS != (topology.ReplicationTLS{}) {
+			options[s.Name] = s.ReplicationTLS
+		}
+	}
+	if len(options) == 0 {
+		return nil
+	}
+	return options
 }
 
 // policy makes what the operator lets the monitor change. Where the zero value of
@@ -107,7 +122,7 @@ func tlsConfig(t config.TLS) (*tls.Config, error) {
 		cfg.RootCAs = roots()
 	}
 	if t.Cert != "" {
-		pair, err := tls.LoadX509KeyPair(t.Cert, t.Key)
+		pair, err := textfile.KeyPair(t.Cert, t.Key)
 		if err != nil {
 			return nil, fmt.Errorf("tls_cert and tls_key: %w", err)
 		}
@@ -132,13 +147,9 @@ func tlsConfig(t config.TLS) (*tls.Config, error) {
 // does.
 func authorities(path string) (func() *x509.CertPool, error) {
 	read := func() (*x509.CertPool, error) {
-		pem, err := os.ReadFile(path)
+		pool, err := textfile.CertPool(path)
 		if err != nil {
 			return nil, fmt.Errorf("tls_ca: %w", err)
-		}
-		pool := x509.NewCertPool()
-		if !pool.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("tls_ca: %s holds no PEM certificate", path)
 		}
 		return pool, nil
 	}
@@ -160,7 +171,7 @@ func clientCertificate(cert, key string, pair tls.Certificate) func(*tls.Certifi
 	var last atomic.Pointer[tls.Certificate]
 	last.Store(&pair)
 	return func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		if now, err := tls.LoadX509KeyPair(cert, key); err == nil {
+		if now, err := textfile.KeyPair(cert, key); err == nil {
 			last.Store(&now)
 		}
 		return last.Load(), nil

@@ -1,0 +1,81 @@
+// Package account writes the SQL that creates the monitor's account.
+package account
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+	"github.com/lockstep-ha/lockstep/topology/mysql"
+)
+
+// Placeholder is the password in the statements if none is given. Scripts replace it with sed.
+const Placeholder = "..."
+
+// Spec describes a monitor's account.
+type Spec struct {
+	Dialect dialect.Dialect
+	// Name is the account in SQL syntax, such as lockstep@'%'.
+	Name string
+	// Password is empty for the Placeholder.
+	Password string
+	// Operate adds what operations need, Disks what min_free_disk needs on MariaDB.
+	Operate, Disks bool
+	// StateSchema is the database of the state table in SQL syntax, or empty for none.
+	StateSchema string
+}
+
+// Grants lists the account's privileges, each once. Those that are not global read "SELECT ON schema.table".
+func Grants(s Spec) []dialect.Grant {
+	var out []dialect.Grant
+	add := func(grants ...dialect.Grant) {
+		for _, g := range grants {
+			if !slices.ContainsFunc(out, func(h dialect.Grant) bool { return h.Privilege == g.Privilege }) {
+				out = append(out, g)
+			}
+		}
+	}
+	_, onMySQL := s.Dialect.(mysql.Dialect)
+	add(s.Dialect.Grants()...)
+	if onMySQL {
+		add(dialect.Grant{Privilege: "SELECT ON " + mysql.HeartbeatTable, For: "which replicas still receive heartbeats"})
+	}
+	if s.Operate {
+		add(s.Dialect.OperateGrants(true)...)
+	}
+	if s.Disks && !onMySQL {
+		add(mariadb.DiskGrant)
+	}
+	if s.Operate && onMySQL {
+		add(dialect.Grant{Privilege: "SELECT ON " + mysql.LockTable, For: "which replicas a backup has locked"},
+			dialect.Grant{Privilege: "SELECT ON " + mysql.LockWaitTable, For: "which session blocks a replica's applier"})
+	}
+	if s.Operate && s.StateSchema != "" {
+		for _, privilege := range []string{"CREATE", "SELECT", "INSERT", "UPDATE"} {
+			add(dialect.Grant{Privilege: privilege + " ON " + s.StateSchema + ".*", For: "the state table that all monitors share"})
+		}
+	}
+	return out
+}
+
+// Statements create the account and grant its privileges. They can be run repeatedly. A given
+// password replaces that of an existing account; the placeholder never does.
+func Statements(s Spec) []string {
+	var out []string
+	password := Quote(cmp.Or(s.Password, Placeholder))
+	if strings.Contains(password, `\`) {
+		out = append(out, "SET SESSION sql_mode = ''") // NO_BACKSLASH_ESCAPES would change the password
+	}
+	out = append(out, "CREATE USER IF NOT EXISTS "+s.Name+" IDENTIFIED BY "+password)
+	if s.Password != "" {
+		out = append(out, "ALTER USER "+s.Name+" IDENTIFIED BY "+password)
+	}
+	return append(out, mariadb.Statements(Grants(s), s.Name)...)
+}
+
+var escapes = strings.NewReplacer(`\`, `\\`, `'`, `''`, "\x00", `\0`, "\n", `\n`, "\r", `\r`)
+
+// Quote returns a one-line string literal for a session without NO_BACKSLASH_ESCAPES.
+func Quote(s string) string { return "'" + escapes.Replace(s) + "'" }
