@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,6 +23,17 @@ const (
 type visitor interface {
 	looker
 	LogIn(ctx context.Context, server, user, password string, overTLS bool) error
+}
+
+// asReplica is a visitor that presents the replicas' client certificate.
+type asReplica struct {
+	*backend.Fleet
+	options map[string]topology.ReplicationTLS
+}
+
+// LogIn implements visitor.
+func (r asReplica) LogIn(ctx context.Context, server, user, password string, overTLS bool) error {
+	return r.LogInAsReplica(ctx, server, user, password, overTLS, r.options)
 }
 
 // noteTLS remembers whether replicas connect over TLS. One that is not connected counts only where none is.
@@ -65,12 +77,15 @@ type refusal struct {
 	needsTLS bool // it would let it in over TLS
 }
 
+// inconclusive reports whether the monitor lacked the certificate that replicas present.
+func (r refusal) inconclusive() bool { return errors.Is(r.err, backend.ErrNoReplicaCertificate) }
+
 // refusing returns what the servers said that would refuse replicas too: the account may be limited
 // to their hosts.
 func (l *logins) refusing() map[string]string {
 	out := map[string]string{}
 	for name, r := range l.refused {
-		if r.anywhere || len(l.accepted) > 0 {
+		if !r.inconclusive() && (r.anywhere || len(l.accepted) > 0) {
 			out[name] = r.err.Error()
 		}
 	}
@@ -88,6 +103,9 @@ func (m *Monitor) tryLogins(ctx context.Context, fleet Fleet, servers []topology
 	user, password := m.d.cfg.Policy.ReplicationUser, m.d.cfg.Policy.ReplicationPassword
 	if !able || user == "" {
 		return
+	}
+	if b, ok := fleet.(*backend.Fleet); ok {
+		f = asReplica{b, m.d.cfg.Policy.ReplicationTLSOptions}
 	}
 	l, tls := &m.logins, m.replicationTLS()
 	if l.inquiries == nil || l.tls != tls {
@@ -156,6 +174,9 @@ func (m *Monitor) loginFaults() (faults []FaultView, notes []string) {
 	refusing := l.refusing()
 	for _, name := range slices.Sorted(maps.Keys(l.refused)) {
 		r := l.refused[name]
+		if r.inconclusive() {
+			notes = []string{fmt.Sprintf("replication_user %q cannot be tested from this host (%s: %v)", user, name, r.err)}
+		}
 		if refusing[name] == "" {
 			if notes == nil {
 				notes = []string{fmt.Sprintf("no server lets replication_user %q log in from here: unless it is limited to their hosts, nothing can replicate after a failover (%s: %v)", user, name, r.err)}
@@ -172,7 +193,7 @@ func (m *Monitor) loginFaults() (faults []FaultView, notes []string) {
 		case l.accepted[name]:
 			which, remedy = "which it accepted before", "if its password was changed, give every monitor the new one (replication_password) and "+topology.ReloadPassword+"; replicas need it with their next connection: auto_rejoin gives it to them then, or lockstepctl call rejoin SERVER"
 		case len(l.accepted) == 0:
-			which, remedy = "whatever host it comes from", "check replication_password, and the account with SHOW CREATE USER: replicas log in with a password, not by unix_socket, and without a certificate (REQUIRE X509); then "+topology.ReloadPassword
+			which, remedy = "whatever host it comes from", "check replication_password (in the configuration file $$ means one $), and the account with SHOW CREATE USER: replicas log in with a password, not by unix_socket; REQUIRE X509 needs replication_tls_cert and replication_tls_key; then "+topology.ReloadPassword
 		}
 		if !l.tls && !r.needsTLS && mend == "" {
 			remedy += "; if the account is to log in over TLS only, set replication_tls = true"

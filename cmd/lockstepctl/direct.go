@@ -74,6 +74,10 @@ func (d *direct) look(ctx context.Context, c config.Cluster) (monitor.View, erro
 	if err != nil {
 		return monitor.View{}, err
 	}
+	var placeholders []monitor.FaultView
+	if d.thorough {
+		placeholders = placeholderFaults(ctx, cfg)
+	}
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
 	done := make(chan error, 1)
@@ -89,6 +93,7 @@ func (d *direct) look(ctx context.Context, c config.Cluster) (monitor.View, erro
 	stop()
 	cancel()
 	err = <-done
+	view.Faults = append(slices.Clip(view.Faults), placeholders...)
 	view.Monitor.Name, view.Monitor.Reason = "lockstepctl", "looks at the servers directly and takes no lock"
 	return view, err
 }

@@ -3,68 +3,61 @@ package main
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/account"
+	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
 )
 
-// grantsCommand makes the command that prints the statements that make a monitor's account.
+// grantsCommand prints the statements that create a monitor's account.
 func grantsCommand() *cobra.Command {
-	version, account, operate, disks := "10.11.0-MariaDB", "lockstep@'%'", false, false
+	spec := account.Spec{StateSchema: operation.DefaultStateSchema}
+	var serverVersion, passwordFile string
 	c := &cobra.Command{
 		Use:   "grants",
 		Short: "Print the statements that create the monitor's account",
-		Long:  "Print the statements that create the monitor's account with the privileges that it needs to look, and no more; with --operate also those to move the primary.\nThey go to the primary and reach the replicas by replication.",
-		Args:  argsBetween(0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			d, err := dialectFor(version)
-			if err != nil {
+		Long: "Print the statements that create the monitor's account with the least privileges needed\n" +
+			"for monitoring; with --operate, also for failover, switchover and rejoin. Run them on the\n" +
+			"primary, from where they replicate. They are safe to run twice.\n\n" +
+			"With --password-file the output contains the password, and sets it on an existing account\n" +
+			"too. Without it the password is the placeholder '...', which you must replace.",
+		Example: "  lockstepctl grants --operate --password-file /etc/lockstep/password | mariadb",
+		Args:    argsBetween(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if spec.Dialect, err = dialectFor(serverVersion); err != nil {
 				return err
 			}
-			_, onMySQL := d.(mysql.Dialect)
-			out := cmd.OutOrStdout()
-			var privileges []string
-			grants := d.Grants()
-			if operate {
-				grants = append(grants, d.OperateGrants(true)...)
+			if _, onMySQL := spec.Dialect.(mysql.Dialect); spec.Disks && onMySQL {
+				return usagef("--disks: MySQL does not report disk usage")
 			}
-			if disks && onMySQL {
-				return usagef("--disks: MySQL does not show how full its disks are")
-			}
-			if disks {
-				grants = append(grants, mariadb.DiskGrant)
-			}
-			for _, g := range grants {
-				if slices.Contains(privileges, g.Privilege) {
-					continue
+			if cmd.Flags().Changed("password-file") {
+				password, err := config.ReadPassword(passwordFile)
+				if err != nil {
+					return usagef("--password-file %v", err)
 				}
-				fmt.Fprintf(out, "-- %s: %s\n", g.Privilege, g.For)
-				privileges = append(privileges, g.Privilege)
+				spec.Password = password.Reveal()
+			} else {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning: the password is the placeholder '...': replace it, or use --password-file FILE")
 			}
-			fmt.Fprintf(out, "CREATE USER %s IDENTIFIED BY '...';\n%s;\n", account, strings.Join(mariadb.Statements(grants, account), ";\n"))
-			if onMySQL {
-				fmt.Fprintf(out, "-- heartbeats: which replicas still hear the primary\nGRANT SELECT ON %s TO %s;\n", mysql.HeartbeatTable, account)
+			for _, g := range account.Grants(spec) {
+				fmt.Fprintf(cmd.OutOrStdout(), "-- %s: %s\n", g.Privilege, g.For)
 			}
-			if onMySQL && operate {
-				fmt.Fprintf(out, "-- locks: which replicas a backup has locked, and who keeps one from applying what it has received\nGRANT SELECT ON %s TO %s;\nGRANT SELECT ON %s TO %s;\n",
-					mysql.LockTable, account, mysql.LockWaitTable, account)
-			}
-			if operate {
-				fmt.Fprintf(out, "-- the table that all monitors read: the last failover, pauses, maintenance\nGRANT CREATE, SELECT, INSERT, UPDATE ON lockstep.* TO %s;\n", account)
-			}
-			return nil
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), strings.Join(account.Statements(spec), ";\n")+";")
+			return err
 		},
 	}
-	c.Flags().StringVar(&version, "for", version, "server version, like 10.11 (MariaDB) or 8.4 (MySQL)")
-	c.Flags().BoolVar(&operate, "operate", operate, "with what failover, switchover and rejoin need")
-	c.Flags().BoolVar(&disks, "disks", disks, "with what min_free_disk needs")
-	c.Flags().StringVar(&account, "account", account, "account, as SQL writes it")
+	c.Flags().StringVar(&serverVersion, "for", "10.11.0-MariaDB", "server version, like 10.11 (MariaDB) or 8.4 (MySQL)")
+	c.Flags().BoolVar(&spec.Operate, "operate", false, "add the privileges for failover, switchover and rejoin")
+	c.Flags().BoolVar(&spec.Disks, "disks", false, "add the privilege for min_free_disk")
+	c.Flags().StringVar(&spec.Name, "account", "lockstep@'%'", "account, in SQL syntax")
+	c.Flags().StringVar(&passwordFile, "password-file", "", "`FILE` with the account's password")
 	return c
 }
 

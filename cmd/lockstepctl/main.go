@@ -13,10 +13,12 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/lockstep-ha/lockstep/internal/buildinfo"
 )
 
 // version is set by the linker.
-var version = "dev"
+var version = buildinfo.Unknown
 
 // Exit codes.
 const (
@@ -49,6 +51,7 @@ func usagef(format string, args ...any) error {
 }
 
 func main() {
+	version = buildinfo.Version(version)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	code := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	stop()

@@ -51,7 +51,7 @@ func statusCommand(a *app) *cobra.Command {
 			if err != nil {
 				text := err.Error()
 				return answer{data: []statusLine{{Status: unknownHealth.String(), Text: text}}, err: unknownHealth,
-					text: func(p *page) { p.line("%v: %s", unknownHealth, clean(text)) }}, nil
+					text: func(p *page) { p.line("%v: %s", unknownHealth, nagiosText(text)) }}, nil
 			}
 			lines, worst := make([]statusLine, len(views)), wellHealth
 			for i, v := range views {
@@ -60,7 +60,7 @@ func statusCommand(a *app) *cobra.Command {
 			}
 			ans := answer{data: lines, text: func(p *page) {
 				for _, l := range lines {
-					p.line("%s %s: %s", p.paint([...]string{green, yellow, red, red}[l.health], l.Status), clean(l.Cluster), clean(l.Text))
+					p.line("%s %s: %s", p.paint([...]string{green, yellow, red, red}[l.health], l.Status), nagiosText(l.Cluster), nagiosText(l.Text))
 				}
 			}}
 			if worst != wellHealth {

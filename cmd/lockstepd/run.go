@@ -62,6 +62,7 @@ func newRoot(stdout io.Writer, stderr *logWriter) *cobra.Command {
 		Args: usageArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return serve(cmd.Context(), path, stderr) },
 	}
+	root.Version = version
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	root.PersistentFlags().StringVarP(&path, "config", "c", defaultConfig, "configuration file")

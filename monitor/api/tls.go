@@ -2,14 +2,14 @@ package api
 
 import (
 	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"os"
 	"sync"
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/lockstep-ha/lockstep/internal/textfile"
 )
 
 // TLSFiles are PEM files.
@@ -88,7 +88,7 @@ func (f TLSFiles) stamps() (out string) {
 }
 
 func (f TLSFiles) read() (*tls.Config, error) {
-	pair, err := tls.LoadX509KeyPair(f.Cert, f.Key)
+	pair, err := textfile.KeyPair(f.Cert, f.Key)
 	if err != nil {
 		return nil, fmt.Errorf("http.tls_cert and http.tls_key: %w", err)
 	}
@@ -97,13 +97,8 @@ func (f TLSFiles) read() (*tls.Config, error) {
 	if f.ClientCA == "" {
 		return c, nil
 	}
-	pem, err := os.ReadFile(f.ClientCA)
-	if err != nil {
+	if c.ClientCAs, err = textfile.CertPool(f.ClientCA); err != nil {
 		return nil, fmt.Errorf("http.client_ca: %w", err)
-	}
-	c.ClientCAs = x509.NewCertPool()
-	if !c.ClientCAs.AppendCertsFromPEM(pem) {
-		return nil, errors.New("http.client_ca: " + f.ClientCA + " holds no PEM certificate")
 	}
 	c.ClientAuth = tls.VerifyClientCertIfGiven
 	return c, nil

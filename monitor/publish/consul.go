@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/lockstep-ha/lockstep/internal/textfile"
 )
 
 // ConsulConfig says how to reach Consul.
@@ -25,7 +27,18 @@ type ConsulConfig struct {
 
 func (c ConsulConfig) client() (*api.Client, error) {
 	cfg := api.DefaultNonPooledConfig()
-	cfg.Address, cfg.Token, cfg.TLSConfig.CAFile = c.Address, c.Token, c.CA
+	cfg.Address, cfg.Token = c.Address, c.Token
+	if c.CA != "" {
+		roots, err := textfile.CertPool(c.CA)
+		if err == nil {
+			cfg.TLSConfig.CAFile, cfg.TLSConfig.CAPath = "", "" // c.CA overrides the environment
+			cfg.Transport.TLSClientConfig, err = api.SetupTLSConfig(&cfg.TLSConfig)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("consul: %w", err)
+		}
+		cfg.Transport.TLSClientConfig.RootCAs = roots
+	}
 	client, err := api.NewClient(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("consul: %w", err)
