@@ -44,6 +44,7 @@ linters:
             - "!**/monitor/backend/**"
             - "!**/monitor/routing/**"
             - "!**/monitor/publish/**"
+            - "!**/internal/onboard/inspect/**"
             - "!**/internal/test/testdb/**"
             - "!**/internal/test/fakedb/**"
             - "!**/internal/test/sim/**"

@@ -79,11 +79,8 @@ func (a *app) act(f func(ctx context.Context, c *client, cluster string, args []
 		if err := a.daemonOnly(cmd); err != nil {
 			return err
 		}
-		if w := cmd.Flags().Lookup("watch"); w != nil && w.Changed {
-			return usagef("%s takes no --watch: it is done once", cmd.CommandPath())
-		}
-		if a.timeout <= 0 {
-			return usagef("--timeout is %v: it must be greater than zero", a.timeout)
+		if err := a.runsOnce(cmd); err != nil {
+			return err
 		}
 		for _, check := range checks {
 			if err := check(cmd); err != nil {
@@ -100,6 +97,17 @@ func (a *app) act(f func(ctx context.Context, c *client, cluster string, args []
 		}
 		return f(cmd.Context(), c, cluster, args)
 	}
+}
+
+// runsOnce checks the global flags of a command that cannot be repeated.
+func (a *app) runsOnce(cmd *cobra.Command) error {
+	if w := cmd.Flags().Lookup("watch"); w != nil && w.Changed {
+		return usagef("%s takes no --watch: it is done once", cmd.CommandPath())
+	}
+	if a.timeout <= 0 {
+		return usagef("--timeout is %v: it must be greater than zero", a.timeout)
+	}
+	return nil
 }
 
 func (a *app) daemonOnly(cmd *cobra.Command) error {

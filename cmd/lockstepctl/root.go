@@ -72,7 +72,7 @@ func addCommands(root *cobra.Command, a *app) {
 	show.AddCommand(showMonitorCommand(a), showServerCommand(a))
 	root.AddCommand(primaryCommand(a), list, show, topologyCommand(a), timingCommand(a), explainCommand(a), statusCommand(a), waitCommand(a),
 		callCommand(a), maintenanceCommand(a), drainCommand(a), promotionCommand(a), historyCommand(a),
-		checkCommand(a), grantsCommand(), versionCommand(), manpages.Command("1"))
+		initCommand(a), prepareCommand(a), checkCommand(a), grantsCommand(), versionCommand(), manpages.Command("1"))
 }
 
 func versionCommand() *cobra.Command {

@@ -1,0 +1,139 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/onboard/prepare"
+)
+
+// prepareFlags are the flags of prepare.
+type prepareFlags struct {
+	prepare.Options
+	prepare.Access
+	apply                          bool
+	cluster, passwordFile, dropIns string
+}
+
+// prepareAnswer is the JSON form of prepare: what was done, and the plan for what is left.
+type prepareAnswer struct {
+	prepare.Plan
+	Applied  []prepare.Step `json:"applied"`
+	Complete bool           `json:"complete"`
+}
+
+func prepareCommand(a *app) *cobra.Command {
+	var f prepareFlags
+	cmd := &cobra.Command{
+		Use: "prepare --config FILE", Short: "Make the servers of a cluster ready for failover", Args: argsBetween(0, 0),
+		Long: "Print what the servers need for failover: accounts, the heartbeat table, read_only on\n" +
+			"replicas, GTID replication and lossless semi-sync. With --apply, make those changes\n" +
+			"while applications keep writing. It is safe to interrupt and to repeat.\n\n" +
+			"It restarts no server. It prints a my.cnf drop-in for each, and the order of restarts.\n" +
+			"See docs/server-settings.md.",
+		Example: "  lockstepctl prepare --config lockstep.toml --user admin --password-file admin.password\n" +
+			"  lockstepctl prepare --config lockstep.toml --user admin --password-file admin.password --apply",
+	}
+	flags := cmd.Flags()
+	flags.BoolVar(&f.apply, "apply", false, "make the changes instead of printing them")
+	flags.StringVar(&f.User, "user", "", "administrator's account on every server (default: the monitor's account)")
+	flags.StringVar(&f.passwordFile, "password-file", "", "`FILE` with the password of --user")
+	flags.StringVar(&f.cluster, "cluster", "", "the cluster, if the configuration has several")
+	flags.StringVar(&f.dropIns, "drop-ins", "", "also write each drop-in to `DIR`/lockstep-SERVER.cnf")
+	flags.StringSliceVar(&f.AccountHosts, "account-host", []string{"%"}, "host patterns of new accounts; must cover all monitors and servers")
+	flags.BoolVar(&f.Async, "async", false, "leave semi-sync as it is")
+	flags.DurationVar(&f.GTIDTrial, "gtid-trial", time.Minute, "MySQL: how long to watch for statements that GTIDs forbid; 0 to skip")
+	flags.DurationVar(&f.Patience, "wait-timeout", defaultWaitTimeout, "how long to wait for a replica to catch up or reconnect")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := a.runsOnce(cmd); err != nil {
+			return err
+		}
+		f.Timeout = a.timeout
+		if err := f.load(); err != nil {
+			return err
+		}
+		cfg, err := a.configuredCluster(f.cluster)
+		if err != nil {
+			return err
+		}
+		result, err := a.prepare(cmd.Context(), cfg, f)
+		if err != nil {
+			return err
+		}
+		return a.print(answer{data: result, text: func(p *page) { showPreparation(p, result) }})
+	}
+	return cmd
+}
+
+// load checks the flags and reads the password.
+func (f *prepareFlags) load() (err error) {
+	switch {
+	case (f.User == "") != (f.passwordFile == ""):
+		return usagef("give --user and --password-file together")
+	case f.Patience <= 0 || f.GTIDTrial < 0:
+		return usagef("--wait-timeout must be greater than zero, and --gtid-trial must not be negative")
+	case len(f.AccountHosts) == 0 || slices.Contains(f.AccountHosts, ""):
+		return usagef("--account-host is empty; give a host pattern such as 10.0.%%")
+	case f.User != "":
+		if f.Password, err = config.ReadPassword(f.passwordFile); err != nil {
+			return usagef("--password-file: %v", err)
+		}
+	}
+	return nil
+}
+
+// configuredCluster returns the named cluster of --config, or the only one.
+func (a *app) configuredCluster(name string) (config.Cluster, error) {
+	d, err := newDirect(a.config, a.timeout)
+	if err != nil {
+		return config.Cluster{}, err
+	}
+	for _, c := range d.file.Clusters {
+		if c.Name == name || name == "" && len(d.file.Clusters) == 1 {
+			return c, nil
+		}
+	}
+	return config.Cluster{}, usagef("--cluster must name a cluster of %s: %s", a.config, strings.Join(configured(d.file), ", "))
+}
+
+func (a *app) prepare(ctx context.Context, cfg config.Cluster, f prepareFlags) (prepareAnswer, error) {
+	result := prepareAnswer{Applied: []prepare.Step{}}
+	cluster, err := prepare.NewCluster(cfg, f.Access)
+	if err != nil {
+		return result, err
+	}
+	facts, err := cluster.Gather(ctx)
+	if err == nil {
+		result.Plan, err = prepare.NewPlan(cfg, facts, f.Options)
+	}
+	if err == nil && f.dropIns != "" {
+		err = writeDropIns(f.dropIns, result.DropIns)
+	}
+	if err != nil {
+		return result, fmt.Errorf("%w. No server was changed", err)
+	}
+	if f.apply {
+		// Progress goes to standard error: a closed pipe on standard output would end the process midway.
+		err = cluster.Apply(ctx, facts, result.Plan, func(s prepare.Step) { fmt.Fprintf(a.stderr, "%s: %s\n", s.Server, clean(s.Purpose)) })
+		result.Applied, result.Steps = result.Steps, result.Applied
+	}
+	result.Complete = result.Plan.Complete()
+	return result, err
+}
+
+func writeDropIns(dir string, dropIns []prepare.DropIn) error {
+	for _, d := range dropIns {
+		if err := os.WriteFile(filepath.Join(dir, "lockstep-"+d.Server+".cnf"), []byte(d.Text), 0o644); err != nil {
+			return fmt.Errorf("--drop-ins: %w; give a directory that you may write to", err)
+		}
+	}
+	return nil
+}

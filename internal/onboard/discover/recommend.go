@@ -1,0 +1,128 @@
+package discover
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/onboard/draft"
+	"github.com/lockstep-ha/lockstep/internal/onboard/inspect"
+)
+
+// Account is a user and the file with its password.
+type Account struct{ User, PasswordFile string }
+
+// Options are the parts of a configuration that the servers do not determine.
+type Options struct {
+	Name                 string
+	Monitor, Replication Account
+	TLS                  config.TLS
+}
+
+// Recommend returns a configuration for the cluster, with automatic failover.
+func (c Cluster) Recommend(o Options) draft.File {
+	f := draft.File{
+		Comment: "Written by lockstepctl init. Next: lockstepctl prepare, then lockstepd.\n" +
+			"Use the same file for every monitor. All keys: docs/configuration.md.",
+		Tables: []draft.Table{c.settings(o)},
+		Notes:  slices.Clone(c.Notes),
+	}
+	for i, name := range names(c.Servers) {
+		f.Tables = append(f.Tables, describe(serverTable(o.Name, name, c.Servers[i].Address), c.Servers[i]))
+	}
+	for _, u := range c.Unreachable {
+		t := serverTable(o.Name, fmt.Sprintf("s%d", len(f.Tables)), cmp.Or(u.Address, "HOST:PORT"))
+		t.Comment, t.Disabled = "Not reachable; see the note below.", true
+		f.Tables = append(f.Tables, t)
+		f.Notes = append(f.Notes, fmt.Sprintf("Cannot reach %s, %s: %v. It is commented out, and servers behind it were not found.",
+			cmp.Or(u.Address, fmt.Sprintf("server_id %d", u.ServerID)), u.Relation, u.Err))
+	}
+	switch len(c.Servers) + len(c.Unreachable) {
+	case 1:
+		f.Notes = append(f.Notes, "No replica is connected, so there is nothing to fail over to. Start replication and run init again.")
+	case 2:
+		f.Notes = append(f.Notes, "Two servers cannot be both lossless and available after a failure. Add a third if you can.")
+	}
+	if o.Monitor == o.Replication {
+		f.Notes = append(f.Notes, fmt.Sprintf("Monitoring and replication both use the account %q, whose password replicas will store. "+
+			"With --secrets DIR, init configures two dedicated accounts instead.", o.Monitor.User))
+	}
+	return f
+}
+
+// access returns the cluster's table with only the keys that say how the monitor connects.
+func (o Options) access() draft.Table {
+	t := draft.Table{Path: []string{"cluster", o.Name}}
+	t.Add("user", draft.String(o.Monitor.User), "The monitor's account. lockstepctl prepare creates it and grants what it needs.")
+	t.Add("password_file", draft.String(o.Monitor.PasswordFile), "")
+	for _, key := range [][2]string{{"tls", o.TLS.Mode}, {"tls_ca", o.TLS.CA}, {"tls_cert", o.TLS.Cert}, {"tls_key", o.TLS.Key}} {
+		if key[1] != "" {
+			t.Add(key[0], draft.String(key[1]), "")
+		}
+	}
+	return t
+}
+
+func (c Cluster) settings(o Options) draft.Table {
+	on := draft.Bool(true)
+	t := o.access()
+	t.Add("replication_user", draft.String(o.Replication.User), "The account with which replicas connect to a new primary.")
+	t.Add("replication_password_file", draft.String(o.Replication.PasswordFile), "")
+	if slices.ContainsFunc(c.Servers, func(s inspect.Server) bool { return s.Variables["require_secure_transport"] == "ON" }) {
+		t.Add("replication_tls", on, "")
+	}
+	if len(c.Servers)+len(c.Unreachable) == 2 {
+		t.Add("quorum", draft.String(config.QuorumMajorityOfRunning), "One of two servers is no majority, so count only those that answer. "+
+			"If the network between the two splits, both can become primary.")
+	}
+	t.Add("auto_failover", on, "Replace a failed primary, and make it a replica when it returns.")
+	t.Add("auto_rejoin", on, "")
+	t.Add("enforce_read_only", on, "Keep replicas read-only, and make a restarted primary writable.")
+	t.Add("enforce_writable", on, "")
+	t.Add("write_probe", draft.String("lockstep.heartbeat"), "Detect a primary that answers but cannot write.")
+	t.Add("write_listen", draft.String("127.0.0.1:4006"), "Applications connect here. To serve other hosts, see allow_remote.")
+	t.Add("read_listen", draft.String("127.0.0.1:4008"), "")
+	return t
+}
+
+func serverTable(cluster, name, address string) draft.Table {
+	t := draft.Table{Path: []string{"cluster", cluster, "server"}, Array: true}
+	t.Add("name", draft.String(name), "")
+	t.Add("address", draft.String(address), "")
+	return t
+}
+
+func describe(t draft.Table, s inspect.Server) draft.Table {
+	if s.PrivateAddress != "" {
+		t.Add("private_address", draft.String(s.PrivateAddress), "")
+	}
+	var sources []string
+	for _, r := range s.Replication {
+		sources = append(sources, r.Address())
+	}
+	t.Comment = "Currently the primary."
+	if len(sources) > 0 {
+		t.Comment = "Currently a replica of " + strings.Join(sources, " and ") + "."
+	}
+	return t
+}
+
+var hostLabel = regexp.MustCompile(`^[a-z][a-z0-9-]{0,62}`)
+
+// names are the servers' host names if those are distinct, else s1, s2 and so on.
+func names(servers []inspect.Server) []string {
+	var hosts, numbered []string
+	for i, s := range servers {
+		numbered = append(numbered, fmt.Sprintf("s%d", i+1))
+		if host := hostLabel.FindString(strings.ToLower(s.Variables["hostname"])); host != "" && !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
+		}
+	}
+	if len(hosts) == len(servers) {
+		return hosts
+	}
+	return numbered
+}

@@ -1,0 +1,41 @@
+package discover
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/lockstep-ha/lockstep/internal/config"
+)
+
+// NewAccount returns an account whose password is in dir/USER.password. It generates the password
+// unless the file exists: servers may already use that one.
+func NewAccount(dir, user string) (Account, error) {
+	a := Account{User: user, PasswordFile: filepath.Join(dir, user+".password")}
+	err := generate(a.PasswordFile)
+	if errors.Is(err, fs.ErrExist) {
+		_, err = config.ReadPassword(a.PasswordFile)
+	} else if err != nil {
+		err = fmt.Errorf("%w; choose a directory that you may write to", err)
+	}
+	return a, err
+}
+
+func generate(path string) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	// The prefix satisfies password validation plugins. MySQL replicas accept at most 32 characters.
+	_, err = fmt.Fprintf(f, "Ls1-%.26s\n", rand.Text())
+	if err = errors.Join(err, f.Close()); err != nil {
+		_ = os.Remove(path)
+	}
+	return err
+}

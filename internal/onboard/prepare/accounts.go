@@ -1,0 +1,126 @@
+package prepare
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/account"
+	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// wantedAccount is an account that the configuration names.
+type wantedAccount struct {
+	user     string
+	password config.Secret
+	grants   []dialect.Grant
+	// replicasOnly means that it need not work from this host.
+	replicasOnly bool
+}
+
+func wantedAccounts(cfg config.Cluster, s *Facts) []wantedAccount {
+	own := cfg.Servers[slices.IndexFunc(cfg.Servers, func(c config.Server) bool { return c.Name == s.Name })]
+	monitor := wantedAccount{user: own.User, password: own.Password, grants: monitorGrants(cfg.Operations, s)}
+	replicate := []dialect.Grant{{Privilege: "REPLICATION SLAVE"}}
+	if user := cfg.Operations.ReplicationUser; user != "" && user != monitor.user {
+		return []wantedAccount{monitor, {user, cfg.Operations.ReplicationPassword, replicate, true}}
+	}
+	monitor.grants = append(monitor.grants, replicate...)
+	return []wantedAccount{monitor}
+}
+
+// accounts are created on each server and not replicated: a replicated CREATE USER stops a replica
+// that already has the account, and a filter can drop it.
+func (p *planner) accounts() error {
+	if err := p.checkReplicationAccount(); err != nil {
+		return err
+	}
+	p.heartbeatTable() // a table must exist before privileges on it are granted
+	for _, replicasOnly := range []bool{false, true} {
+		for _, s := range p.members {
+			for _, w := range wantedAccounts(p.cfg, s) {
+				if w.replicasOnly != replicasOnly {
+					continue
+				}
+				if err := p.account(s, w); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (p *planner) checkReplicationAccount() error {
+	o := p.cfg.Operations
+	if o.ReplicationUser == "" {
+		return fmt.Errorf("cluster %s has no replication_user, which failover needs; add it and replication_password_file", p.cfg.Name)
+	}
+	if slices.ContainsFunc(p.cfg.Servers, func(s config.Server) bool { return s.User == o.ReplicationUser && s.Password != o.ReplicationPassword }) {
+		return fmt.Errorf("user and replication_user are both %q but have different passwords; correct one of them", o.ReplicationUser)
+	}
+	limit := 96
+	if p.primary.mySQL() {
+		limit = 32
+	}
+	if len(o.ReplicationPassword) > limit {
+		return fmt.Errorf("replicas accept a password of at most %d bytes; choose a shorter replication_password", limit)
+	}
+	return nil
+}
+
+func (p *planner) account(s *Facts, w wantedAccount) error {
+	switch has := s.Accounts[w.user]; {
+	case has.Refusal == nil:
+		grants := mariadb.Statements(lacking(has.Grants, w.grants), accountName(w.user, has.Host))
+		p.localStep(s, "grant "+w.user+" the missing privileges", statements(grants...))
+	case len(has.Hosts) == 0 && w.password == "":
+		return fmt.Errorf("the account %q would have no password; set one in the configuration", w.user)
+	case len(has.Hosts) == 0:
+		p.create(s, w)
+	case w.replicasOnly && !slices.Contains(has.Hosts, "%"):
+		p.note("%s exists on %s only for %s, so its password and privileges were not verified.", w.user, s.Name, strings.Join(has.Hosts, ", "))
+	default:
+		return fmt.Errorf("%q exists on %s (for %s) but cannot log in from here: %w; prepare never changes a password, "+
+			"so correct the configuration or the account, or configure another user", w.user, s.Name, strings.Join(has.Hosts, ", "), has.Refusal)
+	}
+	return nil
+}
+
+func (p *planner) create(s *Facts, w wantedAccount) {
+	hosts := slices.Clone(p.options.AccountHosts)
+	if slices.Contains(hosts, "%") {
+		hosts = append(hosts, s.AnonymousHosts...)
+	}
+	slices.Sort(hosts)
+	var names []string
+	for _, host := range slices.Compact(hosts) {
+		names = append(names, accountName(w.user, host))
+	}
+	// One action, so that an interrupt cannot leave an account without its privileges.
+	sql := func(password string) Action {
+		identified := " IDENTIFIED BY " + literal(password)
+		create := "CREATE USER " + strings.Join(names, identified+", ") + identified
+		return statement(strings.Join(append([]string{create}, mariadb.Statements(w.grants, strings.Join(names, ", "))...), ";\n"))
+	}
+	p.localStep(s, "create the account "+w.user, []Action{{text: sql(mariadb.Masked).text, run: sql(w.password.Reveal()).run}})
+}
+
+// heartbeatTable is local to each server, like the rows that the write probe puts into it.
+func (p *planner) heartbeatTable() {
+	schema, table, wanted := strings.Cut(p.cfg.Operations.WriteProbe, ".")
+	for _, s := range p.members {
+		if wanted && !s.HasHeartbeat {
+			p.localStep(s, "create the heartbeat table", statements("CREATE DATABASE IF NOT EXISTS "+identifier(schema),
+				"CREATE TABLE IF NOT EXISTS "+identifier(schema)+"."+identifier(table)+" (id INT PRIMARY KEY, at DATETIME(6)) ENGINE=InnoDB"))
+		}
+	}
+}
+
+func accountName(user, host string) string { return literal(user) + "@" + literal(host) }
+
+func identifier(s string) string { return "`" + strings.ReplaceAll(s, "`", "``") + "`" }
+
+func literal(s string) string { return account.Quote(s) }

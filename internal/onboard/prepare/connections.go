@@ -1,0 +1,94 @@
+package prepare
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// connections reconnects replicas one at a time. Those that do not acknowledge yet come first,
+// so that they can stand in for the others.
+func (p *planner) connections() {
+	for _, acknowledges := range []bool{false, true} {
+		for _, s := range p.replicas() {
+			if s.Acknowledges == acknowledges {
+				p.reconnect(s)
+			}
+		}
+	}
+}
+
+func (p *planner) reconnect(s *Facts) {
+	source, r := p.link(s)
+	acknowledge := slices.Contains(p.acknowledgers, s)
+	if r.UsesGTID && s.reconnectsQuickly() && (s.Acknowledges || !acknowledge) {
+		return
+	}
+	if obstacle := p.obstacle(s); obstacle != "" {
+		report := p.manual
+		if r.UsesGTID {
+			report = p.note
+		}
+		report("The replication connection of %s was left alone because %s. To change it yourself, see docs/server-settings.md.", s.Name, obstacle)
+		return
+	}
+	var caughtUp []Action
+	if r.Delay == 0 {
+		caughtUp = []Action{catchUp(source, r.Name)}
+	}
+	actions := slices.Clone(caughtUp)
+	if s.Acknowledges && source.waitsForReplicas() {
+		actions = append(actions, on(source, awaitAcknowledgers(source.acksNeeded()+1)))
+	}
+	start := s.dialect().StartReplica(r.Name)
+	actions = append(append(actions, stopAndChange(s, source, r)...), statement(start), awaitReplication())
+	if acknowledge {
+		actions = append(actions, awaitStatus(s.semiSync("slave_status"), "ON"))
+	}
+	purpose := "reconnect with the new settings"
+	if !r.UsesGTID {
+		purpose = "replicate by GTID instead of file and position"
+	}
+	p.step(s, purpose, append(actions, caughtUp...), start)
+}
+
+// obstacle says why a replica cannot be reconnected safely, or nothing.
+func (p *planner) obstacle(s *Facts) string {
+	switch source, r := p.link(s); {
+	case len(s.Replication) > 1:
+		return "the server has several sources"
+	case !source.Up():
+		return "its source does not answer"
+	case p.indispensable(s):
+		return "commits would wait meanwhile: no other replica acknowledges them"
+	case s.mySQL() && !r.UsesGTID && r.Delay > 0:
+		return "the GTIDs of a delayed replica cannot be compared with those of its source"
+	}
+	return ""
+}
+
+// reconnectsQuickly is false for the defaults: an attempt a minute, and a heartbeat longer than netTimeout.
+func (f *Facts) reconnectsQuickly() bool {
+	row := f.ReplicaStatus.Row(0)
+	heartbeat, _ := strconv.ParseFloat(row.String("Slave_heartbeat_period"), 64) // MySQL does not show it here
+	return row.String("Connect_Retry") == "1" && heartbeat < netTimeout
+}
+
+// stopAndChange keeps the connection's source, account, TLS options and delay.
+func stopAndChange(s, source *Facts, r *topology.Replication) []Action {
+	const timing = "MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=1"
+	stop := statement(s.dialect().StopReplica(r.Name))
+	if s.mySQL() {
+		change, channel := s.term("CHANGE MASTER TO "+timing+", MASTER_RETRY_COUNT=0"), " FOR CHANNEL "+literal(r.Name)
+		if r.UsesGTID { // the relay log survives while the applier runs
+			return statements(s.dialect().StopReceiving(r.Name), change+channel)
+		}
+		return []Action{verifyGTIDs(source, r.Name), stop, statement(change + s.term(", MASTER_AUTO_POSITION=1") + channel)}
+	}
+	change := "CHANGE MASTER " + literal(r.Name) + " TO " + timing
+	if r.UsesGTID {
+		return []Action{verifyBinlogKept(source), stop, statement(change)}
+	}
+	return []Action{stop, adoptPosition(source), statement(change + ", MASTER_USE_GTID=slave_pos")}
+}

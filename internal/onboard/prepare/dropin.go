@@ -1,0 +1,74 @@
+package prepare
+
+import (
+	"path"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// binlogName is for servers without a binary log. Later runs recognise it, and keep the line in the drop-in.
+const binlogName = "lockstep-bin"
+
+// DropIn is an option file for one server. It is valid in either role.
+type DropIn struct {
+	Server string `json:"server"`
+	Text   string `json:"text"`
+}
+
+// Restart is a server with settings that take effect only at startup.
+type Restart struct {
+	Server   string   `json:"server"`
+	Settings []string `json:"settings"`
+}
+
+func (p *planner) dropIns() {
+	for _, s := range p.members {
+		var text strings.Builder
+		text.WriteString("[mysqld]\n")
+		for _, v := range append(p.atStartup(s), p.dynamic(s)...) {
+			text.WriteString(v.name + " = " + v.value + "\n")
+		}
+		p.DropIns = append(p.DropIns, DropIn{Server: s.Name, Text: text.String()})
+		p.restart(s)
+	}
+	if !p.cfg.Operations.EnforceWritable {
+		p.note("The drop-in starts every server read-only. Set enforce_writable = true so that lockstepd makes a restarted primary writable.")
+	}
+}
+
+func (p *planner) atStartup(s *Facts) []setting {
+	list := []setting{{"read_only", "ON"}, {s.term("log_slave_updates"), "ON"}}
+	if s.LogBin != topology.Yes || path.Base(s.Variables["log_bin_basename"]) == binlogName {
+		list = append(list, setting{"log_bin", binlogName})
+	}
+	if s.mySQL() {
+		list = append(list, setting{"super_read_only", "ON"}, setting{"enforce_gtid_consistency", "ON"}, setting{"gtid_mode", "ON"})
+	}
+	if len(p.acknowledgers) == 0 {
+		return list
+	}
+	if !s.mySQL() { // a crashed primary then discards what no replica acknowledged, and can rejoin
+		list = append(list, setting{"loose_init_rpl_role", "SLAVE"})
+	}
+	// With the primary side on, a replica would wait for acknowledgements itself. The monitor turns it on.
+	return append(list, setting{s.semiSync("master_enabled"), "OFF"},
+		setting{s.semiSync("master_wait_point"), "AFTER_SYNC"}, setting{s.semiSync("master_timeout"), neverMS})
+}
+
+func (p *planner) restart(s *Facts) {
+	r := Restart{Server: s.Name}
+	if s.LogBin != topology.Yes {
+		r.Settings = append(r.Settings, "log_bin")
+	}
+	if s.LogReplicaWrites != topology.Yes {
+		r.Settings = append(r.Settings, s.term("log_slave_updates"))
+	}
+	if len(r.Settings) == 0 {
+		return
+	}
+	p.Restarts = append(p.Restarts, r)
+	if s != p.primary && p.indispensable(s) {
+		p.note("Commits wait while %s restarts, because no other replica acknowledges them.", s.Name)
+	}
+}

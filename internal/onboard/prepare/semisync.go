@@ -1,0 +1,130 @@
+package prepare
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Timeouts of semi-sync.
+const (
+	neverMS = "2592000000" // 30 days, from which on monitors count it as lossless
+	trialMS = "2000"
+)
+
+// chooseAcknowledgers sets semi-sync up only if the primary can still commit after any one server has failed.
+func (p *planner) chooseAcknowledgers() {
+	if p.options.Async || !p.cfg.Operations.MoveSemiSync {
+		p.note("Semi-sync is left as it is (--async or move_semi_sync = false). Without it a failover can lose the last commits.")
+		return
+	}
+	complete := slices.DeleteFunc(slices.Clone(p.replicas()), func(s *Facts) bool {
+		_, r := p.link(s)
+		return r.Delay > 0 || len(s.Replication) > 1 || !sameFilters(s, p.primary)
+	})
+	promotable := slices.DeleteFunc(slices.Clone(complete), func(s *Facts) bool { return s.Promotion == topology.MustNot })
+	for _, group := range [][]*Facts{promotable, complete} {
+		if len(p.below(p.primary, group)) > p.primary.acksNeeded() {
+			p.acknowledgers = append(group, p.primary)
+			p.installPlugins()
+			return
+		}
+	}
+	p.note("Semi-sync is left as it is: it needs %d direct replicas without delay or filters, or one failure would block all commits. "+
+		"Without it a failover can lose the last commits.", p.primary.acksNeeded()+1)
+}
+
+// sameFilters reports whether a replica has no filters, or those of the primary's own my.cnf.
+func sameFilters(s, primary *Facts) bool {
+	shared := false
+	for _, filter := range []string{"do_db", "ignore_db", "do_table", "ignore_table", "wild_do_table", "wild_ignore_table"} {
+		own := s.Variables["replicate_"+filter]
+		if own != "" && own != primary.Variables["replicate_"+filter] {
+			return false
+		}
+		shared = shared || own != ""
+	}
+	return shared || !s.Replication[0].Filtered
+}
+
+// below returns those of a group that replicate directly from source.
+func (p *planner) below(source *Facts, group []*Facts) []*Facts {
+	return slices.DeleteFunc(slices.Clone(group), func(s *Facts) bool {
+		from, _ := p.link(s)
+		return from != source
+	})
+}
+
+// indispensable reports whether commits would wait if a replica disconnected, even after the others have begun to acknowledge.
+func (p *planner) indispensable(s *Facts) bool {
+	source, _ := p.link(s)
+	others := slices.DeleteFunc(p.below(source, p.members), func(o *Facts) bool {
+		return o == s || !o.Acknowledges && !slices.Contains(p.acknowledgers, o)
+	})
+	return s.Acknowledges && source.waitsForReplicas() && len(others) < source.acksNeeded()
+}
+
+func (p *planner) installPlugins() {
+	for _, s := range p.members {
+		var install []string
+		for _, side := range []string{"master", "slave"} {
+			if s.Variables[s.semiSync(side+"_enabled")] == "" {
+				install = append(install, fmt.Sprintf("INSTALL PLUGIN %s SONAME 'semisync_%s.so'", s.semiSync(side), s.pluginTerm(side)))
+			}
+		}
+		p.localStep(s, "install the semi-sync plugins", statements(install...))
+	}
+}
+
+// primaryWrites plans the two steps that log a transaction. It changes no data.
+func (p *planner) primaryWrites() {
+	s := p.primary
+	weak := len(p.acknowledgers) > 0 && s.SemiSync.Weakness() != ""
+	marker := statement("CREATE DATABASE IF NOT EXISTS " + identifier(cmp.Or(p.cfg.Operations.StateSchema, "lockstep")))
+	switch source, _ := p.link(s); {
+	case !s.Writable():
+		p.manual("The primary %s is read-only. Start lockstepd with enforce_writable = true, or run SET GLOBAL read_only=0 there.", s.Name)
+	case source == nil && len(s.Replication) > 0:
+		if weak { // if its source is the real primary, a transaction here would be errant
+			p.manual("%s replicates from %s. If that is the primary, add it to the configuration. "+
+				"If not, turn semi-sync on yourself: docs/server-settings.md.", s.Name, s.Replication[0].Address())
+		}
+	case weak:
+		p.enableSemiSync(marker)
+	case slices.ContainsFunc(p.replicas(), p.lacksHistory):
+		p.step(s, "log one transaction, so that the replicas' new binary logs record the primary's position", []Action{marker})
+		for _, r := range slices.Backward(p.replicas()) {
+			if source, link := p.link(r); p.lacksHistory(r) {
+				p.step(r, "apply that transaction", []Action{catchUp(source, link.Name)})
+			}
+		}
+	}
+}
+
+// lacksHistory reports whether a MariaDB replica has logged nothing since log_slave_updates was turned on.
+// If it were promoted, the old primary's transactions would look errant.
+func (p *planner) lacksHistory(s *Facts) bool {
+	domain, id := uint32(p.primary.DomainID), uint32(p.primary.ServerID)
+	_, written := p.primary.BinlogState.Get(domain, id)
+	_, logged := s.BinlogState.Get(domain, id)
+	_, r := p.link(s)
+	return written && !logged && s.LogBin == topology.Yes && s.LogReplicaWrites == topology.Yes && r.Delay == 0 && !r.Filtered
+}
+
+// enableSemiSync raises the timeout only after a commit has been acknowledged, so that a mistake cannot block the primary.
+func (p *planner) enableSemiSync(marker Action) {
+	s := p.primary
+	set := func(name, value string) string { return "SET GLOBAL " + s.semiSync(name) + "=" + value }
+	var actions []Action
+	var recovery []string
+	if !s.waitsForReplicas() {
+		actions = statements(set("master_timeout", trialMS))
+		recovery = []string{set("master_enabled", "OFF"), set("master_timeout", cmp.Or(s.Variables[s.semiSync("master_timeout")], "DEFAULT"))}
+	}
+	actions = append(actions, statement(set("master_wait_point", "AFTER_SYNC")), statement(set("master_enabled", "ON")),
+		awaitAcknowledgers(s.acksNeeded()+1), marker, awaitStatus(s.semiSync("master_status"), "ON"),
+		statement(set("master_wait_no_slave", "ON")), statement(set("master_timeout", neverMS)))
+	p.step(s, "turn on lossless semi-sync, after a trial commit", actions, recovery...)
+}

@@ -1,0 +1,65 @@
+package prepare
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// netTimeout, in seconds, bounds how long a replica waits for a source that has vanished.
+const netTimeout = 15
+
+type setting struct{ name, value string }
+
+// dynamic lists the settings that a server needs in any role and accepts while it runs.
+func (p *planner) dynamic(s *Facts) []setting {
+	timeout := s.term("slave_net_timeout")
+	list := []setting{{timeout, strconv.Itoa(min(s.number(timeout), netTimeout))}}
+	if p.rowFormat {
+		list = append(list, setting{"binlog_format", "ROW"})
+	}
+	if p.strictGTID {
+		list = append(list, setting{"gtid_strict_mode", "ON"})
+	}
+	if slices.Contains(p.acknowledgers, s) {
+		list = append(list, setting{s.semiSync("slave_enabled"), "ON"})
+	}
+	return list
+}
+
+func (p *planner) settings() {
+	// A replica that logs statements cannot apply rows.
+	p.rowFormat = !slices.ContainsFunc(p.servers, func(s topology.Server) bool { return s.BinlogFormat == "STATEMENT" })
+	// Strict mode stops replication at a GTID out of order, which an external source or an errant transaction causes.
+	p.strictGTID = !p.primary.mySQL() && len(p.graph.External) == 0
+	for _, s := range p.replicas() {
+		if errant := p.errant(s); errant != "" {
+			p.strictGTID = false
+			p.manual("%s has transactions that the primary lacks (%s), so it cannot be promoted. See docs/runbooks/errant.md.", s.Name, errant)
+		}
+		if !s.Sealed() {
+			p.step(s, "make the replica read-only", statements(s.dialect().SetReadOnly(2*time.Second)))
+		}
+	}
+	for _, s := range p.members {
+		var changes []string
+		for _, v := range p.dynamic(s) {
+			if s.Variables[v.name] != v.value {
+				changes = append(changes, s.set(v.name, v.value))
+			}
+		}
+		p.step(s, "set the replication variables", statements(changes...))
+	}
+}
+
+// errant names a transaction in a replica's binary log that the primary lacks, or nothing.
+func (p *planner) errant(s *Facts) string {
+	// Without log_slave_updates all of that log is local, under whatever server_id the replica had then.
+	if local := gtid.Errant(s.BinlogState, p.primary.BinlogState); s.LogReplicaWrites != topology.Yes && len(local) > 0 {
+		return local[0].String()
+	}
+	return topology.OwnErrant(s.Server.Server, p.primary.Server.Server)
+}
