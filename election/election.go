@@ -124,6 +124,8 @@ type Observation struct {
 	Vacated bool
 	// Refuse forbids to take locks until an instant (release-locks command).
 	RefuseUntil time.Duration
+	// Yield leaves the locks to another monitor that is about to take them.
+	Yield bool
 }
 
 // State is all that is remembered between ticks. The zero value is the start.
@@ -260,6 +262,9 @@ func Step(c Config, s State, o Observation, rng *rand.Rand) (State, Decision) {
 	case o.Now < o.RefuseUntil:
 		d.Release = holding
 		d.Reason = "locks were released by command and are not taken again yet"
+	case o.Yield:
+		d.Release = holding
+		d.Reason = "leaves the locks to a monitor that has auto_failover on"
 	case d.Tally.Has():
 		if s.Role == Primary {
 			next.welcome(c, o, d.Tally)

@@ -16,6 +16,7 @@ import (
 func (m *Monitor) blank(reason string) *View {
 	v := &View{Cluster: m.d.cfg.Cluster, Operations: OperationsView{AutoFailover: m.d.cfg.Policy.AutoFailover, AutoRejoin: m.d.cfg.Policy.AutoRejoin, Joining: []string{}, Rebuilding: []RebuildView{}, Rejected: map[string]string{}}, Reason: reason, Monitor: m.self(), TakenAt: m.clock.Wall(), Faults: []FaultView{}, Notes: []string{}}
 	v.Monitor.Reason = reason
+	v.Monitors, v.Holder = listMonitors(&m.d.cfg, m.instance, &scene{}, nil), HolderNone
 	for _, s := range m.d.servers {
 		v.Servers = append(v.Servers, ServerView{Name: s.Name, Address: s.Address, State: []string{}, Evidence: topology.NotAsked.String(),
 			Votes: s.Votes, Promotion: string(s.Promotion), Site: s.Site, Replication: []ReplicationView{}})
@@ -50,6 +51,8 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 	v.Monitor.Role, v.Monitor.Reason, v.Monitor.Majority = s.d.Role, s.d.Reason, s.d.Tally
 	v.Monitor.Primary = s.d.Role != election.Secondary
 	v.Monitor.settledAt = s.d.SettledAt
+	v.Monitors = listMonitors(&m.d.cfg, m.instance, &s, m.rosters)
+	v.Holder = holderAbility(v.Monitors)
 	if primary >= 0 {
 		sv := &s.servers[primary]
 		v.Primary = &Endpoint{Name: sv.Name, Address: sv.Address}
@@ -91,7 +94,7 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 	if primary >= 0 && m.d.cfg.Policy.ReplicationUser != "" {
 		v.Notes = append(v.Notes, topology.UnprovenNames(s.servers, s.graph, primary)...)
 	}
-	v.asking = m.disks.open() || m.logins.open() || m.likeness.open()
+	v.asking = m.disks.open() || m.logins.open() || m.likeness.open() || discovering(m.rosters)
 	v.Operations = m.operationsView(s)
 	if p := m.d.cfg.Policy; p.AutoFailover && p.WriteProbe == "" {
 		v.Notes = append(v.Notes, "auto_failover does not replace a primary that answers while nobody can write there, as where its disk stands still or no replica acknowledges: write_probe has it do that")

@@ -12,8 +12,10 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	handshake "github.com/lockstep-ha/lockstep/monitor/internal/handover"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -27,6 +29,7 @@ type Monitor struct {
 	// timing and cluster are those of d; Reconfigure never changes them.
 	timing    locks.Timing
 	cluster   string
+	instance  uint32 // see presence.Announcement
 	log       zerolog.Logger
 	clock     Clock
 	rng       *rand.Rand
@@ -50,6 +53,8 @@ type Monitor struct {
 	mem       memory
 	before    []topology.Server // as the tick before saw them
 	holders   holders
+	rosters   []presence.Roster
+	handover  handshake.State
 	ops       operations
 	shared    shared
 	writes    writes
@@ -97,6 +102,7 @@ func New(cfg Config, opts ...Option) (*Monitor, error) {
 		d: d, timing: d.timing, cluster: d.cfg.Cluster, log: zerolog.Nop(), clock: newRealClock(),
 		rng:      rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		fleet:    connect,
+		instance: max(rand.Uint32(), 1),
 		watchers: map[chan struct{}]struct{}{},
 		inbox:    make(chan asked, maxWaiting), stopped: make(chan struct{}),
 		ops:      newOperations(),

@@ -19,7 +19,9 @@ const maxRounds = 4
 func (m *Monitor) tick(ctx context.Context, fleet Fleet) (again time.Duration) {
 	began := m.clock.Now()
 	m.adopt(fleet)
+	m.announce(fleet)
 	servers, rows := fleet.Observe(ctx)
+	m.rosters = rostersOf(fleet)
 	m.forgetStale(m.clock.Now())
 	m.ops.fenced.fencedSince(servers)
 	m.settings(servers)
@@ -73,6 +75,7 @@ func (m *Monitor) tick(ctx context.Context, fleet Fleet) (again time.Duration) {
 	m.logChanges(v)
 	m.ticked.Store(int64(m.clock.Now()))
 	again = soonest(soonest(d.Again, o.again), m.operate(ctx, fleet, s))
+	again = soonest(again, m.handOver(ctx, fleet, s, began))
 	if len(m.inbox) > 0 {
 		again = minGap // each tick takes one command
 	}
@@ -105,6 +108,7 @@ func (m *Monitor) settleLocks(ctx context.Context, fleet Fleet, servers []topolo
 		for i := range servers {
 			obs.Servers[i] = election.Server{Name: servers[i].Name, Votes: servers[i].Votes, Row: rows[i], Full: servers[i].Evidence == topology.TooManyConnections}
 		}
+		obs.Yield = m.handover.Yields(obs.Now)
 		before := m.state.Role
 		m.state, d = election.Step(cfg, m.state, obs, m.rng)
 		if before != election.Secondary && d.Role == election.Secondary && !d.Complete {
@@ -137,7 +141,7 @@ func (m *Monitor) retract(reason string) {
 	v := *m.view.Load()
 	v.Primary, v.deadline, v.lease = nil, 0, 0
 	v.Reason = "the majority was lost"
-	v.Monitor.Primary, v.Monitor.Role, v.Monitor.Reason = false, election.Secondary, reason
+	v.dropMajority(reason)
 	m.publish(&v)
 }
 

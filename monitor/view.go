@@ -21,6 +21,11 @@ type View struct {
 	ValidForMS int64        `json:"valid_for_ms"`
 	Monitor    MonitorView  `json:"monitor"`
 	Servers    []ServerView `json:"servers"`
+	// Monitors are the live monitors of the cluster, this one first. Other passive monitors are not listed,
+	// and an older Lockstep or a MaxScale only while it holds the majority.
+	Monitors []PeerView `json:"monitors"`
+	// Holder says whether the monitor that holds the majority would fail over.
+	Holder HolderAbility `json:"holder"`
 	// Faults are what a person can mend, by server.
 	Faults []FaultView `json:"faults"`
 	// Notes are facts worth knowing that nobody has to mend.
@@ -231,8 +236,7 @@ func (v View) at(now time.Duration) View {
 		v.Reason = "the view has expired: the monitor has not looked at the servers for too long"
 	}
 	if v.Monitor.Primary && v.Monitor.Majority.Mode != election.None && now >= v.lease {
-		v.Monitor.Primary, v.Monitor.Role = false, election.Secondary
-		v.Monitor.Reason = "the lease on the locks has expired: the monitor has not looked at the servers for too long"
+		v.dropMajority("the lease on the locks has expired: the monitor has not looked at the servers for too long")
 	}
 	servers := make([]ServerView, len(v.Servers))
 	for i, s := range v.Servers {

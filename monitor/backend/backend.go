@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -134,6 +135,8 @@ type Fleet struct {
 	ticked atomic.Int64
 	// trusted are the accounts of Config.TrustedUsers as they are now.
 	trusted atomic.Pointer[[]string]
+	// announcement is nil until Announce is called.
+	announcement atomic.Pointer[presence.Announcement]
 }
 
 // New starts the goroutines of a fleet; they connect on their own.

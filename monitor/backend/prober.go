@@ -7,13 +7,13 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -41,6 +41,7 @@ type prober struct {
 	holders  map[uint64]locks.Holder
 	missing  map[uint64]bool
 	former   formerSessions
+	peers    peers
 	// lastID is the largest connection id that was seen since the server started.
 	lastID uint64
 	// fenceUntil is the instant until which a new connection sets the server
@@ -54,6 +55,7 @@ type prober struct {
 	mu     sync.Mutex
 	server topology.Server
 	row    locks.Row
+	roster presence.Roster
 	// busy is true from the start of a probe or job to its end; stop ends it.
 	busy bool
 	stop context.CancelFunc
@@ -266,6 +268,7 @@ func (p *prober) probe(parent context.Context) (changed bool) {
 func (p *prober) use(s *session, began time.Duration) {
 	p.sess, p.query = s, s.probeStatement(p.f.cfg.Names)
 	p.shut.Store(nil)
+	p.peers = peers{directory: presence.NewDirectory(p.f.cfg.Names.Marker, s.id, rosterIntervals*p.f.cfg.Timing.Interval)}
 	p.holders, p.missing = map[uint64]locks.Holder{}, map[uint64]bool{}
 	s.openedAt = p.f.cfg.Now()
 	s.startedAt = s.openedAt - s.uptime
@@ -340,7 +343,7 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 	if relay {
 		query = lockStatement(p.f.cfg.Names)
 	}
-	tables, err := p.sess.Query(ctx, query)
+	tables, err := p.queryWithPeers(ctx, query)
 	if len(tables) == 0 {
 		return server, locks.Row{}, fmt.Errorf("probe: %w", errors.Join(err, errNoRows(err)))
 	}
@@ -353,6 +356,7 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 	if perr != nil {
 		return server, row, fmt.Errorf("probe: %w", perr)
 	}
+	p.noteLeader(row.ServerLock)
 	if relay {
 		if err := errors.Join(p.identify(ctx, &row), p.idle(ctx, &row)); err != nil {
 			return server, row, err
@@ -437,7 +441,7 @@ func (p *prober) identify(ctx context.Context, row *locks.Row) error {
 		}
 	}
 	if len(ask) > 0 {
-		t, err := p.processes(ctx, "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST WHERE ID IN ("+strings.Join(slices.Compact(ask), ",")+")")
+		t, err := p.processes(ctx, accountsStatement(slices.Compact(ask)))
 		if err != nil {
 			return err
 		}
@@ -526,21 +530,10 @@ func silence(t sqlrows.Table, id uint64) (idle time.Duration, working bool) {
 func (p *prober) remember(asked []string, rows [][]*string) {
 	found := map[string]bool{}
 	for _, r := range rows {
-		if len(r) < 3 || r[0] == nil {
-			continue
+		if h, ok := parseAccount(r); ok {
+			p.holders[h.ConnectionID] = h
+			found[*r[0]] = true
 		}
-		h := locks.Holder{Checked: true}
-		if _, err := fmt.Sscan(*r[0], &h.ConnectionID); err != nil {
-			continue
-		}
-		if r[1] != nil {
-			h.User = *r[1]
-		}
-		if r[2] != nil {
-			h.Host = *r[2]
-		}
-		p.holders[h.ConnectionID] = h
-		found[*r[0]] = true
 	}
 	missing := map[uint64]bool{}
 	for _, text := range asked {

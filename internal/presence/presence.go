@@ -1,0 +1,103 @@
+// Package presence lets the monitors of a cluster find one another through advisory locks, which need
+// no privilege and no table, and which vanish with their connection.
+//
+// On each server a monitor holds one of 16 slot locks, MARKER_m0 to MARKER_m15. IS_USED_LOCK on the slots
+// yields the connection IDs of all monitors. A server cannot list lock names, so each monitor spells out its
+// announcement in binary: it holds MARKER_cID_N for each bit N that is set.
+//
+//	byte 0     flags (bits 0 to 4) and a revision (bits 5 to 7) that changes with the other bytes
+//	bytes 1-4  the instance number, big-endian
+//	bytes 5-   the name, a zero byte and the version, padded with zeros
+//
+// Monitors of different versions read this layout, so it must stay compatible. The package does no I/O.
+package presence
+
+import (
+	"encoding/binary"
+	"strings"
+)
+
+// Flags are a monitor's abilities and its part in a handover.
+type Flags uint8
+
+// The flags.
+const (
+	AutoFailover Flags = 1 << iota
+	AutoRejoin
+	Operates        // it has a replication account, so it can run an operator's commands
+	OffersHandover  // it holds the majority and would give it up
+	AcceptsHandover // it is ready to take the majority now
+)
+
+// Has reports whether all flags of want are set.
+func (f Flags) Has(want Flags) bool { return f&want == want }
+
+// Announcement is what a monitor says about itself. The zero value announces nothing.
+type Announcement struct {
+	// Instance is random and not zero. It tells monitors of the same name apart.
+	Instance      uint32
+	Name, Version string
+	Flags         Flags
+}
+
+// Peer is another monitor's connection to one server.
+type Peer struct {
+	Announcement
+	Connection uint64
+	Host       string
+}
+
+// Roster lists the trusted peers on one server.
+type Roster struct {
+	Peers []Peer
+	// Incomplete is true while a new peer has been found but not yet read.
+	Incomplete bool
+}
+
+// On returns the peer that uses a connection.
+func (r Roster) On(connection uint64) (Peer, bool) {
+	for _, p := range r.Peers {
+		if p.Connection == connection {
+			return p, true
+		}
+	}
+	return Peer{}, false
+}
+
+const (
+	slots      = 16
+	flagBits   = 5
+	flagMask   = 1<<flagBits - 1
+	textStart  = 5
+	maxName    = 64
+	maxVersion = 24
+)
+
+// record is an encoded announcement.
+type record [textStart + maxName + 1 + maxVersion]byte
+
+// encode returns the record that replaces previous. Long texts are truncated.
+func encode(a Announcement, previous record) record {
+	var r record
+	if a.Instance == 0 {
+		return r
+	}
+	binary.BigEndian.PutUint32(r[1:], a.Instance)
+	copy(r[textStart:], a.Name[:min(len(a.Name), maxName)]+"\x00"+a.Version[:min(len(a.Version), maxVersion)])
+	if r[0] = previous[0]; r != previous {
+		r[0] += 1 << flagBits
+	}
+	r[0] = r[0]&^flagMask | byte(a.Flags)
+	return r
+}
+
+func (r *record) decode() Announcement {
+	name, version, _ := strings.Cut(strings.ToValidUTF8(string(r[textStart:]), ""), "\x00")
+	return Announcement{
+		Instance: binary.BigEndian.Uint32(r[1:]), Flags: r.flags(), Name: name, Version: strings.TrimRight(version, "\x00"),
+	}
+}
+
+func (r *record) flags() Flags   { return Flags(r[0] & flagMask) }
+func (r *record) revision() byte { return r[0] >> flagBits }
+func (r *record) bit(n int) bool { return r[n/8]>>(n%8)&1 == 1 }

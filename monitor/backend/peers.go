@@ -1,0 +1,135 @@
+package backend
+
+import (
+	"context"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/locks"
+)
+
+// rosterIntervals is how many intervals pass between two searches for new monitors.
+const rosterIntervals = 2
+
+// peers is what one session knows about the other monitors on its server.
+type peers struct {
+	directory *presence.Directory
+	accounts  map[uint64]locks.Holder
+	// leader is the connection that held the server lock at the last probe.
+	leader uint64
+}
+
+// Announce sets what the following probes tell other monitors, and makes the probes look for them.
+// It is for package monitor.
+func (f *Fleet) Announce(a presence.Announcement) { f.announcement.Store(&a) }
+
+// Rosters returns the other monitors on each server, in the order of Observe. It is for package monitor.
+func (f *Fleet) Rosters() []presence.Roster {
+	out := make([]presence.Roster, len(f.probers))
+	for i, p := range f.probers {
+		p.mu.Lock()
+		if p.row.Answered {
+			out[i] = p.roster
+		}
+		p.mu.Unlock()
+	}
+	return out
+}
+
+// queryWithPeers sends a probe. If the directory has statements due, they share its round trip.
+func (p *prober) queryWithPeers(ctx context.Context, probe string) ([]sqlrows.Table, error) {
+	statements := ""
+	if a := p.f.announcement.Load(); a != nil {
+		statements = p.peers.directory.Statements(*a, p.f.cfg.Now())
+	}
+	tables, err := p.sess.Query(ctx, statements+probe)
+	if statements == "" || len(tables) == 0 {
+		return tables, err
+	}
+	if err := p.peers.directory.Read(&tables[0]); err != nil {
+		return nil, err
+	}
+	if err := p.updateRoster(ctx); err != nil {
+		return nil, err
+	}
+	return tables[1:], err
+}
+
+// updateRoster keeps the peers of trusted accounts: any account can take a lock.
+func (p *prober) updateRoster(ctx context.Context) error {
+	found := p.peers.directory.Roster()
+	if err := p.identifyPeers(ctx, found.Peers); err != nil {
+		return err
+	}
+	roster := presence.Roster{Incomplete: found.Incomplete}
+	for _, peer := range found.Peers {
+		if account := p.peers.accounts[peer.Connection]; account.User != "" && p.f.trusts(p.srv.User, account.User) {
+			peer.Host = account.Host
+			roster.Peers = append(roster.Peers, peer)
+		}
+	}
+	p.mu.Lock()
+	p.roster = roster
+	p.mu.Unlock()
+	return nil
+}
+
+// identifyPeers looks up the account of each new peer.
+func (p *prober) identifyPeers(ctx context.Context, found []presence.Peer) error {
+	accounts := make(map[uint64]locks.Holder, len(found))
+	var unknown []string
+	for _, peer := range found {
+		account, known := p.peers.accounts[peer.Connection]
+		if accounts[peer.Connection] = account; !known {
+			unknown = append(unknown, strconv.FormatUint(peer.Connection, 10))
+		}
+	}
+	if p.peers.accounts = accounts; len(unknown) == 0 {
+		return nil
+	}
+	t, err := p.processes(ctx, accountsStatement(unknown))
+	for _, row := range t.Rows {
+		if account, ok := parseAccount(row); ok {
+			accounts[account.ConnectionID] = account
+		}
+	}
+	return err
+}
+
+// noteLeader has the roster read again when an unlisted connection has taken the server lock, so that a
+// monitor that has just started is not mistaken for an older version.
+func (p *prober) noteLeader(l locks.Lock) {
+	id := l.Holder.ConnectionID
+	if l.State != locks.Other || id == p.peers.leader || p.f.announcement.Load() == nil {
+		return
+	}
+	p.peers.leader = id
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if _, listed := p.roster.On(id); !listed {
+		p.roster.Incomplete = true
+		p.peers.directory.Refresh()
+	}
+}
+
+func accountsStatement(connections []string) string {
+	return "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST WHERE ID IN (" + strings.Join(connections, ",") + ")"
+}
+
+// parseAccount reads a row of accountsStatement or of SHOW PROCESSLIST.
+func parseAccount(row []*string) (locks.Holder, bool) {
+	if len(row) < 3 || row[0] == nil {
+		return locks.Holder{}, false
+	}
+	id, err := strconv.ParseUint(*row[0], 10, 64)
+	h := locks.Holder{ConnectionID: id, Checked: true}
+	if row[1] != nil {
+		h.User = *row[1]
+	}
+	if row[2] != nil {
+		h.Host = *row[2]
+	}
+	return h, err == nil
+}

@@ -1,0 +1,144 @@
+package monitor
+
+import (
+	"cmp"
+	"net"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/locks"
+)
+
+// HolderAbility says whether the monitor that holds the majority has auto_failover on.
+type HolderAbility string
+
+// Values of View.Holder.
+const (
+	HolderNone           HolderAbility = "none" // no monitor is seen to hold a majority
+	HolderCanFailOver    HolderAbility = "can_fail_over"
+	HolderCannotFailOver HolderAbility = "cannot_fail_over"
+	HolderUnknown        HolderAbility = "unknown" // an older Lockstep, a MaxScale or an untrusted account
+)
+
+// PeerView is one live monitor of the cluster.
+type PeerView struct {
+	Name    string `json:"name"`
+	Version string `json:"version"`
+	// Host is where the servers see it connect from; "" for this monitor.
+	Host string `json:"host"`
+	// Kind has the values of OwnerView.Kind.
+	Kind string `json:"kind"`
+	Self bool   `json:"self"`
+	// Primary is true for the monitor that holds the majority.
+	Primary bool `json:"primary"`
+	// Announced is false for a holder that does not announce itself. Only its Host and Kind are known.
+	Announced    bool `json:"announced"`
+	Passive      bool `json:"passive"`
+	AutoFailover bool `json:"auto_failover"`
+	AutoRejoin   bool `json:"auto_rejoin"`
+	// Operates is true if it has a replication account, so that it can move the primary on command.
+	Operates bool `json:"operates"`
+}
+
+// announcement is what a monitor with this configuration says about itself.
+func (c *Config) announcement(instance uint32) presence.Announcement {
+	a := presence.Announcement{Instance: instance, Name: c.Name, Version: c.Version}
+	if c.Passive {
+		return a
+	}
+	if c.Policy.AutoFailover {
+		a.Flags |= presence.AutoFailover
+	}
+	if c.Policy.AutoRejoin {
+		a.Flags |= presence.AutoRejoin
+	}
+	if c.Policy.ReplicationUser != "" {
+		a.Flags |= presence.Operates
+	}
+	return a
+}
+
+func peerView(p presence.Peer) PeerView {
+	return PeerView{
+		Name: p.Name, Version: p.Version, Host: hostOf(p.Host), Kind: "lockstep", Announced: true,
+		AutoFailover: p.Flags.Has(presence.AutoFailover), AutoRejoin: p.Flags.Has(presence.AutoRejoin),
+		Operates: p.Flags.Has(presence.Operates),
+	}
+}
+
+// hostOf drops the port from an address of the process list.
+func hostOf(address string) string {
+	if host, _, err := net.SplitHostPort(address); err == nil {
+		return host
+	}
+	return address
+}
+
+// listMonitors merges the rosters of all servers: this monitor first, then the others by name.
+func listMonitors(cfg *Config, instance uint32, s *scene, rosters []presence.Roster) []PeerView {
+	self := peerView(presence.Peer{Announcement: cfg.announcement(instance)})
+	self.Self, self.Kind, self.Passive, self.Primary = true, "this monitor", cfg.Passive, s.d.Role != election.Secondary
+	list, instances := []PeerView{self}, []uint32{instance}
+	for _, r := range rosters {
+		for _, p := range r.Peers {
+			if !slices.Contains(instances, p.Instance) {
+				list, instances = append(list, peerView(p)), append(instances, p.Instance)
+			}
+		}
+	}
+	if at, holder := majorityHolder(s, rosters); at >= 0 && holder != instance {
+		o := owner(s.rows[at].ServerLock, s.rows[at].Peer)
+		if i := slices.Index(instances, holder); i >= 0 {
+			list[i].Primary, list[i].Kind = true, o.Kind
+		} else {
+			list = append(list, PeerView{Host: hostOf(o.Host), Kind: o.Kind, Primary: true})
+		}
+	}
+	slices.SortStableFunc(list[1:], func(a, b PeerView) int { return cmp.Compare(a.Name, b.Name) })
+	return list
+}
+
+// majorityHolder finds another monitor that holds the majority. It returns the index of a server whose lock
+// that monitor holds, or -1, and its instance number, which is zero if it is not announced.
+func majorityHolder(s *scene, rosters []presence.Roster) (server int, instance uint32) {
+	if s.d.Role != election.Secondary || s.d.Tally.Mode == election.None {
+		return -1, 0
+	}
+	votes := map[uint32]int{}
+	for i := range s.rows {
+		l := s.rows[i].ServerLock
+		if l.State != locks.Other || l.Holder.Former {
+			continue
+		}
+		var p presence.Peer
+		if rosters != nil {
+			p, _ = rosters[i].On(l.Holder.ConnectionID)
+		}
+		if votes[p.Instance] += s.servers[i].Votes; votes[p.Instance] >= s.d.Tally.Needed {
+			return i, p.Instance
+		}
+	}
+	return -1, 0
+}
+
+func holderAbility(monitors []PeerView) HolderAbility {
+	switch i := slices.IndexFunc(monitors, func(p PeerView) bool { return p.Primary }); {
+	case i < 0:
+		return HolderNone
+	case !monitors[i].Announced:
+		return HolderUnknown
+	case monitors[i].AutoFailover:
+		return HolderCanFailOver
+	}
+	return HolderCannotFailOver
+}
+
+// dropMajority marks a copy of a view as that of a monitor without the majority.
+func (v *View) dropMajority(reason string) {
+	v.Monitor.Primary, v.Monitor.Role, v.Monitor.Reason = false, election.Secondary, reason
+	if len(v.Monitors) > 0 && v.Monitors[0].Primary {
+		v.Monitors, v.Holder = slices.Clone(v.Monitors), HolderNone
+		v.Monitors[0].Primary = false
+	}
+}
