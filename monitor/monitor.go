@@ -137,11 +137,11 @@ func (m *Monitor) Run(ctx context.Context) error {
 	if !m.ran.CompareAndSwap(false, true) {
 		return ErrRunning
 	}
+	defer close(m.stopped)
 	fleet, err := m.fleet(m.d, m.clock)
 	if err != nil {
 		return fmt.Errorf("cluster %s: %w", m.d.cfg.Cluster, err)
 	}
-	defer close(m.stopped)
 	m.logStart()
 	for ctx.Err() == nil {
 		began := m.clock.Now()
