@@ -35,6 +35,27 @@ func (b *Brake) take(cluster string, now time.Duration) (refused string) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if refused = b.refusal(cluster, now); refused != "" {
+		return refused
+	}
+	if b.at == nil {
+		b.at = map[string]time.Duration{}
+	}
+	b.at[cluster] = now
+	return ""
+}
+
+// check is take without counting.
+func (b *Brake) check(cluster string, now time.Duration) (refused string) {
+	if b == nil {
+		return ""
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.refusal(cluster, now)
+}
+
+func (b *Brake) refusal(cluster string, now time.Duration) string {
 	maps.DeleteFunc(b.at, func(_ string, at time.Duration) bool { return now-at >= b.within })
 	if _, again := b.at[cluster]; b.limit > 0 && !again && len(b.at) >= b.limit {
 		others := slices.Sorted(maps.Keys(b.at))
@@ -42,10 +63,6 @@ func (b *Brake) take(cluster string, now time.Duration) (refused string) {
 		return fmt.Sprintf("%s failed over within the last %v, and max_failovers is %d: this cluster waits for another %v; acknowledge one of them with lockstepctl call ack, or start the failover by hand",
 			strings.Join(others, ", "), b.within, b.limit, (oldest + b.within - now).Round(time.Second))
 	}
-	if b.at == nil {
-		b.at = map[string]time.Duration{}
-	}
-	b.at[cluster] = now
 	return ""
 }
 

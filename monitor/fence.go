@@ -93,9 +93,8 @@ const fenceLimit = 30 * time.Second
 // mayFence reports whether a fence command may still turn the primary off that has failed:
 // it is run failcount intervals after the failure, about when the locks of a silent one are
 // gone, and whoever has set it wants the old primary off before there is a new one.
-func (m *Monitor) mayFence() bool {
-	return (m.fencer != nil || len(m.d.cfg.Policy.FenceCommand) > 0) && m.ops.fencing.result == "" &&
-		m.d.cfg.Policy.AutoFailover && m.shared.paused == "" && m.blocked(m.clock.Now()) == ""
+func (m *Monitor) mayFence(s scene) bool {
+	return (m.fencer != nil || len(m.d.cfg.Policy.FenceCommand) > 0) && m.ops.fencing.result == "" && m.gate(s).Open()
 }
 
 // fenceCommand runs the operator's command against a primary that has failed for
@@ -137,8 +136,11 @@ func (m *Monitor) fenceCommand(ctx context.Context, s scene) {
 		default:
 			return
 		}
-	case f.result == "" && v.At != 0 && s.now >= v.Since+s.timing.FailoverAfter() && i >= 0 &&
-		m.d.cfg.Policy.AutoFailover && m.shared.paused == "" && m.blocked(s.now) == "" && s.d.Role == election.Primary:
+	case f.result == "" && v.At != 0 && s.now >= v.Since+s.timing.FailoverAfter() && i >= 0 && m.gate(s).Open():
+		// Reserve the failover now: another cluster must not take its place once the primary is off.
+		if m.brake.take(m.cluster, s.now) != "" {
+			return
+		}
 		done := make(chan error, 1)
 		f.done = done
 		m.log.Warn().Str("event", "fence_command_started").Str("server", f.server).Strs("command", m.d.cfg.Policy.FenceCommand).Msg("running the fence command")

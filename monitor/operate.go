@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -117,7 +118,7 @@ func (m *Monitor) assess(s scene) {
 		locked = l.State == locks.Other && !l.Forged() // nobody follows that of a person
 	}
 	m.ops.verdict = m.ops.detector.Look(operation.Sight{Cluster: c, Timing: s.timing, Mode: s.d.Tally.Mode, MajoritySince: since, Policy: m.d.cfg.Policy,
-		Locked: locked, Patient: len(m.d.cfg.TrustedLockUsers) > 0 || m.mayFence()})
+		Locked: locked, Patient: len(m.d.cfg.TrustedLockUsers) > 0 || m.mayFence(s)})
 }
 
 // operate is step 6 of a tick: what a primary monitor changes on the servers. It
@@ -212,12 +213,20 @@ func (m *Monitor) noteBlank(s scene) {
 	}
 }
 
+// gate says whether automatic failover may run.
+func (m *Monitor) gate(s scene) failover.Gate {
+	return failover.Gate{
+		Disabled: !m.d.cfg.Policy.AutoFailover, Paused: m.shared.paused != "",
+		Cooldown: m.blocked(s.now), RateLimit: m.brake.check(m.cluster, s.now),
+	}
+}
+
 // urgent is how soon to look again while the primary has failed and this monitor
 // is to replace it.
 func (m *Monitor) urgent(s scene) time.Duration {
 	v := m.ops.verdict
 	switch {
-	case !v.Failed || !m.d.cfg.Policy.AutoFailover || m.shared.paused != "" || m.blocked(s.now) != "":
+	case !v.Failed || !m.gate(s).Open():
 		return 0
 	case v.Dead && s.now < v.At:
 		return max(min(v.At-s.now, 20*time.Millisecond), minGap)
@@ -321,13 +330,9 @@ func (m *Monitor) failover(ctx context.Context, h *hands) {
 		return
 	}
 	policy := m.d.cfg.Policy
-	switch why := m.blocked(now); {
-	case !policy.AutoFailover:
-		m.ops.notYet = "auto_failover is off: a person has to start the failover"
-	case m.shared.paused != "":
-		m.ops.notYet = m.shared.paused
-	case why != "":
-		m.ops.notYet = why
+	switch gate := m.gate(h.s); {
+	case !gate.Open():
+		m.ops.notYet = gate.Reason()
 	case v.At == 0 || v.At-now > m.headStart() || (h.s.d.Quick && !v.Dead):
 		m.ops.notYet = v.Reason
 	case now < m.ops.retryAt:

@@ -1,0 +1,43 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+)
+
+// settledWith returns a settled cluster of three servers with a state table, whose monitors are configured by a test.
+func settledWith(t *testing.T, monitors int, configure func(*instance, *monitor.Config) []monitor.Option) *cluster {
+	t.Helper()
+	c := calm(1, func(o *Options) {
+		o.Servers, o.Monitors, o.Interval, o.Timeout = 3, monitors, time.Second, time.Second
+		o.State, o.ReadOnly, o.Chain, o.FenceMinority, o.Block = true, true, false, false, 0
+	})
+	t.Cleanup(c.end)
+	c.configure = configure
+	c.w.run(settledIn(c.opt))
+	require.Same(t, c.monitors[0], c.leader())
+	return c
+}
+
+func TestRateLimitAlsoHoldsBackTheFenceCommand(t *testing.T) {
+	t.Parallel()
+	brake := &monitor.Brake{}
+	brake.Set(1, 24*time.Hour)
+	hang := func(name string) *cluster {
+		c := settledWith(t, 1, func(m *instance, cfg *monitor.Config) []monitor.Option {
+			cfg.Cluster, cfg.Policy.StateSchema, m.c.opt.State, m.c.opt.FenceOften = name, "-", false, 100
+			return []monitor.Option{monitor.WithBrake(brake), monitor.WithFencer(m.fence)}
+		})
+		c.servers[0].freeze(time.Hour)
+		c.w.run(c.w.now + time.Minute)
+		return c
+	}
+	require.Equal(t, 1, hang("first").stats.Fenced)
+	second := hang("second")
+	require.Zero(t, second.stats.Fenced)
+	require.Contains(t, second.leader().View().Operations.Pending, "max_failovers is 1")
+}

@@ -1,0 +1,31 @@
+// Package failover decides whether and when a failed primary is fenced or replaced.
+package failover
+
+import "cmp"
+
+// PausedReason is shown while an operator has paused automatic operations.
+const PausedReason = "automatic operations are paused: resume them with lockstepctl call resume"
+
+// Gate is the one rule for whether automatic failover may run. Fencing obeys it too, so a primary is not
+// powered off for a failover that the gate then refuses.
+type Gate struct {
+	// Disabled is true if auto_failover is off.
+	Disabled bool
+	Paused   bool
+	// Cooldown and RateLimit say why failover_block and max_failovers apply; "" if they do not.
+	Cooldown, RateLimit string
+}
+
+// Open reports whether automatic failover may run.
+func (g Gate) Open() bool { return g == Gate{} }
+
+// Reason says why the gate is closed; "" if it is open.
+func (g Gate) Reason() string {
+	switch {
+	case g.Disabled:
+		return "auto_failover is off: a person has to start the failover"
+	case g.Paused:
+		return PausedReason
+	}
+	return cmp.Or(g.Cooldown, g.RateLimit)
+}
