@@ -83,6 +83,7 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 	}
 	placeGrants(v.Faults, s.servers, primary)
 	v.Faults = append(v.Faults, m.operationFaults()...)
+	v.Faults = append(v.Faults, m.stateFaults(s)...)
 	if len(m.logins.refused) > 0 {
 		refused, notes := m.loginFaults()
 		v.Faults, v.Notes = append(v.Faults, refused...), append(v.Notes, notes...)

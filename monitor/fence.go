@@ -94,7 +94,9 @@ const fenceLimit = 30 * time.Second
 // it is run failcount intervals after the failure, about when the locks of a silent one are
 // gone, and whoever has set it wants the old primary off before there is a new one.
 func (m *Monitor) mayFence(s scene) bool {
-	return (m.fencer != nil || len(m.d.cfg.Policy.FenceCommand) > 0) && m.ops.fencing.result == "" && m.gate(s).Open()
+	gate := m.gate(s)
+	gate.StateUnknown = false // it may be read later in this tick
+	return (m.fencer != nil || len(m.d.cfg.Policy.FenceCommand) > 0) && m.ops.fencing.result == "" && gate.Open()
 }
 
 // fenceCommand runs the operator's command against a primary that has failed for

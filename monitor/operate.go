@@ -139,9 +139,6 @@ func (m *Monitor) operate(ctx context.Context, fleet Fleet, s scene) (again time
 		m.abandon(h, s)
 		m.answer(notPrimary)
 		m.fenceMinority(ctx, fleet, s)
-		if s.d.Role == election.Settling && m.shared.readAt < s.d.Since {
-			m.shared.read = false // others may have moved the primary until then
-		}
 		m.readState(ctx, h)
 		m.ops.acting, m.ops.notYet, m.ops.enabling, m.ops.moved = false, "", nil, nil
 		if m.stateTable() == "" {
@@ -168,6 +165,11 @@ func (m *Monitor) operate(ctx context.Context, fleet Fleet, s scene) (again time
 		m.finish(h.Now())
 	}
 	m.answer(func(c Command) (Reply, error) { return m.command(ctx, h, c) })
+	if m.stateUnknown(s) {
+		// Only an operator's commands run: the table may hold a pause or a server in maintenance.
+		m.failover(ctx, h)
+		return m.advance(ctx, h)
+	}
 	m.releaseRebuilds(h.s.servers)
 	m.failover(ctx, h)
 	m.leaveLowDisk(ctx, h)
@@ -216,7 +218,7 @@ func (m *Monitor) noteBlank(s scene) {
 // gate says whether automatic failover may run.
 func (m *Monitor) gate(s scene) failover.Gate {
 	return failover.Gate{
-		Disabled: !m.d.cfg.Policy.AutoFailover, Paused: m.shared.paused != "",
+		Disabled: !m.d.cfg.Policy.AutoFailover, StateUnknown: m.stateUnknown(s), Paused: m.shared.paused != "",
 		Cooldown: m.blocked(s.now), RateLimit: m.brake.check(m.cluster, s.now),
 	}
 }

@@ -57,6 +57,8 @@ const (
 type shared struct {
 	readAt time.Duration
 	read   bool
+	// loadedAt is when enough servers last answered a read to rule out a newer row; zero for never.
+	loadedAt time.Duration
 	// failover is the last one, with its instant on this monitor's clock; at is
 	// zero for none.
 	failover   failoverRow
@@ -190,14 +192,18 @@ func text(s string) string { return "'" + quoting.Replace(s) + "'" }
 // newest row of each name counts.
 func (m *Monitor) readState(ctx context.Context, h *hands) time.Duration {
 	table, now := m.stateTable(), h.Now()
-	if table == "" || (m.shared.read && now-m.shared.readAt < stateInterval) {
+	if table == "" || (m.shared.read && now-m.shared.readAt < stateInterval && !m.stateUnknown(h.s)) {
 		return 0
+	}
+	patience := m.timing.Interval / 4
+	if m.stateUnknown(h.s) && m.shared.readAt > h.s.d.Since {
+		patience = m.timing.Timeout // the quick attempt failed, and nothing can be done without the table
 	}
 	m.shared.readAt = now
 	var calls []operation.Call
 	for _, s := range h.s.servers {
 		if s.Up() && s.SameAs == "" {
-			calls = append(calls, operation.Call{Server: s.Name, Reads: true, Limit: m.timing.Timeout, Patience: m.timing.Interval / 4,
+			calls = append(calls, operation.Call{Server: s.Name, Reads: true, Limit: m.timing.Timeout, Patience: patience,
 				SQL: "SELECT name, value, version, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(6)) AS age FROM " + table + " WHERE cluster=" + text(m.cluster)})
 		}
 	}
@@ -205,7 +211,7 @@ func (m *Monitor) readState(ctx context.Context, h *hands) time.Duration {
 		return 0
 	}
 	found := make(map[string]map[string]row, len(calls))
-	problem := ""
+	problem, unanswered := "", 0
 	m.shared.without = map[string]bool{}
 	for i, a := range h.Execute(ctx, calls) {
 		switch {
@@ -215,15 +221,35 @@ func (m *Monitor) readState(ctx context.Context, h *hands) time.Duration {
 		case a.Code == codeDeniedTable || a.Code == codeDeniedSchema || a.Code == codeDenied:
 			problem = fmt.Sprintf("the table %s on %s may not be read: a failover by another monitor does not block this one's", table, calls[i].Server)
 			found[calls[i].Server] = map[string]row{}
+		case a.Code != 0:
 		case a.Err != nil || len(a.Tables) == 0:
+			unanswered++
 		default:
 			found[calls[i].Server] = readRows(&a.Tables[0], now)
 		}
 	}
 	m.shared.read = len(found) > 0
+	if m.shared.read && (unanswered == 0 || 2*len(found) > len(h.s.servers)) {
+		m.shared.loadedAt = max(now, 1)
+	}
 	m.shared.problem = problem
 	m.take(found)
 	return 0
+}
+
+// stateUnknown reports whether this monitor has the majority and has not read the table since it gained it.
+func (m *Monitor) stateUnknown(s scene) bool {
+	return s.d.Role != election.Secondary && m.shared.loadedAt < max(s.d.Since, 1) && m.stateTable() != ""
+}
+
+// stateFaults reports a primary monitor that has tried to read the table and failed.
+func (m *Monitor) stateFaults(s scene) []FaultView {
+	if !m.ops.acting || !m.stateUnknown(s) {
+		return nil
+	}
+	return []FaultView{{Code: "state_not_read",
+		Text:   "the table " + m.stateTable() + " cannot be read on enough servers: no automatic operation runs until it is",
+		Remedy: "look for a session that locks it (SHOW PROCESSLIST) and run CHECK TABLE; lockstepctl call failover still works"}}
 }
 
 // readRows are the rows that one server has.
@@ -372,7 +398,7 @@ func (m *Monitor) writeState(ctx context.Context, h *hands) {
 // writeStateWithin is writeState that waits for each of up to three answers no longer than patience.
 func (m *Monitor) writeStateWithin(ctx context.Context, h *hands, patience time.Duration) {
 	table, now := m.stateTable(), h.Now()
-	if table == "" || len(m.shared.stale) == 0 || len(m.shared.rows) == 0 || now < m.shared.writeAt || m.foreground() {
+	if table == "" || len(m.shared.stale) == 0 || len(m.shared.rows) == 0 || now < m.shared.writeAt || m.foreground() || m.stateUnknown(h.s) {
 		return
 	}
 	var servers []string
@@ -521,6 +547,9 @@ func (m *Monitor) blocked(now time.Duration) string {
 
 // setShared changes what all monitors have to know.
 func (m *Monitor) setShared(h *hands, c Command) (Reply, error) {
+	if m.stateUnknown(h.s) {
+		return Reply{}, fmt.Errorf("%w: the state table has not been read yet, so this setting could be lost; try again", ErrBusy)
+	}
 	switch c.Action {
 	case ActAcknowledge:
 		m.brake.release(m.cluster)

@@ -11,7 +11,9 @@ const PausedReason = "automatic operations are paused: resume them with lockstep
 type Gate struct {
 	// Disabled is true if auto_failover is off.
 	Disabled bool
-	Paused   bool
+	// StateUnknown is true until a new primary monitor has read the state table, which may hold a pause or a cooldown.
+	StateUnknown bool
+	Paused       bool
 	// Cooldown and RateLimit say why failover_block and max_failovers apply; "" if they do not.
 	Cooldown, RateLimit string
 }
@@ -24,6 +26,8 @@ func (g Gate) Reason() string {
 	switch {
 	case g.Disabled:
 		return "auto_failover is off: a person has to start the failover"
+	case g.StateUnknown:
+		return "the state table has not been read yet, so a pause or a recent failover cannot be ruled out"
 	case g.Paused:
 		return PausedReason
 	}
