@@ -27,10 +27,10 @@ func (m *Monitor) fenceMinority(ctx context.Context, fleet Fleet, s scene) {
 		return
 	}
 	name, now, d := s.servers[i].Name, m.clock.Now(), dialect.Of(s.servers[i])
-	if now < m.ops.fenceAt[name] {
+	if now < m.ops.minorityAt {
 		return
 	}
-	m.ops.fenceAt[name] = now + m.timing.Settle
+	m.ops.minorityAt = now + m.timing.Settle
 	if got := fleet.Do(ctx, []backend.Action{{Server: name, Kind: backend.TakeServerLock}})[0]; got.Result != backend.Done {
 		return
 	}

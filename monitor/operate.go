@@ -44,6 +44,8 @@ type operations struct {
 	// fenceAt is the earliest instant at which read_only is set on a server again.
 	fenceAt map[string]time.Duration
 	fenced  fenced
+	// minorityAt is the earliest instant of the next attempt to fence without a majority.
+	minorityAt time.Duration
 	// refused is why a server is not joined.
 	refused map[string]operation.Refusal
 	// writable is why a server that should be read-only is not.
@@ -95,6 +97,18 @@ func newOperations() operations {
 		refused: map[string]operation.Refusal{}, errant: map[string]errant{}, own: map[string]string{}, logged: map[string]int{}}
 }
 
+// resign drops what is only valid while this monitor leads.
+func (o *operations) resign() {
+	o.acting, o.notYet, o.semiSyncLost, o.enabling, o.moved = false, "", "", nil, nil
+	clear(o.refused)
+	clear(o.writable)
+	clear(o.resumed)
+	clear(o.strayAt)
+	clear(o.joinAt)
+	clear(o.fenceAt)
+	clear(o.reconnectAt)
+}
+
 // assess looks for a failed primary. It runs in every tick, whatever the role.
 func (m *Monitor) assess(s scene) {
 	since := s.now
@@ -140,7 +154,7 @@ func (m *Monitor) operate(ctx context.Context, fleet Fleet, s scene) (again time
 		m.answer(notPrimary)
 		m.fenceMinority(ctx, fleet, s)
 		m.readState(ctx, h)
-		m.ops.acting, m.ops.notYet, m.ops.enabling, m.ops.moved = false, "", nil, nil
+		m.ops.resign()
 		if m.stateTable() == "" {
 			m.shared.overruled = nil // nobody says what has become of it since
 		}
