@@ -72,7 +72,8 @@ func (m *Monitor) enforce(ctx context.Context, h *hands) {
 		}
 	}
 	var calls []operation.Call
-	if (m.d.cfg.Policy.EnforceWritable || m.d.cfg.Policy.FenceOnLostMajority || m.interrupted(p.Name)) && p.ReadOnly == topology.Yes && len(h.s.graph.Follows(primary)) == 0 && !m.anotherWritable(h.s, primary) &&
+	enforced := (m.d.cfg.Policy.EnforceWritable || m.d.cfg.Policy.FenceOnLostMajority) && m.shared.paused == ""
+	if (enforced || m.interrupted(p.Name)) && p.ReadOnly == topology.Yes && len(h.s.graph.Follows(primary)) == 0 && !m.anotherWritable(h.s, primary) &&
 		m.replaced(h.s, primary) == "" { // else a person has to choose
 		calls = append(calls, operation.Call{Server: p.Name, SQL: strings.Join(append(m.lostSemiSync(p, h.s.rows[primary].Session), dialect.Of(*p).SetWritable()), ";"), Limit: m.timing.Timeout})
 	}
@@ -239,7 +240,7 @@ func (m *Monitor) waiting(ctx context.Context, h *hands, s topology.Server) stri
 // has it that became a replica, and took over again when both had crashed.
 func (m *Monitor) leftover(h *hands, primary int) *topology.Replication {
 	p := &h.s.servers[primary]
-	if !m.d.cfg.Policy.AutoRejoin || !p.Writable() || m.ops.current != nil || h.Now() < m.ops.fenceAt[p.Name] {
+	if !m.d.cfg.Policy.AutoRejoin || m.shared.paused != "" || !p.Writable() || m.ops.current != nil || h.Now() < m.ops.fenceAt[p.Name] {
 		return nil
 	}
 	below := h.s.graph.Below(primary, true)
@@ -425,7 +426,7 @@ func (m *Monitor) leftReadOnly(s scene) []FaultView {
 			Remedy: "choose the server whose data is to be kept (docs/runbooks/errant.md says how to compare them), and SET GLOBAL read_only=0 there"}}
 	}
 	return []FaultView{{Code: "read_only_primary", Server: name, Text: "the primary " + name + " is read-only: nobody can write",
-		Remedy: strings.Join(append(m.lostSemiSync(&s.servers[i], s.rows[i].Session), "SET GLOBAL read_only=0"), "; ") + "; -- on " + name + "; enforce_writable has the monitor do that"}}
+		Remedy: strings.Join(append(m.lostSemiSync(&s.servers[i], s.rows[i].Session), "SET GLOBAL read_only=0"), "; ") + "; -- on " + name + "; enforce_writable has the monitor do that, except during a pause"}}
 }
 
 // operationFaults are what operations could not or must not do, by server.
