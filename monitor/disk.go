@@ -124,7 +124,7 @@ func (m *Monitor) leaveLowDisk(ctx context.Context, h *hands) {
 	if !policy.SwitchoverOnLowDisk || primary < 0 || h.s.servers[primary].LowDisk == "" || m.ops.current != nil || m.shared.paused != "" || m.blocked(now) != "" || now < m.ops.retryAt {
 		return
 	}
-	if m.disks.moved && (policy.FailoverBlock < 0 || now < m.disks.movedAt+policy.FailoverBlock) {
+	if m.disks.moved && now < m.disks.movedAt+max(policy.FailoverBlock, m.timing.Settle) {
 		return
 	}
 	m.lookForLocks(ctx, h)
