@@ -3,6 +3,7 @@ package monitor
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -20,7 +21,8 @@ type raised struct {
 	Server string `json:"server,omitempty"`
 	Was    uint64 `json:"was,omitempty"`
 	Set    uint64 `json:"set,omitempty"`
-	times  int
+	// Earlier are other servers whose limit has yet to be restored.
+	Earlier []raised `json:"earlier,omitempty"`
 }
 
 // admit lets replicas connect to a primary whose connections are all in use: max_connections is raised until
@@ -28,17 +30,12 @@ type raised struct {
 // would ever be free again.
 func (m *Monitor) admit(ctx context.Context, h *hands) {
 	i := indexOf(h.s.servers, m.mem.chosen)
-	r := &m.ops.raised
-	if r.Was != 0 && (r.Server != m.mem.chosen || !m.d.cfg.Policy.AutoRejoin && m.ops.current == nil) {
-		m.lower(ctx, h)
-	}
-	if i < 0 || !h.s.servers[i].Writable() || m.shared.paused != "" || !m.d.cfg.Policy.AutoRejoin && m.ops.current == nil {
+	wanted := m.d.cfg.Policy.AutoRejoin || m.ops.current != nil
+	m.lower(ctx, h, func(server string) bool { return server != m.mem.chosen || !wanted })
+	if i < 0 || !h.s.servers[i].Writable() || m.shared.paused != "" || !wanted {
 		return
 	}
 	p := &h.s.servers[i]
-	if r.Server != p.Name {
-		*r = raised{Server: p.Name}
-	}
 	var retry []operation.Call
 	connected := true
 	for _, j := range h.s.graph.Replicas(i, false) {
@@ -52,23 +49,28 @@ func (m *Monitor) admit(ctx context.Context, h *hands) {
 		}
 	}
 	switch {
-	case connected && r.Was != 0:
-		m.lower(ctx, h)
+	case connected:
+		delete(m.ops.raises, p.Name)
+		m.lower(ctx, h, func(server string) bool { return server == p.Name })
 		return
-	case len(retry) == 0 || r.times >= maxRaises || h.Now() < m.ops.reconnectAt[p.Name] || h.Verify(ctx) != nil:
+	case len(retry) == 0 || m.ops.raises[p.Name] >= maxRaises || h.Now() < m.ops.reconnectAt[p.Name] || h.Verify(ctx) != nil:
 		return
 	}
-	r.times++
+	m.ops.raises[p.Name]++
 	m.ops.reconnectAt[p.Name] = h.Now() + m.timing.Settle
 	n := m.connections(ctx, h, p.Name)
 	if n == 0 {
 		return
 	}
-	if r.Was == 0 || n != r.Set {
+	r := raised{Server: p.Name}
+	if k := slices.IndexFunc(m.ops.raised, func(r raised) bool { return r.Server == p.Name }); k >= 0 {
+		r = m.ops.raised[k]
+	}
+	if n != r.Set {
 		r.Was = n // a person may have set it meanwhile
 	}
 	r.Set = 2 * n // noted first: the answer may be lost, and this monitor killed
-	m.keep(rowConnections, *r)
+	m.noteRaised(r)
 	m.writeState(ctx, h)
 	if a := m.setConnections(ctx, h, p.Name, fmt.Sprintf("SET GLOBAL max_connections=%d", r.Set), "all connections of the primary are in use, and replicas cannot connect"); a.Err == nil {
 		h.Execute(ctx, retry)
@@ -78,20 +80,33 @@ func (m *Monitor) admit(ctx context.Context, h *hands) {
 }
 
 // lower takes back what admit has set, and nothing that a person has set since.
-func (m *Monitor) lower(ctx context.Context, h *hands) {
-	r := &m.ops.raised
-	if r.Was == 0 || h.Verify(ctx) != nil {
-		return
-	}
-	i := indexOf(h.s.servers, r.Server)
-	if i >= 0 && h.s.servers[i].Up() {
+// The original value is kept until the server has answered.
+func (m *Monitor) lower(ctx context.Context, h *hands, due func(server string) bool) {
+	for _, r := range m.ops.raised {
+		i := indexOf(h.s.servers, r.Server)
+		if !due(r.Server) || i < 0 || !h.s.servers[i].Up() || h.Verify(ctx) != nil {
+			continue
+		}
 		n := m.connections(ctx, h, r.Server)
 		if n == 0 || n == r.Set && m.setConnections(ctx, h, r.Server, fmt.Sprintf("SET GLOBAL max_connections=%d", r.Was), "it is set back").Err != nil {
-			return
+			continue
 		}
+		m.noteRaised(raised{Server: r.Server})
 	}
-	*r = raised{}
-	m.keep(rowConnections, *r)
+}
+
+// noteRaised replaces the entry of a server; one without an original value removes it.
+func (m *Monitor) noteRaised(r raised) {
+	m.ops.raised = slices.DeleteFunc(slices.Clone(m.ops.raised), func(o raised) bool { return o.Server == r.Server })
+	if r.Was != 0 {
+		m.ops.raised = append(m.ops.raised, r)
+	}
+	var row raised
+	if n := len(m.ops.raised); n > 0 {
+		row = m.ops.raised[n-1]
+		row.Earlier = m.ops.raised[:n-1]
+	}
+	m.keep(rowConnections, row)
 }
 
 // connections is max_connections of a server, 0 where it does not say.

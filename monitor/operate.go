@@ -31,7 +31,8 @@ type operations struct {
 	blocking *operation.Run
 	// enabling are events of the primary that an operation has left disabled.
 	enabling *operation.Enabling
-	raised   raised
+	raised   []raised
+	raises   map[string]int
 	// moved is the operation that has moved the primary last, or tried to.
 	moved *operation.Run
 	joins map[string]*operation.Run
@@ -92,7 +93,7 @@ type operations struct {
 }
 
 func newOperations() operations {
-	return operations{joins: map[string]*operation.Run{}, joinAt: map[string]time.Duration{}, fenceAt: map[string]time.Duration{}, reconnectAt: map[string]time.Duration{},
+	return operations{raises: map[string]int{}, joins: map[string]*operation.Run{}, joinAt: map[string]time.Duration{}, fenceAt: map[string]time.Duration{}, reconnectAt: map[string]time.Duration{},
 		writable: map[string]string{}, strayAt: map[string]time.Duration{}, resumed: map[string]string{}, former: map[string]bool{}, stopped: map[string]time.Duration{}, drained: map[string]bool{}, powerless: map[string]time.Duration{}, blank: map[string]bool{}, replaced: map[string]bool{},
 		refused: map[string]operation.Refusal{}, errant: map[string]errant{}, own: map[string]string{}, logged: map[string]int{}}
 }
@@ -101,6 +102,7 @@ func newOperations() operations {
 func (o *operations) resign() {
 	o.acting, o.notYet, o.semiSyncLost, o.enabling, o.moved = false, "", "", nil, nil
 	clear(o.refused)
+	clear(o.raises)
 	clear(o.writable)
 	clear(o.resumed)
 	clear(o.strayAt)
@@ -292,7 +294,7 @@ func (m *Monitor) wrapUp(ctx context.Context) {
 	if h == nil || !m.ops.acting {
 		return
 	}
-	m.lower(ctx, h) // the next primary monitor raises it again where it has to
+	m.lower(ctx, h, func(string) bool { return true }) // the next primary monitor raises it again where it has to
 	if len(m.running()) == 0 {
 		m.writeState(ctx, h)
 		return

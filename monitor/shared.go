@@ -346,7 +346,9 @@ func (m *Monitor) enforceRow(name string, r row) {
 	case name == rowConnections:
 		var was raised
 		if err = json.Unmarshal([]byte(r.value), &was); err == nil {
-			m.ops.raised = was
+			if m.ops.raised, was.Earlier = was.Earlier, nil; was.Was != 0 {
+				m.ops.raised = append(m.ops.raised, was)
+			}
 		}
 	case name == rowPause:
 		var p pauseRow
