@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/redact"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -117,6 +118,7 @@ func unusable(c Config) (problems []error) {
 
 // derive fills in defaults and returns all problems at once.
 func derive(c Config) (derived, error) {
+	redact.Register(c.Password, c.Policy.ReplicationPassword, c.Policy.RebuildPassword)
 	c.Cluster = cmp.Or(c.Cluster, "main")
 	c.Interval = cmp.Or(c.Interval, DefaultInterval)
 	c.Timeout = cmp.Or(c.Timeout, DefaultTimeout)
@@ -166,6 +168,7 @@ func derive(c Config) (derived, error) {
 		}
 		if s.User != "" {
 			b.User, b.Password = s.User, s.Password
+			redact.Register(s.Password)
 		}
 		b.TLS = c.TLS
 		if s.TLS != nil {

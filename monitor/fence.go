@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/redact"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -195,7 +196,7 @@ func runFence(ctx context.Context, argv []string, cluster string, sv topology.Se
 		err = nil // it has ended with 0, and left something running that has its output
 	}
 	if err != nil {
-		err = fmt.Errorf("%w: %s", err, strings.TrimSpace(string(out[:min(len(out), 400)])))
+		err = fmt.Errorf("%w: %s", err, strings.TrimSpace(redact.Head(string(out), 400)))
 	}
 	return err
 }

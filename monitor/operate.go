@@ -390,7 +390,9 @@ func (m *Monitor) lookAtPrimary(ctx context.Context, h *hands) {
 	switch {
 	case !prepared:
 		sv.Locked = mariadb.GaveUpWaiting(a.Code)
-	case a.Err == nil && len(a.Tables) > 0 && len(a.Tables[0].Rows) > 0:
+	case len(a.Tables) > 1:
+		sv.Prepared = uint64(len(a.Tables[1].Rows))
+	case len(a.Tables) > 0: // the account may not list them
 		sv.Prepared, _, _ = a.Tables[0].Row(0).Uint("prepared") // else none is known
 	}
 }

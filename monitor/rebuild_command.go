@@ -14,6 +14,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/lockstep-ha/lockstep/internal/redact"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -126,7 +127,7 @@ func (c *commandCopy) outcome(ctx context.Context, err error, limit time.Duratio
 		return fmt.Errorf("rebuild_command took longer than %v", limit)
 	case err != nil:
 		if c.errors != "" {
-			return fmt.Errorf("rebuild_command: %w: %s", err, strings.TrimSpace(printable(c.errors)))
+			return fmt.Errorf("rebuild_command: %w: %s", err, strings.TrimSpace(printable(redact.Tail(c.errors, maxSaid))))
 		}
 		return fmt.Errorf("rebuild_command: %w", err)
 	case !c.given:
@@ -167,7 +168,7 @@ func (c *commandCopy) line(text string) bool {
 	case "gtid":
 		position, err := parsePosition(c.flavor, value)
 		if err != nil {
-			c.p.Err = fmt.Errorf("rebuild_command wrote a position that cannot be read, %q: %w", bounded(value, maxSaid), err)
+			c.p.Err = fmt.Errorf("rebuild_command wrote a position that cannot be read, %q: %w", bounded(value, maxSaid), redact.Error(err))
 			return false
 		}
 		c.p.Position, c.given = position, true
@@ -189,7 +190,7 @@ func parsePosition(f topology.Flavor, text string) (gtid.Position, error) {
 	return gtid.ParsePosition(text)
 }
 
-func bounded(s string, n int) string { return printable(s[:min(len(s), n)]) }
+func bounded(s string, n int) string { return printable(redact.Head(s, n)) }
 
 // printable leaves out what would do something to a terminal, as the bell that MariaDB's tools ring.
 func printable(s string) string {
@@ -236,8 +237,8 @@ func (e *commandErrors) Write(b []byte) (int, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.errors += string(b)
-	if n := len(e.errors); n > maxSaid {
-		e.errors = e.errors[n-maxSaid:]
+	if n := len(e.errors); n > 2*maxSaid { // more than is shown, so that a secret at the cut is recognized
+		e.errors = e.errors[n-2*maxSaid:]
 	}
 	return len(b), nil
 }

@@ -275,8 +275,11 @@ func (Dialect) WriteLock() string {
 // PreparedTransactions counts the prepared XA transactions, which no session has any more: XA
 // COMMIT works with super_read_only too. The server's own
 // transactions, like that which writes mysql.gtid_executed, have no session either, but a table open.
+//
+// A second result lists all of them, including those still attached to a session (before 8.0.29, or with
+// xa_detach_on_prepare=OFF). Without the optional XA_RECOVER_ADMIN an error takes its place.
 func (Dialect) PreparedTransactions() string {
-	return "SELECT COUNT(*) AS prepared FROM information_schema.INNODB_TRX WHERE trx_mysql_thread_id=0 AND trx_tables_in_use=0"
+	return "SELECT COUNT(*) AS prepared FROM information_schema.INNODB_TRX WHERE trx_mysql_thread_id=0 AND trx_tables_in_use=0;XA RECOVER"
 }
 
 // WaitingCommits shows how many commits wait for a semi-sync acknowledgement.
