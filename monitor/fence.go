@@ -146,7 +146,8 @@ func (m *Monitor) fenceCommand(ctx context.Context, s scene) {
 		}
 		done := make(chan error, 1)
 		f.done = done
-		m.log.Warn().Str("event", "fence_command_started").Str("server", f.server).Strs("command", m.d.cfg.Policy.FenceCommand).Msg("running the fence command")
+		program := m.d.cfg.Policy.FenceCommand[:min(len(m.d.cfg.Policy.FenceCommand), 1)] // its arguments can hold a password
+		m.log.Warn().Str("event", "fence_command_started").Str("server", f.server).Strs("command", program).Msg("running the fence command")
 		fence(context.WithoutCancel(ctx), s.servers[i], func(err error) {
 			select {
 			case done <- err:
