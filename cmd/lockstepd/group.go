@@ -11,6 +11,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/fdbudget"
 	"github.com/lockstep-ha/lockstep/internal/wiring"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/publish"
@@ -36,9 +37,13 @@ type group struct {
 	tell func(publish.Event)
 	// publish publishes the primary of a monitor until the context ends.
 	publish func(context.Context, *monitor.Monitor)
+	// descriptors keeps clients from taking the file descriptors of the monitors.
+	descriptors *fdbudget.Budget
 
 	mu  sync.Mutex
 	run []*member
+	// index is the position in run of each cluster.
+	index map[string]int
 }
 
 type member struct {
@@ -50,7 +55,8 @@ type member struct {
 }
 
 func newGroup(ctx context.Context, log zerolog.Logger) *group {
-	return &group{ctx: ctx, log: log, fail: make(chan error, 1), tell: func(publish.Event) {}, publish: func(context.Context, *monitor.Monitor) {}}
+	return &group{ctx: ctx, log: log, fail: make(chan error, 1), descriptors: fdbudget.New(fdbudget.ProcessLimit()),
+		tell: func(publish.Event) {}, publish: func(context.Context, *monitor.Monitor) {}}
 }
 
 // monitors lists the monitors that run.
@@ -66,6 +72,16 @@ func (g *group) monitors() []*monitor.Monitor {
 	return out
 }
 
+// named returns the running monitor of a cluster, nil for none.
+func (g *group) named(cluster string) *monitor.Monitor {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if i, ok := g.index[cluster]; ok && g.run[i] != nil {
+		return g.run[i].mon
+	}
+	return nil
+}
+
 // apply makes the running monitors match clusters. All are made before any
 // running one is touched, so that an error changes nothing.
 func (g *group) apply(clusters []config.Cluster) error {
@@ -78,25 +94,29 @@ func (g *group) apply(clusters []config.Cluster) error {
 		return err
 	}
 	g.mu.Lock()
-	before := slices.Clone(g.run)
+	before := map[string]*member{}
+	for _, m := range g.run {
+		before[m.cfg.Name] = m
+	}
 	g.mu.Unlock()
 	for i, c := range clusters {
-		if j := slices.IndexFunc(before, func(m *member) bool { return m.cfg.Name == c.Name }); j >= 0 {
-			problems[i] = cmp.Or(fresh[i].CheckPrimary(g.ctx, before[j].mon), fresh[i].CheckAccounts(g.ctx, before[j].mon))
+		if old := before[c.Name]; old != nil {
+			problems[i] = cmp.Or(fresh[i].CheckPrimary(g.ctx, old.mon), fresh[i].CheckAccounts(g.ctx, old.mon))
 		}
 	}
 	if err := errors.Join(problems...); err != nil {
 		return err
 	}
+	g.reserveDescriptors(clusters)
+	index := make(map[string]int, len(clusters))
 	run := make([]*member, len(clusters))
 	renewed := make([]*member, len(clusters))
 	for i, c := range clusters {
-		j := slices.IndexFunc(before, func(m *member) bool { return m.cfg.Name == c.Name })
-		if j < 0 {
+		index[c.Name], run[i] = i, before[c.Name]
+		if run[i] == nil {
 			continue
 		}
-		run[i] = before[j]
-		before = slices.Delete(before, j, j+1)
+		delete(before, c.Name)
 		if g.adjust(run[i], c) {
 			run[i].cfg = c
 		} else {
@@ -104,7 +124,7 @@ func (g *group) apply(clusters []config.Cluster) error {
 		}
 	}
 	g.mu.Lock()
-	g.run = run
+	g.run, g.index = run, index
 	g.mu.Unlock()
 	// A monitor may take long to withdraw what it has published: no other cluster waits for that.
 	var gone, changes sync.WaitGroup

@@ -70,7 +70,7 @@ func serve(ctx context.Context, path string, stderr *logWriter) error {
 	agentCtx, stopAgent := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopAgent()
 	if agent != nil {
-		go func() { served <- api.ServeAgent(agentCtx, agent, g.monitors, web.metrics) }()
+		go func() { served <- api.ServeAgent(agentCtx, agent, g.monitors, web.metrics, api.WithLookup(g.named)) }()
 		log.Info().Str("event", "listening").Str("address", agent.Addr().String()).Msg("answering agent checks")
 	}
 	notify(log, daemon.SdNotifyReady)

@@ -9,6 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/httplimit"
 	"github.com/lockstep-ha/lockstep/internal/tracing"
 	"github.com/lockstep-ha/lockstep/internal/wiring"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -60,7 +61,8 @@ func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
 		wg.Go(func() { w.tracer.Follow(ctx, m) })
 		wg.Wait()
 	}
-	w.server = api.NewServer(api.Handler(g.monitors, w.metrics, api.WithAuth(w.auth), api.WithLogger(log)))
+	w.server = api.NewServer(api.Handler(g.monitors, w.metrics, api.WithAuth(w.auth), api.WithLogger(log), api.WithLookup(g.named)))
+	httplimit.Apply(w.server, func() int { return g.descriptors.Shares().HTTP })
 	if f.HTTP.Cert == "" {
 		return w, nil
 	}

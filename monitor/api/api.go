@@ -81,6 +81,8 @@ type api struct {
 	auth    *Auth
 	log     zerolog.Logger
 	list    func() []source
+	// named finds the monitor of a cluster, nil for none.
+	named   func(cluster string) source
 	streams chan struct{} // a slot a stream
 	closing chan struct{}
 	close   func()
@@ -89,7 +91,18 @@ type api struct {
 func newAPI(list func() []source, opts ...Option) *api {
 	closing := make(chan struct{})
 	a := &api{auth: &Auth{}, log: zerolog.Nop(), list: list, streams: make(chan struct{}, maxStreams), closing: closing, close: sync.OnceFunc(func() { close(closing) })}
+	a.named = a.search
 	return a.with(opts)
+}
+
+// search is the default for named.
+func (a *api) search(cluster string) source {
+	for _, m := range a.list() {
+		if m.Cluster() == cluster {
+			return m
+		}
+	}
+	return nil
 }
 
 // route is one path and what answers there.
@@ -162,10 +175,8 @@ func newRouter(a *api) *router {
 
 func (a *api) find(w http.ResponseWriter, r *http.Request) source {
 	name := r.PathValue("name")
-	for _, m := range a.list() {
-		if m.Cluster() == name {
-			return m
-		}
+	if m := a.named(name); m != nil {
+		return m
 	}
 	problem(w, http.StatusNotFound, fmt.Sprintf("no cluster %q here: this daemon monitors %s", name, strings.Join(a.names(), ", ")))
 	return nil

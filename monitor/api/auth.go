@@ -122,6 +122,9 @@ func onHost(r *http.Request) bool {
 	return !ok || tcp.IP.IsLoopback()
 }
 
+// sameOrigin refuses a POST that a browser sends for a foreign page, by Sec-Fetch-Site or else by Origin.
+var sameOrigin = http.NewCrossOriginProtection()
+
 // guard lets those in who have the role.
 func (a *api) guard(need Role, h http.HandlerFunc) http.HandlerFunc {
 	if need == RoleNone {
@@ -143,6 +146,8 @@ func (a *api) guard(need Role, h http.HandlerFunc) http.HandlerFunc {
 				text = "the token is not known"
 			}
 			deny(http.StatusUnauthorized, "unauthorized", text, c)
+		case sameOrigin.Check(r) != nil:
+			deny(http.StatusForbidden, "forbidden", "a page of another origin may not give commands: use the daemon's own page, or lockstepctl", c)
 		case c.role < need && !a.auth.asks():
 			deny(http.StatusForbidden, "forbidden", "commands from other hosts need http.token_file or http.client_ca in the configuration of lockstepd", c)
 		case c.role < need:

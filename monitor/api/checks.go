@@ -164,8 +164,14 @@ func (a *api) check(c check) http.HandlerFunc {
 // only returns the named cluster, or for no name the only one, or the only one with a server of that
 // name: a question that was answered must not fail because another cluster was added.
 func (a *api) only(name, server string) (source, int, string) {
+	if name != "" {
+		if m := a.named(name); m != nil {
+			return m, 0, ""
+		}
+		return nil, http.StatusNotFound, fmt.Sprintf("no cluster %q here", name)
+	}
 	list := a.list()
-	if name == "" && server != "" && len(list) > 1 {
+	if server != "" && len(list) > 1 {
 		has := func(m source) bool {
 			return slices.ContainsFunc(m.View().Servers, func(s monitor.ServerView) bool { return s.Name == server })
 		}
@@ -173,18 +179,10 @@ func (a *api) only(name, server string) (source, int, string) {
 			list = with
 		}
 	}
-	if name == "" {
-		if len(list) == 1 {
-			return list[0], 0, ""
-		}
-		return nil, http.StatusBadRequest, fmt.Sprintf("say which cluster, as in cluster=NAME: there are %d", len(list))
+	if len(list) == 1 {
+		return list[0], 0, ""
 	}
-	for _, m := range list {
-		if m.Cluster() == name {
-			return m, 0, ""
-		}
-	}
-	return nil, http.StatusNotFound, fmt.Sprintf("no cluster %q here", name)
+	return nil, http.StatusBadRequest, fmt.Sprintf("say which cluster, as in cluster=NAME: there are %d", len(list))
 }
 
 func readQuestion(r *http.Request, c check) (q question, cluster string, err error) {

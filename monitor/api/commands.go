@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/httplimit"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -66,6 +67,7 @@ func (a *api) carryOut(w http.ResponseWriter, r *http.Request, what *audited) {
 		return
 	}
 	what.cmd = cmd
+	defer httplimit.Pin(r.Context())()
 	if cmd.Action == monitor.ActReleaseLocks {
 		releaseLocks(w, m, cmd.Value)
 		return

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/httplimit"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -28,12 +29,14 @@ func (a *api) events(w http.ResponseWriter, r *http.Request) {
 	select {
 	case a.streams <- struct{}{}:
 		defer func() { <-a.streams }()
+		defer httplimit.Pin(r.Context())()
 		if a.metrics != nil {
 			a.metrics.streams.Inc()
 			defer a.metrics.streams.Dec()
 		}
 	default:
 		w.Header().Set("Retry-After", "5")
+		w.Header().Set("Connection", "close") // a refused client must not keep a descriptor
 		problem(w, http.StatusServiceUnavailable, fmt.Sprintf("there are %d streams already: ask again later", maxStreams))
 		return
 	}
@@ -105,11 +108,4 @@ func send(w http.ResponseWriter, rc *http.ResponseController, v monitor.View) er
 }
 
 // runs reports whether a monitor is still one of the daemon's.
-func (a *api) runs(m source) bool {
-	for _, other := range a.list() {
-		if other == m {
-			return true
-		}
-	}
-	return false
-}
+func (a *api) runs(m source) bool { return a.named(m.Cluster()) == m }

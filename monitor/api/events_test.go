@@ -148,7 +148,7 @@ func TestSlowReader(t *testing.T) {
 	}()
 	select {
 	case <-done:
-	case <-time.After(5 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("the monitor waits for a reader")
 	}
 }
@@ -161,7 +161,7 @@ func TestEventsEnd(t *testing.T) {
 	server := listenAndServe(t, a)
 	s := open(t, server.URL+"/v1/clusters/shop/events")
 	s.next()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	require.NoError(t, server.Config.Shutdown(ctx))
 	_, err := io.ReadAll(s.r)

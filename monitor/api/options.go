@@ -5,6 +5,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
+
+	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 // Option changes what a Handler or an agent does.
@@ -18,6 +20,19 @@ func WithAuth(auth *Auth) Option { return func(a *api) { a.auth = auth } }
 
 // WithLogger logs every call that changes something, and every one that was denied.
 func WithLogger(l zerolog.Logger) Option { return func(a *api) { a.log = l } }
+
+// WithLookup finds the monitor of a cluster with find, which returns nil for an unknown name and must agree with
+// the list of monitors. Without it every request searches that list, which is slow for thousands of clusters.
+func WithLookup(find func(cluster string) *monitor.Monitor) Option {
+	return func(a *api) {
+		a.named = func(cluster string) source {
+			if m := find(cluster); m != nil {
+				return m
+			}
+			return nil
+		}
+	}
+}
 
 func (a *api) with(opts []Option) *api {
 	for _, o := range opts {

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/fdbudget"
+)
+
+// usage reads the CPU seconds and resident megabytes of the process; see proc_pid_stat(5).
+func (c *child) usage(b *testing.B) (cpu, resident float64) {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", c.pid))
+	require.NoError(b, err)
+	_, afterName, _ := strings.Cut(string(stat), ") ")
+	field := func(n int) float64 {
+		v, err := strconv.ParseFloat(strings.Fields(afterName)[n-3], 64)
+		require.NoError(b, err)
+		return v
+	}
+	const utime, stime, rss, ticksPerSecond = 14, 15, 24, 100
+	return (field(utime) + field(stime)) / ticksPerSecond, field(rss) * float64(os.Getpagesize()) / (1 << 20)
+}
+
+// BenchmarkDaemon measures one daemon over many clusters of three fake servers, with one health check a cluster
+// and interval. The long interval lets two cores run the 9,000 servers too. Ignore ns/op.
+func BenchmarkDaemon(b *testing.B) {
+	const interval, rounds = 10 * time.Second, 3
+	for _, n := range []int{300, 3000} {
+		b.Run(fmt.Sprintf("clusters=%d", n), func(b *testing.B) {
+			if need := 6*n + 1000; fdbudget.ProcessLimit() < need {
+				b.Skipf("the fake servers need ulimit -n %d", need)
+			}
+			var clusters strings.Builder
+			for i := range n {
+				_, text := fakeCluster(b, fmt.Sprint("c", i), interval)
+				clusters.WriteString(text)
+			}
+			d := startChild(b, fdbudget.ProcessLimit(), clusters.String())
+			writable := func(i int) bool { return d.passes(fmt.Sprintf("/read-write?cluster=c%d&server=s1", i)) }
+			for i := range n {
+				require.Eventually(b, func() bool { return writable(i) }, 2*time.Minute, 100*time.Millisecond)
+			}
+			startup, _ := d.usage(b)
+			for b.Loop() {
+				before, _ := d.usage(b)
+				began, failed := time.Now(), 0
+				for round := range rounds {
+					for i := range n {
+						if !writable(i) {
+							failed++
+						}
+					}
+					time.Sleep(time.Until(began.Add(time.Duration(round+1) * interval)))
+				}
+				cpu, resident := d.usage(b)
+				b.ReportMetric((cpu-before)/time.Since(began).Seconds(), "cores")
+				b.ReportMetric(resident, "RSS-MB")
+				b.ReportMetric(startup, "startup-cpu-s")
+				b.ReportMetric(float64(failed), "failed-checks")
+			}
+		})
+	}
+}
