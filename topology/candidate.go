@@ -42,6 +42,11 @@ type Ranking struct {
 // A replica need not be connected to the primary to be a candidate: a dead
 // primary has no connected replicas.
 func RankCandidates(servers []Server, g Graph, primary int) Ranking {
+	return RankAmong(servers, g, primary, func(i int) string { return Ineligible(servers, g, primary, primary, i).Text })
+}
+
+// RankAmong is RankCandidates with the caller's reason against each server, "" for none.
+func RankAmong(servers []Server, g Graph, primary int, rejected func(i int) string) Ranking {
 	r := Ranking{Candidates: make([]Candidate, 0, len(servers))}
 	able, progress := make([]int, 0, len(servers)), make([]gtid.Progress, 0, len(servers))
 	feeds := fedFrom(servers, g, primary)
@@ -50,7 +55,7 @@ func RankCandidates(servers []Server, g Graph, primary int) Ranking {
 			continue
 		}
 		s := &servers[i]
-		c := Candidate{Server: s.Name, Rejected: unfit(servers, g, primary, i)}
+		c := Candidate{Server: s.Name, Rejected: rejected(i)}
 		if link := LinkTo(servers, g, primary, i); link != nil {
 			c.Backlog = gtid.Backlog(link.Received, s.CurrentPos)
 			if c.Rejected == "" {
@@ -145,86 +150,6 @@ func LinkTo(servers []Server, g Graph, primary, i int) *Replication {
 		}
 	}
 	return nil
-}
-
-// unfit says why server i cannot be promoted in the place of the primary, "" if
-// it can.
-func unfit(servers []Server, g Graph, primary, i int) string {
-	s := &servers[i]
-	switch {
-	case s.SameAs != "":
-		return "it is the same server as " + s.SameAs
-	case !s.Up():
-		return s.Why()
-	case s.Rebuilding != "":
-		return s.Rebuilding
-	case s.Maintenance:
-		return "it is in maintenance"
-	case s.Promotion == MustNot:
-		return "its promotion rule is must_not"
-	case !s.ReplicationKnown:
-		return "its replication state cannot be read"
-	case s.LogBin != Yes:
-		return "it has no binary log (log_bin)"
-	case s.LogReplicaWrites != Yes:
-		return "it does not log what it replicates (log_slave_updates)"
-	}
-	if s.LogFilter != "" && s.LogFilter != servers[primary].LogFilter {
-		return "it does not log all databases (" + s.LogFilter + "): others would lack them"
-	}
-	link := LinkTo(servers, g, primary, i)
-	switch {
-	case link == nil:
-		return "it does not replicate from " + servers[primary].Name
-	case !link.UsesGTID:
-		return "it does not replicate by GTID"
-	case s.Flavor != servers[primary].Flavor && s.Flavor != FlavorUnknown && servers[primary].Flavor != FlavorUnknown:
-		return fmt.Sprintf("it is %s, and the primary is %s", s.Flavor, servers[primary].Flavor)
-	case s.GTIDMode != "" && s.GTIDMode != "ON":
-		return "its gtid_mode is " + s.GTIDMode
-	case link.Filtered:
-		return "replication filters are set: it lacks data, also once they are removed, until it is rebuilt"
-	case link.Delay > 0:
-		return fmt.Sprintf("it is a delayed replica (%d s)", link.Delay)
-	case link.SQL != "Yes" && link.SQLErrno != 0:
-		return fmt.Sprintf("its replication has stopped with error %d: %s", link.SQLErrno, link.SQLError)
-	case link.SQL != "Yes" && link.IO == "No" && !s.Drained && (link.Received.IsEmpty() || !s.HasPart()):
-		// Else a failover that was cut short has stopped it, and nothing is lost. A server that was started again does
-		// not know what it had received.
-		return "both of its replication threads are stopped: it has only what it has applied"
-	case s.BinlogFormat == "STATEMENT" && servers[primary].BinlogFormat != "" && servers[primary].BinlogFormat != "STATEMENT":
-		return "its binlog_format is STATEMENT, that of the primary " + servers[primary].BinlogFormat
-	}
-	if own := ownErrant(s, &servers[primary]); own != "" {
-		return "it has transactions of its own that the primary never had: " + own
-	}
-	if lost := skipped(s, &servers[primary]); lost != "" {
-		return "it lacks what it has written itself: " + lost
-	}
-	if !servers[primary].Version.AtLeast(s.Version.Major, s.Version.Minor, 0) {
-		return olderReplica(servers, g, primary, i)
-	}
-	return "" // older replicas follow a server as new as this one already
-}
-
-// neverFit says why a replica of the primary cannot be promoted until a person changes its
-// settings, "" where it is not that.
-func neverFit(s *Server, link *Replication) string {
-	switch {
-	case s.Promotion == MustNot:
-		return "its promotion rule is must_not"
-	case s.LogBin == No:
-		return "it has no binary log"
-	case s.LogReplicaWrites == No:
-		return "it does not log what it replicates"
-	case !link.UsesGTID:
-		return "it does not replicate by GTID"
-	case link.Filtered:
-		return "it has replication filters"
-	case link.Delay > 0:
-		return fmt.Sprintf("it is delayed by %d s", link.Delay)
-	}
-	return ""
 }
 
 // OwnErrant names a transaction that a replica wrote itself and that its primary

@@ -133,7 +133,7 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 			out[i] = append(out[i], Fault{"slow_to_stop", fmt.Sprintf("a failover may take %v when the host of %s goes away: so long may %s try to connect again before it can be stopped (slave_net_timeout)", s.StopTakes, servers[primary].Name, s.Name),
 				fmt.Sprintf("set slave_net_timeout=%.0f in its my.cnf and with SET GLOBAL; then STOP SLAVE; CHANGE MASTER TO MASTER_HEARTBEAT_PERIOD=1; START SLAVE", longestStop.Seconds())})
 		}
-		if f, found := vainly(servers, g, primary, i); found {
+		if f, found := uselessAcknowledger(servers, g, primary, i); found {
 			out[i] = append(out[i], f)
 		}
 		filtered := slices.ContainsFunc(s.Replication, func(r Replication) bool { return r.Filtered }) // it has skipped that, and is not promoted
@@ -180,34 +180,6 @@ const CodeCommitsWait = "commits_wait"
 // CodeDiskFull is the code of the fault of a server that waits for space on a disk.
 const CodeDiskFull = "disk_full"
 
-// vainly is the fault of a replica that acknowledges commits and cannot be promoted, where
-// two others do that and can: if it alone has the last ones, a failover would lose them.
-func vainly(servers []Server, g Graph, primary, i int) (Fault, bool) {
-	acknowledges := func(j int) *Replication {
-		if primary < 0 || j == primary || !servers[j].Up() || servers[j].SameAs != "" || !servers[j].SemiSync.ReplicaOn {
-			return nil
-		}
-		return LinkTo(servers, g, primary, j)
-	}
-	link := acknowledges(i)
-	if link == nil || !servers[primary].SemiSync.PrimaryOn {
-		return Fault{}, false
-	}
-	why := neverFit(&servers[i], link)
-	others := 0
-	for _, j := range g.Replicas(primary, true) {
-		if other := acknowledges(j); other != nil && neverFit(&servers[j], other) == "" {
-			others++
-		}
-	}
-	if why == "" || others < 2 {
-		return Fault{}, false // it is needed: when one of two has been promoted, the other one has to acknowledge
-	}
-	s := &servers[i]
-	return Fault{"acknowledges_in_vain", fmt.Sprintf("%s acknowledges commits, and cannot be promoted: %s; where it alone has received the last ones, a failover is refused", s.Name, why),
-		fmt.Sprintf("SET GLOBAL rpl_semi_sync_%s_enabled=0 on %s, in its my.cnf too, then %s IO_THREAD; %s IO_THREAD", s.SemiSync.ReplicaWord(), s.Name, s.replicationStatement("STOP", ""), s.replicationStatement("START", ""))}, true
-}
-
 // forgotten names a transaction of another server of the cluster that a replica has applied and
 // its binary log state does not know, though the primary's does; "" for none.
 func forgotten(servers []Server, primary, i int) string {
@@ -225,14 +197,6 @@ func forgotten(servers []Server, primary, i int) string {
 		}
 	}
 	return ""
-}
-
-// acknowledged reports whether a server of the cluster receives from server i as a semi-sync
-// replica. Whether it applies that does not matter.
-func acknowledged(servers []Server, g Graph, i int) bool {
-	return slices.ContainsFunc(g.Replicas(i, false), func(j int) bool {
-		return servers[j].Up() && servers[j].SemiSync.ReplicaOn && LinkTo(servers, g, i, j).IO == "Yes"
-	})
 }
 
 // CodeNotReplicating is the code of the fault of a server whose replication has

@@ -195,6 +195,10 @@ type Replication struct {
 	Heartbeats     uint64
 	Filtered       bool
 	TLS            bool // it connects over TLS, if at all
+	// Filters are the name=value rules for which Filtered is set.
+	Filters []string
+	// Until is set if it was started with an UNTIL clause.
+	Until bool
 	// ReadAhead is set where it has read further in its source's binary log than it has applied.
 	// Where all of Received is applied, that is a part of a transaction.
 	ReadAhead bool
@@ -230,6 +234,8 @@ type SemiSync struct {
 	Timeout       time.Duration
 	WaitPoint     string
 	WaitNoReplica bool
+	// WaitCount is MySQL's wait_for_replica_count; zero on MariaDB, which waits for one replica.
+	WaitCount int
 	// NewNames is true where the variables are called rpl_semi_sync_source_... and
 	// rpl_semi_sync_replica_..., as of MySQL 8.0.26.
 	NewNames bool
@@ -367,6 +373,8 @@ type Server struct {
 	// LogFilter are the filters of its binary log, "" for none or where that is not known: what it does not
 	// log those lack that replicate from it.
 	LogFilter string
+	// Apply is how it applies what it replicates.
+	Apply ApplySettings
 	// Rebuilding says that the data of the server is being replaced, or that this was
 	// begun and not ended; "" for neither. Such a server is not promoted, read or joined.
 	Rebuilding string

@@ -10,9 +10,9 @@ import (
 )
 
 // SettingsStatement asks a server for what topology.Unlike compares, and for what
-// topology.OpenFromStart needs.
+// topology.OpenFromStart and topology.ParseApplySettings need.
 func SettingsStatement(f topology.Flavor) string {
-	text := "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('tx_isolation','" + strings.Join(topology.UnlikeNames(), "','") + "');" +
+	text := "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('tx_isolation','" + strings.Join(append(topology.UnlikeNames(), topology.ApplyVariables()...), "','") + "');" +
 		"SELECT TIMESTAMPDIFF(MINUTE, UTC_TIMESTAMP(), NOW()) AS " + topology.UTCOffset
 	if f == topology.MariaDB { // MySQL tells it only who may read performance_schema
 		text += ", (SELECT GLOBAL_VALUE_ORIGIN FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME='READ_ONLY') AS " + topology.ReadOnlyOrigin
@@ -20,8 +20,11 @@ func SettingsStatement(f topology.Flavor) string {
 	return text
 }
 
+// GlobalFiltersStatement shows the replication filters of a MySQL server, which has no variables for them.
+const GlobalFiltersStatement = "SELECT FILTER_NAME, FILTER_RULE FROM " + topology.GlobalFilterTable
+
 // ParseSettings reads the answer to SettingsStatement, and behind that, where there are any, to a dialect's
-// BinlogProbe and to mariadb.PrivilegedEvents.
+// BinlogProbe, to GlobalFiltersStatement and to mariadb.PrivilegedEvents.
 func ParseSettings(tables []sqlrows.Table) map[string]string {
 	if len(tables) < 2 || len(tables[1].Rows) == 0 {
 		return nil
@@ -43,6 +46,13 @@ func ParseSettings(tables []sqlrows.Table) map[string]string {
 			continue
 		}
 		row := tables[2+i].Row(0)
+		if _, ok := row.Value("FILTER_NAME"); ok {
+			for k := range tables[2+i].Rows {
+				filter := tables[2+i].Row(k)
+				values[strings.ToLower(filter.String("FILTER_NAME"))] = filter.String("FILTER_RULE")
+			}
+			continue
+		}
 		if events, ok := row.Value(topology.PrivilegedEvents); ok {
 			values[topology.PrivilegedEvents] = events
 			continue

@@ -136,9 +136,7 @@ func ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 		if _, ok := row.Value("Seconds_Behind_Master"); ok {
 			r.SecondsBehind, r.Seconds = topology.Yes, p.number("Seconds_Behind_Master")
 		}
-		for _, c := range []string{"Replicate_Do_DB", "Replicate_Ignore_DB", "Replicate_Do_Table", "Replicate_Ignore_Table", "Replicate_Wild_Do_Table", "Replicate_Wild_Ignore_Table"} {
-			r.Filtered = r.Filtered || row.String(c) != ""
-		}
+		r.ReadFilters(row.String)
 		if p.err != nil {
 			return fmt.Errorf("replication connection %q: %w", r.Name, p.err)
 		}

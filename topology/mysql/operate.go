@@ -208,6 +208,9 @@ func (d Dialect) SemiSyncLike(s topology.SemiSync) []string {
 	if d.Plugin == NewPlugin {
 		no = "replica"
 	}
+	if s.WaitCount > 0 {
+		out = append(out, fmt.Sprintf("%swait_for_%s_count=%d", side, no, s.WaitCount))
+	}
 	return append(out, fmt.Sprintf("%swait_no_%s=%d", side, no, on), side+"enabled=1")
 }
 

@@ -130,6 +130,7 @@ func (d Dialect) ProbeColumns() []string {
 		side+"enabled AS semi_sync_primary",
 		side+"timeout AS semi_sync_timeout",
 		side+"wait_point AS semi_sync_wait_point",
+		side+"wait_for_"+replica+"_count AS semi_sync_wait_count",
 		side+"wait_no_"+no+" AS semi_sync_wait_no_replica",
 		"@@global.rpl_semi_sync_"+replica+"_enabled AS semi_sync_replica")
 }
@@ -167,6 +168,7 @@ func (d Dialect) ParseVariables(s *topology.Server, row sqlrows.Row) error {
 			ReplicaOn:     p.flag("semi_sync_replica") == topology.Yes,
 			Timeout:       time.Duration(min(p.number("semi_sync_timeout"), 1<<40)) * time.Millisecond,
 			WaitPoint:     row.String("semi_sync_wait_point"),
+			WaitCount:     int(min(p.number("semi_sync_wait_count"), 1<<16)),
 			WaitNoReplica: p.flag("semi_sync_wait_no_replica") == topology.Yes,
 		}
 	}
@@ -204,9 +206,7 @@ func (d Dialect) ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 		if _, ok := row.Value("Seconds_Behind_" + source); ok {
 			r.SecondsBehind, r.Seconds = topology.Yes, p.number("Seconds_Behind_"+source)
 		}
-		for _, c := range []string{"Replicate_Do_DB", "Replicate_Ignore_DB", "Replicate_Do_Table", "Replicate_Ignore_Table", "Replicate_Wild_Do_Table", "Replicate_Wild_Ignore_Table", "Replicate_Rewrite_DB"} {
-			r.Filtered = r.Filtered || row.String(c) != ""
-		}
+		r.ReadFilters(row.String)
 		if p.err != nil {
 			return fmt.Errorf("replication channel %q: %w", r.Name, p.err)
 		}
