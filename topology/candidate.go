@@ -80,26 +80,15 @@ func RankAmong(servers []Server, g Graph, primary int, rejected func(i int) stri
 	}
 	backlog := func(k int) uint64 { return gtid.Backlog(progress[k].Received, progress[k].Applied) }
 	best := slices.MinFunc(most.Best, func(a, b int) int {
-		x, y := &servers[able[a]], &servers[able[b]]
-		site := servers[primary].Site
-		return cmp.Or(
-			CompareBool(x.Powerless, y.Powerless),
-			CompareBool(olderReplica(servers, g, primary, able[a]) != "", olderReplica(servers, g, primary, able[b]) != ""),
-			CompareBool(x.Locked, y.Locked),
-			CompareBool(x.ForgedLock != 0, y.ForgedLock != 0),
-			CompareBool(x.LowDisk != "", y.LowDisk != ""),
-			CompareBool(forgotten(servers, primary, able[a]) != "", forgotten(servers, primary, able[b]) != ""),
-			CompareBool(starved(servers, g, able[a]), starved(servers, g, able[b])),
-			-CompareBool(x.Promotion == Prefer, y.Promotion == Prefer),
-			CompareBool(otherFeeds(g, able[a], primary), otherFeeds(g, able[b], primary)),
-			CompareBool(len(g.External[able[a]]) > 0, len(g.External[able[b]]) > 0),
-			-CompareBool(x.Site == site, y.Site == site),
-			cmp.Compare(a, b))
+		return cmp.Or(CompareEquals(servers, g, primary, able[a], able[b]), cmp.Compare(a, b))
 	})
 	r.Best = servers[able[best]].Name
-	if len(most.Best) == 1 {
+	switch {
+	case len(able) == 1:
+		r.Reason = r.Best + " is the only suitable candidate"
+	case len(most.Best) == 1:
 		r.Reason = fmt.Sprintf("%s has received and applied the most of %d servers that can be promoted", r.Best, len(able))
-	} else {
+	default:
 		by := "promotion rule and site"
 		if slices.ContainsFunc(most.Best, func(k int) bool { return len(g.External[able[k]]) > 0 }) {
 			by = "promotion rule, feeds and site"
@@ -128,6 +117,24 @@ func RankAmong(servers []Server, g Graph, primary int, rejected func(i int) stri
 		r.Reason += fmt.Sprintf("; it has yet to apply %d transactions", n)
 	}
 	return r
+}
+
+// CompareEquals orders two candidates as if they had the same transactions, the better one first.
+func CompareEquals(servers []Server, g Graph, primary, a, b int) int {
+	x, y := &servers[a], &servers[b]
+	site := servers[primary].Site
+	return cmp.Or(
+		CompareBool(x.Powerless, y.Powerless),
+		CompareBool(olderReplica(servers, g, primary, a) != "", olderReplica(servers, g, primary, b) != ""),
+		CompareBool(x.Locked, y.Locked),
+		CompareBool(x.ForgedLock != 0, y.ForgedLock != 0),
+		CompareBool(x.LowDisk != "", y.LowDisk != ""),
+		CompareBool(forgotten(servers, primary, a) != "", forgotten(servers, primary, b) != ""),
+		CompareBool(starved(servers, g, a), starved(servers, g, b)),
+		-CompareBool(x.Promotion == Prefer, y.Promotion == Prefer),
+		CompareBool(otherFeeds(g, a, primary), otherFeeds(g, b, primary)),
+		CompareBool(len(g.External[a]) > 0, len(g.External[b]) > 0),
+		-CompareBool(x.Site == site, y.Site == site))
 }
 
 // CompareBool orders false before true, as cmp.Compare orders numbers.

@@ -29,8 +29,9 @@ type applier struct {
 // freeApplier looks, while a step waits for the next primary, for clients whose locks keep its SQL thread from
 // going on. A failover ends their connections, which cost less than an outage. Those that are left it names.
 func (r *Run) freeApplier(ctx context.Context, c Cluster, s Servers, st Step) string {
-	to, _ := c.server(r.Plan.To)
-	if (r.Plan.Kind != Failover && r.Plan.Kind != Switchover) || st.Server != to.Name || !to.Up() {
+	to, _ := c.server(st.Server)
+	awaited := to.Name == r.Plan.To || to.Name == r.Plan.donor
+	if (r.Plan.Kind != Failover && r.Plan.Kind != Switchover) || !awaited || !to.Up() {
 		return ""
 	}
 	a, now := &r.applier, s.Now()

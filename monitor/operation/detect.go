@@ -178,35 +178,36 @@ func (s Sight) notDead() string {
 	case !p.PeerClosed:
 		return "this monitor had no connection to it that it closed"
 	}
-	var connected, away []string
+	var connected []string
 	for _, i := range s.Graph.Replicas(s.Primary, false) {
-		r := s.Servers[i]
-		if r.SameAs != "" {
-			continue
-		}
-		if !r.Up() {
-			away = append(away, r.Name)
-			continue
-		}
-		if link := s.linkFrom(i, s.Primary); link != nil && link.IO == "Yes" {
+		if r := &s.Servers[i]; r.Up() && s.linkFrom(i, s.Primary).IO == "Yes" {
 			connected = append(connected, r.Name)
-		}
-	}
-	for i, r := range s.Servers {
-		if i != s.Primary && (!r.EverSeen || !r.ReplicationKnown) && r.SameAs == "" {
-			away = append(away, r.Name) // it may replicate from the primary for all that is known
 		}
 	}
 	if len(connected) > 0 {
 		return strings.Join(connected, ", ") + " still connected to it"
 	}
+	return s.forgeable()
+}
+
+// forgeable says why closed and refused connections do not count as proof of death, "" if they do.
+func (s Sight) forgeable() string {
 	if s.Mode != election.MajorityOfAll || s.Policy.TrustEvidence {
 		return ""
 	}
-	switch {
-	case p.SemiSync.Weakness() != "":
-		return "a firewall could have forged that, and an acknowledged write be lost: " + p.SemiSync.Weakness()
-	case len(away) > 0:
+	if weak := s.Servers[s.Primary].SemiSync.Weakness(); weak != "" {
+		return "a firewall could have forged that, and an acknowledged write be lost: " + weak
+	}
+	var away []string
+	for i := range s.Servers {
+		r := &s.Servers[i]
+		unknown := !r.EverSeen || !r.ReplicationKnown // it may replicate from the primary
+		unreachable := !r.Up() && s.linkFrom(i, s.Primary) != nil
+		if i != s.Primary && r.SameAs == "" && (unknown || unreachable) {
+			away = append(away, r.Name)
+		}
+	}
+	if len(away) > 0 {
 		return "a firewall could have forged that, and " + strings.Join(away, ", ") + ", which cannot be asked, acknowledge writes"
 	}
 	return ""

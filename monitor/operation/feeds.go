@@ -48,7 +48,8 @@ func (pl planner) follow(i int, link *topology.Replication, to topology.Server, 
 		end = append(end, dialect.Of(s).StopReplica(name))
 	}
 	lane, err := pl.repoint(i, connection, to, demote, append(end, first...)...)
-	if err != nil || (!s.SemiSync.ReplicaOn && !slices.Contains(first, mariadb.SemiSyncReplicaOn)) {
+	acknowledges := s.SemiSync.ReplicaOn || slices.Contains(first, mariadb.SemiSyncReplicaOn) || slices.Contains(pl.enlist, i)
+	if err != nil || !acknowledges {
 		return lane, err
 	}
 	return slices.Insert(lane, 1, restartFeeds(s, link, ended, connection)...), nil

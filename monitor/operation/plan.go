@@ -64,6 +64,9 @@ type Cluster struct {
 	// SemiSync is what the primary side of semi-synchronous replication is to be set to; the zero
 	// value where that is not known.
 	SemiSync topology.SemiSync
+	// AsynchronousSince names the replicas that are known to acknowledge nothing, each with the position
+	// after which every commit has waited for the acknowledgement of another configured server.
+	AsynchronousSince map[string]gtid.Position
 	// NoLogin is what servers have said that refuse the account of replicas, wherever it logs in from.
 	NoLogin map[string]string
 	// LoginWorks is true where the primary has accepted that account when it was asked last.
@@ -112,6 +115,10 @@ type Plan struct {
 	Then [][]Step `json:"then"`
 	// forced is what the Request said.
 	forced bool
+	// donor is the replica from which To catches up, "" for none.
+	donor string
+	// warning goes into the record once To is promoted, "" for none.
+	warning string
 }
 
 // Step is one thing to do on one server.
@@ -146,6 +153,8 @@ type Step struct {
 	// missed is set where again is sent only if the step of before was refused, could not be
 	// sent, or has had no effect after half of the limit.
 	missed bool
+	// otherwise replaces the rest of the plan if a step that only looks times out.
+	otherwise *Plan
 	// soft steps may fail: the run goes on with a warning.
 	soft bool
 	// blocks marks the step that keeps everybody from committing. It is left out where the account

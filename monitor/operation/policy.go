@@ -17,6 +17,15 @@ const (
 	RelayLogProceed RelayLog = "proceed" // promote without it: acknowledged writes are lost
 )
 
+// NoAcknowledger says what a failover does if too few replicas are left to acknowledge commits.
+type NoAcknowledger string
+
+// Values of NoAcknowledger.
+const (
+	NoAcknowledgerWait  NoAcknowledger = "wait"  // keep semi-sync: commits hang until a replica connects
+	NoAcknowledgerAsync NoAcknowledger = "async" // turn it off until enough replicas have caught up
+)
+
 // Defaults of Policy.
 const (
 	DefaultFailoverTimeout   = 90 * time.Second
@@ -67,6 +76,11 @@ type Policy struct {
 	// MaxLoss is for how long a transaction may have been on a primary that is replaced by
 	// a server which has not received it; the default when zero, negative for no limit.
 	MaxLoss time.Duration
+
+	// NoAcknowledger is NoAcknowledgerWait when empty.
+	NoAcknowledger NoAcknowledger
+	// SameSiteOnly keeps servers outside the primary's site from being promoted, unless an operator forces it.
+	SameSiteOnly bool
 
 	// LeaveEvents and LeaveSemiSync keep operations from moving scheduled events
 	// and the primary side of semi-synchronous replication with the primary.

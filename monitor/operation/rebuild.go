@@ -323,7 +323,7 @@ func (pl planner) unfitDonor(j, target int, f RebuildFacts) (why string, lag boo
 	switch {
 	case link == nil:
 		return "it does not replicate from " + pl.c.Servers[pl.c.Primary].Name, false
-	case link.Filtered:
+	case s.Omits(link):
 		return "replication filters are set: it lacks data", false
 	case !link.Running():
 		return fmt.Sprintf("its replication does not run (IO %s, SQL %s)", link.IO, link.SQL), false

@@ -176,6 +176,9 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 	// A server that could be written to since it was looked at may have more of its
 	// own by now: that must be part of what it asks the primary for.
 	demote := !s.SlavePos.Equal(s.CurrentPos) || s.ReadOnly != topology.Yes
+	if pl.neededToAcknowledge(i) {
+		pl.enlist = []int{i}
+	}
 	join, err := pl.follow(i, link, primary, demote, append(pl.demotedSemiSync(s), pl.acceptOwn(s, primary)...)...)
 	if err != nil {
 		return Plan{}, err

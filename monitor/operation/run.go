@@ -95,6 +95,8 @@ type Record struct {
 	Detail   string       `json:"detail,omitempty"`
 	Warnings []string     `json:"warnings,omitempty"`
 	Steps    []StepRecord `json:"steps"`
+	// CommitsHang is set if To was promoted and too few replicas acknowledged its commits at the end.
+	CommitsHang bool `json:"commits_hang,omitempty"`
 	// Progress is how far the copy of a rebuild is, nil for none.
 	Progress *Progress `json:"progress,omitempty"`
 }
@@ -166,10 +168,15 @@ type lane struct {
 func Start(id string, plan Plan, p Policy, r Request, s Servers) *Run {
 	run := &Run{Plan: plan, p: p, startedAt: s.Now(), steps: map[string]int{}, again: map[string]time.Duration{}, Record: Record{ID: id, Kind: plan.Kind, From: plan.From, To: plan.To, Automatic: r.Automatic,
 		Reason: plan.Reason, Overrides: plan.Overrides, StartedAt: s.Wall(), Outcome: Running, Steps: []StepRecord{}}}
-	for _, steps := range plan.Then {
-		run.lanes = append(run.lanes, &lane{steps: steps})
-	}
+	run.lanes = newLanes(plan.Then)
 	return run
+}
+
+func newLanes(lists [][]Step) (lanes []*lane) {
+	for _, steps := range lists {
+		lanes = append(lanes, &lane{steps: steps})
+	}
+	return lanes
 }
 
 // Left reports whether something that was done could not be taken back, so that
@@ -219,7 +226,12 @@ func (r *Run) Advance(ctx context.Context, c Cluster, s Servers) time.Duration {
 	}
 	again := r.background(ctx, c, s)
 	if again == 0 && !r.Ended() {
-		r.end(s, Done, "")
+		detail := ""
+		if r.turned {
+			detail = c.commitsHang(r.Plan.To)
+		}
+		r.Record.CommitsHang = detail != ""
+		r.end(s, Done, detail)
 	}
 	return again
 }
@@ -380,6 +392,10 @@ func (r *Run) foreground(ctx context.Context, c Cluster, s Servers) bool {
 	default:
 		return r.send(ctx, c, s, st)
 	}
+	if late && st.otherwise != nil {
+		r.fallBack(s, st, why)
+		return false
+	}
 	if late && st.soft {
 		r.warn(fmt.Sprintf("%s on %s: %s", st.Name, st.Server, why))
 		r.passed(s, st, why)
@@ -390,6 +406,16 @@ func (r *Run) foreground(ctx context.Context, c Cluster, s Servers) bool {
 		r.fail(ctx, s, Failed, fmt.Sprintf("step %s on %s took longer than %v: %s", st.Name, st.Server, st.limit(), why))
 	}
 	return false
+}
+
+// fallBack replaces the steps after one that has timed out by its alternative plan.
+func (r *Run) fallBack(s Servers, st Step, why string) {
+	plan := *st.otherwise
+	r.warn(fmt.Sprintf("%s (%s): %s is promoted instead", plan.Reason, why, plan.To))
+	plan.Steps = slices.Concat(r.Plan.Steps[:r.next+1], plan.Steps)
+	r.Plan, r.Record.To, r.lanes, r.boot = plan, plan.To, newLanes(plan.Then), nil
+	st.soft = true
+	r.passed(s, st, why)
 }
 
 // send carries out a step that is a statement.
@@ -543,6 +569,9 @@ func (r *Run) passed(s Servers, st Step, detail string) {
 		r.turned = true
 		at := r.date(s)
 		r.Record.TurnedAt = &at
+		if r.Plan.warning != "" {
+			r.warn(r.Plan.warning)
+		}
 	}
 	r.next++
 	r.began, r.unsure, r.endedAt, r.cut, r.problem = 0, false, 0, false, ""

@@ -32,6 +32,12 @@ type planner struct {
 	p Policy
 	// delay is that of new connections.
 	delay uint64
+	// enlist are the servers on which acknowledgement is turned on when they are repointed.
+	enlist []int
+	// abandoned are the replicas whose unacknowledged transactions a failover gives up.
+	abandoned []string
+	// crash is nil unless this is a forecast.
+	crash *crash
 }
 
 // Planner makes plans for a cluster under a policy.
@@ -255,6 +261,7 @@ func (pl planner) repoint(i int, connection string, to topology.Server, demote b
 	} else if aside {
 		before = d.Hurried(before...)
 	}
+	before = append(before, pl.enlisting(i)...)
 	start := d.StartReplica(connection)
 	statements := append(slices.Clone(before), change, start)
 	shown := append(slices.Clone(before), masked, start)
@@ -301,7 +308,12 @@ func confirmed(st Step, to topology.Server) []Step {
 	address := addressFor(to)
 	st.leads = true
 	st.seen = func(s topology.Server) bool { return leadsTo(s, address) && !atRest(s, address) }
-	return []Step{st, waitStep("confirm", st.Server, "both threads run, connected to the server id of "+to.Name, confirmLimit, "replication was seen to run", replicatesFrom(st.Server, to.Name))}
+	return []Step{st, confirm(st.Server, to.Name)}
+}
+
+func confirm(server, source string) Step {
+	return waitStep("confirm", server, "both threads run, connected to the server id of "+source, confirmLimit,
+		"replication was seen to run", replicatesFrom(server, source))
 }
 
 // redirect is repoint for a MySQL replica that goes on applying what it has received, all of
@@ -317,11 +329,12 @@ func (pl planner) redirect(s topology.Server, link *topology.Replication, to top
 	}
 	stop, start := d.StopReceiving(link.Name), d.StartReceiving(link.Name)
 	ended := pl.sharedFeeds(pl.c.Index(s.Name), to)
-	first := append(each(ended, d.StopReplica), stop)
+	enlisting := pl.enlisting(pl.c.Index(s.Name))
+	first := slices.Concat(each(ended, d.StopReplica), []string{stop}, enlisting)
 	st := step("replicate from "+to.Name, s.Name, asideLimit, s.Name+" replicates from "+to.Name, append(slices.Clone(first), change, start)...)
 	st.Statement, st.aside = strings.Join(append(first, masked, start), ";\n"), true
 	lane := confirmed(st, to)
-	if s.SemiSync.ReplicaOn {
+	if s.SemiSync.ReplicaOn || len(enlisting) > 0 {
 		lane = slices.Insert(lane, 1, restartFeeds(s, link, ended, link.Name)...)
 	}
 	return lane, nil
@@ -375,7 +388,7 @@ func (pl planner) otherReplicas(from int, to topology.Server, failover, gone boo
 		}
 		lanes = append(lanes, append(compare, lane...))
 	}
-	return lanes, nil
+	return append(lanes, pl.enlistOwnReplicas(pl.c.Index(to.Name))...), nil
 }
 
 // outlived says what a new primary has purged that a replica has yet to apply, "" for nothing as far

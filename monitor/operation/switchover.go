@@ -3,6 +3,7 @@ package operation
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,8 +46,10 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 		}
 		k.doubt("external_source", "the connection is left as it is: move it by hand", "the primary %s replicates from %s, outside the cluster", from.Name, strings.Join(ext, ", "))
 	}
-	ranking := topology.RankCandidates(c.Servers, c.Graph, c.Primary)
-	plan := Plan{Kind: Switchover, From: from.Name, To: ranking.Best, Reason: ranking.Reason}
+	candidates := pl.candidates()
+	ranking := pl.rank(candidates, unusable)
+	plan := Plan{Kind: Switchover, From: from.Name}
+	plan.To, plan.Reason = pl.switchoverTarget(candidates)
 	if r.To != "" {
 		plan.To, plan.Reason = r.To, "named by a person"
 		if r.To == from.Name {
@@ -56,7 +59,7 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 		pl.namedTarget(k, ranking, r.To)
 	}
 	if plan.To == "" {
-		k.refuse("no_candidate", "see the reason against each server", "%s: %s", ranking.Reason, rejected(ranking))
+		k.noCandidate(ranking, candidates)
 		return Plan{}, k.err()
 	}
 	i := c.Index(plan.To)
@@ -67,8 +70,10 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	if from.Prepared > 0 {
 		k.doubt("prepared", "commit them or roll them back (XA RECOVER shows them), or override and commit them on the new primary only", "transactions are prepared on %s (XA; %d of them): read-only or not, MySQL commits them there, where nobody else would get them", from.Name, from.Prepared)
 	}
-	if text, refused := c.NoLogin[to.Name]; refused {
-		k.doubt("login_refused", "mend the account there, or give the monitors its new password, and "+topology.ReloadPassword, "%s refuses the account of replicas: nothing could replicate from it, and commits would wait for ever (%s)", to.Name, text)
+	acknowledgers := pl.acknowledgers(i)
+	pl.enlist = acknowledgers.enlist
+	if f := cmp.Or(takesNoWrites(&to), pl.refusesReplicas(i), acknowledgers.shortage, pl.lacksPlugin(i)); f.Code != "" {
+		k.doubt(f.Code, f.Remedy, "%s", f.Text)
 	}
 	if from.LogFilter != "" {
 		k.doubt("not_all_logged", "take the filter out of my.cnf and seed the replicas anew; name it in may_differ, or override, if applications can do without that",
@@ -168,6 +173,19 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	plan.Then = append(plan.Then, others...)
 	plan.Reason += pl.later(c.Primary, to)
 	return plan, err
+}
+
+// switchoverTarget chooses among the servers of the best grade, "" for none. The target catches up from
+// the primary, so a preferred one only has to be close.
+func (pl planner) switchoverTarget(candidates []candidate) (name, reason string) {
+	grade := slices.MinFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.grade, b.grade) }).grade
+	ranking := pl.rank(candidates, min(grade, unusable))
+	if best := pl.c.Index(ranking.Best); best >= 0 {
+		if i := pl.preferred(candidates, best); i != best && pl.c.connected(i) && pl.nearlyLevel(i, best) {
+			return pl.c.Servers[i].Name, pl.c.Servers[i].Name + " is preferred by promotion rule or site"
+		}
+	}
+	return ranking.Best, ranking.Reason
 }
 
 // namedTarget checks a target that a person chose.

@@ -1,0 +1,165 @@
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// codeNoAcknowledger is the code of a new primary whose commits would hang.
+const codeNoAcknowledger = "no_acknowledger"
+
+// acknowledgers says how the commits of a new primary will be acknowledged.
+type acknowledgers struct {
+	// enlist are the replicas on which acknowledgement has to be turned on.
+	enlist []int
+	// missing is how many are lacking even then.
+	missing int
+	// shortage is the zero Fault unless commits would hang.
+	shortage topology.Fault
+}
+
+// semiSyncAfter is the primary side that server i has once it is promoted.
+func (pl planner) semiSyncAfter(i int) topology.SemiSync {
+	if own := pl.c.Servers[i].SemiSync; pl.p.LeaveSemiSync || !own.Known {
+		return own
+	}
+	return pl.semiSyncAsPrimary(pl.c.Servers[pl.c.Primary])
+}
+
+// acknowledgers finds enough servers that will follow server to and acknowledge its commits.
+func (pl planner) acknowledgers(to int) acknowledgers {
+	c, settings := pl.c, pl.semiSyncAfter(to)
+	a := acknowledgers{missing: settings.Acknowledgements()}
+	var spare []int
+	for i := 0; i < len(c.Servers) && a.missing > 0; i++ {
+		switch s := &c.Servers[i]; {
+		case !pl.willFollow(i, to):
+		case s.SemiSync.ReplicaOn || (i == c.Primary && len(pl.demotedSemiSync(*s)) > 0):
+			a.missing--
+		default:
+			spare = append(spare, i)
+		}
+	}
+	// First those that could pass on what they acknowledge in the next failover.
+	slices.SortStableFunc(spare, func(x, y int) int { return topology.CompareBool(pl.deadEnd(x), pl.deadEnd(y)) })
+	remedy := ""
+	for _, i := range spare {
+		switch s := &c.Servers[i]; {
+		case a.missing == 0:
+		case pl.p.LeaveSemiSync || !s.SemiSync.Known:
+			remedy = cmp.Or(remedy, s.AcknowledgeRemedy(true))
+		default:
+			a.enlist, a.missing = append(a.enlist, i), a.missing-1
+		}
+	}
+	if need := settings.Acknowledgements(); a.missing > 0 && settings.Blocks() {
+		a.shortage = topology.Fault{Code: codeNoAcknowledger,
+			Text: fmt.Sprintf("commits on %s would hang: each needs %d semi-sync acknowledgement(s), and %d replicas could give one",
+				c.Servers[to].Name, need, need-a.missing),
+			Remedy: cmp.Or(remedy, `add or repair a replica; or set no_acknowledger = "async", with move_semi_sync on, to run without semi-sync after a failover`)}
+	}
+	return a
+}
+
+func (pl planner) deadEnd(i int) bool {
+	return topology.CannotRelay(pl.c.Servers, pl.c.Graph, pl.c.Primary, i).Code != ""
+}
+
+// willFollow reports whether server i will receive from server to once that is promoted.
+func (pl planner) willFollow(i, to int) bool {
+	c := pl.c
+	s, t := &c.Servers[i], &c.Servers[to]
+	if i == to || !s.Up() || s.SameAs != "" || s.NoSpace {
+		return false
+	}
+	if link := c.linkFrom(i, to); link != nil && i != c.Primary {
+		return link.IO == "Yes" && (s.SemiSync.ReplicaOn || !s.Maintenance)
+	}
+	if s.Flavor != t.Flavor || s.ServerID == t.ServerID || pl.refusesReplicas(to).Code != "" {
+		return false
+	}
+	if i == c.Primary {
+		return true // in a switchover
+	}
+	link := c.linkFrom(i, c.Primary)
+	if link == nil || s.Maintenance || s.Rebuilding != "" || cmp.Or(s.GTIDMode, "ON") != "ON" {
+		return false
+	}
+	// A delayed replica has not applied what only it has, and discards that when it is repointed.
+	diverges := !c.Servers[c.Primary].Up() && link.Delay == 0 && pl.behind(to, i) && pl.deadEnd(i)
+	return !diverges && topology.OwnErrant(*s, c.Servers[c.Primary]) == "" && pl.outlived(i, *t) == ""
+}
+
+// goesAsynchronous reports whether a failover leaves semi-sync off on the new primary.
+func (pl planner) goesAsynchronous(a acknowledgers) bool {
+	return a.shortage.Code != "" && pl.p.NoAcknowledger == NoAcknowledgerAsync && !pl.p.LeaveSemiSync
+}
+
+// enlisting are the statements that turn acknowledgement on in server i if the plan needs that. They
+// belong between the stop and the start of its IO thread, so that it never acknowledges to its old source.
+func (pl planner) enlisting(i int) []string {
+	if !slices.Contains(pl.enlist, i) {
+		return nil
+	}
+	return []string{dialect.Of(pl.c.Servers[i]).SemiSyncReplicaOn()}
+}
+
+// enlistOwnReplicas are the lanes for enlisted servers that already replicate from the new primary.
+func (pl planner) enlistOwnReplicas(to int) (lanes [][]Step) {
+	name := pl.c.Servers[to].Name
+	for _, i := range pl.enlist {
+		link := pl.c.linkFrom(i, to)
+		if link == nil {
+			continue
+		}
+		s := pl.c.Servers[i]
+		d := dialect.Of(s)
+		st := step("acknowledge commits", s.Name, asideLimit, s.Name+" acknowledges the commits of "+name,
+			d.StopReceiving(link.Name), d.SemiSyncReplicaOn(), d.StartReceiving(link.Name))
+		st.aside, st.seen = true, func(s topology.Server) bool { return s.SemiSync.ReplicaOn && !stopped(link.Name)(s) }
+		lanes = append(lanes, []Step{st, confirm(s.Name, name)})
+	}
+	return lanes
+}
+
+// neededToAcknowledge reports whether the primary has too few semi-sync replicas without server i, which rejoins.
+func (pl planner) neededToAcknowledge(i int) bool {
+	c := pl.c
+	if s := c.Servers[i].SemiSync; pl.p.LeaveSemiSync || !s.Known || s.ReplicaOn || s.PrimaryOn {
+		return false // with the primary side on, demotion turns the replica side on
+	}
+	missing := max(c.Servers[c.Primary].SemiSync.Acknowledgements(), c.SemiSync.Acknowledgements())
+	for j := range c.Servers {
+		if j != c.Primary && c.Servers[j].Up() && c.Servers[j].SemiSync.ReplicaOn {
+			missing--
+		}
+	}
+	return missing > 0
+}
+
+// commitsHang says that too few replicas acknowledge the commits of a server, "" if there are enough.
+func (c Cluster) commitsHang(server string) string {
+	i := c.Index(server)
+	if i < 0 || !c.Servers[i].Up() {
+		return ""
+	}
+	settings, have := c.Servers[i].SemiSync, len(topology.Acknowledgers(c.Servers, c.Graph, i))
+	if !settings.Blocks() || have >= settings.Acknowledgements() {
+		return ""
+	}
+	return fmt.Sprintf("%s is the primary, but its commits hang: %d of %d needed semi-sync replicas are connected; "+
+		"start or repair a replica, or run SET GLOBAL %senabled=0 on %s to write without one",
+		server, have, settings.Acknowledgements(), settings.Prefix(), server)
+}
+
+// CanResumeSemiSync reports whether as many semi-sync replicas as c.SemiSync requires have received
+// the primary's binary log up to a position.
+func (c Cluster) CanResumeSemiSync(upTo gtid.Position) bool {
+	level := slices.DeleteFunc(topology.Acknowledgers(c.Servers, c.Graph, c.Primary), func(i int) bool { return c.lacking(i, upTo) != "" })
+	return len(level) >= c.SemiSync.Acknowledgements()
+}

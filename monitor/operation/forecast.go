@@ -1,0 +1,160 @@
+package operation
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Forecast is what an automatic failover would do if the primary died now.
+type Forecast struct {
+	// Successor is the server that would be promoted, "" for none; Reason says why.
+	Successor, Reason string
+	// Rejected are the reasons against the servers that cannot be promoted, by name.
+	Rejected map[string]string
+	// Obstacles are why it might not end with a writable and complete primary.
+	Obstacles []Obstacle
+	// Crash and Hang are the expected write outages if the primary's process ends, and if it freezes or its host vanishes.
+	Crash, Hang time.Duration
+	// CrashIsProven is false if a crash has to be treated like a hang.
+	CrashIsProven bool
+	// Asynchronous is set if semi-sync would be off on the successor: see NoAcknowledgerAsync.
+	Asynchronous bool
+	// NeedsLogin is set if there would be no writes before a replica has logged in as ReplicationUser.
+	NeedsLogin bool
+}
+
+// Obstacle is a fault and the server that it is about, "" for the cluster.
+type Obstacle struct {
+	Server string
+	topology.Fault
+}
+
+// crash is what a forecast assumes. Positions of connected replicas are read at different instants and
+// say nothing about the instant of a crash, so they count as level, but for one that may be ahead.
+type crash struct {
+	// ahead alone has received the last transaction, -1 for none.
+	ahead int
+}
+
+// behind says whether server i lacks something of server j, if that is assumed and not observed.
+func (a *crash) behind(c Cluster, i, j int) (lacks, assumed bool) {
+	if a == nil {
+		return false, false
+	}
+	level := c.connected(j) && (c.connected(i) || c.linkFrom(j, c.Primary) == nil)
+	return j == a.ahead, j == a.ahead || level
+}
+
+// connected reports whether server i receives from a source.
+func (c Cluster) connected(i int) bool {
+	return c.Servers[i].Up() && slices.ContainsFunc(c.Graph.Links, func(l topology.Link) bool {
+		return l.Replica == i && c.linkFrom(i, l.Source).IO == "Yes"
+	})
+}
+
+// ForecastFailover makes the decisions of Detector and PlanFailover for a primary that dies now, whichever
+// replica receives its last transaction. For a primary that has failed it uses what is observed. s.Primary must be a server.
+func ForecastFailover(s Sight) Forecast {
+	var assumed *crash
+	if s.Servers[s.Primary].Up() {
+		s.Servers = slices.Clone(s.Servers)
+		s.Servers[s.Primary].Evidence, assumed = topology.Refused, &crash{ahead: -1}
+	}
+	pl := newPlanner(s.Cluster, s.Policy)
+	pl.crash = assumed
+	candidates, k := pl.candidates(), &checks{kind: Failover}
+	chosen := pl.decideFailover(k, candidates, Request{})
+	f := Forecast{Reason: chosen.reason, Rejected: map[string]string{}}
+	for i := range candidates {
+		if candidates[i].grade == ineligible && i != s.Primary {
+			f.Rejected[s.Servers[i].Name] = candidates[i].fault.Text
+		}
+	}
+	switch {
+	case len(k.refusals) == 0:
+		f.Successor = s.Servers[chosen.to].Name
+		f.addOutcome(pl, candidates, chosen)
+		f.addOutage(s, pl, chosen.to)
+		if assumed != nil {
+			f.addLastTransaction(pl, candidates, chosen.to)
+		}
+	case chosen.to >= 0:
+		f.Reason = k.refusals[0].Text
+		f.Rejected[s.Servers[chosen.to].Name] = f.Reason
+	}
+	pl.needAccount(k)
+	for _, r := range k.refusals {
+		f.add("", topology.Fault{Code: r.Code, Text: r.Text, Remedy: r.Remedy})
+	}
+	return f
+}
+
+func (f *Forecast) add(server string, fault topology.Fault) {
+	if fault.Code != "" && !slices.ContainsFunc(f.Obstacles, func(o Obstacle) bool { return o.Fault == fault }) {
+		f.Obstacles = append(f.Obstacles, Obstacle{server, fault})
+	}
+}
+
+// addOutcome notes what would be wrong with a successor.
+func (f *Forecast) addOutcome(pl planner, candidates []candidate, chosen succession) {
+	f.NeedsLogin = f.NeedsLogin || (chosen.donor != chosen.to && !chosen.optional)
+	fault := candidates[chosen.to].fault
+	if fault.Code == codeNoAcknowledger && pl.goesAsynchronous(pl.acknowledgers(chosen.to)) {
+		f.Asynchronous, fault = true, pl.toleratesMore(chosen.to)
+	} else if pl.semiSyncAfter(chosen.to).Blocks() {
+		f.NeedsLogin = true
+	}
+	f.add(pl.c.Servers[chosen.to].Name, fault)
+}
+
+// addLastTransaction plans again for each replica that is worse than the successor, assuming that it
+// alone has received the last transaction. An equal one would simply be promoted.
+func (f *Forecast) addLastTransaction(pl planner, level []candidate, successor int) {
+	c := pl.c
+	for _, j := range c.Graph.Replicas(c.Primary, false) {
+		if level[j].grade <= level[successor].grade || !c.connected(j) {
+			continue
+		}
+		pl.crash = &crash{ahead: j}
+		candidates := pl.candidates()
+		chosen := pl.successor(candidates)
+		if chosen.to < 0 && candidates[j].grade < ineligible {
+			chosen = succession{to: j, donor: j}
+		}
+		if chosen.to >= 0 {
+			f.addOutcome(pl, candidates, chosen)
+			continue
+		}
+		s, why := &c.Servers[j], pl.cannotCatchUp(successor, j)
+		remedy := why.Remedy + "; or make " + s.Name + " replicate from another replica"
+		if c.Servers[c.Primary].SemiSync.Weakness() == "" && pl.deadEnd(j) {
+			remedy += "; or keep it from acknowledging: " + s.AcknowledgeRemedy(false)
+		}
+		f.add(s.Name, topology.Fault{Code: "replica_may_be_ahead", Remedy: remedy,
+			Text: fmt.Sprintf("the failover is refused if only %s receives the last transaction, because it can neither be promoted nor pass that on: %s", s.Name, why.Text)})
+	}
+}
+
+func (f *Forecast) addOutage(s Sight, pl planner, to int) {
+	f.Hang = s.Timing.FailoverAfter()
+	if s.Mode != election.None {
+		f.Hang = max(f.Hang, s.silentAfter())
+	}
+	f.Crash, f.CrashIsProven = f.Hang, s.forgeable() == ""
+	if f.CrashIsProven {
+		f.Crash = s.Policy.DeadPrimaryDelay
+	}
+	f.Hang = max(f.Hang, s.Servers[to].StopTakes)
+	var after time.Duration
+	if link := s.linkFrom(to, s.Primary); link != nil && link.SecondsBehind == topology.Yes {
+		after = time.Duration(min(link.Seconds, 1<<30)) * time.Second
+	}
+	if settings := pl.semiSyncAfter(to); settings.WaitNoReplica && !settings.Blocks() && pl.acknowledgers(to).missing > 0 {
+		after += settings.Timeout // the first commit waits until semi-sync falls back
+	}
+	f.Crash, f.Hang = f.Crash+after, f.Hang+after
+}

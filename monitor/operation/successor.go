@@ -1,0 +1,266 @@
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// grade says how usable an eligible server would be as the primary, best first. A server of a worse
+// grade is promoted only if no better one can get all transactions.
+type grade uint8
+
+const (
+	sound          grade = iota
+	mayDiffer            // its SQL thread ignores errors
+	unacknowledged       // too few replicas could follow it, or acknowledge its commits
+	lessDurable          // it cannot require acknowledgements as the primary does
+	unusable             // it would accept no writes, or the monitor cannot operate it
+	ineligible
+)
+
+// candidate is a server judged as the next primary.
+type candidate struct {
+	grade grade
+	// fault is the reason for any grade but sound.
+	fault topology.Fault
+	// relay is the replica through which it replicates, -1 for none.
+	relay int
+}
+
+// succession is the choice of the next primary.
+type succession struct {
+	// to is promoted, -1 for none. It first catches up from donor, unless that is the same server.
+	to, donor int
+	// optional is set if the donor is promoted in case to does not catch up in time.
+	optional bool
+	reason   string
+}
+
+// candidates judges every server, by index.
+func (pl planner) candidates() []candidate {
+	c := pl.c
+	out := make([]candidate, len(c.Servers))
+	for i := range c.Servers {
+		out[i] = candidate{grade: ineligible, relay: -1}
+		if i == c.Primary {
+			continue
+		}
+		source := c.Primary
+		if out[i].relay = pl.relayOf(i); out[i].relay >= 0 {
+			source = out[i].relay
+		}
+		out[i].fault = cmp.Or(topology.Ineligible(c.Servers, c.Graph, c.Primary, source, i), pl.otherSite(i))
+		if out[i].fault.Code == "" {
+			out[i].grade, out[i].fault = pl.grade(i)
+		}
+	}
+	return out
+}
+
+// relayOf is the replica that passes all of the primary's transactions on to server i, -1 for none. A
+// failover can promote such a server, which is also how it resumes an interrupted catch-up.
+func (pl planner) relayOf(i int) int {
+	c := pl.c
+	if c.Servers[c.Primary].Up() || c.linkFrom(i, c.Primary) != nil {
+		return -1
+	}
+	if sources := c.Graph.Sources(i); len(sources) == 1 && topology.CannotRelay(c.Servers, c.Graph, c.Primary, sources[0]).Code == "" {
+		return sources[0]
+	}
+	return -1
+}
+
+func (pl planner) otherSite(i int) topology.Fault {
+	s, primary := &pl.c.Servers[i], &pl.c.Servers[pl.c.Primary]
+	if !pl.p.SameSiteOnly || s.Site == primary.Site {
+		return topology.Fault{}
+	}
+	return topology.Fault{Code: "other_site", Text: "it is in another site than " + primary.Name + ", and same_site_only is set",
+		Remedy: "add a replica to the site of " + primary.Name + ", or set same_site_only = false"}
+}
+
+func (pl planner) grade(i int) (grade, topology.Fault) {
+	if f := outOfOrder(&pl.c.Servers[i]); f.Code != "" {
+		return unusable, f
+	}
+	if f := pl.lacksPlugin(i); f.Code != "" {
+		return lessDurable, f
+	}
+	if f := cmp.Or(pl.refusesReplicas(i), pl.acknowledgers(i).shortage); f.Code != "" {
+		return unacknowledged, f
+	}
+	if f := pl.toleratesMore(i); f.Code != "" {
+		return mayDiffer, f
+	}
+	return sound, topology.Fault{}
+}
+
+// toleratesMore names the settings, beyond the primary's, with which server i ignores replication errors.
+func (pl planner) toleratesMore(i int) topology.Fault {
+	s, primary := &pl.c.Servers[i], &pl.c.Servers[pl.c.Primary]
+	extra := slices.DeleteFunc(slices.Clone(s.Apply.Tolerances), func(t string) bool { return slices.Contains(primary.Apply.Tolerances, t) })
+	if len(extra) == 0 {
+		return topology.Fault{}
+	}
+	return topology.Fault{Code: "data_may_differ",
+		Text:   fmt.Sprintf("%s has %s: its data can differ from that of %s without an error", s.Name, strings.Join(extra, ", "), primary.Name),
+		Remedy: "remove that from the my.cnf of " + s.Name + ", restart it, and compare its data or rebuild it"}
+}
+
+func (pl planner) lacksPlugin(i int) topology.Fault {
+	s := &pl.c.Servers[i]
+	if s.SemiSync.Known || !pl.semiSyncAsPrimary(pl.c.Servers[pl.c.Primary]).PrimaryOn {
+		return topology.Fault{}
+	}
+	return topology.Fault{Code: "semi_sync_plugin", Remedy: s.AcknowledgeRemedy(true),
+		Text: s.Name + " lacks a semi-sync plugin: as the primary it would commit without acknowledgements"}
+}
+
+// outOfOrder says why a failover cannot rely on a server that answers.
+func outOfOrder(s *topology.Server) topology.Fault {
+	if s.Powerless {
+		return topology.Fault{Code: topology.CodeCannotOperate, Text: "the monitor's account lacks privileges on " + s.Name,
+			Remedy: "run the statements that lockstepctl grants --operate prints"}
+	}
+	return takesNoWrites(s)
+}
+
+func takesNoWrites(s *topology.Server) topology.Fault {
+	switch {
+	case s.NoSpace:
+		return topology.Fault{Code: topology.CodeDiskFull, Text: "the disk of " + s.Name + " is full", Remedy: "free space on " + s.Name}
+	case s.Offline == topology.Yes:
+		return topology.Fault{Code: "offline_mode", Text: s.Name + " is in offline_mode", Remedy: "SET GLOBAL offline_mode=0 on " + s.Name}
+	}
+	return topology.Fault{}
+}
+
+// refusesReplicas says why no replica could be pointed to server i.
+func (pl planner) refusesReplicas(i int) topology.Fault {
+	s := &pl.c.Servers[i]
+	if text, refused := pl.c.NoLogin[s.Name]; refused {
+		return topology.Fault{Code: "login_refused",
+			Text:   fmt.Sprintf("%s refuses the account of replicas: nothing could replicate from it (%s)", s.Name, text),
+			Remedy: "fix the account there, or give the monitors its new password, and " + topology.ReloadPassword}
+	}
+	return topology.UnusablePassword(s.Flavor, pl.p.ReplicationPassword)
+}
+
+// rank compares the direct replicas of the primary up to a grade.
+func (pl planner) rank(candidates []candidate, worst grade) topology.Ranking {
+	return topology.RankAmong(pl.c.Servers, pl.c.Graph, pl.c.Primary, func(i int) string {
+		switch {
+		case candidates[i].grade > worst:
+			return candidates[i].fault.Text
+		case candidates[i].relay >= 0:
+			return "it does not replicate from " + pl.c.Servers[pl.c.Primary].Name
+		}
+		return ""
+	})
+}
+
+// successor chooses the server of the best grade that has, or can get, all that any replica has.
+func (pl planner) successor(candidates []candidate) succession {
+	for g := sound; g < ineligible; g++ {
+		if !slices.ContainsFunc(candidates, func(c candidate) bool { return c.grade == g }) {
+			continue
+		}
+		ranking := pl.rank(candidates, g)
+		best := pl.c.Index(ranking.Best)
+		if best >= 0 && pl.hasMost(best) {
+			if i := pl.preferred(candidates, best); i != best && pl.worthCatchingUp(i, best) {
+				return pl.through(i, best, true)
+			}
+			return succession{to: best, donor: best, reason: ranking.Reason}
+		}
+		for _, i := range pl.byPreference(candidates, g, best) {
+			if donor := pl.donorFor(i, candidates[i].relay); donor >= 0 {
+				return pl.through(i, donor, false)
+			}
+		}
+	}
+	return succession{to: -1, donor: -1}
+}
+
+func (pl planner) through(to, donor int, optional bool) succession {
+	t, d := pl.c.Servers[to].Name, pl.c.Servers[donor].Name
+	reason := fmt.Sprintf("%s first catches up from %s, which has received the most and is not suitable as the primary", t, d)
+	if optional {
+		reason = fmt.Sprintf("%s is preferred by promotion rule or site; %s is promoted unless %s catches up from it within %v", t, d, t, PreferenceWait)
+	}
+	return succession{to: to, donor: donor, optional: optional, reason: reason}
+}
+
+// byPreference lists the candidates up to a grade in the order in which to try a catch-up.
+func (pl planner) byPreference(candidates []candidate, worst grade, best int) (list []int) {
+	for i := range candidates {
+		if candidates[i].grade <= worst {
+			list = append(list, i)
+		}
+	}
+	if best >= 0 {
+		if i := pl.preferred(candidates, best); pl.nearlyLevel(i, best) {
+			best = i
+		}
+	}
+	slices.SortStableFunc(list, func(a, b int) int {
+		return cmp.Or(topology.CompareBool(a != best, b != best), topology.CompareBool(candidates[a].relay >= 0, candidates[b].relay >= 0))
+	})
+	return list
+}
+
+// preferred is the direct replica that the operator would rather see promoted than best, by promotion
+// rule or site, and that is no worse but for its progress. It is best if there is none.
+func (pl planner) preferred(candidates []candidate, best int) int {
+	c := pl.c
+	site := c.Servers[c.Primary].Site
+	for i := range candidates {
+		s, b := &c.Servers[i], &c.Servers[best]
+		wanted := cmp.Or(topology.CompareBool(s.Promotion == topology.Prefer, b.Promotion == topology.Prefer),
+			topology.CompareBool(s.Site == site, b.Site == site)) > 0
+		usable := candidates[i].grade <= candidates[best].grade && candidates[i].relay < 0
+		if wanted && usable && topology.CompareEquals(c.Servers, c.Graph, c.Primary, i, best) < 0 {
+			best = i
+		}
+	}
+	return best
+}
+
+// hasMost reports whether server i has received all that any replica has and that may be acknowledged.
+func (pl planner) hasMost(i int) bool {
+	return !slices.ContainsFunc(pl.c.Graph.Below(pl.c.Primary, false), func(j int) bool { return pl.behind(i, j) && !pl.expendable(j, i) })
+}
+
+// behind reports whether server i lacks something that replica j has.
+func (pl planner) behind(i, j int) bool {
+	if i == j || pl.c.Servers[j].SameAs != "" {
+		return false
+	}
+	if lacks, assumed := pl.crash.behind(pl.c, i, j); assumed {
+		return lacks
+	}
+	return behind(pl.c, i, j)
+}
+
+// expendable reports whether what replica j has beyond server i cannot be fetched from it, and was
+// confirmed to no client: every commit waited for an acknowledgement, j gave none, and all replicas
+// that could have given one still have what they received.
+func (pl planner) expendable(j, i int) bool {
+	c := pl.c
+	s, primary := &c.Servers[j], &c.Servers[c.Primary]
+	since, asynchronous := c.AsynchronousSince[s.Name]
+	if !asynchronous || !s.Up() || s.SemiSync.ReplicaOn || primary.SemiSync.Weakness() != "" {
+		return false
+	}
+	if topology.CannotRelay(c.Servers, c.Graph, c.Primary, j).Code == "" || c.lacking(i, since) != "" {
+		return false
+	}
+	return !slices.ContainsFunc(c.Graph.Replicas(c.Primary, false), func(k int) bool {
+		r := &c.Servers[k]
+		return k != j && (!r.Up() || r.StartedAt >= primary.SeenAt || c.linkFrom(k, c.Primary).SQL != "Yes")
+	})
+}
