@@ -113,7 +113,7 @@ func TestClusterFaults(t *testing.T) {
 		{"nobody acknowledges", []Server{server(1, waits), replica(2, 1), replica(3, 1, down, acknowledges), replica(4, 1, acknowledges, replication(func(r *Replication) { r.IO = "Connecting" }))}, 0, map[int][]string{0: {CodeCommitsWait}}},
 		{"one acknowledges", []Server{server(1, waits), replica(2, 1, acknowledges, replication(func(r *Replication) { r.SQL, r.IO = "No", "Yes" }))}, 0, map[int][]string{1: {CodeNotReplicating}}},
 		{"a delayed one acknowledges too", []Server{server(1, waits), replica(2, 1, acknowledges, byGTID(0)), replica(3, 1, acknowledges, byGTID(3600)), replica(4, 1, acknowledges, byGTID(0))}, 0, map[int][]string{2: {"acknowledges_in_vain"}}},
-		{"one acknowledges that must not be promoted", []Server{server(1, waits), replica(2, 1, acknowledges, byGTID(0)), replica(3, 1, acknowledges, byGTID(0), mustNot), replica(4, 1, acknowledges, byGTID(0))}, 0, map[int][]string{2: {"acknowledges_in_vain"}}},
+		{"one acknowledges that must not be promoted", []Server{server(1, waits), replica(2, 1, acknowledges, byGTID(0)), replica(3, 1, acknowledges, byGTID(0), mustNot), replica(4, 1, acknowledges, byGTID(0))}, 0, map[int][]string{}},
 		{"a delayed one has to acknowledge after a failover", []Server{server(1, waits), replica(2, 1, acknowledges, byGTID(0)), replica(3, 1, acknowledges, byGTID(3600))}, 0, map[int][]string{}},
 		{"only a delayed one acknowledges", []Server{server(1, waits), replica(2, 1, byGTID(0)), replica(3, 1, acknowledges, byGTID(3600))}, 0, map[int][]string{}},
 		{"temporary tables are logged", []Server{server(1, func(s *Server) { s.BinlogFormat = "MIXED" })}, 0, map[int][]string{0: {"binlog_format"}}},

@@ -132,10 +132,10 @@ func chosen(a, b shape, name string) (to, other shape) {
 // loses says what a plan loses of what the other replica is known to have of the
 // primary's, "" for nothing.
 func loses(a, b shape, plan Plan) string {
-	to, other := chosen(a, b, plan.To)
+	to, other := chosen(a, b, drainedServer(plan))
 	already := takesOver(plan)
 	switch {
-	case to.own && !already:
+	case (to.own && !already) || (other.own && plan.donor != ""):
 		return "the target has a transaction of its own"
 	case to.stopped && !already && to.has() > to.applied:
 		return "the target throws its relay log away"

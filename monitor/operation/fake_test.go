@@ -249,6 +249,8 @@ func (f *fake) statement(s *topology.Server, sql string) {
 		s.SemiSync.PrimaryOn = false
 	case sql == mariadb.SemiSyncPrimaryOn:
 		s.SemiSync.PrimaryOn = true
+	case sql == mariadb.SemiSyncReplicaOn:
+		s.SemiSync.ReplicaOn = true
 	case sql == "RESET MASTER":
 		s.BinlogState, s.BinlogPos, s.CurrentPos = gtid.State{}, gtid.Position{}, s.SlavePos
 	case sql == "SET GLOBAL gtid_slave_pos=''":

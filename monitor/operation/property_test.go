@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -150,7 +151,7 @@ func unsafePlan(c Cluster, p Policy, plan Plan) string {
 	if wrong := wrongTarget(c, plan); wrong != "" {
 		return wrong
 	}
-	if ahead := fitterThan(c, c.Index(plan.To), takesOver(plan)); ahead != "" {
+	if ahead := fitterThan(c, c.Index(drainedServer(plan)), takesOver(plan)); ahead != "" {
 		return ahead + " has received more"
 	}
 	return badSteps(c, p, plan)
@@ -173,7 +174,7 @@ func wrongTarget(c Cluster, plan Plan) string {
 		return "the target must not be promoted"
 	case taken && (!to.Writable() || slices.ContainsFunc(to.Replication, func(r topology.Replication) bool { return r.IO != "No" || r.SQL != "No" })):
 		return "the server that is said to be promoted already is not"
-	case !taken && c.linkFrom(i, c.Primary) == nil:
+	case !taken && c.linkFrom(c.Index(drainedServer(plan)), c.Primary) == nil:
 		return "the target is no replica of the primary"
 	case len(plan.Overrides) > 0:
 		return "something was overridden without force"
@@ -224,12 +225,15 @@ func badSteps(c Cluster, p Policy, plan Plan) string {
 			return "a step without limit, effect or statement"
 		case s.wait == nil && s.Server != plan.From && !target.Up():
 			return "a statement for a server that does not answer"
-		case k < turn && s.wait == nil && strings.Contains(s.sql, "CHANGE MASTER"):
+		case k < turn && s.wait == nil && strings.Contains(s.sql, "CHANGE MASTER") && (s.Server != plan.To || s.Name != "replicate from "+plan.donor):
 			return "a CHANGE MASTER before the turn"
 		}
 	}
 	if takesOver(plan) {
 		return ""
+	}
+	if plan.donor != "" {
+		return badCatchUp(c, plan)
 	}
 	l := c.linkFrom(c.Index(plan.To), c.Primary)
 	if p.RelayLog == RelayLogProceed && gtid.Backlog(l.Received, c.Servers[c.Index(plan.To)].CurrentPos) > 0 {
@@ -243,6 +247,31 @@ func badSteps(c Cluster, p Policy, plan Plan) string {
 		return "the relay log is not waited for before the promotion"
 	}
 	if more != turn-1 || more < rest {
+		return "whether others have more is not looked at last before the promotion"
+	}
+	return ""
+}
+
+// drainedServer is the replica whose transactions the new primary ends up with.
+func drainedServer(plan Plan) string { return cmp.Or(plan.donor, plan.To) }
+
+// badCatchUp checks the donor and the order of steps of a two-step promotion.
+func badCatchUp(c Cluster, plan Plan) string {
+	donor, l := c.Servers[c.Index(plan.donor)], c.linkFrom(c.Index(plan.donor), c.Primary)
+	if !donor.Up() || donor.LogReplicaWrites != topology.Yes || l.Filtered || l.Delay > 0 {
+		return "the donor's binary log is not complete"
+	}
+	at := func(name, server string) int {
+		return slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Name == name && s.Server == server })
+	}
+	order := []int{0, at("stop receiving", donor.Name), at("apply the rest", donor.Name), at("nobody has more", donor.Name)}
+	if repoint := at("replicate from "+donor.Name, plan.To); repoint >= 0 {
+		order = append(order, repoint)
+	}
+	if !slices.IsSorted(append(order, at("catch up", plan.To))) {
+		return "the donor is not drained before the target catches up"
+	}
+	if plan.Steps[len(plan.Steps)-2].Name != "nobody has more" {
 		return "whether others have more is not looked at last before the promotion"
 	}
 	return ""

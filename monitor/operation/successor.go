@@ -256,7 +256,8 @@ func (pl planner) expendable(j, i int) bool {
 	if !asynchronous || !s.Up() || s.SemiSync.ReplicaOn || primary.SemiSync.Weakness() != "" {
 		return false
 	}
-	if topology.CannotRelay(c.Servers, c.Graph, c.Primary, j).Code == "" || c.lacking(i, since) != "" {
+	assumedLevel := pl.crash != nil && c.connected(i)
+	if !pl.deadEnd(j) || (!assumedLevel && c.lacking(i, since) != "") {
 		return false
 	}
 	return !slices.ContainsFunc(c.Graph.Replicas(c.Primary, false), func(k int) bool {

@@ -72,8 +72,13 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	}
 	acknowledgers := pl.acknowledgers(i)
 	pl.enlist = acknowledgers.enlist
-	if f := cmp.Or(takesNoWrites(&to), pl.refusesReplicas(i), acknowledgers.shortage, pl.lacksPlugin(i)); f.Code != "" {
-		k.doubt(f.Code, f.Remedy, "%s", f.Text)
+	if f := pl.lacksPlugin(i); f.Code != "" {
+		k.doubt("semi_sync_plugin", f.Remedy, "%s", f.Text)
+	}
+	if f := pl.refusesReplicas(i); f.Code != "" {
+		k.doubt("login_refused", f.Remedy, "%s", f.Text)
+	} else if f := cmp.Or(takesNoWrites(&to), acknowledgers.shortage); f.Code != "" {
+		k.doubt("cannot_commit", f.Remedy, "%s", f.Text)
 	}
 	if from.LogFilter != "" {
 		k.doubt("not_all_logged", "take the filter out of my.cnf and seed the replicas anew; name it in may_differ, or override, if applications can do without that",

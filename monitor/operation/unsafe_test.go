@@ -83,7 +83,11 @@ func TestNamedLacksWhatAnotherApplied(t *testing.T) {
 // at once, with a reason.
 func TestUnfitReplicaHasMore(t *testing.T) {
 	t.Parallel()
-	for name, unfit := range map[string]change{"must not": mustNot, "maintenance": maintenance, "filtered": link(func(r *topology.Replication) { r.Filtered = true })} {
+	for name, unfit := range map[string]change{
+		"filtered":             domainFilter,
+		"delayed":              link(func(r *topology.Replication) { r.Delay = 60 }),
+		"no log_slave_updates": func(s *topology.Server) { s.LogReplicaWrites = topology.No },
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			more := replica(3, 1, lost, received("0-1-105"), applied("0-1-105"), unfit)

@@ -70,6 +70,17 @@ func ParsePlugin(t *sqlrows.Table) Plugin {
 	return NoPlugin
 }
 
+// ReplicaSideOn reads from the answer to PluginStatement whether the server acknowledges commits, for
+// which the replica's plugin alone is enough.
+func ReplicaSideOn(t *sqlrows.Table) bool {
+	for i := range t.Rows {
+		if name := t.Row(i).String("Variable_name"); name == "rpl_semi_sync_replica_enabled" || name == "rpl_semi_sync_slave_enabled" {
+			return t.Row(i).String("Value") == "ON"
+		}
+	}
+	return false
+}
+
 // GroupStatement shows the name of the group of a member of Group Replication;
 // nothing, or an empty Value, on other servers.
 const GroupStatement = "SHOW GLOBAL VARIABLES LIKE 'group_replication_group_name'"

@@ -1,0 +1,72 @@
+// Package semisync tracks who acknowledges the commits of a primary. A replica's variable does not
+// settle that: a change takes effect only when its IO thread restarts, and clients outside the
+// configuration can acknowledge too. The package does no I/O.
+package semisync
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// ReplicaStatus returns a row if the server's IO thread acknowledges what it receives.
+const ReplicaStatus = "SHOW GLOBAL STATUS WHERE Variable_name REGEXP '^Rpl_semi_sync_(slave|replica)_status$' AND Value='ON'"
+
+// Report is what the servers' status variables said.
+type Report struct {
+	// Clients is the number of semi-sync replicas that the primary counts.
+	Clients int
+	// Asynchronous are the replicas that answered ReplicaStatus with no row.
+	Asynchronous []string
+}
+
+// Tracker keeps what was last known while the primary answered. The zero value is ready.
+type Tracker struct {
+	primary string
+	since   map[string]gtid.Position
+	unknown int
+}
+
+// AsynchronousSince is the value for operation.Cluster.AsynchronousSince. The next Observe changes it.
+func (t *Tracker) AsynchronousSince() map[string]gtid.Position { return t.since }
+
+// UnknownClients counts the primary's semi-sync clients beyond the configured semi-sync replicas.
+func (t *Tracker) UnknownClients() int { return t.unknown }
+
+// Observe takes in one tick, and the report that has arrived since the last one, if any.
+func (t *Tracker) Observe(servers []topology.Server, primary int, report *Report) {
+	if primary < 0 || servers[primary].SemiSync.Weakness() != "" {
+		*t = Tracker{}
+		return
+	}
+	p := &servers[primary]
+	if t.primary != p.Name {
+		*t = Tracker{primary: p.Name, since: map[string]gtid.Position{}}
+	}
+	for i := range servers {
+		if s := &servers[i]; !s.Up() || s.SemiSync.ReplicaOn {
+			delete(t.since, s.Name)
+		}
+	}
+	if report == nil || !p.Up() {
+		return
+	}
+	maps.DeleteFunc(t.since, func(name string, _ gtid.Position) bool { return !slices.Contains(report.Asynchronous, name) })
+	g, unknown := topology.NewGraph(servers), report.Clients
+	for _, i := range g.Replicas(primary, false) {
+		s := &servers[i]
+		_, known := t.since[s.Name]
+		connected := s.Up() && topology.LinkTo(servers, g, primary, i).IO == "Yes"
+		switch {
+		case s.SemiSync.ReplicaOn:
+			unknown--
+		case !known && connected && slices.Contains(report.Asynchronous, s.Name):
+			t.since[s.Name] = p.BinlogPos
+		}
+	}
+	if t.unknown = max(unknown, 0); t.unknown > 0 {
+		clear(t.since)
+	}
+}

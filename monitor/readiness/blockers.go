@@ -1,0 +1,119 @@
+package readiness
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Codes of the blockers that concern the monitors.
+const (
+	CodeNoPrimary       = "no_primary"
+	CodeAutoFailoverOff = "auto_failover_off"
+	CodePaused          = "paused"
+	CodeCooldown        = "failover_block"
+	CodeRateLimit       = "max_failovers"
+	CodeNoHolder        = "no_primary_monitor"
+	CodeHolderUnable    = "holder_cannot_fail_over"
+	CodeHolderUnknown   = "holder_unknown"
+	CodeNotChecked      = "not_checked"
+)
+
+const (
+	codeLoginUnverified   = "login_unverified"
+	codeReplicaUnobserved = "replica_unobserved"
+)
+
+// unverifiable are the blockers that alone make the state Unknown.
+var unverifiable = []string{CodeHolderUnknown, CodeNotChecked, codeLoginUnverified, codeReplicaUnobserved}
+
+// blockingFaults are the faults of any server with which a step of a failover can fail.
+var blockingFaults = []string{
+	topology.CodeCannotOperate, topology.CodeMissingPrivilege, "forged_server_lock", "binlog_storage_engine", "read_only_no_admin",
+}
+
+func blocker(server string, f topology.Fault) Blocker {
+	return Blocker{Code: f.Code, Server: server, Text: f.Text, Remedy: f.Remedy}
+}
+
+func quorumBlockers(in *Input) []Blocker {
+	name := in.primary().Name
+	t := election.TallyWithout(in.Sight.Mode, in.Voters, name)
+	if t.Free >= t.Needed {
+		return nil
+	}
+	remedy := `add a voting server (a small one with promotion = "must_not" will do), or set quorum = "majority_of_running"`
+	for i := range in.Voters {
+		switch s := &in.Voters[i]; {
+		case s.Name == name:
+		case s.Votes > 0 && !s.Row.Answered:
+			remedy = "start " + s.Name + ", or make it reachable"
+		case s.Votes == 0 && (len(in.Voters) > 2 || t.Mode == election.MajorityOfRunning):
+			remedy = "set votes = 1 for " + s.Name
+		}
+	}
+	return []Blocker{{Code: "no_quorum", Remedy: remedy,
+		Text: fmt.Sprintf("without %s no monitor has a majority: %d of %d votes are left, and %s needs %d", name, t.Free, t.Total, t.Mode, t.Needed)}}
+}
+
+func primaryBlockers(in *Input) (out []Blocker) {
+	p, s := in.primary(), &in.Sight
+	add := func(code, text, remedy string) { out = append(out, Blocker{code, p.Name, text, remedy}) }
+	if p.Maintenance {
+		add("primary_in_maintenance", "the primary "+p.Name+" is in maintenance and is not replaced", "lockstepctl clear server "+p.Name+" maintenance")
+	}
+	if p.LogFilter != "" {
+		add("not_all_logged", "the primary "+p.Name+" does not log all databases ("+p.LogFilter+"), so a failover loses the others",
+			"remove the filter from my.cnf, restart "+p.Name+" and rebuild the replicas; or name the filter in may_differ")
+	}
+	if in.UnknownAcknowledgers > 0 {
+		add("unknown_acknowledger",
+			fmt.Sprintf("%d client(s) other than the configured semi-sync replicas acknowledge the commits of %s, and may have the only copy of the last ones",
+				in.UnknownAcknowledgers, p.Name),
+			"add them to the configuration, or turn semi-sync off on them and restart their IO threads")
+	}
+	replicas := s.Graph.Replicas(s.Primary, false)
+	receives := func(i int) bool {
+		return s.Servers[i].Up() && topology.LinkTo(s.Servers, s.Graph, s.Primary, i).IO == "Yes"
+	}
+	if p.Up() && len(replicas) > 0 && !slices.ContainsFunc(replicas, receives) {
+		add(topology.CodeNotReplicating, "no replica receives from "+p.Name, "see docs/runbooks/replication.md")
+	}
+	return out
+}
+
+func serverBlockers(in *Input) (out []Blocker) {
+	for i := range in.Sight.Servers {
+		s := &in.Sight.Servers[i]
+		if i == in.Sight.Primary || s.SameAs != "" {
+			continue
+		}
+		if !s.Up() && !s.Evidence.Down() && s.Evidence != topology.ShuttingDown {
+			out = append(out, Blocker{codeReplicaUnobserved, s.Name,
+				s.Name + " may be receiving transactions that the monitor cannot see: " + s.Why(), "let the monitor log in to " + s.Name})
+		}
+		for _, f := range s.Faults {
+			if s.Up() && slices.Contains(blockingFaults, f.Code) {
+				out = append(out, blocker(s.Name, f))
+			}
+		}
+	}
+	return out
+}
+
+func policyBlockers(in *Input, f *operation.Forecast) (out []Blocker) {
+	p := &in.Sight.Policy
+	if p.RelayLog == operation.RelayLogProceed {
+		out = append(out, Blocker{Code: "relay_log_discarded", Remedy: `set relay_log = "wait"`,
+			Text: `with relay_log = "proceed" a failover discards what the new primary has received and not applied`})
+	}
+	if in.LoginUnverified && f.NeedsLogin {
+		out = append(out, Blocker{Code: codeLoginUnverified,
+			Text:   fmt.Sprintf("no server lets replication_user %q log in from this host; if its password is wrong, nobody can write after a failover", p.ReplicationUser),
+			Remedy: "check replication_password; if the account is limited to the servers' hosts, CREATE USER with the same name and password for this host"})
+	}
+	return out
+}

@@ -1,0 +1,153 @@
+// Package readiness answers one question: if the primary died now, would an automatic failover end
+// with a writable primary that has every acknowledged row? It runs the election's count and the
+// planner's decisions on that assumption, and does no I/O.
+package readiness
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// State is the verdict in a word.
+type State string
+
+// States.
+const (
+	Ready    State = "ready"
+	NotReady State = "not_ready"
+	Unknown  State = "unknown" // nothing is known to be wrong, but something cannot be verified
+)
+
+// Loss says which acknowledged transactions a failover can lose.
+type Loss string
+
+// Kinds of loss.
+const (
+	LossNone         Loss = "none"
+	LossFiltered     Loss = "filtered"     // what the filters of all servers leave out
+	LossUnreplicated Loss = "unreplicated" // what no replica has received
+)
+
+// Verdict says what would happen if the primary died now.
+type Verdict struct {
+	// Ready is true if there are no Blockers.
+	Ready bool  `json:"ready"`
+	State State `json:"state"`
+	// Successor is the server that would be promoted, "" for none. Under load an equally suitable
+	// replica may have received more by then.
+	Successor string `json:"successor"`
+	// CrashOutageMS and HangOutageMS estimate the write outage if the primary's process ends, and if it
+	// freezes or its host vanishes. They are zero without a successor.
+	CrashOutageMS int64 `json:"crash_outage_ms"`
+	HangOutageMS  int64 `json:"hang_outage_ms"`
+	// Loss is "" without a primary; LossDetail says it in words.
+	Loss       Loss      `json:"loss"`
+	LossDetail string    `json:"loss_detail"`
+	Blockers   []Blocker `json:"blockers"`
+	// Advice says how to shorten the outage, and what else to expect.
+	Advice []string `json:"advice"`
+}
+
+// Blocker is a reason why a failover would not start, or might not end writable and complete.
+type Blocker struct {
+	// Code is stable; docs/readiness.md lists the codes.
+	Code string `json:"code"`
+	// Server is "" for the whole cluster.
+	Server string `json:"server"`
+	Text   string `json:"text"`
+	Remedy string `json:"remedy"`
+}
+
+// Input is what a monitor knows in one tick.
+type Input struct {
+	// Sight.Primary is negative if no server is the primary.
+	Sight operation.Sight
+	// Voters are the servers as the election sees them.
+	Voters []election.Server
+	// Monitors are the blockers that concern the monitors and not the servers, such as a pause.
+	Monitors []Blocker
+	// UnknownAcknowledgers counts the primary's semi-sync clients beyond the configured semi-sync replicas.
+	UnknownAcknowledgers int
+	// LoginUnverified is set if no server lets the replication account log in from the monitor's host.
+	LoginUnverified bool
+}
+
+// Assess returns the verdict, and the forecast on which it rests.
+func Assess(in Input) (Verdict, operation.Forecast) {
+	if in.Sight.Primary < 0 {
+		const reason = "no server is the primary"
+		blocker := Blocker{Code: CodeNoPrimary, Text: reason, Remedy: "see docs/runbooks/primary-lost.md"}
+		return Blocked(append([]Blocker{blocker}, in.Monitors...)...), operation.Forecast{Reason: reason, Rejected: map[string]string{}}
+	}
+	f := operation.ForecastFailover(in.Sight)
+	blockers := slices.Concat(in.Monitors, quorumBlockers(&in), primaryBlockers(&in))
+	for _, o := range f.Obstacles {
+		blockers = append(blockers, blocker(o.Server, o.Fault))
+	}
+	v := Blocked(slices.Concat(blockers, serverBlockers(&in), policyBlockers(&in, &f))...)
+	v.Successor, v.CrashOutageMS, v.HangOutageMS = f.Successor, f.Crash.Milliseconds(), f.Hang.Milliseconds()
+	v.Loss, v.LossDetail = loss(&in)
+	v.Advice = advice(&in, &f)
+	return v, f
+}
+
+// Blocked is the verdict that consists of some blockers.
+func Blocked(blockers ...Blocker) Verdict { return Verdict{Advice: []string{}}.with(blockers) }
+
+// Without is the verdict as it would be without the blockers of some codes.
+func (v Verdict) Without(codes ...string) Verdict {
+	return v.with(slices.DeleteFunc(slices.Clone(v.Blockers), func(b Blocker) bool { return slices.Contains(codes, b.Code) }))
+}
+
+func (v Verdict) with(blockers []Blocker) Verdict {
+	v.Blockers, v.Ready, v.State = blockers, len(blockers) == 0, Unknown
+	switch {
+	case v.Ready:
+		v.Blockers, v.State = []Blocker{}, Ready
+	case slices.ContainsFunc(blockers, func(b Blocker) bool { return !slices.Contains(unverifiable, b.Code) }):
+		v.State = NotReady
+	}
+	return v
+}
+
+func (in *Input) primary() *topology.Server { return &in.Sight.Servers[in.Sight.Primary] }
+
+func loss(in *Input) (Loss, string) {
+	p, s := in.primary(), &in.Sight
+	complete := func(i int) bool { return !s.Servers[i].Omits(topology.LinkTo(s.Servers, s.Graph, s.Primary, i)) }
+	filtered := ""
+	if rules := slices.Concat(p.Apply.Filters, p.Apply.Omissions); len(rules) > 0 && !slices.ContainsFunc(s.Graph.Replicas(s.Primary, false), complete) {
+		filtered = "what the replication filters leave out (" + strings.Join(rules, ", ") + ")"
+	}
+	if weak := p.SemiSync.Weakness(); weak != "" {
+		text := "commits that no replica has received (on " + p.Name + " " + weak + ")"
+		if filtered != "" {
+			text += ", and " + filtered
+		}
+		return LossUnreplicated, text
+	}
+	if filtered != "" {
+		return LossFiltered, filtered
+	}
+	return LossNone, "no acknowledged commit"
+}
+
+func advice(in *Input, f *operation.Forecast) []string {
+	out := []string{}
+	switch {
+	case f.Successor == "" || f.CrashIsProven:
+	case in.primary().SemiSync.Weakness() != "":
+		out = append(out, "a crash takes as long as a hang, because a firewall could fake it; to fail over after dead_primary_delay, "+
+			`use semi-sync that never falls back (docs/readiness.md), or accept the risk with trust_evidence = true or quorum = "majority_of_running"`)
+	default:
+		out = append(out, "a crash takes as long as a hang until all replicas answer")
+	}
+	if f.Asynchronous {
+		out = append(out, `after the failover semi-sync is off until a replica has caught up (no_acknowledger = "async")`)
+	}
+	return out
+}
