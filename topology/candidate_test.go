@@ -77,7 +77,7 @@ func TestBestCandidate(t *testing.T) {
 		"disk space beats prefer":              {[]func(*Server){lowDisk, prefer}, nil, "s3", "the first by disk space, promotion rule and site of 2"},
 		"received beats disk space":            {nil, []func(*Server){lowDisk, received("0-1-101")}, "s3", "the most of 2 servers that can be promoted; little is free"},
 		"applied among equals":                 {[]func(*Server){at("0-1-99"), prefer}, nil, "s3", "the most"},
-		"one only":                             {[]func(*Server){mustNot}, nil, "s3", "of 1 servers"},
+		"one only":                             {[]func(*Server){mustNot}, nil, "s3", "the only suitable candidate"},
 		"each lacks something, of two domains": {[]func(*Server){received("0-1-101,5-1-1")}, []func(*Server){received("0-1-100,5-1-2")}, "", "no server has all transactions of all domains"},
 		"each lacks something, in one domain":  {[]func(*Server){received("0-2-101"), at("0-2-101")}, []func(*Server){received("0-1-101"), at("0-1-101")}, "", "s2 and s3 each have transactions"},
 		"none":                                 {[]func(*Server){mustNot}, []func(*Server){maintenance}, "", "no server can take the place of s1"},

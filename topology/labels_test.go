@@ -77,7 +77,10 @@ func TestClusterFaults(t *testing.T) {
 	}
 	acknowledges := func(s *Server) { s.SemiSync.ReplicaOn = true }
 	byGTID := func(delay uint64) func(*Server) {
-		return replication(func(r *Replication) { r.UsesGTID, r.Delay = true, delay })
+		return func(s *Server) {
+			s.LogBin, s.LogReplicaWrites = Yes, Yes
+			s.Replication[0].UsesGTID, s.Replication[0].Delay = true, delay
+		}
 	}
 	logged := func(state, applied string) func(*Server) {
 		return func(s *Server) {

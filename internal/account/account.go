@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
@@ -50,7 +51,8 @@ func Grants(s Spec) []dialect.Grant {
 	}
 	if s.Operate && onMySQL {
 		add(dialect.Grant{Privilege: "SELECT ON " + mysql.LockTable, For: "which replicas a backup has locked"},
-			dialect.Grant{Privilege: "SELECT ON " + mysql.LockWaitTable, For: "which session blocks a replica's applier"})
+			dialect.Grant{Privilege: "SELECT ON " + mysql.LockWaitTable, For: "which session blocks a replica's applier"},
+			dialect.Grant{Privilege: "SELECT ON " + topology.GlobalFilterTable, For: "whether the primary has the replication filters of its replicas"})
 	}
 	if s.Operate && s.StateSchema != "" {
 		for _, privilege := range []string{"CREATE", "SELECT", "INSERT", "UPDATE"} {

@@ -74,6 +74,12 @@ const (
 	TLSVerifyIdentity = "verify-identity"
 )
 
+// Values of Operations.NoAcknowledger.
+const (
+	NoAcknowledgerWait  = "wait"
+	NoAcknowledgerAsync = "async"
+)
+
 // Values of Operations.RelayLog.
 const (
 	RelayLogWait    = "wait"
@@ -140,6 +146,9 @@ type Operations struct {
 	SwitchoverTimeout time.Duration
 	// MaxLoss is 0 for no limit.
 	MaxLoss time.Duration
+	// NoAcknowledger is one of the NoAcknowledger constants.
+	NoAcknowledger string
+	SameSiteOnly   bool
 	// FailoverBlock is 0 if a failover blocks no other.
 	FailoverBlock time.Duration
 	MoveEvents    bool

@@ -29,6 +29,8 @@ func (r *reader) operations(v *values, c Cluster) Operations {
 		FailoverTimeout:     v.dur("failover_timeout"),
 		SwitchoverTimeout:   v.dur("switchover_timeout"),
 		FailoverBlock:       v.dur("failover_block"),
+		NoAcknowledger:      v.str("no_acknowledger"),
+		SameSiteOnly:        v.flag("same_site_only"),
 		MaxLoss:             v.dur("max_loss"),
 		MoveEvents:          v.flag("move_events"),
 		MoveSemiSync:        v.flag("move_semi_sync"),

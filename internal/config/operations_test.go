@@ -57,7 +57,7 @@ func TestOperations(t *testing.T) {
 	require.Equal(t, Operations{
 		ReplicationUser: "repl", ReplicationPassword: "hunter2", ReplicationTLS: true,
 		AutoFailover: true, AutoRejoin: true, EnforceReadOnly: true, EnforceWritable: true,
-		DeadPrimaryDelay: 5 * time.Minute, TrustEvidence: true, RelayLog: RelayLogProceed, FailoverTimeout: time.Second, SwitchoverTimeout: time.Second,
+		DeadPrimaryDelay: 5 * time.Minute, TrustEvidence: true, NoAcknowledger: NoAcknowledgerWait, RelayLog: RelayLogProceed, FailoverTimeout: time.Second, SwitchoverTimeout: time.Second,
 		PromotionSQL: []string{"SET GLOBAL a=1", "SELECT '#;''\\'' /* -- ' */, \"-- \", `\\`; SELECT 5--2"}, DemotionSQL: []string{"DO 1"},
 		FenceCommand: []Secret{Secret(fence), "-p", "from env", ""}, FenceOnLostMajority: true, StateSchema: "a$1_", WriteProbe: "A.0$",
 		KeepConnections: []string{"backup"}, MayDiffer: []string{"max_connections"}, MinFreeDisk: 10, DrainOnLowDisk: true, SwitchoverOnLowDisk: true,
@@ -69,7 +69,7 @@ func TestOperationsThatAreNone(t *testing.T) {
 	f, err := Parse("x.toml", []byte(in(`replication_user = ""`, `dead_primary_delay = "0s"`, `fence_command = []`, `rebuild_command = []`, `rebuild_user = ""`, `promotion_sql_file = ""`,
 		`state_schema = ""`, `write_probe = ""`, `relay_log = "abort"`)), nil)
 	require.NoError(t, err)
-	require.Equal(t, Operations{RelayLog: RelayLogAbort, FailoverTimeout: 90 * time.Second, SwitchoverTimeout: 10 * time.Second,
+	require.Equal(t, Operations{NoAcknowledger: NoAcknowledgerWait, RelayLog: RelayLogAbort, FailoverTimeout: 90 * time.Second, SwitchoverTimeout: 10 * time.Second,
 		FailoverBlock: time.Hour, MaxLoss: time.Minute, RebuildTimeout: 12 * time.Hour, MoveEvents: true, MoveSemiSync: true, KeepConnections: []string{}, MayDiffer: []string{}}, f.Clusters[0].Operations)
 }
 

@@ -37,6 +37,11 @@ var operationKeys = []key{
 	{name: "max_loss", kind: kindDuration, def: time.Minute, min: time.Duration(0),
 		doc: "For how long a transaction may have been on a primary that is replaced by a server which has not received it, as where replication was broken; 0s for no limit."},
 
+	{name: "no_acknowledger", kind: kindEnum, def: NoAcknowledgerWait, choices: []string{NoAcknowledgerWait, NoAcknowledgerAsync},
+		doc: "What a failover does if too few semi-sync replicas are left: wait (commits hang until one connects), or async (semi-sync is off until they have caught up)."},
+	{name: "same_site_only", kind: kindBool, def: false,
+		doc: "Never promote a server outside the primary's site, unless an operator names it with --force."},
+
 	{name: "move_events", kind: kindBool, def: true,
 		doc: "Move scheduled events with the primary: enable them on the new one, disable them on the former one."},
 	{name: "move_semi_sync", kind: kindBool, def: true,

@@ -132,6 +132,9 @@ func (p Policy) WithDefaults(interval time.Duration) Policy {
 	if p.RelayLog == "" {
 		p.RelayLog = RelayLogWait
 	}
+	if p.NoAcknowledger == "" {
+		p.NoAcknowledger = NoAcknowledgerWait
+	}
 	if p.FailoverTimeout == 0 {
 		p.FailoverTimeout = DefaultFailoverTimeout
 	}

@@ -87,15 +87,15 @@ func TestUnusableReplicaComesLast(t *testing.T) {
 func TestAcknowledgersAreEnlisted(t *testing.T) {
 	t.Parallel()
 	two := func(s *topology.Server) { s.SemiSync.WaitCount = 2 }
-	standby := replica(2, 1, lost, acknowledges)
+	standby := func() topology.Server { return replica(2, 1, lost, acknowledges) }
 	for name, x := range map[string]struct {
 		servers []topology.Server
 		want    []string
 	}{
-		"a sibling":           {list(server(1, down, strong), standby, replica(3, 1, lost), replica(4, 1, lost)), []string{"s3"}},
-		"its own replica":     {list(server(1, down, strong), standby, replica(3, 2)), []string{"s3"}},
-		"a filtered one last": {list(server(1, down, strong), standby, replica(3, 1, lost, domainFilter), replica(4, 1, lost)), []string{"s4"}},
-		"two are needed":      {list(server(1, down, strong, two), standby, replica(3, 1, lost), replica(4, 1, lost)), []string{"s3", "s4"}},
+		"a sibling":           {list(server(1, down, strong), standby(), replica(3, 1, lost), replica(4, 1, lost)), []string{"s3"}},
+		"its own replica":     {list(server(1, down, strong), standby(), replica(3, 2)), []string{"s3"}},
+		"a filtered one last": {list(server(1, down, strong), standby(), replica(3, 1, lost, domainFilter), replica(4, 1, lost)), []string{"s4"}},
+		"two are needed":      {list(server(1, down, strong, two), standby(), replica(3, 1, lost), replica(4, 1, lost)), []string{"s3", "s4"}},
 	} {
 		f, run := failOver(t, policy(), x.servers...)
 		var got []string
