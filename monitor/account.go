@@ -92,6 +92,9 @@ func (l *logins) refusing() map[string]string {
 	return out
 }
 
+// unverified reports whether the account was refused everywhere, though perhaps only from this host.
+func (l *logins) unverified() bool { return len(l.refused) > 0 && len(l.refusing()) == 0 }
+
 // work reports whether a server accepted the account when it was asked last.
 func (l *logins) work(server string) bool { return l.accepted[server] && l.refusals[server] == 0 }
 

@@ -3,10 +3,12 @@ package monitor
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -19,8 +21,9 @@ const acksStatement = "SHOW GLOBAL STATUS WHERE Variable_name REGEXP '^Rpl_semi_
 
 // acks tells whether commits on the primary go on, where they wait for replicas for ever.
 type acks struct {
-	*inquiries[[]sqlrows.Table]
-	server string
+	*inquiries[ackStatus]
+	answered bool
+	server   string
 	// count is how many commits had been acknowledged when the last look saw some wait, ""
 	// where none did; stuck is set where that has not changed from one look to the next.
 	count string
@@ -32,23 +35,45 @@ type acks struct {
 // askForAcks takes in what the primary has answered, and asks it again now and then.
 func (m *Monitor) askForAcks(ctx context.Context, fleet Fleet, servers []topology.Server) {
 	f, able := fleet.(looker)
-	a, i := &m.acks, indexOf(servers, m.mem.chosen)
+	a, i := &m.acks, likelyPrimary(servers, m.mem.chosen)
+	var report *semisync.Report
+	defer func() { m.acknowledgers.Observe(servers, i, report) }()
 	if !able || i < 0 || !servers[i].Writable() || !servers[i].SemiSync.Waits() {
 		*a = acks{}
 		return
 	}
 	if a.inquiries == nil || a.server != servers[i].Name {
-		*a = acks{inquiries: newInquiries[[]sqlrows.Table](), server: servers[i].Name}
+		*a = acks{inquiries: newInquiries[ackStatus](), server: servers[i].Name}
 	}
 	for _, got := range a.answers() {
-		if got.err == nil && len(got.value) > 0 {
-			a.seen(&got.value[0])
+		if a.answered = true; got.err != nil || len(got.value.primary) == 0 {
+			continue
+		}
+		a.seen(&got.value.primary[0])
+		if clients, err := strconv.Atoi(a.clients); err == nil {
+			report = &semisync.Report{Clients: clients, Asynchronous: got.value.asynchronous}
 		}
 	}
 	if now := m.clock.Now(); a.due(servers[i], now) {
-		server := a.server
-		a.ask(ctx, server, now+acksInterval, func() ([]sqlrows.Table, error) { return f.Look(ctx, server, acksStatement) })
+		server, replicas := a.server, semisync.ToAsk(servers, i)
+		a.ask(ctx, server, now+acksInterval, func() (ackStatus, error) { return readAckStatus(ctx, f, server, replicas) })
 	}
+}
+
+// ackStatus is the primary's answer to acksStatement, and the replicas that do not acknowledge.
+type ackStatus struct {
+	primary      []sqlrows.Table
+	asynchronous []string
+}
+
+func readAckStatus(ctx context.Context, f looker, primary string, replicas []string) (status ackStatus, err error) {
+	for _, name := range replicas {
+		if t, err := f.Look(ctx, name, semisync.ReplicaStatus); err == nil && len(t) == 1 && len(t[0].Rows) == 0 {
+			status.asynchronous = append(status.asynchronous, name)
+		}
+	}
+	status.primary, err = f.Look(ctx, primary, acksStatement)
+	return status, err
 }
 
 // missing reports whether no replica is connected to a server that it waits for: what asks for the binary log

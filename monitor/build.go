@@ -9,13 +9,14 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // blank is the view of a monitor that knows nothing, for one reason.
 func (m *Monitor) blank(reason string) *View {
 	v := &View{Cluster: m.d.cfg.Cluster, Operations: OperationsView{AutoFailover: m.d.cfg.Policy.AutoFailover, AutoRejoin: m.d.cfg.Policy.AutoRejoin, Joining: []string{}, Rebuilding: []RebuildView{}, Rejected: map[string]string{}}, Reason: reason, Monitor: m.self(), TakenAt: m.clock.Wall(), Faults: []FaultView{}, Notes: []string{}}
-	v.Monitor.Reason = reason
+	v.Monitor.Reason, v.Readiness = reason, readiness.Blocked(notChecked(reason))
 	v.Monitors, v.Holder = listMonitors(&m.d.cfg, m.instance, &scene{}, nil), HolderNone
 	for _, s := range m.d.servers {
 		v.Servers = append(v.Servers, ServerView{Name: s.Name, Address: s.Address, State: []string{}, Evidence: topology.NotAsked.String(),
@@ -57,6 +58,7 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 		sv := &s.servers[primary]
 		v.Primary = &Endpoint{Name: sv.Name, Address: sv.Address}
 		m.lag.Note(sv.Name, sv.BinlogPos, sv.SentAt)
+		v.Faults = append(v.Faults, m.shared.semiSync.suspendedFaults(sv, m.d.cfg.Policy)...)
 		v.Notes = append(v.Notes, guarantees(sv, m.d.cfg.Quorum)...)
 	}
 	faults := topology.ClusterFaults(s.servers, s.graph, primary)
@@ -96,7 +98,14 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 		v.Notes = append(v.Notes, topology.UnprovenNames(s.servers, s.graph, primary)...)
 	}
 	v.asking = m.disks.open() || m.logins.open() || m.likeness.open() || discovering(m.rosters)
+	v.asking = v.asking || (m.acks.open() && !m.acks.answered)
+	m.checked = m.checked || !v.asking
 	v.Operations = m.operationsView(s)
+	sight := operation.Sight{Cluster: m.sight(s), Timing: s.timing, Mode: s.d.Tally.Mode, Policy: m.d.cfg.Policy, Patient: len(m.d.cfg.TrustedLockUsers) > 0}
+	sight.Primary = likelyPrimary(s.servers, m.mem.chosen)
+	v.addReadiness(readiness.Input{Sight: sight, Voters: voters(s.servers, s.rows),
+		UnknownAcknowledgers: m.acknowledgers.UnknownClients(), LoginUnverified: m.logins.unverified()}, m.gate(s), m.checked)
+	v.Faults = append(v.Faults, passwordFaults(s.servers, m.d.cfg.Policy.ReplicationPassword)...)
 	if p := m.d.cfg.Policy; p.AutoFailover && p.WriteProbe == "" {
 		v.Notes = append(v.Notes, "auto_failover does not replace a primary that answers while nobody can write there, as where its disk stands still or no replica acknowledges: write_probe has it do that")
 	}
@@ -253,25 +262,6 @@ func (m *Monitor) operationsView(s scene) OperationsView {
 				v.Pending = fmt.Sprintf("%s could have been replaced %v ago: %s; auto_failover may be off there, or something keeps it from that: lockstepctl explain there says so",
 					m.mem.chosen, (s.now - at).Round(time.Second), primaryMonitor(s))
 			}
-		}
-	}
-	primary := indexOf(s.servers, m.mem.chosen)
-	if primary < 0 {
-		v.Why = "no server is the primary"
-		return v
-	}
-	ranking := topology.RankCandidates(s.servers, s.graph, primary)
-	v.Next, v.Why = ranking.Best, ranking.Reason
-	if next := indexOf(s.servers, v.Next); next >= 0 {
-		c := operation.Cluster{Servers: s.servers, Graph: s.graph, Primary: primary, Past: m.ops.detector.Past(m.mem.chosen, p.MaxLoss)}
-		if why := c.Stale(next); why != "" {
-			v.Rejected[v.Next] = why
-			v.Next, v.Why = "", why
-		}
-	}
-	for _, c := range ranking.Candidates {
-		if c.Rejected != "" {
-			v.Rejected[c.Server] = c.Rejected
 		}
 	}
 	return v

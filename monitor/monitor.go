@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	handshake "github.com/lockstep-ha/lockstep/monitor/internal/handover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -49,27 +50,29 @@ type Monitor struct {
 	pending     *derived
 
 	// Owned by the goroutine of Run.
-	state     election.State
-	mem       memory
-	before    []topology.Server // as the tick before saw them
-	holders   holders
-	rosters   []presence.Roster
-	handover  handshake.State
-	ops       operations
-	shared    shared
-	writes    writes
-	disks     disks
-	logins    logins
-	likeness  likeness
-	acks      acks
-	histories histories
-	aside     aside
-	absences  absences
-	brake     *Brake
-	lag       topology.LagTracker
-	logged    loggedState
-	ticks     uint64
-	lastTick  time.Duration
+	state         election.State
+	mem           memory
+	before        []topology.Server // as the tick before saw them
+	holders       holders
+	rosters       []presence.Roster
+	handover      handshake.State
+	ops           operations
+	shared        shared
+	writes        writes
+	disks         disks
+	logins        logins
+	likeness      likeness
+	acks          acks
+	acknowledgers semisync.Tracker
+	checked       bool // the background checks have answered once
+	histories     histories
+	aside         aside
+	absences      absences
+	brake         *Brake
+	lag           topology.LagTracker
+	logged        loggedState
+	ticks         uint64
+	lastTick      time.Duration
 }
 
 // Option changes how a Monitor is made.

@@ -42,11 +42,34 @@ type semiSyncRow struct {
 	TimeoutMS     int64  `json:"timeout_ms,omitempty"`
 	WaitPoint     string `json:"wait_point,omitempty"`
 	WaitNoReplica bool   `json:"wait_no_replica,omitempty"`
+	WaitCount     int    `json:"wait_count,omitempty"`
+}
+
+func newSemiSyncRow(server string, s topology.SemiSync) semiSyncRow {
+	return semiSyncRow{server, s.PrimaryOn, s.Timeout.Milliseconds(), s.WaitPoint, s.WaitNoReplica, s.WaitCount}
+}
+
+// suspended reports whether a failover has left semi-sync off on the primary for lack of replicas: the
+// recorded settings are still those of its predecessor.
+func (s primarySide) suspended(p *topology.Server, policy operation.Policy) bool {
+	allowed := policy.NoAcknowledger == operation.NoAcknowledgerAsync && !policy.LeaveSemiSync
+	off := p.SemiSync.Known && !p.SemiSync.PrimaryOn
+	return allowed && off && s.set.PrimaryOn && s.server != p.Name
+}
+
+// suspendedFaults names such a primary, in every monitor.
+func (s primarySide) suspendedFaults(p *topology.Server, policy operation.Policy) []FaultView {
+	if !s.suspended(p, policy) {
+		return nil
+	}
+	return []FaultView{{Code: "semi_sync_suspended", Server: p.Name,
+		Text:   "semi-sync is off on " + p.Name + ", because the failover left too few replicas: another failure loses committed transactions",
+		Remedy: "start or rebuild a replica; semi-sync is turned on again when it has caught up"}}
 }
 
 func (r semiSyncRow) side(at time.Duration) primarySide {
 	return primarySide{server: r.Server, started: at, set: topology.SemiSync{Known: true, PrimaryOn: r.On,
-		Timeout: time.Duration(r.TimeoutMS) * time.Millisecond, WaitPoint: r.WaitPoint, WaitNoReplica: r.WaitNoReplica}}
+		Timeout: time.Duration(r.TimeoutMS) * time.Millisecond, WaitPoint: r.WaitPoint, WaitNoReplica: r.WaitNoReplica, WaitCount: r.WaitCount}}
 }
 
 // lostSemiSync are the statements that give a primary which was started again the settings of
@@ -54,7 +77,7 @@ func (r semiSyncRow) side(at time.Duration) primarySide {
 // is what it is to have from then on.
 func (m *Monitor) lostSemiSync(p *topology.Server, session uint64) []string {
 	side, now := &m.shared.semiSync, p.SemiSync
-	if !now.Known || m.d.cfg.Policy.LeaveSemiSync {
+	if !now.Known || m.d.cfg.Policy.LeaveSemiSync || side.suspended(p, m.d.cfg.Policy) {
 		return nil
 	}
 	if !now.PrimaryOn && side.set.PrimaryOn && side.again(p, session) {
@@ -63,10 +86,10 @@ func (m *Monitor) lostSemiSync(p *topology.Server, session uint64) []string {
 	if !p.Writable() {
 		return nil
 	}
-	had := side.set
+	had := *side
 	*side = primarySide{p.Name, now, p.StartedAt, session}
-	if had.PrimaryOn != now.PrimaryOn || (now.PrimaryOn && (had.Timeout != now.Timeout || had.WaitPoint != now.WaitPoint || had.WaitNoReplica != now.WaitNoReplica)) {
-		m.keep(rowSemiSync, semiSyncRow{p.Name, now.PrimaryOn, now.Timeout.Milliseconds(), now.WaitPoint, now.WaitNoReplica})
+	if row := newSemiSyncRow(p.Name, now); (had.set.PrimaryOn || now.PrimaryOn) && row != newSemiSyncRow(had.server, had.set) {
+		m.keep(rowSemiSync, row)
 	}
 	return nil
 }
@@ -79,10 +102,14 @@ func (m *Monitor) restoreSemiSync(ctx context.Context, h *hands, i int) {
 	p := &h.s.servers[i]
 	statements := m.lostSemiSync(p, h.s.rows[i].Session)
 	m.ops.semiSyncLost = ""
+	resume := m.shared.semiSync.suspended(p, m.d.cfg.Policy) && i < len(m.ops.before) && m.sight(h.s).CanResumeSemiSync(m.ops.before[i].BinlogPos)
+	if resume {
+		statements = dialect.Of(*p).SemiSyncLike(m.shared.semiSync.set)
+	}
 	if len(statements) == 0 || !p.Writable() {
 		return
 	}
-	if !m.restores() || h.Now() < m.ops.fenceAt[p.Name] {
+	if (!resume && !m.restores()) || h.Now() < m.ops.fenceAt[p.Name] {
 		m.ops.semiSyncLost = strings.Join(statements, "; ")
 		return
 	}
@@ -92,7 +119,7 @@ func (m *Monitor) restoreSemiSync(ctx context.Context, h *hands, i int) {
 	a := h.Execute(ctx, []operation.Call{{Server: p.Name, SQL: strings.Join(statements, ";"), Limit: m.timing.Timeout}})[0]
 	m.ops.fenceAt[p.Name] = h.Now() + m.timing.Interval
 	m.log.Warn().Str("event", "semi_sync_restored").Str("server", p.Name).AnErr("error", a.Err).
-		Msg("the primary was started again, and has the settings of semi-sync back that it had")
+		Msg("semi-sync was turned on again on the primary")
 }
 
 // semiSyncFault names a primary that has lost them where they are not given back by themselves.

@@ -128,7 +128,7 @@ func (m *Monitor) sight(s scene) operation.Cluster {
 		c.Lease = m.timing.Lease
 	}
 	c.LoginWorks = m.logins.work(m.mem.chosen)
-	c.NoLogin = m.logins.refusing()
+	c.NoLogin, c.AsynchronousSince = m.logins.refusing(), m.acknowledgers.AsynchronousSince()
 	for i := range s.servers {
 		sv := &s.servers[i]
 		if r := s.rows[i]; r.ServerLock.State == locks.Other && r.ServerLock.Holder.Former {

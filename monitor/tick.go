@@ -104,11 +104,7 @@ func (m *Monitor) settleLocks(ctx context.Context, fleet Fleet, servers []topolo
 	m.mu.Unlock()
 	var d election.Decision
 	for range maxRounds {
-		obs := election.Observation{Now: m.clock.Now(), RefuseUntil: refuse, Vacated: vacated, Servers: make([]election.Server, len(servers))}
-		for i := range servers {
-			obs.Servers[i] = election.Server{Name: servers[i].Name, Votes: servers[i].Votes, Row: rows[i], Full: servers[i].Evidence == topology.TooManyConnections}
-		}
-		obs.Yield = m.handover.Yields(obs.Now)
+		obs := election.Observation{Now: m.clock.Now(), RefuseUntil: refuse, Vacated: vacated, Servers: voters(servers, rows)}
 		before := m.state.Role
 		m.state, d = election.Step(cfg, m.state, obs, m.rng)
 		if before != election.Secondary && d.Role == election.Secondary && !d.Complete {

@@ -22,6 +22,7 @@ const settingsInterval = time.Minute
 type likeness struct {
 	*inquiries[[]sqlrows.Table]
 	known map[string]map[string]string // by server
+	apply map[string]topology.ApplySettings
 	// started is when each server was started, as of the last question.
 	started map[string]time.Duration
 }
@@ -30,12 +31,12 @@ type likeness struct {
 func (m *Monitor) askForSettings(ctx context.Context, fleet Fleet, servers []topology.Server) {
 	f, able := fleet.(looker)
 	l := &m.likeness
-	if !able || slices.Contains(m.d.cfg.Policy.MayDiffer, operation.AllMayDiffer) {
+	if !able {
 		*l = likeness{}
 		return
 	}
 	if l.inquiries == nil {
-		*l = likeness{newInquiries[[]sqlrows.Table](), map[string]map[string]string{}, map[string]time.Duration{}}
+		*l = likeness{newInquiries[[]sqlrows.Table](), map[string]map[string]string{}, map[string]topology.ApplySettings{}, map[string]time.Duration{}}
 	}
 	for _, a := range l.answers() {
 		if a.err != nil {
@@ -43,6 +44,13 @@ func (m *Monitor) askForSettings(ctx context.Context, fleet Fleet, servers []top
 			continue
 		}
 		l.known[a.server] = dialect.ParseSettings(a.value)
+		l.apply[a.server] = topology.ParseApplySettings(l.known[a.server])
+	}
+	if slices.Contains(m.d.cfg.Policy.MayDiffer, operation.AllMayDiffer) {
+		clear(l.known)
+	}
+	for i := range servers {
+		servers[i].Apply = l.apply[servers[i].Name]
 	}
 	now := m.clock.Now()
 	for _, s := range servers {
@@ -61,6 +69,9 @@ func (m *Monitor) askForSettings(ctx context.Context, fleet Fleet, servers []top
 				if s.Flavor == topology.MariaDB { // super_read_only holds for events too
 					events, _ := f.Look(ctx, s.Name, mariadb.PrivilegedEvents)
 					status = append(status, events...)
+				} else {
+					filters, _ := f.Look(ctx, s.Name, dialect.GlobalFiltersStatement) // the privilege is optional
+					status = append(status, filters...)
 				}
 				return append(tables, status...), nil
 			})

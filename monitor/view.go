@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
 
 // View is what is true of a cluster now, until when it may be believed, and why.
@@ -26,6 +27,8 @@ type View struct {
 	Monitors []PeerView `json:"monitors"`
 	// Holder says whether the monitor that holds the majority would fail over.
 	Holder HolderAbility `json:"holder"`
+	// Readiness says what would happen if the primary died now.
+	Readiness readiness.Verdict `json:"readiness"`
 	// Faults are what a person can mend, by server.
 	Faults []FaultView `json:"faults"`
 	// Notes are facts worth knowing that nobody has to mend.
@@ -234,6 +237,7 @@ func (v View) at(now time.Duration) View {
 	if v.Primary != nil && now >= v.deadline {
 		v.Primary = nil
 		v.Reason = "the view has expired: the monitor has not looked at the servers for too long"
+		v.Readiness = readiness.Blocked(notChecked(v.Reason))
 	}
 	if v.Monitor.Primary && v.Monitor.Majority.Mode != election.None && now >= v.lease {
 		v.dropMajority("the lease on the locks has expired: the monitor has not looked at the servers for too long")

@@ -413,6 +413,7 @@ func (p *prober) parseReplication(server *topology.Server, tables []sqlrows.Tabl
 				return err
 			}
 		default:
+			server.SemiSync.ReplicaOn = mysqldialect.ReplicaSideOn(t)
 			if plugin := mysqldialect.ParsePlugin(t); plugin != mysqldialect.NoPlugin {
 				p.sess.dialect, p.sess.extra = mysqldialect.Dialect{Version: p.sess.version, Plugin: plugin}, false
 				p.query = p.sess.probeStatement(p.f.cfg.Names)

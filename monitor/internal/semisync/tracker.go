@@ -14,6 +14,18 @@ import (
 // ReplicaStatus returns a row if the server's IO thread acknowledges what it receives.
 const ReplicaStatus = "SHOW GLOBAL STATUS WHERE Variable_name REGEXP '^Rpl_semi_sync_(slave|replica)_status$' AND Value='ON'"
 
+// ToAsk names the replicas for which ReplicaStatus matters: those that seem asynchronous, and could not
+// pass on a transaction that only they have.
+func ToAsk(servers []topology.Server, primary int) (names []string) {
+	g := topology.NewGraph(servers)
+	for _, i := range g.Replicas(primary, false) {
+		if s := &servers[i]; s.Up() && !s.SemiSync.ReplicaOn && topology.CannotRelay(servers, g, primary, i).Code != "" {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
 // Report is what the servers' status variables said.
 type Report struct {
 	// Clients is the number of semi-sync replicas that the primary counts.

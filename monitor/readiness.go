@@ -1,0 +1,101 @@
+package monitor
+
+import (
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// likelyPrimary is the index of the current primary or, before a monitor has published one, of the
+// server that it would choose.
+func likelyPrimary(servers []topology.Server, current string) int {
+	if current == "" {
+		current = topology.ChoosePrimary(servers, topology.NewGraph(servers), "").Name
+	}
+	return indexOf(servers, current)
+}
+
+// voters are the servers as the election sees them.
+func voters(servers []topology.Server, rows []locks.Row) []election.Server {
+	out := make([]election.Server, len(servers))
+	for i := range servers {
+		s := &servers[i]
+		out[i] = election.Server{Name: s.Name, Votes: s.Votes, Row: rows[i], Full: s.Evidence == topology.TooManyConnections}
+	}
+	return out
+}
+
+func notChecked(reason string) readiness.Blocker {
+	return readiness.Blocker{Code: readiness.CodeNotChecked, Text: reason, Remedy: "wait a moment; if this lasts, see the monitor's log"}
+}
+
+// addReadiness completes a view with the verdict and the next primary. checked is false until the
+// background checks have answered once.
+func (v *View) addReadiness(in readiness.Input, gate failover.Gate, checked bool) {
+	in.Monitors = slices.Concat(v.holderBlockers(gate), gateBlockers(gate))
+	if !checked {
+		in.Monitors = append(in.Monitors, notChecked("the monitor has not finished its first checks of the servers"))
+	}
+	verdict, forecast := readiness.Assess(in)
+	if gate.Disabled && v.Holder == HolderCanFailOver {
+		// The holder decides with its own policy and account, which this monitor does not know.
+		verdict = readiness.Blocked(in.Monitors...)
+	}
+	v.Readiness = verdict
+	v.Operations.Next, v.Operations.Why, v.Operations.Rejected = forecast.Successor, forecast.Reason, forecast.Rejected
+}
+
+func (v *View) holderBlockers(gate failover.Gate) []readiness.Blocker {
+	holder := ""
+	if i := slices.IndexFunc(v.Monitors, func(p PeerView) bool { return p.Primary }); i >= 0 {
+		holder = v.Monitors[i].Name
+	}
+	one := func(code, text, remedy string) []readiness.Blocker {
+		return []readiness.Blocker{{Code: code, Text: text, Remedy: remedy}}
+	}
+	switch {
+	case v.Holder == HolderUnknown:
+		return one(readiness.CodeHolderUnknown, "an older Lockstep or a MaxScale holds the locks, and it is unknown whether it would fail over",
+			"check its auto_failover, upgrade it, or run release-locks there")
+	case gate.Disabled && v.Holder == HolderCanFailOver:
+		return one(readiness.CodeHolderUnknown, "auto_failover is off in this monitor; the primary monitor "+holder+" has it on", "ask "+holder)
+	case gate.Disabled:
+		return one(readiness.CodeAutoFailoverOff, "auto_failover is off", "set auto_failover = true")
+	case v.Holder == HolderCannotFailOver:
+		return one(readiness.CodeHolderUnable, "the primary monitor "+holder+" has auto_failover off",
+			"run a monitor with auto_failover = true, to which it hands over; or set that in "+holder)
+	case v.Holder == HolderNone:
+		return one(readiness.CodeNoHolder, "no monitor holds the majority of the locks", "start lockstepd; see docs/runbooks/majority-lost.md")
+	}
+	return nil
+}
+
+func gateBlockers(gate failover.Gate) (out []readiness.Blocker) {
+	if gate.StateUnknown {
+		out = append(out, notChecked("the state table has not been read"))
+	}
+	if gate.Paused {
+		out = append(out, readiness.Blocker{Code: readiness.CodePaused, Text: "automatic operations are paused", Remedy: "lockstepctl call resume"})
+	}
+	if gate.Cooldown != "" {
+		out = append(out, readiness.Blocker{Code: readiness.CodeCooldown, Text: gate.Cooldown, Remedy: "lockstepctl call ack"})
+	}
+	if gate.RateLimit != "" {
+		out = append(out, readiness.Blocker{Code: readiness.CodeRateLimit, Text: gate.RateLimit, Remedy: "lockstepctl call ack, for one of those clusters"})
+	}
+	return out
+}
+
+// passwordFaults names a replication password that logs in and that CHANGE MASTER rejects.
+func passwordFaults(servers []topology.Server, password string) []FaultView {
+	for i := range servers {
+		if f := topology.UnusablePassword(servers[i].Flavor, password); f.Code != "" && servers[i].EverSeen {
+			return []FaultView{{Code: f.Code, Text: f.Text, Remedy: f.Remedy}}
+		}
+	}
+	return nil
+}
