@@ -16,6 +16,7 @@ import (
 // initFlags are the flags of init.
 type initFlags struct {
 	from, cluster, secrets string
+	maxscale               string
 	login                  discover.Account
 	tls                    config.TLS
 }
@@ -28,11 +29,15 @@ func initCommand(a *app) *cobra.Command {
 			"recommended settings. No server is changed. Servers that cannot be reached are named\n" +
 			"on standard error and commented out.\n\n" +
 			"The configuration uses the account given with --user. With --secrets it uses two\n" +
-			"dedicated accounts instead, which lockstepctl prepare creates.",
-		Example: "  lockstepctl init --from db1:3306 --user admin --password-file admin.password --secrets . >lockstep.toml",
+			"dedicated accounts instead, which lockstepctl prepare creates.\n\n" +
+			"With --maxscale, convert a maxscale.cnf and list the settings that were not carried over.\n" +
+			"MaxScale's accounts are kept, and --secrets copies their passwords to files.",
+		Example: "  lockstepctl init --from db1:3306 --user admin --password-file admin.password --secrets . >lockstep.toml\n" +
+			"  lockstepctl init --maxscale /etc/maxscale.cnf --secrets . >lockstep.toml",
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.from, "from", "", "`HOST:PORT` of any server of the cluster")
+	flags.StringVar(&f.maxscale, "maxscale", "", "convert this maxscale.cnf `FILE` instead, without connecting to any server")
 	flags.StringVar(&f.login.User, "user", "", "account that exists on every server, usually an administrator")
 	flags.StringVar(&f.login.PasswordFile, "password-file", "", "`FILE` with the password of --user")
 	flags.StringVar(&f.secrets, "secrets", "", "`DIR` in which to create password files; existing files are kept")
@@ -48,6 +53,12 @@ func initCommand(a *app) *cobra.Command {
 		if a.output != formatTable || a.config != "" {
 			return usagef("init prints TOML and takes neither --output nor --config; redirect it: >lockstep.toml")
 		}
+		if err := f.absolutePaths(); err != nil {
+			return err
+		}
+		if f.maxscale != "" {
+			return a.convertMaxScale(cmd, f)
+		}
 		file, err := a.discover(cmd.Context(), f)
 		if err != nil {
 			return err
@@ -57,18 +68,22 @@ func initCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-func (a *app) discover(ctx context.Context, f initFlags) (file draft.File, err error) {
-	if f.from == "" || strings.HasPrefix(f.from, "unix:") || f.login.User == "" || f.login.PasswordFile == "" {
-		return file, usagef("init needs --from HOST:PORT, --user and --password-file; see lockstepctl init --help")
-	}
-	// The output may be saved in any directory.
+// absolutePaths lets the output be saved in any directory.
+func (f *initFlags) absolutePaths() (err error) {
 	for _, path := range []*string{&f.login.PasswordFile, &f.secrets, &f.tls.CA, &f.tls.Cert, &f.tls.Key} {
 		if *path == "" {
 			continue
 		}
 		if *path, err = filepath.Abs(*path); err != nil {
-			return file, err
+			return err
 		}
+	}
+	return nil
+}
+
+func (a *app) discover(ctx context.Context, f initFlags) (file draft.File, err error) {
+	if f.from == "" || strings.HasPrefix(f.from, "unix:") || f.login.User == "" || f.login.PasswordFile == "" {
+		return file, usagef("init needs --from HOST:PORT, --user and --password-file, or --maxscale FILE; see lockstepctl init --help")
 	}
 	o := discover.Options{Name: f.cluster, Monitor: f.login, Replication: f.login, TLS: f.tls}
 	if _, err := o.Login(f.from); err != nil {

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -92,6 +94,22 @@ func ReadPassword(path string) (Secret, error) {
 		return "", fmt.Errorf("%s: %w", path, f)
 	}
 	return s, nil
+}
+
+// WritePassword creates a password file and its directory. It fails with fs.ErrExist if the file exists.
+func WritePassword(path string, password Secret) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(f, password.Reveal())
+	if err = errors.Join(err, f.Close()); err != nil {
+		_ = os.Remove(path)
+	}
+	return err
 }
 
 // blankLines matches the blank lines around a password, but not spaces on the password's own line.

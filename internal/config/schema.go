@@ -52,6 +52,9 @@ type key struct {
 	limit int
 }
 
+// MaxFailcount is the largest failcount.
+const MaxFailcount = 1000
+
 var logLevels = []string{"trace", "debug", "info", "warn", "error"}
 
 var tlsModes = []string{TLSDisabled, TLSPreferred, TLSRequired, TLSVerifyCA, TLSVerifyIdentity}
@@ -115,7 +118,7 @@ var monitorKeys = []key{
 		doc: "Time between two looks at the servers."},
 	{name: "timeout", kind: kindDuration, def: 3 * time.Second, min: 100 * time.Millisecond, max: 5 * time.Minute,
 		doc: "How long a server may take to answer."},
-	{name: "failcount", kind: kindInt, def: int64(0), min: int64(0), max: int64(1000), unit: "intervals",
+	{name: "failcount", kind: kindInt, def: int64(0), min: int64(0), max: int64(MaxFailcount), unit: "intervals",
 		doc: "How many looks in a row a primary must fail before it is replaced; 0 for the smallest safe number."},
 	{name: "allow_unsafe_failcount", kind: kindBool, def: false,
 		doc: "Accept a failcount with which two monitors may act at once."},

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/lockstep-ha/lockstep/internal/config"
@@ -25,17 +24,6 @@ func NewAccount(dir, user string) (Account, error) {
 }
 
 func generate(path string) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
-		return err
-	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
 	// The prefix satisfies password validation plugins. MySQL replicas accept at most 32 characters.
-	_, err = fmt.Fprintf(f, "Ls1-%.26s\n", rand.Text())
-	if err = errors.Join(err, f.Close()); err != nil {
-		_ = os.Remove(path)
-	}
-	return err
+	return config.WritePassword(path, config.Secret(fmt.Sprintf("Ls1-%.26s", rand.Text())))
 }

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/maxscale"
+)
+
+// convertMaxScale is init --maxscale.
+func (a *app) convertMaxScale(cmd *cobra.Command, f initFlags) error {
+	for _, name := range []string{"from", "user", "tls", "tls-ca", "tls-cert", "tls-key"} {
+		if cmd.Flags().Changed(name) {
+			return usagef("--maxscale takes the servers and accounts from the file: leave out --%s", name)
+		}
+	}
+	o := maxscale.Options{PasswordFile: f.login.PasswordFile, Secrets: f.secrets, Env: os.LookupEnv}
+	if cmd.Flags().Changed("cluster") {
+		o.Cluster = f.cluster
+	}
+	if o.PasswordFile != "" {
+		if _, err := config.ReadPassword(o.PasswordFile); err != nil {
+			return usagef("--password-file %v", err)
+		}
+	}
+	file, err := maxscale.Convert(f.maxscale, o)
+	if err != nil {
+		return err
+	}
+	return a.printDraft(file)
+}
