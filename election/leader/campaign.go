@@ -1,0 +1,194 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+const (
+	// maxRounds bounds the recounts of one tick.
+	maxRounds = 4
+	// minPause keeps a flood of wake-ups from turning the loop into a spin.
+	minPause = 5 * time.Millisecond
+)
+
+// campaign is the state of one call of Run.
+type campaign struct {
+	*Elector
+	lead     func(context.Context) error
+	fleet    fleet
+	woken    chan struct{}
+	rng      *rand.Rand
+	state    election.State
+	problems string
+}
+
+func newCampaign(e *Elector, lead func(context.Context) error) (c *campaign, err error) {
+	c = &campaign{Elector: e, lead: lead, woken: make(chan struct{}, 1), rng: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
+	cfg := e.backend
+	cfg.Now, cfg.Wake = e.now, c.wake
+	c.fleet, err = e.connect(cfg)
+	return c, err
+}
+
+func (c *campaign) wake() {
+	select {
+	case c.woken <- struct{}{}:
+	default:
+	}
+}
+
+func (c *campaign) close() {
+	ctx, cancel := context.WithTimeout(context.Background(), c.backend.Timing.Timeout)
+	defer cancel()
+	_ = c.fleet.Close(ctx) // locks that cannot be released expire with their sessions
+}
+
+func (c *campaign) run(ctx context.Context) error {
+	defer context.AfterFunc(ctx, c.wake)()
+	for {
+		if over, err := c.over(ctx); over {
+			return err
+		}
+		next := c.now() + c.backend.Timing.Interval
+		if again := c.tick(ctx); again > 0 {
+			next = min(next, c.now()+again)
+		}
+		time.Sleep(minPause)
+		select {
+		case <-c.woken:
+		case <-time.After(next - c.now()):
+		}
+	}
+}
+
+// over collects the result of a finished term, and reports whether Run returns and with what.
+func (c *campaign) over(ctx context.Context) (bool, error) {
+	t := c.term.Load()
+	if t == nil {
+		return ctx.Err() != nil, nil
+	}
+	select {
+	case err := <-t.result:
+		c.term.Store(nil)
+		if errors.Is(context.Cause(t.ctx), ErrLost) {
+			c.log.Warn().Str("event", "leadership_lost").Err(err).Msg("leadership was lost; campaigning again")
+			return ctx.Err() != nil, nil
+		}
+		if errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx)) {
+			return true, nil
+		}
+		return true, err
+	default:
+		return false, nil
+	}
+}
+
+// tick counts the votes and takes or releases locks. It returns how soon the next tick is needed, or zero for an interval.
+func (c *campaign) tick(ctx context.Context) time.Duration {
+	renewing := context.WithoutCancel(ctx) // the locks are kept while the leader shuts down
+	servers, rows := c.fleet.Observe(renewing)
+	var d election.Decision
+	for range maxRounds {
+		// A deposed leader whose function has not returned must not keep others from leading.
+		t := c.term.Load()
+		deposed := t != nil && errors.Is(context.Cause(t.ctx), ErrLost)
+		cfg := election.Config{Mode: c.quorum, Timing: c.backend.Timing, Passive: deposed}
+		c.state, d = election.Step(cfg, c.state, observation(c.now(), servers, rows), c.rng)
+		c.report(d, servers, rows)
+		c.updateTerm(ctx, d)
+		if !c.moveLocks(renewing, d) {
+			break
+		}
+		rows = c.fleet.Rows()
+	}
+	return d.Again
+}
+
+func observation(now time.Duration, servers []topology.Server, rows []locks.Row) election.Observation {
+	o := election.Observation{Now: now}
+	for i, row := range rows {
+		row.ServerLock.Holder.Trusted = true // candidates may use different accounts
+		full := servers[i].Evidence == topology.TooManyConnections
+		o.Servers = append(o.Servers, election.Server{Name: row.Server, Votes: 1, Row: row, Full: full})
+	}
+	return o
+}
+
+// updateTerm starts, renews or ends the term.
+func (c *campaign) updateTerm(ctx context.Context, d election.Decision) {
+	poll := c.backend.Timing.Timeout / 16
+	deadline := d.Lease - c.backend.Timing.Timeout/2 - poll
+	leads := d.Role == election.Primary && c.now() < deadline
+	switch t := c.term.Load(); {
+	case d.Complete: // the recount decides
+	case t != nil && leads:
+		t.renew(deadline)
+	case t != nil:
+		t.cancel(ErrLost)
+	case leads && ctx.Err() == nil:
+		t = &term{now: c.now, result: make(chan error, 1)}
+		t.ctx, t.cancel = context.WithCancelCause(ctx)
+		t.deadline.Store(int64(deadline))
+		c.term.Store(t)
+		c.log.Info().Str("event", "leadership_gained").Msg(d.Reason)
+		go t.watch(poll)
+		go func() {
+			err := c.lead(t.ctx)
+			t.live() // a result from after the deadline belongs to a lost term
+			t.cancel(nil)
+			t.result <- err
+			c.wake()
+		}()
+	}
+}
+
+// moveLocks carries out a decision and reports whether the votes must be counted again.
+func (c *campaign) moveLocks(ctx context.Context, d election.Decision) bool {
+	var actions []backend.Action
+	for _, name := range d.Take {
+		actions = append(actions, backend.Action{Server: name, Kind: backend.TakeServerLock})
+	}
+	if d.Release {
+		for _, s := range c.backend.Servers {
+			actions = append(actions, backend.Action{Server: s.Name, Kind: backend.ReleaseAll})
+		}
+	}
+	switch {
+	case len(actions) == 0:
+		return false
+	case !d.FirstDecides:
+		c.fleet.Do(ctx, actions)
+	case c.fleet.Do(ctx, actions[:1])[0].Result == backend.Done:
+		c.fleet.Do(ctx, actions[1:])
+	}
+	return true
+}
+
+// report publishes the reason for Status and logs problems when they change.
+func (c *campaign) report(d election.Decision, servers []topology.Server, rows []locks.Row) {
+	parts := []string{d.Reason}
+	for i, row := range rows {
+		if !row.Answered && servers[i].Detail != "" {
+			parts = append(parts, row.Server+": "+servers[i].Detail)
+		}
+		if row.Peer == locks.PeerDisagrees {
+			parts = append(parts, row.Server+": the holder has other Servers, Quorum, Interval or Timeout, "+
+				"so two candidates could lead at once: configure all alike")
+		}
+	}
+	c.reason.Store(new(strings.Join(parts, "; ")))
+	problems := strings.Join(parts[1:], "; ")
+	if problems != "" && problems != c.problems {
+		c.log.Warn().Str("event", "election_problem").Msg(problems)
+	}
+	c.problems = problems
+}

@@ -1,0 +1,105 @@
+// Package leader elects one leader among the instances of a program, using advisory locks on MariaDB or
+// MySQL servers. It needs no table, privilege or replication, and does not interfere with Lockstep's monitors.
+//
+// With election.MajorityOfAll, the leases of two leaders never overlap. With election.MajorityOfRunning,
+// each side of a network partition can elect a leader. The package does not fence: work that ignores
+// its context, or a process that was frozen, can still act after its lease has ended.
+package leader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/boottime"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// ErrLost is the context.Cause of a leader's context when it loses its majority or cannot renew its lease.
+var ErrLost = errors.New("leadership was lost")
+
+// Elector is one candidate in an election. Its methods are safe for concurrent use.
+type Elector struct {
+	backend backend.Config
+	quorum  election.Mode
+	log     zerolog.Logger
+	now     func() time.Duration
+	connect func(backend.Config) (fleet, error)
+
+	running atomic.Bool
+	term    atomic.Pointer[term]
+	reason  atomic.Pointer[string]
+}
+
+// fleet is the part of backend.Fleet that an election uses.
+type fleet interface {
+	Observe(context.Context) ([]topology.Server, []locks.Row)
+	Rows() []locks.Row
+	Do(context.Context, []backend.Action) []backend.Outcome
+	Close(context.Context) error
+}
+
+// New validates the configuration. It opens no connection.
+func New(cfg Config) (*Elector, error) {
+	derived, err := cfg.derive()
+	if err != nil {
+		return nil, fmt.Errorf("election %q: %w", cfg.Name, err)
+	}
+	return &Elector{
+		backend: derived, quorum: cfg.Quorum, log: cfg.Logger.With().Str("election", cfg.Name).Logger(), now: boottime.Now,
+		connect: func(c backend.Config) (fleet, error) { return backend.New(c) },
+	}, nil
+}
+
+// Run campaigns, and calls lead in a new goroutine each time this candidate becomes the leader.
+// Calls of lead never overlap, and Run does not return before lead has.
+//
+//   - If leadership is lost, lead's context is canceled with the cause [ErrLost], half a Timeout or more
+//     before the lease ends. Run discards lead's result and campaigns again once lead has returned.
+//   - If lead returns while leading, Run releases the locks and returns lead's result.
+//   - If ctx ends, so does lead's context. Run renews the locks until lead has returned, releases them,
+//     and returns nil, or lead's error if that is not the context's.
+//
+// Run retries unreachable servers and refused logins indefinitely; [Elector.Status] reports them.
+func (e *Elector) Run(ctx context.Context, lead func(context.Context) error) error {
+	if lead == nil {
+		return errors.New("no function to run while leading")
+	}
+	if !e.running.CompareAndSwap(false, true) {
+		return errors.New("this Elector is already running: create one for each candidate")
+	}
+	defer e.running.Store(false)
+	defer e.reason.Store(nil)
+	c, err := newCampaign(e, lead)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	return c.run(ctx)
+}
+
+// Status is a candidate's state at one instant.
+type Status struct {
+	// Leading is true while the leader's context is live. It is checked against the clock, so it is
+	// false immediately after a long freeze, when the context may not have been canceled yet.
+	Leading bool
+	// Reason describes the votes and any problems with servers. Its wording may change.
+	Reason string
+}
+
+// Status returns the current state without contacting a server.
+func (e *Elector) Status() Status {
+	t := e.term.Load()
+	s := Status{Leading: t != nil && t.live(), Reason: "not campaigning"}
+	if reason := e.reason.Load(); reason != nil {
+		s.Reason = *reason
+	}
+	return s
+}

@@ -1,0 +1,45 @@
+package leader
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
+
+// term is one call of the leader's function.
+type term struct {
+	ctx      context.Context
+	cancel   context.CancelCauseFunc
+	now      func() time.Duration
+	deadline atomic.Int64
+	// result receives the function's result after ctx has ended.
+	result chan error
+}
+
+// live ends the term if its deadline has passed, and reports whether it continues.
+func (t *term) live() bool {
+	if t.left() <= 0 {
+		t.cancel(ErrLost)
+	}
+	return t.ctx.Err() == nil
+}
+
+func (t *term) left() time.Duration { return time.Duration(t.deadline.Load()) - t.now() }
+
+// renew moves the deadline. An expired term stays expired.
+func (t *term) renew(deadline time.Duration) {
+	if t.live() {
+		t.deadline.Store(int64(deadline))
+	}
+}
+
+// watch ends the term on time even if the campaign is waiting for a server. It polls because
+// the deadline can move closer, and because timers stop while the machine is suspended.
+func (t *term) watch(poll time.Duration) {
+	for t.live() {
+		select {
+		case <-t.ctx.Done():
+		case <-time.After(min(t.left(), poll)):
+		}
+	}
+}
