@@ -39,6 +39,7 @@ type group struct {
 	publish func(context.Context, *monitor.Monitor)
 	// descriptors keeps clients from taking the file descriptors of the monitors.
 	descriptors *fdbudget.Budget
+	ports       *ports
 
 	mu  sync.Mutex
 	run []*member
@@ -55,7 +56,8 @@ type member struct {
 }
 
 func newGroup(ctx context.Context, log zerolog.Logger) *group {
-	return &group{ctx: ctx, log: log, fail: make(chan error, 1), descriptors: fdbudget.New(fdbudget.ProcessLimit()),
+	descriptors := fdbudget.New(fdbudget.ProcessLimit())
+	return &group{ctx: ctx, log: log, fail: make(chan error, 1), descriptors: descriptors, ports: newPorts(descriptors, log),
 		tell: func(publish.Event) {}, publish: func(context.Context, *monitor.Monitor) {}}
 }
 
@@ -105,6 +107,9 @@ func (g *group) apply(clusters []config.Cluster) error {
 		}
 	}
 	if err := errors.Join(problems...); err != nil {
+		return err
+	}
+	if err := g.ports.apply(clusters); err != nil {
 		return err
 	}
 	g.reserveDescriptors(clusters)
@@ -177,6 +182,7 @@ func (g *group) start(c config.Cluster, m *monitor.Monitor) *member {
 		defer close(out.told)
 		var wg sync.WaitGroup
 		wg.Go(func() { g.publish(following, m) })
+		wg.Go(func() { g.ports.follow(following, m) })
 		publish.Follow(following, m, g.log, g.tell)
 		wg.Wait()
 	}()
@@ -199,9 +205,9 @@ func (m *member) stop() {
 	<-m.told
 }
 
-// wait waits for all monitors to have released their locks, and for their last
-// events.
+// wait closes the ports, and waits for all monitors to have released their locks and for their last events.
 func (g *group) wait() {
+	g.ports.close()
 	g.mu.Lock()
 	run := g.run
 	g.mu.Unlock()

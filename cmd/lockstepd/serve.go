@@ -59,7 +59,9 @@ func serve(ctx context.Context, path string, stderr *logWriter) error {
 		return fmt.Errorf("%w: %s: %w", errConfig, path, err)
 	}
 	g.brake.Set(f.MaxFailovers, f.MaxFailoversWithin)
-	if err := g.apply(f.Clusters); err != nil {
+	if err := g.apply(f.Clusters); errors.Is(err, errListen) {
+		return fmt.Errorf("%s: %w", path, err)
+	} else if err != nil {
 		return fmt.Errorf("%w: %s: %w", errConfig, path, err)
 	}
 	served := make(chan error, 2)
@@ -198,7 +200,7 @@ func reload(g *group, web *web, path string, log zerolog.Logger) {
 	setLevel(f)
 	web.auth.SetTokens(tokens(f))
 	web.hooks.Set(wiring.Hooks(f))
-	log.Info().Str("event", "reloaded").Str("file", path).Msg("the configuration was read again; what listens, TLS of http, consul, etcd, zookeeper, haproxy, proxysql, tracing and log_format change only at a restart")
+	log.Info().Str("event", "reloaded").Str("file", path).Msg("the configuration was read again; http.listen, agent.listen, TLS of http, consul, etcd, zookeeper, haproxy, proxysql, tracing and log_format change only at a restart")
 }
 
 func notify(log zerolog.Logger, state string) {

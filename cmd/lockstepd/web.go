@@ -31,7 +31,7 @@ type web struct {
 func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
 	counters := publish.NewCounters()
 	metrics := api.NewMetrics(g.monitors, version)
-	metrics.Registerer().MustRegister(counters)
+	metrics.Registerer().MustRegister(counters, g.ports)
 	w := &web{hooks: publish.NewHooks(log, counters), auth: api.NewAuth(tokens(f), f.HTTP.ClientCA != ""), metrics: api.WithMetrics(metrics)}
 	w.hooks.Set(wiring.Hooks(f))
 	g.tell = w.hooks.Offer

@@ -3,6 +3,7 @@ package config
 import (
 	"net"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -59,36 +60,60 @@ func (r *reader) ports(v *values, c Cluster) Ports {
 		r.warn(v.path("monitor_site"), v.printed("monitor_site"), "no server has this site, so read_listen prefers none",
 			"set site on the servers of this site")
 	}
+	r.portServers(v, c, p)
 	return p
+}
+
+// portServers checks that forwarding does not lend clients the trust that a server has in local connections.
+func (r *reader) portServers(v *values, c Cluster, p Ports) {
+	remote := slices.ContainsFunc([]string{p.Write, p.Read}, func(a string) bool { return a != "" && !isLoopback(a) })
+	for i, s := range v.sub("server") {
+		switch address := c.Servers[i].Address; {
+		case strings.HasPrefix(address, "unix:"):
+			r.problem(s.path("address"), s.printed("address"),
+				"through a socket, clients of write_listen and read_listen could log in as the daemon's system user", "use host:port")
+		case remote && isLoopback(address) && !p.ProxyProtocol:
+			r.warn(s.path("address"), s.printed("address"),
+				"remote clients of write_listen and read_listen can use this server's localhost accounts", "use its network address")
+		}
+	}
 }
 
 // portConflicts rejects a port that another listener or a server has. In the second case
 // the daemon would forward connections to itself.
 func (r *reader) portConflicts(f *File, clusters []*values) {
 	type use struct{ address, owner string }
-	uses := []use{{f.HTTP.Listen, "http.listen"}, {f.Agent.Listen, "agent.listen"}}
-	var remote []use // a wildcard listener does not cover the servers of other hosts
+	local := map[string][]use{}   // by port
+	remote := map[string]string{} // a wildcard listener does not cover the servers of other hosts
+	portOf := func(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
+	add := func(address, owner string) {
+		local[portOf(address)] = append(local[portOf(address)], use{address, owner})
+	}
+	add(f.HTTP.Listen, "http.listen")
+	add(f.Agent.Listen, "agent.listen")
 	for _, c := range f.Clusters {
 		for _, s := range c.Servers {
-			if u := (use{s.Address, "server " + s.Name}); isLoopback(s.Address) {
-				uses = append(uses, u)
+			if isLoopback(s.Address) {
+				add(s.Address, "server "+s.Name)
 			} else {
-				remote = append(remote, u)
+				remote[s.Address] = "server " + s.Name
 			}
 		}
 	}
 	for _, v := range clusters {
 		for _, k := range portListenKeys {
-			address, owner := v.str(k), ""
+			address := v.str(k)
+			if address == "" {
+				continue
+			}
+			owner, uses := remote[address], local[portOf(address)]
 			if i := slices.IndexFunc(uses, func(u use) bool { return overlap(u.address, address) }); i >= 0 {
 				owner = uses[i].owner
-			} else if i := slices.IndexFunc(remote, func(u use) bool { return u.address == address }); i >= 0 && address != "" {
-				owner = remote[i].owner
 			}
 			if owner != "" {
 				r.problem(v.path(k), v.printed(k), owner+" already uses this address", "choose another port")
 			}
-			uses = append(uses, use{address, v.path(k)})
+			add(address, v.path(k))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -25,4 +26,18 @@ func TestPorts(t *testing.T) {
 		_, err := Parse("x.toml", []byte(in(keys)), nil)
 		require.ErrorContains(t, err, want, keys)
 	}
+}
+
+func TestPortsToLocalServers(t *testing.T) {
+	parse := func(address string) (*File, error) {
+		text := in("write_listen = ':4006'\nallow_remote = true") + "\n[[cluster.main.server]]\nname = 'local'\nvotes = 0\naddress = 'ADDRESS'"
+		return Parse("x.toml", []byte(strings.Replace(text, "ADDRESS", address, 1)), nil)
+	}
+	_, err := parse("unix:/run/db.sock")
+	require.ErrorContains(t, err, "could log in as the daemon's system user")
+	_, err = parse("127.0.0.1:4006")
+	require.ErrorContains(t, err, "server local already uses this address")
+	f, err := parse("127.0.0.1:3306")
+	require.NoError(t, err)
+	require.ErrorContains(t, Problems(f.Warnings), "localhost accounts")
 }

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/forward"
+	"github.com/lockstep-ha/lockstep/internal/wiring"
+	"github.com/lockstep-ha/lockstep/monitor"
+)
+
+// portLogin returns forward.Settings.LogIn for a cluster. It uses the monitor's account and needs no privilege.
+func portLogin(c config.Cluster) func(context.Context, string) (forward.HandshakeLimits, error) {
+	return func(ctx context.Context, address string) (limits forward.HandshakeLimits, err error) {
+		db, err := openAsMonitor(c, address)
+		if err != nil {
+			return limits, err
+		}
+		defer db.Close()
+		var seconds int
+		var uncounted bool
+		err = db.QueryRowContext(ctx, "SELECT @@max_connect_errors, @@connect_timeout, @@skip_name_resolve").
+			Scan(&limits.MaxErrors, &seconds, &uncounted)
+		limits.Timeout = time.Duration(seconds) * time.Second
+		if uncounted {
+			limits.MaxErrors = math.MaxUint64
+		}
+		return limits, err
+	}
+}
+
+func openAsMonitor(c config.Cluster, address string) (*sql.DB, error) {
+	cfg, err := wiring.Config(c, version)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(cfg.Servers, func(s monitor.ServerConfig) bool { return s.Address == address })
+	if i < 0 {
+		return nil, errors.New("the server is no longer in the configuration")
+	}
+	s, dsn := cfg.Servers[i], mysql.NewConfig()
+	dsn.Net, dsn.Addr, dsn.User, dsn.Passwd = "tcp", address, s.User, s.Password
+	dsn.TLS, dsn.AllowFallbackToPlaintext, dsn.Logger = s.TLS, s.TLSOptional, &mysql.NopLogger{}
+	connector, err := mysql.NewConnector(dsn)
+	if err != nil {
+		return nil, err
+	}
+	return sql.OpenDB(connector), nil
+}

@@ -1,0 +1,203 @@
+// Package forward implements the daemon's write and read ports. It forwards TCP connections to the servers
+// that a monitor's view allows. It parses no SQL, so authentication and TLS stay end to end.
+package forward
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/lockstep-ha/lockstep/internal/boottime"
+	"github.com/lockstep-ha/lockstep/internal/fdbudget"
+	"github.com/lockstep-ha/lockstep/monitor"
+)
+
+// Settings can change while a Forwarder runs. They apply to new connections.
+type Settings struct {
+	// Site is the site whose replicas are preferred, or empty.
+	Site string
+	// Hold is how long a new connection waits for a server.
+	Hold time.Duration
+	// Timeout bounds one attempt to connect to a server.
+	Timeout time.Duration
+	// MaxConnections applies to each port.
+	MaxConnections int
+	ProxyProtocol  bool
+	// LogIn logs in to a server successfully, which resets its count of this host's aborted handshakes.
+	LogIn func(ctx context.Context, address string) (HandshakeLimits, error)
+}
+
+// Forwarder forwards the client connections of one cluster. It outlives the monitors that it follows.
+type Forwarder struct {
+	cluster string
+	budget  *fdbudget.Budget
+	log     zerolog.Logger
+	now     func() time.Duration
+	dial    func(ctx context.Context, network, address string) (net.Conn, error)
+
+	ctx      context.Context
+	cancel   context.CancelFunc
+	wg       sync.WaitGroup
+	settings atomic.Pointer[Settings]
+	current  atomic.Pointer[snapshot]
+	stats    map[Port]*stats
+
+	mu        sync.Mutex
+	links     map[target]*link
+	upstreams map[string]*upstream
+	expiry    *time.Timer
+}
+
+// snapshot lets connections read the routes without a lock. replaced is closed when there are newer ones.
+type snapshot struct {
+	routes
+	replaced chan struct{}
+}
+
+// link groups the connections to one target. Ending its context cuts them all.
+type link struct {
+	target
+	name     string // guarded by Forwarder.mu
+	upstream *upstream
+	ctx      context.Context
+	cut      context.CancelFunc
+	sessions atomic.Int64
+}
+
+// New returns a forwarder that has no routes yet. Call Configure before Handle.
+func New(cluster string, budget *fdbudget.Budget, log zerolog.Logger) *Forwarder {
+	f := &Forwarder{
+		cluster: cluster, budget: budget, now: boottime.Now, dial: new(net.Dialer).DialContext,
+		// Clients cause these messages, and must not be able to flood the log.
+		log:   log.With().Str("cluster", cluster).Logger().Sample(&zerolog.BurstSampler{Burst: 10, Period: 10 * time.Second}),
+		stats: map[Port]*stats{Write: {}, Read: {}}, links: map[target]*link{}, upstreams: map[string]*upstream{},
+	}
+	f.ctx, f.cancel = context.WithCancel(context.Background())
+	const reason = "the monitor is starting"
+	f.current.Store(&snapshot{routes{reason: reason, publicReason: reason}, make(chan struct{})})
+	return f
+}
+
+// Configure replaces the settings.
+func (f *Forwarder) Configure(s Settings) { f.settings.Store(&s) }
+
+// Follow takes the routes from a monitor until ctx ends, which should be after the monitor has stopped.
+func (f *Forwarder) Follow(ctx context.Context, m *monitor.Monitor) {
+	m.Watch(ctx, func(monitor.View) { f.update(m.View) })
+	f.update(m.View) // Watch can miss the last view, which withdraws the primary
+}
+
+func (f *Forwarder) update(view func() monitor.View) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	now := f.now() // before the view, so that a delay shortens the lease and cannot extend it
+	old := f.current.Load()
+	f.current.Store(&snapshot{old.next(view(), now), make(chan struct{})})
+	f.cutExpired()
+	close(old.replaced)
+}
+
+// cutExpired cuts the links whose routes have ended and schedules the next check. The caller holds f.mu.
+func (f *Forwarder) cutExpired() {
+	now, targets := f.now(), f.current.Load().targets
+	for t, l := range f.links {
+		if to := targets[t]; now < to.keepUntil {
+			l.name = to.name
+			continue
+		}
+		n := l.sessions.Load()
+		l.cut()
+		delete(f.links, t)
+		if n > 0 {
+			f.stats[t.port].cut.Add(n)
+			f.log.Warn().Str("event", "connections_cut").Str("port", string(t.port)).Str("server", l.name).Int64("connections", n).
+				Msg("the server no longer qualifies for this port; its clients must reconnect")
+		}
+	}
+	if f.expiry != nil {
+		f.expiry.Stop()
+	}
+	var wait time.Duration
+	for _, to := range targets {
+		if left := to.keepUntil - now; left > 0 && (wait == 0 || left < wait) {
+			wait = left
+		}
+	}
+	if wait > 0 {
+		f.expiry = time.AfterFunc(wait, func() {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			f.cutExpired()
+		})
+	}
+}
+
+// join counts a new connection on the best link of a port. The link is nil if there is none.
+func (f *Forwarder) join(port Port, site string, failed []target) (*link, *snapshot) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	current := f.current.Load()
+	t, ok := current.choose(port, site, f.now(), failed, func(t target) int {
+		if l := f.links[t]; l != nil {
+			return int(l.sessions.Load())
+		}
+		return 0
+	})
+	if !ok {
+		return nil, current
+	}
+	if f.upstreams[t.address] == nil {
+		f.upstreams[t.address] = newUpstream(f, t.address)
+	}
+	l := f.links[t]
+	if l == nil {
+		l = &link{target: t, name: current.targets[t].name, upstream: f.upstreams[t.address]}
+		l.ctx, l.cut = context.WithCancel(f.ctx)
+		f.links[t] = l
+	}
+	l.sessions.Add(1)
+	return l, current
+}
+
+// descriptorsPerSession are the client's socket and the server's.
+const descriptorsPerSession = 2
+
+// Handle takes over a client connection. It does not wait for a server. It must not be called during or after Close.
+func (f *Forwarder) Handle(client net.Conn, port Port) {
+	s := &session{f: f, port: port, client: client, settings: f.settings.Load(), stats: f.stats[port]}
+	s.stats.accepted.Add(1)
+	if err := s.reserve(); err != nil {
+		s.stats.overLimit.Add(1)
+		s.refuse(codeTooManyConnections, err)
+		return
+	}
+	f.wg.Go(func() {
+		defer s.stats.open.Add(-1)
+		defer f.budget.Release(descriptorsPerSession)
+		s.run()
+	})
+}
+
+func (s *session) reserve() (err error) {
+	switch {
+	case s.stats.open.Add(1) > int64(s.settings.MaxConnections):
+		err = errors.New("too many connections; raise max_client_connections")
+	case !s.f.budget.Acquire(descriptorsPerSession):
+		err = errors.New("too many connections; raise the open-file limit of lockstepd")
+	default:
+		return nil
+	}
+	s.stats.open.Add(-1)
+	return err
+}
+
+// Close cuts all connections and waits for them to end.
+func (f *Forwarder) Close() {
+	f.cancel()
+	f.wg.Wait()
+}

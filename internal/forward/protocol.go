@@ -1,0 +1,85 @@
+package forward
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"strings"
+)
+
+// The parts of the MySQL connection phase that the ports need.
+const (
+	headerSize = 4 // three bytes of length and a sequence number
+	// maxLoginPacket leaves room for 64 KiB of connection attributes and a Kerberos ticket.
+	maxLoginPacket = 256 << 10
+	maxErrorText   = 511
+
+	markerOK      = 0x00
+	markerError   = 0xff
+	capabilitySSL = 0x0800
+
+	codeTooManyConnections = 1040
+	codeUnknownError       = 1105
+	stateRejected          = "08004"
+)
+
+var errNotMySQL = errors.New("the peer does not speak the MySQL protocol")
+
+// packet is a header and its payload.
+type packet []byte
+
+func (p packet) is(marker byte) bool { return len(p) > headerSize && p[headerSize] == marker }
+
+// requestsTLS applies to a handshake response.
+func (p packet) requestsTLS() bool {
+	return binary.LittleEndian.Uint16(p[headerSize:])&capabilitySSL != 0
+}
+
+// readPacket reads one packet and nothing beyond it. Memory grows with the bytes received, not the length announced.
+func readPacket(r io.Reader) (packet, error) {
+	header := make([]byte, headerSize)
+	if _, err := io.ReadFull(r, header); err != nil {
+		return nil, err
+	}
+	size := binary.LittleEndian.Uint32(header) & 0xffffff
+	if size > maxLoginPacket {
+		return nil, errNotMySQL
+	}
+	p := bytes.NewBuffer(header)
+	_, err := io.CopyN(p, r, int64(size))
+	return p.Bytes(), err
+}
+
+func readHandshakeResponse(r io.Reader) (packet, error) {
+	p, err := readPacket(r)
+	if err == nil && (p[headerSize-1] != 1 || len(p) < headerSize+2) {
+		return nil, errNotMySQL
+	}
+	return p, err
+}
+
+func errorPacket(code uint16, text string) packet {
+	payload := binary.LittleEndian.AppendUint16([]byte{markerError}, code)
+	payload = append(payload, "#"+stateRejected+strings.ToValidUTF8(text[:min(len(text), maxErrorText)], "")...)
+	return append(binary.LittleEndian.AppendUint32(nil, uint32(len(payload))), payload...)
+}
+
+// proxyHeader is version 1 of the PROXY protocol.
+func proxyHeader(client, listener netip.AddrPort) []byte {
+	family := "TCP6"
+	if client.Addr().Is4() {
+		family = "TCP4"
+	}
+	return fmt.Appendf(nil, "PROXY %s %s %s %d %d\r\n", family, client.Addr(), listener.Addr(), client.Port(), listener.Port())
+}
+
+// addrPort returns the zero value for anything but a TCP address.
+func addrPort(a net.Addr) netip.AddrPort {
+	tcp, _ := a.(*net.TCPAddr)
+	p := tcp.AddrPort()
+	return netip.AddrPortFrom(p.Addr().Unmap().WithZone(""), p.Port())
+}

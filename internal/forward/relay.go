@@ -1,0 +1,108 @@
+package forward
+
+import (
+	"context"
+	"net"
+	"sync"
+	"sync/atomic"
+)
+
+// Each direction owns a small buffer, so that idle connections are cheap, and borrows a large one for bulk data.
+const (
+	smallBuffer = 2 << 10
+	largeBuffer = 64 << 10
+)
+
+var largeBuffers = sync.Pool{New: func() any { return new([largeBuffer]byte) }}
+
+// relay sends the client's handshake response, then copies both ways until one side closes or the link is cut.
+func (s *session) relay(ctx context.Context, cancel context.CancelFunc, response packet) {
+	defer context.AfterFunc(s.link.ctx, s.cut)()
+	began, encrypted := s.f.now(), response.requestsTLS()
+	if s.settings.ProxyProtocol {
+		response = append(proxyHeader(addrPort(s.client.RemoteAddr()), addrPort(s.client.LocalAddr())), response...)
+	}
+	s.link.upstream.spend() // the server may reject the response as malformed
+	if _, err := s.server.Write(response); err != nil {
+		return
+	}
+	s.f.wg.Go(func() {
+		if encrypted || s.relayLogin() {
+			s.copy(ctx, s.client, s.server, &s.stats.toClient)
+		}
+		cancel()
+		_ = s.client.Close()
+	})
+	s.copy(ctx, s.server, s.client, &s.stats.toServer)
+	if s.link.ctx.Err() != nil {
+		s.cut()
+	} else if !s.loggedIn.Load() && s.f.now()-began < loginWindow {
+		s.link.upstream.spend() // closing may abort the handshake
+	}
+}
+
+// relayLogin copies the server's packets until it accepts the login, and reports whether it did.
+func (s *session) relayLogin() bool {
+	for !s.loggedIn.Load() {
+		p, err := readPacket(s.server)
+		if err != nil {
+			return false
+		}
+		if p.is(markerOK) {
+			s.loggedIn.Store(true)
+			s.link.upstream.refund()
+		}
+		if _, err := s.client.Write(p); err != nil {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *session) copy(ctx context.Context, dst, src net.Conn, bytes *atomic.Int64) {
+	step := func(buf []byte) (full, ok bool) {
+		n, err := src.Read(buf)
+		if err != nil || !s.awaitLease(ctx) {
+			return false, false
+		}
+		bytes.Add(int64(n))
+		_, err = dst.Write(buf[:n])
+		return n == len(buf), err == nil
+	}
+	small := make([]byte, smallBuffer)
+	for full, ok := false, true; ok; {
+		if !full {
+			full, ok = step(small)
+			continue
+		}
+		large, _ := largeBuffers.Get().(*[largeBuffer]byte)
+		full, ok = step(large[:])
+		largeBuffers.Put(large)
+	}
+}
+
+// awaitLease blocks a write connection while its server is not the published primary. It reads the
+// clock for every chunk: after the process was frozen, data can arrive before any timer has fired.
+func (s *session) awaitLease(ctx context.Context) bool {
+	for s.port == Write {
+		current := s.f.current.Load()
+		if s.f.now() < current.targets[s.link.target].openUntil {
+			break
+		}
+		select {
+		case <-current.replaced:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
+// cut resets the server's connection, so that the kernel cannot deliver queued statements to a former primary later.
+func (s *session) cut() {
+	if tcp, ok := s.server.(*net.TCPConn); ok {
+		_ = tcp.SetLinger(0)
+	}
+	_ = s.server.Close()
+	_ = s.client.Close()
+}

@@ -1,0 +1,167 @@
+package forward
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Port is the kind of a listener.
+type Port string
+
+// The ports of a cluster.
+const (
+	Write Port = "write"
+	Read  Port = "read"
+)
+
+// target is a server as one port uses it. The address identifies the server because a reload can rename it.
+type target struct {
+	port    Port
+	address string
+}
+
+// route says for how long a target may be used. Both times are instants on the forwarder's clock.
+type route struct {
+	name, site string
+	fallback   bool // the primary, on the read port
+	mysql      bool
+	// openUntil is when new connections stop. On the write port all traffic stops then.
+	openUntil time.Duration
+	// keepUntil is when established connections are cut.
+	keepUntil time.Duration
+}
+
+// routes is what the views so far allow. A value is never modified.
+type routes struct {
+	targets map[target]route
+	// leaseEnd is the end of the last lease on a primary, even if it was withdrawn early.
+	leaseEnd time.Duration
+	// reason says why there is no primary. publicReason does so without naming an account or address.
+	reason, publicReason string
+}
+
+// next applies a view that was taken at now or just after.
+func (r routes) next(v monitor.View, now time.Duration) routes {
+	out := routes{targets: map[target]route{}, leaseEnd: r.leaseEnd, reason: v.Reason, publicReason: publicReason(v)}
+	if v.Primary != nil {
+		out.leaseEnd, out.reason = now+millis(v.ValidForMS), out.publicReason
+	}
+	for _, s := range v.Servers {
+		if hasLabel(s, topology.LabelMaintenance, topology.LabelRebuilding) {
+			continue
+		}
+		write := writeRoute(r.targets[target{Write, s.Address}], v, s, now, out.leaseEnd)
+		read := readRoute(r.targets[target{Read, s.Address}], write, v, s, now)
+		for port, to := range map[Port]route{Write: write, Read: read} {
+			if to.keepUntil > now {
+				to.name, to.site, to.mysql = s.Name, s.Site, s.Flavor == topology.MySQL.String()
+				out.targets[target{port, s.Address}] = to
+			}
+		}
+	}
+	return out
+}
+
+// writeRoute opens the route to the published primary only. While none is published, connections to the last
+// one are paused instead of cut: a restarted monitor or a new primary monitor usually publishes it again.
+func writeRoute(before route, v monitor.View, s monitor.ServerView, now, leaseEnd time.Duration) route {
+	out := route{keepUntil: before.keepUntil}
+	switch {
+	case v.Primary != nil && v.Primary.Name == s.Name:
+		out = route{openUntil: leaseEnd, keepUntil: leaseEnd}
+	case v.Primary != nil, before.keepUntil <= now, s.ReadOnly != nil && *s.ReadOnly:
+		return route{}
+	}
+	limit := leaseEnd + handoverTime(v)
+	switch {
+	case v.Tick == 0: // the monitor is restarting
+		out.keepUntil = limit
+	case reachesQuorum(v):
+		out.keepUntil = max(out.keepUntil, min(freshUntil(v, s, now), limit))
+	}
+	return out
+}
+
+// readRoute opens the route to a healthy replica or the primary. A server that is neither keeps its
+// connections for a lease, which covers the moment in which a replica is repointed or promoted.
+func readRoute(before, write route, v monitor.View, s monitor.ServerView, now time.Duration) route {
+	out := route{keepUntil: max(before.keepUntil, write.keepUntil)}
+	switch {
+	case v.Tick == 0 && before.keepUntil > now:
+		out.keepUntil = now + handoverTime(v)
+	case write.openUntil > now:
+		out.openUntil, out.fallback = write.openUntil, true
+	case hasLabel(s, topology.LabelReplica):
+		out.openUntil = freshUntil(v, s, now)
+		out.keepUntil = out.openUntil
+	}
+	if hasLabel(s, topology.LabelDrained, topology.LabelLagging) {
+		out.openUntil = 0
+	}
+	return out
+}
+
+// choose returns the target for a new connection: replicas of the site, then other replicas, then
+// the primary, and among equals the one with the fewest connections.
+func (r routes) choose(port Port, site string, now time.Duration, failed []target, load func(target) int) (best target, ok bool) {
+	var bestRank []int
+	for t, to := range r.targets {
+		if t.port != port || now >= to.openUntil || slices.Contains(failed, t) {
+			continue
+		}
+		tier := 0
+		if to.fallback {
+			tier = 2
+		} else if site != "" && to.site != site {
+			tier = 1
+		}
+		if rank := []int{tier, load(t)}; !ok || slices.Compare(rank, bestRank) < 0 {
+			best, bestRank, ok = t, rank, true
+		}
+	}
+	return best, ok
+}
+
+func publicReason(v monitor.View) string {
+	switch {
+	case v.Tick == 0:
+		return "the monitor is starting or stopping"
+	case v.Primary != nil: // reported only after this view has expired
+		return "the lease on the primary has expired"
+	case v.Operations.Running != nil:
+		return "a " + string(v.Operations.Running.Kind) + " is in progress"
+	case !reachesQuorum(v):
+		return "the monitor cannot reach a majority of the servers"
+	case v.Operations.Failed:
+		return "the primary has failed and has not been replaced"
+	}
+	return "no monitor publishes a primary"
+}
+
+// handoverTime is how long the locks of a vanished monitor can remain, plus the time its successor needs to settle.
+func handoverTime(v monitor.View) time.Duration {
+	return millis(v.Monitor.Timing.WaitTimeoutMS + v.Monitor.Timing.SettleMS)
+}
+
+func reachesQuorum(v monitor.View) bool {
+	t := v.Monitor.Majority
+	return t.Mode == election.None || t.Running >= t.Needed
+}
+
+// freshUntil is when the last answer of a server is a lease old.
+func freshUntil(v monitor.View, s monitor.ServerView, now time.Duration) time.Duration {
+	if s.ProbeAgeMS < 0 {
+		return 0
+	}
+	return now + millis(v.Monitor.Timing.LeaseMS-s.ProbeAgeMS)
+}
+
+func hasLabel(s monitor.ServerView, labels ...string) bool {
+	return slices.ContainsFunc(s.State, func(l string) bool { return slices.Contains(labels, l) })
+}
+
+func millis(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

@@ -1,0 +1,104 @@
+package forward
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+const (
+	lease    = 8 * time.Second
+	handover = 18 * time.Second
+)
+
+type change func(*monitor.View)
+
+// view has the primary s1 and the replica s2 at site a, and the replica s3 at site b.
+func view(changes ...change) monitor.View {
+	v := monitor.View{Tick: 1, Primary: &monitor.Endpoint{Name: "s1"}, ValidForMS: lease.Milliseconds(), Servers: []monitor.ServerView{
+		{Name: "s1", Address: "s1", Site: "a", ReadOnly: new(false)},
+		{Name: "s2", Address: "s2", Site: "a", State: []string{topology.LabelReplica}},
+		{Name: "s3", Address: "s3", Site: "b", State: []string{topology.LabelReplica}},
+	}}
+	v.Monitor.Majority = election.Tally{Running: 3, Needed: 2}
+	v.Monitor.Timing = monitor.TimingView{LeaseMS: lease.Milliseconds(), WaitTimeoutMS: 8000, SettleMS: 10000}
+	for _, c := range changes {
+		c(&v)
+	}
+	return v
+}
+
+func label(server int, l string) change {
+	return func(v *monitor.View) { v.Servers[server-1].State = append(v.Servers[server-1].State, l) }
+}
+
+func unpublished(v *monitor.View) { v.Primary, v.Reason = nil, "held by admin@10.0.0.9" }
+func minority(v *monitor.View)    { v.Monitor.Majority.Running = 1 }
+func demoted(v *monitor.View)     { v.Servers[0].ReadOnly = new(true) }
+func promoted(v *monitor.View)    { v.Primary.Name = "s2" }
+func stopped(v *monitor.View)     { v.Servers[1].State = nil }
+
+func restarting(v *monitor.View) {
+	v.Tick, v.Primary, v.Monitor.Majority = 0, nil, election.Tally{}
+	for i := range v.Servers {
+		v.Servers[i].State, v.Servers[i].ProbeAgeMS = nil, -1
+	}
+}
+
+func TestChooseForReads(t *testing.T) {
+	noReplica := func(v *monitor.View) { v.Servers = v.Servers[:1] }
+	for name, tc := range map[string]struct {
+		view       monitor.View
+		site, want string
+	}{
+		"own site":           {view(), "a", "s2"},
+		"fewest connections": {view(), "", "s3"},
+		"no primary":         {view(unpublished), "a", "s2"},
+		"drained":            {view(label(2, topology.LabelDrained)), "a", "s3"},
+		"lagging":            {view(label(2, topology.LabelLagging)), "a", "s3"},
+		"maintenance":        {view(label(2, topology.LabelMaintenance)), "a", "s3"},
+		"stopped":            {view(stopped), "a", "s3"},
+		"silent":             {view(func(v *monitor.View) { v.Servers[1].ProbeAgeMS = 9000 }), "a", "s3"},
+		"fallback":           {view(noReplica), "a", "s1"},
+		"drained fallback":   {view(noReplica, label(1, topology.LabelDrained)), "a", ""},
+	} {
+		load := func(t target) int { return map[string]int{"s2": 5, "s3": 1}[t.address] }
+		got, _ := routes{}.next(tc.view, 0).choose(Read, tc.site, 0, nil, load)
+		require.Equal(t, tc.want, got.address, name)
+	}
+}
+
+// After one healthy view, the same view arrives every second.
+func TestWhenConnectionsAreCut(t *testing.T) {
+	const atOnce, never = time.Second, time.Minute
+	write, read := target{Write, "s1"}, target{Read, "s2"}
+	for name, tc := range map[string]struct {
+		target target
+		view   monitor.View
+		want   time.Duration
+	}{
+		"healthy":             {write, view(), never},
+		"another primary":     {write, view(promoted), atOnce},
+		"read-only":           {write, view(unpublished, demoted), atOnce},
+		"minority":            {write, view(unpublished, minority), lease},
+		"endless handover":    {write, view(unpublished), lease + handover},
+		"endless restart":     {write, view(restarting), lease + handover},
+		"drained replica":     {read, view(label(2, topology.LabelDrained)), never},
+		"promoted replica":    {read, view(promoted, stopped), never},
+		"replica in restart":  {read, view(restarting), never},
+		"maintenance":         {read, view(label(2, topology.LabelMaintenance)), atOnce},
+		"replication stopped": {read, view(stopped), lease},
+	} {
+		r, now := routes{}.next(view(), 0), time.Duration(0)
+		for now < never && now < r.targets[tc.target].keepUntil {
+			now += time.Second
+			r = r.next(tc.view, now)
+		}
+		require.Equal(t, tc.want, now, name)
+	}
+}

@@ -1,0 +1,147 @@
+package forward
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"time"
+)
+
+// HandshakeLimits are the settings by which a server punishes incomplete handshakes.
+type HandshakeLimits struct {
+	// MaxErrors is max_connect_errors, or the largest value if the server does not count errors.
+	MaxErrors uint64
+	// Timeout is connect_timeout.
+	Timeout time.Duration
+}
+
+var defaultLimits = HandshakeLimits{MaxErrors: 100, Timeout: 10 * time.Second}
+
+// allowance is how many handshakes may fail between two logins. It leaves room for failures
+// from before a login that the server counts after it.
+func (l HandshakeLimits) allowance() int64 { return int64(min(max(l.MaxErrors/4, 1), 10000)) }
+
+const (
+	// maxUngreeted bounds the connections that can pile up in the backlog of a frozen server.
+	maxUngreeted = 32
+	// limitsMaxAge is how long a change of the server's limits can go unnoticed.
+	limitsMaxAge = time.Minute
+)
+
+// upstream connects to one server and keeps clients from getting this host blocked there.
+//
+// A server blocks a host after max_connect_errors consecutive aborted handshakes, which would lock
+// out the monitor too. A successful login resets the count. So every step that can abort a handshake
+// spends from an allowance first, and a login with the monitor's account renews the allowance.
+type upstream struct {
+	f         *Forwarder
+	address   string
+	ungreeted chan struct{}
+	limits    atomic.Pointer[HandshakeLimits]
+	left      atomic.Int64
+
+	turn               chan struct{} // held while spending; guards the fields below
+	expiresAt, retryAt time.Duration
+}
+
+func newUpstream(f *Forwarder, address string) *upstream {
+	u := &upstream{f: f, address: address, ungreeted: make(chan struct{}, maxUngreeted), turn: make(chan struct{}, 1)}
+	u.limits.Store(&defaultLimits)
+	return u
+}
+
+// spend returns when the server can tolerate one more aborted handshake. If the login fails, clients
+// are served regardless: a problem with the monitor's account must not become an outage.
+func (u *upstream) spend() {
+	u.turn <- struct{}{}
+	defer func() { <-u.turn }()
+	now := u.f.now()
+	if allowed := u.left.Add(-1) >= 0 && now < u.expiresAt; allowed || now < u.retryAt {
+		return
+	}
+	settings := u.f.settings.Load()
+	ctx, cancel := context.WithTimeout(context.Background(), settings.Timeout) // also needed while the forwarder closes
+	defer cancel()
+	limits, err := settings.LogIn(ctx, u.address)
+	if err != nil {
+		// Clients wait for failing logins at most half of the time.
+		u.retryAt = u.f.now() + (u.f.now() - now)
+		u.f.log.Warn().Str("event", "port_login_failed").Str("address", u.address).Err(err).
+			Msg("cannot reset the server's count of aborted handshakes; it may block this host at max_connect_errors")
+		return
+	}
+	u.limits.Store(&limits)
+	u.left.Store(limits.allowance() - 1)
+	u.expiresAt = now + limitsMaxAge
+}
+
+// refund returns what was spent on a handshake that succeeded.
+func (u *upstream) refund() {
+	if u.left.Add(1) > u.limits.Load().allowance() {
+		u.left.Add(-1)
+	}
+}
+
+// responseTimeout drops a silent client before the server would, because the server does not spend first.
+func (u *upstream) responseTimeout() time.Duration { return u.limits.Load().Timeout * 3 / 4 }
+
+// greeted is a connection on which the server has sent its first packet, or an error.
+type greeted struct {
+	conn     net.Conn
+	greeting packet
+	err      error
+}
+
+// connect opens a connection and reads the greeting.
+func (u *upstream) connect(ctx context.Context) greeted {
+	select {
+	case u.ungreeted <- struct{}{}:
+	case <-ctx.Done():
+		return greeted{err: ctx.Err()}
+	}
+	result := make(chan greeted, 1)
+	background, stop := context.WithCancel(u.f.ctx)
+	u.f.wg.Go(func() {
+		defer stop()
+		result <- u.greet(background)
+	})
+	select {
+	case g := <-result:
+		<-u.ungreeted
+		return g
+	case <-ctx.Done():
+	}
+	// A frozen server would count every closed connection as soon as it resumes. So an abandoned
+	// attempt keeps its slot until the server answers, if there is a descriptor to spare.
+	spare := u.f.budget.Acquire(1)
+	if !spare {
+		stop()
+	}
+	u.f.wg.Go(func() {
+		if g := <-result; g.err == nil {
+			u.spend()
+			_ = g.conn.Close()
+		}
+		if spare {
+			u.f.budget.Release(1)
+		}
+		<-u.ungreeted
+	})
+	return greeted{err: ctx.Err()}
+}
+
+func (u *upstream) greet(ctx context.Context) greeted {
+	dialing, cancel := context.WithTimeout(ctx, u.f.settings.Load().Timeout)
+	defer cancel()
+	conn, err := u.f.dial(dialing, "tcp", u.address)
+	if err != nil {
+		return greeted{err: err}
+	}
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	greeting, err := readPacket(conn)
+	if err != nil {
+		_ = conn.Close()
+		return greeted{err: err}
+	}
+	return greeted{conn: conn, greeting: greeting}
+}
