@@ -50,6 +50,7 @@ type app struct {
 	watch     time.Duration
 	timeout   time.Duration
 	noHeaders bool
+	tsv       bool
 	direct    bool
 	config    string
 	access    access

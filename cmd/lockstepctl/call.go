@@ -23,53 +23,57 @@ const (
 
 func callCommand(a *app) *cobra.Command {
 	call := &cobra.Command{
-		Use: "call", Short: "Have the monitor do something", Args: groupArgs, RunE: group,
-		Long: "Give a command to lockstepd. All but release-locks are for the primary monitor: any\n" +
-			"other refuses them and says where the primary monitor is.\n\n" +
-			"What can lose data asks first; --yes answers.",
+		Use: "call", Short: "Run a switchover, a failover or another operation", Args: groupArgs, RunE: group,
+		Long: "Send a command to lockstepd. Except for release-locks, only the primary monitor accepts\n" +
+			"commands; another monitor refuses them and names the primary monitor.\n\n" +
+			"Commands that can lose data ask for confirmation, unless you give --yes.",
 	}
 	a.addClusterFlag(call)
 	call.SuggestFor = []string{"failover", "switchover", "rejoin", "rebuild", "cancel", "ack", "pause", "resume", "release-locks", "reset-replication"}
-	call.AddCommand(
+	call.AddCommand(append(a.callCommands(), moduleCommand(a))...)
+	return call
+}
+
+func (a *app) callCommands() []*cobra.Command {
+	return []*cobra.Command{
 		a.operationCommand(operationText{
 			action: monitor.ActFailover, use: "failover [SERVER]", short: "Replace a primary that has failed",
-			long: "Promote SERVER, or else the replica that has received the most, in the place of a\n" +
+			long: "Promote SERVER, or by default the most advanced replica, to replace a\n" +
 				"primary that does not answer.",
 			risk: "Transactions that only the failed primary has are lost.",
 		}),
 		a.operationCommand(operationText{
 			action: monitor.ActSwitchover, use: "switchover [SERVER]", short: "Move the primary to another server",
-			long: "Make SERVER the primary, or else the replica that is the best to promote. No\n" +
+			long: "Make SERVER the primary, or by default the best candidate. No\n" +
 				"acknowledged write is lost. While it runs, writes are refused for a moment.",
 		}),
 		a.operationCommand(operationText{
 			action: monitor.ActRejoin, use: "rejoin SERVER", short: "Make a server replicate from the primary", least: 1,
-			long: "Make SERVER read-only and have it replicate from the primary. It is refused where\n" +
+			long: "Make SERVER read-only and have it replicate from the primary. This is refused if\n" +
 				"SERVER has transactions that the primary lacks.",
 		}),
 		a.operationCommand(operationText{
-			action: monitor.ActResetReplication, use: "reset-replication [SERVER]", short: "Throw all binary logs away and start replication anew",
-			long: "Throw away the binary logs and the positions of all servers, and have all others\n" +
-				"replicate from SERVER, or else from the primary. Data is not compared.",
-			risk: "The binary logs and positions of all servers are thrown away. Data is not compared: servers whose data differ go on to differ.",
+			action: monitor.ActResetReplication, use: "reset-replication [SERVER]", short: "Delete all binary logs and set up replication again",
+			long: "Delete the binary logs and GTID positions of all servers, and make the others\n" +
+				"replicate from SERVER, or by default from the primary. Data is not compared.",
+			risk: "The binary logs and positions of all servers are deleted. Data is not compared, so any differences remain.",
 		}),
 		a.operationCommand(operationText{
-			action: monitor.ActRebuild, use: "rebuild SERVER", short: "Give a server its data anew from another one", least: 1, from: true, limit: rebuildWaitTimeout,
-			long: "Replace the data of SERVER by that of another server, and have it replicate from the\n" +
-				"primary: for a server that cannot be rejoined. Without --from a replica is copied, or\n" +
+			action: monitor.ActRebuild, use: "rebuild SERVER", short: "Replace a server's data with a copy", least: 1, from: true, limit: rebuildWaitTimeout,
+			long: "Replace the data of SERVER with a copy of another server, and make it replicate from the\n" +
+				"primary. Use it if a server cannot rejoin. Without --from a replica is copied, or\n" +
 				"the primary if there is none. See docs/rebuild.md.",
 			risk: "All data on the server is deleted.",
 		}),
 		a.releaseCommand(),
-		a.plainCommand(monitor.ActCancel, "Stop the operation under way before its next step",
+		a.plainCommand(monitor.ActCancel, "Stop the running operation before its next step",
 			"Stop the operation that moves the primary before its next step, and undo what can be\nundone. Once the new primary is published it is too late."),
-		a.plainCommand(monitor.ActAcknowledge, "Let automatic failover go on after a failover",
-			"After a failover, automatic failover is blocked for a time. This ends the block."),
+		a.plainCommand(monitor.ActAcknowledge, "Acknowledge a failover and allow the next one",
+			"After a failover, automatic failover is blocked for failover_block. This ends the block."),
 		a.plainCommand(monitor.ActPause, "Turn automatic operations off, on all monitors",
 			"Turn automatic failover and rejoin off, on all monitors of the cluster, until resume."),
-		a.plainCommand(monitor.ActResume, "Turn automatic operations on again", "End a pause."),
-	)
-	return call
+		a.plainCommand(monitor.ActResume, "Turn automatic operations on again", "Turn automatic operations on again after pause, on all monitors of the cluster."),
+	}
 }
 
 // act makes a cobra function of what works against a daemon only. The checks are
@@ -176,8 +180,8 @@ func (a *app) plainCommand(action monitor.Action, short, long string) *cobra.Com
 func (a *app) releaseCommand() *cobra.Command {
 	d := defaultRelease
 	cmd := &cobra.Command{
-		Use: string(monitor.ActReleaseLocks), Short: "Give up all locks for a time, so that another monitor takes over", Args: argsBetween(0, 0),
-		Long: "Have this monitor release its locks and take none for a time, so that another monitor\n" +
+		Use: string(monitor.ActReleaseLocks), Short: "Release all locks, so that another monitor takes over", Args: argsBetween(0, 0),
+		Long: "Make this monitor release its locks and take none for a while, so that another monitor\n" +
 			"becomes the primary one. It works on any monitor.",
 	}
 	cmd.Flags().DurationVar(&d, "for", defaultRelease, "how long to take no locks")
@@ -216,10 +220,10 @@ func (a *app) operationCommand(t operationText) *cobra.Command {
 	var f operationFlags
 	cmd := &cobra.Command{Use: t.use, Short: t.short, Long: t.long, Args: argsBetween(t.least, 1), ValidArgsFunction: a.completeServers}
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "print the plan and change nothing")
-	cmd.Flags().BoolVar(&f.force, "force", false, "override refusals that can be overridden")
-	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "ask nothing")
+	cmd.Flags().BoolVar(&f.force, "force", false, "skip the safety checks that allow it; this can lose data")
+	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&f.wait, "wait", true, "wait for the end and print each step; --wait=false prints the id of the operation")
-	cmd.Flags().DurationVar(&f.limit, "wait-timeout", cmp.Or(t.limit, defaultWaitTimeout), "how long to wait; the operation goes on after that")
+	cmd.Flags().DurationVar(&f.limit, "wait-timeout", cmp.Or(t.limit, defaultWaitTimeout), "how long to wait; the operation continues after that")
 	if t.from {
 		cmd.Flags().StringVar(&f.from, "from", "", "the server whose data is copied; the monitor chooses one if it is not given")
 		// Without completion the flag still works.

@@ -46,6 +46,7 @@ func newStub(t *testing.T, status int, reply any, looks ...*operation.Record) *s
 	mux.HandleFunc("GET /v1/clusters", func(w http.ResponseWriter, _ *http.Request) {
 		send(w, http.StatusOK, map[string]any{"clusters": views})
 	})
+	mux.HandleFunc("GET /v1/clusters/shop", func(w http.ResponseWriter, _ *http.Request) { send(w, http.StatusOK, views[0]) })
 	mux.HandleFunc("POST /v1/clusters/shop/commands", func(w http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -420,7 +421,7 @@ func bare(t *testing.T) string {
 func TestCallUsage(t *testing.T) {
 	many := daemon(t, shop(t), depot(t))
 	for args, says := range map[string]string{
-		"call":                                "needs one of: ack, cancel, failover, pause, rebuild, rejoin, release-locks, reset-replication, resume, switchover",
+		"call":                                "needs one of: ack, cancel, command, failover, pause, rebuild, rejoin, release-locks, reset-replication, resume, switchover",
 		"call failove":                        "did you mean failover?",
 		"call rejoin":                         "takes 1 argument",
 		"call switchover a b":                 "at most 1 argument",

@@ -71,7 +71,7 @@ func (a *app) completeOperations(cmd *cobra.Command, args []string, _ string) ([
 // addClusterFlag gives a command, and those below it, the flag that chooses the
 // cluster where the argument is something else.
 func (a *app) addClusterFlag(cmd *cobra.Command) {
-	cmd.PersistentFlags().String("cluster", "", "name of the cluster; needed only where lockstepd monitors several")
+	cmd.PersistentFlags().String("cluster", "", "name of the cluster; needed only if lockstepd monitors several")
 	// Without completion the flag still works.
 	_ = cmd.RegisterFlagCompletionFunc("cluster", func(cmd *cobra.Command, _ []string, s string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		return a.completeClusters(cmd, nil, s)

@@ -22,6 +22,8 @@ type direct struct {
 	timeout time.Duration
 	// thorough has it wait for all that a monitor finds out: see the function.
 	thorough bool
+	// peers has it wait for the list of the other monitors.
+	peers bool
 }
 
 func newDirect(path string, timeout time.Duration) (*direct, error) {
@@ -86,7 +88,7 @@ func (d *direct) look(ctx context.Context, c config.Cluster) (monitor.View, erro
 	watch, stop := context.WithCancel(ctx)
 	m.Watch(watch, func(v monitor.View) {
 		view = v
-		if v.Tick > 0 && complete(v) && decided(v) && (!d.thorough || thorough(v)) {
+		if v.Tick > 0 && complete(v) && decided(v) && (!d.peers || !v.Asking()) && (!d.thorough || thorough(v)) {
 			stop()
 		}
 	})

@@ -21,7 +21,7 @@ type primaryAnswer struct {
 func primaryCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use: "primary [CLUSTER]", Short: "Print host:port of the primary",
-		Long: "Print host:port of the primary and nothing else.\n\nWithout one the exit code is 3 and the reason is on the standard error.",
+		Long: "Print host:port of the primary and nothing else.\n\nIf there is none, exit with 3 and print the reason on standard error.",
 		Args: argsBetween(0, 1), ValidArgsFunction: a.completeClusters,
 		RunE: a.runE(func(ctx context.Context, args []string) (answer, error) {
 			v, err := a.pick(ctx, clusterArg(args))

@@ -19,8 +19,8 @@ import (
 
 // page is text for people that is being written.
 type page struct {
-	out               io.Writer
-	colour, noHeaders bool
+	out                    io.Writer
+	colour, noHeaders, tsv bool
 }
 
 // render writes an answer in the chosen format.
@@ -31,7 +31,7 @@ func (a *app) render(out *bytes.Buffer, ans answer) error {
 	case formatYAML:
 		return writeYAML(out, ans.data)
 	}
-	ans.text(&page{out: out, colour: a.colour, noHeaders: a.noHeaders})
+	ans.text(&page{out: out, colour: a.colour && !a.tsv, noHeaders: a.noHeaders, tsv: a.tsv})
 	return nil
 }
 
@@ -79,6 +79,12 @@ func (p *page) line(format string, args ...any) {
 
 // table writes rows below a header, nil for none.
 func (p *page) table(header []string, rows [][]string) {
+	if p.tsv {
+		for _, r := range rows {
+			p.line("%s", strings.Join(r, "\t")) // clean has removed tabs from the cells
+		}
+		return
+	}
 	t := table.NewWriter()
 	t.SetStyle(table.Style{
 		Box:    table.BoxStyle{PaddingRight: "  "},

@@ -16,17 +16,23 @@ func newRoot(a *app) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "lockstepctl",
 		Short: "Show and operate the replication clusters of lockstepd",
-		Long: "lockstepctl shows what lockstepd knows of its replication clusters: who is the\n" +
-			"primary and why, what the monitor does, and what is wrong. It gives lockstepd\n" +
-			"commands: failover, switchover, rejoin and others.\n\n" +
-			"CLUSTER and --cluster may be left out where lockstepd monitors one cluster only.\n" +
-			"Exit codes: 0 fine, 1 error, 2 wrong command line, 3 no primary, 4 the monitor did\n" +
-			"not accept the command: it is refused, another operation is under way, or this is\n" +
-			"not the primary monitor.",
+		Long: "lockstepctl sets up, shows and operates the MariaDB and MySQL clusters that lockstepd\n" +
+			"monitors. To protect an existing cluster, start with init and prepare.\n\n" +
+			"CLUSTER and --cluster are optional if lockstepd monitors only one cluster.\n" +
+			"Exit codes: 0 success, 1 error, 2 wrong command line, 3 no primary, 4 command refused\n" +
+			"(it is unsafe, another operation is running, or this is not the primary monitor).",
+		Example: "  lockstepctl list servers\n  lockstepctl explain\n  lockstepctl call switchover db2",
+		PersistentPreRunE: func(*cobra.Command, []string) error {
+			if a.tsv && a.output != formatTable {
+				return usagef("--tsv and --output %s exclude each other; give one of them", a.output)
+			}
+			return nil
+		},
 		SilenceUsage: true, SilenceErrors: true,
 		Args: groupArgs,
 		RunE: group,
 	}
+	root.Version = version
 	root.SetIn(a.stdin)
 	root.SetOut(a.stdout)
 	root.SetErr(a.stderr)
@@ -34,18 +40,19 @@ func newRoot(a *app) *cobra.Command {
 		return usagef("%v; see %s --help", err, cmd.CommandPath())
 	})
 	f := root.PersistentFlags()
-	f.StringVar(&a.server, "server", "", "URL of lockstepd, or several with commas between them (default $"+serverEnv+", else "+defaultServer+")")
+	f.StringVar(&a.server, "server", "", "URL of lockstepd, or a comma-separated list (default $"+serverEnv+", else "+defaultServer+")")
 	f.StringVar(&a.access.tokenFile, "token-file", "", "file that holds the token for lockstepd (default: the token in $"+tokenEnv+")")
 	f.StringVar(&a.access.ca, "ca", "", "PEM file with the authorities of lockstepd's certificate (default: the system's)")
-	f.StringVar(&a.access.cert, "cert", "", "PEM file with a certificate to show to lockstepd; needs --key")
+	f.StringVar(&a.access.cert, "cert", "", "PEM file with a client certificate for lockstepd; needs --key")
 	f.StringVar(&a.access.key, "key", "", "PEM file with the key of --cert")
 	f.VarP(&a.output, "output", "o", "output: table, json or yaml")
 	f.DurationVar(&a.watch, "watch", 0, "repeat after this time until interrupted: --watch or --watch=5s")
 	f.Lookup("watch").NoOptDefVal = defaultWatch.String()
 	f.DurationVar(&a.timeout, "timeout", defaultTimeout, "how long to wait for an answer")
-	f.BoolVar(&a.noHeaders, "no-headers", false, "leave the header lines of tables out")
-	f.BoolVar(&a.direct, "direct", false, "ask the servers themselves, without a daemon; needs --config")
-	f.StringVarP(&a.config, "config", "c", "", "configuration file of lockstepd, for --direct and check")
+	f.BoolVar(&a.noHeaders, "no-headers", false, "omit the headers of tables")
+	f.BoolVar(&a.tsv, "tsv", false, "print tables as tab-separated values, without headers")
+	f.BoolVar(&a.direct, "direct", false, "query the servers directly, without a daemon; needs --config")
+	f.StringVarP(&a.config, "config", "c", "", "configuration file of lockstepd, for --direct, check and prepare")
 	complete := cobra.FixedCompletions([]cobra.Completion{"table", "json", "yaml"}, cobra.ShellCompDirectiveNoFileComp)
 	if err := root.RegisterFlagCompletionFunc("output", complete); err != nil {
 		panic(err) // the flag is missing above
@@ -57,21 +64,24 @@ func newRoot(a *app) *cobra.Command {
 		if c.Name() == "completion" {
 			c.Args, c.RunE = groupArgs, group
 			for _, shell := range c.Commands() {
-				shell.Args = argsBetween(0, 0)
+				shell.Args, shell.Example = argsBetween(0, 0), "  "+shell.CommandPath()
 			}
 		}
 	}
+	addExamples(root)
 	return root
 }
 
 // addCommands adds all commands to the root.
 func addCommands(root *cobra.Command, a *app) {
-	list := &cobra.Command{Use: "list", Short: "List servers or clusters", Args: groupArgs, RunE: group}
-	list.AddCommand(listServersCommand(a), listClustersCommand(a))
-	show := &cobra.Command{Use: "show", Short: "Show the monitor or a server in full", Args: groupArgs, RunE: group}
-	show.AddCommand(showMonitorCommand(a), showServerCommand(a))
+	list := &cobra.Command{Use: "list", Short: "List servers, clusters or monitors", Args: groupArgs, RunE: group}
+	list.AddCommand(listServersCommand(a), listClustersCommand(a), listMonitorsCommand(a))
+	show := &cobra.Command{Use: "show", Short: "Show monitors or servers in detail", Args: groupArgs, RunE: group}
+	show.AddCommand(showMonitorCommand(a), showMonitorsCommand(a), showServerCommand(a), showServersCommand(a))
 	root.AddCommand(primaryCommand(a), list, show, topologyCommand(a), timingCommand(a), explainCommand(a), statusCommand(a), waitCommand(a),
 		callCommand(a), maintenanceCommand(a), drainCommand(a), promotionCommand(a), historyCommand(a),
+		serverStateCommand(a, "set", "Start maintenance or draining of a server", "on"),
+		serverStateCommand(a, "clear", "End maintenance or draining of a server", "off"),
 		initCommand(a), prepareCommand(a), checkCommand(a), grantsCommand(), versionCommand(), manpages.Command("1"))
 }
 
@@ -87,7 +97,7 @@ func versionCommand() *cobra.Command {
 
 func helpCommand(root *cobra.Command) *cobra.Command {
 	return &cobra.Command{
-		Use: "help [COMMAND]", Short: "Help about any command",
+		Use: "help [COMMAND]", Short: "Help about any command", Example: "  lockstepctl help call switchover",
 		RunE: func(_ *cobra.Command, args []string) error {
 			cmd, rest, err := root.Find(args)
 			if err != nil || len(rest) > 0 {

@@ -12,12 +12,12 @@ import (
 
 func maintenanceCommand(a *app) *cobra.Command {
 	group := a.setGroup("maintenance", "Put a server into maintenance, or take it out",
-		"A server in maintenance votes, but is neither used nor changed. The setting is for all\n"+
-			"monitors and outlives them.")
+		"A server in maintenance votes, but is neither used nor changed. The setting applies to all\n"+
+			"monitors and survives restarts.")
 	var force, yes bool
 	set := &cobra.Command{Use: "set SERVER", Short: "Put a server into maintenance", Args: argsBetween(1, 1), ValidArgsFunction: a.completeServers}
 	set.Flags().BoolVar(&force, "force", false, "do it even if the server is the primary")
-	set.Flags().BoolVarP(&yes, "yes", "y", false, "ask nothing")
+	set.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	set.RunE = a.act(func(ctx context.Context, c *client, cluster string, args []string) error {
 		if force && !yes {
 			if err := a.confirm(ctx, "A primary in maintenance is not replaced when it fails.\nPut "+clean(args[0])+" into maintenance?"); err != nil {
@@ -33,19 +33,19 @@ func maintenanceCommand(a *app) *cobra.Command {
 	})
 	group.AddCommand(set, a.setCommand("clear SERVER", "Take a server out of maintenance", func(server string) monitor.Command {
 		return monitor.Command{Action: monitor.ActMaintenance, Server: server, Value: "off"}
-	}), a.setCommand("reset SERVER", "Return to what is configured", func(server string) monitor.Command {
+	}), a.setCommand("reset SERVER", "Use the setting of the configuration file again", func(server string) monitor.Command {
 		return monitor.Command{Action: monitor.ActMaintenance, Server: server}
 	}))
 	return group
 }
 
 func drainCommand(a *app) *cobra.Command {
-	group := a.setGroup("drain", "Have a server get no new connections, or end that",
-		"A server that is drained gets no new connections. The setting is for all monitors and\noutlives them.")
+	group := a.setGroup("drain", "Stop or resume sending new connections to a server",
+		"A drained server gets no new connections. The setting applies to all monitors and\nsurvives restarts.")
 	for _, c := range []struct{ use, short, value string }{
-		{"set SERVER", "Give a server no new connections", "on"},
-		{"clear SERVER", "Give a server new connections again", "off"},
-		{"reset SERVER", "Return to what is configured", ""},
+		{"set SERVER", "Stop sending new connections to a server", "on"},
+		{"clear SERVER", "Send new connections to a server again", "off"},
+		{"reset SERVER", "Use the setting of the configuration file again", ""},
 	} {
 		group.AddCommand(a.setCommand(c.use, c.short, func(server string) monitor.Command {
 			return monitor.Command{Action: monitor.ActDrain, Server: server, Value: c.value}
@@ -56,9 +56,9 @@ func drainCommand(a *app) *cobra.Command {
 
 func promotionCommand(a *app) *cobra.Command {
 	values := []string{string(topology.Prefer), string(topology.Neutral), string(topology.MustNot)}
-	group := a.setGroup("promotion", "Say whether a server is to become the primary",
-		"Say whether a server is to become the primary rather than others, like others, or\n"+
-			"never. The setting is for all monitors and outlives them.")
+	group := a.setGroup("promotion", "Prefer or exclude a server for promotion",
+		"Set whether a server is promoted by preference, like any other, or\n"+
+			"never. The setting applies to all monitors and survives restarts.")
 	set := &cobra.Command{
 		Use: "set SERVER prefer|neutral|must_not", Short: "Set the promotion rule of a server",
 		Args: func(cmd *cobra.Command, args []string) error {

@@ -40,12 +40,54 @@ func showMonitorCommand(a *app) *cobra.Command {
 			if err != nil {
 				return answer{}, err
 			}
-			m := monitorAnswer{Cluster: v.Cluster, MonitorView: v.Monitor, Operation: v.Operations.Running,
-				Joining: append([]string{}, v.Operations.Joining...), Servers: []lockLine{}}
-			for _, s := range v.Servers {
-				m.Servers = append(m.Servers, lockLine{s.Name, s.LockHeld, s.LockOwner, s.PrimaryLockHeld, s.PrimaryLockOwner})
-			}
+			m := monitorOf(v)
 			return answer{data: m, text: func(p *page) { showMonitor(p, m) }}, nil
+		}),
+	}
+}
+
+func monitorOf(v monitor.View) monitorAnswer {
+	m := monitorAnswer{Cluster: v.Cluster, MonitorView: v.Monitor, Operation: v.Operations.Running,
+		Joining: append([]string{}, v.Operations.Joining...), Servers: []lockLine{}}
+	for _, s := range v.Servers {
+		m.Servers = append(m.Servers, lockLine{s.Name, s.LockHeld, s.LockOwner, s.PrimaryLockHeld, s.PrimaryLockOwner})
+	}
+	return m
+}
+
+func showMonitorsCommand(a *app) *cobra.Command {
+	return showAll(a, "monitors", "Show this daemon's monitor of each cluster", showMonitor, func(v monitor.View) []monitorAnswer {
+		return []monitorAnswer{monitorOf(v)}
+	})
+}
+
+func showServersCommand(a *app) *cobra.Command {
+	return showAll(a, "servers", "Show all servers, their replication and their faults", showServer, func(v monitor.View) (out []serverAnswer) {
+		for _, s := range v.Servers {
+			out = append(out, serverOf(v, s))
+		}
+		return out
+	})
+}
+
+// showAll makes a command that shows the items of one cluster, or of all.
+func showAll[T any](a *app, name, short string, show func(*page, T), items func(monitor.View) []T) *cobra.Command {
+	return &cobra.Command{
+		Use: name + " [CLUSTER]", Short: short, Args: argsBetween(0, 1), ValidArgsFunction: a.completeClusters,
+		RunE: a.runE(func(ctx context.Context, args []string) (answer, error) {
+			views, err := a.views(ctx, clusterArg(args))
+			all := []T{}
+			for _, v := range views {
+				all = append(all, items(v)...)
+			}
+			return answer{data: all, text: func(p *page) {
+				for i, item := range all {
+					if i > 0 {
+						p.line("")
+					}
+					show(p, item)
+				}
+			}}, err
 		}),
 	}
 }
@@ -116,19 +158,22 @@ func showServerCommand(a *app) *cobra.Command {
 func findServer(v monitor.View, name string) (serverAnswer, error) {
 	var names []string
 	for _, s := range v.Servers {
-		if s.Name != name {
-			names = append(names, s.Name)
-			continue
+		if s.Name == name {
+			return serverOf(v, s), nil
 		}
-		out := serverAnswer{Cluster: v.Cluster, ServerView: s, Faults: []monitor.FaultView{}}
-		for _, f := range v.Faults {
-			if f.Server == name {
-				out.Faults = append(out.Faults, f)
-			}
-		}
-		return out, nil
+		names = append(names, s.Name)
 	}
 	return serverAnswer{}, fmt.Errorf("cluster %s has no server %q: it has %s", v.Cluster, name, strings.Join(names, ", "))
+}
+
+func serverOf(v monitor.View, s monitor.ServerView) serverAnswer {
+	out := serverAnswer{Cluster: v.Cluster, ServerView: s, Faults: []monitor.FaultView{}}
+	for _, f := range v.Faults {
+		if f.Server == s.Name {
+			out.Faults = append(out.Faults, f)
+		}
+	}
+	return out
 }
 
 func showServer(p *page, s serverAnswer) {

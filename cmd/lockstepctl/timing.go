@@ -22,15 +22,15 @@ func timingCommand(a *app) *cobra.Command {
 	var failcount int
 	cmd := &cobra.Command{
 		Use: "timing [CLUSTER]", Short: "Show the derived timing of a cluster, or of given intervals",
-		Long: "Show what follows from interval, timeout and failcount.\n\n" +
-			"Without --interval it is the timing of a running cluster. With it nothing is\n" +
-			"asked, and --timeout is the timeout of the monitor.",
+		Long: "Show the lease and failover times that result from interval, timeout and failcount.\n\n" +
+			"Without --interval it shows a running cluster. With --interval no daemon is\n" +
+			"contacted, and --timeout is the timeout of the monitor.",
 		Example: "  lockstepctl timing\n  lockstepctl timing --interval 2s --timeout 3s --failcount 5",
 		Args:    argsBetween(0, 1), ValidArgsFunction: a.completeClusters,
 	}
-	cmd.Flags().DurationVar(&interval, "interval", 0, "time from tick to tick")
+	cmd.Flags().DurationVar(&interval, "interval", 0, "monitoring interval to calculate with")
 	cmd.Flags().DurationVar(&a.timeout, "timeout", defaultTimeout, "with --interval: timeout of each network operation; else how long to wait for an answer")
-	cmd.Flags().IntVar(&failcount, "failcount", 0, "with --interval: missed ticks before a failover (default the smallest safe number)")
+	cmd.Flags().IntVar(&failcount, "failcount", 0, "with --interval: failed probes before a failover (default the smallest safe number)")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if err := argsBetween(0, 1)(cmd, args); err != nil {
 			return err

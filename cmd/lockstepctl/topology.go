@@ -30,7 +30,7 @@ type treeAnswer struct {
 
 func topologyCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "topology [CLUSTER]", Short: "Draw who replicates from whom", Args: argsBetween(0, 1), ValidArgsFunction: a.completeClusters,
+		Use: "topology [CLUSTER]", Short: "Show the replication topology as a tree", Args: argsBetween(0, 1), ValidArgsFunction: a.completeClusters,
 		RunE: a.runE(func(ctx context.Context, args []string) (answer, error) {
 			v, err := a.pick(ctx, clusterArg(args))
 			if err != nil {

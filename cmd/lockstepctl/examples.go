@@ -1,0 +1,45 @@
+package main
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// examples are for the help of commands that do not set their own. Each is shown with the command
+// that it runs; a group shows the first example of each of its commands.
+var examples = []string{
+	"primary", "primary main --server http://site-a:8990,http://site-b:8990",
+	"list servers", "list servers --direct --config lockstep.toml", "list servers --tsv",
+	"list clusters --watch", "list monitors",
+	"show monitor main", "show monitors", "show server db2", "show servers -o json",
+	"topology main", "history", "history 20260301T120000-site-a-2",
+	"call switchover db2", "call switchover --dry-run", "call failover --dry-run", "call failover db2 --yes",
+	"call rejoin db1", "call reset-replication db1 --dry-run", "call rebuild db1 --from db3",
+	"call release-locks --for 5m", "call cancel", "call ack", "call pause", "call resume",
+	"maintenance set db2", "maintenance clear db2", "maintenance reset db2",
+	"drain set db2", "drain clear db2", "drain reset db2",
+	"promotion set db3 must_not", "promotion clear db3",
+	"check --config lockstep.toml", "status", "explain", "wait healthy", "wait primary db2", "wait replica db1", "version",
+}
+
+func addExamples(root *cobra.Command) {
+	lines := map[*cobra.Command][]string{}
+	for _, example := range examples {
+		if cmd, _, err := root.Find(strings.Fields(example)); err == nil {
+			lines[cmd] = append(lines[cmd], "  lockstepctl "+example)
+		}
+	}
+	var fill func(*cobra.Command)
+	fill = func(cmd *cobra.Command) {
+		for _, sub := range cmd.Commands() {
+			fill(sub)
+			first, _, _ := strings.Cut(sub.Example, "\n")
+			lines[cmd] = append(lines[cmd], first)
+		}
+		if cmd.Example == "" {
+			cmd.Example = strings.Join(lines[cmd], "\n")
+		}
+	}
+	fill(root)
+}
