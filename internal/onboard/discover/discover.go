@@ -104,7 +104,8 @@ func (w *walk) visit(ctx context.Context, id uint64, relation string, addresses 
 			w.add(s)
 			return
 		}
-		if err != nil && missing.Address == "" {
+		claimed := slices.ContainsFunc(w.Unreachable, func(u Unreachable) bool { return u.Address == address && u.ServerID != id })
+		if err != nil && missing.Address == "" && !claimed {
 			missing.Address, missing.Err = address, fmt.Errorf("%w; %s", err, inspect.Remedy(err))
 		}
 	}

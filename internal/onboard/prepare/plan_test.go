@@ -1,0 +1,141 @@
+package prepare
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/replicahosts"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+type scene struct {
+	cfg     config.Cluster
+	s       []Facts
+	options Options
+}
+
+var errDenied = errors.New("access denied")
+
+func from(id int) []topology.Replication {
+	return []topology.Replication{{Host: fmt.Sprint("s", id), Port: 3306, SourceServerID: uint64(id), IO: "Yes", SQL: "Yes"}}
+}
+
+// stock is s1 with the replicas s2 and s3, as a tutorial leaves them.
+func stock() *scene {
+	c := &scene{options: Options{AccountHosts: []string{"%"}}, s: make([]Facts, 3)}
+	c.cfg.Operations = config.Operations{ReplicationUser: "repl", ReplicationPassword: "hunter2", MoveSemiSync: true, StateSchema: "lockstep"}
+	for i := range c.s {
+		s, name := &c.s[i], fmt.Sprint("s", i+1)
+		c.cfg.Servers = append(c.cfg.Servers, config.Server{Name: name, User: "mon", Password: "hunter3"})
+		s.Server.Server = topology.Server{Settings: topology.Settings{Name: name, Address: name + ":3306"}, ServerID: uint64(i + 1),
+			Evidence: topology.Answered, EverSeen: true, ReadOnly: topology.No, LogBin: topology.Yes, LogReplicaWrites: topology.No}
+		s.Version, s.Flavor = topology.ParseVersion("10.11.9-MariaDB")
+		s.Variables = map[string]string{"rpl_semi_sync_master_enabled": "OFF", "rpl_semi_sync_slave_enabled": "OFF", "slave_net_timeout": "60"}
+		s.Accounts = map[string]Account{"mon": {Refusal: errDenied}, "repl": {Refusal: errDenied}}
+		if i > 0 {
+			s.Replication = from(1)
+		}
+	}
+	return c
+}
+
+func (c *scene) mySQL(version string) *scene {
+	for i := range c.s {
+		c.s[i].Version, c.s[i].Flavor = topology.ParseVersion(version)
+		c.s[i].Variables, c.s[i].GTIDMode = map[string]string{}, "OFF"
+	}
+	return c
+}
+
+func (c *scene) acknowledgedByS2() *scene {
+	c.s[0].Variables["rpl_semi_sync_master_enabled"], c.s[1].Acknowledges = "ON", true
+	return c
+}
+
+func TestRefusals(t *testing.T) {
+	for want, change := range map[string]func(*scene){
+		"each of s1, s3 could be":  func(c *scene) { c.s[2].Replication = nil },
+		"each of s1, s2 could be":  func(c *scene) { c.s[0].Replication = from(2) },
+		"each of s2, s3 could be":  func(c *scene) { c.s = c.s[1:] },
+		"s3 is not replicating":    func(c *scene) { c.s[2].Replication[0].SQL = "No" },
+		"both have server_id 2":    func(c *scene) { c.s[2].ServerID = 2 },
+		"s1 is in maintenance":     func(c *scene) { c.s[0].Maintenance = true },
+		"no replication_user":      func(c *scene) { c.cfg.Operations.ReplicationUser = "" },
+		"different passwords":      func(c *scene) { c.cfg.Operations.ReplicationUser = "mon" },
+		"would have no password":   func(c *scene) { c.cfg.Operations.ReplicationPassword = "" },
+		"never changes a password": func(c *scene) { c.s[1].Accounts["repl"] = Account{Hosts: []string{"%"}, Refusal: errDenied} },
+		"32": func(c *scene) {
+			c.mySQL("8.4.0").cfg.Operations.ReplicationPassword = config.Secret(strings.Repeat("x", 33))
+		},
+		"s3 is a delayed replica":   func(c *scene) { c.mySQL("8.4.0").s[2].Replication[0].Delay = 60 },
+		"not in the configuration;": func(c *scene) { c.mySQL("8.4.0").s[0].Replicas = []replicahosts.Replica{{ServerID: 9}} },
+	} {
+		c := stock()
+		change(c)
+		plan, err := NewPlan(c.cfg, c.s, c.options)
+		require.ErrorContains(t, err, want)
+		require.Empty(t, plan.Steps)
+	}
+}
+
+func TestPlans(t *testing.T) {
+	const semiSync = `s1> SET GLOBAL rpl_semi_sync_master_enabled=ON`
+	history, err := gtid.ParseState("0-1-7")
+	require.NoError(t, err)
+	for name, test := range map[string]struct {
+		change     func(*scene)
+		has, lacks string // patterns
+	}{
+		"stock":             {func(*scene) {}, `s3> START SLAVE.*timeout=2000;.*` + semiSync + `.*status is ON.*timeout=2592000000;`, `s1> [^;]*read_only`},
+		"two servers":       {func(c *scene) { c.s = c.s[:2] }, "needs 2 direct", semiSync},
+		"chain":             {func(c *scene) { c.s[2].Replication = from(2) }, `s3> SET GLOBAL binlog_format.*s2> SET GLOBAL binlog_format`, semiSync},
+		"delayed":           {func(c *scene) { c.s[2].Replication[0].Delay = 60 }, "s3> CHANGE", semiSync + "|s3> -- wait until it has caught"},
+		"filtered":          {func(c *scene) { c.s[2].Replication[0].Filtered = true }, "needs 2 direct", semiSync},
+		"witness":           {func(c *scene) { c.s[2].Promotion = topology.MustNot }, semiSync, "left as it is"},
+		"async":             {func(c *scene) { c.options.Async = true }, "s2> CHANGE", "rpl_semi_sync"},
+		"maintenance":       {func(c *scene) { c.s[2].Maintenance = true }, "s3 is in maintenance", "s3>|" + semiSync},
+		"read-only primary": {func(c *scene) { c.s[0].ReadOnly = topology.Yes }, "s1 is read-only", semiSync + "|> SET GLOBAL read_only=0"},
+		"external source":   {func(c *scene) { c.s[0].Replication = from(9) }, "replicates from s9", "strict|CREATE DATABASE"},
+		"pair":              {func(c *scene) { c.s[0].Replication, c.s[1].ReadOnly = from(2), topology.Yes }, semiSync, "s1> STOP"},
+		"several sources":   {func(c *scene) { c.s[2].Replication = append(from(9), from(1)...) }, "several sources", "s3> STOP"},
+		"errant":            {func(c *scene) { c.s[1].BinlogState = history }, `primary lacks \(0-1-7`, "strict"},
+		"statement format":  {func(c *scene) { c.s[1].BinlogFormat = "STATEMENT" }, semiSync, "binlog_format"},
+		"one acknowledges":  {func(c *scene) { c.acknowledgedByS2() }, "s3> START.*s2> -- wait until 2 semi.*s2> STOP", "timeout=2000;"},
+		"only one can":      {func(c *scene) { c.acknowledgedByS2().s = c.s[:2] }, "Commits wait while s2 restarts", "STOP"},
+		"anonymous account": {func(c *scene) { c.s[0].AnonymousHosts = []string{"localhost"} }, "'mon'@'localhost' IDENTIFIED", "DROP"},
+		"second run keeps log_bin": {
+			func(c *scene) { c.s[1].Variables["log_bin_basename"] = "/data/lockstep-bin" }, "log_bin = lockstep-bin", `"log_bin"`},
+		"idle since the restart": {
+			func(c *scene) {
+				c.options.Async, c.s[0].BinlogState, c.s[1].LogReplicaWrites = true, history, topology.Yes
+			},
+			"s1> CREATE DATABASE", "s2> CREATE DATABASE"},
+		"MySQL 8.0.20": {func(c *scene) { c.mySQL("8.0.20") }, "semisync_master.so.*CHANGE MASTER TO.*MASTER_AUTO_POSITION", "SOURCE|_replica"},
+		"MySQL resumed": {
+			func(c *scene) { c.mySQL("8.4.0").s[1].GTIDMode = "OFF_PERMISSIVE" },
+			"s1> SET PERSIST gtid_mode=OFF_P.*s2> SET PERSIST gtid_mode=ON_P", "s2> SET PERSIST gtid_mode=OFF"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := stock()
+			test.change(c)
+			plan, err := NewPlan(c.cfg, c.s, c.options)
+			require.NoError(t, err)
+			text, err := json.Marshal(plan)
+			require.NoError(t, err)
+			for _, step := range plan.Steps {
+				for _, action := range step.Actions {
+					text = fmt.Appendf(text, "\n%s> %s", step.Server, action)
+				}
+			}
+			require.Regexp(t, "(?s)"+test.has, string(text))
+			require.NotRegexp(t, "hunter|"+test.lacks, string(text))
+		})
+	}
+}
