@@ -47,7 +47,7 @@ func (a *app) await(ctx context.Context, c *client, cluster string, reply monito
 	for _, w := range rec.Warnings {
 		_, _ = fmt.Fprintf(a.stderr, "lockstepctl: warning: %s\n", clean(w))
 	}
-	if err != nil || rec.Outcome == operation.Done {
+	if err != nil || (rec.Outcome == operation.Done && !rec.CommitsHang) {
 		return err
 	}
 	return fmt.Errorf("%s %s: %s: %s", rec.Kind, rec.ID, rec.Outcome, or(rec.Detail, "no reason is given"))

@@ -19,8 +19,9 @@ func checkCommand(a *app) *cobra.Command {
 		Use:   "check --config FILE",
 		Short: "Check a configuration and the servers in it",
 		Long: "Check a configuration, connect to every server in it and print every fault with its remedy.\n" +
-			"It needs no daemon and takes no lock. Exit code 1 when there is a fault.",
-		Args: argsBetween(0, 0),
+			"It needs no daemon and takes no lock. Exit code 1 when there is a fault, or auto_failover is on and not ready.",
+		Example: "  lockstepctl check --config lockstep.toml",
+		Args:    argsBetween(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			d, err := newDirect(a.config, a.timeout)
 			if err != nil {
@@ -68,6 +69,7 @@ func checkCommand(a *app) *cobra.Command {
 				for _, n := range v.Notes {
 					fmt.Fprintf(out, "note     %s\n", n)
 				}
+				faults += checkReadiness(out, v)
 			}
 			if faults > 0 {
 				return fmt.Errorf("%w: %d", errFaults, faults)

@@ -10,12 +10,14 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // explanation is the JSON form of explain: sentences by subject.
 type explanation struct {
 	Cluster    string              `json:"cluster"`
+	Readiness  readiness.Verdict   `json:"readiness,omitzero"`
 	Primary    string              `json:"primary"`
 	Monitor    string              `json:"monitor"`
 	Operations []string            `json:"operations"`
@@ -27,7 +29,9 @@ type explanation struct {
 func explainCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use: "explain [CLUSTER]", Short: "Say in sentences what is so and why", Args: argsBetween(0, 1), ValidArgsFunction: a.completeClusters,
+		Example: "  lockstepctl explain",
 		RunE: a.runE(func(ctx context.Context, args []string) (answer, error) {
+			a.awaitVerdict()
 			v, err := a.pick(ctx, clusterArg(args))
 			if err != nil {
 				return answer{}, err
@@ -42,7 +46,7 @@ func explainCommand(a *app) *cobra.Command {
 }
 
 func explain(v monitor.View) explanation {
-	e := explanation{Cluster: v.Cluster, Primary: explainPrimary(v), Monitor: explainMonitor(v.Monitor), Operations: explainOperations(v),
+	e := explanation{Cluster: v.Cluster, Readiness: v.Readiness, Primary: explainPrimary(v), Monitor: explainMonitor(v.Monitor), Operations: explainOperations(v),
 		Servers: []string{}, Faults: []monitor.FaultView{}, Notes: []string{}}
 	for _, s := range v.Servers {
 		if text := explainServer(s); text != "" {
@@ -136,12 +140,13 @@ func explainReplication(list []monitor.ReplicationView) []string {
 }
 
 func writeExplanation(p *page, e explanation) {
+	writeVerdict(p, e.Readiness)
 	p.line("%s", e.Primary)
 	p.line("%s", e.Monitor)
 	for _, o := range e.Operations {
 		p.line("%s", o)
 	}
-	if len(e.Servers) == 0 && len(e.Faults) == 0 {
+	if len(e.Servers) == 0 && len(e.Faults) == 0 && len(e.Readiness.Blockers) == 0 {
 		p.line("All servers are well.")
 	}
 	for _, s := range e.Servers {

@@ -43,10 +43,12 @@ func statusCommand(a *app) *cobra.Command {
 		Use: "status [CLUSTER]", Short: "Say in one line how well a cluster is, for Nagios, Icinga and cron",
 		Long: "Say in one line for each cluster how well it is.\n\n" +
 			"Exit codes, as monitoring plugins have them: 0 OK, 1 WARNING (a fault, or a server that is not\n" +
-			"well, or no automatic failover by a person's word or after the last one), 2 CRITICAL (no\n" +
+			"well, or auto_failover is on and not ready), 2 CRITICAL (no\n" +
 			"primary, or nobody can write to it), 3 UNKNOWN (lockstepd does not answer).",
-		Args: argsBetween(0, 1), ValidArgsFunction: a.completeClusters,
+		Example: "  lockstepctl status",
+		Args:    argsBetween(0, 1), ValidArgsFunction: a.completeClusters,
 		RunE: a.runE(func(ctx context.Context, args []string) (answer, error) {
+			a.awaitVerdict()
 			views, err := a.views(ctx, clusterArg(args))
 			if err != nil {
 				text := err.Error()
@@ -91,15 +93,7 @@ func (a *app) views(ctx context.Context, name string) ([]monitor.View, error) {
 func statusOf(v monitor.View) statusLine {
 	l := statusLine{Cluster: v.Cluster, Primary: v.Primary, Faults: len(v.Faults)}
 	up := fmt.Sprintf("%d of %d servers run", countUp(v.Servers), len(v.Servers))
-	wrong := troubles(v)
-	for _, off := range []string{v.Operations.Paused, v.Operations.Blocked} {
-		if off != "" && v.Operations.AutoFailover {
-			wrong = append(wrong, off)
-		}
-	}
-	if o := v.Operations; o.AutoFailover && v.Primary != nil && o.Next == "" {
-		wrong = append(wrong, strings.TrimSuffix(explainNext(v), "."))
-	}
+	wrong := slices.Concat(troubles(v), blockerTexts(v), olderDaemonBlockers(v))
 	stands := slices.IndexFunc(v.Faults, func(f monitor.FaultView) bool {
 		return v.Primary != nil && f.Server == v.Primary.Name && (f.Code == topology.CodeCommitsWait || f.Code == topology.CodeDiskFull)
 	})
@@ -114,7 +108,7 @@ func statusOf(v monitor.View) statusLine {
 			l.Text += fmt.Sprintf(" (and %d more: see explain)", n)
 		}
 	default:
-		l.Text = fmt.Sprintf("the primary is %s, %s", v.Primary.Name, up)
+		l.Text = fmt.Sprintf("the primary is %s, %s%s", v.Primary.Name, up, failoverSummary(v.Readiness))
 	}
 	l.Status = l.health.String()
 	return l
@@ -143,6 +137,7 @@ func waitCommand(a *app) *cobra.Command {
 		Use: "wait", Short: "Wait until a cluster is as it should be", Args: groupArgs, RunE: group,
 		Long: "Wait until something is true of a cluster, for scripts. When that takes too long, the exit code\n" +
 			"is 1, and what is missing is printed.",
+		Example: "  lockstepctl wait ready",
 	}
 	a.addClusterFlag(wait)
 	wait.AddCommand(
@@ -174,8 +169,9 @@ func waitCommand(a *app) *cobra.Command {
 			if v.Operations.Running != nil {
 				return operationName(v.Operations.Running) + " is under way"
 			}
-			return strings.Join(troubles(v), "; ")
+			return strings.Join(append(troubles(v), unhealthyBlockers(v)...), "; ")
 		}),
+		a.waitFor("ready", "Wait until an automatic failover would succeed", 0, notReady),
 	)
 	return wait
 }
@@ -188,6 +184,7 @@ func (a *app) waitFor(use, short string, least int, missing func(v monitor.View,
 		most = 0
 	}
 	cmd := &cobra.Command{Use: use, Short: short, Args: argsBetween(least, most), ValidArgsFunction: a.completeServers}
+	cmd.Example = "  lockstepctl wait " + strings.NewReplacer("[SERVER]", "db2", "SERVER", "db2").Replace(use) + " --wait-timeout 1m"
 	cmd.Flags().DurationVar(&limit, "wait-timeout", defaultPatience, "how long to wait")
 	cmd.RunE = a.act(func(ctx context.Context, c *client, cluster string, args []string) error {
 		bounded, cancel := context.WithTimeout(ctx, limit)

@@ -128,6 +128,23 @@ tests:
               runbook: "docs/runbooks/primary-lost.md"
               description: "lockstepctl explain says what is waited for."
       - {alertname: LockstepPrimaryFailed, eval_time: 3m, exp_alerts: []}
+  - name: LockstepNotReady
+    interval: 15s
+    input_series:
+      - {series: 'lockstep_failover_ready{cluster="shop",instance="a"}', values: "0x24 1x8"}
+      - {series: 'lockstep_auto_failover_enabled{cluster="shop",instance="a"}', values: "1x33"}
+      - {series: 'lockstep_failover_ready{cluster="depot",instance="a"}', values: "0x33"}
+      - {series: 'lockstep_auto_failover_enabled{cluster="depot",instance="a"}', values: "0x33"}
+    alert_rule_test:
+      - {alertname: LockstepNotReady, eval_time: 4m45s, exp_alerts: []}
+      - alertname: LockstepNotReady
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: shop}
+            exp_annotations:
+              summary: "shop: an automatic failover might not succeed"
+              runbook: "docs/readiness.md#blockers"
+      - {alertname: LockstepNotReady, eval_time: 8m, exp_alerts: []}
   - name: LockstepNoCandidate
     interval: 15s
     input_series:

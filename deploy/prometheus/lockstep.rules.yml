@@ -66,6 +66,13 @@ groups:
           summary: "{{ $labels.cluster }}: the primary takes no writes and is not replaced"
           runbook: "docs/runbooks/primary-lost.md"
           description: "lockstepctl explain says what is waited for."
+      - alert: LockstepNotReady
+        expr: min by (cluster) (lockstep_failover_ready and lockstep_auto_failover_enabled == 1) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }}: an automatic failover might not succeed"
+          runbook: "docs/readiness.md#blockers"
       - alert: LockstepNoCandidate
         expr: max by (cluster) (lockstep_failover_candidate_known) == 0
         for: 10m

@@ -101,6 +101,19 @@ var operationFamilies = []family{
 		cluster: func(v *monitor.View, _ bool) []sample { return yesNo(v.Operations.Paused != "") }},
 	{name: "lockstep_failover_blocked", help: "1 if the last failover blocks another automatic one.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return yesNo(v.Operations.Blocked != "") }},
+	{name: "lockstep_failover_ready", help: "1 if an automatic failover would end with a writable and complete primary.", kind: gauge,
+		cluster: func(v *monitor.View, _ bool) []sample { return yesNo(v.Readiness.Ready) }},
+	{name: "lockstep_failover_blockers", help: "Reasons why failover is not ready, by code.", kind: gauge, labels: []string{"code"},
+		cluster: func(v *monitor.View, _ bool) (out []sample) {
+			count := map[string]int{}
+			for _, b := range v.Readiness.Blockers {
+				count[b.Code]++
+			}
+			for code, n := range count {
+				out = append(out, one(float64(n), code)...)
+			}
+			return out
+		}},
 	{name: "lockstep_failover_candidate_known", help: "1 if there is a server that could become the primary.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return yesNo(v.Operations.Next != "") }},
 }

@@ -1,0 +1,137 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
+)
+
+// verdictLine says in a sentence what would happen if the primary died now. It is "" for the view of a
+// daemon that is too old to tell.
+func verdictLine(r readiness.Verdict) string {
+	switch r.State {
+	case readiness.Ready:
+		return "Ready: " + forecastText(r)
+	case readiness.NotReady:
+		return "Not ready: an automatic failover would not start, or might not end with a writable and complete primary."
+	case readiness.Unknown:
+		return "Unknown: it cannot be verified that an automatic failover would succeed."
+	}
+	return ""
+}
+
+func forecastText(r readiness.Verdict) string {
+	return fmt.Sprintf("if the primary dies, %s is promoted after about %s (%s if it hangs). It can lose %s.",
+		clean(r.Successor), ms(r.CrashOutageMS), ms(r.HangOutageMS), clean(r.LossDetail))
+}
+
+// writeVerdict is the beginning of explain.
+func writeVerdict(p *page, r readiness.Verdict) {
+	if r.State == "" {
+		return
+	}
+	p.line("%s", verdictLine(r))
+	for _, b := range r.Blockers {
+		p.line("%s (%s): %s", p.paint(red, "Blocker"), clean(b.Code), sentence("%s", b.Text))
+		if b.Remedy != "" {
+			p.line("  -> %s", clean(b.Remedy))
+		}
+	}
+	for _, advice := range r.Advice {
+		p.line("%s", sentence("Note: %s", advice))
+	}
+}
+
+// checkReadiness prints the verdict of check and returns how many blockers count as faults: none unless
+// auto_failover is on. check runs before lockstepd does, so a missing monitor is no blocker.
+func checkReadiness(out io.Writer, v monitor.View) (faults int) {
+	r := v.Readiness.Without(readiness.CodeNoHolder)
+	fmt.Fprintf(out, "failover %s\n", verdictLine(r))
+	for _, b := range r.Blockers {
+		if slices.ContainsFunc(v.Faults, func(f monitor.FaultView) bool { return f.Text == b.Text }) {
+			continue // printed and counted as a fault
+		}
+		word := "note   "
+		if v.Operations.AutoFailover {
+			word = "FAULT  "
+			faults++
+		}
+		fmt.Fprintf(out, "%s  %s (%s)\n", word, clean(b.Text), b.Code)
+		if b.Remedy != "" {
+			fmt.Fprintf(out, "         -> %s\n", clean(b.Remedy))
+		}
+	}
+	for _, advice := range r.Advice {
+		fmt.Fprintf(out, "note     %s\n", advice)
+	}
+	return faults
+}
+
+// blockerTexts says why automatic failover, if it is on, is not ready.
+func blockerTexts(v monitor.View, except ...string) (out []string) {
+	if !v.Operations.AutoFailover {
+		return nil
+	}
+	prefix := "not ready for failover: "
+	if v.Readiness.State == readiness.Unknown {
+		prefix = "failover readiness is unknown: "
+	}
+	for _, b := range v.Readiness.Without(except...).Blockers {
+		out = append(out, prefix+b.Text)
+	}
+	return out
+}
+
+// olderDaemonBlockers stands in for the verdict of a daemon that has none.
+func olderDaemonBlockers(v monitor.View) []string {
+	o := v.Operations
+	if v.Readiness.State != "" || !o.AutoFailover {
+		return nil
+	}
+	out := slices.DeleteFunc([]string{o.Paused, o.Blocked}, func(text string) bool { return text == "" })
+	if v.Primary != nil && o.Next == "" {
+		out = append(out, strings.TrimSuffix(explainNext(v), "."))
+	}
+	return out
+}
+
+// failoverSummary ends a status line that is OK.
+func failoverSummary(r readiness.Verdict) string {
+	switch {
+	case r.Ready:
+		return fmt.Sprintf("; ready to fail over to %s in about %s", r.Successor, ms(r.CrashOutageMS))
+	case len(r.Blockers) > 0:
+		return "; " + r.Blockers[0].Text
+	}
+	return ""
+}
+
+// unhealthyBlockers leaves out the blockers that are normal while scripts wait for a healthy cluster:
+// during maintenance, after a failover, and while the monitors are upgraded.
+func unhealthyBlockers(v monitor.View) []string {
+	return blockerTexts(v, readiness.CodePaused, readiness.CodeCooldown, readiness.CodeRateLimit, readiness.CodeHolderUnknown)
+}
+
+// notReady is the condition of wait ready.
+func notReady(v monitor.View, _ string) string {
+	if v.Readiness.State == "" {
+		return "this lockstepd is too old to report readiness: upgrade it"
+	}
+	var texts []string
+	for _, b := range v.Readiness.Blockers {
+		texts = append(texts, b.Text)
+	}
+	return strings.Join(texts, "; ")
+}
+
+// awaitVerdict makes --direct wait for the background checks, without which readiness is unknown.
+func (a *app) awaitVerdict() {
+	src, _ := a.source() // the command reports the error when it asks for its view
+	if d, ok := src.(*direct); ok {
+		d.thorough = true
+	}
+}

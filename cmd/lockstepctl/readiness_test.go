@@ -1,0 +1,40 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
+)
+
+func TestCommandsUseTheVerdict(t *testing.T) {
+	t.Parallel()
+	for _, x := range []struct {
+		code           string
+		auto           bool
+		status         health
+		faults         int
+		healthy, ready bool
+	}{
+		{"", true, wellHealth, 0, true, true},
+		{"no_quorum", true, warnHealth, 1, false, false},
+		{"no_quorum", false, wellHealth, 0, true, false},
+		{readiness.CodeCooldown, true, warnHealth, 1, true, false},
+		{readiness.CodeHolderUnknown, true, warnHealth, 1, true, false},
+		{readiness.CodeNoHolder, true, warnHealth, 0, false, false},
+	} {
+		v := monitor.View{Primary: &monitor.Endpoint{Name: "s1"}, Operations: monitor.OperationsView{AutoFailover: x.auto}}
+		v.Readiness = readiness.Blocked(readiness.Blocker{Code: x.code, Text: "the cause", Remedy: "the remedy"}).Without("")
+		var out strings.Builder
+		require.Equal(t, x.status, statusOf(v).health, x)
+		require.Equal(t, x.faults, checkReadiness(&out, v), x)
+		require.Equal(t, x.healthy, len(unhealthyBlockers(v)) == 0, x)
+		require.Equal(t, x.ready, notReady(v, "") == "", x)
+		if x.faults > 0 {
+			require.Contains(t, out.String(), "-> the remedy")
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package semisync
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func TestProofThatAReplicaIsAsynchronous(t *testing.T) {
+	t.Parallel()
+	for name, x := range map[string]struct {
+		then    func([]topology.Server)
+		report  *Report
+		proven  bool
+		unknown int
+	}{
+		"the primary dies":      {then: func(s []topology.Server) { s[0].Evidence = topology.Refused }, proven: true},
+		"its variable is set":   {then: func(s []topology.Server) { s[2].SemiSync.ReplicaOn = true }},
+		"it goes unobserved":    {then: func(s []topology.Server) { s[2].Evidence = topology.TimedOut }},
+		"semi-sync is weakened": {then: func(s []topology.Server) { s[0].SemiSync.WaitNoReplica = false }},
+		"its status is on":      {report: &Report{Clients: 1}},
+		"a stranger connects":   {report: &Report{Clients: 2, Asynchronous: []string{"s3"}}, unknown: 1},
+	} {
+		var servers []topology.Server
+		for i, name := range []string{"s1", "s2", "s3"} {
+			servers = append(servers, topology.Server{Settings: topology.Settings{Name: name}, Evidence: topology.Answered, EverSeen: true,
+				ServerID: uint64(i + 1), SemiSync: topology.SemiSync{ReplicaOn: i == 1}, Replication: []topology.Replication{{SourceServerID: 1, IO: "Yes"}}})
+		}
+		servers[0].Replication = nil
+		servers[0].SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
+		var tracker Tracker
+		tracker.Observe(servers, 0, &Report{Clients: 1, Asynchronous: ToAsk(servers, 0)})
+		require.Contains(t, tracker.AsynchronousSince(), "s3")
+		if x.then != nil {
+			x.then(servers)
+		}
+		tracker.Observe(servers, 0, x.report)
+		require.Equal(t, x.proven, len(tracker.AsynchronousSince()) == 1, name)
+		require.Equal(t, x.unknown, tracker.UnknownClients(), name)
+	}
+}

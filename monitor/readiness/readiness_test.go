@@ -1,0 +1,165 @@
+package readiness
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+type (
+	servers = []topology.Server
+	change  = func(*Input, servers)
+)
+
+func setPosition(t testing.TB, s *topology.Server, text string) {
+	t.Helper()
+	state, err := gtid.ParseState(text)
+	require.NoError(t, err)
+	pos := state.Position()
+	s.BinlogState, s.BinlogPos, s.CurrentPos, s.SlavePos = state, pos, pos, pos
+	for i := range s.Replication {
+		s.Replication[i].Received = pos
+	}
+}
+
+// input is a cluster of n servers with lossless semi-sync and default timing; s1 is the primary.
+func input(t testing.TB, n int, changes ...change) Input {
+	t.Helper()
+	timing, err := locks.Derive(locks.Settings{Interval: 2 * time.Second, Timeout: 3 * time.Second})
+	require.NoError(t, err)
+	in := Input{Sight: operation.Sight{Timing: timing, Policy: operation.Policy{ReplicationUser: "repl"}.WithDefaults(timing.Interval)}}
+	list := make(servers, n)
+	for i := range list {
+		list[i] = topology.Server{
+			Settings: topology.Settings{Name: fmt.Sprint("s", i+1), Address: fmt.Sprintf("s%d:3306", i+1), Votes: 1},
+			Evidence: topology.Answered, EverSeen: true, SeenAt: time.Hour, ServerID: uint64(i + 1), Flavor: topology.MariaDB,
+			ReadOnly: topology.TriOf(i > 0), ReplicationKnown: true, LogBin: topology.Yes, LogReplicaWrites: topology.Yes,
+			SemiSync: topology.SemiSync{Known: true, PrimaryOn: i == 0, ReplicaOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true},
+		}
+		if i > 0 {
+			list[i].Replication = []topology.Replication{{SourceServerID: 1, IO: "Yes", SQL: "Yes", UsesGTID: true}}
+		}
+		setPosition(t, &list[i], "0-1-100")
+	}
+	for _, apply := range changes {
+		apply(&in, list)
+	}
+	in.Sight.Servers, in.Sight.Graph = list, topology.NewGraph(list)
+	for _, s := range list {
+		in.Voters = append(in.Voters, election.Server{Name: s.Name, Votes: s.Votes, Row: locks.Row{Answered: s.Up()}})
+	}
+	return in
+}
+
+func asynchronous(_ *Input, s servers) { s[0].SemiSync.PrimaryOn = false }
+
+func ofRunning(in *Input, _ servers) { in.Sight.Mode = election.MajorityOfRunning }
+
+func witness(_ *Input, s servers) { s[2].Promotion = topology.MustNot }
+
+func filter(which ...int) change {
+	return func(_ *Input, s servers) {
+		for _, i := range which {
+			s[i].Apply = topology.ParseApplySettings(map[string]string{"replicate_ignore_db": "scratch"})
+			for k := range s[i].Replication {
+				s[i].Replication[k].Filtered, s[i].Replication[k].Filters = true, s[i].Apply.Filters
+			}
+		}
+	}
+}
+
+func TestBlockers(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/readiness.md")
+	require.NoError(t, err)
+	lastIsAsynchronous := func(in *Input, s servers) {
+		s[len(s)-1].SemiSync.ReplicaOn = false
+		in.Sight.AsynchronousSince = map[string]gtid.Position{s[len(s)-1].Name: s[0].BinlogPos}
+	}
+	unverified := func(in *Input, _ servers) { in.LoginUnverified = true }
+	for name, x := range map[string]struct {
+		in    Input
+		codes string
+	}{
+		"three servers":           {input(t, 3), ""},
+		"a witness":               {input(t, 3, witness), ""},
+		"an asynchronous witness": {input(t, 3, witness, lastIsAsynchronous), ""},
+		"a chain whose leaf was read last": {input(t, 3, func(_ *Input, s servers) {
+			s[2].Replication[0].SourceServerID = 2
+			setPosition(t, &s[2], "0-1-101")
+		}), ""},
+		"two servers":                {input(t, 2), "no_quorum no_acknowledger"},
+		"two asynchronous servers":   {input(t, 2, asynchronous, ofRunning), ""},
+		"two servers with one vote":  {input(t, 2, asynchronous, ofRunning, func(_ *Input, s servers) { s[1].Votes = 0 }), "no_quorum"},
+		"two that go asynchronous":   {input(t, 2, ofRunning, func(in *Input, _ servers) { in.Sight.Policy.NoAcknowledger = operation.NoAcknowledgerAsync }), ""},
+		"two acknowledgements":       {input(t, 3, func(_ *Input, s servers) { s[0].SemiSync.WaitCount = 2 }), "no_acknowledger"},
+		"a shared filter":            {input(t, 3, filter(0, 1, 2)), ""},
+		"all replicas filter":        {input(t, 3, filter(1, 2)), "no_candidate"},
+		"one replica filters":        {input(t, 3, filter(0, 2)), "replica_may_be_ahead"},
+		"it does not acknowledge":    {input(t, 4, filter(3), lastIsAsynchronous), ""},
+		"but would have to":          {input(t, 3, filter(2), lastIsAsynchronous), "no_acknowledger"},
+		"a long password":            {input(t, 3, func(in *Input, _ servers) { in.Sight.Policy.ReplicationPassword = strings.Repeat("x", 97) }), "replication_password"},
+		"an untested password":       {input(t, 3, unverified), "login_unverified"},
+		"that no commit depends on":  {input(t, 3, unverified, asynchronous), ""},
+		"a stranger acknowledges":    {input(t, 3, func(in *Input, _ servers) { in.UnknownAcknowledgers = 1 }), "unknown_acknowledger"},
+		"the primary in maintenance": {input(t, 3, func(_ *Input, s servers) { s[0].Maintenance = true }), "primary_in_maintenance"},
+		"a replica denies access":    {input(t, 5, func(_ *Input, s servers) { s[4].Evidence = topology.AccessDenied }), "replica_unobserved"},
+	} {
+		v, _ := Assess(x.in)
+		var codes []string
+		for _, b := range v.Blockers {
+			codes = append(codes, b.Code)
+			require.NotEmpty(t, b.Remedy, name)
+			require.Contains(t, string(page), "`"+b.Code+"`")
+		}
+		require.Equal(t, x.codes, strings.Join(codes, " "), name)
+		require.Equal(t, x.codes == "", v.Ready, name)
+		require.True(t, x.in.Sight.Servers[0].Up(), "the observation is not modified")
+	}
+}
+
+func TestOutageAndLoss(t *testing.T) {
+	t.Parallel()
+	v, _ := Assess(input(t, 3))
+	require.Equal(t, Verdict{Ready: true, State: Ready, Successor: "s2", CrashOutageMS: 1000, HangOutageMS: 12500,
+		Loss: LossNone, LossDetail: "no acknowledged commit", Blockers: []Blocker{}, Advice: []string{}}, v)
+
+	v, _ = Assess(input(t, 3, asynchronous))
+	require.EqualValues(t, 12500, v.CrashOutageMS)
+	require.Equal(t, LossUnreplicated, v.Loss)
+	require.Contains(t, v.Advice[0], "trust_evidence")
+
+	v, _ = Assess(input(t, 3, asynchronous, ofRunning))
+	require.EqualValues(t, 1000, v.CrashOutageMS)
+
+	v, _ = Assess(input(t, 3, filter(0, 1, 2)))
+	require.Equal(t, LossFiltered, v.Loss)
+}
+
+func TestUnknownOnlyWithoutAKnownBlocker(t *testing.T) {
+	t.Parallel()
+	v := Blocked(Blocker{Code: CodeHolderUnknown}, Blocker{Code: CodePaused})
+	require.Equal(t, NotReady, v.State)
+	require.Equal(t, Unknown, v.Without(CodePaused).State)
+}
+
+func BenchmarkAssess(b *testing.B) {
+	for _, n := range []int{3, 30} {
+		in := input(b, n)
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			for b.Loop() {
+				Assess(in)
+			}
+		})
+	}
+}
