@@ -73,7 +73,7 @@ func (m *Monitor) enforce(ctx context.Context, h *hands) {
 	}
 	var calls []operation.Call
 	enforced := (m.d.cfg.Policy.EnforceWritable || m.d.cfg.Policy.FenceOnLostMajority) && m.shared.paused == ""
-	if (enforced || m.interrupted(p.Name)) && p.ReadOnly == topology.Yes && len(h.s.graph.Follows(primary)) == 0 && !m.anotherWritable(h.s, primary) &&
+	if (enforced || m.interrupted(p.Name)) && p.ReadOnly == topology.Yes && !h.s.graph.IsReplica(primary) && !m.anotherWritable(h.s, primary) &&
 		m.replaced(h.s, primary) == "" { // else a person has to choose
 		calls = append(calls, operation.Call{Server: p.Name, SQL: strings.Join(append(m.lostSemiSync(p, h.s.rows[primary].Session), dialect.Of(*p).SetWritable()), ";"), Limit: m.timing.Timeout})
 	}
@@ -417,7 +417,7 @@ func (m *Monitor) leftReadOnly(s scene) []FaultView {
 			return nil
 		}
 	}
-	if len(s.graph.Follows(i)) > 0 || m.anotherWritable(s, i) {
+	if s.graph.IsReplica(i) || m.anotherWritable(s, i) {
 		return nil // it may be another one by now
 	}
 	name := m.mem.chosen

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -162,7 +161,7 @@ func (m *Monitor) outdated(servers []topology.Server) {
 		return
 	}
 	graph := topology.NewGraph(servers)
-	if slices.ContainsFunc(graph.Follows(i), func(j int) bool { return !slices.Contains(graph.Follows(j), i) }) {
+	if graph.IsReplica(i) {
 		return // another monitor has made it a replica
 	}
 	moving := m.foreground() && m.ops.current.Plan.Kind != operation.Failover

@@ -164,6 +164,9 @@ func fresh(servers []Server, g Graph, cands []int) Choice {
 		if i := idle(servers, g); i >= 0 {
 			return Choice{Name: servers[i].Name, Reason: fmt.Sprintf("%s is read-only; it replicates from nobody, %d of %d other servers replicate from it", servers[i].Name, len(g.Below(i, false)), len(servers)-1)}
 		}
+		if i := ringPrimary(servers, g); i >= 0 {
+			return Choice{Name: servers[i].Name, Reason: servers[i].Name + " is read-only like the rest of its replication ring, and has all transactions"}
+		}
 		if c := shortened(servers, g); c.Name != "" {
 			return c
 		}
@@ -388,7 +391,12 @@ func shortened(servers []Server, g Graph) Choice {
 // rests reports whether a server is read-only, replicates from nobody, and may be the
 // primary.
 func rests(s *Server) bool {
-	return s.ReadOnly == Yes && len(s.Replication) == 0 && s.ReplicationKnown && !s.Maintenance && s.Rebuilding == "" && s.Promotion != MustNot
+	return s.ReadOnly == Yes && len(s.Replication) == 0 && mayBeChosen(s)
+}
+
+// mayBeChosen reports whether a server's settings let it become the primary.
+func mayBeChosen(s *Server) bool {
+	return s.ReplicationKnown && !s.Maintenance && s.Rebuilding == "" && s.Promotion != MustNot
 }
 
 // byPreference compares servers by their promotion rule, then by their order.
@@ -404,6 +412,13 @@ func byPreference(servers []Server) func(a, b int) int {
 // was seen last, and it may have been made the primary since.
 func BehindSilent(servers []Server, g Graph, best int) string {
 	answers := func(i int) bool { return servers[i].Up() || servers[i].Evidence.Reachable() }
+	if servers[best].ReadOnly == Yes {
+		for _, peer := range g.Ring(best) {
+			if !answers(peer) {
+				return fmt.Sprintf("its ring peer %s does not answer (%s) and may be the primary by now", servers[peer].Name, servers[peer].Why())
+			}
+		}
+	}
 	near, silent, more := 0, map[int][]string{}, map[int]string{}
 	for i := range servers {
 		s := &servers[i]
@@ -552,7 +567,10 @@ func (s *Server) has(id gtid.GTID) bool {
 	if !ok || cur.Seq < id.Seq {
 		return false
 	}
-	_, logged := s.BinlogState.Last(id.Domain)
+	last, logged := s.BinlogState.Last(id.Domain)
+	if own := uint64(id.Server) == s.ServerID; own && last.Server == id.Server && len(s.Replication) > 0 {
+		return false // lost in a crash: in a ring it comes back, is skipped, and still advances the position
+	}
 	return cur.Server == id.Server || !logged
 }
 
