@@ -161,7 +161,9 @@ func (c Cluster) foreign(to, j int) string {
 // server j has too, but server to has not, "" for none.
 func (c Cluster) common(j, to int) string {
 	for id := range c.Servers[c.Primary].BinlogState.All() {
-		if c.Servers[j].BinlogState.Contains(id) && !c.has(to, id) {
+		// A state names only the last transaction of each writer; both have those up to the lower number.
+		other, ok := c.Servers[j].BinlogState.Get(id.Domain, id.Server)
+		if id.Seq = min(id.Seq, other.Seq); ok && !c.has(to, id) {
 			return id.String()
 		}
 	}
