@@ -218,38 +218,6 @@ func (s scene) askedSince(at time.Duration) bool {
 	return !slices.ContainsFunc(s.servers, func(sv topology.Server) bool { return sv.SameAs == "" && sv.SentAt < at })
 }
 
-// notedOr returns the server that was made the primary last, where this monitor has
-// offered none itself since it learned of that, that server takes writes, and the one that looks like the
-// primary, and takes writes or would be outdated, lacks something that it has: so a former primary that came back writable,
-// with replicas that had not been told, is not taken for it. Where nothing can be
-// chosen by what the servers say, all of them answer, and none has anything that it
-// lacks, it is the one too, though it may be read-only. Where it takes writes, a server
-// that is silent need not answer once nobody follows any more what that one carried.
-func notedOr(s scene, m memory, c topology.Choice) topology.Choice {
-	i := indexOf(s.servers, s.noted)
-	if m.led || i < 0 || c.Name == s.noted || (c.Name != "" && c.Name == m.chosen && m.offeredAt > s.notedAt) {
-		return c
-	}
-	k := topology.ChoosePrimary(s.servers, s.graph, s.noted)
-	if c.Name == "" {
-		silent := slices.ContainsFunc(s.servers, func(sv topology.Server) bool {
-			return !sv.Up() && sv.SameAs == "" && (!k.Usable || s.now < max(sv.LockSentAt, s.d.Since)+s.timing.StaleAfter())
-		})
-		if k.Name == s.noted && !silent && len(s.graph.Follows(i)) == 0 && topology.Ahead(s.servers, i, true) == "" {
-			return k
-		}
-		return c
-	}
-	if j := indexOf(s.servers, c.Name); !c.Usable && !outdatedNow(s, c.Name) && (j < 0 || !s.servers[j].Writable()) {
-		return c
-	}
-	if !k.Usable || k.Name != s.noted || topology.HasAll(s.servers, indexOf(s.servers, c.Name), i) {
-		return c
-	}
-	k.Reason = s.noted + " is writable and was made the primary last"
-	return k
-}
-
 // unproven says why a server that was started again may lack transactions: a
 // replica has more, or had when it answered last, or has not answered since. One
 // that stays away is waited for as long as a new majority settles.

@@ -1,0 +1,93 @@
+package monitor
+
+import (
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// notedOr weighs the choice made from the topology against the primary recorded in the state table. The record
+// matters only to a monitor that has not advertised a primary since it read it. It can be out of date, so it
+// wins only where the servers' data agrees with it.
+func notedOr(s scene, m memory, c topology.Choice) topology.Choice {
+	i, rival := indexOf(s.servers, s.noted), indexOf(s.servers, c.Name)
+	advertisedSince := c.Name != "" && c.Name == m.chosen && m.offeredAt > s.notedAt
+	if m.led || i < 0 || rival == i || advertisedSince {
+		return c
+	}
+	recorded := topology.ChoosePrimary(s.servers, s.graph, s.noted)
+	if recorded.Name != s.noted {
+		return c
+	}
+	// The read-only members of a ring all look alike.
+	undecided := rival < 0 || (s.servers[rival].ReadOnly == topology.Yes && slices.Contains(s.graph.Ring(i), rival))
+	if undecided {
+		if !awaitsUnreachable(s, recorded) && !s.graph.IsReplica(i) && lacksOnlyAbandoned(s, i) {
+			return recorded
+		}
+		return c
+	}
+	// A former primary that came back writable, with replicas that were never repointed, looks like the primary.
+	looksLikePrimary := c.Usable || outdatedNow(s, c.Name) || s.servers[rival].Writable()
+	if !looksLikePrimary || !recorded.Usable || topology.HasAll(s.servers, rival, i) {
+		return c
+	}
+	recorded.Reason = s.noted + " is writable and was made the primary last"
+	return recorded
+}
+
+// awaitsUnreachable reports whether an unreachable server may have replaced the recorded primary. If that one
+// is writable, the wait ends when no monitor can still follow a lock on the unreachable server.
+func awaitsUnreachable(s scene, recorded topology.Choice) bool {
+	return slices.ContainsFunc(s.servers, func(sv topology.Server) bool {
+		locksGone := s.now >= max(sv.LockSentAt, s.d.Since)+s.timing.StaleAfter()
+		return !sv.Up() && sv.SameAs == "" && (!recorded.Usable || !locksGone)
+	})
+}
+
+// lacksOnlyAbandoned reports whether the recorded primary i has every transaction except those that failovers
+// left behind: the last writes of former primaries, which reached no replica.
+func lacksOnlyAbandoned(s scene, i int) bool {
+	if topology.Ahead(s.servers, i, true) == "" {
+		return true
+	}
+	if topology.Ahead(s.servers, i, false) != "" || topology.Overtaken(s.servers, i) != "" {
+		return false
+	}
+	primary := &s.servers[i]
+	for j := range s.servers {
+		other := &s.servers[j]
+		if j == i || !other.Up() || other.Overruled || topology.HasAll(s.servers, i, j) {
+			continue
+		}
+		if len(s.graph.Replicas(j, false)) > 0 {
+			return false // a replica may have acknowledged those writes
+		}
+		cannotCommit := other.ReadOnly == topology.Yes || other.SemiSync.Waits()
+		switch order := succession(primary, other); {
+		case order < 0, !cannotCommit:
+			return false
+		case order == 0 && !primary.Writable():
+			return false
+		}
+	}
+	return true
+}
+
+// succession tells from MariaDB's GTIDs which of two diverged servers replaced the other: the successor is the
+// one that replicated from the other more recently. It is positive for a, negative for b, and zero if that
+// cannot be told, as on MySQL.
+func succession(a, b *topology.Server) int {
+	order := 0
+	for _, domain := range a.BinlogState.Domains() {
+		fromB, _ := a.BinlogState.Get(domain, uint32(b.ServerID))
+		fromA, _ := b.BinlogState.Get(domain, uint32(a.ServerID))
+		switch {
+		case fromA.Seq > fromB.Seq:
+			return -1
+		case fromB.Seq > fromA.Seq:
+			order = 1
+		}
+	}
+	return order
+}
