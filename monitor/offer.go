@@ -339,7 +339,7 @@ func follow(s scene, m memory) (offer, memory) {
 			o.again = s.timing.Interval * 2 / 9 // no whole part of it: its holder may work at the same instants in each
 		case r.Published() && s.now >= s.followed(i):
 			why = append(why, fmt.Sprintf("%s carries the primary lock, but its holder has sent nothing for %v: it may be about to be replaced", sv.Name, (s.now-s.used[sv.Name].At).Round(time.Millisecond)))
-		case r.Published() && sv.Writable():
+		case r.Published() && acceptsWrites(sv):
 			found = append(found, i)
 		case r.Published():
 			why = append(why, fmt.Sprintf("%s carries the primary lock but is read-only", sv.Name))
@@ -386,6 +386,12 @@ func follow(s scene, m memory) (offer, memory) {
 		o.again = max((s.now-m.vanished)/2, 20*time.Millisecond)
 	}
 	return o, m
+}
+
+// acceptsWrites reports whether a published server is writable. Whether it may be the primary although it
+// lacks transactions is for the primary monitor to decide.
+func acceptsWrites(sv *topology.Server) bool {
+	return sv.Writable() || (sv.Evidence == topology.Outdated && sv.ReadOnly == topology.No)
 }
 
 // followed is until when server i may be offered, which another monitor has published.
