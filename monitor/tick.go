@@ -105,6 +105,7 @@ func (m *Monitor) settleLocks(ctx context.Context, fleet Fleet, servers []topolo
 	var d election.Decision
 	for range maxRounds {
 		obs := election.Observation{Now: m.clock.Now(), RefuseUntil: refuse, Vacated: vacated, Servers: voters(servers, rows)}
+		obs.Yield = m.handover.Yields(obs.Now)
 		before := m.state.Role
 		m.state, d = election.Step(cfg, m.state, obs, m.rng)
 		if before != election.Secondary && d.Role == election.Secondary && !d.Complete {
