@@ -222,8 +222,10 @@ func (m *Monitor) readState(ctx context.Context, h *hands) time.Duration {
 			problem = fmt.Sprintf("the table %s on %s may not be read: a failover by another monitor does not block this one's", table, calls[i].Server)
 			found[calls[i].Server] = map[string]row{}
 		case a.Code != 0:
-		case a.Err != nil || len(a.Tables) == 0:
+		case a.Err != nil:
 			unanswered++
+		case len(a.Tables) == 0:
+			found[calls[i].Server] = map[string]row{}
 		default:
 			found[calls[i].Server] = readRows(&a.Tables[0], now)
 		}
