@@ -104,7 +104,6 @@ func (m *Monitor) settings(servers []topology.Server) {
 		if at, ok := m.ops.powerless[servers[i].Name]; ok && m.clock.Now()-at < powerlessFor {
 			servers[i].Powerless = true
 		}
-		servers[i].LogFilter = m.logFilter(servers[i].Name)
 		servers[i].WroteAs = m.wroteAs(servers[i])
 	}
 	topology.MarkDuplicates(servers)

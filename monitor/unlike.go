@@ -51,6 +51,7 @@ func (m *Monitor) askForSettings(ctx context.Context, fleet Fleet, servers []top
 	}
 	for i := range servers {
 		servers[i].Apply = l.apply[servers[i].Name]
+		servers[i].LogFilter = m.logFilter(servers[i].Name)
 	}
 	now := m.clock.Now()
 	for _, s := range servers {
