@@ -1,0 +1,179 @@
+package compat
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// newCluster starts three servers. The monitor's account has only the grants that the release prints.
+func newCluster(t *testing.T, released binaries.Tree) (c *testdb.Cluster, config string) {
+	t.Helper()
+	c = testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{ExtraArgs: testdb.SemiSyncArgs()}})
+	require.NoError(t, c.EnableSemiSync(t.Context()))
+	grants := output(t, released.Ctl(), "grants", "--operate", "--for", c.Primary().MustQuery(t, "SELECT VERSION()"))
+	c.Primary().MustExec(t, captures(`(?m)^([A-Z].*);$`, strings.ReplaceAll(grants, "'...'", "'compat-secret'"))...)
+	c.Primary().MustExec(t, testdb.WriterTable(""))
+	require.NoError(t, c.WaitSync(t.Context()))
+	config = fmt.Sprintf(`[cluster.main]
+user = "lockstep"
+password = "compat-secret"
+replication_user = %q
+replication_password = %q
+interval = "400ms"
+timeout = "1s"
+auto_failover = true
+auto_rejoin = true
+`, testdb.ReplUser, testdb.ReplPassword)
+	for _, s := range c.Servers {
+		config += fmt.Sprintf("[[cluster.main.server]]\nname = %q\naddress = %q\n", s.Name(), s.Addr())
+	}
+	return c, config
+}
+
+func view(t *testing.T, d *binaries.Daemon) (v monitor.View, err error) {
+	body, err := d.Get(t.Context(), "/v1/clusters/main")
+	if err == nil {
+		err = json.Unmarshal(body, &v)
+	}
+	return v, err
+}
+
+func await(t *testing.T, d *binaries.Daemon, what string, ok func(monitor.View) bool) monitor.View {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		v, err := view(t, d)
+		if err == nil && v.Tick > 0 && ok(v) {
+			return v
+		}
+		require.True(t, time.Now().Before(deadline), "timed out: %s: %v\n%+v", what, err, v)
+	}
+}
+
+func leads(v monitor.View) bool { return v.Monitor.Role == election.Primary && v.Primary != nil }
+
+func follows(primary string) func(monitor.View) bool {
+	return func(v monitor.View) bool { return !v.Monitor.Primary && v.Primary != nil && v.Primary.Name == primary }
+}
+
+// TestRunningDaemon compares the routes, the hook input, and the JSON and exit codes of lockstepctl.
+func TestRunningDaemon(t *testing.T) {
+	t.Parallel()
+	released, current := trees(t)
+	_, config := newCluster(t, released)
+	observe := func(tree binaries.Tree) surface {
+		dir := t.TempDir()
+		d := tree.Start(t, config+fmt.Sprintf(`[[hook]]
+name = "record"
+events = ["primary_found"]
+command = ["/bin/sh", "-c", 'cd "$0" && cat >1 && env >2 && mv 1 stdin && mv 2 env', %q]
+`, dir))
+		defer d.Stop()
+		await(t, d, "it leads and has run the hook", func(v monitor.View) bool {
+			_, err := os.Stat(filepath.Join(dir, "env"))
+			return err == nil && leads(v)
+		})
+		s := surface{}
+		s.addJSON(t, "hook", readFile(t, dir, "stdin"))
+		for _, name := range captures(`(?m)^(LOCKSTEP_\w+)=`, readFile(t, dir, "env")) {
+			s.add("hook", name)
+		}
+		require.Contains(t, s, "hook LOCKSTEP_PRIMARY_ADDRESS")
+		document, err := d.Get(t.Context(), "/v1/openapi.json")
+		require.NoError(t, err)
+		s.addRoutes(t, document)
+		ctl := func(command string) binaries.Result {
+			r := binaries.Run(t, tree.Ctl(), append(strings.Fields(command), "-o", "json", "--server", d.URL, "--timeout", "1m")...)
+			s.add(command, "exits with", strconv.Itoa(r.Code))
+			return r
+		}
+		require.Zero(t, ctl("wait healthy").Code)
+		for _, command := range []string{"list servers", "list clusters", "show monitor", "show server s2", "primary",
+			"status", "explain", "topology", "timing", "call switchover s2 --dry-run"} {
+			s.addJSON(t, command, ctl(command).Stdout)
+		}
+		for _, command := range []string{"list --nonsense", "show server s9", "call switchover s1 --yes"} {
+			require.NotZero(t, ctl(command).Code, command)
+		}
+		return s
+	}
+	requireKept(t, observe(released), observe(current), "GET /v1/clusters/{name} 200 $.servers[].replication[].gtid_io_pos string")
+}
+
+// TestSharedCluster runs both versions side by side, as in a rolling upgrade or downgrade.
+// Each daemon gets its commands from the lockstepctl of the other version.
+func TestSharedCluster(t *testing.T) {
+	t.Parallel()
+	released, current := trees(t)
+	for name, order := range map[string][2]binaries.Tree{"upgrade": {released, current}, "downgrade": {current, released}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, config := newCluster(t, released)
+			ctl := func(tree binaries.Tree, d *binaries.Daemon, args ...string) {
+				t.Helper()
+				output(t, tree.Ctl(), append(args, "--server", d.URL, "--timeout", "1m")...)
+			}
+			first := order[0].Start(t, config)
+			await(t, first, "the first daemon leads", leads)
+			second := order[1].Start(t, config)
+			await(t, second, "the second daemon follows", follows("s1"))
+			w := testdb.StartWriter(t.Context(), func() (string, bool) {
+				if v, err := view(t, second); err == nil && v.Primary != nil {
+					return v.Primary.Address, true
+				}
+				time.Sleep(50 * time.Millisecond)
+				return "", false
+			}, testdb.WriterOptions{Every: 20 * time.Millisecond})
+			defer w.Stop()
+			require.NoError(t, w.WaitAcked(t.Context(), 10))
+
+			require.NoError(t, c.Primary().Kill())
+			v := await(t, first, "the failover ends", func(v monitor.View) bool {
+				return leads(v) && v.Primary.Name != "s1" && v.Operations.Running == nil
+			})
+			await(t, second, "the second daemon follows the failover", follows(v.Primary.Name))
+			require.NoError(t, c.Primary().Restart(t.Context(), "--read-only"))
+			ctl(order[1], first, "wait", "replica", "s1")
+			ctl(order[1], first, "promotion", "set", "s1", "prefer")
+			ctl(order[1], first, "maintenance", "set", "s1")
+			ctl(order[1], first, "call", "pause")
+			state := func(set bool) func(monitor.View) bool {
+				return func(v monitor.View) bool {
+					return v.Servers[0].Promotion == "prefer" && (v.Operations.Paused != "") == set && (v.Operations.Blocked != "") == set &&
+						slices.Contains(v.Servers[0].State, topology.LabelMaintenance) == set
+				}
+			}
+			await(t, second, "the second daemon reads the state table", state(true))
+
+			first.Stop()
+			require.True(t, state(true)(await(t, second, "the second daemon takes over", leads)), "the state was lost")
+			first = order[0].Start(t, config)
+			await(t, first, "the restarted daemon reads the state table", state(true))
+			ctl(order[0], second, "maintenance", "clear", "s1")
+			ctl(order[0], second, "call", "resume")
+			ctl(order[0], second, "call", "ack")
+			await(t, first, "it reads the rows that the other version changed", state(false))
+			ctl(order[0], second, "call", "switchover", "s1", "--yes")
+			await(t, first, "it follows the switchover", follows("s1"))
+			require.NoError(t, w.WaitAcked(t.Context(), 10))
+			w.Stop()
+			lost, _, _, err := w.Check(t.Context(), c.Primary())
+			require.NoError(t, err)
+			require.Empty(t, lost)
+		})
+	}
+}

@@ -1,0 +1,157 @@
+package compat
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/monitor/publish"
+)
+
+func TestGoAPI(t *testing.T) {
+	t.Parallel()
+	const (
+		apidiff = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261113113407-e3970619a1a4"
+		module  = "github.com/lockstep-ha/lockstep"
+	)
+	released, current := trees(t)
+	export := filepath.Join(t.TempDir(), "export")
+	output(t, "go", "-C", released.Root, "run", apidiff, "-m", "-w", export, module)
+	require.Empty(t, output(t, "go", "-C", current.Root, "run", apidiff, "-m", "-incompatible", export, module))
+}
+
+// captures returns the first group of every match.
+func captures(pattern, text string) []string {
+	var out []string
+	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+		out = append(out, m[1])
+	}
+	return out
+}
+
+func TestCommandsAndFlags(t *testing.T) {
+	t.Parallel()
+	released, current := trees(t)
+	before, now := surface{}, surface{}
+	var walk func(program string, path []string)
+	walk = func(program string, path []string) {
+		now.addHelp(t, filepath.Join(current.Dir(), program), path)
+		help := before.addHelp(t, filepath.Join(released.Dir(), program), path)
+		for _, list := range captures(`(?s)Available Commands:\n(.*?)\n\n`, help) {
+			for _, name := range captures(`(?m)^  (\S+)`, list) {
+				walk(program, append(slices.Clone(path), name))
+			}
+		}
+	}
+	walk("lockstepd", nil)
+	walk("lockstepctl", nil)
+	requireKept(t, before, now, "lockstepctl call switchover --cluster")
+}
+
+// addHelp adds the flags of a command under the name in its usage line: an unknown
+// command prints the help of its parent.
+func (s surface) addHelp(t *testing.T, program string, path []string) string {
+	t.Helper()
+	help := output(t, program, append(slices.Clone(path), "--help")...)
+	_, usage, found := strings.Cut(help, "Usage:")
+	require.True(t, found, help)
+	command := strings.Join(strings.Fields(usage)[:1+len(path)], " ")
+	for _, pattern := range []string{`(?m)^ +(?:-\w, )?(--[\w-]+)`, `(?m)^ +(-\w, --[\w-]+)`} {
+		for _, flag := range captures(pattern, usage) {
+			s.add(command, flag)
+		}
+	}
+	return help
+}
+
+// cells splits a Markdown table row that starts with a name in backticks. It returns nil for other lines.
+func cells(line string) []string {
+	if !strings.HasPrefix(line, "| `") {
+		return nil
+	}
+	return strings.Split(strings.ReplaceAll(line[2:], "`", ""), " | ")
+}
+
+func TestConfigurationKeys(t *testing.T) {
+	t.Parallel()
+	released, current := trees(t)
+	keys := func(tree binaries.Tree) surface {
+		s, table := surface{}, "top"
+		for line := range strings.Lines(output(t, tree.Daemon(), "reference")) {
+			if heading := captures("^#+ `(\\[.*\\])`", line); heading != nil {
+				table = heading[0]
+			}
+			row := cells(line)
+			if len(row) < 4 {
+				continue
+			}
+			key, kind, preset, meaning := row[0], row[1], row[2], row[3]
+			s.add(table, key)
+			if strings.Contains(line, "| `"+preset+"` |") {
+				s.add(table, key, "default", preset)
+			}
+			if _, values, _ := strings.Cut(meaning, "Values:"); kind == "enum" {
+				for _, value := range captures(`([\w-]+)`, values) {
+					s.add(table, key, "accepts", value)
+				}
+			}
+		}
+		return s
+	}
+	requireKept(t, keys(released), keys(current), "[cluster.NAME] quorum accepts majority_of_all")
+}
+
+// The page lists metrics that one scrape does not show. A test of package api holds it to the code.
+func TestMetrics(t *testing.T) {
+	t.Parallel()
+	released, current := trees(t)
+	metrics := func(tree binaries.Tree) surface {
+		s := surface{}
+		for line := range strings.Lines(readFile(t, tree.Root, "docs", "metrics.md")) {
+			if row := cells(line); len(row) >= 4 && strings.HasPrefix(row[0], "lockstep_") {
+				s.add(row[:3]...)
+			}
+		}
+		return s
+	}
+	requireKept(t, metrics(released), metrics(current), "lockstep_faults gauge cluster, code")
+}
+
+func TestHookEvents(t *testing.T) {
+	t.Parallel()
+	released, _ := trees(t)
+	before, now := surface{}, surface{}
+	for line := range strings.Lines(readFile(t, released.Root, "docs", "hooks.md")) {
+		if row := cells(line); row != nil && !strings.HasPrefix(row[0], "LOCKSTEP_") {
+			for name := range strings.SplitSeq(row[0], ", ") {
+				before.add(name)
+			}
+		}
+	}
+	for _, name := range publish.Names() {
+		now.add(name)
+	}
+	requireKept(t, before, now, "failover_done")
+}
+
+// These are the variables of lockstepctl and of the fence and rebuild commands.
+// Those of hooks are compared in a running daemon.
+func TestEnvironmentVariables(t *testing.T) {
+	t.Parallel()
+	released, current := trees(t)
+	variables := func(tree binaries.Tree) surface {
+		s := surface{}
+		found := output(t, "grep", "-rhoE", "--include=*.go", "--exclude=*_test.go", "--exclude-dir=test", "--exclude-dir=integration",
+			`"LOCKSTEP_[A-Z_]+`, tree.Root)
+		for _, name := range captures(`(\w+)`, found) {
+			s.add(name)
+		}
+		return s
+	}
+	requireKept(t, variables(released), variables(current), "LOCKSTEP_DONOR_ADDRESS")
+}
