@@ -8,14 +8,13 @@ GOLANGCI_LINT = github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 FUZZTIME ?= 20s
-TESTTIMEOUT ?= 24m
 
 # Modules of their own: what they require is nobody's business who uses the packages.
 MODULES = deploy/image deploy/kubernetes
 
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-11s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' Makefile
 
 .PHONY: build
 build: ## build bin/lockstepd and bin/lockstepctl
@@ -30,12 +29,17 @@ programs: ## get the other programs that tests run against: MySQL, mariadb-backu
 	@internal/test/setup/programs.sh
 
 .PHONY: test
-test: setup programs ## go vet, and all tests with the race detector on real servers
-	$(GO) vet ./...
-	$(GO) test -race -vet=off -count=1 -parallel 4 -timeout $(TESTTIMEOUT) $$($(GO) list ./... | grep -v '/internal/test/sim$$')
-	@# The simulation runs one coroutine at a time: there the detector finds nothing, and takes eight times as long.
-	$(GO) test -vet=off -count=1 -timeout $(TESTTIMEOUT) ./internal/test/sim
-	@for m in $(MODULES); do (set -x; cd $$m && $(GO) vet ./... && $(GO) test -count=1 ./...) || exit 1; done
+test: setup ## run the core tests, real failovers among them; needs only MariaDB
+	GO='$(GO)' internal/test/suite/run.sh core
+
+.PHONY: test-extended
+test-extended: setup programs ## run what the last 'make test' left out: MySQL, stores, proxies, browser, compatibility
+	GO='$(GO)' internal/test/suite/run.sh extended
+	@for m in $(MODULES); do (set -x; cd $$m && $(GO) test -count=1 ./...) || exit 1; done
+
+.PHONY: test-all
+test-all: test ## run all tests
+	$(MAKE) test-extended
 
 VERSIONS ?= 10.5 10.11 11.8 mysql-9.7
 .PHONY: integration

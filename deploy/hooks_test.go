@@ -12,12 +12,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
 // lacks skips a test where programs are missing, or the rights; in CI that is a failure.
 func lacks(t *testing.T, programs ...string) {
 	t.Helper()
+	suite.Extended(t)
 	why := ""
 	if os.Getuid() != 0 {
 		why = "root is needed"

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -27,6 +28,7 @@ const (
 // needsDocker skips a test where no Docker engine answers; it is nothing that make programs could install.
 func needsDocker(t *testing.T) {
 	t.Helper()
+	suite.Extended(t)
 	if out, err := exec.Command("docker", "info").CombinedOutput(); err != nil || os.Getuid() != 0 {
 		t.Skipf("SKIPPED: a Docker engine on this machine, and root, are needed: %v %s", err, out)
 	}

@@ -3,6 +3,7 @@ package integration
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // fast is a timing for tests: settles in 2 s.
@@ -67,19 +69,28 @@ func start(t testing.TB, cfg monitor.Config, opts ...monitor.Option) running {
 // test measures time by the limit of a wait.
 const patience = 6
 
+// waitLimit is how long to wait for something that usually happens within the given time.
+func waitLimit(within time.Duration) time.Duration { return max(patience*within, time.Minute) }
+
+// poll is the time between two checks of a condition.
+const poll = 10 * time.Millisecond
+
+// notProbed is true of a server whose first answer was too late for the first tick.
+func notProbed(s monitor.ServerView) bool { return s.Evidence == topology.NotAsked.String() }
+
 // until waits for a condition on a view, and fails with the last view.
 func until(t testing.TB, m running, within time.Duration, what string, ok func(v monitor.View) bool) monitor.View {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience*within)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit(within))
 	defer cancel()
 	var last monitor.View
 	for ctx.Err() == nil {
-		if last = m.View(); ok(last) {
+		if last = m.View(); ok(last) && !slices.ContainsFunc(last.Servers, notProbed) {
 			return last
 		}
-		time.Sleep(2 * time.Millisecond)
+		time.Sleep(poll)
 	}
-	t.Fatalf("not within %v: %s\nrole %s (%s)\nprimary %v (%s)\nfaults %v", patience*within, what, last.Monitor.Role, last.Monitor.Reason, last.Primary, last.Reason, last.Faults)
+	t.Fatalf("not within %v: %s\nrole %s (%s)\nprimary %v (%s)\nfaults %v", waitLimit(within), what, last.Monitor.Role, last.Monitor.Reason, last.Primary, last.Reason, last.Faults)
 	return last
 }
 

@@ -83,7 +83,7 @@ func noLocks(t *testing.T, within time.Duration, servers ...*testdb.Server) {
 			}
 		}
 		return true
-	}, within, 5*time.Millisecond, "locks are left")
+	}, waitLimit(within), poll, "locks are left")
 }
 
 func faultOf(v monitor.View, code, server string) (monitor.FaultView, bool) {

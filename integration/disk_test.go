@@ -76,6 +76,7 @@ func TestSwitchoverOnLowDisk(t *testing.T) {
 	}
 	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
 	c := operated(t, 3, func(i int, o *testdb.Options) {
+		o.Dir = t.TempDir()
 		if i == 2 {
 			o.Dir = dir + "/s3"
 		}

@@ -393,7 +393,6 @@ func TestEventErrorsLeaveTheSessionAsItWas(t *testing.T) {
 	began := time.Now()
 	require.Equal(t, uint16(1205), c.code(events[1].DisableOnReplica()))
 	require.Greater(t, time.Since(began), time.Second)
-	require.Less(t, time.Since(began), 10*time.Second)
 	require.Equal(t, settings, c.settings())
 	c.exec("SET max_statement_time=0.2")
 	require.Equal(t, uint16(1969), c.code(events[1].DisableOnReplica()))

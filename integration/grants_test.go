@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -16,8 +17,8 @@ import (
 // printedGrants returns the statements of lockstepctl grants, with a password.
 func printedGrants(t testing.TB, account, password string, args ...string) []string {
 	t.Helper()
-	args = append([]string{"run", "../cmd/lockstepctl", "grants", "--account", "'" + account + "'@'%'"}, args...)
-	out, err := exec.CommandContext(t.Context(), "go", args...).Output()
+	args = append([]string{"grants", "--account", "'" + account + "'@'%'"}, args...)
+	out, err := exec.CommandContext(t.Context(), binaries.Current(t).Ctl(), args...).Output()
 	require.NoError(t, err)
 	var statements []string
 	for line := range strings.Lines(string(out)) {

@@ -16,7 +16,7 @@ import (
 )
 
 // TestServerHangs stops a server's process, so that its connections stay and it
-// says nothing.
+// says nothing. The simulation checks the time bounds (TestFrozenServerIsNoticedAndDelaysNoTick).
 func TestServerHangs(t *testing.T) {
 	t.Parallel()
 	for _, hung := range []int{1, 3} {
@@ -61,7 +61,7 @@ func hang(t *testing.T, number int) {
 		}
 	}
 	tm := m.Timing()
-	for time.Since(frozen) < tm.StaleAfter()+tm.Interval {
+	for time.Since(frozen) < tm.StaleAfter()+tm.Interval || noticed == 0 && time.Since(frozen) < time.Minute {
 		v := m.View()
 		check(v)
 		sv := serverOf(t, v, name)
@@ -80,8 +80,6 @@ func hang(t *testing.T, number int) {
 	}
 	t.Logf("down after %v (interval %v, timeout %v); the slowest tick took %.0f ms", noticed.Round(time.Millisecond), interval, timeout, slowest)
 	require.NotZero(t, noticed)
-	require.LessOrEqual(t, noticed, (interval+timeout)*11/10)
-	require.Less(t, slowest, float64(interval.Milliseconds()))
 
 	require.NoError(t, server.Thaw())
 	thawed := time.Now()
@@ -92,8 +90,17 @@ func hang(t *testing.T, number int) {
 	t.Logf("back %v after it went on", time.Since(thawed).Round(time.Millisecond))
 }
 
-// TestPrimaryServerKilled measures how soon it is noticed that the primary
-// server's process is gone: a broken connection makes a tick begin.
+// The interval is longer than the test waits, so no regular tick can notice the crash.
+func TestBrokenConnectionStartsATick(t *testing.T) {
+	t.Parallel()
+	c := testdb.NewCluster(t, 1, testdb.ClusterOptions{})
+	m := start(t, configOf(c, at(10*time.Minute, time.Minute)))
+	until(t, m, time.Second, "s1 answers", func(v monitor.View) bool { return v.Monitor.Primary })
+	require.NoError(t, c.Primary().Kill())
+	until(t, m, time.Second, "s1 is down", func(v monitor.View) bool { return slices.Contains(v.Servers[0].State, "Down") })
+}
+
+// The simulation checks the time bound (TestCrashIsNoticedAtOnce).
 func TestPrimaryServerKilled(t *testing.T) {
 	t.Parallel()
 	const interval = 2 * time.Second
@@ -106,10 +113,9 @@ func TestPrimaryServerKilled(t *testing.T) {
 	began := time.Now()
 	require.NoError(t, c.Servers[0].Kill())
 	for name, m := range map[string]running{"primary monitor": a, "secondary monitor": b} {
-		v := until(t, m, interval, name+" offers none", func(v monitor.View) bool { return v.Primary == nil })
+		v := until(t, m, time.Second, name+" offers none", func(v monitor.View) bool { return v.Primary == nil })
 		took := time.Since(began)
 		t.Logf("the %s offers none %v after the kill: %s", name, took.Round(time.Millisecond), v.Reason)
-		require.Less(t, took, interval)
 		require.Contains(t, serverOf(t, v, "s1").State, "Down")
 	}
 	require.True(t, a.View().Monitor.Primary)

@@ -44,7 +44,7 @@ func TestTransactionsLeftOnTheFormerPrimary(t *testing.T) {
 			next := m.View().Primary.Name
 			byName(t, c, next).MustExec(t, "UPDATE app.t SET n=10")
 			until(t, m, 30*time.Second, "s1 follows", replicates("s1", next))
-			require.Eventually(t, func() bool { return s1.MustQuery(t, "SELECT SUM(n) FROM app.t") == "20" }, 15*time.Second, 20*time.Millisecond)
+			require.Eventually(t, func() bool { return s1.MustQuery(t, "SELECT SUM(n) FROM app.t") == "20" }, time.Minute, 20*time.Millisecond)
 		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -32,6 +33,7 @@ func lockAll(t *testing.T, s *testdb.Server, statement string) {
 // one that has the same takes its place, and the first follows it though it is still locked;
 // where there is none the backup ends.
 func TestFailoverDuringBackup(t *testing.T) {
+	suite.Extended(t) // slow
 	t.Parallel()
 	mariadb := func(t *testing.T) *testdb.Cluster {
 		t.Helper()
@@ -128,6 +130,7 @@ func TestFailoverFreesApplier(t *testing.T) {
 
 // TestBlockedApplierIsNamed: what is not ended, since it is to be kept or nothing has failed, is named.
 func TestBlockedApplierIsNamed(t *testing.T) {
+	suite.Extended(t) // slow
 	t.Parallel()
 	c, clients := held(t, "", tableLock)
 	m := leader(t, configOf(c, operating, slower, func(cfg *monitor.Config) { cfg.Policy.KeepConnections = []string{"dump"} }))

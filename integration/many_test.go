@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -16,6 +17,7 @@ import (
 
 // TestManyStartAtOnce starts ten monitors at the same instant, many times over.
 func TestManyStartAtOnce(t *testing.T) {
+	suite.Extended(t) // slow
 	t.Parallel()
 	for _, n := range []int{3, 5} {
 		t.Run(fmt.Sprintf("%d servers", n), func(t *testing.T) {
@@ -89,6 +91,7 @@ func tenAtOnce(t *testing.T, c *testdb.Cluster) time.Duration {
 // TestManyEvents moves the primary of servers with so many scheduled events that to alter them takes longer
 // than a lease lasts: neither operation nor primary is lost meanwhile.
 func TestManyEvents(t *testing.T) {
+	suite.Extended(t) // slow
 	t.Parallel()
 	for _, flavor := range []string{"MariaDB", "MySQL"} {
 		t.Run(flavor, func(t *testing.T) {

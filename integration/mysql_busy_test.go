@@ -29,9 +29,9 @@ func TestMySQLBusyReplica(t *testing.T) {
 			return s3.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE ?", "%"+what+"%") != "0"
 		}
 	}
-	require.Eventually(t, waits("table metadata lock"), 10*time.Second, 10*time.Millisecond)
+	require.Eventually(t, waits("table metadata lock"), time.Minute, 10*time.Millisecond)
 	m := leader(t, configOf(c, operating, slower, policy(trusted)))
-	require.Eventually(t, waits("global read lock"), 10*time.Second, 10*time.Millisecond)
+	require.Eventually(t, waits("global read lock"), time.Minute, 10*time.Millisecond)
 	never(t, m, 3*m.Timing().WaitTimeout, "a lost vote", func(v monitor.View) bool {
 		return !offers("s1")(v) || v.Servers[2].LockHeld == nil || !*v.Servers[2].LockHeld
 	})

@@ -3,7 +3,6 @@ package integration
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -20,10 +19,7 @@ import (
 // needMySQL skips a test where there is no MySQL server; in CI that is a failure.
 func needMySQL(t testing.TB) {
 	t.Helper()
-	if _, err := testdb.Installed(testdb.MySQL); err != nil {
-		require.Empty(t, os.Getenv("CI"), err)
-		t.Skip(err)
-	}
+	testdb.NeedVersion(t, testdb.MySQL)
 }
 
 // mysqlCluster starts MySQL servers that replicate semi-synchronously.

@@ -23,6 +23,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -43,6 +44,7 @@ var networks atomic.Int64
 // newSites makes the two switches. It skips where that cannot be done.
 func newSites(t testing.TB) *sites {
 	t.Helper()
+	suite.Extended(t)
 	if os.Geteuid() != 0 {
 		t.Skip("network namespaces need root")
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -53,6 +54,7 @@ func TestFormerPrimaryGetsBackItsOwn(t *testing.T) {
 // TestFormerPrimaryWithOlderData: the data of a former primary is replaced by that of a backup from
 // before the failover, or there is none. It is joined where it can get the rest, and left alone where not.
 func TestFormerPrimaryWithOlderData(t *testing.T) {
+	suite.Extended(t) // slow
 	t.Parallel()
 	for name, x := range map[string]struct {
 		statements []string // after the rows of later are deleted
@@ -151,7 +153,7 @@ func TestEventsOfASwitchoverThatWasCutShort(t *testing.T) {
 	})
 	require.Eventually(t, func() bool {
 		return c.Primary().MustQuery(t, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_NAME='e'") == "ENABLED"
-	}, 10*time.Second, 50*time.Millisecond)
+	}, time.Minute, 50*time.Millisecond)
 	l.set(linkPass)
 	release()
 	oneTopology(t, second, c, "s1")
@@ -160,6 +162,7 @@ func TestEventsOfASwitchoverThatWasCutShort(t *testing.T) {
 // TestReplicaThatNeedsPurgedLogs: the new primary has purged what a delayed replica has yet to apply.
 // That one keeps what it has received, and follows when it has applied it.
 func TestReplicaThatNeedsPurgedLogs(t *testing.T) {
+	suite.Extended(t) // slow
 	t.Parallel()
 	for _, kind := range []operation.Kind{operation.Switchover, operation.Failover} {
 		t.Run(string(kind), func(t *testing.T) {
@@ -238,7 +241,7 @@ func TestBusyReplicaHoldsNobody(t *testing.T) {
 	dump.run("START TRANSACTION WITH CONSISTENT SNAPSHOT", "DO (SELECT COUNT(*) FROM app.t)")
 	s1.MustExec(t, "ALTER TABLE app.t ADD c INT")
 	require.NoError(t, c.WaitSync(t.Context(), c.Servers[1]))
-	require.Eventually(t, func() bool { return strings.Contains(mustStatus(t, s3)["Slave_SQL_Running_State"], "metadata lock") }, 10*time.Second, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return strings.Contains(mustStatus(t, s3)["Slave_SQL_Running_State"], "metadata lock") }, time.Minute, 10*time.Millisecond)
 	require.NoError(t, s1.Kill())
 	until(t, m, 20*time.Second, "s2 is offered", offers("s2"))
 	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {

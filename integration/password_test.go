@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -69,6 +70,7 @@ func newReplicationPassword(t *testing.T, c *testdb.Cluster, change ...func(*mon
 }
 
 func TestNewReplicationPassword(t *testing.T) {
+	suite.Extended(t) // slow
 	t.Parallel()
 	newReplicationPassword(t, semiSync(t, 3))
 }

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"database/sql/driver"
 	"fmt"
 	"regexp"
 	"slices"
@@ -126,9 +127,10 @@ func privileges(t *testing.T, c *testdb.Cluster, of map[string]needs, args ...st
 				return // needed only with min_free_disk, whose fault is disk_unknown
 			}
 			m := start(t, configOf(c, slower, operating, func(cfg *monitor.Config) { cfg.User, cfg.Password = account, "secret" }))
-			v := until(t, m, 20*time.Second, "it is named", func(v monitor.View) bool { return len(v.Faults) > 0 })
+			v := until(t, m, 20*time.Second, "it is named", func(v monitor.View) bool {
+				return len(v.Faults) == 1 && strings.Contains(v.Faults[0].Text, "lacks")
+			})
 			m.stop()
-			require.Len(t, v.Faults, 1)
 			require.Contains(t, []string{"missing_privilege", "cannot_operate"}, v.Faults[0].Code)
 			require.Regexp(t, `lacks (what operations need: )?`+regexp.QuoteMeta(name)+`( \(|$)`, v.Faults[0].Text)
 			if !strings.Contains(name, " ON ") {
@@ -147,7 +149,8 @@ func ask(t *testing.T, s *testdb.Server, account string, need needs) (string, er
 	defer func() { require.NoError(t, db.Close()) }()
 	victim, err := s.Root().Connx(t.Context())
 	require.NoError(t, err)
-	defer func() { _ = victim.Close() }()
+	// KILL takes effect later, so the connection must not return to the pool.
+	defer func() { _ = victim.Raw(func(any) error { return driver.ErrBadConn }) }()
 	statement := strings.ReplaceAll(need.statement, "%%", "%")
 	if strings.Contains(statement, "%d") {
 		var id uint64

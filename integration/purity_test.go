@@ -2,6 +2,7 @@ package integration
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"go/ast"
 	"go/importer"
@@ -16,11 +17,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
 const modulePath = "github.com/lockstep-ha/lockstep"
+
+const sourceTLS = "topology/internal/sourcetls"
 
 // purePackages must be functions of their arguments alone, so that a failure
 // seen once can be repeated by pasting its observation. Each may import these
@@ -30,8 +34,9 @@ var purePackages = map[string][]string{
 	"election":         {"locks"},
 	"topology":         {"topology/gtid"},
 	"topology/gtid":    nil,
-	"topology/mariadb": {"internal/sqlrows", "topology", "topology/gtid"},
-	"topology/mysql":   {"internal/sqlrows", "topology", "topology/gtid", "topology/mariadb"}, // what both flavours have
+	sourceTLS:          {"topology"},
+	"topology/mariadb": {"internal/sqlrows", "topology", "topology/gtid", sourceTLS},
+	"topology/mysql":   {"internal/sqlrows", "topology", "topology/gtid", "topology/mariadb", sourceTLS}, // what both flavours have
 	"topology/dialect": {"internal/sqlrows", "topology", "topology/gtid", "topology/mariadb", "topology/mysql"},
 }
 

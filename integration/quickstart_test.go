@@ -3,7 +3,6 @@ package integration
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,26 +14,17 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
-// freePrefix returns the digits before the last one of five ports that are free.
+// freePrefix returns the digits before the last one of ten ports that are free.
 func freePrefix(t *testing.T) string {
 	t.Helper()
-	var lc net.ListenConfig
-search:
-	for i := range 900 {
-		prefix := strconv.Itoa(2100 + (os.Getpid()+i)%900)
-		for _, last := range "12389" {
-			l, err := lc.Listen(t.Context(), "tcp", "127.0.0.1:"+prefix+string(last))
-			if err != nil {
-				continue search
-			}
-			require.NoError(t, l.Close())
-		}
-		return prefix
-	}
-	t.Fatal("no ports are free")
-	return ""
+	first, err := testdb.ReservePorts(10)
+	require.NoError(t, err)
+	return strconv.Itoa(first / 10)
 }
 
 // shape replaces what differs from run to run: numbers, durations, versions, spaces.
@@ -56,11 +46,9 @@ func TestQuickStart(t *testing.T) {
 			t.Skipf("SKIPPED: %s is not installed", program)
 		}
 	}
+	dir, bin := t.TempDir(), binaries.Current(t).Dir()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	dir, bin := t.TempDir(), t.TempDir()
-	out, err := exec.CommandContext(ctx, "go", "build", "-o", bin, "../cmd/lockstepd", "../cmd/lockstepctl").CombinedOutput()
-	require.NoError(t, err, string(out))
 	t.Cleanup(func() {
 		pids, _ := filepath.Glob(filepath.Join(dir, "*.pid"))
 		for _, path := range pids {

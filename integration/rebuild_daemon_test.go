@@ -8,12 +8,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -25,18 +27,13 @@ type programs struct {
 	daemon           *exec.Cmd
 }
 
-// built builds the programs, and configures a daemon that rebuilds servers.
+// built configures a daemon that rebuilds servers.
 func built(t *testing.T, c *testdb.Cluster, x *site) *programs {
 	t.Helper()
 	p := &programs{dir: t.TempDir()}
-	out, err := exec.CommandContext(t.Context(), "go", "build", "-o", p.dir, "../cmd/lockstepd", "../cmd/lockstepctl").CombinedOutput()
-	require.NoError(t, err, string(out))
 	script, err := filepath.Abs("../deploy/rebuild/mariadb-backup.sh")
 	require.NoError(t, err)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	listen := l.Addr().String()
-	require.NoError(t, l.Close())
+	listen := testdb.FreeAddr(t)
 	p.url = "http://" + listen
 	password := filepath.Join(p.dir, "backup.password")
 	require.NoError(t, os.WriteFile(password, []byte(backupPassword+"\n"), 0o600))
@@ -65,7 +62,7 @@ func (p *programs) start(t *testing.T) {
 	log, err := os.OpenFile(filepath.Join(p.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	require.NoError(t, err)
 	defer func() { _ = log.Close() }()
-	p.daemon = exec.CommandContext(context.Background(), filepath.Join(p.dir, "lockstepd"), "--config", p.config) //nolint:gosec // built here
+	p.daemon = exec.CommandContext(context.Background(), binaries.Current(t).Daemon(), "--config", p.config) //nolint:gosec // built here
 	p.daemon.Stdout, p.daemon.Stderr = log, log
 	require.NoError(t, testdb.StartTied(p.daemon))
 	p.says(t, `"role": "primary"`, "show", "monitor", "-o", "json")
@@ -83,7 +80,7 @@ func (p *programs) kill(t *testing.T) {
 // ctl runs a command.
 func (p *programs) ctl(t *testing.T, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), filepath.Join(p.dir, "lockstepctl"), append(args, "--server", p.url)...) //nolint:gosec // built here
+	cmd := exec.CommandContext(t.Context(), binaries.Current(t).Ctl(), append(args, "--server", p.url)...) //nolint:gosec // built here
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	_ = cmd.Run() // the exit code is looked at
@@ -93,7 +90,7 @@ func (p *programs) ctl(t *testing.T, args ...string) (stdout, stderr string, cod
 // says waits until a command prints a text.
 func (p *programs) says(t *testing.T, text string, args ...string) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		out, errs, _ := p.ctl(t, args...)
 		if strings.Contains(out, text) {
 			return
@@ -155,11 +152,7 @@ func TestRebuildDaemonKilled(t *testing.T) {
 // nobody tells it otherwise.
 func TestRebuildBySSH(t *testing.T) {
 	t.Parallel() // most of it is waiting
-	sshd, err := exec.LookPath("/usr/sbin/sshd")
-	if err != nil {
-		require.Empty(t, os.Getenv("CI"), err)
-		t.Skip("SKIPPED: there is no sshd: make programs")
-	}
+	sshd := testdb.Program(t, "/usr/sbin/sshd", "openssh-server")
 	c := rebuilt(t, 3)
 	x := newSite(t, c)
 	dir := t.TempDir()
@@ -168,11 +161,7 @@ func TestRebuildBySSH(t *testing.T) {
 		out, err := exec.CommandContext(t.Context(), "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", in(k)).CombinedOutput()
 		require.NoError(t, err, string(out))
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	_, port, err := net.SplitHostPort(l.Addr().String())
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
+	port := strconv.Itoa(testdb.FreePort(t))
 	conf := fmt.Sprintf("ListenAddress 127.0.0.1:%s\nHostKey %s\nAuthorizedKeysFile %s\nPidFile none\nStrictModes no\nUsePAM no\nPermitRootLogin yes\nPasswordAuthentication no\n", port, in("host"), in("user.pub"))
 	conf += fmt.Sprintf("SetEnv PATH=%s:%s\n", filepath.Dir(backupProgram(t)), os.Getenv("PATH"))
 	require.NoError(t, os.WriteFile(in("sshd_config"), []byte(conf), 0o600))

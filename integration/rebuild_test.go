@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -30,6 +31,7 @@ const (
 // rebuilt starts servers that mariadb-backup can copy.
 func rebuilt(t *testing.T, n int, args ...string) *testdb.Cluster {
 	t.Helper()
+	suite.Extended(t)
 	version, err := exec.CommandContext(t.Context(), backupProgram(t), "--version").CombinedOutput()
 	if err != nil {
 		require.Empty(t, os.Getenv("CI"), err)

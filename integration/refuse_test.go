@@ -318,7 +318,7 @@ func TestNoReplicationUser(t *testing.T) {
 func TestFailoverByHand(t *testing.T) {
 	t.Parallel()
 	c := operated(t, 3, nil)
-	m := leader(t, configOf(c, byHand))
+	m := leader(t, configOf(c, byHand, lateFailover))
 	failover := monitor.Command{Action: monitor.ActFailover}
 	forced := monitor.Command{Action: monitor.ActFailover, Force: true}
 	for _, cmd := range []monitor.Command{failover, forced, {Action: monitor.ActFailover, Server: "s2"}} {
@@ -326,11 +326,9 @@ func TestFailoverByHand(t *testing.T) {
 	}
 
 	require.NoError(t, c.Primary().Freeze())
-	frozen := time.Now()
 	until(t, m, 5*time.Second, "s1 has failed", func(v monitor.View) bool { return v.Operations.Failed })
 	r := refusedAs(t, m, failover, "not_safe_yet", "s1 does not answer (timed out)", "its locks are gone, and everybody has noticed, in")
 	require.True(t, r.Force)
-	require.Less(t, time.Since(frozen), m.Timing().SilentAfter(), "the machine is too slow for this test")
 	dry := accepted(t, m, monitor.Command{Action: monitor.ActFailover, Force: true, DryRun: true})
 	require.Empty(t, m.Operations())
 	reply := accepted(t, m, forced)

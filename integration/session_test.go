@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/boottime"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -167,6 +168,7 @@ func TestSocketOfAStoppedServer(t *testing.T) {
 // TestFullReplicas fills the replicas with connections, the last one that is kept for
 // administrators too, and has the primary hang.
 func TestFullReplicas(t *testing.T) {
+	suite.Extended(t) // slow
 	t.Parallel()
 	c := semiSync(t, 3)
 	m := leader(t, configOf(c, operating, slower))

@@ -72,7 +72,7 @@ func TestPrimaryReturnsWithLess(t *testing.T) {
 	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{Operate: true}})
 	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)", "INSERT INTO app.t VALUES (1)")
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := start(t, configOf(c, operating, policy(trusted), func(cfg *monitor.Config) { cfg.Policy.DeadPrimaryDelay = 20 * time.Second }))
+	m := start(t, configOf(c, operating, policy(trusted), lateFailover, func(cfg *monitor.Config) { cfg.Policy.DeadPrimaryDelay = 5 * time.Minute }))
 	until(t, m, 10*time.Second, "settles", settled)
 	time.Sleep(2 * time.Second) // the server's uptime counts in seconds
 	require.NoError(t, c.Servers[0].Kill())

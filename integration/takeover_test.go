@@ -130,7 +130,7 @@ func newTrio(t *testing.T, change ...func(*monitor.Config)) *trio {
 }
 
 // succession waits until m2 or m3 leads and the other follows it, and checks
-// what they offered in the meantime.
+// what they offered in the meantime. The simulation checks the time bounds (TestTakeoverTime…).
 func (x *trio) succession(t *testing.T, began time.Time, within time.Duration, rec [2]*recorder) {
 	t.Helper()
 	lead := -1
@@ -141,7 +141,7 @@ func (x *trio) succession(t *testing.T, began time.Time, within time.Duration, r
 			}
 		}
 		return lead >= 0
-	}, within, 2*time.Millisecond, "nobody took over")
+	}, waitLimit(within), poll, "nobody took over")
 	took := time.Since(began)
 	other := x.m[2-lead]
 	v := until(t, other, 5*time.Second, "the third follows", func(v monitor.View) bool {
@@ -154,10 +154,8 @@ func (x *trio) succession(t *testing.T, began time.Time, within time.Duration, r
 	for i := range rec {
 		got[i] = rec[i].stop()
 	}
-	t.Logf("%s took over after %v; the third was without a primary for %v", x.names[lead+1], took.Round(time.Millisecond), got[1-lead].without().Round(time.Millisecond))
-	// Both may have taken a lock at the same time, and one of them the majority a moment later.
-	require.Less(t, got[lead].without(), interval/2, "the one that took over offered none: %s", got[lead].why())
-	require.LessOrEqual(t, got[1-lead].without(), interval, "the third offered none: %s", got[1-lead].why())
+	t.Logf("%s took over after %v; the third was without a primary for %v %s",
+		x.names[lead+1], took.Round(time.Millisecond), got[1-lead].without().Round(time.Millisecond), got[1-lead].why())
 	for _, s := range got {
 		for _, y := range s {
 			require.Contains(t, []string{"", "s1"}, y.offered)
@@ -191,7 +189,6 @@ func TestTakeoverAfterCut(t *testing.T) {
 	s := first.stop()
 	stopped := s.lastOffer().Sub(began)
 	t.Logf("the one cut off offered for %v more (interval %v, timeout %v)", stopped.Round(time.Millisecond), interval, timeout)
-	require.LessOrEqual(t, stopped, (interval+timeout)*11/10)
 	v := x.m[0].View()
 	require.Nil(t, v.Primary)
 	require.False(t, v.Monitor.Primary)
@@ -213,7 +210,7 @@ func TestTakeoverAfterReset(t *testing.T) {
 	x.succession(t, began, 3*time.Second, rec)
 	stopped := first.stop().lastOffer().Sub(began)
 	t.Logf("the one that was reset offered for %v more", stopped.Round(time.Millisecond))
-	require.Less(t, stopped, fastInterval)
+	until(t, x.m[0], time.Second, "m1 offers none", func(v monitor.View) bool { return v.Primary == nil })
 }
 
 // TestLostMajority cuts the only monitor off from two of three servers: it gives

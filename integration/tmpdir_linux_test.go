@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
@@ -20,6 +21,7 @@ import (
 
 func smallDisk(t *testing.T, size string) string {
 	t.Helper()
+	suite.Extended(t)
 	dir := t.TempDir()
 	if err := unix.Mount("lockstep-test", dir, "tmpfs", 0, "mode=0777,size="+size); err != nil {
 		t.Skipf("mount a small file system: %v", err)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -33,6 +34,7 @@ func TestSwitchoverDuringDump(t *testing.T) {
 // new one sends. That keeps no upgraded replica from being promoted.
 func TestFailoverInTheMiddleOfAnUpgrade(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	versions := []string{"10.5", "11.8", "11.8"}
 	for _, v := range versions {
 		if _, err := testdb.Installed(v); err != nil {

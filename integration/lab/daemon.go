@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -43,7 +42,7 @@ type daemon struct {
 }
 
 // newDaemon writes the configuration of a monitor.
-func (w *world) newDaemon(ctx context.Context, name string, at *host) (*daemon, error) {
+func (w *world) newDaemon(name string, at *host) (*daemon, error) {
 	d := &daemon{name: name, bin: w.lab.lockstepd, host: at, config: filepath.Join(w.dir, name+".toml"), logPath: filepath.Join(w.dir, name+".log")}
 	d.dial = (&net.Dialer{}).DialContext
 	listen := "127.0.0.1:8990" // that of its namespace
@@ -51,7 +50,7 @@ func (w *world) newDaemon(ctx context.Context, name string, at *host) (*daemon, 
 		d.dial = at.dial
 	} else {
 		var err error
-		if listen, err = freeAddress(ctx); err != nil {
+		if listen, err = freeAddress(); err != nil {
 			return nil, err
 		}
 	}
@@ -73,17 +72,9 @@ func (w *world) newDaemon(ctx context.Context, name string, at *host) (*daemon, 
 
 // freeAddress returns one on loopback. Its port is not one that the system gives to
 // clients, so that it is free again when the daemon is started again.
-func freeAddress(ctx context.Context) (string, error) {
-	var lc net.ListenConfig
-	var last error
-	for range 100 {
-		l, err := lc.Listen(ctx, "tcp", "127.0.0.1:"+strconv.Itoa(30000+rand.IntN(2700)))
-		if err == nil {
-			return l.Addr().String(), l.Close()
-		}
-		last = err
-	}
-	return "", fmt.Errorf("find a free port: %w", last)
+func freeAddress() (string, error) {
+	port, err := testdb.ReservePorts(1)
+	return "127.0.0.1:" + strconv.Itoa(port), err
 }
 
 // start runs the daemon. It gets a process group of its own, so that Ctrl-C does

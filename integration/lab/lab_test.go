@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -34,15 +35,13 @@ func TestKillOnMySQL(t *testing.T) {
 	if os.Getenv("LOCKSTEP_LAB") != "" {
 		t.Skip("SKIPPED: LOCKSTEP_LAB names what to run")
 	}
-	if _, err := testdb.Installed(testdb.MySQL); err != nil {
-		require.Empty(t, os.Getenv("CI"), err)
-		t.Skip("SKIPPED: ", err)
-	}
+	testdb.NeedVersion(t, testdb.MySQL)
 	runScenarios(t, "kill", testdb.MySQL)
 }
 
 func runScenarios(t *testing.T, names, version string) {
 	t.Helper()
+	suite.Extended(t)
 	chosen, err := choose(names)
 	require.NoError(t, err)
 	l := &lab{version: version, began: time.Now(), interval: time.Second, timeout: time.Second, out: func(line string) { t.Log(line) }}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // listenAt listens at a host and accepts whatever comes.
@@ -40,6 +42,7 @@ func listenAt(t *testing.T, h *host) string {
 // TestNetwork has the network do what its faults promise.
 func TestNetwork(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	if lack := networkLack(); lack != "" {
 		require.Empty(t, os.Getenv("CI"), lack)
 		t.Skip(lack)
@@ -105,6 +108,7 @@ func TestNetwork(t *testing.T) {
 // TestNames gives the programs at a host an /etc/hosts of their own, which can change.
 func TestNames(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	if lack := networkLack(); lack != "" {
 		require.Empty(t, os.Getenv("CI"), lack)
 		t.Skip(lack)

@@ -199,7 +199,7 @@ func (w *world) startMonitors(ctx context.Context) error {
 		if w.net != nil {
 			at = w.net.hosts[len(w.servers)+i]
 		}
-		d, err := w.newDaemon(ctx, "m"+strconv.Itoa(i+1), at)
+		d, err := w.newDaemon("m"+strconv.Itoa(i+1), at)
 		if err != nil {
 			return err
 		}

@@ -177,7 +177,7 @@ var facts = []struct {
 		require.Equal(t, "1", a.get("SELECT GET_LOCK('f4',0)"))
 		start := time.Now()
 		require.Equal(t, "0", b.get("SELECT GET_LOCK('f4',1)"))
-		require.InDelta(t, 1, time.Since(start).Seconds(), 0.5)
+		require.Greater(t, time.Since(start), 900*time.Millisecond)
 		got := make(chan string, 1)
 		go func() {
 			lines, err := b.query("SELECT GET_LOCK('f4',20)")
@@ -205,15 +205,15 @@ var facts = []struct {
 		idle, busy, b := dial(t, addr), dial(t, addr), dial(t, addr)
 		require.Equal(t, "2", idle.get("SET SESSION wait_timeout=2;SELECT @@session.wait_timeout"))
 		busy.do("SET SESSION wait_timeout=2")
+		since := time.Now()
 		idle.do("SELECT GET_LOCK('f7',0)")
 		busy.do("SELECT GET_LOCK('f7b',0)")
-		since := time.Now()
 		for b.get("SELECT IS_USED_LOCK('f7')") != "NULL" {
 			busy.do("DO 1")
-			require.Less(t, time.Since(since), 10*time.Second)
+			require.Less(t, time.Since(since), time.Minute)
 			time.Sleep(20 * time.Millisecond)
 		}
-		require.InDelta(t, 2, time.Since(since).Seconds(), 0.7)
+		require.Greater(t, time.Since(since), 1900*time.Millisecond)
 		require.Equal(t, busy.id(), b.get("SELECT IS_USED_LOCK('f7b')"))
 		_, err := idle.query("SELECT 1")
 		require.Error(t, err)

@@ -6,11 +6,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // TestContainer runs where Docker and an image for it are there already; which
 // backend the other tests use is for LOCKSTEP_BACKEND to say.
 func TestContainer(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	ctx := t.Context()
 	if os.Getenv("LOCKSTEP_BACKEND") != "docker" && !haveAnyImage(t) {

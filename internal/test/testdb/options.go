@@ -186,6 +186,7 @@ func (o *Options) serverArgs() []string {
 		"--innodb-use-native-aio=0",
 		"--sync-binlog=0",
 		"--key-buffer-size=1M",
+		"--innodb-log-buffer-size=2M",
 		"--aria-pagecache-buffer-size=1M",
 	}
 }

@@ -25,16 +25,26 @@ type workDir struct {
 	lock  *os.File
 }
 
-var sweepOnce sync.Once
+// tempRoot is where servers keep their data: in memory if there is room and TMPDIR is not set.
+// On a busy disk, one fsync can take longer than the timeout of a test's monitor.
+var tempRoot = sync.OnceValue(func() string {
+	const memory, room = "/dev/shm", 6 << 30
+	sweep(os.TempDir(), time.Minute)
+	sweep(memory, time.Minute)
+	var fs syscall.Statfs_t
+	if os.Getenv("TMPDIR") == "" && syscall.Statfs(memory, &fs) == nil && float64(fs.Bavail)*float64(fs.Bsize) >= room {
+		return memory
+	}
+	return os.TempDir()
+})
 
 // newWorkDir makes a directory: path, which must be empty or missing, or a
 // temporary one if it is "".
 func newWorkDir(path, name string) (*workDir, error) {
-	sweepOnce.Do(func() { sweep(os.TempDir(), time.Minute) })
 	d := &workDir{path: path}
 	if path == "" {
 		var err error
-		if d.path, err = os.MkdirTemp("", tempPrefix+fileName(name)+"-"); err != nil {
+		if d.path, err = os.MkdirTemp(tempRoot(), tempPrefix+fileName(name)+"-"); err != nil {
 			return nil, err
 		}
 	} else {
