@@ -86,7 +86,7 @@ func fakeCluster(t testing.TB, name string, interval time.Duration) (*fakedb.Ser
 			s = fakedb.New(t, fakedb.Options{ServerID: id, GTID: position, ReadOnly: true,
 				Replication: []fakedb.Replication{{Host: "127.0.0.1", Port: primary.Port(), ServerID: 1, IOPos: position}}})
 		}
-		fmt.Fprintf(&text, "[cluster.%s.server.s%d]\naddress = %q\n", name, id, s.Addr())
+		fmt.Fprintf(&text, "[[cluster.%s.server]]\nname = 's%d'\naddress = %q\n", name, id, s.Addr())
 	}
 	return primary, text.String()
 }
