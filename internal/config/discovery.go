@@ -24,6 +24,8 @@ type Consul struct {
 	CA      string
 	// TTL is how long entries stand that are not kept up.
 	TTL time.Duration
+	// OrchestratorPrefix is empty if orchestrator's keys are not written.
+	OrchestratorPrefix string
 }
 
 // clusterMark stands for the name of a cluster.
@@ -56,6 +58,8 @@ type ZooKeeper struct {
 	User     string
 	Password Secret
 	TTL      time.Duration
+	// OrchestratorPrefix is empty if orchestrator's keys are not written.
+	OrchestratorPrefix string
 }
 
 // HAProxy is a server of HAProxy that follows the primary of a cluster.
@@ -63,6 +67,8 @@ type HAProxy struct {
 	Cluster string
 	// Socket is unix:/path or host:port, Server is BACKEND/SERVER.
 	Socket, Server string
+	// MasterSocket is like Socket, or empty.
+	MasterSocket string
 }
 
 // ProxySQL is a hostgroup of ProxySQL that holds the primary of a cluster.
@@ -73,6 +79,8 @@ type ProxySQL struct {
 	User     string
 	Password Secret
 	Writer   int
+	// Reader is nil if reads are not routed.
+	Reader *int
 }
 
 var consulKeys = []key{
@@ -84,6 +92,7 @@ var consulKeys = []key{
 	{name: "token_env", check: checkVariable, hide: true, doc: "Environment variable that holds the token."},
 	{name: "ca", doc: "PEM file with the authorities to trust; the system's if not given."},
 	{name: "ttl", kind: kindDuration, def: 30 * time.Second, min: 10 * time.Second, max: 24 * time.Hour, doc: ttlDoc + " Consul may take twice as long."},
+	{name: "orchestrator_prefix", check: checkOrchestratorKey, doc: orchestratorDoc},
 }
 
 var etcdKeys = []key{
@@ -107,17 +116,23 @@ var zookeeperKeys = []key{
 	{name: "password_file", doc: passwordFileDoc},
 	{name: "password_env", check: checkVariable, hide: true, doc: passwordEnvDoc},
 	{name: "ttl", kind: kindDuration, def: 30 * time.Second, min: 4 * time.Second, max: time.Hour, doc: ttlDoc + " This is the session timeout: a server with tickTime=2000 makes it 4s to 40s."},
+	{name: "orchestrator_prefix", check: checkOrchestratorPath, doc: orchestratorDoc},
 }
 
 const (
 	entriesDoc = "PREFIX/CLUSTER/primary, PREFIX/CLUSTER/address and PREFIX/CLUSTER/epoch."
 	ttlDoc     = "How long an entry stands that no monitor keeps up; longer than another one takes to become the primary monitor and settle."
+
+	orchestratorDoc = "Also write orchestrator's permanent keys below this prefix (its KVClusterMasterPrefix, usually mysql/master): " +
+		"CLUSTER, CLUSTER/hostname, /port, /ipv4 and /ipv6."
 )
 
 var haproxyKeys = []key{
 	{name: "cluster", required: true, check: checkName, doc: "Name of the cluster."},
 	{name: "socket", required: true, check: checkSocket, doc: "Runtime API of level admin: unix:/path or host:port."},
 	{name: "server", required: true, check: checkProxied, doc: "BACKEND/SERVER, the server that is to lead to the primary."},
+	{name: "master_socket", check: checkSocket,
+		doc: "Master CLI (haproxy -S): unix:/path or host:port. Needed to close sessions that began before a reload of HAProxy."},
 }
 
 var proxysqlKeys = []key{
@@ -128,6 +143,8 @@ var proxysqlKeys = []key{
 	{name: "password_file", doc: passwordFileDoc},
 	{name: "password_env", check: checkVariable, hide: true, doc: passwordEnvDoc},
 	{name: "writer_hostgroup", kind: kindInt, required: true, min: int64(0), max: int64(math.MaxInt32), doc: "Hostgroup that is to hold the primary, and nothing else."},
+	{name: "reader_hostgroup", kind: kindInt, min: int64(0), max: int64(math.MaxInt32),
+		doc: "Hostgroup that is to hold the healthy replicas, or the primary if there is none."},
 }
 
 func checkBaseURL(s string) (string, *fault) {
@@ -154,6 +171,20 @@ func checkPath(s string) (string, *fault) {
 		return "", &fault{text: "this is not a path", remedy: `write it like "/lockstep"`}
 	}
 	return s, nil
+}
+
+// checkOrchestratorPath accepts the prefix as orchestrator does, with or without outer slashes.
+func checkOrchestratorPath(s string) (string, *fault) {
+	p, f := checkPath("/" + strings.Trim(s, "/"))
+	if f != nil {
+		f.remedy = `write it like "mysql/master"`
+	}
+	return p, f
+}
+
+func checkOrchestratorKey(s string) (string, *fault) {
+	p, f := checkOrchestratorPath(s)
+	return strings.TrimPrefix(p, "/"), f
 }
 
 func checkTCPAddressWithPort(s string) (string, *fault) {
@@ -196,11 +227,11 @@ func checkProxied(s string) (string, *fault) {
 // discovery reads where the primary is published.
 func (r *reader) discovery(f *File, consul, etcd, zookeeper *values, haproxy, proxysql []*values, clusters []string) {
 	f.Consul = Consul{Address: consul.str("address"), Prefix: consul.str("prefix"), Service: consul.str("service"), Token: r.password(consul, "token", false), CA: r.tlsFile(consul, "ca"),
-		TTL: consul.dur("ttl")}
+		TTL: consul.dur("ttl"), OrchestratorPrefix: consul.str("orchestrator_prefix")}
 	f.Etcd = Etcd{Endpoints: etcd.strs("endpoints"), Prefix: etcd.str("prefix"), User: etcd.str("user"), Password: r.password(etcd, "password", false),
 		CA: r.tlsFile(etcd, "ca"), Cert: r.tlsFile(etcd, "cert"), Key: r.tlsFile(etcd, "key"), TTL: etcd.dur("ttl")}
 	f.ZooKeeper = ZooKeeper{Servers: zookeeper.strs("servers"), Prefix: zookeeper.str("prefix"), User: zookeeper.str("user"),
-		Password: r.password(zookeeper, "password", false), TTL: zookeeper.dur("ttl")}
+		Password: r.password(zookeeper, "password", false), TTL: zookeeper.dur("ttl"), OrchestratorPrefix: zookeeper.str("orchestrator_prefix")}
 	r.service(consul, f.Consul, clusters)
 	if (f.Etcd.Cert == "") != (f.Etcd.Key == "") && !etcd.anyBad("cert", "key") {
 		k := "cert"
@@ -220,7 +251,7 @@ func (r *reader) discovery(f *File, consul, etcd, zookeeper *values, haproxy, pr
 	}
 	seen := map[HAProxy]bool{}
 	for _, v := range haproxy {
-		h := HAProxy{Cluster: v.str("cluster"), Socket: v.str("socket"), Server: v.str("server")}
+		h := HAProxy{Cluster: v.str("cluster"), Socket: v.str("socket"), Server: v.str("server"), MasterSocket: v.str("master_socket")}
 		r.known(v, clusters)
 		place := HAProxy{Socket: h.Socket, Server: h.Server}
 		if seen[place] && !v.anyBad("socket", "server") {
@@ -229,15 +260,27 @@ func (r *reader) discovery(f *File, consul, etcd, zookeeper *values, haproxy, pr
 		seen[place] = true
 		f.HAProxy = append(f.HAProxy, h)
 	}
-	groups := map[ProxySQL]bool{}
+	type hostgroup struct {
+		address string
+		id      int
+	}
+	groups := map[hostgroup]bool{}
 	for _, v := range proxysql {
 		p := ProxySQL{Cluster: v.str("cluster"), Address: v.str("address"), User: v.str("user"), Password: r.password(v, "password", false), Writer: v.num("writer_hostgroup")}
 		r.known(v, clusters)
-		place := ProxySQL{Address: p.Address, Writer: p.Writer}
-		if groups[place] && !v.anyBad("address", "writer_hostgroup") {
-			r.problem(v.path("writer_hostgroup"), v.printed("writer_hostgroup"), "this hostgroup is given twice", "one hostgroup can follow one cluster only")
+		if v.given("reader_hostgroup") {
+			p.Reader = new(v.num("reader_hostgroup"))
 		}
-		groups[place] = true
+		for _, k := range []string{"writer_hostgroup", "reader_hostgroup"} {
+			if !v.given(k) || v.anyBad("address", k) {
+				continue
+			}
+			place := hostgroup{p.Address, v.num(k)}
+			if groups[place] {
+				r.problem(v.path(k), v.printed(k), "this hostgroup is given twice", "one hostgroup can follow one cluster only, in one role")
+			}
+			groups[place] = true
+		}
 		f.ProxySQL = append(f.ProxySQL, p)
 	}
 }

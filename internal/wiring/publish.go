@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/redact"
 	"github.com/lockstep-ha/lockstep/internal/tracing"
 	"github.com/lockstep-ha/lockstep/monitor/publish"
 )
@@ -40,14 +41,16 @@ func Stores(f *config.File) (stores []publish.Store, closeAll func() error, err 
 	}
 	if len(f.ZooKeeper.Servers) > 0 {
 		z := f.ZooKeeper
-		s, closeStore := publish.NewZooKeeper(publish.ZooKeeperConfig{Servers: z.Servers, User: z.User, Password: z.Password.Reveal(), Prefix: z.Prefix, TTL: z.TTL})
+		s, closeStore := publish.NewZooKeeper(publish.ZooKeeperConfig{Servers: z.Servers, User: z.User, Password: z.Password.Reveal(),
+			Prefix: z.Prefix, TTL: z.TTL, OrchestratorPrefix: z.OrchestratorPrefix})
 		stores, closers = append(stores, s), append(closers, closeStore)
 	}
 	return stores, closeAll, nil
 }
 
 func consul(c config.Consul) publish.ConsulConfig {
-	return publish.ConsulConfig{Address: c.Address, Token: c.Token.Reveal(), CA: c.CA, Prefix: c.Prefix, TTL: c.TTL}
+	return publish.ConsulConfig{Address: c.Address, Token: c.Token.Reveal(), CA: c.CA, Prefix: c.Prefix, TTL: c.TTL,
+		OrchestratorPrefix: c.OrchestratorPrefix}
 }
 
 // Service is where clusters are registered in Consul, nil for nowhere.
@@ -77,12 +80,12 @@ func Proxies(f *config.File, cluster string) []publish.Proxy {
 	var out []publish.Proxy
 	for _, h := range f.HAProxy {
 		if h.Cluster == cluster {
-			out = append(out, &publish.HAProxy{Socket: h.Socket, Server: h.Server})
+			out = append(out, &publish.HAProxy{Socket: h.Socket, Server: h.Server, MasterSocket: h.MasterSocket})
 		}
 	}
 	for _, p := range f.ProxySQL {
 		if p.Cluster == cluster {
-			out = append(out, publish.ProxySQL{Address: p.Address, User: p.User, Password: p.Password.Reveal(), Writer: p.Writer})
+			out = append(out, publish.ProxySQL{Address: p.Address, User: p.User, Password: p.Password.Reveal(), Writer: p.Writer, Reader: p.Reader})
 		}
 	}
 	return out
@@ -94,6 +97,7 @@ func Tracer(ctx context.Context, f *config.File, version string, log zerolog.Log
 	if t.Endpoint == "" {
 		return nil, nil //nolint:nilnil // no traces is what the configuration asks for
 	}
+	redact.Register(t.Authorization.Reveal())
 	c := tracing.Config{Endpoint: t.Endpoint, Authorization: t.Authorization.Reveal(), Version: version}
 	if t.CA != "" {
 		var err error

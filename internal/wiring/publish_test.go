@@ -169,3 +169,24 @@ writer_hostgroup = 10
 		require.NotContains(t, err.Error(), "hunter2")
 	}
 }
+
+func TestOptionalDiscoveryKeys(t *testing.T) {
+	const text = `
+consul = {address = "http://127.0.0.1:8500", orchestrator_prefix = "/mysql/master/"}
+zookeeper = {servers = ["127.0.0.1:2181"], orchestrator_prefix = "mysql/master"}
+haproxy = [{cluster = "main", socket = "unix:/s", master_socket = "unix:/m", server = "w/p"}]
+proxysql = [{cluster = "main", address = "unix:/p", writer_hostgroup = 10, reader_hostgroup = 0}]
+` + smallest
+	f, err := config.Parse("x.toml", []byte(text), nil)
+	require.NoError(t, err)
+	require.Equal(t, "mysql/master", consul(f.Consul).OrchestratorPrefix)
+	require.Equal(t, "/mysql/master", f.ZooKeeper.OrchestratorPrefix)
+	require.Equal(t, []publish.Proxy{
+		&publish.HAProxy{Socket: "unix:/s", MasterSocket: "unix:/m", Server: "w/p"},
+		publish.ProxySQL{Address: "unix:/p", User: "admin", Writer: 10, Reader: new(0)},
+	}, Proxies(f, "main"))
+
+	_, err = config.Parse("x.toml", []byte(strings.NewReplacer("= 0", "= 10", "mysql/master", "a//b").Replace(text)), nil)
+	require.ErrorContains(t, err, "reader_hostgroup = 10: this hostgroup is given twice")
+	require.ErrorContains(t, err, `write it like "mysql/master"`)
+}

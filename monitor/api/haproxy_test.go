@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -43,13 +44,7 @@ backend reader
 
 // TestHAProxy lets the real program ask.
 func TestHAProxy(t *testing.T) {
-	path, err := exec.LookPath("haproxy")
-	if err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal("haproxy is not installed: apt-get install haproxy")
-		}
-		t.Skip("SKIPPED: haproxy is not installed (apt-get install haproxy)")
-	}
+	path := testdb.Program(t, "haproxy", "haproxy")
 	f := shop()
 	a := newAPI(fakes(f))
 	server := listenAndServe(t, a)

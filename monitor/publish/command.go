@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/redact"
 )
 
 const (
@@ -77,7 +79,7 @@ func runCommand(ctx context.Context, command, env []string, input []byte) (outpu
 	if err != nil && cmd.Process != nil {
 		killGroup(cmd)
 	}
-	text := strings.TrimSpace(strings.ToValidUTF8(out.String(), "?"))
+	text := strings.TrimSpace(strings.ToValidUTF8(redact.Head(string(out), maxOutput), "?"))
 	switch {
 	case err == nil:
 		return text, nil
@@ -87,12 +89,10 @@ func runCommand(ctx context.Context, command, env []string, input []byte) (outpu
 	return text, fmt.Errorf("%s: %w", command[0], err)
 }
 
-// limited keeps the first maxOutput bytes.
-type limited struct{ bytes.Buffer }
+// limited keeps the start of the output: more than is logged, so that a secret at the cut is recognized.
+type limited []byte
 
 func (l *limited) Write(p []byte) (int, error) {
-	if room := maxOutput - l.Len(); room > 0 {
-		l.Buffer.Write(p[:min(room, len(p))])
-	}
+	*l = append(*l, p[:min(2*maxOutput-len(*l), len(p))]...)
 	return len(p), nil
 }

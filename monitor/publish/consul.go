@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/lockstep-ha/lockstep/internal/redact"
 	"github.com/lockstep-ha/lockstep/internal/textfile"
 )
 
@@ -23,9 +24,12 @@ type ConsulConfig struct {
 	// TTL is the time to live of sessions. Consul lets entries that are not kept up
 	// stand for up to twice as long.
 	TTL time.Duration
+	// OrchestratorPrefix, such as "mysql/master", has the primary written under orchestrator's keys too; "" for not.
+	OrchestratorPrefix string
 }
 
 func (c ConsulConfig) client() (*api.Client, error) {
+	redact.Register(c.Token)
 	cfg := api.DefaultNonPooledConfig()
 	cfg.Address, cfg.Token = c.Address, c.Token
 	if c.CA != "" {
@@ -51,6 +55,7 @@ type consul struct {
 	client *api.Client
 	prefix string
 	ttl    time.Duration
+	master orchestratorKeys
 
 	mu       sync.Mutex
 	sessions map[string]string
@@ -62,7 +67,8 @@ func NewConsul(c ConsulConfig) (Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &consul{client: client, prefix: c.Prefix, ttl: c.TTL, sessions: map[string]string{}}, nil
+	return &consul{client: client, prefix: c.Prefix, ttl: c.TTL, sessions: map[string]string{},
+		master: orchestratorKeys{prefix: c.OrchestratorPrefix}}, nil
 }
 
 // Name implements Store.
@@ -127,6 +133,9 @@ func (s *consul) Put(ctx context.Context, cluster string, v Values, version uint
 		ops = append(ops, &api.TxnOp{KV: &api.KVTxnOp{Verb: api.KVDelete, Key: s.key(cluster, name)}},
 			&api.TxnOp{KV: &api.KVTxnOp{Verb: api.KVLock, Key: s.key(cluster, name), Value: value, Session: session}})
 	}
+	for _, p := range s.master.pairs(ctx, cluster, v.Address) {
+		ops = append(ops, &api.TxnOp{KV: &api.KVTxnOp{Verb: api.KVSet, Key: p.key, Value: []byte(p.value)}})
+	}
 	resp, err := txn(ctx, s.client, ops)
 	switch {
 	case err != nil && strings.Contains(err.Error(), "session"):
@@ -135,6 +144,7 @@ func (s *consul) Put(ctx context.Context, cluster string, v Values, version uint
 	case err != nil || resp == nil:
 		return 0, err
 	}
+	s.master.commit(cluster)
 	for _, r := range resp.Results {
 		if r.KV != nil && r.KV.Key == s.key(cluster, "epoch") {
 			return r.KV.ModifyIndex, nil
@@ -170,7 +180,7 @@ func (s *consul) Keep(ctx context.Context, cluster string) (bool, error) {
 	if err == nil && entry == nil {
 		s.setSession(cluster, "")
 	}
-	return entry != nil, err
+	return entry != nil && !s.master.outdated(ctx, cluster), err
 }
 
 // Withdraw implements Store.

@@ -11,6 +11,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+
+	"github.com/lockstep-ha/lockstep/internal/redact"
 )
 
 // EtcdConfig says how to reach etcd.
@@ -37,6 +39,7 @@ type etcd struct {
 
 // NewEtcd returns a store in etcd. It connects when it is needed; close ends that.
 func NewEtcd(c EtcdConfig) (store Store, closeStore func() error) {
+	redact.Register(c.Password)
 	s := &etcd{config: c, leases: map[string]clientv3.LeaseID{}}
 	return s, func() error { return s.drop(nil) }
 }

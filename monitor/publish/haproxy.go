@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // HAProxy is one server of a running HAProxy that is to be the primary of a cluster.
@@ -18,22 +17,19 @@ type HAProxy struct {
 	Socket string
 	// Server is BACKEND/SERVER.
 	Server string
+	// MasterSocket is the master CLI (haproxy -S), "" for none. Without it, sessions that began before a reload
+	// of HAProxy stay with a former primary.
+	MasterSocket string
 
 	// host is that of the primary, ip where its name led when it was looked up; "" for
 	// none.
 	host, ip string
-	asked    *lookup
-	// find looks a host up; nil for the resolver of the system.
-	find func(ctx context.Context, host string) ([]string, error)
+	names    resolver
 }
 
-const (
-	maxHAProxy = 1 << 20
-	// lookupTime is how long a host may take to be looked up: with a name server that is
-	// gone it takes 5 s and more. lookupWait is how long that is waited for at a time.
-	lookupTime = 30 * time.Second
-	lookupWait = 200 * time.Millisecond
-)
+const maxHAProxy = 1 << 20
+
+var errNoServer = errors.New("HAProxy has no server")
 
 // Bits of srv_admin_state that are set over the runtime API.
 const (
@@ -59,13 +55,20 @@ func (h *HAProxy) Lead(ctx context.Context, address string) (changed bool, err e
 			return false, errors.Join(err, shut)
 		}
 	}
-	now, err := h.state(ctx)
+	want := serverState{ip, port, address == ""}
+	changed, err = h.set(ctx, want)
+	return changed, errors.Join(err, h.closeStaleSessions(ctx, want))
+}
+
+// set gives the server of the current worker a state.
+func (h *HAProxy) set(ctx context.Context, want serverState) (changed bool, err error) {
+	cli := haproxyCLI{socket: h.Socket}
+	now, err := h.state(ctx, cli)
 	if err != nil {
 		return false, err
 	}
-	want := serverState{ip, port, false}
-	if address == "" {
-		want = serverState{now.ip, now.port, true}
+	if want.maint {
+		want.ip, want.port = now.ip, now.port
 	}
 	if now == want {
 		return false, nil
@@ -73,12 +76,12 @@ func (h *HAProxy) Lead(ctx context.Context, address string) (changed bool, err e
 	s := h.Server
 	// First nobody is led anywhere, so that no session stays with the former primary.
 	lines := []string{"set server " + s + " state maint", "shutdown sessions server " + s}
-	if address != "" {
-		lines = append(lines, "set server "+s+" addr "+ip+" port "+port, "set server "+s+" state ready")
+	if !want.maint {
+		lines = append(lines, "set server "+s+" addr "+want.ip+" port "+want.port, "set server "+s+" state ready")
 	}
 	var said []string
 	for _, line := range lines {
-		text, err := h.ask(ctx, line)
+		text, err := cli.ask(ctx, line)
 		if err != nil {
 			return false, err
 		}
@@ -86,10 +89,10 @@ func (h *HAProxy) Lead(ctx context.Context, address string) (changed bool, err e
 			said = append(said, text)
 		}
 	}
-	if now, err = h.state(ctx); err != nil {
+	if now, err = h.state(ctx, cli); err != nil {
 		return false, err
 	}
-	if now != want && (address != "" || !now.maint) {
+	if now != want && (!want.maint || !now.maint) {
 		return false, fmt.Errorf("HAProxy does not do as it is told: %s", strings.Join(said, "; "))
 	}
 	return true, nil
@@ -105,7 +108,7 @@ func (h *HAProxy) resolve(ctx context.Context, address string) (ip, port string,
 	if host != h.host {
 		h.host, h.ip = host, ""
 	}
-	addrs, err := h.lookUp(ctx, host)
+	addrs, err := h.names.lookUp(ctx, host)
 	switch {
 	case err != nil && h.ip == "":
 		return "", "", fmt.Errorf("look up %s: %w", host, err)
@@ -115,49 +118,15 @@ func (h *HAProxy) resolve(ctx context.Context, address string) (ip, port string,
 	return h.ip, port, nil
 }
 
-// lookup is a host that is being looked up, or was once done is closed.
-type lookup struct {
-	host  string
-	done  chan struct{}
-	addrs []string
-	err   error
-}
-
-// lookUp does not wait for a slow answer: it is there for the next call.
-func (h *HAProxy) lookUp(ctx context.Context, host string) ([]string, error) {
-	if h.asked == nil || h.asked.host != host {
-		find := h.find
-		if find == nil {
-			find = net.DefaultResolver.LookupHost
-		}
-		l := &lookup{host: host, done: make(chan struct{})}
-		go func() {
-			defer close(l.done)
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookupTime)
-			defer cancel()
-			l.addrs, l.err = find(ctx, host)
-		}()
-		h.asked = l
-	}
-	select {
-	case <-h.asked.done:
-		l := h.asked
-		h.asked = nil
-		return l.addrs, l.err
-	case <-time.After(lookupWait):
-		return nil, errors.New("there is no answer yet")
-	}
-}
-
 // serverState is what HAProxy says of a server.
 type serverState struct {
 	ip, port string
 	maint    bool // or drained
 }
 
-func (h *HAProxy) state(ctx context.Context) (serverState, error) {
+func (h *HAProxy) state(ctx context.Context, cli haproxyCLI) (serverState, error) {
 	backend, server, _ := strings.Cut(h.Server, "/")
-	text, err := h.ask(ctx, "show servers state "+backend)
+	text, err := cli.ask(ctx, "show servers state "+backend)
 	if err != nil {
 		return serverState{}, err
 	}
@@ -185,13 +154,16 @@ func (h *HAProxy) state(ctx context.Context) (serverState, error) {
 		}
 		return serverState{at("srv_addr"), at("srv_port"), admin&(adminMaint|adminDrain) != 0}, nil
 	}
-	return serverState{}, fmt.Errorf("HAProxy has no server %s: %s", h.Server, strings.TrimSpace(text))
+	return serverState{}, fmt.Errorf("%w %s: %s", errNoServer, h.Server, strings.TrimSpace(text))
 }
 
+// haproxyCLI is a socket of HAProxy. On that of the master, prefix names the worker.
+type haproxyCLI struct{ socket, prefix string }
+
 // ask gives one command.
-func (h *HAProxy) ask(ctx context.Context, line string) (string, error) {
-	network, address := "tcp", h.Socket
-	if path, ok := strings.CutPrefix(h.Socket, "unix:"); ok {
+func (c haproxyCLI) ask(ctx context.Context, line string) (string, error) {
+	network, address := "tcp", c.socket
+	if path, ok := strings.CutPrefix(c.socket, "unix:"); ok {
 		network, address = "unix", path
 	}
 	var dialer net.Dialer
@@ -205,8 +177,12 @@ func (h *HAProxy) ask(ctx context.Context, line string) (string, error) {
 			return "", err
 		}
 	}
-	if _, err := io.WriteString(conn, line+"\n"); err != nil {
+	if _, err := io.WriteString(conn, c.prefix+line+"\n"); err != nil {
 		return "", err
+	}
+	// The master waits for more commands until the input ends.
+	if half, ok := conn.(interface{ CloseWrite() error }); ok {
+		_ = half.CloseWrite() // a worker may have answered and closed already
 	}
 	raw, err := io.ReadAll(io.LimitReader(conn, maxHAProxy))
 	return string(raw), err

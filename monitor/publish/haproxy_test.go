@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -44,7 +45,7 @@ func hello(t *testing.T, name string) string {
 }
 
 // haproxy prepares the real program.
-func haproxy(t *testing.T) (start func() (stop func()), socket, port string) {
+func haproxy(t *testing.T, args ...string) (start func() (stop func()), socket, port string) {
 	t.Helper()
 	path := testdb.Program(t, "haproxy", "haproxy")
 	dir := t.TempDir()
@@ -64,9 +65,9 @@ backend writer
   server primary 127.0.0.1:1 disabled
 `, socket, port), 0o600))
 	return func() (stop func()) {
-		cmd := exec.Command(path, "-db", "-f", config)
+		cmd := exec.Command(path, append(args, "-db", "-f", config)...)
 		require.NoError(t, cmd.Start())
-		return func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }
+		return func() { _ = cmd.Process.Signal(os.Interrupt); _ = cmd.Wait() }
 	}, socket, port
 }
 
@@ -148,14 +149,14 @@ func TestHAProxyNames(t *testing.T) {
 	var dns atomic.Pointer[lookup]
 	dns.Store(&lookup{addrs: []string{"127.0.0.1"}})
 	hang := make(chan struct{})
-	h := &HAProxy{Socket: "unix:" + socket, Server: "writer/primary", find: func(_ context.Context, host string) ([]string, error) {
+	h := &HAProxy{Socket: "unix:" + socket, Server: "writer/primary", names: resolver{find: func(_ context.Context, host string) ([]string, error) {
 		if host == "db2" {
 			<-hang
 			return []string{"127.0.0.1"}, nil
 		}
 		l := dns.Load()
 		return l.addrs, l.err
-	}}
+	}}}
 	require.Eventually(t, func() bool { _, err := h.Lead(t.Context(), "db1:"+one); return err == nil }, time.Minute, 20*time.Millisecond)
 	got, session := greeting(t, port)
 	require.Equal(t, "one\n", got)
@@ -180,4 +181,47 @@ func TestHAProxyNames(t *testing.T) {
 	require.Eventually(t, func() bool { _, err := h.Lead(t.Context(), "db2:"+two); return err == nil }, time.Minute, 20*time.Millisecond)
 	got, _ = greeting(t, port)
 	require.Equal(t, "two\n", got)
+}
+
+func TestHAProxyReload(t *testing.T) {
+	master := filepath.Join(t.TempDir(), "m")
+	start, socket, port := haproxy(t, "-W", "-S", master)
+	defer start()()
+	h := &HAProxy{Socket: "unix:" + socket, Server: "writer/primary", MasterSocket: "unix:" + master}
+	cli := haproxyCLI{socket: h.MasterSocket}
+	lead := func(address string) {
+		t.Helper()
+		require.Eventually(t, func() bool {
+			ctx, cancel := context.WithTimeout(t.Context(), proxyTime)
+			defer cancel()
+			changed, err := h.Lead(ctx, address)
+			return !changed && err == nil
+		}, time.Minute, 20*time.Millisecond)
+	}
+	hasOldWorker := func() bool {
+		text, _ := cli.ask(t.Context(), "show proc")
+		return strings.Contains(text, "# old workers")
+	}
+	one := hello(t, "one")
+	for _, next := range []string{hello(t, "two"), ""} {
+		lead(one)
+		got, session := greeting(t, port)
+		require.Equal(t, "one\n", got)
+		read := func(wait time.Duration) error {
+			require.NoError(t, session.SetReadDeadline(time.Now().Add(wait)))
+			_, err := session.Read(make([]byte, 1))
+			return err
+		}
+		_, _ = cli.ask(t.Context(), "reload") // the master closes the connection
+		require.Eventually(t, hasOldWorker, time.Minute, 20*time.Millisecond)
+		lead(one)
+		require.ErrorIs(t, read(200*time.Millisecond), os.ErrDeadlineExceeded, "a reload alone closes no session")
+		lead(next)
+		require.ErrorIs(t, read(20*time.Second), io.EOF)
+		require.NoError(t, session.Close())
+		require.Eventually(t, func() bool { return !hasOldWorker() }, time.Minute, 20*time.Millisecond)
+	}
+	h.MasterSocket = h.Socket
+	_, err := h.Lead(t.Context(), one)
+	require.ErrorContains(t, err, "is not HAProxy's master socket")
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/lockstep-ha/lockstep/internal/redact"
 )
 
 // Hook is what is run at events: a command or a webhook.
@@ -80,6 +82,7 @@ func (h *Hooks) Set(list []Hook) {
 	before := h.workers
 	h.workers = nil
 	for _, hook := range list {
+		redact.Register(hook.Secret)
 		i := slices.IndexFunc(before, func(w *worker) bool { return w.name == hook.Name })
 		if i >= 0 {
 			before[i].change(hook)

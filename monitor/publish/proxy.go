@@ -2,10 +2,12 @@ package publish
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/rs/zerolog"
 
+	"github.com/lockstep-ha/lockstep/internal/redact"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -19,6 +21,14 @@ type Proxy interface {
 	// Lead makes it lead to an address, "" for nowhere, and says whether it led
 	// elsewhere before.
 	Lead(ctx context.Context, address string) (changed bool, err error)
+}
+
+// readProxy is a Proxy that can route reads too.
+type readProxy interface {
+	// readers is where reads should go; nil if it is not configured to route them.
+	readers(v monitor.View) hostgroup
+	// route is Lead with the result of readers.
+	route(ctx context.Context, primary string, readers hostgroup) (changed bool, err error)
 }
 
 const (
@@ -36,7 +46,7 @@ func Drive(ctx context.Context, src Source, p Proxy, log zerolog.Logger, counter
 	d := driver{p: p, log: log.With().Str("store", p.Name()).Str("socket", address).Str("server", what).Logger(), counters: counters}
 	each(ctx, src, func(v monitor.View) {
 		if ctx.Err() != nil {
-			v.Primary = nil // nobody will say when it changes
+			v.Primary, v.Servers = nil, nil // nobody will say when they change
 		}
 		d.look(context.WithoutCancel(ctx), v)
 	})
@@ -49,6 +59,7 @@ type driver struct {
 
 	at      time.Time
 	wanted  string
+	readers hostgroup
 	failing string
 }
 
@@ -57,14 +68,26 @@ func (d *driver) look(ctx context.Context, v monitor.View) {
 	if v.Primary != nil {
 		want = v.Primary.Address
 	}
-	if d.failing == "" && d.wanted == want && !d.at.IsZero() && time.Since(d.at) < proxyRecheck {
+	var readers hostgroup
+	r, routesReads := d.p.(readProxy)
+	if routesReads {
+		readers = r.readers(v)
+	}
+	unchanged := d.wanted == want && maps.Equal(d.readers, readers)
+	if d.failing == "" && unchanged && !d.at.IsZero() && time.Since(d.at) < proxyRecheck {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, proxyTime)
 	defer cancel()
-	d.at, d.wanted = time.Now(), want
-	changed, err := d.p.Lead(ctx, want)
-	if err != nil {
+	d.at, d.wanted, d.readers = time.Now(), want, readers
+	var changed bool
+	var err error
+	if readers != nil {
+		changed, err = r.route(ctx, want, readers)
+	} else {
+		changed, err = d.p.Lead(ctx, want)
+	}
+	if err = redact.Error(err); err != nil {
 		d.counters.stores.WithLabelValues(d.p.Name(), v.Cluster, "failed").Inc()
 		if d.failing != lasting(err) {
 			d.log.Error().Str("event", d.p.Name()+"_failed").Str("cluster", v.Cluster).AnErr("error", err).Msg("the proxy is not as it should be; it is tried again")

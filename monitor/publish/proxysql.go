@@ -4,12 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/jmoiron/sqlx"
+
+	"github.com/lockstep-ha/lockstep/internal/redact"
+	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 // ProxySQL is a hostgroup of a running ProxySQL that is to hold the primary of a
@@ -22,6 +27,8 @@ type ProxySQL struct {
 	User, Password string
 	// Writer is the number of the hostgroup.
 	Writer int
+	// Reader is the hostgroup in which Drive keeps the readable replicas; nil for none.
+	Reader *int
 }
 
 // Name implements Proxy.
@@ -34,82 +41,137 @@ func (p ProxySQL) Place() (address, what string) {
 
 // backend is a server of a hostgroup.
 type backend struct {
-	Host string `db:"hostname"`
-	Port int    `db:"port"`
+	Host string
+	Port int
 }
 
 // Lead implements Proxy. Servers of the hostgroup that are not the primary become
 // OFFLINE_HARD, so that what else is set for them stays; one that was not there is
 // added. All of that takes effect at once. Nothing is saved to ProxySQL's disk.
 func (p ProxySQL) Lead(ctx context.Context, address string) (changed bool, err error) {
-	var want []backend
-	if address != "" {
-		b, err := backendOf(address)
+	return p.route(ctx, address, nil)
+}
+
+// readers implements readProxy.
+func (p ProxySQL) readers(v monitor.View) hostgroup {
+	if p.Reader == nil {
+		return nil
+	}
+	return readersOf(v)
+}
+
+// route implements readProxy.
+func (p ProxySQL) route(ctx context.Context, primary string, readers hostgroup) (changed bool, err error) {
+	writers := hostgroup{}
+	if primary != "" {
+		b, err := backendOf(primary)
 		if err != nil {
 			// It must not go on leading elsewhere.
-			_, shut := p.Lead(ctx, "")
+			_, shut := p.route(ctx, "", readers)
 			return false, errors.Join(err, shut)
 		}
-		want = []backend{b}
+		writers[b] = online
 	}
 	db, err := p.open()
 	if err != nil {
 		return false, err
 	}
 	defer func() { _ = db.Close() }()
-	var moved int
-	if err := db.GetContext(ctx, &moved, fmt.Sprintf("SELECT COUNT(*) FROM runtime_mysql_replication_hostgroups WHERE %d IN (writer_hostgroup, reader_hostgroup)", p.Writer)); err != nil {
+	if err := checkNotSynchronized(ctx, db); err != nil {
 		return false, err
 	}
-	if moved > 0 {
-		return false, fmt.Errorf("ProxySQL itself moves servers into and out of hostgroup %d, by read_only: DELETE FROM mysql_replication_hostgroups WHERE %[1]d IN (writer_hostgroup, reader_hostgroup), and LOAD MYSQL SERVERS TO RUNTIME", p.Writer)
+	// Writers first: a problem with the readers must not delay a failover.
+	if changed, err = syncHostgroup(ctx, db, p.Writer, writers, sameServers); err != nil || readers == nil {
+		return changed, err
 	}
-	if now, err := p.online(ctx, db); err != nil || same(now, want) {
+	readersChanged, err := syncHostgroup(ctx, db, *p.Reader, readers, maps.Equal)
+	return changed || readersChanged, err
+}
+
+// checkNotSynchronized refuses a member of a ProxySQL Cluster that copies mysql_servers. It would spread one site's
+// view to all sites, drop the OFFLINE_HARD rows with their settings, and save an ONLINE row to disk.
+func checkNotSynchronized(ctx context.Context, db *sqlx.DB) error {
+	const variable = "admin-cluster_mysql_servers_diffs_before_sync"
+	var peers, diffs int
+	if err := db.GetContext(ctx, &peers, "SELECT COUNT(*) FROM runtime_proxysql_servers"); err != nil || peers == 0 {
+		return err
+	}
+	err := db.GetContext(ctx, &diffs, "SELECT variable_value FROM runtime_global_variables WHERE variable_name="+literal(variable))
+	if err != nil || diffs == 0 {
+		return err
+	}
+	return errors.New("ProxySQL Cluster copies mysql_servers between its members, so the hostgroups do not follow the primary; " +
+		"on every member: SET " + variable + "=0; LOAD ADMIN VARIABLES TO RUNTIME; SAVE ADMIN VARIABLES TO DISK")
+}
+
+// syncHostgroup makes a hostgroup match want, and verifies the result.
+func syncHostgroup(ctx context.Context, db *sqlx.DB, id int, want hostgroup, same func(a, b hostgroup) bool) (changed bool, err error) {
+	var managed int
+	rule := fmt.Sprintf("mysql_replication_hostgroups WHERE %d IN (writer_hostgroup, reader_hostgroup)", id)
+	if err := db.GetContext(ctx, &managed, "SELECT COUNT(*) FROM runtime_"+rule); err != nil {
 		return false, err
 	}
-	if err := p.set(ctx, db, want); err != nil {
+	if managed > 0 {
+		return false, fmt.Errorf("ProxySQL itself moves servers into and out of hostgroup %d, by read_only: "+
+			"DELETE FROM %s, and LOAD MYSQL SERVERS TO RUNTIME", id, rule)
+	}
+	if now, err := readHostgroup(ctx, db, id); err != nil || same(now, want) {
 		return false, err
 	}
-	now, err := p.online(ctx, db)
+	for _, s := range hostgroupStatements(id, want) {
+		if _, err := db.ExecContext(ctx, s); err != nil {
+			return false, fmt.Errorf("%s: %w", s, err)
+		}
+	}
+	now, err := readHostgroup(ctx, db, id)
 	if err == nil && !same(now, want) {
-		err = fmt.Errorf("ProxySQL does not do as it is told: hostgroup %d has %v", p.Writer, now)
+		err = fmt.Errorf("ProxySQL did not apply the change: hostgroup %d has %v", id, now)
 	}
 	return err == nil, err
 }
 
-// set changes the servers in ProxySQL's memory, and loads them.
-func (p ProxySQL) set(ctx context.Context, db *sqlx.DB, want []backend) error {
-	group := fmt.Sprintf("hostgroup_id=%d", p.Writer)
-	statements := []string{"UPDATE mysql_servers SET status='OFFLINE_HARD' WHERE " + group}
-	for _, b := range want {
-		its := fmt.Sprintf("%s AND hostname=%s AND port=%d", group, literal(b.Host), b.Port)
-		var known int
-		if err := db.GetContext(ctx, &known, "SELECT COUNT(*) FROM mysql_servers WHERE "+its); err != nil {
-			return err
-		}
-		if known > 0 {
-			statements = append(statements, "UPDATE mysql_servers SET status='ONLINE' WHERE "+its)
-		} else {
-			statements = append(statements, fmt.Sprintf("INSERT INTO mysql_servers (hostgroup_id, hostname, port, status, comment) VALUES (%d, %s, %d, 'ONLINE', 'added by lockstep')", p.Writer, literal(b.Host), b.Port))
-		}
+// hostgroupStatements sets all statuses in one statement, because the monitor of another cluster can load the
+// table at any moment.
+func hostgroupStatements(id int, want hostgroup) []string {
+	const load = "LOAD MYSQL SERVERS TO RUNTIME"
+	if len(want) == 0 {
+		return []string{fmt.Sprintf("UPDATE mysql_servers SET status='OFFLINE_HARD' WHERE hostgroup_id=%d", id), load}
 	}
-	for _, s := range append(statements, "LOAD MYSQL SERVERS TO RUNTIME") {
-		if _, err := db.ExecContext(ctx, s); err != nil {
-			return fmt.Errorf("%s: %w", s, err)
-		}
+	var cases, rows []string
+	for b, status := range want {
+		cases = append(cases, fmt.Sprintf("WHEN hostname=%s AND port=%d THEN '%s'", literal(b.Host), b.Port, status))
+		rows = append(rows, fmt.Sprintf("(%d, %s, %d, '%s', 'added by lockstep')", id, literal(b.Host), b.Port, status))
 	}
-	return nil
+	// The same failure must give the same text, so that it is logged once.
+	slices.Sort(cases)
+	slices.Sort(rows)
+	return []string{
+		fmt.Sprintf("UPDATE mysql_servers SET status=CASE %s ELSE 'OFFLINE_HARD' END WHERE hostgroup_id=%d", strings.Join(cases, " "), id),
+		"INSERT OR IGNORE INTO mysql_servers (hostgroup_id, hostname, port, status, comment) VALUES " + strings.Join(rows, ", "),
+		load,
+	}
 }
 
-// online are the servers of the hostgroup that get connections now, or would if they
-// answered.
-func (p ProxySQL) online(ctx context.Context, db *sqlx.DB) ([]backend, error) {
-	var out []backend
-	err := db.SelectContext(ctx, &out, fmt.Sprintf("SELECT hostname, port FROM runtime_mysql_servers WHERE hostgroup_id=%d AND status<>'OFFLINE_HARD'", p.Writer))
+// readHostgroup counts a shunned server as ONLINE: ProxySQL brings it back by itself.
+func readHostgroup(ctx context.Context, db *sqlx.DB, id int) (hostgroup, error) {
+	var rows []struct {
+		Hostname, Status string
+		Port             int
+	}
+	err := db.SelectContext(ctx, &rows,
+		fmt.Sprintf("SELECT hostname, port, status FROM runtime_mysql_servers WHERE hostgroup_id=%d AND status<>'OFFLINE_HARD'", id))
+	out := hostgroup{}
+	for _, r := range rows {
+		if r.Status != offlineSoft {
+			r.Status = online
+		}
+		out[backend{r.Hostname, r.Port}] = r.Status
+	}
 	return out, err
 }
 
 func (p ProxySQL) open() (*sqlx.DB, error) {
+	redact.Register(p.Password)
 	c := mysql.NewConfig()
 	c.User, c.Passwd, c.Net, c.Addr = p.User, p.Password, "tcp", p.Address
 	if path, ok := strings.CutPrefix(p.Address, "unix:"); ok {
@@ -135,7 +197,3 @@ func backendOf(address string) (backend, error) {
 
 // literal quotes text as SQLite does, which reads ProxySQL's statements.
 func literal(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
-
-func same(a, b []backend) bool {
-	return len(a) == len(b) && (len(a) == 0 || (len(a) == 1 && a[0] == b[0]))
-}

@@ -45,6 +45,8 @@ func newProxySQL(t *testing.T, disk string) *proxySQL {
 		p.sql("CREATE TABLE " + name + serversTable)
 	}
 	p.sql("CREATE TABLE runtime_mysql_replication_hostgroups (writer_hostgroup INT, reader_hostgroup INT)")
+	p.sql("CREATE TABLE runtime_proxysql_servers (hostname VARCHAR)")
+	p.sql("CREATE TABLE runtime_global_variables AS SELECT 'admin-cluster_mysql_servers_diffs_before_sync' variable_name, '3' variable_value")
 	if disk != "" {
 		p.sql("INSERT INTO disk_mysql_servers (hostgroup_id, hostname, port, status, max_connections) VALUES " + disk)
 	}
@@ -91,7 +93,7 @@ func (p *proxySQL) answer(statement string) ([]string, [][]string, error) {
 	if err != nil || len(rows) == 0 {
 		// The program prints no header where there are no rows.
 		if err == nil && strings.HasPrefix(statement, "SELECT hostname, port") {
-			return []string{"hostname", "port"}, nil, nil
+			return []string{"hostname", "port", "status"}, nil, nil
 		}
 		return nil, nil, err
 	}
@@ -174,4 +176,48 @@ func TestProxySQLRefuses(t *testing.T) {
 	_, err = at.Lead(t.Context(), "db1:3306")
 	require.ErrorContains(t, err, "refused")
 	require.NotContains(t, err.Error(), "secret")
+}
+
+func TestProxySQLCluster(t *testing.T) {
+	p := newProxySQL(t, "(10,'db1',3306,'ONLINE',77)")
+	at := ProxySQL{Address: p.server.Addr(), User: "admin", Writer: 10}
+	p.sql("INSERT INTO runtime_proxysql_servers VALUES ('site-b')")
+	_, err := at.Lead(t.Context(), "")
+	require.ErrorContains(t, err, "SET admin-cluster_mysql_servers_diffs_before_sync=0")
+	require.Equal(t, "db1:3306", p.leadsTo(10), "a stopping daemon must not take every site offline")
+	p.sql("UPDATE runtime_global_variables SET variable_value='0'")
+	_, err = at.Lead(t.Context(), "db2:3306")
+	require.NoError(t, err)
+	require.Equal(t, "db2:3306", p.leadsTo(10))
+}
+
+func TestProxySQLReaders(t *testing.T) {
+	p := newProxySQL(t, "(0,'db2',3306,'OFFLINE_HARD',77)")
+	src := newChanging(monitor.View{Primary: &monitor.Endpoint{Name: "s1", Address: "db1:3306"}, ValidForMS: 1000})
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer func() { cancel(); running.Wait() }()
+	running.Go(func() {
+		Drive(ctx, src, ProxySQL{Address: p.server.Addr(), User: "admin", Writer: 10, Reader: new(0)}, zerolog.Nop(), NewCounters())
+	})
+	for _, c := range []struct{ s2, s3, want string }{
+		{"Replica", "Replica", "[[OFFLINE_SOFT] [ONLINE] [ONLINE]]"},
+		{"Replica", "Read-only Running", "[[OFFLINE_SOFT] [ONLINE] [OFFLINE_HARD]]"}, // a former primary that follows nobody
+		{"Replica Lagging", "Replica Drained", "[[ONLINE] [OFFLINE_SOFT] [OFFLINE_SOFT]]"},
+		{"Replica Maintenance", "Replica", "[[OFFLINE_SOFT] [OFFLINE_HARD] [ONLINE]]"},
+	} {
+		src.set(func(v *monitor.View) {
+			v.Servers = []monitor.ServerView{
+				{Name: "s2", Address: "db2:3306", State: strings.Fields(c.s2)}, {Name: "s3", Address: "db3:3306", State: strings.Fields(c.s3)},
+			}
+		})
+		require.Eventually(t, func() bool {
+			return fmt.Sprint(p.sql("SELECT status FROM runtime_mysql_servers WHERE hostgroup_id=0 ORDER BY hostname")[1:]) == c.want
+		}, time.Minute, 50*time.Millisecond, "%+v", c)
+		require.Equal(t, "db1:3306", p.leadsTo(10))
+	}
+	require.Equal(t, "77", p.sql("SELECT max_connections FROM runtime_mysql_servers WHERE hostname='db2'")[1][0])
+	cancel()
+	running.Wait()
+	require.Empty(t, p.leadsTo(0))
 }

@@ -309,6 +309,21 @@ func TestZooKeeper(t *testing.T) {
 		return string(value), err
 	}
 	p.test(t)
+	t.Run("one bad name", func(t *testing.T) {
+		store, closeStore := NewZooKeeper(ZooKeeperConfig{Servers: []string{"no..name:2181", address}, Prefix: "/x", TTL: longTTL})
+		defer func() { require.NoError(t, closeStore()) }()
+		p.ready(t, store)
+	})
+	t.Run("orchestrator", func(t *testing.T) {
+		store, closeStore := NewZooKeeper(ZooKeeperConfig{Servers: []string{address}, Prefix: "/x", TTL: longTTL, OrchestratorPrefix: "/mysql/master"})
+		defer func() { require.NoError(t, closeStore()) }()
+		p.orchestratorContract(t, store, func(key string) string {
+			value, stat, err := direct.Get("/mysql/master/" + key)
+			require.NoError(t, err)
+			require.Zero(t, stat.EphemeralOwner)
+			return string(value)
+		})
+	})
 	_, err = direct.Set("/ha/lockstep/shop/epoch", []byte("99"), -1)
 	require.ErrorIs(t, err, zk.ErrNoAuth)
 	store, closeStore := NewZooKeeper(ZooKeeperConfig{Servers: []string{address}, User: "lockstep", Password: "wrong", Prefix: "/ha/lockstep", TTL: longTTL})
@@ -387,6 +402,7 @@ func (n consulNode) token(t *testing.T) (token string) {
 		var err error
 		policy, _, err = client.ACL().PolicyCreate(&api.ACLPolicy{Name: "lockstep", Rules: `
 key_prefix "lockstep/" { policy = "write" }
+key_prefix "mysql/master/" { policy = "write" }
 session_prefix "" { policy = "write" }
 service "db" { policy = "write" }
 node_prefix "" { policy = "read" }`}, nil)
@@ -425,6 +441,16 @@ func TestConsul(t *testing.T) {
 		return string(pair.Value), nil
 	}
 	p.test(t)
+	t.Run("orchestrator", func(t *testing.T) {
+		store, err := NewConsul(ConsulConfig{Address: node.url, Token: token, Prefix: "lockstep", TTL: longTTL, OrchestratorPrefix: "mysql/master"})
+		require.NoError(t, err)
+		p.orchestratorContract(t, store, func(key string) string {
+			pair, _, err := client.KV().Get("mysql/master/"+key, nil)
+			require.NoError(t, err)
+			require.Empty(t, pair.Session)
+			return string(pair.Value)
+		})
+	})
 	_, _, _, err := open("wrong", longTTL).Get(t.Context(), "shop")
 	require.ErrorContains(t, err, "403")
 	var status api.StatusError

@@ -5,6 +5,8 @@ import (
 	"regexp"
 
 	"github.com/rs/zerolog"
+
+	"github.com/lockstep-ha/lockstep/internal/redact"
 )
 
 // ownPort is this side's port in an error of a connection.
@@ -36,7 +38,7 @@ func (t *teller) failed(cluster string, err error) {
 	}
 	t.count(cluster, outcome)
 	if text := lasting(err); text != t.failing {
-		t.log.Error().Str("event", "registry_failed").Str("cluster", cluster).AnErr("error", err).Msg("the primary cannot be published; it is tried again")
+		t.log.Error().Str("event", "registry_failed").Str("cluster", cluster).AnErr("error", redact.Error(err)).Msg("the primary cannot be published; it is tried again")
 		t.failing = text
 	}
 }

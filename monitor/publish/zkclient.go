@@ -21,6 +21,8 @@ type zkClient struct {
 	mu   sync.Mutex
 	wire *net.TCPConn // nil for none
 	gone bool
+	// unresolved is the last failed lookup since a connection was made.
+	unresolved error
 }
 
 var errLogin = errors.New("login")
@@ -33,7 +35,7 @@ func (quiet) Printf(string, ...any) {}
 
 func newZKClient(c ZooKeeperConfig) (*zkClient, error) {
 	z := &zkClient{in: c.User == ""}
-	conn, _, err := zk.Connect(c.Servers, c.TTL, zk.WithDialer(z.dial), zk.WithLogger(quiet{}))
+	conn, _, err := zk.Connect(c.Servers, c.TTL, zk.WithDialer(z.dial), zk.WithHostProvider(&zkHosts{}), zk.WithLogger(quiet{}))
 	if err != nil {
 		return nil, fmt.Errorf("zookeeper: %w", err)
 	}
@@ -42,18 +44,22 @@ func newZKClient(c ZooKeeperConfig) (*zkClient, error) {
 }
 
 func (z *zkClient) dial(network, address string, timeout time.Duration) (net.Conn, error) {
-	d := net.Dialer{Timeout: min(timeout, storeTime)}
-	conn, err := d.DialContext(context.Background(), network, address)
+	ctx, cancel := context.WithTimeout(context.Background(), min(timeout, storeTime))
+	defer cancel()
+	conn, err := dialAny(ctx, network, address)
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	if dns, ok := errors.AsType[*net.DNSError](err); ok {
+		z.unresolved = dns
+	}
 	if err != nil {
 		return nil, err
 	}
-	z.mu.Lock()
-	defer z.mu.Unlock()
 	tcp, ok := conn.(*net.TCPConn)
 	if z.gone || !ok {
 		return nil, errors.Join(net.ErrClosed, conn.Close())
 	}
-	z.wire = tcp
+	z.wire, z.unresolved = tcp, nil
 	return tcp, nil
 }
 
@@ -69,6 +75,16 @@ func (z *zkClient) run(c ZooKeeperConfig, requests func(*zk.Conn) error) error {
 	}
 	z.login.Unlock()
 	return requests(z.conn)
+}
+
+// explain adds a failed lookup to the library's "could not connect to a server".
+func (z *zkClient) explain(err error) error {
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	if errors.Is(err, zk.ErrNoServer) && z.unresolved != nil {
+		return fmt.Errorf("%w: %w", err, z.unresolved)
+	}
+	return err
 }
 
 // cut ends the client. Nothing is sent any more: no request that still waits, nor the

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+
+	"github.com/lockstep-ha/lockstep/internal/redact"
 )
 
 // ZooKeeperConfig says how to reach ZooKeeper.
@@ -23,6 +25,8 @@ type ZooKeeperConfig struct {
 	// TTL is the session timeout that is asked for. A server has bounds for it: 2 and
 	// 20 times its tickTime.
 	TTL time.Duration
+	// OrchestratorPrefix, such as "/mysql/master", has the primary written under orchestrator's keys too; "" for not.
+	OrchestratorPrefix string
 }
 
 // zookeeper is a store in ZooKeeper. Entries are ephemeral nodes of one session, which
@@ -30,6 +34,7 @@ type ZooKeeperConfig struct {
 type zookeeper struct {
 	config ZooKeeperConfig
 	acl    []zk.ACL
+	master orchestratorKeys
 
 	mu     sync.Mutex
 	client *zkClient // nil for none
@@ -38,7 +43,8 @@ type zookeeper struct {
 // NewZooKeeper returns a store in ZooKeeper. It connects when it is needed; close ends
 // that, and leaves the entries to end by themselves.
 func NewZooKeeper(c ZooKeeperConfig) (store Store, closeStore func() error) {
-	s := &zookeeper{config: c, acl: zk.WorldACL(zk.PermAll)}
+	redact.Register(c.Password)
+	s := &zookeeper{config: c, acl: zk.WorldACL(zk.PermAll), master: orchestratorKeys{prefix: c.OrchestratorPrefix}}
 	if c.User != "" {
 		s.acl = append(zk.DigestACL(zk.PermAll, c.User, c.Password), zk.WorldACL(zk.PermRead)...)
 	}
@@ -63,7 +69,7 @@ func (s *zookeeper) do(ctx context.Context, requests func(*zk.Conn) error) error
 		return err
 	}
 	done := make(chan error, 1)
-	go func() { done <- c.run(s.config, requests) }()
+	go func() { done <- c.explain(c.run(s.config, requests)) }()
 	select {
 	case err = <-done:
 	case <-ctx.Done():
@@ -138,9 +144,10 @@ func (s *zookeeper) Get(ctx context.Context, cluster string) (entry []byte, epoc
 
 // Put implements Store.
 func (s *zookeeper) Put(ctx context.Context, cluster string, v Values, version uint64) (uint64, error) {
+	master := s.master.pairs(ctx, cluster, v.Address)
 	err := s.do(ctx, func(c *zk.Conn) error {
 		if version == 0 {
-			if err := s.parents(c, cluster); err != nil {
+			if err := s.makePath(c, s.config.Prefix+"/"+cluster); err != nil {
 				return err
 			}
 		}
@@ -156,7 +163,11 @@ func (s *zookeeper) Put(ctx context.Context, cluster string, v Values, version u
 		for name, value := range map[string][]byte{"primary": v.Entry, "address": []byte(v.Address)} {
 			ops = append(ops, &zk.CreateRequest{Path: s.path(cluster, name), Data: value, Acl: s.acl, Flags: zk.FlagEphemeral})
 		}
-		_, err = c.Multi(ops...)
+		masterOps, err := s.masterWrites(c, master)
+		if err != nil {
+			return err
+		}
+		_, err = c.Multi(append(ops, masterOps...)...)
 		return err
 	})
 	if changed(err) {
@@ -165,7 +176,28 @@ func (s *zookeeper) Put(ctx context.Context, cluster string, v Values, version u
 	if err != nil {
 		return 0, err
 	}
+	s.master.commit(cluster)
 	return version + 1, nil
+}
+
+// masterWrites returns the requests that write orchestrator's keys as persistent nodes.
+func (s *zookeeper) masterWrites(c *zk.Conn, pairs []keyValue) ([]any, error) {
+	var ops []any
+	for i, p := range pairs {
+		exists, _, err := c.Exists(p.key)
+		if err == nil && !exists && i == 0 {
+			err = s.makePath(c, s.master.prefix)
+		}
+		switch {
+		case err != nil:
+			return nil, err
+		case exists:
+			ops = append(ops, &zk.SetDataRequest{Path: p.key, Data: []byte(p.value), Version: -1})
+		default:
+			ops = append(ops, &zk.CreateRequest{Path: p.key, Data: []byte(p.value), Acl: s.acl})
+		}
+	}
+	return ops, nil
 }
 
 // changed reports whether a node was not as it had been read.
@@ -173,10 +205,10 @@ func changed(err error) bool {
 	return errors.Is(err, zk.ErrBadVersion) || errors.Is(err, zk.ErrNodeExists) || errors.Is(err, zk.ErrNoNode)
 }
 
-// parents makes the nodes above those of a cluster.
-func (s *zookeeper) parents(c *zk.Conn, cluster string) error {
+// makePath creates a node and those above it.
+func (s *zookeeper) makePath(c *zk.Conn, node string) error {
 	path := ""
-	for name := range strings.SplitSeq(strings.Trim(s.config.Prefix+"/"+cluster, "/"), "/") {
+	for name := range strings.SplitSeq(strings.Trim(node, "/"), "/") {
 		path += "/" + name
 		// Not those of others' making: they may not let us.
 		if _, err := c.Create(path, nil, 0, s.acl); err != nil && !errors.Is(err, zk.ErrNodeExists) {
@@ -212,7 +244,7 @@ func (s *zookeeper) Keep(ctx context.Context, cluster string) (bool, error) {
 		kept <- err == nil && there && stat.EphemeralOwner == c.SessionID()
 		return err
 	})
-	return err == nil && <-kept, err
+	return err == nil && <-kept && !s.master.outdated(ctx, cluster), err
 }
 
 // Withdraw implements Store.

@@ -1,0 +1,51 @@
+package publish
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Statuses of a server in ProxySQL.
+const (
+	online      = "ONLINE"
+	offlineSoft = "OFFLINE_SOFT" // running transactions may finish
+)
+
+// hostgroup has the status of each server that is not OFFLINE_HARD.
+type hostgroup map[backend]string
+
+// readersOf is the reader hostgroup for a view: the readable replicas, or else the primary. A replica that only
+// lags or is drained may finish its transactions. A server without a TCP address is left out.
+func readersOf(v monitor.View) hostgroup {
+	out, fallback := hostgroup{}, online
+	for _, s := range v.Servers {
+		b, err := backendOf(s.Address)
+		if err != nil || (v.Primary != nil && s.Name == v.Primary.Name) {
+			continue
+		}
+		if readable(v, s) {
+			out[b], fallback = online, offlineSoft
+			continue
+		}
+		s.State = slices.DeleteFunc(slices.Clone(s.State), func(l string) bool {
+			return l == topology.LabelLagging || l == topology.LabelDrained
+		})
+		if readable(v, s) {
+			out[b] = offlineSoft
+		}
+	}
+	if v.Primary != nil {
+		if b, err := backendOf(v.Primary.Address); err == nil {
+			out[b] = fallback
+		}
+	}
+	return out
+}
+
+// sameServers ignores the status, so that an operator can hold writes with OFFLINE_SOFT on the primary.
+func sameServers(a, b hostgroup) bool {
+	return maps.EqualFunc(a, b, func(_, _ string) bool { return true })
+}
