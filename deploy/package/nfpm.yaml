@@ -34,6 +34,7 @@ contents:
   - {src: "${STAGE}/completions/lockstepctl.fish", expand: true, dst: /usr/share/fish/vendor_completions.d/lockstepctl.fish, file_info: {mode: 0644}}
   - {src: "${STAGE}/completions/lockstepd.fish", expand: true, dst: /usr/share/fish/vendor_completions.d/lockstepd.fish, file_info: {mode: 0644}}
   - {src: deploy/hooks/virtual-address.sh, dst: /usr/share/lockstep/hooks/virtual-address.sh, file_info: {mode: 0755}}
+  - {src: deploy/systemd/virtual-address.conf, dst: /usr/share/lockstep/hooks/virtual-address.conf, file_info: {mode: 0644}}
   - {src: deploy/hooks/dns.sh, dst: /usr/share/lockstep/hooks/dns.sh, file_info: {mode: 0755}}
   - {src: deploy/rebuild/mariadb-backup.sh, dst: /usr/share/lockstep/rebuild/mariadb-backup.sh, file_info: {mode: 0755}}
 scripts:
