@@ -26,10 +26,10 @@ func (r *reader) file(v *values) *File {
 			"listen on 127.0.0.1, or set allow_remote = true")
 	}
 	if f.Agent.Listen != "" && f.Agent.Listen == f.HTTP.Listen {
-		r.problem(agent.path("listen"), agent.printed("listen"), "this is http.listen too", "give it a port of its own")
+		r.problem(agent.path("listen"), agent.printed("listen"), "http.listen already uses this address", "choose another port")
 	}
 	if len(v.sub("cluster")) == 0 && !v.bad["cluster"] {
-		r.problem("cluster", "", "there is no cluster", "write a table [cluster.NAME]")
+		r.problem("cluster", "", "there is no cluster", "add a table [cluster.NAME]")
 	}
 	for _, c := range v.sub("cluster") {
 		f.Clusters = append(f.Clusters, r.cluster(c))
@@ -68,7 +68,7 @@ func (r *reader) cluster(v *values) Cluster {
 	if c.MonitorName == "" && !v.bad["monitor_name"] {
 		host, err := os.Hostname()
 		if err != nil || host == "" {
-			r.problem(v.path("monitor_name"), v.printed("monitor_name"), "this host has no name to take as a default", "give the monitor a name")
+			r.problem(v.path("monitor_name"), v.printed("monitor_name"), "the host name, which is the default, is not available", "set monitor_name")
 		}
 		c.MonitorName = host
 	}
@@ -77,13 +77,13 @@ func (r *reader) cluster(v *values) Cluster {
 		if !v.given(k) {
 			k = "server_lock"
 		}
-		r.problem(v.path(k), v.printed(k), "server_lock and primary_lock are the same name to a server, which disregards case", "give them two names")
+		r.problem(v.path(k), v.printed(k), "server_lock and primary_lock are the same, ignoring letter case", "use different names")
 	}
 	for _, s := range v.sub("server") {
 		c.Servers = append(c.Servers, r.server(s, c))
 	}
 	if len(c.Servers) == 0 && !v.bad["server"] {
-		r.problem(v.at, "", "the cluster has no server", "write a table [["+v.at+".server]]")
+		r.problem(v.at, "", "the cluster has no server", "add a table [["+v.at+".server]]")
 	}
 	r.duplicates(v, c)
 	r.voters(v, c)
@@ -135,9 +135,9 @@ func (r *reader) tls(v *values) TLS {
 	}
 	switch {
 	case t.Cert != "" && t.Key == "":
-		r.problem(v.path("tls_cert"), v.printed("tls_cert"), "a certificate is of no use without its key", "set tls_key too")
+		r.problem(v.path("tls_cert"), v.printed("tls_cert"), "the certificate has no private key", "set tls_key too")
 	case t.Cert == "" && t.Key != "":
-		r.problem(v.path("tls_key"), v.printed("tls_key"), "a key is of no use without its certificate", "set tls_cert too")
+		r.problem(v.path("tls_key"), v.printed("tls_key"), "the private key has no certificate", "set tls_cert too")
 	}
 	return t
 }

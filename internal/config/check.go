@@ -26,7 +26,7 @@ var (
 
 func checkName(s string) (string, *fault) {
 	if !namePattern.MatchString(s) {
-		return "", &fault{text: "this cannot be a name", remedy: "use 1 to 63 letters, digits, _ . and -, with a letter or digit first"}
+		return "", &fault{text: "invalid name", remedy: "use 1 to 63 letters, digits, _ . and -, with a letter or digit first"}
 	}
 	return s, nil
 }
@@ -58,18 +58,18 @@ func checkLock(s string) (string, *fault) {
 	bad := func(c rune) bool { return c < ' ' || c > '~' || strings.ContainsRune("'\"`\\", c) }
 	switch {
 	case s == "" || len(s) > 64:
-		return "", &fault{text: "the name of a lock has 1 to 64 characters"}
+		return "", &fault{text: "a lock name must have 1 to 64 characters"}
 	case strings.ContainsFunc(s, bad):
-		return "", &fault{text: "the name of a lock has printable ASCII characters only, and no quote or backslash"}
+		return "", &fault{text: "a lock name must be printable ASCII without quotes or backslashes"}
 	case strings.TrimSpace(s) != s:
-		return "", &fault{text: "the name of a lock does not begin or end with a space"}
+		return "", &fault{text: "a lock name must not begin or end with a space"}
 	}
 	return s, nil
 }
 
 func checkSchema(s string) (string, *fault) {
 	if s != "" && !identifierPattern.MatchString(s) {
-		return "", &fault{text: "this cannot be the name of a database", remedy: "use 1 to 64 letters, digits, _ and $"}
+		return "", &fault{text: "invalid database name", remedy: "use 1 to 64 letters, digits, _ and $"}
 	}
 	return s, nil
 }
@@ -77,8 +77,8 @@ func checkSchema(s string) (string, *fault) {
 func checkTable(s string) (string, *fault) {
 	schema, table, _ := strings.Cut(s, ".")
 	if !identifierPattern.MatchString(schema) || !identifierPattern.MatchString(table) {
-		return "", &fault{text: "this is not the name of a table with its database",
-			remedy: `write it like "lockstep.probe", each part with 1 to 64 letters, digits, _ and $`}
+		return "", &fault{text: "database.table is expected",
+			remedy: `for example "lockstep.probe", each part with 1 to 64 letters, digits, _ and $`}
 	}
 	return s, nil
 }
@@ -101,7 +101,7 @@ func checkListen(s string) (string, *fault) {
 	}
 	host, port, err := net.SplitHostPort(s)
 	if err != nil {
-		return "", &fault{text: "this is not an address to listen on", remedy: `write it like "127.0.0.1:8990" or "[::1]:8990", or "" for none`}
+		return "", &fault{text: "this is not an address to listen on", remedy: `for example "127.0.0.1:8990" or "[::1]:8990", or "" for none`}
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || port != strconv.FormatUint(n, 10) {
 		return "", &fault{text: "the port must be a number from 0 to 65535"}
@@ -129,7 +129,7 @@ func isLoopback(listen string) bool {
 func checkAddress(s string) (string, *fault) {
 	if path, ok := strings.CutPrefix(s, "unix:"); ok {
 		if !filepath.IsAbs(path) || strings.ContainsFunc(path, unicode.IsControl) {
-			return "", &fault{text: "the path of a socket must be absolute", remedy: `write it like "unix:/run/mysqld/mysqld.sock"`}
+			return "", &fault{text: "the path of a socket must be absolute", remedy: `for example "unix:/run/mysqld/mysqld.sock"`}
 		}
 		return "unix:" + filepath.Clean(path), nil
 	}
@@ -146,14 +146,14 @@ func checkTCPAddress(s string) (string, *fault) {
 		inside, rest, ok := strings.Cut(s[1:], "]")
 		a, err := netip.ParseAddr(inside)
 		if !ok || err != nil || !a.Is6() || rest != "" && rest[0] != ':' {
-			return "", &fault{text: "this is not an IPv6 address in brackets", remedy: `write it like "[2001:db8::1]:3306"`}
+			return "", &fault{text: "this is not an IPv6 address in brackets", remedy: `for example "[2001:db8::1]:3306"`}
 		}
 		host = inside
 		if rest != "" {
 			port = rest[1:]
 		}
 	case strings.Count(s, ":") > 1:
-		remedy := `write it like "db1.example.com:3306"`
+		remedy := `for example "db1.example.com:3306"`
 		if a, err := netip.ParseAddr(s); err == nil {
 			remedy = fmt.Sprintf(`write "[%s]:%s"`, a, defaultPort)
 		}

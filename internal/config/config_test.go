@@ -152,7 +152,7 @@ func TestLoad(t *testing.T) {
 	f, err := Load(path, nil)
 	require.NoError(t, err)
 	require.Len(t, f.Warnings, 1)
-	require.Equal(t, path+":4: cluster.main.password = *****: every user of this host may read the password: the mode of the file is 0644: chmod o= "+path+", or use password_file", f.Warnings[0].String())
+	require.Equal(t, path+":4: cluster.main.password = *****: any user of this host can read the password: the file's mode is 0644: chmod o= "+path+", or use password_file", f.Warnings[0].String())
 
 	require.NoError(t, os.WriteFile(path, make([]byte, MaxSize+1), 0o600))
 	_, err = Load(path, nil)
@@ -272,8 +272,8 @@ func TestReference(t *testing.T) {
 	}
 	i := slices.IndexFunc(keys, func(d KeyDoc) bool { return d.Key == "cluster.NAME.interval" })
 	require.GreaterOrEqual(t, i, 0)
-	require.Equal(t, KeyDoc{Key: "cluster.NAME.interval", Type: "duration", Default: `"2s"`, Unit: "written with the value: ms, s, m, h",
-		Allowed: `between "100ms" and "10m"`, Doc: "Time between two looks at the servers."}, keys[i])
+	require.Equal(t, KeyDoc{Key: "cluster.NAME.interval", Type: "duration", Default: `"2s"`, Unit: "written with the value: ms, s, m, h, d",
+		Allowed: `between "100ms" and "10m"`, Doc: "Time between probes of the servers."}, keys[i])
 	require.True(t, slices.ContainsFunc(keys, func(d KeyDoc) bool { return d.Key == "cluster.NAME.server[].address" && d.Required }))
 }
 

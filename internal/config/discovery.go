@@ -85,33 +85,33 @@ type ProxySQL struct {
 
 var consulKeys = []key{
 	{name: "address", def: "", check: checkBaseURL, doc: "URL of the agent, like http://127.0.0.1:8500; empty for no Consul."},
-	{name: "prefix", def: "lockstep", check: checkPrefix, doc: "Put before the name of the cluster: " + entriesDoc},
+	{name: "prefix", def: "lockstep", check: checkPrefix, doc: "Prefix of the keys " + entriesDoc},
 	{name: "service", def: "", doc: "Service that the servers are registered in, with the tags primary and replica: primary.NAME.service.consul. {cluster} stands for the name of the cluster; empty for no service."},
-	{name: "token", kind: kindSecret, doc: "ACL token. Give this, token_file or token_env."},
-	{name: "token_file", doc: "File that holds nothing but the token and that" + whoMayRead},
+	{name: "token", kind: kindSecret, doc: "ACL token. Set this, token_file or token_env."},
+	{name: "token_file", doc: "File that contains only the token." + whoMayRead},
 	{name: "token_env", check: checkVariable, hide: true, doc: "Environment variable that holds the token."},
-	{name: "ca", doc: "PEM file with the authorities to trust; the system's if not given."},
+	{name: "ca", doc: "PEM file with the trusted CAs; by default the system's."},
 	{name: "ttl", kind: kindDuration, def: 30 * time.Second, min: 10 * time.Second, max: 24 * time.Hour, doc: ttlDoc + " Consul may take twice as long."},
 	{name: "orchestrator_prefix", check: checkOrchestratorKey, doc: orchestratorDoc},
 }
 
 var etcdKeys = []key{
 	{name: "endpoints", kind: kindStrings, def: []string{}, check: checkBaseURL, doc: "URLs of the members, like http://127.0.0.1:2379; empty for no etcd."},
-	{name: "prefix", def: "/lockstep", check: checkPrefix, doc: "Put before the name of the cluster: " + entriesDoc},
+	{name: "prefix", def: "/lockstep", check: checkPrefix, doc: "Prefix of the keys " + entriesDoc},
 	{name: "user", check: checkNotEmpty, doc: "User to log in as."},
 	{name: "password", kind: kindSecret, doc: passwordDoc},
 	{name: "password_file", doc: passwordFileDoc},
 	{name: "password_env", check: checkVariable, hide: true, doc: passwordEnvDoc},
-	{name: "ca", doc: "PEM file with the authorities to trust; the system's if not given."},
-	{name: "cert", doc: "PEM file with a certificate to show; needs key. Read again for each connection."},
+	{name: "ca", doc: "PEM file with the trusted CAs; by default the system's."},
+	{name: "cert", doc: "PEM file with a client certificate; needs key. Reloaded for each connection."},
 	{name: "key", doc: "PEM file with the key of cert."},
 	{name: "ttl", kind: kindDuration, def: 30 * time.Second, min: 5 * time.Second, max: 24 * time.Hour, doc: ttlDoc + " In whole seconds."},
 }
 
 var zookeeperKeys = []key{
 	{name: "servers", kind: kindStrings, def: []string{}, check: checkTCPAddressWithPort, doc: "host:port of the servers, like 127.0.0.1:2181; empty for no ZooKeeper."},
-	{name: "prefix", def: "/lockstep", check: checkPath, doc: "Put before the name of the cluster: " + entriesDoc},
-	{name: "user", check: checkNotEmpty, doc: "User to log in as, by the scheme digest. Only it may then change the entries; all may read them."},
+	{name: "prefix", def: "/lockstep", check: checkPath, doc: "Prefix of the keys " + entriesDoc},
+	{name: "user", check: checkNotEmpty, doc: "User for digest authentication. Only this user can then change the entries; anyone can read them."},
 	{name: "password", kind: kindSecret, doc: passwordDoc},
 	{name: "password_file", doc: passwordFileDoc},
 	{name: "password_env", check: checkVariable, hide: true, doc: passwordEnvDoc},
@@ -121,7 +121,7 @@ var zookeeperKeys = []key{
 
 const (
 	entriesDoc = "PREFIX/CLUSTER/primary, PREFIX/CLUSTER/address and PREFIX/CLUSTER/epoch."
-	ttlDoc     = "How long an entry stands that no monitor keeps up; longer than another one takes to become the primary monitor and settle."
+	ttlDoc     = "Time after which an entry expires unless a monitor renews it. Make it longer than another monitor needs to take over and settle."
 
 	orchestratorDoc = "Also write orchestrator's permanent keys below this prefix (its KVClusterMasterPrefix, usually mysql/master): " +
 		"CLUSTER, CLUSTER/hostname, /port, /ipv4 and /ipv6."
@@ -129,8 +129,8 @@ const (
 
 var haproxyKeys = []key{
 	{name: "cluster", required: true, check: checkName, doc: "Name of the cluster."},
-	{name: "socket", required: true, check: checkSocket, doc: "Runtime API of level admin: unix:/path or host:port."},
-	{name: "server", required: true, check: checkProxied, doc: "BACKEND/SERVER, the server that is to lead to the primary."},
+	{name: "socket", required: true, check: checkSocket, doc: "Runtime API socket with level admin: unix:/path or host:port."},
+	{name: "server", required: true, check: checkProxied, doc: "BACKEND/SERVER of the entry to point at the primary."},
 	{name: "master_socket", check: checkSocket,
 		doc: "Master CLI (haproxy -S): unix:/path or host:port. Needed to close sessions that began before a reload of HAProxy."},
 }
@@ -138,11 +138,11 @@ var haproxyKeys = []key{
 var proxysqlKeys = []key{
 	{name: "cluster", required: true, check: checkName, doc: "Name of the cluster."},
 	{name: "address", required: true, check: checkAdmin, doc: "Admin interface: host:port or unix:/path."},
-	{name: "user", def: "admin", check: checkNotEmpty, doc: "User of admin_credentials. The user admin is let in from ProxySQL's own host only."},
+	{name: "user", def: "admin", check: checkNotEmpty, doc: "User from admin_credentials. ProxySQL accepts the user admin only from its own host."},
 	{name: "password", kind: kindSecret, doc: passwordDoc},
 	{name: "password_file", doc: passwordFileDoc},
 	{name: "password_env", check: checkVariable, hide: true, doc: passwordEnvDoc},
-	{name: "writer_hostgroup", kind: kindInt, required: true, min: int64(0), max: int64(math.MaxInt32), doc: "Hostgroup that is to hold the primary, and nothing else."},
+	{name: "writer_hostgroup", kind: kindInt, required: true, min: int64(0), max: int64(math.MaxInt32), doc: "Hostgroup that contains only the primary."},
 	{name: "reader_hostgroup", kind: kindInt, min: int64(0), max: int64(math.MaxInt32),
 		doc: "Hostgroup that is to hold the healthy replicas, or the primary if there is none."},
 }
@@ -153,7 +153,7 @@ func checkBaseURL(s string) (string, *fault) {
 	}
 	u, err := url.Parse(s)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || strings.Trim(u.Path, "/") != "" {
-		return "", &fault{text: "this is not an http or https URL of a host", remedy: `write it like "http://127.0.0.1:8500"`}
+		return "", &fault{text: "this is not an http or https URL of a host", remedy: `for example "http://127.0.0.1:8500"`}
 	}
 	return strings.TrimRight(s, "/"), nil
 }
@@ -161,14 +161,14 @@ func checkBaseURL(s string) (string, *fault) {
 func checkPrefix(s string) (string, *fault) {
 	bad := func(c rune) bool { return c <= ' ' || c > '~' }
 	if s == "" || len(s) > 256 || strings.ContainsFunc(s, bad) || strings.HasSuffix(s, "/") {
-		return "", &fault{text: "this cannot be a prefix", remedy: "use printable ASCII without a slash at the end"}
+		return "", &fault{text: "invalid prefix", remedy: "use printable ASCII without a slash at the end"}
 	}
 	return s, nil
 }
 
 func checkPath(s string) (string, *fault) {
 	if _, f := checkPrefix(s); f != nil || path.Clean(s) != s || s[0] != '/' {
-		return "", &fault{text: "this is not a path", remedy: `write it like "/lockstep"`}
+		return "", &fault{text: "this is not a path", remedy: `for example "/lockstep"`}
 	}
 	return s, nil
 }
@@ -177,7 +177,7 @@ func checkPath(s string) (string, *fault) {
 func checkOrchestratorPath(s string) (string, *fault) {
 	p, f := checkPath("/" + strings.Trim(s, "/"))
 	if f != nil {
-		f.remedy = `write it like "mysql/master"`
+		f.remedy = `for example "mysql/master"`
 	}
 	return p, f
 }
@@ -189,7 +189,7 @@ func checkOrchestratorKey(s string) (string, *fault) {
 
 func checkTCPAddressWithPort(s string) (string, *fault) {
 	if host, port, err := net.SplitHostPort(s); err != nil || host == "" || port == "" {
-		return "", &fault{text: "this is not host:port", remedy: `write it like "127.0.0.1:2181"`}
+		return "", &fault{text: "this is not host:port", remedy: `for example "127.0.0.1:2181"`}
 	}
 	return s, nil
 }
@@ -197,19 +197,19 @@ func checkTCPAddressWithPort(s string) (string, *fault) {
 func checkSocket(s string) (string, *fault) {
 	if path, ok := strings.CutPrefix(s, "unix:"); ok {
 		if !filepath.IsAbs(path) {
-			return "", &fault{text: "the path of a socket must be absolute", remedy: `write it like "unix:/run/haproxy/admin.sock"`}
+			return "", &fault{text: "the path of a socket must be absolute", remedy: `for example "unix:/run/haproxy/admin.sock"`}
 		}
 		return s, nil
 	}
 	if _, port, err := net.SplitHostPort(s); err != nil || port == "" {
-		return "", &fault{text: "this is no socket", remedy: `write it like "unix:/run/haproxy/admin.sock" or "127.0.0.1:9999"`}
+		return "", &fault{text: "invalid socket address", remedy: `for example "unix:/run/haproxy/admin.sock" or "127.0.0.1:9999"`}
 	}
 	return s, nil
 }
 
 func checkAdmin(s string) (string, *fault) {
 	if _, f := checkSocket(s); f != nil {
-		return "", &fault{text: "this is no admin interface", remedy: `write it like "127.0.0.1:6032" or "unix:/tmp/proxysql_admin.sock"`}
+		return "", &fault{text: "invalid address of the admin interface", remedy: `for example "127.0.0.1:6032" or "unix:/tmp/proxysql_admin.sock"`}
 	}
 	return s, nil
 }
@@ -219,7 +219,7 @@ func checkProxied(s string) (string, *fault) {
 	// What has been let through stands in a command as it is.
 	bad := func(c rune) bool { return c <= ' ' || c > '~' || c == ';' || c == '\\' }
 	if len(parts) != 2 || parts[0] == "" || parts[1] == "" || strings.ContainsFunc(s, bad) {
-		return "", &fault{text: "this is not a server with its backend", remedy: `write it like "writer/primary"`}
+		return "", &fault{text: "BACKEND/SERVER is expected", remedy: `for example "writer/primary"`}
 	}
 	return s, nil
 }
@@ -238,7 +238,7 @@ func (r *reader) discovery(f *File, consul, etcd, zookeeper *values, haproxy, pr
 		if f.Etcd.Cert == "" {
 			k = "key"
 		}
-		r.problem(etcd.path(k), etcd.printed(k), "a certificate and its key belong together", "set both cert and key")
+		r.problem(etcd.path(k), etcd.printed(k), "the certificate or its key is missing", "set both cert and key")
 	}
 	if f.Etcd.TTL%time.Second != 0 && !etcd.bad["ttl"] {
 		r.problem(etcd.path("ttl"), etcd.printed("ttl"), "etcd counts in whole seconds", "use "+f.Etcd.TTL.Round(time.Second).String())
@@ -247,7 +247,7 @@ func (r *reader) discovery(f *File, consul, etcd, zookeeper *values, haproxy, pr
 		r.problem(etcd.path("user"), "", "there is a password, but no user", "set user too")
 	}
 	if (f.ZooKeeper.User == "") != (f.ZooKeeper.Password == "") && !zookeeper.anyBad("user", "password", "password_file", "password_env") {
-		r.problem(zookeeper.path("user"), "", "a user and a password belong together", "set both user and password")
+		r.problem(zookeeper.path("user"), "", "the user or the password is missing", "set both user and password")
 	}
 	seen := map[HAProxy]bool{}
 	for _, v := range haproxy {
@@ -255,7 +255,7 @@ func (r *reader) discovery(f *File, consul, etcd, zookeeper *values, haproxy, pr
 		r.known(v, clusters)
 		place := HAProxy{Socket: h.Socket, Server: h.Server}
 		if seen[place] && !v.anyBad("socket", "server") {
-			r.problem(v.path("server"), v.printed("server"), "this server of HAProxy is given twice", "one server can follow one cluster only")
+			r.problem(v.path("server"), v.printed("server"), "this HAProxy server is listed twice", "one server can follow one cluster only")
 		}
 		seen[place] = true
 		f.HAProxy = append(f.HAProxy, h)
@@ -292,15 +292,15 @@ func (r *reader) service(v *values, c Consul, clusters []string) {
 	}
 	report := func(text, remedy string) { r.problem(v.path("service"), v.printed("service"), text, remedy) }
 	if c.Address == "" && !v.bad["address"] {
-		report("there is no Consul to register servers in", "set "+v.path("address")+" too")
+		report("no Consul agent is configured", "set "+v.path("address")+" too")
 	}
 	if len(clusters) > 1 && !strings.Contains(c.Service, clusterMark) {
-		report("all clusters would be in one service", `write it like "db-`+clusterMark+`"`)
+		report("all clusters would be in one service", `for example "db-`+clusterMark+`"`)
 		return
 	}
 	for _, cluster := range clusters {
 		if name := c.ServiceOf(cluster); !dnsPattern.MatchString(name) {
-			report(fmt.Sprintf("%q cannot be a name in the DNS", name), "use 1 to 63 of a-z, 0-9 and -, with a letter or digit at both ends")
+			report(fmt.Sprintf("%q is not a valid DNS label", name), "use 1 to 63 of a-z, 0-9 and -, with a letter or digit at both ends")
 			return
 		}
 	}

@@ -51,7 +51,7 @@ func readDuration(v any) (time.Duration, *fault) {
 	case float64:
 		return 0, noUnit(strconv.FormatFloat(v, 'f', -1, 64))
 	default:
-		return 0, &fault{text: "a duration is expected, not " + typeName(v), remedy: `write it like "2s" or "500ms"`}
+		return 0, &fault{text: "a duration is expected, not " + typeName(v), remedy: `for example "2s" or "500ms"`}
 	}
 	if _, err := strconv.ParseFloat(s, 64); err == nil {
 		return 0, noUnit(s)
@@ -59,7 +59,7 @@ func readDuration(v any) (time.Duration, *fault) {
 	d, ok := parseDuration(s)
 	switch {
 	case !ok:
-		return 0, &fault{text: "this is not a duration", remedy: `write it like "2s", "500ms" or "1h30m"; the units are ms, s, m, h and d`}
+		return 0, &fault{text: "this is not a duration", remedy: `for example "2s", "500ms" or "1h30m"; the units are ms, s, m, h and d`}
 	case d < 0:
 		return 0, &fault{text: "a duration cannot be negative"}
 	}
@@ -104,7 +104,7 @@ func noUnit(number string) *fault {
 	if strings.HasPrefix(number, "-") {
 		return &fault{text: "a duration cannot be negative"}
 	}
-	f := &fault{text: "a duration needs a unit", remedy: `write it like "2s"`}
+	f := &fault{text: "a duration needs a unit", remedy: `for example "2s"`}
 	if _, err := time.ParseDuration(number + "s"); err == nil {
 		f.remedy = fmt.Sprintf("write %q for milliseconds or %q for seconds", number+"ms", number+"s")
 	}

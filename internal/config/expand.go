@@ -26,13 +26,13 @@ func (r *reader) expand(s string) (string, *fault) {
 		case '{':
 			name, rest, ok := strings.Cut(s[i+2:], "}")
 			if !ok || !isVariable(name) {
-				return "", &fault{text: "${ begins the name of an environment variable, and none follows",
-					remedy: "write ${NAME}, or $${ for the characters themselves"}
+				return "", &fault{text: "${ is not followed by a variable name and }",
+					remedy: "write ${NAME}, or $${ for a literal ${"}
 			}
 			v, ok := r.env(name)
 			if !ok {
 				return "", &fault{text: fmt.Sprintf("the environment variable %s is not set", shown(name)),
-					remedy: "set it, or write $${ for the characters themselves"}
+					remedy: "set it, or write $${ for a literal ${"}
 			}
 			b.WriteString(v)
 			s = rest

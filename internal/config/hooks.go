@@ -35,23 +35,23 @@ var EventNames = []string{
 var hookKeys = []key{
 	{name: "name", required: true, check: checkName, doc: "Name of the hook, for the log and the metrics."},
 	{name: "command", kind: kindStrings, def: []string{}, hide: true,
-		doc: "Program, with its absolute path, and arguments. Give this or url."},
+		doc: "Absolute path and arguments of the program. Set this or url."},
 	{name: "url", check: checkURL, hide: true, doc: "http or https URL to which events are posted."},
-	{name: "secret", kind: kindSecret, doc: "Key with which posted events are signed. Give this, secret_file or secret_env."},
-	{name: "secret_file", doc: "File that holds nothing but the secret and that" + whoMayRead},
+	{name: "secret", kind: kindSecret, doc: "Key for signing posted events. Set this, secret_file or secret_env."},
+	{name: "secret_file", doc: "File that contains only the secret." + whoMayRead},
 	{name: "secret_env", check: checkVariable, hide: true, doc: "Environment variable that holds the secret."},
-	{name: "events", kind: kindStrings, def: []string{}, check: checkEvent, doc: "Events at which it is run; all if empty. See docs/hooks.md."},
-	{name: "clusters", kind: kindStrings, def: []string{}, check: checkName, doc: "Clusters of which events are told; all if empty."},
-	{name: "only_primary_monitor", kind: kindBool, def: false, doc: "Leave out what happens while this is not the primary monitor."},
+	{name: "events", kind: kindStrings, def: []string{}, check: checkEvent, doc: "Events that trigger the hook; empty for all. See docs/hooks.md."},
+	{name: "clusters", kind: kindStrings, def: []string{}, check: checkName, doc: "Clusters whose events trigger the hook; empty for all."},
+	{name: "only_primary_monitor", kind: kindBool, def: false, doc: "Run the hook only while this daemon is the primary monitor."},
 	{name: "timeout", kind: kindDuration, def: 10 * time.Second, min: 100 * time.Millisecond, max: 10 * time.Minute,
 		doc: "How long one attempt may take."},
-	{name: "retries", kind: kindInt, def: int64(0), min: int64(0), max: int64(100), unit: "attempts", doc: "How often a failed attempt is repeated."},
+	{name: "retries", kind: kindInt, def: int64(0), min: int64(0), max: int64(100), unit: "attempts", doc: "Number of retries after a failed attempt."},
 }
 
 func checkURL(s string) (string, *fault) {
 	u, err := url.Parse(s)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return "", &fault{text: "this is not an http or https URL", remedy: `write it like "https://chat.example.com/lockstep"`}
+		return "", &fault{text: "this is not an http or https URL", remedy: `for example "https://chat.example.com/lockstep"`}
 	}
 	return s, nil
 }
@@ -81,13 +81,13 @@ func (r *reader) hooks(list []*values, clusters []string) []Hook {
 		case len(h.Command) == 0 && h.URL == "":
 			r.problem(v.at, "", "the hook does nothing", "give it command or url")
 		case len(h.Command) > 0 && h.URL != "":
-			r.problem(v.path("url"), mask, "the hook has a command and a URL", "make two hooks of it")
+			r.problem(v.path("url"), mask, "the hook has a command and a URL", "split it into two hooks")
 		}
 		if h.Secret != "" && h.URL == "" && !v.bad["url"] {
 			r.warn(v.path(givenPasswords(v, "secret")[0]), mask, "this has no effect", "only posted events are signed")
 		}
 		if names[h.Name] && !v.bad["name"] {
-			r.problem(v.path("name"), v.printed("name"), "two hooks have this name", "give each a name of its own")
+			r.problem(v.path("name"), v.printed("name"), "two hooks have this name", "rename one")
 		}
 		names[h.Name] = true
 		for _, c := range h.Clusters {

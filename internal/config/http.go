@@ -44,16 +44,16 @@ func (r *reader) http(v *values) HTTP {
 	switch {
 	case bad:
 	case h.Cert != "" && h.Key == "":
-		r.problem(v.path("tls_cert"), v.printed("tls_cert"), "a certificate is of no use without its key", "set tls_key too")
+		r.problem(v.path("tls_cert"), v.printed("tls_cert"), "the certificate has no private key", "set tls_key too")
 	case h.Cert == "" && h.Key != "":
-		r.problem(v.path("tls_key"), v.printed("tls_key"), "a key is of no use without its certificate", "set tls_cert too")
+		r.problem(v.path("tls_key"), v.printed("tls_key"), "the private key has no certificate", "set tls_cert too")
 	case h.ClientCA != "" && h.Cert == "":
-		r.problem(v.path("client_ca"), v.printed("client_ca"), "clients show certificates over TLS only", "set tls_cert and tls_key too")
+		r.problem(v.path("client_ca"), v.printed("client_ca"), "client certificates require TLS", "set tls_cert and tls_key too")
 	case remote && !h.AllowRemote:
 		r.problem(v.path("listen"), v.printed("listen"), "other hosts can reach this address",
 			"listen on 127.0.0.1, or set allow_remote = true, and token_file and tls_cert with it")
 	case remote && h.ClientCA == "" && v.str("token_file") == "":
-		r.warn(v.path("listen"), v.printed("listen"), "whoever reaches this address may read everything", "set token_file or client_ca")
+		r.warn(v.path("listen"), v.printed("listen"), "anyone who can reach this address can read everything", "set token_file or client_ca")
 	case remote && h.Cert == "" && len(h.Tokens) > 0:
 		r.warn(v.path("listen"), v.printed("listen"), "tokens cross the network in the clear", "set tls_cert and tls_key")
 	}
@@ -81,9 +81,9 @@ func (r *reader) tokens(v *values) []Token {
 		switch {
 		case wrong != nil:
 		case names[t.Name]:
-			wrong = &fault{text: "another line has this name already", remedy: "give each token a name of its own"}
+			wrong = &fault{text: "duplicate name", remedy: "give each token a unique name"}
 		case digests[t.Digest]:
-			wrong = &fault{text: "another line has this token already", remedy: tokenGenerate}
+			wrong = &fault{text: "duplicate token", remedy: tokenGenerate}
 		}
 		if wrong != nil {
 			r.problem(at, printed, fmt.Sprintf("line %d of this file: %s", i+1, wrong.text), wrong.remedy)
@@ -93,7 +93,7 @@ func (r *reader) tokens(v *values) []Token {
 		out = append(out, t)
 	}
 	if len(out) == 0 && len(r.problems) == 0 {
-		r.problem(at, printed, "this file has no token, so that nobody could use the daemon", tokenRemedy)
+		r.problem(at, printed, "this file has no token, so no client could use the daemon", tokenRemedy)
 	}
 	return out
 }
@@ -101,14 +101,14 @@ func (r *reader) tokens(v *values) []Token {
 func parseToken(line string) (Token, *fault) {
 	words := strings.Fields(line)
 	if len(words) < 3 || len(words) > 3 && !strings.HasPrefix(words[3], "#") {
-		return Token{}, &fault{text: "it has not three words: role, name and token", remedy: tokenRemedy}
+		return Token{}, &fault{text: "three words are expected: role, name and token", remedy: tokenRemedy}
 	}
 	t := Token{Role: strings.ToLower(words[0]), Name: words[1]}
 	if t.Role != RoleRead && t.Role != RoleOperate {
-		return t, &fault{text: "the first word is no role", remedy: "the roles are read and operate"}
+		return t, &fault{text: "the first word is not a role", remedy: "the roles are read and operate"}
 	}
 	if _, f := checkName(t.Name); f != nil {
-		return t, &fault{text: "the second word cannot be a name", remedy: f.remedy}
+		return t, &fault{text: "the second word is not a valid name", remedy: f.remedy}
 	}
 	if digest, ok := strings.CutPrefix(strings.ToLower(words[2]), digestPrefix); ok {
 		raw, err := hex.DecodeString(digest)

@@ -47,16 +47,16 @@ func TestHTTPProblems(t *testing.T) {
 		"mode":           {`token_file = "tokens"`, "read a " + goodToken, 0o660, `other users can access this file: its mode is 0660: chmod 600 tokens`},
 		"missing":        {`token_file = "none"`, "", 0o600, `F:2: http.token_file = "none": this file cannot be read: no such file or directory`},
 		"empty":          {`token_file = "tokens"`, "# nobody\n", 0o600, "this file has no token"},
-		"words":          {`token_file = "tokens"`, "read " + goodToken, 0o600, "line 1 of this file: it has not three words"},
-		"role":           {`token_file = "tokens"`, "\nadmin a " + goodToken, 0o600, "line 2 of this file: the first word is no role: the roles are read and operate"},
-		"name":           {`token_file = "tokens"`, "read - " + goodToken, 0o600, "the second word cannot be a name"},
+		"words":          {`token_file = "tokens"`, "read " + goodToken, 0o600, "line 1 of this file: three words are expected"},
+		"role":           {`token_file = "tokens"`, "\nadmin a " + goodToken, 0o600, "line 2 of this file: the first word is not a role: the roles are read and operate"},
+		"name":           {`token_file = "tokens"`, "read - " + goodToken, 0o600, "the second word is not a valid name"},
 		"short":          {`token_file = "tokens"`, "read a hunter2", 0o600, "the token has fewer than 20 characters: make one with"},
 		"digest":         {`token_file = "tokens"`, "read a sha256:0123", 0o600, "is not 64 hexadecimal digits"},
-		"same name":      {`token_file = "tokens"`, "read a " + goodToken + "\nread a x" + goodToken, 0o600, "another line has this name already"},
-		"same token":     {`token_file = "tokens"`, "read a " + goodToken + "\noperate b " + goodToken, 0o600, "another line has this token already"},
-		"key alone":      {`tls_key = "pem"`, "", 0o600, "a key is of no use without its certificate: set tls_cert too"},
-		"cert alone":     {`tls_cert = "pem"`, "", 0o600, "a certificate is of no use without its key: set tls_key too"},
-		"client_ca only": {`client_ca = "pem"`, "", 0o600, "clients show certificates over TLS only: set tls_cert and tls_key too"},
+		"same name":      {`token_file = "tokens"`, "read a " + goodToken + "\nread a x" + goodToken, 0o600, "duplicate name"},
+		"same token":     {`token_file = "tokens"`, "read a " + goodToken + "\noperate b " + goodToken, 0o600, "duplicate token"},
+		"key alone":      {`tls_key = "pem"`, "", 0o600, "the private key has no certificate: set tls_cert too"},
+		"cert alone":     {`tls_cert = "pem"`, "", 0o600, "the certificate has no private key: set tls_key too"},
+		"client_ca only": {`client_ca = "pem"`, "", 0o600, "client certificates require TLS: set tls_cert and tls_key too"},
 		"no cert":        {"tls_cert = \"none\"\ntls_key = \"pem\"", "", 0o600, `http.tls_cert = "none": this file cannot be read`},
 		"remote":         {"listen = \":1\"\ntoken_file = \"tokens\"", "read a " + goodToken, 0o600, "other hosts can reach this address"},
 	} {
@@ -72,7 +72,7 @@ func TestHTTPProblems(t *testing.T) {
 func TestHTTPWarnings(t *testing.T) {
 	const remote = "listen = \":1\"\nallow_remote = true\n"
 	for keys, want := range map[string]string{
-		remote:                           "whoever reaches this address may read everything: set token_file or client_ca",
+		remote:                           "anyone who can reach this address can read everything: set token_file or client_ca",
 		remote + `token_file = "tokens"`: "tokens cross the network in the clear: set tls_cert and tls_key",
 		remote + "token_file = \"tokens\"\ntls_cert = \"pem\"\ntls_key = \"pem\"": "",
 		`token_file = "tokens"`: "",
@@ -91,7 +91,7 @@ func TestHTTPWarnings(t *testing.T) {
 func TestAgentProblems(t *testing.T) {
 	for keys, want := range map[string]string{
 		"[agent]\nlisten = \":8991\"\n":                                       `agent.listen = ":8991": other hosts can reach this address: listen on 127.0.0.1, or set allow_remote = true`,
-		"[agent]\nlisten = \"127.0.0.1:8990\"\n":                              "this is http.listen too: give it a port of its own",
+		"[agent]\nlisten = \"127.0.0.1:8990\"\n":                              "http.listen already uses this address: choose another port",
 		"[agent]\nlisten = \"x\"\n":                                           "this is not an address to listen on",
 		"[agent]\nlisten = \"0.0.0.0:8991\"\nallow_remote = true\nlissen = 1": "lissen",
 	} {

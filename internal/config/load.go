@@ -82,7 +82,7 @@ func (r *reader) syntax(err error, text string) Problem {
 	if pe, ok := errors.AsType[toml.ParseError](err); ok {
 		p.Line = pe.Position.Line
 		if mayBeSecret(pe.LastKey) {
-			p.Key, p.Remedy = pe.LastKey, "look at this line and at the one above"
+			p.Key, p.Remedy = pe.LastKey, "check this line and the previous one"
 		} else {
 			p.Text += ": " + pe.Message
 		}

@@ -28,7 +28,7 @@ func (r *reader) duplicates(v *values, c Cluster) {
 	for i, s := range c.Servers {
 		t := tables[i]
 		if s.Name != "" && seen(names, s.Name, i) >= 0 {
-			r.problem(t.path("name"), t.printed("name"), "another server of this cluster has the same name", "give each its own")
+			r.problem(t.path("name"), t.printed("name"), "another server of this cluster has the same name", "rename one")
 		}
 		if s.Address == "" {
 			continue
@@ -71,7 +71,7 @@ func (r *reader) reachable(v *values, c Cluster) {
 		if t.bad[key] || t.bad["private_address"] {
 			continue
 		}
-		say(t.path(key), t.printed(key), "no other server can replicate from that", "set private_address to the address by which the other servers reach it")
+		say(t.path(key), t.printed(key), "other servers cannot replicate from this address", "set private_address to the address by which the other servers reach it")
 	}
 }
 
@@ -97,7 +97,7 @@ func (r *reader) voters(v *values, c Cluster) {
 		r.problem(at, printed, "no server of this cluster has a vote, so no monitor could ever act", `give a server votes = 1, or set quorum = "none" if this is the only monitor`)
 		return
 	case c.Quorum == QuorumMajorityOfAll && n <= 2:
-		r.warn(at, printed, fmt.Sprintf("with %s no server may fail: the majority of all is %s", plural(n), [...]string{"", "that one", "both"}[n]),
+		r.warn(at, printed, fmt.Sprintf("with %s the cluster cannot tolerate a server failure", plural(n)),
 			`give three servers a vote; a small one with promotion = "must_not" will do as the third`)
 	case n == 2:
 		r.warn(at, printed, "with two votes, a monitor on each side of a network partition has a majority of the servers that it reaches",

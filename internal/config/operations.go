@@ -84,7 +84,7 @@ func (r *reader) replicationAccount(v *values, o Operations) {
 	r.account(v, "replication", o.ReplicationUser)
 	for _, k := range []string{"auto_failover", "auto_rejoin"} {
 		if v.flag(k) && o.ReplicationUser == "" {
-			r.problem(v.path(k), v.printed(k), "no account is given with which replicas log in to the primary", "set replication_user and its password")
+			r.problem(v.path(k), v.printed(k), "this requires a replication account", "set replication_user and its password")
 		}
 	}
 }
@@ -99,7 +99,7 @@ func (r *reader) account(v *values, prefix, user string) {
 		r.problem(v.path(key), v.printed(key), "this account needs a password",
 			fmt.Sprintf(`set %s, %[1]s_file or %[1]s_env; write %[1]s = "" if the account has none`, password))
 	case user == "" && len(given) > 0:
-		r.problem(v.path(given[0]), printFor(find(operationKeys, given[0]), v.raw[given[0]]), "a password is of no use without its account", "set "+key+" too")
+		r.problem(v.path(given[0]), printFor(find(operationKeys, given[0]), v.raw[given[0]]), "a password is set without a user", "set "+key+" too")
 	}
 }
 
@@ -117,9 +117,9 @@ func (r *reader) rebuildUse(v *values, o Operations) {
 	switch {
 	case len(o.RebuildCommand) == 0 && o.RebuildUser == "":
 	case o.ReplicationUser == "" && !v.bad["replication_user"]:
-		r.problem(v.path(k), printed, "no account is given with which a rebuilt server would log in to the primary", "set replication_user and its password")
+		r.problem(v.path(k), printed, "a rebuild requires a replication account", "set replication_user and its password")
 	case o.StateSchema == "" && !v.bad["state_schema"]:
-		r.problem(v.path(k), printed, "other monitors would not know that the data of a server is incomplete", "set state_schema, or leave this out")
+		r.problem(v.path(k), printed, "without the state table, other monitors cannot tell that a server is being rebuilt", "set state_schema, or remove this key")
 	}
 }
 
@@ -130,21 +130,21 @@ func (r *reader) operationUse(v *values, c Cluster, o Operations) {
 	}
 	for _, k := range []string{"drain_on_low_disk", "switchover_on_low_disk"} {
 		if v.flag(k) && o.MinFreeDisk == 0 && !v.bad["min_free_disk"] {
-			r.problem(v.path(k), v.printed(k), "the disks are not looked at", "set min_free_disk, or leave this out")
+			r.problem(v.path(k), v.printed(k), "disk monitoring is off", "set min_free_disk, or remove this key")
 		}
 	}
 	if k := "switchover_on_low_disk"; o.SwitchoverOnLowDisk && o.ReplicationUser == "" && !v.bad["replication_user"] {
-		r.problem(v.path(k), v.printed(k), "no account is given with which replicas log in to the primary", "set replication_user and its password")
+		r.problem(v.path(k), v.printed(k), "this requires a replication account", "set replication_user and its password")
 	}
 	if c.Quorum == QuorumMajorityOfAll || v.bad["quorum"] {
 		return
 	}
 	if k := "fence_on_lost_majority"; o.FenceOnLostMajority {
 		r.problem(v.path(k), v.printed(k), fmt.Sprintf("with quorum = %q a lost majority does not mean that another monitor may act", c.Quorum),
-			`set quorum = "majority_of_all", or leave this out`)
+			`set quorum = "majority_of_all", or remove this key`)
 	}
 	if k := "trust_evidence"; o.TrustEvidence {
-		r.warn(v.path(k), v.printed(k), "this has no effect", `evidence is doubted only with quorum = "majority_of_all"`)
+		r.warn(v.path(k), v.printed(k), "this has no effect", `it applies only with quorum = "majority_of_all"`)
 	}
 }
 
@@ -184,17 +184,17 @@ func (r *reader) command(v *values, name string) []Secret {
 	refuse := func(text, remedy string) { r.problem(v.path(name), shownCommand(v.raw[name]), text, remedy) }
 	program := list[0]
 	if !filepath.IsAbs(program) {
-		refuse("the path of the program must be absolute", `write it like ["/usr/local/sbin/fence", "argument"]`)
+		refuse("the path of the program must be absolute", `for example ["/usr/local/sbin/fence", "argument"]`)
 	} else if _, err := exec.LookPath(program); err != nil {
 		if ee, ok := errors.AsType[*exec.Error](err); ok {
 			err = ee.Err
 		}
-		remedy := "give the path of a program that is there"
+		remedy := "give the path of an existing program"
 		switch {
 		case errors.Is(err, fs.ErrPermission):
 			remedy = "let the user of lockstepd execute it"
 		case strings.Contains(program, " "):
-			remedy = "write the program and each argument as a string of its own"
+			remedy = "write the program and each argument as a separate string"
 		}
 		refuse("the program cannot be run: "+reason(err), remedy)
 	}

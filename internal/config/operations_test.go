@@ -89,7 +89,7 @@ func TestReplicationPassword(t *testing.T) {
 	f, err := Load(path, nil)
 	require.NoError(t, err)
 	require.Len(t, f.Warnings, 1)
-	require.Equal(t, path+":6: cluster.main.replication_password = *****: every user of this host may read the password: the mode of the file is 0644: chmod o= "+path+", or use replication_password_file", f.Warnings[0].String())
+	require.Equal(t, path+":6: cluster.main.replication_password = *****: any user of this host can read the password: the file's mode is 0644: chmod o= "+path+", or use replication_password_file", f.Warnings[0].String())
 }
 
 // What a file holds is a part of the cluster, so that a reload notices a change.
@@ -132,12 +132,12 @@ func TestOperationProblems(t *testing.T) {
 		"user without password": {[]string{repl}, []string{
 			`F:5: cluster.main.replication_user = "repl": this account needs a password: set replication_password, replication_password_file or replication_password_env; write replication_password = "" if the account has none`,
 		}},
-		"password without user":      {[]string{`replication_password = "hunter2"`}, []string{`F:5: cluster.main.replication_password = *****: a password is of no use without its account: set replication_user too`}},
-		"password file without user": {[]string{`replication_password_file = "pw"`}, []string{`F:5: cluster.main.replication_password_file = "pw": a password is of no use without its account: set replication_user too`}},
-		"variable without user":      {[]string{`replication_password_env = "PW"`, `replication_user = ""`}, []string{`F:5: cluster.main.replication_password_env = *****: a password is of no use without its account: set replication_user too`}},
+		"password without user":      {[]string{`replication_password = "hunter2"`}, []string{`F:5: cluster.main.replication_password = *****: a password is set without a user: set replication_user too`}},
+		"password file without user": {[]string{`replication_password_file = "pw"`}, []string{`F:5: cluster.main.replication_password_file = "pw": a password is set without a user: set replication_user too`}},
+		"variable without user":      {[]string{`replication_password_env = "PW"`, `replication_user = ""`}, []string{`F:5: cluster.main.replication_password_env = *****: a password is set without a user: set replication_user too`}},
 		"two passwords":              {[]string{repl, `replication_password_file = "pw"`, `replication_password_env = "PW"`}, []string{`F:7: cluster.main.replication_password_env: the password is given more than once: keep one of replication_password_file and replication_password_env`}},
 		"password of type":           {[]string{repl, `replication_password = 12345678`}, []string{`F:6: cluster.main.replication_password = *****: a string is expected, not a whole number`}},
-		"password from empty":        {[]string{repl, `replication_password = "${EMPTY}"`}, []string{`F:6: cluster.main.replication_password = *****: the password is empty once its variables are filled in: write replication_password = "" if the account has none`}},
+		"password from empty":        {[]string{repl, `replication_password = "${EMPTY}"`}, []string{`F:6: cluster.main.replication_password = *****: the password is empty after variable expansion: write replication_password = "" if the account has none`}},
 		"unset variable":             {[]string{repl, `replication_password_env = "NONE"`}, []string{`F:6: cluster.main.replication_password_env = "NONE": this environment variable is not set`}},
 		"empty variable":             {[]string{repl, `replication_password_env = "EMPTY"`}, []string{`F:6: cluster.main.replication_password_env = "EMPTY": this environment variable is empty: write replication_password = "" instead if the account has no password`}},
 		"no variable":                {[]string{repl, `replication_password_env = "hunter-2"`}, []string{`F:6: cluster.main.replication_password_env = *****: this is not the name of an environment variable`}},
@@ -146,8 +146,8 @@ func TestOperationProblems(t *testing.T) {
 		"empty file":                 {[]string{repl, `replication_password_file = "empty"`}, []string{`F:6: cluster.main.replication_password_file = "empty": this file is empty: write replication_password = "" instead if the account has no password`}},
 		"user of type":               {[]string{`replication_user = 1`, `replication_password = "x"`, `auto_failover = true`}, []string{`F:5: cluster.main.replication_user = 1: a string is expected, not a whole number`}},
 		"automatic without user": {[]string{`auto_failover = true`, `auto_rejoin = true`}, []string{
-			`F:5: cluster.main.auto_failover = true: no account is given with which replicas log in to the primary: set replication_user and its password`,
-			`F:6: cluster.main.auto_rejoin = true: no account is given with which replicas log in to the primary: set replication_user and its password`,
+			`F:5: cluster.main.auto_failover = true: this requires a replication account: set replication_user and its password`,
+			`F:6: cluster.main.auto_rejoin = true: this requires a replication account: set replication_user and its password`,
 		}},
 		"types": {[]string{`replication_tls = 1`, `auto_failover = 1`, `auto_rejoin = 1`, `enforce_read_only = 1`, `enforce_writable = 1`, `trust_evidence = 1`, `move_events = 1`, `move_semi_sync = 1`, `fence_on_lost_majority = 1`, `promotion_sql_file = 1`, `demotion_sql_file = 1`, `state_schema = 1`, `write_probe = 1`}, []string{
 			`F:5: cluster.main.replication_tls = 1: true or false is expected, not a whole number`,
@@ -174,7 +174,7 @@ func TestOperationProblems(t *testing.T) {
 			`F:5: cluster.main.dead_primary_delay = "-1s": a duration cannot be negative`,
 			`F:6: cluster.main.failover_block = "-1s": a duration cannot be negative`,
 		}},
-		"relay log": {[]string{`relay_log = ""`}, []string{`F:5: cluster.main.relay_log = "": not one of the values of this key: the values are wait, abort, proceed`}},
+		"relay log": {[]string{`relay_log = ""`}, []string{`F:5: cluster.main.relay_log = "": invalid value: the values are wait, abort, proceed`}},
 		"no files": {[]string{`promotion_sql_file = "none"`, `demotion_sql_file = "."`}, []string{
 			`F:5: cluster.main.promotion_sql_file = "none": this file cannot be read: no such file or directory`,
 			`F:6: cluster.main.demotion_sql_file = ".": this file cannot be read: not a regular file`,
@@ -191,30 +191,30 @@ func TestOperationProblems(t *testing.T) {
 			`F:5: cluster.main.promotion_sql_file = "long.sql": line 2 continues the statement of line 1, which has no terminator: end a statement that spans lines with a semicolon`,
 			`F:6: cluster.main.demotion_sql_file = "open.sql": line 1: unterminated comment: close it with */`,
 		}},
-		"rebuild without an account": {[]string{`rebuild_command = ["/bin/sh", "hunter2"]`}, []string{`F:5: cluster.main.rebuild_command = ["/bin/sh", …]: no account is given with which a rebuilt server would log in to the primary: set replication_user and its password`}},
-		"clone without an account":   {[]string{`rebuild_user = "x"`, `rebuild_password = "hunter4"`}, []string{`F:5: cluster.main.rebuild_user = "x": no account is given with which a rebuilt server would log in to the primary: set replication_user and its password`}},
+		"rebuild without an account": {[]string{`rebuild_command = ["/bin/sh", "hunter2"]`}, []string{`F:5: cluster.main.rebuild_command = ["/bin/sh", …]: a rebuild requires a replication account: set replication_user and its password`}},
+		"clone without an account":   {[]string{`rebuild_user = "x"`, `rebuild_password = "hunter4"`}, []string{`F:5: cluster.main.rebuild_user = "x": a rebuild requires a replication account: set replication_user and its password`}},
 		"rebuild user alone": {[]string{`replication_user = "r"`, `replication_password = ""`, `rebuild_user = "x"`}, []string{
 			`F:7: cluster.main.rebuild_user = "x": this account needs a password: set rebuild_password, rebuild_password_file or rebuild_password_env; write rebuild_password = "" if the account has none`}},
-		"rebuild password alone": {[]string{`rebuild_password = "hunter4"`}, []string{`F:5: cluster.main.rebuild_password = *****: a password is of no use without its account: set rebuild_user too`}},
+		"rebuild password alone": {[]string{`rebuild_password = "hunter4"`}, []string{`F:5: cluster.main.rebuild_password = *****: a password is set without a user: set rebuild_user too`}},
 		"rebuild that is not kept": {[]string{`replication_user = "r"`, `replication_password = ""`, `rebuild_command = ["/bin/sh", "hunter2"]`, `state_schema = ""`}, []string{
-			`F:7: cluster.main.rebuild_command = ["/bin/sh", …]: other monitors would not know that the data of a server is incomplete: set state_schema, or leave this out`}},
-		"rebuild is not there":   {[]string{`replication_user = "r"`, `replication_password = ""`, `rebuild_command = ["D/none"]`}, []string{`F:7: cluster.main.rebuild_command = ["D/none"]: the program cannot be run: no such file or directory: give the path of a program that is there`}},
+			`F:7: cluster.main.rebuild_command = ["/bin/sh", …]: without the state table, other monitors cannot tell that a server is being rebuilt: set state_schema, or remove this key`}},
+		"rebuild is not there":   {[]string{`replication_user = "r"`, `replication_password = ""`, `rebuild_command = ["D/none"]`}, []string{`F:7: cluster.main.rebuild_command = ["D/none"]: the program cannot be run: no such file or directory: give the path of an existing program`}},
 		"rebuild for seconds":    {[]string{`rebuild_timeout = "30s"`}, []string{`F:5: cluster.main.rebuild_timeout = "30s": out of range: at least "1m"`}},
 		"fence is no list":       {[]string{`fence_command = "/sbin/fence hunter2"`}, []string{`F:5: cluster.main.fence_command = *****: an array of strings is expected, not a string`}},
 		"fence of types":         {[]string{`fence_command = ["/bin/sh", "hunter2", 1]`}, []string{`F:5: cluster.main.fence_command = *****: element 2: a string is expected, not a whole number`}},
-		"fence syntax":           {[]string{`fence_command = ["/bin/sh", hunter2]`}, []string{`F:5: cluster.main.fence_command: this is not valid TOML: look at this line and at the one above`}},
-		"fence of relative path": {[]string{`fence_command = ["fence", "hunter2"]`}, []string{`F:5: cluster.main.fence_command = ["fence", …]: the path of the program must be absolute: write it like ["/usr/local/sbin/fence", "argument"]`}},
-		"fence without program":  {[]string{`fence_command = [""]`}, []string{`F:5: cluster.main.fence_command = [""]: the path of the program must be absolute: write it like ["/usr/local/sbin/fence", "argument"]`}},
-		"fence is not there":     {[]string{`fence_command = ["D/none"]`}, []string{`F:5: cluster.main.fence_command = ["D/none"]: the program cannot be run: no such file or directory: give the path of a program that is there`}},
-		"fence is a directory":   {[]string{`fence_command = ["/", "hunter2"]`}, []string{`F:5: cluster.main.fence_command = ["/", …]: the program cannot be run: is a directory: give the path of a program that is there`}},
-		"fence in one string":    {[]string{`fence_command = ["D/fence -p hunter2"]`}, []string{`F:5: cluster.main.fence_command = ["D/fence", …]: the program cannot be run: no such file or directory: write the program and each argument as a string of its own`}},
+		"fence syntax":           {[]string{`fence_command = ["/bin/sh", hunter2]`}, []string{`F:5: cluster.main.fence_command: this is not valid TOML: check this line and the previous one`}},
+		"fence of relative path": {[]string{`fence_command = ["fence", "hunter2"]`}, []string{`F:5: cluster.main.fence_command = ["fence", …]: the path of the program must be absolute: for example ["/usr/local/sbin/fence", "argument"]`}},
+		"fence without program":  {[]string{`fence_command = [""]`}, []string{`F:5: cluster.main.fence_command = [""]: the path of the program must be absolute: for example ["/usr/local/sbin/fence", "argument"]`}},
+		"fence is not there":     {[]string{`fence_command = ["D/none"]`}, []string{`F:5: cluster.main.fence_command = ["D/none"]: the program cannot be run: no such file or directory: give the path of an existing program`}},
+		"fence is a directory":   {[]string{`fence_command = ["/", "hunter2"]`}, []string{`F:5: cluster.main.fence_command = ["/", …]: the program cannot be run: is a directory: give the path of an existing program`}},
+		"fence in one string":    {[]string{`fence_command = ["D/fence -p hunter2"]`}, []string{`F:5: cluster.main.fence_command = ["D/fence", …]: the program cannot be run: no such file or directory: write the program and each argument as a separate string`}},
 		"fence is no program":    {[]string{`fence_command = ["D/not-fence", "hunter2"]`}, []string{`F:5: cluster.main.fence_command = ["D/not-fence", …]: the program cannot be run: permission denied: let the user of lockstepd execute it`}},
-		"fence without majority": {[]string{`quorum = "majority_of_running"`, `fence_on_lost_majority = true`}, []string{`F:6: cluster.main.fence_on_lost_majority = true: with quorum = "majority_of_running" a lost majority does not mean that another monitor may act: set quorum = "majority_of_all", or leave this out`}},
-		"fence without quorum":   {[]string{`quorum = "none"`, `fence_on_lost_majority = true`}, []string{`F:6: cluster.main.fence_on_lost_majority = true: with quorum = "none" a lost majority does not mean that another monitor may act: set quorum = "majority_of_all", or leave this out`}},
-		"quorum unknown":         {[]string{`quorum = "all"`, `fence_on_lost_majority = true`}, []string{`F:5: cluster.main.quorum = "all": not one of the values of this key: the values are none, majority_of_running, majority_of_all`}},
+		"fence without majority": {[]string{`quorum = "majority_of_running"`, `fence_on_lost_majority = true`}, []string{`F:6: cluster.main.fence_on_lost_majority = true: with quorum = "majority_of_running" a lost majority does not mean that another monitor may act: set quorum = "majority_of_all", or remove this key`}},
+		"fence without quorum":   {[]string{`quorum = "none"`, `fence_on_lost_majority = true`}, []string{`F:6: cluster.main.fence_on_lost_majority = true: with quorum = "none" a lost majority does not mean that another monitor may act: set quorum = "majority_of_all", or remove this key`}},
+		"quorum unknown":         {[]string{`quorum = "all"`, `fence_on_lost_majority = true`}, []string{`F:5: cluster.main.quorum = "all": invalid value: the values are none, majority_of_running, majority_of_all`}},
 		"schema": {[]string{"state_schema = \"a`b\"", `write_probe = "probe"`}, []string{
-			"F:5: cluster.main.state_schema = \"a`b\": this cannot be the name of a database: use 1 to 64 letters, digits, _ and $",
-			`F:6: cluster.main.write_probe = "probe": this is not the name of a table with its database: write it like "lockstep.probe", each part with 1 to 64 letters, digits, _ and $`,
+			"F:5: cluster.main.state_schema = \"a`b\": invalid database name: use 1 to 64 letters, digits, _ and $",
+			`F:6: cluster.main.write_probe = "probe": database.table is expected: for example "lockstep.probe", each part with 1 to 64 letters, digits, _ and $`,
 		}},
 	}
 	for name, tt := range tests {
@@ -246,9 +246,9 @@ func TestIdentifiers(t *testing.T) {
 func TestLowDiskNeedsDisks(t *testing.T) {
 	_, err := Parse("F", []byte(in(`drain_on_low_disk = true`, `switchover_on_low_disk = true`)), nil)
 	require.EqualError(t, err, strings.Join([]string{
-		`F:5: cluster.main.drain_on_low_disk = true: the disks are not looked at: set min_free_disk, or leave this out`,
-		`F:6: cluster.main.switchover_on_low_disk = true: the disks are not looked at: set min_free_disk, or leave this out`,
-		`F:6: cluster.main.switchover_on_low_disk = true: no account is given with which replicas log in to the primary: set replication_user and its password`,
+		`F:5: cluster.main.drain_on_low_disk = true: disk monitoring is off: set min_free_disk, or remove this key`,
+		`F:6: cluster.main.switchover_on_low_disk = true: disk monitoring is off: set min_free_disk, or remove this key`,
+		`F:6: cluster.main.switchover_on_low_disk = true: this requires a replication account: set replication_user and its password`,
 	}, "\n"))
 }
 
@@ -261,8 +261,8 @@ func TestOperationWarnings(t *testing.T) {
 	}{
 		"all":     {[]string{`auto_failover = true`, `auto_rejoin = true`, `trust_evidence = true`, `fence_on_lost_majority = true`}, nil},
 		"passive": {[]string{`passive = true`, `auto_failover = true`}, []string{`F:8: cluster.main.auto_failover = true: this has no effect: a passive monitor changes nothing`}},
-		"none":    {[]string{`quorum = "none"`, `trust_evidence = true`}, []string{`F:8: cluster.main.trust_evidence = true: this has no effect: evidence is doubted only with quorum = "majority_of_all"`}},
-		"running": {[]string{`quorum = "majority_of_running"`, `trust_evidence = true`}, []string{running, `F:8: cluster.main.trust_evidence = true: this has no effect: evidence is doubted only with quorum = "majority_of_all"`}},
+		"none":    {[]string{`quorum = "none"`, `trust_evidence = true`}, []string{`F:8: cluster.main.trust_evidence = true: this has no effect: it applies only with quorum = "majority_of_all"`}},
+		"running": {[]string{`quorum = "majority_of_running"`, `trust_evidence = true`}, []string{running, `F:8: cluster.main.trust_evidence = true: this has no effect: it applies only with quorum = "majority_of_all"`}},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -28,7 +28,7 @@ func (r *reader) password(v *values, name string, required bool) Secret {
 	given := givenPasswords(v, name)
 	switch {
 	case len(given) == 0 && required:
-		r.problem(v.path(name), "", fmt.Sprintf("this key is required, or else %s_file or %s_env", name, name), noPassword(name)+" if the account has none")
+		r.problem(v.path(name), "", fmt.Sprintf("this key is required, unless you set %s_file or %s_env", name, name), noPassword(name)+" if the account has none")
 		return ""
 	case len(given) == 0:
 		return ""
@@ -54,7 +54,7 @@ func (r *reader) password(v *values, name string, required bool) Secret {
 	}
 	raw, _ := v.raw[name].(string)
 	if raw != "" && !strings.Contains(raw, "${") && r.mode&0o007 != 0 {
-		r.warn(v.path(name), mask, fmt.Sprintf("every user of this host may read the password: the mode of the file is %04o", r.mode.Perm()),
+		r.warn(v.path(name), mask, fmt.Sprintf("any user of this host can read the password: the file's mode is %04o", r.mode.Perm()),
 			"chmod o= "+r.path+", or use "+name+"_file")
 	}
 	if strings.Contains(raw, "$$") {

@@ -267,7 +267,7 @@ func (r *reader) convert(k *key, raw any) (any, *fault) {
 			return nil, f
 		}
 		if s == "" && raw != "" {
-			return nil, &fault{text: "the password is empty once its variables are filled in",
+			return nil, &fault{text: "the password is empty after variable expansion",
 				remedy: noPassword(k.name) + " if the account has none"}
 		}
 		return Secret(s), nil
@@ -292,7 +292,7 @@ func (r *reader) text(k *key, raw any) (string, *fault) {
 		if choice, ok := choose(k.choices, s); ok {
 			return choice, nil
 		}
-		return "", &fault{text: "not one of the values of this key", remedy: "the values are " + strings.Join(k.choices, ", ")}
+		return "", &fault{text: "invalid value", remedy: "the values are " + strings.Join(k.choices, ", ")}
 	case k.check == nil, s == "" && !k.required && k.def == nil && k.kind != kindStrings:
 		return s, nil
 	}

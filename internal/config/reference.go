@@ -1,6 +1,7 @@
 package config
 
 import (
+	_ "embed" // for referenceIntro
 	"fmt"
 	"strconv"
 	"strings"
@@ -49,7 +50,7 @@ func describe(at string, keys []key) []KeyDoc {
 		case kindInt:
 			d.Allowed = k.bounds()
 		case kindDuration:
-			d.Unit = "written with the value: ms, s, m, h"
+			d.Unit = "written with the value: ms, s, m, h, d"
 			d.Allowed = k.bounds()
 		}
 		out = append(out, d)
@@ -81,11 +82,15 @@ func printDefault(v any) string {
 	return fmt.Sprint(v)
 }
 
+//go:embed reference_intro.txt
+var referenceIntro string
+
 // Markdown renders the reference as Markdown, one section for each table of the
 // configuration.
 func Markdown() string {
 	var b strings.Builder
-	section(&b, "Top of the file", "Before the first table.", schema)
+	b.WriteString(referenceIntro)
+	section(&b, "Top of the file", "These keys go before the first table.", schema)
 	section(&b, "[http]", find(schema, "http").doc, httpKeys)
 	section(&b, "[agent]", find(schema, "agent").doc, agentKeys)
 	section(&b, "[[hook]]", find(schema, "hook").doc, hookKeys)

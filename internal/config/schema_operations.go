@@ -5,40 +5,45 @@ import "time"
 // operationKeys are the keys of a cluster that say what the monitor may change.
 var operationKeys = []key{
 	{name: "replication_user", check: checkNotEmpty,
-		doc: "Account with which replicas log in to their primary. What makes a server replicate from another needs it."},
+		doc: "Account that replicas use to log in to the primary. Required for every operation that repoints a replica."},
 	{name: "replication_password", kind: kindSecret,
-		doc: "Password of replication_user. Give this, replication_password_file or replication_password_env."},
+		doc: "Password of replication_user. Set this, replication_password_file or replication_password_env."},
 	{name: "replication_password_file", doc: passwordFileDoc},
 	{name: "replication_password_env", check: checkVariable, hide: true, doc: passwordEnvDoc},
 	{name: "replication_tls", kind: kindBool, def: false,
-		doc: "Make replicas connect to their primary over TLS. Those that do already go on with it either way."},
+		doc: "Make replicas connect to the primary over TLS. Replicas that already use TLS keep it either way."},
 
 	{name: "auto_failover", kind: kindBool, def: false,
 		doc: "Replace a primary that has failed; needs replication_user."},
 	{name: "auto_rejoin", kind: kindBool, def: false,
-		doc: "Let servers that come back or stand alone replicate from the primary, and repoint replicas of the wrong source; needs replication_user."},
+		doc: "Make returning and standalone servers replicate from the primary, and repoint misdirected replicas; needs " +
+			"replication_user."},
 	{name: "enforce_read_only", kind: kindBool, def: false,
 		doc: "Set servers other than the primary read-only."},
 	{name: "enforce_writable", kind: kindBool, def: false,
-		doc: "Set the primary writable."},
+		doc: "Make the primary writable if it is read-only, for example after a restart."},
 
 	{name: "dead_primary_delay", kind: kindDuration, min: time.Duration(0), max: 5 * time.Minute, defDoc: "half of interval, at most 1s",
-		doc: "How long the evidence that the primary is dead must last before a failover starts; 0s is as if not given."},
+		doc: "How long the primary must appear dead before a failover starts; 0s selects the default."},
 	{name: "trust_evidence", kind: kindBool, def: false,
-		doc: "With majority_of_all, take refused connections as proof that the primary is dead even where an acknowledged write could be lost if they were forged."},
+		doc: "With majority_of_all, treat refused connections as proof that the primary is dead. An acknowledged write can be " +
+			"lost if something else, such as a firewall, refused them."},
 	{name: "relay_log", kind: kindEnum, def: RelayLogWait, choices: []string{RelayLogWait, RelayLogAbort, RelayLogProceed},
-		doc: "What a failover does if its candidate has not applied all that it received: wait for at most failover_timeout, abort, or proceed and lose those writes."},
+		doc: "What a failover does if its candidate has not applied all that it received: wait for at most failover_timeout, " +
+			"abort, or proceed and lose those writes."},
 	{name: "failover_timeout", kind: kindDuration, def: 90 * time.Second, min: time.Second,
 		doc: "How long a failover waits until the relay log is applied."},
 	{name: "switchover_timeout", kind: kindDuration, def: 10 * time.Second, min: time.Second,
-		doc: "How long a switchover may refuse writes."},
+		doc: "Maximum time for which a switchover blocks writes."},
 	{name: "failover_block", kind: kindDuration, def: time.Hour,
-		doc: "How long automatic failover stays off after one; 0s for not at all."},
+		doc: "Cooldown after a failover, during which no automatic failover starts; 0s for none."},
 	{name: "max_loss", kind: kindDuration, def: time.Minute, min: time.Duration(0),
-		doc: "For how long a transaction may have been on a primary that is replaced by a server which has not received it, as where replication was broken; 0s for no limit."},
+		doc: "Refuse a failover if the candidate has not received transactions that the primary had for longer than this, for " +
+			"example after replication broke; 0s for no limit."},
 
 	{name: "no_acknowledger", kind: kindEnum, def: NoAcknowledgerWait, choices: []string{NoAcknowledgerWait, NoAcknowledgerAsync},
-		doc: "What a failover does if too few semi-sync replicas are left: wait (commits hang until one connects), or async (semi-sync is off until they have caught up)."},
+		doc: "What a failover does if too few semi-sync replicas are left: wait (commits hang until one connects), or async " +
+			"(semi-sync is off until they have caught up)."},
 	{name: "same_site_only", kind: kindBool, def: false,
 		doc: "Never promote a server outside the primary's site, unless an operator names it with --force."},
 
@@ -47,36 +52,44 @@ var operationKeys = []key{
 	{name: "move_semi_sync", kind: kindBool, def: true,
 		doc: "Move the primary side of semi-synchronous replication with the primary."},
 	{name: "promotion_sql_file",
-		doc: "File of statements for a new primary, one a line; lines that are blank or start with # or -- do not count. People see the statements: put no password in."},
+		doc: "SQL file to run on a new primary. Its statements appear in plans and history, so do not put passwords in it."},
 	{name: "demotion_sql_file",
-		doc: "File of statements for a former primary, like promotion_sql_file."},
+		doc: "SQL file to run on a former primary, in the same format."},
 
 	{name: "fence_command", kind: kindStrings, def: []string{}, hide: true,
-		doc: "Program, with its absolute path, and arguments. Run before a primary that is not known to be dead is replaced: exit status 0 means that it is off for certain."},
+		doc: "Absolute path and arguments of a program that runs before replacing a primary that may still be alive. Exit status " +
+			"0 confirms that the primary is off."},
 	{name: "rebuild_command", kind: kindStrings, def: []string{}, hide: true,
-		doc: "Program, with its absolute path, and arguments, that copies the data of one server onto another, for lockstepctl call rebuild: see docs/rebuild.md. Without it MySQL servers are cloned if there is a rebuild_user."},
+		doc: "Absolute path and arguments of the program that copies the data for lockstepctl call rebuild; see docs/rebuild.md. " +
+			"Without it, MySQL servers are cloned if rebuild_user is set."},
 	{name: "rebuild_user", check: checkNotEmpty,
-		doc: "Account on the servers with which a rebuild reads the data of the one that it copies."},
+		doc: "Account that a rebuild uses to read the donor's data."},
 	{name: "rebuild_password", kind: kindSecret,
-		doc: "Password of rebuild_user. Give this, rebuild_password_file or rebuild_password_env."},
+		doc: "Password of rebuild_user. Set this, rebuild_password_file or rebuild_password_env."},
 	{name: "rebuild_password_file", doc: passwordFileDoc},
 	{name: "rebuild_password_env", check: checkVariable, hide: true, doc: passwordEnvDoc},
 	{name: "rebuild_timeout", kind: kindDuration, def: 12 * time.Hour, min: time.Minute,
-		doc: "How long a rebuild may copy before it is given up."},
+		doc: "Time limit for the copy in a rebuild."},
 	{name: "fence_on_lost_majority", kind: kindBool, def: false,
-		doc: "With majority_of_all, set the published primary read-only and close its client connections when the majority is lost while the primary can still be reached."},
+		doc: "With majority_of_all, set the published primary read-only and close its client connections when the majority is " +
+			"lost while the primary can still be reached."},
 	{name: "state_schema", def: "lockstep", check: checkSchema,
-		doc: "Database, on each server and not replicated, in which the primary monitor keeps what all have to know: the primary, the last failover, so that failover_block holds for every monitor, pauses, maintenance; empty for none."},
+		doc: "Database for the state that monitors share: the primary, the last failover (for failover_block), pauses and " +
+			"maintenance. It is written on each server and not replicated; empty for none."},
 	{name: "keep_connections", kind: kindStrings, def: []string{}, check: checkNotEmpty,
-		doc: "Accounts whose connections no operation ends. Where one may write to a read-only server, a switchover waits for it, and is undone if it goes on writing."},
+		doc: "Accounts whose connections are never killed. If one can write to a read-only server, a switchover waits for it, and " +
+			"rolls back if it keeps writing."},
 	{name: "min_free_disk", kind: kindInt, def: int64(0), min: int64(0), max: int64(90), unit: "percent",
-		doc: "Free space, of the disks with the data and the binary log, below which a server is promoted only if no other has as much as it; 0 for not looking. Needs INSTALL SONAME 'disks' on the servers and the privilege FILE."},
+		doc: "Minimum free space on the data and binary log disks. A server below it is promoted only if no other is as up to " +
+			"date; 0 disables the check. Requires INSTALL SONAME 'disks' and the FILE privilege."},
 	{name: "drain_on_low_disk", kind: kindBool, def: false,
-		doc: "Give replicas with less than min_free_disk no new connections until they have more again."},
+		doc: "Send no new connections to a replica while it is below min_free_disk."},
 	{name: "switchover_on_low_disk", kind: kindBool, def: false,
-		doc: "Switch over, once per failover_block, when the primary has less than min_free_disk and a replica that can take its place has more."},
+		doc: "Switch over, once per failover_block, when the primary has less than min_free_disk and a replica that can take its " +
+			"place has more."},
 	{name: "may_differ", kind: kindStrings, def: []string{}, check: checkSetting,
-		doc: "Settings in which replicas may be worse than the primary, such as max_connections; all for not comparing them. Others are named by the faults unlike_primary and not_all_logged."},
+		doc: "Server settings, such as max_connections, that are exempt from the faults unlike_primary and not_all_logged; all " +
+			"disables the comparison."},
 	{name: "write_probe", check: checkTable,
 		doc: "Table, as schema.table, into which a heartbeat row is written on the primary; empty for none."},
 }

@@ -16,10 +16,10 @@ type Tracing struct {
 
 var tracingKeys = []key{
 	{name: "endpoint", def: "", check: checkCollector, doc: "URL of a collector that takes OTLP over HTTP, without v1/traces, like http://127.0.0.1:4318; empty for none."},
-	{name: "authorization", kind: kindSecret, doc: "Header Authorization to send, like Bearer TOKEN. Give this, authorization_file or authorization_env."},
-	{name: "authorization_file", doc: "File that holds nothing but the header and that" + whoMayRead},
+	{name: "authorization", kind: kindSecret, doc: "Value of the Authorization header, such as Bearer TOKEN. Set this, authorization_file or authorization_env."},
+	{name: "authorization_file", doc: "File that contains only the header's value." + whoMayRead},
 	{name: "authorization_env", check: checkVariable, hide: true, doc: "Environment variable that holds the header."},
-	{name: "ca", doc: "PEM file with the authorities to trust; the system's if not given."},
+	{name: "ca", doc: "PEM file with the trusted CAs; by default the system's."},
 }
 
 func checkCollector(s string) (string, *fault) {
@@ -28,7 +28,7 @@ func checkCollector(s string) (string, *fault) {
 	}
 	u, err := url.Parse(s)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery != "" || u.Fragment != "" || strings.HasSuffix(strings.TrimRight(u.Path, "/"), "/v1/traces") {
-		return "", &fault{text: "this is not the http or https URL of a collector", remedy: `write it like "http://127.0.0.1:4318", without v1/traces`}
+		return "", &fault{text: "this is not the http or https URL of a collector", remedy: `for example "http://127.0.0.1:4318", without v1/traces`}
 	}
 	return strings.TrimRight(s, "/"), nil
 }
@@ -40,7 +40,7 @@ func (r *reader) tracing(v *values) Tracing {
 		return t
 	}
 	if ip := net.ParseIP(u.Hostname()); t.Authorization != "" && u.Scheme == "http" && u.Hostname() != "localhost" && (ip == nil || !ip.IsLoopback()) {
-		r.warn(v.path("endpoint"), v.printed("endpoint"), "the header Authorization is sent in the clear", "use https")
+		r.warn(v.path("endpoint"), v.printed("endpoint"), "the Authorization header is sent in the clear", "use https")
 	}
 	if t.Endpoint == "" && (t.Authorization != "" || t.CA != "") {
 		r.problem(v.path("endpoint"), "", "there is no collector to send traces to", "set "+v.path("endpoint")+" too")

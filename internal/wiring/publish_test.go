@@ -62,7 +62,7 @@ func TestHookProblems(t *testing.T) {
 	require.NoError(t, os.WriteFile(plain, nil, 0o600))
 	for keys, want := range map[string]string{
 		`name = "a"`: "x.toml:2: hook[0]: the hook does nothing: give it command or url",
-		"name = \"a\"\nurl = \"http://h/\"\ncommand = [\"/bin/true\"]":                   "the hook has a command and a URL: make two hooks of it",
+		"name = \"a\"\nurl = \"http://h/\"\ncommand = [\"/bin/true\"]":                   "the hook has a command and a URL: split it into two hooks",
 		"name = \"a\"\ncommand = [\"true\"]":                                             "the path of the program must be absolute",
 		"name = \"a\"\ncommand = [\"" + plain + "\"]":                                    "the program cannot be run: permission denied",
 		"name = \"a\"\nurl = \"ftp://hunter2/\"":                                         "this is not an http or https URL",
@@ -70,7 +70,7 @@ func TestHookProblems(t *testing.T) {
 		"name = \"a\"\nurl = \"http://h/\"\nclusters = [\"other\"]":                      `there is no cluster "other": the clusters are main`,
 		"name = \"a\"\nurl = \"http://h/\"\nretries = 1000":                              "between 0 and 100",
 		"name = \"a\"\nurl = \"http://h/\"\n[[hook]]\nname = \"a\"\nurl = \"http://h/\"": "two hooks have this name",
-		"name = \"a\"\nurl = \"http://h/\"\ntimeout = 3":                                 `a duration needs a unit: write "3s"`,
+		"name = \"a\"\nurl = \"http://h/\"\ntimeout = 3":                                 `a duration needs a unit: write "3ms" for milliseconds or "3s" for seconds`,
 		"url = \"http://h/\"":                                                            "hook[0].name: this key is required",
 		"name = \"a\"\nurl = \"http://h/\"\nsecret = \"x\"\nsecret_env = \"X\"":          "given more than once",
 	} {
@@ -130,35 +130,35 @@ writer_hostgroup = 10
 	require.NoError(t, err)
 	require.Equal(t, config.Tracing{Endpoint: "http://h:4318/otlp", Authorization: "hunter2"}, f.Tracing)
 	require.Len(t, f.Warnings, 1)
-	require.Contains(t, f.Warnings[0].String(), `tracing.endpoint = "http://h:4318/otlp/": the header Authorization is sent in the clear: use https`)
+	require.Contains(t, f.Warnings[0].String(), `tracing.endpoint = "http://h:4318/otlp/": the Authorization header is sent in the clear: use https`)
 	tracer, err = Tracer(t.Context(), f, "v", zerolog.Nop())
 	require.NoError(t, err)
 	require.NoError(t, tracer.Close(t.Context()))
 
 	second := strings.ReplaceAll(smallest, "main", "Other_1") + "[consul]\naddress = \"http://h\"\n"
 	for text, want := range map[string]string{
-		"[consul]\naddress = \"127.0.0.1:8500\"":                                   `consul.address = "127.0.0.1:8500": this is not an http or https URL of a host: write it like`,
-		"[consul]\nservice = \"db\"":                                               `consul.service = "db": there is no Consul to register servers in: set consul.address too`,
-		"[consul]\naddress = \"http://h\"\nservice = \"my.db\"":                    `consul.service = "my.db": "my.db" cannot be a name in the DNS: use 1 to 63 of a-z, 0-9 and -`,
-		second + "service = \"db\"":                                                `all clusters would be in one service: write it like "db-{cluster}"`,
-		second + "service = \"db-{cluster}\"":                                      `"db-Other_1" cannot be a name in the DNS`,
-		"[consul]\nprefix = \"a/\"":                                                "this cannot be a prefix",
+		"[consul]\naddress = \"127.0.0.1:8500\"":                                   `consul.address = "127.0.0.1:8500": this is not an http or https URL of a host: for example`,
+		"[consul]\nservice = \"db\"":                                               `consul.service = "db": no Consul agent is configured: set consul.address too`,
+		"[consul]\naddress = \"http://h\"\nservice = \"my.db\"":                    `consul.service = "my.db": "my.db" is not a valid DNS label: use 1 to 63 of a-z, 0-9 and -`,
+		second + "service = \"db\"":                                                `all clusters would be in one service: for example "db-{cluster}"`,
+		second + "service = \"db-{cluster}\"":                                      `"db-Other_1" is not a valid DNS label`,
+		"[consul]\nprefix = \"a/\"":                                                "invalid prefix",
 		"[etcd]\nendpoints = [\"http://h\", \"h\"]":                                "element 1: this is not an http or https URL",
-		"[etcd]\ncert = \"/dev/null\"":                                             "this is not a regular file",
+		"[etcd]\ncert = \"/dev/null\"":                                             "not a regular file",
 		"[etcd]\npassword = \"hunter2\"":                                           "there is a password, but no user: set user too",
 		"[etcd]\nttl = \"5500ms\"":                                                 "etcd counts in whole seconds: use 6s",
 		"[consul]\nttl = \"9s\"":                                                   "10s",
-		"[tracing]\nendpoint = \"h:4318\"":                                         `tracing.endpoint = "h:4318": this is not the http or https URL of a collector: write it like "http://127.0.0.1:4318", without v1/traces`,
+		"[tracing]\nendpoint = \"h:4318\"":                                         `tracing.endpoint = "h:4318": this is not the http or https URL of a collector: for example "http://127.0.0.1:4318", without v1/traces`,
 		"[tracing]\nendpoint = \"http://h/v1/traces\"":                             "without v1/traces",
 		"[tracing]\nauthorization = \"hunter2\"":                                   "there is no collector to send traces to: set tracing.endpoint too",
-		"[zookeeper]\nservers = [\"h\"]":                                           "element 0: this is not host:port: write it like",
+		"[zookeeper]\nservers = [\"h\"]":                                           "element 0: this is not host:port: for example",
 		"[zookeeper]\nprefix = \"a//b\"":                                           "this is not a path",
-		"[zookeeper]\nuser = \"u\"":                                                "a user and a password belong together: set both user and password",
+		"[zookeeper]\nuser = \"u\"":                                                "the user or the password is missing: set both user and password",
 		"[[haproxy]]\ncluster = \"main\"\nsocket = \"unix:x\"\nserver = \"a/b\"":   "the path of a socket must be absolute",
-		"[[haproxy]]\ncluster = \"main\"\nsocket = \"h:1\"\nserver = \"a\"":        `this is not a server with its backend: write it like "writer/primary"`,
-		"[[haproxy]]\ncluster = \"main\"\nsocket = \"h:1\"\nserver = \"a/b;quit\"": "this is not a server with its backend",
+		"[[haproxy]]\ncluster = \"main\"\nsocket = \"h:1\"\nserver = \"a\"":        `BACKEND/SERVER is expected: for example "writer/primary"`,
+		"[[haproxy]]\ncluster = \"main\"\nsocket = \"h:1\"\nserver = \"a/b;quit\"": "BACKEND/SERVER is expected",
 		"[[haproxy]]\ncluster = \"x\"\nsocket = \"h:1\"\nserver = \"a/b\"":         `there is no cluster "x": the clusters are main`,
-		"[[proxysql]]\ncluster = \"main\"\naddress = \"h\"\nwriter_hostgroup = 1":  `this is no admin interface: write it like "127.0.0.1:6032"`,
+		"[[proxysql]]\ncluster = \"main\"\naddress = \"h\"\nwriter_hostgroup = 1":  `invalid address of the admin interface: for example "127.0.0.1:6032"`,
 		"[[proxysql]]\ncluster = \"x\"\naddress = \"h:1\"\nwriter_hostgroup = 1":   `there is no cluster "x": the clusters are main`,
 		"[[proxysql]]\ncluster = \"main\"\naddress = \"h:1\"":                      "proxysql[0].writer_hostgroup: this key is required",
 		"[[proxysql]]\ncluster = \"main\"\naddress = \"h:1\"\nwriter_hostgroup = 1\n[[proxysql]]\ncluster = \"main\"\naddress = \"h:1\"\nwriter_hostgroup = 1": "this hostgroup is given twice",
@@ -188,5 +188,5 @@ proxysql = [{cluster = "main", address = "unix:/p", writer_hostgroup = 10, reade
 
 	_, err = config.Parse("x.toml", []byte(strings.NewReplacer("= 0", "= 10", "mysql/master", "a//b").Replace(text)), nil)
 	require.ErrorContains(t, err, "reader_hostgroup = 10: this hostgroup is given twice")
-	require.ErrorContains(t, err, `write it like "mysql/master"`)
+	require.ErrorContains(t, err, `for example "mysql/master"`)
 }
