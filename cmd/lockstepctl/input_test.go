@@ -86,3 +86,7 @@ func TestPlaceholderPassword(t *testing.T) {
 		})
 	}
 }
+
+func TestVersionFlag(t *testing.T) {
+	require.Equal(t, "lockstepctl version "+version+"\n", ctl(t, "--version").stdout)
+}

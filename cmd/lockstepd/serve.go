@@ -16,7 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/internal/boottime"
-	"github.com/lockstep-ha/lockstep/internal/wiring"
+	"github.com/lockstep-ha/lockstep/internal/wiring/outputs"
 	"github.com/lockstep-ha/lockstep/monitor/api"
 )
 
@@ -199,7 +199,7 @@ func reload(g *group, web *web, path string, log zerolog.Logger) {
 	}
 	setLevel(f)
 	web.auth.SetTokens(tokens(f))
-	web.hooks.Set(wiring.Hooks(f))
+	web.hooks.Set(outputs.Hooks(f))
 	log.Info().Str("event", "reloaded").Str("file", path).Msg("the configuration was read again; http.listen, agent.listen, TLS of http, consul, etcd, zookeeper, haproxy, proxysql, tracing and log_format change only at a restart")
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/config"
 	"github.com/lockstep-ha/lockstep/internal/httplimit"
 	"github.com/lockstep-ha/lockstep/internal/tracing"
-	"github.com/lockstep-ha/lockstep/internal/wiring"
+	"github.com/lockstep-ha/lockstep/internal/wiring/outputs"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/api"
 	"github.com/lockstep-ha/lockstep/monitor/publish"
@@ -33,18 +33,18 @@ func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
 	metrics := api.NewMetrics(g.monitors, version)
 	metrics.Registerer().MustRegister(counters, g.ports)
 	w := &web{hooks: publish.NewHooks(log, counters), auth: api.NewAuth(tokens(f), f.HTTP.ClientCA != ""), metrics: api.WithMetrics(metrics)}
-	w.hooks.Set(wiring.Hooks(f))
+	w.hooks.Set(outputs.Hooks(f))
 	g.tell = w.hooks.Offer
-	stores, closeStores, err := wiring.Stores(f)
+	stores, closeStores, err := outputs.Stores(f)
 	if err != nil {
 		return nil, err
 	}
-	service, err := wiring.Service(f)
+	service, err := outputs.Service(f)
 	if err != nil {
 		return nil, err
 	}
 	w.closeStores = closeStores
-	if w.tracer, err = wiring.Tracer(context.Background(), f, version, log); err != nil {
+	if w.tracer, err = outputs.Tracer(context.Background(), f, version, log); err != nil {
 		return nil, err
 	}
 	g.publish = func(ctx context.Context, m *monitor.Monitor) {
@@ -55,7 +55,7 @@ func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
 		if service != nil {
 			wg.Go(func() { publish.Enlist(ctx, m, service, log, counters) })
 		}
-		for _, p := range wiring.Proxies(f, m.Cluster()) {
+		for _, p := range outputs.Proxies(f, m.Cluster()) {
 			wg.Go(func() { publish.Drive(ctx, m, p, log, counters) })
 		}
 		wg.Go(func() { w.tracer.Follow(ctx, m) })

@@ -15,7 +15,7 @@ import (
 func TestClientCertificate(t *testing.T) {
 	dir := t.TempDir()
 	cert, key := testcert.Write(t, dir, 2)
-	cfg, err := tlsConfig(config.TLS{Mode: config.TLSRequired, Cert: cert, Key: key})
+	cfg, err := TLS(config.TLS{Mode: config.TLSRequired, Cert: cert, Key: key})
 	require.NoError(t, err)
 	serverCert, serverKey := testcert.Write(t, t.TempDir(), 1)
 	pair, err := tls.LoadX509KeyPair(serverCert, serverKey)

@@ -42,7 +42,7 @@ func Config(c config.Cluster, version string) (monitor.Config, error) {
 		if s.TLS.Mode == config.TLSVerifyIdentity && s.TLS.ServerName == "" {
 			s.TLS.ServerName, _, _ = net.SplitHostPort(s.Address) // none for a socket
 		}
-		t, err := tlsConfig(s.TLS)
+		t, err := TLS(s.TLS)
 		if err != nil {
 			problems = append(problems, fmt.Errorf("cluster %s: server %s: %w", c.Name, s.Name, err))
 		}
@@ -108,8 +108,8 @@ func policy(o config.Operations) operation.Policy {
 	return p
 }
 
-// tlsConfig makes the TLS settings of a mode; nil for connections in the clear.
-func tlsConfig(t config.TLS) (*tls.Config, error) {
+// TLS makes the TLS settings of a mode; nil for connections in the clear.
+func TLS(t config.TLS) (*tls.Config, error) {
 	if t.Mode == config.TLSDisabled || t.Mode == "" {
 		return nil, nil //nolint:nilnil // nil is what the driver takes for "in the clear"
 	}

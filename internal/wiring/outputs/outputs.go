@@ -1,4 +1,6 @@
-package wiring
+// Package outputs builds the hooks, discovery stores, proxies and tracer of a configuration. It is
+// separate from package wiring so that programs that only monitor do not link their clients.
+package outputs
 
 import (
 	"context"
@@ -12,6 +14,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/config"
 	"github.com/lockstep-ha/lockstep/internal/redact"
 	"github.com/lockstep-ha/lockstep/internal/tracing"
+	"github.com/lockstep-ha/lockstep/internal/wiring"
 	"github.com/lockstep-ha/lockstep/monitor/publish"
 )
 
@@ -65,7 +68,7 @@ func etcd(c config.Etcd) (publish.Store, func() error, error) {
 	var t *tls.Config
 	if c.CA != "" || c.Cert != "" || strings.HasPrefix(c.Endpoints[0], "https:") {
 		var err error
-		t, err = tlsConfig(config.TLS{Mode: config.TLSVerifyIdentity, CA: c.CA, Cert: c.Cert, Key: c.Key})
+		t, err = wiring.TLS(config.TLS{Mode: config.TLSVerifyIdentity, CA: c.CA, Cert: c.Cert, Key: c.Key})
 		if err != nil {
 			return nil, nil, fmt.Errorf("etcd: %w", err)
 		}
@@ -101,7 +104,7 @@ func Tracer(ctx context.Context, f *config.File, version string, log zerolog.Log
 	c := tracing.Config{Endpoint: t.Endpoint, Authorization: t.Authorization.Reveal(), Version: version}
 	if t.CA != "" {
 		var err error
-		if c.TLS, err = tlsConfig(config.TLS{Mode: config.TLSVerifyIdentity, CA: t.CA}); err != nil {
+		if c.TLS, err = wiring.TLS(config.TLS{Mode: config.TLSVerifyIdentity, CA: t.CA}); err != nil {
 			return nil, fmt.Errorf("tracing: %w", err)
 		}
 	}
