@@ -25,9 +25,9 @@ func (r *Run) Blocking() string {
 func (r *Run) LetGo(ctx context.Context, s Servers) (ended []string, err error) {
 	st := *r.blocked
 	before := len(r.Record.Warnings)
-	if slices.ContainsFunc(r.done, func(i int) bool { return r.Plan.Steps[i].turn }) {
+	if slices.ContainsFunc(r.undo.steps, func(i int) bool { return r.Plan.Steps[i].turn }) {
 		for began, again := s.Now(), true; again && s.Now()-began < backgroundPatience; {
-			_, again = r.killWaiting(ctx, s, st) // without the majority nobody is ended
+			_, again = r.sessions.killWaiting(ctx, s, st) // without the majority nobody is ended
 		}
 	}
 	ended = r.Record.Warnings[before:]

@@ -302,7 +302,7 @@ func TestRebuildIsNotAllowed(t *testing.T) {
 			t.Parallel()
 			c, r := copyingTo(t, nil)
 			c.driven(r, func() bool { return len(c.begins) == 1 })
-			r.Plan.forced = false
+			r.copy.forced = false
 			x.spoil(c)
 			c.p.Asks = true
 			until := c.at + 20*second

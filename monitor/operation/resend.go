@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
@@ -15,49 +15,61 @@ import (
 // half-way, has had its effect. Where that cannot be told yet, decided is false.
 func (r *Run) decide(ctx context.Context, c Cluster, s Servers, st Step, late bool) (decided, done bool) {
 	server, _ := c.server(st.Server)
+	if !server.Up() {
+		return false, false
+	}
+	a, fresh := &r.attempt, server.SentAt >= r.sent
 	former, lingers := c.Lingering[st.Server]
-	if c.NoLocks && !r.cut && server.SentAt >= r.sent && server.StartedAt < r.sent-time.Second {
-		former, lingers = r.connection, r.connection != 0 // nothing shows whether it has ended
+	if c.NoLocks && !a.killed && fresh && server.StartedAt < r.sent-time.Second {
+		former, lingers = a.connection, a.connection != 0 // nothing shows whether it has ended
 	}
-	if late && st.turn && server.Up() && !st.seen(server) && s.Now()-r.began < 3*st.limit() && (lingers || (r.cut && server.SentAt < r.sent)) {
-		return true, !r.cut && r.cutShort(ctx, s, st, former) // the server lock, which it takes to undo anything, may be held for a while yet
-	}
-	if st.blocks && server.Up() && server.SentAt >= r.sent && !lingers && !late {
+	effective := st.seen != nil && st.seen(server)
+	overduePromotion := late && st.turn && !effective && s.Now()-a.began < 3*st.limit()
+	switch {
+	case overduePromotion && (lingers || (a.killed && !fresh)):
+		return true, !a.killed && r.cutShort(ctx, s, st, former) // the server lock, which an undo needs, may be held for a while yet
+	case !fresh:
+		return false, false
+	case st.blocks && !lingers && !late:
 		return true, r.blockAgain(ctx, s, st)
+	case effective:
+		r.passed(s, st, "it was seen to have had its effect, though: "+a.problem)
+		return true, true
+	case st.seen != nil && !late && (st.aside || lingers):
+		return false, false // the server may still be executing it
 	}
-	if server.Up() && server.SentAt >= r.sent && (st.seen == nil || st.seen(server) || late || (!st.aside && !lingers)) {
-		if st.seen != nil && st.seen(server) {
-			r.unsure = false
-			r.passed(s, st, "it was seen to have had its effect, though: "+r.problem)
-			return true, true
-		}
-		tookLong := strings.Contains(r.problem, context.DeadlineExceeded.Error())
-		if st.waits > 0 && st.speaks != nil && tookLong {
-			r.problem = fmt.Sprintf("%s (%s): %s", inVain, r.waitingCommits(ctx, s, st), r.problem)
-		}
-		if st.stops && tookLong { // STOP SLAVE waits for the SQL thread
-			r.problem = also(r.problem, blockers(ctx, s, server))
-		}
-		r.noteEnd(s, st, Failed, "")
-		r.fail(ctx, s, Failed, fmt.Sprintf("step %s on %s has not had its effect: %s", st.Name, st.Server, r.problem))
-		return true, false
+	problem := a.diagnose(ctx, s, st, server)
+	r.journal.finish(s, st, Failed, "")
+	r.fail(ctx, s, Failed, fmt.Sprintf("step %s on %s has not had its effect: %s", st.Name, st.Server, problem))
+	return true, false
+}
+
+// diagnose adds to the problem of a step that timed out what the server was waiting for.
+func (a *attempt) diagnose(ctx context.Context, s Servers, st Step, server topology.Server) string {
+	problem := a.problem
+	if a.timedOut && st.waits > 0 && st.speaks != nil {
+		problem = fmt.Sprintf("%s (%s): %s", inVain, waitingCommits(ctx, s, st), problem)
 	}
-	return false, false
+	if a.timedOut && st.stops { // STOP SLAVE waits for the SQL thread
+		problem = also(problem, blockers(ctx, s, server))
+	}
+	return problem
 }
 
 // cutShort ends a former connection on which a promotion was sent, before that is taken for failed:
 // a server goes on with a batch of statements though whoever sent it has gone, as after a STOP SLAVE
 // that took long, and would be writable beside the former primary.
 func (r *Run) cutShort(ctx context.Context, s Servers, st Step, connection uint64) bool {
-	if r.endedAt != 0 && s.Now() < r.endedAt+resendPause {
+	if r.attempt.killedAt != 0 && s.Now() < r.attempt.killedAt+resendPause {
 		return false
 	}
 	a := s.Execute(ctx, []Call{{Server: st.Server, SQL: st.speaks.Kill(connection), Limit: statementLimit, Reads: true}})[0]
-	r.endedAt, r.cut = s.Now(), a.Err == nil || mariadb.NoSuchConnection(a.Code)
-	if r.cut {
+	r.attempt.killedAt, r.attempt.killed = s.Now(), a.Err == nil || mariadb.NoSuchConnection(a.Code)
+	if r.attempt.killed {
 		r.sent = s.Now() // what it has done until then is seen after that
 	} else {
-		r.problem = fmt.Sprintf("connection %d, on which it was sent, could not be ended: %v", connection, a.Err)
+		r.attempt.problem = fmt.Sprintf("connection %d, on which it was sent, could not be ended: %v", connection, a.Err)
+		r.attempt.timedOut = errors.Is(a.Err, context.DeadlineExceeded)
 	}
 	return false
 }
@@ -74,8 +86,8 @@ func (r *Run) resend(ctx context.Context, c Cluster, s Servers, st Step) {
 	var steps []Step
 	var calls []Call
 	for _, again := range st.again {
-		told := st.missed && !r.missed(again) && s.Now()-r.began < st.limit()/2
-		if !told && s.Now() >= r.again[key(again)] && (again.seen == nil || !seen(c, again)) {
+		told := st.missed && !r.journal.warned(again) && s.Now()-r.attempt.began < st.limit()/2
+		if !told && s.Now() >= r.resendAt[key(again)] && (again.seen == nil || !seen(c, again)) {
 			steps, calls = append(steps, again), append(calls, again.call())
 		}
 	}
@@ -83,32 +95,26 @@ func (r *Run) resend(ctx context.Context, c Cluster, s Servers, st Step) {
 		return
 	}
 	for i, a := range execute(ctx, s, calls) {
-		if steps[i].undo != "" && !errors.Is(a.Err, ErrNotSent) && !slices.ContainsFunc(r.meanwhile, func(st Step) bool { return key(st) == key(steps[i]) }) {
-			r.meanwhile = append(r.meanwhile, steps[i])
+		if steps[i].undo != "" && !errors.Is(a.Err, ErrNotSent) && !slices.ContainsFunc(r.undo.resent, func(st Step) bool { return key(st) == key(steps[i]) }) {
+			r.undo.resent = append(r.undo.resent, steps[i])
 		}
 		detail, pause := "carried out when it was sent again", resendPause
 		switch {
 		case a.Err != nil && a.Known:
-			r.again[key(steps[i])] = s.Now() + resendPause/5 // its server lock may be held soon
+			r.resendAt[key(steps[i])] = s.Now() + resendPause/5 // its server lock may be held soon
 			continue
 		case a.Err != nil:
 			detail, pause = "sent again; it has not answered yet", lostPause
 		}
-		r.again[key(steps[i])] = s.Now() + pause
-		if at, ok := r.steps[key(st)]; ok && !st.missed && steps[i].After != "" {
-			r.Record.Steps[at].Detail = steps[i].After
+		r.resendAt[key(steps[i])] = s.Now() + pause
+		if !st.missed && steps[i].After != "" {
+			r.journal.detail(st, steps[i].After)
 		}
 		if st.missed {
-			r.noteEnd(s, steps[i], Done, detail)
+			r.journal.finish(s, steps[i], Done, detail)
 		}
 	}
 	r.sent = s.Now()
-}
-
-// missed reports whether a soft step was not carried out.
-func (r *Run) missed(st Step) bool {
-	i, ok := r.steps[key(st)]
-	return ok && r.Record.Steps[i].Outcome == Warned
 }
 
 func seen(c Cluster, st Step) bool {

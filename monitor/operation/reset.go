@@ -35,27 +35,8 @@ func PlanReset(c Cluster, p Policy, r Request) (Plan, error) {
 	if c.Primary >= 0 && c.Servers[c.Primary].Up() {
 		ref = c.Servers[c.Primary]
 	}
-	var behind []topology.Server
-	for j, s := range c.Servers {
-		delayed := slices.ContainsFunc(s.Replication, func(l topology.Replication) bool { return l.Delay > 0 })
-		if s.SameAs == "" && s.Up() && s.Name != ref.Name && ref.Up() && !delayed && slices.ContainsFunc(s.Replication, topology.Replication.Running) {
-			behind = append(behind, s)
-		}
-		switch {
-		case s.Rebuilding != "":
-			k.rebuilding(s)
-		case s.SameAs != "" || j == i:
-		case !answers(s):
-			k.doubt("server_down", "bring it back, or override and seed it anew", "%s does not answer and would keep its old history", s.Name)
-		case !covers(to, s.CurrentPos) && !s.CurrentPos.IsEmpty():
-			k.doubt("data_differ", "compare the data", "%s has applied %s, and %s only %s", s.Name, s.CurrentPos, to.Name, to.CurrentPos)
-		case delayed:
-			k.doubt("delayed", "set its MASTER_DELAY to 0 and let it catch up, or override and seed it anew", "%s is a delayed replica: it would lack what it has yet to apply", s.Name)
-		case slices.ContainsFunc(s.Replication, func(l topology.Replication) bool { return time.Duration(l.Seconds)*time.Second > p.SwitchoverTimeout }):
-			k.doubt("lagging", "wait until it has caught up, or override and seed it anew", "%s is more than switchover_timeout (%v) behind", s.Name, p.SwitchoverTimeout)
-		case s.Name != ref.Name && !slices.ContainsFunc(s.Replication, topology.Replication.Running) && !covers(s, ref.CurrentPos):
-			k.doubt("data_differ", "start its replication and let it catch up, or override and compare the data", "%s does not replicate, and has applied only %s of %s", s.Name, s.CurrentPos, ref.CurrentPos)
-		}
+	for _, s := range c.Servers {
+		pl.checkReset(k, s, to, ref)
 	}
 	if err := k.err(); err != nil {
 		return Plan{}, err
@@ -64,39 +45,12 @@ func PlanReset(c Cluster, p Policy, r Request) (Plan, error) {
 	if c.Primary >= 0 && c.Primary != i {
 		plan.From = c.Servers[c.Primary].Name
 	}
-	for _, s := range c.Servers {
-		if s.SameAs != "" || !answers(s) || s.Sealed() {
-			continue
-		}
-		ro := readOnlyStep(c, s)
-		ro.seen = topology.Server.Sealed
-		if s.Name == to.Name || s.Name == plan.From {
-			ro.undo = dialect.Of(s).SetWritable()
-			ro.Undo = ro.undo
-		}
-		plan.Steps = append(plan.Steps, ro)
-	}
-	for _, s := range behind {
-		wait := waitStep("catch up", s.Name, "it has applied all that "+ref.Name+" has logged", p.SwitchoverTimeout, s.Name+" lacks nothing that "+ref.Name+" has", caughtUp(s.Name, ref.Name))
-		wait.soft = r.Force
-		plan.Steps = append(plan.Steps, wait)
-	}
+	plan.Steps = pl.quiesce(plan, ref, r.Force)
 	for _, s := range c.Servers {
 		if s.SameAs != "" || !answers(s) {
 			continue
 		}
-		statements, d := pl.demotedSemiSync(s), dialect.Of(s)
-		for _, link := range s.Replication {
-			statements = append(statements, d.StopReplica(link.Name), d.ForgetSource(link.Name))
-		}
-		statements = append(statements, d.ForgetHistory()...)
-		forget := step("forget history", s.Name, resetLimit, s.Name+" has no binary log and no position", statements...)
-		forget.stops = true
-		forget.aside = true // with many binary logs RESET MASTER takes its time
-		forget.seen = func(s topology.Server) bool {
-			return s.BinlogState.IsEmpty() && s.SlavePos.IsEmpty() && len(s.Replication) == 0
-		}
-		plan.Steps = append(plan.Steps, forget)
+		plan.Steps = append(plan.Steps, pl.forgetHistory(s))
 	}
 	var start []string
 	if from := c.Primary; from >= 0 && !p.LeaveSemiSync && c.Servers[from].SemiSync.PrimaryOn {
@@ -120,6 +74,73 @@ func PlanReset(c Cluster, p Policy, r Request) (Plan, error) {
 		plan.Then = append(plan.Then, append(lane, pl.afterDemotion(s)...))
 	}
 	return plan, nil
+}
+
+// checkReset refuses a reset after which the data of s would differ from that of the new primary. ref has all transactions.
+func (pl planner) checkReset(k *checks, s, to, ref topology.Server) {
+	switch {
+	case s.Rebuilding != "":
+		k.rebuilding(s)
+	case s.SameAs != "" || s.Name == to.Name:
+	case !answers(s):
+		k.doubt("server_down", "bring it back, or override and seed it anew", "%s does not answer and would keep its old history", s.Name)
+	case !covers(to, s.CurrentPos) && !s.CurrentPos.IsEmpty():
+		k.doubt("data_differ", "compare the data", "%s has applied %s, and %s only %s", s.Name, s.CurrentPos, to.Name, to.CurrentPos)
+	case isDelayed(s):
+		k.doubt("delayed", "set its MASTER_DELAY to 0 and let it catch up, or override and seed it anew", "%s is a delayed replica: it would lack what it has yet to apply", s.Name)
+	case slices.ContainsFunc(s.Replication, func(l topology.Replication) bool {
+		return time.Duration(l.Seconds)*time.Second > pl.p.SwitchoverTimeout
+	}):
+		k.doubt("lagging", "wait until it has caught up, or override and seed it anew", "%s is more than switchover_timeout (%v) behind", s.Name, pl.p.SwitchoverTimeout)
+	case s.Name != ref.Name && !slices.ContainsFunc(s.Replication, topology.Replication.Running) && !covers(s, ref.CurrentPos):
+		k.doubt("data_differ", "start its replication and let it catch up, or override and compare the data", "%s does not replicate, and has applied only %s of %s", s.Name, s.CurrentPos, ref.CurrentPos)
+	}
+}
+
+func isDelayed(s topology.Server) bool {
+	return slices.ContainsFunc(s.Replication, func(l topology.Replication) bool { return l.Delay > 0 })
+}
+
+// quiesce sets every server read-only, and waits until the running replicas have all that ref has.
+func (pl planner) quiesce(plan Plan, ref topology.Server, force bool) (steps []Step) {
+	c := pl.c
+	for _, s := range c.Servers {
+		if s.SameAs != "" || !answers(s) || s.Sealed() {
+			continue
+		}
+		ro := readOnlyStep(c, s)
+		ro.seen = topology.Server.Sealed
+		if s.Name == plan.To || s.Name == plan.From {
+			ro.undo = dialect.Of(s).SetWritable()
+			ro.Undo = ro.undo
+		}
+		steps = append(steps, ro)
+	}
+	for _, s := range c.Servers {
+		applies := s.Up() && !isDelayed(s) && slices.ContainsFunc(s.Replication, topology.Replication.Running)
+		if !applies || s.SameAs != "" || s.Name == ref.Name || !ref.Up() {
+			continue
+		}
+		wait := waitStep("catch up", s.Name, "it has applied all that "+ref.Name+" has logged", pl.p.SwitchoverTimeout, s.Name+" lacks nothing that "+ref.Name+" has", caughtUp(s.Name, ref.Name))
+		wait.soft = force
+		steps = append(steps, wait)
+	}
+	return steps
+}
+
+func (pl planner) forgetHistory(s topology.Server) Step {
+	statements, d := pl.demotedSemiSync(s), dialect.Of(s)
+	for _, link := range s.Replication {
+		statements = append(statements, d.StopReplica(link.Name), d.ForgetSource(link.Name))
+	}
+	statements = append(statements, d.ForgetHistory()...)
+	forget := step("forget history", s.Name, resetLimit, s.Name+" has no binary log and no position", statements...)
+	forget.stops = true
+	forget.aside = true // with many binary logs RESET MASTER takes its time
+	forget.seen = func(s topology.Server) bool {
+		return s.BinlogState.IsEmpty() && s.SlavePos.IsEmpty() && len(s.Replication) == 0
+	}
+	return forget
 }
 
 // answers reports whether a server can be told to begin anew: one that lacks

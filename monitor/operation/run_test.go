@@ -288,7 +288,7 @@ func TestLingeringConnection(t *testing.T) {
 	t.Parallel()
 	f, run := switchover(t)
 	f.rule(rule{server: "s2", sql: "RESET SLAVE", times: 1, answer: Answer{Err: errTest}})
-	f.drive(run, func() bool { return run.unsure })
+	f.drive(run, func() bool { return run.attempt.unsure })
 	sent := f.at
 	for f.at < sent+2*second {
 		c := f.look()
@@ -326,7 +326,7 @@ func TestPromotionThatIsCarriedOutLate(t *testing.T) {
 		for !run.Ended() {
 			c := f.look()
 			c.NoLocks = true
-			if restarted && run.unsure {
+			if restarted && run.attempt.unsure {
 				c.Servers[c.Index("s2")].StartedAt = run.sent
 			}
 			f.at += run.Advance(context.Background(), c, f)
@@ -338,7 +338,7 @@ func TestPromotionThatIsCarriedOutLate(t *testing.T) {
 	// What the server has refused does not go on.
 	f, run = switchover(t)
 	f.rule(rule{server: "s2", sql: "RESET SLAVE", times: 1, answer: Answer{Known: true, Code: 1193, Err: errTest, Connection: formerConnection}})
-	f.drive(run, func() bool { return run.unsure })
+	f.drive(run, func() bool { return run.attempt.unsure })
 	asked := f.at
 	for !run.Ended() {
 		c := f.look()
@@ -378,14 +378,14 @@ func TestPromotionIsSeenBesideAFeed(t *testing.T) {
 // lingers drives a run to the end where the answer to the promotion is lost and the server ends the
 // connection, and frees its lock, a second after it was told to. It returns how much had been sent.
 func (f *fake) lingers(run *Run, server string) int {
-	f.drive(run, func() bool { return run.unsure && run.Plan.Steps[run.next].turn })
+	f.drive(run, func() bool { return run.attempt.unsure && run.Plan.Steps[run.next].turn })
 	n := len(f.log)
 	held := &rule{server: server, sql: "read_only=", answer: Answer{Known: true, Err: ErrNotSent}}
 	f.rules = append(f.rules, held)
 	killed := time.Duration(0)
 	for !run.Ended() {
 		c := f.look()
-		if killed == 0 && run.cut {
+		if killed == 0 && run.attempt.killed {
 			killed = f.at
 		}
 		if killed == 0 || f.at < killed+second {
@@ -527,13 +527,13 @@ func TestOwnConnectionDoesNotLinger(t *testing.T) {
 	t.Parallel()
 	c := cluster(server(1), replica(2, 1))
 	sent := c.Servers[1].SentAt - second
-	r := &Run{unanswered: []unanswered{{step: Step{Server: "s2", leads: true}, connection: 7, sent: sent}}}
+	r := &Run{repoints: repoints{unanswered: []unanswered{{step: Step{Server: "s2", leads: true}, connection: 7, sent: sent}}}}
 	require.True(t, r.Lingers(c.Now))
 	other := func(string) uint64 { return 8 }
 	own := func(string) uint64 { return 7 }
 	require.Len(t, r.Lingering(c, other), 1)
 	require.Empty(t, r.Lingering(c, own))
-	r.unanswered[0].sent = c.Servers[1].SentAt + second
+	r.repoints.unanswered[0].sent = c.Servers[1].SentAt + second
 	require.Len(t, r.Lingering(c, own), 1, "it has not answered since")
 	c.Now = sent + 2*StopTakes
 	require.Empty(t, r.Lingering(c, other))

@@ -11,10 +11,26 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
+// undoLog lists what a run that fails has to take back.
+type undoLog struct {
+	// steps are the indexes of the steps that may have had their effect.
+	steps []int
+	// resent is what waiting steps have sent.
+	resent []Step
+	// incomplete is set if something could not be taken back.
+	incomplete bool
+}
+
+func (u *undoLog) add(step int) {
+	if !slices.Contains(u.steps, step) {
+		u.steps = append(u.steps, step)
+	}
+}
+
 // Cancel makes the run stop before its next step and undo what can be undone. It
 // has no effect after the turn; then it returns false.
 func (r *Run) Cancel() bool {
-	if r.turned || r.Ended() {
+	if r.promoted || r.Ended() {
 		return false
 	}
 	r.cancelled = "by a person"
@@ -30,41 +46,41 @@ func (r *Run) Stop() {
 
 // fail undoes, in reverse order, what was done, and ends the run.
 func (r *Run) fail(ctx context.Context, s Servers, outcome, detail string) {
-	r.resume(ctx, s)
+	r.copy.resume(ctx, r.newest, s)
 	var done []Step
-	for _, i := range r.done {
+	for _, i := range r.undo.steps {
 		done = append(done, r.Plan.Steps[i])
 	}
-	done = append(done, r.meanwhile...)
-	if r.turned || len(done) == 0 {
+	done = append(done, r.undo.resent...)
+	if r.promoted || len(done) == 0 {
 		r.end(s, outcome, detail+"; "+r.state())
 		return
 	}
 	undone, failed := []string{}, []string{}
 	for _, st := range slices.Backward(done) {
 		back := Step{Name: "undo " + st.Name, Server: st.Server, Statement: st.Undo}
-		r.note(s, back)
+		r.journal.begin(s, back)
 		err := s.Verify(ctx)
 		verified := err == nil
 		if verified {
 			err = r.takeBack(ctx, s, st)
 		}
 		if err != nil {
-			r.noteEnd(s, back, Failed, err.Error())
+			r.journal.finish(s, back, Failed, err.Error())
 			failed = append(failed, fmt.Sprintf("undoing %q on %s failed: %v (%s)", st.Name, st.Server, err, st.Undo))
 			if !verified || st.turn {
 				break // where To may be writable, From is not made so
 			}
 			continue
 		}
-		r.noteEnd(s, back, Done, "")
+		r.journal.finish(s, back, Done, "")
 		undone = append(undone, st.Name+" on "+st.Server)
 	}
 	if len(undone) > 0 {
 		detail += "; undone: " + strings.Join(undone, ", ")
 	}
 	if len(failed) > 0 {
-		r.left = true
+		r.undo.incomplete = true
 		r.end(s, outcome, detail+"; "+strings.Join(failed, "; "))
 		return
 	}
@@ -77,7 +93,7 @@ func (r *Run) fail(ctx context.Context, s Servers, outcome, detail string) {
 func (r *Run) takeBack(ctx context.Context, s Servers, st Step) error {
 	sql := st.undo
 	if st.special == eventsOff {
-		return r.enableAgain(ctx, s, st)
+		return r.events.enableAgain(ctx, s, st)
 	}
 	if sql == "" {
 		return nil
@@ -86,7 +102,7 @@ func (r *Run) takeBack(ctx context.Context, s Servers, st Step) error {
 		switch {
 		case sv.Evidence == topology.Outdated:
 			return fmt.Errorf("%s: what is written there would use numbers again that others have", sv.Why())
-		case sv.EverSeen && sv.StartedAt+time.Second >= r.startedAt: // its uptime is in whole seconds
+		case sv.EverSeen && sv.StartedAt+time.Second >= r.journal.startedAt: // its uptime is in whole seconds
 			return errors.New("it was started again since, and is opened when it is known to lack nothing that others have")
 		}
 	}

@@ -1,0 +1,185 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// Limits of the steps of a rebuild.
+const (
+	// noteLimit is how long is waited until what is about to be done is noted.
+	noteLimit = 30 * time.Second
+	// copyPace is how often a copy is looked at; it says itself when it needs something.
+	copyPace = time.Second
+)
+
+// copyJob runs the step of a rebuild that copies the data.
+type copyJob struct {
+	journal *journal
+	target  string
+	// forced gives up what only a target that does not answer has received.
+	forced  bool
+	order   CopyOrder
+	running Copy
+	// allowed is set once the copy may delete the target's data.
+	allowed  bool
+	ended    bool
+	position gtid.Position
+	// unpersistedAt is since when the phase could not be written to the servers.
+	unpersistedAt time.Duration
+	// over is set once the target needs nothing more of the rebuild.
+	over bool
+	// restart starts the IO threads that were stopped.
+	restart string
+	// lost is set if the majority was lost before the data was deleted.
+	lost error
+}
+
+// damaged reports whether the target's data may be gone or incomplete.
+func (k *copyJob) damaged() bool {
+	return !k.over && (k.allowed || (k.order.Phase != Copying && k.order.Phase != Over))
+}
+
+// state says what became of the target's data.
+func (k *copyJob) state() string {
+	switch {
+	case k.over:
+		return fmt.Sprintf("%s has whole data and its position: lockstepctl call rejoin %s", k.target, k.target)
+	case k.damaged():
+		return fmt.Sprintf("%s may have no whole data: it is not used until lockstepctl call rebuild %s has ended", k.target, k.target)
+	}
+	return "the data of " + k.target + " is as it was"
+}
+
+// advance goes on with the step, which began at an instant.
+func (k *copyJob) advance(ctx context.Context, c Cluster, s Servers, st Step, began time.Duration) (done bool, err error) {
+	cp, able := s.(Copier)
+	switch {
+	case !able:
+		return false, errors.New("no data can be copied here")
+	case k.ended:
+		return k.persist(ctx, cp, s, st, Copied)
+	case k.running == nil:
+		k.order = *st.copy
+		k.order.Operation = k.journal.record.ID
+		if ok, err := k.persist(ctx, cp, s, st, k.order.Phase); !ok {
+			return false, err
+		}
+		running, err := cp.Begin(k.order)
+		if err != nil {
+			return false, err
+		}
+		k.running = running
+	}
+	p := k.running.Progress()
+	k.journal.record.Progress = &p
+	switch {
+	case p.Ended && p.Err != nil:
+		k.allowed = k.allowed && !p.Untouched
+		return false, p.Err
+	case p.Ended && !k.allowed:
+		return false, errors.New("it ended without having asked whether it may replace the data")
+	case p.Ended:
+		k.ended, k.position, k.running = true, p.Position, nil
+	case s.Now()-began > st.limit():
+		return false, fmt.Errorf("it took longer than %v", st.limit())
+	case p.Asks && !k.allowed:
+		return false, k.allow(ctx, c, s, st, cp)
+	}
+	return false, nil
+}
+
+// allow lets the copy replace the data once nobody needs it any more.
+func (k *copyJob) allow(ctx context.Context, c Cluster, s Servers, st Step, cp Copier) error {
+	never, wait := replaceable(c, k.target)
+	stop, restart := stopReceiving(c, k.target)
+	switch {
+	case never != "":
+		return errors.New(never)
+	case wait != "":
+		k.journal.detail(st, wait)
+		return nil
+	case stop != "":
+		// What it acknowledges from now on would be deleted with it.
+		if k.lost = s.Verify(ctx); k.lost != nil {
+			return k.lost
+		}
+		k.restart = restart
+		if a := k.send(ctx, s, Call{SQL: stop, Aside: true}); a.Known && a.Err != nil {
+			k.journal.detail(st, "its IO thread could not be stopped: "+a.Err.Error())
+		}
+		return nil
+	}
+	target, _ := c.server(k.target)
+	if lacking := onlyReceivedBy(c, k.target); lacking != "" && (target.Up() || !k.forced) {
+		k.journal.detail(st, lacking)
+		return nil
+	}
+	if !target.Up() && k.send(ctx, s, Call{SQL: "SELECT 1", Reads: true}).Err == nil {
+		k.journal.detail(st, st.Server+" answers again: what it has received since is looked at first")
+		return nil
+	}
+	if ok, err := k.persist(ctx, cp, s, st, Replacing); !ok {
+		return err
+	}
+	if k.lost = s.Verify(ctx); k.lost != nil {
+		return k.lost
+	}
+	k.allowed = true
+	k.journal.detail(st, "")
+	cp.Allow(k.running)
+	return nil
+}
+
+func (k *copyJob) send(ctx context.Context, s Servers, call Call) Answer {
+	call.Server, call.Limit, call.Patience = k.target, asideLimit, backgroundPatience
+	return s.Execute(ctx, []Call{call})[0]
+}
+
+// persist writes a phase to the servers, and gives up after noteLimit.
+func (k *copyJob) persist(ctx context.Context, cp Copier, s Servers, st Step, phase Phase) (bool, error) {
+	missing := cp.Note(ctx, k.order, phase, k.position)
+	if missing == "" {
+		k.unpersistedAt = 0
+		return true, nil
+	}
+	if k.unpersistedAt == 0 {
+		k.unpersistedAt = s.Now()
+	}
+	k.journal.detail(st, missing)
+	if s.Now()-k.unpersistedAt > noteLimit {
+		return false, errors.New("what is about to be done could not be noted on the servers: " + missing)
+	}
+	return false, nil
+}
+
+// resume lets a target whose data stays receive again, unless its source is no longer the primary: it
+// would acknowledge that server's writes.
+func (k *copyJob) resume(ctx context.Context, c Cluster, s Servers) {
+	if k.restart == "" || k.damaged() || c.Primary < 0 || c.linkFrom(c.Index(k.target), c.Primary) == nil {
+		return
+	}
+	err := s.Verify(ctx)
+	if err == nil {
+		err = k.send(ctx, s, Call{SQL: k.restart, Aside: true}).Err
+	}
+	if err != nil {
+		k.journal.warn(fmt.Sprintf("%s may not replicate (%s): %v", k.target, k.restart, err))
+	}
+	k.restart = ""
+}
+
+// stop ends the copy. A monitor that may still act also records that the data is intact, if it is.
+func (k *copyJob) stop(s Servers, mayAct bool) {
+	if k.running != nil {
+		k.running.Stop(mayAct)
+		k.running = nil
+	}
+	if cp, able := s.(Copier); able && mayAct && !k.damaged() {
+		cp.NoteOver(k.target)
+	}
+}

@@ -1,0 +1,213 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// eventMover disables scheduled events on a former primary and enables them on the new one.
+type eventMover struct {
+	journal *journal
+	// enabled are the events that were enabled on the former primary; nil if unknown.
+	enabled []dialect.Event
+	// altering is nil unless a step is under way.
+	altering *altering
+	// lost is set if the majority was lost between two batches.
+	lost error
+}
+
+// altering is a step under way that alters events.
+type altering struct {
+	batch
+	of       string        // key of the step
+	unsent   time.Duration // since when nothing could be sent, zero for not
+	why      error         // of that
+	events   []dialect.Event
+	names    []string
+	problems []error
+	lost     int // answers, one after the other
+	refused  int // events, one after the other
+	until    time.Duration
+}
+
+// move moves scheduled events: it asks for them, and alters those that have to be. Where there are many it
+// returns before it has ended, with again set.
+func (m *eventMover) move(ctx context.Context, s Servers, st Step) (a Answer, again bool) {
+	al := m.altering
+	if al == nil {
+		a := s.Execute(ctx, []Call{{Server: st.Server, SQL: st.speaks.EventsStatement(), Limit: st.limit(), Reads: true}})[0]
+		if mariadb.EventsUnavailable(a.Code) {
+			return Answer{Known: true}, false
+		}
+		if a.Err != nil || len(a.Tables) == 0 {
+			return a, false
+		}
+		events, err := mariadb.ParseEvents(&a.Tables[0])
+		if err != nil {
+			return Answer{Known: true, Err: err}, false
+		}
+		al = m.toAlter(st, events)
+		al.until = s.Now() + st.limit()
+	}
+	m.altering = al
+	if m.alter(ctx, s, st, al) {
+		return Answer{}, true
+	}
+	m.altering = nil
+	if len(al.names) > 0 {
+		m.journal.detail(st, some(al.names, ", "))
+	}
+	return Answer{Known: true, Err: errors.Join(al.problems...)}, false
+}
+
+func (m *eventMover) toAlter(st Step, events []dialect.Event) *altering {
+	al := newAltering(st)
+	if st.special == eventsOff {
+		m.enabled = append([]dialect.Event{}, mariadb.ToDisable(events)...)
+		for _, e := range m.enabled {
+			al.add(e, st.speaks.DisableEvent(e))
+		}
+		return al
+	}
+	for _, e := range mariadb.ToEnable(events, m.enabled) {
+		if e.Overdue && m.enabled == nil {
+			m.journal.warn(fmt.Sprintf("%s: the event %s.%s is past its time and may have run on the former primary: it is left disabled", st.Server, e.Schema, e.Name))
+			continue
+		}
+		al.add(e, st.speaks.EnableEvent(e))
+	}
+	return al
+}
+
+func newAltering(st Step) *altering {
+	return &altering{batch: batch{size: 16, apart: st.speaks.Reseal() != ""}, of: key(st)}
+}
+
+func (al *altering) add(e dialect.Event, statement string) {
+	al.events, al.statements = append(al.events, e), append(al.statements, statement)
+}
+
+// alter goes on for sliceTime, and reports whether something is left to do then.
+func (m *eventMover) alter(ctx context.Context, s Servers, st Step, al *altering) (again bool) {
+	problem := func(err error) {
+		e := al.events[al.next]
+		al.problems = append(al.problems, fmt.Errorf("%s.%s: %w", e.Schema, e.Name, err))
+	}
+	for began := s.Now(); al.next < len(al.events); {
+		switch now := s.Now(); {
+		case now >= al.until && al.unsent != 0:
+			problem(al.why)
+			return false
+		case now >= al.until:
+			problem(fmt.Errorf("there was no time left for it%s", andMore(len(al.events)-al.next-1)))
+			return false
+		case now-began >= sliceTime:
+			return true
+		}
+		if m.lost = s.Verify(ctx); m.lost != nil {
+			problem(m.lost)
+			return false
+		}
+		first := al.next
+		// On a connection of its own, since one that waits for long would cost the lock.
+		done, a := al.send(ctx, s, Call{Server: st.Server, Limit: statementLimit, Aside: true})
+		for _, e := range al.events[first : first+done] {
+			al.names = append(al.names, e.Schema+"."+e.Name)
+		}
+		if a.Err == nil {
+			al.lost, al.unsent, al.refused = 0, 0, 0
+			continue
+		}
+		if st.speaks.Reseal() != "" {
+			s.Execute(ctx, []Call{{Server: st.Server, SQL: st.speaks.Reseal(), Limit: statementLimit, Aside: true, Patience: backgroundPatience}})
+		}
+		if errors.Is(a.Err, ErrNotSent) || a.Shut || mariadb.Classify(a.Code) == topology.TooManyConnections {
+			// The next look may give another connection. A switchover does not wait for that.
+			if al.why = fmt.Errorf("%w (%w)", a.Err, ErrNotSent); al.unsent == 0 {
+				al.unsent = s.Now()
+			}
+			if st.special == eventsOff && s.Now()-al.unsent >= statementLimit {
+				problem(al.why)
+				return false
+			}
+			return true
+		}
+		if al.unsent = 0; (!a.Known || a.Code == 0) && al.lost < maxAttempts {
+			// The server goes on with it, and to alter an event twice does no harm.
+			al.lost, al.size = al.lost+1, 1
+			return true
+		}
+		al.lost = 0
+		if a.Code == mariadb.ErrEventMissing {
+			al.next++
+			continue
+		}
+		al.refused++
+		if al.refused >= maxRefused || mariadb.GaveUpWaiting(a.Code) && al.refused >= maxAttempts {
+			problem(fmt.Errorf("%w%s", a.Err, andMore(len(al.events)-al.next-1)))
+			return false
+		}
+		problem(a.Err)
+		al.next++
+	}
+	return false
+}
+
+// enableAgain enables the events that a switchover has disabled. Of very many the rest is left to the tick that
+// finds the primary writable.
+func (m *eventMover) enableAgain(ctx context.Context, s Servers, st Step) error {
+	al := newAltering(st)
+	al.until = s.Now() + 4*sliceTime
+	for _, e := range m.enabled {
+		al.add(e, st.speaks.EnableEvent(e))
+	}
+	for again := true; again; {
+		again = m.alter(ctx, s, st, al)
+	}
+	return errors.Join(al.problems...)
+}
+
+// Enabling enables on a server the scheduled events that replication, or an operation that was cut
+// short, has disabled there.
+type Enabling struct {
+	mover eventMover
+	step  Step
+}
+
+// EnableEvents begins that. Where before is the operation of this monitor that has left them disabled, those that a
+// person had disabled stay so.
+func EnableEvents(s Servers, server topology.Server, before *Run) *Enabling {
+	e := &Enabling{eventMover{journal: newJournal(&Record{}, s)}, enableEvents(server)}
+	if before != nil && (before.promoted && before.Plan.To == server.Name || !before.promoted && before.Plan.From == server.Name) {
+		e.mover.enabled = before.events.enabled
+	}
+	e.mover.journal.begin(s, e.step)
+	return e
+}
+
+// EventsLeft reports whether events have yet to be enabled on the server that was made the primary.
+func (r *Run) EventsLeft() bool {
+	return r.promoted && slices.ContainsFunc(r.lanes, func(l *lane) bool {
+		return slices.ContainsFunc(l.steps[l.next:], func(st Step) bool { return st.special == eventsOn })
+	})
+}
+
+// Waits reports whether nothing could be sent when it was tried last.
+func (e *Enabling) Waits() bool { return e.mover.altering != nil && e.mover.altering.unsent != 0 }
+
+// Server names the server.
+func (e *Enabling) Server() string { return e.step.Server }
+
+// Advance goes on for a moment, after a verification, and reports whether it has ended. Then names are
+// those of the events, and warnings of such as are left as they are.
+func (e *Enabling) Advance(ctx context.Context, s Servers) (ended bool, names string, warnings []string, err error) {
+	a, again := e.mover.move(ctx, s, e.step)
+	return !again, e.mover.journal.record.Steps[0].Detail, e.mover.journal.record.Warnings, a.Err
+}

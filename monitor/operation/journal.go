@@ -1,0 +1,134 @@
+package operation
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Outcomes of records and steps.
+const (
+	Running   = "running"
+	Done      = "done"
+	Failed    = "failed"
+	Undone    = "undone"
+	Cancelled = "cancelled"
+	Abandoned = "abandoned"
+	Warned    = "warned"
+)
+
+// Record is the history of one operation.
+type Record struct {
+	ID        string `json:"id"`
+	Kind      Kind   `json:"kind"`
+	From      string `json:"from,omitempty"`
+	To        string `json:"to"`
+	Automatic bool   `json:"automatic"`
+	// Reason says why it was started, and why To was chosen.
+	Reason    string     `json:"reason,omitempty"`
+	Overrides []string   `json:"overrides,omitempty"`
+	StartedAt time.Time  `json:"started_at"`
+	TurnedAt  *time.Time `json:"turned_at,omitempty"`
+	EndedAt   *time.Time `json:"ended_at,omitempty"`
+	Outcome   string     `json:"outcome"`
+	// Detail says what went wrong and what state each server was left in.
+	Detail   string       `json:"detail,omitempty"`
+	Warnings []string     `json:"warnings,omitempty"`
+	Steps    []StepRecord `json:"steps"`
+	// CommitsHang is set if To was promoted and too few replicas acknowledged its commits at the end.
+	CommitsHang bool `json:"commits_hang,omitempty"`
+	// Progress is how far the copy of a rebuild is, nil for none.
+	Progress *Progress `json:"progress,omitempty"`
+}
+
+// StepRecord is one step as it was run.
+type StepRecord struct {
+	Name      string    `json:"name"`
+	Server    string    `json:"server"`
+	Statement string    `json:"statement"`
+	StartedAt time.Time `json:"started_at"`
+	TookMS    float64   `json:"took_ms"`
+	Outcome   string    `json:"outcome"`
+	Detail    string    `json:"detail,omitempty"`
+}
+
+// journal writes the Record of a run.
+type journal struct {
+	record    *Record
+	startedAt time.Duration
+	// index finds the newest record of a step by its key.
+	index map[string]int
+}
+
+func newJournal(record *Record, s Servers) *journal {
+	return &journal{record: record, startedAt: s.Now(), index: map[string]int{}}
+}
+
+func key(st Step) string { return st.Server + "\x00" + st.Name }
+
+// date is the time of day as if nobody had set the clock since the run began, so that differences are durations.
+func (j *journal) date(s Servers) time.Time { return j.record.StartedAt.Add(s.Now() - j.startedAt) }
+
+func (j *journal) begin(s Servers, st Step) {
+	j.index[key(st)] = len(j.record.Steps)
+	j.record.Steps = append(j.record.Steps, StepRecord{Name: st.Name, Server: st.Server, Statement: st.Statement, StartedAt: j.date(s), Outcome: Running})
+}
+
+func (j *journal) finish(s Servers, st Step, outcome, detail string) {
+	i, ok := j.index[key(st)]
+	if !ok {
+		return
+	}
+	rec := &j.record.Steps[i]
+	rec.TookMS, rec.Outcome = float64(j.date(s).Sub(rec.StartedAt).Microseconds())/1000, outcome
+	if detail != "" {
+		rec.Detail = detail
+	}
+}
+
+func (j *journal) detail(st Step, text string) {
+	if i, ok := j.index[key(st)]; ok {
+		j.record.Steps[i].Detail = text
+	}
+}
+
+// warned reports whether a soft step was not carried out.
+func (j *journal) warned(st Step) bool {
+	i, ok := j.index[key(st)]
+	return ok && j.record.Steps[i].Outcome == Warned
+}
+
+func (j *journal) warn(text string) { j.record.Warnings = append(j.record.Warnings, text) }
+
+// warnSome warns of the first entries of a list.
+func (j *journal) warnSome(prefix string, list []string) {
+	for i, text := range list[:min(len(list), most)] {
+		if i == most-1 {
+			text += andMore(len(list) - most)
+		}
+		j.warn(prefix + text)
+	}
+}
+
+// most is how many of a long list are named.
+const most = 20
+
+// some joins a list, of a long one the first.
+func some(list []string, separator string) string {
+	n := min(len(list), most)
+	return strings.Join(list[:n], separator) + andMore(len(list)-n)
+}
+
+func andMore(n int) string {
+	if n <= 0 {
+		return ""
+	}
+	return fmt.Sprintf(", and %d more", n)
+}
+
+func also(why, more string) string {
+	if more == "" {
+		return why
+	}
+	return why + "; " + more
+}

@@ -1,0 +1,213 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// killRounds bounds how often privileged connections are looked for.
+const killRounds = 5
+
+// purgeRounds bounds how often that is done again when the target has caught up.
+const purgeRounds = 3
+
+// sessionKiller kills the client connections that are in an operation's way.
+type sessionKiller struct {
+	journal *journal
+	// keep are the accounts whose connections are never killed.
+	keep           []string
+	rounds, purges int
+	// waitingSince is since when a killed connection has not gone.
+	waitingSince time.Duration
+	// lost is set if the majority was lost before or between the KILL statements.
+	lost error
+}
+
+// round kills, once, the connections that a step is about. It is done when it finds none or has tried often enough.
+func (k *sessionKiller) round(ctx context.Context, s Servers, st Step) (done bool, detail string) {
+	list := st.speaks.PrivilegedSessions(k.keep)
+	switch st.special {
+	case killClients:
+		list = st.speaks.ClientSessions(k.keep)
+	case killOpen:
+		list = st.speaks.OpenTransactions(k.keep)
+	}
+	found, unseen, err := sessions(ctx, s, st.Server, list)
+	switch {
+	case err != nil:
+		return true, fmt.Sprintf("connections could not be listed: %v", err)
+	case len(found) > 0 && k.rounds < killRounds:
+		k.rounds++
+		k.kill(ctx, s, st, st.Server, found)
+		return false, ""
+	case unseen != nil:
+		return true, unseen.Error()
+	}
+	return true, ""
+}
+
+// purge kills the connections of privileged accounts that have come back, and reports whether there were
+// any. One that keeps coming back is left, with a warning: the primary's position shows whether it writes.
+func (k *sessionKiller) purge(ctx context.Context, s Servers, st Step) bool {
+	found, _, err := sessions(ctx, s, st.purge, st.speaks.PrivilegedSessions(k.keep))
+	if err != nil || len(found) == 0 {
+		return false
+	}
+	if k.purges >= purgeRounds {
+		for _, f := range found {
+			k.journal.warn(fmt.Sprintf("%s: %s comes back whenever it is ended, and may write there", st.purge, f.who))
+		}
+		return false
+	}
+	k.purges++
+	k.kill(ctx, s, st, st.purge, found)
+	return true
+}
+
+func (k *sessionKiller) kill(ctx context.Context, s Servers, st Step, server string, list []clientSession) {
+	if k.lost = s.Verify(ctx); k.lost == nil {
+		k.lost = k.killAll(ctx, s, st, server, list)
+	}
+}
+
+// killWaiting ends the connections that wait to commit on a former primary: what
+// they would commit when they may is on nobody else. It has to be called again as long as one that
+// was ended may not have noticed that, and would commit all the same.
+func (k *sessionKiller) killWaiting(ctx context.Context, s Servers, st Step) (a Answer, again bool) {
+	for first := true; ; first = false {
+		found, unseen, err := sessions(ctx, s, st.Server, st.speaks.BlockedSessions(k.keep))
+		if err == nil && len(found) > 0 {
+			k.kill(ctx, s, st, st.Server, found)
+		}
+		// What kept the roles from being read may have been one of those that were ended.
+		if unseen != nil && k.lost == nil && first && len(found) > 0 {
+			continue
+		}
+		if unseen != nil {
+			k.journal.warn(fmt.Sprintf("%s: %v", st.Server, unseen))
+		}
+		return Answer{Known: true, Err: err}, err == nil && k.lost == nil && k.lingering(ctx, s, st)
+	}
+}
+
+// endPatience is how long a connection that was ended may take to go.
+const endPatience = 2 * time.Second
+
+// lingering reports whether connections that were ended are still there, and are waited for.
+func (k *sessionKiller) lingering(ctx context.Context, s Servers, st Step) bool {
+	list := st.speaks.EndedSessions(k.keep)
+	if list == "" {
+		return false
+	}
+	left, _, err := sessions(ctx, s, st.Server, list)
+	switch {
+	case err != nil:
+		k.journal.warn(fmt.Sprintf("%s: whether connections that were ended have gone is not known: %v", st.Server, err))
+		return false
+	case len(left) == 0:
+		return false
+	case k.waitingSince == 0:
+		k.waitingSince = s.Now()
+	}
+	if s.Now()-k.waitingSince < endPatience {
+		return true
+	}
+	names := make([]string, len(left))
+	for i, l := range left {
+		names[i] = l.who
+	}
+	k.journal.warnSome(st.Server+": was ended and has not gone yet, what it was about to commit may be on this server alone: ", names)
+	return false
+}
+
+// killAll ends connections. An error says that the majority is not this monitor's any more.
+func (k *sessionKiller) killAll(ctx context.Context, s Servers, st Step, server string, list []clientSession) error {
+	b := batch{size: batchMost}
+	for _, c := range list {
+		b.statements = append(b.statements, st.speaks.Kill(c.id))
+	}
+	var ended, not []string
+	var lost error
+	for b.next < len(list) && lost == nil {
+		first := b.next
+		done, a := b.send(ctx, s, Call{Server: server, Limit: statementLimit})
+		for _, c := range list[first : first+done] {
+			ended = append(ended, c.who)
+		}
+		if a.Err != nil {
+			if who := list[b.next].who; mariadb.NoSuchConnection(a.Code) {
+				ended = append(ended, who)
+			} else {
+				not = append(not, fmt.Sprintf("%s: %v", who, a.Err))
+			}
+			b.next++
+			if !a.Known || errors.Is(a.Err, ErrNotSent) {
+				break // the next round lists them anew
+			}
+		}
+		if b.next < len(list) {
+			lost = s.Verify(ctx)
+		}
+	}
+	k.journal.warnSome(server+": ended ", ended)
+	k.journal.warnSome(server+": ", not)
+	return lost
+}
+
+// clientSession is a connection that is to be ended.
+type clientSession struct {
+	id  uint64
+	who string
+}
+
+// sessions lists connections. unseen says why those of accounts that may write through a role are
+// not among them, if the server gave up waiting for that; nothing does where the monitor's account
+// may not see roles, which is a fault of its own.
+func sessions(ctx context.Context, s Servers, server, list string) (out []clientSession, unseen, err error) {
+	a := s.Execute(ctx, []Call{{Server: server, SQL: list, Limit: statementLimit, Reads: true, Wait: mariadb.RolesWait}})[0]
+	switch {
+	case a.Err != nil && (!a.Known || len(a.Tables) == 0):
+		return nil, nil, a.Err
+	case len(a.Tables) == 0:
+		return nil, nil, errors.New("the server sent no list")
+	case mariadb.GaveUpWaiting(a.Code):
+		unseen = fmt.Errorf("who may write there through a role is not known: %w", a.Err)
+	}
+	for _, t := range a.Tables {
+		for i := range t.Rows {
+			row := t.Row(i)
+			id, ok, err := row.Uint("ID")
+			if err != nil || !ok || slices.ContainsFunc(out, func(c clientSession) bool { return c.id == id }) {
+				continue
+			}
+			out = append(out, clientSession{id, fmt.Sprintf("%s@%s, connection %d", row.String("USER"), row.String("HOST"), id)})
+		}
+	}
+	return out, unseen, nil
+}
+
+// waitingCommits says how many commits wait for an acknowledgement.
+func waitingCommits(ctx context.Context, s Servers, st Step) string {
+	a := s.Execute(ctx, []Call{{Server: st.Server, SQL: st.speaks.WaitingCommits(), Limit: statementLimit, Reads: true}})[0]
+	if a.Err != nil || len(a.Tables) == 0 {
+		return "a long transaction, or commits that wait for a semi-sync acknowledgement"
+	}
+	if n := a.Tables[0].Row(0).String("Value"); n != "0" && n != "" {
+		return n + " commits wait for a semi-sync acknowledgement, and are not ended: that would commit them here alone"
+	}
+	return "a statement or a table lock" + longest(ctx, s, st)
+}
+
+// longest names the client whose statement has gone on for the longest.
+func longest(ctx context.Context, s Servers, st Step) string {
+	found, _, err := sessions(ctx, s, st.Server, st.speaks.ClientSessions(nil)+" AND COMMAND='Query' ORDER BY TIME DESC LIMIT 1")
+	if err != nil || len(found) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", the longest of %s: wait, or KILL %d", found[0].who, found[0].id)
+}

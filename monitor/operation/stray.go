@@ -1,0 +1,116 @@
+package operation
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// Stray says why a server should be joined to the primary, or repointed; "" for a
+// server that is where it belongs, or that a person has to look at first. It is
+// lasting where that is so only if it goes on: a source that does not answer at
+// the moment is no reason yet.
+func Stray(c Cluster, i int) (reason string, lasting bool) {
+	s := &c.Servers[i]
+	if i == c.Primary || c.Primary < 0 || !c.Servers[c.Primary].Up() || !joinable(s) {
+		return "", false
+	}
+	if len(s.Replication) == 0 {
+		return s.Name + " replicates from nobody", false
+	}
+	if len(s.Replication) > 1 {
+		return "", false // on purpose, as far as can be known
+	}
+	switch l, sources := &s.Replication[0], c.Graph.Sources(i); {
+	case slices.Contains(c.Stopped, s.Name) && l.SQL == "No" && l.SQLErrno == 0:
+		reason = s.Name + " does not replicate: an operation that failed has stopped that"
+	case len(sources) == 0:
+		reason = c.unknownSource(s)
+	case sources[0] == c.Primary:
+		reason = c.disconnected(i)
+	default:
+		return c.misdirected(s, sources[0])
+	}
+	return reason, reason != ""
+}
+
+func joinable(s *topology.Server) bool {
+	inService := s.SameAs == "" && !s.Maintenance && s.Rebuilding == ""
+	return s.Up() && s.ReplicationKnown && inService
+}
+
+// unknownSource is Stray for a server whose source is outside the cluster.
+func (c Cluster) unknownSource(s *topology.Server) string {
+	l := &s.Replication[0]
+	neverConnected := l.IO != "Yes" && l.SourceServerID == 0
+	wasPrimary := slices.Contains(c.Former, s.Name) || slices.Contains(c.Replaced, s.Name)
+	if l.Name == "" && neverConnected && wasPrimary {
+		return fmt.Sprintf("%s was the primary before, and is set to replicate from %s, which has never answered it and is no server of the cluster", s.Name, l.Address())
+	}
+	return ""
+}
+
+// disconnected is Stray for a replica of the primary.
+func (c Cluster) disconnected(i int) string {
+	s, primary := &c.Servers[i], c.Servers[c.Primary].Name
+	switch l := &s.Replication[0]; {
+	case l.IO == "No" && l.SQL == "Yes" && !mariadb.StoppedReplication(l.IOErrno):
+		return s.Name + " receives nothing: its IO thread was stopped, as a failover that was cut short leaves it"
+	case Halted(c, i):
+		return fmt.Sprintf("%s receives nothing: %s did not have what it needs (error %d)", s.Name, primary, l.IOErrno)
+	case c.TLS && l.IO != "No" && refusedInTheClear(*l):
+		return fmt.Sprintf("%s logs in to %s without TLS, which is refused (error %d)", s.Name, primary, l.IOErrno)
+	case LoginOutdated(c, i):
+		return fmt.Sprintf("%s logs in to %s as it is no longer accepted (error %d), and replication_user is", s.Name, primary, l.IOErrno)
+	}
+	return ""
+}
+
+// misdirected is Stray for a replica of another server of the cluster.
+func (c Cluster) misdirected(s *topology.Server, source int) (reason string, lasting bool) {
+	src, link := &c.Servers[source], &s.Replication[0]
+	former := slices.Contains(c.Former, src.Name) || (slices.Contains(c.Replaced, src.Name) && (!src.Up() || len(c.Graph.Sources(source)) == 0))
+	switch {
+	case former:
+		return fmt.Sprintf("%s is set to replicate from %s, which was the primary before", s.Name, src.Name), false
+	case slices.Contains(c.Former, s.Name):
+		return fmt.Sprintf("%s was the primary before, and is still set to replicate from %s", s.Name, src.Name), false
+	case link.IO == "No" && !mariadb.StoppedReplication(link.IOErrno) && link.SQL != "Yes":
+		return "", false // stopped by a person
+	case link.IO == "No" && !mariadb.StoppedReplication(link.IOErrno):
+		return fmt.Sprintf("%s receives nothing from %s, which is not the primary: its IO thread was stopped, as a failover that was cut short leaves it", s.Name, src.Name), true
+	case link.IO == "No":
+		return fmt.Sprintf("%s cannot replicate from %s, which is not the primary: error %d", s.Name, src.Name, link.IOErrno), true
+	case link.IO != "Yes":
+		return fmt.Sprintf("%s is set to replicate from %s (%s) and cannot", s.Name, src.Name, src.Evidence), true
+	case len(c.Graph.Sources(source)) > 0:
+		return "", false // a relay that works
+	}
+	return fmt.Sprintf("%s replicates from %s, which is not the primary", s.Name, src.Name), true
+}
+
+// Halted reports whether the primary has refused to send its binary log to the
+// server, which does not ask again by itself: it lacked a transaction that the server
+// has, or had purged one that it needs. It may have got the former since.
+func Halted(c Cluster, i int) bool {
+	s, sources := c.Servers[i], c.Graph.Sources(i)
+	if len(s.Replication) != 1 || len(sources) != 1 || sources[0] != c.Primary {
+		return false
+	}
+	l := s.Replication[0]
+	return l.IO == "No" && l.SQL == "Yes" && mariadb.SourceRefused(l.IOErrno)
+}
+
+// LoginOutdated reports whether the primary refuses the login of its replica, and accepts the account
+// as it is configured, as after a change of its password. To give the replica that one costs it what it
+// has received: that has to be applied before, since the primary may refuse it from there all the same.
+func LoginOutdated(c Cluster, i int) bool {
+	s, sources := c.Servers[i], c.Graph.Sources(i)
+	if !c.LoginWorks || len(s.Replication) != 1 || len(sources) != 1 || sources[0] != c.Primary {
+		return false
+	}
+	l := &s.Replication[0]
+	return l.LoginRefused() && l.SQL == "Yes" && s.Unapplied(l) == 0 && (!c.TLS || !refusedInTheClear(*l))
+}
