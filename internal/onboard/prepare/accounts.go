@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/account"
 	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -61,12 +62,8 @@ func (p *planner) checkReplicationAccount() error {
 	if slices.ContainsFunc(p.cfg.Servers, func(s config.Server) bool { return s.User == o.ReplicationUser && s.Password != o.ReplicationPassword }) {
 		return fmt.Errorf("user and replication_user are both %q but have different passwords; correct one of them", o.ReplicationUser)
 	}
-	limit := 96
-	if p.primary.mySQL() {
-		limit = 32
-	}
-	if len(o.ReplicationPassword) > limit {
-		return fmt.Errorf("replicas accept a password of at most %d bytes; choose a shorter replication_password", limit)
+	if fault := topology.UnusablePassword(p.primary.Flavor, o.ReplicationPassword.Reveal()); fault.Code != "" {
+		return fmt.Errorf("%s; choose another password", fault.Text)
 	}
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/redact"
 )
 
 // Action is a statement, or a condition to wait for.
@@ -25,7 +27,10 @@ func statement(sql string) Action {
 	return Action{sql + ";", func(ctx context.Context, s *session) error {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(s.cluster.Patience, statementTimeout))
 		defer cancel()
-		return s.Exec(ctx, sql)
+		if err := s.Exec(ctx, sql); err != nil {
+			return errors.New(redact.Reply(sql, err.Error()))
+		}
+		return nil
 	}}
 }
 
