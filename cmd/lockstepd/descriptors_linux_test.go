@@ -10,30 +10,17 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 )
-
-const childConfigEnv = "LOCKSTEP_TEST_CHILD_CONFIG"
-
-// TestChildDaemon is the process that startChild starts.
-func TestChildDaemon(t *testing.T) {
-	path := os.Getenv(childConfigEnv)
-	if path == "" {
-		t.Skip("this is the child process of other tests")
-	}
-	go func() {
-		_, _ = io.Copy(io.Discard, os.Stdin) // until the parent ends
-		os.Exit(1)
-	}()
-	require.Zero(t, run(t.Context(), []string{"--config", path}, os.Stdout, os.Stderr))
-}
 
 // child is a daemon in a process of its own.
 type child struct {
@@ -48,10 +35,9 @@ func startChild(t testing.TB, files int, clusters string) *child {
 	c := &child{address: testdb.FreeAddr(t)}
 	path := filepath.Join(t.TempDir(), "lockstep.toml")
 	require.NoError(t, os.WriteFile(path, fmt.Appendf(nil, "log_level = 'warn'\n[http]\nlisten = %q\n%s", c.address, clusters), 0o600))
-	cmd := exec.Command("sh", "-c", fmt.Sprintf(`ulimit -n %d && exec "$0" '-test.run=^TestChildDaemon$'`, files), os.Args[0])
-	cmd.Env, cmd.Stderr = append(os.Environ(), childConfigEnv+"="+path, "GOGC=100"), &c.log
-	_, err := cmd.StdinPipe()
-	require.NoError(t, err)
+	cmd := exec.Command("sh", "-c", fmt.Sprintf(`ulimit -n %d && exec "$0" --config "$1"`, files), binaries.Current(t).Daemon(), path)
+	cmd.Env, cmd.Stderr = append(os.Environ(), "GOGC=100"), &c.log
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()
