@@ -72,6 +72,10 @@ DURATION ?= 2m
 sim: ## run the simulation for DURATION (2m), from the seed FIRST or where the clock is; or replay SEED=N
 	$(GO) test -count=1 -v -timeout 0 -run '^TestInvariants$$' ./internal/test/sim $(if $(SEED),-seed=$(SEED),-for=$(DURATION) -first=$(or $(FIRST),$$(date +%s)))
 
+.PHONY: sim-hashes
+sim-hashes: ## hash what the monitors do in SEEDS (2000) runs from FIRST (1), to compare two commits; SEED=N prints what is hashed
+	@$(GO) run ./internal/test/sim/hashes $(if $(SEED),-lines -seeds 1 -first $(SEED),-first $(or $(FIRST),1) -seeds $(or $(SEEDS),2000))
+
 .PHONY: sim-pairs
 sim-pairs: ## run every pair of 25 faults at 41 distances: 25,625 runs, about 10 minutes
 	$(GO) test -count=1 -v -timeout 0 -run '^TestPairsOfFaults$$' ./internal/test/sim -pairs
