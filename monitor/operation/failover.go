@@ -164,7 +164,11 @@ func (pl planner) finishFailover(plan Plan, k *checks, to int, from topology.Ser
 	if lane := pl.afterPromotion(pl.c.Servers[to], from.SemiSync.PrimaryOn); len(lane) > 0 {
 		plan.Then = append(plan.Then, lane)
 	}
-	plan.Then = append(plan.Then, pl.feedsGoOn(pl.c.Servers[to], pl.c.linkFrom(to, pl.c.Primary))...)
+	source := pl.c.Primary
+	if relay := pl.relayOf(to); relay >= 0 {
+		source = relay // that channel is removed by the promotion: it is no feed
+	}
+	plan.Then = append(plan.Then, pl.feedsGoOn(pl.c.Servers[to], pl.c.linkFrom(to, source))...)
 	lanes, err := pl.otherReplicas(pl.c.Index(from.Name), pl.c.Servers[to], true, !from.Up() || k.lossy)
 	plan.Then = append(plan.Then, lanes...)
 	plan.Reason += pl.later(pl.c.Index(from.Name), pl.c.Servers[to])
