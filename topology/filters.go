@@ -17,6 +17,8 @@ type ApplySettings struct {
 	Omissions []string
 	// Tolerances let the SQL thread continue where it would otherwise stop with an error.
 	Tolerances []string
+	// BinlogFiltered is set with binlog_do_db or binlog_ignore_db, whatever may_differ says.
+	BinlogFiltered bool
 }
 
 // filterColumns are the columns of the replica status that make a channel skip or redirect changes.
@@ -81,10 +83,11 @@ func ParseApplySettings(values map[string]string) ApplySettings {
 		return out
 	}
 	return ApplySettings{
-		Known:      values != nil,
-		Filters:    filterRules(func(column string) string { return values[strings.ToLower(column)] }),
-		Omissions:  differing(omittingVariables),
-		Tolerances: differing(toleratingVariables),
+		Known:          values != nil,
+		Filters:        filterRules(func(column string) string { return values[strings.ToLower(column)] }),
+		Omissions:      differing(omittingVariables),
+		Tolerances:     differing(toleratingVariables),
+		BinlogFiltered: values[BinlogDoDB]+values[BinlogIgnoreDB] != "",
 	}
 }
 

@@ -30,8 +30,9 @@ type Detector struct {
 	// as far as that could be asked; it outlives a change of the primary.
 	most map[string]gtid.Position
 	// mostAt is when each server was asked what went into most.
-	mostAt map[string]time.Duration
-	past   past
+	mostAt  map[string]time.Duration
+	past    past
+	logging Logging
 }
 
 // reception is what a replica had received when it was last seen to receive.
@@ -215,6 +216,7 @@ func (s Sight) forgeable() string {
 
 // follow notes what each replica receives.
 func (d *Detector) follow(s Sight) {
+	d.logging = d.logging.after(s.Servers)
 	if d.sources == nil {
 		d.sources = map[string]reception{}
 	}

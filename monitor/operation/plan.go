@@ -58,6 +58,8 @@ type Cluster struct {
 	Had map[string]gtid.Position
 	// Past is what the primary had for longer than MaxLoss: see Detector.Past.
 	Past Past
+	// Logging is what is known of the binary logs of filtering replicas: see Detector.Logging.
+	Logging Logging
 	// Histories is how far back the binary logs of MariaDB servers went when they were asked last,
 	// by name.
 	Histories map[string]History

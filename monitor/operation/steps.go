@@ -261,7 +261,7 @@ func (pl planner) repoint(i int, connection string, to topology.Server, demote b
 	} else if aside {
 		before = d.Hurried(before...)
 	}
-	before = append(before, pl.enlisting(i)...)
+	before = slices.Concat(before, pl.enlisting(i), pl.rewinding(i, to))
 	start := d.StartReplica(connection)
 	statements := append(slices.Clone(before), change, start)
 	shown := append(slices.Clone(before), masked, start)

@@ -1,0 +1,94 @@
+package integration
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func readyToFailOver(v monitor.View) bool { return settled(v) && v.Readiness.Ready }
+
+func losslessCluster(t *testing.T, n int, version string, args ...string) *testdb.Cluster {
+	t.Helper()
+	options := testdb.Options{Operate: true, Version: version, ExtraArgs: append(testdb.SemiSyncArgs(version), args...)}
+	c := testdb.NewCluster(t, n, testdb.ClusterOptions{Server: options})
+	require.NoError(t, c.EnableSemiSync(t.Context()))
+	return c
+}
+
+// failOverTo kills the primary and requires that server i takes writes and has every acknowledged row.
+func failOverTo(t *testing.T, c *testdb.Cluster, m running, w *testdb.Writer, i int) {
+	t.Helper()
+	require.NoError(t, c.Servers[0].Kill())
+	until(t, m, time.Minute, "the failover ends", func(v monitor.View) bool { return offers(serverName(i))(v) && v.Operations.Running == nil })
+	record := lastOf(t, m, operation.Failover)
+	require.False(t, record.CommitsHang, "%v", record.Warnings)
+	require.NoError(t, w.WaitAcked(t.Context(), 20))
+	w.Stop()
+	nothingLost(t, w, c.Servers[i])
+}
+
+func TestSuccessorCatchesUpFromWitness(t *testing.T) {
+	t.Parallel()
+	for name, version := range map[string]string{"default": "", "MySQL": "mysql-9.7"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := losslessCluster(t, 3, version)
+			m := start(t, configOf(c, operating, func(c *monitor.Config) { c.Servers[2].Promotion, c.Policy.AutoRejoin = topology.MustNot, false }))
+			until(t, m, time.Minute, "it is ready", readyToFailOver)
+			w := writing(t, c, m)
+			c.Servers[1].MustExec(t, "STOP REPLICA IO_THREAD")
+			require.NoError(t, w.WaitAcked(t.Context(), 20))
+			failOverTo(t, c, m, w, 1)
+		})
+	}
+}
+
+// The replica that has to acknowledge stands at a transaction that the new primary has filtered out.
+func TestSharedFilterThatIsUsed(t *testing.T) {
+	t.Parallel()
+	c := losslessCluster(t, 3, "", "--replicate-wild-ignore-table=scratch.%")
+	m := start(t, configOf(c, operating, func(c *monitor.Config) { c.Policy.AutoRejoin = false }))
+	until(t, m, time.Minute, "it is ready", readyToFailOver)
+	c.Primary().MustExec(t, testdb.WriterTable(""), "CREATE DATABASE scratch", "CREATE TABLE scratch.t (id INT)", "INSERT INTO scratch.t VALUES (1)")
+	filtered, err := c.Primary().GTID(t.Context())
+	require.NoError(t, err)
+	until(t, m, time.Minute, "s3 has passed it", func(v monitor.View) bool { return v.Servers[2].CurrentPos == filtered })
+	c.Servers[2].MustExec(t, "STOP REPLICA IO_THREAD")
+	w := testdb.StartWriter(t.Context(), func() (string, bool) {
+		p, _, ok := m.Primary()
+		return p.Address, ok
+	}, testdb.WriterOptions{Clients: 1, Every: 10 * time.Millisecond})
+	t.Cleanup(func() { w.Stop() })
+	require.NoError(t, w.WaitAcked(t.Context(), 5))
+	failOverTo(t, c, m, w, 1)
+}
+
+func TestTwoServersGoAsynchronousAndBack(t *testing.T) {
+	t.Parallel()
+	c := semiSync(t, 2)
+	m := start(t, configOf(c, operating, func(c *monitor.Config) {
+		c.Quorum, c.Policy.NoAcknowledger = election.MajorityOfRunning, operation.NoAcknowledgerAsync
+	}))
+	until(t, m, time.Minute, "it is ready", readyToFailOver)
+	c.Primary().MustExec(t, "CREATE DATABASE earlier")
+	require.NoError(t, c.Servers[0].Kill())
+	suspended := func(v monitor.View) bool {
+		return slices.ContainsFunc(v.Faults, func(f monitor.FaultView) bool { return f.Code == "semi_sync_suspended" })
+	}
+	until(t, m, time.Minute, "s2 is promoted without semi-sync", suspended)
+	c.Servers[1].MustExec(t, "CREATE DATABASE meanwhile")
+
+	require.NoError(t, c.Servers[0].Restart(t.Context()))
+	until(t, m, time.Minute, "semi-sync is lossless again", func(v monitor.View) bool { return !suspended(v) && v.Readiness.Loss == "none" })
+	c.Servers[1].MustExec(t, "CREATE DATABASE afterwards")
+	inSync(t, c, "s2")
+}
