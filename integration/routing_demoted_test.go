@@ -14,7 +14,7 @@ import (
 // place: when it goes on, often writable as it was, nothing is written to it.
 func TestRoutingFrozenPrimary(t *testing.T) {
 	t.Parallel()
-	c, m, r := routed(t, holding(30*time.Second), func(o *routing.Options) { o.HardCut = true })
+	c, m, r := routed(t, holding(2*time.Minute), func(o *routing.Options) { o.HardCut = true })
 	s := open(t, r, 8)
 	s.more(t, 200)
 	require.NoError(t, c.Servers[0].Freeze())

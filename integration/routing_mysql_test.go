@@ -5,11 +5,9 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"testing"
 	"time"
 
@@ -25,6 +23,7 @@ import (
 // mysqld finds the MySQL server that 'internal/test/setup/setup.sh mysql-9.7' gets.
 func mysqld(t *testing.T) string {
 	t.Helper()
+	testdb.NeedVersion(t, testdb.MySQL)
 	cache, err := os.UserCacheDir()
 	require.NoError(t, err)
 	path := filepath.Join(cache, "lockstep", "servers", testdb.MySQL, "base", "sbin", "mysqld")
@@ -65,18 +64,6 @@ func mysqlServer(t *testing.T, id int, extra ...string) (db *sql.DB, socket stri
 	return db, socket
 }
 
-// unusedPort is a port on which nobody listens at the moment.
-func unusedPort(t *testing.T) int {
-	t.Helper()
-	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer func() { require.NoError(t, l.Close()) }()
-	_, port := splitAddr(t, l.Addr().String())
-	n, err := strconv.Atoi(port)
-	require.NoError(t, err)
-	return n
-}
-
 // fixedView says the same for ever.
 type fixedView struct{ servers []routing.Server }
 
@@ -95,7 +82,7 @@ func (f fixedView) Watch(ctx context.Context, publish func(routing.View)) {
 // yet, by GTID sets.
 func TestRoutingMySQL(t *testing.T) {
 	t.Parallel()
-	one, socket1 := mysqlServer(t, 1, "--bind-address=127.0.0.1", fmt.Sprintf("--port=%d", unusedPort(t)))
+	one, socket1 := mysqlServer(t, 1, "--bind-address=127.0.0.1", fmt.Sprintf("--port=%d", testdb.FreePort(t)))
 	two, socket2 := mysqlServer(t, 2, "--skip-networking")
 	must := func(db *sql.DB, statements ...string) {
 		t.Helper()
@@ -125,7 +112,7 @@ func TestRoutingMySQL(t *testing.T) {
 	r, err := routing.Open(fixedView{[]routing.Server{
 		{Name: "s1", Address: "unix:" + socket1, Flavor: topology.MySQL},
 		{Name: "s2", Address: "unix:" + socket2, Flavor: topology.MySQL, Readable: true, FreshKnown: true, Fresh: time.Hour},
-	}}, routing.Options{Config: cfg, SessionWait: 5 * time.Second})
+	}}, routing.Options{Config: cfg, SessionWait: time.Minute, DialTimeout: time.Minute})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, r.Close()) }()
 	all := r.DB(routing.Any)
@@ -145,11 +132,8 @@ func TestRoutingMySQL(t *testing.T) {
 	go func() {
 		done <- all.QueryRowContext(routing.WithToken(t.Context(), token), "SELECT id FROM t").Scan(new(int))
 	}()
-	select {
-	case err := <-done:
-		t.Fatalf("not waited for: %v", err)
-	case <-time.After(300 * time.Millisecond):
-	}
+	require.Eventually(t, func() bool { return r.Stats().Waits > 0 }, time.Minute, time.Millisecond)
+	require.Empty(t, done, "the read did not wait")
 	must(two, "START REPLICA SQL_THREAD")
 	require.NoError(t, <-done, "its own write")
 	require.NotZero(t, picksOf(r, "replica", "session_waited"), "%+v", r.Stats())

@@ -55,17 +55,21 @@ func shown(t *testing.T, n int, change ...func(*routing.Options)) ([]*testdb.Ser
 // and several statements in one. The router sends again only what was certainly not begun.
 func TestNothingIsDoneTwice(t *testing.T) {
 	t.Parallel()
-	c, m, r := routed(t, holding(20*time.Second))
+	c, m, r := routed(t, holding(2*time.Minute))
 	c.Primary().MustExec(t, "CREATE TABLE app.ledger (id INT AUTO_INCREMENT PRIMARY KEY, what VARCHAR(20))",
-		"CREATE PROCEDURE app.pay() SQL SECURITY INVOKER BEGIN INSERT INTO app.ledger (what) VALUES ('call'); DO SLEEP(1); INSERT INTO app.ledger (what) VALUES ('credit'); END",
+		"CREATE PROCEDURE app.pay() SQL SECURITY INVOKER BEGIN INSERT INTO app.ledger (what) VALUES ('call'); DO GET_LOCK('gate', 600), RELEASE_LOCK('gate'); "+
+			"INSERT INTO app.ledger (what) VALUES ('credit'); END",
 		"GRANT EXECUTE ON app.* TO "+testdb.AppUser)
 	require.NoError(t, c.WaitSync(t.Context()))
-	several := router(t, routing.FromMonitor(m.Monitor), holding(20*time.Second), func(o *routing.Options) { o.DSN += "?multiStatements=true" })
+	several := router(t, routing.FromMonitor(m.Monitor), holding(2*time.Minute), func(o *routing.Options) { o.DSN += "?multiStatements=true" })
 	primaryIs(t, several, "s1")
+	gate := mustConnect(t, c.Primary(), testdb.RootUser)
+	gate.run("DO GET_LOCK('gate', 0)")
 	outcomes := make(chan error, 2)
 	for query, from := range map[string]*routing.Router{
 		"CALL app.pay()": r,
-		"INSERT INTO ledger (what) VALUES ('several'); DO SLEEP(1); INSERT INTO ledger (what) VALUES ('credit')": several,
+		"INSERT INTO ledger (what) VALUES ('several'); DO GET_LOCK('gate', 600), RELEASE_LOCK('gate'); " +
+			"INSERT INTO ledger (what) VALUES ('credit')": several,
 	} {
 		go func() {
 			_, err := from.Primary().ExecContext(t.Context(), query)
@@ -74,6 +78,7 @@ func TestNothingIsDoneTwice(t *testing.T) {
 	}
 	require.Eventually(t, func() bool { return c.Primary().MustQuery(t, "SELECT COUNT(*) FROM app.ledger") == "2" }, time.Minute, time.Millisecond)
 	switchTo(t, m, "s2")
+	gate.close()
 	for range cap(outcomes) {
 		require.ErrorIs(t, <-outcomes, routing.ErrOutcomeUnknown)
 	}
@@ -110,7 +115,7 @@ func TestLoadDataThatBreaksOff(t *testing.T) {
 		"comment": "-- nightly import\nLOAD DATA LOCAL INFILE 'Reader::lines' INTO TABLE csv FIELDS TERMINATED BY ','",
 		"several": "INSERT INTO ledger VALUES (1); LOAD DATA LOCAL INFILE 'Reader::lines' INTO TABLE csv FIELDS TERMINATED BY ','",
 	} {
-		servers, r, _ := shown(t, 1, holding(10*time.Second), func(o *routing.Options) { o.DSN += "?multiStatements=true" })
+		servers, r, _ := shown(t, 1, holding(2*time.Minute), func(o *routing.Options) { o.DSN += "?multiStatements=true" })
 		s := servers[0]
 		s.MustExec(t, "CREATE TABLE app.csv (a VARCHAR(5), b INT)", "CREATE TABLE app.ledger (id INT)")
 		mysql.RegisterReaderHandler("lines", func() io.Reader {
@@ -137,7 +142,7 @@ func TestProcedureThatBreaksOffInItsRows(t *testing.T) {
 	servers, r, _ := shown(t, 2)
 	s := servers[0]
 	s.MustExec(t, "CREATE TABLE app.ledger (id INT AUTO_INCREMENT PRIMARY KEY)",
-		"CREATE PROCEDURE app.pay() SQL SECURITY INVOKER BEGIN SELECT 1; INSERT INTO app.ledger VALUES (); DO SLEEP(2); SELECT 2; END",
+		"CREATE PROCEDURE app.pay() SQL SECURITY INVOKER BEGIN SELECT 1; INSERT INTO app.ledger VALUES (); DO SLEEP(600); SELECT 2; END",
 		"GRANT EXECUTE ON app.* TO "+testdb.AppUser)
 	for _, late := range []bool{false, true} {
 		tracker := routing.NewTracker(routing.Token{})
@@ -145,10 +150,11 @@ func TestProcedureThatBreaksOffInItsRows(t *testing.T) {
 		before := s.MustQuery(t, "SELECT COUNT(*) FROM app.ledger")
 		rows, err := r.Primary().QueryContext(ctx, "CALL app.pay()")
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { return s.MustQuery(t, "SELECT COUNT(*) FROM app.ledger") != before }, 5*time.Second, time.Millisecond)
+		require.Eventually(t, func() bool { return s.MustQuery(t, "SELECT COUNT(*) FROM app.ledger") != before }, time.Minute, time.Millisecond)
 		if late {
 			cancel()
 		} else {
+			awaitStatements(t, s, "DO SLEEP", 1)
 			s.MustExec(t, "KILL "+s.MustQuery(t, "SELECT id FROM information_schema.processlist WHERE info LIKE 'DO SLEEP%' OR info LIKE 'CALL%'"))
 		}
 		err = last(rows)
@@ -176,7 +182,7 @@ func last(rows *sql.Rows) error {
 // there for a token and have used up the pool.
 func TestHungReplicaHoldsNobody(t *testing.T) {
 	t.Parallel()
-	servers, r, show := shown(t, 2, func(o *routing.Options) { o.DialTimeout = time.Second })
+	servers, r, show := shown(t, 2, holding(time.Minute), func(o *routing.Options) { o.DialTimeout = time.Second })
 	db := r.DB(routing.Any)
 	db.SetMaxOpenConns(4)
 	var warm sync.WaitGroup
@@ -198,7 +204,7 @@ func TestHungReplicaHoldsNobody(t *testing.T) {
 			_ = db.QueryRowContext(ctx, "SELECT @@server_id").Scan(new(int))
 		}()
 	}
-	time.Sleep(200 * time.Millisecond)
+	require.Eventually(t, func() bool { return db.Stats().InUse+len(ended) >= 4 }, time.Minute, time.Millisecond)
 	show("s1", "s2")
 	for range 4 {
 		select {
@@ -211,6 +217,16 @@ func TestHungReplicaHoldsNobody(t *testing.T) {
 	require.NoError(t, servers[1].Thaw())
 }
 
+// manualDeadline is a context whose deadline passes when it is canceled.
+type manualDeadline struct{ context.Context }
+
+func (d manualDeadline) Err() error {
+	if d.Context.Err() != nil {
+		return context.DeadlineExceeded
+	}
+	return nil
+}
+
 // TestDeadlineOfAWriteThatIsDone: the caller's time is over while the statement waits for a row,
 // and the server carries it out all the same.
 func TestDeadlineOfAWriteThatIsDone(t *testing.T) {
@@ -220,9 +236,16 @@ func TestDeadlineOfAWriteThatIsDone(t *testing.T) {
 	s.MustExec(t, "CREATE TABLE app.account (id INT PRIMARY KEY, money INT)", "INSERT INTO app.account VALUES (1, 100)")
 	holds := mustConnect(t, s, testdb.RootUser)
 	holds.run("BEGIN", "SELECT * FROM app.account WHERE id=1 FOR UPDATE")
-	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-	defer cancel()
-	_, err := r.Primary().ExecContext(ctx, "UPDATE account SET money=money-10 WHERE id=1")
+	ctx, expire := context.WithCancel(t.Context())
+	defer expire()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := r.Primary().ExecContext(manualDeadline{ctx}, "UPDATE account SET money=money-10 WHERE id=1")
+		ended <- err
+	}()
+	awaitStatements(t, s, "UPDATE account", 1)
+	expire()
+	err := <-ended
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.ErrorIs(t, err, routing.ErrOutcomeUnknown)
 	holds.run("COMMIT")
@@ -233,7 +256,7 @@ func TestDeadlineOfAWriteThatIsDone(t *testing.T) {
 func TestDeadlineOfATransactionOnAHungPrimary(t *testing.T) {
 	t.Parallel()
 	for _, commit := range []bool{true, false} {
-		servers, r, _ := shown(t, 1, func(o *routing.Options) { o.DialTimeout = time.Second })
+		servers, r, _ := shown(t, 1, holding(time.Minute), func(o *routing.Options) { o.DialTimeout = time.Second })
 		servers[0].MustExec(t, "CREATE TABLE app.orders (id INT PRIMARY KEY)")
 		r.Primary().SetMaxOpenConns(1)
 		tracker := routing.NewTracker(routing.Token{})
@@ -297,7 +320,7 @@ func TestHungPrimaryHoldsNobody(t *testing.T) {
 	<-begun
 	for range 3 {
 		go func() {
-			_, err := r.Primary().ExecContext(context.Background(), "DO SLEEP(0.5)")
+			_, err := r.Primary().ExecContext(context.Background(), "DO SLEEP(600)")
 			ended <- err
 		}()
 	}

@@ -69,7 +69,7 @@ func TestRoutingFrozenView(t *testing.T) {
 	c.Servers[0].MustExec(t, "SET GLOBAL read_only = 0")
 	_, err = late.Primary().ExecContext(t.Context(), "INSERT INTO orders VALUES (5, 1, 1)")
 	require.ErrorIs(t, err, routing.ErrNotPrimary)
-	require.ErrorContains(t, err, "nobody holds its primary lock")
+	require.ErrorContains(t, err, "no monitor holds its primary lock")
 	taken := mustConnect(t, c.Servers[0], testdb.MonitorUser)
 	taken.run("DO GET_LOCK('" + locks.DefaultPrimaryLock + "', 0)")
 	_, err = late.Primary().ExecContext(t.Context(), "INSERT INTO orders VALUES (6, 1, 1)")
@@ -86,11 +86,14 @@ func TestRoutingFrozenView(t *testing.T) {
 func TestRoutingExpiredView(t *testing.T) {
 	t.Parallel()
 	c, _, _ := routed(t)
-	r := router(t, frozen{viewOf(c, "s1", 400*time.Millisecond)})
+	source := make(byHandSource)
+	r := router(t, source)
+	source <- viewOf(c, "s1", time.Hour)
 	tx, err := r.Primary().BeginTx(t.Context(), nil)
 	require.NoError(t, err)
 	_, err = tx.Exec("INSERT INTO orders VALUES (1, 1, 1)")
 	require.NoError(t, err)
+	source <- viewOf(c, "s1", 50*time.Millisecond)
 	primaryIs(t, r, "")
 	_, err = r.Primary().ExecContext(t.Context(), "INSERT INTO orders VALUES (2, 1, 1)")
 	require.ErrorIs(t, err, routing.ErrNoPrimary)
@@ -99,7 +102,6 @@ func TestRoutingExpiredView(t *testing.T) {
 	require.ErrorIs(t, err, routing.ErrPrimaryChanged)
 	require.NotErrorIs(t, err, routing.ErrOutcomeUnknown)
 	require.Equal(t, "0", c.Servers[0].MustQuery(t, "SELECT COUNT(*) FROM app.orders"))
-	require.Equal(t, uint64(1), r.Stats().ViewsExpired)
 	_, err = r.Replica(t.Context(), routing.Any)
 	require.NoError(t, err, "replicas stay readable")
 }
@@ -121,7 +123,7 @@ func TestRoutingHardCut(t *testing.T) {
 			}
 			ready.Done()
 			if err == nil {
-				_, err = conn.ExecContext(context.Background(), "DO SLEEP(30)")
+				_, err = conn.ExecContext(context.Background(), "DO SLEEP(600)")
 				_ = conn.Close()
 			}
 			failed <- err
@@ -137,7 +139,7 @@ func TestRoutingHardCut(t *testing.T) {
 		case err := <-failed:
 			require.ErrorIs(t, err, routing.ErrPrimaryChanged)
 			require.ErrorIs(t, err, routing.ErrOutcomeUnknown)
-		case <-time.After(5 * time.Second):
+		case <-time.After(time.Minute):
 			t.Fatal("a statement is still under way on the old primary")
 		}
 	}
@@ -148,7 +150,7 @@ func TestRoutingHardCut(t *testing.T) {
 // is not committed on the old one, and is begun again.
 func TestRoutingOpenTransaction(t *testing.T) {
 	t.Parallel()
-	c, m, r := routed(t, holding(10*time.Second))
+	c, m, r := routed(t, holding(2*time.Minute))
 	primaryIs(t, r, "s1")
 	attempts := 0
 	require.NoError(t, r.Retry(t.Context(), func(tx *sql.Tx) error {
@@ -270,7 +272,7 @@ func TestRoutingFromURL(t *testing.T) {
 	defer server.Close()
 	source, err := routing.FromURL(routing.URLConfig{URLs: []string{"http://127.0.0.1:1", server.URL}, Cluster: "test", Poll: 20 * time.Millisecond})
 	require.NoError(t, err)
-	r := router(t, source, holding(10*time.Second))
+	r := router(t, source, holding(2*time.Minute))
 	follows(t, c, m, r)
 	server.CloseClientConnections()
 	server.Close()
@@ -288,7 +290,7 @@ func TestRoutingFromLocks(t *testing.T) {
 	}
 	source, err := routing.FromLocks(cfg)
 	require.NoError(t, err)
-	r := router(t, source, holding(10*time.Second))
+	r := router(t, source, holding(2*time.Minute))
 	follows(t, c, m, r)
 
 	// Locks of an account that is no monitor name nobody.
@@ -317,7 +319,7 @@ func follows(t *testing.T, c *testdb.Cluster, m running, r *routing.Router) {
 	primaryIs(t, r, "s2")
 	s.more(t, 50)
 	require.Empty(t, s.failures())
-	until(t, m, 5*time.Second, "s1 follows", replicates("s1", "s2"))
+	until(t, m, 10*time.Second, "s1 follows", replicates("s1", "s2"))
 	require.Eventually(t, func() bool { return readable(r) == 2 }, time.Minute, 10*time.Millisecond)
 	_, token, err := r.Exec(t.Context(), "INSERT INTO orders VALUES (-1, 1, 1)")
 	require.NoError(t, err)

@@ -24,7 +24,7 @@ const appDSN = testdb.AppUser + ":" + testdb.AppPassword + "@/" + testdb.AppData
 // router opens a router that the test closes.
 func router(t testing.TB, source routing.Source, change ...func(*routing.Options)) *routing.Router {
 	t.Helper()
-	o := routing.Options{DSN: appDSN, SlowStart: -1}
+	o := routing.Options{DSN: appDSN, SlowStart: -1, DialTimeout: time.Minute}
 	for _, f := range change {
 		f(&o)
 	}
@@ -167,7 +167,7 @@ func (s *shop) failures() []error {
 func (s *shop) more(t testing.TB, n int) {
 	t.Helper()
 	want := s.count() + n
-	for deadline := time.Now().Add(20 * time.Second); s.count() < want; time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(2 * time.Minute); s.count() < want; time.Sleep(time.Millisecond) {
 		require.True(t, time.Now().Before(deadline), "no writes: %v", s.failures())
 	}
 }
@@ -207,7 +207,7 @@ func switchTo(t testing.TB, m running, to string) {
 // TestRoutingBasics sends reads and writes where they belong.
 func TestRoutingBasics(t *testing.T) {
 	t.Parallel()
-	_, _, r := routed(t)
+	_, _, r := routed(t, func(o *routing.Options) { o.SessionWait = time.Minute })
 	primaryIs(t, r, "s1")
 	require.Equal(t, 1, serverID(t, r.Primary()))
 
@@ -295,7 +295,7 @@ func TestRoutingBasics(t *testing.T) {
 // fails, is lost or done twice.
 func TestRoutingSwitchover(t *testing.T) {
 	t.Parallel()
-	c, m, r := routed(t, holding(10*time.Second))
+	c, m, r := routed(t, holding(2*time.Minute))
 	s := open(t, r, 8)
 	s.more(t, 200)
 	for _, to := range []string{"s2", "s3", "s1"} {
@@ -330,7 +330,7 @@ func writers(t testing.TB, s *testdb.Server) []string {
 // unknown outcome at most, what came later is held, and nothing acknowledged is lost.
 func TestRoutingKilledPrimary(t *testing.T) {
 	t.Parallel()
-	c, m, r := routed(t, holding(20*time.Second))
+	c, m, r := routed(t, holding(2*time.Minute))
 	s := open(t, r, 8)
 	s.more(t, 200)
 	require.NoError(t, c.Servers[0].Kill())

@@ -1,6 +1,6 @@
-// Command gorm uses a router through gorm, with one handle for everything: what gorm
-// does in transactions and by Exec goes to the primary, its queries go to replicas,
-// and the context of a request makes them see what it has written.
+// Command gorm uses a router through gorm, with one handle for everything: writes and
+// locking reads go to the primary, other queries go to replicas, and a tracker in the
+// request's context makes them see the request's own writes.
 package main
 
 import (

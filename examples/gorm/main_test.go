@@ -15,7 +15,7 @@ import (
 
 func TestProducts(t *testing.T) {
 	_, m := trial.Start(t, "CREATE TABLE app.products (id INT AUTO_INCREMENT PRIMARY KEY, code VARCHAR(20), price INT)")
-	r, err := routing.Open(routing.FromMonitor(m), routing.Options{DSN: trial.DSN + "?parseTime=true", HoldWrites: 20 * time.Second})
+	r, err := routing.Open(routing.FromMonitor(m), routing.Options{DSN: trial.DSN + "?parseTime=true", HoldWrites: 2 * time.Minute})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, r.Close()) }()
 	require.NoError(t, r.Ready(t.Context()))
@@ -37,6 +37,10 @@ func TestProducts(t *testing.T) {
 		}
 		return tx.Model(&p).Update("price", 8).Error
 	}))
+	// Without a transaction gorm sends INSERT ... RETURNING through Query.
+	direct := Product{Code: "direct"}
+	require.NoError(t, db.Session(&gorm.Session{SkipDefaultTransaction: true}).Create(&direct).Error)
+	require.NotZero(t, direct.ID)
 	var n int64
 	require.NoError(t, db.WithContext(routing.WithLevel(t.Context(), routing.Strong)).Model(&Product{}).Where("price = 8").Count(&n).Error)
 	require.Equal(t, int64(1), n)

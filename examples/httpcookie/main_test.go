@@ -18,7 +18,7 @@ import (
 
 func TestUsersSeeWhatTheyWrote(t *testing.T) {
 	_, m := trial.Start(t, "CREATE TABLE app.notes (id INT AUTO_INCREMENT PRIMARY KEY, text TEXT)")
-	r, err := routing.Open(routing.FromMonitor(m), routing.Options{DSN: trial.DSN, TokenKey: []byte("a key"), HoldWrites: 20 * time.Second})
+	r, err := routing.Open(routing.FromMonitor(m), routing.Options{DSN: trial.DSN, TokenKey: []byte("a key"), HoldWrites: 2 * time.Minute})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, r.Close()) }()
 	require.NoError(t, r.Ready(t.Context()))

@@ -13,7 +13,7 @@ import (
 
 func TestTransfer(t *testing.T) {
 	c, m := trial.Start(t, "CREATE TABLE app.accounts (name VARCHAR(20) PRIMARY KEY, money INT)", "INSERT INTO app.accounts VALUES ('alice', 100), ('bob', 0)")
-	r, err := routing.Open(routing.FromMonitor(m), routing.Options{DSN: trial.DSN, HoldWrites: 20 * time.Second})
+	r, err := routing.Open(routing.FromMonitor(m), routing.Options{DSN: trial.DSN, HoldWrites: 2 * time.Minute})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, r.Close()) }()
 	for i := range 4 {

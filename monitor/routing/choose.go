@@ -340,4 +340,4 @@ func (r *Router) custom(ctx context.Context, l Level, st *state, set uint64, now
 	return st.nodes[r.byPolicy(st, left, now)], nil
 }
 
-var errPicked = errors.New("the picker or a filter chose a server that was not among those given to it")
+var errPicked = errors.New("the picker or a filter chose a server that was not one of the candidates")

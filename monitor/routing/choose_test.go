@@ -89,10 +89,12 @@ func TestSitesTagsFilters(t *testing.T) {
 	require.Equal(t, map[string]int{"primary": 1}, b.spread(Any, 1))
 	b = newBed(t, 3, func(o *Options) { o.Picker = func(context.Context, Level, []*Node) *Node { return &Node{} } })
 	_, err := b.Replica(t.Context(), Any)
-	require.ErrorContains(t, err, "was not among those given to it")
+	require.ErrorContains(t, err, "was not one of the candidates")
 }
 
-func TestLevels(t *testing.T) {
+func TestLevels(t *testing.T) { inVirtualTime(t, testLevels) }
+
+func testLevels(t *testing.T) {
 	b := newBed(t, 3)
 	require.Equal(t, map[string]int{"primary": 5}, b.spread(Strong, 5))
 	require.Equal(t, map[string]int{"primary": 5}, b.spread(Eventual(time.Minute), 5), "nothing is known of how old they are")
@@ -138,7 +140,9 @@ func TestSticky(t *testing.T) {
 	require.NotEqual(t, first, b.where(ctx, Any))
 }
 
-func TestCircuitAndSlowStart(t *testing.T) {
+func TestCircuitAndSlowStart(t *testing.T) { inVirtualTime(t, testCircuitAndSlowStart) }
+
+func testCircuitAndSlowStart(t *testing.T) {
 	b := newBed(t, 3, func(o *Options) { o.CircuitAfter, o.CircuitWait = 2, 50*time.Millisecond })
 	b.stubs["s2"].mu.Lock()
 	b.stubs["s2"].dialErr = io.EOF
@@ -192,7 +196,7 @@ func TestOptions(t *testing.T) {
 		"server s1: weight is 70000":      {DSN: "a@/", Servers: map[string]ServerOptions{"s1": {Weight: 70000}}},
 		"but it is a standby":             {DSN: "a@/", Servers: map[string]ServerOptions{"s1": {Weight: 1, Standby: true}}},
 		`address "x" is not host:port`:    {DSN: "a@/", Servers: map[string]ServerOptions{"s1": {Address: "x"}}},
-		"exclude each other":              {DSN: "a@/", PrimaryOnly: true, NoFallback: true},
+		"cannot be used together":         {DSN: "a@/", PrimaryOnly: true, NoFallback: true},
 		"quotes, backslashes and control": {DSN: "a@/", ServerLock: "it's"},
 	} {
 		_, err := Open(src, o)
@@ -230,6 +234,7 @@ func TestChanges(t *testing.T) {
 	b.show()
 	_, err = b.Primary().Exec("W")
 	require.ErrorIs(t, err, ErrNoPrimary)
+	require.ErrorContains(t, err, "the view has expired")
 	st := *b.state.Load()
 	st.primaryAt, st.until = 0, Now()
 	n, why := st.writable(Now())
@@ -276,6 +281,17 @@ func TestPools(t *testing.T) {
 	b.show()
 	require.NotSame(t, old, b.nodes["s2"])
 	require.Zero(t, old.writes.idleCount())
+}
+
+func TestViewExpires(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		b := newBed(t, 2)
+		time.Sleep(b.view.Until - Now() - time.Millisecond)
+		require.NoError(t, b.Primary().Ping())
+		time.Sleep(2 * time.Millisecond)
+		require.ErrorIs(t, b.Primary().Ping(), ErrNoPrimary)
+		require.Equal(t, uint64(1), b.Stats().ViewsExpired)
+	})
 }
 
 func BenchmarkChoose(b *testing.B) {

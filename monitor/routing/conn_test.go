@@ -123,7 +123,7 @@ func TestStatementSentAgain(t *testing.T) {
 		require.Zero(t, b.stubs["s1"].count(load))
 	})
 	t.Run("read-only, held until another is the primary", func(t *testing.T) {
-		b := newBed(t, 2, func(o *Options) { o.HoldWrites = 10 * time.Second })
+		b := newBed(t, 2, func(o *Options) { o.HoldWrites = time.Hour })
 		b.stubs["s1"].fail = func(q string) error {
 			b.stubs["s1"].check = []driver.Value{int64(1), "10.11.19-MariaDB", int64(7), int64(7)}
 			return errReadOnly
@@ -270,7 +270,7 @@ func TestTransactions(t *testing.T) {
 		require.Zero(t, b.stubs["s1"].count("COMMIT"))
 	})
 	t.Run("it waits while there is none, and goes on on the same server", func(t *testing.T) {
-		b := newBed(t, 2, func(o *Options) { o.HoldWrites = 10 * time.Second })
+		b := newBed(t, 2, func(o *Options) { o.HoldWrites = time.Hour })
 		tx, err := b.Primary().BeginTx(t.Context(), nil)
 		require.NoError(t, err)
 		b.view.Primary = ""
@@ -307,13 +307,15 @@ func TestHolding(t *testing.T) {
 		require.Equal(t, uint64(1), b.Stats().HoldTimeouts)
 	})
 	t.Run("the caller's context ends it", func(t *testing.T) {
-		b := newBed(t, 2, func(o *Options) { o.HoldWrites = time.Hour })
-		none(b)
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-		defer cancel()
-		_, err := b.Primary().ExecContext(ctx, "W")
-		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.ErrorIs(t, err, ErrNoPrimary)
+		inVirtualTime(t, func(t *testing.T) {
+			b := newBed(t, 2, func(o *Options) { o.HoldWrites = time.Hour })
+			none(b)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			_, err := b.Primary().ExecContext(ctx, "W")
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+			require.ErrorIs(t, err, ErrNoPrimary)
+		})
 	})
 	t.Run("many, with a bound", func(t *testing.T) {
 		b := newBed(t, 2, func(o *Options) { o.HoldWrites = time.Hour; o.MaxHeld = 20 })
@@ -330,7 +332,7 @@ func TestHolding(t *testing.T) {
 		require.Eventually(t, func() bool { return b.Stats().HeldNow == 20 }, time.Minute, time.Millisecond)
 		_, err := b.Primary().ExecContext(t.Context(), "W")
 		require.ErrorIs(t, err, ErrNoPrimary)
-		require.ErrorContains(t, err, "20 wait for one already")
+		require.ErrorContains(t, err, "20 callers are already waiting")
 		b.primary("s2")
 		wg.Wait()
 		require.Equal(t, 20, b.stubs["s2"].count("W"))
@@ -394,11 +396,11 @@ func TestTracker(t *testing.T) {
 
 func TestRefusedConnections(t *testing.T) {
 	for why, says := range map[string][]driver.Value{
-		"it is read-only":                {int64(1), "10.11-MariaDB", int64(7), int64(7)},
-		"nobody holds its primary lock":  {int64(0), "10.11-MariaDB", nil, int64(7)},
-		"not held by the same":           {int64(0), "10.11-MariaDB", int64(7), int64(8)},
-		"ask for its primary lock":       {int64(0)},
-		"did not say who holds its lock": {int64(0), "10.11-MariaDB"},
+		"it is read-only":                   {int64(1), "10.11-MariaDB", int64(7), int64(7)},
+		"no monitor holds its primary lock": {int64(0), "10.11-MariaDB", nil, int64(7)},
+		"not held by the same":              {int64(0), "10.11-MariaDB", int64(7), int64(8)},
+		"check the primary lock":            {int64(0)},
+		"did not report its lock holders":   {int64(0), "10.11-MariaDB"},
 	} {
 		b := newBed(t, 2)
 		b.stubs["s1"].check = says
@@ -413,7 +415,9 @@ func TestRefusedConnections(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestPinnedAndHedged(t *testing.T) {
+func TestPinnedAndHedged(t *testing.T) { inVirtualTime(t, testPinnedAndHedged) }
+
+func testPinnedAndHedged(t *testing.T) {
 	b := newBed(t, 3, func(o *Options) { o.Policy = RoundRobin })
 	db, err := b.Replica(t.Context(), Any)
 	require.NoError(t, err)
@@ -427,7 +431,7 @@ func TestPinnedAndHedged(t *testing.T) {
 	require.NoError(t, err)
 	require.Same(t, b.Primary(), db)
 	_, err = b.Replica(t.Context(), Eventual(0))
-	require.ErrorContains(t, err, "must be more than zero")
+	require.ErrorContains(t, err, "must be greater than zero")
 
 	slow := make(chan struct{})
 	defer close(slow)

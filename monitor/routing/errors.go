@@ -25,13 +25,13 @@ var (
 	ErrPrimaryChanged = errors.New("the primary has changed or was lost")
 	// ErrOutcomeUnknown reports that a commit, or a statement outside a transaction,
 	// was sent and not answered: it may have been carried out or not.
-	ErrOutcomeUnknown = errors.New("it is not known whether it was carried out")
+	ErrOutcomeUnknown = errors.New("the outcome is unknown; check whether the write was applied before you repeat it")
 	// ErrNotPrimary reports that a server which the view names as the primary does
 	// not hold its primary lock, or is read-only.
 	ErrNotPrimary = errors.New("the server is not the primary")
 	// ErrNoReplica reports that no replica may serve a read, and that Options.NoFallback
 	// keeps it from the primary. Without that it is ErrNoPrimary where there is none.
-	ErrNoReplica = errors.New("no server for this read")
+	ErrNoReplica = errors.New("no replica can serve this read")
 	// ErrClosed reports that the router was closed. What its handles say then is from database/sql.
 	ErrClosed = errors.New("the router is closed")
 )

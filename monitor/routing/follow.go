@@ -41,11 +41,14 @@ func (r *Router) apply(v View) {
 		kept[s.Name] = n
 		r.note(n, s, old, next, now)
 	}
-	if v.Primary != "" && next.primaryAt < 0 && next.reason == v.Reason {
-		next.reason = fmt.Sprintf("the view names %s as the primary, but does not list it", v.Primary)
-	}
-	if i := slices.IndexFunc(next.servers, func(s Server) bool { return s.Name == v.Primary }); v.Primary != "" && i >= 0 && now < v.Until {
+	switch i := slices.IndexFunc(next.servers, func(s Server) bool { return s.Name == v.Primary }); {
+	case v.Primary == "":
+	case i >= 0 && now < v.Until:
 		next.primaryAt, next.until, next.last = i, v.Until, next.nodes[i]
+	case i >= 0:
+		next.reason = expiredReason
+	case next.reason == v.Reason:
+		next.reason = fmt.Sprintf("the view names %s as the primary, but does not list it", v.Primary)
 	}
 	gone := r.nodes
 	r.nodes = kept

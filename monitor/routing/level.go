@@ -81,7 +81,7 @@ func (l Level) String() string {
 // check returns an error for a level that means nothing.
 func (l Level) check() error {
 	if l.kind == kindEventual && l.maxAge <= 0 {
-		return fmt.Errorf("level eventual: the age is %v: it must be more than zero; use Strong for reads that are never old", l.maxAge)
+		return fmt.Errorf("level eventual: the age is %v: it must be greater than zero; use Strong for reads that must be current", l.maxAge)
 	}
 	return nil
 }

@@ -201,19 +201,19 @@ func (o Options) withDefaults() (Options, *mysql.Config, locks.Names, error) {
 	case o.HoldWrites < 0 || o.HoldWrites > maxHoldWrites:
 		bad("HoldWrites is %v: it must be from 0 to %v", o.HoldWrites, maxHoldWrites)
 	case o.DialTimeout < 0:
-		bad("DialTimeout is %v: it must be more than zero", o.DialTimeout)
+		bad("DialTimeout is %v: it must be greater than zero", o.DialTimeout)
 	case o.CircuitAfter < 0 || o.CircuitWait < 0 || o.MaxHeld < 0 || o.MaxWaits < 0:
 		bad("CircuitAfter, CircuitWait, MaxHeld and MaxWaits must not be negative")
 	case o.MaxLifetime < 0:
 		bad("MaxLifetime is %v: it must not be negative", o.MaxLifetime)
 	case o.PrimaryOnly && o.NoFallback:
-		bad("PrimaryOnly and NoFallback exclude each other")
+		bad("PrimaryOnly and NoFallback cannot be used together")
 	}
 	for _, name := range slices.Sorted(maps.Keys(o.Servers)) {
 		s := o.Servers[name]
 		switch {
 		case s.Standby && s.Weight != 0:
-			bad("server %s: weight is %d, but it is a standby: leave out one of the two", name, s.Weight)
+			bad("server %s: weight is %d, but it is a standby: set either Weight or Standby", name, s.Weight)
 		case s.Weight < 0 || s.Weight > maxWeight:
 			bad("server %s: weight is %d: it must be from 1 to %d, or set Standby", name, s.Weight, maxWeight)
 		}
@@ -231,7 +231,7 @@ func (o Options) baseConfig(bad func(string, ...any)) *mysql.Config {
 	var cfg *mysql.Config
 	switch {
 	case o.Config != nil && o.DSN != "":
-		bad("both DSN and Config are given: leave out one")
+		bad("both DSN and Config are set: remove one")
 		return nil
 	case o.Config != nil:
 		cfg = o.Config.Clone()
@@ -242,11 +242,11 @@ func (o Options) baseConfig(bad func(string, ...any)) *mysql.Config {
 			return nil
 		}
 	default:
-		bad("neither DSN nor Config is given: give the account and database to connect with, like \"app:secret@/shop\"")
+		bad("neither DSN nor Config is set: specify the account and database, for example \"app:secret@/shop\"")
 		return nil
 	}
 	if cfg.RejectReadOnly {
-		bad("rejectReadOnly hides the server's error and sends the statement again: leave it out, the router does better")
+		bad("rejectReadOnly can run a statement twice: remove it, and set HoldWrites to retry safely on the new primary")
 	}
 	if cfg.Logger == nil || o.Config == nil {
 		cfg.Logger = &mysql.NopLogger{} // every failure is returned or counted

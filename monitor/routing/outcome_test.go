@@ -62,8 +62,9 @@ func (silent) Connect(ctx context.Context) (driver.Conn, error) { <-ctx.Done(); 
 func (silent) Driver() driver.Driver                            { return nil }
 
 // TestReplicaOutOfReachIsLeftOut though requests end before DialTimeout.
-func TestReplicaOutOfReachIsLeftOut(t *testing.T) {
-	t.Parallel()
+func TestReplicaOutOfReachIsLeftOut(t *testing.T) { inVirtualTime(t, testReplicaOutOfReachIsLeftOut) }
+
+func testReplicaOutOfReachIsLeftOut(t *testing.T) {
 	b := newBed(t, 3)
 	b.connect = func(name string, _ *mysql.Config) (driver.Connector, error) {
 		if name == "s2" {
@@ -86,8 +87,9 @@ func TestReplicaOutOfReachIsLeftOut(t *testing.T) {
 }
 
 // TestCacheAfterAReadThatHangs reads the key anew for the next caller.
-func TestCacheAfterAReadThatHangs(t *testing.T) {
-	t.Parallel()
+func TestCacheAfterAReadThatHangs(t *testing.T) { inVirtualTime(t, testCacheAfterAReadThatHangs) }
+
+func testCacheAfterAReadThatHangs(t *testing.T) {
 	b := newBed(t, 3)
 	c, err := NewCache[string](b.Router, 10)
 	require.NoError(t, err)
@@ -113,8 +115,9 @@ func TestCacheAfterAReadThatHangs(t *testing.T) {
 }
 
 // TestConnThatHasWaitedInVain waits again.
-func TestConnThatHasWaitedInVain(t *testing.T) {
-	t.Parallel()
+func TestConnThatHasWaitedInVain(t *testing.T) { inVirtualTime(t, testConnThatHasWaitedInVain) }
+
+func testConnThatHasWaitedInVain(t *testing.T) {
 	b := newBed(t, 2, func(o *Options) { o.HoldWrites = 200 * time.Millisecond })
 	conn, err := b.Primary().Conn(t.Context())
 	require.NoError(t, err)
@@ -129,8 +132,9 @@ func TestConnThatHasWaitedInVain(t *testing.T) {
 }
 
 // TestHedgeTakesAnotherServer for the second read.
-func TestHedgeTakesAnotherServer(t *testing.T) {
-	t.Parallel()
+func TestHedgeTakesAnotherServer(t *testing.T) { inVirtualTime(t, testHedgeTakesAnotherServer) }
+
+func testHedgeTakesAnotherServer(t *testing.T) {
 	b := newBed(t, 3, func(o *Options) { o.Policy = Random })
 	for range 20 {
 		var who [2]string
@@ -160,7 +164,9 @@ func TestClosedHandleIsForgotten(t *testing.T) {
 }
 
 // TestWriteWaitsOnce: database/sql tries again where it sees driver.ErrBadConn.
-func TestWriteWaitsOnce(t *testing.T) {
+func TestWriteWaitsOnce(t *testing.T) { inVirtualTime(t, testWriteWaitsOnce) }
+
+func testWriteWaitsOnce(t *testing.T) {
 	b := newBed(t, 2, func(o *Options) { o.HoldWrites = 300 * time.Millisecond })
 	b.stubs["s2"].mu.Lock()
 	b.stubs["s2"].dialErr = driver.ErrBadConn

@@ -294,10 +294,10 @@ func (c *realConn) checkPrimary(ctx context.Context) error {
 	r := c.node().r
 	row, err := c.queryRow(ctx, r.checkSQL)
 	if err != nil {
-		return fmt.Errorf("ask for its primary lock: %w", err)
+		return fmt.Errorf("check the primary lock: %w", err)
 	}
 	if len(row) < 2 {
-		return fmt.Errorf("ask for its primary lock: %d columns", len(row))
+		return fmt.Errorf("check the primary lock: %d columns", len(row))
 	}
 	_, flavor := topology.ParseVersion(row[1])
 	c.node().flavor.Store(uint32(flavor))
@@ -307,9 +307,9 @@ func (c *realConn) checkPrimary(ctx context.Context) error {
 		why = "it is read-only"
 	case r.opts.NoLockCheck:
 	case len(row) < 4:
-		why = "it did not say who holds its locks"
+		why = "it did not report its lock holders"
 	case row[2] == "":
-		why = "nobody holds its primary lock"
+		why = "no monitor holds its primary lock"
 	case row[2] != row[3]:
 		why = "its primary lock and its server lock are not held by the same connection"
 	}

@@ -117,7 +117,7 @@ func (r *Router) Write(ctx context.Context, fn func(*sql.Tx) error, opts ...Retr
 	if own.Strong() {
 		t.lost()
 		if err == nil {
-			return Token{}, fmt.Errorf("the transaction is committed: %w", ErrNoToken)
+			return Token{}, fmt.Errorf("the transaction was committed, but %w", ErrNoToken)
 		}
 	}
 	t.Add(own.Token())
@@ -125,7 +125,7 @@ func (r *Router) Write(ctx context.Context, fn func(*sql.Tx) error, opts ...Retr
 }
 
 // ErrNoToken reports that a write was carried out and its token could not be read.
-var ErrNoToken = errors.New("the token of the write is not known")
+var ErrNoToken = errors.New("the token of the write could not be read; use the primary for the next reads")
 
 // Exec runs one statement on the primary and returns the token of what it wrote.
 // It is not repeated once it was sent, but for what HoldWrites promises.
@@ -139,7 +139,7 @@ func (r *Router) Exec(ctx context.Context, query string, args ...any) (sql.Resul
 		}
 	}
 	if err == nil && own.Strong() {
-		return res, Token{}, fmt.Errorf("the statement is carried out: %w", ErrNoToken)
+		return res, Token{}, fmt.Errorf("the statement succeeded, but %w", ErrNoToken)
 	}
 	return res, own.Token(), err
 }

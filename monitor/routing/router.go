@@ -71,14 +71,14 @@ func (s *state) writable(now time.Duration) (*Node, string) {
 	return s.nodes[s.primaryAt], ""
 }
 
-const expiredReason = "the view has expired: nothing new was heard of the cluster for too long"
+const expiredReason = "the view has expired: the source has stopped reporting the cluster state; check the monitor"
 
 // Open makes a router and starts to follow the source. It opens no connection to a
 // server; errors are those of the options, all at once.
 func Open(source Source, o Options) (*Router, error) {
 	opts, base, names, err := o.withDefaults()
 	if err == nil && source == nil {
-		err = errors.New("no source: give FromMonitor, FromURL or FromLocks")
+		err = errors.New("no source: use FromMonitor, FromURL or FromLocks")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("routing: %w", err)
@@ -88,7 +88,7 @@ func Open(source Source, o Options) (*Router, error) {
 	r.connect = func(_ string, cfg *mysql.Config) (driver.Connector, error) { return mysql.NewConnector(cfg) }
 	r.checkSQL = checkStatement(names.Server, names.Primary, !opts.NoLockCheck)
 	r.scratch.New = func() any { s := make([]*Node, 0, maxServers); return &s }
-	r.state.Store(&state{primaryAt: -1, reason: "the cluster was not looked at yet; if that lasts, OnError of its Source says why"})
+	r.state.Store(&state{primaryAt: -1, reason: "the source has not reported the cluster state yet; its OnError callback gives the cause"})
 	r.expiry = time.AfterFunc(time.Hour, r.expire)
 	r.expiry.Stop()
 	r.primary = r.sharedHandle(connector{r: r, level: Strong, fixed: true})

@@ -61,13 +61,13 @@ type httpSource struct {
 // an event is when it arrives.
 func FromURL(cfg URLConfig) (Source, error) {
 	if len(cfg.URLs) == 0 {
-		return nil, errors.New("routing: no URL of lockstepd: give at least one, like http://10.0.0.1:8990")
+		return nil, errors.New("routing: no lockstepd URL: specify at least one, for example http://10.0.0.1:8990")
 	}
 	urls := make([]string, len(cfg.URLs))
 	for i, text := range cfg.URLs {
 		u, err := url.Parse(text)
 		if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") || u.RawQuery != "" {
-			return nil, fmt.Errorf("routing: %q is no URL of lockstepd: give one like http://10.0.0.1:8990", text)
+			return nil, fmt.Errorf("routing: %q is not a valid lockstepd URL: use the form http://10.0.0.1:8990", text)
 		}
 		urls[i] = strings.TrimRight(text, "/")
 	}
@@ -85,7 +85,7 @@ func FromURL(cfg URLConfig) (Source, error) {
 	case cfg.Poll < minPoll:
 		return nil, fmt.Errorf("routing: Poll is %v: it must be at least %v", cfg.Poll, minPoll)
 	case cfg.Timeout < 0:
-		return nil, fmt.Errorf("routing: Timeout is %v: it must be more than zero", cfg.Timeout)
+		return nil, fmt.Errorf("routing: Timeout is %v: it must be greater than zero", cfg.Timeout)
 	}
 	if cfg.Client == nil {
 		cfg.Client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2, IdleConnTimeout: time.Minute}}

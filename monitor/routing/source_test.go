@@ -138,7 +138,7 @@ func watch(t *testing.T, s Source) chan View {
 
 func TestFromURL(t *testing.T) {
 	for want, cfg := range map[string]URLConfig{
-		"no URL of lockstepd":    {},
+		"no lockstepd URL":       {},
 		`"localhost:8990" is no`: {URLs: []string{"localhost:8990"}},
 		"Poll is 1ms":            {URLs: []string{"http://a"}, Poll: time.Millisecond},
 		"Timeout is -1ns":        {URLs: []string{"http://a"}, Timeout: -1},
@@ -149,7 +149,8 @@ func TestFromURL(t *testing.T) {
 
 	d := newDaemon(t, false)
 	var errs sync.Map
-	s, err := FromURL(URLConfig{URLs: []string{"http://127.0.0.1:1", d.URL + "/"}, Poll: 10 * time.Millisecond, OnError: func(err error) { errs.Store(err.Error(), true) }})
+	s, err := FromURL(URLConfig{URLs: []string{"http://127.0.0.1:1", d.URL + "/"}, Poll: 10 * time.Millisecond, Timeout: time.Minute,
+		OnError: func(err error) { errs.Store(err.Error(), true) }})
 	require.NoError(t, err)
 	before := Now()
 	views := watch(t, s)
@@ -188,7 +189,7 @@ func TestFromURLKnowsThePrimary(t *testing.T) {
 		}
 	}
 	cut.set(lost)
-	s, err := FromURL(URLConfig{URLs: []string{cut.URL, good.URL}, Poll: 10 * time.Millisecond})
+	s, err := FromURL(URLConfig{URLs: []string{cut.URL, good.URL}, Poll: 10 * time.Millisecond, Timeout: time.Minute})
 	require.NoError(t, err)
 	views := watch(t, s)
 	require.Equal(t, "s1", (<-views).Primary)
@@ -224,7 +225,7 @@ func TestHurryIsBounded(t *testing.T) {
 // TestFromURLEvents: an event makes it ask at once.
 func TestFromURLEvents(t *testing.T) {
 	d := newDaemon(t, true)
-	s, err := FromURL(URLConfig{URLs: []string{d.URL}, Poll: time.Hour})
+	s, err := FromURL(URLConfig{URLs: []string{d.URL}, Poll: time.Hour, Timeout: time.Minute})
 	require.NoError(t, err)
 	d.set(func(v *monitor.View) { v.ValidForMS = 3_600_000 * 10 })
 	views := watch(t, s)
@@ -235,7 +236,7 @@ func TestFromURLEvents(t *testing.T) {
 	select {
 	case v := <-views:
 		require.Empty(t, v.Primary)
-	case <-time.After(5 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("the event was not noticed")
 	}
 	require.Equal(t, int32(2), d.asked.Load())

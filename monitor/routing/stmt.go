@@ -154,7 +154,7 @@ func (t *tx) Commit() error {
 	}
 	if !c.real.IsValid() {
 		c.tx = false
-		return &changedError{server: c.real.node().name, why: "the transaction was not committed: its connection was lost before"}
+		return &changedError{server: c.real.node().name, why: "the transaction was not committed: the connection was lost before COMMIT was sent"}
 	}
 	late, err := t.end(t.real.Commit)
 	c.tx = false
@@ -221,7 +221,7 @@ func (t *tx) Rollback() error {
 	}
 	_, err := t.end(t.real.Rollback)
 	if classify(err) != failNone && t.c.real.pool.write {
-		return &changedError{server: t.c.real.node().name, why: "the transaction was rolled back with its connection: " + err.Error(), err: err}
+		return &changedError{server: t.c.real.node().name, why: "the transaction was rolled back because the connection was lost: " + err.Error(), err: err}
 	}
 	return err
 }

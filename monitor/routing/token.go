@@ -24,7 +24,7 @@ const (
 
 // ErrToken reports a text that is no token. Treat its sender as one without a
 // token, or refuse the request.
-var ErrToken = errors.New("not a token")
+var ErrToken = errors.New("invalid token")
 
 // Token says what a reader must be able to see: the transactions that a client
 // has written or seen. The zero value asks for nothing. Tokens never change once
@@ -131,7 +131,7 @@ func ParseToken(text string) (Token, error) {
 	var err error
 	switch body := text[min(len(text), len(prefixMariaDB)):]; {
 	case strings.Contains(body, ","):
-		return Token{}, fmt.Errorf("%w: it holds a comma", ErrToken)
+		return Token{}, fmt.Errorf("%w: it contains a comma", ErrToken)
 	case strings.HasPrefix(text, prefixMariaDB):
 		t.flavor = topology.MariaDB
 		t.mariadb, err = gtid.ParsePosition(strings.ReplaceAll(body, tokenComma, ","))
@@ -151,7 +151,7 @@ func ParseToken(text string) (Token, error) {
 		return Token{}, err
 	}
 	if t.String() != text {
-		return Token{}, fmt.Errorf("%w: not in the form in which it was given out", ErrToken)
+		return Token{}, fmt.Errorf("%w: it is not in canonical form", ErrToken)
 	}
 	return t, nil
 }

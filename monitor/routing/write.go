@@ -117,7 +117,7 @@ func (r *Router) bindWrite(ctx context.Context, user *conn) (*realConn, error) {
 		if !holding {
 			if r.stats.heldNow.Add(1) > int64(r.opts.MaxHeld) {
 				r.stats.heldNow.Add(-1)
-				return nil, &unavailable{fmt.Sprintf("%d wait for one already; %s", r.opts.MaxHeld, reason), err, 0}
+				return nil, &unavailable{fmt.Sprintf("%d callers are already waiting (MaxHeld); %s", r.opts.MaxHeld, reason), err, 0}
 			}
 			holding = true
 			r.stats.holds.Add(1)
@@ -195,9 +195,9 @@ func (r *Router) admits(c *realConn) string {
 	case n == nil:
 		return "there is no primary now: " + why
 	case n != c.node():
-		return "the primary is " + n.name + " now"
+		return "the primary is now " + n.name
 	case c.gen != c.pool.gen.Load():
-		return "it has ceased to be the primary in between"
+		return "the server lost the primary role after this connection was opened"
 	}
 	return ""
 }
