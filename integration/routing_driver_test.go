@@ -245,11 +245,12 @@ func routedConflict(t *testing.T, c *testdb.Cluster, r *routing.Router) {
 func routedCanceledRead(t *testing.T, c *testdb.Cluster, r *routing.Router) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	ended := make(chan error, 1)
-	go func() { ended <- r.Primary().QueryRowContext(ctx, "SELECT SLEEP(600)").Scan(new(int)) }()
+	conn, ended := routedConn(t, r.Primary()), make(chan error, 1)
+	go func() { ended <- conn.QueryRowContext(ctx, "SELECT SLEEP(600)").Scan(new(int)) }()
 	awaitStatements(t, c.Primary(), "SELECT SLEEP", 1)
 	cancel()
 	require.Equal(t, context.Canceled, <-ended, "a read has no unknown outcome")
+	require.ErrorIs(t, conn.PingContext(t.Context()), driver.ErrBadConn, "the primary has not changed")
 }
 
 // awaitStatements waits until a server runs n statements that start with prefix.

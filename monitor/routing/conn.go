@@ -224,6 +224,9 @@ func (c *conn) failed(ctx context.Context, err error, query string) (again bool,
 	if c.tx && ctx.Err() != nil && errors.Is(err, driver.ErrBadConn) {
 		return false, ctx.Err() // the driver has closed the connection since, and nothing else is wrong
 	}
+	if c.real.canceled && errors.Is(err, driver.ErrBadConn) {
+		return false, err // it says nothing about the server
+	}
 	again, err = c.judged(err, query)
 	if errors.Is(err, ErrOutcomeUnknown) {
 		// It may be there: what follows must not be read where it may be lacking.
@@ -249,7 +252,8 @@ func (c *conn) judged(err error, query string) (again bool, _ error) {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		c.used++
 		// The driver closes the connection if the context ends after the statement was sent.
-		if autocommit && !rc.IsValid() && !plainRead(query) {
+		rc.canceled = !rc.IsValid()
+		if autocommit && rc.canceled && !plainRead(query) {
 			c.r.stats.unknown.Add(1)
 			return false, &openError{err}
 		}

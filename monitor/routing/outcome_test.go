@@ -78,7 +78,8 @@ func testReplicaOutOfReachIsLeftOut(t *testing.T) {
 	for range 60 {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 		var who string
-		if db.QueryRowContext(ctx, "SELECT who").Scan(&who) != nil {
+		if err := db.QueryRowContext(ctx, "SELECT who").Scan(&who); err != nil {
+			require.Equal(t, context.DeadlineExceeded, err, "unwrapped, as from the plain driver")
 			failed++
 		}
 		cancel()

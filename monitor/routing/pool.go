@@ -38,6 +38,8 @@ type realConn struct {
 	gen    uint64
 	// made and used are instants; used is that of the view of the time.
 	made, used time.Duration
+	// canceled is set if the driver closed the connection because a caller's context ended.
+	canceled bool
 
 	closed atomic.Bool
 
@@ -250,14 +252,17 @@ func (p *pool) closeIdle(match func(*realConn) bool) {
 }
 
 // dial opens a connection and prepares it for its role.
-func (p *pool) dial(ctx context.Context) (*realConn, error) {
+func (p *pool) dial(caller context.Context) (*realConn, error) {
 	n := p.node
 	c := &realConn{pool: p, gen: p.gen.Load(), statements: map[string]*prepared{}}
-	ctx, cancel := context.WithTimeoutCause(ctx, n.r.opts.DialTimeout, fmt.Errorf("no answer within %v", n.r.opts.DialTimeout))
+	ctx, cancel := context.WithTimeoutCause(caller, n.r.opts.DialTimeout, fmt.Errorf("no answer within %v", n.r.opts.DialTimeout))
 	defer cancel()
 	dc, err := n.connector.Connect(ctx)
 	if err != nil {
 		n.r.stats.connectErrors.Add(1)
+		if caller.Err() != nil {
+			return nil, caller.Err()
+		}
 		if cause := context.Cause(ctx); cause != nil {
 			err = fmt.Errorf("%w (%w)", cause, err)
 		}
