@@ -130,6 +130,8 @@ func TestManifestsAndConfiguration(t *testing.T) {
 	pod := readManifest(t, "statefulset.yaml").Spec.Template.Spec
 	require.Len(t, pod.Containers, 1)
 	require.Equal(t, ":"+strconv.Itoa(pod.Containers[0].Ports[0].Number), f.HTTP.Listen)
+	require.Equal(t, ":"+strconv.Itoa(pod.Containers[0].Ports[1].Number), f.Clusters[0].Ports.Write)
+	require.Equal(t, ":"+strconv.Itoa(pod.Containers[0].Ports[2].Number), f.Clusters[0].Ports.Read)
 	monitors := func() []*monitor.Monitor { return []*monitor.Monitor{m} }
 	handler := api.Handler(monitors, api.WithMetrics(api.NewMetrics(monitors, "test")), api.WithAuth(api.NewAuth([]api.Token{{Name: "a", Role: api.RoleRead}}, false)))
 	status := func(path string) int {

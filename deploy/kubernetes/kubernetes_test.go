@@ -148,18 +148,21 @@ func requireWired(t *testing.T, all objects, set apps.StatefulSet) {
 		ports[p.Name] = p.ContainerPort
 	}
 	headless := 0
-	require.Len(t, all.services, 2)
+	forwards := map[string][2]int32{}
 	for _, s := range all.services {
 		require.True(t, labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(pod.Labels)), s.Name)
 		require.NotEmpty(t, s.Spec.Selector, s.Name)
 		port := one(t, s.Spec.Ports)
-		require.Equal(t, ports[port.TargetPort.String()], port.Port, s.Name)
+		forwards[s.Name] = [2]int32{port.Port, ports[port.TargetPort.String()]}
 		if s.Spec.ClusterIP == core.ClusterIPNone {
 			headless++
 			require.Equal(t, s.Name, set.Spec.ServiceName)
 		}
 	}
 	require.Equal(t, 1, headless)
+	require.Equal(t, map[string][2]int32{
+		"lockstep": {8990, 8990}, "lockstep-monitors": {8990, 8990}, "lockstep-write": {3306, 4006}, "lockstep-read": {3306, 4008},
+	}, forwards)
 	for _, p := range []*core.Probe{container.LivenessProbe, container.ReadinessProbe} {
 		require.Contains(t, ports, p.HTTPGet.Port.String())
 	}
@@ -203,7 +206,7 @@ func TestPodSecurity(t *testing.T) {
 	}
 }
 
-// The ServiceMonitor finds one of the two Services, and a token for it.
+// The ServiceMonitor finds only the Service of the API, and a token for it.
 func TestServiceMonitor(t *testing.T) {
 	scrape := one(t, file(t, "base/servicemonitor.yaml").scrapes)
 	var found []string

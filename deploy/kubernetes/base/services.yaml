@@ -21,3 +21,25 @@ spec:
   publishNotReadyAddresses: true
   ports:
     - {name: http, port: 8990, targetPort: http}
+---
+# Any monitor forwards to the primary: mariadb -h lockstep-write
+apiVersion: v1
+kind: Service
+metadata:
+  name: lockstep-write
+  labels: {app.kubernetes.io/name: lockstep, app.kubernetes.io/component: write}
+spec:
+  selector: {app.kubernetes.io/name: lockstep}
+  ports:
+    - {name: mysql, port: 3306, targetPort: write}
+---
+# Any monitor forwards to a healthy replica, or else the primary: mariadb -h lockstep-read
+apiVersion: v1
+kind: Service
+metadata:
+  name: lockstep-read
+  labels: {app.kubernetes.io/name: lockstep, app.kubernetes.io/component: read}
+spec:
+  selector: {app.kubernetes.io/name: lockstep}
+  ports:
+    - {name: mysql, port: 3306, targetPort: read}

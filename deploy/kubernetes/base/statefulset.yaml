@@ -46,6 +46,8 @@ spec:
           image: lockstep
           ports:
             - {name: http, containerPort: 8990}
+            - {name: write, containerPort: 4006}
+            - {name: read, containerPort: 4008}
           env:
             # Names of monitors are one of a kind: another Kubernetes cluster has another site.
             - {name: SITE, value: site-a}
@@ -65,7 +67,7 @@ spec:
             failureThreshold: 3
           resources:
             requests: {cpu: 100m, memory: 64Mi}
-            limits: {memory: 128Mi} # and none for cpu: see docs/containers.md
+            limits: {memory: 256Mi} # and none for cpu: see docs/containers.md
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
