@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -23,27 +22,26 @@ import (
 // daemon is one lockstepd.
 type daemon struct {
 	name, config, url, bin, logPath string
+	writePort, readPort             string
 	cmd                             *exec.Cmd
 	http                            *http.Client
 }
 
-func (d *demo) newDaemon(ctx context.Context, name string) (*daemon, error) {
-	var lc net.ListenConfig
-	l, err := lc.Listen(ctx, "tcp", "127.0.0.1:0")
+func (d *demo) newDaemon(name string) (*daemon, error) {
+	first, err := testdb.ReservePorts(3)
 	if err != nil {
 		return nil, err
 	}
-	addr := l.Addr().String()
-	if err := l.Close(); err != nil {
-		return nil, err
-	}
-	m := &daemon{name: name, url: "http://" + addr, bin: filepath.Join(d.dir, "lockstepd"),
+	address := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", first+i) }
+	addr := address(0)
+	m := &daemon{name: name, url: "http://" + addr, writePort: address(1), readPort: address(2), bin: filepath.Join(d.dir, "lockstepd"),
 		config: filepath.Join(d.dir, name+".toml"), logPath: filepath.Join(d.dir, name+".log"),
 		http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}}
 	var b strings.Builder
 	fmt.Fprintf(&b, "[http]\nlisten = %q\n\n[cluster.demo]\nmonitor_name = %q\nuser = %q\npassword = %q\n", addr, name, testdb.MonitorUser, testdb.MonitorPassword)
 	fmt.Fprintf(&b, "replication_user = %q\nreplication_password = %q\n", testdb.ReplUser, testdb.ReplPassword)
 	fmt.Fprintf(&b, "quorum = \"majority_of_all\"\nauto_failover = true\nauto_rejoin = true\n")
+	fmt.Fprintf(&b, "write_listen = %q\nread_listen = %q\n", m.writePort, m.readPort)
 	for _, s := range d.cluster.Servers {
 		fmt.Fprintf(&b, "\n[[cluster.demo.server]]\nname = %q\naddress = %q\n", s.Name(), s.Addr())
 	}

@@ -84,7 +84,7 @@ func (d *demo) startServers(ctx context.Context) error {
 func (d *demo) startMonitors(ctx context.Context) error {
 	d.say("starting two lockstepd with default timing (interval 2 s, timeout 3 s), auto_failover and auto_rejoin")
 	for _, site := range []string{"site-a", "site-b"} {
-		m, err := d.newDaemon(ctx, site)
+		m, err := d.newDaemon(site)
 		if err != nil {
 			return err
 		}
@@ -186,6 +186,9 @@ func (d *demo) explore() {
 	d.print("\nLeft running; Ctrl-C ends it all. To explore:\n")
 	for _, m := range d.monitors {
 		d.print("  %s/lockstepctl --server %s explain    # %s, pid %d, log %s\n", d.dir, m.url, m.name, m.cmd.Process.Pid, m.logPath)
+		host, port, _ := strings.Cut(m.writePort, ":")
+		d.print("  mariadb -h %s -P %s -u %s -p%s    # its write port; the read port is %s\n",
+			host, port, testdb.AppUser, testdb.AppPassword, m.readPort)
 	}
 	for _, s := range d.cluster.Servers {
 		if s.Socket() == "" {

@@ -3,9 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
@@ -16,72 +15,10 @@ const (
 	writeClients = 2
 	writeEvery   = 2 * time.Millisecond
 	writeTimeout = 2 * time.Second
-	// offerFor is for how long an answer of a lockstepd counts after it was asked.
-	offerFor   = 50 * time.Millisecond
-	offerEvery = 5 * time.Millisecond
 )
-
-// offer is an answer to the question where to write.
-type offer struct {
-	address string
-	asked   time.Time
-}
-
-// finder asks each lockstepd where to write, over and over, so that one that is
-// killed or frozen is missed by nobody while the other answers.
-type finder struct {
-	wg     sync.WaitGroup
-	mu     sync.Mutex
-	offers []offer
-}
-
-func (f *finder) start(ctx context.Context, monitors []*daemon) {
-	f.offers = make([]offer, len(monitors))
-	for i, m := range monitors {
-		f.wg.Go(func() {
-			for ctx.Err() == nil {
-				o := m.offer(ctx)
-				f.mu.Lock()
-				f.offers[i] = o
-				f.mu.Unlock()
-				pause(ctx, offerEvery)
-			}
-		})
-	}
-}
-
-// offer asks the daemon for the primary; without one the address is "".
-func (m *daemon) offer(ctx context.Context) offer {
-	ctx, cancel := context.WithTimeout(ctx, offerFor)
-	defer cancel()
-	asked := time.Now()
-	var answer struct {
-		Primary struct {
-			Address string `json:"address"`
-		} `json:"primary"`
-	}
-	if status, err := m.get(ctx, "/primary", &answer); err != nil || status != http.StatusOK {
-		return offer{}
-	}
-	return offer{answer.Primary.Address, asked}
-}
-
-// target returns the newest answer that still counts.
-func (f *finder) target() (string, bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	var newest offer
-	for _, o := range f.offers {
-		if o.asked.After(newest.asked) {
-			newest = o
-		}
-	}
-	return newest.address, newest.address != "" && time.Since(newest.asked) < offerFor
-}
 
 // load is the clients that write.
 type load struct {
-	finder finder
 	writer *testdb.Writer
 	cancel context.CancelFunc
 }
@@ -89,13 +26,15 @@ type load struct {
 func (d *demo) startWriting(ctx context.Context) error {
 	l := &load{}
 	ctx, l.cancel = context.WithCancel(ctx)
-	l.finder.start(ctx, d.monitors)
-	l.writer = testdb.StartWriter(ctx, l.finder.target, testdb.WriterOptions{Clients: writeClients, Every: writeEvery, Timeout: writeTimeout})
+	// Like a driver with a list of hosts, a client that reconnects tries the next daemon.
+	var attempts atomic.Int64
+	next := func() (string, bool) { return d.monitors[int(attempts.Add(1))%len(d.monitors)].writePort, true }
+	l.writer = testdb.StartWriter(ctx, next, testdb.WriterOptions{Clients: writeClients, Every: writeEvery, Timeout: writeTimeout})
 	d.load = l
 	if err := l.goesOn(ctx); err != nil {
 		return err
 	}
-	d.say("two clients write rows, one by one, to the server that GET /v1/clusters/demo/primary names")
+	d.say("two clients insert rows through the write ports %s and %s", d.monitors[0].writePort, d.monitors[1].writePort)
 	return nil
 }
 
@@ -110,27 +49,13 @@ func (l *load) goesOn(ctx context.Context) error {
 	return nil
 }
 
-// outage says for how long no client could write since then.
-func (l *load) outage(since time.Time) string {
-	var sum time.Duration
-	n := 0
-	for _, o := range l.writer.Snapshot().Outages {
-		if o.To.After(since) {
-			sum += o.Duration()
-			n++
-		}
-	}
-	text := fmt.Sprintf("%d ms", sum.Milliseconds())
-	if n > 1 {
-		text += fmt.Sprintf(" in %d parts", n)
-	}
-	return text
-}
+// outage is the longest time without an acknowledged write since ResetGap. Failed attempts
+// would not show it, because the port holds clients while there is no primary.
+func (l *load) outage() string { return fmt.Sprintf("%d ms", l.writer.Snapshot().Gap.Milliseconds()) }
 
 func (l *load) close() {
 	l.cancel()
 	l.writer.Stop()
-	l.finder.wg.Wait()
 }
 
 // checkWrites looks on every server for the writes that were acknowledged.

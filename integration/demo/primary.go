@@ -52,7 +52,7 @@ func (d *demo) killPrimaryServer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	at := time.Now()
+	d.load.writer.ResetGap()
 	d.say("SIGKILL to %s, the primary server; that it is dead must be seen for dead_primary_delay, 1 s by default", old)
 	if err := server.Kill(); err != nil {
 		return err
@@ -60,7 +60,7 @@ func (d *demo) killPrimaryServer(ctx context.Context) error {
 	if err := d.moved(ctx, p, operation.Failover); err != nil {
 		return err
 	}
-	outage := d.load.outage(at)
+	outage := d.load.outage()
 	d.say("%s is the primary; nothing could be written for %s", d.primary, outage)
 	d.figure("primary server killed", "%s took its place, nothing could be written for %s", d.primary, outage)
 	return d.show(ctx, p, "history")
@@ -140,7 +140,7 @@ func (d *demo) switchover(ctx context.Context) error {
 		return err
 	}
 	d.say("the switchover")
-	at := time.Now()
+	d.load.writer.ResetGap()
 	if err := d.show(ctx, p, "call", "switchover", to); err != nil {
 		return err
 	}
@@ -151,7 +151,7 @@ func (d *demo) switchover(ctx context.Context) error {
 	if err := p.until(ctx, 10*time.Second, "makes "+old+" a replica", replicates(old, d.primary)); err != nil {
 		return err
 	}
-	outage := d.load.outage(at)
+	outage := d.load.outage()
 	d.say("%s is the primary and %s a replica of it; nothing could be written for %s", d.primary, old, outage)
 	d.figure("switchover", "from %s to %s, nothing could be written for %s", old, d.primary, outage)
 	return nil

@@ -58,6 +58,7 @@ func (m *daemon) primaryStatus() (int, error) {
 // took and what it was without.
 func (d *demo) takesOver(ctx context.Context, s *daemon, within time.Duration, hit func() error) (took time.Duration, without string, err error) {
 	w := s.watch()
+	d.load.writer.ResetGap()
 	at := time.Now()
 	if err = hit(); err == nil {
 		err = s.until(ctx, within, "takes over", hasMajority)
@@ -74,8 +75,8 @@ func (d *demo) takesOver(ctx context.Context, s *daemon, within time.Duration, h
 		return 0, "", err
 	}
 	d.say("%s took over after %d ms; its /primary named no server for %d ms (%d polls), writes stopped for %s",
-		s.name, took.Milliseconds(), none.Milliseconds(), polls, d.load.outage(at))
-	return took, fmt.Sprintf("survivor without a primary for %d ms, writes stopped for %s", none.Milliseconds(), d.load.outage(at)), nil
+		s.name, took.Milliseconds(), none.Milliseconds(), polls, d.load.outage())
+	return took, fmt.Sprintf("survivor without a primary for %d ms, writes stopped for %s", none.Milliseconds(), d.load.outage()), nil
 }
 
 func (d *demo) killPrimaryMonitor(ctx context.Context) error {
