@@ -72,7 +72,7 @@ type link struct {
 // New returns a forwarder that has no routes yet. Call Configure before Handle.
 func New(cluster string, budget *fdbudget.Budget, log zerolog.Logger) *Forwarder {
 	f := &Forwarder{
-		cluster: cluster, budget: budget, now: boottime.Now, dial: new(net.Dialer).DialContext,
+		cluster: cluster, budget: budget, now: cheapClock(boottime.Now), dial: new(net.Dialer).DialContext,
 		// Clients cause these messages, and must not be able to flood the log.
 		log:   log.With().Str("cluster", cluster).Logger().Sample(&zerolog.BurstSampler{Burst: 10, Period: 10 * time.Second}),
 		stats: map[Port]*stats{Write: {}, Read: {}}, links: map[target]*link{}, upstreams: map[string]*upstream{},

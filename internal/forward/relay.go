@@ -59,7 +59,8 @@ func (s *session) relayLogin() bool {
 	return true
 }
 
-func (s *session) copy(ctx context.Context, dst, src net.Conn, bytes *atomic.Int64) {
+func (s *session) copy(ctx context.Context, to, from net.Conn, bytes *atomic.Int64) {
+	dst, src := fastSocket(to), fastSocket(from)
 	step := func(buf []byte) (full, ok bool) {
 		n, err := src.Read(buf)
 		if err != nil || !s.awaitLease(ctx) {
