@@ -37,6 +37,7 @@ want openssh-client ssh
 want nftables nft
 want default-jre-headless java
 [ -e /usr/share/java/zookeeper.jar ] || missing="$missing libzookeeper-java"
+/usr/bin/python3 -c "import pymysql" 2>/dev/null || missing="$missing python3-pymysql"
 missing=${missing# }
 
 cache=${XDG_CACHE_HOME:-${HOME:?HOME is not set}/.cache}/lockstep/programs
