@@ -20,7 +20,7 @@ var examples = []string{
 	"maintenance set db2", "maintenance clear db2", "maintenance reset db2",
 	"drain set db2", "drain clear db2", "drain reset db2",
 	"promotion set db3 must_not", "promotion clear db3",
-	"check --config lockstep.toml", "status", "explain", "wait healthy", "wait primary db2", "wait replica db1", "version",
+	"version",
 }
 
 func addExamples(root *cobra.Command) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -169,11 +171,21 @@ func waitCommand(a *app) *cobra.Command {
 			if v.Operations.Running != nil {
 				return operationName(v.Operations.Running) + " is under way"
 			}
-			return strings.Join(append(troubles(v), unhealthyBlockers(v)...), "; ")
+			return cmp.Or(strings.Join(append(troubles(v), unhealthyBlockers(v)...), "; "), settling(v))
 		}),
-		a.waitFor("ready", "Wait until an automatic failover would succeed", 0, notReady),
+		a.waitFor("ready", "Wait until an automatic failover would succeed", 0, func(v monitor.View, _ string) string {
+			return cmp.Or(notReady(v, ""), settling(v))
+		}),
 	)
 	return wait
+}
+
+// settling says why a monitor that has just won the majority still refuses operations.
+func settling(v monitor.View) string {
+	if v.Monitor.Role != election.Settling {
+		return ""
+	}
+	return "the monitor has just won the majority and accepts operations in " + ms(v.Monitor.SettlesInMS)
 }
 
 // waitFor makes a command that looks again and again; missing says what is not yet true.
