@@ -146,6 +146,8 @@ type Operations struct {
 	SwitchoverTimeout time.Duration
 	// MaxLoss is 0 for no limit.
 	MaxLoss time.Duration
+	// SilentPrimaryDelay is 0 for off.
+	SilentPrimaryDelay time.Duration
 	// NoAcknowledger is one of the NoAcknowledger constants.
 	NoAcknowledger string
 	SameSiteOnly   bool

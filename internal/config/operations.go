@@ -31,6 +31,7 @@ func (r *reader) operations(v *values, c Cluster) Operations {
 		FailoverBlock:       v.dur("failover_block"),
 		NoAcknowledger:      v.str("no_acknowledger"),
 		SameSiteOnly:        v.flag("same_site_only"),
+		SilentPrimaryDelay:  v.dur("silent_primary_delay"),
 		MaxLoss:             v.dur("max_loss"),
 		MoveEvents:          v.flag("move_events"),
 		MoveSemiSync:        v.flag("move_semi_sync"),

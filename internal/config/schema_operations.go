@@ -25,6 +25,8 @@ var operationKeys = []key{
 
 	{name: "dead_primary_delay", kind: kindDuration, min: time.Duration(0), max: 5 * time.Minute, defDoc: "half of interval, at most 1s",
 		doc: "How long the primary must appear dead before a failover starts; 0s selects the default."},
+	{name: "silent_primary_delay", kind: kindDuration, min: time.Duration(0), max: 5 * time.Minute, defDoc: "off",
+		doc: "Replace a primary from which neither the monitor nor any replica has heard for this long, without waiting for its locks to expire. Needs semi-sync that never falls back; see silent-primary.md."},
 	{name: "trust_evidence", kind: kindBool, def: false,
 		doc: "With majority_of_all, treat refused connections as proof that the primary is dead. An acknowledged write can be " +
 			"lost if something else, such as a firewall, refused them."},

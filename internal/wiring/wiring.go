@@ -77,7 +77,7 @@ func policy(o config.Operations) operation.Policy {
 		AutoFailover: o.AutoFailover, AutoRejoin: o.AutoRejoin, EnforceReadOnly: o.EnforceReadOnly, EnforceWritable: o.EnforceWritable,
 		DeadPrimaryDelay: o.DeadPrimaryDelay, TrustEvidence: o.TrustEvidence, RelayLog: operation.RelayLog(o.RelayLog),
 		FailoverTimeout: o.FailoverTimeout, SwitchoverTimeout: o.SwitchoverTimeout, FailoverBlock: o.FailoverBlock,
-		NoAcknowledger: operation.NoAcknowledger(o.NoAcknowledger), SameSiteOnly: o.SameSiteOnly,
+		NoAcknowledger: operation.NoAcknowledger(o.NoAcknowledger), SameSiteOnly: o.SameSiteOnly, SilentPrimaryDelay: o.SilentPrimaryDelay,
 		LeaveEvents: !o.MoveEvents, LeaveSemiSync: !o.MoveSemiSync, PromotionSQL: o.PromotionSQL, DemotionSQL: o.DemotionSQL,
 		RebuildUser: o.RebuildUser, RebuildPassword: o.RebuildPassword.Reveal(), RebuildTimeout: o.RebuildTimeout,
 		FenceOnLostMajority: o.FenceOnLostMajority, StateSchema: o.StateSchema, WriteProbe: o.WriteProbe,

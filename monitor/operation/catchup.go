@@ -77,9 +77,12 @@ func (pl planner) catchUp(s succession, from topology.Server) ([]Step, error) {
 			steps = append(steps, waitStep("apply relay log", to.Name, "all that it has received is applied", pl.p.FailoverTimeout,
 				"its relay log is empty", drained(to.Name, from.Name, true)))
 		}
-		attach, err := pl.attachToDonor(s)
+		attach, err := pl.repointForNow(s.to, s.donor)
 		if err != nil {
 			return nil, err
+		}
+		if s.optional {
+			attach.soft, attach.seen = true, nil // the next step waits for the effect, within its own limit
 		}
 		steps = append(steps, attach)
 	}
@@ -91,21 +94,18 @@ func (pl planner) catchUp(s succession, from topology.Server) ([]Step, error) {
 		to.Name+" has all that "+donor.Name+" received from "+from.Name, levelWith(to.Name, donor.Name))), nil
 }
 
-// attachToDonor repoints the successor. The step that follows waits for the effect.
-func (pl planner) attachToDonor(s succession) (Step, error) {
-	to := pl.c.Servers[s.to]
-	d, channel, before := dialect.Of(to), to.Replication[0].Name, pl.c.Servers[pl.c.Graph.Sources(s.to)[0]]
-	steps, err := pl.repoint(s.to, channel, pl.c.Servers[s.donor], false)
+// repointForNow points a replica with one channel to another replica before the promotion, so it can be undone.
+func (pl planner) repointForNow(i, source int, first ...string) (Step, error) {
+	s := pl.c.Servers[i]
+	d, channel, before := dialect.Of(s), s.Replication[0].Name, pl.c.Servers[pl.c.Graph.Sources(i)[0]]
+	steps, err := pl.repoint(i, channel, pl.c.Servers[source], false, first...)
 	if err != nil {
 		return Step{}, err
 	}
-	back, _, err := d.ChangeSource(pl.source(to, channel, before))
+	back, _, err := d.ChangeSource(pl.source(s, channel, before))
 	st := steps[0]
 	st.undo = strings.Join([]string{d.StopReplica(channel), back, d.StartReplica(channel)}, ";")
 	st.Undo = "replicate from " + before.Name + " again"
-	if s.optional {
-		st.soft, st.seen = true, nil
-	}
 	return st, err
 }
 

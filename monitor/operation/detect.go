@@ -56,7 +56,8 @@ type Sight struct {
 	// Patient is true where a silent primary is replaced no sooner than W + N after the last
 	// byte: monitors of another program may follow the primary lock until they see that it is
 	// gone, or a fence command may still turn the primary off.
-	Patient bool
+	Patient    bool
+	Revocation Revocation
 }
 
 // Verdict is what Detector found.
@@ -76,6 +77,10 @@ type Verdict struct {
 	// Almost is true shortly after a primary went away whose replicas may not have
 	// noticed yet: it is worth looking again at once.
 	Almost bool
+	// Revocable is true if it may be replaced now, before At, by a Request with Revoke. RevokeAt is from
+	// when on that will be so if the silence lasts; zero for never.
+	Revocable bool
+	RevokeAt  time.Duration
 	// Reason says so in words, with what is waited for.
 	Reason string
 }
@@ -160,7 +165,7 @@ func (d *Detector) Look(s Sight) Verdict {
 		v.At, v.Alive = 0, true
 		v.Reason = fmt.Sprintf("%s does not answer this monitor (%s), but it is alive: %s", p.Name, p.Evidence, alive)
 	}
-	return v
+	return d.withRevocation(s, v)
 }
 
 func (s Sight) silentAfter() time.Duration {

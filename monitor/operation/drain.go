@@ -88,7 +88,7 @@ func (pl planner) waitForLocks(from topology.Server, r Request) []Step {
 // acknowledge its commits, at once. Until then none of them acknowledges what the
 // old primary may still commit.
 func (pl planner) stopReceiving(to, from topology.Server, link *topology.Replication) []Step {
-	if !away(to, from) {
+	if !away(to, from) && !pl.revoking {
 		stop := step("stop receiving", to.Name, statementLimit, to.Name+" receives nothing more", dialect.Of(to).StopReceiving(link.Name))
 		stop.undo, stop.seen = dialect.Of(to).StartReceiving(link.Name), stopped(link.Name)
 		stop.aside = link.ReadAhead // it waits for another STOP SLAVE, of a failover that was cut short while a part was rolled back

@@ -21,6 +21,8 @@ type Request struct {
 	// NotBefore is the instant before which a failover must not promote; what can be
 	// taken back is done before.
 	NotBefore time.Duration `json:"-"`
+	// Revoke fences the primary by taking its replicas away, instead of waiting until NotBefore: see Verdict.Revocable.
+	Revoke bool `json:"-"`
 	// Automatic is true for what the monitor starts by itself.
 	Automatic bool `json:"-"`
 }
@@ -42,11 +44,17 @@ func PlanFailover(c Cluster, p Policy, r Request) (Plan, error) {
 			k.refuse("promoted_already", "name "+name+", or set it read-only first", "%s was promoted already: it is writable and has all transactions", name)
 			return Plan{}, k.err()
 		}
+		if r.Revoke {
+			return Plan{}, k.cannotRevoke(c.Servers[i].Name + " is already writable")
+		}
 		return pl.adopt(k, i, from, r)
 	}
 	s := pl.decideFailover(k, pl.candidates(), r)
 	if err := k.err(); err != nil {
 		return Plan{}, err
+	}
+	if r.Revoke {
+		return pl.planRevocation(k, s, from)
 	}
 	return pl.replace(k, s, from, r)
 }
@@ -169,6 +177,10 @@ func (pl planner) finishFailover(plan Plan, k *checks, to int, from topology.Ser
 		source = relay // that channel is removed by the promotion: it is no feed
 	}
 	plan.Then = append(plan.Then, pl.feedsGoOn(pl.c.Servers[to], pl.c.linkFrom(to, source))...)
+	if pl.revoking {
+		plan.Then = append(plan.Then, pl.enlistOwnReplicas(to)...)
+		return plan, nil
+	}
 	lanes, err := pl.otherReplicas(pl.c.Index(from.Name), pl.c.Servers[to], true, !from.Up() || k.lossy)
 	plan.Then = append(plan.Then, lanes...)
 	plan.Reason += pl.later(pl.c.Index(from.Name), pl.c.Servers[to])

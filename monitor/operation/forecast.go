@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -21,6 +22,8 @@ type Forecast struct {
 	Crash, Hang time.Duration
 	// CrashIsProven is false if a crash has to be treated like a hang.
 	CrashIsProven bool
+	// NoRevocation says why SilentPrimaryDelay, though set, would not apply.
+	NoRevocation string
 	// Asynchronous is set if semi-sync would be off on the successor: see NoAcknowledgerAsync.
 	Asynchronous bool
 	// NeedsLogin is set if there would be no writes before a replica has logged in as ReplicationUser.
@@ -78,7 +81,7 @@ func ForecastFailover(s Sight) Forecast {
 	case len(k.refusals) == 0:
 		f.Successor = s.Servers[chosen.to].Name
 		f.addOutcome(pl, candidates, chosen)
-		f.addOutage(s, pl, chosen.to)
+		f.addOutage(s, pl, chosen)
 		if assumed != nil {
 			f.addLastTransaction(pl, candidates, chosen.to)
 		}
@@ -139,10 +142,16 @@ func (f *Forecast) addLastTransaction(pl planner, level []candidate, successor i
 	}
 }
 
-func (f *Forecast) addOutage(s Sight, pl planner, to int) {
+func (f *Forecast) addOutage(s Sight, pl planner, chosen succession) {
+	to := chosen.to
 	f.Hang = s.Timing.FailoverAfter()
 	if s.Mode != election.None {
 		f.Hang = max(f.Hang, s.silentAfter())
+	}
+	if delay := s.Policy.SilentPrimaryDelay; delay > 0 {
+		if f.NoRevocation = cmp.Or(s.unrevocable(), pl.cannotRevoke(chosen.withoutPreference(s.Cluster))); f.NoRevocation == "" {
+			f.Hang = min(f.Hang, s.Timing.Interval/2+max(delay, s.Timing.Timeout)+stopsIn)
+		}
 	}
 	f.Crash, f.CrashIsProven = f.Hang, s.forgeable() == ""
 	if f.CrashIsProven {

@@ -109,6 +109,8 @@ type Plan struct {
 	Overrides []string `json:"overrides,omitempty"`
 	// Lossy is true where one of these is that other servers have what the new primary lacks.
 	Lossy bool `json:"lossy,omitempty"`
+	// Revokes is true for a failover that fences the primary by taking its replicas away.
+	Revokes bool `json:"revokes,omitempty"`
 	// Steps are run one after the other; when the last is done the operation has
 	// had its effect, and To is published where it is the new primary.
 	Steps []Step `json:"steps"`

@@ -61,6 +61,9 @@ type Policy struct {
 	// DeadPrimaryDelay is for how long the evidence that the primary is dead must
 	// last before a failover starts; zero for half an interval, at most 1 s.
 	DeadPrimaryDelay time.Duration
+	// SilentPrimaryDelay is after how much silence a primary is fenced by revoking its semi-sync
+	// acknowledgements, and replaced; zero to wait for its locks. See docs/silent-primary.md.
+	SilentPrimaryDelay time.Duration
 	// TrustEvidence takes refused connections as proof of death even where, in
 	// majority_of_all, an acknowledged write could be lost if they were forged.
 	TrustEvidence bool

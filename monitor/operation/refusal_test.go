@@ -31,6 +31,7 @@ type refused struct {
 	from    string
 	facts   func(*RebuildFacts)
 	noLogin map[string]string
+	revoke  bool
 	// text is a part of the reason.
 	text string
 	// forced is true where a person can override the refusal; plan is true where
@@ -108,6 +109,8 @@ func refusals() map[string]refused {
 			servers: list(server(1, strong, func(s *topology.Server) { s.SemiSync.WaitCount = 2 }), replica(2, 1), replica(3, 1, maintenance))},
 		"switchover to one without the plugin": {kind: Switchover, code: "semi_sync_plugin", text: "s2 lacks a semi-sync plugin", forced: true, plan: true,
 			servers: list(server(1, strong), replica(2, 1, func(s *topology.Server) { s.SemiSync.Known = false }))},
+		"revocation beside a replica in maintenance": {kind: Failover, revoke: true, code: "cannot_revoke", text: "s3 cannot follow s2",
+			servers: list(server(1, silent, strong), two, replica(3, 1, lost, maintenance))},
 		"switchover from one that is locked":   {kind: Switchover, code: "primary_locked", servers: list(server(1, func(s *topology.Server) { s.Locked = true }), replica(2, 1)), text: "a session, like that of a dump, has locked s1", forced: true, plan: true},
 		"switchover to one that is locked":     {kind: Switchover, code: "locked", servers: list(server(1), replica(2, 1, func(s *topology.Server) { s.Locked = true })), text: "a session, like that of a backup, has locked s2", forced: true, plan: true},
 		"switchover to one with a forged lock": {kind: Switchover, code: "forged_primary_lock", servers: list(server(1), replica(2, 1, func(s *topology.Server) { s.ForgedLock = 7 })), text: "connection 7, which is no monitor's, has the primary lock of s2", forced: true, plan: true},
@@ -181,6 +184,7 @@ func (x refused) planned(force bool) (Plan, error) {
 	if x.kind == Rejoin {
 		return PlanRejoin(c, p, r, x.history)
 	}
+	r.Revoke = x.revoke
 	return planned(c, p, r)
 }
 

@@ -112,10 +112,13 @@ func (r *Run) Advance(ctx context.Context, c Cluster, s Servers) time.Duration {
 	return again
 }
 
+// restartSlack allows for a start time that is known only to a second.
+const restartSlack = 2 * time.Second
+
 // restarted reports whether the server that the operation is for was started again since it began.
 func (r *Run) restarted(c Cluster) bool {
 	to, ok := c.server(r.Plan.To)
-	return ok && r.boot != nil && to.StartedAt > *r.boot+2*time.Second // it is known to a second
+	return ok && r.boot != nil && to.StartedAt > *r.boot+restartSlack
 }
 
 // pace looks often at first, then less: a relay log can take minutes.

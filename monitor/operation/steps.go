@@ -36,6 +36,8 @@ type planner struct {
 	enlist []int
 	// abandoned are the replicas whose unacknowledged transactions a failover gives up.
 	abandoned []string
+	// revoking is set if the replicas are moved before the promotion.
+	revoking bool
 	// crash is nil unless this is a forecast.
 	crash *crash
 }

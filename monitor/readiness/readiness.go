@@ -146,6 +146,9 @@ func advice(in *Input, f *operation.Forecast) []string {
 	default:
 		out = append(out, "a crash takes as long as a hang until all replicas answer")
 	}
+	if f.NoRevocation != "" {
+		out = append(out, "silent_primary_delay would not apply: "+f.NoRevocation)
+	}
 	if f.Asynchronous {
 		out = append(out, `after the failover semi-sync is off until a replica has caught up (no_acknowledger = "async")`)
 	}

@@ -39,6 +39,7 @@ type Tracker struct {
 	primary string
 	since   map[string]gtid.Position
 	unknown int
+	counted bool
 }
 
 // AsynchronousSince is the value for operation.Cluster.AsynchronousSince. The next Observe changes it.
@@ -46,6 +47,9 @@ func (t *Tracker) AsynchronousSince() map[string]gtid.Position { return t.since 
 
 // UnknownClients counts the primary's semi-sync clients beyond the configured semi-sync replicas.
 func (t *Tracker) UnknownClients() int { return t.unknown }
+
+// AllKnown reports whether, at the last count, every semi-sync client was a replica seen to be connected.
+func (t *Tracker) AllKnown() bool { return t.counted }
 
 // Observe takes in one tick, and the report that has arrived since the last one, if any.
 func (t *Tracker) Observe(servers []topology.Server, primary int, report *Report) {
@@ -67,6 +71,7 @@ func (t *Tracker) Observe(servers []topology.Server, primary int, report *Report
 	}
 	maps.DeleteFunc(t.since, func(name string, _ gtid.Position) bool { return !slices.Contains(report.Asynchronous, name) })
 	g, unknown := topology.NewGraph(servers), report.Clients
+	t.counted = report.Clients <= len(topology.Acknowledgers(servers, g, primary))
 	for _, i := range g.Replicas(primary, false) {
 		s := &servers[i]
 		_, known := t.since[s.Name]

@@ -1,0 +1,165 @@
+package operation
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Revocation is what a monitor knows, beyond a probe, about fencing the primary by taking its replicas
+// away. docs/silent-primary.md has the argument.
+type Revocation struct {
+	// AcknowledgersKnown is set if all semi-sync clients of the primary were configured replicas at the last count.
+	AcknowledgersKnown bool
+	// ForeignMonitors is set if another program, such as MaxScale, may be among the monitors.
+	ForeignMonitors bool
+	// StartsWritable is set if the primary's my.cnf is known to lack read_only.
+	StartsWritable bool
+}
+
+// stopsIn is about how long IO threads take to stop when their source is silent.
+const stopsIn = 1200 * time.Millisecond
+
+// unrevocable says why taking the replicas away might not keep the primary from confirming commits, "" if it does.
+func (s Sight) unrevocable() string {
+	p := &s.Servers[s.Primary]
+	switch weak := p.SemiSync.Weakness(); {
+	case weak != "":
+		return "on " + p.Name + " " + weak
+	case s.Mode == election.None:
+		return "quorum is none"
+	case s.Revocation.ForeignMonitors:
+		return "another program, such as MaxScale, may be monitoring the cluster"
+	case s.Revocation.StartsWritable:
+		return "read_only=1 is not in the my.cnf of " + p.Name
+	case s.Now-p.SeenAt > s.Timing.TakeoverAfter()+s.Timing.WaitTimeout:
+		return "this monitor has not seen the settings of " + p.Name + " lately"
+	}
+	for i := range s.Servers {
+		if r := &s.Servers[i]; i != s.Primary && r.SameAs == "" && (!r.Up() || !r.ReplicationKnown) {
+			return r.Name + " cannot be asked, and might acknowledge commits"
+		}
+	}
+	if !s.Revocation.AcknowledgersKnown {
+		return "not all semi-sync clients of " + p.Name + " are known"
+	}
+	return ""
+}
+
+// withRevocation adds to the verdict on a silent primary whether SilentPrimaryDelay applies, and from when on.
+func (d *Detector) withRevocation(s Sight, v Verdict) Verdict {
+	p, delay := &s.Servers[s.Primary], s.Policy.SilentPrimaryDelay
+	if delay <= 0 || p.Evidence.Reachable() {
+		return v
+	}
+	if why := s.unrevocable(); why != "" {
+		v.Reason += "; silent_primary_delay does not apply: " + why
+		return v
+	}
+	heard, observed := d.downSince, s.Now
+	for _, i := range s.Graph.Replicas(s.Primary, false) {
+		heard, observed = max(heard, d.sources[s.Servers[i].Name].at), min(observed, s.Servers[i].SentAt)
+	}
+	v.RevokeAt = heard + delay
+	v.Revocable = observed >= v.RevokeAt
+	return v
+}
+
+// cannotRevoke says why the replicas cannot all be moved to a successor before it is promoted, "" if they can.
+func (pl planner) cannotRevoke(s succession) string {
+	c := pl.c
+	if s.to != s.donor {
+		return c.Servers[s.to].Name + " has to catch up from " + c.Servers[s.donor].Name
+	}
+	if pl.p.RelayLog == RelayLogProceed {
+		return "relay_log is proceed"
+	}
+	for _, i := range c.Graph.Replicas(c.Primary, false) {
+		switch r := &c.Servers[i]; {
+		case len(r.Replication) > 1:
+			return r.Name + " has several replication channels"
+		case r.Replication[0].SQL != "Yes":
+			return "the SQL thread of " + r.Name + " is stopped"
+		case i != s.to && (!pl.willFollow(i, s.to) || pl.behind(s.to, i)):
+			return r.Name + " cannot follow " + c.Servers[s.to].Name + " at once"
+		}
+	}
+	return ""
+}
+
+func (k *checks) cannotRevoke(why string) error {
+	k.refuse("cannot_revoke", "the failover starts when the primary's locks have expired", "silent_primary_delay does not apply: %s", why)
+	return k.err()
+}
+
+// planRevocation plans a failover that does not wait for the primary's locks.
+func (pl planner) planRevocation(k *checks, s succession, from topology.Server) (Plan, error) {
+	s = s.withoutPreference(pl.c)
+	if why := pl.cannotRevoke(s); why != "" {
+		return Plan{}, k.cannotRevoke(why)
+	}
+	c, to, link := pl.c, pl.c.Servers[s.to], pl.c.linkFrom(s.to, pl.c.Primary)
+	pl.revoking, pl.enlist = true, pl.acknowledgers(s.to).enlist
+	plan := Plan{Kind: Failover, From: from.Name, To: to.Name, Reason: s.reason, Revokes: true}
+	plan.Steps = slices.Concat(unlocked(to), pl.drain(to, from, link, pl.p, Request{}, false))
+	// The step after a check is sent in the same tick, under the server lock that the check has seen.
+	check := func(server string, moved []string) Step {
+		return waitStep("no acknowledgements", server, "all replicas answer, none has restarted, and none receives from "+from.Name, statementLimit,
+			from.Name+" can confirm no commit that "+to.Name+" lacks",
+			all(revoked(c, moved), drained(to.Name, from.Name, false), mostAdvanced(to.Name, from.Name)))
+	}
+	var moved []string
+	for _, i := range c.Graph.Replicas(c.Primary, false) {
+		if i == s.to {
+			continue
+		}
+		move, err := pl.repointForNow(i, s.to, pl.unblocked(i)...)
+		if err != nil {
+			return Plan{}, err
+		}
+		plan.Steps = append(plan.Steps, check(move.Server, moved), move)
+		plan.Then, moved = append(plan.Then, []Step{confirm(move.Server, to.Name)}), append(moved, move.Server)
+	}
+	plan.Steps = append(plan.Steps, check(to.Name, moved))
+	plan, err := pl.promote(plan, k, s.to, link.Name, from)
+	if err == nil {
+		// With its channel left, the successor would acknowledge to the old primary after a restart.
+		plan.Steps[len(plan.Steps)-1].seen = func(s topology.Server) bool { return s.ReadOnly == topology.No && len(s.Replication) == 0 }
+	}
+	return plan, err
+}
+
+// withoutPreference promotes the donor where the catch-up is optional.
+func (s succession) withoutPreference(c Cluster) succession {
+	if !s.optional {
+		return s
+	}
+	return succession{to: s.donor, donor: s.donor, reason: c.Servers[s.donor].Name + " has received and applied the most"}
+}
+
+// revoked waits until no server can acknowledge to the primary of a planned cluster, and the moved ones have no channel to it.
+func revoked(planned Cluster, moved []string) func(Cluster, time.Duration) (bool, string) {
+	primary := planned.Servers[planned.Primary].Name
+	return func(c Cluster, since time.Duration) (bool, string) {
+		for i := range c.Servers {
+			s, link := &c.Servers[i], c.linkFrom(i, c.Index(primary))
+			before, _ := planned.server(s.Name)
+			switch {
+			case s.Name == primary || s.SameAs != "":
+			case !s.Up() || !s.ReplicationKnown || s.SentAt < since:
+				return false, fmt.Sprintf("%s has not answered since (%s)", s.Name, s.Why())
+			case s.StartedAt > before.StartedAt+restartSlack:
+				return false, s.Name + " has restarted, and may have acknowledged commits since"
+			case link == nil:
+			case link.IO != "No":
+				return false, s.Name + " still receives from " + primary
+			case slices.Contains(moved, s.Name) || planned.linkFrom(planned.Index(s.Name), planned.Primary) == nil:
+				return false, s.Name + " is set to replicate from " + primary
+			}
+		}
+		return true, ""
+	}
+}

@@ -1,0 +1,90 @@
+package operation
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func silentCluster() []topology.Server {
+	return list(server(1, silent, strong), replica(2, 1, acknowledges), replica(3, 1, acknowledges), replica(4, 1))
+}
+
+func TestWhenAPrimaryIsRevocable(t *testing.T) {
+	t.Parallel()
+	after := func(silence time.Duration, change func(*Sight)) (v Verdict) {
+		var d Detector
+		for _, now := range []time.Duration{start, start + silence} {
+			s := Sight{Cluster: cluster(silentCluster()...), Timing: timing(t), Revocation: Revocation{AcknowledgersKnown: true},
+				Policy: policy(func(p *Policy) { p.SilentPrimaryDelay = 3 * second })}
+			s.Now, s.Servers[0].SeenAt = now, start-2*second
+			for i := range s.Servers {
+				s.Servers[i].SentAt = now
+			}
+			change(&s)
+			v = d.Look(s)
+		}
+		return v
+	}
+	require.True(t, after(3*second, func(*Sight) {}).Revocable)
+	require.False(t, after(3*second-time.Millisecond, func(*Sight) {}).Revocable)
+	require.False(t, after(3*second, func(s *Sight) { s.Policy.SilentPrimaryDelay = 0 }).Revocable)
+	require.False(t, after(3*second, func(s *Sight) { s.Servers[3].Replication[0].Heartbeats = uint64(s.Now) }).Revocable)
+	for reason, change := range map[string]func(*Sight){
+		"timeout is 10s":     func(s *Sight) { s.Servers[0].SemiSync.Timeout = 10 * second },
+		"quorum is none":     func(s *Sight) { s.Mode = election.None },
+		"MaxScale":           func(s *Sight) { s.Revocation.ForeignMonitors = true },
+		"my.cnf":             func(s *Sight) { s.Revocation.StartsWritable = true },
+		"semi-sync clients":  func(s *Sight) { s.Revocation.AcknowledgersKnown = false },
+		"s4 cannot be asked": func(s *Sight) { down(&s.Servers[3]) },
+		"lately":             func(s *Sight) { s.Servers[0].SeenAt = second },
+	} {
+		v := after(3*second, change)
+		require.False(t, v.Revocable, reason)
+		require.Contains(t, v.Reason, reason)
+	}
+}
+
+func sourcesOf(f *fake) (hosts []string) {
+	for _, s := range f.servers {
+		for _, r := range s.Replication {
+			hosts = append(hosts, r.Host)
+		}
+	}
+	return hosts
+}
+
+func TestRevocationIsStoredBeforeThePromotion(t *testing.T) {
+	t.Parallel()
+	f := newFake(t, silentCluster()...)
+	run := f.start(policy(), Request{Kind: Failover, Revoke: true, NotBefore: start + time.Minute})
+	f.drive(run, run.Turned)
+	require.Equal(t, []string{"10.0.0.2", "10.0.0.2"}, sourcesOf(f))
+	require.Less(t, f.at, start+second)
+	f.drive(run, nil)
+	require.Equal(t, Done, run.Record.Outcome)
+	require.Empty(t, run.Record.Warnings)
+}
+
+func TestRevocationIsUndone(t *testing.T) {
+	t.Parallel()
+	for name, meanwhile := range map[string]func(*fake){
+		"the primary returns":      func(f *fake) { f.server("s1").Evidence = topology.Answered },
+		"a replica restarts":       func(f *fake) { f.server("s4").StartedAt = f.at },
+		"a replica receives again": func(f *fake) { f.server("s4").Replication[0].IO = "Yes" },
+	} {
+		f := newFake(t, silentCluster()...)
+		f.rule(rule{server: "s3", sql: "CHANGE MASTER", times: 1, effect: true, answer: Answer{Known: true}, before: func() { meanwhile(f) }})
+		run := f.start(policy(), Request{Kind: Failover, Automatic: true, Revoke: true})
+		f.drive(run, nil)
+		require.False(t, slices.ContainsFunc(f.log, func(l string) bool { return strings.Contains(l, "read_only=0") }), name)
+		require.Equal(t, []string{"10.0.0.1", "10.0.0.1", "10.0.0.1"}, sourcesOf(f), name)
+		require.False(t, slices.ContainsFunc(f.servers, stopped("")), name)
+	}
+}
