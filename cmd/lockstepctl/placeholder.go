@@ -2,17 +2,14 @@ package main
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
 
-	"github.com/go-sql-driver/mysql"
-	"github.com/jmoiron/sqlx"
-
 	"github.com/lockstep-ha/lockstep/internal/account"
+	"github.com/lockstep-ha/lockstep/internal/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -63,19 +60,10 @@ func placeholderAccounts(ctx context.Context, s monitor.ServerConfig) []string {
 }
 
 func queryColumn(ctx context.Context, s monitor.ServerConfig, query string) ([]string, error) {
-	cfg := mysql.NewConfig()
-	cfg.User, cfg.Passwd, cfg.Net, cfg.Addr = s.User, s.Password, "tcp", s.Address
-	cfg.TLS, cfg.AllowFallbackToPlaintext, cfg.Logger = s.TLS, s.TLSOptional, &mysql.NopLogger{}
-	if path, ok := strings.CutPrefix(s.Address, "unix:"); ok {
-		cfg.Net, cfg.Addr = "unix", path
-	}
-	connector, err := mysql.NewConnector(cfg)
+	conn, err := inspect.Open(ctx, inspect.LoginOf(s))
 	if err != nil {
 		return nil, err
 	}
-	db := sqlx.NewDb(sql.OpenDB(connector), "mysql")
-	defer func() { _ = db.Close() }()
-	var column []string
-	err = db.SelectContext(ctx, &column, query)
-	return column, err
+	defer conn.Close()
+	return conn.Column(ctx, query)
 }

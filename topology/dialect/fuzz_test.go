@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/replicahosts"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -36,6 +37,8 @@ func FuzzServerReply(f *testing.F) {
 			"Master_Host|Master_Port|Master_Server_Id|Gtid_IO_Pos|Seconds_Behind_Master|Slave_IO_Running\nh|3306|1|0-1-7|3|Yes",
 			"Source_Host|Source_Port|Channel_Name|Retrieved_Gtid_Set\nh|3306|c|3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5",
 			"Event_type|Info\nGtid|BEGIN GTID 0-1-7\nTable_map|table_id: 1 (a.t)\nQuery|DO 1",
+			"Server_id|Host|Port\n2|h|3306",
+			"Variable_name|Value\nslave_skip_errors|1062,1032\nreplicate_do_db|a,b",
 			"Grants\nGRANT PROCESS, SUPER ON *.* TO `u`@`%`",
 		} {
 			f.Add(version, text)
@@ -56,8 +59,9 @@ func FuzzServerReply(f *testing.F) {
 		_ = mysql.ParseHeartbeats(&s, table)
 		_, _ = locks.ParseRow("s", 1, table.Row(0))
 		_, _, _ = mariadb.ParseDisks([]sqlrows.Table{*table, *table})
-		ParseSettings([]sqlrows.Table{*table, *table})
+		topology.ParseApplySettings(ParseSettings([]sqlrows.Table{*table, *table}))
 		mysql.ParsePlugin(table)
+		replicahosts.Parse(table)
 		events, _ := mariadb.ParseEvents(table)
 		transactions := mariadb.Transactions(table, func(gtid.GTID) bool { return true })
 		require.LessOrEqual(t, max(len(s.Replication), len(events), len(transactions)), len(table.Rows))
