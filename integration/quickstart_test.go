@@ -16,68 +16,154 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
-// freePrefix returns the digits before the last one of ten ports that are free.
-func freePrefix(t *testing.T) string {
-	t.Helper()
-	first, err := testdb.ReservePorts(10)
-	require.NoError(t, err)
-	return strconv.Itoa(first / 10)
+// tutorial runs commands from the documentation in a directory of its own, on free ports.
+type tutorial struct {
+	t        *testing.T
+	dir, bin string
+	api      string
+	ports    *strings.Replacer
 }
 
-// shape replaces what differs from run to run: numbers, durations, versions, spaces.
-func shape(out string) string {
-	out = regexp.MustCompile(`answered .*`).ReplaceAllString(out, "answered")
-	out = regexp.MustCompile(`\d+(\.\d+)?(ns|µs|ms|s)\b`).ReplaceAllString(out, "TIME")
-	out = regexp.MustCompile(`\d+-\d+-\d+`).ReplaceAllString(out, "GTID")
-	return strings.TrimSpace(regexp.MustCompile(`[ -]{2,}| - `).ReplaceAllString(out, " "))
+func newTutorial(t *testing.T) *tutorial {
+	t.Helper()
+	suite.Extended(t)
+	t.Parallel()
+	for _, program := range []string{"mariadbd", "mariadb-install-db", "mariadb-admin", "mariadb", "bash"} {
+		if _, err := exec.LookPath(program); err != nil {
+			suite.Missing(t, program+" is not installed")
+		}
+	}
+	first, err := testdb.ReservePorts(5)
+	require.NoError(t, err)
+	port := func(i int) string { return strconv.Itoa(first + i) }
+	u := &tutorial{t: t, dir: t.TempDir(), bin: binaries.Current(t).Dir(), api: testdb.FreeAddr(t)}
+	u.ports = strings.NewReplacer("340$i", "$(("+port(-1)+"+i))", "3401", port(0), "3402", port(1), "3403", port(2),
+		"db1:3306", "127.0.0.1:"+port(0), "-P4006", "-P"+port(3), `:4006"`, ":"+port(3)+`"`, `:4008"`, ":"+port(4)+`"`)
+	t.Cleanup(u.close)
+	return u
+}
+
+func (u *tutorial) close() {
+	if log, err := os.ReadFile(filepath.Join(u.dir, "lockstepd.log")); err == nil && u.t.Failed() {
+		u.t.Log(string(log))
+	}
+	pids, _ := filepath.Glob(filepath.Join(u.dir, "*.pid"))
+	for _, path := range pids {
+		text, _ := os.ReadFile(path)
+		pid, _ := strconv.Atoi(strings.TrimSpace(string(text)))
+		if cwd, _ := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid)); strings.HasPrefix(cwd, u.dir) { // the ID may have been reused
+			_ = syscall.Kill(pid, syscall.SIGKILL)
+		}
+	}
+}
+
+// blocks returns the code blocks of a page, each as its whole text, its language and its content.
+func (u *tutorial) blocks(page string) [][]string {
+	text, err := os.ReadFile(page)
+	require.NoError(u.t, err)
+	return regexp.MustCompile("(?ms)^```(sh|text)\n(.*?)^```").FindAllStringSubmatch(string(text), -1)
+}
+
+// run requires that a script succeeds, and returns its standard output.
+func (u *tutorial) run(script string) string {
+	u.t.Helper()
+	ctx, cancel := context.WithTimeout(u.t.Context(), 3*time.Minute)
+	defer cancel()
+	var stderr strings.Builder
+	cmd := exec.CommandContext(ctx, "bash", "-e", "-c", u.ports.Replace(script))
+	cmd.Dir, cmd.WaitDelay, cmd.Stderr = u.dir, 5*time.Second, &stderr
+	cmd.Env = append(os.Environ(), "PATH="+u.bin+":"+os.Getenv("PATH"), "LOCKSTEP_SERVER=http://"+u.api)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	out, err := cmd.Output()
+	require.NoError(u.t, err, "%s\n%s\n%s", script, out, &stderr)
+	if strings.HasPrefix(script, "lockstepctl init") {
+		u.moveListeners()
+	}
+	return string(out)
+}
+
+// moveListeners is the only change to the file that init prints.
+func (u *tutorial) moveListeners() {
+	path := filepath.Join(u.dir, "lockstep.toml")
+	text, err := os.ReadFile(path)
+	require.NoError(u.t, err)
+	moved := regexp.MustCompile(`_listen = .*`).ReplaceAllStringFunc(string(text), u.ports.Replace)
+	require.NoError(u.t, os.WriteFile(path, fmt.Appendf(nil, "%s[http]\nlisten = %q\n", moved, u.api), 0o600))
 }
 
 // TestQuickStart runs the commands of docs/quickstart.md, and compares what they print.
 func TestQuickStart(t *testing.T) {
-	t.Parallel()
-	for _, program := range []string{"mariadbd", "mariadb-install-db", "mariadb-admin", "mariadb", "bash"} {
-		if _, err := exec.LookPath(program); err != nil {
-			if os.Getenv("CI") != "" {
-				t.Fatalf("%s is not installed", program)
-			}
-			t.Skipf("SKIPPED: %s is not installed", program)
-		}
-	}
-	dir, bin := t.TempDir(), binaries.Current(t).Dir()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	t.Cleanup(func() {
-		pids, _ := filepath.Glob(filepath.Join(dir, "*.pid"))
-		for _, path := range pids {
-			text, _ := os.ReadFile(path)
-			if pid, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil && pid > 1 {
-				exe, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-				if strings.Contains(string(exe), dir) || strings.Contains(string(exe), ".toml") {
-					_ = syscall.Kill(pid, syscall.SIGKILL)
-				}
-			}
-		}
-	})
-	page, err := os.ReadFile("../docs/quickstart.md")
-	require.NoError(t, err)
-	prefix := freePrefix(t)
-	text := strings.NewReplacer("340", prefix, "8990", prefix+"8", "8991", prefix+"9").Replace(string(page))
-	blocks := regexp.MustCompile("(?ms)^```(sh|text)\n(.*?)^```").FindAllStringSubmatch(text, -1)
+	u := newTutorial(t)
+	blocks := u.blocks("../docs/quickstart.md")
 	require.Greater(t, len(blocks), 12)
 	last := ""
 	for _, b := range blocks {
 		if b[1] == "text" {
-			require.Equal(t, shape(b[2]), shape(last))
-			continue
+			require.Equal(t, u.ports.Replace(b[2]), last)
+		} else {
+			last = u.run(b[2])
 		}
-		cmd := exec.CommandContext(ctx, "bash", "-e", "-c", b[2])
-		cmd.Dir, cmd.WaitDelay = dir, 5*time.Second
-		cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
-		got, err := cmd.Output()
-		require.NoError(t, err, "%s\n%s", b[2], got)
-		last = string(got)
 	}
+}
+
+const stockClient = "mariadb --no-defaults -uapp -papp-secret -h127.0.0.1 -NB"
+
+// write starts the stock client in a loop. It appends each row's ID to the file acked or failed.
+func (u *tutorial) write(port string, firstID int) (stop func()) {
+	u.run(fmt.Sprintf(`touch writing acked
+		(for ((id = %d; ; id++)); do
+			[ -e writing ] || break
+			if %s -P%s -e "INSERT INTO app.t VALUES ($id)"; then echo $id >>acked; else echo $id >>failed; fi
+			sleep 0.02
+		done; rm writer.pid) >writer.log 2>&1 &
+		echo $! >writer.pid`, firstID, stockClient, port))
+	u.awaitWrites()
+	return func() { u.run("rm writing; while [ -e writer.pid ]; do sleep 0.1; done") }
+}
+
+func (u *tutorial) awaitWrites() {
+	u.run(`goal=$(($(wc -l <acked) + 20)); until [ $(wc -l <acked) -ge $goal ]; do sleep 0.1; done`)
+}
+
+// TestThreeCommands follows the README, and what prepare prints, on stock servers under load. Then it kills the primary.
+func TestThreeCommands(t *testing.T) {
+	u := newTutorial(t)
+	readme, err := os.ReadFile("../README.md")
+	require.NoError(t, err)
+	commands := regexp.MustCompile(`(?m)^(lockstepctl init .*)\n(lockstepctl prepare .*)\n(lockstepd .*)$`).FindStringSubmatch(string(readme))
+	require.Len(t, commands, 4)
+	u.run(u.blocks("../docs/quickstart.md")[0][2])
+
+	stop := u.write("3401", 1)
+	u.run(commands[1])
+	report := u.run(commands[2])
+	dropIn := regexp.MustCompile(`s2, s3, s1: install this drop-in.*\n((?:    .*\n)+)`).FindStringSubmatch(report)
+	require.NotNil(t, dropIn, report)
+	u.run("tee s{1,2,3}/conf.d/zz-lockstep.cnf <<EOF\n" + dropIn[1] + "EOF")
+	require.Regexp(t, `1\. s2, .*\n +2\. s3, .*\n +3\. s1, .*\n +It is the primary`, report)
+	u.run("./restart s2; ./restart s3")
+	u.run(commands[2])
+	u.run("lockstepctl check --config lockstep.toml")
+	u.run(commands[3] + " >lockstepd.log 2>&1 & echo $! >lockstepd.pid; lockstepctl wait ready --cluster main")
+	stop()
+	require.NoFileExists(t, filepath.Join(u.dir, "failed"), u.run("cat writer.log"))
+
+	stop = u.write("4006", 1_000_000)
+	u.run("lockstepctl call switchover s2; ./restart s1; lockstepctl wait replica s1; lockstepctl wait ready")
+	require.Contains(t, u.run(commands[2]), "The servers are prepared")
+	u.run("lockstepctl check --config lockstep.toml")
+	require.Regexp(t, "^main\t[^\t]+\tprimary\tyes\t.*\n$", u.run("lockstepctl list monitors --tsv --direct --config lockstep.toml"))
+	u.awaitWrites()
+
+	u.run("kill -9 $(cat s2.pid)")
+	u.awaitWrites()
+	stop()
+	acked := strings.Fields(u.run("cat acked"))
+	require.Subset(t, strings.Fields(u.run(stockClient+" -P4006 -e 'SELECT id FROM app.t'")), acked)
+	t.Logf("%d rows acknowledged, none lost", len(acked))
 }
