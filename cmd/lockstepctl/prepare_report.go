@@ -31,7 +31,7 @@ func showPreparation(p *page, r prepareAnswer) {
 	case r.Complete:
 		p.line("The servers are prepared. Verify with lockstepctl check, and start lockstepd.")
 	default:
-		p.line("Afterwards, run this command again to see what is left.")
+		p.line("Afterwards, run this command again to finish.")
 	}
 }
 

@@ -136,6 +136,8 @@ func Remedy(err error) string {
 	switch {
 	case errors.Is(err, ErrUnsupported):
 		return "see docs/server-settings.md for the supported servers"
+	case errors.Is(err, context.Canceled):
+		return "the command was interrupted"
 	case LoginRefused(err):
 		return "check the user, the password file, and that the account may connect from this host"
 	case Forbidden(err):
