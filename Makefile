@@ -41,6 +41,11 @@ test-extended: setup programs ## run what the last 'make test' left out: MySQL, 
 test-all: test ## run all tests
 	$(MAKE) test-extended
 
+SEEDS ?= 1-100
+.PHONY: promise
+promise: setup programs ## kill the primary of random real clusters and check the readiness verdict; SEEDS=1-100
+	$(GO) test -count=1 -v -timeout 0 -parallel $(or $(PARALLEL),4) -run '^TestGreenMeansFailover$$' ./integration -seeds '$(SEEDS)'
+
 VERSIONS ?= 10.5 10.11 11.8 mysql-9.7
 .PHONY: integration
 integration: ## run the tests on real servers on each of VERSIONS (10.5 10.11 11.8 mysql-9.7)
