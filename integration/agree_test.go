@@ -17,10 +17,11 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// fast is a timing for tests: settles in 2 s.
+// The timing of tests, which settles in about 3 s. A monitor that gets no answer within half the
+// timeout abandons its operation, so the timeout has to outlast the pauses of a busy machine.
 const (
 	fastInterval = 200 * time.Millisecond
-	fastTimeout  = 400 * time.Millisecond
+	fastTimeout  = 1400 * time.Millisecond
 )
 
 // configOf describes a test cluster for a monitor.
@@ -73,7 +74,7 @@ const patience = 6
 func waitLimit(within time.Duration) time.Duration { return max(patience*within, time.Minute) }
 
 // poll is the time between two checks of a condition.
-const poll = 10 * time.Millisecond
+const poll = 20 * time.Millisecond
 
 // notProbed is true of a server whose first answer was too late for the first tick.
 func notProbed(s monitor.ServerView) bool { return s.Evidence == topology.NotAsked.String() }

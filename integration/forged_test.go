@@ -20,7 +20,7 @@ func trusting(users ...string) func(*monitor.Config) {
 // never checks for a time that no view has a property.
 func never(t *testing.T, m running, d time.Duration, what string, bad func(monitor.View) bool) {
 	t.Helper()
-	for deadline := time.Now().Add(d); time.Now().Before(deadline); time.Sleep(2 * time.Millisecond) {
+	for deadline := time.Now().Add(d); time.Now().Before(deadline); time.Sleep(poll / 4) {
 		if v := m.View(); bad(v) {
 			t.Fatalf("%s\nrole %s (%s)\nprimary %v (%s)\nfaults %v", what, v.Monitor.Role, v.Monitor.Reason, v.Primary, v.Reason, v.Faults)
 		}

@@ -26,7 +26,7 @@ func TestServerHangs(t *testing.T) {
 
 func hang(t *testing.T, number int) {
 	t.Helper()
-	const interval, timeout = 500 * time.Millisecond, time.Second
+	const interval, timeout = 500 * time.Millisecond, fastTimeout
 	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{})
 	m := start(t, configOf(c, func(cfg *monitor.Config) { cfg.Interval, cfg.Timeout = interval, timeout }))
 	until(t, m, 20*time.Second, "the monitor settles", func(v monitor.View) bool {

@@ -44,7 +44,7 @@ func TestManyStartAtOnce(t *testing.T) {
 // tenAtOnce returns how long it took until one of ten had the majority.
 func tenAtOnce(t *testing.T, c *testdb.Cluster) time.Duration {
 	t.Helper()
-	const interval, timeout = 500 * time.Millisecond, 500 * time.Millisecond
+	const interval, timeout = 500 * time.Millisecond, fastTimeout
 	configs := make([]monitor.Config, 10)
 	for i := range configs {
 		configs[i] = configOf(c, named(fmt.Sprintf("m%d", i+1)), func(cfg *monitor.Config) { cfg.Interval, cfg.Timeout = interval, timeout })

@@ -34,7 +34,9 @@ func mysqlCluster(t testing.TB, n int) *testdb.Cluster {
 
 // slower gives MySQL servers, which write to disk for every change of a replication
 // channel, time to answer on a machine that is busy.
-func slower(cfg *monitor.Config) { cfg.Interval, cfg.Timeout = 400*time.Millisecond, time.Second }
+func slower(cfg *monitor.Config) {
+	cfg.Interval, cfg.Timeout = 400*time.Millisecond, 1800*time.Millisecond
+}
 
 // sealed checks that every server but the primary has super_read_only, and no
 // transaction of its own but what it wrote as the primary before.

@@ -40,7 +40,7 @@ func built(t *testing.T, c *testdb.Cluster, x *site) *programs {
 	var b strings.Builder
 	fmt.Fprintf(&b, "[http]\nlisten = %q\n[cluster.test]\nuser = %q\npassword = %q\nreplication_user = %q\nreplication_password = %q\n",
 		listen, testdb.MonitorUser, testdb.MonitorPassword, testdb.ReplUser, testdb.ReplPassword)
-	fmt.Fprintf(&b, "interval = \"400ms\"\ntimeout = \"1s\"\nwait_timeout_floor = \"1s\"\nauto_rejoin = true\nkeep_connections = [%q]\n", testdb.RootUser)
+	fmt.Fprintf(&b, "interval = \"400ms\"\ntimeout = \"2s\"\nwait_timeout_floor = \"1s\"\nauto_rejoin = true\nkeep_connections = [%q]\n", testdb.RootUser)
 	fmt.Fprintf(&b, "rebuild_command = [%q, %q]\nrebuild_user = %q\nrebuild_password_file = %q\n", script, x.conf(), backupUser, password)
 	for i, s := range c.Servers {
 		fmt.Fprintf(&b, "[[cluster.test.server]]\nname = %q\naddress = %q\n", serverName(i), s.Addr())

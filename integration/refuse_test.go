@@ -422,7 +422,6 @@ func TestRejoinRefused(t *testing.T) {
 	require.NoError(t, s3.Kill())
 	until(t, m, 5*time.Second, "s3 is down", func(v monitor.View) bool { return slices.Contains(v.Servers[2].State, "Down") })
 	t.Run("a server that is down", func(t *testing.T) {
-		t.Skip("the refusal is too_early, \"s1 has to be looked at again after s3\", however often it is asked for")
 		refusedAs(t, m, rejoin("s3"), "target_down", "s3 does not answer")
 	})
 	require.Empty(t, m.Operations())

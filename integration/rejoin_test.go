@@ -228,7 +228,6 @@ func TestWrongReplicationPassword(t *testing.T) {
 		return s.Source == "s2" && contains(s.Replication[0].IOError, "Access denied")
 	})
 	t.Run("it is a fault", func(t *testing.T) {
-		t.Skip("that a replica cannot connect is shown in its io_error alone: it is no fault, neither at once nor after the operation has given it up")
 		until(t, m, 5*time.Second, "a fault of s3", func(v monitor.View) bool {
 			return slices.ContainsFunc(v.Faults, func(f monitor.FaultView) bool { return f.Server == "s3" && contains(f.Text, "Access denied") })
 		})

@@ -22,6 +22,7 @@ import (
 
 // realRig is two real servers on which the claims of the simulation are tried.
 type realRig struct {
+	held *testdb.Server // whose table is locked
 	t    *testing.T
 	c    *testdb.Cluster
 	base uint64 // number of the last transaction before the claim
@@ -190,7 +191,14 @@ func (r *realRig) Cut() {
 func (r *realRig) Hold(server int) (release func()) {
 	holds := mustConnect(r.t, r.c.Servers[server], testdb.RootUser)
 	holds.run("LOCK TABLES app.t READ")
-	return holds.close
+	r.held = r.c.Servers[server]
+	return func() { r.held = nil; holds.close() }
+}
+
+// applierWaits is false until the SQL thread of a held server has run into the lock.
+func (r *realRig) applierWaits(server int) bool {
+	s := r.c.Servers[server]
+	return s != r.held || strings.Contains(mustStatus(r.t, s)["Slave_SQL_Running_State"], "lock")
 }
 
 func (r *realRig) Ahead(server int) bool {
@@ -214,8 +222,8 @@ func (r *realRig) Settle(d time.Duration) { time.Sleep(d) }
 
 func (r *realRig) State(server int, want string) string {
 	var state string
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if state = r.state(server); state == want {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		if state = r.state(server); state == want && r.applierWaits(server) {
 			break
 		}
 	}

@@ -26,9 +26,6 @@ func preferring(server int) func(*monitor.Config) {
 	return func(cfg *monitor.Config) { cfg.Servers[server].Promotion = "prefer" }
 }
 
-// unhurried waits longer for answers than other tests do, for a busy machine.
-func unhurried(cfg *monitor.Config) { cfg.Timeout = time.Second }
-
 // done gives a command and waits until the operation has succeeded.
 func done(t *testing.T, m running, c monitor.Command) operation.Record {
 	t.Helper()
@@ -45,7 +42,7 @@ func TestFailoverPassesOverStuckReplica(t *testing.T) {
 	p, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
 	p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, operating, unhurried, preferring(1)))
+	m := leader(t, configOf(c, operating, preferring(1)))
 	holds := mustConnect(t, s2, testdb.RootUser)
 	holds.run("LOCK TABLES app.t WRITE")
 	p.MustExec(t, "INSERT INTO app.t VALUES (1)", "INSERT INTO app.t VALUES (2)")
@@ -80,7 +77,7 @@ func TestTwoServers(t *testing.T) {
 	c := operated(t, 2, nil)
 	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT AUTO_INCREMENT PRIMARY KEY)")
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, operating, unhurried, quorum(election.MajorityOfRunning), policy(func(p *operation.Policy) { p.FailoverBlock = -1 })))
+	m := leader(t, configOf(c, operating, quorum(election.MajorityOfRunning), policy(func(p *operation.Policy) { p.FailoverBlock = -1 })))
 	for _, x := range []struct{ from, to string }{{"s1", "s2"}, {"s2", "s1"}} {
 		from, to := byName(t, c, x.from), byName(t, c, x.to)
 		require.NoError(t, from.Kill())
@@ -107,7 +104,7 @@ func TestCommitHangsAtCrash(t *testing.T) {
 			p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)", "INSERT INTO app.t VALUES (1)")
 			require.NoError(t, c.WaitSync(t.Context()))
 			before := p.MustQuery(t, "SELECT @@gtid_binlog_pos")
-			m := leader(t, configOf(c, operating, unhurried))
+			m := leader(t, configOf(c, operating))
 			for _, s := range c.Replicas() {
 				s.MustExec(t, "STOP SLAVE IO_THREAD")
 			}
@@ -161,7 +158,7 @@ func TestSwitchoverToRelay(t *testing.T) {
 	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 	require.NoError(t, c.WaitSync(t.Context()))
 	require.NoError(t, c.Replicate(t.Context(), s2, s3))
-	m := leader(t, configOf(c, operating, unhurried))
+	m := leader(t, configOf(c, operating))
 	until(t, m, 5*time.Second, "s3 replicates from s2", replicates("s3", "s2"))
 	w := writing(t, c, m)
 
@@ -181,7 +178,7 @@ func TestFailoverToRelay(t *testing.T) {
 	c := semiSync(t, 3)
 	s2, s3 := c.Servers[1], c.Servers[2]
 	require.NoError(t, c.Replicate(t.Context(), s2, s3))
-	m := leader(t, configOf(c, operating, unhurried))
+	m := leader(t, configOf(c, operating))
 	until(t, m, 5*time.Second, "s3 replicates from s2", replicates("s3", "s2"))
 	w := writing(t, c, m)
 	require.NoError(t, c.Primary().Kill())
@@ -255,7 +252,7 @@ func TestPromotionTakesLong(t *testing.T) {
 			}
 			p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 			require.NoError(t, c.WaitSync(t.Context()))
-			m := leader(t, configOf(c, operating, unhurried, func(cfg *monitor.Config) { cfg.Servers[0].PrivateAddress = private }))
+			m := leader(t, configOf(c, operating, func(cfg *monitor.Config) { cfg.Servers[0].PrivateAddress = private }))
 			shut.Store(true)
 			began := time.Now()
 			rec := endOf(t, m, accepted(t, m, to("s2")).ID, 60*time.Second)
@@ -333,7 +330,7 @@ func TestReconnectingClients(t *testing.T) {
 			c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{Operate: true, Accounts: []testdb.Account{admin}}})
 			p := c.Primary()
 			p.MustExec(t, "CREATE TABLE app.privileged (id INT AUTO_INCREMENT PRIMARY KEY)")
-			m := leader(t, configOf(c, byHand, unhurried, policy(func(p *operation.Policy) { p.SwitchoverTimeout = limit })))
+			m := leader(t, configOf(c, byHand, policy(func(p *operation.Policy) { p.SwitchoverTimeout = limit })))
 			w := writing(t, c, m)
 			all := gather(t, p, "admin", statement, 3)
 			until(t, m, 5*time.Second, "all are connected", func(monitor.View) bool { return all.connects.Load() >= 3 })
@@ -374,7 +371,7 @@ func TestSwitchoverWithoutOneReplica(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := semiSync(t, 3)
-			m := leader(t, configOf(c, operating, unhurried))
+			m := leader(t, configOf(c, operating))
 			w := writing(t, c, m)
 			away(t, c.Servers[2])
 			require.NoError(t, w.WaitAcked(t.Context(), 50))
@@ -427,7 +424,7 @@ func TestPurgedHistory(t *testing.T) {
 	c := semiSync(t, 3)
 	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT AUTO_INCREMENT PRIMARY KEY)")
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, operating, unhurried))
+	m := leader(t, configOf(c, operating))
 	rows := 0
 	grow := func(name string) {
 		for range 20 {
@@ -498,7 +495,7 @@ func TestReplicationStaysOverTLS(t *testing.T) {
 	require.NoError(t, c.EnableSemiSync(t.Context()))
 	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT AUTO_INCREMENT PRIMARY KEY)")
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, operating, unhurried))
+	m := leader(t, configOf(c, operating))
 
 	done(t, m, to("s2"))
 	oneTopology(t, m, c, "s2")
@@ -532,8 +529,8 @@ func TestReplicationStaysOverTLS(t *testing.T) {
 func TestReadOnlyPrimary(t *testing.T) {
 	t.Parallel()
 	c := operated(t, 3, nil)
-	m := leader(t, configOf(c, byHand, unhurried, policy(trusted)))
-	second := start(t, configOf(c, byHand, unhurried, policy(trusted), named("second")))
+	m := leader(t, configOf(c, byHand, policy(trusted)))
+	second := start(t, configOf(c, byHand, policy(trusted), named("second")))
 	until(t, second, 5*time.Second, "follows", offers("s1"))
 	readOnly := func(m running, server string) {
 		byName(t, c, server).MustExec(t, "SET GLOBAL read_only=1")
@@ -573,7 +570,7 @@ func TestAllReadOnlyAtStart(t *testing.T) {
 	t.Parallel()
 	c := operated(t, 3, nil)
 	c.Primary().MustExec(t, "SET GLOBAL read_only=1")
-	m := start(t, configOf(c, byHand, unhurried))
+	m := start(t, configOf(c, byHand))
 	v := until(t, m, 10*time.Second, "it may act", func(v monitor.View) bool { return v.Monitor.Role == election.Primary })
 	require.Nil(t, v.Primary)
 	require.Contains(t, v.Reason, "s1 cannot take writes: read-only")

@@ -176,7 +176,7 @@ func TestTakeoverAfterStop(t *testing.T) {
 
 func TestTakeoverAfterCut(t *testing.T) {
 	t.Parallel()
-	const interval, timeout = 500 * time.Millisecond, time.Second
+	const interval, timeout = 500 * time.Millisecond, fastTimeout
 	x := newTrio(t, func(cfg *monitor.Config) { cfg.Interval, cfg.Timeout = interval, timeout })
 	first := record(x.m[0])
 	rec := [2]*recorder{record(x.m[1]), record(x.m[2])}

@@ -74,7 +74,7 @@ func (a authority) issue(t *testing.T, ip string, until time.Time) []string {
 // monitorWith starts a monitor of one server from a configuration file's text.
 func monitorWith(t *testing.T, s *testdb.Server, tls string) running {
 	t.Helper()
-	text := fmt.Sprintf("[cluster.main]\nuser = %q\npassword = %q\ninterval = \"200ms\"\ntimeout = \"400ms\"\n%s\n[[cluster.main.server]]\nname = \"s1\"\naddress = %q\n",
+	text := fmt.Sprintf("[cluster.main]\nuser = %q\npassword = %q\ninterval = \"200ms\"\ntimeout = \"3s\"\n%s\n[[cluster.main.server]]\nname = \"s1\"\naddress = %q\n",
 		testdb.MonitorUser, testdb.MonitorPassword, tls, s.Addr())
 	f, err := config.Parse("test.toml", []byte(text), os.LookupEnv)
 	require.NoError(t, err)

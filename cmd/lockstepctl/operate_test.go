@@ -21,7 +21,7 @@ func TestOperate(t *testing.T) {
 	c := testdb.NewCluster(t, 2, testdb.ClusterOptions{Server: testdb.Options{Operate: true}})
 	cfg := monitor.Config{
 		Cluster: "main", Name: "m1", User: testdb.MonitorUser, Password: testdb.MonitorPassword,
-		Interval: 100 * time.Millisecond, Timeout: 500 * time.Millisecond, WaitTimeoutFloor: time.Second,
+		Interval: 100 * time.Millisecond, Timeout: 1400 * time.Millisecond, WaitTimeoutFloor: time.Second,
 		Policy: operation.Policy{ReplicationUser: testdb.ReplUser, ReplicationPassword: testdb.ReplPassword},
 	}
 	for i, s := range c.Servers {

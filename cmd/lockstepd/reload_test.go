@@ -22,7 +22,7 @@ import (
 // configText is a configuration for a test cluster.
 func configText(c *testdb.Cluster, extra string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "[http]\nlisten = \"\"\n[cluster.main]\nuser = %q\npassword = %q\ninterval = \"200ms\"\ntimeout = \"400ms\"\n%s\n",
+	fmt.Fprintf(&b, "[http]\nlisten = \"\"\n[cluster.main]\nuser = %q\npassword = %q\ninterval = \"200ms\"\ntimeout = \"1400ms\"\n%s\n",
 		testdb.MonitorUser, testdb.MonitorPassword, extra)
 	for i, s := range c.Servers {
 		fmt.Fprintf(&b, "[[cluster.main.server]]\nname = \"s%d\"\naddress = %q\n", i+1, s.Addr())

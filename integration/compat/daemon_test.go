@@ -35,7 +35,7 @@ password = "compat-secret"
 replication_user = %q
 replication_password = %q
 interval = "400ms"
-timeout = "1s"
+timeout = "2s"
 auto_failover = true
 auto_rejoin = true
 `, testdb.ReplUser, testdb.ReplPassword)

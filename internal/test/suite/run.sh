@@ -19,7 +19,7 @@ gotest() { "$go" test -vet=off -count=1 -timeout "${TESTTIMEOUT:-40m}" -parallel
 failed=0
 case ${1:-} in
 core)
-	parallel=${PARALLEL:-8}
+	parallel=${PARALLEL:-10}
 	mkdir -p bin
 	rm -f "$deferred"
 	export LOCKSTEP_DEFERRED="$deferred.new"

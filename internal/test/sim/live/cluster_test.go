@@ -50,7 +50,7 @@ func newCluster(t *testing.T, monitors int) *cluster {
 
 // start runs a monitor.
 func (c *cluster) start(name string) {
-	cfg := monitor.Config{Cluster: "sim", Name: name, User: "monitor", Interval: 200 * time.Millisecond, Timeout: 400 * time.Millisecond, WaitTimeoutFloor: time.Second,
+	cfg := monitor.Config{Cluster: "sim", Name: name, User: "monitor", Interval: 200 * time.Millisecond, Timeout: 1400 * time.Millisecond, WaitTimeoutFloor: time.Second,
 		Policy: operation.Policy{ReplicationUser: "repl", ReplicationPassword: "secret", AutoFailover: true, AutoRejoin: true, EnforceReadOnly: true, EnforceWritable: true, FailoverBlock: -1}}
 	for i, s := range c.Servers {
 		cfg.Servers = append(cfg.Servers, monitor.ServerConfig{Name: fmt.Sprintf("s%d", i+1), Address: s.Addr()})
