@@ -135,6 +135,7 @@ func (a *api) routes() []route {
 		{reads, "/{$}", RoleNone, page("index.html")},
 		{reads, "/page/app.js", RoleNone, page("app.js")},
 		{reads, "/page/style.css", RoleNone, page("style.css")},
+		{reads, "/page/assets/{file}", RoleNone, pageAsset},
 		{checks, "/primary", RoleNone, a.check(checkPrimary)},
 		{checks, "/read-write", RoleNone, a.check(checkReadWrite)},
 		{checks, "/replica", RoleNone, a.check(checkReplica)},

@@ -92,6 +92,8 @@ var descriptions = map[string]described{
 	"/{$}":                                file("A page for people.", "text/html"),
 	"/page/app.js":                        file("The script of the page.", "text/javascript"),
 	"/page/style.css":                     file("The style of the page.", "text/css"),
+	"/page/assets/{file}": {summary: "A module or the icon of the page.", content: "*/*",
+		answers: map[string]reflect.Type{"200": nil, "404": of[Problem]()}},
 }
 
 // openAPI answers with the description of the routes.

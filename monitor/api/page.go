@@ -22,7 +22,7 @@ func page(name string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		text, err := fs.ReadFile(pageFiles, "page/"+name)
 		if err != nil {
-			problem(w, http.StatusInternalServerError, "the page is not part of this program")
+			problem(w, http.StatusNotFound, "the page has no file "+name+": reload it")
 			return
 		}
 		h := w.Header()
@@ -35,3 +35,6 @@ func page(name string) http.HandlerFunc {
 		_, _ = w.Write(text)
 	}
 }
+
+// pageAsset serves the module or image that the request names.
+func pageAsset(w http.ResponseWriter, r *http.Request) { page("assets/"+r.PathValue("file"))(w, r) }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -102,6 +103,19 @@ func (w *Window) Click(id string) {
 	w.Do(chromedp.Click("#" + id))
 }
 
+// Press focuses the element that a CSS selector matches, once it is visible, and presses Enter.
+func (w *Window) Press(selector string) {
+	w.t.Helper()
+	w.Is("(e => (e.focus(), e === document.activeElement))(document.querySelector(" + strconv.Quote(selector) + "))")
+	w.Do(chromedp.KeyEvent("\r"))
+}
+
+// Lists waits until the elements that a CSS selector matches have exactly these texts, in this order.
+func (w *Window) Lists(selector string, want ...string) {
+	w.t.Helper()
+	w.Is(fmt.Sprintf("[...document.querySelectorAll(%q)].map(e => e.textContent).join('|') === %q", selector, strings.Join(want, "|")))
+}
+
 // Is waits until an expression is true.
 func (w *Window) Is(expression string) {
 	w.t.Helper()
@@ -111,7 +125,8 @@ func (w *Window) Is(expression string) {
 			return
 		}
 		if time.Now().After(deadline) {
-			w.t.Fatalf("never true: %s (%v)", expression, err)
+			text, _ := chromedp.Run(w.ctx, chromedp.Evaluate[string]("document.body.innerText"))
+			w.t.Fatalf("never true: %s (%v)\nconsole: %q\npage: %q", expression, err, w.Console(), text)
 		}
 	}
 }
