@@ -53,11 +53,11 @@ func (m *Monitor) admit(ctx context.Context, h *hands) {
 		delete(m.ops.raises, p.Name)
 		m.lower(ctx, h, func(server string) bool { return server == p.Name })
 		return
-	case len(retry) == 0 || m.ops.raises[p.Name] >= maxRaises || h.Now() < m.ops.reconnectAt[p.Name] || h.Verify(ctx) != nil:
+	case len(retry) == 0 || m.ops.raises[p.Name] >= maxRaises || h.Now() < m.ops.fenceAt["connections "+p.Name] || h.Verify(ctx) != nil:
 		return
 	}
 	m.ops.raises[p.Name]++
-	m.ops.reconnectAt[p.Name] = h.Now() + m.timing.Settle
+	m.ops.fenceAt["connections "+p.Name] = h.Now() + m.timing.Settle
 	n := m.connections(ctx, h, p.Name)
 	if n == 0 {
 		return
@@ -76,7 +76,6 @@ func (m *Monitor) admit(ctx context.Context, h *hands) {
 		h.Execute(ctx, retry)
 	}
 	m.shared.writeAt = 0 // the primary had no connection for that
-	m.writeState(ctx, h)
 }
 
 // lower takes back what admit has set, and nothing that a person has set since.

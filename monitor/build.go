@@ -84,7 +84,7 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 		v.Monitor.PrimaryLockHeld = v.Monitor.PrimaryLockHeld || s.rows[i].PrimaryLock.State == locks.Self
 	}
 	placeGrants(v.Faults, s.servers, primary)
-	v.Faults = append(v.Faults, m.operationFaults()...)
+	v.Faults = append(v.Faults, m.operationFaults(s)...)
 	v.Faults = append(v.Faults, m.stateFaults(s)...)
 	if len(m.logins.refused) > 0 {
 		refused, notes := m.loginFaults()

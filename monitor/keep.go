@@ -50,39 +50,32 @@ func (m *Monitor) fenceReturning(fleet Fleet, s scene, act bool) {
 // and off on the primary.
 func (m *Monitor) enforce(ctx context.Context, h *hands) {
 	primary := indexOf(h.s.servers, m.mem.chosen)
-	if primary < 0 || !h.s.servers[primary].Writable() {
-		m.ops.enabling = nil // else its time would run out
-	}
 	if primary < 0 || !h.s.servers[primary].Up() {
 		return
 	}
 	p := &h.s.servers[primary]
-	if mv := m.shared.moving; mv.From != "" && !mv.Ended && m.ops.current == nil && p.Writable() && m.resumeEvents(ctx, h, *p) {
-		m.noteMove(operation.Plan{From: mv.From, To: mv.To}, true) // there is a primary: nothing else is left to mend
-		if mv.To != p.Name {
-			m.ops.stopped[mv.To] = h.Now() + operation.StopTakes
-		}
-	}
-	if m.shared.events != "" && m.ops.current == nil && p.Writable() && (m.shared.events != p.Name || m.resumeEvents(ctx, h, *p)) {
-		m.noteEvents("")
-	}
 	for name := range m.ops.writable {
 		if i := indexOf(h.s.servers, name); i < 0 || !h.s.servers[i].Writable() {
 			delete(m.ops.writable, name)
 		}
 	}
+	m.enforceSemiSync(ctx, h, primary)
+	m.restoreSemiSync(ctx, h, primary)
 	var calls []operation.Call
 	enforced := (m.d.cfg.Policy.EnforceWritable || m.d.cfg.Policy.FenceOnLostMajority) && m.shared.paused == ""
 	if (enforced || m.interrupted(p.Name)) && p.ReadOnly == topology.Yes && !h.s.graph.IsReplica(primary) && !m.anotherWritable(h.s, primary) &&
 		m.replaced(h.s, primary) == "" { // else a person has to choose
 		calls = append(calls, operation.Call{Server: p.Name, SQL: strings.Join(append(m.lostSemiSync(p, h.s.rows[primary].Session), dialect.Of(*p).SetWritable()), ";"), Limit: m.timing.Timeout})
 	}
-	forget := ""
+	m.send(ctx, h, "writable", calls)
+	calls = nil
 	if link := m.leftover(h, primary); link != nil {
 		d := dialect.Of(*p)
-		forget = strings.Join(append(d.Hurried(d.StopReplica(link.Name)), d.ForgetSource(link.Name)), ";")
+		forget := strings.Join(append(d.Hurried(d.StopReplica(link.Name)), d.ForgetSource(link.Name)), ";")
 		calls = append(calls, operation.Call{Server: p.Name, SQL: forget, Limit: m.timing.Timeout + p.StopTakes, Aside: true, Patience: m.timing.Interval / 4})
 	}
+	m.send(ctx, h, "leftover", calls)
+	calls = nil
 	if m.fences() {
 		wait := m.timing.FenceWait()
 		below := h.s.graph.Below(primary, false)
@@ -91,7 +84,7 @@ func (m *Monitor) enforce(ctx context.Context, h *hands) {
 			if sv.Writable() && (p.ReadOnly != topology.No || m.mem.offered != p.Name) && !slices.Contains(below, i) && !topology.HasAll(h.s.servers, primary, i) {
 				continue // which of the two is to be the primary is for a person to say
 			}
-			if i == primary || !sv.Up() || sv.ReadOnly == topology.Unknown || sv.Sealed() || sv.Maintenance || sv.SameAs != "" || m.ops.joins[sv.Name] != nil || h.Now() < m.ops.fenceAt[sv.Name] {
+			if i == primary || !sv.Up() || sv.ReadOnly == topology.Unknown || sv.Sealed() || sv.Maintenance || sv.SameAs != "" || m.ops.joins[sv.Name] != nil || h.Now() < m.ops.fenceAt["read_only "+sv.Name] {
 				continue
 			}
 			if !sv.Writable() && h.Now() < m.shared.wroteAt+m.timing.Settle {
@@ -107,8 +100,11 @@ func (m *Monitor) enforce(ctx context.Context, h *hands) {
 			calls = append(calls, call)
 		}
 	}
-	m.enforceSemiSync(ctx, h, primary)
-	m.restoreSemiSync(ctx, h, primary)
+	m.send(ctx, h, "read_only", calls)
+}
+
+// send runs the calls of one repair and sets its timers.
+func (m *Monitor) send(ctx context.Context, h *hands, repair string, calls []operation.Call) {
 	if len(calls) == 0 {
 		return
 	}
@@ -116,23 +112,23 @@ func (m *Monitor) enforce(ctx context.Context, h *hands) {
 		return
 	}
 	for i, a := range h.Execute(ctx, calls) {
-		name, on := calls[i].Server, calls[i].Server == p.Name
-		if calls[i].SQL == forget {
-			m.ops.fenceAt[name] = h.Now() + m.timing.Settle
+		name, on := calls[i].Server, repair == "writable"
+		if repair == "leftover" && !errors.Is(a.Err, operation.ErrNotSent) {
+			m.ops.fenceAt[repair+" "+name] = h.Now() + m.timing.Settle
 			m.log.Warn().Str("event", "leftover_removed").Str("server", name).AnErr("error", a.Err).Msg("a replication connection that is not used was removed from the primary: it would replicate from there later")
 			continue
 		}
 		if errors.Is(a.Err, operation.ErrNotSent) {
 			continue // it is tried as soon as the server's lock is this monitor's
 		}
-		m.ops.fenceAt[name] = h.Now() + m.timing.Interval
+		m.ops.fenceAt[repair+" "+name] = h.Now() + m.timing.Interval
 		if a.Err == nil {
 			delete(m.ops.writable, name)
 			m.log.Warn().Str("event", "read_only_enforced").Str("server", name).Bool("writable", on).Msg("read_only was set as the policy says")
 			continue
 		}
 		// Others wait behind a read_only that waits: the next try is far away.
-		m.ops.fenceAt[name] = h.Now() + m.timing.Settle
+		m.ops.fenceAt[repair+" "+name] = h.Now() + m.timing.Settle
 		if !on {
 			m.ops.writable[name] = fmt.Sprintf("%s could not be set read-only: %v%s", name, a.Err, m.waiting(ctx, h, h.s.servers[indexOf(h.s.servers, name)]))
 		}
@@ -197,7 +193,7 @@ func (m *Monitor) enforceSemiSync(ctx context.Context, h *hands, primary int) {
 	var calls []operation.Call
 	for _, i := range h.s.graph.Below(primary, true) {
 		sv := h.s.servers[i]
-		if sv.Up() && sv.ReadOnly == topology.Yes && sv.SemiSync.PrimaryOn && !sv.Maintenance && m.ops.joins[sv.Name] == nil && len(h.s.graph.Below(i, true)) == 0 && h.Now() >= m.ops.fenceAt[sv.Name] {
+		if sv.Up() && sv.ReadOnly == topology.Yes && sv.SemiSync.PrimaryOn && !sv.Maintenance && m.ops.joins[sv.Name] == nil && len(h.s.graph.Below(i, true)) == 0 && h.Now() >= m.ops.fenceAt["semi_sync "+sv.Name] {
 			calls = append(calls, operation.Call{Server: sv.Name, SQL: dialect.Of(sv).SemiSyncPrimaryOff(), Limit: m.timing.Timeout, Patience: m.timing.Interval / 4})
 		}
 	}
@@ -205,7 +201,10 @@ func (m *Monitor) enforceSemiSync(ctx context.Context, h *hands, primary int) {
 		return
 	}
 	for i, a := range h.Execute(ctx, calls) {
-		m.ops.fenceAt[calls[i].Server] = h.Now() + m.timing.Settle
+		if errors.Is(a.Err, operation.ErrNotSent) {
+			continue
+		}
+		m.ops.fenceAt["semi_sync "+calls[i].Server] = h.Now() + m.timing.Settle
 		m.log.Warn().Str("event", "semi_sync_enforced").Str("server", calls[i].Server).AnErr("error", a.Err).
 			Msg("the primary side of semi-sync was turned off on a replica")
 	}
@@ -240,7 +239,7 @@ func (m *Monitor) waiting(ctx context.Context, h *hands, s topology.Server) stri
 // has it that became a replica, and took over again when both had crashed.
 func (m *Monitor) leftover(h *hands, primary int) *topology.Replication {
 	p := &h.s.servers[primary]
-	if !m.d.cfg.Policy.AutoRejoin || m.shared.paused != "" || !p.Writable() || m.ops.current != nil || h.Now() < m.ops.fenceAt[p.Name] {
+	if !m.d.cfg.Policy.AutoRejoin || m.shared.paused != "" || !p.Writable() || m.ops.current != nil || h.Now() < m.ops.fenceAt["leftover "+p.Name] {
 		return nil
 	}
 	below := h.s.graph.Below(primary, true)
@@ -430,7 +429,7 @@ func (m *Monitor) leftReadOnly(s scene) []FaultView {
 }
 
 // operationFaults are what operations could not or must not do, by server.
-func (m *Monitor) operationFaults() []FaultView {
+func (m *Monitor) operationFaults(s scene) []FaultView {
 	var out []FaultView
 	for _, s := range m.d.servers {
 		if r, ok := m.ops.refused[s.Name]; ok {
@@ -444,7 +443,7 @@ func (m *Monitor) operationFaults() []FaultView {
 	out = append(out, m.diskFaults()...)
 	out = append(out, m.rebuildFaults()...)
 	out = append(out, m.errantFaults()...)
-	out = append(out, m.semiSyncFault()...)
+	out = append(out, m.semiSyncFault(s)...)
 	if m.shared.problem != "" {
 		out = append(out, FaultView{Code: "state_not_kept", Text: m.shared.problem,
 			Remedy: fmt.Sprintf("it is tried again; where a privilege is missing, grant what lockstepctl grants --operate prints (among it CREATE, SELECT, INSERT, UPDATE ON `%s`.*), or set state_schema = \"\"", m.d.cfg.Policy.StateSchema)})
@@ -461,4 +460,26 @@ func (m *Monitor) remedyNotReadOnly(server, text string) string {
 		return remedyNotSuperReadOnly
 	}
 	return remedyNotReadOnlyMySQL
+}
+
+// resume completes what an interrupted operation has left, and records the semi-sync settings.
+func (m *Monitor) resume(ctx context.Context, h *hands) {
+	primary := indexOf(h.s.servers, m.mem.chosen)
+	if primary < 0 || !h.s.servers[primary].Writable() {
+		m.ops.enabling = nil // else its time would run out
+	}
+	if primary < 0 || !h.s.servers[primary].Up() {
+		return
+	}
+	p := &h.s.servers[primary]
+	if mv := m.shared.moving; mv.From != "" && !mv.Ended && m.ops.current == nil && p.Writable() && m.resumeEvents(ctx, h, *p) {
+		m.noteMove(operation.Plan{From: mv.From, To: mv.To}, true) // there is a primary: nothing else is left to mend
+		if mv.To != p.Name {
+			m.ops.stopped[mv.To] = h.Now() + operation.StopTakes
+		}
+	}
+	if m.shared.events != "" && m.ops.current == nil && p.Writable() && (m.shared.events != p.Name || m.resumeEvents(ctx, h, *p)) {
+		m.noteEvents("")
+	}
+	m.recordSemiSync(p, h.s.rows[primary].Session)
 }

@@ -82,8 +82,8 @@ type operations struct {
 	errant map[string]errant
 	// own are transactions that a replica wrote itself and the primary never had.
 	own map[string]string
-	// semiSyncLost are the statements that a primary needs which has lost its settings.
-	semiSyncLost string
+	// semiSyncFailed is true if the last attempt to restore semi-sync failed.
+	semiSyncFailed bool
 	// notYet is why no failover is started though the primary has failed.
 	notYet string
 	logged map[string]int
@@ -100,7 +100,7 @@ func newOperations() operations {
 
 // resign drops what is only valid while this monitor leads.
 func (o *operations) resign() {
-	o.acting, o.notYet, o.semiSyncLost, o.enabling, o.moved = false, "", "", nil, nil
+	o.acting, o.notYet, o.semiSyncFailed, o.enabling, o.moved = false, "", false, nil, nil
 	clear(o.refused)
 	clear(o.raises)
 	clear(o.writable)
@@ -202,6 +202,8 @@ func (m *Monitor) operate(ctx context.Context, fleet Fleet, s scene) (again time
 	}
 	m.admit(ctx, h)
 	m.enforce(ctx, h)
+	m.reconnect(ctx, h)
+	m.resume(ctx, h)
 	if e := m.ops.enabling; e != nil && !e.Waits() {
 		again = soonest(again, minGap)
 	}
@@ -210,7 +212,6 @@ func (m *Monitor) operate(ctx context.Context, fleet Fleet, s scene) (again time
 		m.noteWriter(h.s.servers[indexOf(h.s.servers, m.mem.chosen)])
 		m.reconciled(h.s)
 	}
-	m.reconnect(ctx, h)
 	again = soonest(again, m.rejoin(ctx, h))
 	m.writeState(ctx, h)
 	return soonest(again, m.urgent(s))

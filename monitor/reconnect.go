@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -26,13 +27,16 @@ func (m *Monitor) reconnect(ctx context.Context, h *hands) {
 			!was.Up() || len(was.Replication) != 1 || !waits(&was.Replication[0]) {
 			continue
 		}
-		m.ops.reconnectAt[sv.Name] = h.Now() + m.timing.Settle
 		calls = append(calls, m.connectNow(*sv, link.Name))
 	}
 	if len(calls) == 0 || h.Verify(ctx) != nil {
 		return
 	}
 	for i, a := range h.Execute(ctx, calls) {
+		if errors.Is(a.Err, operation.ErrNotSent) {
+			continue
+		}
+		m.ops.reconnectAt[calls[i].Server] = h.Now() + m.timing.Settle
 		m.log.Info().Str("event", "reconnected").Str("server", calls[i].Server).AnErr("error", a.Err).Msg("the IO thread was restarted: it waited before it would connect to the primary")
 	}
 }

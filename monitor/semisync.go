@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -83,15 +84,19 @@ func (m *Monitor) lostSemiSync(p *topology.Server, session uint64) []string {
 	if !now.PrimaryOn && side.set.PrimaryOn && side.again(p, session) {
 		return dialect.Of(*p).SemiSyncLike(side.set)
 	}
-	if !p.Writable() {
-		return nil
+	return nil
+}
+
+func (m *Monitor) recordSemiSync(p *topology.Server, session uint64) {
+	side, now := &m.shared.semiSync, p.SemiSync
+	if !now.Known || m.d.cfg.Policy.LeaveSemiSync || !p.Writable() || m.lostSemiSync(p, session) != nil || side.suspended(p, m.d.cfg.Policy) {
+		return
 	}
 	had := *side
 	*side = primarySide{p.Name, now, p.StartedAt, session}
 	if row := newSemiSyncRow(p.Name, now); (had.set.PrimaryOn || now.PrimaryOn) && row != newSemiSyncRow(had.server, had.set) {
 		m.keep(rowSemiSync, row)
 	}
-	return nil
 }
 
 // restores reports whether a primary gets back by itself what it lost when it was started again.
@@ -101,33 +106,41 @@ func (m *Monitor) restores() bool { return m.d.cfg.Policy.EnforceWritable || m.f
 func (m *Monitor) restoreSemiSync(ctx context.Context, h *hands, i int) {
 	p := &h.s.servers[i]
 	statements := m.lostSemiSync(p, h.s.rows[i].Session)
-	m.ops.semiSyncLost = ""
 	resume := m.shared.semiSync.suspended(p, m.d.cfg.Policy) && i < len(m.ops.before) && m.sight(h.s).CanResumeSemiSync(m.ops.before[i].BinlogPos)
 	if resume {
 		statements = dialect.Of(*p).SemiSyncLike(m.shared.semiSync.set)
 	}
 	if len(statements) == 0 || !p.Writable() {
+		m.ops.semiSyncFailed = false
 		return
 	}
 	if (!resume && !m.restores()) || h.Now() < m.ops.fenceAt[p.Name] {
-		m.ops.semiSyncLost = strings.Join(statements, "; ")
 		return
 	}
 	if h.Verify(ctx) != nil {
 		return
 	}
 	a := h.Execute(ctx, []operation.Call{{Server: p.Name, SQL: strings.Join(statements, ";"), Limit: m.timing.Timeout}})[0]
+	if errors.Is(a.Err, operation.ErrNotSent) {
+		return
+	}
+	m.ops.semiSyncFailed = a.Err != nil
 	m.ops.fenceAt[p.Name] = h.Now() + m.timing.Interval
 	m.log.Warn().Str("event", "semi_sync_restored").Str("server", p.Name).AnErr("error", a.Err).
 		Msg("semi-sync was turned on again on the primary")
 }
 
 // semiSyncFault names a primary that has lost them where they are not given back by themselves.
-func (m *Monitor) semiSyncFault() []FaultView {
-	if m.ops.semiSyncLost == "" {
+func (m *Monitor) semiSyncFault(s scene) []FaultView {
+	i := indexOf(s.servers, m.mem.chosen)
+	if !m.ops.acting || i < 0 || !s.servers[i].Writable() || m.restores() && !m.ops.semiSyncFailed {
+		return nil
+	}
+	lost := strings.Join(m.lostSemiSync(&s.servers[i], s.rows[i].Session), "; ")
+	if lost == "" {
 		return nil
 	}
 	return []FaultView{{Code: "semi_sync_lost", Server: m.mem.chosen,
 		Text:   fmt.Sprintf("%s was started again, and the primary side of semi-sync is off there, which was on before: it acknowledges commits that no replica has", m.mem.chosen),
-		Remedy: m.ops.semiSyncLost + "; -- on " + m.mem.chosen}}
+		Remedy: lost + "; -- on " + m.mem.chosen}}
 }
