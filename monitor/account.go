@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -19,46 +20,16 @@ const (
 	loginInterval = time.Minute
 )
 
-// visitor is a Fleet that can log in with another account than the monitor's.
-type visitor interface {
-	looker
-	LogIn(ctx context.Context, server, user, password string, overTLS bool) error
-}
-
-// asReplica is a visitor that presents the replicas' client certificate.
+// asReplica is a executor.LoginTester that presents the replicas' client certificate.
 type asReplica struct {
-	*backend.Fleet
+	executor.ReplicaLoginTester
 	options map[string]topology.ReplicationTLS
 }
 
-// LogIn implements visitor.
+// LogIn implements executor.LoginTester.
 func (r asReplica) LogIn(ctx context.Context, server, user, password string, overTLS bool) error {
 	return r.LogInAsReplica(ctx, server, user, password, overTLS, r.options)
 }
-
-// noteTLS remembers whether replicas connect over TLS. One that is not connected counts only where none is.
-func (m *Monitor) noteTLS(servers []topology.Server) {
-	connected, encrypted, set := false, false, false
-	for i := range servers {
-		for _, r := range servers[i].Replication {
-			if !servers[i].Up() || r.SourceServerID == 0 || !slices.ContainsFunc(servers, func(s topology.Server) bool { return s.ServerID == r.SourceServerID }) {
-				continue
-			}
-			set = set || r.TLS
-			if r.IO == "Yes" {
-				connected, encrypted = true, encrypted || r.TLS
-			}
-		}
-	}
-	if connected {
-		m.shared.tls = encrypted
-	} else {
-		m.shared.tls = m.shared.tls || set
-	}
-}
-
-// replicationTLS reports whether a new replica is to connect over TLS.
-func (m *Monitor) replicationTLS() bool { return m.d.cfg.Policy.ReplicationTLS || m.shared.tls }
 
 // logins are what the servers say of the account with which replicas log in: that one of
 // them does not know it would show when that one has been promoted, and nobody can follow.
@@ -101,16 +72,16 @@ func (l *logins) work(server string) bool { return l.accepted[server] && l.refus
 // tryLogins takes in what servers have answered, and asks others. One that has refused the
 // password twice is not asked again before the configuration has been read anew: servers may lock
 // an account after some wrong ones. Where a replica is connected the account is good.
-func (m *Monitor) tryLogins(ctx context.Context, fleet Fleet, servers []topology.Server) {
-	f, able := fleet.(visitor)
-	user, password := m.d.cfg.Policy.ReplicationUser, m.d.cfg.Policy.ReplicationPassword
+func (m *Monitor) tryLogins(ctx context.Context, fleet *executor.Fleet, servers []topology.Server) {
+	f, able := fleet.Login, fleet.Login != nil
+	user, password := m.env.Policy.ReplicationUser, m.env.Policy.ReplicationPassword
 	if !able || user == "" {
 		return
 	}
-	if b, ok := fleet.(*backend.Fleet); ok {
-		f = asReplica{b, m.d.cfg.Policy.ReplicationTLSOptions}
+	if b := fleet.ReplicaLogin; b != nil {
+		f = asReplica{b, m.env.Policy.ReplicationTLSOptions}
 	}
-	l, tls := &m.logins, m.replicationTLS()
+	l, tls := &m.logins, m.store.ReplicationTLS()
 	if l.inquiries == nil || l.tls != tls {
 		*l = logins{newInquiries[refusal](), tls, map[string]bool{}, map[string]refusal{}, map[string]int{}}
 	}
@@ -144,7 +115,7 @@ func (m *Monitor) tryLogins(ctx context.Context, fleet Fleet, servers []topology
 
 // knock logs in to a server as replicas do. A password that has been refused before is given only once
 // more: over TLS, and without only where that was let in.
-func knock(ctx context.Context, f visitor, s topology.Server, user, password string, tls, again bool) (r refusal) {
+func knock(ctx context.Context, f executor.LoginTester, s topology.Server, user, password string, tls, again bool) (r refusal) {
 	if again && !tls {
 		r.err = f.LogIn(ctx, s.Name, user, password, true)
 		r.needsTLS = r.err == nil
@@ -173,7 +144,7 @@ func connected(servers []topology.Server, source topology.Server) bool {
 // loginFaults names the servers that refuse the account from every host, or though they have accepted
 // it, or others have. Else it may be limited to the hosts of the servers: that is a note.
 func (m *Monitor) loginFaults() (faults []FaultView, notes []string) {
-	l, user := &m.logins, m.d.cfg.Policy.ReplicationUser
+	l, user := &m.logins, m.env.Policy.ReplicationUser
 	refusing := l.refusing()
 	for _, name := range slices.Sorted(maps.Keys(l.refused)) {
 		r := l.refused[name]

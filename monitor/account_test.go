@@ -14,6 +14,10 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -38,43 +42,17 @@ func (f *doorFleet) Look(context.Context, string, string) ([]sqlrows.Table, erro
 
 func (f *doorFleet) LogIn(_ context.Context, _, _, _ string, _ bool) error { return f.err }
 
-// TestTLSOfReplicasIsRemembered: where a failover of two servers leaves no replica, the former
-// primary is to connect as the other one did, also for a monitor that was started since.
-func TestTLSOfReplicasIsRemembered(t *testing.T) {
-	t.Parallel()
-	started := func() *Monitor {
-		m := &Monitor{clock: newRealClock(), log: zerolog.New(io.Discard), ops: newOperations()}
-		m.shared.rows, m.shared.stale = map[string]row{}, map[string]bool{}
-		return m
-	}
-	m := started()
-	servers := []topology.Server{{Evidence: topology.Answered, ServerID: 1}, {Evidence: topology.Answered, ServerID: 2, Replication: []topology.Replication{{IO: "Yes", SourceServerID: 1, TLS: true}}}}
-	m.noteTLS(servers)
-	require.True(t, m.replicationTLS())
-	servers[1].Replication = nil
-	m.noteTLS(servers)
-	require.True(t, m.replicationTLS())
-	m.notePrimary("s2")
-	next := started()
-	next.enforceRow(rowPrimary, m.shared.rows[rowPrimary])
-	require.True(t, next.replicationTLS())
-
-	servers[0].Replication = []topology.Replication{{IO: "Yes", SourceServerID: 9, TLS: true}, {IO: "Yes", SourceServerID: 2}}
-	next.noteTLS(servers)
-	require.False(t, next.replicationTLS(), "a source outside the cluster says nothing")
-}
-
 // TestChangedReplicationPassword: that the account of replicas has another password is a fault
 // within a minute, though no server accepts it any more.
 func TestChangedReplicationPassword(t *testing.T) {
 	t.Parallel()
 	clock, fleet := &setClock{realClock: newRealClock(), now: time.Hour}, &doorFleet{}
-	m := &Monitor{clock: clock, log: zerolog.New(io.Discard)}
-	m.d.cfg.Policy.ReplicationUser = "repl"
+	m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), clock: clock, log: zerolog.New(io.Discard)}
+	m.env.Policy.ReplicationUser = "repl"
 	servers := []topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, ServerID: 1}, {Settings: topology.Settings{Name: "s2"}, Evidence: topology.Answered, ServerID: 2}}
 	look := func() {
-		m.tryLogins(t.Context(), fleet, servers)
-		require.Eventually(t, func() bool { m.tryLogins(t.Context(), fleet, servers); return !m.logins.open() }, time.Minute, time.Millisecond)
+		m.tryLogins(t.Context(), executor.NewFleet(fleet), servers)
+		require.Eventually(t, func() bool { m.tryLogins(t.Context(), executor.NewFleet(fleet), servers); return !m.logins.open() }, time.Minute, time.Millisecond)
 	}
 	look()
 	require.Empty(t, m.logins.refused)
@@ -87,7 +65,7 @@ func TestChangedReplicationPassword(t *testing.T) {
 	require.Empty(t, notes)
 	require.Len(t, faults, 2)
 	require.Contains(t, faults[0].Text, `s1 refuses replication_user "repl", which it accepted before`)
-	require.Contains(t, m.sight(scene{servers: servers, rows: make([]locks.Row, 2)}).NoLogin, "s2", "nothing is moved there")
+	require.Contains(t, m.sight(scene{Snapshot: &snapshot.Snapshot{Servers: servers, Rows: make([]locks.Row, 2)}}).NoLogin, "s2", "nothing is moved there")
 
 	fleet.err = nil
 	clock.now += time.Minute
@@ -107,25 +85,25 @@ func TestChangedReplicationPassword(t *testing.T) {
 	faults, notes = m.loginFaults()
 	require.Empty(t, faults)
 	require.Len(t, notes, 1, "it may be limited to the hosts of the servers")
-	require.Empty(t, m.sight(scene{servers: servers, rows: make([]locks.Row, 2)}).NoLogin)
+	require.Empty(t, m.sight(scene{Snapshot: &snapshot.Snapshot{Servers: servers, Rows: make([]locks.Row, 2)}}).NoLogin)
 }
 
 // TestLoginThatStaysRefused: a replica that was given the configured account in vain gets it again
 // only when that may be another one.
 func TestLoginThatStaysRefused(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Primary)
-	st.servers[1].Replication[0].IO, st.servers[1].Replication[0].IOErrno = "Connecting", 1045
-	st.graph = topology.NewGraph(st.servers)
-	m := &Monitor{ops: newOperations(), log: zerolog.Nop(), clock: newRealClock(), timing: st.timing, mem: memory{chosen: "s1", offered: "s1"},
+	st := newStage(election.Primary)
+	st.Servers[1].Replication[0].IO, st.Servers[1].Replication[0].IOErrno = "Connecting", 1045
+	st.Graph = topology.NewGraph(st.Servers)
+	m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), log: zerolog.Nop(), clock: newRealClock(), timing: st.Timing, mem: memory{chosen: "s1", offered: "s1"},
 		logins: logins{accepted: map[string]bool{"s1": true}}}
-	m.d.cfg.Policy.AutoRejoin = true
+	m.env.Policy.AutoRejoin = true
 	m.ops.strayAt["s2"], m.ops.resumed["s2"] = -time.Hour, "s1 "
 	m.ops.refused["s2"] = operation.Refusal{Code: "rejoin_failed", Remedy: "it is tried again"}
-	m.rejoin(t.Context(), &hands{m: m, s: st.scene})
+	m.rejoin(t.Context(), m.hands(nil, st.scene))
 	require.Equal(t, "mend that, then lockstepctl call rejoin s2", m.ops.refused["s2"].Remedy)
 
 	m.pending = &m.d
-	m.adopt(nil)
+	m.adopt(&executor.Fleet{})
 	require.Empty(t, m.ops.resumed)
 }

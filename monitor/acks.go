@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -33,8 +34,8 @@ type acks struct {
 }
 
 // askForAcks takes in what the primary has answered, and asks it again now and then.
-func (m *Monitor) askForAcks(ctx context.Context, fleet Fleet, servers []topology.Server) {
-	f, able := fleet.(looker)
+func (m *Monitor) askForAcks(ctx context.Context, fleet *executor.Fleet, servers []topology.Server) {
+	f, able := fleet.Side, fleet.Side != nil
 	a, i := &m.acks, likelyPrimary(servers, m.mem.chosen)
 	var report *semisync.Report
 	defer func() { m.acknowledgers.Observe(servers, i, report) }()
@@ -66,7 +67,7 @@ type ackStatus struct {
 	asynchronous []string
 }
 
-func readAckStatus(ctx context.Context, f looker, primary string, replicas []string) (status ackStatus, err error) {
+func readAckStatus(ctx context.Context, f executor.SideReader, primary string, replicas []string) (status ackStatus, err error) {
 	for _, name := range replicas {
 		if t, err := f.Look(ctx, name, semisync.ReplicaStatus); err == nil && len(t) == 1 && len(t[0].Rows) == 0 {
 			status.asynchronous = append(status.asynchronous, name)
@@ -114,7 +115,7 @@ func (m *Monitor) acksFaults(faults []FaultView) []FaultView {
 	switch {
 	case m.acks.clients == "0":
 		text, remedy = "no semi-sync replica is connected to it", "start or mend a replica"
-	case m.d.cfg.Policy.WriteProbe == "":
+	case m.env.Policy.WriteProbe == "":
 		remedy += "; with write_probe the monitor replaces such a primary by itself"
 	}
 	return append(faults, FaultView{Code: topology.CodeCommitsWait, Server: m.acks.server, Remedy: remedy,

@@ -6,6 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -21,7 +23,7 @@ func TestReplicasThatAreNotSeen(t *testing.T) {
 		}
 		return &sqlrows.Table{Columns: []string{"Variable_name", "Value"}, Rows: rows}
 	}
-	m := &Monitor{}
+	m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env())}
 	require.Len(t, m.acksFaults(wait), 1, "nothing is known")
 	m.acks.seen(status("0"))
 	require.Len(t, m.acksFaults(wait), 1)

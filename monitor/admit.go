@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -12,34 +14,21 @@ import (
 // maxRaises is how often max_connections is doubled at most.
 const maxRaises = 4
 
-// rowConnections is the row of what is raised: whoever comes after a monitor that was killed sets
-// it back.
-const rowConnections = "connections"
-
-// raised is a primary on which max_connections is higher than it was, for a while.
-type raised struct {
-	Server string `json:"server,omitempty"`
-	Was    uint64 `json:"was,omitempty"`
-	Set    uint64 `json:"set,omitempty"`
-	// Earlier are other servers whose limit has yet to be restored.
-	Earlier []raised `json:"earlier,omitempty"`
-}
-
 // admit lets replicas connect to a primary whose connections are all in use: max_connections is raised until
 // they are. Where commits wait for a replica, as on a server that was promoted under load, no connection
 // would ever be free again.
 func (m *Monitor) admit(ctx context.Context, h *hands) {
-	i := indexOf(h.s.servers, m.mem.chosen)
-	wanted := m.d.cfg.Policy.AutoRejoin || m.ops.current != nil
+	i := snapshot.Index(h.s.Servers, m.mem.chosen)
+	wanted := m.env.Policy.AutoRejoin || m.ops.current != nil
 	m.lower(ctx, h, func(server string) bool { return server != m.mem.chosen || !wanted })
-	if i < 0 || !h.s.servers[i].Writable() || m.shared.paused != "" || !wanted {
+	if i < 0 || !h.s.Servers[i].Writable() || m.store.State().Paused || !wanted {
 		return
 	}
-	p := &h.s.servers[i]
+	p := &h.s.Servers[i]
 	var retry []operation.Call
 	connected := true
-	for _, j := range h.s.graph.Replicas(i, false) {
-		sv, link := &h.s.servers[j], topology.LinkTo(h.s.servers, h.s.graph, i, j)
+	for _, j := range h.s.Graph.Replicas(i, false) {
+		sv, link := &h.s.Servers[j], topology.LinkTo(h.s.Servers, h.s.Graph, i, j)
 		if !sv.Up() || sv.Maintenance || link == nil || link.IO == "No" || link.IO != "Yes" && link.IOErrno != 0 && !link.NoConnectionLeft() {
 			continue
 		}
@@ -62,50 +51,36 @@ func (m *Monitor) admit(ctx context.Context, h *hands) {
 	if n == 0 {
 		return
 	}
-	r := raised{Server: p.Name}
-	if k := slices.IndexFunc(m.ops.raised, func(r raised) bool { return r.Server == p.Name }); k >= 0 {
-		r = m.ops.raised[k]
+	r := store.RaisedLimit{Server: p.Name}
+	if k := slices.IndexFunc(m.store.State().Raised, func(r store.RaisedLimit) bool { return r.Server == p.Name }); k >= 0 {
+		r = m.store.State().Raised[k]
 	}
 	if n != r.Set {
 		r.Was = n // a person may have set it meanwhile
 	}
 	r.Set = 2 * n // noted first: the answer may be lost, and this monitor killed
-	m.noteRaised(r)
+	m.store.SetRaised(r)
 	m.writeState(ctx, h)
 	if a := m.setConnections(ctx, h, p.Name, fmt.Sprintf("SET GLOBAL max_connections=%d", r.Set), "all connections of the primary are in use, and replicas cannot connect"); a.Err == nil {
 		h.Execute(ctx, retry)
 	}
-	m.shared.writeAt = 0 // the primary had no connection for that
+	m.store.RetryWrite() // the primary had no connection for that
 }
 
 // lower takes back what admit has set, and nothing that a person has set since.
 // The original value is kept until the server has answered.
 func (m *Monitor) lower(ctx context.Context, h *hands, due func(server string) bool) {
-	for _, r := range m.ops.raised {
-		i := indexOf(h.s.servers, r.Server)
-		if !due(r.Server) || i < 0 || !h.s.servers[i].Up() || h.Verify(ctx) != nil {
+	for _, r := range m.store.State().Raised {
+		i := snapshot.Index(h.s.Servers, r.Server)
+		if !due(r.Server) || i < 0 || !h.s.Servers[i].Up() || h.Verify(ctx) != nil {
 			continue
 		}
 		n := m.connections(ctx, h, r.Server)
 		if n == 0 || n == r.Set && m.setConnections(ctx, h, r.Server, fmt.Sprintf("SET GLOBAL max_connections=%d", r.Was), "it is set back").Err != nil {
 			continue
 		}
-		m.noteRaised(raised{Server: r.Server})
+		m.store.SetRaised(store.RaisedLimit{Server: r.Server})
 	}
-}
-
-// noteRaised replaces the entry of a server; one without an original value removes it.
-func (m *Monitor) noteRaised(r raised) {
-	m.ops.raised = slices.DeleteFunc(slices.Clone(m.ops.raised), func(o raised) bool { return o.Server == r.Server })
-	if r.Was != 0 {
-		m.ops.raised = append(m.ops.raised, r)
-	}
-	var row raised
-	if n := len(m.ops.raised); n > 0 {
-		row = m.ops.raised[n-1]
-		row.Earlier = m.ops.raised[:n-1]
-	}
-	m.keep(rowConnections, row)
 }
 
 // connections is max_connections of a server, 0 where it does not say.

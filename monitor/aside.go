@@ -30,16 +30,16 @@ func (m *Monitor) stepAside(s scene) {
 		m.aside.alive = 0
 		return
 	case m.aside.alive == 0:
-		m.aside.alive = s.now
+		m.aside.alive = s.Now
 	}
 	// A primary that has stood still is heard by its replicas before this monitor is connected to it again.
-	back := m.aside.alive + 2*(s.timing.Interval+s.timing.Timeout)
-	if s.d.Role != election.Primary || s.now < max(v.Since+s.timing.FailoverAfter(), m.aside.next, back) || len(m.running()) > 0 {
+	back := m.aside.alive + 2*(s.Timing.Interval+s.Timing.Timeout)
+	if s.Election.Role != election.Primary || s.Now < max(v.Since+s.Timing.FailoverAfter(), m.aside.next, back) || len(m.running()) > 0 {
 		return
 	}
-	m.aside.pause = min(max(2*m.aside.pause, 2*s.timing.Settle), longestAside)
-	m.aside.next = s.now + m.aside.pause
-	away := 2*s.timing.Interval + s.timing.Timeout
+	m.aside.pause = min(max(2*m.aside.pause, 2*s.Timing.Settle), longestAside)
+	m.aside.next = s.Now + m.aside.pause
+	away := 2*s.Timing.Interval + s.Timing.Timeout
 	m.log.Warn().Str("event", "stepped_aside").Str("server", m.mem.chosen).Dur("for_ms", away).Str("reason", v.Reason).
 		Msg("this monitor does not reach the primary, which is alive: its locks are released, so that a monitor that does takes over")
 	m.ReleaseLocks(away)

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -15,13 +17,13 @@ import (
 // locks for as long as it takes to connect.
 func TestPrimaryThatStoodStillIsWaitedFor(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Primary)
-	m := &Monitor{ops: newOperations(), log: zerolog.Nop(), clock: newRealClock()}
+	st := newStage(election.Primary)
+	m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), log: zerolog.Nop(), clock: newRealClock()}
 	m.ops.verdict = operation.Verdict{Failed: true, Alive: true, Since: time.Second}
-	st.now = time.Hour
+	st.Now = time.Hour
 	m.stepAside(st.scene)
 	require.Zero(t, m.aside.next, "they have just heard it")
-	st.now += 2 * (st.timing.Interval + st.timing.Timeout)
+	st.Now += 2 * (st.Timing.Interval + st.Timing.Timeout)
 	m.stepAside(st.scene)
 	require.NotZero(t, m.aside.next)
 	m.ops.verdict.Alive = false

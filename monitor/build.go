@@ -8,6 +8,8 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -15,9 +17,9 @@ import (
 
 // blank is the view of a monitor that knows nothing, for one reason.
 func (m *Monitor) blank(reason string) *View {
-	v := &View{Cluster: m.d.cfg.Cluster, Operations: OperationsView{AutoFailover: m.d.cfg.Policy.AutoFailover, AutoRejoin: m.d.cfg.Policy.AutoRejoin, Joining: []string{}, Rebuilding: []RebuildView{}, Rejected: map[string]string{}}, Reason: reason, Monitor: m.self(), TakenAt: m.clock.Wall(), Faults: []FaultView{}, Notes: []string{}}
+	v := &View{Cluster: m.d.cfg.Cluster, Operations: OperationsView{AutoFailover: m.env.Policy.AutoFailover, AutoRejoin: m.env.Policy.AutoRejoin, Joining: []string{}, Rebuilding: []RebuildView{}, Rejected: map[string]string{}}, Reason: reason, Monitor: m.self(), TakenAt: m.clock.Wall(), Faults: []FaultView{}, Notes: []string{}}
 	v.Monitor.Reason, v.Readiness = reason, readiness.Blocked(notChecked(reason))
-	v.Monitors, v.Holder = listMonitors(&m.d.cfg, m.instance, &scene{}, nil), HolderNone
+	v.Monitors, v.Holder = listMonitors(&m.d.cfg, m.instance, &snapshot.Snapshot{}, nil), HolderNone
 	for _, s := range m.d.servers {
 		v.Servers = append(v.Servers, ServerView{Name: s.Name, Address: s.Address, State: []string{}, Evidence: topology.NotAsked.String(),
 			Votes: s.Votes, Promotion: string(s.Promotion), Site: s.Site, Replication: []ReplicationView{}})
@@ -42,26 +44,26 @@ func (m *Monitor) self() MonitorView {
 
 // build makes the view of a tick. took is the instant at which the answers were in.
 func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
-	primary := indexOf(s.servers, o.name)
+	primary := snapshot.Index(s.Servers, o.name)
 	now := m.clock.Now()
 	v := &View{
 		Cluster: m.d.cfg.Cluster, Reason: o.reason, Monitor: m.self(), Tick: m.ticks, TakenAt: m.clock.Wall(),
-		TickMS: float64((now - began).Microseconds()) / 1000, Servers: make([]ServerView, len(s.servers)), Faults: []FaultView{}, Notes: []string{},
-		deadline: o.deadline, lease: s.d.Lease,
+		TickMS: float64((now - began).Microseconds()) / 1000, Servers: make([]ServerView, len(s.Servers)), Faults: []FaultView{}, Notes: []string{},
+		deadline: o.deadline, lease: s.Election.Lease,
 	}
-	v.Monitor.Role, v.Monitor.Reason, v.Monitor.Majority = s.d.Role, s.d.Reason, s.d.Tally
-	v.Monitor.Primary = s.d.Role != election.Secondary
-	v.Monitor.settledAt = s.d.SettledAt
-	v.Monitors = listMonitors(&m.d.cfg, m.instance, &s, m.rosters)
+	v.Monitor.Role, v.Monitor.Reason, v.Monitor.Majority = s.Election.Role, s.Election.Reason, s.Election.Tally
+	v.Monitor.Primary = s.Election.Role != election.Secondary
+	v.Monitor.settledAt = s.Election.SettledAt
+	v.Monitors = listMonitors(&m.d.cfg, m.instance, s.Snapshot, m.rosters)
 	v.Holder = holderAbility(v.Monitors)
 	if primary >= 0 {
-		sv := &s.servers[primary]
+		sv := &s.Servers[primary]
 		v.Primary = &Endpoint{Name: sv.Name, Address: sv.Address}
 		m.lag.Note(sv.Name, sv.BinlogPos, sv.SentAt)
-		v.Faults = append(v.Faults, m.shared.semiSync.suspendedFaults(sv, m.d.cfg.Policy)...)
+		v.Faults = append(v.Faults, suspendedFaults(m.store.State().SemiSync, sv, m.env.Policy)...)
 		v.Notes = append(v.Notes, guarantees(sv, m.d.cfg.Quorum)...)
 	}
-	faults := topology.ClusterFaults(s.servers, s.graph, primary)
+	faults := topology.ClusterFaults(s.Servers, s.Graph, primary)
 	if m.unsettled() {
 		for i := range faults {
 			faults[i] = slices.DeleteFunc(faults[i], func(f topology.Fault) bool {
@@ -69,8 +71,8 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 			})
 		}
 	}
-	for i := range s.servers {
-		sv, lag := &s.servers[i], topology.Lag{}
+	for i := range s.Servers {
+		sv, lag := &s.Servers[i], topology.Lag{}
 		if i != primary && len(sv.Replication) > 0 {
 			lag = m.lag.Measure(*sv, took)
 		}
@@ -80,12 +82,11 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 				v.Faults = append(v.Faults, FaultView{Code: f.Code, Server: sv.Name, Text: f.Text, Remedy: f.Remedy})
 			}
 		}
-		v.addPeer(s.rows[i], sv.Name)
-		v.Monitor.PrimaryLockHeld = v.Monitor.PrimaryLockHeld || s.rows[i].PrimaryLock.State == locks.Self
+		v.addPeer(s.Rows[i], sv.Name)
+		v.Monitor.PrimaryLockHeld = v.Monitor.PrimaryLockHeld || s.Rows[i].PrimaryLock.State == locks.Self
 	}
-	placeGrants(v.Faults, s.servers, primary)
+	placeGrants(v.Faults, s.Servers, primary)
 	v.Faults = append(v.Faults, m.operationFaults(s)...)
-	v.Faults = append(v.Faults, m.stateFaults(s)...)
 	if len(m.logins.refused) > 0 {
 		refused, notes := m.loginFaults()
 		v.Faults, v.Notes = append(v.Faults, refused...), append(v.Notes, notes...)
@@ -94,26 +95,26 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 	v.Faults = m.acksFaults(v.Faults)
 	v.Faults = append(v.Faults, m.leftReadOnly(s)...)
 	v.Notes = append(append(v.Notes, m.openNotes(&s)...), m.eventNotes(primary)...)
-	if primary >= 0 && m.d.cfg.Policy.ReplicationUser != "" {
-		v.Notes = append(v.Notes, topology.UnprovenNames(s.servers, s.graph, primary)...)
+	if primary >= 0 && m.env.Policy.ReplicationUser != "" {
+		v.Notes = append(v.Notes, topology.UnprovenNames(s.Servers, s.Graph, primary)...)
 	}
 	v.asking = m.disks.open() || m.logins.open() || m.likeness.open() || discovering(m.rosters)
 	v.asking = v.asking || (m.acks.open() && !m.acks.answered)
 	m.checked = m.checked || !v.asking
 	v.Operations = m.operationsView(s)
-	sight := operation.Sight{Cluster: m.sight(s), Timing: s.timing, Mode: s.d.Tally.Mode, Policy: m.d.cfg.Policy, Patient: len(m.d.cfg.TrustedLockUsers) > 0}
-	sight.Primary = likelyPrimary(s.servers, m.mem.chosen)
-	v.addReadiness(readiness.Input{Sight: sight, Voters: voters(s.servers, s.rows),
+	sight := operation.Sight{Cluster: m.sight(s), Timing: s.Timing, Mode: s.Election.Tally.Mode, Policy: m.env.Policy, Patient: len(m.d.cfg.TrustedLockUsers) > 0}
+	sight.Primary = likelyPrimary(s.Servers, m.mem.chosen)
+	v.addReadiness(readiness.Input{Sight: sight, Voters: voters(s.Servers, s.Rows),
 		UnknownAcknowledgers: m.acknowledgers.UnknownClients(), LoginUnverified: m.logins.unverified()}, m.gate(s), m.checked)
-	v.Faults = append(v.Faults, passwordFaults(s.servers, m.d.cfg.Policy.ReplicationPassword)...)
-	if p := m.d.cfg.Policy; p.AutoFailover && p.WriteProbe == "" {
+	v.Faults = append(v.Faults, passwordFaults(s.Servers, m.env.Policy.ReplicationPassword)...)
+	if p := m.env.Policy; p.AutoFailover && p.WriteProbe == "" {
 		v.Notes = append(v.Notes, "auto_failover does not replace a primary that answers while nobody can write there, as where its disk stands still or no replica acknowledges: write_probe has it do that")
 	}
-	if p := m.d.cfg.Policy; p.AutoFailover && !p.EnforceWritable {
+	if p := m.env.Policy; p.AutoFailover && !p.EnforceWritable {
 		v.Notes = append(v.Notes, "auto_failover does not open a primary that was started again read-only, as after a power cut of all servers: enforce_writable has it do that")
 	}
 	v.Faults = append(v.Faults, tooFew(s)...)
-	if t := s.d.Tally; s.d.Role == election.Primary && t.Mode == election.MajorityOfAll && t.Held == t.Needed && t.Running < t.Total {
+	if t := s.Election.Tally; s.Election.Role == election.Primary && t.Mode == election.MajorityOfAll && t.Held == t.Needed && t.Running < t.Total {
 		v.Notes = append(v.Notes, fmt.Sprintf("%d of %d votes are held, and %d are needed: if one more server fails nobody can act, and no primary is published", t.Held, t.Total, t.Needed))
 	}
 	if m.d.timing.Unsafe() {
@@ -124,13 +125,13 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 
 // tooFew is the fault of a monitor that reaches fewer servers than a majority takes.
 func tooFew(s scene) []FaultView {
-	t := s.d.Tally
+	t := s.Election.Tally
 	if t.Mode != election.MajorityOfAll || t.Running >= t.Needed {
 		return nil
 	}
 	var silent []string
-	for i := range s.servers {
-		if sv := &s.servers[i]; sv.Votes > 0 && !s.rows[i].Answered {
+	for i := range s.Servers {
+		if sv := &s.Servers[i]; sv.Votes > 0 && !s.Rows[i].Answered {
 			if sv.Evidence == topology.NotAsked {
 				return nil
 			}
@@ -171,17 +172,17 @@ func guarantees(s *topology.Server, mode election.Mode) []string {
 }
 
 func (m *Monitor) serverView(s *scene, i, primary int, lag topology.Lag) ServerView {
-	sv, r := &s.servers[i], &s.rows[i]
+	sv, r := &s.Servers[i], &s.Rows[i]
 	v := ServerView{
 		Name: sv.Name, Address: sv.Address, Evidence: sv.Evidence.String(), Detail: sv.Detail,
-		State:    topology.Labels(s.servers, s.graph, i, primary, lag, m.d.cfg.LagLimit),
+		State:    topology.Labels(s.Servers, s.Graph, i, primary, lag, m.d.cfg.LagLimit),
 		LockHeld: held(r.ServerLock), LockOwner: owner(r.ServerLock, r.Peer),
 		PrimaryLockHeld: held(r.PrimaryLock), PrimaryLockOwner: owner(r.PrimaryLock, locks.PeerUnknown),
 		Votes: sv.Votes, Promotion: string(sv.Promotion), Site: sv.Site, Replication: []ReplicationView{},
 		seenAt: sv.SeenAt, everSeen: sv.EverSeen,
 	}
-	if src := s.graph.Sources(i); len(src) > 0 {
-		v.Source = s.servers[src[0]].Name
+	if src := s.Graph.Sources(i); len(src) > 0 {
+		v.Source = s.Servers[src[0]].Name
 	}
 	if !sv.EverSeen {
 		return v
@@ -239,9 +240,9 @@ func owner(l locks.Lock, p locks.Peer) *OwnerView {
 
 // operationsView says what the monitor does on its own.
 func (m *Monitor) operationsView(s scene) OperationsView {
-	p := m.d.cfg.Policy
+	p := m.env.Policy
 	v := OperationsView{AutoFailover: p.AutoFailover, AutoRejoin: p.AutoRejoin, Joining: []string{}, Rejected: map[string]string{},
-		Rebuilding: m.rebuildViews(), Paused: m.shared.paused, Blocked: m.blocked(s.now), Failed: m.ops.verdict.Failed}
+		Rebuilding: m.rebuildViews(), Paused: failover.Gate{Paused: m.store.State().Paused}.Reason(), Blocked: m.blocked(s.Now), Failed: m.ops.verdict.Failed}
 	if r := m.ops.current; r != nil {
 		v.Running = &RunningView{ID: r.Record.ID, Kind: r.Plan.Kind, From: r.Plan.From, To: r.Plan.To}
 		if n := len(r.Record.Steps); n > 0 {
@@ -249,8 +250,8 @@ func (m *Monitor) operationsView(s scene) OperationsView {
 			v.Running.Step, v.Running.Detail = st.Server+": "+st.Name, st.Detail
 		}
 	}
-	for i := range s.servers {
-		if name := s.servers[i].Name; m.ops.joins[name] != nil {
+	for i := range s.Servers {
+		if name := s.Servers[i].Name; m.ops.joins[name] != nil {
 			v.Joining = append(v.Joining, name)
 		}
 	}
@@ -258,9 +259,9 @@ func (m *Monitor) operationsView(s scene) OperationsView {
 		v.Pending = m.ops.notYet
 		if v.Pending == "" {
 			v.Pending = m.ops.verdict.Reason
-			if at := m.ops.verdict.At; s.d.Role == election.Secondary && at != 0 && s.now > at+s.timing.Settle {
+			if at := m.ops.verdict.At; s.Election.Role == election.Secondary && at != 0 && s.Now > at+s.Timing.Settle {
 				v.Pending = fmt.Sprintf("%s could have been replaced %v ago: %s; auto_failover may be off there, or something keeps it from that: lockstepctl explain there says so",
-					m.mem.chosen, (s.now - at).Round(time.Second), primaryMonitor(s))
+					m.mem.chosen, (s.Now - at).Round(time.Second), primaryMonitor(s))
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -173,7 +174,7 @@ func (m *Monitor) operation(ctx context.Context, h *hands, c Command) (Reply, er
 		m.lookForPurges(ctx, h)
 		m.lookAtPrimary(ctx, h)
 	}
-	cluster, policy := m.sight(h.s), m.d.cfg.Policy
+	cluster, policy := m.sight(h.s), m.env.Policy
 	if m.foreground() && !c.DryRun {
 		return Reply{}, fmt.Errorf("%w: %s %s", ErrBusy, m.ops.current.Plan.Kind, m.ops.current.Record.ID)
 	}
@@ -231,11 +232,11 @@ func leavesReadOnly(p operation.Plan) (operation.Plan, bool) {
 // manualFailover says why a person may not start a failover yet.
 func (m *Monitor) manualFailover(h *hands, force bool) *operation.Refusal {
 	v := m.ops.verdict
-	i := indexOf(h.s.servers, m.mem.chosen)
+	i := snapshot.Index(h.s.Servers, m.mem.chosen)
 	switch {
-	case i >= 0 && h.s.servers[i].NoSpace && h.s.servers[i].Up():
+	case i >= 0 && h.s.Servers[i].NoSpace && h.s.Servers[i].Up():
 		return &operation.Refusal{Code: "primary_up", Text: fmt.Sprintf("the primary %s answers, though its disk is full", m.mem.chosen), Remedy: "make space there, or end the server (kill -9) and repeat this"}
-	case i >= 0 && h.s.servers[i].Up():
+	case i >= 0 && h.s.Servers[i].Up():
 		return &operation.Refusal{Code: "primary_up", Text: fmt.Sprintf("the primary %s answers", m.mem.chosen), Remedy: "use switchover"}
 	case v.Due(h.Now()) || force || i < 0:
 		return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/redact"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -204,4 +205,11 @@ func derive(c Config) (derived, error) {
 		return d, fmt.Errorf("cluster %s: %w", c.Cluster, err)
 	}
 	return d, nil
+}
+
+// settings returns what the engine's packages need of the configuration.
+func (c *Config) settings() env.Settings {
+	return env.Settings{
+		Monitor: c.Name, Policy: c.Policy, Passive: c.Passive, LagLimit: c.LagLimit, ForeignMonitors: len(c.TrustedLockUsers) > 0,
+	}
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -20,12 +22,6 @@ const diskInterval = 15 * time.Second
 // it counts as having enough again.
 const diskSlack = 2
 
-// looker is a Fleet that can ask on a connection of its own: a file system that
-// hangs must not take a lock with it.
-type looker interface {
-	Look(ctx context.Context, server, sql string) ([]sqlrows.Table, error)
-}
-
 // disks is what is known of the servers' disks, by server.
 type disks struct {
 	*inquiries[[]sqlrows.Table]
@@ -37,9 +33,9 @@ type disks struct {
 
 // lookAtDisks takes in what servers have answered, marks those with little space,
 // and asks again now and then.
-func (m *Monitor) lookAtDisks(ctx context.Context, fleet Fleet, servers []topology.Server) {
-	f, able := fleet.(looker)
-	d, limit := &m.disks, m.d.cfg.Policy.MinFreeDisk
+func (m *Monitor) lookAtDisks(ctx context.Context, fleet *executor.Fleet, servers []topology.Server) {
+	f, able := fleet.Side, fleet.Side != nil
+	d, limit := &m.disks, m.env.Policy.MinFreeDisk
 	if limit <= 0 || !able {
 		*d = disks{}
 		return
@@ -52,7 +48,7 @@ func (m *Monitor) lookAtDisks(ctx context.Context, fleet Fleet, servers []topolo
 	}
 	for i := range servers {
 		servers[i].LowDisk = d.low[servers[i].Name]
-		if servers[i].LowDisk != "" && m.d.cfg.Policy.DrainOnLowDisk && servers[i].Name != m.mem.chosen {
+		if servers[i].LowDisk != "" && m.env.Policy.DrainOnLowDisk && servers[i].Name != m.mem.chosen {
 			servers[i].Drain = true
 		}
 	}
@@ -119,9 +115,9 @@ func (m *Monitor) diskFaults() []FaultView {
 // leaveLowDisk starts a switchover away from a primary whose disk fills up, where
 // that is wanted and there is a better server.
 func (m *Monitor) leaveLowDisk(ctx context.Context, h *hands) {
-	policy, now := m.d.cfg.Policy, h.Now()
-	primary := indexOf(h.s.servers, m.mem.chosen)
-	if !policy.SwitchoverOnLowDisk || primary < 0 || h.s.servers[primary].LowDisk == "" || m.ops.current != nil || m.shared.paused != "" || m.blocked(now) != "" || now < m.ops.retryAt {
+	policy, now := m.env.Policy, h.Now()
+	primary := snapshot.Index(h.s.Servers, m.mem.chosen)
+	if !policy.SwitchoverOnLowDisk || primary < 0 || h.s.Servers[primary].LowDisk == "" || m.ops.current != nil || m.store.State().Paused || m.blocked(now) != "" || now < m.ops.retryAt {
 		return
 	}
 	if m.disks.moved && now < m.disks.movedAt+max(policy.FailoverBlock, m.timing.Settle) {
@@ -137,7 +133,7 @@ func (m *Monitor) leaveLowDisk(ctx context.Context, h *hands) {
 		m.log.Warn().Str("event", "low_disk_switchover_refused").AnErr("error", err).Msg("the primary has little disk space, and cannot be switched over")
 		return
 	}
-	plan.Reason = plan.From + ": " + h.s.servers[primary].LowDisk + "; " + plan.Reason
+	plan.Reason = plan.From + ": " + h.s.Servers[primary].LowDisk + "; " + plan.Reason
 	m.disks.moved, m.disks.movedAt = true, now
 	m.beginNoted(ctx, h, plan, r)
 }

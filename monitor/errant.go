@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/task"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -41,7 +43,7 @@ type errant struct {
 // in between is not missing there. What was found stays while the primary cannot be
 // asked, which is when it keeps a replica from being promoted.
 func (m *Monitor) lookForErrant(servers []topology.Server, g topology.Graph) {
-	primary := indexOf(servers, m.mem.chosen)
+	primary := snapshot.Index(servers, m.mem.chosen)
 	if primary < 0 || !servers[primary].Up() {
 		return
 	}
@@ -49,7 +51,7 @@ func (m *Monitor) lookForErrant(servers []topology.Server, g topology.Graph) {
 	delete(m.ops.own, p.Name)
 	for k := range servers {
 		s := &servers[k]
-		i := indexOf(m.ops.before, s.Name)
+		i := snapshot.Index(m.ops.before, s.Name)
 		if i < 0 || s.Name == p.Name || !s.Up() {
 			continue
 		}
@@ -86,7 +88,7 @@ func (m *Monitor) errantFaults() []FaultView {
 // binary log says of them. What cannot be found in time is there the next time.
 func (m *Monitor) nameErrant(ctx context.Context, h *hands, c operation.Cluster, name string, err error) {
 	var refused *operation.RefusedError
-	f, able := h.fleet.(looker)
+	f, able := h.Fleet.Side, h.Fleet.Side != nil
 	i := c.Index(name)
 	if !able || i < 0 || c.Primary < 0 || !errors.As(err, &refused) || refused.Refusals[0].Code != "errant" {
 		return
@@ -111,7 +113,7 @@ func (m *Monitor) nameErrant(ctx context.Context, h *hands, c operation.Cluster,
 
 // searchBinlogs names the transactions in the newest binary logs of a server that
 // are not in the history of another.
-func searchBinlogs(ctx context.Context, f looker, s topology.Server, had gtid.State) string {
+func searchBinlogs(ctx context.Context, f executor.SideReader, s topology.Server, had gtid.State) string {
 	unread := func(why string) string { return "what they did is not shown: " + why }
 	tables, err := f.Look(ctx, s.Name, dialect.Of(s).OldestBinlog())
 	if err != nil || len(tables) == 0 {

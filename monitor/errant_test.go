@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -63,7 +65,7 @@ func TestErrantFault(t *testing.T) {
 					Flavor: topology.MariaDB, LogReplicaWrites: topology.Yes, BinlogState: state("0-1-100"), SentAt: 9 * second, DoneAt: 9 * second}
 			}
 			servers[1].Replication = []topology.Replication{{Host: "s1"}}
-			m := &Monitor{ops: newOperations()}
+			m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations()}
 			m.mem.chosen = "s1"
 			m.d.servers = []backend.Server{{Settings: servers[0].Settings}, {Settings: servers[1].Settings}}
 			if x.was != "" {

@@ -13,6 +13,9 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/redact"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/procgroup"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
@@ -21,13 +24,13 @@ import (
 // neither it nor anybody whose locks it sees can have a majority: on the minority
 // side of a split. It can only stop writes, so that it needs no majority itself;
 // it takes the free server lock of the server for as long as it takes.
-func (m *Monitor) fenceMinority(ctx context.Context, fleet Fleet, s scene) {
-	i := indexOf(s.servers, m.mem.chosen)
-	if !m.d.cfg.Policy.FenceOnLostMajority || m.d.cfg.Passive || s.d.Tally.Mode != election.MajorityOfAll || s.d.Role != election.Secondary ||
-		i < 0 || !s.servers[i].Writable() || s.d.Tally.Running >= s.d.Tally.Needed || s.rows[i].ServerLock.State != locks.Free {
+func (m *Monitor) fenceMinority(ctx context.Context, fleet *executor.Fleet, s scene) {
+	i := snapshot.Index(s.Servers, m.mem.chosen)
+	if !m.env.Policy.FenceOnLostMajority || m.d.cfg.Passive || s.Election.Tally.Mode != election.MajorityOfAll || s.Election.Role != election.Secondary ||
+		i < 0 || !s.Servers[i].Writable() || s.Election.Tally.Running >= s.Election.Tally.Needed || s.Rows[i].ServerLock.State != locks.Free {
 		return
 	}
-	name, now, d := s.servers[i].Name, m.clock.Now(), dialect.Of(s.servers[i])
+	name, now, d := s.Servers[i].Name, m.clock.Now(), dialect.Of(s.Servers[i])
 	if now < m.ops.minorityAt {
 		return
 	}
@@ -42,7 +45,7 @@ func (m *Monitor) fenceMinority(ctx context.Context, fleet Fleet, s scene) {
 		m.ops.fenced = fenced{name, m.clock.Now()}
 		fleet.Do(ctx, []backend.Action{{Server: name, Kind: backend.ReleaseAll}})
 	}()
-	why := fmt.Sprintf("%d of %d needed votes can be reached", s.d.Tally.Running, s.d.Tally.Needed)
+	why := fmt.Sprintf("%d of %d needed votes can be reached", s.Election.Tally.Running, s.Election.Tally.Needed)
 	if o := execute(backend.Execute, d.SetReadOnly(m.timing.FenceWait())); o.Err != nil {
 		detail := ""
 		if w := execute(backend.Ask, d.WaitingCommits()); w.Err == nil && len(w.Tables) > 0 {
@@ -53,7 +56,7 @@ func (m *Monitor) fenceMinority(ctx context.Context, fleet Fleet, s scene) {
 		return
 	}
 	ended := 0
-	if o := execute(backend.Ask, d.ClientSessions(m.d.cfg.Policy.KeepConnections)); o.Err == nil && len(o.Tables) > 0 {
+	if o := execute(backend.Ask, d.ClientSessions(m.env.Policy.KeepConnections)); o.Err == nil && len(o.Tables) > 0 {
 		for k := range o.Tables[0].Rows {
 			if id, ok, err := o.Tables[0].Row(k).Uint("ID"); err == nil && ok {
 				if execute(backend.Execute, d.Kill(id)).Err == nil {
@@ -75,7 +78,7 @@ type fenced struct {
 
 // fencedSince takes back what a server said of read_only before it was fenced.
 func (f fenced) fencedSince(servers []topology.Server) {
-	if i := indexOf(servers, f.server); i >= 0 && servers[i].SentAt <= f.at {
+	if i := snapshot.Index(servers, f.server); i >= 0 && servers[i].SentAt <= f.at {
 		servers[i].ReadOnly = topology.Unknown
 	}
 }
@@ -97,7 +100,7 @@ const fenceLimit = 30 * time.Second
 func (m *Monitor) mayFence(s scene) bool {
 	gate := m.gate(s)
 	gate.StateUnknown = false // it may be read later in this tick
-	return (m.fencer != nil || len(m.d.cfg.Policy.FenceCommand) > 0) && m.ops.fencing.result == "" && gate.Open()
+	return (m.fencer != nil || len(m.env.Policy.FenceCommand) > 0) && m.ops.fencing.result == "" && gate.Open()
 }
 
 // fenceCommand runs the operator's command against a primary that has failed for
@@ -106,10 +109,10 @@ func (m *Monitor) mayFence(s scene) bool {
 func (m *Monitor) fenceCommand(ctx context.Context, s scene) {
 	v, f := &m.ops.verdict, &m.ops.fencing
 	fence := m.fencer
-	if argv := m.d.cfg.Policy.FenceCommand; fence == nil && len(argv) > 0 {
+	if argv := m.env.Policy.FenceCommand; fence == nil && len(argv) > 0 {
 		fence = fenceBy(argv, m.cluster)
 	}
-	if s.d.Role != election.Primary {
+	if s.Election.Role != election.Primary {
 		*f = fencing{} // what others have done since is not known
 		return
 	}
@@ -122,7 +125,7 @@ func (m *Monitor) fenceCommand(ctx context.Context, s scene) {
 	if fence == nil {
 		return
 	}
-	i := indexOf(s.servers, m.mem.chosen)
+	i := snapshot.Index(s.Servers, m.mem.chosen)
 	if f.server != m.mem.chosen {
 		*f = fencing{server: m.mem.chosen}
 	}
@@ -139,16 +142,16 @@ func (m *Monitor) fenceCommand(ctx context.Context, s scene) {
 		default:
 			return
 		}
-	case f.result == "" && v.At != 0 && s.now >= v.Since+s.timing.FailoverAfter() && i >= 0 && m.gate(s).Open():
+	case f.result == "" && v.At != 0 && s.Now >= v.Since+s.Timing.FailoverAfter() && i >= 0 && m.gate(s).Open():
 		// Reserve the failover now: another cluster must not take its place once the primary is off.
-		if m.brake.take(m.cluster, s.now) != "" {
+		if m.brake.take(m.cluster, s.Now) != "" {
 			return
 		}
 		done := make(chan error, 1)
 		f.done = done
-		program := m.d.cfg.Policy.FenceCommand[:min(len(m.d.cfg.Policy.FenceCommand), 1)] // its arguments can hold a password
+		program := m.env.Policy.FenceCommand[:min(len(m.env.Policy.FenceCommand), 1)] // its arguments can hold a password
 		m.log.Warn().Str("event", "fence_command_started").Str("server", f.server).Strs("command", program).Msg("running the fence command")
-		fence(context.WithoutCancel(ctx), s.servers[i], func(err error) {
+		fence(context.WithoutCancel(ctx), s.Servers[i], func(err error) {
 			select {
 			case done <- err:
 				m.clock.Wake()
@@ -158,7 +161,7 @@ func (m *Monitor) fenceCommand(ctx context.Context, s scene) {
 		return
 	}
 	if f.off {
-		v.Dead, v.At = true, s.now
+		v.Dead, v.At = true, s.Now
 		v.Reason = fmt.Sprintf("%s is off: the fence command says so", f.server)
 	}
 }
@@ -184,13 +187,13 @@ func runFence(ctx context.Context, argv []string, cluster string, sv topology.Se
 	defer cancel()
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Env = append(os.Environ(), "LOCKSTEP_CLUSTER="+cluster, "LOCKSTEP_SERVER="+sv.Name, "LOCKSTEP_ADDRESS="+sv.Address, "LOCKSTEP_EVIDENCE="+sv.Evidence.String())
-	endGroup(cmd) // what goes on could turn the server off when it is in use again
+	procgroup.Isolate(cmd) // what goes on could turn the server off when it is in use again
 	cmd.WaitDelay = time.Second
 	out, err := cmd.CombinedOutput()
 	switch {
 	case err != nil && ctx.Err() != nil:
 		if cmd.Process != nil {
-			killGroup(cmd)
+			procgroup.Kill(cmd)
 		}
 		err = errors.Join(err, fmt.Errorf("it took longer than %v", fenceLimit))
 	case errors.Is(err, exec.ErrWaitDelay):

@@ -19,6 +19,9 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -35,19 +38,19 @@ func TestFenceCommandIsBelieved(t *testing.T) {
 			t.Parallel()
 			var calls int
 			var done func(error)
-			m := &Monitor{ops: newOperations(), log: zerolog.Nop(), clock: newRealClock(), fencer: func(_ context.Context, s topology.Server, f func(error)) {
+			m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), log: zerolog.Nop(), clock: newRealClock(), fencer: func(_ context.Context, s topology.Server, f func(error)) {
 				require.Equal(t, "s1", s.Name)
 				calls++
 				done = f
 			}}
 			m.mem.chosen = "s1"
-			m.d.cfg.Policy.AutoFailover = true
+			m.env.Policy.AutoFailover = true
 			timing := locks.Timing{Interval: time.Second, Failcount: 5}
-			s := scene{servers: []topology.Server{{Settings: topology.Settings{Name: "s1"}}, {Settings: topology.Settings{Name: "s2"}}}, timing: timing,
-				d: election.Decision{Role: election.Primary}}
+			s := scene{Snapshot: &snapshot.Snapshot{Servers: []topology.Server{{Settings: topology.Settings{Name: "s1"}}, {Settings: topology.Settings{Name: "s2"}}}, Timing: timing,
+				Election: election.Decision{Role: election.Primary}}}
 			began := time.Minute
 			look := func(at time.Duration) operation.Verdict {
-				s.now, m.ops.verdict = at, operation.Verdict{Failed: true, Since: began, At: time.Hour}
+				s.Now, m.ops.verdict = at, operation.Verdict{Failed: true, Since: began, At: time.Hour}
 				m.fenceCommand(t.Context(), s)
 				return m.ops.verdict
 			}
@@ -62,7 +65,7 @@ func TestFenceCommandIsBelieved(t *testing.T) {
 				v := look(began + timing.FailoverAfter() + time.Duration(2+i)*time.Second)
 				require.Equal(t, x.dead, v.Dead)
 				if x.dead {
-					require.Equal(t, s.now, v.At, "nothing is waited for")
+					require.Equal(t, s.Now, v.At, "nothing is waited for")
 					require.Contains(t, v.Reason, "the fence command says so")
 				}
 			}
@@ -77,9 +80,9 @@ func TestFenceCommandIsBelieved(t *testing.T) {
 			require.Equal(t, 2, calls)
 			// Who has lost the role believes nothing any more.
 			done(nil)
-			s.d.Role = election.Secondary
+			s.Election.Role = election.Secondary
 			require.False(t, look(3*time.Hour).Dead)
-			s.d.Role = election.Primary
+			s.Election.Role = election.Primary
 			require.False(t, look(3*time.Hour+1).Dead)
 		})
 	}

@@ -7,18 +7,15 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	handshake "github.com/lockstep-ha/lockstep/monitor/internal/handover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 )
 
-// announcer is a Fleet through which monitors find one another.
-type announcer interface {
-	Announce(presence.Announcement)
-	Rosters() []presence.Roster
-}
-
 // announce sets what the next probes say about this monitor. A passive one takes no locks: it only reads.
-func (m *Monitor) announce(fleet Fleet) {
-	f, able := fleet.(announcer)
+func (m *Monitor) announce(fleet *executor.Fleet) {
+	f, able := fleet.Presence, fleet.Presence != nil
 	if !able || m.d.cfg.Quorum == election.None {
 		return
 	}
@@ -30,8 +27,8 @@ func (m *Monitor) announce(fleet Fleet) {
 	f.Announce(a)
 }
 
-func rostersOf(fleet Fleet) []presence.Roster {
-	if f, able := fleet.(announcer); able {
+func rostersOf(fleet *executor.Fleet) []presence.Roster {
+	if f, able := fleet.Presence, fleet.Presence != nil; able {
 		return f.Rosters()
 	}
 	return nil
@@ -43,19 +40,19 @@ func discovering(rosters []presence.Roster) bool {
 }
 
 // handOver takes this monitor's part in moving the majority to a monitor with auto_failover.
-func (m *Monitor) handOver(ctx context.Context, fleet Fleet, s scene, began time.Duration) (again time.Duration) {
+func (m *Monitor) handOver(ctx context.Context, fleet *executor.Fleet, s scene, began time.Duration) (again time.Duration) {
 	m.mu.Lock()
-	refuses := s.now < m.refuseUntil
+	refuses := s.Now < m.refuseUntil
 	m.mu.Unlock()
 	d := m.handover.Step(handshake.Input{
-		Now: s.now, Timing: s.timing, Servers: s.servers, Rows: s.rows, Rosters: m.rosters, Election: s.d,
-		Primary: indexOf(s.servers, m.mem.chosen), Advertised: m.mem.offered != "", AutoFailover: m.d.cfg.Policy.AutoFailover,
+		Now: s.Now, Timing: s.Timing, Servers: s.Servers, Rows: s.Rows, Rosters: m.rosters, Election: s.Election,
+		Primary: snapshot.Index(s.Servers, m.mem.chosen), Advertised: m.mem.offered != "", AutoFailover: m.env.Policy.AutoFailover,
 		Busy: refuses || m.d.cfg.Passive || len(m.running()) > 0,
 	})
 	if !d.Release {
 		for i, r := range m.rosters {
-			if r.Incomplete && s.rows[i].SentAt >= began { // do not spin on a server that hangs
-				return minGap
+			if r.Incomplete && s.Rows[i].SentAt >= began { // do not spin on a server that hangs
+				return env.MinGap
 			}
 		}
 		return d.Again
@@ -64,11 +61,11 @@ func (m *Monitor) handOver(ctx context.Context, fleet Fleet, s scene, began time
 		Msg("auto_failover is off here: the locks are released for a monitor that has it on")
 	// The role ends before the locks do. The primary stays advertised for as long as any follower's would.
 	v := *m.view.Load()
-	v.lease, v.deadline = 0, min(v.deadline, m.clock.Now()+min(handover, s.timing.Interval/4))
+	v.lease, v.deadline = 0, min(v.deadline, m.clock.Now()+min(handover, s.Timing.Interval/4))
 	v.dropMajority("handing over to " + d.Successor)
 	m.publish(&v)
 	m.state = election.State{}
 	m.mem.followed, m.mem.publisher = true, 0
-	fleet.Do(ctx, releases(s.servers))
-	return minGap
+	fleet.Do(ctx, releases(s.Servers))
+	return env.MinGap
 }

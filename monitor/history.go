@@ -6,6 +6,8 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/task"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -24,10 +26,10 @@ type histories struct {
 }
 
 // askForHistories takes in what servers have answered, and asks again now and then.
-func (m *Monitor) askForHistories(ctx context.Context, fleet Fleet, servers []topology.Server) {
-	f, able := fleet.(looker)
+func (m *Monitor) askForHistories(ctx context.Context, fleet *executor.Fleet, servers []topology.Server) {
+	f, able := fleet.Side, fleet.Side != nil
 	q := &m.histories
-	if !able || m.d.cfg.Policy.ReplicationUser == "" {
+	if !able || m.env.Policy.ReplicationUser == "" {
 		*q = histories{}
 		return
 	}
@@ -54,32 +56,32 @@ const farBehind = 1000
 // lookForPurges asks the servers that could be promoted how far back their binary logs go, where a replica has
 // yet to apply what one of them may have purged since it was asked last.
 func (m *Monitor) lookForPurges(ctx context.Context, h *hands) {
-	s, primary := h.s, indexOf(h.s.servers, m.mem.chosen)
+	s, primary := h.s, snapshot.Index(h.s.Servers, m.mem.chosen)
 	var replicas []int
 	behind := false
-	for _, i := range s.graph.Replicas(primary, false) {
-		if sv, link := &s.servers[i], topology.LinkTo(s.servers, s.graph, primary, i); sv.Up() && sv.Flavor == topology.MariaDB && link != nil {
+	for _, i := range s.Graph.Replicas(primary, false) {
+		if sv, link := &s.Servers[i], topology.LinkTo(s.Servers, s.Graph, primary, i); sv.Up() && sv.Flavor == topology.MariaDB && link != nil {
 			behind = behind || link.Delay > 0 || sv.Unapplied(link) > farBehind
 			replicas = append(replicas, i)
 		}
 	}
-	f, able := h.fleet.(looker)
+	f, able := h.Fleet.Side, h.Fleet.Side != nil
 	if !behind || !able || m.histories.inquiries == nil {
 		return
 	}
 	found := make([]operation.History, len(replicas))
 	task.Each(ctx, len(replicas), func(k int) {
 		i := replicas[k]
-		found[k] = historyOf(s.servers[i], func(sql string) ([]sqlrows.Table, error) {
+		found[k] = historyOf(s.Servers[i], func(sql string) ([]sqlrows.Table, error) {
 			// It waits for a large commit: not on the connection that holds the lock.
 			ctx, cancel := task.WithTimeout(ctx, m.timing.Interval/4)
 			defer cancel()
-			return f.Look(ctx, s.servers[i].Name, sql)
+			return f.Look(ctx, s.Servers[i].Name, sql)
 		})
 	})
 	for k, i := range replicas {
 		if found[k].Known {
-			m.histories.known[s.servers[i].Name] = found[k]
+			m.histories.known[s.Servers[i].Name] = found[k]
 		}
 	}
 }

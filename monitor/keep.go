@@ -12,6 +12,10 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/task"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -21,51 +25,49 @@ import (
 
 // fences reports whether servers beside the primary are set read-only.
 func (m *Monitor) fences() bool {
-	return m.d.cfg.Policy.AutoRejoin || m.d.cfg.Policy.EnforceReadOnly
+	return m.env.Policy.AutoRejoin || m.env.Policy.EnforceReadOnly
 }
 
 // fenceReturning has the servers that do not answer set read-only in the first
 // round trip of their next connection, for as long as this monitor may act.
-func (m *Monitor) fenceReturning(fleet Fleet, s scene, act bool) {
-	f, ok := fleet.(interface {
-		Fence(names []string, until time.Duration)
-	})
-	if !ok {
+func (m *Monitor) fenceReturning(fleet *executor.Fleet, s scene, act bool) {
+	f := fleet.Connect
+	if f == nil {
 		return
 	}
 	var names []string
-	if primary := indexOf(s.servers, m.mem.chosen); act && primary >= 0 && s.servers[primary].Writable() {
-		for i := range s.servers {
-			sv := &s.servers[i]
+	if primary := snapshot.Index(s.Servers, m.mem.chosen); act && primary >= 0 && s.Servers[primary].Writable() {
+		for i := range s.Servers {
+			sv := &s.Servers[i]
 			wanted := (m.fences() && !sv.Maintenance) || sv.Rebuilding != ""
 			if i != primary && !sv.Up() && sv.EverSeen && wanted && sv.SameAs == "" {
 				names = append(names, sv.Name)
 			}
 		}
 	}
-	f.Fence(names, s.d.Lease)
+	f.Fence(names, s.Election.Lease)
 }
 
 // enforce sets read_only as the policy says: on every server beside the primary,
 // and off on the primary.
 func (m *Monitor) enforce(ctx context.Context, h *hands) {
-	primary := indexOf(h.s.servers, m.mem.chosen)
-	if primary < 0 || !h.s.servers[primary].Up() {
+	primary := snapshot.Index(h.s.Servers, m.mem.chosen)
+	if primary < 0 || !h.s.Servers[primary].Up() {
 		return
 	}
-	p := &h.s.servers[primary]
+	p := &h.s.Servers[primary]
 	for name := range m.ops.writable {
-		if i := indexOf(h.s.servers, name); i < 0 || !h.s.servers[i].Writable() {
+		if i := snapshot.Index(h.s.Servers, name); i < 0 || !h.s.Servers[i].Writable() {
 			delete(m.ops.writable, name)
 		}
 	}
 	m.enforceSemiSync(ctx, h, primary)
 	m.restoreSemiSync(ctx, h, primary)
 	var calls []operation.Call
-	enforced := (m.d.cfg.Policy.EnforceWritable || m.d.cfg.Policy.FenceOnLostMajority) && m.shared.paused == ""
-	if (enforced || m.interrupted(p.Name)) && p.ReadOnly == topology.Yes && !h.s.graph.IsReplica(primary) && !m.anotherWritable(h.s, primary) &&
+	enforced := (m.env.Policy.EnforceWritable || m.env.Policy.FenceOnLostMajority) && !m.store.State().Paused
+	if (enforced || m.store.State().Move.Unfinished() && m.store.State().Move.From == p.Name) && p.ReadOnly == topology.Yes && !h.s.Graph.IsReplica(primary) && !m.anotherWritable(h.s, primary) &&
 		m.replaced(h.s, primary) == "" { // else a person has to choose
-		calls = append(calls, operation.Call{Server: p.Name, SQL: strings.Join(append(m.lostSemiSync(p, h.s.rows[primary].Session), dialect.Of(*p).SetWritable()), ";"), Limit: m.timing.Timeout})
+		calls = append(calls, operation.Call{Server: p.Name, SQL: strings.Join(append(m.lostSemiSync(p, h.s.Rows[primary].Session), dialect.Of(*p).SetWritable()), ";"), Limit: m.timing.Timeout})
 	}
 	m.send(ctx, h, "writable", calls)
 	calls = nil
@@ -78,16 +80,16 @@ func (m *Monitor) enforce(ctx context.Context, h *hands) {
 	calls = nil
 	if m.fences() {
 		wait := m.timing.FenceWait()
-		below := h.s.graph.Below(primary, false)
-		for i := range h.s.servers {
-			sv := &h.s.servers[i]
-			if sv.Writable() && (p.ReadOnly != topology.No || m.mem.offered != p.Name) && !slices.Contains(below, i) && !topology.HasAll(h.s.servers, primary, i) {
+		below := h.s.Graph.Below(primary, false)
+		for i := range h.s.Servers {
+			sv := &h.s.Servers[i]
+			if sv.Writable() && (p.ReadOnly != topology.No || m.mem.offered != p.Name) && !slices.Contains(below, i) && !topology.HasAll(h.s.Servers, primary, i) {
 				continue // which of the two is to be the primary is for a person to say
 			}
 			if i == primary || !sv.Up() || sv.ReadOnly == topology.Unknown || sv.Sealed() || sv.Maintenance || sv.SameAs != "" || m.ops.joins[sv.Name] != nil || h.Now() < m.ops.fenceAt["read_only "+sv.Name] {
 				continue
 			}
-			if !sv.Writable() && h.Now() < m.shared.wroteAt+m.timing.Settle {
+			if !sv.Writable() && h.Now() < m.store.State().WroteAt+m.timing.Settle {
 				continue // super_read_only is off while the state is written
 			}
 			if !sv.Writable() && sv.Rebuilding != "" {
@@ -130,7 +132,7 @@ func (m *Monitor) send(ctx context.Context, h *hands, repair string, calls []ope
 		// Others wait behind a read_only that waits: the next try is far away.
 		m.ops.fenceAt[repair+" "+name] = h.Now() + m.timing.Settle
 		if !on {
-			m.ops.writable[name] = fmt.Sprintf("%s could not be set read-only: %v%s", name, a.Err, m.waiting(ctx, h, h.s.servers[indexOf(h.s.servers, name)]))
+			m.ops.writable[name] = fmt.Sprintf("%s could not be set read-only: %v%s", name, a.Err, m.waiting(ctx, h, h.s.Servers[snapshot.Index(h.s.Servers, name)]))
 		}
 		m.log.Warn().Str("event", "read_only_failed").Str("server", name).Bool("writable", on).AnErr("error", a.Err).Msg("read_only could not be set")
 	}
@@ -139,20 +141,20 @@ func (m *Monitor) send(ctx context.Context, h *hands, repair string, calls []ope
 // replaced says why the primary, which is read-only, may not be the one any more whose data is to be
 // kept, "" for no reason.
 func (m *Monitor) replaced(s scene, primary int) string {
-	if source := topology.FollowsOutside(s.servers, s.graph, primary); source != "" {
+	if source := topology.FollowsOutside(s.Servers, s.Graph, primary); source != "" {
 		return "it replicates from " + source + ", which is no server of the cluster"
 	}
-	if ahead := cmp.Or(topology.Overtaken(s.servers, primary), topology.Ahead(s.servers, primary, false)); ahead != "" || m.mem.led {
+	if ahead := cmp.Or(topology.Overtaken(s.Servers, primary), topology.Ahead(s.Servers, primary, false)); ahead != "" || m.mem.led {
 		return ahead
 	}
-	return topology.BehindSilent(s.servers, s.graph, primary)
+	return topology.BehindSilent(s.Servers, s.Graph, primary)
 }
 
 // resumeEvents enables the scheduled events that replication has disabled on the primary, or a
 // switchover, where the operation that moved the primary was cut short. It reports whether nothing is
 // left to do.
 func (m *Monitor) resumeEvents(ctx context.Context, h *hands, p topology.Server) bool {
-	if m.d.cfg.Policy.LeaveEvents {
+	if m.env.Policy.LeaveEvents {
 		return true
 	}
 	if h.Verify(ctx) != nil {
@@ -170,7 +172,7 @@ func (m *Monitor) resumeEvents(ctx context.Context, h *hands, p topology.Server)
 		m.log.Warn().Str("event", "events_enabled").Str("server", p.Name).Str("names", names).Strs("warnings", warnings).AnErr("error", err).
 			Msg("scheduled events were enabled: the operation that moved the primary was cut short")
 	}
-	return !errors.Is(err, errMajorityLost) && !errors.Is(err, operation.ErrNotSent) // else it would fail in the same way again
+	return !errors.Is(err, executor.ErrMajorityLost) && !errors.Is(err, operation.ErrNotSent) // else it would fail in the same way again
 }
 
 // waitsForItself reports whether a server that could not be set read-only may be one
@@ -178,7 +180,7 @@ func (m *Monitor) resumeEvents(ctx context.Context, h *hands, p topology.Server)
 // as where its my.cnf has the primary side on. read_only waits for that, and so would
 // STOP SLAVE.
 func (m *Monitor) waitsForItself(sv topology.Server) bool {
-	return sv.Flavor == topology.MariaDB && m.ops.writable[sv.Name] != "" && sv.SemiSync.PrimaryOn && !m.d.cfg.Policy.LeaveSemiSync &&
+	return sv.Flavor == topology.MariaDB && m.ops.writable[sv.Name] != "" && sv.SemiSync.PrimaryOn && !m.env.Policy.LeaveSemiSync &&
 		slices.ContainsFunc(sv.Replication, func(l topology.Replication) bool { return l.SQL == "Yes" })
 }
 
@@ -187,13 +189,13 @@ func (m *Monitor) waitsForItself(sv topology.Server) bool {
 // applies waits for an acknowledgement that nobody gives. On a read-only server
 // that replicates from the primary no client's commit waits for one.
 func (m *Monitor) enforceSemiSync(ctx context.Context, h *hands, primary int) {
-	if !m.fences() || m.d.cfg.Policy.LeaveSemiSync {
+	if !m.fences() || m.env.Policy.LeaveSemiSync {
 		return
 	}
 	var calls []operation.Call
-	for _, i := range h.s.graph.Below(primary, true) {
-		sv := h.s.servers[i]
-		if sv.Up() && sv.ReadOnly == topology.Yes && sv.SemiSync.PrimaryOn && !sv.Maintenance && m.ops.joins[sv.Name] == nil && len(h.s.graph.Below(i, true)) == 0 && h.Now() >= m.ops.fenceAt["semi_sync "+sv.Name] {
+	for _, i := range h.s.Graph.Below(primary, true) {
+		sv := h.s.Servers[i]
+		if sv.Up() && sv.ReadOnly == topology.Yes && sv.SemiSync.PrimaryOn && !sv.Maintenance && m.ops.joins[sv.Name] == nil && len(h.s.Graph.Below(i, true)) == 0 && h.Now() >= m.ops.fenceAt["semi_sync "+sv.Name] {
 			calls = append(calls, operation.Call{Server: sv.Name, SQL: dialect.Of(sv).SemiSyncPrimaryOff(), Limit: m.timing.Timeout, Patience: m.timing.Interval / 4})
 		}
 	}
@@ -217,7 +219,7 @@ const commitsWait = "commits wait there for a semi-sync acknowledgement"
 func (m *Monitor) waiting(ctx context.Context, h *hands, s topology.Server) string {
 	var tables []sqlrows.Table
 	var err error
-	if f, able := h.fleet.(looker); able {
+	if f, able := h.Fleet.Side, h.Fleet.Side != nil; able {
 		// The connection that was to set it read-only may still be at that.
 		tables, err = f.Look(ctx, s.Name, dialect.Of(s).WaitingCommits())
 	} else {
@@ -238,15 +240,15 @@ func (m *Monitor) waiting(ctx context.Context, h *hands, s topology.Server) stri
 // promotion leaves that was cut short, or one to a server that does not answer, as a former primary
 // has it that became a replica, and took over again when both had crashed.
 func (m *Monitor) leftover(h *hands, primary int) *topology.Replication {
-	p := &h.s.servers[primary]
-	if !m.d.cfg.Policy.AutoRejoin || m.shared.paused != "" || !p.Writable() || m.ops.current != nil || h.Now() < m.ops.fenceAt["leftover "+p.Name] {
+	p := &h.s.Servers[primary]
+	if !m.env.Policy.AutoRejoin || m.store.State().Paused || !p.Writable() || m.ops.current != nil || h.Now() < m.ops.fenceAt["leftover "+p.Name] {
 		return nil
 	}
-	below := h.s.graph.Below(primary, true)
-	for _, i := range h.s.graph.Sources(primary) {
-		link := topology.LinkTo(h.s.servers, h.s.graph, i, primary)
+	below := h.s.Graph.Below(primary, true)
+	for _, i := range h.s.Graph.Sources(primary) {
+		link := topology.LinkTo(h.s.Servers, h.s.Graph, i, primary)
 		stopped := link.IO == "No" && link.SQL == "No" && slices.Contains(below, i)
-		silent := link.IO != "Yes" && !h.s.servers[i].Up() && m.mem.offered == p.Name
+		silent := link.IO != "Yes" && !h.s.Servers[i].Up() && m.mem.offered == p.Name
 		if (stopped || silent) && gtid.Backlog(link.Received, p.SlavePos) == 0 {
 			return link
 		}
@@ -258,8 +260,8 @@ func (m *Monitor) leftover(h *hands, primary int) *topology.Replication {
 // the primary. On one that could not be set read-only, since commits wait there for an
 // acknowledgement that will not come, nothing can, where semi-sync never falls back.
 func (m *Monitor) anotherWritable(s scene, primary int) bool {
-	for i := range s.servers {
-		sv := &s.servers[i]
+	for i := range s.Servers {
+		sv := &s.Servers[i]
 		stuck := sv.SemiSync.Waits() && strings.Contains(m.ops.writable[sv.Name], commitsWait)
 		if i != primary && sv.Writable() && !stuck {
 			return true
@@ -270,7 +272,7 @@ func (m *Monitor) anotherWritable(s scene, primary int) bool {
 
 // rejoin starts what brings stray servers to the primary, where that is wanted.
 func (m *Monitor) rejoin(ctx context.Context, h *hands) (again time.Duration) {
-	if !m.d.cfg.Policy.AutoRejoin || m.shared.paused != "" {
+	if !m.env.Policy.AutoRejoin || m.store.State().Paused {
 		clear(m.ops.refused)
 		clear(m.ops.resumed) // else what was refused is neither tried again nor named
 		return 0
@@ -321,7 +323,7 @@ func (m *Monitor) rejoin(ctx context.Context, h *hands) (again time.Duration) {
 		var refused *operation.RefusedError
 		switch {
 		case errors.As(err, &refused) && refused.Refusals[0].Code == "too_early":
-			again = soonest(again, minGap)
+			again = env.Soonest(again, env.MinGap)
 		case errors.As(err, &refused) && refused.Refusals[0].Code == "already_joined":
 			delete(m.ops.refused, sv.Name) // by now
 		case errors.As(err, &refused):
@@ -332,7 +334,7 @@ func (m *Monitor) rejoin(ctx context.Context, h *hands) (again time.Duration) {
 		default:
 			m.ops.joins[sv.Name] = m.start(h, plan, r)
 			m.ops.resumed[sv.Name] = from
-			again = minGap
+			again = env.MinGap
 		}
 	}
 	return again
@@ -342,7 +344,7 @@ func (m *Monitor) rejoin(ctx context.Context, h *hands) (again time.Duration) {
 // this one did, so that nothing that the primary logged in between looks errant.
 func (m *Monitor) planRejoin(ctx context.Context, h *hands, r operation.Request) (operation.Plan, error) {
 	c := m.lookedBefore(h, r.To)
-	plan, err := operation.PlanRejoin(c, m.d.cfg.Policy, r, m.history(ctx, h, c))
+	plan, err := operation.PlanRejoin(c, m.env.Policy, r, m.history(ctx, h, c))
 	m.nameErrant(ctx, h, c, r.To, err)
 	return plan, err
 }
@@ -355,7 +357,7 @@ func (m *Monitor) lookedBefore(h *hands, server string) operation.Cluster {
 		if len(m.ops.before) == len(c.Servers) && m.ops.before[i].Up() && c.Servers[i].Up() {
 			c.Servers = slices.Clone(c.Servers)
 			c.Servers[i] = m.ops.before[i]
-			c.Servers[i].Settings = h.s.servers[i].Settings
+			c.Servers[i].Settings = h.s.Servers[i].Settings
 			c.Graph = topology.NewGraph(c.Servers)
 		}
 	}
@@ -381,7 +383,7 @@ func (m *Monitor) history(ctx context.Context, h *hands, c operation.Cluster) op
 	ctx, cancel := task.WithTimeout(ctx, limit)
 	defer cancel()
 	found := historyOf(p, func(sql string) ([]sqlrows.Table, error) {
-		if f, able := h.fleet.(looker); able {
+		if f, able := h.Fleet.Side, h.Fleet.Side != nil; able {
 			// It may wait for a large commit: not on the connection that publishes the primary.
 			return f.Look(ctx, p.Name, sql)
 		}
@@ -407,16 +409,16 @@ const remedyNotSuperReadOnly = "only super_read_only could not be set: a transac
 
 // leftReadOnly names a primary that has been read-only for two ticks, and that nothing opens.
 func (m *Monitor) leftReadOnly(s scene) []FaultView {
-	i := indexOf(s.servers, m.mem.chosen)
-	if i < 0 || s.d.Role != election.Primary || m.mem.offered != "" || len(m.running()) > 0 || len(m.ops.before) != len(s.servers) {
+	i := snapshot.Index(s.Servers, m.mem.chosen)
+	if i < 0 || s.Election.Role != election.Primary || m.mem.offered != "" || len(m.running()) > 0 || len(m.ops.before) != len(s.Servers) {
 		return nil
 	}
-	for _, sv := range []topology.Server{s.servers[i], m.ops.before[i]} {
+	for _, sv := range []topology.Server{s.Servers[i], m.ops.before[i]} {
 		if !sv.Up() || sv.ReadOnly != topology.Yes {
 			return nil
 		}
 	}
-	if s.graph.IsReplica(i) || m.anotherWritable(s, i) {
+	if s.Graph.IsReplica(i) || m.anotherWritable(s, i) {
 		return nil // it may be another one by now
 	}
 	name := m.mem.chosen
@@ -425,7 +427,7 @@ func (m *Monitor) leftReadOnly(s scene) []FaultView {
 			Remedy: "choose the server whose data is to be kept (docs/runbooks/errant.md says how to compare them), and SET GLOBAL read_only=0 there"}}
 	}
 	return []FaultView{{Code: "read_only_primary", Server: name, Text: "the primary " + name + " is read-only: nobody can write",
-		Remedy: strings.Join(append(m.lostSemiSync(&s.servers[i], s.rows[i].Session), "SET GLOBAL read_only=0"), "; ") + "; -- on " + name + "; enforce_writable has the monitor do that, except during a pause"}}
+		Remedy: strings.Join(append(m.lostSemiSync(&s.Servers[i], s.Rows[i].Session), "SET GLOBAL read_only=0"), "; ") + "; -- on " + name + "; enforce_writable has the monitor do that, except during a pause"}}
 }
 
 // operationFaults are what operations could not or must not do, by server.
@@ -444,15 +446,14 @@ func (m *Monitor) operationFaults(s scene) []FaultView {
 	out = append(out, m.rebuildFaults()...)
 	out = append(out, m.errantFaults()...)
 	out = append(out, m.semiSyncFault(s)...)
-	if m.shared.problem != "" {
-		out = append(out, FaultView{Code: "state_not_kept", Text: m.shared.problem,
-			Remedy: fmt.Sprintf("it is tried again; where a privilege is missing, grant what lockstepctl grants --operate prints (among it CREATE, SELECT, INSERT, UPDATE ON `%s`.*), or set state_schema = \"\"", m.d.cfg.Policy.StateSchema)})
+	for _, f := range m.store.Faults(s.Snapshot, m.ops.acting) {
+		out = append(out, FaultView(f))
 	}
 	return out
 }
 
 func (m *Monitor) remedyNotReadOnly(server, text string) string {
-	i := indexOf(m.ops.before, server)
+	i := snapshot.Index(m.ops.before, server)
 	switch {
 	case i < 0 || m.ops.before[i].Flavor != topology.MySQL:
 		return remedyNotReadOnly
@@ -464,22 +465,21 @@ func (m *Monitor) remedyNotReadOnly(server, text string) string {
 
 // resume completes what an interrupted operation has left, and records the semi-sync settings.
 func (m *Monitor) resume(ctx context.Context, h *hands) {
-	primary := indexOf(h.s.servers, m.mem.chosen)
-	if primary < 0 || !h.s.servers[primary].Writable() {
+	primary := snapshot.Index(h.s.Servers, m.mem.chosen)
+	if primary < 0 || !h.s.Servers[primary].Writable() {
 		m.ops.enabling = nil // else its time would run out
 	}
-	if primary < 0 || !h.s.servers[primary].Up() {
+	if primary < 0 || !h.s.Servers[primary].Up() {
 		return
 	}
-	p := &h.s.servers[primary]
-	if mv := m.shared.moving; mv.From != "" && !mv.Ended && m.ops.current == nil && p.Writable() && m.resumeEvents(ctx, h, *p) {
-		m.noteMove(operation.Plan{From: mv.From, To: mv.To}, true) // there is a primary: nothing else is left to mend
+	p := &h.s.Servers[primary]
+	if mv := m.store.State().Move; mv.From != "" && !mv.Ended && m.ops.current == nil && p.Writable() && m.resumeEvents(ctx, h, *p) {
+		m.store.SetMove(store.Move{From: mv.From, To: mv.To, Ended: true}) // there is a primary: nothing else is left to mend
 		if mv.To != p.Name {
 			m.ops.stopped[mv.To] = h.Now() + operation.StopTakes
 		}
 	}
-	if m.shared.events != "" && m.ops.current == nil && p.Writable() && (m.shared.events != p.Name || m.resumeEvents(ctx, h, *p)) {
-		m.noteEvents("")
+	if m.store.State().EventsPending != "" && m.ops.current == nil && p.Writable() && (m.store.State().EventsPending != p.Name || m.resumeEvents(ctx, h, *p)) {
+		m.store.SetEventsPending("")
 	}
-	m.recordSemiSync(p, h.s.rows[primary].Session)
 }

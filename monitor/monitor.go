@@ -15,8 +15,12 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	handshake "github.com/lockstep-ha/lockstep/monitor/internal/handover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/rebuild"
 	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -36,7 +40,7 @@ type Monitor struct {
 	rng       *rand.Rand
 	fleet     func(d derived, c Clock) (Fleet, error)
 	fencer    Fencer
-	rebuilder Rebuilder
+	rebuilder rebuild.Custom
 	view      atomic.Pointer[View]
 	ran       atomic.Bool
 	ticked    atomic.Int64 // instant of the end of the last tick
@@ -57,7 +61,8 @@ type Monitor struct {
 	rosters       []presence.Roster
 	handover      handshake.State
 	ops           operations
-	shared        shared
+	env           *env.Env
+	store         *store.Store
 	writes        writes
 	disks         disks
 	logins        logins
@@ -110,12 +115,16 @@ func New(cfg Config, opts ...Option) (*Monitor, error) {
 		inbox:    make(chan asked, maxWaiting), stopped: make(chan struct{}),
 		ops:      newOperations(),
 		absences: absences{},
-		shared:   shared{servers: map[string]serverRow{}, rebuilds: map[string]rebuildRow{}, rows: map[string]row{}, stale: map[string]bool{}},
 	}
 	for _, o := range opts {
 		o(m)
 	}
 	m.log = m.log.With().Str("cluster", d.cfg.Cluster).Logger()
+	m.env = &env.Env{Settings: d.cfg.settings(), Cluster: m.cluster, Timing: m.timing, Clock: m.clock, Log: m.log}
+	for _, s := range d.servers {
+		m.env.Servers = append(m.env.Servers, s.Name)
+	}
+	m.store = store.New(m.env)
 	m.view.Store(m.blank("the monitor has not looked at the servers yet"))
 	return m, nil
 }
@@ -131,9 +140,6 @@ func (m *Monitor) Timing() locks.Timing { return m.timing }
 // Cluster returns the name of the cluster.
 func (m *Monitor) Cluster() string { return m.cluster }
 
-// minGap keeps a flood of wake-ups from turning the loop into a spin.
-const minGap = 5 * time.Millisecond
-
 // Run monitors until ctx ends; then it releases all locks, ends its connections
 // and returns nil. It can be called once.
 func (m *Monitor) Run(ctx context.Context) error {
@@ -141,17 +147,18 @@ func (m *Monitor) Run(ctx context.Context) error {
 		return ErrRunning
 	}
 	defer close(m.stopped)
-	fleet, err := m.fleet(m.d, m.clock)
+	core, err := m.fleet(m.d, m.clock)
 	if err != nil {
 		return fmt.Errorf("cluster %s: %w", m.d.cfg.Cluster, err)
 	}
+	fleet := executor.NewFleet(core)
 	m.logStart()
 	for ctx.Err() == nil {
 		began := m.clock.Now()
 		again := m.tick(ctx, fleet)
-		wait := max(m.d.timing.Interval-(m.clock.Now()-began), minGap)
+		wait := max(m.d.timing.Interval-(m.clock.Now()-began), env.MinGap)
 		if again > 0 {
-			wait = min(wait, max(again, minGap))
+			wait = min(wait, max(again, env.MinGap))
 		}
 		m.clock.Sleep(ctx, wait)
 	}

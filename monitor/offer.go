@@ -8,6 +8,8 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -67,15 +69,10 @@ type offer struct {
 
 // scene is what one tick has seen and decided so far.
 type scene struct {
-	now     time.Duration
-	servers []topology.Server
-	rows    []locks.Row
+	*snapshot.Snapshot
 	// sessions are those of the connections over which the servers were looked at; the rows can be
 	// of newer ones.
 	sessions []uint64
-	graph    topology.Graph
-	timing   locks.Timing
-	d        election.Decision
 	// old are the servers whose publication may be one of before they fell silent,
 	// and for how long: see absences.
 	old map[string]oldLock
@@ -100,7 +97,7 @@ func (s scene) seenOver(i int) uint64 {
 	if i < len(s.sessions) {
 		return s.sessions[i]
 	}
-	return s.rows[i].Session
+	return s.Rows[i].Session
 }
 
 // decideOffer is step 5 of a tick: the primary monitor says where the primary
@@ -111,22 +108,22 @@ func (s scene) seenOver(i int) uint64 {
 // answers, is read-only and replicates from it: there no stale view of another
 // monitor can name a server that would accept a write.
 func decideOffer(s scene, m memory) (offer, memory) {
-	if m.offered != "" && (s.now-m.offeredAt >= s.timing.Lease || (m.until != 0 && s.now >= m.until)) {
+	if m.offered != "" && (s.Now-m.offeredAt >= s.Timing.Lease || (m.until != 0 && s.Now >= m.until)) {
 		m.offered = "" // that view has expired
 	}
-	if s.d.Role == election.Secondary {
+	if s.Election.Role == election.Secondary {
 		m.promoted, m.led = "", false
 		o, m := follow(s, m)
 		if o.name != "" {
-			m.offeredAt, m.until = s.now, o.deadline
+			m.offeredAt, m.until = s.Now, o.deadline
 		}
 		return o, m
 	}
-	m.led = m.led && s.d.Since <= m.offeredAt
-	c := topology.ChoosePrimary(s.servers, s.graph, m.chosen)
-	if !m.led && s.now-m.offeredAt > s.timing.Notice {
+	m.led = m.led && s.Election.Since <= m.offeredAt
+	c := topology.ChoosePrimary(s.Servers, s.Graph, m.chosen)
+	if !m.led && s.Now-m.offeredAt > s.Timing.Notice {
 		// What this monitor remembers is old: others may have moved the primary since.
-		if anew := topology.ChoosePrimary(s.servers, s.graph, ""); c.Usable || anew.Usable {
+		if anew := topology.ChoosePrimary(s.Servers, s.Graph, ""); c.Usable || anew.Usable {
 			c = anew
 		}
 	} else if m.chosen != "" && c.Name != m.chosen && !c.Usable && (!m.unproven || !overtaken(s, m.chosen)) {
@@ -139,35 +136,35 @@ func decideOffer(s scene, m memory) (offer, memory) {
 		c = topology.Choice{Name: m.chosen, Reason: "another server is being made the primary"} // and no third one
 	}
 	m.restarted(s, c.Name)
-	if i := indexOf(s.servers, m.chosen); i >= 0 && c.Name != m.chosen && (!s.servers[i].Up() || s.servers[i].ReadOnly != topology.Yes) {
-		m.barredUntil = s.now + s.timing.Notice
+	if i := snapshot.Index(s.Servers, m.chosen); i >= 0 && c.Name != m.chosen && (!s.Servers[i].Up() || s.Servers[i].ReadOnly != topology.Yes) {
+		m.barredUntil = s.Now + s.Timing.Notice
 	}
 	m.chosen, m.followed, m.vanished = c.Name, false, 0
 	o := offer{reason: c.Reason}
 	allowed := c.Usable
 	if allowed && s.promoting {
-		allowed, o.reason, o.again = false, "another server may have been promoted already: its answer was lost", s.timing.Interval/4
+		allowed, o.reason, o.again = false, "another server may have been promoted already: its answer was lost", s.Timing.Interval/4
 	}
 	if c.Usable && m.unproven {
 		if why := unproven(s, c.Name); why != "" {
-			allowed, o.reason, o.again = false, fmt.Sprintf("%s was started again and %s: it is not offered", c.Name, why), s.timing.Interval/4
+			allowed, o.reason, o.again = false, fmt.Sprintf("%s was started again and %s: it is not offered", c.Name, why), s.Timing.Interval/4
 		}
 	}
-	if i := indexOf(s.servers, c.Name); allowed && s.seenOver(i) != s.rows[i].Session {
+	if i := snapshot.Index(s.Servers, c.Name); allowed && s.seenOver(i) != s.Rows[i].Session {
 		// The lock took long: the server can have ended, and started again, meanwhile.
-		allowed, o.reason, o.again = false, c.Name+" has a new connection: it is looked at first", minGap
+		allowed, o.reason, o.again = false, c.Name+" has a new connection: it is looked at first", env.MinGap
 	}
-	if i := indexOf(s.servers, c.Name); allowed && !m.led && len(s.graph.Below(i, true)) == 0 {
-		if ahead := topology.Ahead(s.servers, i, false); ahead != "" {
-			allowed, o.reason, o.again = false, fmt.Sprintf("nothing replicates from %s and %s: it may have been replaced", c.Name, ahead), s.timing.Interval/4
+	if i := snapshot.Index(s.Servers, c.Name); allowed && !m.led && len(s.Graph.Below(i, true)) == 0 {
+		if ahead := topology.Ahead(s.Servers, i, false); ahead != "" {
+			allowed, o.reason, o.again = false, fmt.Sprintf("nothing replicates from %s and %s: it may have been replaced", c.Name, ahead), s.Timing.Interval/4
 		}
 	}
-	if allowed && s.now < m.barredUntil {
-		allowed, o.again = false, m.barredUntil-s.now
+	if allowed && s.Now < m.barredUntil {
+		allowed, o.again = false, m.barredUntil-s.Now
 		o.reason += fmt.Sprintf("; it is offered in %v, when no monitor offers the one before any more", o.again.Round(time.Millisecond))
 	}
-	if allowed && s.d.Role == election.Settling && c.Name != m.offered && c.Name != m.promoted {
-		switch asked := s.askedSince(s.d.Since); {
+	if allowed && s.Election.Role == election.Settling && c.Name != m.offered && c.Name != m.promoted {
+		switch asked := s.askedSince(s.Election.Since); {
 		case !c.Sole:
 			allowed = false
 			o.reason = fmt.Sprintf("%s; it is not offered before this monitor has settled", c.Reason)
@@ -176,21 +173,21 @@ func decideOffer(s scene, m memory) (offer, memory) {
 			o.reason = fmt.Sprintf("%s; it is not offered before all servers have been asked again: others may have moved the primary until now", c.Reason)
 		}
 	}
-	for i := range s.rows {
-		r := &s.rows[i]
-		if r.PrimaryLock.State == locks.Self && (!allowed || s.servers[i].Name != c.Name) {
-			o.unpublish = append(o.unpublish, s.servers[i].Name)
+	for i := range s.Rows {
+		r := &s.Rows[i]
+		if r.PrimaryLock.State == locks.Self && (!allowed || s.Servers[i].Name != c.Name) {
+			o.unpublish = append(o.unpublish, s.Servers[i].Name)
 		}
 	}
 	if !allowed {
 		m.offered = ""
 		return o, m
 	}
-	i := indexOf(s.servers, c.Name)
-	r := s.rows[i]
-	o.deadline = s.servers[i].SentAt + s.timing.Lease
-	if s.d.Tally.Mode != election.None {
-		o.deadline = min(o.deadline, s.d.Lease)
+	i := snapshot.Index(s.Servers, c.Name)
+	r := s.Rows[i]
+	o.deadline = s.Servers[i].SentAt + s.Timing.Lease
+	if s.Election.Tally.Mode != election.None {
+		o.deadline = min(o.deadline, s.Election.Lease)
 		if r.ServerLock.State == locks.Self && r.PrimaryLock.State == locks.Free {
 			o.publish = c.Name
 		}
@@ -201,7 +198,7 @@ func decideOffer(s scene, m memory) (offer, memory) {
 		case r.ServerLock.State != locks.Self:
 			o.reason += "; its server lock is not ours yet, so that it cannot be published"
 		}
-		forged := s.d.Role == election.Primary && (r.PrimaryLock.Forged() || r.ServerLock.Forged())
+		forged := s.Election.Role == election.Primary && (r.PrimaryLock.Forged() || r.ServerLock.Forged())
 		if r.PrimaryLock.State != locks.Self && c.Name != m.offered && !forged && !r.Published() && o.publish == "" {
 			o.reason += "; not offered before it is published"
 			m.offered = ""
@@ -209,26 +206,26 @@ func decideOffer(s scene, m memory) (offer, memory) {
 		}
 	}
 	o.unproven = m.unproven
-	o.name, m.offered, m.offeredAt, m.until, m.led, m.unproven = c.Name, c.Name, s.now, o.deadline, true, false
+	o.name, m.offered, m.offeredAt, m.until, m.led, m.unproven = c.Name, c.Name, s.Now, o.deadline, true, false
 	return o, m
 }
 
 // askedSince reports whether what is known of each server was asked at an instant or later.
 func (s scene) askedSince(at time.Duration) bool {
-	return !slices.ContainsFunc(s.servers, func(sv topology.Server) bool { return sv.SameAs == "" && sv.SentAt < at })
+	return !slices.ContainsFunc(s.Servers, func(sv topology.Server) bool { return sv.SameAs == "" && sv.SentAt < at })
 }
 
 // unproven says why a server that was started again may lack transactions: a
 // replica has more, or had when it answered last, or has not answered since. One
 // that stays away is waited for as long as a new majority settles.
 func unproven(s scene, name string) string {
-	i := indexOf(s.servers, name)
-	at := s.servers[i].StartedAt + uptimeError
-	if ahead := aheadBefore(lately(s.servers, i, s.now, s.timing), s.before, i); ahead != "" {
+	i := snapshot.Index(s.Servers, name)
+	at := s.Servers[i].StartedAt + snapshot.UptimeError
+	if ahead := aheadBefore(lately(s.Servers, i, s.Now, s.Timing), s.before, i); ahead != "" {
 		return ahead
 	}
-	for j, other := range s.servers {
-		if j != i && other.EverSeen && other.SameAs == "" && (!other.Up() || other.SentAt < at) && s.now < at+s.timing.Settle {
+	for j, other := range s.Servers {
+		if j != i && other.EverSeen && other.SameAs == "" && (!other.Up() || other.SentAt < at) && s.Now < at+s.Timing.Settle {
 			return other.Name + " has not said since what it has"
 		}
 	}
@@ -240,7 +237,7 @@ func unproven(s scene, name string) string {
 func lately(servers []topology.Server, i int, now time.Duration, t locks.Timing) []topology.Server {
 	out := slices.Clone(servers)
 	for j, other := range out {
-		if !other.Up() && other.SeenAt >= servers[i].StartedAt+uptimeError && now < other.SeenAt+t.Settle {
+		if !other.Up() && other.SeenAt >= servers[i].StartedAt+snapshot.UptimeError && now < other.SeenAt+t.Settle {
 			out[j].Evidence = topology.Answered
 		}
 	}
@@ -248,25 +245,16 @@ func lately(servers []topology.Server, i int, now time.Duration, t locks.Timing)
 }
 
 func outdatedNow(s scene, name string) bool {
-	i := indexOf(s.servers, name)
-	return i >= 0 && s.servers[i].Evidence == topology.Outdated
+	i := snapshot.Index(s.Servers, name)
+	return i >= 0 && s.Servers[i].Evidence == topology.Outdated
 }
 
 // overtaken reports whether a server lacks what others have, or another one has all that it
 // has and more.
 func overtaken(s scene, name string) bool {
-	i := indexOf(s.servers, name)
-	return i >= 0 && (s.servers[i].Evidence == topology.Outdated || (s.servers[i].ReadOnly == topology.Yes && topology.Overtaken(s.servers, i) != ""))
+	i := snapshot.Index(s.Servers, name)
+	return i >= 0 && (s.Servers[i].Evidence == topology.Outdated || (s.Servers[i].ReadOnly == topology.Yes && topology.Overtaken(s.Servers, i) != ""))
 }
-
-const (
-	// uptimeError is by how much a server can have been started later than its uptime
-	// says, the difference of two instants in whole seconds. What a replica said in that
-	// time it may have said before the crash.
-	uptimeError = time.Second
-	// restartSlack is by how much two of these can differ.
-	restartSlack = 2 * uptimeError
-)
 
 // aheadBefore names a server that had something, when the tick before asked it, that
 // server i lacks by now, "" for none: a server that takes writes seems to be behind
@@ -275,7 +263,7 @@ const (
 func aheadBefore(servers, before []topology.Server, i int) string {
 	mixed := slices.Clone(servers)
 	for j, b := range before {
-		if j != i && j < len(mixed) && b.Name == mixed[j].Name && b.Up() && mixed[j].Up() && b.SentAt >= servers[i].StartedAt+uptimeError && b.SentAt <= servers[i].SentAt {
+		if j != i && j < len(mixed) && b.Name == mixed[j].Name && b.Up() && mixed[j].Up() && b.SentAt >= servers[i].StartedAt+snapshot.UptimeError && b.SentAt <= servers[i].SentAt {
 			mixed[j] = b
 		}
 	}
@@ -291,26 +279,26 @@ const recentStart = 10 * time.Minute
 // received: it gets the primary lock back only if none of them is ahead of it. So
 // does a server that this monitor has not offered before and that has just been started.
 func (m *memory) restarted(s scene, choice string) {
-	i := indexOf(s.servers, choice)
+	i := snapshot.Index(s.Servers, choice)
 	if i < 0 {
 		return
 	}
-	if !s.servers[i].Up() && !outdatedNow(s, choice) {
+	if !s.Servers[i].Up() && !outdatedNow(s, choice) {
 		m.silent = m.silent || choice == m.chosen
 		return
 	}
-	at := s.servers[i].StartedAt
+	at := s.Servers[i].StartedAt
 	if was := m.session; choice == m.chosen && was != 0 && s.seenOver(i) != was {
 		m.silent = true // it may have ended and started between two looks, as while a statement elsewhere took long
 	}
 	switch {
 	case choice == m.promoted && m.started == 0:
 	case m.started == 0, choice != m.chosen:
-		m.unproven = s.now-at < recentStart
-	case at > m.started+restartSlack, m.silent && at+restartSlack > m.answered:
+		m.unproven = s.Now-at < recentStart
+	case at > m.started+snapshot.RestartSlack, m.silent && at+snapshot.RestartSlack > m.answered:
 		m.unproven = true
 	}
-	m.started, m.answered, m.session, m.silent = at, s.servers[i].SentAt, s.seenOver(i), false
+	m.started, m.answered, m.session, m.silent = at, s.Servers[i].SentAt, s.seenOver(i), false
 }
 
 // follow accepts the published primary of another monitor: server lock and
@@ -321,24 +309,24 @@ func follow(s scene, m memory) (offer, memory) {
 	var o offer
 	var found []int
 	var why []string
-	for i := range s.rows {
-		r := &s.rows[i]
-		sv := &s.servers[i]
+	for i := range s.Rows {
+		r := &s.Rows[i]
+		sv := &s.Servers[i]
 		if r.PrimaryLock.State == locks.Self {
 			o.unpublish = append(o.unpublish, sv.Name)
 		}
 		switch {
-		case r.Published() && s.now >= sv.SentAt+s.timing.Lease:
-			why = append(why, fmt.Sprintf("%s carried the primary lock, but has not answered for %v", sv.Name, (s.now-sv.SentAt).Round(time.Millisecond)))
-		case r.Published() && noMajority(s.d.Tally):
-			why = append(why, fmt.Sprintf("%s carries the primary lock of %s, which cannot have the majority: %d of %d votes are free", sv.Name, r.PrimaryLock.Holder, s.d.Tally.Free, s.d.Tally.Total))
+		case r.Published() && s.Now >= sv.SentAt+s.Timing.Lease:
+			why = append(why, fmt.Sprintf("%s carried the primary lock, but has not answered for %v", sv.Name, (s.Now-sv.SentAt).Round(time.Millisecond)))
+		case r.Published() && noMajority(s.Election.Tally):
+			why = append(why, fmt.Sprintf("%s carries the primary lock of %s, which cannot have the majority: %d of %d votes are free", sv.Name, r.PrimaryLock.Holder, s.Election.Tally.Free, s.Election.Tally.Total))
 		case r.Published() && m.mayTakeWrites(s, sv.Name):
 			why = append(why, fmt.Sprintf("%s carries the primary lock, but %s, which was offered a moment ago, may still take writes", sv.Name, m.chosen))
 		case r.Published() && s.old[sv.Name].left > 0 && (s.old[sv.Name].long || (m.chosen != "" && m.chosen != sv.Name)):
 			why = append(why, fmt.Sprintf("%s carries a primary lock that may be old: it was there before the server fell silent, or before this monitor looked, and its holder has sent nothing since; it is believed when it has, or if the lock is still there in %v", sv.Name, s.old[sv.Name].left.Round(time.Millisecond)))
-			o.again = s.timing.Interval * 2 / 9 // no whole part of it: its holder may work at the same instants in each
-		case r.Published() && s.now >= s.followed(i):
-			why = append(why, fmt.Sprintf("%s carries the primary lock, but its holder has sent nothing for %v: it may be about to be replaced", sv.Name, (s.now-s.used[sv.Name].At).Round(time.Millisecond)))
+			o.again = s.Timing.Interval * 2 / 9 // no whole part of it: its holder may work at the same instants in each
+		case r.Published() && s.Now >= s.followed(i):
+			why = append(why, fmt.Sprintf("%s carries the primary lock, but its holder has sent nothing for %v: it may be about to be replaced", sv.Name, (s.Now-s.used[sv.Name].At).Round(time.Millisecond)))
 		case r.Published() && acceptsWrites(sv):
 			found = append(found, i)
 		case r.Published():
@@ -352,14 +340,14 @@ func follow(s scene, m memory) (offer, memory) {
 	switch {
 	case len(found) == 1:
 		i := found[0]
-		o.name, o.deadline = s.servers[i].Name, s.followed(i)
-		if left := o.deadline - s.now; left < s.timing.Interval+s.timing.Timeout {
-			o.again = max(left/2, s.timing.Interval/8) // its holder will have used its connection by then
+		o.name, o.deadline = s.Servers[i].Name, s.followed(i)
+		if left := o.deadline - s.Now; left < s.Timing.Interval+s.Timing.Timeout {
+			o.again = max(left/2, s.Timing.Interval/8) // its holder will have used its connection by then
 		}
-		o.reason = fmt.Sprintf("published by the primary monitor (%s)", s.rows[i].PrimaryLock.Holder)
+		o.reason = fmt.Sprintf("published by the primary monitor (%s)", s.Rows[i].PrimaryLock.Holder)
 		m.restarted(s, o.name)
 		m.unproven, m.barredUntil = false, 0 // the primary monitor has decided
-		m.publisher = s.rows[i].ServerLock.Holder.ConnectionID
+		m.publisher = s.Rows[i].ServerLock.Holder.ConnectionID
 		m.chosen, m.offered, m.followed, m.vanished = o.name, o.name, true, 0
 		return o, m
 	case len(found) > 1:
@@ -369,21 +357,21 @@ func follow(s scene, m memory) (offer, memory) {
 	}
 	o.reason = strings.Join(why, "; ")
 	if m.offered != "" && m.vanished == 0 {
-		m.vanished = s.now
+		m.vanished = s.Now
 	}
-	grace := min(handover, s.timing.Interval/4)
-	if i := indexOf(s.servers, m.offered); len(found) == 0 && i >= 0 && m.followed && s.now < m.vanished+grace &&
-		(s.rows[i].ServerLock.State != locks.Other || s.rows[i].ServerLock.Holder.ConnectionID != m.publisher) &&
-		s.servers[i].Writable() && s.rows[i].Answered && s.rows[i].PrimaryLock.State == locks.Free {
+	grace := min(handover, s.Timing.Interval/4)
+	if i := snapshot.Index(s.Servers, m.offered); len(found) == 0 && i >= 0 && m.followed && s.Now < m.vanished+grace &&
+		(s.Rows[i].ServerLock.State != locks.Other || s.Rows[i].ServerLock.Holder.ConnectionID != m.publisher) &&
+		s.Servers[i].Writable() && s.Rows[i].Answered && s.Rows[i].PrimaryLock.State == locks.Free {
 		o.name, o.deadline = m.offered, min(m.vanished+grace, m.until)
 		o.reason = "its primary lock has just been released, and it is writable: whoever takes over publishes it"
 		o.again = contestPause
 		return o, m
 	}
 	m.offered = ""
-	if m.vanished != 0 && s.now-m.vanished < 2*s.timing.Interval {
+	if m.vanished != 0 && s.Now-m.vanished < 2*s.Timing.Interval {
 		// Whoever takes over publishes soon: look often at first, then less.
-		o.again = max((s.now-m.vanished)/2, 20*time.Millisecond)
+		o.again = max((s.Now-m.vanished)/2, 20*time.Millisecond)
 	}
 	return o, m
 }
@@ -396,11 +384,11 @@ func acceptsWrites(sv *topology.Server) bool {
 
 // followed is until when server i may be offered, which another monitor has published.
 func (s scene) followed(i int) time.Duration {
-	used, known := s.used[s.servers[i].Name]
+	used, known := s.used[s.Servers[i].Name]
 	if !known {
-		return s.servers[i].SentAt + s.timing.Lease
+		return s.Servers[i].SentAt + s.Timing.Lease
 	}
-	return s.timing.Followed(s.servers[i].SentAt, used)
+	return s.Timing.Followed(s.Servers[i].SentAt, used)
 }
 
 // mayTakeWrites reports whether another server than the one named was offered until
@@ -409,11 +397,11 @@ func (s scene) followed(i int) time.Duration {
 // longer when it is. So the lock on the other server is stale, and gone when its
 // session has idled out.
 func (m memory) mayTakeWrites(s scene, name string) bool {
-	i := indexOf(s.servers, m.chosen)
-	if i < 0 || m.chosen == name || m.offeredAt == 0 || s.now-m.offeredAt >= s.timing.WaitTimeout {
+	i := snapshot.Index(s.Servers, m.chosen)
+	if i < 0 || m.chosen == name || m.offeredAt == 0 || s.Now-m.offeredAt >= s.Timing.WaitTimeout {
 		return false
 	}
-	sv := s.servers[i]
+	sv := s.Servers[i]
 	return sv.Writable() || (!sv.Up() && sv.Evidence != topology.Refused)
 }
 
@@ -432,9 +420,9 @@ const handover = 100 * time.Millisecond
 
 // unpublished says what a secondary knows about why nothing is published.
 func unpublished(s scene) string {
-	c := topology.ChoosePrimary(s.servers, s.graph, "")
+	c := topology.ChoosePrimary(s.Servers, s.Graph, "")
 	holders := 0
-	for _, r := range s.rows {
+	for _, r := range s.Rows {
 		if r.ServerLock.State == locks.Other {
 			holders++
 		}
@@ -452,11 +440,6 @@ func describe(l locks.Lock) string {
 	return "nobody"
 }
 
-func indexOf(servers []topology.Server, name string) int {
-	for i := range servers {
-		if servers[i].Name == name {
-			return i
-		}
-	}
-	return -1
+func (m *memory) status() snapshot.Primary {
+	return snapshot.Primary{Current: m.chosen, Advertised: m.offered, Led: m.led, Unverified: m.unproven}
 }

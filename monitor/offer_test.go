@@ -1,15 +1,15 @@
 package monitor
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -19,43 +19,14 @@ const offerNow = 100 * time.Second
 // stage is a cluster for decideOffer: s1 is writable, s2 and s3 replicate from it.
 type stage struct{ scene }
 
-func newStage(t testing.TB, role election.Role) stage {
-	t.Helper()
-	tm, err := locks.Derive(locks.Settings{Interval: 2 * time.Second, Timeout: 3 * time.Second})
-	require.NoError(t, err)
-	st := stage{scene{now: offerNow, timing: tm}}
-	for i := range 3 {
-		s := topology.Server{
-			Settings: topology.Settings{Name: fmt.Sprintf("s%d", i+1), Address: fmt.Sprintf("10.0.0.%d:3306", i+1), Votes: 1, Promotion: topology.Neutral},
-			Evidence: topology.Answered, EverSeen: true, ServerID: uint64(i + 1), Instance: fmt.Sprint("host", i),
-			ReadOnly: topology.No, ReplicationKnown: true,
-			SentAt: offerNow - time.Duration(i+1)*100*time.Millisecond, DoneAt: offerNow,
-		}
-		if i > 0 {
-			s.ReadOnly = topology.Yes
-			s.Replication = []topology.Replication{{Host: "10.0.0.1", Port: 3306, SourceServerID: 1, IO: "Yes", SQL: "Yes"}}
-		}
-		st.servers = append(st.servers, s)
-		st.rows = append(st.rows, locks.Row{Server: s.Name, Session: 5, Answered: true, SentAt: s.SentAt, DoneAt: offerNow,
-			ServerLock: locks.Lock{State: locks.Free}, PrimaryLock: locks.Lock{State: locks.Free}})
-	}
-	st.d = election.Decision{Role: role, Tally: election.Tally{Mode: election.MajorityOfAll, Needed: 2, Total: 3, Running: 3}}
-	if role != election.Secondary {
-		st.d.Tally.Held = 3
-		st.d.Lease = offerNow + 5*time.Second
-		for i := range st.rows {
-			st.rows[i].ServerLock.State = locks.Self
-		}
-	}
-	return st
-}
+func newStage(role election.Role) stage { return stage{scene{Snapshot: snapshottest.New(role)}} }
 
 // decide takes what was offered, where m does not say when, as offered a second ago.
 func (st stage) decide(m memory) (offer, memory) {
 	if m.offered != "" && m.offeredAt == 0 {
-		m.offeredAt = st.now - time.Second
+		m.offeredAt = st.Now - time.Second
 	}
-	st.graph = topology.NewGraph(st.servers)
+	st.Graph = topology.NewGraph(st.Servers)
 	return decideOffer(st.scene, m)
 }
 
@@ -65,33 +36,33 @@ func heldBy(conn uint64, trusted bool) locks.Lock {
 
 // publishedOn lets another monitor hold both locks of server i.
 func (st stage) publishedOn(i int, trusted bool) stage {
-	st.rows[i].ServerLock, st.rows[i].PrimaryLock = heldBy(9, trusted), heldBy(9, trusted)
+	st.Rows[i].ServerLock, st.Rows[i].PrimaryLock = heldBy(9, trusted), heldBy(9, trusted)
 	return st
 }
 
 func TestPrimaryPublishesThenOffers(t *testing.T) {
-	st := newStage(t, election.Primary)
+	st := newStage(election.Primary)
 	o, m := st.decide(memory{})
 	require.Equal(t, "s1", o.publish)
 	require.Empty(t, o.unpublish)
 	require.Equal(t, "s1", o.name, "on condition that the lock is got")
-	require.Equal(t, memory{chosen: "s1", offered: "s1", until: st.d.Lease, offeredAt: offerNow, led: true, answered: st.servers[0].SentAt, session: st.rows[0].Session}, m)
-	require.Equal(t, st.d.Lease, o.deadline)
+	require.Equal(t, memory{chosen: "s1", offered: "s1", until: st.Election.Lease, offeredAt: offerNow, led: true, answered: st.Servers[0].SentAt, session: st.Rows[0].Session}, m)
+	require.Equal(t, st.Election.Lease, o.deadline)
 
-	st.rows[0].PrimaryLock.State = locks.Self
+	st.Rows[0].PrimaryLock.State = locks.Self
 	o, _ = st.decide(m)
 	require.Equal(t, "s1", o.name)
 	require.Empty(t, o.publish)
 	require.Empty(t, o.unpublish)
 
-	st.d.Lease = offerNow + time.Hour
+	st.Election.Lease = offerNow + time.Hour
 	o, _ = st.decide(m)
-	require.Equal(t, st.servers[0].SentAt+st.timing.Lease, o.deadline, "no longer than what was seen of the server itself")
+	require.Equal(t, st.Servers[0].SentAt+st.Timing.Lease, o.deadline, "no longer than what was seen of the server itself")
 }
 
 func TestPrimaryDoesNotOfferWhatItCannotPublish(t *testing.T) {
-	st := newStage(t, election.Primary)
-	st.rows[0].ServerLock.State = locks.Free
+	st := newStage(election.Primary)
+	st.Rows[0].ServerLock.State = locks.Free
 	o, m := st.decide(memory{})
 	require.Empty(t, o.name)
 	require.Empty(t, o.publish, "the server lock comes first")
@@ -102,25 +73,25 @@ func TestPrimaryDoesNotOfferWhatItCannotPublish(t *testing.T) {
 	o, _ = st.decide(memory{chosen: "s1", offered: "s1"})
 	require.Equal(t, "s1", o.name)
 	// A stale lock of the one before blocks a first offer, too.
-	st = newStage(t, election.Primary)
-	st.rows[0].PrimaryLock = heldBy(9, true)
+	st = newStage(election.Primary)
+	st.Rows[0].PrimaryLock = heldBy(9, true)
 	o, _ = st.decide(memory{})
 	require.Empty(t, o.name)
 	require.Contains(t, o.reason, "u@h, connection 9")
 	// A lock of an account that is not trusted does not.
-	st.rows[0].PrimaryLock = heldBy(9, false)
+	st.Rows[0].PrimaryLock = heldBy(9, false)
 	o, _ = st.decide(memory{})
 	require.Equal(t, "s1", o.name)
 	require.Empty(t, o.publish)
 }
 
 func TestPrimaryReleasesBeforeItMoves(t *testing.T) {
-	st := newStage(t, election.Primary)
-	st.rows[0].PrimaryLock.State = locks.Self
+	st := newStage(election.Primary)
+	st.Rows[0].PrimaryLock.State = locks.Self
 	// A person moved the primary to s2.
-	st.servers[0].ReadOnly, st.servers[1].ReadOnly = topology.Yes, topology.No
-	st.servers[0].Replication = []topology.Replication{{Host: "10.0.0.2", Port: 3306, SourceServerID: 2, IO: "Yes", SQL: "Yes"}}
-	st.servers[1].Replication = nil
+	st.Servers[0].ReadOnly, st.Servers[1].ReadOnly = topology.Yes, topology.No
+	st.Servers[0].Replication = []topology.Replication{{Host: "10.0.0.2", Port: 3306, SourceServerID: 2, IO: "Yes", SQL: "Yes"}}
+	st.Servers[1].Replication = nil
 	o, m := st.decide(memory{chosen: "s1", offered: "s1"})
 	require.Equal(t, []string{"s1"}, o.unpublish)
 	require.Equal(t, "s2", o.publish)
@@ -133,9 +104,9 @@ func TestPrimaryWithoutUsableServer(t *testing.T) {
 		"down":      func(s *topology.Server) { s.Evidence = topology.TimedOut },
 		"read-only": func(s *topology.Server) { s.ReadOnly = topology.Yes },
 	} {
-		st := newStage(t, election.Primary)
-		st.rows[0].PrimaryLock.State = locks.Self
-		spoil(&st.servers[0])
+		st := newStage(election.Primary)
+		st.Rows[0].PrimaryLock.State = locks.Self
+		spoil(&st.Servers[0])
 		o, m := st.decide(memory{chosen: "s1", offered: "s1"})
 		require.Empty(t, o.name, name)
 		require.Empty(t, o.publish)
@@ -147,42 +118,42 @@ func TestPrimaryWithoutUsableServer(t *testing.T) {
 }
 
 func TestAlone(t *testing.T) {
-	st := newStage(t, election.Primary)
-	st.d = election.Decision{Role: election.Primary, Tally: election.Tally{Mode: election.None}}
-	for i := range st.rows {
-		st.rows[i].ServerLock.State = locks.Free
+	st := newStage(election.Primary)
+	st.Election = election.Decision{Role: election.Primary, Tally: election.Tally{Mode: election.None}}
+	for i := range st.Rows {
+		st.Rows[i].ServerLock.State = locks.Free
 	}
 	o, m := st.decide(memory{})
 	require.Equal(t, "s1", o.name)
 	require.Empty(t, o.publish)
-	require.Equal(t, st.servers[0].SentAt+st.timing.Lease, o.deadline)
+	require.Equal(t, st.Servers[0].SentAt+st.Timing.Lease, o.deadline)
 	require.Equal(t, "s1", m.offered)
 }
 
 func TestSettlingOffersOnlyWhatIsSafe(t *testing.T) {
 	notSole := map[string]func(*stage){
-		"another is down":         func(st *stage) { st.servers[2].Evidence = topology.TimedOut },
-		"another is writable":     func(st *stage) { st.servers[2].ReadOnly = topology.No },
-		"another does not follow": func(st *stage) { st.servers[2].Replication = nil },
-		"another has lost it":     func(st *stage) { st.servers[2].Replication[0].IO = "Connecting" },
+		"another is down":         func(st *stage) { st.Servers[2].Evidence = topology.TimedOut },
+		"another is writable":     func(st *stage) { st.Servers[2].ReadOnly = topology.No },
+		"another does not follow": func(st *stage) { st.Servers[2].Replication = nil },
+		"another has lost it":     func(st *stage) { st.Servers[2].Replication[0].IO = "Connecting" },
 	}
 	// The only writable server of a whole cluster is offered.
-	o, m := newStage(t, election.Settling).decide(memory{})
+	o, m := newStage(election.Settling).decide(memory{})
 	require.Equal(t, "s1", o.name)
 	require.Equal(t, "s1", o.publish)
 	require.Equal(t, "s1", m.offered)
 	// But not by answers from before: it may have been replaced since.
-	early := newStage(t, election.Settling)
-	early.d.Since = early.servers[2].SentAt + 1
+	early := newStage(election.Settling)
+	early.Election.Since = early.Servers[2].SentAt + 1
 	o, m = early.decide(memory{})
 	require.Empty(t, o.name)
 	require.Equal(t, contestPause, o.again)
 	require.Equal(t, "s1", m.chosen)
 	for name, spoil := range notSole {
 		for _, before := range []memory{{}, {chosen: "s1"}, {chosen: "s1", offered: "s2"}} {
-			st := newStage(t, election.Settling)
+			st := newStage(election.Settling)
 			spoil(&st)
-			st.rows[0].PrimaryLock.State = locks.Self
+			st.Rows[0].PrimaryLock.State = locks.Self
 			o, m := st.decide(before)
 			require.Empty(t, o.name, "%s, %+v", name, before)
 			require.Empty(t, o.publish)
@@ -192,32 +163,32 @@ func TestSettlingOffersOnlyWhatIsSafe(t *testing.T) {
 			require.Equal(t, "s1", m.chosen)
 		}
 		// What its own view offered already goes on.
-		st := newStage(t, election.Settling)
+		st := newStage(election.Settling)
 		spoil(&st)
 		o, m := st.decide(memory{chosen: "s1", offered: "s1"})
 		require.Equal(t, "s1", o.name, name)
 		require.Equal(t, "s1", o.publish)
 		require.Equal(t, "s1", m.offered)
 		// Once settled it is offered.
-		st.d.Role = election.Primary
+		st.Election.Role = election.Primary
 		o, _ = st.decide(memory{})
 		require.Equal(t, "s1", o.name, name)
 	}
 }
 
 func TestSecondaryFollows(t *testing.T) {
-	st := newStage(t, election.Secondary).publishedOn(0, true)
+	st := newStage(election.Secondary).publishedOn(0, true)
 	o, m := st.decide(memory{vanished: 90 * time.Second})
 	require.Equal(t, "s1", o.name)
-	require.Equal(t, st.servers[0].SentAt+st.timing.Lease, o.deadline)
+	require.Equal(t, st.Servers[0].SentAt+st.Timing.Lease, o.deadline)
 	require.Empty(t, o.publish)
 	require.Zero(t, o.again)
-	require.Equal(t, memory{chosen: "s1", offered: "s1", until: o.deadline, offeredAt: offerNow, followed: true, publisher: 9, answered: st.servers[0].SentAt, session: st.rows[0].Session}, m)
+	require.Equal(t, memory{chosen: "s1", offered: "s1", until: o.deadline, offeredAt: offerNow, followed: true, publisher: 9, answered: st.Servers[0].SentAt, session: st.Rows[0].Session}, m)
 	require.Contains(t, o.reason, "connection 9")
 	// It follows what is published, whatever it would choose itself.
-	st = newStage(t, election.Secondary).publishedOn(1, true)
-	st.servers[1].ReadOnly = topology.No
-	o, m = st.decide(memory{chosen: "s1", offeredAt: offerNow - st.timing.WaitTimeout})
+	st = newStage(election.Secondary).publishedOn(1, true)
+	st.Servers[1].ReadOnly = topology.No
+	o, m = st.decide(memory{chosen: "s1", offeredAt: offerNow - st.Timing.WaitTimeout})
 	require.Equal(t, "s2", o.name)
 	require.Equal(t, "s2", m.chosen)
 }
@@ -228,45 +199,45 @@ func TestSecondaryRefuses(t *testing.T) {
 		stage        func(stage) stage
 	}{
 		{"nothing published", "no primary is published", func(st stage) stage { return st }},
-		{"votes without a publication", "other monitors hold 1 server locks", func(st stage) stage { st.rows[2].ServerLock = heldBy(9, true); return st }},
+		{"votes without a publication", "other monitors hold 1 server locks", func(st stage) stage { st.Rows[2].ServerLock = heldBy(9, true); return st }},
 		{"read-only", "s1 carries the primary lock but is read-only", func(st stage) stage {
-			st.servers[0].ReadOnly = topology.Yes
+			st.Servers[0].ReadOnly = topology.Yes
 			return st.publishedOn(0, true)
 		}},
 		{"read_only not known", "s1 carries", func(st stage) stage {
-			st.servers[0].ReadOnly = topology.Unknown
+			st.Servers[0].ReadOnly = topology.Unknown
 			return st.publishedOn(0, true)
 		}},
 		{"down", "s1 carries", func(st stage) stage {
-			st.servers[0].Evidence = topology.TimedOut
+			st.Servers[0].Evidence = topology.TimedOut
 			return st.publishedOn(0, true)
 		}},
 		{"locks unknown", "no primary is published", func(st stage) stage {
-			st.rows[0] = locks.Row{Server: "s1"}
+			st.Rows[0] = locks.Row{Server: "s1"}
 			return st
 		}},
 		{"two holders", "the server lock by u@h, connection 8", func(st stage) stage {
 			st = st.publishedOn(0, true)
-			st.rows[0].ServerLock = heldBy(8, true)
+			st.Rows[0].ServerLock = heldBy(8, true)
 			return st
 		}},
 		{"primary lock alone", "the server lock by nobody", func(st stage) stage {
-			st.rows[0].PrimaryLock = heldBy(9, true)
+			st.Rows[0].PrimaryLock = heldBy(9, true)
 			return st
 		}},
 		{"forged", "is not trusted", func(st stage) stage { return st.publishedOn(0, false) }},
 		{"primary lock forged beside a vote", "is not trusted", func(st stage) stage {
-			st.rows[0].ServerLock, st.rows[0].PrimaryLock = heldBy(8, true), heldBy(9, false)
+			st.Rows[0].ServerLock, st.Rows[0].PrimaryLock = heldBy(8, true), heldBy(9, false)
 			return st
 		}},
 		{"two published", "2 servers carry a primary lock", func(st stage) stage {
-			st.servers[1].ReadOnly = topology.No
+			st.Servers[1].ReadOnly = topology.No
 			return st.publishedOn(0, true).publishedOn(1, true)
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for _, before := range []memory{{}, {chosen: "s1", offered: "s1", offeredAt: offerNow - 20*time.Second, vanished: offerNow - time.Second}} {
-				o, m := c.stage(newStage(t, election.Secondary)).decide(before)
+				o, m := c.stage(newStage(election.Secondary)).decide(before)
 				require.Empty(t, o.name)
 				require.Empty(t, o.publish)
 				require.Zero(t, o.deadline)
@@ -279,22 +250,22 @@ func TestSecondaryRefuses(t *testing.T) {
 }
 
 func TestForgedBesideThePublished(t *testing.T) {
-	st := newStage(t, election.Secondary).publishedOn(0, true).publishedOn(1, false)
-	st.servers[1].ReadOnly = topology.No
+	st := newStage(election.Secondary).publishedOn(0, true).publishedOn(1, false)
+	st.Servers[1].ReadOnly = topology.No
 	o, _ := st.decide(memory{})
 	require.Equal(t, "s1", o.name, "a lock that is not trusted does not hide the real one")
 }
 
 func TestSecondaryReleasesALeftover(t *testing.T) {
-	st := newStage(t, election.Secondary).publishedOn(0, true)
-	st.rows[1].PrimaryLock.State = locks.Self
+	st := newStage(election.Secondary).publishedOn(0, true)
+	st.Rows[1].PrimaryLock.State = locks.Self
 	o, _ := st.decide(memory{})
 	require.Equal(t, []string{"s2"}, o.unpublish)
 	require.Equal(t, "s1", o.name)
 }
 
 func TestVanishedPublicationIsLookedForOften(t *testing.T) {
-	st := newStage(t, election.Secondary)
+	st := newStage(election.Secondary)
 	o, _ := st.decide(memory{chosen: "s1"})
 	require.Zero(t, o.again, "nothing has vanished")
 
@@ -309,13 +280,13 @@ func TestVanishedPublicationIsLookedForOften(t *testing.T) {
 	require.Equal(t, offerNow+handover, o.deadline)
 	require.Equal(t, memory{chosen: "s1", offered: "s1", followed: true, until: o.deadline, offeredAt: offerNow, vanished: offerNow}, m)
 	for name, spoil := range map[string]func(*stage){
-		"read-only":    func(st *stage) { st.servers[0].ReadOnly = topology.Yes },
-		"down":         func(st *stage) { st.servers[0].Evidence = topology.Refused },
-		"not known":    func(st *stage) { st.rows[0] = locks.Row{Server: "s1"} },
-		"held":         func(st *stage) { st.rows[0].PrimaryLock = heldBy(9, true) },
-		"for too long": func(st *stage) { st.now += handover },
+		"read-only":    func(st *stage) { st.Servers[0].ReadOnly = topology.Yes },
+		"down":         func(st *stage) { st.Servers[0].Evidence = topology.Refused },
+		"not known":    func(st *stage) { st.Rows[0] = locks.Row{Server: "s1"} },
+		"held":         func(st *stage) { st.Rows[0].PrimaryLock = heldBy(9, true) },
+		"for too long": func(st *stage) { st.Now += handover },
 	} {
-		spoilt := newStage(t, election.Secondary)
+		spoilt := newStage(election.Secondary)
 		spoil(&spoilt)
 		o, next := spoilt.decide(m)
 		require.Empty(t, o.name, name)
@@ -330,26 +301,26 @@ func TestVanishedPublicationIsLookedForOften(t *testing.T) {
 		{4 * time.Second, 0},
 		{time.Hour, 0},
 	} {
-		st.now = offerNow + c.since
+		st.Now = offerNow + c.since
 		o, next := st.decide(m)
 		require.Equal(t, c.again, o.again, "%v after it vanished", c.since)
 		require.Equal(t, m, next)
 	}
 	// Who becomes primary meanwhile forgets it.
-	_, m = newStage(t, election.Primary).decide(m)
+	_, m = newStage(election.Primary).decide(m)
 	require.Zero(t, m.vanished)
 }
 
 // TestMoveWaitsForStaleViews moves to a new server while the one before still
 // takes writes: nothing is offered until no view can name the old one.
 func TestMoveWaitsForStaleViews(t *testing.T) {
-	st := newStage(t, election.Primary)
-	st.servers[1].ReadOnly = topology.No
-	m := memory{chosen: "s1", offered: "s1", barredUntil: offerNow + st.timing.Notice}
+	st := newStage(election.Primary)
+	st.Servers[1].ReadOnly = topology.No
+	m := memory{chosen: "s1", offered: "s1", barredUntil: offerNow + st.Timing.Notice}
 	o, _ := st.decide(m)
 	require.Empty(t, o.name)
 	require.Contains(t, o.reason, "when no monitor offers the one before")
-	st.now += st.timing.Notice
+	st.Now += st.Timing.Notice
 	o, _ = st.decide(m)
 	require.NotContains(t, o.reason, "when no monitor offers the one before")
 }
@@ -357,8 +328,8 @@ func TestMoveWaitsForStaleViews(t *testing.T) {
 // TestLockGivenUpOnPurposeIsNoHandover: who holds the server lock still has
 // taken the primary lock away.
 func TestLockGivenUpOnPurposeIsNoHandover(t *testing.T) {
-	st := newStage(t, election.Secondary)
-	st.rows[0].ServerLock = heldBy(9, true)
+	st := newStage(election.Secondary)
+	st.Rows[0].ServerLock = heldBy(9, true)
 	o, _ := st.decide(memory{chosen: "s1", offered: "s1", followed: true, publisher: 9})
 	require.Empty(t, o.name)
 	o, _ = st.decide(memory{chosen: "s1", offered: "s1", followed: true, publisher: 8})
@@ -370,29 +341,29 @@ func TestLockGivenUpOnPurposeIsNoHandover(t *testing.T) {
 // place meanwhile; one that has looked all the time does.
 func TestOldMemoryYields(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Settling)
-	st.servers[1].ReadOnly, st.servers[1].Replication = topology.No, nil
-	st.servers[2].Replication[0].Host, st.servers[2].Replication[0].SourceServerID = "10.0.0.2", 2
-	_, m := st.decide(memory{chosen: "s1", offeredAt: offerNow - st.timing.Notice - 1})
+	st := newStage(election.Settling)
+	st.Servers[1].ReadOnly, st.Servers[1].Replication = topology.No, nil
+	st.Servers[2].Replication[0].Host, st.Servers[2].Replication[0].SourceServerID = "10.0.0.2", 2
+	_, m := st.decide(memory{chosen: "s1", offeredAt: offerNow - st.Timing.Notice - 1})
 	require.Equal(t, "s2", m.chosen)
 	_, m = st.decide(memory{chosen: "s1", led: true})
 	require.Equal(t, "s1", m.chosen, "nobody else can have moved it")
-	_, m = st.decide(memory{chosen: "s1", offeredAt: offerNow - st.timing.Notice})
+	_, m = st.decide(memory{chosen: "s1", offeredAt: offerNow - st.Timing.Notice})
 	require.Equal(t, "s1", m.chosen)
 }
 
 func TestStalePublicationIsNotFollowed(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Secondary)
+	st := newStage(election.Secondary)
 	st.publishedOn(0, true)
-	st.d.Tally = election.Tally{Mode: election.MajorityOfAll, Needed: 2, Total: 3, Free: 1, Others: 2}
+	st.Election.Tally = election.Tally{Mode: election.MajorityOfAll, Needed: 2, Total: 3, Free: 1, Others: 2}
 	o, _ := st.decide(memory{})
 	require.Equal(t, "s1", o.name, o.reason)
-	st.d.Tally.Free, st.d.Tally.Others = 2, 1
+	st.Election.Tally.Free, st.Election.Tally.Others = 2, 1
 	o, _ = st.decide(memory{})
 	require.Empty(t, o.name)
 	require.Contains(t, o.reason, "cannot have the majority: 2 of 3 votes are free")
-	st.d.Tally.Mode = election.MajorityOfRunning
+	st.Election.Tally.Mode = election.MajorityOfRunning
 	o, _ = st.decide(memory{})
 	require.Equal(t, "s1", o.name, "its holder may reach fewer servers")
 }
@@ -402,18 +373,18 @@ func TestStalePublicationIsNotFollowed(t *testing.T) {
 // because a person has set the primary read-only.
 func TestLeaderKeepsReadOnlyPrimary(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Primary)
+	st := newStage(election.Primary)
 	at := func(i int, pos, logged string) {
 		p, err := gtid.ParsePosition(pos)
 		require.NoError(t, err)
 		b, err := gtid.ParseState(logged)
 		require.NoError(t, err)
-		st.servers[i].CurrentPos, st.servers[i].BinlogPos, st.servers[i].BinlogState = p, p, b
+		st.Servers[i].CurrentPos, st.Servers[i].BinlogPos, st.Servers[i].BinlogState = p, p, b
 	}
 	at(0, "0-1-9", "0-1-9")
 	at(1, "0-1-9", "0-1-9")
 	at(2, "0-3-10", "0-1-9,0-3-10")
-	st.servers[0].ReadOnly, st.servers[2].Replication = topology.Yes, nil
+	st.Servers[0].ReadOnly, st.Servers[2].Replication = topology.Yes, nil
 	_, m := st.decide(memory{chosen: "s1", led: true})
 	require.Equal(t, "s1", m.chosen)
 	_, m = st.decide(memory{chosen: "s1"})
@@ -424,24 +395,24 @@ func TestLeaderKeepsReadOnlyPrimary(t *testing.T) {
 // writable, the lock that is seen on another is stale.
 func TestFollowedPrimaryThatTakesWritesIsNotLeft(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Secondary)
+	st := newStage(election.Secondary)
 	st.publishedOn(1, true)
-	st.servers[1].ReadOnly = topology.No
+	st.Servers[1].ReadOnly = topology.No
 	before := memory{chosen: "s1", offeredAt: offerNow - time.Second}
 	o, _ := st.decide(before)
 	require.NotEqual(t, "s2", o.name)
 	require.Contains(t, o.reason, "s1, which was offered a moment ago, may still take writes")
-	before.offeredAt = offerNow - st.timing.WaitTimeout
+	before.offeredAt = offerNow - st.Timing.WaitTimeout
 	o, _ = st.decide(before)
 	require.Equal(t, "s2", o.name)
-	st.servers[0].ReadOnly = topology.Yes
+	st.Servers[0].ReadOnly = topology.Yes
 	before.offeredAt = offerNow
 	o, _ = st.decide(before)
 	require.Equal(t, "s2", o.name, "a switchover")
-	st.servers[0].Evidence = topology.TimedOut
+	st.Servers[0].Evidence = topology.TimedOut
 	o, _ = st.decide(before)
 	require.NotEqual(t, "s2", o.name, "one that is silent is not replaced so soon")
-	st.servers[0].Evidence = topology.Refused
+	st.Servers[0].Evidence = topology.Refused
 	o, _ = st.decide(before)
 	require.Equal(t, "s2", o.name, "a failover of a dead primary")
 }
@@ -450,13 +421,13 @@ func TestFollowedPrimaryThatTakesWritesIsNotLeft(t *testing.T) {
 // difference.
 func TestPublishedPrimaryBesideADivergedServer(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Secondary).publishedOn(0, true)
+	st := newStage(election.Secondary).publishedOn(0, true)
 	more, err := gtid.ParsePosition("0-2-10")
 	require.NoError(t, err)
-	st.servers[2].CurrentPos = more
+	st.Servers[2].CurrentPos = more
 	o, _ := st.decide(memory{})
 	require.Equal(t, "s1", o.name, "a busy primary can seem to be behind its replicas")
-	st.servers[1].Replication[0].IO, st.servers[2].Replication[0].IO = "No", "No"
+	st.Servers[1].Replication[0].IO, st.Servers[2].Replication[0].IO = "No", "No"
 	o, _ = st.decide(memory{})
 	require.Equal(t, "s1", o.name)
 }
@@ -465,27 +436,27 @@ func TestPublishedPrimaryBesideADivergedServer(t *testing.T) {
 // while another was made the primary.
 func TestOldPublicationIsNotFollowed(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Secondary).publishedOn(1, true)
-	st.servers[1].ReadOnly = topology.No
-	a, w := absences{}, st.timing.WaitTimeout
+	st := newStage(election.Secondary).publishedOn(1, true)
+	st.Servers[1].ReadOnly = topology.No
+	a, w := absences{}, st.Timing.WaitTimeout
 	chosen := "s1"
-	st.rows[1].Idle = -1
+	st.Rows[1].Idle = -1
 	at := func(now time.Duration) (offer, map[string]oldLock) {
-		for i := range st.rows {
-			st.rows[i].SentAt = now
+		for i := range st.Rows {
+			st.Rows[i].SentAt = now
 		}
-		st.old, st.used = a.look(st.servers, st.rows, now, st.timing)
+		st.old, st.used = a.look(st.Servers, st.Rows, now, st.Timing)
 		o, _ := st.decide(memory{chosen: chosen})
 		return o, st.old
 	}
-	answered := st.rows[1]
+	answered := st.Rows[1]
 	at(-w)
 	_, old := at(time.Second)
 	require.Empty(t, old, "it has always answered")
-	st.rows[1] = locks.Row{Server: "s2"}
+	st.Rows[1] = locks.Row{Server: "s2"}
 	at(2 * time.Second)
 	at(3 * time.Second)
-	st.rows[1] = answered
+	st.Rows[1] = answered
 	o, old := at(4 * time.Second)
 	require.Equal(t, map[string]oldLock{"s2": {w, false}}, old)
 	require.Empty(t, o.name)
@@ -499,43 +470,43 @@ func TestOldPublicationIsNotFollowed(t *testing.T) {
 	require.Empty(t, old)
 
 	at(60 * time.Second)
-	st.rows[1] = locks.Row{Server: "s2"}
+	st.Rows[1] = locks.Row{Server: "s2"}
 	at(60*time.Second + 1)
-	st.rows[1] = answered
-	st.rows[1].PrimaryLock.Holder.ConnectionID++
-	st.rows[1].ServerLock.Holder.ConnectionID++
+	st.Rows[1] = answered
+	st.Rows[1].PrimaryLock.Holder.ConnectionID++
+	st.Rows[1].ServerLock.Holder.ConnectionID++
 	o, _ = at(61 * time.Second)
 	require.Equal(t, "s2", o.name, "published by another connection since")
 
 	// The server that was followed last is silent for as long as a failover takes.
-	answered, chosen = st.rows[1], "s2"
+	answered, chosen = st.Rows[1], "s2"
 	silence := func(from, to time.Duration) offer {
-		st.rows[1] = answered
+		st.Rows[1] = answered
 		at(from)
-		st.rows[1] = locks.Row{Server: "s2"}
+		st.Rows[1] = locks.Row{Server: "s2"}
 		at(from + 1)
-		st.rows[1] = answered
+		st.Rows[1] = answered
 		o, _ := at(to)
 		return o
 	}
-	require.Equal(t, "s2", silence(100*time.Second, 100*time.Second+st.timing.Notice-1).name, "too short")
-	require.Empty(t, silence(200*time.Second, 200*time.Second+st.timing.Notice).name)
+	require.Equal(t, "s2", silence(100*time.Second, 100*time.Second+st.Timing.Notice-1).name, "too short")
+	require.Empty(t, silence(200*time.Second, 200*time.Second+st.Timing.Notice).name)
 	another := answered
 	another.PrimaryLock.Holder.ConnectionID++
 	another.ServerLock.Holder.ConnectionID++
-	st.rows[1] = answered
+	st.Rows[1] = answered
 	at(300 * time.Second)
-	st.rows[1] = locks.Row{Server: "s2"}
+	st.Rows[1] = locks.Row{Server: "s2"}
 	at(300*time.Second + 1)
-	st.rows[1] = another
-	o, _ = at(300*time.Second + st.timing.Notice)
+	st.Rows[1] = another
+	o, _ = at(300*time.Second + st.Timing.Notice)
 	require.Empty(t, o.name, "another holder may have taken it just before")
 	answered = another
-	require.Empty(t, silence(400*time.Second, 400*time.Second+st.timing.Notice).name)
-	st.rows[1].Idle = time.Second
-	o, _ = at(400*time.Second + st.timing.Notice + time.Second)
+	require.Empty(t, silence(400*time.Second, 400*time.Second+st.Timing.Notice).name)
+	st.Rows[1].Idle = time.Second
+	o, _ = at(400*time.Second + st.Timing.Notice + time.Second)
 	require.Empty(t, o.name, "the last that its holder sent may have lain there since before")
-	o, _ = at(400*time.Second + st.timing.Notice + 2*time.Second)
+	o, _ = at(400*time.Second + st.Timing.Notice + 2*time.Second)
 	require.Equal(t, "s2", o.name, "its holder is there")
 }
 
@@ -543,22 +514,22 @@ func TestOldPublicationIsNotFollowed(t *testing.T) {
 // a server that may have stood still until now.
 func TestFirstPublicationIsNotFollowed(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Secondary).publishedOn(0, true)
-	a, w := absences{}, st.timing.WaitTimeout
+	st := newStage(election.Secondary).publishedOn(0, true)
+	a, w := absences{}, st.Timing.WaitTimeout
 	at := func(now, idle time.Duration) offer {
-		st.now = now
-		for i := range st.rows {
-			st.rows[i].SentAt, st.servers[i].SentAt = now, now
+		st.Now = now
+		for i := range st.Rows {
+			st.Rows[i].SentAt, st.Servers[i].SentAt = now, now
 		}
-		st.rows[0].Idle = idle
-		st.old, st.used = a.look(st.servers, st.rows, now, st.timing)
+		st.Rows[0].Idle = idle
+		st.old, st.used = a.look(st.Servers, st.Rows, now, st.Timing)
 		o, _ := st.decide(memory{})
 		return o
 	}
 	o := at(100*time.Second, 0)
 	require.Empty(t, o.name, "what its holder sent last may have lain there")
 	require.Contains(t, o.reason, "or before this monitor looked, and its holder has sent nothing since")
-	require.Equal(t, st.timing.Interval*2/9, o.again, "its holder will send something soon")
+	require.Equal(t, st.Timing.Interval*2/9, o.again, "its holder will send something soon")
 	require.Empty(t, at(101*time.Second, time.Second).name)
 	require.Equal(t, "s1", at(102*time.Second, time.Second).name, "its holder is there")
 
@@ -568,17 +539,17 @@ func TestFirstPublicationIsNotFollowed(t *testing.T) {
 	require.Equal(t, "s1", at(200*time.Second+w, -1).name, "its session lives")
 
 	a = absences{}
-	published := st.rows[0]
-	st.rows[0].PrimaryLock, st.rows[0].ServerLock = locks.Lock{State: locks.Free}, locks.Lock{State: locks.Free}
+	published := st.Rows[0]
+	st.Rows[0].PrimaryLock, st.Rows[0].ServerLock = locks.Lock{State: locks.Free}, locks.Lock{State: locks.Free}
 	require.Empty(t, at(300*time.Second, -1).name)
-	st.rows[0] = published
+	st.Rows[0] = published
 	require.Equal(t, "s1", at(301*time.Second, 0).name, "it was published while this monitor was there")
 
 	a = absences{}
-	st.rows[0].Working = true
+	st.Rows[0].Working = true
 	require.Empty(t, at(400*time.Second, 20*time.Second).name)
 	require.Empty(t, at(401*time.Second, 21*time.Second).name)
-	st.rows[0].Working = false
+	st.Rows[0].Working = false
 	require.Empty(t, at(402*time.Second, 100*time.Millisecond).name, "a statement of before has ended")
 	require.Empty(t, at(403*time.Second, 1100*time.Millisecond).name)
 	require.Equal(t, "s1", at(404*time.Second, 500*time.Millisecond).name, "its holder is there")
@@ -588,15 +559,15 @@ func TestFirstPublicationIsNotFollowed(t *testing.T) {
 // session lives that holds it, as far as the holder is known to have used it.
 func TestFollowedWhileItsPublisherIsThere(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Secondary).publishedOn(0, true)
+	st := newStage(election.Secondary).publishedOn(0, true)
 	a, m := absences{}, memory{chosen: "s1"}
 	at := func(now, idle time.Duration) offer {
-		st.now = now
-		for i := range st.rows {
-			st.rows[i].SentAt, st.servers[i].SentAt = now, now
+		st.Now = now
+		for i := range st.Rows {
+			st.Rows[i].SentAt, st.Servers[i].SentAt = now, now
 		}
-		st.rows[0].Idle = idle
-		st.old, st.used = a.look(st.servers, st.rows, now, st.timing)
+		st.Rows[0].Idle = idle
+		st.old, st.used = a.look(st.Servers, st.Rows, now, st.Timing)
 		var o offer
 		o, m = st.decide(m)
 		return o
@@ -605,9 +576,9 @@ func TestFollowedWhileItsPublisherIsThere(t *testing.T) {
 	// until is when a publication ends that was seen at an instant, whose holder has used its
 	// connection at another, and has sent what was read then after a third.
 	until := func(seen, used, sent time.Duration) time.Duration {
-		return st.timing.Followed(begin+seen*time.Second, locks.Use{At: begin + used*time.Second, Sent: begin + sent*time.Second})
+		return st.Timing.Followed(begin+seen*time.Second, locks.Use{At: begin + used*time.Second, Sent: begin + sent*time.Second})
 	}
-	st.rows[0].Peer = locks.PeerAgrees
+	st.Rows[0].Peer = locks.PeerAgrees
 	at(begin, 0)
 	require.Equal(t, until(2, 2, 0), at(begin+2*time.Second, 0).deadline, "what was read now may have lain there since the look before")
 	o := at(begin+4*time.Second, time.Second)
@@ -616,7 +587,7 @@ func TestFollowedWhileItsPublisherIsThere(t *testing.T) {
 	o = at(begin+8*time.Second, 5*time.Second)
 	require.Equal(t, "s1", o.name)
 	require.Equal(t, until(8, 3, 2), o.deadline)
-	require.Equal(t, (o.deadline-st.now)/2, o.again, "its holder may be there by then")
+	require.Equal(t, (o.deadline-st.Now)/2, o.again, "its holder may be there by then")
 	o = at(begin+9*time.Second, -1)
 	require.Equal(t, until(9, 3, 2), o.deadline, "when it was used is not known: as far as it is")
 	o = at(until(9, 3, 2), -1)
@@ -626,10 +597,10 @@ func TestFollowedWhileItsPublisherIsThere(t *testing.T) {
 	// The clock of a server that stood still for a moment has, too.
 	at(begin+18*time.Second, 0)
 	at(begin+20*time.Second, 0)
-	published := st.rows[0]
-	st.rows[0] = locks.Row{Server: "s1"}
+	published := st.Rows[0]
+	st.Rows[0] = locks.Row{Server: "s1"}
 	at(begin+22*time.Second, -1)
-	st.rows[0] = published
+	st.Rows[0] = published
 	o = at(begin+25*time.Second, time.Second)
 	require.Equal(t, "s1", o.name)
 	require.Equal(t, until(25, 20, 18), o.deadline)
@@ -637,29 +608,29 @@ func TestFollowedWhileItsPublisherIsThere(t *testing.T) {
 	require.Equal(t, until(27, 26, 25), o.deadline, "used since")
 
 	// An answer that took long shows that the server ran at some time while it was waited for.
-	st.rows[0].DoneAt = begin + 31*time.Second
+	st.Rows[0].DoneAt = begin + 31*time.Second
 	at(begin+29*time.Second, 0)
-	st.rows[0].DoneAt = 0
+	st.Rows[0].DoneAt = 0
 	require.Equal(t, until(32, 30, 27), at(begin+32*time.Second, 2*time.Second).deadline)
 
 	// A monitor with other settings has the same times, or it is seen that it has not.
-	st.rows[0].Peer = locks.PeerDisagrees
+	st.Rows[0].Peer = locks.PeerDisagrees
 	at(begin+33*time.Second, 0)
 	require.Equal(t, until(35, 33, 32), at(begin+35*time.Second, 2*time.Second).deadline)
 	require.Empty(t, at(begin+44*time.Second, 8900*time.Millisecond).name)
-	require.Equal(t, begin+45*time.Second+st.timing.Lease, at(begin+45*time.Second, 9900*time.Millisecond).deadline)
+	require.Equal(t, begin+45*time.Second+st.Timing.Lease, at(begin+45*time.Second, 9900*time.Millisecond).deadline)
 
 	// MySQL counts whole seconds, by the time of day.
 	a, m = absences{}, memory{chosen: "s1"}
-	st.servers[0].Flavor = topology.MySQL
+	st.Servers[0].Flavor = topology.MySQL
 	at(begin+50*time.Second, time.Second)
 	at(begin+52*time.Second, time.Second)
-	require.Equal(t, begin+54*time.Second+st.timing.Lease, at(begin+54*time.Second, 3*time.Second).deadline)
-	st.servers[0].Flavor = topology.MariaDB
+	require.Equal(t, begin+54*time.Second+st.Timing.Lease, at(begin+54*time.Second, 3*time.Second).deadline)
+	st.Servers[0].Flavor = topology.MariaDB
 
 	// A MaxScale has times of its own.
-	st.rows[0].Peer = locks.PeerNoLockstep
-	require.Equal(t, begin+63*time.Second+st.timing.Lease, at(begin+63*time.Second, 20*time.Second).deadline)
+	st.Rows[0].Peer = locks.PeerNoLockstep
+	require.Equal(t, begin+63*time.Second+st.Timing.Lease, at(begin+63*time.Second, 20*time.Second).deadline)
 }
 
 // TestStandstillsInARow: a server goes on for an instant, in which it answers this monitor, and
@@ -667,18 +638,18 @@ func TestFollowedWhileItsPublisherIsThere(t *testing.T) {
 func TestStandstillsInARow(t *testing.T) {
 	t.Parallel()
 	for _, long := range []bool{false, true} { // the statement that is read
-		st := newStage(t, election.Secondary).publishedOn(0, true)
-		st.rows[0].Peer = locks.PeerAgrees
+		st := newStage(election.Secondary).publishedOn(0, true)
+		st.Rows[0].Peer = locks.PeerAgrees
 		a, m := absences{}, memory{}
 		look := func(now, sent, done, idle time.Duration, working bool, statement uint64) offer {
-			st.now = offerNow + now
-			for i := range st.rows {
-				st.rows[i].SentAt, st.servers[i].SentAt = st.now, st.now
+			st.Now = offerNow + now
+			for i := range st.Rows {
+				st.Rows[i].SentAt, st.Servers[i].SentAt = st.Now, st.Now
 			}
-			r := &st.rows[0]
-			r.SentAt, r.DoneAt, st.servers[0].SentAt = offerNow+sent, offerNow+done, offerNow+sent
+			r := &st.Rows[0]
+			r.SentAt, r.DoneAt, st.Servers[0].SentAt = offerNow+sent, offerNow+done, offerNow+sent
 			r.Idle, r.Working, r.Statement = idle, working, statement
-			st.old, st.used = a.look(st.servers, st.rows, st.now, st.timing)
+			st.old, st.used = a.look(st.Servers, st.Rows, st.Now, st.Timing)
 			var o offer
 			o, m = st.decide(m)
 			return o
@@ -700,24 +671,24 @@ func TestStandstillsInARow(t *testing.T) {
 func TestHolderThatIsBusy(t *testing.T) {
 	t.Parallel()
 	for _, busy := range []time.Duration{0, 400 * time.Millisecond, 900 * time.Millisecond, 1300 * time.Millisecond, 1700 * time.Millisecond} {
-		st := newStage(t, election.Secondary).publishedOn(0, true)
+		st := newStage(election.Secondary).publishedOn(0, true)
 		a, begin := absences{}, offerNow+130*time.Millisecond
 		var again time.Duration
 		offered := func() bool {
-			for i := range st.rows {
-				st.rows[i].SentAt, st.servers[i].SentAt = st.now, st.now
+			for i := range st.Rows {
+				st.Rows[i].SentAt, st.Servers[i].SentAt = st.Now, st.Now
 			}
-			idle := (st.now - offerNow) % st.timing.Interval
-			if st.rows[0].Working, st.rows[0].Idle = idle < busy, idle; idle >= busy {
-				st.rows[0].Idle = idle - busy
+			idle := (st.Now - offerNow) % st.Timing.Interval
+			if st.Rows[0].Working, st.Rows[0].Idle = idle < busy, idle; idle >= busy {
+				st.Rows[0].Idle = idle - busy
 			}
-			st.old, st.used = a.look(st.servers, st.rows, st.now, st.timing)
+			st.old, st.used = a.look(st.Servers, st.Rows, st.Now, st.Timing)
 			o, _ := st.decide(memory{})
 			again = o.again
 			return o.name != ""
 		}
-		for st.now = begin; !offered(); st.now += again {
-			require.Less(t, st.now-begin, 3*st.timing.Interval, "busy for %v", busy)
+		for st.Now = begin; !offered(); st.Now += again {
+			require.Less(t, st.Now-begin, 3*st.Timing.Interval, "busy for %v", busy)
 		}
 	}
 }
@@ -731,13 +702,13 @@ func TestNotedPrimary(t *testing.T) {
 		require.NoError(t, err)
 		b, err := gtid.ParseState(logged)
 		require.NoError(t, err)
-		st.servers[i].CurrentPos, st.servers[i].BinlogPos, st.servers[i].BinlogState = p, p, b
+		st.Servers[i].CurrentPos, st.Servers[i].BinlogPos, st.Servers[i].BinlogState = p, p, b
 	}
-	st := newStage(t, election.Primary)
+	st := newStage(election.Primary)
 	at(st, 0, "0-1-9", "0-1-9")
 	at(st, 1, "0-1-9", "0-1-9")
 	at(st, 2, "0-3-10", "0-1-8,0-3-10")
-	st.servers[2].ReadOnly, st.servers[2].Replication = topology.No, nil
+	st.Servers[2].ReadOnly, st.Servers[2].Replication = topology.No, nil
 	_, m := st.decide(memory{})
 	require.Equal(t, "s1", m.chosen, "more follow it")
 	st.noted = "s3"
@@ -745,7 +716,7 @@ func TestNotedPrimary(t *testing.T) {
 	require.Equal(t, "s3", m.chosen)
 	_, m = st.decide(memory{chosen: "s1", led: true})
 	require.Equal(t, "s1", m.chosen, "this monitor has offered it")
-	st.notedAt = st.now - time.Second
+	st.notedAt = st.Now - time.Second
 	_, m = st.decide(memory{chosen: "s1", offeredAt: st.notedAt + 1})
 	require.Equal(t, "s1", m.chosen, "this monitor has followed it since")
 	_, m = st.decide(memory{chosen: "s1", offeredAt: st.notedAt})
@@ -754,32 +725,32 @@ func TestNotedPrimary(t *testing.T) {
 	_, m = st.decide(memory{})
 	require.Equal(t, "s1", m.chosen, "it has all that the noted one has")
 	at(st, 2, "0-3-10", "0-1-8,0-3-10")
-	st.servers[2].ReadOnly = topology.Yes
+	st.Servers[2].ReadOnly = topology.Yes
 	_, m = st.decide(memory{})
 	require.Equal(t, "s1", m.chosen, "a person has moved the primary")
 
 	// The one that looks like the primary is outdated.
-	st = newStage(t, election.Primary)
+	st = newStage(election.Primary)
 	at(st, 0, "0-1-9", "0-1-9")
 	at(st, 1, "0-1-9", "0-1-9")
 	at(st, 2, "0-3-10", "0-1-8,0-3-10")
-	st.servers[0].Evidence = topology.Outdated
-	st.servers[2].ReadOnly, st.servers[2].Replication, st.noted = topology.No, nil, "s3"
+	st.Servers[0].Evidence = topology.Outdated
+	st.Servers[2].ReadOnly, st.Servers[2].Replication, st.noted = topology.No, nil, "s3"
 	_, m = st.decide(memory{chosen: "s1"})
 	require.Equal(t, "s3", m.chosen)
-	st.servers[0].Evidence = topology.TimedOut
+	st.Servers[0].Evidence = topology.TimedOut
 	_, m = st.decide(memory{chosen: "s1"})
 	require.Equal(t, "s1", m.chosen, "it is not known what it has by now")
 
 	// Nothing can be chosen: a former primary came back writable, and the one that was
 	// noted was left read-only by a switchover that was cut short.
-	st = newStage(t, election.Primary)
+	st = newStage(election.Primary)
 	for i := range 3 {
 		at(st, i, "0-1-9", "0-1-9")
 	}
-	st.servers[0].ReadOnly, st.servers[1].ReadOnly, st.servers[1].Replication = topology.Yes, topology.No, nil
-	st.servers[0].Replication = []topology.Replication{{Host: "203.0.113.9", Port: 3306, IO: "No", SQL: "No"}}
-	st.graph = topology.NewGraph(st.servers)
+	st.Servers[0].ReadOnly, st.Servers[1].ReadOnly, st.Servers[1].Replication = topology.Yes, topology.No, nil
+	st.Servers[0].Replication = []topology.Replication{{Host: "203.0.113.9", Port: 3306, IO: "No", SQL: "No"}}
+	st.Graph = topology.NewGraph(st.Servers)
 	at(st, 1, "0-1-7", "0-1-7")
 	_, m = st.decide(memory{})
 	require.Empty(t, m.chosen)
@@ -787,40 +758,9 @@ func TestNotedPrimary(t *testing.T) {
 	o, m := st.decide(memory{})
 	require.Equal(t, "s1", m.chosen)
 	require.Empty(t, o.name, "it is read-only")
-	st.servers[2].Evidence = topology.TimedOut
+	st.Servers[2].Evidence = topology.TimedOut
 	_, m = st.decide(memory{})
 	require.Empty(t, m.chosen, "who knows what has become of s3")
-}
-
-// TestStateRows takes in rows of servers that know more or less.
-func TestStateRows(t *testing.T) {
-	t.Parallel()
-	m := &Monitor{shared: shared{servers: map[string]serverRow{}, rows: map[string]row{}, stale: map[string]bool{}}, ops: newOperations(), log: zerolog.Nop(), clock: newRealClock()}
-	pause := func(version uint64, on bool) row {
-		return row{fmt.Sprintf(`{"paused":%v}`, on), version, time.Duration(version), 1}
-	}
-	m.take(map[string]map[string]row{"s1": {rowPause: pause(3, true)}, "s2": {rowPause: pause(2, false)}, "s3": {}})
-	require.NotEmpty(t, m.shared.paused)
-	require.Equal(t, map[string]bool{"s2": true, "s3": true}, m.shared.stale)
-	m.take(map[string]map[string]row{"s2": {rowPause: pause(2, false)}})
-	require.NotEmpty(t, m.shared.paused, "what is older does not come back")
-	m.keep(rowPause, pauseRow{})
-	require.Equal(t, uint64(4), m.shared.rows[rowPause].version)
-	m.pause(false)
-	m.take(map[string]map[string]row{"s1": {rowPause: pause(3, true)}})
-	require.Empty(t, m.shared.paused, "nor what this monitor has changed and not yet written")
-	m.take(map[string]map[string]row{"s1": {rowPause: pause(5, true), "server s2": {`{"drain":true,"maintenance":"x"}`, 1, 1, 1}, rowPrimary: {`{"server":"s3"}`, 1, 1, 1}}})
-	require.NotEmpty(t, m.shared.paused)
-	require.Empty(t, m.shared.servers, "a row that is not understood has no effect")
-	failover := func(version uint64, at time.Duration) map[string]map[string]row {
-		return map[string]map[string]row{"s1": {rowFailover: {`{"from":"s1","to":"s2"}`, version, at, 1}}}
-	}
-	m.take(failover(1, time.Minute))
-	m.take(failover(2, time.Hour))
-	require.Equal(t, time.Hour, m.shared.failoverAt, "the same once more is another failover, and blocks anew")
-	m.take(failover(1, 2*time.Hour))
-	require.Equal(t, time.Hour, m.shared.failoverAt)
-	require.Equal(t, "s3", m.shared.primary)
 }
 
 // TestExpiredOffersAreForgotten: a monitor that stood still for a moment in a tick
@@ -829,29 +769,29 @@ func TestStateRows(t *testing.T) {
 func TestExpiredOffersAreForgotten(t *testing.T) {
 	t.Parallel()
 	handedOver := memory{chosen: "s1", offered: "s1", followed: true, offeredAt: offerNow - time.Second}
-	st := newStage(t, election.Secondary)
+	st := newStage(election.Secondary)
 	o, _ := st.decide(handedOver)
 	require.Equal(t, "s1", o.name, o.reason)
-	handedOver.offeredAt = offerNow - st.timing.Lease
+	handedOver.offeredAt = offerNow - st.Timing.Lease
 	o, m := st.decide(handedOver)
 	require.Empty(t, o.name, o.reason)
 	require.Empty(t, m.offered)
 
-	st.rows[0].ServerLock, st.rows[0].PrimaryLock = heldBy(9, true), heldBy(9, true)
-	st.servers[0].SentAt = offerNow - st.timing.Lease + 1
+	st.Rows[0].ServerLock, st.Rows[0].PrimaryLock = heldBy(9, true), heldBy(9, true)
+	st.Servers[0].SentAt = offerNow - st.Timing.Lease + 1
 	o, _ = st.decide(memory{})
 	require.Equal(t, "s1", o.name, o.reason)
-	st.servers[0].SentAt--
+	st.Servers[0].SentAt--
 	o, m = st.decide(memory{})
 	require.Empty(t, o.name)
 	require.Empty(t, m.offered)
 	require.Contains(t, o.reason, "has not answered for")
 
-	settling := newStage(t, election.Settling)
-	settling.servers[2].Evidence = topology.TimedOut
+	settling := newStage(election.Settling)
+	settling.Servers[2].Evidence = topology.TimedOut
 	o, _ = settling.decide(memory{chosen: "s1", offered: "s1", offeredAt: offerNow - time.Second})
 	require.Equal(t, "s1", o.name, o.reason)
-	o, _ = settling.decide(memory{chosen: "s1", offered: "s1", offeredAt: offerNow - st.timing.Lease})
+	o, _ = settling.decide(memory{chosen: "s1", offered: "s1", offeredAt: offerNow - st.Timing.Lease})
 	require.Empty(t, o.name, o.reason)
 }
 
@@ -864,23 +804,23 @@ func TestRecentlyStartedPrimaryIsCompared(t *testing.T) {
 		require.NoError(t, err)
 		return p
 	}
-	st := newStage(t, election.Primary)
-	st.now = time.Hour
-	st.d.Lease = st.now + 5*time.Second
-	for i := range st.servers {
-		st.servers[i].SentAt, st.servers[i].CurrentPos = st.now, position("0-1-7")
+	st := newStage(election.Primary)
+	st.Now = time.Hour
+	st.Election.Lease = st.Now + 5*time.Second
+	for i := range st.Servers {
+		st.Servers[i].SentAt, st.Servers[i].CurrentPos = st.Now, position("0-1-7")
 	}
-	st.servers[0].CurrentPos, st.servers[0].BinlogPos = position("0-1-5"), position("0-1-5")
-	st.servers[0].StartedAt = st.now - recentStart + 1
+	st.Servers[0].CurrentPos, st.Servers[0].BinlogPos = position("0-1-5"), position("0-1-5")
+	st.Servers[0].StartedAt = st.Now - recentStart + 1
 	o, m := st.decide(memory{chosen: "s1"})
 	require.Empty(t, o.name)
 	require.True(t, m.unproven)
 	require.Contains(t, o.reason, "s2 has transactions that it lacks")
-	st.servers[0].StartedAt--
+	st.Servers[0].StartedAt--
 	o, _ = st.decide(memory{chosen: "s1"})
 	require.Equal(t, "s1", o.name, "whoever had it for that long knows: "+o.reason)
-	st.servers[0].StartedAt += time.Minute
-	st.servers[1].CurrentPos, st.servers[2].CurrentPos = position("0-2-7"), position("0-1-5")
+	st.Servers[0].StartedAt += time.Minute
+	st.Servers[1].CurrentPos, st.Servers[2].CurrentPos = position("0-2-7"), position("0-1-5")
 	o, _ = st.decide(memory{chosen: "s1"})
 	require.Equal(t, "s1", o.name, "what a replica has written itself is errant, not lost: "+o.reason)
 }
@@ -889,15 +829,15 @@ func TestRecentlyStartedPrimaryIsCompared(t *testing.T) {
 // read-only, while a switchover has set the primary read-only.
 func TestNoThirdServerWhileThePrimaryMoves(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Primary)
-	st.servers[0].ReadOnly = topology.Yes
-	st.servers[2].ReadOnly, st.servers[2].Replication = topology.No, nil
+	st := newStage(election.Primary)
+	st.Servers[0].ReadOnly = topology.Yes
+	st.Servers[2].ReadOnly, st.Servers[2].Replication = topology.No, nil
 	at, err := gtid.ParsePosition("0-1-7")
 	require.NoError(t, err)
-	for i := range st.servers {
-		st.servers[i].CurrentPos = at
+	for i := range st.Servers {
+		st.Servers[i].CurrentPos = at
 	}
-	m := memory{chosen: "s1", offeredAt: st.now, led: true}
+	m := memory{chosen: "s1", offeredAt: st.Now, led: true}
 	_, after := st.decide(m)
 	require.Equal(t, "s3", after.chosen)
 	st.moving = true
@@ -911,8 +851,8 @@ func TestNoThirdServerWhileThePrimaryMoves(t *testing.T) {
 // promotes another server was sent, and before it is known what came of it.
 func TestNotOfferedWhileAnotherMayBePromoted(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Primary)
-	m := memory{chosen: "s1", offeredAt: st.now, led: true}
+	st := newStage(election.Primary)
+	m := memory{chosen: "s1", offeredAt: st.Now, led: true}
 	o, _ := st.decide(m)
 	require.Equal(t, "s1", o.name)
 	st.moving, st.promoting = true, true
@@ -932,34 +872,34 @@ func TestStartedAgainIsComparedUntilOffered(t *testing.T) {
 		require.NoError(t, err)
 		return p
 	}
-	st := newStage(t, election.Settling)
-	st.now = time.Hour
-	st.d.Lease, st.d.Since = st.now+5*time.Second, st.now-time.Second
-	for i := range st.servers {
-		st.servers[i].SentAt, st.servers[i].SeenAt, st.servers[i].CurrentPos = st.now, st.now, position("0-1-5")
+	st := newStage(election.Settling)
+	st.Now = time.Hour
+	st.Election.Lease, st.Election.Since = st.Now+5*time.Second, st.Now-time.Second
+	for i := range st.Servers {
+		st.Servers[i].SentAt, st.Servers[i].SeenAt, st.Servers[i].CurrentPos = st.Now, st.Now, position("0-1-5")
 	}
-	st.servers[0].StartedAt = st.now - 3*time.Second
-	st.servers[2].Evidence, st.servers[2].EverSeen = topology.Refused, false
-	m := memory{chosen: "s1", started: st.now - time.Minute, answered: st.now - 5*time.Second, offeredAt: st.now - time.Minute}
+	st.Servers[0].StartedAt = st.Now - 3*time.Second
+	st.Servers[2].Evidence, st.Servers[2].EverSeen = topology.Refused, false
+	m := memory{chosen: "s1", started: st.Now - time.Minute, answered: st.Now - 5*time.Second, offeredAt: st.Now - time.Minute}
 	o, m := st.decide(m)
 	require.Empty(t, o.name)
 	require.Contains(t, o.reason, "not offered before this monitor has settled")
 
-	st.servers[2].Evidence, st.servers[2].EverSeen, st.servers[2].CurrentPos = topology.Answered, true, position("0-1-7")
-	st.d.Role = election.Primary
+	st.Servers[2].Evidence, st.Servers[2].EverSeen, st.Servers[2].CurrentPos = topology.Answered, true, position("0-1-7")
+	st.Election.Role = election.Primary
 	o, m = st.decide(m)
 	require.Empty(t, o.name)
 	require.Contains(t, o.reason, "s3 has transactions that it lacks")
-	st.servers[2].Evidence = topology.TimedOut
-	st.now += st.timing.Settle - time.Second
-	st.d.Lease = st.now + 5*time.Second
+	st.Servers[2].Evidence = topology.TimedOut
+	st.Now += st.Timing.Settle - time.Second
+	st.Election.Lease = st.Now + 5*time.Second
 	for i := range 2 {
-		st.servers[i].SentAt, st.servers[i].SeenAt = st.now, st.now
+		st.Servers[i].SentAt, st.Servers[i].SeenAt = st.Now, st.Now
 	}
 	o, m = st.decide(m)
 	require.Empty(t, o.name)
 	require.Contains(t, o.reason, "s3 has transactions that it lacks", "it answered a moment ago")
-	st.now += time.Second
+	st.Now += time.Second
 	o, m = st.decide(m)
 	require.Equal(t, "s1", o.name, "nobody who can be asked has more: "+o.reason)
 	require.False(t, m.unproven)
@@ -969,18 +909,18 @@ func TestStartedAgainIsComparedUntilOffered(t *testing.T) {
 // that it followed has been replaced.
 func TestWhoTakesOverCompares(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Settling)
+	st := newStage(election.Settling)
 	more, err := gtid.ParsePosition("0-3-10")
 	require.NoError(t, err)
-	st.servers[2].ReadOnly, st.servers[2].Replication = topology.No, nil
-	st.servers[1].Replication[0].Host, st.servers[1].Replication[0].SourceServerID = "10.0.0.3", 3
-	st.servers[1].CurrentPos = more
-	st.servers[0].StartedAt = 1
+	st.Servers[2].ReadOnly, st.Servers[2].Replication = topology.No, nil
+	st.Servers[1].Replication[0].Host, st.Servers[1].Replication[0].SourceServerID = "10.0.0.3", 3
+	st.Servers[1].CurrentPos = more
+	st.Servers[0].StartedAt = 1
 	m := memory{chosen: "s1", offered: "s1", offeredAt: offerNow - time.Second, followed: true, started: 1}
 	o, _ := st.decide(m)
 	require.Empty(t, o.name)
 	require.Contains(t, o.reason, "nothing replicates from s1 and s2 has transactions that it lacks")
-	m.led, st.d.Since = true, m.offeredAt
+	m.led, st.Election.Since = true, m.offeredAt
 	o, _ = st.decide(m)
 	require.Equal(t, "s1", o.name, "nobody else can have replaced it: "+o.reason)
 }
@@ -989,30 +929,30 @@ func TestWhoTakesOverCompares(t *testing.T) {
 // is old.
 func TestFencedServerIsNotKnownWritable(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Settling)
-	f := fenced{"s1", st.servers[0].SentAt}
-	f.fencedSince(st.servers)
-	require.Equal(t, topology.Unknown, st.servers[0].ReadOnly)
-	require.Equal(t, topology.Yes, st.servers[1].ReadOnly)
-	st.servers[0].ReadOnly = topology.No
-	st.servers[0].SentAt++
-	f.fencedSince(st.servers)
-	require.Equal(t, topology.No, st.servers[0].ReadOnly)
-	fenced{}.fencedSince(st.servers)
-	require.Equal(t, topology.No, st.servers[0].ReadOnly)
+	st := newStage(election.Settling)
+	f := fenced{"s1", st.Servers[0].SentAt}
+	f.fencedSince(st.Servers)
+	require.Equal(t, topology.Unknown, st.Servers[0].ReadOnly)
+	require.Equal(t, topology.Yes, st.Servers[1].ReadOnly)
+	st.Servers[0].ReadOnly = topology.No
+	st.Servers[0].SentAt++
+	f.fencedSince(st.Servers)
+	require.Equal(t, topology.No, st.Servers[0].ReadOnly)
+	fenced{}.fencedSince(st.Servers)
+	require.Equal(t, topology.No, st.Servers[0].ReadOnly)
 }
 
 // TestLostMajorityForgets has the majority be lost and won again between two ticks.
 func TestLostMajorityForgets(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Primary)
-	st.servers[0].ReadOnly, st.servers[1].ReadOnly, st.servers[1].Replication = topology.Yes, topology.Yes, nil
-	st.servers[2].Replication[0].Host, st.servers[2].Replication[0].SourceServerID = "10.0.0.2", 2
-	m := memory{chosen: "s1", led: true, offeredAt: offerNow - st.timing.Notice - 1}
-	st.d.Since = m.offeredAt
+	st := newStage(election.Primary)
+	st.Servers[0].ReadOnly, st.Servers[1].ReadOnly, st.Servers[1].Replication = topology.Yes, topology.Yes, nil
+	st.Servers[2].Replication[0].Host, st.Servers[2].Replication[0].SourceServerID = "10.0.0.2", 2
+	m := memory{chosen: "s1", led: true, offeredAt: offerNow - st.Timing.Notice - 1}
+	st.Election.Since = m.offeredAt
 	_, kept := st.decide(m)
 	require.True(t, kept.led)
-	st.d.Since++
+	st.Election.Since++
 	o, forgot := st.decide(m)
 	require.Equal(t, "s2", forgot.chosen, o.reason)
 }
@@ -1021,27 +961,27 @@ func TestLostMajorityForgets(t *testing.T) {
 // told apart by the silence between them.
 func TestRestartsInARow(t *testing.T) {
 	t.Parallel()
-	st := newStage(t, election.Primary)
-	st.servers[0].StartedAt = offerNow - time.Second
+	st := newStage(election.Primary)
+	st.Servers[0].StartedAt = offerNow - time.Second
 	m := memory{chosen: "s1", led: true, offered: "s1", offeredAt: offerNow - time.Second, started: offerNow - time.Second, answered: offerNow - 500*time.Millisecond}
 	_, again := st.decide(m)
 	require.False(t, again.unproven)
 	m.silent = true
-	st.servers[1].SentAt = offerNow - 2*time.Second
+	st.Servers[1].SentAt = offerNow - 2*time.Second
 	_, again = st.decide(m)
 	require.True(t, again.unproven, "s2 has not said yet what it has")
-	m.silent, m.session = false, st.rows[0].Session
+	m.silent, m.session = false, st.Rows[0].Session
 	_, again = st.decide(m)
 	require.False(t, again.unproven)
 	m.session-- // it was started again between two looks
 	_, again = st.decide(m)
 	require.True(t, again.unproven)
-	m.silent, m.session = true, st.rows[0].Session
-	st.servers[0].Evidence = topology.Refused
+	m.silent, m.session = true, st.Rows[0].Session
+	st.Servers[0].Evidence = topology.Refused
 	_, again = st.decide(m)
 	require.True(t, again.silent)
 	m.answered = offerNow + 2*time.Second
-	st.servers[0].Evidence = topology.Answered
+	st.Servers[0].Evidence = topology.Answered
 	_, again = st.decide(m)
 	require.False(t, again.unproven, "it ran before the silence and after it")
 }
@@ -1056,19 +996,19 @@ func TestBusyPrimaryIsNotBehind(t *testing.T) {
 		return p
 	}
 	servers := []topology.Server{
-		{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, ServerID: 1, SentAt: uptimeError + 10, StartedAt: 1, CurrentPos: position("0-1-8")},
-		{Settings: topology.Settings{Name: "s2"}, Evidence: topology.Answered, ServerID: 2, SentAt: uptimeError + 10, CurrentPos: position("0-1-9")},
+		{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, ServerID: 1, SentAt: snapshot.UptimeError + 10, StartedAt: 1, CurrentPos: position("0-1-8")},
+		{Settings: topology.Settings{Name: "s2"}, Evidence: topology.Answered, ServerID: 2, SentAt: snapshot.UptimeError + 10, CurrentPos: position("0-1-9")},
 	}
 	before := []topology.Server{servers[0], servers[1]}
-	before[1].SentAt, before[1].CurrentPos = uptimeError+5, position("0-1-8")
+	before[1].SentAt, before[1].CurrentPos = snapshot.UptimeError+5, position("0-1-8")
 	require.NotEmpty(t, aheadBefore(servers, nil, 0))
 	require.Empty(t, aheadBefore(servers, before, 0))
 	before[1].CurrentPos = position("0-1-9")
 	require.NotEmpty(t, aheadBefore(servers, before, 0))
 	before[1].CurrentPos, before[1].SentAt = position("0-1-8"), 0
 	require.NotEmpty(t, aheadBefore(servers, before, 0), "before the primary was started")
-	before[1].SentAt = uptimeError
+	before[1].SentAt = snapshot.UptimeError
 	require.NotEmpty(t, aheadBefore(servers, before, 0), "perhaps before the primary was started: its uptime is in whole seconds")
-	before[1].SentAt, before[1].Evidence = uptimeError+5, topology.TimedOut
+	before[1].SentAt, before[1].Evidence = snapshot.UptimeError+5, topology.TimedOut
 	require.NotEmpty(t, aheadBefore(servers, before, 0))
 }

@@ -8,7 +8,12 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/rebuild"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -31,7 +36,6 @@ type operations struct {
 	blocking *operation.Run
 	// enabling are events of the primary that an operation has left disabled.
 	enabling *operation.Enabling
-	raised   []raised
 	raises   map[string]int
 	// moved is the operation that has moved the primary last, or tried to.
 	moved *operation.Run
@@ -67,8 +71,6 @@ type operations struct {
 	powerless map[string]time.Duration
 	// blank are those that have been the primary without a single transaction, and have none.
 	blank map[string]bool
-	// replaced are those that were the primary before another one, whoever moved it.
-	replaced map[string]bool
 	// before are the servers as the tick before saw them.
 	before  []topology.Server
 	fencing fencing
@@ -94,7 +96,7 @@ type operations struct {
 
 func newOperations() operations {
 	return operations{raises: map[string]int{}, joins: map[string]*operation.Run{}, joinAt: map[string]time.Duration{}, fenceAt: map[string]time.Duration{}, reconnectAt: map[string]time.Duration{},
-		writable: map[string]string{}, strayAt: map[string]time.Duration{}, resumed: map[string]string{}, former: map[string]bool{}, stopped: map[string]time.Duration{}, drained: map[string]bool{}, powerless: map[string]time.Duration{}, blank: map[string]bool{}, replaced: map[string]bool{},
+		writable: map[string]string{}, strayAt: map[string]time.Duration{}, resumed: map[string]string{}, former: map[string]bool{}, stopped: map[string]time.Duration{}, drained: map[string]bool{}, powerless: map[string]time.Duration{}, blank: map[string]bool{},
 		refused: map[string]operation.Refusal{}, errant: map[string]errant{}, own: map[string]string{}, logged: map[string]int{}}
 }
 
@@ -113,117 +115,112 @@ func (o *operations) resign() {
 
 // assess looks for a failed primary. It runs in every tick, whatever the role.
 func (m *Monitor) assess(s scene) {
-	since := s.now
-	if s.d.Role != election.Secondary && s.d.Since != 0 {
-		since = s.d.Since
+	since := s.Now
+	if s.Election.Role != election.Secondary && s.Election.Since != 0 {
+		since = s.Election.Since
 	}
-	if s.d.Tally.Mode == election.None {
+	if s.Election.Tally.Mode == election.None {
 		since = 0
 	}
 	c := m.sight(s)
-	if s.d.Role == election.Secondary && m.mem.offered == "" {
+	if s.Election.Role == election.Secondary && m.mem.offered == "" {
 		// Nobody says which server it is, as where somebody else has taken the primary lock:
 		// what replicas receive is remembered all the same.
-		if seen := topology.ChoosePrimary(s.servers, s.graph, ""); seen.Name != "" {
-			c.Primary = indexOf(s.servers, seen.Name)
+		if seen := topology.ChoosePrimary(s.Servers, s.Graph, ""); seen.Name != "" {
+			c.Primary = snapshot.Index(s.Servers, seen.Name)
 		}
 	}
 	locked := false
-	if c.Primary >= 0 && s.d.Tally.Mode != election.None {
-		l := s.rows[c.Primary].PrimaryLock
+	if c.Primary >= 0 && s.Election.Tally.Mode != election.None {
+		l := s.Rows[c.Primary].PrimaryLock
 		locked = l.State == locks.Other && !l.Forged() // nobody follows that of a person
 	}
-	m.ops.verdict = m.ops.detector.Look(operation.Sight{Cluster: c, Timing: s.timing, Mode: s.d.Tally.Mode, MajoritySince: since, Policy: m.d.cfg.Policy,
+	m.ops.verdict = m.ops.detector.Look(operation.Sight{Cluster: c, Timing: s.Timing, Mode: s.Election.Tally.Mode, MajoritySince: since, Policy: m.env.Policy,
 		Locked: locked, Patient: len(m.d.cfg.TrustedLockUsers) > 0 || m.mayFence(s)})
 }
 
 // operate is step 6 of a tick: what a primary monitor changes on the servers. It
 // returns after what time the next tick should begin, zero for an interval.
-func (m *Monitor) operate(ctx context.Context, fleet Fleet, s scene) (again time.Duration) {
-	h := &hands{m: m, fleet: fleet, s: s}
+func (m *Monitor) operate(ctx context.Context, fleet *executor.Fleet, s scene) (again time.Duration) {
+	h := m.hands(fleet, s)
 	defer m.record()
 	defer func() { m.letGo(ctx, h) }()
-	m.lookForErrant(s.servers, s.graph)
+	m.lookForErrant(s.Servers, s.Graph)
 	m.forgetStopped(s)
 	m.noteBlank(s)
-	defer func() { m.ops.before = s.servers }()
+	defer func() { m.ops.before = s.Servers }()
 	notPrimary := func(Command) (Reply, error) {
-		return Reply{}, fmt.Errorf("%w: %s; %s", ErrNotPrimaryMonitor, s.d.Reason, primaryMonitor(s))
+		return Reply{}, fmt.Errorf("%w: %s; %s", ErrNotPrimaryMonitor, s.Election.Reason, primaryMonitor(s))
 	}
-	if s.d.Role != election.Primary && !s.d.Quick {
+	if s.Election.Role != election.Primary && !s.Election.Quick {
 		m.fenceReturning(fleet, s, false)
 		m.abandon(h, s)
 		m.answer(notPrimary)
 		m.fenceMinority(ctx, fleet, s)
-		m.readState(ctx, h)
+		m.store.Read(ctx, h.Executor, m.ops.current != nil)
 		m.ops.resign()
-		if m.stateTable() == "" {
-			m.shared.overruled = nil // nobody says what has become of it since
-		}
+		m.store.ForgetUnshared()
 		return 0
 	}
 	if !m.ops.acting {
-		m.ops.acting, m.shared.read = true, false // what others have done since counts
+		m.ops.acting = true
+		m.store.Invalidate() // what others have done since counts
 	}
 	m.ops.last = h
-	if s.d.Quick {
+	if s.Election.Quick {
 		// A majority that has not settled replaces a dead primary, and no more.
 		m.fenceReturning(fleet, s, false)
-		again = m.readState(ctx, h)
+		m.store.Read(ctx, h.Executor, m.ops.current != nil)
 		m.answer(notPrimary)
 		m.failover(ctx, h)
-		return soonest(soonest(again, m.advance(ctx, h)), m.urgent(s))
+		return env.Soonest(env.Soonest(again, m.advance(ctx, h)), m.urgent(s))
 	}
 	m.fenceReturning(fleet, s, true)
-	again = m.readState(ctx, h)
+	m.store.Read(ctx, h.Executor, m.ops.current != nil)
 	if run := m.ops.current; run != nil && run.Turned() && run.Plan.To != m.mem.chosen {
 		run.Abandon(h, m.mem.chosen+" is the primary now")
 		m.finish(h.Now())
 	}
 	m.answer(func(c Command) (Reply, error) { return m.command(ctx, h, c) })
-	if m.stateUnknown(s) {
+	if m.store.Unknown(s.Snapshot) {
 		// Only an operator's commands run: the table may hold a pause or a server in maintenance.
 		m.failover(ctx, h)
 		return m.advance(ctx, h)
 	}
-	m.releaseRebuilds(h.s.servers)
+	rebuild.ReviewOrphans(m.env, m.store, h.Snapshot, func(server string) *operation.Run { return m.ops.joins[server] })
 	m.failover(ctx, h)
 	m.leaveLowDisk(ctx, h)
 	chosen := m.mem.chosen
-	if m.shared.events != "" && m.ops.current != nil && m.ops.current.Plan.Kind == operation.Failover {
+	if m.store.State().EventsPending != "" && m.ops.current != nil && m.ops.current.Plan.Kind == operation.Failover {
 		// Before what follows the promotion, which the next primary monitor may have to end. In a switchover that
 		// would wait for the former primary, whose commits are blocked.
 		m.writeState(ctx, h)
 	}
-	again = soonest(again, m.advance(ctx, h))
+	again = env.Soonest(again, m.advance(ctx, h))
 	if m.foreground() || m.mem.chosen != chosen {
 		// What this tick has seen is older than the new primary.
-		return soonest(again, m.urgent(s))
+		return env.Soonest(again, m.urgent(s))
 	}
 	m.admit(ctx, h)
 	m.enforce(ctx, h)
 	m.reconnect(ctx, h)
 	m.resume(ctx, h)
 	if e := m.ops.enabling; e != nil && !e.Waits() {
-		again = soonest(again, minGap)
+		again = env.Soonest(again, env.MinGap)
 	}
-	if m.mem.offered != "" && m.mem.offered == m.mem.chosen {
-		m.notePrimary(m.mem.chosen)
-		m.noteWriter(h.s.servers[indexOf(h.s.servers, m.mem.chosen)])
-		m.reconciled(h.s)
-	}
-	again = soonest(again, m.rejoin(ctx, h))
+	m.store.RecordPrimary(h.Snapshot)
+	again = env.Soonest(again, m.rejoin(ctx, h))
 	m.writeState(ctx, h)
-	return soonest(again, m.urgent(s))
+	return env.Soonest(again, m.urgent(s))
 }
 
 // noteBlank notes whether the primary has ever had a transaction: one that has had none may come
 // back empty, and another one that does was installed anew.
 func (m *Monitor) noteBlank(s scene) {
-	for i := range s.servers {
-		sv := &s.servers[i]
+	for i := range s.Servers {
+		sv := &s.Servers[i]
 		switch {
-		case !sv.Up() || !s.rows[i].Answered:
+		case !sv.Up() || !s.Rows[i].Answered:
 		case !sv.CurrentPos.IsEmpty() || !sv.BinlogState.IsEmpty():
 			delete(m.ops.blank, sv.Name)
 		case sv.Name == m.mem.chosen:
@@ -235,8 +232,8 @@ func (m *Monitor) noteBlank(s scene) {
 // gate says whether automatic failover may run.
 func (m *Monitor) gate(s scene) failover.Gate {
 	return failover.Gate{
-		Disabled: !m.d.cfg.Policy.AutoFailover, StateUnknown: m.stateUnknown(s), Paused: m.shared.paused != "",
-		Cooldown: m.blocked(s.now), RateLimit: m.brake.check(m.cluster, s.now),
+		Disabled: !m.env.Policy.AutoFailover, StateUnknown: m.store.Unknown(s.Snapshot), Paused: m.store.State().Paused,
+		Cooldown: m.blocked(s.Now), RateLimit: m.brake.check(m.cluster, s.Now),
 	}
 }
 
@@ -247,14 +244,14 @@ func (m *Monitor) urgent(s scene) time.Duration {
 	switch {
 	case !v.Failed || !m.gate(s).Open():
 		return 0
-	case v.Dead && s.now < v.At:
-		return max(min(v.At-s.now, 20*time.Millisecond), minGap)
+	case v.Dead && s.Now < v.At:
+		return max(min(v.At-s.Now, 20*time.Millisecond), env.MinGap)
 	case v.Almost:
 		return 20 * time.Millisecond
-	case v.At != 0 && s.now < v.At-m.headStart():
-		return max(min(v.At-m.headStart()-s.now, s.timing.Interval/4), minGap)
+	case v.At != 0 && s.Now < v.At-m.headStart():
+		return max(min(v.At-m.headStart()-s.Now, s.Timing.Interval/4), env.MinGap)
 	}
-	return s.timing.Interval / 4
+	return s.Timing.Interval / 4
 }
 
 // foreground reports whether an operation is under way that has not had its effect.
@@ -279,11 +276,11 @@ func (m *Monitor) answer(f func(Command) (Reply, error)) {
 // abandon ends everything under way: the majority is gone.
 func (m *Monitor) abandon(h *hands, s scene) {
 	why := "the majority was lost: "
-	if s.d.Role == election.Settling {
+	if s.Election.Role == election.Settling {
 		why = "this monitor has stood still, or lost the majority for a moment: it "
 	}
 	for _, r := range m.running() {
-		r.Abandon(h, why+s.d.Reason)
+		r.Abandon(h, why+s.Election.Reason)
 	}
 	m.finish(h.Now())
 }
@@ -348,11 +345,11 @@ func (m *Monitor) failover(ctx context.Context, h *hands) {
 	if !v.Failed || m.foreground() {
 		return
 	}
-	policy := m.d.cfg.Policy
+	policy := m.env.Policy
 	switch gate := m.gate(h.s); {
 	case !gate.Open():
 		m.ops.notYet = gate.Reason()
-	case v.At == 0 || v.At-now > m.headStart() || (h.s.d.Quick && !v.Dead):
+	case v.At == 0 || v.At-now > m.headStart() || (h.s.Election.Quick && !v.Dead):
 		m.ops.notYet = v.Reason
 	case now < m.ops.retryAt:
 		m.ops.notYet = fmt.Sprintf("the last attempt failed; the next is in %v", (m.ops.retryAt - now).Round(time.Millisecond))
@@ -378,11 +375,11 @@ func (m *Monitor) failover(ctx context.Context, h *hands) {
 // lookAtPrimary notes what speaks against a switchover on the primary: transactions that could still be
 // committed there after it, and a session that has locked it.
 func (m *Monitor) lookAtPrimary(ctx context.Context, h *hands) {
-	i := indexOf(h.s.servers, m.mem.chosen)
-	if i < 0 || !h.s.servers[i].Up() {
+	i := snapshot.Index(h.s.Servers, m.mem.chosen)
+	if i < 0 || !h.s.Servers[i].Up() {
 		return
 	}
-	sv := &h.s.servers[i]
+	sv := &h.s.Servers[i]
 	sql, prepared := dialect.Of(*sv).PreparedTransactions(), true
 	if sql == "" {
 		sql, prepared = dialect.Of(*sv).WriteLock(), false
@@ -402,16 +399,16 @@ func (m *Monitor) lookAtPrimary(ctx context.Context, h *hands) {
 // backup does, and where a client has the primary lock. One that does not say so at once is taken to be free.
 func (m *Monitor) lookForLocks(ctx context.Context, h *hands) {
 	var calls []operation.Call
-	for _, i := range h.s.graph.Replicas(indexOf(h.s.servers, m.mem.chosen), false) {
-		if l := h.s.rows[i].PrimaryLock; l.Forged() {
-			h.s.servers[i].ForgedLock = l.Holder.ConnectionID
+	for _, i := range h.s.Graph.Replicas(snapshot.Index(h.s.Servers, m.mem.chosen), false) {
+		if l := h.s.Rows[i].PrimaryLock; l.Forged() {
+			h.s.Servers[i].ForgedLock = l.Holder.ConnectionID
 		}
-		if sv := h.s.servers[i]; sv.Up() {
+		if sv := h.s.Servers[i]; sv.Up() {
 			calls = append(calls, operation.Call{Server: sv.Name, SQL: dialect.Of(sv).WriteLock(), Limit: m.timing.Timeout, Reads: true, Patience: m.timing.Interval / 4})
 		}
 	}
 	for k, a := range h.Execute(ctx, calls) {
-		h.s.servers[indexOf(h.s.servers, calls[k].Server)].Locked = mariadb.GaveUpWaiting(a.Code) || (len(a.Tables) > 0 && len(a.Tables[0].Rows) > 0)
+		h.s.Servers[snapshot.Index(h.s.Servers, calls[k].Server)].Locked = mariadb.GaveUpWaiting(a.Code) || (len(a.Tables) > 0 && len(a.Tables[0].Rows) > 0)
 	}
 }
 
@@ -427,8 +424,8 @@ func (m *Monitor) begin(ctx context.Context, h *hands, plan operation.Plan, r op
 	var ends []operation.Call
 	if plan.Kind == operation.Failover { // else the former primary takes no writes that could be acknowledged
 		own := func(server string) uint64 {
-			if i := indexOf(h.s.servers, server); i >= 0 && h.s.rows[i].Answered {
-				return h.s.rows[i].Session
+			if i := snapshot.Index(h.s.Servers, server); i >= 0 && h.s.Rows[i].Answered {
+				return h.s.Rows[i].Session
 			}
 			return 0
 		}
@@ -458,8 +455,8 @@ func (m *Monitor) giveWay(h *hands, plan operation.Plan) {
 func (m *Monitor) beginNoted(ctx context.Context, h *hands, plan operation.Plan, r operation.Request) *operation.Run {
 	if mv, ok := leavesReadOnly(plan); ok {
 		m.giveWay(h, plan) // what that notes is older
-		m.noteMove(mv, false)
-		m.writeStateWithin(ctx, h, max(m.timing.Interval/4, m.timing.Timeout/2)) // else it is not written before the end
+		m.store.SetMove(store.Move{From: mv.From, To: mv.To, Ended: false})
+		m.store.Write(ctx, h.Executor, max(m.timing.Interval/4, m.timing.Timeout/2)) // else it is not written before the end
 	}
 	return m.begin(ctx, h, plan, r)
 }
@@ -469,7 +466,7 @@ func (m *Monitor) start(h *hands, plan operation.Plan, r operation.Request) *ope
 	id := fmt.Sprintf("%s-%s-%d", h.Wall().Format("20060102T150405"), m.d.cfg.Name, m.ops.serial)
 	m.log.Warn().Str("event", "operation_started").Str("id", id).Str("kind", string(plan.Kind)).Str("from", plan.From).Str("to", plan.To).
 		Bool("automatic", r.Automatic).Str("reason", plan.Reason).Msg("operation started")
-	return operation.Start(id, plan, m.d.cfg.Policy, r, h)
+	return operation.Start(id, plan, m.env.Policy, r, h)
 }
 
 // advance goes on with everything under way. What has begun when the monitor is told to stop
@@ -482,12 +479,12 @@ func (m *Monitor) advance(ctx context.Context, h *hands) (again time.Duration) {
 		again = run.Advance(ctx, c, h)
 		if run.Turned() && !turned {
 			m.turn(h, run)
-			again = minGap
+			again = env.MinGap
 		}
 	}
 	for _, s := range m.d.servers {
-		if r := m.ops.joins[s.Name]; r != nil && !h.s.d.Quick {
-			again = soonest(again, r.Advance(ctx, c, h))
+		if r := m.ops.joins[s.Name]; r != nil && !h.s.Election.Quick {
+			again = env.Soonest(again, r.Advance(ctx, c, h))
 		}
 	}
 	m.finish(h.Now())
@@ -498,17 +495,10 @@ func (m *Monitor) advance(ctx context.Context, h *hands) (again time.Duration) {
 // operation has waited for as long as stale views of others can name the one before.
 func (m *Monitor) turn(h *hands, run *operation.Run) {
 	m.mem = memory{chosen: run.Plan.To, promoted: run.Plan.To, offeredAt: h.Now(), led: true}
-	m.ops.former[run.Plan.From], m.ops.replaced[run.Plan.From] = true, true
+	m.ops.former[run.Plan.From] = true
 	delete(m.ops.former, run.Plan.To)
-	delete(m.ops.replaced, run.Plan.To)
-	m.overrule(h.s.servers, run.Plan)
-	m.notePrimary(run.Plan.To)
-	if run.Plan.Kind == operation.Failover {
-		m.noteFailover(h.Now(), run.Plan)
-	}
-	if !m.d.cfg.Policy.LeaveEvents {
-		m.noteEvents(run.Plan.To)
-	}
+	m.store.RecordPromotion(h.s.Servers, run.Plan)
+	h.Snapshot = h.Snapshot.WithPrimary(m.mem.status())
 }
 
 // finish moves what has ended into the history.
@@ -523,11 +513,11 @@ func (m *Monitor) finish(now time.Duration) {
 	if r := m.ops.current; r != nil && r.Ended() {
 		m.ended(r)
 		if mv, ok := leavesReadOnly(r.Plan); ok && !r.Left() {
-			m.noteMove(mv, true)
+			m.store.SetMove(store.Move{From: mv.From, To: mv.To, Ended: true})
 		}
 		m.ops.moved = r
 		if r.Turned() && r.Record.Outcome != operation.Abandoned {
-			m.noteEvents("")
+			m.store.SetEventsPending("")
 		}
 		if r.Record.Outcome != operation.Done {
 			m.ops.retryAt = now + min(pause, 5*m.timing.Interval)
@@ -540,7 +530,7 @@ func (m *Monitor) finish(now time.Duration) {
 		}
 		if s := r.Stopped(); s != "" {
 			m.ops.stopped[s] = 0
-			m.ops.drained[s] = m.d.cfg.Policy.RelayLog != operation.RelayLogProceed
+			m.ops.drained[s] = m.env.Policy.RelayLog != operation.RelayLogProceed
 		}
 		m.noteHalted(r)
 		m.ops.current = nil
@@ -570,7 +560,7 @@ func (m *Monitor) letGo(ctx context.Context, h *hands) {
 	if r == nil {
 		return
 	}
-	if i := indexOf(h.s.servers, r.Blocking()); i >= 0 && !h.s.rows[i].Answered {
+	if i := snapshot.Index(h.s.Servers, r.Blocking()); i >= 0 && !h.s.Rows[i].Answered {
 		return // once it answers again, that connection and the block are gone, or it is asked
 	}
 	ended, err := r.LetGo(ctx, h)

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 )
 
 // HolderAbility says whether the monitor that holds the majority has auto_failover on.
@@ -76,9 +77,9 @@ func hostOf(address string) string {
 }
 
 // listMonitors merges the rosters of all servers: this monitor first, then the others by name.
-func listMonitors(cfg *Config, instance uint32, s *scene, rosters []presence.Roster) []PeerView {
+func listMonitors(cfg *Config, instance uint32, s *snapshot.Snapshot, rosters []presence.Roster) []PeerView {
 	self := peerView(presence.Peer{Announcement: cfg.announcement(instance)})
-	self.Self, self.Kind, self.Passive, self.Primary = true, "this monitor", cfg.Passive, s.d.Role != election.Secondary
+	self.Self, self.Kind, self.Passive, self.Primary = true, "this monitor", cfg.Passive, s.Election.Role != election.Secondary
 	list, instances := []PeerView{self}, []uint32{instance}
 	for _, r := range rosters {
 		for _, p := range r.Peers {
@@ -88,7 +89,7 @@ func listMonitors(cfg *Config, instance uint32, s *scene, rosters []presence.Ros
 		}
 	}
 	if at, holder := majorityHolder(s, rosters); at >= 0 && holder != instance {
-		o := owner(s.rows[at].ServerLock, s.rows[at].Peer)
+		o := owner(s.Rows[at].ServerLock, s.Rows[at].Peer)
 		if i := slices.Index(instances, holder); i >= 0 {
 			list[i].Primary, list[i].Kind = true, o.Kind
 		} else {
@@ -101,13 +102,13 @@ func listMonitors(cfg *Config, instance uint32, s *scene, rosters []presence.Ros
 
 // majorityHolder finds another monitor that holds the majority. It returns the index of a server whose lock
 // that monitor holds, or -1, and its instance number, which is zero if it is not announced.
-func majorityHolder(s *scene, rosters []presence.Roster) (server int, instance uint32) {
-	if s.d.Role != election.Secondary || s.d.Tally.Mode == election.None {
+func majorityHolder(s *snapshot.Snapshot, rosters []presence.Roster) (server int, instance uint32) {
+	if s.Election.Role != election.Secondary || s.Election.Tally.Mode == election.None {
 		return -1, 0
 	}
 	votes := map[uint32]int{}
-	for i := range s.rows {
-		l := s.rows[i].ServerLock
+	for i := range s.Rows {
+		l := s.Rows[i].ServerLock
 		if l.State != locks.Other || l.Holder.Former {
 			continue
 		}
@@ -115,7 +116,7 @@ func majorityHolder(s *scene, rosters []presence.Roster) (server int, instance u
 		if rosters != nil {
 			p, _ = rosters[i].On(l.Holder.ConnectionID)
 		}
-		if votes[p.Instance] += s.servers[i].Votes; votes[p.Instance] >= s.d.Tally.Needed {
+		if votes[p.Instance] += s.Servers[i].Votes; votes[p.Instance] >= s.Election.Tally.Needed {
 			return i, p.Instance
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -16,7 +17,7 @@ func likelyPrimary(servers []topology.Server, current string) int {
 	if current == "" {
 		current = topology.ChoosePrimary(servers, topology.NewGraph(servers), "").Name
 	}
-	return indexOf(servers, current)
+	return snapshot.Index(servers, current)
 }
 
 // voters are the servers as the election sees them.

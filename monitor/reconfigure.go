@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/backend"
-	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -69,18 +69,18 @@ func hardChange(a, b derived) string {
 }
 
 // adopt takes over a pending configuration at the start of a tick.
-func (m *Monitor) adopt(fleet Fleet) {
+func (m *Monitor) adopt(fleet *executor.Fleet) {
 	m.mu.Lock()
 	p := m.pending
 	m.pending = nil
 	if p != nil {
-		m.d = *p
+		m.d, m.env.Settings = *p, p.cfg.settings()
 	}
 	m.mu.Unlock()
 	if p == nil {
 		return
 	}
-	if f, ok := fleet.(*backend.Fleet); ok {
+	if f := fleet.Accounts; f != nil {
 		f.Trust(slices.Clone(p.cfg.TrustedLockUsers))
 	}
 	m.logins = logins{}
@@ -97,53 +97,13 @@ const powerlessFor = 10 * time.Minute
 func (m *Monitor) settings(servers []topology.Server) {
 	for i := range servers {
 		servers[i].Settings = m.d.servers[i].Settings
-		m.shared.servers[servers[i].Name].apply(&servers[i].Settings)
-		servers[i].Rebuilding = m.shared.rebuilds[servers[i].Name].text()
-		servers[i].Overruled = servers[i].Name != m.shared.primary && slices.Contains(m.shared.overruled, servers[i].Name)
+		m.store.Annotate(&servers[i])
 		servers[i].Drained = m.ops.drained[servers[i].Name]
 		if at, ok := m.ops.powerless[servers[i].Name]; ok && m.clock.Now()-at < powerlessFor {
 			servers[i].Powerless = true
 		}
-		servers[i].WroteAs = m.wroteAs(servers[i])
 	}
 	topology.MarkDuplicates(servers)
-}
-
-// overrule remembers which servers had more than the new primary when a person chose that all
-// the same, or did not answer. Without it none of the monitors would offer it: it would look like
-// one that was replaced.
-func (m *Monitor) overrule(servers []topology.Server, p operation.Plan) {
-	before, to := m.shared.overruled, indexOf(servers, p.To)
-	m.shared.overruled = slices.DeleteFunc(slices.Clone(before), func(name string) bool { return name == p.To || p.Kind == operation.ResetReplication })
-	if p.Lossy && to >= 0 {
-		m.shared.overruled = nil
-		for i, s := range servers {
-			if i != to && s.SameAs == "" && (!s.Up() || !topology.HasAll(servers, to, i)) {
-				m.shared.overruled = append(m.shared.overruled, s.Name)
-			}
-		}
-	}
-	if m.shared.primary == p.To && !slices.Equal(before, m.shared.overruled) {
-		m.keepPrimary()
-	}
-}
-
-// reconciled ends that for those that replicate from the primary, which has all that they have:
-// what they have more from then on counts.
-func (m *Monitor) reconciled(s scene) {
-	i := indexOf(s.servers, m.mem.chosen)
-	if i < 0 || len(m.shared.overruled) == 0 {
-		return
-	}
-	below := s.graph.Below(i, true)
-	left := slices.DeleteFunc(slices.Clone(m.shared.overruled), func(name string) bool {
-		j := indexOf(s.servers, name)
-		return j < 0 || j == i || (slices.Contains(below, j) && topology.HasAll(s.servers, i, j))
-	})
-	if len(left) < len(m.shared.overruled) {
-		m.shared.overruled = left
-		m.keepPrimary()
-	}
 }
 
 // CheckAccounts logs in to the servers whose account is another one than in the configuration

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -14,15 +15,15 @@ import (
 // reconnect has replicas try again at once that wait before they connect to the primary: by
 // default a minute (MASTER_CONNECT_RETRY), in which commits that need an acknowledgement hang.
 func (m *Monitor) reconnect(ctx context.Context, h *hands) {
-	primary := indexOf(h.s.servers, m.mem.chosen)
-	if !m.d.cfg.Policy.AutoRejoin || m.shared.paused != "" || len(m.running()) > 0 || m.mem.offered != m.mem.chosen || len(m.ops.before) != len(h.s.servers) ||
-		primary < 0 || !h.s.servers[primary].Writable() || !m.ops.before[primary].Up() {
+	primary := snapshot.Index(h.s.Servers, m.mem.chosen)
+	if !m.env.Policy.AutoRejoin || m.store.State().Paused || len(m.running()) > 0 || m.mem.offered != m.mem.chosen || len(m.ops.before) != len(h.s.Servers) ||
+		primary < 0 || !h.s.Servers[primary].Writable() || !m.ops.before[primary].Up() {
 		return
 	}
 	var calls []operation.Call
-	for i := range h.s.servers {
-		sv, was := &h.s.servers[i], &m.ops.before[i]
-		link := topology.LinkTo(h.s.servers, h.s.graph, primary, i)
+	for i := range h.s.Servers {
+		sv, was := &h.s.Servers[i], &m.ops.before[i]
+		link := topology.LinkTo(h.s.Servers, h.s.Graph, primary, i)
 		if link == nil || !sv.Up() || sv.Maintenance || sv.SameAs != "" || !waits(link) || h.Now() < m.ops.reconnectAt[sv.Name] ||
 			!was.Up() || len(was.Replication) != 1 || !waits(&was.Replication[0]) {
 			continue

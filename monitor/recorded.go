@@ -3,6 +3,7 @@ package monitor
 import (
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -10,26 +11,26 @@ import (
 // matters only to a monitor that has not advertised a primary since it read it. It can be out of date, so it
 // wins only where the servers' data agrees with it.
 func notedOr(s scene, m memory, c topology.Choice) topology.Choice {
-	i, rival := indexOf(s.servers, s.noted), indexOf(s.servers, c.Name)
+	i, rival := snapshot.Index(s.Servers, s.noted), snapshot.Index(s.Servers, c.Name)
 	advertisedSince := c.Name != "" && c.Name == m.chosen && m.offeredAt > s.notedAt
 	if m.led || i < 0 || rival == i || advertisedSince {
 		return c
 	}
-	recorded := topology.ChoosePrimary(s.servers, s.graph, s.noted)
+	recorded := topology.ChoosePrimary(s.Servers, s.Graph, s.noted)
 	if recorded.Name != s.noted {
 		return c
 	}
 	// The read-only members of a ring all look alike.
-	undecided := rival < 0 || (s.servers[rival].ReadOnly == topology.Yes && slices.Contains(s.graph.Ring(i), rival))
+	undecided := rival < 0 || (s.Servers[rival].ReadOnly == topology.Yes && slices.Contains(s.Graph.Ring(i), rival))
 	if undecided {
-		if !awaitsUnreachable(s, recorded) && !s.graph.IsReplica(i) && lacksOnlyAbandoned(s, i) {
+		if !awaitsUnreachable(s, recorded) && !s.Graph.IsReplica(i) && lacksOnlyAbandoned(s, i) {
 			return recorded
 		}
 		return c
 	}
 	// A former primary that came back writable, with replicas that were never repointed, looks like the primary.
-	looksLikePrimary := c.Usable || outdatedNow(s, c.Name) || s.servers[rival].Writable()
-	if !looksLikePrimary || !recorded.Usable || topology.HasAll(s.servers, rival, i) {
+	looksLikePrimary := c.Usable || outdatedNow(s, c.Name) || s.Servers[rival].Writable()
+	if !looksLikePrimary || !recorded.Usable || topology.HasAll(s.Servers, rival, i) {
 		return c
 	}
 	recorded.Reason = s.noted + " is writable and was made the primary last"
@@ -39,8 +40,8 @@ func notedOr(s scene, m memory, c topology.Choice) topology.Choice {
 // awaitsUnreachable reports whether an unreachable server may have replaced the recorded primary. If that one
 // is writable, the wait ends when no monitor can still follow a lock on the unreachable server.
 func awaitsUnreachable(s scene, recorded topology.Choice) bool {
-	return slices.ContainsFunc(s.servers, func(sv topology.Server) bool {
-		locksGone := s.now >= max(sv.LockSentAt, s.d.Since)+s.timing.StaleAfter()
+	return slices.ContainsFunc(s.Servers, func(sv topology.Server) bool {
+		locksGone := s.Now >= max(sv.LockSentAt, s.Election.Since)+s.Timing.StaleAfter()
 		return !sv.Up() && sv.SameAs == "" && (!recorded.Usable || !locksGone)
 	})
 }
@@ -48,19 +49,19 @@ func awaitsUnreachable(s scene, recorded topology.Choice) bool {
 // lacksOnlyAbandoned reports whether the recorded primary i has every transaction except those that failovers
 // left behind: the last writes of former primaries, which reached no replica.
 func lacksOnlyAbandoned(s scene, i int) bool {
-	if topology.Ahead(s.servers, i, true) == "" {
+	if topology.Ahead(s.Servers, i, true) == "" {
 		return true
 	}
-	if topology.Ahead(s.servers, i, false) != "" || topology.Overtaken(s.servers, i) != "" {
+	if topology.Ahead(s.Servers, i, false) != "" || topology.Overtaken(s.Servers, i) != "" {
 		return false
 	}
-	primary := &s.servers[i]
-	for j := range s.servers {
-		other := &s.servers[j]
-		if j == i || !other.Up() || other.Overruled || topology.HasAll(s.servers, i, j) {
+	primary := &s.Servers[i]
+	for j := range s.Servers {
+		other := &s.Servers[j]
+		if j == i || !other.Up() || other.Overruled || topology.HasAll(s.Servers, i, j) {
 			continue
 		}
-		if len(s.graph.Replicas(j, false)) > 0 {
+		if len(s.Graph.Replicas(j, false)) > 0 {
 			return false // a replica may have acknowledged those writes
 		}
 		cannotCommit := other.ReadOnly == topology.Yes || other.SemiSync.Waits()

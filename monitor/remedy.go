@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -32,7 +33,7 @@ func placeGrants(faults []FaultView, servers []topology.Server, primary int) {
 	}
 	for i := range faults {
 		f := &faults[i]
-		switch at := indexOf(servers, f.Server); {
+		switch at := snapshot.Index(servers, f.Server); {
 		case !lacks(*f) || f.Remedy == "" || at < 0:
 		case f.Server == name:
 			f.Remedy += fmt.Sprintf("; -- on %s, the primary: it reaches the others by replication", name)

@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -25,7 +27,7 @@ func TestRemedyOfNotReadOnly(t *testing.T) {
 		"MySQL, read-only":              {topology.MySQL, topology.Yes, "late", remedyNotSuperReadOnly},
 		"MySQL, read-only, one commits": {topology.MySQL, topology.Yes, waits, remedyNotReadOnlyMySQL},
 	} {
-		m := &Monitor{}
+		m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env())}
 		m.ops.before = []topology.Server{{Settings: topology.Settings{Name: "s1"}, Flavor: x.flavor, ReadOnly: x.readOnly}}
 		require.Equal(t, x.want, m.remedyNotReadOnly("s1", x.text), name)
 		m.ops.before = nil

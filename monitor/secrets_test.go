@@ -1,9 +1,6 @@
 package monitor
 
 import (
-	"errors"
-	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,11 +17,4 @@ func TestCommandOutputShowsNoPassword(t *testing.T) {
 
 	err = runFence(t.Context(), []string{"sh", "-c", "echo login " + password + "; exit 1"}, "main", topology.Server{})
 	require.EqualError(t, err, "exit status 1: login ********")
-
-	c := &commandCopy{}
-	c.line("backup --password " + password)
-	require.Equal(t, "backup --password ********", c.Progress().Text)
-	_, err = fmt.Fprint((*commandErrors)(c), password, strings.Repeat(".", maxSaid-3))
-	require.NoError(t, err)
-	require.ErrorContains(t, c.outcome(t.Context(), errors.New("failed"), 0), "failed: ********...")
 }

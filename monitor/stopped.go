@@ -12,16 +12,16 @@ import (
 // forgetStopped forgets that an operation may have stopped the replication of a server once
 // that is seen to run, whoever has started it: if it stops after that, somebody wants it so.
 func (m *Monitor) forgetStopped(s scene) {
-	if s.d.Role != election.Primary || m.mem.offered != "" {
+	if s.Election.Role != election.Primary || m.mem.offered != "" {
 		clear(m.ops.drained) // a primary may have gone on since, without them
 	}
-	for i, sv := range s.servers {
-		holder := s.rows[i].ServerLock
+	for i, sv := range s.Servers {
+		holder := s.Rows[i].ServerLock
 		if holder.State == locks.Other && holder.Holder.Former {
 			continue // a connection that is yet to end may stop it
 		}
 		until, ok := m.ops.stopped[sv.Name]
-		if !ok || !sv.Up() || !s.rows[i].Answered {
+		if !ok || !sv.Up() || !s.Rows[i].Answered {
 			continue
 		}
 		state := func(io, sql string) bool {
@@ -30,7 +30,7 @@ func (m *Monitor) forgetStopped(s scene) {
 		switch {
 		case state("No", "No"):
 			m.ops.stopped[sv.Name] = 0
-		case s.now >= until && state("Yes", "Yes"):
+		case s.Now >= until && state("Yes", "Yes"):
 			delete(m.ops.stopped, sv.Name)
 			delete(m.ops.drained, sv.Name)
 		}

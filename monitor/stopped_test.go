@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -34,22 +36,21 @@ func TestStoppedReplication(t *testing.T) {
 		"it is yet to stop":          {until: 1 << 60, looks: []look{{io: "Yes", sql: "Yes"}, {io: "No", sql: "No"}}, start: true},
 		"it has stopped, and ran":    {until: 1 << 60, looks: []look{{io: "No", sql: "No"}, {io: "Yes", sql: "Yes"}, {io: "No", sql: "No"}}},
 	} {
-		m := &Monitor{ops: newOperations(), log: zerolog.Nop(), clock: newRealClock(), mem: memory{chosen: "s1", offered: "s1"}}
-		m.shared = shared{rows: map[string]row{}, rebuilds: map[string]rebuildRow{}, stale: map[string]bool{}}
-		m.d.cfg.Policy.AutoRejoin = true
+		m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), log: zerolog.Nop(), clock: newRealClock(), mem: memory{chosen: "s1", offered: "s1"}}
+		m.env.Policy.AutoRejoin = true
 		m.ops.stopped["s2"] = x.until
 		for _, l := range x.looks {
-			st := newStage(t, election.Primary)
-			m.timing = st.timing
-			st.servers[1].Replication[0].IO, st.servers[1].Replication[0].SQL = l.io, l.sql
+			st := newStage(election.Primary)
+			m.timing = st.Timing
+			st.Servers[1].Replication[0].IO, st.Servers[1].Replication[0].SQL = l.io, l.sql
 			if l.away {
-				st.servers[1].Evidence = topology.TimedOut
+				st.Servers[1].Evidence = topology.TimedOut
 			}
-			st.graph = topology.NewGraph(st.servers)
-			m.shared.paused = l.paused
+			st.Graph = topology.NewGraph(st.Servers)
+			m.store.SetPaused(l.paused != "")
 			m.forgetStopped(st.scene)
 			if !l.secondary {
-				m.rejoin(context.Background(), &hands{m: m, s: st.scene})
+				m.rejoin(context.Background(), m.hands(nil, st.scene))
 			}
 		}
 		require.Equal(t, x.start, m.ops.strayAt["s2"] != 0, name)
@@ -65,10 +66,10 @@ func TestDrainedIsForgotten(t *testing.T) {
 		offered string
 		kept    bool
 	}{"no primary since": {election.Primary, "", true}, "a primary since": {election.Primary, "s1", false}, "another monitor leads": {election.Secondary, "", false}} {
-		m := &Monitor{ops: newOperations(), mem: memory{chosen: "s1", offered: x.offered}}
+		m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), mem: memory{chosen: "s1", offered: x.offered}}
 		m.ops.stopped["s2"], m.ops.drained["s2"] = 0, true
-		st := newStage(t, x.role)
-		st.servers[1].Replication[0].IO, st.servers[1].Replication[0].SQL = "No", "No"
+		st := newStage(x.role)
+		st.Servers[1].Replication[0].IO, st.Servers[1].Replication[0].SQL = "No", "No"
 		m.forgetStopped(st.scene)
 		require.Equal(t, x.kept, m.ops.drained["s2"], name)
 	}

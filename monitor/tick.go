@@ -7,6 +7,9 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -16,7 +19,7 @@ const maxRounds = 4
 // tick is one cycle: probe, elect, locks, topology, publish, view. It returns
 // after what time the next should begin when an interval is too long; zero for
 // an interval.
-func (m *Monitor) tick(ctx context.Context, fleet Fleet) (again time.Duration) {
+func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.Duration) {
 	began := m.clock.Now()
 	m.adopt(fleet)
 	m.announce(fleet)
@@ -26,7 +29,7 @@ func (m *Monitor) tick(ctx context.Context, fleet Fleet) (again time.Duration) {
 	m.ops.fenced.fencedSince(servers)
 	m.settings(servers)
 	m.lookAtDisks(ctx, fleet, servers)
-	m.noteTLS(servers)
+	m.store.ObserveTLS(servers)
 	m.tryLogins(ctx, fleet, servers)
 	m.askForSettings(ctx, fleet, servers)
 	m.askForAcks(ctx, fleet, servers)
@@ -34,7 +37,7 @@ func (m *Monitor) tick(ctx context.Context, fleet Fleet) (again time.Duration) {
 	m.stalled(servers)
 	m.outdated(servers)
 	m.releaseDuplicates(ctx, fleet, servers, rows)
-	rows = ownRows(servers, rows)
+	rows = snapshot.WithoutDuplicates(servers, rows)
 	if ctx.Err() != nil {
 		return 0
 	}
@@ -43,27 +46,28 @@ func (m *Monitor) tick(ctx context.Context, fleet Fleet) (again time.Duration) {
 		sessions[i] = r.Session
 	}
 	rows, d := m.settleLocks(ctx, fleet, servers, rows)
-	s := scene{now: m.clock.Now(), servers: servers, rows: rows, graph: topology.NewGraph(servers), timing: m.d.timing, d: d, sessions: sessions}
+	s := scene{sessions: sessions, Snapshot: &snapshot.Snapshot{
+		Now: m.clock.Now(), Servers: servers, Previous: m.ops.before, Rows: rows, Graph: topology.NewGraph(servers), Timing: m.timing, Election: d,
+	}}
 	s.before, s.moving = m.before, m.foreground()
 	s.promoting = s.moving && m.ops.current.Promoting()
-	if m.stateTable() != "" { // else others may have moved it since
-		s.noted, s.notedAt = m.shared.primary, m.shared.primaryAt
+	if m.store.Persistent() { // else others may have moved it since
+		s.noted, s.notedAt = m.store.State().Primary, m.store.State().PrimaryAt
 	}
 	m.before = servers
-	s.old, s.used = m.absences.look(servers, rows, s.now, m.d.timing)
+	s.old, s.used = m.absences.look(servers, rows, s.Now, m.d.timing)
 	o, mem := decideOffer(s, m.mem)
-	s.rows, o = m.carryOut(ctx, fleet, s, o, m.mem)
+	s.Rows, o = m.carryOut(ctx, fleet, s, o, m.mem)
 	if o.name == "" {
 		mem.offered, mem.unproven = "", mem.unproven || o.unproven
 	}
-	if i := indexOf(servers, o.publish); i >= 0 && s.rows[i].PrimaryLock.State != locks.Self {
+	if i := snapshot.Index(servers, o.publish); i >= 0 && s.Rows[i].PrimaryLock.State != locks.Self {
 		mem.silent = true // it may have been started again before the next tick asks it
 	}
 	if was := m.mem.chosen; was != "" && mem.chosen != "" && was != mem.chosen {
-		m.ops.replaced[was] = true // what still replicates from it could acknowledge there
-		delete(m.ops.replaced, mem.chosen)
+		m.store.MarkReplaced(was, mem.chosen)
 	}
-	m.mem = mem
+	m.mem, s.Primary = mem, mem.status()
 	m.probeWrites(ctx, fleet, s)
 	m.assess(s)
 	m.stepAside(s)
@@ -74,10 +78,10 @@ func (m *Monitor) tick(ctx context.Context, fleet Fleet) (again time.Duration) {
 	m.publish(v)
 	m.logChanges(v)
 	m.ticked.Store(int64(m.clock.Now()))
-	again = soonest(soonest(d.Again, o.again), m.operate(ctx, fleet, s))
-	again = soonest(again, m.handOver(ctx, fleet, s, began))
+	again = env.Soonest(env.Soonest(d.Again, o.again), m.operate(ctx, fleet, s))
+	again = env.Soonest(again, m.handOver(ctx, fleet, s, began))
 	if len(m.inbox) > 0 {
-		again = minGap // each tick takes one command
+		again = env.MinGap // each tick takes one command
 	}
 	return again
 }
@@ -96,8 +100,8 @@ func (m *Monitor) forgetStale(now time.Duration) {
 
 // settleLocks runs the election and carries out its lock actions, counting again
 // after each round.
-func (m *Monitor) settleLocks(ctx context.Context, fleet Fleet, servers []topology.Server, rows []locks.Row) ([]locks.Row, election.Decision) {
-	cfg := election.Config{Mode: m.d.cfg.Quorum, Timing: m.d.timing, Passive: m.d.cfg.Passive, QuickSettle: m.d.cfg.Policy.DeadPrimaryDelay}
+func (m *Monitor) settleLocks(ctx context.Context, fleet *executor.Fleet, servers []topology.Server, rows []locks.Row) ([]locks.Row, election.Decision) {
+	cfg := election.Config{Mode: m.d.cfg.Quorum, Timing: m.d.timing, Passive: m.d.cfg.Passive, QuickSettle: m.env.Policy.DeadPrimaryDelay}
 	vacated := m.holders.look(servers, rows, m.d.timing)
 	m.mu.Lock()
 	refuse := m.refuseUntil
@@ -125,7 +129,7 @@ func (m *Monitor) settleLocks(ctx context.Context, fleet Fleet, servers []topolo
 		default:
 			return rows, d
 		}
-		rows = ownRows(servers, fleet.Rows())
+		rows = snapshot.WithoutDuplicates(servers, fleet.Rows())
 		if d.Release && d.Again == 0 {
 			return rows, d
 		}
@@ -160,9 +164,9 @@ func releases(servers []topology.Server) []backend.Action {
 
 // carryOut moves the primary lock: first release, then take. A server that is
 // offered for the first time is offered only if its lock was got.
-func (m *Monitor) carryOut(ctx context.Context, fleet Fleet, s scene, o offer, before memory) ([]locks.Row, offer) {
+func (m *Monitor) carryOut(ctx context.Context, fleet *executor.Fleet, s scene, o offer, before memory) ([]locks.Row, offer) {
 	if len(o.unpublish) == 0 && o.publish == "" {
-		return s.rows, o
+		return s.Rows, o
 	}
 	var actions []backend.Action
 	for _, n := range o.unpublish {
@@ -184,12 +188,12 @@ func (m *Monitor) carryOut(ctx context.Context, fleet Fleet, s scene, o offer, b
 			o.again = contestPause
 		}
 	}
-	return ownRows(s.servers, fleet.Rows()), o
+	return snapshot.WithoutDuplicates(s.Servers, fleet.Rows()), o
 }
 
 // releaseDuplicates gives up what was taken through an entry before it turned
 // out to be another entry's server.
-func (m *Monitor) releaseDuplicates(ctx context.Context, fleet Fleet, servers []topology.Server, rows []locks.Row) {
+func (m *Monitor) releaseDuplicates(ctx context.Context, fleet *executor.Fleet, servers []topology.Server, rows []locks.Row) {
 	var actions []backend.Action
 	for i := range servers {
 		if s := &servers[i]; s.SameAs != "" && (rows[i].ServerLock.State == locks.Self || rows[i].PrimaryLock.State == locks.Self) {
@@ -201,26 +205,5 @@ func (m *Monitor) releaseDuplicates(ctx context.Context, fleet Fleet, servers []
 	}
 }
 
-// ownRows blanks the rows of servers that are listed twice: their locks are
-// those of the entry that counts.
-func ownRows(servers []topology.Server, rows []locks.Row) []locks.Row {
-	for i := range servers {
-		if servers[i].SameAs != "" {
-			rows[i] = locks.Row{Server: servers[i].Name, SentAt: rows[i].SentAt, DoneAt: rows[i].DoneAt}
-		}
-	}
-	return rows
-}
-
 // contestPause is how soon to look again after the primary lock was not got.
 const contestPause = 20 * time.Millisecond
-
-func soonest(a, b time.Duration) time.Duration {
-	switch {
-	case a == 0:
-		return b
-	case b == 0:
-		return a
-	}
-	return min(a, b)
-}

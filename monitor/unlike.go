@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -28,8 +30,8 @@ type likeness struct {
 }
 
 // askForSettings takes in what servers have answered, and asks again now and then.
-func (m *Monitor) askForSettings(ctx context.Context, fleet Fleet, servers []topology.Server) {
-	f, able := fleet.(looker)
+func (m *Monitor) askForSettings(ctx context.Context, fleet *executor.Fleet, servers []topology.Server) {
+	f, able := fleet.Side, fleet.Side != nil
 	l := &m.likeness
 	if !able {
 		*l = likeness{}
@@ -46,7 +48,7 @@ func (m *Monitor) askForSettings(ctx context.Context, fleet Fleet, servers []top
 		l.known[a.server] = dialect.ParseSettings(a.value)
 		l.apply[a.server] = topology.ParseApplySettings(l.known[a.server])
 	}
-	if slices.Contains(m.d.cfg.Policy.MayDiffer, operation.AllMayDiffer) {
+	if slices.Contains(m.env.Policy.MayDiffer, operation.AllMayDiffer) {
 		clear(l.known)
 	}
 	for i := range servers {
@@ -55,7 +57,7 @@ func (m *Monitor) askForSettings(ctx context.Context, fleet Fleet, servers []top
 	}
 	now := m.clock.Now()
 	for _, s := range servers {
-		if was := l.started[s.Name]; s.Up() && was != 0 && s.StartedAt > was+restartSlack {
+		if was := l.started[s.Name]; s.Up() && was != 0 && s.StartedAt > was+snapshot.RestartSlack {
 			l.next[s.Name] = 0 // it has read my.cnf again
 		}
 		if !s.NoSpace && l.due(s, now) {
@@ -87,7 +89,7 @@ func (m *Monitor) logFilter(server string) string {
 	}
 	var out []string
 	for _, filter := range []string{topology.BinlogDoDB, topology.BinlogIgnoreDB} {
-		if list := m.likeness.known[server][filter]; list != "" && !slices.Contains(m.d.cfg.Policy.MayDiffer, filter) {
+		if list := m.likeness.known[server][filter]; list != "" && !slices.Contains(m.env.Policy.MayDiffer, filter) {
 			out = append(out, filter+" = "+list)
 		}
 	}
@@ -97,12 +99,12 @@ func (m *Monitor) logFilter(server string) string {
 // openNotes names the servers that take writes as soon as they are started.
 func (m *Monitor) openNotes(s *scene) []string {
 	var names []string
-	for i := range s.servers {
-		if name := s.servers[i].Name; topology.OpenFromStart(m.likeness.known[name]) {
+	for i := range s.Servers {
+		if name := s.Servers[i].Name; topology.OpenFromStart(m.likeness.known[name]) {
 			names = append(names, name)
 		}
 	}
-	if len(names) == 0 || !m.d.cfg.Policy.AutoFailover {
+	if len(names) == 0 || !m.env.Policy.AutoFailover {
 		return nil
 	}
 	return []string{"read_only=1 is not in the my.cnf of " + strings.Join(names, ", ") + ": a server that comes back after a failover takes writes there before a monitor can look at it"}
@@ -110,7 +112,7 @@ func (m *Monitor) openNotes(s *scene) []string {
 
 // eventNotes names the scheduled events that would write on a former primary once it is started again.
 func (m *Monitor) eventNotes(primary int) []string {
-	if primary < 0 || !m.d.cfg.Policy.AutoFailover {
+	if primary < 0 || !m.env.Policy.AutoFailover {
 		return nil
 	}
 	name := m.d.servers[primary].Name
@@ -125,26 +127,26 @@ func (m *Monitor) eventNotes(primary int) []string {
 // if they took its place.
 func (m *Monitor) unlikeFaults(s *scene, primary int) []FaultView {
 	if primary < 0 { // where no monitor has published one yet
-		primary = indexOf(s.servers, topology.ChoosePrimary(s.servers, s.graph, "").Name)
+		primary = snapshot.Index(s.Servers, topology.ChoosePrimary(s.Servers, s.Graph, "").Name)
 	}
-	if primary < 0 || m.likeness.known[s.servers[primary].Name] == nil {
+	if primary < 0 || m.likeness.known[s.Servers[primary].Name] == nil {
 		return nil
 	}
-	p := &s.servers[primary]
+	p := &s.Servers[primary]
 	var out []FaultView
 	for _, filter := range []string{topology.BinlogDoDB, topology.BinlogIgnoreDB} {
-		if list := m.likeness.known[p.Name][filter]; list != "" && !slices.Contains(m.d.cfg.Policy.MayDiffer, filter) {
+		if list := m.likeness.known[p.Name][filter]; list != "" && !slices.Contains(m.env.Policy.MayDiffer, filter) {
 			out = append(out, FaultView{Code: "not_all_logged", Server: p.Name,
 				Text:   fmt.Sprintf("the primary %s does not log all databases (%s = %s): what is not logged is on no replica, and a failover loses it", p.Name, filter, list),
 				Remedy: "take the filter out of my.cnf, start the server again, and seed the replicas anew; or accept it: may_differ = [\"" + filter + "\"]"})
 		}
 	}
-	for _, i := range s.graph.Below(primary, false) {
-		sv := &s.servers[i]
+	for _, i := range s.Graph.Below(primary, false) {
+		sv := &s.Servers[i]
 		if !sv.Up() || sv.Flavor != p.Flavor || sv.Rebuilding != "" || sv.Maintenance || sv.Promotion == topology.MustNot {
 			continue
 		}
-		if list := topology.Unlike(m.likeness.known[p.Name], m.likeness.known[sv.Name], m.d.cfg.Policy.MayDiffer); len(list) > 0 {
+		if list := topology.Unlike(m.likeness.known[p.Name], m.likeness.known[sv.Name], m.env.Policy.MayDiffer); len(list) > 0 {
 			out = append(out, FaultView{Code: "unlike_primary", Server: sv.Name,
 				Text:   fmt.Sprintf("%s would serve applications otherwise than the primary %s does: %s", sv.Name, p.Name, strings.Join(list, "; ")),
 				Remedy: "give " + sv.Name + " the same, in my.cnf and with SET GLOBAL; or name what may differ in may_differ, or give it promotion = \"must_not\""})

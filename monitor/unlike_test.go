@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -12,7 +14,7 @@ import (
 // known: it may have the same.
 func TestFilterOfTheBinaryLog(t *testing.T) {
 	t.Parallel()
-	m := &Monitor{}
+	m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env())}
 	m.mem.chosen = "s1"
 	filters := func(list string) map[string]string {
 		return map[string]string{topology.BinlogDoDB: "", topology.BinlogIgnoreDB: list}
@@ -22,7 +24,7 @@ func TestFilterOfTheBinaryLog(t *testing.T) {
 	m.likeness.known["s1"] = filters("")
 	require.Equal(t, "binlog_ignore_db = scratch", m.logFilter("s2"))
 	require.Empty(t, m.logFilter("s1"))
-	m.d.cfg.Policy.MayDiffer = []string{topology.BinlogIgnoreDB}
+	m.env.Policy.MayDiffer = []string{topology.BinlogIgnoreDB}
 	require.Empty(t, m.logFilter("s2"))
 }
 

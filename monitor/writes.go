@@ -9,6 +9,8 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -37,25 +39,18 @@ type writes struct {
 	next time.Duration
 }
 
-// writeProber is a Fleet that can probe writes, on a connection of its own: one
-// that hangs must not take a lock with it. It does not wait: done is called with
-// the outcome.
-type writeProber interface {
-	ProbeWrite(ctx context.Context, server, sql, binlog string, done func(error))
-}
-
 // probeWrites probes the primary where nothing was written since the last tick,
 // and counts failures.
-func (m *Monitor) probeWrites(ctx context.Context, fleet Fleet, s scene) {
+func (m *Monitor) probeWrites(ctx context.Context, fleet *executor.Fleet, s scene) {
 	w := &m.writes
-	table := m.d.cfg.Policy.WriteProbe
-	f, able := fleet.(writeProber)
-	i := indexOf(s.servers, m.mem.chosen)
-	if table == "" || !able || i < 0 || s.d.Role != election.Primary {
+	table := m.env.Policy.WriteProbe
+	f, able := fleet.Writes, fleet.Writes != nil
+	i := snapshot.Index(s.Servers, m.mem.chosen)
+	if table == "" || !able || i < 0 || s.Election.Role != election.Primary {
 		*w = writes{}
 		return
 	}
-	p := s.servers[i]
+	p := s.Servers[i]
 	if w.server != p.Name {
 		*w = writes{server: p.Name}
 	}
@@ -70,10 +65,10 @@ func (m *Monitor) probeWrites(ctx context.Context, fleet Fleet, s scene) {
 	}
 	moved := !p.BinlogPos.Equal(w.pos)
 	w.pos = p.BinlogPos
-	if moved && s.rows[i].Answered {
+	if moved && s.Rows[i].Answered {
 		w.failures, w.detail = 0, ""
 	}
-	if moved || !s.rows[i].Answered || p.ReadOnly != topology.No || m.foreground() || m.clock.Now() < w.next {
+	if moved || !s.Rows[i].Answered || p.ReadOnly != topology.No || m.foreground() || m.clock.Now() < w.next {
 		return
 	}
 	if (p.NoSpace || m.acks.missing(p.Name)) && w.failures >= writeFailures {
@@ -105,7 +100,7 @@ func (m *Monitor) probed(p topology.Server, err error) {
 		w.failures = 0 // it was not reached, or not let in: that is not for the probe to say
 	default:
 		w.failures = 0
-		w.problem = fmt.Sprintf("%s: the write probe to %s does not work: %v", p.Name, m.d.cfg.Policy.WriteProbe, err)
+		w.problem = fmt.Sprintf("%s: the write probe to %s does not work: %v", p.Name, m.env.Policy.WriteProbe, err)
 	}
 }
 
@@ -117,8 +112,8 @@ func (m *Monitor) stalled(servers []topology.Server) {
 	if w.failures < writeFailures {
 		return
 	}
-	if i := indexOf(servers, w.server); i >= 0 && servers[i].Up() {
-		if servers[i].StartedAt > w.started+restartSlack {
+	if i := snapshot.Index(servers, w.server); i >= 0 && servers[i].Up() {
+		if servers[i].StartedAt > w.started+snapshot.RestartSlack {
 			*w = writes{server: w.server}
 			return
 		}
@@ -137,7 +132,7 @@ func (m *Monitor) awaitsReplica(servers []topology.Server, primary int) bool {
 	if len(g.Replicas(primary, false)) == 0 {
 		return true
 	}
-	if !m.d.cfg.Policy.AutoRejoin || m.shared.paused != "" {
+	if !m.env.Policy.AutoRejoin || m.store.State().Paused {
 		return false
 	}
 	c := operation.Cluster{Servers: servers, Graph: g, Primary: primary, LoginWorks: m.logins.work(servers[primary].Name)}
@@ -156,7 +151,7 @@ func (m *Monitor) awaitsReplica(servers []topology.Server, primary int) bool {
 // replicates from it: it must not go on from where it is. One that replicates can
 // seem to be behind for one answer.
 func (m *Monitor) outdated(servers []topology.Server) {
-	i := indexOf(servers, m.mem.chosen)
+	i := snapshot.Index(servers, m.mem.chosen)
 	if i < 0 || !servers[i].Up() {
 		return
 	}
@@ -180,5 +175,5 @@ func (m *Monitor) writeProbeFault() []FaultView {
 		return nil
 	}
 	return []FaultView{{Code: "write_probe", Server: m.writes.server, Text: m.writes.problem,
-		Remedy: fmt.Sprintf("on %s, the primary: CREATE TABLE %s (id INT PRIMARY KEY, at DATETIME(6)), and grant the monitor INSERT and UPDATE on it", m.writes.server, m.d.cfg.Policy.WriteProbe)}}
+		Remedy: fmt.Sprintf("on %s, the primary: CREATE TABLE %s (id INT PRIMARY KEY, at DATETIME(6)), and grant the monitor INSERT and UPDATE on it", m.writes.server, m.env.Policy.WriteProbe)}}
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -25,7 +27,7 @@ func TestWriteProbeOfTheProcessBefore(t *testing.T) {
 		{101 * time.Second, topology.WriteFailed}, // whole seconds, rounded differently
 		{110 * time.Second, topology.Answered},
 	} {
-		m := &Monitor{writes: writes{server: "s1", failures: writeFailures, started: 100 * time.Second}}
+		m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), writes: writes{server: "s1", failures: writeFailures, started: 100 * time.Second}}
 		servers := []topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, StartedAt: c.started}}
 		for range 2 {
 			m.stalled(servers)
@@ -36,7 +38,7 @@ func TestWriteProbeOfTheProcessBefore(t *testing.T) {
 
 // TestWriteProbeThatIsNotLetIn: that is a fault of the monitor's account, not of the table.
 func TestWriteProbeThatIsNotLetIn(t *testing.T) {
-	m := &Monitor{log: zerolog.Nop()}
+	m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), log: zerolog.Nop()}
 	expired := &mysql.MySQLError{Number: 1862, Message: "Your password has expired"}
 	m.probed(topology.Server{}, expired)
 	require.Len(t, m.writeProbeFault(), 1)
@@ -47,14 +49,14 @@ func TestWriteProbeThatIsNotLetIn(t *testing.T) {
 // TestCommitsThatWaitForALogin: the primary has not failed where its replicas are about to get the
 // password with which it lets them in.
 func TestCommitsThatWaitForALogin(t *testing.T) {
-	m := &Monitor{ops: newOperations(), logins: logins{accepted: map[string]bool{"s1": true}, refusals: map[string]int{}}}
-	m.d.cfg.Policy.AutoRejoin = true
-	st := newStage(t, election.Primary)
-	require.False(t, m.awaitsReplica(st.servers, 0))
-	for i := range st.servers[1:] {
-		st.servers[i+1].Replication[0].IO, st.servers[i+1].Replication[0].IOErrno = "Connecting", 1045
+	m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), logins: logins{accepted: map[string]bool{"s1": true}, refusals: map[string]int{}}}
+	m.env.Policy.AutoRejoin = true
+	st := newStage(election.Primary)
+	require.False(t, m.awaitsReplica(st.Servers, 0))
+	for i := range st.Servers[1:] {
+		st.Servers[i+1].Replication[0].IO, st.Servers[i+1].Replication[0].IOErrno = "Connecting", 1045
 	}
-	require.True(t, m.awaitsReplica(st.servers, 0))
+	require.True(t, m.awaitsReplica(st.Servers, 0))
 	m.logins.refusals["s1"] = 1
-	require.False(t, m.awaitsReplica(st.servers, 0), "they cannot get it")
+	require.False(t, m.awaitsReplica(st.Servers, 0), "they cannot get it")
 }

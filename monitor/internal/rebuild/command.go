@@ -1,4 +1,4 @@
-package monitor
+package rebuild
 
 import (
 	"bufio"
@@ -15,6 +15,8 @@ import (
 	"unicode"
 
 	"github.com/lockstep-ha/lockstep/internal/redact"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/procgroup"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -23,8 +25,8 @@ import (
 const (
 	// rebuildGrace is how long a command that is stopped may take to end by itself.
 	rebuildGrace = 10 * time.Second
-	// maxSaid is how much of what a command writes is kept, in bytes.
-	maxSaid = 1000
+	// maxOutput is how much of what a command writes is kept, in bytes.
+	maxOutput = 1000
 )
 
 // commandCopy is a rebuild_command under way.
@@ -42,16 +44,16 @@ type commandCopy struct {
 }
 
 // beginCommand starts the command. Passwords are in its environment only.
-func beginCommand(m *Monitor, o operation.CopyOrder, donor, target topology.Server) (operation.Copy, error) {
-	p := m.d.cfg.Policy
+func beginCommand(e *env.Env, o operation.CopyOrder, donor, target topology.Server) (operation.Copy, error) {
+	p := e.Policy
 	ctx, cancel := context.WithTimeout(context.Background(), o.Limit)
 	cmd := exec.CommandContext(ctx, p.RebuildCommand[0], p.RebuildCommand[1:]...)
 	cmd.Env = append(os.Environ(),
-		"LOCKSTEP_CLUSTER="+m.cluster, "LOCKSTEP_OPERATION="+o.Operation, "LOCKSTEP_FLAVOR="+donor.Flavor.String(),
+		"LOCKSTEP_CLUSTER="+e.Cluster, "LOCKSTEP_OPERATION="+o.Operation, "LOCKSTEP_FLAVOR="+donor.Flavor.String(),
 		"LOCKSTEP_TARGET="+target.Name, "LOCKSTEP_TARGET_ADDRESS="+target.Address,
 		"LOCKSTEP_DONOR="+donor.Name, "LOCKSTEP_DONOR_ADDRESS="+donor.Address,
 		"LOCKSTEP_DONOR_VERSION="+donor.Version.Text, "LOCKSTEP_USER="+p.RebuildUser, "LOCKSTEP_PASSWORD="+p.RebuildPassword)
-	endGroup(cmd)
+	procgroup.Isolate(cmd)
 	cmd.WaitDelay = rebuildGrace
 	c := &commandCopy{stop: cancel, flavor: donor.Flavor, p: operation.Progress{Phase: "start", Percent: -1, StartedAt: time.Now().UTC()}}
 	var err error
@@ -74,30 +76,30 @@ func beginCommand(m *Monitor, o operation.CopyOrder, donor, target topology.Serv
 	}
 	c.pid = cmd.Process.Pid
 	ended := make(chan struct{})
-	// What does not end when it is told to, and holds the standard output, is killed.
+	// Kill the group if it ignores SIGTERM.
 	context.AfterFunc(ctx, func() {
 		select {
 		case <-ended:
 		case <-time.After(rebuildGrace):
-			killGroup(cmd)
+			procgroup.Kill(cmd)
 		}
 	})
-	m.log.Warn().Str("event", "rebuild_command_started").Str("server", target.Name).Str("donor", donor.Name).Str("id", o.Operation).
+	e.Log.Warn().Str("event", "rebuild_command_started").Str("server", target.Name).Str("donor", donor.Name).Str("id", o.Operation).
 		Str("command", p.RebuildCommand[0]).Int("pid", cmd.Process.Pid).Msg("running the rebuild command")
 	go func() {
 		defer cancel()
-		defer m.clock.Wake()
+		defer e.Clock.Wake()
 		read := make(chan struct{})
 		go func() {
 			defer close(read)
-			c.read(out, m.clock.Wake)
+			c.read(out, e.Clock.Wake)
 		}()
 		err := cmd.Wait()
 		select {
 		case <-read:
-		case <-time.After(rebuildGrace): // what it has started goes on, and holds the standard output
+		case <-time.After(rebuildGrace): // a child process still holds the standard output
 			if err != nil {
-				killGroup(cmd) // else that may be the server
+				procgroup.Kill(cmd) // after a success the child may be the new server
 			}
 			_ = out.Close()
 			<-read
@@ -107,11 +109,12 @@ func beginCommand(m *Monitor, o operation.CopyOrder, donor, target topology.Serv
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.p.Ended, c.p.Err = true, c.outcome(ctx, err, o.Limit)
-		e := m.log.Info()
+		event := e.Log.Info()
 		if c.p.Err != nil {
-			e = m.log.Error()
+			event = e.Log.Error()
 		}
-		e.Str("event", "rebuild_command_ended").Str("server", target.Name).Str("id", o.Operation).AnErr("error", c.p.Err).Msg("the rebuild command has ended")
+		event.Str("event", "rebuild_command_ended").Str("server", target.Name).Str("id", o.Operation).AnErr("error", c.p.Err).
+			Msg("the rebuild command has ended")
 	}()
 	return c, nil
 }
@@ -127,7 +130,7 @@ func (c *commandCopy) outcome(ctx context.Context, err error, limit time.Duratio
 		return fmt.Errorf("rebuild_command took longer than %v", limit)
 	case err != nil:
 		if c.errors != "" {
-			return fmt.Errorf("rebuild_command: %w: %s", err, strings.TrimSpace(printable(redact.Tail(c.errors, maxSaid))))
+			return fmt.Errorf("rebuild_command: %w: %s", err, strings.TrimSpace(printable(redact.Tail(c.errors, maxOutput))))
 		}
 		return fmt.Errorf("rebuild_command: %w", err)
 	case !c.given:
@@ -168,7 +171,7 @@ func (c *commandCopy) line(text string) bool {
 	case "gtid":
 		position, err := parsePosition(c.flavor, value)
 		if err != nil {
-			c.p.Err = fmt.Errorf("rebuild_command wrote a position that cannot be read, %q: %w", bounded(value, maxSaid), redact.Error(err))
+			c.p.Err = fmt.Errorf("rebuild_command wrote a position that cannot be read, %q: %w", bounded(value, maxOutput), redact.Error(err))
 			return false
 		}
 		c.p.Position, c.given = position, true
@@ -177,7 +180,7 @@ func (c *commandCopy) line(text string) bool {
 		return true
 	case "":
 	default:
-		c.p.Text = bounded(text, maxSaid)
+		c.p.Text = bounded(text, maxOutput)
 	}
 	return false
 }
@@ -210,12 +213,12 @@ func (c *commandCopy) Progress() operation.Progress {
 }
 
 // allow writes the line for which the command waits.
-func (c *commandCopy) allow(*hands) {
+func (c *commandCopy) allow() {
 	c.mu.Lock()
 	c.p.Asks = false
 	c.mu.Unlock()
 	go func() {
-		// Where it does not read, it ends without; that is its outcome.
+		// If the command does not read it, its exit status tells the outcome.
 		_, _ = io.WriteString(c.stdin, "go\n")
 	}()
 }
@@ -237,8 +240,8 @@ func (e *commandErrors) Write(b []byte) (int, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.errors += string(b)
-	if n := len(e.errors); n > 2*maxSaid { // more than is shown, so that a secret at the cut is recognized
-		e.errors = e.errors[n-2*maxSaid:]
+	if n := len(e.errors); n > 2*maxOutput { // more than is shown, so that a secret at the cut is recognized
+		e.errors = e.errors[n-2*maxOutput:]
 	}
 	return len(b), nil
 }

@@ -1,4 +1,4 @@
-package monitor
+package rebuild
 
 import (
 	"context"
@@ -8,39 +8,19 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
 )
 
-const clonePlugin = "SELECT PLUGIN_STATUS AS status FROM information_schema.PLUGINS WHERE PLUGIN_NAME='clone'"
-
-// cloneMissing says why the clone plugin cannot be used, "" if it can.
-func cloneMissing(t *sqlrows.Table) string {
-	if len(t.Rows) == 0 {
-		return "it is not installed"
-	}
-	if status := t.Row(0).String("status"); status != "ACTIVE" {
-		return "its status is " + status
-	}
-	return ""
-}
-
-// cloner is a Fleet that can run a statement which takes hours.
-type cloner interface {
-	// Lengthy runs statements on a connection of its own, which sees to it that the
-	// server lock is held by a session when they begin.
-	Lengthy(ctx context.Context, server, sql string, session uint64) error
-	Look(ctx context.Context, server, sql string) ([]sqlrows.Table, error)
-}
-
 // cloneCopy is a CLONE INSTANCE under way.
 type cloneCopy struct {
-	m     *Monitor
-	fleet cloner
+	env   *env.Env
+	fleet executor.Cloner
 	order operation.CopyOrder
 	sql   string
 	// stop stops the replication of the target, restore makes what ran of it run again
@@ -53,30 +33,29 @@ type cloneCopy struct {
 	p  operation.Progress
 }
 
-// beginClone prepares a clone. It asks at once whether it may replace the data, which
-// the statement begins with.
-func beginClone(h *hands, o operation.CopyOrder, donor, target topology.Server) (operation.Copy, error) {
-	fleet, able := h.fleet.(cloner)
-	if !able {
+// beginClone prepares a clone. It asks for permission at once, because CLONE INSTANCE starts by deleting data.
+func (c Copier) beginClone(o operation.CopyOrder, donor, target topology.Server) (operation.Copy, error) {
+	if c.Fleet.Cloner == nil {
 		return nil, errors.New("no server can be cloned here")
 	}
 	address := donor.Address
 	if donor.PrivateAddress != "" {
 		address = donor.PrivateAddress
 	}
-	p := h.m.d.cfg.Policy
-	statements, err := mysql.Clone(address, p.RebuildUser, p.RebuildPassword, h.m.replicationTLS())
+	p := c.Env.Policy
+	statements, err := mysql.Clone(address, p.RebuildUser, p.RebuildPassword, c.Store.ReplicationTLS())
 	if err != nil {
 		return nil, fmt.Errorf("clone %s: %w", donor.Name, err)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), o.Limit)
 	stop, start := replicationOf(target)
-	return &cloneCopy{m: h.m, fleet: fleet, order: o, sql: statements, stop: stop, restore: strings.Join(append(start, mysql.Dialect{}.Reseal()), ";"), ctx: ctx, cancel: cancel,
+	return &cloneCopy{env: c.Env, fleet: c.Fleet.Cloner, order: o, sql: statements, stop: stop,
+		restore: strings.Join(append(start, mysql.Dialect{}.Reseal()), ";"), ctx: ctx, cancel: cancel,
 		p: operation.Progress{Phase: "clone", Percent: -1, StartedAt: time.Now().UTC(), Asks: true}}, nil
 }
 
-// replicationOf makes the statements that stop all replication of a server, and that start
-// what ran of it.
+// replicationOf returns the statements that stop a server's replication, and those that restart the threads that
+// ran.
 func replicationOf(s topology.Server) (stop string, starts []string) {
 	d := dialect.Of(s)
 	var stops []string
@@ -101,8 +80,8 @@ func (c *cloneCopy) Progress() operation.Progress {
 	return c.p
 }
 
-// Stop implements operation.Copy. Where this monitor may not act any more the server
-// goes on: an attempt that follows waits for it.
+// Stop implements operation.Copy. If this monitor may no longer act, the clone continues, and the next attempt
+// waits for it.
 func (c *cloneCopy) Stop(mayAct bool) {
 	c.cancel()
 	if !mayAct {
@@ -116,7 +95,8 @@ func (c *cloneCopy) Stop(mayAct bool) {
 			_, err = c.fleet.Look(ctx, c.order.Target, mysql.StopClone(st.connection))
 		}
 		if err != nil {
-			c.m.log.Warn().Str("event", "clone_not_stopped").Str("server", c.order.Target).AnErr("error", err).Msg("whether a clone goes on is not known")
+			c.env.Log.Warn().Str("event", "clone_not_stopped").Str("server", c.order.Target).AnErr("error", err).
+				Msg("whether a clone goes on is not known")
 		}
 	}()
 }
@@ -130,14 +110,13 @@ const (
 )
 
 // allow begins the clone.
-func (c *cloneCopy) allow(h *hands) {
+func (c *cloneCopy) allow(session uint64) {
 	c.mu.Lock()
 	c.p.Asks = false
 	c.mu.Unlock()
-	session := h.sessions[c.order.Target]
 	go func() {
 		defer c.cancel()
-		defer c.m.clock.Wake()
+		defer c.env.Clock.Wake()
 		untouched, err := c.run(session)
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -145,18 +124,18 @@ func (c *cloneCopy) allow(h *hands) {
 	}()
 }
 
-// clonePause is the time between two looks at a clone.
+// clonePause is the polling interval.
 const clonePause = time.Second
 
-// run clones, and looks at the server meanwhile: how it ended is for the server to say,
-// whose connections end when it restarts. untouched is true where nothing was deleted.
+// run clones and polls the status. Only the status tells the outcome, because the restart ends all connections.
+// untouched is true if nothing was deleted.
 func (c *cloneCopy) run(session uint64) (untouched bool, err error) {
 	st, err := c.status(c.ctx)
 	switch {
 	case err != nil:
 		return true, fmt.Errorf("the clone plugin of %s cannot be asked: %w", c.order.Target, err)
 	case st.state == inProgress:
-		c.say("a clone that was begun before is waited for")
+		c.setText("a clone that was begun before is waited for")
 		return c.watch(nil, st.id-1)
 	}
 	if err := c.stopReplication(session); err != nil {
@@ -172,8 +151,7 @@ func (c *cloneCopy) run(session uint64) (untouched bool, err error) {
 	return untouched, err
 }
 
-// stopReplication stops the replication of the target: CLONE INSTANCE and what is being
-// applied to the tables that it drops can wait for each other for ever.
+// stopReplication prevents a deadlock between CLONE INSTANCE and the applier.
 func (c *cloneCopy) stopReplication(session uint64) error {
 	if c.stop == "" {
 		return nil
@@ -186,19 +164,20 @@ func (c *cloneCopy) stopReplication(session uint64) error {
 	return nil
 }
 
-// restoreTarget makes the target what it was, where nothing was deleted.
+// restoreTarget undoes the preparation if nothing was deleted.
 func (c *cloneCopy) restoreTarget(session uint64) {
 	ctx, cancel := context.WithTimeout(context.Background(), killLimit)
 	defer cancel()
 	if err := c.fleet.Lengthy(ctx, c.order.Target, c.restore, session); err != nil {
-		c.m.log.Warn().Str("event", "target_not_restored").Str("server", c.order.Target).AnErr("error", err).Msg("its replication may stay stopped, and super_read_only off")
+		c.env.Log.Warn().Str("event", "target_not_restored").Str("server", c.order.Target).AnErr("error", err).
+			Msg("its replication may stay stopped, and super_read_only off")
 	}
 }
 
 // watch waits until the clone after number before has ended, as the server says.
 func (c *cloneCopy) watch(done <-chan error, before uint64) (untouched bool, err error) {
 	var answer error
-	var silent time.Time
+	var unreachableSince time.Time
 	for {
 		select {
 		case <-c.ctx.Done():
@@ -206,26 +185,26 @@ func (c *cloneCopy) watch(done <-chan error, before uint64) (untouched bool, err
 		case answer = <-done:
 			done = nil
 			if backend.Code(answer) == mysql.ErrNotManaged {
-				c.say("the data is copied; start " + c.order.Target + ": it has ended, and nothing starts it again")
+				c.setText("the data is copied; start " + c.order.Target + ": it has ended, and nothing starts it again")
 			}
 		case <-time.After(clonePause):
 		}
 		st, err := c.status(c.ctx)
 		switch {
 		case err != nil:
-			if silent.IsZero() {
-				silent = time.Now()
+			if unreachableSince.IsZero() {
+				unreachableSince = time.Now()
 			}
-			if time.Since(silent) > clonePause {
-				c.phase("restart", -1)
+			if time.Since(unreachableSince) > clonePause {
+				c.setPhase("restart", -1)
 			}
 		case st.id > before && st.state == "Completed":
 			return false, nil
 		case st.id > before && st.state == "Failed":
 			return st.dropping == "" || st.dropping == "Not Started", fmt.Errorf("CLONE INSTANCE failed with error %d: %s", st.errno, st.message)
 		case st.id > before:
-			silent = time.Time{}
-			c.phase(strings.ToLower(st.stage), st.percent)
+			unreachableSince = time.Time{}
+			c.setPhase(strings.ToLower(st.stage), st.percent)
 		case backend.Code(answer) != 0:
 			return true, fmt.Errorf("CLONE INSTANCE: %w", answer)
 		case answer != nil:
@@ -234,13 +213,13 @@ func (c *cloneCopy) watch(done <-chan error, before uint64) (untouched bool, err
 	}
 }
 
-func (c *cloneCopy) say(text string) {
+func (c *cloneCopy) setText(text string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.p.Text = text
 }
 
-func (c *cloneCopy) phase(phase string, percent float64) {
+func (c *cloneCopy) setPhase(phase string, percent float64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.p.Phase, c.p.Percent = phase, percent

@@ -1,6 +1,8 @@
-package monitor
+package rebuild
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -9,23 +11,23 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/redact"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
-	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // copyWith begins a rebuild_command that is a script of sh.
 func copyWith(t *testing.T, script string, limit time.Duration) *commandCopy {
 	t.Helper()
-	m := &Monitor{log: zerolog.Nop(), clock: newRealClock(), cluster: "shop"}
-	m.d.cfg.Policy = operation.Policy{RebuildCommand: []string{"/bin/sh", "-c", script, "copy"}, RebuildUser: "backup", RebuildPassword: "hush"}
+	e := snapshottest.Env()
+	e.Policy = operation.Policy{RebuildCommand: []string{"/bin/sh", "-c", script, "copy"}, RebuildUser: "backup", RebuildPassword: "hush"}
 	at := func(name, address string) topology.Server {
 		return topology.Server{Settings: topology.Settings{Name: name, Address: address}, Flavor: topology.MariaDB, Version: topology.Version{Text: "10.11.6-MariaDB"}}
 	}
-	c, err := beginCommand(m, operation.CopyOrder{Operation: "op-1", Donor: "s2", Target: "s3", Limit: limit}, at("s2", "10.0.0.2:3306"), at("s3", "10.0.0.3:3306"))
+	c, err := beginCommand(e, operation.CopyOrder{Operation: "op-1", Donor: "s2", Target: "s3", Limit: limit}, at("s2", "10.0.0.2:3306"), at("s3", "10.0.0.3:3306"))
 	require.NoError(t, err)
 	cc, ok := c.(*commandCopy)
 	require.True(t, ok)
@@ -58,7 +60,7 @@ func TestRebuildCommand(t *testing.T) {
 	require.NoError(t, os.Remove(hold))
 	p = reaches(t, c, func(p operation.Progress) bool { return p.Asks })
 	require.Equal(t, "shop mariadb op-1 10.11.6-MariaDB backup 0", p.Text)
-	c.allow(nil)
+	c.allow()
 	p = reaches(t, c, func(p operation.Progress) bool { return p.Phase == "start" })
 	require.False(t, p.Asks)
 	require.Equal(t, "go", p.Text)
@@ -114,13 +116,13 @@ func TestRebuildCommandFails(t *testing.T) {
 			for _, part := range x.want {
 				require.Contains(t, p.Err.Error(), part)
 			}
-			require.Less(t, len(p.Err.Error()), 2*maxSaid)
+			require.Less(t, len(p.Err.Error()), 2*maxOutput)
 			require.NotContains(t, p.Err.Error(), "hush")
 		})
 	}
-	m := &Monitor{log: zerolog.Nop(), clock: newRealClock()}
-	m.d.cfg.Policy.RebuildCommand = []string{"/nonexistent/copy"}
-	_, err := beginCommand(m, operation.CopyOrder{Limit: time.Minute}, topology.Server{}, topology.Server{})
+	e := snapshottest.Env()
+	e.Policy.RebuildCommand = []string{"/nonexistent/copy"}
+	_, err := beginCommand(e, operation.CopyOrder{Limit: time.Minute}, topology.Server{}, topology.Server{})
 	require.ErrorContains(t, err, "/nonexistent/copy")
 }
 
@@ -166,45 +168,13 @@ func alive(t *testing.T, group int) bool {
 	return false
 }
 
-// TestRebuildOfAStartedServer holds that a rebuild which its monitor did not end is over only
-// where the target's process is older than what was noted of it: data is replaced while
-// a server is stopped.
-func TestRebuildOfAStartedServer(t *testing.T) {
-	const noted = time.Hour
-	for name, tc := range map[string]struct {
-		started time.Duration
-		phase   operation.Phase
-	}{
-		"started before": {noted - time.Minute, operation.Over},
-		"started since":  {noted + time.Minute, operation.Replacing},
-	} {
-		t.Run(name, func(t *testing.T) {
-			m := &Monitor{ops: newOperations(), log: zerolog.Nop(), clock: newRealClock(), shared: shared{
-				rebuilds: map[string]rebuildRow{"s2": {Phase: operation.Copying}},
-				rows:     map[string]row{rowRebuild + "s2": {at: noted}}, stale: map[string]bool{},
-			}}
-			m.releaseRebuilds([]topology.Server{{Settings: topology.Settings{Name: "s2"}, Evidence: topology.Answered, StartedAt: tc.started}})
-			require.Equal(t, tc.phase, m.shared.rebuilds["s2"].Phase)
-		})
-	}
-}
-
-// TestCopyThatThePrimaryHasLeftBehind: a copy that was not connected is made anew where the primary
-// has lost the end of it in a crash.
-func TestCopyThatThePrimaryHasLeftBehind(t *testing.T) {
-	for has, phase := range map[string]operation.Phase{"0-1-10": operation.Copied, "0-1-12": operation.Copied, "0-1-9": operation.Replacing} {
-		m := &Monitor{ops: newOperations(), log: zerolog.Nop(), clock: newRealClock(), mem: memory{chosen: "s1"}, shared: shared{
-			rebuilds: map[string]rebuildRow{"s2": {Phase: operation.Copied, Position: "0-1-10"}},
-			rows:     map[string]row{}, stale: map[string]bool{},
-		}}
-		state, err := gtid.ParseState(has)
-		require.NoError(t, err)
-		m.releaseRebuilds([]topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, BinlogState: state}})
-		require.Equal(t, phase, m.shared.rebuilds["s2"].Phase, has)
-
-		m.mem.unproven = true // a replica may have more, and take its place
-		m.shared.rebuilds["s2"] = rebuildRow{Phase: operation.Copied, Position: "0-1-10"}
-		m.releaseRebuilds([]topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, BinlogState: state}})
-		require.Equal(t, operation.Copied, m.shared.rebuilds["s2"].Phase, has)
-	}
+func TestCommandOutputShowsNoPassword(t *testing.T) {
+	const password = "Zq7-Tr0ub4dor-Zq7"
+	redact.Register(password)
+	c := &commandCopy{}
+	c.line("backup --password " + password)
+	require.Equal(t, "backup --password ********", c.Progress().Text)
+	_, err := fmt.Fprint((*commandErrors)(c), password, strings.Repeat(".", maxOutput-3))
+	require.NoError(t, err)
+	require.ErrorContains(t, c.outcome(t.Context(), errors.New("failed"), 0), "failed: ********...")
 }

@@ -1,0 +1,51 @@
+// Package env holds what every part of one monitor shares: its settings, clock and log.
+package env
+
+import (
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+// MinGap is the shortest time between two ticks. It keeps a flood of wake-ups from making the loop spin.
+const MinGap = 5 * time.Millisecond
+
+// Clock is the part of monitor.Clock that the engine's packages use.
+type Clock interface {
+	Now() time.Duration
+	Wall() time.Time
+	Wake()
+}
+
+// Env is read by all packages and written only by the loop. Background tasks must not read Settings.
+type Env struct {
+	Settings
+	Cluster string
+	// Servers are the configured names in canonical order.
+	Servers []string
+	Timing  locks.Timing
+	Clock   Clock
+	Log     zerolog.Logger
+}
+
+// Settings can change between two ticks.
+type Settings struct {
+	// Monitor is the name of this monitor.
+	Monitor  string
+	Policy   operation.Policy
+	Passive  bool
+	LagLimit time.Duration
+	// ForeignMonitors is true if other accounts are trusted with the locks, as that of a MaxScale is.
+	ForeignMonitors bool
+}
+
+// Soonest returns the shorter of two delays until the next tick. Zero means a whole interval.
+func Soonest(a, b time.Duration) time.Duration {
+	if a == 0 || b == 0 {
+		return a + b
+	}
+	return min(a, b)
+}

@@ -1,0 +1,93 @@
+package executor
+
+import (
+	"context"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Core is what every monitor.Fleet can do.
+type Core interface {
+	Observe(ctx context.Context) ([]topology.Server, []locks.Row)
+	Rows() []locks.Row
+	Do(ctx context.Context, actions []backend.Action) []backend.Outcome
+	Close(ctx context.Context) error
+}
+
+// Fleet is a monitor.Fleet with its optional abilities. An ability that it lacks is nil.
+type Fleet struct {
+	Core
+	Side         SideReader
+	Login        LoginTester
+	ReplicaLogin ReplicaLoginTester
+	Writes       WriteProber
+	Cloner       Cloner
+	Connect      ConnectFencer
+	Presence     Announcer
+	Accounts     Truster
+}
+
+// NewFleet finds out what a fleet can do.
+func NewFleet(core Core) *Fleet {
+	return &Fleet{
+		Core: core, Side: as[SideReader](core), Login: as[LoginTester](core), ReplicaLogin: as[ReplicaLoginTester](core),
+		Writes: as[WriteProber](core), Cloner: as[Cloner](core), Connect: as[ConnectFencer](core),
+		Presence: as[Announcer](core), Accounts: as[Truster](core),
+	}
+}
+
+func as[T any](core Core) (none T) {
+	if ability, ok := core.(T); ok {
+		return ability
+	}
+	return none
+}
+
+// SideReader queries on a side connection, so that a query that hangs costs no lock.
+type SideReader interface {
+	Look(ctx context.Context, server, sql string) ([]sqlrows.Table, error)
+}
+
+// LoginTester logs in with an account other than the monitor's.
+type LoginTester interface {
+	SideReader
+	LogIn(ctx context.Context, server, user, password string, overTLS bool) error
+}
+
+// ReplicaLoginTester also presents the replicas' client certificate.
+type ReplicaLoginTester interface {
+	SideReader
+	LogInAsReplica(ctx context.Context, server, user, password string, overTLS bool, options map[string]topology.ReplicationTLS) error
+}
+
+// WriteProber writes on a side connection. It returns at once and calls done with the outcome.
+type WriteProber interface {
+	ProbeWrite(ctx context.Context, server, sql, binlog string, done func(error))
+}
+
+// Cloner runs statements that can take hours. They start only if session still holds the server lock.
+type Cloner interface {
+	SideReader
+	Lengthy(ctx context.Context, server, sql string, session uint64) error
+}
+
+// ConnectFencer sets servers read-only in the first round trip of their next connection.
+type ConnectFencer interface {
+	Fence(names []string, until time.Duration)
+}
+
+// Announcer lets monitors find one another.
+type Announcer interface {
+	Announce(presence.Announcement)
+	Rosters() []presence.Roster
+}
+
+// Truster changes the accounts whose locks count.
+type Truster interface {
+	Trust(users []string)
+}

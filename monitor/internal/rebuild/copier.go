@@ -1,0 +1,81 @@
+// Package rebuild copies one server's data to another, with the clone plugin, an operator's command or a function
+// of the embedding program, and cleans up after rebuilds that their monitor did not finish.
+package rebuild
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// CustomCopy is a copy made by the embedding program: see monitor.Rebuilding.
+type CustomCopy interface {
+	operation.Copy
+	Allow()
+}
+
+// Custom starts such a copy: see monitor.Rebuilder.
+type Custom func(o operation.CopyOrder, donor, target topology.Server) (CustomCopy, error)
+
+// Copier is an executor that can also copy data.
+type Copier struct {
+	*executor.Executor
+	Env    *env.Env
+	Store  *store.Store
+	Custom Custom
+	// Persist writes the state table if that is possible now.
+	Persist func(context.Context, *executor.Executor)
+}
+
+var _ operation.Copier = Copier{}
+
+// Begin implements operation.Copier.
+func (c Copier) Begin(o operation.CopyOrder) (operation.Copy, error) {
+	donor, target := c.Snapshot.Server(o.Donor), c.Snapshot.Server(o.Target)
+	if donor == nil || target == nil {
+		return nil, fmt.Errorf("%s or %s is not in the configuration any more", o.Donor, o.Target)
+	}
+	switch o.Method {
+	case operation.ByFunction:
+		begun, err := c.Custom(o, *donor, *target)
+		if begun == nil && err == nil {
+			err = errors.New("the Rebuilder of this program has begun nothing and given no error")
+		}
+		return begun, err
+	case operation.ByClone:
+		return c.beginClone(o, *donor, *target)
+	case operation.ByCommand:
+	}
+	return beginCommand(c.Env, o, *donor, *target)
+}
+
+// Allow implements operation.Copier.
+func (c Copier) Allow(running operation.Copy) {
+	switch running := running.(type) {
+	case *cloneCopy:
+		running.allow(c.Session(running.order.Target))
+	case *commandCopy:
+		running.allow()
+	case CustomCopy:
+		running.Allow()
+	}
+}
+
+// Note implements operation.Copier.
+func (c Copier) Note(ctx context.Context, o operation.CopyOrder, phase operation.Phase, position gtid.Position) string {
+	c.Store.SetRebuild(o.Target, store.Rebuild{
+		Donor: o.Donor, Method: o.Method, Phase: phase, Position: position.String(), Operation: o.Operation, Delay: o.Delay,
+	})
+	c.Persist(ctx, c.Executor)
+	return c.Store.Unwritten(c.Snapshot, o.Target)
+}
+
+// NoteOver implements operation.Copier. The row is written at the end of the tick.
+func (c Copier) NoteOver(target string) { c.Store.EndRebuild(target) }

@@ -1,0 +1,47 @@
+package rebuild
+
+import (
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// ReviewOrphans updates the rebuilds that no operation of this monitor continues. running returns the
+// operation on a server, or nil.
+func ReviewOrphans(e *env.Env, st *store.Store, s *snapshot.Snapshot, running func(server string) *operation.Run) {
+	for i := range s.Servers {
+		target := &s.Servers[i]
+		row, run := st.State().Rebuilds[target.Name], running(target.Name)
+		warn := func(event, message string) {
+			e.Log.Warn().Str("event", event).Str("server", target.Name).Str("id", row.Operation).Msg(message)
+		}
+		switch rebuilding := run != nil && run.Plan.Kind == operation.Rebuild; {
+		case row.Phase == operation.Copied && run == nil && aheadOfPrimary(s, row):
+			warn("rebuild_spoilt", "the primary lacks the last transactions of an unfinished rebuild: the data must be copied again")
+			row.Phase, row.Position = operation.Replacing, ""
+			st.SetRebuild(target.Name, row)
+		case row.Phase != operation.Copying || !target.Up() || rebuilding:
+		case target.StartedAt+snapshot.RestartSlack > st.RebuildRecordedAt(target.Name):
+			// Data is replaced while a server is stopped, and a later phase may be recorded on an unreachable server.
+			warn("rebuild_unfinished", "the server has restarted since its rebuild began: its data may have been replaced")
+			row.Phase = operation.Replacing
+			st.SetRebuild(target.Name, row)
+		default: // its monitor has lost the majority, so it can no longer delete anything
+			warn("rebuild_released", "a rebuild was not finished by the monitor that began it, and had deleted nothing")
+			st.EndRebuild(target.Name)
+		}
+	}
+}
+
+// aheadOfPrimary reports whether the primary has lost the end of a copy, as in a crash with sync_binlog=0.
+// It is about to reuse those GTIDs, and the transactions could then not be told apart.
+func aheadOfPrimary(s *snapshot.Snapshot, row store.Rebuild) bool {
+	p, _ := s.Current()
+	if p == nil || s.Primary.Unverified || !p.Up() || p.Flavor == topology.MySQL {
+		return false
+	}
+	return !gtid.CanReplicate(gtid.Upstream{State: p.BinlogState, SlavePos: p.SlavePos}, row.Begun().Position).OK
+}

@@ -1,0 +1,46 @@
+package rebuild
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// reviewed returns the phase of an orphaned rebuild of s2 after a review.
+func reviewed(s *snapshot.Snapshot, row store.Rebuild) operation.Phase {
+	e := snapshottest.Env()
+	st := store.New(e)
+	st.SetRebuild("s2", row)
+	ReviewOrphans(e, st, s, func(string) *operation.Run { return nil })
+	return st.State().Rebuilds["s2"].Phase
+}
+
+func TestRebuildOfAStartedServer(t *testing.T) {
+	for started, phase := range map[time.Duration]operation.Phase{-time.Minute: operation.Over, time.Minute: operation.Replacing} {
+		s := snapshottest.New(election.Primary)
+		s.Servers[1].StartedAt = s.Now + started
+		require.Equal(t, phase, reviewed(s, store.Rebuild{Phase: operation.Copying}), "%v", started)
+	}
+}
+
+func TestCopyThatThePrimaryHasLeftBehind(t *testing.T) {
+	row := store.Rebuild{Phase: operation.Copied, Position: "0-1-10"}
+	for has, phase := range map[string]operation.Phase{"0-1-10": operation.Copied, "0-1-12": operation.Copied, "0-1-9": operation.Replacing} {
+		s := snapshottest.New(election.Primary)
+		var err error
+		s.Servers[0].BinlogState, err = gtid.ParseState(has)
+		require.NoError(t, err)
+		require.Equal(t, phase, reviewed(s, row), has)
+
+		s.Primary.Unverified = true // a replica may have more, and take its place
+		require.Equal(t, operation.Copied, reviewed(s, row), has)
+	}
+}

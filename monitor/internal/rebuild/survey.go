@@ -1,0 +1,90 @@
+package rebuild
+
+import (
+	"context"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/task"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// surveyLimit is how long a command waits for the answers.
+const surveyLimit = 2 * time.Second
+
+// Survey adds data sizes, clients and the state of the clone plugin to f. It asks all servers at once, on side
+// connections.
+func Survey(ctx context.Context, e *env.Env, x *executor.Executor, target string, f *operation.RebuildFacts) {
+	if x.Fleet.Side == nil {
+		return
+	}
+	type answer struct {
+		server topology.Server
+		tables []sqlrows.Table
+		err    error
+	}
+	ctx, cancel := task.WithTimeout(ctx, min(surveyLimit, e.Timing.Timeout))
+	defer cancel()
+	answers := make(chan answer, len(x.Snapshot.Servers))
+	var asked []task.Task
+	for _, s := range x.Snapshot.Servers {
+		if !s.Up() || s.SameAs != "" {
+			continue
+		}
+		d := dialect.Of(s)
+		statements := d.DataSize() + ";" + d.ClientSessions(e.Policy.KeepConnections)
+		if s.Flavor == topology.MySQL {
+			statements += ";" + clonePlugin
+			f.NoClone[s.Name] = "it could not be asked"
+		}
+		if s.Name == target {
+			f.Clients = -1
+		}
+		asked = append(asked, task.Go(ctx, func() {
+			tables, err := x.Fleet.Side.Look(ctx, s.Name, statements)
+			answers <- answer{s, tables, err}
+		}))
+	}
+	for _, t := range asked {
+		t.Wait()
+		a := <-answers
+		if _, clones := f.NoClone[a.server.Name]; clones && a.err != nil {
+			f.NoClone[a.server.Name] = "it could not be asked: " + a.err.Error()
+		}
+		f.Unasked[a.server.Name] = a.err != nil
+		if a.err != nil || len(a.tables) < 2 {
+			continue
+		}
+		if len(a.tables[0].Rows) > 0 {
+			if n, ok, err := a.tables[0].Row(0).Uint("bytes"); ok && err == nil {
+				f.DataBytes[a.server.Name] = n
+			}
+		}
+		if a.server.Name == target {
+			f.Clients = len(a.tables[1].Rows)
+		}
+		if len(a.tables) > 2 {
+			delete(f.NoClone, a.server.Name)
+			if why := cloneMissing(&a.tables[2]); why != "" {
+				f.NoClone[a.server.Name] = why
+			}
+		}
+	}
+}
+
+const clonePlugin = "SELECT PLUGIN_STATUS AS status FROM information_schema.PLUGINS WHERE PLUGIN_NAME='clone'"
+
+// cloneMissing says why the clone plugin cannot be used, "" if it can.
+func cloneMissing(t *sqlrows.Table) string {
+	if len(t.Rows) == 0 {
+		return "it is not installed"
+	}
+	if status := t.Row(0).String("status"); status != "ACTIVE" {
+		return "its status is " + status
+	}
+	return ""
+}

@@ -1,0 +1,110 @@
+// Package snapshot holds the facts of one tick. Nothing modifies them: a phase that learns more derives a copy.
+package snapshot
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+const (
+	// UptimeError is how much later a server may have started than its uptime in whole seconds says.
+	UptimeError = time.Second
+	// RestartSlack is how much two readings of the same start time can differ.
+	RestartSlack = 2 * UptimeError
+)
+
+// Snapshot is what one tick has observed and decided. All slices are in the canonical order of the servers.
+type Snapshot struct {
+	Now     time.Duration
+	Timing  locks.Timing
+	Servers []topology.Server
+	// Previous are the servers of the previous tick; nil in the first.
+	Previous []topology.Server
+	Graph    topology.Graph
+	Rows     []locks.Row
+	Election election.Decision
+	Primary  Primary
+}
+
+// Primary is what this monitor knows about the cluster's primary.
+type Primary struct {
+	// Current is the primary, whether it is up or down; "" for none.
+	Current string
+	// Advertised is the server that the view names; "" for none.
+	Advertised string
+	// Led is true if this monitor has held the majority ever since it advertised or promoted Current,
+	// so that no other monitor can have moved the primary.
+	Led bool
+	// Unverified is true if Current has restarted and has not yet been compared with its replicas.
+	Unverified bool
+}
+
+// Fault is a problem that an operator can fix. It converts to monitor.FaultView.
+type Fault struct{ Code, Server, Text, Remedy string }
+
+// Index returns the position of a server, or -1.
+func Index(servers []topology.Server, name string) int {
+	for i := range servers {
+		if servers[i].Name == name {
+			return i
+		}
+	}
+	return -1
+}
+
+// Index returns the position of a server, or -1.
+func (s *Snapshot) Index(name string) int { return Index(s.Servers, name) }
+
+// Server returns a server by name, or nil.
+func (s *Snapshot) Server(name string) *topology.Server {
+	if i := s.Index(name); i >= 0 {
+		return &s.Servers[i]
+	}
+	return nil
+}
+
+// Current returns the current primary and its position, or nil and -1.
+func (s *Snapshot) Current() (*topology.Server, int) {
+	if i := s.Index(s.Primary.Current); i >= 0 {
+		return &s.Servers[i], i
+	}
+	return nil, -1
+}
+
+// Serving reports whether the current primary is writable and advertised.
+func (s *Snapshot) Serving() bool {
+	p, _ := s.Current()
+	return p != nil && p.Writable() && s.Primary.Advertised == p.Name
+}
+
+// Lockless reports whether this monitor runs alone and takes no locks.
+func (s *Snapshot) Lockless() bool { return s.Election.Tally.Mode == election.None }
+
+// WithPrimary returns a copy with other knowledge of the primary.
+func (s *Snapshot) WithPrimary(p Primary) *Snapshot {
+	next := *s
+	next.Primary = p
+	return &next
+}
+
+// Amend returns a copy of servers in which one is changed.
+func Amend(servers []topology.Server, i int, change func(*topology.Server)) []topology.Server {
+	servers = slices.Clone(servers)
+	change(&servers[i])
+	return servers
+}
+
+// WithoutDuplicates blanks the rows of servers that are listed twice: their locks belong to the entry that counts.
+func WithoutDuplicates(servers []topology.Server, rows []locks.Row) []locks.Row {
+	for i := range servers {
+		if servers[i].SameAs != "" {
+			rows = slices.Clone(rows)
+			rows[i] = locks.Row{Server: servers[i].Name, SentAt: rows[i].SentAt, DoneAt: rows[i].DoneAt}
+		}
+	}
+	return rows
+}

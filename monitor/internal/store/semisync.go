@@ -1,0 +1,72 @@
+package store
+
+import (
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// SemiSync is the primary side of semi-sync as last seen on a writable primary. A primary that restarts has the
+// settings of my.cnf instead, often off, and would then acknowledge commits that no replica has.
+type SemiSync struct {
+	Settings topology.SemiSync
+	server   string
+	// started is the server's start time as read on the connection session. If another monitor saw the
+	// settings, session is zero and started is when it recorded them.
+	started time.Duration
+	session uint64
+}
+
+// LostBy reports whether a primary has lost the settings in a restart. A change on a running server is an
+// operator's decision and is not a loss.
+func (s SemiSync) LostBy(p *topology.Server, session uint64) bool {
+	switch {
+	case !p.SemiSync.Known || p.SemiSync.PrimaryOn || !s.Settings.PrimaryOn:
+		return false
+	case s.server != p.Name:
+		return true
+	case s.session == 0:
+		return p.StartedAt > s.started+snapshot.RestartSlack
+	}
+	return s.session != session || s.started != p.StartedAt
+}
+
+// Suspended reports whether a failover has left semi-sync off on the primary for lack of replicas: the
+// recorded settings are still those of its predecessor.
+func (s SemiSync) Suspended(p *topology.Server, policy *operation.Policy) bool {
+	allowed := policy.NoAcknowledger == operation.NoAcknowledgerAsync && !policy.LeaveSemiSync
+	off := p.SemiSync.Known && !p.SemiSync.PrimaryOn
+	return allowed && off && s.Settings.PrimaryOn && s.server != p.Name
+}
+
+type semiSyncRow struct {
+	Server        string `json:"server"`
+	On            bool   `json:"on"`
+	TimeoutMS     int64  `json:"timeout_ms,omitempty"`
+	WaitPoint     string `json:"wait_point,omitempty"`
+	WaitNoReplica bool   `json:"wait_no_replica,omitempty"`
+	WaitCount     int    `json:"wait_count,omitempty"`
+}
+
+func semiSyncRowOf(server string, s topology.SemiSync) semiSyncRow {
+	return semiSyncRow{server, s.PrimaryOn, s.Timeout.Milliseconds(), s.WaitPoint, s.WaitNoReplica, s.WaitCount}
+}
+
+func (r semiSyncRow) seenAt(at time.Duration) SemiSync {
+	return SemiSync{server: r.Server, started: at, Settings: topology.SemiSync{Known: true, PrimaryOn: r.On,
+		Timeout: time.Duration(r.TimeoutMS) * time.Millisecond, WaitPoint: r.WaitPoint,
+		WaitNoReplica: r.WaitNoReplica, WaitCount: r.WaitCount}}
+}
+
+func (st *Store) recordSemiSync(p *topology.Server, session uint64) {
+	if !p.SemiSync.Known || st.env.Policy.LeaveSemiSync || !p.Writable() || st.state.SemiSync.LostBy(p, session) {
+		return
+	}
+	before, now := semiSyncRowOf(st.state.SemiSync.server, st.state.SemiSync.Settings), semiSyncRowOf(p.Name, p.SemiSync)
+	st.state.SemiSync = SemiSync{p.SemiSync, p.Name, p.StartedAt, session}
+	if before != now && (before.On || now.On) {
+		st.set(rowSemiSync, now)
+	}
+}

@@ -1,0 +1,175 @@
+// Package store owns the state that all monitors of a cluster share and that outlives each of them.
+//
+// The state is a table on every server. The primary monitor writes it wherever it holds the server lock, outside
+// the binary log, so it needs no primary, waits for no acknowledgement and does not depend on the topology.
+// Every monitor reads all copies, and the newest version of each row counts. Row names and their JSON are read
+// by other versions of Lockstep and must stay compatible. Without a table the state lives in memory only.
+package store
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Row names.
+const (
+	rowFailover    = "failover"
+	rowPause       = "pause"
+	rowMove        = "switchover"
+	rowPrimary     = "primary"
+	rowEvents      = "events"
+	rowWriters     = "writers"
+	rowSemiSync    = "semi-sync"
+	rowConnections = "connections"
+	rowServer      = "server "  // followed by the server's name
+	rowRebuild     = "rebuild " // followed by the server's name
+)
+
+// State is the decoded content of the table. Only the methods of Store change it.
+type State struct {
+	// Primary is the recorded primary, and PrimaryAt is when this monitor learned of it.
+	Primary   string
+	PrimaryAt time.Duration
+	// Replaced are former primaries. A replica still attached to one could acknowledge writes that nobody else has.
+	Replaced map[string]bool
+	// Overruled are servers that were ahead or unreachable when an operator forced the choice of the primary.
+	Overruled []string
+	// Failover is the last failover; FailoverAt is zero if there was none.
+	Failover   Failover
+	FailoverAt time.Duration
+	Move       Move
+	Paused     bool
+	Overrides  map[string]Override
+	// EventsPending is a promoted server whose scheduled events have yet to be enabled.
+	EventsPending string
+	// Rebuilds includes those that are over.
+	Rebuilds map[string]Rebuild
+	SemiSync SemiSync
+	Raised   []RaisedLimit
+	// WroteAt is when the table was last written; zero for never.
+	WroteAt time.Duration
+}
+
+// Store keeps the state and its copies on the servers in step.
+type Store struct {
+	env   *env.Env
+	state State
+	// tls is whether replicas used TLS when one was last connected.
+	tls bool
+	// writers maps the server_uuid of each MySQL server that has been the primary to its server_id.
+	writers map[string]uint64
+
+	// rows are the newest rows, as read or as set here.
+	rows map[string]row
+	// stale are the servers that lack one of them; noTable are those that lack the table.
+	stale, noTable map[string]bool
+	// readAt is the last attempt to read, and fresh is true if it succeeded anywhere. loadedAt is when
+	// enough servers last answered to rule out a newer row.
+	readAt, loadedAt time.Duration
+	fresh            bool
+	nextWrite        time.Duration
+	problem          string
+}
+
+// New returns an empty store.
+func New(e *env.Env) *Store {
+	return &Store{
+		env: e, rows: map[string]row{}, stale: map[string]bool{},
+		state: State{Replaced: map[string]bool{}, Overrides: map[string]Override{}, Rebuilds: map[string]Rebuild{}},
+	}
+}
+
+// State returns the current state, for reading only.
+func (st *Store) State() *State { return &st.state }
+
+// Persistent reports whether there is a state table.
+func (st *Store) Persistent() bool {
+	return st.env.Policy.StateSchema != "-" && st.env.Policy.ReplicationUser != ""
+}
+
+// Problem says why the table cannot be read or written; "" if it can.
+func (st *Store) Problem() string { return st.problem }
+
+// Annotate adds what is recorded about a server to its configured settings.
+func (st *Store) Annotate(sv *topology.Server) {
+	st.state.Overrides[sv.Name].apply(&sv.Settings)
+	sv.Rebuilding = st.state.Rebuilds[sv.Name].reason()
+	sv.Overruled = sv.Name != st.state.Primary && slices.Contains(st.state.Overruled, sv.Name)
+	sv.WroteAs = st.formerUUIDs(sv)
+}
+
+// Faults reports a table that cannot be used. leads is true once this monitor has begun to act.
+func (st *Store) Faults(s *snapshot.Snapshot, leads bool) (out []snapshot.Fault) {
+	if st.problem != "" {
+		out = append(out, snapshot.Fault{Code: "state_not_kept", Text: st.problem,
+			Remedy: "it is tried again; where a privilege is missing, grant what lockstepctl grants --operate prints " +
+				"(among it CREATE, SELECT, INSERT, UPDATE ON " + st.schema() + `.*), or set state_schema = ""`})
+	}
+	if leads && st.Unknown(s) {
+		out = append(out, snapshot.Fault{Code: "state_not_read",
+			Text:   "the table " + st.table() + " cannot be read on enough servers: no automatic operation runs until it is",
+			Remedy: "look for a session that locks it (SHOW PROCESSLIST) and run CHECK TABLE; lockstepctl call failover still works"})
+	}
+	return out
+}
+
+// set changes a row and marks it to be written to every server.
+func (st *Store) set(name string, value any) {
+	b, err := json.Marshal(value)
+	if err != nil {
+		panic(err) // every row type can be marshalled
+	}
+	st.rows[name] = row{string(b), st.rows[name].version + 1, st.env.Clock.Now(), ownRow}
+	for _, server := range st.env.Servers {
+		st.stale[server] = true
+	}
+	st.nextWrite = 0
+}
+
+// apply decodes a row into the state. An operation that is running here knows its own progress better.
+func (st *Store) apply(name string, r row, operating bool) error {
+	s := &st.state
+	if server, ok := strings.CutPrefix(name, rowRebuild); ok {
+		return decode(r, func(v Rebuild) { s.Rebuilds[server] = v })
+	}
+	if server, ok := strings.CutPrefix(name, rowServer); ok {
+		return decode(r, func(v Override) { s.Overrides[server] = v })
+	}
+	if operating && (name == rowMove || name == rowEvents) {
+		return nil
+	}
+	switch name {
+	case rowFailover:
+		return decode(r, func(v Failover) { s.Failover, s.FailoverAt = v, r.at })
+	case rowPrimary:
+		return decode(r, st.applyPrimary)
+	case rowWriters:
+		return decode(r, func(v map[string]uint64) { st.writers = v })
+	case rowSemiSync:
+		return decode(r, func(v semiSyncRow) { s.SemiSync = v.seenAt(r.at) })
+	case rowMove:
+		return decode(r, func(v Move) { s.Move = v })
+	case rowEvents:
+		return decode(r, func(v eventsRow) { s.EventsPending = v.Pending })
+	case rowConnections:
+		return decode(r, func(v connectionsRow) { s.Raised = v.limits() })
+	case rowPause:
+		return decode(r, func(v pauseRow) { s.Paused = v.Paused })
+	}
+	return nil // written by a newer version
+}
+
+func decode[T any](r row, use func(T)) error {
+	var v T
+	if err := json.Unmarshal([]byte(r.value), &v); err != nil {
+		return err
+	}
+	use(v)
+	return nil
+}

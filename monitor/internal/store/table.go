@@ -1,0 +1,198 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// readInterval is how often the table is read.
+const readInterval = 10 * time.Second
+
+// Server error codes.
+const (
+	codeNoDatabase   = 1049
+	codeNoTable      = 1146
+	codeDeniedTable  = 1142
+	codeDeniedSchema = 1044
+	codeDenied       = 1045
+)
+
+func tableMissing(a operation.Answer) bool { return a.Code == codeNoDatabase || a.Code == codeNoTable }
+
+func (st *Store) schema() string { return "`" + st.env.Policy.StateSchema + "`" }
+func (st *Store) table() string  { return st.schema() + ".`state`" }
+
+var escaper = strings.NewReplacer(`\`, `\\`, `'`, `''`)
+
+// quote makes a string literal for a session with an empty sql_mode.
+func quote(s string) string { return "'" + escaper.Replace(s) + "'" }
+
+// Unknown reports whether this monitor has the majority and has not read the table since it gained it.
+func (st *Store) Unknown(s *snapshot.Snapshot) bool {
+	return s.Election.Role != election.Secondary && st.loadedAt < max(s.Election.Since, 1) && st.Persistent()
+}
+
+// Invalidate makes the next Read go to the servers.
+func (st *Store) Invalidate() { st.fresh = false }
+
+// Read reads the table on every reachable server, if that is due. operating is true while an operation of
+// this monitor moves the primary.
+func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool) {
+	s, now := x.Snapshot, x.Now()
+	upToDate := st.fresh && now-st.readAt < readInterval && !st.Unknown(s)
+	if !st.Persistent() || upToDate {
+		return
+	}
+	wait := s.Timing.Interval / 4
+	if st.Unknown(s) && st.readAt > s.Election.Since {
+		wait = s.Timing.Timeout // the quick attempt failed, and nothing can be done without the table
+	}
+	st.readAt = now
+	sql := "SELECT name, value, version, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(6)) AS age FROM " + st.table() +
+		" WHERE cluster=" + quote(st.env.Cluster)
+	var calls []operation.Call
+	for i := range s.Servers {
+		if sv := &s.Servers[i]; sv.Up() && sv.SameAs == "" {
+			calls = append(calls, operation.Call{Server: sv.Name, SQL: sql, Reads: true, Limit: s.Timing.Timeout, Patience: wait})
+		}
+	}
+	if len(calls) == 0 {
+		return
+	}
+	found, unanswered := make(map[string]map[string]row, len(calls)), 0
+	st.noTable, st.problem = map[string]bool{}, ""
+	for i, a := range x.Execute(ctx, calls) {
+		switch server := calls[i].Server; {
+		case tableMissing(a):
+			found[server], st.noTable[server] = nil, true
+		case a.Code == codeDeniedTable || a.Code == codeDeniedSchema || a.Code == codeDenied:
+			found[server] = nil
+			st.problem = fmt.Sprintf("the table %s on %s may not be read: a failover by another monitor does not block this one's",
+				st.table(), server)
+		case a.Code != 0: // waiting for this copy would not help
+		case a.Err != nil:
+			unanswered++
+		case len(a.Tables) == 0:
+			found[server] = nil
+		default:
+			found[server] = parseRows(&a.Tables[0], now)
+		}
+	}
+	if st.fresh = len(found) > 0; st.fresh && (unanswered == 0 || 2*len(found) > len(s.Servers)) {
+		st.loadedAt = max(now, 1)
+	}
+	st.merge(found, operating)
+}
+
+// canWrite reports whether the table of server i may be written. During a rebuild it would be lost or in the way.
+func canWrite(s *snapshot.Snapshot, i int) bool {
+	sv, locked := &s.Servers[i], s.Lockless() || s.Rows[i].ServerLock.State == locks.Self
+	return locked && sv.Up() && sv.SameAs == "" && sv.Rebuilding == ""
+}
+
+// RetryWrite ends the pause that follows a failed write.
+func (st *Store) RetryWrite() { st.nextWrite = 0 }
+
+// Write brings stale copies up to date. It waits at most wait for each of up to three answers.
+func (st *Store) Write(ctx context.Context, x *executor.Executor, wait time.Duration) {
+	s, now := x.Snapshot, x.Now()
+	if !st.Persistent() || len(st.stale) == 0 || now < st.nextWrite || st.Unknown(s) {
+		return
+	}
+	var targets []*topology.Server
+	for i := range s.Servers {
+		if st.stale[s.Servers[i].Name] && canWrite(s, i) {
+			targets = append(targets, &s.Servers[i])
+		}
+	}
+	if len(targets) == 0 || x.Verify(ctx) != nil {
+		return
+	}
+	st.nextWrite, st.state.WroteAt, st.problem = now+s.Timing.Settle, now, ""
+	for i, a := range st.send(ctx, x, targets, st.upserts(now), wait) {
+		// The next read shows whether a write without an answer has arrived.
+		switch name := targets[i].Name; {
+		case a.Err == nil:
+			delete(st.stale, name)
+		case a.Code != 0:
+			st.problem = fmt.Sprintf("what other monitors have to know could not be written to %s on %s: %v", st.table(), name, a.Err)
+		}
+	}
+}
+
+func (st *Store) upserts(now time.Duration) (out []string) {
+	for _, name := range slices.Sorted(maps.Keys(st.rows)) {
+		r := st.rows[name]
+		out = append(out, fmt.Sprintf("INSERT INTO %s (cluster, name, value, version, monitor, at)"+
+			" VALUES (%s, %s, %s, %d, %s, UTC_TIMESTAMP(6) - INTERVAL %d MICROSECOND)"+
+			" ON DUPLICATE KEY UPDATE value=VALUES(value), version=VALUES(version), monitor=VALUES(monitor), at=VALUES(at)",
+			st.table(), quote(st.env.Cluster), quote(name), quote(r.value), r.version, quote(st.env.Monitor),
+			max(now-r.at, 0).Microseconds()))
+	}
+	return out
+}
+
+// send runs the upserts on side connections, where sql_log_bin can be off, and creates missing tables.
+func (st *Store) send(
+	ctx context.Context, x *executor.Executor, targets []*topology.Server, upserts []string, wait time.Duration,
+) []operation.Answer {
+	withTable := append([]string{
+		"CREATE DATABASE IF NOT EXISTS " + st.schema(),
+		"CREATE TABLE IF NOT EXISTS " + st.table() + " (cluster VARCHAR(64), name VARCHAR(128), value TEXT, version BIGINT UNSIGNED," +
+			" monitor VARCHAR(255), at DATETIME(6), PRIMARY KEY (cluster, name)) ENGINE=InnoDB",
+	}, upserts...)
+	call := func(sv *topology.Server, sql string) operation.Call {
+		return operation.Call{Server: sv.Name, SQL: sql, Limit: st.env.Timing.Timeout, Aside: true, Patience: wait}
+	}
+	var first, second, reseal []operation.Call
+	for _, sv := range targets {
+		statements := upserts
+		if st.noTable[sv.Name] {
+			statements = withTable
+		}
+		first = append(first, call(sv, dialect.Of(*sv).Unlogged(statements...)))
+	}
+	answers := x.Execute(ctx, first)
+	var retried []int
+	for i, sv := range targets {
+		d := dialect.Of(*sv)
+		if tableMissing(answers[i]) {
+			second, retried = append(second, call(sv, d.Unlogged(withTable...))), append(retried, i)
+		}
+		if answers[i].Code != 0 && d.Reseal() != "" && sv.Sealed() {
+			reseal = append(reseal, call(sv, d.Reseal())) // the failed batch left super_read_only off
+		}
+	}
+	for k, a := range x.Execute(ctx, second) {
+		answers[retried[k]] = a
+	}
+	x.Execute(ctx, reseal)
+	return answers
+}
+
+// Unwritten says why the state is not yet on every writable copy other than that of one server; "" if it is.
+func (st *Store) Unwritten(s *snapshot.Snapshot, except string) string {
+	reason := "no server could be written to"
+	for i := range s.Servers {
+		switch name := s.Servers[i].Name; {
+		case name == except || !canWrite(s, i):
+		case st.stale[name]:
+			return strings.TrimSuffix("it is not written to "+name+" yet: "+st.problem, ": ")
+		default:
+			reason = ""
+		}
+	}
+	return reason
+}
