@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -87,25 +88,26 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 	}
 	placeGrants(v.Faults, s.Servers, primary)
 	v.Faults = append(v.Faults, m.operationFaults(s)...)
-	if len(m.logins.refused) > 0 {
-		refused, notes := m.loginFaults()
-		v.Faults, v.Notes = append(v.Faults, refused...), append(v.Notes, notes...)
-	}
-	v.Faults = append(v.Faults, m.unlikeFaults(&s, primary)...)
-	v.Faults = m.acksFaults(v.Faults)
 	v.Faults = append(v.Faults, m.leftReadOnly(s)...)
-	v.Notes = append(append(v.Notes, m.openNotes(&s)...), m.eventNotes(primary)...)
+	report := checks.Report{Notes: v.Notes, Transient: m.unsettled()}
+	for _, f := range v.Faults {
+		report.Faults = append(report.Faults, snapshot.Fault(f))
+	}
+	m.checks.Report(s.Snapshot, &report)
+	v.Faults, v.Notes = v.Faults[:0], report.Notes
+	for _, f := range report.Faults {
+		v.Faults = append(v.Faults, FaultView(f))
+	}
 	if primary >= 0 && m.env.Policy.ReplicationUser != "" {
 		v.Notes = append(v.Notes, topology.UnprovenNames(s.Servers, s.Graph, primary)...)
 	}
-	v.asking = m.disks.open() || m.logins.open() || m.likeness.open() || discovering(m.rosters)
-	v.asking = v.asking || (m.acks.open() && !m.acks.answered)
+	v.asking = report.Pending || discovering(m.rosters)
 	m.checked = m.checked || !v.asking
 	v.Operations = m.operationsView(s)
 	sight := operation.Sight{Cluster: m.sight(s), Timing: s.Timing, Mode: s.Election.Tally.Mode, Policy: m.env.Policy, Patient: len(m.d.cfg.TrustedLockUsers) > 0}
-	sight.Primary = likelyPrimary(s.Servers, m.mem.chosen)
+	sight.Primary = snapshot.LikelyPrimary(s.Servers, m.mem.chosen)
 	v.addReadiness(readiness.Input{Sight: sight, Voters: voters(s.Servers, s.Rows),
-		UnknownAcknowledgers: m.acknowledgers.UnknownClients(), LoginUnverified: m.logins.unverified()}, m.gate(s), m.checked)
+		UnknownAcknowledgers: m.checks.Acks.UnknownClients(), LoginUnverified: m.checks.Logins.Unverified()}, m.gate(s), m.checked)
 	v.Faults = append(v.Faults, passwordFaults(s.Servers, m.env.Policy.ReplicationPassword)...)
 	if p := m.env.Policy; p.AutoFailover && p.WriteProbe == "" {
 		v.Notes = append(v.Notes, "auto_failover does not replace a primary that answers while nobody can write there, as where its disk stands still or no replica acknowledges: write_probe has it do that")

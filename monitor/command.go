@@ -171,7 +171,7 @@ func (m *Monitor) operation(ctx context.Context, h *hands, c Command) (Reply, er
 	}
 	if c.Action == ActFailover || c.Action == ActSwitchover {
 		m.lookForLocks(ctx, h)
-		m.lookForPurges(ctx, h)
+		m.checks.Binlogs.RefreshCandidates(ctx, h.Executor)
 		m.lookAtPrimary(ctx, h)
 	}
 	cluster, policy := m.sight(h.s), m.env.Policy

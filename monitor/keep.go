@@ -11,7 +11,6 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
-	"github.com/lockstep-ha/lockstep/internal/task"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -344,8 +343,12 @@ func (m *Monitor) rejoin(ctx context.Context, h *hands) (again time.Duration) {
 // this one did, so that nothing that the primary logged in between looks errant.
 func (m *Monitor) planRejoin(ctx context.Context, h *hands, r operation.Request) (operation.Plan, error) {
 	c := m.lookedBefore(h, r.To)
-	plan, err := operation.PlanRejoin(c, m.env.Policy, r, m.history(ctx, h, c))
-	m.nameErrant(ctx, h, c, r.To, err)
+	plan, err := operation.PlanRejoin(c, m.env.Policy, r, m.checks.Binlogs.OfPrimary(ctx, h.Executor, c))
+	if refused, ok := errors.AsType[*operation.RefusedError](err); ok && refused.Refusals[0].Code == "errant" {
+		if text := m.checks.Errant.Explain(ctx, h.Executor, c.Servers[c.Index(r.To)], c.Servers[c.Primary].BinlogState); text != "" {
+			refused.Refusals[0].Text += "; " + text
+		}
+	}
 	return plan, err
 }
 
@@ -362,36 +365,6 @@ func (m *Monitor) lookedBefore(h *hands, server string) operation.Cluster {
 		}
 	}
 	return c
-}
-
-// history asks the primary for the start of its oldest binary log.
-func (m *Monitor) history(ctx context.Context, h *hands, c operation.Cluster) operation.History {
-	if c.Primary < 0 || !c.Servers[c.Primary].Up() || c.Servers[c.Primary].Flavor == topology.MySQL {
-		return operation.History{}
-	}
-	if h.history != nil {
-		return *h.history // where it waits, that is once for all that are to be joined
-	}
-	p, limit := c.Servers[c.Primary], m.timing.Timeout
-	if p.SemiSync.Waits() && len(c.Graph.Replicas(c.Primary, true)) == 0 {
-		// What asks for the binary log waits for commits, and those for the replica that is to be joined. Nothing is purged meanwhile.
-		if known := m.histories.known[p.Name]; known.Known {
-			return known
-		}
-		limit = m.timing.Interval / 4
-	}
-	ctx, cancel := task.WithTimeout(ctx, limit)
-	defer cancel()
-	found := historyOf(p, func(sql string) ([]sqlrows.Table, error) {
-		if f, able := h.Fleet.Side, h.Fleet.Side != nil; able {
-			// It may wait for a large commit: not on the connection that publishes the primary.
-			return f.Look(ctx, p.Name, sql)
-		}
-		a := h.Execute(ctx, []operation.Call{{Server: p.Name, SQL: sql, Limit: limit, Reads: true}})[0]
-		return a.Tables, a.Err
-	})
-	h.history = &found
-	return found
 }
 
 // remedyNotReadOnly warns of the clean stop: it ends the sessions that wait for an
@@ -441,10 +414,7 @@ func (m *Monitor) operationFaults(s scene) []FaultView {
 			out = append(out, FaultView{Code: "not_read_only", Server: s.Name, Text: text, Remedy: m.remedyNotReadOnly(s.Name, text)})
 		}
 	}
-	out = append(out, m.writeProbeFault()...)
-	out = append(out, m.diskFaults()...)
 	out = append(out, m.rebuildFaults()...)
-	out = append(out, m.errantFaults()...)
 	out = append(out, m.semiSyncFault(s)...)
 	for _, f := range m.store.Faults(s.Snapshot, m.ops.acting) {
 		out = append(out, FaultView(f))

@@ -15,11 +15,11 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	handshake "github.com/lockstep-ha/lockstep/monitor/internal/handover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/rebuild"
-	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -54,30 +54,24 @@ type Monitor struct {
 	pending     *derived
 
 	// Owned by the goroutine of Run.
-	state         election.State
-	mem           memory
-	before        []topology.Server // as the tick before saw them
-	holders       holders
-	rosters       []presence.Roster
-	handover      handshake.State
-	ops           operations
-	env           *env.Env
-	store         *store.Store
-	writes        writes
-	disks         disks
-	logins        logins
-	likeness      likeness
-	acks          acks
-	acknowledgers semisync.Tracker
-	checked       bool // the background checks have answered once
-	histories     histories
-	aside         aside
-	absences      absences
-	brake         *Brake
-	lag           topology.LagTracker
-	logged        loggedState
-	ticks         uint64
-	lastTick      time.Duration
+	state    election.State
+	mem      memory
+	before   []topology.Server // as the tick before saw them
+	holders  holders
+	rosters  []presence.Roster
+	handover handshake.State
+	ops      operations
+	env      *env.Env
+	store    *store.Store
+	checks   *checks.Checks
+	checked  bool // the background checks have answered once
+	aside    aside
+	absences absences
+	brake    *Brake
+	lag      topology.LagTracker
+	logged   loggedState
+	ticks    uint64
+	lastTick time.Duration
 }
 
 // Option changes how a Monitor is made.
@@ -125,6 +119,7 @@ func New(cfg Config, opts ...Option) (*Monitor, error) {
 		m.env.Servers = append(m.env.Servers, s.Name)
 	}
 	m.store = store.New(m.env)
+	m.checks = checks.New(m.env)
 	m.view.Store(m.blank("the monitor has not looked at the servers yet"))
 	return m, nil
 }

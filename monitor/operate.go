@@ -72,18 +72,16 @@ type operations struct {
 	// blank are those that have been the primary without a single transaction, and have none.
 	blank map[string]bool
 	// before are the servers as the tick before saw them.
-	before  []topology.Server
-	fencing fencing
+	before         []topology.Server
+	fencing        fencing
+	lowDiskMoved   bool
+	lowDiskMovedAt time.Duration
 	// acting is true while this monitor is the settled primary monitor; last is what
 	// it has acted with.
 	acting bool
 	last   *hands
 	serial int
 	closed []operation.Record
-	// errant is what the binary logs of servers that are not joined say.
-	errant map[string]errant
-	// own are transactions that a replica wrote itself and the primary never had.
-	own map[string]string
 	// semiSyncFailed is true if the last attempt to restore semi-sync failed.
 	semiSyncFailed bool
 	// notYet is why no failover is started though the primary has failed.
@@ -97,7 +95,7 @@ type operations struct {
 func newOperations() operations {
 	return operations{raises: map[string]int{}, joins: map[string]*operation.Run{}, joinAt: map[string]time.Duration{}, fenceAt: map[string]time.Duration{}, reconnectAt: map[string]time.Duration{},
 		writable: map[string]string{}, strayAt: map[string]time.Duration{}, resumed: map[string]string{}, former: map[string]bool{}, stopped: map[string]time.Duration{}, drained: map[string]bool{}, powerless: map[string]time.Duration{}, blank: map[string]bool{},
-		refused: map[string]operation.Refusal{}, errant: map[string]errant{}, own: map[string]string{}, logged: map[string]int{}}
+		refused: map[string]operation.Refusal{}, logged: map[string]int{}}
 }
 
 // resign drops what is only valid while this monitor leads.
@@ -145,7 +143,7 @@ func (m *Monitor) operate(ctx context.Context, fleet *executor.Fleet, s scene) (
 	h := m.hands(fleet, s)
 	defer m.record()
 	defer func() { m.letGo(ctx, h) }()
-	m.lookForErrant(s.Servers, s.Graph)
+	m.checks.Errant.Observe(s.Snapshot)
 	m.forgetStopped(s)
 	m.noteBlank(s)
 	defer func() { m.ops.before = s.Servers }()
@@ -357,7 +355,7 @@ func (m *Monitor) failover(ctx context.Context, h *hands) {
 		m.ops.notYet = v.Reason
 	default:
 		m.lookForLocks(ctx, h)
-		m.lookForPurges(ctx, h)
+		m.checks.Binlogs.RefreshCandidates(ctx, h.Executor)
 		r := operation.Request{Kind: operation.Failover, Automatic: true, NotBefore: v.At}
 		plan, err := operation.PlanFailover(m.sight(h.s), policy, r)
 		if err != nil {

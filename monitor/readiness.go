@@ -6,19 +6,9 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
-	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
-
-// likelyPrimary is the index of the current primary or, before a monitor has published one, of the
-// server that it would choose.
-func likelyPrimary(servers []topology.Server, current string) int {
-	if current == "" {
-		current = topology.ChoosePrimary(servers, topology.NewGraph(servers), "").Name
-	}
-	return snapshot.Index(servers, current)
-}
 
 // voters are the servers as the election sees them.
 func voters(servers []topology.Server, rows []locks.Row) []election.Server {

@@ -88,7 +88,7 @@ func (m *Monitor) rebuildFacts(ctx context.Context, h *hands, c operation.Cluste
 			f.NeedsVote = fmt.Sprintf("without the vote of %s, which does not answer for a time, there is no majority: %d of %d needed votes would be left", target, left, needed)
 		}
 	}
-	f.History = m.history(ctx, h, c)
+	f.History = m.checks.Binlogs.OfPrimary(ctx, h.Executor, c)
 	rebuild.Survey(ctx, m.env, h.Executor, target, &f)
 	return f
 }

@@ -83,7 +83,7 @@ func (m *Monitor) adopt(fleet *executor.Fleet) {
 	if f := fleet.Accounts; f != nil {
 		f.Trust(slices.Clone(p.cfg.TrustedLockUsers))
 	}
-	m.logins = logins{}
+	m.checks.Logins.Reset()
 	clear(m.ops.resumed) // what failed with the old password may work with the new one
 	m.log.Info().Str("event", "reconfigured").Msg("the changed configuration is in force; no lock was touched")
 }

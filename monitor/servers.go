@@ -16,8 +16,6 @@ import (
 type hands struct {
 	rebuild.Copier
 	s scene
-	// history is what the primary has said in this tick of its binary logs.
-	history *operation.History
 }
 
 func (m *Monitor) hands(fleet *executor.Fleet, s scene) *hands {
@@ -38,12 +36,11 @@ func (m *Monitor) prolong(until time.Duration) {
 
 // sight is what operations know of the servers in this tick.
 func (m *Monitor) sight(s scene) operation.Cluster {
-	c := operation.Cluster{Now: s.Now, Servers: s.Servers, Graph: s.Graph, Primary: snapshot.Index(s.Servers, m.mem.chosen), Had: m.ops.detector.Had(), Past: m.ops.detector.Past(m.mem.chosen, m.env.Policy.MaxLoss), ReadOnlyWait: m.timing.FenceWait(), SemiSync: m.store.State().SemiSync.Settings, Histories: m.histories.known, NoLocks: s.Election.Tally.Mode == election.None, TLS: m.store.ReplicationTLS()}
+	c := operation.Cluster{Now: s.Now, Servers: s.Servers, Graph: s.Graph, Primary: snapshot.Index(s.Servers, m.mem.chosen), Had: m.ops.detector.Had(), Past: m.ops.detector.Past(m.mem.chosen, m.env.Policy.MaxLoss), ReadOnlyWait: m.timing.FenceWait(), SemiSync: m.store.State().SemiSync.Settings, NoLocks: s.Election.Tally.Mode == election.None, TLS: m.store.ReplicationTLS()}
 	if !c.NoLocks {
 		c.Lease = m.timing.Lease
 	}
-	c.LoginWorks = m.logins.work(m.mem.chosen)
-	c.NoLogin, c.AsynchronousSince = m.logins.refusing(), m.acknowledgers.AsynchronousSince()
+	m.checks.Describe(&c, m.mem.chosen)
 	for i := range s.Servers {
 		sv := &s.Servers[i]
 		if r := s.Rows[i]; r.ServerLock.State == locks.Other && r.ServerLock.Holder.Former {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -36,7 +37,7 @@ func TestStoppedReplication(t *testing.T) {
 		"it is yet to stop":          {until: 1 << 60, looks: []look{{io: "Yes", sql: "Yes"}, {io: "No", sql: "No"}}, start: true},
 		"it has stopped, and ran":    {until: 1 << 60, looks: []look{{io: "No", sql: "No"}, {io: "Yes", sql: "Yes"}, {io: "No", sql: "No"}}},
 	} {
-		m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), log: zerolog.Nop(), clock: newRealClock(), mem: memory{chosen: "s1", offered: "s1"}}
+		m := &Monitor{checks: checks.New(nil), env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), log: zerolog.Nop(), clock: newRealClock(), mem: memory{chosen: "s1", offered: "s1"}}
 		m.env.Policy.AutoRejoin = true
 		m.ops.stopped["s2"] = x.until
 		for _, l := range x.looks {
@@ -66,7 +67,7 @@ func TestDrainedIsForgotten(t *testing.T) {
 		offered string
 		kept    bool
 	}{"no primary since": {election.Primary, "", true}, "a primary since": {election.Primary, "s1", false}, "another monitor leads": {election.Secondary, "", false}} {
-		m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), mem: memory{chosen: "s1", offered: x.offered}}
+		m := &Monitor{checks: checks.New(nil), env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), mem: memory{chosen: "s1", offered: x.offered}}
 		m.ops.stopped["s2"], m.ops.drained["s2"] = 0, true
 		st := newStage(x.role)
 		st.Servers[1].Replication[0].IO, st.Servers[1].Replication[0].SQL = "No", "No"

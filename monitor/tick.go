@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -28,12 +29,11 @@ func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 	m.forgetStale(m.clock.Now())
 	m.ops.fenced.fencedSince(servers)
 	m.settings(servers)
-	m.lookAtDisks(ctx, fleet, servers)
 	m.store.ObserveTLS(servers)
-	m.tryLogins(ctx, fleet, servers)
-	m.askForSettings(ctx, fleet, servers)
-	m.askForAcks(ctx, fleet, servers)
-	m.askForHistories(ctx, fleet, servers)
+	m.checks.Poll(ctx, checks.Input{Fleet: fleet, Servers: servers, Primary: m.mem.chosen, TLS: m.store.ReplicationTLS()})
+	for i := range servers {
+		m.checks.Annotate(&servers[i], m.mem.chosen)
+	}
 	m.stalled(servers)
 	m.outdated(servers)
 	m.releaseDuplicates(ctx, fleet, servers, rows)
@@ -68,7 +68,7 @@ func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 		m.store.MarkReplaced(was, mem.chosen)
 	}
 	m.mem, s.Primary = mem, mem.status()
-	m.probeWrites(ctx, fleet, s)
+	m.checks.ProbeWrites(ctx, fleet, s.Snapshot, m.foreground())
 	m.assess(s)
 	m.stepAside(s)
 	m.fenceCommand(ctx, s)

@@ -46,6 +46,9 @@ type Primary struct {
 // Fault is a problem that an operator can fix. It converts to monitor.FaultView.
 type Fault struct{ Code, Server, Text, Remedy string }
 
+// CodeNotJoined is the fault of a server whose rejoin was refused or has failed.
+const CodeNotJoined = "not_joined"
+
 // Index returns the position of a server, or -1.
 func Index(servers []topology.Server, name string) int {
 	for i := range servers {
@@ -107,4 +110,13 @@ func WithoutDuplicates(servers []topology.Server, rows []locks.Row) []locks.Row 
 		}
 	}
 	return rows
+}
+
+// LikelyPrimary is the index of the current primary or, before a monitor has published one, of the
+// server that it would choose.
+func LikelyPrimary(servers []topology.Server, current string) int {
+	if current == "" {
+		current = topology.ChoosePrimary(servers, topology.NewGraph(servers), "").Name
+	}
+	return Index(servers, current)
 }

@@ -1,14 +1,13 @@
-package monitor
+package checks
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/monitor/backend"
-	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
-	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -65,15 +64,13 @@ func TestErrantFault(t *testing.T) {
 					Flavor: topology.MariaDB, LogReplicaWrites: topology.Yes, BinlogState: state("0-1-100"), SentAt: 9 * second, DoneAt: 9 * second}
 			}
 			servers[1].Replication = []topology.Replication{{Host: "s1"}}
-			m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations()}
-			m.mem.chosen = "s1"
-			m.d.servers = []backend.Server{{Settings: servers[0].Settings}, {Settings: servers[1].Settings}}
+			c := Errant{gtids: map[string]string{}}
 			if x.was != "" {
-				m.ops.own["s2"] = x.was
+				c.gtids["s2"] = x.was
 			}
-			m.ops.before = append(m.ops.before, servers...)
+			s := &snapshot.Snapshot{Servers: servers, Previous: slices.Clone(servers), Primary: snapshot.Primary{Current: "s1"}}
 			if x.before != nil {
-				x.before(m.ops.before)
+				x.before(s.Previous)
 			}
 			for i := range servers {
 				servers[i].SentAt, servers[i].DoneAt = 10*second, 11*second
@@ -81,13 +78,14 @@ func TestErrantFault(t *testing.T) {
 			if x.now != nil {
 				x.now(servers)
 			}
-			g := topology.Graph{}
 			if x.graph != nil {
-				x.graph(&g)
+				x.graph(&s.Graph)
 			}
-			m.lookForErrant(servers, g)
-			require.Equal(t, x.want, m.ops.own["s2"])
-			faults := m.errantFaults()
+			c.Observe(s)
+			require.Equal(t, x.want, c.gtids["s2"])
+			var r Report
+			c.report(s, &r)
+			faults := r.Faults
 			if x.want == "" {
 				require.Empty(t, faults)
 				return

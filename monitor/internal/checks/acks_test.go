@@ -1,4 +1,4 @@
-package monitor
+package checks
 
 import (
 	"testing"
@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
-	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -15,7 +15,6 @@ import (
 // is there, where the primary counts some.
 func TestReplicasThatAreNotSeen(t *testing.T) {
 	t.Parallel()
-	wait := []FaultView{{Code: topology.CodeCommitsWait, Server: "s1"}}
 	status := func(clients string) *sqlrows.Table {
 		var rows [][]*string
 		for _, r := range [][2]string{{"Rpl_semi_sync_master_clients", clients}, {"Rpl_semi_sync_master_wait_sessions", "0"}, {"Rpl_semi_sync_master_yes_tx", "7"}} {
@@ -23,11 +22,16 @@ func TestReplicasThatAreNotSeen(t *testing.T) {
 		}
 		return &sqlrows.Table{Columns: []string{"Variable_name", "Value"}, Rows: rows}
 	}
-	m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env())}
-	require.Len(t, m.acksFaults(wait), 1, "nothing is known")
-	m.acks.seen(status("0"))
-	require.Len(t, m.acksFaults(wait), 1)
-	m.acks.seen(status("2"))
-	require.Empty(t, m.acksFaults(wait))
-	require.False(t, m.acks.stuck)
+	var a Acks
+	faults := func() []snapshot.Fault {
+		r := Report{Faults: []snapshot.Fault{{Code: topology.CodeCommitsWait, Server: "s1"}}}
+		a.report(snapshottest.Env(), nil, &r)
+		return r.Faults
+	}
+	require.Len(t, faults(), 1, "nothing is known")
+	a.record(status("0"))
+	require.Len(t, faults(), 1)
+	a.record(status("2"))
+	require.Empty(t, faults())
+	require.False(t, a.stuck)
 }

@@ -1,0 +1,129 @@
+package checks
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+const acksInterval = 5 * time.Second
+
+// acksStatement counts the commits that wait for an acknowledgement, those that got one, and the semi-sync replicas.
+const acksStatement = "SHOW GLOBAL STATUS WHERE Variable_name REGEXP '^Rpl_semi_sync_(master|source)_(wait_sessions|yes_tx|clients)$'"
+
+// Acks checks that commits make progress on a primary whose semi-sync never falls back.
+type Acks struct {
+	queries  *queries[ackStatus]
+	server   string
+	answered bool
+	// count is the number of acknowledged commits if the last answer showed waiting ones, else "".
+	// stuck is true if it was the same in two answers.
+	count string
+	stuck bool
+	// clients is the number of connected semi-sync replicas; "" if unknown.
+	clients string
+	// tracker outlives the primary: a failover needs it.
+	tracker semisync.Tracker
+}
+
+func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
+	side, i := in.Fleet.Side, snapshot.LikelyPrimary(in.Servers, in.Primary)
+	if side == nil || i < 0 || !in.Servers[i].Writable() || !in.Servers[i].SemiSync.Waits() {
+		*a = Acks{tracker: a.tracker}
+		a.tracker.Observe(in.Servers, i, nil)
+		return
+	}
+	name := in.Servers[i].Name
+	if a.server != name {
+		*a = Acks{queries: newQueries[ackStatus](), server: name, tracker: a.tracker}
+	}
+	var report *semisync.Report
+	for _, got := range a.queries.answers() {
+		if a.answered = true; got.err != nil || len(got.value.primary) == 0 {
+			continue
+		}
+		a.record(&got.value.primary[0])
+		if clients, err := strconv.Atoi(a.clients); err == nil {
+			report = &semisync.Report{Clients: clients, Asynchronous: got.value.asynchronous}
+		}
+	}
+	a.tracker.Observe(in.Servers, i, report)
+	if now := e.Clock.Now(); a.queries.isDue(&in.Servers[i], now) {
+		replicas := semisync.ToAsk(in.Servers, i)
+		a.queries.start(ctx, name, now+acksInterval, func() (ackStatus, error) { return readAckStatus(ctx, side, name, replicas) })
+	}
+}
+
+// UnknownClients counts the primary's semi-sync clients that are not configured servers.
+func (a *Acks) UnknownClients() int { return a.tracker.UnknownClients() }
+
+// blocked reports whether a server waits for a replica and has none. A write or a query of the binary log
+// would hang there and use up a connection.
+func (a *Acks) blocked(server string) bool { return a.server == server && a.clients == "0" }
+
+// report adds a fault if commits hang although replicas are connected, as after RESET MASTER or on a path that
+// drops large packets. It removes the fault that no replica is connected if the primary counts some: this
+// monitor may merely be cut off from them.
+func (a *Acks) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
+	r.Pending = r.Pending || (a.queries.waiting() && !a.answered)
+	noReplica := func(f snapshot.Fault) bool { return f.Code == topology.CodeCommitsWait }
+	if a.clients != "" && a.clients != "0" {
+		r.Faults = slices.DeleteFunc(r.Faults, noReplica)
+	}
+	if !a.stuck || r.Transient || slices.ContainsFunc(r.Faults, noReplica) {
+		return
+	}
+	text := "get none, though semi-sync replicas are connected to it"
+	remedy := "kill the server (kill -9): a replica that has all that was acknowledged takes its place"
+	switch {
+	case a.clients == "0":
+		text, remedy = "no semi-sync replica is connected to it", "start or repair a replica"
+	case e.Policy.WriteProbe == "":
+		remedy += "; with write_probe the monitor replaces such a primary by itself"
+	}
+	r.fault(topology.CodeCommitsWait, a.server, "commits on "+a.server+" wait for an acknowledgement and "+text+": nobody can write", remedy)
+}
+
+// ackStatus is the primary's answer to acksStatement, and the replicas that do not acknowledge.
+type ackStatus struct {
+	primary      []sqlrows.Table
+	asynchronous []string
+}
+
+func readAckStatus(ctx context.Context, f executor.SideReader, primary string, replicas []string) (status ackStatus, err error) {
+	for _, name := range replicas {
+		if t, err := f.Look(ctx, name, semisync.ReplicaStatus); err == nil && len(t) == 1 && len(t[0].Rows) == 0 {
+			status.asynchronous = append(status.asynchronous, name)
+		}
+	}
+	status.primary, err = f.Look(ctx, primary, acksStatement)
+	return status, err
+}
+
+func (a *Acks) record(status *sqlrows.Table) {
+	waiting, count := "", ""
+	for i := range status.Rows {
+		switch name, value := status.Row(i).String("Variable_name"), status.Row(i).String("Value"); {
+		case strings.HasSuffix(name, "_wait_sessions"):
+			waiting = value
+		case strings.HasSuffix(name, "_clients"):
+			a.clients = value
+		default:
+			count = value
+		}
+	}
+	if waiting == "" || waiting == "0" {
+		count = ""
+	}
+	a.stuck = count != "" && count == a.count
+	a.count = count
+}

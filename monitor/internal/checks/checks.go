@@ -1,0 +1,96 @@
+// Package checks runs the probes that are too slow or too risky for the lock connection, and keeps their
+// findings. A tick never waits for a periodic check. The package never modifies the servers that it is given.
+package checks
+
+import (
+	"context"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Input is what the periodic checks get in each tick.
+type Input struct {
+	Fleet   *executor.Fleet
+	Servers []topology.Server
+	// Primary is the current primary; "" for none.
+	Primary string
+	// TLS is true if replicas connect over TLS.
+	TLS bool
+}
+
+// Report collects findings for the view.
+type Report struct {
+	Faults []snapshot.Fault
+	Notes  []string
+	// Pending is true while an answer is outstanding that could add a fault.
+	Pending bool
+	// Transient is set by the caller while an operation may have disconnected replicas.
+	Transient bool
+}
+
+func (r *Report) fault(code, server, text, remedy string) {
+	r.Faults = append(r.Faults, snapshot.Fault{Code: code, Server: server, Text: text, Remedy: remedy})
+}
+
+// periodic is a check that queries servers on a schedule of its own.
+type periodic interface {
+	// poll takes in the answers that have arrived and starts the queries that are due.
+	poll(ctx context.Context, e *env.Env, in Input)
+	report(e *env.Env, s *snapshot.Snapshot, r *Report)
+}
+
+// Checks holds all checks of one monitor.
+type Checks struct {
+	Disks    Disks
+	Logins   Logins
+	Settings Settings
+	Acks     Acks
+	Binlogs  Binlogs
+	Writes   Writes
+	Errant   Errant
+
+	env      *env.Env
+	periodic []periodic
+}
+
+// New returns checks that have found nothing yet.
+func New(e *env.Env) *Checks {
+	c := &Checks{env: e}
+	c.Binlogs.acks = &c.Acks
+	c.periodic = []periodic{&c.Disks, &c.Logins, &c.Settings, &c.Acks, &c.Binlogs}
+	return c
+}
+
+// Poll advances the periodic checks.
+func (c *Checks) Poll(ctx context.Context, in Input) {
+	for _, check := range c.periodic {
+		check.poll(ctx, c.env, in)
+	}
+}
+
+// Report adds the findings to r. It also removes faults that the findings refute.
+func (c *Checks) Report(s *snapshot.Snapshot, r *Report) {
+	c.Writes.report(c.env, r)
+	c.Errant.report(s, r)
+	for _, check := range c.periodic {
+		check.report(c.env, s, r)
+	}
+}
+
+// Annotate adds the findings about a server to the caller's copy of it.
+func (c *Checks) Annotate(sv *topology.Server, primary string) {
+	sv.Apply, sv.LogFilter = c.Settings.apply[sv.Name], c.Settings.logFilter(c.env, sv.Name, primary)
+	if sv.LowDisk = c.Disks.low[sv.Name]; sv.LowDisk != "" && c.env.Policy.DrainOnLowDisk && sv.Name != primary {
+		sv.Drain = true
+	}
+}
+
+// Describe adds the findings to a planner's input.
+func (c *Checks) Describe(cluster *operation.Cluster, primary string) {
+	cluster.Histories, cluster.AsynchronousSince = c.Binlogs.known, c.Acks.tracker.AsynchronousSince()
+	cluster.LoginWorks, cluster.NoLogin = c.Logins.Works(primary), c.Logins.refusing()
+}

@@ -1,0 +1,95 @@
+package checks
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+const (
+	diskInterval = 15 * time.Second
+	// diskHysteresis is by how many percent free space must exceed the limit before a disk is no longer low.
+	diskHysteresis = 2
+)
+
+// Disks checks free space against min_free_disk.
+type Disks struct {
+	queries *queries[[]sqlrows.Table]
+	low     map[string]string
+	unknown map[string]snapshot.Fault
+}
+
+func (d *Disks) poll(ctx context.Context, e *env.Env, in Input) {
+	side := in.Fleet.Side
+	if e.Policy.MinFreeDisk <= 0 || side == nil {
+		*d = Disks{}
+		return
+	}
+	if d.queries == nil {
+		*d = Disks{newQueries[[]sqlrows.Table](), map[string]string{}, map[string]snapshot.Fault{}}
+	}
+	for _, a := range d.queries.answers() {
+		d.record(e, a)
+	}
+	now := e.Clock.Now()
+	for _, s := range d.queries.due(in.Servers, now) {
+		statement := dialect.Of(s).DisksStatement()
+		if statement == "" {
+			d.setUnknown(s.Name, s.Flavor.String()+" does not show it", "set min_free_disk = 0")
+			continue
+		}
+		d.queries.start(ctx, s.Name, now+diskInterval, func() ([]sqlrows.Table, error) { return side.Look(ctx, s.Name, statement) })
+	}
+}
+
+func (d *Disks) setUnknown(server, cause, remedy string) {
+	d.unknown[server] = snapshot.Fault{
+		Code: "disk_unknown", Server: server, Text: server + ": how full its disks are cannot be seen: " + cause, Remedy: remedy,
+	}
+	delete(d.low, server)
+}
+
+func (d *Disks) record(e *env.Env, a answer[[]sqlrows.Table]) {
+	switch disk, ok, err := mariadb.ParseDisks(a.value); {
+	case backend.Code(a.err) == mariadb.ErrNoDisks:
+		d.setUnknown(a.server, "the plugin disks is not there", "INSTALL SONAME 'disks' on "+a.server+", or set min_free_disk = 0")
+	case a.err != nil || err != nil:
+		d.setUnknown(a.server, cmp.Or(a.err, err).Error(), "")
+	case !ok:
+		d.setUnknown(a.server, "no file system is shown",
+			fmt.Sprintf("GRANT %s ON *.* TO the monitor's account, or set min_free_disk = 0", mariadb.DiskGrant.Privilege))
+	default:
+		free, limit, was := disk.FreePercent(), e.Policy.MinFreeDisk, d.low[a.server] != ""
+		delete(d.unknown, a.server)
+		delete(d.low, a.server)
+		low := free < float64(limit) || (was && free < float64(limit+diskHysteresis))
+		if low {
+			d.low[a.server] = fmt.Sprintf("%.1f %% of its disk are free (%s: %d MiB), and min_free_disk is %d",
+				free, disk.Path, disk.FreeKiB>>10, limit)
+		}
+		if low != was {
+			e.Log.Warn().Str("event", "disk_space").Str("server", a.server).Bool("low", low).Float64("free_percent", free).
+				Str("path", disk.Path).Msg("disk space")
+		}
+	}
+}
+
+func (d *Disks) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
+	r.Pending = r.Pending || d.queries.waiting()
+	for _, name := range e.Servers {
+		if f, ok := d.unknown[name]; ok {
+			r.Faults = append(r.Faults, f)
+		}
+		if low := d.low[name]; low != "" {
+			r.fault("disk_low", name, name+": "+low, "make room")
+		}
+	}
+}

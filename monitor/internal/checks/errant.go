@@ -1,0 +1,144 @@
+package checks
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/task"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// Limits of the search for errant transactions in binary logs.
+const (
+	maxBinlog  = 16 << 20 // bytes in a file
+	maxFiles   = 3
+	maxErrant  = 5 // transactions that are named
+	searchWait = 500 * time.Millisecond
+)
+
+// Errant finds transactions that a replica has and the primary never had.
+type Errant struct {
+	gtids    map[string]string
+	searches map[string]*search
+}
+
+// search looks through the binary logs of one server.
+type search struct {
+	state string // gtid_binlog_state when it began
+	task  task.Task
+	text  string // valid once done
+	done  bool
+}
+
+// Observe compares each replica of the previous tick with the primary of this one, so that what the primary
+// logged in between does not look errant. Findings stay while the primary is down, which is when they matter.
+func (c *Errant) Observe(s *snapshot.Snapshot) {
+	p, primary := s.Current()
+	if p == nil || !p.Up() {
+		return
+	}
+	if c.gtids == nil {
+		c.gtids = map[string]string{}
+	}
+	delete(c.gtids, p.Name)
+	logsAll := p.Flavor != topology.MariaDB || p.LogReplicaWrites == topology.Yes
+	for i := range s.Previous {
+		sv, was := &s.Servers[i], &s.Previous[i]
+		replica := sv.SameAs == "" && sv.Rebuilding == "" && len(sv.Replication) > 0
+		switch {
+		case i == primary || !sv.Up():
+		case !replica || was.Flavor != p.Flavor || slices.Contains(s.Graph.Follows(primary), i):
+			delete(c.gtids, sv.Name)
+		case was.Up() && was.DoneAt <= p.SentAt && logsAll:
+			c.gtids[sv.Name] = topology.OwnErrant(*was, *p)
+		}
+	}
+}
+
+// report leaves out servers for which a refused rejoin already says so.
+func (c *Errant) report(s *snapshot.Snapshot, r *Report) {
+	for i := range s.Servers {
+		name := s.Servers[i].Name
+		refused := func(f snapshot.Fault) bool { return f.Code == snapshot.CodeNotJoined && f.Server == name }
+		if c.gtids[name] == "" || slices.ContainsFunc(r.Faults, refused) {
+			continue
+		}
+		r.fault("errant", name,
+			name+" replicates though it has transactions of its own, which the primary never had, "+c.gtids[name]+": it is not promoted",
+			"compare its data with the primary's, save what is needed, then lockstepctl call rebuild "+name+" --force; "+
+				"where it was only ANALYZE, OPTIMIZE or FLUSH, docs/runbooks/errant.md has a quicker way")
+	}
+}
+
+// Explain says what the errant transactions of a server did. It returns "" if the search takes long; a later
+// call then has the result.
+func (c *Errant) Explain(ctx context.Context, x *executor.Executor, sv topology.Server, primary gtid.State) string {
+	side := x.Fleet.Side
+	if side == nil {
+		return ""
+	}
+	if c.searches == nil {
+		c.searches = map[string]*search{}
+	}
+	s := c.searches[sv.Name]
+	if state := sv.BinlogState.String(); s == nil || s.state != state {
+		s = &search{state: state}
+		s.task = task.Go(ctx, func() { s.text = searchBinlogs(ctx, side, sv, primary) })
+		c.searches[sv.Name] = s
+	}
+	if s.done = s.done || s.task.WaitFor(min(searchWait, x.Snapshot.Timing.Interval/4)); !s.done {
+		return ""
+	}
+	return s.text
+}
+
+// searchBinlogs names the transactions in the newest binary logs of a server that
+// are not in the history of another.
+func searchBinlogs(ctx context.Context, f executor.SideReader, s topology.Server, had gtid.State) string {
+	unread := func(why string) string { return "what they did is not shown: " + why }
+	tables, err := f.Look(ctx, s.Name, dialect.Of(s).OldestBinlog())
+	if err != nil || len(tables) == 0 {
+		return unread(fmt.Sprintf("its binary logs cannot be listed: %v", err))
+	}
+	var found []mariadb.Logged
+	files := &tables[0]
+	for k := len(files.Rows) - 1; k >= max(len(files.Rows)-maxFiles, 0); k-- {
+		row := files.Row(k)
+		size, _, err := row.Uint("File_size")
+		if err != nil || size > maxBinlog {
+			if len(found) == 0 {
+				return unread(fmt.Sprintf("its binary log %s has %d MiB", row.String("Log_name"), size>>20))
+			}
+			break
+		}
+		events, err := f.Look(ctx, s.Name, dialect.Of(s).BinlogEvents(row.String("Log_name")))
+		if err != nil || len(events) == 0 {
+			return unread(fmt.Sprintf("its binary log %s cannot be read: %v", row.String("Log_name"), err))
+		}
+		found = append(dialect.Of(s).Transactions(&events[0], had), found...)
+	}
+	if len(found) == 0 {
+		return unread(fmt.Sprintf("they are not in its newest %d binary logs", min(maxFiles, len(files.Rows))))
+	}
+	shown := found[max(len(found)-maxErrant, 0):]
+	parts := make([]string, len(shown))
+	for i, t := range shown {
+		parts[i] = fmt.Sprintf("%s %q", t.GTID, t.Summary)
+		if t.More > 0 {
+			parts[i] += fmt.Sprintf(" and %d more", t.More)
+		}
+	}
+	text := fmt.Sprintf("its binary log has %d of them: %s", len(found), strings.Join(parts, ", "))
+	if len(shown) < len(found) {
+		text = fmt.Sprintf("its binary log has %d of them, the last are %s", len(found), strings.Join(parts, ", "))
+	}
+	return text
+}

@@ -1,0 +1,203 @@
+package checks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+const (
+	// loginInterval is how often a server is tried that has not refused the account. A changed
+	// password would show after the next promotion, when no commit is acknowledged any more.
+	loginInterval = time.Minute
+)
+
+// asReplica is a login tester that presents the replicas' client certificate.
+type asReplica struct {
+	executor.ReplicaLoginTester
+	options map[string]topology.ReplicationTLS
+}
+
+// LogIn implements executor.LoginTester.
+func (r asReplica) LogIn(ctx context.Context, server, user, password string, overTLS bool) error {
+	return r.LogInAsReplica(ctx, server, user, password, overTLS, r.options)
+}
+
+// Logins checks that each server accepts the replication account. Otherwise that would show only after its
+// promotion, when no replica can connect.
+type Logins struct {
+	queries  *queries[refusal]
+	tls      bool            // as replicas log in
+	accepted map[string]bool // at any time since the configuration was read
+	refused  map[string]refusal
+	refusals map[string]int
+}
+
+// refusal is a failed login.
+type refusal struct {
+	err      error
+	anywhere bool // it would let it in from no other host either
+	needsTLS bool // it would let it in over TLS
+}
+
+// inconclusive reports whether the monitor lacked the certificate that replicas present.
+func (r refusal) inconclusive() bool { return errors.Is(r.err, backend.ErrNoReplicaCertificate) }
+
+// refusing returns the errors of the servers that would refuse replicas too. A refusal alone does not prove that,
+// because the account may be limited to their hosts.
+func (l *Logins) refusing() map[string]string {
+	out := map[string]string{}
+	for name, r := range l.refused {
+		if !r.inconclusive() && (r.anywhere || len(l.accepted) > 0) {
+			out[name] = r.err.Error()
+		}
+	}
+	return out
+}
+
+// Unverified reports whether the account was refused everywhere, though perhaps only from this host.
+func (l *Logins) Unverified() bool { return len(l.refused) > 0 && len(l.refusing()) == 0 }
+
+// Works reports whether a server accepted the account when it was asked last.
+func (l *Logins) Works(server string) bool { return l.accepted[server] && l.refusals[server] == 0 }
+
+// poll stops testing a server that has refused the password twice, until the configuration is reloaded: servers
+// may lock an account after failed logins. A connected replica proves that the account works.
+func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {
+	f, user, password, tls := in.Fleet.Login, e.Policy.ReplicationUser, e.Policy.ReplicationPassword, in.TLS
+	if f == nil || user == "" {
+		return
+	}
+	if in.Fleet.ReplicaLogin != nil {
+		f = asReplica{in.Fleet.ReplicaLogin, e.Policy.ReplicationTLSOptions}
+	}
+	if l.queries == nil || l.tls != tls {
+		*l = Logins{newQueries[refusal](), tls, map[string]bool{}, map[string]refusal{}, map[string]int{}}
+	}
+	now := e.Clock.Now()
+	for _, a := range l.queries.answers() {
+		switch {
+		case a.err == nil:
+			l.accepted[a.server] = true
+			delete(l.refused, a.server)
+			delete(l.refusals, a.server)
+		case mariadb.NeedsTLS(uint64(backend.Code(a.err))), mariadb.Classify(backend.Code(a.err)) == topology.AccessDenied:
+			l.refused[a.server] = a.value
+			if l.refusals[a.server]++; topology.MendAccount(uint64(backend.Code(a.err))) != "" {
+				l.refusals[a.server] = 1 // the password is right
+			}
+			e.Log.Warn().Str("event", "replication_user_refused").Str("server", a.server).Err(a.err).
+				Msg("the account with which replicas log in was refused")
+		}
+	}
+	for name := range l.refused {
+		if connected(in.Servers, in.Servers[snapshot.Index(in.Servers, name)]) {
+			delete(l.refused, name)
+		}
+	}
+	for _, s := range l.queries.due(in.Servers, now) {
+		if before := l.refusals[s.Name]; before < 2 {
+			l.queries.start(ctx, s.Name, now+loginInterval, func() (refusal, error) {
+				r := testLogin(ctx, f, s, user, password, tls, before > 0)
+				return r, r.err
+			})
+		}
+	}
+}
+
+// testLogin logs in as a replica does. A password that was refused before is risked only once more: over TLS, and
+// then without TLS only if that succeeded.
+func testLogin(ctx context.Context, f executor.LoginTester, s topology.Server, user, password string, tls, again bool) (r refusal) {
+	if again && !tls {
+		r.err = f.LogIn(ctx, s.Name, user, password, true)
+		r.needsTLS = r.err == nil
+	}
+	if backend.Code(r.err) == 0 {
+		r.err = f.LogIn(ctx, s.Name, user, password, tls)
+	}
+	code := uint64(backend.Code(r.err))
+	r.needsTLS = !tls && mariadb.NeedsTLS(code) && (r.needsTLS || !topology.PasswordRefused(code))
+	// The server reveals these errors only after the right password from an allowed host.
+	r.anywhere = r.needsTLS || topology.MendAccount(code) != ""
+	if !r.anywhere && s.Flavor == topology.MariaDB && topology.PasswordRefused(code) {
+		tables, err := f.Look(ctx, s.Name, mariadb.LimitedAccounts(user))
+		r.anywhere = err == nil && len(tables) == 1 && len(tables[0].Rows) == 0
+	}
+	return r
+}
+
+// connected reports whether a replica receives from a server.
+func connected(servers []topology.Server, source topology.Server) bool {
+	return slices.ContainsFunc(servers, func(s topology.Server) bool {
+		return s.Up() && slices.ContainsFunc(s.Replication, func(r topology.Replication) bool {
+			return r.IO == "Yes" && r.SourceServerID == source.ServerID
+		})
+	})
+}
+
+// findings reports a fault for each server in refusing. Other refusals give a note.
+func (l *Logins) findings(user string) (faults []snapshot.Fault, notes []string) {
+	refusing := l.refusing()
+	for _, name := range slices.Sorted(maps.Keys(l.refused)) {
+		r := l.refused[name]
+		if r.inconclusive() {
+			notes = []string{fmt.Sprintf("replication_user %q cannot be tested from this host (%s: %v)", user, name, r.err)}
+		}
+		if refusing[name] == "" {
+			if notes == nil {
+				notes = []string{fmt.Sprintf("no server lets replication_user %q log in from here: "+
+					"unless it is limited to their hosts, nothing can replicate after a failover (%s: %v)", user, name, r.err)}
+			}
+			continue
+		}
+		which := "which other servers accept"
+		remedy := "create the account on " + name + " as it is on the others, then reload this monitor (SIGHUP)"
+		fix := topology.MendAccount(uint64(backend.Code(r.err)))
+		switch {
+		case fix != "":
+			which = "whose password is right"
+			remedy = "on the primary: " + fix
+		case r.needsTLS:
+			which = "which it lets in over TLS only"
+			remedy = "set replication_tls = true in every monitor, and " + topology.ReloadPassword
+		case l.accepted[name]:
+			which = "which it accepted before"
+			remedy = "if its password was changed, give every monitor the new one (replication_password) and " +
+				topology.ReloadPassword + "; replicas need it with their next connection: " +
+				"auto_rejoin gives it to them then, or lockstepctl call rejoin SERVER"
+		case len(l.accepted) == 0:
+			which = "whatever host it comes from"
+			remedy = "check replication_password (in the configuration file $$ means one $), and the account with SHOW CREATE USER: " +
+				"replicas log in with a password, not by unix_socket; REQUIRE X509 needs " +
+				"replication_tls_cert and replication_tls_key; then " + topology.ReloadPassword
+		}
+		if !l.tls && !r.needsTLS && fix == "" {
+			remedy += "; if the account is to log in over TLS only, set replication_tls = true"
+		}
+		faults = append(faults, snapshot.Fault{Code: "replication_user", Server: name, Remedy: remedy,
+			Text: fmt.Sprintf("%s refuses replication_user %q, %s: if it is promoted nothing can replicate from it (%v)",
+				name, user, which, r.err)})
+	}
+	return faults, notes
+}
+
+func (l *Logins) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
+	r.Pending = r.Pending || l.queries.waiting()
+	if len(l.refused) > 0 {
+		faults, notes := l.findings(e.Policy.ReplicationUser)
+		r.Faults, r.Notes = append(r.Faults, faults...), append(r.Notes, notes...)
+	}
+}
+
+// Reset forgets all results, because the account may have changed.
+func (l *Logins) Reset() { *l = Logins{} }

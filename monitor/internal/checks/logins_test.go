@@ -1,0 +1,75 @@
+package checks
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// loginFleet lets an account in, or not.
+type loginFleet struct {
+	executor.Core
+	err error
+}
+
+func (f *loginFleet) Look(context.Context, string, string) ([]sqlrows.Table, error) {
+	return nil, errors.New("no privilege")
+}
+
+func (f *loginFleet) LogIn(_ context.Context, _, _, _ string, _ bool) error { return f.err }
+
+// TestChangedReplicationPassword: that the account of replicas has another password is a fault
+// within a minute, though no server accepts it any more.
+func TestChangedReplicationPassword(t *testing.T) {
+	t.Parallel()
+	e, fleet := snapshottest.Env(), &loginFleet{}
+	var l Logins
+	e.Policy.ReplicationUser = "repl"
+	servers := []topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, ServerID: 1}, {Settings: topology.Settings{Name: "s2"}, Evidence: topology.Answered, ServerID: 2}}
+	in := Input{Fleet: executor.NewFleet(fleet), Servers: servers}
+	look := func() {
+		l.poll(t.Context(), e, in)
+		require.Eventually(t, func() bool { l.poll(t.Context(), e, in); return !l.queries.waiting() }, time.Minute, time.Millisecond)
+	}
+	look()
+	require.Empty(t, l.refused)
+	fleet.err = &mysql.MySQLError{Number: 1045, Message: "Access denied"}
+	look()
+	require.Empty(t, l.refused, "they were asked a moment ago")
+	e.Clock = snapshottest.Clock(e.Clock.Now() + time.Minute)
+	look()
+	faults, notes := l.findings("repl")
+	require.Empty(t, notes)
+	require.Len(t, faults, 2)
+	require.Contains(t, faults[0].Text, `s1 refuses replication_user "repl", which it accepted before`)
+	require.Contains(t, l.refusing(), "s2", "nothing is moved there")
+
+	fleet.err = nil
+	e.Clock = snapshottest.Clock(e.Clock.Now() + time.Minute)
+	look()
+	require.Empty(t, l.refused, "it may have been created a moment late")
+
+	fleet.err = &mysql.MySQLError{Number: 1045, Message: "Access denied"}
+	e.Clock = snapshottest.Clock(e.Clock.Now() + time.Minute)
+	look()
+	require.Len(t, l.refused, 2)
+	servers[1].Replication = []topology.Replication{{IO: "Yes", SourceServerID: servers[0].ServerID}}
+	look()
+	require.NotContains(t, l.refused, "s1", "a replica is connected to it")
+	l.Reset() // as after a reload
+	servers[1].Replication = nil
+	look()
+	faults, notes = l.findings("repl")
+	require.Empty(t, faults)
+	require.Len(t, notes, 1, "it may be limited to the hosts of the servers")
+	require.Empty(t, l.refusing())
+}

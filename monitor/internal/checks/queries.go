@@ -1,0 +1,70 @@
+package checks
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/task"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// queries runs one background query per server on a schedule. Only the loop calls its methods.
+type queries[T any] struct {
+	next    map[string]time.Duration // when a server is asked again, by its name
+	pending map[string]bool
+	mu      sync.Mutex
+	done    []answer[T]
+}
+
+// answer is the result of a query.
+type answer[T any] struct {
+	server string
+	value  T
+	err    error
+}
+
+func newQueries[T any]() *queries[T] {
+	return &queries[T]{next: map[string]time.Duration{}, pending: map[string]bool{}}
+}
+
+// isDue reports whether a server should be asked.
+func (q *queries[T]) isDue(s *topology.Server, now time.Duration) bool {
+	return s.Up() && s.SameAs == "" && !q.pending[s.Name] && now >= q.next[s.Name]
+}
+
+// waiting reports whether a server has yet to answer.
+func (q *queries[T]) waiting() bool { return q != nil && len(q.pending) > 0 }
+
+// start runs a query. The server is due again at the instant again.
+func (q *queries[T]) start(ctx context.Context, server string, again time.Duration, query func() (T, error)) {
+	q.pending[server], q.next[server] = true, again
+	task.Go(ctx, func() {
+		value, err := query()
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.done = append(q.done, answer[T]{server, value, err})
+	})
+}
+
+// answers returns the results that have arrived since the last call.
+func (q *queries[T]) answers() []answer[T] {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	done := q.done
+	q.done = nil
+	for _, a := range done {
+		delete(q.pending, a.server)
+	}
+	return done
+}
+
+// due returns copies of the servers that should be asked, which a background query may keep.
+func (q *queries[T]) due(servers []topology.Server, now time.Duration) (out []topology.Server) {
+	for i := range servers {
+		if q.isDue(&servers[i], now) {
+			out = append(out, servers[i])
+		}
+	}
+	return out
+}

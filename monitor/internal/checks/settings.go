@@ -1,0 +1,152 @@
+package checks
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+const settingsInterval = time.Minute
+
+var binlogFilters = [...]string{topology.BinlogDoDB, topology.BinlogIgnoreDB}
+
+// Settings checks for configuration drift: variables whose difference would matter after a promotion.
+type Settings struct {
+	queries *queries[[]sqlrows.Table]
+	known   map[string]map[string]string // by server, then by variable
+	apply   map[string]topology.ApplySettings
+	// started is the start time of each server at its last query.
+	started map[string]time.Duration
+}
+
+func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
+	side := in.Fleet.Side
+	if side == nil {
+		return
+	}
+	if c.queries == nil {
+		c.queries, c.started = newQueries[[]sqlrows.Table](), map[string]time.Duration{}
+		c.known, c.apply = map[string]map[string]string{}, map[string]topology.ApplySettings{}
+	}
+	for _, a := range c.queries.answers() {
+		if a.err != nil {
+			e.Log.Debug().Str("event", "settings_unknown").Str("server", a.server).Err(a.err).Msg("the settings could not be read")
+			continue
+		}
+		c.known[a.server] = dialect.ParseSettings(a.value)
+		c.apply[a.server] = topology.ParseApplySettings(c.known[a.server])
+	}
+	if slices.Contains(e.Policy.MayDiffer, operation.AllMayDiffer) {
+		clear(c.known)
+	}
+	for i := range in.Servers {
+		s := &in.Servers[i]
+		if was := c.started[s.Name]; s.Up() && was != 0 && s.StartedAt > was+snapshot.RestartSlack {
+			c.queries.next[s.Name] = 0 // it has read my.cnf again
+		}
+	}
+	now := e.Clock.Now()
+	for _, s := range c.queries.due(in.Servers, now) {
+		if !s.NoSpace {
+			c.started[s.Name] = s.StartedAt
+			c.queries.start(ctx, s.Name, now+settingsInterval, func() ([]sqlrows.Table, error) { return readSettings(ctx, side, s) })
+		}
+	}
+}
+
+func readSettings(ctx context.Context, side executor.SideReader, s topology.Server) ([]sqlrows.Table, error) {
+	tables, err := side.Look(ctx, s.Name, dialect.SettingsStatement(s.Flavor))
+	if err != nil {
+		return nil, err
+	}
+	specific := dialect.GlobalFiltersStatement
+	if s.Flavor == topology.MariaDB {
+		specific = mariadb.PrivilegedEvents // on MySQL, super_read_only stops events too
+	}
+	for _, sql := range []string{dialect.Of(s).BinlogProbe(), specific} {
+		more, _ := side.Look(ctx, s.Name, sql) // the privileges for these are optional
+		tables = append(tables, more...)
+	}
+	return tables, nil
+}
+
+// logFilter lists the binary log filters of a server that may_differ does not allow.
+func (c *Settings) logFilter(e *env.Env, server, primary string) string {
+	if _, known := c.known[primary][topology.BinlogDoDB]; !known {
+		return "" // the primary may have the same
+	}
+	var out []string
+	for _, filter := range binlogFilters {
+		if list := c.known[server][filter]; list != "" && !slices.Contains(e.Policy.MayDiffer, filter) {
+			out = append(out, filter+" = "+list)
+		}
+	}
+	return strings.Join(out, ", ")
+}
+
+func (c *Settings) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
+	r.Pending = r.Pending || c.queries.waiting()
+	if primary := snapshot.LikelyPrimary(s.Servers, s.Primary.Advertised); primary >= 0 && c.known[s.Servers[primary].Name] != nil {
+		c.reportDrift(e, s, primary, r)
+	}
+	if e.Policy.AutoFailover {
+		c.reportRestartRisks(e, s.Primary.Advertised, r)
+	}
+}
+
+// reportDrift names what would be lost or would work differently after a promotion.
+func (c *Settings) reportDrift(e *env.Env, s *snapshot.Snapshot, primary int, r *Report) {
+	p := &s.Servers[primary]
+	for _, filter := range binlogFilters {
+		if list := c.known[p.Name][filter]; list != "" && !slices.Contains(e.Policy.MayDiffer, filter) {
+			r.fault("not_all_logged", p.Name,
+				fmt.Sprintf("the primary %s does not log all databases (%s = %s): what is not logged is on no replica, "+
+					"and a failover loses it", p.Name, filter, list),
+				"take the filter out of my.cnf, start the server again, and seed the replicas anew; "+
+					`or accept it: may_differ = ["`+filter+`"]`)
+		}
+	}
+	for _, i := range s.Graph.Below(primary, false) {
+		sv := &s.Servers[i]
+		excluded := sv.Rebuilding != "" || sv.Maintenance || sv.Promotion == topology.MustNot
+		if !sv.Up() || sv.Flavor != p.Flavor || excluded {
+			continue
+		}
+		if list := topology.Unlike(c.known[p.Name], c.known[sv.Name], e.Policy.MayDiffer); len(list) > 0 {
+			r.fault("unlike_primary", sv.Name,
+				fmt.Sprintf("%s would serve applications otherwise than the primary %s does: %s", sv.Name, p.Name, strings.Join(list, "; ")),
+				"give "+sv.Name+" the same, in my.cnf and with SET GLOBAL; or name what may differ in may_differ, "+
+					`or give it promotion = "must_not"`)
+		}
+	}
+}
+
+// reportRestartRisks names what would write to a former primary as soon as it restarts.
+func (c *Settings) reportRestartRisks(e *env.Env, primary string, r *Report) {
+	var writable []string
+	for _, name := range e.Servers {
+		if topology.OpenFromStart(c.known[name]) {
+			writable = append(writable, name)
+		}
+	}
+	if len(writable) > 0 {
+		r.Notes = append(r.Notes, "read_only=1 is not in the my.cnf of "+strings.Join(writable, ", ")+
+			": a server that comes back after a failover takes writes there before a monitor can look at it")
+	}
+	if events := c.known[primary][topology.PrivilegedEvents]; events != "" && c.known[primary]["event_scheduler"] == "ON" {
+		r.Notes = append(r.Notes, events+" on "+primary+" run as an account that may write to a read-only server: "+
+			"if it restarts after a failover, they write errant transactions and it has to be rebuilt; "+
+			"give them another definer (ALTER DEFINER=… EVENT …)")
+	}
+}

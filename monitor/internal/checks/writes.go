@@ -1,0 +1,114 @@
+package checks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// writeFailures is the number of consecutive failed probes after which the primary counts as failed.
+const writeFailures = 2
+
+// Writes is the write probe. With a full disk or hung storage a server answers queries and writes nothing.
+type Writes struct {
+	server   string
+	pos      gtid.Position
+	failures int
+	detail   string
+	// started is the start time of the server process whose writes failed.
+	started time.Duration
+	// problem is why the probe itself cannot work.
+	problem string
+	done    chan error // buffered; nil while no probe runs
+	// next spaces out the probes, because the end of one triggers a tick.
+	next time.Duration
+}
+
+// ProbeWrites probes the primary if it has logged nothing since the last tick. Only the primary monitor does.
+// moving is true while an operation moves the primary.
+func (c *Checks) ProbeWrites(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot, moving bool) {
+	w, e := &c.Writes, c.env
+	p, i := s.Current()
+	if e.Policy.WriteProbe == "" || fleet.Writes == nil || p == nil || s.Election.Role != election.Primary {
+		*w = Writes{}
+		return
+	}
+	if w.server != p.Name {
+		*w = Writes{server: p.Name}
+	}
+	if w.done != nil {
+		select {
+		case err := <-w.done:
+			w.record(e, p, err)
+		default:
+			return
+		}
+	}
+	logged := !p.BinlogPos.Equal(w.pos)
+	if w.pos = p.BinlogPos; logged && s.Rows[i].Answered {
+		w.failures, w.detail = 0, ""
+	}
+	idle := !logged && s.Rows[i].Answered && p.ReadOnly == topology.No
+	wouldHang := w.failures >= writeFailures && (p.NoSpace || c.Acks.blocked(p.Name))
+	if !idle || wouldHang || moving || e.Clock.Now() < w.next {
+		return
+	}
+	done, d := make(chan error, 1), dialect.Of(*p)
+	w.done, w.next = done, e.Clock.Now()+e.Timing.Interval/2
+	schema, table, _ := strings.Cut(e.Policy.WriteProbe, ".")
+	sql := d.WriteProbe(schema, table, e.Timing.Timeout)
+	fleet.Writes.ProbeWrite(context.WithoutCancel(ctx), p.Name, sql, d.BinlogProbe(), func(err error) {
+		done <- err
+		e.Clock.Wake()
+	})
+}
+
+func (w *Writes) record(e *env.Env, p *topology.Server, err error) {
+	w.done, w.problem = nil, ""
+	switch code := backend.Code(err); {
+	case err == nil:
+		w.failures, w.detail = 0, ""
+	case errors.Is(err, backend.ErrWriteStalled) || mariadb.GaveUpWaiting(code) || mariadb.StorageFailed(code):
+		w.failures++
+		w.detail, w.started = err.Error(), p.StartedAt
+		e.Log.Warn().Str("event", "write_probe_failed").Str("server", p.Name).Int("failures", w.failures).AnErr("error", err).
+			Msg("the primary does not write")
+	case code == 0 || errors.Is(err, backend.ErrShut):
+		w.failures = 0 // a failed connection says nothing about storage
+	default:
+		w.failures = 0
+		w.problem = fmt.Sprintf("%s: the write probe to %s does not work: %v", p.Name, e.Policy.WriteProbe, err)
+	}
+}
+
+// Stalled returns the position of a server that answers but does not write, or -1. A restart clears the finding:
+// if the server came back read-only, no probe could ever clear it.
+func (w *Writes) Stalled(servers []topology.Server) (i int, detail string) {
+	if i = snapshot.Index(servers, w.server); w.failures < writeFailures || i < 0 || !servers[i].Up() {
+		return -1, ""
+	}
+	if servers[i].StartedAt > w.started+snapshot.RestartSlack {
+		*w = Writes{server: w.server}
+		return -1, ""
+	}
+	return i, fmt.Sprintf("%d write probes in a row: %s", w.failures, w.detail)
+}
+
+func (w *Writes) report(e *env.Env, r *Report) {
+	if w.problem != "" {
+		r.fault("write_probe", w.server, w.problem, "on "+w.server+", the primary: CREATE TABLE "+e.Policy.WriteProbe+
+			" (id INT PRIMARY KEY, at DATETIME(6)), and grant the monitor INSERT and UPDATE on it")
+	}
+}
