@@ -18,9 +18,9 @@ const maxRaises = 4
 // they are. Where commits wait for a replica, as on a server that was promoted under load, no connection
 // would ever be free again.
 func (m *Monitor) admit(ctx context.Context, h *hands) {
-	i := snapshot.Index(h.s.Servers, m.mem.chosen)
+	i := snapshot.Index(h.s.Servers, m.publisher.Primary().Current)
 	wanted := m.env.Policy.AutoRejoin || m.ops.current != nil
-	m.lower(ctx, h, func(server string) bool { return server != m.mem.chosen || !wanted })
+	m.lower(ctx, h, func(server string) bool { return server != m.publisher.Primary().Current || !wanted })
 	if i < 0 || !h.s.Servers[i].Writable() || m.store.State().Paused || !wanted {
 		return
 	}

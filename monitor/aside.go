@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 )
 
 // longestAside bounds how long a monitor that does not reach the primary keeps the majority, where
@@ -20,7 +21,7 @@ type aside struct {
 // stepAside releases all locks where this monitor alone does not reach the primary: its
 // replicas receive from it, so that it must not be replaced, and nobody can offer it while its
 // publication is nobody's. Another monitor that reaches it has time to take over.
-func (m *Monitor) stepAside(s scene) {
+func (m *Monitor) stepAside(s *snapshot.Snapshot) {
 	v := m.ops.verdict
 	switch {
 	case !v.Failed:
@@ -40,7 +41,7 @@ func (m *Monitor) stepAside(s scene) {
 	m.aside.pause = min(max(2*m.aside.pause, 2*s.Timing.Settle), longestAside)
 	m.aside.next = s.Now + m.aside.pause
 	away := 2*s.Timing.Interval + s.Timing.Timeout
-	m.log.Warn().Str("event", "stepped_aside").Str("server", m.mem.chosen).Dur("for_ms", away).Str("reason", v.Reason).
+	m.log.Warn().Str("event", "stepped_aside").Str("server", m.publisher.Primary().Current).Dur("for_ms", away).Str("reason", v.Reason).
 		Msg("this monitor does not reach the primary, which is alive: its locks are released, so that a monitor that does takes over")
 	m.ReleaseLocks(away)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/publication"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
@@ -44,18 +45,18 @@ func (m *Monitor) self() MonitorView {
 }
 
 // build makes the view of a tick. took is the instant at which the answers were in.
-func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
-	primary := snapshot.Index(s.Servers, o.name)
+func (m *Monitor) build(s *snapshot.Snapshot, o publication.Offer, began, took time.Duration) *View {
+	primary := snapshot.Index(s.Servers, o.Name)
 	now := m.clock.Now()
 	v := &View{
-		Cluster: m.d.cfg.Cluster, Reason: o.reason, Monitor: m.self(), Tick: m.ticks, TakenAt: m.clock.Wall(),
+		Cluster: m.d.cfg.Cluster, Reason: o.Reason, Monitor: m.self(), Tick: m.ticks, TakenAt: m.clock.Wall(),
 		TickMS: float64((now - began).Microseconds()) / 1000, Servers: make([]ServerView, len(s.Servers)), Faults: []FaultView{}, Notes: []string{},
-		deadline: o.deadline, lease: s.Election.Lease,
+		deadline: o.Deadline, lease: s.Election.Lease,
 	}
 	v.Monitor.Role, v.Monitor.Reason, v.Monitor.Majority = s.Election.Role, s.Election.Reason, s.Election.Tally
 	v.Monitor.Primary = s.Election.Role != election.Secondary
 	v.Monitor.settledAt = s.Election.SettledAt
-	v.Monitors = listMonitors(&m.d.cfg, m.instance, s.Snapshot, m.rosters)
+	v.Monitors = listMonitors(&m.d.cfg, m.instance, s, m.rosters)
 	v.Holder = holderAbility(v.Monitors)
 	if primary >= 0 {
 		sv := &s.Servers[primary]
@@ -77,7 +78,7 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 		if i != primary && len(sv.Replication) > 0 {
 			lag = m.lag.Measure(*sv, took)
 		}
-		v.Servers[i] = m.serverView(&s, i, primary, lag)
+		v.Servers[i] = m.serverView(s, i, primary, lag)
 		for _, list := range [...][]topology.Fault{sv.Faults, faults[i]} {
 			for _, f := range list {
 				v.Faults = append(v.Faults, FaultView{Code: f.Code, Server: sv.Name, Text: f.Text, Remedy: f.Remedy})
@@ -93,7 +94,7 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 	for _, f := range v.Faults {
 		report.Faults = append(report.Faults, snapshot.Fault(f))
 	}
-	m.checks.Report(s.Snapshot, &report)
+	m.checks.Report(s, &report)
 	v.Faults, v.Notes = v.Faults[:0], report.Notes
 	for _, f := range report.Faults {
 		v.Faults = append(v.Faults, FaultView(f))
@@ -105,7 +106,7 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 	m.checked = m.checked || !v.asking
 	v.Operations = m.operationsView(s)
 	sight := operation.Sight{Cluster: m.sight(s), Timing: s.Timing, Mode: s.Election.Tally.Mode, Policy: m.env.Policy, Patient: len(m.d.cfg.TrustedLockUsers) > 0}
-	sight.Primary = snapshot.LikelyPrimary(s.Servers, m.mem.chosen)
+	sight.Primary = snapshot.LikelyPrimary(s.Servers, m.publisher.Primary().Current)
 	v.addReadiness(readiness.Input{Sight: sight, Voters: voters(s.Servers, s.Rows),
 		UnknownAcknowledgers: m.checks.Acks.UnknownClients(), LoginUnverified: m.checks.Logins.Unverified()}, m.gate(s), m.checked)
 	v.Faults = append(v.Faults, passwordFaults(s.Servers, m.env.Policy.ReplicationPassword)...)
@@ -126,7 +127,7 @@ func (m *Monitor) build(s scene, o offer, began, took time.Duration) *View {
 }
 
 // tooFew is the fault of a monitor that reaches fewer servers than a majority takes.
-func tooFew(s scene) []FaultView {
+func tooFew(s *snapshot.Snapshot) []FaultView {
 	t := s.Election.Tally
 	if t.Mode != election.MajorityOfAll || t.Running >= t.Needed {
 		return nil
@@ -173,7 +174,7 @@ func guarantees(s *topology.Server, mode election.Mode) []string {
 	return nil
 }
 
-func (m *Monitor) serverView(s *scene, i, primary int, lag topology.Lag) ServerView {
+func (m *Monitor) serverView(s *snapshot.Snapshot, i, primary int, lag topology.Lag) ServerView {
 	sv, r := &s.Servers[i], &s.Rows[i]
 	v := ServerView{
 		Name: sv.Name, Address: sv.Address, Evidence: sv.Evidence.String(), Detail: sv.Detail,
@@ -241,7 +242,7 @@ func owner(l locks.Lock, p locks.Peer) *OwnerView {
 }
 
 // operationsView says what the monitor does on its own.
-func (m *Monitor) operationsView(s scene) OperationsView {
+func (m *Monitor) operationsView(s *snapshot.Snapshot) OperationsView {
 	p := m.env.Policy
 	v := OperationsView{AutoFailover: p.AutoFailover, AutoRejoin: p.AutoRejoin, Joining: []string{}, Rejected: map[string]string{},
 		Rebuilding: m.rebuildViews(), Paused: failover.Gate{Paused: m.store.State().Paused}.Reason(), Blocked: m.blocked(s.Now), Failed: m.ops.verdict.Failed}
@@ -263,7 +264,7 @@ func (m *Monitor) operationsView(s scene) OperationsView {
 			v.Pending = m.ops.verdict.Reason
 			if at := m.ops.verdict.At; s.Election.Role == election.Secondary && at != 0 && s.Now > at+s.Timing.Settle {
 				v.Pending = fmt.Sprintf("%s could have been replaced %v ago: %s; auto_failover may be off there, or something keeps it from that: lockstepctl explain there says so",
-					m.mem.chosen, (s.Now - at).Round(time.Second), primaryMonitor(s))
+					m.publisher.Primary().Current, (s.Now - at).Round(time.Second), primaryMonitor(s))
 			}
 		}
 	}

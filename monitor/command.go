@@ -167,7 +167,7 @@ func (m *Monitor) operation(ctx context.Context, h *hands, c Command) (Reply, er
 		return Reply{}, fmt.Errorf("%w: %s takes no server to copy from", ErrInvalid, c.Action)
 	}
 	if !c.DryRun && !c.Force && c.Action == ActSwitchover && (m.ops.enabling != nil || m.ops.current != nil && m.ops.current.EventsLeft()) {
-		return Reply{}, fmt.Errorf("%w: scheduled events are still being enabled on %s (an override leaves the rest disabled)", ErrBusy, m.mem.chosen)
+		return Reply{}, fmt.Errorf("%w: scheduled events are still being enabled on %s (an override leaves the rest disabled)", ErrBusy, m.publisher.Primary().Current)
 	}
 	if c.Action == ActFailover || c.Action == ActSwitchover {
 		m.lookForLocks(ctx, h)
@@ -232,12 +232,12 @@ func leavesReadOnly(p operation.Plan) (operation.Plan, bool) {
 // manualFailover says why a person may not start a failover yet.
 func (m *Monitor) manualFailover(h *hands, force bool) *operation.Refusal {
 	v := m.ops.verdict
-	i := snapshot.Index(h.s.Servers, m.mem.chosen)
+	i := snapshot.Index(h.s.Servers, m.publisher.Primary().Current)
 	switch {
 	case i >= 0 && h.s.Servers[i].NoSpace && h.s.Servers[i].Up():
-		return &operation.Refusal{Code: "primary_up", Text: fmt.Sprintf("the primary %s answers, though its disk is full", m.mem.chosen), Remedy: "make space there, or end the server (kill -9) and repeat this"}
+		return &operation.Refusal{Code: "primary_up", Text: fmt.Sprintf("the primary %s answers, though its disk is full", m.publisher.Primary().Current), Remedy: "make space there, or end the server (kill -9) and repeat this"}
 	case i >= 0 && h.s.Servers[i].Up():
-		return &operation.Refusal{Code: "primary_up", Text: fmt.Sprintf("the primary %s answers", m.mem.chosen), Remedy: "use switchover"}
+		return &operation.Refusal{Code: "primary_up", Text: fmt.Sprintf("the primary %s answers", m.publisher.Primary().Current), Remedy: "use switchover"}
 	case v.Due(h.Now()) || force || i < 0:
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 // that is wanted and there is a better server.
 func (m *Monitor) leaveLowDisk(ctx context.Context, h *hands) {
 	policy, now := m.env.Policy, h.Now()
-	primary := snapshot.Index(h.s.Servers, m.mem.chosen)
+	primary := snapshot.Index(h.s.Servers, m.publisher.Primary().Current)
 	if !policy.SwitchoverOnLowDisk || primary < 0 || h.s.Servers[primary].LowDisk == "" || m.ops.current != nil || m.store.State().Paused || m.blocked(now) != "" || now < m.ops.retryAt {
 		return
 	}

@@ -24,8 +24,8 @@ import (
 // neither it nor anybody whose locks it sees can have a majority: on the minority
 // side of a split. It can only stop writes, so that it needs no majority itself;
 // it takes the free server lock of the server for as long as it takes.
-func (m *Monitor) fenceMinority(ctx context.Context, fleet *executor.Fleet, s scene) {
-	i := snapshot.Index(s.Servers, m.mem.chosen)
+func (m *Monitor) fenceMinority(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot) {
+	i := snapshot.Index(s.Servers, m.publisher.Primary().Current)
 	if !m.env.Policy.FenceOnLostMajority || m.d.cfg.Passive || s.Election.Tally.Mode != election.MajorityOfAll || s.Election.Role != election.Secondary ||
 		i < 0 || !s.Servers[i].Writable() || s.Election.Tally.Running >= s.Election.Tally.Needed || s.Rows[i].ServerLock.State != locks.Free {
 		return
@@ -97,7 +97,7 @@ const fenceLimit = 30 * time.Second
 // mayFence reports whether a fence command may still turn the primary off that has failed:
 // it is run failcount intervals after the failure, about when the locks of a silent one are
 // gone, and whoever has set it wants the old primary off before there is a new one.
-func (m *Monitor) mayFence(s scene) bool {
+func (m *Monitor) mayFence(s *snapshot.Snapshot) bool {
 	gate := m.gate(s)
 	gate.StateUnknown = false // it may be read later in this tick
 	return (m.fencer != nil || len(m.env.Policy.FenceCommand) > 0) && m.ops.fencing.result == "" && gate.Open()
@@ -106,7 +106,7 @@ func (m *Monitor) mayFence(s scene) bool {
 // fenceCommand runs the operator's command against a primary that has failed for
 // failcount intervals without being known dead, once a failure. Where it exits 0 the
 // server is off, and nothing has to be waited for.
-func (m *Monitor) fenceCommand(ctx context.Context, s scene) {
+func (m *Monitor) fenceCommand(ctx context.Context, s *snapshot.Snapshot) {
 	v, f := &m.ops.verdict, &m.ops.fencing
 	fence := m.fencer
 	if argv := m.env.Policy.FenceCommand; fence == nil && len(argv) > 0 {
@@ -125,9 +125,9 @@ func (m *Monitor) fenceCommand(ctx context.Context, s scene) {
 	if fence == nil {
 		return
 	}
-	i := snapshot.Index(s.Servers, m.mem.chosen)
-	if f.server != m.mem.chosen {
-		*f = fencing{server: m.mem.chosen}
+	i := snapshot.Index(s.Servers, m.publisher.Primary().Current)
+	if f.server != m.publisher.Primary().Current {
+		*f = fencing{server: m.publisher.Primary().Current}
 	}
 	switch {
 	case f.off:

@@ -43,11 +43,11 @@ func TestFenceCommandIsBelieved(t *testing.T) {
 				calls++
 				done = f
 			}}
-			m.mem.chosen = "s1"
+			m.publisher = advertising("s1")
 			m.env.Policy.AutoFailover = true
 			timing := locks.Timing{Interval: time.Second, Failcount: 5}
-			s := scene{Snapshot: &snapshot.Snapshot{Servers: []topology.Server{{Settings: topology.Settings{Name: "s1"}}, {Settings: topology.Settings{Name: "s2"}}}, Timing: timing,
-				Election: election.Decision{Role: election.Primary}}}
+			s := &snapshot.Snapshot{Servers: []topology.Server{{Settings: topology.Settings{Name: "s1"}}, {Settings: topology.Settings{Name: "s2"}}}, Timing: timing,
+				Election: election.Decision{Role: election.Primary}}
 			began := time.Minute
 			look := func(at time.Duration) operation.Verdict {
 				s.Now, m.ops.verdict = at, operation.Verdict{Failed: true, Since: began, At: time.Hour}
@@ -133,4 +133,21 @@ func kill(t *testing.T, file string) error {
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
+}
+
+// TestFencedServerIsNotKnownWritable: what a server said before it was set read-only
+// is old.
+func TestFencedServerIsNotKnownWritable(t *testing.T) {
+	t.Parallel()
+	st := snapshottest.New(election.Settling)
+	f := fenced{"s1", st.Servers[0].SentAt}
+	f.fencedSince(st.Servers)
+	require.Equal(t, topology.Unknown, st.Servers[0].ReadOnly)
+	require.Equal(t, topology.Yes, st.Servers[1].ReadOnly)
+	st.Servers[0].ReadOnly = topology.No
+	st.Servers[0].SentAt++
+	f.fencedSince(st.Servers)
+	require.Equal(t, topology.No, st.Servers[0].ReadOnly)
+	fenced{}.fencedSince(st.Servers)
+	require.Equal(t, topology.No, st.Servers[0].ReadOnly)
 }

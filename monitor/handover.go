@@ -7,9 +7,11 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
-	handshake "github.com/lockstep-ha/lockstep/monitor/internal/handover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/handover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/publication"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 )
 
@@ -40,13 +42,13 @@ func discovering(rosters []presence.Roster) bool {
 }
 
 // handOver takes this monitor's part in moving the majority to a monitor with auto_failover.
-func (m *Monitor) handOver(ctx context.Context, fleet *executor.Fleet, s scene, began time.Duration) (again time.Duration) {
+func (m *Monitor) handOver(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot, began time.Duration) (again time.Duration) {
 	m.mu.Lock()
 	refuses := s.Now < m.refuseUntil
 	m.mu.Unlock()
-	d := m.handover.Step(handshake.Input{
+	d := m.handover.Step(handover.Input{
 		Now: s.Now, Timing: s.Timing, Servers: s.Servers, Rows: s.Rows, Rosters: m.rosters, Election: s.Election,
-		Primary: snapshot.Index(s.Servers, m.mem.chosen), Advertised: m.mem.offered != "", AutoFailover: m.env.Policy.AutoFailover,
+		Primary: snapshot.Index(s.Servers, m.publisher.Primary().Current), Advertised: m.publisher.Primary().Advertised != "", AutoFailover: m.env.Policy.AutoFailover,
 		Busy: refuses || m.d.cfg.Passive || len(m.running()) > 0,
 	})
 	if !d.Release {
@@ -61,11 +63,11 @@ func (m *Monitor) handOver(ctx context.Context, fleet *executor.Fleet, s scene, 
 		Msg("auto_failover is off here: the locks are released for a monitor that has it on")
 	// The role ends before the locks do. The primary stays advertised for as long as any follower's would.
 	v := *m.view.Load()
-	v.lease, v.deadline = 0, min(v.deadline, m.clock.Now()+min(handover, s.Timing.Interval/4))
+	v.lease, v.deadline = 0, min(v.deadline, m.clock.Now()+publication.Grace(s.Timing))
 	v.dropMajority("handing over to " + d.Successor)
 	m.publish(&v)
 	m.state = election.State{}
-	m.mem.followed, m.mem.publisher = true, 0
-	fleet.Do(ctx, releases(s.Servers))
+	m.publisher.HandOver()
+	fleet.Do(ctx, actions(backend.ReleaseAll, m.env.Servers...))
 	return env.MinGap
 }

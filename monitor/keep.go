@@ -29,13 +29,13 @@ func (m *Monitor) fences() bool {
 
 // fenceReturning has the servers that do not answer set read-only in the first
 // round trip of their next connection, for as long as this monitor may act.
-func (m *Monitor) fenceReturning(fleet *executor.Fleet, s scene, act bool) {
+func (m *Monitor) fenceReturning(fleet *executor.Fleet, s *snapshot.Snapshot, act bool) {
 	f := fleet.Connect
 	if f == nil {
 		return
 	}
 	var names []string
-	if primary := snapshot.Index(s.Servers, m.mem.chosen); act && primary >= 0 && s.Servers[primary].Writable() {
+	if primary := snapshot.Index(s.Servers, m.publisher.Primary().Current); act && primary >= 0 && s.Servers[primary].Writable() {
 		for i := range s.Servers {
 			sv := &s.Servers[i]
 			wanted := (m.fences() && !sv.Maintenance) || sv.Rebuilding != ""
@@ -50,7 +50,7 @@ func (m *Monitor) fenceReturning(fleet *executor.Fleet, s scene, act bool) {
 // enforce sets read_only as the policy says: on every server beside the primary,
 // and off on the primary.
 func (m *Monitor) enforce(ctx context.Context, h *hands) {
-	primary := snapshot.Index(h.s.Servers, m.mem.chosen)
+	primary := snapshot.Index(h.s.Servers, m.publisher.Primary().Current)
 	if primary < 0 || !h.s.Servers[primary].Up() {
 		return
 	}
@@ -82,7 +82,7 @@ func (m *Monitor) enforce(ctx context.Context, h *hands) {
 		below := h.s.Graph.Below(primary, false)
 		for i := range h.s.Servers {
 			sv := &h.s.Servers[i]
-			if sv.Writable() && (p.ReadOnly != topology.No || m.mem.offered != p.Name) && !slices.Contains(below, i) && !topology.HasAll(h.s.Servers, primary, i) {
+			if sv.Writable() && (p.ReadOnly != topology.No || m.publisher.Primary().Advertised != p.Name) && !slices.Contains(below, i) && !topology.HasAll(h.s.Servers, primary, i) {
 				continue // which of the two is to be the primary is for a person to say
 			}
 			if i == primary || !sv.Up() || sv.ReadOnly == topology.Unknown || sv.Sealed() || sv.Maintenance || sv.SameAs != "" || m.ops.joins[sv.Name] != nil || h.Now() < m.ops.fenceAt["read_only "+sv.Name] {
@@ -139,11 +139,11 @@ func (m *Monitor) send(ctx context.Context, h *hands, repair string, calls []ope
 
 // replaced says why the primary, which is read-only, may not be the one any more whose data is to be
 // kept, "" for no reason.
-func (m *Monitor) replaced(s scene, primary int) string {
+func (m *Monitor) replaced(s *snapshot.Snapshot, primary int) string {
 	if source := topology.FollowsOutside(s.Servers, s.Graph, primary); source != "" {
 		return "it replicates from " + source + ", which is no server of the cluster"
 	}
-	if ahead := cmp.Or(topology.Overtaken(s.Servers, primary), topology.Ahead(s.Servers, primary, false)); ahead != "" || m.mem.led {
+	if ahead := cmp.Or(topology.Overtaken(s.Servers, primary), topology.Ahead(s.Servers, primary, false)); ahead != "" || m.publisher.Primary().Led {
 		return ahead
 	}
 	return topology.BehindSilent(s.Servers, s.Graph, primary)
@@ -247,7 +247,7 @@ func (m *Monitor) leftover(h *hands, primary int) *topology.Replication {
 	for _, i := range h.s.Graph.Sources(primary) {
 		link := topology.LinkTo(h.s.Servers, h.s.Graph, i, primary)
 		stopped := link.IO == "No" && link.SQL == "No" && slices.Contains(below, i)
-		silent := link.IO != "Yes" && !h.s.Servers[i].Up() && m.mem.offered == p.Name
+		silent := link.IO != "Yes" && !h.s.Servers[i].Up() && m.publisher.Primary().Advertised == p.Name
 		if (stopped || silent) && gtid.Backlog(link.Received, p.SlavePos) == 0 {
 			return link
 		}
@@ -258,7 +258,7 @@ func (m *Monitor) leftover(h *hands, primary int) *topology.Replication {
 // anotherWritable reports whether something can be committed on another server than
 // the primary. On one that could not be set read-only, since commits wait there for an
 // acknowledgement that will not come, nothing can, where semi-sync never falls back.
-func (m *Monitor) anotherWritable(s scene, primary int) bool {
+func (m *Monitor) anotherWritable(s *snapshot.Snapshot, primary int) bool {
 	for i := range s.Servers {
 		sv := &s.Servers[i]
 		stuck := sv.SemiSync.Waits() && strings.Contains(m.ops.writable[sv.Name], commitsWait)
@@ -277,7 +277,7 @@ func (m *Monitor) rejoin(ctx context.Context, h *hands) (again time.Duration) {
 		return 0
 	}
 	c := m.sight(h.s)
-	if c.Primary < 0 || !c.Servers[c.Primary].Writable() || m.mem.offered != c.Servers[c.Primary].Name {
+	if c.Primary < 0 || !c.Servers[c.Primary].Writable() || m.publisher.Primary().Advertised != c.Servers[c.Primary].Name {
 		return 0
 	}
 	only := "" // the former primary can be the one that has to acknowledge, while another cannot follow
@@ -381,9 +381,9 @@ const remedyNotReadOnlyMySQL = "bring a replica of it back, which acknowledges t
 const remedyNotSuperReadOnly = "only super_read_only could not be set: a transaction or a table lock there does not end, see SHOW PROCESSLIST; it is set when that has ended"
 
 // leftReadOnly names a primary that has been read-only for two ticks, and that nothing opens.
-func (m *Monitor) leftReadOnly(s scene) []FaultView {
-	i := snapshot.Index(s.Servers, m.mem.chosen)
-	if i < 0 || s.Election.Role != election.Primary || m.mem.offered != "" || len(m.running()) > 0 || len(m.ops.before) != len(s.Servers) {
+func (m *Monitor) leftReadOnly(s *snapshot.Snapshot) []FaultView {
+	i := snapshot.Index(s.Servers, m.publisher.Primary().Current)
+	if i < 0 || s.Election.Role != election.Primary || m.publisher.Primary().Advertised != "" || len(m.running()) > 0 || len(m.ops.before) != len(s.Servers) {
 		return nil
 	}
 	for _, sv := range []topology.Server{s.Servers[i], m.ops.before[i]} {
@@ -394,7 +394,7 @@ func (m *Monitor) leftReadOnly(s scene) []FaultView {
 	if s.Graph.IsReplica(i) || m.anotherWritable(s, i) {
 		return nil // it may be another one by now
 	}
-	name := m.mem.chosen
+	name := m.publisher.Primary().Current
 	if ahead := m.replaced(s, i); ahead != "" {
 		return []FaultView{{Code: "read_only_primary", Server: name, Text: fmt.Sprintf("the primary %s is read-only, and %s: nobody can write, and nothing is opened by itself", name, ahead),
 			Remedy: "choose the server whose data is to be kept (docs/runbooks/errant.md says how to compare them), and SET GLOBAL read_only=0 there"}}
@@ -404,7 +404,7 @@ func (m *Monitor) leftReadOnly(s scene) []FaultView {
 }
 
 // operationFaults are what operations could not or must not do, by server.
-func (m *Monitor) operationFaults(s scene) []FaultView {
+func (m *Monitor) operationFaults(s *snapshot.Snapshot) []FaultView {
 	var out []FaultView
 	for _, s := range m.d.servers {
 		if r, ok := m.ops.refused[s.Name]; ok {
@@ -416,7 +416,7 @@ func (m *Monitor) operationFaults(s scene) []FaultView {
 	}
 	out = append(out, m.rebuildFaults()...)
 	out = append(out, m.semiSyncFault(s)...)
-	for _, f := range m.store.Faults(s.Snapshot, m.ops.acting) {
+	for _, f := range m.store.Faults(s, m.ops.acting) {
 		out = append(out, FaultView(f))
 	}
 	return out
@@ -435,7 +435,7 @@ func (m *Monitor) remedyNotReadOnly(server, text string) string {
 
 // resume completes what an interrupted operation has left, and records the semi-sync settings.
 func (m *Monitor) resume(ctx context.Context, h *hands) {
-	primary := snapshot.Index(h.s.Servers, m.mem.chosen)
+	primary := snapshot.Index(h.s.Servers, m.publisher.Primary().Current)
 	if primary < 0 || !h.s.Servers[primary].Writable() {
 		m.ops.enabling = nil // else its time would run out
 	}

@@ -18,7 +18,8 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
-	handshake "github.com/lockstep-ha/lockstep/monitor/internal/handover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/handover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/publication"
 	"github.com/lockstep-ha/lockstep/monitor/internal/rebuild"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -54,24 +55,22 @@ type Monitor struct {
 	pending     *derived
 
 	// Owned by the goroutine of Run.
-	state    election.State
-	mem      memory
-	before   []topology.Server // as the tick before saw them
-	holders  holders
-	rosters  []presence.Roster
-	handover handshake.State
-	ops      operations
-	env      *env.Env
-	store    *store.Store
-	checks   *checks.Checks
-	checked  bool // the background checks have answered once
-	aside    aside
-	absences absences
-	brake    *Brake
-	lag      topology.LagTracker
-	logged   loggedState
-	ticks    uint64
-	lastTick time.Duration
+	state     election.State
+	publisher *publication.Publisher
+	holders   holders
+	rosters   []presence.Roster
+	handover  handover.State
+	ops       operations
+	env       *env.Env
+	store     *store.Store
+	checks    *checks.Checks
+	checked   bool // the background checks have answered once
+	aside     aside
+	brake     *Brake
+	lag       topology.LagTracker
+	logged    loggedState
+	ticks     uint64
+	lastTick  time.Duration
 }
 
 // Option changes how a Monitor is made.
@@ -107,8 +106,8 @@ func New(cfg Config, opts ...Option) (*Monitor, error) {
 		instance: max(rand.Uint32(), 1),
 		watchers: map[chan struct{}]struct{}{},
 		inbox:    make(chan asked, maxWaiting), stopped: make(chan struct{}),
-		ops:      newOperations(),
-		absences: absences{},
+		ops:       newOperations(),
+		publisher: &publication.Publisher{},
 	}
 	for _, o := range opts {
 		o(m)

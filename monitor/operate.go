@@ -112,7 +112,7 @@ func (o *operations) resign() {
 }
 
 // assess looks for a failed primary. It runs in every tick, whatever the role.
-func (m *Monitor) assess(s scene) {
+func (m *Monitor) assess(s *snapshot.Snapshot) {
 	since := s.Now
 	if s.Election.Role != election.Secondary && s.Election.Since != 0 {
 		since = s.Election.Since
@@ -121,7 +121,7 @@ func (m *Monitor) assess(s scene) {
 		since = 0
 	}
 	c := m.sight(s)
-	if s.Election.Role == election.Secondary && m.mem.offered == "" {
+	if s.Election.Role == election.Secondary && m.publisher.Primary().Advertised == "" {
 		// Nobody says which server it is, as where somebody else has taken the primary lock:
 		// what replicas receive is remembered all the same.
 		if seen := topology.ChoosePrimary(s.Servers, s.Graph, ""); seen.Name != "" {
@@ -139,11 +139,11 @@ func (m *Monitor) assess(s scene) {
 
 // operate is step 6 of a tick: what a primary monitor changes on the servers. It
 // returns after what time the next tick should begin, zero for an interval.
-func (m *Monitor) operate(ctx context.Context, fleet *executor.Fleet, s scene) (again time.Duration) {
+func (m *Monitor) operate(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot) (again time.Duration) {
 	h := m.hands(fleet, s)
 	defer m.record()
 	defer func() { m.letGo(ctx, h) }()
-	m.checks.Errant.Observe(s.Snapshot)
+	m.checks.Errant.Observe(s)
 	m.forgetStopped(s)
 	m.noteBlank(s)
 	defer func() { m.ops.before = s.Servers }()
@@ -175,12 +175,12 @@ func (m *Monitor) operate(ctx context.Context, fleet *executor.Fleet, s scene) (
 	}
 	m.fenceReturning(fleet, s, true)
 	m.store.Read(ctx, h.Executor, m.ops.current != nil)
-	if run := m.ops.current; run != nil && run.Turned() && run.Plan.To != m.mem.chosen {
-		run.Abandon(h, m.mem.chosen+" is the primary now")
+	if run := m.ops.current; run != nil && run.Turned() && run.Plan.To != m.publisher.Primary().Current {
+		run.Abandon(h, m.publisher.Primary().Current+" is the primary now")
 		m.finish(h.Now())
 	}
 	m.answer(func(c Command) (Reply, error) { return m.command(ctx, h, c) })
-	if m.store.Unknown(s.Snapshot) {
+	if m.store.Unknown(s) {
 		// Only an operator's commands run: the table may hold a pause or a server in maintenance.
 		m.failover(ctx, h)
 		return m.advance(ctx, h)
@@ -188,14 +188,14 @@ func (m *Monitor) operate(ctx context.Context, fleet *executor.Fleet, s scene) (
 	rebuild.ReviewOrphans(m.env, m.store, h.Snapshot, func(server string) *operation.Run { return m.ops.joins[server] })
 	m.failover(ctx, h)
 	m.leaveLowDisk(ctx, h)
-	chosen := m.mem.chosen
+	chosen := m.publisher.Primary().Current
 	if m.store.State().EventsPending != "" && m.ops.current != nil && m.ops.current.Plan.Kind == operation.Failover {
 		// Before what follows the promotion, which the next primary monitor may have to end. In a switchover that
 		// would wait for the former primary, whose commits are blocked.
 		m.writeState(ctx, h)
 	}
 	again = env.Soonest(again, m.advance(ctx, h))
-	if m.foreground() || m.mem.chosen != chosen {
+	if m.foreground() || m.publisher.Primary().Current != chosen {
 		// What this tick has seen is older than the new primary.
 		return env.Soonest(again, m.urgent(s))
 	}
@@ -214,30 +214,30 @@ func (m *Monitor) operate(ctx context.Context, fleet *executor.Fleet, s scene) (
 
 // noteBlank notes whether the primary has ever had a transaction: one that has had none may come
 // back empty, and another one that does was installed anew.
-func (m *Monitor) noteBlank(s scene) {
+func (m *Monitor) noteBlank(s *snapshot.Snapshot) {
 	for i := range s.Servers {
 		sv := &s.Servers[i]
 		switch {
 		case !sv.Up() || !s.Rows[i].Answered:
 		case !sv.CurrentPos.IsEmpty() || !sv.BinlogState.IsEmpty():
 			delete(m.ops.blank, sv.Name)
-		case sv.Name == m.mem.chosen:
+		case sv.Name == m.publisher.Primary().Current:
 			m.ops.blank[sv.Name] = true
 		}
 	}
 }
 
 // gate says whether automatic failover may run.
-func (m *Monitor) gate(s scene) failover.Gate {
+func (m *Monitor) gate(s *snapshot.Snapshot) failover.Gate {
 	return failover.Gate{
-		Disabled: !m.env.Policy.AutoFailover, StateUnknown: m.store.Unknown(s.Snapshot), Paused: m.store.State().Paused,
+		Disabled: !m.env.Policy.AutoFailover, StateUnknown: m.store.Unknown(s), Paused: m.store.State().Paused,
 		Cooldown: m.blocked(s.Now), RateLimit: m.brake.check(m.cluster, s.Now),
 	}
 }
 
 // urgent is how soon to look again while the primary has failed and this monitor
 // is to replace it.
-func (m *Monitor) urgent(s scene) time.Duration {
+func (m *Monitor) urgent(s *snapshot.Snapshot) time.Duration {
 	v := m.ops.verdict
 	switch {
 	case !v.Failed || !m.gate(s).Open():
@@ -272,7 +272,7 @@ func (m *Monitor) answer(f func(Command) (Reply, error)) {
 }
 
 // abandon ends everything under way: the majority is gone.
-func (m *Monitor) abandon(h *hands, s scene) {
+func (m *Monitor) abandon(h *hands, s *snapshot.Snapshot) {
 	why := "the majority was lost: "
 	if s.Election.Role == election.Settling {
 		why = "this monitor has stood still, or lost the majority for a moment: it "
@@ -373,7 +373,7 @@ func (m *Monitor) failover(ctx context.Context, h *hands) {
 // lookAtPrimary notes what speaks against a switchover on the primary: transactions that could still be
 // committed there after it, and a session that has locked it.
 func (m *Monitor) lookAtPrimary(ctx context.Context, h *hands) {
-	i := snapshot.Index(h.s.Servers, m.mem.chosen)
+	i := snapshot.Index(h.s.Servers, m.publisher.Primary().Current)
 	if i < 0 || !h.s.Servers[i].Up() {
 		return
 	}
@@ -397,7 +397,7 @@ func (m *Monitor) lookAtPrimary(ctx context.Context, h *hands) {
 // backup does, and where a client has the primary lock. One that does not say so at once is taken to be free.
 func (m *Monitor) lookForLocks(ctx context.Context, h *hands) {
 	var calls []operation.Call
-	for _, i := range h.s.Graph.Replicas(snapshot.Index(h.s.Servers, m.mem.chosen), false) {
+	for _, i := range h.s.Graph.Replicas(snapshot.Index(h.s.Servers, m.publisher.Primary().Current), false) {
 		if l := h.s.Rows[i].PrimaryLock; l.Forged() {
 			h.s.Servers[i].ForgedLock = l.Holder.ConnectionID
 		}
@@ -492,11 +492,11 @@ func (m *Monitor) advance(ctx context.Context, h *hands) (again time.Duration) {
 // turn makes the server that an operation has promoted the chosen primary. The
 // operation has waited for as long as stale views of others can name the one before.
 func (m *Monitor) turn(h *hands, run *operation.Run) {
-	m.mem = memory{chosen: run.Plan.To, promoted: run.Plan.To, offeredAt: h.Now(), led: true}
+	m.publisher.Promoted(run.Plan.To, h.Now())
 	m.ops.former[run.Plan.From] = true
 	delete(m.ops.former, run.Plan.To)
 	m.store.RecordPromotion(h.s.Servers, run.Plan)
-	h.Snapshot = h.Snapshot.WithPrimary(m.mem.status())
+	h.Snapshot = h.Snapshot.WithPrimary(m.publisher.Primary())
 }
 
 // finish moves what has ended into the history.

@@ -15,8 +15,8 @@ import (
 // reconnect has replicas try again at once that wait before they connect to the primary: by
 // default a minute (MASTER_CONNECT_RETRY), in which commits that need an acknowledgement hang.
 func (m *Monitor) reconnect(ctx context.Context, h *hands) {
-	primary := snapshot.Index(h.s.Servers, m.mem.chosen)
-	if !m.env.Policy.AutoRejoin || m.store.State().Paused || len(m.running()) > 0 || m.mem.offered != m.mem.chosen || len(m.ops.before) != len(h.s.Servers) ||
+	primary := snapshot.Index(h.s.Servers, m.publisher.Primary().Current)
+	if !m.env.Policy.AutoRejoin || m.store.State().Paused || len(m.running()) > 0 || m.publisher.Primary().Advertised != m.publisher.Primary().Current || len(m.ops.before) != len(h.s.Servers) ||
 		primary < 0 || !h.s.Servers[primary].Writable() || !m.ops.before[primary].Up() {
 		return
 	}

@@ -63,8 +63,8 @@ func (m *Monitor) restoreSemiSync(ctx context.Context, h *hands, i int) {
 }
 
 // semiSyncFault names a primary that has lost them where they are not given back by themselves.
-func (m *Monitor) semiSyncFault(s scene) []FaultView {
-	i := snapshot.Index(s.Servers, m.mem.chosen)
+func (m *Monitor) semiSyncFault(s *snapshot.Snapshot) []FaultView {
+	i := snapshot.Index(s.Servers, m.publisher.Primary().Current)
 	if !m.ops.acting || i < 0 || !s.Servers[i].Writable() || m.restores() && !m.ops.semiSyncFailed {
 		return nil
 	}
@@ -72,7 +72,7 @@ func (m *Monitor) semiSyncFault(s scene) []FaultView {
 	if lost == "" {
 		return nil
 	}
-	return []FaultView{{Code: "semi_sync_lost", Server: m.mem.chosen,
-		Text:   fmt.Sprintf("%s was started again, and the primary side of semi-sync is off there, which was on before: it acknowledges commits that no replica has", m.mem.chosen),
-		Remedy: lost + "; -- on " + m.mem.chosen}}
+	return []FaultView{{Code: "semi_sync_lost", Server: m.publisher.Primary().Current,
+		Text:   fmt.Sprintf("%s was started again, and the primary side of semi-sync is off there, which was on before: it acknowledges commits that no replica has", m.publisher.Primary().Current),
+		Remedy: lost + "; -- on " + m.publisher.Primary().Current}}
 }

@@ -15,11 +15,11 @@ import (
 // hands is the fleet as an operation uses it in one tick.
 type hands struct {
 	rebuild.Copier
-	s scene
+	s *snapshot.Snapshot
 }
 
-func (m *Monitor) hands(fleet *executor.Fleet, s scene) *hands {
-	x := executor.New(fleet, s.Snapshot, m.clock, m.prolong)
+func (m *Monitor) hands(fleet *executor.Fleet, s *snapshot.Snapshot) *hands {
+	x := executor.New(fleet, s, m.clock, m.prolong)
 	return &hands{s: s, Copier: rebuild.Copier{Executor: x, Env: m.env, Store: m.store, Custom: m.rebuilder, Persist: m.persist}}
 }
 
@@ -35,12 +35,12 @@ func (m *Monitor) prolong(until time.Duration) {
 }
 
 // sight is what operations know of the servers in this tick.
-func (m *Monitor) sight(s scene) operation.Cluster {
-	c := operation.Cluster{Now: s.Now, Servers: s.Servers, Graph: s.Graph, Primary: snapshot.Index(s.Servers, m.mem.chosen), Had: m.ops.detector.Had(), Past: m.ops.detector.Past(m.mem.chosen, m.env.Policy.MaxLoss), ReadOnlyWait: m.timing.FenceWait(), SemiSync: m.store.State().SemiSync.Settings, NoLocks: s.Election.Tally.Mode == election.None, TLS: m.store.ReplicationTLS()}
+func (m *Monitor) sight(s *snapshot.Snapshot) operation.Cluster {
+	c := operation.Cluster{Now: s.Now, Servers: s.Servers, Graph: s.Graph, Primary: snapshot.Index(s.Servers, m.publisher.Primary().Current), Had: m.ops.detector.Had(), Past: m.ops.detector.Past(m.publisher.Primary().Current, m.env.Policy.MaxLoss), ReadOnlyWait: m.timing.FenceWait(), SemiSync: m.store.State().SemiSync.Settings, NoLocks: s.Election.Tally.Mode == election.None, TLS: m.store.ReplicationTLS()}
 	if !c.NoLocks {
 		c.Lease = m.timing.Lease
 	}
-	m.checks.Describe(&c, m.mem.chosen)
+	m.checks.Describe(&c, m.publisher.Primary().Current)
 	for i := range s.Servers {
 		sv := &s.Servers[i]
 		if r := s.Rows[i]; r.ServerLock.State == locks.Other && r.ServerLock.Holder.Former {
@@ -66,7 +66,7 @@ func (m *Monitor) sight(s scene) operation.Cluster {
 }
 
 // primaryMonitor says where the primary monitor is, as far as locks tell.
-func primaryMonitor(s scene) string {
+func primaryMonitor(s *snapshot.Snapshot) string {
 	for i, r := range s.Rows {
 		if r.Published() {
 			return fmt.Sprintf("the primary monitor is another one, which connects from %s (it holds the primary lock on %s)", r.PrimaryLock.Holder.Host, s.Servers[i].Name)

@@ -23,7 +23,7 @@ func (m *Monitor) blocked(now time.Duration) string {
 
 // setShared changes what all monitors have to know.
 func (m *Monitor) setShared(h *hands, c Command) (Reply, error) {
-	if m.store.Unknown(h.s.Snapshot) {
+	if m.store.Unknown(h.s) {
 		return Reply{}, fmt.Errorf("%w: the state table has not been read yet, so this setting could be lost; try again", ErrBusy)
 	}
 	switch c.Action {
@@ -56,7 +56,7 @@ func (m *Monitor) setShared(h *hands, c Command) (Reply, error) {
 	var err error
 	switch c.Action {
 	case ActMaintenance:
-		if i == snapshot.Index(h.s.Servers, m.mem.chosen) && c.Value == "on" && !c.Force {
+		if i == snapshot.Index(h.s.Servers, m.publisher.Primary().Current) && c.Value == "on" && !c.Force {
 			return Reply{}, &operation.RefusedError{Kind: "maintenance", Refusals: []operation.Refusal{{Code: "is_primary", Force: true,
 				Text: c.Server + " is the primary: in maintenance it would not be replaced when it fails", Remedy: "switch over first"}}}
 		}

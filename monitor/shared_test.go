@@ -13,7 +13,7 @@ import (
 // TestSwitchoverWaitsForEvents: it would take those for disabled by a person that have yet to be enabled.
 func TestSwitchoverWaitsForEvents(t *testing.T) {
 	t.Parallel()
-	m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), mem: memory{chosen: "s2"}}
+	m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), publisher: advertising("s2")}
 	m.ops.enabling = new(operation.Enabling)
 	_, err := m.operation(t.Context(), nil, Command{Action: ActSwitchover, Server: "s1"})
 	require.ErrorIs(t, err, ErrBusy)

@@ -5,14 +5,15 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // forgetStopped forgets that an operation may have stopped the replication of a server once
 // that is seen to run, whoever has started it: if it stops after that, somebody wants it so.
-func (m *Monitor) forgetStopped(s scene) {
-	if s.Election.Role != election.Primary || m.mem.offered != "" {
+func (m *Monitor) forgetStopped(s *snapshot.Snapshot) {
+	if s.Election.Role != election.Primary || s.Primary.Advertised != "" {
 		clear(m.ops.drained) // a primary may have gone on since, without them
 	}
 	for i, sv := range s.Servers {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/publication"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -37,11 +38,11 @@ func TestStoppedReplication(t *testing.T) {
 		"it is yet to stop":          {until: 1 << 60, looks: []look{{io: "Yes", sql: "Yes"}, {io: "No", sql: "No"}}, start: true},
 		"it has stopped, and ran":    {until: 1 << 60, looks: []look{{io: "No", sql: "No"}, {io: "Yes", sql: "Yes"}, {io: "No", sql: "No"}}},
 	} {
-		m := &Monitor{checks: checks.New(nil), env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), log: zerolog.Nop(), clock: newRealClock(), mem: memory{chosen: "s1", offered: "s1"}}
+		m := &Monitor{checks: checks.New(nil), env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), log: zerolog.Nop(), clock: newRealClock(), publisher: advertising("s1")}
 		m.env.Policy.AutoRejoin = true
 		m.ops.stopped["s2"] = x.until
 		for _, l := range x.looks {
-			st := newStage(election.Primary)
+			st := snapshottest.New(election.Primary)
 			m.timing = st.Timing
 			st.Servers[1].Replication[0].IO, st.Servers[1].Replication[0].SQL = l.io, l.sql
 			if l.away {
@@ -49,9 +50,9 @@ func TestStoppedReplication(t *testing.T) {
 			}
 			st.Graph = topology.NewGraph(st.Servers)
 			m.store.SetPaused(l.paused != "")
-			m.forgetStopped(st.scene)
+			m.forgetStopped(st)
 			if !l.secondary {
-				m.rejoin(context.Background(), m.hands(nil, st.scene))
+				m.rejoin(context.Background(), m.hands(nil, st))
 			}
 		}
 		require.Equal(t, x.start, m.ops.strayAt["s2"] != 0, name)
@@ -67,11 +68,19 @@ func TestDrainedIsForgotten(t *testing.T) {
 		offered string
 		kept    bool
 	}{"no primary since": {election.Primary, "", true}, "a primary since": {election.Primary, "s1", false}, "another monitor leads": {election.Secondary, "", false}} {
-		m := &Monitor{checks: checks.New(nil), env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), mem: memory{chosen: "s1", offered: x.offered}}
+		m := &Monitor{checks: checks.New(nil), env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), publisher: advertising("s1")}
 		m.ops.stopped["s2"], m.ops.drained["s2"] = 0, true
-		st := newStage(x.role)
+		st := snapshottest.New(x.role)
+		st.Primary.Advertised = x.offered
 		st.Servers[1].Replication[0].IO, st.Servers[1].Replication[0].SQL = "No", "No"
-		m.forgetStopped(st.scene)
+		m.forgetStopped(st)
 		require.Equal(t, x.kept, m.ops.drained["s2"], name)
 	}
+}
+
+func advertising(server string) *publication.Publisher {
+	p := &publication.Publisher{}
+	p.Promoted(server, snapshottest.Now)
+	p.Decide(publication.Input{Snapshot: snapshottest.New(election.Primary), Moving: true})
+	return p
 }

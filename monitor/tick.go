@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/publication"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -30,9 +31,9 @@ func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 	m.ops.fenced.fencedSince(servers)
 	m.settings(servers)
 	m.store.ObserveTLS(servers)
-	m.checks.Poll(ctx, checks.Input{Fleet: fleet, Servers: servers, Primary: m.mem.chosen, TLS: m.store.ReplicationTLS()})
+	m.checks.Poll(ctx, checks.Input{Fleet: fleet, Servers: servers, Primary: m.publisher.Primary().Current, TLS: m.store.ReplicationTLS()})
 	for i := range servers {
-		m.checks.Annotate(&servers[i], m.mem.chosen)
+		m.checks.Annotate(&servers[i], m.publisher.Primary().Current)
 	}
 	m.stalled(servers)
 	m.outdated(servers)
@@ -46,29 +47,10 @@ func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 		sessions[i] = r.Session
 	}
 	rows, d := m.settleLocks(ctx, fleet, servers, rows)
-	s := scene{sessions: sessions, Snapshot: &snapshot.Snapshot{
+	s, o := m.advertise(ctx, fleet, &snapshot.Snapshot{
 		Now: m.clock.Now(), Servers: servers, Previous: m.ops.before, Rows: rows, Graph: topology.NewGraph(servers), Timing: m.timing, Election: d,
-	}}
-	s.before, s.moving = m.before, m.foreground()
-	s.promoting = s.moving && m.ops.current.Promoting()
-	if m.store.Persistent() { // else others may have moved it since
-		s.noted, s.notedAt = m.store.State().Primary, m.store.State().PrimaryAt
-	}
-	m.before = servers
-	s.old, s.used = m.absences.look(servers, rows, s.Now, m.d.timing)
-	o, mem := decideOffer(s, m.mem)
-	s.Rows, o = m.carryOut(ctx, fleet, s, o, m.mem)
-	if o.name == "" {
-		mem.offered, mem.unproven = "", mem.unproven || o.unproven
-	}
-	if i := snapshot.Index(servers, o.publish); i >= 0 && s.Rows[i].PrimaryLock.State != locks.Self {
-		mem.silent = true // it may have been started again before the next tick asks it
-	}
-	if was := m.mem.chosen; was != "" && mem.chosen != "" && was != mem.chosen {
-		m.store.MarkReplaced(was, mem.chosen)
-	}
-	m.mem, s.Primary = mem, mem.status()
-	m.checks.ProbeWrites(ctx, fleet, s.Snapshot, m.foreground())
+	}, sessions)
+	m.checks.ProbeWrites(ctx, fleet, s, m.foreground())
 	m.assess(s)
 	m.stepAside(s)
 	m.fenceCommand(ctx, s)
@@ -78,7 +60,7 @@ func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 	m.publish(v)
 	m.logChanges(v)
 	m.ticked.Store(int64(m.clock.Now()))
-	again = env.Soonest(env.Soonest(d.Again, o.again), m.operate(ctx, fleet, s))
+	again = env.Soonest(env.Soonest(d.Again, o.Again), m.operate(ctx, fleet, s))
 	again = env.Soonest(again, m.handOver(ctx, fleet, s, began))
 	if len(m.inbox) > 0 {
 		again = env.MinGap // each tick takes one command
@@ -93,9 +75,9 @@ func (m *Monitor) forgetStale(now time.Duration) {
 		return
 	}
 	m.log.Warn().Str("event", "stood_still").Dur("for", now-m.lastTick).Msg("the monitor stood still for longer than its leases; it starts from what it sees now")
-	m.mem, m.before = memory{}, nil
+	*m.publisher = publication.Publisher{}
 	m.state = election.State{}
-	m.holders, m.absences = holders{}, absences{}
+	m.holders = holders{}
 }
 
 // settleLocks runs the election and carries out its lock actions, counting again
@@ -118,14 +100,14 @@ func (m *Monitor) settleLocks(ctx context.Context, fleet *executor.Fleet, server
 		}
 		switch {
 		case d.Release:
-			fleet.Do(ctx, releases(servers))
+			fleet.Do(ctx, actions(backend.ReleaseAll, m.env.Servers...))
 		case len(d.Take) > 0 && d.FirstDecides:
-			first := fleet.Do(ctx, takes(d.Take[:1]))
+			first := fleet.Do(ctx, actions(backend.TakeServerLock, d.Take[:1]...))
 			if first[0].Result == backend.Done {
-				fleet.Do(ctx, takes(d.Take[1:]))
+				fleet.Do(ctx, actions(backend.TakeServerLock, d.Take[1:]...))
 			}
 		case len(d.Take) > 0:
-			fleet.Do(ctx, takes(d.Take))
+			fleet.Do(ctx, actions(backend.TakeServerLock, d.Take...))
 		default:
 			return rows, d
 		}
@@ -146,51 +128,6 @@ func (m *Monitor) retract(reason string) {
 	m.publish(&v)
 }
 
-func takes(names []string) []backend.Action {
-	out := make([]backend.Action, len(names))
-	for i, n := range names {
-		out[i] = backend.Action{Server: n, Kind: backend.TakeServerLock}
-	}
-	return out
-}
-
-func releases(servers []topology.Server) []backend.Action {
-	out := make([]backend.Action, len(servers))
-	for i, s := range servers {
-		out[i] = backend.Action{Server: s.Name, Kind: backend.ReleaseAll}
-	}
-	return out
-}
-
-// carryOut moves the primary lock: first release, then take. A server that is
-// offered for the first time is offered only if its lock was got.
-func (m *Monitor) carryOut(ctx context.Context, fleet *executor.Fleet, s scene, o offer, before memory) ([]locks.Row, offer) {
-	if len(o.unpublish) == 0 && o.publish == "" {
-		return s.Rows, o
-	}
-	var actions []backend.Action
-	for _, n := range o.unpublish {
-		actions = append(actions, backend.Action{Server: n, Kind: backend.ReleasePrimaryLock})
-	}
-	for _, out := range fleet.Do(ctx, actions) {
-		if out.Result != backend.Done {
-			o.publish = "" // at most one server carries it
-			if o.name != before.offered {
-				o.name, o.reason, o.again = "", o.reason+"; the lock on another server could not be released", contestPause
-			}
-			m.log.Warn().Str("event", "release_failed").Str("server", out.Action.Server).AnErr("error", out.Err).Msg("the primary lock could not be released; nothing is published")
-		}
-	}
-	if o.publish != "" {
-		out := fleet.Do(ctx, []backend.Action{{Server: o.publish, Kind: backend.TakePrimaryLock}})[0]
-		if out.Result != backend.Done && o.publish != before.offered {
-			o.name, o.reason = "", o.reason+"; its primary lock could not be taken"
-			o.again = contestPause
-		}
-	}
-	return snapshot.WithoutDuplicates(s.Servers, fleet.Rows()), o
-}
-
 // releaseDuplicates gives up what was taken through an entry before it turned
 // out to be another entry's server.
 func (m *Monitor) releaseDuplicates(ctx context.Context, fleet *executor.Fleet, servers []topology.Server, rows []locks.Row) {
@@ -204,6 +141,3 @@ func (m *Monitor) releaseDuplicates(ctx context.Context, fleet *executor.Fleet, 
 		fleet.Do(ctx, actions)
 	}
 }
-
-// contestPause is how soon to look again after the primary lock was not got.
-const contestPause = 20 * time.Millisecond

@@ -1,7 +1,6 @@
 package monitor
 
 import (
-	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -35,25 +34,10 @@ func (m *Monitor) awaitsReplica(servers []topology.Server, primary int, loginWor
 	return false
 }
 
-// outdated marks a primary as failed that lacks transactions which a replica has,
-// and that was started again, or is read-only, or is not offered while nothing
-// replicates from it: it must not go on from where it is. One that replicates can
-// seem to be behind for one answer.
+// outdated marks a primary as failed that lacks transactions which a replica has.
 func (m *Monitor) outdated(servers []topology.Server) {
-	i := snapshot.Index(servers, m.mem.chosen)
-	if i < 0 || !servers[i].Up() {
-		return
-	}
-	graph := topology.NewGraph(servers)
-	if graph.IsReplica(i) {
-		return // another monitor has made it a replica
-	}
-	moving := m.foreground() && m.ops.current.Plan.Kind != operation.Failover
-	works := servers[i].ReadOnly != topology.Yes && (m.mem.offered == servers[i].Name || m.mem.promoted == servers[i].Name || len(graph.Below(i, true)) > 0)
-	if !m.mem.unproven && (moving || works) {
-		return
-	}
-	if ahead := aheadBefore(lately(servers, i, m.clock.Now(), m.timing), m.before, i); ahead != "" {
-		servers[i].Evidence, servers[i].Detail = topology.Outdated, ahead
+	switching := m.foreground() && m.ops.current.Plan.Kind != operation.Failover
+	if i, detail := m.publisher.Outdated(servers, m.clock.Now(), m.timing, switching); i >= 0 {
+		servers[i].Evidence, servers[i].Detail = topology.Outdated, detail
 	}
 }

@@ -15,7 +15,7 @@ import (
 func TestCommitsThatWaitForALogin(t *testing.T) {
 	m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations()}
 	m.env.Policy.AutoRejoin = true
-	st := newStage(election.Primary)
+	st := snapshottest.New(election.Primary)
 	require.False(t, m.awaitsReplica(st.Servers, 0, true))
 	for i := range st.Servers[1:] {
 		st.Servers[i+1].Replication[0].IO, st.Servers[i+1].Replication[0].IOErrno = "Connecting", 1045

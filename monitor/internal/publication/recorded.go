@@ -1,23 +1,22 @@
-package monitor
+package publication
 
 import (
 	"slices"
 
-	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// notedOr weighs the choice made from the topology against the primary recorded in the state table. The record
+// recordedOr weighs the choice made from the topology against the primary recorded in the state table. The record
 // matters only to a monitor that has not advertised a primary since it read it. It can be out of date, so it
 // wins only where the servers' data agrees with it.
-func notedOr(s scene, m memory, c topology.Choice) topology.Choice {
-	i, rival := snapshot.Index(s.Servers, s.noted), snapshot.Index(s.Servers, c.Name)
-	advertisedSince := c.Name != "" && c.Name == m.chosen && m.offeredAt > s.notedAt
+func recordedOr(s Input, m memory, c topology.Choice) topology.Choice {
+	i, rival := s.Index(s.Recorded), s.Index(c.Name)
+	advertisedSince := c.Name != "" && c.Name == m.current && m.advertisedAt > s.RecordedAt
 	if m.led || i < 0 || rival == i || advertisedSince {
 		return c
 	}
-	recorded := topology.ChoosePrimary(s.Servers, s.Graph, s.noted)
-	if recorded.Name != s.noted {
+	recorded := topology.ChoosePrimary(s.Servers, s.Graph, s.Recorded)
+	if recorded.Name != s.Recorded {
 		return c
 	}
 	// The read-only members of a ring all look alike.
@@ -33,13 +32,13 @@ func notedOr(s scene, m memory, c topology.Choice) topology.Choice {
 	if !looksLikePrimary || !recorded.Usable || topology.HasAll(s.Servers, rival, i) {
 		return c
 	}
-	recorded.Reason = s.noted + " is writable and was made the primary last"
+	recorded.Reason = s.Recorded + " is writable and was made the primary last"
 	return recorded
 }
 
 // awaitsUnreachable reports whether an unreachable server may have replaced the recorded primary. If that one
 // is writable, the wait ends when no monitor can still follow a lock on the unreachable server.
-func awaitsUnreachable(s scene, recorded topology.Choice) bool {
+func awaitsUnreachable(s Input, recorded topology.Choice) bool {
 	return slices.ContainsFunc(s.Servers, func(sv topology.Server) bool {
 		locksGone := s.Now >= max(sv.LockSentAt, s.Election.Since)+s.Timing.StaleAfter()
 		return !sv.Up() && sv.SameAs == "" && (!recorded.Usable || !locksGone)
@@ -48,7 +47,7 @@ func awaitsUnreachable(s scene, recorded topology.Choice) bool {
 
 // lacksOnlyAbandoned reports whether the recorded primary i has every transaction except those that failovers
 // left behind: the last writes of former primaries, which reached no replica.
-func lacksOnlyAbandoned(s scene, i int) bool {
+func lacksOnlyAbandoned(s Input, i int) bool {
 	if topology.Ahead(s.Servers, i, true) == "" {
 		return true
 	}

@@ -1,0 +1,65 @@
+package monitor
+
+import (
+	"context"
+
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/publication"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+)
+
+// advertise decides which primary the view names and moves the primary lock there. It returns the snapshot that
+// the rest of the tick uses.
+func (m *Monitor) advertise(
+	ctx context.Context, fleet *executor.Fleet, elected *snapshot.Snapshot, sessions []uint64,
+) (*snapshot.Snapshot, publication.Offer) {
+	in := publication.Input{Snapshot: elected, Sessions: sessions, Moving: m.foreground()}
+	in.Promoting = in.Moving && m.ops.current.Promoting()
+	if m.store.Persistent() { // otherwise other monitors may have moved it since
+		in.Recorded, in.RecordedAt = m.store.State().Primary, m.store.State().PrimaryAt
+	}
+	before, s := m.publisher.Primary(), *elected
+	o := m.publisher.Decide(in)
+	if len(o.Unpublish) > 0 || o.Publish != "" {
+		o = movePrimaryLock(ctx, m.env, fleet, o, before.Advertised)
+		s.Rows = snapshot.WithoutDuplicates(s.Servers, fleet.Rows())
+	}
+	m.publisher.Confirm(o, &s)
+	if s.Primary = m.publisher.Primary(); before.Current != "" && s.Primary.Current != "" && before.Current != s.Primary.Current {
+		m.store.MarkReplaced(before.Current, s.Primary.Current)
+	}
+	return &s, o
+}
+
+// movePrimaryLock releases before it takes, so that at most one server is published. If either step fails,
+// only a server that was already advertised stays in the offer.
+func movePrimaryLock(ctx context.Context, e *env.Env, fleet Fleet, o publication.Offer, advertised string) publication.Offer {
+	withdraw := func(why string) {
+		if o.Name != advertised {
+			o.Name, o.Reason, o.Again = "", o.Reason+"; "+why, publication.RetryDelay
+		}
+	}
+	for _, out := range fleet.Do(ctx, actions(backend.ReleasePrimaryLock, o.Unpublish...)) {
+		if out.Result != backend.Done {
+			o.Publish = ""
+			withdraw("the lock on another server could not be released")
+			e.Log.Warn().Str("event", "release_failed").Str("server", out.Action.Server).AnErr("error", out.Err).
+				Msg("the primary lock could not be released; nothing is published")
+		}
+	}
+	if o.Publish != "" && fleet.Do(ctx, actions(backend.TakePrimaryLock, o.Publish))[0].Result != backend.Done {
+		withdraw("its primary lock could not be taken")
+	}
+	return o
+}
+
+// actions returns the same lock action for each of some servers.
+func actions(kind backend.ActionKind, servers ...string) []backend.Action {
+	out := make([]backend.Action, len(servers))
+	for i, name := range servers {
+		out[i] = backend.Action{Server: name, Kind: kind}
+	}
+	return out
+}

@@ -1,0 +1,145 @@
+// Package follower is the rule by which a process without the majority accepts a published primary.
+// Secondary monitors and the router's lock source both use it. The package does no I/O.
+package follower
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Input is one observation of all servers.
+type Input struct {
+	Now      time.Duration
+	Timing   locks.Timing
+	Servers  []topology.Server
+	Rows     []locks.Row
+	Tally    election.Tally
+	Evidence map[string]Evidence
+	// Last is the primary that the follower knew last, and LastAt is when it last named it.
+	Last   string
+	LastAt time.Duration
+}
+
+// Choice is the outcome of Select.
+type Choice struct {
+	// Server is the position of the primary, or -1. Until is how long it may be named.
+	Server int
+	Until  time.Duration
+	// Reason is empty if no server carries a primary lock.
+	Reason string
+	// Ambiguous is true if several servers qualify. Idle is true if one was refused because its publisher is idle.
+	Ambiguous, Idle bool
+	// Again asks for an early observation; zero for none.
+	Again time.Duration
+}
+
+// Select accepts the one writable server whose server lock and primary lock are held by the same connection of
+// a trusted account, unless that publication could be stale.
+func Select(in Input) Choice {
+	c := Choice{Server: -1}
+	var found []int
+	var objections []string
+	for i := range in.Rows {
+		if in.Rows[i].PrimaryLock.State != locks.Other {
+			continue
+		}
+		if objection := in.objection(i, &c); objection != "" {
+			objections = append(objections, objection)
+		} else {
+			found = append(found, i)
+		}
+	}
+	if c.Ambiguous = len(found) > 1; c.Ambiguous {
+		objections = append(objections, fmt.Sprintf("%d servers carry a primary lock", len(found)))
+	}
+	if len(found) != 1 {
+		c.Reason = strings.Join(objections, "; ")
+		return c
+	}
+	c.Server, c.Until = found[0], in.validUntil(found[0])
+	c.Reason = fmt.Sprintf("published by the primary monitor (%s)", in.Rows[c.Server].PrimaryLock.Holder)
+	if left := c.Until - in.Now; left < in.Timing.Interval+in.Timing.Timeout {
+		c.Again = max(left/2, in.Timing.Interval/8) // the publisher will have used its connection by then
+	}
+	return c
+}
+
+// objection says why a server with a primary lock is not accepted; "" if it is.
+func (in *Input) objection(i int, c *Choice) string {
+	r, sv := &in.Rows[i], &in.Servers[i]
+	ms := func(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
+	switch e, moved := in.Evidence[sv.Name], in.Last != "" && in.Last != sv.Name; {
+	case !r.Published():
+		return fmt.Sprintf("the primary lock on %s is held by %s, %s", sv.Name, r.PrimaryLock.Holder, whyNotPublished(r))
+	case in.Now >= sv.SentAt+in.Timing.Lease:
+		return fmt.Sprintf("%s carried the primary lock, but has not answered for %v", sv.Name, ms(in.Now-sv.SentAt))
+	case in.majorityImpossible():
+		return fmt.Sprintf("%s carries the primary lock of %s, which cannot have the majority: %d of %d votes are free",
+			sv.Name, r.PrimaryLock.Holder, in.Tally.Free, in.Tally.Total)
+	case moved && in.lastMayTakeWrites():
+		return fmt.Sprintf("%s carries the primary lock, but %s, which was offered a moment ago, may still take writes", sv.Name, in.Last)
+	case e.Doubt > 0 && (e.LongAbsence || moved):
+		c.Again = in.Timing.Interval * 2 / 9 // not a divisor: the publisher may be busy at the same time in each interval
+		return fmt.Sprintf("%s carries a primary lock that may be old: it was there before the server fell silent, or before "+
+			"this monitor looked, and its holder has sent nothing since; it is believed when it has, or if the lock is still there in %v",
+			sv.Name, ms(e.Doubt))
+	case in.Now >= in.validUntil(i):
+		c.Idle = true
+		return fmt.Sprintf("%s carries the primary lock, but its holder has sent nothing for %v: it may be about to be replaced",
+			sv.Name, ms(in.Now-e.Use.At))
+	case !acceptsWrites(sv):
+		return sv.Name + " carries the primary lock but is read-only"
+	}
+	return ""
+}
+
+func whyNotPublished(r *locks.Row) string {
+	switch {
+	case r.PrimaryLock.Forged():
+		return "which is not trusted"
+	case r.ServerLock.State != locks.Other:
+		return "the server lock by nobody"
+	case r.PrimaryLock.Holder.Checked && r.PrimaryLock.Holder.User == "":
+		return "whose account is not shown: grant PROCESS"
+	}
+	return "the server lock by " + r.ServerLock.Holder.String()
+}
+
+// validUntil is a lease after the probe, but no later than the publisher may replace the server.
+func (in *Input) validUntil(i int) time.Duration {
+	sv := &in.Servers[i]
+	if e := in.Evidence[sv.Name]; e.UseKnown {
+		return in.Timing.Followed(sv.SentAt, e.Use)
+	}
+	return sv.SentAt + in.Timing.Lease
+}
+
+// lastMayTakeWrites reports whether the last primary was named less than a wait_timeout ago and is neither
+// read-only nor refuses connections. No monitor replaces a primary that soon, so a lock elsewhere is stale.
+func (in *Input) lastMayTakeWrites() bool {
+	i := slices.IndexFunc(in.Servers, func(s topology.Server) bool { return s.Name == in.Last })
+	if i < 0 || in.LastAt == 0 || in.Now-in.LastAt >= in.Timing.WaitTimeout {
+		return false
+	}
+	sv := &in.Servers[i]
+	return sv.Writable() || (!sv.Up() && sv.Evidence != topology.Refused)
+}
+
+// majorityImpossible reports whether too many votes are free for anyone else to hold a majority. A primary lock
+// is then left over, as on a server that was frozen while its holder was replaced.
+func (in *Input) majorityImpossible() bool {
+	t := in.Tally
+	return t.Mode == election.MajorityOfAll && t.Free+t.Held > t.Total-t.Needed
+}
+
+// acceptsWrites reports whether a published server is writable. Whether it may be the primary although it
+// lacks transactions is for the primary monitor to decide.
+func acceptsWrites(sv *topology.Server) bool {
+	return sv.Writable() || (sv.Evidence == topology.Outdated && sv.ReadOnly == topology.No)
+}

@@ -1,0 +1,74 @@
+package publication
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/follower"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Grace is how long a secondary keeps advertising a writable server whose locks were released, so that a change
+// of primary monitor does not look like a loss of the primary. It is far below the wait before any failover.
+func Grace(t locks.Timing) time.Duration { return min(100*time.Millisecond, t.Interval/4) }
+
+// follow is the decision of a monitor without the majority.
+func (m *memory) follow(s Input) Offer {
+	m.promoted, m.led = "", false
+	c := follower.Select(follower.Input{
+		Now: s.Now, Timing: s.Timing, Servers: s.Servers, Rows: s.Rows, Tally: s.Election.Tally,
+		Evidence: s.evidence, Last: m.current, LastAt: m.advertisedAt,
+	})
+	o := Offer{Reason: c.Reason, Again: c.Again, Unpublish: ownPrimaryLocks(s, "")}
+	if c.Server >= 0 {
+		o.Name, o.Deadline = s.Servers[c.Server].Name, c.Until
+		m.noteRestart(s, o.Name)
+		m.unverified, m.barredUntil = false, 0 // the primary monitor has decided
+		m.current, m.followed, m.vanished = o.Name, true, 0
+		m.publisher = s.Rows[c.Server].ServerLock.Holder.ConnectionID
+		return o
+	}
+	if m.advertised != "" && m.vanished == 0 {
+		m.vanished = s.Now
+	}
+	if end := m.vanished + Grace(s.Timing); !c.Ambiguous && s.Now < end && m.publisherLeft(s) {
+		o.Name, o.Deadline, o.Again = m.advertised, min(end, m.until), RetryDelay
+		o.Reason = "its primary lock has just been released, and it is writable: whoever takes over publishes it"
+		return o
+	}
+	if o.Reason == "" {
+		o.Reason = "no primary is published: " + unpublished(s)
+	}
+	if since := s.Now - m.vanished; m.vanished != 0 && since < 2*s.Timing.Interval {
+		o.Again = max(since/2, RetryDelay) // the next monitor publishes soon: poll with a backoff
+	}
+	return o
+}
+
+// publisherLeft reports whether the followed server is writable and its publisher has released both locks.
+// One that keeps the server lock has withdrawn the publication on purpose.
+func (m *memory) publisherLeft(s Input) bool {
+	i := s.Index(m.advertised)
+	if i < 0 || !m.followed || !s.Servers[i].Writable() {
+		return false
+	}
+	r := &s.Rows[i]
+	withdrawn := r.ServerLock.State == locks.Other && r.ServerLock.Holder.ConnectionID == m.publisher
+	return r.Answered && r.PrimaryLock.State == locks.Free && !withdrawn
+}
+
+// unpublished says what a secondary knows about why nothing is published.
+func unpublished(s Input) string {
+	c := topology.ChoosePrimary(s.Servers, s.Graph, "")
+	holders := 0
+	for _, r := range s.Rows {
+		if r.ServerLock.State == locks.Other {
+			holders++
+		}
+	}
+	if holders == 0 {
+		return "no other monitor holds a server lock; as far as this one can see, " + c.Reason
+	}
+	return fmt.Sprintf("other monitors hold %d server locks and have published none; as far as this one can see, %s", holders, c.Reason)
+}
