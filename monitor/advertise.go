@@ -3,6 +3,7 @@ package monitor
 import (
 	"context"
 
+	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -13,10 +14,10 @@ import (
 // advertise decides which primary the view names and moves the primary lock there. It returns the snapshot that
 // the rest of the tick uses.
 func (m *Monitor) advertise(
-	ctx context.Context, fleet *executor.Fleet, elected *snapshot.Snapshot, sessions []uint64,
+	ctx context.Context, fleet *executor.Fleet, elected *snapshot.Snapshot, probed []locks.Row,
 ) (*snapshot.Snapshot, publication.Offer) {
-	in := publication.Input{Snapshot: elected, Sessions: sessions, Moving: m.foreground()}
-	in.Promoting = in.Moving && m.ops.current.Promoting()
+	in := publication.Input{Snapshot: elected, Probed: probed, Moving: m.runner.Moving()}
+	in.Promoting = in.Moving && m.runner.Current().Promoting()
 	if m.store.Persistent() { // otherwise other monitors may have moved it since
 		in.Recorded, in.RecordedAt = m.store.State().Primary, m.store.State().PrimaryAt
 	}

@@ -62,11 +62,10 @@ func (m *Monitor) build(s *snapshot.Snapshot, o publication.Offer, began, took t
 		sv := &s.Servers[primary]
 		v.Primary = &Endpoint{Name: sv.Name, Address: sv.Address}
 		m.lag.Note(sv.Name, sv.BinlogPos, sv.SentAt)
-		v.Faults = append(v.Faults, suspendedFaults(m.store.State().SemiSync, sv, m.env.Policy)...)
 		v.Notes = append(v.Notes, guarantees(sv, m.d.cfg.Quorum)...)
 	}
 	faults := topology.ClusterFaults(s.Servers, s.Graph, primary)
-	if m.unsettled() {
+	if m.runner.Disrupting() {
 		for i := range faults {
 			faults[i] = slices.DeleteFunc(faults[i], func(f topology.Fault) bool {
 				return f.Code == topology.CodeNotReplicating || f.Code == topology.CodeCommitsWait
@@ -88,12 +87,11 @@ func (m *Monitor) build(s *snapshot.Snapshot, o publication.Offer, began, took t
 		v.Monitor.PrimaryLockHeld = v.Monitor.PrimaryLockHeld || s.Rows[i].PrimaryLock.State == locks.Self
 	}
 	placeGrants(v.Faults, s.Servers, primary)
-	v.Faults = append(v.Faults, m.operationFaults(s)...)
-	v.Faults = append(v.Faults, m.leftReadOnly(s)...)
-	report := checks.Report{Notes: v.Notes, Transient: m.unsettled()}
+	report := checks.Report{Notes: v.Notes, Transient: m.runner.Disrupting()}
 	for _, f := range v.Faults {
 		report.Faults = append(report.Faults, snapshot.Fault(f))
 	}
+	report.Faults = append(report.Faults, m.leader.Faults(s)...)
 	m.checks.Report(s, &report)
 	v.Faults, v.Notes = v.Faults[:0], report.Notes
 	for _, f := range report.Faults {
@@ -105,10 +103,10 @@ func (m *Monitor) build(s *snapshot.Snapshot, o publication.Offer, began, took t
 	v.asking = report.Pending || discovering(m.rosters)
 	m.checked = m.checked || !v.asking
 	v.Operations = m.operationsView(s)
-	sight := operation.Sight{Cluster: m.sight(s), Timing: s.Timing, Mode: s.Election.Tally.Mode, Policy: m.env.Policy, Patient: len(m.d.cfg.TrustedLockUsers) > 0}
-	sight.Primary = snapshot.LikelyPrimary(s.Servers, m.publisher.Primary().Current)
+	sight := operation.Sight{Cluster: m.planner.Cluster(s), Timing: s.Timing, Mode: s.Election.Tally.Mode, Policy: m.env.Policy, Patient: len(m.d.cfg.TrustedLockUsers) > 0}
+	sight.Primary = snapshot.LikelyPrimary(s.Servers, s.Primary.Current)
 	v.addReadiness(readiness.Input{Sight: sight, Voters: voters(s.Servers, s.Rows),
-		UnknownAcknowledgers: m.checks.Acks.UnknownClients(), LoginUnverified: m.checks.Logins.Unverified()}, m.gate(s), m.checked)
+		UnknownAcknowledgers: m.checks.Acks.UnknownClients(), LoginUnverified: m.checks.Logins.Unverified()}, m.failover.Gate(s, s.Now), m.checked)
 	v.Faults = append(v.Faults, passwordFaults(s.Servers, m.env.Policy.ReplicationPassword)...)
 	if p := m.env.Policy; p.AutoFailover && p.WriteProbe == "" {
 		v.Notes = append(v.Notes, "auto_failover does not replace a primary that answers while nobody can write there, as where its disk stands still or no replica acknowledges: write_probe has it do that")
@@ -244,27 +242,23 @@ func owner(l locks.Lock, p locks.Peer) *OwnerView {
 // operationsView says what the monitor does on its own.
 func (m *Monitor) operationsView(s *snapshot.Snapshot) OperationsView {
 	p := m.env.Policy
-	v := OperationsView{AutoFailover: p.AutoFailover, AutoRejoin: p.AutoRejoin, Joining: []string{}, Rejected: map[string]string{},
-		Rebuilding: m.rebuildViews(), Paused: failover.Gate{Paused: m.store.State().Paused}.Reason(), Blocked: m.blocked(s.Now), Failed: m.ops.verdict.Failed}
-	if r := m.ops.current; r != nil {
+	v := OperationsView{AutoFailover: p.AutoFailover, AutoRejoin: p.AutoRejoin, Joining: m.runner.Joining(), Rejected: map[string]string{},
+		Rebuilding: rebuildViews(m.store.State().Rebuilds, m.runner, m.clock.Wall()),
+		Paused:     failover.Gate{Paused: m.store.State().Paused}.Reason(), Blocked: m.failover.Gate(s, s.Now).Cooldown, Failed: m.failover.Verdict().Failed}
+	if r := m.runner.Current(); r != nil {
 		v.Running = &RunningView{ID: r.Record.ID, Kind: r.Plan.Kind, From: r.Plan.From, To: r.Plan.To}
 		if n := len(r.Record.Steps); n > 0 {
 			st := r.Record.Steps[n-1]
 			v.Running.Step, v.Running.Detail = st.Server+": "+st.Name, st.Detail
 		}
 	}
-	for i := range s.Servers {
-		if name := s.Servers[i].Name; m.ops.joins[name] != nil {
-			v.Joining = append(v.Joining, name)
-		}
-	}
 	if v.Failed {
-		v.Pending = m.ops.notYet
+		v.Pending = m.leader.Pending()
 		if v.Pending == "" {
-			v.Pending = m.ops.verdict.Reason
-			if at := m.ops.verdict.At; s.Election.Role == election.Secondary && at != 0 && s.Now > at+s.Timing.Settle {
+			v.Pending = m.failover.Verdict().Reason
+			if at := m.failover.Verdict().At; s.Election.Role == election.Secondary && at != 0 && s.Now > at+s.Timing.Settle {
 				v.Pending = fmt.Sprintf("%s could have been replaced %v ago: %s; auto_failover may be off there, or something keeps it from that: lockstepctl explain there says so",
-					m.publisher.Primary().Current, (s.Now - at).Round(time.Second), primaryMonitor(s))
+					s.Primary.Current, (s.Now - at).Round(time.Second), primaryMonitor(s))
 			}
 		}
 	}

@@ -1,13 +1,12 @@
 package monitor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync/atomic"
 
-	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/leader"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -17,7 +16,7 @@ var (
 	// may carry out; the text says where that is.
 	ErrNotPrimaryMonitor = errors.New("this is not the primary monitor")
 	// ErrBusy is returned while another operation is under way.
-	ErrBusy = errors.New("another operation is under way")
+	ErrBusy = leader.ErrBusy
 	// ErrInvalid is returned for commands that make no sense.
 	ErrInvalid = errors.New("invalid command")
 	// ErrStopped is returned when the monitor does not run any more.
@@ -119,12 +118,7 @@ func (m *Monitor) Command(ctx context.Context, cmd Command) (Reply, error) {
 }
 
 // Operations returns the operations of this monitor, the newest first.
-func (m *Monitor) Operations() []operation.Record {
-	if l := m.records.Load(); l != nil {
-		return *l
-	}
-	return []operation.Record{}
-}
+func (m *Monitor) Operations() []operation.Record { return m.runner.Records() }
 
 // Operation returns one of them.
 func (m *Monitor) Operation(id string) (operation.Record, bool) {
@@ -134,112 +128,4 @@ func (m *Monitor) Operation(id string) (operation.Record, bool) {
 		}
 	}
 	return operation.Record{}, false
-}
-
-// command carries out what a person asks of the primary monitor.
-func (m *Monitor) command(ctx context.Context, h *hands, c Command) (Reply, error) {
-	switch c.Action {
-	case ActFailover, ActSwitchover, ActResetReplication, ActRejoin, ActRebuild:
-	default:
-		if c.DryRun {
-			return Reply{}, fmt.Errorf("%w: there is no plan to show for %s", ErrInvalid, c.Action)
-		}
-	}
-	switch c.Action {
-	case ActFailover, ActSwitchover, ActResetReplication, ActRejoin, ActRebuild:
-		return m.operation(ctx, h, c)
-	case ActCancel:
-		for _, run := range []*operation.Run{m.ops.current, m.rebuilding()} {
-			if run != nil && run.Cancel() {
-				return Reply{ID: run.Record.ID, Text: "it is cancelled before its next step"}, nil
-			}
-		}
-		return Reply{}, fmt.Errorf("%w: no operation is under way that could be cancelled", ErrInvalid)
-	case ActAcknowledge, ActPause, ActResume, ActMaintenance, ActPromotion, ActDrain:
-		return m.setShared(h, c)
-	}
-	return Reply{}, fmt.Errorf("%w: there is no action %q", ErrInvalid, c.Action)
-}
-
-func (m *Monitor) operation(ctx context.Context, h *hands, c Command) (Reply, error) {
-	r := operation.Request{Kind: operation.Kind(c.Action), To: c.Server, From: c.From, Force: c.Force}
-	if c.From != "" && c.Action != ActRebuild {
-		return Reply{}, fmt.Errorf("%w: %s takes no server to copy from", ErrInvalid, c.Action)
-	}
-	if !c.DryRun && !c.Force && c.Action == ActSwitchover && (m.ops.enabling != nil || m.ops.current != nil && m.ops.current.EventsLeft()) {
-		return Reply{}, fmt.Errorf("%w: scheduled events are still being enabled on %s (an override leaves the rest disabled)", ErrBusy, m.publisher.Primary().Current)
-	}
-	if c.Action == ActFailover || c.Action == ActSwitchover {
-		m.lookForLocks(ctx, h)
-		m.checks.Binlogs.RefreshCandidates(ctx, h.Executor)
-		m.lookAtPrimary(ctx, h)
-	}
-	cluster, policy := m.sight(h.s), m.env.Policy
-	if m.foreground() && !c.DryRun {
-		return Reply{}, fmt.Errorf("%w: %s %s", ErrBusy, m.ops.current.Plan.Kind, m.ops.current.Record.ID)
-	}
-	var plan operation.Plan
-	var err error
-	switch c.Action {
-	case ActFailover:
-		if refusal := m.manualFailover(h, c.Force); refusal != nil {
-			return Reply{}, &operation.RefusedError{Kind: operation.Failover, Refusals: []operation.Refusal{*refusal}}
-		}
-		plan, err = operation.PlanFailover(cluster, policy, r)
-	case ActSwitchover:
-		plan, err = operation.PlanSwitchover(cluster, policy, r)
-	case ActRejoin:
-		plan, err = m.planRejoin(ctx, h, r)
-	case ActRebuild:
-		if old := m.rebuilding(); old != nil {
-			return Reply{}, fmt.Errorf("%w: %s is being rebuilt: %s", ErrBusy, old.Plan.To, old.Record.ID)
-		}
-		plan, err = m.planRebuild(ctx, h, r)
-	default:
-		plan, err = operation.PlanReset(cluster, policy, r)
-	}
-	if err != nil {
-		return Reply{}, err
-	}
-	if c.DryRun {
-		return Reply{Plan: &plan, Text: plan.String()}, nil
-	}
-	if c.Action == ActRejoin || c.Action == ActRebuild {
-		if old := m.ops.joins[plan.To]; old != nil {
-			return Reply{}, fmt.Errorf("%w: %s is being joined", ErrBusy, plan.To)
-		}
-		run := m.start(h, plan, r)
-		m.ops.joins[plan.To] = run
-		return Reply{ID: run.Record.ID, Plan: &plan, Text: "started"}, nil
-	}
-	run := m.beginNoted(ctx, h, plan, r)
-	return Reply{ID: run.Record.ID, Plan: &plan, Text: "started"}, nil
-}
-
-// leavesReadOnly reports whether a plan that is cut short can leave the primary
-// read-only, and between which servers the primary moves.
-func leavesReadOnly(p operation.Plan) (operation.Plan, bool) {
-	switch p.Kind {
-	case operation.Switchover:
-		return p, true
-	case operation.ResetReplication:
-		return operation.Plan{From: cmp.Or(p.From, p.To), To: p.To}, true
-	case operation.Failover, operation.Rejoin, operation.Rebuild:
-	}
-	return operation.Plan{}, false
-}
-
-// manualFailover says why a person may not start a failover yet.
-func (m *Monitor) manualFailover(h *hands, force bool) *operation.Refusal {
-	v := m.ops.verdict
-	i := snapshot.Index(h.s.Servers, m.publisher.Primary().Current)
-	switch {
-	case i >= 0 && h.s.Servers[i].NoSpace && h.s.Servers[i].Up():
-		return &operation.Refusal{Code: "primary_up", Text: fmt.Sprintf("the primary %s answers, though its disk is full", m.publisher.Primary().Current), Remedy: "make space there, or end the server (kill -9) and repeat this"}
-	case i >= 0 && h.s.Servers[i].Up():
-		return &operation.Refusal{Code: "primary_up", Text: fmt.Sprintf("the primary %s answers", m.publisher.Primary().Current), Remedy: "use switchover"}
-	case v.Due(h.Now()) || force || i < 0:
-		return nil
-	}
-	return &operation.Refusal{Code: "not_safe_yet", Text: v.Reason, Remedy: "wait, or override if you know that it is off", Force: true}
 }

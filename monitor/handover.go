@@ -17,8 +17,7 @@ import (
 
 // announce sets what the next probes say about this monitor. A passive one takes no locks: it only reads.
 func (m *Monitor) announce(fleet *executor.Fleet) {
-	f, able := fleet.Presence, fleet.Presence != nil
-	if !able || m.d.cfg.Quorum == election.None {
+	if fleet.Presence == nil || m.d.cfg.Quorum == election.None {
 		return
 	}
 	var a presence.Announcement
@@ -26,14 +25,7 @@ func (m *Monitor) announce(fleet *executor.Fleet) {
 		a = m.d.cfg.announcement(m.instance)
 		a.Flags |= m.handover.Flags()
 	}
-	f.Announce(a)
-}
-
-func rostersOf(fleet *executor.Fleet) []presence.Roster {
-	if f, able := fleet.Presence, fleet.Presence != nil; able {
-		return f.Rosters()
-	}
-	return nil
+	fleet.Presence.Announce(a)
 }
 
 // discovering reports whether the next probe of a server will read a new monitor.
@@ -48,8 +40,8 @@ func (m *Monitor) handOver(ctx context.Context, fleet *executor.Fleet, s *snapsh
 	m.mu.Unlock()
 	d := m.handover.Step(handover.Input{
 		Now: s.Now, Timing: s.Timing, Servers: s.Servers, Rows: s.Rows, Rosters: m.rosters, Election: s.Election,
-		Primary: snapshot.Index(s.Servers, m.publisher.Primary().Current), Advertised: m.publisher.Primary().Advertised != "", AutoFailover: m.env.Policy.AutoFailover,
-		Busy: refuses || m.d.cfg.Passive || len(m.running()) > 0,
+		Primary: s.Index(s.Primary.Current), Advertised: s.Primary.Advertised != "", AutoFailover: m.env.Policy.AutoFailover,
+		Busy: refuses || m.d.cfg.Passive || m.runner.Busy(),
 	})
 	if !d.Release {
 		for i, r := range m.rosters {

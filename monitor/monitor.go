@@ -15,14 +15,10 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
-	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/handover"
-	"github.com/lockstep-ha/lockstep/monitor/internal/publication"
 	"github.com/lockstep-ha/lockstep/monitor/internal/rebuild"
-	"github.com/lockstep-ha/lockstep/monitor/internal/store"
-	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -41,11 +37,11 @@ type Monitor struct {
 	rng       *rand.Rand
 	fleet     func(d derived, c Clock) (Fleet, error)
 	fencer    Fencer
+	brake     *Brake
 	rebuilder rebuild.Custom
 	view      atomic.Pointer[View]
 	ran       atomic.Bool
 	ticked    atomic.Int64 // instant of the end of the last tick
-	records   atomic.Pointer[[]operation.Record]
 	inbox     chan asked
 	stopped   chan struct{}
 
@@ -55,22 +51,17 @@ type Monitor struct {
 	pending     *derived
 
 	// Owned by the goroutine of Run.
-	state     election.State
-	publisher *publication.Publisher
-	holders   holders
-	rosters   []presence.Roster
-	handover  handover.State
-	ops       operations
-	env       *env.Env
-	store     *store.Store
-	checks    *checks.Checks
-	checked   bool // the background checks have answered once
-	aside     aside
-	brake     *Brake
-	lag       topology.LagTracker
-	logged    loggedState
-	ticks     uint64
-	lastTick  time.Duration
+	parts
+	previous []topology.Server // of the last tick
+	state    election.State
+	holders  holders
+	rosters  []presence.Roster
+	handover handover.State
+	checked  bool // the background checks have answered once
+	lag      topology.LagTracker
+	logged   loggedState
+	ticks    uint64
+	lastTick time.Duration
 }
 
 // Option changes how a Monitor is made.
@@ -106,19 +97,12 @@ func New(cfg Config, opts ...Option) (*Monitor, error) {
 		instance: max(rand.Uint32(), 1),
 		watchers: map[chan struct{}]struct{}{},
 		inbox:    make(chan asked, maxWaiting), stopped: make(chan struct{}),
-		ops:       newOperations(),
-		publisher: &publication.Publisher{},
 	}
 	for _, o := range opts {
 		o(m)
 	}
 	m.log = m.log.With().Str("cluster", d.cfg.Cluster).Logger()
-	m.env = &env.Env{Settings: d.cfg.settings(), Cluster: m.cluster, Timing: m.timing, Clock: m.clock, Log: m.log}
-	for _, s := range d.servers {
-		m.env.Servers = append(m.env.Servers, s.Name)
-	}
-	m.store = store.New(m.env)
-	m.checks = checks.New(m.env)
+	m.parts = newParts(m)
 	m.view.Store(m.blank("the monitor has not looked at the servers yet"))
 	return m, nil
 }
@@ -160,7 +144,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	m.publish(m.blank("the monitor is stopping"))
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), m.d.timing.Timeout)
 	defer cancel()
-	m.wrapUp(bounded)
+	m.leader.Stop(bounded)
 	err = fleet.Close(bounded)
 	m.log.Info().Str("event", "monitor_stopped").Msg("stopped; all locks are released")
 	return err

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -84,26 +83,8 @@ func (m *Monitor) adopt(fleet *executor.Fleet) {
 		f.Trust(slices.Clone(p.cfg.TrustedLockUsers))
 	}
 	m.checks.Logins.Reset()
-	clear(m.ops.resumed) // what failed with the old password may work with the new one
+	m.leader.Reconfigured()
 	m.log.Info().Str("event", "reconfigured").Msg("the changed configuration is in force; no lock was touched")
-}
-
-// powerlessFor is for how long a server is promoted after others that has refused a step for a
-// missing privilege.
-const powerlessFor = 10 * time.Minute
-
-// settings puts the current settings into servers, whatever those were when
-// their connections were made, and marks those that are listed twice.
-func (m *Monitor) settings(servers []topology.Server) {
-	for i := range servers {
-		servers[i].Settings = m.d.servers[i].Settings
-		m.store.Annotate(&servers[i])
-		servers[i].Drained = m.ops.drained[servers[i].Name]
-		if at, ok := m.ops.powerless[servers[i].Name]; ok && m.clock.Now()-at < powerlessFor {
-			servers[i].Powerless = true
-		}
-	}
-	topology.MarkDuplicates(servers)
 }
 
 // CheckAccounts logs in to the servers whose account is another one than in the configuration

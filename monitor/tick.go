@@ -2,65 +2,36 @@ package monitor
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
-	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/publication"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// maxRounds bounds the recounts of one tick: attempt, release, recount.
-const maxRounds = 4
-
-// tick is one cycle: probe, elect, locks, topology, publish, view. It returns
-// after what time the next should begin when an interval is too long; zero for
-// an interval.
+// tick is one cycle. It returns how soon the next one should begin; zero for a whole interval.
 func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.Duration) {
 	began := m.clock.Now()
 	m.adopt(fleet)
-	m.announce(fleet)
-	servers, rows := fleet.Observe(ctx)
-	m.rosters = rostersOf(fleet)
-	m.forgetStale(m.clock.Now())
-	m.ops.fenced.fencedSince(servers)
-	m.settings(servers)
-	m.store.ObserveTLS(servers)
-	m.checks.Poll(ctx, checks.Input{Fleet: fleet, Servers: servers, Primary: m.publisher.Primary().Current, TLS: m.store.ReplicationTLS()})
-	for i := range servers {
-		m.checks.Annotate(&servers[i], m.publisher.Primary().Current)
-	}
-	m.stalled(servers)
-	m.outdated(servers)
-	m.releaseDuplicates(ctx, fleet, servers, rows)
-	rows = snapshot.WithoutDuplicates(servers, rows)
+	probes, rows := m.observe(ctx, fleet)
+	servers := m.check(ctx, fleet, probes)
+	rows = dropDuplicates(ctx, fleet, servers, rows)
 	if ctx.Err() != nil {
 		return 0
 	}
-	now, sessions := m.clock.Now(), make([]uint64, len(rows))
-	for i, r := range rows {
-		sessions[i] = r.Session
-	}
-	rows, d := m.settleLocks(ctx, fleet, servers, rows)
-	s, o := m.advertise(ctx, fleet, &snapshot.Snapshot{
-		Now: m.clock.Now(), Servers: servers, Previous: m.ops.before, Rows: rows, Graph: topology.NewGraph(servers), Timing: m.timing, Election: d,
-	}, sessions)
-	m.checks.ProbeWrites(ctx, fleet, s, m.foreground())
-	m.assess(s)
-	m.stepAside(s)
-	m.fenceCommand(ctx, s)
-	m.ticks++
-	m.lastTick = m.clock.Now()
-	v := m.build(s, o, began, now)
-	m.publish(v)
-	m.logChanges(v)
-	m.ticked.Store(int64(m.clock.Now()))
-	again = env.Soonest(env.Soonest(d.Again, o.Again), m.operate(ctx, fleet, s))
+	observed := m.clock.Now()
+	s := m.elect(ctx, fleet, servers, rows)
+	s, offer := m.advertise(ctx, fleet, s, rows)
+	m.detect(ctx, fleet, s)
+	m.show(s, offer, began, observed)
+	again = env.Soonest(env.Soonest(s.Election.Again, offer.Again), m.act(ctx, fleet, s))
 	again = env.Soonest(again, m.handOver(ctx, fleet, s, began))
 	if len(m.inbox) > 0 {
 		again = env.MinGap // each tick takes one command
@@ -68,76 +39,73 @@ func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 	return again
 }
 
-// forgetStale drops what a monitor that stood still for longer than a lease
-// remembers: it owns nothing until it has looked again.
-func (m *Monitor) forgetStale(now time.Duration) {
-	if m.lastTick == 0 || now-m.lastTick < m.d.timing.Lease {
-		return
+// observe probes all servers. A monitor that was frozen for longer than a lease starts from what it sees now.
+func (m *Monitor) observe(ctx context.Context, fleet *executor.Fleet) ([]topology.Server, []locks.Row) {
+	m.announce(fleet)
+	probes, rows := fleet.Observe(ctx)
+	if fleet.Presence != nil {
+		m.rosters = fleet.Presence.Rosters()
 	}
-	m.log.Warn().Str("event", "stood_still").Dur("for", now-m.lastTick).Msg("the monitor stood still for longer than its leases; it starts from what it sees now")
-	*m.publisher = publication.Publisher{}
-	m.state = election.State{}
-	m.holders = holders{}
-}
-
-// settleLocks runs the election and carries out its lock actions, counting again
-// after each round.
-func (m *Monitor) settleLocks(ctx context.Context, fleet *executor.Fleet, servers []topology.Server, rows []locks.Row) ([]locks.Row, election.Decision) {
-	cfg := election.Config{Mode: m.d.cfg.Quorum, Timing: m.d.timing, Passive: m.d.cfg.Passive, QuickSettle: m.env.Policy.DeadPrimaryDelay}
-	vacated := m.holders.look(servers, rows, m.d.timing)
-	m.mu.Lock()
-	refuse := m.refuseUntil
-	m.mu.Unlock()
-	var d election.Decision
-	for range maxRounds {
-		obs := election.Observation{Now: m.clock.Now(), RefuseUntil: refuse, Vacated: vacated, Servers: voters(servers, rows)}
-		obs.Yield = m.handover.Yields(obs.Now)
-		before := m.state.Role
-		m.state, d = election.Step(cfg, m.state, obs, m.rng)
-		if before != election.Secondary && d.Role == election.Secondary && !d.Complete {
-			// The view goes first: to release can take as long as a timeout.
-			m.retract(d.Reason)
-		}
-		switch {
-		case d.Release:
-			fleet.Do(ctx, actions(backend.ReleaseAll, m.env.Servers...))
-		case len(d.Take) > 0 && d.FirstDecides:
-			first := fleet.Do(ctx, actions(backend.TakeServerLock, d.Take[:1]...))
-			if first[0].Result == backend.Done {
-				fleet.Do(ctx, actions(backend.TakeServerLock, d.Take[1:]...))
-			}
-		case len(d.Take) > 0:
-			fleet.Do(ctx, actions(backend.TakeServerLock, d.Take...))
-		default:
-			return rows, d
-		}
-		rows = snapshot.WithoutDuplicates(servers, fleet.Rows())
-		if d.Release && d.Again == 0 {
-			return rows, d
-		}
+	if frozen := m.clock.Now() - m.lastTick; m.lastTick != 0 && frozen >= m.timing.Lease {
+		m.log.Warn().Str("event", "stood_still").Dur("for", frozen).
+			Msg("the monitor was frozen for longer than its leases; it starts from what it sees now")
+		*m.publisher, m.state, m.holders = publication.Publisher{}, election.State{}, holders{}
 	}
-	return rows, d
+	return probes, rows
 }
 
-// retract takes back what the view offers, at once.
-func (m *Monitor) retract(reason string) {
-	v := *m.view.Load()
-	v.Primary, v.deadline, v.lease = nil, 0, 0
-	v.Reason = "the majority was lost"
-	v.dropMajority(reason)
-	m.publish(&v)
-}
-
-// releaseDuplicates gives up what was taken through an entry before it turned
-// out to be another entry's server.
-func (m *Monitor) releaseDuplicates(ctx context.Context, fleet *executor.Fleet, servers []topology.Server, rows []locks.Row) {
-	var actions []backend.Action
+// check advances the background checks and returns a copy of the probes with all that is known besides.
+// Later phases only read that copy.
+func (m *Monitor) check(ctx context.Context, fleet *executor.Fleet, probes []topology.Server) []topology.Server {
+	servers, now, primary := slices.Clone(probes), m.clock.Now(), m.publisher.Primary().Current
 	for i := range servers {
-		if s := &servers[i]; s.SameAs != "" && (rows[i].ServerLock.State == locks.Self || rows[i].PrimaryLock.State == locks.Self) {
-			actions = append(actions, backend.Action{Server: s.Name, Kind: backend.ReleaseAll})
-		}
+		sv := &servers[i]
+		sv.Settings = m.d.servers[i].Settings
+		m.store.Annotate(sv)
+		m.runner.Annotate(sv, now)
+		m.failover.Annotate(sv)
 	}
-	if len(actions) > 0 {
-		fleet.Do(ctx, actions)
+	topology.MarkDuplicates(servers)
+	m.store.ObserveTLS(servers)
+	m.checks.Poll(ctx, checks.Input{Fleet: fleet, Servers: servers, Primary: primary, TLS: m.store.ReplicationTLS()})
+	for i := range servers {
+		m.checks.Annotate(&servers[i], primary)
 	}
+	// A primary that answers can still have failed.
+	i, detail := m.checks.Writes.Stalled(servers)
+	if i >= 0 && !m.leader.AwaitsReplica(servers, i, m.checks.Logins.Works(servers[i].Name)) {
+		servers[i].Evidence, servers[i].Detail = topology.WriteFailed, detail
+	}
+	switching := m.runner.Moving() && m.runner.Current().Plan.Kind != operation.Failover
+	if i, detail = m.publisher.Outdated(servers, now, m.timing, switching); i >= 0 {
+		servers[i].Evidence, servers[i].Detail = topology.Outdated, detail
+	}
+	return servers
+}
+
+// detect decides whether the primary has failed.
+func (m *Monitor) detect(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot) {
+	m.checks.ProbeWrites(ctx, fleet, s, m.runner.Moving())
+	m.failover.Detect(ctx, s, m.planner.Cluster(s))
+	if away := m.failover.StepDown(s, m.runner.Busy()); away > 0 {
+		m.ReleaseLocks(away)
+	}
+}
+
+// show builds and publishes the view.
+func (m *Monitor) show(s *snapshot.Snapshot, offer publication.Offer, began, observed time.Duration) {
+	m.ticks++
+	m.lastTick = m.clock.Now()
+	v := m.build(s, offer, began, observed)
+	m.publish(v)
+	m.logChanges(v)
+	m.ticked.Store(int64(m.clock.Now()))
+}
+
+// act changes the servers as far as the role allows, and answers one command.
+func (m *Monitor) act(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot) (again time.Duration) {
+	m.checks.Errant.Observe(s)
+	m.runner.Observe(s)
+	m.previous = s.Servers
+	return m.leader.Act(ctx, executor.New(fleet, s, m.clock, m.extendLease), func() { m.serve(ctx, s) })
 }

@@ -18,8 +18,8 @@ const RetryDelay = 20 * time.Millisecond
 // Input is what one tick knows before the decision. Snapshot.Primary is not used.
 type Input struct {
 	*snapshot.Snapshot
-	// Sessions are the connections on which the servers were probed. The rows can be from newer ones.
-	Sessions []uint64
+	// Probed are the rows from before the election. Those of the snapshot can be from newer sessions.
+	Probed []locks.Row
 	// Recorded is the primary in the state table, or "". RecordedAt is when this monitor learned of it.
 	Recorded   string
 	RecordedAt time.Duration
@@ -31,8 +31,8 @@ type Input struct {
 }
 
 func (s Input) probeSession(i int) uint64 {
-	if i < len(s.Sessions) {
-		return s.Sessions[i]
+	if i < len(s.Probed) {
+		return s.Probed[i].Session
 	}
 	return s.Rows[i].Session
 }

@@ -1,6 +1,10 @@
 package rebuild
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
+
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
@@ -44,4 +48,17 @@ func aheadOfPrimary(s *snapshot.Snapshot, row store.Rebuild) bool {
 		return false
 	}
 	return !gtid.CanReplicate(gtid.Upstream{State: p.BinlogState, SlavePos: p.SlavePos}, row.Begun().Position).OK
+}
+
+// OrphanFaults reports the rebuilds that an operator has to resume. running is the rebuild of this monitor, or nil.
+func OrphanFaults(state *store.State, running *operation.Run) (out []snapshot.Fault) {
+	for target, row := range state.Rebuilds {
+		if row.Phase == operation.Over || row.Phase == operation.Copying || (running != nil && running.Plan.To == target) {
+			continue
+		}
+		out = append(out, snapshot.Fault{Code: "rebuild_unfinished", Server: target, Remedy: "lockstepctl call rebuild " + target,
+			Text: fmt.Sprintf("the rebuild of %s from %s was begun and not ended: it is not used", target, row.Donor)})
+	}
+	slices.SortFunc(out, func(a, b snapshot.Fault) int { return cmp.Compare(a.Server, b.Server) })
+	return out
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package monitor
+package failover
 
 import (
 	"context"
@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/redact"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
@@ -38,21 +38,20 @@ func TestFenceCommandIsBelieved(t *testing.T) {
 			t.Parallel()
 			var calls int
 			var done func(error)
-			m := &Monitor{env: snapshottest.Env(), store: store.New(snapshottest.Env()), ops: newOperations(), log: zerolog.Nop(), clock: newRealClock(), fencer: func(_ context.Context, s topology.Server, f func(error)) {
+			e := snapshottest.Env()
+			c := New(e, store.New(e), nil, func(_ context.Context, s topology.Server, f func(error)) {
 				require.Equal(t, "s1", s.Name)
 				calls++
 				done = f
-			}}
-			m.publisher = advertising("s1")
-			m.env.Policy.AutoFailover = true
+			})
+			e.Policy.AutoFailover = true
 			timing := locks.Timing{Interval: time.Second, Failcount: 5}
 			s := &snapshot.Snapshot{Servers: []topology.Server{{Settings: topology.Settings{Name: "s1"}}, {Settings: topology.Settings{Name: "s2"}}}, Timing: timing,
-				Election: election.Decision{Role: election.Primary}}
+				Primary: snapshot.Primary{Current: "s1"}, Election: election.Decision{Role: election.Primary}}
 			began := time.Minute
 			look := func(at time.Duration) operation.Verdict {
-				s.Now, m.ops.verdict = at, operation.Verdict{Failed: true, Since: began, At: time.Hour}
-				m.fenceCommand(t.Context(), s)
-				return m.ops.verdict
+				s.Now = at
+				return c.fence(t.Context(), s, operation.Verdict{Failed: true, Since: began, At: time.Hour})
 			}
 			look(began)
 			look(began + timing.FailoverAfter() - 1)
@@ -72,8 +71,7 @@ func TestFenceCommandIsBelieved(t *testing.T) {
 			require.Equal(t, 1, calls)
 
 			// Another failure, or another primary, is another command.
-			m.ops.verdict = operation.Verdict{}
-			m.fenceCommand(t.Context(), s)
+			c.fence(t.Context(), s, operation.Verdict{})
 			began = 2 * time.Hour
 			require.False(t, look(2*time.Hour).Dead)
 			look(2*time.Hour + timing.FailoverAfter())
@@ -135,19 +133,9 @@ func kill(t *testing.T, file string) error {
 	}
 }
 
-// TestFencedServerIsNotKnownWritable: what a server said before it was set read-only
-// is old.
-func TestFencedServerIsNotKnownWritable(t *testing.T) {
-	t.Parallel()
-	st := snapshottest.New(election.Settling)
-	f := fenced{"s1", st.Servers[0].SentAt}
-	f.fencedSince(st.Servers)
-	require.Equal(t, topology.Unknown, st.Servers[0].ReadOnly)
-	require.Equal(t, topology.Yes, st.Servers[1].ReadOnly)
-	st.Servers[0].ReadOnly = topology.No
-	st.Servers[0].SentAt++
-	f.fencedSince(st.Servers)
-	require.Equal(t, topology.No, st.Servers[0].ReadOnly)
-	fenced{}.fencedSince(st.Servers)
-	require.Equal(t, topology.No, st.Servers[0].ReadOnly)
+func TestFenceOutputShowsNoPassword(t *testing.T) {
+	const password = "Zq7-Tr0ub4dor-Zq7"
+	redact.Register(password)
+	err := runFence(t.Context(), []string{"sh", "-c", "echo login " + password + "; exit 1"}, "main", topology.Server{})
+	require.EqualError(t, err, "exit status 1: login ********")
 }

@@ -1,0 +1,174 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// quickPoll is the time between ticks while a failover is about to become due.
+const quickPoll = 20 * time.Millisecond
+
+// Controller watches the primary in every role, so that a monitor that takes over knows what went before.
+type Controller struct {
+	env    *env.Env
+	store  *store.Store
+	limit  *RateLimit
+	fencer Fencer
+
+	detector operation.Detector
+	verdict  operation.Verdict
+	fencing  fencing
+	stepDown stepDown
+	minority minority
+	// retryAt is the earliest automatic move of the primary after one has failed.
+	retryAt time.Duration
+	// lowDiskAt is when the last low-disk switchover began; zero for never.
+	lowDiskAt time.Duration
+}
+
+// New returns a controller. limit and fencer may be nil.
+func New(e *env.Env, st *store.Store, limit *RateLimit, fencer Fencer) *Controller {
+	return &Controller{env: e, store: st, limit: limit, fencer: fencer}
+}
+
+// Gate says whether automatic failover may run at an instant.
+func (c *Controller) Gate(s *snapshot.Snapshot, now time.Duration) Gate {
+	return Gate{
+		Disabled: !c.env.Policy.AutoFailover, StateUnknown: c.store.Unknown(s), Paused: c.store.State().Paused,
+		Cooldown: cooldown(c.store.State(), c.env.Policy.FailoverBlock, now), RateLimit: c.limit.check(c.env.Cluster, now),
+	}
+}
+
+func cooldown(state *store.State, block, now time.Duration) string {
+	f, ago := state.Failover, now-state.FailoverAt
+	if state.FailoverAt == 0 || f.Acknowledged || block < 0 || ago >= block {
+		return ""
+	}
+	return fmt.Sprintf("there was a failover from %s to %s %v ago; automatic failover is blocked for another %v: "+
+		"acknowledge it with lockstepctl call ack", f.From, f.To, ago.Round(time.Second), (block - ago).Round(time.Second))
+}
+
+// Verdict returns the result of the last Detect.
+func (c *Controller) Verdict() operation.Verdict { return c.verdict }
+
+// Describe adds what the replicas are known to have received to a planner's input.
+func (c *Controller) Describe(cluster *operation.Cluster, primary string) {
+	cluster.Had, cluster.Past = c.detector.Had(), c.detector.Past(primary, c.env.Policy.MaxLoss)
+}
+
+// Detect decides whether the primary has failed, and starts the fence command if that is due.
+func (c *Controller) Detect(ctx context.Context, s *snapshot.Snapshot, cluster operation.Cluster) {
+	sight := operation.Sight{
+		Cluster: cluster, Timing: s.Timing, Mode: s.Election.Tally.Mode, Policy: c.env.Policy,
+		Patient: c.env.ForeignMonitors || c.mayFence(s),
+	}
+	if s.Election.Role == election.Secondary && s.Primary.Advertised == "" {
+		// Nothing is published, but what the replicas receive has to be tracked all the same.
+		if seen := topology.ChoosePrimary(s.Servers, s.Graph, ""); seen.Name != "" {
+			sight.Primary = s.Index(seen.Name)
+		}
+	}
+	if !s.Lockless() {
+		sight.MajoritySince = cmp.Or(s.Election.Since, s.Now)
+		if sight.Primary >= 0 {
+			l := s.Rows[sight.Primary].PrimaryLock
+			sight.Locked = l.State == locks.Other && !l.Forged() // nobody follows an untrusted lock
+		}
+	}
+	c.verdict = c.fence(ctx, s, c.detector.Look(sight))
+}
+
+// Due reports whether an automatic failover of the failed primary may start now, and if not, why.
+func (c *Controller) Due(s *snapshot.Snapshot, now time.Duration) (due bool, reason string) {
+	v := c.verdict
+	mustSettle := s.Election.Quick && !v.Dead
+	switch gate := c.Gate(s, s.Now); {
+	case !gate.Open():
+		return false, gate.Reason()
+	case v.At == 0 || v.At-now > headStart(s.Timing) || mustSettle:
+		return false, v.Reason
+	case now < c.retryAt:
+		return false, fmt.Sprintf("the last attempt failed; the next is in %v", (c.retryAt - now).Round(time.Millisecond))
+	case v.Dead && now < v.At:
+		return false, v.Reason
+	}
+	return true, ""
+}
+
+// headStart is how long before its promotion a failover begins its reversible steps. An IO thread whose source
+// is unreachable takes a second to stop.
+func headStart(t locks.Timing) time.Duration { return min(1500*time.Millisecond, t.Notice/2) }
+
+// NextCheck returns how soon to look again while a failover is pending; zero otherwise.
+func (c *Controller) NextCheck(s *snapshot.Snapshot) time.Duration {
+	v := c.verdict
+	switch begin := v.At - headStart(s.Timing); {
+	case !v.Failed || !c.Gate(s, s.Now).Open():
+		return 0
+	case v.Dead && s.Now < v.At:
+		return max(min(v.At-s.Now, quickPoll), env.MinGap)
+	case v.Almost:
+		return quickPoll
+	case v.At != 0 && s.Now < begin:
+		return max(min(begin-s.Now, s.Timing.Interval/4), env.MinGap)
+	}
+	return s.Timing.Interval / 4
+}
+
+// Reserve counts a failover against max_failovers, or says why it must not begin.
+func (c *Controller) Reserve(now time.Duration) (refused string) {
+	return c.limit.take(c.env.Cluster, now)
+}
+
+// Acknowledge lifts the cooldown and the rate limit, and reports whether there was a failover to acknowledge.
+func (c *Controller) Acknowledge() bool {
+	c.limit.release(c.env.Cluster)
+	return c.store.Acknowledge()
+}
+
+// BackOff postpones automatic moves of the primary.
+func (c *Controller) BackOff(until time.Duration) { c.retryAt = until }
+
+// LowDiskDue reports whether to switch over from a primary whose disk is filling up.
+func (c *Controller) LowDiskDue(s *snapshot.Snapshot, now time.Duration) bool {
+	if p, _ := s.Current(); !c.env.Policy.SwitchoverOnLowDisk || p == nil || p.LowDisk == "" {
+		return false
+	}
+	gate := c.Gate(s, now)
+	gate.Disabled, gate.RateLimit = false, "" // those two are about failovers only
+	recent := c.lowDiskAt != 0 && now < c.lowDiskAt+max(c.env.Policy.FailoverBlock, s.Timing.Settle)
+	return gate.Open() && !recent && now >= c.retryAt
+}
+
+// LowDiskStarted notes that such a switchover has begun.
+func (c *Controller) LowDiskStarted(now time.Duration) { c.lowDiskAt = now }
+
+// CheckManual returns a *operation.RefusedError if an operator may not start a failover yet.
+func (c *Controller) CheckManual(s *snapshot.Snapshot, now time.Duration, force bool) error {
+	var r operation.Refusal
+	switch p, _ := s.Current(); {
+	case p == nil:
+		return nil
+	case p.Up() && p.NoSpace:
+		r = operation.Refusal{Code: "primary_up", Text: "the primary " + p.Name + " answers, though its disk is full",
+			Remedy: "make space there, or end the server (kill -9) and repeat this"}
+	case p.Up():
+		r = operation.Refusal{Code: "primary_up", Text: "the primary " + p.Name + " answers", Remedy: "use switchover"}
+	case force || c.verdict.Due(now):
+		return nil
+	default:
+		r = operation.Refusal{Code: "not_safe_yet", Text: c.verdict.Reason, Force: true,
+			Remedy: "wait, or override if you know that it is off"}
+	}
+	return &operation.RefusedError{Kind: operation.Failover, Refusals: []operation.Refusal{r}}
+}

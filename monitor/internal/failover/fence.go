@@ -1,0 +1,86 @@
+package failover
+
+import (
+	"context"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Fencer powers a server off: see monitor.Fencer.
+type Fencer func(ctx context.Context, server topology.Server, done func(error))
+
+// fencing is the one attempt to fence a primary in one failure.
+type fencing struct {
+	server      string
+	done        chan error // buffered; nil until the attempt starts
+	failed, off bool
+}
+
+func (c *Controller) canFence() bool { return c.fencer != nil || len(c.env.Policy.FenceCommand) > 0 }
+
+// mayFence reports whether the failed primary may still be powered off. The failover then waits longer,
+// because an operator who configures fencing wants the old primary off before there is a new one.
+func (c *Controller) mayFence(s *snapshot.Snapshot) bool {
+	gate := c.Gate(s, s.Now)
+	gate.StateUnknown = false // it may be read later in this tick
+	return c.canFence() && !c.fencing.failed && gate.Open()
+}
+
+// fence powers off a primary that has been unreachable for failcount intervals. It returns the detector's
+// verdict, or that the primary is dead once fencing has succeeded.
+func (c *Controller) fence(ctx context.Context, s *snapshot.Snapshot, v operation.Verdict) operation.Verdict {
+	f := &c.fencing
+	p, _ := s.Current()
+	if s.Election.Role != election.Primary || !v.Failed || p == nil {
+		*f = fencing{}
+		return v
+	}
+	if v.Dead || !c.canFence() {
+		return v
+	}
+	if f.server != p.Name {
+		*f = fencing{server: p.Name}
+	}
+	select {
+	case err := <-f.done:
+		if f.off = f.off || err == nil; !f.off {
+			f.failed = true
+			c.env.Log.Error().Str("event", "fence_command_failed").Str("server", p.Name).AnErr("error", err).
+				Msg("the fence command failed: the failover waits for the locks to expire")
+		}
+	default:
+	}
+	overdue := v.At != 0 && s.Now >= v.Since+s.Timing.FailoverAfter()
+	switch {
+	case f.off:
+		v.Dead, v.At, v.Reason = true, s.Now, p.Name+" is off: the fence command says so"
+	case f.done == nil && overdue && c.Gate(s, s.Now).Open():
+		c.startFence(ctx, *p, s.Now)
+	}
+	return v
+}
+
+func (c *Controller) startFence(ctx context.Context, p topology.Server, now time.Duration) {
+	// Another cluster must not use up max_failovers once this primary is off.
+	if c.Reserve(now) != "" {
+		return
+	}
+	argv, fencer, done := c.env.Policy.FenceCommand, c.fencer, make(chan error, 1)
+	if c.fencing.done = done; fencer == nil {
+		fencer = fenceBy(argv, c.env.Cluster)
+	}
+	program := argv[:min(len(argv), 1)] // the arguments can hold a password
+	c.env.Log.Warn().Str("event", "fence_command_started").Str("server", p.Name).Strs("command", program).
+		Msg("running the fence command")
+	fencer(context.WithoutCancel(ctx), p, func(err error) {
+		select {
+		case done <- err:
+			c.env.Clock.Wake()
+		default: // called twice
+		}
+	})
+}

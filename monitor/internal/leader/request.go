@@ -1,0 +1,43 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+// ErrBusy is monitor.ErrBusy.
+var ErrBusy = errors.New("another operation is under way")
+
+// Request plans what an operator asks for and, unless it is a dry run, starts it. It may only be called from
+// the serve function of Act, in the role of the primary monitor.
+func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) (plan operation.Plan, id string, err error) {
+	x, move := l.term.x, l.runner.Current()
+	// A switchover would take the remaining events for ones that an operator has disabled.
+	eventsLeft := l.term.enabling != nil || (move != nil && move.EventsLeft())
+	if r.Kind == operation.Switchover && eventsLeft && !dryRun && !r.Force {
+		return plan, "", fmt.Errorf("%w: scheduled events are still being enabled on %s (an override leaves the rest disabled)",
+			ErrBusy, x.Snapshot.Primary.Current)
+	}
+	c := l.planner.Prepare(ctx, x, r)
+	switch other := l.runner.Rebuilding(); {
+	case l.runner.Moving() && !dryRun:
+		err = fmt.Errorf("%w: %s %s", ErrBusy, move.Plan.Kind, move.Record.ID)
+	case r.Kind == operation.Rebuild && other != nil:
+		err = fmt.Errorf("%w: %s is being rebuilt: %s", ErrBusy, other.Plan.To, other.Record.ID)
+	case r.Kind == operation.Failover:
+		err = l.failover.CheckManual(x.Snapshot, x.Now(), r.Force)
+	}
+	if err != nil {
+		return plan, "", err
+	}
+	if plan, err = l.planner.Plan(ctx, x, c, r); err != nil || dryRun {
+		return plan, "", err
+	}
+	if joins(r.Kind) && l.runner.On(plan.To) != nil {
+		return plan, "", fmt.Errorf("%w: %s is being joined", ErrBusy, plan.To)
+	}
+	return plan, l.start(ctx, x, plan, r).Record.ID, nil
+}

@@ -1,0 +1,51 @@
+package planner
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// quickRead is a query that a tick waits for only briefly.
+func quickRead(x *executor.Executor, server, sql string) operation.Call {
+	t := x.Snapshot.Timing
+	return operation.Call{Server: server, SQL: sql, Limit: t.Timeout, Reads: true, Patience: t.Interval / 4}
+}
+
+// inspectCandidates marks, in the planner's copy, the replicas that a session has locked, as a backup does, and
+// those whose primary lock a client holds. A replica that does not answer at once counts as unlocked.
+func inspectCandidates(ctx context.Context, x *executor.Executor, c operation.Cluster) {
+	var calls []operation.Call
+	for _, i := range c.Graph.Replicas(c.Primary, false) {
+		sv := &c.Servers[i]
+		if l := x.Snapshot.Rows[i].PrimaryLock; l.Forged() {
+			sv.ForgedLock = l.Holder.ConnectionID
+		}
+		if sv.Up() {
+			calls = append(calls, quickRead(x, sv.Name, dialect.Of(*sv).WriteLock()))
+		}
+	}
+	for k, a := range x.Execute(ctx, calls) {
+		c.Servers[c.Index(calls[k].Server)].Locked = mariadb.GaveUpWaiting(a.Code) || (len(a.Tables) > 0 && len(a.Tables[0].Rows) > 0)
+	}
+}
+
+// inspectPrimary looks for obstacles to a switchover: prepared transactions, which could still commit
+// afterwards, or a session that has locked the server.
+func inspectPrimary(ctx context.Context, x *executor.Executor, sv *topology.Server) {
+	d := dialect.Of(*sv)
+	a := x.Execute(ctx, []operation.Call{quickRead(x, sv.Name, cmp.Or(d.PreparedTransactions(), d.WriteLock()))})[0]
+	switch {
+	case d.PreparedTransactions() == "":
+		sv.Locked = mariadb.GaveUpWaiting(a.Code)
+	case len(a.Tables) > 1:
+		sv.Prepared = uint64(len(a.Tables[1].Rows))
+	case len(a.Tables) > 0: // the account may count them but not list them
+		sv.Prepared, _, _ = a.Tables[0].Row(0).Uint("prepared")
+	}
+}

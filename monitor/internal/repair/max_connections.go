@@ -1,0 +1,122 @@
+package repair
+
+import (
+	"fmt"
+
+	"github.com/rs/zerolog"
+
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+const (
+	raiseRule = "raise_max_connections"
+	// maxRaises is how often max_connections is doubled at most.
+	maxRaises = 4
+)
+
+// raiseMaxConnections lets replicas connect to a primary whose connections are all in use. If its commits wait
+// for a replica, as after a promotion under load, no connection would ever become free.
+var raiseMaxConnections = &Rule{Name: raiseRule, Plan: planRaise, Resolved: allAdmitted}
+
+// RestoreMaxConnections undoes a raise, unless an operator has changed the value since. The original value is
+// kept until the server has answered. The rule also runs when the monitor stops.
+var RestoreMaxConnections = &Rule{Name: "restore_max_connections", Plan: planRestore}
+
+func admitsReplicas(in *Input) bool { return in.Policy.AutoRejoin || in.Operating }
+
+func mayRaise(in *Input, sv *topology.Server) bool {
+	return sv.Name == in.Primary.Current && sv.Writable() && admitsReplicas(in) && !in.State.Paused
+}
+
+// lockedOut returns a reconnect for each replica that got "too many connections", and whether any replica
+// may still get that error.
+func lockedOut(in *Input) (reconnects []Fix, connecting bool) {
+	_, primary := in.Current()
+	for i := range in.Servers {
+		sv, link := &in.Servers[i], topology.LinkTo(in.Servers, in.Graph, primary, i)
+		switch {
+		case !sv.Up() || sv.Maintenance || link == nil:
+		case link.IO == "No" || link.IO == "Yes":
+		case link.NoConnectionLeft():
+			reconnects, connecting = append(reconnects, Fix{Call: restartIOThread(in, sv, link)}), true
+		case link.IOErrno == 0:
+			connecting = true
+		}
+	}
+	return reconnects, connecting
+}
+
+func allAdmitted(in *Input, sv *topology.Server) bool {
+	if !mayRaise(in, sv) {
+		return false
+	}
+	_, connecting := lockedOut(in)
+	return !connecting
+}
+
+func planRaise(in *Input) []Fix {
+	p, _ := in.Current()
+	if p == nil || !mayRaise(in, p) || in.Attempts.of(raiseRule, p.Name).Count >= maxRaises {
+		return nil
+	}
+	reconnects, _ := lockedOut(in)
+	if len(reconnects) == 0 {
+		return nil
+	}
+	fix := readLimit(in, p, func(current uint64) Fix {
+		limit := store.RaisedLimit{Server: p.Name, Was: current, Set: 2 * current}
+		for _, earlier := range in.State.Raised {
+			if earlier.Server == p.Name && earlier.Set == current { // otherwise an operator has changed it
+				limit.Was = earlier.Was
+			}
+		}
+		// The primary itself had no free connection for the state table before.
+		set := setLimit(in, p, limit.Set, "all connections of the primary are in use, and replicas cannot connect",
+			append(reconnects, Fix{Save: (*store.Store).RetryWrite})...)
+		set.Save = func(st *store.Store) { st.SetRaised(limit) }
+		return set
+	})
+	fix.Retry = in.Timing.Settle
+	return []Fix{fix}
+}
+
+func planRestore(in *Input) (fixes []Fix) {
+	for _, limit := range in.State.Raised {
+		sv := in.Server(limit.Server)
+		if sv == nil || !sv.Up() {
+			continue
+		}
+		if needed := sv.Name == in.Primary.Current && admitsReplicas(in) && !allAdmitted(in, sv); needed && !in.Stopping {
+			continue
+		}
+		forget := Fix{Save: func(st *store.Store) { st.SetRaised(store.RaisedLimit{Server: sv.Name}) }}
+		fixes = append(fixes, readLimit(in, sv, func(current uint64) Fix {
+			if current != limit.Set {
+				return forget
+			}
+			return setLimit(in, sv, limit.Was, "max_connections is restored", forget)
+		}))
+	}
+	return fixes
+}
+
+func readLimit(in *Input, sv *topology.Server, then func(current uint64) Fix) Fix {
+	call := in.call(sv, "SELECT @@global.max_connections AS n")
+	call.Reads = true
+	return Fix{Call: call, Then: func(row sqlrows.Row) []Fix {
+		if n, _, _ := row.Uint("n"); n != 0 {
+			return []Fix{then(n)}
+		}
+		return nil
+	}}
+}
+
+func setLimit(in *Input, sv *topology.Server, n uint64, why string, then ...Fix) Fix {
+	sql := fmt.Sprintf("SET GLOBAL max_connections=%d", n)
+	return Fix{
+		Call: in.call(sv, sql), Then: func(sqlrows.Row) []Fix { return then },
+		Log: Log{Event: "max_connections_set", Message: why, Fields: func(e *zerolog.Event) { e.Str("statement", sql) }},
+	}
+}

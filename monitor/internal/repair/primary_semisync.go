@@ -1,0 +1,67 @@
+package repair
+
+import (
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+const semiSyncRule = "restore_semi_sync"
+
+// restoreSemiSync turns semi-sync on again on a writable primary: after a restart has reset it, or after a
+// failover has suspended it and a replica has caught up.
+var restoreSemiSync = &Rule{
+	Name: semiSyncRule, Plan: planSemiSync, Faults: semiSyncFaults,
+	Resolved: func(_ *Input, sv *topology.Server) bool { return sv.Up() && (sv.SemiSync.PrimaryOn || !sv.Writable()) },
+}
+
+func restoresSemiSync(in *Input) bool { return in.Policy.EnforceWritable || in.guardsReplicas() }
+
+// lostSemiSync returns the statements that restore the settings which server i has lost in a restart, if any.
+func lostSemiSync(in *Input, i int) []string {
+	p, recorded := &in.Servers[i], in.State.SemiSync
+	if in.Policy.LeaveSemiSync || recorded.Suspended(p, in.Policy) || !recorded.LostBy(p, in.Rows[i].Session) {
+		return nil
+	}
+	return dialect.Of(*p).SemiSyncLike(recorded.Settings)
+}
+
+func planSemiSync(in *Input) []Fix {
+	p, i := in.Current()
+	if p == nil || !p.Writable() {
+		return nil
+	}
+	lost := restoresSemiSync(in) && len(lostSemiSync(in, i)) > 0
+	caughtUp := in.State.SemiSync.Suspended(p, in.Policy) && in.Previous != nil &&
+		in.Cluster(in.Snapshot).CanResumeSemiSync(in.Previous[i].BinlogPos)
+	if !lost && !caughtUp {
+		return nil
+	}
+	return []Fix{{
+		Call: in.call(p, dialect.Of(*p).SemiSyncLike(in.State.SemiSync.Settings)...), Retry: in.Timing.Interval,
+		Log: Log{Event: "semi_sync_restored", Message: "semi-sync was turned on again on the primary"},
+	}}
+}
+
+func semiSyncFaults(in *Input) []snapshot.Fault {
+	p, i := in.Current()
+	if p == nil {
+		return nil
+	}
+	if in.Primary.Advertised == p.Name && in.State.SemiSync.Suspended(p, in.Policy) {
+		return []snapshot.Fault{{Code: "semi_sync_suspended", Server: p.Name,
+			Text: "semi-sync is off on " + p.Name + ", because the failover left too few replicas: " +
+				"another failure loses committed transactions",
+			Remedy: "start or rebuild a replica; semi-sync is turned on again when it has caught up"}}
+	}
+	statements := lostSemiSync(in, i)
+	handled := restoresSemiSync(in) && in.Attempts.of(semiSyncRule, p.Name).Err == nil
+	if in.Attempts == nil || !p.Writable() || len(statements) == 0 || handled {
+		return nil
+	}
+	return []snapshot.Fault{{Code: "semi_sync_lost", Server: p.Name,
+		Text:   p.Name + " has restarted with the primary side of semi-sync off: it acknowledges commits that no replica has",
+		Remedy: strings.Join(statements, "; ") + "; -- on " + p.Name}}
+}

@@ -1,0 +1,137 @@
+package repair
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/rs/zerolog"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+const readOnlyRule = "set_read_only"
+
+// setReadOnly keeps every server but the primary read-only.
+var setReadOnly = &Rule{
+	Name: readOnlyRule, Plan: planReadOnly, Faults: notReadOnlyFaults,
+	Resolved: func(in *Input, sv *topology.Server) bool {
+		p, _ := in.livePrimary()
+		return p != nil && !sv.Writable()
+	},
+}
+
+func planReadOnly(in *Input) (fixes []Fix) {
+	p, primary := in.livePrimary()
+	if p == nil || !in.guardsReplicas() {
+		return nil
+	}
+	wait := in.Timing.FenceWait()
+	for i := range in.Servers {
+		sv := &in.Servers[i]
+		if i == primary || !needsReadOnly(in, primary, i) {
+			continue
+		}
+		d := dialect.Of(*sv)
+		fix := Fix{
+			Call: operation.Call{
+				Server: sv.Name, SQL: d.SetReadOnly(wait), Limit: wait + in.Timing.Timeout, Wait: wait, Patience: in.Timing.Interval / 4,
+			},
+			// Other sessions queue behind a SET that waits, so a failed one is not repeated soon.
+			Retry: in.Timing.Interval, RetryFailed: in.Timing.Settle, Diagnose: d.WaitingCommits(),
+		}
+		if applierMayBeStuck(in, sv) {
+			fix.Call.SQL = mariadb.SemiSyncOffForReplication + ";" + fix.Call.SQL
+		}
+		fix.Log, fix.LogFailed = readOnlyLogs(false)
+		fixes = append(fixes, fix)
+	}
+	return fixes
+}
+
+func needsReadOnly(in *Input, primary, i int) bool {
+	switch sv := &in.Servers[i]; {
+	case !in.available(sv) || sv.ReadOnly == topology.Unknown || sv.Sealed():
+		return false
+	case !sv.Writable(): // only super_read_only is off, which a clone and a write of the state table need
+		return sv.Rebuilding == "" && in.Now >= in.State.WroteAt+in.Timing.Settle
+	}
+	// Otherwise an operator has to choose which of the two is the primary.
+	return in.Serving() || slices.Contains(in.Graph.Below(primary, false), i) || topology.HasAll(in.Servers, primary, i)
+}
+
+// applierMayBeStuck reports whether the last attempt may have failed because the server's own applier waits for
+// a semi-sync acknowledgement. SET read_only waits for that, and so would STOP SLAVE.
+func applierMayBeStuck(in *Input, sv *topology.Server) bool {
+	if sv.Flavor != topology.MariaDB || in.Policy.LeaveSemiSync || in.Attempts.of(readOnlyRule, sv.Name).Err == nil {
+		return false
+	}
+	return sv.SemiSync.PrimaryOn && slices.ContainsFunc(sv.Replication, func(l topology.Replication) bool { return l.SQL == "Yes" })
+}
+
+// waitingCommits is how many commits waited for an acknowledgement when the server could not be set read-only.
+func waitingCommits(in *Input, sv *topology.Server) uint64 {
+	n, _, _ := in.Attempts.of(readOnlyRule, sv.Name).Diagnosis.Uint("Value")
+	return n
+}
+
+func readOnlyLogs(writable bool) (done, failed Log) {
+	fields := func(e *zerolog.Event) { e.Bool("writable", writable) }
+	return Log{Event: "read_only_enforced", Message: "read_only was set as the policy says", Fields: fields},
+		Log{Event: "read_only_failed", Message: "read_only could not be set", Fields: fields}
+}
+
+// ReadOnlyOnConnect lists the unreachable servers that are to be set read-only as soon as they accept a connection.
+func ReadOnlyOnConnect(in *Input) (names []string) {
+	if p, _ := in.Current(); p == nil || !p.Writable() {
+		return nil
+	}
+	for i := range in.Servers {
+		sv := &in.Servers[i]
+		wanted := (in.guardsReplicas() && !sv.Maintenance) || sv.Rebuilding != ""
+		if wanted && !sv.Up() && sv.EverSeen && sv.SameAs == "" {
+			names = append(names, sv.Name)
+		}
+	}
+	return names
+}
+
+const (
+	// A clean stop ends the sessions that wait for an acknowledgement, which commits them on that server alone.
+	remedyMariaDB = "kill the server with SIGKILL (kill -9) and start it again: it drops what no replica acknowledged if it " +
+		"starts as a semi-sync replica (rpl_semi_sync_slave_enabled=ON, init-rpl-role=SLAVE; MariaDB 10.5 drops nothing and has " +
+		`to be seeded anew), and is joined; if it does not start ("Cannot truncate the binary log"), rebuild it; ` +
+		"a clean stop commits there alone what waits for an acknowledgement"
+	remedyMySQL = "bring a replica of it back, which acknowledges them; else kill the server with SIGKILL (kill -9) and " +
+		"seed it anew: it commits what no replica has acknowledged, whether it is stopped or killed"
+	remedySuperReadOnly = "only super_read_only could not be set: a transaction or a table lock there does not end, " +
+		"see SHOW PROCESSLIST; it is set when that has ended"
+)
+
+func notReadOnlyFaults(in *Input) (out []snapshot.Fault) {
+	for i := range in.Previous {
+		sv := &in.Previous[i]
+		err, waiting := in.Attempts.of(readOnlyRule, sv.Name).Err, waitingCommits(in, sv)
+		if err == nil {
+			continue
+		}
+		f := snapshot.Fault{Code: "not_read_only", Server: sv.Name, Text: fmt.Sprintf("%s could not be set read-only: %v", sv.Name, err)}
+		if waiting > 0 {
+			f.Text += fmt.Sprintf("; %d commits wait there for a semi-sync acknowledgement that will not come, and while they do "+
+				"nothing else is committed; they are not ended, since that would commit them there alone", waiting)
+		}
+		switch {
+		case sv.Flavor != topology.MySQL:
+			f.Remedy = remedyMariaDB
+		case sv.ReadOnly == topology.Yes && waiting == 0:
+			f.Remedy = remedySuperReadOnly
+		default:
+			f.Remedy = remedyMySQL
+		}
+		out = append(out, f)
+	}
+	return out
+}

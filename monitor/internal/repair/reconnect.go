@@ -1,0 +1,36 @@
+package repair
+
+import (
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// reconnect restarts the IO thread of replicas that have waited for two ticks to retry a connection to the
+// primary. MASTER_CONNECT_RETRY is a minute by default, and commits that need an acknowledgement hang meanwhile.
+var reconnect = &Rule{Name: "reconnect", Plan: func(in *Input) (fixes []Fix) {
+	if !in.rejoins() || in.busy() || !in.Serving() {
+		return nil
+	}
+	_, primary := in.Current()
+	for i := range in.Previous {
+		sv, was, link := &in.Servers[i], &in.Previous[i], topology.LinkTo(in.Servers, in.Graph, primary, i)
+		waited := in.Previous[primary].Up() && was.Up() && len(was.Replication) == 1 && awaitsRetry(&was.Replication[0])
+		if waited && link != nil && awaitsRetry(link) && in.available(sv) {
+			fixes = append(fixes, Fix{Call: restartIOThread(in, sv, link), Retry: in.Timing.Settle,
+				Log: Log{Event: "reconnected", Routine: true, Message: "the IO thread was restarted to connect to the primary at once"}})
+		}
+	}
+	return fixes
+}}
+
+func restartIOThread(in *Input, sv *topology.Server, link *topology.Replication) operation.Call {
+	d := dialect.Of(*sv)
+	return in.afterStop(sv, d.StopReceiving(link.Name), d.StartReceiving(link.Name))
+}
+
+// awaitsRetry reports whether a connection attempt has failed. The first attempt can take long and shows no error.
+func awaitsRetry(r *topology.Replication) bool {
+	return r.IO == "Connecting" && r.IOErrno != 0 && !mariadb.NeedsTLS(r.IOErrno) && r.SQL == "Yes"
+}

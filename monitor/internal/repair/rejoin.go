@@ -1,0 +1,135 @@
+package repair
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Rejoins decides when misdirected servers are rejoined. A rejoin is an operation rather than a Fix, so the
+// caller plans and runs it, and reports back. The value is valid for one term as the primary monitor.
+type Rejoins map[string]rejoin
+
+type rejoin struct {
+	// since is when the server was first seen misdirected; zero if it is not.
+	since, retryAt time.Duration
+	// tried is where the last attempt started. Another one from there would fail in the same way.
+	tried startingPoint
+	// refusal is why it is not joined; its code is empty if nothing is known.
+	refusal operation.Refusal
+}
+
+type startingPoint struct{ primary, position string }
+
+func startingPointOf(c *operation.Cluster, i int) startingPoint {
+	return startingPoint{c.Servers[c.Primary].Name, c.Servers[i].CurrentPos.String()}
+}
+
+// Active reports whether rejoins may start. While they are off it forgets past attempts, so that each server
+// is tried and reported again afterwards.
+func (r Rejoins) Active(in *Input) bool {
+	if !in.rejoins() {
+		for name, j := range r {
+			r[name] = rejoin{since: j.since, retryAt: j.retryAt}
+		}
+	}
+	return in.rejoins() && in.Serving()
+}
+
+// Due reports whether to plan a rejoin of server i now.
+func (r Rejoins) Due(in *Input, c *operation.Cluster, i int, now time.Duration) bool {
+	name := c.Servers[i].Name
+	j, joining := r[name], slices.Contains(in.Joining, name)
+	defer func() { r[name] = j }()
+	reason, mustLast := operation.Stray(*c, i)
+	if reason == "" {
+		if j.since = 0; !joining {
+			j.refusal = operation.Refusal{}
+		}
+		return false
+	}
+	j.since = cmp.Or(j.since, now, 1)
+	if joining || now < j.retryAt || (mustLast && now-j.since < in.Timing.Settle) {
+		return false
+	}
+	if (operation.Halted(*c, i) || operation.LoginOutdated(*c, i)) && j.tried == startingPointOf(c, i) {
+		j.refusal.Remedy = "mend that, then lockstepctl call rejoin " + name
+		return false
+	}
+	return true
+}
+
+// Planned takes in the planner's result for server i, and reports whether the next tick should come at once.
+func (r Rejoins) Planned(c *operation.Cluster, i int, err error, retryAt time.Duration) (soon bool) {
+	j := r[c.Servers[i].Name]
+	switch refused, ok := errors.AsType[*operation.RefusedError](err); {
+	case err == nil:
+		j.tried, soon = startingPointOf(c, i), true
+	case !ok:
+		j.retryAt = retryAt
+	case refused.Refusals[0].Code == "too_early":
+		soon = true
+	case refused.Refusals[0].Code == "already_joined":
+		j.refusal = operation.Refusal{}
+	default:
+		j.refusal, j.retryAt = refused.Refusals[0], retryAt
+	}
+	r[c.Servers[i].Name] = j
+	return soon
+}
+
+// Ended takes in the record of a rejoin or a rebuild.
+func (r Rejoins) Ended(rec *operation.Record, retryAt time.Duration) {
+	if rec.Outcome == operation.Done {
+		return
+	}
+	j := r[rec.To]
+	if rec.Outcome != operation.Failed {
+		j.tried = startingPoint{} // it may not have sent anything
+	}
+	if rec.Kind == operation.Rejoin {
+		j.retryAt, j.refusal = retryAt, operation.Refusal{
+			Code: "rejoin_failed", Text: "the last attempt to join it failed: " + rec.Detail, Remedy: "it is tried again; see the history",
+		}
+	}
+	r[rec.To] = j
+}
+
+// Reconfigured allows another attempt everywhere: what failed with the old password may work now.
+func (r Rejoins) Reconfigured() {
+	for name, j := range r {
+		j.tried = startingPoint{}
+		r[name] = j
+	}
+}
+
+// Faults reports the servers that could not be joined.
+func (r Rejoins) Faults(servers []string) (out []snapshot.Fault) {
+	for _, name := range servers {
+		if refusal := r[name].refusal; refusal.Code != "" {
+			out = append(out, snapshot.Fault{Code: snapshot.CodeNotJoined, Server: name, Text: refusal.Text, Remedy: refusal.Remedy})
+		}
+	}
+	return out
+}
+
+// AwaitsReplica reports whether a primary whose commits hang should be kept: it has no replica that could take
+// its place, or a server is about to be joined to it, which is only done while it has not failed.
+func (r Rejoins) AwaitsReplica(c operation.Cluster, autoRejoin bool) bool {
+	if len(c.Graph.Replicas(c.Primary, false)) == 0 {
+		return true
+	}
+	for i := range c.Servers {
+		sv := &c.Servers[i]
+		joinable := sv.Up() && sv.ReadOnly == topology.Yes && !sv.Maintenance && r[sv.Name].refusal.Code == ""
+		if i != c.Primary && joinable && (len(c.Graph.Sources(i)) == 0 || operation.LoginOutdated(c, i)) {
+			return autoRejoin
+		}
+	}
+	return false
+}

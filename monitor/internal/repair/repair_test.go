@@ -1,0 +1,118 @@
+package repair
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// healthy returns the input of a leader with all repairs on.
+func healthy() *Input {
+	s := snapshottest.New(election.Primary)
+	s.Previous = s.Servers
+	return &Input{Snapshot: s, Policy: &operation.Policy{AutoRejoin: true, EnforceWritable: true}, State: &store.State{}, Attempts: Attempts{}}
+}
+
+func due(in *Input) (out []string) {
+	in.Graph = topology.NewGraph(in.Servers)
+	for _, rule := range Rules {
+		for _, f := range in.Attempts.Due(rule, in, in.Now) {
+			out = append(out, rule.Name+" "+f.Call.Server)
+		}
+	}
+	return out
+}
+
+func connecting(in *Input, errno uint64) {
+	in.Servers[1].Replication[0].IO, in.Servers[1].Replication[0].IOErrno = "Connecting", errno
+}
+
+func TestRulesAndWhatAPauseSuspends(t *testing.T) {
+	require.Empty(t, due(healthy()))
+	for want, x := range map[string]struct {
+		cause       func(*Input)
+		duringPause bool
+	}{
+		"restore_max_connections s2":   {func(in *Input) { in.State.Raised = []store.RaisedLimit{{Server: "s2", Was: 1, Set: 2}} }, true},
+		"raise_max_connections s1":     {func(in *Input) { connecting(in, 1040); in.Previous = nil }, false},
+		"disable_replica_semi_sync s3": {func(in *Input) { in.Servers[2].SemiSync.PrimaryOn = true }, true},
+		"restore_semi_sync s1":         {func(in *Input) { in.Servers[0].SemiSync.Known, in.State.SemiSync.Settings.PrimaryOn = true, true }, true},
+		"make_writable s1":             {func(in *Input) { in.Servers[0].ReadOnly = topology.Yes }, false},
+		"set_read_only s2":             {func(in *Input) { in.Servers[1].ReadOnly = topology.No }, true},
+		"reconnect s2":                 {func(in *Input) { connecting(in, 2003) }, false},
+		"remove_unused_channel s1": {func(in *Input) {
+			in.Servers[0].Replication = []topology.Replication{{Host: "10.0.0.2", Port: 3306, SourceServerID: 2, IO: "No", SQL: "No"}}
+		}, false},
+	} {
+		in := healthy()
+		x.cause(in)
+		require.Equal(t, []string{want}, due(in))
+		in.State.Paused = true
+		require.Equal(t, x.duringPause, len(due(in)) > 0, want)
+	}
+}
+
+func TestOnlyCountedCommitsMakeAWritableServerHarmless(t *testing.T) {
+	for waiting, want := range map[string][]string{"0": nil, "3": {"make_writable s1"}} {
+		in := healthy()
+		in.Servers[0].ReadOnly, in.Servers[1].ReadOnly = topology.Yes, topology.No
+		in.Servers[1].SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1 << 60, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
+		status := sqlrows.Table{Columns: []string{"Value"}, Rows: [][]*string{{&waiting}}}
+		misleading := errors.New("commits wait there for a semi-sync acknowledgement")
+		in.Attempts.Record(setReadOnly, planReadOnly(in)[0], in.Now, misleading, status.Row(0))
+		require.Equal(t, want, due(in))
+	}
+}
+
+// refusedLogin is a cluster in which s2 has an old replication password.
+func refusedLogin() (*Input, operation.Cluster) {
+	in := healthy()
+	connecting(in, 1045)
+	return in, operation.Cluster{Servers: in.Servers, Graph: topology.NewGraph(in.Servers), LoginWorks: true}
+}
+
+func TestLoginThatStaysRefused(t *testing.T) {
+	in, c := refusedLogin()
+	failed := func() Rejoins {
+		r := Rejoins{"s2": {since: 1}}
+		r.Planned(&c, 1, nil, 0)
+		r.Ended(&operation.Record{Kind: operation.Rejoin, To: "s2", Outcome: operation.Failed}, 0)
+		require.False(t, r.Due(in, &c, 1, in.Now))
+		require.Contains(t, r.Faults([]string{"s2"})[0].Remedy, "then lockstepctl call rejoin s2")
+		return r
+	}
+	r := failed()
+	r.Reconfigured()
+	require.True(t, r.Due(in, &c, 1, in.Now), "the password may be another one now")
+
+	r, in.State.Paused = failed(), true
+	require.False(t, r.Active(in))
+	require.Empty(t, r.Faults([]string{"s2"}))
+	require.True(t, r.Due(in, &c, 1, in.Now), "it is tried and reported again after a pause")
+}
+
+func TestCommitsThatWaitForALogin(t *testing.T) {
+	in := healthy()
+	require.False(t, Rejoins{}.AwaitsReplica(operation.Cluster{Servers: in.Servers, Graph: in.Graph, LoginWorks: true}, true))
+	_, c := refusedLogin()
+	require.True(t, Rejoins{}.AwaitsReplica(c, true))
+	c.LoginWorks = false
+	require.False(t, Rejoins{}.AwaitsReplica(c, true), "the monitor has no better password")
+}
+
+// TestAwaitsRetry: a replica that is at its first attempt to connect is left alone.
+func TestAwaitsRetry(t *testing.T) {
+	t.Parallel()
+	for errno, want := range map[uint64]bool{0: false, 2003: true, 1045: false} {
+		require.Equal(t, want, awaitsRetry(&topology.Replication{IO: "Connecting", SQL: "Yes", IOErrno: errno}))
+	}
+	require.False(t, awaitsRetry(&topology.Replication{IO: "Connecting", SQL: "No", IOErrno: 2003}))
+}

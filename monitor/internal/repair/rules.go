@@ -1,0 +1,124 @@
+// Package repair decides what the primary monitor corrects on its own between operations. Each rule is a pure
+// function from a snapshot to statements. Package leader verifies the majority and sends them.
+package repair
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// Rules run in this order. The fixes of one rule are sent in parallel.
+var Rules = []*Rule{
+	RestoreMaxConnections,
+	raiseMaxConnections,
+	disableReplicaSemiSync,
+	restoreSemiSync,
+	makeWritable,
+	removeUnusedChannel,
+	setReadOnly,
+	reconnect,
+}
+
+// Rule is one kind of repair.
+type Rule struct {
+	Name string
+	// Plan returns at most one fix per server. Fixes whose retry delay has not passed are dropped afterwards.
+	Plan func(in *Input) []Fix
+	// Resolved is optional. It reports that the past attempts on a server no longer matter.
+	Resolved func(in *Input, sv *topology.Server) bool
+	// Faults is optional and is called in every role.
+	Faults func(in *Input) []snapshot.Fault
+}
+
+// Fix describes a statement and what follows from it.
+type Fix struct {
+	// Call is not sent if its SQL is empty.
+	Call operation.Call
+	// Save changes the persistent state. It is written before the call, so that it survives this monitor.
+	Save func(*store.Store)
+	// Retry is how long the rule leaves the server alone afterwards. RetryFailed replaces it after an error, if set.
+	Retry, RetryFailed time.Duration
+	// Log is written after the call. LogFailed replaces it after an error, if set.
+	Log, LogFailed Log
+	// Diagnose is a query to run after an error. Its result is kept in the Attempt.
+	Diagnose string
+	// Then returns the fixes that follow a successful call, given the first row of its result.
+	Then func(sqlrows.Row) []Fix
+}
+
+// Log is a log event. The zero value logs nothing.
+type Log struct {
+	Event, Message string
+	// Routine lowers the level from warning to information.
+	Routine bool
+	Fields  func(*zerolog.Event)
+}
+
+// Input is all that a rule may look at. It must not change any of it.
+type Input struct {
+	*snapshot.Snapshot
+	Policy *operation.Policy
+	State  *store.State
+	// Cluster returns the planners' view of the snapshot.
+	Cluster func(*snapshot.Snapshot) operation.Cluster
+	// Operating is true until an operation that moves the primary has ended. Joining are the servers being rejoined.
+	Operating bool
+	Joining   []string
+	// Stopping is true while the monitor shuts down.
+	Stopping bool
+	// Attempts is nil unless this monitor leads.
+	Attempts Attempts
+}
+
+// livePrimary returns the current primary if it answers, or nil and -1.
+func (in *Input) livePrimary() (*topology.Server, int) {
+	if p, i := in.Current(); p != nil && p.Up() {
+		return p, i
+	}
+	return nil, -1
+}
+
+func (in *Input) busy() bool { return in.Operating || len(in.Joining) > 0 }
+
+// rejoins reports whether replication is repaired automatically now.
+func (in *Input) rejoins() bool { return in.Policy.AutoRejoin && !in.State.Paused }
+
+// guardsReplicas reports whether servers other than the primary are kept read-only. A pause does not suspend that.
+func (in *Input) guardsReplicas() bool { return in.Policy.AutoRejoin || in.Policy.EnforceReadOnly }
+
+// available reports whether a server answers and neither an operator nor an operation is working on it.
+func (in *Input) available(sv *topology.Server) bool {
+	return sv.Up() && !sv.Maintenance && sv.SameAs == "" && !slices.Contains(in.Joining, sv.Name)
+}
+
+// call sends statements on the lock connection and waits for the answer.
+func (in *Input) call(sv *topology.Server, statements ...string) operation.Call {
+	return operation.Call{Server: sv.Name, SQL: strings.Join(statements, ";"), Limit: in.Timing.Timeout}
+}
+
+// afterStop stops a replication thread and runs a statement. Stopping can take long, so it uses a side connection.
+func (in *Input) afterStop(sv *topology.Server, stop, statement string) operation.Call {
+	c := in.call(sv, append(dialect.Of(*sv).Hurried(stop), statement)...)
+	c.Limit, c.Aside, c.Patience = c.Limit+sv.StopTakes, true, in.Timing.Interval/4
+	return c
+}
+
+// Faults returns the faults of all rules.
+func Faults(in *Input) (out []snapshot.Fault) {
+	for _, rule := range Rules {
+		if rule.Faults != nil {
+			out = append(out, rule.Faults(in)...)
+		}
+	}
+	return out
+}

@@ -1,0 +1,79 @@
+package repair
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// makeWritable makes a read-only primary writable, if the policy says so or an interrupted switchover left it
+// read-only. If another server could be the primary, an operator has to choose.
+var makeWritable = &Rule{Name: "make_writable", Plan: planWritable, Faults: readOnlyPrimaryFaults}
+
+func planWritable(in *Input) []Fix {
+	p, i := readOnlyPrimary(in)
+	if p == nil {
+		return nil
+	}
+	enforced := (in.Policy.EnforceWritable || in.Policy.FenceOnLostMajority) && !in.State.Paused
+	interrupted := in.State.Move.Unfinished() && in.State.Move.From == p.Name
+	if (!enforced && !interrupted) || mayBeReplaced(in, i) != "" {
+		return nil
+	}
+	fix := Fix{Call: in.call(p, append(lostSemiSync(in, i), dialect.Of(*p).SetWritable())...)}
+	fix.Log, fix.LogFailed = readOnlyLogs(true)
+	return []Fix{fix}
+}
+
+// readOnlyPrimary returns the primary if it is read-only, is not a replica, and no other server can commit.
+func readOnlyPrimary(in *Input) (*topology.Server, int) {
+	p, primary := in.livePrimary()
+	if p == nil || p.ReadOnly != topology.Yes || in.Graph.IsReplica(primary) {
+		return nil, -1
+	}
+	for i := range in.Servers {
+		sv := &in.Servers[i]
+		if stuck := sv.SemiSync.Waits() && waitingCommits(in, sv) > 0; sv.Writable() && !stuck {
+			return nil, -1
+		}
+	}
+	return p, primary
+}
+
+// mayBeReplaced says why the primary's data may not be the data to keep; "" if nothing suggests that.
+func mayBeReplaced(in *Input, primary int) string {
+	if source := topology.FollowsOutside(in.Servers, in.Graph, primary); source != "" {
+		return "it replicates from " + source + ", which is no server of the cluster"
+	}
+	ahead := cmp.Or(topology.Overtaken(in.Servers, primary), topology.Ahead(in.Servers, primary, false))
+	if ahead != "" || in.Primary.Led {
+		return ahead
+	}
+	return topology.BehindSilent(in.Servers, in.Graph, primary)
+}
+
+// readOnlyPrimaryFaults reports a primary that has been read-only for two ticks.
+func readOnlyPrimaryFaults(in *Input) []snapshot.Fault {
+	if in.Election.Role != election.Primary || in.Primary.Advertised != "" || in.busy() || in.Previous == nil {
+		return nil
+	}
+	p, i := readOnlyPrimary(in)
+	if p == nil || !in.Previous[i].Up() || in.Previous[i].ReadOnly != topology.Yes {
+		return nil
+	}
+	f := snapshot.Fault{Code: "read_only_primary", Server: p.Name, Text: "the primary " + p.Name + " is read-only"}
+	if why := mayBeReplaced(in, i); why != "" {
+		f.Text += ", and " + why + ": nobody can write, and nothing is opened by itself"
+		f.Remedy = "choose the server whose data is to be kept (docs/runbooks/errant.md says how to compare them), " +
+			"and SET GLOBAL read_only=0 there"
+	} else {
+		f.Text += ": nobody can write"
+		f.Remedy = strings.Join(append(lostSemiSync(in, i), "SET GLOBAL read_only=0"), "; ") + "; -- on " + p.Name +
+			"; enforce_writable has the monitor do that, except during a pause"
+	}
+	return []snapshot.Fault{f}
+}

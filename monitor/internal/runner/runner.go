@@ -1,0 +1,238 @@
+// Package runner carries out planned operations, keeps their history and remembers what they leave behind.
+package runner
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/rebuild"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+// reconnectTime is how long replicas may take to follow a new primary before that is a fault.
+const reconnectTime = 3 * time.Second
+
+// Runner runs one operation that moves the primary, and one rejoin or rebuild per server.
+type Runner struct {
+	// OnPromote is called when an operation has promoted a server, and OnEnd when one has ended.
+	OnPromote func(server string)
+	OnEnd     func(*operation.Run)
+
+	env    *env.Env
+	store  *store.Store
+	custom rebuild.Custom
+
+	current *operation.Run
+	joins   map[string]*operation.Run
+	// lingering have ended, but a server may still be executing what they sent. blocking has ended and
+	// left commits blocked. Both matter after the majority is lost.
+	lingering []*operation.Run
+	blocking  *operation.Run
+	marks     map[string]marks
+	history   history
+}
+
+// New returns an idle runner. custom may be nil.
+func New(e *env.Env, st *store.Store, custom rebuild.Custom) *Runner {
+	return &Runner{
+		env: e, store: st, custom: custom, joins: map[string]*operation.Run{}, marks: map[string]marks{},
+		history: history{logged: map[string]int{}},
+	}
+}
+
+// Current returns the operation that moves the primary, or nil.
+func (r *Runner) Current() *operation.Run { return r.current }
+
+// On returns the rejoin or rebuild of a server, or nil.
+func (r *Runner) On(server string) *operation.Run { return r.joins[server] }
+
+// Moving reports whether an operation is moving the primary and has not promoted a server yet.
+func (r *Runner) Moving() bool { return r.current != nil && !r.current.Turned() && !r.current.Ended() }
+
+// Busy reports whether any operation is running.
+func (r *Runner) Busy() bool { return r.current != nil || len(r.joins) > 0 }
+
+// Joining lists the servers that are being rejoined or rebuilt.
+func (r *Runner) Joining() []string {
+	names := []string{}
+	for _, name := range r.env.Servers {
+		if r.joins[name] != nil {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Rebuilding returns the running rebuild, or nil.
+func (r *Runner) Rebuilding() *operation.Run {
+	for _, run := range r.running() {
+		if run.Plan.Kind == operation.Rebuild {
+			return run
+		}
+	}
+	return nil
+}
+
+// Disrupting reports whether replicas may be disconnected because of an operation.
+func (r *Runner) Disrupting() bool {
+	return slices.ContainsFunc(r.running(), func(run *operation.Run) bool {
+		since := *cmp.Or(run.Record.TurnedAt, &run.Record.StartedAt)
+		return run == r.current && !run.Turned() || r.env.Clock.Wall().Sub(since) < reconnectTime
+	})
+}
+
+func (r *Runner) running() (out []*operation.Run) {
+	if r.current != nil {
+		out = append(out, r.current)
+	}
+	for _, name := range r.Joining() {
+		out = append(out, r.joins[name])
+	}
+	return out
+}
+
+// Persist writes the state table, unless that would delay a promotion.
+func (r *Runner) Persist(ctx context.Context, x *executor.Executor) {
+	if !r.Moving() {
+		r.store.Write(ctx, x, r.env.Timing.Interval/4)
+	}
+}
+
+func (r *Runner) copier(x *executor.Executor) rebuild.Copier {
+	return rebuild.Copier{Executor: x, Env: r.env, Store: r.store, Custom: r.custom, Persist: r.Persist}
+}
+
+// Join starts a rejoin or a rebuild.
+func (r *Runner) Join(x *executor.Executor, plan operation.Plan, req operation.Request) *operation.Run {
+	r.joins[plan.To] = r.start(x, plan, req)
+	return r.joins[plan.To]
+}
+
+// Move starts an operation that moves the primary. Operations that are in its way are abandoned.
+func (r *Runner) Move(
+	ctx context.Context, x *executor.Executor, c operation.Cluster, plan operation.Plan, req operation.Request,
+) *operation.Run {
+	for _, old := range r.running() {
+		if !old.Aloof() {
+			old.Abandon(r.copier(x), "a "+string(plan.Kind)+" has begun")
+		}
+	}
+	r.collect()
+	if move, ok := moveOf(plan); ok {
+		r.store.SetMove(move)
+		// Wait longer than usual: there is no other write before the promotion.
+		r.store.Write(ctx, x, max(r.env.Timing.Interval/4, r.env.Timing.Timeout/2))
+	}
+	if plan.Kind == operation.Failover { // otherwise the former primary takes no writes that could be acknowledged
+		r.killLingering(ctx, x, c)
+	}
+	r.current = r.start(x, plan, req)
+	return r.current
+}
+
+// moveOf returns the row for a plan that leaves the primary read-only if it is interrupted.
+func moveOf(p operation.Plan) (store.Move, bool) {
+	return store.Move{From: cmp.Or(p.From, p.To), To: p.To}, p.Kind == operation.Switchover || p.Kind == operation.ResetReplication
+}
+
+func (r *Runner) start(x *executor.Executor, plan operation.Plan, req operation.Request) *operation.Run {
+	return operation.Start(r.history.open(r.env, plan, req), plan, r.env.Policy, req, r.copier(x))
+}
+
+// Advance continues all operations and returns how soon it wants to be called again. It ignores the end of ctx,
+// because half a statement can be neither completed nor undone.
+func (r *Runner) Advance(ctx context.Context, x *executor.Executor, c operation.Cluster) (again time.Duration) {
+	ctx = context.WithoutCancel(ctx)
+	if run := r.current; run != nil {
+		promoted := run.Turned()
+		if again = run.Advance(ctx, c, r.copier(x)); run.Turned() && !promoted {
+			r.mark(run.Plan.From, func(m *marks) { m.former = true })
+			r.mark(run.Plan.To, func(m *marks) { m.former = false })
+			r.store.RecordPromotion(x.Snapshot.Servers, run.Plan)
+			r.OnPromote(run.Plan.To)
+			again = env.MinGap
+		}
+	}
+	if !x.Snapshot.Election.Quick {
+		for _, name := range r.Joining() {
+			again = env.Soonest(again, r.joins[name].Advance(ctx, c, r.copier(x)))
+		}
+	}
+	r.collect()
+	return again
+}
+
+// Abandon ends all operations without sending anything.
+func (r *Runner) Abandon(x *executor.Executor, why string) {
+	for _, run := range r.running() {
+		if !run.Ended() {
+			run.Abandon(r.copier(x), why)
+		}
+	}
+	r.collect()
+}
+
+// AbandonSuperseded ends an operation whose promoted server is no longer the primary.
+func (r *Runner) AbandonSuperseded(x *executor.Executor) {
+	if run, primary := r.current, x.Snapshot.Primary.Current; run != nil && run.Turned() && run.Plan.To != primary {
+		run.Abandon(r.copier(x), primary+" is the primary now")
+		r.collect()
+	}
+}
+
+// Stop rolls back an operation that has not promoted yet. The rest is left to the next primary monitor.
+func (r *Runner) Stop(ctx context.Context, x *executor.Executor, c operation.Cluster) {
+	if r.Moving() {
+		r.current.Stop()
+		r.current.Advance(ctx, c, r.copier(x))
+	}
+	r.Abandon(x, "the monitor is stopping")
+}
+
+// collect moves the operations that have ended into the history.
+func (r *Runner) collect() {
+	now := r.env.Clock.Now()
+	for _, run := range r.running() {
+		if !run.Ended() {
+			continue
+		}
+		r.lingering = append(r.lingering, run)
+		r.history.close(r.env, run)
+		for _, server := range run.Halted() {
+			r.MarkStopped(server, 0)
+		}
+		if run == r.current {
+			r.current = nil
+			r.moveEnded(run, now)
+		} else {
+			delete(r.joins, run.Plan.To)
+		}
+		r.OnEnd(run)
+	}
+	r.lingering = slices.DeleteFunc(r.lingering, func(run *operation.Run) bool { return !run.Lingers(now) })
+}
+
+func (r *Runner) moveEnded(run *operation.Run, now time.Duration) {
+	if move, ok := moveOf(run.Plan); ok && !run.Left() {
+		move.Ended = true
+		r.store.SetMove(move)
+	}
+	if run.Turned() && run.Record.Outcome != operation.Abandoned {
+		r.store.SetEventsPending("")
+	}
+	if run.Blocking() != "" {
+		r.blocking = run
+	}
+	if server := run.Powerless(); server != "" {
+		r.mark(server, func(m *marks) { m.deniedUntil = now + deniedFor })
+	}
+	if server := run.Stopped(); server != "" {
+		r.MarkStopped(server, 0)
+		r.mark(server, func(m *marks) { m.drained = r.env.Policy.RelayLog != operation.RelayLogProceed })
+	}
+}

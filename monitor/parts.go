@@ -1,0 +1,53 @@
+package monitor
+
+import (
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/leader"
+	"github.com/lockstep-ha/lockstep/monitor/internal/planner"
+	"github.com/lockstep-ha/lockstep/monitor/internal/publication"
+	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+)
+
+// parts are the packages of the engine: see docs/architecture.md. They belong to the goroutine of Run.
+type parts struct {
+	env       *env.Env
+	store     *store.Store
+	checks    *checks.Checks
+	publisher *publication.Publisher
+	runner    *runner.Runner
+	failover  *failover.Controller
+	planner   *planner.Planner
+	leader    *leader.Leader
+}
+
+// newParts assembles the engine of a monitor whose options have been applied.
+func newParts(m *Monitor) parts {
+	e := &env.Env{Settings: m.d.cfg.settings(), Cluster: m.cluster, Timing: m.timing, Clock: m.clock, Log: m.log}
+	for _, s := range m.d.servers {
+		e.Servers = append(e.Servers, s.Name)
+	}
+	p := parts{env: e, store: store.New(e), checks: checks.New(e), publisher: &publication.Publisher{}}
+	p.runner = runner.New(e, p.store, m.rebuilder)
+	p.failover = failover.New(e, p.store, m.brake.rateLimit(), failover.Fencer(m.fencer))
+	p.planner = &planner.Planner{
+		Env: e, Store: p.store, Checks: p.checks, Runner: p.runner, Failover: p.failover, CustomRebuild: m.rebuilder != nil,
+		Lag: func() map[string]time.Duration { return lags(m.view.Load()) },
+	}
+	p.leader = leader.New(p.planner, p.publisher)
+	return p
+}
+
+func lags(v *View) map[string]time.Duration {
+	out := map[string]time.Duration{}
+	for _, s := range v.Servers {
+		if s.LagMS != nil {
+			out[s.Name] = time.Duration(*s.LagMS) * time.Millisecond
+		}
+	}
+	return out
+}

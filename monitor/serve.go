@@ -1,0 +1,127 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/leader"
+	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// serve answers the next waiting command, if there is one.
+func (m *Monitor) serve(ctx context.Context, s *snapshot.Snapshot) {
+	select {
+	case a := <-m.inbox:
+		if a.taken.CompareAndSwap(false, true) { // otherwise the caller has given up
+			reply, err := m.command(ctx, s, a.cmd)
+			m.runner.Publish()
+			a.reply <- answered{reply, err}
+		}
+	default:
+	}
+}
+
+func (m *Monitor) command(ctx context.Context, s *snapshot.Snapshot, c Command) (Reply, error) {
+	is := func(actions ...Action) bool { return slices.Contains(actions, c.Action) }
+	switch {
+	case s.Election.Role != election.Primary:
+		return Reply{}, fmt.Errorf("%w: %s; %s", ErrNotPrimaryMonitor, s.Election.Reason, primaryMonitor(s))
+	case is(ActFailover, ActSwitchover, ActResetReplication, ActRejoin, ActRebuild):
+		return startOperation(ctx, m.leader, c)
+	case c.DryRun:
+		return Reply{}, fmt.Errorf("%w: there is no plan to show for %s", ErrInvalid, c.Action)
+	case is(ActCancel):
+		return cancelOperation(m.runner)
+	case !is(ActAcknowledge, ActPause, ActResume, ActMaintenance, ActPromotion, ActDrain):
+		return Reply{}, fmt.Errorf("%w: there is no action %q", ErrInvalid, c.Action)
+	case m.store.Unknown(s):
+		return Reply{}, fmt.Errorf("%w: the state table has not been read yet, so this setting could be lost; try again", ErrBusy)
+	case is(ActAcknowledge):
+		if !m.failover.Acknowledge() {
+			return Reply{Text: "there is no failover to acknowledge"}, nil
+		}
+		f := m.store.State().Failover
+		return Reply{Text: fmt.Sprintf("the failover from %s to %s is acknowledged; automatic failover is not blocked by it any more",
+			f.From, f.To)}, nil
+	case is(ActPause):
+		m.store.SetPaused(true)
+		return Reply{Text: "automatic operations are paused"}, nil
+	case is(ActResume):
+		m.store.SetPaused(false)
+		return Reply{Text: "automatic operations go on"}, nil
+	}
+	return setServer(m.store, s, c)
+}
+
+func startOperation(ctx context.Context, l *leader.Leader, c Command) (Reply, error) {
+	if c.From != "" && c.Action != ActRebuild {
+		return Reply{}, fmt.Errorf("%w: %s takes no server to copy from", ErrInvalid, c.Action)
+	}
+	r := operation.Request{Kind: operation.Kind(c.Action), To: c.Server, From: c.From, Force: c.Force}
+	switch plan, id, err := l.Request(ctx, r, c.DryRun); {
+	case err != nil:
+		return Reply{}, err
+	case c.DryRun:
+		return Reply{Plan: &plan, Text: plan.String()}, nil
+	default:
+		return Reply{ID: id, Plan: &plan, Text: "started"}, nil
+	}
+}
+
+func cancelOperation(r *runner.Runner) (Reply, error) {
+	for _, run := range []*operation.Run{r.Current(), r.Rebuilding()} {
+		if run != nil && run.Cancel() {
+			return Reply{ID: run.Record.ID, Text: "it is cancelled before its next step"}, nil
+		}
+	}
+	return Reply{}, fmt.Errorf("%w: no operation is under way that could be cancelled", ErrInvalid)
+}
+
+// setServer changes the maintenance, drain or promotion setting of a server.
+func setServer(st *store.Store, s *snapshot.Snapshot, c Command) (Reply, error) {
+	o := st.State().Overrides[c.Server]
+	flag, isFlag := map[string]*bool{"": nil, "on": new(true), "off": new(false)}[c.Value]
+	switch {
+	case s.Index(c.Server) < 0:
+		return Reply{}, fmt.Errorf("%w: there is no server %q", ErrInvalid, c.Server)
+	case c.Action == ActPromotion:
+		if !slices.Contains([]topology.Promotion{"", topology.Prefer, topology.Neutral, topology.MustNot}, topology.Promotion(c.Value)) {
+			return Reply{}, fmt.Errorf("%w: promotion %q: it must be prefer, neutral, must_not or empty", ErrInvalid, c.Value)
+		}
+		o.Promotion = c.Value
+	case !isFlag:
+		return Reply{}, fmt.Errorf("%w: %s %q: it must be on, off or empty", ErrInvalid, c.Action, c.Value)
+	case c.Action == ActDrain:
+		o.Drain = flag
+	case c.Server == s.Primary.Current && c.Value == "on" && !c.Force:
+		return Reply{}, &operation.RefusedError{Kind: "maintenance", Refusals: []operation.Refusal{{Code: "is_primary", Force: true,
+			Text: c.Server + " is the primary: in maintenance it would not be replaced when it fails", Remedy: "switch over first"}}}
+	default:
+		o.Maintenance = flag
+	}
+	st.SetOverride(c.Server, o)
+	return Reply{Text: fmt.Sprintf("%s of %s is %s", c.Action, c.Server, cmp.Or(c.Value, "as configured"))}, nil
+}
+
+// primaryMonitor says where the primary monitor is, as far as locks tell.
+func primaryMonitor(s *snapshot.Snapshot) string {
+	for i, r := range s.Rows {
+		if r.Published() {
+			return fmt.Sprintf("the primary monitor is another one, which connects from %s (it holds the primary lock on %s)", r.PrimaryLock.Holder.Host, s.Servers[i].Name)
+		}
+	}
+	for i, r := range s.Rows {
+		if r.ServerLock.State == locks.Other && r.ServerLock.Holder.Host != "" {
+			return fmt.Sprintf("the server lock on %s is held from %s", s.Servers[i].Name, r.ServerLock.Holder.Host)
+		}
+	}
+	return "no other monitor is seen to hold a lock"
+}
