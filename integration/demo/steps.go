@@ -84,6 +84,10 @@ func (d *demo) killPrimaryMonitor(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// A secondary learns of the switchover at its next tick, which must not count towards this outage.
+	if err := s.until(ctx, 10*time.Second, "offers "+d.primary, offers(d.primary)); err != nil {
+		return err
+	}
 	d.say("SIGKILL to %s, the primary monitor", p.name)
 	took, without, err := d.takesOver(ctx, s, 10*time.Second, p.kill)
 	if err != nil {
