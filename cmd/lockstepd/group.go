@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -136,17 +137,21 @@ func (g *group) apply(clusters []config.Cluster) error {
 	for _, old := range before {
 		gone.Go(old.stop)
 	}
+	next := time.Now()
 	for i, c := range clusters {
 		if run[i] != nil && renewed[i] == nil {
 			continue
 		}
+		at := next
+		next = next.Add(startGap)
 		changes.Go(func() {
 			if renewed[i] != nil {
+				time.Sleep(time.Until(at)) // the old monitor works until its turn
 				renewed[i].stop()
 			} else {
 				gone.Wait() // a cluster that was renamed has the same locks
 			}
-			m := g.start(c, fresh[i])
+			m := g.start(c, fresh[i], at)
 			g.mu.Lock()
 			defer g.mu.Unlock()
 			run[i] = m
@@ -174,7 +179,12 @@ func (g *group) adjust(m *member, c config.Cluster) bool {
 	return err == nil
 }
 
-func (g *group) start(c config.Cluster, m *monitor.Monitor) *member {
+// startGap separates the starts of monitors. Thousands that connect at once all time out, retry together and
+// never catch up.
+const startGap = 5 * time.Millisecond
+
+// start runs a monitor from the given time on.
+func (g *group) start(c config.Cluster, m *monitor.Monitor, at time.Time) *member {
 	ctx, cancel := context.WithCancel(g.ctx)
 	out := &member{cfg: c, mon: m, cancel: cancel, done: make(chan struct{}), told: make(chan struct{})}
 	following, ended := context.WithCancel(context.WithoutCancel(g.ctx))
@@ -189,6 +199,10 @@ func (g *group) start(c config.Cluster, m *monitor.Monitor) *member {
 	go func() {
 		defer close(out.done)
 		defer ended()
+		select {
+		case <-time.After(time.Until(at)):
+		case <-ctx.Done():
+		}
 		if err := m.Run(ctx); err != nil {
 			select {
 			case g.fail <- fmt.Errorf("cluster %s: %w", c.Name, err):

@@ -28,18 +28,23 @@ func (c *child) usage(b *testing.B) (cpu, resident float64) {
 }
 
 // BenchmarkDaemon measures one daemon over many clusters of three fake servers, with one health check a cluster
-// and interval. The long interval lets two cores run the 9,000 servers too. Ignore ns/op.
+// and interval. So that a small machine can run the servers too, the interval is long, and ten clusters with
+// their own lock names and connections share each server. Ignore ns/op.
 func BenchmarkDaemon(b *testing.B) {
-	const interval, rounds = 10 * time.Second, 3
+	const interval, rounds, sharing = 10 * time.Second, 3, 10
 	for _, n := range []int{300, 3000} {
 		b.Run(fmt.Sprintf("clusters=%d", n), func(b *testing.B) {
 			if need := 6*n + 1000; fdbudget.ProcessLimit() < need {
 				b.Skipf("the fake servers need ulimit -n %d", need)
 			}
 			var clusters strings.Builder
+			var text string
 			for i := range n {
-				_, text := fakeCluster(b, fmt.Sprint("c", i), interval)
-				clusters.WriteString(text)
+				if i%sharing == 0 {
+					_, text = fakeCluster(b, "NAME", interval)
+					text = strings.Replace(text, "\n", "\nserver_lock = 'NAME'\nprimary_lock = 'NAME_primary'\n", 1)
+				}
+				clusters.WriteString(strings.ReplaceAll(text, "NAME", fmt.Sprint("c", i)))
 			}
 			d := startChild(b, fdbudget.ProcessLimit(), clusters.String())
 			writable := func(i int) bool { return d.passes(fmt.Sprintf("/read-write?cluster=c%d&server=s1", i)) }
