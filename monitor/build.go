@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
@@ -182,6 +183,9 @@ func (m *Monitor) serverView(s *snapshot.Snapshot, i, primary int, lag topology.
 		Votes: sv.Votes, Promotion: string(sv.Promotion), Site: sv.Site, Replication: []ReplicationView{},
 		seenAt: sv.SeenAt, everSeen: sv.EverSeen,
 	}
+	if m.rosters != nil {
+		nameOwners(m.rosters[i], v.LockOwner, v.PrimaryLockOwner)
+	}
 	if src := s.Graph.Sources(i); len(src) > 0 {
 		v.Source = s.Servers[src[0]].Name
 	}
@@ -193,6 +197,9 @@ func (m *Monitor) serverView(s *snapshot.Snapshot, i, primary int, lag topology.
 	if sv.Up() && sv.ReadOnly != topology.Unknown {
 		ro := sv.ReadOnly == topology.Yes
 		v.ReadOnly = &ro
+	}
+	if sv.Up() && sv.SemiSync.Known {
+		v.SemiSync = &SemiSyncView{Primary: sv.SemiSync.PrimaryOn, Replica: sv.SemiSync.ReplicaOn}
 	}
 	if lag.Known {
 		ms := lag.Behind.Milliseconds()
@@ -210,6 +217,16 @@ func (m *Monitor) serverView(s *snapshot.Snapshot, i, primary int, lag topology.
 		v.Replication[k] = rv
 	}
 	return v
+}
+
+// nameOwners names the other monitors that hold locks on the roster's server.
+func nameOwners(roster presence.Roster, owners ...*OwnerView) {
+	for _, o := range owners {
+		if o != nil && !o.Self {
+			peer, _ := roster.On(o.ConnectionID)
+			o.Monitor = peer.Name
+		}
+	}
 }
 
 func held(l locks.Lock) *bool {

@@ -129,10 +129,18 @@ type ServerView struct {
 	Replication []ReplicationView `json:"replication"`
 	// Source is the member that the server replicates from, "" for none.
 	Source string `json:"source"`
+	// SemiSync is nil if the server does not respond or its settings are unknown.
+	SemiSync *SemiSyncView `json:"semi_sync,omitempty"`
 	// ProbeAgeMS is how old the last answer is; -1 for never answered.
 	ProbeAgeMS int64 `json:"probe_age_ms"`
 	seenAt     time.Duration
 	everSeen   bool
+}
+
+// SemiSyncView says which sides of semi-synchronous replication are enabled on a server.
+type SemiSyncView struct {
+	Primary bool `json:"primary"`
+	Replica bool `json:"replica"`
 }
 
 // OwnerView is the holder of a lock.
@@ -145,6 +153,8 @@ type OwnerView struct {
 	// Kind is "this monitor", "lockstep", "lockstep, other configuration" or
 	// "other program"; "" where not known.
 	Kind string `json:"kind"`
+	// Monitor is the name of another monitor that holds the lock, if it announces one.
+	Monitor string `json:"monitor,omitempty"`
 }
 
 // ReplicationView is one replication connection.
