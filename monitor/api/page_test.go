@@ -1,120 +1,278 @@
 package api
 
 import (
+	"fmt"
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"strings"
+	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/browser"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
 
 func TestPageIsStrict(t *testing.T) {
 	h := newRouter(newAPI(fakes(shop()), WithAuth(testAuth())))
-	for path, kind := range map[string]string{"/": "text/html", "/page/app.js": "text/javascript", "/page/style.css": "text/css"} {
+	kinds := map[string]string{".": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
+	files, err := fs.Glob(pageFiles, "page/assets/*")
+	require.NoError(t, err)
+	for _, name := range append(files, ".", "page/app.js", "page/style.css") {
 		w := httptest.NewRecorder()
-		h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
-		require.Equal(t, http.StatusOK, w.Code)
-		require.True(t, strings.HasPrefix(w.Header().Get("Content-Type"), kind), w.Header().Get("Content-Type"))
+		h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path.Join("/", name), nil))
+		require.Equal(t, http.StatusOK, w.Code, name)
+		kind, _, _ := strings.Cut(w.Header().Get("Content-Type"), ";")
+		require.Equal(t, kinds[path.Ext(name)], kind, name)
 		csp := w.Header().Get("Content-Security-Policy")
 		require.Contains(t, csp, "default-src 'none'")
 		require.NotContains(t, csp, "unsafe")
 		require.Equal(t, "nosniff", w.Header().Get("X-Content-Type-Options"))
 		text := w.Body.String()
 		for _, bad := range []string{"innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "eval(", "http://", "https://", "style="} {
-			require.NotContains(t, strings.ReplaceAll(text, "http://www.w3.org/2000/svg", ""), bad, path)
+			require.NotContains(t, strings.ReplaceAll(text, "http://www.w3.org/2000/svg", ""), bad, name)
 		}
 		require.NotRegexp(t, `<script>|\son[a-z]+=`, text)
 	}
+	for _, target := range []string{"/page/assets/missing.js", "/page/assets/..%2Findex.html"} {
+		require.HTTPStatusCode(t, h.ServeHTTP, http.MethodGet, target, nil, http.StatusNotFound)
+	}
 }
 
-func TestPage(t *testing.T) {
+// visit opens the page of a handler. The test fails on a script error or a violation of the security policy.
+func visit(t *testing.T, h http.Handler) *browser.Window {
+	t.Helper()
+	server := httptest.NewServer(h)
+	t.Cleanup(server.Close)
 	w := browser.Open(t)
-	f := busy()
-	const evil = `<img src=x onerror="window.evil=1"><script>window.evil=1</script>`
-	f.view.Servers[1].Source, f.view.Servers[2].Source, f.view.Servers[6].Source = "s1", "s1", "s2"
-	f.view.Servers[2].Version, f.view.Servers[5].Detail, f.view.Servers[1].Site = evil, evil, evil
-	f.view.Servers[0].LockOwner = &monitor.OwnerView{Self: true}
-	f.view.Servers[0].PrimaryLockOwner = &monitor.OwnerView{Self: true}
-	f.view.Servers[1].LockOwner = &monitor.OwnerView{User: evil, Host: "10.1.1.1:4567", Kind: "lockstep"}
-	f.view.Servers[1].CurrentPos = strings.Repeat("0-1-123456,", 40)
-	f.view.Operations.Running = nil
-	f.view.Faults[0].Text, f.view.Notes = evil, []string{evil}
-	f.view.Monitor.Timing.IntervalMS = 200
-	f.ops = []operation.Record{{ID: "1", Kind: operation.Failover, From: "s9", To: "s1", Outcome: "done", Detail: evil, StartedAt: time.Now()}}
-	f.reply = monitor.Reply{Text: "plan: " + evil, Plan: &operation.Plan{To: "s2"}}
-	server := listenAndServe(t, newAPI(fakes(f)))
+	t.Cleanup(func() {
+		for _, line := range w.Console() {
+			require.Regexp(t, `Failed to load resource.*/v1/|^debug:`, line)
+		}
+	})
+	w.Do(chromedp.EmulateViewport(1200, 700), chromedp.Navigate(server.URL))
+	return w
+}
 
-	w.Do(chromedp.EmulateViewport(360, 740, chromedp.EmulateMobile, chromedp.EmulateScale(2)), chromedp.Navigate(server.URL+"/"))
-	for _, want := range [][2]string{{"primary", "★ s1 (10.0.0.1:3306)"}, {"valid", "to be believed for"}, {"role", "primary monitor"}, {"link", "live"},
-		{"timeline", "failover from s9 to s1"}, {"topology", "Lagging"}, {"faults", "not_joined"}, {"servers", "0.2 s"},
-		{"locks", "m1 (this monitor)VP––"}, {"locks", "@10.1.1.1–V–"}} {
-		w.Says(want[0], want[1])
-	}
+func fitsPhone(w *browser.Window) {
+	w.Do(chromedp.EmulateViewport(360, 740, chromedp.EmulateMobile))
 	w.Is("document.scrollingElement.scrollWidth <= innerWidth && innerWidth === 360")
-
-	// The plan is shown before anything is done, and what was shown is done.
-	w.Click("plan")
-	w.Says("plan-text", "plan: <img")
-	w.Says("confirm", "Switch over to s2 now")
-	require.Equal(t, []monitor.Command{{Action: monitor.ActSwitchover, DryRun: true}}, f.given())
-	w.Click("cancel")
-	w.Hidden("confirm", true)
-	w.Click("plan")
-	w.Hidden("confirm", false)
-	w.Click("confirm")
-	w.Hidden("confirm", true)
-	require.Eventually(t, func() bool { return len(f.given()) == 3 }, time.Minute, 10*time.Millisecond)
-	require.Equal(t, monitor.Command{Action: monitor.ActSwitchover, Server: "s2"}, f.given()[2])
-	f.mu.Lock()
-	f.err = &operation.RefusedError{Kind: operation.Switchover, Refusals: []operation.Refusal{{Text: "no " + evil, Remedy: "wait"}}}
-	f.mu.Unlock()
-	w.Click("plan")
-	w.Says("plan-error", "(wait)")
-
-	// It follows the view, and fails closed.
-	f.set(func(v *monitor.View) { v.Primary, v.Reason = nil, "all gone" })
-	w.Says("primary", "✖ none")
-	w.Says("reason", "all gone")
-	w.Says("timeline", "primary: s1 → none")
-	f.set(func(v *monitor.View) { v.Primary, v.ValidForMS = &monitor.Endpoint{Name: "s2"}, 60_000 })
-	w.Says("primary", "★ s2")
-	for _, line := range w.Console() {
-		require.Regexp(t, "409|favicon|^debug:", line, "the refused command, and nothing else, is a problem to the browser")
-	}
-	f.set(func(v *monitor.View) { v.ValidForMS = 900 })
-	w.Says("valid", "for 0.")
-	server.CloseClientConnections()
-	server.Close()
-	w.Says("link", "not connected")
-	w.Says("primary", "✖ none")
-	w.Says("reason", "expired")
-	w.Is("window.evil === undefined && document.images.length === 0 && document.scripts.length === 1")
 }
 
-// With tokens the page asks for one.
+func TestPageVerdict(t *testing.T) {
+	f := readyCluster("shop", 6)
+	w := visit(t, newRouter(newAPI(fakes(f))))
+	w.Lists(".verdict.good h2", "Ready to fail over")
+	w.Lists("#verdict dd", "db1 10.0.0.1:3306", "db2", "1 s (12.5 s if it freezes)", "no acknowledged commit")
+	w.Says("link", "Live")
+	w.Says("timeline", "Failover from db3 to db1")
+	w.Shoot("page-ready", false)
+
+	// Focus and expanded details survive updates.
+	w.Press("#timeline summary")
+	w.Press("[data-expand=db2]")
+	ready := f.View().Readiness
+	f.set(func(v *monitor.View) { *v = degradedCluster("shop").view })
+	w.Lists(".verdict.bad h2", "Not ready to fail over")
+	w.Lists("#verdict button", "Acknowledge failover")
+	w.Says("timeline", "Server db3: Running → Down")
+	w.Says("servers", "10.11.6")
+	w.Is("document.activeElement.dataset.expand === 'db2' && document.querySelector('#timeline details').open")
+
+	f.set(func(v *monitor.View) { v.Readiness, v.Faults = ready, []monitor.FaultView{} })
+	w.Lists(".verdict.warn h2", "Ready to fail over, with warnings")
+	w.Lists("#faults p", "db3 is down: connection refused ", "db5 is lagging ", "db6 is not replicating ")
+	f.set(func(v *monitor.View) {
+		v.Readiness = readiness.Blocked(readiness.Blocker{Code: readiness.CodeNotChecked})
+	})
+	w.Lists(".verdict.warn h2", "Failover readiness is unknown")
+	f.set(losePrimary)
+	w.Lists(".verdict.bad h2", "No writable primary")
+	w.Says("verdict", "db1 does not respond")
+	w.Lists("#verdict button", "Fail over")
+}
+
+func TestPageOverviewAndTopology(t *testing.T) {
+	large, lost, ring := readyCluster("analytics", 30), readyCluster("users", 3), readyCluster("billing", 6)
+	large.view.Servers[21].Source, large.view.Servers[22].Source = "db21", "db21"
+	losePrimary(&lost.view)
+	detach(&lost.view.Servers[0], "Down")
+	ring.view.Servers[2].Source, ring.view.Servers[3].Source, ring.view.Servers[4].Source = "db4", "db3", "db5"
+	lost.view.Servers[2].State = nil // not probed yet
+	w := visit(t, newRouter(newAPI(fakes(large, ring, degradedCluster("shop"), lost))))
+	w.Lists("#clusters a", "users", "shop", "analytics", "billing")
+	w.Do(chromedp.EmulateViewport(1200, 330))
+	w.Shoot("page-overview", false)
+
+	w.Press("[href='#analytics']")
+	w.Is("document.querySelectorAll('.node strong').length === 30 && document.querySelectorAll('#servers tbody').length === 30")
+	w.Lists(".site [data-key=db21] li strong", "db22", "db23")
+	w.Shoot("page-large", true)
+	w.Click("all")
+	w.Press("[href='#billing']")
+	w.Lists(".node strong", "db1", "db2", "db3", "db4", "db6", "db5")
+
+	w.Click("all")
+	w.Do(chromedp.SendKeys("#filter", "SH"))
+	w.Lists("#clusters a", "shop")
+	w.Press("#clusters a")
+	w.Lists(".site h3", "berlin", "munich", "paris")
+	w.Lists(".edge span", "lag 0 s", "semi-sync", "lag 0 s", "semi-sync", "lag 42 s", "async", "", "stopped")
+	w.Says("timeline", "Failover")
+	w.Shoot("page-degraded", false)
+	fitsPhone(w)
+	w.Press("[data-expand=db6]")
+	w.Lists(".more button", "Rejoin", "Start maintenance")
+	w.Shoot("page-phone", true)
+
+	w.Is("location.hash = 'gone%', true")
+	w.Says("verdict", `no cluster "gone%"`)
+	w.Hidden("details", true)
+}
+
+// Every command is given with the keyboard, and only after it was confirmed.
+func TestPageCommands(t *testing.T) {
+	f := degradedCluster("shop")
+	f.view.Servers[3].State = []string{"Maintenance", "Running"}
+	f.view.Readiness.Blockers = append(f.view.Readiness.Blockers, readiness.Blocker{Code: readiness.CodePaused})
+	w := visit(t, newRouter(newAPI(fakes(f))))
+	expect := func(to string, err error) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		plan := operation.Plan{Kind: operation.Switchover, To: to, Steps: []operation.Step{{Statement: "STOP SLAVE"}}}
+		f.commands, f.reply, f.err = nil, monitor.Reply{Text: "accepted", Plan: &plan}, err
+	}
+	for button, want := range map[string][]monitor.Command{
+		"#verdict [data-action=ack]":        {{Action: monitor.ActAcknowledge}},
+		"#verdict [data-action=resume]":     {{Action: monitor.ActResume}},
+		"#toolbar [data-action=pause]":      {{Action: monitor.ActPause}},
+		"#servers [data-server=db2]":        {{Action: monitor.ActMaintenance, Server: "db2", Value: "on"}},
+		"#servers [data-server=db4]":        {{Action: monitor.ActMaintenance, Server: "db4", Value: "off"}},
+		"#faults [data-action=rejoin]":      {{Action: monitor.ActRejoin, Server: "db6", DryRun: true}, {Action: monitor.ActRejoin, Server: "db6"}},
+		"#toolbar [data-action=switchover]": {{Action: monitor.ActSwitchover, DryRun: true}, {Action: monitor.ActSwitchover, Server: "db2"}},
+		"#toolbar [data-action=failover]":   {{Action: monitor.ActFailover, DryRun: true}, {Action: monitor.ActFailover, Server: "db2"}},
+	} {
+		last := len(want) - 1
+		expect(want[last].Server, nil)
+		w.Press(button)
+		w.Hidden("confirm", false)
+		w.Is("document.activeElement.id === 'cancel'")
+		require.ElementsMatch(t, want[:last], f.given(), button)
+		w.Press("#confirm")
+		w.Says("result", "accepted")
+		require.Equal(t, want, f.given(), button)
+		w.Do(chromedp.KeyEvent(kb.Escape))
+		w.Is(fmt.Sprintf("document.activeElement.matches(%q)", button))
+	}
+
+	// Choosing another server withdraws the plan that was shown.
+	expect("db2", nil)
+	w.Press("[data-action=switchover]")
+	w.Says("plan", "STOP SLAVE")
+	w.Says("confirm", "Switch over to db2")
+	expect("", &operation.RefusedError{Refusals: []operation.Refusal{{Text: "db5 lags", Remedy: "wait"}}})
+	w.Is("(e => (e.value = 'db5', e.dispatchEvent(new Event('change'))))(document.getElementById('target'))")
+	w.Lists("#result p", "Refused: db5 lags", "Remedy: wait")
+	w.Hidden("confirm", true)
+	w.Click("cancel")
+	w.Is("!document.getElementById('dialog').open")
+	require.Equal(t, []monitor.Command{{Action: monitor.ActSwitchover, Server: "db5", DryRun: true}}, f.given())
+}
+
+func TestPagePollsAndFailsClosed(t *testing.T) {
+	f := readyCluster("shop", 3)
+	a := newAPI(fakes(f))
+	for range cap(a.streams) {
+		a.streams <- struct{}{}
+	}
+	var broken, frozen atomic.Bool
+	h := newRouter(a)
+	w := visit(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case broken.Load():
+			w.WriteHeader(http.StatusBadGateway)
+		case frozen.Load():
+			<-r.Context().Done()
+		default:
+			h.ServeHTTP(w, r)
+		}
+	}))
+	w.Says("verdict", "Ready to fail over")
+	w.Says("link", "Polling")
+
+	broken.Store(true)
+	w.Says("link", "Not connected")
+	w.Lists("#verdict h2", "No current information")
+	w.Press("[data-action=pause]")
+	w.Press("#confirm")
+	w.Says("result", "The command may have run")
+	f.set(func(v *monitor.View) { v.Readiness.Successor, v.ValidForMS = "db3", 1 })
+	broken.Store(false)
+	w.Says("verdict", "db3 is promoted")
+
+	frozen.Store(true)
+	w.Says("verdict", "expired")
+	w.Is("document.title.startsWith('Unknown')")
+	frozen.Store(false)
+	<-a.streams
+	w.Says("link", "Live")
+	w.Says("verdict", "Ready to fail over")
+}
+
+func TestPageShowsTextAsText(t *testing.T) {
+	markup := `<img src=x onerror="window.ran=1"><script>window.ran=1</script>` + strings.Repeat("x", 200)
+	f := degradedCluster("shop")
+	v := &f.view
+	v.Readiness.Blockers[0].Text, v.Faults[0].Text, v.Notes, v.Monitors[1].Name = markup, markup+"!", []string{markup}, markup
+	v.Servers[1].Name, v.Servers[1].Site, v.Servers[1].CurrentPos = markup, markup, markup
+	v.Servers[3].LockOwner = &monitor.OwnerView{User: markup, Host: "10.1.1.1:4567"}
+	f.reply.Plan = &operation.Plan{Kind: operation.Switchover, To: markup, Steps: []operation.Step{{Statement: markup}}}
+	h := newRouter(newAPI(fakes(f)))
+	h.HandleFunc("GET /v1/clusters/shop/operations", func(w http.ResponseWriter, _ *http.Request) {
+		answer(w, http.StatusOK, object{"operations": []object{{"kind": "failover", "to": "db1", "started_at": v.TakenAt,
+			"outcome": "done", "detail": markup, "commits_hang": true, "requested_by": "<dba>", "monitor": "mon-b"}}})
+	})
+	w := visit(t, h)
+	w.Press("[data-action=switchover]")
+	for _, id := range []string{"verdict", "faults", "topology", "servers", "timeline", "monitors", "notes", "plan", "confirm"} {
+		w.Says(id, markup)
+	}
+	w.Says("servers", "@10.1.1.1 (untrusted)")
+	w.Says("timeline", "Requested by <dba> · on mon-b")
+	w.Says("timeline", "Commits on db1 were hanging")
+	w.Is("window.ran === undefined && document.images.length === 0 && document.scripts.length === 1")
+	fitsPhone(w)
+}
+
 func TestPageLogin(t *testing.T) {
-	w := browser.Open(t)
-	f := shop()
-	server := listenAndServe(t, newAPI(fakes(f), WithAuth(testAuth())))
-	w.Do(chromedp.Navigate(server.URL + "/"))
-	w.Hidden("login", false)
-	w.Says("primary", "unknown")
-	w.Do(chromedp.SendKeys("#token", "wrong"))
-	w.Click("use-token")
-	w.Says("login-why", "not known")
-	w.Hidden("login", false)
-	w.Do(chromedp.SendKeys("#token", readToken))
-	w.Click("use-token")
-	w.Says("primary", "★ s1")
-	w.Hidden("login", true)
-	w.Click("plan")
-	w.Says("plan-error", "operate is needed")
+	f := readyCluster("shop", 3)
+	f.reply.Text = "accepted"
+	w := visit(t, newRouter(newAPI(fakes(f), WithAuth(testAuth()))))
+	signIn := func(token string) {
+		w.Hidden("login", false)
+		w.Hidden("cluster", true)
+		w.Do(chromedp.KeyEvent(token + kb.Enter))
+	}
+	pause := func(result string) {
+		w.Press("[data-action=pause]")
+		w.Press("#confirm")
+		w.Says("result", result)
+		w.Press("#cancel")
+	}
+	signIn("wrong")
+	w.Says("login-why", "rejected")
+	signIn(readToken)
+	pause("operate is needed")
 	require.Empty(t, f.given())
+	w.Press("#sign-out")
+	signIn(operateToken)
+	pause("accepted")
+	require.Len(t, f.given(), 1)
 }

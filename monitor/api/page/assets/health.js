@@ -1,0 +1,50 @@
+// Classifies clusters and servers. Readiness itself is the monitor's verdict and is never computed here.
+
+// The state is null for a server that has not been probed.
+export const labels = (server) => server.state ?? [];
+export const is = (server, label) => labels(server).includes(label);
+
+const LABEL_TONES = new Map([
+  ["Down", "bad"], ["Auth Error", "bad"], ["Lagging", "warn"], ["Low Disk", "warn"], ["Rebuilding", "warn"],
+  ["Primary", "accent"], ["Maintenance", "idle"], ["Drained", "idle"], ["Replica", "good"],
+]);
+
+export const labelTone = (label) => LABEL_TONES.get(label) ?? "idle";
+
+// mainLabel is the label that matters most.
+export const mainLabel = (server) => [...LABEL_TONES.keys()].find((label) => is(server, label));
+
+function trouble(view, server) {
+  const label = ["Down", "Lagging", "Rebuilding"].find((l) => is(server, l));
+  if (label) return label.toLowerCase();
+  const detached = view.primary && server.evidence === "answered" && !is(server, "Primary") && !is(server, "Replica");
+  return detached ? "not replicating" : "";
+}
+
+// warnings are the problems that do not block a failover.
+export function warnings(view) {
+  const faults = view.faults.filter((f) => !view.readiness.blockers.some((b) => b.text === f.text));
+  const servers = view.servers
+    .filter((s) => !is(s, "Maintenance") && !view.faults.some((f) => f.server === s.name))
+    .filter((s) => trouble(view, s))
+    .map((s) => ({ server: s.name, text: `${s.name} is ${trouble(view, s)}${s.detail ? `: ${s.detail}` : ""}` }));
+  return [...servers, ...faults];
+}
+
+// LEVELS are ordered from worst to best.
+export const LEVELS = {
+  noPrimary: { tone: "bad", sign: "✕", label: "No primary", headline: "No writable primary" },
+  notReady: { tone: "bad", sign: "!", label: "Not ready", headline: "Not ready to fail over" },
+  unknown: { tone: "warn", sign: "?", label: "Unknown", headline: "Failover readiness is unknown" },
+  busy: { tone: "warn", sign: "…", label: "In progress", headline: "An operation is in progress" },
+  degraded: { tone: "warn", sign: "!", label: "Warnings", headline: "Ready to fail over, with warnings" },
+  ready: { tone: "good", sign: "✓", label: "Ready", headline: "Ready to fail over" },
+};
+
+export function level(view) {
+  if (!view.primary || view.operations.primary_failed) return LEVELS.noPrimary;
+  if (view.operations.running) return LEVELS.busy;
+  if (view.readiness.state === "not_ready") return LEVELS.notReady;
+  if (!view.readiness.ready) return LEVELS.unknown;
+  return warnings(view).length ? LEVELS.degraded : LEVELS.ready;
+}

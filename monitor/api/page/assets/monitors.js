@@ -1,0 +1,20 @@
+// Lists the monitors of a cluster.
+
+import { el } from "./dom.js";
+import { duration, joined, monitorName } from "./format.js";
+
+function election({ majority, role, reason, settles_in_ms: settles }) {
+  const votes = `Holds ${majority.held} of ${majority.total} votes, needs ${majority.needed} (${majority.mode})`;
+  return el("p.muted", joined(
+    majority.total && votes, role === "settling" && `settles in ${duration(settles)}`, role === "secondary" && reason));
+}
+
+export function monitors(view) {
+  return view.monitors.map((m) => el("li",
+    el("p",
+      el("strong", monitorName(m)), " ",
+      m.primary ? el("span.pill.accent", "Primary monitor") : el("span.pill.idle", m.passive ? "Passive" : "Secondary")),
+    el("p.muted", joined(
+      m.self ? "Serves this page" : m.host, m.version, m.announced && `auto_failover ${m.auto_failover ? "on" : "off"}`)),
+    m.self && election(view.monitor)));
+}
