@@ -29,13 +29,16 @@ func countingServer(t *testing.T) *testdb.Server {
 	dir := t.TempDir()
 	hosts := filepath.Join(dir, "hosts")
 	require.NoError(t, os.WriteFile(hosts, []byte("127.0.0.1 localhost\n127.0.0.2 daemon.test\n"), 0o600))
-	prefix := []string{"unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`, hosts}
+	// MySQL cannot override --skip-name-resolve with a later option, so the script removes it.
+	const script = `for a; do shift; [ "$a" = --skip-name-resolve ] || set -- "$@" "$a"; done
+mount --bind "$0" /etc/hosts && exec "$@"`
+	prefix := []string{"unshare", "--mount", "sh", "-c", script, hosts}
 	if out, err := exec.Command(prefix[0], append(prefix[1:], "true")...).CombinedOutput(); err != nil {
 		suite.Missing(t, "a mount namespace, which needs root: "+string(out))
 	}
 	cert, key := testcert.Write(t, dir, 1)
 	return testdb.New(t, testdb.Options{Prefix: prefix, Backend: testdb.BackendProcess, MaxConnections: 300,
-		ExtraArgs: []string{"--skip-name-resolve=0", "--max-connect-errors=40", "--ssl-cert=" + cert, "--ssl-key=" + key}})
+		ExtraArgs: []string{"--max-connect-errors=40", "--ssl-cert=" + cert, "--ssl-key=" + key}})
 }
 
 func TestAbortedHandshakesDoNotBlockTheHost(t *testing.T) {
