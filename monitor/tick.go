@@ -30,6 +30,7 @@ func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 	s := m.elect(ctx, fleet, servers, rows)
 	s, offer := m.advertise(ctx, fleet, s, rows)
 	m.detect(ctx, fleet, s)
+	s = m.failover.Expedite(s, m.runner.Current())
 	m.show(s, offer, began, observed)
 	again = env.Soonest(env.Soonest(s.Election.Again, offer.Again), m.act(ctx, fleet, s))
 	again = env.Soonest(again, m.handOver(ctx, fleet, s, began))

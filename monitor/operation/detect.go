@@ -56,8 +56,7 @@ type Sight struct {
 	// Patient is true where a silent primary is replaced no sooner than W + N after the last
 	// byte: monitors of another program may follow the primary lock until they see that it is
 	// gone, or a fence command may still turn the primary off.
-	Patient    bool
-	Revocation Revocation
+	Patient bool
 }
 
 // Verdict is what Detector found.

@@ -69,6 +69,8 @@ type Cluster struct {
 	// AsynchronousSince names the replicas that are known to acknowledge nothing, each with the position
 	// after which every commit has waited for the acknowledgement of another configured server.
 	AsynchronousSince map[string]gtid.Position
+	// Revocation is what decides, beyond a probe, whether SilentPrimaryDelay applies.
+	Revocation Revocation
 	// NoLogin is what servers have said that refuse the account of replicas, wherever it logs in from.
 	NoLogin map[string]string
 	// LoginWorks is true where the primary has accepted that account when it was asked last.

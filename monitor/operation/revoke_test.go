@@ -21,12 +21,13 @@ func TestWhenAPrimaryIsRevocable(t *testing.T) {
 	after := func(silence time.Duration, change func(*Sight)) (v Verdict) {
 		var d Detector
 		for _, now := range []time.Duration{start, start + silence} {
-			s := Sight{Cluster: cluster(silentCluster()...), Timing: timing(t), Revocation: Revocation{AcknowledgersKnown: true},
+			s := Sight{Cluster: cluster(silentCluster()...), Timing: timing(t),
 				Policy: policy(func(p *Policy) { p.SilentPrimaryDelay = 3 * second })}
 			s.Now, s.Servers[0].SeenAt = now, start-2*second
 			for i := range s.Servers {
 				s.Servers[i].SentAt = now
 			}
+			s.Revocation.AcknowledgersKnown = true
 			change(&s)
 			v = d.Look(s)
 		}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // Run is an operation under way. Its methods are called by one goroutine.
@@ -85,12 +87,8 @@ func (r *Run) Advance(ctx context.Context, c Cluster, s Servers) time.Duration {
 	for !r.Ended() && r.next < len(r.Plan.Steps) {
 		// A promotion that may have had its effect is not stopped.
 		promoting := r.attempt.unsure && r.Plan.Steps[r.next].turn
-		if from, ok := c.server(r.Plan.From); ok && !promoting && r.Plan.Kind == Failover && r.Record.Automatic && from.Up() {
-			r.fail(ctx, s, Cancelled, from.Name+" answers again")
-			return poll
-		}
-		if r.cancelled != "" && !promoting {
-			r.fail(ctx, s, Cancelled, "cancelled "+r.cancelled+" before the step "+r.Plan.Steps[r.next].Name)
+		if outcome, why := r.interruption(c); why != "" && !promoting {
+			r.fail(ctx, s, outcome, why)
 			return poll
 		}
 		if !r.foreground(ctx, c, s) {
@@ -110,6 +108,19 @@ func (r *Run) Advance(ctx context.Context, c Cluster, s Servers) time.Duration {
 		r.end(s, Done, detail)
 	}
 	return again
+}
+
+// interruption says why the run must end before its next step, "" if it may go on.
+func (r *Run) interruption(c Cluster) (outcome, why string) {
+	switch from, _ := c.server(r.Plan.From); {
+	case r.Plan.Kind == Failover && r.Record.Automatic && from.Up():
+		return Cancelled, from.Name + " answers again"
+	case r.cancelled != "":
+		return Cancelled, "cancelled " + r.cancelled + " before the step " + r.Plan.Steps[r.next].Name
+	case r.Plan.Kind == Switchover && from.Evidence == topology.Refused && from.PeerClosed:
+		return Failed, from.Name + " has stopped answering: " + from.Why() // the failover must not wait for switchover_timeout
+	}
+	return "", ""
 }
 
 // restartSlack allows for a start time that is known only to a second.

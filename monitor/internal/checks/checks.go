@@ -93,4 +93,6 @@ func (c *Checks) Annotate(sv *topology.Server, primary string) {
 func (c *Checks) Describe(cluster *operation.Cluster, primary string) {
 	cluster.Histories, cluster.AsynchronousSince = c.Binlogs.known, c.Acks.tracker.AsynchronousSince()
 	cluster.LoginWorks, cluster.NoLogin = c.Logins.Works(primary), c.Logins.refusing()
+	cluster.Revocation.AcknowledgersKnown = c.Acks.tracker.AllKnown()
+	cluster.Revocation.StartsWritable = topology.OpenFromStart(c.Settings.known[primary])
 }

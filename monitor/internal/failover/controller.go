@@ -25,11 +25,12 @@ type Controller struct {
 	limit  *RateLimit
 	fencer Fencer
 
-	detector operation.Detector
-	verdict  operation.Verdict
-	fencing  fencing
-	stepDown stepDown
-	minority minority
+	detector   operation.Detector
+	verdict    operation.Verdict
+	fencing    fencing
+	stepDown   stepDown
+	minority   minority
+	revocation revocation
 	// retryAt is the earliest automatic move of the primary after one has failed.
 	retryAt time.Duration
 	// lowDiskAt is when the last low-disk switchover began; zero for never.
@@ -64,6 +65,8 @@ func (c *Controller) Verdict() operation.Verdict { return c.verdict }
 // Describe adds what the replicas are known to have received to a planner's input.
 func (c *Controller) Describe(cluster *operation.Cluster, primary string) {
 	cluster.Had, cluster.Past = c.detector.Had(), c.detector.Past(primary, c.env.Policy.MaxLoss)
+	cluster.Logging = c.detector.Logging()
+	cluster.Revocation.ForeignMonitors = c.env.ForeignMonitors || c.revocation.foreignHolder
 }
 
 // Detect decides whether the primary has failed, and starts the fence command if that is due.
@@ -85,7 +88,8 @@ func (c *Controller) Detect(ctx context.Context, s *snapshot.Snapshot, cluster o
 			sight.Locked = l.State == locks.Other && !l.Forged() // nobody follows an untrusted lock
 		}
 	}
-	c.verdict = c.fence(ctx, s, c.detector.Look(sight))
+	c.revocation.observe(s)
+	c.verdict = c.fence(ctx, s, withReplicaLocks(s, c.detector.Look(sight)))
 }
 
 // Due reports whether an automatic failover of the failed primary may start now, and if not, why.
@@ -119,6 +123,8 @@ func (c *Controller) NextCheck(s *snapshot.Snapshot) time.Duration {
 		return max(min(v.At-s.Now, quickPoll), env.MinGap)
 	case v.Almost:
 		return quickPoll
+	case s.Now < v.RevokeAt+quickPoll: // the replicas have to be probed after that instant
+		return max(min(v.RevokeAt-s.Now, s.Timing.Interval/4), env.MinGap)
 	case v.At != 0 && s.Now < begin:
 		return max(min(begin-s.Now, s.Timing.Interval/4), env.MinGap)
 	}

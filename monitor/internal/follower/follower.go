@@ -82,7 +82,7 @@ func (in *Input) objection(i int, c *Choice) string {
 	case in.majorityImpossible():
 		return fmt.Sprintf("%s carries the primary lock of %s, which cannot have the majority: %d of %d votes are free",
 			sv.Name, r.PrimaryLock.Holder, in.Tally.Free, in.Tally.Total)
-	case moved && in.lastMayTakeWrites():
+	case moved && in.lastMayTakeWrites() && !in.lastIsFenced(i):
 		return fmt.Sprintf("%s carries the primary lock, but %s, which was offered a moment ago, may still take writes", sv.Name, in.Last)
 	case e.Doubt > 0 && (e.LongAbsence || moved):
 		c.Again = in.Timing.Interval * 2 / 9 // not a divisor: the publisher may be busy at the same time in each interval
@@ -129,6 +129,19 @@ func (in *Input) lastMayTakeWrites() bool {
 	}
 	sv := &in.Servers[i]
 	return sv.Writable() || (!sv.Up() && sv.Evidence != topology.Refused)
+}
+
+// lastIsFenced reports whether the last primary can confirm no commit, because it waits for acknowledgements
+// and its replicas have all left for server i. Such a primary may be replaced before its locks expire.
+func (in *Input) lastIsFenced(i int) bool {
+	last := slices.IndexFunc(in.Servers, func(s topology.Server) bool { return s.Name == in.Last })
+	for k := range in.Servers {
+		if sv := &in.Servers[k]; k != last && (!sv.Up() || !sv.ReplicationKnown) {
+			return false
+		}
+	}
+	g := topology.NewGraph(in.Servers)
+	return in.Servers[last].SemiSync.Weakness() == "" && len(g.Replicas(last, false)) == 0 && len(g.Replicas(i, false)) > 0
 }
 
 // majorityImpossible reports whether too many votes are free for anyone else to hold a majority. A primary lock

@@ -87,7 +87,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	}
 	serve()
 	if s.Election.Quick || l.store.Unknown(s) {
-		// An unsettled majority only replaces a dead primary. Without the state, only an operator's commands run.
+		// An unsettled majority only replaces a dead or fenced primary. Without the state, only an operator's commands run.
 		l.startFailover(ctx, x)
 		return l.advance(ctx, x)
 	}

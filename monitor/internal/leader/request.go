@@ -33,8 +33,14 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 	if err != nil {
 		return plan, "", err
 	}
-	if plan, err = l.planner.Plan(ctx, x, c, r); err != nil || dryRun {
+	if plan, err = l.planner.Plan(ctx, x, c, r); err != nil {
 		return plan, "", err
+	}
+	if v := l.failover.Verdict(); r.Kind == operation.Failover && !v.Due(x.Now()) {
+		plan.Overrides = append(plan.Overrides, v.Reason) // only force gets past CheckManual then
+	}
+	if dryRun {
+		return plan, "", nil
 	}
 	if joins(r.Kind) && l.runner.On(plan.To) != nil {
 		return plan, "", fmt.Errorf("%w: %s is being joined", ErrBusy, plan.To)

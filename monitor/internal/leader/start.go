@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -31,11 +32,15 @@ func (l *Leader) startFailover(ctx context.Context, x *executor.Executor) {
 	if l.term.pending = ""; !v.Failed || l.runner.Moving() {
 		return
 	}
-	if due, reason := l.failover.Due(x.Snapshot, now); !due {
-		l.term.pending = reason
-		return
-	}
 	r := operation.Request{Kind: operation.Failover, Automatic: true, NotBefore: v.At}
+	if due, reason := l.failover.Due(x.Snapshot, now); !due {
+		if r.Revoke = l.failover.MayRevoke(x.Snapshot, now); !r.Revoke {
+			l.term.pending = reason
+			return
+		}
+		v.Reason = fmt.Sprintf("neither the monitor nor a replica has heard from %s for %v, so its acknowledgements are revoked",
+			x.Snapshot.Primary.Current, l.env.Policy.SilentPrimaryDelay)
+	}
 	plan, err := l.plan(ctx, x, r)
 	if err != nil {
 		l.term.pending = err.Error()
