@@ -54,7 +54,7 @@ func TestReloadKeepsLocks(t *testing.T) {
 	require.Eventually(t, func() bool { return mon.View().Monitor.Name == "m2" }, time.Minute, 10*time.Millisecond)
 	require.Equal(t, first, holder(), "the lock must stay on its connection")
 
-	require.NoError(t, g.apply(parse(t, configText(c, "failcount = 9"))))
+	require.NoError(t, g.apply(parse(t, configText(c, "failcount = 99"))))
 	require.NotSame(t, mon, g.monitors()[0])
 	require.Eventually(t, func() bool { h := holder(); return h != "" && h != first }, time.Minute, 10*time.Millisecond)
 
@@ -62,7 +62,7 @@ func TestReloadKeepsLocks(t *testing.T) {
 	bad := parse(t, configText(c, "failcount = 2"))
 	require.ErrorContains(t, g.apply(bad), "smallest safe one")
 	require.Equal(t, after, holder(), "an error must change nothing")
-	mistyped := parse(t, strings.Replace(configText(c, "failcount = 9"), testdb.MonitorPassword, "mistyped", 1))
+	mistyped := parse(t, strings.Replace(configText(c, "failcount = 99"), testdb.MonitorPassword, "mistyped", 1))
 	require.ErrorContains(t, g.apply(mistyped), "cluster main: server s1 refuses the account: connect: Error 1045")
 	require.Equal(t, after, holder(), "nor must a password that no server takes")
 }
@@ -124,7 +124,7 @@ func TestReloadOfSeveral(t *testing.T) {
 	require.Eventually(t, offered, time.Minute, 10*time.Millisecond)
 	before := g.monitors()
 	done := make(chan error, 1)
-	changed := parse(t, text("failcount = 9"))
+	changed := parse(t, text("failcount = 99"))
 	go func() { done <- g.apply(changed) }()
 	require.Eventually(t, func() bool { return g.monitors()[1] != before[1] && offered() }, 20*time.Second, 10*time.Millisecond)
 	require.Same(t, before[0], g.monitors()[0])
