@@ -162,7 +162,7 @@ func (s *locksSource) Watch(ctx context.Context, publish func(View)) {
 	each(ctx, &s.wake, func() time.Duration {
 		began := Now()
 		publish(m.decide(s.look(ctx, dbs), Now()))
-		return max(m.next(Now())-(Now()-began), minLook)
+		return max(m.next()-(Now()-began), minLook)
 	})
 }
 

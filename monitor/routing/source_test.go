@@ -276,12 +276,12 @@ func TestLockRule(t *testing.T) {
 		"published":   {good[0], ""},
 		"read-only":   {seen("s1", 7, 7, "lockstep", topology.Yes), "is read-only"},
 		"not known":   {seen("s1", 7, 7, "lockstep", topology.Unknown), "is read-only"},
-		"other":       {seen("s1", 7, 8, "lockstep", topology.No), "its server lock is not"},
+		"other":       {seen("s1", 7, 8, "lockstep", topology.No), "the server lock by lockstep"},
 		"forged":      {seen("s1", 7, 7, "app", topology.No), "which is not trusted"},
 		"no PROCESS":  {seen("s1", 7, 7, "", topology.No), "grant PROCESS"},
 		"no lock":     {seen("s1", 7, 0, "lockstep", topology.No), "no server carries"},
 		"no answer":   {down("s1", topology.TimedOut), "no server carries"},
-		"server free": {seen("s1", 0, 7, "lockstep", topology.No), "its server lock is not"},
+		"server free": {seen("s1", 0, 7, "lockstep", topology.No), "the server lock by nobody"},
 	} {
 		m := memory()
 		v := m.decide([]sighting{c.first, good[1], good[2]}, time.Minute)
@@ -301,6 +301,17 @@ func TestLockRule(t *testing.T) {
 	require.Contains(t, m.decide([]sighting{good[0], free("s2"), free("s3")}, time.Minute).Reason, "cannot have the majority")
 	m.majorityOfAll = false
 	require.Equal(t, "s1", m.decide([]sighting{good[0], free("s2"), free("s3")}, time.Minute).Primary)
+
+	// After a long absence a publication may be a stale one, until its session has outlived a wait_timeout.
+	m = memory()
+	at := func(now time.Duration, first sighting) View {
+		first.server.SentAt, first.row.SentAt, first.row.Idle = now, now, -1
+		return m.decide([]sighting{first, good[1], good[2]}, now)
+	}
+	require.Equal(t, "s1", at(time.Minute, good[0]).Primary)
+	at(2*time.Minute, down("s1", topology.TimedOut))
+	require.Contains(t, at(3*time.Minute, good[0]).Reason, "may be old")
+	require.Equal(t, "s1", at(3*time.Minute+timing.WaitTimeout, good[0]).Primary)
 
 	// The lock moves: the old server must be read-only, gone, or long silent.
 	next := seen("s2", 7, 7, "lockstep", topology.No)
@@ -337,7 +348,7 @@ func TestLockRuleOfASilentHolder(t *testing.T) {
 			last := begin + 20*s.Interval + s.Interval*time.Duration(part%10)/10 // is sent
 			read := last + (s.Interval+s.Timeout)*time.Duration(part/10)/10      // while the server stood still
 			var until time.Duration
-			for now := begin; now < last+2*timing.StaleAfter(); now += m.next(now) {
+			for now := begin; now < last+2*timing.StaleAfter(); now += m.next() {
 				if now > last && now < read {
 					now = read // it answers then
 				}
