@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // readInterval is how often the table is read.
@@ -27,9 +28,15 @@ const (
 	codeDeniedTable  = 1142
 	codeDeniedSchema = 1044
 	codeDenied       = 1045
+	codeInterrupted  = 1317
 )
 
 func tableMissing(a operation.Answer) bool { return a.Code == codeNoDatabase || a.Code == codeNoTable }
+
+// lastingError reports whether a server would refuse the same query again.
+func lastingError(code uint16) bool {
+	return code != 0 && code != codeInterrupted && mariadb.RefusedStatement(code) && !mariadb.GaveUpWaiting(code)
+}
 
 func (st *Store) schema() string { return "`" + st.env.Policy.StateSchema + "`" }
 func (st *Store) table() string  { return st.schema() + ".`state`" }
@@ -81,7 +88,7 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 			found[server] = nil
 			st.problem = fmt.Sprintf("the table %s on %s may not be read: a failover by another monitor does not block this one's",
 				st.table(), server)
-		case a.Code != 0: // waiting for this copy would not help
+		case lastingError(a.Code): // waiting for this copy would not help
 		case a.Err != nil:
 			unanswered++
 		case len(a.Tables) == 0:
