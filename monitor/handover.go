@@ -41,7 +41,7 @@ func (m *Monitor) handOver(ctx context.Context, fleet *executor.Fleet, s *snapsh
 	d := m.handover.Step(handover.Input{
 		Now: s.Now, Timing: s.Timing, Servers: s.Servers, Rows: s.Rows, Rosters: m.rosters, Election: s.Election,
 		Primary: s.Index(s.Primary.Current), Advertised: s.Primary.Advertised != "", AutoFailover: m.env.Policy.AutoFailover,
-		Busy: refuses || m.d.cfg.Passive || m.runner.Busy(),
+		Busy: refuses || m.d.cfg.Passive || m.runner.Busy() || (s.Election.Role != election.Secondary && m.store.HoldsUnshared()),
 	})
 	if !d.Release {
 		for i, r := range m.rosters {

@@ -21,3 +21,19 @@ func TestPauseLeavesThePrimaryReadOnly(t *testing.T) {
 	c.w.run(c.w.now + 5*time.Second)
 	c.offered(t, c.servers[0], "after the pause")
 }
+
+func TestNoHandoverThatWouldLoseAPause(t *testing.T) {
+	t.Parallel()
+	seed := uint64(1)
+	for Expand(seed).Options.State {
+		seed++
+	}
+	c := withoutSecond(t, seed)
+	c.command(c.leader(), monitor.Command{Action: monitor.ActPause})
+	c.start(1)
+	c.w.run(c.w.now + 3*settledIn(c.opt))
+	require.Equal(t, "m1", c.leader().name)
+	c.command(c.leader(), monitor.Command{Action: monitor.ActResume})
+	c.w.run(c.w.now + 3*settledIn(c.opt))
+	require.Equal(t, "m2", c.leader().name)
+}

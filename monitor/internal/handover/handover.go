@@ -36,7 +36,7 @@ type Input struct {
 	Advertised bool
 	// AutoFailover is this monitor's setting.
 	AutoFailover bool
-	// Busy is true while this monitor runs an operation or must not take locks.
+	// Busy is true while this monitor runs an operation, has state that no server has, or must not take locks.
 	Busy bool
 }
 

@@ -53,3 +53,17 @@ func (o Override) apply(s *topology.Settings) {
 		s.Promotion = topology.Promotion(o.Promotion)
 	}
 }
+
+// HoldsUnshared reports whether another monitor that took over now would miss something: a write that is still
+// being retried, or a pause or run-time setting that cannot be written at all.
+func (st *Store) HoldsUnshared() bool {
+	if len(st.stale) < len(st.env.Servers) {
+		return false
+	}
+	for _, o := range st.state.Overrides {
+		if o != (Override{}) {
+			return true
+		}
+	}
+	return st.state.Paused || (st.Persistent() && st.problem == "")
+}
