@@ -58,6 +58,49 @@ linters:
               desc: use the monitor/backend package
             - pkg: github.com/jmoiron/sqlx
               desc: use the monitor/backend package
+        # The engine's layers (docs/architecture.md). Each rule keeps one layer out of all layers before it.
+        engine-access:
+          list-mode: lax
+          files: ["**/monitor/internal/**", "!**/monitor/internal/{executor,publication,store,checks,rebuild,failover,repair,runner,planner,leader}/**"]
+          deny:
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/executor, desc: it is in a later layer}
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/publication, desc: it is in a later layer}
+        engine-state:
+          list-mode: lax
+          files: ["**/monitor/internal/**", "!**/monitor/internal/{store,checks,rebuild,failover,repair,runner,planner,leader}/**"]
+          deny:
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/store, desc: it is in a later layer}
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/checks, desc: it is in a later layer}
+        engine-decisions:
+          list-mode: lax
+          files: ["**/monitor/internal/**", "!**/monitor/internal/{rebuild,failover,repair,runner,planner,leader}/**"]
+          deny:
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/rebuild, desc: it is in a later layer}
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/failover, desc: it is in a later layer}
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/repair, desc: it is in a later layer}
+        engine-runner:
+          list-mode: lax
+          files: ["**/monitor/internal/**", "!**/monitor/internal/{runner,planner,leader}/**"]
+          deny:
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/runner, desc: it is in a later layer}
+        engine-planner:
+          list-mode: lax
+          files: ["**/monitor/internal/**", "!**/monitor/internal/{planner,leader}/**"]
+          deny:
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/planner, desc: it is in a later layer}
+        engine-leader:
+          list-mode: lax
+          files: ["**/monitor/internal/**", "!**/monitor/internal/leader/**"]
+          deny:
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/leader, desc: it is in a later layer}
+        engine-pure:
+          list-mode: lax
+          files: ["**/monitor/internal/{snapshot,follower,handover,semisync,publication,repair}/**", "!$test"]
+          deny:
+            - {pkg: context, desc: this package does no I/O}
+            - {pkg: os, desc: this package does no I/O}
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/backend, desc: this package does no I/O}
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/executor, desc: this package does no I/O}
         toml:
           list-mode: lax
           files: ["!**/internal/config/**"]
