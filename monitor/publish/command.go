@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/redact"
+	"github.com/lockstep-ha/lockstep/monitor/internal/procgroup"
 )
 
 const (
@@ -71,13 +72,13 @@ func runCommand(ctx context.Context, command, env []string, input []byte) (outpu
 	var out limited
 	cmd.Stdout, cmd.Stderr = &out, &out
 	cmd.WaitDelay = killAfter
-	ownGroup(cmd)
+	procgroup.Isolate(cmd)
 	err = cmd.Run()
 	if errors.Is(err, exec.ErrWaitDelay) && cmd.ProcessState != nil && cmd.ProcessState.Success() && ctx.Err() == nil {
 		err = nil // it has left something behind that keeps its output open
 	}
 	if err != nil && cmd.Process != nil {
-		killGroup(cmd)
+		procgroup.Kill(cmd)
 	}
 	text := strings.TrimSpace(strings.ToValidUTF8(redact.Head(string(out), maxOutput), "?"))
 	switch {
