@@ -117,7 +117,7 @@ const stockClient = "mariadb --no-defaults -uapp -papp-secret -h127.0.0.1 -NB"
 func (u *tutorial) write(port string, firstID int) (stop func()) {
 	u.run(fmt.Sprintf(`touch writing acked
 		(for ((id = %d; ; id++)); do
-			[ -e writing ] || break
+			[ -e writing ] && kill -0 $PPID || break
 			if %s -P%s -e "INSERT INTO app.t VALUES ($id)"; then echo $id >>acked; else echo $id >>failed; fi
 			sleep 0.02
 		done; rm writer.pid) >writer.log 2>&1 &
