@@ -167,6 +167,11 @@ type Operations struct {
 	RebuildPassword     Secret
 	RebuildTimeout      time.Duration
 	FenceOnLostMajority bool
+	// RestartCommand is like FenceCommand. HealInterval is 0 for the default.
+	RestartCommand []Secret
+	AutoRebuild    bool
+	SalvageDir     string
+	HealInterval   time.Duration
 	// StateSchema is empty for none.
 	StateSchema string
 	// WriteProbe is schema.table, or empty for none.

@@ -42,6 +42,10 @@ func (r *reader) operations(v *values, c Cluster) Operations {
 		RebuildUser:         v.str("rebuild_user"),
 		RebuildPassword:     r.password(v, "rebuild_password", false),
 		RebuildTimeout:      v.dur("rebuild_timeout"),
+		RestartCommand:      r.command(v, "restart_command"),
+		AutoRebuild:         v.flag("auto_rebuild"),
+		SalvageDir:          r.resolve(v.str("salvage_dir")),
+		HealInterval:        v.dur("heal_interval"),
 		FenceOnLostMajority: v.flag("fence_on_lost_majority"),
 		StateSchema:         v.str("state_schema"),
 		WriteProbe:          v.str("write_probe"),
@@ -53,6 +57,7 @@ func (r *reader) operations(v *values, c Cluster) Operations {
 	}
 	r.replicationAccount(v, o)
 	r.rebuildUse(v, o)
+	r.healingUse(v, o)
 	r.operationUse(v, c, o)
 	return o
 }

@@ -72,6 +72,17 @@ var operationKeys = []key{
 	{name: "rebuild_password_env", check: checkVariable, hide: true, doc: passwordEnvDoc},
 	{name: "rebuild_timeout", kind: kindDuration, def: 12 * time.Hour, min: time.Minute,
 		doc: "Time limit for the copy in a rebuild."},
+	{name: "restart_command", kind: kindStrings, def: []string{}, hide: true,
+		doc: "Absolute path and arguments of a program that kills and starts a former primary whose commits are stuck; " +
+			"see docs/healing.md. Needs auto_rejoin and salvage_dir."},
+	{name: "auto_rebuild", kind: kindBool, def: false,
+		doc: "Rebuild a former primary that cannot rejoin. Needs auto_rejoin, salvage_dir, and rebuild_command or rebuild_user."},
+	{name: "salvage_dir", check: checkNotEmpty,
+		doc: "Directory on the monitor's host where the transactions that only a former primary has are saved before it is " +
+			"restarted or rebuilt."},
+	{name: "heal_interval", kind: kindDuration, min: 10 * time.Minute, defDoc: "1 hour",
+		doc: "Minimum time between two automatic restarts or rebuilds in the cluster. A rebuild may follow the restart of the " +
+			"same server at once."},
 	{name: "fence_on_lost_majority", kind: kindBool, def: false,
 		doc: "With majority_of_all, set the published primary read-only and close its client connections when the majority is " +
 			"lost while the primary can still be reached."},

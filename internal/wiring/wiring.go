@@ -82,6 +82,7 @@ func policy(o config.Operations) operation.Policy {
 		RebuildUser: o.RebuildUser, RebuildPassword: o.RebuildPassword.Reveal(), RebuildTimeout: o.RebuildTimeout,
 		FenceOnLostMajority: o.FenceOnLostMajority, StateSchema: o.StateSchema, WriteProbe: o.WriteProbe,
 		KeepConnections: o.KeepConnections, MinFreeDisk: o.MinFreeDisk, DrainOnLowDisk: o.DrainOnLowDisk, SwitchoverOnLowDisk: o.SwitchoverOnLowDisk,
+		AutoRebuild: o.AutoRebuild, SalvageDir: o.SalvageDir, HealInterval: o.HealInterval,
 		MayDiffer: o.MayDiffer,
 	}
 	if len(p.KeepConnections) == 0 {
@@ -101,6 +102,9 @@ func policy(o config.Operations) operation.Policy {
 	}
 	for _, s := range o.FenceCommand {
 		p.FenceCommand = append(p.FenceCommand, s.Reveal())
+	}
+	for _, s := range o.RestartCommand {
+		p.RestartCommand = append(p.RestartCommand, s.Reveal())
 	}
 	for _, s := range o.RebuildCommand {
 		p.RebuildCommand = append(p.RebuildCommand, s.Reveal())

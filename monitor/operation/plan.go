@@ -21,6 +21,8 @@ const (
 	Rejoin           Kind = "rejoin"
 	ResetReplication Kind = "reset-replication"
 	Rebuild          Kind = "rebuild"
+	// Restart is a run of Policy.RestartCommand. It appears in records and cannot be requested.
+	Restart Kind = "restart"
 )
 
 // Cluster is what is known of a cluster at one instant.

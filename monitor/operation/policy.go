@@ -101,6 +101,14 @@ type Policy struct {
 	// read; RebuildTimeout bounds the copy, the default when zero.
 	RebuildUser, RebuildPassword string
 	RebuildTimeout               time.Duration
+	// RestartCommand kills and starts a former primary whose commits are stuck, and AutoRebuild rebuilds one that
+	// cannot rejoin. Both need AutoRejoin, a state table and SalvageDir: see docs/healing.md.
+	RestartCommand []string
+	AutoRebuild    bool
+	// SalvageDir is where the transactions that only such a server has are saved first.
+	SalvageDir string
+	// HealInterval is the minimum time between two of those restarts or rebuilds; an hour when zero.
+	HealInterval time.Duration
 	// FenceOnLostMajority sets the published primary read-only and closes its
 	// client connections when the majority is lost while it can still be reached.
 	FenceOnLostMajority bool
