@@ -144,14 +144,17 @@ func TestHookEvents(t *testing.T) {
 func TestEnvironmentVariables(t *testing.T) {
 	t.Parallel()
 	released, current := trees(t)
-	variables := func(tree binaries.Tree) surface {
+	variables := func(tree binaries.Tree, dirs ...string) surface {
 		s := surface{}
-		found := output(t, "grep", "-rhoE", "--include=*.go", "--exclude=*_test.go", "--exclude-dir=test", "--exclude-dir=integration",
-			`"LOCKSTEP_[A-Z_]+`, tree.Root)
-		for _, name := range captures(`(\w+)`, found) {
+		args := []string{"-rhoE", "--include=*.go", "--exclude=*_test.go", "--exclude-dir=test", `"LOCKSTEP_[A-Z_]+`}
+		for _, dir := range dirs {
+			args = append(args, filepath.Join(tree.Root, dir))
+		}
+		for _, name := range captures(`([A-Z_]+)`, output(t, "grep", args...)) {
 			s.add(name)
 		}
 		return s
 	}
-	requireKept(t, variables(released), variables(current), "LOCKSTEP_DONOR_ADDRESS")
+	// In the release, the variables under internal are all for tests.
+	requireKept(t, variables(released, "cmd", "monitor"), variables(current, "cmd", "monitor", "internal"), "LOCKSTEP_DONOR_ADDRESS")
 }
