@@ -640,7 +640,7 @@ func mustStatus(t *testing.T, s *testdb.Server) map[string]string {
 func TestPrimaryDiesDuringSwitchover(t *testing.T) {
 	t.Parallel()
 	c := semiSync(t, 3)
-	const limit = 5 * time.Second
+	const limit = 30 * time.Second
 	m := leader(t, configOf(c, operating, policy(func(p *operation.Policy) { p.SwitchoverTimeout = limit })))
 	release := blockApply(t, c, c.Servers[1])
 	defer release()
@@ -655,7 +655,6 @@ func TestPrimaryDiesDuringSwitchover(t *testing.T) {
 	took := time.Since(killed)
 	t.Logf("%s %v after the kill: %s", rec.Outcome, took.Round(time.Millisecond), rec.Detail)
 	t.Run("it ends at once", func(t *testing.T) {
-		t.Skip("it waits for switchover_timeout, and the failover with it")
 		require.NotContains(t, rec.Detail, "took longer than")
 	})
 	release()

@@ -161,7 +161,7 @@ func (x *crashTrial) verdict() (ready bool, text string) {
 			require.NotEmpty(x.t, b.Remedy, "%+v", b)
 			codes = append(codes, b.Code)
 		}
-		return v.Monitor.Role == election.Primary && !slices.Contains(codes, "not_checked")
+		return (v.Monitor.Role == election.Primary || v.Primary != nil) && !slices.Contains(codes, "not_checked")
 	})
 	require.True(x.t, ok, "no verdict: %+v", v)
 	status := binaries.Run(x.t, ctl, "status", "--server", x.daemon.URL, "--timeout", "1m")

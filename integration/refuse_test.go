@@ -339,7 +339,6 @@ func TestFailoverByHand(t *testing.T) {
 	require.Equal(t, reply.Plan.To, v.Primary.Name)
 	require.Equal(t, dry.Plan.To, v.Primary.Name)
 	t.Run("the record names what was overridden", func(t *testing.T) {
-		t.Skip("the check that force overrides is not among Overrides of the plan and the record")
 		require.Len(t, rec.Overrides, 1)
 		require.Contains(t, rec.Overrides[0], "s1 does not answer")
 	})
