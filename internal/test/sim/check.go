@@ -15,8 +15,10 @@ import (
 type checker struct {
 	c      *cluster
 	writes []*write
-	// numbered are the writes by their GTID, where a number can be used again.
-	numbered map[gtid.GTID][]*write
+	// numbered is the newest write of each GTID.
+	numbered map[gtid.GTID]*write
+	// truncated are the transactions that a crash has removed from a binary log after they were replicated.
+	truncated map[gtid.GTID]bool
 	// published is the server that last got the primary lock.
 	published *server
 	// replaced is the one that did before.
@@ -90,10 +92,18 @@ func (k *checker) viewed(m *instance) {
 				c.w.fail("E1", "%s and %s (for another %v) are both primary monitor", m.name, o.name, left)
 			}
 		}
-		if ok && (!c.opt.Forged || !c.opt.SemiSync) {
-			if q, left, has := o.Primary(); has && q.Name != p.Name && c.byName(p.Name).writes() && c.byName(q.Name).writes() {
-				c.w.fail("E2", "%s offers %s while %s offers %s (for another %v), and both would take a write", m.name, p.Name, o.name, q.Name, left)
-			}
+		q, left, has := o.Primary()
+		if !ok || !has || q.Name == p.Name {
+			continue
+		}
+		switch a, b := c.byName(p.Name), c.byName(q.Name); {
+		case !a.writes() || !b.writes():
+		case a.opened || b.opened:
+			k.excuse(e2Unmanaged)
+		case (k.forgedDead(a) && a.semi.primary) || (k.forgedDead(b) && b.semi.primary):
+			k.excuse(e2Forged)
+		default:
+			c.w.fail("E2", "%s offers %s while %s offers %s (for another %v), and both would take a write", m.name, p.Name, o.name, q.Name, left)
 		}
 	}
 }
@@ -156,21 +166,25 @@ func (k *checker) freed(s *server, ses *session, name string) {
 
 // sent is called when a monitor is about to send a statement of an operation: E3.
 func (k *checker) sent(m *instance, a backend.Action) {
-	if (a.Kind != backend.Execute && a.Kind != backend.Aside) || m.stopping {
+	if a.Kind != backend.Execute && a.Kind != backend.Aside {
 		return
 	}
 	k.checks++
-	if m.fencing(a) {
-		k.c.stats.Minority++
-		return
+	proved, voters := 0, len(k.c.servers)
+	if m.stopping && k.c.opt.Mode == election.MajorityOfRunning {
+		voters = m.answered // it undoes its operation after it has withdrawn its view
 	}
-	proved := 0
 	for _, cn := range m.conns {
 		if cn.verified != 0 && m.Now() < cn.verified+m.timing.Lease {
 			proved++
 		}
 	}
-	if role, _ := m.Role(); role == election.Secondary && proved < len(k.c.servers)/2+1 {
+	switch role, _ := m.Role(); {
+	case role != election.Secondary || proved > voters/2:
+	case m.fencing(a):
+		k.c.stats.Minority++
+		k.excuse(e3MinorityFencing)
+	default:
 		k.c.w.fail("E3", "%s, which is %s, sends %q to %s", m.name, role, a.SQL, a.Server)
 	}
 }
@@ -260,18 +274,8 @@ func (k *checker) braked(m *instance, s *server) {
 	}
 }
 
-// kept holds a write against a switchover.
-func (k *checker) kept(w *write) {
-	t := k.turned
-	if k.checks++; !t.to.holds(w.gtid) {
-		k.c.w.fail("P3", "%s was acknowledged by %s, and %s, which took its place in a switchover at %v, has not got it", w.gtid, t.from.name, t.to.name, t.at)
-	}
-}
-
 // writes reports whether a server would take a client's write.
-// One that its my.cnf has made writable, after it was the primary before, is not
-// counted: that is what read_only=1 in my.cnf is for. Nor is one that a person has.
-func (s *server) writes() bool { return s.running() && !s.readOnly && !s.opened }
+func (s *server) writes() bool { return s.running() && !s.readOnly }
 
 // death is the end of a published primary's process.
 type death struct {
@@ -353,79 +357,15 @@ func (k *checker) locked(s *server, name string) {
 		untold := was[y] && len(y.links) > 0 && y.links[0].from != before // nor has it been told to follow that one since
 		cn := m.conns[y.index]
 		back := m.Now()-cn.upSince < m.timing.Interval+m.timing.Timeout // while it was replaced
-		k.away[y] = untold || back || !y.running() || !cn.server.Up() || !c.net.open(&m.node, &y.node)
+		k.away[y] = untold || back || !m.reaches(y)
+	}
+	p := publication{by: m, server: s, before: before, decided: m.Now()}
+	if before != s && s.openedAt > last {
+		p.decided = m.local(s.openedAt) // it can be long ago, as when an operator held the lock
 	}
 	for _, w := range k.writes {
-		if !w.acked || !w.safe || w.lost || s.has(w.gtid) {
-			continue
-		}
-		w.lost = true
-		if s.blank[w.gtid] {
-			continue // nothing shows that it has ever written anything
-		}
-		if before == s && (!c.opt.ReadOnly || s.opened) && s.wrote {
-			continue // clients have written to it anew, under the same numbers, before anybody could look
-		}
-		// A monitor that has not looked in between cannot know.
-		if at, threw := s.threw[w.gtid]; threw && !c.opt.Lossy &&
-			max(m.local(max(m.began, s.got[w.gtid])), m.conns[s.index].upSince)+2*(m.timing.Interval+m.timing.Timeout) < m.local(at) {
-			c.w.fail("P1", "%s publishes %s, which had received %s and has thrown it away", by, s.name, w.gtid)
-			return
-		}
-		for _, y := range c.servers {
-			cn := m.conns[y.index]
-			if y == s || y == w.on || y == before || !y.running() || !y.holds(w.gtid) || !cn.server.Up() || !c.net.open(&m.node, &y.node) {
-				continue
-			}
-			asked := m.Now() // it may have been promoted long before, as where a person had the lock
-			if before != s && s.openedAt > last {
-				asked = min(asked, m.local(s.openedAt))
-			}
-			if len(y.links) == 0 || asked-cn.upSince < 2*m.timing.Interval+m.timing.Timeout {
-				continue
-			}
-			if l := y.links[0]; before != s && l.byPerson && !l.sql {
-				continue // it was not told to stop receiving: see acked
-			}
-			c.w.fail("P1", "%s publishes %s, which has not got %s, acknowledged by %s after %s had received it; %s has it", by, s.name, w.gtid, w.on.name, y.name, y.name)
-			return
-		}
-		c.w.logf("the write %s of %s is lost: nobody who can be asked has it", w.gtid, w.on.name)
-	}
-}
-
-// written is called when a client's write is logged: P2.
-func (k *checker) written(s *server, w *write) {
-	c := k.c
-	w.at = c.w.now
-	s.strayed = s.strayed || s.opened
-	var before []*write
-	if c.opt.Lossy || c.opt.Cuts {
-		before = k.numbered[w.gtid]
-		k.numbered[w.gtid] = append(before, w)
-	}
-	for _, o := range before {
-		if o == w {
-			continue
-		}
-		o.lost = true // its number is used again: nobody can tell them apart
-		if k.publisher == nil || k.published != s || s.opened || !slices.Contains(c.monitors, k.publisher) {
-			continue
-		}
-		for _, y := range c.servers {
-			if cn := k.publisher.conns[y.index]; y != s && y != k.replaced && !y.bare && y.running() && y.holds(o.gtid) && cn.server.Up() && k.publisher.local(w.sent)-cn.upSince > 2*(k.publisher.timing.Interval+k.publisher.timing.Timeout) {
-				c.w.fail("P1", "%s, published by %s, uses the number of %s again, which %s has", s.name, k.publisher.name, o.gtid, y.name)
-			}
-		}
-	}
-	k.writes = append(k.writes, w)
-	if c.opt.Mode != election.MajorityOfAll || c.opt.Forged || s.opened || w.direct || c.w.now-w.sent > 100*time.Millisecond {
-		return
-	}
-	k.checks++
-	for _, o := range c.servers {
-		if h := o.locks[primaryLock]; o != s && h != nil && o.running() && c.owned(o, h) {
-			c.w.fail("P2", "%s is written to through the view of %s while %s carries the primary lock of %s", s.name, w.from.name, o.name, h.owner)
+		if w.protected() && !s.has(w.gtid) {
+			k.missing(p, w)
 		}
 	}
 }
@@ -439,66 +379,4 @@ func (c *cluster) owned(s *server, ses *session) bool {
 		}
 	}
 	return false
-}
-
-// heard reports whether the monitor that leads or settles, or each one while none does, has
-// heard of the server that was published last.
-func (k *checker) heard() bool {
-	all := true
-	for _, m := range k.c.monitors {
-		if m == nil || m.gone {
-			continue
-		}
-		has := m == k.publisher || k.known[m]
-		if role, _ := m.Role(); role != election.Secondary {
-			return has
-		}
-		all = all && has
-	}
-	return all
-}
-
-// acked is called when a client is told that its write is done: P1 for a primary
-// that was replaced. Where the write was begun before that it may be told so
-// through a replica that the monitor which replaced it could not reach. One that
-// its my.cnf has made writable is not counted.
-func (k *checker) acked(w *write, by *server) {
-	if w.on == k.turned.from && !w.on.opened {
-		k.kept(w)
-	}
-	if !k.exclusive() || !w.safe || k.published == nil || k.published == w.on || k.published.holds(w.gtid) {
-		return
-	}
-	if w.on.opened || k.unheard[w.on] {
-		w.lost = true
-		return
-	}
-	if !k.c.opt.State && !k.heard() {
-		return // whoever leads now has not heard of it
-	}
-	if w.on.name == k.unlisted {
-		return // it was promoted again
-	}
-	if (k.published.readOnly || !k.published.up) && !slices.ContainsFunc(k.published.log, func(g gtid.GTID) bool { return !w.on.has(g) }) {
-		return // it is being promoted again, and has all; if it is not published after that, the write is missed there
-	}
-	k.checks++
-	w.lost = true
-	if by.forgot[w.gtid] && w.sent < k.publishedAt {
-		return // it had that until it ended, and its acknowledgement has lain with the old primary, which stood still
-	}
-	for _, l := range by.links {
-		if l.byPerson && !l.sql {
-			return // it cannot be told to stop receiving: it would throw its relay log away
-		}
-		if t := k.c.opt.timing(); l.resumed > k.publishedAt-t.Interval-t.Timeout && w.sent < k.publishedAt {
-			return // a person, or a monitor that has ended, has connected it to the old primary while that was being replaced
-		}
-	}
-	if t := k.c.opt.timing(); by.started > k.publishedAt-t.Interval-t.Timeout && (w.sent < k.publishedAt || w.direct) {
-		return // it was started again, and connected to what it is still told to
-	}
-	if !k.away[by] || w.sent > k.publishedAt {
-		k.c.w.fail("P1", "%s, which was replaced by %s, acknowledges %s through %s", w.on.name, k.published.name, w.gtid, by.name)
-	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -74,7 +75,8 @@ type Options struct {
 	// Block is failover_block, zero for none.
 	Block time.Duration `json:"block,omitempty"`
 	// Checks turns on the disk check with its switchover, and the faults that only background checks find.
-	Checks bool `json:"checks,omitempty"`
+	Checks bool   `json:"checks,omitempty"`
+	Layout Layout `json:"layout,omitzero"`
 }
 
 func (o Options) timing() locks.Timing {
@@ -127,6 +129,7 @@ func expand(seed uint64) Options {
 	if b := generator(seed, "block"); b.IntN(4) == 0 {
 		o.Block = time.Duration(10+b.IntN(110)) * time.Second
 	}
+	o.Layout = drawLayout(seed, o)
 	return o
 }
 
@@ -187,8 +190,14 @@ type Stats struct {
 	Fenced, Stalled, Minority int
 	Faults                    map[string]int
 	Operations                map[string]int
+	// Exempt counts the runs that needed each exemption.
+	Exempt map[string]int
 	// Outages are how long no primary was published after a published one had ended.
 	Outages []Outage
+}
+
+func newStats() Stats {
+	return Stats{Faults: map[string]int{}, Operations: map[string]int{}, Exempt: map[string]int{}}
 }
 
 // Outage is the time from the end of a primary's process to the publication of
@@ -213,15 +222,15 @@ func uintText(n uint64) string { return strconv.FormatUint(n, 10) }
 
 func newCluster(seed uint64, o Options, keep bool) *cluster {
 	c := &cluster{w: newWorld(keep), opt: o, seed: seed, slowApply: map[string]time.Duration{}, log: zerolog.Nop(),
-		writes: generator(seed, "writes"), skews: generator(seed, "clocks"), fences: generator(seed, "fences"), copying: generator(seed, "copies"), copies: map[*server]*copyJob{}, reads: map[string]time.Duration{}, stats: Stats{Faults: map[string]int{}, Operations: map[string]int{}}}
+		writes: generator(seed, "writes"), skews: generator(seed, "clocks"), fences: generator(seed, "fences"), copying: generator(seed, "copies"), copies: map[*server]*copyJob{}, reads: map[string]time.Duration{}, stats: newStats()}
 	c.net = newNetwork(c, generator(seed, "network"))
-	c.check = &checker{c: c, known: map[*instance]bool{}, carried: map[*server]time.Duration{}, numbered: map[gtid.GTID][]*write{}, unheard: map[*server]bool{}}
+	c.check = &checker{c: c, known: map[*instance]bool{}, carried: map[*server]time.Duration{}, numbered: map[gtid.GTID]*write{}, truncated: map[gtid.GTID]bool{}, unheard: map[*server]bool{}}
 	for i := range o.Servers {
 		s := &server{node: node{name: fmt.Sprintf("s%d", i+1)}, c: c, index: i, id: uint32(i + 1), up: true, boots: 1,
 			rate: c.drift(), sessions: map[uint64]*session{}, locks: map[string]*session{}, place: map[gtid.GTID]int{}, blank: map[gtid.GTID]bool{}, threw: map[gtid.GTID]time.Duration{}, forgot: map[gtid.GTID]bool{}, got: map[gtid.GTID]time.Duration{}, highest: make([]gtid.GTID, o.Servers), killConn: 5,
 			rng: generator(seed, fmt.Sprintf("server %d", i))}
 		s.cnf.readOnly = o.ReadOnly
-		s.cnf.semi = semiSync{primary: o.SemiSync && (i == 0 || o.Everywhere), replica: o.SemiSync}
+		s.cnf.semi = semiSync{primary: o.SemiSync && (i == 0 || o.Everywhere), replica: o.SemiSync && !slices.Contains(o.Layout.Asynchronous, i)}
 		s.semi, s.readOnly, s.strict = s.cnf.semi, i != 0, !o.Lax
 		if i != 0 {
 			s.semi.primary = false
@@ -294,6 +303,7 @@ func (c *cluster) start(i int) {
 			server: topology.Server{Settings: topology.Settings{Name: s.name, Address: s.name + ":3306", Votes: 1, Promotion: topology.Neutral}},
 			row:    locks.Row{Server: s.name}}))
 	}
+	o.Layout.apply(i, &cfg)
 	if c.configure != nil {
 		options = append(options, c.configure(m, &cfg)...)
 	}
@@ -357,7 +367,11 @@ func (c *cluster) halt(m *instance) {
 func (c *cluster) count(m *instance) {
 	c.stats.Ticks += int(m.View().Tick)
 	for _, r := range m.Operations() {
-		c.stats.Operations[string(r.Kind)+" "+r.Outcome]++
+		kind := string(r.Kind)
+		if r.Kind == operation.Failover && slices.ContainsFunc(r.Steps, func(s operation.StepRecord) bool { return s.Name == "catch up" }) {
+			kind = "two-step failover"
+		}
+		c.stats.Operations[kind+" "+r.Outcome]++
 	}
 }
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // converged is called some time after everything has healed: L1.
@@ -16,72 +16,120 @@ func (k *checker) converged() {
 			return
 		}
 	}
-	// A server that its my.cnf opens can use the numbers of what it lost again.
-	reuses := c.opt.Lossy || (c.opt.Cuts && !c.opt.ReadOnly)
-	var leaders []string
-	offered := map[string]bool{}
-	var primary *server
-	for _, m := range c.monitors {
-		if m.gone {
-			continue
-		}
-		if role, _ := m.Role(); role == election.Primary {
-			leaders = append(leaders, m.name)
-		}
-		p, _, ok := m.Primary()
-		gutted := slices.ContainsFunc(c.servers, func(s *server) bool { return s.gutted || c.halfRebuilt(s) })
-		if !ok && (c.diverged() || c.ring() || c.overwritten() || c.several() || c.alike() || reuses || gutted) {
-			return // a person has to choose
-		}
-		if !ok {
-			c.w.fail("L1", "%s offers no primary: %s", m.name, m.View().Reason)
+	leader := c.leader() // E1 rules out a second one
+	if leader == nil {
+		if slices.ContainsFunc(c.servers, func(s *server) bool { return s.gutted }) {
+			k.excuse(l1Rebuild) // the votes of servers that cannot start are missing
 			return
 		}
-		offered[p.Name] = true
-		primary = c.byName(p.Name)
-	}
-	if len(leaders) != 1 || len(offered) != 1 {
-		c.w.fail("L1", "%v are primary monitor, %v are offered", leaders, offered)
+		c.w.fail("L1", "there is no primary monitor")
 		return
 	}
-	broken := func(s *server) bool { // it has what its source has lost
-		return len(s.links) > 0 && ((reuses && !s.links[0].sql) || ((reuses || c.opt.Cuts) && s.links[0].errno == 1236))
+	if slices.Contains(c.opt.Layout.Manual, leader.index) {
+		c.w.fail("L1", "%s keeps the majority although it has auto_failover off", leader.name)
 	}
+	p, _, ok := leader.Primary()
+	for _, m := range c.monitors {
+		if q, _, _ := m.Primary(); !m.gone && q != p {
+			c.w.fail("L1", "%s offers %q and %s offers %q: %s", leader.name, p.Name, m.name, q.Name, m.View().Reason)
+		}
+	}
+	if !ok {
+		k.noPrimary(leader)
+		return
+	}
+	primary := c.byName(p.Name)
 	for _, s := range c.servers {
-		if s == primary {
-			continue
-		}
-		if s.follows(primary) && s.readOnly {
-			continue
-		}
-		if reuses && len(s.waiting) > 0 {
-			continue // it cannot be set read-only; a person has to stop it
-		}
-		if reuses && s.slave.Seq == 0 && s.highest[s.id-1].Seq < max(primary.highest[s.id-1].Seq/2, 1) {
-			continue // it has lost all, or so much that it seems to be new
-		}
-		if broken(s) || (reuses && len(s.links) > 0 && s.links[0].from != nil && broken(s.links[0].from)) {
-			continue
-		}
-		if s.halted() || (len(s.links) == 1 && s.links[0].from != nil && s.links[0].from.halted()) {
-			continue
-		}
-		errant := false
-		for _, g := range s.log {
-			errant = errant || !primary.has(g)
-		}
-		switch {
-		case errant:
-			if !s.readOnly && len(s.waiting) == 0 {
-				c.w.fail("L1", "%s has transactions of its own and is writable", s.name)
-			}
-		case len(s.waiting) > 0 && !s.readOnly:
-			// It cannot be set read-only, and what waits behind that may be on no other
-			// server: a person has to kill it.
-		default:
-			c.w.fail("L1", "%s is not a read-only replica of %s: %s", s.name, primary.name, s)
+		if s != primary && (!s.follows(primary) || !s.readOnly) {
+			k.notJoined(s, primary)
 		}
 	}
+}
+
+// noPrimary checks L1 for a cluster that ends without a primary: an operator must have a decision to make.
+func (k *checker) noPrimary(leader *instance) {
+	switch c := k.c; {
+	case slices.ContainsFunc(c.servers, func(s *server) bool { return s.gutted || c.halfRebuilt(s) }):
+		k.excuse(l1Rebuild)
+	case slices.ContainsFunc(c.servers, k.evident):
+		c.w.fail("L1", "%s does not offer the recorded primary: %s", leader.name, leader.View().Reason)
+	case c.diverged():
+		k.excuse(l1Diverged)
+	case c.ring(), c.overwritten(), c.several():
+		k.excuse(l1Ambiguous)
+	case slices.ContainsFunc(c.servers, (*server).aheadOfTruncatedSource):
+		k.excuse(l1BinlogLoss)
+	case slices.ContainsFunc(c.servers, func(s *server) bool { return s.halted() && s.links[0].from.lacks(s) }):
+		k.excuse(l1Interrupted) // the replica that would have to be promoted
+	default:
+		c.w.fail("L1", "%s offers no primary: %s", leader.name, leader.View().Reason)
+	}
+}
+
+// evident reports whether s is beyond doubt the primary: it is writable, every state table names it, it lacks
+// only writes that were never confirmed or replicated, and no server with such writes looks like its successor.
+func (k *checker) evident(s *server) bool {
+	for _, o := range k.c.servers {
+		if !strings.Contains(o.state["primary"].value, `"server":"`+s.name+`"`) {
+			return false
+		}
+		commits := o.writes() && !o.semi.primary
+		followedLater := o.highest[s.index].Seq > s.highest[o.index].Seq
+		if s.lacks(o) && (commits || followedLater) {
+			return false
+		}
+	}
+	return s.writes() && len(s.links) == 0 && !slices.ContainsFunc(k.writes, func(w *write) bool {
+		return !s.has(w.gtid) && (w.acked || k.c.replicated(w.gtid))
+	})
+}
+
+// lacks reports whether another server has logged a transaction that s has not.
+func (s *server) lacks(other *server) bool {
+	return slices.ContainsFunc(other.log, func(g gtid.GTID) bool { return !s.has(g) })
+}
+
+// replicated reports whether any replica has ever received a transaction.
+func (c *cluster) replicated(g gtid.GTID) bool {
+	return slices.ContainsFunc(c.servers, func(s *server) bool { return s.got[g] != 0 })
+}
+
+// notJoined checks L1 for a server that does not end as a read-only replica of the primary.
+func (k *checker) notJoined(s, primary *server) {
+	// A replica shares the fate of its relay.
+	chain := []*server{s}
+	if len(s.links) == 1 && s.links[0].from != nil && s.links[0].from != primary {
+		chain = append(chain, s.links[0].from)
+	}
+	looksNew := s.slave.Seq == 0 && s.highest[s.id-1].Seq < max(primary.highest[s.id-1].Seq/2, 1)
+	switch {
+	case len(s.waiting) > 0 && !s.readOnly:
+		k.excuse(l1WaitingCommits)
+	case !s.readOnly:
+		k.c.w.fail("L1", "%s is writable beside the primary %s: %s", s.name, primary.name, s)
+	case primary.lacks(s):
+		k.excuse(l1Errant)
+	case slices.ContainsFunc(chain, (*server).halted):
+		k.excuse(l1Interrupted)
+	case s.truncated && looksNew, slices.ContainsFunc(chain, (*server).aheadOfTruncatedSource):
+		k.excuse(l1BinlogLoss)
+	default:
+		k.c.w.fail("L1", "%s is not a read-only replica of %s: %s", s.name, primary.name, s)
+	}
+}
+
+// aheadOfTruncatedSource reports whether replication has stopped with an error on a server that had received a
+// transaction which a crash then removed from a binary log.
+func (s *server) aheadOfTruncatedSource() bool {
+	if len(s.links) == 0 || (s.links[0].errno != 1236 && s.links[0].failed == 0) {
+		return false
+	}
+	for g := range s.c.check.truncated {
+		if s.got[g] != 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // halfRebuilt reports whether a rebuild of a server was begun and not ended: it is left out,
@@ -120,20 +168,6 @@ func (c *cluster) several() bool {
 	return n > 1
 }
 
-// alike reports whether no server takes writes and none replicates, though they
-// differ: the one that was promoted has lost in a crash what told it from the former
-// primary, which has transactions of its own that nobody else has.
-func (c *cluster) alike() bool {
-	differ := false
-	for _, s := range c.servers {
-		if !s.readOnly || len(s.links) > 0 {
-			return false
-		}
-		differ = differ || !slices.Equal(s.log, c.servers[0].log)
-	}
-	return c.opt.Cuts && differ
-}
-
 // ring reports whether two writable servers replicate from one another.
 func (c *cluster) ring() bool {
 	for _, s := range c.servers {
@@ -156,17 +190,9 @@ func (c *cluster) overwritten() bool {
 
 // diverged reports whether two servers each have something that the other lacks.
 func (c *cluster) diverged() bool {
-	lacks := func(a, b *server) bool {
-		for _, g := range b.log {
-			if !a.has(g) {
-				return true
-			}
-		}
-		return false
-	}
 	for _, a := range c.servers {
 		for _, b := range c.servers {
-			if lacks(a, b) && lacks(b, a) {
+			if a.lacks(b) && b.lacks(a) {
 				return true
 			}
 		}
@@ -182,7 +208,11 @@ func (k *checker) left() {
 				k.c.w.fail("N1", "%s has left the connection %d on %s", ses.owner, ses.id, s.name)
 			}
 		}
-		if s.killConn != 5 && !s.cutShort {
+		switch {
+		case s.killConn == 5:
+		case s.cutShort:
+			k.excuse(n1Interrupted)
+		default:
 			k.c.w.fail("N1", "rpl_semi_sync_slave_kill_conn_timeout of %s was left at %d", s.name, s.killConn)
 		}
 	}

@@ -79,6 +79,9 @@ func (s *server) loseReplicated(n int) {
 func (s *server) cut(keep int) {
 	for _, g := range s.log[keep:] {
 		delete(s.place, g)
+		if s.c.replicated(g) {
+			s.c.check.truncated[g], s.truncated = true, true
+		}
 	}
 	s.log = s.log[:keep]
 	s.remember()

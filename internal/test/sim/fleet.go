@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -39,6 +40,9 @@ type instance struct {
 	heldUntil []time.Duration
 	role      string
 	answered  int // servers, when it looked last
+
+	announcement presence.Announcement
+	rosters      []presence.Roster
 }
 
 var (
@@ -162,6 +166,7 @@ func (m *instance) Observe(context.Context) ([]topology.Server, []locks.Row) {
 	for i, c := range m.conns {
 		servers[i], rows[i] = c.server, c.row
 	}
+	m.exchangeAnnouncements(rows)
 	m.count(rows)
 	return servers, rows
 }

@@ -1,61 +1,18 @@
 package sim
 
 import (
-	"context"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/presence"
-	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// announcing is a fleet whose answered probes write and read announcements, which last as long as their session.
-type announcing struct {
-	*instance
-	board map[*session]presence.Announcement
-	own   presence.Announcement
-	seen  []presence.Roster
-}
-
-func (f *announcing) Announce(a presence.Announcement) { f.own = a }
-
-func (f *announcing) Rosters() []presence.Roster { return f.seen }
-
-func (f *announcing) Observe(ctx context.Context) ([]topology.Server, []locks.Row) {
-	servers, rows := f.instance.Observe(ctx)
-	f.seen = make([]presence.Roster, len(rows))
-	for i, cn := range f.conns {
-		if cn.ses == nil || !rows[i].Answered || rows[i].SentAt < f.ticked {
-			continue
-		}
-		f.board[cn.ses] = f.own
-		for _, ses := range cn.s.sorted() {
-			if a, ok := f.board[ses]; ok && ses != cn.ses {
-				f.seen[i].Peers = append(f.seen[i].Peers, presence.Peer{Announcement: a, Connection: ses.id})
-			}
-		}
-	}
-	return servers, rows
-}
-
-// onlySecondFailsOver turns auto_failover off in every monitor but m2. m1 starts first and takes the locks.
-func onlySecondFailsOver(c *cluster) *cluster {
-	board := map[*session]presence.Announcement{}
-	c.configure = func(m *instance, cfg *monitor.Config) []monitor.Option {
-		cfg.Policy.AutoFailover = m.index == 1
-		return []monitor.Option{monitor.WithFleet(&announcing{instance: m, board: board})}
-	}
-	return c
-}
-
-// withoutSecond returns such a cluster after m1 has settled while m2 was down.
+// withoutSecond returns a cluster in which only m2 has auto_failover, after m1 has settled while m2 was down.
 func withoutSecond(t *testing.T, seed uint64) *cluster {
 	t.Helper()
-	c := onlySecondFailsOver(calm(seed, func(o *Options) { o.Chain = false }))
+	c := calm(seed, func(o *Options) { o.Chain, o.Layout.Manual = false, []int{0, 2} })
 	t.Cleanup(c.end)
 	c.w.run(101 * time.Millisecond)
 	c.kill(c.monitors[1], false)
@@ -110,18 +67,4 @@ func TestNoHandoverToAMonitorThatCannotReachThePrimary(t *testing.T) {
 	c.start(1)
 	until(t, c, 5*time.Minute, 100*time.Millisecond, func() bool { return c.leader() != c.monitors[0] })
 	require.Same(t, c.monitors[0], c.leader())
-}
-
-func TestHandoversAreSafeUnderFaults(t *testing.T) {
-	t.Parallel()
-	for seed := uint64(1); seed <= steadyRuns; seed++ {
-		script := Expand(seed)
-		c := onlySecondFailsOver(newCluster(seed, script.Options, false))
-		for _, f := range script.Faults {
-			c.w.at(f.At, func() { c.inject(f) })
-		}
-		c.w.run(script.Options.Length)
-		require.Nil(t, c.w.failed, "seed %d", seed)
-		c.end()
-	}
 }

@@ -12,6 +12,8 @@ type network struct {
 	drop map[[2]string]time.Duration
 	// refuse is until when somebody answers in the place of a host with resets.
 	refuse map[[2]string]time.Duration
+	// forgedAt is when that last happened, by host.
+	forgedAt map[string]time.Duration
 	// reject is until when new connections are refused by a firewall, which is silent
 	// on those that exist: they are to be cut too.
 	reject map[[2]string]time.Duration
@@ -26,7 +28,8 @@ type slowness struct {
 }
 
 func newNetwork(c *cluster, rng *rand.Rand) *network {
-	return &network{c: c, drop: map[[2]string]time.Duration{}, refuse: map[[2]string]time.Duration{}, reject: map[[2]string]time.Duration{}, slow: map[string]slowness{}, rng: rng}
+	return &network{c: c, drop: map[[2]string]time.Duration{}, refuse: map[[2]string]time.Duration{},
+		forgedAt: map[string]time.Duration{}, reject: map[[2]string]time.Duration{}, slow: map[string]slowness{}, rng: rng}
 }
 
 // open reports whether what a sends arrives at b.
@@ -36,7 +39,13 @@ func (n *network) open(a, b *node) bool {
 }
 
 // refused reports whether somebody in between answers to a with resets for b.
-func (n *network) refused(a, b *node) bool { return n.refuse[[2]string{a.name, b.name}] > n.c.w.now }
+func (n *network) refused(a, b *node) bool {
+	forged := n.refuse[[2]string{a.name, b.name}] > n.c.w.now
+	if forged {
+		n.forgedAt[b.name] = n.c.w.now
+	}
+	return forged
+}
 
 // rejected reports whether a firewall refuses new connections from a to b.
 func (n *network) rejected(a, b *node) bool { return n.reject[[2]string{a.name, b.name}] > n.c.w.now }

@@ -20,6 +20,7 @@ func dying(seed uint64) Script {
 	s := Expand(seed)
 	o := &s.Options
 	o.Forged, o.Lossy, o.SemiSync, o.Large = false, false, true, false
+	o.Layout = Layout{}
 	o.Lag = min(o.Lag, 20*time.Millisecond) // replicas keep up
 	o.Length = 3 * time.Minute
 	r := generator(seed, "death")
@@ -69,6 +70,7 @@ func calm(seed uint64, change func(o *Options)) *cluster {
 	o.Large = false     // what a replica has a part of is rolled back first
 	o.Newer = false     // their replicas may hold a failover up for as long as slave_net_timeout
 	o.Strangers = false // they wait longer
+	o.Layout = Layout{}
 	o.Lag = min(o.Lag, 20*time.Millisecond)
 	change(&o)
 	return newCluster(seed, o, false)

@@ -198,7 +198,7 @@ func (k *checker) deleted(m *instance, t *server) {
 		return // a person wanted that
 	}
 	for _, w := range k.writes {
-		if !w.acked || !w.safe || w.lost || !t.holds(w.gtid) || k.c.opt.Lossy {
+		if !w.protected() || !t.holds(w.gtid) {
 			continue
 		}
 		safe, others := false, 0
@@ -214,7 +214,11 @@ func (k *checker) deleted(m *instance, t *server) {
 				others++
 			}
 		}
-		if !safe && (others > 0 || !w.on.holds(w.gtid)) {
+		switch {
+		case safe, others == 0 && w.on.holds(w.gtid):
+		case k.truncated[w.gtid]:
+			k.excuse(r2BinlogLoss)
+		default:
 			k.c.w.fail("R2", "the data of %s is deleted, which alone beside %s has %s", t.name, w.on.name, w.gtid)
 			return
 		}

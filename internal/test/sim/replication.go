@@ -198,7 +198,11 @@ func (l *source) pump() {
 		l.cursor++
 		l.received = g
 		switch {
-		case s.has(g) || (l.ring && g.Server == s.id):
+		case l.ring && g.Server == s.id:
+			if len(l.relay) == 0 {
+				s.slave = g
+			}
+		case s.has(g):
 		case g.Server == s.id && (!s.strict || !s.semi.replica):
 			s.logf("skips %s, which it has written itself", g)
 			if !slices.ContainsFunc(s.log, func(x gtid.GTID) bool { return x.Server == s.id }) {

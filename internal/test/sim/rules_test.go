@@ -211,35 +211,6 @@ func TestPrimaryThatOthersFollowIsNotForgotten(t *testing.T) {
 	}
 }
 
-// TestPrimaryInARingIsReplaced: the primary replicates from one of its replicas too. It loses its
-// last transactions in a crash, and starts read-only.
-func TestPrimaryInARingIsReplaced(t *testing.T) {
-	t.Parallel()
-	for seed := range uint64(steadyRuns) {
-		c := calm(seed+1, func(o *Options) {
-			o.Servers, o.Chain, o.ReadOnly, o.Block, o.SemiSync, o.Apart, o.Cuts = 3, false, true, 0, false, false, false
-		})
-		c.w.run(settledIn(c.opt))
-		p, r := c.servers[0], c.servers[1]
-		l := &source{s: p, host: r.name, from: r, io: true, sql: true, ring: true}
-		if g, ok := r.last(); ok {
-			l.received, p.slave = g, g
-		}
-		p.links = append(p.links, l)
-		l.begin()
-		c.w.run(c.w.now + settledIn(c.opt))
-		p.crash("crash")
-		p.cut(len(p.log) - 3)
-		g, _ := p.last()
-		p.slave, l.received = g, g
-		p.boot()
-		c.w.run(c.w.now + 4*settledIn(c.opt) + time.Minute)
-		_, _, ok := c.leader().Primary()
-		require.True(t, ok, "seed %d: %s", seed+1, c.leader().View().Reason)
-		c.end()
-	}
-}
-
 // TestNoThirdServerIsPublishedDuringASwitchover: a server beside the cluster takes writes and has
 // all transactions, while the primary is read-only and the target still applies.
 func TestNoThirdServerIsPublishedDuringASwitchover(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
@@ -41,6 +42,7 @@ type session struct {
 	// deaf is set while a STOP SLAVE waits for a thread: one that was killed ends after that.
 	deaf, killed bool
 	of           *instance // nil for a person
+	announcement presence.Announcement
 }
 
 // hangup is the end of a connection by its client: the server notices when the batch is
@@ -108,26 +110,27 @@ type server struct {
 	blocker    *session // keeps everybody from committing
 	blocked    []*write
 
-	log      []gtid.GTID       // the binary log
-	place    map[gtid.GTID]int // where a transaction is in it
-	base     int               // of it, how much is data only, which a rebuild has brought
-	bare     bool              // what is before base is not in gtid_binlog_state either
-	gutted   bool              // its data was deleted: it cannot start
-	highest  []gtid.GTID       // of each server, by its id less one
-	slave    gtid.GTID         // gtid_slave_pos, the zero value for none
-	logged   gtid.GTID         // replicated and logged, but not in gtid_slave_pos until it is acknowledged
-	links    []*source
-	threw    map[gtid.GTID]time.Duration // received and thrown away without being applied, and when
-	forgot   map[gtid.GTID]bool          // received, and not applied when it ended
-	got      map[gtid.GTID]time.Duration // when each was received last
-	waiting  []*commit                   // that wait for an acknowledgement
-	acked    int                         // how much of the log was acknowledged, by place
-	deferred []func()                    // what arrived while the process stood still
-	stuck    time.Duration               // until when its storage stands still
-	full     time.Duration               // until when it has no connection left for anybody
-	jam      []*write                    // commits that wait for the storage
-	later    []func()                    // what else waits for it
-	pos      positions
+	log       []gtid.GTID       // the binary log
+	place     map[gtid.GTID]int // where a transaction is in it
+	base      int               // of it, how much is data only, which a rebuild has brought
+	bare      bool              // what is before base is not in gtid_binlog_state either
+	truncated bool              // a crash has removed replicated transactions from it
+	gutted    bool              // its data was deleted: it cannot start
+	highest   []gtid.GTID       // of each server, by its id less one
+	slave     gtid.GTID         // gtid_slave_pos, the zero value for none
+	logged    gtid.GTID         // replicated and logged, but not in gtid_slave_pos until it is acknowledged
+	links     []*source
+	threw     map[gtid.GTID]time.Duration // received and thrown away without being applied, and when
+	forgot    map[gtid.GTID]bool          // received, and not applied when it ended
+	got       map[gtid.GTID]time.Duration // when each was received last
+	waiting   []*commit                   // that wait for an acknowledgement
+	acked     int                         // how much of the log was acknowledged, by place
+	deferred  []func()                    // what arrived while the process stood still
+	stuck     time.Duration               // until when its storage stands still
+	full      time.Duration               // until when it has no connection left for anybody
+	jam       []*write                    // commits that wait for the storage
+	later     []func()                    // what else waits for it
+	pos       positions
 
 	conditions conditions
 	rng        *rand.Rand

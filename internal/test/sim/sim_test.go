@@ -48,9 +48,10 @@ func TestInvariants(t *testing.T) {
 	}
 	var (
 		mu        sync.Mutex
-		sum       = Stats{Faults: map[string]int{}, Operations: map[string]int{}}
+		sum       = newStats()
 		simulated time.Duration
 		checks    int
+		examples  = map[string]string{}
 		broken    []string
 		next      atomic.Uint64
 		runs      atomic.Uint64
@@ -81,6 +82,11 @@ func TestInvariants(t *testing.T) {
 				simulated += r.Length
 				checks += r.Checks
 				sum.add(r.Stats)
+				for name := range r.Stats.Exempt {
+					if sum.Exempt[name] <= 3 {
+						examples[name] += fmt.Sprintf(" SEED=%d", s.Seed)
+					}
+				}
 				mu.Unlock()
 			}
 		})
@@ -95,6 +101,14 @@ func TestInvariants(t *testing.T) {
 	for _, m := range []map[string]int{sum.Operations, sum.Faults} {
 		for _, k := range slices.Sorted(maps.Keys(m)) {
 			fmt.Fprintf(&b, "%8d  %s\n", m[k], k)
+		}
+	}
+	fmt.Fprintln(&b, "runs that needed an exemption (see docs/safety.md):")
+	for _, e := range exemptions {
+		n := sum.Exempt[e.String()]
+		fmt.Fprintf(&b, "%8d  %-24s %s\n", n, e, examples[e.String()])
+		if n > e.allowed(int(runs.Load())) {
+			broken = append(broken, fmt.Sprintf("%s: needed in %d runs, above its ceiling of %g%%", e, n, e.ceiling))
 		}
 	}
 	t.Log("\n" + b.String())
@@ -136,6 +150,9 @@ func (s *Stats) add(o Stats) {
 	s.Fenced += o.Fenced
 	s.Stalled += o.Stalled
 	s.Minority += o.Minority
+	for k, n := range o.Exempt {
+		s.Exempt[k] += n
+	}
 	for k, n := range o.Faults {
 		s.Faults[k] += n
 	}

@@ -149,6 +149,13 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 	case sql == mariadb.WaitingCommits:
 		table([]string{"Variable_name", "Value"}, []string{"Rpl_semi_sync_master_wait_sessions", strconv.Itoa(s.unacknowledged())})
 		return 0, nil
+	case strings.HasPrefix(sql, "SHOW GLOBAL STATUS") && strings.Contains(sql, "(slave|replica)_status"):
+		var on [][]string
+		if slices.ContainsFunc(s.links, func(l *source) bool { return l.io && l.semi }) {
+			on = append(on, []string{"Rpl_semi_sync_slave_status", "ON"})
+		}
+		table([]string{"Variable_name", "Value"}, on...)
+		return 0, nil
 	case sql == mariadb.OldestBinlog:
 		table([]string{"Log_name", "File_size"}, []string{"bin.000001", "1000"})
 		return 0, nil

@@ -1,0 +1,52 @@
+package sim
+
+import (
+	"math"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// allowed is how many of a number of runs may need the exemption: its ceiling, and a margin for chance.
+func (e exemption) allowed(runs int) int {
+	expected := e.ceiling / 100 * float64(runs)
+	return int(expected+3*math.Sqrt(expected)) + 2
+}
+
+// TestDocsMatchChecker: docs/safety.md lists exactly the checker's invariants and exemptions.
+func TestDocsMatchChecker(t *testing.T) {
+	t.Parallel()
+	find := func(pattern string, files ...string) (found []string) {
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			require.NoError(t, err)
+			for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(string(text), -1) {
+				found = append(found, strings.Join(m[1:], " "))
+			}
+		}
+		require.NotEmpty(t, found, pattern)
+		slices.Sort(found)
+		return slices.Compact(found)
+	}
+	const page = "../../../docs/safety.md"
+	sources, err := filepath.Glob("*.go")
+	require.NoError(t, err)
+	require.Equal(t, find(`\.fail\("([A-Z]\d)"`, sources...), find(`(?m)^\| \*\*([A-Z]\d)\*\* \|`, page), "invariants")
+
+	var declared, documented []string
+	for _, e := range exemptions {
+		declared = append(declared, e.String())
+	}
+	for _, row := range find("(?m)^\\| `([a-z-]+)` \\| ([A-Z]\\d(?:, [A-Z]\\d)*) \\|", page) {
+		name, rules, _ := strings.Cut(row, " ")
+		for rule := range strings.SplitSeq(rules, ", ") {
+			documented = append(documented, rule+" "+name)
+		}
+	}
+	require.ElementsMatch(t, declared, documented, "exemptions")
+}
