@@ -243,3 +243,19 @@ func TestPromotionBehindARelay(t *testing.T) {
 	require.True(t, relay.follows(successor))
 	require.Equal(t, 5, successor.killConn)
 }
+
+// A new monitor cannot know whether the unreachable half of a pair has been made the primary.
+func TestRingWaitsForAnUnreachablePeer(t *testing.T) {
+	t.Parallel()
+	c := ringOf(t, 2, func(o *Options) { o.Servers = 5 })
+	p, peer, leader := c.servers[0], c.servers[1], c.leader()
+	c.net.part(c.monitors[1-leader.index].name, peer.name, time.Hour)
+	c.kill(leader, false)
+	p.readOnly, p.sealedAt = true, c.w.now
+	c.rest()
+	require.NotNil(t, c.leader())
+	require.True(t, p.readOnly)
+	c.net.heal()
+	c.rest()
+	c.offered(t, p, "the peer is seen to be read-only")
+}

@@ -11,17 +11,21 @@ import (
 // wins only where the servers' data agrees with it.
 func recordedOr(s Input, m memory, c topology.Choice) topology.Choice {
 	i, rival := s.Index(s.Recorded), s.Index(c.Name)
-	advertisedSince := c.Name != "" && c.Name == m.current && m.advertisedAt > s.RecordedAt
-	if m.led || i < 0 || rival == i || advertisedSince {
+	if m.led || i < 0 || (rival == i && c.Usable) {
+		return c
+	}
+	// The read-only members of a ring all look alike.
+	ringPeer := slices.Contains(s.Graph.Ring(i), rival) && s.Servers[rival].ReadOnly == topology.Yes
+	advertisedSince := rival >= 0 && c.Name == m.current && m.advertisedAt > s.RecordedAt
+	if advertisedSince && rival != i && !ringPeer {
 		return c
 	}
 	recorded := topology.ChoosePrimary(s.Servers, s.Graph, s.Recorded)
 	if recorded.Name != s.Recorded {
 		return c
 	}
-	// The read-only members of a ring all look alike.
-	undecided := rival < 0 || (s.Servers[rival].ReadOnly == topology.Yes && slices.Contains(s.Graph.Ring(i), rival))
-	if undecided {
+	unconfirmed := rival == i && recorded.Usable // the topology alone doubts it, as when its replicas are stopped
+	if rival < 0 || unconfirmed || ringPeer {
 		if !awaitsUnreachable(s, recorded) && !s.Graph.IsReplica(i) && lacksOnlyAbandoned(s, i) {
 			return recorded
 		}
@@ -51,7 +55,7 @@ func lacksOnlyAbandoned(s Input, i int) bool {
 	if topology.Ahead(s.Servers, i, true) == "" {
 		return true
 	}
-	if topology.Ahead(s.Servers, i, false) != "" || topology.Overtaken(s.Servers, i) != "" {
+	if topology.Ahead(s.Servers, i, false) != "" {
 		return false
 	}
 	primary := &s.Servers[i]
@@ -67,7 +71,7 @@ func lacksOnlyAbandoned(s Input, i int) bool {
 		switch order := succession(primary, other); {
 		case order < 0, !cannotCommit:
 			return false
-		case order == 0 && !primary.Writable():
+		case order == 0 && (!primary.Writable() || topology.HasAll(s.Servers, j, i)):
 			return false
 		}
 	}
