@@ -126,6 +126,11 @@ func (p *planner) findPrimary() error {
 	case p.servers[top].LogBin != topology.Yes:
 		return fmt.Errorf("the primary %s has no binary log; set log_bin, restart it, and set up its replicas", tops[0])
 	}
+	inUse := slices.IndexFunc(p.servers, func(s topology.Server) bool { return s.Writable() && !s.Maintenance })
+	if inUse >= 0 && !p.servers[top].Writable() {
+		return fmt.Errorf("%s is read-only and its replica %s is writable, so applications may be writing there; "+
+			"make %[1]s writable, or complete the move to %[2]s, first", tops[0], p.servers[inUse].Name)
+	}
 	p.primary, p.Primary = &p.facts[top], tops[0]
 	order := []int{top}
 	for k := 0; k < len(order); k++ {

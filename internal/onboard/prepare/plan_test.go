@@ -59,11 +59,18 @@ func (c *scene) acknowledgedByS2() *scene {
 	return c
 }
 
+func (c *scene) allReadOnly() {
+	for i := range c.s {
+		c.s[i].ReadOnly = topology.Yes
+	}
+}
+
 func TestRefusals(t *testing.T) {
 	for want, change := range map[string]func(*scene){
 		"each of s1, s3 could be":  func(c *scene) { c.s[2].Replication = nil },
 		"each of s1, s2 could be":  func(c *scene) { c.s[0].Replication = from(2) },
 		"each of s2, s3 could be":  func(c *scene) { c.s = c.s[1:] },
+		"replica s2 is writable":   func(c *scene) { c.s[0].ReadOnly = topology.Yes },
 		"s3 is not replicating":    func(c *scene) { c.s[2].Replication[0].SQL = "No" },
 		"both have server_id 2":    func(c *scene) { c.s[2].ServerID = 2 },
 		"s1 is in maintenance":     func(c *scene) { c.s[0].Maintenance = true },
@@ -101,7 +108,7 @@ func TestPlans(t *testing.T) {
 		"witness":           {func(c *scene) { c.s[2].Promotion = topology.MustNot }, semiSync, "left as it is"},
 		"async":             {func(c *scene) { c.options.Async = true }, "s2> CHANGE", "rpl_semi_sync"},
 		"maintenance":       {func(c *scene) { c.s[2].Maintenance = true }, "s3 is in maintenance", "s3>|" + semiSync},
-		"read-only primary": {func(c *scene) { c.s[0].ReadOnly = topology.Yes }, "s1 is read-only", semiSync + "|> SET GLOBAL read_only=0"},
+		"read-only primary": {(*scene).allReadOnly, "s1 is read-only", semiSync + "|> SET GLOBAL read_only=0"},
 		"external source":   {func(c *scene) { c.s[0].Replication = from(9) }, "replicates from s9", "strict|CREATE DATABASE"},
 		"pair":              {func(c *scene) { c.s[0].Replication, c.s[1].ReadOnly = from(2), topology.Yes }, semiSync, "s1> STOP"},
 		"several sources":   {func(c *scene) { c.s[2].Replication = append(from(9), from(1)...) }, "several sources", "s3> STOP"},
