@@ -10,32 +10,46 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/textfile"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // ErrNoReplicaCertificate marks a refused login that says nothing about the replicas: they
 // present a client certificate that the monitor could not present.
 var ErrNoReplicaCertificate = errors.New("not conclusive, because replication_tls_cert and replication_tls_key cannot be read on this host")
 
+// ErrNoReplicationPrivilege means that the login succeeded, with an account that may not read the binary log.
+var ErrNoReplicationPrivilege = errors.New("the account lacks the REPLICATION SLAVE privilege")
+
 // LogInAsReplica is LogIn with the client certificate of one of the server's replicas, if they
-// have any. The options are by server name.
+// have any, and a check of the account's privileges. The options are by server name.
 func (f *Fleet) LogInAsReplica(ctx context.Context, server, user, password string, overTLS bool,
 	options map[string]topology.ReplicationTLS,
 ) error {
 	pair, configured := replicaCertificate(server, options)
-	if pair == nil || !overTLS {
-		err := f.LogIn(ctx, server, user, password, overTLS)
-		if configured && overTLS && topology.PasswordRefused(uint64(Code(err))) {
-			return fmt.Errorf("%w; %w", err, ErrNoReplicaCertificate)
-		}
+	srv := f.as(server, user, password, overTLS)
+	if pair != nil && overTLS {
+		srv.TLS = srv.TLS.Clone()
+		srv.TLS.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return pair, nil }
+	}
+	ctx, cancel := context.WithTimeout(ctx, f.cfg.Timing.Timeout)
+	defer cancel()
+	s, err := logIn(ctx, srv)
+	if pair == nil && configured && overTLS && topology.PasswordRefused(uint64(Code(err))) {
+		return fmt.Errorf("%w; %w", err, ErrNoReplicaCertificate)
+	}
+	if err != nil {
 		return err
 	}
-	srv := f.byName[server].srv
-	srv.User, srv.Password = user, password
-	if srv.TLS = srv.TLS.Clone(); srv.TLS == nil {
-		srv.TLS, srv.TLSOptional = &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}, true
+	grants, err := s.Query(ctx, "SHOW GRANTS")
+	if err != nil {
+		s.close()
+		return err
 	}
-	srv.TLS.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return pair, nil }
-	return LogIn(ctx, srv, f.cfg.Timing.Timeout)
+	s.goodbye()
+	if len(grants) == 1 && !mariadb.HasPrivilege(grants[0].Rows, "REPLICATION SLAVE") {
+		return ErrNoReplicationPrivilege
+	}
+	return nil
 }
 
 // replicaCertificate returns the first certificate of another server that this host can read.

@@ -59,6 +59,11 @@ func (f *Fleet) Look(ctx context.Context, server, sql string) ([]sqlrows.Table, 
 // LogIn logs in to a server with another account than the monitor's, and out again. Whether that is
 // over TLS does not depend on the monitor's own connections; how the certificate is verified does.
 func (f *Fleet) LogIn(ctx context.Context, server, user, password string, overTLS bool) error {
+	return LogIn(ctx, f.as(server, user, password, overTLS), f.cfg.Timing.Timeout)
+}
+
+// as is a server with another account.
+func (f *Fleet) as(server, user, password string, overTLS bool) Server {
 	srv := f.byName[server].srv
 	srv.User, srv.Password = user, password
 	switch {
@@ -67,7 +72,7 @@ func (f *Fleet) LogIn(ctx context.Context, server, user, password string, overTL
 	case srv.TLS == nil:
 		srv.TLS, srv.TLSOptional = &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}, true
 	}
-	return LogIn(ctx, srv, f.cfg.Timing.Timeout)
+	return srv
 }
 
 // LogIn logs in to a server within a time, and out again.

@@ -72,7 +72,7 @@ type Input struct {
 	Monitors []Blocker
 	// UnknownAcknowledgers counts the primary's semi-sync clients beyond the configured semi-sync replicas.
 	UnknownAcknowledgers int
-	// LoginUnverified is set if no server lets the replication account log in from the monitor's host.
+	// LoginUnverified is set if the replication account could not be shown to work from the monitor's host.
 	LoginUnverified bool
 }
 

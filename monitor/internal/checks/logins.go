@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -41,6 +42,9 @@ type Logins struct {
 	accepted map[string]bool // at any time since the configuration was read
 	refused  map[string]refusal
 	refusals map[string]int
+	// unprivileged servers let the account in without REPLICATION SLAVE. That is no refusal, because
+	// replicas may match an account for another host.
+	unprivileged map[string]bool
 }
 
 // refusal is a failed login.
@@ -48,6 +52,8 @@ type refusal struct {
 	err      error
 	anywhere bool // it would let it in from no other host either
 	needsTLS bool // it would let it in over TLS
+	// unprivileged is set, with a nil err, if the account got in and may not replicate.
+	unprivileged bool
 }
 
 // inconclusive reports whether the monitor lacked the certificate that replicas present.
@@ -65,8 +71,10 @@ func (l *Logins) refusing() map[string]string {
 	return out
 }
 
-// Unverified reports whether the account was refused everywhere, though perhaps only from this host.
-func (l *Logins) Unverified() bool { return len(l.refused) > 0 && len(l.refusing()) == 0 }
+// Unverified reports whether the account fails on some server, though perhaps only from this host.
+func (l *Logins) Unverified() bool {
+	return len(l.refused) > len(l.refusing()) || len(l.unprivileged) > 0
+}
 
 // Works reports whether a server accepted the account when it was asked last.
 func (l *Logins) Works(server string) bool { return l.accepted[server] && l.refusals[server] == 0 }
@@ -82,13 +90,14 @@ func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {
 		f = asReplica{in.Fleet.ReplicaLogin, e.Policy.ReplicationTLSOptions}
 	}
 	if l.queries == nil || l.tls != tls {
-		*l = Logins{newQueries[refusal](), tls, map[string]bool{}, map[string]refusal{}, map[string]int{}}
+		*l = Logins{newQueries[refusal](), tls, map[string]bool{}, map[string]refusal{}, map[string]int{}, map[string]bool{}}
 	}
 	now := e.Clock.Now()
 	for _, a := range l.queries.answers() {
 		switch {
 		case a.err == nil:
 			l.accepted[a.server] = true
+			l.unprivileged[a.server] = a.value.unprivileged
 			delete(l.refused, a.server)
 			delete(l.refusals, a.server)
 		case mariadb.NeedsTLS(uint64(backend.Code(a.err))), mariadb.Classify(backend.Code(a.err)) == topology.AccessDenied:
@@ -105,6 +114,9 @@ func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {
 			delete(l.refused, name)
 		}
 	}
+	maps.DeleteFunc(l.unprivileged, func(name string, lacks bool) bool {
+		return !lacks || !in.Servers[snapshot.Index(in.Servers, name)].Up()
+	})
 	for _, s := range l.queries.due(in.Servers, now) {
 		if before := l.refusals[s.Name]; before < 2 {
 			l.queries.start(ctx, s.Name, now+loginInterval, func() (refusal, error) {
@@ -118,12 +130,18 @@ func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {
 // testLogin logs in as a replica does. A password that was refused before is risked only once more: over TLS, and
 // then without TLS only if that succeeded.
 func testLogin(ctx context.Context, f executor.LoginTester, s topology.Server, user, password string, tls, again bool) (r refusal) {
+	logIn := func(overTLS bool) {
+		r.err = f.LogIn(ctx, s.Name, user, password, overTLS)
+		if r.unprivileged = errors.Is(r.err, backend.ErrNoReplicationPrivilege); r.unprivileged {
+			r.err = nil
+		}
+	}
 	if again && !tls {
-		r.err = f.LogIn(ctx, s.Name, user, password, true)
+		logIn(true)
 		r.needsTLS = r.err == nil
 	}
 	if backend.Code(r.err) == 0 {
-		r.err = f.LogIn(ctx, s.Name, user, password, tls)
+		logIn(tls)
 	}
 	code := uint64(backend.Code(r.err))
 	r.needsTLS = !tls && mariadb.NeedsTLS(code) && (r.needsTLS || !topology.PasswordRefused(code))
@@ -193,6 +211,10 @@ func (l *Logins) findings(user string) (faults []snapshot.Fault, notes []string)
 
 func (l *Logins) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
 	r.Pending = r.Pending || l.queries.waiting()
+	if len(l.unprivileged) > 0 {
+		r.Notes = append(r.Notes, fmt.Sprintf("replication_user %q lacks REPLICATION SLAVE on %s when it logs in from this host",
+			e.Policy.ReplicationUser, strings.Join(slices.Sorted(maps.Keys(l.unprivileged)), ", ")))
+	}
 	if len(l.refused) > 0 {
 		faults, notes := l.findings(e.Policy.ReplicationUser)
 		r.Faults, r.Notes = append(r.Faults, faults...), append(r.Notes, notes...)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -26,6 +27,14 @@ func (f *loginFleet) Look(context.Context, string, string) ([]sqlrows.Table, err
 }
 
 func (f *loginFleet) LogIn(_ context.Context, _, _, _ string, _ bool) error { return f.err }
+
+func TestRefusalDoesNotHideAnUntestedServer(t *testing.T) {
+	t.Parallel()
+	l := Logins{refused: map[string]refusal{"s3": {err: errors.New("account is locked"), anywhere: true}}}
+	require.False(t, l.Unverified())
+	l.refused["s2"] = refusal{err: backend.ErrNoReplicaCertificate}
+	require.True(t, l.Unverified())
+}
 
 // TestChangedReplicationPassword: that the account of replicas has another password is a fault
 // within a minute, though no server accepts it any more.
