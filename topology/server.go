@@ -239,6 +239,9 @@ type SemiSync struct {
 	// NewNames is true where the variables are called rpl_semi_sync_source_... and
 	// rpl_semi_sync_replica_..., as of MySQL 8.0.26.
 	NewNames bool
+	// FellBack is set if the primary commits without acknowledgements whatever its settings say. Raising the
+	// timeout does not end a fallback; only a semi-sync replica that catches up does.
+	FellBack bool
 }
 
 // Prefix is how the names of the primary side's variables begin.
@@ -279,6 +282,8 @@ func (s SemiSync) Weakness() string {
 		return s.Prefix() + "wait_no_" + s.ReplicaWord() + " is OFF"
 	case s.WaitPoint != "AFTER_SYNC":
 		return s.Prefix() + "wait_point is " + s.WaitPoint + ", not AFTER_SYNC"
+	case s.FellBack:
+		return "semi-sync has fallen back to asynchronous replication until a semi-sync replica connects and catches up"
 	}
 	return ""
 }

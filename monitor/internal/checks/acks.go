@@ -18,7 +18,8 @@ import (
 const acksInterval = 5 * time.Second
 
 // acksStatement counts the commits that wait for an acknowledgement, those that got one, and the semi-sync replicas.
-const acksStatement = "SHOW GLOBAL STATUS WHERE Variable_name REGEXP '^Rpl_semi_sync_(master|source)_(wait_sessions|yes_tx|clients)$'"
+// It also shows whether the primary has fallen back.
+const acksStatement = "SHOW GLOBAL STATUS WHERE Variable_name REGEXP '^Rpl_semi_sync_(master|source)_(wait_sessions|yes_tx|clients|status)$'"
 
 // Acks checks that commits make progress on a primary whose semi-sync never falls back.
 type Acks struct {
@@ -30,7 +31,8 @@ type Acks struct {
 	count string
 	stuck bool
 	// clients is the number of connected semi-sync replicas; "" if unknown.
-	clients string
+	clients  string
+	fellBack bool
 	// tracker outlives the primary: a failover needs it.
 	tracker semisync.Tracker
 }
@@ -53,7 +55,7 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 		}
 		a.record(&got.value.primary[0])
 		if clients, err := strconv.Atoi(a.clients); err == nil {
-			report = &semisync.Report{Clients: clients, Asynchronous: got.value.asynchronous}
+			report = &semisync.Report{Clients: clients, Asynchronous: got.value.asynchronous, FellBack: a.fellBack}
 		}
 	}
 	a.tracker.Observe(in.Servers, i, report)
@@ -117,6 +119,8 @@ func (a *Acks) record(status *sqlrows.Table) {
 			waiting = value
 		case strings.HasSuffix(name, "_clients"):
 			a.clients = value
+		case strings.HasSuffix(name, "_status"):
+			a.fellBack = value == "OFF"
 		default:
 			count = value
 		}

@@ -32,14 +32,17 @@ type Report struct {
 	Clients int
 	// Asynchronous are the replicas that answered ReplicaStatus with no row.
 	Asynchronous []string
+	// FellBack is set if the primary's semi-sync status is OFF.
+	FellBack bool
 }
 
 // Tracker keeps what was last known while the primary answered. The zero value is ready.
 type Tracker struct {
-	primary string
-	since   map[string]gtid.Position
-	unknown int
-	counted bool
+	primary  string
+	since    map[string]gtid.Position
+	unknown  int
+	counted  bool
+	fellBack bool
 }
 
 // AsynchronousSince is the value for operation.Cluster.AsynchronousSince. The next Observe changes it.
@@ -50,6 +53,9 @@ func (t *Tracker) UnknownClients() int { return t.unknown }
 
 // AllKnown reports whether, at the last count, every semi-sync client was a replica seen to be connected.
 func (t *Tracker) AllKnown() bool { return t.counted }
+
+// FellBack reports whether a server is the primary and, at the last report, waited for no acknowledgement.
+func (t *Tracker) FellBack(server string) bool { return t.fellBack && t.primary == server }
 
 // Observe takes in one tick, and the report that has arrived since the last one, if any.
 func (t *Tracker) Observe(servers []topology.Server, primary int, report *Report) {
@@ -83,7 +89,8 @@ func (t *Tracker) Observe(servers []topology.Server, primary int, report *Report
 			t.since[s.Name] = p.BinlogPos
 		}
 	}
-	if t.unknown = max(unknown, 0); t.unknown > 0 {
+	t.unknown, t.fellBack = max(unknown, 0), report.FellBack
+	if t.unknown > 0 || t.fellBack {
 		clear(t.since)
 	}
 }

@@ -22,6 +22,7 @@ func TestProofThatAReplicaIsAsynchronous(t *testing.T) {
 		"it goes unobserved":    {then: func(s []topology.Server) { s[2].Evidence = topology.TimedOut }},
 		"semi-sync is weakened": {then: func(s []topology.Server) { s[0].SemiSync.WaitNoReplica = false }},
 		"its status is on":      {report: &Report{Clients: 1}},
+		"the primary fell back": {report: &Report{Clients: 1, Asynchronous: []string{"s3"}, FellBack: true}},
 		"a stranger connects":   {report: &Report{Clients: 2, Asynchronous: []string{"s3"}}, unknown: 1},
 	} {
 		var servers []topology.Server
