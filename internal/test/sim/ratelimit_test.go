@@ -41,3 +41,15 @@ func TestRateLimitAlsoHoldsBackTheFenceCommand(t *testing.T) {
 	require.Zero(t, second.stats.Fenced)
 	require.Contains(t, second.leader().View().Operations.Pending, "max_failovers is 1")
 }
+
+func TestNoFencingWithoutASuccessor(t *testing.T) {
+	t.Parallel()
+	c := settledWith(t, 1, func(m *instance, cfg *monitor.Config) []monitor.Option {
+		cfg.Servers[1].Promotion, cfg.Servers[2].Promotion, m.c.opt.FenceOften = "must_not", "must_not", 100
+		return []monitor.Option{monitor.WithFencer(m.fence)}
+	})
+	c.servers[0].freeze(c.w.now + time.Minute)
+	c.w.run(c.w.now + 2*time.Minute)
+	require.Zero(t, c.stats.Fenced)
+	c.kept(t, c.servers[0])
+}

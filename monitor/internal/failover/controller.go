@@ -89,7 +89,7 @@ func (c *Controller) Detect(ctx context.Context, s *snapshot.Snapshot, cluster o
 		}
 	}
 	c.revocation.observe(s)
-	c.verdict = c.fence(ctx, s, withReplicaLocks(s, c.detector.Look(sight)))
+	c.verdict = c.fence(ctx, s, withReplicaLocks(s, c.detector.Look(sight)), func() bool { return c.replaceable(cluster) })
 }
 
 // Due reports whether an automatic failover of the failed primary may start now, and if not, why.

@@ -32,7 +32,7 @@ func (c *Controller) mayFence(s *snapshot.Snapshot) bool {
 
 // fence powers off a primary that has been unreachable for failcount intervals. It returns the detector's
 // verdict, or that the primary is dead once fencing has succeeded.
-func (c *Controller) fence(ctx context.Context, s *snapshot.Snapshot, v operation.Verdict) operation.Verdict {
+func (c *Controller) fence(ctx context.Context, s *snapshot.Snapshot, v operation.Verdict, replaceable func() bool) operation.Verdict {
 	f := &c.fencing
 	p, _ := s.Current()
 	if s.Election.Role != election.Primary || !v.Failed || p == nil {
@@ -58,10 +58,18 @@ func (c *Controller) fence(ctx context.Context, s *snapshot.Snapshot, v operatio
 	switch {
 	case f.off:
 		v.Dead, v.At, v.Reason = true, s.Now, p.Name+" is off: the fence command says so"
-	case f.done == nil && overdue && c.Gate(s, s.Now).Open():
+	case f.done == nil && overdue && c.Gate(s, s.Now).Open() && replaceable():
 		c.startFence(ctx, *p, s.Now)
 	}
 	return v
+}
+
+// replaceable reports whether a failover could be planned once the primary is off. If not, fencing would turn
+// a freeze that may pass into a lasting outage.
+func (c *Controller) replaceable(cluster operation.Cluster) bool {
+	cluster.Servers = snapshot.Amend(cluster.Servers, cluster.Primary, func(p *topology.Server) { p.Evidence = topology.TimedOut })
+	_, err := operation.PlanFailover(cluster, c.env.Policy, operation.Request{Kind: operation.Failover, Automatic: true})
+	return err == nil
 }
 
 func (c *Controller) startFence(ctx context.Context, p topology.Server, now time.Duration) {

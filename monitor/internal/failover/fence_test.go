@@ -48,10 +48,10 @@ func TestFenceCommandIsBelieved(t *testing.T) {
 			timing := locks.Timing{Interval: time.Second, Failcount: 5}
 			s := &snapshot.Snapshot{Servers: []topology.Server{{Settings: topology.Settings{Name: "s1"}}, {Settings: topology.Settings{Name: "s2"}}}, Timing: timing,
 				Primary: snapshot.Primary{Current: "s1"}, Election: election.Decision{Role: election.Primary}}
-			began := time.Minute
+			began, replaceable := time.Minute, func() bool { return true }
 			look := func(at time.Duration) operation.Verdict {
 				s.Now = at
-				return c.fence(t.Context(), s, operation.Verdict{Failed: true, Since: began, At: time.Hour})
+				return c.fence(t.Context(), s, operation.Verdict{Failed: true, Since: began, At: time.Hour}, replaceable)
 			}
 			look(began)
 			look(began + timing.FailoverAfter() - 1)
@@ -71,7 +71,7 @@ func TestFenceCommandIsBelieved(t *testing.T) {
 			require.Equal(t, 1, calls)
 
 			// Another failure, or another primary, is another command.
-			c.fence(t.Context(), s, operation.Verdict{})
+			c.fence(t.Context(), s, operation.Verdict{}, replaceable)
 			began = 2 * time.Hour
 			require.False(t, look(2*time.Hour).Dead)
 			look(2*time.Hour + timing.FailoverAfter())
