@@ -55,6 +55,9 @@ func TestNoFailoverBeforeTheStateIsRead(t *testing.T) {
 	c.w.run(c.w.now + 5*time.Second)
 	c.halt(c.leader())
 	c.w.run(c.w.now + time.Minute)
+	c.servers[2].readOnly, c.servers[2].opened = false, true
+	c.w.run(c.w.now + 5*time.Second)
+	require.True(t, c.servers[2].readOnly, "replicas are kept read-only all the same")
 	c.servers[0].crash("crash")
 	c.w.run(c.w.now + time.Minute)
 	next := c.monitors[1]

@@ -86,6 +86,9 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 		l.runner.AbandonSuperseded(x)
 	}
 	serve()
+	if l.store.Unknown(s) && !s.Election.Quick && s.Serving() && !l.runner.Moving() {
+		l.repair(ctx, x, l.repairInput(s), repair.SetReadOnly) // a second writable server must not wait for the table
+	}
 	if s.Election.Quick || l.store.Unknown(s) {
 		// An unsettled majority only replaces a dead or fenced primary. Without the state, only an operator's commands run.
 		l.startFailover(ctx, x)

@@ -15,8 +15,8 @@ import (
 
 const readOnlyRule = "set_read_only"
 
-// setReadOnly keeps every server but the primary read-only.
-var setReadOnly = &Rule{
+// SetReadOnly keeps every server but the primary read-only. It also runs before the state table has been read.
+var SetReadOnly = &Rule{
 	Name: readOnlyRule, Plan: planReadOnly, Faults: notReadOnlyFaults,
 	Resolved: func(in *Input, sv *topology.Server) bool {
 		p, _ := in.livePrimary()

@@ -28,7 +28,7 @@ func TestRemedyOfNotReadOnly(t *testing.T) {
 		in := healthy()
 		in.Previous[1].Flavor, in.Previous[1].ReadOnly = x.flavor, x.readOnly
 		status := sqlrows.Table{Columns: []string{"Value"}, Rows: [][]*string{{&x.waiting}}}
-		in.Attempts.Record(setReadOnly, Fix{Call: operation.Call{Server: "s2"}}, in.Now, context.DeadlineExceeded, status.Row(0))
+		in.Attempts.Record(SetReadOnly, Fix{Call: operation.Call{Server: "s2"}}, in.Now, context.DeadlineExceeded, status.Row(0))
 		require.Equal(t, x.want, notReadOnlyFaults(in)[0].Remedy, "%+v", x)
 	}
 }

@@ -25,7 +25,7 @@ var Rules = []*Rule{
 	restoreSemiSync,
 	makeWritable,
 	removeUnusedChannel,
-	setReadOnly,
+	SetReadOnly,
 	reconnect,
 }
 
