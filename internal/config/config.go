@@ -167,7 +167,7 @@ type Operations struct {
 	RebuildPassword     Secret
 	RebuildTimeout      time.Duration
 	FenceOnLostMajority bool
-	// RestartCommand is like FenceCommand. HealInterval is 0 for the default.
+	// RestartCommand is like FenceCommand.
 	RestartCommand []Secret
 	AutoRebuild    bool
 	SalvageDir     string

@@ -61,7 +61,7 @@ func TestOperations(t *testing.T) {
 		PromotionSQL: []string{"SET GLOBAL a=1", "SELECT '#;''\\'' /* -- ' */, \"-- \", `\\`; SELECT 5--2"}, DemotionSQL: []string{"DO 1"},
 		FenceCommand: []Secret{Secret(fence), "-p", "from env", ""}, FenceOnLostMajority: true, StateSchema: "a$1_", WriteProbe: "A.0$",
 		KeepConnections: []string{"backup"}, MayDiffer: []string{"max_connections"}, MinFreeDisk: 10, DrainOnLowDisk: true, SwitchoverOnLowDisk: true,
-		RebuildCommand: []Secret{Secret(fence), "-c", "x"}, RebuildUser: "backup", RebuildPassword: "from env", RebuildTimeout: time.Minute,
+		RebuildCommand: []Secret{Secret(fence), "-c", "x"}, RebuildUser: "backup", RebuildPassword: "from env", HealInterval: time.Hour, RebuildTimeout: time.Minute,
 	}, f.Clusters[0].Operations)
 }
 
@@ -70,7 +70,7 @@ func TestOperationsThatAreNone(t *testing.T) {
 		`state_schema = ""`, `write_probe = ""`, `relay_log = "abort"`)), nil)
 	require.NoError(t, err)
 	require.Equal(t, Operations{NoAcknowledger: NoAcknowledgerWait, RelayLog: RelayLogAbort, FailoverTimeout: 90 * time.Second, SwitchoverTimeout: 10 * time.Second,
-		FailoverBlock: time.Hour, MaxLoss: time.Minute, RebuildTimeout: 12 * time.Hour, MoveEvents: true, MoveSemiSync: true, KeepConnections: []string{}, MayDiffer: []string{}}, f.Clusters[0].Operations)
+		FailoverBlock: time.Hour, MaxLoss: time.Minute, HealInterval: time.Hour, RebuildTimeout: 12 * time.Hour, MoveEvents: true, MoveSemiSync: true, KeepConnections: []string{}, MayDiffer: []string{}}, f.Clusters[0].Operations)
 }
 
 func TestReplicationPassword(t *testing.T) {

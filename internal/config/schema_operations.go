@@ -80,7 +80,7 @@ var operationKeys = []key{
 	{name: "salvage_dir", check: checkNotEmpty,
 		doc: "Directory on the monitor's host where the transactions that only a former primary has are saved before it is " +
 			"restarted or rebuilt."},
-	{name: "heal_interval", kind: kindDuration, min: 10 * time.Minute, defDoc: "1 hour",
+	{name: "heal_interval", kind: kindDuration, def: time.Hour, min: 10 * time.Minute,
 		doc: "Minimum time between two automatic restarts or rebuilds in the cluster. A rebuild may follow the restart of the " +
 			"same server at once."},
 	{name: "fence_on_lost_majority", kind: kindBool, def: false,

@@ -52,7 +52,7 @@ func TestPolicy(t *testing.T) {
 		PromotionSQL: []string{"DO 1", "DO 2"}, DemotionSQL: []string{"DO 3"}, FenceCommand: []string{"/bin/sh", "-c", "exit 1"},
 		FenceOnLostMajority: true, StateSchema: "own", WriteProbe: "own.probe",
 		NoAcknowledger: operation.NoAcknowledgerWait, MaxLoss: 8 * time.Second, KeepConnections: []string{"backup"}, MayDiffer: []string{"sql_mode"}, MinFreeDisk: 7, DrainOnLowDisk: true, SwitchoverOnLowDisk: true,
-		RebuildCommand: []string{"/bin/sh", "x"}, RebuildUser: "backup", RebuildPassword: "hush", RebuildTimeout: 7 * time.Minute,
+		RebuildCommand: []string{"/bin/sh", "x"}, RebuildUser: "backup", RebuildPassword: "hush", HealInterval: time.Hour, RebuildTimeout: 7 * time.Minute,
 	}
 	require.Equal(t, want, got)
 	require.Equal(t, want, got.WithDefaults(time.Second))

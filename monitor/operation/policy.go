@@ -161,6 +161,9 @@ func (p Policy) WithDefaults(interval time.Duration) Policy {
 	if p.RebuildTimeout == 0 {
 		p.RebuildTimeout = DefaultRebuildTimeout
 	}
+	if p.HealInterval == 0 {
+		p.HealInterval = time.Hour
+	}
 	if p.StateSchema == "" {
 		p.StateSchema = DefaultStateSchema
 	}
