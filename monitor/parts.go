@@ -1,8 +1,10 @@
 package monitor
 
 import (
+	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
@@ -36,7 +38,8 @@ func newParts(m *Monitor) parts {
 	p.failover = failover.New(e, p.store, m.brake.rateLimit(), failover.Fencer(m.fencer))
 	p.planner = &planner.Planner{
 		Env: e, Store: p.store, Checks: p.checks, Runner: p.runner, Failover: p.failover, CustomRebuild: m.rebuilder != nil,
-		Lag: func() map[string]time.Duration { return lags(m.view.Load()) },
+		Login: func(server string) backend.Server { return m.d.servers[slices.Index(e.Servers, server)] },
+		Lag:   func() map[string]time.Duration { return lags(m.view.Load()) },
 	}
 	p.leader = leader.New(p.planner, p.publisher)
 	return p

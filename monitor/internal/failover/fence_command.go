@@ -25,7 +25,12 @@ func fenceBy(argv []string, cluster string) Fencer {
 }
 
 func runFence(ctx context.Context, argv []string, cluster string, sv topology.Server) error {
-	ctx, cancel := context.WithTimeout(ctx, fenceLimit)
+	return RunCommand(ctx, argv, cluster, sv, fenceLimit)
+}
+
+// RunCommand runs an operator's command against a server, with the environment of fence_command.
+func RunCommand(ctx context.Context, argv []string, cluster string, sv topology.Server, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Env = append(os.Environ(), "LOCKSTEP_CLUSTER="+cluster, "LOCKSTEP_SERVER="+sv.Name,
@@ -38,7 +43,7 @@ func runFence(ctx context.Context, argv []string, cluster string, sv topology.Se
 		if cmd.Process != nil {
 			procgroup.Kill(cmd)
 		}
-		err = errors.Join(err, fmt.Errorf("it took longer than %v", fenceLimit))
+		err = errors.Join(err, fmt.Errorf("it took longer than %v", limit))
 	case errors.Is(err, exec.ErrWaitDelay):
 		err = nil // it exited with 0, and a child still holds its output
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/heal"
 	"github.com/lockstep-ha/lockstep/monitor/internal/planner"
 	"github.com/lockstep-ha/lockstep/monitor/internal/publication"
 	"github.com/lockstep-ha/lockstep/monitor/internal/rebuild"
@@ -39,6 +40,7 @@ type term struct {
 	x        *executor.Executor
 	attempts repair.Attempts
 	rejoins  repair.Rejoins
+	healer   *heal.Healer
 	// pending is why no failover has started although the primary has failed.
 	pending string
 	// lastMove is the last operation that moved the primary, or tried to.
@@ -76,7 +78,7 @@ func (l *Leader) Act(ctx context.Context, x *executor.Executor, serve func()) (a
 
 func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (again time.Duration) {
 	if l.term == nil {
-		l.term = &term{attempts: repair.Attempts{}, rejoins: repair.Rejoins{}}
+		l.term = &term{attempts: repair.Attempts{}, rejoins: repair.Rejoins{}, healer: heal.New(l.planner)}
 		l.store.Invalidate()
 	}
 	l.term.x = x
@@ -86,6 +88,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 		l.runner.AbandonSuperseded(x)
 	}
 	serve()
+	l.term.healer.Supervise(x)
 	if l.store.Unknown(s) && !s.Election.Quick && s.Serving() && !l.runner.Moving() {
 		l.repair(ctx, x, l.repairInput(s), repair.SetReadOnly) // a second writable server must not wait for the table
 	}
@@ -109,6 +112,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	l.repair(ctx, x, l.repairInput(x.Snapshot), repair.Rules...)
 	again = env.Soonest(again, l.completeInterrupted(ctx, x))
 	l.store.RecordPrimary(x.Snapshot)
+	l.heal(ctx, x)
 	again = env.Soonest(again, l.startRejoins(ctx, x))
 	l.runner.Persist(ctx, x)
 	return again
@@ -130,6 +134,7 @@ func (l *Leader) resign(x *executor.Executor) {
 		why = "this monitor has stood still, or lost the majority for a moment: it "
 	}
 	l.runner.Abandon(x, why+x.Snapshot.Election.Reason)
+	l.term.healer.Stop()
 	l.term = nil
 }
 
@@ -142,6 +147,7 @@ func (l *Leader) Stop(ctx context.Context) {
 	in := l.repairInput(x.Snapshot)
 	in.Stopping = true
 	l.repair(ctx, x, in, repair.RestoreMaxConnections)
+	l.term.healer.Stop()
 	l.runner.Stop(ctx, x, l.planner.Cluster(x.Snapshot))
 	l.runner.Persist(ctx, x)
 	l.runner.Publish()
@@ -183,6 +189,7 @@ func (l *Leader) Pending() string {
 func (l *Leader) Faults(s *snapshot.Snapshot) (out []snapshot.Fault) {
 	if l.term != nil {
 		out = append(l.term.rejoins.Faults(l.env.Servers), rebuild.OrphanFaults(l.store.State(), l.runner.Rebuilding())...)
+		out = append(out, l.term.healer.Faults()...)
 	}
 	return slices.Concat(out, repair.Faults(l.repairInput(s)), l.store.Faults(s, l.term != nil))
 }

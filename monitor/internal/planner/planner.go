@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -32,6 +33,8 @@ type Planner struct {
 	Failover *failover.Controller
 	// Lag returns the last measured lag of each replica.
 	Lag func() map[string]time.Duration
+	// Login returns how the monitor connects to a server.
+	Login func(server string) backend.Server
 	// CustomRebuild is true if the embedding program copies data.
 	CustomRebuild bool
 }
@@ -92,7 +95,7 @@ func (p *Planner) Plan(ctx context.Context, x *executor.Executor, c operation.Cl
 	case operation.Switchover:
 		return operation.PlanSwitchover(c, p.Env.Policy, r)
 	case operation.Rebuild:
-		return operation.PlanRebuild(c, p.Env.Policy, r, p.rebuildFacts(ctx, x, c, r.To))
+		return operation.PlanRebuild(c, p.Env.Policy, r, p.RebuildFacts(ctx, x, c, r.To))
 	case operation.ResetReplication:
 		return operation.PlanReset(c, p.Env.Policy, r)
 	case operation.Rejoin:
@@ -106,7 +109,8 @@ func (p *Planner) Plan(ctx context.Context, x *executor.Executor, c operation.Cl
 	return plan, err
 }
 
-func (p *Planner) rebuildFacts(ctx context.Context, x *executor.Executor, c operation.Cluster, target string) operation.RebuildFacts {
+// RebuildFacts asks the servers for the input of operation.PlanRebuild.
+func (p *Planner) RebuildFacts(ctx context.Context, x *executor.Executor, c operation.Cluster, target string) operation.RebuildFacts {
 	f := operation.RebuildFacts{
 		Lag: p.Lag(), LagLimit: p.Env.LagLimit, Function: p.CustomRebuild,
 		Begun: p.Store.State().Rebuilds[target].Begun(), Unkept: p.Store.Problem(),
@@ -116,14 +120,14 @@ func (p *Planner) rebuildFacts(ctx context.Context, x *executor.Executor, c oper
 		f.Unkept = "state_schema is empty"
 	}
 	if i := c.Index(target); i >= 0 {
-		f.NeedsVote, f.History = needsVote(x.Snapshot, i), p.Checks.Binlogs.OfPrimary(ctx, x, c)
+		f.NeedsVote, f.History = NeedsVote(x.Snapshot, i), p.Checks.Binlogs.OfPrimary(ctx, x, c)
 		rebuild.Survey(ctx, p.Env, x, target, &f)
 	}
 	return f
 }
 
-// needsVote says why the majority would not survive a restart of server i; "" if it would.
-func needsVote(s *snapshot.Snapshot, i int) string {
+// NeedsVote says why the majority would not survive a restart of server i; "" if it would.
+func NeedsVote(s *snapshot.Snapshot, i int) string {
 	t, sv := s.Election.Tally, &s.Servers[i]
 	left, needed := t.Held-sv.Votes, t.Needed
 	if t.Mode == election.MajorityOfRunning {

@@ -62,6 +62,9 @@ func (r *Runner) Publish() {
 		return
 	}
 	var list []operation.Record
+	if r.external != nil {
+		list = append(list, *r.external)
+	}
 	for _, run := range r.running() {
 		rec := run.Record
 		rec.Steps, rec.Warnings = slices.Clone(rec.Steps), slices.Clone(rec.Warnings)

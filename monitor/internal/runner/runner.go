@@ -29,6 +29,8 @@ type Runner struct {
 
 	current *operation.Run
 	joins   map[string]*operation.Run
+	// external is the operation of BeginExternal, or nil.
+	external *operation.Record
 	// lingering have ended, but a server may still be executing what they sent. blocking has ended and
 	// left commits blocked. Both matter after the majority is lost.
 	lingering []*operation.Run

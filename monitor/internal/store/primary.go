@@ -56,6 +56,7 @@ func (st *Store) RecordPromotion(servers []topology.Server, p operation.Plan) {
 	if p.Kind == operation.Failover {
 		st.state.Failover, st.state.FailoverAt = Failover{From: p.From, To: p.To}, st.env.Clock.Now()
 		st.set(rowFailover, st.state.Failover)
+		st.depose(p.From)
 	}
 	if !st.env.Policy.LeaveEvents {
 		st.SetEventsPending(p.To)

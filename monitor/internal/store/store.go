@@ -27,6 +27,8 @@ const (
 	rowWriters     = "writers"
 	rowSemiSync    = "semi-sync"
 	rowConnections = "connections"
+	rowHealing     = "healing"
+	rowDeposed     = "deposed " // followed by the server's name
 	rowServer      = "server "  // followed by the server's name
 	rowRebuild     = "rebuild " // followed by the server's name
 )
@@ -52,6 +54,10 @@ type State struct {
 	Rebuilds map[string]Rebuild
 	SemiSync SemiSync
 	Raised   []RaisedLimit
+	// Deposed says when a failover replaced each server that has not rejoined since. It is kept only for healing.
+	Deposed   map[string]time.Duration
+	Healing   Healing
+	HealingAt time.Duration
 	// WroteAt is when the table was last written; zero for never.
 	WroteAt time.Duration
 }
@@ -81,7 +87,10 @@ type Store struct {
 func New(e *env.Env) *Store {
 	return &Store{
 		env: e, rows: map[string]row{}, stale: map[string]bool{},
-		state: State{Replaced: map[string]bool{}, Overrides: map[string]Override{}, Rebuilds: map[string]Rebuild{}},
+		state: State{
+			Replaced: map[string]bool{}, Overrides: map[string]Override{}, Rebuilds: map[string]Rebuild{},
+			Deposed: map[string]time.Duration{},
+		},
 	}
 }
 
@@ -141,12 +150,17 @@ func (st *Store) apply(name string, r row, operating bool) error {
 	if server, ok := strings.CutPrefix(name, rowServer); ok {
 		return decode(r, func(v Override) { s.Overrides[server] = v })
 	}
+	if server, ok := strings.CutPrefix(name, rowDeposed); ok {
+		return decode(r, func(v deposedRow) { st.applyDeposed(server, v, r.at) })
+	}
 	if operating && (name == rowMove || name == rowEvents) {
 		return nil
 	}
 	switch name {
 	case rowFailover:
 		return decode(r, func(v Failover) { s.Failover, s.FailoverAt = v, r.at })
+	case rowHealing:
+		return decode(r, func(v Healing) { s.Healing, s.HealingAt = v, r.at })
 	case rowPrimary:
 		return decode(r, st.applyPrimary)
 	case rowWriters:

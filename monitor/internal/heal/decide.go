@@ -1,0 +1,140 @@
+package heal
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/heal/salvage"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Symptoms are what the repairs have found out about a server.
+type Symptoms struct {
+	// Stuck is true if it cannot be set read-only because commits wait for an acknowledgement.
+	Stuck bool
+	// Refusal is the code with which its last rejoin was refused.
+	Refusal string
+}
+
+// facts are all that the decision about one server depends on.
+type facts struct {
+	Symptoms
+	now    time.Duration
+	policy *operation.Policy
+	state  *store.State
+	server *topology.Server
+	// idle is true if another server is the advertised, writable primary and no operation is running.
+	idle        bool
+	hasReplicas bool
+	needsVote   string
+	// claimed is true if this monitor has recorded the last attempt and has not begun it yet.
+	claimed bool
+}
+
+// decide returns the action to take now, or "". obstacle is set if an operator should know why there is none.
+func decide(f facts) (action operation.Kind, obstacle string) {
+	if action = needed(f); action == "" || !f.idle {
+		return "", ""
+	}
+	if obstacle = cmp.Or(suspended(f.state, f.server), hazard(f, action), rateLimit(f, action)); obstacle != "" {
+		return "", obstacle
+	}
+	return action, ""
+}
+
+func needed(f facts) operation.Kind {
+	sv := f.server
+	switch _, deposed := f.state.Deposed[sv.Name]; {
+	case !deposed || !sv.Up() || sv.SameAs != "" || sv.Rebuilding != "":
+	case f.Stuck && len(f.policy.RestartCommand) > 0:
+		return operation.Restart
+	case f.Stuck || sv.ReadOnly != topology.Yes: // its history is not final
+	case f.policy.AutoRebuild && diverged(f.Refusal):
+		return operation.Rebuild
+	}
+	return ""
+}
+
+// diverged reports whether only a new copy of the data resolves a refused rejoin.
+func diverged(refusal string) bool { return refusal == "errant" || refusal == "gtid" }
+
+func suspended(state *store.State, sv *topology.Server) string {
+	switch {
+	case state.Paused:
+		return "automatic operations are paused"
+	case sv.Maintenance:
+		return "it is in maintenance"
+	}
+	return ""
+}
+
+func hazard(f facts, action operation.Kind) string {
+	for _, r := range f.state.Rebuilds {
+		if r.Phase != operation.Over {
+			return "the rebuild of another server has not finished"
+		}
+	}
+	switch sv := f.server; {
+	case sv.NoSpace:
+		return "its disk is full"
+	case f.hasReplicas:
+		return "a replica is connected to it"
+	case action == operation.Rebuild && (len(sv.Replication) > 0 || !sv.ReplicationKnown):
+		return "it has a replication channel, so it may have been written to as a replica"
+	}
+	return f.needsVote
+}
+
+func rateLimit(f facts, action operation.Kind) string {
+	last, interval := f.state.Healing, f.policy.HealInterval
+	same := last.Server == f.server.Name
+	switch {
+	case last.Server == "" || f.now-f.state.HealingAt >= interval:
+	case same && f.claimed:
+	case same && last.Action == operation.Restart && action == operation.Rebuild:
+	default:
+		return fmt.Sprintf("the %s of %s began less than %v ago (heal_interval)", last.Action, last.Server, interval)
+	}
+	return ""
+}
+
+// notDiscardable says why saved transactions are an operator's decision: the server did not write them as the primary.
+func notDiscardable(saved salvage.Result, sv *topology.Server, deposedAt time.Duration) string {
+	switch {
+	case saved.Foreign:
+		return "it has transactions from another server that the primary lacks"
+	case saved.WrittenSinceStart && sv.StartedAt+snapshot.UptimeError > deposedAt:
+		return "it was written to after the failover and its restart"
+	}
+	return ""
+}
+
+// basis is the pair of probes that a save started from.
+type basis struct{ server, primary topology.Server }
+
+// outdated says why the save may no longer have everything that only the server has.
+func (b *basis) outdated(sv, primary *topology.Server) string {
+	switch {
+	case primary == nil || primary.Name != b.primary.Name:
+		return "the primary has changed"
+	case !salvage.Covers(primary.BinlogState, b.primary.BinlogState):
+		return "the primary has lost transactions"
+	case !sv.Up():
+		return "it does not answer"
+	case (sv.StartedAt - b.server.StartedAt).Abs() > snapshot.RestartSlack:
+		return "it has restarted"
+	case !sv.BinlogState.Equal(b.server.BinlogState) || !sv.Committing.Equal(b.server.Committing):
+		return "it was written to after its transactions were saved"
+	case sv.Writable() && !b.server.Writable():
+		return "it was made writable"
+	}
+	return ""
+}
+
+// overridable reports whether an automatic rebuild may ignore a refusal. The transactions are saved, and
+// connection pools never leave a former primary by themselves.
+func overridable(r operation.Refusal) bool { return r.Code == "only_there" || r.Code == "has_clients" }

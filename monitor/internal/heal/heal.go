@@ -1,0 +1,187 @@
+// Package heal restarts or rebuilds a former primary that cannot rejoin, after saving the transactions that
+// only it has. The decisions are in decide.go. See docs/healing.md.
+package heal
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/planner"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+// Healer is valid for one term as the primary monitor. It restarts or rebuilds one server at a time.
+type Healer struct {
+	*planner.Planner
+	patients map[string]*patient
+	// claimed is true from when an attempt is recorded until it begins.
+	claimed bool
+	restart *restart
+	rebuild *rebuild
+}
+
+// patient is the progress with one former primary.
+type patient struct {
+	save *save
+	// outdatedSaves makes the pauses longer for a server that keeps changing.
+	outdatedSaves int
+	retryAt       time.Duration
+	// obstacle is from the last decision, failure from the last attempt.
+	obstacle, failure string
+}
+
+// New returns a healer that acts through the planner's parts.
+func New(p *planner.Planner) *Healer { return &Healer{Planner: p, patients: map[string]*patient{}} }
+
+// Act takes the next step. It does not wait for a save or a command.
+func (h *Healer) Act(ctx context.Context, x *executor.Executor, symptoms func(server string) Symptoms) {
+	s := x.Snapshot
+	h.Store.ReviewDeposed(s)
+	for i, name := range h.Env.Servers {
+		if _, deposed := h.Store.State().Deposed[name]; !deposed {
+			h.forget(name)
+			continue
+		}
+		p := cmp.Or(h.patients[name], &patient{})
+		h.patients[name] = p
+		var action operation.Kind
+		action, p.obstacle = decide(facts{
+			Symptoms: symptoms(name), now: s.Now, policy: &h.Env.Policy, state: h.Store.State(), server: &s.Servers[i],
+			idle:        s.Serving() && s.Primary.Current != name && !h.Runner.Busy() && h.restart == nil,
+			hasReplicas: len(s.Graph.Replicas(i, true)) > 0, needsVote: planner.NeedsVote(s, i), claimed: h.claimed,
+		})
+		if action == "" || s.Now < p.retryAt {
+			continue
+		}
+		if err := h.treat(ctx, x, name, action); err != nil {
+			h.fail(name, err.Error())
+			p.retryAt = max(p.retryAt, x.Now()+s.Timing.Settle)
+		}
+	}
+}
+
+// treat starts a save, and the action once a later probe shows that the save is complete.
+func (h *Healer) treat(ctx context.Context, x *executor.Executor, name string, action operation.Kind) error {
+	s, p := x.Snapshot, h.patients[name]
+	sv, primary := s.Server(name), s.Server(s.Primary.Current)
+	if p.save == nil {
+		_, err := h.plan(ctx, x, name, action)
+		if err == nil {
+			p.save = h.startSave(ctx, basis{*sv, *primary})
+		}
+		return err
+	}
+	saved := p.save
+	if !saved.ended() || sv.SentAt < saved.endedAt {
+		return nil
+	}
+	if err := saved.check(); err != nil {
+		p.save, p.retryAt = nil, s.Now+saveRetry
+		return fmt.Errorf("its transactions could not be saved, so nothing was changed: %w", err)
+	}
+	if why := saved.outdated(sv, primary); why != "" {
+		p.save, p.retryAt = nil, s.Now+time.Second<<min(p.outdatedSaves, 12)
+		p.outdatedSaves++
+		return errors.New(why)
+	}
+	if why := notDiscardable(saved.result, sv, h.Store.State().Deposed[name]); why != "" {
+		return fmt.Errorf("%s, so an operator has to decide; %s", why, saved.describe(h.Env.Monitor))
+	}
+	return h.begin(ctx, x, name, action)
+}
+
+// begin records the attempt for all monitors and starts it.
+func (h *Healer) begin(ctx context.Context, x *executor.Executor, name string, action operation.Kind) error {
+	p := h.patients[name]
+	plan, err := h.plan(ctx, x, name, action)
+	if err != nil {
+		return err
+	}
+	attempt := store.Healing{Server: name, Action: action}
+	if state := h.Store.State(); !h.claimed || state.Healing != attempt || x.Now()-state.HealingAt > claimLife {
+		h.Store.SetHealing(attempt)
+	}
+	h.claimed = true
+	h.Runner.Persist(ctx, x)
+	if why := h.Store.Unwritten(x.Snapshot, name); why != "" {
+		return errors.New("the attempt cannot be recorded in the state table: " + why)
+	}
+	if err := x.Verify(ctx); err != nil {
+		return err
+	}
+	plan.Reason = p.save.describe(h.Env.Monitor) + "; " + plan.Reason
+	if action == operation.Restart {
+		h.startRestart(ctx, x, plan)
+	} else {
+		h.rebuild = &rebuild{basis: p.save.basis, run: h.Runner.Join(x, plan, rebuildRequest(name))}
+	}
+	h.claimed, *p = false, patient{}
+	return nil
+}
+
+// claimLife is how long a recorded attempt may wait for slow servers to confirm the write before it is recorded again.
+const claimLife = time.Minute
+
+// plan confirms the symptoms, which may be several ticks old.
+func (h *Healer) plan(ctx context.Context, x *executor.Executor, name string, action operation.Kind) (operation.Plan, error) {
+	if action == operation.Restart {
+		return planRestart(ctx, x, name)
+	}
+	return h.planRebuild(ctx, x, name)
+}
+
+// Supervise follows a running restart or rebuild. It must be called before operations advance.
+func (h *Healer) Supervise(x *executor.Executor) {
+	if h.restart != nil && h.restart.ended() {
+		h.endRestart(operation.Failed, h.restart.err)
+	}
+	if h.rebuild != nil {
+		h.superviseRebuild(x)
+	}
+}
+
+// Stop ends the background work when the term ends.
+func (h *Healer) Stop() {
+	if r := h.restart; r != nil {
+		r.cancel()
+		h.endRestart(operation.Abandoned, errors.New("this monitor is no longer the primary monitor; check that the server is running"))
+	}
+	for name := range h.patients {
+		h.forget(name)
+	}
+}
+
+func (h *Healer) forget(name string) {
+	if p := h.patients[name]; p != nil && p.save != nil {
+		p.save.cancel()
+	}
+	delete(h.patients, name)
+}
+
+func (h *Healer) fail(name, why string) {
+	if p := h.patients[name]; p != nil && p.failure != why {
+		p.failure = why
+		h.Env.Log.Warn().Str("event", "not_healed").Str("server", name).Str("reason", why).Msg("the former primary was not healed")
+	}
+}
+
+// Faults reports the servers whose healing is blocked or has failed.
+func (h *Healer) Faults() (out []snapshot.Fault) {
+	for _, name := range h.Env.Servers {
+		if p := h.patients[name]; p != nil && p.failure+p.obstacle != "" {
+			reasons := slices.DeleteFunc([]string{p.failure, p.obstacle}, func(s string) bool { return s == "" })
+			out = append(out, snapshot.Fault{Code: "not_healed", Server: name,
+				Text:   name + " is not healed automatically: " + strings.Join(reasons, "; "),
+				Remedy: "remove the cause (docs/healing.md), or repair the server by hand (docs/runbooks/rejoin-refused.md)"})
+		}
+	}
+	return out
+}

@@ -1,0 +1,64 @@
+package heal
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+// rebuild is an automatic rebuild, which the runner carries out.
+type rebuild struct {
+	basis
+	run *operation.Run
+	// deleting is true once stopping it could leave the server without data.
+	deleting bool
+}
+
+func rebuildRequest(name string) operation.Request {
+	return operation.Request{Kind: operation.Rebuild, To: name, Automatic: true}
+}
+
+func (h *Healer) planRebuild(ctx context.Context, x *executor.Executor, name string) (operation.Plan, error) {
+	r := rebuildRequest(name)
+	c := h.Prepare(ctx, x, r)
+	_, err := h.Plan(ctx, x, c, operation.Request{Kind: operation.Rejoin, To: name})
+	if refused, ok := errors.AsType[*operation.RefusedError](err); !ok || !diverged(refused.Refusals[0].Code) {
+		return operation.Plan{}, cmp.Or(err, errors.New("it can rejoin now"))
+	}
+	facts := h.RebuildFacts(ctx, x, c, name)
+	plan, err := operation.PlanRebuild(c, h.Env.Policy, r, facts)
+	refused, ok := errors.AsType[*operation.RefusedError](err)
+	if !ok {
+		return plan, err
+	}
+	if refused.Refusals = slices.DeleteFunc(refused.Refusals, overridable); len(refused.Refusals) > 0 {
+		return plan, refused
+	}
+	r.Force = true
+	return operation.PlanRebuild(c, h.Env.Policy, r, facts)
+}
+
+// superviseRebuild stops a rebuild whose conditions no longer hold. Hours can pass between the save and the deletion.
+func (h *Healer) superviseRebuild(x *executor.Executor) {
+	r, s, state := h.rebuild, x.Snapshot, h.Store.State()
+	sv := s.Server(r.server.Name)
+	phase := state.Rebuilds[sv.Name].Phase
+	r.deleting = r.deleting || phase == operation.Replacing || phase == operation.Copied
+	switch {
+	case r.run.Ended():
+		if h.rebuild = nil; r.run.Record.Outcome != operation.Done {
+			h.fail(sv.Name, "the rebuild did not finish: "+r.run.Record.Detail)
+		}
+	case r.deleting:
+	case !h.Env.Policy.AutoRebuild:
+		h.Runner.AbandonCopy(x, r.run, "auto_rebuild was turned off")
+	default:
+		if why := cmp.Or(suspended(state, sv), r.outdated(sv, s.Server(s.Primary.Current))); why != "" {
+			h.Runner.AbandonCopy(x, r.run, why)
+		}
+	}
+}

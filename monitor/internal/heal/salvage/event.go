@@ -1,0 +1,160 @@
+package salvage
+
+import (
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"math/bits"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+const (
+	magic      = "\xfebin"
+	headerSize = 19
+)
+
+// Event types.
+const (
+	stopEvent          = 3
+	rotateEvent        = 4
+	formatEvent        = 15
+	heartbeatEvent     = 27
+	mysqlGTIDEvent     = 33
+	anonymousGTIDEvent = 34
+	previousGTIDsEvent = 35
+	heartbeatV2Event   = 41
+	taggedGTIDEvent    = 42
+	checkpointEvent    = 161
+	mariadbGTIDEvent   = 162
+	gtidListEvent      = 163
+	encryptionEvent    = 164
+)
+
+var errDamaged = errors.New("an event in the binary log is damaged")
+
+// event is a raw binary log event, at least headerSize long.
+type event []byte
+
+func (e event) kind() byte       { return e[4] }
+func (e event) serverID() uint32 { return binary.LittleEndian.Uint32(e[5:]) }
+
+// format is the format description with which each file begins.
+type format struct {
+	checksums bool
+	// startup is true if the server created the file when it started.
+	startup bool
+}
+
+func parseFormat(e event) (format, error) {
+	const created = headerSize + 2 + 50 // after the binary log version and the server version
+	if len(e) < created+4 {
+		return format{}, errDamaged
+	}
+	return format{checksums: e[len(e)-crc32.Size-1] == 1, startup: binary.LittleEndian.Uint32(e[created:]) != 0}, nil
+}
+
+// body verifies an event's checksum and returns what lies between the header and the checksum.
+func (f format) body(e event) ([]byte, error) {
+	if !f.checksums {
+		return e[headerSize:], nil
+	}
+	end := len(e) - crc32.Size
+	if end < headerSize || crc32.ChecksumIEEE(e[:end]) != binary.LittleEndian.Uint32(e[end:]) {
+		return nil, errDamaged
+	}
+	return e[headerSize:end], nil
+}
+
+// gtids decodes the GTID that begins a transaction, or the history with which a file begins.
+func (f format) gtids(e event) (gtid.State, error) {
+	body, err := f.body(e)
+	if err != nil {
+		return gtid.State{}, err
+	}
+	r := &fields{rest: body}
+	var list []gtid.GTID
+	var set gtid.Set
+	switch e.kind() {
+	case mariadbGTIDEvent:
+		list = append(list, gtid.GTID{Seq: r.uint64(), Domain: r.uint32(), Server: e.serverID()})
+	case gtidListEvent:
+		for n := r.uint32() & (1<<28 - 1); n > 0 && r.err == nil; n-- { // the top bits are flags
+			list = append(list, gtid.GTID{Domain: r.uint32(), Server: r.uint32(), Seq: r.uint64()})
+		}
+	case mysqlGTIDEvent:
+		r.take(1) // flags
+		id, n := gtid.TSID{UUID: gtid.UUID(r.take(16))}, r.uint64()
+		set, err = gtid.NewSet(id, gtid.Interval{First: n, Last: n})
+	case taggedGTIDEvent:
+		set, err = r.taggedGTID()
+	case previousGTIDsEvent:
+		set, err = decodeSet(body)
+	}
+	if err = errors.Join(r.err, err); err != nil || list == nil {
+		return gtid.StateOfSet(set), err
+	}
+	return gtid.NewState(list...)
+}
+
+func decodeSet(body []byte) (gtid.Set, error) {
+	set, err := mysql.DecodeMysqlGTIDSet(body)
+	if err != nil {
+		return gtid.Set{}, err
+	}
+	return gtid.ParseSet(set.String())
+}
+
+// fields reads an event's body. Past the end it returns zeros and sets err.
+type fields struct {
+	rest []byte
+	err  error
+}
+
+func (r *fields) take(n int) (b []byte) {
+	if n > len(r.rest) {
+		r.err = errDamaged
+		return make([]byte, n)
+	}
+	b, r.rest = r.rest[:n], r.rest[n:]
+	return b
+}
+
+func (r *fields) uint32() uint32 { return binary.LittleEndian.Uint32(r.take(4)) }
+func (r *fields) uint64() uint64 { return binary.LittleEndian.Uint64(r.take(8)) }
+
+// varint reads an integer of MySQL's serialization format: the trailing ones of the first byte count the other bytes.
+func (r *fields) varint() uint64 {
+	b := [8]byte{r.take(1)[0]}
+	more := bits.TrailingZeros8(^b[0])
+	if more == 8 {
+		return r.uint64()
+	}
+	copy(b[1:], r.take(more))
+	return binary.LittleEndian.Uint64(b[:]) >> (more + 1)
+}
+
+func (r *fields) taggedGTID() (gtid.Set, error) {
+	field := func(id uint64) {
+		if r.varint() != id {
+			r.err = errDamaged
+		}
+	}
+	for range 3 { // version, size, last mandatory field
+		r.varint()
+	}
+	field(0)
+	r.varint() // flags
+	field(1)
+	var id gtid.TSID
+	for i := range id.UUID {
+		id.UUID[i] = byte(r.varint() & 0xff)
+	}
+	field(2)
+	n := r.varint() >> 1 // the lowest bit is the sign
+	field(3)
+	id.Tag = string(r.take(int(r.varint() & 0xff)))
+	return gtid.NewSet(id, gtid.Interval{First: n, Last: n})
+}

@@ -1,0 +1,90 @@
+package salvage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// filter copies the transactions that the primary lacks, byte for byte.
+type filter struct {
+	order  Order
+	out    io.Writer
+	result Result
+
+	format format
+	// unwritten is the current file's format description, until a transaction needs it.
+	unwritten event
+	copying   bool
+	// missing (MariaDB) and missingSet (MySQL) have yet to be found.
+	missing    []gtid.GTID
+	missingSet gtid.Set
+}
+
+// extract writes a binary log from the events that next returns.
+func extract(o Order, next func() (event, error), out io.Writer) (Result, error) {
+	f := filter{order: o, out: out, missing: gtid.Errant(o.Own, o.Primary), missingSet: o.Own.Set().Subtract(o.Primary.Set())}
+	_, err := io.WriteString(out, magic)
+	for err == nil {
+		var e event
+		if e, err = next(); err == nil {
+			err = f.add(e)
+		}
+	}
+	switch {
+	case !errors.Is(err, errEnd):
+		return Result{}, err
+	case len(f.missing) > 0:
+		return Result{}, fmt.Errorf("%s is not in the binary log", f.missing[0])
+	case !f.missingSet.IsEmpty():
+		return Result{}, fmt.Errorf("%s is not in the binary log", f.missingSet)
+	}
+	return f.result, nil
+}
+
+func (f *filter) add(e event) (err error) {
+	switch e.kind() {
+	case stopEvent, rotateEvent, heartbeatEvent, heartbeatV2Event, previousGTIDsEvent, checkpointEvent, gtidListEvent, encryptionEvent:
+		return nil // not part of a transaction
+	case anonymousGTIDEvent:
+		return errors.New("a transaction has no GTID")
+	case formatEvent:
+		if f.format, err = parseFormat(e); f.format.startup {
+			f.result.WrittenSinceStart = false
+		}
+		f.unwritten, f.copying = e, false
+	case mariadbGTIDEvent, mysqlGTIDEvent, taggedGTIDEvent:
+		err = f.begin(e)
+	}
+	if err != nil || !f.copying {
+		return err
+	}
+	if _, err := f.format.body(e); err != nil {
+		return err
+	}
+	if f.unwritten != nil {
+		e, f.unwritten = slices.Concat(f.unwritten, e), nil
+	}
+	_, err = f.out.Write(e)
+	return err
+}
+
+// begin decides whether a transaction is copied.
+func (f *filter) begin(e event) error {
+	id, err := f.format.gtids(e)
+	if err != nil {
+		return err
+	}
+	own := uint64(e.serverID()) == f.order.ServerID
+	// Also if the primary has that GTID: a server that lost the end of its log uses the numbers again.
+	f.result.WrittenSinceStart = f.result.WrittenSinceStart || own
+	if f.copying = !Covers(f.order.Primary, id); f.copying {
+		f.result.Transactions++
+		f.result.Foreign = f.result.Foreign || !own
+		f.missing, f.missingSet = slices.DeleteFunc(f.missing, id.Contains), f.missingSet.Subtract(id.Set())
+	}
+	return nil
+}

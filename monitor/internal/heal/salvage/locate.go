@@ -1,0 +1,78 @@
+package salvage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sort"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// locate returns a login that may read the binary log, and the newest file before which the primary lacks nothing.
+// It reads the files' headers, because SHOW BINARY LOGS waits behind stuck commits.
+func locate(ctx context.Context, o Order) (login backend.Server, file string, err error) {
+	var failures []string
+	for _, login := range o.Logins {
+		oldest, before, err := readHeader(ctx, login, "")
+		if err != nil {
+			failures = append(failures, fmt.Sprintf("as %s: %v", login.User, err))
+			continue
+		}
+		if !Covers(o.Primary, before) {
+			return login, "", errors.New("some of them have been purged from the binary log")
+		}
+		return login, newest(oldest, func(name string) bool {
+			_, before, err := readHeader(ctx, login, name)
+			return err == nil && Covers(o.Primary, before) // an error only makes the dump start earlier
+		}), nil
+	}
+	return login, "", errors.New("the binary log cannot be read " + strings.Join(failures, "; "))
+}
+
+// newest searches the consecutively numbered files from oldest for the last one that is usable.
+func newest(oldest string, usable func(name string) bool) string {
+	digits := strings.LastIndexByte(oldest, '.') + 1
+	first, err := strconv.Atoi(oldest[digits:])
+	if err != nil {
+		return oldest
+	}
+	name := func(offset int) string { return fmt.Sprintf("%s%06d", oldest[:digits], first+offset) }
+	good, bad := 0, 1
+	for usable(name(bad)) {
+		good, bad = bad, 2*bad
+	}
+	return name(good + sort.Search(bad-good-1, func(i int) bool { return !usable(name(good + 1 + i)) }))
+}
+
+// readHeader returns the name of a file and the transactions that were logged before it.
+func readHeader(ctx context.Context, login backend.Server, file string) (name string, before gtid.State, err error) {
+	d, err := openDump(ctx, login, file)
+	if err != nil {
+		return "", before, err
+	}
+	defer d.close()
+	var f format
+	for {
+		e, err := d.next()
+		if err != nil {
+			return "", before, err
+		}
+		switch e.kind() {
+		case rotateEvent:
+			if name == "" {
+				name = string(e[min(headerSize+8, len(e)):]) // after the position
+			}
+		case formatEvent:
+			if f, err = parseFormat(e); err != nil {
+				return "", before, err
+			}
+		case gtidListEvent, previousGTIDsEvent:
+			before, err = f.gtids(e)
+			return name, before, err
+		}
+	}
+}

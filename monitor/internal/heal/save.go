@@ -1,0 +1,68 @@
+package heal
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/redact"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/heal/salvage"
+)
+
+const (
+	saveLimit = 30 * time.Minute
+	saveRetry = time.Minute
+)
+
+// save is one run of package salvage. result may be read once it has ended.
+type save struct {
+	*job
+	basis
+	result salvage.Result
+}
+
+func (h *Healer) startSave(ctx context.Context, b basis) *save {
+	e, sv := h.Env, b.server
+	monitor := h.Login(sv.Name)
+	monitor.Flavor = sv.Flavor
+	replica := monitor
+	replica.User, replica.Password = e.Policy.ReplicationUser, e.Policy.ReplicationPassword
+	if replica.TLS == nil && h.Store.ReplicationTLS() { // the account may require it
+		replica.TLS = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the monitor's own connection is not even encrypted
+	}
+	order := salvage.Order{
+		Logins: []backend.Server{replica, monitor}, ServerID: sv.ServerID, Own: sv.BinlogState, Primary: b.primary.BinlogState,
+		Dir: e.Policy.SalvageDir, Prefix: e.Cluster + "-" + sv.Name + "-" + e.Clock.Wall().UTC().Format("20060102T150405Z"),
+	}
+	s := &save{basis: b}
+	s.job = startJob(ctx, e.Clock, func(ctx context.Context) (err error) {
+		ctx, cancel := context.WithTimeout(ctx, saveLimit)
+		defer cancel()
+		if s.result, err = salvage.Save(ctx, order); err != nil {
+			return redact.Error(cmp.Or(ctx.Err(), err))
+		}
+		return nil
+	})
+	return s
+}
+
+// check also notices a file that was removed while the action had to wait.
+func (s *save) check() error {
+	if s.err != nil || s.result.File == "" {
+		return s.err
+	}
+	_, err := os.Stat(s.result.File)
+	return err
+}
+
+func (s *save) describe(monitor string) string {
+	if s.result.File == "" {
+		return fmt.Sprintf("%s has every transaction of %s, so there is nothing to save", s.primary.Name, s.server.Name)
+	}
+	return fmt.Sprintf("the transactions that only %s has (%d) are saved in %s on monitor %s",
+		s.server.Name, s.result.Transactions, s.result.File, monitor)
+}
