@@ -24,14 +24,16 @@ import (
 // offerFor is for how long an answer of a lockstepd counts after it was asked.
 const (
 	offerFor   = 250 * time.Millisecond
-	offerEvery = 5 * time.Millisecond
+	offerEvery = 10 * time.Millisecond
 )
+
+type dialer = func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // daemon is a lockstepd, and the client beside it that writes where it says.
 type daemon struct {
 	name, bin, config, url, logPath string
 	host                            *host // nil on loopback
-	dial                            func(ctx context.Context, network, addr string) (net.Conn, error)
+	dial                            dialer
 	http                            *http.Client
 	cmd                             *exec.Cmd
 	writer                          *testdb.Writer
@@ -39,6 +41,9 @@ type daemon struct {
 	mu      sync.Mutex
 	address string // that was offered last
 	asked   time.Time
+	// dialed is where the writer connected last, and hangUp ends that connection.
+	dialed string
+	hangUp context.CancelFunc
 }
 
 // newDaemon writes the configuration of a monitor.
@@ -59,8 +64,15 @@ func (w *world) newDaemon(name string, at *host) (*daemon, error) {
 	var b strings.Builder
 	fmt.Fprintf(&b, "[http]\nlisten = %q\n\n[cluster.lab]\nmonitor_name = %q\nuser = %q\npassword = %q\n", listen, name, testdb.MonitorUser, testdb.MonitorPassword)
 	fmt.Fprintf(&b, "replication_user = %q\nreplication_password = %q\n", testdb.ReplUser, testdb.ReplPassword)
-	fmt.Fprintf(&b, "interval = %q\ntimeout = %q\n", w.lab.interval, w.lab.timeout)
-	b.WriteString("quorum = \"majority_of_all\"\nauto_failover = true\nauto_rejoin = true\nenforce_read_only = true\nenforce_writable = true\n")
+	t, quorum := w.timing(), "majority_of_all"
+	if w.spec.pair {
+		quorum = "majority_of_running"
+	}
+	fmt.Fprintf(&b, "interval = %q\ntimeout = %q\nquorum = %q\n", t.interval, t.timeout, quorum)
+	if t.delay != 0 {
+		fmt.Fprintf(&b, "silent_primary_delay = %q\n", t.delay)
+	}
+	b.WriteString("auto_failover = true\nauto_rejoin = true\nenforce_read_only = true\nenforce_writable = true\n")
 	for _, line := range w.spec.config {
 		b.WriteString(strings.ReplaceAll(line, "@DIR@", w.dir) + "\n")
 	}
@@ -167,7 +179,7 @@ func (d *daemon) view(ctx context.Context) (v monitor.View, err error) {
 // until polls the view until it is as wanted.
 func (d *daemon) until(ctx context.Context, within time.Duration, what string, ok func(monitor.View) bool) error {
 	var last monitor.View
-	for deadline := time.Now().Add(within); time.Now().Before(deadline) && ctx.Err() == nil; pause(ctx, 10*time.Millisecond) {
+	for deadline := time.Now().Add(within); time.Now().Before(deadline) && ctx.Err() == nil; pause(ctx, 50*time.Millisecond) {
 		v, err := d.view(ctx)
 		if err == nil && ok(v) {
 			return nil
@@ -187,8 +199,30 @@ func (d *daemon) follow(ctx context.Context) {
 		address := d.offer(ctx)
 		d.mu.Lock()
 		d.address, d.asked = address, asked
+		if d.hangUp != nil && address != "" && address != d.dialed {
+			d.hangUp()
+		}
 		d.mu.Unlock()
 		pause(ctx, offerEvery)
+	}
+}
+
+// untilReplaced ends the writer's connection when the daemon names another primary, as the write port does.
+// Otherwise the lab would measure the writer's own timeout.
+func (d *daemon) untilReplaced(dial dialer) dialer {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		current, hangUp := context.WithCancel(context.WithoutCancel(ctx))
+		d.mu.Lock()
+		d.dialed, d.hangUp = addr, hangUp
+		d.mu.Unlock()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		context.AfterFunc(current, cancel)
+		conn, err := dial(ctx, network, addr)
+		if err == nil {
+			context.AfterFunc(current, func() { _ = conn.Close() })
+		}
+		return conn, err
 	}
 }
 

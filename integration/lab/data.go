@@ -225,7 +225,7 @@ func waiting(d time.Duration) step {
 	}
 }
 
-func (w *world) writesGoOn(ctx context.Context) error { return w.goOn(ctx, patience) }
+func (w *world) writesGoOn(ctx context.Context) error { return w.writing(w.monitors...)(ctx) }
 
 // catchUp waits until a replica has what the first server has now.
 func (w *world) catchUp(i int) step {

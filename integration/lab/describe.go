@@ -34,11 +34,15 @@ func (l *lab) describe(ctx context.Context) (report.Report, error) {
 	if err := errors.Join(err, s.Close()); err != nil {
 		return r, err
 	}
-	out, err := exec.CommandContext(ctx, "git", "describe", "--always", "--dirty").Output()
+	out, err := exec.CommandContext(ctx, "git", "describe", "--always").Output()
 	if err != nil {
 		out = []byte("unknown") // not a checkout
 	}
 	r.Lockstep = strings.TrimSpace(string(out))
+	// Saving results must not make the next run look like other code.
+	if err == nil && exec.CommandContext(ctx, "git", "diff", "--quiet", "HEAD", "--", ":/*.go", ":/go.mod").Run() != nil {
+		r.Lockstep += "-dirty"
+	}
 	return r, nil
 }
 
@@ -56,19 +60,18 @@ func machine() string {
 	return strings.TrimSpace(fmt.Sprintf("%d cores, %s, %s %s", runtime.NumCPU(), cpu, runtime.GOOS, kernel))
 }
 
-// save puts a scenario into the files of the results.
-func save(dir string, now report.Report, s report.Scenario) error {
+// save adds results to those of the same commit, and replaces those of any other.
+func save(dir string, now report.Report) error {
 	before, err := load(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		err = os.MkdirAll(dir, 0o755)
-	case err == nil:
-		now.Results = before.Results
+	case err == nil && before.Lockstep == now.Lockstep:
+		now.Results = append(before.Results, now.Results...)
 	}
 	if err != nil {
 		return err
 	}
-	now.Results = append(now.Results, s)
 	return write(dir, now)
 }
 

@@ -13,20 +13,20 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
-
-	"github.com/lockstep-ha/lockstep/integration/lab/report"
 )
 
 // lab is what all runs have in common.
 type lab struct {
 	lockstepd         string // the program
 	interval, timeout time.Duration
-	keepLogs          string // a directory for the logs of monitors and servers, or ""
-	version           string // of the servers, as testdb has it; "" for that of the environment
+	delay             time.Duration // silent_primary_delay; zero for none
+	keepLogs          string        // a directory for the logs of monitors and servers, or ""
+	version           string        // of the servers, as testdb has it; "" for that of the environment
 
 	mu    sync.Mutex
 	began time.Time
@@ -59,17 +59,21 @@ func main() {
 	}
 }
 
-func command(ctx context.Context, args []string) (err error) {
+func command(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("lab", flag.ExitOnError)
-	names := flags.String("scenario", "", "scenarios to run, separated by commas; all if empty; list lists them")
-	repeat := flags.Int("repeat", 1, "how often to run each")
-	seed := flags.Uint64("seed", 1, "seed of the first run of what is random; each further run takes the next")
+	names := flags.String("scenario", "", "scenarios to run, separated by commas; all if empty; list lists them; "+
+		comparisonName+" compares outages with and without silent_primary_delay")
+	var b batch
+	flags.IntVar(&b.repeat, "repeat", 1, "how often to run each")
+	flags.IntVar(&b.parallel, "parallel", 6, "how many clusters run at a time")
+	flags.Uint64Var(&b.seed, "seed", 1, "seed of the first run; each repetition takes the next")
 	results := flags.String("results", "", "directory with lab.json, lab.md and lab.svg, into which the results are put")
 	render := flags.Bool("render", false, "run nothing, and make the pages and pictures of the results anew of lab.json")
-	note := flags.String("note", "", "what has to be known of the circumstances of these runs, for the results")
+	flags.StringVar(&b.note, "note", "", "what has to be known of the circumstances of these runs, for the results")
 	l := &lab{began: time.Now(), out: func(line string) { fmt.Println(line) }}
 	flags.DurationVar(&l.interval, "interval", 2*time.Second, "interval of the monitors")
 	flags.DurationVar(&l.timeout, "timeout", 3*time.Second, "timeout of the monitors")
+	flags.DurationVar(&l.delay, "delay", 0, "silent_primary_delay of the monitors")
 	flags.StringVar(&l.keepLogs, "logs", "", "directory for the logs of monitors and servers")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -87,7 +91,21 @@ func command(ctx context.Context, args []string) (err error) {
 		}
 		return nil
 	}
-	chosen, err := choose(*names)
+	if b.repeat < 1 || b.parallel < 1 {
+		return errors.New("-repeat and -parallel must be at least 1")
+	}
+	if l.delay != 0 {
+		if *names == comparisonName {
+			return errors.New(comparisonName + " sets the delay itself: leave out -delay")
+		}
+		b.note = strings.TrimSpace(fmt.Sprintf("%s (-delay %v)", b.note, l.delay))
+	}
+	return l.measure(ctx, *names, b, *results)
+}
+
+// measure runs the named scenarios, prints the results, and saves them if a directory is given.
+func (l *lab) measure(ctx context.Context, names string, b batch, results string) (err error) {
+	chosen, err := choose(names)
 	if err != nil {
 		return err
 	}
@@ -103,32 +121,20 @@ func command(ctx context.Context, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	var broken []error
-	for _, spec := range chosen {
-		if lack := networkLack(); spec.network && lack != "" {
-			l.say("%-24s not run: %s", spec.name, lack)
-			continue
-		}
-		s, err := l.repeat(ctx, spec, *repeat, *seed)
-		for i := range s.Runs {
-			s.Runs[i].Note = *note
-		}
-		if ctx.Err() != nil {
-			return errors.New("interrupted")
-		}
-		if err != nil {
-			broken = append(broken, fmt.Errorf("%s: %w", spec.name, err))
-		}
-		if len(s.Runs) > 0 {
-			r.Results = append(r.Results, s)
-		}
-		if *results != "" && len(s.Runs) > 0 {
-			if err := save(*results, r, s); err != nil {
-				return err
-			}
-		}
+	r.Results, err = l.runAll(ctx, slices.DeleteFunc(chosen, l.skips), b)
+	if ctx.Err() != nil {
+		return errors.New("interrupted")
 	}
-	fmt.Print(r.Table())
+	broken, store, manual := []error{err}, save, r.NeedOperator()
+	fmt.Printf("%s%d of %d scenarios needed an operator: %v\n", r.Table(), len(manual), len(r.Results), manual)
+	if names == comparisonName {
+		_, r.Pairs = comparison()
+		store = saveComparison
+		fmt.Print("\n", r.Comparison())
+	}
+	if results != "" && len(r.Results) > 0 {
+		broken = append(broken, store(results, r))
+	}
 	for _, s := range r.Results {
 		if !s.OK() {
 			broken = append(broken, fmt.Errorf("%s: not all held", s.Name))
@@ -138,31 +144,31 @@ func command(ctx context.Context, args []string) (err error) {
 }
 
 func choose(names string) ([]scenario, error) {
-	if names == "" {
+	compared, _ := comparison()
+	known := append(scenarios(), compared...)
+	switch names {
+	case "":
 		return scenarios(), nil
+	case comparisonName:
+		return compared, nil
 	}
 	var chosen []scenario
 	for name := range strings.SplitSeq(names, ",") {
-		s, ok := find(name)
-		if !ok {
+		i := slices.IndexFunc(known, func(s scenario) bool { return s.name == name })
+		if i < 0 {
 			return nil, fmt.Errorf("there is no scenario %q: -scenario list lists them", name)
 		}
-		chosen = append(chosen, s)
+		chosen = append(chosen, known[i])
 	}
 	return chosen, nil
 }
 
-// repeat runs a scenario some times, each with a seed of its own.
-func (l *lab) repeat(ctx context.Context, spec scenario, times int, seed uint64) (report.Scenario, error) {
-	s := report.Scenario{Name: spec.name, Title: spec.title, Fault: spec.fault, Must: spec.must}
-	for i := range times {
-		r, err := l.run(ctx, spec, seed+uint64(i))
-		if err != nil {
-			return s, err
-		}
-		s.Runs = append(s.Runs, r)
-		l.say("%-24s nobody could write for %.2f s, a writer at most for %.2f s; %d rows acknowledged, %d lost; two writers %d ms; all replicate after %.1f s",
-			spec.name, float64(r.Best())/1000, float64(r.Worst())/1000, r.Acked, r.Lost, r.TwoWritersMS, float64(r.ReplicatesMS)/1000)
+// skips reports whether this machine cannot run a scenario, and logs why.
+func (l *lab) skips(spec scenario) bool {
+	lack := networkLack()
+	if !spec.network || lack == "" {
+		return false
 	}
-	return s, nil
+	l.say("%-24s not run: %s", spec.name, lack)
+	return true
 }

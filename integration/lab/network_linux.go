@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
@@ -75,8 +76,13 @@ func newNetwork(ctx context.Context) (*network, error) {
 	return n, nil
 }
 
+// sweeping keeps parallel runs from deleting the same namespace.
+var sweeping sync.Mutex
+
 // sweepNetworks removes what runs that were killed have left.
 func sweepNetworks(ctx context.Context) error {
+	sweeping.Lock()
+	defer sweeping.Unlock()
 	found, err := filepath.Glob("/run/netns/" + nsPrefix + "*-lab*")
 	if err != nil {
 		return err

@@ -32,7 +32,7 @@ func (w *world) cutUntil(ctx context.Context, moves [2]int, monitors ...int) err
 	if err := w.replaced(ctx, list...); err != nil {
 		return err
 	}
-	return sequence(ctx, w, w.healing(w.net.heal), w.remedy(0))
+	return sequence(ctx, w, w.writing(list...), w.healing(w.net.heal), w.remedy(0))
 }
 
 // partitionScenarios are networks that are cut.
@@ -47,7 +47,7 @@ func partitionScenarios() []scenario {
 		{
 			name: "partition-minority", title: "Cut, primary in the minority", network: true, monitors: 2, moves: once,
 			fault: "s1, m2 and s2, s3, m1 are cut off from each other, until m1 offers another primary",
-			must:  "the majority gets a primary, after the minority has stopped to offer the old one",
+			must:  "the majority gets a primary",
 			do:    partition(once, []string{"s1", "m2"}, []string{"s2", "s3", "m1"}, 1),
 		},
 		{

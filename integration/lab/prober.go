@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"database/sql/driver"
+	"errors"
 	"slices"
 	"strconv"
 	"sync"
@@ -18,6 +19,8 @@ const probeTable = "CREATE TABLE app.probe (server INT, n BIGINT, PRIMARY KEY (s
 
 // probeEvery is the pause between two rows.
 const probeEvery = 20 * time.Millisecond
+
+var errReadOnly = &mysql.MySQLError{Number: 1290}
 
 // probe is one attempt to write, and whether it was acknowledged.
 type probe struct {
@@ -56,13 +59,14 @@ func (p *prober) run(ctx context.Context, i int) {
 		if conn == nil {
 			conn, _ = connectSocket(ctx, p.servers[i]) // no connection is an attempt that failed
 		}
+		readOnly := false
 		if execer, ok := conn.(driver.ExecerContext); ok {
 			id := strconv.FormatUint(uint64(p.servers[i].ServerID()), 10)
 			_, err := execer.ExecContext(ctx, "INSERT INTO app.probe VALUES ("+id+","+strconv.Itoa(n)+")", nil)
-			at.ok = err == nil
+			at.ok, readOnly = err == nil, errors.Is(err, errReadOnly)
 		}
 		at.done = time.Now()
-		if !at.ok && conn != nil {
+		if !at.ok && !readOnly && conn != nil {
 			_ = conn.Close()
 			conn = nil
 		}

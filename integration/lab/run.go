@@ -26,7 +26,7 @@ func (l *lab) run(ctx context.Context, spec scenario, seed uint64) (_ report.Run
 	ctx, cancel := context.WithTimeout(ctx, 8*time.Minute)
 	defer cancel()
 	defer func() { err = errors.Join(err, w.close()) }()
-	w.say("starting %d servers and %d monitors", servers, spec.monitors)
+	w.say("starting %d servers and %d monitors", spec.size(), spec.monitors)
 	if err := w.build(ctx); err != nil {
 		return report.Run{}, fmt.Errorf("%w\n%s", err, w.logs())
 	}
@@ -44,7 +44,7 @@ func (l *lab) run(ctx context.Context, spec scenario, seed uint64) (_ report.Run
 	}
 	w.finish(ctx, &r)
 	if l.keepLogs != "" {
-		if err := os.WriteFile(fmt.Sprintf("%s/%s-%d.log", l.keepLogs, spec.name, time.Now().Unix()), []byte(w.logs()), 0o600); err != nil {
+		if err := os.WriteFile(fmt.Sprintf("%s/%s-%d.log", l.keepLogs, spec.name, seed), []byte(w.logs()), 0o600); err != nil {
 			return r, err
 		}
 	}
@@ -79,7 +79,7 @@ func (w *world) finish(ctx context.Context, r *report.Run) {
 		r.ReplicatesMS = -1
 		fail(err)
 	} else {
-		fail(w.goOn(ctx, 30*time.Second))
+		fail(w.writing(w.monitors...)(ctx))
 	}
 	if w.spec.after != nil {
 		fail(w.spec.after(ctx, w))
@@ -92,12 +92,12 @@ func (w *world) finish(ctx context.Context, r *report.Run) {
 	probes := w.prober.end()
 	w.unfollow()
 	r.Path = path(probes, w.names())
-	r.TwoWritersMS = twoWriters(probes).Milliseconds()
+	r.TwoWritersMS = (twoWriters(probes) + time.Millisecond - 1).Milliseconds() // rounded up: one row is too many
 	r.ByHand, r.Load = w.byHand, loadAverage()
 	if primary != nil {
 		fail(w.check(ctx, primary, probes, r))
 	}
-	if r.Lost > 0 {
+	if r.Lost > 0 && !w.spec.async {
 		fail(fmt.Errorf("%d acknowledged rows are missing", r.Lost))
 	}
 	if r.TwoWritersMS > 0 {

@@ -25,6 +25,11 @@ type scenario struct {
 	delayed int
 	// fourth is true where there is one server more than the usual three.
 	fourth bool
+	// pair leaves two servers, under majority_of_running.
+	pair bool
+	// async leaves the servers' stock settings: no semi-sync, and writable at startup.
+	async  bool
+	timing timing
 	// prepare makes what the servers need before they are started.
 	prepare func(w *world) error
 	// server changes the options of a server.
@@ -45,6 +50,17 @@ var (
 	atMostOnce = [2]int{0, 1}
 )
 
+// size is the number of servers.
+func (s scenario) size() int {
+	switch {
+	case s.pair:
+		return 2
+	case s.fourth:
+		return servers + 1
+	}
+	return servers
+}
+
 // moved checks the servers that took writes.
 func (s scenario) moved(path []string) error {
 	moves := len(path) - 1
@@ -56,7 +72,7 @@ func (s scenario) moved(path []string) error {
 
 // scenarios returns all, in the order of the reports.
 func scenarios() []scenario {
-	return slices.Concat(serverScenarios(), partitionScenarios(), linkScenarios(), dataScenarios())
+	return slices.Concat(serverScenarios(), partitionScenarios(), linkScenarios(), dataScenarios(), stallScenarios(), setupScenarios())
 }
 
 func find(name string) (scenario, bool) {

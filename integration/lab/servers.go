@@ -49,13 +49,9 @@ func serverScenarios() []scenario {
 		{
 			name: "sigstop", title: "Primary hangs", monitors: 2, moves: once,
 			fault: "SIGSTOP to the primary: its connections stay open and nobody answers; SIGCONT when another has taken its place",
-			must:  "another server takes its place when the old one's locks must be gone",
+			must:  "another server takes its place",
 			do: func(ctx context.Context, w *world) error {
-				return sequence(ctx, w,
-					func(context.Context) error { return w.servers[0].Freeze() },
-					w.replaced0,
-					w.healing(func(context.Context) error { return w.servers[0].Thaw() }),
-					w.remedy(0))
+				return sequence(ctx, w, w.freeze, w.replaced0, w.writing(w.monitors...), w.healing(w.thaw), w.remedy(0))
 			},
 		},
 		{
@@ -141,6 +137,10 @@ func (w *world) kill(i int) step {
 		return w.servers[i].Kill()
 	}
 }
+
+func (w *world) freeze(context.Context) error { return w.servers[0].Freeze() }
+
+func (w *world) thaw(context.Context) error { return w.servers[0].Thaw() }
 
 func (w *world) restart(i int) step {
 	return func(ctx context.Context) error { return w.servers[i].Restart(ctx) }

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -63,10 +65,7 @@ func (w *world) build(ctx context.Context) error {
 }
 
 func (w *world) startServers(ctx context.Context) error {
-	count := servers
-	if w.spec.fourth {
-		count++
-	}
+	count := w.spec.size()
 	w.at = make([]*host, count)
 	if w.spec.prepare != nil {
 		if err := w.spec.prepare(w); err != nil {
@@ -82,8 +81,9 @@ func (w *world) startServers(ctx context.Context) error {
 		NoReplication: true,
 		Server:        testdb.Options{Version: w.lab.version, Operate: true, Backend: testdb.BackendProcess},
 		Each: func(i int, o *testdb.Options) {
-			// Servers come up read-only, as the documentation says.
-			o.ExtraArgs = append(testdb.SemiSyncArgs(w.lab.version), "--read-only=1", "--loose-slave-net-timeout=15", "--loose-replica-net-timeout=15")
+			if !w.spec.async {
+				o.ExtraArgs = append(testdb.SemiSyncArgs(w.lab.version), "--read-only=1", "--loose-slave-net-timeout=15", "--loose-replica-net-timeout=15")
+			}
 			if h := w.at[i]; h != nil {
 				o.Prefix = h.prefix()
 				o.ExtraArgs = append(o.ExtraArgs, "--bind-address=0.0.0.0", "--report-host="+h.address)
@@ -144,12 +144,15 @@ func (w *world) replicate(ctx context.Context) error {
 		return err
 	}
 	for i, s := range w.servers[1:] {
-		if err := s.Exec(ctx, w.changeSource(s, 0), "START REPLICA"); err != nil {
+		if err := s.Exec(ctx, "SET GLOBAL read_only = 1", w.changeSource(s, 0), "START REPLICA"); err != nil {
 			return err
 		}
 		if err := s.WaitReplicating(ctx); err != nil {
 			return fmt.Errorf("s%d: %w", i+2, err)
 		}
+	}
+	if w.spec.async {
+		return nil
 	}
 	return (&testdb.Cluster{Servers: w.servers}).EnableSemiSync(ctx)
 }
@@ -173,7 +176,7 @@ func (w *world) setNames(known bool) map[string]string {
 }
 
 // dial connects from beside a monitor, and resolves names as is done there.
-func (w *world) dial(d *daemon) func(ctx context.Context, network, addr string) (net.Conn, error) {
+func (w *world) dial(d *daemon) dialer {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		name, port, err := net.SplitHostPort(addr)
 		if err != nil {
@@ -234,25 +237,35 @@ func (w *world) startWriting(ctx context.Context) error {
 	w.unfollow = unfollow
 	for _, d := range w.monitors {
 		w.following.Go(func() { d.follow(following) })
-		d.writer = testdb.StartWriter(ctx, d.target, testdb.WriterOptions{Table: table(d), Timeout: 2 * time.Second, Dial: w.dial(d)})
+		d.writer = testdb.StartWriter(ctx, d.target, testdb.WriterOptions{Table: table(d), Timeout: 2 * time.Second, Dial: d.untilReplaced(w.dial(d))})
 	}
-	if err := w.goOn(ctx, 60*time.Second); err != nil {
+	if err := w.writing(w.monitors...)(ctx); err != nil {
 		return err
 	}
-	pause(ctx, time.Second) // so that there is something to lose
+	// Write something that could be lost. Successive seeds spread the fault evenly over the monitors' interval.
+	_, phase := math.Modf(float64(w.seed) * math.Phi)
+	pause(ctx, time.Second+time.Duration(phase*float64(w.timing().interval)))
 	return nil
 }
 
-// goOn waits until every writer writes.
-func (w *world) goOn(ctx context.Context, within time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	for _, d := range w.monitors {
-		if err := d.writer.WaitAcked(ctx, 20); err != nil {
-			return fmt.Errorf("the writer beside %s: %w", d.name, err)
+// timing is that of the monitors in this run.
+func (w *world) timing() timing {
+	t, l := w.spec.timing, w.lab
+	return timing{cmp.Or(t.interval, l.interval), cmp.Or(t.timeout, l.timeout), cmp.Or(t.delay, l.delay)}
+}
+
+// writing waits until the writers beside some monitors get rows acknowledged.
+func (w *world) writing(monitors ...*daemon) step {
+	return func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		for _, d := range monitors {
+			if err := d.writer.WaitAcked(ctx, 20); err != nil {
+				return fmt.Errorf("the writer beside %s: %w", d.name, err)
+			}
 		}
+		return nil
 	}
-	return nil
 }
 
 // close ends all and removes what was written.

@@ -16,8 +16,8 @@ func (r Report) Markdown(dir string) string {
 	var b strings.Builder
 	b.WriteString("# Results of the lab\n\n")
 	fmt.Fprintf(&b, "Made by `%s`; do not edit. [lab.md](%slab.md) says what is done and how to read the figures.\n\n", made, up)
-	fmt.Fprintf(&b, "%s. %s %s, Lockstep %s, %s. Machine: %s. Monitors: `interval = %q`, `timeout = %q`, `majority_of_all`; semi-sync that never falls back.\n\n",
-		r.Date, r.Product(), r.Server, r.Lockstep, r.Go, r.Machine, r.Interval, r.Timeout)
+	fmt.Fprintf(&b, "%s. %s %s, Lockstep %s, %s. Machine: %s. Monitors: `interval = %q`, `timeout = %q`, `majority_of_all`; semi-sync that never falls back.%s\n\n",
+		r.Date, r.Product(), r.Server, r.Lockstep, r.Go, r.Machine, r.Interval, r.Timeout, r.concurrency())
 	b.WriteString("![For how long nobody could write, by scenario](lab.svg)\n\n")
 	b.WriteString(r.MarkdownTable(nil))
 	if problems := r.problems("- "); problems != "" {

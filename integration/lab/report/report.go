@@ -24,6 +24,8 @@ type Report struct {
 	Timeout  string `json:"timeout"`
 	// Results has one entry a scenario.
 	Results []Scenario `json:"results"`
+	// Pairs are the results to compare, if any.
+	Pairs []Pair `json:"pairs,omitempty"`
 }
 
 // Scenario is one scenario and its runs.
@@ -58,6 +60,8 @@ type Run struct {
 	ByHand []string `json:"by_hand,omitempty"`
 	// Load is the machine's load average at the end, which tells of spoiled runs.
 	Load float64 `json:"load"`
+	// Parallel is how many clusters ran at a time.
+	Parallel int `json:"parallel,omitempty"`
 	// Note is what has to be known of the circumstances.
 	Note string `json:"note,omitempty"`
 	// Problems are what did not hold.

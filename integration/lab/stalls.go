@@ -1,0 +1,44 @@
+package main
+
+import (
+	"context"
+	"time"
+)
+
+// stallScenarios silence the primary for longer than a probe's timeout, and shorter than silent_primary_delay.
+func stallScenarios() []scenario {
+	short := timing{interval: 500 * time.Millisecond, timeout: time.Second, delay: 3 * time.Second}
+	return []scenario{
+		{
+			name: "stalls", title: "Primary freezes briefly", monitors: 2, moves: never, timing: short,
+			fault: "the primary freezes for 2.5 s, five times; interval 500 ms, timeout 1 s, silent_primary_delay 3 s",
+			must:  "the primary stays",
+			do:    func(ctx context.Context, w *world) error { return w.stall(ctx, w.freeze, w.thaw) },
+		},
+		{
+			name: "network-stalls", title: "Primary cut off briefly", network: true, monitors: 2, moves: never, timing: short,
+			fault: "the primary is cut off for 2.5 s, five times; interval 500 ms, timeout 1 s, silent_primary_delay 3 s",
+			must:  "the primary stays",
+			do: func(ctx context.Context, w *world) error {
+				return w.stall(ctx, func(ctx context.Context) error {
+					return w.net.part(ctx, w.net.group("s1"), w.net.group("s2", "s3", "m1", "m2"))
+				}, w.net.heal)
+			},
+		},
+	}
+}
+
+// stall repeats a fault, and lets all writers resume in between.
+func (w *world) stall(ctx context.Context, begin, end step) error {
+	for range 5 {
+		if err := begin(ctx); err != nil {
+			return err
+		}
+		pause(ctx, 2500*time.Millisecond)
+		if err := sequence(ctx, w, end, w.writing(w.monitors...)); err != nil {
+			return err
+		}
+		pause(ctx, time.Second)
+	}
+	return nil
+}

@@ -1,0 +1,66 @@
+package integration
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/monitor"
+)
+
+func TestSilentPrimaryIsRevoked(t *testing.T) {
+	t.Parallel()
+	revokeSilentPrimary(t, semiSync(t, 3))
+}
+
+func TestMySQLSilentPrimaryIsRevoked(t *testing.T) {
+	t.Parallel()
+	revokeSilentPrimary(t, mysqlCluster(t, 3))
+}
+
+// revokeSilentPrimary checks that the revocation alone fences the old primary: it resumes after the monitor has
+// stopped and both other servers have restarted.
+func revokeSilentPrimary(t *testing.T, c *testdb.Cluster) {
+	t.Helper()
+	ctx, old := t.Context(), c.Primary()
+	old.MustExec(t, "CREATE TABLE app.late (id INT PRIMARY KEY)")
+	m := leader(t, configOf(c, operating, slower, func(cfg *monitor.Config) {
+		cfg.Policy.SilentPrimaryDelay = 2 * time.Second
+		cfg.WaitTimeoutFloor = time.Hour // the locks outlast the test, so no other failover is possible
+	}))
+	w := writing(t, c, m)
+	client := mustConnect(t, old, testdb.AppUser)
+
+	require.NoError(t, old.Freeze())
+	v := until(t, m, 30*time.Second, "a replica is promoted", otherThan("s1"))
+	require.NoError(t, w.WaitAcked(ctx, 50))
+	require.Contains(t, m.Operations()[0].Reason, "acknowledgements are revoked")
+	m.stop()
+	w.Stop()
+
+	successor, replica := c.Servers[1], c.Servers[2]
+	if v.Primary.Name == "s3" {
+		successor, replica = replica, successor
+	}
+	for _, s := range []*testdb.Server{replica, successor} {
+		require.NoError(t, s.Kill())
+		require.NoError(t, s.Restart(ctx))
+	}
+	channel, err := successor.ReplicaStatus(ctx)
+	require.NoError(t, err)
+	require.Empty(t, channel)
+	channel, err = replica.ReplicaStatus(ctx)
+	require.NoError(t, err)
+	require.Equal(t, successor.Addr(), channel["Master_Host"]+":"+channel["Master_Port"])
+
+	require.NoError(t, old.Thaw())
+	require.Equal(t, "0", old.MustQuery(t, "SELECT @@read_only"))
+	write, cancel := context.WithTimeout(ctx, 2*time.Second) // replicas reconnect every second
+	defer cancel()
+	_, err = client.conn.ExecContext(write, "INSERT INTO app.late VALUES (1)")
+	require.ErrorIs(t, err, context.DeadlineExceeded, "the old primary must not confirm a write")
+	nothingLost(t, w, successor)
+}
