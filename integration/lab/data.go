@@ -45,8 +45,8 @@ func dataScenarios() []scenario {
 		},
 		{
 			name: "lag", title: "Primary killed, one replica lags", monitors: 2, moves: once, config: []string{`lag_limit = "5s"`},
-			fault: "a lock on s2 keeps it from applying what it receives for 10 s, then kill -9 of the primary; it is started, and the lock ends, when another has taken its place",
-			must:  "s2 is seen to lag, and s3 takes the primary's place; if s2 alone has received the last commit, s2 does, after it has applied all",
+			fault: "a lock on s2 keeps it from applying what it receives for 10 s, then kill -9 of the primary; it is started, and the lock ends, after the failover",
+			must:  "s2 is seen to lag, and s3 is promoted; if s2 alone has received the last commit, s2 does, after it has applied all",
 			do: func(ctx context.Context, w *world) error {
 				held, err := w.holdUp(ctx, 1)
 				if err != nil {
@@ -73,7 +73,7 @@ func dataScenarios() []scenario {
 		},
 		{
 			name: "relay-log", title: "Primary killed, no replica has applied all", monitors: 2, moves: once,
-			fault: "locks keep both replicas from applying what they receive; kill -9 of the primary; the locks end 5 s later, and it is started when another has taken its place",
+			fault: "locks keep both replicas from applying what they receive; kill -9 of the primary; the locks end 5 s later, and it restarts after the failover",
 			must:  "no server is promoted before it has applied all that it received",
 			do: func(ctx context.Context, w *world) error {
 				a, err := w.holdUp(ctx, 1)
@@ -104,8 +104,8 @@ func dataScenarios() []scenario {
 		},
 		{
 			name: "delayed", title: "Primary killed, one replica is delayed", monitors: 2, moves: once, delayed: 4, fourth: true,
-			fault: "a fourth server, s4, is an hour behind by intent (MASTER_DELAY, SOURCE_DELAY) and acknowledges nothing; kill -9 of the primary; it is started when another has taken its place",
-			must:  "s2 or s3 takes the primary's place, and s4 keeps its delay",
+			fault: "a fourth server, s4, is an hour behind on purpose (MASTER_DELAY, SOURCE_DELAY) and acknowledges nothing; kill -9 of the primary; it restarts after the failover",
+			must:  "s2 or s3 is promoted, and s4 keeps its delay",
 			do: func(ctx context.Context, w *world) error {
 				// As the fault acknowledges_in_vain says: it could be the only one that has the last commit.
 				return sequence(ctx, w, sql(w.servers[3], "STOP REPLICA", w.flavour.delay, w.flavour.silent, "START REPLICA"),
@@ -122,8 +122,8 @@ func dataScenarios() []scenario {
 		},
 		{
 			name: "errant", title: "Primary killed, one replica has an errant transaction", monitors: 2, moves: once,
-			fault: "a table is created on s2 by hand; kill -9 of the primary 5 s later; it is started when another has taken its place",
-			must:  "s3 takes the primary's place, and s2 is left alone and named until its transaction is removed by hand",
+			fault: "a table is created on s2 by hand; kill -9 of the primary 5 s later; it restarts after the failover",
+			must:  "s3 is promoted, and s2 is left alone and named until its transaction is removed by hand",
 			do: func(ctx context.Context, w *world) error {
 				if err := w.servers[1].Exec(ctx, append(slices.Clone(w.flavour.mayWrite), "CREATE TABLE app.errant (id INT PRIMARY KEY)")...); err != nil {
 					return err
@@ -149,8 +149,8 @@ func dataScenarios() []scenario {
 		},
 		{
 			name: "disk-full", title: "Primary's disk is full", network: true, monitors: 2, moves: once, config: []string{`write_probe = "lockstep.heartbeat"`},
-			fault: "the file system with the primary's data (tmpfs) is filled; it is emptied when another server has taken its place",
-			must:  "the write probe fails, and another server takes its place",
+			fault: "the file system with the primary's data (tmpfs) is filled; it is emptied after the failover",
+			must:  "the write probe fails, and a replica is promoted",
 			server: func(w *world, i int, o *serverOptions) {
 				if i == 0 {
 					o.Dir = w.disk + "/s1"
@@ -165,7 +165,7 @@ func dataScenarios() []scenario {
 		{
 			name: "by-hand", title: "Somebody changes the servers by hand", monitors: 2, moves: never,
 			fault: "SET GLOBAL read_only=1 on the primary; STOP REPLICA on s2 and, 10 s later, START REPLICA; s3 is made a replica of s2 for 10 s; RESET REPLICA ALL on s3",
-			must:  "the primary stays and is made writable again; s3 is left where it was put, and is joined when it replicates from nobody",
+			must:  "the primary stays and is made writable again; s3 is left where it was put, and is rejoined when it replicates from nobody",
 			do: func(ctx context.Context, w *world) error {
 				if err := sequence(ctx, w,
 					sql(w.servers[0], "SET GLOBAL read_only=1"), w.writesGoOn,

@@ -65,7 +65,7 @@ func linkScenarios() []scenario {
 		},
 		{
 			name: "new-address", title: "Servers come back elsewhere", network: true, names: true, monitors: 2, moves: once,
-			fault: "kill -9 of s2, which is started again under another address and the same name; then the same of the primary, which is started when another has taken its place",
+			fault: "kill -9 of s2, which is restarted under another address and the same name; then the same of the primary, which is started after the failover",
 			must:  "both are found again and replicate, as where containers are replaced one by one",
 			do: func(ctx context.Context, w *world) error {
 				return sequence(ctx, w, w.kill(1), w.moveHost(1), w.restart(1), w.replicating(1),

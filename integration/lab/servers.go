@@ -17,14 +17,14 @@ func serverScenarios() []scenario {
 	return []scenario{
 		{
 			name: "kill", title: "Primary killed", monitors: 2, moves: once,
-			fault: "kill -9 of the primary; it is started again when another has taken its place",
-			must:  "another server takes its place, and it comes back as a replica",
+			fault: "kill -9 of the primary; it restarts after the failover",
+			must:  "a replica is promoted, and it comes back as a replica",
 			do:    func(ctx context.Context, w *world) error { return w.killAndReturn(ctx) },
 		},
 		{
 			name: "stop", title: "Primary stopped", monitors: 2, moves: once,
-			fault: "SIGTERM to the primary, which shuts down in order; it is started again when another has taken its place",
-			must:  "another server takes its place",
+			fault: "SIGTERM to the primary, which shuts down cleanly; it restarts after the failover",
+			must:  "a replica is promoted",
 			do: func(ctx context.Context, w *world) error {
 				return sequence(ctx, w,
 					func(ctx context.Context) error { return w.servers[0].Stop(ctx) },
@@ -33,7 +33,7 @@ func serverScenarios() []scenario {
 		},
 		{
 			name: "crash-loop", title: "Primary crashes again and again", monitors: 2, moves: atMostOnce,
-			fault: "kill -9 of the primary, which is started again at once, six times, 2 s after it was up again",
+			fault: "kill -9 of the primary, which is restarted at once, six times, 2 s after it was up again",
 			must:  "at most one failover",
 			do: func(ctx context.Context, w *world) error {
 				for range 6 {
@@ -48,15 +48,15 @@ func serverScenarios() []scenario {
 		},
 		{
 			name: "sigstop", title: "Primary hangs", monitors: 2, moves: once,
-			fault: "SIGSTOP to the primary: its connections stay open and nobody answers; SIGCONT when another has taken its place",
-			must:  "another server takes its place",
+			fault: "SIGSTOP to the primary: its connections stay open and nobody answers; SIGCONT after the failover",
+			must:  "a replica is promoted",
 			do: func(ctx context.Context, w *world) error {
 				return sequence(ctx, w, w.freeze, w.replaced0, w.writing(w.monitors...), w.healing(w.thaw), w.remedy(0))
 			},
 		},
 		{
 			name: "all-servers", title: "All servers crash", monitors: 2, moves: atMostOnce,
-			fault: "kill -9 of all servers at once; all are started again 5 s later, read-only as configured",
+			fault: "kill -9 of all servers at once; all are restarted 5 s later, read-only as configured",
 			must:  "one of them is made writable, and the others replicate from it",
 			do: func(ctx context.Context, w *world) error {
 				if err := sequence(ctx, w, w.kill(0), w.kill(1), w.kill(2)); err != nil {
@@ -68,7 +68,7 @@ func serverScenarios() []scenario {
 		},
 		{
 			name: "all-monitors", title: "All monitors crash", monitors: 3, moves: never,
-			fault: "kill -9 of all three monitors at once; all are started again 2 s later",
+			fault: "kill -9 of all three monitors at once; all are restarted 2 s later",
 			must:  "the primary stays",
 			do: func(ctx context.Context, w *world) error {
 				for _, d := range w.monitors {
@@ -89,7 +89,7 @@ func serverScenarios() []scenario {
 		{
 			name: "monitor-frozen", title: "Primary monitor frozen", monitors: 2, moves: once,
 			fault: "SIGSTOP to the primary monitor and kill -9 of the primary 3 s later; SIGCONT and start when the other monitor has another primary",
-			must:  "the monitor that wakes up with an old view neither offers the old primary nor changes anything",
+			must:  "the monitor that wakes up with an old view neither advertises the old primary nor changes anything",
 			do: func(ctx context.Context, w *world) error {
 				if err := w.monitors[0].signal(syscall.SIGSTOP); err != nil {
 					return err
@@ -102,7 +102,7 @@ func serverScenarios() []scenario {
 		},
 		{
 			name: "primary-and-monitor", title: "Primary and primary monitor killed", monitors: 2, moves: once,
-			fault: "kill -9 of the primary and of the primary monitor at the same time; both are started again when the other monitor has a primary",
+			fault: "kill -9 of the primary and of the primary monitor at the same time; both are restarted when the other monitor has a primary",
 			must:  "the other monitor takes over and replaces the primary",
 			do: func(ctx context.Context, w *world) error {
 				if err := sequence(ctx, w, func(context.Context) error { return w.monitors[0].kill() }, w.kill(0)); err != nil {
