@@ -102,8 +102,8 @@ demo: setup ## a cluster fails over before your eyes; KEEP=1 keeps it running
 	$(GO) run ./integration/demo $(if $(KEEP),-keep)
 
 .PHONY: lab
-lab: setup programs ## chaos on real servers, with figures; SCENARIO=list|NAME, VERSION=mysql-9.7, REPEAT=3
-	$(if $(filter 10.% 11.% 12.% mysql-%,$(VERSION)),internal/test/setup/setup.sh $(VERSION) && LOCKSTEP_DB=$(VERSION)) $(GO) run ./integration/lab -scenario '$(SCENARIO)' -repeat $(or $(REPEAT),1) $(if $(RESULTS),-results $(RESULTS))
+lab: setup programs ## chaos on real servers, with figures; SCENARIO=list|NAME|silent-primary, VERSION=mysql-9.7, REPEAT=3
+	$(if $(filter 10.% 11.% 12.% mysql-%,$(VERSION)),internal/test/setup/setup.sh $(VERSION) && LOCKSTEP_DB=$(VERSION)) $(GO) run ./integration/lab -scenario '$(SCENARIO)' -repeat $(or $(REPEAT),1) $(if $(PARALLEL),-parallel $(PARALLEL)) $(LABFLAGS) $(if $(RESULTS),-results $(RESULTS))
 
 .PHONY: clean
 clean: ## remove what the other targets made in this directory
