@@ -259,3 +259,18 @@ func TestRingWaitsForAnUnreachablePeer(t *testing.T) {
 	c.rest()
 	c.offered(t, p, "the peer is seen to be read-only")
 }
+
+// Only a server that must not be promoted has the last writes, and the successor is slow to apply them.
+func TestSuccessorCatchesUp(t *testing.T) {
+	t.Parallel()
+	c := scripted(t, func(o *Options) { o.Layout.MustNot = []int{2} })
+	old, successor, donor := c.servers[0], c.servers[1], c.servers[2]
+	c.net.part(old.name, successor.name, time.Hour)
+	c.w.run(c.w.now + 6*time.Second)
+	require.True(t, successor.lacks(donor))
+	c.slowApply[successor.name] = c.w.now + 15*time.Second
+	old.crash("crash")
+	c.rest()
+	c.offered(t, successor, "after the failover")
+	require.Empty(t, c.stats.Exempt)
+}

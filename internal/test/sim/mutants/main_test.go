@@ -13,7 +13,7 @@ import (
 func TestRulesAreThere(t *testing.T) {
 	t.Parallel()
 	for _, m := range mutants {
-		for _, e := range append([]edit{m.edit}, m.too...) {
+		for _, e := range m.edits {
 			text, err := os.ReadFile(filepath.Join("..", "..", "..", "..", e.file))
 			require.NoError(t, err)
 			require.Equal(t, 1, strings.Count(string(text), e.from), "%s: %s", m.rule, e.from)
