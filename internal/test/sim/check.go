@@ -100,6 +100,8 @@ func (k *checker) viewed(m *instance) {
 		case !a.writes() || !b.writes():
 		case a.opened || b.opened:
 			k.excuse(e2Unmanaged)
+		case a.cannotConfirm() || b.cannotConfirm():
+			k.excuse(e2Revoked)
 		case (k.forgedDead(a) && a.semi.primary) || (k.forgedDead(b) && b.semi.primary):
 			k.excuse(e2Forged)
 		default:
@@ -218,6 +220,7 @@ type turn struct {
 // opens is called when a monitor sets a server writable: P3, that a switchover loses nothing,
 // with or without semi-sync. What the former primary has acknowledged the new one has by then.
 func (k *checker) opens(s *server, ses *session) {
+	s.revoked = false
 	if k.turned.from == s {
 		k.turned = turn{} // it was turned back, or is promoted again
 	}
@@ -227,6 +230,9 @@ func (k *checker) opens(s *server, ses *session) {
 		}
 		k.braked(m, s)
 		for _, r := range m.Operations() {
+			if r.EndedAt == nil && r.To == s.name && revokes(r) {
+				k.c.byName(r.From).revoked = true
+			}
 			if r.Kind != operation.Switchover || r.EndedAt != nil || r.To != s.name {
 				continue
 			}

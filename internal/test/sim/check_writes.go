@@ -98,6 +98,8 @@ func (k *checker) written(s *server, w *write) {
 			k.excuse(p2KeptConnection)
 		case c.w.now-w.sent > promptly:
 			k.excuse(p2DelayedWrite)
+		case s.cannotConfirm():
+			k.excuse(p2Revoked)
 		case k.forgedDead(s):
 			k.excuse(p2Forged)
 		default:
@@ -179,6 +181,13 @@ func (k *checker) kept(w *write) {
 		k.c.w.fail("P3", "%s was acknowledged by %s, and %s, which replaced it in a switchover at %v, lacks it",
 			w.gtid, t.from.name, t.to.name, t.at)
 	}
+}
+
+// cannotConfirm reports whether a revoked primary really is fenced: its commits wait, and nobody receives them.
+func (s *server) cannotConfirm() bool {
+	return s.revoked && s.semi.primary && !slices.ContainsFunc(s.c.servers, func(o *server) bool {
+		return slices.ContainsFunc(o.links, func(l *source) bool { return l.from == s && l.io })
+	})
 }
 
 // forgedDead reports whether a monitor got a forged reset for a server so recently that a view from before the

@@ -368,12 +368,22 @@ func (c *cluster) count(m *instance) {
 	c.stats.Ticks += int(m.View().Tick)
 	for _, r := range m.Operations() {
 		kind := string(r.Kind)
-		if r.Kind == operation.Failover && slices.ContainsFunc(r.Steps, func(s operation.StepRecord) bool { return s.Name == "catch up" }) {
+		switch {
+		case r.Kind == operation.Failover && hasStep(r, "catch up"):
 			kind = "two-step failover"
+		case revokes(r):
+			kind = "revoking failover"
 		}
 		c.stats.Operations[kind+" "+r.Outcome]++
 	}
 }
+
+func hasStep(r operation.Record, name string) bool {
+	return slices.ContainsFunc(r.Steps, func(s operation.StepRecord) bool { return s.Name == name })
+}
+
+// revokes reports whether a failover takes the primary's replicas away instead of waiting for its locks.
+func revokes(r operation.Record) bool { return hasStep(r, "no acknowledgements") }
 
 // leader is the monitor with the primary role, nil for none.
 func (c *cluster) leader() *instance {

@@ -21,6 +21,7 @@ func exempt(rule, name string, ceiling float64) exemption {
 
 var (
 	e2Unmanaged = exempt("E2", "unmanaged-writable", 1)
+	e2Revoked   = exempt("E2", "revoked-primary", 1)
 	e2Forged    = exempt("E2", "forged-reset", 0.5)
 
 	e3MinorityFencing = exempt("E3", "minority-fencing", 9)
@@ -41,6 +42,7 @@ var (
 	p2KeptConnection = exempt("P2", "kept-connection", 0.3)
 	p2StaleLock      = exempt("P2", "stale-lock", 9)
 	p2Unmanaged      = exempt("P2", "unmanaged-writable", 2)
+	p2Revoked        = exempt("P2", "revoked-primary", 1)
 	p2Forged         = exempt("P2", "forged-reset", 0.5)
 
 	p3Unmanaged = exempt("P3", "unmanaged-writable", 0.1)

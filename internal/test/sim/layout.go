@@ -2,13 +2,15 @@ package sim
 
 import (
 	"slices"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// Layout is how servers and monitors, given by index, differ from one another. In the zero value all are alike.
+// Layout is how servers and monitors, given by index, differ from one another, and which optional ways of
+// failing over are on. In the zero value all are alike.
 type Layout struct {
 	MustNot []int `json:"must_not,omitempty"`
 	Prefer  []int `json:"prefer,omitempty"`
@@ -18,6 +20,7 @@ type Layout struct {
 	// Asynchronous servers do not acknowledge, by their my.cnf.
 	Asynchronous   []int                    `json:"asynchronous,omitempty"`
 	NoAcknowledger operation.NoAcknowledger `json:"no_acknowledger,omitempty"`
+	SilentDelay    time.Duration            `json:"silent_primary_delay,omitempty"`
 	// Manual monitors have auto_failover off, and hand the majority over.
 	Manual []int `json:"manual,omitempty"`
 }
@@ -45,6 +48,9 @@ func drawLayout(seed uint64, o Options) (l Layout) {
 	if !o.Strangers && r.IntN(2) == 0 {
 		l.Manual = r.Perm(o.Monitors)[:1+r.IntN(o.Monitors-1)]
 	}
+	if r.IntN(2) == 0 {
+		l.SilentDelay = time.Duration(1+r.IntN(4)) * time.Second
+	}
 	return l
 }
 
@@ -52,6 +58,7 @@ func drawLayout(seed uint64, o Options) (l Layout) {
 func (l Layout) apply(m int, cfg *monitor.Config) {
 	cfg.Policy.AutoFailover = !slices.Contains(l.Manual, m)
 	cfg.Policy.SameSiteOnly, cfg.Policy.NoAcknowledger = l.SameSiteOnly, l.NoAcknowledger
+	cfg.Policy.SilentPrimaryDelay = l.SilentDelay
 	for _, i := range l.Prefer {
 		cfg.Servers[i].Promotion = topology.Prefer
 	}
