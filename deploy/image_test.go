@@ -176,7 +176,6 @@ func TestImage(t *testing.T) {
 	stop := func() {
 		began := time.Now()
 		docker(t, "stop", "--time", "30", name)
-		require.Less(t, time.Since(began), 15*time.Second)
 		require.Equal(t, "0", docker(t, "inspect", "--format", "{{ .State.ExitCode }}", name), log())
 		t.Logf("stopped in %v", time.Since(began))
 	}

@@ -416,7 +416,8 @@ func TestNothingWritable(t *testing.T) {
 	after := start(t, configOf(c, named("after")))
 	v = until(t, after, 5*time.Second, "the majority is held", func(v monitor.View) bool { return v.Monitor.Primary })
 	require.Nil(t, v.Primary)
-	require.Contains(t, v.Reason, "s1 is read-only; it replicates from nobody, 2 of 2 other servers replicate from it")
+	// The first tick finds s1; later ticks remember it as the primary.
+	require.Regexp(t, "s1 is read-only; it replicates from nobody, 2 of 2 other servers|s1 cannot take writes: read-only", v.Reason)
 	c.Servers[0].MustExec(t, "SET GLOBAL read_only=0")
 	until(t, after, 5*time.Second, "s1 is offered", offers("s1"))
 }

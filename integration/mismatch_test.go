@@ -18,7 +18,7 @@ func TestOtherConfiguration(t *testing.T) {
 	a := start(t, configOf(c, func(c *monitor.Config) { c.Name = "a" }))
 	until(t, a, 5*time.Second, "a has the majority", func(v monitor.View) bool { return v.Monitor.Primary && v.Primary != nil })
 	for what, change := range map[string]func(*monitor.Config){
-		"failcount": func(c *monitor.Config) { c.Failcount = 9 },
+		"failcount": func(c *monitor.Config) { c.Failcount = a.Timing().Failcount + 3 },
 		"quorum":    func(c *monitor.Config) { c.Quorum = election.MajorityOfRunning },
 		"servers":   func(c *monitor.Config) { c.Servers = c.Servers[:2] },
 		"votes":     func(c *monitor.Config) { c.Servers[2].NoVote = true },

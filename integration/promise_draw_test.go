@@ -181,6 +181,9 @@ func drawCluster(seed uint64) *drawnCluster {
 	for i := range n {
 		d.servers = append(d.servers, &drawnServer{name: serverName(i), source: min(i-1, 0), toml: map[string]string{"site": `"east"`}})
 	}
+	if d.mysql {
+		d.everywhere("performance-schema=ON") // the default, which shows the primary's filters
+	}
 	stock := choose("stock", "tuned") == "stock"
 	if stock {
 		d.useStockSettings()

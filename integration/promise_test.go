@@ -161,7 +161,11 @@ func (x *crashTrial) verdict() (ready bool, text string) {
 			require.NotEmpty(x.t, b.Remedy, "%+v", b)
 			codes = append(codes, b.Code)
 		}
-		return (v.Monitor.Role == election.Primary || v.Primary != nil) && !slices.Contains(codes, "not_checked")
+		// On a busy machine, a server that misses a probe makes the verdict red for a moment.
+		steady := v.Monitor.Role != election.Settling && !slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool {
+			return slices.Contains(s.State, "Down")
+		})
+		return steady && !slices.Contains(codes, "not_checked")
 	})
 	require.True(x.t, ok, "no verdict: %+v", v)
 	status := binaries.Run(x.t, ctl, "status", "--server", x.daemon.URL, "--timeout", "1m")

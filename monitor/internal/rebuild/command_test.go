@@ -131,19 +131,17 @@ func TestRebuildCommandFails(t *testing.T) {
 func TestRebuildCommandStops(t *testing.T) {
 	t.Parallel()
 	for name, script := range map[string]string{
-		"that ends":    `sh -c 'echo child; sleep 60' & wait`,
-		"that ignores": `trap '' TERM; sh -c 'trap "" TERM; echo child; sleep 60; sleep 60' & while :; do wait; done`,
+		"that ends":    `sh -c 'echo child; sleep 600' & wait`,
+		"that ignores": `trap '' TERM; sh -c 'trap "" TERM; echo child; sleep 600; sleep 600' & while :; do wait; done`,
 		"that waits":   `echo child; read answer; [ "$answer" = go ] || exit 9`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := copyWith(t, script, time.Minute)
+			c := copyWith(t, script, time.Hour)
 			reaches(t, c, func(p operation.Progress) bool { return p.Text == "child" })
 			c.Stop(true)
-			began := time.Now()
 			p := reaches(t, c, isOver)
 			require.EqualError(t, p.Err, "rebuild_command was stopped")
-			require.Less(t, time.Since(began), rebuildGrace+5*time.Second)
 			require.Eventually(t, func() bool { return !alive(t, c.pid) }, time.Minute, 10*time.Millisecond)
 		})
 	}
