@@ -14,12 +14,12 @@ import (
 )
 
 // cloneable starts MySQL servers with the clone plugin.
-func cloneable(t *testing.T, n int) *testdb.Cluster {
+func cloneable(t *testing.T, n int, args ...string) *testdb.Cluster {
 	t.Helper()
 	needMySQL(t)
 	c := testdb.NewCluster(t, n, testdb.ClusterOptions{Server: testdb.Options{Version: testdb.MySQL, Operate: true,
 		Accounts:  []testdb.Account{{User: backupUser, Password: backupPassword, Grants: []string{"BACKUP_ADMIN ON *.*"}}},
-		ExtraArgs: []string{"--performance-schema=ON", "--plugin-load-add=mysql_clone.so"}}})
+		ExtraArgs: append(args, "--performance-schema=ON", "--plugin-load-add=mysql_clone.so")}})
 	for _, s := range c.Servers {
 		s.MustExec(t, "SET SESSION sql_log_bin=0", "SET GLOBAL super_read_only=0",
 			"GRANT CLONE_ADMIN ON *.* TO monitor", "GRANT SELECT ON performance_schema.* TO monitor", "SET SESSION sql_log_bin=1")

@@ -25,6 +25,7 @@ type lab struct {
 	lockstepd         string // the program
 	interval, timeout time.Duration
 	delay             time.Duration // silent_primary_delay; zero for none
+	heal              bool          // restart_command and auto_rebuild
 	keepLogs          string        // a directory for the logs of monitors and servers, or ""
 	version           string        // of the servers, as testdb has it; "" for that of the environment
 
@@ -74,6 +75,7 @@ func command(ctx context.Context, args []string) error {
 	flags.DurationVar(&l.interval, "interval", 2*time.Second, "interval of the monitors")
 	flags.DurationVar(&l.timeout, "timeout", 3*time.Second, "timeout of the monitors")
 	flags.DurationVar(&l.delay, "delay", 0, "silent_primary_delay of the monitors")
+	flags.BoolVar(&l.heal, "heal", false, "give the monitors restart_command and auto_rebuild")
 	flags.StringVar(&l.keepLogs, "logs", "", "directory for the logs of monitors and servers")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -99,6 +101,9 @@ func command(ctx context.Context, args []string) error {
 			return errors.New(comparisonName + " sets the delay itself: leave out -delay")
 		}
 		b.note = strings.TrimSpace(fmt.Sprintf("%s (-delay %v)", b.note, l.delay))
+	}
+	if l.heal {
+		b.note = strings.TrimSpace(b.note + " (-heal)")
 	}
 	return l.measure(ctx, *names, b, *results)
 }

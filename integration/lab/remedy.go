@@ -12,9 +12,12 @@ import (
 
 // remedy waits until a former primary that is back is joined, or is said to hold
 // commits that wait for an acknowledgement; then it does what the fault's remedy
-// says: it kills the server and starts it again.
+// says: it kills the server and starts it again. With -heal that is left to the monitors.
 func (w *world) remedy(i int) step {
 	return func(ctx context.Context) error {
+		if w.lab.heal {
+			return nil
+		}
 		name := w.servers[i].Name()
 		var stuck *monitor.FaultView
 		var lack string
@@ -48,7 +51,7 @@ func (w *world) remedy(i int) step {
 // had acknowledged, and so has transactions that nobody else has: Lockstep names it,
 // and a person gives it the data of another. It reports whether it did so.
 func (w *world) seedAnew(ctx context.Context) bool {
-	if w.flavour.keeps == "" || w.left != nil {
+	if w.lab.heal || w.flavour.keeps == "" || w.left != nil {
 		return false
 	}
 	v, err := w.leader(ctx)

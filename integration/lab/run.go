@@ -118,7 +118,11 @@ func (w *world) names() []string {
 // replicates from it, as the servers themselves say.
 func (w *world) recovered(ctx context.Context) (*testdb.Server, error) {
 	var lack, pos string
-	for deadline := w.ended.Add(recoverWithin); time.Now().Before(deadline) && ctx.Err() == nil; pause(ctx, 20*time.Millisecond) {
+	within := recoverWithin
+	if w.lab.heal {
+		within *= 3 // a restart and a rebuild may come first
+	}
+	for deadline := w.ended.Add(within); time.Now().Before(deadline) && ctx.Err() == nil; pause(ctx, 20*time.Millisecond) {
 		var primary *testdb.Server
 		if primary, lack = w.well(ctx); lack != "" {
 			if w.seedAnew(ctx) {
@@ -137,7 +141,7 @@ func (w *world) recovered(ctx context.Context) (*testdb.Server, error) {
 			return primary, nil
 		}
 	}
-	text := "not well again within " + recoverWithin.String() + ": " + lack
+	text := "not well again within " + within.String() + ": " + lack
 	for _, d := range w.monitors {
 		if v, err := d.view(ctx); err == nil {
 			text += fmt.Sprintf("; %s: %s (%s; %s; faults %v)", d.name, v.Reason, v.Monitor.Reason, v.Operations.Pending, v.Faults)

@@ -41,6 +41,8 @@ type world struct {
 	disk      string         // where the small file system is
 	following sync.WaitGroup
 	unfollow  context.CancelFunc
+	// stopServing ends serveRequests; nil without -heal.
+	stopServing context.CancelFunc
 
 	mu    sync.Mutex
 	known map[string]string // addresses by name, where there are names
@@ -56,7 +58,7 @@ func (w *world) say(format string, args ...any) {
 
 // build starts servers, monitors, the prober and the writers.
 func (w *world) build(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{w.startServers, w.replicate, w.startMonitors, w.startWriting} {
+	for _, step := range []func(context.Context) error{w.startServers, w.replicate, w.enableHealing, w.startMonitors, w.startWriting} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -87,6 +89,9 @@ func (w *world) startServers(ctx context.Context) error {
 			if h := w.at[i]; h != nil {
 				o.Prefix = h.prefix()
 				o.ExtraArgs = append(o.ExtraArgs, "--bind-address=0.0.0.0", "--report-host="+h.address)
+			}
+			if w.lab.heal {
+				w.lab.copyable(o)
 			}
 			if w.spec.server != nil {
 				w.spec.server(w, i, o)
@@ -282,6 +287,9 @@ func (w *world) close() error {
 	}
 	if w.prober != nil {
 		w.prober.end()
+	}
+	if w.stopServing != nil {
+		w.stopServing()
 	}
 	w.following.Wait()
 	for _, s := range w.servers {

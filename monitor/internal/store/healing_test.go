@@ -1,0 +1,32 @@
+package store
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+func TestHealingIsSharedBetweenMonitors(t *testing.T) {
+	e := snapshottest.Env()
+	first, second := New(e), New(snapshottest.Env())
+	read := func() *State {
+		second.merge(map[string]map[string]row{"s2": first.rows}, false)
+		return second.State()
+	}
+	first.RecordPromotion(nil, operation.Plan{Kind: operation.Failover, From: "s2", To: "s3"})
+	e.Policy.AutoRebuild = true
+	first.RecordPromotion(nil, operation.Plan{Kind: operation.Switchover, From: "s3", To: "s1"})
+	require.Empty(t, read().Deposed, "only failovers count, and only with healing on")
+
+	first.RecordPromotion(nil, operation.Plan{Kind: operation.Failover, From: "s1", To: "s2"})
+	first.SetHealing(Healing{"s1", operation.Restart})
+	require.Contains(t, read().Deposed, "s1")
+	require.Equal(t, Healing{"s1", operation.Restart}, read().Healing)
+	require.Equal(t, first.State().HealingAt, read().HealingAt)
+
+	first.setDeposed("s1", false)
+	require.Empty(t, read().Deposed)
+}
