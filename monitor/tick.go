@@ -32,6 +32,7 @@ func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 	m.detect(ctx, fleet, s)
 	s = m.failover.Expedite(s, m.runner.Current())
 	m.show(s, offer, began, observed)
+	m.wakeSecondaries(ctx, fleet, s, offer.Publish)
 	again = env.Soonest(env.Soonest(s.Election.Again, offer.Again), m.act(ctx, fleet, s))
 	again = env.Soonest(again, m.handOver(ctx, fleet, s, began))
 	if len(m.inbox) > 0 {

@@ -251,6 +251,9 @@ func (p *prober) probe(parent context.Context) (changed bool) {
 		if established {
 			p.cut.survived(sent - before.DoneAt)
 		}
+		if server.ReadOnly != before.ReadOnly {
+			p.cut = cut{} // a switchover closes the connections of secondaries to wake them
+		}
 		server.Faults = append(server.Faults, p.cutFaults()...)
 		server.LockSentAt = done
 		server.Settings, server.Evidence, server.EverSeen, server.SeenAt = p.srv.Settings, topology.Answered, true, sent

@@ -55,6 +55,7 @@ func Select(in Input) Choice {
 			found = append(found, i)
 		}
 	}
+	found = in.withoutSuperseded(found)
 	if c.Ambiguous = len(found) > 1; c.Ambiguous {
 		objections = append(objections, fmt.Sprintf("%d servers carry a primary lock", len(found)))
 	}
@@ -70,6 +71,24 @@ func Select(in Input) Choice {
 	return c
 }
 
+// Overdue reports whether the last answer of a server is so old that its next probe must be hanging.
+func Overdue(sv *topology.Server, now time.Duration, t locks.Timing) bool {
+	return now-sv.SentAt > t.Interval*5/4
+}
+
+// withoutSuperseded drops the old answer of a silent server whose replicas have all left for the other candidate.
+func (in *Input) withoutSuperseded(found []int) []int {
+	if len(found) != 2 {
+		return found
+	}
+	for k, i := range found {
+		if other := found[1-k]; Overdue(&in.Servers[i], in.Now, in.Timing) && in.fenced(in.Servers[i].Name, other) {
+			return []int{other}
+		}
+	}
+	return found
+}
+
 // objection says why a server with a primary lock is not accepted; "" if it is.
 func (in *Input) objection(i int, c *Choice) string {
 	r, sv := &in.Rows[i], &in.Servers[i]
@@ -82,7 +101,7 @@ func (in *Input) objection(i int, c *Choice) string {
 	case in.majorityImpossible():
 		return fmt.Sprintf("%s carries the primary lock of %s, which cannot have the majority: %d of %d votes are free",
 			sv.Name, r.PrimaryLock.Holder, in.Tally.Free, in.Tally.Total)
-	case moved && in.lastMayTakeWrites() && !in.lastIsFenced(i):
+	case moved && in.lastMayTakeWrites() && !in.fenced(in.Last, i):
 		return fmt.Sprintf("%s carries the primary lock, but %s, which was offered a moment ago, may still take writes", sv.Name, in.Last)
 	case e.Doubt > 0 && (e.LongAbsence || moved):
 		c.Again = in.Timing.Interval * 2 / 9 // not a divisor: the publisher may be busy at the same time in each interval
@@ -131,10 +150,10 @@ func (in *Input) lastMayTakeWrites() bool {
 	return sv.Writable() || (!sv.Up() && sv.Evidence != topology.Refused)
 }
 
-// lastIsFenced reports whether the last primary can confirm no commit, because it waits for acknowledgements
+// fenced reports whether a former primary can confirm no commit, because it waits for acknowledgements
 // and its replicas have all left for server i. Such a primary may be replaced before its locks expire.
-func (in *Input) lastIsFenced(i int) bool {
-	last := slices.IndexFunc(in.Servers, func(s topology.Server) bool { return s.Name == in.Last })
+func (in *Input) fenced(former string, i int) bool {
+	last := slices.IndexFunc(in.Servers, func(s topology.Server) bool { return s.Name == former })
 	for k := range in.Servers {
 		if sv := &in.Servers[k]; k != last && (!sv.Up() || !sv.ReplicationKnown) {
 			return false

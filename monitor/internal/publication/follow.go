@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/follower"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -27,6 +28,9 @@ func (m *memory) follow(s Input) Offer {
 		m.unverified, m.barredUntil = false, 0 // the primary monitor has decided
 		m.current, m.followed, m.vanished = o.Name, true, 0
 		m.publisher = s.Rows[c.Server].ServerLock.Holder.ConnectionID
+		if follower.Overdue(&s.Servers[c.Server], s.Now, s.Timing) {
+			o.Again = env.Soonest(o.Again, followDelay) // it can be replaced before this probe times out
+		}
 		return o
 	}
 	if m.advertised != "" && m.vanished == 0 {
@@ -40,8 +44,8 @@ func (m *memory) follow(s Input) Offer {
 	if o.Reason == "" {
 		o.Reason = "no primary is published: " + unpublished(s)
 	}
-	if since := s.Now - m.vanished; m.vanished != 0 && since < 2*s.Timing.Interval {
-		o.Again = max(since/2, RetryDelay) // the next monitor publishes soon: poll with a backoff
+	if m.vanished != 0 {
+		o.Again = env.Soonest(o.Again, pollAfter(s.Now-m.vanished, s.Timing))
 	}
 	return o
 }

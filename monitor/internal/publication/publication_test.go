@@ -297,9 +297,9 @@ func TestVanishedPublicationIsLookedForOften(t *testing.T) {
 	for _, c := range []struct{ since, again time.Duration }{
 		{20 * time.Millisecond, 20 * time.Millisecond},
 		{100 * time.Millisecond, 50 * time.Millisecond},
-		{2 * time.Second, time.Second},
-		{4*time.Second - 2, 2*time.Second - 1},
-		{4 * time.Second, 0},
+		{2 * time.Second, 150 * time.Millisecond},
+		{time.Minute, 150 * time.Millisecond},
+		{2 * time.Minute, 0},
 		{time.Hour, 0},
 	} {
 		st.Now = offerNow + c.since

@@ -1,0 +1,34 @@
+package monitor
+
+import (
+	"context"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// wakeSecondaries tells the other monitors that a switchover has published its target, by ending their connections
+// to the former primary: a closed connection starts a tick. They lose no lock, since the statement is only sent
+// under this monitor's own. If it fails, they follow at their next regular probe.
+func (m *Monitor) wakeSecondaries(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot, published string) {
+	run := m.runner.Current()
+	if run == nil || run.Plan.Kind != operation.Switchover || published != run.Plan.To || published != s.Primary.Advertised {
+		return
+	}
+	from := s.Index(run.Plan.From)
+	if from < 0 || from >= len(m.rosters) {
+		return
+	}
+	var calls []operation.Call
+	for _, peer := range m.rosters[from].Peers {
+		calls = append(calls, operation.Call{
+			Server: run.Plan.From, SQL: dialect.Of(s.Servers[from]).Kill(peer.Connection),
+			Limit: s.Timing.Timeout, Patience: s.Timing.Interval / 4,
+		})
+	}
+	if x := executor.New(fleet, s, m.clock, m.extendLease); len(calls) > 0 && x.Verify(ctx) == nil {
+		x.Execute(ctx, calls)
+	}
+}
