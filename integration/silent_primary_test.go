@@ -13,20 +13,25 @@ import (
 
 func TestSilentPrimaryIsRevoked(t *testing.T) {
 	t.Parallel()
-	revokeSilentPrimary(t, semiSync(t, 3))
+	revokeSilentPrimary(t, "")
 }
 
 func TestMySQLSilentPrimaryIsRevoked(t *testing.T) {
 	t.Parallel()
-	revokeSilentPrimary(t, mysqlCluster(t, 3))
+	needMySQL(t)
+	revokeSilentPrimary(t, testdb.MySQL)
 }
 
 // revokeSilentPrimary checks that the revocation alone fences the old primary: it resumes after the monitor has
 // stopped and both other servers have restarted.
-func revokeSilentPrimary(t *testing.T, c *testdb.Cluster) {
+func revokeSilentPrimary(t *testing.T, version string) {
 	t.Helper()
+	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{
+		Version: version, Operate: true, ExtraArgs: append(testdb.SemiSyncArgs(version), "--read-only=1"),
+	}})
 	ctx, old := t.Context(), c.Primary()
-	old.MustExec(t, "CREATE TABLE app.late (id INT PRIMARY KEY)")
+	require.NoError(t, c.EnableSemiSync(ctx))
+	old.MustExec(t, "SET GLOBAL read_only=0", "CREATE TABLE app.late (id INT PRIMARY KEY)")
 	m := leader(t, configOf(c, operating, slower, func(cfg *monitor.Config) {
 		cfg.Policy.SilentPrimaryDelay = 2 * time.Second
 		cfg.WaitTimeoutFloor = time.Hour // the locks outlast the test, so no other failover is possible

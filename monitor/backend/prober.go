@@ -324,6 +324,8 @@ func (p *prober) explainClose(parent context.Context, server *topology.Server) {
 	defer end()
 	ctx, cancel := context.WithTimeout(ctx, p.f.patience())
 	defer cancel()
+	// If the host is gone this hangs. Have the replicas probed meanwhile: their silence counts from that probe.
+	defer time.AfterFunc(p.f.patience()/10, p.f.cfg.Wake).Stop()
 	s, err := openSession(ctx, p.srv, p.f.cfg.Timing.WaitTimeout, "")
 	if err == nil {
 		s.goodbye()
