@@ -14,7 +14,10 @@ import (
 // lead is the decision of a monitor that has the majority.
 func (m *memory) lead(s Input) Offer {
 	m.led = m.led && s.Election.Since <= m.advertisedAt
-	c := m.choose(s)
+	c, adopted := m.adopt(s, m.choose(s))
+	if adopted {
+		*m = memory{current: c.Name, led: true, advertisedAt: s.Now} // stale views have expired already
+	}
 	m.noteRestart(s, c.Name)
 	if was := s.Server(m.current); was != nil && c.Name != m.current && (!was.Up() || was.ReadOnly != topology.Yes) {
 		m.barredUntil = s.Now + s.Timing.Notice

@@ -61,6 +61,8 @@ type memory struct {
 	promoted string
 	// barredUntil is when all views have expired that name a previous primary which may still take writes.
 	barredUntil time.Duration
+	// rivalled is true if another server was already writable and detached when current last answered.
+	rivalled bool
 
 	// followed is true if another monitor published the advertised server, through the connection publisher.
 	followed  bool
