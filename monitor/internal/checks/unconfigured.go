@@ -1,0 +1,53 @@
+package checks
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/replicahosts"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+)
+
+const unconfiguredInterval = time.Minute
+
+// unconfigured finds replicas that are missing from the configuration. They are notes rather than faults, because
+// change-data-capture clients register as replicas too. An account that may not list replicas finds none.
+type unconfigured struct {
+	queries   *queries[[]replicahosts.Replica]
+	connected map[string][]replicahosts.Replica
+}
+
+func (u *unconfigured) poll(ctx context.Context, e *env.Env, in Input) {
+	side := in.Fleet.Side
+	if side == nil {
+		return
+	}
+	if u.queries == nil {
+		u.queries, u.connected = newQueries[[]replicahosts.Replica](), map[string][]replicahosts.Replica{}
+	}
+	for _, a := range u.queries.answers() {
+		u.connected[a.server] = a.value
+	}
+	now := e.Clock.Now()
+	for _, s := range u.queries.due(in.Servers, now) {
+		u.queries.start(ctx, s.Name, now+unconfiguredInterval, func() ([]replicahosts.Replica, error) {
+			tables, err := side.Look(ctx, s.Name, replicahosts.Statement(s))
+			if err != nil || len(tables) == 0 {
+				return nil, err
+			}
+			return replicahosts.Parse(&tables[0]), nil
+		})
+	}
+}
+
+func (u *unconfigured) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
+	r.Pending = r.Pending || u.queries.waiting()
+	for _, name := range e.Servers {
+		for _, replica := range replicahosts.Unconfigured(u.connected[name], s.Servers) {
+			r.Notes = append(r.Notes, fmt.Sprintf("%s has a replica that is not in the configuration, %s: "+
+				"a failover neither promotes nor repoints it; if it belongs to the cluster, add it on every monitor", name, replica))
+		}
+	}
+}
