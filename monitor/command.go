@@ -34,6 +34,7 @@ const (
 	ActRejoin           Action = "rejoin"
 	ActResetReplication Action = "reset-replication"
 	ActRebuild          Action = "rebuild"
+	ActRelocate         Action = "relocate"
 	ActCancel           Action = "cancel"
 	ActAcknowledge      Action = "ack"
 	ActPause            Action = "pause"
@@ -54,6 +55,8 @@ type Command struct {
 	Server string `json:"server,omitempty"`
 	// From is the server whose data a rebuild copies; "" lets the planner choose.
 	From string `json:"from,omitempty"`
+	// Below is the new source of the Server that is relocated.
+	Below string `json:"below,omitempty"`
 	// Value is what is set: on or off for maintenance and drain; prefer, neutral or
 	// must_not for promotion; "" to return to the configuration.
 	Value string `json:"value,omitempty"`

@@ -34,7 +34,9 @@ func (m *Monitor) command(ctx context.Context, s *snapshot.Snapshot, c Command) 
 	switch {
 	case s.Election.Role != election.Primary:
 		return Reply{}, fmt.Errorf("%w: %s; %s", ErrNotPrimaryMonitor, s.Election.Reason, primaryMonitor(s))
-	case is(ActFailover, ActSwitchover, ActResetReplication, ActRejoin, ActRebuild):
+	case is(ActRelocate) != (c.Below != ""):
+		return Reply{}, fmt.Errorf("%w: relocate needs the new source in below, and no other action takes it", ErrInvalid)
+	case is(ActFailover, ActSwitchover, ActResetReplication, ActRejoin, ActRebuild, ActRelocate):
 		return startOperation(ctx, m.leader, c)
 	case c.DryRun:
 		return Reply{}, fmt.Errorf("%w: there is no plan to show for %s", ErrInvalid, c.Action)
@@ -65,7 +67,7 @@ func startOperation(ctx context.Context, l *leader.Leader, c Command) (Reply, er
 	if c.From != "" && c.Action != ActRebuild {
 		return Reply{}, fmt.Errorf("%w: %s takes no server to copy from", ErrInvalid, c.Action)
 	}
-	r := operation.Request{Kind: operation.Kind(c.Action), To: c.Server, From: c.From, Force: c.Force}
+	r := operation.Request{Kind: operation.Kind(c.Action), To: c.Server, From: cmp.Or(c.From, c.Below), Force: c.Force}
 	switch plan, id, err := l.Request(ctx, r, c.DryRun); {
 	case err != nil:
 		return Reply{}, err
@@ -77,7 +79,13 @@ func startOperation(ctx context.Context, l *leader.Leader, c Command) (Reply, er
 }
 
 func cancelOperation(r *runner.Runner) (Reply, error) {
-	for _, run := range []*operation.Run{r.Current(), r.Rebuilding()} {
+	runs := []*operation.Run{r.Current(), r.Rebuilding()}
+	for _, name := range r.Joining() {
+		if run := r.On(name); run.Plan.Kind == operation.Relocate {
+			runs = append(runs, run)
+		}
+	}
+	for _, run := range runs {
 		if run != nil && run.Cancel() {
 			return Reply{ID: run.Record.ID, Text: "it is cancelled before its next step"}, nil
 		}

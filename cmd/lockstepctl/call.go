@@ -29,7 +29,8 @@ func callCommand(a *app) *cobra.Command {
 			"Commands that can lose data ask for confirmation, unless you give --yes.",
 	}
 	a.addClusterFlag(call)
-	call.SuggestFor = []string{"failover", "switchover", "rejoin", "rebuild", "cancel", "ack", "pause", "resume", "release-locks", "reset-replication"}
+	call.SuggestFor = []string{"failover", "switchover", "rejoin", "relocate", "rebuild",
+		"cancel", "ack", "pause", "resume", "release-locks", "reset-replication"}
 	call.AddCommand(append(a.callCommands(), moduleCommand(a))...)
 	return call
 }
@@ -64,6 +65,11 @@ func (a *app) callCommands() []*cobra.Command {
 				"primary. Use it if a server cannot rejoin. Without --from a replica is copied, or\n" +
 				"the primary if there is none. See docs/rebuild.md.",
 			risk: "All data on the server is deleted.",
+		}),
+		a.operationCommand(operationText{
+			action: monitor.ActRelocate, use: "relocate SERVER --below OTHER", short: "Move a replica below another server", least: 1, below: true,
+			long: "Make SERVER replicate from OTHER, which is another replica or the primary. Its own\n" +
+				"replicas move with it. See docs/relocate.md.",
 		}),
 		a.releaseCommand(),
 		a.plainCommand(monitor.ActCancel, "Stop the running operation before its next step",
@@ -205,6 +211,8 @@ type operationText struct {
 	// the end is waited for, the default when zero.
 	from  bool
 	limit time.Duration
+	// below is true if the new source must be named.
+	below bool
 	// risk is what a person is asked about, "" for nothing.
 	risk string
 }
@@ -213,7 +221,7 @@ type operationText struct {
 type operationFlags struct {
 	dryRun, force, yes, wait bool
 	limit                    time.Duration
-	from                     string
+	from, below              string
 }
 
 func (a *app) operationCommand(t operationText) *cobra.Command {
@@ -224,18 +232,26 @@ func (a *app) operationCommand(t operationText) *cobra.Command {
 	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&f.wait, "wait", true, "wait for the end and print each step; --wait=false prints the id of the operation")
 	cmd.Flags().DurationVar(&f.limit, "wait-timeout", cmp.Or(t.limit, defaultWaitTimeout), "how long to wait; the operation continues after that")
-	if t.from {
-		cmd.Flags().StringVar(&f.from, "from", "", "the server whose data is copied; the monitor chooses one if it is not given")
+	serverFlag := func(value *string, name, usage string) {
+		cmd.Flags().StringVar(value, name, "", usage)
 		// Without completion the flag still works.
-		_ = cmd.RegisterFlagCompletionFunc("from", func(cmd *cobra.Command, _ []string, s string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		_ = cmd.RegisterFlagCompletionFunc(name, func(cmd *cobra.Command, _ []string, s string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			return a.completeServers(cmd, nil, s)
 		})
 	}
+	if t.from {
+		serverFlag(&f.from, "from", "the server whose data is copied; the monitor chooses one if it is not given")
+	}
+	if t.below {
+		serverFlag(&f.below, "below", "the server to replicate from")
+	}
 	cmd.RunE = a.act(func(ctx context.Context, c *client, cluster string, args []string) error {
-		command := monitor.Command{Action: t.action, Server: clusterArg(args), From: f.from, Force: f.force, DryRun: f.dryRun}
+		command := monitor.Command{Action: t.action, Server: clusterArg(args), From: f.from, Below: f.below, Force: f.force, DryRun: f.dryRun}
 		return a.operate(ctx, c, cluster, command, t, f)
 	}, func(cmd *cobra.Command) error {
 		switch {
+		case t.below && f.below == "":
+			return usagef("name the new source with --below")
 		case f.limit <= 0:
 			return usagef("--wait-timeout is %v: it must be greater than zero", f.limit)
 		case t.question(f) != "":

@@ -275,6 +275,9 @@ func (r *Run) passed(s Servers, st Step, detail string) {
 	if st.Undo != "" {
 		r.undo.add(r.next)
 	}
+	if st.final {
+		r.undo = undoLog{}
+	}
 	if cp, able := s.(Copier); able && st.over {
 		r.copy.over = true
 		cp.NoteOver(r.Plan.To)

@@ -21,9 +21,16 @@ const (
 	Rejoin           Kind = "rejoin"
 	ResetReplication Kind = "reset-replication"
 	Rebuild          Kind = "rebuild"
+	Relocate         Kind = "relocate"
 	// Restart is a run of Policy.RestartCommand. It appears in records and cannot be requested.
 	Restart Kind = "restart"
 )
+
+// Placement says that an operator has moved a replica below a source.
+type Placement struct {
+	Replica string `json:"replica"`
+	Source  string `json:"source"`
+}
 
 // Cluster is what is known of a cluster at one instant.
 type Cluster struct {
@@ -41,6 +48,8 @@ type Cluster struct {
 	// Replaced are those that anybody has moved the primary away from. One of them that
 	// replicates itself may be a relay on purpose.
 	Replaced []string
+	// Relocated are intended even if one of the two servers is a former primary.
+	Relocated []Placement
 	// Lingering are the former connections of this monitor that still hold locks, by
 	// server: what was sent on them may still be carried out.
 	Lingering map[string]uint64
@@ -103,7 +112,7 @@ func (c Cluster) server(name string) (topology.Server, bool) {
 // observation is run on later ones: each step looks again.
 type Plan struct {
 	Kind Kind `json:"kind"`
-	// From is the primary that is replaced, or the server whose data a rebuild copies;
+	// From is the primary that is replaced, the server whose data a rebuild copies, or the new source of a relocation;
 	// To the server that the plan is about: the new primary, or the one that joins.
 	From string `json:"from,omitempty"`
 	To   string `json:"to"`
@@ -163,6 +172,8 @@ type Step struct {
 	missed bool
 	// otherwise replaces the rest of the plan if a step that only looks times out.
 	otherwise *Plan
+	// final marks a step after which nothing is undone.
+	final bool
 	// soft steps may fail: the run goes on with a warning.
 	soft bool
 	// blocks marks the step that keeps everybody from committing. It is left out where the account
@@ -280,6 +291,8 @@ func Movement(kind Kind, from, to string) string {
 	switch kind {
 	case Rejoin, Rebuild:
 		return string(kind) + " of " + to + origin
+	case Relocate:
+		return "relocation of " + to + " below " + from
 	case Failover, Switchover, ResetReplication:
 	}
 	return string(kind) + origin + " to " + to

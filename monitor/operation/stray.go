@@ -72,10 +72,11 @@ func (c Cluster) disconnected(i int) string {
 func (c Cluster) misdirected(s *topology.Server, source int) (reason string, lasting bool) {
 	src, link := &c.Servers[source], &s.Replication[0]
 	former := slices.Contains(c.Former, src.Name) || (slices.Contains(c.Replaced, src.Name) && (!src.Up() || len(c.Graph.Sources(source)) == 0))
+	intended := slices.Contains(c.Relocated, Placement{s.Name, src.Name}) && slices.Contains(c.Graph.Below(c.Primary, false), source)
 	switch {
-	case former:
+	case former && !intended:
 		return fmt.Sprintf("%s is set to replicate from %s, which was the primary before", s.Name, src.Name), false
-	case slices.Contains(c.Former, s.Name):
+	case slices.Contains(c.Former, s.Name) && !intended:
 		return fmt.Sprintf("%s was the primary before, and is still set to replicate from %s", s.Name, src.Name), false
 	case link.IO == "No" && !mariadb.StoppedReplication(link.IOErrno) && link.SQL != "Yes":
 		return "", false // stopped by a person

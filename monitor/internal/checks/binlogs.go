@@ -110,6 +110,14 @@ func (b *Binlogs) OfPrimary(ctx context.Context, x *executor.Executor, c operati
 	return b.primary
 }
 
+// History asks one server and waits for the answer. A MySQL server shows what it has purged in every probe.
+func History(ctx context.Context, x *executor.Executor, s topology.Server) operation.History {
+	if !s.Up() || s.Flavor != topology.MariaDB || s.NoSpace || x.Fleet.Side == nil {
+		return operation.History{}
+	}
+	return historyOf(s, func(sql string) ([]sqlrows.Table, error) { return x.Fleet.Side.Look(ctx, s.Name, sql) })
+}
+
 // historyOf asks a MariaDB server for the start of its oldest binary log.
 func historyOf(s topology.Server, ask func(sql string) ([]sqlrows.Table, error)) operation.History {
 	first := func(sql string) (*sqlrows.Table, bool) {

@@ -27,6 +27,8 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 		err = fmt.Errorf("%w: %s %s", ErrBusy, move.Plan.Kind, move.Record.ID)
 	case r.Kind == operation.Rebuild && other != nil:
 		err = fmt.Errorf("%w: %s is being rebuilt: %s", ErrBusy, other.Plan.To, other.Record.ID)
+	case r.Kind == operation.Relocate && l.runner.Busy() && !dryRun: // two moves that are safe alone can make a cycle
+		err = fmt.Errorf("%w: relocate when it has ended; see lockstepctl history", ErrBusy)
 	case r.Kind == operation.Failover:
 		err = l.failover.CheckManual(x.Snapshot, x.Now(), r.Force)
 	}

@@ -12,13 +12,18 @@ import (
 )
 
 // joins reports whether an operation concerns one replica instead of moving the primary.
-func joins(kind operation.Kind) bool { return kind == operation.Rejoin || kind == operation.Rebuild }
+func joins(kind operation.Kind) bool {
+	return kind == operation.Rejoin || kind == operation.Rebuild || kind == operation.Relocate
+}
 
 func (l *Leader) plan(ctx context.Context, x *executor.Executor, r operation.Request) (operation.Plan, error) {
 	return l.planner.Plan(ctx, x, l.planner.Prepare(ctx, x, r), r)
 }
 
 func (l *Leader) start(ctx context.Context, x *executor.Executor, plan operation.Plan, r operation.Request) *operation.Run {
+	if plan.Kind == operation.Relocate {
+		l.store.RecordRelocation(operation.Placement{Replica: plan.To, Source: plan.From})
+	}
 	if joins(plan.Kind) {
 		return l.runner.Join(x, plan, r)
 	}

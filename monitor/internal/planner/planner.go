@@ -68,6 +68,8 @@ func (p *Planner) Prepare(ctx context.Context, x *executor.Executor, r operation
 		}
 	case operation.Rejoin, operation.Rebuild:
 		return withPreviousProbe(c, x.Snapshot.Previous, c.Index(r.To))
+	case operation.Relocate:
+		return forRelocation(ctx, x, c, r.From)
 	case operation.ResetReplication:
 	}
 	return c
@@ -94,6 +96,8 @@ func (p *Planner) Plan(ctx context.Context, x *executor.Executor, c operation.Cl
 		return operation.PlanFailover(c, p.Env.Policy, r)
 	case operation.Switchover:
 		return operation.PlanSwitchover(c, p.Env.Policy, r)
+	case operation.Relocate:
+		return operation.PlanRelocate(c, p.Env.Policy, r)
 	case operation.Rebuild:
 		return operation.PlanRebuild(c, p.Env.Policy, r, p.RebuildFacts(ctx, x, c, r.To))
 	case operation.ResetReplication:

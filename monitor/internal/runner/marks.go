@@ -82,6 +82,7 @@ func (r *Runner) Annotate(sv *topology.Server, now time.Duration) {
 // Describe adds what earlier operations have left behind to a planner's input.
 func (r *Runner) Describe(c *operation.Cluster, rows []locks.Row) {
 	state := r.store.State()
+	c.Relocated = state.Relocated
 	for i := range c.Servers {
 		name := c.Servers[i].Name
 		if heldByFormerSession(&rows[i]) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -29,6 +30,7 @@ const (
 	rowConnections = "connections"
 	rowHealing     = "healing"
 	rowDeposed     = "deposed " // followed by the server's name
+	rowRelocated   = "relocated"
 	rowServer      = "server "  // followed by the server's name
 	rowRebuild     = "rebuild " // followed by the server's name
 )
@@ -42,6 +44,8 @@ type State struct {
 	Replaced map[string]bool
 	// Overruled are servers that were ahead or unreachable when an operator forced the choice of the primary.
 	Overruled []string
+	// Relocated are the replicas that an operator has moved below another replica.
+	Relocated []operation.Placement
 	// Failover is the last failover; FailoverAt is zero if there was none.
 	Failover   Failover
 	FailoverAt time.Duration
@@ -163,6 +167,8 @@ func (st *Store) apply(name string, r row, operating bool) error {
 		return decode(r, func(v Healing) { s.Healing, s.HealingAt = v, r.at })
 	case rowPrimary:
 		return decode(r, st.applyPrimary)
+	case rowRelocated:
+		return decode(r, func(v []operation.Placement) { s.Relocated = v })
 	case rowWriters:
 		return decode(r, func(v map[string]uint64) { st.writers = v })
 	case rowSemiSync:

@@ -23,6 +23,7 @@ export const lag = (server) => (server.lag_ms === null ? "" : (server.lag_at_lea
 export function movement({ kind, from, to }) {
   const name = kind.charAt(0).toUpperCase() + kind.slice(1);
   const origin = from ? ` from ${from}` : "";
+  if (kind === "relocate") return `Relocation of ${to} below ${from}`;
   return ["rejoin", "rebuild", "restart"].includes(kind) ? `${name} of ${to}${origin}` : `${name}${origin} to ${to}`;
 }
 
