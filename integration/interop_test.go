@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
 
 // TestFollowsAnotherProgram has a program that knows only the two lock names, as
@@ -82,4 +84,60 @@ func TestLocksOfTwoConnections(t *testing.T) {
 	require.Eventually(t, func() bool { return holder(t, c.Servers[0], locks.DefaultPrimaryLock) == "" }, time.Minute, 5*time.Millisecond)
 	voter.lock(locks.DefaultPrimaryLock)
 	until(t, m, 5*time.Second, "now it is followed", offers("s1"))
+}
+
+func TestMaxScaleSwitchesOverBesideLockstep(t *testing.T) {
+	t.Parallel()
+	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{Operate: true}})
+	x := &maxScale{t: t, servers: c.Servers}
+	x.takeLocks()
+	m := start(t, configOf(c, operating, trusting(maxScaleUser)))
+	until(t, m, 5*time.Second, "MaxScale is followed", offers("s1"))
+	x.switchOver()
+	oneTopology(t, m, c, "s2")
+	require.Empty(t, m.Operations())
+}
+
+// TestMaxScaleRunbook follows docs/runbooks/moving.md, after the mistake of starting neither passive nor with auto_failover.
+func TestMaxScaleRunbook(t *testing.T) {
+	t.Parallel()
+	c := semiSync(t, 3)
+	x := &maxScale{t: t, servers: c.Servers}
+	x.takeLocks()
+	cfg := configOf(c, operating, trusting(maxScaleUser))
+	cfg.Policy.AutoFailover, cfg.Servers[1].Maintenance = false, true
+	m := start(t, cfg)
+	until(t, m, 5*time.Second, "MaxScale is followed", offers("s1"))
+	x.releaseLocks()
+	until(t, m, 5*time.Second, "it is reported that nobody can fail over", hasFault("displaced_monitor", ""))
+
+	cfg.Policy.AutoFailover, cfg.Passive = true, true
+	require.NoError(t, m.Reconfigure(cfg))
+	x.takeLocks()
+	x.releaseLocks()
+	never(t, m, 3*fastInterval, "a passive monitor took the locks", func(v monitor.View) bool { return v.Monitor.Primary })
+	x.takeLocks()
+
+	cfg.Passive = false
+	require.NoError(t, m.Reconfigure(cfg))
+	until(t, m, 5*time.Second, "MaxScale is not assumed to fail over", func(v monitor.View) bool {
+		unknown := func(b readiness.Blocker) bool { return b.Code == readiness.CodeHolderUnknown }
+		return !v.Monitor.Passive && slices.ContainsFunc(v.Readiness.Blockers, unknown)
+	})
+	x.releaseLocks()
+	require.Empty(t, faultText(until(t, m, 5*time.Second, "Lockstep takes over", settled), "displaced_monitor"))
+	require.NoError(t, c.Primary().Kill())
+	until(t, m, 10*time.Second, "the server in maintenance is passed over", offers("s3"))
+}
+
+func TestMaxScaleWithoutLocksFailsOver(t *testing.T) {
+	t.Parallel()
+	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{})
+	m := start(t, configOf(c))
+	until(t, m, 5*time.Second, "the monitor settles", settled)
+	require.NoError(t, c.Primary().Kill())
+	(&maxScale{t: t, servers: c.Servers}).promoteSecond()
+	until(t, m, 10*time.Second, "s2 is adopted", offers("s2"))
+	require.NotEmpty(t, holder(t, c.Servers[1], locks.DefaultPrimaryLock))
+	require.Empty(t, m.Operations())
 }

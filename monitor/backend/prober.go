@@ -42,6 +42,8 @@ type prober struct {
 	missing  map[uint64]bool
 	former   formerSessions
 	peers    peers
+	// awayUntil is the instant before which no new connection is opened: see noteEviction.
+	awayUntil time.Duration
 	// lastID is the largest connection id that was seen since the server started.
 	lastID uint64
 	// fenceUntil is the instant until which a new connection sets the server
@@ -181,6 +183,9 @@ func (p *prober) begin(parent context.Context, limit time.Duration) (context.Con
 // probe looks at the server once and reports whether something changed that a
 // tick should know of at once.
 func (p *prober) probe(parent context.Context) (changed bool) {
+	if p.f.cfg.Now() < p.awayUntil {
+		return false
+	}
 	ctx, end := p.begin(parent, p.f.cfg.Timing.Timeout)
 	defer func() { end() }()
 	established := p.sess != nil
@@ -329,6 +334,7 @@ func (p *prober) explainClose(parent context.Context, server *topology.Server) {
 	s, err := openSession(ctx, p.srv, p.f.cfg.Timing.WaitTimeout, "")
 	if err == nil {
 		s.goodbye()
+		p.noteEviction()
 		return
 	}
 	if e := classify(err, false); e != topology.OtherFailure {

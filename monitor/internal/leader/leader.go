@@ -191,5 +191,5 @@ func (l *Leader) Faults(s *snapshot.Snapshot) (out []snapshot.Fault) {
 		out = append(l.term.rejoins.Faults(l.env.Servers), rebuild.OrphanFaults(l.store.State(), l.runner.Rebuilding())...)
 		out = append(out, l.term.healer.Faults()...)
 	}
-	return slices.Concat(out, repair.Faults(l.repairInput(s)), l.store.Faults(s, l.term != nil))
+	return slices.Concat(out, repair.Faults(l.repairInput(s)), l.store.Faults(s, l.term != nil), l.failover.Displaced(s))
 }
