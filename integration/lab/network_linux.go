@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -249,6 +250,13 @@ func (n *network) cut(ctx context.Context, from, to group) error {
 // part cuts two groups off from each other.
 func (n *network) part(ctx context.Context, a, b group) error {
 	return errors.Join(n.cut(ctx, a, b), n.cut(ctx, b, a))
+}
+
+// isolate cuts a host off for a time. The kernel ends the cut: on a busy machine, starting nft again can take seconds.
+func (n *network) isolate(ctx context.Context, h *host, d time.Duration) error {
+	return n.nft(ctx, n.hub, fmt.Sprintf("table bridge cut { set off { type ifname; flags timeout; elements = { %q timeout %dms }; }; "+
+		"chain f { type filter hook forward priority 0; iifname @off ether type ip drop; oifname @off ether type ip drop; }; }",
+		h.port(), d.Milliseconds()))
 }
 
 // heal ends all cuts.

@@ -32,6 +32,7 @@ func (n *network) setNames(map[string]string) error                    { return 
 func (n *network) cut(context.Context, group, group) error             { return errNoNetwork }
 func (n *network) part(context.Context, group, group) error            { return errNoNetwork }
 func (n *network) heal(context.Context) error                          { return errNoNetwork }
+func (n *network) isolate(context.Context, *host, time.Duration) error { return errNoNetwork }
 func (n *network) refuse(context.Context, *host) error                 { return errNoNetwork }
 func (n *network) accept(context.Context, *host) error                 { return errNoNetwork }
 func (n *network) unplug(context.Context, *host) error                 { return errNoNetwork }

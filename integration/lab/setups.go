@@ -38,7 +38,7 @@ func setupScenarios() []scenario {
 		{
 			name: "two-servers", title: "Primary of two servers killed", monitors: 2, moves: once, pair: true,
 			fault: "two servers with majority_of_running; kill -9 of the primary, which restarts after the failover",
-			must:  "the replica is promoted, and writes resume",
+			must:  "the replica is promoted, and writes resume when the former primary has rejoined",
 			do:    func(ctx context.Context, w *world) error { return w.killAndReturn(ctx) },
 		},
 	}

@@ -5,6 +5,8 @@ import (
 	"time"
 )
 
+const stallFor = 2500 * time.Millisecond
+
 // stallScenarios silence the primary for longer than a probe's timeout, and shorter than silent_primary_delay.
 func stallScenarios() []scenario {
 	short := timing{interval: 500 * time.Millisecond, timeout: time.Second, delay: 3 * time.Second}
@@ -21,7 +23,7 @@ func stallScenarios() []scenario {
 			must:  "the primary stays",
 			do: func(ctx context.Context, w *world) error {
 				return w.stall(ctx, func(ctx context.Context) error {
-					return w.net.part(ctx, w.net.group("s1"), w.net.group("s2", "s3", "m1", "m2"))
+					return w.net.isolate(ctx, w.at[0], stallFor)
 				}, w.net.heal)
 			},
 		},
@@ -34,7 +36,7 @@ func (w *world) stall(ctx context.Context, begin, end step) error {
 		if err := begin(ctx); err != nil {
 			return err
 		}
-		pause(ctx, 2500*time.Millisecond)
+		pause(ctx, stallFor)
 		if err := sequence(ctx, w, end, w.writing(w.monitors...)); err != nil {
 			return err
 		}
