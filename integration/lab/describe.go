@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -111,7 +112,7 @@ func write(dir string, r report.Report) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(root, "README.md"), []byte(report.Overview(pages, scenarioNames())), 0o644)
+	return os.WriteFile(filepath.Join(root, "README.md"), []byte(report.Overview(pages, measured(pages))), 0o644)
 }
 
 // belowResults returns where a directory is below docs/results.
@@ -152,6 +153,17 @@ func readPages(root string) ([]report.Page, error) {
 		pages = append(pages, report.Page{Dir: filepath.ToSlash(below), Report: r})
 	}
 	return pages, nil
+}
+
+// measured lists the scenarios that have a result on any page.
+func measured(pages []report.Page) []string {
+	found := map[string]bool{}
+	for _, p := range pages {
+		for _, s := range p.Report.Results {
+			found[s.Name] = true
+		}
+	}
+	return slices.DeleteFunc(scenarioNames(), func(name string) bool { return !found[name] })
 }
 
 func scenarioNames() []string {

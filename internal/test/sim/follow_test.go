@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -15,10 +14,9 @@ func followedCluster(t *testing.T, seed uint64, delay time.Duration) *cluster {
 	t.Helper()
 	c := calm(seed, func(o *Options) { o.Interval, o.Timeout, o.Chain, o.ReadOnly = 2*time.Second, 3*time.Second, false, true })
 	t.Cleanup(c.end)
-	board := map[*session]presence.Announcement{}
-	c.configure = func(m *instance, cfg *monitor.Config) []monitor.Option {
+	c.configure = func(_ *instance, cfg *monitor.Config) []monitor.Option {
 		cfg.Policy.SilentPrimaryDelay = delay
-		return []monitor.Option{monitor.WithFleet(&announcing{instance: m, board: board})}
+		return nil
 	}
 	r := generator(seed, "phase")
 	phase := func() time.Duration { return time.Duration(r.Int64N(int64(c.opt.Interval))) }
