@@ -174,9 +174,9 @@ func (t Tally) String() string {
 	n := strconv.Itoa
 	full := ""
 	if t.Full > 0 {
-		full = n(t.Full) + " more that have no connection left, "
+		full = n(t.Full) + " more at max_connections, "
 	}
-	return n(t.Held) + " of " + n(t.Needed) + " needed votes held (" + t.Mode.String() + ": " + n(t.Running) + " running, " + full + n(t.Total) + " in all; " +
+	return n(t.Held) + " votes held, " + n(t.Needed) + " needed (" + t.Mode.String() + ": " + n(t.Running) + " running, " + full + n(t.Total) + " in all; " +
 		n(t.Free) + " free, " + n(t.Others) + " held by others)"
 }
 
@@ -330,7 +330,7 @@ func (s *State) complete(c Config, before State, o Observation, d *Decision) boo
 	}
 	s.Role, s.Quick, s.Since, s.Completing = before.Role, before.Quick, before.Since, true
 	d.Complete, d.Take = true, free(o)
-	d.Reason = "more servers run than before, and their votes are needed: " + d.Tally.String()
+	d.Reason = "more servers are running now, and their votes are needed: " + d.Tally.String()
 	return true
 }
 

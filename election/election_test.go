@@ -421,7 +421,7 @@ func TestServersWithoutAConnection(t *testing.T) {
 		require.Equal(t, role, d.Role, "%s: %s", kinds, d.Tally)
 	}
 	x := newScript(t, MajorityOfRunning)
-	require.Contains(t, x.step(100*second, "s+").Reason, "1 of 2 needed votes held (majority_of_running: 1 running, 1 more that have no connection left, 2 in all")
+	require.Contains(t, x.step(100*second, "s+").Reason, "1 votes held, 2 needed (majority_of_running: 1 running, 1 more at max_connections, 2 in all")
 	x = newScript(t, MajorityOfAll)
 	require.Equal(t, Tally{Mode: MajorityOfAll, Held: 2, Needed: 2, Running: 2, Total: 3}, x.step(100*second, "ss+").Tally)
 }

@@ -23,7 +23,7 @@ func TestNobodyAcknowledges(t *testing.T) {
 	require.False(t, hasFault("commits_wait", "s1")(m.View()))
 	c.Servers[0].MustExec(t, "RESET MASTER")
 	v := until(t, m, 20*time.Second, "it is named", hasFault("commits_wait", "s1"))
-	require.Contains(t, faultText(v, "commits_wait"), "though semi-sync replicas are connected to it: nobody can write")
+	require.Contains(t, faultText(v, "commits_wait"), "though semi-sync replicas are connected to it: writes are blocked")
 	require.True(t, replicates("s2", "s1")(v))
 	require.NoError(t, c.Servers[0].Kill())
 	// Commits that waited at the reset were let go on by the server, and can be on it alone.

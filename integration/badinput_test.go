@@ -219,7 +219,7 @@ func TestPasswordIsChanged(t *testing.T) {
 	}
 	v := until(t, m, 70*time.Second, "the fault", func(v monitor.View) bool { return hasFault("access_denied", "s2")(v) && offers("s1")(v) })
 	f, _ := faultOf(v, "access_denied", "s2")
-	require.Contains(t, f.Text, "goes on with the connection that it has")
+	require.Contains(t, f.Text, "keeps using its existing connection")
 	require.NoError(t, c.Servers[0].Freeze())
 	until(t, m, 20*time.Second, "another server is the primary", func(v monitor.View) bool { return v.Primary != nil && v.Primary.Name != "s1" })
 }
@@ -417,7 +417,7 @@ func TestNothingWritable(t *testing.T) {
 	v = until(t, after, 5*time.Second, "the majority is held", func(v monitor.View) bool { return v.Monitor.Primary })
 	require.Nil(t, v.Primary)
 	// The first tick finds s1; later ticks remember it as the primary.
-	require.Regexp(t, "s1 is read-only; it replicates from nobody, 2 of 2 other servers|s1 cannot take writes: read-only", v.Reason)
+	require.Regexp(t, "s1 is read-only; it has no replication source, 2 of 2 other servers|s1 cannot take writes: read-only", v.Reason)
 	c.Servers[0].MustExec(t, "SET GLOBAL read_only=0")
 	until(t, after, 5*time.Second, "s1 is offered", offers("s1"))
 }

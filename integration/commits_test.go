@@ -196,7 +196,7 @@ func TestSwitchoverDuringABackup(t *testing.T) {
 	}()
 	rec := endOf(t, m, accepted(t, m, to("s2")).ID, 45*time.Second)
 	require.Equal(t, operation.Undone, rec.Outcome, "%+v", rec)
-	require.Contains(t, rec.Detail, "a backup or a statement keeps commits from being blocked")
+	require.Contains(t, rec.Detail, "a backup or a statement prevents blocking commits")
 	require.Equal(t, "0", p.MustQuery(t, "SELECT @@read_only"))
 	backup.close()
 	moves.Store(true)

@@ -59,11 +59,11 @@ func TestLowDisk(t *testing.T) {
 	require.Contains(t, serverOf(t, v, "s1").State, topology.LabelLowDisk)
 	require.NotContains(t, serverOf(t, v, "s1").State, topology.LabelDrained, "the primary is not drained")
 	require.Contains(t, serverOf(t, v, "s2").State, topology.LabelDrained)
-	require.Contains(t, v.Operations.Why, "of its disk are free", "the next primary is chosen all the same")
+	require.Contains(t, v.Operations.Why, "of its disk is free", "the next primary is chosen all the same")
 	r := refusedAs(t, m, monitor.Command{Action: monitor.ActSwitchover}, "low_disk", "min_free_disk is 100")
 	require.True(t, r.Force)
 	reply := accepted(t, m, monitor.Command{Action: monitor.ActSwitchover, Force: true, DryRun: true})
-	require.Contains(t, reply.Plan.Overrides[0], "of its disk are free")
+	require.Contains(t, reply.Plan.Overrides[0], "of its disk is free")
 }
 
 // TestSwitchoverOnLowDisk has the primary on a disk that is fuller than the one of
@@ -100,7 +100,7 @@ func TestSwitchoverOnLowDisk(t *testing.T) {
 	rec := m.Operations()[0]
 	require.Equal(t, operation.Switchover, rec.Kind)
 	require.True(t, rec.Automatic)
-	require.Contains(t, rec.Reason, "of its disk are free")
+	require.Contains(t, rec.Reason, "of its disk is free")
 	require.Contains(t, rec.Reason, "disk space")
 	oneTopology(t, m, c, "s3")
 	require.Eventually(t, func() bool { return contains(keptRow(t, c.Servers[1], "switchover"), `"from":"s1"`, `"ended":true`) }, time.Minute, 20*time.Millisecond, "the end is noted")

@@ -30,7 +30,7 @@ func TestErrantReplica(t *testing.T) {
 		require.True(t, replicates("s3", "s1")(v))
 	}
 	until(t, m, 5*time.Second, "it is no candidate", func(v monitor.View) bool {
-		return v.Operations.Next == "s2" && strings.Contains(v.Operations.Rejected["s3"], "transactions of its own")
+		return v.Operations.Next == "s2" && strings.Contains(v.Operations.Rejected["s3"], "errant transactions")
 	})
 	for until := w.Snapshot().Acked + 500; w.Snapshot().Acked < until; {
 		v := m.View()

@@ -49,7 +49,7 @@ func TestOneFeedOfTwo(t *testing.T) {
 			gets(t, c.Servers[2], c.Servers[1])
 			v := until(t, m, 5*time.Second, "what is left of the other feed is named", func(v monitor.View) bool {
 				f, ok := faultOf(v, "external_source", "s3")
-				return ok && contains(f.Remedy, "s2 has that feed too and passes it on")
+				return ok && contains(f.Remedy, "s2 has the same external channel and relays it")
 			})
 			require.False(t, hasFault("not_replicating", "s3")(v), "%+v", v.Faults)
 			if kind == operation.Switchover {

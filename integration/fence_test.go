@@ -32,7 +32,7 @@ func TestFenceCommand(t *testing.T) {
 	require.NoError(t, c.Servers[0].Freeze())
 	next := until(t, m, 20*time.Second, "another primary", otherThan("s1")).Primary.Name
 	rec := lastOf(t, m, operation.Failover)
-	require.Contains(t, rec.Reason, "s1 is off: the fence command says so")
+	require.Contains(t, rec.Reason, "s1 is down, as confirmed by the fence command")
 	require.False(t, c.Servers[0].Running())
 	require.NoError(t, w.WaitAcked(t.Context(), 20))
 	w.Stop()

@@ -61,8 +61,8 @@ func TestFormerPrimaryWithOlderData(t *testing.T) {
 		refused    string
 	}{
 		"from a backup, with its position": {statements: []string{"RESET MASTER", "SET GLOBAL gtid_slave_pos=@backup"}},
-		"installed anew":                   {statements: []string{"DROP TABLE app.t", "RESET MASTER", "SET GLOBAL gtid_slave_pos=''", "SET SESSION sql_log_bin=1", "CREATE USER someone"}, refused: "it seems to have been installed anew"},
-		"empty":                            {statements: []string{"DROP TABLE app.t", "RESET MASTER", "SET GLOBAL gtid_slave_pos=''"}, refused: "it seems to have been installed anew"},
+		"installed anew":                   {statements: []string{"DROP TABLE app.t", "RESET MASTER", "SET GLOBAL gtid_slave_pos=''", "SET SESSION sql_log_bin=1", "CREATE USER someone"}, refused: "it seems to have been reinstalled"},
+		"empty":                            {statements: []string{"DROP TABLE app.t", "RESET MASTER", "SET GLOBAL gtid_slave_pos=''"}, refused: "it seems to have been reinstalled"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{Operate: true, ExtraArgs: []string{lax}}})

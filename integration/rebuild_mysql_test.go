@@ -139,7 +139,7 @@ func TestCloneIsRefused(t *testing.T) {
 	reply := accepted(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3", From: "s1"})
 	rec := ended(t, m, reply.ID, 60*time.Second)
 	require.Equal(t, operation.Failed, rec.Outcome)
-	require.Contains(t, rec.Detail, "the data of s3 is as it was")
+	require.Contains(t, rec.Detail, "the data of s3 is unchanged")
 	require.Contains(t, rec.Detail, "CLONE INSTANCE")
 	require.NotContains(t, rec.Detail, "IDENTIFIED")
 	t.Log(rec.Detail)
@@ -168,7 +168,7 @@ func TestCloneDonorDies(t *testing.T) {
 		var state string
 		return c.Servers[2].Root().GetContext(t.Context(), &state, "SELECT STATE FROM performance_schema.clone_status") == nil && state == "Failed"
 	}, 3*time.Minute, 50*time.Millisecond)
-	require.Contains(t, rec.Detail, "may have no whole data")
+	require.Contains(t, rec.Detail, "may have incomplete data")
 	t.Log(rec.Detail)
 	v := until(t, m, 20*time.Second, "the fault is stated", hasFault("rebuild_unfinished", "s3"))
 	leftOut(t, v, "s3")

@@ -78,7 +78,7 @@ func TestRebuildDiskOfDataDirectory(t *testing.T) {
 	rec = rebuild()
 	require.Equal(t, operation.Failed, rec.Outcome)
 	require.Contains(t, rec.Detail, "has room for 1 KiB")
-	require.Contains(t, rec.Detail, "the data of s3 is as it was")
+	require.Contains(t, rec.Detail, "the data of s3 is unchanged")
 	require.Empty(t, x.done())
 
 	mv, err := exec.LookPath("mv")

@@ -215,7 +215,7 @@ func TestRebuildErrant(t *testing.T) {
 	require.True(t, refusal.Force)
 	plan := accepted(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3", Force: true, DryRun: true})
 	require.Equal(t, "s2", plan.Plan.From)
-	require.Contains(t, plan.Text, "is burdened while its")
+	require.Contains(t, plan.Text, "is under extra load while its")
 	require.NotContains(t, plan.Text, "secret")
 	t.Log(plan.Text)
 	require.Empty(t, x.done())
@@ -310,7 +310,7 @@ func TestRebuildDonorDies(t *testing.T) {
 	require.NoError(t, os.Remove(hold))
 	rec := ended(t, m, reply.ID, 30*time.Second)
 	require.Equal(t, operation.Failed, rec.Outcome, "%+v", rec)
-	require.Contains(t, rec.Detail, "the data of s3 is as it was")
+	require.Contains(t, rec.Detail, "the data of s3 is unchanged")
 	require.Empty(t, x.done(), "the target was stopped")
 	until(t, m, 5*time.Second, "s3 is as before", func(v monitor.View) bool { return len(v.Operations.Rebuilding) == 0 })
 	require.Equal(t, "1", s3.MustQuery(t, "SELECT COUNT(*) FROM app.errant"))
@@ -341,7 +341,7 @@ func TestRebuildCommandFails(t *testing.T) {
 	reply := accepted(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3"})
 	rec := ended(t, m, reply.ID, 60*time.Second)
 	require.Equal(t, operation.Failed, rec.Outcome)
-	for _, part := range []string{"exit status 7", "the disk is on fire", "may have no whole data"} {
+	for _, part := range []string{"exit status 7", "the disk is on fire", "may have incomplete data"} {
 		require.Contains(t, rec.Detail, part)
 	}
 	require.NotContains(t, rec.Detail, "secret")
@@ -443,7 +443,7 @@ func TestRebuildOfTheOnlyReplica(t *testing.T) {
 	written := make(chan error, 1)
 	go func() { written <- s1.Exec(t.Context(), "CREATE TABLE app.waits (id INT PRIMARY KEY)") }()
 	until(t, m, 10*time.Second, "a rejoin is refused", hasFault("not_joined", "s2"))
-	refusal := refusedAs(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s2", Force: true}, "unacknowledged", "a copy of it waits for them")
+	refusal := refusedAs(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s2", Force: true}, "unacknowledged", "would block the copy")
 	require.Empty(t, written)
 	remedy, _, _ := strings.Cut(refusal.Remedy, " on s1")
 	s1.MustExec(t, remedy)
@@ -491,7 +491,7 @@ func TestRebuildCancelled(t *testing.T) {
 	require.Equal(t, reply.ID, accepted(t, m, monitor.Command{Action: monitor.ActCancel}).ID)
 	rec := ended(t, m, reply.ID, 20*time.Second)
 	require.Equal(t, operation.Cancelled, rec.Outcome)
-	require.Contains(t, rec.Detail, "the data of s3 is as it was")
+	require.Contains(t, rec.Detail, "the data of s3 is unchanged")
 	require.Empty(t, x.done())
 	oneTopology(t, m, c, "s1")
 }
@@ -518,7 +518,7 @@ func TestRebuildCancelledAtTheEnd(t *testing.T) {
 	accepted(t, m, monitor.Command{Action: monitor.ActCancel})
 	rec := ended(t, m, reply.ID, 20*time.Second)
 	require.Equal(t, operation.Cancelled, rec.Outcome)
-	require.Contains(t, rec.Detail, "the data of s3 is as it was")
+	require.Contains(t, rec.Detail, "the data of s3 is unchanged")
 	require.Empty(t, x.done())
 	s2.MustExec(t, "START SLAVE SQL_THREAD")
 	oneTopology(t, m, c, "s1")
@@ -535,7 +535,7 @@ func TestRebuildDelayed(t *testing.T) {
 	until(t, m, 10*time.Second, "that is seen", func(v monitor.View) bool { return strings.Contains(v.Operations.Rejected["s3"], "delayed") })
 	x.more(t, "start_server='exit 7'\n")
 	reply := accepted(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3"})
-	require.Contains(t, ended(t, m, reply.ID, 60*time.Second).Detail, "may have no whole data")
+	require.Contains(t, ended(t, m, reply.ID, 60*time.Second).Detail, "may have incomplete data")
 	m.stop()
 	m = leader(t, configOf(c, x.rebuilding, named("next")))
 	x.more(t, "")
@@ -593,7 +593,7 @@ func TestRebuildFromPrimaryWithEvents(t *testing.T) {
 		t.Log(rec.Outcome, rec.Detail)
 		if rec.Outcome != operation.Done {
 			// An event that had begun can write after the position was set: its history is another one then.
-			require.Regexp(t, "s2 was written to|set the position on s2 has not had its effect", rec.Detail)
+			require.Regexp(t, "s2 was written to|set the position on s2 did not take effect", rec.Detail)
 			continue
 		}
 		require.Equal(t, "0", c.Servers[1].MustQuery(t, fmt.Sprintf("SELECT COUNT(*) FROM app.t WHERE at=%d", c.Servers[1].ServerID())))

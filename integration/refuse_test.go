@@ -224,7 +224,7 @@ func TestSwitchoverRefused(t *testing.T) {
 			seen: func(v monitor.View) bool { return len(v.Servers[1].Replication) == 0 }, code: "not_a_replica", parts: []string{"does not replicate from s1"},
 			mend: func() { require.NoError(t, c.Replicate(t.Context(), p, s2)) }},
 		{name: "errant", server: "s2", spoil: sql("SET SESSION gtid_domain_id=7", "INSERT INTO app.t VALUES (2)"), seen: rejected("7-2-1"),
-			code: "unfit", parts: []string{"transactions of its own", "7-2-1"}, force: true},
+			code: "unfit", parts: []string{"errant transactions", "7-2-1"}, force: true},
 		{name: "down", server: "s2", spoil: func() { require.NoError(t, s2.Kill()) }, seen: rejected("refused"),
 			code: "target_down", parts: []string{"s2 cannot be promoted", "connection refused"}},
 		{name: "nobody is left", server: "", code: "no_candidate", parts: []string{"s2: ", "s3: ", "s4: ", "log_bin", "log_slave_updates"}},
@@ -327,7 +327,7 @@ func TestFailoverByHand(t *testing.T) {
 
 	require.NoError(t, c.Primary().Freeze())
 	until(t, m, 5*time.Second, "s1 has failed", func(v monitor.View) bool { return v.Operations.Failed })
-	r := refusedAs(t, m, failover, "not_safe_yet", "s1 does not answer (timed out)", "its locks are gone, and everybody has noticed, in")
+	r := refusedAs(t, m, failover, "not_safe_yet", "s1 does not answer (timed out)", "its locks and all leases expire in")
 	require.True(t, r.Force)
 	dry := accepted(t, m, monitor.Command{Action: monitor.ActFailover, Force: true, DryRun: true})
 	require.Empty(t, m.Operations())
@@ -353,7 +353,7 @@ func TestFailoverByHandWhenSafe(t *testing.T) {
 	accepted(t, m, monitor.Command{Action: monitor.ActPromotion, Server: "s2", Value: "must_not"})
 	require.NoError(t, c.Primary().Kill())
 	until(t, m, 5*time.Second, "s1 has failed, and nothing is done", func(v monitor.View) bool {
-		return v.Operations.Failed && contains(v.Operations.Pending, "auto_failover is off: a person has to start the failover")
+		return v.Operations.Failed && contains(v.Operations.Pending, "auto_failover is off: an operator has to start the failover")
 	})
 	until(t, m, 10*time.Second, "it may be replaced", func(monitor.View) bool {
 		_, err := m.Command(t.Context(), monitor.Command{Action: monitor.ActFailover, DryRun: true})
@@ -405,7 +405,7 @@ func TestRejoinRefused(t *testing.T) {
 		return v.Servers[1].BinlogPos == errant && len(v.Servers[1].Replication)+len(v.Servers[2].Replication) == 0
 	})
 	before := atRest(t, c.Servers...)
-	r := refusedAs(t, m, rejoin("s2"), "errant", "s2 has transactions that s1 never had", errant, "it is not joined", "backup of s1")
+	r := refusedAs(t, m, rejoin("s2"), "errant", "s2 has transactions that s1 never had", errant, "it cannot rejoin", "backup of s1")
 	require.False(t, r.Force)
 	require.Eventually(t, func() bool {
 		r = refusedAs(t, m, rejoin("s2"), "errant", "s2 has transactions that s1 never had")
@@ -455,7 +455,7 @@ func TestInvalidCommands(t *testing.T) {
 	m := leader(t, configOf(c, byHand))
 	for text, cmd := range map[string]monitor.Command{
 		`there is no action "nonsense"`:     {Action: "nonsense"},
-		"no operation is under way":         {Action: monitor.ActCancel},
+		"no operation is in progress":       {Action: monitor.ActCancel},
 		`there is no server "s9"`:           {Action: monitor.ActMaintenance, Server: "s9", Value: "on"},
 		"must be on, off or empty":          {Action: monitor.ActMaintenance, Server: "s2", Value: "perhaps"},
 		"must be prefer, neutral, must_not": {Action: monitor.ActPromotion, Server: "s2", Value: "perhaps"},
@@ -529,7 +529,7 @@ func TestBusyAndCancel(t *testing.T) {
 	require.Equal(t, one.reply.ID, reply.ID)
 	rec := endOf(t, m, reply.ID, 5*time.Second)
 	require.Equal(t, operation.Cancelled, rec.Outcome)
-	require.Contains(t, rec.Detail, "cancelled by a person before the step catch up")
+	require.Contains(t, rec.Detail, "cancelled by an operator before the step catch up")
 	require.Contains(t, rec.Detail, "undone: ")
 	until(t, m, 5*time.Second, "s1 is offered", offers("s1"))
 	require.Equal(t, "0", c.Primary().MustQuery(t, "SELECT @@read_only"))

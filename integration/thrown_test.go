@@ -46,9 +46,9 @@ func TestRelayLogThrownAway(t *testing.T) {
 	})
 	require.Eventually(t, func() bool {
 		_, err := m.Command(t.Context(), monitor.Command{Action: monitor.ActFailover})
-		return err != nil && contains(err.Error(), "thrown it away")
+		return err != nil && contains(err.Error(), "discarded it")
 	}, time.Minute, 20*time.Millisecond, "until the failover is safe it is refused for that")
-	r := refusedAs(t, m, monitor.Command{Action: monitor.ActFailover}, "thrown_away", fmt.Sprintf("had received %s from s1 and has thrown it away", last), "start s1 again")
+	r := refusedAs(t, m, monitor.Command{Action: monitor.ActFailover}, "thrown_away", fmt.Sprintf("had received %s from s1 and has discarded it", last), "start s1 again")
 	require.True(t, r.Force)
 	require.Len(t, accepted(t, m, failover).Plan.Overrides, 2, "each of the replicas has")
 	require.NoError(t, p.Restart(t.Context()))

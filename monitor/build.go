@@ -104,20 +104,23 @@ func (m *Monitor) build(s *snapshot.Snapshot, o publication.Offer, began, took t
 	v.asking = report.Pending || discovering(m.rosters)
 	m.checked = m.checked || !v.asking
 	v.Operations = m.operationsView(s)
+	v.Operations.Pending = v.pendingReason()
 	sight := operation.Sight{Cluster: m.planner.Cluster(s), Timing: s.Timing, Mode: s.Election.Tally.Mode, Policy: m.env.Policy, Patient: len(m.d.cfg.TrustedLockUsers) > 0}
 	sight.Primary = snapshot.LikelyPrimary(s.Servers, s.Primary.Current)
 	v.addReadiness(readiness.Input{Sight: sight, Voters: voters(s.Servers, s.Rows),
 		UnknownAcknowledgers: m.checks.Acks.UnknownClients(), LoginUnverified: m.checks.Logins.Unverified()}, m.failover.Gate(s, s.Now), m.checked)
 	v.Faults = append(v.Faults, passwordFaults(s.Servers, m.env.Policy.ReplicationPassword)...)
 	if p := m.env.Policy; p.AutoFailover && p.WriteProbe == "" {
-		v.Notes = append(v.Notes, "auto_failover does not replace a primary that answers while nobody can write there, as where its disk stands still or no replica acknowledges: write_probe has it do that")
+		v.Notes = append(v.Notes, "a primary that answers but cannot commit (stalled storage, no semi-sync acknowledgement) is "+
+			"not replaced; set write_probe")
 	}
 	if p := m.env.Policy; p.AutoFailover && !p.EnforceWritable {
-		v.Notes = append(v.Notes, "auto_failover does not open a primary that was started again read-only, as after a power cut of all servers: enforce_writable has it do that")
+		v.Notes = append(v.Notes, "a primary that restarts read-only stays read-only; set enforce_writable = true")
 	}
 	v.Faults = append(v.Faults, tooFew(s)...)
 	if t := s.Election.Tally; s.Election.Role == election.Primary && t.Mode == election.MajorityOfAll && t.Held == t.Needed && t.Running < t.Total {
-		v.Notes = append(v.Notes, fmt.Sprintf("%d of %d votes are held, and %d are needed: if one more server fails nobody can act, and no primary is published", t.Held, t.Total, t.Needed))
+		v.Notes = append(v.Notes, fmt.Sprintf("%d of %d votes are held, and %d are needed: if one more server fails no monitor "+
+			"can act, and no primary is published", t.Held, t.Total, t.Needed))
 	}
 	if m.d.timing.Unsafe() {
 		v.Notes = append(v.Notes, fmt.Sprintf("failcount %d is below the smallest safe one, %d (allow_unsafe_failcount is set)", m.d.timing.Failcount, m.d.timing.SafeFailcount))
@@ -140,7 +143,8 @@ func tooFew(s *snapshot.Snapshot) []FaultView {
 			silent = append(silent, sv.Name)
 		}
 	}
-	return []FaultView{{Code: "too_few_servers", Text: fmt.Sprintf("%d of %d votes can be reached from here, and a majority takes %d: this monitor can publish no primary", t.Running, t.Total, t.Needed),
+	return []FaultView{{Code: "too_few_servers", Text: fmt.Sprintf("%d of %d votes can be reached from here, and a majority "+
+		"needs %d: this monitor cannot publish a primary", t.Running, t.Total, t.Needed),
 		Remedy: "start, or make reachable from this host, one of " + strings.Join(silent, ", ")}}
 }
 
@@ -274,7 +278,8 @@ func (m *Monitor) operationsView(s *snapshot.Snapshot) OperationsView {
 		if v.Pending == "" {
 			v.Pending = m.failover.Verdict().Reason
 			if at := m.failover.Verdict().At; s.Election.Role == election.Secondary && at != 0 && s.Now > at+s.Timing.Settle {
-				v.Pending = fmt.Sprintf("%s could have been replaced %v ago: %s; auto_failover may be off there, or something keeps it from that: lockstepctl explain there says so",
+				v.Pending = fmt.Sprintf("%s could have been replaced %v ago: %s; auto_failover may be off there, or the failover "+
+					"is blocked: run lockstepctl explain there",
 					s.Primary.Current, (s.Now - at).Round(time.Second), primaryMonitor(s))
 			}
 		}

@@ -20,7 +20,7 @@ var (
 	// ErrInvalid is returned for commands that make no sense.
 	ErrInvalid = errors.New("invalid command")
 	// ErrStopped is returned when the monitor does not run any more.
-	ErrStopped = errors.New("the monitor does not run")
+	ErrStopped = errors.New("the monitor is not running")
 )
 
 // Action is what a person may ask a monitor to do.
@@ -113,7 +113,7 @@ func (m *Monitor) Command(ctx context.Context, cmd Command) (Reply, error) {
 		return Reply{}, ErrStopped
 	case <-ctx.Done():
 		if a.taken.CompareAndSwap(false, true) {
-			return Reply{}, fmt.Errorf("the command was not carried out: %w", ctx.Err())
+			return Reply{}, fmt.Errorf("the command was not executed: %w", ctx.Err())
 		}
 		r := <-a.reply // it is being carried out
 		return r.reply, r.err

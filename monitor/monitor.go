@@ -23,7 +23,7 @@ import (
 )
 
 // ErrRunning is returned by Run when the monitor runs already or has run.
-var ErrRunning = errors.New("the monitor runs already or has run before")
+var ErrRunning = errors.New("the monitor is already running or has run before")
 
 // Monitor monitors one cluster. Its methods may be called from any goroutine.
 type Monitor struct {
@@ -103,7 +103,7 @@ func New(cfg Config, opts ...Option) (*Monitor, error) {
 	}
 	m.log = m.log.With().Str("cluster", d.cfg.Cluster).Logger()
 	m.parts = newParts(m)
-	m.view.Store(m.blank("the monitor has not looked at the servers yet"))
+	m.view.Store(m.blank("the monitor has not probed the servers yet"))
 	return m, nil
 }
 

@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -40,11 +41,25 @@ func (v *View) addReadiness(in readiness.Input, gate failover.Gate, checked bool
 	v.Operations.Next, v.Operations.Why, v.Operations.Rejected = forecast.Successor, forecast.Reason, forecast.Rejected
 }
 
-func (v *View) holderBlockers(gate failover.Gate) []readiness.Blocker {
-	holder := ""
+// holderName is the name of the primary monitor, "" if it is unknown.
+func (v *View) holderName() string {
 	if i := slices.IndexFunc(v.Monitors, func(p PeerView) bool { return p.Primary }); i >= 0 {
-		holder = v.Monitors[i].Name
+		return v.Monitors[i].Name
 	}
+	return ""
+}
+
+// pendingReason says why a failed primary is not replaced. A secondary's own countdown would mislead if
+// the primary monitor will never act.
+func (v *View) pendingReason() string {
+	if v.Operations.Failed && v.Monitor.Role == election.Secondary && v.Holder == HolderCannotFailOver {
+		return "the primary monitor " + v.holderName() + " has auto_failover off: run lockstepctl call failover there"
+	}
+	return v.Operations.Pending
+}
+
+func (v *View) holderBlockers(gate failover.Gate) []readiness.Blocker {
+	holder := v.holderName()
 	one := func(code, text, remedy string) []readiness.Blocker {
 		return []readiness.Blocker{{Code: code, Text: text, Remedy: remedy}}
 	}
@@ -73,10 +88,12 @@ func gateBlockers(gate failover.Gate) (out []readiness.Blocker) {
 		out = append(out, readiness.Blocker{Code: readiness.CodePaused, Text: "automatic operations are paused", Remedy: "lockstepctl call resume"})
 	}
 	if gate.Cooldown != "" {
-		out = append(out, readiness.Blocker{Code: readiness.CodeCooldown, Text: gate.Cooldown, Remedy: "lockstepctl call ack"})
+		out = append(out, readiness.Blocker{Code: readiness.CodeCooldown, Text: strings.TrimSuffix(gate.Cooldown, failover.CooldownRemedy),
+			Remedy: "lockstepctl call ack"})
 	}
 	if gate.RateLimit != "" {
-		out = append(out, readiness.Blocker{Code: readiness.CodeRateLimit, Text: gate.RateLimit, Remedy: "lockstepctl call ack, for one of those clusters"})
+		out = append(out, readiness.Blocker{Code: readiness.CodeRateLimit, Text: strings.TrimSuffix(gate.RateLimit, failover.RateLimitRemedy),
+			Remedy: "lockstepctl call ack, for one of those clusters"})
 	}
 	return out
 }

@@ -53,7 +53,7 @@ func hardChange(a, b derived) string {
 	case (a.cfg.Policy.ReplicationUser == "") != (b.cfg.Policy.ReplicationUser == ""):
 		return "whether there is a replication user"
 	case a.names != b.names:
-		return "a lock name or what monitors must agree on"
+		return "a lock name or a setting that all monitors must share"
 	}
 	for i := range a.servers {
 		x, y := a.servers[i], b.servers[i]
@@ -84,7 +84,7 @@ func (m *Monitor) adopt(fleet *executor.Fleet) {
 	}
 	m.checks.Logins.Reset()
 	m.leader.Reconfigured()
-	m.log.Info().Str("event", "reconfigured").Msg("the changed configuration is in force; no lock was touched")
+	m.log.Info().Str("event", "reconfigured").Msg("the changed configuration is in effect; all locks were kept")
 }
 
 // CheckAccounts logs in to the servers whose account is another one than in the configuration
@@ -156,5 +156,6 @@ func (m *Monitor) CheckPrimary(ctx context.Context, running *Monitor) error {
 	if i := slices.IndexFunc(m.d.servers, func(s backend.Server) bool { return s.Name == p.Name }); i >= 0 && problems[i] != nil {
 		return fmt.Errorf("cluster %s: the primary %s, which answers at %s, cannot be reached at its new address %s: %w", m.cluster, p.Name, p.Address, m.d.servers[i].Address, problems[i])
 	}
-	return fmt.Errorf("cluster %s: the primary %s (%s) is missing, and no other server would be offered in its place: switch over first (lockstepctl call switchover)", m.cluster, p.Name, p.Address)
+	return fmt.Errorf("cluster %s: the primary %s (%s) is missing, and no other server would be advertised in its place: switch "+
+		"over first (lockstepctl call switchover)", m.cluster, p.Name, p.Address)
 }

@@ -58,7 +58,7 @@ func (m *Monitor) command(ctx context.Context, s *snapshot.Snapshot, c Command) 
 		return Reply{Text: "automatic operations are paused"}, nil
 	case is(ActResume):
 		m.store.SetPaused(false)
-		return Reply{Text: "automatic operations go on"}, nil
+		return Reply{Text: "automatic operations are resumed"}, nil
 	}
 	return setServer(m.store, s, c)
 }
@@ -90,7 +90,7 @@ func cancelOperation(r *runner.Runner) (Reply, error) {
 			return Reply{ID: run.Record.ID, Text: "it is cancelled before its next step"}, nil
 		}
 	}
-	return Reply{}, fmt.Errorf("%w: no operation is under way that could be cancelled", ErrInvalid)
+	return Reply{}, fmt.Errorf("%w: no operation is in progress that could be cancelled", ErrInvalid)
 }
 
 // setServer changes the maintenance, drain or promotion setting of a server.

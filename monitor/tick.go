@@ -50,7 +50,7 @@ func (m *Monitor) observe(ctx context.Context, fleet *executor.Fleet) ([]topolog
 	}
 	if frozen := m.clock.Now() - m.lastTick; m.lastTick != 0 && frozen >= m.timing.Lease {
 		m.log.Warn().Str("event", "stood_still").Dur("for", frozen).
-			Msg("the monitor was frozen for longer than its leases; it starts from what it sees now")
+			Msg("the monitor was frozen for longer than its leases; it is rediscovering the cluster state")
 		*m.publisher, m.state, m.holders = publication.Publisher{}, election.State{}, holders{}
 	}
 	return probes, rows

@@ -246,11 +246,11 @@ func (v View) at(now time.Duration) View {
 	}
 	if v.Primary != nil && now >= v.deadline {
 		v.Primary = nil
-		v.Reason = "the view has expired: the monitor has not looked at the servers for too long"
+		v.Reason = "the view has expired: the monitor has not probed the servers for too long"
 		v.Readiness = readiness.Blocked(notChecked(v.Reason))
 	}
 	if v.Monitor.Primary && v.Monitor.Majority.Mode != election.None && now >= v.lease {
-		v.dropMajority("the lease on the locks has expired: the monitor has not looked at the servers for too long")
+		v.dropMajority("the lease on the locks has expired: the monitor has not probed the servers for too long")
 	}
 	servers := make([]ServerView, len(v.Servers))
 	for i, s := range v.Servers {

@@ -66,7 +66,7 @@ func RankAmong(servers []Server, g Graph, primary int, rejected func(i int) stri
 		r.Candidates = append(r.Candidates, c)
 	}
 	if len(able) == 0 {
-		r.Reason = "no server can take the place of " + servers[primary].Name
+		r.Reason = "no server can replace " + servers[primary].Name
 		return r
 	}
 	most := gtid.MostAdvanced(progress, uint32(servers[primary].DomainID))
@@ -87,11 +87,11 @@ func RankAmong(servers []Server, g Graph, primary int, rejected func(i int) stri
 	case len(able) == 1:
 		r.Reason = r.Best + " is the only suitable candidate"
 	case len(most.Best) == 1:
-		r.Reason = fmt.Sprintf("%s has received and applied the most of %d servers that can be promoted", r.Best, len(able))
+		r.Reason = fmt.Sprintf("%s is the most advanced of %d servers that can be promoted", r.Best, len(able))
 	default:
 		by := "promotion rule and site"
 		if slices.ContainsFunc(most.Best, func(k int) bool { return len(g.External[able[k]]) > 0 }) {
-			by = "promotion rule, feeds and site"
+			by = "promotion rule, external channels and site"
 		}
 		if slices.ContainsFunc(most.Best, func(k int) bool { return servers[able[k]].LowDisk != "" }) {
 			by = "disk space, " + by
@@ -102,13 +102,13 @@ func RankAmong(servers []Server, g Graph, primary int, rejected func(i int) stri
 		if slices.ContainsFunc(most.Best, func(k int) bool { return servers[able[k]].Powerless }) {
 			by = "privileges, " + by
 		}
-		r.Reason = fmt.Sprintf("%s is the first by %s of %d servers that have received and applied the same", r.Best, by, len(most.Best))
+		r.Reason = fmt.Sprintf("%s ranks first by %s among %d equally advanced servers", r.Best, by, len(most.Best))
 	}
 	if servers[able[best]].Locked {
-		r.Reason += "; a session, like that of a backup, has locked it"
+		r.Reason += "; a backup or another session has locked it"
 	}
 	if id := servers[able[best]].ForgedLock; id != 0 {
-		r.Reason += fmt.Sprintf("; connection %d, which is no monitor's, has its primary lock", id)
+		r.Reason += fmt.Sprintf("; connection %d, which is not a monitor, holds its primary lock", id)
 	}
 	if low := servers[able[best]].LowDisk; low != "" {
 		r.Reason += "; " + low

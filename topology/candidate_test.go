@@ -63,24 +63,24 @@ func TestBestCandidate(t *testing.T) {
 		best       string
 		reason     string
 	}{
-		"equal: the first":                     {nil, nil, "s2", "the same"},
+		"equal: the first":                     {nil, nil, "s2", "equally advanced"},
 		"received more":                        {nil, []func(*Server){received("0-1-101")}, "s3", "the most"},
 		"received beats applied":               {nil, []func(*Server){received("0-1-105"), at("0-1-90")}, "s3", "yet to apply 15 transactions"},
 		"received beats prefer":                {[]func(*Server){prefer}, []func(*Server){received("0-1-101")}, "s3", "the most"},
-		"prefer among equals":                  {nil, []func(*Server){prefer}, "s3", "the same"},
-		"site of the primary":                  {[]func(*Server){site("far")}, nil, "s3", "the same"},
-		"prefer beats site":                    {[]func(*Server){site("far"), prefer}, nil, "s2", "the same"},
-		"a lock beats disk space":              {[]func(*Server){locked}, []func(*Server){lowDisk}, "s3", "the first by locks, disk space, promotion rule and site of 2"},
-		"a forged lock beats disk space":       {[]func(*Server){forged}, []func(*Server){lowDisk}, "s3", "the first by locks, disk space, promotion rule and site of 2"},
-		"received beats a forged lock":         {nil, []func(*Server){forged, received("0-1-101")}, "s3", "; connection 7, which is no monitor's, has its primary lock"},
-		"received beats a lock":                {nil, []func(*Server){locked, received("0-1-101")}, "s3", "the most of 2 servers that can be promoted; a session, like that of a backup, has locked it"},
-		"disk space beats prefer":              {[]func(*Server){lowDisk, prefer}, nil, "s3", "the first by disk space, promotion rule and site of 2"},
-		"received beats disk space":            {nil, []func(*Server){lowDisk, received("0-1-101")}, "s3", "the most of 2 servers that can be promoted; little is free"},
+		"prefer among equals":                  {nil, []func(*Server){prefer}, "s3", "equally advanced"},
+		"site of the primary":                  {[]func(*Server){site("far")}, nil, "s3", "equally advanced"},
+		"prefer beats site":                    {[]func(*Server){site("far"), prefer}, nil, "s2", "equally advanced"},
+		"a lock beats disk space":              {[]func(*Server){locked}, []func(*Server){lowDisk}, "s3", "ranks first by locks, disk space, promotion rule and site among 2"},
+		"a forged lock beats disk space":       {[]func(*Server){forged}, []func(*Server){lowDisk}, "s3", "ranks first by locks, disk space, promotion rule and site among 2"},
+		"received beats a forged lock":         {nil, []func(*Server){forged, received("0-1-101")}, "s3", "; connection 7, which is not a monitor, holds its primary lock"},
+		"received beats a lock":                {nil, []func(*Server){locked, received("0-1-101")}, "s3", "the most advanced of 2 servers that can be promoted; a backup or another session has locked it"},
+		"disk space beats prefer":              {[]func(*Server){lowDisk, prefer}, nil, "s3", "ranks first by disk space, promotion rule and site among 2"},
+		"received beats disk space":            {nil, []func(*Server){lowDisk, received("0-1-101")}, "s3", "the most advanced of 2 servers that can be promoted; little is free"},
 		"applied among equals":                 {[]func(*Server){at("0-1-99"), prefer}, nil, "s3", "the most"},
 		"one only":                             {[]func(*Server){mustNot}, nil, "s3", "the only suitable candidate"},
 		"each lacks something, of two domains": {[]func(*Server){received("0-1-101,5-1-1")}, []func(*Server){received("0-1-100,5-1-2")}, "", "no server has all transactions of all domains"},
 		"each lacks something, in one domain":  {[]func(*Server){received("0-2-101"), at("0-2-101")}, []func(*Server){received("0-1-101"), at("0-1-101")}, "", "s2 and s3 each have transactions"},
-		"none":                                 {[]func(*Server){mustNot}, []func(*Server){maintenance}, "", "no server can take the place of s1"},
+		"none":                                 {[]func(*Server){mustNot}, []func(*Server){maintenance}, "", "no server can replace s1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			two := append([]func(*Server){candidate, orphaned}, x.two...)

@@ -165,10 +165,10 @@ func checkHistory(r nominee) Fault {
 		return Fault{"binlog_format", "its binlog_format is STATEMENT, that of the primary " + p.BinlogFormat, r.inMyCnf("binlog_format=ROW")}
 	}
 	if own := ownErrant(r.Server, p); own != "" {
-		return Fault{"errant", "it has transactions of its own that the primary never had: " + own, "see docs/runbooks/errant.md"}
+		return Fault{"errant", "it has errant transactions that the primary never had: " + own, "see docs/runbooks/errant.md"}
 	}
 	if lost := skipped(r.Server, p); lost != "" {
-		return Fault{"lacks_own", "it lacks what it has written itself: " + lost, r.rebuild()}
+		return Fault{"lacks_own", "it lacks transactions that originated on it: " + lost, r.rebuild()}
 	}
 	return Fault{}
 }

@@ -54,7 +54,7 @@ func TestFeedDoesNotDecide(t *testing.T) {
 	prefer := func(s *Server) { s.Promotion = Prefer }
 	r := rank(deadPrimary(), server(2, candidate, orphaned, fed), server(3, candidate, orphaned))
 	require.Equal(t, "s3", r.Best, r.Reason)
-	require.Contains(t, r.Reason, "the first by promotion rule, feeds and site of 2")
+	require.Contains(t, r.Reason, "ranks first by promotion rule, external channels and site among 2")
 	r = rank(deadPrimary(), server(2, candidate, orphaned, fed), server(3, candidate, orphaned, received("0-1-101")))
 	require.Equal(t, "s3", r.Best, r.Reason)
 	r = rank(deadPrimary(), server(2, candidate, orphaned, fed, received("0-1-101")), server(3, candidate, orphaned))
@@ -87,7 +87,7 @@ func TestRefusedBesideAFeed(t *testing.T) {
 	servers := []Server{server(1), replica(2, 1, from(9), func(s *Server) { s.Replication[0].IO, s.Replication[0].IOErrno = "No", 1236 })}
 	faults := ClusterFaults(servers, NewGraph(servers), 0)[1]
 	require.Equal(t, CodeNotReplicating, faults[0].Code)
-	require.Equal(t, "if that has the transaction by now, START SLAVE on s2", faults[0].Remedy)
+	require.Equal(t, "if that has the transaction now, START SLAVE on s2", faults[0].Remedy)
 }
 
 // TestFeedUUIDs: what a feed brings to MySQL replicas the primary does not lack, but for what a server of the cluster wrote.

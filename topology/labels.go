@@ -116,13 +116,15 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 			}
 		}
 		if i == primary && s.Writable() && s.SemiSync.Waits() && !acknowledged(servers, g, i) {
-			out[i] = append(out[i], Fault{CodeCommitsWait, fmt.Sprintf("commits on %s wait for an acknowledgement, for ever by its semi-sync settings, and no semi-sync replica is connected to it: nobody can write", s.Name),
-				fmt.Sprintf("start or mend a replica; SET GLOBAL %senabled=0 on %s lets writes go on, which are on that server alone then", s.SemiSync.Prefix(), s.Name)})
+			out[i] = append(out[i], Fault{CodeCommitsWait, fmt.Sprintf("commits on %s wait for an acknowledgement without a "+
+				"timeout, and no semi-sync replica is connected to it: writes are blocked", s.Name),
+				fmt.Sprintf("start or repair a replica; SET GLOBAL %senabled=0 on %s unblocks writes, which then exist on that "+
+					"server only", s.SemiSync.Prefix(), s.Name)})
 		}
 		if primary >= 0 && i != primary && s.Writable() {
 			remedy := "SET GLOBAL read_only=1 on " + s.Name
 			if s.SemiSync.Waits() && !acknowledged(servers, g, i) {
-				remedy += "; where that waits, commits there wait for an acknowledgement that cannot come: docs/runbooks/rejoin-refused.md"
+				remedy += "; if that hangs, commits there wait for an acknowledgement that cannot come: docs/runbooks/rejoin-refused.md"
 			}
 			out[i] = append(out[i], Fault{"writable_beside_primary", fmt.Sprintf("%s is writable, but %s is the primary", s.Name, servers[primary].Name), remedy})
 		}
@@ -130,7 +132,8 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 			out[i] = append(out[i], more...)
 		}
 		if primary >= 0 && i != primary && len(s.Replication) > 0 && s.StopTakes > longestStop {
-			out[i] = append(out[i], Fault{"slow_to_stop", fmt.Sprintf("a failover may take %v when the host of %s goes away: so long may %s try to connect again before it can be stopped (slave_net_timeout)", s.StopTakes, servers[primary].Name, s.Name),
+			out[i] = append(out[i], Fault{"slow_to_stop", fmt.Sprintf("a failover may take %v if the host of %s becomes "+
+				"unreachable: %s cannot be stopped while it tries to reconnect (slave_net_timeout)", s.StopTakes, servers[primary].Name, s.Name),
 				fmt.Sprintf("set slave_net_timeout=%.0f in its my.cnf and with SET GLOBAL; then STOP SLAVE; CHANGE MASTER TO MASTER_HEARTBEAT_PERIOD=1; START SLAVE", longestStop.Seconds())})
 		}
 		if f, found := uselessAcknowledger(servers, g, primary, i); found {
@@ -138,17 +141,23 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 		}
 		filtered := slices.ContainsFunc(s.Replication, func(r Replication) bool { return r.Filtered }) // it has skipped that, and is not promoted
 		if id := forgotten(servers, primary, i); id != "" && !filtered {
-			out[i] = append(out[i], Fault{"no_history", fmt.Sprintf("the binary log of %s does not know of %s, which its data has, as where it was seeded by hand: once %s is the primary, who wrote that looks as if it had transactions of its own", s.Name, id, s.Name),
+			out[i] = append(out[i], Fault{"no_history", fmt.Sprintf("the binary log of %s has no record of %s, which its data "+
+				"includes, as after manual seeding: once %s is the primary, the server that wrote them appears to have errant "+
+				"transactions", s.Name, id, s.Name),
 				fmt.Sprintf("set gtid_binlog_state on %s (docs/runbooks/errant.md, seeded by hand), or lockstepctl call rebuild %s", s.Name, s.Name)})
 		}
 		if s.Up() && s.BinlogFormat == "MIXED" {
-			out[i] = append(out[i], Fault{"binlog_format", fmt.Sprintf("binlog_format is MIXED on %s: a temporary table that anybody uses on a read-only server, or leaves on a former primary, is logged there as a transaction of its own, and the server is not promoted then", s.Name),
+			out[i] = append(out[i], Fault{"binlog_format", fmt.Sprintf("binlog_format is MIXED on %s: a temporary table used on "+
+				"a read-only server, or left on a former primary, is logged as an errant transaction, which prevents promotion", s.Name),
 				"SET GLOBAL binlog_format=ROW on " + s.Name + ", and in its my.cnf; sessions that exist keep theirs"})
 		}
 		if primary >= 0 && i != primary && s.Up() {
 			if id := skipped(s, &servers[primary]); id != "" {
-				out[i] = append(out[i], Fault{"lacks_own", fmt.Sprintf("%s lacks %s, which it has written itself: it had lost that, and a replica skips what bears its own server_id; it is not promoted", s.Name, id),
-					fmt.Sprintf("lockstepctl call rebuild %s; on MariaDB gtid_strict_mode=1 and rpl_semi_sync_slave_enabled=1 in its my.cnf keep that from happening. Where it was seeded by hand and lacks nothing, set gtid_binlog_state on it (docs/runbooks/errant.md)", s.Name)})
+				out[i] = append(out[i], Fault{"lacks_own", fmt.Sprintf("%s lacks %s, which it has written itself and then lost: "+
+					"a replica skips events with its own server_id; it is not promoted", s.Name, id),
+					fmt.Sprintf("lockstepctl call rebuild %s; on MariaDB gtid_strict_mode=1 and rpl_semi_sync_slave_enabled=1 in "+
+						"its my.cnf prevent this. If it was seeded by hand and lacks nothing, set gtid_binlog_state on it "+
+						"(docs/runbooks/errant.md)", s.Name)})
 			}
 		}
 		for _, e := range g.External[i] {
@@ -158,9 +167,11 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 				end = "STOP REPLICA and RESET REPLICA ALL, FOR CHANNEL with its name"
 			}
 			if passedOn(servers, i, primary, e) {
-				remedy = fmt.Sprintf("%[1]s has that feed too and passes it on: %[2]s would get it twice. Leave the connection of %[2]s stopped, with skip_slave_start in its my.cnf, or end it (%[3]s)", servers[primary].Name, s.Name, end)
+				remedy = fmt.Sprintf("%[1]s has the same external channel and relays it: %[2]s would get it twice. Leave the "+
+					"connection of %[2]s stopped, with skip_slave_start in its my.cnf, or remove it (%[3]s)", servers[primary].Name, s.Name, end)
 			} else if primary >= 0 && i != primary && len(s.Replication) > 0 {
-				remedy = fmt.Sprintf("if that is a feed of the cluster, %s has to get it now: connect it to %s by GTID, and when it has caught up end the connection of %s (%s)", servers[primary].Name, e, s.Name, end)
+				remedy = fmt.Sprintf("if the cluster needs that external channel, move it to %s: connect it to %s by GTID, and "+
+					"when it has caught up remove the connection of %s (%s)", servers[primary].Name, e, s.Name, end)
 			}
 			out[i] = append(out[i], Fault{"external_source", fmt.Sprintf("%s replicates from %s, which is not in the configuration", s.Name, e), remedy})
 		}
@@ -242,15 +253,15 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 		stopped := s.replicationStatement("START", r.Name) + " on " + s.Name
 		refused := ""
 		if r.IO == "No" && r.IOErrno == errNotInBinlog && len(s.Replication) > 1 { // with one connection auto_rejoin does that
-			refused = "if that has the transaction by now, " + stopped
+			refused = "if that has the transaction now, " + stopped
 		}
 		switch {
 		case i == primary:
-			out = append(out, Fault{CodeNotReplicating, fmt.Sprintf("%s gets nothing from %s, outside the cluster: %s", which, r.Address(), cmp.Or(r.SQLError, r.IOError)), "mend that, then " + stopped})
+			out = append(out, Fault{CodeNotReplicating, fmt.Sprintf("%s receives nothing from %s, outside the cluster: %s", which, r.Address(), cmp.Or(r.SQLError, r.IOError)), "fix that, then " + stopped})
 		case r.SQL != "Yes" && r.SQLErrno != 0:
-			remedy := "compare its data with the primary's, or seed it anew; then " + stopped
+			remedy := "compare its data with the primary's, or rebuild it; then " + stopped
 			if source >= 0 && !s.Version.AtLeast(servers[source].Version.Major, servers[source].Version.Minor, 0) {
-				remedy = fmt.Sprintf("it is older (%d.%d) than %s (%d.%d), and may not know what that sends: upgrade it; then %s", s.Version.Major, s.Version.Minor, servers[source].Name, servers[source].Version.Major, servers[source].Version.Minor, stopped)
+				remedy = fmt.Sprintf("it is older (%d.%d) than %s (%d.%d), and may not understand its events: upgrade it; then %s", s.Version.Major, s.Version.Minor, servers[source].Name, servers[source].Version.Major, servers[source].Version.Minor, stopped)
 			}
 			out = append(out, Fault{CodeNotReplicating, fmt.Sprintf("%s cannot apply what %s sends: error %d: %s", which, r.Address(), r.SQLErrno, r.SQLError), remedy})
 		case source >= 0 && !servers[source].Up():
@@ -326,7 +337,8 @@ func MendAccount(code uint64) string {
 // not what is wrong.
 func unreachable(s *Server, r *Replication) string {
 	if r.NoConnectionLeft() {
-		return "raise max_connections there by more than the clients that try to connect: SET GLOBAL max_connections=…; auto_rejoin has the monitor do that"
+		return "raise max_connections there by more than the clients that try to connect: SET GLOBAL max_connections=…; " +
+			"auto_rejoin does this automatically"
 	}
 	if mend := MendAccount(r.IOErrno); mend != "" {
 		if r.IO == "No" { // MariaDB lets an account in whose password has expired, and refuses the first statement

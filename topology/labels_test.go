@@ -48,7 +48,7 @@ func TestLabels(t *testing.T) {
 	} {
 		require.Equal(t, want, Labels(servers, g, i, 0, Lag{}, 0), servers[i].Name)
 	}
-	require.Equal(t, []string{"Running"}, Labels(servers, g, 0, -1, Lag{}, 0), "no primary is offered")
+	require.Equal(t, []string{"Running"}, Labels(servers, g, 0, -1, Lag{}, 0), "no primary is available")
 }
 
 func TestLabelLagging(t *testing.T) {

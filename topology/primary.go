@@ -89,12 +89,13 @@ func keep(servers []Server, g Graph, cur int, cands []int) Choice {
 	s := &servers[cur]
 	why := unusable(servers, g, cur)
 	if why == "" {
-		return Choice{Name: s.Name, Usable: true, Sole: sole(servers, g, cur), Reason: s.Name + " is writable and was the primary before"}
+		return Choice{Name: s.Name, Usable: true, Sole: sole(servers, g, cur), Reason: s.Name + " is writable and remains the primary"}
 	}
 	stays := Choice{Name: s.Name, Reason: "the primary " + s.Name + " cannot take writes: " + why}
 	if s.Up() || s.Evidence.Reachable() {
 		if i := idle(servers, g); i >= 0 && i != cur && (len(g.Below(cur, false)) == 0 || (HasAll(servers, i, cur) && !HasAll(servers, cur, i)) || slices.Contains(g.Below(i, false), cur)) {
-			return Choice{Name: servers[i].Name, Reason: fmt.Sprintf("%s was the primary and is read-only; %s is read-only too, replicates from nobody, and %d servers replicate from it", s.Name, servers[i].Name, len(g.Below(i, false)))}
+			return Choice{Name: servers[i].Name, Reason: fmt.Sprintf("%s was the primary and is read-only; %s is read-only too, "+
+				"has no replication source, and %d servers replicate from it", s.Name, servers[i].Name, len(g.Below(i, false)))}
 		}
 	}
 	if !s.Up() || s.ReadOnly == Unknown {
@@ -103,12 +104,13 @@ func keep(servers []Server, g Graph, cur int, cands []int) Choice {
 			for i, r := range alive {
 				names[i] = servers[r].Name
 			}
-			stays.Reason += "; it is alive as seen from " + strings.Join(names, ", ") + ", which say that they replicate from it"
+			stays.Reason += "; it is alive according to " + strings.Join(names, ", ") + ", which report that they replicate from it"
 		}
 		return stays
 	}
 	if src := g.Follows(cur); len(src) == 1 && !servers[src[0]].Up() && missing(servers, g) == src[0] {
-		return Choice{Name: servers[src[0]].Name, Reason: fmt.Sprintf("%s was the primary and replicates from %s by now, as all that answer do; %s cannot take writes: %s",
+		return Choice{Name: servers[src[0]].Name, Reason: fmt.Sprintf("%s was the primary and replicates from %s now, like all "+
+			"reachable servers; %s cannot take writes: %s",
 			s.Name, servers[src[0]].Name, servers[src[0]].Name, servers[src[0]].Why())}
 	}
 	own := len(g.Below(cur, true))
@@ -120,19 +122,20 @@ func keep(servers []Server, g Graph, cur int, cands []int) Choice {
 	case 0:
 		if c := successor(servers, g, cur, all); c >= 0 {
 			return Choice{Name: servers[c].Name, Usable: true, Sole: sole(servers, g, c),
-				Reason: fmt.Sprintf("%s (%s) was the primary; %s is the only writable server, replicates from nobody and has all transactions", s.Name, why, servers[c].Name)}
+				Reason: fmt.Sprintf("%s (%s) was the primary; %s is the only writable server, has no replication source and has "+
+					"all transactions", s.Name, why, servers[c].Name)}
 		}
 		return stays
 	case 1:
 		c := cands[0]
 		return Choice{Name: servers[c].Name, Usable: true, Sole: sole(servers, g, c),
-			Reason: fmt.Sprintf("%s (%s) was the primary; %s is writable and replicated from", s.Name, why, servers[c].Name)}
+			Reason: fmt.Sprintf("%s (%s) was the primary; %s is writable and has replicas", s.Name, why, servers[c].Name)}
 	}
 	names := make([]string, len(cands))
 	for i, c := range cands {
 		names[i] = servers[c].Name
 	}
-	stays.Reason += "; " + strings.Join(names, " and ") + " are writable and replicated from: set all but one read-only"
+	stays.Reason += "; " + strings.Join(names, " and ") + " are writable and have replicas: set all but one read-only"
 	return stays
 }
 
@@ -162,7 +165,8 @@ func fresh(servers []Server, g Graph, cands []int) Choice {
 			return Choice{Name: servers[i].Name, Reason: fmt.Sprintf("every server that answers replicates from %s, which cannot take writes: %s", servers[i].Name, unusable(servers, g, i))}
 		}
 		if i := idle(servers, g); i >= 0 {
-			return Choice{Name: servers[i].Name, Reason: fmt.Sprintf("%s is read-only; it replicates from nobody, %d of %d other servers replicate from it", servers[i].Name, len(g.Below(i, false)), len(servers)-1)}
+			return Choice{Name: servers[i].Name, Reason: fmt.Sprintf("%s is read-only; it has no replication source, %d of %d "+
+				"other servers replicate from it", servers[i].Name, len(g.Below(i, false)), len(servers)-1)}
 		}
 		if i := ringPrimary(servers, g); i >= 0 {
 			return Choice{Name: servers[i].Name, Reason: servers[i].Name + " is read-only like the rest of its replication ring, and has all transactions"}
@@ -198,7 +202,8 @@ func fresh(servers []Server, g Graph, cands []int) Choice {
 		return Choice{Reason: fmt.Sprintf("%d writable servers with %d replicas each (%s): set all but one read-only (SET GLOBAL read_only=1)", len(ties), reach(best), strings.Join(ties, ", "))}
 	}
 	if c := rival(servers, g, best, cands); c >= 0 {
-		return Choice{Reason: fmt.Sprintf("%s and %s are writable and replicated from, and %s has transactions that %s lacks: set all but one read-only (SET GLOBAL read_only=1)",
+		return Choice{Reason: fmt.Sprintf("%s and %s are writable and have replicas, and %s has transactions that %s lacks: set "+
+			"all but one read-only (SET GLOBAL read_only=1)",
 			servers[best].Name, servers[c].Name, servers[c].Name, servers[best].Name)}
 	}
 	for i := range servers {
@@ -209,11 +214,13 @@ func fresh(servers []Server, g Graph, cands []int) Choice {
 		if servers[i].ReadOnly != Yes || !servers[i].Up() || successor(servers, g, i, cands) != best {
 			w := whole(servers)
 			if w == i && reach(i) > reach(best) {
-				return Choice{Name: servers[i].Name, Reason: fmt.Sprintf("%s is writable, but %d servers replicate from %s, which is read-only, replicates from nobody and has all transactions: it must have been the primary",
+				return Choice{Name: servers[i].Name, Reason: fmt.Sprintf("%s is writable, but %d servers replicate from %s, "+
+					"which is read-only, has no replication source and has all transactions: it must have been the primary",
 					servers[best].Name, reach(i), servers[i].Name)}
 			}
 			if ahead := Ahead(servers, best, true); w >= 0 && ahead != "" {
-				return Choice{Name: servers[w].Name, Reason: fmt.Sprintf("%s is writable, but %s; %s, which is read-only, replicates from nobody and has all transactions: it must have been the primary",
+				return Choice{Name: servers[w].Name, Reason: fmt.Sprintf("%s is writable, but %s; %s, which is read-only, has no "+
+					"replication source and has all transactions: it must have been the primary",
 					servers[best].Name, ahead, servers[w].Name)}
 			}
 			if c := shortened(servers, g); reach(i) > reach(best) && c.Name == servers[i].Name {
@@ -228,7 +235,8 @@ func fresh(servers []Server, g Graph, cands []int) Choice {
 	}
 	if why := behindOthers(servers, g, best); why != "" {
 		if i := whole(servers); i >= 0 {
-			return Choice{Name: servers[i].Name, Reason: fmt.Sprintf("%s; %s, which is read-only, replicates from nobody and has all transactions: it must have been the primary", why, servers[i].Name)}
+			return Choice{Name: servers[i].Name, Reason: fmt.Sprintf("%s; %s, which is read-only, has no replication source and "+
+				"has all transactions: it must have been the primary", why, servers[i].Name)}
 		}
 		c := Choice{Reason: why}
 		if n := len(g.Below(best, false)); n > 0 && n >= len(servers)/2 {
@@ -384,7 +392,8 @@ func shortened(servers []Server, g Graph) Choice {
 	if source < 0 {
 		return Choice{}
 	}
-	return Choice{Name: servers[source].Name, Reason: fmt.Sprintf("%s is read-only and replicates from nobody; %s, which is set to replicate from it, has all transactions: %s must have been the primary, and has lost some",
+	return Choice{Name: servers[source].Name, Reason: fmt.Sprintf("%s is read-only and has no replication source; %s, which is "+
+		"set to replicate from it, has all transactions: %s must have been the primary, and has lost some",
 		servers[source].Name, servers[replica].Name, servers[source].Name)}
 }
 
@@ -415,7 +424,7 @@ func BehindSilent(servers []Server, g Graph, best int) string {
 	if servers[best].ReadOnly == Yes {
 		for _, peer := range g.Ring(best) {
 			if !answers(peer) {
-				return fmt.Sprintf("its ring peer %s does not answer (%s) and may be the primary by now", servers[peer].Name, servers[peer].Why())
+				return fmt.Sprintf("its ring peer %s does not answer (%s) and may be the primary now", servers[peer].Name, servers[peer].Why())
 			}
 		}
 	}
@@ -437,7 +446,8 @@ func BehindSilent(servers []Server, g Graph, best int) string {
 		case !answers(at):
 			silent[at] = append(silent[at], s.Name)
 			if id, ahead := s.more(&servers[best], false); ahead {
-				more[at] = fmt.Sprintf("%s, which replicates from %s, has %s, which it lacks: %s, which does not answer (%s), may be the primary by now",
+				more[at] = fmt.Sprintf("%s, which replicates from %s, has %s, which it lacks: %s, which does not answer (%s), "+
+					"may be the primary now",
 					s.Name, servers[at].Name, id, servers[at].Name, servers[at].Why())
 			}
 		}
@@ -447,7 +457,7 @@ func BehindSilent(servers []Server, g Graph, best int) string {
 			return more[at]
 		}
 		if names := silent[at]; len(names) > near {
-			return fmt.Sprintf("%s replicate from %s, which does not answer (%s) and may be the primary by now", strings.Join(names, ", "), servers[at].Name, servers[at].Why())
+			return fmt.Sprintf("%s replicate from %s, which does not answer (%s) and may be the primary now", strings.Join(names, ", "), servers[at].Name, servers[at].Why())
 		}
 	}
 	return ""
@@ -461,7 +471,7 @@ func behindOthers(servers []Server, g Graph, best int) string {
 		return ""
 	}
 	if ahead := Ahead(servers, best, true); ahead != "" {
-		return fmt.Sprintf("%s is writable, but nothing replicates from it and %s: not taken for the primary", servers[best].Name, ahead)
+		return fmt.Sprintf("%s is writable, but nothing replicates from it and %s: not accepted as the primary", servers[best].Name, ahead)
 	}
 	return ""
 }

@@ -17,22 +17,22 @@ func TestFirstChoice(t *testing.T) {
 		{"a primary with two replicas", []Server{server(1), replica(2, 1), replica(3, 1)}, "s1", true, true, "2 of 2"},
 		{"not the first in the list", []Server{replica(1, 2), server(2), replica(3, 2)}, "s2", true, true, ""},
 		{"through a relay", []Server{server(1), replica(2, 1), replica(3, 2)}, "s1", true, true, ""},
-		{"through a relay that does not answer", []Server{server(1), replica(2, 1, down), replica(3, 2), replica(4, 2)}, "", false, false, "s1 is writable, but s3, s4 replicate from s2, which does not answer (connection refused) and may be the primary by now"},
+		{"through a relay that does not answer", []Server{server(1), replica(2, 1, down), replica(3, 2), replica(4, 2)}, "", false, false, "s1 is writable, but s3, s4 replicate from s2, which does not answer (connection refused) and may be the primary now"},
 		{"through a relay that does not answer, and directly", []Server{server(1), replica(2, 1, down), replica(3, 2), replica(4, 1)}, "s1", true, false, ""},
 		{"through one that was promoted and does not answer", []Server{server(1, at("0-1-5")), replica(2, 1, down, at("0-1-5")), replica(3, 2, at("0-2-6")), replica(4, 1, at("0-1-5"))}, "", false, false,
-			"s1 is writable, but s3, which replicates from s2, has 0-2-6, which it lacks: s2, which does not answer (connection refused), may be the primary by now"},
+			"s1 is writable, but s3, which replicates from s2, has 0-2-6, which it lacks: s2, which does not answer (connection refused), may be the primary now"},
 		{"a replica does not answer", []Server{server(1), replica(2, 1, down)}, "s1", true, false, ""},
 		{"alone", []Server{server(1)}, "s1", true, true, ""},
 		{"a replica was down at the start", []Server{server(1), replica(2, 1), server(3, neverSeen)}, "s1", true, false, ""},
 		{"a replica has lost its link", []Server{server(1), replica(2, 1), server(3, readOnly, lost(1))}, "s1", true, false, ""},
 		{"a writable replica", []Server{server(1), server(2, from(1))}, "s1", true, false, ""},
-		{"read-only everywhere", []Server{server(1, readOnly), replica(2, 1), replica(3, 1)}, "s1", false, false, "s1 is read-only; it replicates from nobody, 2 of 2 other servers replicate from it"},
-		{"read-only everywhere, a replica is writable", []Server{server(1, readOnly), server(2, from(1)), replica(3, 1)}, "s1", false, false, "replicates from nobody"},
-		{"read-only, two stand alone with as much", []Server{server(1, readOnly, at("0-1-5")), server(2, readOnly, at("0-1-5"), func(s *Server) { s.Promotion = Prefer })}, "s2", false, false, "replicates from nobody"},
-		{"read-only, all stand alone, one has all", []Server{server(1, readOnly, at("0-1-5")), server(2, readOnly, at("0-1-9"))}, "s2", false, false, "replicates from nobody"},
+		{"read-only everywhere", []Server{server(1, readOnly), replica(2, 1), replica(3, 1)}, "s1", false, false, "s1 is read-only; it has no replication source, 2 of 2 other servers replicate from it"},
+		{"read-only everywhere, a replica is writable", []Server{server(1, readOnly), server(2, from(1)), replica(3, 1)}, "s1", false, false, "has no replication source"},
+		{"read-only, two stand alone with as much", []Server{server(1, readOnly, at("0-1-5")), server(2, readOnly, at("0-1-5"), func(s *Server) { s.Promotion = Prefer })}, "s2", false, false, "has no replication source"},
+		{"read-only, all stand alone, one has all", []Server{server(1, readOnly, at("0-1-5")), server(2, readOnly, at("0-1-9"))}, "s2", false, false, "has no replication source"},
 		{"read-only, one has all of those that answer", []Server{server(1, neverSeen), server(2, readOnly, at("0-1-9"))}, "", false, false, "no writable server"},
 		{"promoted, and nothing replicates from it yet", []Server{server(1, readOnly, at("0-1-9")), server(2, at("0-1-9")), replica(3, 1, at("0-1-9"))}, "s2", true, false, "s2 is writable"},
-		{"not promoted: it lacks something", []Server{server(1, readOnly, at("0-1-9")), server(2, at("0-1-8")), replica(3, 1, at("0-1-9"))}, "s1", false, false, "s1, which is read-only, replicates from nobody and has all transactions: it must have been the primary"},
+		{"not promoted: it lacks something", []Server{server(1, readOnly, at("0-1-9")), server(2, at("0-1-8")), replica(3, 1, at("0-1-9"))}, "s1", false, false, "s1, which is read-only, has no replication source and has all transactions: it must have been the primary"},
 		{"read-only, and a replica of one has all", []Server{server(1, readOnly, at("0-1-5")), server(2, readOnly, at("0-1-8")), server(3, readOnly, at("0-1-5")), replica(4, 2, at("0-1-9"))}, "s2", false, false, "s4, which is set to replicate from it, has all transactions: s2 must have been the primary, and has lost some"},
 		{"the same beside a writable one that lacks more", []Server{server(1, at("0-1-5")), server(2, readOnly, at("0-1-8")), server(3, readOnly, at("0-1-5")), replica(4, 2, at("0-1-9"))}, "s2", false, false, "s2 must have been the primary"},
 		{"the same, and one does not answer", []Server{server(1, readOnly, at("0-1-5")), server(2, readOnly, at("0-1-8")), server(3, neverSeen), replica(4, 2, at("0-1-9"))}, "", false, false, "no writable server"},
@@ -58,8 +58,8 @@ func TestFirstChoice(t *testing.T) {
 		{"behind its only replica, which does not run",
 			[]Server{server(1, at("0-1-10")), server(2, readOnly, lost(1), at("0-1-20"))}, "s1", false, false, "transactions that it lacks"},
 		{"another domain is lacking", []Server{server(1, at("0-1-10")), server(2, readOnly, at("0-1-10,5-1-1"))}, "s2", false, false, "5-1-1"},
-		{"a read-only one that stands alone has all and more", []Server{server(1, at("0-1-8")), server(2, readOnly, at("0-1-9"))}, "s2", false, false, "s2, which is read-only, replicates from nobody and has all transactions"},
-		{"two of these", []Server{server(1, at("0-1-8")), server(2, readOnly, at("0-1-9")), server(3, readOnly, at("0-1-9"))}, "s2", false, false, "s2, which is read-only, replicates from nobody and has all transactions"},
+		{"a read-only one that stands alone has all and more", []Server{server(1, at("0-1-8")), server(2, readOnly, at("0-1-9"))}, "s2", false, false, "s2, which is read-only, has no replication source and has all transactions"},
+		{"two of these", []Server{server(1, at("0-1-8")), server(2, readOnly, at("0-1-9")), server(3, readOnly, at("0-1-9"))}, "s2", false, false, "s2, which is read-only, has no replication source and has all transactions"},
 		{"one of these, and one that does not answer", []Server{server(1, at("0-1-8")), server(2, readOnly, at("0-1-9")), server(3, neverSeen)}, "", false, false, "transactions that it lacks"},
 		{"one of these that may not be it", []Server{server(1, at("0-1-8")), server(2, readOnly, at("0-1-9"), mustNot)}, "", false, false, "transactions that it lacks"},
 		{"one of these that lacks what the writable one has", []Server{server(1, at("0-1-8,5-1-1"), logged("0-1-8,5-1-1")), server(2, readOnly, at("0-1-9"), logged("0-1-9"))}, "", false, false, "transactions that it lacks"},
@@ -68,7 +68,7 @@ func TestFirstChoice(t *testing.T) {
 			[]Server{server(1), replica(2, 1), replica(3, 1), server(4, readOnly), replica(5, 4)}, "s1", true, false, ""},
 		{"as many follow a read-only one", []Server{server(1), replica(2, 1), server(3, readOnly), replica(4, 3)}, "s1", true, false, ""},
 		{"as many follow a read-only one that has more", []Server{server(1, at("0-1-8")), replica(2, 1, at("0-1-8")), server(3, readOnly, at("0-1-9")), replica(4, 3, at("0-1-9"))}, "s3", false, false, "s1 is writable, but s3 has transactions that it lacks (0-1-9; it has \"0-1-8\"); s3, which is read-only"},
-		{"as many follow a read-only one, and another that stands alone has more", []Server{server(1, at("0-1-8")), replica(2, 1, at("0-1-8")), server(3, readOnly, at("0-1-7")), replica(4, 3, at("0-1-7")), server(5, readOnly, at("0-1-9"))}, "s5", false, false, "s5, which is read-only, replicates from nobody and has all transactions"},
+		{"as many follow a read-only one, and another that stands alone has more", []Server{server(1, at("0-1-8")), replica(2, 1, at("0-1-8")), server(3, readOnly, at("0-1-7")), replica(4, 3, at("0-1-7")), server(5, readOnly, at("0-1-9"))}, "s5", false, false, "s5, which is read-only, has no replication source and has all transactions"},
 		{"the same, and one does not answer", []Server{server(1, at("0-1-8")), replica(2, 1, at("0-1-8")), server(3, readOnly, at("0-1-7")), replica(4, 3, at("0-1-7")), server(5, readOnly, at("0-1-9")), server(6, neverSeen)}, "", false, false, "1 servers replicate from s3"},
 		{"must_not", []Server{server(1, mustNot), replica(2, 1)}, "", false, false, "must_not"},
 		{"a must_not beside a server that may", []Server{server(1, mustNot), server(2), replica(3, 2)}, "s2", true, false, ""},
@@ -93,7 +93,7 @@ func TestChoiceSticks(t *testing.T) {
 		usable, sole bool
 		reason       string
 	}{
-		{"as before", []Server{server(1), replica(2, 1)}, "s1", true, true, "was the primary before"},
+		{"as before", []Server{server(1), replica(2, 1)}, "s1", true, true, "remains the primary"},
 		{"although more follow another writable one", []Server{server(1), server(2), replica(3, 2), replica(4, 2)}, "s1", true, false, ""},
 		{"although nobody follows", []Server{server(1, at("")), server(2, readOnly)}, "s1", true, false, ""},
 		{"down", []Server{server(1, down), replica(2, 1), replica(3, 1)}, "s1", false, false, "connection refused"},
@@ -105,7 +105,7 @@ func TestChoiceSticks(t *testing.T) {
 		{"read-only, two others are writable", []Server{server(1, readOnly, at("0-1-9")), server(2, at("0-1-9")), server(3, at("0-1-9"))}, "s1", false, false, ""},
 		{"read-only and left by all, who follow another read-only one", []Server{server(1, readOnly), server(2, readOnly), replica(3, 2)}, "s2", false, false, "s1 was the primary and is read-only"},
 		{"read-only, and it follows another read-only one", []Server{replica(1, 2), server(2, readOnly), replica(3, 1)}, "s2", false, false, "s1 was the primary and is read-only"},
-		{"it follows one that has died since", []Server{replica(1, 2), server(2, down), replica(3, 1)}, "s2", false, false, "as all that answer do"},
+		{"it follows one that has died since", []Server{replica(1, 2), server(2, down), replica(3, 1)}, "s2", false, false, "like all reachable servers"},
 		{"it follows one that has died since, and not all do", []Server{replica(1, 2), server(2, down), replica(3, 4), server(4, readOnly)}, "s1", false, false, ""},
 		{"read-only, another is writable and has all", []Server{server(1, readOnly), server(2)}, "s2", true, false, "has all transactions"},
 		{"read-only, another is writable and empty", []Server{server(1, readOnly, at("")), server(2, at(""))}, "s1", false, false, ""},
@@ -115,7 +115,7 @@ func TestChoiceSticks(t *testing.T) {
 		{"a person moved it: it replicates from the new one", []Server{replica(1, 2), server(2), replica(3, 2)}, "s2", true, true, ""},
 		{"a person moved it: still writable, but it replicates", []Server{server(1, from(2)), server(2), replica(3, 2)}, "s2", true, false, "replicates from s2"},
 		{"moved, not all have followed", []Server{replica(1, 2), server(2), replica(3, 1)}, "s2", true, true, ""},
-		{"it replicates with a writable one in a ring, beside one that stands alone with more", []Server{replica(1, 2), server(2, from(1)), server(3, readOnly, at("0-1-200"))}, "s2", true, false, "s2 is writable and replicated from"},
+		{"it replicates with a writable one in a ring, beside one that stands alone with more", []Server{replica(1, 2), server(2, from(1)), server(3, readOnly, at("0-1-200"))}, "s2", true, false, "s2 is writable and has replicas"},
 		{"not to one in maintenance", []Server{server(1, readOnly), server(2, maintenance), replica(3, 2)}, "s1", false, false, ""},
 		{"not to a must_not", []Server{server(1, readOnly), server(2, mustNot), replica(3, 2)}, "s1", false, false, ""},
 		{"must_not keeps who is it", []Server{server(1, mustNot), replica(2, 1)}, "s1", true, true, ""},
@@ -199,7 +199,7 @@ func TestAheadSeesWhatIsBelowLocalWrites(t *testing.T) {
 func TestPrimaryOutOfReachButAlive(t *testing.T) {
 	c := choose("s1", server(1, down), replica(2, 1), replica(3, 1, down))
 	require.False(t, c.Usable)
-	require.Contains(t, c.Reason, "alive as seen from s2, which")
+	require.Contains(t, c.Reason, "alive according to s2, which")
 }
 
 func TestOvertaken(t *testing.T) {

@@ -57,7 +57,7 @@ func (a *app) await(ctx context.Context, c *client, cluster string, reply monito
 // the last one that was seen, nil for none.
 func (a *app) follow(ctx context.Context, c *client, cluster, id string, limit time.Duration, show func(*operation.Record) error) (*operation.Record, error) {
 	var rec *operation.Record
-	goesOn := "the operation goes on; see lockstepctl history " + id
+	goesOn := "the operation continues; see lockstepctl history " + id
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	answered := time.Now()
@@ -72,7 +72,7 @@ func (a *app) follow(ctx context.Context, c *client, cluster, id string, limit t
 			}
 		case bounded.Err() != nil:
 		case errors.As(err, &p) && p.status == http.StatusNotFound && rec != nil:
-			return rec, fmt.Errorf("what became of %s is not known: lockstepd has forgotten it, as it does when it is started again; see its log", id)
+			return rec, fmt.Errorf("the result of %s is not known: lockstepd no longer has it, probably because it restarted; see its log", id)
 		case time.Since(answered) > max(minPatience, 2*a.timeout):
 			return rec, fmt.Errorf("%w; %s", err, goesOn)
 		}

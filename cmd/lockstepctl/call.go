@@ -112,7 +112,7 @@ func (a *app) act(f func(ctx context.Context, c *client, cluster string, args []
 // runsOnce checks the global flags of a command that cannot be repeated.
 func (a *app) runsOnce(cmd *cobra.Command) error {
 	if w := cmd.Flags().Lookup("watch"); w != nil && w.Changed {
-		return usagef("%s takes no --watch: it is done once", cmd.CommandPath())
+		return usagef("%s takes no --watch: it runs once", cmd.CommandPath())
 	}
 	if a.timeout <= 0 {
 		return usagef("--timeout is %v: it must be greater than zero", a.timeout)
@@ -268,7 +268,7 @@ func (t operationText) question(f operationFlags) string {
 		return ""
 	}
 	if f.force {
-		return strings.TrimSpace(t.risk + " --force overrides checks that keep data from being lost.")
+		return strings.TrimSpace(t.risk + " --force overrides checks that prevent data loss.")
 	}
 	return t.risk
 }

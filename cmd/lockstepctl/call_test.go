@@ -182,12 +182,12 @@ func TestWaitEnds(t *testing.T) {
 	s := newStub(t, http.StatusAccepted, started(), moved(1, operation.Running))
 	r := s.ctl(t, "call switchover --wait-timeout 150ms")
 	require.Equal(t, exitError, r.code)
-	require.Contains(t, r.stderr, "20260301T120000-m1-2 has not ended within 150ms; the operation goes on; see lockstepctl history 20260301T120000-m1-2\n")
+	require.Contains(t, r.stderr, "20260301T120000-m1-2 has not ended within 150ms; the operation continues; see lockstepctl history 20260301T120000-m1-2\n")
 
 	s = newStub(t, http.StatusAccepted, started(), moved(1, operation.Running), nil)
 	r = s.ctl(t, "call switchover -o json")
 	require.Equal(t, exitError, r.code)
-	require.Contains(t, r.stderr, "what became of 20260301T120000-m1-2 is not known")
+	require.Contains(t, r.stderr, "the result of 20260301T120000-m1-2 is not known")
 	require.Contains(t, r.stdout, `"outcome": "running"`)
 
 	s = newStub(t, http.StatusAccepted, started(), moved(1, operation.Running))
@@ -196,7 +196,7 @@ func TestWaitEnds(t *testing.T) {
 	out := &stopping{want: "apply relay log", stop: cancel}
 	var errs bytes.Buffer
 	require.Equal(t, exitError, run(ctx, []string{"call", "switchover", "--server", s.url}, nil, out, &errs))
-	require.Contains(t, errs.String(), "interrupted; the operation goes on")
+	require.Contains(t, errs.String(), "interrupted; the operation continues")
 	require.Contains(t, errs.String(), "lockstepctl call cancel")
 }
 
@@ -276,7 +276,7 @@ func TestQuestionText(t *testing.T) {
 	require.Equal(t, `failover from s1 to s2
   s2 has received the most
   overridden: s3 has received more
-Transactions that only the failed primary has are lost. --force overrides checks that keep data from being lost.
+Transactions that only the failed primary has are lost. --force overrides checks that prevent data loss.
 Start it? [y/N] `, r.stderr)
 	require.Equal(t, "20260301T120000-m1-2\n", r.stdout)
 	require.Equal(t, []monitor.Command{
@@ -336,12 +336,12 @@ func TestProblems(t *testing.T) {
 		says    string
 	}{
 		{http.StatusConflict, api.Problem{Error: "this is not the primary monitor: the primary monitor is the one at 10.0.0.2", Code: "not_primary_monitor"}, exitRefused, "at 10.0.0.2; name every lockstepd in --server"},
-		{http.StatusConflict, api.Problem{Error: "another operation is under way: switchover x", Code: "busy"}, exitRefused, "under way: switchover x\n"},
-		{http.StatusServiceUnavailable, api.Problem{Error: "the monitor does not run", Code: "stopped"}, exitError, "does not run\n"},
+		{http.StatusConflict, api.Problem{Error: "another operation is in progress: switchover x", Code: "busy"}, exitRefused, "in progress: switchover x\n"},
+		{http.StatusServiceUnavailable, api.Problem{Error: "the monitor is not running", Code: "stopped"}, exitError, "is not running\n"},
 		{http.StatusBadRequest, api.Problem{Error: "invalid command: there is no server \"s9\"", Code: "invalid"}, exitError, "no server"},
 		{http.StatusNotFound, api.Problem{Error: "no such path: /v1/clusters/shop/commands"}, exitError, "no such path"},
-		{http.StatusInternalServerError, api.Problem{Error: "context deadline exceeded", Code: "failed"}, exitError, "exceeded; it is not known whether the command is carried out"},
-		{http.StatusBadGateway, api.Problem{}, exitError, "is it lockstepd?; it is not known whether the command is carried out"},
+		{http.StatusInternalServerError, api.Problem{Error: "context deadline exceeded", Code: "failed"}, exitError, "exceeded; it is not known whether the command was executed"},
+		{http.StatusBadGateway, api.Problem{}, exitError, "is it lockstepd?; it is not known whether the command was executed"},
 	} {
 		s := newStub(t, c.status, c.problem)
 		r := s.ctl(t, "call switchover s9")
@@ -364,7 +364,7 @@ func TestNoAnswer(t *testing.T) {
 	close(given)
 	require.Equal(t, exitError, r.code)
 	require.Contains(t, r.stderr, "does not answer in time")
-	require.Contains(t, r.stderr, "it is not known whether the command is carried out")
+	require.Contains(t, r.stderr, "it is not known whether the command was executed")
 	r = ctl(t, "call", "pause", "--cluster", "shop", "--server", "http://127.0.0.1:1")
 	require.Equal(t, exitError, r.code)
 	require.NotContains(t, r.stderr, "not known")

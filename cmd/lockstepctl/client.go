@@ -56,7 +56,7 @@ func newDaemon(server string, with access) (*client, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
-		return nil, usagef("server %q is no URL like %s", server, defaultServer)
+		return nil, usagef("server %q is not a URL like %s", server, defaultServer)
 	}
 	c := &client{base: text}
 	if c.token, err = with.token(); err != nil {
@@ -113,7 +113,7 @@ func (c *client) command(ctx context.Context, cluster string, cmd monitor.Comman
 }
 
 // notKnown is said of commands to which there was no answer.
-const notKnown = "it is not known whether the command is carried out: see lockstepctl history and explain"
+const notKnown = "it is not known whether the command was executed: see lockstepctl history and explain"
 
 func (c *client) operations(ctx context.Context, cluster string) ([]operation.Record, error) {
 	var body struct {
@@ -189,7 +189,7 @@ func (c *client) do(ctx context.Context, method, path string, send, into any) er
 		return c.refused(resp, body)
 	}
 	if err := json.Unmarshal(body, into); err != nil {
-		return fmt.Errorf("%s%s is no answer of lockstepd: %w", c.base, path, err)
+		return fmt.Errorf("%s%s did not return a lockstepd response: %w", c.base, path, err)
 	}
 	return nil
 }
@@ -224,7 +224,7 @@ func (c *client) unreachable(err error) error {
 	case errors.Is(err, context.Canceled):
 		text = "interrupted before lockstepd has answered"
 	case errors.As(err, &urlErr) && strings.Contains(urlErr.Err.Error(), "HTTP response to HTTPS client"):
-		text = fmt.Sprintf("%s speaks no TLS: write http://", c.base)
+		text = fmt.Sprintf("%s does not use TLS: write http://", c.base)
 	case errors.As(err, &urlErr) && strings.Contains(urlErr.Err.Error(), "certificate"):
 		text = fmt.Sprintf("the certificate of %s is not accepted: %v; see --ca", c.base, urlErr.Err)
 	case errors.As(err, &urlErr):

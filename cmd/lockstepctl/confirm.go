@@ -18,7 +18,7 @@ func (a *app) canAsk(cmd *cobra.Command) error {
 	if a.asks {
 		return nil
 	}
-	return usagef("%s asks before it starts, and the standard input is no terminal: use --yes", cmd.CommandPath())
+	return usagef("%s asks for confirmation, and standard input is not a terminal: use --yes", cmd.CommandPath())
 }
 
 // confirm asks a question on the standard error; the output stays clean.

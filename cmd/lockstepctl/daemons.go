@@ -134,7 +134,7 @@ func (c *client) Command(ctx context.Context, cluster string, cmd monitor.Comman
 	}
 	switch {
 	case len(order) > 1:
-		return monitor.Reply{}, fmt.Errorf("none of the %d lockstepd that were asked has taken the command: %w", len(order), declined)
+		return monitor.Reply{}, fmt.Errorf("none of the %d lockstepd instances accepted the command: %w", len(order), declined)
 	case elsewhere:
 		v, err := order[0].cluster(ctx, cluster)
 		led := slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool { return s.LockOwner != nil || s.PrimaryLockOwner != nil })

@@ -96,7 +96,7 @@ func (d *direct) look(ctx context.Context, c config.Cluster) (monitor.View, erro
 	cancel()
 	err = <-done
 	view.Faults = append(slices.Clip(view.Faults), placeholders...)
-	view.Monitor.Name, view.Monitor.Reason = "lockstepctl", "looks at the servers directly and takes no lock"
+	view.Monitor.Name, view.Monitor.Reason = "lockstepctl", "queries the servers directly and takes no lock"
 	return view, err
 }
 

@@ -118,7 +118,7 @@ func TestCheckBeforeAnyMonitorRuns(t *testing.T) {
 	var out, errs bytes.Buffer
 	require.Equal(t, exitError, run(t.Context(), []string{"check", "--config", path}, nil, &out, &errs))
 	require.Contains(t, out.String(), "note     no primary is published: no other monitor holds a server lock; as far as this one can see, s1 is writable")
-	require.Contains(t, out.String(), "FAULT    s2 would serve applications otherwise than the primary s1 does: max_connections is 20, not 1")
+	require.Contains(t, out.String(), "FAULT    the settings of s2 differ from those of the primary s1: max_connections is 20, not 1")
 	require.Contains(t, errs.String(), "there are faults: 1")
 }
 

@@ -24,11 +24,13 @@ type explanation struct {
 	Servers    []string            `json:"servers"`
 	Faults     []monitor.FaultView `json:"faults"`
 	Notes      []string            `json:"notes"`
+
+	hasPrimary bool
 }
 
 func explainCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "explain [CLUSTER]", Short: "Say in sentences what is so and why", Args: argsBetween(0, 1), ValidArgsFunction: a.completeClusters,
+		Use: "explain [CLUSTER]", Short: "Explain the state of a cluster and whether it can fail over", Args: argsBetween(0, 1), ValidArgsFunction: a.completeClusters,
 		Example: "  lockstepctl explain",
 		RunE: a.runE(func(ctx context.Context, args []string) (answer, error) {
 			a.awaitVerdict()
@@ -38,7 +40,7 @@ func explainCommand(a *app) *cobra.Command {
 			}
 			e := explain(v)
 			if a.direct {
-				e.Notes = append(e.Notes, "operations under way, a pause and a block of automatic failover are not seen with --direct")
+				e.Notes = append(e.Notes, "--direct does not show running operations, a pause or a failover block")
 			}
 			return answer{data: e, text: func(p *page) { writeExplanation(p, e) }}, nil
 		}),
@@ -47,7 +49,7 @@ func explainCommand(a *app) *cobra.Command {
 
 func explain(v monitor.View) explanation {
 	e := explanation{Cluster: v.Cluster, Readiness: v.Readiness, Primary: explainPrimary(v), Monitor: explainMonitor(v.Monitor), Operations: explainOperations(v),
-		Servers: []string{}, Faults: []monitor.FaultView{}, Notes: []string{}}
+		Servers: []string{}, Faults: []monitor.FaultView{}, Notes: []string{}, hasPrimary: v.Primary != nil}
 	for _, s := range v.Servers {
 		if text := explainServer(s); text != "" {
 			e.Servers = append(e.Servers, text)
@@ -63,7 +65,7 @@ func explainPrimary(v monitor.View) string {
 		return sentence("Cluster %s has no primary: %s", v.Cluster, or(v.Reason, "the monitor gives no reason"))
 	}
 	return sentence("The primary of cluster %s is %s (%s): %s", v.Cluster, v.Primary.Name, v.Primary.Address, or(v.Reason, "the monitor gives no reason")) +
-		fmt.Sprintf(" This may be believed for %s.", ms(v.ValidForMS))
+		fmt.Sprintf(" The lease expires in %s.", ms(v.ValidForMS))
 }
 
 func explainMonitor(m monitor.MonitorView) string {
@@ -86,7 +88,7 @@ func explainMonitor(m monitor.MonitorView) string {
 func explainServer(s monitor.ServerView) string {
 	var why []string
 	if s.Evidence != topology.Answered.String() {
-		text := "the last probe says: " + or(s.Evidence, "nothing")
+		text := "last probe: " + or(s.Evidence, "nothing")
 		if s.Detail != "" {
 			text += " (" + clean(s.Detail) + ")"
 		}
@@ -119,7 +121,7 @@ func explainServer(s monitor.ServerView) string {
 		why = append(why, "it is not running")
 	}
 	state := strings.Join(s.State, ", ")
-	return sentence("Server %s (%s) is not well [%s]: %s", s.Name, s.Address, or(state, "unknown"), strings.Join(why, "; "))
+	return sentence("Server %s (%s) needs attention [%s]: %s", s.Name, s.Address, or(state, "unknown"), strings.Join(why, "; "))
 }
 
 func explainReplication(list []monitor.ReplicationView) []string {
@@ -141,25 +143,26 @@ func explainReplication(list []monitor.ReplicationView) []string {
 
 func writeExplanation(p *page, e explanation) {
 	writeVerdict(p, e.Readiness)
-	p.line("%s", e.Primary)
-	p.line("%s", e.Monitor)
+	p.prose(e.Primary)
+	p.prose(e.Monitor)
 	for _, o := range e.Operations {
-		p.line("%s", o)
+		p.prose(o)
 	}
-	if len(e.Servers) == 0 && len(e.Faults) == 0 && len(e.Readiness.Blockers) == 0 {
-		p.line("All servers are well.")
+	if e.hasPrimary && len(e.Servers) == 0 && len(e.Faults) == 0 && len(e.Readiness.Blockers) == 0 {
+		p.prose("All servers are healthy.")
 	}
 	for _, s := range e.Servers {
-		p.line("%s", s)
+		p.prose(s)
 	}
 	for _, f := range e.Faults {
-		p.line("%s", p.paint(red, "Fault")+": "+sentence("%s", f.Text))
-		if f.Remedy != "" {
-			p.line("  -> %s", clean(f.Remedy))
+		if !slices.ContainsFunc(e.Readiness.Blockers, func(b readiness.Blocker) bool { return b.Text == f.Text }) {
+			p.problem(p.paint(red, "Fault"), f.Text, f.Remedy)
 		}
 	}
 	for _, n := range e.Notes {
-		p.line("%s", sentence("Note: %s", n))
+		if !inBlockers(e.Readiness, n) {
+			p.prose(sentence("Note: %s", n))
+		}
 	}
 }
 

@@ -16,7 +16,7 @@ func explainOperations(v monitor.View) []string {
 	o := v.Operations
 	out := []string{}
 	if r := o.Running; r != nil {
-		out = append(out, sentence("Operation %s is under way: %s", r.ID, operationStep(r)))
+		out = append(out, sentence("Operation %s is in progress: %s", r.ID, operationStep(r)))
 	}
 	for _, r := range o.Rebuilding {
 		out = append(out, explainRebuild(r))
@@ -25,7 +25,7 @@ func explainOperations(v monitor.View) []string {
 		if slices.ContainsFunc(o.Rebuilding, func(r monitor.RebuildView) bool { return r.Server == name && r.Running }) {
 			continue
 		}
-		out = append(out, sentence("Server %s is being joined to the primary", name))
+		out = append(out, sentence("Server %s is rejoining the primary", name))
 	}
 	if o.Next == "" && o.Why == "" {
 		return out
@@ -33,17 +33,24 @@ func explainOperations(v monitor.View) []string {
 	if o.Failed {
 		out = append(out, sentence("The primary has failed, and is not replaced yet: %s", or(o.Pending, "the monitor gives no reason")))
 	}
-	out = append(out, explainNext(v))
-	for _, name := range rejectedOrder(v) {
-		out = append(out, sentence("Server %s would not take its place: %s", name, o.Rejected[name]))
+	if o.Next != "" || !inBlockers(v.Readiness, o.Why) {
+		out = append(out, explainNext(v))
 	}
-	return append(out, explainAutomatic(v))
+	for _, name := range rejectedOrder(v) {
+		if !inBlockers(v.Readiness, name, o.Rejected[name]) {
+			out = append(out, sentence("Server %s cannot be promoted: %s", name, o.Rejected[name]))
+		}
+	}
+	if v.Readiness.State == "" { // an older daemon; otherwise the verdict says it
+		out = append(out, explainAutomatic(v))
+	}
+	return out
 }
 
 // explainRebuild says how far the rebuild of a server is.
 func explainRebuild(r monitor.RebuildView) string {
 	if !r.Running {
-		return sentence("The rebuild of %s from %s has not ended (%s), and this monitor is not at it: the server is not used", r.Server, r.Donor, r.Phase)
+		return sentence("The rebuild of %s from %s is unfinished (%s), and this monitor is not running it: the server is not used", r.Server, r.Donor, r.Phase)
 	}
 	text := fmt.Sprintf("Server %s is being rebuilt from %s for %s (%s)", r.Server, r.Donor, span((time.Duration(r.ElapsedMS) * time.Millisecond).Round(time.Second)), r.Operation)
 	if r.Step != "" {
@@ -67,16 +74,16 @@ func explainNext(v monitor.View) string {
 		who = v.Primary.Name
 	}
 	switch {
-	case o.Failed && o.Next != "":
-		return sentence("Server %s is the one to take its place: %s", o.Next, o.Why)
+	case o.Next != "" && (o.Failed || v.Readiness.State != ""): // the verdict says whether it would be promoted
+		return sentence("Server %s is the failover candidate: %s", o.Next, o.Why)
 	case o.Failed:
-		return sentence("There can be no failover: %s", o.Why)
+		return sentence("Failover is not possible: %s", o.Why)
 	case o.Next != "":
-		return sentence("If %s failed now, %s would take its place: %s", who, o.Next, o.Why)
+		return sentence("If %s failed now, %s would be promoted: %s", who, o.Next, o.Why)
 	case v.Primary == nil && len(o.Rejected) == 0:
-		return sentence("There could be no failover: %s", o.Why)
+		return sentence("Failover would not be possible: %s", o.Why)
 	}
-	return sentence("If %s failed now, there could be no failover: %s", who, o.Why)
+	return sentence("If %s failed now, failover would not be possible: %s", who, o.Why)
 }
 
 // rejectedOrder are the servers that would not be promoted, as they are listed.
@@ -98,7 +105,7 @@ func rejectedOrder(v monitor.View) []string {
 // explainAutomatic says whether the monitor would fail over by itself.
 func explainAutomatic(v monitor.View) string {
 	o := v.Operations
-	const nothing = "Nothing would be done by itself: "
+	const nothing = "This monitor does not fail over automatically: "
 	switch {
 	case !o.AutoFailover:
 		return sentence(nothing + "auto_failover is off")
@@ -109,7 +116,7 @@ func explainAutomatic(v monitor.View) string {
 	case o.Blocked != "":
 		return sentence(nothing+"%s", o.Blocked)
 	case v.Monitor.Role != election.Primary:
-		return "Automatic failover is on, for when this is the primary monitor."
+		return "Automatic failover is on here, and applies when this is the primary monitor."
 	}
 	return "Automatic failover is on."
 }

@@ -74,7 +74,7 @@ func shop(t *testing.T) monitor.View {
 			{Code: "external_source", Server: "s3", Text: "s3 replicates from 10.9.9.9:3306, which is not in the configuration"},
 		},
 		Operations: monitor.OperationsView{
-			Joining: []string{}, AutoFailover: true, Next: "s2", Why: "s2 has received and applied the most of 2 servers that can be promoted",
+			Joining: []string{}, AutoFailover: true, Next: "s2", Why: "s2 is the most advanced of 2 servers that can be promoted",
 			Rejected: map[string]string{"s4": "it does not answer: connection refused", "s5": "its replication has stopped with error 1062: Duplicate entry"},
 		},
 		Notes: []string{"a failover can lose acknowledged writes: on s1 rpl_semi_sync_master_enabled is OFF"},
@@ -87,7 +87,7 @@ func depot(t *testing.T) monitor.View {
 	t.Helper()
 	v := shop(t)
 	v.Cluster, v.Primary, v.ValidForMS, v.Faults, v.Notes = "depot", nil, 0, nil, nil
-	v.Reason = "the view has expired: the monitor has not looked at the servers for too long"
+	v.Reason = "the view has expired: the monitor has not probed the servers for too long"
 	v.Monitor.Role, v.Monitor.SettlesInMS, v.Monitor.PrimaryLockHeld = election.Settling, 3500, false
 	v.Monitor.Majority = election.Tally{Mode: election.MajorityOfRunning, Held: 1, Needed: 1, Running: 1, Total: 1}
 	v.Servers = v.Servers[1:2]
@@ -105,7 +105,7 @@ func lone(t *testing.T) monitor.View {
 	v.Monitor.Majority = election.Tally{Mode: election.None}
 	v.Monitor.Timing.Failcount = 2
 	v.Servers = v.Servers[:1]
-	v.Operations = monitor.OperationsView{Joining: []string{}, Why: "no server can take the place of s1", Rejected: map[string]string{}}
+	v.Operations = monitor.OperationsView{Joining: []string{}, Why: "no server can replace s1", Rejected: map[string]string{}}
 	return v
 }
 
@@ -121,7 +121,7 @@ func mill(t *testing.T) monitor.View {
 		Running: &monitor.RunningView{ID: "20260301T120000-m1-7", Kind: operation.Failover, From: "s1", To: "s2", Step: "s2: apply relay log"},
 		Joining: []string{"s3"}, AutoFailover: true, AutoRejoin: true, Failed: true,
 		Pending: "s1 is dead: it closed the connection, refuses new ones, and its replicas have lost it",
-		Next:    "s2", Why: "s2 has received and applied the most of 1 servers that can be promoted",
+		Next:    "s2", Why: "s2 is the most advanced of 1 servers that can be promoted",
 		Rejected: map[string]string{"s3": "it may not be promoted (promotion = \"must_not\")"},
 	}
 	return v
@@ -134,10 +134,10 @@ func records() []operation.Record {
 	return []operation.Record{
 		{ID: "20260301T120100-m1-3", Kind: operation.Rejoin, To: "s1", Automatic: true, StartedAt: at.Add(time.Minute), Outcome: operation.Running,
 			Steps: []operation.StepRecord{{Name: "set read-only", Server: "s1", Statement: "SET GLOBAL read_only=1", StartedAt: at.Add(time.Minute), Outcome: operation.Running}}},
-		{ID: "20260301T120000-m1-2", Kind: operation.Failover, From: "s1", To: "s2", Reason: "named by a person", Overrides: []string{"s2 has received less than s3"},
+		{ID: "20260301T120000-m1-2", Kind: operation.Failover, From: "s1", To: "s2", Reason: "named by an operator", Overrides: []string{"s2 has received less than s3"},
 			StartedAt: at, TurnedAt: later(310), EndedAt: later(1250), Outcome: operation.Done, Warnings: []string{"repoint on s3: it does not answer"},
 			Steps: []operation.StepRecord{
-				{Name: "apply relay log", Server: "s2", Statement: "all that it has received is applied", StartedAt: at, TookMS: 250.04, Outcome: operation.Done},
+				{Name: "apply relay log", Server: "s2", Statement: "its relay log is fully applied", StartedAt: at, TookMS: 250.04, Outcome: operation.Done},
 				{Name: "promote", Server: "s2", Statement: "STOP SLAVE;\nSET GLOBAL read_only=0", StartedAt: *later(251), TookMS: 58.7, Outcome: operation.Done},
 				{Name: "repoint", Server: "s3", Statement: "CHANGE MASTER TO ...", StartedAt: *later(311), TookMS: 938, Outcome: operation.Failed, Detail: "it does not\nanswer"},
 			}},

@@ -134,7 +134,7 @@ func TestExitCodes(t *testing.T) {
 		{"primary --timeout 0s", exitUsage, "greater than zero"},
 		{"primary --watch=-1s", exitUsage, "greater than zero"},
 		{"primary --watch 5s", exitUsage, "--watch=5s"},
-		{"primary --server ftp://x", exitUsage, "is no URL"},
+		{"primary --server ftp://x", exitUsage, "is not a URL"},
 		{"primary --server http://127.0.0.1:1", exitError, "cannot reach lockstepd at http://127.0.0.1:1; is it running? give --server or LOCKSTEP_SERVER"},
 	} {
 		t.Run(c.args, func(t *testing.T) {
@@ -185,7 +185,7 @@ func TestBadAnswers(t *testing.T) {
 	defer s.Close()
 	defer close(slow)
 	for path, says := range map[string]string{
-		"/text": "is no answer of lockstepd", "/role": `role "king"`, "/none": "404 Not Found; is it lockstepd?", "/slow": "does not answer in time",
+		"/text": "did not return a lockstepd response", "/role": `role "king"`, "/none": "404 Not Found; is it lockstepd?", "/slow": "does not answer in time",
 	} {
 		r := ctl(t, "primary", "--timeout", "200ms", "--server", s.URL+path)
 		require.Equal(t, exitError, r.code)

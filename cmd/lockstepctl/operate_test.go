@@ -76,7 +76,7 @@ func TestOperate(t *testing.T) {
 	}
 	r = lockstepctl("call cancel")
 	require.Equal(t, exitError, r.code)
-	require.Contains(t, r.stderr, "no operation is under way")
+	require.Contains(t, r.stderr, "no operation is in progress")
 
 	r = lockstepctl("call reset-replication --dry-run")
 	require.Equal(t, exitOK, r.code, r.stderr)
@@ -101,9 +101,9 @@ func TestOperate(t *testing.T) {
 	}
 	require.Eventually(t, func() bool { return strings.Contains(lockstepctl("list servers").stdout, "Maintenance") }, time.Minute, 10*time.Millisecond)
 	r = lockstepctl("explain")
-	require.Contains(t, r.stdout, "If s2 failed now, there could be no failover: ")
-	require.Contains(t, r.stdout, "Server s1 would not take its place: it is in maintenance.")
-	require.Contains(t, r.stdout, "Nothing would be done by itself: auto_failover is off.")
+	require.Contains(t, r.stdout, "Blocker (no_candidate): no server can replace s2: ")
+	require.Contains(t, r.stdout, "s1: it is in maintenance.")
+	require.Contains(t, r.stdout, "Blocker (auto_failover_off): auto_failover is off.")
 	require.Equal(t, exitOK, lockstepctl("maintenance clear s1").code)
 	require.Equal(t, exitOK, lockstepctl("drain clear s1").code)
 	require.Equal(t, exitOK, lockstepctl("call resume").code)

@@ -34,16 +34,21 @@ func writeVerdict(p *page, r readiness.Verdict) {
 	if r.State == "" {
 		return
 	}
-	p.line("%s", verdictLine(r))
+	p.prose(verdictLine(r))
 	for _, b := range r.Blockers {
-		p.line("%s (%s): %s", p.paint(red, "Blocker"), clean(b.Code), sentence("%s", b.Text))
-		if b.Remedy != "" {
-			p.line("  -> %s", clean(b.Remedy))
-		}
+		p.problem(p.paint(red, "Blocker")+" ("+clean(b.Code)+")", b.Text, b.Remedy)
 	}
 	for _, advice := range r.Advice {
-		p.line("%s", sentence("Note: %s", advice))
+		p.prose(sentence("Note: %s", advice))
 	}
+	p.line("")
+}
+
+// inBlockers reports whether one blocker of the verdict already says all the given parts.
+func inBlockers(r readiness.Verdict, parts ...string) bool {
+	return slices.ContainsFunc(r.Blockers, func(b readiness.Blocker) bool {
+		return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(b.Text, part) })
+	})
 }
 
 // checkReadiness prints the verdict of check and returns how many blockers count as faults: none unless

@@ -21,6 +21,8 @@ import (
 type page struct {
 	out                    io.Writer
 	colour, noHeaders, tsv bool
+	// width is where prose wraps; 0 for nowhere.
+	width int
 }
 
 // render writes an answer in the chosen format.
@@ -31,7 +33,7 @@ func (a *app) render(out *bytes.Buffer, ans answer) error {
 	case formatYAML:
 		return writeYAML(out, ans.data)
 	}
-	ans.text(&page{out: out, colour: a.colour && !a.tsv, noHeaders: a.noHeaders, tsv: a.tsv})
+	ans.text(&page{out: out, colour: a.colour && !a.tsv, noHeaders: a.noHeaders, tsv: a.tsv, width: terminalWidth(a.stdout)})
 	return nil
 }
 

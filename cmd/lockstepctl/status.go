@@ -42,11 +42,11 @@ type statusLine struct {
 
 func statusCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "status [CLUSTER]", Short: "Say in one line how well a cluster is, for Nagios, Icinga and cron",
-		Long: "Say in one line for each cluster how well it is.\n\n" +
-			"Exit codes, as monitoring plugins have them: 0 OK, 1 WARNING (a fault, or a server that is not\n" +
-			"well, or auto_failover is on and not ready), 2 CRITICAL (no\n" +
-			"primary, or nobody can write to it), 3 UNKNOWN (lockstepd does not answer).",
+		Use: "status [CLUSTER]", Short: "Print a one-line health summary, for Nagios, Icinga and cron",
+		Long: "Print a one-line health summary of each cluster.\n\n" +
+			"Exit codes follow monitoring plugins: 0 OK, 1 WARNING (a fault, an unhealthy server, or\n" +
+			"auto_failover is on and not ready), 2 CRITICAL (no primary, or it accepts no writes),\n" +
+			"3 UNKNOWN (lockstepd does not answer).",
 		Example: "  lockstepctl status",
 		Args:    argsBetween(0, 1), ValidArgsFunction: a.completeClusters,
 		RunE: a.runE(func(ctx context.Context, args []string) (answer, error) {
@@ -103,7 +103,7 @@ func statusOf(v monitor.View) statusLine {
 	case v.Primary == nil:
 		l.health, l.Text = criticalHealth, fmt.Sprintf("no primary: %s; %s", v.Reason, up)
 	case stands >= 0:
-		l.health, l.Text = criticalHealth, fmt.Sprintf("nobody can write to the primary %s: %s; %s", v.Primary.Name, v.Faults[stands].Text, up)
+		l.health, l.Text = criticalHealth, fmt.Sprintf("writes are blocked on the primary %s: %s; %s", v.Primary.Name, v.Faults[stands].Text, up)
 	case len(wrong) > 0:
 		l.health, l.Text = warnHealth, fmt.Sprintf("the primary is %s, %s; %s", v.Primary.Name, up, wrong[0])
 		if n := len(wrong) - 1; n > 0 {
@@ -136,14 +136,13 @@ const defaultPatience = 5 * time.Minute
 // waitCommand makes the command that returns when something has come true, for scripts.
 func waitCommand(a *app) *cobra.Command {
 	wait := &cobra.Command{
-		Use: "wait", Short: "Wait until a cluster is as it should be", Args: groupArgs, RunE: group,
-		Long: "Wait until something is true of a cluster, for scripts. When that takes too long, the exit code\n" +
-			"is 1, and what is missing is printed.",
+		Use: "wait", Short: "Wait until a cluster meets a condition", Args: groupArgs, RunE: group,
+		Long:    "Wait until a cluster meets a condition, for scripts. On timeout, print what is missing\nand exit with 1.",
 		Example: "  lockstepctl wait ready",
 	}
 	a.addClusterFlag(wait)
 	wait.AddCommand(
-		a.waitFor("primary [SERVER]", "Wait until there is a primary, or until SERVER is it", 0, func(v monitor.View, server string) string {
+		a.waitFor("primary [SERVER]", "Wait until there is a primary, or until SERVER is the primary", 0, func(v monitor.View, server string) string {
 			switch {
 			case v.Primary == nil:
 				return "there is no primary: " + v.Reason
@@ -160,24 +159,39 @@ func waitCommand(a *app) *cobra.Command {
 				}
 			}
 			if !slices.Contains(v.Servers[i].State, topology.LabelReplica) {
-				return or(explainServer(v.Servers[i]), server+" is no replica: "+strings.Join(v.Servers[i].State, ", "))
+				return or(explainServer(v.Servers[i]), server+" is not a replica: "+strings.Join(v.Servers[i].State, ", "))
 			}
 			return ""
 		}),
-		a.waitFor("healthy", "Wait until there is a primary, all servers are well, and no operation is under way", 0, func(v monitor.View, _ string) string {
+		a.waitFor("healthy", "Wait until there is a primary, all servers are healthy, and no operation is in progress", 0, func(v monitor.View, _ string) string {
 			if v.Primary == nil {
 				return "there is no primary: " + v.Reason
 			}
 			if v.Operations.Running != nil {
-				return operationName(v.Operations.Running) + " is under way"
+				return operationName(v.Operations.Running) + " is in progress"
 			}
 			return cmp.Or(strings.Join(append(troubles(v), unhealthyBlockers(v)...), "; "), settling(v))
 		}),
 		a.waitFor("ready", "Wait until an automatic failover would succeed", 0, func(v monitor.View, _ string) string {
 			return cmp.Or(notReady(v, ""), settling(v))
 		}),
+		a.waitFor("primary-monitor", "Wait until the monitor is the primary monitor and has settled", 0, lacksRole(election.Primary)),
+		a.waitFor("secondary-monitor", "Wait until the monitor is a secondary, and another holds the locks", 0, lacksRole(election.Secondary)),
 	)
 	return wait
+}
+
+// lacksRole is the condition of a wait for the monitor's role.
+func lacksRole(want election.Role) func(monitor.View, string) string {
+	return func(v monitor.View, _ string) string {
+		switch {
+		case v.Monitor.Role != want:
+			return fmt.Sprintf("the role of monitor %s is %s: %s", v.Monitor.Name, v.Monitor.Role, v.Monitor.Reason)
+		case want == election.Secondary && v.Holder == monitor.HolderNone: // every monitor starts as a secondary
+			return "no monitor holds the majority of the locks"
+		}
+		return ""
+	}
 }
 
 // settling says why a monitor that has just won the majority still refuses operations.

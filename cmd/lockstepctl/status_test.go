@@ -37,7 +37,7 @@ func TestStatus(t *testing.T) {
 		"well":       {[]monitor.View{well(t)}, 0, "OK shop: the primary is s1, 1 of 1 servers run\n"},
 		"faults":     {[]monitor.View{shop(t)}, 1, "WARNING shop: the primary is s1, 4 of 5 servers run; "},
 		"paused":     {[]monitor.View{paused}, 1, "WARNING shop: the primary is s1, 1 of 1 servers run; a person has paused it\n"},
-		"disk full":  {[]monitor.View{full}, 2, "CRITICAL shop: nobody can write to the primary s1: its disk is full; 1 of 1 servers run\n"},
+		"disk full":  {[]monitor.View{full}, 2, "CRITICAL shop: writes are blocked on the primary s1: its disk is full; 1 of 1 servers run\n"},
 		"no primary": {[]monitor.View{broken}, 2, "CRITICAL shop: no primary: s1 is read-only; 4 of 5 servers run\n"},
 		"none":       {nil, 3, "UNKNOWN: lockstepd monitors no cluster\n"},
 	} {
@@ -112,6 +112,6 @@ func TestSeveralDaemons(t *testing.T) {
 	require.Zero(t, declined.Load(), "it goes to the primary monitor at once")
 	r = ctl(t, "call", "pause", "--server", decline+", "+nobody)
 	require.Equal(t, exitRefused, r.code)
-	require.Equal(t, "lockstepctl: none of the 2 lockstepd that were asked has taken the command: this is not the primary monitor\n", r.stderr)
+	require.Equal(t, "lockstepctl: none of the 2 lockstepd instances accepted the command: this is not the primary monitor\n", r.stderr)
 	require.Equal(t, exitUsage, ctl(t, "primary", "--server", take+",").code)
 }

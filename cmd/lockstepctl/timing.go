@@ -40,9 +40,9 @@ func timingCommand(a *app) *cobra.Command {
 		case given("interval") && len(args) > 0:
 			return usagef("give a cluster or --interval, not both")
 		case given("interval") && !given("timeout"):
-			return usagef("--interval needs --timeout beside it")
+			return usagef("--interval needs --timeout")
 		case given("failcount") && !given("interval"):
-			return usagef("--failcount needs --interval and --timeout beside it")
+			return usagef("--failcount needs --interval and --timeout")
 		case given("failcount") && failcount < 1:
 			return usagef("--failcount is %d: it must be at least 1", failcount)
 		}

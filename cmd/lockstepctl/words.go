@@ -120,13 +120,13 @@ func timingRows(t monitor.TimingView) [][]string {
 		failcount += " (unsafe)"
 	}
 	return [][]string{
-		{"Interval", ms(t.IntervalMS), "from tick to tick"},
+		{"Interval", ms(t.IntervalMS), "time between ticks"},
 		{"Timeout", ms(t.TimeoutMS), "of each network operation"},
-		{"Lock wait_timeout (W)", ms(t.WaitTimeoutMS), "how long the locks of a vanished monitor stay"},
+		{"Lock wait_timeout (W)", ms(t.WaitTimeoutMS), "how long the locks of an unreachable monitor last"},
 		{"Notice (N)", ms(t.NoticeMS), "how long a monitor needs to notice a lost lock"},
-		{"Lease", ms(t.LeaseMS), "how long a lock is believed held"},
+		{"Lease", ms(t.LeaseMS), "how long a lock check stays valid"},
 		{"Failcount", failcount, "missed ticks before a failover"},
-		{"Smallest safe failcount", fmt.Sprint(t.SafeFailcount), "no stale lock is believed in when a failover starts"},
+		{"Smallest safe failcount", fmt.Sprint(t.SafeFailcount), "all old leases have expired when a failover starts"},
 		{"Settle", ms(t.SettleMS), "from gaining the majority to acting on it"},
 		{"Failover starts after", ms(t.FailoverAfterMS), "from the first missed tick"},
 		{"Worst case", ms(t.FailoverWorstMS), "if each missed tick waits for a timeout"},

@@ -71,7 +71,7 @@ func (w *logWriter) run() {
 		w.late.Store(false)
 		if n := w.lost.Swap(0); n > 0 {
 			log := zerolog.New(w.out).With().Timestamp().Logger()
-			log.Error().Str("event", "log_lost").Int64("lines", n).Msg("lines are missing here: the log was not taken")
+			log.Error().Str("event", "log_lost").Int64("lines", n).Msg("log lines were dropped because the log output was blocked")
 		}
 	}
 }

@@ -53,11 +53,11 @@ func newRoot(stdout io.Writer, stderr *logWriter) *cobra.Command {
 	var path string
 	root := &cobra.Command{
 		Use:   "lockstepd",
-		Short: "Monitor replication clusters in step with other monitors",
-		Long: "lockstepd monitors MariaDB replication clusters in step with other instances of itself\n" +
-			"and tells over HTTP which server is the primary of each.\n\n" +
-			"SIGHUP reads the configuration again, SIGTERM releases all locks and ends.\n" +
-			"Exit codes: 0 ended by a signal, 1 error, 2 wrong command line, 3 errors in the configuration.",
+		Short: "Automatic failover for MariaDB and MySQL",
+		Long: "lockstepd monitors MariaDB and MySQL replication clusters together with other instances,\n" +
+			"replaces a failed primary, and reports the primary of each cluster over HTTP.\n\n" +
+			"SIGHUP reloads the configuration. SIGTERM releases all locks and exits.\n" +
+			"Exit codes: 0 stopped by a signal, 1 error, 2 wrong command line, 3 errors in the configuration.",
 		SilenceUsage: true, SilenceErrors: true,
 		Args: usageArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return serve(cmd.Context(), path, stderr) },

@@ -87,12 +87,12 @@ func serve(ctx context.Context, path string, stderr *logWriter) error {
 	hooked, cancelHooks := context.WithTimeout(context.WithoutCancel(ctx), hookTime)
 	defer cancelHooks()
 	if late := web.hooks.Close(hooked); late != nil {
-		log.Error().Str("event", "hooks_late").AnErr("error", late).Msg("the daemon ends")
+		log.Error().Str("event", "hooks_late").AnErr("error", late).Msg("the daemon is exiting")
 	}
 	traced, cancelTraces := context.WithTimeout(context.WithoutCancel(ctx), traceTime)
 	defer cancelTraces()
 	if late := web.tracer.Close(traced); late != nil {
-		log.Error().Str("event", "traces_failed").AnErr("error", late).Msg("the daemon ends")
+		log.Error().Str("event", "traces_failed").AnErr("error", late).Msg("the daemon is exiting")
 	}
 	return err
 }
@@ -194,17 +194,18 @@ func reload(g *group, web *web, path string, log zerolog.Logger) {
 		g.brake.Set(f.MaxFailovers, f.MaxFailoversWithin)
 	}
 	if err != nil {
-		log.Error().Str("event", "reload_failed").AnErr("error", err).Msg("the configuration has errors; the one before stays in force")
+		log.Error().Str("event", "reload_failed").AnErr("error", err).Msg("the configuration has errors; the previous one stays in effect")
 		return
 	}
 	setLevel(f)
 	web.auth.SetTokens(tokens(f))
 	web.hooks.Set(outputs.Hooks(f))
-	log.Info().Str("event", "reloaded").Str("file", path).Msg("the configuration was read again; http.listen, agent.listen, TLS of http, consul, etcd, zookeeper, haproxy, proxysql, tracing and log_format change only at a restart")
+	log.Info().Str("event", "reloaded").Str("file", path).Msg("the configuration was reloaded; http.listen, agent.listen, TLS of " +
+		"http, consul, etcd, zookeeper, haproxy, proxysql, tracing and log_format change only at a restart")
 }
 
 func notify(log zerolog.Logger, state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
-		log.Warn().Str("event", "notify_failed").AnErr("error", err).Msg("systemd could not be told")
+		log.Warn().Str("event", "notify_failed").AnErr("error", err).Msg("cannot notify systemd")
 	}
 }

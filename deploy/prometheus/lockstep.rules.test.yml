@@ -17,9 +17,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster: shop}
             exp_annotations:
-              summary: "shop: no monitor offers a primary"
+              summary: "shop: no monitor advertises a primary"
               runbook: "docs/runbooks/primary-lost.md"
-              description: "Nothing can be written. lockstepctl explain says why."
+              description: "Applications cannot write. Run lockstepctl explain for the cause."
       - {alertname: LockstepNoPrimary, eval_time: 3m, exp_alerts: []}
   - name: LockstepTwoPrimaries
     interval: 15s
@@ -37,9 +37,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster: shop}
             exp_annotations:
-              summary: "shop: monitors offer different primaries"
+              summary: "shop: monitors advertise different primaries"
               runbook: "docs/runbooks/split.md"
-              description: "For longer than one scrape after a switchover this must not be. Compare lockstepctl explain on all monitors."
+              description: "This is normal only for one scrape after a switchover. Compare lockstepctl explain on all monitors."
       - {alertname: LockstepTwoPrimaries, eval_time: 4m, exp_alerts: []}
   - name: LockstepNoPrimaryMonitor
     interval: 15s
@@ -74,9 +74,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster: shop}
             exp_annotations:
-              summary: "shop: two monitors take themselves for the primary monitor"
+              summary: "shop: two monitors claim to be the primary monitor"
               runbook: "docs/runbooks/split.md"
-              description: "With quorum majority_of_running this is what a split network looks like."
+              description: "With quorum majority_of_running this indicates a network partition."
       - {alertname: LockstepTwoPrimaryMonitors, eval_time: 3m, exp_alerts: []}
   - name: LockstepMonitorStalled
     interval: 15s
@@ -90,9 +90,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster: shop, instance: a}
             exp_annotations:
-              summary: "a: the monitor of shop does not look at the servers"
+              summary: "a: the monitor of shop has stopped probing the servers"
               runbook: "docs/runbooks/majority-lost.md"
-              description: "Its locks run out. Is the host overloaded?"
+              description: "Its locks will expire. Check whether the host is overloaded."
       - {alertname: LockstepMonitorStalled, eval_time: 3m, exp_alerts: []}
   - name: LockstepMonitorMissing
     interval: 15s
@@ -126,7 +126,7 @@ tests:
             exp_annotations:
               summary: "shop: the primary takes no writes and is not replaced"
               runbook: "docs/runbooks/primary-lost.md"
-              description: "lockstepctl explain says what is waited for."
+              description: "Run lockstepctl explain to see what blocks the failover."
       - {alertname: LockstepPrimaryFailed, eval_time: 3m, exp_alerts: []}
   - name: LockstepNotReady
     interval: 15s
@@ -159,7 +159,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: shop}
             exp_annotations:
-              summary: "shop: no server could take the place of the primary"
+              summary: "shop: no server can be promoted"
               runbook: "docs/runbooks/no-failover.md#no_candidate"
       - {alertname: LockstepNoCandidate, eval_time: 14m, exp_alerts: []}
   - name: LockstepNoMonitor
@@ -176,7 +176,7 @@ tests:
             exp_annotations:
               summary: "no lockstepd answers"
               runbook: "docs/runbooks/majority-lost.md"
-              description: "Nobody replaces a primary, and load balancers that ask lockstepd send no writes."
+              description: "A failed primary is not replaced, and load balancers that ask lockstepd send no writes."
       - {alertname: LockstepNoMonitor, eval_time: 4m, exp_alerts: []}
   - name: LockstepMajorityThin
     interval: 15s
@@ -197,7 +197,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: shop}
             exp_annotations:
-              summary: "shop: with one more server lost there is no majority"
+              summary: "shop: one more server failure would lose the majority"
               runbook: "docs/runbooks/majority-lost.md"
       - {alertname: LockstepMajorityThin, eval_time: 14m, exp_alerts: []}
   - name: LockstepFailoverBlocked
@@ -214,7 +214,7 @@ tests:
             exp_annotations:
               summary: "shop: the last failover blocks another one"
               runbook: "docs/runbooks/no-failover.md"
-              description: "Look at what happened, then: lockstepctl call ack."
+              description: "Review lockstepctl history, then run lockstepctl call ack."
       - {alertname: LockstepFailoverBlocked, eval_time: 8m, exp_alerts: []}
   - name: LockstepPaused
     interval: 15s
@@ -230,7 +230,7 @@ tests:
             exp_annotations:
               summary: "shop: automatic operations are paused"
               runbook: "docs/runbooks/no-failover.md"
-              description: "If nobody works on it: lockstepctl call resume."
+              description: "If no maintenance is in progress, run lockstepctl call resume."
       - {alertname: LockstepPaused, eval_time: 1h5m, exp_alerts: []}
   - name: LockstepServerDown
     interval: 15s
@@ -246,7 +246,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: shop, server: s1}
             exp_annotations:
-              summary: "shop: s1 answers no monitor"
+              summary: "shop: s1 is unreachable from all monitors"
               runbook: "docs/runbooks/maintenance.md#a-server-is-down"
       - {alertname: LockstepServerDown, eval_time: 3m, exp_alerts: []}
   - name: LockstepReplicationStopped
@@ -311,7 +311,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, hook: page}
             exp_annotations:
-              summary: "hook page has failed for good or dropped events"
+              summary: "hook page has failed permanently or dropped events"
               runbook: "docs/hooks.md"
       - {alertname: LockstepHookFails, eval_time: 13m, exp_alerts: []}
   - name: LockstepPublicationFails

@@ -8,17 +8,17 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.cluster }}: no monitor offers a primary"
+          summary: "{{ $labels.cluster }}: no monitor advertises a primary"
           runbook: "docs/runbooks/primary-lost.md"
-          description: "Nothing can be written. lockstepctl explain says why."
+          description: "Applications cannot write. Run lockstepctl explain for the cause."
       - alert: LockstepTwoPrimaries
         expr: count by (cluster) (max by (cluster, server) (lockstep_server_primary) == 1) > 1
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.cluster }}: monitors offer different primaries"
+          summary: "{{ $labels.cluster }}: monitors advertise different primaries"
           runbook: "docs/runbooks/split.md"
-          description: "For longer than one scrape after a switchover this must not be. Compare lockstepctl explain on all monitors."
+          description: "This is normal only for one scrape after a switchover. Compare lockstepctl explain on all monitors."
       - alert: LockstepNoPrimaryMonitor
         expr: max by (cluster) (lockstep_monitor_primary) == 0
         for: 1m
@@ -32,17 +32,17 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.cluster }}: two monitors take themselves for the primary monitor"
+          summary: "{{ $labels.cluster }}: two monitors claim to be the primary monitor"
           runbook: "docs/runbooks/split.md"
-          description: "With quorum majority_of_running this is what a split network looks like."
+          description: "With quorum majority_of_running this indicates a network partition."
       - alert: LockstepMonitorStalled
         expr: lockstep_monitor_live == 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: the monitor of {{ $labels.cluster }} does not look at the servers"
+          summary: "{{ $labels.instance }}: the monitor of {{ $labels.cluster }} has stopped probing the servers"
           runbook: "docs/runbooks/majority-lost.md"
-          description: "Its locks run out. Is the host overloaded?"
+          description: "Its locks will expire. Check whether the host is overloaded."
       - alert: LockstepNoMonitor
         expr: max(up{job="lockstep"}) == 0
         for: 30s
@@ -50,7 +50,7 @@ groups:
         annotations:
           summary: "no lockstepd answers"
           runbook: "docs/runbooks/majority-lost.md"
-          description: "Nobody replaces a primary, and load balancers that ask lockstepd send no writes."
+          description: "A failed primary is not replaced, and load balancers that ask lockstepd send no writes."
       - alert: LockstepMonitorMissing
         expr: up{job="lockstep"} == 0
         for: 2m
@@ -65,7 +65,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: the primary takes no writes and is not replaced"
           runbook: "docs/runbooks/primary-lost.md"
-          description: "lockstepctl explain says what is waited for."
+          description: "Run lockstepctl explain to see what blocks the failover."
       - alert: LockstepNotReady
         expr: min by (cluster) (lockstep_failover_ready and lockstep_auto_failover_enabled == 1) == 0
         for: 5m
@@ -78,14 +78,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.cluster }}: no server could take the place of the primary"
+          summary: "{{ $labels.cluster }}: no server can be promoted"
           runbook: "docs/runbooks/no-failover.md#no_candidate"
       - alert: LockstepMajorityThin
         expr: min by (cluster) ((lockstep_votes_running - lockstep_votes_needed) and on (cluster, instance) lockstep_cluster_info{quorum="majority_of_all"}) < 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.cluster }}: with one more server lost there is no majority"
+          summary: "{{ $labels.cluster }}: one more server failure would lose the majority"
           runbook: "docs/runbooks/majority-lost.md"
       - alert: LockstepFailoverBlocked
         expr: max by (cluster) (lockstep_failover_blocked) == 1
@@ -94,7 +94,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: the last failover blocks another one"
           runbook: "docs/runbooks/no-failover.md"
-          description: "Look at what happened, then: lockstepctl call ack."
+          description: "Review lockstepctl history, then run lockstepctl call ack."
       - alert: LockstepPaused
         expr: max by (cluster) (lockstep_automatic_operations_paused) == 1
         for: 1h
@@ -102,13 +102,13 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: automatic operations are paused"
           runbook: "docs/runbooks/no-failover.md"
-          description: "If nobody works on it: lockstepctl call resume."
+          description: "If no maintenance is in progress, run lockstepctl call resume."
       - alert: LockstepServerDown
         expr: max by (cluster, server) (lockstep_server_up) == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.cluster }}: {{ $labels.server }} answers no monitor"
+          summary: "{{ $labels.cluster }}: {{ $labels.server }} is unreachable from all monitors"
           runbook: "docs/runbooks/maintenance.md#a-server-is-down"
       - alert: LockstepReplicationStopped
         expr: min by (cluster, server, connection, thread) (lockstep_server_replication_running) == 0
@@ -137,7 +137,7 @@ groups:
         for: 0s
         labels: {severity: warning}
         annotations:
-          summary: "hook {{ $labels.hook }} has failed for good or dropped events"
+          summary: "hook {{ $labels.hook }} has failed permanently or dropped events"
           runbook: "docs/hooks.md"
       - alert: LockstepPublicationFails
         expr: sum by (cluster, store) (increase(lockstep_publications_total{outcome="failed"}[2m])) > 0

@@ -82,9 +82,9 @@ work=$(quoted "$work") staging=$(quoted "$staging") datadir=$(quoted "$datadir")
 fail() { echo \"on $(quoted "$LOCKSTEP_TARGET"): \$*\" >&2; exit 1; }
 mkdir -p \"\$work\"
 exec 9>\"\$work/lock\"
-flock -w 5 9 || fail \"another attempt is at work\"
+flock -w 5 9 || fail \"another attempt is running\"
 "
-still_mine='[ "$(cat "$work/operation" 2>/dev/null)" = "$operation" ] || fail "another attempt was begun after this one"
+still_mine='[ "$(cat "$work/operation" 2>/dev/null)" = "$operation" ] || fail "another attempt was started after this one"
 '
 on_target() { remote "$target_host" "$mine$1"; }
 on_donor() { remote "$donor_host" "set -eu
@@ -116,7 +116,7 @@ may_replace() {
 	local answer=
 	echo ready
 	read -r answer || true
-	[ "$answer" = go ] || fail "lockstepd did not say that the data of $LOCKSTEP_TARGET may be replaced: it is as it was"
+	[ "$answer" = go ] || fail "lockstepd did not say that the data of $LOCKSTEP_TARGET may be replaced: it is unchanged"
 }
 
 # InnoDB and Aria lock their files: the wrong server may have been stopped, or datadir be
@@ -137,7 +137,7 @@ for second in $(seq 30); do
 	in_use || break
 	sleep 1
 done
-if in_use; then fail "a server still uses $datadir, though stop_server was run: nothing was deleted; see to datadir and stop_server"; fi
+if in_use; then fail "a server still uses $datadir, though stop_server was run: nothing was deleted; check datadir and stop_server"; fi
 rm -rf "$datadir/mysql"   # first, so that what is left is nothing that a server starts with
 find "$datadir" -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf {} +
 ' </dev/null
@@ -160,7 +160,7 @@ need=$((size + size / 10))
 room=$(on_target "$check_program"'
 my_print_defaults --mysqld 2>/dev/null | sed -n "s/^--innodb[-_]\(undo[-_]directory\|data[-_]home[-_]dir\)=//p" | while read -r dir; do
 	case $dir in "" | .) continue ;; /*) ;; *) dir=$datadir/$dir ;; esac
-	[ "$(readlink -m "$dir")" = "$datadir" ] || fail "my.cnf has the server keep files in $dir, which would be those of before: have it keep them in $datadir (innodb_undo_directory, innodb_data_home_dir)"
+	[ "$(readlink -m "$dir")" = "$datadir" ] || fail "my.cnf has the server keep files in $dir, which the copy does not replace: move them to $datadir (innodb_undo_directory, innodb_data_home_dir)"
 done
 rm -rf "$work/data" "$datadir/lockstep-copy"
 printf "%s" "$operation" >"$work/operation"
@@ -221,7 +221,7 @@ mariadb-backup --prepare --target-dir="$staging" >"$work/prepare.log" 2>&1 || { 
 gtid=$(on_target 'for info in mariadb_backup_binlog_info xtrabackup_binlog_info; do
 	[ ! -e "$staging/$info" ] || { printf "gtid=%s\n" "$(cut -f 3 "$staging/$info" | tr -d "\n ")"; exit; }
 done' </dev/null)
-[ -n "$gtid" ] || fail "the copy does not say its GTID: has $LOCKSTEP_DONOR a binary log?"
+[ -n "$gtid" ] || fail "the copy has no GTID position: check that $LOCKSTEP_DONOR has a binary log"
 echo "$gtid"
 
 if [ "$in_place" != yes ]; then
@@ -252,6 +252,6 @@ for second in $(seq 60); do
 	fi
 	sleep 1
 done
-fail "the server that was started does not use $datadir, where the copy is: see to datadir and start_server"
+fail "the server that was started does not use $datadir, where the copy is: check datadir and start_server"
 ' </dev/null
 echo phase=done

@@ -26,7 +26,7 @@ func TestAgentAnswers(t *testing.T) {
 		"shop/s2/primary": "down #s2 is not the primary: s1 is",
 		"shop/s4":         "up drain",
 		"shop/s5":         "maint #s5 is in maintenance",
-		"shop/s6":         "down #s6 has not answered of late",
+		"shop/s6":         "down #s6 has not answered recently",
 		"shop/nobody":     `down #no server "nobody" in cluster shop`,
 		"other/s1":        `down #no cluster "other" here`,
 		"shop/":           "down #no server is named",
@@ -37,10 +37,10 @@ func TestAgentAnswers(t *testing.T) {
 		require.Equal(t, want, a.agentAnswer(line), line)
 	}
 	f.set(func(v *monitor.View) { v.Primary = nil })
-	require.Equal(t, "down #no primary is offered", a.agentAnswer("shop/s2"))
-	require.Equal(t, "down #no primary is offered", a.agentAnswer("shop/s1/primary"))
+	require.Equal(t, "down #no primary is available", a.agentAnswer("shop/s2"))
+	require.Equal(t, "down #no primary is available", a.agentAnswer("shop/s1/primary"))
 	f.dead = true
-	require.Equal(t, "down #the monitor has not looked at the servers for too long", a.agentAnswer("shop/s1"))
+	require.Equal(t, "down #the monitor has not probed the servers for too long", a.agentAnswer("shop/s1"))
 }
 
 func TestAgentListener(t *testing.T) {
@@ -54,7 +54,7 @@ func TestAgentListener(t *testing.T) {
 		"shop/s1\r\n":                 "up ready\n",
 		"shop/s\x002\n":               "down #no server \"s\\x002\" in cluster shop\n",
 		strings.Repeat("x", 300):      "down #send CLUSTER/SERVER or CLUSTER/SERVER/ROLE with agent-send, and a line feed\n",
-		"shop/s6\nand what is behind": "down #s6 has not answered of late\n",
+		"shop/s6\nand what is behind": "down #s6 has not answered recently\n",
 	} {
 		conn, err := net.Dial("tcp", l.Addr().String())
 		require.NoError(t, err)

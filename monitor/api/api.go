@@ -165,7 +165,7 @@ func newRouter(a *api) *router {
 		allow := strings.Replace(strings.Join(r.methods, ", "), "GET", "GET, HEAD", 1)
 		mux.HandleFunc(r.path, a.count(r.path, func(w http.ResponseWriter, req *http.Request) {
 			w.Header().Set("Allow", allow)
-			problem(w, http.StatusMethodNotAllowed, fmt.Sprintf("%s is not for %s: use %s", req.URL.Path, req.Method, allow))
+			problem(w, http.StatusMethodNotAllowed, fmt.Sprintf("%s is not allowed for %s: use %s", req.URL.Path, req.Method, allow))
 		}))
 	}
 	mux.HandleFunc("/", a.count("other", func(w http.ResponseWriter, r *http.Request) {

@@ -69,7 +69,7 @@ func TestAPI(t *testing.T) {
 	code, body := get(t, h, "/v1/clusters/main/primary")
 	require.Equal(t, http.StatusServiceUnavailable, code)
 	require.Nil(t, body["primary"])
-	require.Equal(t, "the monitor has not looked at the servers yet", body["reason"])
+	require.Equal(t, "the monitor has not probed the servers yet", body["reason"])
 	code, _ = get(t, h, "/readyz")
 	require.Equal(t, http.StatusServiceUnavailable, code)
 	code, _ = get(t, h, "/healthz")

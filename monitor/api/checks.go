@@ -58,7 +58,7 @@ var (
 func isPrimary(v monitor.View, s *monitor.ServerView, _ question) (bool, string) {
 	switch {
 	case v.Primary == nil || v.ValidForMS <= 0:
-		return false, "no primary is offered"
+		return false, "no primary is available"
 	case s == nil:
 		return true, v.Primary.Name + " is the primary"
 	case s.Name != v.Primary.Name:
@@ -75,13 +75,13 @@ func isReplica(v monitor.View, s *monitor.ServerView, q question) (bool, string)
 	case has(topology.LabelDrained) && !q.drained:
 		return false, s.Name + " is drained"
 	case !fresh(v, s):
-		return false, s.Name + " has not answered of late"
+		return false, s.Name + " has not answered recently"
 	case has(topology.LabelRebuilding):
 		return false, s.Name + " is being rebuilt"
 	case !has(topology.LabelReplica):
 		return false, s.Name + " is not a replica"
 	case v.Primary == nil && !q.orphans:
-		return false, "no primary is offered"
+		return false, "no primary is available"
 	case q.lag >= 0 && s.LagMS == nil:
 		return false, "the lag of " + s.Name + " is not known"
 	case q.lag >= 0 && *s.LagMS > q.lag.Milliseconds():
@@ -93,9 +93,9 @@ func isReplica(v monitor.View, s *monitor.ServerView, q question) (bool, string)
 func isHealthy(v monitor.View, s *monitor.ServerView, _ question) (bool, string) {
 	switch {
 	case s == nil:
-		return true, "the monitor looks at the servers"
+		return true, "the monitor is probing the servers"
 	case !fresh(v, s) || !slices.Contains(s.State, topology.LabelRunning):
-		return false, s.Name + " has not answered of late"
+		return false, s.Name + " has not answered recently"
 	case slices.Contains(s.State, topology.LabelMaintenance):
 		return false, s.Name + " is in maintenance"
 	case slices.Contains(s.State, topology.LabelRebuilding):
@@ -128,7 +128,7 @@ func (c check) decide(m source, q question) (out verdict, known bool) {
 		}
 	}
 	if !m.Live() {
-		out.Reason = "the monitor has not looked at the servers for too long"
+		out.Reason = "the monitor has not probed the servers for too long"
 		return out, true
 	}
 	out.OK, out.Reason = c.ask(v, s, q)
@@ -182,7 +182,7 @@ func (a *api) only(name, server string) (source, int, string) {
 	if len(list) == 1 {
 		return list[0], 0, ""
 	}
-	return nil, http.StatusBadRequest, fmt.Sprintf("say which cluster, as in cluster=NAME: there are %d", len(list))
+	return nil, http.StatusBadRequest, fmt.Sprintf("specify the cluster, as in cluster=NAME: there are %d", len(list))
 }
 
 func readQuestion(r *http.Request, c check) (q question, cluster string, err error) {
@@ -204,7 +204,7 @@ func readQuestion(r *http.Request, c check) (q question, cluster string, err err
 			}
 		case "without_primary":
 			if v != "yes" && v != "no" {
-				return q, "", fmt.Errorf("without_primary=%q: it is yes or no", v)
+				return q, "", fmt.Errorf("without_primary=%q: it must be yes or no", v)
 			}
 			q.orphans = v == "yes"
 		default:
@@ -212,7 +212,7 @@ func readQuestion(r *http.Request, c check) (q question, cluster string, err err
 		}
 	}
 	if q.server == "" && (!c.alone || values.Has("server")) {
-		return q, "", fmt.Errorf("say which server, as in %s?server=NAME", strings.TrimSpace(r.URL.Path))
+		return q, "", fmt.Errorf("specify the server, as in %s?server=NAME", strings.TrimSpace(r.URL.Path))
 	}
 	return q, cluster, nil
 }

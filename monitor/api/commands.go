@@ -63,7 +63,7 @@ func (a *api) carryOut(w http.ResponseWriter, r *http.Request, what *audited) {
 		return
 	}
 	if dec.More() {
-		answer(w, http.StatusBadRequest, Problem{Error: "there is more after the command", Code: "invalid"})
+		answer(w, http.StatusBadRequest, Problem{Error: "unexpected data after the command", Code: "invalid"})
 		return
 	}
 	what.cmd = cmd

@@ -37,7 +37,7 @@ func (a *api) events(w http.ResponseWriter, r *http.Request) {
 	default:
 		w.Header().Set("Retry-After", "5")
 		w.Header().Set("Connection", "close") // a refused client must not keep a descriptor
-		problem(w, http.StatusServiceUnavailable, fmt.Sprintf("there are %d streams already: ask again later", maxStreams))
+		problem(w, http.StatusServiceUnavailable, fmt.Sprintf("%d streams are already open: try again later", maxStreams))
 		return
 	}
 	rc := http.NewResponseController(w)

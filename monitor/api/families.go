@@ -14,17 +14,17 @@ const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
 
 // families are all metrics that are read off views.
 var families = slices.Concat([]family{
-	{name: "lockstep_build_info", help: "1, with the version of the program and of Go.", kind: gauge, labels: []string{"version", "go_version"}},
+	{name: "lockstep_build_info", help: "Always 1; labels give the Lockstep and Go versions.", kind: gauge, labels: []string{"version", "go_version"}},
 }, monitorFamilies, operationFamilies, serverFamilies)
 
 var monitorFamilies = []family{
-	{name: "lockstep_cluster_info", help: "1, with the name of the monitor and the quorum mode.", kind: gauge, labels: []string{"monitor", "quorum"},
+	{name: "lockstep_cluster_info", help: "Always 1; labels give the monitor name and the quorum mode.", kind: gauge, labels: []string{"monitor", "quorum"},
 		cluster: func(v *monitor.View, _ bool) []sample {
 			return one(1, v.Monitor.Name, v.Monitor.Majority.Mode.String())
 		}},
-	{name: "lockstep_primary_known", help: "1 if a primary is offered, 0 if not.", kind: gauge,
+	{name: "lockstep_primary_known", help: "1 if a primary is advertised, 0 if not.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return yesNo(v.Primary != nil) }},
-	{name: "lockstep_primary_valid_seconds", help: "How long the primary that is offered may still be believed; 0 for none.", kind: gauge,
+	{name: "lockstep_primary_valid_seconds", help: "Time left on the lease of the advertised primary; 0 if there is none.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample {
 			if v.Primary == nil {
 				return one(0)
@@ -33,7 +33,7 @@ var monitorFamilies = []family{
 		}},
 	{name: "lockstep_primary_failed", help: "1 if the primary does not take writes and that counts towards a failover.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return yesNo(v.Operations.Failed) }},
-	{name: "lockstep_monitor_live", help: "1 if the monitor has looked at the servers within wait_timeout; if 0 its locks run out.", kind: gauge,
+	{name: "lockstep_monitor_live", help: "1 if the monitor has probed the servers within wait_timeout; if 0 its locks expire.", kind: gauge,
 		cluster: func(_ *monitor.View, live bool) []sample { return yesNo(live) }},
 	{name: "lockstep_monitor_primary", help: "1 if this is the primary monitor, settled or not.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return yesNo(v.Monitor.Primary) }},
@@ -46,19 +46,19 @@ var monitorFamilies = []family{
 		}},
 	{name: "lockstep_monitor_passive", help: "1 if the monitor only watches.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return yesNo(v.Monitor.Passive) }},
-	{name: "lockstep_monitor_lease_seconds", help: "How long the majority of the locks may still be believed; 0 without one.", kind: gauge,
+	{name: "lockstep_monitor_lease_seconds", help: "Time left on the lease of the lock majority; 0 without a majority.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return millis(v.Monitor.LeaseLeftMS) }},
-	{name: "lockstep_monitor_interval_seconds", help: "The setting interval.", kind: gauge,
+	{name: "lockstep_monitor_interval_seconds", help: "The configured interval.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return millis(v.Monitor.Timing.IntervalMS) }},
-	{name: "lockstep_monitor_wait_timeout_seconds", help: "After how long a server drops the locks of a monitor that has vanished.", kind: gauge,
+	{name: "lockstep_monitor_wait_timeout_seconds", help: "Time after which a server releases the locks of an unreachable monitor.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return millis(v.Monitor.Timing.WaitTimeoutMS) }},
-	{name: "lockstep_monitor_failover_after_seconds", help: "After how long at least an unreachable primary is replaced.", kind: gauge,
+	{name: "lockstep_monitor_failover_after_seconds", help: "Minimum time before an unreachable primary is replaced.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return millis(v.Monitor.Timing.FailoverAfterMS) }},
-	{name: "lockstep_ticks_total", help: "How often the monitor has looked at all servers.", kind: counter,
+	{name: "lockstep_ticks_total", help: "Completed ticks (rounds of probes).", kind: counter,
 		cluster: func(v *monitor.View, _ bool) []sample { return one(float64(v.Tick)) }},
-	{name: "lockstep_last_tick_duration_seconds", help: "How long the last look at all servers took, with what followed from it.", kind: gauge,
+	{name: "lockstep_last_tick_duration_seconds", help: "Duration of the last tick, including its actions.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return one(v.TickMS / 1000) }},
-	{name: "lockstep_last_tick_timestamp_seconds", help: "When the last look ended, in seconds since 1970.", kind: gauge,
+	{name: "lockstep_last_tick_timestamp_seconds", help: "Unix time at which the last tick ended.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return one(float64(v.TakenAt.UnixMilli()) / 1000) }},
 	{name: "lockstep_votes_held", help: "Votes, which are server locks, that this monitor holds.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return one(float64(v.Monitor.Majority.Held)) }},
@@ -68,7 +68,7 @@ var monitorFamilies = []family{
 		cluster: func(v *monitor.View, _ bool) []sample { return one(float64(v.Monitor.Majority.Running)) }},
 	{name: "lockstep_votes_configured", help: "Votes of all configured servers.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return one(float64(v.Monitor.Majority.Total)) }},
-	{name: "lockstep_faults", help: "Faults that a person can mend, by code.", kind: gauge, labels: []string{"code"},
+	{name: "lockstep_faults", help: "Faults that an operator can fix, by code.", kind: gauge, labels: []string{"code"},
 		cluster: func(v *monitor.View, _ bool) (out []sample) {
 			count := map[string]int{}
 			for _, f := range v.Faults {
@@ -82,22 +82,23 @@ var monitorFamilies = []family{
 }
 
 var operationFamilies = []family{
-	{name: "lockstep_operation_running", help: "1 with the kind of the operation that moves the primary; nothing while there is none.", kind: gauge, labels: []string{"kind"},
+	{name: "lockstep_operation_running", help: "1, labelled with the kind of the running operation that moves the primary; " +
+		"absent if there is none.", kind: gauge, labels: []string{"kind"},
 		cluster: func(v *monitor.View, _ bool) []sample {
 			if v.Operations.Running == nil {
 				return nil
 			}
 			return one(1, string(v.Operations.Running.Kind))
 		}},
-	{name: "lockstep_servers_joining", help: "Servers that are being joined to the primary.", kind: gauge,
+	{name: "lockstep_servers_joining", help: "Servers that are rejoining the primary.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return one(float64(len(v.Operations.Joining))) }},
-	{name: "lockstep_servers_rebuilding", help: "Servers whose rebuild has not ended, whether this monitor is at it or nobody.", kind: gauge,
+	{name: "lockstep_servers_rebuilding", help: "Servers with an unfinished rebuild, running or not.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return one(float64(len(v.Operations.Rebuilding))) }},
 	{name: "lockstep_auto_failover_enabled", help: "The setting auto_failover.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return yesNo(v.Operations.AutoFailover) }},
 	{name: "lockstep_auto_rejoin_enabled", help: "The setting auto_rejoin.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return yesNo(v.Operations.AutoRejoin) }},
-	{name: "lockstep_automatic_operations_paused", help: "1 if automatic operations are off by a person's word.", kind: gauge,
+	{name: "lockstep_automatic_operations_paused", help: "1 if an operator has paused automatic operations.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return yesNo(v.Operations.Paused != "") }},
 	{name: "lockstep_failover_blocked", help: "1 if the last failover blocks another automatic one.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return yesNo(v.Operations.Blocked != "") }},
@@ -123,7 +124,7 @@ var serverLabels = []string{topology.LabelPrimary, topology.LabelReplica, topolo
 	topology.LabelAuthError, topology.LabelMaintenance, topology.LabelDrained, topology.LabelRebuilding, topology.LabelRunning, topology.LabelDown}
 
 var serverFamilies = []family{
-	{name: "lockstep_server_info", help: "1, with what the server is.", kind: gauge, labels: []string{"address", "flavor", "version", "site"},
+	{name: "lockstep_server_info", help: "Always 1; labels describe the server.", kind: gauge, labels: []string{"address", "flavor", "version", "site"},
 		server: func(_ *monitor.View, s *monitor.ServerView) []sample {
 			return one(1, s.Address, s.Flavor, s.Version, s.Site)
 		}},
@@ -131,7 +132,7 @@ var serverFamilies = []family{
 		server: func(v *monitor.View, s *monitor.ServerView) []sample {
 			return yesNo(slices.Contains(s.State, topology.LabelRunning) && fresh(*v, s))
 		}},
-	{name: "lockstep_server_primary", help: "1 for the primary that is offered, 0 for the others.", kind: gauge,
+	{name: "lockstep_server_primary", help: "1 for the advertised primary, 0 for the others.", kind: gauge,
 		server: func(v *monitor.View, s *monitor.ServerView) []sample {
 			return yesNo(v.Primary != nil && v.Primary.Name == s.Name)
 		}},
@@ -142,14 +143,14 @@ var serverFamilies = []family{
 			}
 			return out
 		}},
-	{name: "lockstep_server_probe_age_seconds", help: "Age of the last answer; nothing if there never was one.", kind: gauge,
+	{name: "lockstep_server_probe_age_seconds", help: "Age of the last response; absent if there was none.", kind: gauge,
 		server: func(_ *monitor.View, s *monitor.ServerView) []sample {
 			if s.ProbeAgeMS < 0 {
 				return nil
 			}
 			return millis(s.ProbeAgeMS)
 		}},
-	{name: "lockstep_server_replication_lag_seconds", help: "How far a replica is behind the primary; nothing where that is not known.", kind: gauge,
+	{name: "lockstep_server_replication_lag_seconds", help: "How far a replica is behind the primary; absent if unknown.", kind: gauge,
 		server: func(_ *monitor.View, s *monitor.ServerView) []sample {
 			if s.LagMS == nil {
 				return nil
@@ -168,12 +169,12 @@ var serverFamilies = []family{
 			}
 			return out
 		}},
-	{name: "lockstep_server_read_only", help: "1 if the server is read-only; nothing where that is not known.", kind: gauge,
+	{name: "lockstep_server_read_only", help: "1 if the server is read-only; absent if unknown.", kind: gauge,
 		server: func(_ *monitor.View, s *monitor.ServerView) []sample { return known(s.ReadOnly) }},
-	{name: "lockstep_server_lock_held", help: "1 if this monitor holds the server lock; nothing where that is not known.", kind: gauge,
+	{name: "lockstep_server_lock_held", help: "1 if this monitor holds the server lock; absent if unknown.", kind: gauge,
 		server: func(_ *monitor.View, s *monitor.ServerView) []sample { return known(s.LockHeld) }},
-	{name: "lockstep_server_primary_lock_held", help: "1 if this monitor holds the primary lock on the server; nothing where that is not known.", kind: gauge,
+	{name: "lockstep_server_primary_lock_held", help: "1 if this monitor holds the primary lock on the server; absent if unknown.", kind: gauge,
 		server: func(_ *monitor.View, s *monitor.ServerView) []sample { return known(s.PrimaryLockHeld) }},
-	{name: "lockstep_server_votes", help: "The setting votes.", kind: gauge,
+	{name: "lockstep_server_votes", help: "The configured votes of the server.", kind: gauge,
 		server: func(_ *monitor.View, s *monitor.ServerView) []sample { return one(float64(s.Votes)) }},
 }

@@ -52,10 +52,10 @@ type (
 func of[T any]() reflect.Type { return reflect.TypeFor[T]() }
 
 var queryParams = map[string]object{
-	"cluster":         {"description": "Name of the cluster; may be left out where there is one only.", "schema": object{"type": "string"}},
+	"cluster":         {"description": "Name of the cluster; optional if there is only one.", "schema": object{"type": "string"}},
 	"server":          {"description": "Name of the server.", "schema": object{"type": "string"}},
-	"lag":             {"description": "The most that a replica may be behind, like 5s.", "schema": object{"type": "string"}},
-	"without_primary": {"description": "Whether a replica may be read while no primary is offered.", "schema": object{"type": "string", "enum": []string{"yes", "no"}}},
+	"lag":             {"description": "Maximum replication lag, like 5s.", "schema": object{"type": "string"}},
+	"without_primary": {"description": "Whether a replica may be read while no primary is advertised.", "schema": object{"type": "string", "enum": []string{"yes", "no"}}},
 }
 
 // checkDoc describes a check for load balancers.
@@ -80,16 +80,16 @@ var descriptions = map[string]described{
 			"415": of[Problem](), "500": of[Problem](), "503": of[Problem]()}},
 	"/v1/clusters/{name}/operations":      {summary: "The operations that this monitor remembers, the newest first.", answers: map[string]reflect.Type{"200": of[operationsAnswer](), "404": of[Problem]()}},
 	"/v1/clusters/{name}/operations/{id}": {summary: "One operation.", answers: map[string]reflect.Type{"200": of[operation.Record](), "404": of[Problem]()}},
-	"/primary":                            checkDoc("Is a primary offered? With a server: is it that one?"),
+	"/primary":                            checkDoc("Is a primary advertised? With a server: is that server the primary?"),
 	"/read-write":                         checkDoc("Is the server the primary?"),
 	"/replica":                            checkDoc("Is the server a replica that may be read?", "lag", "without_primary"),
 	"/read-only":                          checkDoc("Is the server the primary, or a replica that may be read?", "lag", "without_primary"),
-	"/health":                             checkDoc("Does the monitor look at the servers? With a server: does it answer?"),
-	"/healthz":                            {summary: "Do all loops go on?", answers: map[string]reflect.Type{"200": of[aliveAnswer](), "503": of[aliveAnswer]()}},
-	"/readyz":                             {summary: "Was every cluster looked at?", answers: map[string]reflect.Type{"200": of[aliveAnswer](), "503": of[aliveAnswer]()}},
+	"/health":                             checkDoc("Is the monitor probing the servers? With a server: does it answer?"),
+	"/healthz":                            {summary: "Are all monitor loops running?", answers: map[string]reflect.Type{"200": of[aliveAnswer](), "503": of[aliveAnswer]()}},
+	"/readyz":                             {summary: "Has every cluster been probed?", answers: map[string]reflect.Type{"200": of[aliveAnswer](), "503": of[aliveAnswer]()}},
 	"/v1/openapi.json":                    {summary: "This description.", answers: map[string]reflect.Type{"200": of[object]()}},
 	"/metrics":                            file("Metrics for Prometheus.", "text/plain"),
-	"/{$}":                                file("A page for people.", "text/html"),
+	"/{$}":                                file("The status page.", "text/html"),
 	"/page/app.js":                        file("The script of the page.", "text/javascript"),
 	"/page/style.css":                     file("The style of the page.", "text/css"),
 	"/page/assets/{file}": {summary: "A module or the icon of the page.", content: "*/*",
@@ -115,7 +115,7 @@ func (a *api) describe() object {
 	}
 	return object{
 		"openapi": "3.0.3",
-		"info":    object{"title": "lockstepd", "version": "1", "description": "What lockstepd knows of its clusters, and commands for it. See docs/api.md."},
+		"info":    object{"title": "lockstepd", "version": "1", "description": "Cluster state and commands of lockstepd. See docs/api.md."},
 		"paths":   paths,
 		"components": object{
 			"schemas":         schemas,
@@ -155,8 +155,9 @@ func (d described) operation(r route, method string, s schemas) object {
 	return out
 }
 
-var statusTexts = map[string]string{"200": "Yes, or done.", "202": "An operation has begun.", "400": "It cannot be understood.", "401": "A token is needed.",
-	"403": "Not allowed.", "404": "Not known.", "409": "Refused.", "415": "Not JSON.", "500": "It failed.", "503": "No, or not now."}
+var statusTexts = map[string]string{"200": "The check passed or the request succeeded.", "202": "The operation has started.", "400": "The request is malformed.", "401": "A token is needed.",
+	"403": "Not allowed.", "404": "Not known.", "409": "Refused.", "415": "Not JSON.", "500": "It failed.", "503": "The check failed or the " +
+		"service is unavailable."}
 
 func (d described) response(status string, t reflect.Type, s schemas) object {
 	content := object{"application/json": object{}}

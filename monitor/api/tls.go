@@ -61,13 +61,13 @@ func (l *loader) current() *tls.Config {
 		// Certificate and key may be half replaced: they are looked at again, and one
 		// line is logged for each state that they are in.
 		if l.stamps != now+"!" {
-			l.log.Error().Str("event", "certificate_failed").AnErr("error", err).Msg("the certificate before stays in use")
+			l.log.Error().Str("event", "certificate_failed").AnErr("error", err).Msg("the previous certificate stays in use")
 		}
 		l.stamps = now + "!"
 		return l.config
 	}
 	l.config, l.stamps = config, now
-	l.log.Info().Str("event", "certificate_reloaded").Str("file", l.files.Cert).Msg("the certificate was read again")
+	l.log.Info().Str("event", "certificate_reloaded").Str("file", l.files.Cert).Msg("the certificate was reloaded")
 	return config
 }
 

@@ -39,6 +39,8 @@ func (p *prober) cutFaults() []topology.Fault {
 		return nil
 	}
 	return []topology.Fault{{Code: "idle_closed",
-		Text:   fmt.Sprintf("%s: something closes the monitor's connection whenever it has been idle for %v, and its locks are lost: while that goes on no failover may be possible", p.srv.Name, p.cut.after.Round(100*time.Millisecond)),
-		Remedy: fmt.Sprintf("give the address of the server itself; or raise the idle timeout of the proxy or firewall in between, or of what ends idle connections there, above %v", 2*p.f.cfg.Timing.Interval)}}
+		Text: fmt.Sprintf("%s: something closes the monitor's connection whenever it has been idle for %v, and its locks are "+
+			"lost: this can prevent a failover", p.srv.Name, p.cut.after.Round(100*time.Millisecond)),
+		Remedy: fmt.Sprintf("connect directly to the server, or raise the idle timeout of the proxy, firewall or connection "+
+			"killer above %v", 2*p.f.cfg.Timing.Interval)}}
 }

@@ -20,14 +20,14 @@ func faultsOf(srv Server, s topology.Server, err error) []topology.Fault {
 		return []topology.Fault{{Code: code, Text: fmt.Sprintf("%s (%s): %s", srv.Name, srv.Address, s.Why()), Remedy: remedy}}
 	}
 	if errors.Is(err, errNoSpace) {
-		return fault(topology.CodeDiskFull, "make space on the disk with its relay log; it goes on within a minute then")
+		return fault(topology.CodeDiskFull, "free space on its relay log disk; replication resumes within a minute")
 	}
 	switch s.Evidence {
 	case topology.AccessDenied:
 		return fault("access_denied", deniedRemedy(srv.User, err))
 	case topology.TooManyConnections:
 		if Code(err) == mariadb.ErrTooManyForAccount {
-			return fault("too_many_connections", "the account has a limit of its own: "+topology.MendLimits)
+			return fault("too_many_connections", "the account has a resource limit: "+topology.MendLimits)
 		}
 		return fault("too_many_connections", "raise max_connections, end connections, or GRANT CONNECTION ADMIN to the monitor's account, which lets it use the extra one")
 	case topology.NameResolution:
@@ -59,7 +59,7 @@ func (p *prober) shutFaults() []topology.Fault {
 	}
 	out := faultsOf(p.srv, topology.Server{Evidence: e, Detail: (*shut).Error()}, *shut)
 	for i := range out {
-		out[i].Text += "; the monitor goes on with the connection that it has, until that ends"
+		out[i].Text += "; the monitor keeps using its existing connection until that closes"
 	}
 	return out
 }
@@ -77,7 +77,8 @@ func deniedRemedy(user string, err error) string {
 		return out
 	}
 	if my.Number == mariadb.ErrHostBlocked {
-		return "FLUSH HOSTS there (MySQL: TRUNCATE TABLE performance_schema.host_cache), from another host or over the socket; checks from this host that only open a connection, as HAProxy's, bring it about: let them log in, or raise max_connect_errors"
+		return "FLUSH HOSTS there (MySQL: TRUNCATE TABLE performance_schema.host_cache), from another host or over the socket; " +
+			"TCP-only health checks from this host, such as HAProxy's, cause this: make them log in, or raise max_connect_errors"
 	}
 	if mend := topology.MendAccount(uint64(my.Number)); mend != "" {
 		return fmt.Sprintf("for the account %q, on the primary: %s", user, mend)

@@ -151,7 +151,7 @@ func (p *prober) execute(j job) Outcome {
 	var my *mysql.MySQLError
 	switch {
 	case stale:
-		o.Result, o.Err = NotDone, fmt.Errorf("%w: it was carried out too long after the lock was seen to be", ErrNotHeld)
+		o.Result, o.Err = NotDone, fmt.Errorf("%w: the statement ran too long after the last lock check", ErrNotHeld)
 	case err == nil:
 		o.Result = Done
 	case errors.As(err, &my) && mariadb.RefusedStatement(my.Number):

@@ -58,7 +58,7 @@ func (l *lastAddress) target(ctx context.Context, network, address string, anew 
 }
 
 // errAnother is that of a server which was looked for where its name led to last, and is another one.
-var errAnother = &net.DNSError{Err: "no name server answers, and another server is where the name led to last", IsTemporary: true}
+var errAnother = &net.DNSError{Err: "no name server answers, and the cached address now belongs to another server", IsTemporary: true}
 
 // mistaken reports whether a server that was looked for there is another one: addresses are used again.
 func (l *lastAddress) mistaken(before, now string) bool {

@@ -187,7 +187,7 @@ func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flav
 		s.heartbeats = s.flavor == topology.MySQL && mayRead(tables[2].Rows, mysqldialect.HeartbeatTable)
 	}
 	if len(tables) > 1 && tables[1].Row(0).String("Value") == "ON" {
-		return fmt.Errorf("%w: wsrep_on=ON: Galera nodes have no use for advisory locks, and none for failover", errUnsupported)
+		return fmt.Errorf("%w: wsrep_on=ON: Galera nodes do not support advisory locks and need no failover", errUnsupported)
 	}
 	return nil
 }

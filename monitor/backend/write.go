@@ -15,7 +15,7 @@ import (
 // ErrWriteStalled reports a write that was not done within the timeout although
 // the server had accepted it, or a binary log that somebody was writing to for all
 // that time.
-var ErrWriteStalled = errors.New("the write was not done in time")
+var ErrWriteStalled = errors.New("the write timed out")
 
 // ErrShut is in the chain of errors of statements that got no connection of their own from
 // a server that runs: its password was changed, say, or all connections are in use.

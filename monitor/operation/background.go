@@ -31,7 +31,7 @@ func (r *Run) background(ctx context.Context, c Cluster, s Servers) time.Duratio
 	}
 	if len(ready) > 0 {
 		if err := s.Verify(ctx); err != nil {
-			r.end(s, Abandoned, fmt.Sprintf("given up: %v; %s is the primary, what follows was not finished", err, r.Plan.To))
+			r.end(s, Abandoned, fmt.Sprintf("aborted: %v; %s is the primary, but the remaining steps were not finished", err, r.Plan.To))
 			return poll
 		}
 		r.sendLanes(ctx, c, s, ready)
@@ -47,7 +47,7 @@ func (r *Run) background(ctx context.Context, c Cluster, s Servers) time.Duratio
 
 func (r *Run) sendLanes(ctx context.Context, c Cluster, s Servers, ready []*lane) {
 	abandon := func(lost error) {
-		r.end(s, Abandoned, fmt.Sprintf("given up: %v; %s is the primary, what follows was not finished", lost, r.Plan.To))
+		r.end(s, Abandoned, fmt.Sprintf("aborted: %v; %s is the primary, but the remaining steps were not finished", lost, r.Plan.To))
 	}
 	var calls []Call
 	var sent []*lane

@@ -38,7 +38,7 @@ func TestCancelBeforeTheTurn(t *testing.T) {
 		n := len(f.log)
 		f.drive(run, nil)
 		require.Equal(t, Cancelled, run.Record.Outcome)
-		require.Contains(t, run.Record.Detail, "cancelled by a person before the step "+st.Name)
+		require.Contains(t, run.Record.Detail, "cancelled by an operator before the step "+st.Name)
 		for _, l := range f.sent(n) {
 			require.True(t, strings.HasSuffix(l, " ENABLE") || strings.HasSuffix(l, toWritable) || strings.HasSuffix(l, " BACKUP STAGE END"), "only what takes back: %s", l)
 		}
@@ -86,7 +86,7 @@ func TestReplicaThatWasNotReached(t *testing.T) {
 		require.Less(t, f.at-start, within)
 		i := slices.IndexFunc(run.Record.Steps, func(s StepRecord) bool { return s.Name == "stop receiving" && s.Server == "s3" })
 		require.Equal(t, Done, run.Record.Steps[i].Outcome)
-		require.Equal(t, "carried out when it was sent again", run.Record.Steps[i].Detail)
+		require.Equal(t, "succeeded on retry", run.Record.Steps[i].Detail)
 	}
 }
 
@@ -165,14 +165,14 @@ func TestAbandonUndoesNothing(t *testing.T) {
 	run.Abandon(f, "the majority was lost")
 	require.True(t, run.Ended())
 	require.Equal(t, Abandoned, run.Record.Outcome)
-	require.Equal(t, "given up at the step wait for the locks on s1: the majority was lost; what was done stays done: "+
-		"done were stop receiving on s2, stop receiving on s3", run.Record.Detail)
+	require.Equal(t, "aborted at the step wait for the locks on s1: the majority was lost; nothing is rolled back: "+
+		"completed: stop receiving on s2, stop receiving on s3", run.Record.Detail)
 	run.Advance(context.Background(), f.look(), f)
 	require.Len(t, f.log, n, "nothing is sent after the end")
 
 	f, run = switchover(t)
 	run.Abandon(f, "the monitor is stopping")
-	require.Contains(t, run.Record.Detail, "at the step disable events on s1: the monitor is stopping; what was done stays done: no server was changed")
+	require.Contains(t, run.Record.Detail, "at the step disable events on s1: the monitor is stopping; nothing is rolled back: no server was changed")
 
 	f, run = switchover(t)
 	f.drive(run, run.Turned)
@@ -204,7 +204,7 @@ func TestNobodyHasMore(t *testing.T) {
 		before: func() { f.frozen = true; f.server("s3").Replication[0].Received = position("0-1-101") }})
 	f.drive(run, nil)
 	require.Equal(t, Undone, run.Record.Outcome)
-	require.Contains(t, run.Record.Detail, "s3 has received more than s2 by now; undone: stop receiving on s2")
+	require.Contains(t, run.Record.Detail, "s3 has received more than s2 now; undone: stop receiving on s2")
 	require.Equal(t, topology.Yes, f.server("s2").ReadOnly)
 }
 

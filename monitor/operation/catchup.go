@@ -74,7 +74,7 @@ func (pl planner) catchUp(s succession, from topology.Server) ([]Step, error) {
 	if link := pl.c.linkFrom(s.to, s.donor); link == nil || !link.Running() {
 		if pl.c.linkFrom(s.to, pl.c.Primary) != nil && !s.optional {
 			// Repointing discards the relay log, which would be missed if the donor failed too.
-			steps = append(steps, waitStep("apply relay log", to.Name, "all that it has received is applied", pl.p.FailoverTimeout,
+			steps = append(steps, waitStep("apply relay log", to.Name, "its relay log is fully applied", pl.p.FailoverTimeout,
 				"its relay log is empty", drained(to.Name, from.Name, true)))
 		}
 		attach, err := pl.repointForNow(s.to, s.donor)

@@ -106,9 +106,9 @@ func replaceable(c Cluster, target string) (never, wait string) {
 	i := c.Index(target)
 	switch behind := c.Graph.Replicas(i, true); {
 	case i == c.Primary:
-		return target + " is the primary by now", ""
+		return target + " is the primary now", ""
 	case c.Primary < 0 || !c.Servers[c.Primary].Writable():
-		return "", "there is no primary: nothing is deleted as long as it may be needed"
+		return "", "there is no primary: the data may still be needed and is not deleted"
 	case len(behind) > 0:
 		return c.Servers[behind[0]].Name + " replicates from " + target, ""
 	}
@@ -133,7 +133,7 @@ func onlyReceivedBy(c Cluster, target string) string {
 		if covers(s, link.Received) {
 			return ""
 		}
-		why = fmt.Sprintf("%s has received %s, and %s has applied %s: that is waited for", target, link.Received, s.Name, s.CurrentPos)
+		why = fmt.Sprintf("%s has received %s, and %s has applied %s: waiting for it to catch up", target, link.Received, s.Name, s.CurrentPos)
 	}
 	return why
 }
@@ -161,7 +161,7 @@ func answersAnew(server string) func(Cluster, time.Duration) (bool, string) {
 		s, _ := c.server(server)
 		switch {
 		case !s.Up():
-			return false, fmt.Sprintf("%s does not answer (%s): start it, if nothing does", server, s.Why())
+			return false, fmt.Sprintf("%s does not answer (%s): start it unless a supervisor does", server, s.Why())
 		case s.SentAt < since:
 			return false, server + " has not answered since"
 		case !s.ReplicationKnown:

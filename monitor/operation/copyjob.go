@@ -48,11 +48,11 @@ func (k *copyJob) damaged() bool {
 func (k *copyJob) state() string {
 	switch {
 	case k.over:
-		return fmt.Sprintf("%s has whole data and its position: lockstepctl call rejoin %s", k.target, k.target)
+		return fmt.Sprintf("%s has complete data and its position: lockstepctl call rejoin %s", k.target, k.target)
 	case k.damaged():
-		return fmt.Sprintf("%s may have no whole data: it is not used until lockstepctl call rebuild %s has ended", k.target, k.target)
+		return fmt.Sprintf("%s may have incomplete data: it is not used until lockstepctl call rebuild %s has finished", k.target, k.target)
 	}
-	return "the data of " + k.target + " is as it was"
+	return "the data of " + k.target + " is unchanged"
 }
 
 // advance goes on with the step, which began at an instant.
@@ -60,7 +60,7 @@ func (k *copyJob) advance(ctx context.Context, c Cluster, s Servers, st Step, be
 	cp, able := s.(Copier)
 	switch {
 	case !able:
-		return false, errors.New("no data can be copied here")
+		return false, errors.New("this monitor cannot copy data")
 	case k.ended:
 		return k.persist(ctx, cp, s, st, Copied)
 	case k.running == nil:
@@ -82,7 +82,7 @@ func (k *copyJob) advance(ctx context.Context, c Cluster, s Servers, st Step, be
 		k.allowed = k.allowed && !p.Untouched
 		return false, p.Err
 	case p.Ended && !k.allowed:
-		return false, errors.New("it ended without having asked whether it may replace the data")
+		return false, errors.New("it exited without asking for permission to replace the data")
 	case p.Ended:
 		k.ended, k.position, k.running = true, p.Position, nil
 	case s.Now()-began > st.limit():
@@ -120,7 +120,7 @@ func (k *copyJob) allow(ctx context.Context, c Cluster, s Servers, st Step, cp C
 		return nil
 	}
 	if !target.Up() && k.send(ctx, s, Call{SQL: "SELECT 1", Reads: true}).Err == nil {
-		k.journal.detail(st, st.Server+" answers again: what it has received since is looked at first")
+		k.journal.detail(st, st.Server+" answers again: its new transactions must be checked first")
 		return nil
 	}
 	if ok, err := k.persist(ctx, cp, s, st, Replacing); !ok {
@@ -152,7 +152,7 @@ func (k *copyJob) persist(ctx context.Context, cp Copier, s Servers, st Step, ph
 	}
 	k.journal.detail(st, missing)
 	if s.Now()-k.unpersistedAt > noteLimit {
-		return false, errors.New("what is about to be done could not be noted on the servers: " + missing)
+		return false, errors.New("the rebuild could not be recorded in the state table: " + missing)
 	}
 	return false, nil
 }

@@ -158,7 +158,7 @@ func (d *Detector) Look(s Sight) Verdict {
 	} else if s.Mode != election.None {
 		v.At = max(v.At, p.LockSentAt+s.silentAfter(), s.MajoritySince+s.Timing.TakeoverAfter())
 	}
-	v.Reason = fmt.Sprintf("%s does not answer (%s) and is not known dead: %s; its locks are gone, and everybody has noticed, in %v",
+	v.Reason = fmt.Sprintf("%s does not answer (%s) and is not confirmed dead: %s; its locks and all leases expire in %v",
 		p.Name, p.Evidence, why, max(v.At-s.Now, 0).Round(100*time.Millisecond))
 	if alive := d.receiving(s); alive != "" && !p.Evidence.Reachable() {
 		v.At, v.Alive = 0, true
@@ -181,7 +181,7 @@ func (s Sight) notDead() string {
 	case p.Evidence != topology.Refused:
 		return "new connections are not refused"
 	case !p.PeerClosed:
-		return "this monitor had no connection to it that it closed"
+		return "it did not close a connection of this monitor"
 	}
 	var connected []string
 	for _, i := range s.Graph.Replicas(s.Primary, false) {
@@ -201,7 +201,7 @@ func (s Sight) forgeable() string {
 		return ""
 	}
 	if weak := s.Servers[s.Primary].SemiSync.Weakness(); weak != "" {
-		return "a firewall could have forged that, and an acknowledged write be lost: " + weak
+		return "a firewall could fake these signs, and an acknowledged write could be lost: " + weak
 	}
 	var away []string
 	for i := range s.Servers {
@@ -213,7 +213,7 @@ func (s Sight) forgeable() string {
 		}
 	}
 	if len(away) > 0 {
-		return "a firewall could have forged that, and " + strings.Join(away, ", ") + ", which cannot be asked, acknowledge writes"
+		return "a firewall could fake these signs, and " + strings.Join(away, ", ") + ", which cannot be queried, acknowledge writes"
 	}
 	return ""
 }

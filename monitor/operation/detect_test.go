@@ -94,23 +94,23 @@ func TestWhatIsNoProofOfDeath(t *testing.T) {
 		missing string // "" where it is proof
 		almost  bool
 	}{
-		"closed, refused, lost":          {election.MajorityOfRunning, list(server(1, gone), replica(2, 1, lost)), nil, "", false},
-		"not closed":                     {election.MajorityOfRunning, list(server(1, gone, func(s *topology.Server) { s.PeerClosed = false }), replica(2, 1, lost)), nil, "no connection to it that it closed", false},
-		"timed out":                      {election.MajorityOfRunning, list(server(1, gone, silent), replica(2, 1, lost)), nil, "new connections are not refused", false},
-		"closed only":                    {election.MajorityOfRunning, list(server(1, gone, evidence(topology.Closed)), replica(2, 1, lost)), nil, "new connections are not refused", false},
-		"a replica is connected":         {election.MajorityOfRunning, list(server(1, gone), replica(2, 1), replica(3, 1, lost), replica(4, 1)), nil, "s2, s4 still connected to it", true},
-		"a replica of another source is": {election.MajorityOfRunning, list(server(1, gone), replica(2, 1, lost), replica(3, 2)), nil, "", false},
-		"a replica is down":              {election.MajorityOfRunning, list(server(1, gone), replica(2, 1, lost), replica(3, 1, down)), nil, "", false},
-		"all: strong semi-sync":          {election.MajorityOfAll, list(server(1, gone, strong), replica(2, 1, lost), replica(3, 1, lost)), nil, "", false},
-		"all: asynchronous":              {election.MajorityOfAll, list(server(1, gone), replica(2, 1, lost)), nil, "rpl_semi_sync_master_enabled is OFF", true},
-		"all: falls back":                {election.MajorityOfAll, list(server(1, gone, weak), replica(2, 1, lost)), nil, "rpl_semi_sync_master_timeout is 10s", true},
-		"all: settings unknown":          {election.MajorityOfAll, list(server(1, gone, func(s *topology.Server) { s.SemiSync = topology.SemiSync{} }), replica(2, 1, lost)), nil, "settings are not known", true},
-		"all: a replica cannot be asked": {election.MajorityOfAll, list(server(1, gone, strong), replica(2, 1, lost), replica(3, 1, silent)), nil, "s3, which cannot be asked", true},
-		"all: a replica is connected":    {election.MajorityOfAll, list(server(1, gone, strong), replica(2, 1, lost), replica(3, 1)), trust, "s3 still connected to it", true},
-		"all: trusted, asynchronous":     {election.MajorityOfAll, list(server(1, gone), replica(2, 1, lost)), trust, "", false},
-		"all: trusted, one away":         {election.MajorityOfAll, list(server(1, gone), replica(2, 1, lost), replica(3, 1, silent)), trust, "", false},
-		"all: the same server twice":     {election.MajorityOfAll, list(server(1, gone, strong), replica(2, 1, lost), replica(3, 1, silent, same)), nil, "", false},
-		"none: a replica is down":        {election.None, list(server(1, gone), replica(2, 1, lost), replica(3, 1, down)), nil, "", false},
+		"closed, refused, lost":            {election.MajorityOfRunning, list(server(1, gone), replica(2, 1, lost)), nil, "", false},
+		"not closed":                       {election.MajorityOfRunning, list(server(1, gone, func(s *topology.Server) { s.PeerClosed = false }), replica(2, 1, lost)), nil, "did not close a connection of this monitor", false},
+		"timed out":                        {election.MajorityOfRunning, list(server(1, gone, silent), replica(2, 1, lost)), nil, "new connections are not refused", false},
+		"closed only":                      {election.MajorityOfRunning, list(server(1, gone, evidence(topology.Closed)), replica(2, 1, lost)), nil, "new connections are not refused", false},
+		"a replica is connected":           {election.MajorityOfRunning, list(server(1, gone), replica(2, 1), replica(3, 1, lost), replica(4, 1)), nil, "s2, s4 still connected to it", true},
+		"a replica of another source is":   {election.MajorityOfRunning, list(server(1, gone), replica(2, 1, lost), replica(3, 2)), nil, "", false},
+		"a replica is down":                {election.MajorityOfRunning, list(server(1, gone), replica(2, 1, lost), replica(3, 1, down)), nil, "", false},
+		"all: strong semi-sync":            {election.MajorityOfAll, list(server(1, gone, strong), replica(2, 1, lost), replica(3, 1, lost)), nil, "", false},
+		"all: asynchronous":                {election.MajorityOfAll, list(server(1, gone), replica(2, 1, lost)), nil, "rpl_semi_sync_master_enabled is OFF", true},
+		"all: falls back":                  {election.MajorityOfAll, list(server(1, gone, weak), replica(2, 1, lost)), nil, "rpl_semi_sync_master_timeout is 10s", true},
+		"all: settings unknown":            {election.MajorityOfAll, list(server(1, gone, func(s *topology.Server) { s.SemiSync = topology.SemiSync{} }), replica(2, 1, lost)), nil, "settings are not known", true},
+		"all: a replica cannot be queried": {election.MajorityOfAll, list(server(1, gone, strong), replica(2, 1, lost), replica(3, 1, silent)), nil, "s3, which cannot be queried", true},
+		"all: a replica is connected":      {election.MajorityOfAll, list(server(1, gone, strong), replica(2, 1, lost), replica(3, 1)), trust, "s3 still connected to it", true},
+		"all: trusted, asynchronous":       {election.MajorityOfAll, list(server(1, gone), replica(2, 1, lost)), trust, "", false},
+		"all: trusted, one away":           {election.MajorityOfAll, list(server(1, gone), replica(2, 1, lost), replica(3, 1, silent)), trust, "", false},
+		"all: the same server twice":       {election.MajorityOfAll, list(server(1, gone, strong), replica(2, 1, lost), replica(3, 1, silent, same)), nil, "", false},
+		"none: a replica is down":          {election.None, list(server(1, gone), replica(2, 1, lost), replica(3, 1, down)), nil, "", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -166,7 +166,7 @@ func TestUnreachablePrimaryIsReplacedWhenItsLocksAreGone(t *testing.T) {
 			require.True(t, v.Failed)
 			require.False(t, v.Dead)
 			require.Equal(t, start+x.at, v.At)
-			require.Contains(t, v.Reason, "and everybody has noticed, in ")
+			require.Contains(t, v.Reason, "and all leases expire in ")
 			v = w.look(4*second, server(1, silent, sent(x.lockSent)), replica(2, 1, lost))
 			require.Equal(t, start+x.at, v.At, "it does not move while nothing is sent")
 			// The failure changes its face, and goes on.
@@ -429,7 +429,7 @@ func TestReplicaOfARelayThatLags(t *testing.T) {
 		if x.now == "" {
 			require.NoError(t, err, "received %s, applied %s", x.received, x.applied)
 		} else {
-			require.ErrorContains(t, err, "s4 had received 0-1-101 from s1 and has thrown it away")
+			require.ErrorContains(t, err, "s4 had received 0-1-101 from s1 and has discarded it")
 		}
 	}
 }

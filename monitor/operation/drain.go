@@ -15,7 +15,7 @@ import (
 // with what was received before.
 func (pl planner) drain(to, from topology.Server, link *topology.Replication, p Policy, r Request, lossy bool) []Step {
 	out := pl.letApply(to, link)
-	out = append(out, waitStep("apply relay log", to.Name, "all that it has received is applied ("+dialect.Of(to).Wording().Applied+")", p.FailoverTimeout, "its relay log is empty", drained(to.Name, from.Name, lossy)))
+	out = append(out, waitStep("apply relay log", to.Name, "its relay log is fully applied ("+dialect.Of(to).Wording().Applied+")", p.FailoverTimeout, "its relay log is empty", drained(to.Name, from.Name, lossy)))
 	out = append(out, pl.stopReceiving(to, from, link)...)
 	out = append(out, pl.waitForLocks(from, r)...)
 	if from.SemiSync.PrimaryOn {
@@ -26,7 +26,7 @@ func (pl planner) drain(to, from topology.Server, link *topology.Replication, p 
 	still := all(rests(to.Name, link.Name), drained(to.Name, from.Name, lossy), whole(to.Name, from.Name))
 	stop := step("stop receiving", to.Name, asideLimit, "", dialect.Of(to).Hurried(dialect.Of(to).StopReceiving(link.Name))...)
 	stop.aside, stop.seen = true, stopped(link.Name)
-	rest := waitStep("apply the rest", to.Name, "all that it has received is applied, as seen after that", p.FailoverTimeout, "nothing that it has received is lost", still)
+	rest := waitStep("apply the rest", to.Name, "a new probe shows that its relay log is fully applied", p.FailoverTimeout, "nothing that it has received is lost", still)
 	rest.again = []Step{stop, dropPart(to, from, link.Name, "Yes", p.FailoverTimeout), dropPart(to, from, link.Name, "No", p.FailoverTimeout)}
 	out = append(out, rest)
 	if !lossy {
@@ -54,7 +54,7 @@ func (pl planner) letApply(to topology.Server, link *topology.Replication) []Ste
 func rests(server, connection string) func(Cluster, time.Duration) (bool, string) {
 	return func(c Cluster, _ time.Duration) (bool, string) {
 		s, _ := c.server(server)
-		return stopped(connection)(s), server + " receives again: somebody has started its replication"
+		return stopped(connection)(s), server + " is receiving again: its replication was restarted externally"
 	}
 }
 
@@ -76,7 +76,7 @@ func (pl planner) waitForLocks(from topology.Server, r Request) []Step {
 	if r.NotBefore <= pl.c.Now {
 		return nil
 	}
-	return []Step{waitStep("wait for the locks", from.Name, "its locks are gone, and everybody has noticed", r.NotBefore-pl.c.Now+statementLimit,
+	return []Step{waitStep("wait for the locks", from.Name, "its locks and all leases have expired", r.NotBefore-pl.c.Now+statementLimit,
 		"no other monitor names it as the primary", func(c Cluster, _ time.Duration) (bool, string) {
 			return c.Now >= r.NotBefore, fmt.Sprintf("%v are left", r.NotBefore-c.Now)
 		})}
@@ -134,7 +134,8 @@ func (pl planner) stopAll(must string, from topology.Server) []Step {
 		}))
 	}
 	if len(others) > 0 {
-		wait := waitForAll("send nothing more", from, "the IO threads of "+serversOf(others)+" have stopped", "no replica that could be asked receives anything from "+from.Name, others)
+		wait := waitForAll("send nothing more", from, "the IO threads of "+serversOf(others)+" have stopped", "no reachable replica receives "+
+			"anything from "+from.Name, others)
 		wait.missed = true // a connection may have been lost for a moment
 		see = append(see, wait)
 	}
@@ -191,8 +192,8 @@ func (pl planner) noOtherReceives(must string, from topology.Server) []Step {
 	if len(stops) == 0 {
 		return nil
 	}
-	return []Step{waitForAll("get no acknowledgements", from, "whichever of "+serversOf(stops)+" answers and applies what it receives has stopped its IO thread; if not, it is stopped",
-		"nobody acknowledges anything to "+from.Name, stops)}
+	return []Step{waitForAll("get no acknowledgements", from, "the IO thread is stopped on each of "+serversOf(stops)+" that answers and applies its relay log",
+		"no replica acknowledges commits of "+from.Name, stops)}
 }
 
 // rested tells whether a connection receives nothing that the server would acknowledge, as
@@ -221,7 +222,7 @@ func mostAdvanced(server, source string, except ...string) func(Cluster, time.Du
 			case s.SentAt < since:
 				return false, s.Name + " has not answered since"
 			case behind(c, i, j):
-				return false, fmt.Sprintf("%s has received more than %s by now", s.Name, server)
+				return false, fmt.Sprintf("%s has received more than %s now", s.Name, server)
 			}
 		}
 		return true, ""

@@ -78,7 +78,7 @@ func (m *eventMover) toAlter(st Step, events []dialect.Event) *altering {
 	}
 	for _, e := range mariadb.ToEnable(events, m.enabled) {
 		if e.Overdue && m.enabled == nil {
-			m.journal.warn(fmt.Sprintf("%s: the event %s.%s is past its time and may have run on the former primary: it is left disabled", st.Server, e.Schema, e.Name))
+			m.journal.warn(fmt.Sprintf("%s: the event %s.%s is overdue and may have run on the former primary: it is left disabled", st.Server, e.Schema, e.Name))
 			continue
 		}
 		al.add(e, st.speaks.EnableEvent(e))

@@ -107,7 +107,8 @@ func (pl planner) promote(plan Plan, k *checks, i int, channel string, from topo
 // adopt plans to complete the promotion of server i, which is already writable.
 func (pl planner) adopt(k *checks, i int, from topology.Server, r Request) (Plan, error) {
 	c, plan := pl.c, Plan{Kind: Failover, From: from.Name}
-	plan.To, plan.Reason = c.Servers[i].Name, c.Servers[i].Name+" was promoted already: it is writable, replicates from nobody, and no other server has a transaction that it lacks"
+	plan.To, plan.Reason = c.Servers[i].Name, c.Servers[i].Name+" was promoted already: it is writable, has no replication "+
+		"source, and no other server has a transaction that it lacks"
 	st := waitStep("take over", plan.To, "it is writable", statementLimit, plan.To+" is the primary", func(c Cluster, _ time.Duration) (bool, string) {
 		return c.Servers[c.Index(plan.To)].Writable(), plan.To + " is not writable"
 	})
@@ -143,7 +144,7 @@ func (pl planner) fenceReachable(from topology.Server) []Step {
 		ro.Undo = ro.undo
 	}
 	return []Step{ro, {Name: "end client connections", Server: from.Name, LimitMS: statementLimit.Milliseconds(), special: killClients, soft: true, speaks: dialect.Of(from),
-		Statement: dialect.Of(from).Wording().Kill + " for each connection of a client", After: "what clients have begun on " + from.Name + " is not committed later"}}
+		Statement: dialect.Of(from).Wording().Kill + " for each connection of a client", After: "open client transactions on " + from.Name + " cannot commit later"}}
 }
 
 // semiSyncAsPrimary is what a failed primary had set as far as can be told: one that failed

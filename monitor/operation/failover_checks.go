@@ -45,7 +45,7 @@ func (pl planner) asItIs(k *checks, candidates []candidate, named string) succes
 	name, reason := ranking.Best, ranking.Reason
 	switch {
 	case named != "" && named != name:
-		name, reason = named, "named by a person"
+		name, reason = named, "named by an operator"
 		pl.named(k, ranking, name)
 	case name == "":
 		k.noCandidate(ranking, candidates)
@@ -111,11 +111,12 @@ func (pl planner) knownMore(k *checks, candidates []candidate, to int, from topo
 		if s.Up() {
 			if !k.lossy && k.refusals == nil {
 				why := cmp.Or(candidates[j].fault.Text, "it does not replicate from "+from.Name)
-				mend := "mend that (docs/runbooks/no-failover.md says how)"
+				mend := "fix that (see docs/runbooks/no-failover.md)"
 				if link := topology.LinkTo(pl.c.Servers, pl.c.Graph, pl.c.Primary, j); link != nil && !link.UsesGTID && link.SQL == "Yes" && s.Unapplied(link) > 0 {
-					mend = fmt.Sprintf("wait until it has applied what it has received (%s, now at %s), which it would throw away, then mend that", link.Received, s.SlavePos)
+					mend = fmt.Sprintf("wait until it has applied its relay log (%s, now at %s), which it would otherwise "+
+						"discard, then fix that", link.Received, s.SlavePos)
 				}
-				k.doubt("replica_ahead", mend+", and it goes on; or override, and lose what only "+s.Name+" has",
+				k.doubt("replica_ahead", mend+", and the failover continues; or override, and lose what only "+s.Name+" has",
 					"%s has received more %s than %s has, and cannot be promoted itself: %s", s.Name, pl.c.origin(j, from), pl.c.Servers[to].Name, why)
 			}
 			continue
@@ -152,8 +153,8 @@ func (pl planner) knownOutdated(k *checks, to int) {
 		return
 	}
 	if more := pl.c.foreign(to, pl.c.Primary); more != "" {
-		k.doubt("diverged", "compare the two, make the one whose transactions count the primary, or override and lose what only "+from.Name+" has",
-			"%s has replicated %s, which %s lacks, and lacks itself what others have", from.Name, more, pl.c.Servers[to].Name)
+		k.doubt("diverged", "compare the two, promote the one whose data you want to keep, or override and lose what only "+from.Name+" has",
+			"%s has replicated %s, which %s lacks, but lacks transactions that others have", from.Name, more, pl.c.Servers[to].Name)
 	}
 }
 
@@ -165,7 +166,7 @@ func (pl planner) thrownAway(k *checks, to int, from topology.Server) {
 		if s.Up() && pl.c.thrownAway(j) != "" {
 			if id := pl.c.lacks(to, s.Name); id != "" {
 				k.doubt("thrown_away", fmt.Sprintf("start %s again, which has it, or override and lose it", from.Name),
-					"%s had received %s from %s and has thrown it away, and %s has not got it", s.Name, id, from.Name, pl.c.Servers[to].Name)
+					"%s had received %s from %s and has discarded it, and %s does not have it", s.Name, id, from.Name, pl.c.Servers[to].Name)
 			}
 		}
 	}

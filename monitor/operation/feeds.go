@@ -29,7 +29,8 @@ func restartFeeds(s topology.Server, link *topology.Replication, ended []string,
 	for _, name := range follows { // last and first, since commits may wait for it
 		stop, start = append(stop, d.StopReceiving(name)), slices.Insert(start, 0, d.StartReceiving(name))
 	}
-	st := step("restart feeds", s.Name, 2*asideLimit+s.StopTakes, "its other connections receive: the server breaks them when one of a semi-sync replica is stopped",
+	st := step("restart feeds", s.Name, 2*asideLimit+s.StopTakes, "its other channels are receiving: stopping a channel of a "+
+		"semi-sync replica disconnects them",
 		d.Hurried(append(stop, start...)...)...)
 	st.soft, st.aside, st.leads = true, true, len(follows) > 0
 	st.seen = func(topology.Server) bool { return false } // a thread that runs may be about to end: it is sent again
@@ -72,13 +73,14 @@ func (pl planner) feedsGoOn(to topology.Server, link *topology.Replication) [][]
 		}
 	}
 	if to.Flavor == topology.MySQL && len(held)+len(resumed) > 0 && pl.semiSyncAsPrimary(from).Waits() {
-		lane = append(lane, waitStep("wait to go on with feeds", to.Name, "a replica that can acknowledge is connected", confirmLimit, "what they bring can be committed", hasReplica(to.Name)))
+		lane = append(lane, waitStep("wait to go on with feeds", to.Name, "a replica that can acknowledge is connected", confirmLimit, "transactions from external "+
+			"channels can commit", hasReplica(to.Name)))
 	}
 	if to.SemiSync.ReplicaOn {
 		lane = append(lane, restartFeeds(to, link, nil)...)
 	}
 	if len(held) > 0 {
-		st := step("apply feeds", to.Name, asideLimit, to.Name+" applies what it gets from outside of the cluster", each(held, dialect.Of(to).StartApplying)...)
+		st := step("apply feeds", to.Name, asideLimit, to.Name+" applies transactions from its external channels", each(held, dialect.Of(to).StartApplying)...)
 		st.soft, st.aside = true, true
 		st.seen = func(s topology.Server) bool { // else it is sent again
 			return !slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return slices.Contains(held, r.Name) && r.SQL != "Yes" })
@@ -86,7 +88,7 @@ func (pl planner) feedsGoOn(to topology.Server, link *topology.Replication) [][]
 		lane = append(lane, st)
 	}
 	for _, name := range resumed {
-		st := step("start feed", to.Name, asideLimit, to.Name+" gets from outside of the cluster what "+from.Name+" got", dialect.Of(to).StartReplica(name))
+		st := step("start feed", to.Name, asideLimit, to.Name+" takes over the external channels of "+from.Name, dialect.Of(to).StartReplica(name))
 		st.soft, st.aside = true, true
 		lane = append(lane, st)
 	}
@@ -128,7 +130,7 @@ func (pl planner) levelFeeds(to topology.Server) []Step {
 			continue
 		}
 		for _, name := range pl.sharedFeeds(i, to) {
-			st := step("hold feed", s.Name, asideLimit, s.Name+" gets no more from outside of the cluster than "+to.Name+" has, which passes that on", dialect.Of(s).StopApplying(name))
+			st := step("hold feed", s.Name, asideLimit, s.Name+" does not get ahead of "+to.Name+", which relays its external channels", dialect.Of(s).StopApplying(name))
 			st.undo = dialect.Of(s).StartApplying(name)
 			st.Undo, st.soft, st.aside = st.undo, true, true
 			out, names = append(out, st), append(names, s.Name)
@@ -137,7 +139,7 @@ func (pl planner) levelFeeds(to topology.Server) []Step {
 	if len(out) == 0 || (len(domains) == 0 && to.Flavor == topology.MariaDB) {
 		return out
 	}
-	wait := waitStep("level feeds", to.Name, "it has what others have by the feeds that it has too", feedLimit, "they can replicate from "+to.Name, func(c Cluster, since time.Duration) (bool, string) {
+	wait := waitStep("level feeds", to.Name, "it has caught up with the others on shared external channels", feedLimit, "they can replicate from "+to.Name, func(c Cluster, since time.Duration) (bool, string) {
 		now, _ := c.server(to.Name)
 		for _, name := range names {
 			s, _ := c.server(name)

@@ -57,7 +57,7 @@ func (r *Run) foreground(ctx context.Context, c Cluster, s Servers) bool {
 	case late && r.attempt.problem != "":
 		why = r.attempt.problem
 	case st.turn && r.restarted(c):
-		why = st.Server + " was started again since it was compared with the others: it may have lost what they have"
+		why = st.Server + " has restarted since it was compared with the others: it may have lost transactions"
 		r.journal.finish(s, st, Failed, why)
 		r.fail(ctx, s, Failed, why)
 	default:
@@ -79,7 +79,7 @@ func (r *Run) await(ctx context.Context, c Cluster, s Servers, st Step) (done bo
 	done, why = st.wait(c, r.sent)
 	if done && st.purge != "" && r.sessions.purge(ctx, s, st) {
 		r.sent = s.Now()
-		done, why = false, "connections that may write to "+st.purge+" had to be ended again"
+		done, why = false, "connections that may write to "+st.purge+" had to be killed again"
 	}
 	if done {
 		return true, ""
@@ -112,7 +112,7 @@ func (r *Run) copyData(ctx context.Context, c Cluster, s Servers, st Step) bool 
 	switch {
 	case r.copy.lost != nil:
 		r.journal.finish(s, st, Failed, r.copy.lost.Error())
-		r.end(s, Abandoned, fmt.Sprintf("given up before the data of %s was deleted: %v", st.Server, r.copy.lost))
+		r.end(s, Abandoned, fmt.Sprintf("aborted before the data of %s was deleted: %v", st.Server, r.copy.lost))
 	case err != nil:
 		r.refused(ctx, s, st, err)
 	case done:
@@ -124,7 +124,7 @@ func (r *Run) copyData(ctx context.Context, c Cluster, s Servers, st Step) bool 
 
 func (r *Run) abandonIfLost(s Servers, st Step) {
 	if err := r.sessions.lost; err != nil {
-		r.end(s, Abandoned, fmt.Sprintf("given up at the step %s on %s: %v; %s", st.Name, st.Server, err, r.state()))
+		r.end(s, Abandoned, fmt.Sprintf("aborted at the step %s on %s: %v; %s", st.Name, st.Server, err, r.state()))
 	}
 }
 
@@ -158,7 +158,7 @@ func (r *Run) fallBack(s Servers, st Step, why string) {
 func (r *Run) send(ctx context.Context, c Cluster, s Servers, st Step) bool {
 	if err := s.Verify(ctx); err != nil {
 		r.journal.finish(s, st, Failed, err.Error())
-		r.end(s, Abandoned, fmt.Sprintf("given up before the step %s on %s: %v; what was done stays done: %s", st.Name, st.Server, err, r.state()))
+		r.end(s, Abandoned, fmt.Sprintf("aborted before the step %s on %s: %v; nothing is rolled back: %s", st.Name, st.Server, err, r.state()))
 		return false
 	}
 	if st.undo != "" && st.undo == mariadb.UnblockCommits {
@@ -183,7 +183,7 @@ func (r *Run) send(ctx context.Context, c Cluster, s Servers, st Step) bool {
 	switch {
 	case r.events.lost != nil:
 		r.journal.finish(s, st, Failed, r.events.lost.Error())
-		r.end(s, Abandoned, fmt.Sprintf("given up at the step %s on %s: %v; what was done stays done: %s", st.Name, st.Server, r.events.lost, r.state()))
+		r.end(s, Abandoned, fmt.Sprintf("aborted at the step %s on %s: %v; nothing is rolled back: %s", st.Name, st.Server, r.events.lost, r.state()))
 		return false
 	case a.Err == nil:
 		r.passed(s, st, "")
@@ -202,7 +202,7 @@ func (r *Run) send(ctx context.Context, c Cluster, s Servers, st Step) bool {
 	case !a.Known || st.seen != nil:
 		// The next observation decides.
 		if st.turn && a.Code == mariadb.ErrSeveralRows {
-			a.Err = fmt.Errorf("to stop replication took so long that the locks may have been lost: %w", a.Err)
+			a.Err = fmt.Errorf("stopping replication took so long that the locks may have been lost: %w", a.Err)
 		}
 		if mariadb.GaveUpWaiting(a.Code) && st.speaks != nil {
 			a.Err = fmt.Errorf("%s (%s): %w", inVain, waitingCommits(ctx, s, st), a.Err)
@@ -235,7 +235,8 @@ func (r *Run) refused(ctx context.Context, s Servers, st Step, err error) {
 }
 
 // notBlocked is why commits could not be blocked, and what to do.
-const notBlocked = "a backup or a statement keeps commits from being blocked: wait until it has ended, or override and lose what an account commits meanwhile that may write to a read-only server"
+const notBlocked = "a backup or a statement prevents blocking commits: wait until it has ended, or override and lose what " +
+	"privileged accounts commit meanwhile"
 
 // inVain is what a server has waited for that was to be set read-only.
 const inVain = "commits did not end in time"

@@ -162,7 +162,7 @@ func TestEventsOfADeadPrimary(t *testing.T) {
 	f.events["s2"] = []mariadb.Event{event("a", "SLAVESIDE_DISABLED"), event("b", "DISABLED"), late, event("c", "ENABLED")}
 	f.drive(run, nil)
 	require.Equal(t, Done, run.Record.Outcome)
-	require.Equal(t, []string{"s2: the event db.late is past its time and may have run on the former primary: it is left disabled"}, run.Record.Warnings)
+	require.Equal(t, []string{"s2: the event db.late is overdue and may have run on the former primary: it is left disabled"}, run.Record.Warnings)
 	require.Equal(t, []mariadb.Event{event("a", "ENABLED"), event("b", "DISABLED"), late, event("c", "ENABLED")}, f.events["s2"])
 }
 
@@ -211,7 +211,7 @@ func TestConnectionsAreEndedInBoundedRounds(t *testing.T) {
 		}
 	}
 	require.Len(t, run.Record.Warnings, 2*(5+3)+2)
-	require.Contains(t, run.Record.Warnings[16], "connection 7 comes back whenever it is ended, and may write there")
+	require.Contains(t, run.Record.Warnings[16], "connection 7 reconnects whenever it is killed, and may write there")
 }
 
 func TestConnectionsThatCannotBeListed(t *testing.T) {
@@ -239,7 +239,7 @@ func TestRolesThatCannotBeRead(t *testing.T) {
 	gaveUp("USER_PRIVILEGES")
 	f.drive(run, run.Turned)
 	require.Equal(t, Warned, run.Record.Steps[2].Outcome)
-	require.Equal(t, "who may write there through a role is not known: no luck", run.Record.Steps[2].Detail)
+	require.Equal(t, "cannot determine which accounts may write there through a role: no luck", run.Record.Steps[2].Detail)
 	n := len(f.log)
 	gaveUp("backup lock", "8")
 	f.committing = []uint64{7}
@@ -253,7 +253,7 @@ func TestRolesThatCannotBeRead(t *testing.T) {
 	gaveUp("backup lock")
 	f.drive(run, nil)
 	require.Equal(t, Done, run.Record.Outcome)
-	require.Contains(t, run.Record.Warnings, "s1: who may write there through a role is not known: no luck")
+	require.Contains(t, run.Record.Warnings, "s1: cannot determine which accounts may write there through a role: no luck")
 }
 
 // TestConnectionsOfMonitorsAreKept: those of accounts that are named are not listed.
@@ -366,7 +366,7 @@ func TestConnectionsThatWaitToCommit(t *testing.T) {
 		require.Contains(t, run.Record.Warnings, "s1: ended app@10.1.1.1:5000, connection 11")
 		end := slices.Index(f.log, "s1: BACKUP STAGE END")
 		asked := len(slices.DeleteFunc(slices.Clone(f.log[:end]), func(l string) bool { return l != "s1: gone?" }))
-		const left = "s1: was ended and has not gone yet, what it was about to commit may be on this server alone: app@10.1.1.1:5000, connection 9"
+		const left = "s1: a killed connection is still open, and its pending commit may exist on this server only: app@10.1.1.1:5000, connection 9"
 		if looks > 0 {
 			require.Equal(t, looks+1, asked)
 			require.NotContains(t, run.Record.Warnings, left)
@@ -416,7 +416,7 @@ func TestCommitsCannotBeBlocked(t *testing.T) {
 			require.Equal(t, topology.No, f.server("s1").ReadOnly)
 		}
 		if x.code == 1205 && !x.force {
-			require.Contains(t, run.Record.Detail, "a backup or a statement keeps commits from being blocked: wait until it has ended, or override")
+			require.Contains(t, run.Record.Detail, "a backup or a statement prevents blocking commits: wait until it has ended, or override")
 		}
 	}
 }

@@ -86,7 +86,7 @@ func TestMySQLSets(t *testing.T) {
 
 	// Its own transactions make a server unfit, and are named.
 	_, err = failover(dead, myReplica(2, twoUUID, "", oneUUID+":1-9,"+twoUUID+":1-2", lost))
-	require.ErrorContains(t, err, "it has transactions of its own that the primary never had: "+twoUUID+":1-2")
+	require.ErrorContains(t, err, "it has errant transactions that the primary never had: "+twoUUID+":1-2")
 
 	// What was written elsewhere, under another UUID, does not hide what is missing.
 	_, err = failover(dead, myReplica(2, twoUUID, "", oneUUID+":1-8,"+threeUUID+":1-50", lost), myReplica(3, threeUUID, oneUUID+":9", oneUUID+":1-8", down))
@@ -152,7 +152,7 @@ func TestMySQLThrownAway(t *testing.T) {
 	require.NoError(t, err)
 	c.Had = map[string]gtid.Position{"s2": gtid.PositionOfSet(had)}
 	_, err = PlanFailover(c, policy(), Request{})
-	require.ErrorContains(t, err, "s2 had received "+oneUUID+":8 from s1 and has thrown it away")
+	require.ErrorContains(t, err, "s2 had received "+oneUUID+":8 from s1 and has discarded it")
 }
 
 // TestRejoinComparesAgain has somebody write on a MySQL server after it was looked at
@@ -183,7 +183,7 @@ func TestRejoinComparesAgain(t *testing.T) {
 		{at(oneUUID+":1-9", start+second, start+second), true, ""},
 		{at(oneUUID+":1-10", start+second, start+second), true, ""},
 		{at(oneUUID+":1-9,"+twoUUID+":1", start+second, start+second), false, "s2 has transactions that s1 never had"},
-		{at(oneUUID+":1-9,"+twoUUID+":1", start+second, start+2*second), false, "s2 has transactions that s1 never had, " + twoUUID + ":1: they were written after it was looked at"},
+		{at(oneUUID+":1-9,"+twoUUID+":1", start+second, start+2*second), false, "s2 has transactions that s1 never had, " + twoUUID + ":1: they were written after it was checked"},
 		{at(oneUUID+":1-8", start+second, start+2*second), true, ""},
 		{at(oneUUID+":1-10", start+second, start+2*second), true, ""},
 	} {

@@ -75,7 +75,7 @@ func (c Cluster) Stale(i int) string {
 	if link == nil || reaches(link.Received, c.Servers[i].CurrentPos, c.Past.Had) {
 		return ""
 	}
-	return fmt.Sprintf("%s has not received what %s had had for %v when it answered last, which is more than max_loss",
+	return fmt.Sprintf("%s lacks transactions that %s had committed %v before its last response, which is more than max_loss",
 		c.Servers[i].Name, c.Servers[c.Primary].Name, c.Past.For.Round(time.Second))
 }
 

@@ -271,7 +271,7 @@ func (k *checks) doubt(code, remedy, format string, args ...any) {
 
 // rebuilding refuses what needs the data of a server that has none that can be used.
 func (k *checks) rebuilding(s topology.Server) {
-	k.refuse("rebuilding", "wait until it has ended, or begin it again: lockstepctl call rebuild "+s.Name, "%s: %s", s.Name, s.Rebuilding)
+	k.refuse("rebuilding", "wait until it has finished, or restart it: lockstepctl call rebuild "+s.Name, "%s: %s", s.Name, s.Rebuilding)
 }
 
 func (k *checks) err() error {

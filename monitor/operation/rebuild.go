@@ -65,9 +65,9 @@ func PlanRebuild(c Cluster, p Policy, r Request, f RebuildFacts) (Plan, error) {
 	i := c.Index(r.To)
 	switch {
 	case i < 0:
-		k.refuse("no_such_server", "lockstepctl list servers has the names", "there is no server %q", r.To)
+		k.refuse("no_such_server", "see lockstepctl list servers for the names", "there is no server %q", r.To)
 	case i == c.Primary:
-		k.refuse("is_primary", "switch over first", "%s is the primary: its data is what the others are copies of", r.To)
+		k.refuse("is_primary", "switch over first", "%s is the primary and cannot be rebuilt", r.To)
 	case c.Primary < 0 || !c.Servers[c.Primary].Writable():
 		k.refuse("no_primary", "", "there is no primary that a rebuilt server could replicate from")
 	}
@@ -91,7 +91,7 @@ func PlanRebuild(c Cluster, p Policy, r Request, f RebuildFacts) (Plan, error) {
 		}
 		plan.Reason = joined(plan.Reason, deleted(t, method))
 	} else {
-		plan.Reason = fmt.Sprintf("%s has the data of %s as of %s already: an attempt before has copied it", t.Name, f.Begun.Donor, f.Begun.Position)
+		plan.Reason = fmt.Sprintf("%s already has the data of %s as of %s from an earlier attempt", t.Name, f.Begun.Donor, f.Begun.Position)
 	}
 	if err := k.err(); err != nil {
 		return Plan{}, err
@@ -128,7 +128,8 @@ func PlanRebuild(c Cluster, p Policy, r Request, f RebuildFacts) (Plan, error) {
 		before = gtid.State{} // what was written to the copy before has the first numbers, as what is written to this one
 	}
 	look := Step{Name: "look at the copy", Server: t.Name, LimitMS: joinLimit.Milliseconds(), aloof: true,
-		Statement: "wait: the position of the copy is in the history of the primary, and nobody has written to " + t.Name + " since", After: "how it is to replicate is known"}
+		Statement: "wait: the position of the copy is in the history of the primary, and nothing was written to " + t.Name + " since", After: "its replication start " +
+			"position is known"}
 	look.more = func(c Cluster, since time.Duration, position gtid.Position) ([]Step, string, error) {
 		if resumed {
 			position = known
@@ -176,11 +177,12 @@ func (pl planner) target(k *checks, i int, f RebuildFacts) {
 	case t.SameAs != "":
 		k.refuse("same_server", "remove one of them from the configuration", "%s is the same server as %s", t.Name, t.SameAs)
 	case f.Unkept != "":
-		k.refuse("state_not_kept", "set state_schema, and grant what the fault state_not_kept names", "nobody but this monitor would know that the data of %s is incomplete: %s", t.Name, f.Unkept)
+		k.refuse("state_not_kept", "set state_schema, and grant what the fault state_not_kept names", "other monitors would not know "+
+			"that the data of %s is incomplete: %s", t.Name, f.Unkept)
 	case f.NeedsVote != "":
 		k.refuse("vote_needed", "bring other servers back first; with two servers, use quorum = \"majority_of_running\", or a witness", "%s", f.NeedsVote)
 	case t.Up() && t.DoneAt > primary.SentAt:
-		k.refuse("too_early", "repeat the command", "%s has to be looked at again after %s", primary.Name, t.Name)
+		k.refuse("too_early", "repeat the command", "%s has to be probed again after %s", primary.Name, t.Name)
 	}
 	if t.Maintenance {
 		k.doubt("maintenance", "clear it: lockstepctl maintenance clear "+t.Name, "%s is in maintenance", t.Name)
@@ -194,21 +196,23 @@ func (pl planner) target(k *checks, i int, f RebuildFacts) {
 	}
 	switch {
 	case f.Clients < 0:
-		k.doubt("has_clients", "repeat the command", "it could not be seen in time whether clients use %s: they are cut off", t.Name)
+		k.doubt("has_clients", "repeat the command", "the check for clients on %s timed out: any clients will be disconnected", t.Name)
 	case f.Clients > 0:
-		k.doubt("has_clients", "drain it (lockstepctl drain set "+t.Name+") and wait, or override", "%s has %d connections of clients: they are cut off", t.Name, f.Clients)
+		k.doubt("has_clients", "drain it (lockstepctl drain set "+t.Name+") and wait, or override", "%s has %d client connections: "+
+			"they will be closed", t.Name, f.Clients)
 	}
 	switch own := onlyThere(t, primary); {
 	case spoilt: // its data is gone already
 	case !t.EverSeen:
-		k.doubt("data_unknown", "start it so that it can be looked at, or override if you know that nothing on it is needed", "what %s has is not known: it has not answered this monitor yet", t.Name)
+		k.doubt("data_unknown", "start it so that it can be inspected, or override if you know that nothing on it is needed", "the transactions of %s are "+
+			"not known: it has not answered this monitor yet", t.Name)
 	case t.Flavor != primary.Flavor:
 		k.refuse("other_flavor", "", "%s is %s, and the primary %s is %s", t.Name, t.Flavor, primary.Name, primary.Flavor)
 	case own != "":
-		k.doubt("only_there", "save what is needed of them, then override: they are deleted", "%s has transactions that %s never had, %s: they are deleted", t.Name, primary.Name, own)
+		k.doubt("only_there", "save those that you need, then override: they are deleted", "%s has transactions that %s never had, %s: they are deleted", t.Name, primary.Name, own)
 	case !t.Up() && len(t.Replication) == 0: // a primary that has died, as a rule
-		k.doubt("data_unknown", "start it so that it can be looked at, or override if you know that nothing on it is needed",
-			"%s does not answer, and replicated from nobody when it was seen last: what it has written after that may be on no other server", t.Name)
+		k.doubt("data_unknown", "start it so that it can be inspected, or override if you know that nothing on it is needed",
+			"%s does not answer, and had no replication source when last seen: its later writes may be on no other server", t.Name)
 	}
 }
 
@@ -275,9 +279,11 @@ func method(p Policy, t, primary topology.Server) Method {
 func (pl planner) method(k *checks, m Method, t topology.Server, donor int, f RebuildFacts) {
 	switch {
 	case m == "" && pl.c.Servers[pl.c.Primary].Flavor == topology.MySQL:
-		k.refuse("no_rebuild_method", "set rebuild_user and its password, for the clone plugin, or rebuild_command", "no way is configured to copy the data of a server")
+		k.refuse("no_rebuild_method", "set rebuild_user and its password, for the clone plugin, or rebuild_command", "no method is configured to "+
+			"copy the data of a server")
 	case m == "":
-		k.refuse("no_rebuild_method", "set rebuild_command, for example to deploy/rebuild/mariadb-backup.sh", "no way is configured to copy the data of a server")
+		k.refuse("no_rebuild_method", "set rebuild_command, for example to deploy/rebuild/mariadb-backup.sh", "no method is configured to "+
+			"copy the data of a server")
 	case m != ByClone || donor < 0:
 	case !t.Up():
 		k.refuse("target_down", "start it, with an empty data directory if need be: it clones the data itself", "%s does not answer: %s", t.Name, t.Why())
@@ -330,13 +336,13 @@ func (pl planner) unfitDonor(j, target int, f RebuildFacts) (why string, lag boo
 	}
 	// What others wrote is not looked at: the primary may have gone on since it answered.
 	if own := writtenTo(s, pl.c.Servers[pl.c.Primary], gtid.State{}); own != "" {
-		return "it has transactions of its own: " + own, false
+		return "it has errant transactions: " + own, false
 	}
 	d, known := f.Lag[s.Name]
 	switch {
 	case f.LagLimit <= 0:
 	case !known:
-		return "how far it is behind is not known", true
+		return "its replication lag is not known", true
 	case d > f.LagLimit:
 		return fmt.Sprintf("it is %v behind", d.Round(time.Millisecond)), true
 	}
@@ -370,7 +376,7 @@ func (pl planner) donor(k *checks, target int, named string, f RebuildFacts) (in
 			x, y := pl.c.Servers[a], pl.c.Servers[b]
 			return cmp.Or(-topology.CompareBool(x.Site == site, y.Site == site), topology.CompareBool(x.LowDisk != "", y.LowDisk != ""), cmp.Compare(f.Lag[x.Name], f.Lag[y.Name]), cmp.Compare(a, b))
 		})
-		return best, fmt.Sprintf("%s is copied: it is a replica that replicates, and is not the primary", pl.c.Servers[best].Name)
+		return best, fmt.Sprintf("%s is copied: it is a healthy replica", pl.c.Servers[best].Name)
 	}
 	primary := pl.c.Servers[pl.c.Primary]
 	why, _ := pl.unfitDonor(pl.c.Primary, target, f)
@@ -379,10 +385,10 @@ func (pl planner) donor(k *checks, target int, named string, f RebuildFacts) (in
 		k.refuse("donor_lags", "wait, or name one: --from "+primary.Name, "no replica is close enough to the primary to be copied: %s", strings.Join(against, "; "))
 		return -1, ""
 	case why != "":
-		k.refuse("no_donor", "mend what is said against one of them", "there is no server whose data could be copied: %s", strings.Join(append(against, primary.Name+": "+why), "; "))
+		k.refuse("no_donor", "fix the problem on one of them", "there is no server whose data could be copied: %s", strings.Join(append(against, primary.Name+": "+why), "; "))
 		return -1, ""
 	}
-	text := primary.Name + ", the primary, is copied: there is no other server whose data could be"
+	text := primary.Name + ", the primary, is copied: there is no other suitable donor"
 	if len(against) > 0 {
 		text += " (" + strings.Join(against, "; ") + ")"
 	}
@@ -401,7 +407,7 @@ func (pl planner) namedDonor(k *checks, target int, named string, f RebuildFacts
 	case why != "":
 		k.refuse("no_donor", "name another server", "%s cannot be copied: %s", named, why)
 	}
-	return j, named + " is copied: it was named by a person"
+	return j, named + " is copied: it was named by an operator"
 }
 
 // acknowledged checks that commits on the donor can end: a copy of a running server is
@@ -418,16 +424,16 @@ func (pl planner) acknowledged(k *checks, donor int) {
 		}
 	}
 	k.refuse("unacknowledged", fmt.Sprintf("SET GLOBAL %senabled=0 on %s, and 1 again when a replica replicates: until then what is written is on %s alone", d.SemiSync.Prefix(), d.Name, d.Name),
-		"no replica acknowledges what is written on %s: its commits wait for ever, and a copy of it waits for them", d.Name)
+		"no replica acknowledges commits on %s: they wait indefinitely and would block the copy", d.Name)
 }
 
 // burden says for how long the donor is burdened.
 func burden(donor topology.Server, f RebuildFacts) string {
 	n, known := f.DataBytes[donor.Name]
 	if !known {
-		return fmt.Sprintf("; %s is burdened until all of its data has been read, and how much that is could not be seen", donor.Name)
+		return fmt.Sprintf("; %s is under extra load while its data, of unknown size, is read", donor.Name)
 	}
-	return fmt.Sprintf("; %s is burdened while its %s of data are read: %v at %s a second", donor.Name, size(n),
+	return fmt.Sprintf("; %s is under extra load while its %s of data are read: %v at %s a second", donor.Name, size(n),
 		max(time.Duration(float64(n)/assumedRate*float64(time.Second)), time.Second).Round(time.Second), size(assumedRate))
 }
 
@@ -448,7 +454,7 @@ func size(n uint64) string {
 // deleted says what is lost.
 func deleted(t topology.Server, m Method) string {
 	if m == ByClone {
-		return fmt.Sprintf("all databases on %s are deleted, and what its binary logs have", t.Name)
+		return fmt.Sprintf("all databases and binary logs on %s are deleted", t.Name)
 	}
 	return fmt.Sprintf("all databases, binary logs and relay logs on %s are deleted", t.Name)
 }
@@ -484,7 +490,7 @@ func (pl planner) joinCopy(target string, position gtid.Position, before gtid.St
 	case pl.c.Primary < 0 || !pl.c.Servers[pl.c.Primary].Writable():
 		return nil, "there is no primary", nil
 	case i == pl.c.Primary:
-		return nil, "", fmt.Errorf("%s is the primary by now", target)
+		return nil, "", fmt.Errorf("%s is the primary now", target)
 	case !t.ReplicationKnown:
 		return nil, "the replication state of " + target + " cannot be read", nil
 	}
@@ -497,7 +503,8 @@ func (pl planner) joinCopy(target string, position gtid.Position, before gtid.St
 	}
 	if id := writtenTo(t, primary, before); id != "" {
 		// Its history is about to be replaced: nothing would tell of this any more.
-		return nil, "", fmt.Errorf("%s was written to since it was started with the copy, %s: set read_only=1 in its my.cnf, and event_scheduler=OFF if the primary was copied, see that no binary log from before is left, and begin again", target, id)
+		return nil, "", fmt.Errorf("%s was written to since it was started with the copy, %s: set read_only=1 in its my.cnf, and "+
+			"event_scheduler=OFF if the primary was copied, remove old binary logs, and repeat the rebuild", target, id)
 	}
 	shown := position.String()
 	switch {
@@ -510,7 +517,7 @@ func (pl planner) joinCopy(target string, position gtid.Position, before gtid.St
 		fallthrough
 	default:
 		if own := position.Set().Subtract(primary.BinlogState.Set()); !own.IsEmpty() {
-			return nil, fmt.Sprintf("the copy has what %s has not: %s", primary.Name, own), nil
+			return nil, fmt.Sprintf("the copy has transactions that %s lacks: %s", primary.Name, own), nil
 		}
 	}
 	steps, err = pl.joinSteps(t, primary, shown, position, m)
@@ -525,7 +532,7 @@ func (pl planner) joinSteps(t, primary topology.Server, shown string, position g
 		statements = append(statements, d.StopReplica(l.Name), d.ForgetSource(l.Name))
 	}
 	st := Step{Name: "set the position", Server: t.Name, LimitMS: resetLimit.Milliseconds(), aside: true, over: true,
-		After: t.Name + " has no history but that of its data"}
+		After: "the GTID history of " + t.Name + " matches its data"}
 	history := primary.BinlogState.Until(position)
 	set := d.SetHistory(position.String(), history.String())
 	if m == ByClone {
@@ -557,5 +564,5 @@ func (pl planner) joinSteps(t, primary topology.Server, shown string, position g
 		return nil, err
 	}
 	out = append(out, join...)
-	return append(out, waitStep("stay read-only", t.Name, "read_only is set", statementLimit, t.Name+" is a replica like any other", sealed(t.Name))), nil
+	return append(out, waitStep("stay read-only", t.Name, "read_only is set", statementLimit, t.Name+" is back in service as a replica", sealed(t.Name))), nil
 }

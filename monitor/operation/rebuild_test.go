@@ -65,7 +65,7 @@ func rebuildRefusals() map[string]refused {
 		"clone across old patch levels": {kind: Rebuild, code: "no_donor", servers: versions("8.0.36", "8.0.42"), to: "s2", policy: cloned, text: "it has version 8.0.36"},
 		"clone before the plugin":       {kind: Rebuild, code: "no_clone_plugin", servers: versions("8.0.16", "8.0.16"), to: "s2", policy: cloned, text: "needs 8.0.17"},
 
-		"rebuild without an account":          {kind: Rebuild, code: "no_replication_user", servers: three, to: "s3", policy: func(p *Policy) { copied(p); p.ReplicationUser = "" }, text: "no account is configured"},
+		"rebuild without an account":          {kind: Rebuild, code: "no_replication_user", servers: three, to: "s3", policy: func(p *Policy) { copied(p); p.ReplicationUser = "" }, text: "no replication account is configured"},
 		"rebuild of nobody":                   {kind: Rebuild, code: "no_such_server", servers: three, to: "s9", text: `there is no server "s9"`},
 		"rebuild of the primary":              {kind: Rebuild, code: "is_primary", servers: three, to: "s1", text: "s1 is the primary"},
 		"rebuild without a primary":           {kind: Rebuild, code: "no_primary", servers: three, primary: -1, to: "s3", text: "no primary that a rebuilt server"},
@@ -73,29 +73,29 @@ func rebuildRefusals() map[string]refused {
 		"rebuild of one that is listed twice": {kind: Rebuild, code: "same_server", servers: list(server(1), replica(2, 1), replica(3, 1, looked, func(s *topology.Server) { s.SameAs = "s2" })), to: "s3", text: "s3 is the same server as s2"},
 		"rebuild that nobody would know of":   {kind: Rebuild, code: "state_not_kept", servers: three, to: "s3", facts: func(f *RebuildFacts) { f.Unkept = "state_schema is empty" }, text: "state_schema is empty"},
 		"rebuild of one whose vote is needed": {kind: Rebuild, code: "vote_needed", servers: three, to: "s3", facts: func(f *RebuildFacts) { f.NeedsVote = "without the vote of s3" }, text: "without the vote of s3"},
-		"rebuild that was looked at last":     {kind: Rebuild, code: "too_early", servers: list(server(1), replica(2, 1), replica(3, 1)), to: "s3", text: "s1 has to be looked at again after s3"},
+		"rebuild that was looked at last":     {kind: Rebuild, code: "too_early", servers: list(server(1), replica(2, 1), replica(3, 1)), to: "s3", text: "s1 has to be probed again after s3"},
 		"rebuild in maintenance":              {kind: Rebuild, code: "maintenance", servers: list(server(1), replica(2, 1), replica(3, 1, looked, maintenance)), to: "s3", text: "s3 is in maintenance", forced: true, plan: true},
 		"rebuild of a relay":                  {kind: Rebuild, code: "has_replicas", servers: list(server(1), replica(2, 1), target, replica(4, 3)), to: "s3", text: "s4 replicates from s3"},
-		"rebuild of one that is used":         {kind: Rebuild, code: "has_clients", servers: three, to: "s3", facts: func(f *RebuildFacts) { f.Clients = 2 }, text: "s3 has 2 connections of clients", forced: true, plan: true},
-		"rebuild of one that may be used":     {kind: Rebuild, code: "has_clients", servers: three, to: "s3", facts: func(f *RebuildFacts) { f.Clients = -1 }, text: "could not be seen in time whether clients use s3", forced: true, plan: true},
+		"rebuild of one that is used":         {kind: Rebuild, code: "has_clients", servers: three, to: "s3", facts: func(f *RebuildFacts) { f.Clients = 2 }, text: "s3 has 2 client connections", forced: true, plan: true},
+		"rebuild of one that may be used":     {kind: Rebuild, code: "has_clients", servers: three, to: "s3", facts: func(f *RebuildFacts) { f.Clients = -1 }, text: "the check for clients on s3 timed out", forced: true, plan: true},
 		"clone of one that did not say": {kind: Rebuild, code: "no_clone_plugin", servers: mysql(), to: "s2", policy: cloned, facts: func(f *RebuildFacts) {
-			f.NoClone["s1"], f.Unasked = "it could not be asked", map[string]bool{"s1": true}
-		}, text: "could not be asked"},
-		"rebuild of one never seen":             {kind: Rebuild, code: "data_unknown", servers: list(server(1), replica(2, 1), server(3, down, func(s *topology.Server) { s.EverSeen = false })), to: "s3", text: "what s3 has is not known", forced: true, plan: true},
-		"rebuild of one that died as a primary": {kind: Rebuild, code: "data_unknown", servers: list(server(1), replica(2, 1), server(3, down)), to: "s3", text: "s3 does not answer, and replicated from nobody when it was seen last", forced: true, plan: true},
+			f.NoClone["s1"], f.Unasked = "it could not be queried", map[string]bool{"s1": true}
+		}, text: "could not be queried"},
+		"rebuild of one never seen":             {kind: Rebuild, code: "data_unknown", servers: list(server(1), replica(2, 1), server(3, down, func(s *topology.Server) { s.EverSeen = false })), to: "s3", text: "the transactions of s3 are not known", forced: true, plan: true},
+		"rebuild of one that died as a primary": {kind: Rebuild, code: "data_unknown", servers: list(server(1), replica(2, 1), server(3, down)), to: "s3", text: "s3 does not answer, and had no replication source when last seen", forced: true, plan: true},
 		"rebuild of one with its own":           {kind: Rebuild, code: "only_there", servers: list(server(1), replica(2, 1), replica(3, 1, looked, own)), to: "s3", text: "s3 has transactions that s1 never had, up to 0-3-101 in each domain", forced: true, plan: true},
 		"rebuild of one with its own, MySQL":    {kind: Rebuild, code: "only_there", servers: mysql(executed(twoUUID, oneUUID+":1-9,"+twoUUID+":1-3"), looked), to: "s2", policy: cloned, text: twoUUID + ":1-3", forced: true, plan: true},
 		"rebuild of another flavour":            {kind: Rebuild, code: "other_flavor", servers: list(server(1, executed(oneUUID, oneUUID+":1-9")), server(2, looked)), to: "s2", text: "s2 is mariadb, and the primary s1 is mysql"},
-		"rebuild without a way":                 {kind: Rebuild, code: "no_rebuild_method", servers: three, to: "s3", policy: func(*Policy) {}, text: "no way is configured"},
-		"rebuild without a way, MySQL":          {kind: Rebuild, code: "no_rebuild_method", servers: mysql(), to: "s2", policy: func(*Policy) {}, text: "no way is configured"},
+		"rebuild without a way":                 {kind: Rebuild, code: "no_rebuild_method", servers: three, to: "s3", policy: func(*Policy) {}, text: "no method is configured"},
+		"rebuild without a way, MySQL":          {kind: Rebuild, code: "no_rebuild_method", servers: mysql(), to: "s2", policy: func(*Policy) {}, text: "no method is configured"},
 		"clone to one that is down":             {kind: Rebuild, code: "target_down", servers: mysql(down), to: "s2", policy: cloned, text: "s2 does not answer: connection refused"},
 		"clone without the plugin":              {kind: Rebuild, code: "no_clone_plugin", servers: mysql(), to: "s2", policy: cloned, facts: func(f *RebuildFacts) { f.NoClone["s1"] = "it is not installed" }, text: "cannot be used on s1: it is not installed"},
 		"rebuild from replicas that lag":        {kind: Rebuild, code: "donor_lags", servers: three, to: "s3", facts: func(f *RebuildFacts) { f.Lag["s2"] = 11 * second }, text: "s2: it is 11s behind"},
-		"rebuild from a named one that lags":    {kind: Rebuild, code: "donor_lags", servers: three, to: "s3", from: "s2", facts: func(f *RebuildFacts) { delete(f.Lag, "s2") }, text: "how far it is behind is not known", forced: true, plan: true},
-		"rebuild of the only replica":           {kind: Rebuild, code: "unacknowledged", servers: list(server(1, strong), replica(2, 1, looked, acknowledges, threads("No", "No"))), to: "s2", text: "no replica acknowledges what is written on s1"},
+		"rebuild from a named one that lags":    {kind: Rebuild, code: "donor_lags", servers: three, to: "s3", from: "s2", facts: func(f *RebuildFacts) { delete(f.Lag, "s2") }, text: "its replication lag is not known", forced: true, plan: true},
+		"rebuild of the only replica":           {kind: Rebuild, code: "unacknowledged", servers: list(server(1, strong), replica(2, 1, looked, acknowledges, threads("No", "No"))), to: "s2", text: "no replica acknowledges commits on s1"},
 		"rebuild from nobody":                   {kind: Rebuild, code: "no_donor", servers: three, to: "s3", from: "s9", text: `"s9" cannot be copied to s3`},
 		"rebuild from itself":                   {kind: Rebuild, code: "no_donor", servers: three, to: "s3", from: "s3", text: `"s3" cannot be copied to s3`},
-		"rebuild from one with its own":         {kind: Rebuild, code: "no_donor", servers: list(server(1), replica(2, 1, func(s *topology.Server) { s.BinlogState = state("0-1-100,0-2-101") }), target), to: "s3", from: "s2", text: "it has transactions of its own: 0-2-101"},
+		"rebuild from one with its own":         {kind: Rebuild, code: "no_donor", servers: list(server(1), replica(2, 1, func(s *topology.Server) { s.BinlogState = state("0-1-100,0-2-101") }), target), to: "s3", from: "s2", text: "it has errant transactions: 0-2-101"},
 		"rebuild from one that is stopped":      {kind: Rebuild, code: "no_donor", servers: list(server(1), replica(2, 1, threads("No", "Yes")), target), to: "s3", from: "s2", text: "its replication does not run"},
 		"rebuild without a donor":               {kind: Rebuild, code: "no_donor", servers: list(server(1, version("10.5.12-MariaDB")), replica(2, 1, down), target), to: "s3", text: "s2: connection refused; s1: it has version 10.5.12-MariaDB"},
 	}
@@ -329,7 +329,7 @@ func (c *copies) refuse2() { c.fake.refuse = c.verifies + 1 }
 // TestRebuildFails says in what state the server was left.
 func TestRebuildFails(t *testing.T) {
 	t.Parallel()
-	whole, spoilt := "the data of s3 is as it was", "s3 may have no whole data"
+	whole, spoilt := "the data of s3 is unchanged", "s3 may have incomplete data"
 	for name, x := range map[string]struct {
 		begun   func(*RebuildFacts)
 		during  func(c *copies, r *Run)
@@ -342,7 +342,7 @@ func TestRebuildFails(t *testing.T) {
 			c.p.Asks = true
 			c.onAllow = func() { c.p.Ended, c.p.Err = true, errors.New("cut off") }
 		}, outcome: Failed, text: []string{"cut off", spoilt}},
-		"without asking":   {during: func(c *copies, _ *Run) { c.p.Ended = true }, outcome: Failed, text: []string{"without having asked", whole}, over: true},
+		"without asking":   {during: func(c *copies, _ *Run) { c.p.Ended = true }, outcome: Failed, text: []string{"without asking for permission", whole}, over: true},
 		"cancelled":        {during: func(_ *copies, r *Run) { require.True(t, r.Cancel()) }, outcome: Cancelled, text: []string{whole}, over: true},
 		"cancelled, again": {begun: begun(Replacing), during: func(_ *copies, r *Run) { require.True(t, r.Cancel()) }, outcome: Cancelled, text: []string{spoilt}},
 		"too long":         {during: func(c *copies, _ *Run) { c.at += DefaultRebuildTimeout }, outcome: Failed, text: []string{"took longer than 12h", whole}, over: true},

@@ -48,7 +48,7 @@ func refusals() map[string]refused {
 	unknown := func(s *topology.Server) { s.ReplicationKnown = false }
 	unfinished := func(s *topology.Server) { s.Rebuilding = "its data is being replaced by that of s2" }
 	out := map[string]refused{
-		"failover without an account":           {kind: Failover, code: "no_replication_user", servers: list(dead, two), policy: noAccount, text: "no account is configured"},
+		"failover without an account":           {kind: Failover, code: "no_replication_user", servers: list(dead, two), policy: noAccount, text: "no replication account is configured"},
 		"failover of an unknown primary":        {kind: Failover, code: "no_primary", servers: list(dead, two), primary: -1, text: "not known which server"},
 		"failover without a candidate":          {kind: Failover, code: "no_candidate", servers: list(dead, replica(2, 1, mustNot), replica(3, 1, down)), text: "s2: its promotion rule is must_not; s3: connection refused"},
 		"failover to one of another source":     {kind: Failover, code: "not_a_replica", servers: list(dead, two, server(3, readOnly)), to: "s3", text: "s3 does not replicate from s1"},
@@ -61,7 +61,7 @@ func refusals() map[string]refused {
 				r.UsesGTID, r.ReadAhead, r.ReadFile, r.ReadPos = false, true, "bin.1000", 4
 			}))), text: "s3 has received more from s1 than s2 has", forced: true, plan: true},
 		"failover, more is behind a relay that is down": {kind: Failover, code: "replica_ahead", servers: list(dead, two, replica(3, 1, down), replica(4, 3, lost, received("0-1-105"))), text: "s4 has received more from s1 through s3 than s2 has", forced: true, plan: true},
-		"switchover with an external default":           {kind: Switchover, code: "external_default", servers: list(server(1, external("")), replica(2, 1)), text: "the default replication connection of s1 leads to 203.0.113.9:3306"},
+		"switchover with an external default":           {kind: Switchover, code: "external_default", servers: list(server(1, external("")), replica(2, 1)), text: "the default replication connection of s1 points to 203.0.113.9:3306"},
 		"failover while another cluster is ahead":       {kind: Failover, code: "elsewhere_ahead", servers: list(dead, two, server(4, readOnly, func(s *topology.Server) { s.SlavePos, s.CurrentPos = position("0-4-900"), position("0-4-900") })), text: "s4, which does not replicate from s1, has replicated 0-4-900, which s2 lacks", forced: true, plan: true},
 		"failover while another way is ahead": {kind: Failover, code: "elsewhere_ahead", servers: list(server(1, down, func(s *topology.Server) { s.BinlogState = state("0-1-101") }), replica(2, 1, lost, applied("0-1-101"), received("0-1-101"), func(s *topology.Server) { s.BinlogState = state("0-1-101") }),
 			server(3, readOnly, func(s *topology.Server) {
@@ -82,15 +82,15 @@ func refusals() map[string]refused {
 			server(4, readOnly, func(s *topology.Server) { s.BinlogState = state("0-9-101") })), text: "s4, which does not replicate from s1, has 0-9-101, which s1 had too and s2 lacks", forced: true, plan: true},
 		"failover to one that is behind":               {kind: Failover, code: "behind", servers: list(dead, replica(2, 1, lost, received("0-1-105")), three), to: "s3", text: "s3 has received less than s2", forced: true, plan: true},
 		"failover with relay log, abort":               {kind: Failover, code: "relay_log", servers: list(dead, replica(2, 1, lost, applied("0-1-95"))), policy: func(p *Policy) { p.RelayLog = RelayLogAbort }, text: "s2 has yet to apply 5 transactions", forced: true, plan: true},
-		"failover to who was made writable after that": {kind: Failover, code: "thrown_away", servers: list(dead, server(2), three), had: map[string]gtid.Position{"s2": position("0-1-101")}, text: "s2 had received 0-1-101 from s1 and has thrown it away, and s2 has not got it", forced: true, plan: true},
-		"failover after relay log was thrown away":     {kind: Failover, code: "thrown_away", servers: list(dead, two, three), had: map[string]gtid.Position{"s3": position("0-1-101")}, text: "s3 had received 0-1-101 from s1 and has thrown it away, and s2 has not got it", forced: true, plan: true},
+		"failover to who was made writable after that": {kind: Failover, code: "thrown_away", servers: list(dead, server(2), three), had: map[string]gtid.Position{"s2": position("0-1-101")}, text: "s2 had received 0-1-101 from s1 and has discarded it, and s2 does not have it", forced: true, plan: true},
+		"failover after relay log was thrown away":     {kind: Failover, code: "thrown_away", servers: list(dead, two, three), had: map[string]gtid.Position{"s3": position("0-1-101")}, text: "s3 had received 0-1-101 from s1 and has discarded it, and s2 does not have it", forced: true, plan: true},
 		"failover, the target has lost what it wrote":  {kind: Failover, code: "replica_ahead", servers: list(dead, two, replica(3, 2, lost, received("0-2-105"))), text: "s3 has received more from s1 through s2 than s2 has", forced: true, plan: true},
 		"failover, more is on one that is down":        {kind: Failover, code: "replica_ahead_down", servers: list(dead, two, replica(3, 1, down, received("0-1-101"))), text: "s3, which does not answer (connection refused), has received more from s1 than s2 has", forced: true, plan: true},
 
-		"failover after replication was broken": {kind: Failover, code: "stale", servers: list(dead, two, three), past: Past{position("0-1-101"), 61 * second}, text: "s2 has not received what s1 had had for 1m1s when it answered last", forced: true, plan: true},
+		"failover after replication was broken": {kind: Failover, code: "stale", servers: list(dead, two, three), past: Past{position("0-1-101"), 61 * second}, text: "s2 lacks transactions that s1 had committed 1m1s before its last response", forced: true, plan: true},
 		"failover to one of two that parted":    {kind: Failover, code: "diverged", servers: list(dead, parted, replica(3, 1, lost, received("0-1-101"), applied("0-1-101"))), to: "s3", text: "promoting s3 loses transactions", forced: true, plan: true},
 
-		"switchover without an account":         {kind: Switchover, code: "no_replication_user", servers: list(server(1), replica(2, 1)), policy: noAccount, text: "no account is configured"},
+		"switchover without an account":         {kind: Switchover, code: "no_replication_user", servers: list(server(1), replica(2, 1)), policy: noAccount, text: "no replication account is configured"},
 		"switchover without a primary":          {kind: Switchover, code: "no_primary", servers: list(server(1), replica(2, 1)), primary: -1, text: "no primary to switch over from"},
 		"switchover of one that is down":        {kind: Switchover, code: "primary_down", servers: list(server(1, silent), replica(2, 1)), text: "the primary s1 does not answer: timed out"},
 		"switchover without a binary log":       {kind: Switchover, code: "no_binlog", servers: list(server(1, func(s *topology.Server) { s.LogBin = topology.No }), replica(2, 1)), text: "s1 has no binary log"},
@@ -104,25 +104,25 @@ func refusals() map[string]refused {
 		"switchover beside XA":                  {kind: Switchover, code: "prepared", servers: list(server(1, func(s *topology.Server) { s.Prepared = 2 }), replica(2, 1)), text: "transactions are prepared on s1 (XA; 2 of them)", forced: true, plan: true},
 		"switchover of one with a full disk":    {kind: Switchover, code: "disk_full", servers: list(server(1, func(s *topology.Server) { s.NoSpace = true }), replica(2, 1)), text: "the disk of the primary s1 is full"},
 		"switchover from one that filters":      {kind: Switchover, code: "not_all_logged", servers: list(server(1, func(s *topology.Server) { s.LogFilter = "binlog_do_db = shop" }), replica(2, 1)), text: "s1 does not log all databases (binlog_do_db = shop): s2 lacks what is not logged", forced: true, plan: true},
-		"switchover to one without the account": {kind: Switchover, code: "login_refused", servers: list(server(1), replica(2, 1)), noLogin: map[string]string{"s2": "Access denied"}, text: "s2 refuses the account of replicas: nothing could replicate from it (Access denied)", forced: true, plan: true},
+		"switchover to one without the account": {kind: Switchover, code: "login_refused", servers: list(server(1), replica(2, 1)), noLogin: map[string]string{"s2": "Access denied"}, text: "s2 refuses the replication account: nothing could replicate from it (Access denied)", forced: true, plan: true},
 		"switchover with too few to acknowledge": {kind: Switchover, code: "cannot_commit", text: "commits on s2 would hang", forced: true, plan: true,
 			servers: list(server(1, strong, func(s *topology.Server) { s.SemiSync.WaitCount = 2 }), replica(2, 1), replica(3, 1, maintenance))},
 		"switchover to one without the plugin": {kind: Switchover, code: "semi_sync_plugin", text: "s2 lacks a semi-sync plugin", forced: true, plan: true,
 			servers: list(server(1, strong), replica(2, 1, func(s *topology.Server) { s.SemiSync.Known = false }))},
 		"revocation beside a replica in maintenance": {kind: Failover, revoke: true, code: "cannot_revoke", text: "s3 cannot follow s2",
 			servers: list(server(1, silent, strong), two, replica(3, 1, lost, maintenance))},
-		"switchover from one that is locked":   {kind: Switchover, code: "primary_locked", servers: list(server(1, func(s *topology.Server) { s.Locked = true }), replica(2, 1)), text: "a session, like that of a dump, has locked s1", forced: true, plan: true},
-		"switchover to one that is locked":     {kind: Switchover, code: "locked", servers: list(server(1), replica(2, 1, func(s *topology.Server) { s.Locked = true })), text: "a session, like that of a backup, has locked s2", forced: true, plan: true},
-		"switchover to one with a forged lock": {kind: Switchover, code: "forged_primary_lock", servers: list(server(1), replica(2, 1, func(s *topology.Server) { s.ForgedLock = 7 })), text: "connection 7, which is no monitor's, has the primary lock of s2", forced: true, plan: true},
+		"switchover from one that is locked":   {kind: Switchover, code: "primary_locked", servers: list(server(1, func(s *topology.Server) { s.Locked = true }), replica(2, 1)), text: "a dump or another session has locked s1", forced: true, plan: true},
+		"switchover to one that is locked":     {kind: Switchover, code: "locked", servers: list(server(1), replica(2, 1, func(s *topology.Server) { s.Locked = true })), text: "a backup or another session has locked s2", forced: true, plan: true},
+		"switchover to one with a forged lock": {kind: Switchover, code: "forged_primary_lock", servers: list(server(1), replica(2, 1, func(s *topology.Server) { s.ForgedLock = 7 })), text: "connection 7, which is not a monitor, holds the primary lock of s2", forced: true, plan: true},
 		"switchover to an unfit one":           {kind: Switchover, code: "unfit", servers: list(server(1), replica(2, 1, mustNot)), to: "s2", text: "s2 should not be promoted: its promotion rule is must_not", forced: true, plan: true},
 		"switchover to one that is down":       {kind: Switchover, code: "target_down", servers: list(server(1), replica(2, 1, down)), to: "s2", text: "s2 cannot be promoted: connection refused"},
 		"switchover to nobody":                 {kind: Switchover, code: "no_such_server", servers: list(server(1), replica(2, 1)), to: "s9", text: `there is no server "s9"`},
-		"rejoin without an account":            {kind: Rejoin, code: "no_replication_user", servers: list(server(1), replica(2, 1, before, alone)), to: "s2", policy: noAccount, text: "no account is configured"},
+		"rejoin without an account":            {kind: Rejoin, code: "no_replication_user", servers: list(server(1), replica(2, 1, before, alone)), to: "s2", policy: noAccount, text: "no replication account is configured"},
 		"rejoin of nobody":                     {kind: Rejoin, code: "no_such_server", servers: list(server(1)), to: "s9", text: `there is no server "s9"`},
 		"rejoin of the primary":                {kind: Rejoin, code: "is_primary", servers: list(server(1)), to: "s1", text: "s1 is the primary"},
-		"rejoin without a primary":             {kind: Rejoin, code: "no_primary", servers: list(server(1), replica(2, 1, before, alone)), primary: -1, to: "s2", text: "no primary to join it to"},
-		"rejoin with a read-only primary":      {kind: Rejoin, code: "no_primary", servers: list(server(1, readOnly), replica(2, 1, before, alone)), to: "s2", text: "no primary to join it to"},
-		"rejoin that was looked at last":       {kind: Rejoin, code: "too_early", servers: list(server(1), replica(2, 1, alone)), to: "s2", text: "s1 has to be looked at again after s2"},
+		"rejoin without a primary":             {kind: Rejoin, code: "no_primary", servers: list(server(1), replica(2, 1, before, alone)), primary: -1, to: "s2", text: "no primary to rejoin"},
+		"rejoin with a read-only primary":      {kind: Rejoin, code: "no_primary", servers: list(server(1, readOnly), replica(2, 1, before, alone)), to: "s2", text: "no primary to rejoin"},
+		"rejoin that was looked at last":       {kind: Rejoin, code: "too_early", servers: list(server(1), replica(2, 1, alone)), to: "s2", text: "s1 has to be probed again after s2"},
 		"rejoin of one that is down":           {kind: Rejoin, code: "target_down", servers: list(server(1), replica(2, 1, before, alone, down)), to: "s2", text: "s2 does not answer: connection refused"},
 		"rejoin in maintenance":                {kind: Rejoin, code: "maintenance", servers: list(server(1), replica(2, 1, before, alone, maintenance)), to: "s2", text: "s2 is in maintenance", forced: true, plan: true},
 		"rejoin in an unknown state":           {kind: Rejoin, code: "replication_unknown", servers: list(server(1), replica(2, 1, before, alone, unknown)), to: "s2", text: "the replication state of s2 cannot be read"},
@@ -132,22 +132,22 @@ func refusals() map[string]refused {
 		})), to: "s2", text: "s2 has no transactions at all", forced: true, plan: true},
 		"rejoin of a restored server": {kind: Rejoin, code: "position_unsure", servers: list(server(1), server(2, readOnly, before, func(s *topology.Server) {
 			s.LogReplicaWrites, s.SlavePos, s.CurrentPos, s.BinlogPos, s.BinlogState = topology.Yes, position("0-1-60"), position("0-1-60"), gtid.Position{}, gtid.State{}
-		})), to: "s2", text: "s2 is at 0-1-60, and its binary log has none of that", forced: true, plan: true},
+		})), to: "s2", text: "s2 is at 0-1-60, but its binary log has none of that", forced: true, plan: true},
 		"rejoin of a member":                   {kind: Rejoin, code: "already_joined", servers: list(server(1), replica(2, 1, before)), to: "s2", text: "s2 replicates from s1 already", forced: true, plan: true},
 		"rejoin with transactions of its own":  {kind: Rejoin, code: "errant", servers: list(server(1), server(2, before, func(s *topology.Server) { s.BinlogState, s.CurrentPos = state("0-1-100,0-2-101"), position("0-2-101") })), to: "s2", text: "s2 has transactions that s1 never had, up to 0-2-101 in each domain"},
 		"rejoin of one that needs purged logs": {kind: Rejoin, code: "gtid", servers: list(server(1), replica(2, 1, before, alone, applied("0-1-20"))), to: "s2", history: History{Oldest: position("0-1-50"), Known: true}, text: "s2 cannot replicate from s1: the upstream has purged its binlogs up to 0-1-50"},
 		"rejoin of another flavour":            {kind: Rejoin, code: "other_flavor", servers: list(server(1, executed(oneUUID, oneUUID+":1-9")), server(2, before)), to: "s2", text: "s2 is mariadb, and the primary s1 is mysql"},
 		"rejoin without GTIDs":                 {kind: Rejoin, code: "gtid_mode", servers: list(server(1, executed(oneUUID, oneUUID+":1-9")), server(2, before, executed(twoUUID, ""), func(s *topology.Server) { s.GTIDMode = "OFF" })), to: "s2", text: "s2 has gtid_mode OFF"},
-		"rejoin with errant MySQL GTIDs":       {kind: Rejoin, code: "errant", servers: list(server(1, executed(oneUUID, oneUUID+":1-9")), server(2, before, executed(twoUUID, oneUUID+":1-9,"+twoUUID+":1-3"))), to: "s2", text: "s2 has transactions that s1 never had, " + twoUUID + ":1-3: it is not joined"},
-		"rejoin of one installed anew":         {kind: Rejoin, code: "gtid", servers: list(server(1, logged("0-1-100,0-2-300")), server(2, before, logged("0-2-3"), func(s *topology.Server) { s.CurrentPos, s.SlavePos = position("0-2-3"), gtid.Position{} })), to: "s2", text: "s2 had written up to 0-2-300, and has 3 transactions of its own by now: it seems to have been installed anew"},
+		"rejoin with errant MySQL GTIDs":       {kind: Rejoin, code: "errant", servers: list(server(1, executed(oneUUID, oneUUID+":1-9")), server(2, before, executed(twoUUID, oneUUID+":1-9,"+twoUUID+":1-3"))), to: "s2", text: "s2 has transactions that s1 never had, " + twoUUID + ":1-3: it cannot rejoin"},
+		"rejoin of one installed anew":         {kind: Rejoin, code: "gtid", servers: list(server(1, logged("0-1-100,0-2-300")), server(2, before, logged("0-2-3"), func(s *topology.Server) { s.CurrentPos, s.SlavePos = position("0-2-3"), gtid.Position{} })), to: "s2", text: "s2 had written up to 0-2-300, and has 3 transactions of its own now: it seems to have been reinstalled"},
 		"rejoin of one that skips its own":     {kind: Rejoin, code: "gtid", servers: list(server(1, logged("0-1-100,0-2-300")), replica(2, 1, before, alone, applied("0-2-299"), version("10.5.29-MariaDB"))), to: "s2", text: "s2 has written 0-2-300 itself and lacks it: before MariaDB 10.6 a replica skips that"},
-		"rejoin of a MySQL one that does":      {kind: Rejoin, code: "gtid", servers: list(server(1, executed(oneUUID, oneUUID+":1-9,"+twoUUID+":1-5")), server(2, before, executed(twoUUID, oneUUID+":1-9,"+twoUUID+":1-3"))), to: "s2", text: "s2 has written " + twoUUID + ":4-5 itself and lacks it: a replica skips what bears its own server_id"},
+		"rejoin of a MySQL one that does":      {kind: Rejoin, code: "gtid", servers: list(server(1, executed(oneUUID, oneUUID+":1-9,"+twoUUID+":1-5")), server(2, before, executed(twoUUID, oneUUID+":1-9,"+twoUUID+":1-3"))), to: "s2", text: "s2 has written " + twoUUID + ":4-5 itself and lacks it: a replica skips events with its own server_id"},
 		"rejoin without purged MySQL GTIDs":    {kind: Rejoin, code: "gtid", servers: list(server(1, executed(oneUUID, oneUUID+":1-9"), func(s *topology.Server) { s.Purged = s.BinlogState.Set() }), server(2, before, executed(twoUUID, oneUUID+":1-5"))), to: "s2", text: "s2 cannot replicate from s1: the source has purged " + oneUUID + ":6-9"},
 
 		"reset with a delayed replica":      {kind: ResetReplication, code: "delayed", servers: list(server(1), replica(2, 1, func(s *topology.Server) { s.Replication[0].Delay = 3600 })), text: "s2 is a delayed replica: it would lack what it has yet to apply", forced: true, plan: true},
 		"reset with one that is far behind": {kind: ResetReplication, code: "lagging", servers: list(server(1), replica(2, 1, func(s *topology.Server) { s.Replication[0].Seconds = 11 })), text: "s2 is more than switchover_timeout (10s) behind", forced: true, plan: true},
 		"reset with one that has stopped":   {kind: ResetReplication, code: "data_differ", servers: list(server(1), replica(2, 1, threads("No", "No"), applied("0-1-90"))), text: "s2 does not replicate, and has applied only 0-1-90 of 0-1-100", forced: true, plan: true},
-		"reset without an account":          {kind: ResetReplication, code: "no_replication_user", servers: list(server(1)), policy: noAccount, text: "no account is configured"},
+		"reset without an account":          {kind: ResetReplication, code: "no_replication_user", servers: list(server(1)), policy: noAccount, text: "no replication account is configured"},
 		"reset to nobody":                   {kind: ResetReplication, code: "no_such_server", servers: list(server(1)), to: "s9", text: `there is no server "s9"`},
 		"reset without a primary":           {kind: ResetReplication, code: "no_primary", servers: list(server(1)), primary: -1, text: "no server is named"},
 		"reset to one that is down":         {kind: ResetReplication, code: "target_down", servers: list(server(1, silent)), text: "s1 does not answer: timed out"},
@@ -265,8 +265,9 @@ func TestRefusedErrorNamesAllReasons(t *testing.T) {
 	t.Parallel()
 	failing := link(func(r *topology.Replication) { r.IOError = "no route" })
 	_, err := PlanSwitchover(cluster(server(1, silent), replica(2, 1, lost, failing)), Policy{}, Request{})
-	require.EqualError(t, err, "switchover refused: no account is configured with which replicas log in to the primary (set replication_user and its password); "+
-		"the primary s1 does not answer: timed out (use failover); s2 receives nothing from s1: IO thread Connecting \"no route\" (mend its replication first)")
+	require.EqualError(t, err, "switchover refused: no replication account is configured (set replication_user and its password); "+
+		"the primary s1 does not answer: timed out (use failover); s2 receives nothing from s1: IO thread "+
+		"Connecting \"no route\" (fix its replication first)")
 	var no *RefusedError
 	require.ErrorAs(t, err, &no)
 	require.Len(t, no.Refusals, 3)
@@ -310,7 +311,7 @@ func TestEveryRefusalIsExplained(t *testing.T) {
 func TestReplicaThatStillAppliesIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	byFile := link(func(r *topology.Replication) { r.UsesGTID = false })
-	for applied, remedy := range map[string]string{"0-1-105": "mend that (docs/", "0-1-100": "wait until it has applied what it has received (0-1-105, now at 0-1-100)"} {
+	for applied, remedy := range map[string]string{"0-1-105": "fix that (see docs/", "0-1-100": "wait until it has applied its relay log (0-1-105, now at 0-1-100)"} {
 		_, err := PlanFailover(cluster(server(1, down), replica(2, 1, lost), replica(3, 1, lost, received("0-1-105"), byFile, func(s *topology.Server) { s.SlavePos = position(applied) })), policy(), Request{})
 		require.ErrorContains(t, err, remedy)
 	}

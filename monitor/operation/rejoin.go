@@ -34,7 +34,7 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 	case i < 0:
 		k.refuse("no_such_server", "", "there is no server %q", r.To)
 	case c.Primary < 0 || !c.Servers[c.Primary].Writable():
-		k.refuse("no_primary", "", "there is no primary to join it to")
+		k.refuse("no_primary", "", "there is no primary to rejoin")
 	case i == c.Primary:
 		k.refuse("is_primary", "", "%s is the primary", r.To)
 	}
@@ -50,7 +50,7 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 	case s.Rebuilding != "":
 		k.rebuilding(s)
 	case s.DoneAt > primary.SentAt:
-		k.refuse("too_early", "", "%s has to be looked at again after %s", primary.Name, s.Name)
+		k.refuse("too_early", "", "%s has to be probed again after %s", primary.Name, s.Name)
 	case s.Maintenance:
 		k.doubt("maintenance", "clear it", "%s is in maintenance", s.Name)
 	case !s.ReplicationKnown:
@@ -69,11 +69,12 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 	c.checkHistory(k, s, primary, h)
 	if fresh && s.CurrentPos.IsEmpty() && s.BinlogState.IsEmpty() && !slices.Contains(c.Blank, s.Name) {
 		k.doubt("empty", fmt.Sprintf("rebuild it (lockstepctl call rebuild %[1]s) or seed it from a backup of %[2]s; override only if the binary logs of %[2]s begin with its first write", s.Name, primary.Name),
-			"%s has no transactions at all: what %s had before its binary logs began would be missing there, unnoticed", s.Name, primary.Name)
+			"%s has no transactions at all: data that predates the binary logs of %s would be silently missing", s.Name, primary.Name)
 	}
 	if fresh && s.Flavor == topology.MariaDB && s.LogReplicaWrites == topology.Yes && s.BinlogState.IsEmpty() && !s.SlavePos.IsEmpty() {
 		k.doubt("position_unsure", fmt.Sprintf("set gtid_binlog_state and gtid_slave_pos on it to what the backup says (docs/runbooks/errant.md, seeded by hand), or lockstepctl call rebuild %s; override if gtid_slave_pos is right", s.Name),
-			"%s is at %s, and its binary log has none of that, as where it was restored from a backup: that of a server which was a replica before has the position of that time, and what it lacks would be applied twice", s.Name, s.SlavePos)
+			"%s is at %s, but its binary log has none of that, as after a restore from a backup: the position may be outdated, "+
+				"and transactions would be applied twice", s.Name, s.SlavePos)
 	}
 	if err := k.err(); err != nil {
 		return Plan{}, err
@@ -87,8 +88,9 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 	}
 	if s.Flavor == topology.MySQL && !s.Sealed() {
 		// By auto-position it would replicate all the same.
-		plan.Steps = append(plan.Steps, waitStep("compare again", s.Name, "it has no transaction that "+primary.Name+" lacks, as seen since it is read-only", statementLimit,
-			"what was written there meanwhile does not go unnoticed", nothingOfItsOwn(s.Name, primary.Name)))
+		plan.Steps = append(plan.Steps, waitStep("compare again", s.Name, "it has no transaction that "+primary.Name+" lacks, checked after setting "+
+			"read_only", statementLimit,
+			"writes made in the meantime are detected", nothingOfItsOwn(s.Name, primary.Name)))
 	}
 	if fresh {
 		plan.Steps = append(plan.Steps, endOpen(s, killOpen))
@@ -158,13 +160,13 @@ func (c Cluster) checkHistory(k *checks, s, primary topology.Server, h History) 
 			list[i] = e.String()
 		}
 		k.refuse("errant", fmt.Sprintf("compare them with %s (mariadb-binlog on %s shows them), save what is needed, then %s", primary.Name, s.Name, anew(s, primary, " --force")),
-			"%s has transactions that %s never had, up to %s in each domain: it is not joined", s.Name, primary.Name, strings.Join(list, ", "))
+			"%s has transactions that %s never had, up to %s in each domain: it cannot rejoin", s.Name, primary.Name, strings.Join(list, ", "))
 		return
 	}
 	if v := gtid.CanReplicate(upstream, pos); !v.OK {
 		remedy := anew(s, primary, "")
 		if slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return r.SQL == "Yes" && gtid.Backlog(r.Received, s.SlavePos) > 0 }) {
-			remedy = "wait: it has yet to apply what it has received, and is joined once that is enough; if it is not, " + remedy
+			remedy = "wait: it can rejoin once it has applied enough of its relay log; if that is not enough, " + remedy
 		}
 		k.refuse("gtid", remedy, "%s cannot replicate from %s: %s", s.Name, primary.Name, v)
 		return
@@ -173,7 +175,8 @@ func (c Cluster) checkHistory(k *checks, s, primary topology.Server, h History) 
 		last, _ := s.BinlogState.Get(lost.Domain, lost.Server)
 		switch {
 		case s.SlavePos.IsEmpty() && last.Seq < max(lost.Seq/2, 1):
-			k.refuse("gtid", anew(s, primary, ""), "%s had written up to %s, and has %d transactions of its own by now: it seems to have been installed anew", s.Name, lost, last.Seq)
+			k.refuse("gtid", anew(s, primary, ""), "%s had written up to %s, and has %d transactions of its own now: it seems to "+
+				"have been reinstalled", s.Name, lost, last.Seq)
 			return
 		case !s.Version.AtLeast(10, 6, 0):
 			k.refuse("gtid", anew(s, primary, ""), "%s has written %s itself and lacks it: before MariaDB 10.6 a replica skips that", s.Name, lost)
@@ -192,7 +195,7 @@ func (c Cluster) checkSets(k *checks, s, primary topology.Server) {
 	seed := anew(s, primary, "")
 	for _, m := range []topology.Server{s, primary} {
 		if m.GTIDMode != "ON" {
-			k.refuse("gtid_mode", "set gtid_mode = ON", "%s has gtid_mode %s: servers are joined by GTID", m.Name, m.GTIDMode)
+			k.refuse("gtid_mode", "set gtid_mode = ON", "%s has gtid_mode %s: rejoin requires GTIDs", m.Name, m.GTIDMode)
 			return
 		}
 	}
@@ -202,19 +205,19 @@ func (c Cluster) checkSets(k *checks, s, primary topology.Server) {
 	switch {
 	case !errant.IsEmpty():
 		k.refuse("errant", fmt.Sprintf("compare them with %s (mysqlbinlog on %s shows them), save what is needed, then %s", primary.Name, s.Name, anew(s, primary, " --force")),
-			"%s has transactions that %s never had, %s: it is not joined", s.Name, primary.Name, errant)
+			"%s has transactions that %s never had, %s: it cannot rejoin", s.Name, primary.Name, errant)
 	case !v.OK:
 		k.refuse("gtid", seed, "%s cannot replicate from %s: %s", s.Name, primary.Name, v)
 	}
 	if own := s.OwnSet(primary.BinlogState.Set()).Subtract(have); !own.IsEmpty() {
-		k.refuse("gtid", seed, "%s has written %s itself and lacks it: a replica skips what bears its own server_id", s.Name, own)
+		k.refuse("gtid", seed, "%s has written %s itself and lacks it: a replica skips events with its own server_id", s.Name, own)
 	}
 }
 
 // nothingOfItsOwn reports whether a MySQL server that has been asked since has no
 // transaction that the primary lacks.
 func nothingOfItsOwn(server, primary string) func(Cluster, time.Duration) (bool, string) {
-	compare := hasNothingOfItsOwn(server, primary, "they were written after it was looked at")
+	compare := hasNothingOfItsOwn(server, primary, "they were written after it was checked")
 	return func(c Cluster, since time.Duration) (bool, string) {
 		if s, _ := c.server(server); s.SentAt < since {
 			return false, server + " has not answered since"

@@ -33,14 +33,14 @@ func (r *Run) decide(ctx context.Context, c Cluster, s Servers, st Step, late bo
 	case st.blocks && !lingers && !late:
 		return true, r.blockAgain(ctx, s, st)
 	case effective:
-		r.passed(s, st, "it was seen to have had its effect, though: "+a.problem)
+		r.passed(s, st, "it took effect nevertheless: "+a.problem)
 		return true, true
 	case st.seen != nil && !late && (st.aside || lingers):
 		return false, false // the server may still be executing it
 	}
 	problem := a.diagnose(ctx, s, st, server)
 	r.journal.finish(s, st, Failed, "")
-	r.fail(ctx, s, Failed, fmt.Sprintf("step %s on %s has not had its effect: %s", st.Name, st.Server, problem))
+	r.fail(ctx, s, Failed, fmt.Sprintf("step %s on %s did not take effect: %s", st.Name, st.Server, problem))
 	return true, false
 }
 
@@ -68,7 +68,7 @@ func (r *Run) cutShort(ctx context.Context, s Servers, st Step, connection uint6
 	if r.attempt.killed {
 		r.sent = s.Now() // what it has done until then is seen after that
 	} else {
-		r.attempt.problem = fmt.Sprintf("connection %d, on which it was sent, could not be ended: %v", connection, a.Err)
+		r.attempt.problem = fmt.Sprintf("connection %d, on which it was sent, could not be killed: %v", connection, a.Err)
 		r.attempt.timedOut = errors.Is(a.Err, context.DeadlineExceeded)
 	}
 	return false
@@ -98,7 +98,7 @@ func (r *Run) resend(ctx context.Context, c Cluster, s Servers, st Step) {
 		if steps[i].undo != "" && !errors.Is(a.Err, ErrNotSent) && !slices.ContainsFunc(r.undo.resent, func(st Step) bool { return key(st) == key(steps[i]) }) {
 			r.undo.resent = append(r.undo.resent, steps[i])
 		}
-		detail, pause := "carried out when it was sent again", resendPause
+		detail, pause := "succeeded on retry", resendPause
 		switch {
 		case a.Err != nil && a.Known:
 			r.resendAt[key(steps[i])] = s.Now() + resendPause/5 // its server lock may be held soon

@@ -41,7 +41,7 @@ func PlanReset(c Cluster, p Policy, r Request) (Plan, error) {
 	if err := k.err(); err != nil {
 		return Plan{}, err
 	}
-	plan := Plan{Kind: ResetReplication, To: to.Name, Overrides: k.overrides, Reason: "all binary logs and GTID positions are thrown away"}
+	plan := Plan{Kind: ResetReplication, To: to.Name, Overrides: k.overrides, Reason: "all binary logs and GTID positions are deleted"}
 	if c.Primary >= 0 && c.Primary != i {
 		plan.From = c.Servers[c.Primary].Name
 	}
@@ -83,15 +83,15 @@ func (pl planner) checkReset(k *checks, s, to, ref topology.Server) {
 		k.rebuilding(s)
 	case s.SameAs != "" || s.Name == to.Name:
 	case !answers(s):
-		k.doubt("server_down", "bring it back, or override and seed it anew", "%s does not answer and would keep its old history", s.Name)
+		k.doubt("server_down", "bring it back, or override and rebuild it", "%s does not answer and would keep its old history", s.Name)
 	case !covers(to, s.CurrentPos) && !s.CurrentPos.IsEmpty():
 		k.doubt("data_differ", "compare the data", "%s has applied %s, and %s only %s", s.Name, s.CurrentPos, to.Name, to.CurrentPos)
 	case isDelayed(s):
-		k.doubt("delayed", "set its MASTER_DELAY to 0 and let it catch up, or override and seed it anew", "%s is a delayed replica: it would lack what it has yet to apply", s.Name)
+		k.doubt("delayed", "set its MASTER_DELAY to 0 and let it catch up, or override and rebuild it", "%s is a delayed replica: it would lack what it has yet to apply", s.Name)
 	case slices.ContainsFunc(s.Replication, func(l topology.Replication) bool {
 		return time.Duration(l.Seconds)*time.Second > pl.p.SwitchoverTimeout
 	}):
-		k.doubt("lagging", "wait until it has caught up, or override and seed it anew", "%s is more than switchover_timeout (%v) behind", s.Name, pl.p.SwitchoverTimeout)
+		k.doubt("lagging", "wait until it has caught up, or override and rebuild it", "%s is more than switchover_timeout (%v) behind", s.Name, pl.p.SwitchoverTimeout)
 	case s.Name != ref.Name && !slices.ContainsFunc(s.Replication, topology.Replication.Running) && !covers(s, ref.CurrentPos):
 		k.doubt("data_differ", "start its replication and let it catch up, or override and compare the data", "%s does not replicate, and has applied only %s of %s", s.Name, s.CurrentPos, ref.CurrentPos)
 	}

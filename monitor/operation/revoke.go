@@ -36,11 +36,11 @@ func (s Sight) unrevocable() string {
 	case s.Revocation.StartsWritable:
 		return "read_only=1 is not in the my.cnf of " + p.Name
 	case s.Now-p.SeenAt > s.Timing.TakeoverAfter()+s.Timing.WaitTimeout:
-		return "this monitor has not seen the settings of " + p.Name + " lately"
+		return "this monitor has not seen the settings of " + p.Name + " recently"
 	}
 	for i := range s.Servers {
 		if r := &s.Servers[i]; i != s.Primary && r.SameAs == "" && (!r.Up() || !r.ReplicationKnown) {
-			return r.Name + " cannot be asked, and might acknowledge commits"
+			return r.Name + " cannot be queried, and might acknowledge commits"
 		}
 	}
 	if !s.Revocation.AcknowledgersKnown {

@@ -38,13 +38,13 @@ func TestWhenAPrimaryIsRevocable(t *testing.T) {
 	require.False(t, after(3*second, func(s *Sight) { s.Policy.SilentPrimaryDelay = 0 }).Revocable)
 	require.False(t, after(3*second, func(s *Sight) { s.Servers[3].Replication[0].Heartbeats = uint64(s.Now) }).Revocable)
 	for reason, change := range map[string]func(*Sight){
-		"timeout is 10s":     func(s *Sight) { s.Servers[0].SemiSync.Timeout = 10 * second },
-		"quorum is none":     func(s *Sight) { s.Mode = election.None },
-		"MaxScale":           func(s *Sight) { s.Revocation.ForeignMonitors = true },
-		"my.cnf":             func(s *Sight) { s.Revocation.StartsWritable = true },
-		"semi-sync clients":  func(s *Sight) { s.Revocation.AcknowledgersKnown = false },
-		"s4 cannot be asked": func(s *Sight) { down(&s.Servers[3]) },
-		"lately":             func(s *Sight) { s.Servers[0].SeenAt = second },
+		"timeout is 10s":       func(s *Sight) { s.Servers[0].SemiSync.Timeout = 10 * second },
+		"quorum is none":       func(s *Sight) { s.Mode = election.None },
+		"MaxScale":             func(s *Sight) { s.Revocation.ForeignMonitors = true },
+		"my.cnf":               func(s *Sight) { s.Revocation.StartsWritable = true },
+		"semi-sync clients":    func(s *Sight) { s.Revocation.AcknowledgersKnown = false },
+		"s4 cannot be queried": func(s *Sight) { down(&s.Servers[3]) },
+		"recently":               func(s *Sight) { s.Servers[0].SeenAt = second },
 	} {
 		v := after(3*second, change)
 		require.False(t, v.Revocable, reason)

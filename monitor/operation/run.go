@@ -162,7 +162,7 @@ func (r *Run) Abandon(s Servers, why string) {
 	if r.next < len(r.Plan.Steps) {
 		at = "at the step " + r.Plan.Steps[r.next].Name + " on " + r.Plan.Steps[r.next].Server
 	}
-	r.end(s, Abandoned, fmt.Sprintf("given up %s: %s; what was done stays done: %s", at, why, r.state()))
+	r.end(s, Abandoned, fmt.Sprintf("aborted %s: %s; nothing is rolled back: %s", at, why, r.state()))
 }
 
 // state says what has been done so far.
@@ -179,7 +179,7 @@ func (r *Run) state() string {
 	if len(parts) == 0 {
 		return "no server was changed"
 	}
-	return "done were " + strings.Join(parts, ", ")
+	return "completed: " + strings.Join(parts, ", ")
 }
 
 func (r *Run) end(s Servers, outcome, detail string) {

@@ -139,7 +139,7 @@ func TestVerificationFails(t *testing.T) {
 			require.Equal(t, Abandoned, run.Record.Outcome, "%s %d", name, n)
 			require.Equal(t, n, f.verifies)
 			require.Equal(t, "verify", f.log[len(f.log)-1], "%s %d", name, n)
-			require.Contains(t, run.Record.Detail, "given up")
+			require.Contains(t, run.Record.Detail, "aborted")
 			require.Contains(t, run.Record.Detail, "the majority is gone")
 			blocked := slices.Index(f.log, "s1: block commits") > slices.Index(f.log, "s1: BACKUP STAGE END")
 			require.Equal(t, blocked, run.Blocking() == "s1", "%s %d: %v", name, n, f.log)
@@ -182,7 +182,7 @@ func TestStatementErrorIsUndone(t *testing.T) {
 	f.rule(rule{server: "s2", sql: "RESET SLAVE", answer: Answer{Known: true, Err: errTest, Code: 1200}})
 	f.drive(run, nil)
 	require.Equal(t, Undone, run.Record.Outcome)
-	require.Contains(t, run.Record.Detail, "step promote on s2 has not had its effect: no luck; undone: promote on s2, block commits on s1, set read-only on s1, disable events on s1")
+	require.Contains(t, run.Record.Detail, "step promote on s2 did not take effect: no luck; undone: promote on s2, block commits on s1, set read-only on s1, disable events on s1")
 	i := slices.Index(f.log, promoted)
 	require.Equal(t, []string{"verify", backToS1, "verify", "s1: BACKUP STAGE END", "verify", "s1: " + toWritable, "verify", "verify", "s1: event a ENABLE"}, f.log[i+1:])
 	f.requireVerified()
@@ -215,9 +215,9 @@ func TestLostAnswers(t *testing.T) {
 		detail      string
 	}{
 		"read-only, done":         {"s1", toReadOnly, true, Done, ""},
-		"read-only, not done":     {"s1", toReadOnly, false, Undone, "step set read-only on s1 has not had its effect: broken pipe; undone: set read-only on s1, disable events on s1"},
+		"read-only, not done":     {"s1", toReadOnly, false, Undone, "step set read-only on s1 did not take effect: broken pipe; undone: set read-only on s1, disable events on s1"},
 		"promoted":                {"s2", "RESET SLAVE", true, Done, ""},
-		"not promoted":            {"s2", "RESET SLAVE", false, Undone, "step promote on s2 has not had its effect: broken pipe; undone: promote on s2, block commits on s1, set read-only on s1, disable events on s1"},
+		"not promoted":            {"s2", "RESET SLAVE", false, Undone, "step promote on s2 did not take effect: broken pipe; undone: promote on s2, block commits on s1, set read-only on s1, disable events on s1"},
 		"repointed":               {"s3", "CHANGE MASTER", true, Done, ""},
 		"not repointed, once":     {"s3", "CHANGE MASTER", false, Done, ""},
 		"list of events":          {"s1", "information_schema.EVENTS", false, Done, ""},
@@ -256,7 +256,7 @@ func TestLostAnswerIsSaid(t *testing.T) {
 	f.drive(run, nil)
 	i := slices.IndexFunc(run.Record.Steps, func(s StepRecord) bool { return s.Name == "promote" })
 	require.Equal(t, Done, run.Record.Steps[i].Outcome)
-	require.Equal(t, "it was seen to have had its effect, though: broken pipe", run.Record.Steps[i].Detail)
+	require.Equal(t, "it took effect nevertheless: broken pipe", run.Record.Steps[i].Detail)
 }
 
 // TestServerIsSilentAfterwards: a lost answer of a server that does not answer
@@ -401,7 +401,7 @@ func (f *fake) lingers(run *Run, server string) int {
 func TestCommitsThatDoNotEnd(t *testing.T) {
 	t.Parallel()
 	for waiting, want := range map[string]string{
-		"3": "commits did not end in time (3 commits wait for a semi-sync acknowledgement, and are not ended: that would commit them here alone): no luck; undone",
+		"3": "commits did not end in time (3 commits wait for a semi-sync acknowledgement, and are not killed: that would commit them on this server only): no luck; undone",
 		"0": "commits did not end in time (a statement or a table lock, the longest of app@10.1.1.1:5000, connection 7: wait, or KILL 7): no luck; undone",
 	} {
 		f, run := switchover(t)
@@ -424,8 +424,8 @@ func TestCommitsThatDoNotEnd(t *testing.T) {
 func TestRestartedPrimaryIsNotOpenedAgain(t *testing.T) {
 	t.Parallel()
 	for detail, crash := range map[string]func(f *fake, s *topology.Server){
-		"would use numbers again that others have": func(_ *fake, s *topology.Server) { s.Evidence = topology.Outdated },
-		"it was started again since":               func(f *fake, s *topology.Server) { s.StartedAt = f.Now() },
+		"would reuse GTIDs that other servers have": func(_ *fake, s *topology.Server) { s.Evidence = topology.Outdated },
+		"it has restarted since":                    func(f *fake, s *topology.Server) { s.StartedAt = f.Now() },
 	} {
 		f, run := switchover(t)
 		f.frozen = true

@@ -60,7 +60,7 @@ func (k *sessionKiller) purge(ctx context.Context, s Servers, st Step) bool {
 	}
 	if k.purges >= purgeRounds {
 		for _, f := range found {
-			k.journal.warn(fmt.Sprintf("%s: %s comes back whenever it is ended, and may write there", st.purge, f.who))
+			k.journal.warn(fmt.Sprintf("%s: %s reconnects whenever it is killed, and may write there", st.purge, f.who))
 		}
 		return false
 	}
@@ -107,7 +107,7 @@ func (k *sessionKiller) lingering(ctx context.Context, s Servers, st Step) bool 
 	left, _, err := sessions(ctx, s, st.Server, list)
 	switch {
 	case err != nil:
-		k.journal.warn(fmt.Sprintf("%s: whether connections that were ended have gone is not known: %v", st.Server, err))
+		k.journal.warn(fmt.Sprintf("%s: cannot verify that the killed connections have closed: %v", st.Server, err))
 		return false
 	case len(left) == 0:
 		return false
@@ -121,7 +121,7 @@ func (k *sessionKiller) lingering(ctx context.Context, s Servers, st Step) bool 
 	for i, l := range left {
 		names[i] = l.who
 	}
-	k.journal.warnSome(st.Server+": was ended and has not gone yet, what it was about to commit may be on this server alone: ", names)
+	k.journal.warnSome(st.Server+": a killed connection is still open, and its pending commit may exist on this server only: ", names)
 	return false
 }
 
@@ -176,7 +176,7 @@ func sessions(ctx context.Context, s Servers, server, list string) (out []client
 	case len(a.Tables) == 0:
 		return nil, nil, errors.New("the server sent no list")
 	case mariadb.GaveUpWaiting(a.Code):
-		unseen = fmt.Errorf("who may write there through a role is not known: %w", a.Err)
+		unseen = fmt.Errorf("cannot determine which accounts may write there through a role: %w", a.Err)
 	}
 	for _, t := range a.Tables {
 		for i := range t.Rows {
@@ -198,7 +198,7 @@ func waitingCommits(ctx context.Context, s Servers, st Step) string {
 		return "a long transaction, or commits that wait for a semi-sync acknowledgement"
 	}
 	if n := a.Tables[0].Row(0).String("Value"); n != "0" && n != "" {
-		return n + " commits wait for a semi-sync acknowledgement, and are not ended: that would commit them here alone"
+		return n + " commits wait for a semi-sync acknowledgement, and are not killed: that would commit them on this server only"
 	}
 	return "a statement or a table lock" + longest(ctx, s, st)
 }

@@ -85,7 +85,7 @@ func drained(server, source string, lossy bool) func(Cluster, time.Duration) (bo
 		}
 		c.Primary = p
 		if id := c.lacks(i, server); id != "" && !lossy {
-			return false, fmt.Sprintf("%s had received %s and has thrown it away: its replication was stopped", server, id)
+			return false, fmt.Sprintf("%s had received %s and has discarded it: its replication was stopped", server, id)
 		}
 		if n := s.Unapplied(link); n > 0 {
 			return false, fmt.Sprintf("%s has yet to apply %d transactions (received %s, applied %s); SQL thread: %s %s", server, n, link.Received, s.SlavePos, link.SQL, link.SQLError)
@@ -98,7 +98,7 @@ func drained(server, source string, lossy bool) func(Cluster, time.Duration) (bo
 func whole(server, source string) func(Cluster, time.Duration) (bool, string) {
 	return func(c Cluster, _ time.Duration) (bool, string) {
 		s, _ := c.server(server)
-		return !s.HasPart(), fmt.Sprintf("%s rolls back what it has of a transaction that %s was sending", server, source)
+		return !s.HasPart(), fmt.Sprintf("%s rolls back a partial transaction received from %s", server, source)
 	}
 }
 
@@ -109,7 +109,7 @@ func dropPart(to, from topology.Server, connection, sql string, limit time.Durat
 	if sql == "Yes" {
 		statements = append(dialect.Of(to).EndApplying(), statements...)
 	}
-	st := step("drop a part", to.Name, limit, to.Name+" had a part of a transaction that "+from.Name+" was sending: it was rolled back", statements...)
+	st := step("drop a part", to.Name, limit, to.Name+" had received a partial transaction from "+from.Name+": it was rolled back", statements...)
 	st.undo = dialect.Of(to).StartApplying(connection) // its session can end when the SQL thread has, and before that is started again
 	st.Undo = st.undo
 	st.aside, st.seen = true, func(s topology.Server) bool {
@@ -346,7 +346,7 @@ func (pl planner) redirect(s topology.Server, link *topology.Replication, to top
 // person or with the server, and acknowledge there what the new primary lacks.
 func forget(s, from topology.Server, link *topology.Replication) Step {
 	d := dialect.Of(s)
-	st := step("forget "+from.Name, s.Name, asideLimit+s.StopTakes, s.Name+" replicates from nobody", d.StopReplica(link.Name), d.ForgetSource(link.Name))
+	st := step("forget "+from.Name, s.Name, asideLimit+s.StopTakes, s.Name+" has no replication source", d.StopReplica(link.Name), d.ForgetSource(link.Name))
 	st.soft, st.aside, st.stops = true, true, true
 	st.seen = func(s topology.Server) bool { return !leadsTo(s, link.Address()) }
 	return st
@@ -493,7 +493,7 @@ func unlocked(to topology.Server) []Step {
 	}
 	if to.Locked {
 		out = append(out, Step{Name: "end locks", Server: to.Name, LimitMS: statementLimit.Milliseconds(), special: killClients, soft: true, speaks: dialect.Of(to),
-			Statement: dialect.Of(to).Wording().Kill + " for each connection of a client", After: "no session, like that of a backup, locks " + to.Name})
+			Statement: dialect.Of(to).Wording().Kill + " for each connection of a client", After: "no backup or other session locks " + to.Name})
 	}
 	return out
 }
@@ -509,7 +509,7 @@ func (pl planner) promotion(to, from topology.Server, connection string, first .
 	}
 	before := strings.Join(statements, ";")
 	statements = append(statements, d.SetWritable(), d.ForgetSource(connection))
-	st := step("promote", to.Name, statementLimit, to.Name+" accepts writes and replicates from nobody", statements...)
+	st := step("promote", to.Name, statementLimit, to.Name+" accepts writes and has no replication source", statements...)
 	if pl.c.Lease > 0 {
 		// The server goes on with these after a STOP SLAVE that took long, whatever has become of this monitor.
 		st.sql = before + ";" + locks.FreshStatement(pl.c.Lease) + strings.TrimPrefix(st.sql, before)
@@ -557,7 +557,8 @@ func eventsStep(s topology.Server) Step {
 func endOpen(s topology.Server, how special) Step {
 	d := dialect.Of(s)
 	return Step{Name: "end open transactions", Server: s.Name, LimitMS: statementLimit.Milliseconds(), special: how, soft: true, speaks: d,
-		Statement: d.Wording().Kill + " for each connection that has changed or locked rows and not committed", After: "replication does not wait for what clients have begun on " + s.Name}
+		Statement: d.Wording().Kill + " for each connection that has changed or locked rows and not committed", After: "open client transactions do " +
+			"not block replication on " + s.Name}
 }
 
 // afterDemotion is what happens on a former primary before it replicates.
@@ -589,6 +590,6 @@ func (pl planner) demotedSemiSync(s topology.Server) []string {
 
 func (pl planner) needAccount(k *checks) {
 	if pl.p.ReplicationUser == "" {
-		k.refuse("no_replication_user", "set replication_user and its password", "no account is configured with which replicas log in to the primary")
+		k.refuse("no_replication_user", "set replication_user and its password", "no replication account is configured")
 	}
 }

@@ -18,14 +18,14 @@ func Stray(c Cluster, i int) (reason string, lasting bool) {
 		return "", false
 	}
 	if len(s.Replication) == 0 {
-		return s.Name + " replicates from nobody", false
+		return s.Name + " has no replication source", false
 	}
 	if len(s.Replication) > 1 {
 		return "", false // on purpose, as far as can be known
 	}
 	switch l, sources := &s.Replication[0], c.Graph.Sources(i); {
 	case slices.Contains(c.Stopped, s.Name) && l.SQL == "No" && l.SQLErrno == 0:
-		reason = s.Name + " does not replicate: an operation that failed has stopped that"
+		reason = s.Name + " does not replicate: a failed operation stopped its replication"
 	case len(sources) == 0:
 		reason = c.unknownSource(s)
 	case sources[0] == c.Primary:
@@ -47,7 +47,8 @@ func (c Cluster) unknownSource(s *topology.Server) string {
 	neverConnected := l.IO != "Yes" && l.SourceServerID == 0
 	wasPrimary := slices.Contains(c.Former, s.Name) || slices.Contains(c.Replaced, s.Name)
 	if l.Name == "" && neverConnected && wasPrimary {
-		return fmt.Sprintf("%s was the primary before, and is set to replicate from %s, which has never answered it and is no server of the cluster", s.Name, l.Address())
+		return fmt.Sprintf("%s is a former primary, and is set to replicate from %s, which has never answered it and is not in "+
+			"the cluster", s.Name, l.Address())
 	}
 	return ""
 }
@@ -57,13 +58,13 @@ func (c Cluster) disconnected(i int) string {
 	s, primary := &c.Servers[i], c.Servers[c.Primary].Name
 	switch l := &s.Replication[0]; {
 	case l.IO == "No" && l.SQL == "Yes" && !mariadb.StoppedReplication(l.IOErrno):
-		return s.Name + " receives nothing: its IO thread was stopped, as a failover that was cut short leaves it"
+		return s.Name + " receives nothing: its IO thread was stopped, possibly by an interrupted failover"
 	case Halted(c, i):
 		return fmt.Sprintf("%s receives nothing: %s did not have what it needs (error %d)", s.Name, primary, l.IOErrno)
 	case c.TLS && l.IO != "No" && refusedInTheClear(*l):
 		return fmt.Sprintf("%s logs in to %s without TLS, which is refused (error %d)", s.Name, primary, l.IOErrno)
 	case LoginOutdated(c, i):
-		return fmt.Sprintf("%s logs in to %s as it is no longer accepted (error %d), and replication_user is", s.Name, primary, l.IOErrno)
+		return fmt.Sprintf("%s logs in to %s with credentials that are refused (error %d), while replication_user is accepted", s.Name, primary, l.IOErrno)
 	}
 	return ""
 }
@@ -75,13 +76,14 @@ func (c Cluster) misdirected(s *topology.Server, source int) (reason string, las
 	intended := slices.Contains(c.Relocated, Placement{s.Name, src.Name}) && slices.Contains(c.Graph.Below(c.Primary, false), source)
 	switch {
 	case former && !intended:
-		return fmt.Sprintf("%s is set to replicate from %s, which was the primary before", s.Name, src.Name), false
+		return fmt.Sprintf("%s is set to replicate from %s, which is a former primary", s.Name, src.Name), false
 	case slices.Contains(c.Former, s.Name) && !intended:
-		return fmt.Sprintf("%s was the primary before, and is still set to replicate from %s", s.Name, src.Name), false
+		return fmt.Sprintf("%s is a former primary, and is still set to replicate from %s", s.Name, src.Name), false
 	case link.IO == "No" && !mariadb.StoppedReplication(link.IOErrno) && link.SQL != "Yes":
 		return "", false // stopped by a person
 	case link.IO == "No" && !mariadb.StoppedReplication(link.IOErrno):
-		return fmt.Sprintf("%s receives nothing from %s, which is not the primary: its IO thread was stopped, as a failover that was cut short leaves it", s.Name, src.Name), true
+		return fmt.Sprintf("%s receives nothing from %s, which is not the primary: its IO thread was stopped, possibly by an "+
+			"interrupted failover", s.Name, src.Name), true
 	case link.IO == "No":
 		return fmt.Sprintf("%s cannot replicate from %s, which is not the primary: error %d", s.Name, src.Name, link.IOErrno), true
 	case link.IO != "Yes":

@@ -144,7 +144,7 @@ func (pl planner) refusesReplicas(i int) topology.Fault {
 	s := &pl.c.Servers[i]
 	if text, refused := pl.c.NoLogin[s.Name]; refused {
 		return topology.Fault{Code: "login_refused",
-			Text:   fmt.Sprintf("%s refuses the account of replicas: nothing could replicate from it (%s)", s.Name, text),
+			Text:   fmt.Sprintf("%s refuses the replication account: nothing could replicate from it (%s)", s.Name, text),
 			Remedy: "fix the account there, or give the monitors its new password, and " + topology.ReloadPassword}
 	}
 	return topology.UnusablePassword(s.Flavor, pl.p.ReplicationPassword)

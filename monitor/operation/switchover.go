@@ -33,15 +33,17 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	case !from.Up():
 		k.refuse("primary_down", "use failover", "the primary %s does not answer: %s", from.Name, from.Why())
 	case from.NoSpace:
-		k.refuse("disk_full", "make space there; where none can be made, end the server (kill -9): a replica takes its place, or lockstepctl call failover",
-			"the disk of the primary %s is full: it takes no read_only while what it writes waits for space", from.Name)
+		k.refuse("disk_full", "free disk space there; if that is impossible, kill the server (kill -9) and wait for the "+
+			"failover, or run lockstepctl call failover",
+			"the disk of the primary %s is full: read_only cannot be set while writes are waiting for space", from.Name)
 	case from.LogBin != topology.Yes:
 		k.refuse("no_binlog", "", "the primary %s has no binary log", from.Name)
 	}
 	if ext := c.Graph.External[c.Primary]; len(ext) > 0 {
 		for _, l := range from.Replication {
 			if l.Name == "" {
-				k.refuse("external_default", "give it a name (CHANGE MASTER 'name' TO ...)", "the default replication connection of %s leads to %s, outside the cluster: it is the one with which it is to follow the new primary", from.Name, l.Address())
+				k.refuse("external_default", "give it a name (CHANGE MASTER 'name' TO ...)", "the default replication connection "+
+					"of %s points to %s, outside the cluster: it is needed to replicate from the new primary", from.Name, l.Address())
 			}
 		}
 		k.doubt("external_source", "the connection is left as it is: move it by hand", "the primary %s replicates from %s, outside the cluster", from.Name, strings.Join(ext, ", "))
@@ -51,7 +53,7 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	plan := Plan{Kind: Switchover, From: from.Name}
 	plan.To, plan.Reason = pl.switchoverTarget(candidates)
 	if r.To != "" {
-		plan.To, plan.Reason = r.To, "named by a person"
+		plan.To, plan.Reason = r.To, "named by an operator"
 		if r.To == from.Name {
 			k.refuse("is_primary", "", "%s is the primary already", r.To)
 			return Plan{}, k.err()
@@ -68,7 +70,8 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	}
 	to := c.Servers[i]
 	if from.Prepared > 0 {
-		k.doubt("prepared", "commit them or roll them back (XA RECOVER shows them), or override and commit them on the new primary only", "transactions are prepared on %s (XA; %d of them): read-only or not, MySQL commits them there, where nobody else would get them", from.Name, from.Prepared)
+		k.doubt("prepared", "commit them or roll them back (XA RECOVER shows them), or override and commit them on the new primary only", "transactions are prepared on "+
+			"%s (XA; %d of them): read-only or not, MySQL commits them there, and no other server would receive them", from.Name, from.Prepared)
 	}
 	acknowledgers := pl.acknowledgers(i)
 	pl.enlist = acknowledgers.enlist
@@ -81,22 +84,24 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 		k.doubt("cannot_commit", f.Remedy, "%s", f.Text)
 	}
 	if from.LogFilter != "" {
-		k.doubt("not_all_logged", "take the filter out of my.cnf and seed the replicas anew; name it in may_differ, or override, if applications can do without that",
+		k.doubt("not_all_logged", "remove the filter from my.cnf and rebuild the replicas; if applications do not need those "+
+			"databases, list it in may_differ or override",
 			"%s does not log all databases (%s): %s lacks what is not logged", from.Name, from.LogFilter, to.Name)
 	}
 	if from.Locked {
 		k.doubt("primary_locked", "wait until the dump or backup there has ended, or override: commits may have to wait for it if no other replica acknowledges them",
-			"a session, like that of a dump, has locked %s, which could replicate from %s only after that", from.Name, to.Name)
+			"a dump or another session has locked %s, which could replicate from %s only after that", from.Name, to.Name)
 	}
 	if to.LowDisk != "" {
-		k.doubt("low_disk", "make room there, name another server, or override", "%s: %s", to.Name, to.LowDisk)
+		k.doubt("low_disk", "free disk space there, name another server, or override", "%s: %s", to.Name, to.LowDisk)
 	}
 	if to.Locked {
-		k.doubt("locked", "wait until the backup there has ended, name another server, or override: the connections of clients there are ended", "a session, like that of a backup, has locked %s", to.Name)
+		k.doubt("locked", "wait until the backup there has ended, name another server, or override to kill its client connections", "a backup or another session "+
+			"has locked %s", to.Name)
 	}
 	if to.ForgedLock != 0 {
-		k.doubt("forged_primary_lock", fmt.Sprintf("KILL %d on %s, name another server, or override: that is done then", to.ForgedLock, to.Name),
-			"connection %d, which is no monitor's, has the primary lock of %s: other monitors would offer no primary", to.ForgedLock, to.Name)
+		k.doubt("forged_primary_lock", fmt.Sprintf("KILL %d on %s, name another server, or override to have it killed", to.ForgedLock, to.Name),
+			"connection %d, which is not a monitor, holds the primary lock of %s: other monitors would advertise no primary", to.ForgedLock, to.Name)
 	}
 	link := c.linkFrom(i, c.Primary)
 	switch {
@@ -104,7 +109,7 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 		k.refuse("not_a_replica", "", "%s does not replicate from %s", to.Name, from.Name)
 		return Plan{}, k.err()
 	case link.IO != "Yes":
-		k.refuse("not_receiving", "mend its replication first", "%s receives nothing from %s: IO thread %s %q", to.Name, from.Name, link.IO, link.IOError)
+		k.refuse("not_receiving", "fix its replication first", "%s receives nothing from %s: IO thread %s %q", to.Name, from.Name, link.IO, link.IOError)
 	case link.SecondsBehind == topology.Yes && time.Duration(link.Seconds)*time.Second > p.SwitchoverTimeout:
 		k.refuse("lagging", "wait until it has caught up, or raise switchover_timeout", "%s is %d s behind, and switchover_timeout is %v", to.Name, link.Seconds, p.SwitchoverTimeout)
 	}
@@ -142,7 +147,7 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	// lost.
 	if statements := old.BlockCommits(c.readOnlyWait()); len(statements) > 0 {
 		waits := 2 * max(c.readOnlyWait(), time.Second) // each of the two statements, which count in whole seconds
-		block := step("block commits", from.Name, waits+statementLimit, "nobody commits on "+from.Name+", whatever the account may do", statements...)
+		block := step("block commits", from.Name, waits+statementLimit, "no account can commit on "+from.Name+", whatever its privileges", statements...)
 		block.waits, block.blocks, block.soft, block.speaks = waits, true, r.Force, old
 		block.undo, block.Undo = old.UnblockCommits(), old.UnblockCommits()
 		plan.Steps = append(plan.Steps, block)
@@ -168,10 +173,11 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	}
 	lane := []Step{endOpen(from, killBlocked)}
 	if old.UnblockCommits() != "" {
-		unblock := step("let commits go on", from.Name, statementLimit, "its replication can be set", old.UnblockCommits())
+		unblock := step("let commits go on", from.Name, statementLimit, "its replication can be configured", old.UnblockCommits())
 		unblock.seen = func(topology.Server) bool { return false } // it is sent again: where its session is gone, that is said then
 		lane = []Step{{Name: "end connections that wait to commit", Server: from.Name, LimitMS: statementLimit.Milliseconds(), special: killBlocked, soft: true, speaks: old,
-			Statement: old.Wording().Kill + " for each connection that waits to commit, or has changed or locked rows", After: "what they have begun is not committed on " + from.Name}, unblock}
+			Statement: old.Wording().Kill + " for each connection that waits to commit, or has changed or locked rows", After: "their open transactions are " +
+				"not committed on " + from.Name}, unblock}
 	}
 	plan.Then = append(plan.Then, append(append(lane, demote...), pl.demotionSQL(from)...))
 	others, err := pl.otherReplicas(c.Primary, to, false, false)

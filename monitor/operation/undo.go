@@ -33,7 +33,7 @@ func (r *Run) Cancel() bool {
 	if r.promoted || r.Ended() {
 		return false
 	}
-	r.cancelled = "by a person"
+	r.cancelled = "by an operator"
 	return true
 }
 
@@ -101,9 +101,9 @@ func (r *Run) takeBack(ctx context.Context, s Servers, st Step) error {
 	if sv, _ := r.newest.server(st.Server); st.speaks != nil && sql == st.speaks.SetWritable() {
 		switch {
 		case sv.Evidence == topology.Outdated:
-			return fmt.Errorf("%s: what is written there would use numbers again that others have", sv.Why())
+			return fmt.Errorf("%s: new writes there would reuse GTIDs that other servers have", sv.Why())
 		case sv.EverSeen && sv.StartedAt+time.Second >= r.journal.startedAt: // its uptime is in whole seconds
-			return errors.New("it was started again since, and is opened when it is known to lack nothing that others have")
+			return errors.New("it has restarted since, and is made writable once it is verified to have all transactions")
 		}
 	}
 	wait := r.newest.readOnlyWait()

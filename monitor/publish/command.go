@@ -85,7 +85,7 @@ func runCommand(ctx context.Context, command, env []string, input []byte) (outpu
 	case err == nil:
 		return text, nil
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return text, fmt.Errorf("%s did not end in time", command[0])
+		return text, fmt.Errorf("%s timed out", command[0])
 	}
 	return text, fmt.Errorf("%s: %w", command[0], err)
 }

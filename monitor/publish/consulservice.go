@@ -110,7 +110,7 @@ func (c *ConsulService) take(ctx context.Context, cluster string, t turn, versio
 			return r.KV.ModifyIndex, nil
 		}
 	}
-	return 0, errors.New("no answer of Consul says what it has written")
+	return 0, errors.New("Consul's response does not confirm the write")
 }
 
 // catalog returns the entries of the cluster in the whole datacenter, and the others
@@ -153,7 +153,7 @@ func (c *ConsulService) local(ctx context.Context, cluster string) (map[string]r
 // register makes the agent have an entry.
 func (c *ConsulService) register(ctx context.Context, cluster, id string, l listing, meta map[string]string) error {
 	s := &api.AgentServiceRegistration{ID: id, Name: c.name(cluster), Tags: []string{l.tag}, Address: l.address, Port: l.port, Meta: meta,
-		Check: &api.AgentServiceCheck{CheckID: id, Name: "kept up by the primary monitor", TTL: c.ttl.String(), Status: api.HealthPassing,
+		Check: &api.AgentServiceCheck{CheckID: id, Name: "maintained by the primary monitor", TTL: c.ttl.String(), Status: api.HealthPassing,
 			DeregisterCriticalServiceAfter: forgotten}}
 	return c.client.Agent().ServiceRegisterOpts(s, api.ServiceRegisterOpts{ReplaceExistingChecks: true}.WithContext(ctx))
 }

@@ -18,7 +18,7 @@ func NewCounters() *Counters {
 	return &Counters{
 		events: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "lockstep_events_total", Help: "Events by name, as this monitor has seen them."}, []string{"cluster", "event"}),
 		runs: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "lockstep_hook_runs_total",
-			Help: "Attempts of hooks by outcome: done, retried (failed and tried again), failed (for good); dropped are events for which the hook was too slow."}, []string{"hook", "outcome"}),
+			Help: "Hook attempts by outcome: done, retried, failed (permanently), dropped (the hook was too slow for the event)."}, []string{"hook", "outcome"}),
 		queue: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "lockstep_hook_queue_length", Help: "Events that wait for a hook."}, []string{"hook"}),
 		stores: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "lockstep_publications_total",
 			Help: "Attempts to publish the primary in consul, consul_service, etcd, zookeeper, haproxy or proxysql by outcome: written, withdrawn, conflict (another monitor was first), failed."}, []string{"store", "cluster", "outcome"}),

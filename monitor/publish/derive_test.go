@@ -125,7 +125,7 @@ func TestDerive(t *testing.T) {
 	step("a person", func() {
 		state(0, "Replica", "Running")
 		state(2, "Replica", "Maintenance", "Drained", "Running")
-		v.Operations.Paused, v.Operations.Blocked = "by a person", ""
+		v.Operations.Paused, v.Operations.Blocked = "by an operator", ""
 	}, "replica_caught_up s1", "maintenance_set s3", "drain_set s3", "paused", "failover_unblocked")
 	step("and back", func() {
 		state(2, "Running")

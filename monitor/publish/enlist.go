@@ -167,7 +167,8 @@ func (e *enlister) drop(ctx context.Context, cluster string, which func(listing)
 	}
 	if dropped {
 		e.count(cluster, "withdrawn")
-		e.log.Info().Str("event", "registry_withdrawn").Str("cluster", cluster).Msg("entries of the service were removed: this monitor does not answer for them any more")
+		e.log.Info().Str("event", "registry_withdrawn").Str("cluster", cluster).Msg("entries of the service were removed: this " +
+			"monitor no longer maintains them")
 	}
 	return nil
 }
@@ -236,7 +237,7 @@ func (e *enlister) apply(ctx context.Context, v monitor.View, want map[string]li
 	}
 	local, err := e.service.local(ctx, v.Cluster)
 	if err != nil {
-		return fmt.Errorf("read what the agent has: %w", err)
+		return fmt.Errorf("read the agent's services: %w", err)
 	}
 	if seen, err = e.yield(ctx, v, want, seen, local); err != nil {
 		return fmt.Errorf("remove a former primary: %w", err)

@@ -93,7 +93,7 @@ func (h *HAProxy) set(ctx context.Context, want serverState) (changed bool, err 
 		return false, err
 	}
 	if now != want && (!want.maint || !now.maint) {
-		return false, fmt.Errorf("HAProxy does not do as it is told: %s", strings.Join(said, "; "))
+		return false, fmt.Errorf("HAProxy did not apply the change: %s", strings.Join(said, "; "))
 	}
 	return true, nil
 }
@@ -150,7 +150,7 @@ func (h *HAProxy) state(ctx context.Context, cli haproxyCLI) (serverState, error
 		}
 		admin, err := strconv.Atoi(at("srv_admin_state"))
 		if err != nil {
-			return serverState{}, fmt.Errorf("HAProxy says nothing that is understood of %s", h.Server)
+			return serverState{}, fmt.Errorf("cannot parse HAProxy's response for %s", h.Server)
 		}
 		return serverState{at("srv_addr"), at("srv_port"), admin&(adminMaint|adminDrain) != 0}, nil
 	}

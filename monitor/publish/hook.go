@@ -245,7 +245,7 @@ func (w *worker) count(outcome string) {
 }
 
 // errFinal marks failures that another attempt would not mend.
-var errFinal = errors.New("not tried again")
+var errFinal = errors.New("not retried")
 
 // deliver tries until it is done, or for the last time.
 func (w *worker) deliver(e Event) {
@@ -275,11 +275,11 @@ func (w *worker) deliver(e Event) {
 			return
 		case !again:
 			w.count("failed")
-			l.Str("event", "hook_failed").AnErr("error", err).Msg("the hook has failed for good")
+			l.Str("event", "hook_failed").AnErr("error", err).Msg("the hook has failed permanently")
 			return
 		}
 		w.count("retried")
-		l.Str("event", "hook_retried").AnErr("error", err).Msg("the hook has failed and is tried again")
+		l.Str("event", "hook_retried").AnErr("error", err).Msg("the hook has failed and will be retried")
 		select {
 		case <-time.After(wait):
 		case <-w.hooks.ending:

@@ -145,7 +145,7 @@ func TestOrderAndRetries(t *testing.T) {
 func TestCommandTimeout(t *testing.T) {
 	pid := filepath.Join(t.TempDir(), "pid")
 	_, log := run(t, Hook{Name: "h", Timeout: 300 * time.Millisecond, Command: []string{script(t, "(trap '' TERM; exec sleep 1000) >/dev/null 2>&1 & echo $! >"+pid+"; wait")}}, event(1))
-	require.Contains(t, log, "did not end in time")
+	require.Contains(t, log, "timed out")
 	raw, err := os.ReadFile(pid)
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
@@ -228,7 +228,7 @@ func TestWebhook(t *testing.T) {
 	defer server.Close()
 	hooks, log := run(t, Hook{Name: "h", URL: server.URL + "/secret-path", Secret: "key", Retries: 5}, event(1), event(2), event(3))
 	require.Equal(t, []string{"1", "1", "1", "2", "3"}, bodies)
-	require.Contains(t, log, "the webhook answers 302 Found: not tried again")
+	require.Contains(t, log, "the webhook answers 302 Found: not retried")
 	require.InDelta(t, 2, testutil.ToFloat64(hooks.counters.runs.WithLabelValues("h", "done")), 0)
 	require.InDelta(t, 1, testutil.ToFloat64(hooks.counters.runs.WithLabelValues("h", "failed")), 0)
 	server.Close()

@@ -90,7 +90,7 @@ func (d *driver) look(ctx context.Context, v monitor.View) {
 	if err = redact.Error(err); err != nil {
 		d.counters.stores.WithLabelValues(d.p.Name(), v.Cluster, "failed").Inc()
 		if d.failing != lasting(err) {
-			d.log.Error().Str("event", d.p.Name()+"_failed").Str("cluster", v.Cluster).AnErr("error", err).Msg("the proxy is not as it should be; it is tried again")
+			d.log.Error().Str("event", d.p.Name()+"_failed").Str("cluster", v.Cluster).AnErr("error", err).Msg("cannot update the proxy; retrying")
 		}
 		d.failing = lasting(err)
 		return
@@ -98,6 +98,6 @@ func (d *driver) look(ctx context.Context, v monitor.View) {
 	d.failing = ""
 	if changed {
 		d.counters.stores.WithLabelValues(d.p.Name(), v.Cluster, "written").Inc()
-		d.log.Info().Str("event", d.p.Name()+"_set").Str("cluster", v.Cluster).Str("primary", want).Msg("the proxy leads to the primary")
+		d.log.Info().Str("event", d.p.Name()+"_set").Str("cluster", v.Cluster).Str("primary", want).Msg("the proxy routes to the primary")
 	}
 }

@@ -166,7 +166,8 @@ func (r *registrar) withdraw(ctx context.Context, cluster string) {
 	r.version = 0
 	if removed {
 		r.count(cluster, "withdrawn")
-		r.log.Info().Str("event", "registry_withdrawn").Str("cluster", cluster).Msg("the entry was removed: this monitor offers no primary, and does not know another that does")
+		r.log.Info().Str("event", "registry_withdrawn").Str("cluster", cluster).Msg("the entry was removed: no known monitor " +
+			"advertises a primary")
 	}
 }
 

@@ -38,7 +38,8 @@ func (t *teller) failed(cluster string, err error) {
 	}
 	t.count(cluster, outcome)
 	if text := lasting(err); text != t.failing {
-		t.log.Error().Str("event", "registry_failed").Str("cluster", cluster).AnErr("error", redact.Error(err)).Msg("the primary cannot be published; it is tried again")
+		t.log.Error().Str("event", "registry_failed").Str("cluster", cluster).AnErr("error", redact.Error(err)).Msg("the primary cannot be " +
+			"published; retrying")
 		t.failing = text
 	}
 }

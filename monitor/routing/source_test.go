@@ -281,7 +281,7 @@ func TestLockRule(t *testing.T) {
 		"no PROCESS":  {seen("s1", 7, 7, "", topology.No), "grant PROCESS"},
 		"no lock":     {seen("s1", 7, 0, "lockstep", topology.No), "no server carries"},
 		"no answer":   {down("s1", topology.TimedOut), "no server carries"},
-		"server free": {seen("s1", 0, 7, "lockstep", topology.No), "the server lock by nobody"},
+		"server free": {seen("s1", 0, 7, "lockstep", topology.No), "but the server lock is free"},
 	} {
 		m := memory()
 		v := m.decide([]sighting{c.first, good[1], good[2]}, time.Minute)
@@ -310,7 +310,7 @@ func TestLockRule(t *testing.T) {
 	}
 	require.Equal(t, "s1", at(time.Minute, good[0]).Primary)
 	at(2*time.Minute, down("s1", topology.TimedOut))
-	require.Contains(t, at(3*time.Minute, good[0]).Reason, "may be old")
+	require.Contains(t, at(3*time.Minute, good[0]).Reason, "may be stale")
 	require.Equal(t, "s1", at(3*time.Minute+timing.WaitTimeout, good[0]).Primary)
 
 	// The lock moves: the old server must be read-only, gone, or long silent.

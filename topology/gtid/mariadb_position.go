@@ -174,7 +174,7 @@ func makePosition(list []GTID, text func() string) (Position, error) {
 	slices.SortStableFunc(list, byDomain)
 	for i := 1; i < len(list); i++ {
 		if list[i].Domain == list[i-1].Domain {
-			return Position{}, malformed("position", text(), "domain %d comes twice, as %s and as %s",
+			return Position{}, malformed("position", text(), "domain %d appears twice, as %s and as %s",
 				list[i].Domain, list[i-1], list[i])
 		}
 	}

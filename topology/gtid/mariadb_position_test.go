@@ -66,8 +66,8 @@ func TestParsePosition(t *testing.T) {
 		{id: "sequence missing", text: "0-1-", wantErr: "sequence number is missing"},
 		{id: "server missing", text: "0--1", wantErr: "server id is missing"},
 		{id: "not a number", text: "0-a-1", wantErr: `server id "a" is not a decimal number`},
-		{id: "duplicate domain", text: "0-1-5,1-1-1,0-2-7", wantErr: "domain 0 comes twice, as 0-1-5 and as 0-2-7"},
-		{id: "exact duplicate", text: "0-1-5,0-1-5", wantErr: "domain 0 comes twice"},
+		{id: "duplicate domain", text: "0-1-5,1-1-1,0-2-7", wantErr: "domain 0 appears twice, as 0-1-5 and as 0-2-7"},
+		{id: "exact duplicate", text: "0-1-5,0-1-5", wantErr: "domain 0 appears twice"},
 	}
 	for _, test := range tests {
 		t.Run(test.id, func(t *testing.T) {

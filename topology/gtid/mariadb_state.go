@@ -57,7 +57,7 @@ func makeState(list []GTID, text func() string) (State, error) {
 	slices.SortFunc(sorted, byDomainAndServer)
 	for i := 1; i < len(sorted); i++ {
 		if byDomainAndServer(sorted[i-1], sorted[i]) == 0 {
-			return State{}, malformed("state", text(), "server %d comes twice in domain %d, as %s and as %s",
+			return State{}, malformed("state", text(), "server %d appears twice in domain %d, as %s and as %s",
 				sorted[i].Server, sorted[i].Domain, sorted[i-1], sorted[i])
 		}
 	}

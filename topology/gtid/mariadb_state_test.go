@@ -17,7 +17,7 @@ func TestParseState(t *testing.T) {
 		{id: "M26 second order", text: "0-2-7,0-1-5", want: "0-2-7,0-1-5", position: "0-1-5"},
 		{id: "M28", text: "0-2-4,0-1-5", want: "0-2-4,0-1-5", position: "0-1-5"},
 		{id: "mixed domains", text: "9-3-1, 0-3-8,9-1-2,0-1-9 ,0-2-7", want: "0-1-9,0-3-8,0-2-7,9-3-1,9-1-2", position: "0-2-7,9-1-2"},
-		{id: "duplicate pair", text: "0-1-5,0-2-7,0-1-6", wantErr: "server 1 comes twice in domain 0"},
+		{id: "duplicate pair", text: "0-1-5,0-2-7,0-1-6", wantErr: "server 1 appears twice in domain 0"},
 		{id: "trailing comma", text: "0-1-5,", wantErr: "element 2 is empty"},
 		{id: "missing part", text: "0-1", wantErr: "not of the form domain-server-sequence"},
 	}

@@ -59,7 +59,7 @@ func parseUUID(text string) (u UUID, reason string) {
 		}
 		high, low := hexValue(text[at]), hexValue(text[at+1])
 		if high < 0 || low < 0 {
-			return UUID{}, fmt.Sprintf("UUID %s has other than hexadecimal digits", quote(text))
+			return UUID{}, fmt.Sprintf("UUID %s has non-hexadecimal characters", quote(text))
 		}
 		u[i] = byte(high<<4 | low)
 		at += 2

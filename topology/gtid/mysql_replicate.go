@@ -81,7 +81,7 @@ func CanReplicateMySQL(source MySQLSource, have Set) MySQLVerdict {
 	}
 	if more := v.Errant.ForUUID(source.UUID); !source.UUID.IsZero() && !more.IsEmpty() {
 		v.Problems = append(v.Problems, MySQLProblem{MoreThanSource, more, fmt.Sprintf(
-			"the replica has %s, which the source lacks though it bears its UUID", more)})
+			"the replica has %s, which the source lacks although it has the source's UUID", more)})
 	}
 	if source.Executed.IsEmpty() && !have.IsEmpty() {
 		v.Problems = append(v.Problems, MySQLProblem{UpstreamEmpty, have, fmt.Sprintf(

@@ -67,7 +67,7 @@ func TestMySQLVerdictString(t *testing.T) {
 	require.Equal(t, "ok", CanReplicateMySQL(source, set(t, "u:1-10")).String())
 	require.Equal(t, "ok; errant: "+vText+":1", CanReplicateMySQL(source, set(t, "u:1-10,v:1")).String())
 	require.Equal(t, "the source has purged "+uText+":5, which the replica lacks; "+
-		"the replica has "+uText+":11, which the source lacks though it bears its UUID; errant: "+uText+":11",
+		"the replica has "+uText+":11, which the source lacks although it has the source's UUID; errant: "+uText+":11",
 		CanReplicateMySQL(source, set(t, "u:1-4:6-11")).String())
 }
 

@@ -56,7 +56,7 @@ func ProbeColumns() []string {
 // CheckVersion returns an error for servers that are too old.
 func CheckVersion(v topology.Version) error {
 	if !v.AtLeast(minVersion[0], minVersion[1], minVersion[2]) {
-		return fmt.Errorf("MariaDB %s is not supported: %d.%d.%d is the oldest version that is", v.Text, minVersion[0], minVersion[1], minVersion[2])
+		return fmt.Errorf("MariaDB %s is not supported: %d.%d.%d is the minimum version", v.Text, minVersion[0], minVersion[1], minVersion[2])
 	}
 	return nil
 }

@@ -88,7 +88,7 @@ const GroupStatement = "SHOW GLOBAL VARIABLES LIKE 'group_replication_group_name
 // CheckVersion returns an error for servers that are too old.
 func CheckVersion(v topology.Version) error {
 	if !v.AtLeast(minVersion[0], minVersion[1], minVersion[2]) {
-		return fmt.Errorf("MySQL %s is not supported: %d.%d.%d is the oldest version that is", v.Text, minVersion[0], minVersion[1], minVersion[2])
+		return fmt.Errorf("MySQL %s is not supported: %d.%d.%d is the minimum version", v.Text, minVersion[0], minVersion[1], minVersion[2])
 	}
 	return nil
 }
@@ -253,12 +253,14 @@ func ParseHeartbeats(s *topology.Server, t *sqlrows.Table) error {
 // Faults names settings without which a server cannot be part of a cluster, or is of no use.
 func Faults(s topology.Server) (out []topology.Fault) {
 	if s.Offline == topology.Yes {
-		out = append(out, topology.Fault{Code: "offline_mode", Text: s.Name + " is in offline_mode: it lets in neither clients nor replicas", Remedy: "SET GLOBAL offline_mode=0 on " + s.Name})
+		out = append(out, topology.Fault{Code: "offline_mode", Text: s.Name + " is in offline_mode: it accepts neither clients " +
+			"nor replicas", Remedy: "SET GLOBAL offline_mode=0 on " + s.Name})
 	}
 	if s.GTIDMode == "ON" {
 		return out
 	}
-	return append(out, topology.Fault{Code: "gtid_mode", Text: fmt.Sprintf("%s has gtid_mode %s: it can neither replace the primary nor be joined to one", s.Name, s.GTIDMode),
+	return append(out, topology.Fault{Code: "gtid_mode", Text: fmt.Sprintf("%s has gtid_mode %s: it can neither replace the "+
+		"primary nor rejoin", s.Name, s.GTIDMode),
 		Remedy: "start it with gtid_mode=ON and enforce_gtid_consistency=ON"})
 }
 

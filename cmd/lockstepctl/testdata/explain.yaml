@@ -1,15 +1,15 @@
 cluster: shop
-primary: 'The primary of cluster shop is s1 (10.1.0.1:3306): s1 is the only writable server with replicas. This may be believed for 6.2s.'
+primary: 'The primary of cluster shop is s1 (10.1.0.1:3306): s1 is the only writable server with replicas. The lease expires in 6.2s.'
 monitor: 'Monitor m1 is the primary monitor, which acts: has the majority. Its lease lasts another 6.15s.'
 operations:
-  - 'If s1 failed now, s2 would take its place: s2 has received and applied the most of 2 servers that can be promoted.'
-  - 'Server s4 would not take its place: it does not answer: connection refused.'
-  - 'Server s5 would not take its place: its replication has stopped with error 1062: Duplicate entry.'
+  - 'If s1 failed now, s2 would be promoted: s2 is the most advanced of 2 servers that can be promoted.'
+  - 'Server s4 cannot be promoted: it does not answer: connection refused.'
+  - 'Server s5 cannot be promoted: its replication has stopped with error 1062: Duplicate entry.'
   - Automatic failover is on.
 servers:
-  - 'Server s3 (10.1.0.3:3306) is not well [Replica, Lagging, Running]: its lag is 42.5s.'
-  - 'Server s4 (10.1.0.4:3306) is not well [Down]: the last probe says: connection refused (dial tcp 10.1.0.4:3306: connect: connection refused), it has never answered.'
-  - 'Server s5 (10.1.0.5:3306) is not well [Running]: replication from 10.1.0.1:3306 has IO Yes, SQL No: Duplicate entry ''7'' for key ''PRIMARY'' on table t.'
+  - 'Server s3 (10.1.0.3:3306) needs attention [Replica, Lagging, Running]: its lag is 42.5s.'
+  - 'Server s4 (10.1.0.4:3306) needs attention [Down]: last probe: connection refused (dial tcp 10.1.0.4:3306: connect: connection refused), it has never answered.'
+  - 'Server s5 (10.1.0.5:3306) needs attention [Running]: replication from 10.1.0.1:3306 has IO Yes, SQL No: Duplicate entry ''7'' for key ''PRIMARY'' on table t.'
 faults:
   - code: forged_server_lock
     server: s5

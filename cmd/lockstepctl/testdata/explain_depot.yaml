@@ -1,9 +1,9 @@
 cluster: depot
-primary: 'Cluster depot has no primary: the view has expired: the monitor has not looked at the servers for too long.'
+primary: 'Cluster depot has no primary: the view has expired: the monitor has not probed the servers for too long.'
 monitor: 'Monitor m1 is settling, and does not act yet: has the majority. It settles in 3.5s. Its lease lasts another 6.15s.'
 operations:
-  - 'There could be no failover: no server is the primary.'
-  - 'Nothing would be done by itself: there was a failover from s1 to s2 5m0s ago; automatic failover is blocked for another 55m0s: acknowledge it with lockstepctl call ack.'
+  - 'Failover would not be possible: no server is the primary.'
+  - 'This monitor does not fail over automatically: there was a failover from s1 to s2 5m0s ago; automatic failover is blocked for another 55m0s: acknowledge it with lockstepctl call ack.'
 servers: []
 faults: []
 notes: []

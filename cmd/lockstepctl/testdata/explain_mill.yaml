@@ -2,14 +2,14 @@ cluster: mill
 primary: 'Cluster mill has no primary: the primary s1 cannot take writes: connection refused.'
 monitor: 'Monitor m1 is the primary monitor, which acts: has the majority. Its lease lasts another 6.15s.'
 operations:
-  - 'Operation 20260301T120000-m1-7 is under way: failover from s1 to s2, at the step s2: apply relay log.'
-  - Server s3 is being joined to the primary.
+  - 'Operation 20260301T120000-m1-7 is in progress: failover from s1 to s2, at the step s2: apply relay log.'
+  - Server s3 is rejoining the primary.
   - 'The primary has failed, and is not replaced yet: s1 is dead: it closed the connection, refuses new ones, and its replicas have lost it.'
-  - 'Server s2 is the one to take its place: s2 has received and applied the most of 1 servers that can be promoted.'
-  - 'Server s3 would not take its place: it may not be promoted (promotion = "must_not").'
+  - 'Server s2 is the failover candidate: s2 is the most advanced of 1 servers that can be promoted.'
+  - 'Server s3 cannot be promoted: it may not be promoted (promotion = "must_not").'
   - Automatic failover is on.
 servers:
-  - 'Server s1 (10.1.0.1:3306) is not well [Down]: the last probe says: connection refused, its last answer is 150ms old.'
-  - 'Server s3 (10.1.0.3:3306) is not well [Replica, Lagging, Running]: its lag is 42.5s.'
+  - 'Server s1 (10.1.0.1:3306) needs attention [Down]: last probe: connection refused, its last answer is 150ms old.'
+  - 'Server s3 (10.1.0.3:3306) needs attention [Replica, Lagging, Running]: its lag is 42.5s.'
 faults: []
 notes: []

@@ -3,7 +3,7 @@ kind: failover
 from: s1
 to: s2
 automatic: false
-reason: named by a person
+reason: named by an operator
 overrides:
   - s2 has received less than s3
 started_at: "2026-03-01T12:00:00Z"
@@ -15,7 +15,7 @@ warnings:
 steps:
   - name: apply relay log
     server: s2
-    statement: all that it has received is applied
+    statement: its relay log is fully applied
     started_at: "2026-03-01T12:00:00Z"
     took_ms: 250.04
     outcome: done

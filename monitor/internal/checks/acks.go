@@ -84,15 +84,15 @@ func (a *Acks) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
 	if !a.stuck || r.Transient || slices.ContainsFunc(r.Faults, noReplica) {
 		return
 	}
-	text := "get none, though semi-sync replicas are connected to it"
-	remedy := "kill the server (kill -9): a replica that has all that was acknowledged takes its place"
+	text := "receive none, although semi-sync replicas are connected to it"
+	remedy := "kill the server (kill -9) so that a replica with all acknowledged writes is promoted"
 	switch {
 	case a.clients == "0":
 		text, remedy = "no semi-sync replica is connected to it", "start or repair a replica"
 	case e.Policy.WriteProbe == "":
-		remedy += "; with write_probe the monitor replaces such a primary by itself"
+		remedy += "; with write_probe the monitor replaces such a primary automatically"
 	}
-	r.fault(topology.CodeCommitsWait, a.server, "commits on "+a.server+" wait for an acknowledgement and "+text+": nobody can write", remedy)
+	r.fault(topology.CodeCommitsWait, a.server, "commits on "+a.server+" wait for an acknowledgement and "+text+": writes are blocked", remedy)
 }
 
 // ackStatus is the primary's answer to acksStatement, and the replicas that do not acknowledge.

@@ -43,7 +43,7 @@ func (d *Disks) poll(ctx context.Context, e *env.Env, in Input) {
 	for _, s := range d.queries.due(in.Servers, now) {
 		statement := dialect.Of(s).DisksStatement()
 		if statement == "" {
-			d.setUnknown(s.Name, s.Flavor.String()+" does not show it", "set min_free_disk = 0")
+			d.setUnknown(s.Name, s.Flavor.String()+" does not report it", "set min_free_disk = 0")
 			continue
 		}
 		d.queries.start(ctx, s.Name, now+diskInterval, func() ([]sqlrows.Table, error) { return side.Look(ctx, s.Name, statement) })
@@ -52,7 +52,7 @@ func (d *Disks) poll(ctx context.Context, e *env.Env, in Input) {
 
 func (d *Disks) setUnknown(server, cause, remedy string) {
 	d.unknown[server] = snapshot.Fault{
-		Code: "disk_unknown", Server: server, Text: server + ": how full its disks are cannot be seen: " + cause, Remedy: remedy,
+		Code: "disk_unknown", Server: server, Text: server + ": disk usage is unavailable: " + cause, Remedy: remedy,
 	}
 	delete(d.low, server)
 }
@@ -60,7 +60,7 @@ func (d *Disks) setUnknown(server, cause, remedy string) {
 func (d *Disks) record(e *env.Env, a answer[[]sqlrows.Table]) {
 	switch disk, ok, err := mariadb.ParseDisks(a.value); {
 	case backend.Code(a.err) == mariadb.ErrNoDisks:
-		d.setUnknown(a.server, "the plugin disks is not there", "INSTALL SONAME 'disks' on "+a.server+", or set min_free_disk = 0")
+		d.setUnknown(a.server, "the disks plugin is not installed", "INSTALL SONAME 'disks' on "+a.server+", or set min_free_disk = 0")
 	case a.err != nil || err != nil:
 		d.setUnknown(a.server, cmp.Or(a.err, err).Error(), "")
 	case !ok:
@@ -72,7 +72,7 @@ func (d *Disks) record(e *env.Env, a answer[[]sqlrows.Table]) {
 		delete(d.low, a.server)
 		low := free < float64(limit) || (was && free < float64(limit+diskHysteresis))
 		if low {
-			d.low[a.server] = fmt.Sprintf("%.1f %% of its disk are free (%s: %d MiB), and min_free_disk is %d",
+			d.low[a.server] = fmt.Sprintf("%.1f %% of its disk is free (%s: %d MiB), and min_free_disk is %d",
 				free, disk.Path, disk.FreeKiB>>10, limit)
 		}
 		if low != was {

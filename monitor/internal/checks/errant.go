@@ -72,9 +72,9 @@ func (c *Errant) report(s *snapshot.Snapshot, r *Report) {
 			continue
 		}
 		r.fault("errant", name,
-			name+" replicates though it has transactions of its own, which the primary never had, "+c.gtids[name]+": it is not promoted",
-			"compare its data with the primary's, save what is needed, then lockstepctl call rebuild "+name+" --force; "+
-				"where it was only ANALYZE, OPTIMIZE or FLUSH, docs/runbooks/errant.md has a quicker way")
+			name+" replicates but has errant transactions, which the primary never had, "+c.gtids[name]+": it is not promoted",
+			"compare its data with the primary's, save what is needed, then lockstepctl call rebuild "+name+" --force; if it was only "+
+				"ANALYZE, OPTIMIZE or FLUSH, docs/runbooks/errant.md has a quicker way")
 	}
 }
 
@@ -103,7 +103,7 @@ func (c *Errant) Explain(ctx context.Context, x *executor.Executor, sv topology.
 // searchBinlogs names the transactions in the newest binary logs of a server that
 // are not in the history of another.
 func searchBinlogs(ctx context.Context, f executor.SideReader, s topology.Server, had gtid.State) string {
-	unread := func(why string) string { return "what they did is not shown: " + why }
+	unread := func(why string) string { return "their contents are unavailable: " + why }
 	tables, err := f.Look(ctx, s.Name, dialect.Of(s).OldestBinlog())
 	if err != nil || len(tables) == 0 {
 		return unread(fmt.Sprintf("its binary logs cannot be listed: %v", err))

@@ -106,7 +106,7 @@ func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {
 				l.refusals[a.server] = 1 // the password is right
 			}
 			e.Log.Warn().Str("event", "replication_user_refused").Str("server", a.server).Err(a.err).
-				Msg("the account with which replicas log in was refused")
+				Msg("the replication account was refused")
 		}
 	}
 	for name := range l.refused {
@@ -186,7 +186,7 @@ func (l *Logins) findings(user string) (faults []snapshot.Fault, notes []string)
 			which = "whose password is right"
 			remedy = "on the primary: " + fix
 		case r.needsTLS:
-			which = "which it lets in over TLS only"
+			which = "which it accepts over TLS only"
 			remedy = "set replication_tls = true in every monitor, and " + topology.ReloadPassword
 		case l.accepted[name]:
 			which = "which it accepted before"
@@ -194,7 +194,7 @@ func (l *Logins) findings(user string) (faults []snapshot.Fault, notes []string)
 				topology.ReloadPassword + "; replicas need it with their next connection: " +
 				"auto_rejoin gives it to them then, or lockstepctl call rejoin SERVER"
 		case len(l.accepted) == 0:
-			which = "whatever host it comes from"
+			which = "from any host"
 			remedy = "check replication_password (in the configuration file $$ means one $), and the account with SHOW CREATE USER: " +
 				"replicas log in with a password, not by unix_socket; REQUIRE X509 needs " +
 				"replication_tls_cert and replication_tls_key; then " + topology.ReloadPassword

@@ -113,8 +113,7 @@ func (c *Settings) reportDrift(e *env.Env, s *snapshot.Snapshot, primary int, r 
 			r.fault("not_all_logged", p.Name,
 				fmt.Sprintf("the primary %s does not log all databases (%s = %s): what is not logged is on no replica, "+
 					"and a failover loses it", p.Name, filter, list),
-				"take the filter out of my.cnf, start the server again, and seed the replicas anew; "+
-					`or accept it: may_differ = ["`+filter+`"]`)
+				"remove the filter from my.cnf, restart the server and rebuild the replicas; or accept it: may_differ = [\""+filter+`"]`)
 		}
 	}
 	for _, i := range s.Graph.Below(primary, false) {
@@ -125,9 +124,8 @@ func (c *Settings) reportDrift(e *env.Env, s *snapshot.Snapshot, primary int, r 
 		}
 		if list := topology.Unlike(c.known[p.Name], c.known[sv.Name], e.Policy.MayDiffer); len(list) > 0 {
 			r.fault("unlike_primary", sv.Name,
-				fmt.Sprintf("%s would serve applications otherwise than the primary %s does: %s", sv.Name, p.Name, strings.Join(list, "; ")),
-				"give "+sv.Name+" the same, in my.cnf and with SET GLOBAL; or name what may differ in may_differ, "+
-					`or give it promotion = "must_not"`)
+				fmt.Sprintf("the settings of %s differ from those of the primary %s: %s", sv.Name, p.Name, strings.Join(list, "; ")),
+				"set the same values on "+sv.Name+", in my.cnf and with SET GLOBAL; or list the variables in may_differ, or set promotion = \"must_not\"")
 		}
 	}
 }
@@ -142,7 +140,7 @@ func (c *Settings) reportRestartRisks(e *env.Env, primary string, r *Report) {
 	}
 	if len(writable) > 0 {
 		r.Notes = append(r.Notes, "read_only=1 is not in the my.cnf of "+strings.Join(writable, ", ")+
-			": a server that comes back after a failover takes writes there before a monitor can look at it")
+			": a server that restarts after a failover accepts writes until a monitor reaches it")
 	}
 	if events := c.known[primary][topology.PrivilegedEvents]; events != "" && c.known[primary]["event_scheduler"] == "ON" {
 		r.Notes = append(r.Notes, events+" on "+primary+" run as an account that may write to a read-only server: "+

@@ -84,7 +84,7 @@ func (w *Writes) record(e *env.Env, p *topology.Server, err error) {
 		w.failures++
 		w.detail, w.started = err.Error(), p.StartedAt
 		e.Log.Warn().Str("event", "write_probe_failed").Str("server", p.Name).Int("failures", w.failures).AnErr("error", err).
-			Msg("the primary does not write")
+			Msg("the primary cannot commit writes")
 	case code == 0 || errors.Is(err, backend.ErrShut):
 		w.failures = 0 // a failed connection says nothing about storage
 	default:

@@ -18,7 +18,7 @@ import (
 )
 
 // ErrMajorityLost is in the chain of errors caused by a lease that has ended.
-var ErrMajorityLost = errors.New("the majority of the locks is not ours any more")
+var ErrMajorityLost = errors.New("this monitor no longer holds the majority of the locks")
 
 // Executor is valid for one tick.
 type Executor struct {

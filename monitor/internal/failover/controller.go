@@ -55,8 +55,8 @@ func cooldown(state *store.State, block, now time.Duration) string {
 	if state.FailoverAt == 0 || f.Acknowledged || block < 0 || ago >= block {
 		return ""
 	}
-	return fmt.Sprintf("there was a failover from %s to %s %v ago; automatic failover is blocked for another %v: "+
-		"acknowledge it with lockstepctl call ack", f.From, f.To, ago.Round(time.Second), (block - ago).Round(time.Second))
+	return fmt.Sprintf("there was a failover from %s to %s %v ago; automatic failover is blocked for another %v"+CooldownRemedy,
+		f.From, f.To, ago.Round(time.Second), (block - ago).Round(time.Second))
 }
 
 // Verdict returns the result of the last Detect.
@@ -167,14 +167,14 @@ func (c *Controller) CheckManual(s *snapshot.Snapshot, now time.Duration, force 
 		return nil
 	case p.Up() && p.NoSpace:
 		r = operation.Refusal{Code: "primary_up", Text: "the primary " + p.Name + " answers, though its disk is full",
-			Remedy: "make space there, or end the server (kill -9) and repeat this"}
+			Remedy: "free disk space there, or kill the server (kill -9) and try again"}
 	case p.Up():
 		r = operation.Refusal{Code: "primary_up", Text: "the primary " + p.Name + " answers", Remedy: "use switchover"}
 	case force || c.verdict.Due(now):
 		return nil
 	default:
 		r = operation.Refusal{Code: "not_safe_yet", Text: c.verdict.Reason, Force: true,
-			Remedy: "wait, or override if you know that it is off"}
+			Remedy: "wait, or override if you know that it is down"}
 	}
 	return &operation.RefusedError{Kind: operation.Failover, Refusals: []operation.Refusal{r}}
 }

@@ -57,7 +57,7 @@ func (c *Controller) fence(ctx context.Context, s *snapshot.Snapshot, v operatio
 	overdue := v.At != 0 && s.Now >= v.Since+s.Timing.FailoverAfter()
 	switch {
 	case f.off:
-		v.Dead, v.At, v.Reason = true, s.Now, p.Name+" is off: the fence command says so"
+		v.Dead, v.At, v.Reason = true, s.Now, p.Name+" is down, as confirmed by the fence command"
 	case f.done == nil && overdue && c.Gate(s, s.Now).Open() && replaceable():
 		c.startFence(ctx, *p, s.Now)
 	}

@@ -65,7 +65,7 @@ func TestFenceCommandIsBelieved(t *testing.T) {
 				require.Equal(t, x.dead, v.Dead)
 				if x.dead {
 					require.Equal(t, s.Now, v.At, "nothing is waited for")
-					require.Contains(t, v.Reason, "the fence command says so")
+					require.Contains(t, v.Reason, "as confirmed by the fence command")
 				}
 			}
 			require.Equal(t, 1, calls)

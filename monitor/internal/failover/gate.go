@@ -6,6 +6,12 @@ import "cmp"
 // PausedReason is shown while an operator has paused automatic operations.
 const PausedReason = "automatic operations are paused: resume them with lockstepctl call resume"
 
+// The endings of Gate.Cooldown and Gate.RateLimit, for callers that show the remedy separately.
+const (
+	CooldownRemedy  = ": acknowledge it with lockstepctl call ack"
+	RateLimitRemedy = "; acknowledge one of them with lockstepctl call ack, or start the failover by hand"
+)
+
 // Gate is the one rule for whether automatic failover may run. Fencing obeys it too, so a primary is not
 // powered off for a failover that the gate then refuses.
 type Gate struct {
@@ -25,7 +31,7 @@ func (g Gate) Open() bool { return g == Gate{} }
 func (g Gate) Reason() string {
 	switch {
 	case g.Disabled:
-		return "auto_failover is off: a person has to start the failover"
+		return "auto_failover is off: an operator has to start the failover"
 	case g.StateUnknown:
 		return "the state table has not been read yet, so a pause or a recent failover cannot be ruled out"
 	case g.Paused:

@@ -57,8 +57,7 @@ func (l *RateLimit) refusal(cluster string, now time.Duration) string {
 	if _, again := l.at[cluster]; l.limit > 0 && !again && len(l.at) >= l.limit {
 		others := slices.Sorted(maps.Keys(l.at))
 		oldest := slices.Min(slices.Collect(maps.Values(l.at)))
-		return fmt.Sprintf("%s failed over within the last %v, and max_failovers is %d: this cluster waits for another %v; "+
-			"acknowledge one of them with lockstepctl call ack, or start the failover by hand",
+		return fmt.Sprintf("%s failed over within the last %v, and max_failovers is %d: this cluster waits for another %v"+RateLimitRemedy,
 			strings.Join(others, ", "), l.within, l.limit, (oldest + l.within - now).Round(time.Second))
 	}
 	return ""

@@ -102,11 +102,11 @@ func (in *Input) objection(i int, c *Choice) string {
 		return fmt.Sprintf("%s carries the primary lock of %s, which cannot have the majority: %d of %d votes are free",
 			sv.Name, r.PrimaryLock.Holder, in.Tally.Free, in.Tally.Total)
 	case moved && in.lastMayTakeWrites() && !in.fenced(in.Last, i):
-		return fmt.Sprintf("%s carries the primary lock, but %s, which was offered a moment ago, may still take writes", sv.Name, in.Last)
+		return fmt.Sprintf("%s carries the primary lock, but %s, which was advertised a moment ago, may still take writes", sv.Name, in.Last)
 	case e.Doubt > 0 && (e.LongAbsence || moved):
 		c.Again = in.Timing.Interval * 2 / 9 // not a divisor: the publisher may be busy at the same time in each interval
-		return fmt.Sprintf("%s carries a primary lock that may be old: it was there before the server fell silent, or before "+
-			"this monitor looked, and its holder has sent nothing since; it is believed when it has, or if the lock is still there in %v",
+		return fmt.Sprintf("%s carries a primary lock that may be stale: its holder has been idle since the server became "+
+			"reachable; it is trusted once the holder is active, or if the lock is still held in %v",
 			sv.Name, ms(e.Doubt))
 	case in.Now >= in.validUntil(i):
 		c.Idle = true
@@ -123,7 +123,7 @@ func whyNotPublished(r *locks.Row) string {
 	case r.PrimaryLock.Forged():
 		return "which is not trusted"
 	case r.ServerLock.State != locks.Other:
-		return "the server lock by nobody"
+		return "but the server lock is free"
 	case r.PrimaryLock.Holder.Checked && r.PrimaryLock.Holder.User == "":
 		return "whose account is not shown: grant PROCESS"
 	}

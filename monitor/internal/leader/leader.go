@@ -131,7 +131,7 @@ func (l *Leader) resign(x *executor.Executor) {
 	}
 	why := "the majority was lost: "
 	if x.Snapshot.Election.Role == election.Settling {
-		why = "this monitor has stood still, or lost the majority for a moment: it "
+		why = "this monitor was frozen or briefly lost the majority: it "
 	}
 	l.runner.Abandon(x, why+x.Snapshot.Election.Reason)
 	l.term.healer.Stop()

@@ -9,7 +9,7 @@ import (
 )
 
 // ErrBusy is monitor.ErrBusy.
-var ErrBusy = errors.New("another operation is under way")
+var ErrBusy = errors.New("another operation is in progress")
 
 // Request plans what an operator asks for and, unless it is a dry run, starts it. It may only be called from
 // the serve function of Act, in the role of the primary monitor.
@@ -45,7 +45,7 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 		return plan, "", nil
 	}
 	if joins(r.Kind) && l.runner.On(plan.To) != nil {
-		return plan, "", fmt.Errorf("%w: %s is being joined", ErrBusy, plan.To)
+		return plan, "", fmt.Errorf("%w: %s is rejoining", ErrBusy, plan.To)
 	}
 	return plan, l.start(ctx, x, plan, r).Record.ID, nil
 }

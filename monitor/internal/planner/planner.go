@@ -140,6 +140,6 @@ func NeedsVote(s *snapshot.Snapshot, i int) string {
 	if s.Lockless() || s.Rows[i].ServerLock.State != locks.Self || left >= needed {
 		return ""
 	}
-	return fmt.Sprintf("without the vote of %s, which does not answer for a time, there is no majority: "+
-		"%d of %d needed votes would be left", sv.Name, left, needed)
+	return fmt.Sprintf("without the vote of %s, which will be offline for a while, there is no majority: %d of %d needed votes "+
+		"would be left", sv.Name, left, needed)
 }

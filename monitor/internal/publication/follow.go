@@ -38,7 +38,7 @@ func (m *memory) follow(s Input) Offer {
 	}
 	if end := m.vanished + Grace(s.Timing); !c.Ambiguous && s.Now < end && m.publisherLeft(s) {
 		o.Name, o.Deadline, o.Again = m.advertised, min(end, m.until), RetryDelay
-		o.Reason = "its primary lock has just been released, and it is writable: whoever takes over publishes it"
+		o.Reason = "its primary lock has just been released, and it is writable: the next primary monitor publishes it"
 		return o
 	}
 	if o.Reason == "" {

@@ -48,7 +48,7 @@ func (m *memory) choose(s Input) topology.Choice {
 		c.Name = m.current // nobody else has moved it, and probes can be older than its promotion
 	}
 	if c = recordedOr(s, *m, c); s.Moving && c.Name != m.current {
-		return topology.Choice{Name: m.current, Reason: "another server is being made the primary"}
+		return topology.Choice{Name: m.current, Reason: "another server is being promoted"}
 	}
 	return c
 }
@@ -61,11 +61,11 @@ func (m *memory) objection(s Input, c topology.Choice) (reason string, again tim
 	}
 	if m.unverified {
 		if why := whyUnverified(s, i); why != "" {
-			return fmt.Sprintf("%s was started again and %s: it is not offered", c.Name, why), soon
+			return fmt.Sprintf("%s has restarted and %s: it is not advertised", c.Name, why), soon
 		}
 	}
 	if s.probeSession(i) != s.Rows[i].Session { // it may have restarted while the lock was being taken
-		return c.Name + " has a new connection: it is looked at first", env.MinGap
+		return c.Name + " has a new connection and must be probed first", env.MinGap
 	}
 	if !m.led && len(s.Graph.Below(i, true)) == 0 {
 		if ahead := topology.Ahead(s.Servers, i, false); ahead != "" {
@@ -73,7 +73,7 @@ func (m *memory) objection(s Input, c topology.Choice) (reason string, again tim
 		}
 	}
 	if wait := m.barredUntil - s.Now; wait > 0 {
-		return fmt.Sprintf("%s; it is offered in %v, when no monitor offers the one before any more",
+		return fmt.Sprintf("%s; it is advertised in %v, when all leases on the previous primary have expired",
 			c.Reason, wait.Round(time.Millisecond)), wait
 	}
 	if s.Election.Role == election.Settling && c.Name != m.advertised && c.Name != m.promoted {
@@ -86,11 +86,10 @@ func (m *memory) objection(s Input, c topology.Choice) (reason string, again tim
 // of it. Then no stale view can name a server that accepts writes.
 func settlingObjection(s Input, c topology.Choice) (reason string, again time.Duration) {
 	if !c.Sole {
-		return c.Reason + "; it is not offered before this monitor has settled", 0
+		return c.Reason + "; it is not advertised until this monitor has settled", 0
 	}
 	if slices.ContainsFunc(s.Servers, func(sv topology.Server) bool { return sv.SameAs == "" && sv.SentAt < s.Election.Since }) {
-		return c.Reason + "; it is not offered before all servers have been asked again: " +
-			"others may have moved the primary until now", RetryDelay
+		return c.Reason + "; it is not advertised until all servers have been probed again: another monitor may have moved the primary", RetryDelay
 	}
 	return "", 0
 }
@@ -110,14 +109,14 @@ func (m *memory) offer(s Input, c topology.Choice) Offer {
 	case r.PrimaryLock.State == locks.Other:
 		o.Reason += fmt.Sprintf("; its primary lock is held by %s", r.PrimaryLock.Holder)
 	case r.ServerLock.State != locks.Self:
-		o.Reason += "; its server lock is not ours yet, so that it cannot be published"
+		o.Reason += "; it cannot be published until this monitor holds its server lock"
 	case r.PrimaryLock.State == locks.Free:
 		o.Publish = c.Name
 		return o
 	}
 	forged := s.Election.Role == election.Primary && (r.PrimaryLock.Forged() || r.ServerLock.Forged())
 	if c.Name != m.advertised && !forged && !r.Published() {
-		o.Name, o.Reason = "", o.Reason+"; not offered before it is published"
+		o.Name, o.Reason = "", o.Reason+"; not advertised until it is published"
 	}
 	return o
 }

@@ -67,7 +67,7 @@ func TestPrimaryDoesNotOfferWhatItCannotPublish(t *testing.T) {
 	o, m := st.decide(memory{})
 	require.Empty(t, o.Name)
 	require.Empty(t, o.Publish, "the server lock comes first")
-	require.Contains(t, o.Reason, "server lock is not ours")
+	require.Contains(t, o.Reason, "until this monitor holds its server lock")
 	require.Equal(t, "s1", m.current)
 	require.Empty(t, m.advertised)
 	// What it offered already it goes on offering.
@@ -222,7 +222,7 @@ func TestSecondaryRefuses(t *testing.T) {
 			st.Rows[0].ServerLock = heldBy(8, true)
 			return st
 		}},
-		{"primary lock alone", "the server lock by nobody", func(st stage) stage {
+		{"primary lock alone", "but the server lock is free", func(st stage) stage {
 			st.Rows[0].PrimaryLock = heldBy(9, true)
 			return st
 		}},
@@ -320,10 +320,10 @@ func TestMoveWaitsForStaleViews(t *testing.T) {
 	m := memory{current: "s1", advertised: "s1", barredUntil: offerNow + st.Timing.Notice}
 	o, _ := st.decide(m)
 	require.Empty(t, o.Name)
-	require.Contains(t, o.Reason, "when no monitor offers the one before")
+	require.Contains(t, o.Reason, "when all leases on the previous primary have expired")
 	st.Now += st.Timing.Notice
 	o, _ = st.decide(m)
-	require.NotContains(t, o.Reason, "when no monitor offers the one before")
+	require.NotContains(t, o.Reason, "when all leases on the previous primary have expired")
 }
 
 // TestLockGivenUpOnPurposeIsNoHandover: who holds the server lock still has
@@ -402,7 +402,7 @@ func TestFollowedPrimaryThatTakesWritesIsNotLeft(t *testing.T) {
 	before := memory{current: "s1", advertisedAt: offerNow - time.Second}
 	o, _ := st.decide(before)
 	require.NotEqual(t, "s2", o.Name)
-	require.Contains(t, o.Reason, "s1, which was offered a moment ago, may still take writes")
+	require.Contains(t, o.Reason, "s1, which was advertised a moment ago, may still take writes")
 	before.advertisedAt = offerNow - st.Timing.WaitTimeout
 	o, _ = st.decide(before)
 	require.Equal(t, "s2", o.Name)
@@ -461,7 +461,7 @@ func TestOldPublicationIsNotFollowed(t *testing.T) {
 	o, old := at(4 * time.Second)
 	require.Equal(t, map[string]follower.Evidence{"s2": {Doubt: w}}, old)
 	require.Empty(t, o.Name)
-	require.Contains(t, o.Reason, "s2 carries a primary lock that may be old: it was there before the server fell silent")
+	require.Contains(t, o.Reason, "s2 carries a primary lock that may be stale: its holder has been idle")
 	o, _ = st.decide(memory{current: "s2"})
 	require.Equal(t, "s2", o.Name, "it was published last")
 	o, _ = at(4*time.Second + w - 1)
@@ -529,7 +529,7 @@ func TestFirstPublicationIsNotFollowed(t *testing.T) {
 	}
 	o := at(100*time.Second, 0)
 	require.Empty(t, o.Name, "what its holder sent last may have lain there")
-	require.Contains(t, o.Reason, "or before this monitor looked, and its holder has sent nothing since")
+	require.Contains(t, o.Reason, "its holder has been idle since the server became reachable")
 	require.Equal(t, st.Timing.Interval*2/9, o.Again, "its holder will send something soon")
 	require.Empty(t, at(101*time.Second, time.Second).Name)
 	require.Equal(t, "s1", at(102*time.Second, time.Second).Name, "its holder is there")
@@ -845,7 +845,7 @@ func TestNoThirdServerWhileThePrimaryMoves(t *testing.T) {
 	o, after := st.decide(m)
 	require.Equal(t, "s1", after.current)
 	require.Empty(t, o.Name)
-	require.Contains(t, o.Reason, "another server is being made the primary")
+	require.Contains(t, o.Reason, "another server is being promoted")
 }
 
 // TestNotOfferedWhileAnotherMayBePromoted has a primary answer again after the statement that
@@ -884,7 +884,7 @@ func TestStartedAgainIsComparedUntilOffered(t *testing.T) {
 	m := memory{current: "s1", started: st.Now - time.Minute, answered: st.Now - 5*time.Second, advertisedAt: st.Now - time.Minute}
 	o, m := st.decide(m)
 	require.Empty(t, o.Name)
-	require.Contains(t, o.Reason, "not offered before this monitor has settled")
+	require.Contains(t, o.Reason, "not advertised until this monitor has settled")
 
 	st.Servers[2].Evidence, st.Servers[2].EverSeen, st.Servers[2].CurrentPos = topology.Answered, true, position("0-1-7")
 	st.Election.Role = election.Primary
@@ -1020,7 +1020,7 @@ func TestRestartedPrimaryIsProvenFirst(t *testing.T) {
 	o, m := st.decide(memory{current: "s1", started: time.Second})
 	require.Empty(t, o.Publish)
 	require.True(t, m.unverified)
-	require.Contains(t, o.Reason, "s3 has not said since what it has")
+	require.Contains(t, o.Reason, "s3 has not reported its GTID position since")
 	st.Servers[2].SentAt = offerNow
 	o, m = st.decide(m)
 	require.Equal(t, "s1", o.Publish)

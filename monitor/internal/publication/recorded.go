@@ -36,7 +36,7 @@ func recordedOr(s Input, m memory, c topology.Choice) topology.Choice {
 	if !looksLikePrimary || !recorded.Usable || topology.HasAll(s.Servers, rival, i) {
 		return c
 	}
-	recorded.Reason = s.Recorded + " is writable and was made the primary last"
+	recorded.Reason = s.Recorded + " is writable and was promoted most recently"
 	return recorded
 }
 

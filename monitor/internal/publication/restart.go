@@ -44,7 +44,7 @@ func whyUnverified(s Input, i int) string {
 	for j, other := range s.Servers {
 		answered := other.Up() && other.SentAt >= at
 		if j != i && other.EverSeen && other.SameAs == "" && !answered {
-			return other.Name + " has not said since what it has"
+			return other.Name + " has not reported its GTID position since"
 		}
 	}
 	return ""

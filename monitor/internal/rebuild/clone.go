@@ -36,7 +36,7 @@ type cloneCopy struct {
 // beginClone prepares a clone. It asks for permission at once, because CLONE INSTANCE starts by deleting data.
 func (c Copier) beginClone(o operation.CopyOrder, donor, target topology.Server) (operation.Copy, error) {
 	if c.Fleet.Cloner == nil {
-		return nil, errors.New("no server can be cloned here")
+		return nil, errors.New("this monitor cannot clone servers")
 	}
 	address := donor.Address
 	if donor.PrivateAddress != "" {
@@ -96,7 +96,7 @@ func (c *cloneCopy) Stop(mayAct bool) {
 		}
 		if err != nil {
 			c.env.Log.Warn().Str("event", "clone_not_stopped").Str("server", c.order.Target).AnErr("error", err).
-				Msg("whether a clone goes on is not known")
+				Msg("cannot determine whether a clone is running")
 		}
 	}()
 }
@@ -133,9 +133,9 @@ func (c *cloneCopy) run(session uint64) (untouched bool, err error) {
 	st, err := c.status(c.ctx)
 	switch {
 	case err != nil:
-		return true, fmt.Errorf("the clone plugin of %s cannot be asked: %w", c.order.Target, err)
+		return true, fmt.Errorf("cannot query the clone plugin of %s: %w", c.order.Target, err)
 	case st.state == inProgress:
-		c.setText("a clone that was begun before is waited for")
+		c.setText("waiting for a clone that was started earlier")
 		return c.watch(nil, st.id-1)
 	}
 	if err := c.stopReplication(session); err != nil {
@@ -181,11 +181,11 @@ func (c *cloneCopy) watch(done <-chan error, before uint64) (untouched bool, err
 	for {
 		select {
 		case <-c.ctx.Done():
-			return false, fmt.Errorf("the clone was given up: %w", c.ctx.Err())
+			return false, fmt.Errorf("the clone was aborted: %w", c.ctx.Err())
 		case answer = <-done:
 			done = nil
 			if backend.Code(answer) == mysql.ErrNotManaged {
-				c.setText("the data is copied; start " + c.order.Target + ": it has ended, and nothing starts it again")
+				c.setText("the data is copied; start " + c.order.Target + ": it has shut down, and no supervisor restarts it")
 			}
 		case <-time.After(clonePause):
 		}
@@ -208,7 +208,7 @@ func (c *cloneCopy) watch(done <-chan error, before uint64) (untouched bool, err
 		case backend.Code(answer) != 0:
 			return true, fmt.Errorf("CLONE INSTANCE: %w", answer)
 		case answer != nil:
-			return false, fmt.Errorf("CLONE INSTANCE was not begun on %s: %w", c.order.Target, answer)
+			return false, fmt.Errorf("CLONE INSTANCE did not start on %s: %w", c.order.Target, answer)
 		}
 	}
 }

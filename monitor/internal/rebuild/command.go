@@ -134,7 +134,7 @@ func (c *commandCopy) outcome(ctx context.Context, err error, limit time.Duratio
 		}
 		return fmt.Errorf("rebuild_command: %w", err)
 	case !c.given:
-		return errors.New("rebuild_command ended without having written the position of the data, as gtid=…")
+		return errors.New("rebuild_command exited without printing the position of the data, as gtid=…")
 	}
 	return nil
 }
@@ -150,7 +150,7 @@ func (c *commandCopy) read(out io.Reader, wake func()) {
 	}
 	if err := lines.Err(); err != nil && !errors.Is(err, os.ErrClosed) {
 		c.mu.Lock()
-		c.p.Err = fmt.Errorf("rebuild_command: what it writes cannot be read: %w", err)
+		c.p.Err = fmt.Errorf("rebuild_command: cannot read its output: %w", err)
 		c.mu.Unlock()
 		c.stop()
 	}

@@ -99,11 +99,11 @@ func TestRebuildCommandFails(t *testing.T) {
 	}{
 		"status":            {script: "echo gtid=0-1-1; echo first >&2; echo last words >&2; exit 3", want: []string{"exit status 3", "last words"}},
 		"bell":              {script: `printf 'rung\a out\n' >&2; exit 1`, want: []string{"rung out"}},
-		"no position":       {script: "echo phase=copy", want: []string{"without having written the position"}},
+		"no position":       {script: "echo phase=copy", want: []string{"without printing the position"}},
 		"bad position":      {script: "echo gtid=nonsense; echo gtid=0-1-1", want: []string{`cannot be read, "nonsense"`}},
 		"too long":          {script: "sleep 60", limit: 50 * time.Millisecond, want: []string{"took longer than 50ms"}},
 		"much on the error": {script: `i=0; while [ $i -lt 3000 ]; do echo "line $i"; i=$((i+1)); done >&2; exit 1`, want: []string{"line 2999"}},
-		"a line too long":   {script: "head -c 3000000 /dev/zero | tr '\\0' x; echo; sleep 60", want: []string{"cannot be read"}},
+		"a line too long":   {script: "head -c 3000000 /dev/zero | tr '\\0' x; echo; sleep 60", want: []string{"cannot read its output"}},
 		"killed":            {script: "kill -9 $$", want: []string{"signal: killed"}},
 	} {
 		t.Run(name, func(t *testing.T) {

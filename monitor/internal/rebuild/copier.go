@@ -46,7 +46,7 @@ func (c Copier) Begin(o operation.CopyOrder) (operation.Copy, error) {
 	case operation.ByFunction:
 		begun, err := c.Custom(o, *donor, *target)
 		if begun == nil && err == nil {
-			err = errors.New("the Rebuilder of this program has begun nothing and given no error")
+			err = errors.New("the Rebuilder of this program returned neither a job nor an error")
 		}
 		return begun, err
 	case operation.ByClone:

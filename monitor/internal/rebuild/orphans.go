@@ -57,7 +57,7 @@ func OrphanFaults(state *store.State, running *operation.Run) (out []snapshot.Fa
 			continue
 		}
 		out = append(out, snapshot.Fault{Code: "rebuild_unfinished", Server: target, Remedy: "lockstepctl call rebuild " + target,
-			Text: fmt.Sprintf("the rebuild of %s from %s was begun and not ended: it is not used", target, row.Donor)})
+			Text: fmt.Sprintf("the rebuild of %s from %s is unfinished: the server is not used", target, row.Donor)})
 	}
 	slices.SortFunc(out, func(a, b snapshot.Fault) int { return cmp.Compare(a.Server, b.Server) })
 	return out

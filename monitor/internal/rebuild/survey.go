@@ -39,7 +39,7 @@ func Survey(ctx context.Context, e *env.Env, x *executor.Executor, target string
 		statements := d.DataSize() + ";" + d.ClientSessions(e.Policy.KeepConnections)
 		if s.Flavor == topology.MySQL {
 			statements += ";" + clonePlugin
-			f.NoClone[s.Name] = "it could not be asked"
+			f.NoClone[s.Name] = "it could not be queried"
 		}
 		if s.Name == target {
 			f.Clients = -1
@@ -53,7 +53,7 @@ func Survey(ctx context.Context, e *env.Env, x *executor.Executor, target string
 		t.Wait()
 		a := <-answers
 		if _, clones := f.NoClone[a.server.Name]; clones && a.err != nil {
-			f.NoClone[a.server.Name] = "it could not be asked: " + a.err.Error()
+			f.NoClone[a.server.Name] = "it could not be queried: " + a.err.Error()
 		}
 		f.Unasked[a.server.Name] = a.err != nil
 		if a.err != nil || len(a.tables) < 2 {

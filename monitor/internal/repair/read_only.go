@@ -80,7 +80,7 @@ func waitingCommits(in *Input, sv *topology.Server) uint64 {
 
 func readOnlyLogs(writable bool) (done, failed Log) {
 	fields := func(e *zerolog.Event) { e.Bool("writable", writable) }
-	return Log{Event: "read_only_enforced", Message: "read_only was set as the policy says", Fields: fields},
+	return Log{Event: "read_only_enforced", Message: "read_only was set according to the policy", Fields: fields},
 		Log{Event: "read_only_failed", Message: "read_only could not be set", Fields: fields}
 }
 
@@ -101,14 +101,14 @@ func ReadOnlyOnConnect(in *Input) (names []string) {
 
 const (
 	// A clean stop ends the sessions that wait for an acknowledgement, which commits them on that server alone.
-	remedyMariaDB = "kill the server with SIGKILL (kill -9) and start it again: it drops what no replica acknowledged if it " +
-		"starts as a semi-sync replica (rpl_semi_sync_slave_enabled=ON, init-rpl-role=SLAVE; MariaDB 10.5 drops nothing and has " +
-		`to be seeded anew), and is joined; if it does not start ("Cannot truncate the binary log"), rebuild it; ` +
-		"a clean stop commits there alone what waits for an acknowledgement"
-	remedyMySQL = "bring a replica of it back, which acknowledges them; else kill the server with SIGKILL (kill -9) and " +
-		"seed it anew: it commits what no replica has acknowledged, whether it is stopped or killed"
-	remedySuperReadOnly = "only super_read_only could not be set: a transaction or a table lock there does not end, " +
-		"see SHOW PROCESSLIST; it is set when that has ended"
+	remedyMariaDB = "kill the server with SIGKILL (kill -9) and restart it as a semi-sync replica " +
+		"(rpl_semi_sync_slave_enabled=ON, init-rpl-role=SLAVE): it discards unacknowledged transactions and can " +
+		"rejoin. Rebuild it on MariaDB 10.5, or if it does not start (\"Cannot truncate the binary log\"). A clean " +
+		"shutdown would commit the waiting transactions on this server only"
+	remedyMySQL = "bring back one of its replicas to acknowledge them; otherwise kill the server with SIGKILL (kill -9) and " +
+		"rebuild it: it commits unacknowledged transactions whether it is stopped or killed"
+	remedySuperReadOnly = "only super_read_only could not be set: a transaction or table lock blocks it (see SHOW PROCESSLIST); " +
+		"it is set when that ends"
 )
 
 func notReadOnlyFaults(in *Input) (out []snapshot.Fault) {
@@ -120,8 +120,8 @@ func notReadOnlyFaults(in *Input) (out []snapshot.Fault) {
 		}
 		f := snapshot.Fault{Code: "not_read_only", Server: sv.Name, Text: fmt.Sprintf("%s could not be set read-only: %v", sv.Name, err)}
 		if waiting > 0 {
-			f.Text += fmt.Sprintf("; %d commits wait there for a semi-sync acknowledgement that will not come, and while they do "+
-				"nothing else is committed; they are not ended, since that would commit them there alone", waiting)
+			f.Text += fmt.Sprintf("; %d commits wait there for a semi-sync acknowledgement that will not come, and block all "+
+				"others; they are not killed, because that would commit them on this server only", waiting)
 		}
 		switch {
 		case sv.Flavor != topology.MySQL:

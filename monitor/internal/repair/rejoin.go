@@ -58,7 +58,7 @@ func (r Rejoins) Due(in *Input, c *operation.Cluster, i int, now time.Duration) 
 		return false
 	}
 	if (operation.Halted(*c, i) || operation.LoginOutdated(*c, i)) && j.tried == startingPointOf(c, i) {
-		j.refusal.Remedy = "mend that, then lockstepctl call rejoin " + name
+		j.refusal.Remedy = "fix that, then lockstepctl call rejoin " + name
 		return false
 	}
 	return true
@@ -94,7 +94,8 @@ func (r Rejoins) Ended(rec *operation.Record, retryAt time.Duration) {
 	}
 	if rec.Kind == operation.Rejoin {
 		j.retryAt, j.refusal = retryAt, operation.Refusal{
-			Code: "rejoin_failed", Text: "the last attempt to join it failed: " + rec.Detail, Remedy: "it is tried again; see the history",
+			Code: "rejoin_failed", Text: "the last attempt to rejoin it failed: " + rec.Detail, Remedy: "the monitor will retry; see " +
+				"lockstepctl history",
 		}
 	}
 	r[rec.To] = j

@@ -47,7 +47,7 @@ func readOnlyPrimary(in *Input) (*topology.Server, int) {
 // mayBeReplaced says why the primary's data may not be the data to keep; "" if nothing suggests that.
 func mayBeReplaced(in *Input, primary int) string {
 	if source := topology.FollowsOutside(in.Servers, in.Graph, primary); source != "" {
-		return "it replicates from " + source + ", which is no server of the cluster"
+		return "it replicates from " + source + ", which is not in the cluster"
 	}
 	ahead := cmp.Or(topology.Overtaken(in.Servers, primary), topology.Ahead(in.Servers, primary, false))
 	if ahead != "" || in.Primary.Led {
@@ -67,13 +67,13 @@ func readOnlyPrimaryFaults(in *Input) []snapshot.Fault {
 	}
 	f := snapshot.Fault{Code: "read_only_primary", Server: p.Name, Text: "the primary " + p.Name + " is read-only"}
 	if why := mayBeReplaced(in, i); why != "" {
-		f.Text += ", and " + why + ": nobody can write, and nothing is opened by itself"
+		f.Text += ", and " + why + ": writes are blocked, and no server is made writable automatically"
 		f.Remedy = "choose the server whose data is to be kept (docs/runbooks/errant.md says how to compare them), " +
 			"and SET GLOBAL read_only=0 there"
 	} else {
-		f.Text += ": nobody can write"
+		f.Text += ": writes are blocked"
 		f.Remedy = strings.Join(append(lostSemiSync(in, i), "SET GLOBAL read_only=0"), "; ") + "; -- on " + p.Name +
-			"; enforce_writable has the monitor do that, except during a pause"
+			"; enforce_writable does this automatically, except during a pause"
 	}
 	return []snapshot.Fault{f}
 }

@@ -121,7 +121,7 @@ func (r *Runner) Move(
 ) *operation.Run {
 	for _, old := range r.running() {
 		if !old.Aloof() {
-			old.Abandon(r.copier(x), "a "+string(plan.Kind)+" has begun")
+			old.Abandon(r.copier(x), "a "+string(plan.Kind)+" has started")
 		}
 	}
 	r.collect()

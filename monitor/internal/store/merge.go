@@ -87,7 +87,7 @@ func (st *Store) merge(found map[string]map[string]row, operating bool) {
 		}
 		if err := st.apply(c.name, r, operating); err != nil {
 			st.env.Log.Warn().Str("event", "state_unreadable").Str("row", c.name).AnErr("error", err).
-				Msg("a row of the state table is not understood and has no effect")
+				Msg("an invalid row of the state table is ignored")
 		}
 		st.rows[c.name] = r
 	}

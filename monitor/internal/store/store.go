@@ -121,8 +121,8 @@ func (st *Store) Annotate(sv *topology.Server) {
 func (st *Store) Faults(s *snapshot.Snapshot, leads bool) (out []snapshot.Fault) {
 	if st.problem != "" {
 		out = append(out, snapshot.Fault{Code: "state_not_kept", Text: st.problem,
-			Remedy: "it is tried again; where a privilege is missing, grant what lockstepctl grants --operate prints " +
-				"(among it CREATE, SELECT, INSERT, UPDATE ON " + st.schema() + `.*), or set state_schema = ""`})
+			Remedy: "the monitor will retry; if a privilege is missing, grant what lockstepctl grants --operate prints " +
+				"(including CREATE, SELECT, INSERT, UPDATE ON " + st.schema() + `.*), or set state_schema = ""`})
 	}
 	if leads && st.Unknown(s) {
 		out = append(out, snapshot.Fault{Code: "state_not_read",

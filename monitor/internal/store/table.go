@@ -86,7 +86,8 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 			found[server], st.noTable[server] = nil, true
 		case a.Code == codeDeniedTable || a.Code == codeDeniedSchema || a.Code == codeDenied:
 			found[server] = nil
-			st.problem = fmt.Sprintf("the table %s on %s may not be read: a failover by another monitor does not block this one's",
+			st.problem = fmt.Sprintf("the table %s on %s cannot be read (access denied): a failover by another monitor does not "+
+				"block this one's",
 				st.table(), server)
 		case lastingError(a.Code): // waiting for this copy would not help
 		case a.Err != nil:
@@ -134,7 +135,7 @@ func (st *Store) Write(ctx context.Context, x *executor.Executor, wait time.Dura
 		case a.Err == nil:
 			delete(st.stale, name)
 		case a.Code != 0:
-			st.problem = fmt.Sprintf("what other monitors have to know could not be written to %s on %s: %v", st.table(), name, a.Err)
+			st.problem = fmt.Sprintf("the shared state could not be written to %s on %s: %v", st.table(), name, a.Err)
 		}
 	}
 }
