@@ -230,8 +230,8 @@ func (k *checker) opens(s *server, ses *session) {
 		}
 		k.braked(m, s)
 		for _, r := range m.Operations() {
-			if r.EndedAt == nil && r.To == s.name && revokes(r) {
-				k.c.byName(r.From).revoked = true
+			if r.Kind == operation.Failover && r.EndedAt == nil && r.To == s.name {
+				k.c.byName(r.From).revoked = k.c.opt.Layout.SilentDelay > 0 // the record lacks the steps of this tick
 			}
 			if r.Kind != operation.Switchover || r.EndedAt != nil || r.To != s.name {
 				continue

@@ -371,7 +371,7 @@ func (c *cluster) count(m *instance) {
 		switch {
 		case r.Kind == operation.Failover && hasStep(r, "catch up"):
 			kind = "two-step failover"
-		case revokes(r):
+		case hasStep(r, "no acknowledgements"):
 			kind = "revoking failover"
 		}
 		c.stats.Operations[kind+" "+r.Outcome]++
@@ -381,9 +381,6 @@ func (c *cluster) count(m *instance) {
 func hasStep(r operation.Record, name string) bool {
 	return slices.ContainsFunc(r.Steps, func(s operation.StepRecord) bool { return s.Name == name })
 }
-
-// revokes reports whether a failover takes the primary's replicas away instead of waiting for its locks.
-func revokes(r operation.Record) bool { return hasStep(r, "no acknowledgements") }
 
 // leader is the monitor with the primary role, nil for none.
 func (c *cluster) leader() *instance {

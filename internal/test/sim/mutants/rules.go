@@ -70,7 +70,7 @@ var mutants = []mutant{
 	{"who takes over compares what it followed", "TestScripts/who_takes_over_compares", []edit{
 		{"monitor/internal/publication/lead.go", "if !m.led && len(s.Graph.Below", "if false && !m.led && len(s.Graph.Below"},
 	}},
-	{"what is below a relay that is down counts", "TestScripts/relay_was_promoted_and_stood_still", []edit{
+	{"what is below a relay that is down counts", "TestRelayThatLostWhatItPassedOn", []edit{
 		{"monitor/operation/compare.go", "return c.beyond(i, j)", "return false"},
 	}},
 	{"a relay may have lost what it has passed on", "TestRelayThatLostWhatItPassedOn", []edit{
@@ -101,13 +101,13 @@ var mutants = []mutant{
 			"case !m.led && s.Now-m.advertisedAt",
 			"case false && !m.led && s.Now-m.advertisedAt"},
 	}},
-	{"a primary that started again is compared with its replicas", "TestScripts/undone_switchover_on_an_outdated_primary", []edit{
+	{"a primary that started again is compared with its replicas", "TestScripts/restarted_while_published", []edit{
 		{"monitor/internal/publication/lead.go", "if m.unverified {", "if false && m.unverified {"},
 	}},
 	{"an unreachable primary is replaced when its locks are gone", "TestScripts/promotion_is_carried_out_late", []edit{
 		{"monitor/operation/detect.go", "p.LockSentAt+s.silentAfter(), s.MajoritySince+s.Timing.TakeoverAfter()", "0"},
 	}},
-	{"a publication that failed proves nothing", "TestScripts/published_in_vain_beside_a_cut", []edit{
+	{"a publication that failed proves nothing", "TestScripts/published_in_vain", []edit{
 		{"monitor/internal/publication/publication.go", "m.unverified || o.unverified", "m.unverified"},
 	}},
 	{"a primary does not go on replicating from a silent server", "TestScripts/primary_follows_a_silent_server", []edit{
@@ -198,7 +198,7 @@ var mutants = []mutant{
 	{"a primary from which a replica receives is alive", "TestPrimaryThatReplicasReceiveFromIsKept", []edit{
 		{"monitor/operation/detect.go", `alive != "" && !p.Evidence.Reachable()`, `alive != "" && false`},
 	}},
-	{"an equal number by another server is another transaction", "TestScripts/who_takes_over_compares", []edit{
+	{"an equal number by another server is another transaction", "TestScripts/later_number_of_another_way", []edit{
 		{"topology/primary.go", "return cur.Server == id.Server || !logged", "return cur.Server == id.Server || !logged || logged"},
 	}},
 	{"what another server's replica has received counts", "TestForcedFailoverGivesAPrimary", []edit{
