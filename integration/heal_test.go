@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"crypto/tls"
 	"fmt"
 	"os"
 	"os/exec"
@@ -151,7 +152,10 @@ func TestHealFrozenPrimary(t *testing.T) {
 	if s := c.Primary(); s.MySQL() || s.Backend() != testdb.BackendProcess || strings.HasPrefix(s.MustQuery(t, "SELECT VERSION()"), "10.5.") {
 		t.Skip("needs a local server that truncates its binary log")
 	}
-	h := newHealable(t, c, operating)
+	h := newHealable(t, c, func(cfg *monitor.Config) {
+		operating(cfg)
+		cfg.TLS, cfg.TLSOptional = &tls.Config{InsecureSkipVerify: true}, true //nolint:gosec // tls = "preferred"
+	})
 	h.freezeAndThaw(t)
 	h.healed(t, h.finished(t, operation.Restart))
 }

@@ -79,6 +79,8 @@ func hazard(f facts, action operation.Kind) string {
 		}
 	}
 	switch sv := f.server; {
+	case f.state.Deposed[sv.Name].Modified:
+		return "an operator has to decide about transactions that it did not write as the primary"
 	case sv.NoSpace:
 		return "its disk is full"
 	case f.hasReplicas:
@@ -111,6 +113,13 @@ func notDiscardable(saved salvage.Result, sv *topology.Server, deposedAt time.Du
 		return "it was written to after the failover and its restart"
 	}
 	return ""
+}
+
+// writtenWhileReadOnly reports whether a privileged account has written between two probes.
+func writtenWhileReadOnly(before, now *topology.Server) bool {
+	standalone := len(before.Replication)+len(now.Replication) == 0 && before.Rebuilding+now.Rebuilding == ""
+	final := before.ReadOnly == topology.Yes && before.Committing.IsEmpty()
+	return before.Up() && now.Up() && standalone && final && !salvage.Covers(before.BinlogState, now.BinlogState)
 }
 
 // basis is the pair of probes that a save started from.

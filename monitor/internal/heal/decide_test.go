@@ -50,6 +50,7 @@ func TestDecide(t *testing.T) {
 		"busy":               {func(f *facts) { f.idle = false }, "", "", ""},
 		"paused":             {func(f *facts) { f.state.Paused = true }, "", "", "paused"},
 		"maintenance":        {func(f *facts) { f.server.Maintenance = true }, "", "", "maintenance"},
+		"modified":           {func(f *facts) { f.state.Deposed["s1"] = store.Deposed{Modified: true} }, "", "", "operator"},
 		"disk full":          {func(f *facts) { f.server.NoSpace = true }, "", "", "disk"},
 		"has replicas":       {func(f *facts) { f.hasReplicas = true }, "", "", "replica"},
 		"vote needed":        {func(f *facts) { f.needsVote = "vote" }, "", "", "vote"},
@@ -66,7 +67,7 @@ func TestDecide(t *testing.T) {
 			f := facts{
 				Symptoms: Symptoms{Stuck: stuck, Refusal: "errant"}, now: time.Minute, server: server(t, "s1", "0-1-9"), idle: true,
 				policy: &operation.Policy{RestartCommand: []string{"restart"}, AutoRebuild: true, HealInterval: time.Hour},
-				state:  &store.State{Deposed: map[string]time.Duration{"s1": 0}, Rebuilds: map[string]store.Rebuild{"s3": {}}},
+				state:  &store.State{Deposed: map[string]store.Deposed{"s1": {}}, Rebuilds: map[string]store.Rebuild{"s3": {}}},
 			}
 			tc.change(&f)
 			action, obstacle := decide(f)
@@ -105,4 +106,13 @@ func TestOutdated(t *testing.T) {
 		change(&sv)
 		require.Contains(t, b.outdated(&sv, &b.primary), want)
 	}
+}
+
+func TestWrittenWhileReadOnly(t *testing.T) {
+	before, more := server(t, "s1", "0-1-9"), server(t, "s1", "0-1-10")
+	require.True(t, writtenWhileReadOnly(before, more))
+	require.False(t, writtenWhileReadOnly(before, before))
+	require.False(t, writtenWhileReadOnly(more, before), "truncated by a restart")
+	before.ReadOnly = topology.No
+	require.False(t, writtenWhileReadOnly(before, more))
 }

@@ -50,6 +50,9 @@ func (h *Healer) Act(ctx context.Context, x *executor.Executor, symptoms func(se
 			h.forget(name)
 			continue
 		}
+		if s.Previous != nil && writtenWhileReadOnly(&s.Previous[i], &s.Servers[i]) {
+			h.Store.MarkModified(name)
+		}
 		p := cmp.Or(h.patients[name], &patient{})
 		h.patients[name] = p
 		var action operation.Kind
@@ -92,8 +95,9 @@ func (h *Healer) treat(ctx context.Context, x *executor.Executor, name string, a
 		p.outdatedSaves++
 		return errors.New(why)
 	}
-	if why := notDiscardable(saved.result, sv, h.Store.State().Deposed[name]); why != "" {
-		return fmt.Errorf("%s, so an operator has to decide; %s", why, saved.describe(h.Env.Monitor))
+	if why := notDiscardable(saved.result, sv, h.Store.State().Deposed[name].At); why != "" {
+		h.Store.MarkModified(name) // another restart would hide it
+		return fmt.Errorf("%s; %s", why, saved.describe(h.Env.Monitor))
 	}
 	return h.begin(ctx, x, name, action)
 }

@@ -20,26 +20,42 @@ func (st *Store) SetHealing(h Healing) {
 	st.set(rowHealing, h)
 }
 
-// deposedRow is the stored form of an entry of State.Deposed. The row's time is that of the failover.
+// Deposed is a former primary that may be healed.
+type Deposed struct {
+	// At is the time of the failover, unless Modified is set.
+	At time.Duration
+	// Modified is true once it is known to have transactions that it did not write as the primary.
+	Modified bool
+}
+
+// MarkModified leaves a deposed server to an operator.
+func (st *Store) MarkModified(server string) {
+	if !st.state.Deposed[server].Modified {
+		st.setDeposed(server, deposedRow{Deposed: true, Modified: true})
+	}
+}
+
+// deposedRow is the stored form of an entry of State.Deposed.
 type deposedRow struct {
-	Deposed bool `json:"deposed"`
+	Deposed  bool `json:"deposed"`
+	Modified bool `json:"modified,omitempty"`
 }
 
 func (st *Store) applyDeposed(server string, v deposedRow, at time.Duration) {
 	if delete(st.state.Deposed, server); v.Deposed {
-		st.state.Deposed[server] = at
+		st.state.Deposed[server] = Deposed{at, v.Modified}
 	}
 }
 
-func (st *Store) setDeposed(server string, deposed bool) {
-	st.applyDeposed(server, deposedRow{deposed}, st.env.Clock.Now())
-	st.set(rowDeposed+server, deposedRow{deposed})
+func (st *Store) setDeposed(server string, v deposedRow) {
+	st.applyDeposed(server, v, st.env.Clock.Now())
+	st.set(rowDeposed+server, v)
 }
 
 // depose makes the server that a failover has replaced eligible for healing.
 func (st *Store) depose(server string) {
 	if p := &st.env.Policy; server != "" && (p.AutoRebuild || len(p.RestartCommand) > 0) {
-		st.setDeposed(server, true)
+		st.setDeposed(server, deposedRow{Deposed: true})
 	}
 }
 
@@ -52,7 +68,7 @@ func (st *Store) ReviewDeposed(s *snapshot.Snapshot) {
 	replicas := s.Graph.Below(primary, true)
 	for i, name := range st.env.Servers {
 		if _, deposed := st.state.Deposed[name]; deposed && ((i == primary && s.Serving()) || slices.Contains(replicas, i)) {
-			st.setDeposed(name, false)
+			st.setDeposed(name, deposedRow{})
 		}
 	}
 }

@@ -27,6 +27,8 @@ func TestHealingIsSharedBetweenMonitors(t *testing.T) {
 	require.Equal(t, Healing{"s1", operation.Restart}, read().Healing)
 	require.Equal(t, first.State().HealingAt, read().HealingAt)
 
-	first.setDeposed("s1", false)
+	first.MarkModified("s1")
+	require.True(t, read().Deposed["s1"].Modified)
+	first.setDeposed("s1", deposedRow{})
 	require.Empty(t, read().Deposed)
 }

@@ -58,8 +58,8 @@ type State struct {
 	Rebuilds map[string]Rebuild
 	SemiSync SemiSync
 	Raised   []RaisedLimit
-	// Deposed says when a failover replaced each server that has not rejoined since. It is kept only for healing.
-	Deposed   map[string]time.Duration
+	// Deposed are the servers that a failover has replaced and that have not rejoined since. They are kept only for healing.
+	Deposed   map[string]Deposed
 	Healing   Healing
 	HealingAt time.Duration
 	// WroteAt is when the table was last written; zero for never.
@@ -93,7 +93,7 @@ func New(e *env.Env) *Store {
 		env: e, rows: map[string]row{}, stale: map[string]bool{},
 		state: State{
 			Replaced: map[string]bool{}, Overrides: map[string]Override{}, Rebuilds: map[string]Rebuild{},
-			Deposed: map[string]time.Duration{},
+			Deposed: map[string]Deposed{},
 		},
 	}
 }

@@ -72,12 +72,7 @@ func connect(ctx context.Context, srv backend.Server) (*client.Conn, error) {
 	}
 	conn, err := client.ConnectWithDialer(ctx, network, address, srv.User, srv.Password, "", dial, func(c *client.Conn) error {
 		c.ReadTimeout, c.WriteTimeout = silenceLimit, silenceLimit
-		if config := srv.TLS.Clone(); config != nil {
-			if host, _, err := net.SplitHostPort(address); err == nil && config.ServerName == "" {
-				config.ServerName = host
-			}
-			c.SetTLSConfig(config)
-		}
+		c.SetTLSConfig(srv.TLS)
 		return nil
 	})
 	if err != nil && srv.TLSOptional && strings.Contains(err.Error(), "does not support TLS") { // the library has no error value
