@@ -19,7 +19,7 @@ gotest() { "$go" test -vet=off -count=1 -timeout "${TESTTIMEOUT:-40m}" -parallel
 failed=0
 case ${1:-} in
 core)
-	parallel=${PARALLEL:-10}
+	parallel=${PARALLEL:-8}
 	mkdir -p bin
 	rm -f "$deferred"
 	export LOCKSTEP_DEFERRED="$deferred.new"
