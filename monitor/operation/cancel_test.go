@@ -177,7 +177,7 @@ func TestAbandonUndoesNothing(t *testing.T) {
 	f, run = switchover(t)
 	f.drive(run, run.Turned)
 	run.Abandon(f, "the majority was lost")
-	require.Contains(t, run.Record.Detail, "given up after its last step: the majority was lost")
+	require.Contains(t, run.Record.Detail, "aborted after its last step: the majority was lost")
 }
 
 // TestUndoFails: what could not be taken back is named, with what to do.
