@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
@@ -37,7 +38,11 @@ func explainOperations(v monitor.View) []string {
 		out = append(out, explainNext(v))
 	}
 	for _, name := range rejectedOrder(v) {
-		if !inBlockers(v.Readiness, name, o.Rejected[name]) {
+		// explainServer already says why a server is down.
+		down := slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool {
+			return s.Name == name && s.Detail != "" && strings.Contains(o.Rejected[name], s.Detail)
+		})
+		if !down && !inBlockers(v.Readiness, name, o.Rejected[name]) {
 			out = append(out, sentence("Server %s cannot be promoted: %s", name, o.Rejected[name]))
 		}
 	}

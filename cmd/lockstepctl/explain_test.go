@@ -24,6 +24,7 @@ func TestExplainSaysEachProblemOnce(t *testing.T) {
 	v := monitor.View{Primary: &monitor.Endpoint{Name: "s1"}}
 	v.Readiness = readiness.Blocked(readiness.Blocker{Text: "auto_failover is off"}, readiness.Blocker{Text: "no candidate: s2 is delayed"})
 	v.Operations = monitor.OperationsView{Why: "no candidate", Rejected: map[string]string{"s2": "is delayed", "s3": "is down"}}
+	v.Servers = []monitor.ServerView{{Name: "s3", Detail: "is down"}}
 	for _, faults := range [][]monitor.FaultView{nil, {{Text: "no candidate: s2 is delayed"}}} {
 		v.Faults = faults
 		var out strings.Builder
