@@ -160,6 +160,7 @@ func refusals() map[string]refused {
 		"reset while one is rebuilt":        {kind: ResetReplication, code: "rebuilding", servers: list(server(1), replica(2, 1, unfinished)), text: "s2: its data is being replaced"},
 	}
 	maps.Copy(out, rebuildRefusals())
+	maps.Copy(out, relocateRefusals())
 	return out
 }
 
@@ -180,6 +181,9 @@ func (x refused) planned(force bool) (Plan, error) {
 			p = policy(copied)
 		}
 		return PlanRebuild(c, p, r, f)
+	}
+	if x.kind == Relocate {
+		return PlanRelocate(c, p, r)
 	}
 	if x.kind == Rejoin {
 		return PlanRejoin(c, p, r, x.history)

@@ -152,7 +152,7 @@ func (m relocation) checkSource(c Cluster, k *checks) {
 			continue
 		}
 		if f := c.unfitRelay(relay); f.Code != "" {
-			k.refuse(f.Code, f.Remedy, "%s cannot be a relay: %s", c.Servers[relay].Name, f.Text)
+			k.refuse("unfit_relay", f.Remedy, "%s cannot be a relay: %s", c.Servers[relay].Name, f.Text)
 		}
 	}
 }

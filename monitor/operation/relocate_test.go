@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,13 +11,11 @@ import (
 
 var s3BelowS2 = Request{Kind: Relocate, To: "s3", From: "s2"}
 
-func TestRelocateRefusals(t *testing.T) {
-	t.Parallel()
+func relocateRefusals() map[string]refused {
+	out := map[string]refused{}
 	s1, s2, s3 := server(1), replica(2, 1), replica(3, 1)
 	unlogged := func(s *topology.Server) { s.LogReplicaWrites = topology.No }
-	purged := cluster(s1, s2, replica(3, 1, applied("0-1-10")))
-	purged.Histories = map[string]History{"s2": {Oldest: position("0-1-50"), Known: true}}
-	for code, c := range map[string]Cluster{
+	for name, c := range map[string]Cluster{
 		"no_such_server":         cluster(s1, s2),
 		"no_primary":             cluster(server(1, readOnly), s2, s3),
 		"cycle":                  cluster(s1, replica(2, 4), s3, replica(4, 3)),
@@ -27,23 +26,29 @@ func TestRelocateRefusals(t *testing.T) {
 		"delayed":                cluster(s1, s2, replica(3, 1, link(func(r *topology.Replication) { r.Delay = 60 }))),
 		"errant":                 cluster(s1, s2, replica(3, 1, logged("0-1-100,0-3-101"))),
 		"source_not_replicating": cluster(s1, replica(2, 1, threads("No", "Yes")), s3),
-		"no_binlog":              cluster(s1, replica(2, 4), s3, replica(4, 1, unlogged)),
-		"filtered":               cluster(s1, replica(2, 1, link(func(r *topology.Replication) { r.Filtered = true })), s3),
+		"unfit_relay above it":   cluster(s1, replica(2, 4), s3, replica(4, 1, unlogged)),
+		"unfit_relay":            cluster(s1, replica(2, 1, link(func(r *topology.Replication) { r.Filtered = true })), s3),
 		"newer_version":          cluster(s1, replica(2, 1, version("11.4.2-MariaDB")), s3),
 		"no_acknowledger":        cluster(server(1, strong), s2, replica(3, 1, acknowledges)),
 		"last_candidate":         cluster(s1, replica(2, 1, mustNot), s3),
-		"gtid":                   purged,
+		"no_gtid":                cluster(s1, s2, replica(3, 1, link(func(r *topology.Replication) { r.UsesGTID = false }))),
 	} {
-		_, err := PlanRelocate(c, policy(), s3BelowS2)
-		var refused *RefusedError
-		require.ErrorAs(t, err, &refused, code)
-		require.Equal(t, code, refused.Refusals[0].Code)
-		require.NotEmpty(t, refused.Refusals[0].Remedy, code)
-		forced := s3BelowS2
-		forced.Force = true
-		_, err = PlanRelocate(c, policy(), forced)
-		require.Equal(t, code == "last_candidate", err == nil, "%s: %v", code, err)
+		code, _, _ := strings.Cut(name, " ")
+		forced := code == "last_candidate"
+		out["relocate: "+name] = refused{kind: Relocate, code: code, servers: c.Servers, to: "s3", from: "s2", forced: forced, plan: forced}
 	}
+	out["relocate: login_refused"] = refused{
+		kind: Relocate, code: "login_refused", servers: list(s1, s2, s3), to: "s3", from: "s2", noLogin: map[string]string{"s2": "denied"},
+	}
+	return out
+}
+
+func TestRelocateNeedsUnpurgedLogs(t *testing.T) {
+	t.Parallel()
+	c := cluster(server(1), replica(2, 1), replica(3, 1, applied("0-1-10")))
+	c.Histories = map[string]History{"s2": {Oldest: position("0-1-50"), Known: true}}
+	_, err := PlanRelocate(c, policy(), s3BelowS2)
+	require.ErrorContains(t, err, "which s2 has purged")
 }
 
 func TestRelocateIsUndone(t *testing.T) {
