@@ -61,16 +61,17 @@ linters:
         # The engine's layers (docs/architecture.md). Each rule keeps one layer out of all layers before it.
         engine-access:
           list-mode: lax
-          files: ["**/monitor/internal/**", "!**/monitor/internal/{executor,publication,store,checks,rebuild,failover,repair,runner,planner,leader}/**"]
+          files: ["**/monitor/internal/**", "!**/monitor/internal/{executor,publication,store,checks,history,rebuild,failover,repair,runner,planner,leader}/**"]
           deny:
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/executor, desc: it is in a later layer}
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/publication, desc: it is in a later layer}
         engine-state:
           list-mode: lax
-          files: ["**/monitor/internal/**", "!**/monitor/internal/{store,checks,rebuild,failover,repair,runner,planner,leader}/**"]
+          files: ["**/monitor/internal/**", "!**/monitor/internal/{store,checks,history,rebuild,failover,repair,runner,planner,leader}/**"]
           deny:
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/store, desc: it is in a later layer}
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/checks, desc: it is in a later layer}
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/history, desc: it is in a later layer}
         engine-decisions:
           list-mode: lax
           files: ["**/monitor/internal/**", "!**/monitor/internal/{rebuild,failover,repair,runner,planner,leader}/**"]

@@ -430,8 +430,9 @@ func TestRejoinRefused(t *testing.T) {
 func TestCommandsToSecondary(t *testing.T) {
 	t.Parallel()
 	c := operated(t, 3, nil)
-	leader(t, configOf(c, byHand))
+	leader(t, configOf(c, byHand, named("first")))
 	second := start(t, configOf(c, byHand, named("second")))
+	until(t, second, 5*time.Second, "knows the other monitor", func(v monitor.View) bool { return len(v.Monitors) == 2 && !v.Asking() })
 	until(t, second, 5*time.Second, "follows", func(v monitor.View) bool { return offers("s1")(v) && v.Monitor.Role == election.Secondary })
 	before := atRest(t, c.Servers...)
 	for _, action := range []monitor.Action{monitor.ActFailover, monitor.ActSwitchover, monitor.ActRejoin, monitor.ActResetReplication, monitor.ActCancel,
@@ -439,7 +440,7 @@ func TestCommandsToSecondary(t *testing.T) {
 		for _, dry := range []bool{false, true} {
 			_, err := second.Command(t.Context(), monitor.Command{Action: action, Server: "s2", DryRun: dry})
 			require.ErrorIs(t, err, monitor.ErrNotPrimaryMonitor, action)
-			require.ErrorContains(t, err, "the primary monitor is another one, which connects from 127.0.0.1:", action)
+			require.ErrorContains(t, err, "the primary monitor is first, which connects from 127.0.0.1:", action)
 			require.ErrorContains(t, err, "it holds the primary lock on s1", action)
 		}
 	}

@@ -45,9 +45,11 @@ type Holder struct {
 	// Trusted is true for this monitor's own account and for the accounts that
 	// the configuration lists. A holder that is not trusted is never followed.
 	Trusted bool
+	// Monitor is the name that another monitor has announced on this connection; "" for none.
+	Monitor string
 }
 
-// String gives user@host and the connection id.
+// String gives the monitor's name, user@host and the connection id.
 func (h Holder) String() string {
 	switch {
 	case h.ConnectionID == 0:
@@ -56,6 +58,8 @@ func (h Holder) String() string {
 		return fmt.Sprintf("a former connection of this monitor, %d", h.ConnectionID)
 	case h.User == "":
 		return fmt.Sprintf("connection %d", h.ConnectionID)
+	case h.Monitor != "":
+		return fmt.Sprintf("%s, %s@%s, connection %d", h.Monitor, h.User, h.Host, h.ConnectionID)
 	}
 	return h.User + "@" + h.Host + ", connection " + strconv.FormatUint(h.ConnectionID, 10)
 }

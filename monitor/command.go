@@ -79,6 +79,7 @@ const maxWaiting = 16
 
 type asked struct {
 	cmd   Command
+	by    string
 	reply chan answered
 	// taken is set by whoever is first: the loop that carries it out, or the one who
 	// asked and gives up.
@@ -99,7 +100,7 @@ func (m *Monitor) Command(ctx context.Context, cmd Command) (Reply, error) {
 		return Reply{}, ErrStopped
 	default:
 	}
-	a := asked{cmd, make(chan answered, 1), new(atomic.Bool)}
+	a := asked{cmd, requester(ctx), make(chan answered, 1), new(atomic.Bool)}
 	select {
 	case m.inbox <- a:
 	default:

@@ -146,6 +146,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	defer cancel()
 	m.leader.Stop(bounded)
 	err = fleet.Close(bounded)
+	m.runner.Shared.Close(ctx, fleet)
 	m.log.Info().Str("event", "monitor_stopped").Msg("stopped; all locks are released")
 	return err
 }

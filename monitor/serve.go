@@ -21,7 +21,7 @@ func (m *Monitor) serve(ctx context.Context, s *snapshot.Snapshot) {
 	select {
 	case a := <-m.inbox:
 		if a.taken.CompareAndSwap(false, true) { // otherwise the caller has given up
-			reply, err := m.command(ctx, s, a.cmd)
+			reply, err := m.command(ContextWithRequester(ctx, a.by), s, a.cmd)
 			m.runner.Publish()
 			a.reply <- answered{reply, err}
 		}
@@ -68,6 +68,7 @@ func startOperation(ctx context.Context, l *leader.Leader, c Command) (Reply, er
 		return Reply{}, fmt.Errorf("%w: %s takes no server to copy from", ErrInvalid, c.Action)
 	}
 	r := operation.Request{Kind: operation.Kind(c.Action), To: c.Server, From: cmp.Or(c.From, c.Below), Force: c.Force}
+	r.RequestedBy = requester(ctx)
 	switch plan, id, err := l.Request(ctx, r, c.DryRun); {
 	case err != nil:
 		return Reply{}, err
@@ -123,12 +124,13 @@ func setServer(st *store.Store, s *snapshot.Snapshot, c Command) (Reply, error) 
 func primaryMonitor(s *snapshot.Snapshot) string {
 	for i, r := range s.Rows {
 		if r.Published() {
-			return fmt.Sprintf("the primary monitor is another one, which connects from %s (it holds the primary lock on %s)", r.PrimaryLock.Holder.Host, s.Servers[i].Name)
+			return fmt.Sprintf("the primary monitor is %s, which connects from %s (it holds the primary lock on %s)",
+				cmp.Or(r.PrimaryLock.Holder.Monitor, "another one"), r.PrimaryLock.Holder.Host, s.Servers[i].Name)
 		}
 	}
 	for i, r := range s.Rows {
 		if r.ServerLock.State == locks.Other && r.ServerLock.Holder.Host != "" {
-			return fmt.Sprintf("the server lock on %s is held from %s", s.Servers[i].Name, r.ServerLock.Holder.Host)
+			return fmt.Sprintf("the server lock on %s is held by %s", s.Servers[i].Name, r.ServerLock.Holder)
 		}
 	}
 	return "no other monitor is seen to hold a lock"

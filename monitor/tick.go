@@ -35,6 +35,7 @@ func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 	m.wakeSecondaries(ctx, fleet, s, offer.Publish)
 	again = env.Soonest(env.Soonest(s.Election.Again, offer.Again), m.act(ctx, fleet, s))
 	again = env.Soonest(again, m.handOver(ctx, fleet, s, began))
+	m.runner.Shared.Poll(ctx, fleet, s.WithPrimary(m.publisher.Primary()), m.runner.Involves)
 	if len(m.inbox) > 0 {
 		again = env.MinGap // each tick takes one command
 	}
@@ -65,6 +66,7 @@ func (m *Monitor) check(ctx context.Context, fleet *executor.Fleet, probes []top
 		sv.Settings = m.d.servers[i].Settings
 		m.store.Annotate(sv)
 		m.runner.Annotate(sv, now)
+		m.runner.Shared.Annotate(sv)
 		m.failover.Annotate(sv)
 	}
 	topology.MarkDuplicates(servers)

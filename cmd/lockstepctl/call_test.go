@@ -399,7 +399,7 @@ func TestCommands(t *testing.T) {
 }
 
 func TestEmptyHistory(t *testing.T) {
-	require.Equal(t, result{exitOK, "This monitor has run no operation since it was started.\n", ""}, ctl(t, "history", "--server", bare(t)))
+	require.Equal(t, result{exitOK, "The history has no operations.\n", ""}, ctl(t, "history", "--server", bare(t)))
 	require.Equal(t, result{exitOK, "[]\n", ""}, ctl(t, "history", "-o", "json", "--server", bare(t)))
 }
 
@@ -432,7 +432,7 @@ func TestCallUsage(t *testing.T) {
 		"call failover --direct":              "does not work with --direct",
 		"maintenance set s1 --direct -c x":    "does not work with --direct",
 		"promotion clear s1 --direct":         "does not work with --direct",
-		"history --direct":                    "does not work with --direct",
+		"history --direct":                    "--config",
 		"call switchover --watch":             "takes no --watch",
 		"call switchover --timeout 0s":        "--timeout is 0s",
 		"call switchover --wait-timeout 0s":   "--wait-timeout is 0s",

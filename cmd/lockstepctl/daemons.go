@@ -149,15 +149,19 @@ func (c *client) Command(ctx context.Context, cluster string, cmd monitor.Comman
 	return monitor.Reply{}, declined
 }
 
-// Operations returns the operations that the monitors of a cluster remember, the newest first.
+// Operations merges the histories of all daemons, newest first.
 func (c *client) Operations(ctx context.Context, cluster string) ([]operation.Record, error) {
 	answers, err := ask(c, func(d *client) ([]operation.Record, error) { return d.operations(ctx, cluster) })
 	if err != nil {
 		return nil, err
 	}
-	all := answers[0].what
-	for _, a := range answers[1:] {
-		all = append(all, a.what...)
+	all := []operation.Record{}
+	for _, a := range answers {
+		for _, r := range a.what {
+			if !slices.ContainsFunc(all, func(o operation.Record) bool { return o.ID == r.ID }) {
+				all = append(all, r)
+			}
+		}
 	}
 	slices.SortStableFunc(all, func(a, b operation.Record) int { return b.StartedAt.Compare(a.StartedAt) })
 	return all, nil

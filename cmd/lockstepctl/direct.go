@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/config"
 	"github.com/lockstep-ha/lockstep/internal/wiring"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // direct is the source that needs no daemon: it looks at the servers itself,
@@ -50,11 +51,40 @@ func (d *direct) Clusters(ctx context.Context) ([]monitor.View, error) {
 
 // Cluster looks at one cluster.
 func (d *direct) Cluster(ctx context.Context, name string) (monitor.View, error) {
+	c, err := d.find(name)
+	if err != nil {
+		return monitor.View{}, err
+	}
+	return d.look(ctx, c)
+}
+
+func (d *direct) find(name string) (config.Cluster, error) {
 	i := slices.IndexFunc(d.file.Clusters, func(c config.Cluster) bool { return c.Name == name })
 	if i < 0 {
-		return monitor.View{}, fmt.Errorf("no cluster %q in %s: it has %s", name, d.file.Path, strings.Join(configured(d.file), ", "))
+		return config.Cluster{}, fmt.Errorf("no cluster %q in %s: it has %s", name, d.file.Path, strings.Join(configured(d.file), ", "))
 	}
-	return d.look(ctx, d.file.Clusters[i])
+	return d.file.Clusters[i], nil
+}
+
+// history reads the history of a cluster; "" means the only one.
+func (d *direct) history(ctx context.Context, name string) ([]operation.Record, error) {
+	if names := configured(d.file); name == "" {
+		if len(names) != 1 {
+			return nil, usagef("there are several clusters, name one with --cluster: %s", strings.Join(names, ", "))
+		}
+		name = names[0]
+	}
+	c, err := d.find(name)
+	if err != nil {
+		return nil, err
+	}
+	cfg, err := wiring.Config(c, version)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	return monitor.ReadHistory(ctx, cfg)
 }
 
 func configured(f *config.File) []string {

@@ -12,13 +12,16 @@ import (
 
 func historyCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "history [ID]", Short: "List the operations of this monitor, or show one with its steps",
-		Long: "List the operations that this monitor has run since it was started, the newest first,\n" +
-			"or show one of them with its steps and warnings. Each monitor remembers its own.",
+		Use: "history [ID]", Short: "List the operations of the cluster, or show one with its steps",
+		Long: "List the last 100 operations of the cluster, newest first, or show one with its steps and who asked for it.\n" +
+			"The history is stored on the servers, so every monitor shows it, and --direct works without lockstepd.",
 		Args: argsBetween(0, 1), ValidArgsFunction: a.completeOperations,
 	}
 	a.addClusterFlag(cmd)
-	run := a.runE(func(ctx context.Context, args []string) (answer, error) {
+	cmd.RunE = a.runE(func(ctx context.Context, args []string) (answer, error) {
+		if a.direct {
+			return a.directHistory(ctx, clusterFlag(cmd), args)
+		}
 		c, err := a.client()
 		if err != nil {
 			return answer{}, err
@@ -34,32 +37,37 @@ func historyCommand(a *app) *cobra.Command {
 		rec, err := c.Operation(ctx, cluster, args[0])
 		return answer{data: rec, text: func(p *page) { showOperation(p, rec) }}, err
 	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := a.daemonOnly(cmd); err != nil {
-			return err
-		}
-		return run(cmd, args)
-	}
 	return cmd
 }
 
-// operations returns what the monitor of a cluster remembers, the newest first.
+func (a *app) directHistory(ctx context.Context, cluster string, args []string) (answer, error) {
+	d, err := newDirect(a.config, a.timeout)
+	if err != nil {
+		return answer{}, err
+	}
+	list, err := d.history(ctx, cluster)
+	if err != nil || len(args) == 0 {
+		return answer{data: list, text: func(p *page) { listOperations(p, list) }}, err
+	}
+	i := slices.IndexFunc(list, func(r operation.Record) bool { return r.ID == args[0] })
+	if i < 0 {
+		return answer{}, fmt.Errorf("the history has no operation %q; if it is still running, ask the primary monitor", args[0])
+	}
+	return answer{data: list[i], text: func(p *page) { showOperation(p, list[i]) }}, nil
+}
+
+// operations returns the history of a cluster, newest first.
 func (a *app) operations(ctx context.Context, c *client, cluster string) ([]operation.Record, error) {
 	cluster, err := a.clusterName(ctx, c, cluster)
 	if err != nil {
 		return nil, err
 	}
-	list, err := c.Operations(ctx, cluster)
-	if list == nil {
-		list = []operation.Record{}
-	}
-	slices.SortStableFunc(list, func(x, y operation.Record) int { return y.StartedAt.Compare(x.StartedAt) })
-	return list, err
+	return c.Operations(ctx, cluster)
 }
 
 func listOperations(p *page, list []operation.Record) {
 	if len(list) == 0 {
-		p.line("This monitor has run no operation since it was started.")
+		p.line("The history has no operations.")
 		return
 	}
 	var rows [][]string
@@ -96,6 +104,8 @@ func showOperation(p *page, r operation.Record) {
 		{"From", or(r.From, "-")},
 		{"To", or(r.To, "-")},
 		{"Automatic", automatic(r)},
+		{"Requester", or(r.RequestedBy, "-")},
+		{"Monitor", or(r.Monitor, "-")},
 		{"Reason", or(r.Reason, "-")},
 		{"Started", date(r.StartedAt)},
 		{"Turned", turned},

@@ -118,6 +118,20 @@ func TestOperate(t *testing.T) {
 	require.Equal(t, exitOK, r.code, r.stderr)
 	require.Contains(t, r.stdout, "s2 was the primary after ")
 
+	require.Regexp(t, `Requester +127.0.0.1\nMonitor +m1\n`, r.stdout)
+	path := directConfig(t, c, testdb.MonitorPassword)
+	require.Regexp(t, `(?m)^s1 .* m1\b`, ctl(t, "list", "servers", "--direct", "--config", path).stdout, "the lock holder is named")
+	for _, args := range []string{"history -o json", "history " + strings.Fields(lines[1])[0] + " -o json"} {
+		want := lockstepctl(args)
+		require.Eventually(t, func() bool {
+			return ctl(t, append(strings.Fields(args), "--direct", "--config", path)...) == want
+		}, time.Minute, 100*time.Millisecond, args)
+	}
+	require.Contains(t, ctl(t, "history", "nosuch", "--direct", "--config", path).stderr, `the history has no operation "nosuch"`)
+	twin := httptest.NewServer(server.Config.Handler)
+	defer twin.Close()
+	require.Equal(t, lockstepctl("history"), ctl(t, "history", "--server", server.URL+","+twin.URL), "each operation is listed once")
+
 	r = lockstepctl("call release-locks --for 1m")
 	require.Equal(t, result{exitOK, "the locks are released and not taken again for 1m0s\n", ""}, r)
 	require.Eventually(t, func() bool { return !m.View().Monitor.Primary }, time.Minute, 10*time.Millisecond)

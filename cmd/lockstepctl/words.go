@@ -21,11 +21,13 @@ func holder(held *bool, owner *monitor.OwnerView) string {
 		return "this monitor"
 	case owner == nil:
 		return "free"
+	case owner.Monitor != "" && owner.Trusted:
+		return clean(owner.Monitor)
 	}
 	return ownerText(owner)
 }
 
-// ownerText writes user@host #id.
+// ownerText writes user@host #id, after the monitor's name if that is known.
 func ownerText(o *monitor.OwnerView) string {
 	var s string
 	switch {
@@ -35,6 +37,9 @@ func ownerText(o *monitor.OwnerView) string {
 		s = fmt.Sprintf("#%d", o.ConnectionID)
 	default:
 		s = fmt.Sprintf("%s@%s #%d", clean(o.User), clean(o.Host), o.ConnectionID)
+	}
+	if o.Monitor != "" {
+		s = clean(o.Monitor) + ": " + s
 	}
 	if !o.Trusted && !o.Self {
 		s += " (not trusted)"

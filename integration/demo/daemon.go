@@ -141,7 +141,7 @@ func (m *daemon) last(ctx context.Context, kind operation.Kind) (operation.Recor
 		return operation.Record{}, err
 	}
 	for _, r := range list.Operations {
-		if r.Kind == kind {
+		if r.Kind == kind && r.Monitor == m.name {
 			return r, nil
 		}
 	}

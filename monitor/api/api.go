@@ -33,7 +33,7 @@ type source interface {
 	Watch(ctx context.Context, fn func(monitor.View))
 	Command(ctx context.Context, cmd monitor.Command) (monitor.Reply, error)
 	ReleaseLocks(d time.Duration)
-	Operations() []operation.Record
+	History() []operation.Record
 	Operation(id string) (operation.Record, bool)
 	Live() bool
 	Ready() bool

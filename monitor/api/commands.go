@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -37,8 +38,9 @@ type Problem struct {
 func (a *api) command(w http.ResponseWriter, r *http.Request) {
 	var what audited
 	s := &statusWriter{ResponseWriter: w, status: http.StatusOK}
-	a.carryOut(s, r, &what)
 	c, _ := a.auth.who(r)
+	host, _, _ := net.SplitHostPort(r.RemoteAddr)
+	a.carryOut(s, r.WithContext(monitor.ContextWithRequester(r.Context(), cmp.Or(c.name, host))), &what)
 	a.auditLine(r, c, what, s.status, what.problem)
 }
 
@@ -141,7 +143,7 @@ func problemOf(err error) (int, Problem) {
 
 func (a *api) operations(w http.ResponseWriter, r *http.Request) {
 	if m := a.find(w, r); m != nil {
-		answer(w, http.StatusOK, map[string]any{"operations": m.Operations()})
+		answer(w, http.StatusOK, map[string]any{"operations": m.History()})
 	}
 }
 
@@ -150,10 +152,16 @@ func (a *api) operation(w http.ResponseWriter, r *http.Request) {
 	if m == nil {
 		return
 	}
-	rec, ok := m.Operation(r.PathValue("id"))
-	if !ok {
-		problem(w, http.StatusNotFound, fmt.Sprintf("this monitor has no operation %q: the history of each monitor is its own", r.PathValue("id")))
+	id := r.PathValue("id")
+	if rec, ok := m.Operation(id); ok {
+		answer(w, http.StatusOK, rec)
 		return
 	}
-	answer(w, http.StatusOK, rec)
+	for _, rec := range m.History() {
+		if rec.ID == id {
+			answer(w, http.StatusOK, rec)
+			return
+		}
+	}
+	problem(w, http.StatusNotFound, fmt.Sprintf("the history has no operation %q; if it is still running, ask the primary monitor", id))
 }

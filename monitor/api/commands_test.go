@@ -227,7 +227,7 @@ func TestOperation(t *testing.T) {
 	require.Equal(t, []string{ids[1], ids[0]}, []string{list[0].ID, list[1].ID}, "the newest first")
 
 	p := read[Problem](t, s.get("/v1/clusters/main/operations/nosuch"), http.StatusNotFound)
-	require.Contains(t, p.Error, "the history of each monitor is its own")
+	require.Contains(t, p.Error, "the history has no operation")
 	for _, path := range []string{"/v1/clusters/other/operations", "/v1/clusters/other/operations/" + ids[0]} {
 		p = read[Problem](t, s.get(path), http.StatusNotFound)
 		require.Contains(t, p.Error, `no cluster "other"`)

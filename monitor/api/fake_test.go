@@ -82,7 +82,7 @@ func (f *fake) Command(_ context.Context, c monitor.Command) (monitor.Reply, err
 
 func (f *fake) ReleaseLocks(d time.Duration) { f.released = d }
 
-func (f *fake) Operations() []operation.Record { return f.ops }
+func (f *fake) History() []operation.Record { return f.ops }
 
 func (f *fake) Operation(id string) (operation.Record, bool) {
 	for _, r := range f.ops {

@@ -78,7 +78,7 @@ var descriptions = map[string]described{
 	"/v1/clusters/{name}/commands": {summary: "Give the monitor a command.", body: of[monitor.Command](),
 		answers: map[string]reflect.Type{"200": of[monitor.Reply](), "202": of[monitor.Reply](), "400": of[Problem](), "404": of[Problem](), "409": of[Problem](),
 			"415": of[Problem](), "500": of[Problem](), "503": of[Problem]()}},
-	"/v1/clusters/{name}/operations":      {summary: "The operations that this monitor remembers, the newest first.", answers: map[string]reflect.Type{"200": of[operationsAnswer](), "404": of[Problem]()}},
+	"/v1/clusters/{name}/operations":      {summary: "The history of the cluster, newest first.", answers: map[string]reflect.Type{"200": of[operationsAnswer](), "404": of[Problem]()}},
 	"/v1/clusters/{name}/operations/{id}": {summary: "One operation.", answers: map[string]reflect.Type{"200": of[operation.Record](), "404": of[Problem]()}},
 	"/primary":                            checkDoc("Is a primary advertised? With a server: is that server the primary?"),
 	"/read-write":                         checkDoc("Is the server the primary?"),

@@ -114,6 +114,15 @@ func (p *prober) noteLeader(l locks.Lock) {
 	}
 }
 
+// nameHolders adds the names of the monitors that hold the row's locks.
+func nameHolders(row locks.Row, roster presence.Roster) locks.Row {
+	for _, h := range []*locks.Holder{&row.ServerLock.Holder, &row.PrimaryLock.Holder} {
+		peer, _ := roster.On(h.ConnectionID)
+		h.Monitor = peer.Name
+	}
+	return row
+}
+
 func accountsStatement(connections []string) string {
 	return "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST WHERE ID IN (" + strings.Join(connections, ",") + ")"
 }

@@ -115,7 +115,7 @@ func (p *prober) ask(r *round) {
 func (p *prober) snapshot() (topology.Server, locks.Row) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.server, p.row
+	return p.server, nameHolders(p.row, p.roster)
 }
 
 // refreshAfter is when a connection is refreshed although no tick asked.

@@ -48,11 +48,14 @@ func (f *Fleet) Look(ctx context.Context, server, sql string) ([]sqlrows.Table, 
 		return nil, fmt.Errorf("connect: %w", err)
 	}
 	tables, err := s.Query(ctx, sql)
-	if err != nil {
+	if err != nil && Code(err) == 0 {
 		s.close()
 		return nil, err
 	}
-	s.goodbye()
+	s.goodbye() // also after an SQL error, or the server logs an aborted connection
+	if err != nil {
+		return nil, err
+	}
 	return tables, nil
 }
 

@@ -25,6 +25,8 @@ type Request struct {
 	Revoke bool `json:"-"`
 	// Automatic is true for what the monitor starts by itself.
 	Automatic bool `json:"-"`
+	// RequestedBy is who asked, for the record.
+	RequestedBy string `json:"-"`
 }
 
 // PlanFailover plans to replace a primary that has failed; that it has, and that

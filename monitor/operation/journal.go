@@ -24,6 +24,10 @@ type Record struct {
 	From      string `json:"from,omitempty"`
 	To        string `json:"to"`
 	Automatic bool   `json:"automatic"`
+	// Monitor is the name of the monitor that ran it.
+	Monitor string `json:"monitor,omitempty"`
+	// RequestedBy is who asked for it; "" if it is automatic or that is not known.
+	RequestedBy string `json:"requested_by,omitempty"`
 	// Reason says why it was started, and why To was chosen.
 	Reason    string     `json:"reason,omitempty"`
 	Overrides []string   `json:"overrides,omitempty"`

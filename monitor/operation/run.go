@@ -46,7 +46,7 @@ type Run struct {
 // Start begins an operation.
 func Start(id string, plan Plan, p Policy, r Request, s Servers) *Run {
 	run := &Run{Plan: plan, p: p, resendAt: map[string]time.Duration{}}
-	run.Record = Record{ID: id, Kind: plan.Kind, From: plan.From, To: plan.To, Automatic: r.Automatic,
+	run.Record = Record{ID: id, Kind: plan.Kind, From: plan.From, To: plan.To, Automatic: r.Automatic, RequestedBy: r.RequestedBy,
 		Reason: plan.Reason, Overrides: plan.Overrides, StartedAt: s.Wall(), Outcome: Running, Steps: []StepRecord{}}
 	run.journal = newJournal(&run.Record, s)
 	run.lanes = newLanes(run.journal, plan.Then)

@@ -14,8 +14,8 @@ import (
 // maxRecords bounds the history.
 const maxRecords = 100
 
-// history numbers, logs and publishes operations.
-type history struct {
+// ownHistory numbers, logs and publishes the operations of this monitor.
+type ownHistory struct {
 	serial int
 	closed []operation.Record // newest first
 	// logged counts the logged steps of each running operation.
@@ -25,7 +25,7 @@ type history struct {
 	published atomic.Pointer[[]operation.Record]
 }
 
-func (h *history) open(e *env.Env, plan operation.Plan, req operation.Request) (id string) {
+func (h *ownHistory) open(e *env.Env, plan operation.Plan, req operation.Request) (id string) {
 	h.serial++
 	id = fmt.Sprintf("%s-%s-%d", e.Clock.Wall().Format("20060102T150405"), e.Monitor, h.serial)
 	e.Log.Warn().Str("event", "operation_started").Str("id", id).Str("kind", string(plan.Kind)).Str("from", plan.From).
@@ -33,7 +33,7 @@ func (h *history) open(e *env.Env, plan operation.Plan, req operation.Request) (
 	return id
 }
 
-func (h *history) close(e *env.Env, run *operation.Run) {
+func (h *ownHistory) close(e *env.Env, run *operation.Run) {
 	rec := run.Record
 	h.closed, h.changed = append([]operation.Record{rec}, h.closed[:min(len(h.closed), maxRecords-1)]...), true
 	delete(h.logged, rec.ID)
@@ -46,7 +46,7 @@ func (h *history) close(e *env.Env, run *operation.Run) {
 		Dur("took_ms", rec.EndedAt.Sub(rec.StartedAt)).Msg("operation ended")
 }
 
-func (h *history) logSteps(e *env.Env, rec *operation.Record) {
+func (h *ownHistory) logSteps(e *env.Env, rec *operation.Record) {
 	for n := h.logged[rec.ID]; n < len(rec.Steps) && rec.Steps[n].Outcome != operation.Running; n++ {
 		st := rec.Steps[n]
 		e.Log.Info().Str("event", "operation_step").Str("id", rec.ID).Str("step", st.Name).Str("server", st.Server).
@@ -75,7 +75,7 @@ func (r *Runner) Publish() {
 	h.published.Store(&list)
 }
 
-// Records returns all operations, newest first. It is the only method that other goroutines may call.
+// Records returns its own operations, newest first. It is the only method that other goroutines may call.
 func (r *Runner) Records() []operation.Record {
 	if list := r.history.published.Load(); list != nil {
 		return *list

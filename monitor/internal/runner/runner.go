@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/history"
 	"github.com/lockstep-ha/lockstep/monitor/internal/rebuild"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -22,6 +23,8 @@ type Runner struct {
 	// OnPromote is called when an operation has promoted a server, and OnEnd when one has ended.
 	OnPromote func(server string)
 	OnEnd     func(*operation.Run)
+	// Shared is the history of the whole cluster.
+	Shared *history.History
 
 	env    *env.Env
 	store  *store.Store
@@ -36,14 +39,14 @@ type Runner struct {
 	lingering []*operation.Run
 	blocking  *operation.Run
 	marks     map[string]marks
-	history   history
+	history   ownHistory
 }
 
 // New returns an idle runner. custom may be nil.
 func New(e *env.Env, st *store.Store, custom rebuild.Custom) *Runner {
 	return &Runner{
 		env: e, store: st, custom: custom, joins: map[string]*operation.Run{}, marks: map[string]marks{},
-		history: history{logged: map[string]int{}},
+		history: ownHistory{logged: map[string]int{}}, Shared: history.New(e),
 	}
 }
 
@@ -58,6 +61,9 @@ func (r *Runner) Moving() bool { return r.current != nil && !r.current.Turned() 
 
 // Busy reports whether any operation is running.
 func (r *Runner) Busy() bool { return r.current != nil || len(r.joins) > 0 }
+
+// Involves reports whether a running operation may change a server.
+func (r *Runner) Involves(server string) bool { return r.current != nil || r.joins[server] != nil }
 
 // Joining lists the servers that are being rejoined or rebuilt.
 func (r *Runner) Joining() []string {
@@ -119,6 +125,7 @@ func (r *Runner) Join(x *executor.Executor, plan operation.Plan, req operation.R
 func (r *Runner) Move(
 	ctx context.Context, x *executor.Executor, c operation.Cluster, plan operation.Plan, req operation.Request,
 ) *operation.Run {
+	r.Shared.Yield()
 	for _, old := range r.running() {
 		if !old.Aloof() {
 			old.Abandon(r.copier(x), "a "+string(plan.Kind)+" has started")
@@ -143,7 +150,9 @@ func moveOf(p operation.Plan) (store.Move, bool) {
 }
 
 func (r *Runner) start(x *executor.Executor, plan operation.Plan, req operation.Request) *operation.Run {
-	return operation.Start(r.history.open(r.env, plan, req), plan, r.env.Policy, req, r.copier(x))
+	run := operation.Start(r.history.open(r.env, plan, req), plan, r.env.Policy, req, r.copier(x))
+	run.Record.Monitor = r.env.Monitor
+	return run
 }
 
 // Advance continues all operations and returns how soon it wants to be called again. It ignores the end of ctx,
@@ -205,6 +214,7 @@ func (r *Runner) collect() {
 		}
 		r.lingering = append(r.lingering, run)
 		r.history.close(r.env, run)
+		r.Shared.Add(run.Record)
 		for _, server := range run.Halted() {
 			r.MarkStopped(server, 0)
 		}

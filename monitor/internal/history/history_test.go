@@ -1,0 +1,146 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/mysql"
+)
+
+// rig is the clock and the servers of a History: a MySQL primary p and its replica r, whose tables always read as empty.
+type rig struct {
+	env.Clock
+	h        *History
+	s        snapshot.Snapshot
+	now      time.Duration
+	busy     bool
+	writeErr error
+	reads    chan string
+	writes   map[string]chan string
+}
+
+func (r *rig) Now() time.Duration { return r.now }
+
+func (r *rig) Look(_ context.Context, server, _ string) ([]sqlrows.Table, error) {
+	r.reads <- server
+	return nil, nil
+}
+
+func (r *rig) Lengthy(_ context.Context, server, sql string, _ uint64) error {
+	r.writes[server] <- sql
+	return r.writeErr
+}
+
+func (r *rig) tick(t *testing.T, n int) {
+	t.Helper()
+	for range n {
+		r.now += time.Second
+		r.h.Poll(t.Context(), &executor.Fleet{Cloner: r}, &r.s, func(string) bool { return r.busy })
+		synctest.Wait()
+	}
+}
+
+func newRig() *rig {
+	r := &rig{reads: make(chan string, 99), writes: map[string]chan string{"p": make(chan string, 99), "r": make(chan string, 99)}}
+	e := &env.Env{Servers: []string{"p", "r"}, Clock: r, Log: zerolog.Nop()}
+	e.Policy.ReplicationUser = "repl"
+	for i, readOnly := range []topology.Tri{topology.No, topology.Yes} {
+		sv := topology.Server{Evidence: topology.Answered, ReadOnly: readOnly, SuperReadOnly: readOnly}
+		sv.Name = e.Servers[i]
+		r.s.Servers, r.s.Rows = append(r.s.Servers, sv), append(r.s.Rows, locks.Row{ServerLock: locks.Lock{State: locks.Self}})
+	}
+	r.s.Election.Role, r.s.Election.Tally.Mode = election.Primary, election.MajorityOfAll
+	r.s.Primary, r.h = snapshot.Primary{Current: "p", Advertised: "p"}, New(e)
+	return r
+}
+
+func TestWhereItWrites(t *testing.T) {
+	for name, c := range map[string]struct {
+		change           func(*rig)
+		primary, replica int
+	}{
+		"healthy":           {func(*rig) {}, 1, 1},
+		"operation":         {func(r *rig) { r.busy = true }, 0, 0},
+		"passive":           {func(r *rig) { r.h.env.Passive = true }, 0, 0},
+		"no state schema":   {func(r *rig) { r.h.env.Policy.StateSchema = "-" }, 0, 0},
+		"primary is down":   {func(r *rig) { r.s.Servers[0].Evidence = topology.ShuttingDown }, 0, 0},
+		"majority was lost": {func(r *rig) { r.s.Election.Role = election.Secondary }, 1, 0},
+		"foreign lock":      {func(r *rig) { r.s.Rows[1].ServerLock.State = locks.Other }, 1, 0},
+		"rebuild":           {func(r *rig) { r.s.Servers[1].Rebuilding = "cloning" }, 1, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig()
+			c.change(r)
+			r.h.Add(ended(1))
+			r.tick(t, 3)
+			require.Len(t, r.writes["p"], c.primary, name)
+			require.Len(t, r.writes["r"], c.replica, name)
+			require.Len(t, r.h.With(nil), 1, name)
+		})
+	}
+}
+
+func TestIdleCost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig()
+		r.tick(t, 61)
+		require.Len(t, r.reads, 2+12, "each server at the start, then one every five seconds")
+		require.Empty(t, r.writes["p"])
+	})
+}
+
+func TestHungServerBlocksNothingAndIsNotWrittenLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig()
+		r.reads = make(chan string)
+		r.h.Add(ended(1))
+		r.tick(t, 60)
+		r.h.Yield()
+		for range 3 {
+			<-r.reads
+		}
+		synctest.Wait()
+		require.Empty(t, r.writes["p"])
+		require.Empty(t, r.writes["r"])
+	})
+}
+
+func TestRestoringSuperReadOnlyIsRetried(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig()
+		r.writeErr = errors.New("lock wait timeout")
+		r.h.Add(ended(1))
+		r.tick(t, 1)
+		r.s.Servers[1].SuperReadOnly = topology.No
+		r.tick(t, 7)
+		require.NotContains(t, <-r.writes["p"], "super_read_only")
+		require.Contains(t, <-r.writes["r"], "super_read_only=0")
+		for range 2 {
+			require.Equal(t, shortWaits+mysql.Dialect{}.Reseal(), <-r.writes["r"])
+		}
+	})
+}
+
+func TestCloseSavesOnThePrimary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig()
+		r.tick(t, 1)
+		r.h.Add(ended(1))
+		r.h.Close(t.Context(), &executor.Fleet{Cloner: r})
+		require.Len(t, r.writes["p"], 1)
+		require.Empty(t, r.writes["r"])
+	})
+}
