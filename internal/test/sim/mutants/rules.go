@@ -27,7 +27,7 @@ var mutants = []mutant{
 	{"a lock is believed for a lease only", "TestScripts/successor_is_silent_and_its_replica_has_more", []edit{
 		{"locks/timing.go", "t.Lease = min(t.WaitTimeout, t.Notice) - t.Margin", "t.Lease = time.Minute"},
 	}},
-	{"a lease begins before the query is sent", "TestScripts/answer_took_long", []edit{
+	{"a lease begins before the query is sent", "", []edit{
 		{"locks/state.go", "t.SentAt = max(t.SentAt, r.SentAt)", "t.SentAt = r.DoneAt"},
 	}},
 	{"the role ends with the lease", "TestScripts/successor_is_silent_and_its_replica_has_more", []edit{
@@ -67,7 +67,7 @@ var mutants = []mutant{
 		{"monitor/internal/publication/follow.go", `m.promoted, m.led = "", false`, `m.promoted = ""`},
 		{"monitor/tick.go", "*m.publisher, m.state, m.holders =", "_, m.state, m.holders ="},
 	}},
-	{"who takes over compares what it followed", "TestScripts/who_takes_over_compares", []edit{
+	{"who takes over compares what it followed", "TestScripts/who_takes_over_compares_again", []edit{
 		{"monitor/internal/publication/lead.go", "if !m.led && len(s.Graph.Below", "if false && !m.led && len(s.Graph.Below"},
 	}},
 	{"what is below a relay that is down counts", "TestRelayThatLostWhatItPassedOn", []edit{
@@ -226,7 +226,7 @@ var mutants = []mutant{
 	{"what is below a write of its own counts", "TestScripts/what_was_lost_is_below_own_writes", []edit{
 		{"topology/primary.go", "\t\treturn s.earlier(other)\n", "\t\treturn \"\", false\n"},
 	}},
-	{"only a settled majority is kept with half", "TestScripts/two_settle_beside_full_servers", []edit{
+	{"only a settled majority is kept with half", "", []edit{
 		{"election/election.go", "o, s.Role == Primary)", "o, s.Role != Secondary)"},
 	}},
 	{"a candidate that was started again is compared anew", "TestScripts/candidate_lost_its_end_before_the_promotion", []edit{
@@ -250,7 +250,7 @@ var mutants = []mutant{
 	{"what may be old stays so after another silence", "TestScripts/second_silence_of_an_unknown_server", []edit{
 		{"monitor/internal/follower/tracker.go", "stillInDoubt := h.longAbsence", "stillInDoubt := false && h.longAbsence"},
 	}},
-	{"a copy that was connected is not used again", "TestScripts/connected_copy_is_not_used_again", []edit{
+	{"a copy that was connected is not used again", "", []edit{
 		{"monitor/operation/rebuild.go", "\tif len(t.Replication) > 0 {\n\t\treturn false", "\tif false {\n\t\treturn false"},
 	}},
 	{"a server with a new connection is looked at before it is published", "TestScripts/started_again_while_its_lock_was_taken", []edit{
@@ -259,7 +259,7 @@ var mutants = []mutant{
 	{"what a server has that is gone for a moment counts", "TestScripts/more_is_gone_for_a_moment", []edit{
 		{"monitor/internal/publication/restart.go", "aheadBefore(withRecent(servers, i, now, t),", "aheadBefore(servers,"},
 	}},
-	{"a server that answers again is looked at before its data is deleted", "TestScripts/answers_again_before_it_is_deleted", []edit{
+	{"a server that answers again is looked at before its data is deleted", "", []edit{
 		{"monitor/operation/copyjob.go", "if !target.Up() && k.send", "if false && !target.Up() && k.send"},
 	}},
 	{"a ring member can be the primary", "TestRingGetsItsPrimaryBack", []edit{
