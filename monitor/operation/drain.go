@@ -122,6 +122,9 @@ func (pl planner) stopAll(must string, from topology.Server) []Step {
 			stop.undo = "" // to start it would throw that away
 		}
 		stop.Undo, stop.soft = stop.undo, s.Name != must
+		if pl.revoking {
+			stop.patience = stopPatience
+		}
 		send = append(send, stop)
 		stop.seen = func(now topology.Server) bool { return now.Up() && stopped(l.Name)(now) }
 		if stop.soft {

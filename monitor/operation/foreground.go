@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -245,7 +246,7 @@ const inVain = "commits did not end in time"
 func (s Step) call() Call {
 	c := Call{Server: s.Server, SQL: s.sql, Limit: s.limit(), Aside: s.aside, Wait: s.waits}
 	if s.aside {
-		c.Patience = backgroundPatience
+		c.Patience = cmp.Or(s.patience, backgroundPatience)
 	}
 	return c
 }

@@ -164,6 +164,8 @@ type Step struct {
 	// aside steps may take longer than a lease lasts: whether they had their effect
 	// is seen, not awaited.
 	aside bool
+	// patience is how long the answer to such a step is awaited; zero for backgroundPatience.
+	patience time.Duration
 	// again is what a step that only looks sends while it waits, each until it is seen to
 	// have had its effect.
 	again []Step

@@ -23,6 +23,9 @@ type Revocation struct {
 // stopsIn is about how long IO threads take to stop when their source is silent.
 const stopsIn = 1200 * time.Millisecond
 
+// stopPatience is how long one replica's STOP is awaited before the next is sent, so that they stop together.
+const stopPatience = 30 * time.Millisecond
+
 // unrevocable says why taking the replicas away might not keep the primary from confirming commits, "" if it does.
 func (s Sight) unrevocable() string {
 	p := &s.Servers[s.Primary]
