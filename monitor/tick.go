@@ -71,7 +71,7 @@ func (m *Monitor) check(ctx context.Context, fleet *executor.Fleet, probes []top
 	}
 	topology.MarkDuplicates(servers)
 	m.store.ObserveTLS(servers)
-	m.checks.Poll(ctx, checks.Input{Fleet: fleet, Servers: servers, Primary: primary, TLS: m.store.ReplicationTLS()})
+	m.checks.Poll(ctx, checks.Input{Now: now, Fleet: fleet, Servers: servers, Primary: primary, TLS: m.store.ReplicationTLS()})
 	for i := range servers {
 		m.checks.Annotate(&servers[i], primary)
 	}

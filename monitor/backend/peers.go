@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
@@ -42,7 +43,7 @@ func (f *Fleet) Rosters() []presence.Roster {
 func (p *prober) queryWithPeers(ctx context.Context, probe string) ([]sqlrows.Table, error) {
 	statements := ""
 	if a := p.f.announcement.Load(); a != nil {
-		statements = p.peers.directory.Statements(*a, p.f.cfg.Now())
+		statements = p.peers.directory.Statements(*a, time.Duration(p.f.ticked.Load()))
 	}
 	tables, err := p.sess.Query(ctx, statements+probe)
 	if statements == "" || len(tables) == 0 {

@@ -35,7 +35,8 @@ type session struct {
 	// true where it also asks whether there is a semi-sync plugin by now.
 	heartbeats, extra bool
 	// raw are the cells that rows are read into.
-	raw []any
+	raw   []any
+	cells []*sql.RawBytes // the same as raw
 	// uptime is that of the server when the session began, in whole seconds; it is
 	// known if aged is true.
 	uptime time.Duration
@@ -286,23 +287,37 @@ func (s *session) readTable(rows *sqlx.Rows) (sqlrows.Table, error) {
 	}
 	t := sqlrows.Table{Columns: columns}
 	for len(s.raw) < len(columns) {
-		s.raw = append(s.raw, new(sql.RawBytes))
+		cell := new(sql.RawBytes)
+		s.raw, s.cells = append(s.raw, cell), append(s.cells, cell)
 	}
 	dest := s.raw[:len(columns)]
 	for rows.Next() {
 		if err := rows.Scan(dest...); err != nil {
 			return t, err
 		}
-		values := make([]*string, len(columns))
-		for i, d := range dest {
-			if b, ok := d.(*sql.RawBytes); ok && *b != nil {
-				v := redactCell(columns[i], string(*b))
-				values[i] = &v
-			}
-		}
-		t.Rows = append(t.Rows, values)
+		t.Rows = append(t.Rows, copyRow(s.cells[:len(columns)]))
 	}
 	return t, rows.Err()
+}
+
+// copyRow copies a row out of the driver's buffer. Its cells share one string, because a probe has over a
+// hundred of them.
+func copyRow(cells []*sql.RawBytes) []*string {
+	size := 0
+	for _, cell := range cells {
+		size += len(*cell)
+	}
+	var all strings.Builder
+	all.Grow(size)
+	texts, row := make([]string, len(cells)), make([]*string, len(cells))
+	for i, cell := range cells {
+		if *cell != nil {
+			start := all.Len()
+			all.Write(*cell)
+			texts[i], row[i] = all.String()[start:], &texts[i]
+		}
+	}
+	return row
 }
 
 // close resets the connection; the server releases what it held.

@@ -43,7 +43,7 @@ func (b *Binlogs) poll(ctx context.Context, e *env.Env, in Input) {
 	for _, a := range b.queries.answers() {
 		b.known[a.server] = a.value
 	}
-	now := e.Clock.Now()
+	now := in.Now
 	for _, s := range b.queries.due(in.Servers, now) {
 		if s.Flavor == topology.MariaDB && !s.NoSpace && !b.acks.blocked(s.Name) {
 			b.queries.start(ctx, s.Name, now+binlogsInterval, func() (operation.History, error) {

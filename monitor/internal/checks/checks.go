@@ -4,6 +4,7 @@ package checks
 
 import (
 	"context"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -14,6 +15,7 @@ import (
 
 // Input is what the periodic checks get in each tick.
 type Input struct {
+	Now     time.Duration
 	Fleet   *executor.Fleet
 	Servers []topology.Server
 	// Primary is the current primary; "" for none.

@@ -39,7 +39,7 @@ func (d *Disks) poll(ctx context.Context, e *env.Env, in Input) {
 	for _, a := range d.queries.answers() {
 		d.record(e, a)
 	}
-	now := e.Clock.Now()
+	now := in.Now
 	for _, s := range d.queries.due(in.Servers, now) {
 		statement := dialect.Of(s).DisksStatement()
 		if statement == "" {

@@ -56,7 +56,7 @@ func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
 			c.queries.next[s.Name] = 0 // it has read my.cnf again
 		}
 	}
-	now := e.Clock.Now()
+	now := in.Now
 	for _, s := range c.queries.due(in.Servers, now) {
 		if !s.NoSpace {
 			c.started[s.Name] = s.StartedAt

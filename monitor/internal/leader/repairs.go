@@ -41,7 +41,7 @@ func (l *Leader) guardReturningServers(x *executor.Executor) {
 // repair applies rules in order. It verifies the majority before each one that has something to do.
 func (l *Leader) repair(ctx context.Context, x *executor.Executor, in *repair.Input, rules ...*repair.Rule) {
 	for _, rule := range rules {
-		fixes := l.term.attempts.Due(rule, in, x.Now())
+		fixes := l.term.attempts.Due(rule, in, x.Now)
 		if len(fixes) == 0 || x.Verify(ctx) != nil {
 			continue
 		}

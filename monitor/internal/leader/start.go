@@ -33,10 +33,11 @@ func (l *Leader) start(ctx context.Context, x *executor.Executor, plan operation
 
 // startFailover starts an automatic failover if one is due, and otherwise notes why not.
 func (l *Leader) startFailover(ctx context.Context, x *executor.Executor) {
-	v, now := l.failover.Verdict(), x.Now()
+	v := l.failover.Verdict()
 	if l.term.pending = ""; !v.Failed || l.runner.Moving() {
 		return
 	}
+	now := x.Now()
 	r := operation.Request{Kind: operation.Failover, Automatic: true, NotBefore: v.At}
 	if due, reason := l.failover.Due(x.Snapshot, now); !due {
 		if r.Revoke = l.failover.MayRevoke(x.Snapshot, now); !r.Revoke {

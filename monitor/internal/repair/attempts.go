@@ -25,13 +25,13 @@ type Attempts map[attemptKey]Attempt
 func (a Attempts) of(rule, server string) Attempt { return a[attemptKey{rule, server}] }
 
 // Due forgets what is resolved and returns the fixes of a rule that are to be sent now.
-func (a Attempts) Due(rule *Rule, in *Input, now time.Duration) []Fix {
+func (a Attempts) Due(rule *Rule, in *Input, now func() time.Duration) []Fix {
 	for key, attempt := range a {
 		if key.rule == rule.Name && attempt.Count > 0 && rule.Resolved != nil && rule.Resolved(in, in.Server(key.server)) {
 			a[key] = Attempt{retryAt: attempt.retryAt}
 		}
 	}
-	return slices.DeleteFunc(rule.Plan(in), func(f Fix) bool { return now < a.of(rule.Name, f.Call.Server).retryAt })
+	return slices.DeleteFunc(rule.Plan(in), func(f Fix) bool { return now() < a.of(rule.Name, f.Call.Server).retryAt })
 }
 
 // Record notes the outcome of a fix that Due returned.

@@ -24,7 +24,7 @@ func healthy() *Input {
 func due(in *Input) (out []string) {
 	in.Graph = topology.NewGraph(in.Servers)
 	for _, rule := range Rules {
-		for _, f := range in.Attempts.Due(rule, in, in.Now) {
+		for _, f := range in.Attempts.Due(rule, in, snapshottest.Clock(in.Now).Now) {
 			out = append(out, rule.Name+" "+f.Call.Server)
 		}
 	}

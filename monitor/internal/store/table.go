@@ -57,9 +57,11 @@ func (st *Store) Invalidate() { st.fresh = false }
 // Read reads the table on every reachable server, if that is due. operating is true while an operation of
 // this monitor moves the primary.
 func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool) {
+	if !st.Persistent() {
+		return
+	}
 	s, now := x.Snapshot, x.Now()
-	upToDate := st.fresh && now-st.readAt < readInterval && !st.Unknown(s)
-	if !st.Persistent() || upToDate {
+	if upToDate := st.fresh && now-st.readAt < readInterval && !st.Unknown(s); upToDate {
 		return
 	}
 	wait := s.Timing.Interval / 4
@@ -115,8 +117,11 @@ func (st *Store) RetryWrite() { st.nextWrite = 0 }
 
 // Write brings stale copies up to date. It waits at most wait for each of up to three answers.
 func (st *Store) Write(ctx context.Context, x *executor.Executor, wait time.Duration) {
+	if !st.Persistent() || len(st.stale) == 0 {
+		return
+	}
 	s, now := x.Snapshot, x.Now()
-	if !st.Persistent() || len(st.stale) == 0 || now < st.nextWrite || st.Unknown(s) {
+	if now < st.nextWrite || st.Unknown(s) {
 		return
 	}
 	var targets []*topology.Server
