@@ -6,6 +6,7 @@ package semisync
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -13,6 +14,9 @@ import (
 
 // ReplicaStatus returns a row if the server's IO thread acknowledges what it receives.
 const ReplicaStatus = "SHOW GLOBAL STATUS WHERE Variable_name REGEXP '^Rpl_semi_sync_(slave|replica)_status$' AND Value='ON'"
+
+// countLife is how long a primary may answer probes without a new report before its count of clients expires.
+const countLife = 15 * time.Second
 
 // ToAsk names the replicas for which ReplicaStatus matters: those that seem asynchronous, and could not
 // pass on a transaction that only they have.
@@ -43,6 +47,8 @@ type Tracker struct {
 	unknown  int
 	counted  bool
 	fellBack bool
+	// reportedAt is the time of the probe with which the last report arrived.
+	reportedAt time.Duration
 }
 
 // AsynchronousSince is the value for operation.Cluster.AsynchronousSince. The next Observe changes it.
@@ -52,6 +58,7 @@ func (t *Tracker) AsynchronousSince() map[string]gtid.Position { return t.since 
 func (t *Tracker) UnknownClients() int { return t.unknown }
 
 // AllKnown reports whether, at the last count, every semi-sync client was a replica seen to be connected.
+// It is false once that count has expired.
 func (t *Tracker) AllKnown() bool { return t.counted }
 
 // FellBack reports whether a server is the primary and, at the last report, waited for no acknowledgement.
@@ -72,9 +79,14 @@ func (t *Tracker) Observe(servers []topology.Server, primary int, report *Report
 			delete(t.since, s.Name)
 		}
 	}
-	if report == nil || !p.Up() {
+	if !p.Up() {
 		return
 	}
+	if report == nil {
+		t.counted = t.counted && p.SentAt-t.reportedAt <= countLife
+		return
+	}
+	t.reportedAt = p.SentAt
 	maps.DeleteFunc(t.since, func(name string, _ gtid.Position) bool { return !slices.Contains(report.Asynchronous, name) })
 	g, unknown := topology.NewGraph(servers), report.Clients
 	t.counted = report.Clients <= len(topology.Acknowledgers(servers, g, primary))

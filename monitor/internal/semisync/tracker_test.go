@@ -43,3 +43,19 @@ func TestProofThatAReplicaIsAsynchronous(t *testing.T) {
 		require.Equal(t, x.unknown, tracker.UnknownClients(), name)
 	}
 }
+
+func TestCountExpiresOnlyWhileThePrimaryAnswers(t *testing.T) {
+	t.Parallel()
+	lossless := topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
+	var tracker Tracker
+	known := func(at time.Duration, e topology.Evidence, report *Report) bool {
+		tracker.Observe([]topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: e, SentAt: at, SemiSync: lossless}}, 0, report)
+		return tracker.AllKnown()
+	}
+	require.True(t, known(time.Hour, topology.Answered, &Report{}))
+	require.True(t, known(time.Hour+countLife, topology.Answered, nil))
+	require.True(t, known(2*time.Hour, topology.TimedOut, nil))
+	require.False(t, known(3*time.Hour, topology.Answered, nil))
+	require.False(t, known(4*time.Hour, topology.TimedOut, nil))
+	require.True(t, known(5*time.Hour, topology.Answered, &Report{}))
+}
