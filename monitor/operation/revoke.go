@@ -68,6 +68,11 @@ func (d *Detector) withRevocation(s Sight, v Verdict) Verdict {
 	}
 	v.RevokeAt = heard + delay
 	v.Revocable = observed >= v.RevokeAt
+	if v.Revocable && v.Alive { // the delay can be shorter than the time for which a reception counts
+		v.Alive = false
+		v.Reason = fmt.Sprintf("%s does not answer (%s), and no replica has heard from it for %v (silent_primary_delay)",
+			p.Name, p.Evidence, delay)
+	}
 	return v
 }
 

@@ -44,7 +44,7 @@ func TestWhenAPrimaryIsRevocable(t *testing.T) {
 		"my.cnf":               func(s *Sight) { s.Revocation.StartsWritable = true },
 		"semi-sync clients":    func(s *Sight) { s.Revocation.AcknowledgersKnown = false },
 		"s4 cannot be queried": func(s *Sight) { down(&s.Servers[3]) },
-		"recently":               func(s *Sight) { s.Servers[0].SeenAt = second },
+		"recently":             func(s *Sight) { s.Servers[0].SeenAt = second },
 	} {
 		v := after(3*second, change)
 		require.False(t, v.Revocable, reason)
@@ -88,4 +88,25 @@ func TestRevocationIsUndone(t *testing.T) {
 		require.Equal(t, []string{"10.0.0.1", "10.0.0.1", "10.0.0.1"}, sourcesOf(f), name)
 		require.False(t, slices.ContainsFunc(f.servers, stopped("")), name)
 	}
+}
+
+func TestRevocablePrimaryIsNotAlive(t *testing.T) {
+	t.Parallel()
+	var d Detector
+	look := func(now time.Duration, heartbeats uint64) Verdict {
+		s := Sight{Cluster: cluster(silentCluster()...), Timing: timing(t), Policy: policy(func(p *Policy) { p.SilentPrimaryDelay = second })}
+		s.Now, s.Servers[0].SeenAt, s.Revocation.AcknowledgersKnown = now, start-second, true
+		for i := range s.Servers {
+			s.Servers[i].SentAt = now
+		}
+		s.Servers[1].Replication[0].Heartbeats = heartbeats
+		return d.Look(s)
+	}
+	look(start, 1)
+	require.True(t, look(start+second, 2).Alive)
+	v := look(start+2*second, 2)
+	require.True(t, v.Revocable)
+	require.False(t, v.Alive)
+	require.NotContains(t, v.Reason, "alive")
+	require.Zero(t, v.At, "only a revocation may replace it yet")
 }

@@ -24,6 +24,8 @@ func (c *Controller) StepDown(s *snapshot.Snapshot, busy bool) time.Duration {
 	case !v.Failed:
 		*d = stepDown{}
 		return 0
+	case !v.Alive && v.At == 0 && v.RevokeAt != 0:
+		return 0 // possibly between two heartbeats: keep counting in case no revocation starts
 	case !v.Alive:
 		d.aliveSince = 0
 		return 0

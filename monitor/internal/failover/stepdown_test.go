@@ -21,6 +21,10 @@ func TestPrimaryThatStoodStillIsWaitedFor(t *testing.T) {
 	st.Now = time.Hour
 	require.Zero(t, c.StepDown(st, false), "they have just heard it")
 	st.Now += 2 * (st.Timing.Interval + st.Timing.Timeout)
+	alive := c.verdict
+	c.verdict = operation.Verdict{Failed: true, Revocable: true, RevokeAt: st.Now}
+	require.Zero(t, c.StepDown(st, false), "a revocation needs the locks")
+	c.verdict = alive
 	require.NotZero(t, c.StepDown(st, false))
 	c.verdict.Alive = false
 	c.StepDown(st, false)
