@@ -105,12 +105,14 @@ func rateLimit(f facts, action operation.Kind) string {
 }
 
 // notDiscardable says why saved transactions are an operator's decision: the server did not write them as the primary.
-func notDiscardable(saved salvage.Result, sv *topology.Server, deposedAt time.Duration) string {
+func notDiscardable(saved salvage.Result, sv *topology.Server, deposed store.Deposed) string {
 	switch {
 	case saved.Foreign:
 		return "it has transactions from another server that the primary lacks"
-	case saved.WrittenSinceStart && sv.StartedAt+snapshot.UptimeError > deposedAt:
+	case saved.WrittenSinceStart && sv.StartedAt+snapshot.UptimeError > deposed.At:
 		return "it was written to after the failover and its restart"
+	case saved.WrittenSinceStart && deposed.Outdated:
+		return "it was written to after it lost transactions in a restart, and writes that reused their GTIDs are not saved"
 	}
 	return ""
 }

@@ -82,8 +82,10 @@ func TestDecide(t *testing.T) {
 }
 
 func TestNotDiscardable(t *testing.T) {
-	const failover = time.Hour
-	survived, restarted := &topology.Server{}, &topology.Server{StartedAt: failover}
+	failover, outdated := store.Deposed{At: time.Hour}, store.Deposed{At: 2 * time.Hour, Outdated: true}
+	survived, restarted := &topology.Server{}, &topology.Server{StartedAt: failover.At}
+	require.Empty(t, notDiscardable(salvage.Result{}, restarted, outdated))
+	require.Contains(t, notDiscardable(salvage.Result{WrittenSinceStart: true}, restarted, outdated), "reused")
 	require.Empty(t, notDiscardable(salvage.Result{WrittenSinceStart: true}, survived, failover))
 	require.Empty(t, notDiscardable(salvage.Result{}, restarted, failover))
 	require.Contains(t, notDiscardable(salvage.Result{WrittenSinceStart: true}, restarted, failover), "written to")

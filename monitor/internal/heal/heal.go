@@ -95,7 +95,7 @@ func (h *Healer) treat(ctx context.Context, x *executor.Executor, name string, a
 		p.outdatedSaves++
 		return errors.New(why)
 	}
-	if why := notDiscardable(saved.result, sv, h.Store.State().Deposed[name].At); why != "" {
+	if why := notDiscardable(saved.result, sv, h.Store.State().Deposed[name]); why != "" {
 		h.Store.MarkModified(name) // another restart would hide it
 		return fmt.Errorf("%s; %s", why, saved.describe(h.Env.Monitor))
 	}

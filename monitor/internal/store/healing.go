@@ -26,6 +26,8 @@ type Deposed struct {
 	At time.Duration
 	// Modified is true once it is known to have transactions that it did not write as the primary.
 	Modified bool
+	// Outdated is true if it was replaced because it had restarted and lost transactions.
+	Outdated bool
 }
 
 // MarkModified leaves a deposed server to an operator.
@@ -39,11 +41,12 @@ func (st *Store) MarkModified(server string) {
 type deposedRow struct {
 	Deposed  bool `json:"deposed"`
 	Modified bool `json:"modified,omitempty"`
+	Outdated bool `json:"outdated,omitempty"`
 }
 
 func (st *Store) applyDeposed(server string, v deposedRow, at time.Duration) {
 	if delete(st.state.Deposed, server); v.Deposed {
-		st.state.Deposed[server] = Deposed{at, v.Modified}
+		st.state.Deposed[server] = Deposed{at, v.Modified, v.Outdated}
 	}
 }
 
@@ -53,9 +56,9 @@ func (st *Store) setDeposed(server string, v deposedRow) {
 }
 
 // depose makes the server that a failover has replaced eligible for healing.
-func (st *Store) depose(server string) {
+func (st *Store) depose(server string, outdated bool) {
 	if p := &st.env.Policy; server != "" && (p.AutoRebuild || len(p.RestartCommand) > 0) {
-		st.setDeposed(server, deposedRow{Deposed: true})
+		st.setDeposed(server, deposedRow{Deposed: true, Outdated: outdated})
 	}
 }
 

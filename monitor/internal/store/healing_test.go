@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 func TestHealingIsSharedBetweenMonitors(t *testing.T) {
@@ -26,6 +27,11 @@ func TestHealingIsSharedBetweenMonitors(t *testing.T) {
 	require.Contains(t, read().Deposed, "s1")
 	require.Equal(t, Healing{"s1", operation.Restart}, read().Healing)
 	require.Equal(t, first.State().HealingAt, read().HealingAt)
+
+	require.False(t, read().Deposed["s1"].Outdated)
+	outdated := []topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Outdated}}
+	first.RecordPromotion(outdated, operation.Plan{Kind: operation.Failover, From: "s1", To: "s2"})
+	require.True(t, read().Deposed["s1"].Outdated)
 
 	first.MarkModified("s1")
 	require.True(t, read().Deposed["s1"].Modified)
