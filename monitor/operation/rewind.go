@@ -40,7 +40,7 @@ type domainOf struct {
 // Logging knows which filtering replicas have logged all that they applied: their binary log was seen to
 // keep up, and their SQL thread has run ever since.
 type Logging struct {
-	last    map[domainOf]gtid.GTID
+	last    map[string]gtid.Position
 	current map[domainOf]bool
 }
 
@@ -55,14 +55,16 @@ func (l Logging) after(servers []topology.Server) (next Logging) {
 			continue
 		}
 		if next.last == nil {
-			next = Logging{map[domainOf]gtid.GTID{}, map[domainOf]bool{}}
+			next = Logging{map[string]gtid.Position{}, map[domainOf]bool{}}
 		}
+		last, seen := l.last[s.Name]
+		next.last[s.Name] = s.BinlogPos
 		for logged := range s.BinlogPos.All() {
 			key := domainOf{s.Name, logged.Domain}
 			applied, _ := s.SlavePos.Get(logged.Domain)
-			before, seen := l.last[key]
+			before, _ := last.Get(logged.Domain)
 			keptUp := seen && (logged.Seq > before.Seq || (logged == before && l.current[key]))
-			next.last[key], next.current[key] = logged, keptUp || logged == applied
+			next.current[key] = keptUp || logged == applied
 		}
 	}
 	return next

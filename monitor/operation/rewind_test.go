@@ -28,6 +28,7 @@ func TestRewindNeedsProofThatTheGapWasFiltered(t *testing.T) {
 		return p.String()
 	}
 	require.Contains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("0-1-90"), loggedUpTo("0-1-90")), rewindStatement)
+	require.Contains(t, plan(loggedUpTo(""), loggedUpTo("0-1-90")), rewindStatement)
 	require.NotContains(t, plan(loggedUpTo("0-1-90"), loggedUpTo("0-1-90")), rewindStatement)
 	require.NotContains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("0-1-90", threads("No", "No")), loggedUpTo("0-1-90")), rewindStatement)
 	require.NotContains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("")), rewindStatement)
