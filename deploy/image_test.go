@@ -116,7 +116,7 @@ func TestImage(t *testing.T) {
 	out, err := exec.Command("docker", limits(name+"-open", secrets(t, 0o444, files), tag, "check")...).CombinedOutput()
 	require.Error(t, err, string(out))
 	require.Equal(t, "3", docker(t, "inspect", "--format", "{{ .State.ExitCode }}", name+"-open"))
-	require.Contains(t, string(out), "its mode is 0444, its owner user 0, its group 65532: chown 0:65532 /run/secrets/lockstep/password; chmod 640")
+	require.Contains(t, string(out), "its mode is 0444, its owner user 0, its group 65532: in Kubernetes set defaultMode: 0440 on the Secret's volume and fsGroup: 65532")
 
 	docker(t, limits(name, secrets(t, 0o440, files), "--detach", tag)...)
 	log := func() string { return docker(t, "logs", name) }

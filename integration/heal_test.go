@@ -207,7 +207,7 @@ func TestHealLeavesTheDataAlone(t *testing.T) {
 			require.NoError(t, os.WriteFile(h.dir, nil, 0o600))
 		}},
 		"written after the restart": {fault: "an operator has to decide", before: write},
-		"written during the copy":   {fault: "the data of s1 is as it was", duringCopy: write},
+		"written during the copy":   {fault: "the data of s1 is unchanged", duringCopy: write},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{Operate: true}})

@@ -43,7 +43,7 @@ func TestOnRealServers(t *testing.T) {
 	const name = locks.DefaultServerLock // even this name does not touch the monitors' lock
 	a, stopA := start(name, "secret", election.MajorityOfAll)
 	other, _ := start("other", "secret", election.MajorityOfRunning)
-	await(a, true, "3 of 2")
+	await(a, true, "3 votes held, 2 needed")
 	require.Equal(t, "10", c.Servers[0].MustQuery(t, "SELECT CONCAT(IS_FREE_LOCK(?), IS_FREE_LOCK(?))", name, "lockstep_leader:"+name))
 
 	for password, reason := range map[string]string{"wrong": "Access denied", "secret": "configure all alike"} {

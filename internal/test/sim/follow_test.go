@@ -12,7 +12,9 @@ import (
 // followedCluster has settled with default timing, and its monitors probe at different moments of the interval.
 func followedCluster(t *testing.T, seed uint64, delay time.Duration) *cluster {
 	t.Helper()
-	c := calm(seed, func(o *Options) { o.Interval, o.Timeout, o.Chain, o.ReadOnly = 2*time.Second, 3*time.Second, false, true })
+	c := calm(seed, func(o *Options) {
+		o.Interval, o.Timeout, o.Chain, o.ReadOnly = 2*time.Second, 3*time.Second, false, true
+	})
 	t.Cleanup(c.end)
 	c.configure = func(_ *instance, cfg *monitor.Config) []monitor.Option {
 		cfg.Policy.SilentPrimaryDelay = delay

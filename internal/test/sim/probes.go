@@ -88,8 +88,6 @@ func (s *server) report(sql string) []sqlrows.Table {
 			newTable(variables, []string{"max_allowed_packet", during(s.conditions.drift, "1048576", "16777216")}),
 			newTable([]string{topology.UTCOffset, topology.ReadOnlyOrigin}, []string{"0", origin}),
 		}
-	case sql == "SHOW SLAVE HOSTS":
-		return []sqlrows.Table{newTable([]string{"Server_id", "Host", "Port"})} // every simulated replica is configured
 	case sql == mariadb.BinlogProbe:
 		return []sqlrows.Table{newTable([]string{"File", "Binlog_Do_DB", "Binlog_Ignore_DB"}, []string{"bin.000001", "", ""})}
 	case sql == mariadb.DisksStatement:

@@ -82,17 +82,18 @@ type server struct {
 	boots   int
 	started time.Duration
 
-	readOnly bool
-	sealedAt time.Duration // when read_only was set last
-	openedAt time.Duration // when a monitor took it away last
-	state    map[string]stateRow
-	opened   bool // by its my.cnf, or by a person
-	revoked  bool // replaced under silent_primary_delay, and not promoted since
-	strayed  bool // a client has written to it while it was
-	wrote    bool // a client has written to it since a monitor had its lock before it was started
-	met      bool // a monitor has had its lock since it was started
-	semi     semiSync
-	cnf      struct {
+	readOnly   bool
+	sealedAt   time.Duration // when read_only was set last
+	openedAt   time.Duration // when a monitor took it away last
+	state      map[string]stateRow
+	operations map[string]historyRow
+	opened     bool // by its my.cnf, or by a person
+	revoked    bool // replaced under silent_primary_delay, and not promoted since
+	strayed    bool // a client has written to it while it was
+	wrote      bool // a client has written to it since a monitor had its lock before it was started
+	met        bool // a monitor has had its lock since it was started
+	semi       semiSync
+	cnf        struct {
 		readOnly bool
 		semi     semiSync
 	}

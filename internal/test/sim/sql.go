@@ -56,7 +56,7 @@ var (
 	semiRE     = regexp.MustCompile(`^SET GLOBAL rpl_semi_sync_(master|slave)_enabled=([01])$`)
 	stateRE    = regexp.MustCompile(`^INSERT INTO [^ ]+ \([a-z, ]+\) VALUES \('sim', '([^']*)', '([^']*)', (\d+), '\w+', UTC_TIMESTAMP\(6\) - INTERVAL (\d+) MICROSECOND\)`)
 	writesRE   = regexp.MustCompile(`^(SET STATEMENT .* FOR )?((STOP|START|RESET) SLAVE|CHANGE MASTER|INSERT|CREATE) `)
-	ignoredRE  = regexp.MustCompile(`^(SET @lockstep_sql=.*|SET GLOBAL rpl_semi_sync_master_(timeout|wait_point|wait_no_slave)=\w+|SET SESSION sql_log_bin=0|CREATE DATABASE IF NOT EXISTS .*|SET SESSION lock_wait_timeout=\w+|SHOW GLOBAL VARIABLES .*|SHOW MASTER STATUS|SHOW GLOBAL STATUS .*|SELECT TIMESTAMPDIFF.*)$`)
+	ignoredRE  = regexp.MustCompile(`^(SET @lockstep_sql=.*|SET GLOBAL rpl_semi_sync_master_(timeout|wait_point|wait_no_slave)=\w+|SET SESSION sql_log_bin=0|CREATE DATABASE IF NOT EXISTS .*|SET SESSION lock_wait_timeout=\w+(, innodb_lock_wait_timeout=\d+)?|SHOW GLOBAL VARIABLES .*|SHOW MASTER STATUS|SHOW GLOBAL STATUS .*|SELECT TIMESTAMPDIFF.*)$`)
 )
 
 // run carries out a batch of statements of a session, one after the other, and
@@ -133,6 +133,12 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 	switch {
 	case sql == "SELECT 1":
 		table([]string{"1"}, []string{"1"})
+		return 0, nil
+	case strings.Contains(sql, historyTable):
+		s.historyStatement(ses, sql, out)
+		return 0, nil
+	case sql == "SHOW SLAVE HOSTS":
+		table([]string{"Server_id", "Host", "Port"}) // every simulated replica is configured
 		return 0, nil
 	case sql == mariadb.PrivilegedEvents:
 		table([]string{topology.PrivilegedEvents}, []string{""})

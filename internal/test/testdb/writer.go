@@ -224,6 +224,9 @@ func (w *Writer) ResetGap() {
 
 // WaitAcked waits until n more writes than now are acknowledged.
 func (w *Writer) WaitAcked(ctx context.Context, n int) error {
+	// Commits that hang must fail their test, not stall the whole suite.
+	ctx, cancel := context.WithTimeout(ctx, 90*time.Second)
+	defer cancel()
 	w.mu.Lock()
 	want := w.acked + n
 	w.mu.Unlock()
