@@ -18,6 +18,9 @@ func redactError(query string, err error) error {
 
 // redactCell masks secrets in the columns that hold error text or statements.
 func redactCell(column, value string) string {
+	if value == "" {
+		return ""
+	}
 	switch column {
 	case "Last_Error", "Last_IO_Error", "Last_SQL_Error", "ERROR_MESSAGE":
 		return redact.Text(value)

@@ -295,14 +295,14 @@ func (s *session) readTable(rows *sqlx.Rows) (sqlrows.Table, error) {
 		if err := rows.Scan(dest...); err != nil {
 			return t, err
 		}
-		t.Rows = append(t.Rows, copyRow(s.cells[:len(columns)]))
+		t.Rows = append(t.Rows, copyRow(columns, s.cells[:len(columns)]))
 	}
 	return t, rows.Err()
 }
 
 // copyRow copies a row out of the driver's buffer. Its cells share one string, because a probe has over a
 // hundred of them.
-func copyRow(cells []*sql.RawBytes) []*string {
+func copyRow(columns []string, cells []*sql.RawBytes) []*string {
 	size := 0
 	for _, cell := range cells {
 		size += len(*cell)
@@ -314,7 +314,7 @@ func copyRow(cells []*sql.RawBytes) []*string {
 		if *cell != nil {
 			start := all.Len()
 			all.Write(*cell)
-			texts[i], row[i] = all.String()[start:], &texts[i]
+			texts[i], row[i] = redactCell(columns[i], all.String()[start:]), &texts[i]
 		}
 	}
 	return row
