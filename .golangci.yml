@@ -61,34 +61,39 @@ linters:
         # The engine's layers (docs/architecture.md). Each rule keeps one layer out of all layers before it.
         engine-access:
           list-mode: lax
-          files: ["**/monitor/internal/**", "!**/monitor/internal/{executor,publication,store,checks,history,rebuild,failover,repair,runner,planner,leader}/**"]
+          files: ["**/monitor/internal/**", "!**/monitor/internal/{executor,publication,store,checks,history,rebuild,failover,repair,runner,planner,heal,leader}/**"]
           deny:
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/executor, desc: it is in a later layer}
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/publication, desc: it is in a later layer}
         engine-state:
           list-mode: lax
-          files: ["**/monitor/internal/**", "!**/monitor/internal/{store,checks,history,rebuild,failover,repair,runner,planner,leader}/**"]
+          files: ["**/monitor/internal/**", "!**/monitor/internal/{store,checks,history,rebuild,failover,repair,runner,planner,heal,leader}/**"]
           deny:
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/store, desc: it is in a later layer}
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/checks, desc: it is in a later layer}
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/history, desc: it is in a later layer}
         engine-decisions:
           list-mode: lax
-          files: ["**/monitor/internal/**", "!**/monitor/internal/{rebuild,failover,repair,runner,planner,leader}/**"]
+          files: ["**/monitor/internal/**", "!**/monitor/internal/{rebuild,failover,repair,runner,planner,heal,leader}/**"]
           deny:
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/rebuild, desc: it is in a later layer}
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/failover, desc: it is in a later layer}
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/repair, desc: it is in a later layer}
         engine-runner:
           list-mode: lax
-          files: ["**/monitor/internal/**", "!**/monitor/internal/{runner,planner,leader}/**"]
+          files: ["**/monitor/internal/**", "!**/monitor/internal/{runner,planner,heal,leader}/**"]
           deny:
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/runner, desc: it is in a later layer}
         engine-planner:
           list-mode: lax
-          files: ["**/monitor/internal/**", "!**/monitor/internal/{planner,leader}/**"]
+          files: ["**/monitor/internal/**", "!**/monitor/internal/{planner,heal,leader}/**"]
           deny:
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/planner, desc: it is in a later layer}
+        engine-heal:
+          list-mode: lax
+          files: ["**/monitor/internal/**", "!**/monitor/internal/{heal,leader}/**"]
+          deny:
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/heal, desc: it is in a later layer}
         engine-leader:
           list-mode: lax
           files: ["**/monitor/internal/**", "!**/monitor/internal/leader/**"]
