@@ -150,7 +150,7 @@ func (s *consul) Put(ctx context.Context, cluster string, v Values, version uint
 			return r.KV.ModifyIndex, nil
 		}
 	}
-	return 0, errors.New("Consul's response does not confirm the write")
+	return 0, errors.New("the response from Consul does not confirm the write")
 }
 
 // txn runs a transaction whose first operation is the condition; it returns nil if

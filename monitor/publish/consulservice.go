@@ -110,7 +110,7 @@ func (c *ConsulService) take(ctx context.Context, cluster string, t turn, versio
 			return r.KV.ModifyIndex, nil
 		}
 	}
-	return 0, errors.New("Consul's response does not confirm the write")
+	return 0, errors.New("the response from Consul does not confirm the write")
 }
 
 // catalog returns the entries of the cluster in the whole datacenter, and the others
