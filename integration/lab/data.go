@@ -88,14 +88,8 @@ func dataScenarios() []scenario {
 				defer b.release()
 				pause(ctx, 2*time.Second)
 				w.begins()
-				if err := sequence(ctx, w, w.kill(0)); err != nil {
+				if err := sequence(ctx, w, w.kill(0), w.appliedBeforeOffered(5*time.Second)); err != nil {
 					return err
-				}
-				pause(ctx, 5*time.Second)
-				for _, d := range w.monitors {
-					if v, err := d.view(ctx); err != nil || v.Primary != nil {
-						return errors.Join(err, fmt.Errorf("%s offers %v before its relay log is applied", d.name, v.Primary))
-					}
 				}
 				a.release()
 				b.release()
@@ -275,6 +269,37 @@ func (w *world) holdUp(ctx context.Context, i int) (*held, error) {
 		return nil, errors.Join(err, conn.Close())
 	}
 	return &held{conn}, nil
+}
+
+// appliedBeforeOffered checks for some time that no monitor offers a replica that has not applied what it had
+// received. One may be offered meanwhile, because a failover kills the clients that block its applier.
+func (w *world) appliedBeforeOffered(period time.Duration) step {
+	return func(ctx context.Context) (err error) {
+		replicas := w.servers[1:]
+		received := make([]string, len(replicas))
+		for i, s := range replicas {
+			if received[i], err = s.Received(ctx); err != nil {
+				return err
+			}
+		}
+		for end := time.Now().Add(period); time.Now().Before(end); pause(ctx, 50*time.Millisecond) {
+			for _, d := range w.monitors {
+				v, err := d.view(ctx)
+				if err != nil {
+					return err
+				}
+				for i, s := range replicas {
+					if v.Primary == nil || v.Primary.Name != s.Name() {
+						continue
+					}
+					if applied, err := s.HasGTID(ctx, received[i]); err != nil || !applied {
+						return errors.Join(err, fmt.Errorf("%s offers %s before its relay log is applied", d.name, s.Name()))
+					}
+				}
+			}
+		}
+		return nil
+	}
 }
 
 // release ends the locks; it may be called again.
