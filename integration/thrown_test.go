@@ -37,7 +37,9 @@ func TestRelayLogThrownAway(t *testing.T) {
 	require.NoError(t, p.Kill())
 	until(t, m, 10*time.Second, "s1 has failed", func(v monitor.View) bool { return v.Operations.Failed })
 	failover := monitor.Command{Action: monitor.ActFailover, DryRun: true, Force: true}
-	require.Empty(t, accepted(t, m, failover).Plan.Overrides, "nothing is lost yet")
+	until(t, m, time.Minute, "dead_primary_delay has passed, and nothing is lost yet", func(monitor.View) bool {
+		return len(accepted(t, m, failover).Plan.Overrides) == 0
+	})
 	for _, s := range c.Replicas() {
 		s.MustExec(t, "STOP SLAVE", "START SLAVE")
 	}
