@@ -21,19 +21,19 @@ build: ## build bin/lockstepd and bin/lockstepctl
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o bin/ ./cmd/lockstepd ./cmd/lockstepctl
 
 .PHONY: setup
-setup: ## get a MariaDB server for the tests, if there is none; LOCKSTEP_DB=11.8 or mysql-9.7 gets that version
+setup: ## install a MariaDB server for the tests if none is found; LOCKSTEP_DB=11.8 or mysql-9.7 installs that version
 	@internal/test/setup/setup.sh
 
 .PHONY: programs
-programs: ## get the other programs that tests run against: MySQL, mariadb-backup, HAProxy, etcd, ZooKeeper, Consul, Chromium
+programs: ## install the other programs that the tests use: MySQL, mariadb-backup, HAProxy, etcd, ZooKeeper, Consul, Chromium
 	@internal/test/setup/programs.sh
 
 .PHONY: test
-test: setup ## run the core tests, real failovers among them; needs only MariaDB
+test: setup ## run the core tests, including real failovers; needs only MariaDB
 	GO='$(GO)' internal/test/suite/run.sh core
 
 .PHONY: test-extended
-test-extended: setup programs ## run what the last 'make test' left out: MySQL, stores, proxies, browser, compatibility
+test-extended: setup programs ## run the tests that the last 'make test' skipped: MySQL, stores, proxies, browser, compatibility
 	GO='$(GO)' internal/test/suite/run.sh extended
 	@for m in $(MODULES); do (set -x; cd $$m && $(GO) test -count=1 ./...) || exit 1; done
 
@@ -48,11 +48,11 @@ promise: setup programs ## kill the primary of random real clusters and check th
 
 VERSIONS ?= 10.5 10.11 11.8 mysql-9.7
 .PHONY: integration
-integration: ## run the tests on real servers on each of VERSIONS (10.5 10.11 11.8 mysql-9.7)
+integration: ## run the tests against real servers for each of VERSIONS (10.5 10.11 11.8 mysql-9.7)
 	@integration/versions.sh $(if $(RUN),-run '$(RUN)') $(VERSIONS)
 
 .PHONY: lint
-lint: ## check the formatting, and run go vet and golangci-lint, with staticcheck among its linters
+lint: ## check the formatting, and run go vet and golangci-lint (includes staticcheck)
 	@bad=$$(gofmt -l .) && if [ -n "$$bad" ]; then echo "not formatted with gofmt:"; echo "$$bad"; exit 1; fi
 	$(GO) vet ./...
 	$(GO) run $(GOLANGCI_LINT) run ./...
@@ -74,39 +74,39 @@ bench: setup ## run all benchmarks
 
 DURATION ?= 2m
 .PHONY: sim
-sim: ## run the simulation for DURATION (2m), from the seed FIRST or where the clock is; or replay SEED=N
+sim: ## run the simulation for DURATION (2m), starting at seed FIRST (the current time); SEED=N replays one run
 	$(GO) test -count=1 -v -timeout 0 -run '^TestInvariants$$' ./internal/test/sim $(if $(SEED),-seed=$(SEED),-for=$(DURATION) -first=$(or $(FIRST),$$(date +%s)))
 
 .PHONY: sim-hashes
-sim-hashes: ## hash what the monitors do in SEEDS (2000) runs from FIRST (1), to compare two commits; SEED=N prints what is hashed
+sim-hashes: ## hash the monitors' behavior in SEEDS (2000) runs from FIRST (1), to compare two commits; SEED=N prints the hashed trace
 	@$(GO) run ./internal/test/sim/hashes $(if $(SEED),-lines -seeds 1 -first $(SEED),-first $(or $(FIRST),1) -seeds $(or $(SEEDS),2000))
 
 .PHONY: sim-pairs
-sim-pairs: ## run every pair of 25 faults at 41 distances: 25,625 runs, about 10 minutes
+sim-pairs: ## simulate every pair of 25 faults at 41 time offsets: 25,625 runs, about 10 minutes
 	$(GO) test -count=1 -v -timeout 0 -run '^TestPairsOfFaults$$' ./internal/test/sim -pairs
 
 .PHONY: sim-model
-sim-model: ## go through all states of small clusters: election, publication, choice of the primary, failover plans (7 minutes)
+sim-model: ## exhaustively check all states of small clusters: election, publication, choice of the primary, failover plans (7 minutes)
 	$(GO) test -count=1 -v -timeout 0 -run '^(TestModel|TestFollowModel|TestChoiceIsSound|TestEveryFailoverPlan)$$' ./election ./locks ./topology ./monitor/operation -exhaustive
 
 .PHONY: sim-mutants
-sim-mutants: ## break one rule of the code at a time, and see which invariant notices
+sim-mutants: ## run mutation tests: break one rule in the code at a time and report which invariant detects it
 	$(GO) run ./internal/test/sim/mutants
 
 .PHONY: sim-bounds
-sim-bounds: ## change one time of the timing at a time, and see from when on an invariant breaks
+sim-bounds: ## vary one timing parameter at a time to find the value at which an invariant fails
 	$(GO) run ./internal/test/sim/mutants -bounds
 
 .PHONY: demo
-demo: setup ## a cluster fails over before your eyes; KEEP=1 keeps it running
+demo: setup ## demonstrate failover on a local cluster; KEEP=1 keeps it running
 	$(GO) run ./integration/demo $(if $(KEEP),-keep)
 
 .PHONY: lab
-lab: setup programs ## chaos on real servers, with figures; SCENARIO=list|NAME|silent-primary, VERSION=mysql-9.7, REPEAT=3
+lab: setup programs ## inject faults into real clusters and measure the outage; SCENARIO=list|NAME|silent-primary, VERSION=mysql-9.7, REPEAT=3
 	$(if $(filter 10.% 11.% 12.% mysql-%,$(VERSION)),internal/test/setup/setup.sh $(VERSION) && LOCKSTEP_DB=$(VERSION)) $(GO) run ./integration/lab -scenario '$(SCENARIO)' -repeat $(or $(REPEAT),1) $(if $(PARALLEL),-parallel $(PARALLEL)) $(LABFLAGS) $(if $(RESULTS),-results $(RESULTS))
 
 .PHONY: clean
-clean: ## remove what the other targets made in this directory
+clean: ## remove the files that other targets generated in this directory
 	rm -rf bin coverage.out
 
 .PHONY: dist
@@ -118,7 +118,7 @@ image: ## build the container image for this machine into dist/, for docker load
 	VERSION='$(VERSION)' GO='$(GO)' PACKAGERS= ARCHES="$$($(GO) env GOHOSTARCH)" deploy/dist.sh
 
 .PHONY: test-dist
-test-dist: ## build what make dist makes twice, in different surroundings, and compare the bytes
+test-dist: ## check that 'make dist' is reproducible: build in two different environments and compare the bytes
 	GO='$(GO)' deploy/reproducible.sh
 
 .PHONY: test-install

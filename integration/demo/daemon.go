@@ -123,7 +123,7 @@ func (m *daemon) must(ctx context.Context, path string, into any) error {
 	defer cancel()
 	status, err := m.get(ctx, path, into)
 	if err == nil && status != http.StatusOK {
-		err = fmt.Errorf("the answer is %d", status)
+		err = fmt.Errorf("HTTP status %d", status)
 	}
 	return err
 }
@@ -163,7 +163,7 @@ func (m *daemon) until(ctx context.Context, within time.Duration, what string, o
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return fmt.Errorf("%s: %s: not within %v: %s (%s; %s)\nits log:\n%s", m.name, what, within, last.Reason, last.Monitor.Reason, last.Operations.Pending, m.log())
+	return fmt.Errorf("%s: condition '%s' not met within %v: %s (%s; %s)\nits log:\n%s", m.name, what, within, last.Reason, last.Monitor.Reason, last.Operations.Pending, m.log())
 }
 
 func pause(ctx context.Context, d time.Duration) {

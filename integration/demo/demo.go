@@ -77,12 +77,12 @@ func (d *demo) startServers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.say("they run: MariaDB %s at %s, %s, %s", version, c.Servers[0].Addr(), c.Servers[1].Addr(), c.Servers[2].Addr())
+	d.say("servers started: MariaDB %s at %s, %s, %s", version, c.Servers[0].Addr(), c.Servers[1].Addr(), c.Servers[2].Addr())
 	return nil
 }
 
 func (d *demo) startMonitors(ctx context.Context) error {
-	d.say("starting two lockstepd with default timing (interval 2 s, timeout 3 s), auto_failover and auto_rejoin")
+	d.say("starting two lockstepd monitors with default timing (interval 2 s, timeout 3 s), auto_failover and auto_rejoin")
 	for _, site := range []string{"site-a", "site-b"} {
 		m, err := d.newDaemon(site)
 		if err != nil {
@@ -94,7 +94,7 @@ func (d *demo) startMonitors(ctx context.Context) error {
 		}
 	}
 	for _, m := range d.monitors {
-		if err := m.until(ctx, 10*time.Second, "offers "+d.primary, offers(d.primary)); err != nil {
+		if err := m.until(ctx, 10*time.Second, "advertises "+d.primary, offers(d.primary)); err != nil {
 			return err
 		}
 	}
@@ -102,12 +102,12 @@ func (d *demo) startMonitors(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.say("both offer %s as the primary; %s is the primary monitor, %s the secondary", d.primary, p.name, s.name)
+	d.say("both monitors advertise %s as the primary; %s is the primary monitor, %s the secondary", d.primary, p.name, s.name)
 	v, err := p.view(ctx)
 	if err != nil {
 		return err
 	}
-	d.say("waiting until %s has settled: it changes nothing for %v after it became the primary monitor", p.name, time.Duration(v.Monitor.Timing.SettleMS)*time.Millisecond)
+	d.say("waiting for %s to settle: it makes no changes for %v after becoming the primary monitor", p.name, time.Duration(v.Monitor.Timing.SettleMS)*time.Millisecond)
 	if err := p.until(ctx, 20*time.Second, "settles", settled); err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (d *demo) server(name string) (*testdb.Server, error) {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("there is no server %q", name)
+	return nil, fmt.Errorf("unknown server %q", name)
 }
 
 // roles returns the primary monitor and the secondary.
@@ -146,7 +146,7 @@ func (d *demo) roles(ctx context.Context) (primary, secondary *daemon, err error
 		}
 	}
 	if primary == nil || secondary == nil {
-		return nil, nil, errors.New("there is not one primary and one secondary monitor")
+		return nil, nil, errors.New("expected one primary and one secondary monitor")
 	}
 	return primary, secondary, nil
 }
@@ -169,7 +169,7 @@ func (d *demo) showSome(ctx context.Context, m *daemon, wanted func(line string)
 	}
 	d.print("\n")
 	if err != nil {
-		return fmt.Errorf("lockstepctl %s: %w\nthe log of %s:\n%s", strings.Join(args, " "), err, m.name, m.log())
+		return fmt.Errorf("lockstepctl %s: %w\nlog of %s:\n%s", strings.Join(args, " "), err, m.name, m.log())
 	}
 	return nil
 }
@@ -183,7 +183,7 @@ func (d *demo) summary(context.Context) error {
 }
 
 func (d *demo) explore() {
-	d.print("\nLeft running; Ctrl-C ends it all. To explore:\n")
+	d.print("\nThe servers and monitors are still running; press Ctrl-C to stop them. To explore:\n")
 	for _, m := range d.monitors {
 		d.print("  %s/lockstepctl --server %s explain    # %s, pid %d, log %s\n", d.dir, m.url, m.name, m.cmd.Process.Pid, m.logPath)
 		host, port, _ := strings.Cut(m.writePort, ":")

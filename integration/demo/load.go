@@ -61,7 +61,7 @@ func (l *load) close() {
 // checkWrites looks on every server for the writes that were acknowledged.
 func (d *demo) checkWrites(ctx context.Context) error {
 	report := d.load.writer.Stop()
-	d.say("the clients stop; waiting until all servers have what %s has", d.primary)
+	d.say("clients stopped; waiting for the replicas to catch up with %s", d.primary)
 	primary, err := d.server(d.primary)
 	if err != nil {
 		return err
@@ -91,18 +91,18 @@ func (d *demo) checkWrites(ctx context.Context) error {
 			twiceAll[id] = true
 		}
 		if len(lost)+len(twice) > 0 {
-			problems = append(problems, fmt.Sprintf("%s lacks %d acknowledged writes and has %d twice: lost %v, twice %v", s.Name(), len(lost), len(twice), lost, twice))
+			problems = append(problems, fmt.Sprintf("%s is missing %d acknowledged writes and has %d duplicates: lost %v, duplicated %v", s.Name(), len(lost), len(twice), lost, twice))
 		}
-		d.say("%s has all up to %s: %d acknowledged writes lost, %d there twice, %d of %d there whose answer was lost", s.Name(), pos, len(lost), len(twice), extra, report.Unknown)
+		d.say("%s reached GTID %s: %d acknowledged writes lost, %d duplicated; %d of %d writes that got no response were committed", s.Name(), pos, len(lost), len(twice), extra, report.Unknown)
 	}
 	d.figure("acknowledged writes", "%d", report.Acked)
 	d.figure("acknowledged writes lost", "%d", len(lostAll))
-	d.figure("writes there twice", "%d", len(twiceAll))
+	d.figure("duplicate writes", "%d", len(twiceAll))
 	if len(problems) > 0 {
 		for _, m := range d.monitors {
-			problems = append(problems, fmt.Sprintf("the log of %s:\n%s", m.name, m.log()))
+			problems = append(problems, fmt.Sprintf("log of %s:\n%s", m.name, m.log()))
 		}
-		return fmt.Errorf("the rows are not what they should be:\n%s", strings.Join(problems, "\n"))
+		return fmt.Errorf("data verification failed:\n%s", strings.Join(problems, "\n"))
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 func (d *demo) moved(ctx context.Context, m *daemon, kind operation.Kind) error {
 	old := d.primary
 	var next string
-	err := m.until(ctx, 20*time.Second, "offers another primary than "+old, func(v monitor.View) bool {
+	err := m.until(ctx, 20*time.Second, "advertises a primary other than "+old, func(v monitor.View) bool {
 		if v.Primary == nil || v.Primary.Name == old {
 			return false
 		}
@@ -27,9 +27,9 @@ func (d *demo) moved(ctx context.Context, m *daemon, kind operation.Kind) error 
 	}
 	d.primary = next
 	if err := d.load.goesOn(ctx); err != nil {
-		return fmt.Errorf("%w\nthe log of %s:\n%s", err, m.name, m.log())
+		return fmt.Errorf("%w\nlog of %s:\n%s", err, m.name, m.log())
 	}
-	if err := m.until(ctx, 10*time.Second, "ends the "+string(kind), func(v monitor.View) bool { return v.Operations.Running == nil }); err != nil {
+	if err := m.until(ctx, 10*time.Second, "finishes the "+string(kind), func(v monitor.View) bool { return v.Operations.Running == nil }); err != nil {
 		return err
 	}
 	rec, err := m.last(ctx, kind)
@@ -37,7 +37,7 @@ func (d *demo) moved(ctx context.Context, m *daemon, kind operation.Kind) error 
 		return err
 	}
 	if rec.Outcome != operation.Done || rec.To != next {
-		return fmt.Errorf("the %s to %s: %s (%s)\nthe log of %s:\n%s", kind, rec.To, rec.Outcome, rec.Detail, m.name, m.log())
+		return fmt.Errorf("the %s to %s: %s (%s)\nlog of %s:\n%s", kind, rec.To, rec.Outcome, rec.Detail, m.name, m.log())
 	}
 	return nil
 }
@@ -53,7 +53,7 @@ func (d *demo) killPrimaryServer(ctx context.Context) error {
 		return err
 	}
 	d.load.writer.ResetGap()
-	d.say("SIGKILL to %s, the primary server; that it is dead must be seen for dead_primary_delay, 1 s by default", old)
+	d.say("killing the primary server %s (SIGKILL); failover starts once it has been seen down for dead_primary_delay, 1 s by default", old)
 	if err := server.Kill(); err != nil {
 		return err
 	}
@@ -61,8 +61,8 @@ func (d *demo) killPrimaryServer(ctx context.Context) error {
 		return err
 	}
 	outage := d.load.outage()
-	d.say("%s is the primary; nothing could be written for %s", d.primary, outage)
-	d.figure("primary server killed", "%s took its place, nothing could be written for %s", d.primary, outage)
+	d.say("%s is the primary; writes stopped for %s", d.primary, outage)
+	d.figure("primary server killed", "%s promoted, writes stopped for %s", d.primary, outage)
 	return d.show(ctx, p, "history")
 }
 
@@ -77,16 +77,16 @@ func (d *demo) rejoin(ctx context.Context) error {
 			continue
 		}
 		at := time.Now()
-		d.say("starting %s again", s.Name())
+		d.say("restarting %s", s.Name())
 		if err := s.Restart(ctx); err != nil {
 			return err
 		}
 		up := time.Since(at)
-		if err := p.until(ctx, 30*time.Second, "joins "+s.Name(), replicates(s.Name(), d.primary)); err != nil {
+		if err := p.until(ctx, 30*time.Second, "rejoins "+s.Name(), replicates(s.Name(), d.primary)); err != nil {
 			return err
 		}
 		d.say("%s accepts connections after %d ms and replicates from %s, read-only, after %d ms", s.Name(), up.Milliseconds(), d.primary, time.Since(at).Milliseconds())
-		d.figure(s.Name()+" started again", "a replica of %s after %d ms", d.primary, time.Since(at).Milliseconds())
+		d.figure(s.Name()+" restarted", "rejoined as a replica of %s after %d ms", d.primary, time.Since(at).Milliseconds())
 	}
 	return nil
 }
@@ -113,9 +113,9 @@ func (d *demo) acknowledge(ctx context.Context) error {
 		return err
 	}
 	if v.Operations.Blocked == "" {
-		return fmt.Errorf("%s does not block automatic failover after one", p.name)
+		return fmt.Errorf("%s did not block automatic failover after the failover", p.name)
 	}
-	d.say("automatic failover is blocked for failover_block, 1 hour by default, or until a person acknowledges the last one")
+	d.say("automatic failover is blocked for failover_block, 1 hour by default, or until an operator acknowledges the last failover")
 	if err := d.show(ctx, p, "call", "ack"); err != nil {
 		return err
 	}
@@ -133,13 +133,13 @@ func (d *demo) switchover(ctx context.Context) error {
 	}
 	to := v.Operations.Next
 	if to == "" {
-		return fmt.Errorf("%s has no server for a switchover: %s", p.name, v.Operations.Why)
+		return fmt.Errorf("%s has no switchover candidate: %s", p.name, v.Operations.Why)
 	}
-	d.say("the plan of a switchover to %s; its statements and what undoes them are left out here", to)
+	d.say("plan for a switchover to %s (SQL and rollback statements omitted)", to)
 	if err := d.showSome(ctx, p, isStep, "call", "switchover", to, "--dry-run"); err != nil {
 		return err
 	}
-	d.say("the switchover")
+	d.say("running the switchover")
 	d.load.writer.ResetGap()
 	if err := d.show(ctx, p, "call", "switchover", to); err != nil {
 		return err
@@ -152,8 +152,8 @@ func (d *demo) switchover(ctx context.Context) error {
 		return err
 	}
 	outage := d.load.outage()
-	d.say("%s is the primary and %s a replica of it; nothing could be written for %s", d.primary, old, outage)
-	d.figure("switchover", "from %s to %s, nothing could be written for %s", old, d.primary, outage)
+	d.say("%s is the primary and %s is its replica; writes stopped for %s", d.primary, old, outage)
+	d.figure("switchover", "from %s to %s, writes stopped for %s", old, d.primary, outage)
 	return nil
 }
 

@@ -74,9 +74,9 @@ func (d *demo) takesOver(ctx context.Context, s *daemon, within time.Duration, h
 	if err := d.load.goesOn(ctx); err != nil {
 		return 0, "", err
 	}
-	d.say("%s took over after %d ms; its /primary named no server for %d ms (%d polls), writes stopped for %s",
+	d.say("%s took over after %d ms; its /primary endpoint returned no server for %d ms (%d polls), writes stopped for %s",
 		s.name, took.Milliseconds(), none.Milliseconds(), polls, d.load.outage())
-	return took, fmt.Sprintf("survivor without a primary for %d ms, writes stopped for %s", none.Milliseconds(), d.load.outage()), nil
+	return took, fmt.Sprintf("the other monitor advertised no primary for %d ms, writes stopped for %s", none.Milliseconds(), d.load.outage()), nil
 }
 
 func (d *demo) killPrimaryMonitor(ctx context.Context) error {
@@ -85,15 +85,15 @@ func (d *demo) killPrimaryMonitor(ctx context.Context) error {
 		return err
 	}
 	// A secondary learns of the switchover at its next tick, which must not count towards this outage.
-	if err := s.until(ctx, 10*time.Second, "offers "+d.primary, offers(d.primary)); err != nil {
+	if err := s.until(ctx, 10*time.Second, "advertises "+d.primary, offers(d.primary)); err != nil {
 		return err
 	}
-	d.say("SIGKILL to %s, the primary monitor", p.name)
+	d.say("killing the primary monitor %s (SIGKILL)", p.name)
 	took, without, err := d.takesOver(ctx, s, 10*time.Second, p.kill)
 	if err != nil {
 		return err
 	}
-	d.figure("primary monitor killed", "taken over after %d ms, %s", took.Milliseconds(), without)
+	d.figure("primary monitor killed", "takeover after %d ms, %s", took.Milliseconds(), without)
 	return nil
 }
 
@@ -102,14 +102,14 @@ func (d *demo) restartMonitor(ctx context.Context) error {
 		if m.running() {
 			continue
 		}
-		d.say("starting %s again", m.name)
+		d.say("restarting %s", m.name)
 		if err := m.start(); err != nil {
 			return err
 		}
-		if err := m.until(ctx, 10*time.Second, "is a secondary that offers "+d.primary, follows(d.primary)); err != nil {
+		if err := m.until(ctx, 10*time.Second, "is a secondary that advertises "+d.primary, follows(d.primary)); err != nil {
 			return err
 		}
-		d.say("it is back, as a secondary, and offers %s", d.primary)
+		d.say("it is now a secondary monitor and advertises %s", d.primary)
 	}
 	return nil
 }
@@ -129,12 +129,12 @@ func (d *demo) freezePrimaryMonitor(ctx context.Context) error {
 		return err
 	}
 	wait := time.Duration(v.Monitor.Timing.WaitTimeoutMS) * time.Millisecond
-	d.say("SIGSTOP to %s, the primary monitor: its locks go when the servers close its idle sessions, after wait_timeout = %v", p.name, wait)
+	d.say("freezing the primary monitor %s (SIGSTOP): its locks are released when the servers close its idle sessions, after wait_timeout = %v", p.name, wait)
 	took, without, err := d.takesOver(ctx, s, wait+10*time.Second, func() error { return p.signal(syscall.SIGSTOP) })
 	if err != nil {
 		return err
 	}
-	d.say("SIGCONT to %s", p.name)
+	d.say("resuming %s (SIGCONT)", p.name)
 	if err := p.signal(syscall.SIGCONT); err != nil {
 		return err
 	}
@@ -144,14 +144,14 @@ func (d *demo) freezePrimaryMonitor(ctx context.Context) error {
 		return err
 	}
 	if first.Monitor.Primary {
-		return fmt.Errorf("%s still says that it is the primary monitor after it was thawed", p.name)
+		return fmt.Errorf("%s still claims to be the primary monitor after resuming", p.name)
 	}
-	d.say("its first answer: primary monitor: %v, primary: %s (%s)", first.Monitor.Primary, nameOf(first), first.Reason)
-	if err := p.until(ctx, 10*time.Second, "follows", follows(d.primary)); err != nil {
+	d.say("its first response: primary monitor: %v, primary: %s (%s)", first.Monitor.Primary, nameOf(first), first.Reason)
+	if err := p.until(ctx, 10*time.Second, "becomes a secondary monitor", follows(d.primary)); err != nil {
 		return err
 	}
-	d.say("it stepped down and follows %s, %d ms after the thaw", s.name, time.Since(thawed).Milliseconds())
-	d.figure("primary monitor frozen", "taken over after %.1f s, %s", took.Seconds(), without)
+	d.say("it stepped down and follows %s, %d ms after resuming", s.name, time.Since(thawed).Milliseconds())
+	d.figure("primary monitor frozen", "takeover after %.1f s, %s", took.Seconds(), without)
 	return d.show(ctx, s, "explain")
 }
 

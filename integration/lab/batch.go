@@ -54,7 +54,7 @@ func (l *lab) runAndLog(ctx context.Context, spec scenario, seed uint64) (report
 	if err != nil {
 		return r, fmt.Errorf("%s: %w", spec.name, err)
 	}
-	l.say("%-24s outage %.2f s, of the slowest writer %.2f s; %d rows acknowledged, %d lost; two writers %d ms",
+	l.say("%-24s outage %.2f s, worst writer %.2f s; %d rows acknowledged, %d lost; two writers %d ms",
 		spec.name, float64(r.Best())/1000, float64(r.Worst())/1000, r.Acked, r.Lost, r.TwoWritersMS)
 	return r, nil
 }

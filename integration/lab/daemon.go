@@ -171,7 +171,7 @@ func (d *daemon) view(ctx context.Context) (v monitor.View, err error) {
 	defer cancel()
 	status, err := d.get(ctx, "", &v)
 	if err == nil && status != http.StatusOK {
-		err = fmt.Errorf("%s: the answer is %d", d.name, status)
+		err = fmt.Errorf("%s: HTTP status %d", d.name, status)
 	}
 	return v, err
 }
@@ -189,7 +189,7 @@ func (d *daemon) until(ctx context.Context, within time.Duration, what string, o
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return fmt.Errorf("%s: %s: not within %v: %s (%s; %s; faults %v)", d.name, what, within, last.Reason, last.Monitor.Reason, last.Operations.Pending, last.Faults)
+	return fmt.Errorf("%s: condition '%s' not met within %v: %s (%s; %s; faults %v)", d.name, what, within, last.Reason, last.Monitor.Reason, last.Operations.Pending, last.Faults)
 }
 
 // follow asks for the primary all the time, for target.

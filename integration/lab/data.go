@@ -21,9 +21,9 @@ import (
 func dataScenarios() []scenario {
 	return []scenario{
 		{
-			name: "connections", title: "Primary has no free connection", monitors: 2, moves: never,
-			fault:  "an application takes all connections of the primary, and each that becomes free, for 30 s; a monitor is killed and started in that time",
-			must:   "the primary stays",
+			name: "connections", title: "Primary runs out of connections", monitors: 2, moves: never,
+			fault:  "an application occupies every connection slot on the primary, including any that is freed, for 30 s, during which a monitor is killed and restarted",
+			must:   "no failover",
 			server: func(_ *world, _ int, o *serverOptions) { o.MaxConnections = 40 },
 			do: func(ctx context.Context, w *world) error {
 				taking, stop := context.WithCancel(ctx)
@@ -35,7 +35,7 @@ func dataScenarios() []scenario {
 				if err := w.restartMonitor(1)(ctx); err != nil {
 					return err
 				}
-				err := w.monitors[1].until(ctx, 20*time.Second, "gets in, or says that there are too many connections", func(v monitor.View) bool {
+				err := w.monitors[1].until(ctx, 20*time.Second, "connects or reports too many connections", func(v monitor.View) bool {
 					return hasFault("too_many_connections", "s1")(v) || v.Primary != nil
 				})
 				pause(ctx, 20*time.Second)
@@ -45,8 +45,8 @@ func dataScenarios() []scenario {
 		},
 		{
 			name: "lag", title: "Primary killed, one replica lags", monitors: 2, moves: once, config: []string{`lag_limit = "5s"`},
-			fault: "a lock on s2 keeps it from applying what it receives for 10 s, then kill -9 of the primary; it is started, and the lock ends, after the failover",
-			must:  "s2 is seen to lag, and s3 is promoted; if s2 alone has received the last commit, s2 does, after it has applied all",
+			fault: "a table lock blocks the applier on s2; kill -9 of the primary 10 s later; after the failover the primary restarts and the lock is released",
+			must:  "s2 is reported as lagging and s3 is promoted; if only s2 received the last commit, s2 is promoted after applying its relay log",
 			do: func(ctx context.Context, w *world) error {
 				held, err := w.holdUp(ctx, 1)
 				if err != nil {
@@ -54,7 +54,7 @@ func dataScenarios() []scenario {
 				}
 				defer held.release()
 				pause(ctx, 10*time.Second)
-				if err := w.monitors[0].until(ctx, 5*time.Second, "says that s2 lags", labelled("s2", topology.LabelLagging)); err != nil {
+				if err := w.monitors[0].until(ctx, 5*time.Second, "reports s2 as lagging", labelled("s2", topology.LabelLagging)); err != nil {
 					return err
 				}
 				w.begins()
@@ -72,9 +72,9 @@ func dataScenarios() []scenario {
 			},
 		},
 		{
-			name: "relay-log", title: "Primary killed, no replica has applied all", monitors: 2, moves: once,
-			fault: "locks keep both replicas from applying what they receive; kill -9 of the primary; the locks end 5 s later, and it restarts after the failover",
-			must:  "no server is promoted before it has applied all that it received",
+			name: "relay-log", title: "Primary killed, relay logs not yet applied", monitors: 2, moves: once,
+			fault: "table locks block the appliers on both replicas; kill -9 of the primary; the locks are released 5 s later, and the primary restarts after the failover",
+			must:  "no replica is promoted before it has applied its entire relay log",
 			do: func(ctx context.Context, w *world) error {
 				a, err := w.holdUp(ctx, 1)
 				if err != nil {
@@ -98,7 +98,7 @@ func dataScenarios() []scenario {
 		},
 		{
 			name: "delayed", title: "Primary killed, one replica is delayed", monitors: 2, moves: once, delayed: 4, fourth: true,
-			fault: "a fourth server, s4, is an hour behind on purpose (MASTER_DELAY, SOURCE_DELAY) and acknowledges nothing; kill -9 of the primary; it restarts after the failover",
+			fault: "a fourth server, s4, replicates with a one-hour delay (MASTER_DELAY, SOURCE_DELAY) and sends no acknowledgements; kill -9 of the primary; it restarts after the failover",
 			must:  "s2 or s3 is promoted, and s4 keeps its delay",
 			do: func(ctx context.Context, w *world) error {
 				// As the fault acknowledges_in_vain says: it could be the only one that has the last commit.
@@ -116,8 +116,8 @@ func dataScenarios() []scenario {
 		},
 		{
 			name: "errant", title: "Primary killed, one replica has an errant transaction", monitors: 2, moves: once,
-			fault: "a table is created on s2 by hand; kill -9 of the primary 5 s later; it restarts after the failover",
-			must:  "s3 is promoted, and s2 is left alone and named until its transaction is removed by hand",
+			fault: "a table is created directly on s2; kill -9 of the primary 5 s later; it restarts after the failover",
+			must:  "s3 is promoted; s2 is reported and left unchanged until an operator removes the errant transaction",
 			do: func(ctx context.Context, w *world) error {
 				if err := w.servers[1].Exec(ctx, append(slices.Clone(w.flavour.mayWrite), "CREATE TABLE app.errant (id INT PRIMARY KEY)")...); err != nil {
 					return err
@@ -127,12 +127,12 @@ func dataScenarios() []scenario {
 				if err := sequence(ctx, w, w.killAndReturn); err != nil {
 					return err
 				}
-				if err := w.leaderUntil(ctx, "names what is wrong with s2", func(v monitor.View) bool {
+				if err := w.leaderUntil(ctx, "reports a fault on s2", func(v monitor.View) bool {
 					return hasFault("not_joined", "s2")(v) || hasFault("not_replicating", "s2")(v)
 				}); err != nil {
 					return err
 				}
-				w.person("the errant transaction of s2 removed, with DROP TABLE outside of the binary log and " + w.flavour.forgetText)
+				w.person("removed the errant transaction from s2 with an unlogged DROP TABLE and " + w.flavour.forgetText)
 				w.ended = time.Now()
 				if err := w.servers[1].Exec(ctx, slices.Concat([]string{"STOP REPLICA", "SET SESSION sql_log_bin=0"}, w.flavour.mayWrite, []string{"DROP TABLE app.errant"})...); err != nil {
 					return err
@@ -143,7 +143,7 @@ func dataScenarios() []scenario {
 		},
 		{
 			name: "disk-full", title: "Primary's disk is full", network: true, monitors: 2, moves: once, config: []string{`write_probe = "lockstep.heartbeat"`},
-			fault: "the file system with the primary's data (tmpfs) is filled; it is emptied after the failover",
+			fault: "the primary's data file system (tmpfs) fills up; space is freed after the failover",
 			must:  "the write probe fails, and a replica is promoted",
 			server: func(w *world, i int, o *serverOptions) {
 				if i == 0 {
@@ -157,9 +157,9 @@ func dataScenarios() []scenario {
 			cleanup: (*world).unmountDisk,
 		},
 		{
-			name: "by-hand", title: "Somebody changes the servers by hand", monitors: 2, moves: never,
+			name: "by-hand", title: "An operator reconfigures the servers", monitors: 2, moves: never,
 			fault: "SET GLOBAL read_only=1 on the primary; STOP REPLICA on s2 and, 10 s later, START REPLICA; s3 is made a replica of s2 for 10 s; RESET REPLICA ALL on s3",
-			must:  "the primary stays and is made writable again; s3 is left where it was put, and is rejoined when it replicates from nobody",
+			must:  "no failover; the primary is made writable again; s3 keeps the source that the operator set, and is rejoined once it has no source",
 			do: func(ctx context.Context, w *world) error {
 				if err := sequence(ctx, w,
 					sql(w.servers[0], "SET GLOBAL read_only=1"), w.writesGoOn,
@@ -171,7 +171,7 @@ func dataScenarios() []scenario {
 				}
 				status, err := w.servers[2].ReplicaStatus(ctx)
 				if err == nil && (status["Slave_IO_Running"] != "Yes" || status["Master_Server_Id"] != "2") {
-					err = fmt.Errorf("s3 does not replicate from s2, as it was told to: %v", status)
+					err = fmt.Errorf("s3 is not replicating from its configured source s2: %v", status)
 				}
 				return errors.Join(err, sequence(ctx, w, w.healing(sql(w.servers[2], "STOP REPLICA", "RESET REPLICA ALL"))))
 			},
@@ -203,10 +203,10 @@ func (w *world) otherThan0(i int, free func()) step {
 			case err != nil:
 				return err
 			case has:
-				return fmt.Errorf("%s, which lags, is to be promoted, though %s has all that it has received: %s", name, s.Name(), had)
+				return fmt.Errorf("lagging replica %s was chosen for promotion although %s has every transaction that it received: %s", name, s.Name(), had)
 			}
 		}
-		w.say("%s alone has received the last commit, and is to apply all that it has received", name)
+		w.say("only %s received the last commit; it must apply its relay log", name)
 		free()
 		return nil
 	}
@@ -242,7 +242,7 @@ func (w *world) takeConnections(ctx context.Context, s *testdb.Server) {
 			pause(ctx, 20*time.Millisecond)
 		}
 	}
-	w.say("%d connections were taken", len(taken))
+	w.say("occupied %d connections", len(taken))
 	for _, c := range taken {
 		_ = c.Close() // whatever became of it
 	}
@@ -293,7 +293,7 @@ func (w *world) appliedBeforeOffered(period time.Duration) step {
 						continue
 					}
 					if applied, err := s.HasGTID(ctx, received[i]); err != nil || !applied {
-						return errors.Join(err, fmt.Errorf("%s offers %s before its relay log is applied", d.name, s.Name()))
+						return errors.Join(err, fmt.Errorf("%s advertises %s before its relay log is applied", d.name, s.Name()))
 					}
 				}
 			}
@@ -334,7 +334,7 @@ func (w *world) leaderUntil(ctx context.Context, what string, ok func(monitor.Vi
 			return nil
 		}
 	}
-	return errors.Join(fmt.Errorf("the primary monitor %s: not within %v: %v", what, patience, v.Faults), err)
+	return errors.Join(fmt.Errorf("primary monitor: condition '%s' not met within %v: %v", what, patience, v.Faults), err)
 }
 
 // endsAt requires the primary that all end with.

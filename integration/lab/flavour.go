@@ -36,8 +36,8 @@ func flavourOf(ctx context.Context, s *testdb.Server) (flavour, error) {
 			silent:         "SET GLOBAL rpl_semi_sync_replica_enabled=0",
 			newCertificate: "ALTER INSTANCE RELOAD TLS",
 			forget:         forgetMySQL,
-			forgetText:     "RESET BINARY LOGS AND GTIDS, and gtid_purged set to what it had of others",
-			keeps:          "MySQL commits at its start what its binary log has, acknowledged or not",
+			forgetText:     "RESET BINARY LOGS AND GTIDS, then set gtid_purged to its GTIDs from other servers",
+			keeps:          "at startup MySQL commits every transaction in its binary log, acknowledged or not",
 		}, nil
 	}
 	f := flavour{
@@ -51,7 +51,7 @@ func flavourOf(ctx context.Context, s *testdb.Server) (flavour, error) {
 	}
 	version, err := s.QueryString(ctx, "SELECT VERSION()")
 	if strings.HasPrefix(version, "10.5.") {
-		f.keeps = "MariaDB 10.5 does not drop at its start what no replica has acknowledged, as later versions do"
+		f.keeps = "unlike later versions, MariaDB 10.5 does not discard unacknowledged transactions at startup"
 	}
 	return f, err
 }

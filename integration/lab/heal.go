@@ -104,7 +104,7 @@ func (w *world) serveRequest(ctx context.Context, s *testdb.Server) error {
 	} {
 		path := filepath.Join(w.dir, action+"."+s.Name())
 		if _, err := os.Stat(path); err == nil {
-			w.say("a monitor's command: %s %s", action, s.Name())
+			w.say("requested by a monitor: %s %s", action, s.Name())
 			return errors.Join(do(), os.Remove(path))
 		}
 	}

@@ -34,8 +34,8 @@ func linkScenarios() []scenario {
 			},
 		},
 		{
-			name: "lossy", title: "Primary's link loses 30 %, 300 ms", network: true, wires: true, monitors: 2, moves: atMostOnce,
-			fault: "the primary's link delays each packet by 150 ms in each direction and loses 30 % of them, for 60 s",
+			name: "lossy", title: "Primary's link: 30 % loss, 300 ms round trip", network: true, wires: true, monitors: 2, moves: atMostOnce,
+			fault: "the primary's link has 150 ms of latency in each direction and 30 % packet loss for 60 s",
 			must:  "at most one failover",
 			do: func(ctx context.Context, w *world) error {
 				w.net.wires[0].set(150*time.Millisecond, 0.3, w.seed)
@@ -45,9 +45,9 @@ func linkScenarios() []scenario {
 			},
 		},
 		{
-			name: "dns", title: "Names of the servers vanish", network: true, names: true, monitors: 2, moves: never,
-			fault: "servers are known by names; for 30 s no name is known any more, and a monitor is killed and started in that time",
-			must:  "the primary stays; the monitor that was started says that names are not resolved",
+			name: "dns", title: "Name resolution fails", network: true, names: true, monitors: 2, moves: never,
+			fault: "servers are configured by host name; name resolution fails for 30 s, during which a monitor is killed and restarted",
+			must:  "no failover; the restarted monitor reports the name resolution failure",
 			do: func(ctx context.Context, w *world) error {
 				if err := w.net.setNames(w.setNames(false)); err != nil {
 					return err
@@ -56,7 +56,7 @@ func linkScenarios() []scenario {
 				if err := sequence(ctx, w, w.restartMonitor(1)); err != nil {
 					return err
 				}
-				if err := w.monitors[1].until(ctx, 30*time.Second, "says that names are not resolved", hasEvidence(topology.NameResolution)); err != nil {
+				if err := w.monitors[1].until(ctx, 30*time.Second, "reports a name resolution failure", hasEvidence(topology.NameResolution)); err != nil {
 					return err
 				}
 				pause(ctx, 20*time.Second)
@@ -64,19 +64,19 @@ func linkScenarios() []scenario {
 			},
 		},
 		{
-			name: "new-address", title: "Servers come back elsewhere", network: true, names: true, monitors: 2, moves: once,
-			fault: "kill -9 of s2, which is restarted under another address and the same name; then the same of the primary, which is started after the failover",
-			must:  "both are found again and replicate, as where containers are replaced one by one",
+			name: "new-address", title: "Servers restart with new addresses", network: true, names: true, monitors: 2, moves: once,
+			fault: "kill -9 of s2, which restarts with the same host name and a new address; then the same for the primary, which restarts after the failover",
+			must:  "both are found at their new addresses and replicate, as in a rolling replacement of containers",
 			do: func(ctx context.Context, w *world) error {
 				return sequence(ctx, w, w.kill(1), w.moveHost(1), w.restart(1), w.replicating(1),
 					w.kill(0), w.moveHost(0), w.replaced0, w.healing(w.restart(0)))
 			},
 		},
 		{
-			name: "tls", title: "Certificates of the servers expire", monitors: 2, moves: never,
+			name: "tls", title: "Server certificates expire", monitors: 2, moves: never,
 			config:  []string{`tls = "verify-ca"`, `tls_ca = "@DIR@/ca.pem"`},
-			fault:   "the certificates of all servers have expired for 30 s, and a monitor is killed and started in that time",
-			must:    "the primary stays; the monitor that was started says what is wrong",
+			fault:   "all servers present expired certificates for 30 s, during which a monitor is killed and restarted",
+			must:    "no failover; the restarted monitor reports the certificate error",
 			prepare: func(w *world) error { return w.authority.make(w) },
 			server:  func(w *world, _ int, o *serverOptions) { o.ExtraArgs = append(o.ExtraArgs, w.tlsArgs()...) },
 			do: func(ctx context.Context, w *world) error {
@@ -88,7 +88,7 @@ func linkScenarios() []scenario {
 				if err := sequence(ctx, w, w.restartMonitor(1)); err != nil {
 					return err
 				}
-				if err := w.monitors[1].until(ctx, 30*time.Second, "says that it is the certificates", hasFault("tls", "s1")); err != nil {
+				if err := w.monitors[1].until(ctx, 30*time.Second, "reports a certificate error", hasFault("tls", "s1")); err != nil {
 					return err
 				}
 				pause(ctx, 25*time.Second)
@@ -138,7 +138,7 @@ func (w *world) remedyIfReplaced(ctx context.Context) error {
 		case err == nil && v.Primary != nil && v.Operations.Running == nil && !v.Operations.Failed:
 			return nil
 		case time.Now().After(deadline):
-			return fmt.Errorf("no primary is offered: %w %s", err, v.Reason)
+			return fmt.Errorf("no primary is advertised: %w %s", err, v.Reason)
 		}
 	}
 }

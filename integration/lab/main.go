@@ -62,20 +62,20 @@ func main() {
 
 func command(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("lab", flag.ExitOnError)
-	names := flags.String("scenario", "", "scenarios to run, separated by commas; all if empty; list lists them; "+
+	names := flags.String("scenario", "", "comma-separated scenarios to run (default all); 'list' prints them; "+
 		comparisonName+" compares outages with and without silent_primary_delay")
 	var b batch
-	flags.IntVar(&b.repeat, "repeat", 1, "how often to run each")
-	flags.IntVar(&b.parallel, "parallel", 6, "how many clusters run at a time")
-	flags.Uint64Var(&b.seed, "seed", 1, "seed of the first run; each repetition takes the next")
-	results := flags.String("results", "", "directory with lab.json, lab.md and lab.svg, into which the results are put")
-	render := flags.Bool("render", false, "run nothing, and make the pages and pictures of the results anew of lab.json")
-	flags.StringVar(&b.note, "note", "", "what has to be known of the circumstances of these runs, for the results")
+	flags.IntVar(&b.repeat, "repeat", 1, "number of runs per scenario")
+	flags.IntVar(&b.parallel, "parallel", 6, "number of clusters to run concurrently")
+	flags.Uint64Var(&b.seed, "seed", 1, "seed of the first run; incremented for each repetition")
+	results := flags.String("results", "", "directory in which to save the results (lab.json, lab.md and lab.svg)")
+	render := flags.Bool("render", false, "regenerate the pages and charts in -results from lab.json without running scenarios")
+	flags.StringVar(&b.note, "note", "", "note on the test conditions, saved with the results")
 	l := &lab{began: time.Now(), out: func(line string) { fmt.Println(line) }}
 	flags.DurationVar(&l.interval, "interval", 2*time.Second, "interval of the monitors")
 	flags.DurationVar(&l.timeout, "timeout", 3*time.Second, "timeout of the monitors")
 	flags.DurationVar(&l.delay, "delay", 0, "silent_primary_delay of the monitors")
-	flags.BoolVar(&l.heal, "heal", false, "give the monitors restart_command and auto_rebuild")
+	flags.BoolVar(&l.heal, "heal", false, "enable restart_command and auto_rebuild")
 	flags.StringVar(&l.keepLogs, "logs", "", "directory for the logs of monitors and servers")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -98,7 +98,7 @@ func command(ctx context.Context, args []string) error {
 	}
 	if l.delay != 0 {
 		if *names == comparisonName {
-			return errors.New(comparisonName + " sets the delay itself: leave out -delay")
+			return errors.New(comparisonName + " sets the delay itself: omit -delay")
 		}
 		b.note = strings.TrimSpace(fmt.Sprintf("%s (-delay %v)", b.note, l.delay))
 	}
@@ -142,7 +142,7 @@ func (l *lab) measure(ctx context.Context, names string, b batch, results string
 	}
 	for _, s := range r.Results {
 		if !s.OK() {
-			broken = append(broken, fmt.Errorf("%s: not all held", s.Name))
+			broken = append(broken, fmt.Errorf("%s: scenario failed", s.Name))
 		}
 	}
 	return errors.Join(broken...)
@@ -161,7 +161,7 @@ func choose(names string) ([]scenario, error) {
 	for name := range strings.SplitSeq(names, ",") {
 		i := slices.IndexFunc(known, func(s scenario) bool { return s.name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("there is no scenario %q: -scenario list lists them", name)
+			return nil, fmt.Errorf("unknown scenario %q: see -scenario list", name)
 		}
 		chosen = append(chosen, known[i])
 	}
@@ -174,6 +174,6 @@ func (l *lab) skips(spec scenario) bool {
 	if !spec.network || lack == "" {
 		return false
 	}
-	l.say("%-24s not run: %s", spec.name, lack)
+	l.say("%-24s skipped: %s", spec.name, lack)
 	return true
 }

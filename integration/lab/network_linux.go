@@ -50,7 +50,7 @@ func networkLack() string {
 	}
 	for _, p := range []string{"ip", "nft"} {
 		if _, err := exec.LookPath(p); err != nil {
-			return "there is no " + p + ": install iproute2 and nftables, or run 'make programs'"
+			return "cannot find " + p + ": install iproute2 and nftables, or run 'make programs'"
 		}
 	}
 	return ""

@@ -39,34 +39,34 @@ func (w *world) cutUntil(ctx context.Context, moves [2]int, monitors ...int) err
 func partitionScenarios() []scenario {
 	return []scenario{
 		{
-			name: "partition-majority", title: "Cut, primary in the majority", network: true, monitors: 2, moves: never,
-			fault: "s1, s2, m1 and s3, m2 are cut off from each other for 30 s",
-			must:  "the primary stays, and the writer beside m1 continues",
+			name: "partition-majority", title: "Partition, primary in the majority", network: true, monitors: 2, moves: never,
+			fault: "a partition separates s1, s2, m1 from s3, m2 for 30 s",
+			must:  "no failover; m1's writer continues",
 			do:    partition(never, []string{"s1", "s2", "m1"}, []string{"s3", "m2"}),
 		},
 		{
-			name: "partition-minority", title: "Cut, primary in the minority", network: true, monitors: 2, moves: once,
-			fault: "s1, m2 and s2, s3, m1 are cut off from each other, until m1 advertises another primary",
-			must:  "the majority gets a primary",
+			name: "partition-minority", title: "Partition, primary in the minority", network: true, monitors: 2, moves: once,
+			fault: "a partition separates s1, m2 from s2, s3, m1 until m1 advertises a new primary",
+			must:  "a replica on the majority side is promoted",
 			do:    partition(once, []string{"s1", "m2"}, []string{"s2", "s3", "m1"}, 1),
 		},
 		{
-			name: "partition-minority-leads", title: "Cut, primary and primary monitor in the minority", network: true, monitors: 2, moves: once,
-			fault:  "s1, m1 and s2, s3, m2 are cut off from each other, until m2 advertises another primary; fence_on_lost_majority is on",
+			name: "partition-minority-leads", title: "Partition, primary and primary monitor in minority", network: true, monitors: 2, moves: once,
+			fault:  "a partition separates s1, m1 from s2, s3, m2 until m2 advertises a new primary; fence_on_lost_majority is enabled",
 			must:   "m2 takes over and replaces the primary",
 			config: []string{"fence_on_lost_majority = true"},
 			do:     partition(once, []string{"s1", "m1"}, []string{"s2", "s3", "m2"}, 2),
 		},
 		{
-			name: "partition-alone", title: "Primary cut off from all", network: true, monitors: 2, moves: once,
-			fault: "all packets between the primary and everybody else are dropped, until the failover",
-			must:  "a replica is promoted, and nothing is acknowledged by the old one meanwhile",
+			name: "partition-alone", title: "Primary isolated", network: true, monitors: 2, moves: once,
+			fault: "all packets to and from the primary are dropped until the failover",
+			must:  "a replica is promoted, and the isolated primary acknowledges no writes",
 			do:    partition(once, []string{"s1"}, []string{"s2", "s3", "m1", "m2"}, 1, 2),
 		},
 		{
-			name: "host-gone", title: "Primary's host goes away", network: true, monitors: 2, moves: once,
-			fault: "kill -9 of the primary, whose connections end, and from then on nothing answers at its address, until the failover",
-			must:  "a replica is promoted: replicas that are about to connect again do not hold it up",
+			name: "host-gone", title: "Primary's host fails", network: true, monitors: 2, moves: once,
+			fault: "kill -9 of the primary; its connections close, and its address is then unreachable until the failover",
+			must:  "a replica is promoted; reconnecting replicas do not delay the failover",
 			do: func(ctx context.Context, w *world) error {
 				if err := w.net.cut(ctx, w.net.group("s2", "s3", "m1", "m2"), w.net.group("s1")); err != nil {
 					return err
@@ -75,9 +75,9 @@ func partitionScenarios() []scenario {
 			},
 		},
 		{
-			name: "refused", title: "Primary behind resets", network: true, monitors: 2, moves: once,
-			fault: "a firewall at the primary answers all that arrives there with resets, until the failover",
-			must:  "a replica is promoted: no commit can be acknowledged there, as all replicas have lost it",
+			name: "refused", title: "Firewall resets the primary's connections", network: true, monitors: 2, moves: once,
+			fault: "a firewall on the primary rejects all incoming traffic with TCP resets until the failover",
+			must:  "a replica is promoted; the former primary cannot acknowledge commits because all replicas are disconnected",
 			do: func(ctx context.Context, w *world) error {
 				s1 := w.net.group("s1")[0]
 				return sequence(ctx, w,
@@ -88,8 +88,8 @@ func partitionScenarios() []scenario {
 			},
 		},
 		{
-			name: "one-way-out", title: "Nothing arrives from the primary", network: true, monitors: 2, moves: once,
-			fault: "what the primary sends is dropped, what is sent to it arrives, until the failover",
+			name: "one-way-out", title: "Primary's outgoing packets dropped", network: true, monitors: 2, moves: once,
+			fault: "the primary's outgoing packets are dropped until the failover; incoming packets are delivered",
 			must:  "a replica is promoted",
 			do: func(ctx context.Context, w *world) error {
 				if err := w.net.cut(ctx, w.net.group("s1"), w.net.group("s2", "s3", "m1", "m2")); err != nil {
@@ -99,8 +99,8 @@ func partitionScenarios() []scenario {
 			},
 		},
 		{
-			name: "one-way-in", title: "Nothing arrives at the primary", network: true, monitors: 2, moves: once,
-			fault: "what is sent to the primary is dropped, what it sends arrives, until the failover",
+			name: "one-way-in", title: "Primary's incoming packets dropped", network: true, monitors: 2, moves: once,
+			fault: "the primary's incoming packets are dropped until the failover; outgoing packets are delivered",
 			must:  "a replica is promoted",
 			do: func(ctx context.Context, w *world) error {
 				if err := w.net.cut(ctx, w.net.group("s2", "s3", "m1", "m2"), w.net.group("s1")); err != nil {
@@ -110,15 +110,15 @@ func partitionScenarios() []scenario {
 			},
 		},
 		{
-			name: "monitors-cut", title: "Monitors cut off from the servers", network: true, monitors: 2, moves: never,
-			fault: "both monitors, and the writers beside them, are cut off from all servers for 30 s; the servers reach each other",
-			must:  "the primary stays",
+			name: "monitors-cut", title: "Monitors isolated from the servers", network: true, monitors: 2, moves: never,
+			fault: "both monitors and their writers are isolated from all servers for 30 s; the servers can still reach each other",
+			must:  "no failover",
 			do:    partition(never, []string{"m1", "m2"}, []string{"s1", "s2", "s3"}),
 		},
 		{
 			name: "sites", title: "Two of three sites lose their link", network: true, monitors: 3, moves: never,
-			fault: "s1, m1 and s2, m2 and s3, m3 are three sites; the first and the second do not reach each other for 30 s, the third reaches both",
-			must:  "the primary stays, and the writers beside m1 and m3 continue",
+			fault: "of three sites (s1, m1), (s2, m2) and (s3, m3), the first two cannot reach each other for 30 s; the third can reach both",
+			must:  "no failover; the writers of m1 and m3 continue",
 			do:    partition(never, []string{"s1", "m1"}, []string{"s2", "m2"}),
 		},
 	}

@@ -23,7 +23,7 @@ func (w *world) remedy(i int) step {
 		var lack string
 		for deadline := time.Now().Add(patience); ; pause(ctx, 20*time.Millisecond) {
 			if time.Now().After(deadline) || ctx.Err() != nil {
-				return fmt.Errorf("%s is not joined, and no remedy is given: %s", name, lack)
+				return fmt.Errorf("%s has not rejoined, and no remedy is reported: %s", name, lack)
 			}
 			v, err := w.leader(ctx)
 			if err != nil {
@@ -39,9 +39,9 @@ func (w *world) remedy(i int) step {
 			return nil
 		}
 		if !strings.Contains(stuck.Remedy, "kill -9") {
-			return fmt.Errorf("the remedy for what is at %s does not say kill -9: %s", name, stuck.Remedy)
+			return fmt.Errorf("the remedy for the fault on %s does not mention kill -9: %s", name, stuck.Remedy)
 		}
-		w.person("kill -9 of " + name + " and start, as the remedy of not_read_only says: commits waited there for an acknowledgement that could not come")
+		w.person("kill -9 of " + name + " and restart, as not_read_only advises: its commits were waiting for an acknowledgement that could not arrive")
 		w.ended = time.Now()
 		return sequence(ctx, w, w.kill(i), w.restart(i))
 	}
@@ -63,7 +63,7 @@ func (w *world) seedAnew(ctx context.Context) bool {
 		if !w.killed[i] || f == nil || !strings.Contains(f.Text, "never had") || !s.Running() {
 			continue
 		}
-		w.person(s.Name() + " has to be seeded anew, as the remedy of not_joined says: " + w.flavour.keeps)
+		w.person(s.Name() + " must be rebuilt, as not_joined advises: " + w.flavour.keeps)
 		w.left = s
 		w.ended = time.Now()
 		return true

@@ -30,7 +30,7 @@ func (l *lab) run(ctx context.Context, spec scenario, seed uint64) (_ report.Run
 	if err := w.build(ctx); err != nil {
 		return report.Run{}, fmt.Errorf("%w\n%s", err, w.logs())
 	}
-	w.say("all write; the fault: %s", spec.fault)
+	w.say("all writers are running; injecting the fault: %s", spec.fault)
 	for _, d := range w.monitors {
 		d.writer.ResetGap()
 	}
@@ -57,12 +57,12 @@ func (l *lab) run(ctx context.Context, spec scenario, seed uint64) (_ report.Run
 // healed notes that the fault has ended.
 func (w *world) healed() {
 	w.ended = time.Now()
-	w.say("the fault has ended, %.1f s after it began", w.ended.Sub(w.began).Seconds())
+	w.say("fault ended after %.1f s", w.ended.Sub(w.began).Seconds())
 }
 
 // person notes what somebody had to do.
 func (w *world) person(what string) {
-	w.say("by hand: %s", what)
+	w.say("operator action: %s", what)
 	w.byHand = append(w.byHand, what)
 }
 
@@ -101,7 +101,7 @@ func (w *world) finish(ctx context.Context, r *report.Run) {
 		fail(fmt.Errorf("%d acknowledged rows are missing", r.Lost))
 	}
 	if r.TwoWritersMS > 0 {
-		fail(fmt.Errorf("two servers took writes for %d ms", r.TwoWritersMS))
+		fail(fmt.Errorf("two servers accepted writes for %d ms", r.TwoWritersMS))
 	}
 	fail(w.spec.moved(r.Path))
 }
@@ -141,7 +141,7 @@ func (w *world) recovered(ctx context.Context) (*testdb.Server, error) {
 			return primary, nil
 		}
 	}
-	text := "not well again within " + within.String() + ": " + lack
+	text := "cluster did not recover within " + within.String() + ": " + lack
 	for _, d := range w.monitors {
 		if v, err := d.view(ctx); err == nil {
 			text += fmt.Sprintf("; %s: %s (%s; %s; faults %v)", d.name, v.Reason, v.Monitor.Reason, v.Operations.Pending, v.Faults)
@@ -177,9 +177,9 @@ func (w *world) well(ctx context.Context) (_ *testdb.Server, lack string) {
 		case err != nil:
 			return nil, err.Error()
 		case v.Primary == nil:
-			return nil, d.name + " offers no primary"
+			return nil, d.name + " advertises no primary"
 		case primary != nil && primary.Name() != v.Primary.Name:
-			return nil, "the monitors offer different primaries"
+			return nil, "the monitors advertise different primaries"
 		}
 		primary = w.server(v.Primary.Name)
 	}
@@ -206,7 +206,7 @@ func (w *world) server(name string) *testdb.Server {
 // replicates returns why a server is not as it should be.
 func replicates(ctx context.Context, s, primary *testdb.Server) string {
 	if !s.Running() {
-		return "does not run"
+		return "is not running"
 	}
 	readOnly, err := s.QueryString(ctx, "SELECT @@read_only")
 	if err != nil {
@@ -217,15 +217,15 @@ func replicates(ctx context.Context, s, primary *testdb.Server) string {
 	case err != nil:
 		return err.Error()
 	case s == primary && readOnly != "0":
-		return "is the primary and read-only"
+		return "is the primary but is read-only"
 	case s == primary && status["Slave_IO_Running"] == "Yes":
-		return "is the primary and replicates"
+		return "is the primary but is still replicating"
 	case s == primary:
 		return ""
 	case readOnly == "0":
-		return "is no primary and not read-only"
+		return "is writable but is not the primary"
 	case status["Slave_IO_Running"] != "Yes" || status["Slave_SQL_Running"] != "Yes":
-		return fmt.Sprintf("does not replicate: IO %q %q, SQL %q %q", status["Slave_IO_Running"], status["Last_IO_Error"], status["Slave_SQL_Running"], status["Last_SQL_Error"])
+		return fmt.Sprintf("is not replicating: IO %q %q, SQL %q %q", status["Slave_IO_Running"], status["Last_IO_Error"], status["Slave_SQL_Running"], status["Last_SQL_Error"])
 	case status["Master_Server_Id"] != strconv.FormatUint(uint64(primary.ServerID()), 10):
 		return "replicates from server_id " + status["Master_Server_Id"]
 	}
@@ -247,7 +247,7 @@ func (w *world) check(ctx context.Context, primary *testdb.Server, probes [][]pr
 		}
 		r.Lost += len(lost)
 		if len(twice) > 0 {
-			return fmt.Errorf("%d rows of the writer beside %s were written twice", len(twice), d.name)
+			return fmt.Errorf("%d rows of %s's writer were written twice", len(twice), d.name)
 		}
 	}
 	pos, err := primary.GTID(ctx)

@@ -65,7 +65,7 @@ func (s scenario) size() int {
 func (s scenario) moved(path []string) error {
 	moves := len(path) - 1
 	if moves < s.moves[0] || moves > s.moves[1] {
-		return fmt.Errorf("the primary was moved %d times (%v), not %d to %d", moves, path, s.moves[0], s.moves[1])
+		return fmt.Errorf("the primary changed %d times (%v), expected %d to %d", moves, path, s.moves[0], s.moves[1])
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func serverScenarios() []scenario {
 		{
 			name: "kill", title: "Primary killed", monitors: 2, moves: once,
 			fault: "kill -9 of the primary; it restarts after the failover",
-			must:  "a replica is promoted, and it comes back as a replica",
+			must:  "a replica is promoted, and the former primary rejoins as a replica",
 			do:    func(ctx context.Context, w *world) error { return w.killAndReturn(ctx) },
 		},
 		{
@@ -32,8 +32,8 @@ func serverScenarios() []scenario {
 			},
 		},
 		{
-			name: "crash-loop", title: "Primary crashes again and again", monitors: 2, moves: atMostOnce,
-			fault: "kill -9 of the primary, which is restarted at once, six times, 2 s after it was up again",
+			name: "crash-loop", title: "Primary crashes repeatedly", monitors: 2, moves: atMostOnce,
+			fault: "kill -9 and immediate restart of the primary, six times, with 2 s of uptime in between",
 			must:  "at most one failover",
 			do: func(ctx context.Context, w *world) error {
 				for range 6 {
@@ -47,8 +47,8 @@ func serverScenarios() []scenario {
 			},
 		},
 		{
-			name: "sigstop", title: "Primary hangs", monitors: 2, moves: once,
-			fault: "SIGSTOP to the primary: its connections stay open and nobody answers; SIGCONT after the failover",
+			name: "sigstop", title: "Primary freezes", monitors: 2, moves: once,
+			fault: "SIGSTOP freezes the primary: its connections stay open but it does not respond; SIGCONT after the failover",
 			must:  "a replica is promoted",
 			do: func(ctx context.Context, w *world) error {
 				return sequence(ctx, w, w.freeze, w.replaced0, w.writing(w.monitors...), w.healing(w.thaw), w.remedy(0))
@@ -69,7 +69,7 @@ func serverScenarios() []scenario {
 		{
 			name: "all-monitors", title: "All monitors crash", monitors: 3, moves: never,
 			fault: "kill -9 of all three monitors at once; all are restarted 2 s later",
-			must:  "the primary stays",
+			must:  "no failover",
 			do: func(ctx context.Context, w *world) error {
 				for _, d := range w.monitors {
 					if err := d.kill(); err != nil {
@@ -88,8 +88,8 @@ func serverScenarios() []scenario {
 		},
 		{
 			name: "monitor-frozen", title: "Primary monitor frozen", monitors: 2, moves: once,
-			fault: "SIGSTOP to the primary monitor and kill -9 of the primary 3 s later; SIGCONT and start when the other monitor has another primary",
-			must:  "the monitor that wakes up with an old view neither advertises the old primary nor changes anything",
+			fault: "SIGSTOP freezes the primary monitor; kill -9 of the primary 3 s later; once the other monitor advertises a new primary, the monitor resumes (SIGCONT) and the server restarts",
+			must:  "the monitor that resumes with a stale view neither advertises the former primary nor changes anything",
 			do: func(ctx context.Context, w *world) error {
 				if err := w.monitors[0].signal(syscall.SIGSTOP); err != nil {
 					return err
@@ -102,7 +102,7 @@ func serverScenarios() []scenario {
 		},
 		{
 			name: "primary-and-monitor", title: "Primary and primary monitor killed", monitors: 2, moves: once,
-			fault: "kill -9 of the primary and of the primary monitor at the same time; both are restarted when the other monitor has a primary",
+			fault: "kill -9 of the primary and the primary monitor at the same time; both restart once the other monitor advertises a new primary",
 			must:  "the other monitor takes over and replaces the primary",
 			do: func(ctx context.Context, w *world) error {
 				if err := sequence(ctx, w, func(context.Context) error { return w.monitors[0].kill() }, w.kill(0)); err != nil {
@@ -171,7 +171,7 @@ func (w *world) replaced0(ctx context.Context) error { return w.replaced(ctx, w.
 // replaced waits until some monitors offer another primary than s1.
 func (w *world) replaced(ctx context.Context, monitors ...*daemon) error {
 	for _, d := range monitors {
-		if err := d.until(ctx, patience, "offers another primary", offersOther); err != nil {
+		if err := d.until(ctx, patience, "advertises a new primary", offersOther); err != nil {
 			return err
 		}
 	}

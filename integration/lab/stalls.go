@@ -14,13 +14,13 @@ func stallScenarios() []scenario {
 		{
 			name: "stalls", title: "Primary freezes briefly", monitors: 2, moves: never, timing: short,
 			fault: "the primary freezes for 2.5 s, five times; interval 500 ms, timeout 1 s, silent_primary_delay 3 s",
-			must:  "the primary stays",
+			must:  "no failover",
 			do:    func(ctx context.Context, w *world) error { return w.stall(ctx, w.freeze, w.thaw) },
 		},
 		{
-			name: "network-stalls", title: "Primary cut off briefly", network: true, monitors: 2, moves: never, timing: short,
-			fault: "the primary is cut off for 2.5 s, five times; interval 500 ms, timeout 1 s, silent_primary_delay 3 s",
-			must:  "the primary stays",
+			name: "network-stalls", title: "Primary isolated briefly", network: true, monitors: 2, moves: never, timing: short,
+			fault: "the primary is isolated for 2.5 s, five times; interval 500 ms, timeout 1 s, silent_primary_delay 3 s",
+			must:  "no failover",
 			do: func(ctx context.Context, w *world) error {
 				return w.stall(ctx, func(ctx context.Context) error {
 					return w.net.isolate(ctx, w.at[0], stallFor)

@@ -68,7 +68,7 @@ func openTap(name string) (*os.File, error) {
 		err = unix.IoctlIfreq(fd, unix.TUNSETIFF, req)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("make the device %s: %w", name, err), unix.Close(fd))
+		return nil, errors.Join(fmt.Errorf("create device %s: %w", name, err), unix.Close(fd))
 	}
 	return os.NewFile(uintptr(fd), name), nil
 }

@@ -266,7 +266,7 @@ func (w *world) writing(monitors ...*daemon) step {
 		defer cancel()
 		for _, d := range monitors {
 			if err := d.writer.WaitAcked(ctx, 20); err != nil {
-				return fmt.Errorf("the writer beside %s: %w", d.name, err)
+				return fmt.Errorf("%s's writer: %w", d.name, err)
 			}
 		}
 		return nil
@@ -310,11 +310,11 @@ func (w *world) close() error {
 func (w *world) logs() string {
 	var b strings.Builder
 	for _, d := range w.monitors {
-		fmt.Fprintf(&b, "--- the log of %s\n%s", d.name, d.log())
+		fmt.Fprintf(&b, "--- log of %s\n%s", d.name, d.log())
 	}
 	for _, s := range w.servers {
 		if s != nil {
-			fmt.Fprintf(&b, "--- the log of %s\n%s\n", s.Name(), s.LogTail(30))
+			fmt.Fprintf(&b, "--- log of %s\n%s\n", s.Name(), s.LogTail(30))
 		}
 	}
 	return b.String()

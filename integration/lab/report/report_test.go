@@ -65,8 +65,8 @@ func example() Report {
 func TestMarkdown(t *testing.T) {
 	t.Parallel()
 	text := example().Markdown("")
-	require.Contains(t, text, "| kill | s1 → s2 or s1 → s3 | 1.10 s (0.90–10.0) | 1.50 s (1.20–20.0) | 90 | 0 | 0 ms | 2.50 s (2.00–3.00) (by hand) | yes |")
-	require.Contains(t, text, "| lag | s1 stays | 0.01 s | 0.02 s | 30 | 2 | 0 ms | never | NO |")
+	require.Contains(t, text, "| kill | s1 → s2 or s1 → s3 | 1.10 s (0.90–10.0) | 1.50 s (1.20–20.0) | 90 | 0 | 0 ms | 2.50 s (2.00–3.00) (operator) | yes |")
+	require.Contains(t, text, "| lag | s1 (unchanged) | 0.01 s | 0.02 s | 30 | 2 | 0 ms | never | NO |")
 	require.Contains(t, text, "- lag, run 1: 2 rows lost\n")
 	require.Contains(t, text, "- kill, run 2: a thing\n")
 	require.Equal(t, 3, strings.Count(example().MarkdownTable([]string{"lag"}), "\n"))
@@ -94,7 +94,7 @@ func TestOverview(t *testing.T) {
 	my.Results[0].Runs = my.Results[0].Runs[:2]
 	text := Overview([]Page{{"mysql-9.7", my}, {"", example()}, {"mariadb-10.5", old}}, []string{"kill", "lag"})
 	require.Contains(t, text, "| scenario | [MariaDB 10.5](mariadb-10.5/lab.md) | [MariaDB 11.8](lab.md) | [MySQL 9.7](mysql-9.7/lab.md) |")
-	require.Contains(t, text, "| kill | 1.10 / 1.50, moved † | 1.10 / 1.50, moved † | 1.10 / 1.50, moved † |")
+	require.Contains(t, text, "| kill | 1.10 / 1.50, failover † | 1.10 / 1.50, failover † | 1.10 / 1.50, failover † |")
 	require.Contains(t, text, "| lag | 0.01 / 0.02 **NO** | 0.01 / 0.02 **NO** | – |")
 	require.Contains(t, text, "| [MySQL 9.7](mysql-9.7/lab.md) | 9.7.4 | 2026-01-02 |  | 1 of 2 | 60 | 0 | 0 ms |")
 	require.Contains(t, text, "- MySQL 9.7: a thing (kill)\n")

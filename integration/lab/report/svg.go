@@ -36,8 +36,8 @@ func (r Report) SVG() string {
 		labelSide+barSide+valueSide, height, labelSide+barSide+valueSide)
 	b.WriteString("<style>text{fill:#1f2328}.grid{stroke:#d0d7de}.all{fill:#0969da}.one{fill:#bf8700}" +
 		"@media (prefers-color-scheme:dark){text{fill:#e6edf3}.grid{stroke:#484f58}.all{fill:#58a6ff}.one{fill:#d29922}}</style>\n")
-	fmt.Fprintf(&b, `<rect class="all" x="8" y="6" width="12" height="12"/><text x="26" y="16">seconds in which nobody could write</text>`+"\n")
-	fmt.Fprintf(&b, `<rect class="one" x="260" y="10" width="12" height="4"/><text x="278" y="16">the same of the writer that was worst off (medians of the runs)</text>`+"\n")
+	fmt.Fprintf(&b, `<rect class="all" x="8" y="6" width="12" height="12"/><text x="26" y="16">write outage in seconds</text>`+"\n")
+	fmt.Fprintf(&b, `<rect class="one" x="260" y="10" width="12" height="4"/><text x="278" y="16">outage of the most affected writer (medians of the runs)</text>`+"\n")
 	for s := 0.0; s*scale <= barSide+0.1; s += step {
 		x := labelSide + s*scale
 		fmt.Fprintf(&b, `<line class="grid" x1="%.1f" y1="%d" x2="%.1f" y2="%d"/><text x="%.1f" y="%d" text-anchor="middle">%g</text>`+"\n", x, topSide-8, x, height-8, x, topSide-14, s)

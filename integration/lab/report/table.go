@@ -31,7 +31,7 @@ func (s Scenario) row() []string {
 	}
 	all := spread(replicates)
 	if len(hands) > 0 {
-		all += " (by hand)"
+		all += " (operator)"
 	}
 	return []string{s.Name, strings.Join(paths, " or "), spread(best), spread(worst), strconv.Itoa(acked), strconv.Itoa(lost),
 		fmt.Sprintf("%d ms", two), all, held}
@@ -39,7 +39,7 @@ func (s Scenario) row() []string {
 
 func pathText(path []string) string {
 	if len(path) == 1 {
-		return path[0] + " stays"
+		return path[0] + " (unchanged)"
 	}
 	return strings.Join(path, " → ")
 }
