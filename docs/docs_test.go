@@ -99,7 +99,7 @@ func TestIndexIsComplete(t *testing.T) {
 	}
 }
 
-// A runbook says how one notices, how one makes sure, what to do and not to do, and when it is over.
+// A runbook gives the symptoms, diagnosis, resolution, actions to avoid, and verification.
 func TestRunbooksAreWhole(t *testing.T) {
 	t.Parallel()
 	pages, err := filepath.Glob("runbooks/*.md")
@@ -111,7 +111,7 @@ func TestRunbooksAreWhole(t *testing.T) {
 		}
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)
-		for _, part := range []string{"**Notice.**", "**Confirm.**", "**Do.**", "**Do not**", "**Over**"} {
+		for _, part := range []string{"**Symptoms.**", "**Diagnosis.**", "**Resolution.**", "**Do not**", "**Verification.**"} {
 			require.Contains(t, string(text), part, page)
 		}
 	}

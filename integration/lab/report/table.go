@@ -9,7 +9,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 )
 
-var header = []string{"scenario", "primary", "outage", "longest of a writer", "rows acknowledged", "lost", "two writers", "all replicate", "held"}
+var header = []string{"scenario", "primary", "outage", "worst writer outage", "rows acknowledged", "lost", "two writers", "recovery time", "passed"}
 
 // row is a scenario as a line of a table.
 func (s Scenario) row() []string {
