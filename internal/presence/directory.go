@@ -23,19 +23,22 @@ type Directory struct {
 	entries []entry
 }
 
+// Each bit of a record costs a lookup, in the probe that keeps the locks alive.
+const (
+	// shortRead is how many bytes of a new record are read first. Most announcements fit.
+	shortRead = 32
+	// readBudget is how many bytes of new records one probe reads. It must cover a whole record.
+	readBudget = 3 * shortRead
+)
+
 // entry is another connection that holds a slot.
 type entry struct {
 	connection uint64
 	record     record
-	complete   bool // all of record has been read
-}
-
-// bits is how much of the record the next statement reads.
-func (e *entry) bits() int {
-	if e.complete {
-		return 8
-	}
-	return 8 * len(e.record)
+	// wanted is how many bytes have to be read; zero while record is current.
+	wanted int
+	// asked is how many bytes the last statement read. The first byte is always read.
+	asked int
 }
 
 // NewDirectory returns the directory of a new connection. marker is the name of the cluster's marker lock,
@@ -52,23 +55,35 @@ func (d *Directory) Statements(a Announcement, now time.Duration) string {
 	own := encode(a, d.own)
 	// A handover can only happen between monitors that differ in AutoFailover. They watch each other closely.
 	urgent := slices.ContainsFunc(d.entries, func(e entry) bool {
-		return !e.complete || a.Instance != 0 && (e.record.flags()^a.Flags).Has(AutoFailover)
+		return e.wanted > 0 || a.Instance != 0 && (e.record.flags()^a.Flags).Has(AutoFailover)
 	})
 	if own == d.own && now < d.nextAt && !urgent {
 		return ""
 	}
 	d.nextAt = now + d.period
 	var columns []string
-	add := func(lock string) { columns = append(columns, "IS_USED_LOCK("+lock+") AS p"+strconv.Itoa(len(columns))) }
-	for _, e := range d.entries {
-		for n := range e.bits() {
-			add(d.bitLock(e.connection, n))
+	add := func(value string) { columns = append(columns, value+" AS p"+strconv.Itoa(len(columns))) }
+	budget := readBudget
+	for i := range d.entries {
+		e := &d.entries[i]
+		if e.asked = 1; e.wanted > 0 && e.wanted <= budget {
+			e.asked, budget = e.wanted, budget-e.wanted
 		}
+		add(d.bitsOf(e))
 	}
 	for n := range slots { // last, so that a peer that leaves while it is read is not listed
-		add(d.slotLock(n))
+		add("IS_USED_LOCK(" + d.slotLock(n) + ")")
 	}
 	return d.write(own) + "SELECT " + strings.Join(columns, ",") + ";"
+}
+
+// bitsOf is an expression that yields a digit for each bit. A lock counts only if the peer itself holds it.
+func (d *Directory) bitsOf(e *entry) string {
+	bits, id := make([]string, 8*e.asked), strconv.FormatUint(e.connection, 10)
+	for n := range bits {
+		bits[n] = "IS_USED_LOCK(" + d.bitLock(e.connection, n) + ")<=>" + id
+	}
+	return "CONCAT(" + strings.Join(bits, ",") + ")"
 }
 
 // write replaces this monitor's record. The revision is written last and read first, so a reader that
@@ -102,22 +117,21 @@ func (d *Directory) write(own record) string {
 
 // Read takes in the result of the last Statements.
 func (d *Directory) Read(t *sqlrows.Table) error {
-	want := slots
-	for i := range d.entries {
-		want += d.entries[i].bits()
-	}
+	want := len(d.entries) + slots
 	if len(t.Rows) != 1 || len(t.Rows[0]) != want {
 		return fmt.Errorf("list monitors: the server did not send one row of %d values", want)
 	}
 	cells := t.Rows[0]
 	for i := range d.entries {
-		n := d.entries[i].bits()
-		d.entries[i].read(cells[:n])
-		cells = cells[n:]
+		e := &d.entries[i]
+		if cells[i] == nil || len(*cells[i]) != 8*e.asked {
+			return fmt.Errorf("list monitors: the server did not send %d digits for connection %d", 8*e.asked, e.connection)
+		}
+		e.read(*cells[i])
 	}
 	known := d.entries
 	d.entries, d.slot = nil, -1
-	for n, cell := range cells {
+	for n, cell := range cells[len(known):] {
 		id := holder(cell)
 		switch i := slices.IndexFunc(known, func(e entry) bool { return e.connection == id }); {
 		case id == d.session:
@@ -125,21 +139,28 @@ func (d *Directory) Read(t *sqlrows.Table) error {
 		case i >= 0:
 			d.entries = append(d.entries, known[i])
 		case id != 0:
-			d.entries = append(d.entries, entry{connection: id})
+			d.entries = append(d.entries, entry{connection: id, wanted: shortRead})
 		}
 	}
 	return nil
 }
 
-func (e *entry) read(cells []*string) {
-	revision := e.record.revision()
-	clear(e.record[:len(cells)/8])
-	for n, cell := range cells {
-		if holder(cell) == e.connection { // nobody can speak for another connection
-			e.record[n/8] |= 1 << (n % 8)
+func (e *entry) read(digits string) {
+	var r record
+	for n := range len(digits) {
+		if digits[n] == '1' {
+			r[n/8] |= 1 << (n % 8)
 		}
 	}
-	e.complete = !e.complete || e.record.revision() == revision
+	switch {
+	case r.endsWithin(e.asked):
+		e.record, e.wanted = r, 0
+	case e.asked == shortRead:
+		e.wanted = len(r)
+	case r.revision() != e.record.revision():
+		e.wanted = max(e.wanted, shortRead)
+	}
+	e.record[0] = r[0]
 }
 
 // Roster lists the peers that have been read. The caller checks their accounts and fills in Host.
@@ -150,7 +171,7 @@ func (d *Directory) Roster() Roster {
 		if a := e.record.decode(); a.Instance != 0 {
 			r.Peers = append(r.Peers, Peer{Announcement: a, Connection: e.connection})
 		}
-		r.Incomplete = r.Incomplete || !e.complete
+		r.Incomplete = r.Incomplete || e.wanted > 0
 	}
 	return r
 }

@@ -13,6 +13,7 @@
 package presence
 
 import (
+	"bytes"
 	"encoding/binary"
 	"strings"
 )
@@ -96,6 +97,11 @@ func (r *record) decode() Announcement {
 	return Announcement{
 		Instance: binary.BigEndian.Uint32(r[1:]), Flags: r.flags(), Name: name, Version: strings.TrimRight(version, "\x00"),
 	}
+}
+
+// endsWithin reports whether the first n bytes hold the whole name and version.
+func (r *record) endsWithin(n int) bool {
+	return n == len(r) || (n > textStart && bytes.Count(r[textStart:n], []byte{0}) >= 2)
 }
 
 func (r *record) flags() Flags   { return Flags(r[0] & flagMask) }
