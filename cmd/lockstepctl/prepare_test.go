@@ -206,6 +206,9 @@ func TestPrepareMySQL(t *testing.T) {
 
 	u.applyUnderLoad(t)
 	require.Equal(t, "2592000000", u.Primary().MustQuery(t, "SELECT @@rpl_semi_sync_source_enabled * @@rpl_semi_sync_source_timeout"))
+	for _, s := range u.Replicas() {
+		require.Equal(t, "2147483647", s.MustQuery(t, "SELECT CONNECTION_RETRY_COUNT FROM performance_schema.replication_connection_configuration"))
+	}
 }
 
 func TestInitBadInput(t *testing.T) {

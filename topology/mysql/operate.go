@@ -103,9 +103,9 @@ func (d Dialect) ForgetSource(name string) string {
 	return "RESET " + d.replica() + " ALL" + channel(name)
 }
 
-// retryCount is 68 years of attempts. In 8.0, zero means "unlimited" only for failed connects: the IO thread
+// RetryCount is 68 years of attempts. In 8.0, zero means "unlimited" only for failed connects: the IO thread
 // stops when a reconnect logs in and breaks before the first event.
-const retryCount = 1<<31 - 1
+const RetryCount = 1<<31 - 1
 
 // ChangeSource sets where a channel leads that receives nothing; it must be stopped unless
 // s.Applying is set. Without TLS the public key with
@@ -135,7 +135,7 @@ func (d Dialect) ChangeSource(s Source) (statement, masked string, err error) {
 	position += sourcetls.Options(s.TLSOptions, p, literal)
 	text := func(password string) string {
 		return fmt.Sprintf("%s %s_HOST=%s, %s_PORT=%s, %s_USER=%s, %s_PASSWORD=%s, %s_SSL=%d, GET_%s_PUBLIC_KEY=%d, %s_CONNECT_RETRY=1, %s_HEARTBEAT_PERIOD=1, %s_RETRY_COUNT=%d%s%s",
-			change, p, literal(host), p, port, p, literal(s.User), p, literal(password), p, ssl, p, key, p, p, p, retryCount, position, channel(s.Connection))
+			change, p, literal(host), p, port, p, literal(s.User), p, literal(password), p, ssl, p, key, p, p, p, RetryCount, position, channel(s.Connection))
 	}
 	return text(s.Password), text(mariadb.Masked), nil
 }

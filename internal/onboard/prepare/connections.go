@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/mysql"
 )
 
 // connections reconnects replicas one at a time. Those that do not acknowledge yet come first,
@@ -80,7 +81,8 @@ func stopAndChange(s, source *Facts, r *topology.Replication) []Action {
 	const timing = "MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=1"
 	stop := statement(s.dialect().StopReplica(r.Name))
 	if s.mySQL() {
-		change, channel := s.term("CHANGE MASTER TO "+timing+", MASTER_RETRY_COUNT=0"), " FOR CHANNEL "+literal(r.Name)
+		change := s.term("CHANGE MASTER TO " + timing + ", MASTER_RETRY_COUNT=" + strconv.Itoa(mysql.RetryCount))
+		channel := " FOR CHANNEL "+literal(r.Name)
 		if r.UsesGTID { // the relay log survives while the applier runs
 			return statements(s.dialect().StopReceiving(r.Name), change+channel)
 		}
