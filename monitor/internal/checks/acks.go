@@ -33,6 +33,8 @@ type Acks struct {
 	// clients is the number of connected semi-sync replicas; "" if unknown.
 	clients  string
 	fellBack bool
+	// connected is how many configured semi-sync replicas were connected when the last query started.
+	connected int
 	// tracker outlives the primary: a failover needs it.
 	tracker semisync.Tracker
 }
@@ -55,12 +57,13 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 		}
 		a.record(&got.value.primary[0])
 		if clients, err := strconv.Atoi(a.clients); err == nil {
-			report = &semisync.Report{Clients: clients, Asynchronous: got.value.asynchronous, FellBack: a.fellBack}
+			report = &semisync.Report{Clients: clients, Connected: a.connected, Asynchronous: got.value.asynchronous, FellBack: a.fellBack}
 		}
 	}
 	a.tracker.Observe(in.Servers, i, report)
 	if now := e.Clock.Now(); a.queries.isDue(&in.Servers[i], now) {
 		replicas := semisync.ToAsk(in.Servers, i)
+		a.connected = len(topology.Acknowledgers(in.Servers, topology.NewGraph(in.Servers), i))
 		a.queries.start(ctx, name, now+acksInterval, func() (ackStatus, error) { return readAckStatus(ctx, side, name, replicas) })
 	}
 }

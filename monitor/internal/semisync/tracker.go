@@ -34,6 +34,8 @@ func ToAsk(servers []topology.Server, primary int) (names []string) {
 type Report struct {
 	// Clients is the number of semi-sync replicas that the primary counts.
 	Clients int
+	// Connected is how many configured semi-sync replicas were connected just before that count.
+	Connected int
 	// Asynchronous are the replicas that answered ReplicaStatus with no row.
 	Asynchronous []string
 	// FellBack is set if the primary's semi-sync status is OFF.
@@ -47,8 +49,8 @@ type Tracker struct {
 	unknown  int
 	counted  bool
 	fellBack bool
-	// reportedAt is the time of the probe with which the last report arrived.
-	reportedAt time.Duration
+	// countedAt is the time of the probe with which the last conclusive count arrived.
+	countedAt time.Duration
 }
 
 // AsynchronousSince is the value for operation.Cluster.AsynchronousSince. The next Observe changes it.
@@ -82,14 +84,13 @@ func (t *Tracker) Observe(servers []topology.Server, primary int, report *Report
 	if !p.Up() {
 		return
 	}
+	t.counted = t.counted && p.SentAt-t.countedAt <= countLife
 	if report == nil {
-		t.counted = t.counted && p.SentAt-t.reportedAt <= countLife
 		return
 	}
-	t.reportedAt = p.SentAt
 	maps.DeleteFunc(t.since, func(name string, _ gtid.Position) bool { return !slices.Contains(report.Asynchronous, name) })
 	g, unknown := topology.NewGraph(servers), report.Clients
-	t.counted = report.Clients <= len(topology.Acknowledgers(servers, g, primary))
+	t.count(report, len(topology.Acknowledgers(servers, g, primary)), p.SentAt)
 	for _, i := range g.Replicas(primary, false) {
 		s := &servers[i]
 		_, known := t.since[s.Name]
@@ -104,5 +105,16 @@ func (t *Tracker) Observe(servers []topology.Server, primary int, report *Report
 	t.unknown, t.fellBack = max(unknown, 0), report.FellBack
 	if t.unknown > 0 || t.fellBack {
 		clear(t.since)
+	}
+}
+
+// count compares the primary's clients with the replicas that are connected now. A surplus that replicas which
+// have just disconnected would explain proves nothing either way: they notice a crash before the monitor does.
+func (t *Tracker) count(report *Report, connected int, at time.Duration) {
+	switch {
+	case report.Clients <= connected:
+		t.counted, t.countedAt = true, at
+	case report.Clients > report.Connected:
+		t.counted = false
 	}
 }

@@ -59,3 +59,23 @@ func TestCountExpiresOnlyWhileThePrimaryAnswers(t *testing.T) {
 	require.False(t, known(4*time.Hour, topology.TimedOut, nil))
 	require.True(t, known(5*time.Hour, topology.Answered, &Report{}))
 }
+
+func TestReplicaDisconnectsAfterTheCount(t *testing.T) {
+	t.Parallel()
+	lossless := topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
+	var tracker Tracker
+	known := func(at time.Duration, io string, clients int) bool {
+		tracker.Observe([]topology.Server{
+			{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, EverSeen: true, ServerID: 1, SentAt: at, SemiSync: lossless},
+			{Settings: topology.Settings{Name: "s2"}, Evidence: topology.Answered, EverSeen: true, ServerID: 2,
+				SemiSync: topology.SemiSync{ReplicaOn: true}, Replication: []topology.Replication{{SourceServerID: 1, IO: io}}},
+		}, 0, &Report{Clients: clients, Connected: 1})
+		return tracker.AllKnown()
+	}
+	require.False(t, known(0, "Connecting", 1), "an ambiguous count is no proof")
+	require.True(t, known(0, "Yes", 1))
+	require.True(t, known(countLife, "Connecting", 1), "the earlier proof holds")
+	require.False(t, known(countLife+time.Second, "Connecting", 1), "the earlier proof is not extended")
+	require.True(t, known(time.Hour, "Yes", 1))
+	require.False(t, known(time.Hour, "Connecting", 2), "a stranger is connected")
+}
