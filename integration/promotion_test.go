@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
@@ -31,7 +32,9 @@ func failOverTo(t *testing.T, c *testdb.Cluster, m running, w *testdb.Writer, i 
 	until(t, m, time.Minute, "the failover ends", func(v monitor.View) bool { return offers(serverName(i))(v) && v.Operations.Running == nil })
 	record := lastOf(t, m, operation.Failover)
 	require.False(t, record.CommitsHang, "%v", record.Warnings)
-	require.NoError(t, w.WaitAcked(t.Context(), 20))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	require.NoError(t, w.WaitAcked(ctx, 20))
 	w.Stop()
 	nothingLost(t, w, c.Servers[i])
 }
@@ -55,10 +58,26 @@ func TestSuccessorCatchesUpFromWitness(t *testing.T) {
 // The replica that has to acknowledge stands at a transaction that the new primary has filtered out.
 func TestSharedFilterThatIsUsed(t *testing.T) {
 	t.Parallel()
+	t.Run("filtered while monitored", func(t *testing.T) { sharedFilter(t, false) })
+	t.Run("filtered before the monitor starts", func(t *testing.T) { sharedFilter(t, true) })
+}
+
+func sharedFilter(t *testing.T, beforeStart bool) {
+	t.Helper()
+	t.Parallel()
 	c := losslessCluster(t, 3, "", "--replicate-wild-ignore-table=scratch.%")
+	writeFiltered := func() {
+		c.Primary().MustExec(t, testdb.WriterTable(""), "CREATE DATABASE scratch", "CREATE TABLE scratch.t (id INT)", "INSERT INTO scratch.t VALUES (1)")
+		require.NoError(t, c.WaitSync(t.Context()))
+	}
+	if beforeStart {
+		writeFiltered()
+	}
 	m := start(t, configOf(c, operating, func(c *monitor.Config) { c.Policy.AutoRejoin = false }))
 	until(t, m, time.Minute, "it is ready", readyToFailOver)
-	c.Primary().MustExec(t, testdb.WriterTable(""), "CREATE DATABASE scratch", "CREATE TABLE scratch.t (id INT)", "INSERT INTO scratch.t VALUES (1)")
+	if !beforeStart {
+		writeFiltered()
+	}
 	filtered, err := c.Primary().GTID(t.Context())
 	require.NoError(t, err)
 	until(t, m, time.Minute, "s3 has passed it", func(v monitor.View) bool { return v.Servers[2].CurrentPos == filtered })

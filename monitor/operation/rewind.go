@@ -12,36 +12,59 @@ const rewindStatement = "SET GLOBAL gtid_slave_pos=@@global.gtid_binlog_pos"
 // rewinding is the statement that lets replica i follow a new primary with filters, if one is needed
 // and cannot make the replica apply anything twice.
 func (pl planner) rewinding(i int, to topology.Server) []string {
-	c, s := pl.c, &pl.c.Servers[i]
-	link, theirs := c.linkFrom(i, c.Primary), c.linkFrom(c.Index(to.Name), c.Primary)
-	if link == nil || theirs == nil || !to.Omits(theirs) || !s.Omits(link) {
+	if !pl.needsRewind(i, &to) || !pl.mayRewind(i, &to) {
 		return nil
-	}
-	logsAll := s.LogReplicaWrites == topology.Yes && s.Apply.Known && !s.Apply.BinlogFiltered
-	if s.Flavor != topology.MariaDB || len(s.Replication) > 1 || !logsAll || topology.OwnErrant(*s, c.Servers[c.Primary]) != "" {
-		return nil
-	}
-	for applied := range s.SlavePos.All() {
-		logged, ok := s.BinlogPos.Get(applied.Domain)
-		last, _ := to.BinlogPos.Get(applied.Domain)
-		current := logged == applied || logged == last || c.Logging.current[domainOf{s.Name, applied.Domain}]
-		if !ok || !current {
-			return nil // its data may be newer than its binary log, as after a restore
-		}
 	}
 	return []string{rewindStatement}
 }
 
-type domainOf struct {
-	server string
-	domain uint32
+// mayBeStranded reports whether a failover can leave replica i at a position that the new primary refuses.
+func (pl planner) mayBeStranded(i int, to *topology.Server) bool {
+	return !pl.c.Servers[pl.c.Primary].Up() && pl.needsRewind(i, to) && !pl.mayRewind(i, to)
 }
 
-// Logging knows which filtering replicas have logged all that they applied: their binary log was seen to
-// keep up, and their SQL thread has run ever since.
+func strandedRemedy(replica, to string) string {
+	return replica + " cannot follow " + to + " from a transaction that both filter out, unless its own binary log is complete: give it " +
+		"log_slave_updates=1, one replication channel and no binary log filter, and let it replicate an unfiltered write in each GTID domain"
+}
+
+func (pl planner) needsRewind(i int, to *topology.Server) bool {
+	c, s := pl.c, &pl.c.Servers[i]
+	link, theirs := c.linkFrom(i, c.Primary), c.linkFrom(c.Index(to.Name), c.Primary)
+	return s.Flavor == topology.MariaDB && link != nil && theirs != nil && to.Omits(theirs) && s.Omits(link)
+}
+
+func (pl planner) mayRewind(i int, to *topology.Server) bool {
+	c, s := pl.c, &pl.c.Servers[i]
+	logsAll := s.LogReplicaWrites == topology.Yes && s.Apply.Known && !s.Apply.BinlogFiltered
+	if len(s.Replication) > 1 || !logsAll || topology.OwnErrant(*s, c.Servers[c.Primary]) != "" {
+		return false
+	}
+	for applied := range s.SlavePos.All() {
+		logged, ok := s.BinlogPos.Get(applied.Domain)
+		last, _ := to.BinlogPos.Get(applied.Domain)
+		current := logged == applied || logged == last || c.Logging.safe[rewind{s.Name, to.Name, applied.Domain}]
+		if !ok || !current {
+			return false // its data may be newer than its binary log, as after a restore
+		}
+	}
+	return true
+}
+
+// rewind is that of one replica in one domain, to follow one source.
+type rewind struct {
+	replica, source string
+	domain          uint32
+}
+
+// positions are what a replica has logged and applied.
+type positions struct{ logged, applied gtid.Position }
+
+// Logging knows which rewinds of filtering replicas repeat no transaction. The proof is that the replica's binary
+// log kept up, or that the source logged nothing more either. It holds while the replica's SQL thread runs.
 type Logging struct {
-	last    map[string]gtid.Position
-	current map[domainOf]bool
+	last map[string]positions
+	safe map[rewind]bool
 }
 
 // Logging is the value for Cluster.Logging.
@@ -55,17 +78,33 @@ func (l Logging) after(servers []topology.Server) (next Logging) {
 			continue
 		}
 		if next.last == nil {
-			next = Logging{map[string]gtid.Position{}, map[domainOf]bool{}}
+			next = Logging{map[string]positions{}, map[rewind]bool{}}
 		}
-		last, seen := l.last[s.Name]
-		next.last[s.Name] = s.BinlogPos
+		next.last[s.Name] = positions{s.BinlogPos, s.SlavePos}
 		for logged := range s.BinlogPos.All() {
-			key := domainOf{s.Name, logged.Domain}
-			applied, _ := s.SlavePos.Get(logged.Domain)
-			before, _ := last.Get(logged.Domain)
-			keptUp := seen && (logged.Seq > before.Seq || (logged == before && l.current[key]))
-			next.current[key] = keptUp || logged == applied
+			for j := range servers {
+				next.safe[rewind{s.Name, servers[j].Name, logged.Domain}] = l.proves(s, &servers[j], logged)
+			}
 		}
 	}
 	return next
+}
+
+// proves reports whether replica s, whose binary log ends at logged, may be rewound to follow source.
+func (l Logging) proves(s, source *topology.Server, logged gtid.GTID) bool {
+	applied, _ := s.SlavePos.Get(logged.Domain)
+	last, seen := l.last[s.Name]
+	before, _ := last.logged.Get(logged.Domain)
+	if logged == applied || (seen && logged.Seq > before.Seq) {
+		return true
+	}
+	if logged == before {
+		if l.safe[rewind{s.Name, source.Name, logged.Domain}] {
+			return true
+		}
+		applied, _ = last.applied.Get(logged.Domain) // what it has applied since was filtered out
+	}
+	theirLogged, _ := source.BinlogPos.Get(logged.Domain)
+	theirApplied, _ := source.SlavePos.Get(logged.Domain)
+	return source.Up() && theirLogged == logged && theirApplied.Seq >= applied.Seq
 }

@@ -1,27 +1,30 @@
 package operation
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
+func sharedFilter(s *topology.Server) {
+	s.Apply = topology.ApplySettings{Known: true, Omissions: []string{"replicate_events_marked_for_skip=FILTER_ON_SLAVE"}}
+}
+
 func TestRewindNeedsProofThatTheGapWasFiltered(t *testing.T) {
 	t.Parallel()
-	filters := func(s *topology.Server) {
-		s.Apply = topology.ApplySettings{Known: true, Omissions: []string{"replicate_events_marked_for_skip=FILTER_ON_SLAVE"}}
-	}
 	loggedUpTo := func(text string, more ...change) topology.Server {
-		s := replica(3, 1, append(more, filters)...)
+		s := replica(3, 1, append(more, sharedFilter)...)
 		s.BinlogPos = position(text)
 		return s
 	}
 	plan := func(history ...topology.Server) string {
-		c := cluster(server(1, down, filters), replica(2, 1, lost, oneAhead, filters), history[len(history)-1])
+		c := cluster(server(1, down, sharedFilter), replica(2, 1, lost, oneAhead, sharedFilter), history[len(history)-1])
 		for _, s := range history {
-			c.Logging = c.Logging.after(list(s))
+			c.Logging = c.Logging.after(list(c.Servers[1], s))
 		}
 		p, err := PlanFailover(c, policy(), Request{})
 		require.NoError(t, err)
@@ -32,4 +35,58 @@ func TestRewindNeedsProofThatTheGapWasFiltered(t *testing.T) {
 	require.NotContains(t, plan(loggedUpTo("0-1-90"), loggedUpTo("0-1-90")), rewindStatement)
 	require.NotContains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("0-1-90", threads("No", "No")), loggedUpTo("0-1-90")), rewindStatement)
 	require.NotContains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("")), rewindStatement)
+}
+
+// filtering is a replica with a shared filter that has logged less than it has applied.
+func filtering(id int, logged, upTo string, more ...change) topology.Server {
+	s := replica(id, 1, append(more, sharedFilter, received(upTo), applied(upTo))...)
+	s.BinlogPos = position(logged)
+	return s
+}
+
+func TestRewindWhenTheSourceFilteredTheSameGap(t *testing.T) {
+	t.Parallel()
+	rewinds := func(history ...[]topology.Server) bool {
+		c := cluster(server(1, down, sharedFilter), filtering(2, "0-1-101", "0-1-101", lost), filtering(3, "0-1-90", "0-1-100", lost))
+		for _, servers := range append(history, c.Servers) {
+			c.Logging = c.Logging.after(servers)
+		}
+		p, err := PlanFailover(c, policy(), Request{})
+		require.NoError(t, err)
+		return strings.Contains(p.String(), rewindStatement)
+	}
+	s3 := filtering(3, "0-1-90", "0-1-100")
+	require.True(t, rewinds(list(filtering(2, "0-1-90", "0-1-100"), s3)))
+	require.True(t, rewinds(list(filtering(3, "0-1-90", "0-1-95")), list(filtering(2, "0-1-90", "0-1-99"), s3)), "filtered writes continue")
+	require.False(t, rewinds(list(filtering(2, "0-1-90", "0-1-99"), s3)), "s2 may yet log a transaction of the gap")
+	require.False(t, rewinds(list(filtering(2, "0-1-95", "0-1-100"), s3)), "s2 has logged one")
+	require.False(t, rewinds(list(filtering(4, "0-1-90", "0-1-100"), s3)), "the proof is about another source")
+}
+
+func TestReplicaThatCannotBeRewoundIsNoAcknowledger(t *testing.T) {
+	t.Parallel()
+	lossless := func(logged string) Cluster {
+		c := cluster(server(1, sharedFilter), filtering(2, "0-1-90", "0-1-100"), filtering(3, logged, "0-1-100"))
+		for i := range c.Servers {
+			c.Servers[i].SemiSync = topology.SemiSync{
+				Known: true, PrimaryOn: i == 0, ReplicaOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true,
+			}
+		}
+		return c
+	}
+	obstacles := func(logged string) []Obstacle {
+		return ForecastFailover(Sight{Cluster: lossless(logged), Policy: policy()}).Obstacles
+	}
+	require.Empty(t, obstacles("0-1-90"))
+	restored := obstacles("0-1-50")
+	require.Len(t, restored, 1)
+	require.Equal(t, codeNoAcknowledger, restored[0].Code)
+	require.Contains(t, restored[0].Remedy, "unfiltered write")
+
+	c := lossless("0-1-50")
+	down(&c.Servers[0])
+	c.Servers[2].SemiSync.ReplicaOn, c.Servers[2].Promotion = false, topology.MustNot
+	p, err := PlanFailover(c, policy(), Request{})
+	require.NoError(t, err)
+	require.Contains(t, p.String(), "rpl_semi_sync_slave_enabled=", "it is still tried as the last resort")
 }
