@@ -107,8 +107,12 @@ func (m *Monitor) build(s *snapshot.Snapshot, o publication.Offer, began, took t
 	v.Operations.Pending = v.pendingReason()
 	sight := operation.Sight{Cluster: m.planner.Cluster(s), Timing: s.Timing, Mode: s.Election.Tally.Mode, Policy: m.env.Policy, Patient: len(m.d.cfg.TrustedLockUsers) > 0}
 	sight.Primary = snapshot.LikelyPrimary(s.Servers, s.Primary.Current)
+	unchecked := m.checks.Settings.Unread(s.Servers)
+	if !m.checked {
+		unchecked = "the monitor has not finished its first checks of the servers"
+	}
 	v.addReadiness(readiness.Input{Sight: sight, Voters: voters(s.Servers, s.Rows),
-		UnknownAcknowledgers: m.checks.Acks.UnknownClients(), LoginUnverified: m.checks.Logins.Unverified()}, m.failover.Gate(s, s.Now), m.checked)
+		UnknownAcknowledgers: m.checks.Acks.UnknownClients(), LoginUnverified: m.checks.Logins.Unverified()}, m.failover.Gate(s, s.Now), unchecked)
 	v.Faults = append(v.Faults, passwordFaults(s.Servers, m.env.Policy.ReplicationPassword)...)
 	if p := m.env.Policy; p.AutoFailover && p.WriteProbe == "" {
 		v.Notes = append(v.Notes, "a primary that answers but cannot commit (stalled storage, no semi-sync acknowledgement) is "+

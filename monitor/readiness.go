@@ -25,12 +25,12 @@ func notChecked(reason string) readiness.Blocker {
 	return readiness.Blocker{Code: readiness.CodeNotChecked, Text: reason, Remedy: "wait a moment; if this lasts, see the monitor's log"}
 }
 
-// addReadiness completes a view with the verdict and the next primary. checked is false until the
-// background checks have answered once.
-func (v *View) addReadiness(in readiness.Input, gate failover.Gate, checked bool) {
+// addReadiness completes a view with the verdict and the next primary. unchecked says why the background
+// checks have not all answered yet; "" if they have.
+func (v *View) addReadiness(in readiness.Input, gate failover.Gate, unchecked string) {
 	in.Monitors = slices.Concat(v.holderBlockers(gate), gateBlockers(gate))
-	if !checked {
-		in.Monitors = append(in.Monitors, notChecked("the monitor has not finished its first checks of the servers"))
+	if unchecked != "" {
+		in.Monitors = append(in.Monitors, notChecked(unchecked))
 	}
 	verdict, forecast := readiness.Assess(in)
 	if gate.Disabled && v.Holder == HolderCanFailOver {

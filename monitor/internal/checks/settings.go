@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -17,7 +18,11 @@ import (
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
-const settingsInterval = time.Minute
+const (
+	settingsInterval = time.Minute
+	// settingsRetry follows a failed read. It doubles, because a query that hangs keeps its connection on the server.
+	settingsRetry = 4 * time.Second
+)
 
 var binlogFilters = [...]string{topology.BinlogDoDB, topology.BinlogIgnoreDB}
 
@@ -28,6 +33,15 @@ type Settings struct {
 	apply   map[string]topology.ApplySettings
 	// started is the start time of each server at its last query.
 	started map[string]time.Duration
+	reads   map[string]settingsRead
+}
+
+// settingsRead is how reading the settings of one server has gone.
+type settingsRead struct {
+	// complete is true once all of them have been read.
+	complete bool
+	err      error
+	retry    time.Duration
 }
 
 func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
@@ -38,14 +52,10 @@ func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
 	if c.queries == nil {
 		c.queries, c.started = newQueries[[]sqlrows.Table](), map[string]time.Duration{}
 		c.known, c.apply = map[string]map[string]string{}, map[string]topology.ApplySettings{}
+		c.reads = map[string]settingsRead{}
 	}
 	for _, a := range c.queries.answers() {
-		if a.err != nil {
-			e.Log.Debug().Str("event", "settings_unknown").Str("server", a.server).Err(a.err).Msg("the settings could not be read")
-			continue
-		}
-		c.known[a.server] = dialect.ParseSettings(a.value)
-		c.apply[a.server] = topology.ParseApplySettings(c.known[a.server])
+		c.record(e, a, in.Now)
 	}
 	if slices.Contains(e.Policy.MayDiffer, operation.AllMayDiffer) {
 		clear(c.known)
@@ -65,20 +75,58 @@ func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
 	}
 }
 
+// record takes in an answer. A partial one is better than nothing, but does not replace a complete one.
+func (c *Settings) record(e *env.Env, a answer[[]sqlrows.Table], now time.Duration) {
+	read := settingsRead{complete: true}
+	if a.err != nil {
+		e.Log.Debug().Str("event", "settings_unknown").Str("server", a.server).Err(a.err).Msg("the settings could not be read")
+		read = c.reads[a.server]
+		read.err, read.retry = a.err, min(max(2*read.retry, settingsRetry), settingsInterval)
+		c.queries.next[a.server] = now + read.retry
+	}
+	c.reads[a.server] = read
+	if a.err == nil || (!read.complete && len(a.value) > 0) {
+		c.known[a.server] = dialect.ParseSettings(a.value)
+		c.apply[a.server] = topology.ParseApplySettings(c.known[a.server])
+	}
+}
+
+// Unread says why the filters of a running server are unknown; "" if no read has failed to get them.
+func (c *Settings) Unread(servers []topology.Server) string {
+	for i := range servers {
+		if read := c.reads[servers[i].Name]; servers[i].Up() && !read.complete && read.err != nil {
+			return fmt.Sprintf("the settings of %s could not be read: %v", servers[i].Name, read.err)
+		}
+	}
+	return ""
+}
+
+// readSettings returns what it could read, even with an error.
 func readSettings(ctx context.Context, side executor.SideReader, s topology.Server) ([]sqlrows.Table, error) {
 	tables, err := side.Look(ctx, s.Name, dialect.SettingsStatement(s.Flavor))
 	if err != nil {
 		return nil, err
 	}
-	specific := dialect.GlobalFiltersStatement
-	if s.Flavor == topology.MariaDB {
-		specific = mariadb.PrivilegedEvents // on MySQL, super_read_only stops events too
+	filters := []string{dialect.Of(s).BinlogProbe()}
+	if s.Flavor == topology.MariaDB { // on MySQL, super_read_only stops events too
+		events, _ := side.Look(ctx, s.Name, mariadb.PrivilegedEvents) // only for a note
+		tables = append(tables, events...)
+	} else {
+		filters = append(filters, dialect.GlobalFiltersStatement)
 	}
-	for _, sql := range []string{dialect.Of(s).BinlogProbe(), specific} {
-		more, _ := side.Look(ctx, s.Name, sql) // the privileges for these are optional
-		tables = append(tables, more...)
+	for _, sql := range filters {
+		more, failure := side.Look(ctx, s.Name, sql)
+		if tables = append(tables, more...); unanswered(failure) { // a refusal is an answer: these privileges are optional
+			err = failure
+		}
 	}
-	return tables, nil
+	return tables, err
+}
+
+// unanswered reports whether a query failed for want of a connection or of a reply.
+func unanswered(err error) bool {
+	const none, maxConnections, maxUserConnections, userLimit = 0, 1040, 1203, 1226
+	return err != nil && slices.Contains([]uint16{none, maxConnections, maxUserConnections, userLimit}, backend.Code(err))
 }
 
 // logFilter lists the binary log filters of a server that may_differ does not allow.

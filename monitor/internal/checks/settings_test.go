@@ -1,12 +1,19 @@
 package checks
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
 // TestFilterOfTheBinaryLog keeps a server from being promoted only beside a primary whose filters are
@@ -24,4 +31,47 @@ func TestFilterOfTheBinaryLog(t *testing.T) {
 	require.Empty(t, c.logFilter(e, "s1", "s1"))
 	e.Policy.MayDiffer = []string{topology.BinlogIgnoreDB}
 	require.Empty(t, c.logFilter(e, "s2", "s1"))
+}
+
+// filteredServer has a binary log filter. The query for it fails with err.
+type filteredServer struct {
+	topology.Server
+	err error
+}
+
+func (s *filteredServer) Look(_ context.Context, _, sql string) ([]sqlrows.Table, error) {
+	switch {
+	case sql != dialect.Of(s.Server).BinlogProbe():
+		return []sqlrows.Table{{}, {Columns: []string{topology.UTCOffset}, Rows: [][]*string{{new("0")}}}}, nil
+	case s.err != nil:
+		return nil, s.err
+	}
+	return []sqlrows.Table{{
+		Columns: []string{"File", "Position", "Binlog_Do_DB", "Binlog_Ignore_DB"},
+		Rows:    [][]*string{{new("binlog.000001"), new("4"), new(""), new("scratch")}},
+	}}, nil
+}
+
+func TestFailedReadDoesNotHideAFilter(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		e, c := snapshottest.Env(), Settings{}
+		servers := []topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, Flavor: topology.MariaDB}}
+		unread := func(now time.Duration, err error) string {
+			in := Input{Now: now, Servers: servers, Fleet: &executor.Fleet{Side: &filteredServer{servers[0], err}}}
+			c.poll(t.Context(), e, in)
+			synctest.Wait()
+			c.poll(t.Context(), e, in)
+			return c.Unread(servers)
+		}
+		require.Contains(t, unread(0, context.DeadlineExceeded), "deadline exceeded")
+		require.Contains(t, unread(settingsRetry, &mysql.MySQLError{Number: 1040}), "1040")
+		require.NotEmpty(t, unread(2*settingsRetry, nil), "the second retry waits longer")
+		require.Empty(t, unread(3*settingsRetry, nil))
+		require.Empty(t, unread(time.Hour, context.DeadlineExceeded))
+		require.Equal(t, "binlog_ignore_db = scratch", c.logFilter(e, "s1", "s1"))
+
+		c = Settings{}
+		require.Empty(t, unread(0, &mysql.MySQLError{Number: 1227}), "the privilege is optional")
+	})
 }
