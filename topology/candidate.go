@@ -71,11 +71,11 @@ func RankAmong(servers []Server, g Graph, primary int, rejected func(i int) stri
 	}
 	most := gtid.MostAdvanced(progress, uint32(servers[primary].DomainID))
 	if !most.OK {
-		r.Reason = fmt.Sprintf("%s and %s each have transactions that the other lacks: promote one by hand", servers[able[most.Best[0]]].Name, servers[able[most.Best[len(most.Best)-1]]].Name)
+		r.Reason = fmt.Sprintf("%s and %s each have transactions that the other lacks: promote one manually", servers[able[most.Best[0]]].Name, servers[able[most.Best[len(most.Best)-1]]].Name)
 		return r
 	}
 	if most.ByPreference {
-		r.Reason = fmt.Sprintf("no server has all transactions of all domains (%s has the most of domain %d, the primary's): promote one by hand", servers[able[most.Best[0]]].Name, servers[primary].DomainID)
+		r.Reason = fmt.Sprintf("no server has all transactions of all domains (%s has the most of domain %d, the primary's): promote one manually", servers[able[most.Best[0]]].Name, servers[primary].DomainID)
 		return r
 	}
 	backlog := func(k int) uint64 { return gtid.Backlog(progress[k].Received, progress[k].Applied) }

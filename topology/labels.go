@@ -144,7 +144,7 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 			out[i] = append(out[i], Fault{"no_history", fmt.Sprintf("the binary log of %s has no record of %s, which its data "+
 				"includes, as after manual seeding: once %s is the primary, the server that wrote them appears to have errant "+
 				"transactions", s.Name, id, s.Name),
-				fmt.Sprintf("set gtid_binlog_state on %s (docs/runbooks/errant.md, seeded by hand), or lockstepctl call rebuild %s", s.Name, s.Name)})
+				fmt.Sprintf("set gtid_binlog_state on %s (docs/runbooks/errant.md, seeded manually), or lockstepctl call rebuild %s", s.Name, s.Name)})
 		}
 		if s.Up() && s.BinlogFormat == "MIXED" {
 			out[i] = append(out[i], Fault{"binlog_format", fmt.Sprintf("binlog_format is MIXED on %s: a temporary table used on "+
@@ -156,7 +156,7 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 				out[i] = append(out[i], Fault{"lacks_own", fmt.Sprintf("%s lacks %s, which it has written itself and then lost: "+
 					"a replica skips events with its own server_id; it is not promoted", s.Name, id),
 					fmt.Sprintf("lockstepctl call rebuild %s; on MariaDB gtid_strict_mode=1 and rpl_semi_sync_slave_enabled=1 in "+
-						"its my.cnf prevent this. If it was seeded by hand and lacks nothing, set gtid_binlog_state on it "+
+						"its my.cnf prevent this. If it was seeded manually and lacks nothing, set gtid_binlog_state on it "+
 						"(docs/runbooks/errant.md)", s.Name)})
 			}
 		}

@@ -72,7 +72,7 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 			"%s has no transactions at all: data that predates the binary logs of %s would be silently missing", s.Name, primary.Name)
 	}
 	if fresh && s.Flavor == topology.MariaDB && s.LogReplicaWrites == topology.Yes && s.BinlogState.IsEmpty() && !s.SlavePos.IsEmpty() {
-		k.doubt("position_unsure", fmt.Sprintf("set gtid_binlog_state and gtid_slave_pos on it to what the backup says (docs/runbooks/errant.md, seeded by hand), or lockstepctl call rebuild %s; override if gtid_slave_pos is right", s.Name),
+		k.doubt("position_unsure", fmt.Sprintf("set gtid_binlog_state and gtid_slave_pos on it to what the backup says (docs/runbooks/errant.md, seeded manually), or lockstepctl call rebuild %s; override if gtid_slave_pos is right", s.Name),
 			"%s is at %s, but its binary log has none of that, as after a restore from a backup: the position may be outdated, "+
 				"and transactions would be applied twice", s.Name, s.SlavePos)
 	}

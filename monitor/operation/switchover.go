@@ -46,7 +46,7 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 					"of %s points to %s, outside the cluster: it is needed to replicate from the new primary", from.Name, l.Address())
 			}
 		}
-		k.doubt("external_source", "the connection is left as it is: move it by hand", "the primary %s replicates from %s, outside the cluster", from.Name, strings.Join(ext, ", "))
+		k.doubt("external_source", "the connection is left as it is: move it manually", "the primary %s replicates from %s, outside the cluster", from.Name, strings.Join(ext, ", "))
 	}
 	candidates := pl.candidates()
 	ranking := pl.rank(candidates, unusable)

@@ -62,7 +62,7 @@ func TestDomainsDiffer(t *testing.T) {
 	t.Parallel()
 	_, err := PlanFailover(cluster(server(1, down), replica(2, 1, lost, received("0-1-101,5-1-1"), applied("0-1-101,5-1-1")),
 		replica(3, 1, lost, received("0-1-100,5-1-2"), applied("0-1-100,5-1-2"))), policy(), Request{})
-	require.ErrorContains(t, err, "promote one by hand")
+	require.ErrorContains(t, err, "promote one manually")
 }
 
 // TestNamedLacksWhatAnotherApplied: a replica that was restarted shows less as

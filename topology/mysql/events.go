@@ -30,7 +30,7 @@ func (d Dialect) DisableEvent(e Event) string {
 func (d Dialect) alterEvent(e Event, status string) string {
 	alter := "ALTER DEFINER=" + e.DefinerSQL() + " EVENT " + e.NameSQL() + " " + status
 	if !strings.HasPrefix(e.Charset, "utf8") && strings.IndexFunc(alter, func(r rune) bool { return r >= utf8.RuneSelf }) >= 0 {
-		return "SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT=" + literal("the event has character set "+e.Charset+" and a name or definer outside of ASCII: alter it by hand")
+		return "SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT=" + literal("the event has character set "+e.Charset+" and a name or definer outside of ASCII: alter it manually")
 	}
 	return d.Unlogged("SET SESSION lock_wait_timeout=2, character_set_client="+literal(e.Charset)+", collation_connection="+literal(e.Collation), alter)
 }

@@ -9,7 +9,7 @@ const PausedReason = "automatic operations are paused: resume them with lockstep
 // The endings of Gate.Cooldown and Gate.RateLimit, for callers that show the remedy separately.
 const (
 	CooldownRemedy  = ": acknowledge it with lockstepctl call ack"
-	RateLimitRemedy = "; acknowledge one of them with lockstepctl call ack, or start the failover by hand"
+	RateLimitRemedy = "; acknowledge one of them with lockstepctl call ack, or start the failover manually"
 )
 
 // Gate is the one rule for whether automatic failover may run. Fencing obeys it too, so a primary is not

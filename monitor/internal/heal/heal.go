@@ -184,7 +184,7 @@ func (h *Healer) Faults() (out []snapshot.Fault) {
 			reasons := slices.DeleteFunc([]string{p.failure, p.obstacle}, func(s string) bool { return s == "" })
 			out = append(out, snapshot.Fault{Code: "not_healed", Server: name,
 				Text:   name + " is not healed automatically: " + strings.Join(reasons, "; "),
-				Remedy: "remove the cause (docs/healing.md), or repair the server by hand (docs/runbooks/rejoin-refused.md)"})
+				Remedy: "remove the cause (docs/healing.md), or repair the server manually (docs/runbooks/rejoin-refused.md)"})
 		}
 	}
 	return out
