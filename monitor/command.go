@@ -116,8 +116,12 @@ func (m *Monitor) Command(ctx context.Context, cmd Command) (Reply, error) {
 		if a.taken.CompareAndSwap(false, true) {
 			return Reply{}, fmt.Errorf("the command was not executed: %w", ctx.Err())
 		}
-		r := <-a.reply // it is being carried out
+	}
+	select { // it is being carried out
+	case r := <-a.reply:
 		return r.reply, r.err
+	case <-m.stopped:
+		return Reply{}, ErrStopped
 	}
 }
 

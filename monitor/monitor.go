@@ -43,6 +43,7 @@ type Monitor struct {
 	ran       atomic.Bool
 	ticked    atomic.Int64 // instant of the end of the last tick
 	inbox     chan asked
+	postponed *attempt // only the loop uses it
 	stopped   chan struct{}
 
 	mu          sync.Mutex

@@ -3,8 +3,10 @@ package monitor
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -16,17 +18,39 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// serve answers the next waiting command, if there is one.
+// attempt is a command that has left the inbox. It may be postponed until an instant.
+type attempt struct {
+	asked
+	until time.Duration
+}
+
+// serve answers the next waiting command, if there is one. A command that only needs a newer probe is postponed.
 func (m *Monitor) serve(ctx context.Context, s *snapshot.Snapshot) {
-	select {
-	case a := <-m.inbox:
-		if a.taken.CompareAndSwap(false, true) { // otherwise the caller has given up
-			reply, err := m.command(ContextWithRequester(ctx, a.by), s, a.cmd)
-			m.runner.Publish()
-			a.reply <- answered{reply, err}
+	a := m.postponed
+	if m.postponed = nil; a == nil {
+		select {
+		case next := <-m.inbox:
+			a = &attempt{next, s.Now + s.Timing.Timeout + s.Timing.Interval}
+		default:
+			return
 		}
-	default:
 	}
+	if !a.taken.CompareAndSwap(false, true) {
+		return // the caller has given up
+	}
+	reply, err := m.command(ContextWithRequester(ctx, a.by), s, a.cmd)
+	if needsNewerProbe(err) && s.Now < a.until {
+		m.postponed = a
+		a.taken.Store(false)
+		return
+	}
+	m.runner.Publish()
+	a.reply <- answered{reply, err}
+}
+
+func needsNewerProbe(err error) bool {
+	refused, ok := errors.AsType[*operation.RefusedError](err)
+	return ok && slices.ContainsFunc(refused.Refusals, func(r operation.Refusal) bool { return r.Code == "too_early" })
 }
 
 func (m *Monitor) command(ctx context.Context, s *snapshot.Snapshot, c Command) (Reply, error) {

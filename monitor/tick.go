@@ -36,7 +36,9 @@ func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 	again = env.Soonest(env.Soonest(s.Election.Again, offer.Again), m.act(ctx, fleet, s))
 	again = env.Soonest(again, m.handOver(ctx, fleet, s, began))
 	m.runner.Shared.Poll(ctx, fleet, s.WithPrimary(m.publisher.Primary()), m.runner.Involves)
-	if len(m.inbox) > 0 {
+	if m.postponed != nil {
+		again = env.Soonest(again, m.timing.Interval/4)
+	} else if len(m.inbox) > 0 {
 		again = env.MinGap // each tick takes one command
 	}
 	return again

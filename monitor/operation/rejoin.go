@@ -50,7 +50,7 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 	case s.Rebuilding != "":
 		k.rebuilding(s)
 	case s.DoneAt > primary.SentAt:
-		k.refuse("too_early", "", "%s has to be probed again after %s", primary.Name, s.Name)
+		k.refuse("too_early", "repeat the command", "%s has to be probed again after %s", primary.Name, s.Name)
 	case s.Maintenance:
 		k.doubt("maintenance", "clear it", "%s is in maintenance", s.Name)
 	case !s.ReplicationKnown:
