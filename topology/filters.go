@@ -19,6 +19,8 @@ type ApplySettings struct {
 	Tolerances []string
 	// BinlogFiltered is set with binlog_do_db or binlog_ignore_db, whatever may_differ says.
 	BinlogFiltered bool
+	// BinlogFilterUnknown is set if those two could not be read.
+	BinlogFilterUnknown bool
 }
 
 // filterColumns are the columns of the replica status that make a channel skip or redirect changes.
@@ -82,12 +84,14 @@ func ParseApplySettings(values map[string]string) ApplySettings {
 		}
 		return out
 	}
+	_, binlogRead := values[BinlogDoDB]
 	return ApplySettings{
-		Known:          values != nil,
-		Filters:        filterRules(func(column string) string { return values[strings.ToLower(column)] }),
-		Omissions:      differing(omittingVariables),
-		Tolerances:     differing(toleratingVariables),
-		BinlogFiltered: values[BinlogDoDB]+values[BinlogIgnoreDB] != "",
+		Known:               values != nil,
+		Filters:             filterRules(func(column string) string { return values[strings.ToLower(column)] }),
+		Omissions:           differing(omittingVariables),
+		Tolerances:          differing(toleratingVariables),
+		BinlogFiltered:      values[BinlogDoDB]+values[BinlogIgnoreDB] != "",
+		BinlogFilterUnknown: !binlogRead,
 	}
 }
 

@@ -35,12 +35,10 @@ func (pl planner) semiSyncAfter(i int) topology.SemiSync {
 func (pl planner) acknowledgers(to int) acknowledgers {
 	c, settings := pl.c, pl.semiSyncAfter(to)
 	a := acknowledgers{missing: settings.Acknowledgements()}
-	var spare, doubtful []int
+	var spare []int
 	for i := 0; i < len(c.Servers) && a.missing > 0; i++ {
 		switch s := &c.Servers[i]; {
 		case !pl.willFollow(i, to):
-		case pl.mayBeStranded(i, &c.Servers[to]):
-			doubtful = append(doubtful, i)
 		case s.SemiSync.ReplicaOn || (i == c.Primary && len(pl.demotedSemiSync(*s)) > 0):
 			a.missing--
 		default:
@@ -57,14 +55,6 @@ func (pl planner) acknowledgers(to int) acknowledgers {
 			remedy = cmp.Or(remedy, s.AcknowledgeRemedy(true))
 		default:
 			a.enlist, a.missing = append(a.enlist, i), a.missing-1
-		}
-	}
-	// These are tried as the last resort, but nothing is promised for them.
-	for _, i := range doubtful[:min(a.missing, len(doubtful))] {
-		s := &c.Servers[i]
-		remedy = cmp.Or(remedy, strandedRemedy(s.Name, c.Servers[to].Name))
-		if !pl.p.LeaveSemiSync && s.SemiSync.Known && !s.SemiSync.ReplicaOn {
-			a.enlist = append(a.enlist, i)
 		}
 	}
 	if need := settings.Acknowledgements(); a.missing > 0 && settings.Blocks() {

@@ -84,6 +84,7 @@ func ForecastFailover(s Sight) Forecast {
 		f.addOutage(s, pl, chosen)
 		if assumed != nil {
 			f.addLastTransaction(pl, candidates, chosen.to)
+			f.addStranded(pl, candidates, chosen.to)
 		}
 	case chosen.to >= 0:
 		f.Reason = k.refusals[0].Text
@@ -139,6 +140,15 @@ func (f *Forecast) addLastTransaction(pl planner, level []candidate, successor i
 		}
 		f.add(s.Name, topology.Fault{Code: "replica_may_be_ahead", Remedy: remedy,
 			Text: fmt.Sprintf("the failover is refused if only %s receives the last transaction, because it can neither be promoted nor pass that on: %s", s.Name, why.Text)})
+	}
+}
+
+// addStranded covers the successor and its equals, any of which may receive the last transaction.
+func (f *Forecast) addStranded(pl planner, candidates []candidate, successor int) {
+	for i := range candidates {
+		if candidates[i].grade <= candidates[successor].grade {
+			f.add(pl.c.Servers[i].Name, pl.strandedAcknowledger(i))
+		}
 	}
 }
 

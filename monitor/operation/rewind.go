@@ -1,6 +1,8 @@
 package operation
 
 import (
+	"slices"
+
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -18,14 +20,32 @@ func (pl planner) rewinding(i int, to topology.Server) []string {
 	return []string{rewindStatement}
 }
 
-// mayBeStranded reports whether a failover can leave replica i at a position that the new primary refuses.
-func (pl planner) mayBeStranded(i int, to *topology.Server) bool {
-	return !pl.c.Servers[pl.c.Primary].Up() && pl.needsRewind(i, to) && !pl.mayRewind(i, to)
-}
-
-func strandedRemedy(replica, to string) string {
-	return replica + " cannot follow " + to + " from a transaction that both filter out, unless its own binary log is complete: give it " +
-		"log_slave_updates=1, one replication channel and no binary log filter, and let it replicate an unfiltered write in each GTID domain"
+// strandedAcknowledger reports a replica whose acknowledgements server to would need, and that a crash can leave
+// at a position which that server refuses. It is a risk for the forecast: a failover still tries the replica.
+func (pl planner) strandedAcknowledger(to int) topology.Fault {
+	c, t := pl.c, &pl.c.Servers[to]
+	if link := c.linkFrom(to, c.Primary); link == nil || !t.Omits(link) || !pl.semiSyncAfter(to).Blocks() {
+		return topology.Fault{}
+	}
+	planned, certain, stranded := pl.acknowledgers(to), 0, ""
+	for i := range c.Servers {
+		acknowledges := pl.willFollow(i, to) && (c.Servers[i].SemiSync.ReplicaOn || slices.Contains(planned.enlist, i))
+		switch {
+		case !acknowledges:
+		case pl.needsRewind(i, t) && !pl.mayRewind(i, t):
+			stranded = c.Servers[i].Name
+		default:
+			certain++
+		}
+	}
+	if stranded == "" || certain >= pl.semiSyncAfter(to).Acknowledgements() {
+		return topology.Fault{}
+	}
+	return topology.Fault{Code: "replica_may_not_follow",
+		Text: "commits on " + t.Name + " hang if the last transaction of " + stranded + " is a filtered one: " + t.Name +
+			" refuses that position, and the binary log of " + stranded + " is not known to be complete",
+		Remedy: "give " + stranded + " log_slave_updates=1, one replication channel and no binary log filter, " +
+			"and let it replicate an unfiltered write in each GTID domain"}
 }
 
 func (pl planner) needsRewind(i int, to *topology.Server) bool {
@@ -36,19 +56,28 @@ func (pl planner) needsRewind(i int, to *topology.Server) bool {
 
 func (pl planner) mayRewind(i int, to *topology.Server) bool {
 	c, s := pl.c, &pl.c.Servers[i]
-	logsAll := s.LogReplicaWrites == topology.Yes && s.Apply.Known && !s.Apply.BinlogFiltered
+	logsAll := s.LogReplicaWrites == topology.Yes && s.Apply.Known && !s.Apply.BinlogFiltered && !s.Apply.BinlogFilterUnknown
 	if len(s.Replication) > 1 || !logsAll || topology.OwnErrant(*s, c.Servers[c.Primary]) != "" {
 		return false
 	}
 	for applied := range s.SlavePos.All() {
 		logged, ok := s.BinlogPos.Get(applied.Domain)
-		last, _ := to.BinlogPos.Get(applied.Domain)
-		current := logged == applied || logged == last || c.Logging.safe[rewind{s.Name, to.Name, applied.Domain}]
+		if pl.crash != nil && filteredGap(to, logged, logged) && ok {
+			continue // a forecast takes connected replicas as level
+		}
+		current := logged == applied || filteredGap(to, logged, applied) || c.Logging.safe[rewind{s.Name, to.Name, applied.Domain}]
 		if !ok || !current {
 			return false // its data may be newer than its binary log, as after a restore
 		}
 	}
 	return true
+}
+
+// filteredGap reports whether a server has applied up to one transaction and logged nothing after another.
+func filteredGap(s *topology.Server, logged, applied gtid.GTID) bool {
+	ownLogged, _ := s.BinlogPos.Get(logged.Domain)
+	ownApplied, _ := s.SlavePos.Get(logged.Domain)
+	return s.Up() && ownLogged == logged && ownApplied.Seq >= applied.Seq
 }
 
 // rewind is that of one replica in one domain, to follow one source.
@@ -58,7 +87,11 @@ type rewind struct {
 }
 
 // positions are what a replica has logged and applied.
-type positions struct{ logged, applied gtid.Position }
+type positions struct {
+	logged, applied gtid.Position
+	// missed is set if it has failed to answer since.
+	missed bool
+}
 
 // Logging knows which rewinds of filtering replicas repeat no transaction. The proof is that the replica's binary
 // log kept up, or that the source logged nothing more either. It holds while the replica's SQL thread runs.
@@ -74,13 +107,15 @@ func (d *Detector) Logging() Logging { return d.logging }
 func (l Logging) after(servers []topology.Server) (next Logging) {
 	for i := range servers {
 		s := &servers[i]
-		if !s.Up() || len(s.Replication) != 1 || s.Replication[0].SQL != "Yes" || !s.Omits(&s.Replication[0]) {
+		_, seen := l.last[s.Name]
+		filters := len(s.Replication) == 1 && s.Replication[0].SQL == "Yes" && s.Omits(&s.Replication[0])
+		if !filters || (!s.Up() && !seen) {
 			continue
 		}
 		if next.last == nil {
 			next = Logging{map[string]positions{}, map[rewind]bool{}}
 		}
-		next.last[s.Name] = positions{s.BinlogPos, s.SlavePos}
+		next.last[s.Name] = positions{s.BinlogPos, s.SlavePos, !s.Up()}
 		for logged := range s.BinlogPos.All() {
 			for j := range servers {
 				next.safe[rewind{s.Name, servers[j].Name, logged.Domain}] = l.proves(s, &servers[j], logged)
@@ -94,6 +129,9 @@ func (l Logging) after(servers []topology.Server) (next Logging) {
 func (l Logging) proves(s, source *topology.Server, logged gtid.GTID) bool {
 	applied, _ := s.SlavePos.Get(logged.Domain)
 	last, seen := l.last[s.Name]
+	if last.missed && (!last.logged.Equal(s.BinlogPos) || !last.applied.Equal(s.SlavePos)) {
+		last, seen = positions{}, false // it may have been restored meanwhile
+	}
 	before, _ := last.logged.Get(logged.Domain)
 	if logged == applied || (seen && logged.Seq > before.Seq) {
 		return true
@@ -104,7 +142,5 @@ func (l Logging) proves(s, source *topology.Server, logged gtid.GTID) bool {
 		}
 		applied, _ = last.applied.Get(logged.Domain) // what it has applied since was filtered out
 	}
-	theirLogged, _ := source.BinlogPos.Get(logged.Domain)
-	theirApplied, _ := source.SlavePos.Get(logged.Domain)
-	return source.Up() && theirLogged == logged && theirApplied.Seq >= applied.Seq
+	return filteredGap(source, logged, applied)
 }

@@ -61,9 +61,16 @@ func TestRewindWhenTheSourceFilteredTheSameGap(t *testing.T) {
 	require.False(t, rewinds(list(filtering(2, "0-1-90", "0-1-99"), s3)), "s2 may yet log a transaction of the gap")
 	require.False(t, rewinds(list(filtering(2, "0-1-95", "0-1-100"), s3)), "s2 has logged one")
 	require.False(t, rewinds(list(filtering(4, "0-1-90", "0-1-100"), s3)), "the proof is about another source")
+
+	s2 := filtering(2, "0-1-101", "0-1-101")
+	missed := func(upTo string) bool {
+		return rewinds(list(s2, filtering(3, "0-1-90", "0-1-90")), list(s2, filtering(3, "0-1-90", upTo)), list(s2, filtering(3, "0-1-90", upTo, down)))
+	}
+	require.True(t, missed("0-1-100"), "a missed probe does not void the proof")
+	require.False(t, missed("0-1-95"), "s3 has changed unobserved")
 }
 
-func TestReplicaThatCannotBeRewoundIsNoAcknowledger(t *testing.T) {
+func TestReplicaThatCannotBeRewoundIsAnObstacle(t *testing.T) {
 	t.Parallel()
 	lossless := func(logged string) Cluster {
 		c := cluster(server(1, sharedFilter), filtering(2, "0-1-90", "0-1-100"), filtering(3, logged, "0-1-100"))
@@ -79,14 +86,27 @@ func TestReplicaThatCannotBeRewoundIsNoAcknowledger(t *testing.T) {
 	}
 	require.Empty(t, obstacles("0-1-90"))
 	restored := obstacles("0-1-50")
-	require.Len(t, restored, 1)
-	require.Equal(t, codeNoAcknowledger, restored[0].Code)
+	require.NotEmpty(t, restored)
+	require.Equal(t, "replica_may_not_follow", restored[0].Code)
 	require.Contains(t, restored[0].Remedy, "unfiltered write")
 
 	c := lossless("0-1-50")
 	down(&c.Servers[0])
-	c.Servers[2].SemiSync.ReplicaOn, c.Servers[2].Promotion = false, topology.MustNot
-	p, err := PlanFailover(c, policy(), Request{})
+	c.Servers[1].BinlogPos = position("0-1-100")
+	p, err := PlanFailover(c, policy(func(p *Policy) { p.NoAcknowledger = NoAcknowledgerAsync }), Request{})
 	require.NoError(t, err)
-	require.Contains(t, p.String(), "rpl_semi_sync_slave_enabled=", "it is still tried as the last resort")
+	require.Equal(t, "s2", p.To, "the risk does not change the choice")
+	require.Empty(t, p.warning, "nor does it turn semi-sync off")
+}
+
+func TestRewindRepeatsNoTransaction(t *testing.T) {
+	t.Parallel()
+	mayRewind := func(s2, s3 topology.Server) bool {
+		return newPlanner(cluster(server(1, down, sharedFilter), s2, s3), policy()).mayRewind(2, &s2)
+	}
+	s2, s3 := filtering(2, "0-1-90", "0-1-100"), filtering(3, "0-1-90", "0-1-100")
+	require.True(t, mayRewind(s2, s3))
+	require.False(t, mayRewind(filtering(2, "0-1-90", "0-1-90"), s3), "s2 may yet log a transaction of the gap")
+	s3.Apply = topology.ParseApplySettings(map[string]string{})
+	require.False(t, mayRewind(s2, s3), "s3 may have a binary log filter")
 }

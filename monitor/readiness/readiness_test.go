@@ -70,7 +70,7 @@ func witness(_ *Input, s servers) { s[2].Promotion = topology.MustNot }
 func filter(which ...int) change {
 	return func(_ *Input, s servers) {
 		for _, i := range which {
-			s[i].Apply = topology.ParseApplySettings(map[string]string{"replicate_ignore_db": "scratch"})
+			s[i].Apply = topology.ParseApplySettings(map[string]string{"replicate_ignore_db": "scratch", topology.BinlogDoDB: ""})
 			for k := range s[i].Replication {
 				s[i].Replication[k].Filtered, s[i].Replication[k].Filters = true, s[i].Apply.Filters
 			}
