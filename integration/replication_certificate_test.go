@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/wiring"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // A former primary has no replication settings, so it needs the certificate from the configuration.
@@ -69,4 +70,25 @@ func TestReplicationWithClientCertificate(t *testing.T) {
 				[]string{status["Master_User"], status["Master_SSL_Cert"], status["Master_SSL_Verify_Server_Cert"], status["Slave_IO_Running"]})
 		})
 	}
+}
+
+// Connected replicas outlive their certificates, and cannot connect to the next primary.
+func TestExpiredClientCertificateIsNotReady(t *testing.T) {
+	t.Parallel()
+	cert, key := testcert.Write(t, t.TempDir(), 1)
+	expired, expiredKey := testcert.WriteUntil(t, t.TempDir(), 2, time.Now().Add(-time.Hour))
+	c := losslessCluster(t, 3, "", "--ssl-ca="+cert, "--ssl-cert="+cert, "--ssl-key="+key)
+	withS3 := func(s3 topology.ReplicationTLS) monitor.Config {
+		return configOf(c, operating, func(cfg *monitor.Config) {
+			valid := topology.ReplicationTLS{Cert: cert, Key: key}
+			cfg.Policy.ReplicationTLS = true
+			cfg.Policy.ReplicationTLSOptions = map[string]topology.ReplicationTLS{"s1": valid, "s2": valid, "s3": s3}
+		})
+	}
+	m := start(t, withS3(topology.ReplicationTLS{Cert: expired, Key: expiredKey}))
+	v := until(t, m, time.Minute, "the checks have ended", func(v monitor.View) bool { return settled(v) && !v.Asking() })
+	require.Contains(t, fmt.Sprint(v.Readiness.Blockers), "login_unverified")
+
+	require.NoError(t, m.Reconfigure(withS3(topology.ReplicationTLS{Cert: cert, Key: key})))
+	until(t, m, time.Minute, "the renewed certificate works", func(v monitor.View) bool { return readyToFailOver(v) && !v.Asking() })
 }

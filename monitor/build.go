@@ -107,7 +107,7 @@ func (m *Monitor) build(s *snapshot.Snapshot, o publication.Offer, began, took t
 	v.Operations.Pending = v.pendingReason()
 	sight := operation.Sight{Cluster: m.planner.Cluster(s), Timing: s.Timing, Mode: s.Election.Tally.Mode, Policy: m.env.Policy, Patient: len(m.d.cfg.TrustedLockUsers) > 0}
 	sight.Primary = snapshot.LikelyPrimary(s.Servers, s.Primary.Current)
-	unchecked := m.checks.Settings.Unread(s.Servers)
+	unchecked := m.checks.Failed(s.Servers)
 	if !m.checked {
 		unchecked = "the monitor has not finished its first checks of the servers"
 	}

@@ -52,7 +52,7 @@ func (f *Fleet) LogInAsReplica(ctx context.Context, server, user, password strin
 	return nil
 }
 
-// replicaCertificate returns the first certificate of another server that this host can read.
+// replicaCertificate returns a certificate of another server that this host can read: the one that expires first.
 // The paths are those of the database hosts, so often there is none.
 func replicaCertificate(source string, options map[string]topology.ReplicationTLS) (pair *tls.Certificate, configured bool) {
 	for _, name := range slices.Sorted(maps.Keys(options)) {
@@ -64,9 +64,13 @@ func replicaCertificate(source string, options map[string]topology.ReplicationTL
 		if name == source {
 			continue
 		}
-		if pair, err := textfile.KeyPair(o.Cert, o.Key); err == nil {
-			return &pair, true
+		if read, err := textfile.KeyPair(o.Cert, o.Key); err == nil && (pair == nil || expiresBefore(&read, pair)) {
+			pair = &read
 		}
 	}
-	return nil, configured
+	return pair, configured
+}
+
+func expiresBefore(a, b *tls.Certificate) bool {
+	return a.Leaf != nil && b.Leaf != nil && a.Leaf.NotAfter.Before(b.Leaf.NotAfter)
 }

@@ -82,7 +82,7 @@ func stopAndChange(s, source *Facts, r *topology.Replication) []Action {
 	stop := statement(s.dialect().StopReplica(r.Name))
 	if s.mySQL() {
 		change := s.term("CHANGE MASTER TO " + timing + ", MASTER_RETRY_COUNT=" + strconv.Itoa(mysql.RetryCount))
-		channel := " FOR CHANNEL "+literal(r.Name)
+		channel := " FOR CHANNEL " + literal(r.Name)
 		if r.UsesGTID { // the relay log survives while the applier runs
 			return statements(s.dialect().StopReceiving(r.Name), change+channel)
 		}

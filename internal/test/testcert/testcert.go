@@ -20,11 +20,17 @@ import (
 // into cert.pem and key.pem of a directory. It may be a server's and a client's.
 func Write(t testing.TB, dir string, serial int64) (cert, key string) {
 	t.Helper()
+	return WriteUntil(t, dir, serial, time.Now().Add(time.Hour))
+}
+
+// WriteUntil is Write with an expiry time.
+func WriteUntil(t testing.TB, dir string, serial int64, notAfter time.Time) (cert, key string) {
+	t.Helper()
 	own, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(serial), Subject: pkix.Name{CommonName: "test"}, NotAfter: time.Now().Add(time.Hour),
+	template := &x509.Certificate{SerialNumber: big.NewInt(serial), Subject: pkix.Name{CommonName: "test"}, NotAfter: notAfter,
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &own.PublicKey, own)

@@ -26,6 +26,7 @@ type Acks struct {
 	queries  *queries[ackStatus]
 	server   string
 	answered bool
+	health   health
 	// count is the number of acknowledged commits if the last answer showed waiting ones, else "".
 	// stuck is true if it was the same in two answers.
 	count string
@@ -52,6 +53,7 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 	}
 	var report *semisync.Report
 	for _, got := range a.queries.answers() {
+		a.health = a.health.after(got.err)
 		if a.answered = true; got.err != nil || len(got.value.primary) == 0 {
 			continue
 		}

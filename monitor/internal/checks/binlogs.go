@@ -41,7 +41,9 @@ func (b *Binlogs) poll(ctx context.Context, e *env.Env, in Input) {
 		b.queries, b.known = newQueries[operation.History](), map[string]operation.History{}
 	}
 	for _, a := range b.queries.answers() {
-		b.known[a.server] = a.value
+		if a.value.Known {
+			b.known[a.server] = a.value
+		}
 	}
 	now := in.Now
 	for _, s := range b.queries.due(in.Servers, now) {

@@ -83,6 +83,14 @@ func (c *Checks) Report(s *snapshot.Snapshot, r *Report) {
 	}
 }
 
+// Failed says which check that readiness relies on has no result, and why; "" for none.
+func (c *Checks) Failed(servers []topology.Server) string {
+	if err := c.Acks.health.problem(); err != nil {
+		return "the semi-sync status of " + c.Acks.server + " could not be read: " + err.Error()
+	}
+	return c.Settings.unread(servers)
+}
+
 // Annotate adds the findings about a server to the caller's copy of it.
 func (c *Checks) Annotate(sv *topology.Server, primary string) {
 	sv.Apply, sv.LogFilter = c.Settings.apply[sv.Name], c.Settings.logFilter(c.env, sv.Name, primary)

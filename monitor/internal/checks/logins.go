@@ -45,6 +45,8 @@ type Logins struct {
 	// unprivileged servers let the account in without REPLICATION SLAVE. That is no refusal, because
 	// replicas may match an account for another host.
 	unprivileged map[string]bool
+	// health counts the logins that were neither accepted nor refused, as after a TLS error.
+	health map[string]health
 }
 
 // refusal is a failed login.
@@ -73,7 +75,18 @@ func (l *Logins) refusing() map[string]string {
 
 // Unverified reports whether the account fails on some server, though perhaps only from this host.
 func (l *Logins) Unverified() bool {
-	return len(l.refused) > len(l.refusing()) || len(l.unprivileged) > 0
+	return len(l.refused) > len(l.refusing()) || len(l.unprivileged) > 0 || len(l.untested()) > 0
+}
+
+// untested lists the servers on which logins fail without a verdict on the account.
+func (l *Logins) untested() (names []string) {
+	for name, h := range l.health {
+		if h.problem() != nil {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // Works reports whether a server accepted the account when it was asked last.
@@ -90,24 +103,11 @@ func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {
 		f = asReplica{in.Fleet.ReplicaLogin, e.Policy.ReplicationTLSOptions}
 	}
 	if l.queries == nil || l.tls != tls {
-		*l = Logins{newQueries[refusal](), tls, map[string]bool{}, map[string]refusal{}, map[string]int{}, map[string]bool{}}
+		*l = Logins{newQueries[refusal](), tls, map[string]bool{}, map[string]refusal{}, map[string]int{}, map[string]bool{}, map[string]health{}}
 	}
 	now := e.Clock.Now()
 	for _, a := range l.queries.answers() {
-		switch {
-		case a.err == nil:
-			l.accepted[a.server] = true
-			l.unprivileged[a.server] = a.value.unprivileged
-			delete(l.refused, a.server)
-			delete(l.refusals, a.server)
-		case mariadb.NeedsTLS(uint64(backend.Code(a.err))), mariadb.Classify(backend.Code(a.err)) == topology.AccessDenied:
-			l.refused[a.server] = a.value
-			if l.refusals[a.server]++; topology.MendAccount(uint64(backend.Code(a.err))) != "" {
-				l.refusals[a.server] = 1 // the password is right
-			}
-			e.Log.Warn().Str("event", "replication_user_refused").Str("server", a.server).Err(a.err).
-				Msg("the replication account was refused")
-		}
+		l.record(e, a, now)
 	}
 	for name := range l.refused {
 		if connected(in.Servers, in.Servers[snapshot.Index(in.Servers, name)]) {
@@ -117,6 +117,7 @@ func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {
 	maps.DeleteFunc(l.unprivileged, func(name string, lacks bool) bool {
 		return !lacks || !in.Servers[snapshot.Index(in.Servers, name)].Up()
 	})
+	maps.DeleteFunc(l.health, func(name string, _ health) bool { return !in.Servers[snapshot.Index(in.Servers, name)].Up() })
 	for _, s := range l.queries.due(in.Servers, now) {
 		if before := l.refusals[s.Name]; before < 2 {
 			l.queries.start(ctx, s.Name, now+loginInterval, func() (refusal, error) {
@@ -125,6 +126,28 @@ func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {
 			})
 		}
 	}
+}
+
+func (l *Logins) record(e *env.Env, a answer[refusal], now time.Duration) {
+	h := health{answered: true}
+	switch {
+	case a.err == nil:
+		l.accepted[a.server] = true
+		l.unprivileged[a.server] = a.value.unprivileged
+		delete(l.refused, a.server)
+		delete(l.refusals, a.server)
+	case mariadb.NeedsTLS(uint64(backend.Code(a.err))), mariadb.Classify(backend.Code(a.err)) == topology.AccessDenied:
+		l.refused[a.server] = a.value
+		if l.refusals[a.server]++; topology.MendAccount(uint64(backend.Code(a.err))) != "" {
+			l.refusals[a.server] = 1 // the password is right
+		}
+		e.Log.Warn().Str("event", "replication_user_refused").Str("server", a.server).Err(a.err).
+			Msg("the replication account was refused")
+	default:
+		h = l.health[a.server].after(a.err)
+		l.queries.next[a.server] = now + h.retry(loginInterval)
+	}
+	l.health[a.server] = h
 }
 
 // testLogin logs in as a replica does. A password that was refused before is risked only once more: over TLS, and
@@ -214,6 +237,9 @@ func (l *Logins) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
 	if len(l.unprivileged) > 0 {
 		r.Notes = append(r.Notes, fmt.Sprintf("replication_user %q lacks REPLICATION SLAVE on %s when it logs in from this host",
 			e.Policy.ReplicationUser, strings.Join(slices.Sorted(maps.Keys(l.unprivileged)), ", ")))
+	}
+	for _, name := range l.untested() {
+		r.Notes = append(r.Notes, fmt.Sprintf("replication_user %q cannot connect to %s: %v", e.Policy.ReplicationUser, name, l.health[name].err))
 	}
 	if len(l.refused) > 0 {
 		faults, notes := l.findings(e.Policy.ReplicationUser)

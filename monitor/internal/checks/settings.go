@@ -18,11 +18,7 @@ import (
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
-const (
-	settingsInterval = time.Minute
-	// settingsRetry follows a failed read. It doubles, because a query that hangs keeps its connection on the server.
-	settingsRetry = 4 * time.Second
-)
+const settingsInterval = time.Minute
 
 var binlogFilters = [...]string{topology.BinlogDoDB, topology.BinlogIgnoreDB}
 
@@ -33,15 +29,7 @@ type Settings struct {
 	apply   map[string]topology.ApplySettings
 	// started is the start time of each server at its last query.
 	started map[string]time.Duration
-	reads   map[string]settingsRead
-}
-
-// settingsRead is how reading the settings of one server has gone.
-type settingsRead struct {
-	// complete is true once all of them have been read.
-	complete bool
-	err      error
-	retry    time.Duration
+	health  map[string]health
 }
 
 func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
@@ -52,7 +40,7 @@ func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
 	if c.queries == nil {
 		c.queries, c.started = newQueries[[]sqlrows.Table](), map[string]time.Duration{}
 		c.known, c.apply = map[string]map[string]string{}, map[string]topology.ApplySettings{}
-		c.reads = map[string]settingsRead{}
+		c.health = map[string]health{}
 	}
 	for _, a := range c.queries.answers() {
 		c.record(e, a, in.Now)
@@ -77,25 +65,23 @@ func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
 
 // record takes in an answer. A partial one is better than nothing, but does not replace a complete one.
 func (c *Settings) record(e *env.Env, a answer[[]sqlrows.Table], now time.Duration) {
-	read := settingsRead{complete: true}
+	h := c.health[a.server].after(a.err)
 	if a.err != nil {
 		e.Log.Debug().Str("event", "settings_unknown").Str("server", a.server).Err(a.err).Msg("the settings could not be read")
-		read = c.reads[a.server]
-		read.err, read.retry = a.err, min(max(2*read.retry, settingsRetry), settingsInterval)
-		c.queries.next[a.server] = now + read.retry
+		c.queries.next[a.server] = now + h.retry(settingsInterval)
 	}
-	c.reads[a.server] = read
-	if a.err == nil || (!read.complete && len(a.value) > 0) {
+	c.health[a.server] = h
+	if a.err == nil || (!h.answered && len(a.value) > 0) {
 		c.known[a.server] = dialect.ParseSettings(a.value)
 		c.apply[a.server] = topology.ParseApplySettings(c.known[a.server])
 	}
 }
 
-// Unread says why the filters of a running server are unknown; "" if no read has failed to get them.
-func (c *Settings) Unread(servers []topology.Server) string {
+// unread says why the filters of a running server are unknown; "" if no failure hides any.
+func (c *Settings) unread(servers []topology.Server) string {
 	for i := range servers {
-		if read := c.reads[servers[i].Name]; servers[i].Up() && !read.complete && read.err != nil {
-			return fmt.Sprintf("the settings of %s could not be read: %v", servers[i].Name, read.err)
+		if err := c.health[servers[i].Name].problem(); err != nil && servers[i].Up() {
+			return fmt.Sprintf("the settings of %s could not be read: %v", servers[i].Name, err)
 		}
 	}
 	return ""
@@ -116,17 +102,17 @@ func readSettings(ctx context.Context, side executor.SideReader, s topology.Serv
 	}
 	for _, sql := range filters {
 		more, failure := side.Look(ctx, s.Name, sql)
-		if tables = append(tables, more...); unanswered(failure) { // a refusal is an answer: these privileges are optional
+		if tables = append(tables, more...); failure != nil && !unavailable(failure) {
 			err = failure
 		}
 	}
 	return tables, err
 }
 
-// unanswered reports whether a query failed for want of a connection or of a reply.
-func unanswered(err error) bool {
-	const none, maxConnections, maxUserConnections, userLimit = 0, 1040, 1203, 1226
-	return err != nil && slices.Contains([]uint16{none, maxConnections, maxUserConnections, userLimit}, backend.Code(err))
+// unavailable reports whether a query lacks an optional privilege or table, so that asking again would not help.
+func unavailable(err error) bool {
+	const deniedSchema, deniedTable, deniedColumn, noTable, deniedPrivilege = 1044, 1142, 1143, 1146, 1227
+	return slices.Contains([]uint16{deniedSchema, deniedTable, deniedColumn, noTable, deniedPrivilege}, backend.Code(err))
 }
 
 // logFilter lists the binary log filters of a server that may_differ does not allow.

@@ -62,13 +62,15 @@ func TestFailedReadDoesNotHideAFilter(t *testing.T) {
 			c.poll(t.Context(), e, in)
 			synctest.Wait()
 			c.poll(t.Context(), e, in)
-			return c.Unread(servers)
+			return c.unread(servers)
 		}
 		require.Contains(t, unread(0, context.DeadlineExceeded), "deadline exceeded")
-		require.Contains(t, unread(settingsRetry, &mysql.MySQLError{Number: 1040}), "1040")
-		require.NotEmpty(t, unread(2*settingsRetry, nil), "the second retry waits longer")
-		require.Empty(t, unread(3*settingsRetry, nil))
+		require.Contains(t, unread(firstRetry, &mysql.MySQLError{Number: 1040}), "1040")
+		require.NotEmpty(t, unread(2*firstRetry, nil), "the second retry waits longer")
+		require.Empty(t, unread(3*firstRetry, nil))
 		require.Empty(t, unread(time.Hour, context.DeadlineExceeded))
+		require.Empty(t, unread(2*time.Hour, &mysql.MySQLError{Number: 1317}))
+		require.NotEmpty(t, unread(3*time.Hour, context.DeadlineExceeded), "the last answer is outdated")
 		require.Equal(t, "binlog_ignore_db = scratch", c.logFilter(e, "s1", "s1"))
 
 		c = Settings{}

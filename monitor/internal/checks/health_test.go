@@ -1,0 +1,49 @@
+package checks
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func TestFailedQueryIsNoCleanResult(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		e, s := snapshottest.Env(), snapshottest.New(election.Primary)
+		e.Policy.ReplicationUser = "repl"
+		s.Servers[0].Flavor = topology.MariaDB
+		s.Servers[0].SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
+		c, fleet := New(e), &loginFleet{err: errors.New("tls: expired certificate")}
+		pollAfter := func(wait time.Duration) {
+			e.Clock = snapshottest.Clock(e.Clock.Now() + wait)
+			in := Input{Now: e.Clock.Now(), Fleet: executor.NewFleet(fleet), Servers: s.Servers, Primary: "s1"}
+			c.Poll(t.Context(), in)
+			synctest.Wait()
+			c.Poll(t.Context(), in)
+		}
+		pollAfter(0)
+		require.Contains(t, c.Failed(s.Servers), "semi-sync status of s1")
+		require.True(t, c.Logins.Unverified())
+		require.Empty(t, c.Logins.refusing(), "that is no reason against a candidate")
+		var r Report
+		c.Logins.report(e, s, &r)
+		require.Contains(t, r.Notes, `replication_user "repl" cannot connect to s2: tls: expired certificate`)
+
+		fleet.err = nil
+		pollAfter(firstRetry)
+		require.False(t, c.Logins.Unverified())
+
+		c.Binlogs.known["s1"] = operation.History{Known: true}
+		pollAfter(binlogsInterval)
+		require.True(t, c.Binlogs.known["s1"].Known, "what was purged stays known")
+	})
+}
