@@ -75,13 +75,9 @@ func (b *Binlogs) RefreshCandidates(ctx context.Context, x *executor.Executor) {
 		return
 	}
 	found := make([]operation.History, len(replicas))
-	task.Each(ctx, len(replicas), func(k int) {
-		found[k] = historyOf(*replicas[k], func(sql string) ([]sqlrows.Table, error) {
-			ctx, cancel := task.WithTimeout(ctx, s.Timing.Interval/4) // it can wait for a large commit
-			defer cancel()
-			return x.Fleet.Side.Look(ctx, replicas[k].Name, sql)
-		})
-	})
+	ctx, cancel := task.WithTimeout(ctx, max(s.Timing.Interval, s.Timing.Timeout)/2) // a query can wait for a large commit
+	defer cancel()
+	task.Each(ctx, len(replicas), func(k int) { found[k] = History(ctx, x, *replicas[k]) })
 	for k, sv := range replicas {
 		if found[k].Known {
 			b.known[sv.Name] = found[k]

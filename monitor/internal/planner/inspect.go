@@ -14,7 +14,7 @@ import (
 // quickRead is a query that a tick waits for only briefly.
 func quickRead(x *executor.Executor, server, sql string) operation.Call {
 	t := x.Snapshot.Timing
-	return operation.Call{Server: server, SQL: sql, Limit: t.Timeout, Reads: true, Patience: t.Interval / 4}
+	return operation.Call{Server: server, SQL: sql, Limit: t.Timeout, Reads: true, Patience: max(t.Interval, t.Timeout) / 4}
 }
 
 // inspectCandidates marks, in the planner's copy, the replicas that a session has locked, as a backup does, and
