@@ -322,7 +322,7 @@ func TestReconnectingClients(t *testing.T) {
 	t.Parallel()
 	const limit = 5 * time.Second
 	for name, statement := range map[string]string{
-		"read":  "SELECT SLEEP(0.01)",
+		"read":  "SELECT 1", // not SLEEP: MariaDB can take 2 s to kill each connection that is in it
 		"write": "INSERT INTO app.privileged VALUES ()",
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -57,12 +57,37 @@ func (r *Run) blockAgain(ctx context.Context, s Servers, st Step) bool {
 	a := s.Execute(ctx, []Call{{Server: st.Server, SQL: strings.Join(st.speaks.BlockCommits(0), ";"), Limit: statementLimit}})[0]
 	switch {
 	case a.Err == nil || mariadb.CommitsAreBlocked(a.Code, a.Err):
+		r.blockedOn = a.Connection
 		r.passed(s, st, "")
 		return true
 	case a.Known && !errors.Is(a.Err, ErrNotSent):
 		r.refused(ctx, s, st, a.Err)
 	default:
 		r.sent = s.Now()
+	}
+	return false
+}
+
+// sessionReporter is a Servers that knows on which connection a server's lock was last verified; zero for none.
+type sessionReporter interface {
+	Session(server string) uint64
+}
+
+// stillBlocked reports, after a verification, whether the promotion st may rely on the block. The block ends
+// with its connection, and a privileged account can then commit what the new primary lacks.
+func (r *Run) stillBlocked(ctx context.Context, c Cluster, s Servers, st Step) bool {
+	reporter, able := s.(sessionReporter)
+	required := r.blocked != nil && r.blockedOn != 0 && !r.blocked.soft
+	if !required || !able || c.NoLocks {
+		return true
+	}
+	switch server := r.blocked.Server; reporter.Session(server) {
+	case r.blockedOn:
+		return true
+	case 0:
+		r.attempt.problem = "the connection that blocks commits on " + server + " does not answer"
+	default:
+		r.refused(ctx, s, st, errors.New("the connection that blocked commits on "+server+" was lost: repeat the command"))
 	}
 	return false
 }

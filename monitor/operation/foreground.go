@@ -162,6 +162,9 @@ func (r *Run) send(ctx context.Context, c Cluster, s Servers, st Step) bool {
 		r.end(s, Abandoned, fmt.Sprintf("aborted before the step %s on %s: %v; nothing is rolled back: %s", st.Name, st.Server, err, r.state()))
 		return false
 	}
+	if st.turn && !r.stillBlocked(ctx, c, s, st) {
+		return false
+	}
 	if st.undo != "" && st.undo == mariadb.UnblockCommits {
 		r.blocked = &st
 	}
@@ -187,6 +190,9 @@ func (r *Run) send(ctx context.Context, c Cluster, s Servers, st Step) bool {
 		r.end(s, Abandoned, fmt.Sprintf("aborted at the step %s on %s: %v; nothing is rolled back: %s", st.Name, st.Server, r.events.lost, r.state()))
 		return false
 	case a.Err == nil:
+		if st.blocks {
+			r.blockedOn = a.Connection
+		}
 		r.passed(s, st, "")
 		return true
 	case st.aside && st.seen == nil && !a.Known:

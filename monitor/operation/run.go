@@ -32,6 +32,8 @@ type Run struct {
 	powerless string
 	// blocked is the step that blocks commits, until it is taken back.
 	blocked *Step
+	// blockedOn is the connection that holds that block; zero if unknown.
+	blockedOn uint64
 
 	journal  *journal
 	undo     undoLog

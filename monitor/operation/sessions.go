@@ -16,6 +16,9 @@ const killRounds = 5
 // purgeRounds bounds how often that is done again when the target has caught up.
 const purgeRounds = 3
 
+// killWait is how long MariaDB may try to wake a connection that it kills.
+const killWait = 2 * time.Second
+
 // sessionKiller kills the client connections that are in an operation's way.
 type sessionKiller struct {
 	journal *journal
@@ -135,7 +138,7 @@ func (k *sessionKiller) killAll(ctx context.Context, s Servers, st Step, server 
 	var lost error
 	for b.next < len(list) && lost == nil {
 		first := b.next
-		done, a := b.send(ctx, s, Call{Server: server, Limit: statementLimit})
+		done, a := b.send(ctx, s, Call{Server: server, Limit: statementLimit, Wait: killWait})
 		for _, c := range list[first : first+done] {
 			ended = append(ended, c.who)
 		}
