@@ -35,6 +35,6 @@ func TestSwitchoverIsUndoneWhenItsCommitBlockEnds(t *testing.T) {
 
 	rec := endOf(t, m, id, time.Minute)
 	require.Nil(t, rec.TurnedAt, "%+v", rec)
-	require.Contains(t, rec.Detail, "commits on s1")
+	require.Regexp(t, "connection that block(s|ed) commits on s1", rec.Detail)
 	until(t, m, time.Minute, "s1 is the primary again", offers("s1"))
 }

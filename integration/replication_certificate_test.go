@@ -86,8 +86,9 @@ func TestExpiredClientCertificateIsNotReady(t *testing.T) {
 		})
 	}
 	m := start(t, withS3(topology.ReplicationTLS{Cert: expired, Key: expiredKey}))
-	v := until(t, m, time.Minute, "the checks have ended", func(v monitor.View) bool { return settled(v) && !v.Asking() })
-	require.Contains(t, fmt.Sprint(v.Readiness.Blockers), "login_unverified")
+	until(t, m, time.Minute, "the expired certificate is a blocker", func(v monitor.View) bool {
+		return settled(v) && strings.Contains(fmt.Sprint(v.Readiness.Blockers), "login_unverified")
+	})
 
 	require.NoError(t, m.Reconfigure(withS3(topology.ReplicationTLS{Cert: cert, Key: key})))
 	until(t, m, time.Minute, "the renewed certificate works", func(v monitor.View) bool { return readyToFailOver(v) && !v.Asking() })

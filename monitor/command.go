@@ -84,6 +84,8 @@ type asked struct {
 	// taken is set by whoever is first: the loop that carries it out, or the one who
 	// asked and gives up.
 	taken *atomic.Bool
+	// cancelled is the Err method of the caller's context.
+	cancelled func() error
 }
 
 type answered struct {
@@ -100,7 +102,7 @@ func (m *Monitor) Command(ctx context.Context, cmd Command) (Reply, error) {
 		return Reply{}, ErrStopped
 	default:
 	}
-	a := asked{cmd, requester(ctx), make(chan answered, 1), new(atomic.Bool)}
+	a := asked{cmd, requester(ctx), make(chan answered, 1), new(atomic.Bool), ctx.Err}
 	select {
 	case m.inbox <- a:
 	default:
@@ -111,19 +113,28 @@ func (m *Monitor) Command(ctx context.Context, cmd Command) (Reply, error) {
 	case r := <-a.reply:
 		return r.reply, r.err
 	case <-m.stopped:
-		return Reply{}, ErrStopped
 	case <-ctx.Done():
 		if a.taken.CompareAndSwap(false, true) {
-			return Reply{}, fmt.Errorf("the command was not executed: %w", ctx.Err())
+			return Reply{}, notExecuted(ctx.Err())
 		}
 	}
-	select { // it is being carried out
-	case r := <-a.reply:
-		return r.reply, r.err
-	case <-m.stopped:
-		return Reply{}, ErrStopped
-	}
+	return a.await(m.stopped)
 }
+
+// await waits for the reply. One that was sent before the monitor stopped still counts.
+func (a asked) await(stopped <-chan struct{}) (Reply, error) {
+	var r answered
+	select {
+	case r = <-a.reply:
+	case <-stopped:
+		if r.err = ErrStopped; len(a.reply) > 0 {
+			r = <-a.reply
+		}
+	}
+	return r.reply, r.err
+}
+
+func notExecuted(cause error) error { return fmt.Errorf("the command was not executed: %w", cause) }
 
 // Operations returns the operations of this monitor, the newest first.
 func (m *Monitor) Operations() []operation.Record { return m.runner.Records() }

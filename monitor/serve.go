@@ -24,7 +24,8 @@ type attempt struct {
 	until time.Duration
 }
 
-// serve answers the next waiting command, if there is one. A command that only needs a newer probe is postponed.
+// serve answers the next waiting command, if there is one. A command that only needs a newer probe is postponed,
+// unless others are waiting.
 func (m *Monitor) serve(ctx context.Context, s *snapshot.Snapshot) {
 	a := m.postponed
 	if m.postponed = nil; a == nil {
@@ -38,8 +39,12 @@ func (m *Monitor) serve(ctx context.Context, s *snapshot.Snapshot) {
 	if !a.taken.CompareAndSwap(false, true) {
 		return // the caller has given up
 	}
+	if err := a.cancelled(); err != nil { // during an earlier attempt
+		a.reply <- answered{err: notExecuted(err)}
+		return
+	}
 	reply, err := m.command(ContextWithRequester(ctx, a.by), s, a.cmd)
-	if needsNewerProbe(err) && s.Now < a.until {
+	if needsNewerProbe(err) && s.Now < a.until && len(m.inbox) == 0 {
 		m.postponed = a
 		a.taken.Store(false)
 		return

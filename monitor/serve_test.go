@@ -78,6 +78,14 @@ func TestRejoinWaitsForAProbeOfThePrimary(t *testing.T) {
 		ticks(6, late)
 		require.ErrorContains(t, <-result, "probed again", "the wait is bounded")
 
+		go rejoin(t.Context())
+		ticks(1, late)
+		go rejoin(t.Context())
+		ticks(1, late)
+		require.ErrorContains(t, <-result, "probed again", "it must not delay the next command")
+		ticks(1, 0)
+		require.NoError(t, <-result)
+
 		ctx, cancel := context.WithCancel(t.Context())
 		go rejoin(ctx)
 		ticks(1, late)

@@ -38,7 +38,8 @@ func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 	m.runner.Shared.Poll(ctx, fleet, s.WithPrimary(m.publisher.Primary()), m.runner.Involves)
 	if m.postponed != nil {
 		again = env.Soonest(again, m.timing.Interval/4)
-	} else if len(m.inbox) > 0 {
+	}
+	if len(m.inbox) > 0 {
 		again = env.MinGap // each tick takes one command
 	}
 	return again

@@ -35,10 +35,12 @@ func (pl planner) semiSyncAfter(i int) topology.SemiSync {
 func (pl planner) acknowledgers(to int) acknowledgers {
 	c, settings := pl.c, pl.semiSyncAfter(to)
 	a := acknowledgers{missing: settings.Acknowledgements()}
-	var spare []int
+	var spare, doubtful []int
 	for i := 0; i < len(c.Servers) && a.missing > 0; i++ {
 		switch s := &c.Servers[i]; {
 		case !pl.willFollow(i, to):
+		case pl.mayBeStranded(i, &c.Servers[to]):
+			doubtful = append(doubtful, i) // the last resort
 		case s.SemiSync.ReplicaOn || (i == c.Primary && len(pl.demotedSemiSync(*s)) > 0):
 			a.missing--
 		default:
@@ -48,9 +50,11 @@ func (pl planner) acknowledgers(to int) acknowledgers {
 	// First those that could pass on what they acknowledge in the next failover.
 	slices.SortStableFunc(spare, func(x, y int) int { return topology.CompareBool(pl.deadEnd(x), pl.deadEnd(y)) })
 	remedy := ""
-	for _, i := range spare {
+	for _, i := range append(spare, doubtful...) {
 		switch s := &c.Servers[i]; {
 		case a.missing == 0:
+		case s.SemiSync.ReplicaOn:
+			a.missing--
 		case pl.p.LeaveSemiSync || !s.SemiSync.Known:
 			remedy = cmp.Or(remedy, s.AcknowledgeRemedy(true))
 		default:

@@ -32,7 +32,7 @@ func (pl planner) strandedAcknowledger(to int) topology.Fault {
 		acknowledges := pl.willFollow(i, to) && (c.Servers[i].SemiSync.ReplicaOn || slices.Contains(planned.enlist, i))
 		switch {
 		case !acknowledges:
-		case pl.needsRewind(i, t) && !pl.mayRewind(i, t):
+		case pl.mayBeStranded(i, t):
 			stranded = c.Servers[i].Name
 		default:
 			certain++
@@ -46,6 +46,10 @@ func (pl planner) strandedAcknowledger(to int) topology.Fault {
 			" refuses that position, and the binary log of " + stranded + " is not known to be complete",
 		Remedy: "give " + stranded + " log_slave_updates=1, one replication channel and no binary log filter, " +
 			"and let it replicate an unfiltered write in each GTID domain"}
+}
+
+func (pl planner) mayBeStranded(i int, to *topology.Server) bool {
+	return !pl.c.Servers[pl.c.Primary].Up() && pl.needsRewind(i, to) && !pl.mayRewind(i, to)
 }
 
 func (pl planner) needsRewind(i int, to *topology.Server) bool {
@@ -62,9 +66,6 @@ func (pl planner) mayRewind(i int, to *topology.Server) bool {
 	}
 	for applied := range s.SlavePos.All() {
 		logged, ok := s.BinlogPos.Get(applied.Domain)
-		if pl.crash != nil && filteredGap(to, logged, logged) && ok {
-			continue // a forecast takes connected replicas as level
-		}
 		current := logged == applied || filteredGap(to, logged, applied) || c.Logging.safe[rewind{s.Name, to.Name, applied.Domain}]
 		if !ok || !current {
 			return false // its data may be newer than its binary log, as after a restore
@@ -89,6 +90,8 @@ type rewind struct {
 // positions are what a replica has logged and applied.
 type positions struct {
 	logged, applied gtid.Position
+	// first is what it had applied when it was first seen at logged. It has filtered out all since.
+	first gtid.Position
 	// missed is set if it has failed to answer since.
 	missed bool
 }
@@ -107,7 +110,7 @@ func (d *Detector) Logging() Logging { return d.logging }
 func (l Logging) after(servers []topology.Server) (next Logging) {
 	for i := range servers {
 		s := &servers[i]
-		_, seen := l.last[s.Name]
+		last, seen := l.previous(s)
 		filters := len(s.Replication) == 1 && s.Replication[0].SQL == "Yes" && s.Omits(&s.Replication[0])
 		if !filters || (!s.Up() && !seen) {
 			continue
@@ -115,7 +118,10 @@ func (l Logging) after(servers []topology.Server) (next Logging) {
 		if next.last == nil {
 			next = Logging{map[string]positions{}, map[rewind]bool{}}
 		}
-		next.last[s.Name] = positions{s.BinlogPos, s.SlavePos, !s.Up()}
+		if !seen || !last.logged.Equal(s.BinlogPos) {
+			last.first = s.SlavePos
+		}
+		next.last[s.Name] = positions{s.BinlogPos, s.SlavePos, last.first, !s.Up()}
 		for logged := range s.BinlogPos.All() {
 			for j := range servers {
 				next.safe[rewind{s.Name, servers[j].Name, logged.Domain}] = l.proves(s, &servers[j], logged)
@@ -125,13 +131,19 @@ func (l Logging) after(servers []topology.Server) (next Logging) {
 	return next
 }
 
+// previous is the last observation of a replica, unless it may have been restored since.
+func (l Logging) previous(s *topology.Server) (positions, bool) {
+	last, seen := l.last[s.Name]
+	if last.missed && (!last.logged.Equal(s.BinlogPos) || !last.applied.Equal(s.SlavePos)) {
+		return positions{}, false
+	}
+	return last, seen
+}
+
 // proves reports whether replica s, whose binary log ends at logged, may be rewound to follow source.
 func (l Logging) proves(s, source *topology.Server, logged gtid.GTID) bool {
 	applied, _ := s.SlavePos.Get(logged.Domain)
-	last, seen := l.last[s.Name]
-	if last.missed && (!last.logged.Equal(s.BinlogPos) || !last.applied.Equal(s.SlavePos)) {
-		last, seen = positions{}, false // it may have been restored meanwhile
-	}
+	last, seen := l.previous(s)
 	before, _ := last.logged.Get(logged.Domain)
 	if logged == applied || (seen && logged.Seq > before.Seq) {
 		return true
@@ -140,7 +152,7 @@ func (l Logging) proves(s, source *topology.Server, logged gtid.GTID) bool {
 		if l.safe[rewind{s.Name, source.Name, logged.Domain}] {
 			return true
 		}
-		applied, _ = last.applied.Get(logged.Domain) // what it has applied since was filtered out
+		applied, _ = last.first.Get(logged.Domain)
 	}
 	return filteredGap(source, logged, applied)
 }

@@ -58,6 +58,7 @@ func TestRewindWhenTheSourceFilteredTheSameGap(t *testing.T) {
 	s3 := filtering(3, "0-1-90", "0-1-100")
 	require.True(t, rewinds(list(filtering(2, "0-1-90", "0-1-100"), s3)))
 	require.True(t, rewinds(list(filtering(3, "0-1-90", "0-1-95")), list(filtering(2, "0-1-90", "0-1-99"), s3)), "filtered writes continue")
+	require.True(t, rewinds(list(filtering(3, "0-1-90", "0-1-95")), list(s3), list(filtering(2, "0-1-90", "0-1-95"), s3)), "s2 lags")
 	require.False(t, rewinds(list(filtering(2, "0-1-90", "0-1-99"), s3)), "s2 may yet log a transaction of the gap")
 	require.False(t, rewinds(list(filtering(2, "0-1-95", "0-1-100"), s3)), "s2 has logged one")
 	require.False(t, rewinds(list(filtering(4, "0-1-90", "0-1-100"), s3)), "the proof is about another source")
@@ -97,6 +98,10 @@ func TestReplicaThatCannotBeRewoundIsAnObstacle(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "s2", p.To, "the risk does not change the choice")
 	require.Empty(t, p.warning, "nor does it turn semi-sync off")
+
+	spare := filtering(4, "0-1-100", "0-1-100")
+	spare.SemiSync.Known = true
+	require.Equal(t, []int{3}, newPlanner(cluster(append(c.Servers, spare)...), policy()).acknowledgers(1).enlist)
 }
 
 func TestRewindRepeatsNoTransaction(t *testing.T) {

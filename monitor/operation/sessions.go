@@ -138,7 +138,7 @@ func (k *sessionKiller) killAll(ctx context.Context, s Servers, st Step, server 
 	var lost error
 	for b.next < len(list) && lost == nil {
 		first := b.next
-		done, a := b.send(ctx, s, Call{Server: server, Limit: statementLimit, Wait: killWait})
+		done, a := b.send(ctx, s, Call{Server: server, Limit: statementLimit + killWait, Wait: killWait})
 		for _, c := range list[first : first+done] {
 			ended = append(ended, c.who)
 		}

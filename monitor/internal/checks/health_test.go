@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
@@ -45,5 +46,10 @@ func TestFailedQueryIsNoCleanResult(t *testing.T) {
 		c.Binlogs.known["s1"] = operation.History{Known: true}
 		pollAfter(binlogsInterval)
 		require.True(t, c.Binlogs.known["s1"].Known, "what was purged stays known")
+
+		c.Logins.Reset()
+		fleet.err = &mysql.MySQLError{Number: 1226}
+		pollAfter(0)
+		require.Equal(t, []string{"s2", "s3"}, c.Logins.untested(), "the replicas of s1 use up the account's connections")
 	})
 }

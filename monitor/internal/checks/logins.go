@@ -117,7 +117,11 @@ func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {
 	maps.DeleteFunc(l.unprivileged, func(name string, lacks bool) bool {
 		return !lacks || !in.Servers[snapshot.Index(in.Servers, name)].Up()
 	})
-	maps.DeleteFunc(l.health, func(name string, _ health) bool { return !in.Servers[snapshot.Index(in.Servers, name)].Up() })
+	maps.DeleteFunc(l.health, func(name string, h health) bool {
+		s := &in.Servers[snapshot.Index(in.Servers, name)]
+		usedUp := h.err != nil && mariadb.Classify(backend.Code(h.err)) == topology.TooManyConnections
+		return !s.Up() || (usedUp && connected(in.Servers, *s)) // its replicas may use all that the account is allowed
+	})
 	for _, s := range l.queries.due(in.Servers, now) {
 		if before := l.refusals[s.Name]; before < 2 {
 			l.queries.start(ctx, s.Name, now+loginInterval, func() (refusal, error) {
