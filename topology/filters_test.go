@@ -27,11 +27,11 @@ func TestChannelFilters(t *testing.T) {
 
 func TestApplySettings(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, ApplySettings{Known: true}, ParseApplySettings(map[string]string{"default_storage_engine": "InnoDB",
+	require.Equal(t, ApplySettings{Known: true, BinlogFilterUnknown: true}, ParseApplySettings(map[string]string{"default_storage_engine": "InnoDB",
 		"replicate_events_marked_for_skip": "replicate", "slave_skip_errors": "OFF", "slave_type_conversions": "ALL_NON_LOSSY"}))
 	require.Equal(t,
 		ApplySettings{Known: true, Omissions: []string{"replicate_events_marked_for_skip=FILTER_ON_MASTER"}, Tolerances: []string{"replica_skip_errors=1062"}},
-		ParseApplySettings(map[string]string{"replicate_events_marked_for_skip": "FILTER_ON_MASTER", "replica_skip_errors": "1062"}))
+		ParseApplySettings(map[string]string{"replicate_events_marked_for_skip": "FILTER_ON_MASTER", "replica_skip_errors": "1062", BinlogDoDB: ""}))
 }
 
 func TestUnusablePassword(t *testing.T) {
