@@ -84,6 +84,10 @@ func (d *drawnCluster) connect(t *testing.T, server *testdb.Server, s *drawnServ
 		statements = slices.Insert(statements, 0, "SET default_master_connection='"+s.channel+"'")
 	}
 	server.MustExec(t, statements...)
+	if slices.Contains(d.servers[s.source].cnf, "skip-log-bin") { // such a source ends the connection at once
+		require.Eventually(t, func() bool { return d.status(t, server, "Last_IO_Error") != "" }, waitLimit(0), poll)
+		return
+	}
 	require.Eventually(t, func() bool { return d.status(t, server, "Slave_IO_Running") == "Yes" }, waitLimit(0), poll)
 }
 
