@@ -48,6 +48,17 @@ func (c *cluster) restart(i int, d time.Duration, end func(*instance)) {
 	})
 }
 
+// startOnceStopped replaces monitor m when it has ended. A frozen one takes long to stop.
+func (c *cluster) startOnceStopped(i int, m *instance) {
+	switch {
+	case c.monitors[i] != m || c.w.ended:
+	case m.gone:
+		c.start(i)
+	default:
+		c.w.after(time.Second, func() { c.startOnceStopped(i, m) })
+	}
+}
+
 func (c *cluster) freeze(m *instance, d time.Duration) {
 	if m == nil || m.gone {
 		return

@@ -131,8 +131,8 @@ func (c *cluster) heal() time.Duration {
 			continue
 		}
 		longest = max(longest, m.frozen-c.w.now)
-		if m.gone {
-			c.start(i)
+		if m.gone || m.stopping {
+			c.startOnceStopped(i, m)
 		}
 	}
 	for _, s := range c.servers {
