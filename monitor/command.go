@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/leader"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -80,6 +81,7 @@ const maxWaiting = 16
 type asked struct {
 	cmd   Command
 	by    string
+	at    time.Duration // when it was received
 	reply chan answered
 	// taken is set by whoever is first: the loop that carries it out, or the one who
 	// asked and gives up.
@@ -102,7 +104,7 @@ func (m *Monitor) Command(ctx context.Context, cmd Command) (Reply, error) {
 		return Reply{}, ErrStopped
 	default:
 	}
-	a := asked{cmd, requester(ctx), make(chan answered, 1), new(atomic.Bool), ctx.Err}
+	a := asked{cmd, requester(ctx), m.clock.Now(), make(chan answered, 1), new(atomic.Bool), ctx.Err}
 	select {
 	case m.inbox <- a:
 	default:

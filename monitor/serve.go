@@ -3,10 +3,8 @@ package monitor
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -18,44 +16,12 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// attempt is a command that has left the inbox. It may be postponed until an instant.
-type attempt struct {
-	asked
-	until time.Duration
+func (a Action) isOperation() bool {
+	return slices.Contains([]Action{ActFailover, ActSwitchover, ActResetReplication, ActRejoin, ActRebuild, ActRelocate}, a)
 }
 
-// serve answers the next waiting command, if there is one. A command that only needs a newer probe is postponed,
-// unless others are waiting.
-func (m *Monitor) serve(ctx context.Context, s *snapshot.Snapshot) {
-	a := m.postponed
-	if m.postponed = nil; a == nil {
-		select {
-		case next := <-m.inbox:
-			a = &attempt{next, s.Now + s.Timing.Timeout + s.Timing.Interval}
-		default:
-			return
-		}
-	}
-	if !a.taken.CompareAndSwap(false, true) {
-		return // the caller has given up
-	}
-	if err := a.cancelled(); err != nil { // during an earlier attempt
-		a.reply <- answered{err: notExecuted(err)}
-		return
-	}
-	reply, err := m.command(ContextWithRequester(ctx, a.by), s, a.cmd)
-	if needsNewerProbe(err) && s.Now < a.until && len(m.inbox) == 0 {
-		m.postponed = a
-		a.taken.Store(false)
-		return
-	}
-	m.runner.Publish()
-	a.reply <- answered{reply, err}
-}
-
-func needsNewerProbe(err error) bool {
-	refused, ok := errors.AsType[*operation.RefusedError](err)
-	return ok && slices.ContainsFunc(refused.Refusals, func(r operation.Refusal) bool { return r.Code == "too_early" })
+func (c Command) request() operation.Request {
+	return operation.Request{Kind: operation.Kind(c.Action), To: c.Server, From: cmp.Or(c.From, c.Below), Force: c.Force}
 }
 
 func (m *Monitor) command(ctx context.Context, s *snapshot.Snapshot, c Command) (Reply, error) {
@@ -65,7 +31,7 @@ func (m *Monitor) command(ctx context.Context, s *snapshot.Snapshot, c Command) 
 		return Reply{}, fmt.Errorf("%w: %s; %s", ErrNotPrimaryMonitor, s.Election.Reason, primaryMonitor(s))
 	case is(ActRelocate) != (c.Below != ""):
 		return Reply{}, fmt.Errorf("%w: relocate needs the new source in below, and no other action takes it", ErrInvalid)
-	case is(ActFailover, ActSwitchover, ActResetReplication, ActRejoin, ActRebuild, ActRelocate):
+	case c.Action.isOperation():
 		return startOperation(ctx, m.leader, c)
 	case c.DryRun:
 		return Reply{}, fmt.Errorf("%w: there is no plan to show for %s", ErrInvalid, c.Action)
@@ -96,7 +62,7 @@ func startOperation(ctx context.Context, l *leader.Leader, c Command) (Reply, er
 	if c.From != "" && c.Action != ActRebuild {
 		return Reply{}, fmt.Errorf("%w: %s takes no server to copy from", ErrInvalid, c.Action)
 	}
-	r := operation.Request{Kind: operation.Kind(c.Action), To: c.Server, From: cmp.Or(c.From, c.Below), Force: c.Force}
+	r := c.request()
 	r.RequestedBy = requester(ctx)
 	switch plan, id, err := l.Request(ctx, r, c.DryRun); {
 	case err != nil:

@@ -89,6 +89,21 @@ func withPreviousProbe(c operation.Cluster, previous []topology.Server, i int) o
 	return c
 }
 
+// ProbedBefore names the primary or a server of the request if Prepare would use a probe of it that was sent before
+// an instant; otherwise it returns "". A server that is down does not count: it must not delay a failover.
+func ProbedBefore(s *snapshot.Snapshot, r operation.Request, instant time.Duration) string {
+	c := operation.Cluster{Servers: s.Servers, Primary: s.Index(s.Primary.Current)}
+	if r.Kind == operation.Rejoin || r.Kind == operation.Rebuild {
+		c = withPreviousProbe(c, s.Previous, c.Index(r.To))
+	}
+	for _, name := range []string{s.Primary.Current, r.To, r.From} {
+		if i := c.Index(name); i >= 0 && c.Servers[i].Up() && c.Servers[i].SentAt < instant {
+			return name
+		}
+	}
+	return ""
+}
+
 // Plan plans a request with the result of Prepare.
 func (p *Planner) Plan(ctx context.Context, x *executor.Executor, c operation.Cluster, r operation.Request) (operation.Plan, error) {
 	switch r.Kind {
