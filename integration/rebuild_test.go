@@ -496,6 +496,23 @@ func TestRebuildCancelled(t *testing.T) {
 	oneTopology(t, m, c, "s1")
 }
 
+func TestRebuildKeepsAWriteMadeDuringTheCopy(t *testing.T) {
+	t.Parallel()
+	c := rebuilt(t, 3)
+	x := newSite(t, c)
+	m := leader(t, configOf(c, x.rebuilding))
+	hold := x.held(t, "copy")
+	reply := accepted(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3"})
+	there(t, hold)
+	c.Servers[2].MustExec(t, "CREATE TABLE app.only_here (id INT PRIMARY KEY)")
+	require.NoError(t, os.Remove(hold))
+	rec := ended(t, m, reply.ID, 60*time.Second)
+	require.Equal(t, operation.Failed, rec.Outcome)
+	require.Contains(t, rec.Detail, "s3 now has transactions that s1 never had")
+	require.Contains(t, rec.Detail, "the data of s3 is unchanged")
+	c.Servers[2].MustExec(t, "SELECT * FROM app.only_here")
+}
+
 // TestRebuildCancelledAtTheEnd cancels a rebuild that waits until another replica has
 // what the target has received: the target goes on replicating.
 func TestRebuildCancelledAtTheEnd(t *testing.T) {

@@ -79,10 +79,11 @@ type Reply struct {
 const maxWaiting = 16
 
 type asked struct {
-	cmd   Command
-	by    string
-	at    time.Duration // when it was received
-	reply chan answered
+	cmd      Command
+	by       string
+	at       time.Duration // when it was received
+	patience time.Duration
+	reply    chan answered
 	// taken is set by whoever is first: the loop that carries it out, or the one who
 	// asked and gives up.
 	taken *atomic.Bool
@@ -104,7 +105,7 @@ func (m *Monitor) Command(ctx context.Context, cmd Command) (Reply, error) {
 		return Reply{}, ErrStopped
 	default:
 	}
-	a := asked{cmd, requester(ctx), m.clock.Now(), make(chan answered, 1), new(atomic.Bool), ctx.Err}
+	a := asked{cmd, requester(ctx), m.clock.Now(), patience(ctx), make(chan answered, 1), new(atomic.Bool), ctx.Err}
 	select {
 	case m.inbox <- a:
 	default:

@@ -3,6 +3,7 @@ package monitor
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -20,12 +21,26 @@ type attempt struct {
 	tries int
 }
 
-// retryIn is how soon to tick for a postponed command. Two more probes are enough unless a server is slow.
-func (a *attempt) retryIn(interval time.Duration) time.Duration {
-	if a.tries <= 2 {
+const (
+	// quickTries is how many ticks it takes to get newer probes, unless a server is slow.
+	quickTries = 2
+	slowRetry  = 100 * time.Millisecond
+)
+
+// patience is how long a command may wait for probes. Half of the caller's time is left for planning.
+func patience(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return time.Until(deadline) / 2
+	}
+	return math.MaxInt64
+}
+
+// retryIn is how soon to tick for a postponed command.
+func (a *attempt) retryIn() time.Duration {
+	if a.tries <= quickTries {
 		return env.MinGap
 	}
-	return interval / 4
+	return slowRetry
 }
 
 // serve answers the next waiting command, if there is one, or postpones it for newer probes.
@@ -34,7 +49,8 @@ func (m *Monitor) serve(ctx context.Context, s *snapshot.Snapshot) {
 	if m.postponed = nil; a == nil {
 		select {
 		case next := <-m.inbox:
-			a = &attempt{asked: next, until: s.Now + s.Timing.Timeout + s.Timing.Interval}
+			limit := s.Now + s.Timing.Timeout + s.Timing.Interval
+			a = &attempt{asked: next, until: next.at + min(next.patience, limit-next.at)}
 		default:
 			return
 		}
@@ -57,27 +73,22 @@ func (m *Monitor) serve(ctx context.Context, s *snapshot.Snapshot) {
 	a.reply <- answer
 }
 
+// try answers a command unless it should wait. A slow server must not delay the commands behind it.
 func (m *Monitor) try(ctx context.Context, s *snapshot.Snapshot, a *attempt) (answer answered, postpone bool) {
-	mayWait := s.Now < a.until
-	switch stale := m.staleServer(s, a.asked); {
-	case stale == "":
-	case mayWait:
+	inTime, alone := s.Now < a.until, len(m.inbox) == 0
+	if inTime && (alone || a.tries < quickTries) && m.probesPredate(s, a.asked) {
 		return answered{}, true
-	case a.cmd.Action == ActRebuild: // it deletes data, and no later step compares the transactions again
-		return answered{err: &operation.RefusedError{Kind: operation.Rebuild, Refusals: []operation.Refusal{{
-			Code: "too_early", Text: stale + " has not answered a probe since the command was received", Remedy: "repeat the command",
-		}}}}, false
 	}
 	reply, err := m.command(ContextWithRequester(ctx, a.by), s, a.cmd)
-	return answered{reply, err}, needsNewerProbe(err) && mayWait && len(m.inbox) == 0
+	return answered{reply, err}, inTime && alone && needsNewerProbe(err)
 }
 
-// staleServer names a server for which a plan would miss what happened just before the command; "" if there is none.
-func (m *Monitor) staleServer(s *snapshot.Snapshot, a asked) string {
+// probesPredate reports whether a plan could miss what happened just before the command.
+func (m *Monitor) probesPredate(s *snapshot.Snapshot, a asked) bool {
 	// A repeated command must be refused now, not run after the first one has ended.
 	busy := m.runner.Moving() || m.runner.On(a.cmd.Server) != nil
 	if busy || s.Election.Role != election.Primary || !a.cmd.Action.isOperation() {
-		return ""
+		return false
 	}
 	return planner.ProbedBefore(s, a.cmd.request(), a.at)
 }

@@ -82,7 +82,6 @@ func TestCommandSeesWhatHappenedBeforeIt(t *testing.T) {
 	}{
 		"rejoin of a replica that just stopped":      {ActRejoin, stopped, 2, ""},
 		"rebuild of a replica that was just written": {ActRebuild, written, 2, "s2 has transactions that s1 never had"},
-		"rebuild of a slow server":                   {ActRebuild, slow, 6, "s2 has not answered a probe since"},
 		"rejoin of a slow server":                    {ActRejoin, slow, 6, "s2 replicates from s1 already"},
 		"rejoin of a server that is down":            {ActRejoin, down, 1, "s2 does not answer"},
 	} {
@@ -143,5 +142,33 @@ func TestRejoinWaitsForAProbeOfThePrimary(t *testing.T) {
 		ticks(1, late)
 		cancel()
 		require.ErrorContains(t, <-result, "was not executed")
+	})
+}
+
+func TestSlowServerDoesNotBlockCommands(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m, _, ticks := tickedMonitor(t)
+		ticks(2, 0)
+		result := make(chan error, 2)
+		send := func(ctx context.Context, c Command) {
+			_, err := m.Command(ctx, c)
+			result <- err
+		}
+		rejoin := Command{Action: ActRejoin, Server: "s2", DryRun: true}
+
+		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+		defer cancel()
+		go send(ctx, rejoin)
+		ticks(2, time.Minute)
+		require.Len(t, result, 1, "it is answered well before the caller's deadline")
+		require.ErrorContains(t, <-result, "probed again")
+
+		go send(t.Context(), rejoin)
+		ticks(2, time.Minute)
+		require.Empty(t, result)
+		go send(t.Context(), Command{Action: ActPause})
+		ticks(2, time.Minute)
+		require.Len(t, result, 2, "the pause does not wait for the slow server")
 	})
 }

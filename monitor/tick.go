@@ -37,7 +37,7 @@ func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 	again = env.Soonest(again, m.handOver(ctx, fleet, s, began))
 	m.runner.Shared.Poll(ctx, fleet, s.WithPrimary(m.publisher.Primary()), m.runner.Involves)
 	if m.postponed != nil {
-		again = env.Soonest(again, m.postponed.retryIn(m.timing.Interval))
+		again = env.Soonest(again, m.postponed.retryIn())
 	}
 	if len(m.inbox) > 0 {
 		again = env.MinGap // each tick takes one command

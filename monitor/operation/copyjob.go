@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,7 @@ const (
 type copyJob struct {
 	journal *journal
 	target  string
-	// forced gives up what only a target that does not answer has received.
+	// forced gives up what only the target has.
 	forced  bool
 	order   CopyOrder
 	running Copy
@@ -29,6 +30,8 @@ type copyJob struct {
 	allowed  bool
 	ended    bool
 	position gtid.Position
+	// readyAt is since when only the last comparison and the state table delay the deletion.
+	readyAt time.Duration
 	// unpersistedAt is since when the phase could not be written to the servers.
 	unpersistedAt time.Duration
 	// over is set once the target needs nothing more of the rebuild.
@@ -95,33 +98,13 @@ func (k *copyJob) advance(ctx context.Context, c Cluster, s Servers, st Step, be
 
 // allow lets the copy replace the data once nobody needs it any more.
 func (k *copyJob) allow(ctx context.Context, c Cluster, s Servers, st Step, cp Copier) error {
-	never, wait := replaceable(c, k.target)
-	stop, restart := stopReceiving(c, k.target)
-	switch {
-	case never != "":
-		return errors.New(never)
-	case wait != "":
-		k.journal.detail(st, wait)
-		return nil
-	case stop != "":
-		// What it acknowledges from now on would be deleted with it.
-		if k.lost = s.Verify(ctx); k.lost != nil {
-			return k.lost
-		}
-		k.restart = restart
-		if a := k.send(ctx, s, Call{SQL: stop, Aside: true}); a.Known && a.Err != nil {
-			k.journal.detail(st, "its IO thread could not be stopped: "+a.Err.Error())
-		}
-		return nil
+	if ok, err := k.detach(ctx, c, s, st); !ok {
+		k.readyAt = 0
+		return err
 	}
-	target, _ := c.server(k.target)
-	if lacking := onlyReceivedBy(c, k.target); lacking != "" && (target.Up() || !k.forced) {
-		k.journal.detail(st, lacking)
-		return nil
-	}
-	if !target.Up() && k.send(ctx, s, Call{SQL: "SELECT 1", Reads: true}).Err == nil {
-		k.journal.detail(st, st.Server+" answers again: its new transactions must be checked first")
-		return nil
+	k.readyAt = cmp.Or(k.readyAt, s.Now())
+	if ok, err := k.compare(c); !ok {
+		return err
 	}
 	if ok, err := k.persist(ctx, cp, s, st, Replacing); !ok {
 		return err
@@ -133,6 +116,54 @@ func (k *copyJob) allow(ctx context.Context, c Cluster, s Servers, st Step, cp C
 	k.journal.detail(st, "")
 	cp.Allow(k.running)
 	return nil
+}
+
+// detach stops the target from receiving, and reports whether replication no longer depends on it.
+func (k *copyJob) detach(ctx context.Context, c Cluster, s Servers, st Step) (bool, error) {
+	never, wait := replaceable(c, k.target)
+	stop, restart := stopReceiving(c, k.target)
+	switch {
+	case never != "":
+		return false, errors.New(never)
+	case wait != "":
+		k.journal.detail(st, wait)
+		return false, nil
+	case stop != "":
+		// What it acknowledges from now on would be deleted with it.
+		if k.lost = s.Verify(ctx); k.lost != nil {
+			return false, k.lost
+		}
+		k.restart = restart
+		if a := k.send(ctx, s, Call{SQL: stop, Aside: true}); a.Known && a.Err != nil {
+			k.journal.detail(st, "its IO thread could not be stopped: "+a.Err.Error())
+		}
+		return false, nil
+	}
+	target, _ := c.server(k.target)
+	if lacking := onlyReceivedBy(c, k.target); lacking != "" && (target.Up() || !k.forced) {
+		k.journal.detail(st, lacking)
+		return false, nil
+	}
+	if !target.Up() && k.send(ctx, s, Call{SQL: "SELECT 1", Reads: true}).Err == nil {
+		k.journal.detail(st, st.Server+" answers again: its new transactions must be checked first")
+		return false, nil
+	}
+	return true, nil
+}
+
+// compare repeats the plan's check for errant transactions, since a copy can take hours. A forced rebuild also
+// waits for new probes: an automatic one is supervised with them.
+func (k *copyJob) compare(c Cluster) (bool, error) {
+	target, _ := c.server(k.target)
+	primary := c.Servers[c.Primary]
+	if primary.SentAt < k.readyAt || (target.Up() && target.SentAt < k.readyAt) {
+		return false, nil
+	}
+	if own := onlyThere(target, primary); own != "" && !k.forced && !k.damaged() {
+		return false, fmt.Errorf("%s now has transactions that %s never had, %s: save those that you need, then repeat the "+
+			"rebuild with --force", target.Name, primary.Name, own)
+	}
+	return true, nil
 }
 
 func (k *copyJob) send(ctx context.Context, s Servers, call Call) Answer {

@@ -285,12 +285,12 @@ func TestRebuildIsNotAllowed(t *testing.T) {
 		"no primary": {spoil: func(c *copies) { c.server("s1").Evidence = topology.Refused }, mend: func(c *copies) { c.server("s1").Evidence = topology.Answered }},
 		"not noted":  {spoil: func(c *copies) { c.missing = "it is not written to s2 yet" }, mend: func(c *copies) { c.missing = "" }},
 		"more than others": {spoil: func(c *copies) {
-			c.server("s1").BinlogPos = position("0-1-105")
+			c.server("s1").BinlogPos, c.server("s1").BinlogState = position("0-1-105"), state("0-1-105")
 			c.frozen = true
 			c.server("s3").Replication[0].Received = position("0-1-105")
 		}, mend: func(c *copies) { c.frozen = false }},
 		"more than others, and silent": {spoil: func(c *copies) {
-			c.server("s1").BinlogPos = position("0-1-105")
+			c.server("s1").BinlogPos, c.server("s1").BinlogState = position("0-1-105"), state("0-1-105")
 			c.frozen = true
 			c.server("s3").Replication[0].Received = position("0-1-105")
 			c.server("s3").Evidence = topology.Refused
@@ -374,7 +374,7 @@ func TestRebuildFails(t *testing.T) {
 	}
 	c, r := copyingTo(t, nil)
 	c.driven(r, func() bool { return len(c.begins) == 1 })
-	c.server("s1").BinlogPos = position("0-1-105")
+	c.server("s1").BinlogPos, c.server("s1").BinlogState = position("0-1-105"), state("0-1-105")
 	c.frozen = true
 	c.server("s3").Replication[0].Received = position("0-1-105")
 	c.p.Asks = true

@@ -134,6 +134,9 @@ func (r *Run) restarted(c Cluster) bool {
 	return ok && r.boot != nil && to.StartedAt > *r.boot+restartSlack
 }
 
+// Deleting reports whether a rebuild has allowed its copy to delete the data of the target.
+func (r *Run) Deleting() bool { return r.copy.allowed }
+
 // pace looks often at first, then less: a relay log can take minutes.
 func (r *Run) pace(s Servers) time.Duration {
 	if r.copy.running != nil {

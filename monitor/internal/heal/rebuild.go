@@ -14,8 +14,6 @@ import (
 type rebuild struct {
 	basis
 	run *operation.Run
-	// deleting is true once stopping it could leave the server without data.
-	deleting bool
 }
 
 func rebuildRequest(name string) operation.Request {
@@ -46,14 +44,12 @@ func (h *Healer) planRebuild(ctx context.Context, x *executor.Executor, name str
 func (h *Healer) superviseRebuild(x *executor.Executor) {
 	r, s, state := h.rebuild, x.Snapshot, h.Store.State()
 	sv := s.Server(r.server.Name)
-	phase := state.Rebuilds[sv.Name].Phase
-	r.deleting = r.deleting || phase == operation.Replacing || phase == operation.Copied
 	switch {
 	case r.run.Ended():
 		if h.rebuild = nil; r.run.Record.Outcome != operation.Done {
 			h.fail(sv.Name, "the rebuild did not finish: "+r.run.Record.Detail)
 		}
-	case r.deleting:
+	case r.run.Deleting(): // stopping it could leave the server without data
 	case !h.Env.Policy.AutoRebuild:
 		h.Runner.AbandonCopy(x, r.run, "auto_rebuild was turned off")
 	default:

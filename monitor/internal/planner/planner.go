@@ -89,19 +89,17 @@ func withPreviousProbe(c operation.Cluster, previous []topology.Server, i int) o
 	return c
 }
 
-// ProbedBefore names the primary or a server of the request if Prepare would use a probe of it that was sent before
-// an instant; otherwise it returns "". A server that is down does not count: it must not delay a failover.
-func ProbedBefore(s *snapshot.Snapshot, r operation.Request, instant time.Duration) string {
+// ProbedBefore reports whether Prepare would use a probe from before an instant for a server that the request
+// concerns. A server that is down does not count: it must not delay a failover.
+func ProbedBefore(s *snapshot.Snapshot, r operation.Request, instant time.Duration) bool {
 	c := operation.Cluster{Servers: s.Servers, Primary: s.Index(s.Primary.Current)}
 	if r.Kind == operation.Rejoin || r.Kind == operation.Rebuild {
 		c = withPreviousProbe(c, s.Previous, c.Index(r.To))
 	}
-	for _, name := range []string{s.Primary.Current, r.To, r.From} {
-		if i := c.Index(name); i >= 0 && c.Servers[i].Up() && c.Servers[i].SentAt < instant {
-			return name
-		}
-	}
-	return ""
+	return slices.ContainsFunc(c.Servers, func(sv topology.Server) bool {
+		concerned := r.Kind == operation.ResetReplication || slices.Contains([]string{s.Primary.Current, r.To, r.From}, sv.Name)
+		return concerned && sv.Up() && sv.SentAt < instant
+	})
 }
 
 // Plan plans a request with the result of Prepare.

@@ -1,0 +1,52 @@
+package operation
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestRebuildOfAServerWrittenDuringTheCopy(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		forced  bool
+		begun   func(*RebuildFacts)
+		deleted bool
+	}{
+		"not forced":           {},
+		"forced":               {forced: true, deleted: true},
+		"data already deleted": {begun: begun(Replacing), deleted: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, r := copyingTo(t, tc.begun)
+			r.copy.forced = tc.forced
+			c.driven(r, func() bool { return len(c.begins) == 1 })
+			c.frozen = true // or the fake would overwrite the state
+			c.server("s3").BinlogState, c.p.Asks = state("0-1-100,0-3-101"), true
+			c.driven(r, r.Deleting)
+			require.Equal(t, tc.deleted, c.allowed)
+			if !tc.deleted {
+				require.Contains(t, r.Record.Detail, "s3 now has transactions that s1 never had, up to 0-3-101")
+				require.Equal(t, []Phase{Copying, Over}, c.notes)
+				require.Contains(t, c.log, "s3: START SLAVE '' IO_THREAD")
+			}
+		})
+	}
+}
+
+func TestRebuildWaitsForNewProbesBeforeDeleting(t *testing.T) {
+	t.Parallel()
+	for _, slow := range []string{"s1", "s3"} {
+		c, r := copyingTo(t, nil)
+		c.p.Asks = true
+		for range 10 {
+			seen := c.look()
+			seen.Servers[seen.Index(slow)].SentAt = start - second
+			c.at += r.Advance(t.Context(), seen, c)
+		}
+		require.False(t, c.allowed, slow)
+		c.driven(r, r.Deleting)
+		require.True(t, c.allowed, slow)
+	}
+}
