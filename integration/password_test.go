@@ -31,20 +31,38 @@ func endReplicas(t *testing.T, s *testdb.Server) {
 	for _, id := range ids {
 		s.MustExec(t, fmt.Sprintf("KILL %d", id))
 	}
+	for _, id := range ids {
+		require.Eventually(t, func() bool {
+			n, err := s.QueryString(t.Context(), "SELECT COUNT(*) FROM information_schema.processlist WHERE id = ?", id)
+			return err == nil && n == "0"
+		}, time.Minute, 10*time.Millisecond)
+	}
+}
+
+// betweenWrites runs a function while the writer has no commit in progress.
+func betweenWrites(t *testing.T, s *testdb.Server, do func()) {
+	t.Helper()
+	conn, err := s.Root().Connx(t.Context())
+	require.NoError(t, err)
+	_, err = conn.ExecContext(t.Context(), "LOCK TABLES app.writes WRITE")
+	require.NoError(t, err)
+	do()
+	_, _ = conn.ExecContext(t.Context(), "UNLOCK TABLES") // the function may have killed the server
+	_ = conn.Close()
 }
 
 // newReplicationPassword: replicas get a changed password when they need it, whether their connections end
 // after the monitors know it, or a failover comes first. Until they have it nobody can write.
 func newReplicationPassword(t *testing.T, c *testdb.Cluster, change ...func(*monitor.Config)) {
 	t.Helper()
-	c.Servers[0].MustExec(t, "CREATE TABLE app.beat (id INT PRIMARY KEY, at DATETIME(6))")
-	change = append(change, operating, policy(func(p *operation.Policy) { p.WriteProbe = "app.beat" }))
+	c.Servers[0].MustExec(t, "CREATE DATABASE lockstep", "CREATE TABLE lockstep.heartbeat (id INT PRIMARY KEY, at DATETIME(6))")
+	change = append(change, operating, policy(func(p *operation.Policy) { p.WriteProbe = "lockstep.heartbeat" }))
 	m := start(t, configOf(c, change...))
 	until(t, m, 10*time.Second, "settles", settled)
 	w := writing(t, c, m)
 
 	require.NoError(t, m.Reconfigure(configOf(c, append(change, changedPassword(t, c.Servers[0], "second"))...)))
-	endReplicas(t, c.Servers[0])
+	betweenWrites(t, c.Servers[0], func() { endReplicas(t, c.Servers[0]) }) // see loseAcknowledgements
 	until(t, m, 20*time.Second, "s2 is refused", func(v monitor.View) bool { return !replicates("s2", "s1")(v) })
 	for _, name := range []string{"s2", "s3"} {
 		until(t, m, 20*time.Second, name+" logs in with the new password", replicates(name, "s1"))
@@ -54,7 +72,8 @@ func newReplicationPassword(t *testing.T, c *testdb.Cluster, change ...func(*mon
 
 	third := changedPassword(t, c.Servers[0], "third")
 	inSync(t, c, "s1")
-	require.NoError(t, c.Servers[0].Kill())
+	// MySQL keeps a commit that no replica received, and then cannot rejoin.
+	betweenWrites(t, c.Servers[0], func() { require.NoError(t, c.Servers[0].Kill()) })
 	v := until(t, m, 20*time.Second, "another primary", otherThan("s1"))
 	next := v.Primary.Name
 	other := map[string]string{"s2": "s3", "s3": "s2"}[next]

@@ -66,6 +66,10 @@ func (c *Cluster) EnableSemiSync(ctx context.Context) error {
 	if err := c.Primary().Exec(ctx, "SET GLOBAL "+primarySide+" = ON"); err != nil {
 		return err
 	}
+	newest, err := c.Primary().QueryString(ctx, "SELECT MAX(id) FROM information_schema.processlist")
+	if err != nil {
+		return err
+	}
 	var restarting errgroup.Group
 	for _, s := range c.Replicas() {
 		restarting.Go(func() error {
@@ -78,13 +82,18 @@ func (c *Cluster) EnableSemiSync(ctx context.Context) error {
 	if err := restarting.Wait(); err != nil {
 		return err
 	}
-	return c.Primary().waitSemiSyncClients(ctx, len(c.Replicas()))
+	return c.Primary().waitSemiSyncClients(ctx, len(c.Replicas()), newest)
 }
 
-// waitSemiSyncClients waits until a primary has that many semi-synchronous
-// replicas.
-func (s *Server) waitSemiSyncClients(ctx context.Context, want int) error {
+// waitSemiSyncClients waits for replicas whose connections are newer than a connection ID. The status variable
+// alone also counts the dump thread of a replica that has disconnected.
+func (s *Server) waitSemiSyncClients(ctx context.Context, want int, after string) error {
 	for {
+		dumps, err := s.QueryString(ctx, "SELECT COUNT(*) FROM information_schema.processlist "+
+			"WHERE command LIKE 'Binlog Dump%' AND id > ?", after)
+		if err != nil {
+			return err
+		}
 		name := "Rpl_semi_sync_master_clients"
 		if s.MySQL() {
 			name = "Rpl_semi_sync_source_clients"
@@ -93,12 +102,13 @@ func (s *Server) waitSemiSyncClients(ctx context.Context, want int) error {
 		if err != nil {
 			return err
 		}
-		if clients == strconv.Itoa(want) {
+		if clients == strconv.Itoa(want) && dumps == clients {
 			return nil
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("server %s has %s semi-synchronous replicas, not %d: %w", s.Name(), clients, want, ctx.Err())
+			return fmt.Errorf("server %s has %s semi-synchronous replicas and %s new dump threads, not %d: %w",
+				s.Name(), clients, dumps, want, ctx.Err())
 		case <-time.After(10 * time.Millisecond):
 		}
 	}

@@ -79,7 +79,9 @@ func closeServer(t testing.TB, s *Server) {
 // MustExec is [Server.Exec]; an error ends the test.
 func (s *Server) MustExec(t testing.TB, statements ...string) {
 	t.Helper()
-	if err := s.Exec(testContext(t), statements...); err != nil {
+	ctx, cancel := context.WithTimeout(testContext(t), startTimeout) // a hung commit must not hang the suite
+	defer cancel()
+	if err := s.Exec(ctx, statements...); err != nil {
 		t.Fatal(err)
 	}
 }

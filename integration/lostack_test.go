@@ -1,0 +1,55 @@
+package integration
+
+import (
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+// loseAcknowledgements disconnects the replicas after two commits were sent to them and before they could reply.
+// MariaDB does not ask again when they reconnect, and those two commits block all later ones.
+func loseAcknowledgements(t *testing.T, c *testdb.Cluster) {
+	t.Helper()
+	p := c.Primary()
+	for _, r := range c.Replicas() {
+		require.NoError(t, r.Freeze())
+	}
+	sent := func() int {
+		n, err := strconv.Atoi(p.MustQuery(t,
+			"SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='Rpl_semi_sync_master_net_waits'"))
+		require.NoError(t, err)
+		return n
+	}
+	for id := range 2 {
+		want := sent() + len(c.Replicas())
+		go func() { _ = p.Exec(t.Context(), fmt.Sprintf("INSERT INTO app.t VALUES (%d)", id)) }() // it never returns
+		require.Eventually(t, func() bool { return sent() >= want }, time.Minute, 10*time.Millisecond)
+	}
+	endReplicas(t, p)
+	for _, r := range c.Replicas() {
+		require.NoError(t, r.Thaw())
+	}
+}
+
+func TestPrimaryThatLostAcknowledgementsIsReplaced(t *testing.T) {
+	suite.Extended(t) // slow
+	t.Parallel()
+	c := semiSync(t, 3)
+	c.Primary().MustExec(t, "CREATE DATABASE lockstep", "CREATE TABLE lockstep.heartbeat (id INT PRIMARY KEY, at DATETIME(6))",
+		"CREATE TABLE app.t (id INT PRIMARY KEY)")
+	require.NoError(t, c.WaitSync(t.Context()))
+	loseAcknowledgements(t, c)
+	m := start(t, configOf(c, operating, policy(func(p *operation.Policy) { p.WriteProbe = "lockstep.heartbeat" })))
+	v := until(t, m, time.Minute, "another primary", otherThan("s1"))
+	require.Contains(t, lastOf(t, m, operation.Failover).Reason, "write probe failed")
+	next := map[string]*testdb.Server{"s2": c.Servers[1], "s3": c.Servers[2]}[v.Primary.Name]
+	next.MustExec(t, "INSERT INTO app.t VALUES (2)")
+	require.Equal(t, "3", next.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+}
