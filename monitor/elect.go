@@ -42,7 +42,7 @@ func (m *Monitor) settleLocks(
 		m.state, d = election.Step(cfg, m.state, obs, m.rng)
 		if before != election.Secondary && d.Role == election.Secondary && !d.Complete {
 			// The view goes first: to release can take as long as a timeout.
-			m.retract(d.Reason)
+			m.retract(d)
 		}
 		switch {
 		case d.Release:
@@ -66,11 +66,12 @@ func (m *Monitor) settleLocks(
 }
 
 // retract withdraws the primary and the role from the view at once.
-func (m *Monitor) retract(reason string) {
+func (m *Monitor) retract(d election.Decision) {
 	v := *m.view.Load()
 	v.Primary, v.deadline, v.lease = nil, 0, 0
 	v.Reason = "the majority was lost"
-	v.dropMajority(reason)
+	v.Monitor.Majority = d.Tally
+	v.dropMajority(d.Reason)
 	m.publish(&v)
 }
 

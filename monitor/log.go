@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -60,7 +61,7 @@ func (m *Monitor) logChanges(v *View) {
 		l.servers[s.Name] = s.State
 	}
 	for i, f := range v.Faults {
-		same := func(o FaultView) bool { return o.Server == f.Server && o.Text == f.Text }
+		same := func(o FaultView) bool { return sameFault(o, f) }
 		if !slices.ContainsFunc(l.faults, same) && !slices.ContainsFunc(v.Faults[:i], same) {
 			m.log.Warn().Str("event", "fault").Str("code", f.Code).Str("server", f.Server).Str("remedy", f.Remedy).Msg(f.Text)
 		}
@@ -102,4 +103,12 @@ func sameButForTimes(a, b string) bool {
 func isTime(word string) bool {
 	_, err := time.ParseDuration(strings.TrimRight(word, ";:,)"))
 	return err == nil
+}
+
+// attemptNumber is the part of MySQL's connection errors that changes with every retry.
+var attemptNumber = regexp.MustCompile(`This was attempt \d+`)
+
+func sameFault(a, b FaultView) bool {
+	return a.Server == b.Server &&
+		(a.Text == b.Text || attemptNumber.ReplaceAllString(a.Text, "") == attemptNumber.ReplaceAllString(b.Text, ""))
 }
