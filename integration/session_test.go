@@ -149,7 +149,11 @@ func TestAutocommitOff(t *testing.T) {
 	unwarned(t, rec)
 	oneTopology(t, m, c, "s2")
 	for _, s := range c.Servers {
-		require.Equal(t, "0", s.MustQuery(t, "SELECT COUNT(*) FROM information_schema.INNODB_TRX"))
+		// A running statement is listed too. InnoDB refreshes the list only after 100 ms without a read.
+		require.Eventually(t, func() bool {
+			n, err := s.QueryString(t.Context(), "SELECT COUNT(*) FROM information_schema.INNODB_TRX")
+			return err == nil && n == "0"
+		}, time.Minute, 150*time.Millisecond, "a transaction stays open on %s", s.Name())
 	}
 }
 

@@ -30,7 +30,7 @@ type copyJob struct {
 	allowed  bool
 	ended    bool
 	position gtid.Position
-	// readyAt is since when only the last comparison and the state table delay the deletion.
+	// readyAt is the instant after which the probes for the last comparison must be sent.
 	readyAt time.Duration
 	// unpersistedAt is since when the phase could not be written to the servers.
 	unpersistedAt time.Duration
@@ -107,6 +107,7 @@ func (k *copyJob) allow(ctx context.Context, c Cluster, s Servers, st Step, cp C
 		return err
 	}
 	if ok, err := k.persist(ctx, cp, s, st, Replacing); !ok {
+		k.readyAt = s.Now() // the comparison must not age while this is retried
 		return err
 	}
 	if k.lost = s.Verify(ctx); k.lost != nil {

@@ -50,3 +50,14 @@ func TestRebuildWaitsForNewProbesBeforeDeleting(t *testing.T) {
 		require.True(t, c.allowed, slow)
 	}
 }
+
+func TestCancelledRetryKeepsTheRebuildingLabel(t *testing.T) {
+	t.Parallel()
+	for _, phase := range []Phase{Replacing, Copied} {
+		c, r := copyingTo(t, begun(phase), server(1), replica(2, 1), server(3, looked))
+		require.True(t, r.Cancel())
+		c.driven(r, nil)
+		require.NotContains(t, c.notes, Over, phase)
+		require.Contains(t, r.Record.Detail, "s3 may have incomplete data", phase)
+	}
+}

@@ -132,6 +132,8 @@ type Plan struct {
 	Then [][]Step `json:"then"`
 	// forced is what the Request said.
 	forced bool
+	// begun is how far an earlier rebuild of the target got.
+	begun Phase
 	// donor is the replica from which To catches up, "" for none.
 	donor string
 	// warning goes into the record once To is promoted, "" for none.

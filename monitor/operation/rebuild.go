@@ -77,7 +77,7 @@ func PlanRebuild(c Cluster, p Policy, r Request, f RebuildFacts) (Plan, error) {
 	t, primary := c.Servers[i], c.Servers[c.Primary]
 	pl.target(k, i, f)
 	resumed := r.From == "" && f.Begun.Phase == Copied && t.Up() && pl.canGoOn(t, primary, f)
-	plan := Plan{Kind: Rebuild, To: t.Name, From: f.Begun.Donor, forced: r.Force}
+	plan := Plan{Kind: Rebuild, To: t.Name, From: f.Begun.Donor, forced: r.Force, begun: f.Begun.Phase}
 	method := method(p, t, primary)
 	if f.Function {
 		method = ByFunction

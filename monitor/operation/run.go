@@ -55,7 +55,7 @@ func Start(id string, plan Plan, p Policy, r Request, s Servers) *Run {
 	run.sessions = sessionKiller{journal: run.journal, keep: p.KeepConnections}
 	run.events = eventMover{journal: run.journal}
 	run.applier = applier{journal: run.journal, sessions: &run.sessions, mayKill: plan.Kind == Failover}
-	run.copy = copyJob{journal: run.journal, target: plan.To, forced: plan.forced}
+	run.copy = copyJob{journal: run.journal, target: plan.To, forced: plan.forced, order: CopyOrder{Phase: plan.begun}}
 	return run
 }
 
