@@ -355,6 +355,7 @@ type Server struct {
 	LogReplicaWrites Tri
 	BinlogFormat     string
 	SemiSync         SemiSync
+	Durability       Durability
 	// StopTakes is how long it may take to stop receiving from a source whose host has
 	// gone away; zero where the version does it at once.
 	StopTakes   time.Duration

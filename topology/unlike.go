@@ -49,7 +49,7 @@ var settings = []setting{
 	{BinlogDoDB, differ, "other databases are logged, and replicated"},
 	{BinlogIgnoreDB, differ, "other databases are logged, and replicated"},
 	{"sync_binlog", not1, "a crash can lose what was committed"},
-	{"innodb_flush_log_at_trx_commit", not1, "a crash can lose what was committed"},
+	{"innodb_flush_log_at_trx_commit", flushesLess, "a crash can lose what was committed"},
 }
 
 func differ(primary, other string) bool   { return !strings.EqualFold(primary, other) }
@@ -58,6 +58,10 @@ func gainsON(primary, other string) bool  { return primary != "ON" && other == "
 func lacksYES(primary, other string) bool { return primary == "YES" && other != "YES" }
 func not1(primary, other string) bool     { return primary == "1" && other != "1" }
 func less(primary, other string) bool     { return number(other) < number(primary) }
+
+func flushesLess(primary, other string) bool {
+	return FlushLevel(primary).flushes() && !FlushLevel(other).flushes()
+}
 
 func lessThanHalf(primary, other string) bool { return number(other) < number(primary)/2 }
 

@@ -389,6 +389,8 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 	}
 	if server.Flavor == topology.MySQL {
 		server.Faults = append(server.Faults, mysqldialect.Faults(server)...)
+	} else {
+		server.Durability.Truncates = mariadb.Truncates(server, p.sess.role)
 	}
 	if !p.sess.seesProcesses {
 		server.Faults = append(server.Faults, p.missingPrivilege(p.sess.dialect.Grants()[1]))

@@ -56,6 +56,8 @@ type session struct {
 	account string
 	// fenceErr is why the server refused the fence that the session began with.
 	fenceErr error
+	// role is what mariadb.RoleStatement showed.
+	role string
 	// binlogInInnoDB is true for binlog_storage_engine=innodb.
 	binlogInInnoDB bool
 	stop           func()
@@ -143,7 +145,8 @@ func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flav
 	tables, err := s.Query(ctx, locks.SetWaitTimeout(w)+";SET SESSION sql_mode='';SET SESSION autocommit=1"+
 		";SELECT CONNECTION_ID() AS id, VERSION() AS version, @@session.wait_timeout AS wait_timeout"+
 		// SHOW GRANTS can wait for a GRANT: the clock is asked after it, at once before the uptime.
-		";SHOW GLOBAL VARIABLES LIKE 'wsrep_on';SHOW GRANTS;SELECT UNIX_TIMESTAMP() AS clock;SHOW GLOBAL STATUS LIKE 'Uptime'")
+		";SHOW GLOBAL VARIABLES LIKE 'wsrep_on';SHOW GRANTS;SELECT UNIX_TIMESTAMP() AS clock;SHOW GLOBAL STATUS LIKE 'Uptime';"+
+		mariadb.RoleStatement)
 	if err != nil {
 		return fmt.Errorf("start session: %w", err)
 	}
@@ -180,6 +183,9 @@ func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flav
 		clock, _, _ := tables[3].Row(0).Uint("clock")
 		s.boot = int64(clock - up) // up is below zero where the clock was set back
 		s.uptime, s.aged = time.Duration(min(up, 1<<31))*time.Second, true
+	}
+	if len(tables) > 5 {
+		s.role = tables[5].Row(0).String("Value")
 	}
 	if len(tables) > 2 {
 		s.seesProcesses = mariadb.HasPrivilege(tables[2].Rows, mariadb.Process)

@@ -40,6 +40,8 @@ var variables = []struct{ column, expression string }{
 	{"semi_sync_wait_point", "@@global.rpl_semi_sync_master_wait_point"},
 	{"semi_sync_wait_no_slave", "@@global.rpl_semi_sync_master_wait_no_slave"},
 	{"semi_sync_replica", "@@global.rpl_semi_sync_slave_enabled"},
+	{"sync_binlog", "@@global.sync_binlog"},
+	{"flush_log", "@@global.innodb_flush_log_at_trx_commit"},
 	{"net_timeout", "@@global.slave_net_timeout"},
 	{"instance", "CONCAT(@@hostname,':',@@port,' ',@@datadir)"},
 }
@@ -100,6 +102,7 @@ func ParseVariables(s *topology.Server, row sqlrows.Row) error {
 		WaitPoint:     row.String("semi_sync_wait_point"),
 		WaitNoReplica: p.flag("semi_sync_wait_no_slave") == topology.Yes,
 	}
+	s.Durability = ParseDurability(row, Truncates(*s, ""))
 	if StopAwaitsConnect(s.Version) {
 		s.StopTakes = time.Duration(min(p.number("net_timeout"), 1<<30)) * time.Second
 	}

@@ -127,6 +127,8 @@ func (d Dialect) ProbeColumns() []string {
 		"@@global.log_bin AS log_bin",
 		"@@global." + d.word("log_replica_updates", "log_slave_updates", 8, 0, 26) + " AS log_replica_updates",
 		"@@global.binlog_format AS binlog_format",
+		"@@global.sync_binlog AS sync_binlog",
+		"@@global.innodb_flush_log_at_trx_commit AS flush_log",
 		"CONCAT(@@hostname,':',@@port,' ',@@datadir) AS instance",
 	}
 	if d.Plugin == NoPlugin {
@@ -170,6 +172,7 @@ func (d Dialect) ParseVariables(s *topology.Server, row sqlrows.Row) error {
 	s.LogReplicaWrites = p.flag("log_replica_updates")
 	s.BinlogFormat = row.String("binlog_format")
 	s.Instance = row.String("instance")
+	s.Durability = mariadb.ParseDurability(row, topology.No)
 	s.SemiSync = topology.SemiSync{}
 	if d.Plugin != NoPlugin {
 		s.SemiSync = topology.SemiSync{

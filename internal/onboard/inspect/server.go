@@ -61,6 +61,13 @@ func (c *Conn) Read(ctx context.Context, settings topology.Settings) (Server, er
 		return s, err
 	}
 	s.ReplicaStatus = status
+	if s.Flavor == topology.MariaDB {
+		role, err := c.Query(ctx, mariadb.RoleStatement)
+		if err != nil {
+			return s, err
+		}
+		s.Durability.Truncates = mariadb.Truncates(s.Server, role.Row(0).String("Value"))
+	}
 	return s, c.readReplicas(ctx, &s)
 }
 

@@ -176,15 +176,14 @@ func (o *Options) serverArgs() []string {
 		"--gtid-strict-mode=1",
 		"--binlog-format=ROW",
 		"--skip-name-resolve",
-		// Small and fast. Every commit reaches the kernel, so that it outlives
-		// the death of the process, which is all that a test can bring about.
+		// Small and fast, and yet durable: flushes cost little on tmpfs.
 		"--performance-schema=0",
 		"--innodb-buffer-pool-size=16M",
 		"--innodb-log-file-size=" + logFileSize,
 		"--innodb-flush-method=fsync",
-		"--innodb-flush-log-at-trx-commit=2",
+		"--innodb-flush-log-at-trx-commit=1",
 		"--innodb-use-native-aio=0",
-		"--sync-binlog=0",
+		"--sync-binlog=1",
 		"--key-buffer-size=1M",
 		"--innodb-log-buffer-size=2M",
 		"--aria-pagecache-buffer-size=1M",
@@ -217,9 +216,9 @@ func (o *Options) mysqlArgs(maxConns int) []string {
 		"--innodb-log-buffer-size=1M",
 		"--innodb-doublewrite=OFF",
 		"--innodb-flush-method=fsync",
-		"--innodb-flush-log-at-trx-commit=2",
+		"--innodb-flush-log-at-trx-commit=1",
 		"--innodb-use-native-aio=0",
-		"--sync-binlog=0",
+		"--sync-binlog=1",
 		"--key-buffer-size=1M",
 	}
 }

@@ -41,6 +41,7 @@ func SemiSyncArgs(version ...string) []string {
 		"--rpl-semi-sync-master-wait-no-slave=ON",
 		"--slave-net-timeout=8",
 		"--loose-init-rpl-role=SLAVE",
+		"--innodb-flush-log-at-trx-commit=3", // else that recovery also removes confirmed commits
 	}
 }
 
