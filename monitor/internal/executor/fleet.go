@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // Core is what every monitor.Fleet can do.
@@ -30,6 +31,7 @@ type Fleet struct {
 	Connect      ConnectFencer
 	Presence     Announcer
 	Accounts     Truster
+	Hosts        HostAccess
 }
 
 // NewFleet finds out what a fleet can do.
@@ -37,7 +39,7 @@ func NewFleet(core Core) *Fleet {
 	return &Fleet{
 		Core: core, Side: as[SideReader](core), Login: as[LoginTester](core), ReplicaLogin: as[ReplicaLoginTester](core),
 		Writes: as[WriteProber](core), Cloner: as[Cloner](core), Connect: as[ConnectFencer](core),
-		Presence: as[Announcer](core), Accounts: as[Truster](core),
+		Presence: as[Announcer](core), Accounts: as[Truster](core), Hosts: as[HostAccess](core),
 	}
 }
 
@@ -90,4 +92,11 @@ type Announcer interface {
 // Truster changes the accounts whose locks count.
 type Truster interface {
 	Trust(users []string)
+}
+
+// HostAccess takes the place of restart_command and of package salvage, so that the simulation can run healing.
+type HostAccess interface {
+	Restart(ctx context.Context, server string) error
+	// Salvage returns the fields of a salvage.Result.
+	Salvage(ctx context.Context, server string, primary gtid.State) (transactions int, foreign, writtenSinceStart bool, err error)
 }

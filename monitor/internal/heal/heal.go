@@ -78,7 +78,7 @@ func (h *Healer) treat(ctx context.Context, x *executor.Executor, name string, a
 	if p.save == nil {
 		_, err := h.plan(ctx, x, name, action)
 		if err == nil {
-			p.save = h.startSave(ctx, basis{*sv, *primary})
+			p.save = h.startSave(ctx, x.Fleet.Hosts, basis{*sv, *primary})
 		}
 		return err
 	}

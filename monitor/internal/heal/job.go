@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/task"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 )
 
@@ -18,13 +19,13 @@ type job struct {
 func startJob(ctx context.Context, clock env.Clock, work func(context.Context) error) *job {
 	ctx, cancel := context.WithCancel(ctx)
 	j := &job{cancel: cancel, done: make(chan struct{})}
-	go func() {
+	task.Go(ctx, func() {
 		defer cancel()
 		j.err = work(ctx)
 		j.endedAt = clock.Now()
 		close(j.done)
 		clock.Wake()
-	}()
+	})
 	return j
 }
 

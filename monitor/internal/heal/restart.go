@@ -39,9 +39,12 @@ func planRestart(ctx context.Context, x *executor.Executor, name string) (operat
 }
 
 func (h *Healer) startRestart(ctx context.Context, x *executor.Executor, plan operation.Plan) {
-	argv, sv := h.Env.Policy.RestartCommand, *x.Snapshot.Server(plan.To)
+	argv, sv, hosts := h.Env.Policy.RestartCommand, *x.Snapshot.Server(plan.To), x.Fleet.Hosts
 	h.Runner.BeginExternal(plan, "kill and start", "run "+argv[0])
 	h.restart = &restart{server: sv.Name, job: startJob(ctx, h.Env.Clock, func(ctx context.Context) error {
+		if hosts != nil {
+			return hosts.Restart(ctx, sv.Name)
+		}
 		return failover.RunCommand(ctx, argv, h.Env.Cluster, sv, restartLimit)
 	})}
 }

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/redact"
+	"github.com/lockstep-ha/lockstep/internal/task"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/salvage"
 )
 
@@ -25,7 +27,7 @@ type save struct {
 	result salvage.Result
 }
 
-func (h *Healer) startSave(ctx context.Context, b basis) *save {
+func (h *Healer) startSave(ctx context.Context, hosts executor.HostAccess, b basis) *save {
 	e, sv := h.Env, b.server
 	monitor := h.Login(sv.Name)
 	monitor.Flavor = sv.Flavor
@@ -40,8 +42,12 @@ func (h *Healer) startSave(ctx context.Context, b basis) *save {
 	}
 	s := &save{basis: b}
 	s.job = startJob(ctx, e.Clock, func(ctx context.Context) (err error) {
-		ctx, cancel := context.WithTimeout(ctx, saveLimit)
+		ctx, cancel := task.WithTimeout(ctx, saveLimit)
 		defer cancel()
+		if r := &s.result; hosts != nil {
+			r.Transactions, r.Foreign, r.WrittenSinceStart, err = hosts.Salvage(ctx, sv.Name, order.Primary)
+			return err
+		}
 		if s.result, err = salvage.Save(ctx, order); err != nil {
 			return redact.Error(cmp.Or(ctx.Err(), err))
 		}
