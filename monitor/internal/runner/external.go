@@ -24,6 +24,7 @@ func (r *Runner) EndExternal(outcome, detail string) {
 	rec.Outcome, rec.Detail, rec.EndedAt, rec.Steps = outcome, detail, &now, []operation.StepRecord{step}
 	r.external = nil
 	r.history.close(r.env, &operation.Run{Record: rec})
+	r.Shared.Add(rec)
 }
 
 // AbandonCopy ends a rebuild that has deleted nothing yet.
