@@ -22,11 +22,16 @@ func (s SemiSync) Acknowledgements() int {
 	return max(s.WaitCount, 1)
 }
 
+// acknowledges goes by the connection, and by the variable only until the connection has been asked.
+func (s SemiSync) acknowledges() bool {
+	return s.ReplicaStatus == Yes || (s.ReplicaStatus == Unknown && s.ReplicaOn)
+}
+
 // Acknowledgers lists the semi-sync replicas that are connected to server i. A replica acknowledges
 // what it receives, whether it applies it or not.
 func Acknowledgers(servers []Server, g Graph, i int) (out []int) {
 	for _, j := range g.Replicas(i, false) {
-		if servers[j].Up() && servers[j].SemiSync.ReplicaOn && LinkTo(servers, g, i, j).IO == "Yes" {
+		if servers[j].Up() && servers[j].SemiSync.acknowledges() && LinkTo(servers, g, i, j).IO == "Yes" {
 			out = append(out, j)
 		}
 	}
@@ -55,7 +60,7 @@ func (s *Server) AcknowledgeRemedy(on bool) string {
 // enough others can: if it alone has the last ones, a failover is refused.
 func uselessAcknowledger(servers []Server, g Graph, primary, i int) (Fault, bool) {
 	s := &servers[i]
-	if primary < 0 || !servers[primary].SemiSync.PrimaryOn || !s.SemiSync.ReplicaOn {
+	if primary < 0 || !servers[primary].SemiSync.PrimaryOn || !s.SemiSync.acknowledges() {
 		return Fault{}, false
 	}
 	if !s.Up() || LinkTo(servers, g, primary, i) == nil {

@@ -242,6 +242,9 @@ type SemiSync struct {
 	// FellBack is set if the primary commits without acknowledgements whatever its settings say. Raising the
 	// timeout does not end a fallback; only a semi-sync replica that catches up does.
 	FellBack bool
+	// ReplicaStatus is whether the running IO thread acknowledges. A change of ReplicaOn takes effect only
+	// when that thread connects again.
+	ReplicaStatus Tri
 }
 
 // Prefix is how the names of the primary side's variables begin.

@@ -41,7 +41,7 @@ func (pl planner) acknowledgers(to int) acknowledgers {
 		case !pl.willFollow(i, to):
 		case pl.mayBeStranded(i, &c.Servers[to]):
 			doubtful = append(doubtful, i) // the last resort
-		case s.SemiSync.ReplicaOn || (i == c.Primary && len(pl.demotedSemiSync(*s)) > 0):
+		case pl.willAcknowledge(i, to) || (i == c.Primary && len(pl.demotedSemiSync(*s)) > 0):
 			a.missing--
 		default:
 			spare = append(spare, i)
@@ -53,7 +53,7 @@ func (pl planner) acknowledgers(to int) acknowledgers {
 	for _, i := range append(spare, doubtful...) {
 		switch s := &c.Servers[i]; {
 		case a.missing == 0:
-		case s.SemiSync.ReplicaOn:
+		case pl.willAcknowledge(i, to):
 			a.missing--
 		case pl.p.LeaveSemiSync || !s.SemiSync.Known:
 			remedy = cmp.Or(remedy, s.AcknowledgeRemedy(true))
@@ -70,6 +70,15 @@ func (pl planner) acknowledgers(to int) acknowledgers {
 	return a
 }
 
+// willAcknowledge reports whether server i, following server to, acknowledges without being enlisted. The variable
+// decides for a new connection, but a replica of that server keeps the one that it has.
+func (pl planner) willAcknowledge(i, to int) bool {
+	if c := pl.c; i != c.Primary && c.linkFrom(i, to) != nil {
+		return slices.Contains(topology.Acknowledgers(c.Servers, c.Graph, to), i)
+	}
+	return pl.c.Servers[i].SemiSync.ReplicaOn
+}
+
 func (pl planner) deadEnd(i int) bool {
 	return topology.CannotRelay(pl.c.Servers, pl.c.Graph, pl.c.Primary, i).Code != ""
 }
@@ -82,7 +91,7 @@ func (pl planner) willFollow(i, to int) bool {
 		return false
 	}
 	if link := c.linkFrom(i, to); link != nil && i != c.Primary {
-		return link.IO == "Yes" && (s.SemiSync.ReplicaOn || !s.Maintenance)
+		return link.IO == "Yes" && (pl.willAcknowledge(i, to) || !s.Maintenance)
 	}
 	if s.Flavor != t.Flavor || s.ServerID == t.ServerID || pl.refusesReplicas(to).Code != "" {
 		return false

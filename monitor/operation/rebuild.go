@@ -415,13 +415,8 @@ func (pl planner) namedDonor(k *checks, target int, named string, f RebuildFacts
 // that nobody can give holds it up for ever.
 func (pl planner) acknowledged(k *checks, donor int) {
 	d := pl.c.Servers[donor]
-	if d.Flavor != topology.MariaDB || !d.SemiSync.Waits() {
+	if d.Flavor != topology.MariaDB || !d.SemiSync.Waits() || len(topology.Acknowledgers(pl.c.Servers, pl.c.Graph, donor)) > 0 {
 		return
-	}
-	for _, i := range pl.c.Graph.Replicas(donor, false) {
-		if link := pl.c.linkFrom(i, donor); link != nil && pl.c.Servers[i].Up() && pl.c.Servers[i].SemiSync.ReplicaOn && link.IO == "Yes" {
-			return
-		}
 	}
 	k.refuse("unacknowledged", fmt.Sprintf("SET GLOBAL %senabled=0 on %s, and 1 again when a replica replicates: until then what is written is on %s alone", d.SemiSync.Prefix(), d.Name, d.Name),
 		"no replica acknowledges commits on %s: they wait indefinitely and would block the copy", d.Name)

@@ -29,7 +29,7 @@ func (pl planner) strandedAcknowledger(to int) topology.Fault {
 	}
 	planned, certain, stranded := pl.acknowledgers(to), 0, ""
 	for i := range c.Servers {
-		acknowledges := pl.willFollow(i, to) && (c.Servers[i].SemiSync.ReplicaOn || slices.Contains(planned.enlist, i))
+		acknowledges := pl.willFollow(i, to) && (pl.willAcknowledge(i, to) || slices.Contains(planned.enlist, i))
 		switch {
 		case !acknowledges:
 		case pl.mayBeStranded(i, t):

@@ -34,8 +34,6 @@ type Acks struct {
 	// clients is the number of connected semi-sync replicas; "" if unknown.
 	clients  string
 	fellBack bool
-	// connected is how many configured semi-sync replicas were connected when the last query started.
-	connected int
 	// tracker outlives the primary: a failover needs it.
 	tracker semisync.Tracker
 }
@@ -59,13 +57,12 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 		}
 		a.record(&got.value.primary[0])
 		if clients, err := strconv.Atoi(a.clients); err == nil {
-			report = &semisync.Report{Clients: clients, Connected: a.connected, Asynchronous: got.value.asynchronous, FellBack: a.fellBack}
+			report = &semisync.Report{Clients: clients, Acknowledges: got.value.acknowledges, FellBack: a.fellBack}
 		}
 	}
 	a.tracker.Observe(in.Servers, i, report)
 	if now := e.Clock.Now(); a.queries.isDue(&in.Servers[i], now) {
 		replicas := semisync.ToAsk(in.Servers, i)
-		a.connected = len(topology.Acknowledgers(in.Servers, topology.NewGraph(in.Servers), i))
 		a.queries.start(ctx, name, now+acksInterval, func() (ackStatus, error) { return readAckStatus(ctx, side, name, replicas) })
 	}
 }
@@ -100,16 +97,17 @@ func (a *Acks) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
 	r.fault(topology.CodeCommitsWait, a.server, "commits on "+a.server+" wait for an acknowledgement and "+text+": writes are blocked", remedy)
 }
 
-// ackStatus is the primary's answer to acksStatement, and the replicas that do not acknowledge.
+// ackStatus is the primary's answer to acksStatement, and whether each replica acknowledges.
 type ackStatus struct {
 	primary      []sqlrows.Table
-	asynchronous []string
+	acknowledges map[string]bool
 }
 
 func readAckStatus(ctx context.Context, f executor.SideReader, primary string, replicas []string) (status ackStatus, err error) {
+	status.acknowledges = map[string]bool{}
 	for _, name := range replicas {
-		if t, err := f.Look(ctx, name, semisync.ReplicaStatus); err == nil && len(t) == 1 && len(t[0].Rows) == 0 {
-			status.asynchronous = append(status.asynchronous, name)
+		if t, err := f.Look(ctx, name, semisync.ReplicaStatus); err == nil && len(t) == 1 {
+			status.acknowledges[name] = len(t[0].Rows) > 0
 		}
 	}
 	status.primary, err = f.Look(ctx, primary, acksStatement)

@@ -94,7 +94,7 @@ func (c *Checks) Failed(servers []topology.Server) string {
 // Annotate adds the findings about a server to the caller's copy of it.
 func (c *Checks) Annotate(sv *topology.Server, primary string) {
 	sv.Apply, sv.LogFilter = c.Settings.apply[sv.Name], c.Settings.logFilter(c.env, sv.Name, primary)
-	sv.SemiSync.FellBack = c.Acks.tracker.FellBack(sv.Name)
+	sv.SemiSync.FellBack, sv.SemiSync.ReplicaStatus = c.Acks.tracker.FellBack(sv.Name), c.Acks.tracker.Status(sv.Name)
 	if sv.LowDisk = c.Disks.low[sv.Name]; sv.LowDisk != "" && c.env.Policy.DrainOnLowDisk && sv.Name != primary {
 		sv.Drain = true
 	}

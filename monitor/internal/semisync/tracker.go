@@ -18,34 +18,38 @@ const ReplicaStatus = "SHOW GLOBAL STATUS WHERE Variable_name REGEXP '^Rpl_semi_
 // countLife is how long a primary may answer probes without a new report before its count of clients expires.
 const countLife = 15 * time.Second
 
-// ToAsk names the replicas for which ReplicaStatus matters: those that seem asynchronous, and could not
-// pass on a transaction that only they have.
+// ToAsk names the servers to which ReplicaStatus is sent. It leaves out a semi-sync replica that is not connected:
+// its answer would be about no connection, and wrong as soon as it has one.
 func ToAsk(servers []topology.Server, primary int) (names []string) {
-	g := topology.NewGraph(servers)
-	for _, i := range g.Replicas(primary, false) {
-		if s := &servers[i]; s.Up() && !s.SemiSync.ReplicaOn && topology.CannotRelay(servers, g, primary, i).Code != "" {
+	for i := range servers {
+		s := &servers[i]
+		if i != primary && (receives(s) || (s.Up() && len(s.Replication) > 0 && !s.SemiSync.ReplicaOn)) {
 			names = append(names, s.Name)
 		}
 	}
 	return names
 }
 
+func receives(s *topology.Server) bool {
+	return s.Up() && s.SameAs == "" && slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return r.IO == "Yes" })
+}
+
 // Report is what the servers' status variables said.
 type Report struct {
 	// Clients is the number of semi-sync replicas that the primary counts.
 	Clients int
-	// Connected is how many configured semi-sync replicas were connected just before that count.
-	Connected int
-	// Asynchronous are the replicas that answered ReplicaStatus with no row.
-	Asynchronous []string
+	// Acknowledges has the answers to ReplicaStatus from just before that count. A replica that gave none is missing.
+	Acknowledges map[string]bool
 	// FellBack is set if the primary's semi-sync status is OFF.
 	FellBack bool
 }
 
 // Tracker keeps what was last known while the primary answered. The zero value is ready.
 type Tracker struct {
-	primary  string
-	since    map[string]gtid.Position
+	primary string
+	since   map[string]gtid.Position
+	// status is the last answer to ReplicaStatus of each replica that has been connected ever since.
+	status   map[string]bool
 	unknown  int
 	counted  bool
 	fellBack bool
@@ -66,6 +70,14 @@ func (t *Tracker) AllKnown() bool { return t.counted }
 // FellBack reports whether a server is the primary and, at the last report, waited for no acknowledgement.
 func (t *Tracker) FellBack(server string) bool { return t.fellBack && t.primary == server }
 
+// Status is the value for topology.SemiSync.ReplicaStatus.
+func (t *Tracker) Status(server string) topology.Tri {
+	if on, known := t.status[server]; known {
+		return topology.TriOf(on)
+	}
+	return topology.Unknown
+}
+
 // Observe takes in one tick, and the report that has arrived since the last one, if any.
 func (t *Tracker) Observe(servers []topology.Server, primary int, report *Report) {
 	if primary < 0 || servers[primary].SemiSync.Weakness() != "" {
@@ -74,47 +86,64 @@ func (t *Tracker) Observe(servers []topology.Server, primary int, report *Report
 	}
 	p := &servers[primary]
 	if t.primary != p.Name {
-		*t = Tracker{primary: p.Name, since: map[string]gtid.Position{}}
+		*t = Tracker{primary: p.Name, since: map[string]gtid.Position{}, status: map[string]bool{}}
+	}
+	if report != nil {
+		t.status = map[string]bool{}
+		maps.Copy(t.status, report.Acknowledges)
 	}
 	for i := range servers {
-		if s := &servers[i]; !s.Up() || s.SemiSync.ReplicaOn {
+		s := &servers[i]
+		if !s.Up() || s.SemiSync.ReplicaOn {
 			delete(t.since, s.Name)
+		}
+		if !receives(s) {
+			delete(t.status, s.Name)
 		}
 	}
 	if !p.Up() {
 		return
 	}
 	t.counted = t.counted && p.SentAt-t.countedAt <= countLife
-	if report == nil {
-		return
-	}
-	maps.DeleteFunc(t.since, func(name string, _ gtid.Position) bool { return !slices.Contains(report.Asynchronous, name) })
-	g, unknown := topology.NewGraph(servers), report.Clients
-	t.count(report, len(topology.Acknowledgers(servers, g, primary)), p.SentAt)
-	for _, i := range g.Replicas(primary, false) {
-		s := &servers[i]
-		_, known := t.since[s.Name]
-		connected := s.Up() && topology.LinkTo(servers, g, primary, i).IO == "Yes"
-		switch {
-		case s.SemiSync.ReplicaOn:
-			unknown--
-		case !known && connected && slices.Contains(report.Asynchronous, s.Name):
-			t.since[s.Name] = p.BinlogPos
-		}
-	}
-	t.unknown, t.fellBack = max(unknown, 0), report.FellBack
-	if t.unknown > 0 || t.fellBack {
-		clear(t.since)
+	if report != nil {
+		t.count(servers, primary, report)
 	}
 }
 
-// count compares the primary's clients with the replicas that are connected now. A surplus that replicas which
-// have just disconnected would explain proves nothing either way: they notice a crash before the monitor does.
-func (t *Tracker) count(report *Report, connected int, at time.Duration) {
+// count compares the primary's clients with the replicas that acknowledge and are still connected. A surplus that
+// replicas which have just disconnected would explain proves nothing either way: they notice a crash before the monitor does.
+func (t *Tracker) count(servers []topology.Server, primary int, report *Report) {
+	g, p := topology.NewGraph(servers), &servers[primary]
+	maps.DeleteFunc(t.since, func(name string, _ gtid.Position) bool {
+		on, answered := report.Acknowledges[name]
+		return on || !answered
+	})
+	var connected, answeredOn, possible int
+	for _, i := range g.Replicas(primary, false) {
+		s := &servers[i]
+		on, answered := report.Acknowledges[s.Name]
+		linked := s.Up() && topology.LinkTo(servers, g, primary, i).IO == "Yes"
+		_, known := t.since[s.Name]
+		switch {
+		case on:
+			answeredOn++
+			if linked {
+				connected++
+			}
+		case !answered && s.SemiSync.ReplicaOn:
+			possible++
+		case answered && linked && !known && !s.SemiSync.ReplicaOn:
+			t.since[s.Name] = p.BinlogPos
+		}
+	}
 	switch {
 	case report.Clients <= connected:
-		t.counted, t.countedAt = true, at
-	case report.Clients > report.Connected:
+		t.counted, t.countedAt = true, p.SentAt
+	case report.Clients > answeredOn:
 		t.counted = false
+	}
+	t.unknown, t.fellBack = max(report.Clients-answeredOn-possible, 0), report.FellBack
+	if t.unknown > 0 || t.fellBack {
+		clear(t.since)
 	}
 }

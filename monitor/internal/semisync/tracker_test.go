@@ -11,6 +11,7 @@ import (
 
 func TestProofThatAReplicaIsAsynchronous(t *testing.T) {
 	t.Parallel()
+	onlyS2 := map[string]bool{"s2": true, "s3": false}
 	for name, x := range map[string]struct {
 		then    func([]topology.Server)
 		report  *Report
@@ -21,9 +22,10 @@ func TestProofThatAReplicaIsAsynchronous(t *testing.T) {
 		"its variable is set":   {then: func(s []topology.Server) { s[2].SemiSync.ReplicaOn = true }},
 		"it goes unobserved":    {then: func(s []topology.Server) { s[2].Evidence = topology.TimedOut }},
 		"semi-sync is weakened": {then: func(s []topology.Server) { s[0].SemiSync.WaitNoReplica = false }},
-		"its status is on":      {report: &Report{Clients: 1}},
-		"the primary fell back": {report: &Report{Clients: 1, Asynchronous: []string{"s3"}, FellBack: true}},
-		"a stranger connects":   {report: &Report{Clients: 2, Asynchronous: []string{"s3"}}, unknown: 1},
+		"its status is on":      {report: &Report{Clients: 2, Acknowledges: map[string]bool{"s2": true, "s3": true}}},
+		"it does not answer":    {report: &Report{Clients: 1, Acknowledges: map[string]bool{"s2": true}}},
+		"the primary fell back": {report: &Report{Clients: 1, Acknowledges: onlyS2, FellBack: true}},
+		"a stranger connects":   {report: &Report{Clients: 2, Acknowledges: onlyS2}, unknown: 1},
 	} {
 		var servers []topology.Server
 		for i, name := range []string{"s1", "s2", "s3"} {
@@ -33,7 +35,8 @@ func TestProofThatAReplicaIsAsynchronous(t *testing.T) {
 		servers[0].Replication = nil
 		servers[0].SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
 		var tracker Tracker
-		tracker.Observe(servers, 0, &Report{Clients: 1, Asynchronous: ToAsk(servers, 0)})
+		tracker.Observe(servers, 0, &Report{Clients: 1, Acknowledges: onlyS2})
+		require.Equal(t, []string{"s2", "s3"}, ToAsk(servers, 0))
 		require.Contains(t, tracker.AsynchronousSince(), "s3")
 		if x.then != nil {
 			x.then(servers)
@@ -69,7 +72,7 @@ func TestReplicaDisconnectsAfterTheCount(t *testing.T) {
 			{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, EverSeen: true, ServerID: 1, SentAt: at, SemiSync: lossless},
 			{Settings: topology.Settings{Name: "s2"}, Evidence: topology.Answered, EverSeen: true, ServerID: 2,
 				SemiSync: topology.SemiSync{ReplicaOn: true}, Replication: []topology.Replication{{SourceServerID: 1, IO: io}}},
-		}, 0, &Report{Clients: clients, Connected: 1})
+		}, 0, &Report{Clients: clients, Acknowledges: map[string]bool{"s2": true}})
 		return tracker.AllKnown()
 	}
 	require.False(t, known(0, "Connecting", 1), "an ambiguous count is no proof")
@@ -78,4 +81,36 @@ func TestReplicaDisconnectsAfterTheCount(t *testing.T) {
 	require.False(t, known(countLife+time.Second, "Connecting", 1), "the earlier proof is not extended")
 	require.True(t, known(time.Hour, "Yes", 1))
 	require.False(t, known(time.Hour, "Connecting", 2), "a stranger is connected")
+}
+
+func TestConnectionDecidesWhoAcknowledges(t *testing.T) {
+	t.Parallel()
+	lossless := topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
+	for name, x := range map[string]struct {
+		variable        bool
+		answers         map[string]bool
+		allKnown, lists bool
+		unknown         int
+	}{
+		"both are on":                     {variable: true, answers: map[string]bool{"s2": true}, allKnown: true, lists: true},
+		"turned on without reconnecting":  {variable: true, answers: map[string]bool{"s2": false}, unknown: 1},
+		"turned off without reconnecting": {answers: map[string]bool{"s2": true}, allKnown: true, lists: true},
+		"no answer":                       {variable: true, lists: true},
+	} {
+		servers := []topology.Server{
+			{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, EverSeen: true, ServerID: 1, SemiSync: lossless},
+			{Settings: topology.Settings{Name: "s2"}, Evidence: topology.Answered, EverSeen: true, ServerID: 2,
+				SemiSync: topology.SemiSync{ReplicaOn: x.variable}, Replication: []topology.Replication{{SourceServerID: 1, IO: "Yes"}}},
+		}
+		var tracker Tracker
+		tracker.Observe(servers, 0, &Report{Clients: 1, Acknowledges: x.answers})
+		servers[1].SemiSync.ReplicaStatus = tracker.Status("s2")
+		require.Equal(t, x.allKnown, tracker.AllKnown(), name)
+		require.Equal(t, x.unknown, tracker.UnknownClients(), name)
+		require.Equal(t, x.lists, len(topology.Acknowledgers(servers, topology.NewGraph(servers), 0)) == 1, name)
+
+		servers[1].Replication[0].IO = "No"
+		tracker.Observe(servers, 0, nil)
+		require.Equal(t, topology.Unknown, tracker.Status("s2"), "the answer ends with its connection")
+	}
 }
