@@ -33,9 +33,19 @@ func bounded(wait time.Duration, statement string) string {
 }
 
 // SetReadOnly keeps every account from writing, whatever its privileges. It waits
-// for running commits no longer than wait; then it fails with code 1205.
+// for running commits no longer than wait; then it fails with code 1205. It also fails if the server stays writable.
 func (Dialect) SetReadOnly(wait time.Duration) string {
-	return bounded(wait, "SET GLOBAL super_read_only=1")
+	return bounded(wait, fence) + ";" + failIf("@@global.read_only=0")
+}
+
+// fence sets both variables. A persisted read_only=OFF can start a server writable with super_read_only on,
+// and setting super_read_only to the value that it has changes nothing.
+const fence = "SET GLOBAL super_read_only=1, GLOBAL read_only=1"
+
+// failIf reads a fence back in the same round trip. Outside stored programs SQL cannot raise an error
+// on a condition, so it assigns an invalid value, which the error quotes.
+func failIf(writable string) string {
+	return "SET SESSION sql_mode=IF(" + writable + ",'the server is still writable',@@session.sql_mode)"
 }
 
 // SetWritable lets accounts write. It ends super_read_only too.
@@ -54,7 +64,12 @@ const restartScheduler = "SET @lockstep_events=IF(@@global.event_scheduler='ON',
 // FenceIfHeld sets a server read-only if the session variable @lockstep_got is 1:
 // it follows the statement that takes the server lock, in the same round trip.
 func (Dialect) FenceIfHeld(wait time.Duration) string {
-	return bounded(wait, "SET GLOBAL super_read_only=IF(@lockstep_got=1,1,@@global.super_read_only)")
+	// The first statement nearly always suffices, and works where no statement can be prepared. read_only is
+	// not assigned its own value: that could undo the fence of the monitor that does hold the lock.
+	const writable = "@lockstep_got=1 AND @@global.read_only=0"
+	return bounded(wait, "SET GLOBAL super_read_only=IF(@lockstep_got=1,1,@@global.super_read_only)"+
+		";SET @lockstep_fence=IF("+writable+",'"+fence+"','DO 0')"+
+		";PREPARE lockstep_fence FROM @lockstep_fence;EXECUTE lockstep_fence;DEALLOCATE PREPARE lockstep_fence") + ";" + failIf(writable)
 }
 
 func channel(name string) string { return " FOR CHANNEL " + literal(name) }

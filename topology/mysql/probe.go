@@ -153,7 +153,7 @@ func (d Dialect) ParseVariables(s *topology.Server, row sqlrows.Row) error {
 	p := parser{row: row}
 	s.ReadOnly, s.SuperReadOnly = p.flag("read_only"), p.flag("super_read_only")
 	s.ReadOnlyText, s.Offline = row.String("read_only"), p.flag("offline_mode")
-	if s.SuperReadOnly == topology.Yes {
+	if s.SuperReadOnly == topology.Yes && s.ReadOnly == topology.Yes {
 		s.ReadOnlyText = "super"
 	}
 	s.ServerID = p.number("server_id")
