@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -17,8 +18,10 @@ import (
 type initFlags struct {
 	from, cluster, secrets string
 	maxscale               string
-	login                  discover.Account
-	tls                    config.TLS
+	// savedIn is the directory of the output, if the password files are to be named relative to it.
+	savedIn string
+	login   discover.Account
+	tls     config.TLS
 }
 
 func initCommand(a *app) *cobra.Command {
@@ -53,6 +56,9 @@ func initCommand(a *app) *cobra.Command {
 		if a.output != formatTable || a.config != "" {
 			return usagef("init prints TOML and takes neither --output nor --config; redirect it: >lockstep.toml")
 		}
+		if f.secrets != "" && !filepath.IsAbs(f.secrets) {
+			f.savedIn = a.outputDir(f.secrets, ".")
+		}
 		if err := f.absolutePaths(); err != nil {
 			return err
 		}
@@ -63,14 +69,35 @@ func initCommand(a *app) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.printDraft(file)
+		return a.printDraft(file, f.savedIn)
 	}
 	return cmd
 }
 
+// outputDir returns the candidate that holds the file to which standard output is redirected, or "".
+func (a *app) outputDir(candidates ...string) string {
+	file, ok := a.stdout.(*os.File)
+	if !ok {
+		return ""
+	}
+	output, err := file.Stat()
+	if err != nil || !output.Mode().IsRegular() {
+		return ""
+	}
+	for _, dir := range candidates {
+		entries, _ := os.ReadDir(dir) // --secrets may not exist yet
+		for _, e := range entries {
+			if info, err := e.Info(); err == nil && os.SameFile(info, output) {
+				return dir
+			}
+		}
+	}
+	return ""
+}
+
 // absolutePaths lets the output be saved in any directory.
 func (f *initFlags) absolutePaths() (err error) {
-	for _, path := range []*string{&f.login.PasswordFile, &f.secrets, &f.tls.CA, &f.tls.Cert, &f.tls.Key} {
+	for _, path := range []*string{&f.login.PasswordFile, &f.secrets, &f.savedIn, &f.tls.CA, &f.tls.Cert, &f.tls.Key} {
 		if *path == "" {
 			continue
 		}
@@ -106,7 +133,10 @@ func (a *app) discover(ctx context.Context, f initFlags) (file draft.File, err e
 
 // printDraft prints a configuration. Its notes also go to standard error, where they are seen
 // when the output is redirected.
-func (a *app) printDraft(f draft.File) error {
+func (a *app) printDraft(f draft.File, savedIn string) error {
+	if savedIn != "" {
+		f.SaveIn(savedIn)
+	}
 	if !a.terminal {
 		for _, note := range f.Notes {
 			fmt.Fprintln(a.stderr, "Note: "+clean(note))

@@ -29,5 +29,5 @@ func (a *app) convertMaxScale(cmd *cobra.Command, f initFlags) error {
 	if err != nil {
 		return err
 	}
-	return a.printDraft(file)
+	return a.printDraft(file, f.savedIn)
 }

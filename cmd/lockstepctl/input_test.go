@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -42,6 +43,29 @@ func TestInitFromMaxScale(t *testing.T) {
 	require.Equal(t, []string{"shop", "hunter2"}, []string{f.Clusters[0].Name, f.Clusters[0].Password.Reveal()})
 	require.Equal(t, exitUsage, ctl(t, "init", "--maxscale", path, "--user", "u").code)
 	require.Contains(t, ctl(t, "check", "--config", path).stderr, "init --maxscale")
+}
+
+func TestFilesOfInitMoveTogether(t *testing.T) {
+	path := privateFile(t, "[a]\ntype=server\naddress=a\n[m]\ntype=monitor\nmodule=mariadbmon\nservers=a\nuser=u\npassword=hunter2")
+	for _, tc := range []struct {
+		secrets, output string
+		movable         bool
+	}{{".", "l.toml", true}, {"sub", "l.toml", true}, {"sub", "sub/l.toml", true}, {".", "sub/l.toml", false}} {
+		home := filepath.Join(t.TempDir(), "a$$b")
+		require.NoError(t, os.MkdirAll(home+"/sub", 0o700))
+		t.Chdir(home)
+		out, err := os.Create(tc.output)
+		require.NoError(t, err)
+		require.Equal(t, exitOK, run(t.Context(), []string{"init", "--maxscale", path, "--secrets", tc.secrets}, nil, out, io.Discard))
+		require.NoError(t, out.Close())
+		if tc.movable {
+			require.NoError(t, os.Rename(home, home+"2"))
+			home += "2"
+		}
+		f, err := config.Load(filepath.Join(home, tc.output), nil)
+		require.NoError(t, err, tc)
+		require.Equal(t, "hunter2", f.Clusters[0].Password.Reveal())
+	}
 }
 
 func TestPlaceholderPassword(t *testing.T) {

@@ -10,6 +10,8 @@ const (
 	maxDepth   = 12
 	maxKeyPath = 256
 	maxEntries = 500_000
+	// Only unknown keys can have paths that are both deep and long.
+	maxUnknown = 20_000
 
 	maxClusters = 10_000
 	maxServers  = 1_000 // per cluster

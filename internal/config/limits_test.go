@@ -33,6 +33,7 @@ func TestLimits(t *testing.T) {
 		{"[" + strings.Repeat("'a'.", 10_000) + "a]", deep},
 		{"[" + strings.Repeat("a", 300) + "]", "more than 256 bytes"},
 		{"a=[" + strings.Repeat("1,", maxEntries) + "]", "more than 500000 keys"},
+		{"[a.b.c]\n" + numbered("kN=1\n", maxUnknown), "more than 20000 unknown keys"},
 		{numbered("[cluster.cN]\n", maxClusters+1), "10001 clusters exceed the limit of 10000"},
 		{valid + numbered("[[cluster.main.server]]\n", maxServers-2), "1001 servers exceed the limit of 1000"},
 		{numbered("[[hook]]\n", 1000), "stopped after 100 errors"},

@@ -25,6 +25,7 @@ type scanner struct {
 	lines map[string]int
 	// arrays counts the elements of each array of tables made of [[headers]].
 	arrays   map[string]int
+	unknown  int // keys that the schema lacks
 	exceeded *Problem
 }
 
@@ -32,11 +33,26 @@ type scanner struct {
 type place struct {
 	path  string
 	depth int
+	// keys are those that the schema allows here, or one level down if named is set.
+	keys           []key
+	named, unknown bool
 }
 
-func (p place) child(name string) place { return place{childPath(p.path, name), p.depth + 1} }
+func (p place) child(name string) place {
+	c := place{path: childPath(p.path, name), depth: p.depth + 1}
+	if p.named {
+		c.keys = p.keys
+	} else if k := find(p.keys, name); k != nil {
+		c.keys, c.named = k.keys, k.kind == kindNamed
+	} else {
+		c.unknown = true
+	}
+	return c
+}
 
-func (p place) index(i int) place { return place{indexPath(p.path, i), p.depth + 1} }
+func (p place) index(i int) place {
+	return place{path: indexPath(p.path, i), depth: p.depth + 1, keys: p.keys}
+}
 
 // childPath appends a key to a dotted path, in quotes if TOML would need them.
 func childPath(path, name string) string {
@@ -110,8 +126,13 @@ func (s *scanner) note(p place, line int) {
 		s.stop(line, "the full name of this key has more than %d bytes", maxKeyPath)
 	case len(s.lines) >= maxEntries:
 		s.stop(line, "the file has more than %d keys and array elements", maxEntries)
+	case p.unknown && s.unknown >= maxUnknown:
+		s.stop(line, "the file has more than %d unknown keys, one of them on this line", maxUnknown)
 	case s.lines[p.path] == 0:
 		s.lines[p.path] = line
+		if p.unknown {
+			s.unknown++
+		}
 	}
 }
 
@@ -122,7 +143,7 @@ func (s *scanner) stop(line int, format string, limit int) {
 }
 
 func (s *scanner) document() {
-	var table place
+	table := place{keys: schema}
 	for {
 		s.blank()
 		if !s.more() {
@@ -151,7 +172,7 @@ func (s *scanner) header() place {
 	if array {
 		s.accept(']')
 	}
-	var p place
+	p := place{keys: schema}
 	for i, k := range keys {
 		if p.depth > maxDepth {
 			return p

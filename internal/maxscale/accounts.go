@@ -49,7 +49,7 @@ func (c *converter) password(s *section, key, label string) draft.Key {
 	if name := s.variable(key); name != "" {
 		return draft.Key{Name: "password_env", Value: draft.String(name)}
 	}
-	value := s.values[key]
+	value, doubtful := s.literalPassword(key)
 	variable := "LOCKSTEP_" + strings.ToUpper(strings.NewReplacer("-", "_", ".", "_").Replace(label)) + "_PASSWORD"
 	switch {
 	case value == "":
@@ -65,7 +65,10 @@ func (c *converter) password(s *section, key, label string) draft.Key {
 		if other, taken := c.secrets[path]; taken && other != value {
 			s.fail(key, "another password is already written to %s: rename this section", path)
 		}
-		if trailingComment.MatchString(value) {
+		if placeholder.MatchString(value) {
+			c.note("[%s] %s looks like a placeholder, and was copied to %s as it is.", s.name, key, path)
+		}
+		if doubtful {
 			c.note("[%s] %s was copied to the end of its line: if that ends in a comment, remove it from %s.", s.name, key, path)
 		}
 		c.secrets[path] = value

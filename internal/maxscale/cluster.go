@@ -23,6 +23,9 @@ func (c *converter) cluster(m *section) {
 		m.fail("servers", "the monitor lists no server: add them, or use lockstepctl init --from")
 		return
 	}
+	if !c.claim(m, servers) {
+		return
+	}
 	t := draft.Table{Path: []string{"cluster", name}}
 	c.accounts(&t, m, name, servers)
 	c.timing(&t, m)
@@ -30,6 +33,7 @@ func (c *converter) cluster(m *section) {
 	c.quorum(&t, m, len(servers), automatic)
 	c.operations(&t, m)
 	c.tlsFiles(&t, servers)
+	c.proxyProtocol(&t, servers)
 	shared := c.customOptions(m)
 	if !slices.ContainsFunc(servers, func(s *section) bool { return s.has(customOptionsKey) }) {
 		t.Keys, shared = append(t.Keys, shared...), nil
@@ -73,9 +77,21 @@ func (c *converter) duration(t *draft.Table, name string, m *section, unit strin
 	return longest
 }
 
+// timeoutKeys returns the keys that Lockstep's one timeout replaces. If the monitor sets only some of
+// the three separate timeouts, the others get MaxScale's default.
+func timeoutKeys(m *section) []string {
+	separate := []string{"backend_connect_timeout", "backend_read_timeout", "backend_write_timeout"}
+	if !m.has("backend_timeout") && slices.ContainsFunc(separate, m.has) {
+		for _, key := range separate {
+			m.values[key] = cmp.Or(m.values[key], "3s")
+		}
+	}
+	return append(separate, "backend_timeout")
+}
+
 func (c *converter) timing(t *draft.Table, m *section) {
 	interval := c.duration(t, "interval", m, "ms", "monitor_interval")
-	timeout := c.duration(t, "timeout", m, "s", "backend_timeout", "backend_connect_timeout", "backend_read_timeout", "backend_write_timeout")
+	timeout := c.duration(t, "timeout", m, "s", timeoutKeys(m)...)
 	if !m.has("failcount") {
 		return
 	}
@@ -151,7 +167,7 @@ func (c *converter) operations(t *draft.Table, m *section) {
 		t.Add("move_events", draft.Bool(m.flag("handle_events")), "")
 	}
 	for _, key := range []string{"promotion_sql_file", "demotion_sql_file"} {
-		if path := m.template(key); path != "" {
+		if path := c.path(m, key); path != "" {
 			t.Add(key, draft.Template(path), copyFile)
 		}
 	}

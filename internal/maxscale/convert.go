@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path"
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/config"
@@ -27,14 +28,14 @@ type Options struct {
 
 // Convert makes a cluster of each MariaDB Monitor. The notes of the result name every setting
 // of these monitors and their servers that was not carried over.
-func Convert(path string, o Options) (draft.File, error) {
-	sections, err := readAll(path)
+func Convert(file string, o Options) (draft.File, error) {
+	sections, err := readAll(file)
 	if err != nil {
 		return draft.File{}, err
 	}
 	c, err := convert(sections, o)
 	if err != nil {
-		return draft.File{}, fmt.Errorf("%s: %w", path, err)
+		return draft.File{}, fmt.Errorf("%s: %w", file, err)
 	}
 	return c.file, writeSecrets(c.secrets)
 }
@@ -43,13 +44,17 @@ type converter struct {
 	Options
 	byName  map[string]*section
 	passive bool
-	file    draft.File
+	// moduleDir is where MaxScale looks for a relative path.
+	moduleDir string
+	// monitored has the monitor of each server.
+	monitored map[*section]*section
+	file      draft.File
 	// secrets are the password files to write, by path.
 	secrets map[string]string
 }
 
 func convert(sections []*section, o Options) (*converter, error) {
-	c := &converter{Options: o, byName: map[string]*section{}, secrets: map[string]string{}}
+	c := &converter{Options: o, byName: map[string]*section{}, monitored: map[*section]*section{}, secrets: map[string]string{}}
 	c.file.Comment = "Converted from MaxScale. Read the notes at the end and docs/runbooks/moving.md before starting lockstepd."
 	if err := c.index(sections); err != nil {
 		return nil, err
@@ -68,7 +73,7 @@ func convert(sections []*section, o Options) (*converter, error) {
 
 // index applies the global settings and the includes.
 func (c *converter) index(sections []*section) error {
-	global := &section{used: map[string]bool{}}
+	global := newSection("maxscale")
 	for _, s := range sections {
 		if c.byName[objectName(s.name)] != nil {
 			return fmt.Errorf("two sections are named [%s]: remove or rename one", objectName(s.name))
@@ -83,8 +88,15 @@ func (c *converter) index(sections []*section) error {
 		if substitute {
 			s.env = c.Env
 		}
-		s.include(c.byName)
+		s.kind = s.word("type")
 	}
+	budget := maxIncluded
+	for _, s := range sections {
+		if s.include(c.byName, &budget); budget < 0 {
+			return fmt.Errorf("@include copies more than %d bytes: convert the monitors in separate files", maxIncluded)
+		}
+	}
+	c.moduleDir = cmp.Or(global.template("module_configdir"), "/etc/maxscale.modules.d")
 	c.passive = global.flag("passive")
 	return nil
 }
@@ -94,7 +106,7 @@ func (c *converter) monitors(sections []*section) ([]*section, error) {
 	var monitors []*section
 	var refused, routing []string
 	for _, s := range sections {
-		switch s.word("type") {
+		switch s.kind {
 		case "service", "listener", "filter":
 			routing = append(routing, "["+s.name+"]")
 		case "monitor":
@@ -130,6 +142,15 @@ func unsupported(module string) string {
 		return "it monitors a Galera cluster (galeramon), and Lockstep manages primary-replica replication only; keep MaxScale for it"
 	}
 	return fmt.Sprintf("its module is %q, not mariadbmon; if the servers use ordinary replication, run lockstepctl init --from", module)
+}
+
+// path returns a file name in Lockstep's syntax. A relative one would count from Lockstep's configuration.
+func (c *converter) path(s *section, key string) string {
+	name := s.template(key)
+	if name == "" || path.IsAbs(name) || s.variable(key) != "" {
+		return name
+	}
+	return path.Join(c.moduleDir, name)
 }
 
 func (c *converter) note(format string, args ...any) {

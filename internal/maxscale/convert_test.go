@@ -3,6 +3,7 @@ package maxscale
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -87,6 +88,54 @@ func TestNotes(t *testing.T) {
 	}
 }
 
+func TestQuotesAreRemoved(t *testing.T) {
+	for typed, want := range map[string]string{
+		`"hunter 2"`: "hunter 2", `'hunter2' # old`: "hunter2", `"hunter #2"`: "hunter #2", `'hunter\'2'`: `hunter\'2`,
+		`"hunter2'`: `"hunter2'`, `hunter"2"`: `hunter"2"`, `""`: "", `"` + strings.Repeat("0A", 16) + `"`: "LOCKSTEP_M_PASSWORD",
+	} {
+		text := strings.NewReplacer("hunter2", typed, "=u", `="u"`, "=a", "='a'", "=monitor", `="monitor"`).Replace(minimal)
+		c, _ := load(t, text+`replication_custom_options="MASTER_SSL_CA='/ca'"`, t.TempDir())
+		require.Equal(t, []string{"u", want, "a:3306", "/ca"}, []string{c.User, c.Password.Reveal(), c.Servers[0].Address, c.Servers[0].ReplicationTLS.CA})
+	}
+}
+
+func TestSettingsKeepTheirMeaning(t *testing.T) {
+	const proxied = oneServer + "proxy_protocol=on\n"
+	for text, want := range map[string]string{
+		minimal + "backend_write_timeout=1":                                                      `timeout = "3s"`,
+		minimal + "backend_write_timeout=5":                                                      `timeout = "5s"`,
+		minimal + "backend_timeout=1s":                                                           `timeout = "1s"`,
+		minimal + "promotion_sql_file=up.sql":                                                    `"/etc/maxscale.modules.d/up.sql"`,
+		minimal + "promotion_sql_file=/up.sql":                                                   `"/up.sql"`,
+		minimal + "demotion_sql_file=$F\n[maxscale]\nsubstitute_variables=1":                     `"${F}"`,
+		oneServer + "ssl=1\nssl_ca=ca.pem\n" + oneMonitor + "[maxscale]\nmodule_configdir=/opt":  `tls_ca = "/opt/ca.pem"`,
+		proxied + oneMonitor:                                                                     "proxy_protocol = true",
+		proxied + "[b]\ntype=server\naddress=b\n" + strings.Replace(oneMonitor, "=a", "=a,b", 1): "[a] proxy_protocol was not carried over",
+	} {
+		file, err := convertText(t, text, "")
+		require.NoError(t, err)
+		require.Contains(t, file.String(), want)
+	}
+}
+
+func BenchmarkLongList(b *testing.B) {
+	for _, n := range []int{13_000, 130_000} {
+		b.Run(strconv.Itoa(n), func(b *testing.B) {
+			names := make([]string, n)
+			for i := range names {
+				names[i] = "s" + strconv.Itoa(i)
+			}
+			text := strings.Replace(oneMonitor, "=a", "="+strings.Join(names, ","), 1)
+			for b.Loop() {
+				sections, err := parse(text)
+				require.NoError(b, err)
+				_, err = convert(sections, Options{Env: noEnv})
+				require.ErrorContains(b, err, "no section [s0]")
+			}
+		})
+	}
+}
+
 func TestPassiveBesideMaxScaleWithoutLocks(t *testing.T) {
 	c, notes := load(t, minimal+"auto_failover=true\nfailcount=9", "")
 	require.True(t, c.Passive)
@@ -108,9 +157,15 @@ func TestRefusals(t *testing.T) {
 		oneServer + "port=x\n" + oneMonitor: "[a] address: the port must be a number",
 		strings.Repeat("\n", maxLines):      "more than 20000 lines",
 
-		minimal + "replication_user=r\n  replication_password=hunter2":  "remove the indentation",
-		minimal + "replication_custom_options=MASTER_PASSWORD='hunter2": "option 1 is malformed",
-		minimal + "failcount=$N\n[maxscale]\nsubstitute_variables=true": "variable N is not set",
+		minimal + strings.Replace(oneMonitor, "[m]", "[n]", 1):                                        "[a] is already monitored by [m]",
+		strings.Replace(minimal, "address=a", "address=${DB}", 1):                                     "[a] address: the value is a placeholder",
+		strings.Replace(minimal, "address=a", "address=$DB", 1):                                       "substitute_variables=true",
+		strings.Replace(minimal, "user=u", "user={{ user }}", 1):                                      "[m] user: the value is a placeholder",
+		minimal + "replication_custom_options=" + strings.Repeat("a", 5000):                           "more than 4096 bytes",
+		minimal + "@include=i\n[n]\n@include=i\n[i]\ntype=include\nx=" + strings.Repeat("a", 600_000): "@include copies more than",
+		minimal + "replication_user=r\n  replication_password=hunter2":                                "remove the indentation",
+		minimal + "replication_custom_options=MASTER_PASSWORD='hunter2":                               "option 1 is malformed",
+		minimal + "failcount=$N\n[maxscale]\nsubstitute_variables=true":                               "variable N is not set",
 	} {
 		secrets := filepath.Join(t.TempDir(), "secrets")
 		_, err := convertText(t, text, secrets)

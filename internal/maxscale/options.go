@@ -21,7 +21,12 @@ var tlsOptionKeys = map[string]string{
 func (c *converter) customOptions(s *section) []draft.Key {
 	var t draft.Table
 	seen := map[string]bool{}
-	for rest := s.text(customOptionsKey); strings.TrimSpace(rest) != ""; {
+	rest := s.text(customOptionsKey)
+	if len(rest) > maxCustomOptions {
+		s.fail(customOptionsKey, "it has more than %d bytes", maxCustomOptions)
+		return nil
+	}
+	for strings.TrimSpace(rest) != "" {
 		m := customOption.FindStringSubmatch(rest)
 		if m == nil || seen[strings.ToUpper(m[1])] {
 			s.fail(customOptionsKey, "option %d is malformed or repeated: write NAME='value', NAME='value'", len(seen)+1)

@@ -7,17 +7,18 @@ import (
 	"maps"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
-
-	"gopkg.in/ini.v1"
 
 	"github.com/lockstep-ha/lockstep/internal/textfile"
 )
 
-// Limits of one file. The INI library takes quadratic time in the number of sections and keys.
+// Limits; docs/limits.md lists them. Included settings and custom options are copied to every section that uses them.
 const (
-	maxSize  = 1 << 20
-	maxLines = 20_000
+	maxSize          = 1 << 20
+	maxLines         = 20_000
+	maxIncluded      = 1 << 20
+	maxCustomOptions = 4 << 10
 )
 
 // readAll reads a file and, as MaxScale does, the .cnf files below the directory FILE.d.
@@ -52,82 +53,84 @@ func readAll(path string) ([]*section, error) {
 	return all, nil
 }
 
-// guard precedes each value while the library reads it. The library would take a leading
-// backtick or quote for syntax; to MaxScale it is part of the password.
-const guard = "="
-
 var (
-	headerLine  = regexp.MustCompile(`^\[[^\]]+\]`)
-	settingLine = regexp.MustCompile(`^[@\w.-]+\s*=`)
+	headerLine  = regexp.MustCompile(`^\[([^\]]{1,256})\]`)
+	settingLine = regexp.MustCompile(`^([@\w.-]+)\s*=`)
 )
 
-// normalize removes comments and indentation, except that of continuation lines. It also finds
-// syntax errors, because the library's messages quote the line, which may hold a password.
-func normalize(text string) (string, error) {
+// parse returns the sections that have settings. Its errors quote no line, which may hold a password.
+func parse(text string) ([]*section, error) {
 	lines := strings.Split(text, "\n")
 	if len(lines) > maxLines {
-		return "", fmt.Errorf("the file has more than %d lines", maxLines)
+		return nil, fmt.Errorf("the file has more than %d lines", maxLines)
 	}
-	var out []string
-	keyIndent := -1
 	for i, raw := range lines {
-		line := strings.TrimSpace(raw)
-		indent := len(raw) - len(strings.TrimLeft(raw, " \t"))
-		switch {
-		case line == "" || line[0] == '#' || line[0] == ';':
+		if line := strings.TrimSpace(raw); strings.HasPrefix(line, "#") || strings.HasPrefix(line, ";") {
+			lines[i] = ""
+		}
+	}
+	sections := []*section{newSection("")}
+	for i := 0; i < len(lines); i++ {
+		line, s := strings.TrimSpace(lines[i]), sections[len(sections)-1]
+		if line == "" {
 			continue
-		case headerLine.MatchString(line):
-			line, keyIndent = headerLine.FindString(line), -1
-		case keyIndent >= 0 && indent > keyIndent:
-			line = " " + line
-		case settingLine.MatchString(line):
-			line, keyIndent = strings.Replace(line, "=", "="+guard, 1), indent
-		default:
-			return "", fmt.Errorf("line %d is neither [section] nor key=value: correct it, or check that this is a maxscale.cnf", i+1)
 		}
-		out = append(out, line)
+		if m := headerLine.FindStringSubmatch(line); m != nil {
+			sections = append(sections, newSection(strings.TrimSpace(m[1])))
+			continue
+		}
+		m := settingLine.FindStringSubmatch(line)
+		if m == nil {
+			return nil, fmt.Errorf("line %d is neither [section] nor key=value: correct it, or check that this is a maxscale.cnf", i+1)
+		}
+		more := continuation(lines[i+1:], indentation(lines[i]))
+		key, value := strings.ToLower(m[1]), joinLines(line[len(m[0]):], more)
+		if s.has(key) && s.values[key] != value {
+			return nil, fmt.Errorf("[%s] sets %s twice: keep one", s.name, key)
+		}
+		s.values[key] = value
+		i += len(more)
 	}
-	return strings.Join(out, "\n"), nil
+	return slices.DeleteFunc(sections, func(s *section) bool { return len(s.values) == 0 }), nil
 }
 
-func parse(text string) ([]*section, error) {
-	text, err := normalize(text)
-	if err != nil {
-		return nil, err
-	}
-	file, err := ini.LoadSources(ini.LoadOptions{
-		InsensitiveKeys: true, IgnoreContinuation: true, IgnoreInlineComment: true, KeyValueDelimiters: "=",
-		AllowPythonMultilineValues: true, AllowNonUniqueSections: true, AllowShadows: true, ReaderBufferSize: len(text),
-	}, []byte(text))
-	if err != nil {
-		return nil, errors.New("this is not an INI file: check that it is a maxscale.cnf")
-	}
-	var out []*section
-	for _, from := range file.Sections() {
-		s := &section{name: strings.TrimSpace(from.Name()), values: map[string]string{}, used: map[string]bool{}}
-		for _, k := range from.Keys() {
-			if len(k.ValueWithShadows()) > 1 {
-				return nil, fmt.Errorf("[%s] sets %s twice: keep one", s.name, k.Name())
-			}
-			s.values[k.Name()] = strings.TrimSpace(strings.TrimPrefix(k.Value(), guard))
-		}
-		if len(s.values) > 0 {
-			out = append(out, s)
+func indentation(line string) int { return len(line) - len(strings.TrimLeft(line, " \t")) }
+
+// continuation returns the leading lines that are blank, or indented more than their key.
+func continuation(lines []string, keyIndent int) []string {
+	for i, raw := range lines {
+		if line := strings.TrimSpace(raw); line != "" && (indentation(raw) <= keyIndent || headerLine.MatchString(line)) {
+			return lines[:i]
 		}
 	}
-	return out, nil
+	return lines
 }
 
-// include copies the settings of the @include sections that s does not set itself.
-func (s *section) include(byName map[string]*section) {
+func joinLines(first string, more []string) string {
+	parts := []string{first}
+	for _, line := range more {
+		if line = strings.TrimSpace(line); line != "" {
+			parts = append(parts, line)
+		}
+	}
+	return strings.TrimSpace(strings.Join(parts, "\n"))
+}
+
+// include copies the settings of the @include sections that s does not set itself, and takes their size from the budget.
+func (s *section) include(byName map[string]*section, budget *int) {
 	merged := map[string]string{}
 	for _, name := range s.list("@include") {
 		other := byName[objectName(name)]
-		if other == nil || other.word("type") != "include" {
+		if other == nil || other.kind != "include" {
 			s.fail("@include", "there is no section [%s] with type=include", name)
 			return
 		}
-		maps.Copy(merged, other.values)
+		for key, value := range other.values {
+			if *budget -= len(key) + len(value); *budget < 0 {
+				return
+			}
+			merged[key] = value
+		}
 	}
 	maps.Copy(merged, s.values)
 	s.values = merged

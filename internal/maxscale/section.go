@@ -14,7 +14,9 @@ import (
 // section is one [section]. Its accessors record which keys were read, so that the rest can be
 // listed, and keep the first error.
 type section struct {
-	name   string
+	name string
+	// kind is the value of type.
+	kind   string
 	values map[string]string
 	used   map[string]bool
 	// env looks up a $VARIABLE; it is nil without substitute_variables.
@@ -22,7 +24,13 @@ type section struct {
 	err error
 }
 
+func newSection(name string) *section {
+	return &section{name: name, values: map[string]string{}, used: map[string]bool{}}
+}
+
 var (
+	// placeholder matches what a template engine or envsubst should have replaced.
+	placeholder     = regexp.MustCompile(`\$\{\w+[^}]*\}|\{\{.*\}\}|^\$[A-Z_][A-Z0-9_]*$`)
 	trailingComment = regexp.MustCompile(`(?m)[ \t]+[#;][^'"\n]*$`)
 	variablePattern = regexp.MustCompile(`^\$[A-Za-z_]\w*$`)
 )
@@ -55,13 +63,31 @@ func (s *section) variable(key string) string {
 func (s *section) text(key string) string {
 	name := s.variable(key)
 	if name == "" {
-		return trailingComment.ReplaceAllString(s.values[key], "")
+		return stripQuotes(trailingComment.ReplaceAllString(s.values[key], ""))
 	}
 	value, ok := s.env(name)
 	if !ok {
 		s.fail(key, "the environment variable %s is not set: export it and convert again", name)
 	}
+	return stripQuotes(value)
+}
+
+// stripQuotes removes a matching pair of quotes. MaxScale has no escapes inside them.
+func stripQuotes(value string) string {
+	if n := len(value); n >= 2 && value[0] == value[n-1] && (value[0] == '"' || value[0] == '\'') {
+		return value[1 : n-1]
+	}
 	return value
+}
+
+// literalPassword returns a password, and whether it may end in a comment: without quotes, # is part of it.
+func (s *section) literalPassword(key string) (value string, doubtful bool) {
+	value = s.values[key]
+	bare := trailingComment.ReplaceAllString(value, "")
+	if inner := stripQuotes(bare); inner != bare {
+		return inner, false
+	}
+	return value, bare != value
 }
 
 // line is text for a key whose value cannot span lines. An indented setting below it, which may
@@ -70,9 +96,13 @@ func (s *section) line(key string) string {
 	value, _, more := strings.Cut(s.text(key), "\n")
 	if more {
 		s.fail(key, indentedLine)
+	} else if placeholder.MatchString(value) {
+		s.fail(key, "the value is a placeholder: %s", placeholderRemedy)
 	}
 	return value
 }
+
+const placeholderRemedy = "convert the file that is generated from this template, or write $NAME and set substitute_variables=true"
 
 const indentedLine = "the indented line below it continues its value: remove the indentation"
 
@@ -88,11 +118,12 @@ func (s *section) word(key string) string { return strings.ToLower(s.line(key)) 
 
 func (s *section) list(key string) []string {
 	var out []string
+	seen := map[string]bool{}
 	for item := range strings.SplitSeq(s.text(key), ",") {
-		if item = strings.TrimSpace(item); strings.Contains(item, "\n") || strings.Contains(item, "=") {
+		if item = strings.Trim(item, " \t\n\"'"); strings.Contains(item, "\n") || strings.Contains(item, "=") {
 			s.fail(key, indentedLine)
-		} else if item != "" && !slices.Contains(out, item) {
-			out = append(out, item)
+		} else if item != "" && !seen[item] {
+			out, seen[item] = append(out, item), true
 		}
 	}
 	return out

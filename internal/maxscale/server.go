@@ -3,6 +3,7 @@ package maxscale
 import (
 	"cmp"
 	"net"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/config"
@@ -12,21 +13,38 @@ import (
 // servers resolves a list of server names.
 func (c *converter) servers(m *section, key string) []*section {
 	var out []*section
+	seen := map[*section]bool{}
 	for _, name := range m.list(key) {
-		if s := c.byName[objectName(name)]; s != nil && s.word("type") == "server" {
-			out = append(out, s)
-		} else {
+		s := c.byName[objectName(name)]
+		if s == nil || s.kind != "server" {
 			m.fail(key, "there is no section [%s] with type=server: add it, or correct the name", name)
+			return nil
+		}
+		if !seen[s] {
+			out, seen[s] = append(out, s), true
 		}
 	}
 	return out
+}
+
+// claim reports whether no other monitor has one of the servers, which MaxScale requires too.
+func (c *converter) claim(m *section, servers []*section) bool {
+	for _, s := range servers {
+		if other := c.monitored[s]; other != nil {
+			m.fail("servers", "[%s] is already monitored by [%s]: list it once", s.name, other.name)
+			return false
+		}
+		c.monitored[s] = m
+	}
+	return true
 }
 
 // server converts a server section. Its own replication_custom_options replace the monitor's as a whole.
 func (c *converter) server(s *section, cluster string, replicationOptions []draft.Key) draft.Table {
 	t := draft.Table{Path: []string{"cluster", cluster, "server"}, Array: true}
 	add := func(key, value string) {
-		if err := config.CheckValue(key, value); err != nil && !strings.Contains(value, "${") {
+		refers := strings.Contains(strings.ReplaceAll(value, "$$", ""), "${")
+		if err := config.CheckValue(key, value); err != nil && !refers {
 			s.fail(key, "%v", err)
 		}
 		t.Add(key, draft.Template(value), "")
@@ -78,12 +96,25 @@ func (c *converter) tlsFiles(t *draft.Table, servers []*section) {
 			if !s.has(key) || tlsMode(s) == config.TLSDisabled {
 				continue
 			}
-			if chosen = cmp.Or(chosen, s.template(key)); chosen != s.template(key) {
+			if chosen = cmp.Or(chosen, c.path(s, key)); chosen != c.path(s, key) {
 				c.dropped(s, key, "all servers of a cluster share one tls_"+file)
 			}
 		}
 		if chosen != "" {
 			t.Add("tls_"+file, draft.Template(chosen), copyFile)
 		}
+	}
+}
+
+// proxyProtocol moves the servers' setting to the cluster.
+func (c *converter) proxyProtocol(t *draft.Table, servers []*section) {
+	const key = "proxy_protocol"
+	on := slices.DeleteFunc(slices.Clone(servers), func(s *section) bool { return !s.flag(key) })
+	if len(on) == len(servers) {
+		t.Add(key, draft.Bool(true), "For write_listen and read_listen. Add every host that runs lockstepd to the servers' proxy_protocol_networks.")
+		return
+	}
+	for _, s := range on {
+		c.dropped(s, key, "Lockstep's proxy_protocol applies to all servers of a cluster, and some have it off")
 	}
 }
