@@ -64,12 +64,20 @@ func (c *Controller) fence(ctx context.Context, s *snapshot.Snapshot, v operatio
 	return v
 }
 
-// replaceable reports whether a failover could be planned once the primary is off. If not, fencing would turn
-// a freeze that may pass into a lasting outage.
+// replaceable reports whether a failover would be accepted. If not, fencing would turn a freeze that may pass
+// into a lasting outage. The primary is judged as it is, because powering it off hides what it shows against
+// a failover, and also as it will be once it is off.
 func (c *Controller) replaceable(cluster operation.Cluster) bool {
+	accepted := func() bool {
+		_, err := operation.PlanFailover(cluster, c.env.Policy, operation.Request{Kind: operation.Failover, Automatic: true})
+		return err == nil
+	}
+	c.Describe(&cluster, cluster.Servers[cluster.Primary].Name) // the detector has looked since
+	if !accepted() {
+		return false
+	}
 	cluster.Servers = snapshot.Amend(cluster.Servers, cluster.Primary, func(p *topology.Server) { p.Evidence = topology.TimedOut })
-	_, err := operation.PlanFailover(cluster, c.env.Policy, operation.Request{Kind: operation.Failover, Automatic: true})
-	return err == nil
+	return accepted()
 }
 
 func (c *Controller) startFence(ctx context.Context, p topology.Server, now time.Duration) {

@@ -24,6 +24,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // TestFenceCommandIsBelieved: a primary counts as dead from when the command has ended
@@ -138,4 +139,42 @@ func TestFenceOutputShowsNoPassword(t *testing.T) {
 	redact.Register(password)
 	err := runFence(t.Context(), []string{"sh", "-c", "echo login " + password + "; exit 1"}, "main", topology.Server{})
 	require.EqualError(t, err, "exit status 1: login ********")
+}
+
+func TestFenceOnlyIfTheFailoverIsAccepted(t *testing.T) {
+	t.Parallel()
+	for name, x := range map[string]struct {
+		evidence topology.Evidence
+		// applied is what the primary had replicated from another server.
+		applied string
+		fenced  bool
+	}{
+		"silent":                {topology.TimedOut, "", true},
+		"cannot write":          {topology.WriteFailed, "", true},
+		"outdated":              {topology.Outdated, "", true},
+		"outdated and diverged": {topology.Outdated, "1-9-5", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			position := func(text string) gtid.Position {
+				p, err := gtid.ParsePosition(text)
+				require.NoError(t, err)
+				return p
+			}
+			e, s, fenced := snapshottest.Env(), snapshottest.New(election.Primary), false
+			e.Policy = operation.Policy{AutoFailover: true, ReplicationUser: "repl", StateSchema: "-"}
+			c := New(e, store.New(e), nil, func(context.Context, topology.Server, func(error)) { fenced = true })
+			s.Servers[0].Evidence, s.Servers[0].SlavePos = x.evidence, position(x.applied)
+			for i := range s.Servers[1:] {
+				r, has := &s.Servers[1+i], position("0-1-10")
+				r.LogBin, r.LogReplicaWrites, r.CurrentPos, r.SlavePos, r.BinlogPos = topology.Yes, topology.Yes, has, has, has
+				r.Replication[0].Received, r.Replication[0].UsesGTID = has, true
+			}
+			for range 2 {
+				c.Detect(t.Context(), s, operation.Cluster{Now: s.Now, Servers: s.Servers, Graph: s.Graph})
+				s.Now += s.Timing.FailoverAfter()
+			}
+			require.Equal(t, x.fenced, fenced)
+		})
+	}
 }
