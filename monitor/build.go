@@ -93,6 +93,9 @@ func (m *Monitor) build(s *snapshot.Snapshot, o publication.Offer, began, took t
 		report.Faults = append(report.Faults, snapshot.Fault(f))
 	}
 	report.Faults = append(report.Faults, m.leader.Faults(s)...)
+	if slices.ContainsFunc(v.Monitors, func(p PeerView) bool { return p.Operates }) {
+		report.Faults = append(report.Faults, m.store.WatcherFaults()...)
+	}
 	m.checks.Report(s, &report)
 	v.Faults, v.Notes = v.Faults[:0], report.Notes
 	for _, f := range report.Faults {

@@ -110,9 +110,13 @@ func (st *Store) reconcile(s *snapshot.Snapshot, primary int) {
 	}
 }
 
-// ForgetUnshared drops what a monitor without the majority cannot keep up to date if there is no table.
+// ForgetUnshared drops what a monitor without the majority cannot keep up to date if it writes no table.
 func (st *Store) ForgetUnshared() {
-	if !st.Persistent() {
+	if st.Persistent() {
+		return
+	}
+	maps.DeleteFunc(st.rows, func(_ string, r row) bool { return r.witnesses == ownRow }) // their versions would hide the table's
+	if _, read := st.rows[rowPrimary]; !read {
 		st.state.Overruled = nil
 	}
 }

@@ -101,10 +101,10 @@ func New(e *env.Env) *Store {
 // State returns the current state, for reading only.
 func (st *Store) State() *State { return &st.state }
 
-// Persistent reports whether there is a state table.
-func (st *Store) Persistent() bool {
-	return st.env.Policy.StateSchema != "-" && st.env.Policy.ReplicationUser != ""
-}
+func (st *Store) hasTable() bool { return st.env.Policy.StateSchema != "-" }
+
+// Persistent reports whether this monitor writes a state table. A watch-only monitor only reads it.
+func (st *Store) Persistent() bool { return st.hasTable() && st.env.Policy.ReplicationUser != "" }
 
 // Problem says why the table cannot be read or written; "" if it can.
 func (st *Store) Problem() string { return st.problem }
@@ -119,7 +119,7 @@ func (st *Store) Annotate(sv *topology.Server) {
 
 // Faults reports a table that cannot be used. leads is true once this monitor has begun to act.
 func (st *Store) Faults(s *snapshot.Snapshot, leads bool) (out []snapshot.Fault) {
-	if st.problem != "" {
+	if st.problem != "" && st.Persistent() {
 		out = append(out, snapshot.Fault{Code: "state_not_kept", Text: st.problem,
 			Remedy: "the monitor will retry; if a privilege is missing, grant what lockstepctl grants --operate prints " +
 				"(including CREATE, SELECT, INSERT, UPDATE ON " + st.schema() + `.*), or set state_schema = ""`})
@@ -130,6 +130,16 @@ func (st *Store) Faults(s *snapshot.Snapshot, leads bool) (out []snapshot.Fault)
 			Remedy: "look for a session that locks it (SHOW PROCESSLIST) and run CHECK TABLE; lockstepctl call failover still works"})
 	}
 	return out
+}
+
+// WatcherFaults reports that a watch-only monitor may not read the table. Its account needs that privilege only
+// beside a monitor that writes the table, so the caller asks only then.
+func (st *Store) WatcherFaults() []snapshot.Fault {
+	if st.problem == "" || st.Persistent() {
+		return nil
+	}
+	return []snapshot.Fault{{Code: "state_not_kept", Text: st.problem,
+		Remedy: "grant SELECT ON " + st.schema() + `.* to this monitor's account, or set state_schema = ""`}}
 }
 
 // set changes a row and marks it to be written to every server.

@@ -57,7 +57,7 @@ func (st *Store) Invalidate() { st.fresh = false }
 // Read reads the table on every reachable server, if that is due. operating is true while an operation of
 // this monitor moves the primary.
 func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool) {
-	if !st.Persistent() {
+	if !st.hasTable() {
 		return
 	}
 	s, now := x.Snapshot, x.Now()
@@ -88,9 +88,8 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 			found[server], st.noTable[server] = nil, true
 		case a.Code == codeDeniedTable || a.Code == codeDeniedSchema || a.Code == codeDenied:
 			found[server] = nil
-			st.problem = fmt.Sprintf("the table %s on %s cannot be read (access denied): a failover by another monitor does not "+
-				"block this one's",
-				st.table(), server)
+			st.problem = fmt.Sprintf("the table %s on %s cannot be read (access denied): this monitor misses the pauses, "+
+				"maintenance, rebuilds and failovers that other monitors record", st.table(), server)
 		case lastingError(a.Code): // waiting for this copy would not help
 		case a.Err != nil:
 			unanswered++
@@ -98,12 +97,18 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 			found[server] = nil
 		default:
 			found[server] = parseRows(&a.Tables[0], now)
+			maps.DeleteFunc(found[server], func(name string, _ row) bool { return !st.Persistent() && unfinishedWork(name) })
 		}
 	}
 	if st.fresh = len(found) > 0; st.fresh && (unanswered == 0 || 2*len(found) > len(s.Servers)) {
 		st.loadedAt = max(now, 1)
 	}
 	st.merge(found, operating)
+}
+
+// unfinishedWork reports whether a row makes the primary monitor change servers, which a watch-only monitor must not do.
+func unfinishedWork(name string) bool {
+	return name == rowMove || name == rowEvents || name == rowConnections || name == rowSemiSync
 }
 
 // canWrite reports whether the table of server i may be written. During a rebuild it would be lost or in the way.

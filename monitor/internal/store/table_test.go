@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
@@ -41,4 +42,38 @@ func TestWhenTheStateCountsAsRead(t *testing.T) {
 		st.Read(t.Context(), executor.New(executor.NewFleet(failing{codes: codes}), s, e.Clock, nil), false)
 		require.Equal(t, read, !st.Unknown(s), "%v", codes)
 	}
+}
+
+// holding is a fleet whose servers all have these rows, as name and value, in version 1.
+type holding struct {
+	executor.Core
+	rows map[string]string
+}
+
+func (h holding) Do(_ context.Context, actions []backend.Action) (out []backend.Outcome) {
+	table := sqlrows.Table{Columns: []string{"name", "value", "version", "age"}}
+	for name, value := range h.rows {
+		table.Rows = append(table.Rows, []*string{&name, &value, new("1"), new("0")})
+	}
+	for range actions {
+		out = append(out, backend.Outcome{Result: backend.Done, Tables: []sqlrows.Table{table}})
+	}
+	return out
+}
+
+func TestWatchOnlyMonitorFollowsTheTable(t *testing.T) {
+	e, s := snapshottest.Env(), snapshottest.New(election.Secondary)
+	st := New(e)
+	st.SetOverride("s2", Override{}) // from a time when it had the majority
+	st.SetOverride("s2", Override{})
+	st.ForgetUnshared()
+	st.Read(t.Context(), executor.New(executor.NewFleet(holding{rows: map[string]string{
+		"server s2": `{"drain":true}`, "primary": `{"server":"s1","overruled":["s3"]}`, "events": `{"pending":"s1"}`,
+	}}), s, e.Clock, nil), false)
+	st.ForgetUnshared()
+
+	st.Annotate(&s.Servers[1])
+	require.True(t, s.Servers[1].Drain)
+	require.Equal(t, []string{"s3"}, st.State().Overruled)
+	require.Empty(t, st.State().EventsPending, "it must not complete the operations of others")
 }
