@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
 
 // errFaults is returned by check when something has to be mended.
@@ -28,55 +29,106 @@ func checkCommand(a *app) *cobra.Command {
 				return err
 			}
 			d.thorough = true
-			out := cmd.OutOrStdout()
-			for _, w := range d.file.Warnings {
-				fmt.Fprintf(out, "warning  %s\n", w)
+			result := checkAnswer{Warnings: []string{}}
+			for _, w := range d.file.CheckWarnings() {
+				result.Warnings = append(result.Warnings, w.String())
 			}
-			views, err := d.Clusters(cmd.Context())
-			if err != nil {
+			if result.Clusters, err = d.Clusters(cmd.Context()); err != nil {
 				return err
 			}
-			faults := 0
-			for _, v := range views {
-				t := v.Monitor.Timing
-				fmt.Fprintf(out, "cluster %s: wait_timeout %d ms, failcount %d (smallest safe one %d), settles %d ms\n",
-					v.Cluster, t.WaitTimeoutMS, t.Failcount, t.SafeFailcount, t.SettleMS)
-				for _, s := range v.Servers {
-					word := "ok     "
-					if s.Evidence != "answered" {
-						word = "FAULT  "
-						if !named(v.Faults, s.Name) {
-							faults++
-						}
-					}
-					fmt.Fprintf(out, "%s  %s (%s): %s %s\n", word, s.Name, s.Address, s.Evidence, s.Version)
-					if s.Detail != "" {
-						fmt.Fprintf(out, "         %s\n", s.Detail)
-					}
-				}
-				if v.Primary != nil {
-					fmt.Fprintf(out, "primary  %s\n", v.Primary.Name)
-				} else {
-					fmt.Fprintf(out, "note     %s\n", v.Reason)
-				}
-				for _, f := range v.Faults {
-					fmt.Fprintf(out, "FAULT    %s\n", f.Text)
-					if f.Remedy != "" {
-						fmt.Fprintf(out, "         -> %s\n", f.Remedy)
-					}
-					faults++
-				}
-				for _, n := range v.Notes {
-					fmt.Fprintf(out, "note     %s\n", n)
-				}
-				faults += checkReadiness(out, v)
-			}
-			if faults > 0 {
-				return fmt.Errorf("%w: %d", errFaults, faults)
-			}
-			return nil
+			return a.print(result.answer())
 		},
 	}
+}
+
+// checkAnswer is the JSON form of check.
+type checkAnswer struct {
+	Faults   int            `json:"faults"`
+	Warnings []string       `json:"warnings"`
+	Clusters []monitor.View `json:"clusters"`
+}
+
+// finding is one entry in the text of check.
+type finding struct{ label, text, detail string }
+
+const labelFault = "FAULT"
+
+func (c checkAnswer) answer() answer {
+	var all []finding
+	for _, w := range c.Warnings {
+		all = append(all, finding{label: "warning", text: w})
+	}
+	for i := range c.Clusters {
+		v := &c.Clusters[i]
+		v.Readiness = v.Readiness.Without(readiness.CodeNoHolder) // check runs before lockstepd does
+		all = slices.Concat(all, clusterFindings(*v), readinessFindings(*v))
+	}
+	for _, f := range all {
+		if f.label == labelFault {
+			c.Faults++
+		}
+	}
+	ans := answer{data: c, text: func(p *page) {
+		for _, f := range all {
+			p.line("%-8s %s", f.label, clean(f.text))
+			if f.detail != "" {
+				p.line("%-8s %s", "", clean(f.detail))
+			}
+		}
+	}}
+	if c.Faults > 0 {
+		ans.err = fmt.Errorf("%w: %d", errFaults, c.Faults)
+	}
+	return ans
+}
+
+func clusterFindings(v monitor.View) []finding {
+	all := []finding{{label: "cluster", text: v.Cluster}}
+	for _, s := range v.Servers {
+		f := finding{"ok", fmt.Sprintf("%s (%s): %s %s", s.Name, s.Address, s.Evidence, s.Version), s.Detail}
+		if s.Evidence != "answered" {
+			if f.label = labelFault; named(v.Faults, s.Name) {
+				f.label = "failed" // its fault follows
+			}
+		}
+		all = append(all, f)
+	}
+	if v.Primary != nil {
+		all = append(all, finding{label: "primary", text: v.Primary.Name})
+	} else {
+		all = append(all, finding{label: "note", text: v.Reason})
+	}
+	for _, f := range v.Faults {
+		all = append(all, finding{labelFault, f.Text, arrow(f.Remedy)})
+	}
+	for _, n := range v.Notes {
+		all = append(all, finding{label: "note", text: n})
+	}
+	return all
+}
+
+// readinessFindings ends with the verdict. Blockers are faults only if auto_failover is on.
+func readinessFindings(v monitor.View) (all []finding) {
+	label := "note"
+	if v.Operations.AutoFailover {
+		label = labelFault
+	}
+	for _, b := range v.Readiness.Blockers {
+		if !slices.ContainsFunc(v.Faults, func(f monitor.FaultView) bool { return f.Text == b.Text }) {
+			all = append(all, finding{label, b.Text + " (" + b.Code + ")", arrow(b.Remedy)})
+		}
+	}
+	for _, advice := range v.Readiness.Advice {
+		all = append(all, finding{label: "note", text: advice})
+	}
+	return append(all, finding{label: "failover", text: verdictLine(v.Readiness)})
+}
+
+func arrow(remedy string) string {
+	if remedy == "" {
+		return ""
+	}
+	return "-> " + remedy
 }
 
 // named reports whether one of the faults is about a server.

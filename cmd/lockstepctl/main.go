@@ -12,9 +12,11 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/lockstep-ha/lockstep/internal/buildinfo"
+	"github.com/lockstep-ha/lockstep/internal/redact"
 )
 
 // version is set by the linker.
@@ -70,7 +72,9 @@ func (a *app) run(ctx context.Context, args []string) int {
 	if err == nil {
 		return exitOK
 	}
-	report(a.stderr, err)
+	var message strings.Builder
+	report(&message, err)
+	_, _ = io.WriteString(a.stderr, redact.Arguments(message.String(), args))
 	var how health
 	switch {
 	case errors.As(err, &how):

@@ -60,11 +60,13 @@ func TestOutputs(t *testing.T) {
 func TestYAMLEqualsJSON(t *testing.T) {
 	v := shop(t)
 	v.Reason = "a: \"b\" # c\nno\t<&> \u2028 ü"
+	v.Servers[1].Detail, v.Servers[2].Detail = "it\u00e2\u0080\u0099s \x7f\u0085\uffff", "a\u202eb"
 	v.Servers[0].Version, v.Servers[0].Site, v.Servers[0].CurrentPos, v.Servers[0].Detail = "11.4", "no", "null", "2026-01-01"
 	v.Servers[0].LagSource, v.Servers[0].Flavor, v.Servers[0].BinlogPos = "0x1f", "12:30:45", "- x"
 	var js, ya bytes.Buffer
 	require.NoError(t, writeJSON(&js, v))
 	require.NoError(t, writeYAML(&ya, v))
+	require.NotRegexp(t, "[\u0080-\u009f\u202e]", js.String()+ya.String())
 	var want, got any
 	require.NoError(t, json.Unmarshal(js.Bytes(), &want))
 	require.NoError(t, yaml.Unmarshal(ya.Bytes(), &got))
@@ -129,6 +131,8 @@ func TestExitCodes(t *testing.T) {
 		{"list clusters shop", exitUsage, "takes no arguments"},
 		{"primary a b", exitUsage, "at most 1 argument"},
 		{"show server", exitUsage, "1 argument"},
+		{"status -pTulip", exitUsage, "in -p********;"},
+		{"admin:Tulip@db1", exitUsage, `unknown command "admin:********@db1"`},
 		{"primary --nosuch", exitUsage, "unknown flag"},
 		{"primary -o xml", exitUsage, "table, json or yaml"},
 		{"primary --timeout 0s", exitUsage, "greater than zero"},

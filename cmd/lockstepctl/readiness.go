@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -49,31 +48,6 @@ func inBlockers(r readiness.Verdict, parts ...string) bool {
 	return slices.ContainsFunc(r.Blockers, func(b readiness.Blocker) bool {
 		return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(b.Text, part) })
 	})
-}
-
-// checkReadiness prints the verdict of check and returns how many blockers count as faults: none unless
-// auto_failover is on. check runs before lockstepd does, so a missing monitor is no blocker.
-func checkReadiness(out io.Writer, v monitor.View) (faults int) {
-	r := v.Readiness.Without(readiness.CodeNoHolder)
-	fmt.Fprintf(out, "failover %s\n", verdictLine(r))
-	for _, b := range r.Blockers {
-		if slices.ContainsFunc(v.Faults, func(f monitor.FaultView) bool { return f.Text == b.Text }) {
-			continue // printed and counted as a fault
-		}
-		word := "note   "
-		if v.Operations.AutoFailover {
-			word = "FAULT  "
-			faults++
-		}
-		fmt.Fprintf(out, "%s  %s (%s)\n", word, clean(b.Text), b.Code)
-		if b.Remedy != "" {
-			fmt.Fprintf(out, "         -> %s\n", clean(b.Remedy))
-		}
-	}
-	for _, advice := range r.Advice {
-		fmt.Fprintf(out, "note     %s\n", advice)
-	}
-	return faults
 }
 
 // blockerTexts says why automatic failover, if it is on, is not ready.

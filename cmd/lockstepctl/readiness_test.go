@@ -30,7 +30,10 @@ func TestCommandsUseTheVerdict(t *testing.T) {
 		v.Readiness = readiness.Blocked(readiness.Blocker{Code: x.code, Text: "the cause", Remedy: "the remedy"}).Without("")
 		var out strings.Builder
 		require.Equal(t, x.status, statusOf(v).health, x)
-		require.Equal(t, x.faults, checkReadiness(&out, v), x)
+		checked := checkAnswer{Clusters: []monitor.View{v}}.answer()
+		checked.text(&page{out: &out})
+		require.Equal(t, x.faults, strings.Count(out.String(), labelFault), x)
+		require.Equal(t, x.faults > 0, checked.err != nil, x)
 		require.Equal(t, x.healthy, len(unhealthyBlockers(v)) == 0, x)
 		require.Equal(t, x.ready, notReady(v, "") == "", x)
 		if x.faults > 0 {

@@ -3,17 +3,18 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/lockstep-ha/lockstep/internal/redact"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -38,10 +39,15 @@ func (a *app) render(out *bytes.Buffer, ans answer) error {
 }
 
 func writeJSON(out io.Writer, data any) error {
-	enc := json.NewEncoder(out)
+	var buf strings.Builder
+	enc := json.NewEncoder(&buf)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
-	return enc.Encode(data)
+	if err := enc.Encode(data); err != nil {
+		return err
+	}
+	_, err := io.WriteString(out, redact.EscapeControls(buf.String()))
+	return err
 }
 
 // writeYAML writes the JSON form as YAML: same names, same order.
@@ -55,18 +61,20 @@ func writeYAML(out io.Writer, data any) error {
 		return fmt.Errorf("as YAML: %w", err)
 	}
 	plain(&doc)
-	enc := yaml.NewEncoder(out)
+	buf.Reset()
+	enc := yaml.NewEncoder(&buf)
 	enc.SetIndent(2)
-	if err := enc.Encode(&doc); err != nil {
+	if err := errors.Join(enc.Encode(&doc), enc.Close()); err != nil {
 		return fmt.Errorf("as YAML: %w", err)
 	}
-	return enc.Close()
+	_, err := io.WriteString(out, redact.EscapeControls(buf.String()))
+	return err
 }
 
 // plain drops the braces and quotes that JSON needs. Strings that YAML would
-// read as something else keep their quotes.
+// read as something else, or that need escapes, keep their quotes.
 func plain(n *yaml.Node) {
-	if len(n.Content) > 0 || n.Kind == yaml.ScalarNode {
+	if len(n.Content) > 0 || n.Kind == yaml.ScalarNode && redact.EscapeControls(n.Value) == n.Value {
 		n.Style = 0
 	}
 	for _, c := range n.Content {
@@ -146,17 +154,7 @@ func (p *page) state(labels []string) string {
 
 // clean takes control characters out of text that others have written: it must
 // not steer the terminal or break lines.
-func clean(s string) string {
-	return strings.Map(func(r rune) rune {
-		switch {
-		case r == '\n', r == '\t', r == '\u2028', r == '\u2029':
-			return ' '
-		case unicode.IsControl(r), unicode.Is(unicode.Bidi_Control, r):
-			return '?'
-		}
-		return r
-	}, s)
-}
+func clean(s string) string { return redact.Controls(s) }
 
 // or returns the cleaned text, or other for none.
 func or(s, other string) string {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/redact"
 )
 
 const (
@@ -109,5 +110,28 @@ func newLogger(f *config.File, out *logWriter) zerolog.Logger {
 		return zerolog.New(out).With().Timestamp().Logger()
 	}
 	_, noColor := os.LookupEnv("NO_COLOR")
-	return zerolog.New(zerolog.ConsoleWriter{Out: out, TimeFormat: time.RFC3339, NoColor: noColor}).With().Timestamp().Logger()
+	writer := zerolog.ConsoleWriter{Out: out, TimeFormat: time.RFC3339, NoColor: noColor, FormatPrepare: cleanEvent}
+	return zerolog.New(writer).With().Timestamp().Logger()
+}
+
+// cleanEvent keeps text from servers and commands from steering the terminal or adding lines.
+func cleanEvent(event map[string]any) error {
+	for name, value := range event {
+		event[name] = cleanValue(value)
+	}
+	return nil
+}
+
+func cleanValue(value any) any {
+	switch v := value.(type) {
+	case string:
+		return redact.Controls(v)
+	case []any:
+		for i := range v {
+			v[i] = cleanValue(v[i])
+		}
+	case map[string]any:
+		_ = cleanEvent(v)
+	}
+	return value
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/config"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -75,4 +76,15 @@ func TestLogReaderIsGone(t *testing.T) {
 	defer func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }()
 	require.NoError(t, w.Close())
 	answers(t, "http://"+addr+"/healthz", http.StatusOK)
+}
+
+func TestConsoleLogHasNoControls(t *testing.T) {
+	t.Setenv("NO_COLOR", "1")
+	const text = "a\x1b[2J\nb\u009b\u202e"
+	var out strings.Builder
+	w := newLogWriter(&out)
+	log := newLogger(&config.File{LogLevel: "info", LogFormat: "console"}, w)
+	log.Warn().Str("user", text).Strs("warnings", []string{text}).Msg(text)
+	w.flush()
+	require.Equal(t, 3, strings.Count(out.String(), "a?[2J b??"), out.String())
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/config"
 	"github.com/lockstep-ha/lockstep/internal/manpages"
+	"github.com/lockstep-ha/lockstep/internal/redact"
 )
 
 // Exit codes.
@@ -39,7 +40,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintf(log, "lockstepd: %v\n", err)
+	fmt.Fprintf(log, "lockstepd: %s\n", redact.Arguments(err.Error(), args))
 	switch {
 	case errors.Is(err, errConfig):
 		return exitConfig
@@ -104,8 +105,8 @@ func check(path string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	for _, w := range f.Warnings {
-		fmt.Fprintf(out, "warning: %s\n", w)
+	for _, w := range f.CheckWarnings() {
+		fmt.Fprintf(out, "warning: %s\n", redact.Controls(w.String()))
 	}
 	var problems []error
 	for _, c := range f.Clusters {

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -58,6 +59,15 @@ func (r *reader) http(v *values) HTTP {
 		r.warn(v.path("listen"), v.printed("listen"), "tokens cross the network in the clear", "set tls_cert and tls_key")
 	}
 	return h
+}
+
+// CheckWarnings are the Warnings, and one about the default access that only the check commands print.
+func (f *File) CheckWarnings() []Problem {
+	if h := f.HTTP; h.Listen == "" || len(h.Tokens) > 0 || h.ClientCA != "" {
+		return f.Warnings
+	}
+	return append(slices.Clip(f.Warnings), Problem{File: f.Path, Key: "http.token_file",
+		Text: "any user of this host may send commands to lockstepd", Remedy: "if others can log in here, set this key; see docs/api.md#access"})
 }
 
 // tokens reads the token file. No message has a word of its lines.

@@ -99,3 +99,12 @@ func TestAgentProblems(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+func TestCheckWarnsOfLocalCommands(t *testing.T) {
+	for _, h := range []HTTP{{}, {Listen: ":1", Tokens: []Token{{}}}, {Listen: ":1", ClientCA: "ca.pem"}} {
+		require.Empty(t, (&File{HTTP: h}).CheckWarnings())
+	}
+	f, err := Parse("F", []byte(valid), nil)
+	require.NoError(t, err)
+	require.ErrorContains(t, Problems(f.CheckWarnings()), "any user of this host may send commands")
+}

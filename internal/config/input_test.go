@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/redact"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -137,4 +138,16 @@ func FuzzValues(f *testing.F) {
 		literal, _ := new(reader).expand(strings.ReplaceAll(text, "$", "$$"))
 		require.Equal(t, text, literal)
 	})
+}
+
+func TestCommandsInheritNoSecret(t *testing.T) {
+	for _, name := range []string{"BY_KEY", "BY_REFERENCE", "NO_SECRET"} {
+		t.Setenv(name, "same")
+	}
+	text := in("replication_user='${NO_SECRET}'", "replication_password_env='BY_KEY'") + "[etcd]\nendpoints=['http://127.0.0.1:1']\nuser='u'\npassword='x${BY_REFERENCE}'"
+	_, err := Parse("F", []byte(text), os.LookupEnv)
+	require.NoError(t, err)
+	require.Contains(t, redact.Environ(), "NO_SECRET=same")
+	require.NotContains(t, redact.Environ(), "BY_KEY=same")
+	require.NotContains(t, redact.Environ(), "BY_REFERENCE=same")
 }

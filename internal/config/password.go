@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/redact"
 )
 
 // givenPasswords are the keys, out of name and its two variants, that a table has.
@@ -43,6 +45,7 @@ func (r *reader) password(v *values, name string, required bool) Secret {
 		return r.passwordFile(v, name)
 	case name + "_env":
 		at, variable := v.path(given[0]), v.str(given[0])
+		redact.RegisterVariable(variable)
 		s, ok := r.env(variable)
 		if !ok {
 			r.problem(at, shownEnv(variable), "this environment variable is not set", "")
@@ -53,6 +56,9 @@ func (r *reader) password(v *values, name string, required bool) Secret {
 		return Secret(s)
 	}
 	raw, _ := v.raw[name].(string)
+	for _, m := range reference.FindAllStringSubmatch(strings.ReplaceAll(raw, "$$", ""), -1) {
+		redact.RegisterVariable(m[1])
+	}
 	if raw != "" && !strings.Contains(raw, "${") && r.mode&0o007 != 0 {
 		r.warn(v.path(name), mask, fmt.Sprintf("any user of this host can read the password: the file's mode is %04o", r.mode.Perm()),
 			"chmod o= "+r.path+", or use "+name+"_file")
@@ -63,6 +69,8 @@ func (r *reader) password(v *values, name string, required bool) Secret {
 	s, _ := v.value[name].(Secret)
 	return s
 }
+
+var reference = regexp.MustCompile(`\$\{(\w+)\}`)
 
 // noPassword is how to say that there is none.
 func noPassword(name string) string { return "write " + name + ` = ""` }

@@ -1,6 +1,6 @@
 // Package redact removes secrets from text that comes from outside the process: errors of
 // servers and stores, replication status, and the output of commands. Apply it where such text
-// enters, before it is shortened.
+// enters, before it is shortened. Controls and EscapeControls apply where it leaves for a terminal.
 //
 // Secrets are registered for the whole process, because a command can print the secret of any
 // cluster. They are never forgotten: an old password can still be valid somewhere.

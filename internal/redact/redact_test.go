@@ -29,6 +29,12 @@ func TestText(t *testing.T) {
 		`alter user a identified with 'plugin' as "hash"`:          `alter user a identified with 'plugin' as "#"`,
 		"IDENTIFIED VIA ed25519 USING PASSWORD('x')":               "IDENTIFIED VIA ed25519 USING PASSWORD('#')",
 		"SET PASSWORD FOR 'a'@'%'='*12AB'":                         "SET PASSWORD FOR 'a'@'%'='#'",
+		"IDENTIFIED BY /* it's * new */ 'x' REPLACE 'y'":           "IDENTIFIED BY /* it's * new */ '#' REPLACE '#'",
+		"IDENTIFIED/**/BY -- note\n_utf8mb4'x'":                    "IDENTIFIED/**/BY -- note\n_utf8mb4'#'",
+		"IDENTIFIED /*!50700 WITH p */ BY /*!50700 'x' */":         "IDENTIFIED /*!50700 WITH p */ BY /*!50700 '#' */",
+		"SET PASSWORD /* a */ FOR a /* b */ = /* c */ 'x'":         "SET PASSWORD /* a */ FOR a /* b */ = /* c */ '#'",
+		"IDENTIFIED VIA unix_socket OR ed25519 USING 'x'":          "IDENTIFIED VIA unix_socket OR ed25519 USING '#'",
+		"SET password_hint = REPLACE('a', 'b', 'c')":               "SET password_hint = REPLACE('a', 'b', 'c')",
 		"near 'x, MASTER_PASSWORD='Z":                              "near 'x, MASTER_PASSWORD='#",
 	} {
 		require.Equal(t, strings.ReplaceAll(want, "#", Mask), Text(text))
@@ -56,4 +62,17 @@ func TestErrorKeepsItsCause(t *testing.T) {
 	require.EqualError(t, err, Mask+": EOF")
 	require.ErrorIs(t, err, io.EOF)
 	require.NoError(t, Error(nil))
+}
+
+func TestArguments(t *testing.T) {
+	for _, tc := range []struct{ arg, message, want string }{
+		{"-pa", "unknown flag in -pa; see --password", "unknown flag in -p#; see --password"},
+		{`-password=a"b`, `unknown "-password=a\"b"`, `unknown "-p#"`},
+		{"--from=admin:a:b@c@db:3306", "address admin:a:b@c@db:3306", "address admin:#@db:3306"},
+		{"http://u:pw@h:1", `cannot reach "http://u:pw@h:1"`, `cannot reach "http://u:#@h:1"`},
+		{"http://u@h:1", "cannot reach http://u@h:1", "cannot reach http://u@h:1"},
+		{"lockstep@'%'", "account lockstep@'%'", "account lockstep@'%'"},
+	} {
+		require.Equal(t, strings.ReplaceAll(tc.want, "#", Mask), Arguments(tc.message, []string{"init", tc.arg}))
+	}
 }

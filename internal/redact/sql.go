@@ -5,10 +5,13 @@ import (
 	"strings"
 )
 
-// passwordLiteral matches a password or its hash in SQL. The closing quote may have been cut off.
-var passwordLiteral = regexp.MustCompile(`(?is)(?:PASSWORD(?:\s+FOR\s+[^=\s]+)?\s*[=(]` +
-	`|IDENTIFIED\s+(?:(?:WITH|VIA)\s+\S+\s+)?(?:BY|AS|USING)(?:\s+PASSWORD)?)` +
-	`\s*('(?:[^'\\]|\\.?|'')*|"(?:[^"\\]|\\.?|"")*)`)
+// gap matches what may separate two tokens: white space, a comment, or an end of a comment that the server executes.
+const gap = `(?:\s|/\*M?!\d*|\*/|/\*(?:[^*]|\*+[^*/])*\*+/|(?:--\s|#)[^\n]*\n)`
+
+// passwordLiteral matches a password or its hash in SQL; ~ stands for a gap. The closing quote may have been cut off.
+var passwordLiteral = regexp.MustCompile(strings.ReplaceAll(`(?is)(?:PASSWORD(?:~+FOR~+(?:[^=\s]|~)+)?~*[=(]`+
+	`|IDENTIFIED~+(?:(?:WITH|VIA)~+\S+?~+)?(?:BY|AS|USING)(?:~+PASSWORD)?|\bOR~+\w+~+USING|\bREPLACE)`+
+	`~*(?:_\w+~*|[NX])?('(?:[^'\\]|\\.?|'')*|"(?:[^"\\]|\\.?|"")*)`, "~", gap))
 
 var unescape = strings.NewReplacer(`\\`, `\`, `''`, `'`, `\'`, `'`, `\"`, `"`, `\0`, "\x00")
 

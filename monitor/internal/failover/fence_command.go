@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"time"
@@ -33,7 +32,7 @@ func RunCommand(ctx context.Context, argv []string, cluster string, sv topology.
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
-	cmd.Env = append(os.Environ(), "LOCKSTEP_CLUSTER="+cluster, "LOCKSTEP_SERVER="+sv.Name,
+	cmd.Env = append(redact.Environ(), "LOCKSTEP_CLUSTER="+cluster, "LOCKSTEP_SERVER="+sv.Name,
 		"LOCKSTEP_ADDRESS="+sv.Address, "LOCKSTEP_EVIDENCE="+sv.Evidence.String())
 	procgroup.Isolate(cmd) // a surviving child could power the server off when it is in use again
 	cmd.WaitDelay = time.Second

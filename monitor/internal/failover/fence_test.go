@@ -178,3 +178,11 @@ func TestFenceOnlyIfTheFailoverIsAccepted(t *testing.T) {
 		})
 	}
 }
+
+func TestFenceInheritsNoSecret(t *testing.T) {
+	t.Setenv("FENCE_SECRET", "a")
+	t.Setenv("FENCE_OTHER", "b")
+	redact.RegisterVariable("FENCE_SECRET")
+	err := runFence(t.Context(), []string{"sh", "-c", "echo [$FENCE_SECRET] [$FENCE_OTHER]; exit 1"}, "main", topology.Server{})
+	require.EqualError(t, err, "exit status 1: [] [b]")
+}

@@ -2,7 +2,10 @@
 
 export const $ = (id) => document.getElementById(id);
 
-const nodes = (children) => children.flat(Infinity).filter(Boolean).map((c) => (c instanceof Node ? c : new Text(c)));
+// A bidirectional control would reorder the rest of its line.
+const text = (value) => new Text(String(value).replace(/\p{Bidi_Control}/gu, "?"));
+
+const nodes = (children) => children.flat(Infinity).filter(Boolean).map((c) => (c instanceof Node ? c : text(c)));
 
 // el("p.muted", ...) makes an element with classes. Falsy children are left out.
 export function el(selector, ...children) {
