@@ -232,7 +232,7 @@ func TestPageShowsTextAsText(t *testing.T) {
 	v := &f.view
 	v.Readiness.Blockers[0].Text, v.Faults[0].Text, v.Notes, v.Monitors[1].Name = markup, markup+"!", []string{markup}, markup
 	v.Servers[1].Name, v.Servers[1].Site, v.Servers[1].CurrentPos = markup, markup, markup
-	v.Servers[3].LockOwner = &monitor.OwnerView{User: markup, Host: "10.1.1.1:4567"}
+	v.Servers[3].LockOwner = &monitor.OwnerView{User: markup + "\u202e", Host: "10.1.1.1:4567"}
 	f.reply.Plan = &operation.Plan{Kind: operation.Switchover, To: markup, Steps: []operation.Step{{Statement: markup}}}
 	h := newRouter(newAPI(fakes(f)))
 	h.HandleFunc("GET /v1/clusters/shop/operations", func(w http.ResponseWriter, _ *http.Request) {
@@ -244,7 +244,7 @@ func TestPageShowsTextAsText(t *testing.T) {
 	for _, id := range []string{"verdict", "faults", "topology", "servers", "timeline", "monitors", "notes", "plan", "confirm"} {
 		w.Says(id, markup)
 	}
-	w.Says("servers", "@10.1.1.1 (untrusted)")
+	w.Says("servers", "?@10.1.1.1 (untrusted)")
 	w.Says("timeline", "Requested by <dba> · on mon-b")
 	w.Says("timeline", "Commits on db1 were hanging")
 	w.Is("window.ran === undefined && document.images.length === 0 && document.scripts.length === 1")
