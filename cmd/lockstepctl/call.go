@@ -23,16 +23,26 @@ const (
 
 func callCommand(a *app) *cobra.Command {
 	call := &cobra.Command{
-		Use: "call", Short: "Run a switchover, a failover or another operation", Args: groupArgs, RunE: group,
+		Use: "call", Short: "Run an operation, such as rejoin, rebuild, pause or ack", Args: groupArgs, RunE: group,
 		Long: "Send a command to lockstepd. Except for release-locks, only the primary monitor accepts\n" +
 			"commands; another monitor refuses them and names the primary monitor.\n\n" +
 			"Commands that can lose data ask for confirmation, unless you give --yes.",
 	}
 	a.addClusterFlag(call)
-	call.SuggestFor = []string{"failover", "switchover", "rejoin", "relocate", "rebuild",
-		"cancel", "ack", "pause", "resume", "release-locks", "reset-replication"}
+	call.SuggestFor = []string{"rejoin", "relocate", "rebuild", "cancel", "ack", "pause", "resume", "release-locks", "reset-replication"}
 	call.AddCommand(append(a.callCommands(), moduleCommand(a))...)
 	return call
+}
+
+// shortcuts are the operations that also work without call.
+func (a *app) shortcuts() (commands []*cobra.Command) {
+	for _, cmd := range a.callCommands() {
+		if action := monitor.Action(cmd.Name()); action == monitor.ActSwitchover || action == monitor.ActFailover {
+			a.addClusterFlag(cmd)
+			commands = append(commands, cmd)
+		}
+	}
+	return commands
 }
 
 func (a *app) callCommands() []*cobra.Command {

@@ -484,3 +484,12 @@ func TestCompletion(t *testing.T) {
 		require.Equal(t, want, strings.Join(got, " "), args)
 	}
 }
+
+func TestOperationsWithoutCall(t *testing.T) {
+	s := newStub(t, http.StatusAccepted, started(), moved(3, operation.Done))
+	require.Equal(t, exitUsage, s.ctl(t, "failover").code, "it must ask first")
+	require.Equal(t, exitOK, s.ctl(t, "failover --yes").code)
+	require.Equal(t, exitOK, s.ctl(t, "switchover s2 --cluster shop").code)
+	require.Equal(t, []monitor.Command{{Action: monitor.ActFailover}, {Action: monitor.ActSwitchover, Server: "s2"}}, s.sent())
+	require.Regexp(t, `Operate:\n(  .*\n)*  switchover `, ctl(t, "--help").stdout)
+}

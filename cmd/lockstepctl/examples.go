@@ -14,6 +14,7 @@ var examples = []string{
 	"list clusters --watch", "list monitors",
 	"show monitor main", "show monitors", "show server db2", "show servers -o json",
 	"topology main", "history", "history 20260301T120000-site-a-2",
+	"switchover db2", "switchover --dry-run", "failover --dry-run", "failover db2 --yes",
 	"call switchover db2", "call switchover --dry-run", "call failover --dry-run", "call failover db2 --yes",
 	"call rejoin db1", "call reset-replication db1 --dry-run", "call rebuild db1 --from db3",
 	"call relocate db3 --below db2", "call release-locks --for 5m", "call cancel", "call ack", "call pause", "call resume",

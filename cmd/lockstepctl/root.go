@@ -21,7 +21,7 @@ func newRoot(a *app) *cobra.Command {
 			"CLUSTER and --cluster are optional if lockstepd monitors only one cluster.\n" +
 			"Exit codes: 0 success, 1 error, 2 wrong command line, 3 no primary, 4 command refused\n" +
 			"(it is unsafe, another operation is running, or this is not the primary monitor).",
-		Example: "  lockstepctl list servers\n  lockstepctl explain\n  lockstepctl call switchover db2",
+		Example: "  lockstepctl list servers\n  lockstepctl explain\n  lockstepctl switchover db2",
 		PersistentPreRunE: func(*cobra.Command, []string) error {
 			if a.tsv && a.output != formatTable {
 				return usagef("--tsv and --output %s exclude each other; give one of them", a.output)
@@ -78,11 +78,20 @@ func addCommands(root *cobra.Command, a *app) {
 	list.AddCommand(listServersCommand(a), listClustersCommand(a), listMonitorsCommand(a))
 	show := &cobra.Command{Use: "show", Short: "Show monitors or servers in detail", Args: groupArgs, RunE: group}
 	show.AddCommand(showMonitorCommand(a), showMonitorsCommand(a), showServerCommand(a), showServersCommand(a))
-	root.AddCommand(primaryCommand(a), list, show, topologyCommand(a), timingCommand(a), explainCommand(a), statusCommand(a), waitCommand(a),
-		callCommand(a), maintenanceCommand(a), drainCommand(a), promotionCommand(a), historyCommand(a),
-		serverStateCommand(a, "set", "Start maintenance or draining of a server", "on"),
-		serverStateCommand(a, "clear", "End maintenance or draining of a server", "off"),
-		initCommand(a), prepareCommand(a), checkCommand(a), grantsCommand(), versionCommand(), manpages.Command("1"))
+	add := func(title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+		for _, c := range commands {
+			c.GroupID = title
+		}
+		root.AddCommand(commands...)
+	}
+	add("Set up", initCommand(a), prepareCommand(a), checkCommand(a), grantsCommand())
+	add("See the state", statusCommand(a), explainCommand(a), list, show, topologyCommand(a), historyCommand(a), timingCommand(a))
+	add("Operate", append(a.shortcuts(), callCommand(a), maintenanceCommand(a), drainCommand(a), promotionCommand(a))...)
+	add("For scripts", primaryCommand(a), waitCommand(a))
+	add("As in maxctrl", serverStateCommand(a, "set", "Start maintenance or draining of a server", "on"),
+		serverStateCommand(a, "clear", "End maintenance or draining of a server", "off"))
+	root.AddCommand(versionCommand(), manpages.Command("1"))
 }
 
 func versionCommand() *cobra.Command {
