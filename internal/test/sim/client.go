@@ -20,6 +20,9 @@ type write struct {
 	// had it by then.
 	acked, safe bool
 	lost        bool // already reported, or excused
+	// killed is set where a KILL ended its wait, saved once healing has put it in a file.
+	killed, saved bool
+	checksum      uint64
 	// direct is set where the client has a connection of before, and asks no view.
 	direct bool
 }

@@ -46,6 +46,13 @@ type Options struct {
 	// Cuts is what MariaDB does from 10.6 on where my.cnf makes a server a semi-sync
 	// replica: after a crash it cuts off what it had logged and not committed.
 	Cuts bool `json:"cuts"`
+	// DefaultFlush is innodb_flush_log_at_trx_commit=1. With Cuts, recovery takes the latest commit for uncommitted.
+	// With Lossy, the tables keep what the binary log loses. Otherwise the level is 3, or 2 with Lossy.
+	DefaultFlush bool `json:"default_flush,omitempty"`
+	// Heal turns on auto_rebuild, and restart_command where my.cnf has read_only.
+	Heal bool `json:"heal,omitempty"`
+	// Resets has people ask for reset-replication.
+	Resets bool `json:"resets,omitempty"`
 	// Newer servers do not interrupt an IO thread that tries to connect when it is to stop,
 	// as MariaDB does from 11 on.
 	Newer bool `json:"newer"`
@@ -133,6 +140,24 @@ func expand(seed uint64) Options {
 	return o
 }
 
+// withDurability draws how durable the servers are and how they are repaired. Two runs in five are set up as prepare does.
+func (o Options) withDurability(seed uint64) Options {
+	r := generator(seed, "durability")
+	if r.IntN(5) < 2 {
+		o.SemiSync, o.ReadOnly, o.State, o.Cuts, o.Lossy, o.Lax, o.Layout.Asynchronous = true, true, true, true, false, false, nil
+	} else {
+		o.DefaultFlush = r.IntN(2) == 0
+	}
+	o.Heal = o.State && r.IntN(2) == 0
+	o.Resets = r.IntN(10) == 0
+	return o
+}
+
+// prepared reports whether the settings are those of prepare, or as safe: no crash takes a confirmed write from its primary.
+func (o Options) prepared() bool {
+	return o.SemiSync && o.ReadOnly && o.State && !o.Lax && o.durability().KeepsCommits()
+}
+
 // apply is how long a server takes for one transaction.
 func (o Options) apply(s *server) time.Duration {
 	d := 100*time.Microsecond + time.Duration(s.rng.Int64N(int64(o.Lag)))
@@ -156,6 +181,7 @@ type cluster struct {
 	slowApply map[string]time.Duration
 	retry     time.Duration // see reconnect
 	writes    *rand.Rand
+	checksums *rand.Rand
 	skews     *rand.Rand
 	starts    int
 	stats     Stats
@@ -222,12 +248,12 @@ func uintText(n uint64) string { return strconv.FormatUint(n, 10) }
 
 func newCluster(seed uint64, o Options, keep bool) *cluster {
 	c := &cluster{w: newWorld(keep), opt: o, seed: seed, slowApply: map[string]time.Duration{}, log: zerolog.Nop(),
-		writes: generator(seed, "writes"), skews: generator(seed, "clocks"), fences: generator(seed, "fences"), copying: generator(seed, "copies"), copies: map[*server]*copyJob{}, reads: map[string]time.Duration{}, stats: newStats()}
+		writes: generator(seed, "writes"), checksums: generator(seed, "rows"), skews: generator(seed, "clocks"), fences: generator(seed, "fences"), copying: generator(seed, "copies"), copies: map[*server]*copyJob{}, reads: map[string]time.Duration{}, stats: newStats()}
 	c.net = newNetwork(c, generator(seed, "network"))
 	c.check = &checker{c: c, known: map[*instance]bool{}, carried: map[*server]time.Duration{}, numbered: map[gtid.GTID]*write{}, truncated: map[gtid.GTID]bool{}, unheard: map[*server]bool{}}
 	for i := range o.Servers {
 		s := &server{node: node{name: fmt.Sprintf("s%d", i+1)}, c: c, index: i, id: uint32(i + 1), up: true, boots: 1,
-			rate: c.drift(), sessions: map[uint64]*session{}, locks: map[string]*session{}, place: map[gtid.GTID]int{}, blank: map[gtid.GTID]bool{}, threw: map[gtid.GTID]time.Duration{}, forgot: map[gtid.GTID]bool{}, got: map[gtid.GTID]time.Duration{}, highest: make([]gtid.GTID, o.Servers), killConn: 5,
+			rate: c.drift(), sessions: map[uint64]*session{}, locks: map[string]*session{}, place: map[gtid.GTID]int{}, blank: map[gtid.GTID]bool{}, threw: map[gtid.GTID]time.Duration{}, forgot: map[gtid.GTID]bool{}, got: map[gtid.GTID]time.Duration{}, arrived: map[gtid.GTID]*write{}, highest: make([]gtid.GTID, o.Servers), killConn: 5,
 			rng: generator(seed, fmt.Sprintf("server %d", i))}
 		s.cnf.readOnly = o.ReadOnly
 		s.cnf.semi = semiSync{primary: o.SemiSync && (i == 0 || o.Everywhere), replica: o.SemiSync && !slices.Contains(o.Layout.Asynchronous, i)}
@@ -283,13 +309,19 @@ func (c *cluster) start(i int) {
 	if o.Block > 0 {
 		cfg.Policy.FailoverBlock = o.Block
 	}
+	if o.Heal {
+		cfg.Policy.AutoRebuild, cfg.Policy.SalvageDir, cfg.Policy.HealInterval = true, "/salvage", 30*time.Second
+	}
+	if o.Heal && o.ReadOnly {
+		cfg.Policy.RestartCommand = []string{"restart"}
+	}
 	cfg.Policy.FenceOnLostMajority = o.FenceMinority && o.Mode == election.MajorityOfAll
 	cfg.Policy.RebuildTimeout = 2 * time.Minute
 	options := []monitor.Option{monitor.WithFleet(m), monitor.WithClock(m), monitor.WithRand(m.rng), monitor.WithLogger(c.log)}
 	if o.FenceOften > 0 {
 		options = append(options, monitor.WithFencer(m.fence))
 	}
-	if o.Rebuild {
+	if o.Rebuild || o.Heal {
 		options = append(options, monitor.WithRebuilder(m.rebuild))
 	}
 	m.forced = map[string]bool{}
@@ -373,6 +405,8 @@ func (c *cluster) count(m *instance) {
 			kind = "two-step failover"
 		case hasStep(r, "no acknowledgements"):
 			kind = "revoking failover"
+		case r.Kind == operation.Rebuild && r.Automatic:
+			kind = "automatic rebuild"
 		}
 		c.stats.Operations[kind+" "+r.Outcome]++
 	}

@@ -1,6 +1,9 @@
 package sim
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // crash ends the process.
 func (s *server) crash(why string) {
@@ -18,9 +21,10 @@ func (s *server) crash(why string) {
 	for _, ses := range s.sorted() {
 		s.end(ses, why)
 	}
-	if keep := s.committed(); s.c.opt.Cuts && keep < len(s.log) {
-		s.logf("will have cut off %d transactions when it starts", len(s.log)-keep)
-		s.cut(keep)
+	durable := s.durable()
+	if s.c.opt.Cuts && durable < len(s.log) {
+		s.logf("will have cut off %d transactions when it starts", len(s.log)-durable)
+		s.rollBack(durable)
 	}
 	for _, c := range s.waiting {
 		c.w.unknown()
@@ -28,7 +32,12 @@ func (s *server) crash(why string) {
 	s.waiting = nil
 	s.settle(true) // what is in the log is applied when it starts
 	if s.c.opt.Lossy && len(s.links) == 0 && !s.readOnly {
+		rows := slices.Clone(s.data.rows[:min(durable, len(s.log))])
 		s.loseTail(s.rng.IntN(4))
+		if s.c.opt.DefaultFlush && len(rows) > len(s.log) {
+			s.logf("will have the rows of %d transactions that its binary log has lost", len(rows)-len(s.log))
+			s.data.retain(rows[len(s.log):])
+		}
 	}
 	if s.c.opt.Lossy && s.off && len(s.links) > 0 {
 		s.loseReplicated(generator(s.c.seed, fmt.Sprint("tail of ", s.name, s.boots)).IntN(4))
@@ -52,11 +61,21 @@ func (s *server) crash(why string) {
 	}
 }
 
+// rollBack is truncating recovery. gtid_slave_pos is in an InnoDB table, and goes back with the transactions.
+func (s *server) rollBack(keep int) {
+	replicated := slices.Contains(s.log[keep:], s.slave)
+	s.cut(keep)
+	if replicated {
+		s.forgot[s.slave] = true
+		s.slave, _ = s.last()
+	}
+}
+
 // loseTail is what a crash does where the binary log is not synchronised: some of
-// the server's own last transactions are gone, on disk and in the tables.
+// the server's own last transactions are gone.
 func (s *server) loseTail(n int) {
 	keep := len(s.log)
-	for ; n > 0 && keep > 0 && s.log[keep-1].Server == s.id && s.log[keep-1].Seq > s.slave.Seq; n-- {
+	for ; n > 0 && keep > s.base && s.log[keep-1].Server == s.id && s.log[keep-1].Seq > s.slave.Seq; n-- {
 		keep--
 	}
 	s.cut(keep)
@@ -75,15 +94,22 @@ func (s *server) loseReplicated(n int) {
 	}
 }
 
-// cut keeps the beginning of the binary log.
+// cut is a crash removing the end of the binary log.
 func (s *server) cut(keep int) {
 	for _, g := range s.log[keep:] {
-		delete(s.place, g)
 		if s.c.replicated(g) {
 			s.c.check.truncated[g], s.truncated = true, true
 		}
 	}
-	s.log = s.log[:keep]
+	s.shorten(keep)
+}
+
+// shorten keeps the beginning of the binary log, and its rows.
+func (s *server) shorten(keep int) {
+	for _, g := range s.log[keep:] {
+		delete(s.place, g)
+	}
+	s.log, s.data.rows, s.data.sums = s.log[:keep], s.data.rows[:keep], s.data.sums[:keep]
 	s.remember()
 	for _, other := range s.c.servers {
 		for _, l := range other.links {

@@ -49,7 +49,7 @@ func (f fault) possible(o Options) bool {
 	switch {
 	case f.split && o.Calm, f.forged && !o.Forged, f.lossless && o.Lossy:
 		return false
-	case f.storage && !o.WriteProbe, f.minority && !o.FenceMinority, f.rebuild && !o.Rebuild, f.checks && !o.Checks:
+	case f.storage && !o.WriteProbe, f.minority && !o.FenceMinority, f.rebuild && !o.Rebuild, f.checks && !o.Checks, f.reset && !o.Resets:
 		return false
 	}
 	return true

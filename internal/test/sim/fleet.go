@@ -128,6 +128,10 @@ func (m *instance) Wake() {
 		m.asked <- struct{}{}
 		return
 	}
+	if m.task != nil {
+		m.c.w.after(0, m.Wake) // the loop cannot go on inside a task
+		return
+	}
 	if m.sleep != nil {
 		m.sleep()
 		return

@@ -16,7 +16,7 @@ func (c *cluster) diverge(s, by *server) {
 		s.forget(s.links[0])
 	}
 	last, _ := s.last()
-	s.append(gtid.GTID{Server: by.id, Seq: last.Seq + 1000})
+	s.append(&write{gtid: gtid.GTID{Server: by.id, Seq: last.Seq + 1000}, on: by})
 	c.w.run(c.w.now + 2*c.opt.Interval)
 }
 
@@ -101,7 +101,7 @@ func TestOverruledServerCountsAgain(t *testing.T) {
 		for _, l := range away.links {
 			l.disconnect()
 		}
-		chosen.append(gtid.GTID{Server: chosen.id, Seq: last.Seq + 1}) // nobody receives it
+		chosen.append(&write{gtid: gtid.GTID{Server: chosen.id, Seq: last.Seq + 1}, on: chosen}) // nobody receives it
 		chosen.crash("crash")
 		c.w.run(c.w.now + 2*settledIn(c.opt))
 		require.Equal(t, away.name, c.check.published.name, "seed %d", seed+1)

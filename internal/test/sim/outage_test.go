@@ -17,7 +17,7 @@ const outageRuns = 100
 // dying is a run in which nothing happens but that the primary's process ends, in
 // a cluster in which that counts as proof of its death.
 func dying(seed uint64) Script {
-	s := Expand(seed)
+	s := Script{Seed: seed, Options: expand(seed)}
 	o := &s.Options
 	o.Forged, o.Lossy, o.SemiSync, o.Large = false, false, true, false
 	o.Layout = Layout{}
@@ -63,8 +63,7 @@ func TestOutageOfADeadPrimary(t *testing.T) {
 
 // calm is a cluster in which nothing happens but what the test does.
 func calm(seed uint64, change func(o *Options)) *cluster {
-	s := Expand(seed)
-	o := s.Options
+	o := expand(seed)
 	o.Mode, o.Servers, o.Monitors, o.Calm = election.MajorityOfAll, 3+int(seed%3), 3, false
 	o.Forged, o.Lossy, o.SemiSync, o.WriteProbe, o.FenceOften = false, false, true, false, 0
 	o.Large = false     // what a replica has a part of is rolled back first

@@ -25,7 +25,7 @@ func TestPauseLeavesThePrimaryReadOnly(t *testing.T) {
 func TestNoHandoverThatWouldLoseAPause(t *testing.T) {
 	t.Parallel()
 	seed := uint64(1)
-	for Expand(seed).Options.State {
+	for expand(seed).State {
 		seed++
 	}
 	c := withoutSecond(t, seed)

@@ -98,6 +98,7 @@ func (s *server) report(sql string) []sqlrows.Table {
 	case strings.HasPrefix(sql, "SHOW GLOBAL STATUS") && strings.Contains(sql, "yes_tx"):
 		return []sqlrows.Table{newTable(variables,
 			[]string{"Rpl_semi_sync_master_clients", strconv.Itoa(s.semiSyncClients())},
+			[]string{"Rpl_semi_sync_master_no_tx", strconv.Itoa(s.noTx)},
 			[]string{"Rpl_semi_sync_master_wait_sessions", strconv.Itoa(s.unacknowledged())},
 			[]string{"Rpl_semi_sync_master_yes_tx", strconv.Itoa(s.acked)})}
 	case strings.HasPrefix(sql, mariadb.DataSize+";"):

@@ -26,6 +26,7 @@ type copyJob struct {
 	over          bool
 	allowed       bool // to delete the data of the target
 	// What is copied.
+	data    tables
 	log     []gtid.GTID
 	slave   gtid.GTID
 	current gtid.GTID
@@ -86,6 +87,7 @@ func (j *copyJob) copy(attempts int) {
 		j.later(time.Second, func() { j.copy(attempts - 1) })
 		return
 	}
+	j.data = d.data.clone()
 	j.log, j.slave, j.current, j.state = slices.Clone(d.log), d.slave, d.currentPos(), maps.Clone(d.state)
 	j.c.w.logf("%s is copied to %s as of %s", d.name, j.target.name, j.current)
 	j.later(5*time.Second, func() { j.tell(func() { j.p.Asks = true }) })
@@ -119,7 +121,7 @@ func (j *copyJob) replace() {
 	t.crash("stopped to be rebuilt")
 	j.c.check.deleted(j.m, t)
 	t.boots++ // nothing else starts it
-	t.gutted, t.bare, t.base = true, false, 0
+	t.gutted, t.bare, t.base, t.data = true, false, 0, tables{}
 	t.log, t.place, t.slave, t.logged, t.state = nil, map[gtid.GTID]int{}, gtid.GTID{}, gtid.GTID{}, nil
 	clear(t.threw)
 	clear(t.got)
@@ -138,7 +140,7 @@ func (j *copyJob) install() {
 		j.fail("%s has no power", t.name)
 		return
 	}
-	t.log, t.slave, t.state = j.log, j.slave, j.state
+	t.log, t.data, t.slave, t.state = j.log, j.data, j.slave, j.state
 	for i, g := range t.log {
 		t.place[g] = i
 	}

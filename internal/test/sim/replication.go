@@ -194,7 +194,7 @@ func (l *source) pump() {
 		if l.cursor >= len(l.from.log) {
 			return
 		}
-		g := l.from.log[l.cursor]
+		g, w := l.from.log[l.cursor], l.from.data.rows[l.cursor]
 		l.cursor++
 		l.received = g
 		switch {
@@ -213,7 +213,7 @@ func (l *source) pump() {
 			}
 		default:
 			l.relay = append(l.relay, g)
-			s.got[g] = s.c.w.now
+			s.got[g], s.arrived[g] = s.c.w.now, w
 		}
 		if l.semi {
 			l.acknowledge(l.cursor - 1)
@@ -281,8 +281,9 @@ func (l *source) apply() {
 			return // its last commit waits for an acknowledgement
 		}
 		l.relay = l.relay[1:]
+		s.c.check.applied(s, s.arrived[g])
+		s.append(s.arrived[g])
 		s.logged = g
-		s.append(g)
 		s.settle(!s.semi.primary)
 		l.apply()
 	}

@@ -259,7 +259,9 @@ func NewRig(cuts bool) Rig {
 func (r *rig) Cuts() bool { return r.c.opt.Cuts }
 
 // Rows implements Rig.
-func (r *rig) Rows(server int) int { return len(r.c.servers[server].log) }
+func (r *rig) Rows(server int) int {
+	return len(r.c.servers[server].log) + len(r.c.servers[server].data.unlogged)
+}
 
 // Settle implements Rig.
 func (r *rig) Settle(d time.Duration) { r.c.w.run(r.c.w.now + d) }

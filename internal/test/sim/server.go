@@ -31,6 +31,8 @@ type session struct {
 	writing bool
 	// staged is set from BACKUP STAGE START to END.
 	staged bool
+	// resetting is set from a RESET MASTER that is no part of a rebuild.
+	resetting bool
 	// waited is for how long SET GLOBAL read_only=1 has waited for commits.
 	waited time.Duration
 	// verified is when its server lock was asked for last.
@@ -112,6 +114,7 @@ type server struct {
 	blocker    *session // keeps everybody from committing
 	blocked    []*write
 
+	data      tables
 	log       []gtid.GTID       // the binary log
 	place     map[gtid.GTID]int // where a transaction is in it
 	base      int               // of it, how much is data only, which a rebuild has brought
@@ -125,6 +128,8 @@ type server struct {
 	threw     map[gtid.GTID]time.Duration // received and thrown away without being applied, and when
 	forgot    map[gtid.GTID]bool          // received, and not applied when it ended
 	got       map[gtid.GTID]time.Duration // when each was received last
+	arrived   map[gtid.GTID]*write        // and as which write
+	noTx      int                         // Rpl_semi_sync_master_no_tx
 	waiting   []*commit                   // that wait for an acknowledgement
 	acked     int                         // how much of the log was acknowledged, by place
 	deferred  []func()                    // what arrived while the process stood still
@@ -290,7 +295,7 @@ func (s *server) boot() {
 		s.sealedAt = s.c.w.now
 	}
 	s.readOnly, s.semi, s.killConn, s.strict = s.cnf.readOnly, s.cnf.semi, 5, !s.c.opt.Lax
-	s.acked = len(s.log)
+	s.acked, s.noTx, s.data.flushed = len(s.log), 0, len(s.log)
 	s.opened, s.wrote, s.met = !s.readOnly, s.wrote && !s.met, false
 	s.logf("starts (read_only %v)", s.readOnly)
 	for _, l := range s.links { // whoever had stopped it
@@ -338,7 +343,10 @@ func (s *server) goOn() {
 }
 
 // append logs a transaction.
-func (s *server) append(g gtid.GTID) int {
+func (s *server) append(w *write) int {
+	g := w.gtid
+	s.data.flushed, s.data.loggedAt = s.committed(), s.c.w.now
+	s.data.add(w)
 	s.log = append(s.log, g)
 	s.place[g] = len(s.log) - 1
 	s.highest[g.Server-1] = g
@@ -441,9 +449,9 @@ func (s *server) commit(w *write) {
 func (s *server) write(w *write) {
 	last, _ := s.last()
 	w.gtid = gtid.GTID{Domain: 0, Server: s.id, Seq: max(last.Seq, s.slave.Seq) + 1}
-	w.on, w.boots, s.wrote = s, s.boots, true
+	w.on, w.boots, w.checksum, s.wrote = s, s.boots, s.c.checksums.Uint64(), true
 	s.c.check.written(s, w)
-	place := s.append(w.gtid)
+	place := s.append(w)
 	if !s.semi.primary {
 		w.done(nil)
 		return
@@ -494,11 +502,30 @@ func (s *server) acknowledge(place int, by *server) {
 	for len(s.waiting) > 0 && s.waiting[0].place < s.acked {
 		c := s.waiting[0]
 		s.waiting = s.waiting[1:]
+		if by == nil {
+			s.noTx++
+		}
+		s.data.loggedAt = s.c.w.now
 		c.w.done(by)
 	}
 	s.settle(false)
 	for _, l := range s.links {
 		l.apply()
+	}
+}
+
+// killWait is a KILL of the commit that waits for its whole group: MariaDB confirms every member.
+func (s *server) killWait(group int) {
+	group = min(group, len(s.waiting))
+	if group == 0 {
+		return
+	}
+	s.logf("a KILL confirms %d commits", group)
+	confirmed := s.waiting[:group]
+	s.waiting, s.noTx, s.data.loggedAt = s.waiting[group:], s.noTx+1, s.c.w.now
+	for _, c := range confirmed {
+		c.w.killed = true
+		c.w.done(nil)
 	}
 }
 

@@ -155,7 +155,7 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 	case sql == mariadb.WaitingCommits:
 		table([]string{"Variable_name", "Value"}, []string{"Rpl_semi_sync_master_wait_sessions", strconv.Itoa(s.unacknowledged())})
 		return 0, nil
-	case strings.HasPrefix(sql, "SHOW GLOBAL STATUS") && strings.Contains(sql, "(slave|replica)_status"):
+	case strings.HasPrefix(sql, "SHOW GLOBAL STATUS") && (strings.Contains(sql, "(slave|replica)_status") || strings.Contains(sql, "slave_status")):
 		var on [][]string
 		if slices.ContainsFunc(s.links, func(l *source) bool { return l.io && l.semi }) {
 			on = append(on, []string{"Rpl_semi_sync_slave_status", "ON"})
@@ -288,7 +288,11 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		return 0, nil
 	}
 	if m := positionRE.FindStringSubmatch(sql); m != nil {
-		s.setPosition(m[1], m[2], out)
+		if ses.resetting && m[1] == "slave_pos" && m[2] == "" {
+			s.beginAnew()
+		} else {
+			s.setPosition(m[1], m[2], out)
+		}
 		return 0, nil
 	}
 	if strings.HasPrefix(sql, "BACKUP STAGE ") {
@@ -315,6 +319,7 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 	case sql == "DO SLEEP(0.2)":
 		return 200 * time.Millisecond, nil
 	case sql == "RESET MASTER":
+		ses.resetting = !s.bare
 		s.forgetHistory()
 	case sql == "SET GLOBAL read_only=0":
 		s.readOnly, s.opened, s.openedAt = false, false, s.c.w.now
