@@ -25,6 +25,7 @@ var (
 	scriptFlag = flag.String("script", "", "replay a script of testdata in the same way")
 	seedsFlag  = flag.Int("seeds", 1000, "how many seeds to run")
 	firstFlag  = flag.Uint64("first", 1, "the first of them")
+	shrinkFlag = flag.Int("shrink", 400, "how many runs shrinking may take")
 	stopFlag   = flag.Bool("stop", false, "stop at the first violation")
 	forFlag    = flag.Duration("for", 0, "run seeds for so long instead of a number of them")
 )
@@ -133,7 +134,7 @@ func replay(t *testing.T, s Script) {
 	if r.Violation == nil {
 		return
 	}
-	short := Shrink(s, 400)
+	short := Shrink(s, *shrinkFlag)
 	again := Run(short, false)
 	require.NotNil(t, again.Violation)
 	short.Note = again.Violation.Error()
