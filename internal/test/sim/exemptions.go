@@ -26,7 +26,7 @@ var (
 
 	e3MinorityFencing = exempt("E3", "minority-fencing", 9)
 
-	p1NoCopy           = exempt("P1", "no-reachable-copy", 11)
+	p1NoCopy           = exempt("P1", "no-reachable-copy", 6)
 	p1LateReturn       = exempt("P1", "late-return", 0.1)
 	p1OnlyOnWriter     = exempt("P1", "only-on-writer", 0.1)
 	p1RelayLog         = exempt("P1", "relay-log-lost", 0.5)

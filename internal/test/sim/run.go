@@ -40,7 +40,7 @@ type Result struct {
 
 // Expand makes the script of a seed.
 func Expand(seed uint64) Script {
-	o := expand(seed).withDurability(seed)
+	o := expand(seed)
 	return Script{Seed: seed, Options: o, Faults: draw(seed, o)}
 }
 
