@@ -45,6 +45,11 @@ auto_rejoin = true
 	return c, config
 }
 
+// with adds keys to the cluster of a configuration.
+func with(config string, keys ...string) string {
+	return strings.Replace(config, "\n", "\n"+strings.Join(keys, "\n")+"\n", 1)
+}
+
 func view(t *testing.T, d *binaries.Daemon) (v monitor.View, err error) {
 	body, err := d.Get(t.Context(), "/v1/clusters/main")
 	if err == nil {
@@ -71,10 +76,10 @@ func follows(primary string) func(monitor.View) bool {
 }
 
 // TestRunningDaemon compares the routes, the hook input, and the JSON and exit codes of lockstepctl.
-func TestRunningDaemon(t *testing.T) {
-	t.Parallel()
-	released, current := trees(t)
-	_, config := newCluster(t, released)
+func TestRunningDaemon(t *testing.T) { eachRelease(t, compareRunningDaemon) }
+
+func compareRunningDaemon(t *testing.T, p pair) {
+	_, config := newCluster(t, p.released)
 	observe := func(tree binaries.Tree) surface {
 		dir := t.TempDir()
 		d := tree.Start(t, config+fmt.Sprintf(`[[hook]]
@@ -106,31 +111,38 @@ command = ["/bin/sh", "-c", 'cd "$0" && cat >1 && env >2 && mv 1 stdin && mv 2 e
 			"status", "explain", "topology", "timing", "call switchover s2 --dry-run"} {
 			s.addJSON(t, command, ctl(command).Stdout)
 		}
+		if p.sharesHistory {
+			s.addJSON(t, "list monitors", ctl("list monitors").Stdout)
+		}
 		for _, command := range []string{"list --nonsense", "show server s9", "call switchover s1 --yes"} {
 			require.NotZero(t, ctl(command).Code, command)
 		}
 		return s
 	}
-	requireKept(t, observe(released), observe(current), "GET /v1/clusters/{name} 200 $.servers[].replication[].gtid_io_pos string")
+	requireKept(t, observe(p.released), observe(p.current), "GET /v1/clusters/{name} 200 $.servers[].replication[].gtid_io_pos string")
 }
 
 // TestSharedCluster runs both versions side by side, as in a rolling upgrade or downgrade.
 // Each daemon gets its commands from the lockstepctl of the other version.
-func TestSharedCluster(t *testing.T) {
-	t.Parallel()
-	released, current := trees(t)
-	for name, order := range map[string][2]binaries.Tree{"upgrade": {released, current}, "downgrade": {current, released}} {
+func TestSharedCluster(t *testing.T) { eachRelease(t, shareCluster) }
+
+func shareCluster(t *testing.T, p pair) {
+	for name, order := range map[string][2]binaries.Tree{"upgrade": {p.released, p.current}, "downgrade": {p.current, p.released}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, config := newCluster(t, released)
+			c, config := newCluster(t, p.released)
 			ctl := func(tree binaries.Tree, d *binaries.Daemon, args ...string) {
 				t.Helper()
 				output(t, tree.Ctl(), append(args, "--server", d.URL, "--timeout", "1m")...)
 			}
-			first := order[0].Start(t, config)
+			first := order[0].Start(t, with(config, `monitor_name = "first"`))
 			await(t, first, "the first daemon leads", leads)
-			second := order[1].Start(t, config)
+			second := order[1].Start(t, with(config, `monitor_name = "second"`))
 			await(t, second, "the second daemon follows", follows("s1"))
+			if p.sharesHistory {
+				await(t, first, "it lists the second daemon", listsPeer("second", false))
+				await(t, second, "it lists the first daemon", listsPeer("first", true))
+			}
 			w := testdb.StartWriter(t.Context(), func() (string, bool) {
 				if v, err := view(t, second); err == nil && v.Primary != nil {
 					return v.Primary.Address, true
@@ -161,7 +173,7 @@ func TestSharedCluster(t *testing.T) {
 
 			first.Stop()
 			require.True(t, state(true)(await(t, second, "the second daemon takes over", leads)), "the state was lost")
-			first = order[0].Start(t, config)
+			first = order[0].Start(t, with(config, `monitor_name = "first"`))
 			await(t, first, "the restarted daemon reads the state table", state(true))
 			ctl(order[0], second, "maintenance", "clear", "s1")
 			ctl(order[0], second, "call", "resume")
@@ -174,6 +186,9 @@ func TestSharedCluster(t *testing.T) {
 			lost, _, _, err := w.Check(t.Context(), c.Primary())
 			require.NoError(t, err)
 			require.Empty(t, lost)
+			if p.sharesHistory {
+				requireSameHistory(t, order, [2]*binaries.Daemon{first, second})
+			}
 		})
 	}
 }

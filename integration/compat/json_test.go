@@ -3,61 +3,93 @@ package compat
 import (
 	"encoding/json"
 	"fmt"
+	"path"
 	"slices"
+	"strings"
 	"testing"
 
-	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/stretchr/testify/require"
 )
+
+// openAPI is the part of an OpenAPI document that clients rely on.
+type openAPI struct {
+	Paths map[string]map[string]struct {
+		Parameters  []struct{ In, Name string }
+		RequestBody body
+		Responses   map[string]body
+	}
+	Components struct{ Schemas map[string]*schema }
+}
+
+type body struct {
+	Content map[string]struct{ Schema *schema }
+}
+
+type schema struct {
+	Ref                         string `json:"$ref"`
+	Type                        string
+	Required                    []string
+	AllOf                       []*schema
+	Properties                  map[string]*schema
+	Items, AdditionalProperties *schema
+}
+
+// UnmarshalJSON also accepts the Boolean form, which describes no fields.
+func (s *schema) UnmarshalJSON(text []byte) error {
+	if text[0] != '{' {
+		return nil
+	}
+	type fields schema
+	return json.Unmarshal(text, (*fields)(s))
+}
 
 // addRoutes adds the routes of an OpenAPI document with their parameters, statuses and fields.
 func (s surface) addRoutes(t *testing.T, document []byte) {
 	t.Helper()
-	doc, err := openapi3.NewLoader().LoadFromData(document)
-	require.NoError(t, err)
-	for path, item := range doc.Paths.Map() {
-		for method, op := range item.Operations() {
-			route := method + " " + path
+	var doc openAPI
+	require.NoError(t, json.Unmarshal(document, &doc))
+	addBody := func(at string, b body) {
+		for mediaType, media := range b.Content {
+			s.add(at, mediaType)
+			s.addSchema(&doc, at+" $", media.Schema, nil)
+		}
+	}
+	for path, item := range doc.Paths {
+		for method, op := range item {
+			route := strings.ToUpper(method) + " " + path
 			for _, p := range op.Parameters {
-				s.add(route, p.Value.In, p.Value.Name)
+				s.add(route, p.In, p.Name)
 			}
-			if op.RequestBody != nil {
-				s.addContent(route+" request", op.RequestBody.Value.Content)
-			}
-			for status, response := range op.Responses.Map() {
-				s.addContent(route+" "+status, response.Value.Content)
+			addBody(route+" request", op.RequestBody)
+			for status, response := range op.Responses {
+				addBody(route+" "+status, response)
 			}
 		}
 	}
 }
 
-func (s surface) addContent(at string, content openapi3.Content) {
-	for mediaType, media := range content {
-		s.add(at, mediaType)
-		s.addSchema(at+" $", media.Schema, nil)
+func (s surface) addSchema(doc *openAPI, at string, node *schema, parents []*schema) {
+	if node != nil && node.Ref != "" {
+		node = doc.Components.Schemas[path.Base(node.Ref)]
 	}
-}
-
-func (s surface) addSchema(at string, ref *openapi3.SchemaRef, parents []*openapi3.Schema) {
-	if ref == nil || slices.Contains(parents, ref.Value) {
+	if node == nil || slices.Contains(parents, node) {
 		return
 	}
-	schema := ref.Value
-	parents = append(parents, schema)
-	for _, kind := range schema.Type.Slice() {
-		s.add(at, kind)
+	parents = append(parents, node)
+	if node.Type != "" {
+		s.add(at, node.Type)
 	}
-	for _, name := range schema.Required {
+	for _, name := range node.Required {
 		s.add(at+"."+name, "always present")
 	}
-	for _, part := range schema.AllOf {
-		s.addSchema(at, part, parents)
+	for _, part := range node.AllOf {
+		s.addSchema(doc, at, part, parents)
 	}
-	for name, field := range schema.Properties {
-		s.addSchema(at+"."+name, field, parents)
+	for name, field := range node.Properties {
+		s.addSchema(doc, at+"."+name, field, parents)
 	}
-	s.addSchema(at+"[]", schema.Items, parents)
-	s.addSchema(at+".*", schema.AdditionalProperties.Schema, parents)
+	s.addSchema(doc, at+"[]", node.Items, parents)
+	s.addSchema(doc, at+".*", node.AdditionalProperties, parents)
 }
 
 // addJSON adds the paths in a JSON document.

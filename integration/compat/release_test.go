@@ -1,5 +1,5 @@
-// Package compat checks that the working tree keeps what the last release promised.
-// The expectations come from the release itself, which is built from the Git history.
+// Package compat checks that the working tree keeps what every release promised.
+// The expectations come from the releases themselves, which are built from the Git history.
 package compat
 
 import (
@@ -20,33 +20,71 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
-const releaseCommit = "630d2dba9eabc446932a97e4f97b421f9c9de4d8"
+// release is a released commit, and what it has that earlier ones lack.
+type release struct {
+	commit string
+	// sources are the directories of the product's code, apart from subdirectories named test.
+	sources []string
+	// sharesHistory is true if its monitors announce themselves and write the history table.
+	sharesHistory bool
+	// salvages is true if it saves transactions before it heals a server.
+	salvages bool
+}
 
-// buildRelease unpacks the release into the cache directory and builds it there.
-var buildRelease = sync.OnceValues(func() (binaries.Tree, error) {
+var releases = []release{
+	{commit: "630d2dba9eabc446932a97e4f97b421f9c9de4d8", sources: []string{"cmd", "monitor"}},
+	{commit: "2d7fcbe330b949b16553e0c71a86dafde048e4c2", sources: productSources, sharesHistory: true, salvages: true},
+}
+
+var productSources = []string{"cmd", "monitor", "internal"}
+
+// builds builds each release once, by commit.
+var builds = func() map[string]func() (binaries.Tree, error) {
+	m := map[string]func() (binaries.Tree, error){}
+	for _, r := range releases {
+		m[r.commit] = sync.OnceValues(r.build)
+	}
+	return m
+}()
+
+// build unpacks the release into the cache directory and builds it there.
+func (r release) build() (binaries.Tree, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return binaries.Tree{}, err
 	}
-	root := filepath.Join(cache, "lockstep", "releases", releaseCommit)
+	root := filepath.Join(cache, "lockstep", "releases", r.commit)
 	if _, err := os.Stat(root); err != nil {
 		const unpack = `mkdir -p "$2.$$" && git -C ../.. archive -o "$2.$$/tar" "$1" && tar -xf "$2.$$/tar" -C "$2.$$" && mv "$2.$$" "$2"`
-		if out, err := exec.Command("sh", "-c", unpack, "sh", releaseCommit, root).CombinedOutput(); err != nil {
+		if out, err := exec.Command("sh", "-c", unpack, "sh", r.commit, root).CombinedOutput(); err != nil {
 			return binaries.Tree{}, fmt.Errorf("unpack the release: %w\n%s", err, out)
 		}
 	}
 	return binaries.Build(context.Background(), root)
-})
+}
 
-func trees(t *testing.T) (released, current binaries.Tree) {
+// pair is a release and the working tree.
+type pair struct {
+	release
+	released, current binaries.Tree
+}
+
+// eachRelease runs a parallel subtest for every release.
+func eachRelease(t *testing.T, compare func(*testing.T, pair)) {
 	t.Helper()
 	suite.Extended(t)
-	if exec.Command("git", "cat-file", "-e", releaseCommit).Run() != nil {
-		suite.Missing(t, "the released commit is not in the history: use a full clone, or run 'git fetch --unshallow'")
+	t.Parallel()
+	for _, r := range releases {
+		t.Run(r.commit[:7], func(t *testing.T) {
+			t.Parallel()
+			if exec.Command("git", "cat-file", "-e", r.commit).Run() != nil {
+				suite.Missing(t, "the released commit is not in the history: use a full clone, or run 'git fetch --unshallow'")
+			}
+			released, err := builds[r.commit]()
+			require.NoError(t, err)
+			compare(t, pair{r, released, binaries.Current(t)})
+		})
 	}
-	released, err := buildRelease()
-	require.NoError(t, err)
-	return released, binaries.Current(t)
 }
 
 // surface is a set of things that users rely on, such as "lockstepctl call --cluster string".

@@ -13,16 +13,18 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/publish"
 )
 
-func TestGoAPI(t *testing.T) {
-	t.Parallel()
+func TestGoAPI(t *testing.T) { eachRelease(t, compareGoAPI) }
+
+func compareGoAPI(t *testing.T, p pair) {
 	const (
 		apidiff = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261113113407-e3970619a1a4"
 		module  = "github.com/lockstep-ha/lockstep"
 	)
-	released, current := trees(t)
 	export := filepath.Join(t.TempDir(), "export")
-	output(t, "go", "-C", released.Root, "run", apidiff, "-m", "-w", export, module)
-	require.Empty(t, output(t, "go", "-C", current.Root, "run", apidiff, "-m", "-incompatible", export, module))
+	output(t, "go", "-C", p.released.Root, "run", apidiff, "-m", "-w", export, module)
+	broken := output(t, "go", "-C", p.current.Root, "run", apidiff, "-m", "-incompatible", export, module)
+	// This example is a module of its own. It is a package main, so no program imports it.
+	require.Empty(t, strings.ReplaceAll(broken, "- package "+module+"/examples/gorm: removed\n", ""))
 }
 
 // captures returns the first group of every match.
@@ -34,14 +36,14 @@ func captures(pattern, text string) []string {
 	return out
 }
 
-func TestCommandsAndFlags(t *testing.T) {
-	t.Parallel()
-	released, current := trees(t)
+func TestCommandsAndFlags(t *testing.T) { eachRelease(t, compareCommandsAndFlags) }
+
+func compareCommandsAndFlags(t *testing.T, p pair) {
 	before, now := surface{}, surface{}
 	var walk func(program string, path []string)
 	walk = func(program string, path []string) {
-		now.addHelp(t, filepath.Join(current.Dir(), program), path)
-		help := before.addHelp(t, filepath.Join(released.Dir(), program), path)
+		now.addHelp(t, filepath.Join(p.current.Dir(), program), path)
+		help := before.addHelp(t, filepath.Join(p.released.Dir(), program), path)
 		for _, list := range captures(`(?s)Available Commands:\n(.*?)\n\n`, help) {
 			for _, name := range captures(`(?m)^  (\S+)`, list) {
 				walk(program, append(slices.Clone(path), name))
@@ -77,9 +79,9 @@ func cells(line string) []string {
 	return strings.Split(strings.ReplaceAll(line[2:], "`", ""), " | ")
 }
 
-func TestConfigurationKeys(t *testing.T) {
-	t.Parallel()
-	released, current := trees(t)
+func TestConfigurationKeys(t *testing.T) { eachRelease(t, compareConfigurationKeys) }
+
+func compareConfigurationKeys(t *testing.T, p pair) {
 	keys := func(tree binaries.Tree) surface {
 		s, table := surface{}, "top"
 		for line := range strings.Lines(output(t, tree.Daemon(), "reference")) {
@@ -103,13 +105,13 @@ func TestConfigurationKeys(t *testing.T) {
 		}
 		return s
 	}
-	requireKept(t, keys(released), keys(current), "[cluster.NAME] quorum accepts majority_of_all")
+	requireKept(t, keys(p.released), keys(p.current), "[cluster.NAME] quorum accepts majority_of_all")
 }
 
 // The page lists metrics that one scrape does not show. A test of package api holds it to the code.
-func TestMetrics(t *testing.T) {
-	t.Parallel()
-	released, current := trees(t)
+func TestMetrics(t *testing.T) { eachRelease(t, compareMetrics) }
+
+func compareMetrics(t *testing.T, p pair) {
 	metrics := func(tree binaries.Tree) surface {
 		s := surface{}
 		for line := range strings.Lines(readFile(t, tree.Root, "docs", "metrics.md")) {
@@ -119,14 +121,14 @@ func TestMetrics(t *testing.T) {
 		}
 		return s
 	}
-	requireKept(t, metrics(released), metrics(current), "lockstep_faults gauge cluster, code")
+	requireKept(t, metrics(p.released), metrics(p.current), "lockstep_faults gauge cluster, code")
 }
 
-func TestHookEvents(t *testing.T) {
-	t.Parallel()
-	released, _ := trees(t)
+func TestHookEvents(t *testing.T) { eachRelease(t, compareHookEvents) }
+
+func compareHookEvents(t *testing.T, p pair) {
 	before, now := surface{}, surface{}
-	for line := range strings.Lines(readFile(t, released.Root, "docs", "hooks.md")) {
+	for line := range strings.Lines(readFile(t, p.released.Root, "docs", "hooks.md")) {
 		if row := cells(line); row != nil && !strings.HasPrefix(row[0], "LOCKSTEP_") {
 			for name := range strings.SplitSeq(row[0], ", ") {
 				before.add(name)
@@ -141,9 +143,9 @@ func TestHookEvents(t *testing.T) {
 
 // These are the variables of lockstepctl and of the fence and rebuild commands.
 // Those of hooks are compared in a running daemon.
-func TestEnvironmentVariables(t *testing.T) {
-	t.Parallel()
-	released, current := trees(t)
+func TestEnvironmentVariables(t *testing.T) { eachRelease(t, compareEnvironmentVariables) }
+
+func compareEnvironmentVariables(t *testing.T, p pair) {
 	variables := func(tree binaries.Tree, dirs ...string) surface {
 		s := surface{}
 		args := []string{"-rhoE", "--include=*.go", "--exclude=*_test.go", "--exclude-dir=test", `"LOCKSTEP_[A-Z_]+`}
@@ -155,6 +157,5 @@ func TestEnvironmentVariables(t *testing.T) {
 		}
 		return s
 	}
-	// In the release, the variables under internal are all for tests.
-	requireKept(t, variables(released, "cmd", "monitor"), variables(current, "cmd", "monitor", "internal"), "LOCKSTEP_DONOR_ADDRESS")
+	requireKept(t, variables(p.released, p.sources...), variables(p.current, productSources...), "LOCKSTEP_DONOR_ADDRESS")
 }

@@ -1,0 +1,111 @@
+package compat
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+// listsPeer is true of a view that has decoded the announcement of another daemon.
+func listsPeer(name string, primary bool) func(monitor.View) bool {
+	return func(v monitor.View) bool {
+		return slices.ContainsFunc(v.Monitors, func(p monitor.PeerView) bool {
+			return p.Name == name && p.Primary == primary && p.Announced && p.Operates && p.AutoFailover && p.AutoRejoin && p.Version != ""
+		})
+	}
+}
+
+// requireSameHistory requires that both daemons, and both versions of lockstepctl without a daemon, show the
+// failover that the first daemon has stored and the switchover that the second has.
+func requireSameHistory(t *testing.T, trees [2]binaries.Tree, daemons [2]*binaries.Daemon) {
+	t.Helper()
+	read := func(tree binaries.Tree, source ...string) (moves []string) {
+		var history []operation.Record
+		require.NoError(t, json.Unmarshal([]byte(output(t, tree.Ctl(), append(source, "history", "-o", "json", "--timeout", "1m")...)), &history))
+		for _, r := range history {
+			if r.Kind != operation.Rejoin {
+				moves = append(moves, fmt.Sprint(r.Kind, " ", r.Outcome, " on ", r.Monitor, ": ", r.ID, r.From, r.To, len(r.Steps)))
+			}
+		}
+		return moves
+	}
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(200 * time.Millisecond) {
+		var seen [][]string
+		for i, tree := range trees {
+			seen = append(seen, read(tree, "--server", daemons[i].URL), read(tree, "--direct", "--config", daemons[i].Config))
+		}
+		if len(seen[0]) == 2 && len(slices.CompactFunc(slices.Clone(seen), slices.Equal)) == 1 {
+			require.Contains(t, seen[0][0], "switchover done on second")
+			require.Contains(t, seen[0][1], "failover done on first")
+			return
+		}
+		require.True(t, time.Now().Before(deadline), "the histories differ: %q", seen)
+	}
+}
+
+// TestSalvageFiles lets each version save the same transaction into one directory, the release first.
+func TestSalvageFiles(t *testing.T) { eachRelease(t, compareSalvageFiles) }
+
+func compareSalvageFiles(t *testing.T, p pair) {
+	if !p.salvages {
+		t.Skip("this release writes no salvage files")
+	}
+	dir := t.TempDir()
+	released := salvage(t, p, p.released, dir)
+	before := readFile(t, released)
+	current := salvage(t, p, p.current, dir)
+	require.Equal(t, before, readFile(t, released))
+	for _, file := range []string{released, current} {
+		require.Regexp(t, `^main-s1-\d{8}T\d{6}Z-\d+\.binlog$`, filepath.Base(file))
+		info, err := os.Stat(file)
+		require.NoError(t, err)
+		require.Equal(t, os.FileMode(0o600), info.Mode())
+		decoded := output(t, "mariadb-binlog", "--no-defaults", "--verify-binlog-checksum", "--verbose", file)
+		require.Equal(t, []string{"2"}, captures(`(?m)^### +@1=(\d+)`, decoded))
+	}
+}
+
+// salvage replaces a primary that has one row more than its replicas, and returns the file in which the daemon saves it.
+func salvage(t *testing.T, p pair, tree binaries.Tree, dir string) string {
+	t.Helper()
+	earlier, err := filepath.Glob(filepath.Join(dir, "*.binlog"))
+	require.NoError(t, err)
+	c, config := newCluster(t, p.released)
+	s1 := c.Primary()
+	s1.MustExec(t, "SET GLOBAL rpl_semi_sync_master_enabled=0", "INSERT INTO app.writes (id) VALUES (1)")
+	require.NoError(t, c.WaitSync(t.Context()))
+	d := tree.Start(t, with(config, `quorum = "majority_of_running"`, "auto_rebuild = true", `rebuild_command = ["/bin/false"]`,
+		fmt.Sprintf("salvage_dir = %q", dir)))
+	defer d.Stop()
+	await(t, d, "it leads", leads)
+	output(t, tree.Ctl(), "call", "pause", "--server", d.URL, "--timeout", "1m")
+	for _, s := range c.Replicas() {
+		s.MustExec(t, "STOP REPLICA IO_THREAD")
+	}
+	s1.MustExec(t, "INSERT INTO app.writes (id) VALUES (2)")
+	require.NoError(t, s1.Stop(t.Context()))
+	for _, s := range c.Replicas() {
+		s.MustExec(t, "START REPLICA IO_THREAD")
+	}
+	output(t, tree.Ctl(), "call", "resume", "--server", d.URL, "--timeout", "1m")
+	await(t, d, "it fails over", func(v monitor.View) bool { return leads(v) && v.Primary.Name != "s1" })
+	require.NoError(t, s1.Restart(t.Context(), "--read-only"))
+	var saved []string
+	await(t, d, "it saves the row", func(monitor.View) bool {
+		saved, err = filepath.Glob(filepath.Join(dir, "*.binlog"))
+		require.NoError(t, err)
+		saved = slices.DeleteFunc(saved, func(file string) bool { return slices.Contains(earlier, file) })
+		return len(saved) > 0
+	})
+	return saved[0]
+}
