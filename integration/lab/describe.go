@@ -35,6 +35,11 @@ func (l *lab) describe(ctx context.Context) (report.Report, error) {
 	if err := errors.Join(err, s.Close()); err != nil {
 		return r, err
 	}
+	if l.prebuilt {
+		out, err := exec.CommandContext(ctx, l.lockstepd, "--version").Output()
+		r.Lockstep = strings.TrimPrefix(strings.TrimSpace(string(out)), "lockstepd version ")
+		return r, err
+	}
 	out, err := exec.CommandContext(ctx, "git", "describe", "--always").Output()
 	if err != nil {
 		out = []byte("unknown") // not a checkout

@@ -22,7 +22,8 @@ import (
 
 // lab is what all runs have in common.
 type lab struct {
-	lockstepd         string // the program
+	lockstepd         string // the program; lockstepctl is beside it
+	prebuilt          bool   // the programs are not those of the working tree
 	interval, timeout time.Duration
 	delay             time.Duration // silent_primary_delay; zero for none
 	heal              bool          // restart_command and auto_rebuild
@@ -40,12 +41,16 @@ func (l *lab) say(format string, args ...any) {
 	l.out(fmt.Sprintf("[%6.1f s] %s", time.Since(l.began).Seconds(), fmt.Sprintf(format, args...)))
 }
 
-// build builds lockstepd into a directory.
+// build builds the programs into a directory, unless -bin has named others.
 func (l *lab) build(ctx context.Context, dir string) error {
+	if l.lockstepd != "" {
+		return nil
+	}
+	const commands = "github.com/lockstep-ha/lockstep/cmd/"
 	l.lockstepd = filepath.Join(dir, "lockstepd")
-	out, err := exec.CommandContext(ctx, "go", "build", "-o", l.lockstepd, "github.com/lockstep-ha/lockstep/cmd/lockstepd").CombinedOutput()
+	out, err := exec.CommandContext(ctx, "go", "build", "-o", dir, commands+"lockstepd", commands+"lockstepctl").CombinedOutput()
 	if err != nil {
-		return fmt.Errorf("build lockstepd: %w\n%s", err, out)
+		return fmt.Errorf("build the programs: %w\n%s", err, out)
 	}
 	return nil
 }
@@ -63,7 +68,7 @@ func main() {
 func command(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("lab", flag.ExitOnError)
 	names := flags.String("scenario", "", "comma-separated scenarios to run (default all); 'list' prints them; "+
-		comparisonName+" compares outages with and without silent_primary_delay")
+		comparisonName+" compares outages with and without silent_primary_delay; "+powerName+" cuts the power of whole clusters")
 	var b batch
 	flags.IntVar(&b.repeat, "repeat", 1, "number of runs per scenario")
 	flags.IntVar(&b.parallel, "parallel", 6, "number of clusters to run concurrently")
@@ -77,6 +82,11 @@ func command(ctx context.Context, args []string) error {
 	flags.DurationVar(&l.delay, "delay", 0, "silent_primary_delay of the monitors")
 	flags.BoolVar(&l.heal, "heal", false, "enable restart_command and auto_rebuild")
 	flags.StringVar(&l.keepLogs, "logs", "", "directory for the logs of monitors and servers")
+	flags.Func("bin", "directory with the lockstepd and lockstepctl to test (default: build the working tree)", func(dir string) (err error) {
+		l.lockstepd, err = filepath.Abs(filepath.Join(dir, "lockstepd"))
+		l.prebuilt = true
+		return err
+	})
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -95,6 +105,12 @@ func command(ctx context.Context, args []string) error {
 	}
 	if b.repeat < 1 || b.parallel < 1 {
 		return errors.New("-repeat and -parallel must be at least 1")
+	}
+	if *names == powerName {
+		if l.delay != 0 || l.heal {
+			return errors.New(powerName + " uses the configuration that lockstepctl init writes: omit -delay and -heal")
+		}
+		return l.measurePower(ctx, b, *results)
 	}
 	if l.delay != 0 {
 		if *names == comparisonName {

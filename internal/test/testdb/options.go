@@ -92,6 +92,9 @@ type Options struct {
 	// ExtraArgs are put after the harness's own arguments to mariadbd, and so
 	// override them.
 	ExtraArgs []string
+	// IncludeDir makes the server start from an option file, as an installed one does. The file has the
+	// arguments and then includes this directory, which must exist. The Docker backend does not use it.
+	IncludeDir string
 	// MaxConnections is the max_connections; 0 means 100.
 	MaxConnections int
 	// Version is one of [Versions]; "" takes that of [VersionEnv], and without it

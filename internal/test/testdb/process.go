@@ -19,6 +19,7 @@ import (
 type process struct {
 	programs programs
 	prefix   []string
+	include  string
 	dir      *workDir
 	sock     string
 
@@ -50,7 +51,7 @@ func newProcess(ctx context.Context, o *Options) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &process{programs: programs, prefix: o.Prefix, dir: dir, gone: make(chan struct{})}
+	p := &process{programs: programs, prefix: o.Prefix, include: o.IncludeDir, dir: dir, gone: make(chan struct{})}
 	close(p.gone)
 	if err := p.prepare(template); err != nil {
 		return nil, errors.Join(err, dir.remove())
@@ -82,8 +83,16 @@ func (p *process) start(_ context.Context, args []string) error {
 	if err := p.kill(); err != nil {
 		return err
 	}
+	defaults := "--no-defaults"
+	if p.include != "" {
+		text := strings.ReplaceAll("[mysqld]\n"+strings.Join(args, "\n"), "\n--", "\n") + "\n!includedir " + p.include + "\n"
+		if err := os.WriteFile(p.path("my.cnf"), []byte(text), 0o600); err != nil {
+			return err
+		}
+		defaults, args = "--defaults-file="+p.path("my.cnf"), nil
+	}
 	argv := append(slices.Clone(p.prefix), p.programs.server,
-		"--no-defaults",
+		defaults,
 		"--datadir="+p.path("data"),
 		"--tmpdir="+p.path("tmp"),
 		"--pid-file="+p.path("pid"),
