@@ -7,7 +7,6 @@
 package api
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"log"
@@ -18,8 +17,8 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/lockstep-ha/lockstep/internal/apisource"
 	"github.com/lockstep-ha/lockstep/monitor"
-	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // Monitors returns the monitors of the daemon, by cluster name. The set may
@@ -27,17 +26,7 @@ import (
 type Monitors func() []*monitor.Monitor
 
 // source is a monitor as handlers see it.
-type source interface {
-	Cluster() string
-	View() monitor.View
-	Watch(ctx context.Context, fn func(monitor.View))
-	Command(ctx context.Context, cmd monitor.Command) (monitor.Reply, error)
-	ReleaseLocks(d time.Duration)
-	History() []operation.Record
-	Operation(id string) (operation.Record, bool)
-	Live() bool
-	Ready() bool
-}
+type source = apisource.Source
 
 var _ source = (*monitor.Monitor)(nil)
 
@@ -155,6 +144,9 @@ type router struct {
 	*http.ServeMux
 	api *api
 }
+
+// SetSources implements apisource.Setter.
+func (r *router) SetSources(list func() []source) { r.api.list = list }
 
 func newRouter(a *api) *router {
 	mux := http.NewServeMux()

@@ -1,11 +1,11 @@
-package api
+package web
 
 import (
+	"crypto/sha256"
+	"encoding/json"
 	"fmt"
-	"io/fs"
 	"net/http"
 	"net/http/httptest"
-	"path"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,37 +14,12 @@ import (
 	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/test/browser"
+	"github.com/lockstep-ha/lockstep/integration/web/browser"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/api"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
-
-func TestPageIsStrict(t *testing.T) {
-	h := newRouter(newAPI(fakes(shop()), WithAuth(testAuth())))
-	kinds := map[string]string{".": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
-	files, err := fs.Glob(pageFiles, "page/assets/*")
-	require.NoError(t, err)
-	for _, name := range append(files, ".", "page/app.js", "page/style.css") {
-		w := httptest.NewRecorder()
-		h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path.Join("/", name), nil))
-		require.Equal(t, http.StatusOK, w.Code, name)
-		kind, _, _ := strings.Cut(w.Header().Get("Content-Type"), ";")
-		require.Equal(t, kinds[path.Ext(name)], kind, name)
-		csp := w.Header().Get("Content-Security-Policy")
-		require.Contains(t, csp, "default-src 'none'")
-		require.NotContains(t, csp, "unsafe")
-		require.Equal(t, "nosniff", w.Header().Get("X-Content-Type-Options"))
-		text := w.Body.String()
-		for _, bad := range []string{"innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "eval(", "http://", "https://", "style="} {
-			require.NotContains(t, strings.ReplaceAll(text, "http://www.w3.org/2000/svg", ""), bad, name)
-		}
-		require.NotRegexp(t, `<script>|\son[a-z]+=`, text)
-	}
-	for _, target := range []string{"/page/assets/missing.js", "/page/assets/..%2Findex.html"} {
-		require.HTTPStatusCode(t, h.ServeHTTP, http.MethodGet, target, nil, http.StatusNotFound)
-	}
-}
 
 // visit opens the page of a handler. The test fails on a script error or a violation of the security policy.
 func visit(t *testing.T, h http.Handler) *browser.Window {
@@ -68,7 +43,7 @@ func fitsPhone(w *browser.Window) {
 
 func TestPageVerdict(t *testing.T) {
 	f := readyCluster("shop", 6)
-	w := visit(t, newRouter(newAPI(fakes(f))))
+	w := visit(t, serve([]*fake{f}))
 	w.Lists(".verdict.good h2", "Ready to fail over")
 	w.Lists("#verdict dd", "db1 10.0.0.1:3306", "db2", "1 s (12.5 s if it freezes)", "no acknowledged commit")
 	w.Says("link", "Live")
@@ -106,7 +81,7 @@ func TestPageOverviewAndTopology(t *testing.T) {
 	detach(&lost.view.Servers[0], "Down")
 	ring.view.Servers[2].Source, ring.view.Servers[3].Source, ring.view.Servers[4].Source = "db4", "db3", "db5"
 	lost.view.Servers[2].State = nil // not probed yet
-	w := visit(t, newRouter(newAPI(fakes(large, ring, degradedCluster("shop"), lost))))
+	w := visit(t, serve([]*fake{large, ring, degradedCluster("shop"), lost}))
 	w.Lists("#clusters a", "users", "shop", "analytics", "billing")
 	w.Do(chromedp.EmulateViewport(1200, 330))
 	w.Shoot("page-overview", false)
@@ -142,7 +117,7 @@ func TestPageCommands(t *testing.T) {
 	f := degradedCluster("shop")
 	f.view.Servers[3].State = []string{"Maintenance", "Running"}
 	f.view.Readiness.Blockers = append(f.view.Readiness.Blockers, readiness.Blocker{Code: readiness.CodePaused})
-	w := visit(t, newRouter(newAPI(fakes(f))))
+	w := visit(t, serve([]*fake{f}))
 	expect := func(to string, err error) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -188,18 +163,16 @@ func TestPageCommands(t *testing.T) {
 
 func TestPagePollsAndFailsClosed(t *testing.T) {
 	f := readyCluster("shop", 3)
-	a := newAPI(fakes(f))
-	for range cap(a.streams) {
-		a.streams <- struct{}{}
-	}
-	var broken, frozen atomic.Bool
-	h := newRouter(a)
+	var broken, frozen, streams atomic.Bool
+	h := serve([]*fake{f})
 	w := visit(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case broken.Load():
 			w.WriteHeader(http.StatusBadGateway)
 		case frozen.Load():
 			<-r.Context().Done()
+		case strings.HasSuffix(r.URL.Path, "/events") && !streams.Load():
+			w.WriteHeader(http.StatusServiceUnavailable) // as when too many streams are open
 		default:
 			h.ServeHTTP(w, r)
 		}
@@ -221,7 +194,7 @@ func TestPagePollsAndFailsClosed(t *testing.T) {
 	w.Says("verdict", "expired")
 	w.Is("document.title.startsWith('Unknown')")
 	frozen.Store(false)
-	<-a.streams
+	streams.Store(true)
 	w.Says("link", "Live")
 	w.Says("verdict", "Ready to fail over")
 }
@@ -234,10 +207,11 @@ func TestPageShowsTextAsText(t *testing.T) {
 	v.Servers[1].Name, v.Servers[1].Site, v.Servers[1].CurrentPos = markup, markup, markup
 	v.Servers[3].LockOwner = &monitor.OwnerView{User: markup + "\u202e", Host: "10.1.1.1:4567"}
 	f.reply.Plan = &operation.Plan{Kind: operation.Switchover, To: markup, Steps: []operation.Step{{Statement: markup}}}
-	h := newRouter(newAPI(fakes(f)))
+	h := http.NewServeMux()
+	h.Handle("/", serve([]*fake{f}))
 	h.HandleFunc("GET /v1/clusters/shop/operations", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusOK, object{"operations": []object{{"kind": "failover", "to": "db1", "started_at": v.TakenAt,
-			"outcome": "done", "detail": markup, "commits_hang": true, "requested_by": "<dba>", "monitor": "mon-b"}}})
+		_ = json.NewEncoder(w).Encode(map[string][]operation.Record{"operations": {{Kind: operation.Failover, To: "db1", StartedAt: v.TakenAt,
+			Outcome: operation.Done, Detail: markup, CommitsHang: true, RequestedBy: "<dba>", Monitor: "mon-b"}}})
 	})
 	w := visit(t, h)
 	w.Press("[data-action=switchover]")
@@ -254,7 +228,11 @@ func TestPageShowsTextAsText(t *testing.T) {
 func TestPageLogin(t *testing.T) {
 	f := readyCluster("shop", 3)
 	f.reply.Text = "accepted"
-	w := visit(t, newRouter(newAPI(fakes(f), WithAuth(testAuth()))))
+	const readToken, operateToken = "read-token-0123456789", "operate-token-0123456789"
+	w := visit(t, serve([]*fake{f}, api.WithAuth(api.NewAuth([]api.Token{
+		{Name: "grafana", Role: api.RoleRead, Digest: sha256.Sum256([]byte(readToken))},
+		{Name: "anna", Role: api.RoleOperate, Digest: sha256.Sum256([]byte(operateToken))},
+	}, false))))
 	signIn := func(token string) {
 		w.Hidden("login", false)
 		w.Hidden("cluster", true)

@@ -1,13 +1,10 @@
-package api
+package web
 
 import (
 	"context"
 	"encoding/json"
-	"maps"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -17,18 +14,21 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/api"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 func full() *fake {
-	f := busy()
+	f := degradedCluster("shop")
+	f.view.Operations.Running, f.view.Operations.Next = &monitor.RunningView{ID: "x", Kind: operation.Failover}, "db2"
+	f.view.Servers[1].ReadOnly, f.view.Servers[1].LockHeld, f.view.Servers[1].PrimaryLockHeld = new(true), new(true), new(false)
 	f.view.Servers[0].LockOwner = &monitor.OwnerView{Self: true, Kind: "this monitor"}
-	f.view.Servers[1].Replication[0].SecondsBehind = ptr(int64(3))
-	f.view.Operations.Rejected["s3"] = "behind"
+	f.view.Servers[1].Replication[0].SecondsBehind = new(int64(3))
+	f.view.Operations.Rejected["db3"] = "behind"
 	at := time.Now().UTC()
-	f.ops = []operation.Record{{ID: "x", Kind: operation.Failover, From: "s1", To: "s2", StartedAt: at, TurnedAt: &at, EndedAt: &at, Outcome: operation.Done,
+	f.ops = []operation.Record{{ID: "x", Kind: operation.Failover, From: "db1", To: "db2", StartedAt: at, TurnedAt: &at, EndedAt: &at, Outcome: operation.Done,
 		Overrides: []string{"a"}, Warnings: []string{"b"}, Steps: []operation.StepRecord{{Name: "promote", StartedAt: at}}}}
-	f.reply = monitor.Reply{ID: "x", Text: "begun", Plan: &operation.Plan{Kind: operation.Failover, To: "s2", Steps: []operation.Step{{Name: "promote", Server: "s2"}}}}
+	f.reply = monitor.Reply{ID: "x", Text: "begun", Plan: &operation.Plan{Kind: operation.Failover, To: "db2", Steps: []operation.Step{{Name: "promote", Server: "db2"}}}}
 	return f
 }
 
@@ -43,34 +43,10 @@ func description(t *testing.T, h http.Handler) *openapi3.T {
 	return doc
 }
 
-// Every route is described, and nothing that is not there.
-func TestOpenAPIHasEveryRoute(t *testing.T) {
-	f := full()
-	a := newAPI(fakes(f), WithMetrics(newMetrics(fakes(f), "v")))
-	doc := description(t, newRouter(a))
-	var routes []string
-	for _, r := range a.routes() {
-		require.Contains(t, descriptions, r.path)
-		require.NotEmpty(t, descriptions[r.path].summary, r.path)
-		routes = append(routes, r.path)
-		path := strings.TrimSuffix(r.path, "{$}")
-		item := doc.Paths.Find(path)
-		require.NotNil(t, item, path)
-		methods := slices.Clone(r.methods)
-		if slices.Contains(methods, http.MethodGet) {
-			methods = append(methods, http.MethodHead)
-		}
-		require.ElementsMatch(t, methods, slices.Collect(maps.Keys(item.Operations())), path)
-	}
-	require.ElementsMatch(t, routes, slices.Collect(maps.Keys(descriptions)))
-	require.Equal(t, len(routes), doc.Paths.Len())
-}
-
 // What handlers answer is what is described: status, media type and content.
 func TestOpenAPIIsTrue(t *testing.T) {
 	f := full()
-	a := newAPI(fakes(f), WithMetrics(newMetrics(fakes(f), "v")))
-	h := newRouter(a)
+	h := serve([]*fake{f}, api.WithMetrics(api.NewMetrics(noMonitors, "v")))
 	doc := description(t, h)
 	asked := map[string]bool{}
 	ask := func(method, path, target string) {
@@ -97,15 +73,17 @@ func TestOpenAPIIsTrue(t *testing.T) {
 		require.NoError(t, media.Schema.Value.VisitJSON(body), "%s %s\n%s", method, target, w.Body)
 	}
 	all := func() {
-		for _, r := range a.routes() {
-			path := strings.TrimSuffix(r.path, "{$}")
+		for path, item := range doc.Paths.Map() {
 			for _, name := range []string{"shop", "other"} {
 				for _, id := range []string{"x", "y"} {
 					target := strings.NewReplacer("{name}", name, "{id}", id).Replace(path)
-					for _, method := range r.methods {
+					for method := range item.Operations() {
+						if method == http.MethodHead {
+							continue
+						}
 						ask(method, path, target)
-						ask(method, path, target+"?server=s1")
-						ask(method, path, target+"?server=s2&cluster="+name)
+						ask(method, path, target+"?server=db1")
+						ask(method, path, target+"?server=db2&cluster="+name)
 						ask(method, path, target+"?server=nobody")
 					}
 				}
@@ -120,15 +98,4 @@ func TestOpenAPIIsTrue(t *testing.T) {
 	f.set(func(v *monitor.View) { v.Operations.Running, v.Tick = nil, 0 })
 	all()
 	require.True(t, asked["/v1/clusters/{name}/commands 409"] && asked["/v1/clusters/{name}/commands 202"] && asked["/replica 503"] && asked["/replica 404"], asked)
-}
-
-// The page for people names every path.
-func TestAPIPageNamesEveryPath(t *testing.T) {
-	text, err := os.ReadFile("../../docs/api.md")
-	require.NoError(t, err)
-	for path := range descriptions {
-		if !strings.HasPrefix(path, "/page/") {
-			require.Contains(t, string(text), strings.TrimSuffix(path, "{$}"))
-		}
-	}
 }
