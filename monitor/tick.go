@@ -56,6 +56,7 @@ func (m *Monitor) observe(ctx context.Context, fleet *executor.Fleet) ([]topolog
 		m.log.Warn().Str("event", "stood_still").Dur("for", frozen).
 			Msg("the monitor was frozen for longer than its leases; it is rediscovering the cluster state")
 		*m.publisher, m.state, m.holders = publication.Publisher{}, election.State{}, holders{}
+		m.failover.Thawed()
 	}
 	return probes, rows
 }
@@ -93,6 +94,7 @@ func (m *Monitor) check(ctx context.Context, fleet *executor.Fleet, probes []top
 // detect decides whether the primary has failed.
 func (m *Monitor) detect(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot) {
 	m.checks.ProbeWrites(ctx, fleet, s, m.runner.Moving())
+	m.failover.Track(s, m.checks.Acks.CountedAt())
 	m.failover.Detect(ctx, s, m.planner.Cluster(s))
 	if away := m.failover.StepDown(s, m.runner.Busy()); away > 0 {
 		m.ReleaseLocks(away)

@@ -202,6 +202,8 @@ type Replication struct {
 	// ReadAhead is set where it has read further in its source's binary log than it has applied.
 	// Where all of Received is applied, that is a part of a transaction.
 	ReadAhead bool
+	// RelayLogEmpty is set if a MariaDB replica has received nothing since it discarded its relay log.
+	RelayLogEmpty bool
 	// ReadFile and ReadPos are how far a MariaDB server has read its source's binary log.
 	ReadFile string
 	ReadPos  uint64

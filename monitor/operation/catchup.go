@@ -139,7 +139,8 @@ func (pl planner) recheck(to, donor, from topology.Server) []Step {
 		steps = pl.noOtherReceives(to.Name, from)
 	}
 	last := pl.nobodyHasMore(donor.Name, from.Name)
-	last.wait = all(rests(donor.Name, donor.Replication[0].Name), drained(donor.Name, from.Name, false), last.wait)
+	last.wait = all(rests(donor.Name, donor.Replication[0].Name), drained(donor.Name, from.Name, false), last.wait,
+		pl.stillComplete(donor.Name, from.Name))
 	if to.Name != donor.Name {
 		last.wait = all(last.wait, levelWith(to.Name, donor.Name))
 	}

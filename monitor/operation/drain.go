@@ -32,7 +32,7 @@ func (pl planner) drain(to, from topology.Server, link *topology.Replication, p 
 	if !lossy {
 		// Last: whoever has come back while the candidate applied, or was away, may have more.
 		last := pl.nobodyHasMore(to.Name, from.Name)
-		last.wait, last.again = all(still, last.wait), rest.again
+		last.wait, last.again = all(still, last.wait, pl.stillComplete(to.Name, from.Name)), rest.again
 		out = append(out, last)
 	}
 	return out

@@ -33,6 +33,7 @@ type Request struct {
 // enough time has passed, is for Detector to say. The error is a *RefusedError.
 func PlanFailover(c Cluster, p Policy, r Request) (Plan, error) {
 	pl := newPlanner(c, p)
+	pl.forced = r.Force
 	k := &checks{kind: Failover, force: r.Force}
 	pl.needAccount(k)
 	if c.Primary < 0 {
@@ -152,6 +153,9 @@ func (pl planner) fenceReachable(from topology.Server) []Step {
 // semiSyncAsPrimary is what a failed primary had set as far as can be told: one that failed
 // before it had answered as the primary is taken to have the settings of the one before.
 func (pl planner) semiSyncAsPrimary(from topology.Server) topology.SemiSync {
+	if from.Up() && from.ReadOnly == topology.Yes && !from.SemiSync.PrimaryOn && pl.c.SemiSync.PrimaryOn {
+		return pl.c.SemiSync // it has restarted, and has not been made writable since
+	}
 	if from.Up() || from.SemiSync.PrimaryOn || (from.ReadOnly != topology.Yes && !pl.c.SemiSync.PrimaryOn) {
 		return from.SemiSync
 	}

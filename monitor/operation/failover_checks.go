@@ -26,6 +26,9 @@ func (pl planner) decideFailover(k *checks, candidates []candidate, r Request) s
 	pl.knownElsewhere(k, s.donor)
 	pl.knownOutdated(k, s.donor)
 	pl.thrownAway(k, s.donor, from)
+	if len(k.refusals) == 0 {
+		pl.proveComplete(k, s.donor)
+	}
 	if why := c.Stale(s.donor); why != "" {
 		k.doubt("stale", "start "+from.Name+" again, or override and lose it", "%s", why)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/receipts"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -67,6 +68,8 @@ type Cluster struct {
 	// Had is, by replica of the primary or of a relay, the most that it was seen to have received:
 	// see Detector.Had.
 	Had map[string]gtid.Position
+	// Gaps are the replicas that may have received more from the primary than they show, by name.
+	Gaps map[string]receipts.Gap
 	// Past is what the primary had for longer than MaxLoss: see Detector.Past.
 	Past Past
 	// Logging is what is known of the binary logs of filtering replicas: see Detector.Logging.
@@ -267,7 +270,7 @@ func (k *checks) doubt(code, remedy, format string, args ...any) {
 	if k.force {
 		k.overrides = append(k.overrides, text)
 		k.lossy = k.lossy || slices.Contains([]string{"behind", "diverged", "replica_ahead", "replica_ahead_down", "thrown_away"}, code)
-		k.despite = k.despite || k.lossy || code == "elsewhere_ahead"
+		k.despite = k.despite || k.lossy || slices.Contains([]string{"elsewhere_ahead", codeAcknowledgerDown, codeRelayLogLost}, code)
 		return
 	}
 	k.refusals = append(k.refusals, Refusal{Code: code, Text: text, Remedy: remedy, Force: true})

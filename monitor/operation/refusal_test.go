@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/receipts"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -27,6 +28,7 @@ type refused struct {
 	to      string
 	history History
 	had     map[string]gtid.Position
+	gaps    map[string]receipts.Gap
 	past    Past
 	from    string
 	facts   func(*RebuildFacts)
@@ -76,6 +78,12 @@ func refusals() map[string]refused {
 			text: "s5, which does not replicate from s1, has replicated 0-4-101, which s2 lacks", forced: true, plan: true},
 		"failover while another has received more": {kind: Failover, code: "elsewhere_ahead", servers: list(dead, two, server(4), replica(5, 4, received("0-4-101"))),
 			text: "s5, which does not replicate from s1, has replicated 0-4-101, which s2 lacks", forced: true, plan: true},
+		"failover while an acknowledger is down": {kind: Failover, code: "acknowledger_down", text: "s3 does not answer (timed out)",
+			servers: list(server(1, down, strong), replica(2, 1, lost, acknowledges), replica(3, 1, silent, acknowledges)),
+			gaps:    gapOf("s3", receipts.Unreachable, ""), forced: true, plan: true},
+		"failover after an acknowledger has restarted": {kind: Failover, code: "relay_log_lost", text: "s3 has restarted",
+			servers: list(server(1, down, strong), replica(2, 1, lost, acknowledges), replica(3, 1, lost, acknowledges)),
+			gaps:    gapOf("s3", receipts.Discarded, ""), forced: true, plan: true},
 		"failover to nobody":      {kind: Failover, code: "no_such_server", servers: list(dead, two), to: "s9", text: "s9 is not a server that could be promoted"},
 		"failover to the primary": {kind: Failover, code: "no_such_server", servers: list(dead, two), to: "s1", text: "s1 is not a server that could be promoted"},
 		"failover, the primary before has more": {kind: Failover, code: "elsewhere_ahead", servers: list(server(1, down, func(s *topology.Server) { s.BinlogState = state("0-9-101,0-1-102") }), two,
@@ -139,10 +147,13 @@ func refusals() map[string]refused {
 		"rejoin of another flavour":            {kind: Rejoin, code: "other_flavor", servers: list(server(1, executed(oneUUID, oneUUID+":1-9")), server(2, before)), to: "s2", text: "s2 is mariadb, and the primary s1 is mysql"},
 		"rejoin without GTIDs":                 {kind: Rejoin, code: "gtid_mode", servers: list(server(1, executed(oneUUID, oneUUID+":1-9")), server(2, before, executed(twoUUID, ""), func(s *topology.Server) { s.GTIDMode = "OFF" })), to: "s2", text: "s2 has gtid_mode OFF"},
 		"rejoin with errant MySQL GTIDs":       {kind: Rejoin, code: "errant", servers: list(server(1, executed(oneUUID, oneUUID+":1-9")), server(2, before, executed(twoUUID, oneUUID+":1-9,"+twoUUID+":1-3"))), to: "s2", text: "s2 has transactions that s1 never had, " + twoUUID + ":1-3: it cannot rejoin"},
-		"rejoin of one installed anew":         {kind: Rejoin, code: "gtid", servers: list(server(1, logged("0-1-100,0-2-300")), server(2, before, logged("0-2-3"), func(s *topology.Server) { s.CurrentPos, s.SlavePos = position("0-2-3"), gtid.Position{} })), to: "s2", text: "s2 had written up to 0-2-300, and has 3 transactions of its own now: it seems to have been reinstalled"},
-		"rejoin of one that skips its own":     {kind: Rejoin, code: "gtid", servers: list(server(1, logged("0-1-100,0-2-300")), replica(2, 1, before, alone, applied("0-2-299"), version("10.5.29-MariaDB"))), to: "s2", text: "s2 has written 0-2-300 itself and lacks it: before MariaDB 10.6 a replica skips that"},
-		"rejoin of a MySQL one that does":      {kind: Rejoin, code: "gtid", servers: list(server(1, executed(oneUUID, oneUUID+":1-9,"+twoUUID+":1-5")), server(2, before, executed(twoUUID, oneUUID+":1-9,"+twoUUID+":1-3"))), to: "s2", text: "s2 has written " + twoUUID + ":4-5 itself and lacks it: a replica skips events with its own server_id"},
-		"rejoin without purged MySQL GTIDs":    {kind: Rejoin, code: "gtid", servers: list(server(1, executed(oneUUID, oneUUID+":1-9"), func(s *topology.Server) { s.Purged = s.BinlogState.Set() }), server(2, before, executed(twoUUID, oneUUID+":1-5"))), to: "s2", text: "s2 cannot replicate from s1: the source has purged " + oneUUID + ":6-9"},
+		"rejoin of one whose unsynchronized log lacks its own": {kind: Rejoin, code: "binlog_unsynced", text: "would be applied twice",
+			servers: list(server(1, logged("0-1-100,0-2-300")), replica(2, 1, before, alone, applied("0-2-299"),
+				func(s *topology.Server) { s.Durability.SyncBinlog = topology.No })), to: "s2", forced: true, plan: true},
+		"rejoin of one installed anew":      {kind: Rejoin, code: "gtid", servers: list(server(1, logged("0-1-100,0-2-300")), server(2, before, logged("0-2-3"), func(s *topology.Server) { s.CurrentPos, s.SlavePos = position("0-2-3"), gtid.Position{} })), to: "s2", text: "s2 had written up to 0-2-300, and has 3 transactions of its own now: it seems to have been reinstalled"},
+		"rejoin of one that skips its own":  {kind: Rejoin, code: "gtid", servers: list(server(1, logged("0-1-100,0-2-300")), replica(2, 1, before, alone, applied("0-2-299"), version("10.5.29-MariaDB"))), to: "s2", text: "s2 has written 0-2-300 itself and lacks it: before MariaDB 10.6 a replica skips that"},
+		"rejoin of a MySQL one that does":   {kind: Rejoin, code: "gtid", servers: list(server(1, executed(oneUUID, oneUUID+":1-9,"+twoUUID+":1-5")), server(2, before, executed(twoUUID, oneUUID+":1-9,"+twoUUID+":1-3"))), to: "s2", text: "s2 has written " + twoUUID + ":4-5 itself and lacks it: a replica skips events with its own server_id"},
+		"rejoin without purged MySQL GTIDs": {kind: Rejoin, code: "gtid", servers: list(server(1, executed(oneUUID, oneUUID+":1-9"), func(s *topology.Server) { s.Purged = s.BinlogState.Set() }), server(2, before, executed(twoUUID, oneUUID+":1-5"))), to: "s2", text: "s2 cannot replicate from s1: the source has purged " + oneUUID + ":6-9"},
 
 		"reset with a delayed replica":      {kind: ResetReplication, code: "delayed", servers: list(server(1), replica(2, 1, func(s *topology.Server) { s.Replication[0].Delay = 3600 })), text: "s2 is a delayed replica: it would lack what it has yet to apply", forced: true, plan: true},
 		"reset with one that is far behind": {kind: ResetReplication, code: "lagging", servers: list(server(1), replica(2, 1, func(s *topology.Server) { s.Replication[0].Seconds = 11 })), text: "s2 is more than switchover_timeout (10s) behind", forced: true, plan: true},
@@ -166,7 +177,7 @@ func refusals() map[string]refused {
 
 func (x refused) planned(force bool) (Plan, error) {
 	c := cluster(x.servers...)
-	c.Primary, c.Had, c.Past, c.NoLogin = x.primary, x.had, x.past, x.noLogin
+	c.Primary, c.Had, c.Past, c.NoLogin, c.Gaps = x.primary, x.had, x.past, x.noLogin, x.gaps
 	p := policy()
 	if x.policy != nil {
 		p = policy(x.policy)

@@ -181,6 +181,11 @@ func (c Cluster) checkHistory(k *checks, s, primary topology.Server, h History) 
 		case !s.Version.AtLeast(10, 6, 0):
 			k.refuse("gtid", anew(s, primary, ""), "%s has written %s itself and lacks it: before MariaDB 10.6 a replica skips that", s.Name, lost)
 			return
+		case s.Durability.SyncBinlog == topology.No:
+			k.doubt("binlog_unsynced", anew(s, primary, "")+"; override only if its host did not crash or lose power; sync_binlog=1 prevents this",
+				"the binary log of %s lacks %s, which it wrote itself; without sync_binlog=1 its tables may still have those changes, "+
+					"and they would be applied twice", s.Name, lost)
+			return
 		}
 	}
 }

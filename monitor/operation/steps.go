@@ -38,6 +38,8 @@ type planner struct {
 	abandoned []string
 	// revoking is set if the replicas are moved before the promotion.
 	revoking bool
+	// forced is set if an operator accepts the loss of commits that cannot be accounted for.
+	forced bool
 	// crash is nil unless this is a forecast.
 	crash *crash
 }

@@ -29,6 +29,7 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 		return Plan{}, k.err()
 	}
 	from := c.Servers[c.Primary]
+	from.SemiSync = pl.semiSyncAsPrimary(from)
 	switch {
 	case !from.Up():
 		k.refuse("primary_down", "use failover", "the primary %s does not answer: %s", from.Name, from.Why())
@@ -125,8 +126,10 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	}
 	old, d := dialect.Of(from), dialect.Of(to)
 	ro := readOnlyStep(c, from)
-	ro.undo = old.SetWritable()
-	ro.Undo = ro.undo
+	if from.ReadOnly != topology.Yes {
+		ro.undo = old.SetWritable()
+		ro.Undo = ro.undo
+	}
 	ro.seen = topology.Server.Sealed
 	off := eventsStep(from)
 	off.Undo = "ALTER EVENT ... ENABLE for each of them"

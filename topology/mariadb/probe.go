@@ -133,6 +133,7 @@ func ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 			Heartbeats:     p.number("Slave_received_heartbeats"),
 			TLS:            row.String("Master_SSL_Allowed") == "Yes",
 			ReadAhead:      ReadAhead(row, "Master"),
+			RelayLogEmpty:  relayLogEmpty(row),
 			ReadFile:       row.String("Master_Log_File"),
 			ReadPos:        p.number("Read_Master_Log_Pos"),
 		}
@@ -152,6 +153,12 @@ func ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 func ReadAhead(row sqlrows.Row, source string) bool {
 	file := row.String("Relay_" + source + "_Log_File")
 	return file != "" && (file != row.String(source+"_Log_File") || row.String("Read_"+source+"_Log_Pos") != row.String("Exec_"+source+"_Log_Pos"))
+}
+
+// relayLogEmpty recognizes a relay log that was discarded: it starts again at the first file, and the first event
+// from the source opens the second.
+func relayLogEmpty(row sqlrows.Row) bool {
+	return strings.HasSuffix(row.String("Relay_Log_File"), ".000001") && row.String("Relay_Log_Pos") == "4" && !ReadAhead(row, "Master")
 }
 
 type parser struct {

@@ -50,6 +50,7 @@ func (s *server) crash(why string) {
 		}
 		// Relay log that was not applied is fetched anew.
 		l.relay, l.received = nil, s.slave
+		l.emptied, l.sourceID, l.beats = true, 0, 0
 		l.applying, l.leaving, l.both, l.part, l.leaves, l.failed = false, false, false, 0, 0, 0
 	}
 	for _, other := range s.c.servers {

@@ -28,8 +28,9 @@ type source struct {
 	errtext   string
 	sourceID  uint64
 	beats     uint64
-	epoch     int // of the connection
-	boots     int // of the source when it began: one that was started again knows nothing of it
+	emptied   bool // it has not connected since its relay log was discarded
+	epoch     int  // of the connection
+	boots     int  // of the source when it began: one that was started again knows nothing of it
 	flying    bool
 	starts    int           // of the threads, by a statement
 	ring      bool          // leads to a replica of this server: its own events are left out
@@ -106,6 +107,7 @@ func (l *source) try(epoch int) {
 		return
 	}
 	l.connected, l.cursor, l.semi, l.sourceID, l.errno, l.errtext = true, cursor, s.semi.replica, uint64(l.from.id), 0, ""
+	l.emptied = false
 	l.part = 0 // the rest comes, or all of it anew
 	l.boots = l.from.boots
 	s.logf("replicates from %s", l.host)
@@ -342,14 +344,14 @@ func (l *source) dropRelay() {
 		for _, g := range l.relay {
 			l.s.threw[g] = l.s.c.w.now
 		}
-		l.relay, l.received = nil, l.s.slave
+		l.relay, l.received, l.emptied = nil, l.s.slave, true
 	}
 }
 
 func (l *source) status() topology.Replication {
 	r := topology.Replication{Name: l.name, Host: l.host, Port: 3306, SourceServerID: l.sourceID, IO: "No", SQL: "No",
 		Received: position(l.received), UsesGTID: true, IOErrno: l.errno, IOError: l.errtext, Heartbeats: l.beats}
-	r.SQLErrno = l.failed
+	r.SQLErrno, r.RelayLogEmpty = l.failed, l.emptied
 	switch {
 	case l.io && l.connected:
 		r.IO = "Yes"

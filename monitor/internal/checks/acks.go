@@ -67,6 +67,9 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 	}
 }
 
+// CountedAt is when all semi-sync clients of the primary were last found among the replicas that answer; zero if not.
+func (a *Acks) CountedAt() time.Duration { return a.tracker.CountedAt() }
+
 // UnknownClients counts the primary's semi-sync clients that are not configured servers.
 func (a *Acks) UnknownClients() int { return a.tracker.UnknownClients() }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/receipts"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -26,6 +27,7 @@ type Controller struct {
 	fencer Fencer
 
 	detector   operation.Detector
+	receipts   receipts.Tracker
 	verdict    operation.Verdict
 	fencing    fencing
 	stepDown   stepDown
@@ -64,8 +66,8 @@ func (c *Controller) Verdict() operation.Verdict { return c.verdict }
 
 // Describe adds what the replicas are known to have received to a planner's input.
 func (c *Controller) Describe(cluster *operation.Cluster, primary string) {
-	cluster.Had, cluster.Past = c.detector.Had(), c.detector.Past(primary, c.env.Policy.MaxLoss)
-	cluster.Logging = c.detector.Logging()
+	cluster.Had, cluster.Past = c.detector.Had(), c.past(primary)
+	cluster.Logging, cluster.Gaps = c.detector.Logging(), c.receipts.Gaps(primary)
 	cluster.Revocation.ForeignMonitors = c.env.ForeignMonitors || c.revocation.foreignHolder
 }
 
@@ -154,6 +156,15 @@ func (c *Controller) LowDiskDue(s *snapshot.Snapshot, now time.Duration) bool {
 	gate.Disabled, gate.RateLimit = false, "" // those two are about failovers only
 	recent := c.lowDiskAt != 0 && now < c.lowDiskAt+max(c.env.Policy.FailoverBlock, s.Timing.Settle)
 	return gate.Open() && !recent && now >= c.retryAt
+}
+
+// RecoveryDue reports whether a read-only primary that has kept all its commits has waited long enough for its replicas.
+func (c *Controller) RecoveryDue(s *snapshot.Snapshot, now time.Duration) bool {
+	p, _ := s.Current()
+	if p == nil || !p.Up() || p.ReadOnly != topology.Yes || !p.Durability.KeepsCommits() || !c.env.Policy.EnforceWritable {
+		return false
+	}
+	return now >= max(p.StartedAt+c.env.Policy.FailoverTimeout, c.retryAt) && c.Gate(s, now).Open()
 }
 
 // LowDiskStarted notes that such a switchover has begun.

@@ -100,6 +100,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	rebuild.ReviewOrphans(l.env, l.store, s, l.runner.On)
 	l.startFailover(ctx, x)
 	l.startLowDiskSwitchover(ctx, x)
+	l.startRecoverySwitchover(ctx, x)
 	if run := l.runner.Current(); run != nil && run.Plan.Kind == operation.Failover && l.store.State().EventsPending != "" {
 		// Before the steps that the next primary monitor may have to complete. In a switchover this write
 		// would wait for the former primary, whose commits are blocked.
@@ -112,6 +113,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	l.repair(ctx, x, l.repairInput(x.Snapshot), repair.Rules...)
 	again = env.Soonest(again, l.completeInterrupted(ctx, x))
 	l.store.RecordPrimary(x.Snapshot)
+	l.failover.Record(x.Snapshot, l.planner.Cluster(x.Snapshot))
 	l.heal(ctx, x)
 	again = env.Soonest(again, l.startRejoins(ctx, x))
 	l.runner.Persist(ctx, x)

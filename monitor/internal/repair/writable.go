@@ -21,7 +21,7 @@ func planWritable(in *Input) []Fix {
 	}
 	enforced := (in.Policy.EnforceWritable || in.Policy.FenceOnLostMajority) && !in.State.Paused
 	interrupted := in.State.Move.Unfinished() && in.State.Move.From == p.Name
-	if (!enforced && !interrupted) || mayBeReplaced(in, i) != "" {
+	if (!enforced && !interrupted) || mayBeReplaced(in, i) != "" || Awaited(in) != nil {
 		return nil
 	}
 	fix := Fix{Call: in.call(p, append(lostSemiSync(in, i), dialect.Of(*p).SetWritable())...)}
@@ -64,6 +64,9 @@ func readOnlyPrimaryFaults(in *Input) []snapshot.Fault {
 	p, i := readOnlyPrimary(in)
 	if p == nil || !in.Previous[i].Up() || in.Previous[i].ReadOnly != topology.Yes {
 		return nil
+	}
+	if sv := Awaited(in); sv != nil && !sv.Up() {
+		return []snapshot.Fault{awaitedFault(in, i, sv)}
 	}
 	f := snapshot.Fault{Code: "read_only_primary", Server: p.Name, Text: "the primary " + p.Name + " is read-only"}
 	if why := mayBeReplaced(in, i); why != "" {

@@ -67,6 +67,14 @@ func (t *Tracker) UnknownClients() int { return t.unknown }
 // It is false once that count has expired.
 func (t *Tracker) AllKnown() bool { return t.counted }
 
+// CountedAt is the time of the primary's probe with which that count arrived; zero unless AllKnown.
+func (t *Tracker) CountedAt() time.Duration {
+	if !t.counted {
+		return 0
+	}
+	return t.countedAt
+}
+
 // FellBack reports whether a server is the primary and, at the last report, waited for no acknowledgement.
 func (t *Tracker) FellBack(server string) bool { return t.fellBack && t.primary == server }
 

@@ -42,7 +42,7 @@ func (r row) supersedes(known row) bool {
 // rows that detect a restart the earliest time is the safe side.
 func whenSet(name string, at []time.Duration) time.Duration {
 	slices.Sort(at)
-	if name == rowSemiSync || strings.HasPrefix(name, rowRebuild) {
+	if name == rowSemiSync || name == rowIntact || strings.HasPrefix(name, rowRebuild) {
 		return at[0]
 	}
 	return at[len(at)/2]

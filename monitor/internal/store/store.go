@@ -31,6 +31,8 @@ const (
 	rowHealing     = "healing"
 	rowDeposed     = "deposed " // followed by the server's name
 	rowRelocated   = "relocated"
+	rowIntact      = "intact"
+	rowOverdue     = "overdue"
 	rowServer      = "server "  // followed by the server's name
 	rowRebuild     = "rebuild " // followed by the server's name
 )
@@ -58,6 +60,8 @@ type State struct {
 	Rebuilds map[string]Rebuild
 	SemiSync SemiSync
 	Raised   []RaisedLimit
+	Intact   Intact
+	Overdue  Overdue
 	// Deposed are the servers that a failover has replaced and that have not rejoined since. They are kept only for healing.
 	Deposed   map[string]Deposed
 	Healing   Healing
@@ -179,6 +183,10 @@ func (st *Store) apply(name string, r row, operating bool) error {
 		return decode(r, st.applyPrimary)
 	case rowRelocated:
 		return decode(r, func(v []operation.Placement) { s.Relocated = v })
+	case rowIntact:
+		return decode(r, func(v []string) { s.Intact = Intact{v, r.at} })
+	case rowOverdue:
+		return decode(r, st.applyOverdue)
 	case rowWriters:
 		return decode(r, func(v map[string]uint64) { st.writers = v })
 	case rowSemiSync:

@@ -1,0 +1,51 @@
+package failover
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/receipts"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// Track notes what the replicas may have received. countedAt is receipts.Input.CountedAt.
+func (c *Controller) Track(s *snapshot.Snapshot, countedAt time.Duration) {
+	c.receipts.Observe(receipts.Input{
+		Servers: s.Servers, Graph: s.Graph, Primary: snapshot.LikelyPrimary(s.Servers, s.Primary.Current),
+		Intact: c.store.State().Intact.Covers, CountedAt: countedAt,
+	})
+}
+
+// Thawed is called after the monitor was frozen: servers may have restarted more than once meanwhile.
+func (c *Controller) Thawed() { c.receipts = receipts.Tracker{} }
+
+// past is what a failover must not lose: as this monitor has seen it, or else as another has recorded it.
+func (c *Controller) past(primary string) operation.Past {
+	seen, recorded := c.detector.Past(primary, c.env.Policy.MaxLoss), c.store.State().Overdue
+	if limit := c.env.Policy.MaxLoss; seen.For == 0 && recorded.Primary == primary && limit > 0 && recorded.Past.For >= limit {
+		return recorded.Past
+	}
+	return seen
+}
+
+// Record stores what a monitor would need to know that starts after the primary has failed.
+func (c *Controller) Record(s *snapshot.Snapshot, cluster operation.Cluster) {
+	if !s.Serving() {
+		return
+	}
+	p, primary := s.Current()
+	c.store.RecordIntact(s, c.receipts.Intact(p.Name, cluster.Had))
+
+	recorded, asRecorded := c.store.State().Overdue, cluster
+	asRecorded.Past = recorded.Past
+	newlyStale := func(i int) bool { return cluster.Stale(i) != "" && asRecorded.Stale(i) == "" }
+	switch {
+	case recorded.Primary != "" && (recorded.Primary != p.Name || !gtid.Covers(p.BinlogState, recorded.Past.Had)):
+		c.store.RecordOverdue(store.Overdue{}) // it belongs to another history
+	case slices.ContainsFunc(s.Graph.Replicas(primary, false), newlyStale):
+		c.store.RecordOverdue(store.Overdue{Primary: p.Name, Past: cluster.Past})
+	}
+}

@@ -1,0 +1,185 @@
+package receipts
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// world is a cluster in which s1 is the primary. The events concern s1 and s3.
+type world struct {
+	Tracker
+	servers   []topology.Server
+	now       time.Duration
+	countedAt time.Duration
+	recorded  bool
+}
+
+type event func(*world)
+
+func at(seq int) gtid.Position {
+	p, err := gtid.ParsePosition(fmt.Sprint("0-1-", seq))
+	if err != nil {
+		panic(err)
+	}
+	return p
+}
+
+func newWorld() *world {
+	w := &world{now: time.Hour}
+	for n := 1; n <= 3; n++ {
+		sv := topology.Server{Settings: topology.Settings{Name: fmt.Sprint("s", n), Address: fmt.Sprintf("10.0.0.%d:3306", n)},
+			Evidence: topology.Answered, ServerID: uint64(n), ReadOnly: topology.TriOf(n > 1), ReplicationKnown: true, CurrentPos: at(10)}
+		if sv.SemiSync.ReplicaOn = n > 1; n > 1 {
+			sv.Replication = []topology.Replication{
+				{Host: "10.0.0.1", Port: 3306, SourceServerID: 1, IO: "Yes", SQL: "Yes", Received: at(10), Heartbeats: 1},
+			}
+		}
+		w.servers = append(w.servers, sv)
+	}
+	logs(10)(w)
+	return w
+}
+
+// change copies the channel, as a new probe does.
+func (w *world) change(i int, f func(*topology.Replication)) {
+	r := w.servers[i].Replication[0]
+	f(&r)
+	w.servers[i].Replication = []topology.Replication{r}
+}
+
+func tick(w *world) {
+	w.now += 2 * time.Second
+	for i := range w.servers {
+		sv := &w.servers[i]
+		sv.SentAt, sv.DoneAt, sv.EverSeen = w.now, w.now+time.Millisecond, sv.EverSeen || sv.Up()
+	}
+	w.Observe(Input{Servers: w.servers, Graph: topology.NewGraph(w.servers), CountedAt: w.countedAt,
+		Intact: func(*topology.Server) bool { return w.recorded }})
+}
+
+func logs(seq int) event {
+	return func(w *world) {
+		p := &w.servers[0]
+		p.BinlogPos, p.CurrentPos = at(seq), at(seq)
+		p.BinlogState, _ = gtid.ParseState(at(seq).String())
+	}
+}
+
+func receives(seq int) event {
+	return func(w *world) {
+		w.change(2, func(r *topology.Replication) {
+			r.Received, r.IO, r.SourceServerID, r.RelayLogEmpty = at(seq), "Yes", 1, false
+		})
+	}
+}
+
+func primaryIs(e topology.Evidence) event {
+	return func(w *world) {
+		w.servers[0].Evidence = e
+		w.change(2, func(r *topology.Replication) { r.IO = "Connecting" })
+	}
+}
+
+func replicaIs(e topology.Evidence) event { return func(w *world) { w.servers[2].Evidence = e } }
+
+func stopsAndStarts(w *world) {
+	w.change(2, func(r *topology.Replication) { r.Received, r.IO, r.RelayLogEmpty = at(10), "Connecting", true })
+}
+
+func restarts(w *world) {
+	stopsAndStarts(w)
+	w.servers[2].Evidence, w.servers[2].StartedAt = topology.Answered, w.now
+	w.change(2, func(r *topology.Replication) { r.SourceServerID, r.Heartbeats = 0, 0 })
+}
+
+func busy(w *world)            { w.change(2, func(r *topology.Replication) { r.Heartbeats = 0 }) }
+func recorded(w *world)        { w.recorded = true }
+func counted(w *world)         { w.countedAt = w.now + 2*time.Second }
+func strangerCounted(w *world) { w.countedAt = 0 }
+func primaryRestarted(w *world) {
+	w.servers[0].Evidence, w.servers[0].ReadOnly = topology.Answered, topology.Yes
+}
+
+func TestGaps(t *testing.T) {
+	dies, freezes := primaryIs(topology.Refused), primaryIs(topology.TimedOut)
+	ends, vanishes := replicaIs(topology.Refused), replicaIs(topology.TimedOut)
+	for name, x := range map[string]struct {
+		events []event
+		cause  Cause
+		upTo   int
+	}{
+		"the primary alone dies":              {events: []event{tick, dies}},
+		"both crash":                          {events: []event{tick, dies, ends}, cause: Unreachable},
+		"both crash, the replica restarts":    {events: []event{tick, dies, ends, tick, restarts}, cause: Discarded},
+		"it restarts between two probes":      {events: []event{tick, dies, restarts}, cause: Discarded},
+		"its threads are restarted":           {events: []event{tick, dies, stopsAndStarts}, cause: Discarded},
+		"it restarts after it was probed":     {events: []event{tick, dies, tick, ends, tick, restarts}},
+		"it is cut off and returns unchanged": {events: []event{tick, dies, vanishes, tick, replicaIs(topology.Answered)}},
+		"it vanishes after a dead primary":    {events: []event{tick, dies, tick, vanishes}},
+		"it vanishes after a silent primary":  {events: []event{tick, freezes, tick, vanishes}, cause: Unreachable},
+
+		"it restarts beside the primary": {events: []event{tick, logs(20), restarts, tick, logs(30), receives(15), tick, dies}, upTo: 20},
+		"and catches up":                 {events: []event{tick, logs(20), restarts, tick, logs(30), receives(20), tick, dies}},
+		"the primary returns with less":  {events: []event{tick, logs(20), restarts, tick, logs(18), primaryRestarted}, upTo: 18},
+
+		"it ended earlier":                  {events: []event{tick, ends, tick, logs(20), tick, logs(30), tick, dies}, upTo: 20},
+		"and is started after the crash":    {events: []event{tick, ends, tick, logs(20), tick, dies, tick, restarts}, upTo: 20},
+		"it vanished, and may be connected": {events: []event{tick, vanishes, tick, tick, tick, dies}, cause: Unreachable},
+		"it vanished, and is not counted":   {events: []event{tick, vanishes, tick, logs(20), counted, tick, dies}, upTo: 20},
+		"the count is from before":          {events: []event{counted, tick, vanishes, tick, tick, dies}, cause: Unreachable},
+		"it is counted again":               {events: []event{tick, vanishes, tick, counted, tick, strangerCounted}, cause: Unreachable},
+		"a restarted primary bounds nothing": {
+			events: []event{tick, dies, ends, tick, primaryRestarted, tick}, cause: Unreachable,
+		},
+
+		"new monitor, restarted replica":   {events: []event{dies, restarts}, cause: Discarded},
+		"new monitor, restarted threads":   {events: []event{dies, stopsAndStarts}, cause: Discarded},
+		"new monitor, unreachable replica": {events: []event{dies, ends}, cause: Unreachable},
+		"new monitor, heartbeats":          {events: []event{dies}},
+		"new monitor, no proof":            {events: []event{dies, busy, tick}, cause: Unproven},
+		"new monitor reads the record":     {events: []event{dies, busy, tick, recorded}},
+		"a record does not undo a restart": {events: []event{dies, restarts, recorded}, cause: Discarded},
+		"new monitor beside the primary":   {events: []event{busy, logs(20), tick, dies}, upTo: 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld()
+			for _, e := range append(x.events, tick) {
+				e(w)
+			}
+			gap, found := w.Gaps("s1")["s3"]
+			require.Equal(t, x.cause != Bounded || x.upTo != 0, found, "%+v", gap)
+			require.Equal(t, x.cause, gap.Cause)
+			require.Equal(t, found, gap.Acknowledges)
+			if x.upTo != 0 {
+				require.Equal(t, at(x.upTo).String(), gap.UpTo.String())
+			}
+			require.NotContains(t, w.Gaps("s1"), "s2")
+		})
+	}
+}
+
+func TestAsynchronousReplicaAcknowledgesNothing(t *testing.T) {
+	w := newWorld()
+	w.servers[2].SemiSync.ReplicaOn = false
+	for _, e := range []event{tick, primaryIs(topology.Refused), replicaIs(topology.Refused), tick} {
+		e(w)
+	}
+	require.Equal(t, Gap{Cause: Unreachable}, w.Gaps("s1")["s3"])
+}
+
+func TestIntactLeavesOutAReplicaThatLacksWhatItHad(t *testing.T) {
+	w := newWorld()
+	tick(w)
+	require.Equal(t, []string{"s1", "s2", "s3"}, w.Intact("s1", nil))
+	require.Equal(t, []string{"s1", "s3"}, w.Intact("s1", map[string]gtid.Position{"s2": at(11)}))
+	for _, e := range []event{logs(20), restarts, tick} {
+		e(w)
+	}
+	require.Equal(t, []string{"s1", "s2"}, w.Intact("s1", nil))
+}

@@ -1,0 +1,62 @@
+package repair
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/receipts"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+func TestRestartedPrimaryWaitsForAReplicaThatMayHaveMore(t *testing.T) {
+	position := func(text string) gtid.Position {
+		p, err := gtid.ParsePosition(text)
+		require.NoError(t, err)
+		return p
+	}
+	unreachable := receipts.Gap{Cause: receipts.Unreachable}
+	for name, x := range map[string]struct {
+		gap    receipts.Gap
+		change func(*Input)
+		waits  bool
+	}{
+		"it may have been connected":          {gap: unreachable, waits: true},
+		"it left before what the primary has": {gap: receipts.Gap{UpTo: position("0-1-10")}},
+		"it left after that":                  {gap: receipts.Gap{UpTo: position("0-1-11")}, waits: true},
+		"the binary log cannot have lost anything": {gap: unreachable, change: func(in *Input) {
+			in.Servers[0].Durability = topology.Durability{SyncBinlog: topology.Yes, Truncates: topology.No}
+		}},
+		"asynchronous replication": {gap: unreachable, change: func(in *Input) { in.State.SemiSync.Settings = topology.SemiSync{} }},
+		"it has answered since":    {gap: unreachable, change: func(in *Input) { in.Servers[2].SeenAt = in.Now }},
+		"and had more": {gap: unreachable, waits: true, change: func(in *Input) {
+			in.Servers[2].SeenAt, in.Servers[2].CurrentPos = in.Now, position("0-1-11")
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := healthy()
+			in.Primary.Advertised = ""
+			in.State.SemiSync.Settings = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 720 * time.Hour, WaitNoReplica: true}
+			p := &in.Servers[0]
+			p.ReadOnly, p.StartedAt, p.CurrentPos = topology.Yes, in.Now-time.Minute, position("0-1-10")
+			p.BinlogState, _ = gtid.ParseState("0-1-10")
+			in.Servers[1].SeenAt, in.Servers[2].Evidence = in.Now, topology.TimedOut
+			in.Cluster = func(*snapshot.Snapshot) operation.Cluster {
+				return operation.Cluster{Gaps: map[string]receipts.Gap{"s3": x.gap}}
+			}
+			if x.change != nil {
+				x.change(in)
+			}
+			require.Equal(t, x.waits, len(planWritable(in)) == 0)
+			if x.waits {
+				fault := readOnlyPrimaryFaults(in)[0]
+				require.Contains(t, fault.Text, "until s3 answers")
+				require.Contains(t, fault.Remedy, "lockstepctl call switchover")
+			}
+		})
+	}
+}

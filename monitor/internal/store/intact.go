@@ -1,0 +1,70 @@
+package store
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// Intact lists the servers that have made up for their last restart: replicas that have fetched again what their
+// relay logs held, and the primary once it has taken writes. It tells a new monitor what it was not there to see.
+type Intact struct {
+	servers []string
+	at      time.Duration
+}
+
+// Covers reports whether a server is listed and has not restarted since.
+func (in Intact) Covers(sv *topology.Server) bool {
+	return slices.Contains(in.servers, sv.Name) && sv.StartedAt+snapshot.RestartSlack < in.at
+}
+
+// RecordIntact records the servers that are intact now, if that adds to the record or contradicts it.
+func (st *Store) RecordIntact(s *snapshot.Snapshot, names []string) {
+	// The record could not tell a start just before it from one just after.
+	names = slices.DeleteFunc(names, func(name string) bool {
+		sv := s.Server(name)
+		return sv.StartedAt+2*snapshot.RestartSlack > sv.SentAt
+	})
+	if slices.ContainsFunc(s.Servers, func(sv topology.Server) bool {
+		return sv.Up() && slices.Contains(names, sv.Name) != st.state.Intact.Covers(&sv)
+	}) {
+		st.state.Intact = Intact{names, st.env.Clock.Now()}
+		st.set(rowIntact, names)
+	}
+}
+
+// Overdue is a position that the primary has had for longer than max_loss and that a replica lacked.
+type Overdue struct {
+	Primary string
+	Past    operation.Past
+}
+
+type overdueRow struct {
+	Primary  string `json:"primary"`
+	Position string `json:"position,omitempty"`
+	Set      string `json:"set,omitempty"`
+	ForMS    int64  `json:"for_ms"`
+}
+
+func (st *Store) applyOverdue(r overdueRow) {
+	// A position that cannot be parsed is empty, and refuses nothing.
+	had, _ := gtid.ParsePosition(r.Position)
+	if set, err := gtid.ParseSet(r.Set); err == nil && !set.IsEmpty() {
+		had = gtid.PositionOfSet(set)
+	}
+	st.state.Overdue = Overdue{r.Primary, operation.Past{Had: had, For: time.Duration(r.ForMS) * time.Millisecond}}
+}
+
+// RecordOverdue lets a monitor that never saw the primary enforce max_loss.
+func (st *Store) RecordOverdue(o Overdue) {
+	r := overdueRow{Primary: o.Primary, ForMS: o.Past.For.Milliseconds(), Set: o.Past.Had.Set().String()}
+	if r.Set == "" {
+		r.Position = o.Past.Had.String()
+	}
+	st.state.Overdue = o
+	st.set(rowOverdue, r)
+}

@@ -1,0 +1,90 @@
+package operation
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/receipts"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func gapOf(server string, cause receipts.Cause, upTo string) map[string]receipts.Gap {
+	return map[string]receipts.Gap{server: {Cause: cause, UpTo: position(upTo), Acknowledges: true}}
+}
+
+func neverSeen(s *topology.Server) {
+	*s = topology.Server{Settings: s.Settings, Evidence: topology.Refused}
+}
+
+func TestFailoverNeedsProofOfEveryAcknowledgedCommit(t *testing.T) {
+	t.Parallel()
+	twoCopies := func(s *topology.Server) { s.SemiSync.WaitCount = 2 }
+	fallsBack := func(s *topology.Server) { s.SemiSync.Timeout = 10 * second }
+	bothLost := map[string]receipts.Gap{"s2": {Cause: receipts.Discarded, Acknowledges: true}, "s3": {Cause: receipts.Discarded, Acknowledges: true}}
+	asynchronous := func(s *topology.Server) { s.SemiSync.ReplicaOn = false }
+	for name, x := range map[string]struct {
+		primary, replicas []change
+		gaps              map[string]receipts.Gap
+		refusal           string
+	}{
+		"no gap":                         {primary: []change{strong}},
+		"the successor has the bound":    {primary: []change{strong}, gaps: gapOf("s3", receipts.Bounded, "0-1-100")},
+		"the successor lacks the bound":  {primary: []change{strong}, gaps: gapOf("s3", receipts.Bounded, "0-1-101"), refusal: "relay_log_lost"},
+		"the successor itself restarted": {primary: []change{strong}, gaps: gapOf("s2", receipts.Discarded, ""), refusal: "relay_log_lost"},
+		"never seen to catch up":         {primary: []change{strong}, gaps: gapOf("s3", receipts.Unproven, ""), refusal: "relay_log_lost"},
+		"it acknowledged nothing":        {primary: []change{strong}, gaps: map[string]receipts.Gap{"s3": {Cause: receipts.Discarded}}},
+		"one of two copies is left":      {primary: []change{strong, twoCopies}, gaps: gapOf("s3", receipts.Discarded, "")},
+		"neither copy is left":           {primary: []change{strong, twoCopies}, gaps: bothLost, refusal: "relay_log_lost"},
+		"semi-sync that falls back":      {primary: []change{strong, fallsBack}, gaps: bothLost},
+		"unknown settings":               {primary: []change{neverSeen}, gaps: gapOf("s3", receipts.Discarded, ""), refusal: "relay_log_lost"},
+		"asynchronous, one restarted":    {primary: []change{neverSeen}, replicas: []change{asynchronous}, gaps: gapOf("s2", receipts.Discarded, "")},
+		"asynchronous, all restarted":    {primary: []change{neverSeen}, replicas: []change{asynchronous}, gaps: bothLost, refusal: "relay_log_lost"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			changes := append([]change{lost, acknowledges}, x.replicas...)
+			c := cluster(server(1, append(x.primary, down)...), replica(2, 1, changes...), replica(3, 1, changes...), replica(4, 2, changes...))
+			c.Gaps = x.gaps
+			_, err := PlanFailover(c, policy(), Request{})
+			if x.refusal == "" {
+				require.NoError(t, err)
+				return
+			}
+			var refused *RefusedError
+			require.ErrorAs(t, err, &refused)
+			require.Equal(t, x.refusal, refused.Refusals[0].Code)
+			require.Contains(t, refused.Refusals[0].Remedy, "s1")
+			require.Contains(t, refused.Refusals[0].Remedy, "lockstepctl call failover --force")
+		})
+	}
+}
+
+func TestAcknowledgerThatFailsDuringAFailoverStopsIt(t *testing.T) {
+	t.Parallel()
+	c := cluster(server(1, down, strong), replica(2, 1, lost, acknowledges), replica(3, 1, lost, acknowledges))
+	pl := newPlanner(c, policy())
+	ok, _ := pl.stillComplete("s2", "s1")(c, 0)
+	require.True(t, ok)
+
+	c.Gaps = gapOf("s3", receipts.Discarded, "")
+	ok, why := pl.stillComplete("s2", "s1")(c, 0)
+	require.False(t, ok)
+	require.Contains(t, why, "s3 has restarted")
+
+	pl.forced = true
+	ok, _ = pl.stillComplete("s2", "s1")(c, 0)
+	require.True(t, ok)
+}
+
+func TestSwitchoverFromARestartedPrimary(t *testing.T) {
+	t.Parallel()
+	c := cluster(server(1, readOnly, acknowledges), replica(2, 1, acknowledges), replica(3, 1, silent, acknowledges))
+	c.SemiSync = server(1, strong).SemiSync
+	plan, err := PlanSwitchover(c, policy(), Request{Kind: Switchover})
+	require.NoError(t, err)
+	require.Contains(t, plan.String(), "rpl_semi_sync_master_enabled=1", "the successor gets the recorded settings")
+	for _, st := range plan.Steps {
+		require.NotContains(t, st.Undo, "read_only=0", "a failure leaves the primary read-only")
+	}
+}
