@@ -24,7 +24,7 @@ import (
 var update = flag.Bool("update", false, "write the golden files")
 
 func TestMain(m *testing.M) {
-	_ = os.Unsetenv(serverEnv)
+	_, _, userOptionFile = os.Unsetenv(serverEnv), os.Unsetenv(passwordEnv), ""
 	os.Exit(m.Run())
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,8 +19,21 @@ type initFlags struct {
 	maxscale               string
 	// savedIn is the directory of the output, if the password files are to be named relative to it.
 	savedIn string
-	login   discover.Account
+	login   loginFlags
 	tls     config.TLS
+}
+
+func (f *initFlags) add(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.from, "from", "", "`HOST:PORT` of any server of the cluster")
+	flags.StringVar(&f.maxscale, "maxscale", "", "convert this maxscale.cnf `FILE` instead, without connecting to any server")
+	f.login.add(cmd, "account that exists on every server, usually an administrator")
+	flags.StringVar(&f.secrets, "secrets", "", "`DIR` in which to create password files; existing files are kept")
+	flags.StringVar(&f.cluster, "cluster", "main", "name to give the cluster")
+	flags.StringVar(&f.tls.Mode, "tls", config.TLSPreferred, "TLS to the servers: disabled, preferred, required, verify-ca or verify-identity")
+	flags.StringVar(&f.tls.CA, "tls-ca", "", "PEM `FILE` with the authorities of the servers' certificates")
+	flags.StringVar(&f.tls.Cert, "tls-cert", "", "PEM `FILE` with a client certificate for the servers")
+	flags.StringVar(&f.tls.Key, "tls-key", "", "PEM `FILE` with the key of --tls-cert")
 }
 
 func initCommand(a *app) *cobra.Command {
@@ -31,24 +43,15 @@ func initCommand(a *app) *cobra.Command {
 		Long: "Find all servers of a cluster from any one of them, and print a configuration with\n" +
 			"recommended settings. No server is changed. Servers that cannot be reached are named\n" +
 			"on standard error and commented out.\n\n" +
-			"The configuration uses the account given with --user. With --secrets it uses two\n" +
-			"dedicated accounts instead, which lockstepctl prepare creates.\n\n" +
+			"It logs in as the mariadb client does, and asks for a password that it does not find.\n" +
+			"The configuration uses that account. With --secrets it uses two dedicated accounts\n" +
+			"instead, which lockstepctl prepare creates.\n\n" +
 			"With --maxscale, convert a maxscale.cnf and list the settings that were not carried over.\n" +
 			"MaxScale's accounts are kept, and --secrets copies their passwords to files.",
-		Example: "  lockstepctl init --from db1:3306 --user admin --password-file admin.password --secrets . >lockstep.toml\n" +
+		Example: "  lockstepctl init -h db1 -u admin -p --secrets . >lockstep.toml\n" +
 			"  lockstepctl init --maxscale /etc/maxscale.cnf --secrets . >lockstep.toml",
 	}
-	flags := cmd.Flags()
-	flags.StringVar(&f.from, "from", "", "`HOST:PORT` of any server of the cluster")
-	flags.StringVar(&f.maxscale, "maxscale", "", "convert this maxscale.cnf `FILE` instead, without connecting to any server")
-	flags.StringVar(&f.login.User, "user", "", "account that exists on every server, usually an administrator")
-	flags.StringVar(&f.login.PasswordFile, "password-file", "", "`FILE` with the password of --user")
-	flags.StringVar(&f.secrets, "secrets", "", "`DIR` in which to create password files; existing files are kept")
-	flags.StringVar(&f.cluster, "cluster", "main", "name to give the cluster")
-	flags.StringVar(&f.tls.Mode, "tls", config.TLSPreferred, "TLS to the servers: disabled, preferred, required, verify-ca or verify-identity")
-	flags.StringVar(&f.tls.CA, "tls-ca", "", "PEM `FILE` with the authorities of the servers' certificates")
-	flags.StringVar(&f.tls.Cert, "tls-cert", "", "PEM `FILE` with a client certificate for the servers")
-	flags.StringVar(&f.tls.Key, "tls-key", "", "PEM `FILE` with the key of --tls-cert")
+	f.add(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := a.runsOnce(cmd); err != nil {
 			return err
@@ -59,7 +62,7 @@ func initCommand(a *app) *cobra.Command {
 		if f.secrets != "" && !filepath.IsAbs(f.secrets) {
 			f.savedIn = a.outputDir(f.secrets, ".")
 		}
-		if err := f.absolutePaths(); err != nil {
+		if err := absolute(&f.secrets, &f.savedIn); err != nil {
 			return err
 		}
 		if f.maxscale != "" {
@@ -95,28 +98,15 @@ func (a *app) outputDir(candidates ...string) string {
 	return ""
 }
 
-// absolutePaths lets the output be saved in any directory.
-func (f *initFlags) absolutePaths() (err error) {
-	for _, path := range []*string{&f.login.PasswordFile, &f.secrets, &f.savedIn, &f.tls.CA, &f.tls.Cert, &f.tls.Key} {
-		if *path == "" {
-			continue
-		}
-		if *path, err = filepath.Abs(*path); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (a *app) discover(ctx context.Context, f initFlags) (file draft.File, err error) {
-	if f.from == "" || strings.HasPrefix(f.from, "unix:") || f.login.User == "" || f.login.PasswordFile == "" {
-		return file, usagef("init needs --from HOST:PORT, --user and --password-file, or --maxscale FILE; see lockstepctl init --help")
+	from, o, err := a.initLogin(ctx, &f)
+	if err != nil {
+		return file, err
 	}
-	o := discover.Options{Name: f.cluster, Monitor: f.login, Replication: f.login, TLS: f.tls}
-	if _, err := o.Login(f.from); err != nil {
+	if _, err := o.Login(from); err != nil {
 		return file, usagef("%v", err)
 	}
-	cluster, err := discover.Find(ctx, f.from, o.Reader(a.timeout))
+	cluster, err := discover.Find(ctx, from, o.Reader(a.timeout))
 	if err != nil {
 		return file, err
 	}

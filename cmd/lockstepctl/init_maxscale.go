@@ -11,12 +11,15 @@ import (
 
 // convertMaxScale is init --maxscale.
 func (a *app) convertMaxScale(cmd *cobra.Command, f initFlags) error {
-	for _, name := range []string{"from", "user", "tls", "tls-ca", "tls-cert", "tls-key"} {
+	for _, name := range []string{"from", "host", "port", "socket", "user", "password", "defaults-file", "tls", "tls-ca", "tls-cert", "tls-key"} {
 		if cmd.Flags().Changed(name) {
 			return usagef("--maxscale takes the servers and accounts from the file: leave out --%s", name)
 		}
 	}
-	o := maxscale.Options{PasswordFile: f.login.PasswordFile, Secrets: f.secrets, Env: os.LookupEnv}
+	if err := absolute(&f.login.passwordFile); err != nil {
+		return err
+	}
+	o := maxscale.Options{PasswordFile: f.login.passwordFile, Secrets: f.secrets, Env: os.LookupEnv}
 	if cmd.Flags().Changed("cluster") {
 		o.Cluster = f.cluster
 	}

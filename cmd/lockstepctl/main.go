@@ -67,7 +67,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 
 func (a *app) run(ctx context.Context, args []string) int {
 	root := newRoot(a)
-	root.SetArgs(args)
+	root.SetArgs(clientSyntax(root, args))
 	err := root.ExecuteContext(ctx)
 	if err == nil {
 		return exitOK

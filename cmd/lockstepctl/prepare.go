@@ -19,8 +19,9 @@ import (
 type prepareFlags struct {
 	prepare.Options
 	prepare.Access
-	apply                          bool
-	cluster, passwordFile, dropIns string
+	login            loginFlags
+	apply            bool
+	cluster, dropIns string
 }
 
 // prepareAnswer is the JSON form of prepare: what was done, and the plan for what is left.
@@ -39,13 +40,15 @@ func prepareCommand(a *app) *cobra.Command {
 			"while applications keep writing. It is safe to interrupt and to repeat.\n\n" +
 			"It restarts no server. It prints a my.cnf drop-in for each, and the order of restarts.\n" +
 			"See docs/server-settings.md.",
-		Example: "  lockstepctl prepare --config lockstep.toml --user admin --password-file admin.password\n" +
+		Example: "  lockstepctl prepare --config lockstep.toml -u admin -p\n" +
 			"  lockstepctl prepare --config lockstep.toml --user admin --password-file admin.password --apply",
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&f.apply, "apply", false, "make the changes instead of printing them")
-	flags.StringVar(&f.User, "user", "", "administrator's account on every server (default: the monitor's account)")
-	flags.StringVar(&f.passwordFile, "password-file", "", "`FILE` with the password of --user")
+	f.login.add(cmd, "administrator's account on every server (default: the monitor's account, then that of ~/.my.cnf)")
+	for _, refused := range []string{"host", "port", "socket"} {
+		flags.Lookup(refused).Hidden = true
+	}
 	flags.StringVar(&f.cluster, "cluster", "", "the cluster, if the configuration has several")
 	flags.StringVar(&f.dropIns, "drop-ins", "", "also write each drop-in to `DIR`/lockstep-SERVER.cnf")
 	flags.StringSliceVar(&f.AccountHosts, "account-host", []string{"%"}, "host patterns of new accounts; must cover all monitors and servers")
@@ -57,14 +60,14 @@ func prepareCommand(a *app) *cobra.Command {
 			return err
 		}
 		f.Timeout = a.timeout
-		if err := f.load(); err != nil {
+		if err := f.validate(); err != nil {
 			return err
 		}
 		cfg, err := a.configuredCluster(f.cluster)
 		if err != nil {
 			return err
 		}
-		result, err := a.prepare(cmd.Context(), cfg, f)
+		result, err := a.prepareAs(cmd.Context(), cfg, &f)
 		if err != nil {
 			return err
 		}
@@ -73,19 +76,12 @@ func prepareCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// load checks the flags and reads the password.
-func (f *prepareFlags) load() (err error) {
+func (f *prepareFlags) validate() error {
 	switch {
-	case (f.User == "") != (f.passwordFile == ""):
-		return usagef("give --user and --password-file together")
 	case f.Patience <= 0 || f.GTIDTrial < 0:
 		return usagef("--wait-timeout must be greater than zero, and --gtid-trial must not be negative")
 	case len(f.AccountHosts) == 0 || slices.Contains(f.AccountHosts, ""):
 		return usagef("--account-host is empty; give a host pattern such as 10.0.%%")
-	case f.User != "":
-		if f.Password, err = config.ReadPassword(f.passwordFile); err != nil {
-			return usagef("--password-file: %v", err)
-		}
 	}
 	return nil
 }

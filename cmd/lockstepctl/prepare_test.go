@@ -138,17 +138,21 @@ func TestPrepareMariaDB(t *testing.T) {
 	require.Contains(t, plan.stdout, "CREATE USER 'lockstep'@'%' IDENTIFIED BY '********';", plan.stderr)
 
 	for want, args := range map[string][]string{
-		"check the user, the password file": {"--password-file", u.file(t, "wrong", "not-that-one")},
-		"GRANT OPTION":                      {"--user", testdb.MonitorUser, "--password-file", u.file(t, "monitor", testdb.MonitorPassword)},
-		"give an administrator's login":     {"--user=", "--password-file="},
-		"give a directory":                  {"--drop-ins", filepath.Join(u.dir, "missing")},
-		"--cluster must name":               {"--cluster=other"},
+		"check the user, the password":               {"--password-file", u.file(t, "wrong", "not-that-one")},
+		"GRANT ALL ON *.* TO `" + testdb.MonitorUser: {"--user", testdb.MonitorUser, "--password-file", u.file(t, "monitor", testdb.MonitorPassword)},
+		"give an administrator's login":              {"--user=", "--password-file="},
+		"give a directory":                           {"--drop-ins", filepath.Join(u.dir, "missing")},
+		"--cluster must name":                        {"--cluster=other"},
 	} {
 		r := u.prepare(t, append(args, "--apply")...)
 		require.NotEqual(t, exitOK, r.code)
 		require.Contains(t, r.stderr, want)
 		require.Equal(t, plan, u.prepare(t), "bad input changed a server")
 	}
+
+	useOptionFile(t, "[client]\nuser=admin\npassword=Adm1n-pw")
+	require.Equal(t, plan, u.prepare(t, "--user=", "--password-file="), "the monitor's account does not exist yet")
+	useOptionFile(t, "not an option file")
 
 	// A delayed replica lives on its relay log after the primary has purged: the step fails and restarts it.
 	s2 := u.Servers[1]

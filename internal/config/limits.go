@@ -17,7 +17,9 @@ const (
 	maxServers  = 1_000 // per cluster
 	maxProblems = 100   // reading stops after that many
 
-	maxPassword   = 4096
+	// MaxPassword is the size in bytes of a file with one password or token.
+	MaxPassword = 4096
+
 	maxTokenFile  = 256 << 10
 	maxStatements = 64 << 10
 )

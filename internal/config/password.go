@@ -96,12 +96,26 @@ func (r *reader) whiteSpace(at, printed string, secret Secret) {
 }
 
 // ReadPassword reads a file that holds one password or token, by the rules of password_file.
+// Unlike the loader, which must keep opening stored files, it refuses an option file.
 func ReadPassword(path string) (Secret, error) {
-	s, f := readPassword(path, "")
+	text, f := readSecretFile(path, MaxPassword)
 	if f != nil {
 		return "", fmt.Errorf("%s: %w", path, f)
 	}
-	return s, nil
+	return ParsePassword(path, text)
+}
+
+var optionGroup = regexp.MustCompile(`(?m)^\s*\[[\w-]+\].*\n`)
+
+// ParsePassword is ReadPassword for text that was read already.
+func ParsePassword(path, text string) (Secret, error) {
+	switch text = blankLines.ReplaceAllString(text, ""); {
+	case text == "":
+		return "", fmt.Errorf("%s: this file is empty", path)
+	case optionGroup.MatchString(text):
+		return "", fmt.Errorf("%s: this is an option file: give a file with only the password; init and prepare also take --defaults-file", path)
+	}
+	return Secret(text), nil
 }
 
 // WritePassword creates a password file and its directory. It fails with fs.ErrExist if the file exists.
@@ -124,7 +138,7 @@ func WritePassword(path string, password Secret) error {
 var blankLines = regexp.MustCompile(`\A\s*\n|[\r\n]\s*\z`)
 
 func readPassword(path, remedyIfEmpty string) (Secret, *fault) {
-	text, f := readSecretFile(path, maxPassword)
+	text, f := readSecretFile(path, MaxPassword)
 	if f != nil {
 		return "", f
 	}

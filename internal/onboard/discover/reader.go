@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"time"
 
@@ -17,8 +18,11 @@ import (
 // Login returns how a monitor with these options would connect to an address. It goes through the
 // configuration loader, so whatever it accepts also loads from the printed file.
 func (o Options) Login(address string) (inspect.Login, error) {
+	if strings.HasPrefix(address, "unix:") {
+		o.TLS = config.TLS{} // a socket has no host name to verify
+	}
 	text := draft.File{Tables: []draft.Table{o.access(), serverTable(o.Name, "s", address)}}.String()
-	f, err := config.Parse("init", []byte(text), nil)
+	f, err := config.Parse("init", []byte(text), o.Monitor.env)
 	if problems, ok := errors.AsType[config.Problems](err); ok {
 		p := problems[0]
 		what := "cluster " + o.Name
@@ -51,6 +55,22 @@ func (o Options) Reader(timeout time.Duration) Reader {
 			return inspect.Server{}, err
 		}
 		defer conn.Close()
-		return conn.Read(ctx, topology.Settings{Address: login.Address})
+		s, err := conn.Read(ctx, topology.Settings{Address: login.Address})
+		if err == nil && strings.HasPrefix(s.Address, "unix:") {
+			s.Address, err = tcpAddress(s.Variables)
+		}
+		return s, err
 	}
+}
+
+// tcpAddress is where a server on this host listens. Replicas cannot use its socket.
+func tcpAddress(variables map[string]string) (string, error) {
+	if variables["skip_networking"] == "ON" {
+		return "", errors.New("it has skip_networking, so no replica can connect")
+	}
+	host, _, _ := strings.Cut(variables["bind_address"], ",")
+	if host == "" || host == "*" || net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	return net.JoinHostPort(host, variables["port"]), nil
 }

@@ -12,9 +12,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/onboard/inspect"
 )
 
-// Account is a user and the file with its password.
-type Account struct{ User, PasswordFile string }
-
 // Options are the parts of a configuration that the servers do not determine.
 type Options struct {
 	Name                 string
@@ -27,14 +24,14 @@ func (c Cluster) Recommend(o Options) draft.File {
 	f := draft.File{
 		Comment: "Written by lockstepctl init. Next: lockstepctl prepare, then lockstepd.\n" +
 			"Use the same file for every monitor. All keys: docs/configuration.md.",
-		Tables: []draft.Table{c.settings(o)},
+		Tables: []draft.Table{{Keys: []draft.Key{{Name: "log_format", Value: draft.String("auto")}}}, c.settings(o)},
 		Notes:  slices.Clone(c.Notes),
 	}
 	for i, name := range names(c.Servers) {
 		f.Tables = append(f.Tables, describe(serverTable(o.Name, name, c.Servers[i].Address), c.Servers[i]))
 	}
 	for _, u := range c.Unreachable {
-		t := serverTable(o.Name, fmt.Sprintf("s%d", len(f.Tables)), cmp.Or(u.Address, "HOST:PORT"))
+		t := serverTable(o.Name, fmt.Sprintf("s%d", len(f.Tables)-1), cmp.Or(u.Address, "HOST:PORT"))
 		t.Comment, t.Disabled = "Not reachable; see the note below.", true
 		f.Tables = append(f.Tables, t)
 		f.Notes = append(f.Notes, fmt.Sprintf("Cannot reach %s, %s: %v. It is commented out, and servers behind it were not found.",
@@ -50,6 +47,9 @@ func (c Cluster) Recommend(o Options) draft.File {
 		f.Notes = append(f.Notes, fmt.Sprintf("Monitoring and replication both use the account %q, whose password replicas will store. "+
 			"With --secrets DIR, init configures two dedicated accounts instead.", o.Monitor.User))
 	}
+	if o.Monitor.needsVariable() {
+		f.Notes = append(f.Notes, "The password is in no file, so lockstepd and lockstepctl read it from the variable "+passwordVariable+".")
+	}
 	return f
 }
 
@@ -57,7 +57,7 @@ func (c Cluster) Recommend(o Options) draft.File {
 func (o Options) access() draft.Table {
 	t := draft.Table{Path: []string{"cluster", o.Name}}
 	t.Add("user", draft.String(o.Monitor.User), "The monitor's account. lockstepctl prepare creates it and grants what it needs.")
-	t.Add("password_file", draft.String(o.Monitor.PasswordFile), "")
+	o.Monitor.addPassword(&t, "password")
 	for _, key := range [][2]string{{"tls", o.TLS.Mode}, {"tls_ca", o.TLS.CA}, {"tls_cert", o.TLS.Cert}, {"tls_key", o.TLS.Key}} {
 		if key[1] != "" {
 			t.Add(key[0], draft.String(key[1]), "")
@@ -70,7 +70,7 @@ func (c Cluster) settings(o Options) draft.Table {
 	on := draft.Bool(true)
 	t := o.access()
 	t.Add("replication_user", draft.String(o.Replication.User), "The account with which replicas connect to a new primary.")
-	t.Add("replication_password_file", draft.String(o.Replication.PasswordFile), "")
+	o.Replication.addPassword(&t, "replication_password")
 	if slices.ContainsFunc(c.Servers, func(s inspect.Server) bool { return s.Variables["require_secure_transport"] == "ON" }) {
 		t.Add("replication_tls", on, "")
 	}

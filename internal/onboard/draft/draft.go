@@ -21,6 +21,7 @@ type File struct {
 }
 
 // Table is [cluster.main] for the Path {"cluster", "main"}, or [[cluster.main]] with Array.
+// Without a Path it has the top-level keys, and must come first.
 type Table struct {
 	Comment string
 	Path    []string
@@ -97,7 +98,9 @@ func (t Table) toml() string {
 		header = "[" + header + "]"
 	}
 	b.WriteString(comment(t.Comment))
-	line(t.Disabled, header)
+	if len(path) > 0 {
+		line(t.Disabled, header)
+	}
 	for i, k := range t.Keys {
 		if k.Comment != "" && i > 0 {
 			b.WriteString("\n")

@@ -131,6 +131,13 @@ func Forbidden(err error) bool {
 	return code == database || code == table || code == column || code == specific || LoginRefused(err)
 }
 
+const (
+	hostNotAllowed, socketOnly = 1130, 1698
+
+	createAdmin = "To create an administrator, run this on the primary with a password of your own, and log in with -u admin -p: " +
+		"CREATE USER admin@'%' IDENTIFIED BY '...'; GRANT ALL ON *.* TO admin@'%' WITH GRANT OPTION"
+)
+
 // Remedy says what to do about an error of Open or Read.
 func Remedy(err error) string {
 	switch {
@@ -138,8 +145,12 @@ func Remedy(err error) string {
 		return "see docs/server-settings.md for the supported servers"
 	case errors.Is(err, context.Canceled):
 		return "the command was interrupted"
+	case backend.Code(err) == socketOnly:
+		return "no password can help, because this account logs in only through the server's socket. " + createAdmin
+	case LoginRefused(err) && strings.Contains(err.Error(), "user 'root'@"), backend.Code(err) == hostNotAllowed:
+		return "check the password, and that the account may connect from this host; by default root may not. " + createAdmin
 	case LoginRefused(err):
-		return "check the user, the password file, and that the account may connect from this host"
+		return "check the user, the password, and that the account may connect from this host"
 	case Forbidden(err):
 		return "use an administrator's account"
 	}

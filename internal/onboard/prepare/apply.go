@@ -19,7 +19,7 @@ func (c *Cluster) Apply(ctx context.Context, facts []Facts, plan Plan, begin fun
 		byName[facts[i].Name] = &facts[i]
 	}
 	for _, step := range plan.Steps {
-		if err := checkAdmin(c.cfg, byName[step.Server]); err != nil {
+		if err := checkAdmin(c.cfg, byName[step.Server], c.User); err != nil {
 			return err
 		}
 	}

@@ -63,11 +63,11 @@ func (c *Cluster) Gather(ctx context.Context) ([]Facts, error) {
 		if err == nil || facts[i].Maintenance {
 			continue
 		}
-		remedy := inspect.Remedy(err)
+		remedy := errors.New(inspect.Remedy(err))
 		if c.User == "" && inspect.Forbidden(err) {
-			remedy = giveAdmin
+			remedy = ErrNoAdmin
 		}
-		return nil, fmt.Errorf("cannot inspect %s (%s): %w; %s", facts[i].Name, facts[i].Address, err, remedy)
+		return nil, fmt.Errorf("cannot inspect %s (%s): %w; %w", facts[i].Name, facts[i].Address, err, remedy)
 	}
 	return facts, nil
 }

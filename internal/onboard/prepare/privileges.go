@@ -2,7 +2,9 @@ package prepare
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,7 +13,11 @@ import (
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
-const giveAdmin = "give an administrator's login with --user and --password-file"
+// ErrNoAdmin means that the monitor's account was used and is not enough. No server has been changed.
+var ErrNoAdmin = errors.New("give an administrator's login with -u USER -p")
+
+// grantee finds the account in a line of SHOW GRANTS, which may go on with a password's hash.
+var grantee = regexp.MustCompile(" TO (`[^`]*`@`[^`]*`)")
 
 func monitorGrants(o config.Operations, s *Facts) []dialect.Grant {
 	spec := account.Spec{Dialect: s.dialect(), Operate: true, Disks: o.MinFreeDisk > 0}
@@ -48,7 +54,7 @@ func covers(line, privilege, scope string) bool {
 }
 
 // checkAdmin finds out before the first change whether the login can make all of them.
-func checkAdmin(cfg config.Cluster, s *Facts) error {
+func checkAdmin(cfg config.Cluster, s *Facts, user string) error {
 	needed := []dialect.Grant{{Privilege: "CREATE USER"}, {Privilege: "CREATE"}, {Privilege: "SELECT ON mysql.*"}}
 	if s.mySQL() {
 		needed = append(needed, dialect.Grant{Privilege: "INSERT ON mysql.plugin"})
@@ -71,5 +77,16 @@ func checkAdmin(cfg config.Cluster, s *Facts) error {
 		return nil
 	}
 	slices.Sort(names)
-	return fmt.Errorf("on %s the account lacks %s; nothing was changed; %s", s.Name, strings.Join(slices.Compact(names), ", "), giveAdmin)
+	remedy := ErrNoAdmin
+	if user != "" {
+		account := literal(user) + "@'%'"
+		for _, row := range s.AdminGrants {
+			if m := grantee.FindStringSubmatch(*row[0]); m != nil {
+				account = m[1]
+				break
+			}
+		}
+		remedy = fmt.Errorf("use another account, or run on the primary as root: GRANT ALL ON *.* TO %s WITH GRANT OPTION", account)
+	}
+	return fmt.Errorf("on %s the account lacks %s; nothing was changed; %w", s.Name, strings.Join(slices.Compact(names), ", "), remedy)
 }
