@@ -21,7 +21,7 @@ import (
 type Settings struct {
 	// Site is the site whose replicas are preferred, or empty.
 	Site string
-	// Hold is how long a new connection waits for a server.
+	// Hold is how long a new connection waits for a server, and a reply for a replica.
 	Hold time.Duration
 	// Timeout bounds one attempt to connect to a server.
 	Timeout time.Duration
@@ -30,6 +30,8 @@ type Settings struct {
 	ProxyProtocol  bool
 	// LogIn logs in to a server successfully, which resets its count of this host's aborted handshakes.
 	LogIn func(ctx context.Context, address string) (HandshakeLimits, error)
+	// ReadCommits returns a reader for a MariaDB primary. It does not connect yet.
+	ReadCommits func(address string) (CommitReader, error)
 }
 
 // Forwarder forwards the client connections of one cluster. It outlives the monitors that it follows.
@@ -64,6 +66,7 @@ type link struct {
 	target
 	name     string // guarded by Forwarder.mu
 	upstream *upstream
+	gate     *gate // nil on the read port
 	ctx      context.Context
 	cut      context.CancelFunc
 	sessions atomic.Int64
@@ -95,9 +98,17 @@ func (f *Forwarder) Follow(ctx context.Context, m *monitor.Monitor) {
 func (f *Forwarder) update(view func() monitor.View) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	now := f.now() // before the view, so that a delay shortens the lease and cannot extend it
-	old := f.current.Load()
-	f.current.Store(&snapshot{old.next(view(), now), make(chan struct{})})
+	now, wall := f.now(), time.Now() // before the view, so that a delay shortens the lease and cannot extend it
+	old, v := f.current.Load(), view()
+	next := old.next(v, now)
+	for _, s := range v.Servers {
+		t := target{Write, s.Address}
+		if to, ok := next.targets[t]; ok {
+			to.replication = replicationOf(v, s, wall, old.targets[t].replication)
+			next.targets[t] = to
+		}
+	}
+	f.current.Store(&snapshot{next, make(chan struct{})})
 	f.cutExpired()
 	close(old.replaced)
 }
@@ -159,6 +170,10 @@ func (f *Forwarder) join(port Port, site string, failed []target) (*link, *snaps
 		l = &link{target: t, name: current.targets[t].name, upstream: f.upstreams[t.address]}
 		l.ctx, l.cut = context.WithCancel(f.ctx)
 		f.links[t] = l
+		if port == Write {
+			l.gate = newGate(f, l, current.targets[t].replication.semiSync)
+			defer f.wg.Go(l.gate.run) // once the connection counts
+		}
 	}
 	l.sessions.Add(1)
 	return l, current

@@ -24,7 +24,7 @@ var (
 	descAccepted = describe("accepted_total", "Client connections received.")
 	descRefused  = describe("refused_total", "Client connections answered with an error.", "reason")
 	descAborted  = describe("aborted_handshakes_total", "Clients that did not answer the server's greeting.")
-	descCut      = describe("cut_total", "Connections cut because their server no longer qualified.")
+	descCut      = describe("cut_total", "Connections cut because their server no longer qualified, or a reply was withheld.")
 	descBytes    = describe("bytes_total", "Bytes forwarded.", "direction")
 )
 

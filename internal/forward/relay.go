@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Each direction owns a small buffer, so that idle connections are cheap, and borrows a large one for bulk data.
@@ -19,6 +20,10 @@ var largeBuffers = sync.Pool{New: func() any { return new([largeBuffer]byte) }}
 func (s *session) relay(ctx context.Context, cancel context.CancelFunc, response packet) {
 	defer context.AfterFunc(s.link.ctx, s.cut)()
 	began, encrypted := s.f.now(), response.requestsTLS()
+	if g := s.link.gate; g != nil {
+		s.timer.request(began)
+		defer g.watch(&s.timer)()
+	}
 	if s.settings.ProxyProtocol {
 		response = append(proxyHeader(addrPort(s.client.RemoteAddr()), addrPort(s.client.LocalAddr())), response...)
 	}
@@ -28,12 +33,12 @@ func (s *session) relay(ctx context.Context, cancel context.CancelFunc, response
 	}
 	s.f.wg.Go(func() {
 		if encrypted || s.relayLogin() {
-			s.copy(ctx, s.client, s.server, &s.stats.toClient)
+			s.copy(ctx, s.client, s.server, &s.stats.toClient, s.admitReply)
 		}
 		cancel()
 		_ = s.client.Close()
 	})
-	s.copy(ctx, s.server, s.client, &s.stats.toServer)
+	s.copy(ctx, s.server, s.client, &s.stats.toServer, s.admitRequest)
 	if s.link.ctx.Err() != nil {
 		s.cut()
 	} else if !s.loggedIn.Load() && s.f.now()-began < loginWindow {
@@ -59,11 +64,11 @@ func (s *session) relayLogin() bool {
 	return true
 }
 
-func (s *session) copy(ctx context.Context, to, from net.Conn, bytes *atomic.Int64) {
+func (s *session) copy(ctx context.Context, to, from net.Conn, bytes *atomic.Int64, admit func(ctx context.Context, n int) bool) {
 	dst, src := fastSocket(to), fastSocket(from)
 	step := func(buf []byte) (full, ok bool) {
 		n, err := src.Read(buf)
-		if err != nil || !s.awaitLease(ctx) {
+		if err != nil || (s.port == Write && !admit(ctx, n)) {
 			return false, false
 		}
 		bytes.Add(int64(n))
@@ -82,13 +87,36 @@ func (s *session) copy(ctx context.Context, to, from net.Conn, bytes *atomic.Int
 	}
 }
 
-// awaitLease blocks a write connection while its server is not the published primary. It reads the
-// clock for every chunk: after the process was frozen, data can arrive before any timer has fired.
-func (s *session) awaitLease(ctx context.Context) bool {
-	for s.port == Write {
+func (s *session) admitRequest(ctx context.Context, _ int) bool {
+	now := s.f.now()
+	s.timer.request(now)
+	return s.awaitLease(ctx, now)
+}
+
+// admitReply ends the connection rather than pass on a doubtful reply, so that the client knows the outcome to be unknown.
+func (s *session) admitReply(ctx context.Context, n int) bool {
+	g, now := s.link.gate, s.f.now()
+	if s.timer.reply(now, n, g.verdict.Load()) {
+		if err := g.await(ctx, max(s.settings.Hold, s.settings.Timeout)); err != nil {
+			if ctx.Err() == nil {
+				s.stats.cut.Add(1)
+				s.f.log.Warn().Str("event", "reply_withheld").Stringer("client", s.client.RemoteAddr()).Err(err).
+					Msg("the connection was closed because its reply could confirm a commit that no replica has")
+			}
+			return false
+		}
+		now = s.f.now()
+	}
+	return s.awaitLease(ctx, now)
+}
+
+// awaitLease blocks a write connection while its server is not the published primary. It needs a reading of
+// the clock for every chunk: after the process was frozen, data can arrive before any timer has fired.
+func (s *session) awaitLease(ctx context.Context, now time.Duration) bool {
+	for ; ; now = s.f.now() {
 		current := s.f.current.Load()
-		if s.f.now() < current.targets[s.link.target].openUntil {
-			break
+		if now < current.targets[s.link.target].openUntil {
+			return true
 		}
 		select {
 		case <-current.replaced:
@@ -96,7 +124,6 @@ func (s *session) awaitLease(ctx context.Context) bool {
 			return false
 		}
 	}
-	return true
 }
 
 // cut resets the server's connection, so that the kernel cannot deliver queued statements to a former primary later.

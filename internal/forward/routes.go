@@ -33,6 +33,8 @@ type route struct {
 	openUntil time.Duration
 	// keepUntil is when established connections are cut.
 	keepUntil time.Duration
+	// replication is set on the write port.
+	replication *replication
 }
 
 // routes is what the views so far allow. A value is never modified.

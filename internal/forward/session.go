@@ -29,6 +29,7 @@ type session struct {
 	link     *link
 	server   net.Conn
 	loggedIn atomic.Bool
+	timer    replyTimer
 }
 
 func (s *session) run() {

@@ -1,0 +1,151 @@
+package forward
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// Commits is what a MariaDB primary says about its commits.
+type Commits struct {
+	// Lossless is true if every commit waits for a replica's acknowledgement, however long that takes.
+	Lossless bool
+	// Acknowledged, Unacknowledged and Waiting are Rpl_semi_sync_master_yes_tx, _no_tx and _wait_sessions.
+	// A restart, FLUSH STATUS and RESET MASTER reset the first two.
+	Acknowledged, Unacknowledged, Waiting uint64
+	Uptime                                uint64
+	// Logged is gtid_binlog_pos, read after the counters.
+	Logged gtid.Position
+}
+
+// reading is the answer to a query that was sent at a known time.
+type reading struct {
+	Commits
+	at time.Time
+	// kills counts the readings so far that have shown new unacknowledged commits.
+	kills int
+}
+
+// replication is what the monitor's last view says about a primary and its replicas.
+type replication struct {
+	semiSync bool // on MariaDB
+	probe    reading
+	received []gtid.Position
+}
+
+// replicationOf reads a view that was taken at now or just after. What a silent primary does not say stays as before.
+func replicationOf(v monitor.View, primary monitor.ServerView, now time.Time, before *replication) *replication {
+	r := &replication{semiSync: before != nil && before.semiSync}
+	if primary.SemiSync != nil {
+		r.semiSync = primary.SemiSync.Primary && primary.Flavor == topology.MariaDB.String()
+	}
+	if logged, err := gtid.ParsePosition(primary.BinlogPos); err == nil && primary.ProbeAgeMS >= 0 {
+		r.probe = reading{Commits: Commits{Logged: logged}, at: now.Add(-millis(primary.ProbeAgeMS + 1))}
+	}
+	for _, s := range v.Servers {
+		for _, channel := range s.Replication {
+			if received, err := gtid.ParsePosition(channel.Received); err == nil && channel.SourceID == primary.ServerID {
+				r.received = append(r.received, received)
+			}
+		}
+	}
+	return r
+}
+
+func (r *replication) has(logged gtid.Position) bool {
+	return slices.ContainsFunc(r.received, func(p gtid.Position) bool { return gtid.Backlog(logged, p) == 0 })
+}
+
+// ledger works out up to when every commit that the primary has confirmed is on a replica. It does no I/O.
+type ledger struct {
+	// Replies that arrived before safeUntil may be passed on, unless they arrived before voidUntil.
+	safeUntil, voidUntil time.Time
+	// stalled is true while commits wait or are killed, and none is acknowledged.
+	stalled bool
+
+	last reading
+	// doubt is the oldest reading with unacknowledged commits that no replica is known to have.
+	doubt *reading
+	// troubleSince is the first reading since the last acknowledgement that showed a waiting or killed commit.
+	troubleSince time.Time
+	// refused is true while the server rejects the query. The monitor's probes then take its place, one at a time.
+	refused bool
+	probe   *reading
+}
+
+// record takes in the answer to a query that was sent at one time and answered at another.
+func (l *ledger) record(c Commits, sent, answered time.Time) {
+	before := l.last
+	restarted := c.Uptime < before.Uptime
+	if restarted { // recovery may have removed what the held replies confirm
+		*l, before = ledger{voidUntil: answered}, reading{}
+	}
+	reset := c.Acknowledged < before.Acknowledged || c.Unacknowledged < before.Unacknowledged
+	killed := reset || c.Unacknowledged != before.Unacknowledged
+	l.last, l.refused, l.probe = reading{c, sent, before.kills}, false, nil
+	if killed {
+		l.last.kills++
+	}
+	switch {
+	case !c.Lossless:
+		if before.Lossless && (killed || l.doubt != nil) {
+			l.voidUntil = answered
+		}
+		l.doubt = nil
+	case reset, killed && l.doubt == nil:
+		l.doubt = new(l.last)
+	}
+
+	trouble := c.Lossless && (c.Waiting > 0 || (killed && before.Lossless))
+	if c.Acknowledged != before.Acknowledged || (!trouble && l.doubt == nil) {
+		l.troubleSince, l.stalled = time.Time{}, false
+	}
+	switch {
+	case trouble && l.troubleSince.IsZero():
+		l.troubleSince = sent
+	case trouble && sent.Sub(l.troubleSince) >= slowReply:
+		l.stalled = true
+	}
+}
+
+// fail takes in a query without an answer. refused is true if the server is running and has rejected it.
+func (l *ledger) fail(refused bool, now time.Time) {
+	if refused && !l.refused { // the probes would not show a restart before this
+		l.voidUntil, l.stalled = now, false
+	}
+	if l.refused = refused; !refused {
+		l.probe = nil
+	}
+}
+
+// settle advances safeUntil. Commits wait in the order of the binary log, so an acknowledgement also covers
+// every commit that was killed before it.
+func (l *ledger) settle(r *replication) {
+	for l.doubt != nil && (l.last.Acknowledged > l.doubt.Acknowledged || r.has(l.doubt.Logged)) {
+		l.advance(l.doubt.at)
+		if l.doubt.kills == l.last.kills {
+			l.doubt = nil
+		} else {
+			l.doubt = new(l.last)
+		}
+	}
+	if l.doubt == nil {
+		l.advance(l.last.at)
+	}
+	if l.refused && l.probe == nil {
+		l.probe = new(r.probe)
+	}
+	if l.probe != nil && r.has(l.probe.Logged) {
+		l.advance(l.probe.at)
+		l.probe = nil
+	}
+}
+
+func (l *ledger) advance(to time.Time) {
+	if to.After(l.safeUntil) {
+		l.safeUntil = to
+	}
+}
