@@ -35,17 +35,24 @@ func newHealable(t *testing.T, c *testdb.Cluster, base func(*monitor.Config)) he
 	h := healable{Cluster: c, dir: filepath.Join(t.TempDir(), "salvage")}
 	c.Primary().MustExec(t, "CREATE TABLE app.h (id INT PRIMARY KEY, v BLOB)", "FLUSH LOCAL BINARY LOGS", "INSERT INTO app.h VALUES (0, '')")
 	require.NoError(t, c.WaitSync(t.Context()))
+	h.start(t, base)
+	return h
+}
+
+func (h *healable) start(t *testing.T, base func(*monitor.Config)) {
+	t.Helper()
+	c := h.Cluster
 	h.m = patient(t, configOf(c, base, func(cfg *monitor.Config) {
 		p := &cfg.Policy
 		cfg.Interval, cfg.Timeout = 500*time.Millisecond, 3*time.Second // restarts and copies keep the machine busy
 		p.SalvageDir, p.AutoRebuild, p.TrustEvidence = h.dir, p.RebuildUser != "", true
 		p.RestartCommand = []string{"/bin/sh", "-c", fmt.Sprintf(`[ "$LOCKSTEP_SERVER" = s1 ] && kill -9 %d`, c.Primary().Pid())}
 	}))
-	return h
 }
 
 // freezeAndThaw leaves s1 replaced, with two groups of stuck commits. On MariaDB the second one holds the log's mutex.
-func (h healable) freezeAndThaw(t *testing.T) {
+// release, if given, is run while healing is paused, and may confirm the commits.
+func (h healable) freezeAndThaw(t *testing.T, release ...func()) {
 	t.Helper()
 	s1 := h.Primary()
 	lock, err := s1.Root().Conn(t.Context())
@@ -58,7 +65,7 @@ func (h healable) freezeAndThaw(t *testing.T) {
 	for id := 1; id <= 2; id++ { // running statements, so that the monitor cannot set read_only before them
 		clients.Go(func() {
 			insert := fmt.Sprintf("INSERT INTO app.h VALUES (%d, GET_LOCK('h', 600) + SLEEP(0.3) + RELEASE_LOCK('h'))", id)
-			if s1.Exec(t.Context(), insert) == nil {
+			if s1.Exec(t.Context(), insert) == nil && len(release) == 0 {
 				t.Errorf("the former primary confirmed row %d", id)
 			}
 		})
@@ -74,7 +81,11 @@ func (h healable) freezeAndThaw(t *testing.T) {
 	require.NoError(t, err)
 	h.notHealed(t, "paused")
 	require.True(t, s1.Running())
-	supervised(t, s1)
+	if len(release) > 0 {
+		release[0]()
+	} else {
+		supervised(t, s1)
+	}
 	accepted(t, h.m, monitor.Command{Action: monitor.ActResume})
 }
 
@@ -152,12 +163,62 @@ func TestHealFrozenPrimary(t *testing.T) {
 	if s := c.Primary(); s.MySQL() || s.Backend() != testdb.BackendProcess || strings.HasPrefix(s.MustQuery(t, "SELECT VERSION()"), "10.5.") {
 		t.Skip("needs a local server that truncates its binary log")
 	}
+	// An old kill whose commit the replicas have received must not prevent healing.
+	for _, s := range c.Replicas() {
+		s.MustExec(t, "STOP SLAVE IO_THREAD")
+	}
+	killed := make(chan error, 1)
+	go func() { killed <- c.Primary().Exec(t.Context(), "CREATE TABLE app.killed (id INT)") }()
+	killWaitingCommit(t, c.Primary())
+	<-killed
+	for _, s := range c.Replicas() {
+		s.MustExec(t, "START SLAVE IO_THREAD")
+	}
 	h := newHealable(t, c, func(cfg *monitor.Config) {
 		operating(cfg)
 		cfg.TLS, cfg.TLSOptional = &tls.Config{InsecureSkipVerify: true}, true //nolint:gosec // tls = "preferred"
 	})
 	h.freezeAndThaw(t)
 	h.healed(t, h.finished(t, operation.Restart))
+}
+
+// A KILL confirms a commit that only the former primary has. Neither a restart nor a rebuild may follow, whoever decides.
+func TestHealSparesKilledWaits(t *testing.T) {
+	t.Parallel()
+	suite.Extended(t)
+	c := semiSync(t, 3)
+	s1 := c.Primary()
+	if s1.MySQL() || s1.Backend() != testdb.BackendProcess {
+		t.Skip("needs a local MariaDB server")
+	}
+	config := func(cfg *monitor.Config) {
+		cloning(cfg)
+		cfg.Policy.RebuildCommand = []string{"/bin/false"}
+	}
+	h := newHealable(t, c, config)
+	h.freezeAndThaw(t, func() {
+		killWaitingCommit(t, s1)
+		until(t, h.m, healLimit, "it is reported", hasFault("unacknowledged_commits", "s1"))
+	})
+	h.notHealed(t, "clients may have been told")
+	require.False(t, slices.ContainsFunc(h.m.Operations(), func(r operation.Record) bool { return r.Kind == operation.Restart }))
+
+	require.NoError(t, s1.Exec(t.Context(), "SET GLOBAL rpl_semi_sync_master_enabled=0")) // so that recovery keeps the rows
+	s1.MustExec(t, "FLUSH LOCAL ENGINE LOGS")
+	h.m.stop()
+	require.NoError(t, s1.Kill())
+	require.NoError(t, s1.Restart(t.Context(), "--read-only"))
+	h.start(t, config)
+	h.notHealed(t, "clients may have been told")
+	require.Empty(t, h.m.View().Operations.Rebuilding)
+	require.Equal(t, "3", s1.MustQuery(t, "SELECT COUNT(*) FROM app.h"))
+}
+
+func killWaitingCommit(t *testing.T, s *testdb.Server) {
+	t.Helper()
+	const waiting = "SELECT COALESCE(MAX(id), 0) FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK%'"
+	require.Eventually(t, func() bool { return s.MustQuery(t, waiting) != "0" }, healLimit, 20*time.Millisecond)
+	s.MustExec(t, "KILL QUERY "+s.MustQuery(t, waiting))
 }
 
 // MySQL commits the stuck transactions when it starts, so a rebuild follows.

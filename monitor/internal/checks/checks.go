@@ -63,7 +63,7 @@ type Checks struct {
 func New(e *env.Env) *Checks {
 	c := &Checks{env: e}
 	c.Binlogs.acks = &c.Acks
-	c.periodic = []periodic{&c.Disks, &c.Logins, &c.Settings, &c.Acks, &c.Binlogs, &unconfigured{}}
+	c.periodic = []periodic{&c.Disks, &c.Logins, &c.Settings, &c.Acks, newKills(), &c.Binlogs, &unconfigured{}}
 	return c
 }
 

@@ -109,6 +109,9 @@ func (h *Healer) begin(ctx context.Context, x *executor.Executor, name string, a
 	if err != nil {
 		return err
 	}
+	if err := h.proveUnconfirmed(ctx, x, name, action); err != nil {
+		return err
+	}
 	attempt := store.Healing{Server: name, Action: action}
 	if state := h.Store.State(); !h.claimed || state.Healing != attempt || x.Now()-state.HealingAt > claimLife {
 		h.Store.SetHealing(attempt)
@@ -123,6 +126,7 @@ func (h *Healer) begin(ctx context.Context, x *executor.Executor, name string, a
 	}
 	plan.Reason = p.save.describe(h.Env.Monitor) + "; " + plan.Reason
 	if action == operation.Restart {
+		h.Store.SetKilledWaiting(name)
 		h.startRestart(ctx, x, plan)
 	} else {
 		h.rebuild = &rebuild{basis: p.save.basis, run: h.Runner.Join(x, plan, rebuildRequest(name))}

@@ -20,6 +20,18 @@ func (st *Store) SetHealing(h Healing) {
 	st.set(rowHealing, h)
 }
 
+// KilledWaiting is the last server that restart_command was run for. None of the transactions that only it had was committed then.
+type KilledWaiting struct {
+	Server string        `json:"server"`
+	At     time.Duration `json:"-"`
+}
+
+// SetKilledWaiting records such a server, or none for "".
+func (st *Store) SetKilledWaiting(server string) {
+	st.state.KilledWaiting = KilledWaiting{server, st.env.Clock.Now()}
+	st.set(rowKilled, st.state.KilledWaiting)
+}
+
 // Deposed is a former primary that may be healed.
 type Deposed struct {
 	// At is the time of the failover, unless Modified is set.

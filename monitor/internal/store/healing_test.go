@@ -33,6 +33,10 @@ func TestHealingIsSharedBetweenMonitors(t *testing.T) {
 	first.RecordPromotion(outdated, operation.Plan{Kind: operation.Failover, From: "s1", To: "s2"})
 	require.True(t, read().Deposed["s1"].Outdated)
 
+	first.SetKilledWaiting("s1")
+	require.Equal(t, first.State().KilledWaiting, read().KilledWaiting)
+	require.Equal(t, "s1", read().KilledWaiting.Server)
+
 	first.MarkModified("s1")
 	require.True(t, read().Deposed["s1"].Modified)
 	first.setDeposed("s1", deposedRow{})

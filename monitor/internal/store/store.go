@@ -29,6 +29,7 @@ const (
 	rowSemiSync    = "semi-sync"
 	rowConnections = "connections"
 	rowHealing     = "healing"
+	rowKilled      = "killed waiting"
 	rowDeposed     = "deposed " // followed by the server's name
 	rowRelocated   = "relocated"
 	rowIntact      = "intact"
@@ -63,9 +64,10 @@ type State struct {
 	Intact   Intact
 	Overdue  Overdue
 	// Deposed are the servers that a failover has replaced and that have not rejoined since. They are kept only for healing.
-	Deposed   map[string]Deposed
-	Healing   Healing
-	HealingAt time.Duration
+	Deposed       map[string]Deposed
+	Healing       Healing
+	HealingAt     time.Duration
+	KilledWaiting KilledWaiting
 	// WroteAt is when the table was last written; zero for never.
 	WroteAt time.Duration
 }
@@ -179,6 +181,8 @@ func (st *Store) apply(name string, r row, operating bool) error {
 		return decode(r, func(v Failover) { s.Failover, s.FailoverAt = v, r.at })
 	case rowHealing:
 		return decode(r, func(v Healing) { s.Healing, s.HealingAt = v, r.at })
+	case rowKilled:
+		return decode(r, func(v KilledWaiting) { s.KilledWaiting = KilledWaiting{v.Server, r.at} })
 	case rowPrimary:
 		return decode(r, st.applyPrimary)
 	case rowRelocated:

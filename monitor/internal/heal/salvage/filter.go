@@ -55,7 +55,7 @@ func (f *filter) add(e event) (err error) {
 		if f.format, err = parseFormat(e); f.format.startup {
 			f.result.WrittenSinceStart = false
 		}
-		f.unwritten, f.copying = e, false
+		f.unwritten, f.copying, f.result.Rotated = e, false, f.result.Transactions > 0
 	case mariadbGTIDEvent, mysqlGTIDEvent, taggedGTIDEvent:
 		err = f.begin(e)
 	}
@@ -82,7 +82,9 @@ func (f *filter) begin(e event) error {
 	// Also if the primary has that GTID: a server that lost the end of its log uses the numbers again.
 	f.result.WrittenSinceStart = f.result.WrittenSinceStart || own
 	if f.copying = !Covers(f.order.Primary, id); f.copying {
-		f.result.Transactions++
+		if f.result.Transactions++; f.result.Transactions == 1 {
+			f.result.Offset = e.end()
+		}
 		f.result.Foreign = f.result.Foreign || !own
 		f.missing, f.missingSet = slices.DeleteFunc(f.missing, id.Contains), f.missingSet.Subtract(id.Set())
 	}

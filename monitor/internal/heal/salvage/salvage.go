@@ -34,6 +34,9 @@ type Result struct {
 	Foreign bool
 	// WrittenSinceStart is true if a transaction originated on the server after it was last started.
 	WrittenSinceStart bool
+	// Offset lies within the first of them, in its binary log; zero if unknown. Rotated is true if there is a newer log.
+	Offset  uint32
+	Rotated bool
 }
 
 // Covers reports whether a history has every transaction of another, for both flavors.

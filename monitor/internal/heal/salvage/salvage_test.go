@@ -44,7 +44,7 @@ func TestWrite(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a", "b")
 	got, err := save(dir, errEnd, file(1), id(1, 7), query, id(1, 8), query, rotate, file(0), id(1, 9), query, file(1))
 	require.NoError(t, err)
-	require.Equal(t, Result{File: got.File, Transactions: 2}, got)
+	require.Equal(t, Result{File: got.File, Transactions: 2, Rotated: true}, got)
 	require.Equal(t, dir, filepath.Dir(got.File))
 	content, err := os.ReadFile(got.File)
 	require.NoError(t, err)
@@ -55,7 +55,15 @@ func TestWrite(t *testing.T) {
 
 	got, err = save(dir, errEnd, file(1), id(3, 8), query, id(1, 9), query, file(0))
 	require.NoError(t, err)
-	require.Equal(t, Result{File: got.File, Transactions: 2, Foreign: true, WrittenSinceStart: true}, got)
+	require.Equal(t, Result{File: got.File, Transactions: 2, Foreign: true, WrittenSinceStart: true, Rotated: true}, got)
+
+	endingAt := func(offset byte, e event) event {
+		e[13] = offset
+		return binary.LittleEndian.AppendUint32(e[:len(e)-crc32.Size], crc32.ChecksumIEEE(e[:len(e)-crc32.Size]))
+	}
+	got, err = save(dir, errEnd, file(0), endingAt(50, id(1, 7)), file(0), endingAt(60, id(1, 8)), endingAt(70, id(1, 9)))
+	require.NoError(t, err)
+	require.Equal(t, Result{File: got.File, Transactions: 2, WrittenSinceStart: true, Offset: 60}, got)
 
 	dir = t.TempDir()
 	for want, events := range map[string][]event{

@@ -1,0 +1,62 @@
+package checks
+
+import (
+	"context"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+)
+
+// kills finds commits that a primary, present or former, has confirmed although no replica has them.
+type kills struct {
+	queries *queries[semisync.Counters]
+	servers map[string]*semisync.Kills
+}
+
+func newKills() *kills { return &kills{newQueries[semisync.Counters](), map[string]*semisync.Kills{}} }
+
+func (k *kills) poll(ctx context.Context, e *env.Env, in Input) {
+	side := in.Fleet.Side
+	if side == nil {
+		return
+	}
+	for _, a := range k.queries.answers() {
+		if a.err == nil { // Acks reports a status that cannot be read
+			k.servers[a.server].Count(a.value, in.Now)
+		}
+	}
+	for i := range in.Servers {
+		s := &in.Servers[i]
+		name := s.Name
+		if k.servers[name] == nil {
+			k.servers[name] = &semisync.Kills{}
+		}
+		tracked := k.servers[name]
+		before := tracked.Missing()
+		if tracked.Observe(in.Servers, i); before == "" && tracked.Missing() != "" {
+			e.Log.Warn().Str("event", "unacknowledged_commits").Str("server", name).Str("gtid", tracked.Missing()).
+				Msg("commits were confirmed without a semi-sync acknowledgement, and no other server is known to have them")
+		}
+		if semisync.Killable(s) && (name == in.Primary || len(s.Replication) == 0) && k.queries.isDue(s, in.Now) {
+			k.queries.start(ctx, name, in.Now+acksInterval, func() (semisync.Counters, error) {
+				return semisync.ParseCounters(side.Look(ctx, name, semisync.CountersStatement))
+			})
+		}
+	}
+}
+
+func (k *kills) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
+	for _, name := range e.Servers {
+		tracked := k.servers[name]
+		if tracked == nil || tracked.Missing() == "" {
+			continue
+		}
+		remedy := "start or reconnect a replica before " + name + " fails, and stop whatever sends KILL to waiting commits"
+		if name != s.Primary.Current {
+			remedy = "save them and apply them to the primary before you restart or rebuild " + name + " (docs/runbooks/errant.md)"
+		}
+		r.fault("unacknowledged_commits", name, name+" has confirmed commits without a semi-sync acknowledgement, as after a KILL "+
+			"(Rpl_semi_sync_master_no_tx), and no other server is known to have its transactions up to "+tracked.Missing(), remedy)
+	}
+}

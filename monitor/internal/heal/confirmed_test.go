@@ -1,0 +1,59 @@
+package heal
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/heal/salvage"
+	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func TestMustProve(t *testing.T) {
+	lossless := topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
+	off, on := &topology.Server{Flavor: topology.MariaDB}, &topology.Server{Flavor: topology.MariaDB, SemiSync: lossless}
+	mysql := &topology.Server{Flavor: topology.MySQL, SemiSync: lossless}
+	saved, none, recorded := salvage.Result{Transactions: 1}, &store.State{}, &store.State{SemiSync: store.SemiSync{Settings: lossless}}
+	require.True(t, mustProve(saved, on, off, none))
+	require.True(t, mustProve(saved, off, on, none), "it has restarted")
+	require.True(t, mustProve(saved, off, off, recorded), "and its successor has no replica")
+	require.False(t, mustProve(salvage.Result{}, on, on, recorded), "the primary has everything")
+	require.False(t, mustProve(saved, off, off, none), "asynchronous")
+	require.False(t, mustProve(saved, mysql, mysql, recorded))
+}
+
+func TestStillWaiting(t *testing.T) {
+	for name, x := range map[string]struct {
+		saved    salvage.Result
+		counters semisync.Counters
+		want     bool
+	}{
+		"frozen":                {salvage.Result{Offset: 542}, semisync.Counters{Committed: 500}, true},
+		"an old kill":           {salvage.Result{Offset: 542}, semisync.Counters{Committed: 500, Unacknowledged: 3}, true},
+		"killed":                {salvage.Result{Offset: 542}, semisync.Counters{Committed: 700, Unacknowledged: 1}, false},
+		"killed, FLUSH STATUS":  {salvage.Result{Offset: 542}, semisync.Counters{Committed: 700}, false},
+		"in an earlier log":     {salvage.Result{Offset: 542, Rotated: true}, semisync.Counters{Committed: 400}, false},
+		"no offset and no kill": {salvage.Result{}, semisync.Counters{}, true},
+		"no offset, and a kill": {salvage.Result{Offset: 542}, semisync.Counters{Unacknowledged: 1}, false},
+	} {
+		require.Equal(t, x.want, stillWaiting(x.saved, x.counters), name)
+	}
+}
+
+func TestKilledWhileWaiting(t *testing.T) {
+	killed := func(name string, at, started time.Duration) bool {
+		sv := server(t, "s1", "0-1-9")
+		sv.StartedAt = started
+		return killedWhileWaiting(sv, &store.State{
+			Deposed: map[string]store.Deposed{"s1": {At: time.Hour}}, KilledWaiting: store.KilledWaiting{Server: name, At: at},
+		})
+	}
+	require.True(t, killed("s1", 2*time.Hour, 2*time.Hour))
+	require.False(t, killed("", 0, 2*time.Hour), "it crashed")
+	require.False(t, killed("s2", 2*time.Hour, 2*time.Hour))
+	require.False(t, killed("s1", time.Minute, 2*time.Hour), "after an earlier failover")
+	require.False(t, killed("s1", 2*time.Hour, 0), "it kept running")
+}

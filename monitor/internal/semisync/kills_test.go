@@ -1,0 +1,50 @@
+package semisync
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+func TestKills(t *testing.T) {
+	t.Parallel()
+	var k Kills
+	var now time.Duration
+	// missing runs two ticks in which s1 has logged one position and s2 has received another.
+	missing := func(c *Counters, logged, received string) string {
+		state, err := gtid.ParseState(logged)
+		require.NoError(t, err)
+		got, err := gtid.ParsePosition(received)
+		require.NoError(t, err)
+		if c != nil {
+			k.Count(*c, now)
+		}
+		for range 2 {
+			now += time.Second
+			k.Observe([]topology.Server{
+				{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, ServerID: 1, SentAt: now,
+					BinlogState: state, BinlogPos: state.Position()},
+				{Settings: topology.Settings{Name: "s2"}, Replication: []topology.Replication{{Received: got}}},
+			}, 0)
+		}
+		return k.Missing()
+	}
+	old := &Counters{Acknowledged: 5, Unacknowledged: 1}
+	require.Empty(t, missing(old, "0-1-6", "0-1-6"), "an old kill")
+	require.Empty(t, missing(old, "0-1-7", "0-1-6"), "a commit that merely waits")
+
+	require.Equal(t, "0-1-7", missing(&Counters{Acknowledged: 5, Unacknowledged: 2}, "0-1-7", "0-1-6"))
+	require.Equal(t, "0-1-7", missing(nil, "0-1-7", "0-2-30"), "the replica follows a successor")
+	require.Empty(t, missing(nil, "0-1-9", "0-1-7"), "received, while later commits wait")
+
+	require.Equal(t, "0-1-9", missing(&Counters{Acknowledged: 5, Unacknowledged: 3}, "0-1-9", "0-1-7"))
+	require.Empty(t, missing(&Counters{Acknowledged: 6, Unacknowledged: 3}, "0-1-10", "0-1-7"), "acknowledged by an unseen replica")
+
+	require.Equal(t, "0-1-11", missing(&Counters{Unacknowledged: 3}, "0-1-11", "0-1-10"), "the same count after FLUSH STATUS")
+	require.Equal(t, "0-1-11", missing(&Counters{}, "0-1-11", "0-1-10"), "a restart does not end it")
+	require.Empty(t, missing(nil, "0-1-10", "0-1-10"), "a rebuild does")
+}
