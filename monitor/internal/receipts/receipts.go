@@ -134,9 +134,8 @@ func (s *server) answered(in Input, i int) {
 	if cause, at := s.loss(sv, link); cause != Bounded {
 		s.lost, s.lostAt = cause, at
 	}
-	// While there is a gap, what counts is whether it acknowledged before.
-	before := s.acknowledges && (s.lost != Bounded || !s.upTo.IsEmpty()) && (link != nil || s.last.EverSeen)
-	s.acknowledges = before || link != nil && (sv.SemiSync.ReplicaOn || sv.SemiSync.ReplicaStatus == topology.Yes)
+	// While there is a gap, it also counts whether it acknowledged before.
+	s.acknowledges = acknowledges(sv, link) || s.acknowledges && (link != nil || s.last.EverSeen)
 	s.idle = link == nil || link.IO == "No" || link.IO != "Yes" && !answers(&in.Servers[in.Primary])
 	s.last, s.link, s.replicates, s.away = *sv, link, len(sv.Replication) > 0, nil
 }
@@ -219,6 +218,13 @@ func (s *server) settle(in Input, sv *topology.Server) {
 	if gtid.Backlog(s.upTo, have(sv, s.link)) == 0 {
 		s.upTo = gtid.Position{}
 	}
+	if s.lost == Bounded && s.upTo.IsEmpty() {
+		s.acknowledges = acknowledges(sv, s.link)
+	}
+}
+
+func acknowledges(sv *topology.Server, link *topology.Replication) bool {
+	return link != nil && (sv.SemiSync.ReplicaOn || sv.SemiSync.ReplicaStatus == topology.Yes)
 }
 
 func have(sv *topology.Server, link *topology.Replication) gtid.Position {
