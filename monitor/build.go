@@ -121,7 +121,7 @@ func (m *Monitor) build(s *snapshot.Snapshot, o publication.Offer, began, took t
 		v.Notes = append(v.Notes, "a primary that answers but cannot commit (stalled storage, no semi-sync acknowledgement) is "+
 			"not replaced; set write_probe")
 	}
-	if p := m.env.Policy; p.AutoFailover && !p.EnforceWritable {
+	if p := m.env.Policy; p.AutoFailover && !p.EnforceWritable && !p.FenceOnLostMajority {
 		v.Notes = append(v.Notes, "a primary that restarts read-only stays read-only; set enforce_writable = true")
 	}
 	v.Faults = append(v.Faults, tooFew(s)...)

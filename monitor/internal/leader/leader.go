@@ -40,6 +40,7 @@ type term struct {
 	x        *executor.Executor
 	attempts repair.Attempts
 	rejoins  repair.Rejoins
+	readOnly repair.ReadOnlyWatch
 	healer   *heal.Healer
 	// pending is why no failover has started although the primary has failed.
 	pending string
@@ -83,6 +84,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	}
 	l.term.x = x
 	s := x.Snapshot
+	l.term.readOnly.Observe(s)
 	l.store.Read(ctx, x, l.runner.Current() != nil)
 	if !s.Election.Quick {
 		l.runner.AbandonSuperseded(x)

@@ -21,7 +21,7 @@ func (l *Leader) repairInput(s *snapshot.Snapshot) *repair.Input {
 		Operating: l.runner.Current() != nil, Joining: l.runner.Joining(),
 	}
 	if l.term != nil {
-		in.Attempts = l.term.attempts
+		in.Attempts, in.ReadOnly = l.term.attempts, l.term.readOnly
 	}
 	return in
 }

@@ -76,6 +76,7 @@ type Input struct {
 	Joining   []string
 	// Stopping is true while the monitor shuts down.
 	Stopping bool
+	ReadOnly ReadOnlyWatch
 	// Attempts is nil unless this monitor leads.
 	Attempts Attempts
 }

@@ -19,7 +19,8 @@ func planWritable(in *Input) []Fix {
 	if p == nil {
 		return nil
 	}
-	enforced := (in.Policy.EnforceWritable || in.Policy.FenceOnLostMajority) && !in.State.Paused
+	fenced := in.Policy.FenceOnLostMajority && in.ReadOnly.mayBeFenced(p.Name)
+	enforced := (in.Policy.EnforceWritable || fenced) && !in.State.Paused
 	interrupted := in.State.Move.Unfinished() && in.State.Move.From == p.Name
 	if (!enforced && !interrupted) || mayBeReplaced(in, i) != "" || Awaited(in) != nil {
 		return nil
