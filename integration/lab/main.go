@@ -65,7 +65,7 @@ func main() {
 	}
 }
 
-func command(ctx context.Context, args []string) error {
+func command(ctx context.Context, args []string) (err error) {
 	flags := flag.NewFlagSet("lab", flag.ExitOnError)
 	names := flags.String("scenario", "", "comma-separated scenarios to run (default all); 'list' prints them; "+
 		comparisonName+" compares outages with and without silent_primary_delay; "+powerName+" cuts the power of whole clusters")
@@ -106,11 +106,8 @@ func command(ctx context.Context, args []string) error {
 	if b.repeat < 1 || b.parallel < 1 {
 		return errors.New("-repeat and -parallel must be at least 1")
 	}
-	if *names == powerName {
-		if l.delay != 0 || l.heal {
-			return errors.New(powerName + " uses the configuration that lockstepctl init writes: omit -delay and -heal")
-		}
-		return l.measurePower(ctx, b, *results)
+	if *names == powerName && (l.delay != 0 || l.heal) {
+		return errors.New(powerName + " uses the configuration that lockstepctl init writes: omit -delay and -heal")
 	}
 	if l.delay != 0 {
 		if *names == comparisonName {
@@ -121,21 +118,24 @@ func command(ctx context.Context, args []string) error {
 	if l.heal {
 		b.note = strings.TrimSpace(b.note + " (-heal)")
 	}
-	return l.measure(ctx, *names, b, *results)
-}
-
-// measure runs the named scenarios, prints the results, and saves them if a directory is given.
-func (l *lab) measure(ctx context.Context, names string, b batch, results string) (err error) {
-	chosen, err := choose(names)
-	if err != nil {
-		return err
-	}
 	dir, err := os.MkdirTemp("", "lockstep-lab-")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	if err := l.build(ctx, dir); err != nil {
+		return err
+	}
+	if *names == powerName {
+		return l.measurePower(ctx, b, *results)
+	}
+	return l.measure(ctx, *names, b, *results)
+}
+
+// measure runs the named scenarios, prints the results, and saves them if a directory is given.
+func (l *lab) measure(ctx context.Context, names string, b batch, results string) error {
+	chosen, err := choose(names)
+	if err != nil {
 		return err
 	}
 	r, err := l.describe(ctx)

@@ -18,15 +18,7 @@ import (
 const powerName = "power-failure"
 
 // measurePower runs b.repeat rounds, prints the results, and saves them if a directory is given.
-func (l *lab) measurePower(ctx context.Context, b batch, results string) (err error) {
-	dir, err := os.MkdirTemp("", "lockstep-lab-")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	if err := l.build(ctx, dir); err != nil {
-		return err
-	}
+func (l *lab) measurePower(ctx context.Context, b batch, results string) error {
 	about, err := l.describe(ctx)
 	if err != nil {
 		return err
