@@ -1,5 +1,7 @@
 package topology
 
+import "slices"
+
 // FlushLevel is the value of innodb_flush_log_at_trx_commit, "" where it is not known.
 type FlushLevel string
 
@@ -30,4 +32,10 @@ func (d Durability) KeepsBinlogEnd() bool { return d.SyncBinlog == Yes && d.Trun
 // KeepsCommits reports whether every commit that the server has confirmed provably survives a power failure.
 func (d Durability) KeepsCommits() bool {
 	return d.SyncBinlog == Yes && (d.FlushLog == FlushAtCommit || d.FlushLog == FlushAtPrepare && d.Truncates == No)
+}
+
+// MayTruncate reports whether the next crash recovery of any server must be expected to truncate. Servers have the
+// same options, but one that has not restarted since they were installed, typically the primary, does not show them.
+func MayTruncate(servers []Server) bool {
+	return slices.ContainsFunc(servers, func(s Server) bool { return s.Durability.Truncates == Yes })
 }

@@ -147,9 +147,13 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 				fmt.Sprintf("set gtid_binlog_state on %s (docs/runbooks/errant.md, seeded manually), or lockstepctl call rebuild %s", s.Name, s.Name)})
 		}
 		if s.Up() && s.BinlogFormat == "MIXED" {
+			set := "SET GLOBAL binlog_format=ROW"
+			if s.Flavor == MySQL && len(s.Replication) > 0 { // it refuses the change while it applies
+				set = "stop the SQL thread, " + set + " and start it again"
+			}
 			out[i] = append(out[i], Fault{"binlog_format", fmt.Sprintf("binlog_format is MIXED on %s: a temporary table used on "+
 				"a read-only server, or left on a former primary, is logged as an errant transaction, which prevents promotion", s.Name),
-				"SET GLOBAL binlog_format=ROW on " + s.Name + ", and in its my.cnf; sessions that exist keep theirs"})
+				set + " on " + s.Name + ", and in its my.cnf; sessions that exist keep theirs"})
 		}
 		if primary >= 0 && i != primary && s.Up() {
 			if id := skipped(s, &servers[primary]); id != "" {

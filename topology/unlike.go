@@ -83,12 +83,19 @@ func UnlikeNames() []string {
 const PrivilegedEvents = "privileged_events"
 
 // ReadOnlyOrigin is what the values are called that say who has set read_only: MariaDB's
-// GLOBAL_VALUE_ORIGIN.
+// GLOBAL_VALUE_ORIGIN, and its counterpart on MySQL.
 const ReadOnlyOrigin = "read_only_origin"
 
-// OpenFromStart reports whether a server is known to have started writable, since neither
-// its my.cnf nor anybody later has set read_only.
-func OpenFromStart(values map[string]string) bool { return values[ReadOnlyOrigin] == "COMPILE-TIME" }
+// Values of ReadOnlyOrigin with which a server starts writable.
+const (
+	OriginDefault      = "COMPILE-TIME"  // neither its my.cnf nor anybody later has turned read_only on
+	OriginPersistedOff = "PERSISTED-OFF" // MySQL's SET PERSIST overrides its my.cnf
+)
+
+// OpenFromStart reports whether a server is known to start writable.
+func OpenFromStart(values map[string]string) bool {
+	return values[ReadOnlyOrigin] == OriginDefault || values[ReadOnlyOrigin] == OriginPersistedOff
+}
 
 // Unlike names the settings of another server that would harm applications if it took the
 // place of the primary, but for those that may differ.

@@ -121,6 +121,12 @@ func readinessFindings(v monitor.View) (all []finding) {
 	for _, advice := range v.Readiness.Advice {
 		all = append(all, finding{label: "note", text: advice})
 	}
+	for _, risk := range v.Readiness.PowerRisks {
+		all = append(all, finding{"warning", risk.Text + " (" + risk.Code + ")", arrow(risk.Remedy)})
+	}
+	if v.Readiness.PowerLoss != "" {
+		all = append(all, finding{label: "power", text: powerLine(v.Readiness)})
+	}
 	return append(all, finding{label: "failover", text: verdictLine(v.Readiness)})
 }
 

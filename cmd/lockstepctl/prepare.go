@@ -36,8 +36,8 @@ func prepareCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "prepare --config FILE", Short: "Make the servers of a cluster ready for failover", Args: argsBetween(0, 0),
 		Long: "Print what the servers need for failover: accounts, the heartbeat table, read_only on\n" +
-			"replicas, GTID replication and lossless semi-sync. With --apply, make those changes\n" +
-			"while applications keep writing. It is safe to interrupt and to repeat.\n\n" +
+			"replicas, GTID replication, lossless semi-sync and durable commits. With --apply,\n" +
+			"make those changes while applications keep writing. It is safe to interrupt and repeat.\n\n" +
 			"It restarts no server. It prints a my.cnf drop-in for each, and the order of restarts.\n" +
 			"See docs/server-settings.md.",
 		Example: "  lockstepctl prepare --config lockstep.toml -u admin -p\n" +
@@ -53,6 +53,8 @@ func prepareCommand(a *app) *cobra.Command {
 	flags.StringVar(&f.dropIns, "drop-ins", "", "also write each drop-in to `DIR`/lockstep-SERVER.cnf")
 	flags.StringSliceVar(&f.AccountHosts, "account-host", []string{"%"}, "host patterns of new accounts; must cover all monitors and servers")
 	flags.BoolVar(&f.Async, "async", false, "leave semi-sync as it is")
+	flags.BoolVar(&f.KeepFlushing, "keep-flushing", false,
+		"leave sync_binlog and innodb_flush_log_at_trx_commit as they are; a power failure may then lose commits")
 	flags.DurationVar(&f.GTIDTrial, "gtid-trial", time.Minute, "MySQL: how long to watch for statements that GTIDs forbid; 0 to skip")
 	flags.DurationVar(&f.Patience, "wait-timeout", defaultWaitTimeout, "how long to wait for a replica to catch up or reconnect")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -114,6 +114,7 @@ func (u *unprepared) applyUnderLoad(t *testing.T) {
 		args = append(args, "--"+option)
 	}
 	require.NoError(t, u.Servers[1].Restart(t.Context(), args...))
+	require.Equal(t, "1", u.Servers[1].MustQuery(t, "SELECT @@read_only"))
 	u.Primary().MustExec(t, "CREATE TABLE app.restarted (id INT PRIMARY KEY)")
 	u.awaitTable(t, "restarted")
 	var again struct {
@@ -127,6 +128,8 @@ func (u *unprepared) applyUnderLoad(t *testing.T) {
 	require.Contains(t, u.prepare(t, "--user=", "--password-file=").stdout, "The servers are prepared", "with the monitor's account")
 	r = ctl(t, "check", "--config", u.config, "--timeout=1m")
 	require.Equal(t, exitOK, r.code, r.stdout)
+	require.Contains(t, r.stdout, "A power failure of all servers can lose no acknowledged commit")
+	require.NotContains(t, r.stdout, "not_durable")
 }
 
 func TestPrepareMariaDB(t *testing.T) {
@@ -180,10 +183,20 @@ func TestPrepareMariaDB(t *testing.T) {
 
 	u.applyUnderLoad(t)
 	require.Equal(t, "2592000000", u.Primary().MustQuery(t, "SELECT @@rpl_semi_sync_master_enabled * @@rpl_semi_sync_master_timeout"))
+
+	// What an earlier drop-in leaves is reported, although only a replica has started with it.
+	if s2.MustQuery(t, "SELECT VERSION() LIKE '10.5.%'") == "0" {
+		u.Primary().MustExec(t, "SET GLOBAL innodb_flush_log_at_trx_commit=1")
+		r := ctl(t, "check", "--config", u.config, "--timeout=1m")
+		require.Equal(t, exitOK, r.code, r.stdout)
+		require.Contains(t, r.stdout, "-> SET GLOBAL innodb_flush_log_at_trx_commit=3; -- on s1")
+	}
 }
 
 func TestPrepareMySQL(t *testing.T) {
-	u := newUnprepared(t, testdb.MySQL, "--gtid-mode=OFF", "--enforce-gtid-consistency=OFF", "--performance-schema=ON")
+	u := newUnprepared(t, testdb.MySQL, "--gtid-mode=OFF", "--enforce-gtid-consistency=OFF", "--performance-schema=ON",
+		"--binlog-format=MIXED", "--sync-binlog=0")
+	u.Servers[1].MustExec(t, "SET PERSIST read_only=OFF", "SET PERSIST_ONLY innodb_flush_log_at_trx_commit=2")
 	u.Servers[2].MustExec(t, "SET GLOBAL super_read_only=1")
 
 	// An application whose statements GTIDs forbid keeps working.

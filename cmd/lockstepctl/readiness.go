@@ -28,6 +28,22 @@ func forecastText(r readiness.Verdict) string {
 		clean(r.Successor), ms(r.CrashOutageMS), ms(r.HangOutageMS), clean(r.LossDetail))
 }
 
+func powerLine(r readiness.Verdict) string {
+	return "A power failure of all servers can lose " + clean(r.PowerLossDetail) + "."
+}
+
+// powerSummary is the part of a status line that names the servers which a power failure would harm.
+func powerSummary(r readiness.Verdict) string {
+	var names []string
+	for _, risk := range r.PowerRisks {
+		names = append(names, risk.Server)
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return "; a power failure can lose commits on " + strings.Join(names, ", ") + " (see explain)"
+}
+
 // writeVerdict is the beginning of explain.
 func writeVerdict(p *page, r readiness.Verdict) {
 	if r.State == "" {
@@ -36,6 +52,12 @@ func writeVerdict(p *page, r readiness.Verdict) {
 	p.prose(verdictLine(r))
 	for _, b := range r.Blockers {
 		p.problem(p.paint(red, "Blocker")+" ("+clean(b.Code)+")", b.Text, b.Remedy)
+	}
+	if r.PowerLoss != "" {
+		p.prose(powerLine(r))
+	}
+	for _, risk := range r.PowerRisks {
+		p.problem(p.paint(yellow, "Warning")+" ("+clean(risk.Code)+")", risk.Text, risk.Remedy)
 	}
 	for _, advice := range r.Advice {
 		p.prose(sentence("Note: %s", advice))

@@ -41,3 +41,13 @@ func TestCommandsUseTheVerdict(t *testing.T) {
 		}
 	}
 }
+
+func TestPowerRisksAreShownAndDoNotWarn(t *testing.T) {
+	t.Parallel()
+	v := monitor.View{Primary: &monitor.Endpoint{Name: "s1"}, Operations: monitor.OperationsView{AutoFailover: true}}
+	v.Readiness = readiness.Blocked()
+	v.Readiness.PowerRisks = []readiness.Blocker{{Server: "s1"}, {Server: "s3"}}
+	status := statusOf(v)
+	require.Equal(t, wellHealth, status.health)
+	require.Contains(t, status.Text, "a power failure can lose commits on s1, s3")
+}

@@ -110,7 +110,7 @@ func statusOf(v monitor.View) statusLine {
 			l.Text += fmt.Sprintf(" (and %d more: see explain)", n)
 		}
 	default:
-		l.Text = fmt.Sprintf("the primary is %s, %s%s", v.Primary.Name, up, failoverSummary(v.Readiness))
+		l.Text = fmt.Sprintf("the primary is %s, %s%s%s", v.Primary.Name, up, failoverSummary(v.Readiness), powerSummary(v.Readiness))
 	}
 	l.Status = l.health.String()
 	return l

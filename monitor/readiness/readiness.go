@@ -30,6 +30,7 @@ const (
 	LossNone         Loss = "none"
 	LossFiltered     Loss = "filtered"     // what the filters of all servers leave out
 	LossUnreplicated Loss = "unreplicated" // what no replica has received
+	LossUnflushed    Loss = "unflushed"    // what the primary has not flushed to disk; only in a power failure
 )
 
 // Verdict says what would happen if the primary died now.
@@ -48,6 +49,11 @@ type Verdict struct {
 	Loss       Loss      `json:"loss"`
 	LossDetail string    `json:"loss_detail"`
 	Blockers   []Blocker `json:"blockers"`
+	// PowerLoss is what can be lost if all servers crash at once and keep their disks; "" if that is unknown.
+	PowerLoss       Loss   `json:"power_loss"`
+	PowerLossDetail string `json:"power_loss_detail"`
+	// PowerRisks are the servers whose settings do not keep commits in a power failure. They do not affect Ready.
+	PowerRisks []Blocker `json:"power_risks"`
 	// Advice says how to shorten the outage, and what else to expect.
 	Advice []string `json:"advice"`
 }
@@ -91,12 +97,16 @@ func Assess(in Input) (Verdict, operation.Forecast) {
 	v := Blocked(slices.Concat(blockers, serverBlockers(&in), policyBlockers(&in, &f))...)
 	v.Successor, v.CrashOutageMS, v.HangOutageMS = f.Successor, f.Crash.Milliseconds(), f.Hang.Milliseconds()
 	v.Loss, v.LossDetail = loss(&in)
+	v.PowerLoss, v.PowerLossDetail = powerLoss(&in, v.Loss, v.LossDetail)
+	v.PowerRisks = powerRisks(in.Sight.Servers)
 	v.Advice = advice(&in, &f)
 	return v, f
 }
 
 // Blocked is the verdict that consists of some blockers.
-func Blocked(blockers ...Blocker) Verdict { return Verdict{Advice: []string{}}.with(blockers) }
+func Blocked(blockers ...Blocker) Verdict {
+	return Verdict{PowerRisks: []Blocker{}, Advice: []string{}}.with(blockers)
+}
 
 // Without is the verdict as it would be without the blockers of some codes.
 func (v Verdict) Without(codes ...string) Verdict {

@@ -132,7 +132,7 @@ func TestOutageAndLoss(t *testing.T) {
 	t.Parallel()
 	v, _ := Assess(input(t, 3))
 	require.Equal(t, Verdict{Ready: true, State: Ready, Successor: "s2", CrashOutageMS: 1000, HangOutageMS: 12500,
-		Loss: LossNone, LossDetail: "no acknowledged commit", Blockers: []Blocker{}, Advice: []string{}}, v)
+		Loss: LossNone, LossDetail: "no acknowledged commit", Blockers: []Blocker{}, PowerRisks: []Blocker{}, Advice: []string{}}, v)
 
 	v, _ = Assess(input(t, 3, asynchronous))
 	require.EqualValues(t, 12500, v.CrashOutageMS)
@@ -144,6 +144,38 @@ func TestOutageAndLoss(t *testing.T) {
 
 	v, _ = Assess(input(t, 3, filter(0, 1, 2)))
 	require.Equal(t, LossFiltered, v.Loss)
+}
+
+func TestPowerFailure(t *testing.T) {
+	t.Parallel()
+	durable := func(_ *Input, s servers) {
+		for i := range s {
+			s[i].Durability = topology.Durability{SyncBinlog: topology.Yes, FlushLog: topology.FlushAtPrepare, Truncates: topology.No}
+		}
+	}
+	const level3 = "SET GLOBAL innodb_flush_log_at_trx_commit=3; -- on "
+	for name, x := range map[string]struct {
+		change   change
+		loss     Loss
+		remedies []string
+	}{
+		"durable":      {func(*Input, servers) {}, LossNone, nil},
+		"asynchronous": {asynchronous, LossUnreplicated, nil},
+		"unknown":      {func(_ *Input, s servers) { s[0].Durability = topology.Durability{} }, "", nil},
+		"a replica":    {func(_ *Input, s servers) { s[2].Durability.SyncBinlog = topology.No }, LossNone, []string{"sync_binlog=1; -- on s3"}},
+		"the primary":  {func(_ *Input, s servers) { s[0].Durability.FlushLog = "2" }, LossUnflushed, []string{"trx_commit=1; -- on s1"}},
+		"only a replica has restarted with the drop-in": {func(_ *Input, s servers) {
+			s[1].Durability.Truncates, s[2].Durability.FlushLog = topology.Yes, topology.FlushAtCommit
+		}, LossUnflushed, []string{level3 + "s1", level3 + "s2"}},
+	} {
+		v, _ := Assess(input(t, 3, durable, x.change))
+		require.True(t, v.Ready, name)
+		require.Equal(t, x.loss, v.PowerLoss, name)
+		require.Len(t, v.PowerRisks, len(x.remedies), name)
+		for i, remedy := range x.remedies {
+			require.Contains(t, v.PowerRisks[i].Remedy, remedy, name)
+		}
+	}
 }
 
 func TestUnknownOnlyWithoutAKnownBlocker(t *testing.T) {

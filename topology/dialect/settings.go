@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/mysql"
 )
 
 // SettingsStatement asks a server for what topology.Unlike compares, and for what
@@ -14,7 +15,7 @@ import (
 func SettingsStatement(f topology.Flavor) string {
 	text := "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('tx_isolation','" + strings.Join(append(topology.UnlikeNames(), topology.ApplyVariables()...), "','") + "');" +
 		"SELECT TIMESTAMPDIFF(MINUTE, UTC_TIMESTAMP(), NOW()) AS " + topology.UTCOffset
-	if f == topology.MariaDB { // MySQL tells it only who may read performance_schema
+	if f == topology.MariaDB { // MySQL has mysql.StartupStatement
 		text += ", (SELECT GLOBAL_VALUE_ORIGIN FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME='READ_ONLY') AS " + topology.ReadOnlyOrigin
 	}
 	return text
@@ -24,7 +25,7 @@ func SettingsStatement(f topology.Flavor) string {
 const GlobalFiltersStatement = "SELECT FILTER_NAME, FILTER_RULE FROM " + topology.GlobalFilterTable
 
 // ParseSettings reads the answer to SettingsStatement, and behind that, where there are any, to a dialect's
-// BinlogProbe, to GlobalFiltersStatement and to mariadb.PrivilegedEvents.
+// BinlogProbe, to GlobalFiltersStatement, to mysql.StartupStatement and to mariadb.PrivilegedEvents.
 func ParseSettings(tables []sqlrows.Table) map[string]string {
 	if len(tables) < 2 || len(tables[1].Rows) == 0 {
 		return nil
@@ -51,6 +52,10 @@ func ParseSettings(tables []sqlrows.Table) map[string]string {
 				filter := tables[2+i].Row(k)
 				values[strings.ToLower(filter.String("FILTER_NAME"))] = filter.String("FILTER_RULE")
 			}
+			continue
+		}
+		if _, ok := row.Value("read_only_source"); ok {
+			values[topology.ReadOnlyOrigin] = mysql.ReadOnlyOrigin(row)
 			continue
 		}
 		if events, ok := row.Value(topology.PrivilegedEvents); ok {

@@ -99,7 +99,7 @@ func (p *planner) create(s *Facts, w wantedAccount) {
 	// One action, so that an interrupt cannot leave an account without its privileges.
 	sql := func(password string) Action {
 		identified := " IDENTIFIED BY " + literal(password)
-		create := "CREATE USER " + strings.Join(names, identified+", ") + identified
+		create := "CREATE USER " + strings.Join(names, identified+", ") + identified + " PASSWORD EXPIRE NEVER"
 		return statement(strings.Join(append([]string{create}, mariadb.Statements(w.grants, strings.Join(names, ", "))...), ";\n"))
 	}
 	p.localStep(s, "create the account "+w.user, []Action{{text: sql(mariadb.Masked).text, run: sql(w.password.Reveal()).run}})

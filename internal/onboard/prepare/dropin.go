@@ -2,6 +2,7 @@ package prepare
 
 import (
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/topology"
@@ -26,8 +27,8 @@ func (p *planner) dropIns() {
 	for _, s := range p.members {
 		var text strings.Builder
 		text.WriteString("[mysqld]\n")
-		for _, v := range append(p.atStartup(s), p.dynamic(s)...) {
-			text.WriteString(v.name + " = " + v.value + "\n")
+		for _, v := range p.dropIn(s) {
+			text.WriteString(optionName(s, v.name) + " = " + v.value + "\n")
 		}
 		p.DropIns = append(p.DropIns, DropIn{Server: s.Name, Text: text.String()})
 		p.restart(s)
@@ -37,19 +38,31 @@ func (p *planner) dropIns() {
 	}
 }
 
+func (p *planner) dropIn(s *Facts) []setting {
+	return slices.Concat(p.atStartup(s), p.recovery(s), p.dynamic(s))
+}
+
+// optionName lets MySQL start while it loads no plugins, as with --initialize.
+func optionName(s *Facts, name string) string {
+	if s.mySQL() && strings.HasPrefix(name, "rpl_semi_sync_") {
+		return "loose_" + name
+	}
+	return name
+}
+
 func (p *planner) atStartup(s *Facts) []setting {
 	list := []setting{{"read_only", "ON"}, {s.term("log_slave_updates"), "ON"}}
 	if s.LogBin != topology.Yes || path.Base(s.Variables["log_bin_basename"]) == binlogName {
 		list = append(list, setting{"log_bin", binlogName})
 	}
 	if s.mySQL() {
-		list = append(list, setting{"super_read_only", "ON"}, setting{"enforce_gtid_consistency", "ON"}, setting{"gtid_mode", "ON"})
+		list = append(append(list, setting{"super_read_only", "ON"}), gtidSettings...)
 	}
 	if len(p.acknowledgers) == 0 {
 		return list
 	}
-	if !s.mySQL() { // a crashed primary then discards what no replica acknowledged, and can rejoin
-		list = append(list, setting{"loose_init_rpl_role", "SLAVE"})
+	if s.mySQL() { // a data directory from an older backup has no record of the plugins
+		list = append(list, setting{"plugin_load_add", s.pluginFile("master")}, setting{"plugin_load_add", s.pluginFile("slave")})
 	}
 	// With the primary side on, a replica would wait for acknowledgements itself. The monitor turns it on.
 	return append(list, setting{s.semiSync("master_enabled"), "OFF"},

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/onboard/inspect"
+	"github.com/lockstep-ha/lockstep/internal/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
@@ -21,6 +22,10 @@ type Facts struct {
 	HasHeartbeat bool
 	// Acknowledges is true while it is connected as a semi-sync replica.
 	Acknowledges bool
+	// Persisted are the variables that SET PERSIST has stored on a MySQL server.
+	Persisted map[string]string
+	// Recorded is its copy of the state table's semi-sync row.
+	Recorded statetable.Row
 }
 
 // Account is the state of a configured account on one server.
@@ -43,6 +48,9 @@ func (f *Facts) number(variable string) int {
 	return n
 }
 
+// lacks reports whether the running server has another value.
+func (f *Facts) lacks(v setting) bool { return f.Variables[v.name] != v.value }
+
 var newTerms = strings.NewReplacer("CHANGE MASTER", "CHANGE REPLICATION SOURCE", "MASTER", "SOURCE", "master", "source", "slave", "replica")
 
 // term translates keywords and variable names for MySQL 8.0.26 and newer. It is not for users' text.
@@ -55,6 +63,8 @@ func (f *Facts) term(old string) string {
 
 // semiSync names a variable of semi-sync. The names follow the installed plugin, if there is one.
 func (f *Facts) semiSync(old string) string { return "rpl_semi_sync_" + f.pluginTerm(old) }
+
+func (f *Facts) pluginFile(side string) string { return "semisync_" + f.pluginTerm(side) + ".so" }
 
 func (f *Facts) pluginTerm(old string) string {
 	if f.Variables["rpl_semi_sync_master_enabled"] != "" || f.Variables["rpl_semi_sync_slave_enabled"] != "" {

@@ -89,6 +89,12 @@ func (s *session) gather(ctx context.Context) error {
 		return err
 	}
 	f.HasHeartbeat, f.Acknowledges, f.AdminGrants, f.AnonymousHosts = len(tables) > 0, acknowledges == "ON", grants.Rows, anonymous
+	if f.Persisted, err = s.persisted(ctx); err != nil {
+		return err
+	}
+	if f.Recorded, err = s.recorded(ctx); err != nil {
+		return err
+	}
 	for _, w := range wantedAccounts(s.cluster.cfg, f) {
 		if f.Accounts[w.user], err = s.account(ctx, w); err != nil {
 			return err

@@ -9,6 +9,8 @@ import (
 
 var gtidModes = []string{"OFF", "OFF_PERMISSIVE", "ON_PERMISSIVE", "ON"}
 
+var gtidSettings = []setting{{"enforce_gtid_consistency", "ON"}, {"gtid_mode", "ON"}}
+
 // gtidMode turns MySQL's GTIDs on online. All servers finish a stage before any begins the next.
 func (p *planner) gtidMode() error {
 	if !slices.ContainsFunc(p.members, func(s *Facts) bool { return s.mySQL() && s.GTIDMode != "ON" }) {
@@ -41,6 +43,8 @@ func (p *planner) gtidMode() error {
 		p.step(s, "finish the transactions that have no GTID", append(drain, awaitStatus("Ongoing_anonymous_transaction_count", "0")))
 	}
 	p.gtidStage("ON")
+	p.note("Take a new backup afterwards. With gtid_mode = ON, binary logs from before the change cannot be applied, " +
+		"so older backups cannot be rolled forward on these servers.")
 	return nil
 }
 

@@ -20,6 +20,8 @@ type Options struct {
 	AccountHosts []string
 	// Async leaves semi-synchronous replication as it is.
 	Async bool
+	// KeepFlushing leaves sync_binlog and innodb_flush_log_at_trx_commit as they are.
+	KeepFlushing bool
 	// GTIDTrial is how long MySQL's workload is watched for statements that GTIDs forbid.
 	GTIDTrial time.Duration
 }
@@ -63,6 +65,8 @@ type planner struct {
 	members []*Facts
 	// acknowledgers are the servers that get the replica side of semi-sync; none if it is left alone.
 	acknowledgers []*Facts
+	// sealed are the replicas that the steps so far make read-only.
+	sealed []*Facts
 	// Settings that are safe for this cluster.
 	strictGTID, rowFormat bool
 }
@@ -82,7 +86,12 @@ func NewPlan(cfg config.Cluster, facts []Facts, o Options) (Plan, error) {
 		}
 	}
 	p.chooseAcknowledgers()
+	if err := p.checkFlushing(); err != nil {
+		return Plan{}, err
+	}
 	p.settings()
+	p.resetPersisted()
+	p.explainFlushing()
 	p.connections()
 	p.primaryWrites()
 	p.dropIns()
@@ -192,7 +201,7 @@ func (p *planner) localStep(s *Facts, purpose string, actions []Action) {
 		return
 	}
 	before, after := []string{"SET SESSION sql_log_bin=0"}, []string{"SET SESSION sql_log_bin=1"}
-	if s.SuperReadOnly == topology.Yes { // read_only stays on
+	if s.SuperReadOnly == topology.Yes || s.mySQL() && slices.Contains(p.sealed, s) { // read_only stays on
 		before, after = append(before, "SET GLOBAL super_read_only=0"), append(after, s.dialect().Reseal())
 	}
 	p.step(s, purpose, slices.Concat(statements(before...), actions, statements(after...)), after...)

@@ -65,6 +65,14 @@ func (c *scene) allReadOnly() {
 	}
 }
 
+func (c *scene) flushing(level topology.FlushLevel) *scene {
+	for i := range c.s {
+		c.s[i].Durability = topology.Durability{SyncBinlog: topology.Yes, FlushLog: level, Truncates: topology.No}
+		c.s[i].Variables["sync_binlog"], c.s[i].Variables[flushLog] = "1", string(level)
+	}
+	return c
+}
+
 func TestRefusals(t *testing.T) {
 	for want, change := range map[string]func(*scene){
 		"each of s1, s3 could be":  func(c *scene) { c.s[2].Replication = nil },
@@ -81,6 +89,7 @@ func TestRefusals(t *testing.T) {
 		"32": func(c *scene) {
 			c.mySQL("8.4.0").cfg.Operations.ReplicationPassword = config.Secret(strings.Repeat("x", 33))
 		},
+		"leave out --keep-flushing": func(c *scene) { c.options.KeepFlushing, c.s[1].Version.Patch = true, 8 },
 		"s3 is a delayed replica":   func(c *scene) { c.mySQL("8.4.0").s[2].Replication[0].Delay = 60 },
 		"not in the configuration;": func(c *scene) { c.mySQL("8.4.0").s[0].Replicas = []replicahosts.Replica{{ServerID: 9}} },
 	} {
@@ -124,7 +133,28 @@ func TestPlans(t *testing.T) {
 				c.options.Async, c.s[0].BinlogState, c.s[1].LogReplicaWrites = true, history, topology.Yes
 			},
 			"s1> CREATE DATABASE", "s2> CREATE DATABASE"},
-		"MySQL 8.0.20": {func(c *scene) { c.mySQL("8.0.20") }, "semisync_master.so.*CHANGE MASTER TO.*MASTER_AUTO_POSITION", "SOURCE|_replica"},
+		"MySQL 8.0.20": {func(c *scene) { c.mySQL("8.0.20") }, "semisync_master.so.*CHANGE MASTER TO.*MASTER_AUTO_POSITION",
+			`SOURCE|_replica[^"\\]`}, // but for a key of the state table
+		"durable": {func(*scene) {},
+			`init_rpl_role = SLAVE[^}]*sync_binlog = 1\\ninnodb_flush_log_at_trx_commit = 3.*3 disk flushes instead of 0.*s1> SET GLOBAL innodb_flush\w*=3`,
+			"can lose"},
+		"durable without truncation": {func(c *scene) { c.flushing("1").options.Async = true }, "trx_commit = 1", "init_rpl_role|slower"},
+		"an earlier drop-in truncates": {
+			func(c *scene) { c.flushing("1").options.Async, c.s[1].Durability.Truncates = true, topology.Yes },
+			`s1> SET GLOBAL innodb_flush\w*=3`, "trx_commit = 1"},
+		"flushing kept": {
+			func(c *scene) { c.flushing("2").options.KeepFlushing = true },
+			"can lose confirmed commits on s1, s2, s3.*must be rebuilt", `init_rpl_role =|sync_binlog|GLOBAL innodb_flush|\\ninnodb_flush`},
+		"flush level 3 kept": {
+			func(c *scene) { c.flushing("3").options.KeepFlushing = true }, "init_rpl_role = SLAVE[^}]*trx_commit = 3", "sync_binlog|can lose"},
+		"recorded":      {func(c *scene) { c.s[2].Recorded.Version = 4 }, `timeout=2592000000;.*s1> INSERT INTO [^;]*"on":true[^;]*, 5, `, "s1> SET GLOBAL super"},
+		"MySQL durable": {func(c *scene) { c.mySQL("8.4.0") }, `relay_log_recovery = ON.*s1> SET PERSIST innodb_flush\w*=1`, "init_rpl_role|commit = 3"},
+		"MySQL persisted": {
+			func(c *scene) {
+				c.mySQL("8.4.0").s[0].Persisted = map[string]string{"read_only": "OFF", "super_read_only": "ON", "sync_binlog": "0",
+					"gtid_mode": "OFF", "rpl_semi_sync_source_enabled": "ON", "max_connections": "9"}
+			},
+			"s1> RESET PERSIST IF EXISTS read_only;\ns1> RESET PERSIST IF EXISTS rpl_semi_sync_source_enabled;", "EXISTS (super|sync|gtid|max)"},
 		"MySQL resumed": {
 			func(c *scene) { c.mySQL("8.4.0").s[1].GTIDMode = "OFF_PERMISSIVE" },
 			"s1> SET PERSIST gtid_mode=OFF_P.*s2> SET PERSIST gtid_mode=ON_P", "s2> SET PERSIST gtid_mode=OFF"},

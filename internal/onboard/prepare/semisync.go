@@ -4,15 +4,19 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // Timeouts of semi-sync.
 const (
-	neverMS = "2592000000" // 30 days, from which on monitors count it as lossless
+	never   = 30 * 24 * time.Hour // from which on monitors count it as lossless
 	trialMS = "2000"
 )
+
+var neverMS = strconv.FormatInt(never.Milliseconds(), 10)
 
 // chooseAcknowledgers sets semi-sync up only if the primary can still commit after any one server has failed.
 func (p *planner) chooseAcknowledgers() {
@@ -71,7 +75,7 @@ func (p *planner) installPlugins() {
 		var install []string
 		for _, side := range []string{"master", "slave"} {
 			if s.Variables[s.semiSync(side+"_enabled")] == "" {
-				install = append(install, fmt.Sprintf("INSTALL PLUGIN %s SONAME 'semisync_%s.so'", s.semiSync(side), s.pluginTerm(side)))
+				install = append(install, fmt.Sprintf("INSTALL PLUGIN %s SONAME '%s'", s.semiSync(side), s.pluginFile(side)))
 			}
 		}
 		p.localStep(s, "install the semi-sync plugins", statements(install...))
@@ -93,6 +97,7 @@ func (p *planner) primaryWrites() {
 		}
 	case weak:
 		p.enableSemiSync(marker)
+		p.recordSemiSync(lossless(s))
 	case slices.ContainsFunc(p.replicas(), p.lacksHistory):
 		p.step(s, "log one transaction, so that the replicas' new binary logs record the primary's position", []Action{marker})
 		for _, r := range slices.Backward(p.replicas()) {
@@ -101,6 +106,18 @@ func (p *planner) primaryWrites() {
 			}
 		}
 	}
+	if len(p.acknowledgers) > 0 && !weak && s.Writable() {
+		p.recordSemiSync(s.SemiSync)
+	}
+}
+
+// lossless is what enableSemiSync leaves on a primary.
+func lossless(s *Facts) topology.SemiSync {
+	settings := topology.SemiSync{Known: true, PrimaryOn: true, Timeout: never, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
+	if s.mySQL() {
+		settings.WaitCount = s.acksNeeded()
+	}
+	return settings
 }
 
 // lacksHistory reports whether a MariaDB replica has logged nothing since log_slave_updates was turned on.

@@ -27,7 +27,7 @@ func (p *planner) dynamic(s *Facts) []setting {
 	if slices.Contains(p.acknowledgers, s) {
 		list = append(list, setting{s.semiSync("slave_enabled"), "ON"})
 	}
-	return list
+	return append(list, p.flushing(s)...)
 }
 
 func (p *planner) settings() {
@@ -42,17 +42,33 @@ func (p *planner) settings() {
 		}
 		if !s.Sealed() {
 			p.step(s, "make the replica read-only", statements(s.dialect().SetReadOnly(2*time.Second)))
+			p.sealed = append(p.sealed, s)
 		}
 	}
 	for _, s := range p.members {
 		var changes []string
 		for _, v := range p.dynamic(s) {
-			if s.Variables[v.name] != v.value {
+			switch {
+			case !s.lacks(v):
+			case v.name == "binlog_format" && s.mySQL() && len(s.Replication) > 0:
+				p.setWhileNotApplying(s, v)
+			default:
 				changes = append(changes, s.set(v.name, v.value))
 			}
 		}
 		p.step(s, "set the replication variables", statements(changes...))
 	}
+}
+
+// setWhileNotApplying is for a variable that MySQL refuses to change while an applier runs. The replica keeps acknowledging.
+func (p *planner) setWhileNotApplying(s *Facts, v setting) {
+	var stop, start []string
+	for _, r := range s.Replication {
+		if r.SQL == "Yes" {
+			stop, start = append(stop, s.dialect().StopApplying(r.Name)), append(start, s.dialect().StartApplying(r.Name))
+		}
+	}
+	p.step(s, "set "+v.name, statements(slices.Concat(stop, []string{s.set(v.name, v.value)}, start)...), start...)
 }
 
 // errant names a transaction in a replica's binary log that the primary lacks, or nothing.

@@ -84,6 +84,9 @@ func (p *process) start(_ context.Context, args []string) error {
 		return err
 	}
 	defaults := "--no-defaults"
+	if p.programs.mysql { // with that it would ignore what SET PERSIST has stored
+		defaults = "--defaults-file=" + os.DevNull
+	}
 	if p.include != "" {
 		text := strings.ReplaceAll("[mysqld]\n"+strings.Join(args, "\n"), "\n--", "\n") + "\n!includedir " + p.include + "\n"
 		if err := os.WriteFile(p.path("my.cnf"), []byte(text), 0o600); err != nil {

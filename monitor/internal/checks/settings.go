@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
+	"github.com/lockstep-ha/lockstep/topology/mysql"
 )
 
 const settingsInterval = time.Minute
@@ -93,14 +94,14 @@ func readSettings(ctx context.Context, side executor.SideReader, s topology.Serv
 	if err != nil {
 		return nil, err
 	}
-	filters := []string{dialect.Of(s).BinlogProbe()}
+	further := []string{dialect.Of(s).BinlogProbe()}
 	if s.Flavor == topology.MariaDB { // on MySQL, super_read_only stops events too
 		events, _ := side.Look(ctx, s.Name, mariadb.PrivilegedEvents) // only for a note
 		tables = append(tables, events...)
 	} else {
-		filters = append(filters, dialect.GlobalFiltersStatement)
+		further = append(further, dialect.GlobalFiltersStatement, mysql.StartupStatement)
 	}
-	for _, sql := range filters {
+	for _, sql := range further {
 		more, failure := side.Look(ctx, s.Name, sql)
 		if tables = append(tables, more...); failure != nil && !unavailable(failure) {
 			err = failure
@@ -168,8 +169,13 @@ func (c *Settings) reportDrift(e *env.Env, s *snapshot.Snapshot, primary int, r 
 func (c *Settings) reportRestartRisks(e *env.Env, primary string, r *Report) {
 	var writable []string
 	for _, name := range e.Servers {
-		if topology.OpenFromStart(c.known[name]) {
+		switch c.known[name][topology.ReadOnlyOrigin] {
+		case topology.OriginDefault:
 			writable = append(writable, name)
+		case topology.OriginPersistedOff:
+			r.fault("starts_writable", name, name+" has a persisted read_only=OFF, which overrides its my.cnf: "+
+				"if it restarts after a failover, it accepts writes until a monitor reaches it",
+				"RESET PERSIST read_only; -- on "+name)
 		}
 	}
 	if len(writable) > 0 {

@@ -3,6 +3,7 @@ package store
 import (
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/statetable"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -41,30 +42,11 @@ func (s SemiSync) Suspended(p *topology.Server, policy *operation.Policy) bool {
 	return allowed && off && s.Settings.PrimaryOn && s.server != p.Name
 }
 
-type semiSyncRow struct {
-	Server        string `json:"server"`
-	On            bool   `json:"on"`
-	TimeoutMS     int64  `json:"timeout_ms,omitempty"`
-	WaitPoint     string `json:"wait_point,omitempty"`
-	WaitNoReplica bool   `json:"wait_no_replica,omitempty"`
-	WaitCount     int    `json:"wait_count,omitempty"`
-}
-
-func semiSyncRowOf(server string, s topology.SemiSync) semiSyncRow {
-	return semiSyncRow{server, s.PrimaryOn, s.Timeout.Milliseconds(), s.WaitPoint, s.WaitNoReplica, s.WaitCount}
-}
-
-func (r semiSyncRow) seenAt(at time.Duration) SemiSync {
-	return SemiSync{server: r.Server, started: at, Settings: topology.SemiSync{Known: true, PrimaryOn: r.On,
-		Timeout: time.Duration(r.TimeoutMS) * time.Millisecond, WaitPoint: r.WaitPoint,
-		WaitNoReplica: r.WaitNoReplica, WaitCount: r.WaitCount}}
-}
-
 func (st *Store) recordSemiSync(p *topology.Server, session uint64) {
 	if !p.SemiSync.Known || st.env.Policy.LeaveSemiSync || !p.Writable() || st.state.SemiSync.LostBy(p, session) {
 		return
 	}
-	before, now := semiSyncRowOf(st.state.SemiSync.server, st.state.SemiSync.Settings), semiSyncRowOf(p.Name, p.SemiSync)
+	before, now := statetable.SemiSyncOf(st.state.SemiSync.server, st.state.SemiSync.Settings), statetable.SemiSyncOf(p.Name, p.SemiSync)
 	st.state.SemiSync = SemiSync{p.SemiSync, p.Name, p.StartedAt, session}
 	if before != now && (before.On || now.On) {
 		st.set(rowSemiSync, now)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/statetable"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -26,7 +27,7 @@ const (
 	rowPrimary     = "primary"
 	rowEvents      = "events"
 	rowWriters     = "writers"
-	rowSemiSync    = "semi-sync"
+	rowSemiSync    = statetable.SemiSyncName
 	rowConnections = "connections"
 	rowHealing     = "healing"
 	rowKilled      = "killed waiting"
@@ -128,11 +129,11 @@ func (st *Store) Faults(s *snapshot.Snapshot, leads bool) (out []snapshot.Fault)
 	if st.problem != "" && st.Persistent() {
 		out = append(out, snapshot.Fault{Code: "state_not_kept", Text: st.problem,
 			Remedy: "the monitor will retry; if a privilege is missing, grant what lockstepctl grants --operate prints " +
-				"(including CREATE, SELECT, INSERT, UPDATE ON " + st.schema() + `.*), or set state_schema = ""`})
+				"(including CREATE, SELECT, INSERT, UPDATE ON " + st.table().QuotedSchema() + `.*), or set state_schema = ""`})
 	}
 	if leads && st.Unknown(s) {
 		out = append(out, snapshot.Fault{Code: "state_not_read",
-			Text:   "the table " + st.table() + " cannot be read on enough servers: no automatic operation runs until it is",
+			Text:   "the table " + st.table().String() + " cannot be read on enough servers: no automatic operation runs until it is",
 			Remedy: "look for a session that locks it (SHOW PROCESSLIST) and run CHECK TABLE; lockstepctl call failover still works"})
 	}
 	return out
@@ -194,7 +195,9 @@ func (st *Store) apply(name string, r row, operating bool) error {
 	case rowWriters:
 		return decode(r, func(v map[string]uint64) { st.writers = v })
 	case rowSemiSync:
-		return decode(r, func(v semiSyncRow) { s.SemiSync = v.seenAt(r.at) })
+		return decode(r, func(v statetable.SemiSync) {
+			s.SemiSync = SemiSync{Settings: v.Settings(), server: v.Server, started: r.at}
+		})
 	case rowMove:
 		return decode(r, func(v Move) { s.Move = v })
 	case rowEvents:

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/statetable"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -38,13 +39,9 @@ func lastingError(code uint16) bool {
 	return code != 0 && code != codeInterrupted && mariadb.RefusedStatement(code) && !mariadb.GaveUpWaiting(code)
 }
 
-func (st *Store) schema() string { return "`" + st.env.Policy.StateSchema + "`" }
-func (st *Store) table() string  { return st.schema() + ".`state`" }
-
-var escaper = strings.NewReplacer(`\`, `\\`, `'`, `''`)
-
-// quote makes a string literal for a session with an empty sql_mode.
-func quote(s string) string { return "'" + escaper.Replace(s) + "'" }
+func (st *Store) table() statetable.Table {
+	return statetable.Table{Schema: st.env.Policy.StateSchema, Cluster: st.env.Cluster}
+}
 
 // Unknown reports whether this monitor has the majority and has not read the table since it gained it.
 func (st *Store) Unknown(s *snapshot.Snapshot) bool {
@@ -69,8 +66,7 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 		wait = s.Timing.Timeout // the quick attempt failed, and nothing can be done without the table
 	}
 	st.readAt = now
-	sql := "SELECT name, value, version, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(6)) AS age FROM " + st.table() +
-		" WHERE cluster=" + quote(st.env.Cluster)
+	sql := st.table().Select()
 	var calls []operation.Call
 	for i := range s.Servers {
 		if sv := &s.Servers[i]; sv.Up() && sv.SameAs == "" {
@@ -153,11 +149,8 @@ func (st *Store) Write(ctx context.Context, x *executor.Executor, wait time.Dura
 func (st *Store) upserts(now time.Duration) (out []string) {
 	for _, name := range slices.Sorted(maps.Keys(st.rows)) {
 		r := st.rows[name]
-		out = append(out, fmt.Sprintf("INSERT INTO %s (cluster, name, value, version, monitor, at)"+
-			" VALUES (%s, %s, %s, %d, %s, UTC_TIMESTAMP(6) - INTERVAL %d MICROSECOND)"+
-			" ON DUPLICATE KEY UPDATE value=VALUES(value), version=VALUES(version), monitor=VALUES(monitor), at=VALUES(at)",
-			st.table(), quote(st.env.Cluster), quote(name), quote(r.value), r.version, quote(st.env.Monitor),
-			max(now-r.at, 0).Microseconds()))
+		written := statetable.Row{Name: name, Value: r.value, Version: r.version, Writer: st.env.Monitor, Age: now - r.at}
+		out = append(out, st.table().Upsert(written))
 	}
 	return out
 }
@@ -166,11 +159,7 @@ func (st *Store) upserts(now time.Duration) (out []string) {
 func (st *Store) send(
 	ctx context.Context, x *executor.Executor, targets []*topology.Server, upserts []string, wait time.Duration,
 ) []operation.Answer {
-	withTable := append([]string{
-		"CREATE DATABASE IF NOT EXISTS " + st.schema(),
-		"CREATE TABLE IF NOT EXISTS " + st.table() + " (cluster VARCHAR(64), name VARCHAR(128), value TEXT, version BIGINT UNSIGNED," +
-			" monitor VARCHAR(255), at DATETIME(6), PRIMARY KEY (cluster, name)) ENGINE=InnoDB",
-	}, upserts...)
+	withTable := append(st.table().Create(), upserts...)
 	call := func(sv *topology.Server, sql string) operation.Call {
 		return operation.Call{Server: sv.Name, SQL: sql, Limit: st.env.Timing.Timeout, Aside: true, Patience: wait}
 	}

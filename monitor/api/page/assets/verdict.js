@@ -47,11 +47,12 @@ export function verdict(view) {
     ["Successor", r.successor],
     ["Expected outage", r.ready && [duration(r.crash_outage_ms), aside(`(${duration(r.hang_outage_ms)} if it freezes)`)]],
     ["A failover can lose", r.ready && r.loss_detail],
+    ["A power failure can lose", r.power_loss_detail],
   ]));
 }
 
 export function faults(view) {
-  const list = problems(view, warnings(view));
+  const list = problems(view, [...warnings(view), ...(view.readiness.power_risks ?? [])]);
   return list && [el("h2", "Warnings"), list];
 }
 

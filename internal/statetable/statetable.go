@@ -1,0 +1,79 @@
+// Package statetable is the part of the state table's format that both monitors and lockstepctl prepare write.
+// Other versions of Lockstep read it, so it must stay compatible. monitor/internal/store owns the other rows.
+package statetable
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Table holds the rows of one cluster. Its statements are for a session with an empty sql_mode.
+type Table struct{ Schema, Cluster string }
+
+// Row is one row. Of the copies on the servers, the one with the highest Version counts.
+type Row struct {
+	Name, Value string
+	Version     uint64
+	Writer      string
+	Age         time.Duration
+}
+
+var escaper = strings.NewReplacer(`\`, `\\`, `'`, `''`)
+
+func quote(s string) string { return "'" + escaper.Replace(s) + "'" }
+
+// QuotedSchema is the schema as SQL writes it.
+func (t Table) QuotedSchema() string { return "`" + t.Schema + "`" }
+
+// String is the table as SQL writes it.
+func (t Table) String() string { return t.QuotedSchema() + ".`state`" }
+
+// Create makes the table if it is missing.
+func (t Table) Create() []string {
+	return []string{
+		"CREATE DATABASE IF NOT EXISTS " + t.QuotedSchema(),
+		"CREATE TABLE IF NOT EXISTS " + t.String() + " (cluster VARCHAR(64), name VARCHAR(128), value TEXT, version BIGINT UNSIGNED," +
+			" monitor VARCHAR(255), at DATETIME(6), PRIMARY KEY (cluster, name)) ENGINE=InnoDB",
+	}
+}
+
+// Select reads all rows: name, value, version, and age in microseconds.
+func (t Table) Select() string {
+	return "SELECT name, value, version, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(6)) AS age FROM " + t.String() +
+		" WHERE cluster=" + quote(t.Cluster)
+}
+
+// Upsert writes a row.
+func (t Table) Upsert(r Row) string {
+	return fmt.Sprintf("INSERT INTO %s (cluster, name, value, version, monitor, at)"+
+		" VALUES (%s, %s, %s, %d, %s, UTC_TIMESTAMP(6) - INTERVAL %d MICROSECOND)"+
+		" ON DUPLICATE KEY UPDATE value=VALUES(value), version=VALUES(version), monitor=VALUES(monitor), at=VALUES(at)",
+		t, quote(t.Cluster), quote(r.Name), quote(r.Value), r.Version, quote(r.Writer), max(r.Age, 0).Microseconds())
+}
+
+// SemiSyncName is the name of the row that holds a SemiSync as JSON.
+const SemiSyncName = "semi-sync"
+
+// SemiSync is the primary side of semi-sync on a writable primary.
+type SemiSync struct {
+	Server        string `json:"server"`
+	On            bool   `json:"on"`
+	TimeoutMS     int64  `json:"timeout_ms,omitempty"`
+	WaitPoint     string `json:"wait_point,omitempty"`
+	WaitNoReplica bool   `json:"wait_no_replica,omitempty"`
+	WaitCount     int    `json:"wait_count,omitempty"`
+}
+
+// SemiSyncOf records the settings of a server.
+func SemiSyncOf(server string, s topology.SemiSync) SemiSync {
+	return SemiSync{server, s.PrimaryOn, s.Timeout.Milliseconds(), s.WaitPoint, s.WaitNoReplica, s.WaitCount}
+}
+
+// Settings are the recorded settings.
+func (r SemiSync) Settings() topology.SemiSync {
+	return topology.SemiSync{Known: true, PrimaryOn: r.On, Timeout: time.Duration(r.TimeoutMS) * time.Millisecond,
+		WaitPoint: r.WaitPoint, WaitNoReplica: r.WaitNoReplica, WaitCount: r.WaitCount}
+}
