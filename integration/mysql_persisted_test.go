@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -23,9 +24,9 @@ func TestMySQLPersistedWritable(t *testing.T) {
 	for _, fence := range []string{d.SetReadOnly(time.Minute), "SET @lockstep_got=1;" + d.FenceIfHeld(time.Minute)} {
 		require.NoError(t, s.Restart(t.Context(), "--read-only=ON", "--super-read-only=ON"))
 		require.Equal(t, "0 1", s.MustQuery(t, both))
-		s.MustExec(t, "SET @lockstep_got=0;"+d.FenceIfHeld(time.Minute))
+		s.MustExec(t, strings.Split("SET @lockstep_got=0;"+d.FenceIfHeld(time.Minute), ";")...)
 		require.Equal(t, "0 1", s.MustQuery(t, both), "without the lock")
-		s.MustExec(t, fence)
+		s.MustExec(t, strings.Split(fence, ";")...)
 		require.Equal(t, "1 1", s.MustQuery(t, both))
 	}
 	m := start(t, configOf(c, operating, slower))

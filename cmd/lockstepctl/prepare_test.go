@@ -138,7 +138,7 @@ func TestPrepareMariaDB(t *testing.T) {
 	}
 	u := newUnprepared(t, "", "--gtid-strict-mode=0", "--slave-net-timeout=60", "--binlog-format=MIXED", "--sql-mode=NO_BACKSLASH_ESCAPES")
 	plan := u.prepare(t)
-	require.Contains(t, plan.stdout, "CREATE USER 'lockstep'@'%' IDENTIFIED BY '********';", plan.stderr)
+	require.Contains(t, plan.stdout, "CREATE USER 'lockstep'@'%' IDENTIFIED BY '********' PASSWORD EXPIRE NEVER;", plan.stderr)
 
 	for want, args := range map[string][]string{
 		"check the user, the password":               {"--password-file", u.file(t, "wrong", "not-that-one")},

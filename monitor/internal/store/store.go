@@ -146,7 +146,7 @@ func (st *Store) WatcherFaults() []snapshot.Fault {
 		return nil
 	}
 	return []snapshot.Fault{{Code: "state_not_kept", Text: st.problem,
-		Remedy: "grant SELECT ON " + st.schema() + `.* to this monitor's account, or set state_schema = ""`}}
+		Remedy: "grant SELECT ON " + st.table().QuotedSchema() + `.* to this monitor's account, or set state_schema = ""`}}
 }
 
 // set changes a row and marks it to be written to every server.
