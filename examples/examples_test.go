@@ -13,7 +13,7 @@ import (
 func TestReadmeShowsTheProgramThatCompiles(t *testing.T) {
 	readme, err := os.ReadFile("../README.md")
 	require.NoError(t, err)
-	program, err := os.ReadFile("embed/main.go")
+	program, err := os.ReadFile("driver/main.go")
 	require.NoError(t, err)
 	_, rest, ok := strings.Cut(string(readme), "```go\n")
 	require.True(t, ok, "README.md has no Go example")

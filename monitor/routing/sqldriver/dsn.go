@@ -1,0 +1,127 @@
+package sqldriver
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/routing"
+)
+
+// defaultHold is the hold_timeout of the daemon's ports.
+const defaultHold = 15 * time.Second
+
+// settings are what a DSN says. With daemon.URLs the monitor is not used.
+type settings struct {
+	router  routing.Options
+	level   routing.Level
+	monitor monitor.Config
+	daemon  routing.URLConfig
+	token   string
+}
+
+// parameters are taken out of the DSN; the server would read them as system variables.
+var parameters = map[string]func(s *settings, value string) error{
+	"lockstepRead":     func(s *settings, v string) (err error) { s.level, err = parseLevel(v); return err },
+	"lockstepHold":     func(s *settings, v string) (err error) { s.router.HoldWrites, err = time.ParseDuration(v); return err },
+	"lockstepUser":     func(s *settings, v string) error { s.monitor.TrustedLockUsers = strings.Split(v, ","); return nil },
+	"lockstepInterval": func(s *settings, v string) (err error) { s.monitor.Interval, err = time.ParseDuration(v); return err },
+	"lockstepTimeout":  func(s *settings, v string) (err error) { s.monitor.Timeout, err = time.ParseDuration(v); return err },
+	"lockstepQuorum":   func(s *settings, v string) (err error) { s.monitor.Quorum, err = election.ParseMode(v); return err },
+	"lockstepURL":      func(s *settings, v string) error { s.daemon.URLs = strings.Split(v, ","); return nil },
+	"lockstepCluster":  func(s *settings, v string) error { s.daemon.Cluster = v; return nil },
+	"lockstepToken":    func(s *settings, v string) error { s.token = v; return nil },
+}
+
+func parseLevel(text string) (routing.Level, error) {
+	switch text {
+	case "primary":
+		return routing.Strong, nil
+	case "any":
+		return routing.Any, nil
+	}
+	age, err := time.ParseDuration(text)
+	if err != nil || age <= 0 {
+		return routing.Strong, errors.New("write primary, any, or the greatest age of a replica's data, such as 10s")
+	}
+	return routing.Eventual(age), nil
+}
+
+// parseDSN returns errors that do not repeat the DSN, which holds a password.
+func parseDSN(dsn string) (settings, error) {
+	if _, query, _ := strings.Cut(dsn, "lockstepURL="); strings.Contains(query, "/") {
+		return settings{}, errors.New("write each / in lockstepURL as %2F, for example lockstepURL=http:%2F%2F10.0.0.1:8990")
+	}
+	cfg, err := mysql.ParseDSN(dsn)
+	if err != nil {
+		return settings{}, err
+	}
+	cfg.Logger = &mysql.NopLogger{} // the router returns or counts every failure
+	s := settings{
+		router:  routing.Options{Config: cfg, HoldWrites: defaultHold, DialTimeout: cfg.Timeout},
+		monitor: monitor.Config{Passive: true, User: cfg.User, Password: cfg.Passwd, TrustedLockUsers: []string{"lockstep"}},
+	}
+	for name, value := range cfg.Params {
+		if !strings.HasPrefix(strings.ToLower(name), "lockstep") {
+			continue
+		}
+		set, known := parameters[name]
+		if !known {
+			return s, fmt.Errorf("unknown parameter %s: there are %s", name, strings.Join(slices.Sorted(maps.Keys(parameters)), ", "))
+		}
+		if err := set(&s, value); err != nil {
+			return s, fmt.Errorf("%s: %w", name, err)
+		}
+		delete(cfg.Params, name)
+	}
+	if s.level.String() == routing.Strong.String() {
+		s.monitor.Policy.StateSchema = "-" // maintenance and draining matter only for reads from replicas
+	}
+	s.router.NoLockCheck = s.monitor.Quorum == election.None
+	switch {
+	case len(s.daemon.URLs) > 0:
+		return s, nil
+	case s.daemon.Cluster != "" || s.token != "":
+		return s, errors.New("lockstepCluster and lockstepToken need lockstepURL")
+	case s.router.NoLockCheck:
+		return s, errors.New("with quorum none the servers do not show the primary: set lockstepURL")
+	}
+	return s, s.addServers(cfg)
+}
+
+func (s *settings) addServers(cfg *mysql.Config) error {
+	list := cfg.Addr
+	if cfg.Net != "tcp" || !strings.Contains(list, ",") {
+		return errors.New("list all servers of the cluster, as in tcp(db1:3306,db2:3306,db3:3306), or set lockstepURL")
+	}
+	if inner, wrapped := strings.CutSuffix(list, "]:3306"); wrapped { // ParseDSN took the list for an IPv6 address
+		list = strings.TrimPrefix(inner, "[")
+	}
+	for address := range strings.SplitSeq(list, ",") {
+		host, port, err := net.SplitHostPort(strings.TrimSpace(address))
+		if err != nil {
+			host, port = strings.Trim(address, " []"), "3306"
+		}
+		if host == "" {
+			return errors.New("the list of servers has an empty address")
+		}
+		address = net.JoinHostPort(host, port)
+		s.monitor.Servers = append(s.monitor.Servers, monitor.ServerConfig{Name: address, Address: address})
+	}
+	if cfg.TLS != nil {
+		if derived, _, _ := net.SplitHostPort(cfg.Addr); cfg.TLS.ServerName == derived {
+			cfg.TLS.ServerName = "" // each server has its own
+		}
+		s.monitor.TLS, s.monitor.TLSOptional = cfg.TLS, cfg.AllowFallbackToPlaintext
+	}
+	cfg.Addr = s.monitor.Servers[0].Address
+	return nil
+}

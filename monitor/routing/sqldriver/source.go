@@ -1,0 +1,144 @@
+package sqldriver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/routing"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func (s settings) source(start *startup) (routing.Source, error) {
+	if len(s.daemon.URLs) > 0 {
+		return newDaemonSource(s.daemon, s.token, start)
+	}
+	m, err := monitor.New(s.monitor)
+	return serverSource{m, start}, err
+}
+
+// serverSource reads the servers with a passive monitor.
+type serverSource struct {
+	monitor *monitor.Monitor
+	start   *startup
+}
+
+// Watch implements routing.Source.
+func (s serverSource) Watch(ctx context.Context, publish func(routing.View)) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() {
+		if err := s.monitor.Run(ctx); err != nil {
+			s.start.report(err)
+		}
+	})
+	routing.FromMonitor(s.monitor).Watch(ctx, func(v routing.View) {
+		publish(v)
+		s.start.observe(v)
+		if full := s.monitor.View(); v.Primary == "" && !slices.ContainsFunc(full.Servers, notAsked) {
+			s.start.report(mistakeIn(full))
+		}
+	})
+}
+
+func notAsked(s monitor.ServerView) bool { return s.Evidence == topology.NotAsked.String() }
+
+// grantStatement finds the statement in a remedy, whose other words are for the operator of a monitor.
+var grantStatement = regexp.MustCompile(`GRANT [^;]+`)
+
+// mistakeIn returns what the DSN or the account lacks. A failure of the cluster is no mistake: it may pass.
+func mistakeIn(v monitor.View) error {
+	var grants []string
+	for _, f := range v.Faults {
+		if f.Code == topology.CodeMissingPrivilege {
+			grants = append(grants, grantStatement.FindAllString(f.Remedy, -1)...)
+		}
+	}
+	slices.Sort(grants)
+	if grants = slices.Compact(grants); len(grants) > 0 {
+		return fmt.Errorf("the account may not see which server is the primary: set lockstepURL, or run on the primary: %s", strings.Join(grants, "; "))
+	}
+	for _, s := range v.Servers {
+		if o := s.PrimaryLockOwner; o != nil && !o.Trusted && o.User != "" {
+			return fmt.Errorf("the primary lock on %s is held by the account %q: if that is the monitors' account, set lockstepUser=%[2]s", s.Name, o.User)
+		}
+	}
+	if slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool { return s.Evidence == topology.Answered.String() }) {
+		return nil
+	}
+	var failures []string
+	for _, s := range v.Servers {
+		failures = append(failures, s.Name+": "+s.Detail)
+	}
+	return errors.New("no server of the DSN can be used: " + strings.Join(failures, "; "))
+}
+
+// daemonSource reads the view of lockstepd.
+type daemonSource struct {
+	routing.Source
+	start  *startup
+	client *http.Client
+	urls   int
+	// failures are those since the last view. The source reports from one goroutine.
+	failures []error
+}
+
+func newDaemonSource(cfg routing.URLConfig, token string, start *startup) (routing.Source, error) {
+	s := &daemonSource{start: start, urls: len(cfg.URLs)}
+	s.client = &http.Client{
+		Transport: bearer{&http.Transport{IdleConnTimeout: time.Minute}, token},
+		// The token must not follow a redirect.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	cfg.Client, cfg.OnError = s.client, s.failed
+	var err error
+	s.Source, err = routing.FromURL(cfg)
+	return s, err
+}
+
+func (s *daemonSource) failed(err error) {
+	if s.failures = append(s.failures, err); len(s.failures) == s.urls {
+		s.start.report(fmt.Errorf("%w; check lockstepURL, lockstepCluster and lockstepToken", errors.Join(s.failures...)))
+		s.failures = nil
+	}
+}
+
+// Watch implements routing.Source.
+func (s *daemonSource) Watch(ctx context.Context, publish func(routing.View)) {
+	defer s.client.CloseIdleConnections()
+	s.Source.Watch(ctx, func(v routing.View) {
+		publish(v)
+		s.failures = nil
+		s.start.observe(v)
+		s.start.report(nil)
+	})
+}
+
+// Hurry implements routing.Hurrier.
+func (s *daemonSource) Hurry() {
+	if h, ok := s.Source.(routing.Hurrier); ok {
+		h.Hurry()
+	}
+}
+
+// bearer adds a token, if there is one, to each request.
+type bearer struct {
+	*http.Transport
+	token string
+}
+
+// RoundTrip implements http.RoundTripper.
+func (b bearer) RoundTrip(r *http.Request) (*http.Response, error) {
+	if b.token != "" {
+		r = r.Clone(r.Context())
+		r.Header.Set("Authorization", "Bearer "+b.token)
+	}
+	return b.Transport.RoundTrip(r)
+}
