@@ -23,7 +23,8 @@ func start(t *testing.T, c *testdb.Cluster, name string) *monitor.Monitor {
 	cfg := monitor.Config{
 		Cluster: "test", Name: name, User: testdb.MonitorUser, Password: testdb.MonitorPassword,
 		Interval: 400 * time.Millisecond, Timeout: 1800 * time.Millisecond, WaitTimeoutFloor: time.Second,
-		Policy: operation.Policy{ReplicationUser: testdb.ReplUser, ReplicationPassword: testdb.ReplPassword, AutoFailover: true, AutoRejoin: true},
+		Policy: operation.Policy{ReplicationUser: testdb.ReplUser, ReplicationPassword: testdb.ReplPassword,
+			AutoFailover: true, AutoRejoin: true},
 	}
 	for _, s := range c.Servers {
 		cfg.Servers = append(cfg.Servers, monitor.ServerConfig{Name: s.Name(), Address: s.Addr()})

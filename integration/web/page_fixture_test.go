@@ -15,7 +15,8 @@ func readyCluster(name string, n int) *fake {
 	f := &fake{view: monitor.View{
 		Cluster: name, Primary: &monitor.Endpoint{Name: "db1", Address: "10.0.0.1:3306"}, Reason: "db1 is writable", ValidForMS: 60_000,
 		Tick: 7, TakenAt: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), Faults: []monitor.FaultView{}, Notes: []string{},
-		Monitor: monitor.MonitorView{Name: "mon-a", Version: "v1", Primary: true, Role: election.Primary, LeaseLeftMS: 4000, PrimaryLockHeld: true,
+		Monitor: monitor.MonitorView{Name: "mon-a", Version: "v1", Primary: true, Role: election.Primary,
+			LeaseLeftMS: 4000, PrimaryLockHeld: true,
 			Majority: election.Tally{Mode: election.MajorityOfAll, Held: n, Needed: n/2 + 1, Running: n, Total: n},
 			Timing:   monitor.TimingView{IntervalMS: 500, LeaseMS: 6000, WaitTimeoutMS: 8000}},
 		Operations: monitor.OperationsView{Joining: []string{}, Rejected: map[string]string{}},
