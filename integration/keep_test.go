@@ -532,22 +532,15 @@ func TestOpenTransaction(t *testing.T) {
 // afterwards.
 func TestRunningStatement(t *testing.T) {
 	t.Parallel()
-	const stuck = "a timeout of less than a second cuts SET GLOBAL read_only off: undoing it fails, and where the statement ends within the second it still takes effect, so that no server is writable"
 	for _, x := range []struct {
 		name, seconds string
 		timeout       time.Duration
-		skip          string
 	}{
-		{"within the timeout", "3", 1200 * time.Millisecond, ""},
-		{"longer than the timeout", "3", 400 * time.Millisecond, stuck},
-		{"ends after the timeout", "0.7", 400 * time.Millisecond, stuck},
+		{"within the timeout", "3", 1200 * time.Millisecond},
+		{"longer than the timeout", "3", 400 * time.Millisecond},
+		{"ends after the timeout", "0.7", 400 * time.Millisecond},
 	} {
-		t.Run(x.name, func(t *testing.T) {
-			if x.skip != "" {
-				t.Skip(x.skip)
-			}
-			runningStatement(t, x.seconds, x.timeout)
-		})
+		t.Run(x.name, func(t *testing.T) { runningStatement(t, x.seconds, x.timeout) })
 	}
 }
 
