@@ -6,6 +6,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -109,6 +110,9 @@ const (
 		"rebuild it: it commits unacknowledged transactions whether it is stopped or killed"
 	remedySuperReadOnly = "only super_read_only could not be set: a transaction or table lock blocks it (see SHOW PROCESSLIST); " +
 		"it is set when that ends"
+	remedyBlocked = "a running statement or a table lock blocks it (see SHOW PROCESSLIST); it is set when that ends"
+	remedyRefused = "run SET GLOBAL read_only=1 there, and check the monitor's privileges with lockstepctl check"
+	ifCommitsWait = ". If commits wait there for a semi-sync acknowledgement, "
 )
 
 func notReadOnlyFaults(in *Input) (out []snapshot.Fault) {
@@ -123,15 +127,28 @@ func notReadOnlyFaults(in *Input) (out []snapshot.Fault) {
 			f.Text += fmt.Sprintf("; %d commits wait there for a semi-sync acknowledgement that will not come, and block all "+
 				"others; they are not killed, because that would commit them on this server only", waiting)
 		}
-		switch {
-		case sv.Flavor != topology.MySQL:
-			f.Remedy = remedyMariaDB
-		case sv.ReadOnly == topology.Yes && waiting == 0:
-			f.Remedy = remedySuperReadOnly
-		default:
-			f.Remedy = remedyMySQL
-		}
+		f.Remedy = notReadOnlyRemedy(sv, in.Attempts.of(readOnlyRule, sv.Name))
 		out = append(out, f)
 	}
 	return out
+}
+
+// notReadOnlyRemedy advises a kill only where commits wait, or may wait, for an acknowledgement.
+func notReadOnlyRemedy(sv *topology.Server, a Attempt) string {
+	kill := remedyMariaDB
+	if sv.Flavor == topology.MySQL {
+		kill = remedyMySQL
+	}
+	waiting, counted, _ := a.Diagnosis.Uint("Value")
+	switch code := backend.Code(a.Err); {
+	case waiting > 0:
+		return kill
+	case code != 0 && !mariadb.GaveUpWaiting(code):
+		return remedyRefused
+	case sv.ReadOnly == topology.Yes && sv.Flavor == topology.MySQL:
+		return remedySuperReadOnly
+	case counted:
+		return remedyBlocked
+	}
+	return remedyBlocked + ifCommitsWait + kill
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
@@ -13,22 +14,29 @@ import (
 
 // A server is killed only if that helps.
 func TestRemedyOfNotReadOnly(t *testing.T) {
+	timedOut, denied := &mysql.MySQLError{Number: 1969}, &mysql.MySQLError{Number: 1227}
 	for _, x := range []struct {
 		flavor        topology.Flavor
 		readOnly      topology.Tri
+		err           error
 		waiting, want string
 	}{
-		{topology.MariaDB, topology.No, "2", remedyMariaDB},
-		{topology.MariaDB, topology.No, "", remedyMariaDB},
-		{topology.MySQL, topology.No, "2", remedyMySQL},
-		{topology.MySQL, topology.No, "", remedyMySQL},
-		{topology.MySQL, topology.Yes, "", remedySuperReadOnly},
-		{topology.MySQL, topology.Yes, "2", remedyMySQL},
+		{topology.MariaDB, topology.No, timedOut, "2", remedyMariaDB},
+		{topology.MariaDB, topology.No, timedOut, "0", remedyBlocked},
+		{topology.MariaDB, topology.No, context.DeadlineExceeded, "0", remedyBlocked},
+		{topology.MariaDB, topology.No, denied, "0", remedyRefused},
+		{topology.MariaDB, topology.No, denied, "", remedyRefused},
+		{topology.MariaDB, topology.No, timedOut, "", remedyBlocked + ifCommitsWait + remedyMariaDB},
+		{topology.MySQL, topology.No, timedOut, "2", remedyMySQL},
+		{topology.MySQL, topology.No, timedOut, "0", remedyBlocked},
+		{topology.MySQL, topology.No, timedOut, "", remedyBlocked + ifCommitsWait + remedyMySQL},
+		{topology.MySQL, topology.Yes, timedOut, "", remedySuperReadOnly},
+		{topology.MySQL, topology.Yes, timedOut, "2", remedyMySQL},
 	} {
 		in := healthy()
 		in.Previous[1].Flavor, in.Previous[1].ReadOnly = x.flavor, x.readOnly
 		status := sqlrows.Table{Columns: []string{"Value"}, Rows: [][]*string{{&x.waiting}}}
-		in.Attempts.Record(SetReadOnly, Fix{Call: operation.Call{Server: "s2"}}, in.Now, context.DeadlineExceeded, status.Row(0))
+		in.Attempts.Record(SetReadOnly, Fix{Call: operation.Call{Server: "s2"}}, in.Now, x.err, status.Row(0))
 		require.Equal(t, x.want, notReadOnlyFaults(in)[0].Remedy, "%+v", x)
 	}
 }
