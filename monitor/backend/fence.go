@@ -47,9 +47,15 @@ func (p *prober) fenceFaults(server topology.Server, row locks.Row) []topology.F
 	if p.sess.fenceErr == nil {
 		return nil
 	}
-	return []topology.Fault{{
+	name, err := p.srv.Name, p.sess.fenceErr
+	f := topology.Fault{
 		Code:   "fence_failed",
-		Text:   fmt.Sprintf("%s came back writable and could not be set read-only, so clients can write to it: %v", p.srv.Name, p.sess.fenceErr),
-		Remedy: "SET GLOBAL read_only=1 on " + p.srv.Name + ", and check the monitor's privileges with lockstepctl check",
-	}}
+		Text:   fmt.Sprintf("%s came back writable and could not be set read-only, so clients can write to it: %v", name, err),
+		Remedy: "SET GLOBAL read_only=1 on " + name + ", and check the monitor's privileges with lockstepctl check",
+	}
+	if mariadb.GaveUpWaiting(Code(err)) {
+		f.Text = fmt.Sprintf("%s is not read-only yet, because commits or statements there have not finished: %v", name, err)
+		f.Remedy = "if this lasts, follow the remedy of not_read_only; do not KILL commits that wait for a semi-sync acknowledgement"
+	}
+	return []topology.Fault{f}
 }

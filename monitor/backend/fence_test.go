@@ -53,6 +53,18 @@ func TestRefusedFenceIsAFault(t *testing.T) {
 	require.Empty(t, faultCodes(t, f))
 }
 
+func TestFenceBehindWaitingCommitsBlamesNoPrivilege(t *testing.T) {
+	f, _ := fleetOf(t, fakedb.New(t, fakedb.Options{Engine: execFunc(func(string) error { return &mysql.MySQLError{Number: 1969} })}))
+	f.Fence([]string{"s1"}, boottime.Now()+time.Hour)
+	servers, _ := f.Observe(t.Context())
+	require.Len(t, servers[0].Faults, 1)
+	fault := servers[0].Faults[0]
+	require.Equal(t, "fence_failed", fault.Code)
+	require.Contains(t, fault.Text, "commits")
+	require.NotContains(t, fault.Text, "came back writable")
+	require.NotContains(t, fault.Remedy, "privileges")
+}
+
 func TestUnusableSettingsOfMariaDB12(t *testing.T) {
 	s := fakedb.New(t, fakedb.Options{Version: "12.3.2-MariaDB"})
 	s.SetVariable("binlog_storage_engine", "innodb")
