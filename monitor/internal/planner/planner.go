@@ -130,7 +130,7 @@ func (p *Planner) Plan(ctx context.Context, x *executor.Executor, c operation.Cl
 func (p *Planner) RebuildFacts(ctx context.Context, x *executor.Executor, c operation.Cluster, target string) operation.RebuildFacts {
 	f := operation.RebuildFacts{
 		Lag: p.Lag(), LagLimit: p.Env.LagLimit, Function: p.CustomRebuild,
-		Begun: p.Store.State().Rebuilds[target].Begun(), Unkept: p.Store.Problem(),
+		Begun: p.Store.State().Rebuilds[target].Begun(), Unkept: p.Store.ProblemExcept(target),
 		DataBytes: map[string]uint64{}, NoClone: map[string]string{}, Unasked: map[string]bool{},
 	}
 	if !p.Store.Persistent() {

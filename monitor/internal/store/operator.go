@@ -65,5 +65,5 @@ func (st *Store) HoldsUnshared() bool {
 			return true
 		}
 	}
-	return st.state.Paused || (st.Persistent() && st.problem == "")
+	return st.state.Paused || (st.Persistent() && st.Problem() == "")
 }

@@ -91,13 +91,15 @@ type Store struct {
 	readAt, loadedAt time.Duration
 	fresh            bool
 	nextWrite        time.Duration
-	problem          string
+	// readProblem is from the last read. writeProblems are by server, and last while its write is retried.
+	readProblem   string
+	writeProblems map[string]string
 }
 
 // New returns an empty store.
 func New(e *env.Env) *Store {
 	return &Store{
-		env: e, rows: map[string]row{}, stale: map[string]bool{},
+		env: e, rows: map[string]row{}, stale: map[string]bool{}, writeProblems: map[string]string{},
 		state: State{
 			Replaced: map[string]bool{}, Overrides: map[string]Override{}, Rebuilds: map[string]Rebuild{},
 			Deposed: map[string]Deposed{},
@@ -114,7 +116,17 @@ func (st *Store) hasTable() bool { return st.env.Policy.StateSchema != "-" }
 func (st *Store) Persistent() bool { return st.hasTable() && st.env.Policy.ReplicationUser != "" }
 
 // Problem says why the table cannot be read or written; "" if it can.
-func (st *Store) Problem() string { return st.problem }
+func (st *Store) Problem() string { return st.ProblemExcept("") }
+
+// ProblemExcept is Problem without the failed writes to one server, whose data a rebuild replaces anyway.
+func (st *Store) ProblemExcept(server string) string {
+	for _, name := range st.env.Servers {
+		if problem := st.writeProblems[name]; problem != "" && st.stale[name] && name != server {
+			return problem
+		}
+	}
+	return st.readProblem
+}
 
 // Annotate adds what is recorded about a server to its configured settings.
 func (st *Store) Annotate(sv *topology.Server) {
@@ -126,8 +138,8 @@ func (st *Store) Annotate(sv *topology.Server) {
 
 // Faults reports a table that cannot be used. leads is true once this monitor has begun to act.
 func (st *Store) Faults(s *snapshot.Snapshot, leads bool) (out []snapshot.Fault) {
-	if st.problem != "" && st.Persistent() {
-		out = append(out, snapshot.Fault{Code: "state_not_kept", Text: st.problem,
+	if st.Problem() != "" && st.Persistent() {
+		out = append(out, snapshot.Fault{Code: "state_not_kept", Text: st.Problem(),
 			Remedy: "the monitor will retry; if a privilege is missing, grant what lockstepctl grants --operate prints " +
 				"(including CREATE, SELECT, INSERT, UPDATE ON " + st.table().QuotedSchema() + `.*), or set state_schema = ""`})
 	}
@@ -142,10 +154,10 @@ func (st *Store) Faults(s *snapshot.Snapshot, leads bool) (out []snapshot.Fault)
 // WatcherFaults reports that a watch-only monitor may not read the table. Its account needs that privilege only
 // beside a monitor that writes the table, so the caller asks only then.
 func (st *Store) WatcherFaults() []snapshot.Fault {
-	if st.problem == "" || st.Persistent() {
+	if st.Problem() == "" || st.Persistent() {
 		return nil
 	}
-	return []snapshot.Fault{{Code: "state_not_kept", Text: st.problem,
+	return []snapshot.Fault{{Code: "state_not_kept", Text: st.Problem(),
 		Remedy: "grant SELECT ON " + st.table().QuotedSchema() + `.* to this monitor's account, or set state_schema = ""`}}
 }
 

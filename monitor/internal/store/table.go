@@ -77,14 +77,14 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 		return
 	}
 	found, unanswered := make(map[string]map[string]row, len(calls)), 0
-	st.noTable, st.problem = map[string]bool{}, ""
+	st.noTable, st.readProblem = map[string]bool{}, ""
 	for i, a := range x.Execute(ctx, calls) {
 		switch server := calls[i].Server; {
 		case tableMissing(a):
 			found[server], st.noTable[server] = nil, true
 		case a.Code == codeDeniedTable || a.Code == codeDeniedSchema || a.Code == codeDenied:
 			found[server] = nil
-			st.problem = fmt.Sprintf("the table %s on %s cannot be read (access denied): this monitor misses the pauses, "+
+			st.readProblem = fmt.Sprintf("the table %s on %s cannot be read (access denied): this monitor misses the pauses, "+
 				"maintenance, rebuilds and failovers that other monitors record", st.table(), server)
 		case lastingError(a.Code): // waiting for this copy would not help
 		case a.Err != nil:
@@ -100,6 +100,7 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 		st.loadedAt = max(now, 1)
 	}
 	st.merge(found, operating)
+	maps.DeleteFunc(st.writeProblems, func(name, _ string) bool { return !st.stale[name] || !canWrite(s, s.Index(name)) })
 }
 
 // unfinishedWork reports whether a row makes the primary monitor change servers, which a watch-only monitor must not do.
@@ -134,14 +135,15 @@ func (st *Store) Write(ctx context.Context, x *executor.Executor, wait time.Dura
 	if len(targets) == 0 || x.Verify(ctx) != nil {
 		return
 	}
-	st.nextWrite, st.state.WroteAt, st.problem = now+s.Timing.Settle, now, ""
+	st.nextWrite, st.state.WroteAt = now+s.Timing.Settle, now
 	for i, a := range st.send(ctx, x, targets, st.upserts(now), wait) {
 		// The next read shows whether a write without an answer has arrived.
 		switch name := targets[i].Name; {
 		case a.Err == nil:
 			delete(st.stale, name)
+			delete(st.writeProblems, name)
 		case a.Code != 0:
-			st.problem = fmt.Sprintf("the shared state could not be written to %s on %s: %v", st.table(), name, a.Err)
+			st.writeProblems[name] = fmt.Sprintf("the shared state could not be written to %s on %s: %v", st.table(), name, a.Err)
 		}
 	}
 }
@@ -196,7 +198,7 @@ func (st *Store) Unwritten(s *snapshot.Snapshot, except string) string {
 		switch name := s.Servers[i].Name; {
 		case name == except || !canWrite(s, i):
 		case st.stale[name]:
-			return strings.TrimSuffix("it is not written to "+name+" yet: "+st.problem, ": ")
+			return strings.TrimSuffix("it is not written to "+name+" yet: "+st.ProblemExcept(except), ": ")
 		default:
 			reason = ""
 		}

@@ -2,7 +2,9 @@ package store
 
 import (
 	"context"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
@@ -76,4 +78,50 @@ func TestWatchOnlyMonitorFollowsTheTable(t *testing.T) {
 	require.True(t, s.Servers[1].Drain)
 	require.Equal(t, []string{"s3"}, st.State().Overruled)
 	require.Empty(t, st.State().EventsPending, "it must not complete the operations of others")
+}
+
+// refusingWrites is a fleet whose tables can be read. Writes fail with the code, unless it is zero.
+type refusingWrites struct {
+	holding
+	code *uint16
+}
+
+func (r refusingWrites) Do(ctx context.Context, actions []backend.Action) []backend.Outcome {
+	out := r.holding.Do(ctx, actions)
+	for i, a := range actions {
+		if strings.Contains(a.SQL, "INSERT") && *r.code != 0 {
+			out[i] = backend.Outcome{Result: backend.NotDone, Err: &mysql.MySQLError{Number: *r.code}}
+		}
+	}
+	return out
+}
+
+func TestWriteProblemLastsUntilAWriteSucceeds(t *testing.T) {
+	e, s := snapshottest.Env(), snapshottest.New(election.Primary)
+	s.Election.Tally.Mode = election.None
+	e.Policy.ReplicationUser = "repl"
+	st, code := New(e), uint16(codeDeniedTable)
+	x := executor.New(executor.NewFleet(refusingWrites{code: &code}), s, e.Clock, nil)
+	read := func() { st.Invalidate(); st.Read(t.Context(), x, false) }
+	write := func() { st.RetryWrite(); st.Write(t.Context(), x, time.Second) }
+	read()
+	st.SetOverride("s2", Override{Drain: new(true)})
+	write()
+	require.Contains(t, st.Problem(), "could not be written")
+	read()
+	require.Contains(t, st.Problem(), "could not be written")
+	require.Len(t, st.Faults(s, true), 1)
+	require.Contains(t, st.ProblemExcept("s1"), " on s2")
+	code = 0
+	write()
+	require.Empty(t, st.Problem())
+
+	code = codeDeniedTable
+	st.SetOverride("s2", Override{})
+	write()
+	for i := range s.Servers {
+		s.Servers[i].Rebuilding = "copying"
+	}
+	read()
+	require.Empty(t, st.Problem(), "no write is attempted there any more")
 }
