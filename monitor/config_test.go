@@ -35,3 +35,13 @@ func TestConfigThatCannotWork(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+func TestAnotherFlavorNeedsARestart(t *testing.T) {
+	t.Parallel()
+	c := Config{Servers: []ServerConfig{{Name: "s1", Address: "a:1"}}}
+	m, err := New(c)
+	require.NoError(t, err)
+	require.NoError(t, m.Reconfigure(c))
+	c.Flavor = topology.MySQL
+	require.ErrorIs(t, m.Reconfigure(c), ErrNeedsRestart)
+}

@@ -46,6 +46,8 @@ func hardChange(a, b derived) string {
 		return "the name"
 	case a.cfg.Quorum != b.cfg.Quorum:
 		return "quorum"
+	case a.cfg.Flavor != b.cfg.Flavor:
+		return "flavor"
 	case a.timing != b.timing:
 		return "the timing"
 	case len(a.servers) != len(b.servers):
