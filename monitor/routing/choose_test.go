@@ -5,6 +5,8 @@ import (
 	"database/sql"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -333,4 +335,18 @@ func BenchmarkQuery(b *testing.B) {
 			}
 		})
 	}
+}
+
+func TestMoreServersThanTheRouterUses(t *testing.T) {
+	b := newBed(t, 3)
+	v := View{Primary: "s1", Until: Now() + time.Hour, Servers: slices.Clone(b.view.Servers)}
+	for i := range maxServers + 2 {
+		name := fmt.Sprint("down", i) // sorted before the others
+		b.stubs[name] = &stub{name: name}
+		v.Servers = append(v.Servers, Server{Name: name, Address: name + ":3306"})
+	}
+	b.give(v)
+	require.Equal(t, "s1", nameAt(b.state.Load()).name)
+	require.ElementsMatch(t, []string{"s2", "s3"}, slices.Collect(maps.Keys(b.spread(Any, 200))))
+	require.Equal(t, 5, b.Stats().ServersOmitted)
 }

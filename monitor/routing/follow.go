@@ -22,12 +22,10 @@ func (r *Router) apply(v View) {
 	now := Now()
 	r.viewed.Store(int64(now))
 	next := &state{primaryAt: -1, reason: v.Reason, last: old.last}
-	slices.SortFunc(v.Servers, func(a, b Server) int { return cmp.Compare(a.Name, b.Name) })
+	var servers []Server
+	servers, next.omitted = r.selectServers(v, old.last)
 	kept := map[string]*Node{}
-	for _, s := range v.Servers {
-		if kept[s.Name] != nil || len(next.nodes) == maxServers {
-			continue // a view with one server twice, or more than can be chosen from
-		}
+	for _, s := range servers {
 		key := s.Address + "|" + s.Site
 		n := r.nodes[s.Name]
 		if n == nil || n.key != key {
@@ -63,6 +61,24 @@ func (r *Router) apply(v View) {
 		n.reads.prune()
 		n.writes.prune()
 	}
+}
+
+// selectServers returns the servers to use, by name and each once, and how many are omitted because a set holds
+// only maxServers. The current and the last primary come first, then readable replicas; among equals, those in use.
+func (r *Router) selectServers(v View, last *Node) (servers []Server, omitted int) {
+	byName := func(a, b Server) int { return cmp.Compare(a.Name, b.Name) }
+	servers = slices.SortedStableFunc(slices.Values(v.Servers), byName)
+	servers = slices.CompactFunc(servers, func(a, b Server) bool { return a.Name == b.Name })
+	if len(servers) <= maxServers {
+		return servers, 0
+	}
+	rank := func(s Server) int {
+		n := r.nodes[s.Name]
+		return slices.Index([]bool{s.Name == v.Primary, n != nil && n == last, s.Readable && n != nil, s.Readable, n != nil, true}, true)
+	}
+	slices.SortStableFunc(servers, func(a, b Server) int { return cmp.Compare(rank(a), rank(b)) })
+	slices.SortFunc(servers[:maxServers], byName)
+	return servers[:maxServers], len(servers) - maxServers
 }
 
 // note puts a server into the next state.

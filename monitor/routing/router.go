@@ -58,6 +58,7 @@ type state struct {
 	last     *Node
 	readable uint64
 	servers  []Server // as nodes
+	omitted  int      // servers of the view beyond maxServers
 }
 
 // writable returns the primary, or nil and why there is none.

@@ -82,7 +82,9 @@ type Stats struct {
 	// a server, and from another caller's load.
 	CacheHits, CacheLoads, CacheShared uint64
 
-	Servers []ServerStats
+	// Servers are those in use, at most 64. ServersOmitted counts the others of the current view.
+	Servers        []ServerStats
+	ServersOmitted int
 }
 
 // Pick is how often a server was chosen for a reason.
@@ -145,6 +147,7 @@ func (r *Router) Stats() Stats {
 		s.Fallbacks = append(s.Fallbacks, Fallback{fallbackNames[i], c.fallbacks[i].Load()})
 	}
 	st, now := r.state.Load(), Now()
+	s.ServersOmitted = st.omitted
 	for i, n := range st.nodes {
 		s.Servers = append(s.Servers, ServerStats{
 			Name: n.name, Address: n.address, Primary: i == st.primaryAt && now < st.until,
