@@ -13,7 +13,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/publication"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
-	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -108,7 +107,7 @@ func (m *Monitor) build(s *snapshot.Snapshot, o publication.Offer, began, took t
 	m.checked = m.checked || !v.asking
 	v.Operations = m.operationsView(s)
 	v.Operations.Pending = v.pendingReason()
-	sight := operation.Sight{Cluster: m.planner.Cluster(s), Timing: s.Timing, Mode: s.Election.Tally.Mode, Policy: m.env.Policy, Patient: len(m.d.cfg.TrustedLockUsers) > 0}
+	sight := m.failover.Sight(s, m.planner.Cluster(s))
 	sight.Primary = snapshot.LikelyPrimary(s.Servers, s.Primary.Current)
 	unchecked := m.checks.Failed(s.Servers)
 	if !m.checked {

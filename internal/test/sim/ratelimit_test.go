@@ -53,3 +53,14 @@ func TestNoFencingWithoutASuccessor(t *testing.T) {
 	require.Zero(t, c.stats.Fenced)
 	c.kept(t, c.servers[0])
 }
+
+func TestForecastWaitsForTheFenceCommandAsTheDetectorDoes(t *testing.T) {
+	t.Parallel()
+	c := settledWith(t, 1, func(m *instance, cfg *monitor.Config) []monitor.Option {
+		cfg.Policy.SilentPrimaryDelay = 0
+		return []monitor.Option{monitor.WithFencer(m.fence)}
+	})
+	v := c.leader().View()
+	timing := v.Monitor.Timing
+	require.GreaterOrEqual(t, v.Readiness.HangOutageMS, timing.WaitTimeoutMS+timing.NoticeMS, "%+v %+v", v.Readiness, timing)
+}

@@ -71,12 +71,17 @@ func (c *Controller) Describe(cluster *operation.Cluster, primary string) {
 	cluster.Revocation.ForeignMonitors = c.env.ForeignMonitors || c.revocation.foreignHolder
 }
 
-// Detect decides whether the primary has failed, and starts the fence command if that is due.
-func (c *Controller) Detect(ctx context.Context, s *snapshot.Snapshot, cluster operation.Cluster) {
-	sight := operation.Sight{
+// Sight returns the settings by which the detector decides. The forecast uses the same, so that the two agree.
+func (c *Controller) Sight(s *snapshot.Snapshot, cluster operation.Cluster) operation.Sight {
+	return operation.Sight{
 		Cluster: cluster, Timing: s.Timing, Mode: s.Election.Tally.Mode, Policy: c.env.Policy,
 		Patient: c.env.ForeignMonitors || c.mayFence(s),
 	}
+}
+
+// Detect decides whether the primary has failed, and starts the fence command if that is due.
+func (c *Controller) Detect(ctx context.Context, s *snapshot.Snapshot, cluster operation.Cluster) {
+	sight := c.Sight(s, cluster)
 	if s.Election.Role == election.Secondary && s.Primary.Advertised == "" {
 		// Nothing is published, but what the replicas receive has to be tracked all the same.
 		if seen := topology.ChoosePrimary(s.Servers, s.Graph, ""); seen.Name != "" {
