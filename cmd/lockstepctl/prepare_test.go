@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -14,6 +15,8 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/config"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/internal/wiring"
+	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 // unprepared is three writable servers that replicate asynchronously by file and position.
@@ -83,6 +86,17 @@ func (u *unprepared) prepare(t *testing.T, args ...string) result {
 	return r
 }
 
+func (u *unprepared) restartWithDropIn(t *testing.T, s *testdb.Server) {
+	t.Helper()
+	dropIn, err := os.ReadFile(filepath.Join(u.dir, "lockstep-"+s.Name()+".cnf"))
+	require.NoError(t, err)
+	var args []string
+	for _, option := range strings.Fields(strings.ReplaceAll(string(dropIn), " = ", "="))[1:] {
+		args = append(args, "--"+option)
+	}
+	require.NoError(t, s.Restart(t.Context(), args...))
+}
+
 // applyUnderLoad prepares the cluster, and requires that no write fails and that the result is complete.
 func (u *unprepared) applyUnderLoad(t *testing.T) {
 	t.Helper()
@@ -107,13 +121,7 @@ func (u *unprepared) applyUnderLoad(t *testing.T) {
 	}
 
 	// A server starts with its drop-in, and needs nothing more afterwards.
-	dropIn, err := os.ReadFile(filepath.Join(u.dir, "lockstep-s2.cnf"))
-	require.NoError(t, err)
-	var args []string
-	for _, option := range strings.Fields(strings.ReplaceAll(string(dropIn), " = ", "="))[1:] {
-		args = append(args, "--"+option)
-	}
-	require.NoError(t, u.Servers[1].Restart(t.Context(), args...))
+	u.restartWithDropIn(t, u.Servers[1])
 	require.Equal(t, "1", u.Servers[1].MustQuery(t, "SELECT @@read_only"))
 	u.Primary().MustExec(t, "CREATE TABLE app.restarted (id INT PRIMARY KEY)")
 	u.awaitTable(t, "restarted")
@@ -226,6 +234,21 @@ func TestPrepareMySQL(t *testing.T) {
 	for _, s := range u.Replicas() {
 		require.Equal(t, "2147483647", s.MustQuery(t, "SELECT CONNECTION_RETRY_COUNT FROM performance_schema.replication_connection_configuration"))
 	}
+
+	// The first monitor restores semi-sync on a primary that has restarted since.
+	u.restartWithDropIn(t, u.Primary())
+	cluster, err := (&app{config: u.config}).configuredCluster("")
+	require.NoError(t, err)
+	cfg, err := wiring.Config(cluster, "first")
+	require.NoError(t, err)
+	m, err := monitor.New(cfg)
+	require.NoError(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error, 1)
+	go func() { done <- m.Run(ctx) }()
+	defer func() { cancel(); require.NoError(t, <-done) }()
+	require.Eventually(t, func() bool { return m.View().Primary != nil }, time.Minute, 50*time.Millisecond)
+	require.Equal(t, "2592000000", u.Primary().MustQuery(t, "SELECT @@rpl_semi_sync_source_enabled * @@rpl_semi_sync_source_timeout"))
 }
 
 func TestInitBadInput(t *testing.T) {

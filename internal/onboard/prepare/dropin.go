@@ -42,7 +42,7 @@ func (p *planner) dropIn(s *Facts) []setting {
 	return slices.Concat(p.atStartup(s), p.recovery(s), p.dynamic(s))
 }
 
-// optionName lets MySQL start while it loads no plugins, as with --initialize.
+// optionName lets MySQL start without the plugins, as with --initialize or an older backup.
 func optionName(s *Facts, name string) string {
 	if s.mySQL() && strings.HasPrefix(name, "rpl_semi_sync_") {
 		return "loose_" + name
@@ -60,9 +60,6 @@ func (p *planner) atStartup(s *Facts) []setting {
 	}
 	if len(p.acknowledgers) == 0 {
 		return list
-	}
-	if s.mySQL() { // a data directory from an older backup has no record of the plugins
-		list = append(list, setting{"plugin_load_add", s.pluginFile("master")}, setting{"plugin_load_add", s.pluginFile("slave")})
 	}
 	// With the primary side on, a replica would wait for acknowledgements itself. The monitor turns it on.
 	return append(list, setting{s.semiSync("master_enabled"), "OFF"},

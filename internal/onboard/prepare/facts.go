@@ -64,8 +64,6 @@ func (f *Facts) term(old string) string {
 // semiSync names a variable of semi-sync. The names follow the installed plugin, if there is one.
 func (f *Facts) semiSync(old string) string { return "rpl_semi_sync_" + f.pluginTerm(old) }
 
-func (f *Facts) pluginFile(side string) string { return "semisync_" + f.pluginTerm(side) + ".so" }
-
 func (f *Facts) pluginTerm(old string) string {
 	if f.Variables["rpl_semi_sync_master_enabled"] != "" || f.Variables["rpl_semi_sync_slave_enabled"] != "" {
 		return old

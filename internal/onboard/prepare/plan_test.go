@@ -148,7 +148,7 @@ func TestPlans(t *testing.T) {
 		"flush level 3 kept": {
 			func(c *scene) { c.flushing("3").options.KeepFlushing = true }, "init_rpl_role = SLAVE[^}]*trx_commit = 3", "sync_binlog|can lose"},
 		"recorded":      {func(c *scene) { c.s[2].Recorded.Version = 4 }, `timeout=2592000000;.*s1> INSERT INTO [^;]*"on":true[^;]*, 5, `, "s1> SET GLOBAL super"},
-		"MySQL durable": {func(c *scene) { c.mySQL("8.4.0") }, `relay_log_recovery = ON.*s1> SET PERSIST innodb_flush\w*=1`, "init_rpl_role|commit = 3"},
+		"MySQL durable": {func(c *scene) { c.mySQL("8.4.0") }, `loose_rpl_semi_sync_source_enabled = OFF.*relay_log_recovery = ON.*s1> SET PERSIST innodb_flush\w*=1`, "init_rpl_role|commit = 3"},
 		"MySQL persisted": {
 			func(c *scene) {
 				c.mySQL("8.4.0").s[0].Persisted = map[string]string{"read_only": "OFF", "super_read_only": "ON", "sync_binlog": "0",

@@ -75,7 +75,7 @@ func (p *planner) installPlugins() {
 		var install []string
 		for _, side := range []string{"master", "slave"} {
 			if s.Variables[s.semiSync(side+"_enabled")] == "" {
-				install = append(install, fmt.Sprintf("INSTALL PLUGIN %s SONAME '%s'", s.semiSync(side), s.pluginFile(side)))
+				install = append(install, fmt.Sprintf("INSTALL PLUGIN %s SONAME 'semisync_%s.so'", s.semiSync(side), s.pluginTerm(side)))
 			}
 		}
 		p.localStep(s, "install the semi-sync plugins", statements(install...))
