@@ -274,3 +274,14 @@ func TestProbesStandInForARefusedQuery(t *testing.T) {
 		c.closedAfter(15 * time.Second)
 	})
 }
+
+// BenchmarkFastRequest is all that the gate adds to a request and its reply.
+func BenchmarkFastRequest(b *testing.B) {
+	g, timer := newGate(nil, nil, true), &replyTimer{}
+	for now := time.Duration(0); b.Loop(); now++ {
+		timer.request(now)
+		if timer.reply(now, 11, g.verdict.Load()) {
+			b.Fatal("the reply was held")
+		}
+	}
+}
