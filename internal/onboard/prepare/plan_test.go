@@ -136,7 +136,8 @@ func TestPlans(t *testing.T) {
 		"MySQL 8.0.20": {func(c *scene) { c.mySQL("8.0.20") }, "semisync_master.so.*CHANGE MASTER TO.*MASTER_AUTO_POSITION",
 			`SOURCE|_replica[^"\\]`}, // but for a key of the state table
 		"durable": {func(*scene) {},
-			`init_rpl_role = SLAVE[^}]*sync_binlog = 1\\ninnodb_flush_log_at_trx_commit = 3.*3 disk flushes instead of 0.*s1> SET GLOBAL innodb_flush\w*=3`,
+			`init_rpl_role = SLAVE[^}]*sync_binlog = 1\\ninnodb_flush_log_at_trx_commit = 3.*` +
+				`3 disk flushes instead of 0.*s1> SET GLOBAL innodb_flush\w*=3`,
 			"can lose"},
 		"durable without truncation": {func(c *scene) { c.flushing("1").options.Async = true }, "trx_commit = 1", "init_rpl_role|slower"},
 		"an earlier drop-in truncates": {
@@ -147,8 +148,10 @@ func TestPlans(t *testing.T) {
 			"can lose confirmed commits on s1, s2, s3.*must be rebuilt", `init_rpl_role =|sync_binlog|GLOBAL innodb_flush|\\ninnodb_flush`},
 		"flush level 3 kept": {
 			func(c *scene) { c.flushing("3").options.KeepFlushing = true }, "init_rpl_role = SLAVE[^}]*trx_commit = 3", "sync_binlog|can lose"},
-		"recorded":      {func(c *scene) { c.s[2].Recorded.Version = 4 }, `timeout=2592000000;.*s1> INSERT INTO [^;]*"on":true[^;]*, 5, `, "s1> SET GLOBAL super"},
-		"MySQL durable": {func(c *scene) { c.mySQL("8.4.0") }, `loose_rpl_semi_sync_source_enabled = OFF.*relay_log_recovery = ON.*s1> SET PERSIST innodb_flush\w*=1`, "init_rpl_role|commit = 3"},
+		"recorded": {func(c *scene) { c.s[2].Recorded.Version = 4 },
+			`timeout=2592000000;.*s1> INSERT INTO [^;]*"on":true[^;]*, 5, `, "s1> SET GLOBAL super"},
+		"MySQL durable": {func(c *scene) { c.mySQL("8.4.0") },
+			`loose_rpl_semi_sync_source_enabled = OFF.*relay_log_recovery = ON.*s1> SET PERSIST innodb_flush\w*=1`, "init_rpl_role|commit = 3"},
 		"MySQL persisted": {
 			func(c *scene) {
 				c.mySQL("8.4.0").s[0].Persisted = map[string]string{"read_only": "OFF", "super_read_only": "ON", "sync_binlog": "0",
