@@ -147,7 +147,7 @@ func TestThreeCommands(t *testing.T) {
 	u.run("tee s{1,2,3}/conf.d/zz-lockstep.cnf <<EOF\n" + dropIn[1] + "EOF")
 	require.Regexp(t, `1\. s2, .*\n +2\. s3, .*\n +3\. s1, .*\n +It is the primary`, report)
 	u.run("./restart s2; ./restart s3")
-	u.run(commands[2])
+	require.Regexp(t, `(?s)Restarts pending: 1\.\n\ns1: install this drop-in.*Only that restart remains`, u.run(commands[2]))
 	u.run("lockstepctl check --config lockstep.toml")
 	u.run(commands[3] + " >lockstepd.log 2>&1 & echo $! >lockstepd.pid; lockstepctl wait ready --cluster main")
 	stop()

@@ -8,14 +8,11 @@ import (
 )
 
 func showPreparation(p *page, r prepareAnswer) {
-	p.line("Cluster %s, primary %s. Changes made: %d. Changes pending: %d.", r.Cluster, r.Primary, len(r.Applied), len(r.Steps))
+	p.line("Cluster %s, primary %s. Changes made: %d. Changes pending: %d. Restarts pending: %d.",
+		r.Cluster, r.Primary, len(r.Applied), len(r.Steps), len(r.Restarts))
 	showBlocks(p, stepBlocks(r.Steps))
 	if len(r.Applied) > 0 || !r.Complete {
-		var blocks []block
-		for _, d := range r.DropIns {
-			blocks = append(blocks, block{[]string{d.Server}, "install this drop-in so that it is read last, for example as zz-lockstep.cnf", d.Text})
-		}
-		showBlocks(p, blocks)
+		showDropIns(p, r.DropIns)
 	}
 	showRestarts(p, r.Plan)
 	p.line("")
@@ -30,9 +27,31 @@ func showPreparation(p *page, r prepareAnswer) {
 		p.line("Nothing was changed. Add --apply to make the changes, before you install the drop-ins.")
 	case r.Complete:
 		p.line("The servers are prepared. Verify with lockstepctl check, and start lockstepd.")
+	case len(r.Manual) == 0 && onlyPrimaryRestarts(r.Plan):
+		p.line("Only that restart remains. Verify with lockstepctl check, and start lockstepd.")
 	default:
-		p.line("Afterwards, run this command again to finish.")
+		p.line("Afterwards, and before you start lockstepd, run this command again.")
 	}
+}
+
+// showDropIns leaves out those that a server has loaded already.
+func showDropIns(p *page, dropIns []prepare.DropIn) {
+	var blocks []block
+	for _, d := range dropIns {
+		if !d.Loaded {
+			blocks = append(blocks, block{[]string{d.Server}, "install this drop-in as zz-lockstep.cnf, if you have not yet", d.Text})
+		}
+	}
+	if len(blocks) == 0 {
+		return
+	}
+	showBlocks(p, blocks)
+	p.line("\nIt must be read last. On Debian and Ubuntu put it in /etc/mysql/mariadb.conf.d (MySQL: mysql.conf.d),")
+	p.line("on Red Hat in /etc/my.cnf.d. With --drop-ins DIR, this command writes the files to DIR.")
+}
+
+func onlyPrimaryRestarts(plan prepare.Plan) bool {
+	return len(plan.Restarts) == 1 && plan.Restarts[0].Server == plan.Primary
 }
 
 // block is text that applies to some servers.
@@ -74,8 +93,8 @@ func showRestarts(p *page, plan prepare.Plan) {
 	for i, r := range plan.Restarts {
 		p.line("    %d. %s, for %s", i+1, r.Server, strings.Join(r.Settings, " and "))
 		if r.Server == plan.Primary {
-			p.line("       It is the primary, and failover works without this restart. To avoid an outage, first")
-			p.line("       repeat this command, start lockstepd and run lockstepctl call switchover.")
+			p.line("       It is the primary, and failover works without this restart. To avoid an outage, leave it")
+			p.line("       until lockstepd runs, and first run: lockstepctl wait ready && lockstepctl switchover")
 		}
 	}
 }

@@ -15,6 +15,8 @@ const binlogName = "lockstep-bin"
 type DropIn struct {
 	Server string `json:"server"`
 	Text   string `json:"text"`
+	// Loaded is true if the server is known to have started with these settings.
+	Loaded bool `json:"loaded"`
 }
 
 // Restart is a server with settings that take effect only at startup.
@@ -30,7 +32,7 @@ func (p *planner) dropIns() {
 		for _, v := range p.dropIn(s) {
 			text.WriteString(optionName(s, v.name) + " = " + v.value + "\n")
 		}
-		p.DropIns = append(p.DropIns, DropIn{Server: s.Name, Text: text.String()})
+		p.DropIns = append(p.DropIns, DropIn{Server: s.Name, Text: text.String(), Loaded: p.loaded(s)})
 		p.restart(s)
 	}
 	if !p.cfg.Operations.EnforceWritable {

@@ -24,6 +24,8 @@ type Facts struct {
 	Acknowledges bool
 	// Persisted are the variables that SET PERSIST has stored on a MySQL server.
 	Persisted map[string]string
+	// FromStartup names the variables whose values come from its startup options.
+	FromStartup []string
 	// Recorded is its copy of the state table's semi-sync row.
 	Recorded statetable.Row
 }

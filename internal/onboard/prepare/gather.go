@@ -92,6 +92,9 @@ func (s *session) gather(ctx context.Context) error {
 	if f.Persisted, err = s.persisted(ctx); err != nil {
 		return err
 	}
+	if f.FromStartup, err = s.fromStartup(ctx); err != nil {
+		return err
+	}
 	if f.Recorded, err = s.recorded(ctx); err != nil {
 		return err
 	}
