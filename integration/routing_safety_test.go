@@ -291,6 +291,13 @@ func TestRoutingFromLocks(t *testing.T) {
 	source, err := routing.FromLocks(cfg)
 	require.NoError(t, err)
 	r := router(t, source, holding(2*time.Minute))
+	for _, thread := range []string{"IO_THREAD", "SQL_THREAD"} {
+		require.Eventually(t, func() bool { return readable(r) == 2 }, time.Minute, 10*time.Millisecond)
+		c.Servers[2].MustExec(t, "STOP SLAVE "+thread)
+		require.Eventually(t, func() bool { return readable(r) == 1 }, time.Minute, 10*time.Millisecond, thread)
+		c.Servers[2].MustExec(t, "START SLAVE")
+	}
+	until(t, m, 10*time.Second, "s3 replicates again", replicates("s3", "s1"))
 	follows(t, c, m, r)
 
 	// Locks of an account that is no monitor name nobody.

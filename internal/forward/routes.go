@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/replica"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -53,7 +54,7 @@ func (r routes) next(v monitor.View, now time.Duration) routes {
 		out.leaseEnd, out.reason = now+millis(v.ValidForMS), out.publicReason
 	}
 	for _, s := range v.Servers {
-		if hasLabel(s, topology.LabelMaintenance, topology.LabelRebuilding) {
+		if replica.FromLabels(s.State).Has(replica.Maintenance | replica.Rebuilding) {
 			continue
 		}
 		write := writeRoute(r.targets[target{Write, s.Address}], v, s, now, out.leaseEnd)
@@ -92,16 +93,17 @@ func writeRoute(before route, v monitor.View, s monitor.ServerView, now, leaseEn
 // connections for a lease, which covers the moment in which a replica is repointed or promoted.
 func readRoute(before, write route, v monitor.View, s monitor.ServerView, now time.Duration) route {
 	out := route{keepUntil: max(before.keepUntil, write.keepUntil)}
+	problems := replica.FromLabels(s.State) // the route expires when the server becomes stale
 	switch {
 	case v.Tick == 0 && before.keepUntil > now:
 		out.keepUntil = now + handoverTime(v)
 	case write.openUntil > now:
 		out.openUntil, out.fallback = write.openUntil, true
-	case hasLabel(s, topology.LabelReplica):
+	case problems.HealthyExcept(replica.Draining):
 		out.openUntil = freshUntil(v, s, now)
 		out.keepUntil = out.openUntil
 	}
-	if hasLabel(s, topology.LabelDrained, topology.LabelLagging) {
+	if problems.Has(replica.Draining) {
 		out.openUntil = 0
 	}
 	return out
@@ -160,10 +162,6 @@ func freshUntil(v monitor.View, s monitor.ServerView, now time.Duration) time.Du
 		return 0
 	}
 	return now + millis(v.Monitor.Timing.LeaseMS-s.ProbeAgeMS)
-}
-
-func hasLabel(s monitor.ServerView, labels ...string) bool {
-	return slices.ContainsFunc(s.State, func(l string) bool { return slices.Contains(labels, l) })
 }
 
 func millis(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/replica"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -68,17 +69,17 @@ func isPrimary(v monitor.View, s *monitor.ServerView, _ question) (bool, string)
 }
 
 func isReplica(v monitor.View, s *monitor.ServerView, q question) (bool, string) {
-	has := func(label string) bool { return slices.Contains(s.State, label) }
-	switch {
-	case has(topology.LabelMaintenance):
+	// The question has its own limit for lag.
+	switch p := problemsOf(v, s); {
+	case p.Has(replica.Maintenance):
 		return false, s.Name + " is in maintenance"
-	case has(topology.LabelDrained) && !q.drained:
+	case p.Has(replica.Drained) && !q.drained:
 		return false, s.Name + " is drained"
-	case !fresh(v, s):
+	case p.Has(replica.Stale):
 		return false, s.Name + " has not answered recently"
-	case has(topology.LabelRebuilding):
+	case p.Has(replica.Rebuilding):
 		return false, s.Name + " is being rebuilt"
-	case !has(topology.LabelReplica):
+	case p.Has(replica.NotReplicating):
 		return false, s.Name + " is not a replica"
 	case v.Primary == nil && !q.orphans:
 		return false, "no primary is available"
@@ -94,7 +95,7 @@ func isHealthy(v monitor.View, s *monitor.ServerView, _ question) (bool, string)
 	switch {
 	case s == nil:
 		return true, "the monitor is probing the servers"
-	case !fresh(v, s) || !slices.Contains(s.State, topology.LabelRunning):
+	case problemsOf(v, s).Has(replica.Stale) || !slices.Contains(s.State, topology.LabelRunning):
 		return false, s.Name + " has not answered recently"
 	case slices.Contains(s.State, topology.LabelMaintenance):
 		return false, s.Name + " is in maintenance"
@@ -104,9 +105,8 @@ func isHealthy(v monitor.View, s *monitor.ServerView, _ question) (bool, string)
 	return true, s.Name + " answers"
 }
 
-// fresh reports whether what is known of a server is no older than a lease.
-func fresh(v monitor.View, s *monitor.ServerView) bool {
-	return s.ProbeAgeMS >= 0 && s.ProbeAgeMS <= v.Monitor.Timing.LeaseMS
+func problemsOf(v monitor.View, s *monitor.ServerView) replica.Problems {
+	return replica.Check(s.State, s.ProbeAgeMS, v.Monitor.Timing.LeaseMS)
 }
 
 // decide answers a question about a cluster; known is false for an unknown server.

@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/replica"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -130,7 +131,7 @@ var serverFamilies = []family{
 		}},
 	{name: "lockstep_server_up", help: "1 if the server answers.", kind: gauge,
 		server: func(v *monitor.View, s *monitor.ServerView) []sample {
-			return yesNo(slices.Contains(s.State, topology.LabelRunning) && fresh(*v, s))
+			return yesNo(slices.Contains(s.State, topology.LabelRunning) && !problemsOf(*v, s).Has(replica.Stale))
 		}},
 	{name: "lockstep_server_primary", help: "1 for the advertised primary, 0 for the others.", kind: gauge,
 		server: func(v *monitor.View, s *monitor.ServerView) []sample {

@@ -2,10 +2,9 @@ package publish
 
 import (
 	"maps"
-	"slices"
 
+	"github.com/lockstep-ha/lockstep/internal/replica"
 	"github.com/lockstep-ha/lockstep/monitor"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // Statuses of a server in ProxySQL.
@@ -26,14 +25,10 @@ func readersOf(v monitor.View) hostgroup {
 		if err != nil || (v.Primary != nil && s.Name == v.Primary.Name) {
 			continue
 		}
-		if readable(v, s) {
+		switch p := problemsOf(v, s); {
+		case p.Healthy():
 			out[b], fallback = online, offlineSoft
-			continue
-		}
-		s.State = slices.DeleteFunc(slices.Clone(s.State), func(l string) bool {
-			return l == topology.LabelLagging || l == topology.LabelDrained
-		})
-		if readable(v, s) {
+		case p.HealthyExcept(replica.Draining):
 			out[b] = offlineSoft
 		}
 	}

@@ -4,11 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 
+	"github.com/lockstep-ha/lockstep/internal/replica"
 	"github.com/lockstep-ha/lockstep/monitor"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // listing is where an entry leads, and under which tag.
@@ -44,7 +43,7 @@ func listings(v monitor.View) (map[string]listing, error) {
 		out[server] = l
 	}
 	for _, s := range v.Servers {
-		if (v.Primary == nil || s.Name != v.Primary.Name) && readable(v, s) {
+		if (v.Primary == nil || s.Name != v.Primary.Name) && problemsOf(v, s).Healthy() {
 			add(TagReplica, s.Name, s.Address)
 		}
 	}
@@ -54,11 +53,8 @@ func listings(v monitor.View) (map[string]listing, error) {
 	return out, errors.Join(problems...)
 }
 
-// readable reports whether a server is a replica that clients may be led to.
-func readable(v monitor.View, s monitor.ServerView) bool {
-	has := func(label string) bool { return slices.Contains(s.State, label) }
-	return has(topology.LabelReplica) && !has(topology.LabelLagging) && !has(topology.LabelMaintenance) && !has(topology.LabelDrained) &&
-		!has(topology.LabelRebuilding) && s.ProbeAgeMS >= 0 && s.ProbeAgeMS <= v.Monitor.Timing.LeaseMS
+func problemsOf(v monitor.View, s monitor.ServerView) replica.Problems {
+	return replica.Check(s.State, s.ProbeAgeMS, v.Monitor.Timing.LeaseMS)
 }
 
 // primaryOf is the listing of the primary, and the zero one if there is none.

@@ -143,6 +143,8 @@ func lookStatement(n locks.Names, processes bool) string {
 		columns = append(columns, "(SELECT USER FROM information_schema.PROCESSLIST WHERE ID=IS_USED_LOCK('"+l.name+"')) AS "+l.column)
 	}
 	columns = append(columns, "(SELECT CONCAT(QUERY_ID,' ',TIME_MS,' ',COMMAND) FROM information_schema.PROCESSLIST WHERE ID=IS_USED_LOCK('"+n.Server+"')) AS l_silence")
+	columns = append(columns, "(SELECT GROUP_CONCAT(DISTINCT COMMAND) FROM information_schema.PROCESSLIST WHERE COMMAND IN ('"+
+		ioThread+"','"+sqlThread+"')) AS l_threads")
 	return "SELECT " + strings.Join(columns, ",")
 }
 
@@ -170,7 +172,12 @@ func (s *locksSource) Watch(ctx context.Context, publish func(View)) {
 type sighting struct {
 	server topology.Server
 	row    locks.Row
+	// threads has ioThread and sqlThread if they run.
+	threads map[string]bool
 }
+
+// The commands of the replication threads in the process list, which needs fewer privileges than SHOW SLAVE STATUS.
+const ioThread, sqlThread = "Slave_IO", "Slave_SQL"
 
 // look asks all servers at once; one that does not answer within the timeout is
 // not there.
@@ -231,6 +238,13 @@ func (s *locksSource) ask(ctx context.Context, srv LockServer, db *sql.DB) (sigh
 	}
 	out.row.SentAt, out.row.DoneAt = out.server.SentAt, Now()
 	silence(row.String("l_silence"), &out.row)
+	out.threads = map[string]bool{}
+	for command := range strings.SplitSeq(row.String("l_threads"), ",") {
+		out.threads[command] = true
+	}
+	for i := range processes.Rows {
+		out.threads[processes.Row(i).String("Command")] = true
+	}
 	if len(processes.Rows) > 0 {
 		listed(processes, &out.row, s.cfg.TrustedUsers)
 	}

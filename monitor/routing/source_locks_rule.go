@@ -51,8 +51,7 @@ func (m *lockMemory) decide(seen []sighting, now time.Duration) View {
 	for i, s := range seen {
 		r := Server{Name: s.server.Name, Address: s.server.Address, Site: s.server.Site, ServerID: uint32(s.server.ServerID), Flavor: s.server.Flavor}
 		if s.server.Up() {
-			// Whether its threads run is not asked: one that stands still falls behind.
-			r.Readable = i != at && s.server.ReadOnly == topology.Yes && !s.server.SlavePos.IsEmpty()
+			r.Readable = i != at && s.server.ReadOnly == topology.Yes && !s.server.SlavePos.IsEmpty() && readable(s.labels())
 			r.Position = s.server.CurrentPos
 			if lag := m.lag.Measure(s.server, now); lag.Known && !lag.Least && i != at && m.everSeen {
 				r.Fresh, r.FreshKnown = freshAt(m.primarySeen, s.server.SentAt, lag.Behind, m.timing.Interval), true
@@ -61,6 +60,14 @@ func (m *lockMemory) decide(seen []sighting, now time.Duration) View {
 		v.Servers = append(v.Servers, r)
 	}
 	return v
+}
+
+// labels are those that a monitor would give a server other than the primary, as far as the process list shows.
+func (s sighting) labels() []string {
+	state := map[bool]string{true: "Yes", false: "No"}
+	s.server.Replication = []topology.Replication{{IO: state[s.threads[ioThread]], SQL: state[s.threads[sqlThread]]}}
+	alone := []topology.Server{s.server}
+	return topology.Labels(alone, topology.NewGraph(alone), 0, -1, topology.Lag{}, 0)
 }
 
 // choose applies the rule of a secondary monitor. An application must not wait at its start, so what is

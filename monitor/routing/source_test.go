@@ -254,7 +254,8 @@ func seen(name string, server, primary uint64, user string, readOnly topology.Tr
 	return sighting{
 		server: topology.Server{Settings: topology.Settings{Name: name, Address: name + ":3306"}, Evidence: topology.Answered, ReadOnly: readOnly,
 			CurrentPos: pos, BinlogPos: pos, SlavePos: pos, SentAt: time.Minute},
-		row: locks.Row{Server: name, Answered: true, ServerLock: lock(server), PrimaryLock: lock(primary)},
+		row:     locks.Row{Server: name, Answered: true, ServerLock: lock(server), PrimaryLock: lock(primary)},
+		threads: map[string]bool{ioThread: true, sqlThread: true},
 	}
 }
 
@@ -475,4 +476,13 @@ func TestCache(t *testing.T) {
 	require.Panics(t, func() {
 		_, _ = c.Get(t.Context(), "panics", time.Minute, func(context.Context, *sql.DB) (int, error) { panic("ouch") })
 	})
+}
+
+func TestLockRuleReadsNoStoppedReplica(t *testing.T) {
+	for _, stopped := range []string{"", ioThread, sqlThread} {
+		s := seen("s2", 0, 0, "", topology.Yes)
+		delete(s.threads, stopped)
+		m := lockMemory{servers: []LockServer{{Name: "s2"}}}
+		require.Equal(t, stopped == "", m.decide([]sighting{s}, time.Minute).Servers[0].Readable, stopped)
+	}
 }

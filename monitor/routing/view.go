@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/replica"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -135,8 +136,7 @@ func (f *freshness) convert(v monitor.View, at time.Duration) View {
 	interval := millis(v.Monitor.Timing.IntervalMS)
 	for _, s := range v.Servers {
 		r := Server{Name: s.Name, Address: s.Address, Site: s.Site, ServerID: uint32(s.ServerID), Flavor: flavorOf(s.Flavor)}
-		r.Readable = s.Evidence == topology.Answered.String() && slices.Contains(s.State, topology.LabelReplica) &&
-			!slices.Contains(s.State, topology.LabelMaintenance) && !slices.Contains(s.State, topology.LabelDrained)
+		r.Readable = s.Evidence == topology.Answered.String() && readable(s.State)
 		// A position that cannot be read says nothing; the monitor has parsed it before.
 		r.Position, _ = gtid.ParsePosition(s.CurrentPos)
 		if s.LagMS != nil && !s.LagAtLeast && s.ProbeAgeMS >= 0 && f.seen {
@@ -147,6 +147,9 @@ func (f *freshness) convert(v monitor.View, at time.Duration) View {
 	f.servers = slices.Clone(out.Servers)
 	return out
 }
+
+// readable reports whether a server with these labels may serve reads. Each read's level decides about lag and age.
+func readable(labels []string) bool { return replica.FromLabels(labels).HealthyExcept(replica.Lagging) }
 
 // freshAt is the instant before which a replica is known to have everything. A
 // replica without lag had all that the primary had when both were asked; one with
