@@ -27,10 +27,9 @@ func Awaited(in *Input) *topology.Server {
 			if sv.SeenAt < started {
 				return sv
 			}
+		case sv.EverSeen && len(sv.Replication) > 0 && !topology.HasAll(in.Servers, primary, i):
+			return sv
 		case sv.EverSeen && sv.SeenAt >= started:
-			if len(sv.Replication) > 0 && !topology.HasAll(in.Servers, primary, i) {
-				return sv
-			}
 		case gap.Cause == receipts.Unreachable, !gtid.Covers(p.BinlogState, gap.UpTo):
 			return sv
 		}

@@ -33,6 +33,9 @@ func TestRestartedPrimaryWaitsForAReplicaThatMayHaveMore(t *testing.T) {
 		}},
 		"asynchronous replication": {gap: unreachable, change: func(in *Input) { in.State.SemiSync.Settings = topology.SemiSync{} }},
 		"it has answered since":    {gap: unreachable, change: func(in *Input) { in.Servers[2].SeenAt = in.Now }},
+		"it had more before the restart, and was not connected": {waits: true, change: func(in *Input) {
+			in.Servers[2].SeenAt, in.Servers[2].CurrentPos = in.Now-2*time.Minute, position("0-1-11")
+		}},
 		"and had more": {gap: unreachable, waits: true, change: func(in *Input) {
 			in.Servers[2].SeenAt, in.Servers[2].CurrentPos = in.Now, position("0-1-11")
 		}},

@@ -28,6 +28,9 @@ func (s SemiSync) LostBy(p *topology.Server, session uint64) bool {
 		return false
 	case s.server != p.Name:
 		return true
+	case s.session == 0 && p.ReadOnly == topology.Yes:
+		// Uptime is too coarse to order a start and a record within seconds. It was writable then, so assume a restart.
+		return p.StartedAt+snapshot.RestartSlack > s.started
 	case s.session == 0:
 		return p.StartedAt > s.started+snapshot.RestartSlack
 	}
