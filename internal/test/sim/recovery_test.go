@@ -171,20 +171,25 @@ func TestFormerPrimaryHasWhatTheCandidateLacks(t *testing.T) {
 	require.True(t, s1.follows(s2) && s3.follows(s2))
 }
 
-// A frozen primary resumes beside a replica that the failover could not reach, and acknowledges a write through
-// it. Only a fence command can prevent that. Without one, both servers keep the write for the operator.
+// isolate cuts a replica off from everything, for long enough that the monitors see it gone from the primary.
+func (c *cluster) isolate(s *server) {
+	c.split(1<<s.index, time.Hour)
+	c.w.run(c.w.now + c.opt.NetTimeout + time.Minute)
+}
+
+// A frozen primary resumes, and a replica that was away during the failover connects to it and acknowledges a
+// write. Only a fence command can prevent that. Without one, both servers keep the write for the operator.
 func TestReplicaMissedByAFailover(t *testing.T) {
 	t.Parallel()
 	for _, fenceOften := range []int{0, 100} {
 		c := scripted(t, func(o *Options) { o.Servers, o.FenceOften = 5, fenceOften })
 		old, missed := c.servers[0], c.servers[4]
-		for _, m := range c.monitors {
-			c.net.part(m.name, missed.name, time.Hour)
-		}
+		c.isolate(missed)
 		w := &write{c: c, from: c.leader(), sent: c.w.now}
 		c.send(w, old)
 		old.freeze(time.Hour)
 		c.rest()
+		c.net.join(old.name, missed.name)
 		old.goOn()
 		c.rest()
 		c.net.heal()
@@ -273,4 +278,10 @@ func TestSuccessorCatchesUp(t *testing.T) {
 	c.rest()
 	c.offered(t, successor, "after the failover")
 	require.Empty(t, c.stats.Exempt)
+}
+
+// join ends a partition between two hosts.
+func (n *network) join(a, b string) {
+	delete(n.drop, [2]string{a, b})
+	delete(n.drop, [2]string{b, a})
 }

@@ -145,6 +145,8 @@ func TestPromotedServerIsComparedAgain(t *testing.T) {
 		old, leader := c.check.published, c.leader()
 		next, witness := c.monitors[(leader.index+1)%3], c.monitors[(leader.index+2)%3]
 		other := c.servers[len(c.servers)-1]
+		c.isolate(other) // a failover would wait for an acknowledger that may be connected
+		c.net.heal()
 		c.split(1<<old.index|1<<other.index|1<<(len(c.servers)+witness.index), time.Hour)
 		var promoted *server
 		until(t, c, 5*time.Minute, 100*time.Microsecond, func() bool {
@@ -162,8 +164,7 @@ func TestPromotedServerIsComparedAgain(t *testing.T) {
 			c.w.run(c.w.now + 5*time.Millisecond)
 		}
 		for _, s := range []string{next.name, promoted.name} {
-			delete(c.net.drop, [2]string{s, other.name})
-			delete(c.net.drop, [2]string{other.name, s})
+			c.net.join(s, other.name)
 		}
 		until(t, c, 3*time.Minute, time.Millisecond, func() bool { return c.check.published != old })
 		if !next.conns[other.index].server.Up() {
@@ -363,7 +364,7 @@ func TestFirstOfferNeedsNewAnswers(t *testing.T) {
 }
 
 // TestReplicaThatComesBackAcknowledgesNothing: the primary stands still, and two of its replicas
-// are not told to stop receiving. One is waited for in vain, and the other is back meanwhile. It is
+// are not told to stop receiving. One is waited for, and the other is back meanwhile. It is
 // away again when the former primary goes on with what clients had sent.
 func TestReplicaThatComesBackAcknowledgesNothing(t *testing.T) {
 	t.Parallel()
@@ -373,18 +374,19 @@ func TestReplicaThatComesBackAcknowledgesNothing(t *testing.T) {
 		leader, old := c.leader(), c.check.published
 		require.NotNil(t, leader, "seed %d", seed+1)
 		back, silent := c.servers[(old.index+5)%7], c.servers[(old.index+6)%7]
-		c.net.part(leader.name, back.name, c.w.now+time.Hour)
+		c.isolate(back) // a failover would wait for an acknowledger that may be connected
 		send := func() {
 			old.freeze(c.w.now + 20*time.Millisecond)
 			c.send(&write{c: c, from: leader, sent: c.w.now, direct: true}, old)
 		}
 		until(t, c, time.Minute, 10*time.Millisecond, func() bool { send(); return len(leader.Operations()) > 0 })
 		c.net.heal()
-		c.net.part(leader.name, silent.name, c.w.now+time.Hour)
-		until(t, c, time.Minute, 10*time.Millisecond, func() bool { send(); return c.check.published != old })
+		c.net.part(leader.name, silent.name, c.w.now+2*(c.opt.Interval+c.opt.Timeout))
+		until(t, c, 2*time.Minute, 10*time.Millisecond, func() bool { send(); return c.check.published != old })
 		require.NotSame(t, old, c.check.published, "seed %d", seed+1)
 		c.net.part(leader.name, back.name, c.w.now+time.Hour)
 		c.w.run(c.w.now + 5*time.Second)
+		require.NotContains(t, c.stats.Exempt, p1MissedReplica.String(), "seed %d", seed+1)
 		require.Nil(t, c.w.failed, "seed %d", seed+1)
 		c.end()
 	}
