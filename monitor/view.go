@@ -27,6 +27,8 @@ type View struct {
 	Monitors []PeerView `json:"monitors"`
 	// Holder says whether the monitor that holds the majority would fail over.
 	Holder HolderAbility `json:"holder"`
+	// Health is the level that lockstepctl status and the status page show.
+	Health Health `json:"health"`
 	// Readiness says what would happen if the primary died now.
 	Readiness readiness.Verdict `json:"readiness"`
 	// Faults are what a person can mend, by server.
@@ -261,5 +263,6 @@ func (v View) at(now time.Duration) View {
 		servers[i] = s
 	}
 	v.Servers = servers
+	v.Health = HealthOf(v)
 	return v
 }

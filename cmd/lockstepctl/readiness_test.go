@@ -51,3 +51,17 @@ func TestPowerRisksAreShownAndDoNotWarn(t *testing.T) {
 	require.Equal(t, wellHealth, status.health)
 	require.Contains(t, status.Text, "a power failure can lose commits on s1, s3")
 }
+
+func TestStatusShowsTheDaemonsHealth(t *testing.T) {
+	t.Parallel()
+	v := monitor.View{Primary: &monitor.Endpoint{Name: "s1"}}
+	for level, want := range map[monitor.Health]health{
+		"": wellHealth, monitor.HealthOK: wellHealth, monitor.HealthWarning: warnHealth, monitor.HealthCritical: criticalHealth,
+	} {
+		v.Health = level
+		require.Equal(t, want, statusOf(v).health, level)
+	}
+	v.Health, v.Servers = "", []monitor.ServerView{{Name: "s2", Evidence: "answered", State: []string{"Running"}}}
+	require.Equal(t, warnHealth, statusOf(v).health, "an older daemon")
+	require.Contains(t, statusOf(v).Text, "s2 does not replicate")
+}

@@ -95,25 +95,48 @@ func (a *app) views(ctx context.Context, name string) ([]monitor.View, error) {
 func statusOf(v monitor.View) statusLine {
 	l := statusLine{Cluster: v.Cluster, Primary: v.Primary, Faults: len(v.Faults)}
 	up := fmt.Sprintf("%d of %d servers run", countUp(v.Servers), len(v.Servers))
-	wrong := slices.Concat(troubles(v), blockerTexts(v), olderDaemonBlockers(v))
-	stands := slices.IndexFunc(v.Faults, func(f monitor.FaultView) bool {
-		return v.Primary != nil && f.Server == v.Primary.Name && (f.Code == topology.CodeCommitsWait || f.Code == topology.CodeDiskFull)
-	})
-	switch {
-	case v.Primary == nil:
-		l.health, l.Text = criticalHealth, fmt.Sprintf("no primary: %s; %s", v.Reason, up)
-	case stands >= 0:
-		l.health, l.Text = criticalHealth, fmt.Sprintf("writes are blocked on the primary %s: %s; %s", v.Primary.Name, v.Faults[stands].Text, up)
-	case len(wrong) > 0:
-		l.health, l.Text = warnHealth, fmt.Sprintf("the primary is %s, %s; %s", v.Primary.Name, up, wrong[0])
-		if n := len(wrong) - 1; n > 0 {
-			l.Text += fmt.Sprintf(" (and %d more: see explain)", n)
-		}
-	default:
+	switch level := cmp.Or(v.Health, monitor.HealthOf(v)); {
+	case level == monitor.HealthCritical, v.Primary == nil:
+		l.health, l.Text = criticalHealth, outageText(v)+"; "+up
+	case level == monitor.HealthOK:
 		l.Text = fmt.Sprintf("the primary is %s, %s%s%s", v.Primary.Name, up, failoverSummary(v.Readiness), powerSummary(v.Readiness))
+	default:
+		l.health, l.Text = warnHealth, fmt.Sprintf("the primary is %s, %s; %s", v.Primary.Name, up, warningText(v))
 	}
 	l.Status = l.health.String()
 	return l
+}
+
+// outageText says why no server accepts writes.
+func outageText(v monitor.View) string {
+	if v.Primary == nil {
+		return "no primary: " + v.Reason
+	}
+	why := or(v.Operations.Pending, "see explain")
+	if i := slices.IndexFunc(v.Faults, func(f monitor.FaultView) bool {
+		return f.Server == v.Primary.Name && (f.Code == topology.CodeCommitsWait || f.Code == topology.CodeDiskFull)
+	}); i >= 0 {
+		why = v.Faults[i].Text
+	}
+	return fmt.Sprintf("writes are blocked on the primary %s: %s", v.Primary.Name, why)
+}
+
+// warningText gives the first cause of a warning.
+func warningText(v monitor.View) string {
+	wrong := slices.Concat(troubles(v), blockerTexts(v), olderDaemonBlockers(v))
+	for _, s := range v.Servers {
+		detached := len(s.Replication) == 0 && s.Name != v.Primary.Name && s.Promotion != string(topology.MustNot)
+		if detached && len(wrong) == 0 {
+			wrong = append(wrong, s.Name+" does not replicate")
+		}
+	}
+	switch len(wrong) {
+	case 0:
+		return "see explain"
+	case 1:
+		return wrong[0]
+	}
+	return fmt.Sprintf("%s (and %d more: see explain)", wrong[0], len(wrong)-1)
 }
 
 // troubles are the faults of a cluster and what is not well with its servers.

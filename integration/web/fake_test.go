@@ -43,7 +43,9 @@ func noMonitors() []*monitor.Monitor { return nil }
 func (f *fake) current() (v monitor.View, changes int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.view, f.changes
+	v = f.view
+	v.Health = monitor.HealthOf(v)
+	return v, f.changes
 }
 
 func (f *fake) set(change func(v *monitor.View)) {

@@ -68,6 +68,11 @@ func TestPageVerdict(t *testing.T) {
 		v.Readiness = readiness.Blocked(readiness.Blocker{Code: readiness.CodeNotChecked})
 	})
 	w.Lists(".verdict.warn h2", "Failover readiness is unknown")
+	f.set(func(v *monitor.View) {
+		v.Readiness, v.Faults = ready, []monitor.FaultView{{Code: "commits_wait", Server: "db1", Text: "commits on db1 wait"}}
+	})
+	w.Lists(".verdict.bad h2", "No writable primary")
+	w.Says("verdict", "Writes are blocked on db1")
 	f.set(losePrimary)
 	w.Lists(".verdict.bad h2", "No writable primary")
 	w.Says("verdict", "db1 does not respond")

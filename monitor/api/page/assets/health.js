@@ -1,4 +1,4 @@
-// Classifies clusters and servers. Readiness itself is the monitor's verdict and is never computed here.
+// Classifies clusters and servers. Health and readiness are the monitor's verdicts and are never computed here.
 
 // The state is null for a server that has not been probed.
 export const labels = (server) => server.state ?? [];
@@ -15,17 +15,20 @@ export const labelTone = (label) => LABEL_TONES.get(label) ?? "idle";
 export const mainLabel = (server) => [...LABEL_TONES.keys()].find((label) => is(server, label));
 
 function trouble(view, server) {
-  const label = ["Down", "Lagging", "Rebuilding"].find((l) => is(server, l));
+  if (is(server, "Maintenance")) return "in maintenance";
+  const label = ["Down", "Lagging", "Rebuilding", "Drained"].find((l) => is(server, l));
   if (label) return label.toLowerCase();
-  const detached = view.primary && server.evidence === "answered" && !is(server, "Primary") && !is(server, "Replica");
-  return detached ? "not replicating" : "";
+  if (!view.primary || server.evidence !== "answered") return "";
+  const interrupted = server.replication.some((r) => r.io_running !== "Yes" || r.sql_running !== "Yes");
+  if (is(server, "Primary")) return interrupted ? "the primary and has a replication channel that does not run" : "";
+  return interrupted || (!is(server, "Replica") && server.promotion !== "must_not") ? "not replicating" : "";
 }
 
 // warnings are the problems that do not block a failover.
 export function warnings(view) {
   const faults = view.faults.filter((f) => !view.readiness.blockers.some((b) => b.text === f.text));
   const servers = view.servers
-    .filter((s) => !is(s, "Maintenance") && !view.faults.some((f) => f.server === s.name))
+    .filter((s) => !view.faults.some((f) => f.server === s.name))
     .filter((s) => trouble(view, s))
     .map((s) => ({ server: s.name, text: `${s.name} is ${trouble(view, s)}${s.detail ? `: ${s.detail}` : ""}` }));
   return [...servers, ...faults];
@@ -42,9 +45,9 @@ export const LEVELS = {
 };
 
 export function level(view) {
-  if (!view.primary || view.operations.primary_failed) return LEVELS.noPrimary;
+  if (view.health === "critical") return LEVELS.noPrimary;
   if (view.operations.running) return LEVELS.busy;
   if (view.readiness.state === "not_ready") return LEVELS.notReady;
   if (!view.readiness.ready) return LEVELS.unknown;
-  return warnings(view).length ? LEVELS.degraded : LEVELS.ready;
+  return view.health === "ok" ? LEVELS.ready : LEVELS.degraded;
 }

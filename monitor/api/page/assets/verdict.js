@@ -29,7 +29,7 @@ export function summary(view) {
   if (running) return joined(movement(running), running.step, running.detail);
   switch (level(view)) {
     case LEVELS.noPrimary:
-      return joined(!view.primary && view.reason, pending);
+      return joined(!view.primary && view.reason, pending) || `Writes are blocked on ${view.primary?.name}.`;
     case LEVELS.notReady:
       return `If ${view.primary.name} fails now, the cluster may be left without a writable and complete primary.`;
     case LEVELS.unknown:

@@ -1,0 +1,54 @@
+package monitor
+
+import (
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/internal/replica"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Health sums a view up in one level.
+type Health string
+
+// Values of View.Health.
+const (
+	HealthOK Health = "ok"
+	// HealthWarning is a fault, a server that needs attention, or auto_failover that is on and not ready.
+	HealthWarning Health = "warning"
+	// HealthCritical means that no server accepts writes.
+	HealthCritical Health = "critical"
+)
+
+// HealthOf computes View.Health. A client needs it only for the view of an older daemon, where that field is empty.
+func HealthOf(v View) Health {
+	if v.Primary == nil || v.Operations.Failed {
+		return HealthCritical
+	}
+	for _, f := range v.Faults {
+		if f.Server == v.Primary.Name && (f.Code == topology.CodeCommitsWait || f.Code == topology.CodeDiskFull) {
+			return HealthCritical
+		}
+	}
+	troubled := func(s ServerView) bool { return s.needsAttention(s.Name == v.Primary.Name) }
+	if len(v.Faults) > 0 || slices.ContainsFunc(v.Servers, troubled) || v.failoverBlocked() {
+		return HealthWarning
+	}
+	return HealthOK
+}
+
+func (s ServerView) needsAttention(primary bool) bool {
+	var tolerated replica.Problems
+	if witness := s.Promotion == string(topology.MustNot); primary || witness {
+		tolerated = replica.NotReplicating
+	}
+	interrupted := slices.ContainsFunc(s.Replication, func(r ReplicationView) bool { return r.IO != "Yes" || r.SQL != "Yes" })
+	return s.Evidence != topology.Answered.String() || interrupted || !replica.FromLabels(s.State).HealthyExcept(tolerated)
+}
+
+func (v View) failoverBlocked() bool {
+	o := v.Operations
+	if v.Readiness.State == "" { // a daemon from before the verdict
+		return o.AutoFailover && (o.Paused != "" || o.Blocked != "" || o.Next == "")
+	}
+	return o.AutoFailover && len(v.Readiness.Blockers) > 0
+}
