@@ -39,6 +39,8 @@ func planned(c Cluster, p Policy, r Request) (Plan, error) {
 		return PlanReset(c, p, r)
 	case Rebuild:
 		return PlanRebuild(c, p, r, facts())
+	case Relocate:
+		return PlanRelocate(c, p, r)
 	}
 	r.Kind = Failover
 	return PlanFailover(c, p, r)
@@ -201,7 +203,7 @@ func TestResetPlans(t *testing.T) {
 func TestGoldenFilesAreUsed(t *testing.T) {
 	t.Parallel()
 	var source []byte
-	for _, name := range []string{"plan_test.go", "mysql_test.go", "rebuild_test.go"} {
+	for _, name := range []string{"plan_test.go", "mysql_test.go", "rebuild_test.go", "relocate_test.go"} {
 		text, err := os.ReadFile(name)
 		require.NoError(t, err)
 		source = append(source, text...)

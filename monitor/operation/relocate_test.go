@@ -43,6 +43,27 @@ func relocateRefusals() map[string]refused {
 	return out
 }
 
+func TestRelocatePlans(t *testing.T) {
+	t.Parallel()
+	forced := Request{Kind: Relocate, To: "s3", From: "s2", Force: true}
+	mysql := executed(twoUUID, oneUUID+":1-100")
+	for name, x := range map[string]planCase{
+		"relocate_below_replica": {servers: list(server(1), replica(2, 1), replica(3, 1)), request: s3BelowS2},
+		"relocate_below_primary": {servers: list(server(1), replica(2, 1), replica(3, 2)), request: Request{Kind: Relocate, To: "s3", From: "s1"}},
+		"relocate_semisync":      {servers: list(server(1, strong), replica(2, 1, acknowledges), replica(3, 1, acknowledges)), request: s3BelowS2},
+		"relocate_io_stopped":    {servers: list(server(1), replica(2, 1), replica(3, 1, threads("No", "Yes"))), request: s3BelowS2},
+		"relocate_dead_relay":    {servers: list(server(1), replica(2, 1), replica(3, 4, lost, acknowledges), replica(4, 1, down)), request: s3BelowS2},
+		"relocate_forced":        {servers: list(server(1), replica(2, 1, mustNot), replica(3, 1)), request: forced},
+		"relocate_mysql": {servers: list(server(1, executed(oneUUID, oneUUID+":1-100")), replica(2, 1, mysql),
+			replica(3, 1, executed("33333333-3333-3333-3333-333333333333", oneUUID+":1-100"))), request: s3BelowS2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			golden(t, name, printed(t, cluster(x.servers...), policy(), x.request))
+		})
+	}
+}
+
 func TestRelocateNeedsUnpurgedLogs(t *testing.T) {
 	t.Parallel()
 	c := cluster(server(1), replica(2, 1), replica(3, 1, applied("0-1-10")))
