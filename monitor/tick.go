@@ -79,16 +79,26 @@ func (m *Monitor) check(ctx context.Context, fleet *executor.Fleet, probes []top
 	for i := range servers {
 		m.checks.Annotate(&servers[i], primary)
 	}
-	// A primary that answers can still have failed.
-	i, detail := m.checks.Writes.Stalled(servers)
-	if i >= 0 && !m.leader.AwaitsReplica(servers, i, m.checks.Logins.Works(servers[i].Name)) {
-		servers[i].Evidence, servers[i].Detail = topology.WriteFailed, detail
+	return m.judge(servers, now)
+}
+
+// judge derives the evidence against a primary that answers and has failed all the same. It changes no server of its
+// input, and only one that is up gets a verdict, so that none replaces another.
+func (m *Monitor) judge(observed []topology.Server, now time.Duration) []topology.Server {
+	judged := observed
+	i, detail := m.checks.Writes.Stalled(observed)
+	if i >= 0 && !m.leader.AwaitsReplica(observed, i, m.checks.Logins.Works(observed[i].Name)) {
+		judged = withEvidence(observed, i, topology.WriteFailed, detail)
 	}
 	switching := m.runner.Moving() && m.runner.Current().Plan.Kind != operation.Failover
-	if i, detail = m.publisher.Outdated(servers, now, m.timing, switching); i >= 0 {
-		servers[i].Evidence, servers[i].Detail = topology.Outdated, detail
+	if i, detail = m.publisher.Outdated(judged, now, m.timing, switching); i >= 0 {
+		return withEvidence(judged, i, topology.Outdated, detail)
 	}
-	return servers
+	return judged
+}
+
+func withEvidence(servers []topology.Server, i int, e topology.Evidence, detail string) []topology.Server {
+	return snapshot.Amend(servers, i, func(s *topology.Server) { s.Evidence, s.Detail = e, detail })
 }
 
 // detect decides whether the primary has failed.

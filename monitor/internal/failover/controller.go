@@ -96,7 +96,9 @@ func (c *Controller) Detect(ctx context.Context, s *snapshot.Snapshot, cluster o
 		}
 	}
 	c.revocation.observe(s)
-	c.verdict = c.fence(ctx, s, withReplicaLocks(s, c.detector.Look(sight)), func() bool { return c.replaceable(cluster) })
+	detected := withReplicaLocks(s, c.detector.Look(sight))
+	off := c.fence(ctx, s, detected, func() bool { return c.replaceable(cluster) })
+	c.verdict = conclude(s, detected, off)
 }
 
 // Due reports whether an automatic failover of the failed primary may start now, and if not, why.

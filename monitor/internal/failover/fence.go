@@ -30,17 +30,17 @@ func (c *Controller) mayFence(s *snapshot.Snapshot) bool {
 	return c.canFence() && !c.fencing.failed && gate.Open()
 }
 
-// fence powers off a primary that has been unreachable for failcount intervals. It returns the detector's
-// verdict, or that the primary is dead once fencing has succeeded.
-func (c *Controller) fence(ctx context.Context, s *snapshot.Snapshot, v operation.Verdict, replaceable func() bool) operation.Verdict {
+// fence powers off a primary that has been unreachable for failcount intervals. It reports whether the fence
+// command has confirmed a death that the detector could not.
+func (c *Controller) fence(ctx context.Context, s *snapshot.Snapshot, v operation.Verdict, replaceable func() bool) (off bool) {
 	f := &c.fencing
 	p, _ := s.Current()
 	if s.Election.Role != election.Primary || !v.Failed || p == nil {
 		*f = fencing{}
-		return v
+		return false
 	}
 	if v.Dead || !c.canFence() {
-		return v
+		return false
 	}
 	if f.server != p.Name {
 		*f = fencing{server: p.Name}
@@ -55,13 +55,21 @@ func (c *Controller) fence(ctx context.Context, s *snapshot.Snapshot, v operatio
 	default:
 	}
 	overdue := v.At != 0 && s.Now >= v.Since+s.Timing.FailoverAfter()
-	switch {
-	case f.off:
-		v.Dead, v.At, v.Reason = true, s.Now, p.Name+" is down, as confirmed by the fence command"
-	case f.done == nil && overdue && c.Gate(s, s.Now).Open() && replaceable():
+	if f.done == nil && overdue && c.Gate(s, s.Now).Open() && replaceable() {
 		c.startFence(ctx, *p, s.Now)
 	}
-	return v
+	return f.off
+}
+
+// conclude derives the verdict of a tick from the detector's and the result of fencing.
+func conclude(s *snapshot.Snapshot, detected operation.Verdict, off bool) operation.Verdict {
+	if !off {
+		return detected
+	}
+	return operation.Verdict{
+		Failed: true, Dead: true, At: s.Now, Reason: s.Primary.Current + " is down, as confirmed by the fence command",
+		Since: detected.Since, Alive: detected.Alive, Almost: detected.Almost, Revocable: detected.Revocable, RevokeAt: detected.RevokeAt,
+	}
 }
 
 // replaceable reports whether a failover would be accepted. If not, fencing would turn a freeze that may pass

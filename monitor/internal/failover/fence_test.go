@@ -52,7 +52,8 @@ func TestFenceCommandIsBelieved(t *testing.T) {
 			began, replaceable := time.Minute, func() bool { return true }
 			look := func(at time.Duration) operation.Verdict {
 				s.Now = at
-				return c.fence(t.Context(), s, operation.Verdict{Failed: true, Since: began, At: time.Hour}, replaceable)
+				detected := operation.Verdict{Failed: true, Since: began, At: time.Hour}
+				return conclude(s, detected, c.fence(t.Context(), s, detected, replaceable))
 			}
 			look(began)
 			look(began + timing.FailoverAfter() - 1)
