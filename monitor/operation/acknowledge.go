@@ -28,7 +28,7 @@ func (pl planner) semiSyncAfter(i int) topology.SemiSync {
 	if own := pl.c.Servers[i].SemiSync; pl.p.LeaveSemiSync || !own.Known {
 		return own
 	}
-	return pl.semiSyncAsPrimary(pl.c.Servers[pl.c.Primary])
+	return pl.primarySemiSync()
 }
 
 // acknowledgers finds enough servers that will follow server to and acknowledge its commits.
@@ -41,7 +41,7 @@ func (pl planner) acknowledgers(to int) acknowledgers {
 		case !pl.willFollow(i, to):
 		case pl.mayBeStranded(i, &c.Servers[to]):
 			doubtful = append(doubtful, i) // the last resort
-		case pl.willAcknowledge(i, to) || (i == c.Primary && len(pl.demotedSemiSync(*s)) > 0):
+		case pl.willAcknowledge(i, to) || (i == c.Primary && pl.demoteSemiSync(*s).acknowledges):
 			a.missing--
 		default:
 			spare = append(spare, i)
@@ -105,7 +105,7 @@ func (pl planner) willFollow(i, to int) bool {
 	}
 	// A delayed replica has not applied what only it has, and discards that when it is repointed.
 	diverges := !c.Servers[c.Primary].Up() && link.Delay == 0 && pl.behind(to, i) && pl.deadEnd(i)
-	return !diverges && topology.OwnErrant(*s, c.Servers[c.Primary]) == "" && pl.outlived(i, *t) == ""
+	return !diverges && topology.OwnErrant(*s, c.Servers[c.Primary]) == "" && pl.c.purgedFor(i, *t) == ""
 }
 
 // goesAsynchronous reports whether a failover leaves semi-sync off on the new primary.
@@ -115,26 +115,27 @@ func (pl planner) goesAsynchronous(a acknowledgers) bool {
 
 // enlisting are the statements that turn acknowledgement on in server i if the plan needs that. They
 // belong between the stop and the start of its IO thread, so that it never acknowledges to its old source.
-func (pl planner) enlisting(i int) []string {
-	if !slices.Contains(pl.enlist, i) {
+func (b builder) enlisting(i int) []string {
+	if !slices.Contains(b.enlist, i) {
 		return nil
 	}
-	return []string{dialect.Of(pl.c.Servers[i]).SemiSyncReplicaOn()}
+	return []string{dialect.Of(b.c.Servers[i]).SemiSyncReplicaOn()}
 }
 
 // enlistOwnReplicas are the lanes for enlisted servers that already replicate from the new primary.
-func (pl planner) enlistOwnReplicas(to int) (lanes [][]Step) {
-	name := pl.c.Servers[to].Name
-	for _, i := range pl.enlist {
-		link := pl.c.linkFrom(i, to)
+func (b builder) enlistOwnReplicas(to int) (lanes [][]Step) {
+	name := b.c.Servers[to].Name
+	for _, i := range b.enlist {
+		link := b.c.linkFrom(i, to)
 		if link == nil {
 			continue
 		}
-		s := pl.c.Servers[i]
+		s := b.c.Servers[i]
 		d := dialect.Of(s)
-		st := step("acknowledge commits", s.Name, asideLimit, s.Name+" acknowledges the commits of "+name,
-			d.StopReceiving(link.Name), d.SemiSyncReplicaOn(), d.StartReceiving(link.Name))
-		st.aside, st.seen = true, func(s topology.Server) bool { return s.SemiSync.ReplicaOn && !stopped(link.Name)(s) }
+		st := newStep("acknowledge commits", s.Name, asyncLimit, s.Name+" acknowledges the commits of "+name, statement{
+			sql: []string{d.StopReceiving(link.Name), d.SemiSyncReplicaOn(), d.StartReceiving(link.Name)}, async: true,
+			tookEffect: func(s topology.Server) bool { return s.SemiSync.ReplicaOn && !ioStopped(link.Name)(s) },
+		})
 		lanes = append(lanes, []Step{st, confirm(s.Name, name)})
 	}
 	return lanes

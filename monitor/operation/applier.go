@@ -52,12 +52,12 @@ func (a *applier) free(ctx context.Context, s Servers, st Step, to topology.Serv
 		return a.blockers
 	}
 	a.since = now
-	st.speaks = dialect.Of(to)
+	d := dialect.Of(to)
 	if a.mayKill && a.rounds < blockerRounds {
-		if found, _, err := sessions(ctx, s, to.Name, st.speaks.ApplierBlockers(a.sessions.keep)); err == nil && len(found) > 0 {
+		if found, _, err := sessions(ctx, s, to.Name, d.ApplierBlockers(a.sessions.keep)); err == nil && len(found) > 0 {
 			a.rounds++
 			a.journal.warn(to.Name + ": its SQL thread waited for a lock of a client, and could not apply what it had received")
-			a.sessions.kill(ctx, s, st, to.Name, found)
+			a.sessions.kill(ctx, s, to.Name, d, found)
 			return ""
 		}
 	}
@@ -75,5 +75,6 @@ func blockers(ctx context.Context, s Servers, server topology.Server) string {
 	for _, f := range found[:min(len(found), most)] {
 		names = append(names, fmt.Sprintf("%s (KILL %d)", f.who, f.id))
 	}
-	return fmt.Sprintf("the SQL thread of %s waits for a lock: end the client that holds it, %s%s", server.Name, strings.Join(names, " or "), andMore(len(found)-most))
+	return fmt.Sprintf("the SQL thread of %s waits for a lock: end the client that holds it, %s%s",
+		server.Name, strings.Join(names, " or "), andMore(len(found)-most))
 }

@@ -42,7 +42,7 @@ func TestSwitchoverEndsNobody(t *testing.T) {
 	f := newFake(t, server(1), replica(2, 1))
 	f.sessions["s2"] = []uint64{7}
 	run := f.start(policy(), Request{Kind: Switchover})
-	f.drive(run, func() bool { return run.Plan.Steps[run.next].Name == "catch up" })
+	f.drive(run, func() bool { return run.Plan.Steps[run.main.next].Name == "catch up" })
 	f.frozen, f.server("s1").BinlogPos = true, position("0-1-101")
 	f.drive(run, nil)
 	require.Equal(t, Undone, run.Record.Outcome)

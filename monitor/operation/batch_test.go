@@ -133,7 +133,7 @@ func TestEventsThatCannotBeAltered(t *testing.T) {
 				return 0
 			}
 			f.rule(rule{server: "s1", sql: "ALTER DEFINER", answer: x.answer})
-			watched(f, run, func() bool { return run.next > 0 })
+			watched(f, run, func() bool { return run.main.next > 0 })
 			require.Less(t, time.Duration(run.Record.Steps[0].TookMS*1e6), x.limit)
 			require.Contains(t, run.Record.Warnings[0], "disable events on s1: db.e0: ")
 		})

@@ -14,7 +14,7 @@ import (
 
 // at reports whether a run is at the step of a name.
 func at(r *Run, name string) func() bool {
-	return func() bool { return r.next < len(r.Plan.Steps) && r.Plan.Steps[r.next].Name == name }
+	return func() bool { return r.main.next < len(r.Plan.Steps) && r.Plan.Steps[r.main.next].Name == name }
 }
 
 // TestCancelBeforeTheTurn: at whichever step a person cancels, everything is as
@@ -152,7 +152,7 @@ func TestNothingIsSentBeforeItIsAllowed(t *testing.T) {
 	f, run := hungPrimary(t, Request{Kind: Failover, NotBefore: start + 30*second})
 	f.drive(run, func() bool { return f.at >= start+30*second })
 	require.Equal(t, topology.Yes, f.server("s2").ReadOnly)
-	require.Equal(t, "wait for the locks", run.Plan.Steps[run.next].Name)
+	require.Equal(t, "wait for the locks", run.Plan.Steps[run.main.next].Name)
 	f.drive(run, run.Turned)
 	require.Equal(t, topology.No, f.server("s2").ReadOnly)
 }
@@ -240,7 +240,7 @@ func TestRestIsAppliedToo(t *testing.T) {
 	f.rule(rule{server: "s2", sql: "IO_THREAD", effect: true, times: 1, answer: Answer{Known: true},
 		before: func() { f.frozen = true; f.server("s2").Replication[0].Received = position("0-1-101") }})
 	f.drive(run, func() bool { return f.at > start+60*second })
-	require.Equal(t, "apply the rest", run.Plan.Steps[run.next].Name)
+	require.Equal(t, "apply the rest", run.Plan.Steps[run.main.next].Name)
 	require.Equal(t, topology.Yes, f.server("s2").ReadOnly)
 	f.frozen = false
 	f.drive(run, nil)

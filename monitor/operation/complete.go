@@ -30,13 +30,12 @@ func (pl planner) proveComplete(k *checks, donor int) {
 }
 
 // stillComplete repeats proveComplete before the promotion: a replica can fail while the donor applies its relay log.
-func (pl planner) stillComplete(donor, primary string) func(Cluster, time.Duration) (bool, string) {
+func (pl planner) stillComplete(donor, primary string) condition {
 	return func(c Cluster, _ time.Duration) (bool, string) {
 		if pl.forced {
 			return true, ""
 		}
-		c.Primary = c.Index(primary)
-		if faults := newPlanner(c, pl.p).unproven(c.Index(donor)); len(faults) > 0 {
+		if faults := newPlanner(c.withPrimary(primary), pl.p).unproven(c.Index(donor)); len(faults) > 0 {
 			return false, faults[0].Text
 		}
 		return true, ""
@@ -63,7 +62,7 @@ func (pl planner) unproven(donor int) (faults []topology.Fault) {
 // guaranteedCopies is how many replicas have received each confirmed commit. If the primary's settings are not
 // known, semi-sync replicas suggest that it waited for one.
 func (pl planner) guaranteedCopies() int {
-	settings := pl.semiSyncAsPrimary(pl.c.Servers[pl.c.Primary])
+	settings := pl.primarySemiSync()
 	switch {
 	case settings.Waits() && !settings.FellBack:
 		return settings.Acknowledgements()

@@ -15,7 +15,6 @@ import (
 func TestConditions(t *testing.T) {
 	t.Parallel()
 	seen := start - 10*time.Millisecond // when server and replica were asked
-	type condition = func(Cluster, time.Duration) (bool, string)
 	thrown := func(ok condition) condition {
 		return func(c Cluster, since time.Duration) (bool, string) {
 			c.Had = map[string]gtid.Position{"s2": position("0-1-101")}
@@ -28,18 +27,18 @@ func TestConditions(t *testing.T) {
 		since   time.Duration
 		why     string // "" where it holds
 	}{
-		"drained":                 {list(server(1, down), replica(2, 1, lost)), drained("s2", "s1", false), seen, ""},
-		"drained, as seen before": {list(server(1, down), replica(2, 1, lost)), drained("s2", "s1", false), seen + 1, "s2 has not answered since"},
-		"drained, silent":         {list(server(1, down), replica(2, 1, silent)), drained("s2", "s1", false), seen, "s2 has not answered since (timed out)"},
-		"drained, one left":       {list(server(1, down), replica(2, 1, lost, received("0-1-101"))), drained("s2", "s1", false), seen, "has yet to apply 1 transactions"},
-		"drained, in one domain":  {list(server(1, down), replica(2, 1, lost, received("0-1-100,3-1-2"))), drained("s2", "s1", false), seen, "has yet to apply 2 transactions"},
-		"drained, of another server": {list(server(1, down), replica(2, 1, lost, received("0-9-100"))), drained("s2", "s1", false), seen,
+		"drained":                 {list(server(1, down), replica(2, 1, lost)), relayLogApplied("s2", "s1", false), seen, ""},
+		"drained, as seen before": {list(server(1, down), replica(2, 1, lost)), relayLogApplied("s2", "s1", false), seen + 1, "s2 has not answered since"},
+		"drained, silent":         {list(server(1, down), replica(2, 1, silent)), relayLogApplied("s2", "s1", false), seen, "s2 has not answered since (timed out)"},
+		"drained, one left":       {list(server(1, down), replica(2, 1, lost, received("0-1-101"))), relayLogApplied("s2", "s1", false), seen, "has yet to apply 1 transactions"},
+		"drained, in one domain":  {list(server(1, down), replica(2, 1, lost, received("0-1-100,3-1-2"))), relayLogApplied("s2", "s1", false), seen, "has yet to apply 2 transactions"},
+		"drained, of another server": {list(server(1, down), replica(2, 1, lost, received("0-9-100"))), relayLogApplied("s2", "s1", false), seen,
 			"has yet to apply 1 transactions (received 0-9-100, applied 0-1-100)"},
-		"drained, it had more":                             {list(server(1, down), replica(2, 1, lost)), thrown(drained("s2", "s1", false)), seen, "s2 had received 0-1-101 and has discarded it"},
-		"drained, it had more, forced":                     {list(server(1, down), replica(2, 1, lost)), thrown(drained("s2", "s1", true)), seen, ""},
-		"drained, a former primary":                        {list(server(1, down), replica(2, 1, lost, received("0-2-100"), func(s *topology.Server) { s.SlavePos, s.BinlogState = gtid.Position{}, state("0-2-100") })), drained("s2", "s1", false), seen, ""},
-		"drained, a former primary that has received more": {list(server(1, down), replica(2, 1, lost, received("0-1-101"), func(s *topology.Server) { s.SlavePos, s.BinlogState = gtid.Position{}, state("0-2-100") })), drained("s2", "s1", false), seen, "has yet to apply"},
-		"drained, repointed":                               {list(server(1, down), replica(2, 3), server(3)), drained("s2", "s1", false), seen, "s2 does not replicate from s1 any more"},
+		"drained, it had more":                             {list(server(1, down), replica(2, 1, lost)), thrown(relayLogApplied("s2", "s1", false)), seen, "s2 had received 0-1-101 and has discarded it"},
+		"drained, it had more, forced":                     {list(server(1, down), replica(2, 1, lost)), thrown(relayLogApplied("s2", "s1", true)), seen, ""},
+		"drained, a former primary":                        {list(server(1, down), replica(2, 1, lost, received("0-2-100"), func(s *topology.Server) { s.SlavePos, s.BinlogState = gtid.Position{}, state("0-2-100") })), relayLogApplied("s2", "s1", false), seen, ""},
+		"drained, a former primary that has received more": {list(server(1, down), replica(2, 1, lost, received("0-1-101"), func(s *topology.Server) { s.SlavePos, s.BinlogState = gtid.Position{}, state("0-2-100") })), relayLogApplied("s2", "s1", false), seen, "has yet to apply"},
+		"drained, repointed":                               {list(server(1, down), replica(2, 3), server(3)), relayLogApplied("s2", "s1", false), seen, "s2 does not replicate from s1 any more"},
 		"most advanced":                                    {list(server(1, down), replica(2, 1, lost), replica(3, 1, lost)), mostAdvanced("s2", "s1"), seen, ""},
 		"most advanced, as before":                         {list(server(1, down), replica(2, 1, lost), replica(3, 1, lost)), mostAdvanced("s2", "s1"), seen + 1, "s3 has not answered since"},
 		"another has more":                                 {list(server(1, down), replica(2, 1, lost), replica(3, 1, lost, received("0-1-101"))), mostAdvanced("s2", "s1"), seen, "s3 has received more than s2 now"},

@@ -2,11 +2,9 @@ package operation
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -95,47 +93,18 @@ type Copier interface {
 	NoteOver(target string)
 }
 
-// Aloof reports whether a run touches nothing but the server that it copies to, so
-// that the primary can be moved meanwhile.
-func (r *Run) Aloof() bool {
-	return r.Plan.Kind == Rebuild && !r.Ended() && r.next < len(r.Plan.Steps) && r.Plan.Steps[r.next].aloof
-}
-
 // replaceable says why the data of a server must not be deleted, never or not yet.
 func replaceable(c Cluster, target string) (never, wait string) {
 	i := c.Index(target)
 	switch behind := c.Graph.Replicas(i, true); {
 	case i == c.Primary:
 		return target + " is the primary now", ""
-	case c.Primary < 0 || !c.Servers[c.Primary].Writable():
+	case !c.hasWritablePrimary():
 		return "", "there is no primary: the data may still be needed and is not deleted"
 	case len(behind) > 0:
 		return c.Servers[behind[0]].Name + " replicates from " + target, ""
 	}
 	return "", ""
-}
-
-// onlyReceivedBy says whether a server has received from the primary what no other
-// replica has applied: a commit that it alone has acknowledged must not be deleted. Of a
-// server that does not answer it is what was seen last.
-func onlyReceivedBy(c Cluster, target string) string {
-	i := c.Index(target)
-	link := c.linkFrom(i, c.Primary)
-	if link == nil {
-		return ""
-	}
-	why := ""
-	for j, s := range c.Servers {
-		l := c.linkFrom(j, c.Primary)
-		if j == i || !s.Up() || s.Rebuilding != "" || s.SameAs != "" || l == nil || (l.SQL != "Yes" && l.SQLErrno != 0) {
-			continue // it has not got it, or never applies it
-		}
-		if covers(s, link.Received) {
-			return ""
-		}
-		why = fmt.Sprintf("%s has received %s, and %s has applied %s: waiting for it to catch up", target, link.Received, s.Name, s.CurrentPos)
-	}
-	return why
 }
 
 // stopReceiving are the statements that stop the IO threads of a server, and those that start
@@ -153,28 +122,4 @@ func stopReceiving(c Cluster, target string) (stop, resume string) {
 		}
 	}
 	return strings.Join(stops, ";"), strings.Join(starts, ";")
-}
-
-// answersAnew waits until a server answers, as seen after its data was replaced.
-func answersAnew(server string) func(Cluster, time.Duration) (bool, string) {
-	return func(c Cluster, since time.Duration) (bool, string) {
-		s, _ := c.server(server)
-		switch {
-		case !s.Up():
-			return false, fmt.Sprintf("%s does not answer (%s): start it unless a supervisor does", server, s.Why())
-		case s.SentAt < since:
-			return false, server + " has not answered since"
-		case !s.ReplicationKnown:
-			return false, "the replication state of " + server + " cannot be read"
-		}
-		return true, ""
-	}
-}
-
-// sealed waits until a server is seen to be read-only.
-func sealed(server string) func(Cluster, time.Duration) (bool, string) {
-	return func(c Cluster, since time.Duration) (bool, string) {
-		s, _ := c.server(server)
-		return s.Up() && s.SentAt >= since && s.ReadOnly == topology.Yes, server + " is not read-only"
-	}
 }

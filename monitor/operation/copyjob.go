@@ -59,7 +59,7 @@ func (k *copyJob) state() string {
 }
 
 // advance goes on with the step, which began at an instant.
-func (k *copyJob) advance(ctx context.Context, c Cluster, s Servers, st Step, began time.Duration) (done bool, err error) {
+func (k *copyJob) advance(ctx context.Context, c Cluster, s Servers, st Step, order CopyOrder, began time.Duration) (done bool, err error) {
 	cp, able := s.(Copier)
 	switch {
 	case !able:
@@ -67,7 +67,7 @@ func (k *copyJob) advance(ctx context.Context, c Cluster, s Servers, st Step, be
 	case k.ended:
 		return k.persist(ctx, cp, s, st, Copied)
 	case k.running == nil:
-		k.order = *st.copy
+		k.order = order
 		k.order.Operation = k.journal.record.ID
 		if ok, err := k.persist(ctx, cp, s, st, k.order.Phase); !ok {
 			return false, err
@@ -168,7 +168,7 @@ func (k *copyJob) compare(c Cluster) (bool, error) {
 }
 
 func (k *copyJob) send(ctx context.Context, s Servers, call Call) Answer {
-	call.Server, call.Limit, call.Patience = k.target, asideLimit, backgroundPatience
+	call.Server, call.Limit, call.Patience = k.target, asyncLimit, asyncPatience
 	return s.Execute(ctx, []Call{call})[0]
 }
 

@@ -120,7 +120,7 @@ func (d *Detector) Look(s Sight) Verdict {
 	d.locked = s.Locked
 	switch {
 	case p.Up():
-		if !p.SemiSync.Waits() || s.received(s.Primary) { // else a commit may wait that nobody was told of
+		if !p.SemiSync.Waits() || s.fullyReplicated(s.Primary) { // else a commit may wait that nobody was told of
 			d.past.note(p, s.Policy.MaxLoss)
 		}
 		d.downSince, d.deadSince = 0, 0
@@ -140,31 +140,48 @@ func (d *Detector) Look(s Sight) Verdict {
 	} else if d.deadSince == 0 {
 		d.deadSince = s.Now
 	}
-	v := Verdict{Failed: true, Since: d.downSince}
 	if why == "" {
-		v.Dead, v.At = true, d.deadSince+s.Policy.DeadPrimaryDelay
-		v.Reason = fmt.Sprintf("%s is dead: it closed the connection, refuses new ones, and its replicas have lost it", p.Name)
-		return v
+		return Verdict{Failed: true, Dead: true, Since: d.downSince, At: d.deadSince + s.Policy.DeadPrimaryDelay,
+			Reason: fmt.Sprintf("%s is dead: it closed the connection, refuses new ones, and its replicas have lost it", p.Name)}
 	}
-	v.Almost = p.Evidence == topology.Refused && p.PeerClosed && s.Now-d.downSince < time.Second
-	v.At = d.downSince + s.Timing.FailoverAfter()
-	if p.Evidence.Reachable() {
-		// Its locks are this monitor's to release, which happens in the first tick; others have
-		// to go by themselves.
-		v.At = max(v.At, d.downSince+s.Timing.Interval+s.Timing.Notice)
+	return d.unconfirmed(s, why)
+}
+
+// unconfirmed is the verdict on a primary that has failed and, for a reason, is not known to be dead.
+func (d *Detector) unconfirmed(s Sight, why string) Verdict {
+	p := &s.Servers[s.Primary]
+	revokeAt, revocable, note := d.revocation(s)
+	v := Verdict{Failed: true, Since: d.downSince, RevokeAt: revokeAt, Revocable: revocable,
+		Almost: p.Evidence == topology.Refused && p.PeerClosed && s.Now-d.downSince < time.Second}
+	alive := d.receiving(s)
+	switch heard := alive != "" && !p.Evidence.Reachable(); {
+	case heard && revocable: // the delay can be shorter than the time for which a reception counts
+		v.Reason = fmt.Sprintf("%s does not answer (%s), and no replica has heard from it for %v (silent_primary_delay)",
+			p.Name, p.Evidence, s.Policy.SilentPrimaryDelay)
+	case heard:
+		v.Alive, v.Reason = true, fmt.Sprintf("%s does not answer this monitor (%s), but it is alive: %s%s", p.Name, p.Evidence, alive, note)
+	default:
+		v.At = d.locksExpireAt(s)
+		v.Reason = fmt.Sprintf("%s does not answer (%s) and is not confirmed dead: %s; its locks and all leases expire in %v%s",
+			p.Name, p.Evidence, why, max(v.At-s.Now, 0).Round(100*time.Millisecond), note)
+	}
+	return v
+}
+
+// locksExpireAt is from when on nobody follows the publication of a primary that is not known to be dead.
+func (d *Detector) locksExpireAt(s Sight) time.Duration {
+	p, at := &s.Servers[s.Primary], d.downSince+s.Timing.FailoverAfter()
+	switch {
+	case p.Evidence.Reachable():
+		// This monitor releases its own locks in the first tick; those of others have to expire.
+		at = max(at, d.downSince+s.Timing.Interval+s.Timing.Notice)
 		if d.lockedAt != 0 {
-			v.At = max(v.At, d.lockedAt+s.Timing.Notice)
+			at = max(at, d.lockedAt+s.Timing.Notice)
 		}
-	} else if s.Mode != election.None {
-		v.At = max(v.At, p.LockSentAt+s.silentAfter(), s.MajoritySince+s.Timing.TakeoverAfter())
+	case s.Mode != election.None:
+		at = max(at, p.LockSentAt+s.silentAfter(), s.MajoritySince+s.Timing.TakeoverAfter())
 	}
-	v.Reason = fmt.Sprintf("%s does not answer (%s) and is not confirmed dead: %s; its locks and all leases expire in %v",
-		p.Name, p.Evidence, why, max(v.At-s.Now, 0).Round(100*time.Millisecond))
-	if alive := d.receiving(s); alive != "" && !p.Evidence.Reachable() {
-		v.At, v.Alive = 0, true
-		v.Reason = fmt.Sprintf("%s does not answer this monitor (%s), but it is alive: %s", p.Name, p.Evidence, alive)
-	}
-	return d.withRevocation(s, v)
+	return at
 }
 
 func (s Sight) silentAfter() time.Duration {

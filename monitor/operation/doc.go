@@ -1,5 +1,5 @@
-// Package operation moves the primary: failover, switchover, rejoin and
-// reset-replication.
+// Package operation changes the replication topology: failover, switchover, rejoin,
+// relocate, rebuild and reset-replication.
 //
 // A planner is a pure function from what is known of a cluster to a Plan or to
 // refusals. A plan is data: ordered steps, each with its server, its statement,

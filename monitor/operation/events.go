@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/topology"
@@ -26,6 +25,7 @@ type eventMover struct {
 // altering is a step under way that alters events.
 type altering struct {
 	batch
+	kind     alterEvents
 	of       string        // key of the step
 	unsent   time.Duration // since when nothing could be sent, zero for not
 	why      error         // of that
@@ -42,7 +42,8 @@ type altering struct {
 func (m *eventMover) move(ctx context.Context, s Servers, st Step) (a Answer, again bool) {
 	al := m.altering
 	if al == nil {
-		a := s.Execute(ctx, []Call{{Server: st.Server, SQL: st.speaks.EventsStatement(), Limit: st.limit(), Reads: true}})[0]
+		list := st.action.(alterEvents).dialect.EventsStatement()
+		a := s.Execute(ctx, []Call{{Server: st.Server, SQL: list, Limit: st.limit(), Reads: true}})[0]
 		if mariadb.EventsUnavailable(a.Code) {
 			return Answer{Known: true}, false
 		}
@@ -69,25 +70,27 @@ func (m *eventMover) move(ctx context.Context, s Servers, st Step) (a Answer, ag
 
 func (m *eventMover) toAlter(st Step, events []dialect.Event) *altering {
 	al := newAltering(st)
-	if st.special == eventsOff {
+	if !al.kind.enable {
 		m.enabled = append([]dialect.Event{}, mariadb.ToDisable(events)...)
 		for _, e := range m.enabled {
-			al.add(e, st.speaks.DisableEvent(e))
+			al.add(e, al.kind.dialect.DisableEvent(e))
 		}
 		return al
 	}
 	for _, e := range mariadb.ToEnable(events, m.enabled) {
 		if e.Overdue && m.enabled == nil {
-			m.journal.warn(fmt.Sprintf("%s: the event %s.%s is overdue and may have run on the former primary: it is left disabled", st.Server, e.Schema, e.Name))
+			m.journal.warn(fmt.Sprintf("%s: the event %s.%s is overdue and may have run on the former primary: it is left disabled",
+				st.Server, e.Schema, e.Name))
 			continue
 		}
-		al.add(e, st.speaks.EnableEvent(e))
+		al.add(e, al.kind.dialect.EnableEvent(e))
 	}
 	return al
 }
 
 func newAltering(st Step) *altering {
-	return &altering{batch: batch{size: 16, apart: st.speaks.Reseal() != ""}, of: key(st)}
+	kind := st.action.(alterEvents)
+	return &altering{kind: kind, batch: batch{size: 16, apart: kind.dialect.Reseal() != ""}, of: key(st)}
 }
 
 func (al *altering) add(e dialect.Event, statement string) {
@@ -125,15 +128,15 @@ func (m *eventMover) alter(ctx context.Context, s Servers, st Step, al *altering
 			al.lost, al.unsent, al.refused = 0, 0, 0
 			continue
 		}
-		if st.speaks.Reseal() != "" {
-			s.Execute(ctx, []Call{{Server: st.Server, SQL: st.speaks.Reseal(), Limit: statementLimit, Aside: true, Patience: backgroundPatience}})
+		if al.kind.dialect.Reseal() != "" {
+			s.Execute(ctx, []Call{{Server: st.Server, SQL: al.kind.dialect.Reseal(), Limit: statementLimit, Aside: true, Patience: asyncPatience}})
 		}
 		if errors.Is(a.Err, ErrNotSent) || a.Shut || mariadb.Classify(a.Code) == topology.TooManyConnections {
 			// The next look may give another connection. A switchover does not wait for that.
 			if al.why = fmt.Errorf("%w (%w)", a.Err, ErrNotSent); al.unsent == 0 {
 				al.unsent = s.Now()
 			}
-			if st.special == eventsOff && s.Now()-al.unsent >= statementLimit {
+			if !al.kind.enable && s.Now()-al.unsent >= statementLimit {
 				problem(al.why)
 				return false
 			}
@@ -166,7 +169,7 @@ func (m *eventMover) enableAgain(ctx context.Context, s Servers, st Step) error 
 	al := newAltering(st)
 	al.until = s.Now() + 4*sliceTime
 	for _, e := range m.enabled {
-		al.add(e, st.speaks.EnableEvent(e))
+		al.add(e, al.kind.dialect.EnableEvent(e))
 	}
 	for again := true; again; {
 		again = m.alter(ctx, s, st, al)
@@ -190,13 +193,6 @@ func EnableEvents(s Servers, server topology.Server, before *Run) *Enabling {
 	}
 	e.mover.journal.begin(s, e.step)
 	return e
-}
-
-// EventsLeft reports whether events have yet to be enabled on the server that was made the primary.
-func (r *Run) EventsLeft() bool {
-	return r.promoted && slices.ContainsFunc(r.lanes, func(l *lane) bool {
-		return slices.ContainsFunc(l.steps[l.next:], func(st Step) bool { return st.special == eventsOn })
-	})
 }
 
 // Waits reports whether nothing could be sent when it was tried last.

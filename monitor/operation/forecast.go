@@ -67,10 +67,10 @@ func ForecastFailover(s Sight) Forecast {
 		s.Servers = slices.Clone(s.Servers)
 		s.Servers[s.Primary].Evidence, assumed = topology.Refused, &crash{ahead: -1}
 	}
-	pl := newPlanner(s.Cluster, s.Policy)
-	pl.crash = assumed
-	candidates, k := pl.candidates(), &checks{kind: Failover}
-	chosen := pl.decideFailover(k, candidates, Request{})
+	sel := selector{newPlanner(s.Cluster, s.Policy)}
+	sel.crash = assumed
+	candidates, k := sel.candidates(), &checks{kind: Failover}
+	chosen := newFailover(sel.planner, Request{}, k).chooseSuccessor(candidates)
 	f := Forecast{Reason: chosen.reason, Rejected: map[string]string{}}
 	for i := range candidates {
 		if candidates[i].grade == ineligible && i != s.Primary {
@@ -80,17 +80,17 @@ func ForecastFailover(s Sight) Forecast {
 	switch {
 	case len(k.refusals) == 0:
 		f.Successor = s.Servers[chosen.to].Name
-		f.addOutcome(pl, candidates, chosen)
-		f.addOutage(s, pl, chosen)
+		f.addOutcome(sel, candidates, chosen)
+		f.addOutage(s, sel, chosen)
 		if assumed != nil {
-			f.addLastTransaction(pl, candidates, chosen.to)
-			f.addStranded(pl, candidates, chosen.to)
+			f.addLastTransaction(sel, candidates, chosen.to)
+			f.addStranded(sel, candidates, chosen.to)
 		}
 	case chosen.to >= 0:
 		f.Reason = k.refusals[0].Text
 		f.Rejected[s.Servers[chosen.to].Name] = f.Reason
 	}
-	pl.needAccount(k)
+	sel.needAccount(k)
 	for _, r := range k.refusals {
 		f.add("", topology.Fault{Code: r.Code, Text: r.Text, Remedy: r.Remedy})
 	}
@@ -104,38 +104,38 @@ func (f *Forecast) add(server string, fault topology.Fault) {
 }
 
 // addOutcome notes what would be wrong with a successor.
-func (f *Forecast) addOutcome(pl planner, candidates []candidate, chosen succession) {
+func (f *Forecast) addOutcome(sel selector, candidates []candidate, chosen succession) {
 	f.NeedsLogin = f.NeedsLogin || (chosen.donor != chosen.to && !chosen.optional)
 	fault := candidates[chosen.to].fault
-	if fault.Code == codeNoAcknowledger && pl.goesAsynchronous(pl.acknowledgers(chosen.to)) {
-		f.Asynchronous, fault = true, pl.toleratesMore(chosen.to)
-	} else if pl.semiSyncAfter(chosen.to).Blocks() {
+	if fault.Code == codeNoAcknowledger && sel.goesAsynchronous(sel.acknowledgers(chosen.to)) {
+		f.Asynchronous, fault = true, sel.toleratesMore(chosen.to)
+	} else if sel.semiSyncAfter(chosen.to).Blocks() {
 		f.NeedsLogin = true
 	}
-	f.add(pl.c.Servers[chosen.to].Name, fault)
+	f.add(sel.c.Servers[chosen.to].Name, fault)
 }
 
 // addLastTransaction plans again for each replica that is worse than the successor, assuming that it
 // alone has received the last transaction. An equal one would simply be promoted.
-func (f *Forecast) addLastTransaction(pl planner, level []candidate, successor int) {
-	c := pl.c
+func (f *Forecast) addLastTransaction(sel selector, level []candidate, successor int) {
+	c := sel.c
 	for _, j := range c.Graph.Replicas(c.Primary, false) {
 		if level[j].grade <= level[successor].grade || !c.connected(j) {
 			continue
 		}
-		pl.crash = &crash{ahead: j}
-		candidates := pl.candidates()
-		chosen := pl.successor(candidates)
+		sel.crash = &crash{ahead: j}
+		candidates := sel.candidates()
+		chosen := sel.successor(candidates)
 		if chosen.to < 0 && candidates[j].grade < ineligible {
 			chosen = succession{to: j, donor: j}
 		}
 		if chosen.to >= 0 {
-			f.addOutcome(pl, candidates, chosen)
+			f.addOutcome(sel, candidates, chosen)
 			continue
 		}
-		s, why := &c.Servers[j], pl.cannotCatchUp(successor, j)
+		s, why := &c.Servers[j], sel.cannotCatchUp(successor, j)
 		remedy := why.Remedy + "; or make " + s.Name + " replicate from another replica"
-		if c.Servers[c.Primary].SemiSync.Weakness() == "" && pl.deadEnd(j) {
+		if c.Servers[c.Primary].SemiSync.Weakness() == "" && sel.deadEnd(j) {
 			remedy += "; or keep it from acknowledging: " + s.AcknowledgeRemedy(false)
 		}
 		f.add(s.Name, topology.Fault{Code: "replica_may_be_ahead", Remedy: remedy,
@@ -144,22 +144,22 @@ func (f *Forecast) addLastTransaction(pl planner, level []candidate, successor i
 }
 
 // addStranded covers the successor and its equals, any of which may receive the last transaction.
-func (f *Forecast) addStranded(pl planner, candidates []candidate, successor int) {
+func (f *Forecast) addStranded(sel selector, candidates []candidate, successor int) {
 	for i := range candidates {
 		if candidates[i].grade <= candidates[successor].grade {
-			f.add(pl.c.Servers[i].Name, pl.strandedAcknowledger(i))
+			f.add(sel.c.Servers[i].Name, sel.strandedAcknowledger(i))
 		}
 	}
 }
 
-func (f *Forecast) addOutage(s Sight, pl planner, chosen succession) {
+func (f *Forecast) addOutage(s Sight, sel selector, chosen succession) {
 	to := chosen.to
 	f.Hang = s.Timing.FailoverAfter()
 	if s.Mode != election.None {
 		f.Hang = max(f.Hang, s.silentAfter())
 	}
 	if delay := s.Policy.SilentPrimaryDelay; delay > 0 {
-		if f.NoRevocation = cmp.Or(s.unrevocable(), pl.cannotRevoke(chosen.withoutPreference(s.Cluster))); f.NoRevocation == "" {
+		if f.NoRevocation = cmp.Or(s.unrevocable(), sel.cannotRevoke(chosen.withoutPreference(s.Cluster))); f.NoRevocation == "" {
 			f.Hang = min(f.Hang, s.Timing.Interval/2+max(delay, s.Timing.Timeout)+stopsIn)
 		}
 	}
@@ -172,7 +172,7 @@ func (f *Forecast) addOutage(s Sight, pl planner, chosen succession) {
 	if link := s.linkFrom(to, s.Primary); link != nil && link.SecondsBehind == topology.Yes {
 		after = time.Duration(min(link.Seconds, 1<<30)) * time.Second
 	}
-	if settings := pl.semiSyncAfter(to); settings.WaitNoReplica && !settings.Blocks() && pl.acknowledgers(to).missing > 0 {
+	if settings := sel.semiSyncAfter(to); settings.WaitNoReplica && !settings.Blocks() && sel.acknowledgers(to).missing > 0 {
 		after += settings.Timeout // the first commit waits until semi-sync falls back
 	}
 	f.Crash, f.Hang = f.Crash+after, f.Hang+after

@@ -2,6 +2,7 @@ package operation
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -182,3 +183,22 @@ func requireNoSecret(t testing.TB, texts ...string) {
 		require.NotContains(t, text, secret)
 	}
 }
+
+func isWait(st Step) bool {
+	_, ok := st.action.(wait)
+	return ok
+}
+
+// self is promoted to every kind of step that embeds a statement.
+func (st statement) self() statement { return st }
+
+func statementOf(st Step) statement {
+	if a, ok := st.action.(interface{ self() statement }); ok {
+		return a.self()
+	}
+	return statement{}
+}
+
+func sqlOf(st Step) string { return strings.Join(statementOf(st).sql, ";") }
+
+func undoOf(st Step) string { return strings.Join(statementOf(st).undo, ";") }

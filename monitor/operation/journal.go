@@ -96,7 +96,7 @@ func (j *journal) detail(st Step, text string) {
 	}
 }
 
-// warned reports whether a soft step was not carried out.
+// warned reports whether an optional step was not carried out.
 func (j *journal) warned(st Step) bool {
 	i, ok := j.index[key(st)]
 	return ok && j.record.Steps[i].Outcome == Warned

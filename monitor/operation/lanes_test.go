@@ -36,8 +36,8 @@ func TestLanesRunInParallel(t *testing.T) {
 	require.Equal(t, "s3", last[0].Server)
 	require.Equal(t, "s4", last[1].Server)
 	for _, c := range last {
-		require.Equal(t, backgroundPatience, c.Patience)
-		require.Equal(t, asideLimit, c.Limit)
+		require.Equal(t, asyncPatience, c.Patience)
+		require.Equal(t, asyncLimit, c.Limit)
 		require.True(t, c.Aside, "what they apply may be held up by a report")
 	}
 	require.Equal(t, uint64(2), f.server("s3").Replication[0].SourceServerID)
@@ -107,7 +107,7 @@ func TestReplicaThatHangs(t *testing.T) {
 	require.Equal(t, Done, run.Record.Outcome)
 	require.Equal(t, []string{"replicate from s2 on s3: no luck"}, run.Record.Warnings)
 	require.Len(t, slices.DeleteFunc(slices.Clone(f.log), func(l string) bool { return !strings.HasPrefix(l, "s3: STOP SLAVE ''; CHANGE") }), 1)
-	require.LessOrEqual(t, run.Record.EndedAt.Sub(*run.Record.TurnedAt), asideLimit+second)
+	require.LessOrEqual(t, run.Record.EndedAt.Sub(*run.Record.TurnedAt), asyncLimit+second)
 }
 
 // TestConfirmation: what was sent is not success before it was seen.
@@ -286,11 +286,11 @@ func TestAsideSteps(t *testing.T) {
 	slow("s3", "STOP SLAVE '' IO_THREAD", 2)
 	f.drive(run, at(run, "receive nothing more"))
 	require.Equal(t, []bool{true, true}, []bool{f.batches[0][0].Aside, f.batches[1][0].Aside})
-	require.Equal(t, backgroundPatience, f.batches[0][0].Patience)
-	require.Equal(t, asideLimit, f.batches[0][0].Limit)
+	require.Equal(t, asyncPatience, f.batches[0][0].Patience)
+	require.Equal(t, asyncLimit, f.batches[0][0].Limit)
 	began := f.at
 	f.drive(run, func() bool { return f.at > began+2*second })
-	require.Equal(t, "receive nothing more", run.Plan.Steps[run.next].Name)
+	require.Equal(t, "receive nothing more", run.Plan.Steps[run.main.next].Name)
 	f.server("s2").Replication[0].IO = "No"
 	f.drive(run, run.Turned)
 	require.Equal(t, []string{"send nothing more on s1: s3 may still receive"}, run.Record.Warnings, "others hold it up no longer than their limit")
@@ -300,7 +300,7 @@ func TestAsideSteps(t *testing.T) {
 	require.False(t, run.Ended(), "it may still be at work")
 	f.drive(run, nil)
 	require.Equal(t, Done, run.Record.Outcome)
-	require.Greater(t, f.at, turnedAt+asideLimit)
+	require.Greater(t, f.at, turnedAt+asyncLimit)
 	require.Len(t, run.Record.Warnings, 1, "the second attempt was seen")
 }
 
@@ -433,9 +433,9 @@ func TestStopThatAwaitsConnecting(t *testing.T) {
 	}
 	f, run := begin()
 	f.drive(run, func() bool { return f.at > start+50*second })
-	require.Equal(t, "receive nothing more", run.Plan.Steps[run.next].Name)
+	require.Equal(t, "receive nothing more", run.Plan.Steps[run.main.next].Name)
 	require.True(t, f.batches[0][0].Aside, "the lock connection does not wait for it")
-	require.Equal(t, asideLimit+time.Minute, f.batches[0][0].Limit)
+	require.Equal(t, asyncLimit+time.Minute, f.batches[0][0].Limit)
 	f.server("s2").Replication[0].IO, f.server("s3").Replication[0].IO = "No", "No"
 	f.drive(run, nil)
 	require.Equal(t, Done, run.Record.Outcome, run.Record.Detail)

@@ -58,16 +58,6 @@ func (d *Detector) Past(primary string, limit time.Duration) Past {
 	return Past{Had: p.samples[0].had, For: p.seen - p.samples[0].at}
 }
 
-// reaches reports whether a server that has received and applied something is as far as a position,
-// in the domains that it knows.
-func reaches(received, applied, pos gtid.Position) bool {
-	return pos.Except(func(id gtid.GTID) bool {
-		r, receives := received.Get(id.Domain)
-		a, applies := applied.Get(id.Domain)
-		return max(r.Seq, a.Seq) >= id.Seq || (!receives && !applies)
-	}, received.Set().Union(applied.Set())).IsEmpty()
-}
-
 // Stale says that a replica lacks what the primary had for longer than MaxLoss, "" where it does
 // not or that is not known. It has not replicated for as long.
 func (c Cluster) Stale(i int) string {
@@ -77,14 +67,4 @@ func (c Cluster) Stale(i int) string {
 	}
 	return fmt.Sprintf("%s lacks transactions that %s had committed %v before its last response, which is more than max_loss",
 		c.Servers[i].Name, c.Servers[c.Primary].Name, c.Past.For.Round(time.Second))
-}
-
-// received reports whether a replica has all that a server has.
-func (c Cluster) received(i int) bool {
-	for k := range c.Servers {
-		if l := c.linkFrom(k, i); l != nil && c.Servers[k].Up() && reaches(l.Received, c.Servers[k].CurrentPos, c.Servers[i].CurrentPos) {
-			return true
-		}
-	}
-	return false
 }

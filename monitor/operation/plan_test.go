@@ -289,8 +289,8 @@ func TestTLSIsKept(t *testing.T) {
 	sent := func(plan Plan) map[string]bool {
 		out := map[string]bool{}
 		for _, st := range append(slices.Clone(plan.Steps), slices.Concat(plan.Then...)...) {
-			if strings.Contains(st.sql+st.undo, "CHANGE MASTER") {
-				out[st.Server] = strings.Contains(st.sql+st.undo, "MASTER_SSL=1")
+			if strings.Contains(sqlOf(st)+undoOf(st), "CHANGE MASTER") {
+				out[st.Server] = strings.Contains(sqlOf(st)+undoOf(st), "MASTER_SSL=1")
 			}
 		}
 		return out

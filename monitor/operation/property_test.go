@@ -209,12 +209,12 @@ func fitterThan(c Cluster, i int, taken bool) string {
 
 // badSteps checks the order of steps.
 func badSteps(c Cluster, p Policy, plan Plan) string {
-	turn := slices.IndexFunc(plan.Steps, func(s Step) bool { return s.turn })
+	turn := slices.IndexFunc(plan.Steps, func(s Step) bool { return s.milestone == promotes })
 	if turn != len(plan.Steps)-1 {
 		return "the turn is not the last step"
 	}
 	for _, lane := range plan.Then {
-		if slices.ContainsFunc(lane, func(s Step) bool { return s.turn }) {
+		if slices.ContainsFunc(lane, func(s Step) bool { return s.milestone == promotes }) {
 			return "a second turn"
 		}
 	}
@@ -223,9 +223,9 @@ func badSteps(c Cluster, p Policy, plan Plan) string {
 		switch {
 		case s.LimitMS <= 0 || s.After == "" || s.Statement == "":
 			return "a step without limit, effect or statement"
-		case s.wait == nil && s.Server != plan.From && !target.Up():
+		case !isWait(s) && s.Server != plan.From && !target.Up():
 			return "a statement for a server that does not answer"
-		case k < turn && s.wait == nil && strings.Contains(s.sql, "CHANGE MASTER") && (s.Server != plan.To || s.Name != "replicate from "+plan.donor):
+		case k < turn && !isWait(s) && strings.Contains(sqlOf(s), "CHANGE MASTER") && (s.Server != plan.To || s.Name != "replicate from "+plan.donor):
 			return "a CHANGE MASTER before the turn"
 		}
 	}
@@ -243,7 +243,7 @@ func badSteps(c Cluster, p Policy, plan Plan) string {
 		return slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Name == name && s.Server == plan.To })
 	}
 	stop, more, rest := last("stop receiving"), last("nobody has more"), last("apply the rest")
-	if stop < 0 || rest < stop || plan.Steps[rest].wait == nil {
+	if stop < 0 || rest < stop || !isWait(plan.Steps[rest]) {
 		return "the relay log is not waited for before the promotion"
 	}
 	if more != turn-1 || more < rest {

@@ -429,7 +429,7 @@ func TestPatchLevelsThatCanBeCopied(t *testing.T) {
 }
 
 func TestStepShowsNoPassword(t *testing.T) {
-	st := step("promotion SQL", "s1", second, "", "ALTER USER a IDENTIFIED BY 'Zq7'")
+	st := sqlStep("promotion SQL", "s1", second, "", "ALTER USER a IDENTIFIED BY 'Zq7'")
 	require.Equal(t, "ALTER USER a IDENTIFIED BY '********'", st.Statement)
-	require.Contains(t, st.sql, "Zq7")
+	require.Contains(t, sqlOf(st), "Zq7")
 }

@@ -23,18 +23,18 @@ const StopTakes = 90 * time.Second
 // unanswered is a step that makes a server replicate from another one, sent on a connection on which
 // that has not been answered.
 type unanswered struct {
-	step       Step
+	server     string
 	connection uint64
 	sent       time.Duration
 }
 
-// note remembers what the server may go on with.
-func (r *repoints) note(st Step, a Answer, now time.Duration) {
-	if st.leads && a.Err != nil && !errors.Is(a.Err, ErrNotSent) {
-		r.halted = append(r.halted, st.Server)
+// note takes the error of a repointing.
+func (r *repoints) note(server string, a Answer, now time.Duration) {
+	if !errors.Is(a.Err, ErrNotSent) {
+		r.halted = append(r.halted, server)
 	}
-	if st.leads && a.Err != nil && !a.Known && a.Connection != 0 {
-		r.unanswered = append(r.unanswered, unanswered{st, a.Connection, now})
+	if !a.Known && a.Connection != 0 {
+		r.unanswered = append(r.unanswered, unanswered{server, a.Connection, now})
 	}
 }
 
@@ -55,9 +55,9 @@ func (r *Run) Lingers(now time.Duration) bool {
 func (r *Run) Lingering(c Cluster, own func(server string) uint64) []Call {
 	var out []Call
 	for _, u := range r.repoints.unanswered {
-		s, _ := c.server(u.step.Server)
+		s, _ := c.server(u.server)
 		restarted := s.StartedAt+time.Second >= u.sent // then the connection is somebody else's
-		if c.Now-u.sent >= StopTakes || restarted || (s.SentAt >= u.sent && own(u.step.Server) == u.connection) {
+		if c.Now-u.sent >= StopTakes || restarted || (s.SentAt >= u.sent && own(u.server) == u.connection) {
 			continue
 		}
 		d := dialect.Of(s)
@@ -66,7 +66,7 @@ func (r *Run) Lingering(c Cluster, own func(server string) uint64) []Call {
 			// It waits for the STOP SLAVE. What then only applies whoever is the primary monitor joins again.
 			statements = append(statements, d.StartApplying(s.Replication[0].Name))
 		}
-		out = append(out, Call{Server: u.step.Server, SQL: strings.Join(statements, ";"), Limit: StopTakes, Aside: true, Patience: backgroundPatience})
+		out = append(out, Call{Server: u.server, SQL: strings.Join(statements, ";"), Limit: StopTakes, Aside: true, Patience: asyncPatience})
 	}
 	return out
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // Revocation is what a monitor knows, beyond a probe, about fencing the primary by taking its replicas
@@ -52,28 +51,21 @@ func (s Sight) unrevocable() string {
 	return ""
 }
 
-// withRevocation adds to the verdict on a silent primary whether SilentPrimaryDelay applies, and from when on.
-func (d *Detector) withRevocation(s Sight, v Verdict) Verdict {
-	p, delay := &s.Servers[s.Primary], s.Policy.SilentPrimaryDelay
-	if delay <= 0 || p.Evidence.Reachable() {
-		return v
+// revocation says from when on SilentPrimaryDelay applies to a silent primary (zero for never), and whether it does now.
+// note ends the verdict's reason if something prevents it.
+func (d *Detector) revocation(s Sight) (at time.Duration, now bool, note string) {
+	delay := s.Policy.SilentPrimaryDelay
+	if delay <= 0 || s.Servers[s.Primary].Evidence.Reachable() {
+		return 0, false, ""
 	}
 	if why := s.unrevocable(); why != "" {
-		v.Reason += "; silent_primary_delay does not apply: " + why
-		return v
+		return 0, false, "; silent_primary_delay does not apply: " + why
 	}
 	heard, observed := d.downSince, s.Now
 	for _, i := range s.Graph.Replicas(s.Primary, false) {
 		heard, observed = max(heard, d.sources[s.Servers[i].Name].at), min(observed, s.Servers[i].SentAt)
 	}
-	v.RevokeAt = heard + delay
-	v.Revocable = observed >= v.RevokeAt
-	if v.Revocable && v.Alive { // the delay can be shorter than the time for which a reception counts
-		v.Alive = false
-		v.Reason = fmt.Sprintf("%s does not answer (%s), and no replica has heard from it for %v (silent_primary_delay)",
-			p.Name, p.Evidence, delay)
-	}
-	return v
+	return heard + delay, observed >= heard+delay, ""
 }
 
 // cannotRevoke says why the replicas cannot all be moved to a successor before it is promoted, "" if they can.
@@ -103,43 +95,6 @@ func (k *checks) cannotRevoke(why string) error {
 	return k.err()
 }
 
-// planRevocation plans a failover that does not wait for the primary's locks.
-func (pl planner) planRevocation(k *checks, s succession, from topology.Server) (Plan, error) {
-	s = s.withoutPreference(pl.c)
-	if why := pl.cannotRevoke(s); why != "" {
-		return Plan{}, k.cannotRevoke(why)
-	}
-	c, to, link := pl.c, pl.c.Servers[s.to], pl.c.linkFrom(s.to, pl.c.Primary)
-	pl.revoking, pl.enlist = true, pl.acknowledgers(s.to).enlist
-	plan := Plan{Kind: Failover, From: from.Name, To: to.Name, Reason: s.reason, Revokes: true}
-	plan.Steps = slices.Concat(unlocked(to), pl.drain(to, from, link, pl.p, Request{}, false))
-	// The step after a check is sent in the same tick, under the server lock that the check has seen.
-	check := func(server string, moved []string) Step {
-		return waitStep("no acknowledgements", server, "all replicas answer, none has restarted, and none receives from "+from.Name, statementLimit,
-			from.Name+" can confirm no commit that "+to.Name+" lacks",
-			all(revoked(c, moved), drained(to.Name, from.Name, false), mostAdvanced(to.Name, from.Name)))
-	}
-	var moved []string
-	for _, i := range c.Graph.Replicas(c.Primary, false) {
-		if i == s.to {
-			continue
-		}
-		move, err := pl.repointForNow(i, s.to, pl.unblocked(i)...)
-		if err != nil {
-			return Plan{}, err
-		}
-		plan.Steps = append(plan.Steps, check(move.Server, moved), move)
-		plan.Then, moved = append(plan.Then, []Step{confirm(move.Server, to.Name)}), append(moved, move.Server)
-	}
-	plan.Steps = append(plan.Steps, check(to.Name, moved))
-	plan, err := pl.promote(plan, k, s.to, link.Name, from)
-	if err == nil {
-		// With its channel left, the successor would acknowledge to the old primary after a restart.
-		plan.Steps[len(plan.Steps)-1].seen = func(s topology.Server) bool { return s.ReadOnly == topology.No && len(s.Replication) == 0 }
-	}
-	return plan, err
-}
-
 // withoutPreference promotes the donor where the catch-up is optional.
 func (s succession) withoutPreference(c Cluster) succession {
 	if !s.optional {
@@ -149,7 +104,7 @@ func (s succession) withoutPreference(c Cluster) succession {
 }
 
 // revoked waits until no server can acknowledge to the primary of a planned cluster, and the moved ones have no channel to it.
-func revoked(planned Cluster, moved []string) func(Cluster, time.Duration) (bool, string) {
+func revoked(planned Cluster, moved []string) condition {
 	primary := planned.Servers[planned.Primary].Name
 	return func(c Cluster, since time.Duration) (bool, string) {
 		for i := range c.Servers {

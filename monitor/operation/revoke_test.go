@@ -86,7 +86,7 @@ func TestRevocationIsUndone(t *testing.T) {
 		f.drive(run, nil)
 		require.False(t, slices.ContainsFunc(f.log, func(l string) bool { return strings.Contains(l, "read_only=0") }), name)
 		require.Equal(t, []string{"10.0.0.1", "10.0.0.1", "10.0.0.1"}, sourcesOf(f), name)
-		require.False(t, slices.ContainsFunc(f.servers, stopped("")), name)
+		require.False(t, slices.ContainsFunc(f.servers, ioStopped("")), name)
 	}
 }
 

@@ -288,7 +288,7 @@ func TestLingeringConnection(t *testing.T) {
 	t.Parallel()
 	f, run := switchover(t)
 	f.rule(rule{server: "s2", sql: "RESET SLAVE", times: 1, answer: Answer{Err: errTest}})
-	f.drive(run, func() bool { return run.attempt.unsure })
+	f.drive(run, func() bool { return run.main.attempt.unsure })
 	sent := f.at
 	for f.at < sent+2*second {
 		c := f.look()
@@ -326,8 +326,8 @@ func TestPromotionThatIsCarriedOutLate(t *testing.T) {
 		for !run.Ended() {
 			c := f.look()
 			c.NoLocks = true
-			if restarted && run.attempt.unsure {
-				c.Servers[c.Index("s2")].StartedAt = run.sent
+			if restarted && run.main.attempt.unsure {
+				c.Servers[c.Index("s2")].StartedAt = run.main.sent
 			}
 			f.at += run.Advance(context.Background(), c, f)
 		}
@@ -338,7 +338,7 @@ func TestPromotionThatIsCarriedOutLate(t *testing.T) {
 	// What the server has refused does not go on.
 	f, run = switchover(t)
 	f.rule(rule{server: "s2", sql: "RESET SLAVE", times: 1, answer: Answer{Known: true, Code: 1193, Err: errTest, Connection: formerConnection}})
-	f.drive(run, func() bool { return run.attempt.unsure })
+	f.drive(run, func() bool { return run.main.attempt.unsure })
 	asked := f.at
 	for !run.Ended() {
 		c := f.look()
@@ -360,8 +360,8 @@ func TestPromotionHasALease(t *testing.T) {
 	} {
 		c := f.look()
 		c.Lease = lease
-		st := newPlanner(c, policy()).promotion(c.Servers[1], c.Servers[0], "")
-		require.Equal(t, want, st.sql)
+		st := newPlanner(c, policy()).promotion(c.Servers[1], c.Servers[0].SemiSync, "").step("s2")
+		require.Equal(t, want, sqlOf(st))
 		require.NotContains(t, st.Statement, "lockstep_at", "people read what it does")
 	}
 }
@@ -370,22 +370,22 @@ func TestPromotionHasALease(t *testing.T) {
 func TestPromotionIsSeenBesideAFeed(t *testing.T) {
 	t.Parallel()
 	c := cluster(server(1), replica(2, 1, external("feed")), server(3, external("feed")))
-	st := newPlanner(c, policy()).promotion(c.Servers[1], c.Servers[0], "")
-	require.False(t, st.seen(c.Servers[1]))
-	require.True(t, st.seen(c.Servers[2]))
+	st := newPlanner(c, policy()).promotion(c.Servers[1], c.Servers[0].SemiSync, "").step("s2")
+	require.False(t, statementOf(st).tookEffect(c.Servers[1]))
+	require.True(t, statementOf(st).tookEffect(c.Servers[2]))
 }
 
 // lingers drives a run to the end where the answer to the promotion is lost and the server ends the
 // connection, and frees its lock, a second after it was told to. It returns how much had been sent.
 func (f *fake) lingers(run *Run, server string) int {
-	f.drive(run, func() bool { return run.attempt.unsure && run.Plan.Steps[run.next].turn })
+	f.drive(run, func() bool { return run.main.attempt.unsure && run.Plan.Steps[run.main.next].milestone == promotes })
 	n := len(f.log)
 	held := &rule{server: server, sql: "read_only=", answer: Answer{Known: true, Err: ErrNotSent}}
 	f.rules = append(f.rules, held)
 	killed := time.Duration(0)
 	for !run.Ended() {
 		c := f.look()
-		if killed == 0 && run.attempt.killed {
+		if killed == 0 && run.main.attempt.killed {
 			killed = f.at
 		}
 		if killed == 0 || f.at < killed+second {
@@ -430,7 +430,7 @@ func TestRestartedPrimaryIsNotOpenedAgain(t *testing.T) {
 		f, run := switchover(t)
 		f.frozen = true
 		f.server("s1").BinlogPos = position("0-1-107")
-		f.drive(run, func() bool { return run.Plan.Steps[run.next].wait != nil })
+		f.drive(run, func() bool { return isWait(run.Plan.Steps[run.main.next]) })
 		crash(f, f.server("s1"))
 		f.drive(run, nil)
 		require.NotContains(t, f.log, "s1: "+toWritable)
@@ -527,7 +527,7 @@ func TestOwnConnectionDoesNotLinger(t *testing.T) {
 	t.Parallel()
 	c := cluster(server(1), replica(2, 1))
 	sent := c.Servers[1].SentAt - second
-	r := &Run{repoints: repoints{unanswered: []unanswered{{step: Step{Server: "s2", leads: true}, connection: 7, sent: sent}}}}
+	r := &Run{repoints: repoints{unanswered: []unanswered{{server: "s2", connection: 7, sent: sent}}}}
 	require.True(t, r.Lingers(c.Now))
 	other := func(string) uint64 { return 8 }
 	own := func(string) uint64 { return 7 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
@@ -31,70 +32,47 @@ type sessionKiller struct {
 	lost error
 }
 
-// round kills, once, the connections that a step is about. It is done when it finds none or has tried often enough.
-func (k *sessionKiller) round(ctx context.Context, s Servers, st Step) (done bool, detail string) {
-	list := st.speaks.PrivilegedSessions(k.keep)
-	switch st.special {
-	case killClients:
-		list = st.speaks.ClientSessions(k.keep)
-	case killOpen:
-		list = st.speaks.OpenTransactions(k.keep)
-	}
-	found, unseen, err := sessions(ctx, s, st.Server, list)
-	switch {
-	case err != nil:
-		return true, fmt.Sprintf("connections could not be listed: %v", err)
-	case len(found) > 0 && k.rounds < killRounds:
-		k.rounds++
-		k.kill(ctx, s, st, st.Server, found)
-		return false, ""
-	case unseen != nil:
-		return true, unseen.Error()
-	}
-	return true, ""
-}
-
 // purge kills the connections of privileged accounts that have come back, and reports whether there were
 // any. One that keeps coming back is left, with a warning: the primary's position shows whether it writes.
-func (k *sessionKiller) purge(ctx context.Context, s Servers, st Step) bool {
-	found, _, err := sessions(ctx, s, st.purge, st.speaks.PrivilegedSessions(k.keep))
+func (k *sessionKiller) purge(ctx context.Context, s Servers, server string, d dialect.Dialect) bool {
+	found, _, err := sessions(ctx, s, server, d.PrivilegedSessions(k.keep))
 	if err != nil || len(found) == 0 {
 		return false
 	}
 	if k.purges >= purgeRounds {
 		for _, f := range found {
-			k.journal.warn(fmt.Sprintf("%s: %s reconnects whenever it is killed, and may write there", st.purge, f.who))
+			k.journal.warn(fmt.Sprintf("%s: %s reconnects whenever it is killed, and may write there", server, f.who))
 		}
 		return false
 	}
 	k.purges++
-	k.kill(ctx, s, st, st.purge, found)
+	k.kill(ctx, s, server, d, found)
 	return true
 }
 
-func (k *sessionKiller) kill(ctx context.Context, s Servers, st Step, server string, list []clientSession) {
+func (k *sessionKiller) kill(ctx context.Context, s Servers, server string, d dialect.Dialect, list []clientSession) {
 	if k.lost = s.Verify(ctx); k.lost == nil {
-		k.lost = k.killAll(ctx, s, st, server, list)
+		k.lost = k.killAll(ctx, s, server, d, list)
 	}
 }
 
 // killWaiting ends the connections that wait to commit on a former primary: what
 // they would commit when they may is on nobody else. It has to be called again as long as one that
 // was ended may not have noticed that, and would commit all the same.
-func (k *sessionKiller) killWaiting(ctx context.Context, s Servers, st Step) (a Answer, again bool) {
+func (k *sessionKiller) killWaiting(ctx context.Context, s Servers, server string, d dialect.Dialect) (again bool, err error) {
 	for first := true; ; first = false {
-		found, unseen, err := sessions(ctx, s, st.Server, st.speaks.BlockedSessions(k.keep))
+		found, unseen, err := sessions(ctx, s, server, d.BlockedSessions(k.keep))
 		if err == nil && len(found) > 0 {
-			k.kill(ctx, s, st, st.Server, found)
+			k.kill(ctx, s, server, d, found)
 		}
 		// What kept the roles from being read may have been one of those that were ended.
 		if unseen != nil && k.lost == nil && first && len(found) > 0 {
 			continue
 		}
 		if unseen != nil {
-			k.journal.warn(fmt.Sprintf("%s: %v", st.Server, unseen))
+			k.journal.warn(fmt.Sprintf("%s: %v", server, unseen))
 		}
-		return Answer{Known: true, Err: err}, err == nil && k.lost == nil && k.lingering(ctx, s, st)
+		return err == nil && k.lost == nil && k.lingering(ctx, s, server, d), err
 	}
 }
 
@@ -102,15 +80,15 @@ func (k *sessionKiller) killWaiting(ctx context.Context, s Servers, st Step) (a 
 const endPatience = 2 * time.Second
 
 // lingering reports whether connections that were ended are still there, and are waited for.
-func (k *sessionKiller) lingering(ctx context.Context, s Servers, st Step) bool {
-	list := st.speaks.EndedSessions(k.keep)
+func (k *sessionKiller) lingering(ctx context.Context, s Servers, server string, d dialect.Dialect) bool {
+	list := d.EndedSessions(k.keep)
 	if list == "" {
 		return false
 	}
-	left, _, err := sessions(ctx, s, st.Server, list)
+	left, _, err := sessions(ctx, s, server, list)
 	switch {
 	case err != nil:
-		k.journal.warn(fmt.Sprintf("%s: cannot verify that the killed connections have closed: %v", st.Server, err))
+		k.journal.warn(fmt.Sprintf("%s: cannot verify that the killed connections have closed: %v", server, err))
 		return false
 	case len(left) == 0:
 		return false
@@ -124,15 +102,15 @@ func (k *sessionKiller) lingering(ctx context.Context, s Servers, st Step) bool 
 	for i, l := range left {
 		names[i] = l.who
 	}
-	k.journal.warnSome(st.Server+": a killed connection is still open, and its pending commit may exist on this server only: ", names)
+	k.journal.warnSome(server+": a killed connection is still open, and its pending commit may exist on this server only: ", names)
 	return false
 }
 
 // killAll ends connections. An error says that the majority is not this monitor's any more.
-func (k *sessionKiller) killAll(ctx context.Context, s Servers, st Step, server string, list []clientSession) error {
+func (k *sessionKiller) killAll(ctx context.Context, s Servers, server string, d dialect.Dialect, list []clientSession) error {
 	b := batch{size: batchMost}
 	for _, c := range list {
-		b.statements = append(b.statements, st.speaks.Kill(c.id))
+		b.statements = append(b.statements, d.Kill(c.id))
 	}
 	var ended, not []string
 	var lost error
@@ -195,20 +173,20 @@ func sessions(ctx context.Context, s Servers, server, list string) (out []client
 }
 
 // waitingCommits says how many commits wait for an acknowledgement.
-func waitingCommits(ctx context.Context, s Servers, st Step) string {
-	a := s.Execute(ctx, []Call{{Server: st.Server, SQL: st.speaks.WaitingCommits(), Limit: statementLimit, Reads: true}})[0]
+func waitingCommits(ctx context.Context, s Servers, server string, d dialect.Dialect) string {
+	a := s.Execute(ctx, []Call{{Server: server, SQL: d.WaitingCommits(), Limit: statementLimit, Reads: true}})[0]
 	if a.Err != nil || len(a.Tables) == 0 {
 		return "a long transaction, or commits that wait for a semi-sync acknowledgement"
 	}
 	if n := a.Tables[0].Row(0).String("Value"); n != "0" && n != "" {
 		return n + " commits wait for a semi-sync acknowledgement, and are not killed: that would commit them on this server only"
 	}
-	return "a statement or a table lock" + longest(ctx, s, st)
+	return "a statement or a table lock" + longest(ctx, s, server, d)
 }
 
 // longest names the client whose statement has gone on for the longest.
-func longest(ctx context.Context, s Servers, st Step) string {
-	found, _, err := sessions(ctx, s, st.Server, st.speaks.ClientSessions(nil)+" AND COMMAND='Query' ORDER BY TIME DESC LIMIT 1")
+func longest(ctx context.Context, s Servers, server string, d dialect.Dialect) string {
+	found, _, err := sessions(ctx, s, server, d.ClientSessions(nil)+" AND COMMAND='Query' ORDER BY TIME DESC LIMIT 1")
 	if err != nil || len(found) == 0 {
 		return ""
 	}

@@ -61,7 +61,7 @@ func (c Cluster) disconnected(i int) string {
 		return s.Name + " receives nothing: its IO thread was stopped, possibly by an interrupted failover"
 	case Halted(c, i):
 		return fmt.Sprintf("%s receives nothing: %s did not have what it needs (error %d)", s.Name, primary, l.IOErrno)
-	case c.TLS && l.IO != "No" && refusedInTheClear(*l):
+	case c.TLS && l.IO != "No" && refusedWithoutTLS(*l):
 		return fmt.Sprintf("%s logs in to %s without TLS, which is refused (error %d)", s.Name, primary, l.IOErrno)
 	case LoginOutdated(c, i):
 		return fmt.Sprintf("%s logs in to %s with credentials that are refused (error %d), while replication_user is accepted", s.Name, primary, l.IOErrno)
@@ -115,5 +115,5 @@ func LoginOutdated(c Cluster, i int) bool {
 		return false
 	}
 	l := &s.Replication[0]
-	return l.LoginRefused() && l.SQL == "Yes" && s.Unapplied(l) == 0 && (!c.TLS || !refusedInTheClear(*l))
+	return l.LoginRefused() && l.SQL == "Yes" && s.Unapplied(l) == 0 && (!c.TLS || !refusedWithoutTLS(*l))
 }

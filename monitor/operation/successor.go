@@ -9,6 +9,9 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
+// selector chooses the next primary.
+type selector struct{ planner }
+
 // grade says how usable an eligible server would be as the primary, best first. A server of a worse
 // grade is promoted only if no better one can get all transactions.
 type grade uint8
@@ -41,8 +44,8 @@ type succession struct {
 }
 
 // candidates judges every server, by index.
-func (pl planner) candidates() []candidate {
-	c := pl.c
+func (sel selector) candidates() []candidate {
+	c := sel.c
 	out := make([]candidate, len(c.Servers))
 	for i := range c.Servers {
 		out[i] = candidate{grade: ineligible, relay: -1}
@@ -50,12 +53,12 @@ func (pl planner) candidates() []candidate {
 			continue
 		}
 		source := c.Primary
-		if out[i].relay = pl.relayOf(i); out[i].relay >= 0 {
+		if out[i].relay = sel.relayOf(i); out[i].relay >= 0 {
 			source = out[i].relay
 		}
-		out[i].fault = cmp.Or(topology.Ineligible(c.Servers, c.Graph, c.Primary, source, i), pl.otherSite(i))
+		out[i].fault = cmp.Or(topology.Ineligible(c.Servers, c.Graph, c.Primary, source, i), sel.otherSite(i))
 		if out[i].fault.Code == "" {
-			out[i].grade, out[i].fault = pl.grade(i)
+			out[i].grade, out[i].fault = sel.grade(i)
 		}
 	}
 	return out
@@ -74,34 +77,34 @@ func (pl planner) relayOf(i int) int {
 	return -1
 }
 
-func (pl planner) otherSite(i int) topology.Fault {
-	s, primary := &pl.c.Servers[i], &pl.c.Servers[pl.c.Primary]
-	if !pl.p.SameSiteOnly || s.Site == primary.Site {
+func (sel selector) otherSite(i int) topology.Fault {
+	s, primary := &sel.c.Servers[i], &sel.c.Servers[sel.c.Primary]
+	if !sel.p.SameSiteOnly || s.Site == primary.Site {
 		return topology.Fault{}
 	}
 	return topology.Fault{Code: "other_site", Text: "it is in another site than " + primary.Name + ", and same_site_only is set",
 		Remedy: "add a replica to the site of " + primary.Name + ", or set same_site_only = false"}
 }
 
-func (pl planner) grade(i int) (grade, topology.Fault) {
-	if f := outOfOrder(&pl.c.Servers[i]); f.Code != "" {
+func (sel selector) grade(i int) (grade, topology.Fault) {
+	if f := outOfOrder(&sel.c.Servers[i]); f.Code != "" {
 		return unusable, f
 	}
-	if f := pl.lacksPlugin(i); f.Code != "" {
+	if f := sel.lacksPlugin(i); f.Code != "" {
 		return lessDurable, f
 	}
-	if f := cmp.Or(pl.refusesReplicas(i), pl.acknowledgers(i).shortage); f.Code != "" {
+	if f := cmp.Or(sel.refusesReplicas(i), sel.acknowledgers(i).shortage); f.Code != "" {
 		return unacknowledged, f
 	}
-	if f := pl.toleratesMore(i); f.Code != "" {
+	if f := sel.toleratesMore(i); f.Code != "" {
 		return mayDiffer, f
 	}
 	return sound, topology.Fault{}
 }
 
 // toleratesMore names the settings, beyond the primary's, with which server i ignores replication errors.
-func (pl planner) toleratesMore(i int) topology.Fault {
-	s, primary := &pl.c.Servers[i], &pl.c.Servers[pl.c.Primary]
+func (sel selector) toleratesMore(i int) topology.Fault {
+	s, primary := &sel.c.Servers[i], &sel.c.Servers[sel.c.Primary]
 	extra := slices.DeleteFunc(slices.Clone(s.Apply.Tolerances), func(t string) bool { return slices.Contains(primary.Apply.Tolerances, t) })
 	if len(extra) == 0 {
 		return topology.Fault{}
@@ -113,7 +116,7 @@ func (pl planner) toleratesMore(i int) topology.Fault {
 
 func (pl planner) lacksPlugin(i int) topology.Fault {
 	s := &pl.c.Servers[i]
-	if s.SemiSync.Known || !pl.semiSyncAsPrimary(pl.c.Servers[pl.c.Primary]).PrimaryOn {
+	if s.SemiSync.Known || !pl.primarySemiSync().PrimaryOn {
 		return topology.Fault{}
 	}
 	return topology.Fault{Code: "semi_sync_plugin", Remedy: s.AcknowledgeRemedy(true),
@@ -151,59 +154,60 @@ func (pl planner) refusesReplicas(i int) topology.Fault {
 }
 
 // rank compares the direct replicas of the primary up to a grade.
-func (pl planner) rank(candidates []candidate, worst grade) topology.Ranking {
-	return topology.RankAmong(pl.c.Servers, pl.c.Graph, pl.c.Primary, func(i int) string {
+func (sel selector) rank(candidates []candidate, worst grade) topology.Ranking {
+	return topology.RankAmong(sel.c.Servers, sel.c.Graph, sel.c.Primary, func(i int) string {
 		switch {
 		case candidates[i].grade > worst:
 			return candidates[i].fault.Text
 		case candidates[i].relay >= 0:
-			return "it does not replicate from " + pl.c.Servers[pl.c.Primary].Name
+			return "it does not replicate from " + sel.c.Servers[sel.c.Primary].Name
 		}
 		return ""
 	})
 }
 
 // successor chooses the server of the best grade that has, or can get, all that any replica has.
-func (pl planner) successor(candidates []candidate) succession {
+func (sel selector) successor(candidates []candidate) succession {
 	for g := sound; g < ineligible; g++ {
 		if !slices.ContainsFunc(candidates, func(c candidate) bool { return c.grade == g }) {
 			continue
 		}
-		ranking := pl.rank(candidates, g)
-		best := pl.c.Index(ranking.Best)
-		if best >= 0 && pl.hasMost(best) {
-			if i := pl.preferred(candidates, best); i != best && pl.worthCatchingUp(i, best) {
-				return pl.through(i, best, true)
+		ranking := sel.rank(candidates, g)
+		best := sel.c.Index(ranking.Best)
+		if best >= 0 && sel.hasMost(best) {
+			if i := sel.preferred(candidates, best); i != best && sel.worthCatchingUp(i, best) {
+				return sel.through(i, best, true)
 			}
 			return succession{to: best, donor: best, reason: ranking.Reason}
 		}
-		for _, i := range pl.byPreference(candidates, g, best) {
-			if donor := pl.donorFor(i, candidates[i].relay); donor >= 0 {
-				return pl.through(i, donor, false)
+		for _, i := range sel.byPreference(candidates, g, best) {
+			if donor := sel.donorFor(i, candidates[i].relay); donor >= 0 {
+				return sel.through(i, donor, false)
 			}
 		}
 	}
 	return succession{to: -1, donor: -1}
 }
 
-func (pl planner) through(to, donor int, optional bool) succession {
-	t, d := pl.c.Servers[to].Name, pl.c.Servers[donor].Name
+func (sel selector) through(to, donor int, optional bool) succession {
+	t, d := sel.c.Servers[to].Name, sel.c.Servers[donor].Name
 	reason := fmt.Sprintf("%s first catches up from %s, which has received the most and is not suitable as the primary", t, d)
 	if optional {
-		reason = fmt.Sprintf("%s is preferred by promotion rule or site; %s is promoted unless %s catches up from it within %v", t, d, t, PreferenceWait)
+		reason = fmt.Sprintf("%s is preferred by promotion rule or site; %s is promoted unless %s catches up from it within %v",
+			t, d, t, PreferenceWait)
 	}
 	return succession{to: to, donor: donor, optional: optional, reason: reason}
 }
 
 // byPreference lists the candidates up to a grade in the order in which to try a catch-up.
-func (pl planner) byPreference(candidates []candidate, worst grade, best int) (list []int) {
+func (sel selector) byPreference(candidates []candidate, worst grade, best int) (list []int) {
 	for i := range candidates {
 		if candidates[i].grade <= worst {
 			list = append(list, i)
 		}
 	}
 	if best >= 0 {
-		if i := pl.preferred(candidates, best); pl.nearlyLevel(i, best) {
+		if i := sel.preferred(candidates, best); sel.nearlyLevel(i, best) {
 			best = i
 		}
 	}
@@ -215,8 +219,8 @@ func (pl planner) byPreference(candidates []candidate, worst grade, best int) (l
 
 // preferred is the direct replica that the operator would rather see promoted than best, by promotion
 // rule or site, and that is no worse but for its progress. It is best if there is none.
-func (pl planner) preferred(candidates []candidate, best int) int {
-	c := pl.c
+func (sel selector) preferred(candidates []candidate, best int) int {
+	c := sel.c
 	site := c.Servers[c.Primary].Site
 	for i := range candidates {
 		s, b := &c.Servers[i], &c.Servers[best]
@@ -231,8 +235,8 @@ func (pl planner) preferred(candidates []candidate, best int) int {
 }
 
 // hasMost reports whether server i has received all that any replica has and that may be acknowledged.
-func (pl planner) hasMost(i int) bool {
-	return !slices.ContainsFunc(pl.c.Graph.Below(pl.c.Primary, false), func(j int) bool { return pl.behind(i, j) && !pl.expendable(j, i) })
+func (sel selector) hasMost(i int) bool {
+	return !slices.ContainsFunc(sel.c.Graph.Below(sel.c.Primary, false), func(j int) bool { return sel.behind(i, j) && !sel.expendable(j, i) })
 }
 
 // behind reports whether server i lacks something that replica j has.
@@ -243,7 +247,7 @@ func (pl planner) behind(i, j int) bool {
 	if lacks, assumed := pl.crash.behind(pl.c, i, j); assumed {
 		return lacks
 	}
-	return behind(pl.c, i, j)
+	return pl.c.isBehind(i, j)
 }
 
 // expendable reports whether what replica j has beyond server i cannot be fetched from it, and was

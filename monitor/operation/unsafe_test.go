@@ -121,7 +121,7 @@ func TestLostPromotionIsNotCancelled(t *testing.T) {
 		t.Parallel()
 		f, run := switchover(t)
 		f.rule(rule{server: "s2", sql: "RESET SLAVE", times: 1, effect: true, answer: Answer{Err: errTest}})
-		f.drive(run, func() bool { return run.attempt.unsure })
+		f.drive(run, func() bool { return run.main.attempt.unsure })
 		run.Cancel()
 		f.drive(run, nil)
 		require.Len(t, sides(f), 1, run.Record.Detail)
@@ -133,7 +133,7 @@ func TestLostPromotionIsNotCancelled(t *testing.T) {
 func TestUndoOfAPromotionClosesTheServer(t *testing.T) {
 	t.Parallel()
 	_, run := switchover(t)
-	undo := run.Plan.Steps[len(run.Plan.Steps)-1].undo
+	undo := undoOf(run.Plan.Steps[len(run.Plan.Steps)-1])
 	require.Contains(t, undo, toReadOnly)
 	require.Less(t, strings.Index(undo, toReadOnly), strings.Index(undo, "START SLAVE"))
 }
@@ -257,7 +257,7 @@ func TestUndoStopsWhereTwoCouldBeWritable(t *testing.T) {
 		t.Parallel()
 		f, run := switchover(t)
 		f.rule(rule{server: "s2", sql: "RESET SLAVE", times: 1, effect: true, answer: Answer{Err: errTest}, before: func() { f.server("s2").ReadOnly = topology.No }})
-		f.drive(run, func() bool { return run.attempt.unsure })
+		f.drive(run, func() bool { return run.main.attempt.unsure })
 		f.server("s2").Evidence = topology.TimedOut
 		f.drive(run, nil)
 		require.Equal(t, topology.Yes, f.server("s1").ReadOnly, run.Record.Detail)

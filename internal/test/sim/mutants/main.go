@@ -30,7 +30,7 @@ type bound struct {
 var bounds = []bound{
 	{"how long a majority settles", "election/election.go", "settles := t.Since + c.Timing.Settle", "settles := t.Since + c.Timing.Settle*%d/100", []int{95, 90, 75, 50, 25}},
 	{"how long after the last byte an unreachable primary is replaced", "monitor/operation/detect.go",
-		"max(v.At, p.LockSentAt+s.silentAfter(),", "max(p.LockSentAt+s.silentAfter()*%d/100,", []int{95, 90, 75, 50, 25}},
+		"max(at, p.LockSentAt+s.silentAfter(),", "max(p.LockSentAt+s.silentAfter()*%d/100,", []int{95, 90, 75, 50, 25}},
 	{"how long after the majority was gained an unreachable primary is replaced ", "monitor/operation/detect.go",
 		"s.MajoritySince+s.Timing.TakeoverAfter()", "s.MajoritySince+s.Timing.TakeoverAfter()*%d/100", []int{95, 90, 75, 50, 25}},
 	{"how long a lock is believed (lease)", "locks/timing.go", "t.Lease = min(t.WaitTimeout, t.Notice) - t.Margin", "t.Lease = (min(t.WaitTimeout, t.Notice) - t.Margin) * %d / 100", []int{105, 110, 125, 150, 200, 300}},

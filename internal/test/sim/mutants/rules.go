@@ -71,24 +71,22 @@ var mutants = []mutant{
 		{"monitor/internal/publication/lead.go", "if !m.led && len(s.Graph.Below", "if false && !m.led && len(s.Graph.Below"},
 	}},
 	{"what is below a relay that is down counts", "TestRelayThatLostWhatItPassedOn", []edit{
-		{"monitor/operation/compare.go", "return c.beyond(i, j)", "return false"},
+		{"monitor/operation/progress.go", "return c.isBehindIndirect(i, j)", "return false"},
 	}},
 	{"a relay may have lost what it has passed on", "TestRelayThatLostWhatItPassedOn", []edit{
-		{"monitor/operation/compare.go", "return c.lost(source, p) }) {", "return false }) {"},
+		{"monitor/operation/progress.go", "return c.lostInCrash(source, p) })", "return false })"},
 	}},
 	{"nobody has more than who was promoted already", "TestPromotedServerIsComparedAgain", []edit{
-		{"monitor/operation/failover.go", "plan.Steps = append(plan.Steps, pl.nobodyHasMore(plan.To, from.Name))", ""},
+		{"monitor/operation/plan_failover.go", "plan.Steps = append(plan.Steps, confirmMostAdvanced(to.Name, f.noReplicaAhead(to.Name), nil))", ""},
 	}},
 	{"relay log that was thrown away is remembered", "TestScripts/person_opens_what_has_thrown_relay_log_away", []edit{
-		{"monitor/operation/steps.go", `id != "" && !lossy {`, `id == "never" {`},
+		{"monitor/operation/conditions.go", `id != "" && !lossy {`, `id == "never" {`},
 	}},
 	{"no replica acknowledges what a hung primary still commits", "TestReplicaThatComesBackAcknowledgesNothing", []edit{
-		{"monitor/operation/drain.go",
-			"if from.SemiSync.PrimaryOn {\n\t\tout = append(out, pl.noOther",
-			"if false {\n\t\tout = append(out, pl.noOther"},
+		{"monitor/operation/plan_failover_drain.go", "f.waitForLocks(), f.stopAcknowledgers(s.Name))", "f.waitForLocks())"},
 	}},
 	{"no replica acknowledges what another one that is silent still commits", "TestScripts/another_one_was_promoted_and_hangs", []edit{
-		{"monitor/operation/drain.go", "(!silent || !pl.p.AutoRejoin)", "(!silent || true)"},
+		{"monitor/operation/plan_failover_drain.go", "(!silent || !f.pl.p.AutoRejoin)", "(!silent || true)"},
 	}},
 	{"a server followed through a silent one only is not the primary", "TestScripts/replaced_by_a_silent_one_and_read_only", []edit{
 		{"topology/primary.go", "len(names) > near {", "len(names) > 1<<40 {"},
@@ -123,7 +121,7 @@ var mutants = []mutant{
 		{"monitor/operation/detect.go", "if s.Mode != election.MajorityOfAll || s.Policy.TrustEvidence {", "if true {"},
 	}},
 	{"the relay log is applied before a promotion", "TestScripts/what_was_lost_is_below_own_writes", []edit{
-		{"monitor/operation/steps.go", "n := s.Unapplied(link); n > 0 {", "n := s.Unapplied(link); n > 1<<40 {"},
+		{"monitor/operation/conditions.go", "n := s.Unapplied(link); n > 0 {", "n := s.Unapplied(link); n > 1<<40 {"},
 	}},
 	{"the most advanced replica is promoted", "TestSwitchoverTargetIsStartedAgain", []edit{
 		{"topology/candidate.go",
@@ -131,13 +129,13 @@ var mutants = []mutant{
 			"most.Best = []int{len(able) - 1}\n\tbest := slices.MinFunc(most.Best,"},
 	}},
 	{"nobody has more when it is promoted", "TestScripts/switchover_beside_diverged_servers", []edit{
-		{"monitor/operation/drain.go", "case behind(c, i, j):", "case false:"},
+		{"monitor/operation/conditions.go", "case c.isBehind(i, j):", "case false:"},
 	}},
 	{"a switchover waits until the target has all", "TestScripts/undone_switchover_on_an_outdated_primary", []edit{
-		{"monitor/operation/steps.go", "if !covers(t, p.BinlogPos) {", "if false {"},
+		{"monitor/operation/conditions.go", "if !hasApplied(t, p.BinlogPos) {", "if false {"},
 	}},
 	{"a switchover sets the primary read-only first", "TestSwitchoverBesideADivergedServer", []edit{
-		{"monitor/operation/switchover.go", "\tplan.Steps = append(plan.Steps, ro)\n\tcatchUp :=", "\tcatchUp :="},
+		{"monitor/operation/plan_switchover.go", "steps = append(steps, newSetReadOnly(", "_ = append(steps, newSetReadOnly("},
 	}},
 	{"who holds no majority does not operate", "TestSettlingMonitorChangesNothing", []edit{
 		{"monitor/internal/leader/leader.go",
@@ -166,7 +164,7 @@ var mutants = []mutant{
 		{"election/election.go", "!s.Completing && next.complete(", "!s.Completing && false && next.complete("},
 	}},
 	{"who has more is asked last before a promotion", "TestScripts/switchover_beside_diverged_servers", []edit{
-		{"monitor/operation/drain.go", "\t\tout = append(out, last)\n", "\t\t_ = last\n"},
+		{"monitor/operation/plan_failover_drain.go", "\tif lossy {\n", "\tif true {\n"},
 	}},
 	{"a publication is followed no longer than its holder is known to be there", "TestNobodyLosesSightWhenThePrimaryMonitorIsLost", []edit{
 		{"locks/timing.go", "u.Sent+t.SilentAfter()-t.Timeout/2-t.drift())", "sentAt+t.Lease)"},
@@ -178,7 +176,7 @@ var mutants = []mutant{
 		{"election/election.go", "\td.Release = holding\n\tif before.Attempting", "\td.Release = false\n\tif before.Attempting"},
 	}},
 	{"a replica that was started again does not wait for itself", "TestScripts/replica_restarts_while_others_follow", []edit{
-		{"monitor/operation/foreground.go", "if !strings.Contains(call.SQL, mariadb.SemiSyncPrimaryOff) {", "if false {"},
+		{"monitor/operation/step_statement.go", "if !st.disablesSemiSync {", "if false {"},
 	}},
 	{"who gains the majority reads which server was made the primary last", "TestScripts/note_from_before_the_majority_is_old", []edit{
 		{"monitor/internal/store/table.go", "st.loadedAt < max(s.Election.Since, 1)", "false"},
@@ -202,8 +200,8 @@ var mutants = []mutant{
 		{"topology/primary.go", "return cur.Server == id.Server || !logged", "return cur.Server == id.Server || !logged || logged"},
 	}},
 	{"what another server's replica has received counts", "TestForcedFailoverGivesAPrimary", []edit{
-		{"monitor/operation/failover_checks.go",
-			`if more := c.foreign(to, j); more != "" {`,
+		{"monitor/operation/plan_failover_checks.go",
+			`if more := c.missingReplicated(to, j); more != "" {`,
 			`if more := c.lacking(to, s.SlavePos); more != "" {`},
 	}},
 	{"a failover blocks the next one", "TestScripts/replica_of_a_former_primary_acknowledges", []edit{
@@ -216,10 +214,10 @@ var mutants = []mutant{
 		{"topology/eligibility.go", `skipped(r.Server, p); lost != ""`, "skipped(r.Server, p); false"},
 	}},
 	{"a former primary takes back what it wrote itself", "", []edit{
-		{"monitor/operation/rejoin.go", "\treturn out\n}\n\n// checkHistory", "\treturn nil\n}\n\n// checkHistory"},
+		{"monitor/operation/plan_rejoin.go", "len(ownLost(j.s, j.primary)) == 0 {", "true {"},
 	}},
 	{"a server has joined when it is seen to replicate", "TestRejoinIsDoneWhenItIsSeen", []edit{
-		{"monitor/operation/steps.go",
+		{"monitor/operation/conditions.go",
 			`case link.IO == "Yes" && link.SQL == "Yes" && link.SourceServerID == c.Servers[p].ServerID:`,
 			"case true:"},
 	}},
@@ -230,19 +228,19 @@ var mutants = []mutant{
 		{"election/election.go", "o, s.Role == Primary)", "o, s.Role != Secondary)"},
 	}},
 	{"a candidate that was started again is compared anew", "TestScripts/candidate_lost_its_end_before_the_promotion", []edit{
-		{"monitor/operation/foreground.go", "case st.turn && r.restarted(c):", "case false:"},
+		{"monitor/operation/step_promote.go", "if res.status == due && x.run.targetRestarted(x.c) {", "if false {"},
 	}},
 	{"what an operation has sent ends with it", "TestWhatWasSentEndsWithItsOperation", []edit{
 		{"monitor/internal/runner/cleanup.go", "if len(kills) > 0", "if false && len(kills) > 0"},
 	}},
 	{"a part of a transaction is not dropped by half", "TestScripts/part_is_dropped_by_half", []edit{
-		{"monitor/operation/undo.go", "done = append(done, r.undo.resent...)", ""},
+		{"monitor/operation/run_rollback.go", "steps = append(steps, r.undo.resent...)", ""},
 	}},
 	{"a promotion cannot be carried out after it was taken back", "TestSwitchoverTargetIsStartedAgain", []edit{
-		{"monitor/operation/resend.go", "overduePromotion := late", "overduePromotion := false && late"},
+		{"monitor/operation/step_promote.go", "overduePromotion := x.late", "overduePromotion := false && x.late"},
 	}},
 	{"what a former primary has lost counts", "", []edit{
-		{"monitor/operation/compare.go", "(w == j || last.Seq", "(true || last.Seq"},
+		{"monitor/operation/progress.go", "(w == j || last.Seq", "(true || last.Seq"},
 	}},
 	{"a server that has no connection left counts as running", "TestScripts/two_settle_beside_full_servers", []edit{
 		{"election/election.go", "of = t.Running + t.Full", "of = t.Running"},
@@ -251,7 +249,7 @@ var mutants = []mutant{
 		{"monitor/internal/follower/tracker.go", "stillInDoubt := h.longAbsence", "stillInDoubt := false && h.longAbsence"},
 	}},
 	{"a copy that was connected is not used again", "", []edit{
-		{"monitor/operation/rebuild.go", "\tif len(t.Replication) > 0 {\n\t\treturn false", "\tif false {\n\t\treturn false"},
+		{"monitor/operation/plan_rebuild.go", "\tif len(t.Replication) > 0 {\n\t\treturn false", "\tif false {\n\t\treturn false"},
 	}},
 	{"a server with a new connection is looked at before it is published", "TestScripts/started_again_while_its_lock_was_taken", []edit{
 		{"monitor/internal/publication/lead.go", "if s.probeSession(i) !=", "if false && s.probeSession(i) !="},
@@ -272,10 +270,10 @@ var mutants = []mutant{
 		{"monitor/internal/publication/recorded.go", "case order < 0, !cannotCommit:", "case !cannotCommit:"},
 	}},
 	{"a former primary's older transactions count", "TestFormerPrimaryHasWhatTheCandidateLacks", []edit{
-		{"monitor/operation/compare.go", "id.Seq = min(id.Seq, other.Seq); ok &&", "ok && other.Seq >= id.Seq &&"},
+		{"monitor/operation/progress.go", "id.Seq = min(id.Seq, other.Seq); ok &&", "ok && other.Seq >= id.Seq &&"},
 	}},
 	{"a successor catches up before it is promoted", "TestSuccessorCatchesUp", []edit{
-		{"monitor/operation/catchup.go", "case !covers(*s, d.BinlogPos) || !covers(*s, d.CurrentPos):", "case false:"},
+		{"monitor/operation/conditions.go", "case !hasApplied(*s, d.BinlogPos) || !hasApplied(*s, d.CurrentPos):", "case false:"},
 	}},
 	{"a monitor that hands over leaves the locks free", "TestHandover", []edit{
 		{"monitor/internal/handover/handover.go", "return now < s.yieldUntil", "return false"},

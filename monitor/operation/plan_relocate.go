@@ -14,48 +14,57 @@ import (
 // relocateLimit is how long a replica receives nothing while it and its new source catch up.
 const relocateLimit = 30 * time.Second
 
-// relocation moves a replica from one source to another. The fields are positions of servers.
+// relocation moves a replica from one source to another. The fields are indexes of servers.
 type relocation struct{ replica, from, below int }
 
 // PlanRelocate plans to make the replica r.To replicate from r.From, which is the primary or another replica.
 // Its own replicas move with it. The error is a *RefusedError.
 func PlanRelocate(c Cluster, p Policy, r Request) (Plan, error) {
-	pl, k := newPlanner(c, p), &checks{kind: Relocate, force: r.Force}
-	pl.needAccount(k)
+	b, k := builder{planner: newPlanner(c, p)}, &checks{kind: Relocate, force: r.Force}
+	b.needAccount(k)
+
+	// Check the replica, its new source, and what the primary loses.
 	m, ok := c.relocation(k, r)
 	if !ok {
 		return Plan{}, k.err()
 	}
-	if gone := pl.outlived(m.replica, c.Servers[m.below]); gone != "" {
-		k.refuse("gtid", "let it catch up first, or choose another source", "%s needs %s, which %s has purged", r.To, gone, r.From)
+	if purged := c.purgedFor(m.replica, c.Servers[m.below]); purged != "" {
+		k.refuse("gtid", "let it catch up first, or choose another source", "%s needs %s, which %s has purged", r.To, purged, r.From)
 	}
 	m.checkSuccessor(c, k)
 	if err := k.err(); err != nil {
 		return Plan{}, err
 	}
-	s, from, link := c.Servers[m.replica], c.Servers[m.from], c.linkFrom(m.replica, m.from)
-	repoint, err := pl.follow(m.replica, link, c.Servers[m.below], false)
+
+	// Stop the replica, wait until it and the new source have its whole relay log, and repoint it.
+	repoint, err := b.follow(m.replica, c.linkFrom(m.replica, m.from), c.Servers[m.below], false, preamble{})
 	if err != nil {
 		return Plan{}, err
 	}
-	repoint[0].final = true
-
-	stop := applyFirst(s, from, link)
-	stop.soft, stop.After = false, s.Name+" receives nothing more from "+from.Name
-	if link.IO != "No" {
-		stop.undo = dialect.Of(s).StartReceiving(link.Name)
-		stop.Undo = stop.undo
-	}
-	wait := waitStep("catch up", s.Name, "it has applied its relay log, and "+r.From+" has all of that", relocateLimit,
-		"nothing is lost with the relay log", nil)
-	wait.more = func(c Cluster, since time.Duration, _ gtid.Position) ([]Step, string, error) {
-		missing, err := m.catchingUp(c, r, since)
-		return repoint, missing, err
-	}
+	repoint[0].milestone = irreversible
 	return Plan{
-		Kind: Relocate, From: r.From, To: r.To, Overrides: k.overrides, Reason: "its previous source is " + from.Name,
-		Steps: append([]Step{stop, wait}, repoint...),
+		Kind: Relocate, From: r.From, To: r.To, Overrides: k.overrides, Reason: "its previous source is " + c.Servers[m.from].Name,
+		Steps: append([]Step{m.stopReceiving(c), m.catchUp(r, repoint)}, repoint...),
 	}, nil
+}
+
+func (m relocation) stopReceiving(c Cluster) Step {
+	s, link := c.Servers[m.replica], c.linkFrom(m.replica, m.from)
+	stop := stopIO(s, link.Name)
+	if link.IO != "No" {
+		stop.undo = []string{dialect.Of(s).StartReceiving(link.Name)}
+	}
+	return stopIOStep(s.Name, asyncLimit+s.StopTakes, s.Name+" receives nothing more from "+c.Servers[m.from].Name, stop)
+}
+
+func (m relocation) catchUp(r Request, rest []Step) Step {
+	return newStep("catch up", r.To, relocateLimit, "nothing is lost with the relay log", replan{
+		what: "it has applied its relay log, and " + r.From + " has all of that",
+		plan: func(c Cluster, since time.Duration, _ gtid.Position) ([]Step, string, error) {
+			missing, err := m.catchingUp(c, r, since)
+			return rest, missing, err
+		},
+	})
 }
 
 // catchingUp says what the repointing still waits for. It fails as soon as a precondition no longer holds, so that
@@ -70,7 +79,7 @@ func (m relocation) catchingUp(c Cluster, r Request, since time.Duration) (missi
 	case now != m || c.linkFrom(m.replica, m.from).IO != "No":
 		return "", errors.New("somebody else has changed the replication of " + r.To)
 	}
-	if ok, why := drained(r.To, c.Servers[m.from].Name, true)(c, since); !ok {
+	if ok, why := relayLogApplied(r.To, c.Servers[m.from].Name, true)(c, since); !ok {
 		return why, nil
 	}
 	if !topology.HasAll(c.Servers, m.below, m.replica) {
@@ -88,7 +97,7 @@ func (c Cluster) relocation(k *checks, r Request) (m relocation, ok bool) {
 		k.refuse("no_such_server", list, "there is no server %q", r.To)
 	case m.below < 0:
 		k.refuse("no_such_server", list, "there is no server %q to move it below", r.From)
-	case c.Primary < 0 || !c.Servers[c.Primary].Writable():
+	case !c.hasWritablePrimary():
 		k.refuse("no_primary", "see lockstepctl explain", "there is no writable primary")
 	case m.replica == c.Primary:
 		k.refuse("is_primary", "switch over first", "%s is the primary", r.To)

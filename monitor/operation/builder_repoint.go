@@ -1,0 +1,265 @@
+package operation
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// repointing is a change of a server's replication source.
+type repointing struct {
+	server  int
+	channel string
+	source  topology.Server
+	// demote makes the server ask for what follows its own writes too.
+	demote bool
+	first  preamble
+}
+
+// changeSource is the statement for a repointing.
+func (b builder) changeSource(r repointing) (statement, error) {
+	s := b.c.Servers[r.server]
+	d, source := dialect.Of(s), b.source(s, r.channel, r.source)
+	source.Demote = r.demote
+	change, masked, err := d.ChangeSource(source)
+	if err != nil {
+		return statement{}, err
+	}
+	old := r.source
+	if list := b.c.Graph.Sources(r.server); len(list) > 0 {
+		old = b.c.Servers[list[0]]
+	}
+	slowStop, hasChannel := stopIsSlow(s, old), len(s.Replication) > 0
+	before := slices.Concat(r.first.sql, []string{d.StopReplica(r.channel)})
+	switch {
+	case r.first.disablesSemiSync && hasChannel:
+		// Disabling semi-sync can fail or take long. By then the server must no longer acknowledge to its old source.
+		stop := []string{d.StopReceiving(r.channel)}
+		if slowStop {
+			stop = d.Hurried(stop...)
+		}
+		before = append(stop, before...)
+	case slowStop:
+		before = d.Hurried(before...)
+	}
+	before = slices.Concat(before, b.enlisting(r.server), b.rewinding(r.server, r.source))
+	slowChange := d.RepointLingers() && (hasChannel || s.Flavor == topology.MySQL)
+	return statement{
+		sql:          slices.Concat(before, []string{change, d.StartReplica(r.channel)}),
+		shown:        slices.Concat(before, []string{masked, d.StartReplica(r.channel)}),
+		async:        slowStop || slowChange || (r.first.disablesSemiSync && d.SemiSyncOffLingers()),
+		tookEffect:   startedFrom(r.source),
+		stopsReplica: true, disablesSemiSync: r.first.disablesSemiSync, repoints: true,
+	}, nil
+}
+
+func replicateFrom(server, source string, change statement) Step {
+	limit := statementLimit
+	if change.async {
+		limit = asyncLimit
+	}
+	return newStep("replicate from "+source, server, limit, server+" replicates from "+source, change)
+}
+
+func confirm(server, source string) Step {
+	return waitStep("confirm", server, "both threads run, connected to the server id of "+source, confirmLimit,
+		"replication was seen to run", replicatesFrom(server, source))
+}
+
+// repoint are the steps after which a server is seen to replicate from another source.
+func (b builder) repoint(r repointing) ([]Step, error) {
+	change, err := b.changeSource(r)
+	if err != nil {
+		return nil, err
+	}
+	name := b.c.Servers[r.server].Name
+	return []Step{replicateFrom(name, r.source.Name, change), confirm(name, r.source.Name)}, nil
+}
+
+// follow is repoint for a server that may have external channels. link is its channel to the old source, nil for none.
+func (b builder) follow(i int, link *topology.Replication, to topology.Server, demote bool, first preamble) ([]Step, error) {
+	channel := ""
+	if link != nil {
+		channel = link.Name
+	}
+	s, shared := b.c.Servers[i], b.sharedFeeds(i, to)
+	stopShared := preamble{sql: each(shared, dialect.Of(s).StopReplica)}
+	steps, err := b.repoint(repointing{server: i, channel: channel, source: to, demote: demote, first: stopShared.then(first)})
+	acknowledges := s.SemiSync.ReplicaOn || first.acknowledges || slices.Contains(b.enlist, i)
+	if err != nil || !acknowledges {
+		return steps, err
+	}
+	return slices.Insert(steps, 1, restartFeeds(s, link, shared, channel)...), nil
+}
+
+// repointReversibly points a replica with one channel to another replica before the promotion.
+func (b builder) repointReversibly(i, source int, first preamble) (statement, error) {
+	s := b.c.Servers[i]
+	channel, old := s.Replication[0].Name, b.c.Servers[b.c.Graph.Sources(i)[0]]
+	change, err := b.changeSource(repointing{server: i, channel: channel, source: b.c.Servers[source], first: first})
+	if err != nil {
+		return statement{}, err
+	}
+	change.undo, change.undoShown, err = b.pointBack(s, channel, old)
+	return change, err
+}
+
+// pointBack is the rollback that makes a server replicate from its old source again, and its description.
+func (b builder) pointBack(s topology.Server, channel string, old topology.Server) (sql []string, shown string, err error) {
+	d := dialect.Of(s)
+	change, _, err := d.ChangeSource(b.source(s, channel, old))
+	return []string{d.StopReplica(channel), change, d.StartReplica(channel)}, "replicate from " + old.Name + " again", err
+}
+
+// redirect repoints only the IO thread of a MySQL replica, so that it acknowledges to the new source at once. Stopping
+// the applier can take as long as a query that holds it up, or 60 s after a partial transaction.
+func (b builder) redirect(i int, link *topology.Replication, to topology.Server) ([]Step, error) {
+	s := b.c.Servers[i]
+	d, source := dialect.Of(s), b.source(s, link.Name, to)
+	source.Applying = true
+	change, masked, err := d.ChangeSource(source)
+	if err != nil {
+		return nil, err
+	}
+	shared, enlisting, start := b.sharedFeeds(i, to), b.enlisting(i), d.StartReceiving(link.Name)
+	before := slices.Concat(each(shared, d.StopReplica), []string{d.StopReceiving(link.Name)}, enlisting)
+	steps := []Step{replicateFrom(s.Name, to.Name, statement{
+		sql: slices.Concat(before, []string{change, start}), shown: slices.Concat(before, []string{masked, start}),
+		async: true, tookEffect: startedFrom(to), repoints: true,
+	})}
+	if s.SemiSync.ReplicaOn || len(enlisting) > 0 {
+		steps = append(steps, restartFeeds(s, link, shared, link.Name)...)
+	}
+	return append(steps, confirm(s.Name, to.Name)), nil
+}
+
+// repointReplicas are the follow-up lanes that move the old primary's replicas to the new one. primaryStopped is set if
+// the old primary writes nothing more that they could receive.
+func (b builder) repointReplicas(kind Kind, to topology.Server, primaryStopped bool) (lanes [][]Step, err error) {
+	c, from := b.c, b.c.Servers[b.c.Primary]
+	for _, i := range c.Graph.Replicas(c.Primary, false) {
+		s, link := c.Servers[i], c.linkFrom(i, c.Primary)
+		switch {
+		case s.Name == to.Name || s.SameAs != "" || s.Maintenance || !s.Up() || link == nil:
+		case s.Rebuilding != "":
+			lanes = append(lanes, []Step{removeChannel(s, from, link)})
+		case c.purgedFor(i, to) == "":
+			steps, err := b.repointReplica(i, link, to, primaryStopped)
+			if err != nil {
+				return nil, err
+			}
+			lanes = append(lanes, steps)
+		case kind == Failover && link.SQL == "Yes" && link.IO != "No":
+			// It needs its relay log, which a repointing or stopping both threads would discard. It rejoins later.
+			after := s.Name + " applies what it has received from " + from.Name + ": the new primary has purged some of that"
+			lanes = append(lanes, []Step{stopIOStep(s.Name, asyncLimit+s.StopTakes, after, stopIO(s, link.Name)).asOptional()})
+		}
+	}
+	return append(lanes, b.enlistOwnReplicas(c.Index(to.Name))...), nil
+}
+
+func (b builder) repointReplica(i int, link *topology.Replication, to topology.Server, primaryStopped bool) ([]Step, error) {
+	s := b.c.Servers[i]
+	var check []Step
+	switch {
+	case s.Flavor != topology.MySQL:
+	case !b.c.errantAfterPromotion(i, b.c.Index(to.Name), primaryStopped).IsEmpty():
+		// With auto-position it would follow despite errant transactions, and differ unnoticed.
+		check = []Step{waitStep("compare", s.Name, "it has no transaction that "+to.Name+" lacks", statementLimit,
+			s.Name+" has no data that "+to.Name+" lacks", noErrant(s.Name, to.Name, "it does not follow"))}
+	case link.SQL == "Yes" && link.UsesGTID:
+		return b.redirect(i, link, to)
+	}
+	steps, err := b.follow(i, link, to, false, b.unblockApplier(i))
+	return append(check, steps...), err
+}
+
+// lateFollowers is the part of a plan's reason that names the replicas which cannot follow the new primary at once.
+func (b builder) lateFollowers(to topology.Server) (text string) {
+	for _, i := range b.c.Graph.Replicas(b.c.Primary, false) {
+		s := b.c.Servers[i]
+		if purged := b.c.purgedFor(i, to); purged != "" && s.Up() && s.Name != to.Name {
+			text += fmt.Sprintf("; %s does not follow before it has applied %s, which %s has purged", s.Name, purged, to.Name)
+		}
+	}
+	return text
+}
+
+// removeChannel removes a channel to a former primary. If it were started again, it would acknowledge commits that the
+// new primary lacks.
+func removeChannel(s, from topology.Server, link *topology.Replication) Step {
+	d := dialect.Of(s)
+	return newStep("forget "+from.Name, s.Name, asyncLimit+s.StopTakes, s.Name+" has no replication source", statement{
+		sql: []string{d.StopReplica(link.Name), d.ForgetSource(link.Name)}, async: true, stopsReplica: true,
+		tookEffect: func(s topology.Server) bool { return !pointsTo(s, link.Address()) },
+	}).asOptional()
+}
+
+// source are the settings with which a channel of s replicates from another server.
+func (b builder) source(s topology.Server, connection string, to topology.Server) dialect.Source {
+	return dialect.Source{Connection: connection, Address: addressFor(to), User: b.p.ReplicationUser, Password: b.p.ReplicationPassword,
+		TLS: b.tls(s, connection), TLSOptions: b.p.ReplicationTLSOptions[s.Name], Delay: b.delay}
+}
+
+// tls reports whether a channel of s is to use TLS. One that used it keeps it.
+func (b builder) tls(s topology.Server, connection string) bool {
+	if b.p.ReplicationTLS {
+		return true
+	}
+	for _, r := range s.Replication {
+		if r.Name == connection && !refusedWithoutTLS(r) {
+			return r.TLS
+		}
+	}
+	return b.c.TLS
+}
+
+// refusedWithoutTLS reports whether a channel fails with an error that TLS might avoid.
+func refusedWithoutTLS(r topology.Replication) bool {
+	return !r.TLS && r.IO != "Yes" && mariadb.NeedsTLS(r.IOErrno)
+}
+
+// stopIsSlow reports whether the IO thread of s may take seconds to stop. A semi-sync replica reconnects to its source to
+// end its session there, and some versions wait for a connection attempt.
+func stopIsSlow(s, source topology.Server) bool {
+	return !source.Up() && (s.SemiSync.ReplicaOn || dialect.Of(s).StopAwaitsConnect())
+}
+
+// addressFor is the address by which replicas reach a server.
+func addressFor(s topology.Server) string {
+	if s.PrivateAddress != "" {
+		return s.PrivateAddress
+	}
+	return s.Address
+}
+
+// startedFrom tests whether a server points to a source and has started replication. The address is set first, and a
+// backup lock can prevent the rest.
+func startedFrom(source topology.Server) func(topology.Server) bool {
+	address := addressFor(source)
+	return func(s topology.Server) bool {
+		return pointsTo(s, address) && !slices.ContainsFunc(s.Replication, func(r topology.Replication) bool {
+			return r.Address() == address && r.IO == "No" && r.SQL == "No" && r.IOErrno == 0 && r.SQLErrno == 0
+		})
+	}
+}
+
+// pointsTo reports whether a channel of s is set to an address.
+func pointsTo(s topology.Server, address string) bool {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return false
+	}
+	for _, r := range s.Replication {
+		if strings.EqualFold(r.Host, host) && strconv.Itoa(r.Port) == port {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,243 @@
+package operation
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// failoverPlanner plans one failover. Its checks are in plan_failover_checks.go, and the steps of its phases in
+// plan_failover_drain.go and plan_failover_catchup.go.
+type failoverPlanner struct {
+	pl planner
+	c  Cluster
+	r  Request
+	k  *checks
+	// from is the failed primary, and semiSync its configuration as the primary.
+	from     topology.Server
+	semiSync topology.SemiSync
+	// abandoned are the replicas whose unacknowledged transactions are given up.
+	abandoned []string
+}
+
+func newFailover(pl planner, r Request, k *checks) *failoverPlanner {
+	pl.forced = r.Force
+	return &failoverPlanner{pl: pl, c: pl.c, r: r, k: k, from: pl.c.Servers[pl.c.Primary], semiSync: pl.primarySemiSync()}
+}
+
+// PlanFailover plans to replace a primary that has failed. Detector decides whether it has, and when that is safe.
+// The error is a *RefusedError.
+func PlanFailover(c Cluster, p Policy, r Request) (Plan, error) {
+	pl, k := newPlanner(c, p), &checks{kind: Failover, force: r.Force}
+	pl.needAccount(k)
+	if c.Primary < 0 {
+		k.refuse("no_primary", "name the server that was the primary by making it writable, or use reset-replication",
+			"it is not known which server was the primary")
+		return Plan{}, k.err()
+	}
+	f := newFailover(pl, r, k)
+
+	// Finish an interrupted failover rather than promote a second server.
+	if i := f.promotedAlready(); i >= 0 {
+		return f.adopt(i)
+	}
+
+	// Choose the successor, and the donor: the most advanced replica, which is usually the same server.
+	s := f.chooseSuccessor(selector{f.pl}.candidates())
+	if err := k.err(); err != nil {
+		return Plan{}, err
+	}
+	if r.Revoke {
+		return f.revoke(s)
+	}
+	to, donor, link := c.Servers[s.to], c.Servers[s.donor], c.linkFrom(s.donor, c.Primary)
+	plan := Plan{Kind: Failover, From: f.from.Name, To: to.Name, Reason: s.reason + f.abandonUnacknowledged(s.donor)}
+
+	// Prepare the successor, and stop writes on the old primary if it still answers.
+	b := builder{planner: f.pl}
+	plan.Steps = slices.Concat(releaseLocks(to), b.levelFeeds(to), b.holdFeeds(donor, link), f.fenceOldPrimary())
+
+	// Get every transaction onto the successor.
+	switch {
+	case s.donor != s.to:
+		plan.Steps = slices.Concat(plan.Steps, releaseLocks(donor), f.unblockApplier(to, &to.Replication[0]), f.drain(donor, link, k.lossy))
+		return f.promoteThroughDonor(plan, s)
+	case p.RelayLog == RelayLogProceed && c.backlog(s.to) > 0:
+		plan.Steps = append(plan.Steps, f.waitForLocks()...)
+	default:
+		plan.Steps = append(plan.Steps, f.drain(to, link, k.lossy)...)
+	}
+
+	// Promote it, and repoint the other replicas.
+	return f.promote(plan, s.to, link.Name)
+}
+
+// abandonUnacknowledged gives up the transactions that only expendable replicas have, and says so for the plan's reason.
+func (f *failoverPlanner) abandonUnacknowledged(donor int) (reason string) {
+	for _, j := range f.c.Graph.Replicas(f.c.Primary, false) {
+		if name := f.c.Servers[j].Name; f.pl.behind(donor, j) && f.pl.expendable(j, donor) {
+			f.abandoned, f.k.mayLose = append(f.abandoned, name), true
+			reason += "; " + name + " has received transactions that no client saw committed, and needs a rebuild if it has applied them"
+		}
+	}
+	return reason
+}
+
+// fenceOldPrimary stops writes on a failed primary that still answers.
+func (f *failoverPlanner) fenceOldPrimary() []Step {
+	from := f.from
+	if !from.Evidence.Reachable() {
+		return nil
+	}
+	// Writes on an outdated primary would reuse GTIDs that other servers have.
+	ro := newSetReadOnly(f.c, from).reversibleIf(from.Evidence != topology.Outdated)
+	return []Step{
+		ro.step(from.Name).asOptional(),
+		killClients("end client connections", from, "open client transactions on "+from.Name+" cannot commit later"),
+	}
+}
+
+// promote ends a plan with the promotion of server i and its follow-ups.
+func (f *failoverPlanner) promote(plan Plan, i int, channel string) (Plan, error) {
+	to, a := f.c.Servers[i], f.pl.acknowledgers(i)
+	semiSync := f.semiSync
+	switch {
+	case f.pl.goesAsynchronous(a):
+		semiSync = topology.SemiSync{}
+		plan.warning = "semi-sync is off on " + to.Name + ", because too few replicas are left to acknowledge: " +
+			"until they have caught up, another failure loses committed transactions"
+	case semiSync.PrimaryOn && !to.SemiSync.Known:
+		plan.warning = "semi-sync is off on " + to.Name + ", which lacks a plugin for it"
+	case a.shortage.Code != "":
+		plan.Reason = also(plan.Reason, a.shortage.Text)
+	}
+	plan.Reason = also(plan.Reason, plan.warning)
+	p := f.pl.promotion(to, semiSync, channel)
+	p.undo = []string{dialect.Of(to).SetReadOnly(f.c.readOnlyWait())}
+	if f.r.Revoke {
+		// With its channel left, the successor would acknowledge to the old primary after a restart.
+		p.tookEffect = func(s topology.Server) bool { return s.ReadOnly == topology.No && len(s.Replication) == 0 }
+	}
+	plan.Steps = append(plan.Steps, p.step(to.Name))
+	return f.followUp(plan, i, semiSync.PrimaryOn)
+}
+
+// followUp adds the lanes that run after the promotion of server i.
+func (f *failoverPlanner) followUp(plan Plan, i int, semiSync bool) (Plan, error) {
+	if err := f.k.err(); err != nil {
+		return Plan{}, err
+	}
+	plan.Overrides, plan.Lossy = f.k.overrides, f.k.mayLose
+	b, to := builder{planner: f.pl, enlist: f.pl.acknowledgers(i).enlist}, f.c.Servers[i]
+	source := f.c.Primary
+	if relay := f.pl.relayOf(i); relay >= 0 {
+		source = relay // the promotion removes that channel: it is not an external one
+	}
+	plan.Then = slices.Concat(plan.Then, b.afterPromotion(to, semiSync), b.resumeFeeds(to, f.c.linkFrom(i, source)))
+	if f.r.Revoke { // the replicas have been repointed already
+		plan.Then = append(plan.Then, b.enlistOwnReplicas(i)...)
+		return plan, nil
+	}
+	lanes, err := b.repointReplicas(Failover, to, !f.from.Up() || f.k.lossy)
+	plan.Then = append(plan.Then, lanes...)
+	plan.Reason += b.lateFollowers(to)
+	return plan, err
+}
+
+// promotedAlready finds the server that an interrupted operation has promoted, -1 for none or several.
+func (f *failoverPlanner) promotedAlready() int {
+	found := -1
+	for i := range f.c.Servers {
+		if !f.looksPromoted(i) {
+			continue
+		}
+		if found >= 0 {
+			return -1
+		}
+		found = i
+	}
+	return found
+}
+
+// looksPromoted reports whether server i is writable, has no source, and lacks nothing that another server has.
+func (f *failoverPlanner) looksPromoted(i int) bool {
+	c, s := f.c, &f.c.Servers[i]
+	switch {
+	case i == c.Primary || !s.Writable() || s.SameAs != "":
+	case s.Maintenance || s.Rebuilding != "" || s.Promotion == topology.MustNot:
+	case !s.ReplicationKnown || len(c.Graph.Follows(i)) > 0 || topology.FollowsOutside(c.Servers, c.Graph, i) != "":
+	case s.CurrentPos.IsEmpty() || topology.Ahead(c.Servers, i, true) != "":
+	case slices.ContainsFunc(c.Graph.Below(c.Primary, false), func(j int) bool { return j != i && c.isBehind(i, j) }):
+	case f.from.Evidence == topology.Outdated && c.missingReplicated(i, c.Primary) != "":
+	default:
+		return true
+	}
+	return false
+}
+
+// adopt plans to complete the promotion of server i, which is already writable.
+func (f *failoverPlanner) adopt(i int) (Plan, error) {
+	to := f.c.Servers[i]
+	switch {
+	case f.r.To != "" && f.r.To != to.Name:
+		f.k.refuse("promoted_already", "name "+to.Name+", or set it read-only first",
+			"%s was promoted already: it is writable and has all transactions", to.Name)
+		return Plan{}, f.k.err()
+	case f.r.Revoke:
+		return Plan{}, f.k.cannotRevoke(to.Name + " is already writable")
+	case f.pl.p.RelayLog != RelayLogProceed:
+		f.checkDiscarded(i) // an operator may have made it writable
+	}
+	plan := Plan{Kind: Failover, From: f.from.Name, To: to.Name,
+		Reason: to.Name + " was promoted already: it is writable, has no replication source, and no other server has a transaction that it lacks"}
+	if f.semiSync.PrimaryOn && !f.from.Up() {
+		plan.Steps = f.stopAllIO(to.Name) // no replica may acknowledge what the old primary still commits
+	}
+	plan.Steps = slices.Concat(plan.Steps, f.waitForLocks(), f.stopAcknowledgers(to.Name))
+	// A silent primary may have continued meanwhile.
+	plan.Steps = append(plan.Steps, confirmMostAdvanced(to.Name, f.noReplicaAhead(to.Name), nil))
+	if link := f.c.linkFrom(i, f.c.Primary); link != nil {
+		plan.Steps = append(plan.Steps, removeChannel(to, f.from, link))
+	}
+	writable := func(c Cluster, _ time.Duration) (bool, string) {
+		return c.Servers[c.Index(to.Name)].Writable(), to.Name + " is not writable"
+	}
+	takeOver := waitStep("take over", to.Name, "it is writable", statementLimit, to.Name+" is the primary", writable)
+	plan.Steps = append(plan.Steps, takeOver.reaching(promotes))
+	return f.followUp(plan, i, f.semiSync.PrimaryOn)
+}
+
+// revoke plans a failover that does not wait for the primary's locks: it repoints the replicas before the promotion.
+func (f *failoverPlanner) revoke(s succession) (Plan, error) {
+	c, from := f.c, f.from.Name
+	s = s.withoutPreference(c)
+	if why := f.pl.cannotRevoke(s); why != "" {
+		return Plan{}, f.k.cannotRevoke(why)
+	}
+	b, to, link := builder{planner: f.pl, enlist: f.pl.acknowledgers(s.to).enlist}, c.Servers[s.to], c.linkFrom(s.to, c.Primary)
+	plan := Plan{Kind: Failover, From: from, To: to.Name, Reason: s.reason, Revokes: true}
+	plan.Steps = slices.Concat(releaseLocks(to), f.drain(to, link, false))
+	// The step after a check is sent in the same tick, under the server lock that the check has seen.
+	check := func(server string, moved []string) Step {
+		return waitStep("no acknowledgements", server, "all replicas answer, none has restarted, and none receives from "+from, statementLimit,
+			from+" can confirm no commit that "+to.Name+" lacks",
+			all(revoked(c, moved), relayLogApplied(to.Name, from, false), mostAdvanced(to.Name, from)))
+	}
+	var moved []string
+	for _, i := range c.Graph.Replicas(c.Primary, false) {
+		if i == s.to {
+			continue
+		}
+		change, err := b.repointReversibly(i, s.to, b.unblockApplier(i))
+		if err != nil {
+			return Plan{}, err
+		}
+		name := c.Servers[i].Name
+		plan.Steps = append(plan.Steps, check(name, moved), replicateFrom(name, to.Name, change))
+		plan.Then, moved = append(plan.Then, []Step{confirm(name, to.Name)}), append(moved, name)
+	}
+	plan.Steps = append(plan.Steps, check(to.Name, moved))
+	return f.promote(plan, s.to, link.Name)
+}

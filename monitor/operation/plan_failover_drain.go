@@ -1,0 +1,191 @@
+package operation
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// drain are the steps after which a replica has applied all that it has received, and receives no more. lossy leaves out
+// the comparisons with other replicas, and with what it had received earlier.
+func (f *failoverPlanner) drain(s topology.Server, link *topology.Replication, lossy bool) []Step {
+	from, limit := f.from.Name, f.pl.p.FailoverTimeout
+	applied := relayLogApplied(s.Name, from, lossy)
+	apply := waitStep("apply relay log", s.Name, "its relay log is fully applied ("+dialect.Of(s).Wording().Applied+")", limit,
+		"its relay log is empty", applied)
+	steps := slices.Concat(f.unblockApplier(s, link), []Step{apply}, f.stopReceiving(s, link), f.waitForLocks(), f.stopAcknowledgers(s.Name))
+
+	// If somebody has restarted its replication meanwhile, it is stopped again and applies what it has received.
+	drained := all(ioStaysStopped(s.Name, link.Name), applied, noPartialTransaction(s.Name, from))
+	nudges := []Step{
+		stopIOStep(s.Name, asyncLimit, "", stopIO(s, link.Name)), f.rollBackPartial(s, link.Name, "Yes"), f.rollBackPartial(s, link.Name, "No"),
+	}
+	steps = append(steps, newStep("apply the rest", s.Name, limit, "nothing that it has received is lost",
+		wait{what: "a new probe shows that its relay log is fully applied", until: drained, nudges: nudges}))
+	if lossy {
+		return steps
+	}
+	// This comes last: a replica that has returned meanwhile may have more.
+	return append(steps, confirmMostAdvanced(s.Name, all(drained, f.noReplicaAhead(s.Name), f.pl.stillComplete(s.Name, from)), nudges))
+}
+
+// unblockApplier are the steps after which nothing keeps a replica from applying its relay log.
+func (f *failoverPlanner) unblockApplier(s topology.Server, link *topology.Replication) (steps []Step) {
+	if s.SemiSync.PrimaryOn && !f.pl.p.LeaveSemiSync {
+		steps = append(steps, sqlStep("semi-sync primary side off", s.Name, statementLimit, "its SQL thread waits for no acknowledgement",
+			dialect.Of(s).SemiSyncPrimaryOff()))
+	}
+	return append(steps, startApplier(s, link)...)
+}
+
+// stopReceiving stops the IO thread of a replica. If that is slow it is slow on all replicas, so all are stopped together:
+// they can then follow the new primary, and acknowledge its commits, at once.
+func (f *failoverPlanner) stopReceiving(s topology.Server, link *topology.Replication) []Step {
+	if stopIsSlow(s, f.from) || f.r.Revoke {
+		return f.stopAllIO(s.Name)
+	}
+	d := dialect.Of(s)
+	return []Step{stopIOStep(s.Name, statementLimit, s.Name+" receives nothing more", statement{
+		sql: []string{d.StopReceiving(link.Name)}, undo: []string{d.StartReceiving(link.Name)}, tookEffect: ioStopped(link.Name),
+		async: link.ReadAhead, // it waits for the STOP SLAVE of an interrupted failover that rolls back a partial transaction
+	})}
+}
+
+// stopAllIO stops the IO threads of the primary's replicas, including those in maintenance, which acknowledge too. Only
+// that of the required replica has to stop.
+func (f *failoverPlanner) stopAllIO(required string) []Step {
+	var stops, waits, others []Step
+	for _, i := range f.c.Graph.Replicas(f.c.Primary, false) {
+		s, l := f.c.Servers[i], f.c.linkFrom(i, f.c.Primary)
+		optional := s.Name != required
+		if l == nil || !s.Up() || s.SameAs != "" {
+			continue
+		}
+		if optional && (l.IO == "No" || pausedByOperator(l)) {
+			continue // with both threads stopped it would discard its relay log
+		}
+		stop := stopIO(s, l.Name)
+		stop.tookEffect = nil            // the waits below check it
+		if l.SQL == "Yes" || !optional { // otherwise starting it would discard the relay log
+			stop.undo = []string{dialect.Of(s).StartReceiving(l.Name)}
+		}
+		if f.r.Revoke {
+			stop.patience = stopPatience
+		}
+		limit, after := asyncLimit+s.StopTakes, s.Name+" is about to receive nothing more"
+		st := stopIOStep(s.Name, limit, after, stop)
+		st.optional = optional
+		stops = append(stops, st)
+
+		stopped := func(now topology.Server) bool { return now.Up() && ioStopped(l.Name)(now) }
+		if optional {
+			stop.tookEffect = stopped
+			others = append(others, stopIOStep(s.Name, limit, after, stop).asOptional())
+			continue
+		}
+		waits = append(waits, waitStep("receive nothing more", s.Name, "its IO thread has stopped", limit, s.Name+" receives nothing more",
+			func(c Cluster, since time.Duration) (bool, string) {
+				now, _ := c.server(s.Name)
+				return now.SentAt >= since && stopped(now), s.Name + " still receives"
+			}))
+	}
+	if len(others) > 0 {
+		w := allStopped("the IO threads of "+serversOf(others)+" have stopped", others)
+		w.alreadySent = true
+		after := "no reachable replica receives anything from " + f.from.Name
+		waits = append(waits, newStep("send nothing more", f.from.Name, asyncLimit, after, w).asOptional())
+	}
+	return append(stops, waits...)
+}
+
+// allStopped waits for the effect of steps that stop IO threads, and sends them where it is missing.
+func allStopped(what string, stops []Step) wait {
+	return wait{what: what, nudges: stops, until: func(c Cluster, _ time.Duration) (bool, string) {
+		running := slices.DeleteFunc(slices.Clone(stops), func(st Step) bool { return tookEffect(c, st) })
+		return len(running) == 0, serversOf(running) + " may still receive"
+	}}
+}
+
+func serversOf(steps []Step) string {
+	names := make([]string, len(steps))
+	for i, st := range steps {
+		names[i] = st.Server
+	}
+	return strings.Join(names, ", ")
+}
+
+// waitForLocks delays the promotion until Request.NotBefore.
+func (f *failoverPlanner) waitForLocks() []Step {
+	notBefore := f.r.NotBefore
+	if f.r.Revoke || notBefore <= f.c.Now {
+		return nil
+	}
+	return []Step{waitStep("wait for the locks", f.from.Name, "its locks and all leases have expired", notBefore-f.c.Now+statementLimit,
+		"no other monitor names it as the primary", func(c Cluster, _ time.Duration) (bool, string) {
+			return c.Now >= notBefore, fmt.Sprintf("%v are left", notBefore-c.Now)
+		})}
+}
+
+// stopAcknowledgers stops the semi-sync replicas that could not be stopped earlier and have returned since: what they
+// acknowledge after the promotion is lost.
+//
+// With auto_rejoin that includes the replicas of any other silent server, which may have been promoted unseen. They rejoin later.
+func (f *failoverPlanner) stopAcknowledgers(successor string) []Step {
+	if !f.semiSync.PrimaryOn {
+		return nil
+	}
+	var stops []Step
+	for i, source := range f.c.Servers {
+		silent := i != f.c.Primary && !source.Up() && !source.Evidence.Reachable()
+		if i != f.c.Primary && (!silent || !f.pl.p.AutoRejoin) {
+			continue
+		}
+		for _, j := range f.c.Graph.Replicas(i, false) {
+			s, l := f.c.Servers[j], f.c.linkFrom(j, i)
+			exempt := s.Name == successor || s.SameAs != "" || (silent && (!s.Up() || s.Maintenance))
+			if l != nil && !exempt && stopIsSlow(s, source) {
+				stop := stopIO(s, l.Name)
+				stop.tookEffect = notAcknowledging(l.Name)
+				stops = append(stops, stopIOStep(s.Name, asyncLimit, "", stop))
+			}
+		}
+	}
+	if len(stops) == 0 {
+		return nil
+	}
+	w := allStopped("the IO thread is stopped on each of "+serversOf(stops)+" that answers and applies its relay log", stops)
+	return []Step{newStep("get no acknowledgements", f.from.Name, asyncLimit,
+		"no replica acknowledges commits of "+f.from.Name, w).asOptional()}
+}
+
+// rollBackPartial is the nudge that discards a half-received transaction while the SQL thread is in a state, "Yes" or "No".
+// The rollback can take as long as applying did.
+func (f *failoverPlanner) rollBackPartial(s topology.Server, channel, sqlThread string) Step {
+	d := dialect.Of(s)
+	sql := d.DropPart(channel)
+	if sqlThread == "Yes" {
+		sql = append(d.EndApplying(), sql...)
+	}
+	after := s.Name + " had received a partial transaction from " + f.from.Name + ": it was rolled back"
+	return newStep("drop a part", s.Name, f.pl.p.FailoverTimeout, after, statement{
+		sql: sql, async: true,
+		undo: []string{d.StartApplying(channel)}, // the session can end between stopping and starting the SQL thread
+		tookEffect: func(s topology.Server) bool {
+			return !s.HasPart() || !ioStopped(channel)(s) || s.Replication[0].SQL != sqlThread
+		},
+	})
+}
+
+func (f *failoverPlanner) noReplicaAhead(server string) condition {
+	return mostAdvanced(server, f.from.Name, f.abandoned...)
+}
+
+// confirmMostAdvanced is the last check before a promotion.
+func confirmMostAdvanced(server string, until condition, nudges []Step) Step {
+	return newStep("nobody has more", server, statementLimit, "it is still the most advanced",
+		wait{what: "no other replica that answers has received more", until: until, nudges: nudges})
+}

@@ -1,0 +1,241 @@
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// assumedRate is the copy speed, in bytes a second, on which estimates are based.
+const assumedRate = 100 << 20
+
+// chooseSource chooses the donor, and checks that it can be copied. It returns its name and the plan's reason.
+func (x *rebuildPlanner) chooseSource(named string) (name, reason string) {
+	donor, why := x.chooseDonor(named)
+	x.checkMethod(donor)
+	if donor < 0 {
+		return "", ""
+	}
+	d := x.c.Servers[donor]
+	x.checkAcknowledged(donor)
+	return d.Name, why + donorLoad(d, x.f) + "; " + deleted(x.t, x.method)
+}
+
+// chooseDonor prefers a replica, which spares the primary, and then the target's site. It returns -1 after a refusal.
+func (x *rebuildPlanner) chooseDonor(named string) (int, string) {
+	c, k, f, target := x.c, x.k, x.f, x.i
+	if named != "" {
+		return x.namedDonor(named)
+	}
+	var able []int
+	var against []string
+	lagging := false
+	for j, s := range c.Servers {
+		if j == target || j == c.Primary {
+			continue
+		}
+		why, lag := x.unfitDonor(j)
+		if why == "" {
+			able = append(able, j)
+			continue
+		}
+		lagging = lagging || lag
+		against = append(against, s.Name+": "+why)
+	}
+	if len(able) > 0 {
+		site := c.Servers[target].Site
+		best := slices.MinFunc(able, func(a, b int) int {
+			s, t := c.Servers[a], c.Servers[b]
+			return cmp.Or(-topology.CompareBool(s.Site == site, t.Site == site), topology.CompareBool(s.LowDisk != "", t.LowDisk != ""),
+				cmp.Compare(f.Lag[s.Name], f.Lag[t.Name]), cmp.Compare(a, b))
+		})
+		return best, fmt.Sprintf("%s is copied: it is a healthy replica", c.Servers[best].Name)
+	}
+	primary := c.Servers[c.Primary]
+	why, _ := x.unfitDonor(c.Primary)
+	switch {
+	case lagging:
+		k.refuse("donor_lags", "wait, or name one: --from "+primary.Name,
+			"no replica is close enough to the primary to be copied: %s", strings.Join(against, "; "))
+		return -1, ""
+	case why != "":
+		k.refuse("no_donor", "fix the problem on one of them",
+			"there is no server whose data could be copied: %s", strings.Join(append(against, primary.Name+": "+why), "; "))
+		return -1, ""
+	}
+	text := primary.Name + ", the primary, is copied: there is no other suitable donor"
+	if len(against) > 0 {
+		text += " (" + strings.Join(against, "; ") + ")"
+	}
+	return c.Primary, text
+}
+
+func (x *rebuildPlanner) namedDonor(named string) (int, string) {
+	c, k, target := x.c, x.k, x.i
+	j := c.Index(named)
+	if j < 0 || j == target {
+		k.refuse("no_donor", "name another server of the cluster", "%q cannot be copied to %s", named, c.Servers[target].Name)
+		return -1, ""
+	}
+	switch why, lag := x.unfitDonor(j); {
+	case lag:
+		k.doubt("donor_lags", "wait, name another, or override", "%s is not close enough to the primary to be copied: %s", named, why)
+	case why != "":
+		k.refuse("no_donor", "name another server", "%s cannot be copied: %s", named, why)
+	}
+	return j, named + " is copied: it was named by an operator"
+}
+
+// unfitDonor says why server j must not be copied, "" if it may. lag is set if its lag is the only reason.
+func (x *rebuildPlanner) unfitDonor(j int) (why string, lag bool) {
+	c, f, s, t := x.c, x.f, x.c.Servers[j], x.t
+	switch {
+	case s.SameAs != "":
+		return "it is the same server as " + s.SameAs, false
+	case !s.Up():
+		return s.Why(), false
+	case s.Maintenance:
+		return "it is in maintenance", false
+	case s.Rebuilding != "":
+		return s.Rebuilding, false
+	case t.Flavor != topology.FlavorUnknown && s.Flavor != t.Flavor:
+		return fmt.Sprintf("it is %s", s.Flavor), false
+	case t.EverSeen && !canCopy(method(x.p, t, s), s.Version, t.Version):
+		return fmt.Sprintf("it has version %s, and %s has %s", s.Version.Text, t.Name, t.Version.Text), false
+	case j == c.Primary:
+		return "", false
+	}
+	link := c.linkFrom(j, c.Primary)
+	switch {
+	case link == nil:
+		return "it does not replicate from " + c.Servers[c.Primary].Name, false
+	case s.Omits(link):
+		return "replication filters are set: it lacks data", false
+	case !link.Running():
+		return fmt.Sprintf("its replication does not run (IO %s, SQL %s)", link.IO, link.SQL), false
+	}
+	// Only its own writes count: the primary may have logged more since it was probed.
+	if own := writtenTo(s, c.Servers[c.Primary], gtid.State{}); own != "" {
+		return "it has errant transactions: " + own, false
+	}
+	d, known := f.Lag[s.Name]
+	switch {
+	case f.LagLimit <= 0:
+	case !known:
+		return "its replication lag is not known", true
+	case d > f.LagLimit:
+		return fmt.Sprintf("it is %v behind", d.Round(time.Millisecond)), true
+	}
+	return "", false
+}
+
+// method is the configured way to copy onto a server, "" for none.
+func method(p Policy, t, primary topology.Server) Method {
+	flavor := t.Flavor
+	if flavor == topology.FlavorUnknown {
+		flavor = primary.Flavor
+	}
+	switch {
+	case len(p.RebuildCommand) > 0:
+		return ByCommand
+	case flavor == topology.MySQL && p.RebuildUser != "":
+		return ByClone
+	}
+	return ""
+}
+
+// checkMethod refuses if there is no way to copy from the donor, which is -1 for none.
+func (x *rebuildPlanner) checkMethod(donor int) {
+	c, k, f, m, t := x.c, x.k, x.f, x.method, x.t
+	switch {
+	case m == "" && c.Servers[c.Primary].Flavor == topology.MySQL:
+		k.refuse("no_rebuild_method", "set rebuild_user and its password, for the clone plugin, or rebuild_command",
+			"no method is configured to "+
+				"copy the data of a server")
+	case m == "":
+		k.refuse("no_rebuild_method", "set rebuild_command, for example to deploy/rebuild/mariadb-backup.sh", "no method is configured to "+
+			"copy the data of a server")
+	case m != ByClone || donor < 0:
+	case !t.Up():
+		k.refuse("target_down", "start it, with an empty data directory if need be: it clones the data itself",
+			"%s does not answer: %s", t.Name, t.Why())
+	case !hasClonePlugin(t.Version):
+		k.refuse("no_clone_plugin", "upgrade it, or set rebuild_command",
+			"%s has version %s, and the clone plugin needs 8.0.17", t.Name, t.Version.Text)
+	default:
+		for _, s := range []topology.Server{t, c.Servers[donor]} {
+			if why := f.NoClone[s.Name]; why != "" {
+				k.refuse("no_clone_plugin", f.cloneRemedy(s.Name), "the clone plugin cannot be used on %s: %s", s.Name, why)
+			}
+		}
+	}
+}
+
+func (f RebuildFacts) cloneRemedy(server string) string {
+	if f.Unasked[server] {
+		return "repeat the command"
+	}
+	return "INSTALL PLUGIN clone SONAME 'mysql_clone.so' on " + server + ", or plugin-load-add in its my.cnf"
+}
+
+// canCopy reports whether a method can copy data between two versions. Every method needs the same release
+// series. The clone plugin also needs the same patch level, unless both are 8.0.37 or newer.
+func canCopy(m Method, donor, target topology.Version) bool {
+	if donor.Major != target.Major || donor.Minor != target.Minor {
+		return false
+	}
+	return m != ByClone || donor.Patch == target.Patch || (donor.AtLeast(8, 0, 37) && target.AtLeast(8, 0, 37))
+}
+
+// hasClonePlugin reports whether the clone plugin exists for a version of MySQL.
+func hasClonePlugin(v topology.Version) bool { return v.AtLeast(8, 0, 17) }
+
+// checkAcknowledged refuses a donor whose commits hang: a backup waits for running commits, and would never end.
+func (x *rebuildPlanner) checkAcknowledged(donor int) {
+	c, k := x.c, x.k
+	d := c.Servers[donor]
+	if d.Flavor != topology.MariaDB || !d.SemiSync.Waits() || len(topology.Acknowledgers(c.Servers, c.Graph, donor)) > 0 {
+		return
+	}
+	k.refuse("unacknowledged", fmt.Sprintf("SET GLOBAL %senabled=0 on %s, and 1 again when a replica replicates: "+
+		"until then what is written is on %s alone",
+		d.SemiSync.Prefix(), d.Name, d.Name),
+		"no replica acknowledges commits on %s: they wait indefinitely and would block the copy", d.Name)
+}
+
+// donorLoad estimates for how long the donor is under extra load.
+func donorLoad(donor topology.Server, f RebuildFacts) string {
+	n, known := f.DataBytes[donor.Name]
+	if !known {
+		return fmt.Sprintf("; %s is under extra load while its data, of unknown size, is read", donor.Name)
+	}
+	return fmt.Sprintf("; %s is under extra load while its %s of data are read: %v at %s a second", donor.Name, size(n),
+		max(time.Duration(float64(n)/assumedRate*float64(time.Second)), time.Second).Round(time.Second), size(assumedRate))
+}
+
+// size formats a number of bytes.
+func size(n uint64) string {
+	const unit = 1 << 10
+	if n < unit<<10 {
+		return fmt.Sprintf("%d KiB", n/unit)
+	}
+	value, prefix := float64(n)/(unit<<10), 0
+	for value >= unit && prefix < 2 {
+		value /= unit
+		prefix++
+	}
+	return fmt.Sprintf("%.1f %s", value, [...]string{"MiB", "GiB", "TiB"}[prefix])
+}
+
+// deleted says what the target loses.
+func deleted(t topology.Server, m Method) string {
+	if m == ByClone {
+		return fmt.Sprintf("all databases and binary logs on %s are deleted", t.Name)
+	}
+	return fmt.Sprintf("all databases, binary logs and relay logs on %s are deleted", t.Name)
+}

@@ -1,0 +1,249 @@
+package operation
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// History is what a rejoin has to know of the primary beyond a probe.
+type History struct {
+	// Oldest is the position at the start of its oldest binary log; Known is false
+	// where it could not be read.
+	Oldest gtid.Position
+	Known  bool
+}
+
+// rejoinPlanner plans to make server s, at index i, a replica of the primary.
+type rejoinPlanner struct {
+	b          builder
+	c          Cluster
+	k          *checks
+	i          int
+	s, primary topology.Server
+	// link is the channel that is repointed; nil if the server gets a new one.
+	link *topology.Replication
+}
+
+// PlanRejoin plans to make a server replicate from the primary, if its GTIDs allow that. A server with errant
+// transactions is left alone. The server must have been probed before the primary: otherwise a transaction that the
+// primary logged in between looks errant. The error is a *RefusedError.
+func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
+	pl, k := newPlanner(c, p), &checks{kind: Rejoin, force: r.Force}
+	pl.needAccount(k)
+	j, ok := newRejoin(pl, k, r.To)
+	if !ok {
+		return Plan{}, k.err()
+	}
+
+	// Check that the server can follow the primary without damage to its data.
+	j.checkState()
+	j.checkHistory(h)
+	j.checkPosition()
+	if err := k.err(); err != nil {
+		return Plan{}, err
+	}
+
+	// Stop writes on it, and make it replicate.
+	follow, err := j.follow()
+	if err != nil {
+		return Plan{}, err
+	}
+	reason, _ := Stray(c, j.i)
+	return Plan{Kind: Rejoin, To: j.s.Name, Reason: reason, Overrides: k.overrides, Steps: append(j.stopWrites(), follow...)}, nil
+}
+
+// newRejoin finds the two servers. ok is false after a refusal that leaves nothing to check.
+func newRejoin(pl planner, k *checks, name string) (j *rejoinPlanner, ok bool) {
+	c, i := pl.c, pl.c.Index(name)
+	switch {
+	case i < 0:
+		k.refuse("no_such_server", "", "there is no server %q", name)
+	case !c.hasWritablePrimary():
+		k.refuse("no_primary", "", "there is no primary to rejoin")
+	case i == c.Primary:
+		k.refuse("is_primary", "", "%s is the primary", name)
+	}
+	if i < 0 || i == c.Primary || c.Primary < 0 {
+		return nil, false
+	}
+	s := c.Servers[i]
+	if !s.Up() && s.Rebuilding == "" {
+		k.refuse("target_down", "", "%s does not answer: %s", s.Name, s.Why())
+		return nil, false
+	}
+	j = &rejoinPlanner{b: builder{planner: pl}, c: c, k: k, i: i, s: s, primary: c.Servers[c.Primary]}
+	if len(s.Replication) == 1 && (s.Replication[0].Name == "" || len(c.Graph.External[i]) == 0) { // a named external channel stays
+		j.link = &s.Replication[0]
+	}
+	return j, true
+}
+
+// standalone reports whether the server is no replica yet, like a former primary or a new server.
+func (j *rejoinPlanner) standalone() bool { return j.link == nil && len(j.s.Replication) < 2 }
+
+func (j *rejoinPlanner) checkState() {
+	k, s := j.k, j.s
+	switch {
+	case s.Rebuilding != "":
+		k.rebuilding(s)
+	case s.DoneAt > j.primary.SentAt:
+		k.refuse("too_early", "repeat the command", "%s has to be probed again after %s", j.primary.Name, s.Name)
+	case s.Maintenance:
+		k.doubt("maintenance", "clear it", "%s is in maintenance", s.Name)
+	case !s.ReplicationKnown:
+		k.refuse("replication_unknown", "grant the monitor SLAVE MONITOR", "the replication state of %s cannot be read", s.Name)
+	case len(s.Replication) > 1:
+		k.refuse("several_sources", "remove all but one", "%s has %d replication connections", s.Name, len(s.Replication))
+	}
+	if j.link != nil && slices.Equal(j.c.Graph.Sources(j.i), []int{j.c.Primary}) && j.link.Running() && j.link.SQLErrno == 0 {
+		k.doubt("already_joined", "", "%s replicates from %s already", s.Name, j.primary.Name)
+	}
+}
+
+// checkHistory refuses a server that has transactions which the primary lacks, or needs some that it cannot get.
+func (j *rejoinPlanner) checkHistory(h History) {
+	switch s := j.s; {
+	case s.Flavor != j.primary.Flavor:
+		j.k.refuse("other_flavor", "", "%s is %s, and the primary %s is %s", s.Name, s.Flavor, j.primary.Name, j.primary.Flavor)
+	case s.Flavor == topology.MySQL:
+		j.checkMySQLHistory()
+	default:
+		j.checkMariaDBHistory(h)
+	}
+}
+
+func (j *rejoinPlanner) checkMariaDBHistory(h History) {
+	s, primary := j.s, j.primary
+	if errant := errantGTIDs(s, primary); errant != "" {
+		j.k.refuse("errant", j.salvage("mariadb-binlog"),
+			"%s has transactions that %s never had, up to %s in each domain: it cannot rejoin", s.Name, primary.Name, errant)
+		return
+	}
+	if v := canServe(primary, h, s.CurrentPos); !v.OK {
+		remedy := j.reseed("")
+		applying := func(r topology.Replication) bool { return r.SQL == "Yes" && gtid.Backlog(r.Received, s.SlavePos) > 0 }
+		if slices.ContainsFunc(s.Replication, applying) {
+			remedy = "wait: it can rejoin once it has applied enough of its relay log; if that is not enough, " + remedy
+		}
+		j.k.refuse("gtid", remedy, "%s cannot replicate from %s: %s", s.Name, primary.Name, v)
+		return
+	}
+	j.checkOwnLost()
+}
+
+// checkOwnLost refuses a MariaDB server that cannot safely get its own lost transactions back from the primary.
+func (j *rejoinPlanner) checkOwnLost() {
+	k, s := j.k, j.s
+	for _, lost := range ownLost(s, j.primary) {
+		switch last, _ := s.BinlogState.Get(lost.Domain, lost.Server); {
+		case s.SlavePos.IsEmpty() && last.Seq < max(lost.Seq/2, 1):
+			k.refuse("gtid", j.reseed(""), "%s had written up to %s, and has %d transactions of its own now: it seems to "+
+				"have been reinstalled", s.Name, lost, last.Seq)
+			return
+		case !s.Version.AtLeast(10, 6, 0):
+			k.refuse("gtid", j.reseed(""), "%s has written %s itself and lacks it: before MariaDB 10.6 a replica skips that", s.Name, lost)
+			return
+		case s.Durability.SyncBinlog == topology.No:
+			k.doubt("binlog_unsynced", j.reseed("")+"; override only if its host did not crash or lose power; sync_binlog=1 prevents this",
+				"the binary log of %s lacks %s, which it wrote itself; without sync_binlog=1 its tables may still have those changes, "+
+					"and they would be applied twice", s.Name, lost)
+			return
+		}
+	}
+}
+
+func (j *rejoinPlanner) checkMySQLHistory() {
+	k, s, primary := j.k, j.s, j.primary
+	for _, m := range []topology.Server{s, primary} {
+		if m.GTIDMode != "ON" {
+			k.refuse("gtid_mode", "set gtid_mode = ON", "%s has gtid_mode %s: rejoin requires GTIDs", m.Name, m.GTIDMode)
+			return
+		}
+	}
+	if errant := j.c.errantSet(s, primary); !errant.IsEmpty() {
+		k.refuse("errant", j.salvage("mysqlbinlog"), "%s has transactions that %s never had, %s: it cannot rejoin", s.Name, primary.Name, errant)
+	} else if v := canServeSet(primary, s); !v.OK {
+		k.refuse("gtid", j.reseed(""), "%s cannot replicate from %s: %s", s.Name, primary.Name, v)
+	}
+	if own := ownLostSet(s, primary); !own.IsEmpty() {
+		k.refuse("gtid", j.reseed(""), "%s has written %s itself and lacks it: a replica skips events with its own server_id", s.Name, own)
+	}
+}
+
+// checkPosition refuses a standalone server whose GTID position may not match its data.
+func (j *rejoinPlanner) checkPosition() {
+	s, primary := j.s, j.primary.Name
+	if !j.standalone() || !s.BinlogState.IsEmpty() {
+		return
+	}
+	if s.CurrentPos.IsEmpty() && !slices.Contains(j.c.Blank, s.Name) {
+		j.k.doubt("empty", j.reseed("")+"; override only if the binary logs of "+primary+" begin with its first write",
+			"%s has no transactions at all: data that predates the binary logs of %s would be silently missing", s.Name, primary)
+	}
+	if s.Flavor == topology.MariaDB && s.LogReplicaWrites == topology.Yes && !s.SlavePos.IsEmpty() {
+		j.k.doubt("position_unsure", "set gtid_binlog_state and gtid_slave_pos on it to what the backup says (docs/runbooks/errant.md, "+
+			"seeded manually), or lockstepctl call rebuild "+s.Name+"; override if gtid_slave_pos is right",
+			"%s is at %s, but its binary log has none of that, as after a restore from a backup: the position may be outdated, "+
+				"and transactions would be applied twice", s.Name, s.SlavePos)
+	}
+}
+
+// reseed is the remedy that gives the server the primary's data.
+func (j *rejoinPlanner) reseed(flag string) string {
+	return fmt.Sprintf("rebuild it (lockstepctl call rebuild %s%s) or seed it from a backup of %s", j.s.Name, flag, j.primary.Name)
+}
+
+// salvage is the remedy for errant transactions.
+func (j *rejoinPlanner) salvage(tool string) string {
+	return fmt.Sprintf("compare them with %s (%s on %s shows them), save what is needed, then %s",
+		j.primary.Name, tool, j.s.Name, j.reseed(" --force"))
+}
+
+func (j *rejoinPlanner) stopWrites() (steps []Step) {
+	s, primary := j.s, j.primary.Name
+	if !s.Sealed() {
+		steps = append(steps, newSetReadOnly(j.c, s).step(s.Name))
+	}
+	if !s.Sealed() && s.Flavor == topology.MySQL {
+		// With auto-position it would replicate despite errant transactions.
+		steps = append(steps, waitStep("compare again", s.Name, "it has no transaction that "+primary+" lacks, checked after setting read_only",
+			statementLimit, "writes made in the meantime are detected", noErrantSince(s.Name, primary)))
+	}
+	if j.standalone() {
+		d := dialect.Of(s)
+		steps = append(steps, killOpenTransactions(s.Name, killSessions{d, uncommitted, d.OpenTransactions}))
+		steps = append(steps, j.b.afterDemotion(s)...)
+	}
+	return steps
+}
+
+func (j *rejoinPlanner) follow() ([]Step, error) {
+	b, s := j.b, j.s
+	if b.neededToAcknowledge(j.i) {
+		b.enlist = []int{j.i}
+	}
+	// A writable server may have logged more since the probe. The position that it asks for must include that.
+	demote := !s.SlavePos.Equal(s.CurrentPos) || s.ReadOnly != topology.Yes
+	first := b.demoteSemiSync(s)
+	return b.follow(j.i, j.link, j.primary, demote, first.then(j.acceptOwn(first.acknowledges)))
+}
+
+// acceptOwn lets a MariaDB server apply its own lost transactions. The settings stay until it restarts: it reads them
+// for each transaction, and no monitor may be there after the last one.
+func (j *rejoinPlanner) acceptOwn(acknowledges bool) (p preamble) {
+	if j.s.Flavor == topology.MySQL || len(ownLost(j.s, j.primary)) == 0 {
+		return p
+	}
+	if j.s.StrictMode != topology.Yes {
+		p.sql = append(p.sql, mariadb.StrictModeOn)
+	}
+	if !j.s.SemiSync.ReplicaOn && !acknowledges {
+		p.sql, p.acknowledges = append(p.sql, mariadb.SemiSyncReplicaOn), true
+	}
+	return p
+}

@@ -1,0 +1,183 @@
+package operation
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// resetPlanner plans a reset-replication that makes server to the primary.
+type resetPlanner struct {
+	b  builder
+	c  Cluster
+	k  *checks
+	to topology.Server
+	// complete is the server that has all transactions, as far as is known.
+	complete topology.Server
+}
+
+// PlanReset plans to delete the binary logs and replication settings of all servers, and to restart replication from one
+// of them. Running replicas catch up first. Data is not compared: servers that differ continue to differ.
+// The error is a *RefusedError.
+func PlanReset(c Cluster, p Policy, r Request) (Plan, error) {
+	b, k := builder{planner: newPlanner(c, p)}, &checks{kind: ResetReplication, force: r.Force}
+	b.needAccount(k)
+
+	// Choose the primary, and check that no server would be left with other data.
+	i := c.Primary
+	if r.To != "" {
+		if i = c.Index(r.To); i < 0 {
+			k.refuse("no_such_server", "", "there is no server %q", r.To)
+		}
+	}
+	if i < 0 {
+		k.refuse("no_primary", "name the server that is to be the primary", "no server is named, and there is no primary")
+		return Plan{}, k.err()
+	}
+	x := resetPlanner{b: b, c: c, k: k, to: c.Servers[i], complete: c.Servers[i]}
+	if c.Primary >= 0 && c.Servers[c.Primary].Up() {
+		x.complete = c.Servers[c.Primary]
+	}
+	if !resettable(x.to) {
+		k.refuse("target_down", "", "%s does not answer: %s", x.to.Name, x.to.Why())
+	}
+	for _, s := range c.Servers {
+		x.check(s)
+	}
+	if err := k.err(); err != nil {
+		return Plan{}, err
+	}
+	plan := Plan{Kind: ResetReplication, To: x.to.Name, Overrides: k.overrides, Reason: "all binary logs and GTID positions are deleted"}
+	if c.Primary >= 0 && c.Primary != i {
+		plan.From = c.Servers[c.Primary].Name
+	}
+
+	// Stop writes, let the replicas catch up, delete all history, and open the primary.
+	semiSync := x.semiSync()
+	plan.Steps = slices.Concat(x.stopWrites(plan.From), x.catchUp(), x.deleteHistory(), []Step{x.open(semiSync)})
+
+	// Make the other servers its replicas.
+	replicas, err := x.repointOthers()
+	if err != nil {
+		return Plan{}, fmt.Errorf("plan reset-replication: %w", err)
+	}
+	plan.Then = append(b.afterPromotion(x.to, len(semiSync) > 0), replicas...)
+	return plan, nil
+}
+
+// resettable reports whether a server answers. That includes an outdated one, as an interrupted reset leaves it.
+func resettable(s topology.Server) bool { return s.Up() || s.Evidence == topology.Outdated }
+
+// takesPart reports whether a server is reset.
+func takesPart(s topology.Server) bool { return s.SameAs == "" && resettable(s) }
+
+func isDelayed(s topology.Server) bool {
+	return slices.ContainsFunc(s.Replication, func(l topology.Replication) bool { return l.Delay > 0 })
+}
+
+// check refuses a reset after which the data of s would differ from that of the new primary.
+func (x resetPlanner) check(s topology.Server) {
+	k, to, timeout := x.k, x.to, x.b.p.SwitchoverTimeout
+	switch {
+	case s.Rebuilding != "":
+		k.rebuilding(s)
+	case s.SameAs != "" || s.Name == to.Name:
+	case !resettable(s):
+		k.doubt("server_down", "bring it back, or override and rebuild it", "%s does not answer and would keep its old history", s.Name)
+	case !hasApplied(to, s.CurrentPos) && !s.CurrentPos.IsEmpty():
+		k.doubt("data_differ", "compare the data", "%s has applied %s, and %s only %s", s.Name, s.CurrentPos, to.Name, to.CurrentPos)
+	case isDelayed(s):
+		k.doubt("delayed", "set its MASTER_DELAY to 0 and let it catch up, or override and rebuild it",
+			"%s is a delayed replica: it would lack what it has yet to apply", s.Name)
+	case slices.ContainsFunc(s.Replication, func(l topology.Replication) bool { return time.Duration(l.Seconds)*time.Second > timeout }):
+		k.doubt("lagging", "wait until it has caught up, or override and rebuild it",
+			"%s is more than switchover_timeout (%v) behind", s.Name, timeout)
+	case s.Name != x.complete.Name && !slices.ContainsFunc(s.Replication, topology.Replication.Running) &&
+		!hasApplied(s, x.complete.CurrentPos):
+		k.doubt("data_differ", "start its replication and let it catch up, or override and compare the data",
+			"%s does not replicate, and has applied only %s of %s", s.Name, s.CurrentPos, x.complete.CurrentPos)
+	}
+}
+
+// stopWrites sets every server read-only. A rollback opens only the old and the new primary again.
+func (x resetPlanner) stopWrites(oldPrimary string) (steps []Step) {
+	for _, s := range x.c.Servers {
+		if takesPart(s) && !s.Sealed() {
+			steps = append(steps, newSetReadOnly(x.c, s).reversibleIf(s.Name == x.to.Name || s.Name == oldPrimary).step(s.Name))
+		}
+	}
+	return steps
+}
+
+// catchUp waits until the running replicas have all transactions.
+func (x resetPlanner) catchUp() (steps []Step) {
+	source := x.complete.Name
+	for _, s := range x.c.Servers {
+		applies := s.Up() && !isDelayed(s) && slices.ContainsFunc(s.Replication, topology.Replication.Running)
+		if !applies || s.SameAs != "" || s.Name == source || !x.complete.Up() {
+			continue
+		}
+		st := waitStep("catch up", s.Name, "it has applied all that "+source+" has logged", x.b.p.SwitchoverTimeout,
+			s.Name+" lacks nothing that "+source+" has", caughtUp(s.Name, source))
+		st.optional = x.k.force
+		steps = append(steps, st)
+	}
+	return steps
+}
+
+func (x resetPlanner) deleteHistory() (steps []Step) {
+	empty := func(s topology.Server) bool {
+		return s.BinlogState.IsEmpty() && s.SlavePos.IsEmpty() && len(s.Replication) == 0
+	}
+	for _, s := range x.c.Servers {
+		if !takesPart(s) {
+			continue
+		}
+		first := x.b.demoteSemiSync(s)
+		steps = append(steps, newStep("forget history", s.Name, resetLimit, s.Name+" has no binary log and no position", statement{
+			sql:        slices.Concat(first.sql, removeAllChannels(s), dialect.Of(s).ForgetHistory()),
+			async:      true, // RESET MASTER is slow with many binary logs
+			tookEffect: empty, stopsReplica: true, disablesSemiSync: first.disablesSemiSync,
+		}))
+	}
+	return steps
+}
+
+func removeAllChannels(s topology.Server) (sql []string) {
+	for _, link := range s.Replication {
+		sql = append(sql, dialect.Of(s).StopReplica(link.Name), dialect.Of(s).ForgetSource(link.Name))
+	}
+	return sql
+}
+
+// semiSync are the statements that give the new primary the semi-sync settings of the old one.
+func (x resetPlanner) semiSync() []string {
+	if from := x.c.Primary; from >= 0 && !x.b.p.LeaveSemiSync && x.c.Servers[from].SemiSync.PrimaryOn {
+		return dialect.Of(x.to).SemiSyncLike(x.c.Servers[from].SemiSync)
+	}
+	return nil
+}
+
+func (x resetPlanner) open(semiSync []string) Step {
+	d := dialect.Of(x.to)
+	writable := func(s topology.Server) bool { return s.ReadOnly == topology.No }
+	p := promotion{statement{sql: slices.Concat(semiSync, []string{d.SetWritable()}), tookEffect: writable, commits: d}, d}
+	return newStep("open", x.to.Name, statementLimit, x.to.Name+" accepts writes", p).reaching(promotes)
+}
+
+func (x resetPlanner) repointOthers() (lanes [][]Step, err error) {
+	for i, s := range x.c.Servers {
+		if s.Name == x.to.Name || !takesPart(s) {
+			continue
+		}
+		steps, err := x.b.repoint(repointing{server: i, source: x.to})
+		if err != nil {
+			return nil, err
+		}
+		lanes = append(lanes, append(steps, x.b.afterDemotion(s)...))
+	}
+	return lanes, nil
+}

@@ -1,0 +1,274 @@
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// switchoverPlanner plans one switchover.
+type switchoverPlanner struct {
+	b builder
+	c Cluster
+	r Request
+	k *checks
+	// from is the primary, to its successor, and link the channel between them.
+	from, to topology.Server
+	link     *topology.Replication
+}
+
+// PlanSwitchover plans to move the primary to another server without losing a write: the primary is set read-only
+// first, and the target is promoted when it has applied everything. The error is a *RefusedError.
+func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
+	pl, k := newPlanner(c, p), &checks{kind: Switchover, force: r.Force}
+	pl.needAccount(k)
+	if c.Primary < 0 {
+		k.refuse("no_primary", "", "there is no primary to switch over from")
+		return Plan{}, k.err()
+	}
+	w := &switchoverPlanner{b: builder{planner: pl}, c: c, r: r, k: k, from: c.Servers[c.Primary]}
+
+	// Choose the target, and check both servers.
+	w.checkPrimary()
+	i, reason := w.chooseTarget()
+	if i < 0 {
+		return Plan{}, k.err()
+	}
+	acknowledgers := pl.acknowledgers(i)
+	w.to, w.link, w.b.enlist = c.Servers[i], c.linkFrom(i, c.Primary), acknowledgers.enlist
+	w.checkCommits(i, acknowledgers.shortage)
+	w.checkLocks()
+	w.checkReplication()
+	if err := k.err(); err != nil {
+		return Plan{}, err
+	}
+
+	// Stop writes, let the target catch up, and promote it.
+	promote, err := w.promote()
+	if err != nil {
+		return Plan{}, err
+	}
+	steps := slices.Concat(w.prepareTarget(), w.stopWrites(), w.catchUp(), promote)
+
+	// Demote the old primary, and repoint the other replicas.
+	demote, err := w.demote()
+	if err != nil {
+		return Plan{}, err
+	}
+	replicas, err := w.b.repointReplicas(Switchover, w.to, false)
+	return Plan{
+		Kind: Switchover, From: w.from.Name, To: w.to.Name, Reason: reason + w.b.lateFollowers(w.to),
+		Overrides: k.overrides, Lossy: k.mayLose, Steps: steps,
+		Then: slices.Concat(w.b.afterPromotion(w.to, pl.primarySemiSync().PrimaryOn), w.b.resumeFeeds(w.to, w.link), [][]Step{demote}, replicas),
+	}, err
+}
+
+func (w *switchoverPlanner) checkPrimary() {
+	k, from := w.k, w.from
+	switch {
+	case !from.Up():
+		k.refuse("primary_down", "use failover", "the primary %s does not answer: %s", from.Name, from.Why())
+	case from.NoSpace:
+		k.refuse("disk_full", "free disk space there; if that is impossible, kill the server (kill -9) and wait for the "+
+			"failover, or run lockstepctl call failover",
+			"the disk of the primary %s is full: read_only cannot be set while writes are waiting for space", from.Name)
+	case from.LogBin != topology.Yes:
+		k.refuse("no_binlog", "", "the primary %s has no binary log", from.Name)
+	}
+	external := w.c.Graph.External[w.c.Primary]
+	if len(external) == 0 {
+		return
+	}
+	for _, l := range from.Replication {
+		if l.Name == "" {
+			k.refuse("external_default", "give it a name (CHANGE MASTER 'name' TO ...)", "the default replication connection "+
+				"of %s points to %s, outside the cluster: it is needed to replicate from the new primary", from.Name, l.Address())
+		}
+	}
+	k.doubt("external_source", "the connection is left as it is: move it manually",
+		"the primary %s replicates from %s, outside the cluster", from.Name, strings.Join(external, ", "))
+}
+
+// chooseTarget returns the index of the target, or -1 after a refusal.
+func (w *switchoverPlanner) chooseTarget() (i int, reason string) {
+	sel := selector{w.b.planner}
+	candidates := sel.candidates()
+	ranking := sel.rank(candidates, unusable)
+	if w.r.To == w.from.Name {
+		w.k.refuse("is_primary", "", "%s is the primary already", w.r.To)
+		return -1, ""
+	}
+	if w.r.To != "" {
+		w.checkNamed(ranking, w.r.To)
+		return w.c.Index(w.r.To), "named by an operator"
+	}
+	name, reason := sel.switchoverTarget(candidates)
+	if name == "" {
+		w.k.noCandidate(ranking, candidates)
+	}
+	return w.c.Index(name), reason
+}
+
+// switchoverTarget chooses among the servers of the best grade, "" for none. The target catches up from
+// the primary, so a preferred one only has to be close.
+func (sel selector) switchoverTarget(candidates []candidate) (name, reason string) {
+	grade := slices.MinFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.grade, b.grade) }).grade
+	ranking := sel.rank(candidates, min(grade, unusable))
+	if best := sel.c.Index(ranking.Best); best >= 0 {
+		if i := sel.preferred(candidates, best); i != best && sel.c.connected(i) && sel.nearlyLevel(i, best) {
+			return sel.c.Servers[i].Name, sel.c.Servers[i].Name + " is preferred by promotion rule or site"
+		}
+	}
+	return ranking.Best, ranking.Reason
+}
+
+// checkNamed checks the operator's choice.
+func (w *switchoverPlanner) checkNamed(ranking topology.Ranking, name string) {
+	c, k := w.c, w.k
+	for _, cand := range ranking.Candidates {
+		if cand.Server == name {
+			if target := c.Servers[c.Index(name)]; target.Rebuilding != "" {
+				k.rebuilding(target)
+			} else if cand.Rejected != "" && target.Up() {
+				k.doubt("unfit", "name another server, or override", "%s should not be promoted: %s", name, cand.Rejected)
+			} else if cand.Rejected != "" {
+				k.refuse("target_down", "", "%s cannot be promoted: %s", name, cand.Rejected)
+			}
+			return
+		}
+	}
+	names := make([]string, 0, len(ranking.Candidates))
+	for _, cand := range ranking.Candidates {
+		names = append(names, cand.Server)
+	}
+	k.refuse("no_such_server", fmt.Sprintf("name one of %s", strings.Join(names, ", ")), "there is no server %q", name)
+}
+
+// checkCommits refuses if target i would lack transactions, or could not commit as safely as the primary does.
+func (w *switchoverPlanner) checkCommits(i int, shortage topology.Fault) {
+	k, from := w.k, w.from
+	if from.Prepared > 0 {
+		k.doubt("prepared", "commit them or roll them back (XA RECOVER shows them), or override and commit them on the new primary only",
+			"transactions are prepared on %s (XA; %d of them): read-only or not, MySQL commits them there, and no other server would receive them",
+			from.Name, from.Prepared)
+	}
+	if f := w.b.lacksPlugin(i); f.Code != "" {
+		k.doubt("semi_sync_plugin", f.Remedy, "%s", f.Text)
+	}
+	if f := w.b.refusesReplicas(i); f.Code != "" {
+		k.doubt("login_refused", f.Remedy, "%s", f.Text)
+	} else if f := cmp.Or(takesNoWrites(&w.to), shortage); f.Code != "" {
+		k.doubt("cannot_commit", f.Remedy, "%s", f.Text)
+	}
+	if from.LogFilter != "" {
+		k.doubt("not_all_logged", "remove the filter from my.cnf and rebuild the replicas; if applications do not need those "+
+			"databases, list it in may_differ or override",
+			"%s does not log all databases (%s): %s lacks what is not logged", from.Name, from.LogFilter, w.to.Name)
+	}
+}
+
+// checkLocks refuses while a lock or a filling disk would hold up one of the two servers.
+func (w *switchoverPlanner) checkLocks() {
+	k, from, to := w.k, w.from, w.to
+	if from.Locked {
+		k.doubt("primary_locked",
+			"wait until the dump or backup there has ended, or override: commits may have to wait for it if no other replica acknowledges them",
+			"a dump or another session has locked %s, which could replicate from %s only after that", from.Name, to.Name)
+	}
+	if to.LowDisk != "" {
+		k.doubt("low_disk", "free disk space there, name another server, or override", "%s: %s", to.Name, to.LowDisk)
+	}
+	if to.Locked {
+		k.doubt("locked", "wait until the backup there has ended, name another server, or override to kill its client connections",
+			"a backup or another session has locked %s", to.Name)
+	}
+	if to.ForgedLock != 0 {
+		k.doubt("forged_primary_lock", fmt.Sprintf("KILL %d on %s, name another server, or override to have it killed", to.ForgedLock, to.Name),
+			"connection %d, which is not a monitor, holds the primary lock of %s: other monitors would advertise no primary", to.ForgedLock, to.Name)
+	}
+}
+
+// checkReplication refuses a target that cannot catch up in time.
+func (w *switchoverPlanner) checkReplication() {
+	k, from, to, timeout := w.k, w.from.Name, w.to.Name, w.b.p.SwitchoverTimeout
+	switch link := w.link; {
+	case link == nil:
+		k.refuse("not_a_replica", "", "%s does not replicate from %s", to, from)
+	case link.IO != "Yes":
+		k.refuse("not_receiving", "fix its replication first", "%s receives nothing from %s: IO thread %s %q", to, from, link.IO, link.IOError)
+	case link.SecondsBehind == topology.Yes && time.Duration(link.Seconds)*time.Second > timeout:
+		k.refuse("lagging", "wait until it has caught up, or raise switchover_timeout",
+			"%s is %d s behind, and switchover_timeout is %v", to, link.Seconds, timeout)
+	}
+}
+
+func (w *switchoverPlanner) prepareTarget() []Step {
+	return slices.Concat(releaseLocks(w.to), w.b.levelFeeds(w.to), startApplier(w.to, w.link))
+}
+
+// stopWrites are the steps after which no account can commit on the primary.
+func (w *switchoverPlanner) stopWrites() (steps []Step) {
+	from, d := w.from, dialect.Of(w.from)
+	if !w.b.p.LeaveEvents {
+		steps = append(steps, disableEvents(from, true)) // first: there can be many, and writes continue meanwhile
+	}
+	steps = append(steps, newSetReadOnly(w.c, from).reversibleIf(from.ReadOnly != topology.Yes).step(from.Name))
+	if w.hasPrivilegedWriters() {
+		kill := killSessions{d, "of an account that may write to a read-only server", d.PrivilegedSessions}
+		after := "no account writes to " + from.Name
+		steps = append(steps, newStep("end privileged connections", from.Name, w.b.p.SwitchoverTimeout, after, kill).asOptional())
+	}
+	// What a privileged account commits after the last probe of the position would be lost.
+	if sql := d.BlockCommits(w.c.readOnlyWait()); len(sql) > 0 {
+		serverWait := 2 * max(w.c.readOnlyWait(), time.Second) // two statements, each of which counts in whole seconds
+		block := newStep("block commits", from.Name, serverWait+statementLimit, "no account can commit on "+from.Name+", whatever its privileges",
+			blockCommits{statement{sql: sql, undo: []string{d.UnblockCommits()}, serverWait: serverWait, commits: d}, d})
+		block.optional = w.r.Force
+		steps = append(steps, block)
+	}
+	return steps
+}
+
+// hasPrivilegedWriters reports whether the primary's flavor lets some accounts write despite read-only.
+func (w *switchoverPlanner) hasPrivilegedWriters() bool {
+	return dialect.Of(w.from).PrivilegedSessions(w.b.p.KeepConnections) != ""
+}
+
+func (w *switchoverPlanner) catchUp() []Step {
+	from, to := w.from.Name, w.to.Name
+	a := wait{what: "it has applied all that " + from + " has logged, and " + from + " logs nothing more", until: caughtUp(to, from)}
+	if w.hasPrivilegedWriters() {
+		a.keepFenced = &w.from
+	}
+	return []Step{newStep("catch up", to, w.b.p.SwitchoverTimeout, "nothing that was acknowledged is missing on "+to, a)}
+}
+
+func (w *switchoverPlanner) promote() ([]Step, error) {
+	back, shown, err := w.b.pointBack(w.to, w.link.Name, w.from)
+	p := w.b.promotion(w.to, w.b.primarySemiSync(), w.link.Name)
+	p.undo, p.undoShown = slices.Insert(back, 0, dialect.Of(w.to).SetReadOnly(w.c.readOnlyWait())), shown
+	return append(w.b.holdFeeds(w.to, w.link), p.step(w.to.Name)), err
+}
+
+// demote is the follow-up lane that makes the old primary a replica.
+func (w *switchoverPlanner) demote() ([]Step, error) {
+	name, d := w.from.Name, dialect.Of(w.from)
+	steps := []Step{killOpenTransactions(name, killCommitting{d, uncommitted})}
+	if unblock := d.UnblockCommits(); unblock != "" {
+		steps = []Step{
+			newStep("end connections that wait to commit", name, statementLimit, "their open transactions are not committed on "+name,
+				killCommitting{d, "that waits to commit, or has changed or locked rows"}).asOptional(),
+			newStep("let commits go on", name, statementLimit, "its replication can be configured",
+				unblockCommits{statement{sql: []string{unblock}, tookEffect: never}}),
+		}
+	}
+	asPrimary := w.from
+	asPrimary.SemiSync = w.b.primarySemiSync()
+	follow, err := w.b.follow(w.c.Primary, nil, w.to, true, w.b.demoteSemiSync(asPrimary))
+	return slices.Concat(steps, follow, w.b.demotionSQL(w.from)), err
+}

@@ -1,0 +1,93 @@
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Refusal is one reason against an operation.
+type Refusal struct {
+	Code   string `json:"code"`
+	Text   string `json:"text"`
+	Remedy string `json:"remedy,omitempty"`
+	// Force is true where an operator may override it.
+	Force bool `json:"can_be_forced,omitempty"`
+}
+
+// RefusedError is why there is no plan.
+type RefusedError struct {
+	Kind     Kind      `json:"kind"`
+	Refusals []Refusal `json:"refusals"`
+}
+
+func (e *RefusedError) Error() string {
+	parts := make([]string, len(e.Refusals))
+	for i, r := range e.Refusals {
+		parts[i] = r.Text
+		if r.Remedy != "" {
+			parts[i] += " (" + r.Remedy + ")"
+		}
+	}
+	return fmt.Sprintf("%s refused: %s", e.Kind, strings.Join(parts, "; "))
+}
+
+// checks collects refusals; forced ones become overrides.
+type checks struct {
+	kind      Kind
+	force     bool
+	refusals  []Refusal
+	overrides []string
+	// lossy is set if an operator has forced a successor though other replicas have more.
+	lossy bool
+	// mayLose is set if transactions may be lost, for that or any other reason.
+	mayLose bool
+}
+
+func (k *checks) refuse(code, remedy, format string, args ...any) {
+	k.refusals = append(k.refusals, Refusal{Code: code, Text: fmt.Sprintf(format, args...), Remedy: remedy})
+}
+
+// doubt is a refusal that force overrides.
+func (k *checks) doubt(code, remedy, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if k.force {
+		k.overrides = append(k.overrides, text)
+		k.lossy = k.lossy || slices.Contains([]string{"behind", "diverged", "replica_ahead", "replica_ahead_down", "thrown_away"}, code)
+		k.mayLose = k.mayLose || k.lossy || slices.Contains([]string{"elsewhere_ahead", codeAcknowledgerDown, codeRelayLogLost}, code)
+		return
+	}
+	k.refusals = append(k.refusals, Refusal{Code: code, Text: text, Remedy: remedy, Force: true})
+}
+
+// rebuilding refuses to use a server whose data is being replaced.
+func (k *checks) rebuilding(s topology.Server) {
+	k.refuse("rebuilding", "wait until it has finished, or restart it: lockstepctl call rebuild "+s.Name, "%s: %s", s.Name, s.Rebuilding)
+}
+
+// noCandidate refuses with the reason against each server, and what would make one eligible.
+func (k *checks) noCandidate(ranking topology.Ranking, candidates []candidate) {
+	var reasons, remedies []string
+	for _, c := range ranking.Candidates {
+		if c.Rejected != "" {
+			reasons = append(reasons, c.Server+": "+c.Rejected)
+		}
+	}
+	for _, c := range candidates {
+		if c.grade == ineligible && c.fault.Remedy != "" && !slices.Contains(remedies, c.fault.Remedy) {
+			remedies = append(remedies, c.fault.Remedy)
+		}
+	}
+	k.refuse("no_candidate", cmp.Or(strings.Join(remedies, "; or "), "see docs/runbooks/no-failover.md"),
+		"%s", strings.TrimSuffix(ranking.Reason+": "+strings.Join(reasons, "; "), ": "))
+}
+
+func (k *checks) err() error {
+	if len(k.refusals) == 0 {
+		return nil
+	}
+	return &RefusedError{Kind: k.kind, Refusals: k.refusals}
+}

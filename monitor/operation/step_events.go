@@ -1,0 +1,76 @@
+package operation
+
+import (
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// alterEvents is the kind of step that enables or disables the scheduled events of a server.
+type alterEvents struct {
+	dialect dialect.Dialect
+	enable  bool
+	// undoable is set if a rollback enables the disabled events again.
+	undoable bool
+}
+
+func enableEvents(s topology.Server) Step {
+	a := alterEvents{dialect: dialect.Of(s), enable: true}
+	return newStep("enable events", s.Name, eventsLimit, "scheduled events run on "+s.Name, a).asOptional()
+}
+
+func disableEvents(s topology.Server, undoable bool) Step {
+	a := alterEvents{dialect: dialect.Of(s), undoable: undoable}
+	return newStep("disable events", s.Name, eventsLimit, "scheduled events do not run on "+s.Name, a).asOptional()
+}
+
+func (e alterEvents) describe() (text, undo string) {
+	if e.enable {
+		return "ALTER EVENT ... ENABLE for each event that replication had disabled here", ""
+	}
+	if e.undoable {
+		undo = "ALTER EVENT ... ENABLE for each of them"
+	}
+	return "ALTER EVENT ... " + e.dialect.Wording().DisableEvent + " for each enabled event", undo
+}
+
+// poll lets other lanes go first: there can be many events, and no replica waits for them.
+func (alterEvents) poll(*execution) result { return result{status: dueWhenIdle} }
+
+func (e alterEvents) send(x *execution) result {
+	m := &x.run.events
+	if m.altering != nil && m.altering.of != key(x.step) {
+		return result{status: busy} // one server at a time
+	}
+	a, again := m.move(x.ctx, x.s, x.step)
+	if again {
+		x.mayNeedRollback()
+		if x.lane.followUp && m.altering.unsent != 0 {
+			x.lane.attempt.retryAt = x.s.Now() + asyncPatience
+		}
+		return result{status: busy}
+	}
+	x.noteAnswer(a)
+	switch {
+	case m.lost != nil:
+		if x.lane.followUp {
+			x.run.settle(pending{x, skip(a.Err)}) // the warning names the event at which the step stopped
+		}
+		return abandon(m.lost)
+	case a.Err != nil:
+		return skip(a.Err)
+	}
+	return done("")
+}
+
+func (alterEvents) rollBack(x *execution) error { return x.run.events.enableAgain(x.ctx, x.s, x.step) }
+
+// EventsLeft reports whether events have yet to be enabled on the new primary.
+func (r *Run) EventsLeft() bool {
+	enables := func(st Step) bool {
+		e, ok := st.action.(alterEvents)
+		return ok && e.enable
+	}
+	return r.promoted && slices.ContainsFunc(r.followUps, func(l *lane) bool { return slices.ContainsFunc(l.steps[l.next:], enables) })
+}

@@ -1,0 +1,120 @@
+package operation
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+const (
+	// resendPause is how soon a waiting step sends a statement again.
+	resendPause = time.Second
+	// lostPause applies if the answer was lost: a second STOP REPLICA could arrive after the START REPLICA that follows.
+	lostPause = 4 * time.Second
+)
+
+// wait is the kind of step that waits until a condition holds.
+type wait struct {
+	what  string
+	until condition
+	// nudges are statement steps that make the condition hold. Each is sent until a probe shows its effect.
+	nudges []Step
+	// alreadySent is set if the nudges were steps of their own. One is then repeated only if it failed, or after half the limit.
+	alreadySent bool
+	// keepFenced is a read-only server whose privileged connections are killed again before the wait ends; nil for none.
+	keepFenced *topology.Server
+	// fallback replaces the rest of the plan if the wait times out; nil for none.
+	fallback *Plan
+}
+
+// waitStep is a step that waits for a condition, and needs nothing else.
+func waitStep(name, server, what string, limit time.Duration, after string, until condition) Step {
+	return newStep(name, server, limit, after, wait{what: what, until: until})
+}
+
+func (w wait) describe() (text, undo string) { return "wait: " + w.what, "" }
+
+func (w wait) poll(x *execution) result {
+	r := x.run
+	ok, why := w.until(x.c, x.lane.sent)
+	if s := w.keepFenced; ok && s != nil && r.sessions.purge(x.ctx, x.s, s.Name, dialect.Of(*s)) {
+		x.lane.sent = x.s.Now()
+		ok, why = false, "connections that may write to "+s.Name+" had to be killed again"
+	}
+	switch {
+	case ok:
+		return done("")
+	case x.lane.followUp:
+		return waitFor(why)
+	}
+	if server := x.server(); server.Up() && r.Plan.waitsForApplier(server.Name) {
+		why = also(why, r.applier.free(x.ctx, x.s, x.step, server, x.lane.attempt.began))
+	}
+	if r.sessions.lost != nil {
+		return abandon(r.sessions.lost)
+	}
+	w.nudge(x)
+	if x.late && w.fallback != nil {
+		r.fallBack(*w.fallback, why)
+		return result{status: replaced, detail: why}
+	}
+	return waitFor(why)
+}
+
+func (r *Run) fallBack(plan Plan, why string) {
+	r.journal.warn(fmt.Sprintf("%s (%s): %s is promoted instead", plan.Reason, why, plan.To))
+	r.Plan, r.Record.To, r.followUps, r.boot = plan, plan.To, followUpLanes(plan.Then), nil
+	r.replaceRest(plan.Steps)
+}
+
+// nudge sends the nudges that are due.
+func (w wait) nudge(x *execution) {
+	r := x.run
+	var steps []Step
+	var calls []Call
+	for _, st := range w.nudges {
+		underWay := w.alreadySent && !r.journal.warned(st) && x.s.Now()-x.lane.attempt.began < x.step.limit()/2
+		if !underWay && x.s.Now() >= r.resendAt[key(st)] && !tookEffect(x.c, st) {
+			steps, calls = append(steps, st), append(calls, st.action.(statement).call(st))
+		}
+	}
+	if len(steps) == 0 || x.s.Verify(x.ctx) != nil {
+		return
+	}
+	for i, a := range execute(x.ctx, x.s, calls) {
+		w.nudged(x, steps[i], a)
+	}
+	x.lane.sent = x.s.Now()
+}
+
+func (w wait) nudged(x *execution, st Step, a Answer) {
+	r := x.run
+	logged := slices.ContainsFunc(r.undo.resent, func(other Step) bool { return key(other) == key(st) })
+	if st.Undo != "" && !errors.Is(a.Err, ErrNotSent) && !logged {
+		r.undo.resent = append(r.undo.resent, st)
+	}
+	detail, pause := "succeeded on retry", resendPause
+	switch {
+	case a.Err != nil && a.Known:
+		r.resendAt[key(st)] = x.s.Now() + resendPause/5 // its server lock may be held soon
+		return
+	case a.Err != nil:
+		detail, pause = "sent again; it has not answered yet", lostPause
+	}
+	r.resendAt[key(st)] = x.s.Now() + pause
+	if w.alreadySent {
+		r.journal.finish(x.s, st, Done, detail)
+	} else if st.After != "" {
+		r.journal.detail(x.step, st.After)
+	}
+}
+
+// tookEffect reports whether an observation shows the effect of a nudge.
+func tookEffect(c Cluster, nudge Step) bool {
+	s, _ := c.server(nudge.Server)
+	return nudge.action.(statement).tookEffect(s)
+}
