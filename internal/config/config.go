@@ -74,19 +74,6 @@ const (
 	TLSVerifyIdentity = "verify-identity"
 )
 
-// Values of Operations.NoAcknowledger.
-const (
-	NoAcknowledgerWait  = "wait"
-	NoAcknowledgerAsync = "async"
-)
-
-// Values of Operations.RelayLog.
-const (
-	RelayLogWait    = "wait"
-	RelayLogAbort   = "abort"
-	RelayLogProceed = "proceed"
-)
-
 // Values of Server.Promotion.
 const (
 	PromotionPrefer  = "prefer"
@@ -125,64 +112,6 @@ type Cluster struct {
 	Ports       Ports
 	// Servers has at least one element and is in the order of the file.
 	Servers []Server
-}
-
-// Operations is what the monitor of a cluster may change, and how.
-type Operations struct {
-	// ReplicationUser is empty if there is no such account.
-	ReplicationUser     string
-	ReplicationPassword Secret
-	ReplicationTLS      bool
-	AutoFailover        bool
-	AutoRejoin          bool
-	EnforceReadOnly     bool
-	EnforceWritable     bool
-	// DeadPrimaryDelay is 0 for the default, which depends on the interval.
-	DeadPrimaryDelay time.Duration
-	TrustEvidence    bool
-	// RelayLog is one of the RelayLog constants.
-	RelayLog          string
-	FailoverTimeout   time.Duration
-	SwitchoverTimeout time.Duration
-	// MaxLoss is 0 for no limit.
-	MaxLoss time.Duration
-	// SilentPrimaryDelay is 0 for off.
-	SilentPrimaryDelay time.Duration
-	// NoAcknowledger is one of the NoAcknowledger constants.
-	NoAcknowledger string
-	SameSiteOnly   bool
-	// FailoverBlock is 0 if a failover blocks no other.
-	FailoverBlock time.Duration
-	MoveEvents    bool
-	MoveSemiSync  bool
-	// PromotionSQL and DemotionSQL are the statements of the files.
-	PromotionSQL, DemotionSQL []string
-	// FenceCommand is the program and its arguments, or empty. It does not print,
-	// since an argument may be a password.
-	FenceCommand []Secret
-	// RebuildCommand is like FenceCommand; RebuildUser is empty if there is no such
-	// account.
-	RebuildCommand      []Secret
-	RebuildUser         string
-	RebuildPassword     Secret
-	RebuildTimeout      time.Duration
-	FenceOnLostMajority bool
-	// RestartCommand is like FenceCommand.
-	RestartCommand []Secret
-	AutoRebuild    bool
-	SalvageDir     string
-	HealInterval   time.Duration
-	// StateSchema is empty for none.
-	StateSchema string
-	// WriteProbe is schema.table, or empty for none.
-	WriteProbe string
-	// KeepConnections are accounts whose connections operations never end.
-	KeepConnections []string
-	// MayDiffer are settings that are not compared between servers, out of SettingNames.
-	MayDiffer []string
-	// MinFreeDisk is in percent, 0 for not looking at disks.
-	MinFreeDisk                         int
-	DrainOnLowDisk, SwitchoverOnLowDisk bool
 }
 
 // Server is one server of a cluster. User, Password and TLS are those in force:

@@ -17,7 +17,7 @@ func (r *reader) healingUse(v *values, o Operations) {
 	need("auto_rejoin", o.AutoRejoin, "healing is part of the automatic rejoin, which is off", "set auto_rejoin = true")
 	need("salvage_dir", o.SalvageDir != "", "the transactions that this discards must be saved first",
 		`set salvage_dir, for example to "/var/lib/lockstep/salvage"`)
-	need("state_schema", o.StateSchema != "", "without the state table, monitors cannot share heal_interval", "set state_schema")
+	need("state_schema", o.Schema() != "", "without the state table, monitors cannot share heal_interval", "set state_schema")
 	need("rebuild_command", !o.AutoRebuild || len(o.RebuildCommand) > 0 || o.RebuildUser != "", "no way to copy the data is configured",
 		"set rebuild_command, or rebuild_user for MySQL's clone plugin")
 }

@@ -15,45 +15,11 @@ import (
 // operations reads what the monitor may change, and checks it against the rest of
 // the cluster.
 func (r *reader) operations(v *values, c Cluster) Operations {
-	o := Operations{
-		ReplicationUser:     v.str("replication_user"),
-		ReplicationPassword: r.password(v, "replication_password", false),
-		ReplicationTLS:      v.flag("replication_tls"),
-		AutoFailover:        v.flag("auto_failover"),
-		AutoRejoin:          v.flag("auto_rejoin"),
-		EnforceReadOnly:     v.flag("enforce_read_only"),
-		EnforceWritable:     v.flag("enforce_writable"),
-		DeadPrimaryDelay:    v.dur("dead_primary_delay"),
-		TrustEvidence:       v.flag("trust_evidence"),
-		RelayLog:            v.str("relay_log"),
-		FailoverTimeout:     v.dur("failover_timeout"),
-		SwitchoverTimeout:   v.dur("switchover_timeout"),
-		FailoverBlock:       v.dur("failover_block"),
-		NoAcknowledger:      v.str("no_acknowledger"),
-		SameSiteOnly:        v.flag("same_site_only"),
-		SilentPrimaryDelay:  v.dur("silent_primary_delay"),
-		MaxLoss:             v.dur("max_loss"),
-		MoveEvents:          v.flag("move_events"),
-		MoveSemiSync:        v.flag("move_semi_sync"),
-		PromotionSQL:        r.statements(v, "promotion_sql_file"),
-		DemotionSQL:         r.statements(v, "demotion_sql_file"),
-		FenceCommand:        r.command(v, "fence_command"),
-		RebuildCommand:      r.command(v, "rebuild_command"),
-		RebuildUser:         v.str("rebuild_user"),
-		RebuildPassword:     r.password(v, "rebuild_password", false),
-		RebuildTimeout:      v.dur("rebuild_timeout"),
-		RestartCommand:      r.command(v, "restart_command"),
-		AutoRebuild:         v.flag("auto_rebuild"),
-		SalvageDir:          r.resolve(v.str("salvage_dir")),
-		HealInterval:        v.dur("heal_interval"),
-		FenceOnLostMajority: v.flag("fence_on_lost_majority"),
-		StateSchema:         v.str("state_schema"),
-		WriteProbe:          v.str("write_probe"),
-		KeepConnections:     v.strs("keep_connections"),
-		MinFreeDisk:         v.num("min_free_disk"),
-		DrainOnLowDisk:      v.flag("drain_on_low_disk"),
-		SwitchoverOnLowDisk: v.flag("switchover_on_low_disk"),
-		MayDiffer:           v.strs("may_differ"),
+	var o Operations
+	for _, k := range operationKeysOf(&o) {
+		if k.store != nil {
+			k.store(r, v, k.name)
+		}
 	}
 	r.replicationAccount(v, o)
 	r.rebuildUse(v, o)
@@ -124,7 +90,7 @@ func (r *reader) rebuildUse(v *values, o Operations) {
 	case len(o.RebuildCommand) == 0 && o.RebuildUser == "":
 	case o.ReplicationUser == "" && !v.bad["replication_user"]:
 		r.problem(v.path(k), printed, "a rebuild requires a replication account", "set replication_user and its password")
-	case o.StateSchema == "" && !v.bad["state_schema"]:
+	case o.Schema() == "" && !v.bad["state_schema"]:
 		r.problem(v.path(k), printed, "without the state table, other monitors cannot tell that a server is being rebuilt", "set state_schema, or remove this key")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -57,20 +58,35 @@ func TestOperations(t *testing.T) {
 	require.Equal(t, Operations{
 		ReplicationUser: "repl", ReplicationPassword: "hunter2", ReplicationTLS: true,
 		AutoFailover: true, AutoRejoin: true, EnforceReadOnly: true, EnforceWritable: true,
-		DeadPrimaryDelay: 5 * time.Minute, TrustEvidence: true, NoAcknowledger: NoAcknowledgerWait, RelayLog: RelayLogProceed, FailoverTimeout: time.Second, SwitchoverTimeout: time.Second,
+		DeadPrimaryDelay: 5 * time.Minute, TrustEvidence: true, NoAcknowledger: "wait", RelayLog: "proceed", FailoverTimeout: time.Second, SwitchoverTimeout: time.Second,
+		FailoverBlock: -1, MaxLoss: -1, LeaveEvents: true, LeaveSemiSync: true,
 		PromotionSQL: []string{"SET GLOBAL a=1", "SELECT '#;''\\'' /* -- ' */, \"-- \", `\\`; SELECT 5--2"}, DemotionSQL: []string{"DO 1"},
-		FenceCommand: []Secret{Secret(fence), "-p", "from env", ""}, FenceOnLostMajority: true, StateSchema: "a$1_", WriteProbe: "A.0$",
+		FenceCommand: []string{fence, "-p", "from env", ""}, FenceOnLostMajority: true, StateSchema: "a$1_", WriteProbe: "A.0$",
 		KeepConnections: []string{"backup"}, MayDiffer: []string{"max_connections"}, MinFreeDisk: 10, DrainOnLowDisk: true, SwitchoverOnLowDisk: true,
-		RebuildCommand: []Secret{Secret(fence), "-c", "x"}, RebuildUser: "backup", RebuildPassword: "from env", HealInterval: time.Hour, RebuildTimeout: time.Minute,
+		RebuildCommand: []string{fence, "-c", "x"}, RebuildUser: "backup", RebuildPassword: "from env", HealInterval: time.Hour, RebuildTimeout: time.Minute,
 	}, f.Clusters[0].Operations)
+}
+
+// A key without a field would be accepted and have no effect.
+func TestEveryOperationKeyHasAField(t *testing.T) {
+	stored := 0
+	for _, k := range operationKeys {
+		variant := strings.HasSuffix(k.name, "_password_file") || strings.HasSuffix(k.name, "_password_env")
+		require.Equal(t, variant, k.store == nil, k.name)
+		if !variant {
+			stored++
+		}
+	}
+	require.Equal(t, reflect.TypeFor[Operations]().NumField()-1, stored, "all but ReplicationTLSOptions, which are by server")
 }
 
 func TestOperationsThatAreNone(t *testing.T) {
 	f, err := Parse("x.toml", []byte(in(`replication_user = ""`, `dead_primary_delay = "0s"`, `fence_command = []`, `rebuild_command = []`, `rebuild_user = ""`, `promotion_sql_file = ""`,
 		`state_schema = ""`, `write_probe = ""`, `relay_log = "abort"`)), nil)
 	require.NoError(t, err)
-	require.Equal(t, Operations{NoAcknowledger: NoAcknowledgerWait, RelayLog: RelayLogAbort, FailoverTimeout: 90 * time.Second, SwitchoverTimeout: 10 * time.Second,
-		FailoverBlock: time.Hour, MaxLoss: time.Minute, HealInterval: time.Hour, RebuildTimeout: 12 * time.Hour, MoveEvents: true, MoveSemiSync: true, KeepConnections: []string{}, MayDiffer: []string{}}, f.Clusters[0].Operations)
+	require.Equal(t, Operations{NoAcknowledger: "wait", RelayLog: "abort", FailoverTimeout: 90 * time.Second, SwitchoverTimeout: 10 * time.Second,
+		FailoverBlock: time.Hour, MaxLoss: time.Minute, HealInterval: time.Hour, RebuildTimeout: 12 * time.Hour, StateSchema: "-"},
+		f.Clusters[0].Operations)
 }
 
 func TestReplicationPassword(t *testing.T) {
@@ -80,7 +96,7 @@ func TestReplicationPassword(t *testing.T) {
 	} {
 		f, err := Parse(filepath.Join(dir, "x.toml"), []byte(in(`replication_user = "repl"`, line, `auto_rejoin = true`)), environment("PW", "from env"))
 		require.NoError(t, err, line)
-		require.Equal(t, want, f.Clusters[0].Operations.ReplicationPassword.Reveal(), line)
+		require.Equal(t, want, f.Clusters[0].Operations.ReplicationPassword, line)
 	}
 
 	path := filepath.Join(dir, "x.toml")

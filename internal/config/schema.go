@@ -46,6 +46,8 @@ type key struct {
 	// hide keeps a refused value out of messages, since people may put a secret
 	// there by mistake.
 	hide bool
+	// store is set for the keys of operations, other than the variants of a password.
+	store store
 	// keys are those of a table.
 	keys []key
 	// limit is the maximum number of tables, or 0 for none.

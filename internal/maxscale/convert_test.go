@@ -53,11 +53,11 @@ func TestConvert(t *testing.T) {
 	o, s := c.Operations, c.Servers
 	require.Equal(t, "Shop-Monitor", c.Name)
 	require.Equal(t, "`hunter2#;$$%(user)s\\", c.Password.Reveal())
-	require.Equal(t, c.Password, o.ReplicationPassword)
+	require.Equal(t, c.Password.Reveal(), o.ReplicationPassword)
 	require.Equal(t, []string{"maxscale", "other"}, c.TrustedLockUsers)
 	require.Equal(t, []time.Duration{time.Second, 2 * time.Second, 20 * time.Second}, []time.Duration{c.Interval, c.Timeout, o.SwitchoverTimeout})
 	require.True(t, o.AutoFailover && o.AutoRejoin && o.EnforceReadOnly && o.ReplicationTLS)
-	require.False(t, c.Passive || o.MoveEvents || o.EnforceWritable)
+	require.False(t, c.Passive || !o.LeaveEvents || o.EnforceWritable)
 	require.Zero(t, c.Failcount)
 	require.Equal(t, []string{"db-1", "db1.example.com:3307", "required"}, []string{s[0].Name, s[0].Address, s[0].TLS.Mode})
 	require.Equal(t, []string{"db2_host:3306", "[2001:db8::2]:3306", "DB2_PASSWORD"}, []string{s[1].Address, s[1].PrivateAddress, s[1].Password.Reveal()})

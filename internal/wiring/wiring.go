@@ -31,7 +31,7 @@ func Config(c config.Cluster, version string) (monitor.Config, error) {
 		Quorum: mode, Interval: c.Interval, Timeout: c.Timeout, Failcount: c.Failcount, AllowUnsafeFailcount: c.AllowUnsafeFailcount,
 		WaitTimeoutFloor: c.WaitTimeoutFloor, ServerLock: c.ServerLock, PrimaryLock: c.PrimaryLock,
 		TrustedLockUsers: c.TrustedLockUsers, Passive: c.Passive, LagLimit: c.LagLimit,
-		Policy: policy(c.Operations),
+		Policy: operation.Policy(c.Operations),
 	}
 	cfg.Policy.ReplicationTLSOptions = replicationTLS(c.Servers)
 	if cfg.LagLimit == 0 {
@@ -67,49 +67,6 @@ func replicationTLS(servers []config.Server) map[string]topology.ReplicationTLS 
 		return nil
 	}
 	return options
-}
-
-// policy makes what the operator lets the monitor change. Where the zero value of
-// a Policy stands for the default, "none" has a value of its own.
-func policy(o config.Operations) operation.Policy {
-	p := operation.Policy{
-		ReplicationUser: o.ReplicationUser, ReplicationPassword: o.ReplicationPassword.Reveal(), ReplicationTLS: o.ReplicationTLS,
-		AutoFailover: o.AutoFailover, AutoRejoin: o.AutoRejoin, EnforceReadOnly: o.EnforceReadOnly, EnforceWritable: o.EnforceWritable,
-		DeadPrimaryDelay: o.DeadPrimaryDelay, TrustEvidence: o.TrustEvidence, RelayLog: operation.RelayLog(o.RelayLog),
-		FailoverTimeout: o.FailoverTimeout, SwitchoverTimeout: o.SwitchoverTimeout, FailoverBlock: o.FailoverBlock,
-		NoAcknowledger: operation.NoAcknowledger(o.NoAcknowledger), SameSiteOnly: o.SameSiteOnly, SilentPrimaryDelay: o.SilentPrimaryDelay,
-		LeaveEvents: !o.MoveEvents, LeaveSemiSync: !o.MoveSemiSync, PromotionSQL: o.PromotionSQL, DemotionSQL: o.DemotionSQL,
-		RebuildUser: o.RebuildUser, RebuildPassword: o.RebuildPassword.Reveal(), RebuildTimeout: o.RebuildTimeout,
-		FenceOnLostMajority: o.FenceOnLostMajority, StateSchema: o.StateSchema, WriteProbe: o.WriteProbe,
-		KeepConnections: o.KeepConnections, MinFreeDisk: o.MinFreeDisk, DrainOnLowDisk: o.DrainOnLowDisk, SwitchoverOnLowDisk: o.SwitchoverOnLowDisk,
-		AutoRebuild: o.AutoRebuild, SalvageDir: o.SalvageDir, HealInterval: o.HealInterval,
-		MayDiffer: o.MayDiffer,
-	}
-	if len(p.KeepConnections) == 0 {
-		p.KeepConnections = nil
-	}
-	if len(p.MayDiffer) == 0 {
-		p.MayDiffer = nil
-	}
-	if p.FailoverBlock == 0 {
-		p.FailoverBlock = -1
-	}
-	if p.MaxLoss = o.MaxLoss; p.MaxLoss == 0 {
-		p.MaxLoss = -1
-	}
-	if p.StateSchema == "" {
-		p.StateSchema = "-"
-	}
-	for _, s := range o.FenceCommand {
-		p.FenceCommand = append(p.FenceCommand, s.Reveal())
-	}
-	for _, s := range o.RestartCommand {
-		p.RestartCommand = append(p.RestartCommand, s.Reveal())
-	}
-	for _, s := range o.RebuildCommand {
-		p.RebuildCommand = append(p.RebuildCommand, s.Reveal())
-	}
-	return p
 }
 
 // TLS makes the TLS settings of a mode; nil for connections in the clear.

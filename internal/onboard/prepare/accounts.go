@@ -26,7 +26,7 @@ func wantedAccounts(cfg config.Cluster, s *Facts) []wantedAccount {
 	monitor := wantedAccount{user: own.User, password: own.Password, grants: monitorGrants(cfg.Operations, s)}
 	replicate := []dialect.Grant{{Privilege: "REPLICATION SLAVE"}}
 	if user := cfg.Operations.ReplicationUser; user != "" && user != monitor.user {
-		return []wantedAccount{monitor, {user, cfg.Operations.ReplicationPassword, replicate, true}}
+		return []wantedAccount{monitor, {user, config.Secret(cfg.Operations.ReplicationPassword), replicate, true}}
 	}
 	monitor.grants = append(monitor.grants, replicate...)
 	return []wantedAccount{monitor}
@@ -59,10 +59,11 @@ func (p *planner) checkReplicationAccount() error {
 	if o.ReplicationUser == "" {
 		return fmt.Errorf("cluster %s has no replication_user, which failover needs; add it and replication_password_file", p.cfg.Name)
 	}
-	if slices.ContainsFunc(p.cfg.Servers, func(s config.Server) bool { return s.User == o.ReplicationUser && s.Password != o.ReplicationPassword }) {
+	conflicts := func(s config.Server) bool { return s.User == o.ReplicationUser && s.Password.Reveal() != o.ReplicationPassword }
+	if slices.ContainsFunc(p.cfg.Servers, conflicts) {
 		return fmt.Errorf("user and replication_user are both %q but have different passwords; correct one of them", o.ReplicationUser)
 	}
-	if fault := topology.UnusablePassword(p.primary.Flavor, o.ReplicationPassword.Reveal()); fault.Code != "" {
+	if fault := topology.UnusablePassword(p.primary.Flavor, o.ReplicationPassword); fault.Code != "" {
 		return fmt.Errorf("%s; choose another password", fault.Text)
 	}
 	return nil

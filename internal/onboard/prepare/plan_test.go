@@ -30,7 +30,7 @@ func from(id int) []topology.Replication {
 // stock is s1 with the replicas s2 and s3, as a tutorial leaves them.
 func stock() *scene {
 	c := &scene{options: Options{AccountHosts: []string{"%"}}, s: make([]Facts, 3)}
-	c.cfg.Operations = config.Operations{ReplicationUser: "repl", ReplicationPassword: "hunter2", MoveSemiSync: true, StateSchema: "lockstep"}
+	c.cfg.Operations = config.Operations{ReplicationUser: "repl", ReplicationPassword: "hunter2", StateSchema: "lockstep"}
 	for i := range c.s {
 		s, name := &c.s[i], fmt.Sprint("s", i+1)
 		c.cfg.Servers = append(c.cfg.Servers, config.Server{Name: name, User: "mon", Password: "hunter3"})
@@ -87,7 +87,7 @@ func TestRefusals(t *testing.T) {
 		"would have no password":   func(c *scene) { c.cfg.Operations.ReplicationPassword = "" },
 		"never changes a password": func(c *scene) { c.s[1].Accounts["repl"] = Account{Hosts: []string{"%"}, Refusal: errDenied} },
 		"32": func(c *scene) {
-			c.mySQL("8.4.0").cfg.Operations.ReplicationPassword = config.Secret(strings.Repeat("x", 33))
+			c.mySQL("8.4.0").cfg.Operations.ReplicationPassword = strings.Repeat("x", 33)
 		},
 		"leave out --keep-flushing": func(c *scene) { c.options.KeepFlushing, c.s[1].Version.Patch = true, 8 },
 		"s3 is a delayed replica":   func(c *scene) { c.mySQL("8.4.0").s[2].Replication[0].Delay = 60 },

@@ -21,11 +21,11 @@ var grantee = regexp.MustCompile(" TO (`[^`]*`@`[^`]*`)")
 
 func monitorGrants(o config.Operations, s *Facts) []dialect.Grant {
 	spec := account.Spec{Dialect: s.dialect(), Operate: true, Disks: o.MinFreeDisk > 0}
-	if o.StateSchema != "" {
-		spec.StateSchema = identifier(o.StateSchema)
+	if o.Schema() != "" {
+		spec.StateSchema = identifier(o.Schema())
 	}
 	grants := account.Grants(spec)
-	if schema, name, ok := strings.Cut(o.WriteProbe, "."); ok && schema != o.StateSchema {
+	if schema, name, ok := strings.Cut(o.WriteProbe, "."); ok && schema != o.Schema() {
 		table := identifier(schema) + "." + identifier(name)
 		for _, privilege := range []string{"SELECT", "INSERT", "UPDATE"} {
 			grants = append(grants, dialect.Grant{Privilege: privilege + " ON " + table})

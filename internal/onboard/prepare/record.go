@@ -17,13 +17,13 @@ import (
 const recordAge = 10 * time.Second
 
 func stateTable(cfg config.Cluster) statetable.Table {
-	return statetable.Table{Schema: cfg.Operations.StateSchema, Cluster: cfg.Name}
+	return statetable.Table{Schema: cfg.Operations.Schema(), Cluster: cfg.Name}
 }
 
 // recordSemiSync writes what a monitor would have recorded. The drop-in starts the primary without semi-sync,
 // and a monitor restores only what it finds in the state table.
 func (p *planner) recordSemiSync(settings topology.SemiSync) {
-	if p.cfg.Operations.StateSchema == "" {
+	if p.cfg.Operations.Schema() == "" {
 		p.note("Without state_schema, semi-sync stays off if %s restarts while no lockstepd runs. Run prepare again then.", p.Primary)
 		return
 	}
@@ -51,7 +51,7 @@ func (p *planner) recordSemiSync(settings topology.SemiSync) {
 // recorded reads this server's copy of the semi-sync row; the zero Row if it has none.
 func (s *session) recorded(ctx context.Context) (statetable.Row, error) {
 	const noDatabase, noTable = 1049, 1146
-	if s.cluster.cfg.Operations.StateSchema == "" {
+	if s.cluster.cfg.Operations.Schema() == "" {
 		return statetable.Row{}, nil
 	}
 	rows, err := s.Query(ctx, stateTable(s.cluster.cfg).Select())

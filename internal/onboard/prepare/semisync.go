@@ -20,7 +20,7 @@ var neverMS = strconv.FormatInt(never.Milliseconds(), 10)
 
 // chooseAcknowledgers sets semi-sync up only if the primary can still commit after any one server has failed.
 func (p *planner) chooseAcknowledgers() {
-	if p.options.Async || !p.cfg.Operations.MoveSemiSync {
+	if p.options.Async || p.cfg.Operations.LeaveSemiSync {
 		p.note("Semi-sync is left as it is (--async or move_semi_sync = false). Without it a failover can lose the last commits.")
 		return
 	}
@@ -86,7 +86,7 @@ func (p *planner) installPlugins() {
 func (p *planner) primaryWrites() {
 	s := p.primary
 	weak := len(p.acknowledgers) > 0 && s.SemiSync.Weakness() != ""
-	marker := statement("CREATE DATABASE IF NOT EXISTS " + identifier(cmp.Or(p.cfg.Operations.StateSchema, "lockstep")))
+	marker := statement("CREATE DATABASE IF NOT EXISTS " + identifier(cmp.Or(p.cfg.Operations.Schema(), "lockstep")))
 	switch source, _ := p.link(s); {
 	case !s.Writable():
 		p.manual("The primary %s is read-only. Start lockstepd with enforce_writable = true, or run SET GLOBAL read_only=0 there.", s.Name)
