@@ -3,6 +3,9 @@
 // observation to the next state and a decision. It does no I/O, reads no clock
 // and has its randomness injected.
 //
+// Programs use only [Mode], [Role] and [Tally], which appear in a monitor's configuration and view. To
+// elect a leader of your own, use package election/leader.
+//
 // It promises that with MajorityOfAll two monitors never both have the role
 // Primary on leases that have not run out (package locks has the argument), and
 // that a monitor without a majority asks for every lock that it has to be

@@ -2,6 +2,8 @@
 // how they are asked for, taken and released on one server, for how long an
 // answer may be believed, and the timing that makes stale locks safe.
 //
+// The package is part of the monitor. Programs use only [Timing], which a monitor returns.
+//
 // On every server there are two locks that matter to all monitors, Lockstep or
 // MaxScale: the server lock (one vote) and the primary lock ("write here").
 // Two more tell Lockstep monitors apart from others and show whether they run

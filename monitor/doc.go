@@ -2,8 +2,9 @@
 // with other monitors of the same cluster, through advisory locks on the servers
 // alone, and tells at any time which server is the primary.
 //
-// New makes a Monitor, Run runs it until its context ends and then releases all
-// locks, View and Primary tell what is true now, Watch follows changes.
+// The package is meant for use: [New] with a [Config], then [Monitor.Run], [Monitor.View],
+// [Monitor.Primary], [Monitor.Watch] and [Monitor.Command]; see docs/embedding.md. [Clock], [Fleet],
+// [WithClock], [WithFleet] and [WithRand] exist for the simulation.
 //
 // What it promises: with majority_of_all at most one monitor has the role
 // primary at any time; a view is never believed for longer than the locks behind

@@ -1,6 +1,9 @@
 // Package leader elects one leader among the instances of a program, using advisory locks on MariaDB or
 // MySQL servers. It needs no table, privilege or replication, and does not interfere with Lockstep's monitors.
 //
+// The package is meant for use: [New] makes an [Elector] from a [Config], and [Elector.Run] takes part
+// in the election.
+//
 // With election.MajorityOfAll, the leases of two leaders never overlap. With election.MajorityOfRunning,
 // each side of a network partition can elect a leader. The package does not fence: work that ignores
 // its context, or a process that was frozen, can still act after its lease has ended.

@@ -2,6 +2,9 @@
 // load balancers, the stream of views, and HAProxy's agent check. Handlers touch
 // no server of the clusters: they read views, and hand commands to the monitor.
 //
+// The package is meant for programs that serve their own monitors: [Handler], with [WithAuth] and
+// [WithMetrics], [NewServer] and [ServeAgent].
+//
 // What it says about the primary is what the view says. Where the view offers none,
 // or has expired, every check fails.
 package api

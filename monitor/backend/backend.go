@@ -2,6 +2,8 @@
 // and one goroutine a server, which probes it, keeps its locks alive and carries
 // out lock actions on it. It is the only package of the monitor that speaks SQL.
 //
+// The package is part of the monitor and is not meant for use by other programs.
+//
 // A server that hangs delays nothing but itself: Observe waits for it only for a
 // part of the first interval, and the connections to the others are refreshed on
 // their own schedule.

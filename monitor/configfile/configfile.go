@@ -1,6 +1,8 @@
 // Package configfile loads lockstepd's TOML file for a program that embeds a monitor, so that
 // both use the same servers, accounts and timing.
 //
+// The package is meant for use: [Load] returns a [File].
+//
 // The whole file is validated, but only the clusters are returned. Listeners, hooks, service
 // discovery, tracing and max_failovers belong to the daemon.
 package configfile

@@ -3,6 +3,10 @@
 // the primary to service discovery (Consul, etcd, ZooKeeper), and leads HAProxy and
 // ProxySQL to it.
 //
+// The package is meant for programs that run their own monitors: [Follow] delivers each [Event],
+// [NewHooks] runs hooks, [Register] writes to a [Store], [Enlist] to a [ConsulService], and [Drive]
+// updates a [Proxy].
+//
 // Nothing here holds up a monitor: views are read when they are wanted, queues are
 // bounded, and what cannot be delivered is counted and logged. What is published is
 // what the view says; where it offers no primary, none is published.

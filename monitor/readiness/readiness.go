@@ -1,6 +1,9 @@
 // Package readiness answers one question: if the primary died now, would an automatic failover end
 // with a writable primary that has every acknowledged row? It runs the election's count and the
 // planner's decisions on that assumption, and does no I/O.
+//
+// Programs use only what a monitor's view holds: [Verdict], [Blocker], [State], [Loss] and the Code
+// constants.
 package readiness
 
 import (

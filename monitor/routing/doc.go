@@ -2,6 +2,9 @@
 // go to the server that is the primary, reads to replicas that are good enough for
 // them, and a failover is a pause.
 //
+// The package is meant for use. Most programs need only [Open], [Options], a [Source], the [Router]
+// and a [Level].
+//
 // A [Router] follows a [Source]: a monitor in the same process ([FromMonitor]), a
 // lockstepd ([FromURL]), or the locks on the servers alone ([FromLocks]). It gives
 // handles of type *sql.DB, and a driver.Connector for what makes its own, so that

@@ -1,6 +1,8 @@
 // Package dialect chooses, for a server, the statements of its flavour: MariaDB's
 // or MySQL's. Plans are made of what all flavours can do; where one has no need of
 // a statement, it is "" or nil here and no step is made of it.
+//
+// The package is part of the monitor and is not meant for use by other programs.
 package dialect
 
 import (

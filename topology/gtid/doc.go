@@ -2,6 +2,9 @@
 // questions a failover depends on: which of two servers has more, whether one
 // can replicate from the other, which transactions exist on a replica only.
 //
+// Programs may use [Position] and [Set], with [ParsePosition], [ParseSet], [ComparePositions] and
+// [CompareSets]. The rest serves the monitor's planners.
+//
 // The two flavours share nothing but the word, so each has its own types.
 //
 // MariaDB names a transaction domain-server-sequence ([GTID]). A server tells

@@ -1,6 +1,8 @@
 // Package mariadb is the MariaDB dialect: which statements show the state of a
 // server, how their results are read, and what its error codes mean. It sends
 // nothing itself.
+//
+// The package is part of the monitor and is not meant for use by other programs.
 package mariadb
 
 import (

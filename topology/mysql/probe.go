@@ -2,6 +2,8 @@
 // statements show the state of a server, how their results are read, and which
 // change it. It sends nothing itself.
 //
+// The package is part of the monitor and is not meant for use by other programs.
+//
 // Statements and variables were renamed during the life of 8.0: a Dialect knows
 // the words of one version. Semi-synchronous replication is a plugin, in two
 // versions with different names; a server may have none.

@@ -7,6 +7,8 @@
 //
 // The DSN is that of go-sql-driver/mysql with a list of servers. docs/routing.md describes its
 // additional parameters. Each sql.Open starts a [routing.Router], and closing the handle stops it.
+//
+// The package is meant for use, through the blank import alone.
 package sqldriver
 
 import (
