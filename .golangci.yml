@@ -47,6 +47,7 @@ linters:
             - "!**/internal/onboard/inspect/**"
             - "!**/internal/test/testdb/**"
             - "!**/internal/test/fakedb/**"
+            - "!**/internal/test/suite/**"
             - "!**/internal/test/sim/**"
             - "!**/integration/**"
             - "!**/cmd/**"

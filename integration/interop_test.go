@@ -48,7 +48,6 @@ func TestFollowsAnotherProgram(t *testing.T) {
 	program[0].lock(locks.DefaultPrimaryLock)
 	until(t, m, 5*time.Second, "the program is followed again", offers("s1"))
 
-	w := record(m)
 	left := time.Now()
 	var closing sync.WaitGroup
 	for _, cl := range program {
@@ -60,7 +59,6 @@ func TestFollowsAnotherProgram(t *testing.T) {
 	})
 	t.Logf("took over %v after the program left", time.Since(left).Round(time.Millisecond))
 	until(t, m, 5*time.Second, "the monitor settles", func(v monitor.View) bool { return v.Monitor.Role == election.Primary })
-	require.Zero(t, w.stop().without(), "the monitor that took over offered none for a time")
 }
 
 // TestLocksOfTwoConnections has the two locks of a server on two connections:

@@ -153,3 +153,21 @@ func TestAbsentReplicaDelaysNoSwitchover(t *testing.T) {
 		require.Equal(t, "s2", c.check.published.name, "seed %d: %+v", c.seed, leader.Operations())
 	})
 }
+
+// TestLoneSuccessorKeepsNamingThePrimary stops the leader of two monitors. The other has no rival for the locks.
+func TestLoneSuccessorKeepsNamingThePrimary(t *testing.T) {
+	t.Parallel()
+	eachSettled(t, func(c *cluster, leader *instance) {
+		others := slices.DeleteFunc(slices.Clone(c.monitors), func(m *instance) bool { return m == leader })
+		for _, m := range others[1:] {
+			c.halt(m)
+		}
+		c.w.run(c.w.now + c.opt.Interval)
+		c.halt(leader)
+		until(t, c, 3*c.opt.Interval, c.opt.Interval/200, func() bool {
+			require.True(t, namesPrimary(others[0]), "seed %d at %v: %s", c.seed, c.w.now, others[0].View().Reason)
+			return false
+		})
+		require.True(t, others[0].View().Monitor.PrimaryLockHeld, "seed %d", c.seed)
+	})
+}

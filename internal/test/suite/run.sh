@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs one of the two test suites; see docs/testing.md.
 #
-#   run.sh core       every test that does not call suite.Extended
+#   run.sh core       unit tests, the simulation and a few failovers on real servers
 #   run.sh extended   exactly the tests that the last core run deferred
 set -eu
 cd "$(dirname "$0")/../../.."
@@ -13,8 +13,22 @@ deferred=$PWD/bin/deferred-tests
 # there, and makes them up to eight times slower.
 sequential='/(election|locks|topology(/.*)?|internal/test/sim)$'
 
+# The core suite runs these tests of package integration, and defers the rest of it.
+core_integration='TestFailoverKilledPrimary
+TestFailoverHungPrimary
+TestPowerFailureWaitsForThePrimary
+TestSwitchoverUnderLoad
+TestFollowsAnotherProgram
+TestRoutingKilledPrimary'
+
+log=$(mktemp)
+trap 'rm -f "$log"' EXIT
+
 # Tests on real servers mostly wait, so more of them run at once than there are cores.
-gotest() { "$go" test -vet=off -count=1 -timeout "${TESTTIMEOUT:-40m}" -parallel "$parallel" "$@"; }
+gotest() {
+	{ "$go" test -vet=off -count=1 -timeout "${TESTTIMEOUT:-40m}" -parallel "$parallel" "$@" 2>&1 || echo "FAIL go test"; } |
+		grep --line-buffered -v 'no test files' | tee -a "$log"
+}
 
 failed=0
 case ${1:-} in
@@ -23,13 +37,19 @@ core)
 	mkdir -p bin
 	rm -f "$deferred"
 	export LOCKSTEP_DEFERRED="$deferred.new"
-	: >"$LOCKSTEP_DEFERRED"
-	packages=$("$go" list ./...)
-	# The longest package starts first, and the others run beside it.
+	all=$(sed -n 's/^func \(Test[A-Za-z0-9_]*\)(t \*testing.T).*/\1/p' integration/*_test.go)
+	if missing=$(echo "$core_integration" | grep -Fvx "$all"); then
+		echo "package integration has no $missing: update core_integration in $0" >&2
+		exit 2
+	fi
+	echo "$all" | grep -Fvx "$core_integration" | awk -v dir="$PWD/integration" '{ print dir "\t^" $0 "$" }' >"$LOCKSTEP_DEFERRED"
+	packages=$("$go" list ./... | grep -v '/integration$')
+	gotest -race -run "^($(echo "$core_integration" | paste -s -d '|' -))\$" ./integration &
 	# shellcheck disable=SC2046 # a list of packages
-	gotest -race ./integration $(echo "$packages" | grep -Ev "$sequential") || failed=1
+	gotest -race $(echo "$packages" | grep -Ev "$sequential")
+	wait
 	# shellcheck disable=SC2046
-	gotest $(echo "$packages" | grep -E "$sequential") || failed=1
+	gotest $(echo "$packages" | grep -E "$sequential")
 	mv "$LOCKSTEP_DEFERRED" "$deferred"
 	echo "$(grep -c . "$deferred") tests are left to 'make test-extended'"
 	;;
@@ -43,16 +63,21 @@ extended)
 		xargs -0 -r -n 1 -P 2 internal/test/suite/run.sh package || failed=1
 	;;
 package)
-	parallel=${PARALLEL:-4}
+	parallel=${PARALLEL:-6}
 	race=-race
 	if echo "$2" | grep -Eq "$sequential"; then
 		race=-race=false
 	fi
-	gotest "$race" -run "$(awk -F '\t' -v dir="$2" '$1 == dir { print $2 }' "$deferred" | paste -s -d '|' -)" "$2" || failed=1
+	gotest "$race" -run "$(awk -F '\t' -v dir="$2" '$1 == dir { print $2 }' "$deferred" | paste -s -d '|' -)" "$2"
 	;;
 *)
 	echo "usage: run.sh core|extended" >&2
 	exit 2
 	;;
 esac
+if grep -q '^FAIL' "$log"; then
+	printf '\nFailed:\n'
+	grep -E '^ *--- FAIL|^FAIL	|^panic:' "$log" || true
+	failed=1
+fi
 exit $failed
