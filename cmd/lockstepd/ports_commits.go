@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/forward"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // Neither statement needs a privilege, or the lock on the binary log that waiting commits hold.
@@ -21,7 +22,7 @@ const (
 	commitCounters = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_master_yes_tx', 'Rpl_semi_sync_master_no_tx', " +
 		"'Rpl_semi_sync_master_wait_sessions', 'Rpl_semi_sync_master_status', 'Uptime')"
 	commitSettings = "SELECT @@gtid_binlog_pos, @@rpl_semi_sync_master_enabled, LEAST(@@rpl_semi_sync_master_timeout, 1<<40), " +
-		"@@rpl_semi_sync_master_wait_point, @@rpl_semi_sync_master_wait_no_slave"
+		"@@rpl_semi_sync_master_wait_point, @@rpl_semi_sync_master_wait_no_slave, @@version"
 )
 
 // commitReader implements forward.CommitReader with the monitor's account.
@@ -64,12 +65,16 @@ func (r commitReader) read(ctx context.Context) (c forward.Commits, err error) {
 			return c, fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	var logged string
+	var logged, version string
 	var timeoutMS int64
 	s := topology.SemiSync{Known: true, FellBack: status["Rpl_semi_sync_master_status"] == "OFF"}
-	if err := conn.QueryRowContext(ctx, commitSettings).Scan(&logged, &s.PrimaryOn, &timeoutMS, &s.WaitPoint, &s.WaitNoReplica); err != nil {
+	err = conn.QueryRowContext(ctx, commitSettings).Scan(&logged, &s.PrimaryOn, &timeoutMS, &s.WaitPoint, &s.WaitNoReplica, &version)
+	if err != nil {
 		return c, err
 	}
+	// The counters were corrected some releases before this change of recovery. Distrusting too many only delays replies.
+	v, _ := topology.ParseVersion(version)
+	c.CountsKills = mariadb.TruncatesByRole(v)
 	s.Timeout = time.Duration(timeoutMS) * time.Millisecond
 	c.Lossless = s.Weakness() == ""
 	c.Logged, err = gtid.ParsePosition(logged)

@@ -32,7 +32,8 @@ type primary struct {
 
 func semiSynchronous(t *testing.T, test func(*testing.T, *primary)) {
 	virtual(t, func(t *testing.T, r *rig) {
-		p := &primary{rig: r, accepted: make(chan net.Conn, 1), commits: Commits{Lossless: true, Uptime: 100}, logged: 1, received: 1}
+		p := &primary{rig: r, accepted: make(chan net.Conn, 1), logged: 1, received: 1}
+		p.commits = Commits{Lossless: true, CountsKills: true, Uptime: 100}
 		settings := *r.settings.Load()
 		settings.ReadCommits = func(string) (CommitReader, error) { return p, nil }
 		r.Configure(settings)
@@ -167,6 +168,37 @@ func TestReplyToAKilledCommit(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestServerThatCountsAKillAsAcknowledged(t *testing.T) {
+	semiSynchronous(t, func(_ *testing.T, p *primary) {
+		p.set(func() { p.commits.CountsKills = false })
+		c := p.connect()
+		p.wait()
+		c.ask(time.Second)
+		p.set(func() { p.commits.Acknowledged++; p.commits.Waiting = 0 })
+		time.AfterFunc(3*time.Second, func() { p.set(func() { p.received++ }) })
+		held, arrived := c.reply(11)
+		require.True(t, arrived)
+		require.GreaterOrEqual(t, held, 3*time.Second)
+
+		p.set(func() { p.logged++; p.commits.Acknowledged++ })
+		c.ask(time.Second).passesWithin(2 * readGap)
+	})
+}
+
+func TestAsynchronousReplicaReleasesNoReply(t *testing.T) {
+	semiSynchronous(t, func(_ *testing.T, p *primary) {
+		p.set(func() {
+			p.changes = []change{func(v *monitor.View) { v.Servers[1].SemiSync = &monitor.SemiSyncView{} }}
+		})
+		c := p.connect()
+		p.wait()
+		c.ask(time.Second)
+		p.kill()
+		p.set(func() { p.received++ })
+		c.closedAfter(15 * time.Second)
+	})
 }
 
 func TestLateMemberOfAKilledGroup(t *testing.T) {

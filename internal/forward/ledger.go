@@ -17,6 +17,8 @@ type Commits struct {
 	// A restart, FLUSH STATUS and RESET MASTER reset the first two.
 	Acknowledged, Unacknowledged, Waiting uint64
 	Uptime                                uint64
+	// CountsKills is false if the server may count a killed wait as acknowledged, as older releases do.
+	CountsKills bool
 	// Logged is gtid_binlog_pos, read after the counters.
 	Logged gtid.Position
 }
@@ -46,6 +48,9 @@ func replicationOf(v monitor.View, primary monitor.ServerView, now time.Time, be
 		r.probe = reading{Commits: Commits{Logged: logged}, at: now.Add(-millis(primary.ProbeAgeMS + 1))}
 	}
 	for _, s := range v.Servers {
+		if s.SemiSync != nil && !s.SemiSync.Replica {
+			continue // a failover may give up what only an asynchronous replica has
+		}
 		for _, channel := range s.Replication {
 			if received, err := gtid.ParsePosition(channel.Received); err == nil && channel.SourceID == primary.ServerID {
 				r.received = append(r.received, received)
@@ -66,6 +71,11 @@ type ledger struct {
 	// stalled is true while commits wait or are killed, and none is acknowledged.
 	stalled bool
 
+	// distrust is true from a stall until a replica has received what was logged, if the server does not count kills.
+	// Acknowledgements are taken for kills meanwhile. misread is how many have been.
+	distrust bool
+	misread  uint64
+
 	last reading
 	// doubt is the oldest reading with unacknowledged commits that no replica is known to have.
 	doubt *reading
@@ -83,6 +93,7 @@ func (l *ledger) record(c Commits, sent, answered time.Time) {
 	if restarted { // recovery may have removed what the held replies confirm
 		*l, before = ledger{voidUntil: answered}, reading{}
 	}
+	c = l.recount(c, before.Commits)
 	reset := c.Acknowledged < before.Acknowledged || c.Unacknowledged < before.Unacknowledged
 	killed := reset || c.Unacknowledged != before.Unacknowledged
 	l.last, l.refused, l.probe = reading{c, sent, before.kills}, false, nil
@@ -107,8 +118,20 @@ func (l *ledger) record(c Commits, sent, answered time.Time) {
 	case trouble && l.troubleSince.IsZero():
 		l.troubleSince = sent
 	case trouble && sent.Sub(l.troubleSince) >= slowReply:
-		l.stalled = true
+		l.stalled, l.distrust = true, l.distrust || !c.CountsKills && c.Waiting > 0
 	}
+}
+
+// recount moves the acknowledgements that may have been kills to the other counter.
+func (l *ledger) recount(c, before Commits) Commits {
+	switch counted := before.Acknowledged + l.misread; {
+	case c.Acknowledged < counted: // the counters were reset
+		l.misread = 0
+	case l.distrust:
+		l.misread += c.Acknowledged - counted
+	}
+	c.Acknowledged, c.Unacknowledged = c.Acknowledged-l.misread, c.Unacknowledged+l.misread
+	return c
 }
 
 // fail takes in a query without an answer. refused is true if the server is running and has rejected it.
@@ -126,6 +149,7 @@ func (l *ledger) fail(refused bool, now time.Time) {
 func (l *ledger) settle(r *replication) {
 	for l.doubt != nil && (l.last.Acknowledged > l.doubt.Acknowledged || r.has(l.doubt.Logged)) {
 		l.advance(l.doubt.at)
+		l.distrust = false
 		if l.doubt.kills == l.last.kills {
 			l.doubt = nil
 		} else {
