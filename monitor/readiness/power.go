@@ -54,6 +54,10 @@ func unsafeSettings(s *topology.Server, all []topology.Server) (causes, fixes []
 	case topology.MayTruncate(all):
 		causes = append(causes, fmt.Sprintf("%s=%s in a cluster with semi-sync recovery (init_rpl_role)", flushLog, d.FlushLog))
 		fixes = append(fixes, flushLog+"=3")
+	case s.Flavor == topology.MariaDB && s.SemiSync.ReplicaOn && s.Version.AtLeast(10, 6, 0):
+		// A server does not show an option that was put into its my.cnf after it started.
+		causes = append(causes, fmt.Sprintf("%s=%s (unsafe if my.cnf has init_rpl_role, as prepare's drop-in does)", flushLog, d.FlushLog))
+		fixes = append(fixes, flushLog+"=3")
 	case d.FlushLog != topology.FlushAtPrepare:
 		causes, fixes = append(causes, fmt.Sprintf("%s=%s", flushLog, d.FlushLog)), append(fixes, flushLog+"=1")
 	}
