@@ -48,6 +48,9 @@ func (pl planner) unproven(donor int) (faults []topology.Fault) {
 	if copies == 0 {
 		return pl.unknownLoss(donor)
 	}
+	if pl.hasAllOfRestartedPrimary(donor) {
+		return nil
+	}
 	for j := range pl.c.Servers {
 		if f := pl.gapFault(j, donor); f.Code != "" {
 			faults = append(faults, f)
@@ -57,6 +60,14 @@ func (pl planner) unproven(donor int) (faults []topology.Fault) {
 		return nil // each commit is also on a replica that shows it
 	}
 	return faults
+}
+
+// hasAllOfRestartedPrimary reports whether the primary is back with every confirmed commit, and the donor has them too.
+// Absent replicas get failover_timeout to return, because one that has more, though unconfirmed, will need a rebuild.
+func (pl planner) hasAllOfRestartedPrimary(donor int) bool {
+	p := &pl.c.Servers[pl.c.Primary]
+	back := p.Evidence == topology.Outdated && p.ReadOnly == topology.Yes && p.Durability.KeepsCommits()
+	return back && pl.c.Now >= p.StartedAt+pl.p.FailoverTimeout && pl.c.lacking(donor, p.BinlogPos) == ""
 }
 
 // guaranteedCopies is how many replicas have received each confirmed commit. If the primary's settings are not
@@ -87,9 +98,13 @@ func (pl planner) gapFault(j, donor int) topology.Fault {
 		}
 	}
 	waitForPrimary := "bring " + primary + " back, which has them, " + acceptLoss
+	awaited := primary + " or " + s.Name
+	if c.Servers[c.Primary].Evidence.Reachable() {
+		awaited = s.Name
+	}
 	switch {
 	case !s.Up():
-		return topology.Fault{Code: codeAcknowledgerDown, Remedy: fmt.Sprintf("bring %s or %s back, %s", primary, s.Name, acceptLoss),
+		return topology.Fault{Code: codeAcknowledgerDown, Remedy: "bring " + awaited + " back, " + acceptLoss,
 			Text: fmt.Sprintf("%s does not answer (%s) and may be the only replica that received the last commits of %s", s.Name, s.Evidence, primary)}
 	case gap.Cause == receipts.Unproven:
 		return topology.Fault{Code: codeRelayLogLost, Remedy: waitForPrimary,

@@ -2,6 +2,7 @@ package operation
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -87,4 +88,39 @@ func TestSwitchoverFromARestartedPrimary(t *testing.T) {
 	for _, st := range plan.Steps {
 		require.NotContains(t, st.Undo, "read_only=0", "a failure leaves the primary read-only")
 	}
+}
+
+func TestRestartedPrimaryProvesWhatWasConfirmed(t *testing.T) {
+	t.Parallel()
+	for name, x := range map[string]struct {
+		flush   topology.FlushLevel
+		running time.Duration
+		refused bool
+	}{
+		"durable":            {topology.FlushAtCommit, 10 * time.Minute, false},
+		"only just returned": {topology.FlushAtCommit, second, true},
+		"not durable":        {topology.FlushAtPrepare, 10 * time.Minute, true},
+	} {
+		restarted := func(s *topology.Server) {
+			s.StartedAt, s.Durability = start-x.running, topology.Durability{SyncBinlog: topology.Yes, FlushLog: x.flush, Truncates: topology.Yes}
+		}
+		c := cluster(server(1, evidence(topology.Outdated), readOnly, strong, restarted),
+			replica(2, 1, lost, acknowledges, applied("0-1-101"), received("0-1-101")), replica(3, 1, silent, acknowledges))
+		c.Gaps = gapOf("s3", receipts.Unreachable, "")
+		_, err := PlanFailover(c, policy(), Request{})
+		if x.refused {
+			require.ErrorContains(t, err, "bring s3 back", name)
+		} else {
+			require.NoError(t, err, name)
+		}
+	}
+}
+
+func TestReplicaThatStartsWritableIsNotAdopted(t *testing.T) {
+	t.Parallel()
+	writable := func(s *topology.Server) { s.ReadOnly = topology.No }
+	c := cluster(server(1, down, strong), replica(2, 1, threads("No", "No"), acknowledges, writable), replica(3, 1, lost, acknowledges))
+	c.Gaps = gapOf("s2", receipts.Discarded, "")
+	_, err := PlanFailover(c, policy(), Request{})
+	require.ErrorContains(t, err, "s2 has restarted")
 }

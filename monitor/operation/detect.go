@@ -162,8 +162,11 @@ func (d *Detector) unconfirmed(s Sight, why string) Verdict {
 		v.Alive, v.Reason = true, fmt.Sprintf("%s does not answer this monitor (%s), but it is alive: %s%s", p.Name, p.Evidence, alive, note)
 	default:
 		v.At = d.locksExpireAt(s)
-		v.Reason = fmt.Sprintf("%s does not answer (%s) and is not confirmed dead: %s; its locks and all leases expire in %v%s",
-			p.Name, p.Evidence, why, max(v.At-s.Now, 0).Round(100*time.Millisecond), note)
+		state := fmt.Sprintf("does not answer (%s) and is not confirmed dead: %s", p.Evidence, why)
+		if p.Evidence.Reachable() {
+			state = "answers, but cannot remain the primary: " + p.Why()
+		}
+		v.Reason = fmt.Sprintf("%s %s; its locks and all leases expire in %v%s", p.Name, state, max(v.At-s.Now, 0).Round(100*time.Millisecond), note)
 	}
 	return v
 }

@@ -190,6 +190,9 @@ func (f *failoverPlanner) adopt(i int) (Plan, error) {
 	case f.pl.p.RelayLog != RelayLogProceed:
 		f.checkDiscarded(i) // an operator may have made it writable
 	}
+	if f.c.linkFrom(i, f.c.Primary) != nil && len(f.k.refusals) == 0 {
+		f.pl.proveComplete(f.k, i) // a promotion removes that channel first, so it may merely have started writable
+	}
 	plan := Plan{Kind: Failover, From: f.from.Name, To: to.Name,
 		Reason: to.Name + " was promoted already: it is writable, has no replication source, and no other server has a transaction that it lacks"}
 	if f.semiSync.PrimaryOn && !f.from.Up() {

@@ -15,7 +15,7 @@ import (
 func (c *Controller) Track(s *snapshot.Snapshot, countedAt time.Duration) {
 	c.receipts.Observe(receipts.Input{
 		Servers: s.Servers, Graph: s.Graph, Primary: snapshot.LikelyPrimary(s.Servers, s.Primary.Current),
-		Intact: c.store.State().Intact.Covers, CountedAt: countedAt,
+		Intact: c.store.State().Intact.Lists, CountedAt: countedAt,
 	})
 }
 

@@ -44,8 +44,8 @@ type Input struct {
 	Graph   topology.Graph
 	// Primary is the index of the primary, up or down; negative for none.
 	Primary int
-	// Intact reports whether another monitor has recorded that a server has had no gap since it started.
-	Intact func(*topology.Server) bool
+	// Intact says whether a server had no gap when a monitor last recorded that; Unknown if it has restarted since.
+	Intact func(*topology.Server) topology.Tri
 	// CountedAt is the time of the primary's probe with which all its semi-sync clients were last found among the
 	// replicas that answer; zero if the last count does not show that.
 	CountedAt time.Duration
@@ -71,6 +71,8 @@ type server struct {
 	lost   Cause
 	lostAt time.Duration
 	upTo   gtid.Position
+	// reachedEnd stands in for the proof that Unproven lacks, until the primary answers or a record contradicts it.
+	reachedEnd bool
 
 	// away is nil while it answers.
 	away *absence
@@ -136,7 +138,7 @@ func (s *server) answered(in Input, i int) {
 	}
 	// While there is a gap, it also counts whether it acknowledged before.
 	s.acknowledges = acknowledges(sv, link) || s.acknowledges && (link != nil || s.last.EverSeen)
-	s.idle = link == nil || link.IO == "No" || link.IO != "Yes" && !answers(&in.Servers[in.Primary])
+	s.idle = stopped(sv) || link != nil && link.IO != "Yes" && !answers(&in.Servers[in.Primary])
 	s.last, s.link, s.replicates, s.away = *sv, link, len(sv.Replication) > 0, nil
 }
 
@@ -185,7 +187,7 @@ func (s *server) missed(in Input, sv *topology.Server) {
 	ended := sv.Evidence == topology.Refused
 	if !answers(p) {
 		// Behind a partition the two may meet again.
-		s.idle = s.idle && (s.link == nil || s.link.IO == "No" || ended || p.Evidence == topology.Refused)
+		s.idle = s.idle && (stopped(&s.last) || ended || p.Evidence == topology.Refused)
 		return
 	}
 	// A primary that has restarted and is still read-only may have less than this server.
@@ -202,9 +204,13 @@ func (s *server) missed(in Input, sv *topology.Server) {
 // settle bounds a loss by the primary's position, and ends a gap that has been filled.
 func (s *server) settle(in Input, sv *topology.Server) {
 	p := &in.Servers[in.Primary]
-	caughtUp := s.link != nil && s.link.Heartbeats > 0 // a source sends heartbeats only at the end of its log
-	if s.lost == Unproven && (caughtUp || in.Intact(sv)) {
-		s.lost = Bounded
+	if s.lost == Unproven && s.away == nil {
+		recorded := in.Intact(sv)
+		if recorded == topology.Yes {
+			s.lost = Bounded
+		}
+		// MariaDB sends heartbeats only at the end of its log. MySQL also sends one for the GTIDs that it skips.
+		s.reachedEnd = recorded == topology.Unknown && sv.Flavor == topology.MariaDB && s.link != nil && s.link.Heartbeats > 0
 	}
 	if s.lost != Bounded && answers(p) && p.SentAt >= s.lostAt {
 		s.lost, s.upTo = Bounded, position(p, sv)
@@ -221,6 +227,11 @@ func (s *server) settle(in Input, sv *topology.Server) {
 	if s.lost == Bounded && s.upTo.IsEmpty() {
 		s.acknowledges = acknowledges(sv, s.link)
 	}
+}
+
+// stopped includes the channels to other replicas, which pass on what the primary has sent.
+func stopped(sv *topology.Server) bool {
+	return !slices.ContainsFunc(sv.Replication, func(r topology.Replication) bool { return r.IO != "No" })
 }
 
 func acknowledges(sv *topology.Server, link *topology.Replication) bool {
@@ -258,6 +269,9 @@ func (t *Tracker) Gaps(primary string) map[string]Gap {
 	var gaps map[string]Gap
 	for name, s := range t.servers {
 		gap := Gap{Cause: s.lost, UpTo: s.upTo, Acknowledges: s.acknowledges}
+		if s.lost == Unproven && s.reachedEnd {
+			gap.Cause = Bounded
+		}
 		if s.away != nil && s.replicates && !s.accountedFor() {
 			gap.Cause = Unreachable
 		}

@@ -17,7 +17,7 @@ type world struct {
 	servers   []topology.Server
 	now       time.Duration
 	countedAt time.Duration
-	recorded  bool
+	recorded  topology.Tri
 }
 
 type event func(*world)
@@ -34,7 +34,8 @@ func newWorld() *world {
 	w := &world{now: time.Hour}
 	for n := 1; n <= 3; n++ {
 		sv := topology.Server{Settings: topology.Settings{Name: fmt.Sprint("s", n), Address: fmt.Sprintf("10.0.0.%d:3306", n)},
-			Evidence: topology.Answered, ServerID: uint64(n), ReadOnly: topology.TriOf(n > 1), ReplicationKnown: true, CurrentPos: at(10)}
+			Evidence: topology.Answered, Flavor: topology.MariaDB, ServerID: uint64(n), ReadOnly: topology.TriOf(n > 1),
+			ReplicationKnown: true, CurrentPos: at(10)}
 		if sv.SemiSync.ReplicaOn = n > 1; n > 1 {
 			sv.Replication = []topology.Replication{
 				{Host: "10.0.0.1", Port: 3306, SourceServerID: 1, IO: "Yes", SQL: "Yes", Received: at(10), Heartbeats: 1},
@@ -60,7 +61,7 @@ func tick(w *world) {
 		sv.SentAt, sv.DoneAt, sv.EverSeen = w.now, w.now+time.Millisecond, sv.EverSeen || sv.Up()
 	}
 	w.Observe(Input{Servers: w.servers, Graph: topology.NewGraph(w.servers), CountedAt: w.countedAt,
-		Intact: func(*topology.Server) bool { return w.recorded }})
+		Intact: func(*topology.Server) topology.Tri { return w.recorded }})
 }
 
 func logs(seq int) event {
@@ -99,7 +100,9 @@ func restarts(w *world) {
 }
 
 func busy(w *world)            { w.change(2, func(r *topology.Replication) { r.Heartbeats = 0 }) }
-func recorded(w *world)        { w.recorded = true }
+func recorded(w *world)        { w.recorded = topology.Yes }
+func mySQL(w *world)           { w.servers[2].Flavor = topology.MySQL }
+func leftOut(w *world)         { w.recorded = topology.No }
 func counted(w *world)         { w.countedAt = w.now + 2*time.Second }
 func strangerCounted(w *world) { w.countedAt = 0 }
 func primaryRestarted(w *world) {
@@ -142,10 +145,12 @@ func TestGaps(t *testing.T) {
 		"new monitor, restarted threads":   {events: []event{dies, stopsAndStarts}, cause: Discarded},
 		"new monitor, unreachable replica": {events: []event{dies, ends}, cause: Unreachable},
 		"new monitor, heartbeats":          {events: []event{dies}},
+		"heartbeats of MySQL":              {events: []event{dies, mySQL}, cause: Unproven},
+		"heartbeats against the record":    {events: []event{dies, tick, leftOut}, cause: Unproven},
 		"new monitor, no proof":            {events: []event{dies, busy, tick}, cause: Unproven},
 		"new monitor reads the record":     {events: []event{dies, busy, tick, recorded}},
 		"a record does not undo a restart": {events: []event{dies, restarts, recorded}, cause: Discarded},
-		"new monitor beside the primary":   {events: []event{busy, logs(20), tick, dies}, upTo: 20},
+		"new monitor beside the primary":   {events: []event{logs(20), tick, dies}, upTo: 20},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld()
@@ -159,7 +164,6 @@ func TestGaps(t *testing.T) {
 			if x.upTo != 0 {
 				require.Equal(t, at(x.upTo).String(), gap.UpTo.String())
 			}
-			require.NotContains(t, w.Gaps("s1"), "s2")
 		})
 	}
 }
@@ -170,6 +174,15 @@ func TestAsynchronousReplicaAcknowledgesNothing(t *testing.T) {
 	for _, e := range []event{tick, primaryIs(topology.Refused), replicaIs(topology.Refused), tick} {
 		e(w)
 	}
+	require.Equal(t, Gap{Cause: Unreachable}, w.Gaps("s1")["s3"])
+}
+
+func TestReplicaOfAReplicaMayHaveMoreThanThePrimary(t *testing.T) {
+	w := newWorld()
+	w.change(2, func(r *topology.Replication) { r.Host, r.SourceServerID = "10.0.0.2", 2 })
+	tick(w)
+	w.servers[0].Evidence, w.servers[2].Evidence = topology.Refused, topology.Refused
+	tick(w)
 	require.Equal(t, Gap{Cause: Unreachable}, w.Gaps("s1")["s3"])
 }
 

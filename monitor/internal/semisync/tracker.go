@@ -88,7 +88,7 @@ func (t *Tracker) Status(server string) topology.Tri {
 
 // Observe takes in one tick, and the report that has arrived since the last one, if any.
 func (t *Tracker) Observe(servers []topology.Server, primary int, report *Report) {
-	if primary < 0 || servers[primary].SemiSync.Weakness() != "" {
+	if primary < 0 || !servers[primary].SemiSync.Waits() {
 		*t = Tracker{}
 		return
 	}
@@ -151,7 +151,7 @@ func (t *Tracker) count(servers []topology.Server, primary int, report *Report) 
 		t.counted = false
 	}
 	t.unknown, t.fellBack = max(report.Clients-answeredOn-possible, 0), report.FellBack
-	if t.unknown > 0 || t.fellBack {
+	if t.unknown > 0 || t.fellBack || p.SemiSync.Weakness() != "" {
 		clear(t.since)
 	}
 }

@@ -18,8 +18,14 @@ type Intact struct {
 }
 
 // Covers reports whether a server is listed and has not restarted since.
-func (in Intact) Covers(sv *topology.Server) bool {
-	return slices.Contains(in.servers, sv.Name) && sv.StartedAt+snapshot.RestartSlack < in.at
+func (in Intact) Covers(sv *topology.Server) bool { return in.Lists(sv) == topology.Yes }
+
+// Lists says whether a server is listed; Unknown if there is no record from after its start.
+func (in Intact) Lists(sv *topology.Server) topology.Tri {
+	if in.at != 0 && sv.StartedAt+snapshot.RestartSlack < in.at {
+		return topology.TriOf(slices.Contains(in.servers, sv.Name))
+	}
+	return topology.Unknown
 }
 
 // RecordIntact records the servers that are intact now, if that adds to the record or contradicts it.

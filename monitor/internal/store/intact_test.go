@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
@@ -50,4 +51,23 @@ func TestOverdueIsReadBack(t *testing.T) {
 		require.Equal(t, time.Minute, got.Past.For)
 		require.True(t, had.Equal(got.Past.Had), got.Past.Had)
 	}
+}
+
+func TestRestartedPrimaryIsJudgedByTheSettingsOfItsCrash(t *testing.T) {
+	st, s := New(snapshottest.Env()), snapshottest.New(election.Primary)
+	durable := topology.Durability{SyncBinlog: topology.Yes, FlushLog: topology.FlushAtPrepare, Truncates: topology.No}
+	s.Servers[0].Durability = durable
+	s.Servers[0].Durability.SyncBinlog = topology.No
+	st.RecordPrimary(s)
+
+	other := New(snapshottest.Env())
+	other.merge(map[string]map[string]row{"s2": st.rows}, false)
+	restarted := s.Servers[0]
+	restarted.ReadOnly, restarted.Durability = topology.Yes, durable
+	other.Annotate(&restarted)
+	require.False(t, restarted.Durability.KeepsBinlogEnd())
+
+	restarted.Replication, restarted.Durability = s.Servers[1].Replication, durable
+	other.Annotate(&restarted)
+	require.True(t, restarted.Durability.KeepsBinlogEnd(), "it has rejoined")
 }

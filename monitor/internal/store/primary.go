@@ -93,6 +93,7 @@ func (st *Store) RecordPrimary(s *snapshot.Snapshot) {
 	if s.Primary.Advertised == p.Name {
 		st.setPrimary(p.Name)
 		st.recordWriter(p)
+		st.recordFlushing(s, p)
 		st.forgetRelocations(p.Name)
 		st.reconcile(s, i)
 	}

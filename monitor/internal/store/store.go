@@ -34,6 +34,7 @@ const (
 	rowDeposed     = "deposed " // followed by the server's name
 	rowRelocated   = "relocated"
 	rowIntact      = "intact"
+	rowFlushing    = "flushing"
 	rowOverdue     = "overdue"
 	rowServer      = "server "  // followed by the server's name
 	rowRebuild     = "rebuild " // followed by the server's name
@@ -81,6 +82,8 @@ type Store struct {
 	tls bool
 	// writers maps the server_uuid of each MySQL server that has been the primary to its server_id.
 	writers map[string]uint64
+	// flushing has the primary, and former ones that have not rejoined.
+	flushing map[string]flushing
 
 	// rows are the newest rows, as read or as set here.
 	rows map[string]row
@@ -133,7 +136,7 @@ func (st *Store) Annotate(sv *topology.Server) {
 	st.state.Overrides[sv.Name].apply(&sv.Settings)
 	sv.Rebuilding = st.state.Rebuilds[sv.Name].reason()
 	sv.Overruled = sv.Name != st.state.Primary && slices.Contains(st.state.Overruled, sv.Name)
-	sv.WroteAs = st.formerUUIDs(sv)
+	sv.WroteAs, sv.Durability = st.formerUUIDs(sv), st.durability(sv)
 }
 
 // Faults reports a table that cannot be used. leads is true once this monitor has begun to act.
@@ -202,6 +205,8 @@ func (st *Store) apply(name string, r row, operating bool) error {
 		return decode(r, func(v []operation.Placement) { s.Relocated = v })
 	case rowIntact:
 		return decode(r, func(v []string) { s.Intact = Intact{v, r.at} })
+	case rowFlushing:
+		return decode(r, func(v map[string]flushing) { st.flushing = v })
 	case rowOverdue:
 		return decode(r, st.applyOverdue)
 	case rowWriters:
