@@ -41,6 +41,13 @@ type checker struct {
 	// carried is until when a server has carried the primary lock of a monitor beside
 	// that monitor's server lock.
 	carried map[*server]time.Duration
+	// differing is a server with other data than the primary's that has been called healthy since differingSince.
+	differing      *server
+	differingSince time.Duration
+	// relaxed is set once semi-sync was turned off for want of a replica that acknowledges.
+	relaxed bool
+	// forgotten is set once a monitor that could not know of semi-sync has made a server writable without it.
+	forgotten bool
 }
 
 // exclusive reports whether E1 and E2 must hold in this run.
@@ -117,13 +124,7 @@ func (k *checker) believed(m *instance) {
 	c, t := k.c, m.timing
 	lease := m.real(t.Lease)
 	if role, _ := m.Role(); role != election.Secondary && c.opt.Mode == election.MajorityOfAll {
-		held := 0
-		for _, s := range c.servers {
-			if h := s.locks[serverLock]; (h != nil && h.owner == m.name) || c.w.now-m.heldUntil[s.index] < lease {
-				held++
-			}
-		}
-		if held < len(c.servers)/2+1 {
+		if held := m.held(); held < len(c.servers)/2+1 {
 			c.w.fail("B1", "%s believes that it is %s, and has had %d of %d locks in the last %v", m.name, role, held, len(c.servers), lease)
 		}
 	}
@@ -135,6 +136,16 @@ func (k *checker) believed(m *instance) {
 	if role, _ := m.Role(); role == election.Secondary && !s.publishes() && c.w.now-k.carried[s] >= lease+m.real(t.Interval/4) {
 		c.w.fail("B2", "%s offers %s, which no monitor has published since %v", m.name, p.Name, k.carried[s])
 	}
+}
+
+// held counts the server locks that a monitor really has, or has had within the lease.
+func (m *instance) held() (n int) {
+	for _, s := range m.c.servers {
+		if h := s.locks[serverLock]; (h != nil && h.owner == m.name) || m.c.w.now-m.heldUntil[s.index] < m.real(m.timing.Lease) {
+			n++
+		}
+	}
+	return n
 }
 
 // publishes reports whether a server carries both locks of one session of a monitor.
@@ -172,22 +183,22 @@ func (k *checker) sent(m *instance, a backend.Action) {
 		return
 	}
 	k.checks++
-	proved, voters := 0, len(k.c.servers)
-	if m.stopping && k.c.opt.Mode == election.MajorityOfRunning {
-		voters = m.answered // it undoes its operation after it has withdrawn its view
-	}
-	for _, cn := range m.conns {
-		if cn.verified != 0 && m.Now() < cn.verified+m.timing.Lease {
-			proved++
+	voters := len(k.c.servers)
+	if k.c.opt.Mode == election.MajorityOfRunning {
+		voters = 0
+		for _, s := range k.c.servers {
+			if m.reaches(s) && m.Now()-m.conns[s.index].upSince > m.timing.Lease {
+				voters++ // a server that has just returned counts from the next election
+			}
 		}
 	}
-	switch role, _ := m.Role(); {
-	case role != election.Secondary || proved > voters/2:
+	switch held := m.held(); {
+	case held > voters/2:
 	case m.fencing(a):
 		k.c.stats.Minority++
 		k.excuse(e3MinorityFencing)
 	default:
-		k.c.w.fail("E3", "%s, which is %s, sends %q to %s", m.name, role, a.SQL, a.Server)
+		k.c.w.fail("E3", "%s, which has had %d of %d locks within the lease, sends %q to %s", m.name, held, voters, a.SQL, a.Server)
 	}
 }
 
@@ -220,7 +231,11 @@ type turn struct {
 // opens is called when a monitor sets a server writable: P3, that a switchover loses nothing,
 // with or without semi-sync. What the former primary has acknowledged the new one has by then.
 func (k *checker) opens(s *server, ses *session) {
-	s.revoked = false
+	s.revoked, s.failedOver = false, false
+	if m := ses.of; m != nil && k.published != nil {
+		k.complete(publication{by: m, server: s, before: k.published, decided: m.Now()})
+		k.forgotten = k.forgotten || !s.semi.primary && !k.c.opt.State && m.conns[k.published.index].semiSyncProbes < 3
+	}
 	if k.turned.from == s {
 		k.turned = turn{} // it was turned back, or is promoted again
 	}
@@ -232,13 +247,14 @@ func (k *checker) opens(s *server, ses *session) {
 		for _, r := range m.Operations() {
 			if r.Kind == operation.Failover && r.EndedAt == nil && r.To == s.name {
 				k.c.byName(r.From).revoked = k.c.opt.Layout.SilentDelay > 0 // the record lacks the steps of this tick
+				k.strand(k.c.byName(r.From))
 			}
 			if r.Kind != operation.Switchover || r.EndedAt != nil || r.To != s.name {
 				continue
 			}
 			k.turned = turn{k.c.byName(r.From), s, k.c.w.now}
 			for _, w := range k.writes {
-				if w.on == k.turned.from && w.acked && !w.lost && w.on.has(w.gtid) { // else it was lost in a crash before
+				if w.on == k.turned.from && w.acked && !w.lost && w.on.keeps(w) { // else it was lost in a crash before
 					k.kept(w)
 				}
 			}
@@ -365,15 +381,14 @@ func (k *checker) locked(s *server, name string) {
 		back := m.Now()-cn.upSince < m.timing.Interval+m.timing.Timeout // while it was replaced
 		k.away[y] = untold || back || !m.reaches(y)
 	}
+	if before != s && (k.away[before] || s.opened) {
+		k.strand(before)
+	}
 	p := publication{by: m, server: s, before: before, decided: m.Now()}
 	if before != s && s.openedAt > last {
 		p.decided = m.local(s.openedAt) // it can be long ago, as when an operator held the lock
 	}
-	for _, w := range k.writes {
-		if w.protected() && !s.has(w.gtid) {
-			k.missing(p, w)
-		}
-	}
+	k.complete(p)
 }
 
 // owned reports whether a session is one that a monitor still has and uses: the lock of

@@ -3,9 +3,12 @@ package sim
 import (
 	"slices"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// publication is a monitor taking the primary lock of a server.
+// publication is a monitor making a server writable, or taking its primary lock.
 type publication struct {
 	by             *instance
 	server, before *server
@@ -26,42 +29,74 @@ func (m *instance) sawReplicated(w *write) bool {
 	return slices.ContainsFunc(m.conns, func(cn *conn) bool { return cn.s != w.on && cn.server.BinlogState.Contains(w.gtid) })
 }
 
-// missing checks P1 for a protected write that the published server lacks.
-func (k *checker) missing(p publication, w *write) {
+// complete checks P1 for a server that becomes the primary.
+func (k *checker) complete(p publication) {
+	for _, w := range k.writes {
+		if !w.protected() || p.server.keeps(w) {
+			continue
+		}
+		w.lost = true
+		k.c.w.logf("the write %s of %s is lost", w.gtid, w.on.name)
+		if fault := k.missing(p, w); fault != "" {
+			k.c.w.fail("P1", "%s makes %s the primary, which lacks %s; %s confirmed it, and %s", p.by.name, p.server.name, w.gtid, w.on.name, fault)
+		}
+	}
+}
+
+// missing excuses the loss of a protected write, or says why there is no excuse.
+func (k *checker) missing(p publication, w *write) (fault string) {
 	c, m, s := k.c, p.by, p.server
-	w.lost = true
 	thrownAt, thrown := s.threw[w.gtid]
 	visibleAt := max(m.local(max(m.began, s.got[w.gtid])), m.conns[s.index].upSince)
+	holders := slices.DeleteFunc(slices.Clone(c.servers), func(y *server) bool { return y == s || !y.stores(w) })
 	switch {
-	case s.blank[w.gtid]:
-		k.excuse(p1SkippedOwn)
-		return
-	case p.before == s && (!s.cnf.readOnly || s.opened) && s.wrote:
-		k.excuse(p1ReusedGTID) // clients wrote to it after its restart, before a monitor could probe it
-		return
-	case thrown && !k.truncated[w.gtid] && visibleAt+2*(m.timing.Interval+m.timing.Timeout) < m.local(thrownAt):
-		c.w.fail("P1", "%s publishes %s, which had received %s and has discarded it", m.name, s.name, w.gtid)
-		return
-	case thrown:
-		k.excuse(p1RelayLog)
-	}
-	holders := slices.DeleteFunc(slices.Clone(c.servers), func(y *server) bool { return y == s || !y.holds(w.gtid) || !m.reaches(y) })
-	if len(holders) == 0 {
-		k.excuse(p1NoCopy)
+	case s.blank[w.gtid] && k.excuses(p1SkippedOwn):
+		return ""
+	case w.ambiguous && s.has(w.gtid) && k.excuses(p1ReusedGTID):
+		return ""
+	case p.before == s && (!s.cnf.readOnly || s.opened) && (s.wrote || !slices.ContainsFunc(holders, m.reaches)) && len(holders) > 0 &&
+		k.excuses(p1StartsWritable):
+		return "" // clients wrote to it before a monitor could probe it, or can while the monitor waits for a replica
+	case p.before != s && !m.reaches(w.by) && w.unseenAcknowledger() && !m.sawReceived(w.by, w):
+		k.excuse(p1MissedReplica)
+		return ""
+	case thrown && !k.truncated[w.gtid] && visibleAt+m.noticed() < m.local(thrownAt):
+		return s.name + " had received it and has discarded it"
+	case len(holders) == 0 && !k.excuses(p1NoCopy):
+		return "no server has it any more"
 	}
 	for _, y := range holders {
 		switch {
-		case p.decided-m.conns[y.index].upSince < 2*m.timing.Interval+m.timing.Timeout:
-			k.excuse(p1LateReturn)
-		case y == w.on && !m.sawReplicated(w):
-			k.excuse(p1OnlyOnWriter)
-		case p.before != s && y.applierStopped():
-			k.excuse(p1StoppedApplier)
+		case !m.reaches(y) && m.sawReceived(y, w):
+			return y.name + " was seen to have received it"
+		case !m.reaches(y) && k.excuses(p1Unreachable):
+		case p.decided-m.conns[y.index].upSince < 2*m.timing.Interval+m.timing.Timeout && k.excuses(p1LateReturn):
+		case y == w.on && !m.sawReplicated(w) && k.excuses(p1OnlyOnWriter):
+		case p.before != s && y.applierStopped() && k.excuses(p1StoppedApplier):
 		default:
-			c.w.fail("P1", "%s publishes %s, which lacks %s; %s acknowledged it, and %s has it", m.name, s.name, w.gtid, w.on.name, y.name)
+			return y.name + " has it"
 		}
 	}
-	c.w.logf("the write %s of %s is lost", w.gtid, w.on.name)
+	return ""
+}
+
+// unseenAcknowledger reports whether the replica that acknowledged a write connected after the primary's last answer.
+func (w *write) unseenAcknowledger() bool { return w.bySince > w.on.lastProbed }
+
+// sawReceived reports whether a monitor's last probe of a replica showed that it had received a write.
+func (m *instance) sawReceived(s *server, w *write) bool {
+	return s != w.on && slices.ContainsFunc(m.conns[s.index].server.Replication, func(r topology.Replication) bool {
+		last, ok := r.Received.Get(0)
+		return ok && last.Server == w.gtid.Server && last.Seq >= w.gtid.Seq
+	})
+}
+
+// strand is called when a server is replaced without a switchover: it has failed, or an operator has opened another.
+func (k *checker) strand(s *server) {
+	s.failedOver = true
+	for _, w := range s.data.rows {
+		w.stranded = true
+	}
 }
 
 // applierStopped reports whether an operator has stopped the SQL thread. A failover leaves the IO thread of
@@ -76,7 +111,7 @@ const promptly = 100 * time.Millisecond
 // written is called when a client's write is logged: P2.
 func (k *checker) written(s *server, w *write) {
 	c := k.c
-	w.at = c.w.now
+	w.at, w.unmanaged, w.stranded = c.w.now, s.opened, s.failedOver
 	s.strayed = s.strayed || s.opened
 	if earlier := k.numbered[w.gtid]; earlier != nil {
 		k.reused(earlier, w)
@@ -112,10 +147,10 @@ func (k *checker) written(s *server, w *write) {
 // reused checks P1 when a server gives a write the GTID of an earlier one that it lost in a crash.
 func (k *checker) reused(earlier, w *write) {
 	c, m, s := k.c, k.publisher, w.on
-	if earlier.protected() {
-		k.excuse(p1ReusedGTID)
+	if earlier.protected() && !k.excuses(p1ReusedGTID) {
+		c.w.fail("P1", "%s uses the number of %s again, which it had confirmed", s.name, w.gtid)
 	}
-	earlier.lost = true // nobody can tell the two apart
+	earlier.lost, earlier.ambiguous, w.ambiguous = true, true, true // nobody can tell the two apart
 	if m == nil || k.published != s || s.opened || !slices.Contains(c.monitors, m) {
 		return
 	}
@@ -129,13 +164,16 @@ func (k *checker) reused(earlier, w *write) {
 	}
 }
 
-// acked is called when a client is told that its write is committed: P1 and P3 for a replaced primary.
+// acked is called when a client is told that its write is committed: P4, and P1 and P3 for a replaced primary.
 func (k *checker) acked(w *write, by *server) {
+	if by == nil && k.c.opt.SemiSync && len(k.c.monitors) > 0 {
+		k.unacknowledged(w)
+	}
 	if w.on == k.turned.from {
 		k.kept(w)
 	}
 	current := k.published
-	if !k.exclusive() || !w.safe || current == nil || current == w.on || current.holds(w.gtid) {
+	if !k.exclusive() || !w.safe || current == nil || current == w.on || current.stores(w) {
 		return
 	}
 	if !w.on.opened && k.promotedAgain(w.on) {
@@ -145,22 +183,39 @@ func (k *checker) acked(w *write, by *server) {
 	w.lost = true
 	t := k.c.opt.timing()
 	inFlight, lastProbe := w.sent <= k.publishedAt, k.publishedAt-t.Interval-t.Timeout
+	reconnected := inFlight && slices.ContainsFunc(by.links, func(l *source) bool { return l.resumed > lastProbe }) ||
+		(inFlight || w.direct) && by.started > lastProbe
 	switch {
 	case w.on.opened:
 		k.excuse(p1Unmanaged)
-	case inFlight && by.forgot[w.gtid]:
-		k.excuse(p1RelayLog) // the replica crashed while its acknowledgement waited at the frozen primary
-	case by.applierStopped():
-		k.excuse(p1StoppedApplier)
-	case inFlight && slices.ContainsFunc(by.links, func(l *source) bool { return l.resumed > lastProbe }),
-		(inFlight || w.direct) && by.started > lastProbe:
+	case inFlight && by.forgot[w.gtid] && k.excuses(p1RelayLog): // the replica crashed while its acknowledgement waited at the frozen primary
+	case by.applierStopped() && k.excuses(p1StoppedApplier):
+	case reconnected:
 		k.excuse(p1RestartedReplica)
-	case inFlight && k.away[by]:
+	case (inFlight || w.direct) && k.away[by] && w.unseenAcknowledger():
 		k.excuse(p1MissedReplica)
-	case k.unheard[w.on]:
-		k.excuse(p1MissedPromotion)
+	case k.unheard[w.on] && k.excuses(p1MissedPromotion):
 	default:
 		k.c.w.fail("P1", "%s, which was replaced by %s, acknowledges %s through %s", w.on.name, current.name, w.gtid, by.name)
+	}
+}
+
+// unacknowledged checks P4 for a write that was confirmed although no replica has acknowledged it.
+func (k *checker) unacknowledged(w *write) {
+	c, s := k.c, w.on
+	k.checks++
+	switch {
+	case w.killed:
+		k.excuse(p4KilledWait)
+	case w.unmanaged:
+		k.forgotten = k.forgotten || s == k.published // its successors are set up like it
+		k.excuse(p4Unmanaged)
+	case k.relaxed, c.opt.Layout.NoAcknowledger == operation.NoAcknowledgerAsync && !c.acknowledges(s):
+		k.relaxed = true
+		k.excuse(p4NoAcknowledger)
+	case k.forgotten && k.excuses(p4Forgotten):
+	default:
+		c.w.fail("P4", "%s confirms %s, which no replica has acknowledged", s.name, w.gtid)
 	}
 }
 
@@ -174,7 +229,7 @@ func (k *checker) promotedAgain(s *server) bool {
 func (k *checker) kept(w *write) {
 	k.checks++
 	switch t := k.turned; {
-	case t.to.holds(w.gtid):
+	case t.to.stores(w):
 	case w.on.opened:
 		k.excuse(p3Unmanaged)
 	default:

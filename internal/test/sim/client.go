@@ -19,10 +19,18 @@ type write struct {
 	// acked is set when the client was told that it is done, safe where a replica
 	// had it by then.
 	acked, safe bool
+	ackedAt     time.Duration
 	lost        bool // already reported, or excused
+	// by is the replica that acknowledged it, over a connection made at bySince.
+	by      *server
+	bySince time.Duration
 	// killed is set where a KILL ended its wait, saved once healing has put it in a file.
 	killed, saved bool
 	checksum      uint64
+	// ambiguous is set where another write has the same GTID, unmanaged where no monitor had made its server writable.
+	ambiguous, unmanaged bool
+	// stranded is set once a failover has replaced its server.
+	stranded bool
 	// direct is set where the client has a connection of before, and asks no view.
 	direct bool
 }
@@ -32,7 +40,10 @@ func (w *write) unknown()       {}
 
 // done answers the client; by is the replica that has it, nil for none.
 func (w *write) done(by *server) {
-	w.acked, w.safe = true, by != nil
+	w.acked, w.safe, w.by, w.ackedAt = true, by != nil, by, w.c.w.now
+	if by != nil && len(by.links) > 0 {
+		w.bySince = by.links[0].since
+	}
 	w.c.stats.Acked++
 	w.c.check.acked(w, by)
 }

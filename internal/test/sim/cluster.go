@@ -277,6 +277,7 @@ func newCluster(seed uint64, o Options, keep bool) *cluster {
 		c.w.at(time.Duration(i)*100*time.Millisecond, func() { c.start(i) })
 		c.client(i)
 	}
+	c.check.compare()
 	return c
 }
 

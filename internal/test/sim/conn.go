@@ -41,8 +41,10 @@ type conn struct {
 	under      *exchange
 	cancel     func() // ends under
 	upSince    time.Duration
-	verified   time.Duration // when its lock was last asked for and confirmed, on the monitor's clock
-	lastSent   time.Duration // in the world: of the last byte, sent again or not
+	// semiSyncProbes counts the primary monitor's probes that showed it as a writable semi-sync primary.
+	semiSyncProbes int
+	verified       time.Duration // when its lock was last asked for and confirmed, on the monitor's clock
+	lastSent       time.Duration // in the world: of the last byte, sent again or not
 }
 
 func newConn(c *conn) *conn {
@@ -326,6 +328,7 @@ func (c *conn) look(established bool, end func()) {
 			c.next.server = topology.Server{}
 			s.fill(&c.next.server, m.local)
 			c.next.row = c.see(ses)
+			m.c.check.probed(m, s)
 		}
 		x.reply()
 	}, func(err error) {

@@ -67,7 +67,8 @@ func (k *checker) noPrimary(leader *instance) {
 }
 
 // evident reports whether s is beyond doubt the primary: it is writable, every state table names it, it lacks
-// only writes that were never confirmed or replicated, and no server with such writes looks like its successor.
+// only writes that were never confirmed or replicated, and no server with such writes looks like its successor
+// or has a replica, which could have acknowledged them and discarded its relay log.
 func (k *checker) evident(s *server) bool {
 	for _, o := range k.c.servers {
 		if !strings.Contains(o.state["primary"].value, `"server":"`+s.name+`"`) {
@@ -75,7 +76,8 @@ func (k *checker) evident(s *server) bool {
 		}
 		commits := o.writes() && !o.semi.primary
 		followedLater := o.highest[s.index].Seq > s.highest[o.index].Seq
-		if s.lacks(o) && (commits || followedLater) {
+		hasReplica := slices.ContainsFunc(k.c.servers, func(r *server) bool { return len(r.links) > 0 && r.links[0].from == o })
+		if s.lacks(o) && (commits || followedLater || hasReplica) {
 			return false
 		}
 	}
@@ -102,19 +104,37 @@ func (k *checker) notJoined(s, primary *server) {
 		chain = append(chain, s.links[0].from)
 	}
 	looksNew := s.slave.Seq == 0 && s.highest[s.id-1].Seq < max(primary.highest[s.id-1].Seq/2, 1)
+	lostOwn := s.highest[s.index].Seq < primary.highest[s.index].Seq // its tables may have those rows
 	switch {
 	case len(s.waiting) > 0 && !s.readOnly:
 		k.excuse(l1WaitingCommits)
 	case !s.readOnly:
 		k.c.w.fail("L1", "%s is writable beside the primary %s: %s", s.name, primary.name, s)
 	case primary.lacks(s):
-		k.excuse(l1Errant)
+		k.errant(s, primary)
 	case slices.ContainsFunc(chain, (*server).halted):
 		k.excuse(l1Interrupted)
-	case s.truncated && looksNew, slices.ContainsFunc(chain, (*server).aheadOfTruncatedSource):
+	case s.truncated && (looksNew || lostOwn && k.c.opt.Lossy), slices.ContainsFunc(chain, (*server).aheadOfTruncatedSource):
 		k.excuse(l1BinlogLoss)
 	default:
 		k.c.w.fail("L1", "%s is not a read-only replica of %s: %s", s.name, primary.name, s)
+	}
+}
+
+// errant checks L1 for a server with transactions that the primary lacks: each needs a cause that no monitor could prevent.
+func (k *checker) errant(s, primary *server) {
+	for _, w := range s.data.rows {
+		switch {
+		case primary.has(w.gtid):
+		case w.unmanaged:
+			k.excuse(l1Unmanaged)
+		case w.stranded:
+			k.excuse(l1Errant)
+		case k.truncated[w.gtid]:
+			k.excuse(l1BinlogLoss)
+		default:
+			k.c.w.fail("L1", "%s has %s, which %s lacks, although no failover has replaced %s", s.name, w.gtid, primary.name, w.on.name)
+		}
 	}
 }
 

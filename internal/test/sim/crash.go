@@ -37,6 +37,7 @@ func (s *server) crash(why string) {
 		if s.c.opt.DefaultFlush && len(rows) > len(s.log) {
 			s.logf("will have the rows of %d transactions that its binary log has lost", len(rows)-len(s.log))
 			s.data.retain(rows[len(s.log):])
+			s.data.unsynced = true
 		}
 	}
 	if s.c.opt.Lossy && s.off && len(s.links) > 0 {

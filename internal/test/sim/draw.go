@@ -2,7 +2,6 @@ package sim
 
 import (
 	"math/rand/v2"
-	"slices"
 	"time"
 )
 
@@ -63,7 +62,7 @@ func length(r *rand.Rand) time.Duration {
 }
 
 func (c *cluster) inject(f Fault) {
-	for _, k := range slices.Concat(faults, durabilityFaults) {
+	for _, k := range faults {
 		if k.kind == f.Kind {
 			c.stats.Faults[f.Kind]++
 			c.w.logf("FAULT %s (%d, %d, for %v)", f.Kind, f.A, f.B, f.For)

@@ -6,6 +6,8 @@ type exemption struct {
 	rule, name string
 	// ceiling is the percentage of random runs that may need it. More means that it hides something new.
 	ceiling float64
+	// unprepared marks those that are not granted on a cluster with the settings of prepare.
+	unprepared bool
 }
 
 func (e exemption) String() string { return e.rule + " " + e.name }
@@ -14,9 +16,13 @@ func (e exemption) String() string { return e.rule + " " + e.name }
 var exemptions []exemption
 
 func exempt(rule, name string, ceiling float64) exemption {
-	e := exemption{rule, name, ceiling}
-	exemptions = append(exemptions, e)
-	return e
+	exemptions = append(exemptions, exemption{rule, name, ceiling, false})
+	return exemptions[len(exemptions)-1]
+}
+
+func exemptUnprepared(rule, name string, ceiling float64) exemption {
+	exemptions = append(exemptions, exemption{rule, name, ceiling, true})
+	return exemptions[len(exemptions)-1]
 }
 
 var (
@@ -26,17 +32,19 @@ var (
 
 	e3MinorityFencing = exempt("E3", "minority-fencing", 9)
 
-	p1NoCopy           = exempt("P1", "no-reachable-copy", 6)
-	p1LateReturn       = exempt("P1", "late-return", 0.1)
-	p1OnlyOnWriter     = exempt("P1", "only-on-writer", 0.1)
-	p1RelayLog         = exempt("P1", "relay-log-lost", 0.5)
-	p1StoppedApplier   = exempt("P1", "stopped-applier", 0.1)
+	p1NoCopy           = exemptUnprepared("P1", "no-copy", 6)
+	p1Unreachable      = exemptUnprepared("P1", "no-reachable-copy", 11)
+	p1LateReturn       = exemptUnprepared("P1", "late-return", 0.1)
+	p1OnlyOnWriter     = exemptUnprepared("P1", "only-on-writer", 0.1)
+	p1RelayLog         = exemptUnprepared("P1", "relay-log-lost", 0.5)
+	p1StoppedApplier   = exemptUnprepared("P1", "stopped-applier", 0.1)
 	p1MissedReplica    = exempt("P1", "missed-replica", 0.5)
 	p1RestartedReplica = exempt("P1", "restarted-replica", 0.3)
-	p1MissedPromotion  = exempt("P1", "missed-promotion", 0.1)
+	p1MissedPromotion  = exemptUnprepared("P1", "missed-promotion", 0.1)
 	p1Unmanaged        = exempt("P1", "unmanaged-writable", 0.1)
-	p1ReusedGTID       = exempt("P1", "reused-gtid", 1)
-	p1SkippedOwn       = exempt("P1", "skipped-own-writes", 0.1)
+	p1ReusedGTID       = exemptUnprepared("P1", "reused-gtid", 1)
+	p1StartsWritable   = exemptUnprepared("P1", "starts-writable", 1)
+	p1SkippedOwn       = exemptUnprepared("P1", "skipped-own-writes", 0.1)
 
 	p2DelayedWrite   = exempt("P2", "delayed-write", 12)
 	p2KeptConnection = exempt("P2", "kept-connection", 0.3)
@@ -47,12 +55,26 @@ var (
 
 	p3Unmanaged = exempt("P3", "unmanaged-writable", 0.1)
 
-	r2BinlogLoss = exempt("R2", "binlog-loss", 0.1)
+	p4KilledWait     = exempt("P4", "killed-wait", 20)
+	p4Unmanaged      = exempt("P4", "unmanaged-writable", 5)
+	p4Forgotten      = exemptUnprepared("P4", "forgotten-semi-sync", 5)
+	p4NoAcknowledger = exempt("P4", "no-acknowledger", 5)
+
+	d1BinlogLoss = exemptUnprepared("D1", "lost-binlog-end", 2)
+	d1ReusedGTID = exemptUnprepared("D1", "reused-gtid", 2)
+	d1SkippedOwn = exemptUnprepared("D1", "skipped-own-writes", 0.3)
+
+	r3KilledWait = exempt("R3", "killed-wait", 0.5)
+	r3BinlogLoss = exemptUnprepared("R3", "lost-binlog-end", 0.3)
+	r2BinlogLoss = exemptUnprepared("R2", "lost-binlog-end", 0.1)
 
 	l1Diverged       = exempt("L1", "diverged", 3)
 	l1Ambiguous      = exempt("L1", "ambiguous-primary", 1)
 	l1Rebuild        = exempt("L1", "unfinished-rebuild", 0.5)
 	l1BinlogLoss     = exempt("L1", "binlog-loss", 1)
+	l1Unmanaged      = exempt("L1", "unmanaged-writable", 3)
+	l1NoAcknowledger = exempt("L1", "no-acknowledger", 1)
+	l1MissingBinlog  = exempt("L1", "missing-binlog", 1)
 	l1Errant         = exempt("L1", "errant-server", 14)
 	l1WaitingCommits = exempt("L1", "waiting-commits", 9)
 	l1Interrupted    = exempt("L1", "interrupted-batch", 0.3)
@@ -66,4 +88,13 @@ func (k *checker) excuse(e exemption) {
 		k.c.w.logf("EXEMPT %s", e)
 	}
 	k.c.stats.Exempt[e.String()] = 1
+}
+
+// excuses is excuse for an exemption that may not be granted in this run. It reports whether it was.
+func (k *checker) excuses(e exemption) bool {
+	if e.unprepared && k.c.opt.prepared() {
+		return false
+	}
+	k.excuse(e)
+	return true
 }

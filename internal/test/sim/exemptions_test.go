@@ -12,10 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// allowed is how many of a number of runs may need the exemption: its ceiling, and a margin for chance.
+// allowed is how many of a number of runs may need the exemption. A shorter sweep may need as many as the default one.
 func (e exemption) allowed(runs int) int {
-	expected := e.ceiling / 100 * float64(runs)
-	return int(expected+3*math.Sqrt(expected)) + 2
+	return int(math.Round(e.ceiling*float64(max(runs, defaultSeeds)))) / 100
 }
 
 // TestDocsMatchChecker: docs/safety.md lists exactly the checker's invariants and exemptions.
@@ -49,4 +48,9 @@ func TestDocsMatchChecker(t *testing.T) {
 		}
 	}
 	require.ElementsMatch(t, declared, documented, "exemptions")
+
+	unprepared := find(`(?s)### Only on clusters that are not prepared(.*?)###`, page)[0]
+	for _, e := range exemptions {
+		require.Equal(t, e.unprepared, strings.Contains(unprepared, "| `"+e.name+"` |"), e.String())
+	}
 }

@@ -42,7 +42,7 @@ type fault struct {
 
 // The random faults come first; the aimed ones are named after the sentence of
 // the argument for safety that they attack.
-var faults = []fault{
+var faults = append([]fault{
 	{kind: "server process ends", weight: 4, do: func(c *cluster, f Fault) { c.crash(c.servers[f.A%len(c.servers)], false, f.For) }},
 	{kind: "server loses power", weight: 2, do: func(c *cluster, f Fault) { c.crash(c.servers[f.A%len(c.servers)], true, f.For) }},
 	{kind: "primary process ends", weight: 4, do: func(c *cluster, f Fault) { c.crash(c.primary(), false, f.For) }},
@@ -546,4 +546,4 @@ var faults = []fault{
 			c.crash(p, f.B%2 == 0, f.For+time.Duration(f.A%7000)*time.Millisecond)
 		}
 	}},
-}
+}, durabilityFaults...)

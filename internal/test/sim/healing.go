@@ -17,6 +17,7 @@ func (m *instance) pause(most time.Duration) {
 func (m *instance) Restart(ctx context.Context, name string) error {
 	m.c.recorder.action(m, "restart command", name)
 	c, s := m.c, m.c.byName(name)
+	ordered := c.w.now
 	if m.pause(time.Second); ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -25,6 +26,7 @@ func (m *instance) Restart(ctx context.Context, name string) error {
 	}
 	c.w.logf("%s runs restart_command for %s", m.name, name)
 	recovery := time.Duration(c.copying.Int64N(int64(5 * time.Second)))
+	s.restartOrdered = ordered
 	c.crash(s, false, recovery)
 	m.await(recovery, func(func()) {})
 	return nil

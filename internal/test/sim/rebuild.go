@@ -25,6 +25,7 @@ type copyJob struct {
 	p             operation.Progress
 	over          bool
 	allowed       bool // to delete the data of the target
+	automatic     bool
 	// What is copied.
 	data    tables
 	log     []gtid.GTID
@@ -98,7 +99,7 @@ func (j *copyJob) Progress() operation.Progress { return j.p }
 
 // Allow implements monitor.Rebuilding.
 func (j *copyJob) Allow() {
-	j.p.Asks, j.allowed = false, true
+	j.p.Asks, j.allowed, j.automatic = false, true, j.m.heals(j.target)
 	j.later(50*time.Millisecond, j.replace)
 }
 
@@ -196,11 +197,13 @@ func (s *server) setPosition(variable, text string, out *answer) {
 // deleted is called before the data of a server is deleted: R2.
 func (k *checker) deleted(m *instance, t *server) {
 	k.checks++
-	if m.forced[t.name] {
+	if k.c.copies[t].automatic {
+		k.discarded(m, t)
+	} else if m.forced[t.name] {
 		return // a person wanted that
 	}
 	for _, w := range k.writes {
-		if !w.protected() || !t.holds(w.gtid) {
+		if !w.protected() || !t.stores(w) {
 			continue
 		}
 		safe, others := false, 0
@@ -208,7 +211,7 @@ func (k *checker) deleted(m *instance, t *server) {
 			if s == t || s == w.on {
 				continue
 			}
-			safe = safe || s.holds(w.gtid)
+			safe = safe || s.stores(w)
 			if cn := m.conns[s.index]; !cn.server.Up() || m.Now()-cn.upSince < m.timing.Interval+m.timing.Timeout {
 				continue // it has just come back: as far as the monitor can know, there is no replica to wait for
 			}
@@ -217,9 +220,8 @@ func (k *checker) deleted(m *instance, t *server) {
 			}
 		}
 		switch {
-		case safe, others == 0 && w.on.holds(w.gtid):
-		case k.truncated[w.gtid]:
-			k.excuse(r2BinlogLoss)
+		case safe, others == 0 && w.on.stores(w):
+		case k.truncated[w.gtid] && k.excuses(r2BinlogLoss):
 		default:
 			k.c.w.fail("R2", "the data of %s is deleted, which alone beside %s has %s", t.name, w.on.name, w.gtid)
 			return
@@ -251,12 +253,14 @@ func (c *cluster) finish(left int) {
 		if l := c.leader(); l != nil && !c.w.ended {
 			if p := c.primary(); p.running() && p.semi.primary && !c.acknowledges(p) {
 				p.logf("a person turns semi-sync off")
-				p.semi.primary = false
+				c.check.excuse(l1NoAcknowledger)
+				p.semi.primary, c.check.relaxed = false, true
 				p.acknowledge(len(p.log)-1, nil)
 			}
 			for _, s := range c.servers {
 				if s.running() && s.halted() {
 					s.logf("a person starts replication")
+					c.check.excuse(l1Interrupted)
 					s.byHand(true, s.links[0], "")
 				}
 			}
@@ -267,7 +271,13 @@ func (c *cluster) finish(left int) {
 				}
 			}
 			if len(out) > 0 { // one may have to wait for another, whose vote is missing
-				cmd := monitor.Command{Action: monitor.ActRebuild, Server: out[left/2%len(out)].name}
+				s := out[left/2%len(out)]
+				if !s.gutted && !s.bare && s.outrun() {
+					c.check.excuse(l1MissingBinlog)
+				} else {
+					c.check.excuse(l1Rebuild)
+				}
+				cmd := monitor.Command{Action: monitor.ActRebuild, Server: s.name}
 				if left%2 == 0 {
 					cmd.From = c.primary().name // the others may lag
 				}

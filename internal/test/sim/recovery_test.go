@@ -177,6 +177,25 @@ func (c *cluster) isolate(s *server) {
 	c.w.run(c.w.now + c.opt.NetTimeout + time.Minute)
 }
 
+// A replica that is connected to a frozen primary, and that no monitor can reach, could acknowledge when that resumes.
+func TestUnreachableAcknowledgerPreventsAFailover(t *testing.T) {
+	t.Parallel()
+	c := scripted(t, func(o *Options) { o.Servers = 5 })
+	old := c.servers[0]
+	for _, m := range c.monitors {
+		c.net.part(m.name, "s5", time.Hour)
+	}
+	w := &write{c: c, from: c.leader(), sent: c.w.now}
+	c.send(w, old)
+	old.freeze(time.Hour)
+	c.rest()
+	c.waits(t)
+	old.goOn()
+	c.net.heal()
+	c.rest()
+	c.whole(t, w)
+}
+
 // A frozen primary resumes, and a replica that was away during the failover connects to it and acknowledges a
 // write. Only a fence command can prevent that. Without one, both servers keep the write for the operator.
 func TestReplicaMissedByAFailover(t *testing.T) {
@@ -202,11 +221,7 @@ func TestReplicaMissedByAFailover(t *testing.T) {
 		}
 		require.Contains(t, c.stats.Exempt, p1MissedReplica.String())
 		require.True(t, w.acked && old.has(w.gtid) && missed.has(w.gtid))
-		var reported []string
-		for _, f := range c.leader().View().Faults {
-			reported = append(reported, f.Code+" "+f.Server)
-		}
-		require.Subset(t, reported, []string{"not_joined s1", "not_joined s5"})
+		require.Subset(t, c.faults(), []string{"not_joined s1", "not_joined s5"})
 	}
 }
 

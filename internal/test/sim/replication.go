@@ -37,6 +37,7 @@ type source struct {
 	byPerson  bool          // its threads were stopped by a person, who starts them again
 	orders    []order       // of a person, not done yet
 	resumed   time.Duration // when that was, or a session did it whose monitor has ended
+	since     time.Duration // when it connected last
 	applying  bool
 	trying    time.Duration // until when an attempt to connect lasts to which nobody answers
 	ending    bool          // the IO thread was told to stop, and ends with the attempt
@@ -107,7 +108,7 @@ func (l *source) try(epoch int) {
 		return
 	}
 	l.connected, l.cursor, l.semi, l.sourceID, l.errno, l.errtext = true, cursor, s.semi.replica, uint64(l.from.id), 0, ""
-	l.emptied = false
+	l.emptied, l.since = false, s.c.w.now
 	l.part = 0 // the rest comes, or all of it anew
 	l.boots = l.from.boots
 	s.logf("replicates from %s", l.host)

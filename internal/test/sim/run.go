@@ -25,6 +25,8 @@ type Script struct {
 	Faults  []Fault `json:"faults"`
 	// Note says what the run shows.
 	Note string `json:"note,omitempty"`
+	// Exempt are the exemptions that a saved script may need, of the invariant with which its note begins, or of all.
+	Exempt []string `json:"exempt,omitempty"`
 }
 
 // Result is what came of a run.
@@ -40,7 +42,7 @@ type Result struct {
 
 // Expand makes the script of a seed.
 func Expand(seed uint64) Script {
-	o := expand(seed)
+	o := expand(seed).withDurability(seed)
 	return Script{Seed: seed, Options: o, Faults: draw(seed, o)}
 }
 

@@ -89,11 +89,13 @@ type server struct {
 	openedAt   time.Duration // when a monitor took it away last
 	state      map[string]stateRow
 	operations map[string]historyRow
-	opened     bool // by its my.cnf, or by a person
-	revoked    bool // replaced under silent_primary_delay, and not promoted since
-	strayed    bool // a client has written to it while it was
-	wrote      bool // a client has written to it since a monitor had its lock before it was started
-	met        bool // a monitor has had its lock since it was started
+	opened     bool          // by its my.cnf, or by a person
+	revoked    bool          // replaced under silent_primary_delay, and not promoted since
+	failedOver bool          // replaced by a failover, and not promoted since
+	lastProbed time.Duration // by the primary monitor, while it was published
+	strayed    bool          // a client has written to it while it was
+	wrote      bool          // a client has written to it since a monitor had its lock before it was started
+	met        bool          // a monitor has had its lock since it was started
 	semi       semiSync
 	cnf        struct {
 		readOnly bool
@@ -114,30 +116,31 @@ type server struct {
 	blocker    *session // keeps everybody from committing
 	blocked    []*write
 
-	data      tables
-	log       []gtid.GTID       // the binary log
-	place     map[gtid.GTID]int // where a transaction is in it
-	base      int               // of it, how much is data only, which a rebuild has brought
-	bare      bool              // what is before base is not in gtid_binlog_state either
-	truncated bool              // a crash has removed replicated transactions from it
-	gutted    bool              // its data was deleted: it cannot start
-	highest   []gtid.GTID       // of each server, by its id less one
-	slave     gtid.GTID         // gtid_slave_pos, the zero value for none
-	logged    gtid.GTID         // replicated and logged, but not in gtid_slave_pos until it is acknowledged
-	links     []*source
-	threw     map[gtid.GTID]time.Duration // received and thrown away without being applied, and when
-	forgot    map[gtid.GTID]bool          // received, and not applied when it ended
-	got       map[gtid.GTID]time.Duration // when each was received last
-	arrived   map[gtid.GTID]*write        // and as which write
-	noTx      int                         // Rpl_semi_sync_master_no_tx
-	waiting   []*commit                   // that wait for an acknowledgement
-	acked     int                         // how much of the log was acknowledged, by place
-	deferred  []func()                    // what arrived while the process stood still
-	stuck     time.Duration               // until when its storage stands still
-	full      time.Duration               // until when it has no connection left for anybody
-	jam       []*write                    // commits that wait for the storage
-	later     []func()                    // what else waits for it
-	pos       positions
+	data           tables
+	log            []gtid.GTID       // the binary log
+	place          map[gtid.GTID]int // where a transaction is in it
+	base           int               // of it, how much is data only, which a rebuild has brought
+	bare           bool              // what is before base is not in gtid_binlog_state either
+	truncated      bool              // a crash has removed replicated transactions from it
+	gutted         bool              // its data was deleted: it cannot start
+	highest        []gtid.GTID       // of each server, by its id less one
+	slave          gtid.GTID         // gtid_slave_pos, the zero value for none
+	logged         gtid.GTID         // replicated and logged, but not in gtid_slave_pos until it is acknowledged
+	links          []*source
+	threw          map[gtid.GTID]time.Duration // received and thrown away without being applied, and when
+	forgot         map[gtid.GTID]bool          // received, and not applied when it ended
+	got            map[gtid.GTID]time.Duration // when each was received last
+	arrived        map[gtid.GTID]*write        // and as which write
+	noTx           int                         // Rpl_semi_sync_master_no_tx
+	waiting        []*commit                   // that wait for an acknowledgement
+	acked          int                         // how much of the log was acknowledged, by place
+	restartOrdered time.Duration               // when a monitor last started restart_command for it
+	deferred       []func()                    // what arrived while the process stood still
+	stuck          time.Duration               // until when its storage stands still
+	full           time.Duration               // until when it has no connection left for anybody
+	jam            []*write                    // commits that wait for the storage
+	later          []func()                    // what else waits for it
+	pos            positions
 
 	conditions conditions
 	rng        *rand.Rand

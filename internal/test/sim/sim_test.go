@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -17,15 +18,19 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
+
+const defaultSeeds = 700
 
 var (
 	seedFlag   = flag.Uint64("seed", 0, "replay one seed, print its trace, and shrink it if it breaks an invariant")
 	scriptFlag = flag.String("script", "", "replay a script of testdata in the same way")
-	seedsFlag  = flag.Int("seeds", 1000, "how many seeds to run")
+	seedsFlag  = flag.Int("seeds", defaultSeeds, "how many seeds to run")
 	firstFlag  = flag.Uint64("first", 1, "the first of them")
 	shrinkFlag = flag.Int("shrink", 400, "how many runs shrinking may take")
+	mostFlag   = flag.Int("most", 20, "stop after so many violations")
 	stopFlag   = flag.Bool("stop", false, "stop at the first violation")
 	forFlag    = flag.Duration("for", 0, "run seeds for so long instead of a number of them")
 )
@@ -74,9 +79,9 @@ func TestInvariants(t *testing.T) {
 					t.Logf("%d runs, violations: %d", ended, len(broken)) // the run may be cut off
 				}
 				if r.Violation != nil {
-					broken = append(broken, fmt.Sprintf("run %d, seed %d: %v", n+1, s.Seed, r.Violation))
+					broken = append(broken, fmt.Sprintf("run %d, seed %d: %v (prepared: %t)", n+1, s.Seed, r.Violation, s.Options.prepared()))
 					t.Log(broken[len(broken)-1])
-					if len(broken) >= 20 || *stopFlag {
+					if len(broken) >= *mostFlag || *stopFlag {
 						next.Store(1 << 62)
 					}
 				}
@@ -110,6 +115,11 @@ func TestInvariants(t *testing.T) {
 		fmt.Fprintf(&b, "%8d  %-24s %s\n", n, e, examples[e.String()])
 		if n > e.allowed(int(runs.Load())) {
 			broken = append(broken, fmt.Sprintf("%s: needed in %d runs, above its ceiling of %g%%", e, n, e.ceiling))
+		}
+	}
+	for _, kind := range []string{"failover", "switchover", "rejoin", "rebuild", "automatic rebuild", "restart", "relocate", "reset-replication"} {
+		if runs.Load() >= defaultSeeds && sum.Operations[kind+" done"] == 0 {
+			broken = append(broken, "no run has completed a "+kind)
 		}
 	}
 	t.Log("\n" + b.String())
@@ -192,7 +202,14 @@ func TestScripts(t *testing.T) {
 		t.Run(strings.TrimSuffix(filepath.Base(f), ".json"), func(t *testing.T) {
 			t.Parallel()
 			s := read(t, f)
-			require.Nil(t, Run(s, false).Violation, "it broke this: %s", s.Note)
+			r := Run(s, false)
+			require.Nil(t, r.Violation, "it broke this: %s", s.Note)
+			rule := regexp.MustCompile(`^[A-Z]\d`).FindString(s.Note)
+			for _, name := range slices.Sorted(maps.Keys(r.Stats.Exempt)) {
+				if strings.HasPrefix(name, rule) {
+					assert.Contains(t, s.Exempt, name, "a new exemption may hide this: %s", s.Note)
+				}
+			}
 		})
 	}
 }

@@ -378,7 +378,7 @@ func (s *server) threads(start bool, name, which string, out *answer) (time.Dura
 	if start {
 		l.starts++
 		if !l.io && !l.sql {
-			l.relay, l.received, l.part = nil, s.slave, 0
+			l.relay, l.received, l.part, l.emptied = nil, s.slave, 0, true
 		}
 		if sql {
 			l.failed = 0
@@ -439,7 +439,7 @@ func (s *server) change(name, host string, demote bool, out *answer) {
 		s.slave = s.currentPos()
 	}
 	l.host, l.from, l.sourceID, l.errno, l.errtext, l.failed = host, s.c.byName(host), 0, 0, "", 0
-	l.relay, l.received, l.part = nil, s.slave, 0
+	l.relay, l.received, l.part, l.emptied, l.beats = nil, s.slave, 0, true, 0
 	l.disconnect()
 }
 

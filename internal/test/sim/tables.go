@@ -18,6 +18,8 @@ type tables struct {
 	// unlogged are the writes that the tables have and the binary log has lost.
 	unlogged    map[*write]bool
 	unloggedSum uint64
+	// unsynced is set once a crash has left such writes.
+	unsynced bool
 	// flushed is how many of rows InnoDB would not take for merely prepared after a crash.
 	flushed  int
 	loggedAt time.Duration
@@ -51,7 +53,7 @@ func (t *tables) retain(writes []*write) {
 
 func (t *tables) clone() tables {
 	return tables{rows: slices.Clone(t.rows), sums: slices.Clone(t.sums), unlogged: maps.Clone(t.unlogged), unloggedSum: t.unloggedSum,
-		flushed: len(t.rows)}
+		unsynced: t.unsynced, flushed: len(t.rows)}
 }
 
 // keeps reports whether a write is in a server's tables, whether the server runs or not.
@@ -106,7 +108,7 @@ func (o Options) durability() topology.Durability {
 // beginAnew is RESET MASTER with an empty gtid_slave_pos: the tables stay, and GTIDs start from 1.
 func (s *server) beginAnew() {
 	s.logf("forgets its %d transactions, and keeps their rows", len(s.log))
-	s.c.check.reset(s)
+	s.c.check.reset()
 	s.data.retain(s.data.rows)
 	s.base, s.bare, s.acked, s.noTx = 0, false, 0, 0
 	s.shorten(0)
