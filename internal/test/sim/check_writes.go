@@ -52,6 +52,9 @@ func (k *checker) missing(p publication, w *write) (fault string) {
 	switch {
 	case s.blank[w.gtid] && k.excuses(p1SkippedOwn):
 		return ""
+	case w.unmanaged && w.on != s && len(w.on.links) > 0:
+		k.excuse(p1Unmanaged) // written on a replica, where it is errant
+		return ""
 	case w.ambiguous && s.has(w.gtid) && k.excuses(p1ReusedGTID):
 		return ""
 	case p.before == s && (!s.cnf.readOnly || s.opened) && (s.wrote || !slices.ContainsFunc(holders, m.reaches)) && len(holders) > 0 &&

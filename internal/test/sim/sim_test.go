@@ -22,7 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const defaultSeeds = 700
+const defaultSeeds = 800
 
 var (
 	seedFlag   = flag.Uint64("seed", 0, "replay one seed, print its trace, and shrink it if it breaks an invariant")
