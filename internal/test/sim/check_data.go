@@ -7,7 +7,6 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // compare checks D1 every few seconds.
@@ -44,14 +43,9 @@ func (k *checker) compare() {
 // noticed is how long a monitor may need to see a change on a server and to act on it.
 func (m *instance) noticed() time.Duration { return 2 * (m.timing.Interval + m.timing.Timeout) }
 
-// healthy reports whether lockstepctl explain would call all servers healthy, with the given primary.
+// healthy reports whether a view calls the cluster healthy, with the given primary.
 func healthy(v monitor.View, primary *server) bool {
-	unwell := func(s monitor.ServerView) bool {
-		return s.Evidence != topology.Answered.String() || slices.Contains(s.State, topology.LabelRebuilding) ||
-			slices.ContainsFunc(s.Replication, func(r monitor.ReplicationView) bool { return r.IO != "Yes" || r.SQL != "Yes" })
-	}
-	return v.Primary != nil && v.Primary.Name == primary.name && len(v.Faults)+len(v.Readiness.Blockers) == 0 &&
-		!slices.ContainsFunc(v.Servers, unwell)
+	return v.Health == monitor.HealthOK && v.Primary.Name == primary.name
 }
 
 // ambiguous reports whether one of two servers has a write whose GTID was given to another write too.

@@ -55,6 +55,9 @@ func (k *checker) missing(p publication, w *write) (fault string) {
 	case w.unmanaged && w.on != s && len(w.on.links) > 0:
 		k.excuse(p1Unmanaged) // written on a replica, where it is errant
 		return ""
+	case slices.ContainsFunc(s.links, func(l *source) bool { return l.from != nil && l.from.opened && !l.from.keeps(w) }):
+		k.excuse(p1Unmanaged) // its source was made writable without the write, and is replaced like a primary
+		return ""
 	case w.ambiguous && s.has(w.gtid) && k.excuses(p1ReusedGTID):
 		return ""
 	case p.before == s && (!s.cnf.readOnly || s.opened) && (s.wrote || !slices.ContainsFunc(holders, m.reaches)) && len(holders) > 0 &&

@@ -130,6 +130,7 @@ func (k *checker) errant(s, primary *server) {
 			k.excuse(l1Unmanaged)
 		case w.stranded:
 			k.excuse(l1Errant)
+		case k.unheard[w.on] && k.excuses(l1MissedPromotion):
 		case k.truncated[w.gtid]:
 			k.excuse(l1BinlogLoss)
 		default:
