@@ -232,7 +232,7 @@ func TestMySQLErrantReplicaDoesNotFollow(t *testing.T) {
 	require.False(t, replicates("s3", next)(v))
 	rec := lastOf(t, m, operation.Failover)
 	require.Equal(t, operation.Done, rec.Outcome)
-	require.Equal(t, []string{"compare on s3: s3 has transactions that " + next + " never had, " + own + ": it does not follow"}, rec.Warnings)
+	require.Equal(t, []string{"check for errant transactions on s3: s3 has transactions that " + next + " never had, " + own + ": it does not follow"}, rec.Warnings)
 }
 
 // TestMySQLAccounts has a monitor do all it can do over TLS, with the privileges that

@@ -610,7 +610,7 @@ func TestRebuildFromPrimaryWithEvents(t *testing.T) {
 		t.Log(rec.Outcome, rec.Detail)
 		if rec.Outcome != operation.Done {
 			// An event that had begun can write after the position was set: its history is another one then.
-			require.Regexp(t, "s2 was written to|set the position on s2 did not take effect", rec.Detail)
+			require.Regexp(t, "s2 was written to|set GTID position on s2 did not take effect", rec.Detail)
 			continue
 		}
 		require.Equal(t, "0", c.Servers[1].MustQuery(t, fmt.Sprintf("SELECT COUNT(*) FROM app.t WHERE at=%d", c.Servers[1].ServerID())))

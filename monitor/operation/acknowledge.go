@@ -65,7 +65,8 @@ func (pl planner) acknowledgers(to int) acknowledgers {
 		a.shortage = topology.Fault{Code: codeNoAcknowledger,
 			Text: fmt.Sprintf("commits on %s would hang: each needs %d semi-sync acknowledgement(s), and %d replicas could give one",
 				c.Servers[to].Name, need, need-a.missing),
-			Remedy: cmp.Or(remedy, `add or repair a replica; or set no_acknowledger = "async", with move_semi_sync on, to run without semi-sync after a failover`)}
+			Remedy: cmp.Or(remedy,
+				`add or repair a replica; or set no_acknowledger = "async", with move_semi_sync on, to run without semi-sync after a failover`)}
 	}
 	return a
 }
@@ -132,7 +133,7 @@ func (b builder) enlistOwnReplicas(to int) (lanes [][]Step) {
 		}
 		s := b.c.Servers[i]
 		d := dialect.Of(s)
-		st := newStep("acknowledge commits", s.Name, asyncLimit, s.Name+" acknowledges the commits of "+name, statement{
+		st := newStep("enable replica-side semi-sync", s.Name, asyncLimit, s.Name+" acknowledges the commits of "+name, statement{
 			sql: []string{d.StopReceiving(link.Name), d.SemiSyncReplicaOn(), d.StartReceiving(link.Name)}, async: true,
 			tookEffect: func(s topology.Server) bool { return s.SemiSync.ReplicaOn && !ioStopped(link.Name)(s) },
 		})

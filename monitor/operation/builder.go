@@ -22,10 +22,11 @@ func releaseLocks(to topology.Server) []Step {
 	var steps []Step
 	if to.ForgedLock != 0 {
 		after := "a monitor can take the primary lock of " + to.Name
-		steps = append(steps, sqlStep("free the primary lock", to.Name, statementLimit, after, dialect.Of(to).Kill(to.ForgedLock)).asOptional())
+		steps = append(steps,
+			sqlStep("kill primary lock holder", to.Name, statementLimit, after, dialect.Of(to).Kill(to.ForgedLock)).asOptional())
 	}
 	if to.Locked {
-		steps = append(steps, killClients("end locks", to, "no backup or other session locks "+to.Name))
+		steps = append(steps, killClients("kill locking sessions", to, "no backup or other session locks "+to.Name))
 	}
 	return steps
 }
@@ -35,7 +36,7 @@ func startApplier(s topology.Server, link *topology.Replication) []Step {
 	if link.SQL == "Yes" {
 		return nil
 	}
-	return []Step{sqlStep("start applying", s.Name, statementLimit, "its SQL thread runs", dialect.Of(s).StartApplying(link.Name))}
+	return []Step{sqlStep("start SQL thread", s.Name, statementLimit, "its SQL thread runs", dialect.Of(s).StartApplying(link.Name))}
 }
 
 // stopIO stops the IO thread of a channel whose source may not answer.
@@ -45,7 +46,7 @@ func stopIO(s topology.Server, channel string) statement {
 }
 
 func stopIOStep(server string, limit time.Duration, after string, stop statement) Step {
-	return newStep("stop receiving", server, limit, after, stop)
+	return newStep("stop IO thread", server, limit, after, stop)
 }
 
 // afterPromotion is the follow-up lane of the new primary, if it needs one.

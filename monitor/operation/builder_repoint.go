@@ -68,7 +68,7 @@ func replicateFrom(server, source string, change statement) Step {
 }
 
 func confirm(server, source string) Step {
-	return waitStep("confirm", server, "both threads run, connected to the server id of "+source, confirmLimit,
+	return waitStep("confirm replication", server, "both threads run, connected to the server id of "+source, confirmLimit,
 		"replication was seen to run", replicatesFrom(server, source))
 }
 
@@ -171,7 +171,7 @@ func (b builder) repointReplica(i int, link *topology.Replication, to topology.S
 	case s.Flavor != topology.MySQL:
 	case !b.c.errantAfterPromotion(i, b.c.Index(to.Name), primaryStopped).IsEmpty():
 		// With auto-position it would follow despite errant transactions, and differ unnoticed.
-		check = []Step{waitStep("compare", s.Name, "it has no transaction that "+to.Name+" lacks", statementLimit,
+		check = []Step{waitStep("check for errant transactions", s.Name, "it has no transaction that "+to.Name+" lacks", statementLimit,
 			s.Name+" has no data that "+to.Name+" lacks", noErrant(s.Name, to.Name, "it does not follow"))}
 	case link.SQL == "Yes" && link.UsesGTID:
 		return b.redirect(i, link, to)
@@ -195,7 +195,7 @@ func (b builder) lateFollowers(to topology.Server) (text string) {
 // new primary lacks.
 func removeChannel(s, from topology.Server, link *topology.Replication) Step {
 	d := dialect.Of(s)
-	return newStep("forget "+from.Name, s.Name, asyncLimit+s.StopTakes, s.Name+" has no replication source", statement{
+	return newStep("remove channel to "+from.Name, s.Name, asyncLimit+s.StopTakes, s.Name+" has no replication source", statement{
 		sql: []string{d.StopReplica(link.Name), d.ForgetSource(link.Name)}, async: true, stopsReplica: true,
 		tookEffect: func(s topology.Server) bool { return !pointsTo(s, link.Address()) },
 	}).asOptional()

@@ -55,17 +55,17 @@ func TestCancelBeforeTheTurn(t *testing.T) {
 func TestCancelOfAFailoverStartsReceivingAgain(t *testing.T) {
 	t.Parallel()
 	f, run := hungPrimary(t, Request{Kind: Failover, NotBefore: start + 60*second})
-	f.drive(run, at(run, "wait for the locks"))
+	f.drive(run, at(run, "wait for locks to expire"))
 	require.Equal(t, "No", f.server("s2").Replication[0].IO)
 	require.Equal(t, "No", f.server("s3").Replication[0].IO)
 	require.True(t, run.Cancel())
 	n := len(f.log)
 	f.drive(run, nil)
 	require.Equal(t, Cancelled, run.Record.Outcome)
-	require.Contains(t, run.Record.Detail, "undone: stop receiving on s3, stop receiving on s2")
+	require.Contains(t, run.Record.Detail, "undone: stop IO thread on s3, stop IO thread on s2")
 	require.Equal(t, []string{"verify", "s3: START SLAVE '' IO_THREAD", "verify", "s2: START SLAVE '' IO_THREAD"}, f.log[n:])
-	i := slices.IndexFunc(run.Record.Steps, func(s StepRecord) bool { return s.Name == "undo stop receiving" })
-	require.Equal(t, StepRecord{Name: "undo stop receiving", Server: "s3", Statement: "START SLAVE '' IO_THREAD",
+	i := slices.IndexFunc(run.Record.Steps, func(s StepRecord) bool { return s.Name == "undo stop IO thread" })
+	require.Equal(t, StepRecord{Name: "undo stop IO thread", Server: "s3", Statement: "START SLAVE '' IO_THREAD",
 		StartedAt: run.Record.Steps[i].StartedAt, TookMS: 2, Outcome: Done}, run.Record.Steps[i])
 }
 
@@ -84,7 +84,7 @@ func TestReplicaThatWasNotReached(t *testing.T) {
 		f.drive(run, run.Turned)
 		require.Equal(t, "No", f.server("s3").Replication[0].IO)
 		require.Less(t, f.at-start, within)
-		i := slices.IndexFunc(run.Record.Steps, func(s StepRecord) bool { return s.Name == "stop receiving" && s.Server == "s3" })
+		i := slices.IndexFunc(run.Record.Steps, func(s StepRecord) bool { return s.Name == "stop IO thread" && s.Server == "s3" })
 		require.Equal(t, Done, run.Record.Steps[i].Outcome)
 		require.Equal(t, "succeeded on retry", run.Record.Steps[i].Detail)
 	}
@@ -112,8 +112,8 @@ func TestReplicasThatCannotBeTold(t *testing.T) {
 		run := f.start(policy(), Request{Kind: Failover, To: x.to})
 		f.drive(run, run.Turned)
 		require.Less(t, f.at-start, 17*second, x.warned)
-		require.Contains(t, run.Record.Warnings, "send nothing more on s1: "+x.warned+" may still receive")
-		require.Contains(t, run.Record.Warnings, "get no acknowledgements on s1: "+x.warned+" may still receive")
+		require.Contains(t, run.Record.Warnings, "wait for other IO threads to stop on s1: "+x.warned+" may still receive")
+		require.Contains(t, run.Record.Warnings, "stop remaining semi-sync replicas on s1: "+x.warned+" may still receive")
 		told := 0
 		for _, l := range f.log {
 			if strings.HasPrefix(l, "s4: ") && strings.Contains(l, "STOP SLAVE '' IO_THREAD") {
@@ -130,7 +130,7 @@ func TestPrimaryThatAnswersAgain(t *testing.T) {
 	t.Parallel()
 	for _, automatic := range []bool{true, false} {
 		f, run := hungPrimary(t, Request{Kind: Failover, Automatic: automatic, NotBefore: start + 60*second})
-		f.drive(run, at(run, "wait for the locks"))
+		f.drive(run, at(run, "wait for locks to expire"))
 		f.server("s1").Evidence = topology.Answered
 		n := len(f.log)
 		f.drive(run, nil)
@@ -139,7 +139,7 @@ func TestPrimaryThatAnswersAgain(t *testing.T) {
 			continue
 		}
 		require.Equal(t, Cancelled, run.Record.Outcome)
-		require.Equal(t, "s1 answers again; undone: stop receiving on s3, stop receiving on s2", run.Record.Detail)
+		require.Equal(t, "s1 answers again; undone: stop IO thread on s3, stop IO thread on s2", run.Record.Detail)
 		require.Equal(t, []string{"s3: START SLAVE '' IO_THREAD", "s2: START SLAVE '' IO_THREAD"}, f.sent(n))
 		require.Equal(t, topology.Yes, f.server("s2").ReadOnly)
 	}
@@ -152,7 +152,7 @@ func TestNothingIsSentBeforeItIsAllowed(t *testing.T) {
 	f, run := hungPrimary(t, Request{Kind: Failover, NotBefore: start + 30*second})
 	f.drive(run, func() bool { return f.at >= start+30*second })
 	require.Equal(t, topology.Yes, f.server("s2").ReadOnly)
-	require.Equal(t, "wait for the locks", run.Plan.Steps[run.main.next].Name)
+	require.Equal(t, "wait for locks to expire", run.Plan.Steps[run.main.next].Name)
 	f.drive(run, run.Turned)
 	require.Equal(t, topology.No, f.server("s2").ReadOnly)
 }
@@ -160,13 +160,13 @@ func TestNothingIsSentBeforeItIsAllowed(t *testing.T) {
 func TestAbandonUndoesNothing(t *testing.T) {
 	t.Parallel()
 	f, run := hungPrimary(t, Request{Kind: Failover, NotBefore: start + 60*second})
-	f.drive(run, at(run, "wait for the locks"))
+	f.drive(run, at(run, "wait for locks to expire"))
 	n := len(f.log)
 	run.Abandon(f, "the majority was lost")
 	require.True(t, run.Ended())
 	require.Equal(t, Abandoned, run.Record.Outcome)
-	require.Equal(t, "aborted at the step wait for the locks on s1: the majority was lost; nothing is rolled back: "+
-		"completed: stop receiving on s2, stop receiving on s3", run.Record.Detail)
+	require.Equal(t, "aborted at the step wait for locks to expire on s1: the majority was lost; nothing is rolled back: "+
+		"completed: stop IO thread on s2, stop IO thread on s3", run.Record.Detail)
 	run.Advance(context.Background(), f.look(), f)
 	require.Len(t, f.log, n, "nothing is sent after the end")
 
@@ -204,7 +204,7 @@ func TestNobodyHasMore(t *testing.T) {
 		before: func() { f.frozen = true; f.server("s3").Replication[0].Received = position("0-1-101") }})
 	f.drive(run, nil)
 	require.Equal(t, Undone, run.Record.Outcome)
-	require.Contains(t, run.Record.Detail, "s3 has received more than s2 now; undone: stop receiving on s2")
+	require.Contains(t, run.Record.Detail, "s3 has received more than s2 now; undone: stop IO thread on s2")
 	require.Equal(t, topology.Yes, f.server("s2").ReadOnly)
 }
 
@@ -240,7 +240,7 @@ func TestRestIsAppliedToo(t *testing.T) {
 	f.rule(rule{server: "s2", sql: "IO_THREAD", effect: true, times: 1, answer: Answer{Known: true},
 		before: func() { f.frozen = true; f.server("s2").Replication[0].Received = position("0-1-101") }})
 	f.drive(run, func() bool { return f.at > start+60*second })
-	require.Equal(t, "apply the rest", run.Plan.Steps[run.main.next].Name)
+	require.Equal(t, "apply remaining relay log", run.Plan.Steps[run.main.next].Name)
 	require.Equal(t, topology.Yes, f.server("s2").ReadOnly)
 	f.frozen = false
 	f.drive(run, nil)

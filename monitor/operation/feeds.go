@@ -28,7 +28,7 @@ func restartFeeds(s topology.Server, link *topology.Replication, ended []string,
 		stop, start = append(stop, d.StopReceiving(name)), slices.Insert(start, 0, d.StartReceiving(name))
 	}
 	after := "its other channels are receiving: stopping a channel of a semi-sync replica disconnects them"
-	return []Step{newStep("restart feeds", s.Name, 2*asyncLimit+s.StopTakes, after, statement{
+	return []Step{newStep("restart external channels", s.Name, 2*asyncLimit+s.StopTakes, after, statement{
 		sql: d.Hurried(append(stop, start...)...), async: true, repoints: len(follows) > 0,
 		tookEffect: never, // a running thread may be about to fail
 	}).asOptional()}
@@ -52,7 +52,7 @@ func (b builder) resumeFeeds(to topology.Server, link *topology.Replication) [][
 		}
 	}
 	if to.Flavor == topology.MySQL && len(held)+len(resumed) > 0 && b.primarySemiSync().Waits() {
-		lane = append(lane, waitStep("wait to go on with feeds", to.Name, "a replica that can acknowledge is connected", confirmLimit,
+		lane = append(lane, waitStep("wait for semi-sync replica", to.Name, "a replica that can acknowledge is connected", confirmLimit,
 			"transactions from external "+
 				"channels can commit", hasReplica(to.Name)))
 	}
@@ -63,11 +63,11 @@ func (b builder) resumeFeeds(to topology.Server, link *topology.Replication) [][
 		applying := func(s topology.Server) bool {
 			return !slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return slices.Contains(held, r.Name) && r.SQL != "Yes" })
 		}
-		lane = append(lane, newStep("apply feeds", to.Name, asyncLimit, to.Name+" applies transactions from its external channels",
+		lane = append(lane, newStep("resume external channels", to.Name, asyncLimit, to.Name+" applies transactions from its external channels",
 			statement{sql: each(held, dialect.Of(to).StartApplying), async: true, tookEffect: applying}).asOptional())
 	}
 	for _, name := range resumed {
-		lane = append(lane, newStep("start feed", to.Name, asyncLimit, to.Name+" takes over the external channels of "+from.Name,
+		lane = append(lane, newStep("start external channel", to.Name, asyncLimit, to.Name+" takes over the external channels of "+from.Name,
 			statement{sql: []string{dialect.Of(to).StartReplica(name)}, async: true}).asOptional())
 	}
 	if len(lane) == 0 {
@@ -110,7 +110,7 @@ func (b builder) levelFeeds(to topology.Server) []Step {
 		}
 		for _, name := range b.sharedFeeds(i, to) {
 			d, after := dialect.Of(s), s.Name+" does not get ahead of "+to.Name+", which relays its external channels"
-			st := newStep("hold feed", s.Name, asyncLimit, after,
+			st := newStep("pause shared external channel", s.Name, asyncLimit, after,
 				statement{sql: []string{d.StopApplying(name)}, undo: []string{d.StartApplying(name)}, async: true}).asOptional()
 			out, names = append(out, st), append(names, s.Name)
 		}
@@ -131,8 +131,9 @@ func (b builder) levelFeeds(to topology.Server) []Step {
 		}
 		return true, ""
 	}
-	return append(out, waitStep("level feeds", to.Name, "it has caught up with the others on shared external channels", feedLimit,
-		"they can replicate from "+to.Name, level).asOptional())
+	return append(out,
+		waitStep("catch up on external channels", to.Name, "it has caught up with the others on shared external channels", feedLimit,
+			"they can replicate from "+to.Name, level).asOptional())
 }
 
 // heldFeeds are the feeds of a new primary that apply nothing while it is promoted. On MySQL a commit that waits for a semi-sync
@@ -162,7 +163,7 @@ func (b builder) holdFeeds(to topology.Server, link *topology.Replication) []Ste
 		}
 	}
 	after := "none of their commits waits for an acknowledgement while " + to.Name + " is promoted"
-	return []Step{newStep("hold feeds", to.Name, asyncLimit, after, statement{
+	return []Step{newStep("pause external channels", to.Name, asyncLimit, after, statement{
 		sql: append(each(broken, d.StartReceiving), each(held, d.StopApplying)...), undo: each(held, d.StartApplying), async: true,
 	}).asOptional()}
 }

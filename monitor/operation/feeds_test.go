@@ -46,8 +46,8 @@ func TestOneFeedOfTwo(t *testing.T) {
 	plan, err := PlanFailover(c, policy(), Request{Kind: Failover})
 	require.NoError(t, err)
 	require.Equal(t, "s2", plan.To)
-	require.Equal(t, []string{"s3: STOP SLAVE 'feed' SQL_THREAD"}, named(plan.Steps, "hold feed"))
-	i := slices.IndexFunc(plan.Steps, func(st Step) bool { return st.Name == "level feeds" })
+	require.Equal(t, []string{"s3: STOP SLAVE 'feed' SQL_THREAD"}, named(plan.Steps, "pause shared external channel"))
+	i := slices.IndexFunc(plan.Steps, func(st Step) bool { return st.Name == "catch up on external channels" })
 	require.Positive(t, i)
 	ok, why := plan.Steps[i].action.(wait).until(c, 0)
 	require.False(t, ok)
@@ -62,7 +62,7 @@ func TestOneFeedOfTwo(t *testing.T) {
 	other := func(s *topology.Server) { s.Replication[1].Host = "203.0.113.10" }
 	plan, err = PlanFailover(cluster(server(1, down), fed(2, "5", lost), fed(3, "7", lost, other)), policy(), Request{Kind: Failover})
 	require.NoError(t, err)
-	require.Empty(t, named(plan.Steps, "hold feed"), "it is another one")
+	require.Empty(t, named(plan.Steps, "pause shared external channel"), "it is another one")
 
 	ended := func(s *topology.Server) {
 		s.SemiSync.ReplicaOn = true
@@ -70,12 +70,12 @@ func TestOneFeedOfTwo(t *testing.T) {
 	}
 	plan, err = PlanFailover(cluster(server(1, down), replica(2, 1, lost), fed(3, "5", lost, ended)), policy(), Request{Kind: Failover})
 	require.NoError(t, err)
-	require.Empty(t, named(slices.Concat(plan.Then...), "restart feeds"), "it was stopped when s1 was promoted")
+	require.Empty(t, named(slices.Concat(plan.Then...), "restart external channels"), "it was stopped when s1 was promoted")
 
 	held := func(s *topology.Server) {
 		s.Replication[1].IO, s.Replication[1].SQL, s.Replication[1].UsesGTID = "No", "No", true
 	}
 	plan, err = PlanFailover(cluster(server(1, down, external("feed")), fed(2, "5", lost, held)), policy(), Request{Kind: Failover})
 	require.NoError(t, err)
-	require.Equal(t, []string{"s2: START SLAVE 'feed'"}, named(slices.Concat(plan.Then...), "start feed"))
+	require.Equal(t, []string{"s2: START SLAVE 'feed'"}, named(slices.Concat(plan.Then...), "start external channel"))
 }

@@ -58,7 +58,7 @@ func TestReplicaThatCannotFollow(t *testing.T) {
 	i := slices.IndexFunc(run.Record.Steps, func(s StepRecord) bool { return s.Server == "s3" && s.Name == "replicate from s2" })
 	require.Equal(t, Failed, run.Record.Steps[i].Outcome)
 	require.Equal(t, "no luck", run.Record.Steps[i].Detail)
-	require.False(t, slices.ContainsFunc(run.Record.Steps, func(s StepRecord) bool { return s.Server == "s3" && s.Name == "confirm" }))
+	require.False(t, slices.ContainsFunc(run.Record.Steps, func(s StepRecord) bool { return s.Server == "s3" && s.Name == "confirm replication" }))
 	require.GreaterOrEqual(t, run.Record.EndedAt.Sub(*run.Record.TurnedAt), 2*retryPause, "a pause between the attempts")
 	f.requireVerified()
 }
@@ -137,7 +137,7 @@ func TestConfirmation(t *testing.T) {
 				f.at += run.Advance(context.Background(), c, f)
 			}
 			require.Equal(t, Done, run.Record.Outcome)
-			require.Equal(t, []string{"confirm on s3: " + x.want}, run.Record.Warnings)
+			require.Equal(t, []string{"confirm replication on s3: " + x.want}, run.Record.Warnings)
 			require.InDelta(t, confirmLimit, run.Record.EndedAt.Sub(*run.Record.TurnedAt), float64(2*second))
 		})
 	}
@@ -284,16 +284,16 @@ func TestAsideSteps(t *testing.T) {
 	}
 	slow("s2", "STOP SLAVE '' IO_THREAD", 1)
 	slow("s3", "STOP SLAVE '' IO_THREAD", 2)
-	f.drive(run, at(run, "receive nothing more"))
+	f.drive(run, at(run, "wait for IO thread to stop"))
 	require.Equal(t, []bool{true, true}, []bool{f.batches[0][0].Aside, f.batches[1][0].Aside})
 	require.Equal(t, asyncPatience, f.batches[0][0].Patience)
 	require.Equal(t, asyncLimit, f.batches[0][0].Limit)
 	began := f.at
 	f.drive(run, func() bool { return f.at > began+2*second })
-	require.Equal(t, "receive nothing more", run.Plan.Steps[run.main.next].Name)
+	require.Equal(t, "wait for IO thread to stop", run.Plan.Steps[run.main.next].Name)
 	f.server("s2").Replication[0].IO = "No"
 	f.drive(run, run.Turned)
-	require.Equal(t, []string{"send nothing more on s1: s3 may still receive"}, run.Record.Warnings, "others hold it up no longer than their limit")
+	require.Equal(t, []string{"wait for other IO threads to stop on s1: s3 may still receive"}, run.Record.Warnings, "others hold it up no longer than their limit")
 	slow("s3", "CHANGE MASTER", 1)
 	turnedAt := f.at
 	f.drive(run, func() bool { return f.at > turnedAt+5*second })
@@ -433,7 +433,7 @@ func TestStopThatAwaitsConnecting(t *testing.T) {
 	}
 	f, run := begin()
 	f.drive(run, func() bool { return f.at > start+50*second })
-	require.Equal(t, "receive nothing more", run.Plan.Steps[run.main.next].Name)
+	require.Equal(t, "wait for IO thread to stop", run.Plan.Steps[run.main.next].Name)
 	require.True(t, f.batches[0][0].Aside, "the lock connection does not wait for it")
 	require.Equal(t, asyncLimit+time.Minute, f.batches[0][0].Limit)
 	f.server("s2").Replication[0].IO, f.server("s3").Replication[0].IO = "No", "No"
@@ -475,7 +475,7 @@ func TestSoftStepOfALane(t *testing.T) {
 	run := f.start(p, Request{Kind: Failover, To: "s2"})
 	f.rule(rule{server: "s3", sql: "STOP SLAVE 'feed'", answer: Answer{Known: true, Err: errTest}})
 	f.drive(run, nil)
-	require.Equal(t, []string{"restart feeds on s3: no luck"}, run.Record.Warnings)
+	require.Equal(t, []string{"restart external channels on s3: no luck"}, run.Record.Warnings)
 	last := run.Record.Steps[len(run.Record.Steps)-1]
-	require.Equal(t, []string{"s3", "confirm", Done}, []string{last.Server, last.Name, last.Outcome})
+	require.Equal(t, []string{"s3", "confirm replication", Done}, []string{last.Server, last.Name, last.Outcome})
 }

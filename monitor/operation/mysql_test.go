@@ -119,7 +119,7 @@ func TestMySQLReplicaWithItsOwn(t *testing.T) {
 		return plan.Then[len(plan.Then)-1]
 	}
 	st := lane(dead, two, myReplica(3, threeUUID, "", oneUUID+":1-9,"+threeUUID+":1", lost), Failover)[0]
-	require.Equal(t, "compare", st.Name)
+	require.Equal(t, "check for errant transactions", st.Name)
 	require.Equal(t, "s3", st.Server)
 	promoted := server(2, executed(twoUUID, oneUUID+":1-9"))
 	look := func(set string) (bool, string) {
@@ -137,11 +137,11 @@ func TestMySQLReplicaWithItsOwn(t *testing.T) {
 	require.True(t, ok, "the new primary has written that")
 
 	// What only it has received of the old primary is as bad, where a person has chosen another server.
-	require.Equal(t, "compare", lane(dead, myReplica(2, twoUUID, "", oneUUID+":1-8", lost), myReplica(3, threeUUID, "", oneUUID+":1-9", lost), Failover)[0].Name)
-	require.NotEqual(t, "compare", lane(dead, two, myReplica(3, threeUUID, "", oneUUID+":1-8", lost), Failover)[0].Name)
+	require.Equal(t, "check for errant transactions", lane(dead, myReplica(2, twoUUID, "", oneUUID+":1-8", lost), myReplica(3, threeUUID, "", oneUUID+":1-9", lost), Failover)[0].Name)
+	require.NotEqual(t, "check for errant transactions", lane(dead, two, myReplica(3, threeUUID, "", oneUUID+":1-8", lost), Failover)[0].Name)
 	up := server(1, executed(oneUUID, oneUUID+":1-9"))
-	require.Equal(t, "compare", lane(up, myReplica(2, twoUUID, "", oneUUID+":1-9"), myReplica(3, threeUUID, "", oneUUID+":1-9,"+threeUUID+":1"), Switchover)[0].Name)
-	require.NotEqual(t, "compare", lane(up, myReplica(2, twoUUID, "", oneUUID+":1-8"), myReplica(3, threeUUID, "", oneUUID+":1-9"), Switchover)[0].Name, "it was looked at later")
+	require.Equal(t, "check for errant transactions", lane(up, myReplica(2, twoUUID, "", oneUUID+":1-9"), myReplica(3, threeUUID, "", oneUUID+":1-9,"+threeUUID+":1"), Switchover)[0].Name)
+	require.NotEqual(t, "check for errant transactions", lane(up, myReplica(2, twoUUID, "", oneUUID+":1-8"), myReplica(3, threeUUID, "", oneUUID+":1-9"), Switchover)[0].Name, "it was looked at later")
 }
 
 // TestMySQLThrownAway refuses a server that is known to have had more.
@@ -173,7 +173,7 @@ func TestRejoinComparesAgain(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "set read-only", plan.Steps[0].Name)
 	st := plan.Steps[1]
-	require.Equal(t, "compare again", st.Name)
+	require.Equal(t, "recheck for errant transactions", st.Name)
 	for _, x := range []struct {
 		c   Cluster
 		ok  bool
@@ -196,5 +196,5 @@ func TestRejoinComparesAgain(t *testing.T) {
 	sealed.Servers[1].ReadOnly, sealed.Servers[1].SuperReadOnly = topology.Yes, topology.Yes
 	plan, err = PlanRejoin(sealed, policy(), Request{Kind: Rejoin, To: "s2"}, History{})
 	require.NoError(t, err)
-	require.NotEqual(t, "compare again", plan.Steps[0].Name)
+	require.NotEqual(t, "recheck for errant transactions", plan.Steps[0].Name)
 }

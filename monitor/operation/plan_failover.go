@@ -95,7 +95,7 @@ func (f *failoverPlanner) fenceOldPrimary() []Step {
 	ro := newSetReadOnly(f.c, from).reversibleIf(from.Evidence != topology.Outdated)
 	return []Step{
 		ro.step(from.Name).asOptional(),
-		killClients("end client connections", from, "open client transactions on "+from.Name+" cannot commit later"),
+		killClients("kill client connections", from, "open client transactions on "+from.Name+" cannot commit later"),
 	}
 }
 
@@ -207,7 +207,7 @@ func (f *failoverPlanner) adopt(i int) (Plan, error) {
 	writable := func(c Cluster, _ time.Duration) (bool, string) {
 		return c.Servers[c.Index(to.Name)].Writable(), to.Name + " is not writable"
 	}
-	takeOver := waitStep("take over", to.Name, "it is writable", statementLimit, to.Name+" is the primary", writable)
+	takeOver := waitStep("adopt as primary", to.Name, "it is writable", statementLimit, to.Name+" is the primary", writable)
 	plan.Steps = append(plan.Steps, takeOver.reaching(promotes))
 	return f.followUp(plan, i, f.semiSync.PrimaryOn)
 }
@@ -224,7 +224,8 @@ func (f *failoverPlanner) revoke(s succession) (Plan, error) {
 	plan.Steps = slices.Concat(releaseLocks(to), f.drain(to, link, false))
 	// The step after a check is sent in the same tick, under the server lock that the check has seen.
 	check := func(server string, moved []string) Step {
-		return waitStep("no acknowledgements", server, "all replicas answer, none has restarted, and none receives from "+from, statementLimit,
+		return waitStep("confirm old primary is fenced", server,
+			"all replicas answer, none has restarted, and none receives from "+from, statementLimit,
 			from+" can confirm no commit that "+to.Name+" lacks",
 			all(revoked(c, moved), relayLogApplied(to.Name, from, false), mostAdvanced(to.Name, from)))
 	}

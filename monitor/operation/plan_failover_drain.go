@@ -24,7 +24,7 @@ func (f *failoverPlanner) drain(s topology.Server, link *topology.Replication, l
 	nudges := []Step{
 		stopIOStep(s.Name, asyncLimit, "", stopIO(s, link.Name)), f.rollBackPartial(s, link.Name, "Yes"), f.rollBackPartial(s, link.Name, "No"),
 	}
-	steps = append(steps, newStep("apply the rest", s.Name, limit, "nothing that it has received is lost",
+	steps = append(steps, newStep("apply remaining relay log", s.Name, limit, "nothing that it has received is lost",
 		wait{what: "a new probe shows that its relay log is fully applied", until: drained, nudges: nudges}))
 	if lossy {
 		return steps
@@ -36,7 +36,7 @@ func (f *failoverPlanner) drain(s topology.Server, link *topology.Replication, l
 // unblockApplier are the steps after which nothing keeps a replica from applying its relay log.
 func (f *failoverPlanner) unblockApplier(s topology.Server, link *topology.Replication) (steps []Step) {
 	if s.SemiSync.PrimaryOn && !f.pl.p.LeaveSemiSync {
-		steps = append(steps, sqlStep("semi-sync primary side off", s.Name, statementLimit, "its SQL thread waits for no acknowledgement",
+		steps = append(steps, sqlStep("disable primary-side semi-sync", s.Name, statementLimit, "its SQL thread waits for no acknowledgement",
 			dialect.Of(s).SemiSyncPrimaryOff()))
 	}
 	return append(steps, startApplier(s, link)...)
@@ -87,7 +87,7 @@ func (f *failoverPlanner) stopAllIO(required string) []Step {
 			others = append(others, stopIOStep(s.Name, limit, after, stop).asOptional())
 			continue
 		}
-		waits = append(waits, waitStep("receive nothing more", s.Name, "its IO thread has stopped", limit, s.Name+" receives nothing more",
+		waits = append(waits, waitStep("wait for IO thread to stop", s.Name, "its IO thread has stopped", limit, s.Name+" receives nothing more",
 			func(c Cluster, since time.Duration) (bool, string) {
 				now, _ := c.server(s.Name)
 				return now.SentAt >= since && stopped(now), s.Name + " still receives"
@@ -97,7 +97,7 @@ func (f *failoverPlanner) stopAllIO(required string) []Step {
 		w := allStopped("the IO threads of "+serversOf(others)+" have stopped", others)
 		w.alreadySent = true
 		after := "no reachable replica receives anything from " + f.from.Name
-		waits = append(waits, newStep("send nothing more", f.from.Name, asyncLimit, after, w).asOptional())
+		waits = append(waits, newStep("wait for other IO threads to stop", f.from.Name, asyncLimit, after, w).asOptional())
 	}
 	return append(stops, waits...)
 }
@@ -124,7 +124,7 @@ func (f *failoverPlanner) waitForLocks() []Step {
 	if f.r.Revoke || notBefore <= f.c.Now {
 		return nil
 	}
-	return []Step{waitStep("wait for the locks", f.from.Name, "its locks and all leases have expired", notBefore-f.c.Now+statementLimit,
+	return []Step{waitStep("wait for locks to expire", f.from.Name, "its locks and all leases have expired", notBefore-f.c.Now+statementLimit,
 		"no other monitor names it as the primary", func(c Cluster, _ time.Duration) (bool, string) {
 			return c.Now >= notBefore, fmt.Sprintf("%v are left", notBefore-c.Now)
 		})}
@@ -158,7 +158,7 @@ func (f *failoverPlanner) stopAcknowledgers(successor string) []Step {
 		return nil
 	}
 	w := allStopped("the IO thread is stopped on each of "+serversOf(stops)+" that answers and applies its relay log", stops)
-	return []Step{newStep("get no acknowledgements", f.from.Name, asyncLimit,
+	return []Step{newStep("stop remaining semi-sync replicas", f.from.Name, asyncLimit,
 		"no replica acknowledges commits of "+f.from.Name, w).asOptional()}
 }
 
@@ -171,7 +171,7 @@ func (f *failoverPlanner) rollBackPartial(s topology.Server, channel, sqlThread 
 		sql = append(d.EndApplying(), sql...)
 	}
 	after := s.Name + " had received a partial transaction from " + f.from.Name + ": it was rolled back"
-	return newStep("drop a part", s.Name, f.pl.p.FailoverTimeout, after, statement{
+	return newStep("roll back partial transaction", s.Name, f.pl.p.FailoverTimeout, after, statement{
 		sql: sql, async: true,
 		undo: []string{d.StartApplying(channel)}, // the session can end between stopping and starting the SQL thread
 		tookEffect: func(s topology.Server) bool {
@@ -186,6 +186,6 @@ func (f *failoverPlanner) noReplicaAhead(server string) condition {
 
 // confirmMostAdvanced is the last check before a promotion.
 func confirmMostAdvanced(server string, until condition, nudges []Step) Step {
-	return newStep("nobody has more", server, statementLimit, "it is still the most advanced",
+	return newStep("confirm most advanced replica", server, statementLimit, "it is still the most advanced",
 		wait{what: "no other replica that answers has received more", until: until, nudges: nudges})
 }

@@ -239,7 +239,7 @@ func (x *rebuildPlanner) copy(donor string) []Step {
 	return []Step{
 		newStep("copy the data", name, order.Limit, name+" has the data of "+donor+", as of a known position",
 			copyData{order, x.p.RebuildCommand}),
-		waitStep("answer again", name, "it answers with the new data", answerLimit, name+" runs with the data of "+donor, answersAgain(name)),
+		waitStep("wait for restart", name, "it answers with the new data", answerLimit, name+" runs with the data of "+donor, answersAgain(name)),
 	}
 }
 
@@ -259,7 +259,7 @@ func (x *rebuildPlanner) protectCopy() []Step {
 // verifyCopy is the step that checks the copy against the primary of that time, and plans the rest.
 func (x *rebuildPlanner) verifyCopy(resumed bool) Step {
 	name := x.t.Name
-	return newStep("look at the copy", name, joinLimit, "its replication start position is known", replan{
+	return newStep("verify the copy", name, joinLimit, "its replication start position is known", replan{
 		what: "the position of the copy is in the history of the primary, and nothing was written to " + name + " since",
 		plan: func(c Cluster, since time.Duration, position gtid.Position) ([]Step, string, error) {
 			if resumed {
@@ -318,14 +318,14 @@ func (x *rebuildPlanner) join(c Cluster, position gtid.Position, shown string) (
 		return nil, err
 	}
 	setPosition := x.setPosition(t, primary, position, cmp.Or(shown, position.String())).reaching(restoresData)
-	readOnly := waitStep("stay read-only", t.Name,
+	readOnly := waitStep("confirm read-only", t.Name,
 		"read_only is set", statementLimit, t.Name+" is back in service as a replica", isReadOnly(t.Name))
 	return slices.Concat([]Step{setPosition}, b.demotionSQL(t), repoint, []Step{readOnly}), nil
 }
 
 // setPosition removes the copied channels, and makes the GTID history match the data. A clone brings its history along.
 func (x *rebuildPlanner) setPosition(t, primary topology.Server, position gtid.Position, shown string) Step {
-	const name = "set the position"
+	const name = "set GTID position"
 	after, history := "the GTID history of "+t.Name+" matches its data", primary.BinlogState.Until(position)
 	st := statement{sql: removeAllChannels(t), async: true, tookEffect: func(s topology.Server) bool {
 		switch {

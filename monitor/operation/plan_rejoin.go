@@ -211,7 +211,8 @@ func (j *rejoinPlanner) stopWrites() (steps []Step) {
 	}
 	if !s.Sealed() && s.Flavor == topology.MySQL {
 		// With auto-position it would replicate despite errant transactions.
-		steps = append(steps, waitStep("compare again", s.Name, "it has no transaction that "+primary+" lacks, checked after setting read_only",
+		steps = append(steps, waitStep("recheck for errant transactions", s.Name,
+			"it has no transaction that "+primary+" lacks, checked after setting read_only",
 			statementLimit, "writes made in the meantime are detected", noErrantSince(s.Name, primary)))
 	}
 	if j.standalone() {

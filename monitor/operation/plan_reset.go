@@ -137,11 +137,12 @@ func (x resetPlanner) deleteHistory() (steps []Step) {
 			continue
 		}
 		first := x.b.demoteSemiSync(s)
-		steps = append(steps, newStep("forget history", s.Name, resetLimit, s.Name+" has no binary log and no position", statement{
-			sql:        slices.Concat(first.sql, removeAllChannels(s), dialect.Of(s).ForgetHistory()),
-			async:      true, // RESET MASTER is slow with many binary logs
-			tookEffect: empty, stopsReplica: true, disablesSemiSync: first.disablesSemiSync,
-		}))
+		steps = append(steps,
+			newStep("delete binary logs and channels", s.Name, resetLimit, s.Name+" has no binary log and no position", statement{
+				sql:        slices.Concat(first.sql, removeAllChannels(s), dialect.Of(s).ForgetHistory()),
+				async:      true, // RESET MASTER is slow with many binary logs
+				tookEffect: empty, stopsReplica: true, disablesSemiSync: first.disablesSemiSync,
+			}))
 	}
 	return steps
 }
@@ -165,7 +166,7 @@ func (x resetPlanner) open(semiSync []string) Step {
 	d := dialect.Of(x.to)
 	writable := func(s topology.Server) bool { return s.ReadOnly == topology.No }
 	p := promotion{statement{sql: slices.Concat(semiSync, []string{d.SetWritable()}), tookEffect: writable, commits: d}, d}
-	return newStep("open", x.to.Name, statementLimit, x.to.Name+" accepts writes", p).reaching(promotes)
+	return newStep("set writable", x.to.Name, statementLimit, x.to.Name+" accepts writes", p).reaching(promotes)
 }
 
 func (x resetPlanner) repointOthers() (lanes [][]Step, err error) {

@@ -221,7 +221,7 @@ func (w *switchoverPlanner) stopWrites() (steps []Step) {
 	if w.hasPrivilegedWriters() {
 		kill := killSessions{d, "of an account that may write to a read-only server", d.PrivilegedSessions}
 		after := "no account writes to " + from.Name
-		steps = append(steps, newStep("end privileged connections", from.Name, w.b.p.SwitchoverTimeout, after, kill).asOptional())
+		steps = append(steps, newStep("kill privileged connections", from.Name, w.b.p.SwitchoverTimeout, after, kill).asOptional())
 	}
 	// What a privileged account commits after the last probe of the position would be lost.
 	if sql := d.BlockCommits(w.c.readOnlyWait()); len(sql) > 0 {
@@ -261,9 +261,9 @@ func (w *switchoverPlanner) demote() ([]Step, error) {
 	steps := []Step{killOpenTransactions(name, killCommitting{d, uncommitted})}
 	if unblock := d.UnblockCommits(); unblock != "" {
 		steps = []Step{
-			newStep("end connections that wait to commit", name, statementLimit, "their open transactions are not committed on "+name,
+			newStep("kill blocked commits", name, statementLimit, "their open transactions are not committed on "+name,
 				killCommitting{d, "that waits to commit, or has changed or locked rows"}).asOptional(),
-			newStep("let commits go on", name, statementLimit, "its replication can be configured",
+			newStep("unblock commits", name, statementLimit, "its replication can be configured",
 				unblockCommits{statement{sql: []string{unblock}, tookEffect: never}}),
 		}
 	}

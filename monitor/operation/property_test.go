@@ -158,7 +158,7 @@ func unsafePlan(c Cluster, p Policy, plan Plan) string {
 }
 
 // takesOver is true for a plan about a server that was promoted already.
-func takesOver(plan Plan) bool { return plan.Steps[len(plan.Steps)-1].Name == "take over" }
+func takesOver(plan Plan) bool { return plan.Steps[len(plan.Steps)-1].Name == "adopt as primary" }
 
 // wrongTarget says why a plan must not be about its server.
 func wrongTarget(c Cluster, plan Plan) string {
@@ -242,7 +242,7 @@ func badSteps(c Cluster, p Policy, plan Plan) string {
 	last := func(name string) int {
 		return slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Name == name && s.Server == plan.To })
 	}
-	stop, more, rest := last("stop receiving"), last("nobody has more"), last("apply the rest")
+	stop, more, rest := last("stop IO thread"), last("confirm most advanced replica"), last("apply remaining relay log")
 	if stop < 0 || rest < stop || !isWait(plan.Steps[rest]) {
 		return "the relay log is not waited for before the promotion"
 	}
@@ -264,14 +264,14 @@ func badCatchUp(c Cluster, plan Plan) string {
 	at := func(name, server string) int {
 		return slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Name == name && s.Server == server })
 	}
-	order := []int{0, at("stop receiving", donor.Name), at("apply the rest", donor.Name), at("nobody has more", donor.Name)}
+	order := []int{0, at("stop IO thread", donor.Name), at("apply remaining relay log", donor.Name), at("confirm most advanced replica", donor.Name)}
 	if repoint := at("replicate from "+donor.Name, plan.To); repoint >= 0 {
 		order = append(order, repoint)
 	}
 	if !slices.IsSorted(append(order, at("catch up", plan.To))) {
 		return "the donor is not drained before the target catches up"
 	}
-	if plan.Steps[len(plan.Steps)-2].Name != "nobody has more" {
+	if plan.Steps[len(plan.Steps)-2].Name != "confirm most advanced replica" {
 		return "whether others have more is not looked at last before the promotion"
 	}
 	return ""

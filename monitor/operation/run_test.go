@@ -199,7 +199,7 @@ func TestErrorWithoutUndo(t *testing.T) {
 	f.rule(rule{sql: "SQL_THREAD", answer: Answer{Known: true, Err: errTest}})
 	f.drive(run, nil)
 	require.Equal(t, Failed, run.Record.Outcome)
-	require.Equal(t, "step start applying on s2: no luck; no server was changed", run.Record.Detail)
+	require.Equal(t, "step start SQL thread on s2: no luck; no server was changed", run.Record.Detail)
 	require.Equal(t, Failed, run.Record.Steps[0].Outcome)
 	require.Len(t, f.log, 2)
 }

@@ -79,5 +79,5 @@ const uncommitted = "that has changed or locked rows and not committed"
 // hold up the SQL thread for as long as a pool keeps the connection.
 func killOpenTransactions(server string, kill action) Step {
 	after := "open client transactions do not block replication on " + server
-	return newStep("end open transactions", server, statementLimit, after, kill).asOptional()
+	return newStep("kill open transactions", server, statementLimit, after, kill).asOptional()
 }

@@ -404,7 +404,7 @@ func (c *cluster) count(m *instance) {
 		switch {
 		case r.Kind == operation.Failover && hasStep(r, "catch up"):
 			kind = "two-step failover"
-		case hasStep(r, "no acknowledgements"):
+		case hasStep(r, "confirm old primary is fenced"):
 			kind = "revoking failover"
 		case r.Kind == operation.Rebuild && r.Automatic:
 			kind = "automatic rebuild"
