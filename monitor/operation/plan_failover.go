@@ -9,7 +9,7 @@ import (
 )
 
 // failoverPlanner plans one failover. Its checks are in plan_failover_checks.go, and the steps of its phases in
-// plan_failover_drain.go and plan_failover_catchup.go.
+// plan_failover_relaylog.go and plan_failover_catchup.go.
 type failoverPlanner struct {
 	pl planner
 	c  Cluster
@@ -62,12 +62,13 @@ func PlanFailover(c Cluster, p Policy, r Request) (Plan, error) {
 	// Get every transaction onto the successor.
 	switch {
 	case s.donor != s.to:
-		plan.Steps = slices.Concat(plan.Steps, releaseLocks(donor), f.unblockApplier(to, &to.Replication[0]), f.drain(donor, link, k.lossy))
+		plan.Steps = slices.Concat(plan.Steps, releaseLocks(donor), f.unblockApplier(to, &to.Replication[0]),
+			f.applyRelayLog(donor, link, k.lossy))
 		return f.promoteThroughDonor(plan, s)
 	case p.RelayLog == RelayLogProceed && c.backlog(s.to) > 0:
 		plan.Steps = append(plan.Steps, f.waitForLocks()...)
 	default:
-		plan.Steps = append(plan.Steps, f.drain(to, link, k.lossy)...)
+		plan.Steps = append(plan.Steps, f.applyRelayLog(to, link, k.lossy)...)
 	}
 
 	// Promote it, and repoint the other replicas.
@@ -221,7 +222,7 @@ func (f *failoverPlanner) revoke(s succession) (Plan, error) {
 	}
 	b, to, link := builder{planner: f.pl, enlist: f.pl.acknowledgers(s.to).enlist}, c.Servers[s.to], c.linkFrom(s.to, c.Primary)
 	plan := Plan{Kind: Failover, From: from, To: to.Name, Reason: s.reason, Revokes: true}
-	plan.Steps = slices.Concat(releaseLocks(to), f.drain(to, link, false))
+	plan.Steps = slices.Concat(releaseLocks(to), f.applyRelayLog(to, link, false))
 	// The step after a check is sent in the same tick, under the server lock that the check has seen.
 	check := func(server string, moved []string) Step {
 		return waitStep("confirm old primary is fenced", server,

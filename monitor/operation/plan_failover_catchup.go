@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// promoteThroughDonor completes a plan that has drained the donor as if that were to be promoted itself.
+// promoteThroughDonor completes a plan in which the donor has applied its relay log as if that were to be promoted itself.
 func (f *failoverPlanner) promoteThroughDonor(plan Plan, s succession) (Plan, error) {
 	to, donor := f.c.Servers[s.to], f.c.Servers[s.donor]
 	attach, err := f.attachToDonor(s)
@@ -49,7 +49,7 @@ func (f *failoverPlanner) attachToDonor(s succession) (steps []Step, err error) 
 	return append(steps, attach), err
 }
 
-// recheck repeats the last checks of drain, since replicas may have returned while the successor caught up.
+// recheck repeats the last checks of applyRelayLog, since replicas may have returned while the successor caught up.
 func (f *failoverPlanner) recheck(to, donor topology.Server) []Step {
 	until := all(ioStaysStopped(donor.Name, donor.Replication[0].Name), relayLogApplied(donor.Name, f.from.Name, false),
 		f.noReplicaAhead(donor.Name), f.pl.stillComplete(donor.Name, f.from.Name))

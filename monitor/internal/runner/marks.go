@@ -19,9 +19,9 @@ type marks struct {
 	// stopped is true if an operation may have stopped its replication, or may still do so until stopsUntil.
 	stopped    bool
 	stopsUntil time.Duration
-	// drained is true if it had applied its whole relay log by then.
-	drained     bool
-	deniedUntil time.Duration
+	// relayLogApplied is true if it had applied its whole relay log by then.
+	relayLogApplied bool
+	deniedUntil     time.Duration
 	// former is true if this monitor has moved the primary away from it.
 	former bool
 	// blank is true if it has been the primary without any transaction, so that being empty is not a sign of a reinstall.
@@ -44,7 +44,7 @@ func (r *Runner) Observe(s *snapshot.Snapshot) {
 	for i := range s.Servers {
 		sv, m := &s.Servers[i], r.marks[s.Servers[i].Name]
 		if s.Election.Role != election.Primary || s.Primary.Advertised != "" {
-			m.drained = false // a primary may have written more since
+			m.relayLogApplied = false // a primary may have written more since
 		}
 		if sv.Up() && s.Rows[i].Answered {
 			m.blank = sv.CurrentPos.IsEmpty() && sv.BinlogState.IsEmpty() && (m.blank || sv.Name == s.Primary.Current)
@@ -65,7 +65,7 @@ func (m *marks) observeThreads(sv *topology.Server, now time.Duration) {
 	case both("No"):
 		m.stopsUntil = 0
 	case now >= m.stopsUntil && both("Yes"):
-		m.stopped, m.drained = false, false
+		m.stopped, m.relayLogApplied = false, false
 	}
 }
 
@@ -76,7 +76,7 @@ func heldByFormerSession(r *locks.Row) bool {
 // Annotate adds the marks to the caller's copy of a server.
 func (r *Runner) Annotate(sv *topology.Server, now time.Duration) {
 	m := r.marks[sv.Name]
-	sv.Drained, sv.Powerless = m.drained, sv.Powerless || now < m.deniedUntil
+	sv.Drained, sv.Powerless = m.relayLogApplied, sv.Powerless || now < m.deniedUntil
 }
 
 // Describe adds what earlier operations have left behind to a planner's input.

@@ -59,7 +59,7 @@ func TestStoppedReplication(t *testing.T) {
 	}
 }
 
-// A drained replica has everything only until any monitor advertises a primary again.
+// A replica that has applied its relay log has everything only until any monitor advertises a primary again.
 func TestDrainedIsForgotten(t *testing.T) {
 	t.Parallel()
 	for name, x := range map[string]struct {
@@ -72,9 +72,9 @@ func TestDrainedIsForgotten(t *testing.T) {
 		"another monitor leads": {election.Secondary, "", false},
 	} {
 		r, s := newRunner(), snapshottest.New(x.role)
-		r.marks["s2"], s.Primary.Advertised = marks{stopped: true, drained: true}, x.advertised
+		r.marks["s2"], s.Primary.Advertised = marks{stopped: true, relayLogApplied: true}, x.advertised
 		s.Servers[1].Replication[0].IO, s.Servers[1].Replication[0].SQL = "No", "No"
 		r.Observe(s)
-		require.Equal(t, x.kept, r.marks["s2"].drained, name)
+		require.Equal(t, x.kept, r.marks["s2"].relayLogApplied, name)
 	}
 }

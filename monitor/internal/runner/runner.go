@@ -245,6 +245,6 @@ func (r *Runner) moveEnded(run *operation.Run, now time.Duration) {
 	}
 	if server := run.Stopped(); server != "" {
 		r.MarkStopped(server, 0)
-		r.mark(server, func(m *marks) { m.drained = r.env.Policy.RelayLog != operation.RelayLogProceed })
+		r.mark(server, func(m *marks) { m.relayLogApplied = r.env.Policy.RelayLog != operation.RelayLogProceed })
 	}
 }

@@ -83,10 +83,10 @@ var mutants = []mutant{
 		{"monitor/operation/conditions.go", `id != "" && !lossy {`, `id == "never" {`},
 	}},
 	{"no replica acknowledges what a hung primary still commits", "TestReplicaThatComesBackAcknowledgesNothing", []edit{
-		{"monitor/operation/plan_failover_drain.go", "f.waitForLocks(), f.stopAcknowledgers(s.Name))", "f.waitForLocks())"},
+		{"monitor/operation/plan_failover_relaylog.go", "f.waitForLocks(), f.stopAcknowledgers(s.Name))", "f.waitForLocks())"},
 	}},
 	{"no replica acknowledges what another one that is silent still commits", "TestScripts/another_one_was_promoted_and_hangs", []edit{
-		{"monitor/operation/plan_failover_drain.go", "(!silent || !f.pl.p.AutoRejoin)", "(!silent || true)"},
+		{"monitor/operation/plan_failover_relaylog.go", "(!silent || !f.pl.p.AutoRejoin)", "(!silent || true)"},
 	}},
 	{"a server followed through a silent one only is not the primary", "TestScripts/replaced_by_a_silent_one_and_read_only", []edit{
 		{"topology/primary.go", "len(names) > near {", "len(names) > 1<<40 {"},
@@ -164,7 +164,7 @@ var mutants = []mutant{
 		{"election/election.go", "!s.Completing && next.complete(", "!s.Completing && false && next.complete("},
 	}},
 	{"who has more is asked last before a promotion", "TestScripts/switchover_beside_diverged_servers", []edit{
-		{"monitor/operation/plan_failover_drain.go", "\tif lossy {\n", "\tif true {\n"},
+		{"monitor/operation/plan_failover_relaylog.go", "\tif lossy {\n", "\tif true {\n"},
 	}},
 	{"a publication is followed no longer than its holder is known to be there", "TestNobodyLosesSightWhenThePrimaryMonitorIsLost", []edit{
 		{"locks/timing.go", "u.Sent+t.SilentAfter()-t.Timeout/2-t.drift())", "sentAt+t.Lease)"},

@@ -10,9 +10,9 @@ import (
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
-// drain are the steps after which a replica has applied all that it has received, and receives no more. lossy leaves out
+// applyRelayLog are the steps after which a replica has applied all that it has received, and receives no more. lossy leaves out
 // the comparisons with other replicas, and with what it had received earlier.
-func (f *failoverPlanner) drain(s topology.Server, link *topology.Replication, lossy bool) []Step {
+func (f *failoverPlanner) applyRelayLog(s topology.Server, link *topology.Replication, lossy bool) []Step {
 	from, limit := f.from.Name, f.pl.p.FailoverTimeout
 	applied := relayLogApplied(s.Name, from, lossy)
 	apply := waitStep("apply relay log", s.Name, "its relay log is fully applied ("+dialect.Of(s).Wording().Applied+")", limit,
@@ -20,17 +20,17 @@ func (f *failoverPlanner) drain(s topology.Server, link *topology.Replication, l
 	steps := slices.Concat(f.unblockApplier(s, link), []Step{apply}, f.stopReceiving(s, link), f.waitForLocks(), f.stopAcknowledgers(s.Name))
 
 	// If somebody has restarted its replication meanwhile, it is stopped again and applies what it has received.
-	drained := all(ioStaysStopped(s.Name, link.Name), applied, noPartialTransaction(s.Name, from))
+	settled := all(ioStaysStopped(s.Name, link.Name), applied, noPartialTransaction(s.Name, from))
 	nudges := []Step{
 		stopIOStep(s.Name, asyncLimit, "", stopIO(s, link.Name)), f.rollBackPartial(s, link.Name, "Yes"), f.rollBackPartial(s, link.Name, "No"),
 	}
 	steps = append(steps, newStep("apply remaining relay log", s.Name, limit, "nothing that it has received is lost",
-		wait{what: "a new probe shows that its relay log is fully applied", until: drained, nudges: nudges}))
+		wait{what: "a new probe shows that its relay log is fully applied", until: settled, nudges: nudges}))
 	if lossy {
 		return steps
 	}
 	// This comes last: a replica that has returned meanwhile may have more.
-	return append(steps, confirmMostAdvanced(s.Name, all(drained, f.noReplicaAhead(s.Name), f.pl.stillComplete(s.Name, from)), nudges))
+	return append(steps, confirmMostAdvanced(s.Name, all(settled, f.noReplicaAhead(s.Name), f.pl.stillComplete(s.Name, from)), nudges))
 }
 
 // unblockApplier are the steps after which nothing keeps a replica from applying its relay log.
