@@ -479,3 +479,16 @@ func TestSoftStepOfALane(t *testing.T) {
 	last := run.Record.Steps[len(run.Record.Steps)-1]
 	require.Equal(t, []string{"s3", "confirm replication", Done}, []string{last.Server, last.Name, last.Outcome})
 }
+
+func TestEachKillStepHasItsOwnRounds(t *testing.T) {
+	t.Parallel()
+	locked := func(s *topology.Server) { s.Locked = true }
+	f := newFake(t, server(1, evidence(topology.WriteFailed)), replica(2, 1, locked))
+	f.sessions["s1"], f.sessions["s2"], f.immortal = []uint64{7}, []uint64{8}, true
+	run := f.start(policy(), Request{Kind: Failover})
+	f.drive(run, nil)
+	require.Equal(t, Done, run.Record.Outcome, run.Record.Detail)
+	for _, kill := range []string{"s2: KILL SOFT CONNECTION 8", "s1: KILL SOFT CONNECTION 7"} {
+		require.Len(t, slices.DeleteFunc(f.sent(0), func(l string) bool { return l != kill }), killRounds, kill)
+	}
+}

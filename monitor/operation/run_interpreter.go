@@ -47,6 +47,8 @@ type attempt struct {
 	retryAt time.Duration
 	// failures counts how often a follow-up statement had no effect.
 	failures int
+	// rounds counts how often a kill step has killed.
+	rounds int
 	// unsure is set while only an observation can tell whether the statement took effect.
 	unsure bool
 	// problem is the last error. rejected is set if the server returned it, timedOut if it was a missed deadline.

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
-// killRounds bounds how often privileged connections are looked for.
+// killRounds bounds how often a step kills connections that come back.
 const killRounds = 5
 
 // purgeRounds bounds how often that is done again when the target has caught up.
@@ -24,8 +24,8 @@ const killWait = 2 * time.Second
 type sessionKiller struct {
 	journal *journal
 	// keep are the accounts whose connections are never killed.
-	keep           []string
-	rounds, purges int
+	keep   []string
+	purges int
 	// waitingSince is since when a killed connection has not gone.
 	waitingSince time.Duration
 	// lost is set if the majority was lost before or between the KILL statements.

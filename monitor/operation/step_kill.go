@@ -26,8 +26,8 @@ func (k killSessions) poll(x *execution) result {
 	switch {
 	case err != nil:
 		return done(fmt.Sprintf("connections could not be listed: %v", err))
-	case len(found) > 0 && killer.rounds < killRounds:
-		killer.rounds++
+	case len(found) > 0 && x.lane.attempt.rounds < killRounds:
+		x.lane.attempt.rounds++
 		if killer.kill(x.ctx, x.s, x.step.Server, k.dialect, found); killer.lost != nil {
 			return abandon(killer.lost)
 		}
