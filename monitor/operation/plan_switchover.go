@@ -85,7 +85,7 @@ func (w *switchoverPlanner) checkPrimary() {
 		return
 	}
 	for _, l := range from.Replication {
-		if l.Name == "" {
+		if l.Name == "" && slices.Contains(external, l.Address()) { // even if it is stopped: the demotion would overwrite it
 			k.refuse("external_default", "give it a name (CHANGE MASTER 'name' TO ...)", "the default replication connection "+
 				"of %s points to %s, outside the cluster: it is needed to replicate from the new primary", from.Name, l.Address())
 		}
