@@ -539,3 +539,14 @@ func TestOwnConnectionDoesNotLinger(t *testing.T) {
 	require.Empty(t, r.Lingering(c, other))
 	require.False(t, r.Lingers(c.Now))
 }
+
+// A plan that was decoded from JSON has the texts of its steps, and nothing to execute.
+func TestStepWithoutAnActionFails(t *testing.T) {
+	t.Parallel()
+	f := newFake(t, server(1), replica(2, 1))
+	plan := Plan{Kind: Switchover, From: "s1", To: "s2", Steps: []Step{{Name: "promote", Server: "s2"}}}
+	run := Start("op-1", plan, policy(), Request{}, f)
+	f.drive(run, nil)
+	require.Equal(t, Failed, run.Record.Outcome)
+	require.Empty(t, f.log)
+}
