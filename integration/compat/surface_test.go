@@ -63,10 +63,14 @@ func (s surface) addHelp(t *testing.T, program string, path []string) string {
 	_, usage, found := strings.Cut(help, "Usage:")
 	require.True(t, found, help)
 	command := strings.Join(strings.Fields(usage)[:1+len(path)], " ")
-	for _, pattern := range []string{`(?m)^ +(?:-\w, )?(--[\w-]+)`, `(?m)^ +(-\w, --[\w-]+)`} {
+	for _, pattern := range []string{`(?m)^ +(?:-\w, )?(--[\w-]+)`, `(?m)^ +(-[^h], --[\w-]+)`} {
 		for _, flag := range captures(pattern, usage) {
 			s.add(command, flag)
 		}
+	}
+	// The help of a command that takes -h HOST does not list the bare -h, so it is tried.
+	if output(t, program, append(slices.Clone(path), "-h")...) == help {
+		s.add(command, "-h, --help")
 	}
 	return help
 }
