@@ -12,7 +12,7 @@ import (
 // GTIDs, and nothing would ever show that the two servers differ.
 func Awaited(in *Input) *topology.Server {
 	p, primary := readOnlyPrimary(in)
-	if p == nil || p.Durability.KeepsBinlogEnd() || in.State.Intact.Covers(p) {
+	if p == nil || p.Durability.KeepsBinlogEnd() || in.State.Intact.Covers(p) || mayBeReplaced(in, primary) != "" {
 		return nil
 	}
 	if !p.SemiSync.Waits() && !in.State.SemiSync.Settings.Waits() {

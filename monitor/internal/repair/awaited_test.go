@@ -63,3 +63,12 @@ func TestRestartedPrimaryWaitsForAReplicaThatMayHaveMore(t *testing.T) {
 		})
 	}
 }
+
+func TestFormerPrimaryWaitsForTheRecordedOne(t *testing.T) {
+	in := healthy()
+	in.Primary.Advertised, in.State.Primary = "", "s3"
+	in.Servers[0].ReadOnly, in.Servers[2].Evidence = topology.Yes, topology.Refused
+	require.Empty(t, planWritable(in))
+	require.Nil(t, Awaited(in), "no switchover ends this wait")
+	require.Contains(t, readOnlyPrimaryFaults(in)[0].Text, "s3, which was the primary last, does not answer")
+}

@@ -54,6 +54,9 @@ func mayBeReplaced(in *Input, primary int) string {
 	if ahead != "" || in.Primary.Led {
 		return ahead
 	}
+	if recorded := in.Server(in.State.Primary); recorded != nil && !recorded.Up() && recorded.Name != in.Servers[primary].Name {
+		return recorded.Name + ", which was the primary last, does not answer"
+	}
 	return topology.BehindSilent(in.Servers, in.Graph, primary)
 }
 
