@@ -59,7 +59,9 @@ func (p *planner) checkReplicationAccount() error {
 	if o.ReplicationUser == "" {
 		return fmt.Errorf("cluster %s has no replication_user, which failover needs; add it and replication_password_file", p.cfg.Name)
 	}
-	conflicts := func(s config.Server) bool { return s.User == o.ReplicationUser && s.Password.Reveal() != o.ReplicationPassword }
+	conflicts := func(s config.Server) bool {
+		return s.User == o.ReplicationUser && s.Password.Reveal() != o.ReplicationPassword
+	}
 	if slices.ContainsFunc(p.cfg.Servers, conflicts) {
 		return fmt.Errorf("user and replication_user are both %q but have different passwords; correct one of them", o.ReplicationUser)
 	}
