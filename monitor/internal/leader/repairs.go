@@ -45,18 +45,20 @@ func (l *Leader) repair(ctx context.Context, x *executor.Executor, in *repair.In
 		if len(fixes) == 0 || x.Verify(ctx) != nil {
 			continue
 		}
-		fixes = l.apply(ctx, x, fixes, func(f repair.Fix, err error) {
+		fixes = l.apply(ctx, x, fixes, func(f repair.Fix, a operation.Answer) {
 			now := x.Now()
-			l.term.attempts.Record(rule, f, now, err, diagnose(ctx, x, f, err))
+			l.term.attempts.Record(rule, f, now, a, diagnose(ctx, x, f, a.Err))
 		})
 		for len(fixes) > 0 {
-			fixes = l.apply(ctx, x, fixes, func(repair.Fix, error) {})
+			fixes = l.apply(ctx, x, fixes, func(repair.Fix, operation.Answer) {})
 		}
 	}
 }
 
 // apply sends fixes in parallel and returns those that follow from the answers.
-func (l *Leader) apply(ctx context.Context, x *executor.Executor, fixes []repair.Fix, sent func(repair.Fix, error)) (next []repair.Fix) {
+func (l *Leader) apply(
+	ctx context.Context, x *executor.Executor, fixes []repair.Fix, sent func(repair.Fix, operation.Answer),
+) (next []repair.Fix) {
 	var calls []operation.Call
 	var pending []repair.Fix
 	for _, f := range fixes {
@@ -75,7 +77,7 @@ func (l *Leader) apply(ctx context.Context, x *executor.Executor, fixes []repair
 			continue // it is tried again as soon as this monitor holds the server's lock
 		}
 		f := pending[i]
-		sent(f, a.Err)
+		sent(f, a)
 		l.logFix(f, a.Err)
 		if a.Err == nil && f.Then != nil {
 			next = append(next, f.Then(firstRow(a.Tables))...)

@@ -6,13 +6,15 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // Attempt is what has come of one rule's fixes on one server.
 type Attempt struct {
 	Count int
-	// Err is the last error, and Diagnosis the first row of Fix.Diagnose after it.
+	// Err is the last error, Code its number if it is the server's, and Diagnosis the first row of Fix.Diagnose after it.
 	Err       error
+	Code      uint16
 	Diagnosis sqlrows.Row
 	retryAt   time.Duration
 }
@@ -35,10 +37,10 @@ func (a Attempts) Due(rule *Rule, in *Input, now func() time.Duration) []Fix {
 }
 
 // Record notes the outcome of a fix that Due returned.
-func (a Attempts) Record(rule *Rule, f Fix, now time.Duration, err error, diagnosis sqlrows.Row) {
+func (a Attempts) Record(rule *Rule, f Fix, now time.Duration, answer operation.Answer, diagnosis sqlrows.Row) {
 	key, delay := attemptKey{rule.Name, f.Call.Server}, f.Retry
-	if err != nil {
+	if answer.Err != nil {
 		delay = cmp.Or(f.RetryFailed, delay)
 	}
-	a[key] = Attempt{Count: a[key].Count + 1, Err: err, Diagnosis: diagnosis, retryAt: now + delay}
+	a[key] = Attempt{Count: a[key].Count + 1, Err: answer.Err, Code: answer.Code, Diagnosis: diagnosis, retryAt: now + delay}
 }

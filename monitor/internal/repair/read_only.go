@@ -6,7 +6,6 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -140,10 +139,10 @@ func notReadOnlyRemedy(sv *topology.Server, a Attempt) string {
 		kill = remedyMySQL
 	}
 	waiting, counted, _ := a.Diagnosis.Uint("Value")
-	switch code := backend.Code(a.Err); {
+	switch {
 	case waiting > 0:
 		return kill
-	case code != 0 && !mariadb.GaveUpWaiting(code):
+	case a.Code != 0 && !mariadb.GaveUpWaiting(a.Code):
 		return remedyRefused
 	case sv.ReadOnly == topology.Yes && sv.Flavor == topology.MySQL:
 		return remedySuperReadOnly

@@ -1,10 +1,9 @@
 package repair
 
 import (
-	"context"
+	"errors"
 	"testing"
 
-	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
@@ -14,16 +13,16 @@ import (
 
 // A server is killed only if that helps.
 func TestRemedyOfNotReadOnly(t *testing.T) {
-	timedOut, denied := &mysql.MySQLError{Number: 1969}, &mysql.MySQLError{Number: 1227}
+	const timedOut, denied, noAnswer = 1969, 1227, 0
 	for _, x := range []struct {
 		flavor        topology.Flavor
 		readOnly      topology.Tri
-		err           error
+		code          uint16
 		waiting, want string
 	}{
 		{topology.MariaDB, topology.No, timedOut, "2", remedyMariaDB},
 		{topology.MariaDB, topology.No, timedOut, "0", remedyBlocked},
-		{topology.MariaDB, topology.No, context.DeadlineExceeded, "0", remedyBlocked},
+		{topology.MariaDB, topology.No, noAnswer, "0", remedyBlocked},
 		{topology.MariaDB, topology.No, denied, "0", remedyRefused},
 		{topology.MariaDB, topology.No, denied, "", remedyRefused},
 		{topology.MariaDB, topology.No, timedOut, "", remedyBlocked + ifCommitsWait + remedyMariaDB},
@@ -36,7 +35,8 @@ func TestRemedyOfNotReadOnly(t *testing.T) {
 		in := healthy()
 		in.Previous[1].Flavor, in.Previous[1].ReadOnly = x.flavor, x.readOnly
 		status := sqlrows.Table{Columns: []string{"Value"}, Rows: [][]*string{{&x.waiting}}}
-		in.Attempts.Record(SetReadOnly, Fix{Call: operation.Call{Server: "s2"}}, in.Now, x.err, status.Row(0))
+		answer := operation.Answer{Err: errors.New("failed"), Code: x.code}
+		in.Attempts.Record(SetReadOnly, Fix{Call: operation.Call{Server: "s2"}}, in.Now, answer, status.Row(0))
 		require.Equal(t, x.want, notReadOnlyFaults(in)[0].Remedy, "%+v", x)
 	}
 }

@@ -67,7 +67,7 @@ func TestOnlyCountedCommitsMakeAWritableServerHarmless(t *testing.T) {
 		in.Servers[1].SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1 << 60, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
 		status := sqlrows.Table{Columns: []string{"Value"}, Rows: [][]*string{{&waiting}}}
 		misleading := errors.New("commits wait there for a semi-sync acknowledgement")
-		in.Attempts.Record(SetReadOnly, planReadOnly(in)[0], in.Now, misleading, status.Row(0))
+		in.Attempts.Record(SetReadOnly, planReadOnly(in)[0], in.Now, operation.Answer{Err: misleading}, status.Row(0))
 		require.Equal(t, want, due(in))
 	}
 }
