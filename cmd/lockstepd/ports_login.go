@@ -26,8 +26,17 @@ func portLogin(c config.Cluster) func(context.Context, string) (forward.Handshak
 		defer db.Close()
 		var seconds int
 		var uncounted bool
-		err = db.QueryRowContext(ctx, "SELECT @@max_connect_errors, @@connect_timeout, @@skip_name_resolve").
-			Scan(&limits.MaxErrors, &seconds, &uncounted)
+		err = db.QueryRowContext(ctx, "SELECT @@max_connect_errors, @@connect_timeout, @@skip_name_resolve, @@max_connections").
+			Scan(&limits.MaxErrors, &seconds, &uncounted, &limits.MaxConnections)
+		if err != nil {
+			const tooManyConnections = 1040
+			limits.Full = errors.Is(err, &mysql.MySQLError{Number: tooManyConnections})
+			return limits, err
+		}
+		var name string
+		var connected int
+		err = db.QueryRowContext(ctx, "SHOW GLOBAL STATUS LIKE 'Threads_connected'").Scan(&name, &connected)
+		limits.Full = connected > limits.MaxConnections // this login may have the connection that is reserved for administrators
 		limits.Timeout = time.Duration(seconds) * time.Second
 		if uncounted {
 			limits.MaxErrors = math.MaxUint64

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -153,12 +154,22 @@ func (f *Forwarder) join(port Port, site string, failed []target) (*link, *snaps
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	current := f.current.Load()
-	t, ok := current.choose(port, site, f.now(), failed, func(t target) int {
+	load := func(t target) int {
 		if l := f.links[t]; l != nil {
 			return int(l.sessions.Load())
 		}
 		return 0
-	})
+	}
+	now, avoided := f.now(), slices.Clone(failed)
+	for address, u := range f.upstreams {
+		if int64(now) < u.avoidUntil.Load() {
+			avoided = append(avoided, target{Read, address})
+		}
+	}
+	t, ok := current.choose(port, site, now, avoided, load)
+	if !ok {
+		t, ok = current.choose(port, site, now, failed, load)
+	}
 	if !ok {
 		return nil, current
 	}
@@ -184,7 +195,7 @@ const descriptorsPerSession = 2
 
 // Handle takes over a client connection. It does not wait for a server. It must not be called during or after Close.
 func (f *Forwarder) Handle(client net.Conn, port Port) {
-	s := &session{f: f, port: port, client: client, settings: f.settings.Load(), stats: f.stats[port]}
+	s := &session{f: f, port: port, client: client, arrived: f.now(), settings: f.settings.Load(), stats: f.stats[port]}
 	s.stats.accepted.Add(1)
 	if err := s.reserve(); err != nil {
 		s.stats.overLimit.Add(1)

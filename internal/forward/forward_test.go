@@ -29,9 +29,11 @@ type rig struct {
 	*Forwarder
 	t            *testing.T
 	down, frozen string
-	skew         atomic.Int64
-	dials        atomic.Int64
-	received     atomic.Int64
+	// full refuses logins, and blocked sends an error in place of its greeting.
+	full, blocked string
+	skew          atomic.Int64
+	dials         atomic.Int64
+	received      atomic.Int64
 }
 
 func virtual(t *testing.T, test func(*testing.T, *rig)) {
@@ -58,8 +60,17 @@ func (r *rig) serve(_ context.Context, _, address string) (net.Conn, error) {
 		return near, nil
 	}
 	go func() {
+		defer far.Close()
+		if address == r.blocked {
+			_, _ = far.Write(errorPacket(1129, "blocked"))
+			return
+		}
 		_, _ = far.Write(frame(0, address))
 		_, _ = readPacket(far)
+		if address == r.full {
+			_, _ = far.Write(errorPacket(codeTooManyConnections, "full"))
+			return
+		}
 		_, _ = far.Write(frame(2, "\x00"))
 		n, _ := io.Copy(far, far)
 		r.received.Add(n)

@@ -34,6 +34,10 @@ type packet []byte
 
 func (p packet) is(marker byte) bool { return len(p) > headerSize && p[headerSize] == marker }
 
+func (p packet) isError(code uint16) bool {
+	return p.is(markerError) && len(p) >= headerSize+3 && binary.LittleEndian.Uint16(p[headerSize+1:]) == code
+}
+
 // requestsTLS applies to a handshake response.
 func (p packet) requestsTLS() bool {
 	return binary.LittleEndian.Uint16(p[headerSize:])&capabilitySSL != 0

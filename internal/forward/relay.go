@@ -20,6 +20,9 @@ var largeBuffers = sync.Pool{New: func() any { return new([largeBuffer]byte) }}
 func (s *session) relay(ctx context.Context, cancel context.CancelFunc, response packet) {
 	defer context.AfterFunc(s.link.ctx, s.cut)()
 	began, encrypted := s.f.now(), response.requestsTLS()
+	if encrypted {
+		s.tlsReads = 2 // the client's hello, and its answer to the server's
+	}
 	if g := s.link.gate; g != nil {
 		s.timer.request(began)
 		defer g.watch(&s.timer)()
@@ -43,6 +46,9 @@ func (s *session) relay(ctx context.Context, cancel context.CancelFunc, response
 		s.cut()
 	} else if !s.loggedIn.Load() && s.f.now()-began < loginWindow {
 		s.link.upstream.spend() // closing may abort the handshake
+		if encrypted && s.port == Read {
+			s.f.wg.Go(s.link.upstream.recheck)
+		}
 	}
 }
 
@@ -56,6 +62,9 @@ func (s *session) relayLogin() bool {
 		if p.is(markerOK) {
 			s.loggedIn.Store(true)
 			s.link.upstream.refund()
+			s.leaveLobby()
+		} else if p.isError(codeTooManyConnections) {
+			s.link.upstream.avoid()
 		}
 		if _, err := s.client.Write(p); err != nil {
 			return false
@@ -70,6 +79,11 @@ func (s *session) copy(ctx context.Context, to, from net.Conn, bytes *atomic.Int
 		n, err := src.Read(buf)
 		if err != nil || (s.port == Write && !admit(ctx, n)) {
 			return false, false
+		}
+		if to == s.server && s.tlsReads > 0 {
+			if s.tlsReads--; s.tlsReads == 0 {
+				s.leaveLobby()
+			}
 		}
 		bytes.Add(int64(n))
 		_, err = dst.Write(buf[:n])

@@ -14,9 +14,16 @@ const (
 	retryPause = 100 * time.Millisecond
 	// loginWindow is the age at which a session counts as logged in. TLS hides the actual result.
 	loginWindow = time.Minute
+	// crowdedPatience is how long a client may ignore the greeting while others wait for its place in the lobby.
+	crowdedPatience = time.Second
 )
 
 var errNoProxyProtocol = errors.New("MySQL does not accept the PROXY protocol; remove proxy_protocol from the configuration")
+
+// refusedError is the error packet that a server sent in place of its greeting.
+type refusedError packet
+
+func (refusedError) Error() string { return "it refuses connections" }
 
 // session is one client connection.
 type session struct {
@@ -25,11 +32,15 @@ type session struct {
 	settings *Settings
 	stats    *stats
 	client   net.Conn
+	arrived  time.Duration
 
-	link     *link
-	server   net.Conn
-	loggedIn atomic.Bool
-	timer    replyTimer
+	link       *link
+	server     net.Conn
+	loggedIn   atomic.Bool
+	timer      replyTimer
+	leaveLobby func()
+	// tlsReads counts down the client's part of a TLS handshake. Only the goroutine that copies requests uses it.
+	tlsReads int
 }
 
 func (s *session) run() {
@@ -46,6 +57,10 @@ func (s *session) run() {
 		}
 	})
 	greeting, err := s.connect(ctx)
+	if refusal := (refusedError{}); errors.As(err, &refusal) {
+		_, _ = s.client.Write(refusal)
+		return
+	}
 	if err != nil {
 		if ctx.Err() == nil {
 			s.stats.noServer.Add(1)
@@ -54,23 +69,37 @@ func (s *session) run() {
 		return
 	}
 	defer s.link.sessions.Add(-1)
+	defer s.leaveLobby()
 	defer s.server.Close()
 	defer context.AfterFunc(s.link.ctx, cancel)()
 
 	_, _ = s.client.Write(greeting) // the reader notices a broken connection
-	if greeting.is(markerError) {
-		return
-	}
-	select {
-	case p := <-response:
+	if p := s.awaitResponse(ctx, response); p != nil {
 		s.relay(ctx, cancel, p)
 		return
-	case <-ctx.Done():
-	case <-time.After(s.link.upstream.responseTimeout()):
 	}
 	_ = s.client.Close()
 	s.stats.aborted.Add(1)
 	s.link.upstream.spend()
+}
+
+// awaitResponse returns nil if the client leaves or stays silent.
+func (s *session) awaitResponse(ctx context.Context, response <-chan packet) packet {
+	timeout := time.After(s.link.upstream.responseTimeout())
+	for {
+		select {
+		case p := <-response:
+			return p
+		case <-ctx.Done():
+			return nil
+		case <-timeout:
+			return nil
+		case <-time.After(crowdedPatience):
+			if len(response) == 0 && s.link.upstream.lobby.crowded() {
+				return nil
+			}
+		}
+	}
 }
 
 // connect holds the client until a server has sent its greeting. Until then the client has
@@ -80,7 +109,7 @@ func (s *session) connect(ctx context.Context) (packet, error) {
 	defer s.stats.waiting.Add(-1)
 	deadline := s.f.now() + s.settings.Hold
 	var failed []target
-	var failure error
+	var failure, refusal error
 	for ctx.Err() == nil {
 		l, current := s.f.join(s.port, s.settings.Site, failed)
 		if l != nil {
@@ -95,8 +124,14 @@ func (s *session) connect(ctx context.Context) (packet, error) {
 			}
 			l.sessions.Add(-1)
 			failed = append(failed, l.target)
+			if errors.As(err, new(refusedError)) {
+				refusal = err
+			}
 			failure = fmt.Errorf("cannot connect to %s: %s", to.name, s.disclose(err.Error(), "it does not answer"))
 			continue
+		}
+		if refusal != nil {
+			return nil, refusal
 		}
 		wait := deadline - s.f.now()
 		if len(failed) > 0 {
@@ -118,12 +153,30 @@ func (s *session) connect(ctx context.Context) (packet, error) {
 }
 
 func (s *session) attempt(ctx context.Context, l *link) (packet, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.settings.Timeout)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(l.ctx, cancel)()
-	g := l.upstream.connect(ctx)
-	s.link, s.server = l, g.conn
-	return g.greeting, g.err
+	u := l.upstream
+	entering, stop := context.WithTimeout(ctx, s.settings.Timeout)
+	defer stop()
+	leave, err := u.lobby.enter(entering, u.limits.Load().lobbySize(), s.arrived)
+	if err != nil {
+		return nil, err
+	}
+	connecting, stop := context.WithTimeout(ctx, s.settings.Timeout)
+	defer stop()
+	g := u.connect(connecting)
+	if g.greeting.is(markerError) {
+		_ = g.conn.Close()
+		u.avoid()
+		g.err = refusedError(g.greeting)
+	}
+	if g.err != nil {
+		leave()
+		return nil, g.err
+	}
+	s.link, s.server, s.leaveLobby = l, g.conn, leave
+	return g.greeting, nil
 }
 
 func (s *session) noRoute(r routes) error {

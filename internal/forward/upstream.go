@@ -13,9 +13,16 @@ type HandshakeLimits struct {
 	MaxErrors uint64
 	// Timeout is connect_timeout.
 	Timeout time.Duration
+	// MaxConnections is max_connections.
+	MaxConnections int
+	// Full is set if the server had no connection left for a client. It can accompany an error.
+	Full bool
 }
 
-var defaultLimits = HandshakeLimits{MaxErrors: 100, Timeout: 10 * time.Second}
+var defaultLimits = HandshakeLimits{MaxErrors: 100, Timeout: 10 * time.Second, MaxConnections: 151}
+
+// lobbySize is how many clients may be logging in at once.
+func (l HandshakeLimits) lobbySize() int { return max(l.MaxConnections/4, 1) }
 
 // allowance is how many handshakes may fail between two logins. It leaves room for failures
 // from before a login that the server counts after it.
@@ -26,6 +33,10 @@ const (
 	maxUngreeted = 32
 	// limitsMaxAge is how long a change of the server's limits can go unnoticed.
 	limitsMaxAge = time.Minute
+	// avoidFor is how long the read port prefers other servers to one that has refused a client.
+	avoidFor = 10 * time.Second
+	// recheckEvery limits the logins that find out whether a server is full.
+	recheckEvery = time.Second
 )
 
 // upstream connects to one server and keeps clients from getting this host blocked there.
@@ -39,6 +50,9 @@ type upstream struct {
 	ungreeted chan struct{}
 	limits    atomic.Pointer[HandshakeLimits]
 	left      atomic.Int64
+	lobby     lobby
+	// Instants on the forwarder's clock.
+	avoidUntil, recheckAt atomic.Int64
 
 	turn               chan struct{} // held while spending; guards the fields below
 	expiresAt, retryAt time.Duration
@@ -59,10 +73,7 @@ func (u *upstream) spend() {
 	if allowed := u.left.Add(-1) >= 0 && now < u.expiresAt; allowed || now < u.retryAt {
 		return
 	}
-	settings := u.f.settings.Load()
-	ctx, cancel := context.WithTimeout(context.Background(), settings.Timeout) // also needed while the forwarder closes
-	defer cancel()
-	limits, err := settings.LogIn(ctx, u.address)
+	limits, err := u.logIn()
 	if err != nil {
 		// Clients wait for failing logins at most half of the time.
 		u.retryAt = u.f.now() + (u.f.now() - now)
@@ -73,6 +84,28 @@ func (u *upstream) spend() {
 	u.limits.Store(&limits)
 	u.left.Store(limits.allowance() - 1)
 	u.expiresAt = now + limitsMaxAge
+}
+
+func (u *upstream) logIn() (HandshakeLimits, error) {
+	settings := u.f.settings.Load()
+	ctx, cancel := context.WithTimeout(context.Background(), settings.Timeout) // also needed while the forwarder closes
+	defer cancel()
+	limits, err := settings.LogIn(ctx, u.address)
+	if limits.Full {
+		u.avoid()
+	}
+	return limits, err
+}
+
+// avoid makes this server the read port's last choice for a while.
+func (u *upstream) avoid() { u.avoidUntil.Store(int64(u.f.now() + avoidFor)) }
+
+// recheck asks whether the server is full, after a login whose result was encrypted.
+func (u *upstream) recheck() {
+	now, at := u.f.now(), u.recheckAt.Load()
+	if int64(now) >= at && u.recheckAt.CompareAndSwap(at, int64(now+recheckEvery)) {
+		_, _ = u.logIn() // spend reports logins that fail
+	}
 }
 
 // refund returns what was spent on a handshake that succeeded.

@@ -61,8 +61,11 @@ func TestAbortedHandshakesDoNotBlockTheHost(t *testing.T) {
 		f := New("main", fdbudget.New(1024), zerolog.Nop())
 		defer f.Close()
 		f.dial = dial
+		limits := HandshakeLimits{MaxErrors: 40, Timeout: time.Minute, MaxConnections: 400}
+		f.upstreams[server.Addr()] = newUpstream(f, server.Addr())
+		f.upstreams[server.Addr()].limits.Store(&limits) // lets all clients be greeted at once
 		f.Configure(Settings{Timeout: time.Minute, MaxConnections: 100, LogIn: func(context.Context, string) (HandshakeLimits, error) {
-			return HandshakeLimits{MaxErrors: 40, Timeout: time.Minute}, reset()
+			return limits, reset()
 		}})
 		f.update(func() monitor.View {
 			return view(func(v *monitor.View) { v.Servers[0].Address, v.ValidForMS = server.Addr(), time.Hour.Milliseconds() })
