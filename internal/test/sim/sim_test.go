@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -207,7 +206,7 @@ func TestScripts(t *testing.T) {
 			rule := regexp.MustCompile(`^[A-Z]\d`).FindString(s.Note)
 			for _, name := range slices.Sorted(maps.Keys(r.Stats.Exempt)) {
 				if strings.HasPrefix(name, rule) {
-					assert.Contains(t, s.Exempt, name, "a new exemption may hide this: %s", s.Note)
+					require.Contains(t, s.Exempt, name, "a new exemption may hide this: %s", s.Note)
 				}
 			}
 		})
