@@ -39,10 +39,10 @@ type altering struct {
 
 // move moves scheduled events: it asks for them, and alters those that have to be. Where there are many it
 // returns before it has ended, with again set.
-func (m *eventMover) move(ctx context.Context, s Servers, st Step) (a Answer, again bool) {
+func (m *eventMover) move(ctx context.Context, s Servers, st Step, kind alterEvents) (a Answer, again bool) {
 	al := m.altering
 	if al == nil {
-		list := st.action.(alterEvents).dialect.EventsStatement()
+		list := kind.dialect.EventsStatement()
 		a := s.Execute(ctx, []Call{{Server: st.Server, SQL: list, Limit: st.limit(), Reads: true}})[0]
 		if mariadb.EventsUnavailable(a.Code) {
 			return Answer{Known: true}, false
@@ -54,7 +54,7 @@ func (m *eventMover) move(ctx context.Context, s Servers, st Step) (a Answer, ag
 		if err != nil {
 			return Answer{Known: true, Err: err}, false
 		}
-		al = m.toAlter(st, events)
+		al = m.toAlter(st, kind, events)
 		al.until = s.Now() + st.limit()
 	}
 	m.altering = al
@@ -68,8 +68,8 @@ func (m *eventMover) move(ctx context.Context, s Servers, st Step) (a Answer, ag
 	return Answer{Known: true, Err: errors.Join(al.problems...)}, false
 }
 
-func (m *eventMover) toAlter(st Step, events []dialect.Event) *altering {
-	al := newAltering(st)
+func (m *eventMover) toAlter(st Step, kind alterEvents, events []dialect.Event) *altering {
+	al := newAltering(st, kind)
 	if !al.kind.enable {
 		m.enabled = append([]dialect.Event{}, mariadb.ToDisable(events)...)
 		for _, e := range m.enabled {
@@ -88,8 +88,7 @@ func (m *eventMover) toAlter(st Step, events []dialect.Event) *altering {
 	return al
 }
 
-func newAltering(st Step) *altering {
-	kind := st.action.(alterEvents)
+func newAltering(st Step, kind alterEvents) *altering {
 	return &altering{kind: kind, batch: batch{size: 16, apart: kind.dialect.Reseal() != ""}, of: key(st)}
 }
 
@@ -165,8 +164,8 @@ func (m *eventMover) alter(ctx context.Context, s Servers, st Step, al *altering
 
 // enableAgain enables the events that a switchover has disabled. Of very many the rest is left to the tick that
 // finds the primary writable.
-func (m *eventMover) enableAgain(ctx context.Context, s Servers, st Step) error {
-	al := newAltering(st)
+func (m *eventMover) enableAgain(ctx context.Context, s Servers, st Step, kind alterEvents) error {
+	al := newAltering(st, kind)
 	al.until = s.Now() + 4*sliceTime
 	for _, e := range m.enabled {
 		al.add(e, al.kind.dialect.EnableEvent(e))
@@ -182,12 +181,13 @@ func (m *eventMover) enableAgain(ctx context.Context, s Servers, st Step) error 
 type Enabling struct {
 	mover eventMover
 	step  Step
+	kind  alterEvents
 }
 
 // EnableEvents begins that. Where before is the operation of this monitor that has left them disabled, those that a
 // person had disabled stay so.
 func EnableEvents(s Servers, server topology.Server, before *Run) *Enabling {
-	e := &Enabling{eventMover{journal: newJournal(&Record{}, s)}, enableEvents(server)}
+	e := &Enabling{eventMover{journal: newJournal(&Record{}, s)}, enableEvents(server), enabling(server)}
 	if before != nil && (before.promoted && before.Plan.To == server.Name || !before.promoted && before.Plan.From == server.Name) {
 		e.mover.enabled = before.events.enabled
 	}
@@ -204,6 +204,6 @@ func (e *Enabling) Server() string { return e.step.Server }
 // Advance goes on for a moment, after a verification, and reports whether it has ended. Then names are
 // those of the events, and warnings of such as are left as they are.
 func (e *Enabling) Advance(ctx context.Context, s Servers) (ended bool, names string, warnings []string, err error) {
-	a, again := e.mover.move(ctx, s, e.step)
+	a, again := e.mover.move(ctx, s, e.step, e.kind)
 	return !again, e.mover.journal.record.Steps[0].Detail, e.mover.journal.record.Warnings, a.Err
 }

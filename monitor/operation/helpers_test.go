@@ -189,6 +189,13 @@ func isWait(st Step) bool {
 	return ok
 }
 
+func conditionOf(t testing.TB, st Step) condition {
+	t.Helper()
+	w, ok := st.action.(wait)
+	require.True(t, ok, st.Name)
+	return w.until
+}
+
 // self is promoted to every kind of step that embeds a statement.
 func (st statement) self() statement { return st }
 

@@ -126,7 +126,7 @@ func TestMySQLReplicaWithItsOwn(t *testing.T) {
 		s := myReplica(3, threeUUID, "", set)
 		s.SentAt, s.DoneAt = start, start
 		promoted.SentAt, promoted.DoneAt = start, start+1
-		return st.action.(wait).until(cluster(dead, promoted, s), start)
+		return conditionOf(t, st)(cluster(dead, promoted, s), start)
 	}
 	ok, why := look(oneUUID + ":1-9," + threeUUID + ":1")
 	require.False(t, ok)
@@ -187,7 +187,7 @@ func TestRejoinComparesAgain(t *testing.T) {
 		{at(oneUUID+":1-8", start+second, start+2*second), true, ""},
 		{at(oneUUID+":1-10", start+second, start+2*second), true, ""},
 	} {
-		ok, why := st.action.(wait).until(x.c, start)
+		ok, why := conditionOf(t, st)(x.c, start)
 		require.Equal(t, x.ok, ok)
 		require.Contains(t, why, x.why)
 	}

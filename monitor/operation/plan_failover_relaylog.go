@@ -21,8 +21,8 @@ func (f *failoverPlanner) applyRelayLog(s topology.Server, link *topology.Replic
 
 	// If somebody has restarted its replication meanwhile, it is stopped again and applies what it has received.
 	settled := all(ioStaysStopped(s.Name, link.Name), applied, noPartialTransaction(s.Name, from))
-	nudges := []Step{
-		stopIOStep(s.Name, asyncLimit, "", stopIO(s, link.Name)), f.rollBackPartial(s, link.Name, "Yes"), f.rollBackPartial(s, link.Name, "No"),
+	nudges := []nudge{
+		stopIONudge(s.Name, asyncLimit, "", stopIO(s, link.Name)), f.rollBackPartial(s, link.Name, "Yes"), f.rollBackPartial(s, link.Name, "No"),
 	}
 	steps = append(steps, newStep("apply remaining relay log", s.Name, limit, "nothing that it has received is lost",
 		wait{what: "a new probe shows that its relay log is fully applied", until: settled, nudges: nudges}))
@@ -58,7 +58,8 @@ func (f *failoverPlanner) stopReceiving(s topology.Server, link *topology.Replic
 // stopAllIO stops the IO threads of the primary's replicas, including those in maintenance, which acknowledge too. Only
 // that of the required replica has to stop.
 func (f *failoverPlanner) stopAllIO(required string) []Step {
-	var stops, waits, others []Step
+	var stops, waits []Step
+	var others []nudge
 	for _, i := range f.c.Graph.Replicas(f.c.Primary, false) {
 		s, l := f.c.Servers[i], f.c.linkFrom(i, f.c.Primary)
 		optional := s.Name != required
@@ -84,7 +85,7 @@ func (f *failoverPlanner) stopAllIO(required string) []Step {
 		stopped := func(now topology.Server) bool { return now.Up() && ioStopped(l.Name)(now) }
 		if optional {
 			stop.tookEffect = stopped
-			others = append(others, stopIOStep(s.Name, limit, after, stop).asOptional())
+			others = append(others, stopIONudge(s.Name, limit, after, stop))
 			continue
 		}
 		waits = append(waits, waitStep("wait for IO thread to stop", s.Name, "its IO thread has stopped", limit, s.Name+" receives nothing more",
@@ -102,15 +103,19 @@ func (f *failoverPlanner) stopAllIO(required string) []Step {
 	return append(stops, waits...)
 }
 
+func stopIONudge(server string, limit time.Duration, after string, stop statement) nudge {
+	return nudge{stopIOStep(server, limit, after, stop), stop}
+}
+
 // allStopped waits for the effect of steps that stop IO threads, and sends them where it is missing.
-func allStopped(what string, stops []Step) wait {
+func allStopped(what string, stops []nudge) wait {
 	return wait{what: what, nudges: stops, until: func(c Cluster, _ time.Duration) (bool, string) {
-		running := slices.DeleteFunc(slices.Clone(stops), func(st Step) bool { return tookEffect(c, st) })
+		running := slices.DeleteFunc(slices.Clone(stops), func(n nudge) bool { return n.tookEffect(c) })
 		return len(running) == 0, serversOf(running) + " may still receive"
 	}}
 }
 
-func serversOf(steps []Step) string {
+func serversOf(steps []nudge) string {
 	names := make([]string, len(steps))
 	for i, st := range steps {
 		names[i] = st.Server
@@ -138,7 +143,7 @@ func (f *failoverPlanner) stopAcknowledgers(successor string) []Step {
 	if !f.semiSync.PrimaryOn {
 		return nil
 	}
-	var stops []Step
+	var stops []nudge
 	for i, source := range f.c.Servers {
 		silent := i != f.c.Primary && !source.Up() && !source.Evidence.Reachable()
 		if i != f.c.Primary && (!silent || !f.pl.p.AutoRejoin) {
@@ -150,7 +155,7 @@ func (f *failoverPlanner) stopAcknowledgers(successor string) []Step {
 			if l != nil && !exempt && stopIsSlow(s, source) {
 				stop := stopIO(s, l.Name)
 				stop.tookEffect = notAcknowledging(l.Name)
-				stops = append(stops, stopIOStep(s.Name, asyncLimit, "", stop))
+				stops = append(stops, stopIONudge(s.Name, asyncLimit, "", stop))
 			}
 		}
 	}
@@ -164,20 +169,21 @@ func (f *failoverPlanner) stopAcknowledgers(successor string) []Step {
 
 // rollBackPartial is the nudge that discards a half-received transaction while the SQL thread is in a state, "Yes" or "No".
 // The rollback can take as long as applying did.
-func (f *failoverPlanner) rollBackPartial(s topology.Server, channel, sqlThread string) Step {
+func (f *failoverPlanner) rollBackPartial(s topology.Server, channel, sqlThread string) nudge {
 	d := dialect.Of(s)
 	sql := d.DropPart(channel)
 	if sqlThread == "Yes" {
 		sql = append(d.EndApplying(), sql...)
 	}
 	after := s.Name + " had received a partial transaction from " + f.from.Name + ": it was rolled back"
-	return newStep("roll back partial transaction", s.Name, f.pl.p.FailoverTimeout, after, statement{
+	st := statement{
 		sql: sql, async: true,
 		undo: []string{d.StartApplying(channel)}, // the session can end between stopping and starting the SQL thread
 		tookEffect: func(s topology.Server) bool {
 			return !s.HasPart() || !ioStopped(channel)(s) || s.Replication[0].SQL != sqlThread
 		},
-	})
+	}
+	return nudge{newStep("roll back partial transaction", s.Name, f.pl.p.FailoverTimeout, after, st), st}
 }
 
 func (f *failoverPlanner) noReplicaAhead(server string) condition {
@@ -185,7 +191,7 @@ func (f *failoverPlanner) noReplicaAhead(server string) condition {
 }
 
 // confirmMostAdvanced is the last check before a promotion.
-func confirmMostAdvanced(server string, until condition, nudges []Step) Step {
+func confirmMostAdvanced(server string, until condition, nudges []nudge) Step {
 	return newStep("confirm most advanced replica", server, statementLimit, "it is still the most advanced",
 		wait{what: "no other replica that answers has received more", until: until, nudges: nudges})
 }

@@ -79,6 +79,13 @@ func (x *execution) server() topology.Server {
 	return s
 }
 
+func (x *execution) send() result {
+	if a, ok := x.step.action.(sender); ok {
+		return a.send(x)
+	}
+	return fail(errors.New("its kind of step cannot send"))
+}
+
 // noteAnswer records that a statement was sent.
 func (x *execution) noteAnswer(a Answer) {
 	x.lane.sent = x.s.Now()
@@ -194,7 +201,7 @@ func (r *Run) send(ready []pending) (passed bool) {
 		}
 		for _, p := range ready {
 			for p.status == when && !r.Ended() {
-				p.result = p.x.step.action.(sender).send(p.x)
+				p.result = p.x.send()
 				if p.status == requested {
 					requests = append(requests, p)
 				} else if r.settle(p) {

@@ -2,6 +2,7 @@ package operation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,6 +23,13 @@ func (x *execution) mayNeedRollback() {
 	if u := &x.run.undo; x.step.Undo != "" && !x.lane.followUp && !slices.Contains(u.steps, x.lane.next) {
 		u.steps = append(u.steps, x.lane.next)
 	}
+}
+
+func (x *execution) rollBack() error {
+	if a, ok := x.step.action.(reversible); ok {
+		return a.rollBack(x)
+	}
+	return errors.New("its kind of step cannot be rolled back")
 }
 
 // rollBack undoes the steps in reverse order, and ends the run.
@@ -57,7 +65,8 @@ func (r *Run) undoSteps(ctx context.Context, s Servers, steps []Step) (undone, f
 		err := s.Verify(ctx)
 		verified := err == nil
 		if verified {
-			err = st.action.(reversible).rollBack(&execution{ctx: ctx, c: r.newest, s: s, run: r, lane: &r.main, step: st})
+			x := &execution{ctx: ctx, c: r.newest, s: s, run: r, lane: &r.main, step: st}
+			err = x.rollBack()
 		}
 		if err == nil {
 			r.journal.finish(s, back, Done, "")

@@ -15,9 +15,12 @@ type alterEvents struct {
 	undoable bool
 }
 
+func enabling(s topology.Server) alterEvents {
+	return alterEvents{dialect: dialect.Of(s), enable: true}
+}
+
 func enableEvents(s topology.Server) Step {
-	a := alterEvents{dialect: dialect.Of(s), enable: true}
-	return newStep("enable events", s.Name, eventsLimit, "scheduled events run on "+s.Name, a).asOptional()
+	return newStep("enable events", s.Name, eventsLimit, "scheduled events run on "+s.Name, enabling(s)).asOptional()
 }
 
 func disableEvents(s topology.Server, undoable bool) Step {
@@ -43,7 +46,7 @@ func (e alterEvents) send(x *execution) result {
 	if m.altering != nil && m.altering.of != key(x.step) {
 		return result{status: busy} // one server at a time
 	}
-	a, again := m.move(x.ctx, x.s, x.step)
+	a, again := m.move(x.ctx, x.s, x.step, e)
 	if again {
 		x.mayNeedRollback()
 		if x.lane.followUp && m.altering.unsent != 0 {
@@ -64,7 +67,9 @@ func (e alterEvents) send(x *execution) result {
 	return done("")
 }
 
-func (alterEvents) rollBack(x *execution) error { return x.run.events.enableAgain(x.ctx, x.s, x.step) }
+func (e alterEvents) rollBack(x *execution) error {
+	return x.run.events.enableAgain(x.ctx, x.s, x.step, e)
+}
 
 // EventsLeft reports whether events have yet to be enabled on the new primary.
 func (r *Run) EventsLeft() bool {

@@ -19,16 +19,26 @@ const (
 
 // wait is the kind of step that waits until a condition holds.
 type wait struct {
-	what  string
-	until condition
-	// nudges are statement steps that make the condition hold. Each is sent until a probe shows its effect.
-	nudges []Step
+	what   string
+	until  condition
+	nudges []nudge
 	// alreadySent is set if the nudges were steps of their own. One is then repeated only if it failed, or after half the limit.
 	alreadySent bool
 	// keepFenced is a read-only server whose privileged connections are killed again before the wait ends; nil for none.
 	keepFenced *topology.Server
 	// fallback replaces the rest of the plan if the wait times out; nil for none.
 	fallback *Plan
+}
+
+// nudge is a statement that makes the condition of a wait hold. It is sent until a probe shows its effect.
+type nudge struct {
+	Step
+	statement statement
+}
+
+func (n nudge) tookEffect(c Cluster) bool {
+	s, _ := c.server(n.Server)
+	return n.statement.tookEffect(s)
 }
 
 // waitStep is a step that waits for a condition, and needs nothing else.
@@ -57,7 +67,7 @@ func (w wait) poll(x *execution) result {
 	if r.sessions.lost != nil {
 		return abandon(r.sessions.lost)
 	}
-	w.nudge(x)
+	w.sendNudges(x)
 	if x.late && w.fallback != nil {
 		r.fallBack(*w.fallback, why)
 		return result{status: replaced, detail: why}
@@ -71,15 +81,16 @@ func (r *Run) fallBack(plan Plan, why string) {
 	r.replaceRest(plan.Steps)
 }
 
-// nudge sends the nudges that are due.
-func (w wait) nudge(x *execution) {
+// sendNudges sends those that are due.
+func (w wait) sendNudges(x *execution) {
 	r := x.run
 	var steps []Step
 	var calls []Call
-	for _, st := range w.nudges {
+	for _, n := range w.nudges {
+		st := n.Step
 		underWay := w.alreadySent && !r.journal.warned(st) && x.s.Now()-x.lane.attempt.began < x.step.limit()/2
-		if !underWay && x.s.Now() >= r.resendAt[key(st)] && !tookEffect(x.c, st) {
-			steps, calls = append(steps, st), append(calls, st.action.(statement).call(st))
+		if !underWay && x.s.Now() >= r.resendAt[key(st)] && !n.tookEffect(x.c) {
+			steps, calls = append(steps, st), append(calls, n.statement.call(st))
 		}
 	}
 	if len(steps) == 0 || x.s.Verify(x.ctx) != nil {
@@ -111,10 +122,4 @@ func (w wait) nudged(x *execution, st Step, a Answer) {
 	} else if st.After != "" {
 		r.journal.detail(x.step, st.After)
 	}
-}
-
-// tookEffect reports whether an observation shows the effect of a nudge.
-func tookEffect(c Cluster, nudge Step) bool {
-	s, _ := c.server(nudge.Server)
-	return nudge.action.(statement).tookEffect(s)
 }
