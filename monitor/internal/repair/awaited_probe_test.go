@@ -1,0 +1,24 @@
+package repair
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func TestAnswerFromBeforeTheRestartIsNotEnough(t *testing.T) {
+	in := healthy()
+	in.Primary.Advertised = ""
+	in.State.SemiSync.Settings = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 720 * time.Hour, WaitNoReplica: true}
+	in.Cluster = func(*snapshot.Snapshot) operation.Cluster { return operation.Cluster{} }
+	in.Servers[0].ReadOnly, in.Servers[0].StartedAt = topology.Yes, in.Now-2*time.Second
+	in.Servers[1].SeenAt, in.Servers[2].SeenAt = in.Now, in.Now-3*time.Second
+	require.Same(t, &in.Servers[2], Awaited(in))
+	in.Servers[2].SeenAt = in.Now
+	require.Nil(t, Awaited(in))
+}
