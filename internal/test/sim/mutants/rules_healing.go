@@ -1,0 +1,106 @@
+package main
+
+// healingMutants break the rules of docs/healing.md, and those about commits whose wait was killed.
+var healingMutants = []mutant{
+	{"only a deposed primary is healed", test{heal, "TestDecide"}, []edit{
+		{"monitor/internal/heal/decide.go", "case !deposed ||", "case !deposed && false ||"},
+	}},
+	{"healing waits for a working primary", test{heal, "TestDecide"}, []edit{
+		{"monitor/internal/heal/decide.go", " || !f.idle {", " {"},
+	}},
+	{"a writable server is not rebuilt", test{heal, "TestDecide"}, []edit{
+		{"monitor/internal/heal/decide.go", "case f.Stuck || sv.ReadOnly != topology.Yes:", "case f.Stuck:"},
+	}},
+	{"only a diverged server is rebuilt", test{heal, "TestDecide"}, []edit{
+		{"monitor/internal/heal/decide.go", " && diverged(f.Refusal):", ":"},
+	}},
+	{"healing respects a pause", test{heal, "TestDecide"}, []edit{
+		{"monitor/internal/heal/decide.go", "case state.Paused:", "case false:"},
+	}},
+	{"a server that was modified is not healed", test{heal, "TestDecide"}, []edit{
+		{"monitor/internal/heal/decide.go", "case f.state.Deposed[sv.Name].Modified:", "case false:"},
+	}},
+	{"a server with replicas is not healed", test{heal, "TestDecide"}, []edit{
+		{"monitor/internal/heal/decide.go", "case f.hasReplicas:", "case false:"},
+	}},
+	{"a server whose vote is needed is not healed", test{heal, "TestDecide"}, []edit{
+		{"monitor/internal/heal/decide.go", "return f.needsVote", `return ""`},
+	}},
+	{"healing respects heal_interval", test{heal, "TestDecide"}, []edit{
+		{"monitor/internal/heal/decide.go", "f.now-f.state.HealingAt >= interval:", "true:"},
+	}},
+	{"another server's transactions are not discarded", test{heal, "TestNotDiscardable"}, []edit{
+		{"monitor/internal/heal/decide.go", "case saved.Foreign:", "case false:"},
+	}},
+	{"writes after the failover are not discarded", test{heal, "TestNotDiscardable"}, []edit{
+		{"monitor/internal/heal/decide.go", "sv.StartedAt+snapshot.UptimeError > deposed.At:", "false:"},
+	}},
+	{"writes that reused GTIDs are not discarded", test{heal, "TestNotDiscardable"}, []edit{
+		{"monitor/internal/heal/decide.go", " && deposed.Outdated:", " && false:"},
+	}},
+	{"a save is outdated when the primary loses transactions", test{heal, "TestOutdated"}, []edit{
+		{"monitor/internal/heal/decide.go", "case !salvage.Covers(primary", "case false && !salvage.Covers(primary"},
+	}},
+	{"a save is outdated by a write", test{heal, "TestOutdated"}, []edit{
+		{"monitor/internal/heal/decide.go", "case !sv.BinlogState.Equal(b.server.BinlogState) || ", "case "},
+	}},
+	{"an automatic rebuild overrides only two refusals", test{heal, "TestOverridable"}, []edit{
+		{"monitor/internal/heal/decide.go", `return r.Code == "only_there"`, `return r.Force || r.Code == "only_there"`},
+	}},
+	{"healing waits for a probe from after the save", test{heal, "TestNothingIsDestroyedWithoutProof"}, []edit{
+		{"monitor/internal/heal/heal.go", " || sv.SentAt < saved.endedAt", ""},
+	}},
+	{"a failed save stops healing", test{heal, "TestNothingIsDestroyedWithoutProof"}, []edit{
+		{"monitor/internal/heal/heal.go", "saved.check(); err != nil", "saved.check(); false"},
+	}},
+	{"an outdated save stops healing", test{heal, "TestNothingIsDestroyedWithoutProof"}, []edit{
+		{"monitor/internal/heal/heal.go", `saved.outdated(sv, primary); why != ""`, "saved.outdated(sv, primary); false"},
+	}},
+	{"what an operator must decide stops healing", test{heal, "TestNothingIsDestroyedWithoutProof"}, []edit{
+		{"monitor/internal/heal/heal.go", `Deposed[name]); why != ""`, "Deposed[name]); false"},
+	}},
+	{"confirmed commits stop healing", test{heal, "TestNothingIsDestroyedWithoutProof"}, []edit{
+		{"monitor/internal/heal/heal.go",
+			"h.proveUnconfirmed(ctx, x, name, action); err != nil",
+			"h.proveUnconfirmed(ctx, x, name, action); false"},
+	}},
+	{"healing is recorded before it begins", test{heal, "TestNothingIsDestroyedWithoutProof"}, []edit{
+		{"monitor/internal/heal/heal.go", `Unwritten(x.Snapshot, name); why != ""`, "Unwritten(x.Snapshot, name); false"},
+	}},
+	{"a failed restart_command proves nothing", test{heal, "TestFailedRestartProvesNothing"}, []edit{
+		{"monitor/internal/heal/restart.go", `h.Store.SetKilledWaiting("")`, ""},
+	}},
+	{"recorded semi-sync settings demand proof", test{heal, "TestMustProve"}, []edit{
+		{"monitor/internal/heal/confirmed.go", ` || state.SemiSync.Settings.Weakness() == ""`, ""},
+	}},
+	{"a transaction before the committed offset is not waiting", test{heal, "TestStillWaiting"}, []edit{
+		{"monitor/internal/heal/confirmed.go", "uint64(saved.Offset) > c.Committed", "true"},
+	}},
+	{"a transaction in an earlier binary log is not waiting", test{heal, "TestStillWaiting"}, []edit{
+		{"monitor/internal/heal/confirmed.go", "!saved.Rotated && uint64(", "uint64("},
+	}},
+	{"without an offset any killed wait counts", test{heal, "TestStillWaiting"}, []edit{
+		{"monitor/internal/heal/confirmed.go", " && c.Unacknowledged == 0", ""},
+	}},
+	{"a restart from before the failover proves nothing", test{heal, "TestKilledWhileWaiting"}, []edit{
+		{"monitor/internal/heal/confirmed.go", " && k.At >= state.Deposed[sv.Name].At", ""},
+	}},
+	{"a restart that did not happen proves nothing", test{heal, "TestKilledWhileWaiting"}, []edit{
+		{"monitor/internal/heal/confirmed.go", " && sv.StartedAt+snapshot.UptimeError > k.At", ""},
+	}},
+	{"a server that crashed by itself is not rebuilt without proof", test{heal, "TestProveUnconfirmed"}, []edit{
+		{"monitor/internal/heal/confirmed.go", " && killedWhileWaiting(sv, state)", ""},
+	}},
+	{"the counters are read before a restart", test{heal, "TestProveUnconfirmed"}, []edit{
+		{"monitor/internal/heal/confirmed.go", "proven = stillWaiting(saved.result, counters)", "proven, _ = true, counters"},
+	}},
+	{"a killed wait is noticed", test{semisync, "TestKills"}, []edit{
+		{"monitor/internal/semisync/kills.go", "k.open, k.countedAt = true, now", ""},
+	}},
+	{"a killed wait is noticed after FLUSH STATUS", test{semisync, "TestKills"}, []edit{
+		{"monitor/internal/semisync/kills.go", "(reset || c.Un", "(reset && false || c.Un"},
+	}},
+	{"a successor's transactions do not cover a killed wait", test{semisync, "TestKills"}, []edit{
+		{"monitor/internal/semisync/kills.go", "got.Server == id.Server && ", ""},
+	}},
+}

@@ -1,0 +1,74 @@
+package main
+
+// revocationMutants break the rules of docs/silent-primary.md.
+var revocationMutants = []mutant{
+	{"a revocation needs semi-sync that never falls back", test{operation, "TestWhenAPrimaryIsRevocable"}, []edit{
+		{"monitor/operation/revoke.go", `case weak != "":`, "case false:"},
+	}},
+	{"a revocation needs a quorum", test{operation, "TestWhenAPrimaryIsRevocable"}, []edit{
+		{"monitor/operation/revoke.go", "case s.Mode == election.None:", "case false:"},
+	}},
+	{"no revocation beside another program's monitors", test{operation, "TestWhenAPrimaryIsRevocable"}, []edit{
+		{"monitor/operation/revoke.go", "case s.Revocation.ForeignMonitors:", "case false:"},
+	}},
+	{"no revocation of a primary that starts writable", test{operation, "TestWhenAPrimaryIsRevocable"}, []edit{
+		{"monitor/operation/revoke.go", "case s.Revocation.StartsWritable:", "case false:"},
+	}},
+	{"a revocation needs recent settings of the primary", test{operation, "TestWhenAPrimaryIsRevocable"}, []edit{
+		{"monitor/operation/revoke.go", "case s.Now-p.SeenAt >", "case false && s.Now-p.SeenAt >"},
+	}},
+	{"a revocation needs an answer from every other server", test{operation, "TestWhenAPrimaryIsRevocable"}, []edit{
+		{"monitor/operation/revoke.go", "(!r.Up() || !r.ReplicationKnown)", "false"},
+	}},
+	{"a revocation needs all semi-sync clients to be known", test{operation, "TestWhenAPrimaryIsRevocable"}, []edit{
+		{"monitor/operation/revoke.go", "if !s.Revocation.AcknowledgersKnown {", "if false {"},
+	}},
+	{"a revocation waits for silent_primary_delay", test{operation, "TestWhenAPrimaryIsRevocable"}, []edit{
+		{"monitor/operation/revoke.go", "observed >= heard+delay", "observed >= heard"},
+	}},
+	{"a heartbeat restarts silent_primary_delay", test{operation, "TestWhenAPrimaryIsRevocable"}, []edit{
+		{"monitor/operation/revoke.go", "max(heard, d.sources[s.Servers[i].Name].at)", "heard"},
+	}},
+	{"no revocation with relay_log = proceed", test{operation, "TestRevocationIsRefused"}, []edit{
+		{"monitor/operation/revoke.go", "if pl.p.RelayLog == RelayLogProceed {", "if false {"},
+	}},
+	{"no revocation with a stopped SQL thread", test{operation, "TestRevocationIsRefused"}, []edit{
+		{"monitor/operation/revoke.go", `case r.Replication[0].SQL != "Yes":`, "case false:"},
+	}},
+	{"no revocation unless every replica can be repointed", test{operation, "TestRevocationIsRefused"}, []edit{
+		{"monitor/operation/revoke.go", "case i != s.to && (", "case false && ("},
+	}},
+	{"a revocation is checked with new probes", test{operation, "TestRevocationWaitsForEveryReplica"}, []edit{
+		{"monitor/operation/revoke.go", " || s.SentAt < since:", ":"},
+	}},
+	{"a replica that restarts stops a revocation", test{operation, "TestRevocationWaitsForEveryReplica"}, []edit{
+		{"monitor/operation/revoke.go", "case s.StartedAt > before", "case false && s.StartedAt > before"},
+	}},
+	{"a replica that still receives stops a revocation", test{operation, "TestRevocationWaitsForEveryReplica"}, []edit{
+		{"monitor/operation/revoke.go", `case link.IO != "No":`, "case false:"},
+	}},
+	{"a repointed replica has no channel to the old primary", test{operation, "TestRevocationWaitsForEveryReplica"}, []edit{
+		{"monitor/operation/revoke.go", "case slices.Contains(moved, s.Name) || ", "case "},
+	}},
+	{"a new replica of the old primary stops a revocation", test{operation, "TestRevocationWaitsForEveryReplica"}, []edit{
+		{"monitor/operation/revoke.go", "planned.linkFrom(planned.Index(s.Name), planned.Primary) == nil:", "false:"},
+	}},
+	{"a revocation is checked before the promotion", test{operation, "TestRevocationIsCheckedAfterTheLastRepoint"}, []edit{
+		{"monitor/operation/plan_failover.go", "plan.Steps = append(plan.Steps, check(to.Name, moved))", ""},
+	}},
+	{"a revocation needs the lock of every replica", test{failover, "TestRevocationNeedsTheLockOfEveryReplica"}, []edit{
+		{"monitor/internal/failover/revoke.go", "v.Revocable = false", ""},
+	}},
+	{"another program's lock is remembered", test{failover, "TestForeignLockHolderIsRemembered"}, []edit{
+		{"monitor/internal/failover/revoke.go", "r.foreignHolder = r.foreignHolder || ", "r.foreignHolder = "},
+	}},
+	{"a revocation respects a pause", test{failover, "TestPausePreventsARevocation"}, []edit{
+		{"monitor/internal/failover/revoke.go", " && c.Gate(s, now).Open()", ""},
+	}},
+	{"an unsettled majority continues only a revocation", test{failover, "TestExpedite"}, []edit{
+		{"monitor/internal/failover/revoke.go", "move.Plan.Revokes && ", ""},
+	}},
+	{"an unsettled majority continues only its own revocation", test{failover, "TestExpedite"}, []edit{
+		{"monitor/internal/failover/revoke.go", " && c.revocation.majority == s.Election.Since", ""},
+	}},
+}
