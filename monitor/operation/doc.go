@@ -1,6 +1,10 @@
 // Package operation changes the replication topology: failover, switchover, rejoin,
 // relocate, rebuild and reset-replication.
 //
+// Programs use only the types that package monitor takes and returns: [Policy], [Record], [Plan],
+// [Kind] and [RefusedError], and [CopyOrder] and [Copy] in a rebuilder. The planners, [Run] and
+// [Detector] are part of the monitor: they are safe only under its locks.
+//
 // A planner is a pure function from what is known of a cluster to a Plan or to
 // refusals. A plan is data: ordered steps, each with its server, its statement,
 // a time limit, what takes it back and what is true after it; so that it can be
