@@ -93,7 +93,8 @@ func (pl planner) gapFault(j, donor int) topology.Fault {
 		return topology.Fault{}
 	}
 	if gap.Cause == receipts.Bounded {
-		if assumedLevel := pl.crash != nil && c.connected(donor); assumedLevel || c.lacking(donor, gap.UpTo) == "" {
+		// A forecast gives the donor until its next probe to receive what the primary has just reported.
+		if inFlight := pl.crash != nil && c.connected(donor) && c.Servers[donor].SentAt <= gap.At; inFlight || c.lacking(donor, gap.UpTo) == "" {
 			return topology.Fault{}
 		}
 	}

@@ -124,3 +124,12 @@ func TestReplicaThatStartsWritableIsNotAdopted(t *testing.T) {
 	_, err := PlanFailover(c, policy(), Request{})
 	require.ErrorContains(t, err, "s2 has restarted")
 }
+
+func TestForecastCountsAReplicaThatIsStillFetching(t *testing.T) {
+	t.Parallel()
+	c := cluster(server(1, strong), replica(2, 1, acknowledges), replica(3, 1, acknowledges))
+	for at, successor := range map[time.Duration]string{start: "s2", start - 2*second: ""} {
+		c.Gaps = map[string]receipts.Gap{"s3": {UpTo: position("0-1-150"), At: at, Acknowledges: true}}
+		require.Equal(t, successor, ForecastFailover(Sight{Cluster: c, Timing: timing(t), Policy: policy()}).Successor)
+	}
+}

@@ -34,6 +34,8 @@ type Gap struct {
 	Cause Cause
 	// UpTo is the bound: the primary's position when the server could receive no more of it.
 	UpTo gtid.Position
+	// At is when the primary reported UpTo.
+	At time.Duration
 	// Acknowledges is false if it was no semi-sync replica of the primary.
 	Acknowledges bool
 }
@@ -71,6 +73,7 @@ type server struct {
 	lost   Cause
 	lostAt time.Duration
 	upTo   gtid.Position
+	upToAt time.Duration
 	// reachedEnd stands in for the proof that Unproven lacks, until the primary answers or a record contradicts it.
 	reachedEnd bool
 
@@ -196,7 +199,7 @@ func (s *server) missed(in Input, sv *topology.Server) {
 	}
 	disconnected := ended || in.CountedAt > s.away.probe
 	if disconnected && !s.away.disconnected {
-		s.upTo = position(p, sv)
+		s.upTo, s.upToAt = position(p, sv), p.DoneAt
 	}
 	s.idle, s.away.disconnected = false, disconnected
 }
@@ -213,7 +216,7 @@ func (s *server) settle(in Input, sv *topology.Server) {
 		s.reachedEnd = recorded == topology.Unknown && sv.Flavor == topology.MariaDB && s.link != nil && s.link.Heartbeats > 0
 	}
 	if s.lost != Bounded && answers(p) && p.SentAt >= s.lostAt {
-		s.lost, s.upTo = Bounded, position(p, sv)
+		s.lost, s.upTo, s.upToAt = Bounded, position(p, sv), p.DoneAt
 	}
 	if s.away != nil {
 		return
@@ -268,7 +271,7 @@ func (t *Tracker) Gaps(primary string) map[string]Gap {
 	}
 	var gaps map[string]Gap
 	for name, s := range t.servers {
-		gap := Gap{Cause: s.lost, UpTo: s.upTo, Acknowledges: s.acknowledges}
+		gap := Gap{Cause: s.lost, UpTo: s.upTo, At: s.upToAt, Acknowledges: s.acknowledges}
 		if s.lost == Unproven && s.reachedEnd {
 			gap.Cause = Bounded
 		}

@@ -174,7 +174,8 @@ func TestAsynchronousReplicaAcknowledgesNothing(t *testing.T) {
 	for _, e := range []event{tick, primaryIs(topology.Refused), replicaIs(topology.Refused), tick} {
 		e(w)
 	}
-	require.Equal(t, Gap{Cause: Unreachable}, w.Gaps("s1")["s3"])
+	require.Equal(t, Unreachable, w.Gaps("s1")["s3"].Cause)
+	require.False(t, w.Gaps("s1")["s3"].Acknowledges)
 }
 
 func TestReplicaOfAReplicaMayHaveMoreThanThePrimary(t *testing.T) {
@@ -183,7 +184,8 @@ func TestReplicaOfAReplicaMayHaveMoreThanThePrimary(t *testing.T) {
 	tick(w)
 	w.servers[0].Evidence, w.servers[2].Evidence = topology.Refused, topology.Refused
 	tick(w)
-	require.Equal(t, Gap{Cause: Unreachable}, w.Gaps("s1")["s3"])
+	require.Equal(t, Unreachable, w.Gaps("s1")["s3"].Cause)
+	require.False(t, w.Gaps("s1")["s3"].Acknowledges)
 }
 
 func TestIntactLeavesOutAReplicaThatLacksWhatItHad(t *testing.T) {
