@@ -51,6 +51,8 @@ type Cluster struct {
 	Had map[string]gtid.Position
 	// Gaps are the replicas that may have received more from the primary than they show, by name.
 	Gaps map[string]receipts.Gap
+	// Unacknowledged is up to where the primary has confirmed commits that no replica was seen to have, as after a KILL.
+	Unacknowledged gtid.Position
 	// Past is what the primary had for longer than MaxLoss: see Detector.Past.
 	Past Past
 	// Logging is what is known of the binary logs of filtering replicas: see Detector.Logging.

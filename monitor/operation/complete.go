@@ -13,6 +13,7 @@ import (
 const (
 	codeAcknowledgerDown = "acknowledger_down"
 	codeRelayLogLost     = "relay_log_lost"
+	codeUnacknowledged   = "unacknowledged_commits"
 )
 
 const acceptLoss = "or accept the possible loss: lockstepctl call failover --force"
@@ -20,6 +21,10 @@ const acceptLoss = "or accept the possible loss: lockstepctl call failover --for
 // proveComplete refuses a failover unless the donor can be shown to have what the primary's settings promise:
 // every acknowledged commit under semi-sync that never falls back, and otherwise all but max_loss.
 func (pl planner) proveComplete(k *checks, donor int) {
+	if id, primary := pl.c.lacking(donor, pl.c.Unacknowledged), pl.c.Servers[pl.c.Primary].Name; id != "" {
+		k.doubt("unacknowledged_commits", "let a replica fetch them from "+primary+", "+acceptLoss,
+			"%s has confirmed commits without an acknowledgement, as after a KILL, and no replica has its transactions up to %s", primary, id)
+	}
 	for _, f := range pl.unproven(donor) {
 		if f.Code == codeAcknowledgerDown {
 			k.doubt("acknowledger_down", f.Remedy, "%s", f.Text)

@@ -57,7 +57,8 @@ func (k *checks) doubt(code, remedy, format string, args ...any) {
 	if k.force {
 		k.overrides = append(k.overrides, text)
 		k.lossy = k.lossy || slices.Contains([]string{"behind", "diverged", "replica_ahead", "replica_ahead_down", "thrown_away"}, code)
-		k.mayLose = k.mayLose || k.lossy || slices.Contains([]string{"elsewhere_ahead", codeAcknowledgerDown, codeRelayLogLost}, code)
+		unproven := []string{"elsewhere_ahead", codeAcknowledgerDown, codeRelayLogLost, codeUnacknowledged}
+		k.mayLose = k.mayLose || k.lossy || slices.Contains(unproven, code)
 		return
 	}
 	k.refusals = append(k.refusals, Refusal{Code: code, Text: text, Remedy: remedy, Force: true})

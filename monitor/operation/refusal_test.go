@@ -29,6 +29,7 @@ type refused struct {
 	history History
 	had     map[string]gtid.Position
 	gaps    map[string]receipts.Gap
+	killed  gtid.Position
 	past    Past
 	from    string
 	facts   func(*RebuildFacts)
@@ -78,6 +79,8 @@ func refusals() map[string]refused {
 			text: "s5, which does not replicate from s1, has replicated 0-4-101, which s2 lacks", forced: true, plan: true},
 		"failover while another has received more": {kind: Failover, code: "elsewhere_ahead", servers: list(dead, two, server(4), replica(5, 4, received("0-4-101"))),
 			text: "s5, which does not replicate from s1, has replicated 0-4-101, which s2 lacks", forced: true, plan: true},
+		"failover after a killed wait": {kind: Failover, code: "unacknowledged_commits", text: "no replica has its transactions up to 0-1-101",
+			servers: list(dead, two, three), killed: position("0-1-101"), forced: true, plan: true},
 		"failover while an acknowledger is down": {kind: Failover, code: "acknowledger_down", text: "s3 does not answer (timed out)",
 			servers: list(server(1, down, strong), replica(2, 1, lost, acknowledges), replica(3, 1, silent, acknowledges)),
 			gaps:    gapOf("s3", receipts.Unreachable, ""), forced: true, plan: true},
@@ -178,6 +181,7 @@ func refusals() map[string]refused {
 func (x refused) planned(force bool) (Plan, error) {
 	c := cluster(x.servers...)
 	c.Primary, c.Had, c.Past, c.NoLogin, c.Gaps = x.primary, x.had, x.past, x.noLogin, x.gaps
+	c.Unacknowledged = x.killed
 	p := policy()
 	if x.policy != nil {
 		p = policy(x.policy)

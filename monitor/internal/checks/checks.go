@@ -56,14 +56,15 @@ type Checks struct {
 	Errant   Errant
 
 	env      *env.Env
+	kills    *kills
 	periodic []periodic
 }
 
 // New returns checks that have found nothing yet.
 func New(e *env.Env) *Checks {
-	c := &Checks{env: e}
+	c := &Checks{env: e, kills: newKills()}
 	c.Binlogs.acks = &c.Acks
-	c.periodic = []periodic{&c.Disks, &c.Logins, &c.Settings, &c.Acks, newKills(), &c.Binlogs, &unconfigured{}}
+	c.periodic = []periodic{&c.Disks, &c.Logins, &c.Settings, &c.Acks, c.kills, &c.Binlogs, &unconfigured{}}
 	return c
 }
 
@@ -103,6 +104,7 @@ func (c *Checks) Annotate(sv *topology.Server, primary string) {
 // Describe adds the findings to a planner's input.
 func (c *Checks) Describe(cluster *operation.Cluster, primary string) {
 	cluster.Histories, cluster.AsynchronousSince = c.Binlogs.known, c.Acks.tracker.AsynchronousSince()
+	cluster.Unacknowledged = c.kills.unreplicated(primary)
 	cluster.LoginWorks, cluster.NoLogin = c.Logins.Works(primary), c.Logins.refusing()
 	cluster.Revocation.AcknowledgersKnown = c.Acks.tracker.AllKnown()
 	cluster.Revocation.StartsWritable = topology.OpenFromStart(c.Settings.known[primary])

@@ -6,6 +6,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // kills finds commits that a primary, present or former, has confirmed although no replica has them.
@@ -44,6 +45,14 @@ func (k *kills) poll(ctx context.Context, e *env.Env, in Input) {
 			})
 		}
 	}
+}
+
+// unreplicated is the position up to which a server has confirmed such commits; empty for none.
+func (k *kills) unreplicated(server string) (upTo gtid.Position) {
+	if tracked := k.servers[server]; tracked != nil && tracked.Missing() != "" {
+		upTo, _ = gtid.ParsePosition(tracked.Missing()) // it was formatted from a GTID
+	}
+	return upTo
 }
 
 func (k *kills) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
