@@ -113,6 +113,11 @@ func TestRestartedPrimaryProvesWhatWasConfirmed(t *testing.T) {
 		} else {
 			require.NoError(t, err, name)
 		}
+
+		delayed := link(func(r *topology.Replication) { r.Delay = 3600 })
+		c = cluster(c.Servers[0], replica(2, 1, acknowledges), replica(3, 1, acknowledges), replica(4, 1, lost, delayed, received("0-1-101")))
+		_, err = PlanFailover(c, policy(), Request{})
+		require.Equal(t, x.refused, err != nil, "%s, and only a delayed replica has more: %v", name, err)
 	}
 }
 

@@ -29,7 +29,7 @@ func (f *failoverPlanner) chooseSuccessor(candidates []candidate) succession {
 		f.pl.proveComplete(k, s.donor)
 	}
 	if why := c.Stale(s.donor); why != "" {
-		k.doubt("stale", "start "+f.from.Name+" again, or override and lose it", "%s", why)
+		k.doubt("stale", "start "+f.from.Name+" again, "+acceptLoss, "%s", why)
 	}
 	switch name := c.Servers[s.donor].Name; {
 	case c.linkFrom(s.donor, c.Primary) == nil:
@@ -89,7 +89,7 @@ func (f *failoverPlanner) checkReplicasAhead(candidates []candidate, to int) {
 		switch s := c.Servers[j]; {
 		case !f.pl.behind(to, j) || f.pl.expendable(j, to):
 		case !s.Up():
-			k.doubt("replica_ahead_down", fmt.Sprintf("bring %s back, or override and lose what only it has", s.Name),
+			k.doubt("replica_ahead_down", "bring "+s.Name+" back, "+acceptLoss,
 				"%s, which does not answer (%s), has received more %s than %s has", s.Name, s.Evidence, f.origin(j), c.Servers[to].Name)
 		case !k.lossy && k.refusals == nil:
 			why := cmp.Or(candidates[j].fault.Text, "it does not replicate from "+f.from.Name)
@@ -98,7 +98,7 @@ func (f *failoverPlanner) checkReplicasAhead(candidates []candidate, to int) {
 				remedy = fmt.Sprintf("wait until it has applied its relay log (%s, now at %s), which it would otherwise "+
 					"discard, then fix that", link.Received, s.SlavePos)
 			}
-			k.doubt("replica_ahead", remedy+", and the failover continues; or override, and lose what only "+s.Name+" has",
+			k.doubt("replica_ahead", remedy+", and the failover continues; "+acceptLoss,
 				"%s has received more %s than %s has, and cannot be promoted itself: %s", s.Name, f.origin(j), c.Servers[to].Name, why)
 		}
 	}
@@ -126,7 +126,7 @@ func (f *failoverPlanner) checkOthersAhead(to int) {
 			continue
 		}
 		if id := c.missingShared(j, to); id != "" {
-			f.k.doubt("elsewhere_ahead", "bring "+from+" back, or override and lose it",
+			f.k.doubt("elsewhere_ahead", "bring "+from+" back, "+acceptLoss,
 				"%s, which does not replicate from %s, has %s, which %s had too and %s lacks", s.Name, from, id, from, name)
 		} else if more := c.missingReplicated(to, j); more != "" {
 			f.k.doubt("elsewhere_ahead", "see which server it replicates from, and make that the primary",
@@ -154,7 +154,7 @@ func (f *failoverPlanner) checkDiscarded(to int) {
 			continue
 		}
 		if id := f.c.missingReceived(to, s.Name); id != "" {
-			f.k.doubt("thrown_away", fmt.Sprintf("start %s again, which has it, or override and lose it", f.from.Name),
+			f.k.doubt("thrown_away", "start "+f.from.Name+" again, which has it, "+acceptLoss,
 				"%s had received %s from %s and has discarded it, and %s does not have it", s.Name, id, f.from.Name, f.c.Servers[to].Name)
 		}
 	}

@@ -250,12 +250,15 @@ func (pl planner) behind(i, j int) bool {
 	return pl.c.isBehind(i, j)
 }
 
-// expendable reports whether what replica j has beyond server i cannot be fetched from it, and was
-// confirmed to no client: every commit waited for an acknowledgement, j gave none, and all replicas
-// that could have given one still have what they received.
+// expendable reports whether what replica j has beyond server i cannot be fetched from it, and was confirmed to no
+// client. Either the restarted primary shows that, or every commit waited for an acknowledgement, j gave none, and
+// all replicas that could have given one still have what they received.
 func (pl planner) expendable(j, i int) bool {
 	c := pl.c
 	s, primary := &c.Servers[j], &c.Servers[c.Primary]
+	if pl.hasAllOfRestartedPrimary(i) {
+		return !s.Up() || pl.deadEnd(j)
+	}
 	since, asynchronous := c.AsynchronousSince[s.Name]
 	if !asynchronous || !s.Up() || s.SemiSync.ReplicaOn || primary.SemiSync.Weakness() != "" {
 		return false
