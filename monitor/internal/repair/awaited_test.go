@@ -72,3 +72,13 @@ func TestFormerPrimaryWaitsForTheRecordedOne(t *testing.T) {
 	require.Nil(t, Awaited(in), "no switchover ends this wait")
 	require.Contains(t, readOnlyPrimaryFaults(in)[0].Text, "s3, which was the primary last, does not answer")
 }
+
+func TestPrimaryReopensWithSemiSyncIfAReplicaAcknowledges(t *testing.T) {
+	in := healthy()
+	in.Policy.NoAcknowledger = operation.NoAcknowledgerAsync
+	in.State.SemiSync.Settings = topology.SemiSync{Known: true, PrimaryOn: true}
+	in.Servers[0].ReadOnly, in.Servers[0].SemiSync.Known = topology.Yes, true
+	require.Empty(t, lostSemiSync(in, 0))
+	in.Servers[1].SemiSync.ReplicaOn = true
+	require.NotEmpty(t, lostSemiSync(in, 0))
+}

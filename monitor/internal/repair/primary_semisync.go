@@ -22,7 +22,9 @@ func restoresSemiSync(in *Input) bool { return in.Policy.EnforceWritable || in.g
 // lostSemiSync returns the statements that restore the settings which server i has lost in a restart, if any.
 func lostSemiSync(in *Input, i int) []string {
 	p, recorded := &in.Servers[i], in.State.SemiSync
-	if in.Policy.LeaveSemiSync || recorded.Suspended(p, in.Policy) || !recorded.LostBy(p, in.Rows[i].Session) {
+	// A monitor can die before it records a promotion, which then looks like a suspension.
+	reopens := p.ReadOnly == topology.Yes && len(topology.Acknowledgers(in.Servers, in.Graph, i)) >= recorded.Settings.Acknowledgements()
+	if in.Policy.LeaveSemiSync || (recorded.Suspended(p, in.Policy) && !reopens) || !recorded.LostBy(p, in.Rows[i].Session) {
 		return nil
 	}
 	return dialect.Of(*p).SemiSyncLike(recorded.Settings)
