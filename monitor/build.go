@@ -131,8 +131,11 @@ func (m *Monitor) build(s *snapshot.Snapshot, o publication.Offer, began, took t
 	if m.d.timing.Unsafe() {
 		v.Notes = append(v.Notes, fmt.Sprintf("failcount %d is below the smallest safe one, %d (allow_unsafe_failcount is set)", m.d.timing.Failcount, m.d.timing.SafeFailcount))
 	}
+	m.trackOutage(v, s)
 	return v
 }
+
+const codeTooFewServers = "too_few_servers"
 
 // tooFew is the fault of a monitor that reaches fewer servers than a majority takes.
 func tooFew(s *snapshot.Snapshot) []FaultView {
@@ -149,7 +152,7 @@ func tooFew(s *snapshot.Snapshot) []FaultView {
 			silent = append(silent, sv.Name)
 		}
 	}
-	return []FaultView{{Code: "too_few_servers", Text: fmt.Sprintf("%d of %d votes can be reached from here, and a majority "+
+	return []FaultView{{Code: codeTooFewServers, Text: fmt.Sprintf("%d of %d votes can be reached from here, and a majority "+
 		"needs %d: this monitor cannot publish a primary", t.Running, t.Total, t.Needed),
 		Remedy: "start, or make reachable from this host, one of " + strings.Join(silent, ", ")}}
 }

@@ -25,7 +25,7 @@ func HealthOf(v View) Health {
 		return HealthCritical
 	}
 	for _, f := range v.Faults {
-		if f.Server == v.Primary.Name && (f.Code == topology.CodeCommitsWait || f.Code == topology.CodeDiskFull) {
+		if f.blocksWritesOn(v.Primary.Name) {
 			return HealthCritical
 		}
 	}
@@ -34,6 +34,10 @@ func HealthOf(v View) Health {
 		return HealthWarning
 	}
 	return HealthOK
+}
+
+func (f FaultView) blocksWritesOn(server string) bool {
+	return f.Server == server && (f.Code == topology.CodeCommitsWait || f.Code == topology.CodeDiskFull)
 }
 
 func (s ServerView) needsAttention(primary bool) bool {

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
@@ -29,6 +30,8 @@ type View struct {
 	Holder HolderAbility `json:"holder"`
 	// Health is the level that lockstepctl status and the status page show.
 	Health Health `json:"health"`
+	// Outage is nil unless Health is critical.
+	Outage *OutageView `json:"outage,omitempty"`
 	// Readiness says what would happen if the primary died now.
 	Readiness readiness.Verdict `json:"readiness"`
 	// Faults are what a person can mend, by server.
@@ -47,6 +50,7 @@ type View struct {
 	// one of the monitor's role.
 	deadline, lease time.Duration
 	asking          bool
+	outage          outageFacts
 }
 
 // Asking reports whether a server has yet to answer what it is asked now and then, beside
@@ -238,6 +242,8 @@ type FaultView struct {
 	Remedy string `json:"remedy,omitempty"`
 }
 
+const reasonExpired = "the view has expired: the monitor has not probed the servers for too long"
+
 // at returns the view as it is to be believed at an instant.
 func (v View) at(now time.Duration) View {
 	v.ValidForMS = max(v.deadline-now, 0).Milliseconds()
@@ -248,7 +254,7 @@ func (v View) at(now time.Duration) View {
 	}
 	if v.Primary != nil && now >= v.deadline {
 		v.Primary = nil
-		v.Reason = "the view has expired: the monitor has not probed the servers for too long"
+		v.Reason = reasonExpired
 		v.Readiness = readiness.Blocked(notChecked(v.Reason))
 	}
 	if v.Monitor.Primary && v.Monitor.Majority.Mode != election.None && now >= v.lease {
@@ -263,6 +269,10 @@ func (v View) at(now time.Duration) View {
 		servers[i] = s
 	}
 	v.Servers = servers
-	v.Health = HealthOf(v)
+	v.Health, v.Outage = HealthOf(v), OutageOf(v)
+	if v.Outage != nil && v.Readiness.Ready {
+		v.Readiness = v.Readiness.With(readiness.Blocker{Code: readiness.CodeOutage, Text: "no server is published that accepts writes",
+			Remedy: cmp.Or(v.Outage.Remedy, "wait")})
+	}
 	return v
 }

@@ -60,7 +60,7 @@ func (c checkAnswer) answer() answer {
 	}
 	for i := range c.Clusters {
 		v := &c.Clusters[i]
-		v.Readiness = v.Readiness.Without(readiness.CodeNoHolder) // check runs before lockstepd does
+		v.Readiness = v.Readiness.Without(readiness.CodeNoHolder, readiness.CodeOutage) // check runs before lockstepd does
 		all = slices.Concat(all, clusterFindings(*v), readinessFindings(*v))
 	}
 	for _, f := range all {
@@ -123,6 +123,10 @@ func readinessFindings(v monitor.View) (all []finding) {
 	}
 	for _, risk := range v.Readiness.PowerRisks {
 		all = append(all, finding{"warning", risk.Text + " (" + risk.Code + ")", arrow(risk.Remedy)})
+	}
+	// Before lockstepd runs, nobody publishes a primary that works.
+	if v.Outage != nil && (v.Primary != nil || v.Operations.Failed || !anyWritable(v)) {
+		return append(all, finding{label: "outage", text: v.Outage.Text})
 	}
 	if v.Readiness.PowerLoss != "" {
 		all = append(all, finding{label: "power", text: powerLine(v.Readiness)})

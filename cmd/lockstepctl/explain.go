@@ -17,6 +17,7 @@ import (
 // explanation is the JSON form of explain: sentences by subject.
 type explanation struct {
 	Cluster    string              `json:"cluster"`
+	Outage     *monitor.OutageView `json:"outage,omitempty"`
 	Readiness  readiness.Verdict   `json:"readiness,omitzero"`
 	Primary    string              `json:"primary"`
 	Monitor    string              `json:"monitor"`
@@ -25,7 +26,8 @@ type explanation struct {
 	Faults     []monitor.FaultView `json:"faults"`
 	Notes      []string            `json:"notes"`
 
-	hasPrimary bool
+	hasPrimary     bool
+	awaitsWritable bool
 }
 
 func explainCommand(a *app) *cobra.Command {
@@ -50,6 +52,7 @@ func explainCommand(a *app) *cobra.Command {
 func explain(v monitor.View) explanation {
 	e := explanation{Cluster: v.Cluster, Readiness: v.Readiness, Primary: explainPrimary(v), Monitor: explainMonitor(v.Monitor), Operations: explainOperations(v),
 		Servers: []string{}, Faults: []monitor.FaultView{}, Notes: []string{}, hasPrimary: v.Primary != nil}
+	e.Outage, e.awaitsWritable = v.Outage, awaitsWritable(v)
 	for _, s := range v.Servers {
 		if text := explainServer(s); text != "" {
 			e.Servers = append(e.Servers, text)
@@ -142,7 +145,14 @@ func explainReplication(list []monitor.ReplicationView) []string {
 }
 
 func writeExplanation(p *page, e explanation) {
-	writeVerdict(p, e.Readiness)
+	if e.awaitsWritable {
+		e.Readiness.Blockers = nil
+	}
+	if e.Outage != nil {
+		writeOutage(p, e.Outage, e.Readiness.Blockers)
+	} else {
+		writeVerdict(p, e.Readiness)
+	}
 	p.prose(e.Primary)
 	p.prose(e.Monitor)
 	for _, o := range e.Operations {

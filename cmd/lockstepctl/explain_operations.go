@@ -28,7 +28,7 @@ func explainOperations(v monitor.View) []string {
 		}
 		out = append(out, sentence("Server %s is rejoining the primary", name))
 	}
-	if o.Next == "" && o.Why == "" {
+	if (o.Next == "" && o.Why == "") || awaitsWritable(v) {
 		return out
 	}
 	if o.Failed {

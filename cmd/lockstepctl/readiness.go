@@ -50,9 +50,7 @@ func writeVerdict(p *page, r readiness.Verdict) {
 		return
 	}
 	p.prose(verdictLine(r))
-	for _, b := range r.Blockers {
-		p.problem(p.paint(red, "Blocker")+" ("+clean(b.Code)+")", b.Text, b.Remedy)
-	}
+	writeBlockers(p, r.Blockers)
 	if r.PowerLoss != "" {
 		p.prose(powerLine(r))
 	}
@@ -63,6 +61,31 @@ func writeVerdict(p *page, r readiness.Verdict) {
 		p.prose(sentence("Note: %s", advice))
 	}
 	p.line("")
+}
+
+// writeOutage replaces the verdict, whose forecasts are about a working primary. The line is not wrapped, so that
+// its command can be copied.
+func writeOutage(p *page, o *monitor.OutageView, blockers []readiness.Blocker) {
+	p.line("%s: %s", p.paint(red, "Outage"), clean(o.Text))
+	writeBlockers(p, readiness.Blocked(blockers...).Without(readiness.CodeOutage).Blockers)
+	p.line("")
+}
+
+func writeBlockers(p *page, blockers []readiness.Blocker) {
+	for _, b := range blockers {
+		p.problem(p.paint(red, "Blocker")+" ("+clean(b.Code)+")", b.Text, b.Remedy)
+	}
+}
+
+func anyWritable(v monitor.View) bool {
+	return slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool { return s.ReadOnly != nil && !*s.ReadOnly })
+}
+
+// awaitsWritable reports an outage with a primary that runs and is read-only. A failover would be refused then,
+// so its blockers and their remedies would mislead.
+func awaitsWritable(v monitor.View) bool {
+	return v.Outage != nil && !v.Operations.Failed && !anyWritable(v) &&
+		!slices.ContainsFunc(v.Readiness.Blockers, func(b readiness.Blocker) bool { return b.Code == readiness.CodeNoPrimary })
 }
 
 // inBlockers reports whether one blocker of the verdict already says all the given parts.

@@ -95,30 +95,16 @@ func (a *app) views(ctx context.Context, name string) ([]monitor.View, error) {
 func statusOf(v monitor.View) statusLine {
 	l := statusLine{Cluster: v.Cluster, Primary: v.Primary, Faults: len(v.Faults)}
 	up := fmt.Sprintf("%d of %d servers run", countUp(v.Servers), len(v.Servers))
-	switch level := cmp.Or(v.Health, monitor.HealthOf(v)); {
-	case level == monitor.HealthCritical, v.Primary == nil:
-		l.health, l.Text = criticalHealth, outageText(v)+"; "+up
-	case level == monitor.HealthOK:
+	switch outage := cmp.Or(v.Outage, monitor.OutageOf(v)); {
+	case outage != nil:
+		l.health, l.Text = criticalHealth, outage.Text+" ("+up+")"
+	case cmp.Or(v.Health, monitor.HealthOf(v)) == monitor.HealthOK:
 		l.Text = fmt.Sprintf("the primary is %s, %s%s%s", v.Primary.Name, up, failoverSummary(v.Readiness), powerSummary(v.Readiness))
 	default:
 		l.health, l.Text = warnHealth, fmt.Sprintf("the primary is %s, %s; %s", v.Primary.Name, up, warningText(v))
 	}
 	l.Status = l.health.String()
 	return l
-}
-
-// outageText says why no server accepts writes.
-func outageText(v monitor.View) string {
-	if v.Primary == nil {
-		return "no primary: " + v.Reason
-	}
-	why := or(v.Operations.Pending, "see explain")
-	if i := slices.IndexFunc(v.Faults, func(f monitor.FaultView) bool {
-		return f.Server == v.Primary.Name && (f.Code == topology.CodeCommitsWait || f.Code == topology.CodeDiskFull)
-	}); i >= 0 {
-		why = v.Faults[i].Text
-	}
-	return fmt.Sprintf("writes are blocked on the primary %s: %s", v.Primary.Name, why)
 }
 
 // warningText gives the first cause of a warning.

@@ -37,8 +37,8 @@ func TestStatus(t *testing.T) {
 		"well":       {[]monitor.View{well(t)}, 0, "OK shop: the primary is s1, 1 of 1 servers run\n"},
 		"faults":     {[]monitor.View{shop(t)}, 1, "WARNING shop: the primary is s1, 4 of 5 servers run; "},
 		"paused":     {[]monitor.View{paused}, 1, "WARNING shop: the primary is s1, 1 of 1 servers run; a person has paused it\n"},
-		"disk full":  {[]monitor.View{full}, 2, "CRITICAL shop: writes are blocked on the primary s1: its disk is full; 1 of 1 servers run\n"},
-		"no primary": {[]monitor.View{broken}, 2, "CRITICAL shop: no primary: s1 is read-only; 4 of 5 servers run\n"},
+		"disk full":  {[]monitor.View{full}, 2, "CRITICAL shop: writes are blocked on the primary s1: its disk is full (1 of 1 servers run)\n"},
+		"no primary": {[]monitor.View{broken}, 2, "CRITICAL shop: no primary: s1 is read-only; "},
 		"none":       {nil, 3, "UNKNOWN: lockstepd monitors no cluster\n"},
 	} {
 		r := ctl(t, "status", "--server", daemon(t, c.views...))

@@ -44,7 +44,7 @@ func (f *fake) current() (v monitor.View, changes int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	v = f.view
-	v.Health = monitor.HealthOf(v)
+	v.Health, v.Outage = monitor.HealthOf(v), monitor.OutageOf(v)
 	return v, f.changes
 }
 

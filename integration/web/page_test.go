@@ -72,7 +72,7 @@ func TestPageVerdict(t *testing.T) {
 		v.Readiness, v.Faults = ready, []monitor.FaultView{{Code: "commits_wait", Server: "db1", Text: "commits on db1 wait"}}
 	})
 	w.Lists(".verdict.bad h2", "No writable primary")
-	w.Says("verdict", "Writes are blocked on db1")
+	w.Says("verdict", "Writes are blocked on the primary db1: commits on db1 wait")
 	f.set(losePrimary)
 	w.Lists(".verdict.bad h2", "No writable primary")
 	w.Says("verdict", "db1 does not respond")

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
@@ -18,6 +19,8 @@ const (
 	Write Port = "write"
 	Read  Port = "read"
 )
+
+const noPrimary = "no primary: "
 
 // target is a server as one port uses it. The address identifies the server because a reload can rename it.
 type target struct {
@@ -52,6 +55,9 @@ func (r routes) next(v monitor.View, now time.Duration) routes {
 	out := routes{targets: map[target]route{}, leaseEnd: r.leaseEnd, reason: v.Reason, publicReason: publicReason(v)}
 	if v.Primary != nil {
 		out.leaseEnd, out.reason = now+millis(v.ValidForMS), out.publicReason
+	} else if o := v.Outage; o != nil {
+		out.reason = strings.TrimPrefix(o.Text, noPrimary)
+		out.publicReason += publicDetails(o)
 	}
 	for _, s := range v.Servers {
 		if replica.FromLabels(s.State).Has(replica.Maintenance | replica.Rebuilding) {
@@ -144,6 +150,17 @@ func publicReason(v monitor.View) string {
 		return "the primary has failed and has not been replaced"
 	}
 	return "no monitor publishes a primary"
+}
+
+// publicDetails passes on only a bare command: other remedies can name servers and addresses.
+func publicDetails(o *monitor.OutageView) (text string) {
+	if !o.Since.IsZero() {
+		text = " (since " + o.Since.UTC().Format(time.DateTime+" MST") + ")"
+	}
+	if words := strings.Fields(o.Remedy); len(words) >= 3 && words[0] == "lockstepctl" && words[1] == "call" {
+		text += "; to end it: " + strings.TrimSuffix(strings.Join(words[:3], " "), ",")
+	}
+	return text
 }
 
 // handoverTime is how long the locks of a vanished monitor can remain, plus the time its successor needs to settle.

@@ -102,3 +102,11 @@ func TestWhenConnectionsAreCut(t *testing.T) {
 		require.Equal(t, tc.want, now, name)
 	}
 }
+
+func TestRefusalDescribesTheOutage(t *testing.T) {
+	v := view(unpublished)
+	v.Outage = &monitor.OutageView{Text: "no primary: details", Since: time.Unix(60, 0), Remedy: "lockstepctl call ack (on the monitor m2)"}
+	r := routes{}.next(v, 0)
+	require.Equal(t, "details", r.reason)
+	require.Equal(t, "no monitor publishes a primary (since 1970-01-01 00:01:00 UTC); to end it: lockstepctl call ack", r.publicReason)
+}

@@ -183,7 +183,7 @@ func (s *session) noRoute(r routes) error {
 	if s.port == Read {
 		return errors.New("no replica is healthy, and the primary is missing or drained")
 	}
-	return errors.New("no primary: " + s.disclose(r.reason, r.publicReason))
+	return errors.New(noPrimary + s.disclose(r.reason, r.publicReason))
 }
 
 // disclose keeps accounts and addresses from remote clients, which have not authenticated.

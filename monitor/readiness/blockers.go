@@ -20,6 +20,7 @@ const (
 	CodeHolderUnable    = "holder_cannot_fail_over"
 	CodeHolderUnknown   = "holder_unknown"
 	CodeNotChecked      = "not_checked"
+	CodeOutage          = "outage"
 )
 
 const (
@@ -54,6 +55,9 @@ func quorumBlockers(in *Input) []Blocker {
 		case s.Votes == 0 && (len(in.Voters) > 2 || t.Mode == election.MajorityOfRunning):
 			remedy = "set votes = 1 for " + s.Name
 		}
+	}
+	if !in.primary().Up() { // a weaker quorum is no remedy in what may be a partition
+		remedy = "start " + name + " or another voting server, or make one reachable"
 	}
 	return []Blocker{{Code: "no_quorum", Remedy: remedy,
 		Text: fmt.Sprintf("without %s no monitor has a majority: %d of %d votes are left, and %s needs %d", name, t.Free, t.Total, t.Mode, t.Needed)}}

@@ -116,6 +116,9 @@ func (v Verdict) Without(codes ...string) Verdict {
 	return v.with(slices.DeleteFunc(slices.Clone(v.Blockers), func(b Blocker) bool { return slices.Contains(codes, b.Code) }))
 }
 
+// With is the verdict with one more blocker.
+func (v Verdict) With(b Blocker) Verdict { return v.with(append(slices.Clip(v.Blockers), b)) }
+
 func (v Verdict) with(blockers []Blocker) Verdict {
 	v.Blockers, v.Ready, v.State = blockers, len(blockers) == 0, Unknown
 	switch {
@@ -153,6 +156,7 @@ func advice(in *Input, f *operation.Forecast) []string {
 	out := []string{}
 	switch {
 	case f.Successor == "" || f.CrashIsProven:
+	case !in.primary().Writable(): // its semi-sync settings are unknown or not yet restored
 	case in.primary().SemiSync.Weakness() != "":
 		out = append(out, "a crash takes as long as a hang, because a firewall could fake it; to fail over after dead_primary_delay, "+
 			`use semi-sync that never falls back (docs/readiness.md), or accept the risk with trust_evidence = true or quorum = "majority_of_running"`)

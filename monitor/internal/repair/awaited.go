@@ -7,6 +7,13 @@ import (
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
+const (
+	// CodeReadOnlyPrimary is the fault of a primary that stays read-only.
+	CodeReadOnlyPrimary = "read_only_primary"
+	// SwitchoverRemedy ends the remedy of that fault if a switchover would end the wait for a replica.
+	SwitchoverRemedy = "lockstepctl call switchover"
+)
+
 // Awaited returns a replica that must answer before the read-only primary may take writes again, or nil.
 // The primary's restart may have removed transactions that this replica has. New writes would get the same
 // GTIDs, and nothing would ever show that the two servers differ.
@@ -40,10 +47,10 @@ func Awaited(in *Input) *topology.Server {
 // awaitedFault explains the wait. A switchover ends it without reusing a GTID: the successor has another server_id.
 func awaitedFault(in *Input, primary int, sv *topology.Server) snapshot.Fault {
 	name := in.Servers[primary].Name
-	f := snapshot.Fault{Code: "read_only_primary", Server: name,
+	f := snapshot.Fault{Code: CodeReadOnlyPrimary, Server: name,
 		Text: "the primary " + name + " has restarted and stays read-only until " + sv.Name + " answers, which may have " +
 			"transactions that the restart removed from the binary log: writes are blocked",
-		Remedy: "bring " + sv.Name + " back; or go on without what only it has: lockstepctl call switchover"}
+		Remedy: "bring " + sv.Name + " back; or go on without what only it has: " + SwitchoverRemedy}
 	if len(in.Graph.Replicas(primary, true)) == 0 {
 		f.Remedy = "bring " + sv.Name + " back; or go on without what only it has: SET GLOBAL read_only=0 on " + name +
 			", and rebuild " + sv.Name + " before it replicates again"

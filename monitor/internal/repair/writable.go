@@ -72,7 +72,7 @@ func readOnlyPrimaryFaults(in *Input) []snapshot.Fault {
 	if sv := Awaited(in); sv != nil && !sv.Up() {
 		return []snapshot.Fault{awaitedFault(in, i, sv)}
 	}
-	f := snapshot.Fault{Code: "read_only_primary", Server: p.Name, Text: "the primary " + p.Name + " is read-only"}
+	f := snapshot.Fault{Code: CodeReadOnlyPrimary, Server: p.Name, Text: "the primary " + p.Name + " is read-only"}
 	if why := mayBeReplaced(in, i); why != "" {
 		f.Text += ", and " + why + ": writes are blocked, and no server is made writable automatically"
 		f.Remedy = "choose the server whose data is to be kept (docs/runbooks/errant.md says how to compare them), " +

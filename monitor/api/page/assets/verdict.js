@@ -25,11 +25,10 @@ function problems(view, list) {
 }
 
 export function summary(view) {
-  const { running, pending } = view.operations;
+  const { running } = view.operations;
+  if (view.outage) return view.outage.text.charAt(0).toUpperCase() + view.outage.text.slice(1);
   if (running) return joined(movement(running), running.step, running.detail);
   switch (level(view)) {
-    case LEVELS.noPrimary:
-      return joined(!view.primary && view.reason, pending) || `Writes are blocked on ${view.primary?.name}.`;
     case LEVELS.notReady:
       return `If ${view.primary.name} fails now, the cluster may be left without a writable and complete primary.`;
     case LEVELS.unknown:
@@ -42,12 +41,15 @@ export function summary(view) {
 export function verdict(view) {
   const r = view.readiness;
   const aside = (text) => el("span.muted", ` ${text}`);
-  return banner(level(view), summary(view), failoverButton(view), problems(view, r.blockers), pairs([
+  // While the primary runs and is read-only, a failover would be refused, so its blockers would mislead.
+  const misleading = view.faults.some((f) => f.code === "read_only_primary");
+  const blockers = misleading ? [] : r.blockers.filter((b) => b.code !== "outage");
+  return banner(level(view), summary(view), failoverButton(view), problems(view, blockers), pairs([
     ["Primary", view.primary ? [view.primary.name, aside(view.primary.address)] : "None"],
     ["Successor", r.successor],
     ["Expected outage", r.ready && [duration(r.crash_outage_ms), aside(`(${duration(r.hang_outage_ms)} if it freezes)`)]],
     ["A failover can lose", r.ready && r.loss_detail],
-    ["A power failure can lose", r.power_loss_detail],
+    ["A power failure can lose", !view.outage && r.power_loss_detail],
   ]));
 }
 
