@@ -64,7 +64,7 @@ func (v *View) dateOutage(previous *View, now, failedAt time.Duration) {
 
 // OutageOf computes View.Outage. A client needs it only for the view of an older daemon, which lacks that field.
 func OutageOf(v View) *OutageView {
-	if HealthOf(v) != HealthCritical {
+	if v.Primary != nil && cmp.Or(v.Health, HealthOf(v)) != HealthCritical {
 		return nil
 	}
 	what, awaited, remedy := v.diagnose()

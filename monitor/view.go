@@ -269,7 +269,8 @@ func (v View) at(now time.Duration) View {
 		servers[i] = s
 	}
 	v.Servers = servers
-	v.Health, v.Outage = HealthOf(v), OutageOf(v)
+	v.Health = HealthOf(v)
+	v.Outage = OutageOf(v)
 	if v.Outage != nil && v.Readiness.Ready {
 		v.Readiness = v.Readiness.With(readiness.Blocker{Code: readiness.CodeOutage, Text: "no server is published that accepts writes",
 			Remedy: cmp.Or(v.Outage.Remedy, "wait")})

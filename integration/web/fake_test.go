@@ -44,7 +44,8 @@ func (f *fake) current() (v monitor.View, changes int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	v = f.view
-	v.Health, v.Outage = monitor.HealthOf(v), monitor.OutageOf(v)
+	v.Health = monitor.HealthOf(v)
+	v.Outage = monitor.OutageOf(v)
 	return v, f.changes
 }
 

@@ -20,7 +20,11 @@ const (
 	Read  Port = "read"
 )
 
-const noPrimary = "no primary: "
+const (
+	noPrimary = "no primary: "
+	// maxReason leaves room in an error packet for the name of the cluster.
+	maxReason = maxErrorText - 64
+)
 
 // target is a server as one port uses it. The address identifies the server because a reload can rename it.
 type target struct {
@@ -57,6 +61,9 @@ func (r routes) next(v monitor.View, now time.Duration) routes {
 		out.leaseEnd, out.reason = now+millis(v.ValidForMS), out.publicReason
 	} else if o := v.Outage; o != nil {
 		out.reason = strings.TrimPrefix(o.Text, noPrimary)
+		if len(out.reason) > maxReason { // half a remedy could do harm
+			out.reason, _, _ = strings.Cut(out.reason, "; to end it: ")
+		}
 		out.publicReason += publicDetails(o)
 	}
 	for _, s := range v.Servers {

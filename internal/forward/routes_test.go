@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -109,4 +110,7 @@ func TestRefusalDescribesTheOutage(t *testing.T) {
 	r := routes{}.next(v, 0)
 	require.Equal(t, "details", r.reason)
 	require.Equal(t, "no monitor publishes a primary (since 1970-01-01 00:01:00 UTC); to end it: lockstepctl call ack", r.publicReason)
+
+	v.Outage.Text += "; to end it: " + strings.Repeat("x", maxReason)
+	require.Equal(t, "details", routes{}.next(v, 0).reason)
 }
