@@ -226,7 +226,7 @@ func (s schemas) fields(t reflect.Type) object {
 			tag = f.Name
 		}
 		properties[tag] = s.of(f.Type)
-		if !strings.Contains(options, "omitempty") {
+		if !strings.Contains(options, "omitempty") && !strings.Contains(options, "omitzero") {
 			required = append(required, tag)
 		}
 	}
