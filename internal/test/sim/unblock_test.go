@@ -23,5 +23,5 @@ func TestCommitsAreReleasedWhenASwitchoverLosesItsMajority(t *testing.T) {
 	m.ReleaseLocks(time.Hour)
 	c.w.run(c.w.now + 2*c.opt.Interval)
 	require.Nil(t, c.w.failed)
-	require.True(t, old.blocker == nil, "commits are still blocked")
+	require.Nil(t, old.blocker, "commits are still blocked")
 }
