@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -41,19 +42,22 @@ func (b bound) mutants() (out []mutant) {
 
 // searchBounds reports for each changed time what notices it first.
 func searchBounds(ctx context.Context, out io.Writer, b *build, mutants []mutant, seeds int) error {
+	if found, err := firstToNotice(ctx, b, mutant{}, seeds); err != nil || found != "" {
+		return cmp.Or(err, fmt.Errorf("tests fail with the times unchanged: %s", found))
+	}
 	for _, m := range mutants {
 		found, err := firstToNotice(ctx, b, m, seeds)
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.rule, err)
 		}
-		_, _ = fmt.Fprintf(out, "%s: %s\n", m.rule, found)
+		_, _ = fmt.Fprintf(out, "%s: %s\n", m.rule, cmp.Or(found, fmt.Sprintf("not noticed in %d runs", seeds)))
 	}
 	return nil
 }
 
 var violatingSeed = regexp.MustCompile(`run \d+, seed \d+: \w+`)
 
-// firstToNotice tries the scripted cases, the models and then random runs.
+// firstToNotice tries the scripted cases, the models and then random runs. It returns "" if all pass.
 func firstToNotice(ctx context.Context, b *build, m mutant, seeds int) (string, error) {
 	for _, stage := range []struct {
 		pkg  string
@@ -75,5 +79,5 @@ func firstToNotice(ctx context.Context, b *build, m mutant, seeds int) (string, 
 			return strings.Join(failed, " "), nil
 		}
 	}
-	return fmt.Sprintf("not noticed in %d runs", seeds), nil
+	return "", nil
 }
