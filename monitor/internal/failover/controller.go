@@ -33,8 +33,8 @@ type Controller struct {
 	stepDown   stepDown
 	minority   minority
 	revocation revocation
-	// retryAt is the earliest automatic move of the primary after one has failed.
-	retryAt time.Duration
+	// retry is the earliest automatic move of the primary, by kind, after one has failed.
+	retry struct{ failover, switchover time.Duration }
 	// lowDiskAt is when the last low-disk switchover began; zero for never.
 	lowDiskAt time.Duration
 }
@@ -110,8 +110,8 @@ func (c *Controller) Due(s *snapshot.Snapshot, now time.Duration) (due bool, rea
 		return false, gate.Reason()
 	case v.At == 0 || v.At-now > headStart(s.Timing) || mustSettle:
 		return false, v.Reason
-	case now < c.retryAt:
-		return false, fmt.Sprintf("the last attempt failed; the next is in %v", (c.retryAt - now).Round(time.Millisecond))
+	case now < c.retry.failover:
+		return false, fmt.Sprintf("the last attempt failed; the next is in %v", (c.retry.failover - now).Round(time.Millisecond))
 	case v.Dead && now < v.At:
 		return false, v.Reason
 	}
@@ -151,8 +151,13 @@ func (c *Controller) Acknowledge() bool {
 	return c.store.Acknowledge()
 }
 
-// BackOff postpones automatic moves of the primary.
-func (c *Controller) BackOff(until time.Duration) { c.retryAt = until }
+// BackOff postpones automatic moves of the primary after one of a kind has failed or was refused. Only a failover
+// postpones a failover: a switchover often fails because the primary is about to.
+func (c *Controller) BackOff(failed operation.Kind, until time.Duration) {
+	if c.retry.switchover = until; failed == operation.Failover {
+		c.retry.failover = until
+	}
+}
 
 // LowDiskDue reports whether to switch over from a primary whose disk is filling up.
 func (c *Controller) LowDiskDue(s *snapshot.Snapshot, now time.Duration) bool {
@@ -162,7 +167,7 @@ func (c *Controller) LowDiskDue(s *snapshot.Snapshot, now time.Duration) bool {
 	gate := c.Gate(s, now)
 	gate.Disabled, gate.RateLimit = false, "" // those two are about failovers only
 	recent := c.lowDiskAt != 0 && now < c.lowDiskAt+max(c.env.Policy.FailoverBlock, s.Timing.Settle)
-	return gate.Open() && !recent && now >= c.retryAt
+	return gate.Open() && !recent && now >= c.retry.switchover
 }
 
 // RecoveryDue reports whether a read-only primary that has kept all its commits has waited long enough for its replicas.
@@ -171,7 +176,7 @@ func (c *Controller) RecoveryDue(s *snapshot.Snapshot, now time.Duration) bool {
 	if p == nil || !p.Up() || p.ReadOnly != topology.Yes || !p.Durability.KeepsCommits() || !c.env.Policy.EnforceWritable {
 		return false
 	}
-	return now >= max(p.StartedAt+c.env.Policy.FailoverTimeout, c.retryAt) && c.Gate(s, now).Open()
+	return now >= max(p.StartedAt+c.env.Policy.FailoverTimeout, c.retry.switchover) && c.Gate(s, now).Open()
 }
 
 // LowDiskStarted notes that such a switchover has begun.

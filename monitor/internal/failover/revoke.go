@@ -38,7 +38,7 @@ func withReplicaLocks(s *snapshot.Snapshot, v operation.Verdict) operation.Verdi
 
 // MayRevoke reports whether to try a failover that revokes acknowledgements, since no other is due yet.
 func (c *Controller) MayRevoke(s *snapshot.Snapshot, now time.Duration) bool {
-	return c.verdict.Revocable && now >= c.retryAt && c.Gate(s, now).Open()
+	return c.verdict.Revocable && now >= c.retry.failover && c.Gate(s, now).Open()
 }
 
 // Expedite lets a majority that has not settled start and complete a revocation. Its predecessor can

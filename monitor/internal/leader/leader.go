@@ -170,7 +170,7 @@ func (l *Leader) ended(run *operation.Run) {
 		return
 	}
 	if l.term.lastMove = run; run.Record.Outcome != operation.Done {
-		l.failover.BackOff(now + min(t.Settle, 5*t.Interval))
+		l.failover.BackOff(run.Plan.Kind, now+min(t.Settle, 5*t.Interval))
 	}
 }
 

@@ -67,7 +67,7 @@ func (l *Leader) startLowDiskSwitchover(ctx context.Context, x *executor.Executo
 	r := operation.Request{Kind: operation.Switchover, Automatic: true}
 	plan, err := l.plan(ctx, x, r)
 	if err != nil {
-		l.failover.BackOff(now + l.env.Timing.Settle)
+		l.failover.BackOff(r.Kind, now+l.env.Timing.Settle)
 		l.env.Log.Warn().Str("event", "low_disk_switchover_refused").AnErr("error", err).
 			Msg("the primary has little disk space, and cannot be switched over")
 		return
@@ -92,7 +92,7 @@ func (l *Leader) startRecoverySwitchover(ctx context.Context, x *executor.Execut
 	r := operation.Request{Kind: operation.Switchover, Automatic: true}
 	plan, err := l.plan(ctx, x, r)
 	if err != nil {
-		l.failover.BackOff(now + l.env.Timing.Settle) // the fault read_only_primary reports the wait
+		l.failover.BackOff(r.Kind, now+l.env.Timing.Settle) // the fault read_only_primary reports the wait
 		return
 	}
 	plan.Reason = plan.From + " has restarted and cannot take writes without " + awaited.Name + ", which does not answer; " + plan.Reason

@@ -1,0 +1,37 @@
+package failover
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func TestOnlyAFailedFailoverPostponesAFailover(t *testing.T) {
+	t.Parallel()
+	const now, until = time.Minute, 2 * time.Minute
+	for failed, want := range map[operation.Kind]bool{operation.Switchover: true, operation.Failover: false} {
+		e := snapshottest.Env()
+		e.Policy.AutoFailover, e.Policy.SwitchoverOnLowDisk = true, true
+		s := &snapshot.Snapshot{Now: now, Primary: snapshot.Primary{Current: "s1"},
+			Servers: []topology.Server{{Settings: topology.Settings{Name: "s1"}, LowDisk: "1 % is free"}}}
+		c := New(e, store.New(e), nil, nil)
+		c.verdict = operation.Verdict{Failed: true, Dead: true, Revocable: true, At: now}
+		c.BackOff(failed, until)
+
+		due, reason := c.Due(s, now)
+		require.Equal(t, want, due, "after a %s: %s", failed, reason)
+		require.Equal(t, want, c.MayRevoke(s, now), failed)
+		require.False(t, c.LowDiskDue(s, now), failed)
+
+		due, reason = c.Due(s, until)
+		require.True(t, due, reason)
+		require.True(t, c.LowDiskDue(s, until), failed)
+	}
+}
