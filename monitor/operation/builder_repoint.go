@@ -56,7 +56,13 @@ func (b builder) changeSource(r repointing) (statement, error) {
 		async:        slowStop || slowChange || (r.first.disablesSemiSync && d.SemiSyncOffLingers()),
 		tookEffect:   startedFrom(r.source),
 		stopsReplica: true, disablesSemiSync: r.first.disablesSemiSync, repoints: true,
+		acknowledges: b.acknowledgesAfter(r.server, r.first),
 	}, nil
+}
+
+// acknowledgesAfter reports whether server i acknowledges commits once it is repointed.
+func (b builder) acknowledgesAfter(i int, first preamble) bool {
+	return b.c.Servers[i].SemiSync.ReplicaOn || first.acknowledges || slices.Contains(b.enlist, i)
 }
 
 func replicateFrom(server, source string, change statement) Step {
@@ -91,8 +97,7 @@ func (b builder) follow(i int, link *topology.Replication, to topology.Server, d
 	s, shared := b.c.Servers[i], b.sharedFeeds(i, to)
 	stopShared := preamble{sql: each(shared, dialect.Of(s).StopReplica)}
 	steps, err := b.repoint(repointing{server: i, channel: channel, source: to, demote: demote, first: stopShared.then(first)})
-	acknowledges := s.SemiSync.ReplicaOn || first.acknowledges || slices.Contains(b.enlist, i)
-	if err != nil || !acknowledges {
+	if err != nil || !b.acknowledgesAfter(i, first) {
 		return steps, err
 	}
 	return slices.Insert(steps, 1, restartFeeds(s, link, shared, channel)...), nil

@@ -170,6 +170,8 @@ func (f *fake) run(c Call) Answer {
 		rows := [][]string{{"ID", "USER", "HOST"}}
 		list := f.sessions[c.Server]
 		switch {
+		case c.SQL == mariadb.InterruptibleAppliers:
+			list = slices.DeleteFunc(slices.Clone(list), func(id uint64) bool { return id != sqlThread })
 		case strings.Contains(c.SQL, "COMMAND='Killed'"):
 			list = nil
 		case strings.Contains(c.SQL, "backup lock"):
@@ -198,6 +200,9 @@ func (f *fake) run(c Call) Answer {
 	}
 	return Answer{Known: true}
 }
+
+// sqlThread is the session of a SQL thread in a long statement.
+const sqlThread = 5
 
 // formerConnection is one that the monitor had before and that the server has not ended.
 const formerConnection = 9

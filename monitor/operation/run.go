@@ -37,6 +37,7 @@ type Run struct {
 	sessions sessionKiller
 	events   eventMover
 	applier  applier
+	release  acknowledgerRelease
 	copy     copyJob
 }
 
@@ -49,6 +50,7 @@ func Start(id string, plan Plan, p Policy, r Request, s Servers) *Run {
 	run.sessions = sessionKiller{journal: run.journal, keep: p.KeepConnections}
 	run.events = eventMover{journal: run.journal}
 	run.applier = applier{journal: run.journal, sessions: &run.sessions, mayKill: plan.Kind == Failover}
+	run.release = acknowledgerRelease{askedAt: map[string]time.Duration{}}
 	run.copy = copyJob{journal: run.journal, target: plan.To, forced: plan.forced, order: CopyOrder{Phase: plan.begun}}
 	return run
 }

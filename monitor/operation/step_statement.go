@@ -49,6 +49,8 @@ type statement struct {
 	stopsReplica, disablesSemiSync bool
 	// repoints is set if it starts replication from another source.
 	repoints bool
+	// acknowledges is set if the server then acknowledges commits, and its SQL thread has to stop first.
+	acknowledges bool
 }
 
 // sqlStep is a step that sends statements, and needs nothing else.
@@ -202,6 +204,11 @@ func (st statement) confirmOrRetry(x *execution) result {
 	case e.fresh && e.effective:
 		return done("")
 	case !e.fresh || mayStillRun:
+		if st.acknowledges {
+			if err := x.run.release.free(x); err != nil {
+				return abandon(err)
+			}
+		}
 		return waitFor(a.problem)
 	case a.failures+1 >= maxAttempts:
 		return abort(a.problem)

@@ -265,6 +265,13 @@ func ApplierBlockers(except []string) string {
 		" OR EXISTS(SELECT 1 FROM information_schema.PROCESSLIST WHERE USER='system user' AND STATE REGEXP '^Waiting for .*(lock|flush)$')) ORDER BY TIME DESC"
 }
 
+// InterruptibleAppliers lists the replication threads whose work a KILL rolls back whole: a schema change, or changes of
+// InnoDB rows. One that waits for a backup lock may have only its position left to write, after a change of a MyISAM table.
+const InterruptibleAppliers = "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST WHERE USER='system user'" +
+	" AND COALESCE(STATE,'') NOT LIKE '%semi-sync%' AND (INFO REGEXP '^([[:space:]]|/[*][^*]*[*]/)*(ALTER|CREATE|OPTIMIZE)[[:space:]]'" +
+	" OR (COALESCE(STATE,'')<>'Waiting for backup lock'" +
+	" AND ID IN (SELECT trx_mysql_thread_id FROM information_schema.INNODB_TRX WHERE trx_rows_modified>0)))"
+
 // rowBlockers is true for a connection that has locked a row for which replication waits. For one that has
 // changed nothing 10.5 names the transaction 0, which has an id of 1<<48 or more in the list of transactions.
 const rowBlockers = "ID IN (SELECT held.trx_mysql_thread_id FROM information_schema.INNODB_LOCK_WAITS w JOIN information_schema.INNODB_TRX held" +
