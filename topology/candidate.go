@@ -34,7 +34,7 @@ type Ranking struct {
 // Of the servers that can be promoted the one that has received the most is
 // the best, since nothing that a replica has may be lost; of those the one that
 // has applied the most, since it is ready first. Only among equals do the version, a lock that
-// keeps all from writing, space on its disk, the promotion rule, the sources outside of
+// keeps all from writing, free connections, space on its disk, the promotion rule, the sources outside of
 // the cluster, which had better be those of the primary, the site of the primary and at last the order of the servers decide.
 // Where two have transactions that the other lacks, the domain of the primary decides;
 // where it does not, there is no best one. FeedDomains are not compared.
@@ -96,6 +96,9 @@ func RankAmong(servers []Server, g Graph, primary int, rejected func(i int) stri
 		if slices.ContainsFunc(most.Best, func(k int) bool { return servers[able[k]].LowDisk != "" }) {
 			by = "disk space, " + by
 		}
+		if slices.ContainsFunc(most.Best, func(k int) bool { return servers[able[k]].Full }) {
+			by = "free connections, " + by
+		}
 		if slices.ContainsFunc(most.Best, func(k int) bool { return servers[able[k]].Locked || servers[able[k]].ForgedLock != 0 }) {
 			by = "locks, " + by
 		}
@@ -128,6 +131,7 @@ func CompareEquals(servers []Server, g Graph, primary, a, b int) int {
 		CompareBool(olderReplica(servers, g, primary, a) != "", olderReplica(servers, g, primary, b) != ""),
 		CompareBool(x.Locked, y.Locked),
 		CompareBool(x.ForgedLock != 0, y.ForgedLock != 0),
+		CompareBool(x.Full, y.Full),
 		CompareBool(x.LowDisk != "", y.LowDisk != ""),
 		CompareBool(forgotten(servers, primary, a) != "", forgotten(servers, primary, b) != ""),
 		CompareBool(starved(servers, g, a), starved(servers, g, b)),

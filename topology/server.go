@@ -381,6 +381,8 @@ type Server struct {
 	// LowDisk says how little space is left where the server keeps its data, ""
 	// where there is enough or that is not known.
 	LowDisk string
+	// Full is true if it had reached max_connections when that was last checked.
+	Full bool
 	// LogFilter are the filters of its binary log, "" for none or where that is not known: what it does not
 	// log those lack that replicate from it.
 	LogFilter string
@@ -411,6 +413,15 @@ func (s Server) Up() bool { return s.Evidence == Answered }
 
 // Writable reports whether the server answered and accepts writes.
 func (s Server) Writable() bool { return s.Up() && s.ReadOnly == No }
+
+// RefusesClients is the fault of a server that answers the monitor and is Full; otherwise the zero Fault.
+func (s *Server) RefusesClients() Fault {
+	if !s.Up() || !s.Full {
+		return Fault{}
+	}
+	return Fault{"max_connections", s.Name + " has reached max_connections, and refuses new clients with error 1040",
+		"close idle connections, or raise max_connections on " + s.Name}
+}
 
 // Sealed reports whether a server is as read-only as it can be.
 func (s Server) Sealed() bool { return s.ReadOnly == Yes && s.SuperReadOnly != No }

@@ -112,7 +112,9 @@ func (f *Forecast) addOutcome(sel selector, candidates []candidate, chosen succe
 	} else if sel.semiSyncAfter(chosen.to).Blocks() {
 		f.NeedsLogin = true
 	}
-	f.add(sel.c.Servers[chosen.to].Name, fault)
+	to := &sel.c.Servers[chosen.to]
+	f.add(to.Name, fault)
+	f.add(to.Name, to.RefusesClients())
 }
 
 // addLastTransaction plans again for each replica that is worse than the successor, assuming that it

@@ -18,6 +18,7 @@ type grade uint8
 
 const (
 	sound          grade = iota
+	sharesID             // another replica has its server_id, and could not follow it
 	mayDiffer            // its SQL thread ignores errors
 	unacknowledged       // too few replicas could follow it, or acknowledge its commits
 	lessDurable          // it cannot require acknowledgements as the primary does
@@ -99,7 +100,22 @@ func (sel selector) grade(i int) (grade, topology.Fault) {
 	if f := sel.toleratesMore(i); f.Code != "" {
 		return mayDiffer, f
 	}
+	if f := sel.duplicateID(i); f.Code != "" {
+		return sharesID, f
+	}
 	return sound, topology.Fault{}
+}
+
+// duplicateID names another replica with the server_id of server i.
+func (sel selector) duplicateID(i int) topology.Fault {
+	s := &sel.c.Servers[i]
+	for j := range sel.c.Servers {
+		if o := &sel.c.Servers[j]; j != i && j != sel.c.Primary && o.Up() && o.SameAs == "" && o.ServerID == s.ServerID {
+			return topology.Fault{Code: "duplicate_server_id", Remedy: "give each server its own server_id",
+				Text: fmt.Sprintf("%s could not replicate from %s: both have server_id %d", o.Name, s.Name, s.ServerID)}
+		}
+	}
+	return topology.Fault{}
 }
 
 // toleratesMore names the settings, beyond the primary's, with which server i ignores replication errors.

@@ -152,3 +152,27 @@ func TestUnacknowledgedTransactionsAreGivenUp(t *testing.T) {
 		require.True(t, slices.ContainsFunc(refused.Refusals, func(r Refusal) bool { return r.Code == "replica_ahead" }), name)
 	}
 }
+
+func TestFullAndDuplicateServersAreAvoided(t *testing.T) {
+	full, id2 := func(s *topology.Server) { s.Full = true }, func(s *topology.Server) { s.ServerID = 2 }
+	for name, x := range map[string]struct {
+		replicas            []topology.Server
+		successor, obstacle string
+	}{
+		"one is full":       {[]topology.Server{replica(2, 1, full), replica(3, 1)}, "s3", ""},
+		"all are full":      {[]topology.Server{replica(2, 1, full), replica(3, 1, full)}, "s2", "max_connections"},
+		"two share an ID":   {[]topology.Server{replica(2, 1), replica(3, 1, id2), replica(4, 1)}, "s4", ""},
+		"all share that ID": {[]topology.Server{replica(2, 1), replica(3, 1, id2)}, "s2", "duplicate_server_id"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := cluster(append([]topology.Server{server(1)}, x.replicas...)...)
+			f := ForecastFailover(Sight{Cluster: c, Timing: timing(t), Policy: policy()})
+			require.Equal(t, x.successor, f.Successor)
+			codes := ""
+			for _, o := range f.Obstacles {
+				codes += o.Code
+			}
+			require.Equal(t, x.obstacle, codes)
+		})
+	}
+}

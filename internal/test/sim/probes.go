@@ -88,6 +88,8 @@ func (s *server) report(sql string) []sqlrows.Table {
 			newTable(variables, []string{"max_allowed_packet", during(s.conditions.drift, "1048576", "16777216")}),
 			newTable([]string{topology.UTCOffset, topology.ReadOnlyOrigin}, []string{"0", origin}),
 		}
+	case strings.Contains(sql, "'Threads_connected'"): // a full server has refused the connection
+		return []sqlrows.Table{newTable(variables, []string{"Threads_connected", "1"}), newTable([]string{"max_connections"}, []string{"151"})}
 	case sql == mariadb.BinlogProbe:
 		return []sqlrows.Table{newTable([]string{"File", "Binlog_Do_DB", "Binlog_Ignore_DB"}, []string{"bin.000001", "", ""})}
 	case sql == mariadb.DisksStatement:

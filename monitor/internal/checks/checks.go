@@ -55,16 +55,17 @@ type Checks struct {
 	Writes   Writes
 	Errant   Errant
 
-	env      *env.Env
-	kills    *kills
-	periodic []periodic
+	env         *env.Env
+	kills       *kills
+	connections *connections
+	periodic    []periodic
 }
 
 // New returns checks that have found nothing yet.
 func New(e *env.Env) *Checks {
-	c := &Checks{env: e, kills: newKills()}
+	c := &Checks{env: e, kills: newKills(), connections: newConnections()}
 	c.Binlogs.acks = &c.Acks
-	c.periodic = []periodic{&c.Disks, &c.Logins, &c.Settings, &c.Acks, c.kills, &c.Binlogs, &unconfigured{}}
+	c.periodic = []periodic{&c.Disks, &c.Logins, &c.Settings, &c.Acks, c.kills, &c.Binlogs, &unconfigured{}, c.connections}
 	return c
 }
 
@@ -96,6 +97,7 @@ func (c *Checks) Failed(servers []topology.Server) string {
 func (c *Checks) Annotate(sv *topology.Server, primary string) {
 	sv.Apply, sv.LogFilter = c.Settings.apply[sv.Name], c.Settings.logFilter(c.env, sv.Name, primary)
 	sv.SemiSync.FellBack, sv.SemiSync.ReplicaStatus = c.Acks.tracker.FellBack(sv.Name), c.Acks.tracker.Status(sv.Name)
+	sv.Full = c.connections.full[sv.Name]
 	if sv.LowDisk = c.Disks.low[sv.Name]; sv.LowDisk != "" && c.env.Policy.DrainOnLowDisk && sv.Name != primary {
 		sv.Drain = true
 	}

@@ -1,0 +1,60 @@
+package checks
+
+import (
+	"context"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+)
+
+const connectionsInterval = 10 * time.Second
+
+// errServerFull is ER_CON_COUNT_ERROR. The limits of an account have other codes.
+const errServerFull = 1040
+
+const connectionsStatement = "SHOW GLOBAL STATUS LIKE 'Threads_connected';SELECT @@global.max_connections AS max_connections"
+
+// connections finds the servers that refuse clients because they have reached max_connections. The monitor keeps its
+// own connection, so its probes do not show that.
+type connections struct {
+	queries *queries[bool]
+	full    map[string]bool
+}
+
+func newConnections() *connections { return &connections{newQueries[bool](), map[string]bool{}} }
+
+func (c *connections) poll(ctx context.Context, _ *env.Env, in Input) {
+	side := in.Fleet.Side
+	if side == nil {
+		return
+	}
+	for _, a := range c.queries.answers() {
+		c.full[a.server] = a.value
+	}
+	for _, s := range c.queries.due(in.Servers, in.Now) {
+		c.queries.start(ctx, s.Name, in.Now+connectionsInterval, func() (bool, error) {
+			return isFull(side.Look(ctx, s.Name, connectionsStatement)), nil
+		})
+	}
+}
+
+// isFull reads the answer to connectionsStatement, whose own connection does not count.
+func isFull(tables []sqlrows.Table, err error) bool {
+	if err != nil || len(tables) != 2 || len(tables[0].Rows) == 0 || len(tables[1].Rows) == 0 {
+		return backend.Code(err) == errServerFull
+	}
+	connected, _, _ := tables[0].Row(0).Uint("Value")
+	limit, known, _ := tables[1].Row(0).Uint("max_connections")
+	return known && connected > limit
+}
+
+func (*connections) report(_ *env.Env, s *snapshot.Snapshot, r *Report) {
+	for i := range s.Servers {
+		if f := s.Servers[i].RefusesClients(); f.Code != "" {
+			r.fault(f.Code, s.Servers[i].Name, f.Text, f.Remedy)
+		}
+	}
+}
