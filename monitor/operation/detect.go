@@ -125,7 +125,7 @@ func (d *Detector) Look(s Sight) Verdict {
 		}
 		d.downSince, d.deadSince = 0, 0
 		return Verdict{Reason: p.Name + " answers"}
-	case !p.Evidence.Down() && (d.downSince == 0 || p.Evidence != topology.ShuttingDown):
+	case !d.countsAsFailure(s):
 		d.downSince, d.deadSince = 0, 0
 		return Verdict{Reason: fmt.Sprintf("%s: %s; that does not count as a failure of the server", p.Name, p.Why())}
 	case p.Maintenance:
@@ -145,6 +145,28 @@ func (d *Detector) Look(s Sight) Verdict {
 			Reason: fmt.Sprintf("%s is dead: it closed the connection, refuses new ones, and its replicas have lost it", p.Name)}
 	}
 	return d.unconfirmed(s, why)
+}
+
+// countsAsFailure reports whether the evidence against a primary that is not up counts towards a failover.
+func (d *Detector) countsAsFailure(s Sight) bool {
+	e, failing := s.Servers[s.Primary].Evidence, d.downSince != 0
+	if e == topology.NameResolution {
+		// Container platforms withdraw the name of a server that has stopped. Only the replicas can tell that from a fault
+		// of the name service. An attempt to fail over may have stopped their IO threads.
+		io := s.ioStates()
+		return len(io) > 0 && !slices.Contains(io, "Yes") && (failing || slices.Contains(io, "Connecting"))
+	}
+	return e.Down() || (failing && e == topology.ShuttingDown)
+}
+
+// ioStates lists the state of the IO thread of each replica of the primary that answers.
+func (s Sight) ioStates() (states []string) {
+	for _, i := range s.Graph.Replicas(s.Primary, false) {
+		if s.Servers[i].Up() {
+			states = append(states, s.linkFrom(i, s.Primary).IO)
+		}
+	}
+	return states
 }
 
 // unconfirmed is the verdict on a primary that has failed and, for a reason, is not known to be dead.

@@ -68,6 +68,26 @@ func TestDeadPrimaryIsReplacedAfterTheDelay(t *testing.T) {
 	}
 }
 
+func TestPrimaryWhoseNameIsWithdrawn(t *testing.T) {
+	t.Parallel()
+	nameless, stopped := server(1, hung, evidence(topology.NameResolution)), threads("No", "Yes")
+	for name, replicas := range map[string][]topology.Server{
+		"one is connected":       {replica(2, 1, lost), replica(3, 1)},
+		"none answers":           {replica(2, 1, lost, evidence(topology.NameResolution))},
+		"stopped by an operator": {replica(2, 1, stopped)},
+	} {
+		require.False(t, newWatch(t, election.MajorityOfAll).look(0, append([]topology.Server{nameless}, replicas...)...).Failed, name)
+	}
+
+	w := newWatch(t, election.MajorityOfAll)
+	v := w.look(0, nameless, replica(2, 1, lost), replica(3, 1, lost))
+	require.True(t, v.Failed)
+	require.False(t, v.Dead)
+	require.Equal(t, newWatch(t, election.MajorityOfAll).look(0, server(1, hung), replica(2, 1, lost)).At, v.At, "as if it were silent")
+	require.Equal(t, v.At, w.look(second, nameless, replica(2, 1, stopped), replica(3, 1, stopped)).At, "a failover has begun")
+	require.False(t, w.look(2*second, nameless, replica(2, 1), replica(3, 1, lost)).Failed, "a replica has reconnected")
+}
+
 func TestRestartWithinTheDelayStartsAnew(t *testing.T) {
 	t.Parallel()
 	w := newWatch(t, election.MajorityOfRunning)
@@ -206,7 +226,7 @@ func TestAnAnswerStartsTheCountAnew(t *testing.T) {
 func TestWhatIsNoFailureOfTheServer(t *testing.T) {
 	t.Parallel()
 	for _, e := range []topology.Evidence{topology.NotAsked, topology.AccessDenied, topology.TooManyConnections, topology.TLSFailed,
-		topology.NameResolution, topology.ShuttingDown, topology.ProxyInBetween, topology.Unsupported, topology.OtherFailure} {
+		topology.ShuttingDown, topology.ProxyInBetween, topology.Unsupported, topology.OtherFailure} {
 		t.Run(e.String(), func(t *testing.T) {
 			t.Parallel()
 			w := newWatch(t, election.None)
