@@ -182,3 +182,45 @@ func TestWorkersThatWaitForOneAnother(t *testing.T) {
 		require.NotContains(t, warning, "a lock of a client")
 	}
 }
+
+// TestFailoverFreesAcknowledger has a backup on s3, without which the new primary cannot commit. The backup is killed
+// only if the SQL thread that waits for it cannot be interrupted.
+func TestFailoverFreesAcknowledger(t *testing.T) {
+	suite.Extended(t) // slow
+	t.Parallel()
+	for name, x := range map[string]struct {
+		lock, change string
+		survives     bool
+	}{
+		"read lock": {readLock, "UPDATE app.t SET v=2", false},
+		"snapshot":  {"SELECT * FROM app.t", "ALTER TABLE app.t ADD w INT", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := semiSync(t, 3)
+			c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY, v INT)", "INSERT INTO app.t VALUES (1,1)")
+			require.NoError(t, c.WaitSync(t.Context()))
+			m := leader(t, configOf(c, operating, slower))
+			backup := mustConnect(t, c.Servers[2], testdb.RootUser)
+			backup.exec("BEGIN", x.lock)
+			c.Primary().MustExec(t, x.change)
+			require.Eventually(t, func() bool {
+				const waiting = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER='system user' AND STATE LIKE 'Waiting for % lock'"
+				const applied = "SELECT @@gtid_binlog_pos"
+				return c.Servers[2].MustQuery(t, waiting) == "1" && c.Servers[1].MustQuery(t, applied) == c.Primary().MustQuery(t, applied)
+			}, time.Minute, 50*time.Millisecond)
+
+			require.NoError(t, c.Servers[0].Kill())
+			until(t, m, 20*time.Second, "s2 is the primary", offers("s2"))
+			until(t, m, 20*time.Second, "s3 follows", replicates("s3", "s2"))
+			c.Servers[1].MustExec(t, "INSERT INTO app.t (id) VALUES (2)")
+			require.Equal(t, x.survives, backup.conn.PingContext(t.Context()) == nil)
+
+			backup.close()
+			require.Eventually(t, func() bool {
+				const checksum = "SELECT CONCAT(@@gtid_binlog_pos, ' ', SUM(id), ' ', SUM(v)) FROM app.t"
+				return c.Servers[2].MustQuery(t, checksum) == c.Servers[1].MustQuery(t, checksum)
+			}, time.Minute, 50*time.Millisecond)
+		})
+	}
+}
