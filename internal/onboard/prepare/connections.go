@@ -69,6 +69,25 @@ func (p *planner) obstacle(s *Facts) string {
 	return ""
 }
 
+// keepsSlowHeartbeat reports a connection that is left alone, and that would time out while idle at netTimeout.
+func (p *planner) keepsSlowHeartbeat(s *Facts) bool {
+	if s.ReplicaStatus == nil || (s != p.primary && p.obstacle(s) == "") {
+		return false
+	}
+	for i := range s.ReplicaStatus.Rows {
+		row := s.ReplicaStatus.Row(i)
+		heartbeat, err := strconv.ParseFloat(row.String("Slave_heartbeat_period"), 64)
+		slow := heartbeat == 0 || heartbeat >= netTimeout
+		if err != nil { // MySQL does not show it here; prepare sets both together
+			slow = row.String("Connect_Retry") != "1"
+		}
+		if slow {
+			return true
+		}
+	}
+	return false
+}
+
 // reconnectsQuickly is false for the defaults: an attempt a minute, and a heartbeat longer than netTimeout.
 func (f *Facts) reconnectsQuickly() bool {
 	row := f.ReplicaStatus.Row(0)

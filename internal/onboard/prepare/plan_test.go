@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/config"
 	"github.com/lockstep-ha/lockstep/internal/replicahosts"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -125,6 +126,13 @@ func TestPlans(t *testing.T) {
 		"statement format":  {func(c *scene) { c.s[1].BinlogFormat = "STATEMENT" }, semiSync, "binlog_format"},
 		"one acknowledges":  {func(c *scene) { c.acknowledgedByS2() }, "s3> START.*s2> -- wait until 2 semi.*s2> STOP", "timeout=2000;"},
 		"only one can":      {func(c *scene) { c.acknowledgedByS2().s = c.s[:2] }, "Commits wait while s2 restarts", "STOP"},
+		"slow heartbeat": {
+			func(c *scene) {
+				c.acknowledgedByS2().s = c.s[:2]
+				period := "30.000"
+				c.s[1].ReplicaStatus = &sqlrows.Table{Columns: []string{"Slave_heartbeat_period"}, Rows: [][]*string{{&period}}}
+			},
+			"slave_net_timeout = 60.*s1> SET GLOBAL slave_net_timeout=15", "s2> SET GLOBAL slave_net_timeout"},
 		"anonymous account": {func(c *scene) { c.s[0].AnonymousHosts = []string{"localhost"} }, "'mon'@'localhost' IDENTIFIED", "DROP"},
 		"second run keeps log_bin": {
 			func(c *scene) { c.s[1].Variables["log_bin_basename"] = "/data/lockstep-bin" }, "log_bin = lockstep-bin", `"log_bin"`},

@@ -17,7 +17,11 @@ type setting struct{ name, value string }
 // dynamic lists the settings that a server needs in any role and accepts while it runs.
 func (p *planner) dynamic(s *Facts) []setting {
 	timeout := s.term("slave_net_timeout")
-	list := []setting{{timeout, strconv.Itoa(min(s.number(timeout), netTimeout))}}
+	seconds := s.number(timeout)
+	if !p.keepsSlowHeartbeat(s) {
+		seconds = min(seconds, netTimeout)
+	}
+	list := []setting{{timeout, strconv.Itoa(seconds)}}
 	if p.rowFormat {
 		list = append(list, setting{"binlog_format", "ROW"})
 	}
