@@ -38,7 +38,8 @@ func TestUnusablePassword(t *testing.T) {
 	t.Parallel()
 	for flavor, longest := range map[Flavor]int{MariaDB: 96, MySQL: 32} {
 		require.Zero(t, UnusablePassword(flavor, strings.Repeat("x", longest)))
-		for _, password := range []string{strings.Repeat("x", longest+1), "xxx\nxxx"} {
+		require.Zero(t, UnusablePassword(flavor, "grün €"))
+		for _, password := range []string{strings.Repeat("x", longest+1), "xxx\nxxx", "xxx\xfc", "xxx\U0001F511"} {
 			f := UnusablePassword(flavor, password)
 			require.Equal(t, "replication_password", f.Code)
 			require.NotContains(t, f.String(), "xxx")
