@@ -68,6 +68,8 @@ type Config struct {
 	// LagLimit is the lag above which a replica is labelled Lagging; negative for
 	// never.
 	LagLimit time.Duration
+	// ProxyProtocol makes the monitor verify that every server accepts a PROXY header from this host.
+	ProxyProtocol bool
 	// Policy is what the monitor may change on the servers; its zero value lets it
 	// change nothing on its own.
 	Policy operation.Policy
@@ -214,5 +216,6 @@ func derive(c Config) (derived, error) {
 func (c *Config) settings() env.Settings {
 	return env.Settings{
 		Monitor: c.Name, Policy: c.Policy, Passive: c.Passive, LagLimit: c.LagLimit, ForeignMonitors: len(c.TrustedLockUsers) > 0,
+		ProxyProtocol: c.ProxyProtocol,
 	}
 }

@@ -19,6 +19,8 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/test/testcert"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/internal/wiring"
+	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 // portsDaemon is the monitors and ports of one daemon.
@@ -155,6 +157,31 @@ func TestPortsWithTLSAndProxyProtocol(t *testing.T) {
 	}
 	require.Equal(t, "app@127.0.0.5", asker(t, d.write, encrypted)("USER()"))
 	require.Len(t, asker(t, d.read)("REPEAT('x', 3000000)"), 3000000)
+
+	require.NotContains(t, checkedFaults(t, c, `tls = "required"`), "proxy_protocol")
+	c.Primary().MustExec(t, "SET GLOBAL proxy_protocol_networks=''")
+	for _, keys := range []string{`tls = "required"`, `tls = "disabled"`} {
+		require.Contains(t, checkedFaults(t, c, keys), "proxy_protocol", keys)
+	}
+}
+
+// checkedFaults returns the codes that a new monitor with proxy_protocol reports after its background checks.
+func checkedFaults(t *testing.T, c *testdb.Cluster, keys string) (codes []string) {
+	cfg, err := wiring.Config(parse(t, configText(c, keys+"\nproxy_protocol = true\nwrite_listen = '127.0.0.1:1'"))[0], version)
+	require.NoError(t, err)
+	cfg.Passive, cfg.Timeout = true, 10*time.Second
+	m, err := monitor.New(cfg)
+	require.NoError(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	running.Go(func() { _ = m.Run(ctx) })
+	require.Eventually(t, func() bool { v := m.View(); return v.Tick > 1 && !v.Asking() }, time.Minute, 20*time.Millisecond)
+	for _, f := range m.View().Faults {
+		codes = append(codes, f.Code)
+	}
+	return codes
 }
 
 func TestPortsWithStockClients(t *testing.T) {

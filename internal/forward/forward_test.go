@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/fdbudget"
+	"github.com/lockstep-ha/lockstep/internal/proxyproto"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -230,8 +231,8 @@ func TestBulkData(t *testing.T) {
 
 func TestProxyHeader(t *testing.T) {
 	header := func(client, listener string) string {
-		at := func(s string) netip.AddrPort { return addrPort(net.TCPAddrFromAddrPort(netip.MustParseAddrPort(s))) }
-		return string(proxyHeader(at(client), at(listener)))
+		at := func(s string) net.Addr { return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(s)) }
+		return string(proxyproto.Header(at(client), at(listener)))
 	}
 	require.Equal(t, "PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n", header("[::ffff:192.0.2.1]:1", "[::ffff:192.0.2.2]:2"))
 	require.Equal(t, "PROXY TCP6 fe80::1 fe80::2 1 2\r\n", header("[fe80::1%eth0]:1", "[fe80::2%eth0]:2"))

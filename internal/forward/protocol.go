@@ -4,10 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
-	"net"
-	"net/netip"
 	"strings"
 )
 
@@ -70,20 +67,4 @@ func errorPacket(code uint16, text string) packet {
 	payload := binary.LittleEndian.AppendUint16([]byte{markerError}, code)
 	payload = append(payload, "#"+stateRejected+strings.ToValidUTF8(text[:min(len(text), maxErrorText)], "")...)
 	return append(binary.LittleEndian.AppendUint32(nil, uint32(len(payload))), payload...)
-}
-
-// proxyHeader is version 1 of the PROXY protocol.
-func proxyHeader(client, listener netip.AddrPort) []byte {
-	family := "TCP6"
-	if client.Addr().Is4() {
-		family = "TCP4"
-	}
-	return fmt.Appendf(nil, "PROXY %s %s %s %d %d\r\n", family, client.Addr(), listener.Addr(), client.Port(), listener.Port())
-}
-
-// addrPort returns the zero value for anything but a TCP address.
-func addrPort(a net.Addr) netip.AddrPort {
-	tcp, _ := a.(*net.TCPAddr)
-	p := tcp.AddrPort()
-	return netip.AddrPortFrom(p.Addr().Unmap().WithZone(""), p.Port())
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/proxyproto"
 )
 
 // Each direction owns a small buffer, so that idle connections are cheap, and borrows a large one for bulk data.
@@ -28,7 +30,7 @@ func (s *session) relay(ctx context.Context, cancel context.CancelFunc, response
 		defer g.watch(&s.timer)()
 	}
 	if s.settings.ProxyProtocol {
-		response = append(proxyHeader(addrPort(s.client.RemoteAddr()), addrPort(s.client.LocalAddr())), response...)
+		response = append(proxyproto.Header(s.client.RemoteAddr(), s.client.LocalAddr()), response...)
 	}
 	s.link.upstream.spend() // the server may reject the response as malformed
 	if _, err := s.server.Write(response); err != nil {

@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/proxyproto"
 )
 
 const (
@@ -188,7 +190,7 @@ func (s *session) noRoute(r routes) error {
 
 // disclose keeps accounts and addresses from remote clients, which have not authenticated.
 func (s *session) disclose(local, remote string) string {
-	if addrPort(s.client.RemoteAddr()).Addr().IsLoopback() {
+	if proxyproto.AddrPort(s.client.RemoteAddr()).Addr().IsLoopback() {
 		return local
 	}
 	return remote

@@ -38,6 +38,8 @@ type Server struct {
 	// anew is true where the name may lead to another address by now. A connection beside one that
 	// there is, or was a moment ago, has to lead to the same server, and waits for no name server.
 	anew bool
+	// proxied connections begin with a PROXY header.
+	proxied bool
 }
 
 // Config is what a Fleet is made from.

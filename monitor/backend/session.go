@@ -121,6 +121,9 @@ func logIn(ctx context.Context, srv Server) (*session, error) {
 	cfg.ConnectionAttributes = "program_name:lockstep"
 	cfg.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		c, err := dialLock(ctx, network, srv.last.target(ctx, network, addr, srv.anew))
+		if err == nil && srv.proxied {
+			err = sendProxyHeader(c)
+		}
 		if err != nil {
 			return nil, err
 		}

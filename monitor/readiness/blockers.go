@@ -31,9 +31,10 @@ const (
 // unverifiable are the blockers that alone make the state Unknown.
 var unverifiable = []string{CodeHolderUnknown, CodeNotChecked, codeLoginUnverified, codeReplicaUnobserved}
 
-// blockingFaults are the faults of any server with which a step of a failover can fail.
+// blockingFaults are the faults of any server with which a step of a failover can fail, or clients cannot follow it.
 var blockingFaults = []string{
 	topology.CodeCannotOperate, topology.CodeMissingPrivilege, "forged_server_lock", "binlog_storage_engine", "read_only_no_admin",
+	"proxy_protocol",
 }
 
 func blocker(server string, f topology.Fault) Blocker {

@@ -57,6 +57,7 @@ type Checks struct {
 
 	env         *env.Env
 	kills       *kills
+	proxy       proxyLogins
 	connections *connections
 	periodic    []periodic
 }
@@ -65,7 +66,7 @@ type Checks struct {
 func New(e *env.Env) *Checks {
 	c := &Checks{env: e, kills: newKills(), connections: newConnections()}
 	c.Binlogs.acks = &c.Acks
-	c.periodic = []periodic{&c.Disks, &c.Logins, &c.Settings, &c.Acks, c.kills, &c.Binlogs, &unconfigured{}, c.connections}
+	c.periodic = []periodic{&c.Disks, &c.Logins, &c.proxy, &c.Settings, &c.Acks, c.kills, &c.Binlogs, &unconfigured{}, c.connections}
 	return c
 }
 
@@ -95,6 +96,7 @@ func (c *Checks) Failed(servers []topology.Server) string {
 
 // Annotate adds the findings about a server to the caller's copy of it.
 func (c *Checks) Annotate(sv *topology.Server, primary string) {
+	c.proxy.annotate(sv)
 	sv.Apply, sv.LogFilter = c.Settings.apply[sv.Name], c.Settings.logFilter(c.env, sv.Name, primary)
 	sv.SemiSync.FellBack, sv.SemiSync.ReplicaStatus = c.Acks.tracker.FellBack(sv.Name), c.Acks.tracker.Status(sv.Name)
 	sv.Full = c.connections.full[sv.Name]

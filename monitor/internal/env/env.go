@@ -40,6 +40,8 @@ type Settings struct {
 	LagLimit time.Duration
 	// ForeignMonitors is true if other accounts are trusted with the locks, as that of a MaxScale is.
 	ForeignMonitors bool
+	// ProxyProtocol is true if clients reach the servers from this host with a PROXY header.
+	ProxyProtocol bool
 }
 
 // Soonest returns the shorter of two delays until the next tick. Zero means a whole interval.

@@ -26,6 +26,7 @@ type Fleet struct {
 	Side         SideReader
 	Login        LoginTester
 	ReplicaLogin ReplicaLoginTester
+	ProxyLogin   ProxyLoginTester
 	Writes       WriteProber
 	Cloner       Cloner
 	Connect      ConnectFencer
@@ -39,7 +40,7 @@ func NewFleet(core Core) *Fleet {
 	return &Fleet{
 		Core: core, Side: as[SideReader](core), Login: as[LoginTester](core), ReplicaLogin: as[ReplicaLoginTester](core),
 		Writes: as[WriteProber](core), Cloner: as[Cloner](core), Connect: as[ConnectFencer](core),
-		Presence: as[Announcer](core), Accounts: as[Truster](core), Hosts: as[HostAccess](core),
+		Presence: as[Announcer](core), Accounts: as[Truster](core), Hosts: as[HostAccess](core), ProxyLogin: as[ProxyLoginTester](core),
 	}
 }
 
@@ -65,6 +66,11 @@ type LoginTester interface {
 type ReplicaLoginTester interface {
 	SideReader
 	LogInAsReplica(ctx context.Context, server, user, password string, overTLS bool, options map[string]topology.ReplicationTLS) error
+}
+
+// ProxyLoginTester logs in as a client of the ports does with proxy_protocol.
+type ProxyLoginTester interface {
+	LogInThroughProxy(ctx context.Context, server string) error
 }
 
 // WriteProber writes on a side connection. It returns at once and calls done with the outcome.
