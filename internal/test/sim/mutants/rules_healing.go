@@ -103,4 +103,7 @@ var healingMutants = []mutant{
 	{"a successor's transactions do not cover a killed wait", test{semisync, "TestKills"}, []edit{
 		{"monitor/internal/semisync/kills.go", "got.Server == id.Server && ", ""},
 	}},
+	{"a failover that would lose a killed commit is refused", test{operation, "TestRefusals"}, []edit{
+		{"monitor/operation/complete.go", `pl.c.Servers[pl.c.Primary].Name; id != ""`, "pl.c.Servers[pl.c.Primary].Name; false"},
+	}},
 }
