@@ -25,9 +25,15 @@ func needMySQL(t testing.TB) {
 // mysqlCluster starts MySQL servers that replicate semi-synchronously.
 func mysqlCluster(t testing.TB, n int) *testdb.Cluster {
 	t.Helper()
+	return mysqlClusterWith(t, n)
+}
+
+// mysqlClusterWith is mysqlCluster with more arguments for the servers.
+func mysqlClusterWith(t testing.TB, n int, args ...string) *testdb.Cluster {
+	t.Helper()
 	needMySQL(t)
 	c := testdb.NewCluster(t, n, testdb.ClusterOptions{Server: testdb.Options{Version: testdb.MySQL, Operate: true,
-		ExtraArgs: append(testdb.SemiSyncArgs(testdb.MySQL), "--event-scheduler=ON")}})
+		ExtraArgs: append(append(testdb.SemiSyncArgs(testdb.MySQL), "--event-scheduler=ON"), args...)}})
 	require.NoError(t, c.EnableSemiSync(t.Context()))
 	return c
 }
@@ -326,7 +332,7 @@ func (a authority) client() *tls.Config {
 // TestMySQLStalledWrites has a primary that answers and writes nothing.
 func TestMySQLStalledWrites(t *testing.T) {
 	t.Parallel()
-	c := mysqlCluster(t, 3)
+	c := mysqlClusterWith(t, 3, "--performance-schema=ON")
 	c.Primary().MustExec(t, "CREATE DATABASE lockstep", "CREATE TABLE lockstep.heartbeat (id INT PRIMARY KEY, at DATETIME(6))")
 	require.NoError(t, c.WaitSync(t.Context()))
 	m := start(t, configOf(c, operating, slower, func(cfg *monitor.Config) {
@@ -338,11 +344,10 @@ func TestMySQLStalledWrites(t *testing.T) {
 	require.NotEmpty(t, c.Primary().MustQuery(t, "SELECT at FROM lockstep.heartbeat"))
 	conn, err := c.Primary().Root().Connx(t.Context())
 	require.NoError(t, err)
-	_, err = conn.ExecContext(t.Context(), "FLUSH TABLES WITH READ LOCK")
-	require.NoError(t, err)
+	backUpThenStall(t, m, conn)
 	until(t, m, 40*time.Second, "another primary", otherThan("s1"))
 	require.Contains(t, lastOf(t, m, operation.Failover).Reason, "write probe failed")
-	_, err = conn.ExecContext(t.Context(), "UNLOCK TABLES")
+	_, err = conn.ExecContext(t.Context(), "ROLLBACK")
 	require.NoError(t, err)
 	require.NoError(t, conn.Close())
 }

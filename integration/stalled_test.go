@@ -6,12 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jmoiron/sqlx"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // TestFailoverStalledWrites has a primary that answers every query and writes
@@ -42,16 +44,35 @@ func TestFailoverStalledWrites(t *testing.T) {
 
 	conn, err := c.Primary().Root().Connx(t.Context())
 	require.NoError(t, err)
-	_, err = conn.ExecContext(t.Context(), "FLUSH TABLES WITH READ LOCK")
-	require.NoError(t, err)
+	backUpThenStall(t, m, conn)
 	v = until(t, m, 20*time.Second, "another primary", otherThan("s1"))
 	rec := lastOf(t, m, operation.Failover)
 	require.Contains(t, rec.Reason, "write probe failed")
 	t.Logf("%s: %s", rec.To, rec.Reason)
-	_, err = conn.ExecContext(t.Context(), "UNLOCK TABLES")
+	_, err = conn.ExecContext(t.Context(), "ROLLBACK")
 	require.NoError(t, err)
 	require.NoError(t, conn.Close())
 	until(t, m, 20*time.Second, "the former primary follows", replicates("s1", v.Primary.Name))
+}
+
+// backUpThenStall locks s1 as a backup does, which is named and is no failure. Then it stalls the write probe
+// with a transaction.
+func backUpThenStall(t *testing.T, m running, conn *sqlx.Conn) {
+	t.Helper()
+	var id string
+	require.NoError(t, conn.GetContext(t.Context(), &id, "SELECT CONNECTION_ID()"))
+	_, err := conn.ExecContext(t.Context(), readLock)
+	require.NoError(t, err)
+	v := until(t, m, 20*time.Second, "the lock is named", hasFault("writes_locked", "s1"))
+	f, _ := faultOf(v, "writes_locked", "s1")
+	require.Contains(t, f.Remedy, "(KILL "+id+")")
+	never(t, m, 3*m.Timing().Timeout, "s1 has failed", func(v monitor.View) bool {
+		return serverOf(t, v, "s1").Evidence == topology.WriteFailed.String()
+	})
+	for _, sql := range []string{"UNLOCK TABLES", "BEGIN", "SELECT id FROM lockstep.heartbeat FOR UPDATE"} {
+		_, err = conn.ExecContext(t.Context(), sql)
+		require.NoError(t, err)
+	}
 }
 
 // TestWriteProbeWithoutTable names what is wrong with the probe, and does nothing.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/task"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -31,9 +32,18 @@ type Writes struct {
 	started time.Duration
 	// problem is why the probe itself cannot work.
 	problem string
-	done    chan error // buffered; nil while no probe runs
+	// lock is what kept the last probe from writing; nil unless that was a global read lock.
+	lock *readLock
+	done chan probeResult // buffered; nil while no probe runs
 	// next spaces out the probes, because the end of one triggers a tick.
 	next time.Duration
+}
+
+// probeResult is the outcome of a write probe. examined is set once the server has been asked for a lock.
+type probeResult struct {
+	err      error
+	lock     *readLock
+	examined bool
 }
 
 // ProbeWrites probes the primary if it has logged nothing since the last tick. Only the primary monitor does.
@@ -50,35 +60,52 @@ func (c *Checks) ProbeWrites(ctx context.Context, fleet *executor.Fleet, s *snap
 	}
 	if w.done != nil {
 		select {
-		case err := <-w.done:
-			w.record(e, p, err)
+		case result := <-w.done:
+			if !result.examined && fleet.Side != nil && mariadb.GaveUpWaiting(backend.Code(result.err)) {
+				w.examine(ctx, e, fleet.Side, p.Flavor, result.err)
+				return
+			}
+			w.record(e, p, result)
 		default:
 			return
 		}
 	}
 	logged := !p.BinlogPos.Equal(w.pos)
 	if w.pos = p.BinlogPos; logged && s.Rows[i].Answered {
-		w.failures, w.detail = 0, ""
+		w.failures, w.detail, w.lock = 0, "", nil
+	}
+	if !s.Rows[i].Answered || p.ReadOnly != topology.No {
+		w.lock = nil // no probe would clear it
 	}
 	idle := !logged && s.Rows[i].Answered && p.ReadOnly == topology.No
 	wouldHang := w.failures >= writeFailures && (p.NoSpace || c.Acks.blocked(p.Name))
 	if !idle || wouldHang || moving || e.Clock.Now() < w.next {
 		return
 	}
-	done, d := make(chan error, 1), dialect.Of(*p)
+	done, d := make(chan probeResult, 1), dialect.Of(*p)
 	w.done, w.next = done, e.Clock.Now()+e.Timing.Interval/2
 	schema, table, _ := strings.Cut(e.Policy.WriteProbe, ".")
 	sql := d.WriteProbe(schema, table, e.Timing.Timeout)
 	fleet.Writes.ProbeWrite(context.WithoutCancel(ctx), p.Name, sql, d.BinlogProbe(), func(err error) {
-		done <- err
+		done <- probeResult{err: err}
 		e.Clock.Wake()
 	})
 }
 
-func (w *Writes) record(e *env.Env, p *topology.Server, err error) {
-	w.done, w.problem = nil, ""
+// examine continues a probe that gave up waiting: a primary that a backup has locked has not failed.
+func (w *Writes) examine(ctx context.Context, e *env.Env, side executor.SideReader, flavor topology.Flavor, err error) {
+	server, done := w.server, w.done
+	task.Go(ctx, func() {
+		done <- probeResult{err: err, lock: findReadLock(ctx, side, server, flavor), examined: true}
+		e.Clock.Wake()
+	})
+}
+
+func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
+	err := result.err
+	w.done, w.problem, w.lock = nil, "", result.lock
 	switch code := backend.Code(err); {
-	case err == nil:
+	case err == nil || w.lock != nil:
 		w.failures, w.detail = 0, ""
 	case errors.Is(err, backend.ErrWriteStalled) || mariadb.GaveUpWaiting(code) || mariadb.StorageFailed(code):
 		w.failures++
@@ -107,6 +134,9 @@ func (w *Writes) Stalled(servers []topology.Server) (i int, detail string) {
 }
 
 func (w *Writes) report(e *env.Env, r *Report) {
+	if w.lock != nil {
+		w.lock.report(w.server, r)
+	}
 	if w.problem != "" {
 		r.fault("write_probe", w.server, w.problem, "on "+w.server+", the primary: CREATE TABLE "+e.Policy.WriteProbe+
 			" (id INT PRIMARY KEY, at DATETIME(6)), and grant the monitor INSERT and UPDATE on it")

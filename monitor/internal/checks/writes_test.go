@@ -31,7 +31,7 @@ func TestWriteProbeThatIsNotLetIn(t *testing.T) {
 	e, w := snapshottest.Env(), Writes{}
 	faults := func(err error) []snapshot.Fault {
 		var r Report
-		w.record(e, &topology.Server{}, err)
+		w.record(e, &topology.Server{}, probeResult{err: err})
 		w.report(e, &r)
 		return r.Faults
 	}
