@@ -40,6 +40,8 @@ type Server struct {
 	anew bool
 	// proxied connections begin with a PROXY header.
 	proxied bool
+	// collation is announced in the handshake; "" means utf8mb4.
+	collation string
 }
 
 // Config is what a Fleet is made from.

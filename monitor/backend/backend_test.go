@@ -16,13 +16,18 @@ import (
 // fleetOf makes a fleet of one fake server.
 func fleetOf(t *testing.T, s *fakedb.Server) (*Fleet, chan struct{}) {
 	t.Helper()
+	return fleetAt(t, s.Addr(), "monitor", "")
+}
+
+func fleetAt(t *testing.T, address, user, password string) (*Fleet, chan struct{}) {
+	t.Helper()
 	timing, err := locks.Derive(locks.Settings{Interval: 10 * time.Second, Timeout: 5 * time.Second})
 	require.NoError(t, err)
 	names, err := locks.NewNames("", "", locks.Agreement{Timing: timing})
 	require.NoError(t, err)
 	wake := make(chan struct{}, 16)
 	f, err := New(Config{
-		Servers: []Server{{Settings: topology.Settings{Name: "s1", Address: s.Addr(), Votes: 1}, User: "monitor"}},
+		Servers: []Server{{Settings: topology.Settings{Name: "s1", Address: address, Votes: 1}, User: user, Password: password}},
 		Names:   names, Timing: timing, Now: boottime.Now, Wake: func() { wake <- struct{}{} },
 	})
 	require.NoError(t, err)

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/lockstep-ha/lockstep/internal/textfile"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -33,7 +35,17 @@ func (f *Fleet) LogInAsReplica(ctx context.Context, server, user, password strin
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.cfg.Timing.Timeout)
 	defer cancel()
+	charset, err := f.replicaCharset(ctx, server, user)
+	if err != nil {
+		return err
+	}
+	if charset != "" {
+		srv.collation = charset + "_bin"
+	}
 	s, err := logIn(ctx, srv)
+	if charset != "" && topology.PasswordRefused(uint64(Code(err))) {
+		err = fmt.Errorf("%w; replicas log in with character_set_server=%s, so use a replication_user in ASCII", err, charset)
+	}
 	if pair == nil && configured && overTLS && topology.PasswordRefused(uint64(Code(err))) {
 		return fmt.Errorf("%w; %w", err, ErrNoReplicaCertificate)
 	}
@@ -50,6 +62,22 @@ func (f *Fleet) LogInAsReplica(ctx context.Context, server, user, password strin
 		return ErrNoReplicationPrivilege
 	}
 	return nil
+}
+
+// replicaCharset returns the character set in which a server would misread the user name of a replica that is
+// configured like it, or "". A replica sends the name in UTF-8, but announces its own character_set_server.
+func (f *Fleet) replicaCharset(ctx context.Context, server, user string) (string, error) {
+	if utf8.RuneCountInString(user) == len(user) {
+		return "", nil
+	}
+	tables, err := f.Look(ctx, server, "SELECT @@global.character_set_server AS charset")
+	if err != nil || len(tables) == 0 {
+		return "", err
+	}
+	if charset := tables[0].Row(0).String("charset"); !strings.HasPrefix(charset, "utf8") {
+		return charset, nil
+	}
+	return "", nil
 }
 
 // replicaCertificate returns a certificate of another server that this host can read: the one that expires first.

@@ -113,6 +113,7 @@ func logIn(ctx context.Context, srv Server) (*session, error) {
 	if path, ok := strings.CutPrefix(srv.Address, "unix:"); ok {
 		cfg.Net, cfg.Addr = "unix", path
 	}
+	cfg.Collation = srv.collation
 	cfg.MultiStatements = true
 	cfg.AllowNativePasswords = true
 	cfg.TLS = srv.TLS
