@@ -72,7 +72,10 @@ func (pl planner) unproven(donor int) (faults []topology.Fault) {
 func (pl planner) hasAllOfRestartedPrimary(donor int) bool {
 	p := &pl.c.Servers[pl.c.Primary]
 	back := p.Evidence == topology.Outdated && p.ReadOnly == topology.Yes && p.Durability.KeepsCommits()
-	return back && pl.c.Now >= p.StartedAt+pl.p.FailoverTimeout && pl.c.lacking(donor, p.BinlogPos) == ""
+	if !back || receipts.Rivals(pl.c.Gaps, pl.primarySemiSync()) != nil {
+		return false
+	}
+	return pl.c.Now >= p.StartedAt+pl.p.FailoverTimeout && pl.c.lacking(donor, p.BinlogPos) == ""
 }
 
 // guaranteedCopies is how many replicas have received each confirmed commit. If the primary's settings are not

@@ -88,6 +88,10 @@ func TestSwitchoverFromARestartedPrimary(t *testing.T) {
 	for _, st := range plan.Steps {
 		require.NotContains(t, st.Undo, "read_only=0", "a failure leaves the primary read-only")
 	}
+
+	c.Gaps = map[string]receipts.Gap{"s3": {Cause: receipts.Unreachable}, "s4": {Cause: receipts.Unreachable}}
+	_, err = PlanSwitchover(c, policy(), Request{Kind: Switchover})
+	require.ErrorContains(t, err, "s3 and s4 do not answer")
 }
 
 func TestRestartedPrimaryProvesWhatWasConfirmed(t *testing.T) {

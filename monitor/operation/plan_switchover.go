@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/receipts"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
@@ -79,6 +80,10 @@ func (w *switchoverPlanner) checkPrimary() {
 			"the disk of the primary %s is full: read_only cannot be set while writes are waiting for space", from.Name)
 	case from.LogBin != topology.Yes:
 		k.refuse("no_binlog", "", "the primary %s has no binary log", from.Name)
+	}
+	if rivals := receipts.Rivals(w.c.Gaps, w.b.primarySemiSync()); rivals != nil && from.ReadOnly == topology.Yes {
+		k.doubt("acknowledger_down", "start one of them, or accept the possible loss with --force",
+			"%s do not answer, and one of them may have replaced the read-only primary %s", strings.Join(rivals, " and "), from.Name)
 	}
 	external := w.c.Graph.External[w.c.Primary]
 	if len(external) == 0 {

@@ -289,6 +289,21 @@ func (t *Tracker) Gaps(primary string) map[string]Gap {
 	return gaps
 }
 
+// Rivals names the unreachable servers if they are enough for a primary and its acknowledgers. A promotion among
+// them may be on record nowhere else: a backup's lock keeps a server that has voted from storing it.
+func Rivals(gaps map[string]Gap, semiSync topology.SemiSync) (names []string) {
+	for name, gap := range gaps {
+		if gap.Cause == Unreachable {
+			names = append(names, name)
+		}
+	}
+	if !semiSync.Waits() || len(names) <= semiSync.Acknowledgements() {
+		return nil
+	}
+	slices.Sort(names)
+	return names
+}
+
 // Intact names the servers that answer and show all that they have ever received. had is what each was seen to receive.
 func (t *Tracker) Intact(primary string, had map[string]gtid.Position) (names []string) {
 	gaps := t.Gaps(primary)

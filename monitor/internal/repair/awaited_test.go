@@ -82,3 +82,17 @@ func TestPrimaryReopensWithSemiSyncIfAReplicaAcknowledges(t *testing.T) {
 	in.Servers[1].SemiSync.ReplicaOn = true
 	require.NotEmpty(t, lostSemiSync(in, 0))
 }
+
+func TestPrimaryWaitsForServersThatMayHaveReplacedIt(t *testing.T) {
+	in := healthy()
+	in.Primary.Advertised = ""
+	in.State.SemiSync.Settings = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 720 * time.Hour, WaitNoReplica: true}
+	in.Servers[0].ReadOnly, in.Servers[0].Durability = topology.Yes, topology.Durability{SyncBinlog: topology.Yes, Truncates: topology.No}
+	gaps := map[string]receipts.Gap{"s4": {Cause: receipts.Unreachable}}
+	in.Cluster = func(*snapshot.Snapshot) operation.Cluster { return operation.Cluster{Gaps: gaps} }
+	require.Len(t, planWritable(in), 1, "one server alone cannot have confirmed a commit")
+
+	gaps["s5"] = gaps["s4"]
+	require.Empty(t, planWritable(in))
+	require.Contains(t, readOnlyPrimaryFaults(in)[0].Text, "s4 and s5 do not answer")
+}

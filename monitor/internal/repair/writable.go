@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/receipts"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -56,6 +57,11 @@ func mayBeReplaced(in *Input, primary int) string {
 	}
 	if recorded := in.Server(in.State.Primary); recorded != nil && !recorded.Up() && recorded.Name != in.Servers[primary].Name {
 		return recorded.Name + ", which was the primary last, does not answer"
+	}
+	if semiSync := in.State.SemiSync.Settings; semiSync.Waits() {
+		if rivals := receipts.Rivals(in.Cluster(in.Snapshot).Gaps, semiSync); rivals != nil {
+			return strings.Join(rivals, " and ") + " do not answer, and one of them may have been promoted (start one to find out)"
+		}
 	}
 	return topology.BehindSilent(in.Servers, in.Graph, primary)
 }
