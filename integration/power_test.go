@@ -83,3 +83,25 @@ func TestPowerFailureWithoutOneReplica(t *testing.T) {
 	require.NoError(t, c.Servers[2].Restart(t.Context()))
 	oneTopology(t, m, c, "s2")
 }
+
+func TestPrimaryMadeWritableWithoutAReplica(t *testing.T) {
+	t.Parallel()
+	c := afterPowerFailure(t)
+	for _, s := range c.Servers[:2] {
+		require.NoError(t, s.Restart(t.Context()))
+	}
+	m := start(t, configOf(c, operating, func(cfg *monitor.Config) { cfg.Policy.FailoverTimeout = time.Hour }))
+	reported := func(code, server string) func(monitor.View) bool {
+		return func(v monitor.View) bool { _, ok := faultOf(v, code, server); return ok }
+	}
+	until(t, m, 30*time.Second, "s1 waits for s3", reported("read_only_primary", "s1"))
+	ticksLater(t, m, 2, func(monitor.View) {})
+	c.Primary().MustExec(t, "SET GLOBAL read_only=0")
+	until(t, m, 10*time.Second, "s3 is suspect", reported("reused_gtids", "s3"))
+
+	require.NoError(t, c.Servers[2].Restart(t.Context()))
+	oneTopology(t, m, c, "s1")
+	require.True(t, reported("reused_gtids", "s3")(m.View()))
+	accepted(t, m, monitor.Command{Action: monitor.ActRejoin, Server: "s3", Force: true})
+	until(t, m, 10*time.Second, "an operator has vouched for s3", func(v monitor.View) bool { return !reported("reused_gtids", "s3")(v) })
+}

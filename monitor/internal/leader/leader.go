@@ -41,6 +41,7 @@ type term struct {
 	attempts repair.Attempts
 	rejoins  repair.Rejoins
 	readOnly repair.ReadOnlyWatch
+	wait     wait
 	healer   *heal.Healer
 	// pending is why no failover has started although the primary has failed.
 	pending string
@@ -102,7 +103,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	rebuild.ReviewOrphans(l.env, l.store, s, l.runner.On)
 	l.startFailover(ctx, x)
 	l.startLowDiskSwitchover(ctx, x)
-	l.startRecoverySwitchover(ctx, x)
+	l.superviseRestart(ctx, x)
 	if run := l.runner.Current(); run != nil && run.Plan.Kind == operation.Failover && l.store.State().EventsPending != "" {
 		// Before the steps that the next primary monitor may have to complete. In a switchover this write
 		// would wait for the former primary, whose commits are blocked.
@@ -165,6 +166,9 @@ func (l *Leader) promoted(server string) {
 
 func (l *Leader) ended(run *operation.Run) {
 	now, t := l.env.Clock.Now(), l.env.Timing
+	if settlesSuspicion(&run.Record) {
+		l.store.SetSuspect(run.Plan.To, false)
+	}
 	if joins(run.Plan.Kind) {
 		l.term.rejoins.Ended(&run.Record, now+t.Settle)
 		return

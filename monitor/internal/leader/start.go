@@ -7,7 +7,6 @@ import (
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
-	"github.com/lockstep-ha/lockstep/monitor/internal/repair"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -74,28 +73,6 @@ func (l *Leader) startLowDiskSwitchover(ctx context.Context, x *executor.Executo
 	}
 	plan.Reason = plan.From + ": " + x.Snapshot.Server(plan.From).LowDisk + "; " + plan.Reason
 	l.failover.LowDiskStarted(now)
-	l.start(ctx, x, plan, r)
-}
-
-// startRecoverySwitchover ends the wait of a restarted primary for a replica that does not return. That loses
-// nothing if the primary has kept every confirmed commit. The wait comes first because a replica that has more,
-// though unconfirmed, needs a rebuild afterwards.
-func (l *Leader) startRecoverySwitchover(ctx context.Context, x *executor.Executor) {
-	s, now := x.Snapshot, x.Now()
-	if l.runner.Busy() || !l.failover.RecoveryDue(s, now) {
-		return
-	}
-	awaited := repair.Awaited(l.repairInput(s))
-	if awaited == nil || awaited.Up() {
-		return
-	}
-	r := operation.Request{Kind: operation.Switchover, Automatic: true}
-	plan, err := l.plan(ctx, x, r)
-	if err != nil {
-		l.failover.BackOff(r.Kind, now+l.env.Timing.Settle) // the fault read_only_primary reports the wait
-		return
-	}
-	plan.Reason = plan.From + " has restarted and cannot take writes without " + awaited.Name + ", which does not answer; " + plan.Reason
 	l.start(ctx, x, plan, r)
 }
 

@@ -35,6 +35,7 @@ const (
 	rowRelocated   = "relocated"
 	rowIntact      = "intact"
 	rowFlushing    = "flushing"
+	rowSuspects    = "suspects"
 	rowOverdue     = "overdue"
 	rowServer      = "server "  // followed by the server's name
 	rowRebuild     = "rebuild " // followed by the server's name
@@ -84,6 +85,7 @@ type Store struct {
 	writers map[string]uint64
 	// flushing has the primary, and former ones that have not rejoined.
 	flushing map[string]flushing
+	suspects []string
 
 	// rows are the newest rows, as read or as set here.
 	rows map[string]row
@@ -151,7 +153,7 @@ func (st *Store) Faults(s *snapshot.Snapshot, leads bool) (out []snapshot.Fault)
 			Text:   "the table " + st.table().String() + " cannot be read on enough servers: no automatic operation runs until it is",
 			Remedy: "look for a session that locks it (SHOW PROCESSLIST) and run CHECK TABLE; lockstepctl call failover still works"})
 	}
-	return out
+	return append(out, st.suspectFaults(s)...)
 }
 
 // WatcherFaults reports that a watch-only monitor may not read the table. Its account needs that privilege only
@@ -207,6 +209,8 @@ func (st *Store) apply(name string, r row, operating bool) error {
 		return decode(r, func(v []string) { s.Intact = Intact{v, r.at} })
 	case rowFlushing:
 		return decode(r, func(v map[string]flushing) { st.flushing = v })
+	case rowSuspects:
+		return decode(r, func(v []string) { st.suspects = v })
 	case rowOverdue:
 		return decode(r, st.applyOverdue)
 	case rowWriters:
