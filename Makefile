@@ -73,8 +73,8 @@ bench: setup ## run all benchmarks
 
 DURATION ?= 2m
 .PHONY: sim
-sim: ## run the simulation for DURATION (2m), starting at seed FIRST (the current time); SEED=N replays one run
-	$(GO) test -count=1 -v -timeout 0 -run '^TestInvariants$$' ./internal/test/sim $(if $(SEED),-seed=$(SEED),-for=$(DURATION) -first=$(or $(FIRST),$$(date +%s)))
+sim: ## run the simulation for DURATION (2m) or a number of SEEDS, starting at seed FIRST (the current time); SEED=N replays one run
+	$(GO) test -count=1 -v -timeout 0 -run '^TestInvariants$$' ./internal/test/sim $(if $(SEED),-seed=$(SEED),$(if $(SEEDS),-seeds=$(SEEDS),-for=$(DURATION)) -first=$(or $(FIRST),$$(date +%s)))
 
 .PHONY: sim-hashes
 sim-hashes: ## hash the monitors' behavior in SEEDS (2000) runs from FIRST (1), to compare two commits; SEED=N prints the hashed trace

@@ -21,6 +21,9 @@ TestSwitchoverUnderLoad
 TestFollowsAnotherProgram
 TestRoutingKilledPrimary'
 
+# The race detector otherwise sleeps for a second at the end of every test binary.
+export GORACE="${GORACE:-atexit_sleep_ms=0}"
+
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 
