@@ -154,7 +154,7 @@ func (s *server) loss(sv *topology.Server, link *topology.Replication) (Cause, t
 	started, connectedSince := min(sv.StartedAt+snapshot.UptimeError, sv.DoneAt), channel.SourceServerID != 0
 	restarted := sv.StartedAt > s.last.StartedAt+snapshot.RestartSlack || s.link != nil && s.link.SourceServerID != 0 && !connectedSince
 	switch {
-	case s.accountedFor() && !(restarted && connectedSince):
+	case s.accountedFor() && (!restarted || !connectedSince):
 		return Bounded, 0
 	case !s.last.EverSeen && !connectedSince, s.last.EverSeen && restarted:
 		return Discarded, started
