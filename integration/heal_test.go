@@ -170,7 +170,7 @@ func TestHealFrozenPrimary(t *testing.T) {
 	killed := make(chan error, 1)
 	go func() { killed <- c.Primary().Exec(t.Context(), "CREATE TABLE app.killed (id INT)") }()
 	killWaitingCommit(t, c.Primary())
-	<-killed
+	require.NoError(t, <-killed, "the KILL confirms it")
 	for _, s := range c.Replicas() {
 		s.MustExec(t, "START SLAVE IO_THREAD")
 	}
