@@ -96,3 +96,16 @@ func TestPrimaryWaitsForServersThatMayHaveReplacedIt(t *testing.T) {
 	require.Empty(t, planWritable(in))
 	require.Contains(t, readOnlyPrimaryFaults(in)[0].Text, "s4 and s5 do not answer")
 }
+
+func TestReplacedPrimaryIsFencedBesideAReadOnlyOne(t *testing.T) {
+	in := healthy()
+	in.Primary.Advertised, in.State.Primary = "", "s1"
+	former := &in.Servers[2]
+	in.Servers[0].ReadOnly, former.ReadOnly, former.Replication = topology.Yes, topology.No, nil
+	former.SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 720 * time.Hour, WaitNoReplica: true}
+	former.CurrentPos, _ = gtid.ParsePosition("0-3-11")
+	in.Graph = topology.NewGraph(in.Servers)
+	require.Empty(t, planReadOnly(in), "it may be the primary")
+	in.State.Replaced = map[string]bool{"s3": true}
+	require.Len(t, planReadOnly(in), 1)
+}

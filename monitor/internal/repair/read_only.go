@@ -60,7 +60,14 @@ func needsReadOnly(in *Input, primary, i int) bool {
 		return sv.Rebuilding == "" && in.Now >= in.State.WroteAt+in.Timing.Settle
 	}
 	// Otherwise an operator has to choose which of the two is the primary.
-	return in.Serving() || slices.Contains(in.Graph.Below(primary, false), i) || topology.HasAll(in.Servers, primary, i)
+	return in.Serving() || abandoned(in, primary, i) || slices.Contains(in.Graph.Below(primary, false), i) || topology.HasAll(in.Servers, primary, i)
+}
+
+// abandoned reports whether server i was replaced by the recorded primary, and has no replica to acknowledge a commit.
+func abandoned(in *Input, primary, i int) bool {
+	sv := &in.Servers[i]
+	replaced := in.State.Primary == in.Servers[primary].Name && in.State.Replaced[sv.Name]
+	return replaced && sv.SemiSync.Waits() && len(in.Graph.Replicas(i, false)) == 0
 }
 
 // applierMayBeStuck reports whether the last attempt may have failed because the server's own applier waits for
