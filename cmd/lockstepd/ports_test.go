@@ -177,7 +177,10 @@ func checkedFaults(t *testing.T, c *testdb.Cluster, keys string) (codes []string
 	defer running.Wait()
 	defer cancel()
 	running.Go(func() { _ = m.Run(ctx) })
-	require.Eventually(t, func() bool { v := m.View(); return v.Tick > 1 && !v.Asking() }, time.Minute, 20*time.Millisecond)
+	require.Eventually(t, func() bool {
+		v := m.View()
+		return v.Tick > 1 && v.Servers[0].Version != "" && !v.Asking() // the checks begin after the first answer
+	}, time.Minute, 20*time.Millisecond)
 	for _, f := range m.View().Faults {
 		codes = append(codes, f.Code)
 	}

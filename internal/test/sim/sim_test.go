@@ -19,6 +19,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 const defaultSeeds = 800
@@ -51,6 +53,17 @@ func TestInvariants(t *testing.T) {
 		replay(t, read(t, *scriptFlag))
 		return
 	}
+	suite.Extended(t)
+	sweep(t, *seedsFlag)
+}
+
+// TestFirstSeeds is the part of TestInvariants that the core suite runs.
+func TestFirstSeeds(t *testing.T) {
+	t.Parallel()
+	sweep(t, defaultSeeds/4)
+}
+
+func sweep(t *testing.T, seeds int) {
 	var (
 		mu        sync.Mutex
 		sum       = newStats()
@@ -67,7 +80,7 @@ func TestInvariants(t *testing.T) {
 		wg.Go(func() {
 			for {
 				n := next.Add(1) - 1
-				if *forFlag == 0 && n >= uint64(*seedsFlag) || *forFlag > 0 && time.Since(began) > *forFlag {
+				if *forFlag == 0 && n >= uint64(seeds) || *forFlag > 0 && time.Since(began) > *forFlag {
 					return
 				}
 				s := Expand(*firstFlag + n)

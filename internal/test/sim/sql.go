@@ -155,6 +155,9 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 	case sql == mariadb.WaitingCommits:
 		table([]string{"Variable_name", "Value"}, []string{"Rpl_semi_sync_master_wait_sessions", strconv.Itoa(s.unacknowledged())})
 		return 0, nil
+	case sql == "SELECT @@global.max_connections AS max_connections":
+		table([]string{"max_connections"}, []string{"151"})
+		return 0, nil
 	case strings.HasPrefix(sql, "SHOW GLOBAL STATUS") && (strings.Contains(sql, "(slave|replica)_status") || strings.Contains(sql, "slave_status")):
 		var on [][]string
 		if slices.ContainsFunc(s.links, func(l *source) bool { return l.io && l.semi }) {
