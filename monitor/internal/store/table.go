@@ -142,6 +142,7 @@ func (st *Store) Write(ctx context.Context, x *executor.Executor, wait time.Dura
 		case a.Err == nil:
 			delete(st.stale, name)
 			delete(st.writeProblems, name)
+			delete(st.noTable, name)
 		case a.Code != 0:
 			st.writeProblems[name] = fmt.Sprintf("the shared state could not be written to %s on %s: %v", st.table(), name, a.Err)
 		}
@@ -161,7 +162,8 @@ func (st *Store) upserts(now time.Duration) (out []string) {
 func (st *Store) send(
 	ctx context.Context, x *executor.Executor, targets []*topology.Server, upserts []string, wait time.Duration,
 ) []operation.Answer {
-	withTable := append(st.table().Create(), upserts...)
+	// On MySQL, CREATE DATABASE waits for every open transaction in the schema, and reads of the table queue behind it.
+	withTable := slices.Concat([]string{"SET SESSION lock_wait_timeout=1"}, st.table().Create(), upserts)
 	call := func(sv *topology.Server, sql string) operation.Call {
 		return operation.Call{Server: sv.Name, SQL: sql, Limit: st.env.Timing.Timeout, Aside: true, Patience: wait}
 	}
