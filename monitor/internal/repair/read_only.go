@@ -149,6 +149,8 @@ func notReadOnlyRemedy(sv *topology.Server, a Attempt) string {
 	switch {
 	case waiting > 0:
 		return kill
+	case sv.NoSpace:
+		return "its writes wait for disk space, and then for an acknowledgement if semi-sync is on: " + kill
 	case a.Code != 0 && !mariadb.GaveUpWaiting(a.Code):
 		return remedyRefused
 	case sv.ReadOnly == topology.Yes && sv.Flavor == topology.MySQL:
