@@ -246,6 +246,9 @@ func (c *cluster) byName(name string) *server {
 
 func uintText(n uint64) string { return strconv.FormatUint(n, 10) }
 
+// preparedSemiSync is the row that lockstepctl prepare writes.
+const preparedSemiSync = `{"server":"s1","on":true,"timeout_ms":31536000000,"wait_point":"AFTER_SYNC","wait_no_replica":true}`
+
 func newCluster(seed uint64, o Options, keep bool) *cluster {
 	c := &cluster{w: newWorld(keep), opt: o, seed: seed, slowApply: map[string]time.Duration{}, log: zerolog.Nop(),
 		writes: generator(seed, "writes"), checksums: generator(seed, "rows"), skews: generator(seed, "clocks"), fences: generator(seed, "fences"), copying: generator(seed, "copies"), copies: map[*server]*copyJob{}, reads: map[string]time.Duration{}, stats: newStats()}
@@ -260,6 +263,9 @@ func newCluster(seed uint64, o Options, keep bool) *cluster {
 		s.semi, s.readOnly, s.strict = s.cnf.semi, i != 0, !o.Lax
 		if i != 0 {
 			s.semi.primary = false
+		}
+		if o.prepared() {
+			s.state = map[string]stateRow{"semi-sync": {value: preparedSemiSync, version: "1"}}
 		}
 		c.servers = append(c.servers, s)
 	}
