@@ -85,7 +85,10 @@ func command(ctx context.Context, args []string) (err error) {
 		return nil
 	})
 	flags.BoolVar(&l.heal, "heal", false, "enable restart_command and auto_rebuild")
-	flags.StringVar(&l.keepLogs, "logs", "", "directory for the logs of monitors and servers")
+	flags.Func("logs", "directory for the logs of monitors and servers", func(dir string) error {
+		l.keepLogs = dir
+		return os.MkdirAll(dir, 0o700)
+	})
 	flags.Func("bin", "directory with the lockstepd and lockstepctl to test (default: build the working tree)", func(dir string) (err error) {
 		l.bin, err = filepath.Abs(dir)
 		l.prebuilt = true
