@@ -137,7 +137,6 @@ func (st *Store) Write(ctx context.Context, x *executor.Executor, wait time.Dura
 	}
 	st.nextWrite, st.state.WroteAt = now+s.Timing.Settle, now
 	for i, a := range st.send(ctx, x, targets, st.upserts(now), wait) {
-		// The next read shows whether a write without an answer has arrived.
 		switch name := targets[i].Name; {
 		case a.Err == nil:
 			delete(st.stale, name)
@@ -145,6 +144,10 @@ func (st *Store) Write(ctx context.Context, x *executor.Executor, wait time.Dura
 			delete(st.noTable, name)
 		case a.Code != 0:
 			st.writeProblems[name] = fmt.Sprintf("the shared state could not be written to %s on %s: %v", st.table(), name, a.Err)
+		default:
+			// Read before writing again. On MySQL the rows are often there already: restoring super_read_only can
+			// deadlock with parallel appliers for a second, and each repetition would stop them once more.
+			st.Invalidate()
 		}
 	}
 }

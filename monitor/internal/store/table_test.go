@@ -96,6 +96,40 @@ func (r refusingWrites) Do(ctx context.Context, actions []backend.Action) []back
 	return out
 }
 
+// slowWrites is a fleet on which a write takes effect, but is not answered in time.
+type slowWrites struct {
+	holding
+	writes *int
+}
+
+func (s slowWrites) Do(ctx context.Context, actions []backend.Action) []backend.Outcome {
+	out := s.holding.Do(ctx, actions)
+	for i, a := range actions {
+		if strings.Contains(a.SQL, "INSERT") {
+			*s.writes++
+			s.rows["server s2"], out[i] = `{"drain":true}`, backend.Outcome{Err: context.DeadlineExceeded}
+		}
+	}
+	return out
+}
+
+func TestUnansweredWriteIsReadBackBeforeItIsRepeated(t *testing.T) {
+	e, s := snapshottest.Env(), snapshottest.New(election.Primary)
+	s.Election.Tally.Mode = election.None
+	e.Policy.ReplicationUser = "repl"
+	st, fleet := New(e), slowWrites{holding{rows: map[string]string{}}, new(int)}
+	x := executor.New(executor.NewFleet(fleet), s, e.Clock, nil)
+	st.Read(t.Context(), x, false)
+	st.SetOverride("s2", Override{Drain: new(true)})
+	for range 3 {
+		st.Read(t.Context(), x, false)
+		st.RetryWrite()
+		st.Write(t.Context(), x, time.Second)
+	}
+	require.Equal(t, len(s.Servers), *fleet.writes)
+	require.Empty(t, st.Unwritten(s, ""))
+}
+
 func TestWriteProblemLastsUntilAWriteSucceeds(t *testing.T) {
 	e, s := snapshottest.Env(), snapshottest.New(election.Primary)
 	s.Election.Tally.Mode = election.None
