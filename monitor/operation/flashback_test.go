@@ -66,6 +66,18 @@ func TestFlashbackKeepsAWaitingCommitThatThePrimaryHas(t *testing.T) {
 	require.Equal(t, twoUUID+":1-4", rewound(old, primary).BinlogState.Set().String())
 }
 
+func TestRejoinCountsWaitingCommits(t *testing.T) {
+	t.Parallel()
+	primary, old := server(1, executed(oneUUID, oneUUID+":1-9,"+twoUUID+":1-4")), server(2, executed(twoUUID, twoUUID+":1-3"))
+	rejoin := func(waiting string) error {
+		old.Committing, old.DoneAt = server(2, executed(twoUUID, twoUUID+waiting)).BinlogState.Set(), 0
+		_, err := PlanRejoin(cluster(primary, old), policy(), Request{Kind: Rejoin, To: "s2"}, History{})
+		return err
+	}
+	require.ErrorContains(t, rejoin(":4-5"), "s2 has transactions that s1 never had, "+twoUUID+":5")
+	require.NoError(t, rejoin(":4"), "it does not lack that transaction, and needs no rebuild")
+}
+
 func TestFlashbackRewindsToTheCommonHistory(t *testing.T) {
 	t.Parallel()
 	s := rewound(server(2, func(s *topology.Server) { s.BinlogState = state("0-3-20,0-1-50,0-2-60,1-2-4") }),

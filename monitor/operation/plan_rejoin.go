@@ -179,6 +179,9 @@ func (j *rejoinPlanner) checkMySQLHistory() {
 			return
 		}
 	}
+	if j.standalone() { // commits that wait for an acknowledgement cannot be rolled back any more
+		s.BinlogState = gtid.StateOfSet(s.BinlogState.Set().Union(s.Committing))
+	}
 	if errant := j.c.errantSet(s, primary); !errant.IsEmpty() {
 		k.refuse("errant", j.salvage("mysqlbinlog"), "%s has transactions that %s never had, %s: it cannot rejoin", s.Name, primary.Name, errant)
 	} else if v := canServeSet(primary, s); !v.OK {
