@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
@@ -222,4 +223,20 @@ func TestPrimaryWithAFullDiskIsRevoked(t *testing.T) {
 	require.NoError(t, c.Servers[0].Kill())
 	require.Error(t, <-filled)
 	nothingLost(t, w, c.Servers[v.Primary.Name[1]-'1'])
+}
+
+// TestMySQLFullDiskIsRecognized: a commit waits for space for the binary log, which MySQL shows only in its error log.
+func TestMySQLFullDiskIsRecognized(t *testing.T) {
+	t.Parallel()
+	needMySQL(t)
+	dir := smallDisk(t, "2m")
+	c := testdb.NewCluster(t, 1, testdb.ClusterOptions{Server: testdb.Options{Version: testdb.MySQL, Operate: true,
+		ExtraArgs: []string{"--performance-schema=ON", "--log-bin=" + dir + "/binlog"}}})
+	c.Primary().MustExec(t, "CREATE DATABASE lockstep", "CREATE TABLE lockstep.heartbeat (id INT PRIMARY KEY, at DATETIME(6))",
+		"CREATE TABLE app.filler (x LONGBLOB)", "GRANT SELECT ON performance_schema.error_log TO "+testdb.MonitorUser)
+	m := leader(t, configOf(c, byHand, slower, policy(func(p *operation.Policy) { p.WriteProbe = "lockstep.heartbeat" })))
+	go func() { _ = c.Primary().Exec(t.Context(), "INSERT INTO app.filler VALUES (REPEAT('x', 3000000))") }() // it waits until the test ends
+	until(t, m, 10*time.Second, "the full disk is named", func(v monitor.View) bool {
+		return strings.Contains(v.Reason, "the disk of the binary log is full")
+	})
 }

@@ -143,10 +143,13 @@ func (f *Fleet) probeWrite(ctx context.Context, server, sql, binlog string) erro
 	}
 	if _, err = s.Query(write, binlog); err != nil {
 		s.close()
-		if stalled(err) {
-			return fmt.Errorf("%w (%v): a commit holds the binary log, %s got no answer", ErrWriteStalled, f.cfg.Timing.Timeout, binlog)
+		switch {
+		case !stalled(err):
+			return fmt.Errorf("%s: %w", binlog, err)
+		case s.flavor == topology.MySQL && f.commitAwaitsSpace(ctx, server):
+			return fmt.Errorf("%w (%v): the disk of the binary log is full", ErrStorageStalled, f.cfg.Timing.Timeout)
 		}
-		return fmt.Errorf("%s: %w", binlog, err)
+		return fmt.Errorf("%w (%v): a commit holds the binary log, %s got no answer", ErrWriteStalled, f.cfg.Timing.Timeout, binlog)
 	}
 	s.goodbye()
 	return nil
