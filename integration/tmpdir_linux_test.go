@@ -16,7 +16,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
-	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
@@ -231,12 +230,9 @@ func TestMySQLFullDiskIsRecognized(t *testing.T) {
 	needMySQL(t)
 	dir := smallDisk(t, "2m")
 	c := testdb.NewCluster(t, 1, testdb.ClusterOptions{Server: testdb.Options{Version: testdb.MySQL, Operate: true,
-		ExtraArgs: []string{"--performance-schema=ON", "--log-bin=" + dir + "/binlog"}}})
-	c.Primary().MustExec(t, "CREATE DATABASE lockstep", "CREATE TABLE lockstep.heartbeat (id INT PRIMARY KEY, at DATETIME(6))",
-		"CREATE TABLE app.filler (x LONGBLOB)", "GRANT SELECT ON performance_schema.error_log TO "+testdb.MonitorUser)
-	m := leader(t, configOf(c, byHand, slower, policy(func(p *operation.Policy) { p.WriteProbe = "lockstep.heartbeat" })))
+		ExtraArgs: []string{"--performance-schema=ON", "--log-bin=" + dir + "/binlog", "--innodb-temp-tablespaces-dir=" + dir}}})
+	c.Primary().MustExec(t, "CREATE TABLE app.filler (x LONGBLOB)", "GRANT SELECT ON performance_schema.error_log TO "+testdb.MonitorUser)
+	m := start(t, configOf(c, byHand, slower))
 	go func() { _ = c.Primary().Exec(t.Context(), "INSERT INTO app.filler VALUES (REPEAT('x', 3000000))") }() // it waits until the test ends
-	until(t, m, 10*time.Second, "the full disk is named", func(v monitor.View) bool {
-		return strings.Contains(v.Reason, "the disk of the binary log is full")
-	})
+	until(t, m, 10*time.Second, "the fault", hasFault("disk_full", "s1"))
 }

@@ -404,6 +404,9 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 	}
 	if server.Flavor == topology.MySQL {
 		server.Faults = append(server.Faults, mysqldialect.Faults(server)...)
+		if waits, perr = p.commitAwaitsSpace(ctx, server.Committing); perr != nil {
+			return server, row, perr
+		}
 	} else {
 		server.Durability.Truncates = mariadb.Truncates(server, p.sess.role)
 	}

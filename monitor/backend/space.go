@@ -3,8 +3,10 @@ package backend
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
@@ -12,7 +14,7 @@ import (
 // until there is some: who asks waits for that, with all locks, and cannot be killed.
 var errNoSpace = errors.New("its disk is full: it waits for space for its relay log")
 
-// noSpace reports whether a server waits for space on a disk, and whether it does so for its relay log.
+// noSpace reports whether a MariaDB server waits for space on a disk, and whether it does so for its relay log.
 func (p *prober) noSpace(ctx context.Context) (waits, relay bool, err error) {
 	if p.sess.flavor != topology.MariaDB {
 		return false, false, nil
@@ -27,4 +29,22 @@ func (p *prober) noSpace(ctx context.Context) (waits, relay bool, err error) {
 		}
 	}
 	return waits, relay, nil
+}
+
+// commitsOnFullDisk finds a MySQL session that has logged "Disk is full" during its current commit; its state does not show
+// that wait. information_schema.PROCESSLIST would need space for a temporary table.
+const commitsOnFullDisk = "SELECT p.ID FROM performance_schema.error_log e JOIN performance_schema.processlist p ON p.ID=e.THREAD_ID" +
+	" WHERE e.ERROR_CODE='MY-000035' AND p.STATE='waiting for handler commit' AND e.LOGGED>NOW(6)-INTERVAL p.TIME+1 SECOND LIMIT 1"
+
+// commitAwaitsSpace asks a MySQL server only if a commit has lasted since the previous probe. It is false if the
+// error log cannot be read, as without the privilege or before 8.0.22.
+func (p *prober) commitAwaitsSpace(ctx context.Context, committing gtid.Set) (bool, error) {
+	if last, _ := p.snapshot(); last.Committing.IsEmpty() || !committing.Contains(last.Committing) {
+		return false, nil
+	}
+	tables, err := p.sess.Query(ctx, commitsOnFullDisk)
+	if err != nil && Code(err) == 0 {
+		return false, fmt.Errorf("read error log: %w", err)
+	}
+	return err == nil && len(tables) > 0 && len(tables[0].Rows) > 0, nil
 }

@@ -143,13 +143,10 @@ func (f *Fleet) probeWrite(ctx context.Context, server, sql, binlog string) erro
 	}
 	if _, err = s.Query(write, binlog); err != nil {
 		s.close()
-		switch {
-		case !stalled(err):
-			return fmt.Errorf("%s: %w", binlog, err)
-		case s.flavor == topology.MySQL && f.commitAwaitsSpace(ctx, server):
-			return fmt.Errorf("%w (%v): the disk of the binary log is full", ErrStorageStalled, f.cfg.Timing.Timeout)
+		if stalled(err) {
+			return fmt.Errorf("%w (%v): a commit holds the binary log, %s got no answer", ErrWriteStalled, f.cfg.Timing.Timeout, binlog)
 		}
-		return fmt.Errorf("%w (%v): a commit holds the binary log, %s got no answer", ErrWriteStalled, f.cfg.Timing.Timeout, binlog)
+		return fmt.Errorf("%s: %w", binlog, err)
 	}
 	s.goodbye()
 	return nil
