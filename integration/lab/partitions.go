@@ -63,6 +63,12 @@ func partitionScenarios() []scenario {
 			do:    partition(once, []string{"s1"}, []string{"s2", "s3", "m1", "m2"}, 1, 2),
 		},
 		{
+			name: "partition-replicas", title: "Primary isolated from its replicas", network: true, monitors: 2, moves: once,
+			fault: "a partition separates s1 from s2, s3 until the failover; the monitors reach all servers",
+			must:  "the write probe fails, and a replica is promoted",
+			do:    partition(once, []string{"s1"}, []string{"s2", "s3"}, 1, 2),
+		},
+		{
 			name: "host-gone", title: "Primary's host fails", network: true, monitors: 2, moves: once,
 			fault: "kill -9 of the primary; its connections close, and its address is then unreachable until the failover",
 			must:  "a replica is promoted; reconnecting replicas do not delay the failover",

@@ -22,6 +22,8 @@ import (
 // writeFailures is the number of consecutive failed probes after which the primary counts as failed.
 const writeFailures = 2
 
+var errUnacknowledged = fmt.Errorf("%w: no replica acknowledges its commits", backend.ErrWriteStalled)
+
 // Writes is the write probe. With a full disk or hung storage a server answers queries and writes nothing.
 type Writes struct {
 	server   string
@@ -71,6 +73,9 @@ func (c *Checks) ProbeWrites(ctx context.Context, fleet *executor.Fleet, s *snap
 			if !result.examined && fleet.Side != nil && mariadb.GaveUpWaiting(backend.Code(result.err)) {
 				w.examine(ctx, e, fleet.Side, p.Flavor, result.err)
 				return
+			}
+			if result.err == nil && c.Acks.withheld(s, i) {
+				result.err = errUnacknowledged
 			}
 			w.record(e, p, result)
 		default:
