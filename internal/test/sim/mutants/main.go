@@ -11,9 +11,13 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 var (
@@ -66,45 +70,69 @@ func run() error {
 	return killAll(ctx, os.Stdout, b, chosen)
 }
 
-// killAll fails unless each mutant is killed by its test.
+// killAll fails unless each mutant is killed by its test. It tries as many at once as there are cores.
 func killAll(ctx context.Context, out io.Writer, b *build, mutants []mutant) error {
-	var failures []error
-	passes := map[test]bool{}
+	passes := map[test]func() error{} // mutants share killers
 	for _, m := range mutants {
 		if _, err := b.binary(ctx, m.killer.pkg); err != nil {
 			return err
 		}
-		began, verdict := time.Now(), "killed"
-		if err := kill(ctx, b, m, passes); ctx.Err() != nil {
-			return ctx.Err()
-		} else if err != nil {
-			verdict, failures = "NOT KILLED", append(failures, fmt.Errorf("%s: %s: %w", m.rule, m.killer, err))
-		}
-		_, _ = fmt.Fprintf(out, "%-10s %4.1fs  %s (%s)\n", verdict, time.Since(began).Seconds(), m.rule, m.killer)
+		passes[m.killer] = sync.OnceValue(func() error { return pass(ctx, b, m.killer) })
+	}
+	var (
+		mu       sync.Mutex
+		failures []error
+		running  errgroup.Group
+	)
+	running.SetLimit(runtime.GOMAXPROCS(0))
+	for _, m := range mutants {
+		running.Go(func() error {
+			began, verdict := time.Now(), "killed"
+			err := passes[m.killer]()
+			if err == nil {
+				err = kill(ctx, b, m)
+			}
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				verdict, failures = "NOT KILLED", append(failures, fmt.Errorf("%s: %s: %w", m.rule, m.killer, err))
+			}
+			_, _ = fmt.Fprintf(out, "%-10s %4.1fs  %s (%s)\n", verdict, time.Since(began).Seconds(), m.rule, m.killer)
+			return nil
+		})
+	}
+	if err := running.Wait(); err != nil {
+		return err
 	}
 	_, _ = fmt.Fprintf(out, "%d of %d mutants killed\n", len(mutants)-len(failures), len(mutants))
 	return errors.Join(failures...)
 }
 
-// kill requires the mutant's test to pass without the mutant and to fail with it. passes caches the former.
-func kill(ctx context.Context, b *build, m mutant, passes map[test]bool) error {
-	t := m.killer
-	args := []string{"-test.run=^" + strings.ReplaceAll(t.name, "/", "$/^") + "$", "-test.timeout=5m"}
-	if !passes[t] {
-		r, err := b.run(ctx, t.pkg, "", args...)
-		if err != nil {
-			return err
-		}
-		if !slices.Contains(r.tests("PASS"), t.name) {
-			return fmt.Errorf("the test does not pass without the mutant:\n%s", r.tail())
-		}
-		passes[t] = true
+// pass requires a test to pass without a mutant.
+func pass(ctx context.Context, b *build, t test) error {
+	r, err := b.run(ctx, t.pkg, "", t.args()...)
+	if err == nil && !slices.Contains(r.tests("PASS"), t.name) {
+		return fmt.Errorf("the test does not pass without the mutant:\n%s", r.tail())
 	}
-	r, err := b.run(ctx, t.pkg, m.rule, args...)
+	return err
+}
+
+// kill requires the mutant's test to fail with it.
+func kill(ctx context.Context, b *build, m mutant) error {
+	t := m.killer
+	r, err := b.run(ctx, t.pkg, m.rule, t.args()...)
 	if err == nil && !slices.Contains(r.tests("FAIL"), t.name) {
 		return errors.New("the test does not fail with the mutant")
 	}
 	return err
+}
+
+// args make a test binary run only this test.
+func (t test) args() []string {
+	return []string{"-test.run=^" + strings.ReplaceAll(t.name, "/", "$/^") + "$", "-test.timeout=5m"}
 }
 
 // find lists the tests of a package that fail with each mutant. Random runs are too slow to kill one.

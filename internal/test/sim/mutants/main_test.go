@@ -66,7 +66,7 @@ func TestOnlyAFailureOfTheNamedTestKills(t *testing.T) {
 	b, err := newBuild("testdata", t.TempDir(), list)
 	require.NoError(t, err)
 	for i, x := range cases {
-		if err := kill(t.Context(), b, list[i], map[test]bool{}); x.problem == "" {
+		if err := killAll(t.Context(), io.Discard, b, list[i:i+1]); x.problem == "" {
 			require.NoError(t, err, x)
 		} else {
 			require.ErrorContains(t, err, x.problem, x)
