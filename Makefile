@@ -54,8 +54,8 @@ integration: ## run the tests against real servers for each of VERSIONS (10.5 10
 lint: ## check the formatting, and run go vet and golangci-lint (includes staticcheck)
 	@bad=$$(gofmt -l .) && if [ -n "$$bad" ]; then echo "not formatted with gofmt:"; echo "$$bad"; exit 1; fi
 	$(GO) vet ./...
-	$(GO) run $(GOLANGCI_LINT) run ./...
-	@for m in $(MODULES); do (set -x; cd $$m && $(GO) vet ./... && $(GO) run $(GOLANGCI_LINT) run ./...) || exit 1; done
+	$(GO) run $(GOLANGCI_LINT) run $(LINTFLAGS) ./...
+	@for m in $(MODULES); do (set -x; cd $$m && $(GO) vet ./... && $(GO) run $(GOLANGCI_LINT) run $(LINTFLAGS) ./...) || exit 1; done
 
 .PHONY: fuzz
 fuzz: ## run each fuzz target for FUZZTIME (20s)
