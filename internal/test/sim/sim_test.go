@@ -37,9 +37,13 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	// A run needs little memory, and allocates it anew all the time.
-	debug.SetGCPercent(1600)
-	os.Exit(m.Run())
+	// A run needs little memory, and allocates it anew all the time. The ballast keeps the size of the
+	// heap steady: otherwise the runtime returns pages after a small run and faults them in for the next.
+	ballast := make([]byte, 24<<20)
+	debug.SetGCPercent(400)
+	code := m.Run()
+	runtime.KeepAlive(ballast)
+	os.Exit(code)
 }
 
 // TestInvariants runs seeds and holds the invariants against them.
