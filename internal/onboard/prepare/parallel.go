@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// appliers is MySQL's default since 8.0.27.
-const appliers = 4
+// appliers is high because they share their flushes: with sync_binlog=1, four fall behind eight writers.
+const appliers = 8
 
 func (f *Facts) appliersVariable() string {
 	if f.mySQL() {

@@ -189,7 +189,7 @@ func TestPlans(t *testing.T) {
 			},
 			`plugin_load_add = mysql_clone.so.*"performance_schema".*s3> CREATE USER 'backup'[^>]*BACKUP_ADMIN.*s3> INSTALL PLUGIN clone`, "BACKUP_ADMIN ON [^;]*'repl'"},
 		"parallel appliers": {func(*scene) {},
-			`slave_parallel_threads = 4.*s2> STOP SLAVE '' SQL_THREAD;\ns2> SET GLOBAL slave_parallel_threads=4;\ns2> START.*s1> SET GLOBAL slave_parallel_threads=4`,
+			`slave_parallel_threads = 8.*s2> STOP SLAVE '' SQL_THREAD;\ns2> SET GLOBAL slave_parallel_threads=8;\ns2> START.*s1> SET GLOBAL slave_parallel_threads=8`,
 			"keeps one applier"},
 		"more appliers are kept": {func(c *scene) { c.s[1].Variables["slave_parallel_threads"] = "16" }, "threads = 16", "s2> SET GLOBAL slave_parallel"},
 		"one applier by choice": {func(c *scene) { c.s[1].FromStartup = []string{"slave_parallel_threads"} },
@@ -197,7 +197,7 @@ func TestPlans(t *testing.T) {
 		"no retries":      {func(c *scene) { c.s[1].Variables["slave_transaction_retries"] = "0" }, "s2 keeps one applier", "s2> SET GLOBAL slave_parallel"},
 		"several domains": {func(c *scene) { c.s[2].DomainID = 3 }, "several GTID domains", "slave_parallel"},
 		"MySQL appliers": {func(c *scene) { c.mySQL("8.0.20").s[1].LogReplicaWrites = topology.Yes },
-			"s3 keeps one applier.*s2> SET PERSIST slave_parallel_type=LOGICAL_CLOCK.*commit_order=ON.*workers=4", "s3> SET PERSIST slave_parallel"},
+			"s3 keeps one applier.*s2> SET PERSIST slave_parallel_type=LOGICAL_CLOCK.*commit_order=ON.*workers=8", "s3> SET PERSIST slave_parallel"},
 		"MySQL has its own default": {func(c *scene) { c.mySQL("8.4.0") }, "CHANGE", "parallel|one applier"},
 		"MySQL resumed": {
 			func(c *scene) { c.mySQL("8.4.0").s[1].GTIDMode = "OFF_PERMISSIVE" },
