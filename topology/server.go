@@ -206,7 +206,7 @@ type Replication struct {
 	ReadAhead bool
 	// RelayLogEmpty is set if a MariaDB replica has received nothing since it discarded its relay log.
 	RelayLogEmpty bool
-	// ReadFile and ReadPos are how far a MariaDB server has read its source's binary log.
+	// ReadFile and ReadPos are how far it has read its source's binary log.
 	ReadFile string
 	ReadPos  uint64
 	// Applied is how far it has applied its source's binary log.

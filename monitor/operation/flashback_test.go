@@ -69,6 +69,7 @@ func TestFlashbackKeepsAWaitingCommitThatThePrimaryHas(t *testing.T) {
 func TestRejoinCountsWaitingCommits(t *testing.T) {
 	t.Parallel()
 	primary, old := server(1, executed(oneUUID, oneUUID+":1-9,"+twoUUID+":1-4")), server(2, executed(twoUUID, twoUUID+":1-3"))
+	old.ReadOnly = topology.No
 	rejoin := func(waiting string) error {
 		old.Committing, old.DoneAt = server(2, executed(twoUUID, twoUUID+waiting)).BinlogState.Set(), 0
 		_, err := PlanRejoin(cluster(primary, old), policy(), Request{Kind: Rejoin, To: "s2"}, History{})

@@ -179,7 +179,7 @@ func (j *rejoinPlanner) checkMySQLHistory() {
 			return
 		}
 	}
-	if j.standalone() { // commits that wait for an acknowledgement cannot be rolled back any more
+	if j.standalone() && s.Writable() { // commits that wait for an acknowledgement cannot be rolled back any more
 		s.BinlogState = gtid.StateOfSet(s.BinlogState.Set().Union(s.Committing))
 	}
 	if errant := j.c.errantSet(s, primary); !errant.IsEmpty() {

@@ -148,8 +148,9 @@ func (c Cluster) isBehind(i, j int) bool {
 	if link == nil {
 		return c.isBehindIndirect(i, j)
 	}
-	if mine := c.linkFrom(i, c.Primary); mine != nil && !link.UsesGTID && link.ReadAhead && readLess(mine, link) {
-		return true // without GTID replication, Gtid_IO_Pos does not advance
+	uncounted := c.Servers[j].Flavor != topology.MySQL && !link.UsesGTID && link.ReadAhead // Gtid_IO_Pos does not advance then
+	if mine := c.linkFrom(i, c.Primary); mine != nil && uncounted && readLess(mine, link) {
+		return true
 	}
 	have := gtid.Progress{Received: link.Received, Applied: c.Servers[j].SlavePos}.Have()
 	return !have.Except(func(id gtid.GTID) bool { return c.hasOrIsFed(i, id) }, c.gtidSet(i).Union(c.externalSet(j))).IsEmpty()

@@ -219,6 +219,8 @@ func (d Dialect) ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 			SQLError:       row.String("Last_SQL_Error"),
 			TLS:            row.String(source+"_SSL_Allowed") == "Yes",
 			ReadAhead:      mariadb.ReadAhead(row, source),
+			ReadFile:       row.String(source + "_Log_File"),
+			ReadPos:        p.number("Read_" + source + "_Log_Pos"),
 			Applied:        mariadb.Applied(row, source),
 		}
 		if _, ok := row.Value("Seconds_Behind_" + source); ok {

@@ -78,26 +78,8 @@ func (a *Acks) UnknownClients() int { return a.tracker.UnknownClients() }
 // would hang there and use up a connection.
 func (a *Acks) blocked(server string) bool { return a.server == server && a.clients == "0" }
 
-// withheld reports whether the commits of MySQL server i hang although a replica is trying to receive them. Its write
-// probe does not notice that, because they hold no lock on the binary log.
-func (a *Acks) withheld(s *snapshot.Snapshot, i int) (hang bool) {
-	p := &s.Servers[i]
-	if a.server != p.Name || !a.stuck || p.Committing.IsEmpty() {
-		return false
-	}
-	for _, j := range s.Graph.Replicas(i, false) {
-		for _, link := range s.Servers[j].Replication {
-			switch {
-			case !s.Servers[j].Up() || link.IO == "No":
-			case link.IO == "Yes" && link.Received.Set().Contains(p.Committing):
-				return false // only the acknowledgement was lost, and the next commit ends the wait
-			default:
-				hang = true
-			}
-		}
-	}
-	return hang
-}
+// Stuck reports whether no waiting commit of a server was acknowledged between its last two answers.
+func (a *Acks) Stuck(server string) bool { return a.server == server && a.stuck }
 
 // report adds a fault if commits hang although replicas are connected, as after RESET MASTER or on a path that
 // drops large packets. It removes the fault that no replica is connected if the primary counts some: this

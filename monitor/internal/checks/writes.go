@@ -22,8 +22,6 @@ import (
 // writeFailures is the number of consecutive failed probes after which the primary counts as failed.
 const writeFailures = 2
 
-var errUnacknowledged = fmt.Errorf("%w: no replica acknowledges its commits", backend.ErrWriteStalled)
-
 // Writes is the write probe. With a full disk or hung storage a server answers queries and writes nothing.
 type Writes struct {
 	server   string
@@ -44,7 +42,8 @@ type Writes struct {
 	lock *readLock
 	done chan probeResult // buffered; nil while no probe runs
 	// next spaces out the probes, because the end of one triggers a tick.
-	next time.Duration
+	next      time.Duration
+	reception reception
 }
 
 // probeResult is the outcome of a write probe. examined is set once the server has been asked for a lock.
@@ -67,6 +66,7 @@ func (c *Checks) ProbeWrites(ctx context.Context, fleet *executor.Fleet, s *snap
 	if w.server != p.Name {
 		*w = Writes{server: p.Name}
 	}
+	cutOff := w.reception.cutOff(s, i) && c.Acks.Stuck(p.Name)
 	if w.done != nil {
 		select {
 		case result := <-w.done:
@@ -74,8 +74,8 @@ func (c *Checks) ProbeWrites(ctx context.Context, fleet *executor.Fleet, s *snap
 				w.examine(ctx, e, fleet.Side, p.Flavor, result.err)
 				return
 			}
-			if result.err == nil && c.Acks.withheld(s, i) {
-				result.err = errUnacknowledged
+			if result.err == nil && cutOff {
+				result.err = errCutOff
 			}
 			w.record(e, p, result)
 		default:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/repair"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -110,5 +111,9 @@ func (l *Leader) startRejoins(ctx context.Context, x *executor.Executor) (again 
 func (l *Leader) AwaitsReplica(servers []topology.Server, primary int, loginWorks bool) bool {
 	c := operation.Cluster{Now: l.env.Clock.Now(), Servers: servers, Graph: topology.NewGraph(servers), Primary: primary, LoginWorks: loginWorks}
 	autoRejoin := l.env.Policy.AutoRejoin && !l.store.State().Paused
-	return l.term != nil && servers[primary].SemiSync.Waits() && l.term.rejoins.AwaitsReplica(c, autoRejoin)
+	if l.term == nil || !servers[primary].SemiSync.Waits() {
+		return false
+	}
+	futile := l.planner.Checks.Acks.Stuck(servers[primary].Name) && repair.SuccessorWouldHang(c, &l.env.Policy)
+	return futile || l.term.rejoins.AwaitsReplica(c, autoRejoin)
 }

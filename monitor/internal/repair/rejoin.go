@@ -134,3 +134,10 @@ func (r Rejoins) AwaitsReplica(c operation.Cluster, autoRejoin bool) bool {
 	}
 	return false
 }
+
+// SuccessorWouldHang reports whether too few replicas would be left to acknowledge the commits of a promoted one.
+// The primary could not help: its own waiting commits keep it from rejoining.
+func SuccessorWouldHang(c operation.Cluster, p *operation.Policy) bool {
+	answering := slices.DeleteFunc(c.Graph.Below(c.Primary, false), func(i int) bool { return !c.Servers[i].Up() })
+	return p.NoAcknowledger != operation.NoAcknowledgerAsync && len(answering) <= c.Servers[c.Primary].SemiSync.Acknowledgements()
+}

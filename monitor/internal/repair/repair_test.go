@@ -124,3 +124,14 @@ func TestAwaitsRetry(t *testing.T) {
 	}
 	require.False(t, awaitsRetry(&topology.Replication{IO: "Connecting", SQL: "No", IOErrno: 2003}))
 }
+
+func TestWhenASuccessorWouldHang(t *testing.T) {
+	in := healthy()
+	c, p := operation.Cluster{Servers: in.Servers, Graph: in.Graph}, &operation.Policy{}
+	c.Servers[0].SemiSync.PrimaryOn = true
+	require.False(t, SuccessorWouldHang(c, p))
+	c.Servers[2].Evidence = topology.Refused
+	require.True(t, SuccessorWouldHang(c, p))
+	p.NoAcknowledger = operation.NoAcknowledgerAsync
+	require.False(t, SuccessorWouldHang(c, p))
+}
