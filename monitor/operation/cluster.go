@@ -36,6 +36,8 @@ type Cluster struct {
 	// Lingering are the former connections of this monitor that still hold locks, by
 	// server: what was sent on them may still be carried out.
 	Lingering map[string]uint64
+	// Pending are the replicas on which a replication statement of an earlier operation may still be running.
+	Pending []string
 	// Stopped are the servers on which an operation of this monitor that failed may have
 	// stopped replication.
 	Stopped []string

@@ -38,6 +38,15 @@ func PlanFailover(c Cluster, p Policy, r Request) (Plan, error) {
 		return Plan{}, k.err()
 	}
 	f := newFailover(pl, r, k)
+	plan, err := f.plan()
+	if err == nil {
+		plan.Steps = append(f.endPendingSteps(), plan.Steps...)
+	}
+	return plan, err
+}
+
+func (f *failoverPlanner) plan() (Plan, error) {
+	c, p, r, k := f.c, f.pl.p, f.r, f.k
 
 	// Finish an interrupted failover rather than promote a second server.
 	if i := f.promotedAlready(); i >= 0 {

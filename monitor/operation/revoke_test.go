@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -121,4 +122,30 @@ func TestRevocablePrimaryIsNotAlive(t *testing.T) {
 	require.False(t, v.Alive)
 	require.NotContains(t, v.Reason, "alive")
 	require.Zero(t, v.At, "only a revocation may replace it yet")
+}
+
+func TestNoRevocationBesideAReplicaThatCannotStop(t *testing.T) {
+	t.Parallel()
+	for name, busy := range map[string]change{
+		"backup lock":    func(s *topology.Server) { s.Locked = true },
+		"table lock":     func(s *topology.Server) { s.Activity.Blocked = true },
+		"long statement": func(s *topology.Server) { s.Activity.Applying = stuckAfter },
+	} {
+		servers := silentCluster()
+		busy(&servers[2])
+		_, err := PlanFailover(cluster(servers...), policy(), Request{Revoke: true})
+		require.ErrorContains(t, err, "keeps the SQL thread of s3 from stopping", name)
+	}
+}
+
+func TestNothingIsQueuedBehindARepointingThatHangs(t *testing.T) {
+	t.Parallel()
+	f := newFake(t, silentCluster()...)
+	f.rule(rule{server: "s3", sql: "CHANGE MASTER", answer: Answer{Err: context.DeadlineExceeded}})
+	run := f.start(policy(), Request{Kind: Failover, Automatic: true, Revoke: true})
+	f.drive(run, nil)
+	require.Equal(t, Failed, run.Record.Outcome)
+	toS3 := slices.DeleteFunc(f.sent(0), func(l string) bool { return !strings.HasPrefix(l, "s3:") })
+	require.Contains(t, toS3[len(toS3)-1], "CHANGE MASTER 10.0.0.2")
+	require.Equal(t, "Yes", f.server("s2").Replication[0].IO, "the other replicas are restored")
 }

@@ -39,6 +39,12 @@ func (l *lane) current() Step {
 	return l.steps[l.next]
 }
 
+// stuckOn reports whether the current step has waited for its whole limit for a server's answer.
+func (l *lane) stuckOn(server string, now time.Duration) bool {
+	st := l.current()
+	return st.Server == server && l.attempt.unsure && l.attempt.timedOut && now-l.attempt.began >= st.limit()
+}
+
 // attempt is the state of the step under way. It is reset for each step.
 type attempt struct {
 	// began is zero before the step begins.

@@ -235,6 +235,10 @@ func (st statement) heldUpBy(x *execution) string {
 }
 
 func (st statement) rollBack(x *execution) error {
+	// A second statement would queue behind it and run at an unknown time, or deadlock with it on MariaDB.
+	if failed, ok := x.lane.current().action.(statement); ok && failed.repoints && x.lane.stuckOn(x.step.Server, x.s.Now()) {
+		return errors.New("the server is still executing the previous statement")
+	}
 	if a := st.sendUndo(x); a.Known || !st.async {
 		return a.Err
 	}

@@ -36,6 +36,22 @@ func inspectCandidates(ctx context.Context, x *executor.Executor, c operation.Cl
 	}
 }
 
+// pendingStatements lists the replicas that are executing a replication statement of a monitor, or do not say so at once.
+func pendingStatements(ctx context.Context, x *executor.Executor, c operation.Cluster) (servers []string) {
+	var calls []operation.Call
+	for i, sv := range c.Servers {
+		if i != c.Primary && sv.Up() && sv.SameAs == "" {
+			calls = append(calls, quickRead(x, sv.Name, workload.PendingReplication))
+		}
+	}
+	for k, a := range x.Execute(ctx, calls) {
+		if (a.Err != nil && a.Code == 0) || (len(a.Tables) > 0 && len(a.Tables[0].Rows) > 0) {
+			servers = append(servers, calls[k].Server)
+		}
+	}
+	return servers
+}
+
 // isLocked reads the answer to a dialect's WriteLock.
 func isLocked(a operation.Answer) bool {
 	return mariadb.GaveUpWaiting(a.Code) || (len(a.Tables) > 0 && len(a.Tables[0].Rows) > 0)
