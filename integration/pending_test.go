@@ -17,7 +17,7 @@ func TestFailoverEndsPendingStatements(t *testing.T) {
 
 func TestMySQLFailoverEndsPendingStatements(t *testing.T) {
 	t.Parallel()
-	endPendingStatements(t, mysqlCluster(t, 3))
+	endPendingStatements(t, mysqlClusterWith(t, 3, "--performance-schema=ON"))
 }
 
 // endPendingStatements has a backup hold up the batch of an earlier monitor, which would later reconnect s3 to the old primary.

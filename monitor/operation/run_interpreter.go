@@ -39,10 +39,9 @@ func (l *lane) current() Step {
 	return l.steps[l.next]
 }
 
-// stuckOn reports whether the current step has waited for its whole limit for a server's answer.
+// stuckOn reports whether the current step has waited for a server's answer for longer than a statement usually takes.
 func (l *lane) stuckOn(server string, now time.Duration) bool {
-	st := l.current()
-	return st.Server == server && l.attempt.unsure && l.attempt.timedOut && now-l.attempt.began >= st.limit()
+	return l.current().Server == server && l.attempt.unsure && l.attempt.timedOut && now-l.attempt.began >= stuckAfter
 }
 
 // attempt is the state of the step under way. It is reset for each step.

@@ -10,14 +10,18 @@ import (
 
 // endPending is the kind of step that ends the replication statements of earlier operations, of any monitor. A lock can
 // hold one up for any time. It would then connect a replica that looks stopped to the old primary, and acknowledge its commits.
-type endPending struct{}
+type endPending struct {
+	// locked is true if a session has locked the whole server.
+	locked bool
+}
 
 // endPendingSteps come before everything else in a failover.
 func (f *failoverPlanner) endPendingSteps() (steps []Step) {
 	for _, s := range f.c.Servers {
-		if f.semiSync.PrimaryOn && slices.Contains(f.c.Pending, s.Name) {
-			st := newStep("end pending statements", s.Name, asyncLimit, "no earlier statement can connect "+s.Name+" to "+f.from.Name, endPending{})
-			st.optional = f.from.Evidence == topology.Refused // nothing can connect to it now
+		if f.semiSync.PrimaryOn && s.SemiSync.ReplicaOn && slices.Contains(f.c.Pending, s.Name) {
+			after := "no earlier statement can connect " + s.Name + " to " + f.from.Name
+			st := newStep("end pending statements", s.Name, asyncLimit+s.StopTakes, after, endPending{s.Locked})
+			st.optional = f.r.Force || f.from.Evidence == topology.Refused
 			steps = append(steps, st)
 		}
 	}
@@ -29,7 +33,7 @@ func (endPending) describe() (text, undo string) {
 }
 
 // poll ends the run if it has found any, because they may have changed the server since the plan was made.
-func (endPending) poll(x *execution) result {
+func (e endPending) poll(x *execution) result {
 	s, a, killer := x.server(), &x.lane.attempt, &x.run.sessions
 	found, _, err := sessions(x.ctx, x.s, s.Name, workload.PendingReplication)
 	switch {
@@ -41,7 +45,7 @@ func (endPending) poll(x *execution) result {
 		return abort("a statement of an earlier operation had to be ended on " + s.Name + ", so the failover must be planned again")
 	case a.rounds == 0 || x.s.Now() >= a.killedAt+resendPause:
 		if a.rounds > 0 { // a killed statement goes on waiting, but the rest of its batch is skipped
-			found = append(found, holdingUp(x, s)...)
+			found = append(found, e.holdingUp(x, s)...)
 		}
 		if killer.kill(x.ctx, x.s, s.Name, dialect.Of(s), found); killer.lost != nil {
 			return abandon(killer.lost)
@@ -51,12 +55,12 @@ func (endPending) poll(x *execution) result {
 	return waitFor("a replication statement is still running on " + s.Name)
 }
 
-// holdingUp lists the connections to kill next: those that are known to block the SQL thread, and if that was in vain, all clients.
-func holdingUp(x *execution, s topology.Server) (found []clientSession) {
-	if x.lane.attempt.rounds == 1 {
-		found, _ = obstructions(x, s)
-	} else {
-		found, _, _ = sessions(x.ctx, x.s, s.Name, dialect.Of(s).ClientSessions(x.run.sessions.keep))
+// holdingUp lists the clients whose locks are in the way. The SQL thread is spared: stopping it would discard the relay log.
+func (e endPending) holdingUp(x *execution, s topology.Server) []clientSession {
+	list := dialect.Of(s).ApplierBlockers
+	if e.locked {
+		list = dialect.Of(s).ClientSessions
 	}
+	found, _, _ := sessions(x.ctx, x.s, s.Name, list(x.run.sessions.keep))
 	return found
 }
