@@ -18,38 +18,33 @@ func quickRead(x *executor.Executor, server, sql string) operation.Call {
 	return operation.Call{Server: server, SQL: sql, Limit: t.Timeout, Reads: true, Patience: max(t.Interval, t.Timeout) / 4}
 }
 
-// inspectCandidates marks, in the planner's copy, the replicas that a session has locked, as a backup does, and
-// those whose primary lock a client holds. A replica that does not answer at once counts as unlocked.
-func inspectCandidates(ctx context.Context, x *executor.Executor, c operation.Cluster) {
-	var calls []operation.Call
+// inspectCandidates marks, in the planner's copy, the replicas that a session has locked, as a backup does, those whose
+// primary lock a client holds, and those with a pending replication statement. It takes one round trip, because a
+// failover waits for it. A replica that does not answer at once counts as unlocked, and as having such a statement.
+func inspectCandidates(ctx context.Context, x *executor.Executor, c *operation.Cluster) {
 	for _, i := range c.Graph.Replicas(c.Primary, false) {
-		sv := &c.Servers[i]
 		if l := x.Snapshot.Rows[i].PrimaryLock; l.Forged() {
-			sv.ForgedLock = l.Holder.ConnectionID
-		}
-		if sv.Up() {
-			calls = append(calls, quickRead(x, sv.Name, dialect.Of(*sv).WriteLock()))
+			c.Servers[i].ForgedLock = l.Holder.ConnectionID
 		}
 	}
-	for k, a := range x.Execute(ctx, calls) {
-		c.Servers[c.Index(calls[k].Server)].Locked = isLocked(a)
-	}
-}
-
-// pendingStatements lists the replicas that are executing a replication statement of a monitor, or do not say so at once.
-func pendingStatements(ctx context.Context, x *executor.Executor, c operation.Cluster) (servers []string) {
 	var calls []operation.Call
-	for i, sv := range c.Servers {
-		if i != c.Primary && sv.Up() && sv.SameAs == "" {
-			calls = append(calls, quickRead(x, sv.Name, workload.PendingReplication))
+	for _, i := range c.Graph.Below(c.Primary, false) { // an interrupted failover can have moved a replica below another
+		if sv := &c.Servers[i]; sv.Up() {
+			calls = append(calls, quickRead(x, sv.Name, workload.PendingReplication+";"+dialect.Of(*sv).WriteLock()))
 		}
 	}
 	for k, a := range x.Execute(ctx, calls) {
-		if (a.Err != nil && a.Code == 0) || (len(a.Tables) > 0 && len(a.Tables[0].Rows) > 0) {
-			servers = append(servers, calls[k].Server)
+		sv := &c.Servers[c.Index(calls[k].Server)]
+		pending := a.Err != nil && a.Code == 0
+		if len(a.Tables) > 0 {
+			pending, a.Tables = len(a.Tables[0].Rows) > 0, a.Tables[1:]
+		} else if a.Code != 0 { // the process list needs space for a temporary table
+			a = x.Execute(ctx, []operation.Call{quickRead(x, sv.Name, dialect.Of(*sv).WriteLock())})[0]
+		}
+		if sv.Locked = isLocked(a); pending {
+			c.Pending = append(c.Pending, sv.Name)
 		}
 	}
-	return servers
 }
 
 // isLocked reads the answer to a dialect's WriteLock.

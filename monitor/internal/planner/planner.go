@@ -66,10 +66,7 @@ func (p *Planner) Prepare(ctx context.Context, x *executor.Executor, r operation
 	switch r.Kind {
 	case operation.Failover, operation.Switchover:
 		c.Servers = slices.Clone(c.Servers)
-		inspectCandidates(ctx, x, c)
-		if r.Kind == operation.Failover {
-			c.Pending = pendingStatements(ctx, x, c)
-		}
+		inspectCandidates(ctx, x, &c)
 		p.Checks.Binlogs.RefreshCandidates(ctx, x)
 		p.Checks.Describe(&c, x.Snapshot.Primary.Current)
 		if c.Primary >= 0 && c.Servers[c.Primary].Up() {
