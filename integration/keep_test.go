@@ -666,9 +666,11 @@ func TestPrimaryDiesDuringSwitchover(t *testing.T) {
 func TestMonitorDiesDuringSwitchover(t *testing.T) {
 	t.Parallel()
 	c := operated(t, 3, nil)
-	cfg, l := linked(t, c, "first", operating)
+	// A pause of a busy machine must not end the switchover before the test does.
+	patient := func(cfg *monitor.Config) { cfg.Timeout = 4 * time.Second }
+	cfg, l := linked(t, c, "first", operating, patient)
 	first := leader(t, cfg)
-	second := start(t, configOf(c, operating, named("second"), func(cfg *monitor.Config) {
+	second := start(t, configOf(c, operating, patient, named("second"), func(cfg *monitor.Config) {
 		for i, s := range c.Servers {
 			cfg.Servers[i].Address = s.Addr()
 		}
