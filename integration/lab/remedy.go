@@ -30,11 +30,6 @@ func (w *world) remedy(i int) step {
 			if time.Now().After(deadline) || ctx.Err() != nil {
 				return fmt.Errorf("%s has not rejoined, and no remedy is reported: %s", name, lack)
 			}
-			if !w.servers[i].Running() { // MySQL aborts if a commit that waits for disk space is killed
-				w.person("start of " + name + ", which had ended")
-				w.ended = time.Now()
-				return w.restart(i)(ctx)
-			}
 			v, err := w.leader(ctx)
 			if err != nil {
 				lack = err.Error()
