@@ -21,14 +21,24 @@ func TestNobodyAcknowledges(t *testing.T) {
 	require.NoError(t, w.WaitAcked(t.Context(), 100))
 	until(t, m, 10*time.Second, "it is asked", func(monitor.View) bool { return w.Snapshot().Acked > 2000 })
 	require.False(t, hasFault("commits_wait", "s1")(m.View()))
-	c.Servers[0].MustExec(t, "RESET MASTER")
+	// An acknowledgement that arrives after the reset would confirm every commit up to its old position.
+	betweenWrites(t, c.Servers[0], func() {
+		require.NoError(t, c.WaitSync(t.Context()))
+		for _, replica := range c.Servers[1:] {
+			until(t, m, time.Second, "the last acknowledgement is sent", func(monitor.View) bool {
+				return replica.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE='Waiting for master to send event'") == "1"
+			})
+		}
+		c.Servers[0].MustExec(t, "RESET MASTER")
+	})
 	v := until(t, m, 20*time.Second, "it is named", hasFault("commits_wait", "s1"))
 	require.Contains(t, faultText(v, "commits_wait"), "though semi-sync replicas are connected to it: writes are blocked")
 	require.True(t, replicates("s2", "s1")(v))
 	require.NoError(t, c.Servers[0].Kill())
-	// Commits that waited at the reset were let go on by the server, and can be on it alone.
 	v = until(t, m, 10*time.Second, "a replica takes its place", otherThan("s1"))
 	require.False(t, hasFault("commits_wait", "s1")(v))
+	w.Stop()
+	nothingLost(t, w, byName(t, c, v.Primary.Name))
 }
 
 // TestMySQLNobodyAcknowledges has commits wait for more replicas than there are.
