@@ -16,9 +16,9 @@ import (
 )
 
 // TestManyStartAtOnce starts ten monitors at the same instant, many times over.
+// It is not parallel: it keeps two cores busy, and the monitors of other tests would time out.
 func TestManyStartAtOnce(t *testing.T) {
 	suite.Extended(t) // slow
-	t.Parallel()
 	for _, n := range []int{3, 5} {
 		t.Run(fmt.Sprintf("%d servers", n), func(t *testing.T) {
 			c := testdb.NewCluster(t, n, testdb.ClusterOptions{})
@@ -44,7 +44,8 @@ func TestManyStartAtOnce(t *testing.T) {
 // tenAtOnce returns how long it took until one of ten had the majority.
 func tenAtOnce(t *testing.T, c *testdb.Cluster) time.Duration {
 	t.Helper()
-	const interval, timeout = 500 * time.Millisecond, fastTimeout
+	// Nothing here waits for the timeout, and a lease must outlast the start of fifty sessions.
+	const interval, timeout = 500 * time.Millisecond, 20 * time.Second
 	configs := make([]monitor.Config, 10)
 	for i := range configs {
 		configs[i] = configOf(c, named(fmt.Sprintf("m%d", i+1)), func(cfg *monitor.Config) { cfg.Interval, cfg.Timeout = interval, timeout })
