@@ -81,7 +81,8 @@ package)
 esac
 if grep -q '^FAIL' "$log"; then
 	printf '\nFailed:\n'
-	grep -E '^ *--- FAIL|^FAIL	|^panic:|	(Error Trace|Error|Messages):|: not within ' "$log" | cut -c 1-300
+	grep -E '^ *--- FAIL|^FAIL	|^panic:|	(Error Trace|Error|Messages):|: not within ' "$log" | cut -c 1-300 |
+		tee -a "${LOCKSTEP_FAILURES:-/dev/null}"
 	failed=1
 fi
 exit $failed
