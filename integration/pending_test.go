@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 func TestFailoverEndsPendingStatements(t *testing.T) {
@@ -20,11 +21,11 @@ func TestMySQLFailoverEndsPendingStatements(t *testing.T) {
 	endPendingStatements(t, mysqlClusterWith(t, 3, "--performance-schema=ON"))
 }
 
-// endPendingStatements has a backup hold up the batch of an earlier monitor, which would later reconnect s3 to the old primary.
-func endPendingStatements(t *testing.T, c *testdb.Cluster) {
+// holdUp has a backup on s3 hold up the batch of an earlier monitor, which would later reconnect s3 to the old primary.
+// It returns the backup's connection and the batch's result.
+func holdUp(t *testing.T, c *testdb.Cluster, batch string) (*client, <-chan error) {
 	t.Helper()
 	ctx, s3 := t.Context(), c.Servers[2]
-	m := leader(t, configOf(c, operating, slower))
 	backup := mustConnect(t, s3, testdb.RootUser)
 	_, err := backup.conn.ExecContext(ctx, readLock)
 	require.NoError(t, err)
@@ -42,14 +43,56 @@ func endPendingStatements(t *testing.T, c *testdb.Cluster) {
 	t.Cleanup(func() { _ = earlier.Close() })
 	ended := make(chan error, 1)
 	go func() {
-		_, err := earlier.ExecContext(ctx, "STOP REPLICA;START REPLICA")
+		_, err := earlier.ExecContext(ctx, batch)
 		ended <- err
 	}()
-	running("INFO LIKE 'STOP REPLICA%'")
+	running("INFO='STOP REPLICA'")
+	return backup, ended
+}
+
+func endPendingStatements(t *testing.T, c *testdb.Cluster) {
+	t.Helper()
+	m := leader(t, configOf(c, operating, slower))
+	backup, ended := holdUp(t, c, "STOP REPLICA;START REPLICA")
 
 	require.NoError(t, c.Primary().Kill())
 	until(t, m, 20*time.Second, "s2 is the primary", offers("s2"))
-	_, _ = backup.conn.ExecContext(ctx, "UNLOCK TABLES") // it may have been killed
+	_, _ = backup.conn.ExecContext(t.Context(), "UNLOCK TABLES") // it may have been killed
 	require.Error(t, <-ended, "the rest of the batch must not run")
 	until(t, m, 20*time.Second, "s3 follows", replicates("s3", "s2"))
+}
+
+func TestFailoverLeavesAKilledStop(t *testing.T) {
+	t.Parallel()
+	leaveKilledStop(t, semiSync(t, 3))
+}
+
+func TestMySQLFailoverLeavesAKilledStop(t *testing.T) {
+	t.Parallel()
+	leaveKilledStop(t, mysqlCluster(t, 3))
+}
+
+// leaveKilledStop replaces a frozen primary although the backup may not be killed. Once the batch is killed, s3 stays stopped.
+func leaveKilledStop(t *testing.T, c *testdb.Cluster) {
+	t.Helper()
+	m := leader(t, configOf(c, operating, slower, func(cfg *monitor.Config) {
+		cfg.Policy.AutoRejoin, cfg.Policy.KeepConnections = false, []string{testdb.RootUser}
+	}))
+	backup, ended := holdUp(t, c, "STOP REPLICA IO_THREAD;STOP REPLICA;START REPLICA")
+
+	require.NoError(t, c.Primary().Freeze())
+	until(t, m, 30*time.Second, "s2 is the primary", offers("s2"))
+	m.stop()
+	_, err := backup.conn.ExecContext(t.Context(), "UNLOCK TABLES")
+	require.NoError(t, err)
+	require.Error(t, <-ended)
+	s3 := c.Servers[2]
+	require.Eventually(t, func() bool {
+		return s3.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO REGEXP '^(STOP|CHANGE|START) '") == "0"
+	}, time.Minute, 20*time.Millisecond)
+	channel, err := s3.ReplicaStatus(t.Context())
+	require.NoError(t, err)
+	if channel["Master_Host"]+":"+channel["Master_Port"] != c.Servers[1].Addr() {
+		require.Equal(t, "No", channel["Slave_IO_Running"], "s3 must not reconnect to the old primary")
+	}
 }

@@ -40,7 +40,7 @@ func PlanFailover(c Cluster, p Policy, r Request) (Plan, error) {
 	f := newFailover(pl, r, k)
 	plan, err := f.plan()
 	if err == nil {
-		plan.Steps = append(f.endPendingSteps(), plan.Steps...)
+		plan.Steps = append(f.endPendingSteps(plan.Steps), plan.Steps...)
 	}
 	return plan, err
 }

@@ -187,7 +187,7 @@ func (f *failoverPlanner) rollBackPartial(s topology.Server, channel, sqlThread 
 }
 
 func (f *failoverPlanner) noReplicaAhead(server string) condition {
-	return mostAdvanced(server, f.from.Name, f.abandoned...)
+	return all(mostAdvanced(server, f.from.Name, f.abandoned...), f.noNewAcknowledger)
 }
 
 // confirmMostAdvanced is the last check before a promotion.

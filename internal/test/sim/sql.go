@@ -150,7 +150,8 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 	case sql == mariadb.EventsStatement:
 		table([]string{"EVENT_SCHEMA"})
 		return 0, nil
-	case strings.Contains(sql, "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST"), strings.HasPrefix(sql, "SELECT ID, USER, HOST, TIME "):
+	case strings.Contains(sql, "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST"), strings.HasPrefix(sql, "SELECT ID, USER, HOST, TIME "),
+		strings.HasPrefix(sql, "SELECT ID AS Id, "):
 		table([]string{"ID", "USER", "HOST"})
 		return 0, nil
 	case strings.Contains(sql, " AS head FROM information_schema.PROCESSLIST"), strings.Contains(sql, "mysql.innodb_table_stats"):

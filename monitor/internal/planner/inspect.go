@@ -3,6 +3,7 @@ package planner
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
@@ -19,26 +20,31 @@ func quickRead(x *executor.Executor, server, sql string) operation.Call {
 }
 
 // inspectCandidates marks, in the planner's copy, the replicas that a session has locked, as a backup does, those whose
-// primary lock a client holds, and those with a pending replication statement. It takes one round trip, because a
-// failover waits for it. A replica that does not answer at once counts as unlocked, and as having such a statement.
+// primary lock a client holds, and the servers with a pending replication statement. It takes one round trip, because a
+// failover waits for it. A server that does not answer at once counts as unlocked, and as having such a statement.
 func inspectCandidates(ctx context.Context, x *executor.Executor, c *operation.Cluster) {
 	for _, i := range c.Graph.Replicas(c.Primary, false) {
 		if l := x.Snapshot.Rows[i].PrimaryLock; l.Forged() {
 			c.Servers[i].ForgedLock = l.Holder.ConnectionID
 		}
 	}
+	below := c.Graph.Below(c.Primary, false)
 	var calls []operation.Call
-	for _, i := range c.Graph.Below(c.Primary, false) { // an interrupted failover can have moved a replica below another
-		if sv := &c.Servers[i]; sv.Up() {
-			calls = append(calls, quickRead(x, sv.Name, workload.PendingReplication+";"+dialect.Of(*sv).WriteLock()))
+	for i := range c.Servers {
+		switch sv := &c.Servers[i]; {
+		case i == c.Primary || !sv.Up():
+		case slices.Contains(below, i):
+			calls = append(calls, quickRead(x, sv.Name, workload.OwnStatements+";"+dialect.Of(*sv).WriteLock()))
+		case sv.SameAs == "": // a server that is being repointed still names its previous source
+			calls = append(calls, quickRead(x, sv.Name, workload.OwnStatements))
 		}
 	}
 	for k, a := range x.Execute(ctx, calls) {
-		sv := &c.Servers[c.Index(calls[k].Server)]
-		pending := a.Err != nil && a.Code == 0
+		i := c.Index(calls[k].Server)
+		sv, pending := &c.Servers[i], a.Err != nil
 		if len(a.Tables) > 0 {
-			pending, a.Tables = len(a.Tables[0].Rows) > 0, a.Tables[1:]
-		} else if a.Code != 0 { // the process list needs space for a temporary table
+			pending, a.Tables = len(workload.PendingIn(a.Tables[:1])) > 0, a.Tables[1:]
+		} else if a.Code != 0 && slices.Contains(below, i) { // the process list needs space for a temporary table
 			a = x.Execute(ctx, []operation.Call{quickRead(x, sv.Name, dialect.Of(*sv).WriteLock())})[0]
 		}
 		if sv.Locked = isLocked(a); pending {

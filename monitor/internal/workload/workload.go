@@ -54,11 +54,6 @@ type Workload struct {
 // blocks only other backups.
 const BackupProbe = "SET STATEMENT lock_wait_timeout=0 FOR BACKUP STAGE START;BACKUP STAGE END"
 
-// PendingReplication lists the connections of the monitors' account that are in a batch which may start an IO thread.
-const PendingReplication = "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST" +
-	" WHERE USER=SUBSTRING_INDEX(USER(),'@',1) AND INFO NOT LIKE '%SQL_THREAD%'" +
-	" AND INFO REGEXP '^ *((START|STOP) (SLAVE|REPLICA)|CHANGE (MASTER|REPLICATION)|SET GLOBAL rpl_semi_sync)'"
-
 // CopiesStatement lists the tables of online schema changes, which run no statement between two chunks or while they
 // are throttled. The statistics of a table that is being filled are recent; those of a leftover are not.
 const CopiesStatement = "SELECT CONCAT(database_name,'.',table_name) AS name FROM mysql.innodb_table_stats" +

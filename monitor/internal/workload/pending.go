@@ -1,0 +1,53 @@
+package workload
+
+import (
+	"regexp"
+
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+)
+
+const ownAccount = "SUBSTRING_INDEX(USER(),'@',1)"
+
+// OwnStatements lists the statements of the monitors' account, with the column names of SHOW PROCESSLIST.
+const OwnStatements = "SELECT ID AS Id, USER AS User, HOST AS Host, COMMAND AS Command, LEFT(INFO,100) AS Info" +
+	" FROM information_schema.PROCESSLIST WHERE USER=" + ownAccount + " AND INFO IS NOT NULL"
+
+// AllStatements replaces OwnStatements on a server that has no space for a temporary table.
+const AllStatements = "SHOW PROCESSLIST;SELECT " + ownAccount + " AS account"
+
+// Pending is a monitor's connection in a batch that may go on to start an IO thread. A server shows only the current statement.
+type Pending struct {
+	Client
+	// Stop is true if that statement is STOP REPLICA, and OnlyIO if it concerns only the IO thread.
+	Stop, OnlyIO bool
+	// Killed is true if the connection was killed. STOP REPLICA goes on waiting then.
+	Killed bool
+}
+
+var (
+	stopReplica  = regexp.MustCompile(start + `STOP (SLAVE|REPLICA)`)
+	beforeStart  = regexp.MustCompile(start + `((START|STOP|RESET) (SLAVE|REPLICA)|CHANGE (MASTER|REPLICATION)|SET GLOBAL (rpl_semi_sync|gtid_))`)
+	singleThread = regexp.MustCompile(`^[^;]*\b(IO|SQL)_THREAD\b`)
+)
+
+// PendingIn reads the answer to OwnStatements or AllStatements.
+func PendingIn(tables []sqlrows.Table) (out []Pending) {
+	if len(tables) == 0 {
+		return nil
+	}
+	for i := range tables[0].Rows {
+		row := tables[0].Row(i)
+		id, ok, err := row.Uint("Id")
+		user, statement, thread := row.String("User"), row.String("Info"), ""
+		if m := singleThread.FindStringSubmatch(statement); m != nil {
+			thread = m[1]
+		}
+		foreign := len(tables) > 1 && len(tables[1].Rows) > 0 && user != tables[1].Row(0).String("account")
+		if err != nil || !ok || foreign || thread == "SQL" || !beforeStart.MatchString(statement) {
+			continue
+		}
+		out = append(out, Pending{Client: Client{ID: id, User: user, Host: row.String("Host")},
+			Stop: stopReplica.MatchString(statement), OnlyIO: thread == "IO", Killed: row.String("Command") == "Killed"})
+	}
+	return out
+}
