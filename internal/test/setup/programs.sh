@@ -99,11 +99,12 @@ get_promtool() {
 }
 get_promtool
 
-# MySQL is unpacked beside what is installed, which needs root.
+# MySQL, and the MariaDB version that a test upgrades to, are unpacked beside what is installed, which needs root.
 if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1; then
 	"$(dirname "$0")/setup.sh" mysql-9.7
+	"$(dirname "$0")/setup.sh" 11.8
 else
-	say "MySQL can only be had by root on Debian or Ubuntu: if it is not there, its tests are skipped"
+	say "only root on Debian or Ubuntu can install MySQL and MariaDB 11.8: if they are missing, their tests are skipped"
 fi
 [ -n "$missing" ] || exit 0
 
