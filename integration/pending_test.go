@@ -96,3 +96,16 @@ func leaveKilledStop(t *testing.T, c *testdb.Cluster) {
 		require.Equal(t, "No", channel["Slave_IO_Running"], "s3 must not reconnect to the old primary")
 	}
 }
+
+// TestMySQLReplicaBehindAKilledStopIsFreed needs the acknowledgements of the replica on which the killed STOP stays.
+func TestMySQLReplicaBehindAKilledStopIsFreed(t *testing.T) {
+	t.Parallel()
+	c := mysqlClusterWith(t, 3, "--performance-schema=ON")
+	m := leader(t, configOf(c, operating, slower, func(cfg *monitor.Config) { cfg.Policy.AutoRejoin = false }))
+	holdUp(t, c, "STOP REPLICA IO_THREAD;STOP REPLICA;START REPLICA")
+
+	require.NoError(t, c.Primary().Freeze())
+	until(t, m, 30*time.Second, "s2 is the primary", offers("s2"))
+	c.Servers[1].MustExec(t, "INSERT INTO app.blocked VALUES (1)")
+	until(t, m, 20*time.Second, "s3 follows", replicates("s3", "s2"))
+}

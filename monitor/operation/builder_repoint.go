@@ -178,7 +178,7 @@ func (b builder) repointReplica(i int, link *topology.Replication, to topology.S
 		// With auto-position it would follow despite errant transactions, and differ unnoticed.
 		check = []Step{waitStep("check for errant transactions", s.Name, "it has no transaction that "+to.Name+" lacks", statementLimit,
 			s.Name+" has no data that "+to.Name+" lacks", noErrant(s.Name, to.Name, "it does not follow"))}
-	case link.SQL == "Yes" && link.UsesGTID:
+	case link.SQL == "Yes" && link.UsesGTID && !b.c.heldUp(&s): // behind a pending STOP, it has to be freed and started again
 		return b.redirect(i, link, to)
 	}
 	steps, err := b.follow(i, link, to, false, b.unblockApplier(i))

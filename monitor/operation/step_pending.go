@@ -14,8 +14,8 @@ import (
 type endPending struct {
 	// locked is true if a session has locked the whole server.
 	locked bool
-	// needed is true if the promotion depends on the server, so that its SQL thread must not stop unexpectedly.
-	needed bool
+	// mayStay is true if the plan works although the server's SQL thread stops at some later time.
+	mayStay bool
 }
 
 // allClientsRound is the round in which all clients are killed if the one that holds a lock cannot be identified.
@@ -29,15 +29,20 @@ func (f *failoverPlanner) endPendingSteps(others []Step) (steps []Step) {
 		}
 		needed := slices.ContainsFunc(others, func(st Step) bool { return st.Server == s.Name && !st.optional })
 		optional, limit := f.r.Force || f.from.Evidence == topology.Refused, asyncLimit+s.StopTakes
-		if optional {
+		if optional && !needed {
 			limit = statementLimit
 		}
 		after := "no earlier statement can connect " + s.Name + " to " + f.from.Name
-		st := newStep("end pending statements", s.Name, limit, after, endPending{locked: s.Locked, needed: needed})
+		st := newStep("end pending statements", s.Name, limit, after, endPending{locked: s.Locked, mayStay: !needed && f.c.heldUp(&s)})
 		st.optional = optional
 		steps = append(steps, st)
 	}
 	return steps
+}
+
+// heldUp reports whether a server has a pending statement, and a lock or a long statement that it may wait for.
+func (c Cluster) heldUp(s *topology.Server) bool {
+	return slices.Contains(c.Pending, s.Name) && occupied(s)
 }
 
 func (endPending) describe() (text, undo string) {
@@ -48,8 +53,9 @@ func (endPending) describe() (text, undo string) {
 func (e endPending) poll(x *execution) result {
 	s, a, killer := x.server(), &x.lane.attempt, &x.run.sessions
 	found, err := pendingOn(x)
-	// A killed statement goes on waiting, but the rest of its batch is skipped.
-	mayStay := !e.needed && a.rounds > 0 && onlyKilledStops(found) && receivesNothing(s)
+	// A killed STOP goes on waiting, but the rest of its batch is skipped. It ends the IO thread only after the SQL thread.
+	disconnected := s.Up() && s.ReplicationKnown && !x.c.acknowledgesTo(x.c.Index(s.Name), x.run.Plan.From)
+	harmless := e.mayStay && a.rounds > 0 && onlyKilledStops(found) && disconnected
 	switch {
 	case err != nil && !s.Up() && !x.step.optional:
 		return abort(s.Name + " has stopped answering, so the failover must be planned again")
@@ -59,9 +65,9 @@ func (e endPending) poll(x *execution) result {
 		return done("")
 	case len(found) == 0:
 		return abort("a statement of an earlier operation had to be ended on " + s.Name + ", so the failover must be planned again")
-	case mayStay && s.SentAt >= a.killedAt:
+	case harmless && s.SentAt >= a.killedAt:
 		return done("")
-	case !mayStay && (a.rounds == 0 || x.s.Now() >= a.killedAt+resendPause):
+	case !harmless && (a.rounds == 0 || x.s.Now() >= a.killedAt+resendPause):
 		if killer.kill(x.ctx, x.s, s.Name, dialect.Of(s), e.toKill(x, found)); killer.lost != nil {
 			return abandon(killer.lost)
 		}
@@ -85,9 +91,10 @@ func onlyKilledStops(found []workload.Pending) bool {
 	return !slices.ContainsFunc(found, func(p workload.Pending) bool { return !p.Stop || !p.Killed })
 }
 
-// receivesNothing must be observed: STOP REPLICA ends the IO thread only after the SQL thread.
-func receivesNothing(s topology.Server) bool {
-	return s.Up() && s.ReplicationKnown && !slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return r.IO != "No" })
+// acknowledgesTo reports whether server i is a semi-sync replica whose IO thread for a source runs or is connecting.
+func (c Cluster) acknowledgesTo(i int, source string) bool {
+	link := c.linkFrom(i, c.Index(source))
+	return c.Servers[i].SemiSync.ReplicaOn && link != nil && link.IO != "No"
 }
 
 // toKill lists the statements, and after the first round the clients whose locks are in their way. The SQL thread is
@@ -97,25 +104,25 @@ func (e endPending) toKill(x *execution, found []workload.Pending) (list []clien
 		list = append(list, clientSession{p.ID, p.String()})
 	}
 	s, round, keep := x.server(), x.lane.attempt.rounds, x.run.sessions.keep
-	waitsForLock := slices.ContainsFunc(found, func(p workload.Pending) bool { return !p.OnlyIO })
-	if round == 0 || !waitsForLock || len(s.Replication) == 0 {
+	if round == 0 || s.Writable() || len(s.Replication) == 0 {
 		return list
 	}
 	clients, _, err := sessions(x.ctx, x.s, s.Name, dialect.Of(s).ApplierBlockers(keep))
-	if round == allClientsRound && (e.locked || err != nil) {
+	waitsForLock := slices.ContainsFunc(found, func(p workload.Pending) bool { return !p.OnlyIO })
+	if round == allClientsRound && waitsForLock && (e.locked || err != nil) {
 		clients, _, _ = sessions(x.ctx, x.s, s.Name, dialect.Of(s).ClientSessions(keep))
 	}
 	return append(list, clients...)
 }
 
-// noNewAcknowledger holds unless a semi-sync replica receives from the old primary and was not set to it when the plan
-// was made. A statement that ended just before the servers were inspected can do that, and no step would stop it.
+// noNewAcknowledger holds unless a server has become a semi-sync replica of the old primary since the probe that the plan
+// is based on. A statement that ended just before the servers were inspected can do that, and no step would stop it.
 func (f *failoverPlanner) noNewAcknowledger(c Cluster, _ time.Duration) (bool, string) {
 	for i := range c.Servers {
-		s, link := &c.Servers[i], c.linkFrom(i, c.Index(f.from.Name))
-		acknowledges := f.semiSync.PrimaryOn && s.Up() && s.SemiSync.ReplicaOn && link != nil && link.IO != "No"
-		if acknowledges && f.c.linkFrom(f.c.Index(s.Name), f.c.Primary) == nil {
-			return false, s.Name + " has begun to replicate from " + f.from.Name
+		s, planned := &c.Servers[i], f.c.Index(c.Servers[i].Name)
+		known := planned >= 0 && f.c.Servers[planned].SemiSync.ReplicaOn && f.c.linkFrom(planned, f.c.Primary) != nil
+		if f.semiSync.PrimaryOn && !known && s.Up() && c.acknowledgesTo(i, f.from.Name) {
+			return false, s.Name + " has become a semi-sync replica of " + f.from.Name
 		}
 	}
 	return true, ""

@@ -19,7 +19,7 @@ func hanging(command, statement string) Answer {
 // failOverBeside runs a failover in which a statement on a server stays, although it is killed. That server has one client, 8.
 func failOverBeside(f *fake, server, statement string) *Run {
 	f.t.Helper()
-	f.sessions[server] = []uint64{8}
+	f.sessions[server], f.server(server).Activity.Applying = []uint64{8}, stuckAfter
 	f.rule(rule{server: server, sql: workload.OwnStatements, times: 1, answer: hanging("Query", statement)})
 	f.rule(rule{server: server, sql: workload.OwnStatements, answer: hanging("Killed", statement)})
 	f.rule(rule{server: server, sql: "KILL", answer: Answer{Known: true}})
@@ -42,8 +42,8 @@ func TestPendingStatementThatStays(t *testing.T) {
 		"its IO thread still acknowledges":                 {server: "s3", statement: "STOP SLAVE ''", io: "Yes", killsClients: true},
 		"a killed START may still take effect":             {server: "s3", statement: "START SLAVE ''", io: "No", killsClients: true},
 		"the successor would lose its relay log":           {server: "s2", statement: "STOP SLAVE ''", io: "No", killsClients: true},
-		"the batch may turn semi-sync on":                  {server: "s4", statement: "STOP SLAVE ''", io: "Yes", killsClients: true},
-		"no client holds up an IO thread":                  {server: "s3", statement: "STOP SLAVE '' IO_THREAD", io: "Connecting"},
+		"the batch can no longer turn semi-sync on":        {server: "s4", statement: "STOP SLAVE ''", io: "Yes", continues: true},
+		"it is queued behind a STOP of the SQL thread":     {server: "s3", statement: "STOP SLAVE '' IO_THREAD", io: "Connecting", killsClients: true},
 	} {
 		f := newFake(t, silentCluster()...)
 		f.frozen = true
@@ -70,11 +70,17 @@ func TestPendingStatementsAreReadWithoutATemporaryTable(t *testing.T) {
 
 func TestNoPromotionBesideANewAcknowledger(t *testing.T) {
 	t.Parallel()
-	f := newFake(t, server(1, silent, strong), replica(2, 1, acknowledges), replica(3, 2, acknowledges))
-	run := f.start(policy(), Request{Kind: Failover, To: "s2"})
-	f.server("s3").Replication = slices.Clone(f.server("s2").Replication)
-	f.drive(run, nil)
-	require.Equal(t, Undone, run.Record.Outcome)
-	require.Contains(t, run.Record.Detail, "s3 has begun to replicate from s1")
-	require.Equal(t, topology.Yes, f.server("s2").ReadOnly)
+	stopped := func(s *topology.Server) { s.Replication[0].IO = "No" }
+	for name, before := range map[string]topology.Server{
+		"it had another source": replica(3, 2, acknowledges),
+		"it had no semi-sync":   replica(3, 1, stopped),
+	} {
+		f := newFake(t, server(1, silent, strong), replica(2, 1, acknowledges), before)
+		run := f.start(policy(), Request{Kind: Failover, To: "s2"})
+		*f.server("s3") = replica(3, 1, acknowledges)
+		f.drive(run, nil)
+		require.Equal(t, Undone, run.Record.Outcome, name)
+		require.Contains(t, run.Record.Detail, "s3 has become a semi-sync replica of s1", name)
+		require.Equal(t, topology.Yes, f.server("s2").ReadOnly, name)
+	}
 }
