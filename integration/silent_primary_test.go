@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 func TestSilentPrimaryIsRevoked(t *testing.T) {
@@ -75,4 +76,38 @@ func revokeSilentPrimary(t *testing.T, version string) {
 	_, err = client.conn.ExecContext(write, "INSERT INTO app.late VALUES (1)")
 	require.ErrorIs(t, err, context.DeadlineExceeded, "the old primary must not confirm a write")
 	nothingLost(t, w, successor)
+}
+
+func TestStoppedSQLThreadAcknowledgesNothing(t *testing.T) {
+	t.Parallel()
+	failOverBesideStoppedSQLThread(t, semiSync(t, 3))
+}
+
+func TestMySQLStoppedSQLThreadAcknowledgesNothing(t *testing.T) {
+	t.Parallel()
+	failOverBesideStoppedSQLThread(t, mysqlCluster(t, 3))
+}
+
+// failOverBesideStoppedSQLThread stops the SQL thread of s3, as mariadb-dump --dump-slave does. Maintenance keeps
+// s3 from being repointed, so that only the steps before the promotion can disconnect it.
+func failOverBesideStoppedSQLThread(t *testing.T, c *testdb.Cluster) {
+	t.Helper()
+	old := c.Primary()
+	old.MustExec(t, "CREATE TABLE app.late (id INT PRIMARY KEY)")
+	require.NoError(t, c.WaitSync(t.Context()))
+	c.Servers[2].MustExec(t, "STOP REPLICA SQL_THREAD")
+	m := leader(t, configOf(c, operating, slower, func(cfg *monitor.Config) {
+		cfg.Servers[2].Maintenance, cfg.Policy.NoAcknowledger = true, operation.NoAcknowledgerAsync
+	}))
+	client := mustConnect(t, old, testdb.AppUser)
+
+	require.NoError(t, old.Freeze())
+	until(t, m, 30*time.Second, "s2 is the primary", offers("s2"))
+	m.stop()
+	require.NoError(t, old.Thaw())
+	write, cancel := context.WithTimeout(t.Context(), 3*time.Second) // replicas reconnect every second
+	defer cancel()
+	_, err := client.conn.ExecContext(write, "INSERT INTO app.late VALUES (1)")
+	require.ErrorIs(t, err, context.DeadlineExceeded, "the old primary must not confirm a write")
+	require.NoError(t, old.Kill())
 }

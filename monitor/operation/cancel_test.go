@@ -90,8 +90,8 @@ func TestReplicaThatWasNotReached(t *testing.T) {
 	}
 }
 
-// TestReplicasThatCannotBeTold hold a failover up no longer than one does, and are told no more
-// often because of one another.
+// TestReplicasThatCannotBeTold hold a forced failover up no longer than one does, and are told no more
+// often because of one another. Any other failover promotes nothing beside them.
 func TestReplicasThatCannotBeTold(t *testing.T) {
 	t.Parallel()
 	refuses, slow := Answer{Known: true, Err: ErrNotSent}, Answer{Err: errTest}
@@ -110,8 +110,15 @@ func TestReplicasThatCannotBeTold(t *testing.T) {
 			f.rule(rule{server: s, sql: "IO_THREAD", answer: a})
 		}
 		run := f.start(policy(), Request{Kind: Failover, To: x.to})
+		f.drive(run, nil)
+		require.False(t, run.Turned(), x.warned)
+		require.Contains(t, run.Record.Detail, "can still acknowledge commits of s1")
+
+		began := f.at
+		f.log, run = nil, f.start(policy(), Request{Kind: Failover, To: x.to, Force: true})
 		f.drive(run, run.Turned)
-		require.Less(t, f.at-start, 17*second, x.warned)
+		require.True(t, run.Turned(), x.warned)
+		require.Less(t, f.at-began, 17*second, x.warned)
 		require.Contains(t, run.Record.Warnings, "wait for other IO threads to stop on s1: "+x.warned+" may still receive")
 		require.Contains(t, run.Record.Warnings, "stop remaining semi-sync replicas on s1: "+x.warned+" may still receive")
 		told := 0

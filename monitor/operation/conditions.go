@@ -238,15 +238,6 @@ func ioStopped(connection string) func(topology.Server) bool {
 	}
 }
 
-// notAcknowledging tests whether a channel acknowledges nothing, as far as can be known.
-func notAcknowledging(connection string) func(topology.Server) bool {
-	return func(s topology.Server) bool {
-		return !s.Up() || !slices.ContainsFunc(s.Replication, func(r topology.Replication) bool {
-			return r.Name == connection && r.IO != "No" && !pausedByOperator(&r)
-		})
-	}
-}
-
 // pausedByOperator reports whether the SQL thread was stopped without an error, so that its relay log can still be applied.
 func pausedByOperator(l *topology.Replication) bool { return l.SQL != "Yes" && l.SQLErrno == 0 }
 

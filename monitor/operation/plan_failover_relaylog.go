@@ -67,7 +67,7 @@ func (f *failoverPlanner) stopAllIO(required string) []Step {
 			continue
 		}
 		if optional && (l.IO == "No" || pausedByOperator(l)) {
-			continue // with both threads stopped it would discard its relay log
+			continue // with both threads stopped it would discard its relay log: stopAcknowledgers decides later
 		}
 		stop := stopIO(s, l.Name)
 		stop.tookEffect = nil            // the waits below check it
@@ -104,7 +104,7 @@ func (f *failoverPlanner) stopAllIO(required string) []Step {
 }
 
 func stopIONudge(server string, limit time.Duration, after string, stop statement) nudge {
-	return nudge{stopIOStep(server, limit, after, stop), stop}
+	return nudge{Step: stopIOStep(server, limit, after, stop), statement: stop}
 }
 
 // allStopped waits for the effect of steps that stop IO threads, and sends them where it is missing.
@@ -135,38 +135,6 @@ func (f *failoverPlanner) waitForLocks() []Step {
 		})}
 }
 
-// stopAcknowledgers stops the semi-sync replicas that could not be stopped earlier and have returned since: what they
-// acknowledge after the promotion is lost.
-//
-// With auto_rejoin that includes the replicas of any other silent server, which may have been promoted unseen. They rejoin later.
-func (f *failoverPlanner) stopAcknowledgers(successor string) []Step {
-	if !f.semiSync.PrimaryOn {
-		return nil
-	}
-	var stops []nudge
-	for i, source := range f.c.Servers {
-		silent := i != f.c.Primary && !source.Up() && !source.Evidence.Reachable()
-		if i != f.c.Primary && (!silent || !f.pl.p.AutoRejoin) {
-			continue
-		}
-		for _, j := range f.c.Graph.Replicas(i, false) {
-			s, l := f.c.Servers[j], f.c.linkFrom(j, i)
-			exempt := s.Name == successor || s.SameAs != "" || (silent && (!s.Up() || s.Maintenance))
-			if l != nil && !exempt && stopIsSlow(s, source) {
-				stop := stopIO(s, l.Name)
-				stop.tookEffect = notAcknowledging(l.Name)
-				stops = append(stops, stopIONudge(s.Name, asyncLimit, "", stop))
-			}
-		}
-	}
-	if len(stops) == 0 {
-		return nil
-	}
-	w := allStopped("the IO thread is stopped on each of "+serversOf(stops)+" that answers and applies its relay log", stops)
-	return []Step{newStep("stop remaining semi-sync replicas", f.from.Name, asyncLimit,
-		"no replica acknowledges commits of "+f.from.Name, w).asOptional()}
-}
-
 // rollBackPartial is the nudge that discards a half-received transaction while the SQL thread is in a state, "Yes" or "No".
 // The rollback can take as long as applying did.
 func (f *failoverPlanner) rollBackPartial(s topology.Server, channel, sqlThread string) nudge {
@@ -183,11 +151,11 @@ func (f *failoverPlanner) rollBackPartial(s topology.Server, channel, sqlThread 
 			return !s.HasPart() || !ioStopped(channel)(s) || s.Replication[0].SQL != sqlThread
 		},
 	}
-	return nudge{newStep("roll back partial transaction", s.Name, f.pl.p.FailoverTimeout, after, st), st}
+	return nudge{Step: newStep("roll back partial transaction", s.Name, f.pl.p.FailoverTimeout, after, st), statement: st}
 }
 
 func (f *failoverPlanner) noReplicaAhead(server string) condition {
-	return all(mostAdvanced(server, f.from.Name, f.abandoned...), f.noNewAcknowledger)
+	return all(mostAdvanced(server, f.from.Name, f.abandoned...), f.noAcknowledger)
 }
 
 // confirmMostAdvanced is the last check before a promotion.

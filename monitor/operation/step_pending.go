@@ -2,7 +2,6 @@ package operation
 
 import (
 	"slices"
-	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -91,12 +90,6 @@ func onlyKilledStops(found []workload.Pending) bool {
 	return !slices.ContainsFunc(found, func(p workload.Pending) bool { return !p.Stop || !p.Killed })
 }
 
-// acknowledgesTo reports whether server i is a semi-sync replica whose IO thread for a source runs or is connecting.
-func (c Cluster) acknowledgesTo(i int, source string) bool {
-	link := c.linkFrom(i, c.Index(source))
-	return c.Servers[i].SemiSync.ReplicaOn && link != nil && link.IO != "No"
-}
-
 // toKill lists the statements, and after the first round the clients whose locks are in their way. The SQL thread is
 // spared, because stopping it would discard the relay log. So are the clients of a former primary, whose commits may be waiting.
 func (e endPending) toKill(x *execution, found []workload.Pending) (list []clientSession) {
@@ -113,17 +106,4 @@ func (e endPending) toKill(x *execution, found []workload.Pending) (list []clien
 		clients, _, _ = sessions(x.ctx, x.s, s.Name, dialect.Of(s).ClientSessions(keep))
 	}
 	return append(list, clients...)
-}
-
-// noNewAcknowledger holds unless a server has become a semi-sync replica of the old primary since the probe that the plan
-// is based on. A statement that ended just before the servers were inspected can do that, and no step would stop it.
-func (f *failoverPlanner) noNewAcknowledger(c Cluster, _ time.Duration) (bool, string) {
-	for i := range c.Servers {
-		s, planned := &c.Servers[i], f.c.Index(c.Servers[i].Name)
-		known := planned >= 0 && f.c.Servers[planned].SemiSync.ReplicaOn && f.c.linkFrom(planned, f.c.Primary) != nil
-		if f.semiSync.PrimaryOn && !known && s.Up() && c.acknowledgesTo(i, f.from.Name) {
-			return false, s.Name + " has become a semi-sync replica of " + f.from.Name
-		}
-	}
-	return true, ""
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // hanging is a process list with a statement of the monitors' account.
@@ -66,21 +65,4 @@ func TestPendingStatementsAreReadWithoutATemporaryTable(t *testing.T) {
 	f.rule(rule{sql: workload.AllStatements, answer: hanging("Killed", "STOP SLAVE ''")})
 	require.False(t, failOverBeside(f, "s3", "").Ended())
 	require.Contains(t, strings.Join(f.log, "\n"), "s3: KILL")
-}
-
-func TestNoPromotionBesideANewAcknowledger(t *testing.T) {
-	t.Parallel()
-	stopped := func(s *topology.Server) { s.Replication[0].IO = "No" }
-	for name, before := range map[string]topology.Server{
-		"it had another source": replica(3, 2, acknowledges),
-		"it had no semi-sync":   replica(3, 1, stopped),
-	} {
-		f := newFake(t, server(1, silent, strong), replica(2, 1, acknowledges), before)
-		run := f.start(policy(), Request{Kind: Failover, To: "s2"})
-		*f.server("s3") = replica(3, 1, acknowledges)
-		f.drive(run, nil)
-		require.Equal(t, Undone, run.Record.Outcome, name)
-		require.Contains(t, run.Record.Detail, "s3 has become a semi-sync replica of s1", name)
-		require.Equal(t, topology.Yes, f.server("s2").ReadOnly, name)
-	}
 }

@@ -34,11 +34,13 @@ type wait struct {
 type nudge struct {
 	Step
 	statement statement
+	// unless is true while the statement must not be sent, and is not waited for; nil for never.
+	unless func(Cluster) bool
 }
 
 func (n nudge) tookEffect(c Cluster) bool {
 	s, _ := c.server(n.Server)
-	return n.statement.tookEffect(s)
+	return n.statement.tookEffect(s) || (n.unless != nil && n.unless(c))
 }
 
 // waitStep is a step that waits for a condition, and needs nothing else.

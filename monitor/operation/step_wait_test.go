@@ -15,7 +15,7 @@ func TestWhatAWaitHasSentIsRolledBack(t *testing.T) {
 	stop.undo = []string{"START SLAVE '' IO_THREAD"}
 	never := func(Cluster, time.Duration) (bool, string) { return false, "not yet" }
 	waiting := newStep("wait", "s2", time.Minute, "", wait{
-		what: "nothing", until: never, nudges: []nudge{{newStep("stop", "s2", time.Minute, "", stop), stop}},
+		what: "nothing", until: never, nudges: []nudge{{Step: newStep("stop", "s2", time.Minute, "", stop), statement: stop}},
 	})
 	run := Start("op-1", Plan{Kind: Failover, From: "s1", To: "s2", Steps: []Step{waiting}}, policy(), Request{Kind: Failover}, f)
 	f.drive(run, func() bool { return f.server("s2").Replication[0].IO == "No" })

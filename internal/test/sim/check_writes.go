@@ -78,7 +78,6 @@ func (k *checker) missing(p publication, w *write) (fault string) {
 		case !m.reaches(y) && k.excuses(p1Unreachable):
 		case p.decided-m.conns[y.index].upSince < 2*m.timing.Interval+m.timing.Timeout && k.excuses(p1LateReturn):
 		case y == w.on && !m.sawReplicated(w) && k.excuses(p1OnlyOnWriter):
-		case p.before != s && y.applierStopped() && k.excuses(p1StoppedApplier):
 		default:
 			return y.name + " has it"
 		}
@@ -103,12 +102,6 @@ func (k *checker) strand(s *server) {
 	for _, w := range s.data.rows {
 		w.stranded = true
 	}
-}
-
-// applierStopped reports whether an operator has stopped the SQL thread. A failover leaves the IO thread of
-// such a replica running, because stopping both would discard the relay log.
-func (s *server) applierStopped() bool {
-	return slices.ContainsFunc(s.links, func(l *source) bool { return l.byPerson && !l.sql })
 }
 
 // promptly is the longest time that a write takes to reach a healthy server's binary log.
@@ -195,7 +188,6 @@ func (k *checker) acked(w *write, by *server) {
 	case w.on.opened:
 		k.excuse(p1Unmanaged)
 	case inFlight && by.forgot[w.gtid] && k.excuses(p1RelayLog): // the replica crashed while its acknowledgement waited at the frozen primary
-	case by.applierStopped() && k.excuses(p1StoppedApplier):
 	case reconnected:
 		k.excuse(p1RestartedReplica)
 	case (inFlight || w.direct) && k.away[by] && w.unseenAcknowledger():

@@ -37,7 +37,6 @@ var (
 	p1LateReturn       = exemptUnprepared("P1", "late-return", 0.5)
 	p1OnlyOnWriter     = exemptUnprepared("P1", "only-on-writer", 1)
 	p1RelayLog         = exemptUnprepared("P1", "relay-log-lost", 0.25)
-	p1StoppedApplier   = exemptUnprepared("P1", "stopped-applier", 0.25)
 	p1MissedReplica    = exempt("P1", "missed-replica", 0.25)
 	p1RestartedReplica = exempt("P1", "restarted-replica", 0.25)
 	p1MissedPromotion  = exemptUnprepared("P1", "missed-promotion", 0.25)

@@ -76,7 +76,7 @@ var coreMutants = []mutant{
 	}},
 	{"no replica acknowledges commits of another silent server",
 		test{operation, "TestReplicaOfAnotherSilentServerIsStoppedBeforeThePromotion"}, []edit{
-			{"monitor/operation/plan_failover_relaylog.go", "(!silent || !f.pl.p.AutoRejoin)", "(!silent || true)"},
+			{"monitor/operation/plan_failover_acknowledgers.go", "(!silent || !f.pl.p.AutoRejoin)", "(!silent || true)"},
 		}},
 	{"a server followed through a silent one only is not the primary", test{topology, "TestFirstChoice"}, []edit{
 		{"topology/primary.go", "len(names) > near {", "len(names) > 1<<40 {"},

@@ -17,6 +17,18 @@ var busyMutants = []mutant{
 	{"only a connected semi-sync replica justifies a release", test{repair, "TestCommitsAreReleasedOnlyIfAReplicaHasThem"}, []edit{
 		{lostAcks, "topology.Acknowledgers(in.Servers, in.Graph, primary)", "in.Graph.Replicas(primary, false)"},
 	}},
+	{"no promotion while a replica can acknowledge", test{operation, "TestNoPromotionBesideAnAcknowledger"}, []edit{
+		{"monitor/operation/plan_failover_relaylog.go", ", f.noAcknowledger)", ")"},
+	}},
+	{"a stopped SQL thread does not keep a replica acknowledging", test{operation, "TestReplicaWithAStoppedSQLThreadStopsAcknowledging"}, []edit{
+		{"monitor/operation/plan_failover_acknowledgers.go", "return !f.k.lossy && c.isBehind(c.Index(successor), i)", "return true"},
+	}},
+	{"a relay log that the successor lacks is kept", test{operation, "TestRelayLogThatTheSuccessorLacksIsKept"}, []edit{
+		{"monitor/operation/plan_failover_acknowledgers.go", "return !f.k.lossy && c.isBehind(c.Index(successor), i)", "return false"},
+	}},
+	{"a killed STOP stays only on a disconnected replica", test{operation, "TestPendingStatementThatStays"}, []edit{
+		{"monitor/operation/step_pending.go", "onlyKilledStops(found) && disconnected", "onlyKilledStops(found) && (disconnected || true)"},
+	}},
 	{"a crash loop loses nothing that the primary still has", test{sim, "TestCrashLoopLosesNothingThatThePrimaryStillHas"}, []edit{
 		{"monitor/operation/plan_failover_checks.go", "f.checkLoopingPrimary(s.donor)", ""},
 	}},

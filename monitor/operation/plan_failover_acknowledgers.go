@@ -1,0 +1,96 @@
+package operation
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// stopAcknowledgers stops the semi-sync replicas that could not be stopped earlier, because they did not answer or
+// their SQL thread was stopped: what they acknowledge after the promotion is lost.
+//
+// With auto_rejoin that includes the replicas of any other silent server, which may have been promoted unseen. They rejoin later.
+func (f *failoverPlanner) stopAcknowledgers(successor string) []Step {
+	if !f.semiSync.PrimaryOn {
+		return nil
+	}
+	var stops []nudge
+	for i, source := range f.c.Servers {
+		silent := i != f.c.Primary && !source.Up() && !source.Evidence.Reachable()
+		if i != f.c.Primary && (!silent || !f.pl.p.AutoRejoin) {
+			continue
+		}
+		for _, j := range f.c.Graph.Replicas(i, false) {
+			s, l := f.c.Servers[j], f.c.linkFrom(j, i)
+			exempt := s.Name == successor || s.SameAs != "" || (silent && (!s.Up() || s.Maintenance))
+			if l != nil && !exempt && stopIsSlow(s, source) {
+				stop := stopIO(s, l.Name)
+				stop.tookEffect = notReceiving(l.Name)
+				n := stopIONudge(s.Name, asyncLimit, "", stop)
+				n.unless = f.keepsRelayLog(s.Name, source, successor)
+				stops = append(stops, n)
+			}
+		}
+	}
+	if len(stops) == 0 {
+		return nil
+	}
+	w := allStopped("the IO thread is stopped on each of "+serversOf(stops)+" that answers and can acknowledge", stops)
+	return []Step{newStep("stop remaining semi-sync replicas", f.from.Name, asyncLimit,
+		"no replica acknowledges commits of "+f.from.Name, w).asOptional()}
+}
+
+// notReceiving tests whether the IO thread of a channel is stopped, as far as can be known.
+func notReceiving(channel string) func(topology.Server) bool {
+	return func(s topology.Server) bool {
+		return !s.Up() || !slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return r.Name == channel && r.IO != "No" })
+	}
+}
+
+// keepsRelayLog tests whether the IO thread of a replica must go on running. If its SQL thread is stopped, as some
+// backups do, stopping the IO thread too would discard the relay log.
+func (f *failoverPlanner) keepsRelayLog(replica string, source topology.Server, successor string) func(Cluster) bool {
+	return func(c Cluster) bool {
+		c = c.withPrimary(source.Name)
+		i := c.Index(replica)
+		switch link := c.linkFrom(i, c.Primary); {
+		case link == nil || !pausedByOperator(link):
+			return false
+		case !c.Servers[i].SemiSync.ReplicaOn || source.Evidence == topology.Refused:
+			return true // it acknowledges nothing
+		}
+		return !f.k.lossy && c.isBehind(c.Index(successor), i) // the last check then ends the failover
+	}
+}
+
+// acknowledgesTo reports whether server i is a semi-sync replica whose IO thread for a source runs or is connecting.
+func (c Cluster) acknowledgesTo(i int, source string) bool {
+	link := c.linkFrom(i, c.Index(source))
+	return c.Servers[i].SemiSync.ReplicaOn && link != nil && link.IO != "No"
+}
+
+// noAcknowledger holds unless a replica that answers could still let the old primary confirm a commit. The steps that
+// stop replicas may have timed out, and they know only the replicas that the plan has seen.
+func (f *failoverPlanner) noAcknowledger(c Cluster, _ time.Duration) (bool, string) {
+	if !f.semiSync.PrimaryOn || f.r.Force || f.from.Up() || f.from.Evidence == topology.Refused {
+		return true, ""
+	}
+	for i := range c.Servers {
+		s := &c.Servers[i]
+		if s.Up() && s.ReplicationKnown && s.SameAs == "" && c.acknowledgesTo(i, f.from.Name) && !f.stopsAfterConnecting(c, i) {
+			return false, s.Name + " can still acknowledge commits of " + f.from.Name + ": stop its IO thread"
+		}
+	}
+	return true, ""
+}
+
+// stopsAfterConnecting reports whether the STOP that the plan has sent to replica i only waits for a connection attempt.
+// That can take a minute, and the IO thread receives nothing afterwards.
+func (f *failoverPlanner) stopsAfterConnecting(c Cluster, i int) bool {
+	s := &c.Servers[i]
+	planned := f.c.Index(s.Name)
+	return dialect.Of(*s).StopAwaitsConnect() && !occupied(s) && c.linkFrom(i, c.Index(f.from.Name)).IO != "Yes" &&
+		planned >= 0 && f.c.acknowledgesTo(planned, f.from.Name)
+}
