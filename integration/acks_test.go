@@ -21,6 +21,20 @@ func TestNobodyAcknowledges(t *testing.T) {
 	require.NoError(t, w.WaitAcked(t.Context(), 100))
 	until(t, m, 10*time.Second, "it is asked", func(monitor.View) bool { return w.Snapshot().Acked > 2000 })
 	require.False(t, hasFault("commits_wait", "s1")(m.View()))
+	resetBinaryLog(t, c, m)
+	v := until(t, m, 20*time.Second, "it is named", hasFault("commits_wait", "s1"))
+	require.Contains(t, faultText(v, "commits_wait"), "though semi-sync replicas are connected to it: writes are blocked")
+	require.True(t, replicates("s2", "s1")(v))
+	require.NoError(t, c.Servers[0].Kill())
+	v = until(t, m, 10*time.Second, "a replica takes its place", otherThan("s1"))
+	require.False(t, hasFault("commits_wait", "s1")(v))
+	w.Stop()
+	nothingLost(t, w, byName(t, c, v.Primary.Name))
+}
+
+// resetBinaryLog leaves the replicas of s1 connected, and waiting for a position that its new log has yet to reach.
+func resetBinaryLog(t *testing.T, c *testdb.Cluster, m running) {
+	t.Helper()
 	// An acknowledgement that arrives after the reset would confirm every commit up to its old position.
 	betweenWrites(t, c.Servers[0], func() {
 		require.NoError(t, c.WaitSync(t.Context()))
@@ -31,14 +45,6 @@ func TestNobodyAcknowledges(t *testing.T) {
 		}
 		c.Servers[0].MustExec(t, "RESET MASTER")
 	})
-	v := until(t, m, 20*time.Second, "it is named", hasFault("commits_wait", "s1"))
-	require.Contains(t, faultText(v, "commits_wait"), "though semi-sync replicas are connected to it: writes are blocked")
-	require.True(t, replicates("s2", "s1")(v))
-	require.NoError(t, c.Servers[0].Kill())
-	v = until(t, m, 10*time.Second, "a replica takes its place", otherThan("s1"))
-	require.False(t, hasFault("commits_wait", "s1")(v))
-	w.Stop()
-	nothingLost(t, w, byName(t, c, v.Primary.Name))
 }
 
 // TestMySQLNobodyAcknowledges has commits wait for more replicas than there are.
@@ -78,4 +84,24 @@ func TestMySQLRejoinWhileCommitsWait(t *testing.T) {
 	until(t, m, 20*time.Second, "it is joined", replicates("s2", "s1"))
 	p.MustExec(t, "INSERT INTO app.t VALUES (2)") // what the replica has is not sent again, and so not acknowledged
 	require.NoError(t, <-written)
+}
+
+// TestWriteProbesDoNotPileUp keeps a primary whose commits hang although it counts a replica. Each probe that waits for
+// its binary log holds a connection until they end.
+func TestWriteProbesDoNotPileUp(t *testing.T) {
+	t.Parallel()
+	c := semiSync(t, 3)
+	p := c.Primary()
+	p.MustExec(t, "CREATE DATABASE lockstep", "CREATE TABLE lockstep.heartbeat (id INT PRIMARY KEY, at DATETIME(6))")
+	m := leader(t, configOf(c, operating, func(cfg *monitor.Config) {
+		cfg.Policy.AutoFailover, cfg.Policy.WriteProbe = false, "lockstep.heartbeat"
+	}))
+	w := writing(t, c, m)
+	require.NoError(t, w.WaitAcked(t.Context(), 500))
+	resetBinaryLog(t, c, m)
+	until(t, m, 20*time.Second, "it does not write", func(v monitor.View) bool { return v.Operations.Failed })
+	never(t, m, 8*m.Timing().Timeout, "it writes again", func(v monitor.View) bool { return !v.Operations.Failed })
+	hung := p.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO='SHOW MASTER STATUS'")
+	require.Contains(t, []string{"2", "3", "4"}, hung, "the check of the settings can add one")
+	require.NoError(t, p.Kill())
 }

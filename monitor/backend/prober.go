@@ -60,6 +60,8 @@ type prober struct {
 	// shut is why the server gave no connection beside the one that holds the locks when it
 	// was asked last, nil where it did.
 	shut atomic.Pointer[error]
+	// binlogStalled is set if the last write probe got no answer about the binary log.
+	binlogStalled atomic.Bool
 	// standings are written by InspectLocks.
 	standings atomic.Pointer[standings]
 

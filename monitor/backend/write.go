@@ -141,7 +141,11 @@ func (f *Fleet) probeWrite(ctx context.Context, server, sql, binlog string) erro
 		s.close()
 		return err
 	}
-	if _, err = s.Query(write, binlog); err != nil {
+	if p.binlogStalled.Load() {
+		awaitHungProbes(write, s, binlog)
+	}
+	_, err = s.Query(write, binlog)
+	if p.binlogStalled.Store(err != nil); err != nil {
 		s.close()
 		if stalled(err) {
 			return fmt.Errorf("%w (%v): a commit holds the binary log, %s got no answer", ErrWriteStalled, f.cfg.Timing.Timeout, binlog)
@@ -150,4 +154,22 @@ func (f *Fleet) probeWrite(ctx context.Context, server, sql, binlog string) erro
 	}
 	s.goodbye()
 	return nil
+}
+
+// maxHungProbes bounds the sessions that wait for the binary log. Neither KILL nor closing the connection ends them.
+const maxHungProbes = 3
+
+// awaitHungProbes waits, at most until ctx ends, while too many sessions are executing a statement.
+func awaitHungProbes(ctx context.Context, s *session, statement string) {
+	for {
+		tables, err := s.Query(ctx, "SELECT ID FROM information_schema.PROCESSLIST WHERE INFO='"+statement+"'")
+		if err != nil || len(tables) == 0 || len(tables[0].Rows) < maxHungProbes {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(200 * time.Millisecond):
+		}
+	}
 }
