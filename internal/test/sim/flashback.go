@@ -20,6 +20,8 @@ type undoing struct {
 	reversed []*write
 	// unverified is set from then until the rows have been compared, or the data replaced.
 	unverified bool
+	// compareFails makes the comparison fail at once, as a full tmpdir does.
+	compareFails bool
 }
 
 // HasFile reports whether a salvage file is on this monitor's host.
@@ -40,6 +42,8 @@ func (m *instance) Flashback(ctx context.Context, o operation.FlashbackOrder, se
 				a.err = errors.New("transactions were committed after they had been checked")
 			case o.Task == operation.TaskInspect, o.Task == operation.TaskSave:
 				found = s.examine(m, o)
+			case o.Task == operation.TaskCompare && s.undoing.compareFails:
+				a.err = errors.New("no space left on device")
 			case o.Task == operation.TaskCompare:
 				found.Obstacle, again = s.compareRows(m.c.byName(o.Primary.Name))
 			case !held && session != 0:

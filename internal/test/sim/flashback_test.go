@@ -92,6 +92,18 @@ func TestFlashbackMismatchNeedsARebuild(t *testing.T) {
 	require.False(t, old.links[0].io, "it must not be the only one to acknowledge a commit")
 }
 
+func TestFailedFlashbackIsRepeatedAfterAPause(t *testing.T) {
+	t.Parallel()
+	c, old, _ := returningPrimary(t, func(old *server) { old.undoing.compareFails = true })
+	require.True(t, c.watchUnverified(t, old, 15*time.Second, c.flashbackAt("compare rows")))
+	require.False(t, c.watchUnverified(t, old, 15*time.Second, c.allHealthy))
+	attempts := slices.DeleteFunc(c.leader().Operations(), func(r operation.Record) bool { return r.Kind != operation.Flashback })
+	require.Len(t, attempts, 2)
+
+	old.undoing.compareFails = false
+	require.True(t, c.watchUnverified(t, old, 30*time.Second, c.allHealthy))
+}
+
 // A privileged client reconnects and commits between the disconnection and the save.
 func TestFlashbackNoticesAWriteAfterTheDisconnection(t *testing.T) {
 	t.Parallel()

@@ -153,7 +153,7 @@ func (h *Healer) checkAutomatic(s *snapshot.Snapshot, name string, found operati
 // startFlashback starts or continues a flashback without an operator, once the server has been inspected.
 func (h *Healer) startFlashback(ctx context.Context, x *executor.Executor, name string) {
 	s, f := x.Snapshot, h.flashback(name)
-	if s.Now < f.retryAt {
+	if f.run != nil || s.Now < f.retryAt { // a run that has just failed has yet to set the pause
 		return
 	}
 	r := operation.Request{Kind: operation.Flashback, To: name, Automatic: true}
