@@ -233,7 +233,7 @@ func refusedWithoutTLS(r topology.Replication) bool {
 // stopIsSlow reports whether the IO thread of s may take seconds to stop. A semi-sync replica reconnects to its source to
 // end its session there, and some versions wait for a connection attempt.
 func stopIsSlow(s, source topology.Server) bool {
-	return !source.Up() && (s.SemiSync.ReplicaOn || dialect.Of(s).StopAwaitsConnect())
+	return !source.Up() && (mayAcknowledge(s) || dialect.Of(s).StopAwaitsConnect())
 }
 
 // addressFor is the address by which replicas reach a server.

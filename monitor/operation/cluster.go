@@ -38,6 +38,8 @@ type Cluster struct {
 	Lingering map[string]uint64
 	// Pending are the replicas on which a replication statement of an earlier operation may still be running.
 	Pending []string
+	// PrimaryDead is true if the primary's process is known to have ended: see Verdict.Dead.
+	PrimaryDead bool
 	// Stopped are the servers on which an operation of this monitor that failed may have
 	// stopped replication.
 	Stopped []string

@@ -17,6 +17,7 @@ func (f *failoverPlanner) stopAcknowledgers(successor string) []Step {
 		return nil
 	}
 	var stops []nudge
+	limit := asyncLimit
 	for i, source := range f.c.Servers {
 		silent := i != f.c.Primary && !source.Up() && !source.Evidence.Reachable()
 		if i != f.c.Primary && (!silent || !f.pl.p.AutoRejoin) {
@@ -27,7 +28,12 @@ func (f *failoverPlanner) stopAcknowledgers(successor string) []Step {
 			exempt := s.Name == successor || s.SameAs != "" || (silent && (!s.Up() || s.Maintenance))
 			if l != nil && !exempt && stopIsSlow(s, source) {
 				stop := stopIO(s, l.Name)
-				stop.tookEffect = notReceiving(l.Name)
+				if stop.tookEffect = notReceiving(l.Name); i == f.c.Primary && pausedByOperator(l) && l.IO != "No" {
+					stop.undo = []string{dialect.Of(s).StartReceiving(l.Name)} // no repair starts it beside a stopped SQL thread
+				}
+				if f.mayConfirm() && mayAcknowledge(s) {
+					limit = max(limit, asyncLimit+s.StopTakes)
+				}
 				n := stopIONudge(s.Name, asyncLimit, "", stop)
 				n.unless = f.keepsRelayLog(s.Name, source, successor)
 				stops = append(stops, n)
@@ -38,7 +44,7 @@ func (f *failoverPlanner) stopAcknowledgers(successor string) []Step {
 		return nil
 	}
 	w := allStopped("the IO thread is stopped on each of "+serversOf(stops)+" that answers and can acknowledge", stops)
-	return []Step{newStep("stop remaining semi-sync replicas", f.from.Name, asyncLimit,
+	return []Step{newStep("stop remaining semi-sync replicas", f.from.Name, limit,
 		"no replica acknowledges commits of "+f.from.Name, w).asOptional()}
 }
 
@@ -58,39 +64,43 @@ func (f *failoverPlanner) keepsRelayLog(replica string, source topology.Server, 
 		switch link := c.linkFrom(i, c.Primary); {
 		case link == nil || !pausedByOperator(link):
 			return false
-		case !c.Servers[i].SemiSync.ReplicaOn || source.Evidence == topology.Refused:
-			return true // it acknowledges nothing
+		case !mayAcknowledge(c.Servers[i]):
+			return true
+		case f.c.PrimaryDead && c.purgedFor(i, c.Servers[c.Index(successor)]) != "":
+			return true // it could not follow the successor without it
+		case f.k.lossy || slices.Contains(f.abandoned, replica):
+			return false
 		}
-		return !f.k.lossy && c.isBehind(c.Index(successor), i) // the last check then ends the failover
+		return c.isBehind(c.Index(successor), i) // the last check then ends the failover
 	}
+}
+
+// mayAcknowledge also holds for a replica on which semi-sync was turned off while its IO thread ran.
+func mayAcknowledge(s topology.Server) bool {
+	return s.SemiSync.ReplicaOn || s.SemiSync.ReplicaStatus == topology.Yes
 }
 
 // acknowledgesTo reports whether server i is a semi-sync replica whose IO thread for a source runs or is connecting.
 func (c Cluster) acknowledgesTo(i int, source string) bool {
 	link := c.linkFrom(i, c.Index(source))
-	return c.Servers[i].SemiSync.ReplicaOn && link != nil && link.IO != "No"
+	return mayAcknowledge(c.Servers[i]) && link != nil && link.IO != "No"
+}
+
+// mayConfirm reports whether the old primary could go on to confirm commits that a replica acknowledges.
+func (f *failoverPlanner) mayConfirm() bool {
+	return f.semiSync.PrimaryOn && !f.from.Up() && !f.c.PrimaryDead
 }
 
 // noAcknowledger holds unless a replica that answers could still let the old primary confirm a commit. The steps that
 // stop replicas may have timed out, and they know only the replicas that the plan has seen.
 func (f *failoverPlanner) noAcknowledger(c Cluster, _ time.Duration) (bool, string) {
-	if !f.semiSync.PrimaryOn || f.r.Force || f.from.Up() || f.from.Evidence == topology.Refused {
+	if !f.mayConfirm() || c.PrimaryDead || f.r.Force {
 		return true, ""
 	}
 	for i := range c.Servers {
-		s := &c.Servers[i]
-		if s.Up() && s.ReplicationKnown && s.SameAs == "" && c.acknowledgesTo(i, f.from.Name) && !f.stopsAfterConnecting(c, i) {
+		if s := &c.Servers[i]; s.Up() && s.ReplicationKnown && s.SameAs == "" && c.acknowledgesTo(i, f.from.Name) {
 			return false, s.Name + " can still acknowledge commits of " + f.from.Name + ": stop its IO thread"
 		}
 	}
 	return true, ""
-}
-
-// stopsAfterConnecting reports whether the STOP that the plan has sent to replica i only waits for a connection attempt.
-// That can take a minute, and the IO thread receives nothing afterwards.
-func (f *failoverPlanner) stopsAfterConnecting(c Cluster, i int) bool {
-	s := &c.Servers[i]
-	planned := f.c.Index(s.Name)
-	return dialect.Of(*s).StopAwaitsConnect() && !occupied(s) && c.linkFrom(i, c.Index(f.from.Name)).IO != "Yes" &&
-		planned >= 0 && f.c.acknowledgesTo(planned, f.from.Name)
 }

@@ -67,11 +67,11 @@ func cooldown(state *store.State, p *operation.Policy, now time.Duration) string
 // Verdict returns the result of the last Detect.
 func (c *Controller) Verdict() operation.Verdict { return c.verdict }
 
-// Describe adds what the replicas are known to have received to a planner's input.
+// Describe adds what is known of the primary, and of what its replicas have received, to a planner's input.
 func (c *Controller) Describe(cluster *operation.Cluster, primary string) {
 	cluster.Had, cluster.Past = c.detector.Had(), c.past(primary)
 	cluster.Logging, cluster.Gaps = c.detector.Logging(), c.receipts.Gaps(primary)
-	cluster.ApplyRates = c.detector.ApplyRates()
+	cluster.ApplyRates, cluster.PrimaryDead = c.detector.ApplyRates(), c.verdict.Dead
 	cluster.Revocation.ForeignMonitors = c.env.ForeignMonitors || c.revocation.foreignHolder
 }
 

@@ -73,6 +73,7 @@ var coreMutants = []mutant{
 	}},
 	{"no replica acknowledges what a hung primary still commits", test{sim, "TestReplicaThatComesBackAcknowledgesNothing"}, []edit{
 		{"monitor/operation/plan_failover_relaylog.go", "f.waitForLocks(), f.stopAcknowledgers(s.Name))", "f.waitForLocks())"},
+		{"monitor/operation/plan_failover_acknowledgers.go", "if !f.mayConfirm() || c.PrimaryDead", "if true || c.PrimaryDead"},
 	}},
 	{"no replica acknowledges commits of another silent server",
 		test{operation, "TestReplicaOfAnotherSilentServerIsStoppedBeforeThePromotion"}, []edit{
