@@ -236,3 +236,26 @@ func TestMySQLFullDiskIsRecognized(t *testing.T) {
 	go func() { _ = c.Primary().Exec(t.Context(), "INSERT INTO app.filler VALUES (REPEAT('x', 3000000))") }() // it waits until the test ends
 	until(t, m, 10*time.Second, "the fault", hasFault("disk_full", "s1"))
 }
+
+// TestSilentPrimaryBesideAFullDisk needs the IO thread of a semi-sync replica to stop while its SQL thread waits for space.
+func TestSilentPrimaryBesideAFullDisk(t *testing.T) {
+	t.Parallel()
+	showsFullDisk(t)
+	dir := smallDisk(t, "6m")
+	c := operated(t, 3, func(i int, o *testdb.Options) {
+		if o.ExtraArgs = append(o.ExtraArgs, testdb.SemiSyncArgs("")...); i == 1 {
+			o.ExtraArgs = append(o.ExtraArgs, "--log-bin="+dir+"/binlog")
+		}
+	})
+	require.NoError(t, c.EnableSemiSync(t.Context()))
+	c.Primary().MustExec(t, "CREATE TABLE app.filler (x LONGBLOB)")
+	require.NoError(t, <-fill(t, c))
+	require.NoError(t, c.WaitSync(t.Context(), c.Servers[2]))
+	require.Eventually(t, func() bool {
+		return c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE '%free space%'") != "0"
+	}, time.Minute, 50*time.Millisecond)
+	m := leader(t, configOf(c, operating, slower))
+
+	require.NoError(t, c.Primary().Freeze())
+	until(t, m, 20*time.Second, "s3 is the primary", offers("s3"))
+}
