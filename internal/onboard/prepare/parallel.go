@@ -8,8 +8,16 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// appliers is high because they share their flushes: with sync_binlog=1, four fall behind eight writers.
-const appliers = 8
+// mySQLDefaultAppliers is the default as of 8.0.27.
+const mySQLDefaultAppliers = 4
+
+// appliers is high because they share their flushes: with sync_binlog=1, half as many fall behind eight writers.
+func (f *Facts) appliers() int {
+	if f.mySQL() {
+		return 16
+	}
+	return 8
+}
 
 func (f *Facts) appliersVariable() string {
 	if f.mySQL() {
@@ -21,24 +29,32 @@ func (f *Facts) appliersVariable() string {
 // parallel lists the settings with which a server applies transactions in parallel and commits them in the source's
 // order. A failover has to wait for the successor's backlog. A number of appliers that the operator chose is kept.
 func (p *planner) parallel(s *Facts) []setting {
-	count := s.appliersVariable()
+	count, wanted := s.appliersVariable(), strconv.Itoa(s.appliers())
 	switch n := s.number(count); {
-	case n > 1 && s.mySQL(): // the default, or persisted
+	case s.parallelByDefault() && (n == s.appliers() || s.hasDefaultAppliers() && p.notParallel(s) == ""):
+		return []setting{{count, wanted}}
+	case n > 1 && s.mySQL(): // it persists its settings
 		return nil
 	case n > 1:
 		return []setting{{count, strconv.Itoa(n)}}
 	case s.choseOneApplier() || p.notParallel(s) != "":
 		return nil
 	case s.mySQL():
-		return []setting{{s.term("slave_parallel_type"), "LOGICAL_CLOCK"}, {s.term("slave_preserve_commit_order"), "ON"}, {count, strconv.Itoa(appliers)}}
+		return []setting{{s.term("slave_parallel_type"), "LOGICAL_CLOCK"}, {s.term("slave_preserve_commit_order"), "ON"}, {count, wanted}}
 	}
-	return []setting{{count, strconv.Itoa(appliers)}}
+	return []setting{{count, wanted}}
+}
+
+// parallelByDefault reports whether a server's defaults apply in parallel and keep the commit order.
+func (f *Facts) parallelByDefault() bool { return f.mySQL() && f.Version.AtLeast(8, 0, 27) }
+
+func (f *Facts) hasDefaultAppliers() bool {
+	count := f.appliersVariable()
+	return f.number(count) == mySQLDefaultAppliers && !slices.Contains(f.FromStartup, count) && f.Persisted[count] == ""
 }
 
 func (f *Facts) choseOneApplier() bool {
-	count := f.appliersVariable()
-	// MySQL 8.0.27 and newer have one applier only by choice.
-	return slices.Contains(f.FromStartup, count) || f.Variables["slave_parallel_mode"] == "none" || f.mySQL() && f.Version.AtLeast(8, 0, 27)
+	return slices.Contains(f.FromStartup, f.appliersVariable()) || f.Variables["slave_parallel_mode"] == "none" || f.parallelByDefault()
 }
 
 // notParallel says why a server cannot be given parallel appliers, "" if it can.
@@ -80,6 +96,6 @@ func (p *planner) explainParallel() {
 	}
 	if len(changed) > 0 {
 		p.note("Replication gets %d parallel appliers on %s, because a failover waits for the backlog. They keep the commit order. "+
-			"To keep one applier, start a server with %s = 0.", appliers, strings.Join(changed, ", "), p.primary.appliersVariable())
+			"To keep another number, start a server with %s set.", p.primary.appliers(), strings.Join(changed, ", "), p.primary.appliersVariable())
 	}
 }

@@ -197,8 +197,17 @@ func TestPlans(t *testing.T) {
 		"no retries":      {func(c *scene) { c.s[1].Variables["slave_transaction_retries"] = "0" }, "s2 keeps one applier", "s2> SET GLOBAL slave_parallel"},
 		"several domains": {func(c *scene) { c.s[2].DomainID = 3 }, "several GTID domains", "slave_parallel"},
 		"MySQL appliers": {func(c *scene) { c.mySQL("8.0.20").s[1].LogReplicaWrites = topology.Yes },
-			"s3 keeps one applier.*s2> SET PERSIST slave_parallel_type=LOGICAL_CLOCK.*commit_order=ON.*workers=8", "s3> SET PERSIST slave_parallel"},
-		"MySQL has its own default": {func(c *scene) { c.mySQL("8.4.0") }, "CHANGE", "parallel|one applier"},
+			"s3 keeps one applier.*s2> SET PERSIST slave_parallel_type=LOGICAL_CLOCK.*commit_order=ON.*workers=16", "s3> SET PERSIST slave_parallel"},
+		"MySQL with one applier by choice": {func(c *scene) { c.mySQL("8.4.0") }, "CHANGE", "parallel|one applier"},
+		"MySQL's default is raised, a choice is kept": {
+			func(c *scene) {
+				for i := range c.mySQL("8.4.0").s {
+					c.s[i].LogReplicaWrites, c.s[i].Variables["replica_parallel_workers"] = topology.Yes, "4"
+				}
+				c.s[0].Persisted = map[string]string{"replica_parallel_workers": "4"}
+				c.s[2].FromStartup = []string{"replica_parallel_workers"}
+			},
+			`s2> STOP REPLICA SQL_THREAD FOR CHANNEL .*s2> SET PERSIST replica_parallel_workers=16;\ns2> START REPLICA SQL_THREAD`, "s[13]> SET PERSIST replica_parallel"},
 		"MySQL resumed": {
 			func(c *scene) { c.mySQL("8.4.0").s[1].GTIDMode = "OFF_PERMISSIVE" },
 			"s1> SET PERSIST gtid_mode=OFF_P.*s2> SET PERSIST gtid_mode=ON_P", "s2> SET PERSIST gtid_mode=OFF"},
