@@ -148,7 +148,9 @@ var Semantics = []Semantic{
 		r.Cut()
 		out := []string{fmt.Sprint(r.Exec(1, "STOP SLAVE '' IO_THREAD"), r.Ahead(1))}
 		out = append(out, fmt.Sprint(r.Exec(1, strings.Join(append(mariadb.EndApplying(), mariadb.DropPart("")...), ";")), r.Ahead(1)))
-		return append(out, fmt.Sprint(r.Exec(1, mariadb.StopReplica("")), r.Exec(1, strings.Join(mariadb.EndApplying(), ";"))))
+		stopped := r.Exec(1, mariadb.StopReplica(""))
+		r.Settle(settled) // the thread leaves the process list after STOP SLAVE has returned
+		return append(out, fmt.Sprint(stopped, r.Exec(1, strings.Join(mariadb.EndApplying(), ";"))))
 	}, []string{"0 true", "0 false", "0 1094"}},
 	{"relay log is kept while one thread runs", func(r Rig) []string {
 		out := []string{fmt.Sprint(r.Exec(1, "STOP SLAVE '' SQL_THREAD"), r.Write(0))}
