@@ -213,7 +213,7 @@ func SemiSyncLike(s topology.SemiSync) []string {
 }
 
 // ClientSessions lists the connections of clients. Monitors (the account that
-// asks, and those named), replication, and commits that wait for a semi-sync
+// asks, and those named), logins in progress, replication, and commits that wait for a semi-sync
 // acknowledgement or for space on the disk are left out: killing one of the former commits its
 // row on this server only, one of the latter leaves half a transaction in the binary log.
 func ClientSessions(except []string) string {
@@ -227,7 +227,7 @@ func EndedSessions(except []string) string {
 }
 
 func clients(except []string) string {
-	users := []string{"'system user'", "'event_scheduler'", "SUBSTRING_INDEX(USER(),'@',1)"}
+	users := []string{"'system user'", "'event_scheduler'", "'unauthenticated user'", "SUBSTRING_INDEX(USER(),'@',1)"}
 	for _, u := range except {
 		users = append(users, literal(u))
 	}

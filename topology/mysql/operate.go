@@ -238,11 +238,11 @@ func (d Dialect) SemiSyncLike(s topology.SemiSync) []string {
 }
 
 // ClientSessions lists the connections of clients. Monitors (the account that
-// asks, and those named), replication, and commits that wait for a semi-sync
+// asks, and those named), logins in progress, replication, and commits that wait for a semi-sync
 // acknowledgement are left out: one of the latter that is killed may commit its row
 // on this server only.
 func (Dialect) ClientSessions(except []string) string {
-	users := []string{"'system user'", "'event_scheduler'", "SUBSTRING_INDEX(USER(),'@',1)"}
+	users := []string{"'system user'", "'event_scheduler'", "'unauthenticated user'", "SUBSTRING_INDEX(USER(),'@',1)"}
 	for _, u := range except {
 		users = append(users, literal(u))
 	}
