@@ -110,6 +110,10 @@ func TestServe(t *testing.T) {
 	expect("RELOADING=1")
 	require.Equal(t, "WATCHDOG=1", next())
 	expect("READY=1")
+	require.Eventually(t, func() bool { // the reload can give up before a probe does
+		events, _ := os.ReadFile(told)
+		return strings.Contains(string(events), "primary_lost")
+	}, time.Minute, 10*time.Millisecond)
 	require.NoError(t, c.Servers[0].Thaw())
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
