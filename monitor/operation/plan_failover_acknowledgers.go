@@ -28,7 +28,9 @@ func (f *failoverPlanner) stopAcknowledgers(successor string) []Step {
 			exempt := s.Name == successor || s.SameAs != "" || (silent && (!s.Up() || s.Maintenance))
 			if l != nil && !exempt && stopIsSlow(s, source) {
 				stop := stopIO(s, l.Name)
-				if stop.tookEffect = notReceiving(l.Name); i == f.c.Primary && pausedByOperator(l) && l.IO != "No" {
+				stop.tookEffect = notReceiving(l.Name)
+				onlyReceives := pausedByOperator(l) && l.IO != "No"
+				if i == f.c.Primary && onlyReceives {
 					stop.undo = []string{dialect.Of(s).StartReceiving(l.Name)} // no repair starts it beside a stopped SQL thread
 				}
 				if f.mayConfirm() && mayAcknowledge(s) {
