@@ -35,7 +35,7 @@ test: setup ## run the core tests, including real failovers; needs only MariaDB
 .PHONY: test-extended
 test-extended: setup programs ## run the tests that the last 'make test' skipped: MySQL, stores, proxies, browser, compatibility
 	GO='$(GO)' internal/test/suite/run.sh extended
-	@for m in $(MODULES); do (set -x; cd $$m && $(GO) test -count=1 ./...) || exit 1; done
+	@for m in $(MODULES); do (set -x; cd $$m && $(GO) test -count=1 -p 1 ./...) || exit 1; done
 
 .PHONY: test-all
 test-all: test ## run all tests

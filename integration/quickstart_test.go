@@ -31,6 +31,7 @@ type tutorial struct {
 func newTutorial(t *testing.T) *tutorial {
 	t.Helper()
 	suite.Extended(t)
+	suite.Servers(t)
 	t.Parallel()
 	for _, program := range []string{"mariadbd", "mariadb-install-db", "mariadb-admin", "mariadb", "bash"} {
 		if _, err := exec.LookPath(program); err != nil {

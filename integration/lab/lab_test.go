@@ -42,6 +42,7 @@ func TestKillOnMySQL(t *testing.T) {
 func runScenarios(t *testing.T, names, version string) {
 	t.Helper()
 	suite.Extended(t)
+	suite.Servers(t)
 	chosen, err := choose(names)
 	require.NoError(t, err)
 	l := &lab{version: version, began: time.Now(), config: []string{`interval = "1s"`, `timeout = "1s"`}, out: func(line string) { t.Log(line) }}

@@ -11,18 +11,21 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The test runs itself as a child process, once for each suite.
-func TestEachTestRunsInOneSuite(t *testing.T) {
+// The test runs itself as a child process, once for each part of each suite.
+func TestEachTestRunsOnce(t *testing.T) {
 	const childEnv = "SUITE_TEST_CHILD"
 	if os.Getenv(childEnv) != "" {
 		t.Run("slow-not", func(*testing.T) {})
 		t.Run("slow", func(t *testing.T) { Extended(t) })
 		t.Run("a|b (c", func(t *testing.T) { Extended(t) })
+		t.Run("server", func(t *testing.T) { Servers(t) })
+		t.Run("slow server", func(t *testing.T) { Extended(t); Servers(t) })
+		t.Run("server, then slow", func(t *testing.T) { Servers(t); Extended(t) })
 		return
 	}
-	passed := func(list, pattern string) (names []string) {
+	passed := func(pattern, deferred, servers string) (names []string) {
 		cmd := exec.Command(os.Args[0], "-test.v", "-test.run", pattern)
-		cmd.Env = append(os.Environ(), childEnv+"=1", deferredEnv+"="+list)
+		cmd.Env = append(os.Environ(), childEnv+"=1", deferredEnv+"="+deferred, serversEnv+"="+servers)
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, string(out))
 		for _, m := range regexp.MustCompile(`PASS: \w+/(\S+)`).FindAllStringSubmatch(string(out), -1) {
@@ -30,10 +33,19 @@ func TestEachTestRunsInOneSuite(t *testing.T) {
 		}
 		return names
 	}
-	list := filepath.Join(t.TempDir(), "deferred")
-	require.Equal(t, []string{"slow-not"}, passed(list, t.Name()))
-	text, err := os.ReadFile(list)
-	require.NoError(t, err)
-	patterns := strings.Fields(strings.ReplaceAll(string(text), packageDir+"\t", ""))
-	require.Equal(t, []string{"slow", "a|b_(c"}, passed("", strings.Join(patterns, "|")))
+	listed := func(list string) string {
+		text, err := os.ReadFile(list)
+		require.NoError(t, err)
+		var patterns []string
+		for line := range strings.Lines(string(text)) {
+			patterns = append(patterns, strings.Split(line, "\t")[1])
+		}
+		return strings.Join(patterns, "|")
+	}
+	dir := t.TempDir()
+	deferred, core, extended := filepath.Join(dir, "deferred"), filepath.Join(dir, "core"), filepath.Join(dir, "extended")
+	require.Equal(t, []string{"slow-not"}, passed(t.Name(), deferred, core))
+	require.Equal(t, []string{"server"}, passed(listed(core), deferred, ""))
+	require.Equal(t, []string{"slow", "a|b_(c"}, passed(listed(deferred), "", extended))
+	require.Equal(t, []string{"slow_server", "server,_then_slow"}, passed(listed(extended), "", ""))
 }

@@ -48,6 +48,7 @@ func needServer(t testing.TB, opts *Options) {
 	if opts.Version != "" {
 		NeedVersion(t, opts.Version)
 	}
+	suite.Servers(t)
 	switch _, err := opts.backend(t.Context()); {
 	case errors.Is(err, ErrNoServer) && os.Getenv("LOCKSTEP_NO_SERVERS") == "1":
 		t.Skipf("testdb: %v", err)
@@ -61,6 +62,7 @@ func needServer(t testing.TB, opts *Options) {
 func NeedVersion(t testing.TB, version string) {
 	t.Helper()
 	suite.Extended(t)
+	suite.Servers(t)
 	if _, err := (&Options{Version: version}).backend(t.Context()); err != nil {
 		suite.Missing(t, err.Error())
 	}
@@ -112,6 +114,7 @@ func testContext(t testing.TB) context.Context {
 func Program(t testing.TB, name, debian string) string {
 	t.Helper()
 	suite.Extended(t)
+	suite.Servers(t)
 	path, err := exec.LookPath(name)
 	if err == nil {
 		return path
