@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/lockstep-ha/lockstep/internal/buildinfo"
 )
 
 // The unit gives the daemon as few rights as it can do with.
@@ -52,7 +54,8 @@ func TestPackageVersion(t *testing.T) {
 		version("v1.0.0-beta.1", 0), version("v1.0.0-rc1", 0), version("v1.0.0-rc1-3-g1a2b3c4", 0), version("v1.0.0-rc2", 0), version("v1.0.0", 0),
 		version("v1.0.0-1-g1a2b3c4", 0), version("v1.0.1-rc1", 0), version("v1.0.1", 0),
 	}
-	require.Equal(t, "0.0.0~git20260131235959.fffffff", sorted[0])
+	releases := buildinfo.Releases()
+	require.Equal(t, releases[len(releases)-1].Number+"+0.git20260131235959.fffffff", sorted[0])
 	require.Equal(t, "1.0.0~rc1+3.g1a2b3c4", sorted[10])
 	for _, v := range sorted {
 		require.Regexp(t, `^[0-9][A-Za-z0-9.+~]*$`, v, "what both deb and rpm allow")

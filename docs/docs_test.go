@@ -116,7 +116,7 @@ func TestMessagesLeadSomewhere(t *testing.T) {
 	require.Greater(t, found, 100)
 }
 
-// The messages and alerts of 630d2db and 2d7fcbe name these pages and sections.
+// The messages and alerts of released versions name these pages and sections.
 func TestReleasedLinksLeadSomewhere(t *testing.T) {
 	t.Parallel()
 	for target := range strings.FieldsSeq(`api.md configuration.md containers.md converting.md discovery.md healing.md hooks.md

@@ -11,7 +11,7 @@ import (
 // olderMoveTime is for how long such a switchover counts as planned. A monitor that fails leaves its record unfinished.
 const olderMoveTime = 10 * time.Second
 
-// olderSwitchover recognizes the switchover of a primary monitor that cannot announce it (2d7fcbe), by the record that
+// olderSwitchover recognizes the switchover of a primary monitor that cannot announce it (0.2.0), by the record that
 // it writes to the state table before it sets the primary read-only.
 type olderSwitchover struct {
 	// server was the primary, and became read-only under such a monitor's lock at since.
