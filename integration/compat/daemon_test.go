@@ -21,11 +21,17 @@ import (
 )
 
 // newCluster starts three servers. The monitor's account has only the grants that the release prints.
-func newCluster(t *testing.T, released binaries.Tree) (c *testdb.Cluster, config string) {
+func newCluster(t *testing.T, released binaries.Tree, grantFlags ...string) (c *testdb.Cluster, config string) {
 	t.Helper()
-	c = testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{ExtraArgs: testdb.SemiSyncArgs()}})
+	return newClusterOf(t, 3, released, grantFlags...)
+}
+
+// newClusterOf starts n servers, of which the configuration lists the first three.
+func newClusterOf(t *testing.T, n int, released binaries.Tree, grantFlags ...string) (c *testdb.Cluster, config string) {
+	t.Helper()
+	c = testdb.NewCluster(t, n, testdb.ClusterOptions{Server: testdb.Options{ExtraArgs: testdb.SemiSyncArgs()}})
 	require.NoError(t, c.EnableSemiSync(t.Context()))
-	grants := output(t, released.Ctl(), "grants", "--operate", "--for", c.Primary().MustQuery(t, "SELECT VERSION()"))
+	grants := output(t, released.Ctl(), append([]string{"grants", "--operate", "--for", c.Primary().MustQuery(t, "SELECT VERSION()")}, grantFlags...)...)
 	c.Primary().MustExec(t, captures(`(?m)^([A-Z].*);$`, strings.ReplaceAll(grants, "'...'", "'compat-secret'"))...)
 	c.Primary().MustExec(t, testdb.WriterTable(""))
 	require.NoError(t, c.WaitSync(t.Context()))
@@ -39,7 +45,7 @@ timeout = "2s"
 auto_failover = true
 auto_rejoin = true
 `, testdb.ReplUser, testdb.ReplPassword)
-	for _, s := range c.Servers {
+	for _, s := range c.Servers[:3] {
 		config += fmt.Sprintf("[[cluster.main.server]]\nname = %q\naddress = %q\n", s.Name(), s.Addr())
 	}
 	return c, config
@@ -111,7 +117,7 @@ command = ["/bin/sh", "-c", 'cd "$0" && cat >1 && env >2 && mv 1 stdin && mv 2 e
 			"status", "explain", "topology", "timing", "call switchover s2 --dry-run"} {
 			s.addJSON(t, command, ctl(command).Stdout)
 		}
-		if p.sharesHistory {
+		if p.sharesHistory() {
 			s.addJSON(t, "list monitors", ctl("list monitors").Stdout)
 		}
 		for _, command := range []string{"list --nonsense", "show server s9", "call switchover s1 --yes"} {
@@ -127,68 +133,65 @@ command = ["/bin/sh", "-c", 'cd "$0" && cat >1 && env >2 && mv 1 stdin && mv 2 e
 func TestSharedCluster(t *testing.T) { eachRelease(t, shareCluster) }
 
 func shareCluster(t *testing.T, p pair) {
-	for name, order := range map[string][2]binaries.Tree{"upgrade": {p.released, p.current}, "downgrade": {p.current, p.released}} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c, config := newCluster(t, p.released)
-			ctl := func(tree binaries.Tree, d *binaries.Daemon, args ...string) {
-				t.Helper()
-				output(t, tree.Ctl(), append(args, "--server", d.URL, "--timeout", "1m")...)
+	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
+		c, config := newCluster(t, p.released)
+		ctl := func(tree binaries.Tree, d *binaries.Daemon, args ...string) {
+			t.Helper()
+			output(t, tree.Ctl(), append(args, "--server", d.URL, "--timeout", "1m")...)
+		}
+		first := order[0].Start(t, with(config, `monitor_name = "first"`))
+		await(t, first, "the first daemon leads", leads)
+		second := order[1].Start(t, with(config, `monitor_name = "second"`))
+		await(t, second, "the second daemon follows", follows("s1"))
+		if p.sharesHistory() {
+			await(t, first, "it lists the second daemon", listsPeer("second", false))
+			await(t, second, "it lists the first daemon", listsPeer("first", true))
+		}
+		w := testdb.StartWriter(t.Context(), func() (string, bool) {
+			if v, err := view(t, second); err == nil && v.Primary != nil {
+				return v.Primary.Address, true
 			}
-			first := order[0].Start(t, with(config, `monitor_name = "first"`))
-			await(t, first, "the first daemon leads", leads)
-			second := order[1].Start(t, with(config, `monitor_name = "second"`))
-			await(t, second, "the second daemon follows", follows("s1"))
-			if p.sharesHistory {
-				await(t, first, "it lists the second daemon", listsPeer("second", false))
-				await(t, second, "it lists the first daemon", listsPeer("first", true))
-			}
-			w := testdb.StartWriter(t.Context(), func() (string, bool) {
-				if v, err := view(t, second); err == nil && v.Primary != nil {
-					return v.Primary.Address, true
-				}
-				time.Sleep(50 * time.Millisecond)
-				return "", false
-			}, testdb.WriterOptions{Every: 20 * time.Millisecond})
-			defer w.Stop()
-			require.NoError(t, w.WaitAcked(t.Context(), 10))
+			time.Sleep(50 * time.Millisecond)
+			return "", false
+		}, testdb.WriterOptions{Every: 20 * time.Millisecond})
+		defer w.Stop()
+		require.NoError(t, w.WaitAcked(t.Context(), 10))
 
-			require.NoError(t, c.Primary().Kill())
-			v := await(t, first, "the failover ends", func(v monitor.View) bool {
-				return leads(v) && v.Primary.Name != "s1" && v.Operations.Running == nil
-			})
-			await(t, second, "the second daemon follows the failover", follows(v.Primary.Name))
-			require.NoError(t, c.Primary().Restart(t.Context(), "--read-only"))
-			ctl(order[1], first, "wait", "replica", "s1")
-			ctl(order[1], first, "promotion", "set", "s1", "prefer")
-			ctl(order[1], first, "maintenance", "set", "s1")
-			ctl(order[1], first, "call", "pause")
-			state := func(set bool) func(monitor.View) bool {
-				return func(v monitor.View) bool {
-					return v.Servers[0].Promotion == "prefer" && (v.Operations.Paused != "") == set && (v.Operations.Blocked != "") == set &&
-						slices.Contains(v.Servers[0].State, topology.LabelMaintenance) == set
-				}
-			}
-			await(t, second, "the second daemon reads the state table", state(true))
-
-			first.Stop()
-			require.True(t, state(true)(await(t, second, "the second daemon takes over", leads)), "the state was lost")
-			first = order[0].Start(t, with(config, `monitor_name = "first"`))
-			await(t, first, "the restarted daemon reads the state table", state(true))
-			ctl(order[0], second, "maintenance", "clear", "s1")
-			ctl(order[0], second, "call", "resume")
-			ctl(order[0], second, "call", "ack")
-			await(t, first, "it reads the rows that the other version changed", state(false))
-			ctl(order[0], second, "call", "switchover", "s1", "--yes")
-			await(t, first, "it follows the switchover", follows("s1"))
-			require.NoError(t, w.WaitAcked(t.Context(), 10))
-			w.Stop()
-			lost, _, _, err := w.Check(t.Context(), c.Primary())
-			require.NoError(t, err)
-			require.Empty(t, lost)
-			if p.sharesHistory {
-				requireSameHistory(t, order, [2]*binaries.Daemon{first, second})
-			}
+		require.NoError(t, c.Primary().Kill())
+		v := await(t, first, "the failover ends", func(v monitor.View) bool {
+			return leads(v) && v.Primary.Name != "s1" && v.Operations.Running == nil
 		})
-	}
+		await(t, second, "the second daemon follows the failover", follows(v.Primary.Name))
+		require.NoError(t, c.Primary().Restart(t.Context(), "--read-only"))
+		ctl(order[1], first, "wait", "replica", "s1")
+		ctl(order[1], first, "promotion", "set", "s1", "prefer")
+		ctl(order[1], first, "maintenance", "set", "s1")
+		ctl(order[1], first, "call", "pause")
+		state := func(set bool) func(monitor.View) bool {
+			return func(v monitor.View) bool {
+				return v.Servers[0].Promotion == "prefer" && (v.Operations.Paused != "") == set && (v.Operations.Blocked != "") == set &&
+					slices.Contains(v.Servers[0].State, topology.LabelMaintenance) == set
+			}
+		}
+		await(t, second, "the second daemon reads the state table", state(true))
+
+		first.Stop()
+		require.True(t, state(true)(await(t, second, "the second daemon takes over", leads)), "the state was lost")
+		first = order[0].Start(t, with(config, `monitor_name = "first"`))
+		await(t, first, "the restarted daemon reads the state table", state(true))
+		ctl(order[0], second, "maintenance", "clear", "s1")
+		ctl(order[0], second, "call", "resume")
+		ctl(order[0], second, "call", "ack")
+		await(t, first, "it reads the rows that the other version changed", state(false))
+		ctl(order[0], second, "call", "switchover", "s1", "--yes")
+		await(t, first, "it follows the switchover", follows("s1"))
+		require.NoError(t, w.WaitAcked(t.Context(), 10))
+		w.Stop()
+		lost, _, _, err := w.Check(t.Context(), c.Primary())
+		require.NoError(t, err)
+		require.Empty(t, lost)
+		if p.sharesHistory() {
+			requireSameHistory(t, order, [2]*binaries.Daemon{first, second})
+		}
+	})
 }

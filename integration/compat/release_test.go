@@ -16,24 +16,29 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/buildinfo"
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
-// release is a released commit, and what it has that earlier ones lack.
-type release struct {
-	commit string
-	// sources are the directories of the product's code, apart from subdirectories named test.
-	sources []string
-	// sharesHistory is true if its monitors announce themselves and write the history table.
-	sharesHistory bool
-	// salvages is true if it saves transactions before it heals a server.
-	salvages bool
+// release is a released version.
+type release struct{ buildinfo.Release }
+
+// since reports whether the release is that one or a later one.
+func (r release) since(number string) bool {
+	all := buildinfo.Releases()
+	return slices.Contains(all[slices.IndexFunc(all, func(r buildinfo.Release) bool { return r.Number == number }):], r.Release)
 }
 
-var releases = []release{
-	{commit: "630d2dba9eabc446932a97e4f97b421f9c9de4d8", sources: []string{"cmd", "monitor"}},
-	{commit: "2d7fcbe330b949b16553e0c71a86dafde048e4c2", sources: productSources, sharesHistory: true, salvages: true},
+// sharesHistory reports whether its monitors announce themselves and write the history table.
+func (r release) sharesHistory() bool { return r.since("0.2.0") }
+
+// sources are the directories of the product's code, apart from subdirectories named test.
+func (r release) sources() []string {
+	if r.since("0.2.0") {
+		return productSources
+	}
+	return []string{"cmd", "monitor"}
 }
 
 var productSources = []string{"cmd", "monitor", "internal"}
@@ -41,8 +46,8 @@ var productSources = []string{"cmd", "monitor", "internal"}
 // builds builds each release once, by commit.
 var builds = func() map[string]func() (binaries.Tree, error) {
 	m := map[string]func() (binaries.Tree, error){}
-	for _, r := range releases {
-		m[r.commit] = sync.OnceValues(r.build)
+	for _, r := range buildinfo.Releases() {
+		m[r.Commit] = sync.OnceValues(release{r}.build)
 	}
 	return m
 }()
@@ -53,10 +58,10 @@ func (r release) build() (binaries.Tree, error) {
 	if err != nil {
 		return binaries.Tree{}, err
 	}
-	root := filepath.Join(cache, "lockstep", "releases", r.commit)
+	root := filepath.Join(cache, "lockstep", "releases", r.Commit)
 	if _, err := os.Stat(root); err != nil {
 		const unpack = `mkdir -p "$2.$$" && git -C ../.. archive -o "$2.$$/tar" "$1" && tar -xf "$2.$$/tar" -C "$2.$$" && mv "$2.$$" "$2"`
-		if out, err := exec.Command("sh", "-c", unpack, "sh", r.commit, root).CombinedOutput(); err != nil {
+		if out, err := exec.Command("sh", "-c", unpack, "sh", r.Commit, root).CombinedOutput(); err != nil {
 			return binaries.Tree{}, fmt.Errorf("unpack the release: %w\n%s", err, out)
 		}
 	}
@@ -72,17 +77,38 @@ type pair struct {
 // eachRelease runs a parallel subtest for every release.
 func eachRelease(t *testing.T, compare func(*testing.T, pair)) {
 	t.Helper()
+	eachReleaseSince(t, "0.1.0", compare)
+}
+
+// eachReleaseSince is eachRelease for something that the releases before first lack.
+func eachReleaseSince(t *testing.T, first string, compare func(*testing.T, pair)) {
+	t.Helper()
 	suite.Extended(t)
 	t.Parallel()
-	for _, r := range releases {
-		t.Run(r.commit[:7], func(t *testing.T) {
+	for _, listed := range buildinfo.Releases() {
+		r := release{listed}
+		if !r.since(first) {
+			continue
+		}
+		t.Run(r.Number, func(t *testing.T) {
 			t.Parallel()
-			if exec.Command("git", "cat-file", "-e", r.commit).Run() != nil {
+			if exec.Command("git", "cat-file", "-e", r.Commit).Run() != nil {
 				suite.Missing(t, "the released commit is not in the history: use a full clone, or run 'git fetch --unshallow'")
 			}
-			released, err := builds[r.commit]()
+			released, err := builds[r.Commit]()
 			require.NoError(t, err)
 			compare(t, pair{r, released, binaries.Current(t)})
+		})
+	}
+}
+
+// bothWays runs a parallel subtest that starts with the release, and one that starts with the working tree.
+func (p pair) bothWays(t *testing.T, test func(t *testing.T, order [2]binaries.Tree)) {
+	t.Helper()
+	for name, order := range map[string][2]binaries.Tree{"upgrade": {p.released, p.current}, "downgrade": {p.current, p.released}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, order)
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -54,12 +55,9 @@ func requireSameHistory(t *testing.T, trees [2]binaries.Tree, daemons [2]*binari
 }
 
 // TestSalvageFiles lets each version save the same transaction into one directory, the release first.
-func TestSalvageFiles(t *testing.T) { eachRelease(t, compareSalvageFiles) }
+func TestSalvageFiles(t *testing.T) { eachReleaseSince(t, "0.2.0", compareSalvageFiles) }
 
 func compareSalvageFiles(t *testing.T, p pair) {
-	if !p.salvages {
-		t.Skip("this release writes no salvage files")
-	}
 	dir := t.TempDir()
 	released := salvage(t, p, p.released, dir)
 	before := readFile(t, released)
@@ -81,14 +79,32 @@ func salvage(t *testing.T, p pair, tree binaries.Tree, dir string) string {
 	earlier, err := filepath.Glob(filepath.Join(dir, "*.binlog"))
 	require.NoError(t, err)
 	c, config := newCluster(t, p.released)
-	s1 := c.Primary()
-	s1.MustExec(t, "SET GLOBAL rpl_semi_sync_master_enabled=0", "INSERT INTO app.writes (id) VALUES (1)")
-	require.NoError(t, c.WaitSync(t.Context()))
+	c.Primary().MustExec(t, semiSyncOff)
 	d := tree.Start(t, with(config, `quorum = "majority_of_running"`, "auto_rebuild = true", `rebuild_command = ["/bin/false"]`,
 		fmt.Sprintf("salvage_dir = %q", dir)))
 	defer d.Stop()
+	strandRow(t, c, tree, d)
+	require.NoError(t, c.Primary().Restart(t.Context(), "--read-only"))
+	var saved []string
+	await(t, d, "it saves the row", func(monitor.View) bool {
+		saved, err = filepath.Glob(filepath.Join(dir, "*.binlog"))
+		require.NoError(t, err)
+		saved = slices.DeleteFunc(saved, func(file string) bool { return slices.Contains(earlier, file) })
+		return len(saved) > 0
+	})
+	return saved[0]
+}
+
+const semiSyncOff = "SET GLOBAL rpl_semi_sync_master_enabled=0"
+
+// strandRow commits row 2 on s1 alone, stops s1, and returns the server that the daemon promotes. Semi-sync must be off.
+func strandRow(t *testing.T, c *testdb.Cluster, tree binaries.Tree, d *binaries.Daemon) *testdb.Server {
+	t.Helper()
+	s1 := c.Primary()
 	await(t, d, "it leads", leads)
 	output(t, tree.Ctl(), "call", "pause", "--server", d.URL, "--timeout", "1m")
+	s1.MustExec(t, "INSERT INTO app.writes (id) VALUES (1)")
+	require.NoError(t, c.WaitSync(t.Context()))
 	for _, s := range c.Replicas() {
 		s.MustExec(t, "STOP REPLICA IO_THREAD")
 	}
@@ -98,14 +114,6 @@ func salvage(t *testing.T, p pair, tree binaries.Tree, dir string) string {
 		s.MustExec(t, "START REPLICA IO_THREAD")
 	}
 	output(t, tree.Ctl(), "call", "resume", "--server", d.URL, "--timeout", "1m")
-	await(t, d, "it fails over", func(v monitor.View) bool { return leads(v) && v.Primary.Name != "s1" })
-	require.NoError(t, s1.Restart(t.Context(), "--read-only"))
-	var saved []string
-	await(t, d, "it saves the row", func(monitor.View) bool {
-		saved, err = filepath.Glob(filepath.Join(dir, "*.binlog"))
-		require.NoError(t, err)
-		saved = slices.DeleteFunc(saved, func(file string) bool { return slices.Contains(earlier, file) })
-		return len(saved) > 0
-	})
-	return saved[0]
+	v := await(t, d, "it fails over", func(v monitor.View) bool { return leads(v) && v.Primary.Name != "s1" && v.Operations.Running == nil })
+	return c.Servers[slices.IndexFunc(c.Servers, func(s *testdb.Server) bool { return s.Name() == v.Primary.Name })]
 }

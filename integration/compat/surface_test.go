@@ -44,15 +44,24 @@ func compareCommandsAndFlags(t *testing.T, p pair) {
 	walk = func(program string, path []string) {
 		now.addHelp(t, filepath.Join(p.current.Dir(), program), path)
 		help := before.addHelp(t, filepath.Join(p.released.Dir(), program), path)
-		for _, list := range captures(`(?s)Available Commands:\n(.*?)\n\n`, help) {
-			for _, name := range captures(`(?m)^  (\S+)`, list) {
-				walk(program, append(slices.Clone(path), name))
-			}
+		for _, name := range subcommands(help) {
+			walk(program, append(slices.Clone(path), name))
 		}
 	}
 	walk("lockstepd", nil)
 	walk("lockstepctl", nil)
 	requireKept(t, before, now, "lockstepctl call switchover --cluster")
+}
+
+// subcommands returns the commands that a help text lists, under whatever headings.
+func subcommands(help string) (names []string) {
+	_, usage, _ := strings.Cut(help, "Usage:")
+	for _, section := range strings.Split(usage, "\n\n")[1:] {
+		if !strings.HasPrefix(section, "Examples:") {
+			names = append(names, captures(`(?m)^  ([a-z][\w-]*) +[A-Z]`, section)...)
+		}
+	}
+	return names
 }
 
 // addHelp adds the flags of a command under the name in its usage line: an unknown
@@ -161,5 +170,5 @@ func compareEnvironmentVariables(t *testing.T, p pair) {
 		}
 		return s
 	}
-	requireKept(t, variables(p.released, p.sources...), variables(p.current, productSources...), "LOCKSTEP_DONOR_ADDRESS")
+	requireKept(t, variables(p.released, p.sources()...), variables(p.current, productSources...), "LOCKSTEP_DONOR_ADDRESS")
 }

@@ -1,0 +1,75 @@
+package compat
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// TestFlashbackMarks kills a daemon in the middle of a flashback, which the other version has to finish.
+func TestFlashbackMarks(t *testing.T) { eachReleaseSince(t, "0.3.0", resumeFlashback) }
+
+func resumeFlashback(t *testing.T, p pair) {
+	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
+		c, config := newCluster(t, p.released, "--flashback")
+		config = with(config, fmt.Sprintf("salvage_dir = %q", t.TempDir()))
+		s1 := c.Primary()
+		s1.MustExec(t, semiSyncOff)
+		first := order[0].Start(t, config)
+		primary := strandRow(t, c, order[0], first)
+		require.NoError(t, s1.Restart(t.Context(), "--read-only", "--sync-binlog=1", "--innodb-flush-log-at-trx-commit=3"))
+		await(t, first, "s1 is back", func(v monitor.View) bool {
+			return leads(v) && slices.Contains(v.Servers[0].State, topology.LabelRunning)
+		})
+
+		// The flashback ends by comparing row 2 with the primary's table, which this lock keeps from being read.
+		obstacle, err := primary.Root().Conn(t.Context())
+		require.NoError(t, err)
+		defer func() { _ = obstacle.Close() }()
+		_, err = obstacle.ExecContext(t.Context(), "LOCK TABLES app.writes WRITE")
+		require.NoError(t, err)
+
+		output(t, order[0].Ctl(), "call", "flashback", "s1", "--yes", "--wait=false", "--server", first.URL, "--timeout", "1m")
+		require.Eventually(t, func() bool {
+			return primary.MustQuery(t, `SELECT COUNT(*) FROM lockstep.state WHERE value LIKE '%"stage":"comparing"%'`) == "1"
+		}, 2*time.Minute, 50*time.Millisecond)
+		require.NoError(t, first.Process.Kill())
+
+		second := order[1].Start(t, config)
+		await(t, second, "the other version keeps s1 out of use", func(v monitor.View) bool { return len(v.Operations.Rebuilding) == 1 })
+		_, err = obstacle.ExecContext(t.Context(), "UNLOCK TABLES")
+		require.NoError(t, err)
+		await(t, second, "it finishes the flashback", func(v monitor.View) bool { return leads(v) && len(v.Operations.Rebuilding) == 0 })
+		output(t, order[1].Ctl(), "wait", "replica", "s1", "--server", second.URL, "--timeout", "1m")
+		require.Equal(t, "1", s1.MustQuery(t, "SELECT GROUP_CONCAT(id) FROM app.writes"))
+	})
+}
+
+// TestRollingProgress lets the lockstepctl of one version continue the run that the other has left at its second server.
+func TestRollingProgress(t *testing.T) { eachReleaseSince(t, "0.3.0", resumeRolling) }
+
+func resumeRolling(t *testing.T, p pair) {
+	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
+		_, config := newCluster(t, p.released)
+		d, dir := order[0].Start(t, config), t.TempDir()
+		output(t, order[0].Ctl(), "wait", "healthy", "--cluster", "main", "--server", d.URL, "--timeout", "1m")
+		const failsSecond = `echo $LOCKSTEP_SERVER >>"$0"; [ $(wc -l <"$0") != 2 ]`
+		roll := func(tree binaries.Tree) binaries.Result {
+			return binaries.Run(t, "env", "XDG_STATE_HOME="+dir, tree.Ctl(), "rolling", "--yes", "--server", d.URL, "--timeout", "1m",
+				"--", "sh", "-c", failsSecond, filepath.Join(dir, "visited"))
+		}
+		require.NotZero(t, roll(order[0]).Code)
+		r := roll(order[1])
+		require.Zero(t, r.Code, r.Stdout+r.Stderr)
+		require.Equal(t, []string{"s2", "s3", "s3", "s1"}, strings.Fields(readFile(t, dir, "visited")))
+	})
+}
