@@ -45,6 +45,7 @@ linters:
             - "!**/monitor/routing/**"
             - "!**/monitor/publish/**"
             - "!**/internal/onboard/inspect/**"
+            - "!**/internal/processlist/**"
             - "!**/internal/test/testdb/**"
             - "!**/internal/test/fakedb/**"
             - "!**/internal/test/suite/**"

@@ -14,6 +14,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/internal/processlist"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -508,11 +509,11 @@ func (p *prober) identify(ctx context.Context, row *locks.Row) error {
 }
 
 // processes reads from the process list. The server puts it into a temporary table: where
-// there is no space for that it shows the whole list, which needs none.
+// that fails it shows the whole list, which needs none.
 func (p *prober) processes(ctx context.Context, query string) (sqlrows.Table, error) {
-	tables, err := p.sess.Query(ctx, query)
-	if mariadb.StorageFailed(Code(err)) {
-		tables, err = p.sess.Query(ctx, "SHOW PROCESSLIST")
+	tables, err := p.sess.send(ctx, query)
+	if mariadb.StorageFailed(Code(err)) || processlist.Unconvertible(err) {
+		tables, err = p.sess.send(ctx, processlist.Show)
 	}
 	if err == nil && len(tables) == 0 {
 		err = errors.New("the server sent no result")

@@ -12,6 +12,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/jmoiron/sqlx"
 
+	"github.com/lockstep-ha/lockstep/internal/processlist"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -267,8 +268,13 @@ func (s *session) probeStatement(names locks.Names) string {
 	return text
 }
 
-// Query implements locks.Querier. All text from a server enters here, so this is where secrets are removed.
-func (s *session) Query(ctx context.Context, query string) (_ []sqlrows.Table, err error) {
+// Query implements locks.Querier.
+func (s *session) Query(ctx context.Context, query string) ([]sqlrows.Table, error) {
+	return processlist.Query(query, func(query string) ([]sqlrows.Table, error) { return s.send(ctx, query) })
+}
+
+// send sends a query once. All text from a server enters here, so this is where secrets are removed.
+func (s *session) send(ctx context.Context, query string) (_ []sqlrows.Table, err error) {
 	defer func() { err = redactError(query, err) }()
 	rows, err := s.conn.QueryxContext(ctx, query)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/processlist"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -87,6 +88,17 @@ func (c *Conn) Exec(ctx context.Context, statements ...string) error {
 
 // Query returns the result of one statement. The table is empty, not nil, after an error.
 func (c *Conn) Query(ctx context.Context, statement string) (*sqlrows.Table, error) {
+	tables, err := processlist.Query(statement, func(statement string) ([]sqlrows.Table, error) {
+		t, err := c.send(ctx, statement)
+		return []sqlrows.Table{*t}, err
+	})
+	if len(tables) == 0 {
+		return &sqlrows.Table{}, err
+	}
+	return &tables[0], err
+}
+
+func (c *Conn) send(ctx context.Context, statement string) (*sqlrows.Table, error) {
 	t := &sqlrows.Table{}
 	rows, err := c.conn.QueryContext(ctx, statement)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/client"
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/processlist"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/salvage"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -84,13 +85,14 @@ type session struct {
 }
 
 func (c *conn) sessions() ([]session, error) {
-	result, err := c.Execute("SELECT ID, USER, COMMAND, COALESCE(STATE,'') FROM information_schema.PROCESSLIST")
+	result, err := c.Execute(processlist.Show)
 	if err != nil {
 		return nil, err
 	}
+	const id, user, command, state = 0, 1, 4, 6
 	list := make([]session, len(result.Values))
 	for i, row := range result.Values {
-		list[i] = session{row[0].AsUint64(), string(row[1].AsString()), string(row[2].AsString()), string(row[3].AsString())}
+		list[i] = session{row[id].AsUint64(), string(row[user].AsString()), string(row[command].AsString()), string(row[state].AsString())}
 	}
 	return list, nil
 }
