@@ -191,7 +191,7 @@ func TestOptions(t *testing.T) {
 	src := &manual{publish: make(chan func(View), 1)}
 	for want, o := range map[string]Options{
 		"neither DSN nor Config":          {},
-		"DSN: invalid DSN":                {DSN: "x"},
+		"the DSN is not of the form":      {DSN: "x"},
 		`policy is "rondom"`:              {DSN: "a@/", Policy: "rondom"},
 		"HoldWrites is -1ns":              {DSN: "a@/", HoldWrites: -1},
 		"rejectReadOnly":                  {DSN: "a@/?rejectReadOnly=true"},

@@ -15,6 +15,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/routing/internal/dsn"
 )
 
 // Policy is how one of several replicas that may serve a read is chosen.
@@ -237,8 +238,8 @@ func (o Options) baseConfig(bad func(string, ...any)) *mysql.Config {
 		cfg = o.Config.Clone()
 	case o.DSN != "":
 		var err error
-		if cfg, err = mysql.ParseDSN(o.DSN); err != nil {
-			bad("DSN: %w", err)
+		if cfg, err = dsn.Parse(o.DSN); err != nil {
+			bad("%w", err)
 			return nil
 		}
 	default:

@@ -67,7 +67,7 @@ func FromURL(cfg URLConfig) (Source, error) {
 	for i, text := range cfg.URLs {
 		u, err := url.Parse(text)
 		if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") || u.RawQuery != "" {
-			return nil, fmt.Errorf("routing: %q is not a valid lockstepd URL: use the form http://10.0.0.1:8990", text)
+			return nil, fmt.Errorf("routing: URL %d is not a valid lockstepd URL: use the form http://10.0.0.1:8990", i+1)
 		}
 		urls[i] = strings.TrimRight(text, "/")
 	}

@@ -138,10 +138,10 @@ func watch(t *testing.T, s Source) chan View {
 
 func TestFromURL(t *testing.T) {
 	for want, cfg := range map[string]URLConfig{
-		"no lockstepd URL":       {},
-		`"localhost:8990" is no`: {URLs: []string{"localhost:8990"}},
-		"Poll is 1ms":            {URLs: []string{"http://a"}, Poll: time.Millisecond},
-		"Timeout is -1ns":        {URLs: []string{"http://a"}, Timeout: -1},
+		"no lockstepd URL":     {},
+		"URL 1 is not a valid": {URLs: []string{"localhost:8990"}},
+		"Poll is 1ms":          {URLs: []string{"http://a"}, Poll: time.Millisecond},
+		"Timeout is -1ns":      {URLs: []string{"http://a"}, Timeout: -1},
 	} {
 		_, err := FromURL(cfg)
 		require.ErrorContains(t, err, want)

@@ -52,7 +52,7 @@ func TestBadDSN(t *testing.T) {
 		"tcp(a,a)/shop":                      "the same address",
 		"tcp(a,b)/shop?lockstepread=any":     "there are lockstepCluster",
 		"tcp(a,b)/shop?lockstepRead=-1s":     "lockstepRead: write primary",
-		"tcp(a,b)/shop?lockstepHold=5":       "lockstepHold: time: missing unit",
+		"tcp(a,b)/shop?lockstepHold=5":       "lockstepHold: write a duration",
 		"tcp(a,b)/shop?lockstepQuorum=none":  "set lockstepURL",
 		"tcp(a,b)/?lockstepToken=hunter2":    "need lockstepURL",
 		"tcp(a,b)/shop?rejectReadOnly=true":  "remove it",

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
+	"github.com/lockstep-ha/lockstep/monitor/routing/internal/dsn"
 )
 
 // defaultHold is the hold_timeout that lockstepctl init writes.
@@ -31,11 +32,11 @@ type settings struct {
 // parameters are taken out of the DSN; the server would read them as system variables.
 var parameters = map[string]func(s *settings, value string) error{
 	"lockstepRead":     func(s *settings, v string) (err error) { s.level, err = parseLevel(v); return err },
-	"lockstepHold":     func(s *settings, v string) (err error) { s.router.HoldWrites, err = time.ParseDuration(v); return err },
+	"lockstepHold":     func(s *settings, v string) error { return parseDuration(v, &s.router.HoldWrites) },
 	"lockstepUser":     func(s *settings, v string) error { s.monitor.TrustedLockUsers = strings.Split(v, ","); return nil },
-	"lockstepInterval": func(s *settings, v string) (err error) { s.monitor.Interval, err = time.ParseDuration(v); return err },
-	"lockstepTimeout":  func(s *settings, v string) (err error) { s.monitor.Timeout, err = time.ParseDuration(v); return err },
-	"lockstepQuorum":   func(s *settings, v string) (err error) { s.monitor.Quorum, err = election.ParseMode(v); return err },
+	"lockstepInterval": func(s *settings, v string) error { return parseDuration(v, &s.monitor.Interval) },
+	"lockstepTimeout":  func(s *settings, v string) error { return parseDuration(v, &s.monitor.Timeout) },
+	"lockstepQuorum":   (*settings).setQuorum,
 	"lockstepURL":      func(s *settings, v string) error { s.daemon.URLs = strings.Split(v, ","); return nil },
 	"lockstepCluster":  func(s *settings, v string) error { s.daemon.Cluster = v; return nil },
 	"lockstepToken":    func(s *settings, v string) error { s.token = v; return nil },
@@ -55,12 +56,44 @@ func parseLevel(text string) (routing.Level, error) {
 	return routing.Eventual(age), nil
 }
 
-// parseDSN returns errors that do not repeat the DSN, which holds a password.
-func parseDSN(dsn string) (settings, error) {
-	if _, query, _ := strings.Cut(dsn, "lockstepURL="); strings.Contains(query, "/") {
-		return settings{}, errors.New("write each / in lockstepURL as %2F, for example lockstepURL=http:%2F%2F10.0.0.1:8990")
+func parseDuration(text string, into *time.Duration) (err error) {
+	if *into, err = time.ParseDuration(text); err != nil {
+		return errors.New("write a duration with its unit, such as 5s")
 	}
-	cfg, err := mysql.ParseDSN(dsn)
+	return nil
+}
+
+func (s *settings) setQuorum(text string) (err error) {
+	if s.monitor.Quorum, err = election.ParseMode(text); err != nil {
+		return fmt.Errorf("write %s, %s or %s", election.MajorityOfAll, election.MajorityOfRunning, election.None)
+	}
+	return nil
+}
+
+// checkSecrets refuses the mistakes that would make a URL or the token a part of another value, which errors of
+// the servers and of HTTP then repeat.
+func checkSecrets(text string) error {
+	if _, query, _ := strings.Cut(text, "lockstepURL="); strings.Contains(query, "/") {
+		return errors.New("write each / in lockstepURL and the other parameters as %2F, for example lockstepURL=http:%2F%2F10.0.0.1:8990")
+	}
+	mentions := strings.Count(strings.ToLower(text), "locksteptoken")
+	for _, parameter := range dsn.Parameters(text) {
+		if strings.HasPrefix(parameter, "lockstepToken=") {
+			mentions--
+		}
+	}
+	if mentions > 0 {
+		return errors.New("write the token as &lockstepToken=TOKEN, with each / as %2F")
+	}
+	return nil
+}
+
+// parseDSN returns errors that quote no part of the DSN, which holds a password.
+func parseDSN(text string) (settings, error) {
+	if err := checkSecrets(text); err != nil {
+		return settings{}, err
+	}
+	cfg, err := dsn.Parse(text)
 	if err != nil {
 		return settings{}, err
 	}
@@ -75,7 +108,7 @@ func parseDSN(dsn string) (settings, error) {
 		}
 		set, known := parameters[name]
 		if !known {
-			return s, fmt.Errorf("unknown parameter %s: there are %s", name, strings.Join(slices.Sorted(maps.Keys(parameters)), ", "))
+			return s, fmt.Errorf("a parameter that begins with lockstep is unknown: there are %s", strings.Join(slices.Sorted(maps.Keys(parameters)), ", "))
 		}
 		if err := set(&s, value); err != nil {
 			return s, fmt.Errorf("%s: %w", name, err)

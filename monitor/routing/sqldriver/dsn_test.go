@@ -1,0 +1,65 @@
+package sqldriver
+
+import (
+	"database/sql"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestDSNFromAFile(t *testing.T) {
+	for _, form := range []string{"%s\n", "%s\r\n", "\ufeff%s", "  %s \t\n\n"} {
+		for _, text := range []string{"app: pw @tcp(a,b)/shop", "app: pw @tcp(a,b)/shop?parseTime=true"} {
+			s, err := parseDSN(fmt.Sprintf(form, text))
+			require.NoError(t, err)
+			require.Equal(t, []string{"app", " pw ", "shop"}, []string{s.monitor.User, s.monitor.Password, s.router.Config.DBName})
+		}
+	}
+	_, err := parseDSN("app@tcp(a,b)/shop\nmore")
+	require.ErrorContains(t, err, "more than one line")
+}
+
+// TestMistypedDSNKeepsItsSecrets drops or replaces each separator in turn. The secrets consist of the letter Q and
+// separators, so that any piece of them is recognized.
+func TestMistypedDSNKeepsItsSecrets(t *testing.T) {
+	const separators = ":@/()?&=,%"
+	secrets := []string{"QQ", "Q@/Q", "Q/Q?Q=%Q", "Q/Q?lockstepQ=Q", "Q/Q?tls=Q", "Q/?strict=Q"}
+	for _, c := range separators {
+		secrets = append(secrets, "Q"+string(c)+"Q")
+	}
+	for _, secret := range secrets {
+		for _, text := range []string{
+			"app:" + secret + "@tcp(a,b)/shop?parseTime=true",
+			"app:" + secret + "@tcp(a,b)",
+			"app@/shop?lockstepHold=5s&lockstepToken=" + secret + "&lockstepURL=http:%2F%2Fa",
+			"app@/shop?lockstepURL=http:%2F%2Fa&timeout=1s&lockstepToken=" + secret,
+		} {
+			for i, c := range text {
+				if !strings.ContainsRune(separators, c) {
+					continue
+				}
+				for _, typed := range append(strings.Split(separators+"; ", ""), "") {
+					mistyped := text[:i] + typed + text[i+1:]
+					s, err := parseDSN(mistyped)
+					if err == nil {
+						_, err = s.source(newStartup())
+					}
+					if err != nil {
+						require.NotContains(t, strings.ReplaceAll(err.Error(), "lockstepQuorum", ""), "Q", mistyped)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestInvalidParameterIsNamed(t *testing.T) {
+	for query, want := range map[string]string{
+		"parseTime=yes": "the parameter parseTime of", "strict=1": "the parameter strict of", "a=b&sql_mode=%": "parameter 2 of",
+	} {
+		_, err := sql.Open("lockstep", "app@tcp(a,b)/shop?"+query)
+		require.ErrorContains(t, err, want)
+	}
+}
