@@ -24,6 +24,7 @@ func (m *Monitor) announce(fleet *executor.Fleet) {
 	if !m.d.cfg.Passive {
 		a = m.d.cfg.announcement(m.instance)
 		a.Flags |= m.handover.Flags()
+		a.Timing = presence.TimingOf(m.timing)
 	}
 	a.List, a.Follows = m.d.list.Digest(), m.members.Follows()
 	fleet.Presence.Announce(a)

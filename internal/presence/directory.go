@@ -21,6 +21,7 @@ type Directory struct {
 	status  statusWord
 	list    string
 	follows bool
+	timing  Timing
 	slot    int // -1 while none is held
 	nextAt  time.Duration
 	entries []entry
@@ -68,8 +69,8 @@ func (d *Directory) Statements(a Announcement, now time.Duration) string {
 	urgent := a.Status.Phase != NoDrain || slices.ContainsFunc(d.entries, func(e entry) bool {
 		return e.wanted > 0 || e.otherList || e.status.decode().Known || a.Instance != 0 && (e.record.flags()^a.Flags).Has(AutoFailover)
 	})
-	listCalls := d.writeList(a)
-	if own == d.own && status == d.status && len(listCalls) == 0 && now < d.nextAt && !urgent {
+	calls := append(d.writeList(a), d.writeTiming(a.Timing)...)
+	if own == d.own && status == d.status && len(calls) == 0 && now < d.nextAt && !urgent {
 		return ""
 	}
 	d.nextAt = now + d.period
@@ -86,7 +87,7 @@ func (d *Directory) Statements(a Announcement, now time.Duration) string {
 	for n := range slots { // last, so that a peer that leaves while it is read is not listed
 		add("IS_USED_LOCK(" + d.slotLock(n) + ")")
 	}
-	return d.write(own, status, listCalls) + "SELECT " + strings.Join(columns, ",") + ";"
+	return d.write(own, status, calls) + "SELECT " + strings.Join(columns, ",") + ";"
 }
 
 // bitsOf is an expression that yields a digit for each bit. A lock counts only if the peer itself holds it.

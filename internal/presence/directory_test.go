@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jmoiron/sqlx"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/locks"
 )
 
 // member is a monitor's connection to a real server.
@@ -108,6 +110,17 @@ func testDirectory(t *testing.T, version string) {
 	var routers []uint64
 	require.NoError(t, reader.conn.SelectContext(t.Context(), &routers, ListRouters("lockstep")))
 	require.Equal(t, []uint64{last.Connection}, routers)
+
+	names := locks.Names{Marker: "lockstep", Server: "lockstep_m15"}
+	for _, timing := range []Timing{{time.Millisecond, 1500 * time.Millisecond, locks.MaxWaitTimeout}, {time.Second, 2 * time.Second, 5 * time.Second}, {}} {
+		last.Timing = timing
+		last.probe(t)
+		var digits string
+		require.NoError(t, reader.conn.GetContext(t.Context(), &digits, TimingQuery(names, last.Connection)))
+		read, known := ParseTiming(digits)
+		require.Equal(t, timing, read)
+		require.Equal(t, timing != Timing{}, known)
+	}
 
 	const operatesBit = 2
 	last.Flags = 0

@@ -46,6 +46,8 @@ type Announcement struct {
 	List string
 	// Follows is true if it follows the list that is stored on the servers.
 	Follows bool
+	// Timing is only written: a reader asks for it with TimingQuery.
+	Timing Timing
 }
 
 // Peer is another monitor's connection to one server.

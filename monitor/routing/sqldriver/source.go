@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -20,32 +21,57 @@ func (s settings) source(start *startup) (routing.Source, error) {
 	if len(s.daemon.URLs) > 0 {
 		return newDaemonSource(s.daemon, s.token, start)
 	}
-	m, err := monitor.New(s.monitor)
-	return serverSource{m, start}, err
+	cfg := withAssumedTiming(s.monitor)
+	m, err := monitor.New(cfg)
+	return serverSource{cfg, m, start, askServers(s.router.Config)}, err
 }
 
-// serverSource reads the servers with a passive monitor.
+// serverSource reads the servers with a passive monitor, which it replaces when the monitors announce another timing.
 type serverSource struct {
-	monitor *monitor.Monitor
-	start   *startup
+	config monitor.Config
+	first  *monitor.Monitor
+	start  *startup
+	ask    askTiming
 }
 
 // Watch implements routing.Source.
 func (s serverSource) Watch(ctx context.Context, publish func(routing.View)) {
+	learner := &timingLearner{ask: s.ask}
+	for m := s.first; m != nil && ctx.Err() == nil; {
+		m = s.follow(ctx, m, learner, publish)
+	}
+}
+
+// follow runs a monitor until ctx ends or its timing turns out to be wrong, and returns the one to run next.
+func (s serverSource) follow(ctx context.Context, m *monitor.Monitor, learner *timingLearner, publish func(routing.View)) (next *monitor.Monitor) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
 	wg.Go(func() {
-		if err := s.monitor.Run(ctx); err != nil {
+		if err := m.Run(ctx); err != nil && ctx.Err() == nil {
 			s.start.report(err)
 		}
 	})
-	routing.FromMonitor(s.monitor).Watch(ctx, func(v routing.View) {
+	routing.FromMonitor(m).Watch(ctx, func(v routing.View) {
+		if next != nil {
+			return
+		}
+		full := m.View()
+		if t, known := learner.observe(ctx, full); known && t != presence.TimingOf(m.Timing()) {
+			// New refuses a timing that no monitor can have.
+			if next, _ = monitor.New(withTiming(s.config, t), monitor.InPlaceOf(m)); next != nil {
+				stop()
+				return
+			}
+		}
 		publish(v)
 		s.start.observe(v)
-		if full := s.monitor.View(); v.Primary == "" && !slices.ContainsFunc(full.Servers, notAsked) {
+		if v.Primary == "" && !slices.ContainsFunc(full.Servers, notAsked) {
 			s.start.report(mistakeIn(full))
 		}
 	})
+	return next
 }
 
 func notAsked(s monitor.ServerView) bool { return s.Evidence == topology.NotAsked.String() }

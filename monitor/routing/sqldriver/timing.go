@@ -1,0 +1,108 @@
+package sqldriver
+
+import (
+	"context"
+	"database/sql"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/routing"
+)
+
+// assumedTiming is for monitors that announce none. They usually have the timing that lockstepctl init writes or
+// the defaults, so it has the shorter lease of the former, and distrusts a stale lock for as long as the latter.
+var assumedTiming = presence.Timing{
+	Interval: time.Second, Timeout: 2 * time.Second, WaitTimeout: monitor.DefaultInterval + 2*monitor.DefaultTimeout,
+}
+
+func withAssumedTiming(c monitor.Config) monitor.Config {
+	if c.Interval != 0 || c.Timeout != 0 {
+		return c
+	}
+	return withTiming(c, assumedTiming)
+}
+
+func withTiming(c monitor.Config, t presence.Timing) monitor.Config {
+	c.Interval, c.Timeout, c.WaitTimeoutFloor = t.Interval, t.Timeout, t.WaitTimeout
+	return c
+}
+
+// askTiming returns the answer of a server to presence.TimingQuery.
+type askTiming func(ctx context.Context, address string, connection uint64) (string, error)
+
+// askServers uses a short connection with the application's account.
+func askServers(base *mysql.Config) askTiming {
+	return func(ctx context.Context, address string, connection uint64) (digits string, err error) {
+		names, err := locks.NewNames("", "", locks.Agreement{})
+		if err != nil {
+			return "", err
+		}
+		cfg := base.Clone()
+		cfg.Addr, cfg.DBName, cfg.Params = address, "", nil
+		connector, err := mysql.NewConnector(cfg)
+		if err != nil {
+			return "", err
+		}
+		db := sql.OpenDB(connector)
+		defer func() { _ = db.Close() }() // nothing is held on it
+		err = db.QueryRowContext(ctx, presence.TimingQuery(names, connection)).Scan(&digits)
+		return digits, err
+	}
+}
+
+// publisher is a trusted connection that holds the primary lock of a server.
+type publisher struct {
+	server     string
+	connection uint64
+}
+
+// announced is what a publisher has said about its timing.
+type announced struct {
+	timing presence.Timing
+	known  bool
+	// retryAt is zero once the server has answered.
+	retryAt time.Duration
+}
+
+// timingLearner asks each publisher for its timing once.
+type timingLearner struct {
+	ask        askTiming
+	publishers map[publisher]announced
+}
+
+// observe returns the timing of the monitor that publishes the primary, or is about to be believed.
+func (l *timingLearner) observe(ctx context.Context, v monitor.View) (t presence.Timing, known bool) {
+	before, timeout := l.publishers, time.Duration(v.Monitor.Timing.TimeoutMS)*time.Millisecond
+	l.publishers = map[publisher]announced{}
+	var chosen announced
+	for _, s := range v.Servers {
+		owner := s.PrimaryLockOwner
+		if owner == nil || !owner.Trusted {
+			continue
+		}
+		p := publisher{s.Name, owner.ConnectionID}
+		a, asked := before[p]
+		if !asked || (a.retryAt != 0 && routing.Now() >= a.retryAt) {
+			a = l.read(ctx, s.Address, p.connection, timeout)
+		}
+		if l.publishers[p] = a; v.Primary == nil || v.Primary.Name == s.Name {
+			chosen = a
+		}
+	}
+	return chosen.timing, chosen.known && (v.Primary != nil || len(l.publishers) == 1)
+}
+
+func (l *timingLearner) read(ctx context.Context, address string, connection uint64, timeout time.Duration) (a announced) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	digits, err := l.ask(ctx, address, connection)
+	if err != nil {
+		return announced{retryAt: routing.Now() + timeout}
+	}
+	a.timing, a.known = presence.ParseTiming(digits)
+	return a
+}

@@ -1,0 +1,75 @@
+package sqldriver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor"
+)
+
+func TestAssumedTimingSuitsBothUsualOnes(t *testing.T) {
+	s, err := parseDSN("app@tcp(a,b)/shop")
+	require.NoError(t, err)
+	m, err := monitor.New(withAssumedTiming(s.monitor))
+	require.NoError(t, err)
+	for _, usual := range []locks.Settings{{Interval: time.Second, Timeout: 2 * time.Second}, {Interval: monitor.DefaultInterval, Timeout: monitor.DefaultTimeout}} {
+		theirs, err := locks.Derive(usual)
+		require.NoError(t, err)
+		require.LessOrEqual(t, m.Timing().Lease, theirs.Lease)
+		require.GreaterOrEqual(t, m.Timing().WaitTimeout, theirs.WaitTimeout)
+	}
+	s, err = parseDSN("app@tcp(a,b)/shop?lockstepInterval=5s")
+	require.NoError(t, err)
+	require.Equal(t, s.monitor, withAssumedTiming(s.monitor))
+}
+
+// spell is the answer of a server on which a monitor announces the same number of milliseconds three times.
+func spell(ms uint64) string {
+	digits := []byte(fmt.Sprintf("%025b", ms))
+	slices.Reverse(digits)
+	return strings.Repeat(string(digits), 3) + "1"
+}
+
+func TestTimingIsThatOfThePublisher(t *testing.T) {
+	const older, unreachable = 0, 13
+	var asked []uint64
+	l := timingLearner{ask: func(_ context.Context, _ string, connection uint64) (string, error) {
+		if asked = append(asked, connection); connection == unreachable {
+			return "", errors.New("too many connections")
+		}
+		return spell(connection), nil
+	}}
+	published := func(name string, connection uint64) monitor.ServerView {
+		return monitor.ServerView{Name: name, PrimaryLockOwner: &monitor.OwnerView{ConnectionID: connection, Trusted: name != "forged"}}
+	}
+	learns := func(want time.Duration, primary string, servers ...monitor.ServerView) {
+		t.Helper()
+		v := monitor.View{Servers: servers}
+		if primary != "" {
+			v.Primary = &monitor.Endpoint{Name: primary}
+		}
+		got, known := l.observe(t.Context(), v)
+		require.Equal(t, want != 0, known)
+		if known {
+			require.Equal(t, presence.Timing{Interval: want, Timeout: want, WaitTimeout: want}, got)
+		}
+	}
+	learns(0, "", published("forged", 9000))
+	learns(time.Second, "", published("a", 1000), published("forged", 9000))
+	learns(0, "", published("a", 1000), published("b", 2000))
+	learns(time.Second, "a", published("a", 1000), published("b", 2000))
+	learns(2*time.Second, "b", published("a", 1000), published("b", 2000))
+	learns(0, "b", published("b", older))
+	learns(0, "b", published("b", unreachable))
+	learns(0, "b", published("b", unreachable))
+	require.Equal(t, []uint64{1000, 2000, older, unreachable, unreachable}, asked)
+}
