@@ -69,8 +69,13 @@ type conn struct {
 	last *pool
 	// used counts statements on real.
 	used int
+	// left is the primary that the conn has left in a switchover, and forgotten what its new session does not know.
+	left      *Node
+	forgotten statement.Memory
 	// attempts counts failed attempts at the first statement, hold how long it may wait.
 	attempts int
+	// repeated is set once that statement has lost its connection after it was sent.
+	repeated bool
 	hold     patience
 	tx       bool
 	// wrote are the trackers of statements in the transaction.
@@ -97,8 +102,11 @@ func (c *conn) release() {
 	if c.real != nil {
 		c.real.pool.give(c.real)
 	}
-	c.real, c.used, c.attempts, c.hold, c.tx = nil, 0, 0, patience{}, false
+	c.real, c.used, c.tx, c.left, c.forgotten = nil, 0, false, nil, 0
+	c.resetAttempts()
 }
+
+func (c *conn) resetAttempts() { c.attempts, c.repeated, c.hold = 0, false, patience{} }
 
 // discard ends the connection to the server.
 func (c *conn) discard() {
@@ -136,7 +144,7 @@ func (c *conn) Close() error {
 // ensure returns the server connection for the next statement. Outside a transaction a conn moves
 // from a replica to the primary when it has to; it does not move back before it is released.
 func (c *conn) ensure(ctx context.Context, target statement.Target) (*realConn, error) {
-	if c.writes() || c.parked != nil {
+	if c.writes() || c.parked != nil || c.left != nil {
 		target = statement.Primary
 	}
 	onReplica, movable := c.real != nil && !c.real.pool.write, c.pin == nil && !c.tx
@@ -162,7 +170,7 @@ func (c *conn) ensure(ctx context.Context, target statement.Target) (*realConn, 
 	}
 	var err error
 	if c.real, err = c.bind(ctx, target); err != nil {
-		c.attempts, c.hold = 0, patience{} // the next statement may wait anew
+		c.resetAttempts() // the next statement may wait anew
 	}
 	return c.real, err
 }
@@ -210,7 +218,8 @@ func (c *conn) bindReplica(ctx context.Context, n *Node) (*realConn, error) {
 func (c *conn) settled() {
 	c.used++
 	c.last = c.real.pool
-	c.attempts, c.hold = 0, patience{}
+	c.forgotten &^= statement.Diagnostics
+	c.resetAttempts()
 	if !c.real.pool.write {
 		c.real.node().worked()
 	}
@@ -245,33 +254,31 @@ func (c *conn) judged(err error, query string) (again bool, _ error) {
 		return false, err
 	}
 	rc, f := c.real, classify(err)
-	autocommit := query != harmless && !c.tx && rc.pool.write
-	if autocommit {
+	commits := query != harmless && !c.tx && rc.pool.write && !plainRead(query)
+	if commits {
 		f = c.r.judge(err, query)
 	}
-	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+	first := c.used == 0 && !c.tx && c.attempts < maxAttempts
+	if query == harmless && first && !c.repeated && rc.timedOut(err) {
+		c.repeated = true // BEGIN is never slow: the server may have frozen, and a new connection finds out
+	} else if c.gaveUp(err) {
 		c.used++
-		// The driver closes the connection if the context ends after the statement was sent.
-		rc.canceled = !rc.IsValid()
-		if autocommit && rc.canceled && !plainRead(query) {
-			c.r.stats.unknown.Add(1)
-			return false, &openError{err}
-		}
-		return false, err
+		return false, c.interrupted(err, commits)
 	}
 	if f == failNone || (f == failReadOnly && !rc.pool.write) {
 		c.settled()
 		return false, err
 	}
-	first := c.used == 0 && !c.tx && c.attempts < maxAttempts
 	if f == failLost && query == harmless {
 		f = failUnsent
 	}
 	if !rc.pool.write {
 		c.r.stats.readErrors.Add(1)
 		rc.node().failed()
-		if first && c.pin == nil {
+		// A read that keeps losing its connection may be the cause, or the victim of a query killer.
+		if sent := f == failLost; first && c.pin == nil && (!sent || !c.repeated) {
 			c.discard()
+			c.repeated = c.repeated || sent
 			c.attempts++
 			c.r.stats.resent.Add(1)
 			return true, nil
@@ -296,12 +303,35 @@ func (c *conn) judged(err error, query string) (again bool, _ error) {
 		return true, nil
 	}
 	c.used++
-	return false, c.changed(err, f)
+	return false, c.changed(err, commits && f == failLost)
+}
+
+// gaveUp reports whether the application's own limit ended a statement: its context, or a timeout of its DSN. A
+// timeout on a server that is no longer the primary is a loss of the primary instead.
+func (c *conn) gaveUp(err error) bool {
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		return true
+	}
+	return c.real.timedOut(err) && (!c.real.pool.write || c.r.admits(c.real) == "")
+}
+
+// interrupted makes the error of a statement on which the application gave up.
+func (c *conn) interrupted(err error, commits bool) error {
+	rc := c.real
+	rc.canceled = !rc.IsValid() // the driver closes the connection if the statement was sent
+	if rc.timedOut(err) {
+		err = &timeoutError{rc.node().name, err}
+	}
+	if commits && rc.canceled {
+		c.r.stats.unknown.Add(1)
+		return &openError{err}
+	}
+	return err
 }
 
 // changed makes the error of a statement on a primary that was lost.
-func (c *conn) changed(err error, f failure) error {
-	e := &changedError{server: c.real.node().name, why: err.Error(), err: err, unknown: f == failLost && !c.tx}
+func (c *conn) changed(err error, unknown bool) error {
+	e := &changedError{server: c.real.node().name, why: err.Error(), err: err, unknown: unknown}
 	if e.unknown {
 		c.r.stats.unknown.Add(1)
 	}
@@ -347,7 +377,7 @@ func (c *conn) CheckNamedValue(nv *driver.NamedValue) error {
 // Ping implements driver.Pinger.
 func (c *conn) Ping(ctx context.Context) error {
 	for {
-		rc, err := c.ensure(ctx, statement.Replica)
+		rc, err := c.route(ctx, statement.Replica, statement.Info{})
 		if err != nil {
 			return err
 		}
@@ -364,7 +394,7 @@ func (c *conn) Ping(ctx context.Context) error {
 func (c *conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	info := statement.Classify(query)
 	for {
-		rc, err := c.route(ctx, queryTarget(info), info.Stateful)
+		rc, err := c.route(ctx, queryTarget(info), info)
 		if err != nil {
 			return nil, err
 		}
@@ -383,13 +413,14 @@ func (c *conn) QueryContext(ctx context.Context, query string, args []driver.Nam
 func (c *conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
 	info := statement.Classify(query)
 	for {
-		rc, err := c.route(ctx, execTarget(info), info.Stateful)
+		rc, err := c.route(ctx, execTarget(info), info)
 		if err != nil {
 			return nil, err
 		}
 		res, err := rc.ExecContext(ctx, query, args)
 		if err == nil {
 			c.settled()
+			c.inserted(res)
 			c.wroteWith(ctx)
 			return res, nil
 		}
@@ -406,7 +437,7 @@ func (c *conn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver.Tx, e
 		target = statement.Replica
 	}
 	for {
-		rc, err := c.ensure(ctx, target)
+		rc, err := c.route(ctx, target, statement.Info{})
 		if err != nil {
 			return nil, err
 		}

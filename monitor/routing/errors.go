@@ -36,7 +36,12 @@ var (
 	ErrClosed = errors.New("the router is closed")
 )
 
-var errDriver = errors.New("this version of go-sql-driver/mysql lacks methods that the router needs")
+var (
+	errDriver = errors.New("this version of go-sql-driver/mysql lacks methods that the router needs")
+	// errNetwork leaves out the name, which is a part of the password if an @ is missing.
+	errNetwork = errors.New("the network in the DSN is not tcp, unix or one of mysql.RegisterDialContext: check the @ before it")
+	errRevoked = errors.New("it lost the primary role meanwhile")
+)
 
 // changedError is an error of a connection to a server that was the primary.
 type changedError struct {
@@ -68,7 +73,7 @@ func (e *changedError) Unwrap() error {
 	return e.err
 }
 
-// openError is an error of a statement that was sent, and that the caller's context ended.
+// openError is an error of a statement that was sent, and that the caller's context or timeout ended.
 type openError struct{ err error }
 
 func (e *openError) Error() string { return e.err.Error() + ": " + ErrOutcomeUnknown.Error() }
@@ -133,7 +138,7 @@ func (r *Router) readsFile(query string) bool {
 }
 
 func classify(err error) failure {
-	if err == nil {
+	if _, timeout := errors.AsType[*timeoutError](err); err == nil || timeout {
 		return failNone
 	}
 	var my *mysql.MySQLError

@@ -57,7 +57,13 @@ func (r *Router) apply(v View) {
 			n.close()
 		}
 	}
-	for _, n := range next.nodes {
+	if next.last != nil && (next.draining || next.primaryAt >= 0) {
+		next.last.writes.markDrained(next.draining)
+	}
+	for i, n := range next.nodes {
+		if n != next.last && next.servers[i].silent {
+			n.writes.cutOld() // a replaced primary that has frozen would never answer
+		}
 		n.reads.prune()
 		n.writes.prune()
 		if next.draining {

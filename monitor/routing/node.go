@@ -2,14 +2,18 @@ package routing
 
 import (
 	"cmp"
+	"context"
 	"database/sql"
 	"database/sql/driver"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -23,11 +27,11 @@ type Node struct {
 	weight        int
 	tags          []string
 	// key is what the node was made from; another key makes another node.
-	key       string
-	connector driver.Connector
-	reads     pool
-	writes    pool
-	db        func() *sql.DB
+	key    string
+	config *mysql.Config
+	reads  pool
+	writes pool
+	db     func() *sql.DB
 
 	out    atomic.Int64
 	flavor atomic.Uint32
@@ -93,13 +97,29 @@ func (r *Router) newNode(s Server, key string) (*Node, error) {
 	if cfg.TLS != nil && (cfg.TLS.ServerName == "" || (o.TLS == nil && cfg.TLS.ServerName == baseHost)) {
 		cfg.TLS.ServerName, _, _ = net.SplitHostPort(n.address)
 	}
-	if n.connector, err = r.connect(s.Name, cfg); err != nil {
+	if _, err = r.connect(s.Name, cfg); err != nil {
 		return nil, fmt.Errorf("server %s: %w", s.Name, err)
 	}
+	n.config = cfg
 	n.reads = pool{node: n}
 	n.writes = pool{node: n, write: true}
 	n.db = r.sharedHandle(connector{r: r, level: Any, pin: n})
 	return n, nil
+}
+
+// open logs in with a logger for this connection alone.
+func (n *Node) open(ctx context.Context, log *timeoutLog) (driver.Conn, error) {
+	cfg := n.config.Clone()
+	log.next, cfg.Logger = cfg.Logger, log
+	k, err := n.r.connect(n.name, cfg)
+	if err != nil {
+		return nil, err
+	}
+	dc, err := k.Connect(ctx)
+	if _, unknown := errors.AsType[net.UnknownNetworkError](err); unknown {
+		return nil, errNetwork
+	}
+	return dc, err
 }
 
 // failed notes a failure of a connection for reads. Enough in a row take the

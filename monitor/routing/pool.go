@@ -3,6 +3,7 @@ package routing
 import (
 	"context"
 	"database/sql/driver"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -38,8 +39,11 @@ type realConn struct {
 	gen    uint64
 	// made and used are instants; used is that of the view of the time.
 	made, used time.Duration
-	// canceled is set if the driver closed the connection because a caller's context ended.
+	// canceled is set if the driver closed the connection because a caller's context or timeout ended.
 	canceled bool
+	log      timeoutLog
+	// drained is set by markDrained.
+	drained atomic.Bool
 
 	closed atomic.Bool
 
@@ -58,12 +62,8 @@ func (c *realConn) close() {
 	_ = c.Close()
 }
 
-// cut closes the socket, whatever is under way.
-func (c *realConn) cut() {
-	if c.socket != nil {
-		_ = c.socket.Close() // what waits on it ends
-	}
-}
+// cut closes the socket, whatever is under way, and reports whether it was open.
+func (c *realConn) cut() bool { return c.socket != nil && c.socket.Close() == nil }
 
 // pool is the connections to one server in one role. Connections for reads are in
 // sessions that are read-only; those for writes are only made on a server that
@@ -73,7 +73,8 @@ type pool struct {
 	write  bool
 	handed atomic.Uint64
 	// gen counts revocations; a connection of another gen is not used again.
-	gen atomic.Uint64
+	gen     atomic.Uint64
+	revoked broadcast
 
 	mu   sync.Mutex
 	idle []*realConn
@@ -194,6 +195,7 @@ func (p *pool) forget(c *realConn) {
 // with cut it closes the sockets of those too.
 func (p *pool) revoke(cut bool) {
 	p.gen.Add(1)
+	p.revoked.signal()
 	p.mu.Lock()
 	idle := p.idle
 	p.idle = nil
@@ -222,8 +224,7 @@ func (p *pool) cutOld() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for c := range p.all {
-		if c.gen != p.gen.Load() {
-			c.cut()
+		if c.gen != p.gen.Load() && c.cut() {
 			p.node.r.stats.cut.Add(1)
 		}
 	}
@@ -258,13 +259,18 @@ func (p *pool) dial(caller context.Context) (*realConn, error) {
 	c := &realConn{pool: p, gen: p.gen.Load(), statements: map[string]*prepared{}}
 	ctx, cancel := context.WithTimeoutCause(caller, n.r.opts.DialTimeout, fmt.Errorf("no answer within %v", n.r.opts.DialTimeout))
 	defer cancel()
-	dc, err := n.connector.Connect(ctx)
+	if p.write {
+		ctx = p.untilRevoked(ctx)
+	}
+	dc, err := n.open(ctx, &c.log)
 	if err != nil {
 		n.r.stats.connectErrors.Add(1)
 		if caller.Err() != nil {
 			return nil, caller.Err()
 		}
-		if cause := context.Cause(ctx); cause != nil {
+		if cause := context.Cause(ctx); errors.Is(cause, errRevoked) {
+			err = cause
+		} else if cause != nil {
 			err = fmt.Errorf("%w (%w)", cause, err)
 		}
 		return nil, fmt.Errorf("connect to server %s at %s: %w", n.name, n.address, err)
@@ -284,6 +290,9 @@ func (p *pool) dial(caller context.Context) (*realConn, error) {
 	}
 	if err != nil {
 		_ = s.Close()
+		if errors.Is(context.Cause(ctx), errRevoked) {
+			err = errRevoked
+		}
 		return nil, fmt.Errorf("server %s: %w", n.name, err)
 	}
 	p.mu.Lock()
@@ -293,6 +302,21 @@ func (p *pool) dial(caller context.Context) (*realConn, error) {
 	p.all[c] = struct{}{}
 	p.mu.Unlock()
 	return c, nil
+}
+
+// untilRevoked keeps a login to a frozen primary from holding its caller after another server has taken over.
+// The parent must end.
+func (p *pool) untilRevoked(parent context.Context) context.Context {
+	ctx, cancel := context.WithCancelCause(parent)
+	revoked := p.revoked.wait()
+	go func() {
+		select {
+		case <-revoked:
+		case <-ctx.Done():
+		}
+		cancel(errRevoked)
+	}()
+	return ctx
 }
 
 // checkPrimary asks the server itself whether it is the primary.

@@ -56,7 +56,7 @@ func (m *lockMemory) decide(seen []sighting, now time.Duration) View {
 			m.again = follower.DrainPoll
 		}
 		r := Server{Name: s.server.Name, Address: s.server.Address, Site: s.server.Site, ServerID: uint32(s.server.ServerID), Flavor: s.server.Flavor}
-		if s.server.Up() {
+		if r.silent = !s.server.Up(); !r.silent {
 			r.Readable = i != at && s.server.ReadOnly == topology.Yes && !s.server.SlavePos.IsEmpty() && readable(s.labels())
 			r.Position = s.server.CurrentPos
 			if lag := m.lag.Measure(s.server, now); lag.Known && !lag.Least && i != at && m.everSeen {

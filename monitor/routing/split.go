@@ -18,9 +18,15 @@ func execTarget(info statement.Info) statement.Target { return cmp.Or(info.Hint,
 func plainRead(query string) bool { return statement.Classify(query).Needs != statement.Primary }
 
 // route returns the server connection on which a statement is about to run.
-func (c *conn) route(ctx context.Context, target statement.Target, stateful bool) (*realConn, error) {
+func (c *conn) route(ctx context.Context, target statement.Target, info statement.Info) (*realConn, error) {
+	if err := c.checkRecall(info); err != nil {
+		return nil, err
+	}
+	if c.followsSwitchover(info) {
+		c.leaveSession()
+	}
 	rc, err := c.ensure(ctx, target)
-	if err == nil && stateful {
+	if err == nil && info.Stateful {
 		rc.private = true
 	}
 	return rc, err

@@ -3,7 +3,6 @@ package routing
 import (
 	"context"
 	"database/sql/driver"
-	"errors"
 	"io"
 	"reflect"
 	"slices"
@@ -77,7 +76,7 @@ func (s *stmt) Close() error {
 // ready returns the statement as prepared on a connection to the right server.
 func (s *stmt) ready(ctx context.Context, target statement.Target) (*prepared, error) {
 	for {
-		rc, err := s.c.route(ctx, target, s.info.Stateful)
+		rc, err := s.c.route(ctx, target, s.info)
 		if err != nil {
 			return nil, err
 		}
@@ -101,6 +100,7 @@ func (s *stmt) ExecContext(ctx context.Context, args []driver.NamedValue) (drive
 		res, err := p.ExecContext(ctx, args)
 		if err == nil {
 			s.c.settled()
+			s.c.inserted(res)
 			s.c.wroteWith(ctx)
 			return res, nil
 		}
@@ -165,7 +165,8 @@ func (t *tx) Commit() error {
 		return nil
 	}
 	f := classify(err)
-	if f == failLost {
+	unknown := f == failLost && !t.reads
+	if unknown {
 		for _, w := range append(c.wrote, callOf(t.ctx).tracker) {
 			if w != nil {
 				w.lost()
@@ -175,16 +176,18 @@ func (t *tx) Commit() error {
 	if f == failNone {
 		return err
 	}
+	if c.gaveUp(err) {
+		return c.interrupted(err, unknown)
+	}
 	c.r.stats.writeErrors.Add(1)
 	if f == failReadOnly {
 		c.real.pool.revoke(false)
 	}
 	c.r.suspectPrimary(c.real.node())
 	if late && f == failLost {
-		c.r.stats.unknown.Add(1)
-		return &openError{t.ctx.Err()}
+		return c.interrupted(t.ctx.Err(), unknown)
 	}
-	return c.changed(err, f)
+	return c.changed(err, unknown)
 }
 
 // end makes a call of the driver that ends the transaction. The driver heeds no context there, and
@@ -240,7 +243,7 @@ type fullRows interface {
 // was lost.
 func (c *conn) wrap(ctx context.Context, rows driver.Rows, info statement.Info) driver.Rows {
 	if full, ok := rows.(fullRows); ok && c.real.pool.write {
-		w := &primaryRows{fullRows: full, c: c}
+		w := &primaryRows{fullRows: full, c: c, commits: !c.tx && info.Needs == statement.Primary}
 		if c.writes() || c.tx || info.Needs == statement.Primary {
 			w.ctx = ctx
 		}
@@ -255,6 +258,8 @@ type primaryRows struct {
 	c *conn
 	// ctx is set where the statement may have been a write.
 	ctx context.Context
+	// commits is set if the statement may commit something, so that an error leaves its outcome unknown.
+	commits bool
 }
 
 // Close implements driver.Rows.
@@ -290,19 +295,17 @@ func (r *primaryRows) judge(err error) error {
 	if r.c.real == nil {
 		return err
 	}
-	open := r.ctx != nil && !r.c.tx // whether it was done may not be known
 	switch {
-	case open && (errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)) && !r.c.real.IsValid():
-		r.c.r.stats.unknown.Add(1)
-		err = &openError{err}
+	case r.c.gaveUp(err):
+		err = r.c.interrupted(err, r.commits)
 	case f == failNone:
 		return err
 	default:
 		r.c.r.stats.writeErrors.Add(1)
 		r.c.r.suspectPrimary(r.c.real.node())
-		err = r.c.changed(err, f)
+		err = r.c.changed(err, r.commits && f == failLost)
 	}
-	if open {
+	if r.commits && r.ctx != nil {
 		if t := callOf(r.ctx).tracker; t != nil {
 			t.lost()
 		}

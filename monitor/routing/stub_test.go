@@ -4,6 +4,8 @@ import (
 	"context"
 	"database/sql/driver"
 	"io"
+	"net"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -27,6 +29,7 @@ type stub struct {
 	sent     []string
 	wait     int64 // result of a wait for a token
 	sessions int
+	socket   net.Conn
 }
 
 func (s *stub) Connect(context.Context) (driver.Conn, error) {
@@ -36,7 +39,7 @@ func (s *stub) Connect(context.Context) (driver.Conn, error) {
 		return nil, s.dialErr
 	}
 	s.sessions++
-	return &stubConn{s: s}, nil
+	return &stubConn{s: s, rawConn: s.socket}, nil
 }
 
 func (s *stub) Driver() driver.Driver { return nil }
@@ -74,6 +77,8 @@ func (s *stub) count(query string) (n int) {
 type stubConn struct {
 	s    *stub
 	dead bool
+	// rawConn has the name that socketOf looks for.
+	rawConn net.Conn
 }
 
 func (c *stubConn) do(query string) error {
@@ -103,8 +108,14 @@ func (c *stubConn) ExecContext(_ context.Context, query string, _ []driver.Named
 	if strings.HasPrefix(query, "SET SESSION TRANSACTION") {
 		return driver.RowsAffected(0), nil
 	}
-	return driver.RowsAffected(1), c.do(query)
+	return oneRow{}, c.do(query)
 }
+
+// oneRow is the result of a statement that inserts a row.
+type oneRow struct{}
+
+func (oneRow) LastInsertId() (int64, error) { return 1, nil }
+func (oneRow) RowsAffected() (int64, error) { return 1, nil }
 
 func (c *stubConn) QueryContext(_ context.Context, query string, _ []driver.NamedValue) (driver.Rows, error) {
 	c.s.mu.Lock()
@@ -117,6 +128,8 @@ func (c *stubConn) QueryContext(_ context.Context, query string, _ []driver.Name
 		return &stubRows{values: []driver.Value{"0-1-42"}}, c.do(query)
 	case strings.HasPrefix(query, "SELECT MASTER_GTID_WAIT"):
 		return &stubRows{values: []driver.Value{wait}}, c.do(query)
+	case query == "SELECT rows":
+		return &streamedRows{stubRows{values: one}, c}, c.do(query)
 	case query == "SELECT 1":
 		// The one of benchmarks costs nothing.
 		if c.s.fail == nil {
@@ -150,6 +163,31 @@ func (r *stubRows) Next(dest []driver.Value) error {
 	copy(dest, r.values)
 	return nil
 }
+
+// nextRow is what a stub is asked before each row of "SELECT rows".
+const nextRow = "NEXT ROW"
+
+// streamedRows can fail while they are read, and have all the methods of the driver's rows.
+type streamedRows struct {
+	stubRows
+	c *stubConn
+}
+
+func (r *streamedRows) Next(dest []driver.Value) error {
+	if err := r.c.do(nextRow); err != nil {
+		return err
+	}
+	return r.stubRows.Next(dest)
+}
+
+func (*streamedRows) HasNextResultSet() bool                     { return false }
+func (*streamedRows) NextResultSet() error                       { return io.EOF }
+func (*streamedRows) ColumnTypeDatabaseTypeName(int) string      { return "INT" }
+func (*streamedRows) ColumnTypeNullable(int) (nullable, ok bool) { return false, false }
+func (*streamedRows) ColumnTypePrecisionScale(int) (precision, scale int64, ok bool) {
+	return 0, 0, false
+}
+func (*streamedRows) ColumnTypeScanType(int) reflect.Type { return reflect.TypeFor[int64]() }
 
 // manual is a source that a test drives.
 type manual struct{ publish chan func(View) }

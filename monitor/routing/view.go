@@ -43,6 +43,9 @@ type Server struct {
 	Position gtid.Position
 	ServerID uint32
 	Flavor   topology.Flavor
+
+	// silent is set if the server is known not to answer.
+	silent bool
 }
 
 // Source tells a router what is true of its cluster.
@@ -139,6 +142,7 @@ func (f *freshness) convert(v monitor.View, at time.Duration) View {
 	for _, s := range v.Servers {
 		r := Server{Name: s.Name, Address: s.Address, Site: s.Site, ServerID: uint32(s.ServerID), Flavor: flavorOf(s.Flavor)}
 		r.Readable = s.Evidence == topology.Answered.String() && readable(s.State)
+		r.silent = s.Evidence != topology.Answered.String() || millis(s.ProbeAgeMS) > 2*interval
 		// A position that cannot be read says nothing; the monitor has parsed it before.
 		r.Position, _ = gtid.ParsePosition(s.CurrentPos)
 		if s.LagMS != nil && !s.LagAtLeast && s.ProbeAgeMS >= 0 && f.seen {

@@ -236,7 +236,7 @@ func (r *Router) readmit(ctx context.Context, c *realConn) string {
 // worthRepeating reports whether an error of connecting may be gone in a moment.
 // That of an account or database is not.
 func worthRepeating(err error) bool {
-	if errors.Is(err, ErrClosed) {
+	if errors.Is(err, ErrClosed) || errors.Is(err, errNetwork) {
 		return false
 	}
 	switch codeOf(err) {

@@ -26,7 +26,22 @@ type Info struct {
 	// Stateful is set if the statement may leave variables, locks, temporary tables or an open
 	// transaction in the session.
 	Stateful bool
+	// Recalls is what the statement reads about earlier statements of its session.
+	Recalls Memory
 }
+
+// Memory is a set of things that every session remembers.
+type Memory uint8
+
+// What a session remembers.
+const (
+	// InsertID is the last generated AUTO_INCREMENT value.
+	InsertID Memory = 1 << iota
+	// Diagnostics describe the previous statement.
+	Diagnostics
+	// Positions are the session's last GTID and its last values of sequences.
+	Positions
+)
 
 // Classify describes a statement. It takes linear time and does not allocate.
 func Classify(query string) Info {
@@ -45,6 +60,7 @@ func Classify(query string) Info {
 		if info.Needs != Primary {
 			info.Needs = max(info.Needs, w.needs(verb))
 		}
+		info.Recalls |= w.recalls(verb)
 	}
 	info.Hint = l.hint
 	return info
@@ -89,6 +105,19 @@ func (w *window) needs(verb token) Target {
 		return Primary
 	}
 	return Replica
+}
+
+// recalls returns what one token reads from the session's memory.
+func (w *window) recalls(verb token) Memory {
+	switch name, value := w.this.text, w.this.kind == systemVariable || w.next.is("("); {
+	case value && insertIDNames.has(name):
+		return InsertID
+	case value && diagnosticNames.has(name), verb.is("SHOW") && diagnosticShows.has(name):
+		return Diagnostics
+	case value && positionNames.has(name), w.this.is("CURRVAL"), w.this.is("PREVIOUS") && w.next.is("VALUE"):
+		return Positions
+	}
+	return 0
 }
 
 func targetOf(name string, primary, lastUsed wordSet) Target {

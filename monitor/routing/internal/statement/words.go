@@ -43,6 +43,9 @@ var (
 		RELEASE_LOCK RELEASE_ALL_LOCKS IS_FREE_LOCK IS_USED_LOCK`)
 	primaryShows = words("MASTER BINARY BINLOG")
 
+	insertIDNames = words("LAST_INSERT_ID IDENTITY")
+	positionNames = words("LAST_GTID LASTVAL")
+
 	// diagnosticNames are functions and system variables that describe the previous statement.
 	diagnosticNames = words("FOUND_ROWS ROW_COUNT WARNING_COUNT ERROR_COUNT")
 	diagnosticShows = words("WARNINGS ERRORS")
