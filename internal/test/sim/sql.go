@@ -141,6 +141,9 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 	case strings.Contains(sql, historyTable):
 		s.historyStatement(ses, sql, out)
 		return 0, nil
+	case sql == "SHOW PROCESSLIST", sql == "SELECT User, Host FROM mysql.user":
+		table([]string{"User", "Host"}) // simulated clients have no accounts
+		return 0, nil
 	case sql == "SHOW SLAVE HOSTS":
 		table([]string{"Server_id", "Host", "Port"}, s.registered()...)
 		return 0, nil

@@ -53,6 +53,9 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 	if v := l.failover.Verdict(); r.Kind == operation.Failover && !v.Due(x.Now()) {
 		plan.Overrides = append(plan.Overrides, v.Reason) // only force gets past CheckManual then
 	}
+	if dryRun && r.Kind == operation.Switchover {
+		l.planner.NoteLockouts(ctx, x, &plan)
+	}
 	if dryRun {
 		return plan, "", nil
 	}

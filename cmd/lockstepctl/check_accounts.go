@@ -1,0 +1,58 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/lockout"
+	"github.com/lockstep-ha/lockstep/internal/onboard/inspect"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/task"
+	"github.com/lockstep-ha/lockstep/internal/wiring"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// lockoutWarnings names the clients of the primary that a possible successor would refuse. What cannot be read is
+// left out: a server that does not answer has a fault already.
+func lockoutWarnings(ctx context.Context, c config.Cluster, timeout time.Duration) (warnings []string) {
+	cfg, err := wiring.Config(c, version)
+	if err != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	n := len(cfg.Servers)
+	servers, clients, accounts := make([]topology.Server, n), make([]sqlrows.Table, n), make([]sqlrows.Table, n)
+	task.Each(ctx, n, func(i int) {
+		s := cfg.Servers[i]
+		servers[i].Settings = topology.Settings{Name: s.Name, Address: s.Address, PrivateAddress: s.PrivateAddress, Promotion: s.Promotion}
+		conn, err := inspect.Open(ctx, inspect.LoginOf(s))
+		if err != nil {
+			return
+		}
+		defer conn.Close()
+		if read, err := conn.Read(ctx, servers[i].Settings); err == nil {
+			servers[i] = read.Server
+		}
+		if t, err := conn.Query(ctx, lockout.ClientsStatement); err == nil {
+			clients[i] = *t
+		}
+		if t, err := conn.Query(ctx, lockout.AccountsStatement); err == nil {
+			accounts[i] = *t
+		}
+	})
+	primary := topology.ChoosePrimary(servers, topology.NewGraph(servers), "").Name
+	from := slices.IndexFunc(servers, func(s topology.Server) bool { return s.Name == primary })
+	for to := range servers {
+		if from < 0 || to == from || servers[to].Promotion == topology.MustNot {
+			continue
+		}
+		move := lockout.Move{From: &servers[from], To: &servers[to], Clients: clients[from], Accounts: accounts[to], ProxyProtocol: cfg.ProxyProtocol}
+		if warning := move.Warning(); warning != "" {
+			warnings = append(warnings, warning)
+		}
+	}
+	return warnings
+}
