@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/leader"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -122,6 +123,9 @@ func unusable(c Config) (problems []error) {
 	}
 	if p.Heals() && (!p.AutoRejoin || p.SalvageDir == "" || p.StateSchema == "-") {
 		problems = append(problems, errors.New("policy: AutoFlashback, RestartCommand and AutoRebuild need AutoRejoin, SalvageDir and a StateSchema"))
+	}
+	if !leader.Linked && !c.Passive {
+		problems = append(problems, errors.New("this program was built with the tag lockstep_passive: set Passive, or build it without the tag"))
 	}
 	if p.FenceOnLostMajority && c.Quorum != election.MajorityOfAll {
 		problems = append(problems, fmt.Errorf("policy: FenceOnLostMajority needs quorum %s: with %s another monitor may not act where this one has lost the majority", election.MajorityOfAll, c.Quorum))

@@ -1,3 +1,5 @@
+//go:build !lockstep_passive
+
 package leader
 
 import (
@@ -5,8 +7,19 @@ import (
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal"
+	"github.com/lockstep-ha/lockstep/monitor/internal/planner"
 	"github.com/lockstep-ha/lockstep/monitor/internal/repair"
+	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
 )
+
+// Linked is true: see heal_omitted.go.
+const Linked = true
+
+type healer = *heal.Healer
+
+func newHealer(p *planner.Planner) healer { return heal.New(p) }
+
+func healingTasks(p *planner.Planner) runner.BeginTask { return heal.Tasks(p) }
 
 // heal passes on to the healer what the repairs could not fix.
 func (l *Leader) heal(ctx context.Context, x *executor.Executor) {

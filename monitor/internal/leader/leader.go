@@ -11,7 +11,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
-	"github.com/lockstep-ha/lockstep/monitor/internal/heal"
 	"github.com/lockstep-ha/lockstep/monitor/internal/planner"
 	"github.com/lockstep-ha/lockstep/monitor/internal/publication"
 	"github.com/lockstep-ha/lockstep/monitor/internal/rebuild"
@@ -43,7 +42,7 @@ type term struct {
 	renewals renewals
 	readOnly repair.ReadOnlyWatch
 	wait     wait
-	healer   *heal.Healer
+	healer   healer
 	// pending is why no failover has started although the primary has failed.
 	pending string
 	// lastMove is the last operation that moved the primary, or tried to.
@@ -55,7 +54,7 @@ type term struct {
 // New returns a leader that acts through the planner's parts.
 func New(p *planner.Planner, publisher *publication.Publisher) *Leader {
 	l := &Leader{env: p.Env, store: p.Store, runner: p.Runner, failover: p.Failover, planner: p, publisher: publisher}
-	l.runner.OnPromote, l.runner.OnEnd, l.runner.BeginTask = l.promoted, l.ended, heal.Tasks(p)
+	l.runner.OnPromote, l.runner.OnEnd, l.runner.BeginTask = l.promoted, l.ended, healingTasks(p)
 	return l
 }
 
@@ -64,7 +63,7 @@ func New(p *planner.Planner, publisher *publication.Publisher) *Leader {
 func (l *Leader) Act(ctx context.Context, x *executor.Executor, serve func()) (again time.Duration) {
 	s := x.Snapshot
 	l.guardReturningServers(x)
-	if s.Election.Role == election.Primary || s.Election.Quick {
+	if Linked && (s.Election.Role == election.Primary || s.Election.Quick) {
 		again = l.lead(ctx, x, serve)
 		again = env.Soonest(again, l.failover.NextCheck(s))
 	} else {
@@ -81,7 +80,7 @@ func (l *Leader) Act(ctx context.Context, x *executor.Executor, serve func()) (a
 
 func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (again time.Duration) {
 	if l.term == nil {
-		l.term = &term{attempts: repair.Attempts{}, rejoins: repair.Rejoins{}, healer: heal.New(l.planner)}
+		l.term = &term{attempts: repair.Attempts{}, rejoins: repair.Rejoins{}, healer: newHealer(l.planner)}
 		l.term.renewals = renewals{endedAt: x.Now(), retryAt: map[string]time.Duration{}}
 		l.store.Invalidate()
 	}
