@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http/httptest"
 	"net/url"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -26,8 +27,8 @@ func TestDriverFollowsThePrimary(t *testing.T) {
 	daemon := httptest.NewServer(api.Handler(func() []*monitor.Monitor { return []*monitor.Monitor{m.Monitor} }))
 	t.Cleanup(daemon.Close)
 	open := func(password, parameters string) *sql.DB {
-		db, err := sql.Open("lockstep", fmt.Sprintf("%s:%s@tcp(%s,%s,%s)/app?lockstepHold=2m&timeout=1m&lockstepInterval=%v&lockstepTimeout=%v&%s",
-			testdb.AppUser, password, c.Servers[0].Addr(), c.Servers[1].Addr(), c.Servers[2].Addr(), fastInterval, fastTimeout, parameters))
+		db, err := sql.Open("lockstep", fmt.Sprintf("%s:%s@tcp(%s,%s,%s)/app?lockstepHold=2m&timeout=1m&%s",
+			testdb.AppUser, password, c.Servers[0].Addr(), c.Servers[1].Addr(), c.Servers[2].Addr(), parameters))
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, db.Close()) })
 		return db
@@ -47,7 +48,7 @@ func TestDriverFollowsThePrimary(t *testing.T) {
 	require.Eventually(t, func() bool { return direct.PingContext(t.Context()) == nil }, time.Minute, 20*time.Millisecond)
 	require.ErrorContains(t, open(testdb.AppPassword, "").PingContext(t.Context()), "set "+trusting)
 
-	reading := open(testdb.AppPassword, trusting+"&lockstepRead=any")
+	reading := open(testdb.AppPassword, fmt.Sprintf("%s&lockstepRead=any&lockstepInterval=%v&lockstepTimeout=%v", trusting, fastInterval, fastTimeout))
 	require.Eventually(t, func() bool {
 		var id int
 		return reading.QueryRowContext(t.Context(), "SELECT @@server_id").Scan(&id) == nil && id != 1
@@ -70,4 +71,10 @@ func TestDriverFollowsThePrimary(t *testing.T) {
 	inSync(t, c, "s2")
 	require.NoError(t, c.Servers[1].Kill())
 	writeOn(serverID(t, direct) - 1)
+
+	// The router tells a timeout from a lost connection by what go-sql-driver logs, which a new version could change.
+	impatient := open(testdb.AppPassword, trusting+"&readTimeout=2s")
+	require.Eventually(t, func() bool {
+		return os.IsTimeout(impatient.QueryRowContext(t.Context(), "SELECT SLEEP(60)").Scan(new(int)))
+	}, 2*time.Minute, 20*time.Millisecond)
 }

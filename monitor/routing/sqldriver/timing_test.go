@@ -12,8 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
 func TestAssumedTimingSuitsBothUsualOnes(t *testing.T) {
@@ -30,6 +33,36 @@ func TestAssumedTimingSuitsBothUsualOnes(t *testing.T) {
 	s, err = parseDSN("app@tcp(a,b)/shop?lockstepInterval=5s")
 	require.NoError(t, err)
 	require.Equal(t, s.monitor, withAssumedTiming(s.monitor))
+}
+
+// TestLeaseIsThatOfTheMonitors, from the first view that names a primary, although the DSN would allow an hour.
+func TestLeaseIsThatOfTheMonitors(t *testing.T) {
+	primary := fakedb.New(t, fakedb.Options{ServerID: 1})
+	replica := fakedb.New(t, fakedb.Options{ServerID: 2, ReadOnly: true, Replication: []fakedb.Replication{{Host: "127.0.0.1", Port: primary.Port(), ServerID: 1}}})
+	m, err := monitor.New(monitor.Config{
+		User: "lockstep", Interval: 200 * time.Millisecond, Timeout: 2 * time.Second, Policy: operation.Policy{StateSchema: "-"},
+		Servers: []monitor.ServerConfig{{Name: "a", Address: primary.Addr()}, {Name: "b", Address: replica.Addr()}},
+	})
+	require.NoError(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	stopped := make(chan error, 1)
+	go func() { stopped <- m.Run(ctx) }()
+
+	s, err := parseDSN(fmt.Sprintf("app@tcp(%s,%s)/?lockstepInterval=100ms&lockstepTimeout=30m", primary.Addr(), replica.Addr()))
+	require.NoError(t, err)
+	source, err := s.source(newStartup())
+	require.NoError(t, err)
+	var leases []time.Duration
+	source.Watch(ctx, func(v routing.View) {
+		if v.Primary != "" {
+			leases = append(leases, v.Until-routing.Now())
+			cancel()
+		}
+	})
+	require.NoError(t, <-stopped)
+	require.NotEmpty(t, leases)
+	require.LessOrEqual(t, leases[0], m.Timing().Lease)
 }
 
 // spell is the answer of a server on which a monitor announces the same number of milliseconds three times.
