@@ -36,5 +36,5 @@ const (
 	store       = "monitor/internal/store"
 )
 
-var mutants = slices.Concat(coreMutants, revocationMutants,
+var mutants = slices.Concat(coreMutants, rollingMutants, revocationMutants,
 	healingMutants, flashbackMutants, maxLossMutants, powerFailureMutants, settlingMutants, siteMutants, busyMutants, memberMutants)
