@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/members"
 	"github.com/lockstep-ha/lockstep/internal/redact"
+	"github.com/lockstep-ha/lockstep/internal/syntax"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -34,6 +35,9 @@ const (
 type Config struct {
 	// Cluster is its name; "main" when empty.
 	Cluster string
+	// ClusterID tells the cluster from others and from copies of its servers. ClusterKey, a secret that needs
+	// ClusterID, signs the stored server list. Both may be empty. See docs/security.md.
+	ClusterID, ClusterKey string
 	// Name of this monitor in views; the host name when empty.
 	Name string
 	// Version of the program, for views.
@@ -135,7 +139,7 @@ func unusable(c Config) (problems []error) {
 
 // derive fills in defaults and returns all problems at once.
 func derive(c Config) (derived, error) {
-	redact.Register(c.Password, c.Policy.ReplicationPassword, c.Policy.RebuildPassword)
+	redact.Register(c.Password, c.ClusterKey, c.Policy.ReplicationPassword, c.Policy.RebuildPassword)
 	c.Cluster = cmp.Or(c.Cluster, "main")
 	c.Interval = cmp.Or(c.Interval, DefaultInterval)
 	c.Timeout = cmp.Or(c.Timeout, DefaultTimeout)
@@ -152,6 +156,9 @@ func derive(c Config) (derived, error) {
 	d.timing, err = locks.Derive(locks.Settings{Interval: c.Interval, Timeout: c.Timeout, Failcount: c.Failcount,
 		AllowUnsafe: c.AllowUnsafeFailcount, Floor: c.WaitTimeoutFloor})
 	problems = append(problems, err)
+	if _, invalid := syntax.Name(c.ClusterID); invalid != nil && c.ClusterID+c.ClusterKey != "" {
+		problems = append(problems, fmt.Errorf("ClusterID %q is invalid: %s", c.ClusterID, invalid.Remedy))
+	}
 	if len(c.Servers) == 0 {
 		problems = append(problems, errors.New("no servers: give at least one"))
 	}

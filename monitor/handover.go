@@ -26,7 +26,7 @@ func (m *Monitor) announce(fleet *executor.Fleet) {
 		a.Flags |= m.handover.Flags()
 		a.Timing = presence.TimingOf(m.timing)
 	}
-	a.List, a.Follows = m.d.list.Digest(), m.members.Follows()
+	a.List, a.FullList, a.Follows = m.d.list.Digest(), m.d.list.FullDigest(), m.members.Follows()
 	fleet.Presence.Announce(a)
 }
 

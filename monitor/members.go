@@ -37,10 +37,22 @@ func InPlaceOf(running *Monitor) Option {
 	return func(m *Monitor) {
 		running.mu.Lock()
 		defer running.mu.Unlock()
-		if was := running.d; was.names.Marker == m.d.names.Marker && was.cfg.Policy.StateSchema == m.d.cfg.Policy.StateSchema {
+		if was := running.d; was.listTable() == m.d.listTable() {
 			m.d.list = was.list
 		}
 	}
+}
+
+func (d *derived) listTable() members.Table {
+	id := members.NewIdentity(d.cfg.Cluster, d.cfg.ClusterID, d.cfg.ClusterKey)
+	return members.Table{Schema: d.cfg.Policy.StateSchema, Marker: d.names.Marker, Identity: id}
+}
+
+// listReader describes this monitor to the rules that say which stored list it follows.
+func (d *derived) listReader() members.Reader {
+	own := d.cfg.list()
+	own.Version = d.list.Version
+	return members.Reader{Table: d.listTable(), File: d.given.list(), Own: own}
 }
 
 // deriveWith is derive for the servers of a stored list, or for the configured ones if its version is zero.
@@ -126,7 +138,7 @@ func (m *Monitor) nextDerived() (next derived, ok bool) {
 // resize makes the engine work with the servers of m.d instead of those of before. All locks are kept.
 func (m *Monitor) resize(fleet *executor.Fleet, before *derived) {
 	kept := func(name string) bool { return before.keeps(&m.d, name) }
-	m.members.Adopted(m.d.list, kept)
+	m.members.Adopted(m.d.list, m.d.listReader(), kept)
 	if !before.dropsServer(&m.d) && before.names == m.d.names && before.list.Version == m.d.list.Version {
 		return
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/handover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/membership"
 	"github.com/lockstep-ha/lockstep/monitor/internal/rebuild"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -125,7 +126,8 @@ func New(cfg Config, opts ...Option) (*Monitor, error) {
 
 func connect(d derived, c Clock) (Fleet, error) {
 	return backend.New(backend.Config{Servers: d.servers, Names: d.names, Timing: d.timing,
-		TrustedUsers: d.cfg.TrustedLockUsers, Operates: d.cfg.Policy.ReplicationUser != "", Now: c.Now, Wake: c.Wake})
+		TrustedUsers: d.cfg.TrustedLockUsers, Operates: d.cfg.Policy.ReplicationUser != "", Now: c.Now, Wake: c.Wake,
+		Admit: membership.Admission(d.listTable())})
 }
 
 // Timing returns the derived timing.

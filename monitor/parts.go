@@ -32,7 +32,8 @@ type parts struct {
 
 // newParts assembles the engine of a monitor whose options have been applied.
 func newParts(m *Monitor) parts {
-	e := &env.Env{Settings: m.d.cfg.settings(), Cluster: m.cluster, Timing: m.timing, Locks: m.d.names, Clock: m.clock, Log: m.log}
+	e := &env.Env{Settings: m.d.cfg.settings(), Cluster: m.cluster, ClusterID: m.d.cfg.ClusterID,
+		Timing: m.timing, Locks: m.d.names, Clock: m.clock, Log: m.log}
 	for _, s := range m.d.servers {
 		e.Servers = append(e.Servers, s.Name)
 	}
@@ -45,7 +46,7 @@ func newParts(m *Monitor) parts {
 		Drain: func() *operation.Drain { return m.drains.progress },
 		Lag:   func() map[string]time.Duration { return lags(m.view.Load()) },
 	}
-	p.members = membership.New(e, m.d.names.Marker, m.instance, m.resizable, m.d.list)
+	p.members = membership.New(e, m.d.listReader(), m.instance, m.resizable, m.d.list)
 	p.leader = leader.New(p.planner, p.publisher)
 	return p
 }

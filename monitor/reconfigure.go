@@ -42,6 +42,8 @@ func hardChange(a, b derived, resizable bool) string {
 	switch {
 	case a.cfg.Cluster != b.cfg.Cluster:
 		return "the name"
+	case a.cfg.ClusterID != b.cfg.ClusterID || a.cfg.ClusterKey != b.cfg.ClusterKey:
+		return "the identity or key"
 	case a.cfg.Quorum != b.cfg.Quorum:
 		return "quorum"
 	case a.cfg.Flavor != b.cfg.Flavor:

@@ -39,6 +39,7 @@ func checkCommand(a *app) *cobra.Command {
 			for i, c := range d.file.Clusters {
 				result.Clusters[i].Notes = append(result.Clusters[i].Notes, healingAdvice(cmd.Context(), c, a.timeout)...)
 				result.Warnings = append(result.Warnings, lockoutWarnings(cmd.Context(), c, a.timeout)...)
+				result.Clusters[i].Notes = append(result.Clusters[i].Notes, trustAdvice(cmd.Context(), c, a.timeout)...)
 			}
 			return a.print(result.answer())
 		},

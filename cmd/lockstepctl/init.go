@@ -28,7 +28,7 @@ func (f *initFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.from, "from", "", "`HOST:PORT` of any server of the cluster")
 	flags.StringVar(&f.maxscale, "maxscale", "", "convert this maxscale.cnf `FILE` instead, without connecting to any server")
 	f.login.add(cmd, "account that exists on every server, usually an administrator")
-	flags.StringVar(&f.secrets, "secrets", "", "`DIR` in which to create password files; existing files are kept")
+	flags.StringVar(&f.secrets, "secrets", "", "`DIR` in which to create password files and the cluster's key; existing files are kept")
 	flags.StringVar(&f.cluster, "cluster", "main", "name to give the cluster")
 	flags.StringVar(&f.tls.Mode, "tls", config.TLSPreferred, "TLS to the servers: disabled, preferred, required, verify-ca or verify-identity")
 	flags.StringVar(&f.tls.CA, "tls-ca", "", "PEM `FILE` with the authorities of the servers' certificates")
@@ -114,10 +114,14 @@ func (a *app) discover(ctx context.Context, f initFlags) (file draft.File, err e
 		if o.Monitor, err = discover.NewAccount(f.secrets, "lockstep"); err == nil {
 			o.Replication, err = discover.NewAccount(f.secrets, "lockstep_repl")
 		}
+		if o.KeyFile = filepath.Join(f.secrets, discover.KeyFile(o.Name)); err == nil {
+			_, err = discover.NewKey(o.KeyFile)
+		}
 		if err != nil {
 			return file, fmt.Errorf("--secrets: %w", err)
 		}
 	}
+	o.ID = discover.NewID()
 	return cluster.Recommend(o), nil
 }
 

@@ -20,7 +20,7 @@ type prepareFlags struct {
 	prepare.Options
 	prepare.Access
 	login            loginFlags
-	apply            bool
+	apply, yes       bool
 	cluster, dropIns string
 }
 
@@ -45,6 +45,7 @@ func prepareCommand(a *app) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&f.apply, "apply", false, "make the changes instead of printing them")
+	flags.BoolVarP(&f.yes, "yes", "y", false, "log in without asking to servers that only the stored server list names")
 	f.login.add(cmd, "administrator's account on every server (default: the monitor's account, then that of ~/.my.cnf)")
 	for _, refused := range []string{"host", "port", "socket"} {
 		flags.Lookup(refused).Hidden = true
@@ -65,7 +66,7 @@ func prepareCommand(a *app) *cobra.Command {
 		if err := f.validate(); err != nil {
 			return err
 		}
-		cfg, err := a.currentCluster(cmd.Context(), f.cluster)
+		cfg, err := a.currentCluster(cmd, f.cluster, f.yes)
 		if err != nil {
 			return err
 		}

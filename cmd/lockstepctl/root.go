@@ -85,7 +85,7 @@ func addCommands(root *cobra.Command, a *app) {
 		}
 		root.AddCommand(commands...)
 	}
-	add("Set up", initCommand(a), prepareCommand(a), checkCommand(a), grantsCommand(), serverCommand(a))
+	add("Set up", initCommand(a), prepareCommand(a), checkCommand(a), grantsCommand(), serverCommand(a), secureCommand(a))
 	add("See the state", statusCommand(a), explainCommand(a), list, show, topologyCommand(a), historyCommand(a), timingCommand(a))
 	add("Operate", append(a.shortcuts(), callCommand(a), rollingCommand(a), maintenanceCommand(a), drainCommand(a), promotionCommand(a))...)
 	add("For scripts", primaryCommand(a), waitCommand(a))

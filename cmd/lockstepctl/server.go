@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -37,14 +38,53 @@ func (a *app) serverList(ctx context.Context, cluster string) (*serverlist.Clien
 	return c, c.Read(ctx)
 }
 
-// currentCluster is configuredCluster with the stored servers. Before prepare has created the monitor's
-// account no list can be read, and there is none.
-func (a *app) currentCluster(ctx context.Context, cluster string) (config.Cluster, error) {
-	c, err := a.serverList(ctx, cluster)
-	if c == nil {
-		return config.Cluster{}, err
+// currentCluster is configuredCluster with the stored servers, which the operator has to confirm. Before prepare has
+// created the monitor's account no list can be read, and there is none.
+func (a *app) currentCluster(cmd *cobra.Command, cluster string, yes bool) (config.Cluster, error) {
+	file, err := a.configuredCluster(cluster)
+	if err != nil {
+		return file, err
 	}
+	c, err := serverlist.New(file)
+	if err != nil {
+		return file, err
+	}
+	c.Confirm = a.confirmStrangers(cmd, yes)
+	if err := c.Read(cmd.Context()); err != nil && !errors.Is(err, serverlist.ErrUnreadable) {
+		return file, err
+	}
+	a.warnOfObjections(c)
 	return c.Cluster(), nil
+}
+
+// confirmStrangers returns the question before a login at addresses that the configuration lacks.
+func (a *app) confirmStrangers(cmd *cobra.Command, yes bool) func([]members.Member) error {
+	return func(strangers []members.Member) error {
+		if yes {
+			return nil
+		}
+		fmt.Fprintf(a.stderr, "The stored server list has servers that %s lacks:\n", clean(a.config))
+		for _, m := range strangers {
+			fmt.Fprintln(a.stderr, "  "+describeMember(m))
+		}
+		if err := a.canAsk(cmd); err != nil {
+			return err
+		}
+		return a.confirm(cmd.Context(), "Log in there? Those addresses will receive the passwords.")
+	}
+}
+
+func describeMember(m members.Member) string {
+	if m.PrivateAddress != "" {
+		return clean(m.Name + " at " + m.Address + " (for replicas: " + m.PrivateAddress + ")")
+	}
+	return clean(m.Name + " at " + m.Address)
+}
+
+func (a *app) warnOfObjections(c *serverlist.Client) {
+	for _, o := range c.Objections {
+		a.warn("%v", o)
+	}
 }
 
 func serverListCommand(a *app) *cobra.Command {
@@ -61,6 +101,7 @@ func serverListCommand(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			a.warnOfObjections(c)
 			l := listOf(c)
 			return a.print(answer{data: l, text: func(p *page) { showList(p, c.Cluster().Name, l) }})
 		},
@@ -137,7 +178,7 @@ func serverRemoveCommand(a *app) *cobra.Command {
 			return err
 		}
 		if !c.answered(name) {
-			c.warn("%s did not answer, so its replication could not be ended. Before it rejoins the network, make it read-only "+
+			c.a.warn("%s did not answer, so its replication could not be ended. Before it rejoins the network, make it read-only "+
 				"and run STOP REPLICA and RESET REPLICA ALL there", name)
 		}
 		return c.done(name + " was removed")

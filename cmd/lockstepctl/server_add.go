@@ -186,7 +186,7 @@ func (f *addFlags) setUp(ctx context.Context, c *change) (attach members.Action,
 		return "", err
 	}
 	if !dropIn.Loaded {
-		c.warn("add these lines to the my.cnf of %s, so that a restart keeps its settings:", n.Name)
+		c.a.warn("add these lines to the my.cnf of %s, so that a restart keeps its settings:", n.Name)
 		fmt.Fprint(c.a.stderr, dropIn.Text)
 	}
 	return attach, nil

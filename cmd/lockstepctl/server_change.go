@@ -69,6 +69,9 @@ func (c *change) begin(ctx context.Context) (err error) {
 	if cfg.Operations.Schema() == "" {
 		return refusef("the server list is kept in state_schema, which is empty; set it in all monitors, or edit their files")
 	}
+	if len(c.Objections) > 0 {
+		return refusef("%v", c.Objections[0])
+	}
 	// It may take a wait_timeout until a published primary is believed.
 	if c.view, err = (&direct{timeout: c.a.timeout + 2*(cfg.Interval+2*cfg.Timeout), peers: true}).look(ctx, cfg); err != nil {
 		return err
@@ -171,8 +174,8 @@ func (c *change) say(text string) {
 	}
 }
 
-func (c *change) warn(format string, args ...any) {
-	fmt.Fprintln(c.a.stderr, "lockstepctl: warning:", clean(fmt.Sprintf(format, args...)))
+func (a *app) warn(format string, args ...any) {
+	fmt.Fprintln(a.stderr, "lockstepctl: warning:", clean(fmt.Sprintf(format, args...)))
 }
 
 // done prints the outcome.
@@ -180,7 +183,7 @@ func (c *change) done(text string) error {
 	l := listOf(c.Client)
 	votes := len(l.Voters())
 	if votes < 3 && c.Cluster().Quorum == config.QuorumMajorityOfAll {
-		c.warn("with fewer than three votes, the failure of a voting server leaves no majority and no primary; add a server")
+		c.a.warn("with fewer than three votes, the failure of a voting server leaves no majority and no primary; add a server")
 	}
 	return c.a.print(answer{data: l, text: func(p *page) {
 		p.line("%s; servers: %d, votes: %d, list version: %d", clean(text), len(l.Servers), votes, l.Version)

@@ -88,6 +88,11 @@ type Cluster struct {
 	Flavor   string
 	User     string
 	Password Secret
+	// PasswordFile is the path of password_file, or empty.
+	PasswordFile string
+	// ID and Key are cluster_id and cluster_key. Both may be empty.
+	ID  string
+	Key Secret
 	// Interval is the time between two looks at the servers.
 	Interval time.Duration
 	// Timeout bounds each exchange with a server.

@@ -7,8 +7,40 @@ import (
 	"strconv"
 
 	"github.com/lockstep-ha/lockstep/internal/members"
+	"github.com/lockstep-ha/lockstep/internal/syntax"
+	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 )
+
+// minKeyLength keeps an account that can read a signed row from guessing the key.
+const minKeyLength = 16
+
+func (r *reader) clusterKey(v *values) Secret {
+	key, given := r.password(v, "cluster_key", false), givenPasswords(v, "cluster_key")
+	switch {
+	case len(given) != 1 || key == "" && given[0] != "cluster_key": // an empty file or variable has been reported
+	case !v.given("cluster_id"):
+		r.problem(v.path(given[0]), "", "a key needs cluster_id", "copy cluster_id from another monitor, or run lockstepctl secure without the key")
+	case len(key) < minKeyLength:
+		r.problem(v.path(given[0]), "", fmt.Sprintf("the key has fewer than %d characters", minKeyLength), "generate one with openssl rand -hex 32")
+	}
+	return key
+}
+
+// ListTable returns the table in which the cluster stores its server list.
+func (c Cluster) ListTable() (members.Table, error) {
+	names, err := locks.NewNames(c.ServerLock, c.PrimaryLock, locks.Agreement{})
+	return members.Table{Schema: c.Operations.Schema(), Marker: names.Marker, Identity: members.NewIdentity(c.Name, c.ID, c.Key.Reveal())}, err
+}
+
+// List returns the servers as version 0 of the list.
+func (c Cluster) List() (l members.List) {
+	for _, s := range c.Servers {
+		l.Servers = append(l.Servers, members.Member{Name: s.Name, Address: s.Address, PrivateAddress: s.PrivateAddress, Votes: s.Votes,
+			Promotion: s.Promotion, Site: s.Site})
+	}
+	return l
+}
 
 // ServerAt returns the server with an address. One that the file lacks has the cluster's account and TLS settings.
 func (c Cluster) ServerAt(address string) Server {
@@ -76,14 +108,14 @@ func (r *reader) duplicates(v *values, c Cluster) {
 		if s.Address == "" {
 			continue
 		}
-		if j := seen(addresses, sameAs(s.Address), i); j >= 0 {
+		if j := seen(addresses, syntax.Comparable(s.Address), i); j >= 0 {
 			r.problem(t.path("address"), t.printed("address"), "this is also the address of server "+called(j), "list each server once")
 		}
 		reached := s.PrivateAddress
 		if reached == "" {
 			reached = s.Address
 		}
-		j := seen(private, sameAs(reached), i)
+		j := seen(private, syntax.Comparable(reached), i)
 		switch {
 		case j < 0:
 		case s.PrivateAddress != "":

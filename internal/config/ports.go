@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/syntax"
 )
 
 // Ports says where the daemon forwards client connections to the servers of a cluster.
@@ -120,8 +122,8 @@ func (r *reader) portConflicts(f *File, clusters []*values) {
 
 // overlap reports whether two local addresses compete for one port.
 func overlap(a, b string) bool {
-	hostA, portA, errA := net.SplitHostPort(sameAs(a))
-	hostB, portB, errB := net.SplitHostPort(sameAs(b))
+	hostA, portA, errA := net.SplitHostPort(syntax.Comparable(a))
+	hostB, portB, errB := net.SplitHostPort(syntax.Comparable(b))
 	if errA != nil || errB != nil || portA != portB {
 		return false
 	}

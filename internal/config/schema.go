@@ -119,6 +119,14 @@ var monitorKeys = []key{
 	{name: "password_file", doc: passwordFileDoc},
 	{name: "password_env", check: checkVariable, hide: true, doc: passwordEnvDoc},
 
+	{name: "cluster_id", check: checkName,
+		doc: "Identity of the cluster, the same on all its monitors. A copy of the cluster, such as staging, needs another. " +
+			"lockstepctl init and secure write it. See docs/security.md#the-clusters-identity-and-key."},
+	{name: "cluster_key", kind: kindSecret,
+		doc: "Secret that signs the stored server list, the same on all monitors; at least 16 characters. Needs cluster_id."},
+	{name: "cluster_key_file", doc: "File that contains only the key."},
+	{name: "cluster_key_env", check: checkVariable, hide: true, doc: "Environment variable that holds the key."},
+
 	{name: "interval", kind: kindDuration, def: 2 * time.Second, min: 100 * time.Millisecond, max: 10 * time.Minute,
 		doc: "Time between probes of the servers."},
 	{name: "timeout", kind: kindDuration, def: 3 * time.Second, min: 100 * time.Millisecond, max: 5 * time.Minute,

@@ -97,6 +97,16 @@ func (l List) Digest() string {
 	return hex.EncodeToString(sum[:4])
 }
 
+// FullDigest covers the addresses too, and is too long to be forged. Routers compare it with what the monitors announce.
+func (l List) FullDigest() string {
+	text := fmt.Appendf(nil, "%d", l.Version)
+	for _, m := range l.Servers {
+		text = fmt.Appendf(text, ",%q %q %q %q %q %d %t", m.Name, m.Address, m.PrivateAddress, m.Site, m.State, m.Votes, m.Added)
+	}
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:10])
+}
+
 // Differences says how a configuration file differs from the list.
 func (l List) Differences(file List) (out []string) {
 	for _, m := range l.Servers {

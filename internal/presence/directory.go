@@ -17,14 +17,15 @@ type Directory struct {
 	session uint64
 	period  time.Duration
 
-	own     record
-	status  statusWord
-	list    string
-	follows bool
-	timing  Timing
-	slot    int // -1 while none is held
-	nextAt  time.Duration
-	entries []entry
+	own      record
+	status   statusWord
+	list     string
+	fullList string
+	follows  bool
+	timing   Timing
+	slot     int // -1 while none is held
+	nextAt   time.Duration
+	entries  []entry
 }
 
 // Each bit of a record costs a lookup, in the probe that keeps the locks alive.
@@ -100,7 +101,7 @@ func (d *Directory) bitsOf(e *entry) string {
 		}
 		bits[i] = "IS_USED_LOCK(" + d.bitLock(e.connection, n) + ")<=>" + id
 	}
-	list := d.listLocks(e.connection, d.list)
+	list := d.listLocks(e.connection, d.list, "")
 	for _, lock := range list[:d.listDigits()] {
 		bits = append(bits, "IS_USED_LOCK("+lock+")<=>"+id)
 	}

@@ -2,31 +2,41 @@ package presence
 
 import "strconv"
 
-// Beside its record, a monitor holds up to three locks about its server list. Older versions hold none.
+// Beside its record, a monitor holds up to five locks about its server list. Older versions hold the first three, or none.
 //
 //	MARKER_cID_l        it announces a list
 //	MARKER_cID_lDIGEST  which list that is
 //	MARKER_cID_f        it follows the list that is stored on the servers
+//	MARKER_cID_v        it announces the addresses too
+//	MARKER_cID_vDIGEST  the full digest of the list
 //
 // A passive monitor holds them too, without a slot, so that lockstepctl can tell it from an older version.
 
-// FollowsLock is an SQL expression for the name of the last of them, given one for the connection ID.
+// FollowsLock is an SQL expression for the name of the third of them, given one for the connection ID.
 func FollowsLock(marker, id string) string { return "CONCAT('" + marker + "_c'," + id + ",'_f')" }
+
+// WorksWith is an SQL condition: the connection with an ID, which is an SQL expression, announces the list with these digests.
+func WorksWith(marker, id, digest, fullDigest string) string {
+	holds := func(suffix string) string {
+		return "(IS_USED_LOCK(CONCAT('" + marker + "_c'," + id + ",'" + suffix + "'))<=>" + id + ")"
+	}
+	return "(" + holds("_v"+fullDigest) + " OR " + holds("_l"+digest) + " AND NOT " + holds("_v") + ")"
+}
 
 // listBits is how many digits of a peer's answer are about its list.
 const listBits = 3
 
-func (d *Directory) listLocks(connection uint64, digest string) [listBits]string {
+func (d *Directory) listLocks(connection uint64, digest, fullDigest string) [listBits + 2]string {
 	prefix := "'" + d.marker + "_c" + strconv.FormatUint(connection, 10)
-	return [...]string{prefix + "_l'", prefix + "_l" + digest + "'", prefix + "_f'"}
+	return [...]string{prefix + "_l'", prefix + "_l" + digest + "'", prefix + "_f'", prefix + "_v'", prefix + "_v" + fullDigest + "'"}
 }
 
 // writeList returns the calls that change this monitor's locks. It takes before it releases.
 func (d *Directory) writeList(a Announcement) (calls []string) {
-	before, after := d.listLocks(d.session, d.list), d.listLocks(d.session, a.List)
-	held := [...]bool{d.list != "", d.list != "", d.follows}
-	wanted := [...]bool{a.List != "", a.List != "", a.Follows}
-	for n := range listBits {
+	before, after := d.listLocks(d.session, d.list, d.fullList), d.listLocks(d.session, a.List, a.FullList)
+	held := [...]bool{d.list != "", d.list != "", d.follows, d.fullList != "", d.fullList != ""}
+	wanted := [...]bool{a.List != "", a.List != "", a.Follows, a.FullList != "", a.FullList != ""}
+	for n := range wanted {
 		renamed := before[n] != after[n]
 		if wanted[n] && (!held[n] || renamed) {
 			calls = append(calls, "GET_LOCK("+after[n]+",0)")
@@ -35,7 +45,7 @@ func (d *Directory) writeList(a Announcement) (calls []string) {
 			calls = append(calls, "RELEASE_LOCK("+before[n]+")")
 		}
 	}
-	d.list, d.follows = a.List, a.Follows
+	d.list, d.fullList, d.follows = a.List, a.FullList, a.Follows
 	return calls
 }
 

@@ -43,7 +43,8 @@ type Announcement struct {
 	// Status differs from server to server.
 	Status Status
 	// List is a digest of its server list, which peers can only compare with their own: see list.go.
-	List string
+	// FullList also covers the addresses.
+	List, FullList string
 	// Follows is true if it follows the list that is stored on the servers.
 	Follows bool
 	// Timing is only written: a reader asks for it with TimingQuery.

@@ -11,7 +11,21 @@ import (
 )
 
 // Table holds the rows of one cluster. Its statements are for a session with an empty sql_mode.
-type Table struct{ Schema, Cluster string }
+type Table struct {
+	Schema, Cluster string
+	// ID is cluster_id, or empty. It is put before the writer's name in each row, because a backup of another
+	// cluster with the same name may have been restored here.
+	ID string
+}
+
+const idPrefix = "cluster_id="
+
+func (t Table) tag() string {
+	if t.ID == "" {
+		return ""
+	}
+	return idPrefix + t.ID + " "
+}
 
 // Row is one row. Of the copies on the servers, the one with the highest Version counts.
 type Row struct {
@@ -40,10 +54,20 @@ func (t Table) Create() []string {
 	}
 }
 
-// Select reads all rows: name, value, version, and age in microseconds.
+// Select reads name, value, version, and age in microseconds of all rows but those with another cluster_id.
 func (t Table) Select() string {
-	return "SELECT name, value, version, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(6)) AS age FROM " + t.String() +
+	query := "SELECT name, value, version, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(6)) AS age FROM " + t.String() +
 		" WHERE cluster=" + quote(t.Cluster)
+	if t.ID != "" {
+		query += " AND (LOCATE(" + quote(idPrefix) + ", monitor)<>1 OR LOCATE(" + quote(t.tag()) + ", monitor)=1)"
+	}
+	return query
+}
+
+// Claim puts the cluster_id into the rows that were written without one.
+func (t Table) Claim() string {
+	return fmt.Sprintf("UPDATE %s SET monitor=CONCAT(%s, monitor) WHERE cluster=%s AND LOCATE(%s, monitor)<>1",
+		t, quote(t.tag()), quote(t.Cluster), quote(idPrefix))
 }
 
 // Upsert writes a row.
@@ -51,7 +75,7 @@ func (t Table) Upsert(r Row) string {
 	return fmt.Sprintf("INSERT INTO %s (cluster, name, value, version, monitor, at)"+
 		" VALUES (%s, %s, %s, %d, %s, UTC_TIMESTAMP(6) - INTERVAL %d MICROSECOND)"+
 		" ON DUPLICATE KEY UPDATE value=VALUES(value), version=VALUES(version), monitor=VALUES(monitor), at=VALUES(at)",
-		t, quote(t.Cluster), quote(r.Name), quote(r.Value), r.Version, quote(r.Writer), max(r.Age, 0).Microseconds())
+		t, quote(t.Cluster), quote(r.Name), quote(r.Value), r.Version, quote(t.tag()+r.Writer), max(r.Age, 0).Microseconds())
 }
 
 // SemiSyncName is the name of the row that holds a SemiSync as JSON.

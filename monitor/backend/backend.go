@@ -60,6 +60,9 @@ type Config struct {
 	Now func() time.Duration
 	// Wake asks the engine for a tick at once. It must not block.
 	Wake func()
+	// Admit, if set, is called with each new lock connection before that takes any lock. It can run queries that return
+	// one result. A fault keeps the monitor off the server.
+	Admit func(s topology.Settings, query func(sql string) [][]*string) *topology.Fault
 }
 
 // Action is one thing to do on one server.

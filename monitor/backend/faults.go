@@ -19,6 +19,9 @@ func faultsOf(srv Server, s topology.Server, err error) []topology.Fault {
 	fault := func(code, remedy string) []topology.Fault {
 		return []topology.Fault{{Code: code, Text: fmt.Sprintf("%s (%s): %s", srv.Name, srv.Address, s.Why()), Remedy: remedy}}
 	}
+	if refused, ok := errors.AsType[*notAdmittedError](err); ok {
+		return fault(refused.Code, refused.Remedy)
+	}
 	if errors.Is(err, errNoSpace) {
 		return fault(topology.CodeDiskFull, "free space on its relay log disk; replication resumes within a minute")
 	}

@@ -211,6 +211,9 @@ func (p *prober) probe(parent context.Context) (changed bool) {
 		srv.anew, p.names = true, *p.f.names.Load()
 		p.sess, err = openSession(ctx, srv, p.f.cfg.Timing.WaitTimeout, p.fence())
 		if err == nil {
+			err = p.admit(ctx)
+		}
+		if err == nil {
 			p.use(p.sess, sent)
 			// The connection may have taken most of the time: the probe has its own.
 			end()

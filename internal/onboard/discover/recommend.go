@@ -17,6 +17,8 @@ type Options struct {
 	Name                 string
 	Monitor, Replication Account
 	TLS                  config.TLS
+	// ID is cluster_id, and KeyFile is cluster_key_file. Both may be empty.
+	ID, KeyFile string
 }
 
 // Recommend returns a configuration for the cluster, with automatic failover.
@@ -73,6 +75,12 @@ func (c Cluster) settings(o Options) draft.Table {
 	o.Replication.addPassword(&t, "replication_password")
 	if slices.ContainsFunc(c.Servers, func(s inspect.Server) bool { return s.Variables["require_secure_transport"] == "ON" }) {
 		t.Add("replication_tls", on, "")
+	}
+	if o.ID != "" {
+		t.Add("cluster_id", draft.String(o.ID), "Tells this cluster from all others. For a copy of it, such as staging, run init again.")
+	}
+	if o.KeyFile != "" {
+		t.Add("cluster_key_file", draft.String(o.KeyFile), "Signs the server list that is stored on the servers. Every monitor needs this file.")
 	}
 	if len(c.Servers)+len(c.Unreachable) == 2 {
 		t.Add("quorum", draft.String(config.QuorumMajorityOfRunning), "One of two servers is no majority, so count only those that answer. "+

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/members"
 	"github.com/lockstep-ha/lockstep/internal/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -30,6 +31,9 @@ type Facts struct {
 	FromStartup []string
 	// Recorded is its copy of the state table's semi-sync row.
 	Recorded statetable.Row
+	// Stored is its table of the server list, and Monitored is true if it has that table and a monitor holds its lock.
+	Stored    members.Found
+	Monitored bool
 }
 
 // Account is the state of a configured account on one server.

@@ -103,6 +103,9 @@ func (s *session) gather(ctx context.Context) error {
 	if f.Recorded, err = s.recorded(ctx); err != nil {
 		return err
 	}
+	if f.Stored, f.Monitored, err = s.stored(ctx); err != nil {
+		return err
+	}
 	for _, w := range wantedAccounts(s.cluster.cfg, f) {
 		if f.Accounts[w.user], err = s.account(ctx, w); err != nil {
 			return err

@@ -67,6 +67,9 @@ func NewJoinPlan(cfg config.Cluster, n Newcomer, primary inspect.Server, others 
 	if err := p.accounts(); err != nil {
 		return Plan{}, err
 	}
+	if err := p.claim(); err != nil {
+		return Plan{}, err
+	}
 	p.installClone()
 	partial := slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return r.Delay > 0 || r.Filtered && !sameFilters(s, p.primary) })
 	if p.primary.waitsForReplicas() && !partial && s.Promotion != topology.MustNot {

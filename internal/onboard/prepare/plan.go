@@ -83,7 +83,7 @@ func NewPlan(cfg config.Cluster, facts []Facts, o Options) (Plan, error) {
 		p.servers = append(p.servers, f.Server.Server)
 	}
 	p.graph = topology.NewGraph(p.servers)
-	for _, phase := range []func() error{p.checkIdentities, p.findPrimary, p.checkReplication, p.accounts, p.gtidMode} {
+	for _, phase := range []func() error{p.checkIdentities, p.findPrimary, p.checkReplication, p.accounts, p.claim, p.gtidMode} {
 		if err := phase(); err != nil {
 			return Plan{}, err
 		}

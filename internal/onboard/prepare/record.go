@@ -17,7 +17,7 @@ import (
 const recordAge = 10 * time.Second
 
 func stateTable(cfg config.Cluster) statetable.Table {
-	return statetable.Table{Schema: cfg.Operations.Schema(), Cluster: cfg.Name}
+	return statetable.Table{Schema: cfg.Operations.Schema(), Cluster: cfg.Name, ID: cfg.ID}
 }
 
 // recordSemiSync writes what a monitor would have recorded. The drop-in starts the primary without semi-sync,

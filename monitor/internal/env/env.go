@@ -23,7 +23,8 @@ type Clock interface {
 // Env is read by all packages and written only by the loop. Background tasks must not read Settings.
 type Env struct {
 	Settings
-	Cluster string
+	// ClusterID may be empty.
+	Cluster, ClusterID string
 	// Servers are the configured names in canonical order.
 	Servers []string
 	Timing  locks.Timing

@@ -86,7 +86,7 @@ func (k *Keeper) Lead(ctx context.Context, x *executor.Executor, e Engine) (agai
 		want, status.Waiting = k.advance(ctx, x, in, e)
 		status = withOutcome(status, e)
 	}
-	if wait := k.hindrance(in, cs); wait != "" && (want.Version != 0 || k.list.Changing() || !cs.Stored(k.list)) {
+	if wait := cmp.Or(k.cannotSign(s), k.hindrance(in, cs)); wait != "" && (want.Version != 0 || k.list.Changing() || !cs.Stored(k.list)) {
 		want, status.Waiting = members.List{}, wait
 	}
 	if status != k.change.status.Value {
@@ -108,7 +108,8 @@ func (k *Keeper) lockedCopies(x *executor.Executor) members.Copies {
 	for i := range s.Servers {
 		sv := &s.Servers[i]
 		c, read := k.copies[sv.Name]
-		if sv.Up() && sv.SameAs == "" && sv.Rebuilding == "" && (c.lockedBy != 0 && c.lockedBy == holder(s.Rows[i]) || read && s.Lockless()) {
+		locked := c.lockedBy != 0 && c.lockedBy == holder(s.Rows[i]) || read && s.Lockless()
+		if locked && c.Objection == nil && sv.Up() && sv.SameAs == "" && sv.Rebuilding == "" {
 			cs.ByServer[sv.Name] = c.Copy
 		}
 		cs.Excused[sv.Name] = !sv.Up() && s.Election.Tally.Mode != election.MajorityOfAll
@@ -134,6 +135,9 @@ func (k *Keeper) hindrance(in situation, cs members.Copies) string {
 
 // serve returns the list that a request needs, or else its answer.
 func (k *Keeper) serve(in situation, r members.Request, e Engine) (members.List, members.Status) {
+	if r.Refusal != "" {
+		return members.List{}, k.answered(r, r.Refusal, "")
+	}
 	var next members.List
 	var refusal, started string
 	var err error
@@ -159,9 +163,13 @@ func (k *Keeper) serve(in situation, r members.Request, e Engine) (members.List,
 	if refusal == "" && next.Version != 0 {
 		return next, members.Status{}
 	}
+	return members.List{}, k.answered(r, refusal, started)
+}
+
+func (k *Keeper) answered(r members.Request, refusal, started string) members.Status {
 	k.env.Log.Info().Str("event", "membership_request").Str("action", string(r.Action)).Str("server", r.Server.Name).
 		Str("requested_by", r.By).Str("refusal", refusal).Msg("a request to change the server list was answered")
-	return members.List{}, members.Status{Request: r.ID, Refusal: refusal, Operation: started}
+	return members.Status{Request: r.ID, Refusal: refusal, Operation: started}
 }
 
 // withOutcome notes the end of the operation that a request has started.

@@ -21,7 +21,7 @@ import (
 // Keeper is one monitor's knowledge of the list.
 type Keeper struct {
 	env    *env.Env
-	marker string
+	reader members.Reader
 	// resizable is false for a fleet whose servers are fixed.
 	resizable bool
 	// list is in effect, and newest is the latest that is known to have been chosen.
@@ -38,7 +38,9 @@ type Keeper struct {
 
 // reading is the outcome of the last attempt to read one server's table.
 type reading struct {
-	members.Copy
+	// Reading is what is believed of found.
+	members.Reading
+	found members.Found
 	// lockedBy is the session that has held the server lock ever since before the copy was read; zero for none.
 	lockedBy       uint64
 	exists, denied bool
@@ -49,17 +51,15 @@ type reading struct {
 }
 
 // New returns a keeper that starts from a list. instance identifies the monitor's process.
-func New(e *env.Env, marker string, instance uint32, resizable bool, list members.List) *Keeper {
-	k := &Keeper{env: e, marker: marker, resizable: resizable, list: list, newest: list, copies: map[string]reading{}}
+func New(e *env.Env, reader members.Reader, instance uint32, resizable bool, list members.List) *Keeper {
+	k := &Keeper{env: e, reader: reader, resizable: resizable, list: list, newest: list, copies: map[string]reading{}}
 	k.change.proposer.ID = instance
 	return k
 }
 
 func (k *Keeper) enabled() bool { return k.resizable && k.env.Policy.StateSchema != "-" }
 
-func (k *Keeper) table() members.Table {
-	return members.Table{Schema: k.env.Policy.StateSchema, Marker: k.marker}
-}
+func (k *Keeper) table() members.Table { return k.reader.Table }
 
 // List returns the list that is in effect.
 func (k *Keeper) List() members.List { return k.list }
@@ -70,11 +70,13 @@ func (k *Keeper) Pending() (members.List, bool) {
 }
 
 // Adopted notes that the monitor now works with a list. It forgets the servers that are not kept.
-func (k *Keeper) Adopted(l members.List, kept func(server string) bool) {
+func (k *Keeper) Adopted(l members.List, reader members.Reader, kept func(server string) bool) {
 	maps.DeleteFunc(k.copies, func(name string, _ reading) bool { return !kept(name) })
 	if k.list, k.readAt = l, 0; l.Version >= k.newest.Version {
 		k.newest = l
 	}
+	k.reader = reader
+	k.believe()
 }
 
 // Retry has a rejected list tried again, with another configuration.
@@ -126,9 +128,12 @@ func (k *Keeper) Confirm(ctx context.Context, fleet *executor.Fleet, rows []lock
 	})
 }
 
-// Counts reports whether the vote of a server counts: its table was read under the lock and has no newer list.
+// Counts reports whether the vote of a server counts: its table was read under the lock and has no newer list that may be genuine.
 func (k *Keeper) Counts(server string) bool {
 	c := k.copies[server]
+	if c.Objection != nil && c.Objection.Doubt {
+		return false
+	}
 	return !k.enabled() || c.lockedBy != 0 && k.list.Counts(c.Copy)
 }
 
@@ -158,34 +163,33 @@ func (k *Keeper) read(ctx context.Context, fleet *executor.Fleet, rows []locks.R
 	}
 	for i, o := range fleet.Do(ctx, asks) {
 		c := k.copies[o.Action.Server]
-		if err := c.take(o, k.list.Version > 0); err != nil {
+		if err := c.take(k.table(), o, k.list.Version > 0); err != nil {
 			if c.problem = err.Error(); holders[i] != 0 {
 				c.retryAt = k.env.Clock.Now() + k.env.Timing.Interval/2
 			}
 		} else if c.problem = ""; o.Session == holders[i] {
 			c.lockedBy = holders[i]
 		}
-		if k.copies[o.Action.Server] = c; c.List.Version > k.newest.Version {
-			k.newest, k.unusable = c.List.Value, nil
-		}
+		k.copies[o.Action.Server] = c
 	}
+	k.believe()
 }
 
 // take reads an answer. A monitor that may not read the table goes by its file, unless it knows that a list is stored.
-func (r *reading) take(o backend.Outcome, stored bool) error {
+func (r *reading) take(t members.Table, o backend.Outcome, stored bool) error {
 	code := backend.Code(o.Err)
 	switch r.denied = members.Denied(code); {
 	case members.Missing(code), r.denied && !stored:
-		r.Copy, r.exists = members.Copy{}, false
+		r.found, r.exists = members.Found{}, false
 		return nil
 	case o.Err != nil:
 		return o.Err
 	case len(o.Tables) == 0:
 		return fmt.Errorf("%s sent no result", o.Action.Server)
 	}
-	c, err := members.Parse(&o.Tables[0])
+	found, err := t.Parse(&o.Tables[0])
 	if err == nil {
-		r.Copy, r.exists = c, true
+		r.found, r.exists = found, true
 	}
 	return err
 }
@@ -237,5 +241,5 @@ func (k *Keeper) Faults(s *snapshot.Snapshot) (out []snapshot.Fault) {
 				Remedy: "the monitor will retry; if a privilege is missing, grant what lockstepctl grants --operate prints"})
 		}
 	}
-	return append(out, k.peerFaults(s)...)
+	return slices.Concat(out, k.trustFaults(s), k.peerFaults(s))
 }

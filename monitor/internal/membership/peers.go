@@ -67,7 +67,7 @@ func disagrees(r locks.Row) bool { return r.Peer == locks.PeerDisagrees }
 func (k *Keeper) MayLag() bool {
 	used := false
 	for _, c := range k.copies {
-		used = used || c.exists
+		used = used || c.Used()
 	}
 	return used && k.agreedAt < k.observedAt && k.observedAt-k.agreedAt < k.period()
 }

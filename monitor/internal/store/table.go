@@ -40,7 +40,7 @@ func lastingError(code uint16) bool {
 }
 
 func (st *Store) table() statetable.Table {
-	return statetable.Table{Schema: st.env.Policy.StateSchema, Cluster: st.env.Cluster}
+	return statetable.Table{Schema: st.env.Policy.StateSchema, Cluster: st.env.Cluster, ID: st.env.ClusterID}
 }
 
 // Unknown reports whether this monitor has the majority and has not read the table since it gained it.

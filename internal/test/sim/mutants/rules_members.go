@@ -16,9 +16,18 @@ var memberMutants = []mutant{
 	{"a list is chosen by majorities", test{members, "TestModel"}, []edit{
 		{"internal/members/proposer.go", "return 2*votes > total", "return votes > 0"},
 	}},
+	{"a list needs the cluster's signature", test{members, "TestWhichListIsFollowed"}, []edit{
+		{"internal/members/identity.go", "return s.valid && s.Origin == id.Origin", "return s.Origin == id.Origin"},
+	}},
+	{"the list of a copy is not followed", test{members, "TestWhichListIsFollowed"}, []edit{
+		{"internal/members/trust.go", "if !r.anchors(server, row.Value, s) &&", "if false &&"},
+	}},
+	{"a stored list gets the checks of a file", test{members, "TestWhichListIsFollowed"}, []edit{
+		{"internal/members/trust.go", "if err := r.File.CheckStored(row.Value); err != nil {", "if err := r.File.CheckStored(row.Value); false {"},
+	}},
 	{"a monitor with an old file learns the list", test{sim, "TestOldFileGainsNoMajority"}, []edit{
 		{"monitor/internal/membership/keeper.go", "return !k.enabled() || c.lockedBy != 0 && k.list.Counts(c.Copy)", "return c.lockedBy != 0 || true"},
-		{"monitor/internal/membership/keeper.go", "c.List.Version > k.newest.Version {", "c.List.Version > k.newest.Version && (k.list.Version > 0 || c.List.Version < 3) {"},
+		{"monitor/internal/membership/trust.go", "c.List.Version > k.newest.Version {", "c.List.Version > k.newest.Version && (k.list.Version > 0 || c.List.Version < 3) {"},
 	}},
 	{"a vote counts only after the list was read under its lock", test{sim, "TestVoteNeedsTheList"}, []edit{
 		{"election/election.go", "t.Session != 0 && !sv.Void", "t.Session != 0"},

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/account"
+	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/onboard/inspect"
+	"github.com/lockstep-ha/lockstep/internal/task"
+	"github.com/lockstep-ha/lockstep/internal/wiring"
+)
+
+// trustAdvice says who can change what the monitors store on the servers.
+func trustAdvice(ctx context.Context, c config.Cluster, timeout time.Duration) (notes []string) {
+	cfg, err := wiring.Config(c, version)
+	schema := c.Operations.Schema()
+	if err != nil || schema == "" {
+		return nil
+	}
+	if c.Key == "" {
+		notes = append(notes, "the cluster has no cluster_key, so an account that can write to the schema "+schema+
+			" can make the monitors log in at any address: run lockstepctl secure (docs/security.md)")
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	found, errs := make([][]account.Writer, len(cfg.Servers)), make([]error, len(cfg.Servers))
+	task.Each(ctx, len(cfg.Servers), func(i int) {
+		conn, err := inspect.Open(ctx, inspect.LoginOf(cfg.Servers[i]))
+		if err != nil {
+			return // the server has a fault already
+		}
+		defer conn.Close()
+		rows, err := conn.Query(ctx, account.WritersQuery(schema))
+		found[i], errs[i] = account.ParseWriters(rows, cfg.Servers[i].User), err
+	})
+	if slices.ContainsFunc(errs, inspect.Forbidden) {
+		notes = append(notes, "the monitor's account cannot see which accounts can write to the schema "+schema+
+			"; that needs SELECT on mysql.user, mysql.db and mysql.tables_priv")
+	}
+	return append(notes, describeWriters(schema, slices.Concat(found...))...)
+}
+
+func describeWriters(schema string, writers []account.Writer) (notes []string) {
+	names := func(administrators bool) string {
+		var out []string
+		for _, w := range writers {
+			if w.Administrator == administrators {
+				out = append(out, w.Account)
+			}
+		}
+		slices.Sort(out)
+		return strings.Join(slices.Compact(out), ", ")
+	}
+	if list := names(false); list != "" {
+		notes = append(notes, fmt.Sprintf("these accounts or roles can write to the schema %s, and so can pause failover or stop writes: %s; "+
+			"grant applications only their own databases (docs/security.md)", schema, list))
+	}
+	if list := names(true); list != "" {
+		notes = append(notes, fmt.Sprintf("administrators that can write to the schema %s: %s", schema, list))
+	}
+	return notes
+}

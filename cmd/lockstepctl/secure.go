@@ -1,0 +1,158 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-ha/lockstep/internal/config"
+	"github.com/lockstep-ha/lockstep/internal/members"
+	"github.com/lockstep-ha/lockstep/internal/onboard/discover"
+	"github.com/lockstep-ha/lockstep/internal/onboard/serverlist"
+)
+
+// secureAnswer is the JSON form of secure.
+type secureAnswer struct {
+	ClusterID string `json:"cluster_id"`
+	// KeyFile is empty if the configuration had a key already.
+	KeyFile string `json:"key_file"`
+	// Lines are what the configuration lacked, and Edited is true if they were added to it.
+	Lines  []string `json:"lines"`
+	Edited bool     `json:"edited"`
+}
+
+func secureCommand(a *app) *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use: "secure --config FILE", Short: "Give a cluster an identity and a key", Args: argsBetween(0, 0),
+		Long: "Give an existing cluster the cluster_id and cluster_key that init writes for a new one. It shows the\n" +
+			"servers, signs their stored list, creates the key beside FILE and adds both settings to FILE.\n" +
+			"Run it on one host, and copy the result to the others. It is safe to interrupt and repeat.\n" +
+			"To change the key, put a new one in its file and run it again. See docs/security.md.",
+		Example: "  lockstepctl secure --config /etc/lockstep/lockstep.toml",
+	}
+	a.addClusterFlag(cmd)
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "accept the stored server list without asking")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := a.runsOnce(cmd); err != nil {
+			return err
+		}
+		cfg, err := a.configuredCluster(clusterFlag(cmd))
+		if err != nil {
+			return err
+		}
+		c, err := a.listToSign(cmd, cfg, yes)
+		if err != nil {
+			return err
+		}
+		result, err := a.secure(cmd.Context(), c, cfg)
+		if err != nil {
+			return err
+		}
+		return a.print(answer{data: result, text: func(p *page) { showSecured(p, result, cfg.Name, a.config) }})
+	}
+	return cmd
+}
+
+// listToSign reads the stored list whoever has signed it, and has the operator confirm it.
+func (a *app) listToSign(cmd *cobra.Command, cfg config.Cluster, yes bool) (*serverlist.Client, error) {
+	if cfg.Operations.Schema() == "" {
+		return nil, refusef("state_schema is empty, so the servers store nothing that a key could protect")
+	}
+	cfg.Key = ""
+	c, err := serverlist.New(cfg)
+	if err != nil {
+		return nil, err
+	}
+	c.Confirm = a.confirmStrangers(cmd, yes)
+	if err := c.Read(cmd.Context()); err != nil {
+		return nil, err
+	}
+	switch {
+	case len(c.Objections) > 0:
+		return nil, refusef("%v", c.Objections[0])
+	case c.List.Value.Changing():
+		return nil, refusef("a server is being added or removed; repeat the command when lockstepctl server list shows none")
+	case c.List.Version == 0 || yes:
+		return c, nil
+	}
+	if err := a.canAsk(cmd); err != nil {
+		return nil, err
+	}
+	fmt.Fprintf(a.stderr, "Version %d of the stored server list:\n", c.List.Version)
+	for _, m := range c.List.Value.Servers {
+		fmt.Fprintf(a.stderr, "  %s, votes: %d\n", describeMember(m), m.Votes)
+	}
+	return c, a.confirm(cmd.Context(), "Are these the servers of this cluster?")
+}
+
+// secure changes the configuration last: a monitor that has the key does not follow a list that is not yet signed.
+func (a *app) secure(ctx context.Context, c *serverlist.Client, cfg config.Cluster) (result secureAnswer, err error) {
+	result.Lines = []string{}
+	key, keyFile := cfg.Key, filepath.Join(filepath.Dir(a.config), discover.KeyFile(cfg.Name))
+	if key == "" {
+		key, _ = config.ReadPassword(keyFile) // that of an interrupted run
+	}
+	server, stamp, owned := c.Owner()
+	if id := identityFor(cfg, key); owned && (stamp.Origin != id.Origin || cfg.Key == "" && stamp.Key != "" && !id.Stamped(stamp)) {
+		return result, refusef("%s belongs to %s; if that is this cluster, copy its cluster_id and cluster_key from another monitor, "+
+			"and otherwise run lockstepctl init and prepare", server, stamp.Origin)
+	}
+	if cfg.Key == "" {
+		if key, err = discover.NewKey(keyFile); err == nil {
+			err = config.ShareSecret(keyFile, cmp.Or(cfg.PasswordFile, a.config))
+		}
+		if err != nil {
+			return result, fmt.Errorf("cannot create the key: %w", err)
+		}
+		result.KeyFile, result.Lines = keyFile, []string{"cluster_key_file = " + strconv.Quote(filepath.Base(keyFile))}
+	}
+	id := identityFor(cfg, key)
+	if result.ClusterID = id.ID; cfg.ID == "" {
+		result.Lines = append([]string{"cluster_id = " + strconv.Quote(id.ID)}, result.Lines...)
+	}
+	missed, err := c.Sign(ctx, id)
+	if err != nil {
+		return result, err
+	}
+	for _, err := range missed {
+		a.warn("%v; repeat the command when it answers", err)
+	}
+	if len(result.Lines) > 0 {
+		err := config.AddKeys(a.config, cfg.Name, result.Lines, os.LookupEnv)
+		if result.Edited = err == nil; err != nil {
+			a.warn("%s was not changed: %v", a.config, err)
+		}
+	}
+	return result, nil
+}
+
+// identityFor derives a missing cluster_id from the key, so that a repeated command arrives at the same one.
+func identityFor(cfg config.Cluster, key config.Secret) members.Identity {
+	id := members.NewIdentity(cfg.Name, cfg.ID, key.Reveal())
+	id.ID = cmp.Or(id.ID, id.Fingerprint())
+	return id
+}
+
+func showSecured(p *page, r secureAnswer, cluster, file string) {
+	p.line("The servers of %s are marked with cluster_id %s, and their list is signed.", cluster, r.ClusterID)
+	if len(r.Lines) == 0 {
+		p.line("Make sure that every monitor has this cluster_id and cluster_key, and reload those that you change.")
+		return
+	}
+	if r.Edited {
+		p.line("These lines were added to [cluster.%s] in %s:", cluster, clean(file))
+	} else {
+		p.line("Add these lines to [cluster.%s] in %s:", cluster, clean(file))
+	}
+	p.line("    %s", strings.Join(r.Lines, "\n    "))
+	p.line("What remains:")
+	p.line("1. Copy the lines and the file %s to every other monitor.", clean(r.KeyFile))
+	p.line("2. Reload each lockstepd, the primary monitor last. A monitor is protected once it has the key.")
+}

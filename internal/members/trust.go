@@ -1,0 +1,193 @@
+package members
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/internal/syntax"
+)
+
+// maxServers is the limit that a configuration file has.
+const maxServers = 1_000
+
+// Check gives a member the checks of a configuration file. Its text reaches SQL, file names and printed commands.
+func (m Member) Check() error {
+	for _, field := range []struct {
+		key, value string
+		optional   bool
+		check      func(string) (string, *syntax.Error)
+	}{
+		{"name", m.Name, false, syntax.Name}, {"address", m.Address, false, syntax.Address},
+		{"private_address", m.PrivateAddress, true, syntax.TCPAddress}, {"site", m.Site, true, syntax.Label},
+	} {
+		if _, err := field.check(field.value); err != nil && (field.value != "" || !field.optional) {
+			return fmt.Errorf("%s = %.80q: %w", field.key, field.value, err)
+		}
+	}
+	if m.Votes < 0 || m.Votes > 1 || !slices.Contains([]string{"", "prefer", "neutral", "must_not"}, m.Promotion) {
+		return fmt.Errorf("%s has votes = %d and promotion = %.80q", m.Name, m.Votes, m.Promotion)
+	}
+	return nil
+}
+
+// lacking returns the members of a stored list for which a file with these servers has no entry.
+func (l List) lacking(stored List) []Member {
+	return slices.DeleteFunc(slices.Clone(stored.Servers), func(m Member) bool {
+		own, ok := l.Find(m.Name)
+		return ok && m.Matches(own.Address, own.PrivateAddress)
+	})
+}
+
+// CheckStored checks all that a reader with these servers would take from a stored list.
+func (l List) CheckStored(stored List) error {
+	if len(stored.Servers) > maxServers {
+		return fmt.Errorf("it has more than %d servers", maxServers)
+	}
+	for _, m := range l.lacking(stored) {
+		if err := m.Check(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Objection says why the list on a server is not followed.
+type Objection struct {
+	Text, Remedy string
+	// Doubt is true if the list may be genuine. The reader's own list may then be out of date, so the server's vote must not count.
+	Doubt bool
+}
+
+func (o *Objection) Error() string { return o.Text + "; " + o.Remedy }
+
+// Reading is what is believed of one server's table.
+type Reading struct {
+	Copy
+	// Objection is nil unless a list or proposal was left out that is at least as new as the reader's list.
+	Objection *Objection
+}
+
+// Reader is a monitor or a command that reads the table.
+type Reader struct {
+	Table
+	// File has the servers of the reader's configuration. Own has the version of the list that the reader works with,
+	// and its servers at the addresses that the reader uses.
+	File, Own List
+	// Witnessed reports whether a monitor on a server works with a list. A backup does not contain locks, so that is no copy.
+	Witnessed func(server string, l List) bool
+}
+
+// Strangers returns the members of a list at whose addresses the reader would log in for the first time.
+func (r Reader) Strangers(l List) []Member {
+	return slices.DeleteFunc(r.File.lacking(l), func(m Member) bool {
+		own, _ := r.Own.Find(m.Name)
+		return own.Address == m.Address && own.PrivateAddress == m.PrivateAddress
+	})
+}
+
+// Believe decides which rows of a server count. found has the tables of all servers that were read, by name.
+func (r Reader) Believe(server string, found map[string]Found) Reading {
+	f := found[server]
+	out := Reading{Copy: f.Copy}
+	if asked := &out.Request.Value; asked.ID != "" {
+		asked.Refusal = r.refusal(f)
+	}
+	if o := r.objection(server, f.Proposal, f.proposal, found); o != nil {
+		if out.Proposal = (Ranked[List]{}); f.Proposal.Version > r.Own.Version {
+			out.Objection = o
+		}
+	}
+	if o := r.objection(server, f.List, f.list, found); o != nil {
+		// A lower rank does no harm: the primary monitor overwrites it.
+		if out.List = (Ranked[List]{}); !r.ListRank(r.Own.Version).Above(f.List.Rank) {
+			out.Objection = o
+		}
+	}
+	return out
+}
+
+func (r Reader) objection(server string, row Ranked[List], s seal, found map[string]Found) *Objection {
+	id, stamp, newer := r.Identity, found[server].Stamp, row.Version > r.Own.Version
+	object := func(doubt bool, remedy, format string, args ...any) *Objection {
+		return &Objection{Doubt: doubt && newer, Remedy: remedy,
+			Text: fmt.Sprintf("%s has a server list (version %d) that is not followed, because ", server, row.Version) + fmt.Sprintf(format, args...)}
+	}
+	drop := fmt.Sprintf("run SET sql_log_bin=0; DROP TABLE %s on %s (MySQL: with super_read_only off)", r.Table, server)
+	switch {
+	case row.Rank == Rank{}:
+		return nil
+	case id.Excludes(s.Origin):
+		return object(false, "if the server was restored from that cluster's backup, run lockstepctl prepare --apply", "it is that of %s", s.Origin)
+	case !id.wrote(s) && id.Stamped(stamp):
+		return object(false, "if a monitor without cluster_key has changed the list, run lockstepctl secure; otherwise find the account that wrote it "+
+			"with lockstepctl check, "+drop+", and then lockstepctl prepare --apply", "it is not signed with cluster_key")
+	case !id.wrote(s):
+		return object(true, "compare cluster_key with that of the other monitors; if the key is new, run lockstepctl secure; if the server is a copy, "+drop,
+			"it is not signed with this cluster_key")
+	case !newer:
+		return nil
+	}
+	if err := r.File.CheckStored(row.Value); err != nil {
+		return object(s.valid, "find the account that wrote it with lockstepctl check, and "+drop, "it is invalid: %v", err)
+	}
+	strangers := r.Strangers(row.Value)
+	if len(strangers) == 0 {
+		return nil
+	}
+	if rival := r.rival(row.Value, found); rival != "" {
+		return object(false, "if "+server+" has moved to another cluster, remove it from the configuration",
+			"it has no server in common with the list on %s", rival)
+	}
+	if !r.anchors(server, row.Value, s) && !r.Witnessed(server, row.Value) {
+		return object(true, "if the server is a copy, "+drop+"; if it is a member of that cluster, add "+strangers[0].Name+" to the configuration",
+			"it seems to be a copy: it was written by %s and names %s at %s, but not this server as the configuration has it",
+			s.Origin, strangers[0].Name, strangers[0].Address)
+	}
+	return nil
+}
+
+// anchors reports whether a list has the server on which it was found, under the names and at an address that the reader has.
+func (r Reader) anchors(server string, l List, s seal) bool {
+	own, _ := r.Own.Find(server)
+	listed, _ := l.Find(server)
+	return cmp.Or(s.Name, r.Identity.Name) == r.Identity.Name && overlap(own.addresses(), listed.addresses())
+}
+
+// rival names a server whose list fits the reader better and has no member in common with this one. Without a
+// cluster_id, that is the only sign that a removed server has been given to another cluster.
+func (r Reader) rival(l List, found map[string]Found) string {
+	known := func(l List) int { return len(l.Servers) - len(r.Strangers(l)) }
+	for _, own := range r.Own.Servers {
+		other := found[own.Name]
+		if m, listed := other.List.Value.Find(own.Name); r.Identity.ID == "" && listed && m.State == "" &&
+			known(other.List.Value) > known(l) && !overlap(l.addresses(), other.List.Value.addresses()) {
+			return own.Name
+		}
+	}
+	return ""
+}
+
+func (l List) addresses() []string { return Identity{}.Stamp(l.Servers...).Addresses }
+
+// LacksKey says why a monitor without the key changes no list of a cluster that has one.
+const LacksKey = "the primary monitor has no cluster_key; add it to that monitor's configuration, and reload it"
+
+// refusal says why the primary monitor must not carry out a request; "" if it may.
+func (r Reader) refusal(f Found) string {
+	id, asked := r.Identity, f.Request.Value
+	switch {
+	case id.Keyed() && !id.wrote(f.request):
+		return "the request is not signed with the primary monitor's cluster_key; give lockstepctl the configuration of the monitors"
+	case id.Keyed() && f.expired:
+		return "the request has expired; repeat the command"
+	case !id.Keyed() && (f.request.signed || f.Stamp.Key != ""):
+		return LacksKey
+	case !id.wrote(f.request):
+		return "the request is for " + f.request.Origin.String()
+	}
+	if err := asked.Server.Check(); asked.Action == Add && err != nil {
+		return "the server is invalid: " + err.Error()
+	}
+	return ""
+}

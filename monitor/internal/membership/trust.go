@@ -1,0 +1,72 @@
+package membership
+
+import (
+	"fmt"
+
+	"github.com/lockstep-ha/lockstep/internal/members"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// codeOtherCluster is the fault of a server that belongs to another cluster, or has a list that is not this cluster's.
+const codeOtherCluster = "other_cluster"
+
+// Admission returns the backend's Admit, which keeps a monitor off the servers of other clusters. It is nil for a
+// cluster without an identity.
+func Admission(t members.Table) func(topology.Settings, func(string) [][]*string) *topology.Fault {
+	if t.Identity.ID == "" || t.Schema == "-" {
+		return nil
+	}
+	return func(s topology.Settings, query func(string) [][]*string) *topology.Fault {
+		stamp := members.ParseStamp(query(t.SelectStamp()))
+		if !t.Identity.Alien(stamp, members.Member{Address: s.Address, PrivateAddress: s.PrivateAddress}) {
+			return nil
+		}
+		return &topology.Fault{Code: codeOtherCluster, Text: "it belongs to " + stamp.Origin.String(),
+			Remedy: fmt.Sprintf("if that is this cluster, correct the name and cluster_id in this monitor's configuration; if %s has moved "+
+				"there, remove it from the configuration; if it has left that cluster, run lockstepctl prepare --apply", s.Name)}
+	}
+}
+
+// believe decides again which of the rows that were read count, and notes a newer list among them.
+func (k *Keeper) believe() {
+	found := make(map[string]members.Found, len(k.copies))
+	for name, c := range k.copies {
+		found[name] = c.found
+	}
+	reader := k.reader
+	reader.Witnessed = func(string, members.List) bool { return k.peers.behind() != "" }
+	for _, m := range reader.Own.Servers {
+		c, read := k.copies[m.Name]
+		if !read {
+			continue
+		}
+		c.Reading = reader.Believe(m.Name, found)
+		if k.copies[m.Name] = c; c.List.Version > k.newest.Version {
+			k.newest, k.unusable = c.List.Value, nil
+		}
+	}
+}
+
+// cannotSign says why this monitor must not propose a list that the other monitors would not believe; "" if it may.
+func (k *Keeper) cannotSign(s *snapshot.Snapshot) string {
+	if !k.reader.Identity.Keyed() && k.copies[s.Primary.Current].found.Stamp.Key != "" {
+		return members.LacksKey
+	}
+	return ""
+}
+
+// trustFaults reports the lists that are not followed.
+func (k *Keeper) trustFaults(s *snapshot.Snapshot) (out []snapshot.Fault) {
+	for i := range s.Servers {
+		sv := &s.Servers[i]
+		if o := k.copies[sv.Name].Objection; o != nil && sv.Up() {
+			f := snapshot.Fault{Code: codeOtherCluster, Server: sv.Name, Text: o.Text, Remedy: o.Remedy}
+			if o.Doubt {
+				f.Text += "; the server's vote does not count"
+			}
+			out = append(out, f)
+		}
+	}
+	return out
+}
