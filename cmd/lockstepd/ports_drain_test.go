@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"database/sql"
 	"fmt"
 	"net"
@@ -14,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/forward"
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 	"github.com/lockstep-ha/lockstep/internal/test/testcert"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
@@ -68,6 +66,9 @@ func eventually(t *testing.T, what string, ok func() bool) {
 	require.Eventually(t, ok, time.Minute, 2*time.Millisecond, what)
 }
 
+// ageConnections waits until a drain no longer spares the open connections as young.
+func ageConnections() { time.Sleep(3 * time.Second) }
+
 func TestPlannedWorkCausesNoError(t *testing.T) {
 	t.Parallel()
 	needClient(t)
@@ -102,6 +103,7 @@ func TestPlannedWorkCausesNoError(t *testing.T) {
 		open = append(open, openTransaction(t, db))
 	}
 	eventually(t, "the connections of both daemons are counted", func() bool { return leader.View().Servers[0].Connections == 4 })
+	ageConnections()
 
 	_, err = leader.Command(t.Context(), monitor.Command{Action: monitor.ActSwitchover, Server: "s2"})
 	require.NoError(t, err)
@@ -129,6 +131,7 @@ func TestPlannedWorkCausesNoError(t *testing.T) {
 	tx, err := reader.BeginTx(t.Context(), nil)
 	require.NoError(t, err)
 	require.NoError(t, tx.QueryRowContext(t.Context(), "SELECT @@server_id FROM app.t LIMIT 1").Scan(&id))
+	ageConnections()
 	_, err = leader.Command(t.Context(), monitor.Command{Action: monitor.ActDrain, Server: fmt.Sprint("s", id), Value: "on"})
 	require.NoError(t, err)
 	require.Contains(t, follower.View().Servers[id-1].State, "Drained", "the command waits for the other daemon")
@@ -150,6 +153,7 @@ func TestRestartRefusesNobody(t *testing.T) {
 	const clients = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER='" + testdb.AppUser + "'"
 	for _, signal := range []os.Signal{syscall.SIGUSR2, syscall.SIGUSR2, syscall.SIGTERM} {
 		tx := openTransaction(t, db)
+		ageConnections()
 		require.NoError(t, d.Process.Signal(signal))
 		eventually(t, "the idle connection is closed", func() bool { return c.Primary().MustQuery(t, clients) == "1" })
 		client := insertWithClient(t, address)
@@ -161,35 +165,4 @@ func TestRestartRefusesNobody(t *testing.T) {
 		}
 	}
 	require.Equal(t, "8", c.Primary().MustQuery(t, "SELECT COUNT(*) FROM app.t"))
-}
-
-func TestActivities(t *testing.T)        { testActivities(t, "") }
-func TestActivitiesOnMySQL(t *testing.T) { testActivities(t, testdb.MySQL) }
-
-func testActivities(t *testing.T, version string) {
-	t.Parallel()
-	c := testdb.NewCluster(t, 1, testdb.ClusterOptions{Server: testdb.Options{Version: version}})
-	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT)")
-	reader, err := portActivities(parse(t, configText(c, ""))[0])(c.Primary().Addr())
-	require.NoError(t, err)
-	defer reader.Close()
-	conn, err := connectTo(t, c.Primary().Addr())
-	require.NoError(t, err)
-	defer conn.Close()
-	var id uint32
-	require.NoError(t, conn.QueryRowContext(t.Context(), "SELECT CONNECTION_ID()").Scan(&id))
-	after := func(want forward.Activity, statements ...string) {
-		for _, s := range statements {
-			_, err := conn.ExecContext(t.Context(), s)
-			require.NoError(t, err)
-		}
-		eventually(t, fmt.Sprint(statements), func() bool {
-			found, err := reader.Read(context.Background())
-			return err == nil && found[id] == want
-		})
-	}
-	after(forward.InTransaction, "BEGIN", "INSERT INTO app.t VALUES (1)")
-	after(forward.Idle, "COMMIT")
-	after(forward.InTransaction, "SET autocommit=0", "SELECT * FROM app.t")
-	after(forward.Idle, "ROLLBACK")
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os/exec"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -29,12 +30,22 @@ type portsDaemon struct {
 	t           *testing.T
 	cluster     *testdb.Cluster
 	write, read string
+	timeout     string
 	stop        func()
 }
 
 func startPorts(t *testing.T, c *testdb.Cluster, keys string) *portsDaemon {
+	return startPortsWithTimeout(t, c, keys, "1500ms")
+}
+
+// startPatientPorts has a lease that survives a busy machine.
+func startPatientPorts(t *testing.T, c *testdb.Cluster, keys string) *portsDaemon {
+	return startPortsWithTimeout(t, c, keys, "5s")
+}
+
+func startPortsWithTimeout(t *testing.T, c *testdb.Cluster, keys, timeout string) *portsDaemon {
 	ctx, cancel := context.WithCancel(t.Context())
-	d := &portsDaemon{group: newGroup(ctx, zerolog.Nop()), t: t, cluster: c, write: testdb.FreeAddr(t), read: testdb.FreeAddr(t)}
+	d := &portsDaemon{group: newGroup(ctx, zerolog.Nop()), t: t, cluster: c, write: testdb.FreeAddr(t), read: testdb.FreeAddr(t), timeout: timeout}
 	d.stop = sync.OnceFunc(func() { cancel(); d.wait() })
 	t.Cleanup(d.stop)
 	require.NoError(t, d.reload(keys))
@@ -43,7 +54,7 @@ func startPorts(t *testing.T, c *testdb.Cluster, keys string) *portsDaemon {
 
 func (d *portsDaemon) reload(keys string) error {
 	text := configText(d.cluster, fmt.Sprintf("write_listen = %q\nread_listen = %q\n%s", d.write, d.read, keys))
-	return d.apply(parse(d.t, strings.Replace(text, `"400ms"`, `"1500ms"`, 1))) // a lease that survives a busy machine
+	return d.apply(parse(d.t, regexp.MustCompile(`(?m)^timeout = .*`).ReplaceAllString(text, fmt.Sprintf("timeout = %q", d.timeout))))
 }
 
 // connectTo returns one connection that does not reconnect.

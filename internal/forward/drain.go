@@ -15,6 +15,8 @@ const (
 	gentlePoll = 20 * time.Millisecond
 	// askAgain is when the server is asked again about a connection on which nothing has happened, or after an error.
 	askAgain = 250 * time.Millisecond
+	// reportEvery is how often a drain logs the connections that it has closed.
+	reportEvery = time.Second
 )
 
 // Activity is what a connection is doing, as the server sees it.
@@ -23,6 +25,7 @@ type Activity uint8
 // The activities. A connection that the server does not list counts as Busy.
 const (
 	Busy Activity = iota
+	// InTransaction also stands for a lock or a temporary table, which a close would lose in the same way.
 	InTransaction
 	Idle
 )
@@ -63,31 +66,18 @@ func (d *drainer) list() []*session {
 	return slices.Collect(maps.Keys(d.sessions))
 }
 
-// lasting counts the connections that are old enough to belong to a pool.
-func (d *drainer) lasting(now time.Duration) (n int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for s := range d.sessions {
-		if now-s.arrived >= longPause {
-			n++
-		}
-	}
-	return n
-}
-
 // review renews the orders of all links. The caller holds f.mu.
 func (f *Forwarder) review() {
 	now, current := f.now(), f.current.Load()
 	for t, l := range f.links {
-		o := order{reason: shutdown}
-		if !f.stopping {
-			o = current.orderFor(t, f.settings.Load().Site, now, f.avoided(now), f.load, l.drainer.lasting(now))
+		o := order{reason: current.targets[t].leaving, since: now}
+		if f.stopping {
+			o.reason = shutdown
 		}
 		if o.reason == stay {
 			l.drainer.order.Store(nil)
 			continue
 		}
-		o.since = now
 		if before := l.drainer.order.Load(); before != nil && before.reason == o.reason {
 			o.since = before.since
 		}
@@ -114,8 +104,17 @@ func (f *Forwarder) nextOrder(l *link) *order {
 func (f *Forwarder) drain(l *link) {
 	server := activities{f: f, link: l}
 	defer server.disconnect()
+	server.read() // the last call has no time for a login
+	var closed int
+	var why reason
+	var reportedAt time.Duration
+	defer func() { f.reportDrained(l, why, closed) }()
 	for o := f.nextOrder(l); o != nil; o = f.nextOrder(l) {
-		f.closeIdle(l, o, &server)
+		if now := f.now(); o.reason != why || now-reportedAt >= reportEvery {
+			f.reportDrained(l, why, closed)
+			closed, why, reportedAt = 0, o.reason, now
+		}
+		closed += f.closeIdle(l, o, &server)
 		pause := gentlePoll
 		if o.urgent() {
 			pause = urgentPoll
@@ -128,31 +127,40 @@ func (f *Forwarder) drain(l *link) {
 	}
 }
 
-// closeIdle asks the server about the connections that could be closed. The answer counts only for those on which
-// nothing has happened since before the question.
-func (f *Forwarder) closeIdle(l *link, o *order, server *activities) {
-	now, sessions := f.now(), l.drainer.list()
-	surplus, asked := len(sessions)-o.keep, map[*session]uint64{}
-	for _, s := range sessions {
-		if mark, ok := s.candidate(now, o.quiet(now)); ok && surplus > 0 {
+func (f *Forwarder) reportDrained(l *link, why reason, closed int) {
+	if closed == 0 {
+		return
+	}
+	f.mu.Lock()
+	name := l.name
+	f.mu.Unlock()
+	f.fullLog.Info().Str("event", "connections_drained").Str("port", string(l.port)).Str("server", name).Str("reason", string(why)).
+		Int("connections", closed).Msg("closed client connections between transactions")
+}
+
+// closeIdle asks the server about the connections that could be closed, and returns how many it has closed.
+// The answer counts only for those on which nothing has happened since before the question.
+func (f *Forwarder) closeIdle(l *link, o *order, server *activities) (closed int) {
+	now, asked := f.now(), map[*session]uint64{}
+	for _, s := range l.drainer.list() {
+		if mark, ok := s.candidate(now, o); ok {
 			asked[s] = mark
 		}
 	}
 	if len(asked) == 0 {
-		return
+		return 0
 	}
 	found := server.read()
-	wanted := l.drainer.order.Load() != nil
+	if l.drainer.order.Load() == nil { // withdrawn meanwhile
+		found = nil
+	}
 	for s, mark := range asked {
-		activity := found[s.id]
-		if !wanted || surplus == 0 {
-			activity = Busy
-		}
-		if s.retire(mark, activity) {
-			surplus--
+		if s.retire(mark, found[s.id]) {
+			closed++
 			s.stats.drained.Add(1)
 		}
 	}
+	return closed
 }
 
 // activities is one drain's connection to its server.

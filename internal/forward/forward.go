@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/boottime"
 	"github.com/lockstep-ha/lockstep/internal/fdbudget"
+	"github.com/lockstep-ha/lockstep/internal/proxyproto"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -42,9 +44,10 @@ type Settings struct {
 type Forwarder struct {
 	cluster string
 	budget  *fdbudget.Budget
-	log     zerolog.Logger
-	now     func() time.Duration
-	dial    func(ctx context.Context, network, address string) (net.Conn, error)
+	// log drops messages in a flood. fullLog is for connections that the port closes, each of which must be accounted for.
+	log, fullLog zerolog.Logger
+	now          func() time.Duration
+	dial         func(ctx context.Context, network, address string) (net.Conn, error)
 
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -69,7 +72,8 @@ type snapshot struct {
 // link groups the connections to one target. Ending its context cuts them all.
 type link struct {
 	target
-	name     string // guarded by Forwarder.mu
+	name     string             // guarded by Forwarder.mu
+	hosts    map[netip.Addr]int // connections by client host; guarded by Forwarder.mu
 	upstream *upstream
 	gate     *gate // nil on the read port
 	drainer  drainer
@@ -80,10 +84,11 @@ type link struct {
 
 // New returns a forwarder that has no routes yet. Call Configure before Handle.
 func New(cluster string, budget *fdbudget.Budget, log zerolog.Logger) *Forwarder {
+	log = log.With().Str("cluster", cluster).Logger()
 	f := &Forwarder{
 		cluster: cluster, budget: budget, now: cheapClock(boottime.Now), dial: new(net.Dialer).DialContext,
 		// Clients cause these messages, and must not be able to flood the log.
-		log:   log.With().Str("cluster", cluster).Logger().Sample(&zerolog.BurstSampler{Burst: 10, Period: 10 * time.Second}),
+		log: log.Sample(&zerolog.BurstSampler{Burst: 10, Period: 10 * time.Second}), fullLog: log,
 		stats: map[Port]*stats{Write: {}, Read: {}}, links: map[target]*link{}, upstreams: map[string]*upstream{},
 	}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
@@ -129,14 +134,7 @@ func (f *Forwarder) cutExpired() {
 			l.name = to.name
 			continue
 		}
-		n := l.sessions.Load()
-		l.cut()
-		delete(f.links, t)
-		if n > 0 {
-			f.stats[t.port].cut.Add(n)
-			f.log.Warn().Str("event", "connections_cut").Str("port", string(t.port)).Str("server", l.name).Int64("connections", n).
-				Msg("the server no longer qualifies for this port; its clients must reconnect")
-		}
+		f.cut(l, "the server no longer qualifies for this port; its clients must reconnect")
 	}
 	if f.expiry != nil {
 		f.expiry.Stop()
@@ -156,15 +154,26 @@ func (f *Forwarder) cutExpired() {
 	}
 }
 
+// cut ends all connections of a link. The caller holds f.mu.
+func (f *Forwarder) cut(l *link, message string) {
+	n := l.sessions.Load()
+	l.cut()
+	delete(f.links, l.target)
+	if n > 0 {
+		f.stats[l.port].cut.Add(n)
+		f.fullLog.Warn().Str("event", "connections_cut").Str("port", string(l.port)).Str("server", l.name).Int64("connections", n).Msg(message)
+	}
+}
+
 // join counts a new connection on the best link of a port. The link is nil if there is none.
-func (f *Forwarder) join(port Port, site string, failed []target) (*link, *snapshot) {
+func (f *Forwarder) join(port Port, site string, host netip.Addr, failed []target) (*link, *snapshot) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	current := f.current.Load()
 	now := f.now()
-	t, ok := current.choose(port, site, now, append(f.avoided(now), failed...), f.load)
+	t, ok := f.pick(current.routes, port, site, host, now, append(f.avoided(now), failed...))
 	if !ok {
-		t, ok = current.choose(port, site, now, failed, f.load)
+		t, ok = f.pick(current.routes, port, site, host, now, failed)
 	}
 	if !ok {
 		return nil, current
@@ -174,7 +183,7 @@ func (f *Forwarder) join(port Port, site string, failed []target) (*link, *snaps
 	}
 	l := f.links[t]
 	if l == nil {
-		l = &link{target: t, name: current.targets[t].name, upstream: f.upstreams[t.address]}
+		l = &link{target: t, name: current.targets[t].name, hosts: map[netip.Addr]int{}, upstream: f.upstreams[t.address]}
 		l.ctx, l.cut = context.WithCancel(f.ctx)
 		l.drainer.caught, l.drainer.sessions = make(chan struct{}, 1), map[*session]struct{}{}
 		f.links[t] = l
@@ -184,10 +193,21 @@ func (f *Forwarder) join(port Port, site string, failed []target) (*link, *snaps
 		}
 	}
 	l.sessions.Add(1)
+	l.hosts[host]++
 	if f.stopping {
 		f.review()
 	}
 	return l, current
+}
+
+// leave undoes join.
+func (f *Forwarder) leave(l *link, host netip.Addr) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	l.sessions.Add(-1)
+	if l.hosts[host]--; l.hosts[host] == 0 {
+		delete(l.hosts, host)
+	}
 }
 
 // load counts the connections to a target. The caller holds f.mu.
@@ -238,6 +258,7 @@ const descriptorsPerSession = 2
 // Handle takes over a client connection. It does not wait for a server. It must not be called during or after Close.
 func (f *Forwarder) Handle(client net.Conn, port Port) {
 	s := &session{f: f, port: port, client: client, arrived: f.now(), settings: f.settings.Load(), stats: f.stats[port]}
+	s.host = proxyproto.AddrPort(client.RemoteAddr()).Addr()
 	s.stats.accepted.Add(1)
 	if err := s.reserve(); err != nil {
 		s.stats.overLimit.Add(1)
@@ -268,6 +289,11 @@ func (s *session) reserve() (err error) {
 
 // Close cuts all connections and waits for them to end.
 func (f *Forwarder) Close() {
+	f.mu.Lock()
+	for _, l := range f.links {
+		f.cut(l, "the daemon is stopping, or no longer serves this cluster; its clients must reconnect")
+	}
 	f.cancel()
+	f.mu.Unlock()
 	f.wg.Wait()
 }

@@ -35,6 +35,8 @@ type rig struct {
 	skew          atomic.Int64
 	dials         atomic.Int64
 	received      atomic.Int64
+	// host is the last byte of the address of new clients.
+	host byte
 }
 
 func virtual(t *testing.T, test func(*testing.T, *rig)) {
@@ -81,9 +83,17 @@ func (r *rig) serve(_ context.Context, _, address string) (net.Conn, error) {
 
 func (r *rig) see(changes ...change) { r.update(func() monitor.View { return view(changes...) }) }
 
+// remote is a pipe with a client's address.
+type remote struct {
+	net.Conn
+	address net.Addr
+}
+
+func (c remote) RemoteAddr() net.Addr { return c.address }
+
 func (r *rig) open(port Port) net.Conn {
 	near, far := net.Pipe()
-	go r.Handle(far, port)
+	go r.Handle(remote{far, &net.TCPAddr{IP: net.IPv4(192, 0, 2, r.host)}}, port)
 	synctest.Wait()
 	return near
 }

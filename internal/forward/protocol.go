@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// The parts of the MySQL connection phase that the ports need.
+// The parts of the MySQL protocol that the ports need.
 const (
 	headerSize = 4 // three bytes of length and a sequence number
 	// maxLoginPacket leaves room for 64 KiB of connection attributes and a Kerberos ticket.
@@ -18,6 +18,8 @@ const (
 	markerOK      = 0x00
 	markerError   = 0xff
 	capabilitySSL = 0x0800
+
+	statusInTransaction = 0x0001
 
 	codeTooManyConnections = 1040
 	codeUnknownError       = 1105
@@ -33,6 +35,37 @@ func (p packet) is(marker byte) bool { return len(p) > headerSize && p[headerSiz
 
 func (p packet) isError(code uint16) bool {
 	return p.is(markerError) && len(p) >= headerSize+3 && binary.LittleEndian.Uint16(p[headerSize+1:]) == code
+}
+
+// status returns the server's status flags if p is one whole OK packet in reply to a command. A TLS record never
+// looks like one, because its first bytes would announce more than a chunk can hold.
+func (p packet) status() (flags uint16, ok bool) {
+	const firstReply = 1 << 24 // the sequence number
+	if !p.is(markerOK) || int(binary.LittleEndian.Uint32(p)) != firstReply+len(p)-headerSize {
+		return 0, false
+	}
+	rest := skipInteger(skipInteger(p[headerSize+1:])) // the affected rows and the last insert ID
+	if len(rest) < 2 {
+		return 0, false
+	}
+	return binary.LittleEndian.Uint16(rest), true
+}
+
+// skipInteger returns what follows a length-encoded integer.
+func skipInteger(b []byte) []byte {
+	if len(b) == 0 {
+		return nil
+	}
+	size := 1
+	switch b[0] {
+	case 0xfc:
+		size += 2
+	case 0xfd:
+		size += 3
+	case 0xfe:
+		size += 8
+	}
+	return b[min(size, len(b)):]
 }
 
 // requestsTLS applies to a handshake response.

@@ -8,14 +8,14 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/proxyproto"
 )
 
-// relay sends the client's handshake response and starts to copy both ways, until one side closes or the link is cut.
+// relay sends the client's handshake response and starts to copy both ways, until the server closes, a side fails or the link is cut.
 // If it returns true, the session ends by itself.
 func (s *session) relay(response packet) bool {
 	s.client, s.server = adopt(s.client, s.server)
 	stop := context.AfterFunc(s.link.ctx, s.cut)
 	s.atEnd(func() { stop() })
 	began, encrypted := s.f.now(), response.requestsTLS()
-	s.encrypted, s.connected, s.flow.lastData = encrypted, began, began
+	s.encrypted, s.connected, s.flow.lastData, s.flow.requestedAt = encrypted, began, began, began
 	s.atEnd(s.link.drainer.watch(s))
 	if encrypted {
 		s.tlsReads = 2 // the client's hello, and its answer to the server's
@@ -50,15 +50,21 @@ func (s *session) repliesEnded() {
 	_ = s.client.Close()
 }
 
-func (s *session) requestsEnded() {
+// requestsEnded ends the session. A client that has only finished sending still gets its replies.
+func (s *session) requestsEnded(finished bool) {
 	defer s.end()
-	if s.link.ctx.Err() != nil {
-		s.cut()
-	} else if !s.loggedIn.Load() && s.f.now()-s.connected < loginWindow {
+	if s.link.ctx.Err() == nil && !s.loggedIn.Load() && s.f.now()-s.connected < loginWindow {
 		s.link.upstream.spend() // closing may abort the handshake
 		if s.encrypted && s.port == Read {
 			s.f.wg.Go(s.link.upstream.recheck)
 		}
+	}
+	if finished && s.link.ctx.Err() == nil {
+		closeWrite(s.server)
+		<-s.ctx.Done()
+	}
+	if s.link.ctx.Err() != nil {
+		s.cut()
 	}
 }
 
@@ -76,7 +82,7 @@ func (s *session) relayLogin() bool {
 		} else if p.isError(codeTooManyConnections) {
 			s.link.upstream.avoid()
 		}
-		s.flow.reply(s.f.now(), len(p))
+		s.flow.reply(s.f.now(), p)
 		if _, err := s.client.Write(p); err != nil {
 			return false
 		}
@@ -92,7 +98,7 @@ type hold func(ctx context.Context) bool
 func (s *session) admitRequest(chunk []byte) hold {
 	now := s.f.now()
 	admitted, validation := s.flow.request(now, chunk)
-	caught := admitted && validation && s.hurried(now)
+	caught := admitted && validation && s.activeOrder(now) != nil
 	if admitted && !caught && s.leased(s.f.current.Load(), now, true) {
 		s.timer.request(now)
 		return nil
@@ -107,11 +113,11 @@ func (s *session) admitRequest(chunk []byte) hold {
 	}
 }
 
-// admitReply must not block.
-func (s *session) admitReply(n int) hold {
+// admitReply must not block, nor keep the chunk.
+func (s *session) admitReply(chunk []byte) hold {
 	g, now := s.link.gate, s.f.now()
-	first := s.flow.reply(now, n)
-	doubtful := g != nil && s.timer.reply(now, n, g.verdict.Load())
+	first := s.flow.reply(now, chunk)
+	doubtful := g != nil && s.timer.reply(now, len(chunk), g.verdict.Load())
 	if !doubtful && (!first || !s.hurried(now)) && s.leased(s.f.current.Load(), now, false) {
 		return nil
 	}
@@ -131,7 +137,7 @@ func (s *session) awaitGate(ctx context.Context) bool {
 	err := s.link.gate.await(ctx, max(s.settings.Hold, s.settings.Timeout))
 	if err != nil && ctx.Err() == nil {
 		s.stats.cut.Add(1)
-		s.f.log.Warn().Str("event", "reply_withheld").Stringer("client", s.client.RemoteAddr()).Err(err).
+		s.f.fullLog.Warn().Str("event", "reply_withheld").Stringer("client", s.client.RemoteAddr()).Err(err).
 			Msg("the connection was closed because its reply could confirm a commit that no replica has")
 	}
 	return err == nil

@@ -24,6 +24,11 @@ type flow struct {
 	chunks uint64
 	// lastData is when the last chunk was read or delivered.
 	lastData time.Duration
+	// requestedAt is when the last request was read.
+	requestedAt time.Duration
+	// open is true if the last OK packet that was not encrypted showed a transaction. The server's lists omit
+	// one that has not used a table yet.
+	open bool
 	// asking is true while a request awaits its reply, and replying while a reply has not been delivered.
 	asking, replying bool
 	// retired is true once no further request is passed on.
@@ -54,18 +59,22 @@ func (w *flow) request(now time.Duration, chunk []byte) (admitted, validation bo
 		w.measure(chunk)
 	}
 	if w.chunks, w.lastData = w.chunks+1, now; !w.asking {
+		w.requestedAt = now
 		w.asking = w.work.request(now, chunk, w.overhead)
 		validation = w.asking && !w.replying && w.work.last == ping && w.work.validated(now)
 	}
 	return !w.retired, validation
 }
 
-// reply notes n bytes from the server, and reports whether they are the first since a request.
-func (w *flow) reply(now time.Duration, n int) (first bool) {
+// reply notes bytes from the server, and reports whether they are the first since a request.
+func (w *flow) reply(now time.Duration, chunk []byte) (first bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if first = w.asking; first {
-		w.work.reply(n - w.overhead)
+		w.work.reply(len(chunk) - w.overhead)
+		if status, ok := packet(chunk).status(); ok {
+			w.open = status&statusInTransaction != 0
+		}
 	}
 	w.chunks, w.lastData, w.asking, w.replying = w.chunks+1, now, false, true
 	return first
@@ -78,10 +87,29 @@ func (w *flow) delivered(now time.Duration) {
 	w.chunks, w.lastData, w.replying = w.chunks+1, now, false
 }
 
+// spared reports whether a drain leaves the connection until its last call, because a better moment is likely to come:
+// its client may close it, or its pool may ping it. The caller holds the lock.
+func (s *session) spared(o *order, now time.Duration) bool {
+	return o.since-s.connected < youth || s.flow.work.validated(now)
+}
+
+// activeOrder returns nil unless a drain is in progress and requests still pass.
+func (s *session) activeOrder(now time.Duration) *order {
+	if o := s.link.drainer.order.Load(); o != nil && !s.f.current.Load().targets[s.link.target].frozen(now) {
+		return o
+	}
+	return nil
+}
+
 // hurried reports whether a drain closes the connection even if it does not fall silent.
 func (s *session) hurried(now time.Duration) bool {
-	o := s.link.drainer.order.Load()
-	return o != nil && o.hurries(now) && now-s.connected >= youth && !s.f.current.Load().targets[s.link.target].frozen(now)
+	o := s.activeOrder(now)
+	if o == nil || !o.urgent() {
+		return false
+	}
+	s.flow.mu.Lock()
+	defer s.flow.mu.Unlock()
+	return now >= o.due(s.spared(o, now))
 }
 
 // catch holds a reply or a pool's ping until the server has said whether the connection can end there.
@@ -119,17 +147,17 @@ func (s *session) catch(ctx context.Context, now time.Duration, pinging bool) bo
 }
 
 // candidate reports whether to ask the server about the connection, and returns the mark for retire.
-func (s *session) candidate(now, quiet time.Duration) (mark uint64, ok bool) {
+func (s *session) candidate(now time.Duration, o *order) (mark uint64, ok bool) {
 	w := &s.flow
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	silence := now - w.lastData
+	silence, quiet := now-w.lastData, o.quiet(now, s.spared(o, now) || w.work.begins())
 	switch {
 	case w.retired, w.parked:
 		return 0, false
 	case w.catch != nil:
 		return w.chunks, true
-	case w.replying, silence < quiet, (w.asking || w.work.continues()) && silence < noAnswer, now-s.connected < youth,
+	case w.replying, w.open, silence < quiet, (w.asking || w.work.continues()) && silence < noAnswer,
 		w.asked == w.chunks && now-w.askedAt < askAgain:
 		return 0, false
 	}
@@ -164,9 +192,9 @@ func (s *session) retire(mark uint64, a Activity) bool {
 func (s *session) release(a Activity) {
 	w := &s.flow
 	switch {
-	case w.pinging && a == Idle:
+	case w.pinging && a == Idle && !w.open:
 		s.hangUp()
-	case !w.pinging && w.work.ends(a) && !w.asking:
+	case !w.pinging && w.work.ends(a) && !w.asking && !w.open:
 		w.retired = true
 		cork(s.client) // a pool that gets the end together with the reply does not use the connection again
 		closeWrite(s.server)

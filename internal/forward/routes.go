@@ -38,6 +38,10 @@ type route struct {
 	name, site string
 	fallback   bool // the primary, on the read port
 	mysql      bool
+	// changingRole is true for a server of the read port that is neither replica nor primary during an operation.
+	changingRole bool
+	// connections counts the clients of all daemons.
+	connections int
 	// openUntil is when new connections stop. On the write port all traffic stops then.
 	openUntil time.Duration
 	// keepUntil is when established connections are cut.
@@ -89,6 +93,7 @@ func (r routes) next(v monitor.View, now time.Duration) routes {
 		for port, to := range map[Port]route{Write: write, Read: read} {
 			if to.keepUntil > now {
 				to.name, to.site, to.mysql = s.Name, s.Site, s.Flavor == topology.MySQL.String()
+				to.connections = s.Connections
 				out.targets[target{port, s.Address}] = to
 			}
 		}
@@ -133,22 +138,24 @@ func readRoute(before, write route, v monitor.View, s monitor.ServerView, now ti
 	case problems.HealthyExcept(replica.Draining):
 		out.openUntil = freshUntil(v, s, now)
 		out.keepUntil = out.openUntil
+	case v.Drain != nil, v.Operations.Running != nil:
+		out.changingRole = !slices.Contains(s.State, topology.LabelDown)
 	}
 	if problems.Has(replica.Draining) {
-		out.openUntil = 0
+		out.openUntil, out.changingRole = 0, false
 	}
 	return out
 }
 
 // choose returns the target for a new connection: replicas of the site, then other replicas, then
-// the primary, and among equals the one with the fewest connections.
+// the primary, and among equals the one with the least load, and then with the fewest connections from all daemons.
 func (r routes) choose(port Port, site string, now time.Duration, failed []target, load func(target) int) (best target, ok bool) {
 	var bestRank []int
 	for t, to := range r.targets {
 		if t.port != port || now >= to.openUntil || to.leaving != stay || slices.Contains(failed, t) {
 			continue
 		}
-		if rank := []int{to.tier(site), load(t)}; !ok || slices.Compare(rank, bestRank) < 0 {
+		if rank := []int{to.tier(site), load(t), to.connections}; !ok || slices.Compare(rank, bestRank) < 0 {
 			best, bestRank, ok = t, rank, true
 		}
 	}

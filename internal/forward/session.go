@@ -5,11 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
-
-	"github.com/lockstep-ha/lockstep/internal/proxyproto"
 )
 
 const (
@@ -35,6 +34,7 @@ type session struct {
 	settings *Settings
 	stats    *stats
 	client   net.Conn
+	host     netip.Addr
 	arrived  time.Duration
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -102,7 +102,7 @@ func (s *session) begin() bool {
 		stop()
 		_ = s.server.Close()
 		s.leaveLobby()
-		s.link.sessions.Add(-1)
+		s.f.leave(s.link, s.host)
 	})
 
 	_, _ = s.client.Write(greeting) // the reader notices a broken connection
@@ -143,18 +143,18 @@ func (s *session) connect(ctx context.Context) (packet, error) {
 	var failed []target
 	var failure, refusal error
 	for ctx.Err() == nil {
-		l, current := s.f.join(s.port, s.settings.Site, failed)
+		l, current := s.f.join(s.port, s.settings.Site, s.host, failed)
 		if l != nil {
 			to := current.targets[l.target]
 			if to.mysql && s.settings.ProxyProtocol {
-				l.sessions.Add(-1)
+				s.f.leave(l, s.host)
 				return nil, errNoProxyProtocol
 			}
 			greeting, err := s.attempt(ctx, l)
 			if err == nil {
 				return greeting, nil
 			}
-			l.sessions.Add(-1)
+			s.f.leave(l, s.host)
 			failed = append(failed, l.target)
 			if errors.As(err, new(refusedError)) {
 				refusal = err
@@ -220,7 +220,7 @@ func (s *session) noRoute(r routes) error {
 
 // disclose keeps accounts and addresses from remote clients, which have not authenticated.
 func (s *session) disclose(local, remote string) string {
-	if proxyproto.AddrPort(s.client.RemoteAddr()).Addr().IsLoopback() {
+	if s.host.IsLoopback() {
 		return local
 	}
 	return remote

@@ -23,12 +23,13 @@ type wired struct {
 	*rig
 	listener net.Listener
 	dialed   chan net.Conn
+	unpolled bool
 }
 
 func newWired(t *testing.T) *wired {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	w := &wired{&rig{Forwarder: New("main", fdbudget.New(1024), zerolog.Nop()), t: t}, l, make(chan net.Conn, 1)}
+	w := &wired{&rig{Forwarder: New("main", fdbudget.New(1024), zerolog.Nop()), t: t}, l, make(chan net.Conn, 1), false}
 	w.now = func() time.Duration { return time.Duration(w.skew.Load()) }
 	w.dial = func(context.Context, string, string) (net.Conn, error) { return <-w.dialed, nil }
 	limits := HandshakeLimits{MaxErrors: 100, Timeout: time.Hour, MaxConnections: 151}
@@ -60,7 +61,11 @@ func (w *wired) session() (client, server *net.TCPConn) {
 	client, accepted := w.pair()
 	server, dialed := w.pair()
 	w.dialed <- dialed
-	w.Handle(accepted, Write)
+	if w.unpolled {
+		w.Handle(unpolled{accepted}, Write)
+	} else {
+		w.Handle(accepted, Write)
+	}
 	w.passes(server, client, "s1")
 	w.passes(client, server, "\x00\x02")
 	w.passes(server, client, "\x00")
@@ -159,7 +164,38 @@ func TestLastWordsArriveBeforeTheEnd(t *testing.T) {
 		require.Equal(t, "goodbye", w.read(to))
 		_, err := readPacket(to)
 		require.ErrorIs(t, err, io.EOF)
+		require.NoError(t, to.Close())
 		w.awaitEnd()
+	}
+}
+
+// unpolled is a connection that no poller adopts, as on other systems.
+type unpolled struct{ *net.TCPConn }
+
+func TestHalfCloseIsPassedOn(t *testing.T) {
+	for _, polled := range []bool{true, false} {
+		w := newWired(t)
+		w.unpolled = !polled
+		client, server := w.session()
+		w.send(client, "request")
+		require.NoError(t, client.CloseWrite())
+		got, err := io.ReadAll(server)
+		require.NoError(t, err)
+		require.Equal(t, []byte(frame(1, "request")), got)
+		for range 50 {
+			w.passes(server, client, "reply")
+		}
+		require.NoError(t, server.Close())
+		_, err = readPacket(client)
+		require.ErrorIs(t, err, io.EOF)
+		w.awaitEnd()
+
+		client, server = w.session()
+		require.NoError(t, client.CloseWrite())
+		_, err = readPacket(server)
+		require.ErrorIs(t, err, io.EOF)
+		w.see(promoted)
+		w.awaitEnd() // a server that never closes does not keep it
 	}
 }
 

@@ -1,6 +1,8 @@
 package forward
 
 import (
+	"errors"
+	"io"
 	"net"
 	"sync"
 )
@@ -18,6 +20,8 @@ type stream struct {
 	s        *session
 	from, to net.Conn
 	replies  bool
+	// finished is true once the sender has closed its side in an orderly way.
+	finished bool
 }
 
 // start copies in the background until either side fails, and then calls end.
@@ -31,6 +35,7 @@ func (st *stream) copy() {
 	defer st.end()
 	step := func(buf []byte) (full, ok bool) {
 		n, err := st.from.Read(buf)
+		st.finished = errors.Is(err, io.EOF)
 		return n == len(buf), err == nil && st.pass(buf[:n], st.admit(buf[:n]))
 	}
 	small := make([]byte, smallBuffer)
@@ -48,7 +53,7 @@ func (st *stream) copy() {
 // admit notes a chunk that was read.
 func (st *stream) admit(chunk []byte) hold {
 	if st.replies {
-		return st.s.admitReply(len(chunk))
+		return st.s.admitReply(chunk)
 	}
 	return st.s.admitRequest(chunk)
 }
@@ -93,6 +98,6 @@ func (st *stream) end() {
 	if st.replies {
 		st.s.repliesEnded()
 	} else {
-		st.s.requestsEnded()
+		st.s.requestsEnded(st.finished)
 	}
 }

@@ -3,6 +3,7 @@ package forward
 import (
 	"bytes"
 	"errors"
+	"io"
 	"syscall"
 )
 
@@ -33,6 +34,7 @@ func (st *polledStream) next(ok bool) {
 func (st *polledStream) ready(buf []byte) {
 	n, err := st.src.try(syscall.SYS_READ, buf)
 	if n == 0 {
+		st.finished = errors.Is(err, io.EOF)
 		st.next(errors.Is(err, syscall.EAGAIN))
 		return
 	}

@@ -140,8 +140,11 @@ func (w *work) reply(size int) {
 	}
 }
 
+// begins reports whether the client seems to have begun a transaction that has not used a table yet.
+func (w *work) begins() bool { return w.begun > 1 }
+
 // continues reports whether the last request is one that a client follows with another.
-func (w *work) continues() bool { return w.last == ping || w.begun > 1 }
+func (w *work) continues() bool { return w.last == ping || w.begins() }
 
 // validated reports whether the pool pings the connection before each use, and silently replaces it if that fails.
 func (w *work) validated(now time.Duration) bool { return now < w.validUntil }
