@@ -28,6 +28,7 @@ const (
 	executor    = "monitor/internal/executor"
 	failover    = "monitor/internal/failover"
 	follower    = "monitor/internal/follower"
+	forward     = "internal/forward"
 	heal        = "monitor/internal/heal"
 	publication = "monitor/internal/publication"
 	receipts    = "monitor/internal/receipts"
@@ -37,4 +38,5 @@ const (
 )
 
 var mutants = slices.Concat(coreMutants, rollingMutants, revocationMutants,
-	healingMutants, flashbackMutants, maxLossMutants, powerFailureMutants, settlingMutants, siteMutants, busyMutants, memberMutants)
+	healingMutants, flashbackMutants, maxLossMutants, powerFailureMutants, settlingMutants, siteMutants, busyMutants, memberMutants,
+	portMutants)
