@@ -21,24 +21,38 @@ const (
 	workers = 4
 	// transactionTime is the pause between a transaction's INSERT and its COMMIT.
 	transactionTime = 50 * time.Millisecond
+	// thinkTime is the pause after each query of a request.
+	thinkTime = 100 * time.Millisecond
 )
 
+// style is how a Go client uses its pool.
+type style struct {
+	// unchecked turns off the driver's check of a connection before each use.
+	unchecked bool
+	// rest is a worker's mean pause between requests.
+	rest time.Duration
+	// reads is how many queries precede a request's INSERT on the same connection, each followed by thinkTime.
+	reads int
+	// reconnects gives each request a connection of its own, as PHP does.
+	reconnects bool
+}
+
 func goKinds() []Kind {
-	pool := func(checks bool, think time.Duration) func(context.Context, *client) error {
-		return func(ctx context.Context, c *client) error { return c.runPool(ctx, checks, think) }
-	}
+	const rest = 200 * time.Millisecond
 	return []Kind{
-		{Name: "Go", run: pool(true, 200*time.Millisecond)},
-		{Name: "Go busy", run: pool(true, 20*time.Millisecond)},
-		{Name: "Go unchecked", Unchecked: workers, run: pool(false, 200*time.Millisecond)},
+		{Name: "Go", run: style{rest: rest}.run},
+		{Name: "Go busy", run: style{rest: rest / 10}.run},
+		{Name: "Go unchecked", Unchecked: workers, run: style{rest: rest, unchecked: true}.run},
+		{Name: "Pages", run: style{rest: rest, reads: 3, reconnects: true}.run},
+		{Name: "Pooled pages", Unchecked: workers, run: style{rest: rest, reads: 3}.run},
 	}
 }
 
-// runPool uses database/sql with its defaults. think is a worker's mean pause between requests.
-func (c *client) runPool(ctx context.Context, checks bool, think time.Duration) error {
+// run uses database/sql.
+func (s style) run(ctx context.Context, c *client) error {
 	config := mysql.NewConfig()
 	config.User, config.Passwd, config.DBName = testdb.AppUser, testdb.AppPassword, testdb.AppDatabase
-	config.Net, config.Addr, config.CheckConnLiveness, config.Logger = "tcp", c.address, checks, &mysql.NopLogger{}
+	config.Net, config.Addr, config.CheckConnLiveness, config.Logger = "tcp", c.address, !s.unchecked, &mysql.NopLogger{}
 	if c.ca != "" {
 		pem, err := os.ReadFile(c.ca)
 		if err != nil {
@@ -52,13 +66,16 @@ func (c *client) runPool(ctx context.Context, checks bool, think time.Duration) 
 		return err
 	}
 	db := sql.OpenDB(connector)
+	if s.reconnects {
+		db.SetMaxIdleConns(0)
+	}
 	var next atomic.Int32
 	var running sync.WaitGroup
 	for range workers {
 		running.Go(func() {
-			for sleep(ctx, think/2+rand.N(think)) {
+			for sleep(ctx, s.rest/2+rand.N(s.rest)) {
 				r := request{start: time.Now(), seq: int(next.Add(1))}
-				err := c.write(ctx, db, r.seq)
+				err := s.request(ctx, c, db, r.seq)
 				if r.end = time.Now(); err != nil {
 					r.failure = err.Error()
 				}
@@ -72,17 +89,43 @@ func (c *client) runPool(ctx context.Context, checks bool, think time.Duration) 
 	return db.Close()
 }
 
-func (c *client) write(ctx context.Context, db *sql.DB, seq int) error {
-	const insert = "INSERT INTO requests VALUES (?, ?)"
-	if !c.transactions {
-		_, err := db.ExecContext(ctx, insert, c.label(), seq)
+// executor is a pool, a connection or a transaction.
+type executor interface {
+	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
+}
+
+func (s style) statements(ctx context.Context, c *client, on executor, seq int) error {
+	for range s.reads {
+		if _, err := on.ExecContext(ctx, "SELECT seq FROM requests LIMIT 1"); err != nil {
+			return err
+		}
+		sleep(ctx, thinkTime)
+	}
+	_, err := on.ExecContext(ctx, "INSERT INTO requests VALUES (?, ?)", c.label(), seq)
+	return err
+}
+
+func (s style) request(ctx context.Context, c *client, db *sql.DB, seq int) error {
+	switch {
+	case c.transactions:
+		return s.transaction(ctx, c, db, seq)
+	case s.reads == 0:
+		return s.statements(ctx, c, db, seq)
+	}
+	conn, err := db.Conn(ctx)
+	if err != nil {
 		return err
 	}
+	defer conn.Close()
+	return s.statements(ctx, c, conn, seq)
+}
+
+func (s style) transaction(ctx context.Context, c *client, db *sql.DB, seq int) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		return fmt.Errorf("BEGIN: %w", err)
 	}
-	if _, err := tx.ExecContext(ctx, insert, c.label(), seq); err != nil {
+	if err := s.statements(ctx, c, tx, seq); err != nil {
 		_ = tx.Rollback() // the first error counts
 		return err
 	}

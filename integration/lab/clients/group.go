@@ -19,7 +19,7 @@ const CreateTable = "CREATE TABLE " + testdb.AppDatabase + ".requests (client VA
 // Kind is an application. It is run with and without TLS, and with single statements and transactions.
 type Kind struct {
 	Name string
-	// Unchecked is the size of a pool that reuses connections without a check, and 0 for any other.
+	// Unchecked is the size of a pool that can use a connection after the port has closed it, and 0 for any other.
 	Unchecked int
 	// run makes requests until ctx ends.
 	run func(ctx context.Context, c *client) error
