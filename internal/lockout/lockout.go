@@ -10,13 +10,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/processlist"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // The statements whose answers Warning reads.
 const (
-	ClientsStatement  = "SHOW PROCESSLIST"
+	ClientsStatement  = processlist.Show
 	AccountsStatement = "SELECT User, Host FROM mysql.user"
 )
 

@@ -21,29 +21,27 @@ func (s settings) source(start *startup) (routing.Source, error) {
 	if len(s.daemon.URLs) > 0 {
 		return newDaemonSource(s.daemon, s.token, start)
 	}
-	cfg := withAssumedTiming(s.monitor)
-	m, err := monitor.New(cfg)
-	return serverSource{cfg, m, start, askServers(s.router.Config)}, err
+	m, unannounced, err := firstMonitor(s.monitor)
+	return serverSource{s.monitor, m, start, &timingLearner{ask: askServers(s.router.Config), latest: unannounced}}, err
 }
 
 // serverSource reads the servers with a passive monitor, which it replaces when the monitors announce another timing.
 type serverSource struct {
-	config monitor.Config
-	first  *monitor.Monitor
-	start  *startup
-	ask    askTiming
+	config  monitor.Config
+	first   *monitor.Monitor
+	start   *startup
+	learner *timingLearner
 }
 
 // Watch implements routing.Source.
 func (s serverSource) Watch(ctx context.Context, publish func(routing.View)) {
-	learner := &timingLearner{ask: s.ask}
 	for m := s.first; m != nil && ctx.Err() == nil; {
-		m = s.follow(ctx, m, learner, publish)
+		m = s.follow(ctx, m, publish)
 	}
 }
 
 // follow runs a monitor until ctx ends or its timing turns out to be wrong, and returns the one to run next.
-func (s serverSource) follow(ctx context.Context, m *monitor.Monitor, learner *timingLearner, publish func(routing.View)) (next *monitor.Monitor) {
+func (s serverSource) follow(ctx context.Context, m *monitor.Monitor, publish func(routing.View)) (next *monitor.Monitor) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, stop := context.WithCancel(ctx)
@@ -58,7 +56,7 @@ func (s serverSource) follow(ctx context.Context, m *monitor.Monitor, learner *t
 			return
 		}
 		full := m.View()
-		if t, known := learner.observe(ctx, full); known && t != presence.TimingOf(m.Timing()) {
+		if t, known := s.learner.observe(ctx, full); known && t != presence.TimingOf(m.Timing()) {
 			// New refuses a timing that no monitor can have.
 			if next, _ = monitor.New(withTiming(s.config, t), monitor.InPlaceOf(m)); next != nil {
 				stop()

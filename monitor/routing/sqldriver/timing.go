@@ -13,17 +13,26 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
-// assumedTiming is for monitors that announce none. They usually have the timing that lockstepctl init writes or
-// the defaults, so it has the shorter lease of the former, and distrusts a stale lock for as long as the latter.
-var assumedTiming = presence.Timing{
-	Interval: time.Second, Timeout: 2 * time.Second, WaitTimeout: monitor.DefaultInterval + 2*monitor.DefaultTimeout,
-}
-
-func withAssumedTiming(c monitor.Config) monitor.Config {
-	if c.Interval != 0 || c.Timeout != 0 {
-		return c
+var (
+	// initTiming is what lockstepctl init writes. Starting with it usually saves replacing the monitor.
+	initTiming = presence.Timing{Interval: time.Second, Timeout: 2 * time.Second, WaitTimeout: 5 * time.Second}
+	// olderTiming is for monitors that announce none. They usually have initTiming or the defaults, so it has the
+	// shorter lease of the former, and distrusts a stale lock for as long as the latter.
+	olderTiming = presence.Timing{
+		Interval: initTiming.Interval, Timeout: initTiming.Timeout, WaitTimeout: monitor.DefaultInterval + 2*monitor.DefaultTimeout,
 	}
-	return withTiming(c, assumedTiming)
+)
+
+// firstMonitor returns the monitor to start with, and the timing to use if the servers announce none.
+func firstMonitor(c monitor.Config) (m *monitor.Monitor, unannounced presence.Timing, err error) {
+	if c.Interval == 0 && c.Timeout == 0 {
+		m, err = monitor.New(withTiming(c, initTiming))
+		return m, olderTiming, err
+	}
+	if m, err = monitor.New(c); err != nil {
+		return nil, unannounced, err
+	}
+	return m, presence.TimingOf(m.Timing()), nil
 }
 
 func withTiming(c monitor.Config, t presence.Timing) monitor.Config {
@@ -63,8 +72,7 @@ type publisher struct {
 // announced is what a publisher has said about its timing.
 type announced struct {
 	timing presence.Timing
-	known  bool
-	// retryAt is zero once the server has answered.
+	// retryAt is set instead if the server has not answered.
 	retryAt time.Duration
 }
 
@@ -72,6 +80,8 @@ type announced struct {
 type timingLearner struct {
 	ask        askTiming
 	publishers map[publisher]announced
+	// latest stands for a publisher that announces nothing: all monitors of a cluster have the same timing.
+	latest presence.Timing
 }
 
 // observe returns the timing of the monitor that publishes the primary, or is about to be believed.
@@ -93,16 +103,18 @@ func (l *timingLearner) observe(ctx context.Context, v monitor.View) (t presence
 			chosen = a
 		}
 	}
-	return chosen.timing, chosen.known && (v.Primary != nil || len(l.publishers) == 1)
+	return chosen.timing, chosen.timing != presence.Timing{} && (v.Primary != nil || len(l.publishers) == 1)
 }
 
-func (l *timingLearner) read(ctx context.Context, address string, connection uint64, timeout time.Duration) (a announced) {
+func (l *timingLearner) read(ctx context.Context, address string, connection uint64, timeout time.Duration) announced {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	digits, err := l.ask(ctx, address, connection)
 	if err != nil {
 		return announced{retryAt: routing.Now() + timeout}
 	}
-	a.timing, a.known = presence.ParseTiming(digits)
-	return a
+	if t, ok := presence.ParseTiming(digits); ok {
+		l.latest = t
+	}
+	return announced{timing: l.latest}
 }

@@ -19,10 +19,12 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
-func TestAssumedTimingSuitsBothUsualOnes(t *testing.T) {
+func TestTimingForOlderMonitors(t *testing.T) {
 	s, err := parseDSN("app@tcp(a,b)/shop")
 	require.NoError(t, err)
-	m, err := monitor.New(withAssumedTiming(s.monitor))
+	_, unannounced, err := firstMonitor(s.monitor)
+	require.NoError(t, err)
+	m, err := monitor.New(withTiming(s.monitor, unannounced))
 	require.NoError(t, err)
 	for _, usual := range []locks.Settings{{Interval: time.Second, Timeout: 2 * time.Second}, {Interval: monitor.DefaultInterval, Timeout: monitor.DefaultTimeout}} {
 		theirs, err := locks.Derive(usual)
@@ -32,7 +34,9 @@ func TestAssumedTimingSuitsBothUsualOnes(t *testing.T) {
 	}
 	s, err = parseDSN("app@tcp(a,b)/shop?lockstepInterval=5s")
 	require.NoError(t, err)
-	require.Equal(t, s.monitor, withAssumedTiming(s.monitor))
+	_, unannounced, err = firstMonitor(s.monitor)
+	require.NoError(t, err)
+	require.Equal(t, presence.Timing{Interval: 5 * time.Second, Timeout: monitor.DefaultTimeout, WaitTimeout: 11 * time.Second}, unannounced)
 }
 
 // TestLeaseIsThatOfTheMonitors, from the first view that names a primary, although the DSN would allow an hour.
@@ -101,7 +105,7 @@ func TestTimingIsThatOfThePublisher(t *testing.T) {
 	learns(0, "", published("a", 1000), published("b", 2000))
 	learns(time.Second, "a", published("a", 1000), published("b", 2000))
 	learns(2*time.Second, "b", published("a", 1000), published("b", 2000))
-	learns(0, "b", published("b", older))
+	learns(2*time.Second, "b", published("b", older))
 	learns(0, "b", published("b", unreachable))
 	learns(0, "b", published("b", unreachable))
 	require.Equal(t, []uint64{1000, 2000, older, unreachable, unreachable}, asked)
