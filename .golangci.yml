@@ -103,7 +103,7 @@ linters:
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/leader, desc: it is in a later layer}
         engine-pure:
           list-mode: lax
-          files: ["**/monitor/internal/{snapshot,follower,handover,semisync,receipts,workload,publication,repair}/**", "!$test"]
+          files: ["**/monitor/internal/{snapshot,follower,handover,semisync,receipts,binlog,workload,publication,repair}/**", "!$test"]
           deny:
             - {pkg: context, desc: this package does no I/O}
             - {pkg: os, desc: this package does no I/O}

@@ -105,6 +105,10 @@ func (m *Monitor) check(ctx context.Context, fleet *executor.Fleet, probes []top
 	})
 	for i := range servers {
 		m.checks.Annotate(&servers[i], primary)
+		if m.checks.CommittedUnlogged(servers[i].Name) {
+			m.store.NoteUnlogged(servers[i].Name)
+		}
+		m.store.AnnotateUnlogged(&servers[i])
 	}
 	m.checks.Binlogs.Annotate(servers)
 	return m.judge(servers, now)

@@ -20,7 +20,7 @@ func CannotRelay(servers []Server, g Graph, primary, i int) Fault {
 
 // A rule may rely on those before it: after checkChannel there is a link.
 var (
-	promotionRules = []func(nominee) Fault{checkAvailable, checkAllowed, checkBinlog, checkChannel, checkApplier, checkHistory, checkVersion}
+	promotionRules = []func(nominee) Fault{checkAvailable, checkAllowed, checkBinlog, checkChannel, checkApplier, checkHistory, checkUnlogged, checkVersion}
 	relayRules     = []func(nominee) Fault{checkAvailable, checkBinlog, checkChannel, checkApplier, checkHistory, checkVersion}
 )
 
@@ -98,6 +98,8 @@ func checkBinlog(r nominee) Fault {
 		return Fault{CodeMissingPrivilege, "its replication state cannot be read", "run the statements that lockstepctl grants prints"}
 	case r.LogBin != Yes:
 		return Fault{"no_binlog", "it has no binary log (log_bin)", r.inMyCnf("log_bin and log_slave_updates=ON")}
+	case r.BinlogClosed:
+		return r.ClosedBinlog()
 	case r.LogReplicaWrites != Yes:
 		return Fault{"no_binlog", "it does not log what it replicates (log_slave_updates)", r.inMyCnf("log_slave_updates=ON")}
 	case r.LogFilter != "" && r.LogFilter != r.servers[r.primary].LogFilter:

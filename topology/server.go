@@ -371,6 +371,12 @@ type Server struct {
 	// Inherited is what a MariaDB server has applied before its binary log was complete; see Inherited.
 	Inherited gtid.State
 
+	// BinlogClosed is true if it has turned logging off after an error, although LogBin is Yes.
+	BinlogClosed bool
+	// Unlogged describes the rows that it may have and that are in no binary log: one text for each time that a server
+	// took writes while its log was closed. A copy of its data has the same.
+	Unlogged []string
+
 	LogBin           Tri
 	LogReplicaWrites Tri
 	BinlogFormat     string

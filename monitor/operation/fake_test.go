@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/binlog"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -186,7 +187,9 @@ func (f *fake) run(c Call) Answer {
 			rows = append(rows, []string{strconv.FormatUint(id, 10), "app", "10.1.1.1:5000"})
 		}
 		return Answer{Known: true, Tables: text(rows...)}
-	case c.SQL == mariadb.Kill(formerConnection):
+	case c.SQL == binlog.Statement(*s) && s.BinlogClosed:
+		return Answer{Known: true, Code: 1381, Err: errors.New("you are not using binary logging")}
+	case c.SQL == binlog.Statement(*s), c.SQL == mariadb.Kill(formerConnection):
 		return Answer{Known: true}
 	}
 	require.False(f.t, c.Reads && c.SQL != mariadb.UnblockCommits, "a change that says it reads: %s", c.SQL)
@@ -298,6 +301,8 @@ func brief(sql string) string {
 	switch {
 	case sql == mariadb.EventsStatement:
 		return "events?"
+	case sql == binlog.Statement(topology.Server{}):
+		return "logging?"
 	case strings.Contains(sql, "COMMAND='Killed'"):
 		return "gone?"
 	case strings.Contains(sql, "backup lock"):

@@ -93,6 +93,9 @@ func ForecastFailover(s Sight) Forecast {
 		f.Reason = k.refusals[0].Text
 		f.Rejected[s.Servers[chosen.to].Name] = f.Reason
 	}
+	if assumed != nil {
+		f.addPurged(s.Cluster)
+	}
 	sel.needAccount(k)
 	for _, r := range k.refusals {
 		if s.NoMajority {

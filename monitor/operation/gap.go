@@ -49,6 +49,10 @@ func opensGap(s topology.Server) topology.Fault {
 
 // planAcknowledgers finds the acknowledgers of target i, and decides whether the old primary follows it.
 func (w *switchoverPlanner) planAcknowledgers(i int) acknowledgers {
+	w.b.detachesPrimary = w.from.UnloggedBeyond(&w.c.Servers[i]) != "" // replication could overwrite those rows
+	if w.b.detachesPrimary {
+		return w.b.acknowledgers(i)
+	}
 	gap, withOld := opensGap(w.from), w.b.acknowledgers(i)
 	if gap.Code == "" {
 		return withOld
@@ -67,6 +71,9 @@ func (w *switchoverPlanner) planAcknowledgers(i int) acknowledgers {
 func (w *switchoverPlanner) detachment() string {
 	if !w.b.detachesPrimary {
 		return ""
+	}
+	if w.from.UnloggedBeyond(&w.to) != "" {
+		return "; " + w.from.Name + " keeps its unlogged rows, and does not replicate"
 	}
 	return "; " + w.from.Name + " does not replicate until it is restarted with log_slave_updates=ON"
 }

@@ -26,6 +26,7 @@ func (f *failoverPlanner) chooseSuccessor(candidates []candidate) succession {
 	f.checkOutdatedPrimary(s.donor)
 	f.checkLoopingPrimary(s.donor)
 	f.checkDiscarded(s.donor)
+	f.checkPurged(s.donor)
 	if len(k.refusals) == 0 {
 		f.pl.proveComplete(k, s.donor)
 	}

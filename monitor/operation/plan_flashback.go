@@ -123,6 +123,8 @@ func (x *flashbackPlanner) checkTarget(c Cluster, k *checks) {
 		k.refuse("target_down", "", "%s does not answer: %s", t.Name, t.Why())
 	case t.SameAs != "":
 		k.refuse("same_server", "remove one of them from the configuration", "%s is the same server as %s", t.Name, t.SameAs)
+	case t.BinlogClosed || t.UnloggedBeyond(&c.Servers[c.Primary]) != "":
+		k.refuse("unlogged_rows", x.rebuildInstead(), "%s may have rows that are not in its binary log: a flashback could not save them", t.Name)
 	case !t.ReplicationKnown:
 		k.refuse("replication_unknown", "grant the monitor SLAVE MONITOR", "the replication state of %s cannot be read", t.Name)
 	case f.Lost != "":

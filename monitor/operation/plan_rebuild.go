@@ -189,6 +189,7 @@ func (x *rebuildPlanner) checkUnused() {
 func (x *rebuildPlanner) checkData() {
 	const inspect = "start it so that it can be inspected, or override if you know that nothing on it is needed"
 	k, t, primary := x.k, x.t, x.primary
+	k.keepUnlogged(&t, &primary)
 	switch own := onlyThere(t, primary); {
 	case !t.EverSeen:
 		k.doubt("data_unknown", inspect, "the transactions of %s are not known: it has not answered this monitor yet", t.Name)
@@ -208,6 +209,9 @@ func (x *rebuildPlanner) canResume() bool {
 	t := x.t
 	if x.f.Begun.Phase != Copied || !t.Up() || writtenTo(t, x.primary, gtid.State{}) != "" {
 		return false
+	}
+	if len(x.primary.Unlogged) > 0 {
+		return false // the copy may be older than those rows
 	}
 	if x.primary.Flavor == topology.MySQL {
 		return true // the copy knows its own position

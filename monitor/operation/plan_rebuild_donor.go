@@ -103,6 +103,8 @@ func (x *rebuildPlanner) unfitDonor(j int) (why string, lag bool) {
 		return "it is in maintenance", false
 	case s.Rebuilding != "":
 		return s.Rebuilding, false
+	case c.uncopyable(j) != "":
+		return c.uncopyable(j), false
 	case t.Flavor != topology.FlavorUnknown && s.Flavor != t.Flavor:
 		return fmt.Sprintf("it is %s", s.Flavor), false
 	case t.EverSeen && !canCopy(method(x.p, t, s), s.Version, t.Version):

@@ -44,6 +44,7 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 		return Plan{}, k.err()
 	}
 
+	j.checkUnlogged()
 	if j.renewsLogin(r.Automatic) {
 		return j.planLogin(h, r.Automatic)
 	}

@@ -81,6 +81,7 @@ func isDelayed(s topology.Server) bool {
 // check refuses a reset after which the data of s would differ from that of the new primary.
 func (x resetPlanner) check(s topology.Server) {
 	k, to, timeout := x.k, x.to, x.b.p.SwitchoverTimeout
+	k.keepUnlogged(&s, &to)
 	switch {
 	case s.Rebuilding != "":
 		k.rebuilding(s)

@@ -171,6 +171,9 @@ func (w *switchoverPlanner) checkCommits(i int, shortage topology.Fault) {
 	} else if f := cmp.Or(takesNoWrites(&w.to), shortage); f.Code != "" {
 		k.doubt("cannot_commit", f.Remedy, "%s", f.Text)
 	}
+	if f := w.c.purgedFault(i); f.Code != "" {
+		k.refuse("purged", f.Remedy, "%s", f.Text)
+	}
 	if from.LogFilter != "" {
 		k.doubt("not_all_logged", "remove the filter from my.cnf and rebuild the replicas; if applications do not need those "+
 			"databases, list it in may_differ or override",
@@ -254,6 +257,9 @@ func (w *switchoverPlanner) catchUp() []Step {
 	a := wait{what: "it has applied all that " + from + " has logged, and " + from + " logs nothing more", until: caughtUp(to, from)}
 	if w.hasPrivilegedWriters() {
 		a.keepFenced = &w.from
+	}
+	if !w.from.BinlogClosed { // otherwise an operator has overridden that
+		a.keepLogging = &w.from
 	}
 	return []Step{newStep("catch up", to, w.b.p.SwitchoverTimeout, "nothing that was acknowledged is missing on "+to, a)}
 }

@@ -57,7 +57,7 @@ func (k *checks) doubt(code, remedy, format string, args ...any) {
 	if k.force {
 		k.overrides = append(k.overrides, text)
 		k.lossy = k.lossy || slices.Contains([]string{"behind", "diverged", "replica_ahead", "replica_ahead_down", "thrown_away"}, code)
-		unproven := []string{"elsewhere_ahead", codeAcknowledgerDown, codeRelayLogLost, codeUnacknowledged}
+		unproven := []string{"elsewhere_ahead", codeAcknowledgerDown, codeRelayLogLost, codeUnacknowledged, "purged"}
 		k.mayLose = k.mayLose || k.lossy || slices.Contains(unproven, code)
 		return
 	}

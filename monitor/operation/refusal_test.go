@@ -195,6 +195,7 @@ func refusals() map[string]refused {
 	maps.Copy(out, flashbackRefusals())
 	maps.Copy(out, relocateRefusals())
 	maps.Copy(out, gapRefusals(before))
+	maps.Copy(out, unreplicableRefusals())
 	return out
 }
 

@@ -53,7 +53,7 @@ func TestSwitchoverRuns(t *testing.T) {
 		"verify", "s1: events?", "verify", "s1: event a DISABLE ON SLAVE",
 		"verify", "s1: " + toReadOnly,
 		"s1: privileged?", "verify", "s1: KILL SOFT CONNECTION 7", "s1: privileged?",
-		"verify", "s1: block commits", "s1: privileged?", "verify", promoted,
+		"verify", "s1: block commits", "s1: privileged?", "s1: logging?", "verify", promoted,
 	}, f.log, "nothing is done before the new primary is published")
 	require.False(t, run.Ended())
 	require.False(t, run.Cancel(), "too late")

@@ -26,6 +26,8 @@ type wait struct {
 	alreadySent bool
 	// keepFenced is a read-only server whose privileged connections are killed again before the wait ends; nil for none.
 	keepFenced *topology.Server
+	// keepLogging is a server whose binary log must still be open when the wait ends; nil for none.
+	keepLogging *topology.Server
 	// fallback replaces the rest of the plan if the wait times out; nil for none.
 	fallback *Plan
 }
@@ -56,6 +58,11 @@ func (w wait) poll(x *execution) result {
 	if s := w.keepFenced; ok && s != nil && r.sessions.purge(x.ctx, x.s, s.Name, dialect.Of(*s)) {
 		x.lane.sent = x.s.Now()
 		ok, why = false, "connections that may write to "+s.Name+" had to be killed again"
+	}
+	if ok && w.keepLogging != nil {
+		if err := binlogClosedOn(x, w.keepLogging); err != nil {
+			return fail(err)
+		}
 	}
 	switch {
 	case ok:

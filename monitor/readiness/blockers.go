@@ -79,6 +79,9 @@ func primaryBlockers(in *Input) (out []Blocker) {
 	if p.Maintenance {
 		add("primary_in_maintenance", "the primary "+p.Name+" is in maintenance and is not replaced", "lockstepctl maintenance clear "+p.Name)
 	}
+	if f := p.ClosedBinlog(); f.Code != "" {
+		out = append(out, blocker(p.Name, f))
+	}
 	if p.LogFilter != "" {
 		add("not_all_logged", "the primary "+p.Name+" does not log all databases ("+p.LogFilter+"), so a failover loses the others",
 			"remove the filter from my.cnf, restart "+p.Name+" and rebuild the replicas; or name the filter in may_differ")

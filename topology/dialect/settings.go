@@ -27,7 +27,7 @@ func SingleApplier(settings map[string]string) string {
 // SettingsStatement asks a server for what topology.Unlike compares, and for what
 // topology.OpenFromStart and topology.ParseApplySettings need.
 func SettingsStatement(f topology.Flavor) string {
-	names := slices.Concat(topology.UnlikeNames(), topology.ApplyVariables(), applierCounts)
+	names := slices.Concat(topology.UnlikeNames(), topology.ApplyVariables(), applierCounts, []string{"binlog_error_action"})
 	text := "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('tx_isolation','" + strings.Join(names, "','") + "');" +
 		"SELECT TIMESTAMPDIFF(MINUTE, UTC_TIMESTAMP(), NOW()) AS " + topology.UTCOffset
 	if f == topology.MariaDB { // MySQL has mysql.StartupStatement

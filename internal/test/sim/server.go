@@ -145,7 +145,8 @@ type server struct {
 	later          []func()                    // what else waits for it
 	pos            positions
 
-	undoing undoing
+	undoing   undoing
+	closedLog closedLog
 
 	conditions conditions
 	rng        *rand.Rand
@@ -457,6 +458,10 @@ func (s *server) commit(w *write) {
 
 // write logs a client's write.
 func (s *server) write(w *write) {
+	if s.binlogClosed() {
+		s.closedLog.rows++
+		return
+	}
 	last, _ := s.last()
 	w.gtid = gtid.GTID{Domain: 0, Server: s.id, Seq: max(last.Seq, s.slave.Seq) + 1}
 	w.on, w.boots, w.checksum, s.wrote = s, s.boots, s.c.checksums.Uint64(), true

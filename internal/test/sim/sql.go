@@ -218,6 +218,9 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 			out.err = sqlError(1242, "Subquery returns more than 1 row")
 		}
 		return 0, nil
+	case strings.HasPrefix(sql, "SELECT BINLOG_GTID_POS(") && s.binlogClosed():
+		out.err = sqlError(1381, "You are not using binary logging")
+		return 0, nil
 	case strings.HasPrefix(sql, "SELECT BINLOG_GTID_POS("):
 		pos := ""
 		if s.base > 0 {

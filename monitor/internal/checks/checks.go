@@ -3,6 +3,7 @@
 package checks
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -65,21 +66,22 @@ type Checks struct {
 	Writes   Writes
 	Errant   Errant
 
-	env         *env.Env
-	kills       *kills
-	proxy       proxyLogins
-	connections *connections
-	activity    *activity
-	oldLogins   *oldLogins
-	periodic    []periodic
+	env           *env.Env
+	kills         *kills
+	proxy         proxyLogins
+	connections   *connections
+	activity      *activity
+	oldLogins     *oldLogins
+	closedBinlogs *closedBinlogs
+	periodic      []periodic
 }
 
 // New returns checks that have found nothing yet.
 func New(e *env.Env) *Checks {
-	c := &Checks{env: e, kills: newKills(), connections: newConnections(), activity: newActivity()}
+	c := &Checks{env: e, kills: newKills(), connections: newConnections(), activity: newActivity(), closedBinlogs: newClosedBinlogs()}
 	c.Binlogs, c.oldLogins = newBinlogs(&c.Acks), newOldLogins(&c.Logins)
 	c.periodic = []periodic{&c.Disks, &c.Logins, &c.proxy, &c.Settings, &c.Acks, c.kills, &c.Binlogs, &unconfigured{}, c.connections, c.activity,
-		newIntruders(), c.oldLogins}
+		newIntruders(), c.oldLogins, c.closedBinlogs}
 	return c
 }
 
@@ -104,7 +106,7 @@ func (c *Checks) Failed(servers []topology.Server) string {
 	if err := c.Acks.health.problem(); err != nil {
 		return "the semi-sync status of " + c.Acks.server + " could not be read: " + err.Error()
 	}
-	return c.Settings.unread(servers)
+	return cmp.Or(c.Settings.unread(servers), c.closedBinlogs.unread(servers))
 }
 
 // CommitsWaiting reports whether the primary's commits were waiting when it was last asked, or its write probe has failed.
@@ -117,7 +119,7 @@ func (c *Checks) Annotate(sv *topology.Server, primary string) {
 	c.activity.annotate(sv, primary)
 	sv.Apply, sv.LogFilter = c.Settings.apply[sv.Name], c.Settings.logFilter(c.env, sv.Name, primary)
 	sv.SemiSync.FellBack, sv.SemiSync.ReplicaStatus = c.Acks.tracker.FellBack(sv.Name), c.Acks.tracker.Status(sv.Name)
-	sv.Full = c.connections.full[sv.Name]
+	sv.Full, sv.BinlogClosed = c.connections.full[sv.Name], c.closedBinlogs.closed(sv.Name)
 	if sv.LowDisk = c.Disks.low[sv.Name]; sv.LowDisk != "" && c.env.Policy.DrainOnLowDisk && sv.Name != primary {
 		sv.Drain = true
 	}

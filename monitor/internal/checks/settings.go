@@ -142,6 +142,7 @@ func (c *Settings) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 		c.reportDrift(e, s, primary, r)
 	}
 	c.adviseParallel(s, r)
+	c.reportIgnoredErrors(e, r)
 	if e.Policy.AutoFailover {
 		c.reportRestartRisks(e, s.Primary.Advertised, r)
 	}
@@ -169,6 +170,15 @@ func (c *Settings) reportDrift(e *env.Env, s *snapshot.Snapshot, primary int, r 
 				fmt.Sprintf("the settings of %s differ from those of the primary %s: %s", sv.Name, p.Name, strings.Join(list, "; ")),
 				"set the same values on "+sv.Name+", in my.cnf and with SET GLOBAL; or list the variables in may_differ, or set promotion = \"must_not\"")
 		}
+	}
+}
+
+// reportIgnoredErrors names the MySQL servers that would go on without a binary log, as MariaDB always does.
+func (c *Settings) reportIgnoredErrors(e *env.Env, r *Report) {
+	names := slices.DeleteFunc(slices.Clone(e.Servers), func(name string) bool { return c.known[name]["binlog_error_action"] != "IGNORE_ERROR" })
+	if len(names) > 0 {
+		r.Notes = append(r.Notes, "binlog_error_action is IGNORE_ERROR on "+strings.Join(names, ", ")+": after an error of the binary log, "+
+			"a primary confirms commits that no replica receives; set binlog_error_action=ABORT_SERVER in my.cnf and with SET GLOBAL")
 	}
 }
 

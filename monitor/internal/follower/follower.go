@@ -118,6 +118,8 @@ func (in *Input) objection(i int, c *Choice) string {
 		c.Idle = true
 		return fmt.Sprintf("%s carries the primary lock, but its holder has sent nothing for %v: it may be about to be replaced",
 			sv.Name, ms(in.Now-e.Use.At))
+	case sv.BinlogClosed:
+		return sv.ClosedBinlog().Text
 	case !acceptsWrites(sv):
 		return sv.Name + " carries the primary lock but is read-only"
 	}

@@ -49,6 +49,8 @@ type term struct {
 	lastMove *operation.Run
 	// enabling enables the scheduled events that an interrupted operation has left disabled.
 	enabling *operation.Enabling
+	// unlogged is topology.Server.Unlogged of each server, for when its rebuild or rejoin has succeeded.
+	unlogged map[string][]string
 }
 
 // New returns a leader that acts through the planner's parts.
@@ -80,7 +82,7 @@ func (l *Leader) Act(ctx context.Context, x *executor.Executor, serve func()) (a
 
 func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (again time.Duration) {
 	if l.term == nil {
-		l.term = &term{attempts: repair.Attempts{}, rejoins: repair.Rejoins{}, healer: newHealer(l.planner)}
+		l.term = &term{attempts: repair.Attempts{}, rejoins: repair.Rejoins{}, healer: newHealer(l.planner), unlogged: map[string][]string{}}
 		l.term.renewals = renewals{endedAt: x.Now(), retryAt: map[string]time.Duration{}}
 		l.store.Invalidate()
 	}
@@ -91,6 +93,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	if !s.Election.Quick {
 		l.runner.AbandonSuperseded(x)
 	}
+	l.guardUnlogged(ctx, x)
 	serve()
 	l.term.healer.Supervise(x)
 	if l.store.Unknown(s) && !s.Election.Quick && s.Serving() && !l.runner.Moving() {
@@ -176,6 +179,7 @@ func (l *Leader) ended(run *operation.Run) {
 		l.store.SetSuspect(run.Plan.To, false)
 	}
 	if joins(run.Plan.Kind) {
+		l.settleUnlogged(&run.Record)
 		l.term.rejoins.Ended(&run.Record, now+t.Settle)
 		return
 	}

@@ -26,6 +26,7 @@ func (l *Leader) start(ctx context.Context, x *executor.Executor, plan operation
 		l.store.RecordRelocation(operation.Placement{Replica: plan.To, Source: plan.From})
 	}
 	if joins(plan.Kind) {
+		l.expectUnlogged(x.Snapshot, &plan, r)
 		return l.runner.Join(x, plan, r)
 	}
 	l.term.enabling = nil

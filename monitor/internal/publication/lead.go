@@ -59,6 +59,9 @@ func (m *memory) choose(s Input) topology.Choice {
 // objection says why a usable primary is not advertised yet, and how soon to look again.
 func (m *memory) objection(s Input, c topology.Choice) (reason string, again time.Duration) {
 	i, soon := s.Index(c.Name), s.Timing.Interval/4
+	if s.Servers[i].BinlogClosed {
+		return s.Servers[i].ClosedBinlog().Text, 0
+	}
 	if s.Promoting {
 		return "another server may have been promoted already: its answer was lost", soon
 	}

@@ -46,6 +46,7 @@ func TestRulesAndWhatAPauseSuspends(t *testing.T) {
 		"disable_replica_semi_sync s3": {func(in *Input) { in.Servers[2].SemiSync.PrimaryOn = true }, true},
 		"restore_semi_sync s1":         {func(in *Input) { in.Servers[0].SemiSync.Known, in.State.SemiSync.Settings.PrimaryOn = true, true }, true},
 		"make_writable s1":             {func(in *Input) { in.Servers[0].ReadOnly = topology.Yes }, false},
+		"fence_closed_binlog s1":       {func(in *Input) { in.Servers[0].BinlogClosed, in.Policy.ReplicationUser = true, "repl" }, true},
 		"set_read_only s2":             {func(in *Input) { in.Servers[1].ReadOnly = topology.No }, true},
 		"reconnect s2":                 {func(in *Input) { connecting(in, 2003) }, false},
 		"release_commits s1":           {acknowledgementLost, true},

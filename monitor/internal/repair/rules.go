@@ -19,6 +19,7 @@ import (
 
 // Rules run in this order. The fixes of one rule are sent in parallel.
 var Rules = []*Rule{
+	FenceClosedBinlog,
 	RestoreMaxConnections,
 	raiseMaxConnections,
 	makeRoomForHealing,

@@ -17,7 +17,7 @@ var makeWritable = &Rule{Name: "make_writable", Plan: planWritable, Faults: read
 
 func planWritable(in *Input) []Fix {
 	p, i := readOnlyPrimary(in)
-	if p == nil {
+	if p == nil || p.BinlogClosed || unloggedOnlyOn(in, p) != "" {
 		return nil
 	}
 	fenced := in.Policy.FenceOnLostMajority && in.ReadOnly.mayBeFenced(p.Name)
@@ -75,6 +75,10 @@ func readOnlyPrimaryFaults(in *Input) []snapshot.Fault {
 	if p == nil || !in.Previous[i].Up() || in.Previous[i].ReadOnly != topology.Yes {
 		return nil
 	}
+	statements := strings.Join(append(lostSemiSync(in, i), "SET GLOBAL read_only=0"), "; ")
+	if rows := unloggedOnlyOn(in, p); rows != "" {
+		return []snapshot.Fault{unloggedPrimaryFault(p, rows, statements)}
+	}
 	if sv := Awaited(in); sv != nil && !sv.Up() {
 		return []snapshot.Fault{awaitedFault(in, i, sv)}
 	}
@@ -85,7 +89,7 @@ func readOnlyPrimaryFaults(in *Input) []snapshot.Fault {
 			"and SET GLOBAL read_only=0 there"
 	} else {
 		f.Text += ": writes are blocked"
-		f.Remedy = strings.Join(append(lostSemiSync(in, i), "SET GLOBAL read_only=0"), "; ") + "; -- on " + p.Name +
+		f.Remedy = statements + "; -- on " + p.Name +
 			"; enforce_writable does this automatically, except during a pause"
 	}
 	return []snapshot.Fault{f}

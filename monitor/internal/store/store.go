@@ -37,6 +37,8 @@ const (
 	rowFlushing    = "flushing"
 	rowSuspects    = "suspects"
 	rowOverdue     = "overdue"
+	rowUnlogged    = "unlogged"
+	rowPurged      = "purged"
 	rowHandoff     = "handoff"
 	rowServer      = "server "  // followed by the server's name
 	rowRebuild     = "rebuild " // followed by the server's name
@@ -91,6 +93,7 @@ type Store struct {
 	// flushing has the primary, and former ones that have not rejoined.
 	flushing map[string]flushing
 	suspects []string
+	unlogged unlogged
 
 	// rows are the newest rows, as read or as set here.
 	rows map[string]row
@@ -112,6 +115,7 @@ type Store struct {
 func New(e *env.Env) *Store {
 	return &Store{
 		env: e, rows: map[string]row{}, stale: map[string]bool{}, writeProblems: map[string]string{},
+		unlogged: unlogged{unrecorded: map[string]string{}},
 		state: State{
 			Replaced: map[string]bool{}, Overrides: map[string]Override{}, Rebuilds: map[string]Rebuild{},
 			Deposed: map[string]Deposed{}, Confirmations: map[string]Confirmation{},
@@ -221,6 +225,10 @@ func (st *Store) apply(name string, r row, operating bool) error {
 		return decode(r, func(v map[string]flushing) { st.flushing = v })
 	case rowSuspects:
 		return decode(r, func(v []string) { st.suspects = v })
+	case rowUnlogged:
+		return decode(r, st.applyUnlogged)
+	case rowPurged:
+		return decode(r, func(v purgedRow) { st.unlogged.purged = v })
 	case rowOverdue:
 		return decode(r, st.applyOverdue)
 	case rowHandoff:

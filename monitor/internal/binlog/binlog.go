@@ -1,0 +1,34 @@
+// Package binlog finds out whether a server has closed its binary log. A server that cannot create its next log file
+// turns logging off until it restarts. No variable shows that, and commits succeed without waiting for a replica.
+package binlog
+
+import (
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+const (
+	// errNoBinaryLogging is ER_NO_BINARY_LOGGING.
+	errNoBinaryLogging = 1381
+	// mariadbStatement asks about a file that does not exist. Unlike SHOW MASTER STATUS, it does not wait for commits.
+	mariadbStatement = "SELECT BINLOG_GTID_POS(0,4) AS pos"
+)
+
+// Statement asks a server whether its binary log is open. It can hang, and KILL does not end it.
+func Statement(s topology.Server) string {
+	if s.Flavor == topology.MySQL {
+		return dialect.Of(s).BinlogProbe()
+	}
+	return mariadbStatement
+}
+
+// Hanging lists the sessions that are still executing Statement.
+func Hanging(s topology.Server) string {
+	return "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST WHERE INFO='" + Statement(s) + "'"
+}
+
+// Closed reads the result of Statement, or its error code.
+func Closed(tables []sqlrows.Table, code uint16) bool {
+	return code == errNoBinaryLogging || len(tables) == 1 && len(tables[0].Rows) == 0
+}

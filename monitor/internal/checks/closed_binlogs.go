@@ -1,0 +1,170 @@
+package checks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/binlog"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// closedBinlogsInterval applies to all but the primary monitor's check of a writable server, which runs in every tick.
+const closedBinlogsInterval = 5 * time.Second
+
+var errStillHanging = errors.New("an earlier query is still waiting for the binary log")
+
+// closedBinlogs finds the servers that have turned their binary logs off.
+type closedBinlogs struct {
+	queries *queries[logAnswer]
+	runs    map[string]*logRun
+}
+
+// logRun is what is known about the binary log of one run of a server. Only a restart opens a closed log.
+type logRun struct {
+	startedAt time.Duration
+	closed    bool
+	health    health
+	// logged is what the server had logged at probedAt.
+	logged   gtid.Position
+	probedAt time.Duration
+	// openAt is when the log was last known to be open, and writableAt when clients may last have written.
+	openAt, writableAt time.Duration
+	askedAt            time.Duration
+}
+
+type logAnswer struct {
+	run    *logRun
+	closed bool
+}
+
+func newClosedBinlogs() *closedBinlogs {
+	return &closedBinlogs{newQueries[logAnswer](), map[string]*logRun{}}
+}
+
+func (c *closedBinlogs) poll(ctx context.Context, e *env.Env, in Input) {
+	side := in.Fleet.Side
+	if side == nil {
+		return
+	}
+	for _, a := range c.queries.answers() {
+		run := a.value.run
+		if run.health = run.health.after(a.err); a.err == nil {
+			run.closed = a.value.closed
+		}
+		switch {
+		case a.err == nil && !run.closed:
+			run.openAt = max(run.openAt, run.askedAt)
+		case errors.Is(a.err, context.DeadlineExceeded) && run.health.failures > 1:
+			c.queries.next[a.server] = in.Now + run.health.retry(settingsInterval) // the process list did not show the earlier one
+		}
+	}
+	for i := range in.Servers {
+		s := &in.Servers[i]
+		run := c.runOf(s)
+		if run == nil || !run.observe(s, in.Primary) {
+			continue
+		}
+		interval := closedBinlogsInterval
+		if in.Leads && s.Writable() {
+			interval = e.Timing.Interval / 2
+		}
+		if !c.queries.isDue(s, in.Now) || (run.askedAt != 0 && in.Now < run.askedAt+interval) {
+			continue
+		}
+		run.askedAt = in.Now
+		server, mayHang := *s, run.health.failures > 0
+		c.queries.start(ctx, s.Name, 0, func() (logAnswer, error) {
+			closed, err := askClosed(ctx, side, server, mayHang)
+			if closed {
+				e.Clock.Wake()
+			}
+			return logAnswer{run, closed}, err
+		})
+	}
+}
+
+// runOf returns the current run of a server that answers and should have a binary log, or nil.
+func (c *closedBinlogs) runOf(s *topology.Server) *logRun {
+	run := c.runs[s.Name]
+	switch {
+	case s.Rebuilding != "" || (s.Up() && s.LogBin != topology.Yes):
+		delete(c.runs, s.Name)
+		return nil
+	case !s.Up():
+		return nil
+	case run == nil || s.StartedAt > run.startedAt+snapshot.RestartSlack:
+		run = &logRun{startedAt: s.StartedAt}
+		c.runs[s.Name] = run
+		delete(c.queries.next, s.Name)
+	}
+	return run
+}
+
+// observe takes in a probe, and reports whether the server has to be asked. One that logs transactions need not be.
+func (r *logRun) observe(s *topology.Server, primary string) (ask bool) {
+	if s.Writable() || s.Name == primary || (r.openAt == 0 && len(s.Replication) == 0) {
+		r.writableAt = s.DoneAt
+	}
+	logged := s.BinlogPos
+	if s.Flavor == topology.MySQL { // it counts replicated transactions as executed even without a log
+		logged = gtid.PositionOfSet(logged.Set().ForUUID(s.UUID))
+	}
+	advanced := r.probedAt != 0 && !logged.Equal(r.logged)
+	if advanced {
+		r.openAt, r.health = max(r.openAt, r.probedAt), r.health.after(nil)
+	}
+	r.logged, r.probedAt = logged, s.SentAt
+	return !advanced
+}
+
+func askClosed(ctx context.Context, side executor.SideReader, s topology.Server, mayHang bool) (closed bool, err error) {
+	if mayHang { // each query that hangs uses up a connection
+		if tables, _ := side.Look(ctx, s.Name, binlog.Hanging(s)); len(tables) > 0 && len(tables[0].Rows) > 0 {
+			return false, errStillHanging
+		}
+	}
+	tables, err := side.Look(ctx, s.Name, binlog.Statement(s))
+	if closed = binlog.Closed(tables, backend.Code(err)); closed || unavailable(err) {
+		return closed, nil
+	}
+	return false, err
+}
+
+// unread says why it is not known whether the binary log of a running server is open; "" if no failure hides that.
+func (c *closedBinlogs) unread(servers []topology.Server) string {
+	for i := range servers {
+		if run := c.runs[servers[i].Name]; run != nil && servers[i].Up() && run.health.problem() != nil {
+			return fmt.Sprintf("the binary log of %s could not be checked: %v", servers[i].Name, run.health.problem())
+		}
+	}
+	return ""
+}
+
+func (c *closedBinlogs) closed(server string) bool {
+	return c.runs[server] != nil && c.runs[server].closed
+}
+
+func (c *closedBinlogs) report(_ *env.Env, s *snapshot.Snapshot, r *Report) {
+	for i := range s.Servers {
+		sv := &s.Servers[i]
+		if run := c.runs[sv.Name]; run != nil && !run.health.answered && run.health.failures == 0 {
+			r.Pending = r.Pending || c.queries.pending[sv.Name]
+		}
+		if f := sv.ClosedBinlog(); f.Code != "" && sv.Up() {
+			r.fault(f.Code, sv.Name, f.Text, f.Remedy)
+		}
+	}
+}
+
+// CommittedUnlogged reports whether clients may have written to a server since it closed its binary log.
+func (c *Checks) CommittedUnlogged(server string) bool {
+	run := c.closedBinlogs.runs[server]
+	return run != nil && run.closed && run.writableAt > run.openAt
+}

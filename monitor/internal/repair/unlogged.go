@@ -1,0 +1,65 @@
+package repair
+
+import (
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// FenceClosedBinlog stops writes on a primary whose binary log is closed: every further commit would exist only there.
+// Neither a pause nor maintenance suspends it, and it also runs before the state table has been read.
+var FenceClosedBinlog = &Rule{Name: "fence_closed_binlog", Faults: unloggedFaults, Plan: func(in *Input) []Fix {
+	p, _ := in.livePrimary()
+	watchOnly := in.Policy.ReplicationUser == ""
+	if p == nil || !p.BinlogClosed || !p.Writable() || watchOnly {
+		return nil
+	}
+	wait := in.Timing.FenceWait()
+	fix := Fix{Retry: in.Timing.Interval / 2, Call: operation.Call{
+		Server: p.Name, SQL: dialect.Of(*p).SetReadOnly(wait), Limit: wait + in.Timing.Timeout, Wait: wait, Patience: in.Timing.Interval / 4,
+	}}
+	fix.Log, fix.LogFailed = readOnlyLogs(false)
+	return []Fix{fix}
+}}
+
+// unloggedOnlyOn names the unlogged rows of the primary that no other server has; "" for none. An operator decides
+// whether such a primary goes on: its next writes can break replication on every replica.
+func unloggedOnlyOn(in *Input, p *topology.Server) string {
+	for _, rows := range p.Unlogged {
+		if !slices.ContainsFunc(in.Servers, func(s topology.Server) bool { return s.Name != p.Name && slices.Contains(s.Unlogged, rows) }) {
+			return rows
+		}
+	}
+	return ""
+}
+
+// unloggedPrimaryFault is the fault of a primary that stays read-only for its unlogged rows.
+func unloggedPrimaryFault(p *topology.Server, rows, statements string) snapshot.Fault {
+	keep := "run " + statements + " on " + p.Name + ", and rebuild every other server"
+	if p.BinlogClosed { // the restart decides whether semi-sync has to be turned on again
+		keep = "restart " + p.Name + ", and run lockstepctl explain for the next step"
+	}
+	return snapshot.Fault{Code: CodeReadOnlyPrimary, Server: p.Name,
+		Text: "the primary " + p.Name + " stays read-only, because no other server has " + rows + ": writes are blocked",
+		Remedy: "to keep those rows, " + keep + "; to go on without them, name a replica in " +
+			"lockstepctl call switchover SERVER --force (docs/runbooks/binlog-closed.md)"}
+}
+
+// unloggedFaults reports the servers that differ from the primary by unlogged rows.
+func unloggedFaults(in *Input) (out []snapshot.Fault) {
+	if !slices.ContainsFunc(in.Servers, func(s topology.Server) bool { return len(s.Unlogged) > 0 }) {
+		return nil
+	}
+	primary := snapshot.LikelyPrimary(in.Servers, in.Primary.Current)
+	for i := range in.Servers {
+		if sv := &in.Servers[i]; primary >= 0 && sv.SameAs == "" && sv.Rebuilding == "" {
+			if f := sv.UnloggedDifference(&in.Servers[primary]); f.Code != "" {
+				out = append(out, snapshot.Fault{Code: f.Code, Server: sv.Name, Text: f.Text, Remedy: f.Remedy})
+			}
+		}
+	}
+	return out
+}

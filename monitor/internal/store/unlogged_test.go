@@ -1,0 +1,55 @@
+package store
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+func annotated(st *Store, name string) *topology.Server {
+	sv := &topology.Server{Settings: topology.Settings{Name: name}}
+	st.AnnotateUnlogged(sv)
+	return sv
+}
+
+func TestUnloggedRowsAreKeptUntilAllServersHaveThemOrNone(t *testing.T) {
+	t.Parallel()
+	leader, secondary := New(snapshottest.Env()), New(snapshottest.Env())
+	for _, st := range []*Store{leader, secondary} {
+		st.NoteUnlogged("s1")
+		require.Len(t, annotated(st, "s1").Unlogged, 1, "before it is recorded")
+	}
+	require.True(t, leader.RecordUnlogged())
+	leader.NoteUnlogged("s1")
+	require.False(t, leader.RecordUnlogged(), "the log stays closed for many ticks")
+
+	share := func() { secondary.merge(map[string]map[string]row{"s2": leader.rows}, false) }
+	share()
+	rows := annotated(leader, "s1").Unlogged
+	require.Equal(t, rows, annotated(secondary, "s1").Unlogged)
+	require.False(t, secondary.RecordUnlogged())
+
+	leader.SetUnlogged("s2", rows)
+	require.Empty(t, annotated(leader, "s1").UnloggedBeyond(annotated(leader, "s2")))
+	require.NotEmpty(t, annotated(leader, "s1").UnloggedBeyond(annotated(leader, "s3")))
+	leader.SetUnlogged("s3", rows)
+	share()
+	require.Empty(t, annotated(secondary, "s1").Unlogged)
+}
+
+func TestPurgedSetIsKnownWithoutSeeingThePrimary(t *testing.T) {
+	t.Parallel()
+	set, err := gtid.ParseSet("44444444-4444-4444-4444-444444444444:1-27")
+	require.NoError(t, err)
+	leader, next := New(snapshottest.Env()), New(snapshottest.Env())
+	leader.RecordPurged("s1", gtid.Set{})
+	require.Empty(t, leader.rows, "a healthy cluster writes nothing")
+	leader.RecordPurged("s1", set)
+	next.merge(map[string]map[string]row{"s2": leader.rows}, false)
+	require.True(t, annotated(next, "s1").Purged.Equal(set))
+	require.True(t, annotated(next, "s2").Purged.IsEmpty())
+}

@@ -1,0 +1,41 @@
+package topology
+
+import "slices"
+
+const unloggedRunbook = " (docs/runbooks/binlog-closed.md)"
+
+// ClosedBinlog is the fault of a server whose binary log is closed; otherwise the zero Fault.
+func (s *Server) ClosedBinlog() Fault {
+	if !s.BinlogClosed {
+		return Fault{}
+	}
+	return Fault{"binlog_closed", s.Name + " has turned its binary log off after an error: no other server receives its commits",
+		"fix the cause that the error log of " + s.Name + " names, and restart " + s.Name + unloggedRunbook}
+}
+
+// UnloggedBeyond names unlogged rows that the server may have and another one lacks; "" for none.
+func (s *Server) UnloggedBeyond(other *Server) string {
+	for _, rows := range s.Unlogged {
+		if !slices.Contains(other.Unlogged, rows) {
+			return rows
+		}
+	}
+	return ""
+}
+
+// UnloggedDifference is the fault of a server that has other unlogged rows than the primary; otherwise the zero Fault.
+// Their GTIDs do not show the difference.
+func (s *Server) UnloggedDifference(primary *Server) Fault {
+	const orCompare = "; or make its tables equal to the primary's, and run lockstepctl call rejoin "
+	if rows := s.UnloggedBeyond(primary); rows != "" {
+		return Fault{"unlogged_rows", s.Name + " may have rows that the primary " + primary.Name + " lacks: " + rows,
+			"save the rows that you need, then lockstepctl call rebuild " + s.Name + " --force" + orCompare + s.Name + " --force" + unloggedRunbook}
+	}
+	if rows := primary.UnloggedBeyond(s); rows != "" {
+		return Fault{"unlogged_rows", s.Name + " may lack rows that the primary " + primary.Name + " has: " + rows,
+			"when " + primary.Name + " takes writes, lockstepctl call rebuild " + s.Name + orCompare + s.Name + " --force" + unloggedRunbook}
+	}
+	return Fault{}
+}
+
+func checkUnlogged(r nominee) Fault { return r.UnloggedDifference(&r.servers[r.primary]) }
