@@ -177,7 +177,10 @@ func ownErrant(s, primary *Server) string {
 		return ""
 	}
 	for id := range s.BinlogState.All() {
-		if uint64(id.Server) == s.ServerID && !primary.BinlogState.Contains(id) && !primary.Inherited.Contains(id) {
+		if uint64(id.Server) != s.ServerID || primary.BinlogState.Contains(id) || primary.Inherited.Contains(id) {
+			continue
+		}
+		if lost := primary.Evidence == Outdated && s.handedOver(id, primary); !lost {
 			return id.String()
 		}
 	}

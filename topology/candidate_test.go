@@ -164,3 +164,24 @@ func TestNewerVersionAloneIsPromoted(t *testing.T) {
 	newer := func(s *Server) { s.Version, _ = ParseVersion("11.8.1-MariaDB") }
 	require.Equal(t, "s2", rank(deadPrimary(), server(2, candidate, orphaned, newer)).Best)
 }
+
+func TestTransactionFromBeforeADemotion(t *testing.T) {
+	for name, tc := range map[string]struct {
+		applied, primary string
+		evidence         Evidence
+		errant           string
+	}{
+		"the successor has lost it":   {"0-2-101", "0-1-100", Outdated, ""},
+		"written on the replica":      {"0-1-100", "0-1-100", Outdated, "0-2-101"},
+		"the successor has gone on":   {"0-2-101", "0-1-101", Outdated, "0-2-101"},
+		"the successor is in service": {"0-2-101", "0-1-100", Answered, "0-2-101"},
+	} {
+		primary := server(1, func(s *Server) {
+			s.BinlogState, s.CurrentPos, s.Evidence = state(tc.primary), position(tc.primary), tc.evidence
+		})
+		former := server(2, candidate, func(s *Server) {
+			s.BinlogState, s.CurrentPos, s.SlavePos = state("0-1-100,0-2-101"), position("0-2-101"), position(tc.applied)
+		})
+		require.Equal(t, tc.errant, OwnErrant(former, primary), name)
+	}
+}

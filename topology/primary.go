@@ -547,7 +547,9 @@ func (s *Server) more(other *Server, local bool) (string, bool) {
 	if !local {
 		set = set.Union(s.BinlogState.Set().ForUUID(s.UUID))
 	}
-	had := func(id gtid.GTID) bool { return (!local && uint64(id.Server) == s.ServerID) || other.has(id) }
+	had := func(id gtid.GTID) bool {
+		return other.has(id) || (!local && uint64(id.Server) == s.ServerID && !s.handedOver(id, other))
+	}
 	for _, p := range [...]gtid.Position{s.CurrentPos, s.BinlogPos} {
 		if left := p.Except(had, set); !left.IsEmpty() {
 			return left.First(), true
@@ -562,6 +564,16 @@ func (s *Server) more(other *Server, local bool) (string, bool) {
 		return s.earlier(other)
 	}
 	return "", false
+}
+
+// handedOver reports whether a MariaDB replica wrote a transaction before it was demoted, and has all that its
+// successor has. The successor can have lost that transaction in a crash. A write on a replica never enters gtid_slave_pos.
+func (s *Server) handedOver(id gtid.GTID, successor *Server) bool {
+	if applied, _ := s.SlavePos.Get(id.Domain); applied != id || len(s.Replication) == 0 {
+		return false
+	}
+	_, more := successor.more(s, true)
+	return !more
 }
 
 // earlier names a transaction of a third server, or of the other one, that a MariaDB server has

@@ -46,6 +46,8 @@ type checker struct {
 	differingSince time.Duration
 	// relaxed is set once semi-sync was turned off for want of a replica that acknowledges.
 	relaxed bool
+	// alone is the last server made writable, if no replica could follow it then and acknowledge its commits.
+	alone *server
 	// forgotten is set once a monitor that could not know of semi-sync has made a server writable without it.
 	forgotten bool
 }
@@ -235,6 +237,9 @@ func (k *checker) opens(s *server, ses *session) {
 	if m := ses.of; m != nil && k.published != nil {
 		k.complete(publication{by: m, server: s, before: k.published, decided: m.Now()})
 		k.forgotten = k.forgotten || !s.semi.primary && !k.c.opt.State && m.conns[k.published.index].semiSyncProbes < 3
+	}
+	if k.alone = s; slices.ContainsFunc(k.c.servers, func(r *server) bool { return r.couldAcknowledge(s) }) {
+		k.alone = nil
 	}
 	if k.turned.from == s {
 		k.turned = turn{} // it was turned back, or is promoted again

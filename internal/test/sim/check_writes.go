@@ -208,13 +208,18 @@ func (k *checker) unacknowledged(w *write) {
 	case w.unmanaged:
 		k.forgotten = k.forgotten || s == k.published // its successors are set up like it
 		k.excuse(p4Unmanaged)
-	case k.relaxed, c.opt.Layout.NoAcknowledger == operation.NoAcknowledgerAsync && !c.acknowledges(s):
+	case k.relaxed, c.opt.Layout.NoAcknowledger == operation.NoAcknowledgerAsync && (k.alone == s || !c.acknowledges(s)):
 		k.relaxed = true
 		k.excuse(p4NoAcknowledger)
 	case k.forgotten && k.excuses(p4Forgotten):
 	default:
 		c.w.fail("P4", "%s confirms %s, which no replica has acknowledged", s.name, w.gtid)
 	}
+}
+
+// couldAcknowledge reports whether s is a semi-sync replica that could be pointed to a new primary at once.
+func (s *server) couldAcknowledge(primary *server) bool {
+	return s != primary && s.running() && s.semi.replica && len(s.links) > 0 && s.links[0].sql && !primary.lacks(s)
 }
 
 // promotedAgain reports whether a former primary is taking over from the published one and has no lock yet.

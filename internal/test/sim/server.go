@@ -43,6 +43,8 @@ type session struct {
 	// has gone meanwhile.
 	running bool
 	hung    string
+	// repeats is set while a statement that has to wait is tried again.
+	repeats bool
 	// deaf is set while a STOP SLAVE waits for a thread: one that was killed ends after that.
 	deaf, killed bool
 	of           *instance // nil for a person

@@ -28,6 +28,9 @@ type answer struct {
 	tables []sqlrows.Table
 	err    error
 	again  bool // the statement has not ended
+	// stopping is set while a STOP SLAVE waits for the SQL thread, which had been started so many times before.
+	stopping bool
+	starts   int
 }
 
 func newTable(columns []string, rows ...[]string) sqlrows.Table {
@@ -97,7 +100,7 @@ func (s *server) run(ses *session, sql string, answered func(answer)) {
 			if (ses.killed && !out.again || out.err != nil) && strings.Contains(sql, "STOP SLAVE") {
 				s.cutFor = ses.of
 			}
-			switch {
+			switch ses.repeats = out.again; {
 			case ses.killed && !out.again:
 				s.end(ses, "killed")
 			case out.err != nil:
@@ -248,7 +251,7 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		return 0, nil
 	}
 	s.c.check.statement(s, ses, sql)
-	if ses.waited == 0 {
+	if !ses.repeats {
 		s.logf("%s: %s", ses.owner, sql)
 	}
 	wait := time.Duration(0)
@@ -407,6 +410,12 @@ func (s *server) threads(start bool, name, which string, out *answer) (time.Dura
 		return 0, nil
 	}
 	io, sql := which != "SQL_THREAD", which != "IO_THREAD"
+	overtaken := out.stopping && out.starts != l.starts
+	if out.stopping = false; overtaken {
+		return 0, nil // the threads have ended, and a START SLAVE that waited behind this statement has run since
+	}
+	starts := l.starts
+	stopping := func() { out.again, out.stopping, out.starts = true, !start, starts }
 	if !start && io && l.io && l.trying > s.c.w.now {
 		l.ending = true
 	}
@@ -415,7 +424,7 @@ func (s *server) threads(start bool, name, which string, out *answer) (time.Dura
 	}
 	if l.leaving || l.leaves != 0 {
 		l.both = l.both || (!start && io)
-		return max(l.leaves-s.c.w.now, 5*time.Millisecond), func() { out.again = true } // all of these wait for one another
+		return max(l.leaves-s.c.w.now, 5*time.Millisecond), stopping // all of these wait for one another
 	}
 	if start {
 		l.starts++
@@ -441,7 +450,7 @@ func (s *server) threads(start bool, name, which string, out *answer) (time.Dura
 	if sql && l.sql && (l.applying || l.part > 0) {
 		l.both = io
 		l.quit(false)
-		return 5 * time.Millisecond, func() { out.again = true }
+		return 5 * time.Millisecond, stopping
 	}
 	stop := func() {
 		if io && l.io {

@@ -1,0 +1,82 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+// crashLosingLast crashes a server at flush level 1 before InnoDB has flushed its latest commit.
+func (c *cluster) crashLosingLast(s *server, down time.Duration) {
+	s.data.flushed, s.data.loggedAt = len(s.log)-1, c.w.now
+	c.crash(s, false, down)
+}
+
+func TestFormerPrimaryHasWhatItsSuccessorLost(t *testing.T) {
+	t.Parallel()
+	c := scripted(t, func(o *Options) {
+		o.Cuts, o.DefaultFlush, o.WriteEvery, o.Layout.MustNot = true, true, 24*time.Hour, []int{2}
+	})
+	c.commitOn(c.servers[0])
+	w := c.commitOn(c.servers[0])
+	c.command(c.leader(), monitor.Command{Action: monitor.ActSwitchover, Server: "s2"})
+	c.rest()
+	c.offered(t, c.servers[1], "after the switchover")
+	c.crashLosingLast(c.servers[1], 100*time.Millisecond)
+	require.False(t, c.servers[1].keeps(w))
+	c.rest()
+	c.whole(t, w)
+}
+
+// The failover kills the switchover's STOP SLAVE, and queues a START SLAVE behind it.
+func TestReplicaThatWasSlowToStopFollowsTheNextPrimary(t *testing.T) {
+	t.Parallel()
+	for offset := range time.Duration(5) {
+		c := scripted(t, func(*Options) {})
+		slow := c.servers[2]
+		slow.held = true
+		c.pass(time.Second)
+		c.command(c.leader(), monitor.Command{Action: monitor.ActSwitchover, Server: "s2"})
+		c.pass(200 * time.Millisecond)
+		require.True(t, slow.links[0].leaving)
+		c.crash(c.servers[1], false, 10*time.Second)
+		c.pass(3*time.Second + offset*time.Millisecond)
+		slow.held = false
+		c.pass(2 * time.Minute)
+		c.whole(t, c.commitOn(c.primary()))
+	}
+}
+
+// The former primary rejoins before the first write, which semi-sync does not protect yet.
+func TestAsynchronousPromotionIsJudgedWhenItIsMade(t *testing.T) {
+	t.Parallel()
+	c := scripted(t, func(o *Options) {
+		o.Servers, o.Mode, o.Cuts, o.DefaultFlush, o.WriteEvery = 2, election.MajorityOfRunning, true, true, 24*time.Hour
+		o.Layout.NoAcknowledger = operation.NoAcknowledgerAsync
+	})
+	old, next := c.servers[0], c.servers[1]
+	c.commitOn(old)
+	c.commitOn(old)
+	c.crashLosingLast(old, 100*time.Millisecond)
+	for end := c.w.now + time.Minute; c.w.now < end && !c.acknowledges(next); {
+		c.pass(time.Millisecond)
+	}
+	w := c.commitOn(next)
+	require.True(t, w.acked && !w.safe)
+	require.Nil(t, c.w.failed)
+}
+
+func TestCheckerRejectsAsynchronousPromotionBesideAnAcknowledger(t *testing.T) {
+	t.Parallel()
+	c := scripted(t, func(o *Options) { o.Layout.NoAcknowledger = operation.NoAcknowledgerAsync })
+	c.crash(c.servers[0], false, time.Hour)
+	c.rest()
+	c.primary().semi.primary = false
+	c.commitOn(c.primary())
+	require.ErrorContains(t, c.w.failed, "P4")
+}
