@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/syntax"
 )
 
 // HAProxy is one server of a running HAProxy that is to be the primary of a cluster.
@@ -103,8 +105,8 @@ func (h *HAProxy) set(ctx context.Context, want serverState) (changed bool, err 
 // resolve returns where a primary is. As long as that is the same server, its address stays
 // though its name leads to others too, or cannot be looked up: a change ends all sessions.
 func (h *HAProxy) resolve(ctx context.Context, address string) (ip, port string, err error) {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil || strings.HasPrefix(address, "unix:") {
+	host, number, err := syntax.HostPort(address)
+	if err != nil {
 		return "", "", fmt.Errorf("the primary has no address that HAProxy could use: %s", address)
 	}
 	if host != h.host {
@@ -117,7 +119,7 @@ func (h *HAProxy) resolve(ctx context.Context, address string) (ip, port string,
 	case err == nil && !slices.Contains(addrs, h.ip):
 		h.ip = addrs[0]
 	}
-	return h.ip, port, nil
+	return h.ip, fmt.Sprint(number), nil
 }
 
 // serverState is what HAProxy says of a server.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/jmoiron/sqlx"
 
 	"github.com/lockstep-ha/lockstep/internal/redact"
+	"github.com/lockstep-ha/lockstep/internal/syntax"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -203,12 +203,11 @@ func (p ProxySQL) open() (*sqlx.DB, error) {
 }
 
 func backendOf(address string) (backend, error) {
-	host, port, err := net.SplitHostPort(address)
-	n, bad := strconv.Atoi(port)
-	if err != nil || bad != nil || strings.HasPrefix(address, "unix:") {
+	host, port, err := syntax.HostPort(address)
+	if err != nil {
 		return backend{}, fmt.Errorf("the primary has no address that ProxySQL could use: %s", address)
 	}
-	return backend{host, n}, nil
+	return backend{host, int(port)}, nil
 }
 
 // literal quotes text as SQLite does, which reads ProxySQL's statements.

@@ -3,11 +3,11 @@ package mariadb
 import (
 	"fmt"
 	"math"
-	"net"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/syntax"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/internal/sourcetls"
 )
@@ -125,7 +125,7 @@ type Source struct {
 // and what else the connection has it keeps.
 // The second result is the same with the password masked.
 func ChangeSource(v topology.Version, s Source) (statement, masked string, err error) {
-	host, port, err := net.SplitHostPort(s.Address)
+	host, port, err := syntax.HostPort(s.Address)
 	if err != nil {
 		return "", "", fmt.Errorf("address %q of the primary: %w", s.Address, err)
 	}
@@ -148,7 +148,7 @@ func ChangeSource(v topology.Version, s Source) (statement, masked string, err e
 		delay = fmt.Sprintf("MASTER_DELAY=%d, ", s.Delay)
 	}
 	text := func(password string) string {
-		return before + fmt.Sprintf("CHANGE MASTER %s TO MASTER_HOST=%s, MASTER_PORT=%s, MASTER_USER=%s, MASTER_PASSWORD=%s, MASTER_SSL=%d%s, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=1, %sMASTER_USE_GTID=%s",
+		return before + fmt.Sprintf("CHANGE MASTER %s TO MASTER_HOST=%s, MASTER_PORT=%d, MASTER_USER=%s, MASTER_PASSWORD=%s, MASTER_SSL=%d%s, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=1, %sMASTER_USE_GTID=%s",
 			literal(s.Connection), literal(host), port, literal(s.User), literal(password),
 			ssl, sourcetls.Options(s.TLSOptions, "MASTER", literal), delay, position)
 	}

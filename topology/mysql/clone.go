@@ -2,7 +2,8 @@ package mysql
 
 import (
 	"fmt"
-	"net"
+
+	"github.com/lockstep-ha/lockstep/internal/syntax"
 )
 
 // Error codes of CLONE INSTANCE where the data was copied, and the server ends.
@@ -15,7 +16,7 @@ const (
 // super_read_only is off for it; read_only stays.
 // What Unlogged has begun there ends first: it would set super_read_only again.
 func Clone(address, user, password string, tls bool) (string, error) {
-	host, port, err := net.SplitHostPort(address)
+	host, port, err := syntax.HostPort(address)
 	if err != nil {
 		return "", fmt.Errorf("address %q of the donor: %w", address, err)
 	}
@@ -23,8 +24,8 @@ func Clone(address, user, password string, tls bool) (string, error) {
 	if tls {
 		require = " REQUIRE SSL"
 	}
-	return fmt.Sprintf("DO GET_LOCK('lockstep_unlogged',10);SET GLOBAL clone_valid_donor_list=%s;SET GLOBAL super_read_only=0;CLONE INSTANCE FROM %s@%s:%s IDENTIFIED BY %s%s",
-		literal(net.JoinHostPort(host, port)), literal(user), literal(host), port, literal(password), require), nil
+	return fmt.Sprintf("DO GET_LOCK('lockstep_unlogged',10);SET GLOBAL clone_valid_donor_list=%s;SET GLOBAL super_read_only=0;CLONE INSTANCE FROM %s@%s:%d IDENTIFIED BY %s%s",
+		literal(address), literal(user), literal(host), port, literal(password), require), nil
 }
 
 // StopClone ends the clone of a connection.

@@ -2,10 +2,10 @@ package mysql
 
 import (
 	"fmt"
-	"net"
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/syntax"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/internal/sourcetls"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -128,7 +128,7 @@ const RetryCount = 1<<31 - 1
 // needs it. The replica goes on trying to connect for ever, which is no longer the
 // default from 8.4 on. The second result has the password masked.
 func (d Dialect) ChangeSource(s Source) (statement, masked string, err error) {
-	host, port, err := net.SplitHostPort(s.Address)
+	host, port, err := syntax.HostPort(s.Address)
 	if err != nil {
 		return "", "", fmt.Errorf("address %q of the primary: %w", s.Address, err)
 	}
@@ -149,7 +149,7 @@ func (d Dialect) ChangeSource(s Source) (statement, masked string, err error) {
 	}
 	position += sourcetls.Options(s.TLSOptions, p, literal)
 	text := func(password string) string {
-		return fmt.Sprintf("%s %s_HOST=%s, %s_PORT=%s, %s_USER=%s, %s_PASSWORD=%s, %s_SSL=%d, GET_%s_PUBLIC_KEY=%d, %s_CONNECT_RETRY=1, %s_HEARTBEAT_PERIOD=1, %s_RETRY_COUNT=%d%s%s",
+		return fmt.Sprintf("%s %s_HOST=%s, %s_PORT=%d, %s_USER=%s, %s_PASSWORD=%s, %s_SSL=%d, GET_%s_PUBLIC_KEY=%d, %s_CONNECT_RETRY=1, %s_HEARTBEAT_PERIOD=1, %s_RETRY_COUNT=%d%s%s",
 			change, p, literal(host), p, port, p, literal(s.User), p, literal(password), p, ssl, p, key, p, p, p, RetryCount, position, channel(s.Connection))
 	}
 	return text(s.Password), text(mariadb.Masked), nil
