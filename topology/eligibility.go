@@ -57,9 +57,9 @@ func (r nominee) changeSource(mariadb, mysql string) string {
 	var change string
 	switch name := r.link.Name; {
 	case r.Flavor == MySQL:
-		change = "CHANGE REPLICATION SOURCE TO " + mysql + " FOR CHANNEL '" + name + "'"
+		change = "CHANGE REPLICATION SOURCE TO " + mysql + " FOR CHANNEL " + channelLiteral(name)
 	case name != "":
-		change = "CHANGE MASTER '" + name + "' TO " + mariadb
+		change = "CHANGE MASTER " + channelLiteral(name) + " TO " + mariadb
 	default:
 		change = "CHANGE MASTER TO " + mariadb
 	}

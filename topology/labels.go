@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -234,13 +235,18 @@ const CodeNotReplicating = "not_replicating"
 func (s *Server) replicationStatement(verb, connection string) string {
 	switch {
 	case s.Flavor == MySQL && connection != "":
-		return verb + " REPLICA FOR CHANNEL '" + connection + "'"
+		return verb + " REPLICA FOR CHANNEL " + channelLiteral(connection)
 	case s.Flavor == MySQL:
 		return verb + " REPLICA"
 	case connection != "":
-		return verb + " SLAVE '" + connection + "'"
+		return verb + " SLAVE " + channelLiteral(connection)
 	}
 	return verb + " SLAVE"
+}
+
+// channelLiteral quotes the name of a channel for a statement that an operator pastes.
+func channelLiteral(name string) string {
+	return "'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(name) + "'"
 }
 
 // replicationFaults names the connections of a server that replicate nothing,

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/shell"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -57,7 +58,7 @@ func (a *app) await(ctx context.Context, c *client, cluster string, reply monito
 // the last one that was seen, nil for none.
 func (a *app) follow(ctx context.Context, c *client, cluster, id string, limit time.Duration, show func(*operation.Record) error) (*operation.Record, error) {
 	var rec *operation.Record
-	goesOn := "the operation continues; see lockstepctl history " + id
+	goesOn := "the operation continues; see lockstepctl history " + shell.Quote(id)
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	answered := time.Now()

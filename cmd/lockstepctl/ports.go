@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-ha/lockstep/internal/replica"
+	"github.com/lockstep-ha/lockstep/internal/shell"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -68,11 +69,11 @@ func (a *app) notDrained(v monitor.View, server string) string {
 		}
 		return ""
 	case !replica.FromLabels(s.State).Has(replica.Drained | replica.Maintenance):
-		return server + " is neither drained nor in maintenance: run lockstepctl drain set " + server
+		return server + " is neither drained nor in maintenance: run lockstepctl drain set " + shell.Quote(server)
 	case len(s.NotFollowing) > 0:
 		return "not followed yet by " + strings.Join(s.NotFollowing, ", ")
 	case v.Primary != nil && v.Primary.Name == server:
 		return fmt.Sprintf("%s is the primary and has %d connections, which the write port keeps: switch over", server, s.Connections)
 	}
-	return fmt.Sprintf("%d connections are busy or in a transaction; lockstepctl maintenance set %s ends them", s.Connections, server)
+	return fmt.Sprintf("%d connections are busy or in a transaction; lockstepctl maintenance set %s ends them", s.Connections, shell.Quote(server))
 }

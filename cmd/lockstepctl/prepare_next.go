@@ -3,11 +3,10 @@ package main
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/onboard/prepare"
+	"github.com/lockstep-ha/lockstep/internal/shell"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -19,7 +18,7 @@ type invocation struct {
 
 // showNext ends the report with the one thing to do next.
 func showNext(p *page, r prepareAnswer, in invocation) {
-	start := "lockstepd --config " + shellWord(in.config)
+	start := "lockstepd --config " + shell.Quote(in.config)
 	switch {
 	case len(r.Steps) > 0:
 		p.line("Nothing was changed. Add --apply to make the changes, before you install the drop-ins.")
@@ -50,20 +49,11 @@ func rollingCommandLine(plan prepare.Plan, in invocation) string {
 	remote := "systemctl restart " + service
 	if in.dropIns != "" {
 		remote = fmt.Sprintf(`"cat >/etc/mysql/%s.conf.d/zz-lockstep.cnf && %s" <%s$LOCKSTEP_SERVER.cnf`,
-			service, remote, shellWord(filepath.Join(in.dropIns, "lockstep-")))
+			service, remote, shell.Quote(filepath.Join(in.dropIns, "lockstep-")))
 	}
-	line := "lockstepctl rolling --config " + shellWord(in.config)
+	line := "lockstepctl rolling --config " + shell.Quote(in.config)
 	if in.cluster != "" {
-		line += " --cluster " + shellWord(in.cluster)
+		line += " --cluster " + shell.Quote(in.cluster)
 	}
-	return line + " -- sh -c " + shellWord(`ssh "root@${LOCKSTEP_ADDRESS%:*}" `+remote)
-}
-
-var plainWord = regexp.MustCompile(`^[\w./-]+$`)
-
-func shellWord(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+	return line + " -- sh -c " + shell.Quote(`ssh "root@${LOCKSTEP_ADDRESS%:*}" `+remote)
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/redact"
+	"github.com/lockstep-ha/lockstep/internal/shell"
 )
 
 // givenPasswords are the keys, out of name and its two variants, that a table has.
@@ -61,7 +62,7 @@ func (r *reader) password(v *values, name string, required bool) Secret {
 	}
 	if raw != "" && !strings.Contains(raw, "${") && r.mode&0o007 != 0 {
 		r.warn(v.path(name), mask, fmt.Sprintf("any user of this host can read the password: the file's mode is %04o", r.mode.Perm()),
-			"chmod o= "+r.path+", or use "+name+"_file")
+			"chmod o= "+shell.Quote(r.path)+", or use "+name+"_file")
 	}
 	if strings.Contains(raw, "$$") {
 		r.warn(v.path(name), mask, "$$ is read as one $", "for two dollar signs write $$$$, or use "+name+"_file, which is read literally")

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/shell"
 	"github.com/lockstep-ha/lockstep/internal/textfile"
 )
 
@@ -74,7 +75,7 @@ func platformOf(path string) platform {
 // remedy says how to make a secret readable by a group of the process and by nobody else.
 func (p process) remedy(path string, group int) string {
 	pod := fmt.Sprintf("set defaultMode: 0440 on the Secret's volume and fsGroup: %d in the pod's securityContext", group)
-	commands := fmt.Sprintf("chown 0:%d %s; chmod 640 %[2]s", group, path)
+	commands := fmt.Sprintf("chown 0:%d %s; chmod 640 %[2]s", group, shell.Quote(path))
 	switch p.platform {
 	case kubernetes:
 		return "in Kubernetes " + pod
@@ -95,7 +96,7 @@ func (f rights) problem(path string, p process) (text, remedy string) {
 	}
 	text = fmt.Sprintf("other users can access this file: its mode is %04o", f.mode)
 	if !f.known || f.owner == p.user && p.platform == plainFile {
-		return text, "chmod 600 " + path
+		return text, "chmod 600 " + shell.Quote(path)
 	}
 	group := f.group
 	if !slices.Contains(p.groups, group) {

@@ -12,10 +12,15 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/textfile"
 )
 
 // shelfLife is how long finished servers count. Next month's run of the same command must not skip them.
 const shelfLife = 24 * time.Hour
+
+// maxProgress bounds the file, in bytes; docs/configuration.md#limits lists it.
+const maxProgress = 1 << 20
 
 // progress is what a run keeps on the operator's host, so that it can continue.
 type progress struct {
@@ -80,13 +85,13 @@ func (j journal) lock() (*os.File, error) {
 
 // load returns nil if there is no unfinished run.
 func (j journal) load() (*progress, error) {
-	text, err := os.ReadFile(j.path)
+	text, _, err := textfile.Read(j.path, maxProgress)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	var p progress
 	if err == nil {
-		err = json.Unmarshal(text, &p)
+		err = json.Unmarshal([]byte(text), &p)
 	}
 	if err == nil && (p.Command == "" || p.Primary == "") {
 		err = errors.New("it is incomplete")

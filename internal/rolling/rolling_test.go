@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -365,6 +366,11 @@ func TestProgressFile(t *testing.T) {
 		defer r.Close()
 		require.ErrorContains(t, f.roll(), "another lockstepctl rolling")
 	})
+	inVirtualTime(t, "a name is one word of the remedy", 3, func(t *testing.T, f *fake) {
+		f.nodes[1].name = "$(id)"
+		f.failOnce("$(id)")
+		require.ErrorContains(t, f.roll(), "maintenance reset '$(id)' and lockstepctl drain reset '$(id)'")
+	})
 	inVirtualTime(t, "no secret, and damage is reported", 3, func(t *testing.T, f *fake) {
 		f.options.Command = []string{"restart", "-phunter2"}
 		f.failOnce("s2")
@@ -373,7 +379,7 @@ func TestProgressFile(t *testing.T) {
 		text, err := os.ReadFile(path)
 		require.NoError(t, err)
 		require.NotContains(t, string(text), "hunter2")
-		for _, damaged := range []string{"", "null", "{}", "[]", string(text[:len(text)/2])} {
+		for _, damaged := range []string{"", "null", "{}", "[]", string(text[:len(text)/2]), string(text) + strings.Repeat(" ", maxProgress)} {
 			require.NoError(t, os.WriteFile(path, []byte(damaged), 0o600))
 			require.ErrorContains(t, f.roll(), "delete the file")
 		}

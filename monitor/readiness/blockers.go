@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/shell"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -68,7 +69,7 @@ func quorumBlockers(in *Input) []Blocker {
 
 func voteRemedy(in *Input, name string) string {
 	if i := in.Sight.Index(name); in.ListStored && i >= 0 {
-		return "give " + name + " a vote: lockstepctl server add " + name + " --address " + in.Sight.Servers[i].Address + " --config FILE"
+		return "give " + name + " a vote: lockstepctl server add " + name + " --address " + shell.Quote(in.Sight.Servers[i].Address) + " --config FILE"
 	}
 	return "set votes = 1 for " + name
 }
