@@ -20,7 +20,7 @@ const mysqlLockHolders = listSessions + "PS_THREAD_ID(ID) IN (SELECT OWNER_THREA
 // MariaDB shows neither who holds the lock nor whether it has been granted. So these list the sessions that are still
 // asking for it, and those whose accounts may take it.
 const (
-	mariadbLockRequests = listSessions + "INFO REGEXP '^[[:space:]]*(FLUSH|BACKUP|SET.*GLOBAL.read_only *=)'"
+	mariadbLockRequests = listSessions + "INFO REGEXP '^[[:space:]]*(FLUSH|BACKUP|SET[^''\"]*GLOBAL.read_only *=)'"
 	mariadbLockSuspects = listSessions + mayReload + " AND COALESCE(STATE,'') NOT LIKE 'Waiting for%' ORDER BY TIME DESC LIMIT 5"
 )
 

@@ -25,8 +25,8 @@ type Pending struct {
 }
 
 var (
-	stopReplica  = regexp.MustCompile(start + `STOP (SLAVE|REPLICA)`)
-	beforeStart  = regexp.MustCompile(start + `((START|STOP|RESET) (SLAVE|REPLICA)|CHANGE (MASTER|REPLICATION)|SET GLOBAL (rpl_semi_sync|gtid_))`)
+	stopReplica  = regexp.MustCompile(`(?i)^STOP (SLAVE|REPLICA)`)
+	beforeStart  = regexp.MustCompile(`(?i)^((START|STOP|RESET) (SLAVE|REPLICA)|CHANGE (MASTER|REPLICATION)|SET GLOBAL (rpl_semi_sync|gtid_))`)
 	singleThread = regexp.MustCompile(`^[^;]*\b(IO|SQL)_THREAD\b`)
 )
 
@@ -38,7 +38,7 @@ func PendingIn(tables []sqlrows.Table) (out []Pending) {
 	for i := range tables[0].Rows {
 		row := tables[0].Row(i)
 		id, ok, err := row.Uint("Id")
-		user, statement, thread := row.String("User"), row.String("Info"), ""
+		user, statement, thread := row.String("User"), fromVerb(row.String("Info")), ""
 		if m := singleThread.FindStringSubmatch(statement); m != nil {
 			thread = m[1]
 		}

@@ -99,19 +99,24 @@ func Prepared(tables []sqlrows.Table) (n uint64) {
 	return n
 }
 
-const start = `(?is)^(?:\s|/\*.*?\*/|(?:--\s|#)[^\n]*\n|SET\s+STATEMENT\s.*?\sFOR\s)*`
+var preamble = regexp.MustCompile(`(?is)^(?:\s|/\*.*?\*/|(?:--\s|#)[^\n]*\n|SET\s+STATEMENT\s.*?\sFOR\s)*`)
+
+// fromVerb removes the comments and SET STATEMENT before a statement. As part of a longer expression, preamble
+// would extend into the statement's strings if that made the rest match.
+func fromVerb(statement string) string { return statement[len(preamble.FindString(statement)):] }
 
 var (
 	unconfirmed  = regexp.MustCompile(`semi-sync`)
 	committing   = regexp.MustCompile(`(?i)commit`)
 	onlineCopy   = regexp.MustCompile("(?i)^\\s*(INSERT LOW_PRIORITY IGNORE INTO `[^`]+`\\.`_[^`]+_new`|\\w+\\s+/\\* gh-ost )")
 	dump         = regexp.MustCompile(`^SELECT /\*!40001 SQL_NO_CACHE \*/`)
-	temporary    = regexp.MustCompile(start + `CREATE\s+(OR\s+REPLACE\s+)?TEMPORARY\b`)
-	schemaChange = regexp.MustCompile(start + `(ALTER|OPTIMIZE|CREATE\s+(\w+\s+)?INDEX)\b`)
-	write        = regexp.MustCompile(start + `(INSERT|UPDATE|DELETE|REPLACE|LOAD|CREATE|DROP|TRUNCATE|RENAME|REPAIR)\b`)
+	temporary    = regexp.MustCompile(`(?i)^CREATE\s+(OR\s+REPLACE\s+)?TEMPORARY\b`)
+	schemaChange = regexp.MustCompile(`(?i)^(ALTER|OPTIMIZE|CREATE\s+(\w+\s+)?INDEX)\b`)
+	write        = regexp.MustCompile(`(?i)^(INSERT|UPDATE|DELETE|REPLACE|LOAD|CREATE|DROP|TRUNCATE|RENAME|REPAIR)\b`)
 )
 
 func classify(state, statement string) Kind {
+	bare := fromVerb(statement)
 	switch {
 	case unconfirmed.MatchString(state):
 		return Unconfirmed
@@ -119,11 +124,11 @@ func classify(state, statement string) Kind {
 		return OnlineCopy
 	case dump.MatchString(statement):
 		return Dump
-	case committing.MatchString(state), temporary.MatchString(statement): // nobody should be advised to kill a commit
+	case committing.MatchString(state), temporary.MatchString(bare): // nobody should be advised to kill a commit
 		return Other
-	case schemaChange.MatchString(statement):
+	case schemaChange.MatchString(bare):
 		return SchemaChange
-	case write.MatchString(statement):
+	case write.MatchString(bare):
 		return Write
 	}
 	return Other
