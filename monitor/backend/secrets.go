@@ -2,6 +2,7 @@ package backend
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/go-sql-driver/mysql"
 
@@ -11,7 +12,7 @@ import (
 // redactError rewrites the server's message in place, so that errors.As finds no secret either.
 func redactError(query string, err error) error {
 	if my, ok := errors.AsType[*mysql.MySQLError](err); ok {
-		my.Message = redact.Reply(query, my.Message)
+		my.Message = validText(redact.Reply(query, my.Message))
 	}
 	return err
 }
@@ -23,9 +24,12 @@ func redactCell(column, value string) string {
 	}
 	switch column {
 	case "Last_Error", "Last_IO_Error", "Last_SQL_Error", "ERROR_MESSAGE":
-		return redact.Text(value)
+		return validText(redact.Text(value))
 	case "Info": // of binary log events; it also holds GTIDs, which must stay intact
-		return redact.SQL(value)
+		return validText(redact.SQL(value))
 	}
 	return value
 }
+
+// validText replaces the binary data and cut characters of a quoted statement. Traces and stores accept only UTF-8.
+func validText(text string) string { return strings.ToValidUTF8(text, "\ufffd") }

@@ -222,10 +222,11 @@ func (h *Healer) flashbackProblem(name string) string {
 	return cmp.Or(h.flashbacks[name], &flashback{}).problem
 }
 
+// hasFile checks a path from the state table. Opening a pipe or a device could block the flashback for ever.
 func hasFile(fleet *executor.Fleet, path string) bool {
 	if fleet.Flashback != nil {
 		return fleet.Flashback.HasFile(path)
 	}
-	_, err := os.Stat(path)
-	return err == nil
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
 }

@@ -183,7 +183,7 @@ func (st *Store) set(name string, value any) {
 	if err != nil {
 		panic(err) // every row type can be marshalled
 	}
-	st.rows[name] = row{string(b), st.rows[name].version + 1, st.env.Clock.Now(), ownRow}
+	st.rows[name] = row{asciiJSON(b), st.rows[name].version + 1, st.env.Clock.Now(), ownRow}
 	for _, server := range st.env.Servers {
 		st.stale[server] = true
 	}
