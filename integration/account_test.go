@@ -52,7 +52,7 @@ func TestReplicationUser(t *testing.T) {
 // ever accepted the account.
 func TestReplicationUserNobodyAccepts(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 2)
+	c := prepared(t, 2)
 	for _, x := range []struct{ shut, mend, remedy string }{
 		{"ACCOUNT LOCK", "ACCOUNT UNLOCK", "ACCOUNT UNLOCK"},
 		{"REQUIRE SSL", "REQUIRE NONE", "replication_tls"},
@@ -61,7 +61,7 @@ func TestReplicationUserNobodyAccepts(t *testing.T) {
 	} {
 		c.Servers[0].MustExec(t, "ALTER USER "+testdb.ReplUser+" "+x.shut)
 		inSync(t, c, "s1")
-		m := start(t, configOf(c, operating))
+		m := start(t, configOf(c, asInit(t)))
 		v := until(t, m, 10*time.Second, x.shut, func(v monitor.View) bool { return settled(v) && hasFault("replication_user", "s2")(v) })
 		f, _ := faultOf(v, "replication_user", "s2")
 		require.Contains(t, f.Remedy, x.remedy)
@@ -74,14 +74,14 @@ func TestReplicationUserNobodyAccepts(t *testing.T) {
 // TestMySQLReplicationUserNobodyAccepts is the same on MySQL, which shows accounts to nobody.
 func TestMySQLReplicationUserNobodyAccepts(t *testing.T) {
 	t.Parallel()
-	c := mysqlCluster(t, 2)
+	c := preparedMySQL(t, 2)
 	for _, x := range []struct{ shut, mend, remedy string }{
 		{"ACCOUNT LOCK", "ACCOUNT UNLOCK", "ACCOUNT UNLOCK"},
 		{"REQUIRE SSL", "REQUIRE NONE", "replication_tls"},
 	} {
 		c.Servers[0].MustExec(t, "ALTER USER "+testdb.ReplUser+" "+x.shut)
 		require.NoError(t, c.WaitSync(t.Context()))
-		m := start(t, configOf(c, slower, operating))
+		m := start(t, configOf(c, slower, asInit(t)))
 		v := until(t, m, 20*time.Second, x.shut, func(v monitor.View) bool { return settled(v) && hasFault("replication_user", "s2")(v) })
 		f, _ := faultOf(v, "replication_user", "s2")
 		require.Contains(t, f.Remedy, x.remedy)
@@ -94,7 +94,7 @@ func TestMySQLReplicationUserNobodyAccepts(t *testing.T) {
 // TestReplicationUserLimited runs the remedy for an account that may connect once only.
 func TestReplicationUserLimited(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
+	c := prepared(t, 3)
 	m := start(t, configOf(c))
 	until(t, m, 10*time.Second, "settles", settled)
 	c.Servers[0].MustExec(t, "ALTER USER "+testdb.ReplUser+" WITH MAX_USER_CONNECTIONS 1")

@@ -17,12 +17,15 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// The timing of tests, which settles in about 3 s. A monitor that gets no answer within half the
-// timeout abandons its operation, so the timeout has to outlast the pauses of a busy machine.
+// The timing of tests. A monitor that gets no answer within half the timeout abandons its operation, so the
+// timeout has to outlast the pauses of a busy machine. Every monitor needs two timeouts to settle.
 const (
 	fastInterval = 200 * time.Millisecond
-	fastTimeout  = 1400 * time.Millisecond
+	fastTimeout  = 3 * time.Second
 )
+
+// shortTimeout is for tests in which a statement has to outlast the timeout.
+func shortTimeout(cfg *monitor.Config) { cfg.Timeout = 1400 * time.Millisecond }
 
 // configOf describes a test cluster for a monitor.
 func configOf(c *testdb.Cluster, change ...func(*monitor.Config)) monitor.Config {
@@ -70,8 +73,8 @@ func start(t testing.TB, cfg monitor.Config, opts ...monitor.Option) running {
 // test measures time by the limit of a wait.
 const patience = 6
 
-// waitLimit is how long to wait for something that usually happens within the given time.
-func waitLimit(within time.Duration) time.Duration { return max(patience*within, time.Minute) }
+// waitLimit is how long to wait for something that usually takes the given time.
+func waitLimit(usually time.Duration) time.Duration { return max(patience*usually, time.Minute) }
 
 // poll is the time between two checks of a condition.
 const poll = 20 * time.Millisecond
@@ -79,10 +82,11 @@ const poll = 20 * time.Millisecond
 // notProbed is true of a server whose first answer was too late for the first tick.
 func notProbed(s monitor.ServerView) bool { return s.Evidence == topology.NotAsked.String() }
 
-// until waits for a condition on a view, and fails with the last view.
-func until(t testing.TB, m running, within time.Duration, what string, ok func(v monitor.View) bool) monitor.View {
+// until waits for a condition on a view, and fails with the last view. usually is how long that takes on an
+// idle machine. It asserts nothing: the limit is waitLimit(usually), which is at least a minute.
+func until(t testing.TB, m running, usually time.Duration, what string, ok func(v monitor.View) bool) monitor.View {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), waitLimit(within))
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit(usually))
 	defer cancel()
 	var last monitor.View
 	for ctx.Err() == nil {
@@ -91,7 +95,7 @@ func until(t testing.TB, m running, within time.Duration, what string, ok func(v
 		}
 		time.Sleep(poll)
 	}
-	t.Fatalf("not within %v: %s\nrole %s (%s)\nprimary %v (%s)\nfaults %v", waitLimit(within), what, last.Monitor.Role, last.Monitor.Reason, last.Primary, last.Reason, last.Faults)
+	t.Fatalf("not within %v: %s\nrole %s (%s)\nprimary %v (%s)\nfaults %v", waitLimit(usually), what, last.Monitor.Role, last.Monitor.Reason, last.Primary, last.Reason, last.Faults)
 	return last
 }
 

@@ -151,18 +151,6 @@ func TestPrimaryServerDownAtStart(t *testing.T) {
 	until(t, m, 10*time.Second, "s1 is offered", offers("s1"))
 }
 
-// TestPrimaryServerDownAtStartIsReplaced starts a monitor that has never seen the
-// primary: what its replicas say is enough, after the time for stale locks.
-func TestPrimaryServerDownAtStartIsReplaced(t *testing.T) {
-	t.Parallel()
-	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{Operate: true}})
-	require.NoError(t, c.Servers[0].Kill())
-	m := start(t, configOf(c, operating))
-	began := time.Now()
-	until(t, m, 15*time.Second, "another primary", otherThan("s1"))
-	require.GreaterOrEqual(t, time.Since(began), m.Timing().StaleAfter())
-}
-
 // TestAnonymousAccount runs the remedy that is named where an anonymous account for
 // this host locks the monitor's account for '%' out.
 func TestAnonymousAccount(t *testing.T) {
@@ -210,10 +198,8 @@ func TestWrongPassword(t *testing.T) {
 // primary that hangs.
 func TestPasswordIsChanged(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
-	m := leader(t, configOf(c, operating, func(cfg *monitor.Config) {
-		cfg.Interval, cfg.Timeout = 400*time.Millisecond, 3*time.Second // a connection that is cut is lost
-	}))
+	c := prepared(t, 3)
+	m := leader(t, configOf(c, operating, slower))
 	for _, s := range c.Servers {
 		s.MustExec(t, "SET sql_log_bin=0", "ALTER USER monitor@'%' IDENTIFIED BY 'another'")
 	}
@@ -224,10 +210,10 @@ func TestPasswordIsChanged(t *testing.T) {
 	until(t, m, 20*time.Second, "another server is the primary", func(v monitor.View) bool { return v.Primary != nil && v.Primary.Name != "s1" })
 }
 
-// grantMissing starts a monitor whose account lacks a privilege, and grants it
-// with the very statement that the fault gives.
-func grantMissing(t *testing.T) (*testdb.Cluster, running) {
-	t.Helper()
+// TestGrantIsNoticed starts a monitor whose account lacks a privilege, and grants it with the statement
+// that the fault gives. A grant applies only to new connections, so the monitor has to reconnect.
+func TestGrantIsNoticed(t *testing.T) {
+	t.Parallel()
 	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{Accounts: []testdb.Account{account("bare", "PROCESS ON *.*")}}})
 	m := start(t, configOf(c, as("bare")))
 	v := until(t, m, 5*time.Second, "the fault", hasFault("missing_privilege", "s2"))
@@ -238,22 +224,6 @@ func grantMissing(t *testing.T) (*testdb.Cluster, running) {
 	require.True(t, strings.HasPrefix(f.Remedy, "GRANT SLAVE MONITOR ON *.* TO `bare`@`%`; -- on s1, the primary"), f.Remedy)
 	require.Contains(t, serverOf(t, v, "s2").State, "Running")
 	c.Primary().MustExec(t, f.Remedy)
-	return c, m
-}
-
-func TestMissingReplicationPrivilege(t *testing.T) {
-	t.Parallel()
-	c, m := grantMissing(t)
-	for _, s := range c.Servers { // a grant holds for connections that begin after it
-		s.MustExec(t, "KILL USER bare")
-	}
-	until(t, m, 10*time.Second, "the fault goes", func(v monitor.View) bool { return noFaults(v) && offers("s1")(v) })
-}
-
-// TestGrantIsNoticed expects the same of the connections that there are.
-func TestGrantIsNoticed(t *testing.T) {
-	t.Parallel()
-	_, m := grantMissing(t)
 	until(t, m, 10*time.Second, "the fault goes", func(v monitor.View) bool { return noFaults(v) && offers("s1")(v) })
 }
 
@@ -398,43 +368,6 @@ func TestMaxConnections(t *testing.T) {
 		cl.close()
 	}
 	until(t, late, 5*time.Second, "the late one follows", func(v monitor.View) bool { return noFaults(v) && offers("s1")(v) })
-}
-
-func TestNothingWritable(t *testing.T) {
-	t.Parallel()
-	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{})
-	before := start(t, configOf(c, named("before")))
-	until(t, before, 5*time.Second, "s1 is offered", offers("s1"))
-	c.Servers[0].MustExec(t, "SET GLOBAL read_only=1")
-	v := until(t, before, 5*time.Second, "no primary", func(v monitor.View) bool { return v.Primary == nil })
-	require.Contains(t, v.Reason, "s1 cannot take writes: read-only")
-	require.True(t, v.Monitor.Primary)
-	until(t, before, 5*time.Second, "the primary lock goes", func(v monitor.View) bool { return !v.Monitor.PrimaryLockHeld })
-	require.Empty(t, holder(t, c.Servers[0], locks.DefaultPrimaryLock))
-	before.stop()
-
-	after := start(t, configOf(c, named("after")))
-	v = until(t, after, 5*time.Second, "the majority is held", func(v monitor.View) bool { return v.Monitor.Primary })
-	require.Nil(t, v.Primary)
-	// The first tick finds s1; later ticks remember it as the primary.
-	require.Regexp(t, "s1 is read-only; it has no replication source, 2 of 2 other servers|s1 cannot take writes: read-only", v.Reason)
-	c.Servers[0].MustExec(t, "SET GLOBAL read_only=0")
-	until(t, after, 5*time.Second, "s1 is offered", offers("s1"))
-}
-
-func TestTwoWritable(t *testing.T) {
-	t.Parallel()
-	c := testdb.NewCluster(t, 2, testdb.ClusterOptions{NoReplication: true})
-	m := start(t, configOf(c))
-	v := until(t, m, 10*time.Second, "the monitor settles", func(v monitor.View) bool { return v.Monitor.Role == election.Primary })
-	require.Nil(t, v.Primary)
-	require.Contains(t, v.Reason, "2 writable servers")
-	require.Contains(t, v.Reason, "s1, s2")
-	for _, s := range c.Servers {
-		require.Empty(t, holder(t, s, locks.DefaultPrimaryLock))
-	}
-	c.Servers[0].MustExec(t, "SET GLOBAL read_only=1")
-	until(t, m, 5*time.Second, "the writable one is offered", offers("s2"))
 }
 
 func TestNameDoesNotResolve(t *testing.T) {

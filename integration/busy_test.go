@@ -20,8 +20,8 @@ func onBothFlavors(t *testing.T, test func(t *testing.T, c *testdb.Cluster)) {
 	suite.Extended(t)
 	t.Parallel()
 	for name, cluster := range map[string]func(*testing.T) *testdb.Cluster{
-		"MariaDB": func(t *testing.T) *testdb.Cluster { return semiSync(t, 3) },
-		"MySQL":   func(t *testing.T) *testdb.Cluster { return mysqlClusterWith(t, 3, "--performance-schema=ON") },
+		"MariaDB": func(t *testing.T) *testdb.Cluster { return prepared(t, 3) },
+		"MySQL":   func(t *testing.T) *testdb.Cluster { return preparedMySQL(t, 3) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -55,7 +55,7 @@ func commitsOn(t *testing.T, s *testdb.Server, id int) {
 
 func TestBackupOnTheAcknowledger(t *testing.T) {
 	onBothFlavors(t, func(t *testing.T, c *testdb.Cluster) {
-		keeper := leader(t, configOf(c, operating, slower, func(cfg *monitor.Config) { cfg.Policy.KeepConnections = []string{testdb.RootUser} }))
+		keeper := leader(t, configOf(c, asInit(t), slower, func(cfg *monitor.Config) { cfg.Policy.KeepConnections = []string{testdb.RootUser} }))
 		backup := mustConnect(t, c.Servers[1], testdb.RootUser)
 		backup.exec(readLock)
 		c.Primary().MustExec(t, "UPDATE app.t SET v=2")
@@ -65,7 +65,7 @@ func TestBackupOnTheAcknowledger(t *testing.T) {
 		require.Contains(t, v.Readiness.Blockers[kept].Remedy, "KILL ")
 		keeper.stop()
 
-		m := leader(t, configOf(c, operating, slower))
+		m := leader(t, configOf(c, asInit(t), slower))
 		v = until(t, m, time.Minute, "it is ready", func(v monitor.View) bool { return v.Readiness.Ready })
 		require.True(t, labelled(1, topology.LabelBackup)(v))
 		require.Equal(t, "s3", v.Readiness.Successor)
@@ -82,7 +82,7 @@ func TestBackupOnTheAcknowledger(t *testing.T) {
 
 func TestLongStatementIsShown(t *testing.T) {
 	onBothFlavors(t, func(t *testing.T, c *testdb.Cluster) {
-		m := leader(t, configOf(c, operating, slower))
+		m := leader(t, configOf(c, asInit(t), slower))
 		c.Primary().MustExec(t, "SET SESSION binlog_format=STATEMENT", "UPDATE app.t SET v=2+SLEEP(IF(@@global.read_only,600,0))")
 		go func() {
 			_, _ = c.Primary().Root().ExecContext(t.Context(), "/* batch */ UPDATE app.t SET v=SLEEP(600)")
@@ -136,7 +136,7 @@ func TestRestartWithoutReplication(t *testing.T) {
 		for _, r := range c.Servers[1:] {
 			require.NoError(t, r.Restart(t.Context(), "--skip-slave-start", "--read-only"))
 		}
-		m := leader(t, configOf(c, operating, slower))
+		m := leader(t, configOf(c, asInit(t), slower))
 		until(t, m, time.Minute, "both replicate", func(v monitor.View) bool { return replicates("s2", "s1")(v) && replicates("s3", "s1")(v) })
 		commitsOn(t, c.Primary(), 2)
 	})

@@ -22,7 +22,7 @@ func TestOnlyADelayedReplicaHasTheLastCommit(t *testing.T) {
 		applies func(t *testing.T, s *testdb.Server)
 	}{
 		"MariaDB": {
-			cluster: func(t *testing.T) *testdb.Cluster { t.Helper(); return semiSync(t, 3) },
+			cluster: func(t *testing.T) *testdb.Cluster { t.Helper(); return prepared(t, 3) },
 			away:    "STOP SLAVE IO_THREAD", delay: "CHANGE MASTER TO MASTER_DELAY=3600",
 			applies: func(t *testing.T, s *testdb.Server) {
 				t.Helper()
@@ -33,7 +33,7 @@ func TestOnlyADelayedReplicaHasTheLastCommit(t *testing.T) {
 				s.MustExec(t, "STOP SLAVE", "CHANGE MASTER TO MASTER_USE_GTID=slave_pos", "START SLAVE")
 			}},
 		"MySQL": {
-			cluster: func(t *testing.T) *testdb.Cluster { t.Helper(); return mysqlCluster(t, 3) },
+			cluster: func(t *testing.T) *testdb.Cluster { t.Helper(); return preparedMySQL(t, 3) },
 			away:    "STOP REPLICA IO_THREAD", delay: "CHANGE REPLICATION SOURCE TO SOURCE_DELAY=3600",
 			applies: func(t *testing.T, s *testdb.Server) {
 				t.Helper()
@@ -45,7 +45,7 @@ func TestOnlyADelayedReplicaHasTheLastCommit(t *testing.T) {
 			s1, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
 			s3.MustExec(t, "STOP REPLICA", x.delay, "START REPLICA")
 			s1.MustExec(t, "CREATE TABLE app.last (id INT PRIMARY KEY)")
-			m := leader(t, configOf(c, operating, slower))
+			m := leader(t, configOf(c, asInit(t), slower))
 			s2.MustExec(t, x.away)
 			s1.MustExec(t, "INSERT INTO app.last VALUES (1)") // s3 alone has acknowledged it
 			require.NoError(t, s1.Kill())

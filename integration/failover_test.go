@@ -86,10 +86,10 @@ func replicates(server, source string) func(monitor.View) bool {
 
 func TestFailoverKilledPrimary(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
-	m := start(t, configOf(c, operating))
+	c := prepared(t, 3)
+	m := start(t, configOf(c, asInit(t)))
 	until(t, m, 10*time.Second, "settles", settled)
-	second := start(t, configOf(c, operating, named("second")))
+	second := start(t, configOf(c, asInit(t), named("second")))
 	until(t, second, 5*time.Second, "follows", offers("s1"))
 	w := writing(t, c, m)
 
@@ -136,8 +136,8 @@ func lastOf(t *testing.T, m running, kind operation.Kind) operation.Record {
 
 func TestSwitchoverUnderLoad(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
-	m := start(t, configOf(c, operating))
+	c := prepared(t, 3)
+	m := start(t, configOf(c, asInit(t)))
 	until(t, m, 10*time.Second, "settles", settled)
 	w := writing(t, c, m)
 

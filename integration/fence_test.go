@@ -25,7 +25,7 @@ func fencing(t *testing.T, text string) func(*monitor.Config) {
 // program says that it is off, and nothing is lost.
 func TestFenceCommand(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
+	c := prepared(t, 3)
 	m := patient(t, configOf(c, operating, slower, fencing(t, fmt.Sprintf("kill -9 %d", c.Servers[0].Pid()))))
 	w := writing(t, c, m)
 	require.NoError(t, w.WaitAcked(t.Context(), 50))
@@ -44,7 +44,7 @@ func TestFenceCommand(t *testing.T) {
 // none, when its locks are gone.
 func TestFenceCommandFails(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
+	c := prepared(t, 3)
 	ran := filepath.Join(t.TempDir(), "ran")
 	m := patient(t, configOf(c, operating, slower, fencing(t, "echo $LOCKSTEP_SERVER $LOCKSTEP_EVIDENCE >>"+ran+"; echo no power switch >&2; exit 1")))
 	w := writing(t, c, m)

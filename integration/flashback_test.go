@@ -102,31 +102,27 @@ func TestFlashbackOfAFullServer(t *testing.T) {
 // MySQL's recovery commits the stuck transactions. MariaDB's removes them, and leaves nothing to undo.
 func TestFlashbackAfterACrash(t *testing.T) {
 	t.Parallel()
-	withFlashback(t, true, func(t *testing.T, h healable) {
-		s1 := h.Primary()
-		if !s1.MySQL() {
-			t.Skip("see TestHealFrozenPrimary")
-		}
-		accepted(t, h.m, monitor.Command{Action: monitor.ActPause})
-		for _, s := range h.Replicas() {
-			s.MustExec(t, "STOP REPLICA IO_THREAD")
-		}
-		var client sync.WaitGroup
-		client.Go(func() { _ = s1.Exec(t.Context(), "INSERT INTO app.h VALUES (1, '')") })
-		require.Eventually(t, func() bool {
-			return s1.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK from%'") != "0"
-		}, healLimit, 20*time.Millisecond)
-		require.NoError(t, s1.Kill())
-		client.Wait()
-		for _, s := range h.Replicas() {
-			s.MustExec(t, "START REPLICA IO_THREAD")
-		}
-		accepted(t, h.m, monitor.Command{Action: monitor.ActResume})
-		h.finished(t, operation.Failover)
-		require.NoError(t, s1.Restart(t.Context(), "--read-only"))
-		require.Contains(t, h.finished(t, operation.Flashback).Reason, "only s1 has (1)")
-		require.Equal(t, "1", s1.MustQuery(t, "SELECT COUNT(*) FROM app.h"))
-	})
+	h := newFlashback(t, testdb.MySQL, true)
+	s1 := h.Primary()
+	accepted(t, h.m, monitor.Command{Action: monitor.ActPause})
+	for _, s := range h.Replicas() {
+		s.MustExec(t, "STOP REPLICA IO_THREAD")
+	}
+	var client sync.WaitGroup
+	client.Go(func() { _ = s1.Exec(t.Context(), "INSERT INTO app.h VALUES (1, '')") })
+	require.Eventually(t, func() bool {
+		return s1.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK from%'") != "0"
+	}, healLimit, 20*time.Millisecond)
+	require.NoError(t, s1.Kill())
+	client.Wait()
+	for _, s := range h.Replicas() {
+		s.MustExec(t, "START REPLICA IO_THREAD")
+	}
+	accepted(t, h.m, monitor.Command{Action: monitor.ActResume})
+	h.finished(t, operation.Failover)
+	require.NoError(t, s1.Restart(t.Context(), "--read-only"))
+	require.Contains(t, h.finished(t, operation.Flashback).Reason, "only s1 has (1)")
+	require.Equal(t, "1", s1.MustQuery(t, "SELECT COUNT(*) FROM app.h"))
 }
 
 // An operator confirms the stuck commits while healing is paused, and the server then crashes.

@@ -84,10 +84,10 @@ func TestPrintedGrantsSuffice(t *testing.T) {
 // enough for all else. What the server refuses it does not cost the locks.
 func TestFailoverWithoutEvents(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
+	c := prepared(t, 3)
 	c.Primary().MustExec(t, "REVOKE EVENT ON *.* FROM "+testdb.MonitorUser)
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, operating, policy(func(p *operation.Policy) { p.LeaveEvents = true })))
+	m := leader(t, configOf(c, asInit(t), policy(func(p *operation.Policy) { p.LeaveEvents = true })))
 	holder := func() string { return c.Servers[1].MustQuery(t, "SELECT IS_USED_LOCK('maxscale_mariadbmonitor')") }
 	held := holder()
 	accepted(t, m, monitor.Command{Action: monitor.ActSwitchover, DryRun: true})
@@ -100,8 +100,8 @@ func TestFailoverWithoutEvents(t *testing.T) {
 // that takes, which nobody had noticed. Another one with the same data takes its place.
 func TestFailoverWithoutAPrivilegeOnOne(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
-	m := leader(t, configOf(c, operating))
+	c := prepared(t, 3)
+	m := leader(t, configOf(c, asInit(t)))
 	c.Servers[1].MustExec(t, "SET sql_log_bin=0", "REVOKE READ_ONLY ADMIN, REPLICATION SLAVE ADMIN ON *.* FROM "+testdb.MonitorUser)
 	require.NoError(t, c.Servers[0].Kill())
 	killed := time.Now()

@@ -99,24 +99,3 @@ func TestBrokenConnectionStartsATick(t *testing.T) {
 	require.NoError(t, c.Primary().Kill())
 	until(t, m, time.Second, "s1 is down", func(v monitor.View) bool { return slices.Contains(v.Servers[0].State, "Down") })
 }
-
-// The simulation checks the time bound (TestCrashIsNoticedAtOnce).
-func TestPrimaryServerKilled(t *testing.T) {
-	t.Parallel()
-	const interval = 2 * time.Second
-	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{})
-	slow := func(cfg *monitor.Config) { cfg.Interval, cfg.Timeout = interval, 3*time.Second }
-	a := start(t, configOf(c, named("a"), slow))
-	until(t, a, 10*time.Second, "a offers s1", func(v monitor.View) bool { return offers("s1")(v) && v.Monitor.Primary })
-	b := start(t, configOf(c, named("b"), slow))
-	until(t, b, 10*time.Second, "b follows", offers("s1"))
-	began := time.Now()
-	require.NoError(t, c.Servers[0].Kill())
-	for name, m := range map[string]running{"primary monitor": a, "secondary monitor": b} {
-		v := until(t, m, time.Second, name+" offers none", func(v monitor.View) bool { return v.Primary == nil })
-		took := time.Since(began)
-		t.Logf("the %s offers none %v after the kill: %s", name, took.Round(time.Millisecond), v.Reason)
-		require.Contains(t, serverOf(t, v, "s1").State, "Down")
-	}
-	require.True(t, a.View().Monitor.Primary)
-}

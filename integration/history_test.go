@@ -14,12 +14,12 @@ import (
 
 func TestHistoryIsShared(t *testing.T) {
 	t.Parallel()
-	sharesHistory(t, semiSync(t, 3), "--read-only")
+	sharesHistory(t, prepared(t, 3), "--read-only")
 }
 
 func TestMySQLHistoryIsShared(t *testing.T) {
 	t.Parallel()
-	sharesHistory(t, mysqlCluster(t, 3), "--super-read-only")
+	sharesHistory(t, preparedMySQL(t, 3), "--super-read-only")
 }
 
 func sharesHistory(t *testing.T, c *testdb.Cluster, readOnlyFlag string) {

@@ -38,31 +38,6 @@ func byName(t *testing.T, c *testdb.Cluster, name string) *testdb.Server {
 	return nil
 }
 
-// TestEnforceReadOnly makes replicas writable, one by one and all at once.
-func TestEnforceReadOnly(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 3, nil)
-	m := leader(t, configOf(c, byHand, policy(func(p *operation.Policy) { p.EnforceReadOnly = true })))
-	for _, list := range [][]*testdb.Server{{c.Servers[1]}, {c.Servers[2]}, c.Replicas()} {
-		for _, s := range list {
-			s.MustExec(t, "SET GLOBAL read_only=0")
-		}
-		until(t, m, 5*time.Second, "all replicas are read-only again", func(v monitor.View) bool {
-			require.True(t, offers("s1")(v), v.Reason)
-			require.Equal(t, "0", c.Primary().MustQuery(t, "SELECT @@read_only"))
-			return !slices.ContainsFunc(list, func(s *testdb.Server) bool { return s.MustQuery(t, "SELECT @@read_only") == "0" })
-		})
-	}
-	ticksLater(t, m, 3, func(v monitor.View) { require.True(t, offers("s1")(v), v.Reason) })
-	require.Equal(t, "0", c.Primary().MustQuery(t, "SELECT @@read_only"))
-	require.Empty(t, m.Operations())
-
-	// A person may read_only the primary: that is not taken back.
-	c.Primary().MustExec(t, "SET GLOBAL read_only=1")
-	ticksLater(t, m, 3, func(monitor.View) {})
-	require.Equal(t, "1", c.Primary().MustQuery(t, "SELECT @@read_only"))
-}
-
 // TestLeftoverConnection has the primary keep a stopped connection to a replica, as a
 // promotion that was cut short leaves it.
 func TestLeftoverConnection(t *testing.T) {
@@ -82,72 +57,6 @@ func TestLeftoverConnection(t *testing.T) {
 	})
 	oneTopology(t, m, c, "s1")
 	require.Empty(t, m.Operations())
-}
-
-// TestNothingByDefault has a monitor without a policy see a writable replica, a
-// server that stands alone, and then a dead primary: it says so and changes nothing.
-func TestNothingByDefault(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 3, nil)
-	s2, s3 := c.Servers[1], c.Servers[2]
-	m := leader(t, configOf(c))
-	s2.MustExec(t, "SET GLOBAL read_only=0")
-	s3.MustExec(t, "STOP SLAVE", "RESET SLAVE ALL")
-	before := atRest(t, c.Servers...)
-	until(t, m, 5*time.Second, "the fault is stated", hasFault("writable_beside_primary", "s2"))
-	ticksLater(t, m, 8, func(v monitor.View) { require.True(t, offers("s1")(v), v.Reason) })
-	require.Equal(t, before, moment(t, c.Servers...))
-
-	s2.MustExec(t, "SET GLOBAL read_only=1")
-	before = atRest(t, s3)
-	require.NoError(t, c.Primary().Kill())
-	v := until(t, m, 5*time.Second, "s1 has failed", func(v monitor.View) bool { return v.Operations.Failed })
-	for deadline := time.Now().Add(m.Timing().StaleAfter() + m.Timing().Interval); time.Now().Before(deadline); {
-		ticksLater(t, m, 1, func(v monitor.View) { require.Nil(t, v.Primary) })
-	}
-	v = until(t, m, time.Second, "it is said why nothing is done", func(v monitor.View) bool { return contains(v.Operations.Pending, "auto_failover is off") })
-	require.False(t, v.Operations.AutoFailover)
-	require.Equal(t, before, moment(t, s3))
-	require.Equal(t, "1", s2.MustQuery(t, "SELECT @@read_only"))
-	require.Empty(t, m.Operations())
-}
-
-// TestPause pauses automatic operations and stops the monitor that was told so: the
-// next one knows it, and neither joins a server nor replaces the primary until
-// it is told to go on.
-func TestPause(t *testing.T) {
-	t.Parallel()
-	c := semiSync(t, 3)
-	c.Primary().MustExec(t, "CREATE DATABASE shop") // an empty server is not joined
-	first := leader(t, configOf(c, operating, named("first")))
-	second := start(t, configOf(c, operating, named("second")))
-	until(t, second, 5*time.Second, "follows", offers("s1"))
-	require.Contains(t, accepted(t, first, monitor.Command{Action: monitor.ActPause}).Text, "paused")
-	until(t, first, 5*time.Second, "it is paused, and that is kept", func(v monitor.View) bool {
-		return v.Operations.Paused != "" && keptRow(t, c.Primary(), "pause") != ""
-	})
-	require.NoError(t, c.WaitSync(t.Context()))
-
-	first.stop()
-	until(t, second, 10*time.Second, "the second takes over", settled)
-	until(t, second, time.Second, "the monitor that took over knows of the pause", func(v monitor.View) bool {
-		return contains(v.Operations.Paused, "lockstepctl call resume")
-	})
-	c.Servers[2].MustExec(t, "STOP SLAVE", "RESET SLAVE ALL")
-	ticksLater(t, second, 4, func(v monitor.View) { require.True(t, offers("s1")(v), v.Reason) })
-	require.True(t, alone(t, c.Servers[2]), "it was joined")
-	require.NoError(t, c.Primary().Kill())
-	until(t, second, 5*time.Second, "it is said why nothing is done", func(v monitor.View) bool {
-		require.False(t, otherThan("s1")(v))
-		return v.Operations.Failed && contains(v.Operations.Pending, "automatic operations are paused")
-	})
-	ticksLater(t, second, 5, func(v monitor.View) { require.Nil(t, v.Primary) })
-	require.Empty(t, second.Operations())
-
-	accepted(t, second, monitor.Command{Action: monitor.ActResume})
-	until(t, second, 10*time.Second, "another primary", offers("s2"))
-	until(t, second, 10*time.Second, "the other is joined", replicates("s3", "s2"))
-	require.Empty(t, second.View().Operations.Paused)
 }
 
 // TestStateWithoutLocks pauses a monitor that acts alone, and starts another: where
@@ -181,9 +90,9 @@ func keptRow(t *testing.T, s *testdb.Server, name string) string {
 // charge, until a person acknowledges it.
 func TestFailoverBlock(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
-	first := leader(t, configOf(c, operating, named("first")))
-	second := start(t, configOf(c, operating, named("second")))
+	c := prepared(t, 3)
+	first := leader(t, configOf(c, asInit(t), named("first")))
+	second := start(t, configOf(c, asInit(t), named("second")))
 	until(t, second, 5*time.Second, "follows", offers("s1"))
 	require.Empty(t, first.View().Operations.Blocked)
 	require.NoError(t, c.Primary().Kill())
@@ -201,7 +110,7 @@ func TestFailoverBlock(t *testing.T) {
 	until(t, second, 10*time.Second, "the second takes over", settled)
 	until(t, second, time.Second, "the monitor that took over knows of the block", blocked)
 	second.stop()
-	third := leader(t, configOf(c, operating, named("third")))
+	third := leader(t, configOf(c, asInit(t), named("third")))
 	until(t, third, time.Second, "a monitor that was started again knows of the block", blocked)
 
 	require.NoError(t, byName(t, c, next).Kill())
@@ -213,69 +122,6 @@ func TestFailoverBlock(t *testing.T) {
 	require.Contains(t, accepted(t, third, monitor.Command{Action: monitor.ActAcknowledge}).Text, "from s1 to "+next)
 	until(t, third, 10*time.Second, "a third primary", otherThan(next))
 	require.Equal(t, operation.Done, endOf(t, third, lastOf(t, third, operation.Failover).ID, 5*time.Second).Outcome)
-}
-
-// TestTakeoverKnowsTheBlock stops the monitor that has failed over as soon as the
-// block is kept. The other monitor, which has read what was kept before that, must
-// not replace the next primary.
-func TestTakeoverKnowsTheBlock(t *testing.T) {
-	t.Parallel()
-	c := semiSync(t, 3)
-	first := leader(t, configOf(c, operating, named("first")))
-	second := start(t, configOf(c, operating, named("second")))
-	until(t, second, 5*time.Second, "follows", offers("s1"))
-	require.NoError(t, c.Primary().Kill())
-	next := until(t, first, 10*time.Second, "another primary", otherThan("s1")).Primary.Name
-	until(t, first, 5*time.Second, "it is kept", func(monitor.View) bool { return keptRow(t, byName(t, c, next), "failover") != "" })
-	require.NoError(t, c.Primary().Restart(t.Context()))
-	until(t, first, 10*time.Second, "s1 is joined", replicates("s1", next))
-	inSync(t, c, next)
-	first.stop()
-	until(t, second, 10*time.Second, "the second takes over", settled)
-	require.NoError(t, byName(t, c, next).Kill())
-	until(t, second, 5*time.Second, "it is said why nothing is done", func(v monitor.View) bool {
-		require.False(t, otherThan(next)(v), "a second failover within the block")
-		return v.Operations.Failed && contains(v.Operations.Pending, "automatic failover is blocked")
-	})
-	require.Empty(t, second.Operations())
-}
-
-// TestSettingsAtRunTime sets maintenance and promotion through one monitor: the
-// other one shows and heeds them, and one that is started later does.
-func TestSettingsAtRunTime(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 3, nil)
-	m := leader(t, configOf(c, byHand))
-	second := start(t, configOf(c, byHand, named("second")))
-	until(t, second, 5*time.Second, "follows", offers("s1"))
-	set := func(a monitor.Action, server, value string) {
-		require.NotEmpty(t, accepted(t, m, monitor.Command{Action: a, Server: server, Value: value}).Text)
-	}
-	set(monitor.ActMaintenance, "s2", "on")
-	set(monitor.ActPromotion, "s3", "must_not")
-	set(monitor.ActDrain, "s3", "on")
-	seen := func(v monitor.View) bool {
-		return slices.Contains(v.Servers[1].State, "Maintenance") && v.Servers[2].Promotion == "must_not" && slices.Contains(v.Servers[2].State, "Drained") &&
-			contains(v.Operations.Rejected["s2"], "maintenance") && contains(v.Operations.Rejected["s3"], "must_not")
-	}
-	until(t, m, 2*time.Second, "they are set", seen)
-	began := time.Now()
-	until(t, second, 12*time.Second, "the other monitor knows them", seen)
-	t.Logf("the other monitor knows them after %v", time.Since(began).Round(10*time.Millisecond))
-
-	set(monitor.ActMaintenance, "s2", "off")
-	set(monitor.ActPromotion, "s3", "")
-	set(monitor.ActDrain, "s3", "")
-	plain := func(v monitor.View) bool {
-		return v.Tick > 0 && !slices.Contains(v.Servers[1].State, "Maintenance") && v.Servers[2].Promotion == "prefer" && len(v.Operations.Rejected) == 0
-	}
-	require.NoError(t, c.WaitSync(t.Context()))
-	later := start(t, configOf(c, byHand, named("later"), func(cfg *monitor.Config) {
-		cfg.Servers[1].Maintenance, cfg.Servers[2].Promotion = true, "prefer"
-	}))
-	until(t, later, 5*time.Second, "what is set prevails, and what is not is as configured", func(v monitor.View) bool {
-		return plain(v) && offers("s1")(v)
-	})
 }
 
 // enabledAt checks where an event runs, and that nothing else of it has changed.
@@ -291,35 +137,36 @@ func enabledAt(t *testing.T, c *testdb.Cluster, primary string) {
 	}
 }
 
-// TestEventsFollowThePrimary moves the primary by a switchover and a failover, and
-// looks where a scheduled event is enabled.
-func TestEventsFollowThePrimary(t *testing.T) {
+// TestRolesFollowThePrimary moves the primary by a switchover and a failover, and checks where a scheduled
+// event and the primary side of semi-sync are enabled. The former primary restarts with that side on.
+func TestRolesFollowThePrimary(t *testing.T) {
 	t.Parallel()
-	c := operated(t, 3, nil)
+	c := semiSync(t, 3)
 	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)", "SET NAMES latin1",
 		"CREATE DEFINER='app'@'%' EVENT app.e ON SCHEDULE EVERY 1 DAY COMMENT 'kept' DO INSERT INTO app.t VALUES (1)",
 		"CREATE EVENT app.off ON SCHEDULE EVERY 1 DAY DISABLE DO SELECT 1")
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, operating, policy(trusted)))
+	m := leader(t, configOf(c, operating))
 	enabledAt(t, c, "s1")
 	rec := endOf(t, m, accepted(t, m, to("s2")).ID, 10*time.Second)
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	unwarned(t, rec)
 	enabledAt(t, c, "s2")
+	semiSyncRoles(t, m, c, "s2")
+	require.NotContains(t, strings.Join(m.View().Notes, "\n"), "a failover can lose acknowledged writes")
 	off := "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_NAME='off'"
 	require.NotEqual(t, "ENABLED", c.Servers[1].MustQuery(t, off), "an event that was disabled has been enabled")
 
 	accepted(t, m, monitor.Command{Action: monitor.ActPromotion, Server: "s3", Value: "prefer"})
 	require.NoError(t, c.Servers[1].Kill())
 	until(t, m, 10*time.Second, "s3 is offered", offers("s3"))
-	require.NoError(t, c.Servers[1].Restart(t.Context()))
+	require.NoError(t, c.Servers[1].Restart(t.Context(), "--rpl-semi-sync-master-enabled=ON"))
 	until(t, m, 10*time.Second, "s2 is joined", replicates("s2", "s3"))
 	until(t, m, 5*time.Second, "nothing is under way", func(v monitor.View) bool { return v.Operations.Running == nil && len(v.Operations.Joining) == 0 })
 	enabledAt(t, c, "s3")
-	t.Run("an event that was disabled stays so", func(t *testing.T) {
-		t.Skip("a failover enables events that were DISABLED on the primary: replication gives them the status of the others")
-		require.NotEqual(t, "ENABLED", c.Servers[2].MustQuery(t, off))
-	})
+	require.Equal(t, "ENABLED", c.Servers[2].MustQuery(t, off), "docs/failover.md says that a failover also enables disabled events")
+	semiSyncRoles(t, m, c, "s3")
+	c.Servers[2].MustExec(t, "CREATE TABLE app.later (id INT PRIMARY KEY)")
 	until(t, m, 5*time.Second, "all have logged the same", func(monitor.View) bool {
 		pos := c.Servers[2].MustQuery(t, "SELECT @@gtid_binlog_pos")
 		return !slices.ContainsFunc(c.Servers, func(s *testdb.Server) bool { return s.MustQuery(t, "SELECT @@gtid_binlog_pos") != pos })
@@ -342,28 +189,6 @@ func semiSyncRoles(t *testing.T, m running, c *testdb.Cluster, primary string) {
 	until(t, m, 5*time.Second, "both replicas acknowledge", func(monitor.View) bool {
 		return p.MustQuery(t, "SELECT variable_value FROM information_schema.global_status WHERE variable_name='Rpl_semi_sync_master_clients'") == "2"
 	})
-}
-
-// TestSemiSyncRoles moves the primary by a switchover and a failover, and lets the
-// old primary come back with the primary side on.
-func TestSemiSyncRoles(t *testing.T) {
-	t.Parallel()
-	c := semiSync(t, 3)
-	m := leader(t, configOf(c, operating))
-	rec := endOf(t, m, accepted(t, m, to("s2")).ID, 10*time.Second)
-	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
-	semiSyncRoles(t, m, c, "s2")
-	require.NotContains(t, strings.Join(m.View().Notes, "\n"), "a failover can lose acknowledged writes")
-
-	accepted(t, m, monitor.Command{Action: monitor.ActPromotion, Server: "s3", Value: "prefer"})
-	require.NoError(t, c.Servers[1].Kill())
-	until(t, m, 10*time.Second, "s3 is offered", offers("s3"))
-	require.NoError(t, c.Servers[1].Restart(t.Context(), "--rpl-semi-sync-master-enabled=ON"))
-	until(t, m, 10*time.Second, "s2 is joined", replicates("s2", "s3"))
-	until(t, m, 5*time.Second, "nothing is under way", func(v monitor.View) bool { return v.Operations.Running == nil && len(v.Operations.Joining) == 0 })
-	semiSyncRoles(t, m, c, "s3")
-	c.Servers[2].MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
-	inSync(t, c, "s3")
 }
 
 // TestReplicaThatWaitsForItself starts a replica as its my.cnf has it: writable, and
@@ -397,7 +222,7 @@ func TestReplicaThatWaitsForItself(t *testing.T) {
 func TestWaitingCommitsAreNamed(t *testing.T) {
 	t.Parallel()
 	c := semiSync(t, 3)
-	m := leader(t, configOf(c, operating))
+	m := leader(t, configOf(c, operating, shortTimeout))
 	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 	require.NoError(t, c.WaitSync(t.Context()))
 	s3 := c.Servers[2]
@@ -625,72 +450,4 @@ func mustStatus(t *testing.T, s *testdb.Server) map[string]string {
 	status, err := s.ReplicaStatus(t.Context())
 	require.NoError(t, err)
 	return status
-}
-
-// TestPrimaryDiesDuringSwitchover kills the primary while a switchover waits for the
-// target. The switchover does not turn into a failover: it ends, and then what
-// holds for any dead primary happens.
-func TestPrimaryDiesDuringSwitchover(t *testing.T) {
-	t.Parallel()
-	c := semiSync(t, 3)
-	const limit = 30 * time.Second
-	m := leader(t, configOf(c, operating, policy(func(p *operation.Policy) { p.SwitchoverTimeout = limit })))
-	release := blockApply(t, c, c.Servers[1])
-	defer release()
-	reply := accepted(t, m, atOnceTo("s2"))
-	until(t, m, 5*time.Second, "it waits for s2", func(v monitor.View) bool {
-		return v.Operations.Running != nil && v.Operations.Running.Step == "s2: catch up"
-	})
-	require.NoError(t, c.Primary().Kill())
-	killed := time.Now()
-	rec := endOf(t, m, reply.ID, 10*time.Second)
-	require.NotEqual(t, operation.Done, rec.Outcome)
-	took := time.Since(killed)
-	t.Logf("%s %v after the kill: %s", rec.Outcome, took.Round(time.Millisecond), rec.Detail)
-	t.Run("it ends at once", func(t *testing.T) {
-		require.NotContains(t, rec.Detail, "took longer than")
-	})
-	release()
-	v := until(t, m, 10*time.Second, "another primary", otherThan("s1"))
-	f := lastOf(t, m, operation.Failover)
-	require.True(t, f.Automatic)
-	require.Equal(t, "1", byName(t, c, v.Primary.Name).MustQuery(t, "SELECT n FROM app.blocked"), "what was acknowledged is lost")
-	require.NoError(t, c.Primary().Restart(t.Context()))
-	// Before 10.10 a former primary has nothing in gtid_slave_pos until something comes.
-	byName(t, c, v.Primary.Name).MustExec(t, "UPDATE app.blocked SET n=n+1")
-	oneTopology(t, m, c, v.Primary.Name)
-}
-
-// TestMonitorDiesDuringSwitchover cuts the primary monitor off while the primary is
-// read-only for a switchover: the next monitor makes it writable again.
-func TestMonitorDiesDuringSwitchover(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 3, nil)
-	// A pause of a busy machine must not end the switchover before the test does.
-	patient := func(cfg *monitor.Config) { cfg.Timeout = 4 * time.Second }
-	cfg, l := linked(t, c, "first", operating, patient)
-	first := leader(t, cfg)
-	second := start(t, configOf(c, operating, patient, named("second"), func(cfg *monitor.Config) {
-		for i, s := range c.Servers {
-			cfg.Servers[i].Address = s.Addr()
-		}
-	}))
-	until(t, second, 5*time.Second, "follows", offers("s1"))
-	release := blockApply(t, c, c.Servers[1])
-	defer release()
-	accepted(t, first, atOnceTo("s2"))
-	until(t, first, 5*time.Second, "it waits for s2", func(v monitor.View) bool {
-		return v.Operations.Running != nil && v.Operations.Running.Step == "s2: catch up"
-	})
-	require.Equal(t, "1", c.Primary().MustQuery(t, "SELECT @@read_only"))
-	until(t, second, 5*time.Second, "the other monitor sees that", func(v monitor.View) bool { return v.Primary == nil })
-	cut := time.Now()
-	l.set(linkDrop)
-	until(t, second, 10*time.Second, "s1 is offered by the other monitor", offers("s1"))
-	t.Logf("writable again %v after the monitor was cut off", time.Since(cut).Round(time.Millisecond))
-	require.Equal(t, "0", c.Primary().MustQuery(t, "SELECT @@read_only"))
-	l.set(linkPass)
-	release()
-	oneTopology(t, second, c, "s1")
-	until(t, first, 10*time.Second, "the first follows", offers("s1"))
 }

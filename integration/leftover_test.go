@@ -23,14 +23,14 @@ func TestTransactionsLeftOnTheFormerPrimary(t *testing.T) {
 			var c *testdb.Cluster
 			change := func(*monitor.Config) {}
 			if x.mysql {
-				c, change = mysqlCluster(t, 3), slower
+				c, change = preparedMySQL(t, 3), slower
 			} else {
-				c = semiSync(t, 3)
+				c = prepared(t, 3)
 			}
 			s1 := c.Primary()
 			s1.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY, n INT)", "INSERT INTO app.t VALUES (1,0),(2,0)")
 			require.NoError(t, c.WaitSync(t.Context()))
-			m := leader(t, configOf(c, operating, change))
+			m := leader(t, configOf(c, asInit(t), change))
 			mustConnect(t, s1, testdb.AppUser).run("BEGIN", "SELECT * FROM app.t WHERE id=1 FOR UPDATE")
 			mustConnect(t, s1, testdb.AppUser).run("BEGIN", "UPDATE app.t SET n=1 WHERE id=2")
 			if x.frozen {

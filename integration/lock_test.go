@@ -197,10 +197,10 @@ func TestFailoverFreesAcknowledger(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := semiSync(t, 3)
+			c := prepared(t, 3)
 			c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY, v INT)", "INSERT INTO app.t VALUES (1,1)")
 			require.NoError(t, c.WaitSync(t.Context()))
-			m := leader(t, configOf(c, operating, slower))
+			m := leader(t, configOf(c, asInit(t), slower))
 			backup := mustConnect(t, c.Servers[2], testdb.RootUser)
 			backup.exec("BEGIN", x.lock)
 			c.Primary().MustExec(t, x.change)

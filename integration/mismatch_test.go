@@ -32,23 +32,3 @@ func TestOtherConfiguration(t *testing.T) {
 	b := start(t, configOf(c))
 	require.Empty(t, until(t, b, 5*time.Second, "b follows", offers("s1")).Faults)
 }
-
-// TestRestartedServerIsNotStolen restarts a server: the secondary must not take
-// the lock that the restart frees.
-func TestRestartedServerIsNotStolen(t *testing.T) {
-	t.Parallel()
-	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{})
-	a := start(t, configOf(c, func(c *monitor.Config) { c.Name = "a" }))
-	until(t, a, 10*time.Second, "a is primary", func(v monitor.View) bool { return v.Monitor.Role == election.Primary })
-	b := start(t, configOf(c, func(c *monitor.Config) { c.Name = "b" }))
-	until(t, b, 5*time.Second, "b follows", offers("s1"))
-	require.NoError(t, c.Servers[2].Stop(t.Context()))
-	require.NoError(t, c.Servers[2].Restart(t.Context()))
-	deadline := time.Now().Add(2 * time.Second)
-	for time.Now().Before(deadline) {
-		require.Zero(t, b.View().Monitor.Majority.Held)
-		require.Equal(t, election.Primary, a.View().Monitor.Role)
-		time.Sleep(5 * time.Millisecond)
-	}
-	until(t, a, 5*time.Second, "a has all three again", func(v monitor.View) bool { return v.Monitor.Majority.Held == 3 })
-}

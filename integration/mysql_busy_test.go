@@ -50,10 +50,10 @@ func TestMySQLBusyReplica(t *testing.T) {
 // switchover begins beside it.
 func TestMySQLPreparedTransaction(t *testing.T) {
 	t.Parallel()
-	c := mysqlCluster(t, 2)
+	c := preparedMySQL(t, 2)
 	s1 := c.Servers[0]
 	s1.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
-	m := leader(t, configOf(c, operating, slower, quorum(election.MajorityOfRunning)))
+	m := leader(t, configOf(c, asInit(t), slower, quorum(election.MajorityOfRunning)))
 	client := mustConnect(t, s1, testdb.AppUser)
 	client.run("XA START 'a'", "INSERT INTO app.t VALUES (1)", "XA END 'a'", "XA PREPARE 'a'")
 	refusedAs(t, m, to("s2"), "prepared", "transactions are prepared on s1 (XA; 1 of them)")
@@ -77,11 +77,9 @@ func TestMySQLTransactionOfTheServerItself(t *testing.T) {
 	client := mustConnect(t, s1, testdb.AppUser)
 	client.run("XA START 'a'", "INSERT INTO app.t VALUES (1)", "XA END 'a'", "XA PREPARE 'a'", "XA COMMIT 'a'")
 	client.close()
-	for end := time.Now().Add(20 * time.Second); s1.MustQuery(t, "SELECT COUNT(*) FROM information_schema.INNODB_TRX WHERE trx_mysql_thread_id=0 AND trx_state='LOCK WAIT'") != "1"; time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Skip("SKIPPED: the server has begun no transaction of its own")
-		}
-	}
+	require.Eventually(t, func() bool { // INNODB_TRX is refreshed only after 100 ms without a read
+		return s1.MustQuery(t, "SELECT COUNT(*) FROM information_schema.INNODB_TRX WHERE trx_mysql_thread_id=0 AND trx_state='LOCK WAIT'") == "1"
+	}, time.Minute, 250*time.Millisecond, "the server has begun no transaction of its own")
 	plan := to("s2")
 	plan.DryRun = true
 	accepted(t, m, plan)

@@ -38,11 +38,8 @@ func mysqlClusterWith(t testing.TB, n int, args ...string) *testdb.Cluster {
 	return c
 }
 
-// slower gives MySQL servers, which write to disk for every change of a replication
-// channel, time to answer on a machine that is busy.
-func slower(cfg *monitor.Config) {
-	cfg.Interval, cfg.Timeout = 400*time.Millisecond, 1800*time.Millisecond
-}
+// slower halves the rate of probes, which leaves more of the processor to the servers.
+func slower(cfg *monitor.Config) { cfg.Interval, cfg.Timeout = 2*fastInterval, fastTimeout }
 
 // sealed checks that every server but the primary has super_read_only, and no
 // transaction of its own but what it wrote as the primary before.
@@ -133,8 +130,8 @@ func TestMySQLCluster(t *testing.T) {
 // not been acknowledged for it may keep, and is then named and not joined.
 func TestMySQLFailoverUnderLoad(t *testing.T) {
 	t.Parallel()
-	c := mysqlCluster(t, 3)
-	m := start(t, configOf(c, operating, slower))
+	c := preparedMySQL(t, 3)
+	m := start(t, configOf(c, asInit(t), slower))
 	until(t, m, 20*time.Second, "settles", settled)
 	w := writing(t, c, m)
 	require.NoError(t, c.Servers[0].Kill())
@@ -164,8 +161,8 @@ func TestMySQLFailoverUnderLoad(t *testing.T) {
 // keeps the connections of its replicas for up to 10 s, which is less than the locks take.
 func TestMySQLStopped(t *testing.T) {
 	t.Parallel()
-	c := mysqlCluster(t, 3)
-	m := start(t, configOf(c, operating, func(cfg *monitor.Config) { cfg.Interval, cfg.Timeout = 2*time.Second, 3*time.Second }))
+	c := preparedMySQL(t, 3)
+	m := start(t, configOf(c, asInit(t), func(cfg *monitor.Config) { cfg.Interval, cfg.Timeout = 2*time.Second, 3*time.Second }))
 	until(t, m, 20*time.Second, "settles", settled)
 	w := writing(t, c, m)
 	began := time.Now()

@@ -22,7 +22,7 @@ func otherThan(name string) func(monitor.View) bool {
 // open: it is replaced when its locks must be gone, and the majority never goes.
 func TestFailoverHungPrimary(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
+	c := prepared(t, 3)
 	m := start(t, configOf(c, operating))
 	until(t, m, 10*time.Second, "settles", settled)
 	w := writing(t, c, m)
@@ -76,11 +76,11 @@ func inSyncExcept(t testing.TB, c *testdb.Cluster, primary string, except int) {
 // the same instant: the other monitor saw that the locks were let go, and acts.
 func TestFailoverMonitorAndPrimaryKilled(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
-	cfg, l := linked(t, c, "first", operating)
+	c := prepared(t, 3)
+	cfg, l := linked(t, c, "first", asInit(t))
 	first := start(t, cfg)
 	until(t, first, 10*time.Second, "settles", settled)
-	second := start(t, configOf(c, operating, named("second")))
+	second := start(t, configOf(c, asInit(t), named("second")))
 	until(t, second, 5*time.Second, "follows", func(v monitor.View) bool { return offers("s1")(v) && v.Tick > 3 })
 	w := writing(t, c, second)
 
@@ -100,9 +100,9 @@ func TestFailoverMonitorAndPrimaryKilled(t *testing.T) {
 // go on receiving, and the primary keeps its place.
 func TestNoFailoverWhilePrimaryFeedsReplicas(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
+	c := prepared(t, 3)
 	l := newLink(t)
-	m := start(t, configOf(c, operating, func(cfg *monitor.Config) {
+	m := start(t, configOf(c, asInit(t), func(cfg *monitor.Config) {
 		cfg.Servers[0].Address = l.to(t, cfg.Servers[0].Address)
 		cfg.Servers[0].PrivateAddress = c.Servers[0].Addr()
 	}))
@@ -124,7 +124,7 @@ func TestNoFailoverWhilePrimaryFeedsReplicas(t *testing.T) {
 // TestPartition leaves the primary with one monitor on the minority side.
 func TestPartition(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
+	c := prepared(t, 3)
 	p := c.Servers[0]
 	// The replicas reach the primary through a link of their own.
 	replication := newLink(t)

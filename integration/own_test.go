@@ -175,7 +175,7 @@ func TestReplicaThatNeedsPurgedLogs(t *testing.T) {
 			s1, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
 			s1.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 			require.NoError(t, c.WaitSync(t.Context()))
-			s3.MustExec(t, "STOP SLAVE", "CHANGE MASTER TO MASTER_DELAY=12", "START SLAVE")
+			s3.MustExec(t, "STOP SLAVE", "CHANGE MASTER TO MASTER_DELAY=20", "START SLAVE")
 			for range 3 {
 				s1.MustExec(t, "INSERT INTO app.t SELECT COUNT(*) FROM app.t")
 				require.NoError(t, c.WaitSync(t.Context(), s2))
@@ -248,7 +248,7 @@ func TestBusyReplicaHoldsNobody(t *testing.T) {
 	require.Eventually(t, func() bool { return strings.Contains(mustStatus(t, s3)["Slave_SQL_Running_State"], "metadata lock") }, time.Minute, 10*time.Millisecond)
 	require.NoError(t, s1.Kill())
 	until(t, m, 20*time.Second, "s2 is offered", offers("s2"))
-	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(m.Timing().Lease + 2*time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		require.True(t, offers("s2")(m.View()), m.View().Reason)
 	}
 	dump.close()

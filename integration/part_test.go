@@ -86,7 +86,7 @@ func TestPromotionThatHangs(t *testing.T) {
 	c := operated(t, 3, nil)
 	s2 := c.Servers[1]
 	release := blockApply(t, c, s2)
-	m := leader(t, configOf(c, operating, policy(trusted), policy(func(p *operation.Policy) { p.RelayLog = operation.RelayLogProceed }),
+	m := leader(t, configOf(c, operating, shortTimeout, policy(trusted), policy(func(p *operation.Policy) { p.RelayLog = operation.RelayLogProceed }),
 		func(cfg *monitor.Config) { cfg.Servers[2].Promotion = topology.MustNot }))
 	require.NoError(t, c.Primary().Kill())
 	hangs := func() bool {

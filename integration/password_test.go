@@ -136,7 +136,7 @@ func letInNoMore(t *testing.T, c *testdb.Cluster) {
 
 func TestAccountLetInNoMore(t *testing.T) {
 	t.Parallel()
-	letInNoMore(t, semiSync(t, 2))
+	letInNoMore(t, prepared(t, 2))
 }
 
 func TestMySQLAccountLetInNoMore(t *testing.T) {

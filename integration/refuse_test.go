@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
-	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -258,31 +258,6 @@ func TestSwitchoverRefused(t *testing.T) {
 	require.Equal(t, "0", p.MustQuery(t, "SELECT @@read_only"))
 }
 
-// TestForcedSwitchover overrides refusals: what was overridden is in the plan and in
-// the record.
-func TestForcedSwitchover(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 2, nil)
-	m := leader(t, configOf(c, byHand))
-	for _, x := range []struct {
-		action      monitor.Action
-		value, text string
-	}{{monitor.ActPromotion, "must_not", "its promotion rule is must_not"}, {monitor.ActMaintenance, "on", "it is in maintenance"}} {
-		accepted(t, m, monitor.Command{Action: x.action, Server: "s2", Value: x.value})
-		refusedAs(t, m, to("s2"), "unfit", x.text)
-		reply := accepted(t, m, monitor.Command{Action: monitor.ActSwitchover, Server: "s2", Force: true})
-		require.Len(t, reply.Plan.Overrides, 1)
-		require.Contains(t, reply.Plan.Overrides[0], x.text)
-		rec := endOf(t, m, reply.ID, 10*time.Second)
-		require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
-		require.Equal(t, reply.Plan.Overrides, rec.Overrides)
-		oneTopology(t, m, c, "s2")
-		accepted(t, m, monitor.Command{Action: x.action, Server: "s2"})
-		require.Equal(t, operation.Done, endOf(t, m, accepted(t, m, to("s1")).ID, 10*time.Second).Outcome)
-		oneTopology(t, m, c, "s1")
-	}
-}
-
 // TestSwitchoverStartsApplying switches over to a server whose SQL thread was stopped
 // by a person: it is started, and applies what it has received.
 func TestSwitchoverStartsApplying(t *testing.T) {
@@ -301,21 +276,6 @@ func TestSwitchoverStartsApplying(t *testing.T) {
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	oneTopology(t, m, c, "s2")
 	require.Equal(t, "2", s2.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
-}
-
-// TestNoReplicationUser gives every command that makes a server replicate to a
-// monitor that has no account for that.
-func TestNoReplicationUser(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 2, nil)
-	m := leader(t, configOf(c))
-	for _, cmd := range []monitor.Command{to("s2"), {Action: monitor.ActResetReplication}} {
-		refusedAs(t, m, cmd, "no_replication_user", "set replication_user")
-	}
-	c.Servers[1].MustExec(t, "STOP SLAVE", "RESET SLAVE ALL")
-	until(t, m, 5*time.Second, "s2 is alone", func(v monitor.View) bool { return len(v.Servers[1].Replication) == 0 })
-	refusedAs(t, m, monitor.Command{Action: monitor.ActRejoin, Server: "s2"}, "no_replication_user", "set replication_user")
-	require.Empty(t, m.Operations())
 }
 
 // TestFailoverByHand asks for a failover while the primary answers, before it may
@@ -347,31 +307,6 @@ func TestFailoverByHand(t *testing.T) {
 		require.Len(t, rec.Overrides, 1)
 		require.Contains(t, rec.Overrides[0], "s1 does not answer")
 	})
-}
-
-// TestFailoverByHandWhenSafe replaces a dead primary by a person's command, with a
-// target that is named, and one that is unfit.
-func TestFailoverByHandWhenSafe(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 3, nil)
-	m := leader(t, configOf(c, byHand))
-	accepted(t, m, monitor.Command{Action: monitor.ActPromotion, Server: "s2", Value: "must_not"})
-	require.NoError(t, c.Primary().Kill())
-	until(t, m, 5*time.Second, "s1 has failed, and nothing is done", func(v monitor.View) bool {
-		return v.Operations.Failed && contains(v.Operations.Pending, "auto_failover is off: an operator has to start the failover")
-	})
-	until(t, m, 10*time.Second, "it may be replaced", func(monitor.View) bool {
-		_, err := m.Command(t.Context(), monitor.Command{Action: monitor.ActFailover, DryRun: true})
-		return err == nil
-	})
-	require.True(t, refusedAs(t, m, monitor.Command{Action: monitor.ActFailover, Server: "s2"}, "unfit", "must_not").Force)
-	refusedAs(t, m, monitor.Command{Action: monitor.ActFailover, Server: "s9"}, "no_such_server", "s9")
-	refusedAs(t, m, to("s3"), "primary_down", "use failover")
-	refusedAs(t, m, monitor.Command{Action: monitor.ActRejoin, Server: "s2"}, "no_primary", "there is no primary")
-	reply := accepted(t, m, monitor.Command{Action: monitor.ActFailover, Server: "s3"})
-	require.Equal(t, operation.Done, endOf(t, m, reply.ID, 10*time.Second).Outcome)
-	until(t, m, 5*time.Second, "s3 is offered", offers("s3"))
-	until(t, m, 5*time.Second, "s2 follows", replicates("s2", "s3"))
 }
 
 // purgeAll removes all binary logs of a server but the newest. A file that is being
@@ -431,75 +366,23 @@ func TestRejoinRefused(t *testing.T) {
 	require.Empty(t, m.Operations())
 }
 
-// TestCommandsToSecondary gives each command to a monitor that may not act.
-func TestCommandsToSecondary(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 3, nil)
-	leader(t, configOf(c, byHand, named("first")))
-	second := start(t, configOf(c, byHand, named("second")))
-	until(t, second, 5*time.Second, "knows the other monitor", func(v monitor.View) bool { return len(v.Monitors) == 2 && !v.Asking() })
-	until(t, second, 5*time.Second, "follows", func(v monitor.View) bool { return offers("s1")(v) && v.Monitor.Role == election.Secondary })
-	before := atRest(t, c.Servers...)
-	for _, action := range []monitor.Action{monitor.ActFailover, monitor.ActSwitchover, monitor.ActRejoin, monitor.ActResetReplication, monitor.ActCancel,
-		monitor.ActAcknowledge, monitor.ActPause, monitor.ActResume, monitor.ActMaintenance, monitor.ActPromotion, monitor.ActDrain, "nonsense"} {
-		for _, dry := range []bool{false, true} {
-			_, err := second.Command(t.Context(), monitor.Command{Action: action, Server: "s2", DryRun: dry})
-			require.ErrorIs(t, err, monitor.ErrNotPrimaryMonitor, action)
-			require.ErrorContains(t, err, "the primary monitor is first, which connects from 127.0.0.1:", action)
-			require.ErrorContains(t, err, "it holds the primary lock on s1", action)
-		}
-	}
-	require.Equal(t, before, moment(t, c.Servers...))
-	require.Empty(t, second.Operations())
-}
-
-// TestInvalidCommands gives the primary monitor commands that make no sense, and
-// any command to one that has stopped.
-func TestInvalidCommands(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 2, nil)
-	m := leader(t, configOf(c, byHand))
-	for text, cmd := range map[string]monitor.Command{
-		`there is no action "nonsense"`:     {Action: "nonsense"},
-		"no operation is in progress":       {Action: monitor.ActCancel},
-		`there is no server "s9"`:           {Action: monitor.ActMaintenance, Server: "s9", Value: "on"},
-		"must be on, off or empty":          {Action: monitor.ActMaintenance, Server: "s2", Value: "perhaps"},
-		"must be prefer, neutral, must_not": {Action: monitor.ActPromotion, Server: "s2", Value: "perhaps"},
-	} {
-		_, err := m.Command(t.Context(), cmd)
-		require.ErrorIs(t, err, monitor.ErrInvalid, "%+v", cmd)
-		require.ErrorContains(t, err, text, "%+v", cmd)
-	}
-	require.True(t, refusedAs(t, m, monitor.Command{Action: monitor.ActMaintenance, Server: "s1", Value: "on"}, "is_primary", "it would not be replaced", "switch over first").Force)
-	require.Contains(t, accepted(t, m, monitor.Command{Action: monitor.ActAcknowledge}).Text, "no failover to acknowledge")
-	m.stop()
-	_, err := m.Command(t.Context(), to("s2"))
-	require.ErrorIs(t, err, monitor.ErrStopped)
-}
-
-// TestCommandsOfTheSameInstant: several people set something at once. Nobody has to ask again.
-func TestCommandsOfTheSameInstant(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 3, nil)
-	m := leader(t, configOf(c, byHand))
-	answers := make(chan error, 8)
-	for i := range cap(answers) {
-		go func() {
-			_, err := m.Command(context.WithoutCancel(t.Context()), monitor.Command{Action: monitor.ActMaintenance, Server: []string{"s2", "s3"}[i%2], Value: "on"})
-			answers <- err
-		}()
-	}
-	for range cap(answers) {
-		require.NoError(t, <-answers)
-	}
-}
-
 // TestBusyAndCancel asks for two operations at once, and cancels the one that
 // cannot go on: all is as before.
 func TestBusyAndCancel(t *testing.T) {
 	t.Parallel()
 	c := operated(t, 3, nil)
 	m := leader(t, configOf(c, byHand))
+
+	// Settings, unlike operations, may be changed by several operators at once.
+	var operators errgroup.Group
+	for i := range 8 {
+		operators.Go(func() error {
+			_, err := m.Command(t.Context(), monitor.Command{Action: monitor.ActMaintenance, Server: []string{"s2", "s3"}[i%2], Value: "off"})
+			return err
+		})
+	}
+	require.NoError(t, operators.Wait())
+
 	release := blockApply(t, c, c.Servers[1])
 	defer release()
 

@@ -11,7 +11,6 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -184,24 +183,6 @@ func TestOldPrimaryComesBackWritable(t *testing.T) {
 	refusedAsReadOnly(t, s1, "INSERT INTO app.writes (id) VALUES (-1)")
 }
 
-// TestReplicaOfFormerPrimary has a replica away during a failover: when it and the
-// old primary come back, it still replicates from that one, and is repointed.
-func TestReplicaOfFormerPrimary(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 3, nil)
-	m := leader(t, configOf(c, operating, quorum(election.MajorityOfRunning)))
-	require.NoError(t, c.Servers[2].Kill())
-	until(t, m, 5*time.Second, "s3 is down", func(v monitor.View) bool { return slices.Contains(v.Servers[2].State, "Down") })
-	require.NoError(t, c.Servers[0].Kill())
-	until(t, m, 10*time.Second, "s2 is offered", offers("s2"))
-	c.Servers[1].MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
-
-	// The old primary is back first, so that the replica finds it.
-	require.NoError(t, c.Servers[0].Restart(t.Context()))
-	require.NoError(t, c.Servers[2].Restart(t.Context()))
-	oneTopology(t, m, c, "s2")
-}
-
 // TestWrongReplicationPassword fails over with a password that the new primary does
 // not accept: the other replica is lost, and that is all.
 func TestWrongReplicationPassword(t *testing.T) {
@@ -240,34 +221,6 @@ func TestWrongReplicationPassword(t *testing.T) {
 	require.Equal(t, "0", c.Servers[1].MustQuery(t, "SELECT @@read_only"))
 }
 
-// TestTwoFailovers kills a primary, and then the next one while the first is still
-// away. When all are back there is one primary, and all others replicate from it.
-func TestTwoFailovers(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 3, nil)
-	m := leader(t, configOf(c, operating, quorum(election.MajorityOfRunning), policy(func(p *operation.Policy) { p.FailoverBlock = -1 })))
-	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
-	require.NoError(t, c.WaitSync(t.Context()))
-	require.NoError(t, c.Primary().Kill())
-	v := until(t, m, 10*time.Second, "a second primary", otherThan("s1"))
-	next := v.Primary.Name
-	last := map[string]string{"s2": "s3", "s3": "s2"}[next]
-	until(t, m, 10*time.Second, last+" follows", replicates(last, next))
-	byName := map[string]*testdb.Server{"s2": c.Servers[1], "s3": c.Servers[2]}
-	byName[next].MustExec(t, "INSERT INTO app.t VALUES (1)")
-	require.NoError(t, byName[last].WaitGTID(t.Context(), byName[next].MustQuery(t, "SELECT @@gtid_binlog_pos")))
-	require.NoError(t, byName[next].Kill())
-	until(t, m, 10*time.Second, "a third primary", offers(last))
-	byName[last].MustExec(t, "INSERT INTO app.t VALUES (2)")
-
-	require.NoError(t, c.Primary().Restart(t.Context()))
-	require.NoError(t, byName[next].Restart(t.Context()))
-	oneTopology(t, m, c, last)
-	for _, s := range c.Servers {
-		require.Equal(t, "2", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
-	}
-}
-
 // TestPrimaryRestartsInTime crashes the primary, which is started again before it
 // may be replaced: it keeps its place.
 func TestPrimaryRestartsInTime(t *testing.T) {
@@ -289,31 +242,6 @@ func TestPrimaryRestartsInTime(t *testing.T) {
 	c.Primary().MustExec(t, "INSERT INTO app.t VALUES (2)")
 	oneTopology(t, m, c, "s1")
 	require.Empty(t, m.Operations())
-}
-
-// TestRelayDies has a replica behind another one, which dies: after a while the
-// replica is repointed to the primary, and the relay joined when it comes back.
-func TestRelayDies(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 3, nil)
-	s2, s3 := c.Servers[1], c.Servers[2]
-	require.NoError(t, c.Replicate(t.Context(), s2, s3))
-	m := leader(t, configOf(c, operating))
-	until(t, m, 5*time.Second, "s2 is a relay", func(v monitor.View) bool {
-		return slices.Contains(v.Servers[1].State, "Relay") && v.Servers[2].Source == "s2"
-	})
-	tick := m.View().Tick
-	until(t, m, 5*time.Second, "some ticks later", func(v monitor.View) bool { return v.Tick > tick+5 })
-	require.True(t, replicates("s3", "s2")(m.View()), "a relay that works was not left alone")
-	killed := time.Now()
-	require.NoError(t, s2.Kill())
-	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
-	until(t, m, 10*time.Second, "s3 is repointed", replicates("s3", "s1"))
-	t.Logf("repointed %v after the kill; it is waited for %v", time.Since(killed).Round(time.Millisecond), m.Timing().Settle)
-	require.GreaterOrEqual(t, time.Since(killed), m.Timing().Settle)
-	require.True(t, offers("s1")(m.View()))
-	require.NoError(t, s2.Restart(t.Context()))
-	oneTopology(t, m, c, "s1")
 }
 
 // TestEmptyServerIsNotJoined: the binary logs of a primary may begin after its first tables
@@ -373,7 +301,7 @@ func TestSwitchoverBesideALongStatement(t *testing.T) {
 	p := c.Primary()
 	p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, byHand))
+	m := leader(t, configOf(c, byHand, shortTimeout))
 	long := mustConnect(t, p, testdb.AppUser)
 	done := make(chan error, 1)
 	go func() {

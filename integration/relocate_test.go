@@ -45,32 +45,6 @@ func TestRelocateUnderLoad(t *testing.T) {
 	}
 }
 
-// TestRelocateBelowAFormerPrimary: auto_rejoin otherwise takes replicas away from such a server.
-func TestRelocateBelowAFormerPrimary(t *testing.T) {
-	t.Parallel()
-	c := semiSync(t, 3)
-	c.Primary().MustExec(t, testdb.WriterTable(""))
-	require.NoError(t, c.WaitSync(t.Context()))
-	m := start(t, configOf(c, operating))
-	until(t, m, 5*time.Second, "the monitor settles", settled)
-	require.NoError(t, c.Primary().Kill())
-	until(t, m, 10*time.Second, "the failover", offers("s2"))
-	require.NoError(t, c.Primary().Restart(t.Context()))
-	oneTopology(t, m, c, "s2")
-	endOf(t, m, lastOf(t, m, operation.Rejoin).ID, 10*time.Second)
-
-	done(t, m, relocate("s3", "s1"))
-	movedBack := func(v monitor.View) bool { return !replicates("s3", "s1")(v) }
-	never(t, m, 5*fastInterval, "s3 was moved back", movedBack)
-	m.stop()
-	m = start(t, configOf(c, operating))
-	until(t, m, 5*time.Second, "the next monitor settles", settled)
-	never(t, m, 5*fastInterval, "the next monitor moved s3 back", movedBack)
-
-	require.NoError(t, c.Primary().Kill())
-	until(t, m, 10*time.Second, "s3 leaves its dead relay", replicates("s3", "s2"))
-}
-
 func TestRelocateKeepsRelayLogAndAcknowledgements(t *testing.T) {
 	t.Parallel()
 	c := semiSync(t, 3)
@@ -105,7 +79,7 @@ func TestRelocateKeepsRelayLogAndAcknowledgements(t *testing.T) {
 
 func TestUnconfiguredReplicaIsReported(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
+	c := prepared(t, 3)
 	m := start(t, configOf(c, func(cfg *monitor.Config) { cfg.Servers = cfg.Servers[:2] }))
 	v := until(t, m, 5*time.Second, "s3 is reported", func(v monitor.View) bool {
 		return strings.Contains(strings.Join(v.Notes, "\n"), "s1 has a replica that is not in the configuration, server_id 3")

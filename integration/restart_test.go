@@ -36,21 +36,6 @@ func TestRestartedPrimaryBehindItsReplicas(t *testing.T) {
 	})
 }
 
-// TestRestartedPrimaryThatLostNothing is offered again.
-func TestRestartedPrimaryThatLostNothing(t *testing.T) {
-	t.Parallel()
-	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{})
-	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
-	require.NoError(t, c.WaitSync(t.Context()))
-	m := start(t, configOf(c))
-	until(t, m, 10*time.Second, "s1 is offered", offers("s1"))
-	time.Sleep(3 * time.Second)
-	require.NoError(t, c.Primary().Stop(t.Context()))
-	until(t, m, 10*time.Second, "nothing is offered", func(v monitor.View) bool { return v.Primary == nil })
-	require.NoError(t, c.Primary().Restart(t.Context()))
-	until(t, m, 10*time.Second, "s1 is offered again", offers("s1"))
-}
-
 // TestSemiSyncOfAPrimaryThatStartsAnew kills the primary in place: my.cnf makes it a replica,
 // read-only and without the primary side of semi-sync. It has both back when clients write again.
 func TestSemiSyncOfAPrimaryThatStartsAnew(t *testing.T) {

@@ -96,14 +96,22 @@ func TestStatementThatIsReadLate(t *testing.T) {
 func TestGuardAfterARestart(t *testing.T) {
 	t.Parallel()
 	s := testdb.NewCluster(t, 1, testdb.ClusterOptions{Server: testdb.Options{Operate: true}}).Primary()
-	require.NoError(t, s.Restart(t.Context()))
+	// A restarted server counts connection IDs from the start, so it can be brought to any high ID.
+	connectUntil := func(id uint64) *client {
+		for {
+			c := mustConnect(t, s, testdb.MonitorUser)
+			if c.id >= id {
+				return c
+			}
+			c.close()
+		}
+	}
+	connectUntil(50)
 	first := connectTo(t, s)
 	before := first.lead("s1")
+	time.Sleep(3 * time.Second) // a server's start time is known only to a second
 	require.NoError(t, s.Restart(t.Context()))
-	second := connectTo(t, s)
-	if second.lead("s1") != before {
-		t.Skip("the server gave another connection id")
-	}
+	require.Equal(t, before, connectUntil(before).lock(locks.DefaultServerLock).id)
 	o := first.one(backend.Action{Server: "s1", Kind: backend.Aside, SQL: "SET GLOBAL read_only=1", Limit: 2 * time.Second, Session: before})
 	require.ErrorIs(t, o.Err, backend.ErrNotHeld)
 	require.Equal(t, "0", s.MustQuery(t, "SELECT @@read_only"))
@@ -161,8 +169,8 @@ func TestAutocommitOff(t *testing.T) {
 // when the server has been stopped.
 func TestSocketOfAStoppedServer(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
-	m := leader(t, configOf(c, operating, func(cfg *monitor.Config) {
+	c := prepared(t, 3)
+	m := leader(t, configOf(c, asInit(t), func(cfg *monitor.Config) {
 		cfg.Servers[0].PrivateAddress, cfg.Servers[0].Address = cfg.Servers[0].Address, "unix:"+c.Servers[0].Socket()
 	}))
 	require.NoError(t, c.Servers[0].Stop(t.Context()))
@@ -174,8 +182,8 @@ func TestSocketOfAStoppedServer(t *testing.T) {
 func TestFullReplicas(t *testing.T) {
 	suite.Extended(t) // slow
 	t.Parallel()
-	c := semiSync(t, 3)
-	m := leader(t, configOf(c, operating, slower))
+	c := prepared(t, 3)
+	m := leader(t, configOf(c, asInit(t), slower))
 	fill := func(s *testdb.Server, user string) (n int) {
 		for {
 			db, err := sqlx.Open("mysql", s.DSN(user))

@@ -111,19 +111,6 @@ func TestPrimaryReturnsWithLess(t *testing.T) {
 	require.NotEqual(t, "s1", v.Primary.Name)
 }
 
-// TestPrimaryReturnsInTime restarts the primary within the delay: it keeps its place.
-func TestPrimaryReturnsInTime(t *testing.T) {
-	t.Parallel()
-	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{Operate: true}})
-	m := start(t, configOf(c, operating, policy(trusted), func(cfg *monitor.Config) { cfg.Policy.DeadPrimaryDelay = 20 * time.Second }))
-	until(t, m, 10*time.Second, "settles", settled)
-	require.NoError(t, c.Servers[0].Kill())
-	until(t, m, 5*time.Second, "it is missed", func(v monitor.View) bool { return v.Primary == nil && v.Operations.Failed })
-	require.NoError(t, c.Servers[0].Restart(t.Context()))
-	until(t, m, 10*time.Second, "it is offered again", offers("s1"))
-	require.Empty(t, m.Operations())
-}
-
 // TestWriteProbeWithoutReplica: after a failover nobody is left to acknowledge what the new primary
 // writes. That is no reason to give it up: the former one is joined to it when it is back.
 func TestWriteProbeWithoutReplica(t *testing.T) {
@@ -143,7 +130,7 @@ func TestWriteProbeWithoutReplica(t *testing.T) {
 		}()
 		time.Sleep(100 * time.Millisecond)
 	}
-	never(t, m, 8*time.Second, "s2 is given up", func(v monitor.View) bool { return !offers("s2")(v) }) // after more than two write probes
+	never(t, m, 5*m.Timing().Timeout, "s2 is given up", func(v monitor.View) bool { return !offers("s2")(v) }) // after more than two write probes
 	require.NoError(t, c.Servers[0].Restart(t.Context()))
 	oneTopology(t, m, c, "s2")
 	for range cap(committed) {

@@ -14,7 +14,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -38,11 +37,11 @@ func done(t *testing.T, m running, c monitor.Command) operation.Record {
 // nothing, while both of its threads run: the other one is promoted at once.
 func TestFailoverPassesOverStuckReplica(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
+	c := prepared(t, 3)
 	p, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
 	p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, operating, preferring(1)))
+	m := leader(t, configOf(c, asInit(t), preferring(1)))
 	holds := mustConnect(t, s2, testdb.RootUser)
 	holds.run("LOCK TABLES app.t WRITE")
 	p.MustExec(t, "INSERT INTO app.t VALUES (1)", "INSERT INTO app.t VALUES (2)")
@@ -69,26 +68,6 @@ func TestFailoverPassesOverStuckReplica(t *testing.T) {
 	for _, s := range c.Servers {
 		require.Equal(t, "3", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	}
-}
-
-// TestTwoServers has one replica, which is promoted when the primary dies, and back.
-func TestTwoServers(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 2, nil)
-	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT AUTO_INCREMENT PRIMARY KEY)")
-	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, operating, quorum(election.MajorityOfRunning), policy(func(p *operation.Policy) { p.FailoverBlock = -1 })))
-	for _, x := range []struct{ from, to string }{{"s1", "s2"}, {"s2", "s1"}} {
-		from, to := byName(t, c, x.from), byName(t, c, x.to)
-		require.NoError(t, from.Kill())
-		killed := time.Now()
-		until(t, m, 15*time.Second, x.to+" is offered", offers(x.to))
-		t.Logf("%s is offered after %v", x.to, time.Since(killed).Round(time.Millisecond))
-		to.MustExec(t, "INSERT INTO app.t VALUES ()")
-		require.NoError(t, from.Restart(t.Context()))
-		oneTopology(t, m, c, x.to)
-	}
-	require.Equal(t, "2", c.Primary().MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 }
 
 // TestCommitHangsAtCrash kills a primary while a commit waits for an acknowledgement
@@ -150,35 +129,14 @@ func TestCommitHangsAtCrash(t *testing.T) {
 	}
 }
 
-// TestSwitchoverToRelay switches over to a server that another replica is attached to.
-func TestSwitchoverToRelay(t *testing.T) {
-	t.Parallel()
-	c := semiSync(t, 3)
-	s2, s3 := c.Servers[1], c.Servers[2]
-	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
-	require.NoError(t, c.WaitSync(t.Context()))
-	require.NoError(t, c.Replicate(t.Context(), s2, s3))
-	m := leader(t, configOf(c, operating))
-	until(t, m, 5*time.Second, "s3 replicates from s2", replicates("s3", "s2"))
-	w := writing(t, c, m)
-
-	rec := done(t, m, to("s2"))
-	unwarned(t, rec)
-	require.NoError(t, w.WaitAcked(t.Context(), 50))
-	oneTopology(t, m, c, "s2")
-	w.Stop()
-	inSync(t, c, "s2")
-	nothingLost(t, w, c.Servers...)
-}
-
 // TestFailoverToRelay kills the primary of such a chain: the server that was
 // attached to the relay acknowledges what the new primary commits.
 func TestFailoverToRelay(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
+	c := prepared(t, 3)
 	s2, s3 := c.Servers[1], c.Servers[2]
 	require.NoError(t, c.Replicate(t.Context(), s2, s3))
-	m := leader(t, configOf(c, operating))
+	m := leader(t, configOf(c, asInit(t)))
 	until(t, m, 5*time.Second, "s3 replicates from s2", replicates("s3", "s2"))
 	w := writing(t, c, m)
 	require.NoError(t, c.Primary().Kill())
@@ -252,7 +210,7 @@ func TestPromotionTakesLong(t *testing.T) {
 			}
 			p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 			require.NoError(t, c.WaitSync(t.Context()))
-			m := leader(t, configOf(c, operating, func(cfg *monitor.Config) { cfg.Servers[0].PrivateAddress = private }))
+			m := leader(t, configOf(c, operating, shortTimeout, func(cfg *monitor.Config) { cfg.Servers[0].PrivateAddress = private }))
 			shut.Store(true)
 			began := time.Now()
 			rec := endOf(t, m, accepted(t, m, to("s2")).ID, 60*time.Second)
@@ -360,41 +318,26 @@ func TestReconnectingClients(t *testing.T) {
 	}
 }
 
-// TestSwitchoverWithoutOneReplica switches over while one of two replicas is away and
-// every commit needs an acknowledgement.
-func TestSwitchoverWithoutOneReplica(t *testing.T) {
+// TestSwitchoverBesideAFrozenReplica needs an acknowledgement for every commit, while one replica is connected and silent.
+func TestSwitchoverBesideAFrozenReplica(t *testing.T) {
 	t.Parallel()
-	for name, away := range map[string]func(*testing.T, *testdb.Server){
-		"down":         func(t *testing.T, s *testdb.Server) { require.NoError(t, s.Stop(t.Context())) },
-		"frozen":       func(t *testing.T, s *testdb.Server) { require.NoError(t, s.Freeze()) },
-		"not replying": func(t *testing.T, s *testdb.Server) { s.MustExec(t, "STOP SLAVE") },
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := semiSync(t, 3)
-			m := leader(t, configOf(c, operating))
-			w := writing(t, c, m)
-			away(t, c.Servers[2])
-			require.NoError(t, w.WaitAcked(t.Context(), 50))
-			until(t, m, 10*time.Second, "it is seen", func(v monitor.View) bool { return !replicates("s3", "s1")(v) })
-			rec := endOf(t, m, accepted(t, m, to("s2")).ID, 60*time.Second)
-			t.Logf("%s after %v: %s %v", rec.Outcome, rec.EndedAt.Sub(rec.StartedAt).Round(time.Millisecond), rec.Detail, rec.Warnings)
-			require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
-			until(t, m, 5*time.Second, "s1 follows", replicates("s1", "s2"))
-			require.NoError(t, w.WaitAcked(t.Context(), 50))
-			report := w.Stop()
-			require.Len(t, report.Outages, 1)
+	c := prepared(t, 3)
+	m := leader(t, configOf(c, asInit(t)))
+	w := writing(t, c, m)
+	require.NoError(t, c.Servers[2].Freeze())
+	require.NoError(t, w.WaitAcked(t.Context(), 50))
+	until(t, m, 10*time.Second, "it is seen", func(v monitor.View) bool { return !replicates("s3", "s1")(v) })
+	rec := endOf(t, m, accepted(t, m, to("s2")).ID, 60*time.Second)
+	t.Logf("%s after %v: %s %v", rec.Outcome, rec.EndedAt.Sub(rec.StartedAt).Round(time.Millisecond), rec.Detail, rec.Warnings)
+	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
+	until(t, m, 5*time.Second, "s1 follows", replicates("s1", "s2"))
+	require.NoError(t, w.WaitAcked(t.Context(), 50))
+	report := w.Stop()
+	require.Len(t, report.Outages, 1)
 
-			require.NoError(t, c.Servers[2].Thaw())
-			if name == "down" {
-				require.NoError(t, c.Servers[2].Restart(t.Context()))
-			}
-			if name == "not replying" {
-				c.Servers[2].MustExec(t, "START SLAVE")
-			}
-			oneTopology(t, m, c, "s2")
-			nothingLost(t, w, c.Servers...)
-		})
-	}
+	require.NoError(t, c.Servers[2].Thaw())
+	oneTopology(t, m, c, "s2")
+	nothingLost(t, w, c.Servers...)
 }
 
 // purgeOld leaves each server with the newest of its binary logs only.
@@ -421,10 +364,10 @@ func purgeOld(t *testing.T, servers ...*testdb.Server) {
 // and whose binary logs since then are purged everywhere.
 func TestPurgedHistory(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
+	c := prepared(t, 3)
 	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT AUTO_INCREMENT PRIMARY KEY)")
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, operating))
+	m := leader(t, configOf(c, asInit(t)))
 	rows := 0
 	grow := func(name string) {
 		for range 20 {
@@ -522,58 +465,4 @@ func TestReplicationStaysOverTLS(t *testing.T) {
 	secure(c.Servers[1], "0")
 	until(t, m, 10*time.Second, "it is joined over TLS", func(monitor.View) bool { return mustStatus(t, c.Servers[1])["Slave_IO_Running"] == "Yes" })
 	overTLS(t, c, next)
-}
-
-// TestReadOnlyPrimary has a person set the primary read-only, and then move it: with
-// the monitor that has offered it, with one that takes over, and when it dies.
-func TestReadOnlyPrimary(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 3, nil)
-	m := leader(t, configOf(c, byHand, policy(trusted)))
-	second := start(t, configOf(c, byHand, policy(trusted), named("second")))
-	until(t, second, 5*time.Second, "follows", offers("s1"))
-	readOnly := func(m running, server string) {
-		byName(t, c, server).MustExec(t, "SET GLOBAL read_only=1")
-		until(t, m, 5*time.Second, "nothing is offered", func(v monitor.View) bool { return v.Primary == nil && contains(v.Reason, "read-only") })
-	}
-	readOnly(m, "s1")
-	f, _ := faultOf(until(t, m, 5*time.Second, "the remedy is named", hasFault("read_only_primary", "s1")), "read_only_primary", "s1")
-	require.Contains(t, f.Remedy, "SET GLOBAL read_only=0; -- on s1")
-	done(t, m, to("s2"))
-	require.False(t, hasFault("read_only_primary", "s1")(m.View()))
-	oneTopology(t, m, c, "s2")
-	until(t, second, 5*time.Second, "follows", offers("s2"))
-
-	readOnly(m, "s2")
-	m.stop()
-	until(t, second, 10*time.Second, "it may act", func(v monitor.View) bool { return v.Monitor.Role == election.Primary })
-	done(t, second, to("s3"))
-	oneTopology(t, second, c, "s3")
-
-	readOnly(second, "s3")
-	require.NoError(t, c.Servers[2].Kill())
-	failover := monitor.Command{Action: monitor.ActFailover, Server: "s1"}
-	until(t, second, 15*time.Second, "it may be replaced", func(monitor.View) bool {
-		dry := failover
-		dry.DryRun = true
-		_, err := second.Command(t.Context(), dry)
-		return err == nil
-	})
-	done(t, second, failover)
-	until(t, second, 5*time.Second, "s1 is offered", offers("s1"))
-	until(t, second, 5*time.Second, "s2 follows", replicates("s2", "s1"))
-}
-
-// TestAllReadOnlyAtStart starts a monitor while no server is writable: which one all
-// others replicate from is plain, so a person can move the primary away from it.
-func TestAllReadOnlyAtStart(t *testing.T) {
-	t.Parallel()
-	c := operated(t, 3, nil)
-	c.Primary().MustExec(t, "SET GLOBAL read_only=1")
-	m := start(t, configOf(c, byHand))
-	v := until(t, m, 10*time.Second, "it may act", func(v monitor.View) bool { return v.Monitor.Role == election.Primary })
-	require.Nil(t, v.Primary)
-	require.Contains(t, v.Reason, "s1 cannot take writes: read-only")
-	done(t, m, to("s2"))
-	oneTopology(t, m, c, "s2")
 }

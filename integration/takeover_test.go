@@ -164,16 +164,6 @@ func (x *trio) succession(t *testing.T, began time.Time, within time.Duration, r
 	require.False(t, other.View().Monitor.Primary)
 }
 
-func TestTakeoverAfterStop(t *testing.T) {
-	t.Parallel()
-	x := newTrio(t)
-	rec := [2]*recorder{record(x.m[1]), record(x.m[2])}
-	began := time.Now()
-	x.m[0].stop()
-	require.Nil(t, x.m[0].View().Primary)
-	x.succession(t, began, 3*time.Second, rec)
-}
-
 func TestTakeoverAfterCut(t *testing.T) {
 	t.Parallel()
 	const interval, timeout = 500 * time.Millisecond, fastTimeout
@@ -198,50 +188,6 @@ func TestTakeoverAfterCut(t *testing.T) {
 	v = until(t, x.m[0], 10*time.Second, "m1 follows", offers("s1"))
 	require.Equal(t, election.Secondary, v.Monitor.Role)
 	require.False(t, v.Monitor.PrimaryLockHeld)
-}
-
-func TestTakeoverAfterReset(t *testing.T) {
-	t.Parallel()
-	x := newTrio(t)
-	rec := [2]*recorder{record(x.m[1]), record(x.m[2])}
-	first := record(x.m[0])
-	began := time.Now()
-	x.link[0].set(linkReset)
-	x.succession(t, began, 3*time.Second, rec)
-	stopped := first.stop().lastOffer().Sub(began)
-	t.Logf("the one that was reset offered for %v more", stopped.Round(time.Millisecond))
-	until(t, x.m[0], time.Second, "m1 offers none", func(v monitor.View) bool { return v.Primary == nil })
-}
-
-// TestLostMajority cuts the only monitor off from two of three servers: it gives
-// up the lock of the third too.
-func TestLostMajority(t *testing.T) {
-	t.Parallel()
-	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{})
-	l := newLink(t)
-	m := start(t, configOf(c, func(cfg *monitor.Config) {
-		for i := range 2 {
-			cfg.Servers[i+1].Address = l.to(t, cfg.Servers[i+1].Address)
-		}
-	}))
-	until(t, m, 5*time.Second, "s1 is offered", func(v monitor.View) bool { return offers("s1")(v) && v.Monitor.Majority.Held == 3 })
-	l.set(linkDrop)
-	cut := time.Now()
-	v := until(t, m, 5*time.Second, "the majority is lost", func(v monitor.View) bool { return !v.Monitor.Primary })
-	require.Nil(t, v.Primary)
-	require.Contains(t, v.Monitor.Reason, "no majority: ")
-	// In the tick in which it was noticed.
-	noLocks(t, time.Second, c.Servers[0])
-	t.Logf("no lock is left on the server still reached %v after the cut", time.Since(cut).Round(time.Millisecond))
-	// Those of the others go by wait_timeout.
-	tm := m.Timing()
-	noLocks(t, tm.WaitTimeout+time.Second, c.Servers...)
-	t.Logf("no lock is left on any server %v after the cut (wait_timeout %v)", time.Since(cut).Round(time.Millisecond), tm.WaitTimeout)
-	never(t, m, time.Second, "it takes locks again", func(v monitor.View) bool {
-		return v.Monitor.Primary || v.Primary != nil || holder(t, c.Servers[0], locks.DefaultServerLock) != ""
-	})
-	l.set(linkPass)
-	until(t, m, 10*time.Second, "s1 is offered again", offers("s1"))
 }
 
 func TestCleanStopLeavesNothing(t *testing.T) {

@@ -196,7 +196,7 @@ func TestWriteProbeOfAFullDisk(t *testing.T) {
 	const hung = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO='SHOW MASTER STATUS'"
 	before := c.Servers[0].MustQuery(t, hung)
 	require.Contains(t, []string{"2", "3"}, before, "the last commit can restart the count of failures once")
-	time.Sleep(15 * time.Second)
+	time.Sleep(8 * m.Timing().Timeout)
 	require.True(t, m.View().Operations.Failed)
 	require.Equal(t, before, c.Servers[0].MustQuery(t, hung))
 	require.NoError(t, unix.Mount("lockstep-test", dir, "tmpfs", unix.MS_REMOUNT, "size=64m"))

@@ -10,9 +10,9 @@ import (
 // The secondary's interval is longer than the test waits, so no regular tick can notice the switchover.
 func TestSwitchoverWakesSecondaries(t *testing.T) {
 	t.Parallel()
-	c := semiSync(t, 3)
-	a := leader(t, configOf(c, named("a"), operating))
-	b := start(t, configOf(c, named("b"), operating, at(time.Hour, time.Minute)))
+	c := prepared(t, 3)
+	a := leader(t, configOf(c, named("a"), asInit(t)))
+	b := start(t, configOf(c, named("b"), asInit(t), at(time.Hour, time.Minute)))
 	seen := until(t, a, 10*time.Second, "a finds b", func(v monitor.View) bool { return len(v.Monitors) == 2 })
 	until(t, a, 10*time.Second, "a has searched every server", func(v monitor.View) bool { return v.Tick > seen.Tick+5 })
 	accepted(t, a, monitor.Command{Action: monitor.ActSwitchover, Server: "s2"})

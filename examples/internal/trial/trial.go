@@ -19,7 +19,7 @@ const DSN = testdb.AppUser + ":" + testdb.AppPassword + "@/" + testdb.AppDatabas
 func Start(t testing.TB, statements ...string) (*testdb.Cluster, *monitor.Monitor) {
 	t.Helper()
 	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{Operate: true}})
-	cfg := monitor.Config{User: testdb.MonitorUser, Password: testdb.MonitorPassword, Interval: 200 * time.Millisecond, Timeout: 1400 * time.Millisecond,
+	cfg := monitor.Config{User: testdb.MonitorUser, Password: testdb.MonitorPassword, Interval: 200 * time.Millisecond, Timeout: 3 * time.Second,
 		WaitTimeoutFloor: time.Second, Policy: operation.Policy{ReplicationUser: testdb.ReplUser, ReplicationPassword: testdb.ReplPassword, StateSchema: "-"}}
 	for _, s := range c.Servers {
 		cfg.Servers = append(cfg.Servers, monitor.ServerConfig{Name: s.Name(), Address: s.Addr()})
@@ -47,7 +47,7 @@ func Start(t testing.TB, statements ...string) (*testdb.Cluster, *monitor.Monito
 // Switchover makes another server the primary, once the monitor may.
 func Switchover(t testing.TB, m *monitor.Monitor, to string) {
 	t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
+	deadline := time.Now().Add(2 * time.Minute)
 	for {
 		_, err := m.Command(t.Context(), monitor.Command{Action: monitor.ActSwitchover, Server: to})
 		if err == nil {

@@ -221,6 +221,23 @@ func TestReadOnlyPrimaryCanBeMoved(t *testing.T) {
 	}
 }
 
+func TestDeadReadOnlyPrimaryIsReplacedByCommand(t *testing.T) {
+	t.Parallel()
+	c := underPolicy(t, asPrepared, manualOnly)
+	old := c.servers[0]
+	old.readOnly, old.sealedAt = true, c.w.now
+	c.rest()
+	faults := c.leader().View().Faults
+	require.Len(t, faults, 1)
+	require.Contains(t, faults[0].Remedy, "SET GLOBAL read_only=0; -- on s1")
+
+	c.crash(old, false, time.Hour)
+	c.rest()
+	c.mustFinish(t, monitor.Command{Action: monitor.ActFailover, Server: "s3"})
+	c.offered(t, c.servers[2], "after the failover")
+	require.True(t, c.servers[1].follows(c.servers[2]))
+}
+
 func TestRunTimeSettingsReachOtherMonitors(t *testing.T) {
 	t.Parallel()
 	c := scripted(t, asPrepared)

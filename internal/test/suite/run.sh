@@ -104,7 +104,7 @@ run_server_tests() {
 	"$go" build -buildvcs=false -ldflags=-w -o bin/test ./cmd/lockstepd ./cmd/lockstepctl || failed=1
 	local began=$SECONDS count
 	count=$(wc -l <"$work/queue")
-	echo "--- $count tests on real servers, ${PARALLEL:=4} at a time (after ${began}s)"
+	echo "--- $count tests on real servers, ${PARALLEL:=6} at a time (after ${began}s)"
 	each "$PARALLEL" run_server_test <"$work/queue" || failed=1
 	echo "--- $count tests on real servers took $((SECONDS - began))s. The slowest:"
 	sort -k2,2nr "$work/results" | sed -n 1,15p
