@@ -103,6 +103,17 @@ func (a *app) callCommands() []*cobra.Command {
 // act makes a cobra function of what works against a daemon only. The checks are
 // of the command line.
 func (a *app) act(f func(ctx context.Context, c *client, cluster string, args []string) error, checks ...func(*cobra.Command) error) func(*cobra.Command, []string) error {
+	return a.withClient(func(cmd *cobra.Command, c *client, args []string) error {
+		cluster, err := a.clusterName(cmd.Context(), c, clusterFlag(cmd))
+		if err != nil {
+			return err
+		}
+		return f(cmd.Context(), c, cluster, args)
+	}, checks...)
+}
+
+// withClient checks the command line of a command that needs a daemon, and does not contact the daemon.
+func (a *app) withClient(f func(cmd *cobra.Command, c *client, args []string) error, checks ...func(*cobra.Command) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := a.daemonOnly(cmd); err != nil {
 			return err
@@ -119,11 +130,7 @@ func (a *app) act(f func(ctx context.Context, c *client, cluster string, args []
 		if err != nil {
 			return err
 		}
-		cluster, err := a.clusterName(cmd.Context(), c, clusterFlag(cmd))
-		if err != nil {
-			return err
-		}
-		return f(cmd.Context(), c, cluster, args)
+		return f(cmd, c, args)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/config"
 	"github.com/lockstep-ha/lockstep/internal/onboard/prepare"
 	"github.com/lockstep-ha/lockstep/internal/redact"
 	"github.com/lockstep-ha/lockstep/internal/rolling"
@@ -67,12 +69,39 @@ func rollingCommand(a *app) *cobra.Command {
 		if _, err := exec.LookPath(cmd.Flags().Arg(0)); err != nil {
 			return usagef("cannot run the program: %v; for a shell command, write -- sh -c 'COMMAND'", err)
 		}
-		if f.yes || f.dryRun {
-			return nil
+		if err := a.useConfiguredDaemon(); err != nil || f.yes || f.dryRun {
+			return err
 		}
 		return a.canAsk(cmd)
 	})
 	return cmd
+}
+
+// useConfiguredDaemon addresses the daemon that runs with --config on this host, unless the user has named one.
+func (a *app) useConfiguredDaemon() error {
+	if a.config == "" || a.server != "" || os.Getenv(serverEnv) != "" {
+		return nil
+	}
+	d, err := newDirect(a.config, a.timeout)
+	if err == nil {
+		a.server = localURL(d.file.HTTP)
+	}
+	return err
+}
+
+// localURL is where a daemon with these settings answers on its own host, "" if it does not listen.
+func localURL(h config.HTTP) string {
+	host, port, err := net.SplitHostPort(h.Listen)
+	if err != nil {
+		return ""
+	}
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	if h.Cert != "" {
+		return "https://" + net.JoinHostPort(host, port)
+	}
+	return "http://" + net.JoinHostPort(host, port)
 }
 
 func (a *app) roll(ctx context.Context, c rollingCluster, f rollingFlags) (err error) {

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -222,14 +223,21 @@ func (a *app) waitFor(use, short string, least int, missing func(v monitor.View,
 	cmd := &cobra.Command{Use: use, Short: short, Args: argsBetween(least, most), ValidArgsFunction: a.completeServers}
 	cmd.Example = "  lockstepctl wait " + strings.NewReplacer("[SERVER]", "db2", "SERVER", "db2").Replace(use) + " --wait-timeout 1m"
 	cmd.Flags().DurationVar(&limit, "wait-timeout", defaultPatience, "how long to wait")
-	cmd.RunE = a.act(func(ctx context.Context, c *client, cluster string, args []string) error {
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client, args []string) error {
+		ctx, cluster := cmd.Context(), clusterFlag(cmd)
 		bounded, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		why := "lockstepd has not answered"
 		for {
-			look, end := context.WithTimeout(bounded, a.timeout)
-			v, err := c.Cluster(look, cluster)
-			end()
+			var v monitor.View
+			var err error
+			if cluster, err = a.clusterName(bounded, c, cluster); err == nil {
+				look, end := context.WithTimeout(bounded, a.timeout)
+				v, err = c.Cluster(look, cluster)
+				end()
+			} else if !errors.Is(err, errUnreached) && !errors.Is(err, errLost) && bounded.Err() == nil {
+				return err // the daemon has answered
+			}
 			if err == nil && len(args) > 0 && !slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == args[0] }) {
 				return fmt.Errorf("there is no server %q", args[0])
 			}

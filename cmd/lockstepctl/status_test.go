@@ -75,6 +75,13 @@ func TestWaitFor(t *testing.T) {
 	require.Equal(t, exitOK, ctl(t, "wait", "healthy", "--server", daemon(t, well(t))).code)
 }
 
+func TestWaitOutlastsAMissingDaemon(t *testing.T) {
+	r := ctl(t, "wait", "ready", "--wait-timeout", "300ms", "--server", "http://127.0.0.1:1")
+	require.Equal(t, exitError, r.code)
+	require.Contains(t, r.stderr, "not within 300ms: ")
+	require.Equal(t, exitUsage, ctl(t, "wait", "ready", "--server", daemon(t, shop(t), depot(t))).code, "waiting cannot choose a cluster")
+}
+
 // TestSeveralDaemons: what is shown is what the primary monitor knows, and it gets the commands.
 func TestSeveralDaemons(t *testing.T) {
 	second := shop(t)
