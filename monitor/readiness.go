@@ -78,9 +78,19 @@ func (v *View) holderBlockers(gate failover.Gate) []readiness.Blocker {
 		return one(readiness.CodeHolderUnable, "the primary monitor "+holder+" has auto_failover off",
 			"run a monitor with auto_failover = true, to which it hands over; or set that in "+holder)
 	case v.Holder == HolderNone:
-		return one(readiness.CodeNoHolder, "no monitor holds the majority of the locks", "start lockstepd; see docs/runbooks/majority-lost.md")
+		return one(readiness.CodeNoHolder, "no monitor holds the majority of the locks", v.noHolderRemedy()+"; see docs/runbooks/majority-lost.md")
 	}
 	return nil
+}
+
+func (v *View) noHolderRemedy() string {
+	switch t := v.Monitor.Majority; {
+	case t.Running < t.Needed:
+		return "start the servers that do not answer, or repair the network to them"
+	case v.Monitor.Passive:
+		return "start lockstepd"
+	}
+	return "wait until a monitor has taken the locks"
 }
 
 func gateBlockers(gate failover.Gate) (out []readiness.Blocker) {
