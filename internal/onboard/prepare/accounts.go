@@ -47,7 +47,7 @@ func (p *planner) accounts() error {
 	if err := p.checkReplicationAccount(); err != nil {
 		return err
 	}
-	p.heartbeatTable() // a table must exist before privileges on it are granted
+	p.tables() // a table must exist before privileges on it are granted
 	for _, replicasOnly := range []bool{false, true} {
 		for _, s := range p.members {
 			for _, w := range wantedAccounts(p.cfg, s) {
@@ -119,17 +119,6 @@ func (p *planner) create(s *Facts, w wantedAccount) {
 		return statement(strings.Join(append([]string{create}, mariadb.Statements(w.grants, strings.Join(names, ", "))...), ";\n"))
 	}
 	p.localStep(s, "create the account "+w.user, []Action{{text: sql(mariadb.Masked).text, run: sql(w.password.Reveal()).run}})
-}
-
-// heartbeatTable is local to each server, like the rows that the write probe puts into it.
-func (p *planner) heartbeatTable() {
-	schema, table, wanted := strings.Cut(p.cfg.Operations.WriteProbe, ".")
-	for _, s := range p.members {
-		if wanted && !s.HasHeartbeat {
-			p.localStep(s, "create the heartbeat table", statements("CREATE DATABASE IF NOT EXISTS "+identifier(schema),
-				"CREATE TABLE IF NOT EXISTS "+identifier(schema)+"."+identifier(table)+" (id INT PRIMARY KEY, at DATETIME(6)) ENGINE=InnoDB"))
-		}
-	}
 }
 
 func accountName(user, host string) string { return literal(user) + "@" + literal(host) }

@@ -58,7 +58,7 @@ func (p *planner) checkFlushing() error {
 
 // explainFlushing states the cost of the flush settings, or the risk of leaving them.
 func (p *planner) explainFlushing() {
-	var slower, unsafe, keeping []string
+	var slower, unsafe, keeping, old []string
 	for i := range p.facts {
 		s := &p.facts[i]
 		if s.Maintenance {
@@ -70,7 +70,11 @@ func (p *planner) explainFlushing() {
 		if p.options.KeepFlushing && !s.Durability.KeepsCommits() {
 			unsafe = append(unsafe, s.Name)
 		}
-		if len(p.acknowledgers) > 0 && !s.mySQL() && !p.truncates(s) {
+		switch {
+		case len(p.acknowledgers) == 0 || s.mySQL():
+		case !s.Version.AtLeast(10, 6, 0):
+			old = append(old, s.Name)
+		case !p.truncates(s):
 			keeping = append(keeping, s.Name)
 		}
 	}
@@ -80,6 +84,10 @@ func (p *planner) explainFlushing() {
 	}
 	if len(unsafe) > 0 {
 		p.note("A power failure can lose confirmed commits on %s (--keep-flushing).", strings.Join(unsafe, ", "))
+	}
+	if len(old) > 0 {
+		p.note("MariaDB 10.5 (%s) keeps the commits that were waiting when a primary crashed. That server then rejoins only after "+
+			"lockstepctl call flashback or a rebuild. From 10.6 on, it needs neither.", strings.Join(old, ", "))
 	}
 	if len(keeping) > 0 {
 		p.note("The drop-ins of %s leave out init_rpl_role, which is safe only with %s = 3; remove it from other option files too. "+

@@ -21,6 +21,8 @@ type Facts struct {
 	// AdminGrants is SHOW GRANTS for the account that prepares.
 	AdminGrants  [][]*string
 	HasHeartbeat bool
+	// LacksSchema is true if state_schema is set and does not exist yet.
+	LacksSchema bool
 	// Acknowledges is true while it is connected as a semi-sync replica.
 	Acknowledges bool
 	// AnonymousPending is true for a delayed MySQL replica that may still have to apply transactions without GTIDs.

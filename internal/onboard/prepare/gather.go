@@ -89,6 +89,13 @@ func (s *session) gather(ctx context.Context) error {
 		return err
 	}
 	f.HasHeartbeat, f.Acknowledges, f.AdminGrants, f.AnonymousHosts = len(tables) > 0, acknowledges == "ON", grants.Rows, anonymous
+	if own := s.cluster.cfg.Operations.Schema(); own != "" {
+		found, err := s.Column(ctx, "SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME="+literal(own))
+		if err != nil {
+			return err
+		}
+		f.LacksSchema = len(found) == 0
+	}
 	if f.Persisted, err = s.persisted(ctx); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/config"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // marker logs a transaction that changes no data.
@@ -22,7 +23,7 @@ func (c *Cluster) LogTransaction(ctx context.Context, primary topology.Settings)
 			f.Settings = primary
 			return c.with(ctx, f, func(s *session) error {
 				// The monitor's account may write to a read-only server, where this would be an errant transaction.
-				if row, err := s.row(ctx, "SELECT @@read_only AS sealed"); err != nil || row.String("sealed") != "0" {
+				if row, err := s.row(ctx, "SELECT @@read_only AS sealed"); err != nil || mariadb.ReadOnly(row.String("sealed")) != topology.No {
 					return cmp.Or(err, fmt.Errorf("%s is read-only", primary.Name))
 				}
 				return marker(c.cfg).run(ctx, s)

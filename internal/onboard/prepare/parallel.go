@@ -59,7 +59,7 @@ func (f *Facts) choseOneApplier() bool {
 
 // notParallel says why a server cannot be given parallel appliers, "" if it can.
 func (p *planner) notParallel(s *Facts) string {
-	retries := s.term("slave_transaction_retries")
+	retries, order := s.term("slave_transaction_retries"), s.term("slave_preserve_commit_order")
 	switch {
 	case len(s.Replication) > 1:
 		return "it has several sources"
@@ -70,6 +70,8 @@ func (p *planner) notParallel(s *Facts) string {
 	case !s.mySQL() && p.severalDomains():
 		return "the cluster has several GTID domains, between which parallel appliers keep no order"
 	case !s.mySQL():
+	case s.parallelByDefault() && s.Variables[order] == "OFF":
+		return order + " is off, so more appliers would commit more transactions out of order"
 	case !p.rowFormat:
 		return "parallel appliers do not keep the order of statements on non-transactional tables, and binlog_format is STATEMENT"
 	case s.LogBin != topology.Yes || s.LogReplicaWrites != topology.Yes:
@@ -90,8 +92,14 @@ func (p *planner) explainParallel() {
 	for _, s := range p.members {
 		if slices.ContainsFunc(p.parallel(s), s.lacks) {
 			changed = append(changed, s.Name)
-		} else if why := p.notParallel(s); why != "" && s.number(s.appliersVariable()) <= 1 && !s.choseOneApplier() {
+			continue
+		}
+		switch why, n := p.notParallel(s), s.number(s.appliersVariable()); {
+		case why == "":
+		case n <= 1 && !s.choseOneApplier():
 			p.note("%s keeps one applier: %s. A failover waits for its backlog.", s.Name, why)
+		case s.parallelByDefault() && s.hasDefaultAppliers():
+			p.note("%s keeps %d appliers: %s. A failover waits for its backlog.", s.Name, n, why)
 		}
 	}
 	if len(changed) > 0 {

@@ -208,6 +208,20 @@ func TestPlans(t *testing.T) {
 				c.s[2].FromStartup = []string{"replica_parallel_workers"}
 			},
 			`s2> STOP REPLICA SQL_THREAD FOR CHANNEL .*s2> SET PERSIST replica_parallel_workers=16;\ns2> START REPLICA SQL_THREAD`, "s[13]> SET PERSIST replica_parallel"},
+		"MySQL without the commit order": {
+			func(c *scene) {
+				for i := range c.mySQL("8.4.0").s {
+					c.s[i].LogReplicaWrites = topology.Yes
+					c.s[i].Variables = map[string]string{"replica_parallel_workers": "4", "replica_preserve_commit_order": "OFF"}
+				}
+			},
+			"s2 keeps 4 appliers: replica_preserve_commit_order is off", "keep the commit order|PERSIST replica_parallel"},
+		"MariaDB 10.5 keeps waiting commits": {func(c *scene) { c.s[1].Version.Minor = 5 }, `MariaDB 10.5 \(s2\) keeps`, "leave out init_rpl_role"},
+		"tables are replicated before they exist": {
+			func(c *scene) { c.s[0].LacksSchema, c.cfg.Operations.WriteProbe = true, "lockstep.heartbeat" },
+			"s1> USE .lockstep.;\ns1> CREATE [^\n]*.state.[^\n]*\ns1> CREATE [^\n]*.history.[^\n]*\ns1> CREATE [^\n]*.heartbeat.", "sql_log_bin=0.*s1> USE"},
+		"tables are not logged on a read-only primary": {func(c *scene) { c.s[0].LacksSchema = true; c.allReadOnly() }, "CREATE USER", "s1> USE"},
+		"tables are not logged below another source":   {func(c *scene) { c.s[0].LacksSchema, c.s[0].Replication = true, from(9) }, "CREATE USER", "s1> USE"},
 		"MySQL resumed": {
 			func(c *scene) { c.mySQL("8.4.0").s[1].GTIDMode = "OFF_PERMISSIVE" },
 			"s1> SET PERSIST gtid_mode=OFF_P.*s2> SET PERSIST gtid_mode=ON_P", "s2> SET PERSIST gtid_mode=OFF"},

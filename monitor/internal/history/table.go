@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/statetable"
 	"github.com/lockstep-ha/lockstep/internal/task"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -49,8 +50,7 @@ func (t Table) query(columns string) string {
 func (t Table) create() []string {
 	return []string{
 		"CREATE DATABASE IF NOT EXISTS `" + t.Schema + "`",
-		"CREATE TABLE IF NOT EXISTS " + t.name() + " (cluster VARBINARY(255), slot SMALLINT UNSIGNED, digest BIGINT UNSIGNED," +
-			" record BLOB, PRIMARY KEY (cluster, slot)) ENGINE=InnoDB",
+		statetable.Table{Schema: t.Schema}.CreateHistory(),
 	}
 }
 
