@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/versions"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
@@ -37,13 +38,21 @@ func checkCommand(a *app) *cobra.Command {
 				return err
 			}
 			for i, c := range d.file.Clusters {
-				result.Clusters[i].Notes = append(result.Clusters[i].Notes, healingAdvice(cmd.Context(), c, a.timeout)...)
 				result.Warnings = append(result.Warnings, lockoutWarnings(cmd.Context(), c, a.timeout)...)
-				result.Clusters[i].Notes = append(result.Clusters[i].Notes, trustAdvice(cmd.Context(), c, a.timeout)...)
+				v := &result.Clusters[i]
+				v.Notes = slices.Concat(v.Notes, healingAdvice(cmd.Context(), c, a.timeout), trustAdvice(cmd.Context(), c, a.timeout), untestedVersions(v.Servers))
 			}
 			return a.print(result.answer())
 		},
 	}
+}
+
+func untestedVersions(servers []monitor.ServerView) []string {
+	var reported []string
+	for _, s := range servers {
+		reported = append(reported, s.Version)
+	}
+	return versions.Untested(reported...)
 }
 
 // checkAnswer is the JSON form of check.

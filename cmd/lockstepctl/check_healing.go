@@ -43,7 +43,20 @@ func healingAdvice(ctx context.Context, c config.Cluster, timeout time.Duration)
 			servers[i] = healingFacts{s, grants.Rows}
 		}
 	})
-	return adviseHealing(cfg.Policy, slices.DeleteFunc(servers, func(s healingFacts) bool { return !s.Up() }))
+	servers = slices.DeleteFunc(servers, func(s healingFacts) bool { return !s.Up() })
+	return append(adviseHealing(cfg.Policy, servers), adviseCrash(servers)...)
+}
+
+// adviseCrash warns of MariaDB 10.5, which has no semi-sync recovery. After its restart, nothing shows that the commits
+// that it has kept were unconfirmed.
+func adviseCrash(servers []healingFacts) []string {
+	waits := slices.ContainsFunc(servers, func(s healingFacts) bool { return s.SemiSync.Weakness() == "" })
+	old := slices.ContainsFunc(servers, func(s healingFacts) bool { return s.Flavor == topology.MariaDB && !s.Version.AtLeast(10, 6, 0) })
+	if !waits || !old {
+		return nil
+	}
+	return []string{"after a crash of the primary, an operator may have to run lockstepctl call flashback or rebuild it: " +
+		"MariaDB 10.5 keeps the commits that were waiting (docs/rebuild.md#confirmed-commits)"}
 }
 
 func adviseHealing(p operation.Policy, servers []healingFacts) []string {

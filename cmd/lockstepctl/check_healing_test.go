@@ -28,3 +28,13 @@ func TestHealingAdvice(t *testing.T) {
 		require.Equal(t, want == "", got == "")
 	}
 }
+
+func TestCrashAdvice(t *testing.T) {
+	for version, advised := range map[string]bool{"10.5.23-MariaDB": true, "10.6.21-MariaDB": false, "8.0.36": false} {
+		var s healingFacts
+		s.Version, s.Flavor = topology.ParseVersion(version)
+		require.Empty(t, adviseCrash([]healingFacts{s}), "without semi-sync no commit waits")
+		s.SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
+		require.Equal(t, advised, adviseCrash([]healingFacts{s}) != nil, version)
+	}
+}

@@ -73,8 +73,12 @@ func Grants(s Spec) []dialect.Grant {
 func FlashbackGrants(d dialect.Dialect) []dialect.Grant {
 	const replay = "flashback: apply row events in reverse"
 	compare := dialect.Grant{Privilege: "SELECT", For: "flashback: compare the undone rows with the primary's"}
-	if _, onMySQL := d.(mysql.Dialect); onMySQL {
-		return []dialect.Grant{compare, {Privilege: "BINLOG_ADMIN", For: replay}}
+	if my, onMySQL := d.(mysql.Dialect); onMySQL {
+		grants := []dialect.Grant{compare, {Privilege: "BINLOG_ADMIN", For: replay}}
+		if !my.Version.AtLeast(8, 0, 22) {
+			grants = append(grants, dialect.Grant{Privilege: "LOCK TABLES", For: "flashback: locking reads need it before 8.0.22"})
+		}
+		return grants
 	}
 	return []dialect.Grant{compare, {Privilege: "BINLOG REPLAY", For: replay}, {Privilege: "BINLOG ADMIN", For: "flashback: sql_log_bin"}}
 }

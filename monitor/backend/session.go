@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/processlist"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/versions"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -151,7 +152,7 @@ func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flav
 		";SELECT CONNECTION_ID() AS id, VERSION() AS version, @@session.wait_timeout AS wait_timeout"+
 		// SHOW GRANTS can wait for a GRANT: the clock is asked after it, at once before the uptime.
 		";SHOW GLOBAL VARIABLES LIKE 'wsrep_on';SHOW GRANTS;SELECT UNIX_TIMESTAMP() AS clock;SHOW GLOBAL STATUS LIKE 'Uptime';"+
-		mariadb.RoleStatement)
+		mariadb.RoleStatement+";SHOW GLOBAL VARIABLES LIKE 'wsrep_provider'")
 	if err != nil {
 		return fmt.Errorf("start session: %w", err)
 	}
@@ -198,8 +199,8 @@ func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flav
 		s.lacks = s.dialect.Lacking(tables[2].Rows, s.dialect.OperateGrants(true))
 		s.heartbeats = s.flavor == topology.MySQL && mayRead(tables[2].Rows, mysqldialect.HeartbeatTable)
 	}
-	if len(tables) > 1 && tables[1].Row(0).String("Value") == "ON" {
-		return fmt.Errorf("%w: wsrep_on=ON: Galera nodes do not support advisory locks and need no failover", errUnsupported)
+	if len(tables) > 6 && versions.Galera(tables[1].Row(0).String("Value"), tables[6].Row(0).String("Value")) {
+		return fmt.Errorf("%w: Galera nodes do not support advisory locks and need no failover", errUnsupported)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/replicahosts"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/versions"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -88,7 +89,7 @@ func (c *Conn) readReplicas(ctx context.Context, s *Server) error {
 
 func (s Server) supported() error {
 	switch {
-	case s.Variables["wsrep_on"] == "ON":
+	case versions.Galera(s.Variables["wsrep_on"], s.Variables["wsrep_provider"]):
 		return errors.New("it is a Galera node, and Galera handles failures itself")
 	case s.Variables["group_replication_group_name"] != "":
 		return errors.New("it is a member of Group Replication, which elects its own primary")
