@@ -30,7 +30,7 @@ func timingCommand(a *app) *cobra.Command {
 	}
 	cmd.Flags().DurationVar(&interval, "interval", 0, "monitoring interval to calculate with")
 	cmd.Flags().DurationVar(&a.timeout, "timeout", defaultTimeout, "with --interval: timeout of each network operation; else how long to wait for an answer")
-	cmd.Flags().IntVar(&failcount, "failcount", 0, "with --interval: failed probes before a failover (default the smallest safe number)")
+	cmd.Flags().IntVar(&failcount, "failcount", 0, "with --interval: probes that a silent primary must miss (default the smallest safe number)")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if err := argsBetween(0, 1)(cmd, args); err != nil {
 			return err

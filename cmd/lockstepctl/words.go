@@ -130,10 +130,10 @@ func timingRows(t monitor.TimingView) [][]string {
 		{"Lock wait_timeout (W)", ms(t.WaitTimeoutMS), "how long the locks of an unreachable monitor last"},
 		{"Notice (N)", ms(t.NoticeMS), "how long a monitor needs to notice a lost lock"},
 		{"Lease", ms(t.LeaseMS), "how long a lock check stays valid"},
-		{"Failcount", failcount, "missed ticks before a failover"},
+		{"Failcount", failcount, "ticks that a silent primary must miss"},
 		{"Smallest safe failcount", fmt.Sprint(t.SafeFailcount), "all old leases have expired when a failover starts"},
 		{"Settle", ms(t.SettleMS), "from gaining the majority to acting on it"},
-		{"Failover starts after", ms(t.FailoverAfterMS), "from the first missed tick"},
+		{"Failcount is reached in", ms(t.FailoverAfterMS), "dead_primary_delay and silent_primary_delay can fail over sooner"},
 		{"Worst case", ms(t.FailoverWorstMS), "if each missed tick waits for a timeout"},
 		{"A silent primary", ms(t.SilentAfterMS), "is replaced after the last byte sent to it; on MySQL after W + N"},
 	}

@@ -124,7 +124,7 @@ func check(path string, out io.Writer) error {
 			continue
 		}
 		t := m.Timing()
-		fmt.Fprintf(out, "cluster %s: %d servers, %s; wait_timeout %v, failcount %d (smallest safe one %d), settles %v, failover starts after %v, worst case %v\n",
+		fmt.Fprintf(out, "cluster %s: %d servers, %s; wait_timeout %v, failcount %d (smallest safe one %d), settles %v, failcount is reached in %v, worst case %v\n",
 			c.Name, len(c.Servers), c.Quorum, t.WaitTimeout, t.Failcount, t.SafeFailcount, t.Settle, t.FailoverAfter(), t.FailoverWorst())
 	}
 	if err := errors.Join(problems...); err != nil {

@@ -132,7 +132,8 @@ var monitorKeys = []key{
 	{name: "timeout", kind: kindDuration, def: 3 * time.Second, min: 100 * time.Millisecond, max: 5 * time.Minute,
 		doc: "Timeout of each connection attempt and query."},
 	{name: "failcount", kind: kindInt, def: int64(0), min: int64(0), max: int64(MaxFailcount), unit: "intervals",
-		doc: "Number of consecutive failed probes before the primary is replaced; 0 for the smallest safe number."},
+		doc: "Probes that a silent primary must miss before it is replaced; 0 for the smallest safe number. This is no grace period: " +
+			"dead_primary_delay and silent_primary_delay can replace the primary sooner. See docs/tuning.md."},
 	{name: "allow_unsafe_failcount", kind: kindBool, def: false,
 		doc: "Accept a failcount so low that two monitors could act at once."},
 	{name: "wait_timeout_floor", kind: kindDuration, def: 5 * time.Second, min: time.Second, max: 8 * time.Hour,

@@ -53,7 +53,7 @@ var monitorFamilies = []family{
 		cluster: func(v *monitor.View, _ bool) []sample { return millis(v.Monitor.Timing.IntervalMS) }},
 	{name: "lockstep_monitor_wait_timeout_seconds", help: "Time after which a server releases the locks of an unreachable monitor.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return millis(v.Monitor.Timing.WaitTimeoutMS) }},
-	{name: "lockstep_monitor_failover_after_seconds", help: "Minimum time before an unreachable primary is replaced.", kind: gauge,
+	{name: "lockstep_monitor_failover_after_seconds", help: "Time in which an unreachable primary reaches failcount.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return millis(v.Monitor.Timing.FailoverAfterMS) }},
 	{name: "lockstep_ticks_total", help: "Completed ticks (rounds of probes).", kind: counter,
 		cluster: func(v *monitor.View, _ bool) []sample { return one(float64(v.Tick)) }},
