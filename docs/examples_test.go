@@ -1,0 +1,52 @@
+package docs
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/config"
+)
+
+func read(t *testing.T, page string) string {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	require.NoError(t, err)
+	return string(text)
+}
+
+// The verdict that other pages quote is the one that TestManualProcedures compares with a real cluster's.
+func TestQuotedVerdictIsTheDrills(t *testing.T) {
+	t.Parallel()
+	for _, page := range []string{"../README.md", "tuning.md"} {
+		verdict := regexp.MustCompile(`(?m)^Ready: .*\n`).FindString(read(t, page))
+		require.NotEmpty(t, verdict, page)
+		require.Contains(t, read(t, "drill.md"), verdict, page)
+	}
+}
+
+// Each recipe is accepted as an addition to a minimal configuration.
+func TestRecipesAreValid(t *testing.T) {
+	t.Parallel()
+	const (
+		header = "[cluster.main]\n"
+		login  = header + "user = 'monitor'\npassword = 'secret'\n"
+		server = "[[cluster.main.server]]\nname = 'db1'\naddress = 'db1:3306'\n"
+	)
+	script := regexp.MustCompile(`/usr/local/bin/[\w-]+`)
+	for _, page := range []string{"layouts.md", "tuning.md", "notifications.md"} {
+		blocks := regexp.MustCompile("(?s)```toml\n(.*?)```").FindAllStringSubmatch(read(t, page), -1)
+		require.NotEmpty(t, blocks, page)
+		for _, block := range blocks {
+			if strings.Contains(block[1], "/etc/lockstep/cert.pem") {
+				continue // it names files that only the reader has
+			}
+			text := login + script.ReplaceAllString(strings.TrimPrefix(block[1], header), "/bin/sh") + server
+			_, err := config.Parse("lockstep.toml", []byte(text), os.LookupEnv)
+			require.NoError(t, err, "%s:\n%s", page, block[1])
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package integration
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// section returns the code blocks of a page between two headings, each as its whole text, its language and its content.
+// An empty heading stands for the page's start or end.
+func section(t *testing.T, page, from, to string) [][]string {
+	t.Helper()
+	raw, err := os.ReadFile(filepath.Join("../docs", page))
+	require.NoError(t, err)
+	_, text, _ := strings.Cut(string(raw), from)
+	if to != "" {
+		text, _, _ = strings.Cut(text, to)
+	}
+	blocks := regexp.MustCompile("(?ms)^```(sh|sql|text)\n(.*?)^```").FindAllStringSubmatch(text, -1)
+	require.NotEmpty(t, blocks, "%s: %s", page, from)
+	return blocks
+}
+
+// varying matches what differs between two runs: the IDs of operations, dates and durations.
+var varying = regexp.MustCompile(`\d{8}T\d{6}-\S+|\d{4}-\d\d-\d\d [\d:]+Z|\b\d[\dhm.]*(ms|s)\b`)
+
+// matches compares a command's output with the manual's, in which a line of three dots stands for any lines.
+func matches(shown, printed string) bool {
+	plain := func(text string) string {
+		return regexp.MustCompile(` +`).ReplaceAllString(varying.ReplaceAllString(text, "*"), " ")
+	}
+	pattern := strings.ReplaceAll(regexp.QuoteMeta(plain(shown)), "\\.\\.\\.\n", `(?:.*\n)*`)
+	return regexp.MustCompile(`\A` + pattern + `\z`).MatchString(plain(printed))
+}
+
+// follow runs the shell blocks of a page. A block whose output is shown only reads, and is repeated until it prints
+// that output, because a reader is slower than the monitor.
+func (u *tutorial) follow(page string) {
+	u.t.Helper()
+	blocks := section(u.t, page, "", "")
+	for i, b := range blocks {
+		switch {
+		case b[1] == "text":
+			for deadline := time.Now().Add(time.Minute); ; time.Sleep(500 * time.Millisecond) {
+				printed := u.run("set +e\n" + blocks[i-1][2] + "true")
+				if matches(b[2], printed) {
+					break
+				}
+				require.True(u.t, time.Now().Before(deadline), "%s shows:\n%s\nbut the command prints:\n%s", page, b[2], printed)
+			}
+		case i+1 == len(blocks) || blocks[i+1][1] != "text":
+			u.run(b[2])
+		}
+	}
+}
+
+// TestManualProcedures takes the quick start's cluster through the tutorial's failures, a full stop, and the loss of two servers.
+func TestManualProcedures(t *testing.T) {
+	u := newTutorial(t)
+	for _, b := range section(t, "quickstart.md", "", "## Kill the primary") {
+		if b[1] == "sh" {
+			u.run(b[2])
+		}
+	}
+	u.follow("drill.md")
+	u.follow("partition.md")
+
+	const insert = stockClient + " -P4006 -e 'INSERT INTO app.t SELECT MAX(id) + 1 FROM app.t; SELECT COUNT(*), @@server_id FROM app.t'"
+	fullStop := section(t, "faq.md", "### How do I stop and start the whole cluster?", "\n### ")
+	u.run(fullStop[0][2])
+	u.run(`for s in s2 s1 s3; do
+			mariadb-admin --no-defaults -uroot -S $s/sock shutdown
+			while [ -e $s.pid ]; do sleep 0.1; done
+		done
+		for s in s2 s1 s3; do ./restart $s; done`)
+	u.run(fullStop[1][2])
+	require.Equal(t, "3\t2\n", u.run(insert), "the same primary takes writes")
+
+	promote := section(t, "runbooks/site-lost.md", "", "")[0][2]
+	u.run(`root='mariadb --no-defaults -uroot -S s3/sock -NB'
+		until [ $($root -e 'SELECT COUNT(*) FROM app.t') = 3 ]; do sleep 0.1; done
+		kill -9 $(cat lockstepd.pid s1.pid s2.pid)
+		$root <<'EOF'` + "\n" + promote + "EOF")
+	path := filepath.Join(u.dir, "lockstep.toml")
+	config, err := os.ReadFile(path)
+	require.NoError(t, err)
+	lost := regexp.MustCompile(`\[\[cluster\.main\.server]]\nname = "s[12]"\naddress = .*\n`)
+	require.NoError(t, os.WriteFile(path, lost.ReplaceAll(config, nil), 0o600))
+	u.run("lockstepd --config lockstep.toml >>lockstepd.log 2>&1 & echo $! >lockstepd.pid; lockstepctl wait primary-monitor; lockstepctl wait primary s3")
+	require.Equal(t, "4\t3\n", u.run(insert), "the survivor has every row, and its commits do not wait")
+}
