@@ -104,6 +104,10 @@ demo: setup ## demonstrate failover on a local cluster; KEEP=1 keeps it running
 lab: setup programs ## inject faults into real clusters and measure the outage; SCENARIO=list|NAME|power-failure, VERSION=mysql-9.7, REPEAT=3
 	$(if $(filter 10.% 11.% 12.% mysql-%,$(VERSION)),internal/test/setup/setup.sh $(VERSION) && LOCKSTEP_DB=$(VERSION)) $(GO) run ./integration/lab -scenario '$(SCENARIO)' -repeat $(or $(REPEAT),1) $(if $(PARALLEL),-parallel $(PARALLEL)) $(LABFLAGS) $(if $(RESULTS),-results $(RESULTS))
 
+.PHONY: site
+site: ## build the manual as a searchable site in bin/site, and check its links; installs mkdocs
+	@deploy/site/build.sh
+
 .PHONY: clean
 clean: ## remove the files that other targets generated in this directory
 	rm -rf bin coverage.out

@@ -1,0 +1,88 @@
+# The manual as a site: make site. Pages stay where they are in docs/, because released messages and alerts name them.
+site_name: Lockstep
+site_description: Automatic failover for MariaDB and MySQL
+site_dir: bin/site
+use_directory_urls: false
+hooks: [deploy/site/hooks.py]
+extra_css: [site.css]
+
+theme:
+  name: material
+  font: false # no requests to other hosts
+  features: [navigation.tabs, navigation.sections, search.highlight]
+
+markdown_extensions:
+  - tables
+  - pymdownx.superfences
+  - toc:
+      permalink: true
+      # The same anchors as on GitHub.
+      slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
+
+nav:
+  - Home: README.md
+  - Tutorial:
+      - quickstart.md
+      - drill.md
+      - partition.md
+  - How-to:
+      - faq.md
+      - Plan and install:
+          - layouts.md
+          - installing.md
+          - containers.md
+          - migrating.md
+          - security.md
+      - Connect applications:
+          - ports.md
+          - discovery.md
+          - routing.md
+          - embedding.md
+      - Watch the cluster:
+          - notifications.md
+          - page.md
+      - Planned work:
+          - switchover.md
+          - maintenance.md
+          - topology.md
+          - tuning.md
+          - backups.md
+      - Repair:
+          - rejoin.md
+          - rebuild.md
+          - reset-replication.md
+      - Runbooks:
+          - By alert: runbooks/README.md
+          - runbooks/no-failover.md
+          - runbooks/majority-lost.md
+          - runbooks/site-lost.md
+          - runbooks/split.md
+          - runbooks/replication.md
+          - runbooks/errant.md
+  - Reference:
+      - Settings:
+          - configuration.md
+          - server-settings.md
+          - mysql.md
+      - Interfaces:
+          - lockstepctl.md
+          - api.md
+          - hooks.md
+          - metrics.md
+          - codes.md
+      - Behavior:
+          - safety.md
+          - readiness.md
+          - failover.md
+          - performance.md
+      - Background:
+          - compared.md
+          - glossary.md
+  - Internals:
+      - concepts.md
+      - silent-primary.md
+      - architecture.md
+      - server-names.md
+      - testing.md
+      - simulation.md
+      - lab.md
