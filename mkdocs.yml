@@ -57,6 +57,7 @@ nav:
           - runbooks/majority-lost.md
           - runbooks/site-lost.md
           - runbooks/split.md
+          - runbooks/binlog-closed.md
           - runbooks/replication.md
           - runbooks/errant.md
   - Reference:
