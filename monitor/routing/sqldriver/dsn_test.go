@@ -19,6 +19,8 @@ func TestDSNFromAFile(t *testing.T) {
 	}
 	_, err := parseDSN("app@tcp(a,b)/shop\nmore")
 	require.ErrorContains(t, err, "more than one line")
+	_, err = parseDSN("\n")
+	require.ErrorContains(t, err, "not of the form")
 }
 
 // TestMistypedDSNKeepsItsSecrets drops or replaces each separator in turn. The secrets consist of the letter Q and
@@ -52,6 +54,14 @@ func TestMistypedDSNKeepsItsSecrets(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// TestTokenInsideAnotherValue would be repeated by the first request or login that fails.
+func TestTokenInsideAnotherValue(t *testing.T) {
+	for _, rest := range []string{"/shop?lockstepCluster=main;lockstepToken=QQ&", "/shop&lockstepToken=QQ?"} {
+		_, err := parseDSN("app@" + rest + "lockstepURL=http:%2F%2Fa")
+		require.ErrorContains(t, err, "write the token as")
 	}
 }
 

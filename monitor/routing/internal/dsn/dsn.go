@@ -23,7 +23,7 @@ func Parse(text string) (*mysql.Config, error) {
 	slash := strings.LastIndexByte(text, '/')
 	head, tail := text[:slash+1], text[slash+1:]
 	database, _, _ := strings.Cut(tail, "?")
-	if cfg, ok := parse(head + database); !ok || strings.ContainsAny(cfg.Net, ":/?") || credentialsEnd.MatchString(database) {
+	if cfg, ok := parse(head + database); !ok || slash < 0 || strings.ContainsAny(cfg.Net, ":/?") || credentialsEnd.MatchString(database) {
 		return nil, errForm
 	}
 	if strings.ContainsAny(tail, "\r\n") {
