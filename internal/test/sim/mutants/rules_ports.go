@@ -15,6 +15,6 @@ var portMutants = []mutant{
 		{"internal/forward/retire.go", "o.since-s.connected < youth || ", ""},
 	}},
 	{"a cancel goes to the server of the running statement", test{forward, "TestCancelFollowsTheRunningStatement"}, []edit{
-		{"internal/forward/affinity.go", "age >= longest {", "age < 0 {"},
+		{"internal/forward/affinity.go", "age >= longest {", "age >= longest && false {"},
 	}},
 }
