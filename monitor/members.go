@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/members"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -202,6 +203,12 @@ func (m *Monitor) changeMembers(ctx context.Context, x *executor.Executor) (agai
 	if m.store.Unknown(s) {
 		return 0
 	}
+	if s.Election.Role == election.Primary {
+		for _, member := range m.d.list.Servers {
+			m.store.TrackMember(member.Name, member.Address, member.State == members.Leaving)
+			m.store.ReviewReadded(member.Name)
+		}
+	}
 	return m.members.Lead(ctx, x, membership.Engine{
 		Moving: m.runner.Current() != nil, Busy: m.runner.Busy(), CountedAt: m.checks.Acks.CountedAt(),
 		Connections: func(server string) int { return m.view.Load().Servers[s.Index(server)].Connections },
@@ -209,22 +216,24 @@ func (m *Monitor) changeMembers(ctx context.Context, x *executor.Executor) (agai
 			_, err := deriveWith(m.d.given, l)
 			return err
 		},
-		Attach:    func(r members.Request) (string, error) { return m.attach(ctx, r) },
+		Attach:    func(r members.Request) (string, error) { return m.attach(ctx, s, r) },
 		Operation: m.Operation,
-		Forget: func(server string) {
-			if m.store.State().Overrides[server] != (store.Override{}) {
-				m.store.SetOverride(server, store.Override{})
+		Operating: func(server string) bool { return m.runner.On(server) != nil },
+		Whole: func(server string) bool {
+			return m.store.State().Rebuilds[server].Flashback.Stage == operation.StageFailed
+		},
+		Admit: func(added members.Member) {
+			if m.store.State().Overrides[added.Name] != (store.Override{}) {
+				m.store.SetOverride(added.Name, store.Override{})
 			}
-			if m.store.State().Rebuilds[server].Phase != operation.Over {
-				m.store.EndRebuild(server)
-			}
+			m.store.Readmit(added.Name, added.Address)
 		},
 	})
 }
 
 // attach makes an added server a replica. lockstepctl has just found a server that it seeds to have no tables, so
 // its own transactions, such as the creation of an administrator, and its clients are no reason to refuse.
-func (m *Monitor) attach(ctx context.Context, asked members.Request) (id string, err error) {
+func (m *Monitor) attach(ctx context.Context, s *snapshot.Snapshot, asked members.Request) (id string, err error) {
 	r := operation.Request{Kind: operation.Rejoin, To: asked.Server.Name, RequestedBy: asked.By}
 	seeds := asked.Action == members.Seed
 	if seeds || m.store.State().Rebuilds[r.To].Phase != operation.Over {
@@ -238,6 +247,9 @@ func (m *Monitor) attach(ctx context.Context, asked members.Request) (id string,
 	if i := snapshot.Index(m.previous, r.To); i >= 0 && m.previous[i].Evidence == topology.NotAsked {
 		return "", membership.ErrTooEarly
 	}
+	if err := m.checkReadded(s, r.To); err != nil && !seeds {
+		return "", err
+	}
 	_, id, err = m.leader.Request(ctx, r, false)
 	refused, _ := errors.AsType[*operation.RefusedError](err)
 	serious := func(r operation.Refusal) bool { return r.Code != "only_there" && r.Code != "has_clients" }
@@ -248,6 +260,24 @@ func (m *Monitor) attach(ctx context.Context, asked members.Request) (id string,
 		return "", membership.ErrTooEarly
 	}
 	return id, err
+}
+
+// checkReadded refuses to attach a server that needed a rebuild when it was removed. It does not start that rebuild,
+// because the server may hold other data by now.
+func (m *Monitor) checkReadded(s *snapshot.Snapshot, name string) error {
+	unread, mark := m.store.ReviewReadded(name), m.store.State().Rebuilds[name]
+	marked := func(sv topology.Server) bool { return sv.Name == name && sv.Rebuilding != "" }
+	switch {
+	case unread && s.Server(name).Up():
+		m.store.Invalidate()
+		return membership.ErrTooEarly
+	case mark.Readded:
+		return fmt.Errorf("%s needed a rebuild when it was removed: run lockstepctl call rebuild %[1]s; or, if you have replaced "+
+			"its data since, lockstepctl call rejoin %[1]s --force", name)
+	case mark.Phase == operation.Over && slices.ContainsFunc(slices.Concat(s.Previous, s.Servers), marked):
+		return membership.ErrTooEarly // the rejoin would be planned from probes that still have the mark
+	}
+	return nil
 }
 
 // memberNotes says how the configuration differs from the stored list.

@@ -163,8 +163,21 @@ func (r nominee) stoppedByFailover() bool {
 	return r.Drained || (!r.link.Received.IsEmpty() && r.HasPart())
 }
 
+// ReusedGTIDs is the fault of a Suspect server; otherwise the zero Fault.
+func (s *Server) ReusedGTIDs() Fault {
+	if !s.Suspect {
+		return Fault{}
+	}
+	return Fault{"reused_gtids",
+		"the data of " + s.Name + " may differ: while it was away, a restarted primary was made writable manually and may have reused its GTIDs",
+		"lockstepctl call rebuild " + s.Name + "; or compare its tables with the primary's, and run lockstepctl call rejoin " + s.Name + " --force"}
+}
+
 func checkHistory(r nominee) Fault {
 	p := &r.servers[r.primary]
+	if r.Suspect {
+		return r.ReusedGTIDs()
+	}
 	if r.BinlogFormat == "STATEMENT" && p.BinlogFormat != "" && p.BinlogFormat != "STATEMENT" {
 		return Fault{"binlog_format", "its binlog_format is STATEMENT, that of the primary " + p.BinlogFormat, r.inMyCnf("binlog_format=ROW")}
 	}

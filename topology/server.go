@@ -416,6 +416,8 @@ type Server struct {
 	// Rebuilding says that the data of the server is being replaced, or that this was
 	// begun and not ended; "" for neither. Such a server is not promoted, read or joined.
 	Rebuilding string
+	// Suspect is true if it may have other transactions than the primary under the same GTIDs.
+	Suspect bool
 	// Barred is why the server list does not allow its promotion; the zero Fault if it does.
 	Barred Fault
 	// Drained is true where an operation of this monitor has stopped the replication of the server

@@ -33,7 +33,8 @@ func PlanFailover(c Cluster, p Policy, r Request) (Plan, error) {
 	pl, k := newPlanner(c, p), &checks{kind: Failover, force: r.Force}
 	pl.needAccount(k)
 	if c.Primary < 0 {
-		k.refuse("no_primary", "name the server that was the primary by making it writable, or use reset-replication",
+		k.refuse("no_primary", "start the server that was the primary, and make it writable; if it is lost for good, name the most "+
+			"advanced replica in lockstepctl call reset-replication, which applies its relay log first",
 			"it is not known which server was the primary")
 		return Plan{}, k.err()
 	}
@@ -187,6 +188,7 @@ func (f *failoverPlanner) looksPromoted(i int) bool {
 	switch {
 	case i == c.Primary || !s.Writable() || s.SameAs != "":
 	case s.Maintenance || s.Rebuilding != "" || s.Promotion == topology.MustNot:
+	case s.Suspect:
 	case !s.ReplicationKnown || len(c.Graph.Follows(i)) > 0 || topology.FollowsOutside(c.Servers, c.Graph, i) != "":
 	case s.CurrentPos.IsEmpty() || topology.Ahead(c.Servers, i, true) != "":
 	case slices.ContainsFunc(c.Graph.Below(c.Primary, false), func(j int) bool { return j != i && c.isBehind(i, j) }):

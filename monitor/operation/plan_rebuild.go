@@ -28,6 +28,8 @@ type RebuildFacts struct {
 	Clients int
 	// NoClone is why the clone plugin cannot be used on a server, not there if it can.
 	NoClone map[string]string
+	// Unclonable are the tables that a clone of a server would leave empty.
+	Unclonable map[string][]string
 	// Unasked are the servers that were asked and have not answered in time.
 	Unasked map[string]bool
 	// Unkept is why the state of a rebuild cannot be noted on the servers, "" if it can.
@@ -159,6 +161,7 @@ func (x *rebuildPlanner) checkTarget() {
 	x.checkUnused()
 	if !f.Begun.replacedData() {
 		x.checkData()
+		x.c.checkRelayLogs(k, x.i, t.Replication...)
 	}
 }
 

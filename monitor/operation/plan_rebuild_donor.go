@@ -111,6 +111,8 @@ func (x *rebuildPlanner) unfitDonor(j int) (why string, lag bool) {
 		return fmt.Sprintf("it has version %s, and %s has %s", s.Version.Text, t.Name, t.Version.Text), false
 	case j == c.Primary:
 		return "", false
+	case s.Suspect:
+		return s.ReusedGTIDs().Text, false
 	}
 	link := c.linkFrom(j, c.Primary)
 	switch {
@@ -174,6 +176,10 @@ func (x *rebuildPlanner) checkMethod(donor int) {
 			if why := f.NoClone[s.Name]; why != "" {
 				k.refuse("no_clone_plugin", f.cloneRemedy(s.Name), "the clone plugin cannot be used on %s: %s", s.Name, why)
 			}
+		}
+		if name := c.Servers[donor].Name; len(f.Unclonable[name]) > 0 {
+			k.refuse("not_innodb", "convert them on the primary with ALTER TABLE ... ENGINE=InnoDB, or set rebuild_command",
+				"the clone plugin copies only InnoDB tables, so these tables of %s would be empty on %s: %s", name, t.Name, some(f.Unclonable[name], ", "))
 		}
 	}
 }

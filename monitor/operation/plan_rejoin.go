@@ -54,6 +54,9 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 	j.checkHistory(h)
 	j.checkPosition()
 	j.checkLogging()
+	if j.link != nil && !r.Automatic { // a failover has already judged the relay logs of the replicas that it leaves behind
+		c.checkRelayLogs(k, j.i, *j.link)
+	}
 	if err := k.err(); err != nil {
 		return Plan{}, err
 	}

@@ -20,8 +20,8 @@ type resetPlanner struct {
 }
 
 // PlanReset plans to delete the binary logs and replication settings of all servers, and to restart replication from one
-// of them. Running replicas catch up first. Data is not compared: servers that differ continue to differ.
-// The error is a *RefusedError.
+// of them. Relay logs are applied and running replicas catch up first.
+// Data is not compared: servers that differ continue to differ. The error is a *RefusedError.
 func PlanReset(c Cluster, p Policy, r Request) (Plan, error) {
 	b, k := builder{planner: newPlanner(c, p)}, &checks{kind: ResetReplication, force: r.Force}
 	b.needAccount(k)
@@ -44,8 +44,12 @@ func PlanReset(c Cluster, p Policy, r Request) (Plan, error) {
 	if !resettable(x.to) {
 		k.refuse("target_down", "", "%s does not answer: %s", x.to.Name, x.to.Why())
 	}
+	if f := x.to.ReusedGTIDs(); f.Code != "" {
+		k.doubt("unfit", "name another server, or override", "%s should not be promoted: %s", x.to.Name, f.Text)
+	}
 	for _, s := range c.Servers {
 		x.check(s)
+		x.checkRelayLogs(s)
 	}
 	if err := k.err(); err != nil {
 		return Plan{}, err
@@ -57,7 +61,7 @@ func PlanReset(c Cluster, p Policy, r Request) (Plan, error) {
 
 	// Stop writes, let the replicas catch up, delete all history, and open the primary.
 	semiSync := x.semiSync()
-	plan.Steps = slices.Concat(x.stopWrites(plan.From), x.catchUp(), x.deleteHistory(), []Step{x.open(semiSync)})
+	plan.Steps = slices.Concat(x.stopWrites(plan.From), x.applyRelayLogs(), x.catchUp(), x.deleteHistory(), []Step{x.open(semiSync)})
 
 	// Make the other servers its replicas.
 	replicas, err := x.repointOthers()
@@ -101,6 +105,79 @@ func (x resetPlanner) check(s topology.Server) {
 		k.doubt("data_differ", "start its replication and let it catch up, or override and compare the data",
 			"%s does not replicate, and has applied only %s of %s", s.Name, s.CurrentPos, x.complete.CurrentPos)
 	}
+}
+
+// checkRelayLogs refuses a reset that would delete a received transaction which the new primary does not get, or
+// after which s would lack one that the new primary has yet to apply.
+func (x resetPlanner) checkRelayLogs(s topology.Server) {
+	if !takesPart(s) {
+		return
+	}
+	k, to := x.k, x.to
+	for _, link := range s.Replication {
+		switch {
+		case s.Name == to.Name:
+			if hasBacklog(s, link) && !appliesAll(link) {
+				k.doubt("relay_log", "let it apply the relay log first: docs/reset-replication.md#relay-logs",
+					"%s has received transactions that it does not apply (received %s, applied %s): they are deleted with its relay log",
+					s.Name, link.Received, s.CurrentPos)
+			}
+		case link.IO == "Yes" && x.fromMember(s, link): // the source has them, and is checked itself
+		case onlyInRelayLog(s, link, to) != "":
+			k.doubt("relay_log", "name "+s.Name+" instead, or override and lose it",
+				"%s has received %s, which %s lacks", s.Name, onlyInRelayLog(s, link, to), to.Name)
+		}
+	}
+	if s.Name == to.Name || slices.ContainsFunc(s.Replication, func(l topology.Replication) bool { return x.catchesUp(s, l) }) {
+		return
+	}
+	for _, link := range to.Replication {
+		if id := onlyInRelayLog(to, link, s); id != "" && !x.catchesUp(to, link) {
+			k.doubt("data_differ", "make it replicate from "+to.Name+" first, or override and rebuild it",
+				"%s would lack %s, which %s has yet to apply", s.Name, id, to.Name)
+		}
+	}
+}
+
+// fromMember reports whether the source of a channel is reset too, and so takes no more writes.
+func (x resetPlanner) fromMember(s topology.Server, link topology.Replication) bool {
+	i := x.c.Index(s.Name)
+	return slices.ContainsFunc(x.c.Graph.Sources(i), func(source int) bool {
+		return takesPart(x.c.Servers[source]) && x.c.linkFrom(i, source).Name == link.Name
+	})
+}
+
+// catchesUp reports whether a channel brings a server all that another member has.
+func (x resetPlanner) catchesUp(s topology.Server, link topology.Replication) bool {
+	return link.Running() && x.fromMember(s, link)
+}
+
+// applyRelayLogs waits for the relay logs that may have the only copy of a transaction. Force does not skip that: it is
+// needed for a lost primary, which is when these transactions matter most.
+func (x resetPlanner) applyRelayLogs() (steps []Step) {
+	limit := x.b.p.FailoverTimeout
+	if x.c.hasWritablePrimary() { // the wait stops its writes
+		limit = x.b.p.SwitchoverTimeout
+	}
+	for _, s := range x.c.Servers {
+		for _, link := range s.Replication {
+			if !takesPart(s) || !appliesAll(link) || s.Name != x.to.Name && x.catchesUp(s, link) {
+				continue
+			}
+			// Stopping one of several channels can break the others.
+			stops := link.IO != "No" && len(s.Replication) == 1 && !x.fromMember(s, link)
+			if stops {
+				stop := stopIO(s, link.Name)
+				stop.undo = []string{dialect.Of(s).StartReceiving(link.Name)}
+				steps = append(steps, stopIOStep(s.Name, asyncLimit+s.StopTakes, s.Name+" receives nothing more", stop))
+			}
+			if stops || hasBacklog(s, link) {
+				steps = append(steps, waitStep("apply relay log", s.Name, "its relay log is fully applied", limit,
+					"nothing is lost with its relay log", backlogApplied(s.Name, link.Name)))
+			}
+		}
+	}
+	return steps
 }
 
 // stopWrites sets every server read-only. A rollback opens only the old and the new primary again.

@@ -192,6 +192,7 @@ func refusals() map[string]refused {
 		"reset while one is rebuilt":        {kind: ResetReplication, code: "rebuilding", servers: list(server(1), replica(2, 1, unfinished)), text: "s2: its data is being replaced"},
 	}
 	maps.Copy(out, rebuildRefusals())
+	maps.Copy(out, keepRefusals())
 	maps.Copy(out, flashbackRefusals())
 	maps.Copy(out, relocateRefusals())
 	maps.Copy(out, gapRefusals(before))

@@ -12,9 +12,10 @@ func clones(o config.Operations, s *Facts) bool {
 	return s.mySQL() && o.RebuildUser != "" && len(o.RebuildCommand) == 0
 }
 
-// Privileges for a clone: of the monitor on the target, and of rebuild_user on the donor.
+// Privileges for a clone: of the monitor on the target, and of rebuild_user on the donor. SHOW VIEW is the least with
+// which the monitor sees the engines of all tables.
 var (
-	cloneTargetGrants = []dialect.Grant{{Privilege: "CLONE_ADMIN"}, {Privilege: "SELECT ON performance_schema.*"}}
+	cloneTargetGrants = []dialect.Grant{{Privilege: "CLONE_ADMIN"}, {Privilege: "SHOW VIEW"}, {Privilege: "SELECT ON performance_schema.*"}}
 	cloneDonorGrants  = []dialect.Grant{{Privilege: "BACKUP_ADMIN"}}
 )
 

@@ -22,7 +22,7 @@ func TestMustProve(t *testing.T) {
 	require.True(t, mustProve(saved, off, off, recorded), "and its successor has no replica")
 	require.False(t, mustProve(salvage.Result{}, on, on, recorded), "the primary has everything")
 	require.False(t, mustProve(saved, off, off, none), "asynchronous")
-	require.False(t, mustProve(saved, mysql, mysql, recorded))
+	require.True(t, mustProve(saved, mysql, mysql, none))
 }
 
 func TestStillWaiting(t *testing.T) {

@@ -128,10 +128,8 @@ func (w *worker) examine(ctx context.Context, found *operation.Findings) error {
 	if err != nil {
 		return fmt.Errorf("its transactions could not be saved: %w", cmp.Or(ctx.Err(), err))
 	}
-	*found = operation.Findings{
-		File: saved.File, Transactions: saved.Transactions, Foreign: saved.Foreign, Interleaved: saved.Interleaved,
-		Restarted: saved.Restarted, WrittenSinceStart: saved.WrittenSinceStart || saved.WrittenAfterRestart, Committed: committed,
-	}
+	*found = findings(saved)
+	found.Committed = committed
 	if w.Task == operation.TaskInspect {
 		found.File = ""
 		defer func() { _ = os.Remove(saved.File) }() // the flashback saves them again

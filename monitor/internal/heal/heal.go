@@ -141,6 +141,9 @@ func (h *Healer) begin(ctx context.Context, x *executor.Executor, name string, a
 	plan.Reason = p.save.describe(h.Env.Monitor) + "; " + plan.Reason
 	if action == operation.Restart {
 		h.Store.SetKilledWaiting(name)
+		if s := x.Snapshot; committedNoMore(s.Server(name), s.Server(s.Primary.Current)) {
+			h.Store.SetConfirmation(name, store.Confirmation{}) // the doubt of mayConfirmUnseen is dispelled
+		}
 		h.startRestart(ctx, x, plan)
 	} else {
 		h.rebuild = &rebuild{basis: p.save.basis, run: h.Runner.Join(x, plan, rebuildRequest(name))}

@@ -41,7 +41,6 @@ type term struct {
 	rejoins  repair.Rejoins
 	renewals renewals
 	readOnly repair.ReadOnlyWatch
-	wait     wait
 	healer   healer
 	// pending is why no failover has started although the primary has failed.
 	pending string

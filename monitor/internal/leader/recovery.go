@@ -1,27 +1,41 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/repair"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
-// wait is a restarted primary that stays read-only for a replica that does not answer.
-type wait struct{ primary, replica string }
-
-// superviseRestart follows such a wait to its end. If an operator ends it by making the primary writable, the
-// replica is suspect from then on.
+// superviseRestart follows the wait of a restarted primary for replicas that do not answer. If an operator ends it by
+// making the primary writable, they are suspect from then on. The wait is stored, because another monitor may see that end.
 func (l *Leader) superviseRestart(ctx context.Context, x *executor.Executor) {
-	s, before := x.Snapshot, l.term.wait
-	if p := s.Server(before.primary); p != nil && p.Writable() {
-		l.store.SetSuspect(before.replica, true)
+	s, before := x.Snapshot, l.store.State().Awaited
+	if p := s.Server(before.Primary); p != nil && cmp.Or(s.Primary.Current, p.Name) == p.Name {
+		switch {
+		case p.Writable():
+			for _, replica := range before.Replicas {
+				l.store.SetSuspect(replica, true)
+			}
+		case !p.Up():
+			return // it may answer again as a writable server
+		}
 	}
-	l.term.wait = wait{}
-	if awaited := repair.Awaited(l.repairInput(s)); awaited != nil && !awaited.Up() {
-		l.term.wait = wait{s.Primary.Current, awaited.Name}
-		l.startRecoverySwitchover(ctx, x, awaited.Name)
+	var wait store.Awaited
+	awaited := repair.AllAwaited(l.repairInput(s))
+	for _, sv := range awaited {
+		if !sv.Up() {
+			wait = store.Awaited{Primary: s.Primary.Current, Replicas: append(wait.Replicas, sv.Name)}
+		}
+	}
+	if l.store.SetAwaited(wait) {
+		l.runner.Persist(ctx, x) // before a repair makes the primary writable, which the next monitor would take for an operator's act
+	}
+	if len(awaited) > 0 && !awaited[0].Up() {
+		l.startRecoverySwitchover(ctx, x, awaited[0].Name)
 	}
 }
 

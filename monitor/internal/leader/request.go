@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // ErrBusy is monitor.ErrBusy.
@@ -42,6 +44,11 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 	if dryRun && r.Kind == operation.Switchover {
 		l.planner.ListAffected(ctx, x, &c)
 	}
+	// Only an operator can know that a server was restored by hand while it was no member.
+	vouched := r.Kind == operation.Rejoin && r.Force && l.store.State().Rebuilds[r.To].Readded && c.Index(r.To) >= 0
+	if vouched {
+		c.Servers = snapshot.Amend(c.Servers, c.Index(r.To), func(sv *topology.Server) { sv.Rebuilding = "" })
+	}
 	if r.Kind == operation.Flashback {
 		plan, err = l.term.healer.PlanFlashback(ctx, x, r)
 	} else {
@@ -53,6 +60,9 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 	if v := l.failover.Verdict(); r.Kind == operation.Failover && !v.Due(x.Now()) {
 		plan.Overrides = append(plan.Overrides, v.Reason) // only force gets past CheckManual then
 	}
+	if vouched {
+		plan.Overrides = append(plan.Overrides, r.To+" needed a rebuild when it was removed: its data is taken to be correct now")
+	}
 	if dryRun && r.Kind == operation.Switchover {
 		l.planner.NoteLockouts(ctx, x, &plan)
 	}
@@ -61,6 +71,9 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 	}
 	if joins(r.Kind) && l.runner.On(plan.To) != nil {
 		return plan, "", fmt.Errorf("%w: %s is rejoining", ErrBusy, plan.To)
+	}
+	if vouched {
+		l.store.EndRebuild(r.To)
 	}
 	return plan, l.start(ctx, x, plan, r).Record.ID, nil
 }

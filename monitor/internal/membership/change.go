@@ -56,8 +56,12 @@ type Engine struct {
 	Attach func(members.Request) (string, error)
 	// Operation returns one of this monitor's operations.
 	Operation func(id string) (operation.Record, bool)
-	// Forget drops what is recorded about a former member, whose name is about to be used again.
-	Forget func(server string)
+	// Operating reports whether a rejoin, flashback or rebuild of a server is running.
+	Operating func(server string) bool
+	// Whole reports whether a server that needs a rebuild still has its own tables, as after a failed flashback.
+	Whole func(server string) bool
+	// Admit is called before a server is added. It may have the name or the address of a former member.
+	Admit func(members.Member)
 }
 
 // Lead answers requests, advances joining and leaving servers, and keeps the copies up to date. It is called in
@@ -68,7 +72,7 @@ func (k *Keeper) Lead(ctx context.Context, x *executor.Executor, e Engine) (agai
 		k.change = change{proposer: k.change.proposer}
 		return 0
 	}
-	cs := k.lockedCopies(x)
+	cs := k.lockedCopies(x, e)
 	newest := cs.Newest()
 	if newest.Request.Rank == (members.Rank{}) && k.list.Version == 0 || k.newest.Version > k.list.Version || e.Moving || !s.Serving() {
 		return 0
@@ -86,7 +90,7 @@ func (k *Keeper) Lead(ctx context.Context, x *executor.Executor, e Engine) (agai
 		want, status.Waiting = k.advance(ctx, x, in, e)
 		status = withOutcome(status, e)
 	}
-	if wait := cmp.Or(k.cannotSign(s), k.hindrance(in, cs)); wait != "" && (want.Version != 0 || k.list.Changing() || !cs.Stored(k.list)) {
+	if wait := cmp.Or(k.cannotSign(s), k.hindrance(in, cs, e)); wait != "" && (want.Version != 0 || k.list.Changing() || !cs.Stored(k.list)) {
 		want, status.Waiting = members.List{}, wait
 	}
 	if status != k.change.status.Value {
@@ -102,14 +106,15 @@ func (k *Keeper) Lead(ctx context.Context, x *executor.Executor, e Engine) (agai
 }
 
 // lockedCopies returns the copies that were read under the locks that this monitor still holds.
-func (k *Keeper) lockedCopies(x *executor.Executor) members.Copies {
+func (k *Keeper) lockedCopies(x *executor.Executor, e Engine) members.Copies {
 	s := x.Snapshot
 	cs := members.Copies{ByServer: map[string]members.Copy{}, Excused: map[string]bool{}}
 	for i := range s.Servers {
 		sv := &s.Servers[i]
 		c, read := k.copies[sv.Name]
+		lasts := sv.Rebuilding == "" || e.Whole(sv.Name) && !e.Operating(sv.Name)
 		locked := c.lockedBy != 0 && c.lockedBy == holder(s.Rows[i]) || read && s.Lockless()
-		if locked && c.Objection == nil && sv.Up() && sv.SameAs == "" && sv.Rebuilding == "" {
+		if locked && c.Objection == nil && sv.Up() && sv.SameAs == "" && lasts {
 			cs.ByServer[sv.Name] = c.Copy
 		}
 		cs.Excused[sv.Name] = !sv.Up() && s.Election.Tally.Mode != election.MajorityOfAll
@@ -118,7 +123,7 @@ func (k *Keeper) lockedCopies(x *executor.Executor) members.Copies {
 }
 
 // hindrance says why the next version has to wait.
-func (k *Keeper) hindrance(in situation, cs members.Copies) string {
+func (k *Keeper) hindrance(in situation, cs members.Copies, e Engine) string {
 	if !cs.Stored(k.list) {
 		return "the list is not stored on a majority of the servers yet"
 	}
@@ -126,7 +131,7 @@ func (k *Keeper) hindrance(in situation, cs members.Copies) string {
 		return who + " does not have the current list"
 	}
 	for _, name := range k.list.Voters() {
-		if sv := in.Server(name); sv.Rebuilding != "" && sv.Up() {
+		if sv := in.Server(name); sv.Rebuilding != "" && sv.Up() && e.Operating(name) {
 			return name + " is being rebuilt" // it is about to get the donor's table
 		}
 	}
@@ -144,8 +149,8 @@ func (k *Keeper) serve(in situation, r members.Request, e Engine) (members.List,
 	switch m, listed := k.list.Find(r.Server.Name); r.Action {
 	case members.Add, members.Remove:
 		if next, refusal = in.answer(r); refusal == "" && next.Version != 0 {
-			if err = e.Check(next); !listed {
-				e.Forget(r.Server.Name)
+			if err = e.Check(next); !listed && err == nil {
+				e.Admit(r.Server)
 			}
 		}
 	case members.Attach, members.Seed:

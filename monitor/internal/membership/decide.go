@@ -79,12 +79,13 @@ func (s situation) needed(name string) string {
 	return ""
 }
 
-// acknowledgers lists the semi-sync replicas of the primary that stay, apart from one server.
+// acknowledgers lists the semi-sync replicas of the primary that stay and that a failover could use, apart from one server.
 func (s situation) acknowledgers(except string) []int {
 	_, p := s.Current()
 	return slices.DeleteFunc(topology.Acknowledgers(s.Servers, s.Graph, p), func(j int) bool {
-		m, _ := s.list.Find(s.Servers[j].Name)
-		return m.Name == except || m.State == members.Leaving
+		sv := &s.Servers[j]
+		m, _ := s.list.Find(sv.Name)
+		return m.Name == except || m.State == members.Leaving || sv.Rebuilding != "" || sv.Suspect
 	})
 }
 
@@ -112,7 +113,9 @@ func (s situation) unfit(name string) string {
 	case sv.SameAs != "":
 		return name + " is the same server as " + sv.SameAs
 	case sv.Rebuilding != "":
-		return "the copy of the data to " + name + " is not complete"
+		return name + " is not usable: " + sv.Rebuilding + " (see lockstepctl explain)"
+	case sv.Suspect:
+		return sv.ReusedGTIDs().Text + "; " + sv.ReusedGTIDs().Remedy
 	case !sv.Up():
 		return name + " does not answer the primary monitor"
 	case i != p && s.stopped(i) != "":

@@ -44,7 +44,7 @@ type Planner struct {
 // Cluster returns everything that is known about the servers. It does no I/O.
 func (p *Planner) Cluster(s *snapshot.Snapshot) operation.Cluster {
 	c := operation.Cluster{
-		Now: s.Now, Servers: s.Servers, Graph: s.Graph, Primary: s.Index(s.Primary.Current), NoLocks: s.Lockless(),
+		Now: s.Now, Servers: p.Store.WithSuspects(s.Servers), Graph: s.Graph, Primary: s.Index(s.Primary.Current), NoLocks: s.Lockless(),
 		ReadOnlyWait: s.Timing.FenceWait(), SemiSync: p.Store.State().SemiSync.Settings, TLS: p.Store.ReplicationTLS(),
 		Paused: p.Store.State().Paused,
 	}
@@ -143,7 +143,7 @@ func (p *Planner) RebuildFacts(ctx context.Context, x *executor.Executor, c oper
 	f := operation.RebuildFacts{
 		Lag: p.Lag(), LagLimit: p.Env.LagLimit, Function: p.CustomRebuild,
 		Begun: p.Store.State().Rebuilds[target].Begun(), Unkept: p.Store.ProblemExcept(target),
-		DataBytes: map[string]uint64{}, NoClone: map[string]string{}, Unasked: map[string]bool{},
+		DataBytes: map[string]uint64{}, NoClone: map[string]string{}, Unasked: map[string]bool{}, Unclonable: map[string][]string{},
 	}
 	if !p.Store.Persistent() {
 		f.Unkept = "state_schema is empty"

@@ -199,7 +199,7 @@ func (c *cloneCopy) watch(done <-chan error, before uint64) (untouched bool, err
 				c.setPhase("restart", -1)
 			}
 		case st.id > before && st.state == "Completed":
-			return false, nil
+			return false, c.checkComplete()
 		case st.id > before && st.state == "Failed":
 			return st.dropping == "" || st.dropping == "Not Started", fmt.Errorf("CLONE INSTANCE failed with error %d: %s", st.errno, st.message)
 		case st.id > before:

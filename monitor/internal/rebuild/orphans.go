@@ -65,6 +65,9 @@ func OrphanFaults(rows map[string]store.Rebuild, running func(server string) *op
 		case mark.Stage == operation.StageFailed:
 			f.Text = fmt.Sprintf("%s is not used, because its flashback has failed: %s; its transactions are in %s", target, mark.Problem, mark.File)
 		}
+		if row.Readded {
+			f.Remedy += "; or, if you have replaced its data since it was removed, lockstepctl call rejoin " + target + " --force"
+		}
 		out = append(out, f)
 	}
 	slices.SortFunc(out, func(a, b snapshot.Fault) int { return cmp.Compare(a.Server, b.Server) })

@@ -16,7 +16,7 @@ import (
 // surveyLimit is how long a command waits for the answers.
 const surveyLimit = 2 * time.Second
 
-// Survey adds data sizes, clients and the state of the clone plugin to f. It asks all servers at once, on side
+// Survey adds data sizes, clients, and what is in the way of a clone to f. It asks all servers at once, on side
 // connections.
 func Survey(ctx context.Context, e *env.Env, x *executor.Executor, target string, f *operation.RebuildFacts) {
 	if x.Fleet.Side == nil {
@@ -25,7 +25,9 @@ func Survey(ctx context.Context, e *env.Env, x *executor.Executor, target string
 	type answer struct {
 		server topology.Server
 		tables []sqlrows.Table
-		err    error
+		// unclonable are the tables that a clone of it would empty.
+		unclonable []string
+		err        error
 	}
 	ctx, cancel := task.WithTimeout(ctx, min(surveyLimit, e.Timing.Timeout))
 	defer cancel()
@@ -44,9 +46,13 @@ func Survey(ctx context.Context, e *env.Env, x *executor.Executor, target string
 		if s.Name == target {
 			f.Clients = -1
 		}
+		mayBeCloned := s.Flavor == topology.MySQL && s.Name != target && len(e.Policy.RebuildCommand) == 0 && !f.Function
 		asked = append(asked, task.Go(ctx, func() {
-			tables, err := x.Fleet.Side.Look(ctx, s.Name, statements)
-			answers <- answer{s, tables, err}
+			a := answer{server: s}
+			if a.tables, a.err = x.Fleet.Side.Look(ctx, s.Name, statements); a.err == nil && mayBeCloned {
+				a.unclonable, a.err = unclonable(ctx, x.Fleet.Side, s.Name)
+			}
+			answers <- a
 		}))
 	}
 	for _, t := range asked {
@@ -55,7 +61,7 @@ func Survey(ctx context.Context, e *env.Env, x *executor.Executor, target string
 		if _, clones := f.NoClone[a.server.Name]; clones && a.err != nil {
 			f.NoClone[a.server.Name] = "it could not be queried: " + a.err.Error()
 		}
-		f.Unasked[a.server.Name] = a.err != nil
+		f.Unasked[a.server.Name], f.Unclonable[a.server.Name] = a.err != nil, a.unclonable
 		if a.err != nil || len(a.tables) < 2 {
 			continue
 		}

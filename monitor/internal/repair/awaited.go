@@ -18,6 +18,14 @@ const (
 // The primary's restart may have removed transactions that this replica has. New writes would get the same
 // GTIDs, and nothing would ever show that the two servers differ.
 func Awaited(in *Input) *topology.Server {
+	if all := AllAwaited(in); len(all) > 0 {
+		return all[0]
+	}
+	return nil
+}
+
+// AllAwaited returns every replica that Awaited could return.
+func AllAwaited(in *Input) (awaited []*topology.Server) {
 	p, primary := readOnlyPrimary(in)
 	if p == nil || p.Durability.KeepsBinlogEnd() || in.State.Intact.Covers(p) || mayBeReplaced(in, primary) != "" {
 		return nil
@@ -32,16 +40,16 @@ func Awaited(in *Input) *topology.Server {
 		case i == primary, sv.SameAs != "", sv.Overruled, sv.Rebuilding != "":
 		case sv.Up():
 			if sv.SeenAt < started {
-				return sv
+				awaited = append(awaited, sv)
 			}
 		case sv.EverSeen && len(sv.Replication) > 0 && !topology.HasAll(in.Servers, primary, i):
-			return sv
+			awaited = append(awaited, sv)
 		case sv.EverSeen && sv.SeenAt >= started:
 		case gap.Cause == receipts.Unreachable, !gtid.Covers(p.BinlogState, gap.UpTo):
-			return sv
+			awaited = append(awaited, sv)
 		}
 	}
-	return nil
+	return awaited
 }
 
 // awaitedFault explains the wait. A switchover ends it without reusing a GTID: the successor has another server_id.

@@ -98,12 +98,9 @@ func (st *Store) lossless(from *topology.Server, p operation.Plan) bool {
 	return semiSync.Weakness() == "" && len(p.Overrides) == 0 && policy.RelayLog != operation.RelayLogProceed
 }
 
-// Suspect reports whether SetSuspect holds for a server.
-func (st *Store) Suspect(server string) bool { return slices.Contains(st.suspects, server) }
-
 // revokeProofs follows a promotion that may have lost commits: an earlier primary can now have their only copy.
 func (st *Store) revokeProofs(p operation.Plan) {
-	if lossy := p.Lossy || p.Kind == operation.Failover && !st.state.Deposed[p.From].Lossless; !lossy || !st.env.Policy.AutoFlashback {
+	if lossy := p.Lossy || p.Kind == operation.Failover && !st.state.Deposed[p.From].Lossless; !lossy || !st.env.Policy.Heals() {
 		return
 	}
 	for _, name := range st.env.Servers {

@@ -20,6 +20,8 @@ type Rebuild struct {
 	Delay     uint64           `json:"delay,omitempty"`
 	// Flashback is set if the row is that of a flashback.
 	Flashback operation.FlashbackMark `json:"flashback,omitzero"`
+	// Readded is true if the server was removed and added since. Its data may have been replaced meanwhile.
+	Readded bool `json:"readded,omitempty"`
 }
 
 // reason says why a server is left out.
@@ -29,6 +31,8 @@ func (r Rebuild) reason() string {
 		return "its transactions are being undone, and its rows have not been compared with the primary's"
 	case r.Flashback.Stage != operation.StageNone:
 		return "its flashback has failed, and it needs a rebuild"
+	case r.Readded:
+		return "it was removed while its rebuild was unfinished, and needs a rebuild"
 	}
 	switch r.Phase {
 	case operation.Copying:
@@ -78,7 +82,7 @@ func (st *Store) SetRebuild(target string, r Rebuild) {
 // EndRebuild records that a rebuild is over.
 func (st *Store) EndRebuild(target string) {
 	if r := st.state.Rebuilds[target]; r.Phase != operation.Over {
-		r.Phase, r.Position, r.Flashback = operation.Over, "", operation.FlashbackMark{}
+		r.Phase, r.Position, r.Flashback, r.Readded = operation.Over, "", operation.FlashbackMark{}, false
 		st.SetRebuild(target, r)
 	}
 }

@@ -36,6 +36,8 @@ const (
 	rowIntact      = "intact"
 	rowFlushing    = "flushing"
 	rowSuspects    = "suspects"
+	rowAwaited     = "awaited"
+	rowRemoved     = "removed"
 	rowOverdue     = "overdue"
 	rowUnlogged    = "unlogged"
 	rowPurged      = "purged"
@@ -70,6 +72,7 @@ type State struct {
 	SemiSync SemiSync
 	Raised   []RaisedLimit
 	Intact   Intact
+	Awaited  Awaited
 	Overdue  Overdue
 	Handoff  Handoff
 	// Deposed are the servers that a failover has replaced and that have not rejoined since. They are kept only for healing.
@@ -94,9 +97,14 @@ type Store struct {
 	flushing map[string]flushing
 	suspects []string
 	unlogged unlogged
+	// removed has the marks of former members, by address.
+	removed map[string]removedMarks
 
 	// rows are the newest rows, as read or as set here.
 	rows map[string]row
+	// copies are the rows of each server whose table could be read, or was missing, at copiesAt.
+	copies   map[string]map[string]row
+	copiesAt time.Duration
 	// marking is a server whose own copy is to get the first mark of its flashback.
 	marking string
 	// stale are the servers that lack one of them; noTable are those that lack the table.
@@ -148,6 +156,7 @@ func (st *Store) ProblemExcept(server string) string {
 func (st *Store) Annotate(sv *topology.Server) {
 	st.state.Overrides[sv.Name].apply(&sv.Settings)
 	sv.Rebuilding = st.state.Rebuilds[sv.Name].reason()
+	st.annotateSuspect(sv)
 	sv.Overruled = sv.Name != st.state.Primary && slices.Contains(st.state.Overruled, sv.Name)
 	sv.WroteAs, sv.Durability = st.formerUUIDs(sv), st.durability(sv)
 }
@@ -229,6 +238,10 @@ func (st *Store) apply(name string, r row, operating bool) error {
 		return decode(r, st.applyUnlogged)
 	case rowPurged:
 		return decode(r, func(v purgedRow) { st.unlogged.purged = v })
+	case rowAwaited:
+		return decode(r, func(v Awaited) { s.Awaited = v })
+	case rowRemoved:
+		return decode(r, func(v map[string]removedMarks) { st.removed = v })
 	case rowOverdue:
 		return decode(r, st.applyOverdue)
 	case rowHandoff:

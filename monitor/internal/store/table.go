@@ -78,10 +78,11 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 	}
 	found, unanswered := make(map[string]map[string]row, len(calls)), 0
 	st.noTable, st.readProblem = map[string]bool{}, ""
+	st.copies, st.copiesAt = map[string]map[string]row{}, now
 	for i, a := range x.Execute(ctx, calls) {
 		switch server := calls[i].Server; {
 		case tableMissing(a):
-			found[server], st.noTable[server] = nil, true
+			found[server], st.copies[server], st.noTable[server] = nil, nil, true
 		case a.Code == codeDeniedTable || a.Code == codeDeniedSchema || a.Code == codeDenied:
 			found[server] = nil
 			st.readProblem = fmt.Sprintf("the table %s on %s cannot be read (access denied): this monitor misses the pauses, "+
@@ -94,6 +95,7 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 		default:
 			found[server] = parseRows(&a.Tables[0], now)
 			maps.DeleteFunc(found[server], func(name string, _ row) bool { return !st.Persistent() && unfinishedWork(name) })
+			st.copies[server] = found[server]
 		}
 	}
 	if st.fresh = len(found) > 0; st.fresh && (unanswered == 0 || 2*len(found) > len(s.Servers)) {

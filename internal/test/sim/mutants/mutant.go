@@ -39,4 +39,4 @@ const (
 
 var mutants = slices.Concat(coreMutants, rollingMutants, revocationMutants,
 	healingMutants, flashbackMutants, maxLossMutants, powerFailureMutants, settlingMutants, siteMutants, busyMutants, memberMutants,
-	portMutants)
+	portMutants, keepMutants)

@@ -12,7 +12,7 @@ var flashbackMutants = []mutant{
 		{"monitor/internal/store/flashback.go", "!st.stale[server] && 2*len(lacking) < len(st.env.Servers)", "true"},
 	}},
 	{"a restart of MySQL does not hide what it may have confirmed", test{heal, "TestRestartHidesWhatMySQLConfirmed"}, []edit{
-		{"monitor/internal/heal/flashback_decide.go", "(running || sv.Maintenance)", "(running && sv.Maintenance)"},
+		{"monitor/internal/heal/confirmed.go", "(running || sv.Maintenance)", "(running && sv.Maintenance)"},
 	}},
 	{"other monitors read the mark before they use the server", test{sim, "TestFlashbackSurvivesItsMonitor"}, []edit{
 		{"monitor/tick.go", "m.store.Outdated(m.previous, probes)", "false"},

@@ -89,10 +89,10 @@ var healingMutants = []mutant{
 		{"monitor/internal/heal/confirmed.go", " && sv.StartedAt+snapshot.UptimeError > k.At", ""},
 	}},
 	{"a server that crashed by itself is not rebuilt without proof", test{heal, "TestProveUnconfirmed"}, []edit{
-		{"monitor/internal/heal/confirmed.go", " && killedWhileWaiting(sv, state)", ""},
+		{"monitor/internal/heal/confirmed.go", "if !neverConfirmed(found, sv, state) {", "if action != operation.Rebuild && !neverConfirmed(found, sv, state) {"},
 	}},
 	{"the counters are read before a restart", test{heal, "TestProveUnconfirmed"}, []edit{
-		{"monitor/internal/heal/confirmed.go", "proven = stillWaiting(saved.result, counters)", "proven, _ = true, counters"},
+		{"monitor/internal/heal/confirmed.go", "Waiting: stillWaiting(saved.result, counters)", "Waiting: true || stillWaiting(saved.result, counters)"},
 	}},
 	{"a killed wait is noticed", test{semisync, "TestKills"}, []edit{
 		{"monitor/internal/semisync/kills.go", "k.open, k.countedAt = true, now", ""},

@@ -1,0 +1,59 @@
+package main
+
+// keepMutants break the rules that keep an operation from discarding data, or from using data that may be wrong.
+var keepMutants = []mutant{
+	{"a reset applies the relay log first", test{operation, "TestResetAppliesTheRelayLogFirst"}, []edit{
+		{"monitor/operation/plan_reset.go", "x.applyRelayLogs(), ", ""},
+	}},
+	{"a reset deletes no relay log that cannot be applied", test{operation, "TestRefusals"}, []edit{
+		{"monitor/operation/plan_reset.go", "x.checkRelayLogs(s)", ""},
+	}},
+	{"a rejoin or rebuild keeps what only a relay log has", test{operation, "TestRefusals"}, []edit{
+		{"monitor/operation/relaylog.go", `primary); id != ""`, "primary); false"},
+	}},
+	{"a clone empties no table", test{operation, "TestRefusals"}, []edit{
+		{"monitor/operation/plan_rebuild_donor.go", "len(f.Unclonable[name]) > 0", "false"},
+	}},
+	{"a clone that has emptied a table fails", test{"monitor/internal/rebuild", "TestCloneThatEmptiedATableFails"}, []edit{
+		{"monitor/internal/rebuild/engines.go", "case len(emptied) > 0:", "case false:"},
+	}},
+	{"MySQL's confirmed commits are not rebuilt away", test{heal, "TestMySQLIsRebuiltOnlyIfNothingWasConfirmed"}, []edit{
+		{"monitor/internal/heal/confirmed.go", "return saved.Transactions > 0 &&", "return sv.Flavor == topology.MariaDB && saved.Transactions > 0 &&"},
+	}},
+	{"MySQL is restarted only while its commits wait", test{heal, "TestRestartOfMySQLProvesWhatWaited"}, []edit{
+		{"monitor/internal/heal/confirmed.go", "Waiting: committedNoMore(sv, primary)", "Waiting: true"},
+	}},
+	{"a suspect is neither promoted nor caught up from", test{sim, "TestSuspectIsNotUsed"}, []edit{
+		{"topology/eligibility.go", "if r.Suspect {", "if false {"},
+	}},
+	{"a suspect is not copied", test{operation, "TestRefusals"}, []edit{
+		{"monitor/operation/plan_rebuild_donor.go", "case s.Suspect:", "case false:"},
+	}},
+	{"a writable suspect is not adopted", test{operation, "TestWritableSuspectIsNotAdopted"}, []edit{
+		{"monitor/operation/plan_failover.go", "case s.Suspect:", "case false:"},
+	}},
+	{"a suspect gets no new clients", test{sim, "TestSuspectIsNotUsed"}, []edit{
+		{"monitor/internal/store/suspect.go", "sv.Drain = sv.Drain || sv.Suspect", ""},
+	}},
+	{"the next monitor knows whom the primary waited for", test{sim, "TestSuspectIsNotUsed"}, []edit{
+		{"monitor/internal/store/suspect.go", "st.set(rowAwaited, a)", ""},
+	}},
+	{"a suspect counts in the tick that reads it", test{store, "TestSuspectsCountInTheTickThatReadsThem"}, []edit{
+		{"monitor/internal/store/suspect.go", "i >= 0 && !servers[i].Suspect", "false"},
+	}},
+	{"a mark survives the removal of its server", test{sim, "TestMarkSurvivesRemoval"}, []edit{
+		{"monitor/internal/store/removed.go", "if same {", "if same && false {"},
+	}},
+	{"a mark follows the address", test{store, "TestMarksFollowTheAddress"}, []edit{
+		{"monitor/internal/store/removed.go", "st.set(rowRemoved, removed)", ""},
+	}},
+	{"only a forced rejoin ends a mark", test{sim, "TestMarkSurvivesRemoval"}, []edit{
+		{"monitor/internal/leader/request.go", "operation.Rejoin && r.Force &&", "operation.Rejoin &&"},
+	}},
+	{"a marked server does not stop changes of the list", test{sim, "TestMarkedServerCanBeReplaced"}, []edit{
+		{"monitor/internal/membership/change.go", " && e.Operating(name) {", " {"},
+	}},
+	{"a marked server does not stand in for a removed acknowledger", test{sim, "TestMarkedServerStoresTheList"}, []edit{
+		{"monitor/internal/membership/decide.go", ` || sv.Rebuilding != "" || sv.Suspect`, ""},
+	}},
+}

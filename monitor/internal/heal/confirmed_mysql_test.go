@@ -1,0 +1,67 @@
+package heal
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// stuckMySQL is a stuckCluster whose primary has transactions 1 to 5, and whose former primary has executed a range.
+func stuckMySQL(t *testing.T, executed string) (*stuckCluster, *topology.Server) {
+	t.Helper()
+	c := newStuckCluster(t)
+	former, primary := c.x.Snapshot.Server("s3"), c.x.Snapshot.Server("s1")
+	for sv, numbers := range map[*topology.Server]string{former: executed, primary: "1-5"} {
+		set, err := gtid.ParseSet("33333333-3333-3333-3333-333333333333:" + numbers)
+		require.NoError(t, err)
+		sv.Flavor, sv.BinlogState = topology.MySQL, gtid.StateOfSet(set)
+	}
+	c.saved.basis = basis{*former, *primary}
+	c.healer.Store.RecordPromotion(c.x.Snapshot.Servers, operation.Plan{Kind: operation.Failover, From: "s3", To: "s1"})
+	return c, former
+}
+
+func TestMySQLIsRebuiltOnlyIfNothingWasConfirmed(t *testing.T) {
+	for name, tc := range map[string]struct{ restarted, seenRunning, rebuilt bool }{
+		"semi-sync was turned off":        {false, true, false},
+		"turned off, and then restarted":  {true, true, false},
+		"no monitor has seen it since":    {false, false, false},
+		"its recovery has committed them": {true, false, true},
+	} {
+		c, _ := stuckMySQL(t, "1-6")
+		c.saved.result.Restarted = tc.restarted
+		c.healer.Store.SetConfirmation("s3", store.Confirmation{Confirmed: tc.seenRunning})
+		if err := c.healer.proveUnconfirmed(t.Context(), c.x, "s3", operation.Rebuild); tc.rebuilt {
+			require.NoError(t, err, name)
+		} else {
+			require.ErrorContains(t, err, "clients may have been told", name)
+		}
+	}
+}
+
+func TestRestartOfMySQLProvesWhatWaited(t *testing.T) {
+	c, _ := stuckMySQL(t, "1-6")
+	_, err := c.treat(t)
+	require.ErrorContains(t, err, "clients may have been told", "transaction 6 is committed")
+
+	c, former := stuckMySQL(t, "1-5")
+	st := c.healer.Store
+	require.True(t, mayConfirmUnseen(former, st.State()))
+	st.SetConfirmation("s3", store.Confirmation{Confirmed: true})
+	restarted, err := c.treat(t)
+	require.NoError(t, err)
+	require.True(t, restarted)
+	require.False(t, mayConfirmUnseen(former, st.State()), "a probe from before the kill")
+	late := *former
+	late.SentAt += 2 * restartLimit
+	require.True(t, mayConfirmUnseen(&late, st.State()), "the kill has not happened")
+
+	former.StartedAt, c.healer.patients["s3"].save = snapshottest.Now, c.saved
+	require.NoError(t, c.healer.proveUnconfirmed(t.Context(), c.x, "s3", operation.Rebuild))
+}

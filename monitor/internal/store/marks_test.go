@@ -1,0 +1,70 @@
+package store
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// successorOf is the store of a monitor that has read all that another one has written.
+func successorOf(st *Store) *Store {
+	next := New(snapshottest.Env())
+	next.merge(map[string]map[string]row{"s2": st.rows}, false)
+	return next
+}
+
+func withMarks(st *Store, name string) topology.Server {
+	sv := topology.Server{Settings: topology.Settings{Name: name}}
+	st.Annotate(&sv)
+	return sv
+}
+
+func TestMarksFollowTheAddress(t *testing.T) {
+	t.Parallel()
+	st := New(snapshottest.Env())
+	st.SetRebuild("s1", Rebuild{Donor: "s2", Phase: operation.Copied, Position: "0-1-90"})
+	st.SetSuspect("s1", true)
+	st.TrackMember("s1", "db1:3306", true)
+	st = successorOf(st)
+
+	st.Readmit("other", "db9:3306")
+	require.Empty(t, withMarks(st, "other").Rebuilding)
+	require.False(t, withMarks(st, "other").Suspect)
+
+	st.Readmit("renamed", "db1:3306")
+	st.TrackMember("renamed", "db1:3306", false)
+	st = successorOf(st)
+	require.Contains(t, withMarks(st, "renamed").Rebuilding, "needs a rebuild")
+	require.True(t, withMarks(st, "renamed").Suspect)
+	require.Equal(t, operation.Replacing, st.State().Rebuilds["renamed"].Begun().Phase, "the position is that of the earlier data")
+	require.Empty(t, st.removed)
+
+	st.EndRebuild("renamed")
+	require.Empty(t, withMarks(st, "renamed").Rebuilding)
+}
+
+func TestFlashbackIsNotContinuedAfterRemoval(t *testing.T) {
+	t.Parallel()
+	st := New(snapshottest.Env())
+	st.MarkFlashback("s1", "s2", "id", operation.FlashbackMark{Stage: operation.StageComparing, File: "saved"})
+	st.Readmit("s1", "db1:3306")
+	require.False(t, st.State().Rebuilds["s1"].Resumable())
+	require.True(t, st.ReviewReadded("s1"), "its table has not been read")
+	require.Contains(t, withMarks(st, "s1").Rebuilding, "needs a rebuild")
+}
+
+func TestSuspectsCountInTheTickThatReadsThem(t *testing.T) {
+	t.Parallel()
+	first := New(snapshottest.Env())
+	first.SetSuspect("s2", true)
+	probed := snapshottest.New(election.Primary).Servers
+	servers := successorOf(first).WithSuspects(probed)
+	require.True(t, servers[1].Suspect)
+	require.False(t, servers[2].Suspect)
+	require.False(t, probed[1].Suspect, "the snapshot is not changed")
+}
