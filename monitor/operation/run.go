@@ -45,6 +45,8 @@ type Run struct {
 	copy     copyJob
 
 	flashback flashbackJob
+	// restored is set once a step has reached restoresData.
+	restored bool
 }
 
 // Start begins an operation.
@@ -195,6 +197,9 @@ func (r *Run) end(s Servers, outcome, detail string) {
 
 // Ended reports whether nothing is left to do.
 func (r *Run) Ended() bool { return r.Record.EndedAt != nil }
+
+// Restored reports whether the target of a rebuild has its complete new data, even if a later step has failed.
+func (r *Run) Restored() bool { return r.restored }
 
 // Turned reports whether To is the primary now.
 func (r *Run) Turned() bool { return r.promoted }

@@ -279,6 +279,7 @@ func (r *Run) pass(x *execution, detail string) {
 	case irreversible:
 		r.undo = undoLog{}
 	case restoresData:
+		r.restored = true
 		if cp, able := x.s.(Copier); able {
 			r.copy.over = true
 			cp.NoteOver(r.Plan.To)

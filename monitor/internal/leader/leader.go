@@ -178,7 +178,7 @@ func (l *Leader) ended(run *operation.Run) {
 		l.store.SetSuspect(run.Plan.To, false)
 	}
 	if joins(run.Plan.Kind) {
-		l.settleUnlogged(&run.Record)
+		l.settleUnlogged(run)
 		l.term.rejoins.Ended(&run.Record, now+t.Settle)
 		return
 	}
