@@ -53,7 +53,8 @@ func (d *derived) listTable() members.Table {
 func (d *derived) listReader() members.Reader {
 	own := d.cfg.list()
 	own.Version = d.list.Version
-	return members.Reader{Table: d.listTable(), File: d.given.list(), Own: own}
+	onlyWatches := d.cfg.Passive && d.cfg.Policy.ReplicationUser == "" // as the Go driver's monitor does
+	return members.Reader{Table: d.listTable(), File: d.given.list(), Own: own, NeedsWitness: onlyWatches && d.cfg.ClusterKey == ""}
 }
 
 // deriveWith is derive for the servers of a stored list, or for the configured ones if its version is zero.

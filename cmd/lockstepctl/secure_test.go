@@ -85,7 +85,11 @@ func testIdentity(t *testing.T, u *unprepared) {
 	_, err := m.Command(t.Context(), monitor.Command{Action: monitor.ActPause})
 	require.NoError(t, err)
 
+	driver := watchAsDriver(t, u)
+	driver.until(t, "the driver follows the announced list", func(v monitor.View) bool { return len(v.Servers) == 2 })
 	logins := forgeList(t, u)
+	driver.until(t, "the driver refuses the forged list", func(v monitor.View) bool { return hasFault(v, "no monitor on this server works with it") })
+	driver.stop()
 	m.until(t, "the forged list is reported", func(v monitor.View) bool { return hasFault(v, "not signed with cluster_key") })
 	require.True(t, m.View().Monitor.Primary)
 	require.Contains(t, u.prepare(t, "--yes").stderr, "not signed with cluster_key")
@@ -177,6 +181,19 @@ func watch(t *testing.T, path string) watcher {
 	t.Helper()
 	cfg, err := wiring.Config(clusterOf(t, path), "test")
 	require.NoError(t, err)
+	return runMonitor(t, cfg)
+}
+
+// watchAsDriver starts a passive monitor that knows only the primary, and neither the cluster's identity nor its key.
+func watchAsDriver(t *testing.T, u *unprepared) watcher {
+	t.Helper()
+	cfg, address := clusterOf(t, u.config), u.Primary().Addr()
+	return runMonitor(t, monitor.Config{Passive: true, User: cfg.User, Password: cfg.Password.Reveal(), Interval: cfg.Interval, Timeout: cfg.Timeout,
+		Servers: []monitor.ServerConfig{{Name: address, Address: address}}})
+}
+
+func runMonitor(t *testing.T, cfg monitor.Config) watcher {
+	t.Helper()
 	m, err := monitor.New(cfg)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -74,8 +74,11 @@ type Reader struct {
 	// File has the servers of the reader's configuration. Own has the version of the list that the reader works with,
 	// and its servers at the addresses that the reader uses.
 	File, Own List
-	// Witnessed reports whether a monitor on a server works with a list. A backup does not contain locks, so that is no copy.
+	// Witnessed reports whether the monitor that holds a server's lock announces a list. Neither a backup nor an
+	// application can imitate that.
 	Witnessed func(server string, l List) bool
+	// NeedsWitness is true for a reader that has no key, and no use for a list while no monitor runs.
+	NeedsWitness bool
 }
 
 // Strangers returns the members of a list at whose addresses the reader would log in for the first time.
@@ -93,56 +96,73 @@ func (r Reader) Believe(server string, found map[string]Found) Reading {
 	if asked := &out.Request.Value; asked.ID != "" {
 		asked.Refusal = r.refusal(f)
 	}
-	if o := r.objection(server, f.Proposal, f.proposal, found); o != nil {
+	if o := r.unsound(server, f.Proposal, f.proposal, f.Stamp); o != nil {
 		if out.Proposal = (Ranked[List]{}); f.Proposal.Version > r.Own.Version {
 			out.Objection = o
 		}
 	}
-	if o := r.objection(server, f.List, f.list, found); o != nil {
+	if o := cmp.Or(r.unsound(server, f.List, f.list, f.Stamp), r.misplaced(server, found)); o != nil {
 		// A lower rank does no harm: the primary monitor overwrites it.
 		if out.List = (Ranked[List]{}); !r.ListRank(r.Own.Version).Above(f.List.Rank) {
-			out.Objection = o
+			out.Objection, out.Proposal = o, Ranked[List]{}
 		}
 	}
 	return out
 }
 
-func (r Reader) objection(server string, row Ranked[List], s seal, found map[string]Found) *Objection {
-	id, stamp, newer := r.Identity, found[server].Stamp, row.Version > r.Own.Version
-	object := func(doubt bool, remedy, format string, args ...any) *Objection {
-		return &Objection{Doubt: doubt && newer, Remedy: remedy,
-			Text: fmt.Sprintf("%s has a server list (version %d) that is not followed, because ", server, row.Version) + fmt.Sprintf(format, args...)}
-	}
-	drop := fmt.Sprintf("run SET sql_log_bin=0; DROP TABLE %s on %s (MySQL: with super_read_only off)", r.Table, server)
-	switch {
+func (r Reader) object(server string, row Ranked[List], doubt bool, reason, remedy string) *Objection {
+	return &Objection{Doubt: doubt && row.Version > r.Own.Version, Remedy: remedy,
+		Text: fmt.Sprintf("%s has a server list (version %d) that is not followed, because %s", server, row.Version, reason)}
+}
+
+func (r Reader) drop(server string) string {
+	return fmt.Sprintf("run SET sql_log_bin=0; DROP TABLE %s on %s (MySQL: with super_read_only off)", r.Table, server)
+}
+
+// unsound objects to a list or proposal that this cluster has not written, or that has invalid text.
+func (r Reader) unsound(server string, row Ranked[List], s seal, stamp Stamp) *Objection {
+	const findWriter = "find the account that wrote it with lockstepctl check, "
+	switch id := r.Identity; {
 	case row.Rank == Rank{}:
 		return nil
 	case id.Excludes(s.Origin):
-		return object(false, "if the server was restored from that cluster's backup, run lockstepctl prepare --apply", "it is that of %s", s.Origin)
+		return r.object(server, row, false, "it is that of "+s.Origin.String(),
+			"if the server was restored from that cluster's backup, run lockstepctl prepare --apply")
 	case !id.wrote(s) && id.Stamped(stamp):
-		return object(false, "if a monitor without cluster_key has changed the list, run lockstepctl secure; otherwise find the account that wrote it "+
-			"with lockstepctl check, "+drop+", and then lockstepctl prepare --apply", "it is not signed with cluster_key")
+		return r.object(server, row, false, "it is not signed with cluster_key", "if a monitor without cluster_key has changed the list, "+
+			"run lockstepctl secure; otherwise "+findWriter+r.drop(server)+", and then lockstepctl prepare --apply")
 	case !id.wrote(s):
-		return object(true, "compare cluster_key with that of the other monitors; if the key is new, run lockstepctl secure; if the server is a copy, "+drop,
-			"it is not signed with this cluster_key")
-	case !newer:
+		return r.object(server, row, true, "it is not signed with this cluster_key", "compare cluster_key with that of the other monitors; "+
+			"if the key is new, run lockstepctl secure; if the server is a copy, "+r.drop(server))
+	}
+	if err := r.File.CheckStored(row.Value); err != nil && row.Version > r.Own.Version {
+		return r.object(server, row, s.valid, "it is invalid: "+err.Error(), findWriter+"and "+r.drop(server))
+	}
+	return nil
+}
+
+// misplaced objects to a newer list that may describe other servers than the reader's, as that in a restored backup does.
+func (r Reader) misplaced(server string, found map[string]Found) *Objection {
+	row, s := found[server].List, found[server].list
+	if row.Version <= r.Own.Version {
 		return nil
 	}
-	if err := r.File.CheckStored(row.Value); err != nil {
-		return object(s.valid, "find the account that wrote it with lockstepctl check, and "+drop, "it is invalid: %v", err)
+	if r.NeedsWitness && !r.Witnessed(server, row.Value) {
+		return r.object(server, row, true, "no monitor on this server works with it", "start a monitor; if one runs, see its faults")
 	}
 	strangers := r.Strangers(row.Value)
 	if len(strangers) == 0 {
 		return nil
 	}
 	if rival := r.rival(row.Value, found); rival != "" {
-		return object(false, "if "+server+" has moved to another cluster, remove it from the configuration",
-			"it has no server in common with the list on %s", rival)
+		return r.object(server, row, false, "it has no server in common with the list on "+rival,
+			"if "+server+" has moved to another cluster, remove it from the configuration")
 	}
 	if !r.anchors(server, row.Value, s) && !r.Witnessed(server, row.Value) {
-		return object(true, "if the server is a copy, "+drop+"; if it is a member of that cluster, add "+strangers[0].Name+" to the configuration",
-			"it seems to be a copy: it was written by %s and names %s at %s, but not this server as the configuration has it",
+		reason := fmt.Sprintf("it seems to be a copy: it was written by %s and names %s at %s, but not this server as the configuration has it",
 			s.Origin, strangers[0].Name, strangers[0].Address)
+		return r.object(server, row, true, reason,
+			"if the server is a copy, "+r.drop(server)+"; if it is a member of that cluster, add "+strangers[0].Name+" to the configuration")
 	}
 	return nil
 }

@@ -152,6 +152,24 @@ func TestProposalNeedsItsOwnSignature(t *testing.T) {
 	require.Zero(t, believe(posing).List, "a proposal that nobody has chosen is no list")
 }
 
+// Nobody announces a proposal, and its proposer may have died.
+func TestSiteWithItsOwnAddressesCompletesAProposal(t *testing.T) {
+	next := servers(1, "s1@a +s2@b")
+	table := stored{}.run(Table{Identity: production}.Write(Copy{}, Copy{Proposal: Ranked[List]{Rank{1, 1}, next}}))
+	r := readerOf(production, servers(0, "s1@x"), false).Believe("s1", map[string]Found{"s1": table.found(t, production)})
+	require.Nil(t, r.Objection)
+	require.Equal(t, next, r.Proposal.Value)
+}
+
+func TestDriverFollowsOnlyAnAnnouncedList(t *testing.T) {
+	found := map[string]Found{"s1": stored{}.list(keyless, servers(1, "s1@a +s2@b")).found(t, keyless)}
+	for _, announced := range []bool{false, true} {
+		r := readerOf(keyless, servers(0, "s1@a"), announced)
+		r.NeedsWitness = true
+		require.Equal(t, announced, r.Believe("s1", found).List.Version == 1)
+	}
+}
+
 // An older monitor copies the current list to a server without its signature.
 func TestUnsignedCopyOfTheCurrentListIsReplaced(t *testing.T) {
 	current := servers(3, "s1@a s2@b")

@@ -41,6 +41,8 @@ type reading struct {
 	// Reading is what is believed of found.
 	members.Reading
 	found members.Found
+	// witnessed is the full digest of the last list that the holder of the server's lock was found to announce.
+	witnessed string
 	// lockedBy is the session that has held the server lock ever since before the copy was read; zero for none.
 	lockedBy       uint64
 	exists, denied bool
@@ -173,6 +175,7 @@ func (k *Keeper) read(ctx context.Context, fleet *executor.Fleet, rows []locks.R
 		k.copies[o.Action.Server] = c
 	}
 	k.believe()
+	k.askWitnesses(ctx, fleet, rows, patience)
 }
 
 // take reads an answer. A monitor that may not read the table goes by its file, unless it knows that a list is stored.

@@ -1,9 +1,16 @@
 package membership
 
 import (
+	"context"
 	"fmt"
+	"strconv"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/members"
+	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -35,7 +42,7 @@ func (k *Keeper) believe() {
 		found[name] = c.found
 	}
 	reader := k.reader
-	reader.Witnessed = func(string, members.List) bool { return k.peers.behind() != "" }
+	reader.Witnessed = func(server string, l members.List) bool { return k.copies[server].witnessed == l.FullDigest() }
 	for _, m := range reader.Own.Servers {
 		c, read := k.copies[m.Name]
 		if !read {
@@ -46,6 +53,29 @@ func (k *Keeper) believe() {
 			k.newest, k.unusable = c.List.Value, nil
 		}
 	}
+}
+
+// askWitnesses asks, on the servers whose newer list is not believed, whether the holder of the lock announces that list.
+func (k *Keeper) askWitnesses(ctx context.Context, fleet *executor.Fleet, rows []locks.Row, patience time.Duration) {
+	var asks []backend.Action
+	for _, r := range rows {
+		c, holder := k.copies[r.Server], r.ServerLock.Holder
+		if l := c.found.List.Value; c.Objection != nil && l.Version > k.newest.Version && r.Answered && r.ServerLock.State == locks.Other && holder.Trusted {
+			announces := presence.WorksWith(k.table().Marker, strconv.FormatUint(holder.ConnectionID, 10), l.Digest(), l.FullDigest())
+			asks = append(asks, backend.Action{Server: r.Server, Kind: backend.Ask, SQL: "SELECT " + announces + " AS announced",
+				Limit: k.env.Timing.Timeout, Patience: patience})
+		}
+	}
+	if len(asks) == 0 {
+		return
+	}
+	for _, o := range fleet.Do(ctx, asks) {
+		if c := k.copies[o.Action.Server]; o.Err == nil && len(o.Tables) > 0 && o.Tables[0].Row(0).String("announced") == "1" {
+			c.witnessed = c.found.List.Value.FullDigest()
+			k.copies[o.Action.Server] = c
+		}
+	}
+	k.believe()
 }
 
 // cannotSign says why this monitor must not propose a list that the other monitors would not believe; "" if it may.
