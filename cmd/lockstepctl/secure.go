@@ -77,6 +77,8 @@ func (a *app) listToSign(cmd *cobra.Command, cfg config.Cluster, yes bool) (*ser
 	switch {
 	case len(c.Objections) > 0:
 		return nil, refusef("%v", c.Objections[0])
+	case !c.NamesMember():
+		return nil, refusef("%s names no server that is still a member; update it from lockstepctl server list first", a.config)
 	case c.List.Value.Changing():
 		return nil, refusef("a server is being added or removed; repeat the command when lockstepctl server list shows none")
 	case c.List.Version == 0 || yes:

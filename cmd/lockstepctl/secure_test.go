@@ -102,7 +102,7 @@ func testIdentity(t *testing.T, u *unprepared) {
 	// A file with the wrong identity gets no server of a running cluster.
 	wrong := edited("wrong.toml", text(u.config), `(?m)^cluster_id = .*$`, `cluster_id = "other"`)
 	wrong = edited("wrong.toml", text(wrong), `(?m)^\[\[cluster.main.server\]\]\nname = "s3"\n.*$`, "")
-	require.Contains(t, u.prepare(t, "--config", wrong, "--apply").stderr, "a monitor of that cluster is using it")
+	require.Contains(t, u.prepare(t, "--config", wrong, "--apply").stderr, "a monitor is using it")
 	w := watch(t, wrong)
 	w.until(t, "the owner is named", func(v monitor.View) bool { return hasFault(v, `it belongs to the cluster "main"`) })
 	require.Nil(t, w.View().Primary)

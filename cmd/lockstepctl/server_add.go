@@ -116,6 +116,9 @@ func (f *addFlags) addServer(ctx context.Context, c *change, name string) error 
 	if err := f.join(ctx, c, attach); err != nil {
 		return fmt.Errorf("%w\n%s is a member without a vote. Repeat the command to continue, or run lockstepctl server remove %[2]s", err, name)
 	}
+	if err := c.ExtendStamps(ctx); err != nil {
+		c.a.warn("%v; run lockstepctl prepare --apply, so that other clusters leave %s alone", err, name)
+	}
 	return c.done(name + " was added")
 }
 

@@ -124,12 +124,37 @@ func (id Identity) Stamped(s Stamp) bool {
 	return id.ID != "" && s.Origin == id.Origin && s.Key == id.Fingerprint()
 }
 
+// CannotSign says why a primary monitor must not change the list on a server with this stamp; "" if it may.
+func (id Identity) CannotSign(s Stamp) string {
+	switch {
+	case s.Key == "" || s.Key == id.Fingerprint() || id.Copied(s):
+		return ""
+	case id.Keyed():
+		return "the servers were set up with another cluster_key than the primary monitor has; give that monitor the current key, and reload it"
+	}
+	return lacksKey
+}
+
+const lacksKey = "the primary monitor has no cluster_key; add it to that monitor's configuration, and reload it"
+
 // Copied reports whether a server with this stamp has data that another cluster has written.
 func (id Identity) Copied(s Stamp) bool { return id.Excludes(s.Origin) }
 
 // Alien reports whether a server belongs to another cluster, so that this one must leave it alone.
 func (id Identity) Alien(s Stamp, server Member) bool {
 	return id.Copied(s) && s.Covers(server)
+}
+
+// Extended returns the stamp with the addresses of further servers, and whether it lacked any.
+func (s Stamp) Extended(servers ...Member) (Stamp, bool) {
+	had := len(s.Addresses)
+	s.Addresses = slices.Clone(s.Addresses)
+	for _, m := range servers {
+		if !s.Covers(m) {
+			s.Addresses = append(s.Addresses, m.addresses()...)
+		}
+	}
+	return s, len(s.Addresses) > had
 }
 
 // Covers reports whether a stamp was written for a server, and not copied to it.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +21,8 @@ const (
 	rowRequest  = "request"
 	rowStatus   = "status"
 	rowStamp    = "identity"
+	// rowKeyedPromise takes the place of rowPromise in a cluster with a key.
+	rowKeyedPromise = "signed promise"
 )
 
 // RequestLifetime is how long a request is valid, so that one that was abandoned is not executed much later.
@@ -179,10 +182,21 @@ func ParseStamp(rows [][]*string) Stamp {
 	return decode[Stamp]([]byte(*rows[0][0]))
 }
 
-// WriteStamp returns the statements that replace a server's stamp.
-func (t Table) WriteStamp(s Stamp) []string {
-	return []string{t.insert(rowStamp),
-		fmt.Sprintf("UPDATE %s SET version=0, ballot=1, value=x'%x', at=UTC_TIMESTAMP(6)%s AND name='%s'", t, encode(s), t.where(), rowStamp)}
+// WriteStamp returns the statements that replace a server's stamp. With a key they also store a promise that no
+// monitor without a key can outbid, of whatever version it is. So a newer list that is not signed is never genuine.
+func (t Table) WriteStamp(s Stamp) (statements []string) {
+	if s.Key != "" {
+		statements = Table{Schema: t.Schema, Marker: t.Marker}.Write(Copy{}, Copy{Promise: Rank{Version: math.MaxInt64}})
+	}
+	return append(statements, t.insert(rowStamp),
+		fmt.Sprintf("UPDATE %s SET version=0, ballot=1, value=x'%x', at=UTC_TIMESTAMP(6)%s AND name='%s'", t, encode(s), t.where(), rowStamp))
+}
+
+func (t Table) promiseRow() string {
+	if t.Identity.Keyed() {
+		return rowKeyedPromise
+	}
+	return rowPromise
 }
 
 // Clear returns the statement that deletes all rows.
@@ -225,7 +239,7 @@ func (t Table) Write(have, want Copy) (statements []string) {
 		request.Action = signedAction + request.Action
 	}
 	addList(rowList, have.List.Rank, listRank, want.List.Value)
-	add(rowPromise, have.Promise, want.Promise, []byte("null"))
+	add(t.promiseRow(), have.Promise, want.Promise, []byte("null"))
 	addList(rowProposal, have.Proposal.Rank, want.Proposal.Rank, want.Proposal.Value)
 	add(rowRequest, have.Request.Rank, want.Request.Rank, id.sign(rowRequest, want.Request.Rank, encode(struct {
 		Request
@@ -258,7 +272,7 @@ func (t Table) Parse(rows *sqlrows.Table) (f Found, err error) {
 		case badVersion != nil, badBallot != nil, rank == Rank{}: // Lockstep writes no such row
 		case name == rowList:
 			f.List, f.list, err = t.parseList(name, rank, value)
-		case name == rowPromise:
+		case name == t.promiseRow():
 			f.Promise = rank
 		case name == rowProposal:
 			f.Proposal, f.proposal, err = t.parseList(name, rank, value)

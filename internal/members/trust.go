@@ -129,13 +129,13 @@ func (r Reader) unsound(server string, row Ranked[List], s seal, stamp Stamp) *O
 		return r.object(server, row, false, "it is that of "+s.Origin.String(),
 			"if the server was restored from that cluster's backup, run lockstepctl prepare --apply")
 	case !id.wrote(s) && id.Stamped(stamp):
-		return r.object(server, row, false, "it is not signed with cluster_key", "if a monitor without cluster_key has changed the list, "+
-			"run lockstepctl secure; otherwise "+findWriter+r.drop(server)+", and then lockstepctl prepare --apply")
+		return r.object(server, row, false, "it is not signed with cluster_key",
+			findWriter+r.drop(server)+", and then lockstepctl prepare --apply")
 	case !id.wrote(s):
 		return r.object(server, row, true, "it is not signed with this cluster_key", "compare cluster_key with that of the other monitors; "+
 			"if the key is new, run lockstepctl secure; if the server is a copy, "+r.drop(server))
 	}
-	if err := r.File.CheckStored(row.Value); err != nil && row.Version > r.Own.Version {
+	if err := r.File.CheckStored(row.Value); err != nil {
 		return r.object(server, row, s.valid, "it is invalid: "+err.Error(), findWriter+"and "+r.drop(server))
 	}
 	return nil
@@ -190,19 +190,18 @@ func (r Reader) rival(l List, found map[string]Found) string {
 
 func (l List) addresses() []string { return Identity{}.Stamp(l.Servers...).Addresses }
 
-// LacksKey says why a monitor without the key changes no list of a cluster that has one.
-const LacksKey = "the primary monitor has no cluster_key; add it to that monitor's configuration, and reload it"
-
 // refusal says why the primary monitor must not carry out a request; "" if it may.
 func (r Reader) refusal(f Found) string {
 	id, asked := r.Identity, f.Request.Value
 	switch {
+	case id.CannotSign(f.Stamp) != "":
+		return id.CannotSign(f.Stamp)
 	case id.Keyed() && !id.wrote(f.request):
 		return "the request is not signed with the primary monitor's cluster_key; give lockstepctl the configuration of the monitors"
 	case id.Keyed() && f.expired:
 		return "the request has expired; repeat the command"
-	case !id.Keyed() && (f.request.signed || f.Stamp.Key != ""):
-		return LacksKey
+	case !id.Keyed() && f.request.signed:
+		return lacksKey
 	case !id.wrote(f.request):
 		return "the request is for " + f.request.Origin.String()
 	}

@@ -31,7 +31,7 @@ func servers(version uint64, words string) List {
 // stored is the table of one server, by row name: version, ballot and value.
 type stored map[string][3]string
 
-var update = regexp.MustCompile(`version=(\d+), ballot=(\d+), value=x'(\w+)'.* name='(\w+)'`)
+var update = regexp.MustCompile(`version=(\d+), ballot=(\d+), value=x'(\w+)'.* name='([\w ]+)'`)
 
 func (s stored) run(statements []string) stored {
 	for _, sql := range statements {
@@ -170,6 +170,28 @@ func TestDriverFollowsOnlyAnAnnouncedList(t *testing.T) {
 	}
 }
 
+// Monitors with the key ignore an unsigned list and count their own, which is safe only if none can be chosen.
+func TestNoListIsChosenWithoutTheKey(t *testing.T) {
+	current := servers(0, "s1@a")
+	for id, chooses := range map[Identity]bool{production: true, keyless: false} {
+		table, p, chosen := stored{}.stamp(production, current), Proposer{ID: 1}, List{}
+		for range 10 {
+			have, write := table.found(t, id).Copy, Copy{}
+			if write, chosen = p.Step(current, Copies{ByServer: map[string]Copy{"s1": have}}, current.With(Member{Name: "s2"})); chosen.Version > 0 {
+				break
+			}
+			table.run(Table{Identity: id}.Write(have, write))
+		}
+		require.Equal(t, chooses, chosen.Version == 1, id)
+	}
+}
+
+func TestInvalidListOfTheCurrentVersionIsNotBelieved(t *testing.T) {
+	r := readerOf(keyless, servers(2, "s1@a"), true)
+	found := map[string]Found{"s1": stored{}.list(keyless, servers(2, "s1@a +../x@b")).found(t, keyless)}
+	require.ErrorContains(t, r.Believe("s1", found).Objection, "it is invalid")
+}
+
 // An older monitor copies the current list to a server without its signature.
 func TestUnsignedCopyOfTheCurrentListIsReplaced(t *testing.T) {
 	current := servers(3, "s1@a s2@b")
@@ -200,6 +222,7 @@ func TestWhichRequestIsServed(t *testing.T) {
 		"stored again later":        {production, ask(production, old), "expired"},
 		"the monitor lacks the key": {keyless, ask(production, add), "has no cluster_key"},
 		"both lack the key":         {keyless, ask(keyless, add).stamp(production, file), "has no cluster_key"},
+		"the key has been changed":  {production, ask(production, add).stamp(NewIdentity("main", "prod", "a new key"), file), "another cluster_key"},
 		"invalid":                   {keyless, ask(keyless, invalid), "the server is invalid"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -220,5 +243,7 @@ func TestCopyDoesNotInheritTheIdentity(t *testing.T) {
 	require.False(t, staging.Alien(stamp, Member{Address: "unix:/run/mysqld.sock"}))
 	require.False(t, production.Alien(stamp, Member{Address: "a:3306"}))
 	require.False(t, keyless.Alien(stamp, Member{Address: "a:3306"}), "a monitor that has yet to get the identity")
+	extended, lacked := stamp.Extended(Member{Address: "a:3306"}, Member{Address: "x:3306"})
+	require.True(t, lacked && staging.Alien(extended, Member{Address: "x:3306"}), "an added server")
 	require.NotContains(t, fmt.Sprint(Table{Identity: production}, production, stamp), "the key")
 }

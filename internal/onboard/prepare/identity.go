@@ -10,6 +10,8 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 )
 
+const claimPurpose = "record that the server belongs to this cluster"
+
 // claim marks the servers as this cluster's. It deletes the server list and the history that a server has from
 // another cluster; monitors skip that cluster's rows of the state table by themselves.
 func (p *planner) claim() error {
@@ -21,15 +23,18 @@ func (p *planner) claim() error {
 	for _, s := range p.members {
 		stamp := s.Stored.Stamp
 		sql := table.Create()[1:]
-		switch self := (members.Member{Address: s.Address, PrivateAddress: s.PrivateAddress}); {
+		switch extended, lacked := stamp.Extended(members.Member{Address: s.Address, PrivateAddress: s.PrivateAddress}); {
 		case stamp.Origin == id.Origin && id.Keyed() && !id.Stamped(stamp):
 			p.manual("%s was not set up with this cluster_key. Compare the key with that of the other monitors; if it is new, run lockstepctl secure.", s.Name)
 			continue
 		case stamp.Origin == id.Origin:
+			if lacked { // it has the stamp of the server that it was copied from
+				p.localStep(s, claimPurpose, statements(table.WriteStamp(extended)...))
+			}
 			continue
-		case id.Alien(stamp, self) && s.Monitored:
-			return fmt.Errorf("%s belongs to %s, and a monitor of that cluster is using it; if that is this cluster, copy its name, cluster_id "+
-				"and cluster_key into the configuration, and otherwise check the address", s.Name, stamp.Origin)
+		case id.Copied(stamp) && s.Monitored:
+			return fmt.Errorf("%s is marked as a server of %s, and a monitor is using it; if that is this cluster, copy its name, cluster_id and "+
+				"cluster_key into the configuration; if %[1]s is a copy, stop its monitors first; otherwise check the address", s.Name, stamp.Origin)
 		case id.Copied(stamp) || id.Excludes(s.Stored.Author()):
 			p.note("%s has data of %s. That cluster's server list, history, pauses and marks will not apply here. "+
 				"If it is this cluster, copy its name, cluster_id and cluster_key into the configuration instead.", s.Name, s.Stored.Author())
@@ -39,8 +44,7 @@ func (p *planner) claim() error {
 				"If %[1]s is a copy, run SET sql_log_bin=0; DROP TABLE %s there.", s.Name, table)
 			continue
 		}
-		p.localStep(s, "record that the server belongs to this cluster",
-			statements(slices.Concat(sql, table.WriteStamp(id.Stamp(p.cfg.List().Servers...)))...))
+		p.localStep(s, claimPurpose, statements(slices.Concat(sql, table.WriteStamp(id.Stamp(p.cfg.List().Servers...)))...))
 	}
 	return nil
 }

@@ -49,7 +49,35 @@ func (c *Client) Sign(ctx context.Context, id members.Identity) (missed []error,
 		return nil, fmt.Errorf("too few servers could be written to: %w; the configuration's account needs what lockstepctl grants --operate prints",
 			errors.Join(missed...))
 	}
+	// No list can be chosen without the key any more, but one may have been since the last read.
+	if _, err := c.readMembers(ctx); err != nil {
+		return nil, err
+	}
+	for _, found := range c.found {
+		if max(found.List.Version, found.Proposal.Version) > list.Version {
+			return nil, errors.New("the server list has changed meanwhile; repeat the command")
+		}
+	}
 	return missed, nil
+}
+
+// ExtendStamps adds the addresses of new members to the stamps of all, because any member may be the donor of a rebuild.
+func (c *Client) ExtendStamps(ctx context.Context) error {
+	var problems []error
+	for _, s := range c.Cluster().Servers {
+		stamp := c.found[s.Name].Stamp
+		if extended, lacked := stamp.Extended(c.Cluster().List().Servers...); lacked && c.table.Identity.Stamped(stamp) {
+			problems = append(problems, c.with(ctx, s, func(ctx context.Context, conn *inspect.Conn) error {
+				return unlogged(ctx, conn, c.table.WriteStamp(extended))
+			}))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+// NamesMember reports whether the configuration has a server that is still a member.
+func (c *Client) NamesMember() bool {
+	return c.List.Version == 0 || len(members.Reader{File: c.file.List()}.Strangers(c.List.Value)) < len(c.List.Value.Servers)
 }
 
 // unlogged runs statements outside the binary log, on a replica too.

@@ -80,10 +80,7 @@ func (k *Keeper) askWitnesses(ctx context.Context, fleet *executor.Fleet, rows [
 
 // cannotSign says why this monitor must not propose a list that the other monitors would not believe; "" if it may.
 func (k *Keeper) cannotSign(s *snapshot.Snapshot) string {
-	if !k.reader.Identity.Keyed() && k.copies[s.Primary.Current].found.Stamp.Key != "" {
-		return members.LacksKey
-	}
-	return ""
+	return k.reader.Identity.CannotSign(k.copies[s.Primary.Current].found.Stamp)
 }
 
 // trustFaults reports the lists that are not followed.

@@ -23,7 +23,7 @@ var memberMutants = []mutant{
 		{"internal/members/trust.go", "if !r.anchors(server, row.Value, s) &&", "if false &&"},
 	}},
 	{"a stored list gets the checks of a file", test{members, "TestWhichListIsFollowed"}, []edit{
-		{"internal/members/trust.go", "if err := r.File.CheckStored(row.Value); err != nil &&", "if err := r.File.CheckStored(row.Value); false &&"},
+		{"internal/members/trust.go", "if err := r.File.CheckStored(row.Value); err != nil {", "if err := r.File.CheckStored(row.Value); false {"},
 	}},
 	{"a monitor with an old file learns the list", test{sim, "TestOldFileGainsNoMajority"}, []edit{
 		{"monitor/internal/membership/keeper.go", "return !k.enabled() || c.lockedBy != 0 && k.list.Counts(c.Copy)", "return c.lockedBy != 0 || true"},
