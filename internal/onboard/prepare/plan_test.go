@@ -220,6 +220,8 @@ func TestPlans(t *testing.T) {
 		"tables are replicated before they exist": {
 			func(c *scene) { c.s[0].LacksSchema, c.cfg.Operations.WriteProbe = true, "lockstep.heartbeat" },
 			"s1> USE .lockstep.;\ns1> CREATE [^\n]*.state.[^\n]*\ns1> CREATE [^\n]*.history.[^\n]*\ns1> CREATE [^\n]*.heartbeat.", "sql_log_bin=0.*s1> USE"},
+		"so is the table that marks the servers": {func(c *scene) { c.s[0].LacksSchema, c.cfg.ID = true, "5f0c1d7e9a3b4c62" },
+			"history.[^\n]*\ns1> CREATE [^\n]*.members.", "sql_log_bin=0.*s1> USE"},
 		"tables are not logged on a read-only primary": {func(c *scene) { c.s[0].LacksSchema = true; c.allReadOnly() }, "CREATE USER", "s1> USE"},
 		"tables are not logged below another source":   {func(c *scene) { c.s[0].LacksSchema, c.s[0].Replication = true, from(9) }, "CREATE USER", "s1> USE"},
 		"MySQL resumed": {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/members"
 	"github.com/lockstep-ha/lockstep/internal/statetable"
 )
 
@@ -31,6 +32,10 @@ func (p *planner) replicateTables() {
 	// With the default database set, a replica's filter skips either the schema and its tables, or only the tables.
 	sql := slices.Insert(state.Create(), 1, "USE "+state.QuotedSchema())
 	sql = append(sql, state.CreateHistory())
+	if p.cfg.ID != "" { // claim writes to this table
+		list := members.Table{Schema: state.Schema}.Create()
+		sql = append(sql, list[len(list)-1])
+	}
 	if schema, table, _ := strings.Cut(p.cfg.Operations.WriteProbe, "."); schema == state.Schema {
 		sql = append(sql, createHeartbeat(schema, table))
 	}
