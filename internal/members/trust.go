@@ -126,7 +126,7 @@ func (r Reader) unsound(server string, row Ranked[List], s seal, stamp Stamp) *O
 	case row.Rank == Rank{}:
 		return nil
 	case id.Excludes(s.Origin):
-		return r.object(server, row, false, "it is that of "+s.Origin.String(),
+		return r.object(server, row, false, "it is that of "+s.String(),
 			"if the server was restored from that cluster's backup, run lockstepctl prepare --apply")
 	case !id.wrote(s) && id.Stamped(stamp):
 		return r.object(server, row, false, "it is not signed with cluster_key",
@@ -203,7 +203,7 @@ func (r Reader) refusal(f Found) string {
 	case !id.Keyed() && f.request.signed:
 		return lacksKey
 	case !id.wrote(f.request):
-		return "the request is for " + f.request.Origin.String()
+		return "the request is for " + f.request.String()
 	}
 	if err := asked.Server.Check(); asked.Action == Add && err != nil {
 		return "the server is invalid: " + err.Error()

@@ -176,7 +176,8 @@ func TestNoListIsChosenWithoutTheKey(t *testing.T) {
 	for id, chooses := range map[Identity]bool{production: true, keyless: false} {
 		table, p, chosen := stored{}.stamp(production, current), Proposer{ID: 1}, List{}
 		for range 10 {
-			have, write := table.found(t, id).Copy, Copy{}
+			var write Copy
+			have := table.found(t, id).Copy
 			if write, chosen = p.Step(current, Copies{ByServer: map[string]Copy{"s1": have}}, current.With(Member{Name: "s2"})); chosen.Version > 0 {
 				break
 			}

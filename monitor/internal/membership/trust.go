@@ -29,7 +29,7 @@ func Admission(t members.Table) func(topology.Settings, func(string) [][]*string
 		if !t.Identity.Alien(stamp, members.Member{Address: s.Address, PrivateAddress: s.PrivateAddress}) {
 			return nil
 		}
-		return &topology.Fault{Code: codeOtherCluster, Text: "it belongs to " + stamp.Origin.String(),
+		return &topology.Fault{Code: codeOtherCluster, Text: "it belongs to " + stamp.String(),
 			Remedy: fmt.Sprintf("if that is this cluster, correct the name and cluster_id in this monitor's configuration; if %s has moved "+
 				"there, remove it from the configuration; if it has left that cluster, run lockstepctl prepare --apply", s.Name)}
 	}
