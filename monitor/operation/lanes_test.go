@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/semisyncsql"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -82,7 +83,7 @@ func TestReplicaThatStartsAnewMeanwhile(t *testing.T) {
 		want    string
 	}{
 		"read-only": {func(*topology.Server) {}, mariadb.SemiSyncPrimaryOff + ";"},
-		"writable":  {func(s *topology.Server) { s.ReadOnly = topology.No }, mariadb.SemiSyncOffForReplication + ";"},
+		"writable":  {func(s *topology.Server) { s.ReadOnly = topology.No }, semisyncsql.OffForReplication + ";"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -3,6 +3,7 @@ package operation
 import (
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/internal/semisyncsql"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -70,7 +71,7 @@ func (pl planner) unblockApplier(i int) preamble {
 	case s.ReadOnly == topology.Yes:
 		return preamble{sql: []string{mariadb.SemiSyncPrimaryOff}, disablesSemiSync: true}
 	}
-	return preamble{sql: []string{mariadb.SemiSyncOffForReplication}, disablesSemiSync: true}
+	return preamble{sql: []string{semisyncsql.OffForReplication}, disablesSemiSync: true}
 }
 
 // demoteSemiSync moves a former primary to the replica side of semi-sync.

@@ -173,12 +173,12 @@ const StrictModeOn = "SET GLOBAL gtid_strict_mode=1"
 
 // SemiSyncOffForReplication turns the primary side off where only replication can wait
 // for an acknowledgement: it fails with code 1242, and changes nothing, while a client
-// carries out anything that may commit. A SELECT can do so through a function, and SET STATEMENT
-// can precede any statement. It needs PROCESS.
+// carries out anything that may commit. It needs PROCESS.
+//
+// Deprecated: It overlooks a commit behind SET STATEMENT or in a function. Monitors use a stricter statement.
 const SemiSyncOffForReplication = "SELECT IF(EXISTS(SELECT * FROM information_schema.PROCESSLIST WHERE ID<>CONNECTION_ID() AND " +
 	"COMMAND NOT IN ('Sleep', 'Binlog Dump', 'Daemon', 'Slave_IO', 'Slave_SQL', 'Slave_worker') AND " +
-	"(INFO NOT REGEXP '^[[:space:]]*(SELECT|SHOW|SET|STOP)' OR STATE='Commit' OR STATE LIKE 'Waiting for semi-sync ACK%'" +
-	" OR (INFO REGEXP '^[[:space:]]*SET[[:space:]]+STATEMENT' AND USER<>SUBSTRING_INDEX(USER(),'@',1)))), (SELECT 1 UNION SELECT 2), 1);" + SemiSyncPrimaryOff
+	"INFO NOT REGEXP '^[[:space:]]*(SELECT|SHOW|SET|STOP)'), (SELECT 1 UNION SELECT 2), 1);" + SemiSyncPrimaryOff
 
 // SemiSyncOffLingers reports whether SemiSyncPrimaryOff may take seconds on a server
 // that had replicas a moment ago: it waits for the thread that receives their

@@ -1,0 +1,15 @@
+// Package semisyncsql has the statement that turns semi-sync off on MariaDB without confirming a client's commit.
+// It is not in package mariadb, whose constants are released and cannot change.
+package semisyncsql
+
+import "github.com/lockstep-ha/lockstep/topology/mariadb"
+
+// OffForReplication turns the primary side off where only replication can wait
+// for an acknowledgement: it fails with code 1242, and changes nothing, while a client
+// carries out anything that may commit. A SELECT can do so through a function, and SET STATEMENT
+// can precede any statement. It needs PROCESS.
+const OffForReplication = "SELECT IF(EXISTS(SELECT * FROM information_schema.PROCESSLIST WHERE ID<>CONNECTION_ID() AND " +
+	"COMMAND NOT IN ('Sleep', 'Binlog Dump', 'Daemon', 'Slave_IO', 'Slave_SQL', 'Slave_worker') AND " +
+	"(INFO NOT REGEXP '^[[:space:]]*(SELECT|SHOW|SET|STOP)' OR STATE='Commit' OR STATE LIKE 'Waiting for semi-sync ACK%'" +
+	" OR (INFO REGEXP '^[[:space:]]*SET[[:space:]]+STATEMENT' AND USER<>SUBSTRING_INDEX(USER(),'@',1)))), (SELECT 1 UNION SELECT 2), 1);" +
+	mariadb.SemiSyncPrimaryOff
