@@ -25,11 +25,18 @@ func (c Cluster) neverGets(i int) string {
 		return ""
 	}
 	for _, p := range canServe(primary, c.Histories[primary.Name], gtid.Progress{Received: link.Received, Applied: s.CurrentPos}.Have()).Problems {
-		if p.Kind == gtid.Purged {
+		if p.Kind == gtid.Purged && hasReached(primary, p.GTID) { // otherwise the history was read before a reset
 			return p.GTID.String()
 		}
 	}
 	return ""
+}
+
+// hasReached reports whether a MariaDB server has logged or applied a sequence number of a domain, or a later one.
+func hasReached(s topology.Server, id gtid.GTID) bool {
+	logged, _ := s.BinlogState.Last(id.Domain)
+	applied, _ := s.SlavePos.Get(id.Domain)
+	return max(logged.Seq, applied.Seq) >= id.Seq
 }
 
 // purgedFault is the fault of a replica that can never get all that the primary has; otherwise the zero Fault.

@@ -106,3 +106,15 @@ func TestSwitchoverIsUndoneIfTheBinaryLogHasClosed(t *testing.T) {
 	require.Contains(t, run.Record.Detail, "s1 has turned its binary log off")
 	require.Equal(t, topology.Yes, f.server("s2").ReadOnly)
 }
+
+// The history is read once a minute, and never again from a primary that has died.
+func TestHistoryFromBeforeAResetDoesNotBlockAFailover(t *testing.T) {
+	t.Parallel()
+	oldest, err := gtid.ParsePosition("0-1-5000")
+	require.NoError(t, err)
+	c := cluster(server(1, down), replica(2, 1, lost))
+	c.Histories = map[string]History{"s1": {Oldest: oldest, Known: true}}
+	plan, err := PlanFailover(c, policy(), Request{})
+	require.NoError(t, err)
+	require.Equal(t, "s2", plan.To)
+}
