@@ -233,7 +233,8 @@ func (m *Monitor) changeMembers(ctx context.Context, x *executor.Executor) (agai
 }
 
 // attach makes an added server a replica. lockstepctl has just found a server that it seeds to have no tables, so
-// its own transactions, such as the creation of an administrator, and its clients are no reason to refuse.
+// its own transactions, such as the creation of an administrator, its clients, and the unlogged rows of a former
+// member with its name or address are no reason to refuse.
 func (m *Monitor) attach(ctx context.Context, s *snapshot.Snapshot, asked members.Request) (id string, err error) {
 	r := operation.Request{Kind: operation.Rejoin, To: asked.Server.Name, RequestedBy: asked.By}
 	seeds := asked.Action == members.Seed
@@ -253,7 +254,8 @@ func (m *Monitor) attach(ctx context.Context, s *snapshot.Snapshot, asked member
 	}
 	_, id, err = m.leader.Request(ctx, r, false)
 	refused, _ := errors.AsType[*operation.RefusedError](err)
-	serious := func(r operation.Refusal) bool { return r.Code != "only_there" && r.Code != "has_clients" }
+	harmless := []string{"only_there", "has_clients", "unlogged_rows"}
+	serious := func(r operation.Refusal) bool { return !slices.Contains(harmless, r.Code) }
 	if r.Force = refused != nil && seeds && !slices.ContainsFunc(refused.Refusals, serious); r.Force {
 		_, id, err = m.leader.Request(ctx, r, false)
 	}

@@ -42,7 +42,7 @@ func TestMarksFollowTheAddress(t *testing.T) {
 	require.Contains(t, withMarks(st, "renamed").Rebuilding, "needs a rebuild")
 	require.True(t, withMarks(st, "renamed").Suspect)
 	require.Equal(t, operation.Replacing, st.State().Rebuilds["renamed"].Begun().Phase, "the position is that of the earlier data")
-	require.Empty(t, st.removed)
+	require.NotContains(t, st.removed, "db1:3306")
 
 	st.EndRebuild("renamed")
 	require.Empty(t, withMarks(st, "renamed").Rebuilding)
@@ -67,4 +67,32 @@ func TestSuspectsCountInTheTickThatReadsThem(t *testing.T) {
 	require.True(t, servers[1].Suspect)
 	require.False(t, servers[2].Suspect)
 	require.False(t, probed[1].Suspect, "the snapshot is not changed")
+}
+
+func TestUnloggedDifferenceSurvivesRemoval(t *testing.T) {
+	t.Parallel()
+	rows := []string{"the rows of noon"}
+	for name, address := range map[string]string{"s3": "db9:3306", "renamed": "db3:3306"} {
+		removeAndAdd := func(holder string, meanwhile func(*Store)) (added, primary *topology.Server) {
+			st := New(snapshottest.Env())
+			st.state.Primary = "s1"
+			st.SetUnlogged(holder, rows)
+			st.TrackMember("s3", "db3:3306", true)
+			st = successorOf(st)
+			st.env.Servers = []string{"s1", "s2"}
+			meanwhile(st)
+			st.Readmit(name, address)
+			st = successorOf(st)
+			return annotated(st, name), annotated(st, "s1")
+		}
+
+		added, primary := removeAndAdd("s3", func(*Store) {})
+		require.Contains(t, added.UnloggedDifference(primary).Text, "may have rows", name)
+
+		added, primary = removeAndAdd("s1", func(st *Store) {
+			st.SetUnlogged("s2", rows)
+			require.Empty(t, annotated(st, "s1").Unlogged, "all members have the rows")
+		})
+		require.Contains(t, added.UnloggedDifference(primary).Text, "may lack rows", name)
+	}
 }

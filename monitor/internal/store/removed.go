@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"maps"
 	"strings"
 
@@ -8,15 +9,18 @@ import (
 )
 
 // A mark is about a server's data, and neither removing nor adding the server changes that data. The rows of a removed
-// server therefore stay, and its marks are also kept under its address, in case it returns under another name.
+// server therefore stay, and its marks are also kept under its name and its address, either of which may return.
 
 // removedMarks are the marks of a server that has left the list.
 type removedMarks struct {
 	Rebuild Rebuild `json:"rebuild,omitzero"`
 	Suspect bool    `json:"suspect,omitempty"`
+	// Has and Lacks name unlogged rows by which it differs from the primary.
+	Has   string `json:"has,omitempty"`
+	Lacks string `json:"lacks,omitempty"`
 }
 
-// TrackMember keeps the marks of a leaving server under its address, and drops those of an address that is in use again.
+// TrackMember keeps the marks of a leaving server, and drops those of a name or an address that is in use again.
 func (st *Store) TrackMember(server, address string, leaving bool) {
 	var marks removedMarks
 	if leaving {
@@ -24,22 +28,23 @@ func (st *Store) TrackMember(server, address string, leaving bool) {
 		if r := st.state.Rebuilds[server]; r.Phase != operation.Over {
 			marks.Rebuild = r
 		}
+		marks.Has, marks.Lacks = st.unloggedDifference(server)
 	}
-	if st.removed[address] == marks {
+	if st.removed[address] == marks && st.removed[server] == marks {
 		return
 	}
-	removed := map[string]removedMarks{address: marks}
+	removed := map[string]removedMarks{}
 	maps.Copy(removed, st.removed)
-	if removed[address] = marks; marks == (removedMarks{}) {
-		delete(removed, address)
-	}
+	removed[address], removed[server] = marks, marks
+	maps.DeleteFunc(removed, func(_ string, m removedMarks) bool { return m == removedMarks{} })
 	st.removed = removed
 	st.set(rowRemoved, removed)
 }
 
 // Readmit gives a server that is about to be added the marks that its name or its address had.
 func (st *Store) Readmit(server, address string) {
-	former := st.removed[address]
+	former := cmp.Or(st.removed[address], st.removed[server])
+	st.restoreDifference(server, former.Has, former.Lacks)
 	if former.Suspect {
 		st.SetSuspect(server, true)
 	}

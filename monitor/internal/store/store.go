@@ -97,7 +97,7 @@ type Store struct {
 	flushing map[string]flushing
 	suspects []string
 	unlogged unlogged
-	// removed has the marks of former members, by address.
+	// removed has the marks of former members, by name and by address.
 	removed map[string]removedMarks
 
 	// rows are the newest rows, as read or as set here.

@@ -96,6 +96,31 @@ func (st *Store) SetUnlogged(server string, rows []string) {
 	st.set(rowUnlogged, next)
 }
 
+// unloggedDifference names unlogged rows that a server has and the primary lacks, and the reverse; "" for none.
+func (st *Store) unloggedDifference(server string) (has, lacks string) {
+	sv, primary := topology.Server{Unlogged: st.unlogged.rows[server]}, topology.Server{Unlogged: st.unlogged.rows[st.state.Primary]}
+	return sv.UnloggedBeyond(&primary), primary.UnloggedBeyond(&sv)
+}
+
+// restoreDifference records again how a server that is about to be added differed when it was removed.
+// The rows that it lacks have been forgotten if all the other servers got them meanwhile.
+func (st *Store) restoreDifference(server, has, lacks string) {
+	next := map[string][]string{}
+	maps.Copy(next, st.unlogged.rows)
+	if has != "" && !slices.Contains(next[server], has) {
+		next[server] = append(slices.Clip(next[server]), has)
+	}
+	if lacks != "" && st.holders(next, lacks) == 0 {
+		for _, name := range st.env.Servers {
+			next[name] = append(slices.Clip(next[name]), lacks)
+		}
+	}
+	if !maps.EqualFunc(next, st.unlogged.rows, slices.Equal) {
+		st.unlogged.rows = next
+		st.set(rowUnlogged, next)
+	}
+}
+
 // RecordPurged records what a primary that answers has purged and some replica lacks.
 func (st *Store) RecordPurged(primary string, lacked gtid.Set) {
 	next := purgedRow{primary, lacked.String()}
