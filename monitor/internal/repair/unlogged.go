@@ -55,7 +55,11 @@ func unloggedFaults(in *Input) (out []snapshot.Fault) {
 	}
 	primary := snapshot.LikelyPrimary(in.Servers, in.Primary.Current)
 	for i := range in.Servers {
-		if sv := &in.Servers[i]; primary >= 0 && sv.SameAs == "" && sv.Rebuilding == "" {
+		sv := &in.Servers[i]
+		if sv.Maintenance && len(sv.Replication) == 0 && len(sv.Unlogged) == 0 {
+			continue // a witness never gets the rows, and either remedy would make it a replica
+		}
+		if primary >= 0 && sv.SameAs == "" && sv.Rebuilding == "" {
 			if f := sv.UnloggedDifference(&in.Servers[primary]); f.Code != "" {
 				out = append(out, snapshot.Fault{Code: f.Code, Server: sv.Name, Text: f.Text, Remedy: f.Remedy})
 			}
