@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/members"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -141,7 +142,7 @@ func TestMarkEndsWithTheData(t *testing.T) {
 // awaitingPrimary returns a cluster whose primary, s1, has restarted without a transaction that only the frozen s2 has.
 func awaitingPrimary(t *testing.T) *cluster {
 	t.Helper()
-	c := scripted(t, func(o *Options) { asPrepared(o); o.WriteEvery = time.Hour })
+	c := scripted(t, func(o *Options) { asPrepared(o); o.WriteEvery, o.Rebuild = time.Hour, true })
 	p := c.servers[0]
 	c.commitOn(p)
 	c.net.cut("s1", "s3", c.w.now+time.Second)
@@ -191,4 +192,40 @@ func TestAwaitedReplicaThatReturnsIsNoSuspect(t *testing.T) {
 	c.rest()
 	require.NotNil(t, c.leader().View().Primary)
 	require.NotContains(t, c.faults(), "reused_gtids s2")
+}
+
+// The data is new although the last steps of the rebuild fail, so no second rebuild is needed.
+func TestMarksEndWithARebuildThatFailsLate(t *testing.T) {
+	t.Parallel()
+	for fault, marked := range map[string]func(*testing.T) *cluster{
+		"reused_gtids s2": awaitingPrimary,
+		"unlogged_rows s2": func(t *testing.T) *cluster {
+			t.Helper()
+			c, s1 := withClosedBinlog(t)
+			s1.crash("crash")
+			s1.boot()
+			return c
+		},
+	} {
+		c := marked(t)
+		c.rest()
+		p := c.servers[0]
+		p.readOnly, p.opened, p.semi.primary = false, true, true
+		c.rest()
+		c.commitOn(p)
+		c.servers[1].goOn()
+		c.rest()
+		require.Contains(t, c.faults(), fault)
+
+		c.command(c.leader(), monitor.Command{Action: monitor.ActRebuild, Server: "s2", Force: true})
+		c.runUntil(t, "the data of s2 is being replaced", func() bool { return !c.servers[1].up })
+		c.net.part("s1", "s2", time.Hour)
+		c.runUntil(t, "the rebuild has failed", func() bool {
+			return slices.ContainsFunc(c.leader().Operations(), func(r operation.Record) bool {
+				return r.Kind == operation.Rebuild && r.Outcome == operation.Failed
+			})
+		})
+		c.rest()
+		require.NotContains(t, c.faults(), fault)
+	}
 }

@@ -174,7 +174,7 @@ func (l *Leader) promoted(server string) {
 func (l *Leader) ended(run *operation.Run) {
 	now, t := l.env.Clock.Now(), l.env.Timing
 	l.term.renewals.endedAt = now
-	if settlesSuspicion(&run.Record) {
+	if settlesSuspicion(run) {
 		l.store.SetSuspect(run.Plan.To, false)
 	}
 	if joins(run.Plan.Kind) {

@@ -57,6 +57,7 @@ func (l *Leader) startRecoverySwitchover(ctx context.Context, x *executor.Execut
 }
 
 // settlesSuspicion reports whether an operation has replaced a server's data, or an operator has vouched for it.
-func settlesSuspicion(r *operation.Record) bool {
-	return r.Outcome == operation.Done && (r.Kind == operation.Rebuild || r.Kind == operation.Rejoin && len(r.Overrides) > 0)
+func settlesSuspicion(run *operation.Run) bool {
+	r := &run.Record
+	return run.Restored() || r.Outcome == operation.Done && r.Kind == operation.Rejoin && len(r.Overrides) > 0
 }

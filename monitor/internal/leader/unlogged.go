@@ -64,7 +64,7 @@ func (l *Leader) expectUnlogged(s *snapshot.Snapshot, plan *operation.Plan, r op
 
 func (l *Leader) settleUnlogged(run *operation.Run) {
 	r := &run.Record
-	if rows, expected := l.term.unlogged[r.To]; expected && (run.Restored() || settlesSuspicion(r)) {
+	if rows, expected := l.term.unlogged[r.To]; expected && settlesSuspicion(run) {
 		l.store.SetUnlogged(r.To, rows)
 	}
 	delete(l.term.unlogged, r.To)
