@@ -40,6 +40,7 @@ metadata:
   name: lockstep-read
   labels: {app.kubernetes.io/name: lockstep, app.kubernetes.io/component: read}
 spec:
+  sessionAffinity: ClientIP # a cancel must pass the monitor that carries its query
   selector: {app.kubernetes.io/name: lockstep}
   ports:
     - {name: mysql, port: 3306, targetPort: read}
