@@ -2,6 +2,7 @@ package operation
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -69,6 +70,9 @@ func (e endPending) poll(x *execution) result {
 	case !harmless && (a.rounds == 0 || x.s.Now() >= a.killedAt+resendPause):
 		if killer.kill(x.ctx, x.s, s.Name, dialect.Of(s), e.toKill(x, found)); killer.lost != nil {
 			return abandon(killer.lost)
+		}
+		if restore := dialect.Of(s).Hurried(); a.rounds == 0 && len(restore) > 0 { // a killed batch skips its last statement
+			x.s.Execute(x.ctx, []Call{{Server: s.Name, SQL: strings.Join(restore, ";"), Limit: statementLimit, Aside: true, Patience: asyncPatience}})
 		}
 		a.rounds, a.killedAt = a.rounds+1, x.s.Now()
 	}
