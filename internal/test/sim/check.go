@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -249,11 +250,8 @@ func (k *checker) opens(s *server, ses *session) {
 			continue
 		}
 		k.braked(m, s)
+		k.failsOver(m, s)
 		for _, r := range m.Operations() {
-			if r.Kind == operation.Failover && r.EndedAt == nil && r.To == s.name {
-				k.c.byName(r.From).revoked = k.c.opt.Layout.SilentDelay > 0 // the record lacks the steps of this tick
-				k.strand(k.c.byName(r.From))
-			}
 			if r.Kind != operation.Switchover || r.EndedAt != nil || r.To != s.name {
 				continue
 			}
@@ -263,6 +261,18 @@ func (k *checker) opens(s *server, ses *session) {
 					k.kept(w)
 				}
 			}
+		}
+	}
+}
+
+// failsOver notes the server that a monitor's running failover to s replaces, if there is one.
+func (k *checker) failsOver(m *instance, s *server) {
+	for _, r := range m.Operations() {
+		if r.Kind == operation.Failover && r.EndedAt == nil && r.To == s.name {
+			from := k.c.byName(r.From)
+			from.revoked = k.c.opt.Layout.SilentDelay > 0 // the record lacks the steps of this tick
+			s.revoked, s.failedOver = false, false
+			k.strand(from)
 		}
 	}
 }
@@ -280,8 +290,9 @@ func (k *checker) braked(m *instance, s *server) {
 		return
 	}
 	k.checks++
+	block := min(c.opt.Block, cmp.Or(c.opt.AutoAck, c.opt.Block))
 	recent := func(at time.Duration) bool {
-		return at > c.acknowledged && c.w.now-at < c.opt.Block*99/100-time.Second
+		return at > c.acknowledged && c.w.now-at < block*99/100-time.Second
 	}
 	for _, r := range ops[i+1:] {
 		if r.Kind == operation.Failover && r.TurnedAt != nil && recent(r.TurnedAt.Sub(epoch)) {
@@ -385,6 +396,9 @@ func (k *checker) locked(s *server, name string) {
 		cn := m.conns[y.index]
 		back := m.Now()-cn.upSince < m.timing.Interval+m.timing.Timeout // while it was replaced
 		k.away[y] = untold || back || !m.reaches(y)
+	}
+	if before != s && s.openedAt <= last {
+		k.failsOver(m, s) // a failover adopts a former primary that is still writable
 	}
 	if before != s && (k.away[before] || s.opened) {
 		k.strand(before)

@@ -19,7 +19,7 @@ func (k *checker) compare() {
 		return
 	}
 	k.checks++
-	i := slices.IndexFunc(c.servers, func(s *server) bool { return s != p && s.differs(p) })
+	i := slices.IndexFunc(c.servers, func(s *server) bool { return s != p && s.differs(p) && c.leader().lists(s) })
 	if i < 0 {
 		return
 	}

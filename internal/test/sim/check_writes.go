@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // publication is a monitor making a server writable, or taking its primary lock.
@@ -26,7 +27,7 @@ func (m *instance) reaches(s *server) bool {
 
 // sawReplicated reports whether a monitor's last probes show a write on another server than its writer.
 func (m *instance) sawReplicated(w *write) bool {
-	return slices.ContainsFunc(m.conns, func(cn *conn) bool { return cn.s != w.on && cn.server.BinlogState.Contains(w.gtid) })
+	return slices.ContainsFunc(m.conns, func(cn *conn) bool { return cn.s != w.on && contains(cn.server.BinlogState, w.gtid) })
 }
 
 // complete checks P1 for a server that becomes the primary.
@@ -92,7 +93,7 @@ func (w *write) unseenAcknowledger() bool { return w.bySince > w.on.lastProbed }
 func (m *instance) sawReceived(s *server, w *write) bool {
 	return s != w.on && slices.ContainsFunc(m.conns[s.index].server.Replication, func(r topology.Replication) bool {
 		last, ok := r.Received.Get(0)
-		return ok && last.Server == w.gtid.Server && last.Seq >= w.gtid.Seq
+		return ok && last.Server == w.gtid.Server && last.Seq >= w.gtid.Seq || contains(gtid.StateOfSet(r.Received.Set()), w.gtid)
 	})
 }
 
@@ -154,7 +155,7 @@ func (k *checker) reused(earlier, w *write) {
 		return
 	}
 	for _, y := range c.servers {
-		if y == s || y == k.replaced || y.bare || !y.running() || !y.holds(w.gtid) {
+		if y == s || y == k.replaced || y.bare || !m.lists(y) || !y.running() || !y.holds(w.gtid) {
 			continue
 		}
 		if cn := m.conns[y.index]; cn.server.Up() && m.local(w.sent)-cn.upSince > 2*(m.timing.Interval+m.timing.Timeout) {

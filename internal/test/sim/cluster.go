@@ -51,8 +51,14 @@ type Options struct {
 	DefaultFlush bool `json:"default_flush,omitempty"`
 	// Heal turns on auto_rebuild, and restart_command where my.cnf has read_only.
 	Heal bool `json:"heal,omitempty"`
-	// Flashback turns on auto_flashback. Only scripted runs set it.
+	// Flashback turns on auto_flashback.
 	Flashback bool `json:"flashback,omitempty"`
+	// MySQL servers have the settings of prepare.
+	MySQL bool `json:"mysql,omitempty"`
+	// Members has people remove servers from the stored list, and add them again.
+	Members bool `json:"membership,omitempty"`
+	// Backups lock servers and stop their SQL threads, and the process list shows pending statements.
+	Backups bool `json:"backups,omitempty"`
 	// Resets has people ask for reset-replication.
 	Resets bool `json:"resets,omitempty"`
 	// Newer servers do not interrupt an IO thread that tries to connect when it is to stop,
@@ -83,7 +89,7 @@ type Options struct {
 	Lax bool `json:"lax,omitempty"`
 	// Block is failover_block, zero for none.
 	Block time.Duration `json:"block,omitempty"`
-	// AutoAck is auto_ack_after, which only scripted tests set.
+	// AutoAck is auto_ack_after.
 	AutoAck time.Duration `json:"auto_ack,omitempty"`
 	// Checks turns on the disk check with its switchover, and the faults that only background checks find.
 	Checks bool   `json:"checks,omitempty"`
@@ -287,6 +293,9 @@ func newCluster(seed uint64, o Options, keep bool) *cluster {
 		s.links = append(s.links, l)
 		l.begin()
 	}
+	if o.Members {
+		c.lists = map[uint64]string{}
+	}
 	for i := range o.Monitors {
 		c.monitors = append(c.monitors, nil)
 		c.w.at(time.Duration(i)*100*time.Millisecond, func() { c.start(i) })
@@ -337,10 +346,13 @@ func (c *cluster) start(i int) {
 	cfg.Policy.FenceOnLostMajority = o.FenceMinority && o.Mode == election.MajorityOfAll
 	cfg.Policy.RebuildTimeout = 2 * time.Minute
 	options := []monitor.Option{monitor.WithFleet(m), monitor.WithClock(m), monitor.WithRand(m.rng), monitor.WithLogger(c.log)}
+	if o.Members {
+		options = append(options, monitor.WithFleet(&resizable{m, c.names()}))
+	}
 	if o.FenceOften > 0 {
 		options = append(options, monitor.WithFencer(m.fence))
 	}
-	if o.Rebuild || o.Heal {
+	if o.Rebuild || o.Heal || o.Flashback {
 		options = append(options, monitor.WithRebuilder(m.rebuild))
 	}
 	m.forced = map[string]bool{}

@@ -370,6 +370,9 @@ func (c *conn) see(ses *session) locks.Row {
 			row.Peer, row.Idle, row.Working = locks.PeerAgrees, time.Duration(float64(c.m.c.w.now-h.last)*c.s.rate), h.working
 			row.Statement = h.statement
 		}
+		if c.m.c.opt.MySQL && h.user == "monitor" { // its process list has whole seconds, and no query ID
+			row.Idle, row.Statement = row.Idle.Truncate(time.Second)+time.Second, 0
+		}
 		if c.m.c.opt.Strangers {
 			row.Peer = locks.PeerNoLockstep
 		}
@@ -439,7 +442,6 @@ func (c *conn) abandon(cause error) {
 
 // fill puts what a probe shows into sv. local is the monitor's clock.
 func (s *server) fill(sv *topology.Server, local func(time.Duration) time.Duration) {
-	p := s.positions()
 	sv.Flavor, sv.Version, sv.StopTakes = topology.MariaDB, simVersion, 0
 	if s.c.opt.Newer {
 		sv.Version, sv.StopTakes = newerVersion, s.c.opt.NetTimeout
@@ -447,7 +449,6 @@ func (s *server) fill(sv *topology.Server, local func(time.Duration) time.Durati
 	sv.ServerID, sv.Instance, sv.PeerIP = uint64(s.id), s.name, s.name
 	sv.StartedAt = local(s.started).Truncate(time.Second)
 	sv.ReadOnly = topology.TriOf(s.readOnly)
-	sv.BinlogPos, sv.BinlogState, sv.SlavePos, sv.CurrentPos = p.binlog, p.state, p.applied, p.current
 	sv.StrictMode, sv.LogBin, sv.LogReplicaWrites, sv.BinlogFormat = topology.TriOf(s.strict), topology.Yes, topology.Yes, "ROW"
 	sv.SemiSync = topology.SemiSync{Known: true, PrimaryOn: s.semi.primary, ReplicaOn: s.semi.replica, Timeout: 365 * 24 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
 	sv.Durability, sv.ReplicationKnown = s.c.opt.durability(), true
@@ -455,6 +456,12 @@ func (s *server) fill(sv *topology.Server, local func(time.Duration) time.Durati
 	for i, l := range s.links {
 		sv.Replication[i] = l.status()
 	}
+	if s.c.opt.MySQL {
+		s.fillMySQL(sv)
+		return
+	}
+	p := s.positions()
+	sv.BinlogPos, sv.BinlogState, sv.SlavePos, sv.CurrentPos = p.binlog, p.state, p.applied, p.current
 }
 
 var (

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/topology/gtid"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // converged is called some time after everything has healed: L1.
@@ -42,6 +43,8 @@ func (k *checker) converged() {
 	for _, s := range c.servers {
 		if s != primary && (!s.follows(primary) || !s.readOnly) {
 			k.notJoined(s, primary)
+		} else if !c.hasVote(s) && c.opt.Lag < promptly { // a slower replica may never catch up
+			c.w.fail("L1", "%s follows %s and has no vote: %s", s.name, primary.name, primary.members["status"].value)
 		}
 	}
 }
@@ -76,6 +79,9 @@ func (k *checker) evident(s *server) bool {
 		}
 		commits := o.writes() && !o.semi.primary
 		followedLater := o.highest[s.index].Seq > s.highest[o.index].Seq
+		if k.c.opt.MySQL { // numbers under different UUIDs are not comparable
+			followedLater = o.executed().Contains(s.executed())
+		}
 		hasReplica := slices.ContainsFunc(k.c.servers, func(r *server) bool { return len(r.links) > 0 && r.links[0].from == o })
 		if s.lacks(o) && (commits || followedLater || hasReplica) {
 			return false
@@ -142,7 +148,7 @@ func (k *checker) errant(s, primary *server) {
 // aheadOfTruncatedSource reports whether replication has stopped with an error on a server that had received a
 // transaction which a crash then removed from a binary log.
 func (s *server) aheadOfTruncatedSource() bool {
-	if len(s.links) == 0 || (s.links[0].errno != 1236 && s.links[0].failed == 0) {
+	if len(s.links) == 0 || (!mariadb.SourceRefused(s.links[0].errno) && s.links[0].failed == 0) {
 		return false
 	}
 	for g := range s.c.check.truncated {

@@ -3,6 +3,8 @@ package sim
 import (
 	"fmt"
 	"slices"
+
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // crash ends the process.
@@ -17,7 +19,7 @@ func (s *server) crash(why string) {
 	for _, w := range append(s.jam, s.blocked...) {
 		w.unknown()
 	}
-	s.jam, s.blocked, s.blocker = nil, nil, nil
+	s.jam, s.blocked, s.blocker, s.backup = nil, nil, nil, nil
 	for _, ses := range s.sorted() {
 		s.end(ses, why)
 	}
@@ -50,7 +52,7 @@ func (s *server) crash(why string) {
 			s.forgot[g] = true
 		}
 		// Relay log that was not applied is fetched anew.
-		l.relay, l.received = nil, s.slave
+		l.relay, l.received, l.retrieved = nil, s.slave, gtid.Set{}
 		l.emptied, l.sourceID, l.beats = true, 0, 0
 		l.applying, l.leaving, l.both, l.part, l.leaves, l.failed = false, false, false, 0, 0, 0
 	}

@@ -19,6 +19,12 @@ func draw(seed uint64, o Options) []Fault {
 	if few := generator(seed, "kinds"); few.IntN(3) > 0 {
 		few.Shuffle(len(able), func(i, j int) { able[i], able[j] = able[j], able[i] })
 		able = able[:min(len(able), 2+few.IntN(6))]
+		// A run that was drawn for backups or for changes of the list has one such kind at least.
+		for _, group := range [][]fault{backupFaults, memberFaults} {
+			if f := group[few.IntN(len(group))]; f.possible(o) {
+				able = append(able, f)
+			}
+		}
 	}
 	for _, f := range able {
 		total += f.weight
@@ -37,19 +43,34 @@ func draw(seed uint64, o Options) []Fault {
 	for {
 		at += time.Duration(r.Int64N(int64(2 * o.FaultEvery)))
 		if at > o.Length {
-			return out
+			return append(out, acknowledgements(seed, o)...)
 		}
 		f := Fault{At: at, Kind: pick(), A: r.IntN(1 << 20), B: r.IntN(1 << 20), For: length(r)}
 		out = append(out, f)
 	}
 }
 
+// acknowledgements has an operator end the failover block every now and then, in three of four runs in which it
+// would otherwise allow one failover only.
+func acknowledgements(seed uint64, o Options) (out []Fault) {
+	r := generator(seed, "acknowledgements")
+	if o.Block <= o.Length || r.IntN(4) == 0 {
+		return nil
+	}
+	for at := 30 * time.Second; at < o.Length; at += time.Duration(r.Int64N(int64(30 * time.Second))) {
+		out = append(out, Fault{At: at, Kind: acknowledgeFault})
+	}
+	return out
+}
+
 // possible reports whether a kind of fault may be drawn under the options.
 func (f fault) possible(o Options) bool {
 	switch {
-	case f.split && o.Calm, f.forged && !o.Forged, f.lossless && o.Lossy:
+	case f.weight == 0, f.split && o.Calm, f.forged && !o.Forged, f.lossless && o.Lossy:
 		return false
 	case f.storage && !o.WriteProbe, f.minority && !o.FenceMinority, f.rebuild && !o.Rebuild, f.checks && !o.Checks, f.reset && !o.Resets:
+		return false
+	case f.backup && !o.Backups, f.members && !o.Members:
 		return false
 	}
 	return true

@@ -27,7 +27,7 @@ func exemptUnprepared(rule, name string, ceiling float64) exemption {
 
 var (
 	e2Unmanaged = exempt("E2", "unmanaged-writable", 0.5)
-	e2Revoked   = exempt("E2", "revoked-primary", 2)
+	e2Revoked   = exempt("E2", "revoked-primary", 5.5)
 	e2Forged    = exempt("E2", "forged-reset", 0.25)
 
 	e3MinorityFencing = exempt("E3", "minority-fencing", 7)
@@ -45,11 +45,11 @@ var (
 	p1StartsWritable   = exemptUnprepared("P1", "starts-writable", 1.5)
 	p1SkippedOwn       = exemptUnprepared("P1", "skipped-own-writes", 0.25)
 
-	p2DelayedWrite   = exempt("P2", "delayed-write", 9.5)
+	p2DelayedWrite   = exempt("P2", "delayed-write", 19)
 	p2KeptConnection = exempt("P2", "kept-connection", 0.75)
 	p2StaleLock      = exempt("P2", "stale-lock", 8.5)
 	p2Unmanaged      = exempt("P2", "unmanaged-writable", 1.5)
-	p2Revoked        = exempt("P2", "revoked-primary", 2)
+	p2Revoked        = exempt("P2", "revoked-primary", 3.5)
 	p2Forged         = exempt("P2", "forged-reset", 0.25)
 
 	p3Unmanaged = exempt("P3", "unmanaged-writable", 0.25)

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -37,7 +38,11 @@ type fault struct {
 	checks bool
 	// reset marks reset-replication.
 	reset bool
-	do    func(c *cluster, f Fault)
+	// backup marks those in which a backup takes part.
+	backup bool
+	// members marks changes of the server list.
+	members bool
+	do      func(c *cluster, f Fault)
 }
 
 // The random faults come first; the aimed ones are named after the sentence of
@@ -546,4 +551,4 @@ var faults = append([]fault{
 			c.crash(p, f.B%2 == 0, f.For+time.Duration(f.A%7000)*time.Millisecond)
 		}
 	}},
-}, durabilityFaults...)
+}, slices.Concat(durabilityFaults, backupFaults, memberFaults)...)

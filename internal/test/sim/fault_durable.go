@@ -6,6 +6,8 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
+const acknowledgeFault = "person acknowledges a failover"
+
 // durabilityFaults attack the promise that a confirmed write survives while any disk has it.
 var durabilityFaults = []fault{
 	{kind: "everything loses power", weight: 8, do: func(c *cluster, f Fault) {
@@ -55,6 +57,7 @@ var durabilityFaults = []fault{
 		}
 		c.killWaits(f)
 	}},
+	{kind: acknowledgeFault, do: func(c *cluster, _ Fault) { c.command(c.leader(), monitor.Command{Action: monitor.ActAcknowledge}) }},
 	{kind: "person asks for a relocation", weight: 4, do: func(c *cluster, f Fault) {
 		c.command(c.leader(), monitor.Command{Action: monitor.ActRelocate,
 			Server: c.servers[f.A%len(c.servers)].name, Below: c.servers[f.B%len(c.servers)].name})

@@ -10,7 +10,6 @@ import (
 
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
-	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // ProbeWrite is a write on a connection of its own, which takes until the storage
@@ -41,6 +40,14 @@ func (m *instance) ProbeWrite(_ context.Context, server, _, _ string, done func(
 			switch connected = true; {
 			case s.readOnly:
 				answer(&mysql.MySQLError{Number: 1290, Message: "The MariaDB server is running with the --read-only option"})
+			case s.backup != nil:
+				w.after(m.real(m.timing.Timeout), func() {
+					if s.backup != nil {
+						answer(errLockWait)
+					} else {
+						answer(nil)
+					}
+				})
 			case s.jams():
 				// The server's own limit comes first.
 				s.later = append(s.later, func() { answer(nil) })
@@ -85,5 +92,5 @@ func (m *instance) fence(_ context.Context, sv topology.Server, done func(error)
 // fencing reports whether an action is one that fence_on_lost_majority allows to a
 // monitor without the majority: it can only stop writes.
 func (m *instance) fencing(a backend.Action) bool {
-	return m.c.opt.FenceMinority && m.answered < len(m.conns)/2+1 && (a.SQL == mariadb.SetReadOnly(m.timing.FenceWait()) || strings.HasPrefix(a.SQL, "KILL "))
+	return m.c.opt.FenceMinority && m.answered < len(m.conns)/2+1 && (a.SQL == m.c.dialect().SetReadOnly(m.timing.FenceWait()) || strings.HasPrefix(a.SQL, "KILL "))
 }

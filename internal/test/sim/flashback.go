@@ -48,6 +48,8 @@ func (m *instance) Flashback(ctx context.Context, o operation.FlashbackOrder, se
 				found.Obstacle, again = s.compareRows(m.c.byName(o.Primary.Name))
 			case !held && session != 0:
 				a.err = errors.New("the server lock is not held")
+			case o.Task == operation.TaskUndo && s.backup != nil:
+				a.err = errLockWait
 			case o.Task == operation.TaskDisconnect:
 				a.err = s.disconnectClients(o.Committed)
 				found.Committed = s.committedText()
@@ -68,7 +70,7 @@ func (s *server) examine(m *instance, o operation.FlashbackOrder) operation.Find
 	for i, w := range s.data.rows[s.base:] {
 		own := w.gtid.Server == s.id
 		found.WrittenSinceStart = found.WrittenSinceStart || own && w.boots == s.boots
-		if o.Primary.BinlogState.Contains(w.gtid) {
+		if contains(o.Primary.BinlogState, w.gtid) {
 			found.Interleaved = found.Interleaved || len(saved) > 0
 			continue
 		}
@@ -95,6 +97,10 @@ func (s *server) disconnectClients(committed string) error {
 		return errors.New("transactions were committed after they had been checked")
 	case s.jams() || s.blocker != nil:
 		return errors.New("a running statement blocks read_only")
+	}
+	if s.backup != nil {
+		s.blocked = nil
+		s.end(s.backup, "killed by a flashback")
 	}
 	s.logf("ends %d waiting commits, and confirms none", len(s.waiting))
 	if s.noTx += len(s.waiting); !s.readOnly {

@@ -40,7 +40,7 @@ func (m *instance) Salvage(ctx context.Context, name string, primary gtid.State)
 		for _, w := range s.data.rows[s.base:] {
 			own := w.gtid.Server == s.id
 			sinceStart = sinceStart || own && w.boots == s.boots
-			if !primary.Contains(w.gtid) {
+			if !contains(primary, w.gtid) {
 				n, foreign, w.saved = n+1, foreign || !own, true
 			}
 		}

@@ -35,11 +35,6 @@ func changingCluster(seed uint64) *cluster {
 	return c
 }
 
-func (c *cluster) list() (l members.List) {
-	_ = json.Unmarshal([]byte(c.lists[uint64(len(c.lists))]), &l) // there is none at first
-	return l
-}
-
 func (c *cluster) request(t *testing.T, action members.Action, name string) {
 	t.Helper()
 	request, err := json.Marshal(members.Request{ID: c.w.now.String(), Action: action, Server: members.Member{Name: name, Address: name + ":3306", Votes: 1}})

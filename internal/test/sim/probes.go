@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -67,7 +68,7 @@ func (m *instance) visit(ctx context.Context, name string, serve func(s *server,
 	return got
 }
 
-var settingsStatement = dialect.SettingsStatement(topology.MariaDB)
+var settingsStatements = []string{dialect.SettingsStatement(topology.MariaDB), dialect.SettingsStatement(topology.MySQL)}
 
 // report answers the queries that only background checks send; it returns nil for any other.
 func (s *server) report(sql string) []sqlrows.Table {
@@ -79,7 +80,7 @@ func (s *server) report(sql string) []sqlrows.Table {
 	}
 	variables := []string{"Variable_name", "Value"}
 	switch {
-	case sql == settingsStatement:
+	case slices.Contains(settingsStatements, sql):
 		origin := "COMPILE-TIME"
 		if s.cnf.readOnly {
 			origin = "CONFIG"
@@ -90,7 +91,7 @@ func (s *server) report(sql string) []sqlrows.Table {
 		}
 	case strings.Contains(sql, "'Threads_connected'"): // a full server has refused the connection
 		return []sqlrows.Table{newTable(variables, []string{"Threads_connected", "1"}), newTable([]string{"max_connections"}, []string{"151"})}
-	case sql == mariadb.BinlogProbe:
+	case sql == s.c.dialect().BinlogProbe():
 		return []sqlrows.Table{newTable([]string{"File", "Binlog_Do_DB", "Binlog_Ignore_DB"}, []string{"bin.000001", "", ""})}
 	case sql == mariadb.DisksStatement:
 		return []sqlrows.Table{

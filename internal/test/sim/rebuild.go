@@ -32,6 +32,7 @@ type copyJob struct {
 	slave   gtid.GTID
 	current gtid.GTID
 	state   map[string]stateRow
+	members map[string]memberRow
 }
 
 var _ monitor.Rebuilding = (*copyJob)(nil)
@@ -88,7 +89,7 @@ func (j *copyJob) copy(attempts int) {
 		j.later(time.Second, func() { j.copy(attempts - 1) })
 		return
 	}
-	j.data = d.data.clone()
+	j.data, j.members = d.data.clone(), maps.Clone(d.members)
 	j.log, j.slave, j.current, j.state = slices.Clone(d.log), d.slave, d.currentPos(), maps.Clone(d.state)
 	j.c.w.logf("%s is copied to %s as of %s", d.name, j.target.name, j.current)
 	j.later(5*time.Second, func() { j.tell(func() { j.p.Asks = true }) })
@@ -124,7 +125,7 @@ func (j *copyJob) replace() {
 	t.boots++ // nothing else starts it
 	t.gutted, t.bare, t.base, t.data = true, false, 0, tables{}
 	t.log, t.place, t.slave, t.logged, t.state = nil, map[gtid.GTID]int{}, gtid.GTID{}, gtid.GTID{}, nil
-	t.undoing = undoing{}
+	t.undoing, t.members = undoing{}, nil
 	clear(t.threw)
 	clear(t.got)
 	for len(t.links) > 0 {
@@ -142,7 +143,7 @@ func (j *copyJob) install() {
 		j.fail("%s has no power", t.name)
 		return
 	}
-	t.log, t.data, t.slave, t.state = j.log, j.data, j.slave, j.state
+	t.log, t.data, t.slave, t.state, t.members = j.log, j.data, j.slave, j.state, j.members
 	for i, g := range t.log {
 		t.place[g] = i
 	}
@@ -150,8 +151,12 @@ func (j *copyJob) install() {
 	t.remember()
 	t.boot()
 	j.over = true
+	copied := position(j.current)
+	if j.c.opt.MySQL {
+		copied = gtid.PositionOfSet(setOf(j.log...))
+	}
 	j.c.w.after(time.Duration(j.c.copying.Int64N(int64(200*time.Millisecond))), func() {
-		j.tell(func() { j.p.Ended, j.p.Position = true, position(j.current) })
+		j.tell(func() { j.p.Ended, j.p.Position = true, copied })
 	})
 }
 

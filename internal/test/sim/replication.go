@@ -22,9 +22,10 @@ type source struct {
 	semi      bool // acknowledges
 	relay     []gtid.GTID
 	received  gtid.GTID
-	cursor    int    // place in the source's log of the next transaction
-	errno     uint64 // of the IO thread
-	failed    uint64 // the error with which the SQL thread has ended
+	retrieved gtid.Set // on MySQL
+	cursor    int      // place in the source's log of the next transaction
+	errno     uint64   // of the IO thread
+	failed    uint64   // the error with which the SQL thread has ended
 	errtext   string
 	sourceID  uint64
 	beats     uint64
@@ -39,6 +40,7 @@ type source struct {
 	resumed   time.Duration // when that was, or a session did it whose monitor has ended
 	since     time.Duration // when it connected last
 	applying  bool
+	busySince time.Duration // when the SQL thread began the statement that it is at
 	trying    time.Duration // until when an attempt to connect lasts to which nobody answers
 	ending    bool          // the IO thread was told to stop, and ends with the attempt
 	leaving   bool          // the SQL thread was told to stop, and ends with the statement that it is at
@@ -90,19 +92,11 @@ func (l *source) try(epoch int) {
 		l.end()
 		return
 	}
-	cursor := 0
-	if l.received.Seq != 0 {
-		at, ok := l.from.place[l.received]
-		if !ok {
-			l.io, l.errno, l.errtext = false, 1236, fmt.Sprintf("the source has not got %s", l.received)
-			s.logf("cannot replicate from %s: %s", l.host, l.errtext)
-			l.dropRelay()
-			return
+	cursor, refusal := l.resumeAt()
+	if refusal != "" {
+		if l.io, l.errno, l.errtext = false, 1236, refusal; s.c.opt.MySQL {
+			l.errno = 13114
 		}
-		cursor = at + 1
-	}
-	if cursor < l.from.base {
-		l.io, l.errno, l.errtext = false, 1236, fmt.Sprintf("the source has no binary log that goes back to %s", l.received)
 		s.logf("cannot replicate from %s: %s", l.host, l.errtext)
 		l.dropRelay()
 		return
@@ -117,6 +111,24 @@ func (l *source) try(epoch int) {
 	if l.semi && cursor > 0 && !s.c.forgetsAcks {
 		l.acknowledge(cursor - 1) // what it asks to go on from is what it has
 	}
+}
+
+// resumeAt is the place in the source's binary log from which the replica is served, or why it is refused.
+func (l *source) resumeAt() (cursor int, refusal string) {
+	if l.s.c.opt.MySQL {
+		return l.autoPosition()
+	}
+	if l.received.Seq != 0 {
+		at, ok := l.from.place[l.received]
+		if !ok {
+			return 0, fmt.Sprintf("the source has not got %s", l.received)
+		}
+		cursor = at + 1
+	}
+	if cursor < l.from.base {
+		return 0, fmt.Sprintf("the source has no binary log that goes back to %s", l.received)
+	}
+	return cursor, ""
 }
 
 // end is what becomes of an IO thread that was told to stop while it tried to connect.
@@ -205,8 +217,8 @@ func (l *source) pump() {
 			if len(l.relay) == 0 {
 				s.slave = g
 			}
-		case s.has(g):
-		case g.Server == s.id && (!s.strict || !s.semi.replica):
+		case s.has(g), s.c.opt.MySQL && s.holds(g):
+		case g.Server == s.id && (!s.strict || !s.semi.replica || s.c.opt.MySQL):
 			s.logf("skips %s, which it has written itself", g)
 			if !slices.ContainsFunc(s.log, func(x gtid.GTID) bool { return x.Server == s.id }) {
 				s.blank[g] = true
@@ -216,7 +228,9 @@ func (l *source) pump() {
 			}
 		default:
 			l.relay = append(l.relay, g)
-			s.got[g], s.arrived[g] = s.c.w.now, w
+			if s.got[g], s.arrived[g] = s.c.w.now, w; s.c.opt.MySQL {
+				l.retrieved = l.retrieved.Union(setOf(g))
+			}
 		}
 		if l.semi {
 			l.acknowledge(l.cursor - 1)
@@ -251,46 +265,58 @@ func (l *source) acknowledge(place int) {
 // apply applies the next transaction of the relay log.
 func (l *source) apply() {
 	s := l.s
-	if !l.sql || l.applying || len(l.relay) == 0 || !s.running() || s.jams() || s.blocker != nil {
-		return
+	if l.sql && !l.applying && len(l.relay) > 0 && s.running() && !s.jams() && s.blocker == nil {
+		l.work()
 	}
-	l.applying = true
+}
+
+// work keeps the SQL thread at one statement, which no STOP SLAVE interrupts.
+func (l *source) work() {
+	s := l.s
+	l.applying, l.busySince = true, s.c.w.now
 	boots := s.boots
 	var end func()
 	end = func() {
 		switch {
 		case s.boots != boots:
 			return
-		case s.held:
+		case s.held, s.backup != nil:
 			s.c.w.after(10*time.Millisecond, end)
 			return
 		}
 		l.applying = false
+		applied := (!l.leaving || s.c.opt.MySQL) && l.commit() // MySQL's workers finish their transactions
 		if l.leaving {
 			l.leave()
-			return
+		} else if applied {
+			l.apply()
 		}
-		if !s.running() || !l.sql || len(l.relay) == 0 || s.jams() || s.blocker != nil {
-			return
-		}
-		g := l.relay[0]
-		if last, ok := s.last(); ok && last.Seq >= g.Seq {
-			l.sql, l.failed = false, 1950
-			s.logf("cannot apply %s after %s", g, last)
-			l.dropRelay()
-			return
-		}
-		if s.semi.primary && s.acked < len(s.log) {
-			return // its last commit waits for an acknowledgement
-		}
-		l.relay = l.relay[1:]
-		s.c.check.applied(s, s.arrived[g])
-		s.append(s.arrived[g])
-		s.logged = g
-		s.settle(!s.semi.primary)
-		l.apply()
 	}
 	s.c.w.after(s.c.opt.apply(s), end)
+}
+
+// commit commits the first transaction of the relay log, and reports whether it could.
+func (l *source) commit() bool {
+	s := l.s
+	if !s.running() || !l.sql || len(l.relay) == 0 || s.jams() || s.blocker != nil {
+		return false
+	}
+	g := l.relay[0]
+	if last, ok := s.last(); ok && last.Seq >= g.Seq && !s.c.opt.MySQL {
+		l.sql, l.failed = false, 1950
+		s.logf("cannot apply %s after %s", g, last)
+		l.dropRelay()
+		return false
+	}
+	if s.semi.primary && s.acked < len(s.log) {
+		return false // its last commit waits for an acknowledgement
+	}
+	l.relay = l.relay[1:]
+	s.c.check.applied(s, s.arrived[g])
+	s.append(s.arrived[g])
+	s.logged = g
+	s.settle(!s.semi.primary)
+	return true
 }
 
 // leave is the end of an SQL thread that was told to stop.
@@ -337,10 +363,10 @@ func (l *source) stopLater(d time.Duration, stop func()) {
 	})
 }
 
-// dropRelay is what a server does once both threads are stopped: what it has
+// dropRelay is what MariaDB does once both threads are stopped: what it has
 // received and not applied is fetched anew.
 func (l *source) dropRelay() {
-	if !l.io && !l.sql && len(l.relay) > 0 {
+	if !l.io && !l.sql && len(l.relay) > 0 && !l.s.c.opt.MySQL {
 		l.s.logf("throws away %d received transactions", len(l.relay))
 		for _, g := range l.relay {
 			l.s.threw[g] = l.s.c.w.now
@@ -352,7 +378,9 @@ func (l *source) dropRelay() {
 func (l *source) status() topology.Replication {
 	r := topology.Replication{Name: l.name, Host: l.host, Port: 3306, SourceServerID: l.sourceID, IO: "No", SQL: "No",
 		Received: position(l.received), UsesGTID: true, IOErrno: l.errno, IOError: l.errtext, Heartbeats: l.beats}
-	r.SQLErrno, r.RelayLogEmpty = l.failed, l.emptied
+	if r.SQLErrno, r.RelayLogEmpty = l.failed, l.emptied; l.s.c.opt.MySQL {
+		r.Received, r.RelayLogEmpty = gtid.PositionOfSet(l.retrieved), false
+	}
 	switch {
 	case l.io && l.connected:
 		r.IO = "Yes"

@@ -42,7 +42,7 @@ type Result struct {
 
 // Expand makes the script of a seed.
 func Expand(seed uint64) Script {
-	o := expand(seed).withDurability(seed)
+	o := expand(seed).withDurability(seed).withUse(seed)
 	return Script{Seed: seed, Options: o, Faults: draw(seed, o)}
 }
 
@@ -148,6 +148,9 @@ func (c *cluster) heal() time.Duration {
 			}
 		}
 		s.awake(func() { c.replicate(s) })
+	}
+	if c.opt.Members {
+		c.keepListed()
 	}
 	if c.meddled || c.opt.Block > 0 {
 		c.tidy(0)

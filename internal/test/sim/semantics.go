@@ -250,9 +250,12 @@ type rig struct {
 }
 
 // NewRig makes a simulated rig.
-func NewRig(cuts bool) Rig {
+func NewRig(cuts bool) Rig { return newRig(func(o *Options) { o.Cuts = cuts }) }
+
+func newRig(change func(*Options)) *rig {
 	o := Options{Servers: 2, Mode: election.MajorityOfAll, Interval: time.Second, Timeout: time.Second, Floor: time.Second,
-		SemiSync: true, ReadOnly: true, Lag: 2 * time.Millisecond, NetTimeout: 8 * time.Second, Cuts: cuts}
+		SemiSync: true, ReadOnly: true, Lag: 2 * time.Millisecond, NetTimeout: 8 * time.Second}
+	change(&o)
 	r := &rig{newCluster(1, o, false), map[string]*session{}}
 	r.Settle(settled)
 	return r
@@ -287,7 +290,7 @@ func (r *rig) Take(server int, who, lock string) bool {
 }
 
 // End implements Rig.
-func (r *rig) End(server int, who string) { r.c.servers[server].end(r.who[who], "killed") }
+func (r *rig) End(server int, who string) { r.c.servers[server].kill(r.who[who], "killed") }
 
 // Owner implements Rig.
 func (r *rig) Owner(server int, lock string) string {
@@ -321,7 +324,12 @@ func (r *rig) Exec(server int, sql string) uint16 {
 
 // Point implements Rig.
 func (r *rig) Point(server, from int, demoted bool) uint16 {
-	sql, _, err := mariadb.ChangeSource(simVersion, mariadb.Source{Address: r.c.servers[from].name + ":3306", User: "repl", Password: "secret", Demote: demoted})
+	return r.point(server, from, mariadb.Source{Demote: demoted})
+}
+
+func (r *rig) point(server, from int, how mariadb.Source) uint16 {
+	how.Address, how.User, how.Password = r.c.servers[from].name+":3306", "repl", "secret"
+	sql, _, err := r.c.dialect().ChangeSource(how)
 	if err != nil {
 		panic(err)
 	}
@@ -381,6 +389,9 @@ func (r *rig) State(server int, want string) string {
 
 func (r *rig) state(server int) string {
 	s := r.c.servers[server]
+	if r.c.opt.MySQL {
+		return r.mysqlState(s)
+	}
 	if len(s.links) != 1 {
 		return "replicates from nobody"
 	}

@@ -18,3 +18,10 @@ func TestSemantics(t *testing.T) {
 		})
 	}
 }
+
+func TestSessionSemantics(t *testing.T) {
+	t.Parallel()
+	for _, s := range SessionSemantics {
+		require.Equal(t, s.Want, s.Run(NewSessionRig(s.Flavor)), s.Name)
+	}
+}

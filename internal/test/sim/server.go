@@ -43,9 +43,11 @@ type session struct {
 	// has gone meanwhile.
 	running bool
 	hung    string
+	// current is the statement that it is at, while running is set.
+	current string
 	// repeats is set while a statement that has to wait is tried again.
 	repeats bool
-	// deaf is set while a STOP SLAVE waits for a thread: one that was killed ends after that.
+	// deaf is set while a STOP or START SLAVE waits for a thread: one that was killed ends after that.
 	deaf, killed bool
 	of           *instance // nil for a person
 	announcement presence.Announcement
@@ -77,7 +79,7 @@ type node struct {
 // semiSync are the variables of semi-synchronous replication.
 type semiSync struct{ primary, replica bool }
 
-// server is a MariaDB server as far as monitors, replicas and clients can see.
+// server is a MariaDB or MySQL server as far as monitors, replicas and clients can see.
 type server struct {
 	members map[string]memberRow // nil without the table
 	node
@@ -119,6 +121,7 @@ type server struct {
 
 	statements uint64   // how many it has carried out
 	blocker    *session // keeps everybody from committing
+	backup     *session // holds a global read lock
 	blocked    []*write
 
 	data           tables
@@ -146,6 +149,7 @@ type server struct {
 	jam            []*write                    // commits that wait for the storage
 	later          []func()                    // what else waits for it
 	pos            positions
+	sets           gtidSets
 
 	undoing   undoing
 	closedLog closedLog
@@ -247,6 +251,17 @@ func (s *server) end(ses *session, why string) {
 	}
 }
 
+// kill is KILL CONNECTION.
+func (s *server) kill(ses *session, why string) {
+	if ses.killed = ses.deaf; !ses.killed {
+		s.end(ses, why)
+	} else if s.c.opt.MySQL && strings.HasPrefix(ses.current, "STOP") {
+		for _, l := range s.links {
+			l.both = false // it gives up after the SQL thread
+		}
+	}
+}
+
 // take is GET_LOCK without waiting.
 func (s *server) take(ses *session, name string) bool {
 	switch s.locks[name] {
@@ -285,7 +300,7 @@ func (s *server) remember() {
 	for _, g := range s.history() {
 		s.highest[g.Server-1] = g
 	}
-	s.pos.valid = false
+	s.pos.valid, s.sets = false, gtidSets{}
 }
 
 // history is what gtid_binlog_state knows of.
@@ -451,7 +466,7 @@ func (s *server) commit(w *write) {
 		s.jam = append(s.jam, w)
 		return
 	}
-	if s.blocker != nil {
+	if s.blocker != nil || s.backup != nil {
 		s.blocked = append(s.blocked, w)
 		return
 	}
@@ -466,6 +481,9 @@ func (s *server) write(w *write) {
 	}
 	last, _ := s.last()
 	w.gtid = gtid.GTID{Domain: 0, Server: s.id, Seq: max(last.Seq, s.slave.Seq) + 1}
+	if s.c.opt.MySQL {
+		w.gtid.Seq = s.highest[s.index].Seq + 1
+	}
 	w.on, w.boots, w.checksum, s.wrote = s, s.boots, s.c.checksums.Uint64(), true
 	s.c.check.written(s, w)
 	place := s.append(w)
@@ -531,10 +549,10 @@ func (s *server) acknowledge(place int, by *server) {
 	}
 }
 
-// killWait is a KILL of the commit that waits for its whole group: MariaDB confirms every member.
+// killWait is a KILL of the commit that waits for its whole group: MariaDB confirms every member, and MySQL goes on waiting.
 func (s *server) killWait(group int) {
 	group = min(group, len(s.waiting))
-	if group == 0 {
+	if group == 0 || s.c.opt.MySQL {
 		return
 	}
 	s.logf("a KILL confirms %d commits", group)

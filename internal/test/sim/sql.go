@@ -76,7 +76,12 @@ func (s *server) run(ses *session, sql string, answered func(answer)) {
 		}
 	}
 	var out answer
-	statements := strings.Split(sql, ";")
+	sent := strings.Split(sql, ";")
+	statements := sent
+	if s.c.opt.MySQL {
+		statements = asMariaDB(sent)
+	}
+	stops := slices.ContainsFunc(statements, func(st string) bool { return strings.HasPrefix(st, "STOP SLAVE") })
 	boots := s.boots
 	var next func(i int)
 	next = func(i int) {
@@ -91,13 +96,14 @@ func (s *server) run(ses *session, sql string, answered func(answer)) {
 			s.later = append(s.later, func() { next(i) })
 			return
 		}
+		ses.current = strings.TrimSpace(sent[i])
 		took, finish := s.statement(ses, strings.TrimSpace(statements[i]), &out)
-		ses.deaf = took > 0 && strings.HasPrefix(strings.TrimSpace(statements[i]), "STOP SLAVE")
+		ses.deaf = took > 0 && (strings.HasPrefix(ses.current, "STOP ") || strings.HasPrefix(ses.current, "START "))
 		end := func() {
 			if finish != nil {
 				finish()
 			}
-			if (ses.killed && !out.again || out.err != nil) && strings.Contains(sql, "STOP SLAVE") {
+			if (ses.killed && !out.again || out.err != nil) && stops {
 				s.cutFor = ses.of
 			}
 			switch ses.repeats = out.again; {
@@ -135,8 +141,18 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		out.tables = append(out.tables, newTable(columns, rows...))
 	}
 	switch {
+	case s.backup != nil && needsWriteLock(sql):
+		return s.awaitWriteLock(sql, out)
+	case s.c.opt.MySQL && s.mysqlStatement(ses, sql, out):
+		return 0, nil
+	case sql == readLock:
+		s.backup = ses
+		return 0, nil
 	case sql == "SELECT 1":
 		table([]string{"1"}, []string{"1"})
+		return 0, nil
+	case sql == "SELECT 1 AS lockstep_done":
+		table([]string{"lockstep_done"}, []string{"1"})
 		return 0, nil
 	case strings.Contains(sql, membersTable):
 		s.membersStatement(sql, out)
@@ -156,9 +172,11 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 	case sql == mariadb.EventsStatement:
 		table([]string{"EVENT_SCHEMA"})
 		return 0, nil
-	case strings.Contains(sql, "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST"), strings.HasPrefix(sql, "SELECT ID, USER, HOST, TIME "),
-		strings.HasPrefix(sql, "SELECT ID AS Id, "):
-		table([]string{"ID", "USER", "HOST"})
+	case strings.HasPrefix(sql, "SELECT ID AS Id, "):
+		table([]string{"Id", "User", "Host", "Command", "Info"}, s.pendingStatements(ses)...)
+		return 0, nil
+	case strings.Contains(sql, "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST"), strings.HasPrefix(sql, "SELECT ID, USER, HOST, TIME "):
+		table([]string{"ID", "USER", "HOST"}, s.processes(sql)...)
 		return 0, nil
 	case strings.Contains(sql, " AS head FROM information_schema.PROCESSLIST"), strings.Contains(sql, "mysql.innodb_table_stats"):
 		table([]string{"ID"}) // simulated clients run no long statements, and change no schema
@@ -288,7 +306,10 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		if l := s.link(m[1]); l != nil && l.ending {
 			return 200 * time.Millisecond, func() { out.again = true }
 		}
-		s.change(m[1], m[2], strings.Contains(m[4], "DEMOTE") || m[4] == "current_pos", out)
+		demote := strings.Contains(m[4], "DEMOTE") || m[4] == "current_pos"
+		if s.change(m[1], m[2], demote && s.backup == nil, out); demote && s.backup != nil && out.err == nil {
+			out.err = errLockWait // the address is set, and the position is not
+		}
 		return 0, nil
 	}
 	if on, found := strings.CutPrefix(sql, "SET GLOBAL gtid_strict_mode="); found {
@@ -343,9 +364,7 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 				if o.owner != ses.owner && s.locks[serverLock] != ses {
 					s.c.w.fail("E3", "%s ends a session of %s on %s, and does not hold its server lock", ses.owner, o.owner, s.name)
 				}
-				if o.killed = o.deaf; !o.killed {
-					s.end(o, "killed by "+ses.owner)
-				}
+				s.kill(o, "killed by "+ses.owner)
 			}
 		}
 	case strings.HasPrefix(sql, "KILL QUERY ID "):
@@ -410,9 +429,9 @@ func (s *server) threads(start bool, name, which string, out *answer) (time.Dura
 		return 0, nil
 	}
 	io, sql := which != "SQL_THREAD", which != "IO_THREAD"
-	overtaken := out.stopping && out.starts != l.starts
-	if out.stopping = false; overtaken {
-		return 0, nil // the threads have ended, and a START SLAVE that waited behind this statement has run since
+	repeated := out.stopping
+	if out.stopping = false; repeated && (out.starts != l.starts || !l.sql) {
+		return 0, nil // the threads have ended, and a START SLAVE that waited behind this statement may have run since
 	}
 	starts := l.starts
 	stopping := func() { out.again, out.stopping, out.starts = true, !start, starts }
@@ -423,16 +442,19 @@ func (s *server) threads(start bool, name, which string, out *answer) (time.Dura
 		return 200 * time.Millisecond, func() { out.again = true }
 	}
 	if l.leaving || l.leaves != 0 {
-		l.both = l.both || (!start && io)
-		return max(l.leaves-s.c.w.now, 5*time.Millisecond), stopping // all of these wait for one another
+		l.both = l.both || (!start && io && !repeated)
+		return max(l.leaves-s.c.w.now, min((s.c.w.now-l.busySince)/10, 100*time.Millisecond), 5*time.Millisecond), stopping // all of these wait for one another
 	}
 	if start {
 		l.starts++
-		if !l.io && !l.sql {
+		if !l.io && !l.sql && !s.c.opt.MySQL {
 			l.relay, l.received, l.part, l.emptied = nil, s.slave, 0, true
 		}
 		if sql {
 			l.failed = 0
+		}
+		if sql && !l.sql && s.backup != nil && !s.c.opt.MySQL {
+			l.work() // it opens the table of gtid_slave_pos for writing
 		}
 		was := l.io
 		l.io, l.sql = l.io || io, l.sql || sql
@@ -462,7 +484,7 @@ func (s *server) threads(start bool, name, which string, out *answer) (time.Dura
 		}
 		l.dropRelay()
 	}
-	if io && l.io && l.semi && l.connected && (!l.from.running() || !s.c.net.open(&s.node, &l.from.node) || !s.c.net.open(&l.from.node, &s.node)) {
+	if io && l.io && l.semi && l.connected && !s.c.opt.MySQL && (!l.from.running() || !s.c.net.open(&s.node, &l.from.node) || !s.c.net.open(&l.from.node, &s.node)) {
 		if sql {
 			l.sql = false
 		}

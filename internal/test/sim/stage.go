@@ -17,7 +17,7 @@ func (s *server) stage(ses *session, sql string, out *answer) (time.Duration, fu
 		}
 		return time.Second, func() {
 			if s.holdUp() > 0 {
-				out.err = sqlError(1205, "Lock wait timeout exceeded; try restarting transaction")
+				out.err = errLockWait
 				return
 			}
 			s.blocker = ses
@@ -48,10 +48,14 @@ func staged(ses *session, sql string) uint16 {
 // unblock lets go on what a session has kept from committing.
 func (s *server) unblock(ses *session) {
 	ses.staged = false
-	if s.blocker != ses {
+	switch ses {
+	case s.blocker:
+		s.blocker = nil
+	case s.backup:
+		s.backup = nil
+	default:
 		return
 	}
-	s.blocker = nil
 	list := s.blocked
 	s.blocked = nil
 	for _, w := range list {

@@ -80,3 +80,19 @@ func TestCheckerRejectsAsynchronousPromotionBesideAnAcknowledger(t *testing.T) {
 	c.commitOn(c.primary())
 	require.ErrorContains(t, c.w.failed, "P4")
 }
+
+// s1 cannot be set read-only while its commits wait, and has all that the replicas of s2 have.
+func TestFailoverThatAdoptsAFormerPrimaryStrandsItsSuccessor(t *testing.T) {
+	t.Parallel()
+	c := scripted(t, func(o *Options) { o.WriteProbe, o.WriteEvery = true, 24*time.Hour })
+	first, second := c.servers[0], c.servers[1]
+	c.commitOn(first)
+	for _, s := range []*server{first, second} {
+		s.hang(c.w.now + time.Hour)
+		c.jammed = s
+		c.commitOn(s)
+		c.rest()
+	}
+	c.offered(t, first, "after both failovers")
+	require.True(t, second.data.rows[len(second.log)-1].stranded)
+}

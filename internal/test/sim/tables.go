@@ -70,7 +70,7 @@ func (s *server) stores(w *write) bool {
 // differs reports whether a server's tables are not what the primary's were at the server's position.
 func (s *server) differs(primary *server) bool {
 	at, _ := s.last()
-	if s.slave.Seq > at.Seq {
+	if s.slave.Seq > at.Seq && !s.c.opt.MySQL {
 		at = s.slave
 	}
 	n := 0

@@ -1,0 +1,82 @@
+package integration
+
+import (
+	"fmt"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/jmoiron/sqlx"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/sim"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+	mysqldialect "github.com/lockstep-ha/lockstep/topology/mysql"
+)
+
+// mysqlRig is two real MySQL servers on which the claims of the simulation are tried.
+type mysqlRig struct {
+	*realRig
+	uuids []gtid.UUID
+	// before are the transactions of the set-up.
+	before gtid.Set
+}
+
+func newMySQLRig(t *testing.T) *mysqlRig {
+	needMySQL(t)
+	c := testdb.NewCluster(t, 2, testdb.ClusterOptions{Server: testdb.Options{Version: testdb.MySQL, ExtraArgs: testdb.SemiSyncArgs(testdb.MySQL)}})
+	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
+	require.NoError(t, c.EnableSemiSync(t.Context()))
+	require.NoError(t, c.WaitSync(t.Context()))
+	r := &mysqlRig{realRig: &realRig{t: t, c: c, ids: map[string]uint64{}}}
+	for _, s := range c.Servers {
+		uuid, err := gtid.ParseUUID(s.MustQuery(t, "SELECT @@server_uuid"))
+		require.NoError(t, err)
+		db := sqlx.MustOpen("mysql", s.DSN(testdb.AppUser))
+		t.Cleanup(func() { _ = db.Close() })
+		r.uuids, r.app = append(r.uuids, uuid), append(r.app, db)
+		r.before = r.before.Union(r.set(s.MustQuery(t, "SELECT @@gtid_executed")))
+	}
+	return r
+}
+
+func (r *mysqlRig) Dialect() dialect.Dialect {
+	return mysqldialect.Dialect{Version: r.version(), Plugin: mysqldialect.NewPlugin}
+}
+
+func (r *mysqlRig) Point(server, from int, _ bool) uint16 { return r.point(server, from, false) }
+
+func (r *mysqlRig) Redirect(server, from int) uint16 { return r.point(server, from, true) }
+
+func (r *mysqlRig) point(server, from int, applying bool) uint16 {
+	statement, _, err := r.Dialect().ChangeSource(dialect.Source{
+		Address: r.c.Servers[from].Addr(), User: testdb.ReplUser, Password: testdb.ReplPassword, Applying: applying,
+	})
+	require.NoError(r.t, err)
+	return r.Exec(server, statement)
+}
+
+var gtidOwner = regexp.MustCompile(`#\d+`)
+
+func (r *mysqlRig) set(text string) gtid.Set {
+	set, err := gtid.ParseSet(gtidOwner.ReplaceAllString(text, ""))
+	require.NoError(r.t, err)
+	return set
+}
+
+func (r *mysqlRig) State(server int, want string) (state string) {
+	s := r.c.Servers[server]
+	count := func(text string) string { return sim.Count(r.set(text).Subtract(r.before), r.uuids[0], r.uuids[1]) }
+	for end := time.Now().Add(time.Minute); state != want && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		status, err := s.ReplicaStatus(r.t.Context())
+		require.NoError(r.t, err)
+		state = fmt.Sprintf("applied %s owned %s", count(s.MustQuery(r.t, "SELECT @@global.gtid_executed")), count(s.MustQuery(r.t, "SELECT @@global.gtid_owned")))
+		if len(status) > 0 {
+			state = fmt.Sprintf("io %s sql %s errors %s %s received %s %s", status["Slave_IO_Running"], status["Slave_SQL_Running"],
+				status["Last_IO_Errno"], status["Last_SQL_Errno"], count(status["Retrieved_Gtid_Set"]), state)
+		}
+	}
+	return state
+}

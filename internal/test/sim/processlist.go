@@ -1,0 +1,51 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// command is the column COMMAND of the process list.
+func (ses *session) command() string {
+	switch {
+	case ses.killed:
+		return "Killed"
+	case ses.running:
+		return "Query"
+	}
+	return "Sleep"
+}
+
+// pendingStatements lists what the other sessions of the monitors' account are executing. Runs without backups show
+// none, as if each monitor had an account of its own, so that they test the protections that do not rely on this list.
+func (s *server) pendingStatements(asker *session) (rows [][]string) {
+	if !s.c.opt.Backups {
+		return nil
+	}
+	for _, ses := range s.sorted() {
+		if ses != asker && ses.user == "monitor" && ses.running {
+			rows = append(rows, []string{uintText(ses.id), ses.user, ses.owner, ses.command(), ses.current})
+		}
+	}
+	return rows
+}
+
+// processes answers a search of the process list. Only a backup, and an SQL thread that waits for it, are ever found:
+// simulated clients keep no connection.
+func (s *server) processes(sql string) [][]string {
+	if s.backup == nil {
+		return nil
+	}
+	waitsFor := func(d time.Duration) bool {
+		return slices.ContainsFunc(s.links, func(l *source) bool { return l.applying && s.c.w.now-l.busySince >= d })
+	}
+	holdsLock := strings.Contains(sql, "PRIVILEGE_TYPE='RELOAD'") || strings.Contains(sql, "OBJECT_TYPE='GLOBAL'") || strings.Contains(sql, "OBJECT_TYPE='COMMIT'")
+	switch d := s.c.dialect(); {
+	case holdsLock, sql == d.ClientSessions(nil), sql == d.ApplierBlockers(nil) && waitsFor(0):
+		return [][]string{{uintText(s.backup.id), s.backup.user, s.backup.owner}}
+	case strings.Contains(sql, "USER='system user' AND TIME>=") && waitsFor(3*time.Second):
+		return [][]string{{"0", "system user", ""}}
+	}
+	return nil
+}

@@ -1,0 +1,37 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+// withUse draws how the cluster is used. Two in five of the prepared clusters have the keys that init writes.
+func (o Options) withUse(seed uint64) Options {
+	r := generator(seed, "use")
+	o.Backups = r.IntN(3) == 0
+	o.Flashback = o.State && r.IntN(4) == 0
+	if o.prepared() && generator(seed, "flavor").IntN(4) == 0 {
+		o = o.onMySQL()
+	}
+	if o.prepared() && r.IntN(5) < 2 {
+		o = o.installed()
+	}
+	// A server that misses a reset while it is removed can only be rebuilt.
+	o.Members = o.State && o.Mode == election.MajorityOfAll && !o.Strangers && !o.FenceMinority && !o.Resets && r.IntN(4) == 0
+	return o
+}
+
+// installed gives the monitors the keys that init writes, and the defaults of all others.
+func (o Options) installed() Options {
+	o.Interval, o.Timeout, o.Floor = time.Second, 2*time.Second, locks.DefaultWaitTimeoutFloor
+	o.Block, o.AutoAck = operation.DefaultFailoverBlock, 2*time.Minute
+	o.Flashback, o.WriteProbe, o.Layout = true, true, Layout{SilentDelay: 3 * time.Second}
+	o.Heal, o.Checks, o.Strangers, o.Apart, o.FenceMinority, o.FenceOften = false, false, false, false, false, 0
+	if o.Servers > 2 {
+		o.Mode, o.Calm = election.MajorityOfAll, false
+	}
+	return o
+}
