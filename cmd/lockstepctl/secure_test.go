@@ -63,7 +63,7 @@ func testIdentity(t *testing.T, u *unprepared) {
 	onlyS3 := `(?m)^\[\[cluster.main.server\]\]\nname = "s[12]"\n.*$`
 	renamed := edited("copy.toml", strings.Replace(text(u.config), `"s3"`, `"stg"`, 1), onlyS3, "")
 	r := ctl(t, "server", "list", "--config", renamed, "--timeout=1m")
-	require.Contains(t, r.stdout, "No list is stored", r.stderr)
+	require.Empty(t, r.stdout)
 	require.Contains(t, r.stderr, "it seems to be a copy")
 	lacksS2 := edited("stale.toml", text(u.config), `(?m)^\[\[cluster.main.server\]\]\nname = "s2"\n.*$`, "")
 	r = u.prepare(t, "--config", lacksS2)
@@ -75,6 +75,7 @@ func testIdentity(t *testing.T, u *unprepared) {
 	unsecured := u.file(t, "other-host.toml", text(u.config))
 	require.Contains(t, succeeds("secure", "--config", u.config, "--yes"), "These lines were added")
 	require.NotContains(t, succeeds("secure", "--config", u.config, "--yes"), "lines")
+	require.Contains(t, succeeds("server", "list", "--config", u.config), "Version 2 of the stored server list")
 	r = ctl(t, "server", "remove", "s2", "--config", unsecured, "--timeout=1m")
 	require.Contains(t, r.stderr, "the primary monitor has no cluster_key")
 	m.stop()

@@ -101,6 +101,9 @@ func serverListCommand(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if len(c.Objections) > 0 && c.List.Version == 0 {
+				return refusef("%v", c.Objections[0]) // the file's servers must not pass for the current ones
+			}
 			a.warnOfObjections(c)
 			l := listOf(c)
 			return a.print(answer{data: l, text: func(p *page) { showList(p, c.Cluster().Name, l) }})

@@ -96,15 +96,17 @@ func (r Reader) Believe(server string, found map[string]Found) Reading {
 	if asked := &out.Request.Value; asked.ID != "" {
 		asked.Refusal = r.refusal(f)
 	}
-	if o := r.unsound(server, f.Proposal, f.proposal, f.Stamp); o != nil {
-		if out.Proposal = (Ranked[List]{}); f.Proposal.Version > r.Own.Version {
-			out.Objection = o
-		}
-	}
 	if o := cmp.Or(r.unsound(server, f.List, f.list, f.Stamp), r.misplaced(server, found)); o != nil {
 		// A lower rank does no harm: the primary monitor overwrites it.
 		if out.List = (Ranked[List]{}); !r.ListRank(r.Own.Version).Above(f.List.Rank) {
 			out.Objection, out.Proposal = o, Ranked[List]{}
+			return out
+		}
+	}
+	if o := r.unsound(server, f.Proposal, f.proposal, f.Stamp); o != nil {
+		// The proposal of a list that is stored is history. lockstepctl secure does not sign it.
+		if out.Proposal = (Ranked[List]{}); f.Proposal.Version > max(r.Own.Version, out.List.Version) {
+			out.Objection = o
 		}
 	}
 	return out

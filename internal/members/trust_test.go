@@ -147,6 +147,10 @@ func TestProposalNeedsItsOwnSignature(t *testing.T) {
 	require.Zero(t, believe(propose(keyless)).Proposal)
 	require.NotNil(t, believe(propose(keyless)).Objection)
 
+	secured := believe(propose(keyless).list(production, next))
+	require.Nil(t, secured.Objection, "the unsigned proposal is that of the signed list")
+	require.Equal(t, next, secured.List.Value)
+
 	posing := propose(production)
 	posing["list"] = posing["proposal"]
 	require.Zero(t, believe(posing).List, "a proposal that nobody has chosen is no list")
