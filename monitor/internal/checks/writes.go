@@ -114,6 +114,8 @@ func (w *Writes) examine(ctx context.Context, e *env.Env, side executor.SideRead
 	})
 }
 
+const errReadOnly = 1290
+
 func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 	err := result.err
 	w.done, w.problem, w.lock = nil, "", result.lock
@@ -135,6 +137,8 @@ func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 			Msg("the primary cannot commit writes")
 	case code == 0 || errors.Is(err, backend.ErrShut):
 		w.forgetFailures() // a failed connection says nothing about storage
+	case code == errReadOnly:
+		w.forgetFailures() // the server was set read-only after the probe was decided on, which has a fault of its own
 	default:
 		w.forgetFailures()
 		w.problem = fmt.Sprintf("%s: the write probe to %s does not work: %v", p.Name, e.Policy.WriteProbe, err)

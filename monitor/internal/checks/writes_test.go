@@ -38,6 +38,7 @@ func TestWriteProbeThatIsNotLetIn(t *testing.T) {
 	expired := &mysql.MySQLError{Number: 1862, Message: "Your password has expired"}
 	require.Len(t, faults(expired), 1)
 	require.Empty(t, faults(fmt.Errorf("connect: %w: %w", backend.ErrShut, expired)))
+	require.Empty(t, faults(&mysql.MySQLError{Number: errReadOnly}), "the table is not at fault on a read-only server either")
 }
 
 func TestOnlyFailedStorageIsRevocable(t *testing.T) {
