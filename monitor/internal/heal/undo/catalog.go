@@ -40,7 +40,8 @@ func (s *session) catalog(saved []*savedTable) (c catalog, err error) {
 // MariaDB before 10.11 and MySQL without performance_schema do not show a rewrite rule: Apply then fails its checks.
 func (s *session) unsafeSetting() (string, error) {
 	if !s.mariaDB {
-		rules, err := s.query("SELECT 1 FROM " + topology.GlobalFilterTable + " WHERE FILTER_NAME='REPLICATE_REWRITE_DB' AND FILTER_RULE<>''")
+		// A rule reads (from,to). For one that was cleared, the table repeats the text of the row before it.
+		rules, err := s.query("SELECT 1 FROM " + topology.GlobalFilterTable + " WHERE FILTER_NAME='REPLICATE_REWRITE_DB' AND FILTER_RULE LIKE '(%'")
 		switch {
 		case len(rules) > 0:
 			return "replicate_rewrite_db", err

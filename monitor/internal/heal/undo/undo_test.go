@@ -117,7 +117,11 @@ func replicationFilters(r *rig) {
 			"rewrite": {"CHANGE REPLICATION FILTER REPLICATE_REWRITE_DB=((d,e))", "CHANGE REPLICATION FILTER REPLICATE_REWRITE_DB=()"},
 		}
 	}
-	for name, filter := range filters {
+	for _, name := range []string{"rewrite", "ignore"} { // a rewrite rule that was cleared is no obstacle
+		filter, ok := filters[name]
+		if !ok {
+			continue
+		}
 		r.run(name, func(r *rig) {
 			r.create(statements(plain)...)
 			defer r.rejoin()
