@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -67,7 +68,7 @@ backend writer
 	return func() (stop func()) {
 		cmd := exec.Command(path, append(args, "-db", "-f", config)...)
 		require.NoError(t, cmd.Start())
-		return func() { _ = cmd.Process.Signal(os.Interrupt); _ = cmd.Wait() }
+		return func() { _ = cmd.Process.Signal(syscall.SIGTERM); _ = cmd.Wait() } // a background job inherits an ignored SIGINT
 	}, socket, port
 }
 
