@@ -32,9 +32,10 @@ var purePackages = map[string][]string{
 	"election":         {"locks"},
 	"topology":         {"topology/gtid"},
 	"topology/gtid":    nil,
+	"internal/syntax":  nil,
 	sourceTLS:          {"topology"},
-	"topology/mariadb": {"internal/sqlrows", "topology", "topology/gtid", sourceTLS},
-	"topology/mysql":   {"internal/sqlrows", "topology", "topology/gtid", "topology/mariadb", sourceTLS}, // what both flavours have
+	"topology/mariadb": {"internal/sqlrows", "internal/syntax", "topology", "topology/gtid", sourceTLS},
+	"topology/mysql":   {"internal/sqlrows", "internal/syntax", "topology", "topology/gtid", "topology/mariadb", sourceTLS}, // what both flavours have
 	"topology/dialect": {"internal/sqlrows", "topology", "topology/gtid", "topology/mariadb", "topology/mysql"},
 }
 
