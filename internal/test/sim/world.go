@@ -7,6 +7,7 @@ import (
 	"hash/fnv"
 	"iter"
 	"math/rand/v2"
+	"runtime/debug"
 	"time"
 )
 
@@ -186,7 +187,7 @@ func spawn(f func(p *proc)) *proc {
 		defer func() {
 			p.ended = true
 			if r := recover(); r != nil && r != errKilled {
-				panic(r)
+				panic(fmt.Sprintf("%v\n%s", r, debug.Stack())) // iter.Pull would drop the stack of the coroutine
 			}
 		}()
 		p.yield = yield

@@ -47,7 +47,7 @@ func (h *Healer) superviseRebuild(x *executor.Executor) {
 	switch {
 	case r.run.Ended():
 		if h.rebuild = nil; r.run.Record.Outcome != operation.Done {
-			h.fail(sv.Name, "the rebuild did not finish: "+r.run.Record.Detail)
+			h.fail(r.server.Name, "the rebuild did not finish: "+r.run.Record.Detail)
 		}
 	case r.run.Deleting(): // stopping it could leave the server without data
 	case !h.Env.Policy.AutoRebuild:

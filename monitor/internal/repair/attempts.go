@@ -29,7 +29,10 @@ func (a Attempts) of(rule, server string) Attempt { return a[attemptKey{rule, se
 // Due forgets what is resolved and returns the fixes of a rule that are to be sent now.
 func (a Attempts) Due(rule *Rule, in *Input, now func() time.Duration) []Fix {
 	for key, attempt := range a {
-		if key.rule == rule.Name && attempt.Count > 0 && rule.Resolved != nil && rule.Resolved(in, in.Server(key.server)) {
+		switch sv := in.Server(key.server); {
+		case sv == nil: // it has been removed from the list
+			delete(a, key)
+		case key.rule == rule.Name && attempt.Count > 0 && rule.Resolved != nil && rule.Resolved(in, sv):
 			a[key] = Attempt{retryAt: attempt.retryAt}
 		}
 	}
