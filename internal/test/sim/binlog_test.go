@@ -30,7 +30,9 @@ func withClosedBinlog(t *testing.T) (c *cluster, s1 *server) {
 func (c *cluster) ask(cmd monitor.Command) (refusal string) {
 	c.command(c.leader(), cmd)
 	c.rest()
-	return c.told[len(c.told)-1].refusal
+	last := c.told[len(c.told)-1]
+	<-last.done
+	return last.refusal
 }
 
 func TestUnloggedRowsOutlastRestartsAndMonitors(t *testing.T) {

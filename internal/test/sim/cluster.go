@@ -221,6 +221,8 @@ type cluster struct {
 type told struct {
 	at               time.Duration
 	command, refusal string
+	// done is closed once refusal is set. That happens on another goroutine, outside virtual time.
+	done <-chan struct{}
 }
 
 // Stats count what happened in a run.
@@ -488,7 +490,7 @@ func (c *cluster) command(m *instance, cmd monitor.Command) {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.asked = make(chan struct{}, 1)
 	done := make(chan struct{})
-	told := &told{at: c.w.now, command: string(cmd.Action) + " " + cmd.Server}
+	told := &told{at: c.w.now, command: string(cmd.Action) + " " + cmd.Server, done: done}
 	c.told = append(c.told, told)
 	go func() {
 		defer close(done)
