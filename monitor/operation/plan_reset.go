@@ -226,11 +226,14 @@ func (x resetPlanner) deleteHistory() (steps []Step) {
 			steps, first = append(steps, suspendSemiSync(s, first.sql)), preamble{}
 		}
 		steps = append(steps,
-			newStep("delete binary logs and channels", s.Name, resetLimit, s.Name+" has no binary log and no position", statement{
+			newStep("delete binary logs and channels", s.Name, resetLimit, s.Name+" has no binary log and no position", deletion{statement{
 				sql:        slices.Concat(first.sql, removeAllChannels(s), dialect.Of(s).ForgetHistory()),
 				async:      true, // RESET MASTER is slow with many binary logs
 				tookEffect: empty, stopsReplica: true, disablesSemiSync: first.disablesSemiSync,
-			}))
+			}}))
+	}
+	if n := len(steps); n > 0 {
+		steps[n-1].milestone = deletesAll
 	}
 	return steps
 }

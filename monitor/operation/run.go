@@ -162,9 +162,9 @@ func (r *Run) replaceRest(steps []Step) {
 }
 
 // Cancel makes the run stop before its next step and undo what can be undone. It
-// has no effect after the promotion; then it returns false.
+// has no effect after the promotion, or once a monitor's reset deletes binary logs; then it returns false.
 func (r *Run) Cancel() bool {
-	if r.promoted || r.Ended() {
+	if r.promoted || r.undo.ruledOut || r.Ended() {
 		return false
 	}
 	r.cancelled = "by an operator"
@@ -237,7 +237,9 @@ func (r *Run) Promoting() bool {
 
 // Left reports whether something that was done could not be taken back, so that
 // From may be read-only still.
-func (r *Run) Left() bool { return r.undo.incomplete || (r.Record.Outcome == Abandoned && !r.promoted) }
+func (r *Run) Left() bool {
+	return r.undo.incomplete || (r.undo.ruledOut || r.Record.Outcome == Abandoned) && !r.promoted
+}
 
 // Stopped names the server whose replication a promotion that had no effect may have stopped, ""
 // for none.

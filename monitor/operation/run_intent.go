@@ -17,6 +17,8 @@ type keeper interface {
 	IntendStop(ctx context.Context, server string)
 	// IntendEvents adds to the intent which scheduled events are meant to run.
 	IntendEvents(ctx context.Context, events reconcile.Events)
+	// IntendReset adds to the intent which histories are left to delete.
+	IntendReset(ctx context.Context, left reconcile.Histories)
 	// Intent returns the stored intent, and when it was first stored.
 	Intent() (in reconcile.Intent, storedAt time.Duration)
 	// Fulfil removes a duty from the intent.
@@ -51,6 +53,27 @@ func (x *execution) declareStop() {
 	if k, keeps := x.s.(keeper); keeps && x.run.declared == "" && x.run.Plan.intent.Stage == reconcile.Ended && !x.lane.followUp {
 		k.IntendStop(x.ctx, x.step.Server)
 	}
+}
+
+// declareHistories stores the histories of the servers of a reset: as they are before the first deletion, and as empty after
+// the last. From the first call on, the reset is finished by a monitor and never rolled back.
+func (x *execution) declareHistories(deleted bool) {
+	k, keeps := x.s.(keeper)
+	if !keeps || x.run.undo.ruledOut && !deleted {
+		return
+	}
+	left := reconcile.Histories{}
+	for _, st := range x.lane.steps {
+		if _, deletes := st.action.(deletion); !deletes {
+			continue
+		}
+		left[st.Server] = reconcile.History{}
+		if s, _ := x.c.server(st.Server); !deleted {
+			left[st.Server] = reconcile.HistoryOf(&s)
+		}
+	}
+	x.run.undo.ruledOut = true
+	k.IntendReset(x.ctx, left)
 }
 
 // leavesRevocation reports whether a monitor that stops leaves the run to the next one. Pointing replicas back to the

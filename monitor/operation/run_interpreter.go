@@ -281,6 +281,8 @@ func (r *Run) pass(x *execution, detail string) {
 	switch st.milestone {
 	case irreversible:
 		r.undo = undoLog{}
+	case deletesAll:
+		x.declareHistories(true)
 	case restoresData:
 		r.restored = true
 		if cp, able := x.s.(Copier); able {

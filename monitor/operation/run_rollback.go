@@ -16,6 +16,8 @@ type undoLog struct {
 	resent []Step
 	// incomplete is set if something could not be rolled back.
 	incomplete bool
+	// ruledOut is set once a monitor has to finish the operation instead.
+	ruledOut bool
 }
 
 // mayNeedRollback records that the step may have taken effect, in whole or in part.
@@ -40,7 +42,7 @@ func (r *Run) rollBack(ctx context.Context, s Servers, outcome, detail string) {
 		steps = append(steps, r.main.steps[i])
 	}
 	steps = append(steps, r.undo.resent...)
-	if r.promoted || len(steps) == 0 {
+	if r.promoted || r.undo.ruledOut || len(steps) == 0 {
 		r.end(s, outcome, detail+"; "+r.state())
 		return
 	}

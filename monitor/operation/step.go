@@ -55,6 +55,7 @@ const (
 	_            milestone = iota
 	promotes               // Plan.To is the primary
 	irreversible           // the earlier steps are no longer rolled back
+	deletesAll             // no server of a reset has a history
 	restoresData           // the target of a rebuild has complete data and its position
 )
 

@@ -46,6 +46,8 @@ type term struct {
 	quieting evidence.Quieting
 	// pending is why no failover has started although the primary has failed.
 	pending string
+	// resetAt is when an unfinished reset-replication may be repeated.
+	resetAt time.Duration
 	// unlogged is topology.Server.Unlogged of each server, for when its rebuild or rejoin has succeeded.
 	unlogged map[string][]string
 }
@@ -106,6 +108,9 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	l.guardUnlogged(ctx, x)
 	serve()
 	l.term.healer.Supervise(x)
+	if _, unfinished := l.resetFault(s); unfinished {
+		return l.finishReset(ctx, x)
+	}
 	if l.store.Unknown(s) && !s.Election.Quick && s.Serving() && !l.runner.Moving() {
 		l.repair(ctx, x, l.repairInput(s), repair.SetReadOnly) // a second writable server must not wait for the table
 	}
@@ -201,6 +206,7 @@ func (l *Leader) ended(run *operation.Run) {
 	}
 	if run.Record.Outcome != operation.Done {
 		l.failover.BackOff(run.Plan.Kind, now+min(t.Settle, 5*t.Interval))
+		l.term.resetAt = now + t.Settle
 	}
 }
 
@@ -224,6 +230,9 @@ func (l *Leader) Pending() string {
 func (l *Leader) Faults(s *snapshot.Snapshot) (out []snapshot.Fault) {
 	if l.store.Closed.Stays(s) { // the remedies of the repairs would open the cluster
 		return append(l.store.Faults(s, l.term != nil), l.store.Closed.Fault())
+	}
+	if f, unfinished := l.resetFault(s); unfinished {
+		return append(l.store.Faults(s, l.term != nil), f)
 	}
 	if l.term != nil {
 		out = append(l.term.rejoins.Faults(l.env.Servers), rebuild.OrphanFaults(l.store.Rebuilds.OfMembers(), l.runner.On)...)

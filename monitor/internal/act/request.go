@@ -14,13 +14,16 @@ import (
 // ErrBusy is monitor.ErrBusy.
 var ErrBusy = errors.New("another operation is in progress")
 
+func refusedFor(kind operation.Kind, f snapshot.Fault) error {
+	return &operation.RefusedError{Kind: kind, Refusals: []operation.Refusal{{Code: f.Code, Text: f.Text, Remedy: f.Remedy}}}
+}
+
 // Request plans what an operator asks for and, unless it is a dry run, starts it. It may only be called from
 // the serve function of Act, in the role of the primary monitor.
 func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) (plan operation.Plan, id string, err error) {
 	x, move := l.term.x, l.runner.Current()
 	if l.store.Closed.Holds() {
-		f := l.store.Closed.Fault()
-		return plan, "", &operation.RefusedError{Kind: r.Kind, Refusals: []operation.Refusal{{Code: f.Code, Text: f.Text, Remedy: f.Remedy}}}
+		return plan, "", refusedFor(r.Kind, l.store.Closed.Fault())
 	}
 	// A switchover would take the remaining events for ones that an operator has disabled.
 	eventsLeft := l.store.State().Intent.Owes(reconcile.EnableEvents) && x.Snapshot.Serving() && !l.runner.Moving()
@@ -54,9 +57,12 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 	if vouched {
 		c.Servers = snapshot.Amend(c.Servers, c.Index(r.To), func(sv *topology.Server) { sv.Rebuilding = "" })
 	}
-	if r.Kind == operation.Flashback {
+	switch _, resetting := l.resetFault(x.Snapshot); {
+	case resetting:
+		plan, err = l.planRestOfReset(ctx, x, r)
+	case r.Kind == operation.Flashback:
 		plan, err = l.term.healer.PlanFlashback(ctx, x, r)
-	} else {
+	default:
 		plan, err = l.planner.Plan(ctx, x, c, r)
 	}
 	if err != nil {

@@ -36,6 +36,8 @@ type Intent struct {
 	Duties []Duty `json:"duties,omitempty"`
 	// Events is nil unless a switchover has listed the scheduled events of From.
 	Events *Events `json:"events,omitempty"`
+	// Histories is nil until a reset-replication deletes the first history.
+	Histories Histories `json:"histories,omitempty"`
 	// Earlier is what the previous intent had left to do on From. It applies again if there is no promotion.
 	Earlier *Intent `json:"earlier,omitempty"`
 	// CompletedAs is the ID of the record that has completed the operation. The intent stays until the history has that record.
@@ -114,6 +116,9 @@ func (in Intent) Replacing(stored Intent) Intent {
 		others := slices.DeleteFunc(slices.Clone(in.Duties), func(d Duty) bool { return slices.ContainsFunc(stored.Duties, d.Same) })
 		in.Duties, in.Events = slices.Concat(stored.Duties, others), stored.Events
 	}
+	if in.Kind == stored.Kind && stored.Stage == Planned { // a repeated reset may fail before its own first deletion
+		in.Histories = stored.Histories
+	}
 	primary, rest := cmp.Or(in.From, in.To), stored.Rest()
 	if stored.Stage == Planned && stored.To != primary {
 		rest = stored.Withdrawn(false)
@@ -127,8 +132,7 @@ func (in Intent) Replacing(stored Intent) Intent {
 // Review returns the intent that applies now that a primary serves and no operation runs. promoted is true if that
 // primary shows a promotion which has not been recorded.
 func Review(in Intent, primary *topology.Server) (next Intent, promoted bool) {
-	// An operation that replaces no other primary leaves no sign of its promotion.
-	if in.Stage == Planned && in.To == primary.Name && in.From != "" && hasRequired(in, primary) {
+	if in.Stage == Planned && in.To == primary.Name && showsPromotion(in, primary) {
 		in.Stage, in.Earlier = Promoted, nil
 		return in, true
 	}
@@ -139,6 +143,15 @@ func Review(in Intent, primary *topology.Server) (next Intent, promoted bool) {
 		return Intent{}, false
 	}
 	return in, false
+}
+
+// showsPromotion reports whether it is the plan that has made its successor writable.
+func showsPromotion(in Intent, primary *topology.Server) bool {
+	if len(in.Histories) > 0 {
+		return in.Histories.Deleted()
+	}
+	// An operation that replaces no other primary leaves no sign of its promotion.
+	return in.From != "" && hasRequired(in, primary)
 }
 
 // hasRequired tells the planned promotion from one by an operator who has discarded the relay log. That one may have lost

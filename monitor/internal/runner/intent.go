@@ -35,6 +35,14 @@ func (s servers) IntendEvents(ctx context.Context, events reconcile.Events) {
 	}
 }
 
+// IntendReset stores the histories that a reset-replication has yet to delete.
+func (s servers) IntendReset(ctx context.Context, left reconcile.Histories) {
+	in := s.Store.State().Intent
+	in.Histories = left
+	s.Store.Intent.Set(in)
+	s.Store.Write(ctx, s.Executor, s.patientWait())
+}
+
 // IntendStop stores that the replication of a server is about to be stopped.
 func (s servers) IntendStop(ctx context.Context, server string) {
 	if s.Store.Stops.Set(s.Store.State().Stops.With(reconcile.Stops{server: nil})) {
@@ -88,6 +96,7 @@ func (r *Runner) closeIntent(run *operation.Run) {
 	case run.Turned():
 		r.store.Intent.Set(in.Completed(run.Record.ID))
 		r.completed.id, r.completed.at = run.Record.ID, r.env.Clock.Now()
+	case len(in.Histories) > 0: // the reset is repeated
 	case in.ID == run.Record.ID && (!run.Left() || run.Stopped() == ""):
 		r.store.Intent.Set(in.Withdrawn(!run.Left()))
 	}

@@ -1,0 +1,77 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
+	"github.com/lockstep-ha/lockstep/monitor"
+)
+
+// interruptReset asks for a reset, and calls do after the n-th batch of statements from the first deletion on.
+// It reports whether there were that many.
+func (c *cluster) interruptReset(to string, n int, do func(*cluster, *instance)) (reached bool) {
+	leader, last, batches := c.leader(), time.Duration(0), 0
+	c.onStatement = func(m *instance, _ *server, sql string) {
+		if m != leader || c.w.now == last || batches == 0 && !strings.Contains(sql, `"histories"`) {
+			return
+		}
+		if last, batches = c.w.now, batches+1; batches == n {
+			c.w.after(0, func() { do(c, m) })
+		}
+	}
+	c.burst(0)
+	c.command(leader, monitor.Command{Action: monitor.ActResetReplication, Server: to})
+	c.pass(2 * time.Second)
+	c.onStatement = nil
+	return batches >= n
+}
+
+func TestInterruptedResetIsFinished(t *testing.T) {
+	t.Parallel()
+	suite.Extended(t)
+	for _, to := range []string{"s1", "s2"} {
+		for _, how := range interruptions {
+			t.Run(to+"/"+how.name, func(t *testing.T) {
+				t.Parallel()
+				for n, reached := 1, true; reached; n++ {
+					t.Run(fmt.Sprint(n), func(t *testing.T) {
+						c := installedCluster(t, "MariaDB")
+						reached = c.interruptReset(to, n, how.do)
+						require.True(t, reached || n > 5)
+						c.pass(interruptionLasts)
+						require.Nil(t, c.w.failed)
+						c.starAround(t, c.byName(to))
+						require.True(t, c.byName(to).semi.primary)
+					})
+				}
+			})
+		}
+	}
+}
+
+func TestUnfinishedResetWaitsForItsServers(t *testing.T) {
+	t.Parallel()
+	for _, force := range []bool{false, true} {
+		c := installedCluster(t, "MariaDB")
+		require.True(t, c.interruptReset("s1", 1, func(c *cluster, _ *instance) { c.servers[2].crash("crash") }))
+		c.pass(90 * time.Second)
+		require.True(t, c.servers[0].readOnly && c.servers[1].readOnly)
+		require.Contains(t, fmt.Sprint(c.leader().View().Faults), "bring back s3")
+		if force {
+			c.command(c.leader(), monitor.Command{Action: monitor.ActResetReplication, Force: true})
+		} else {
+			c.servers[2].boot()
+		}
+		c.pass(20 * time.Second)
+		w := c.commitOn(c.servers[0])
+		c.pass(time.Second)
+		require.Nil(t, c.w.failed)
+		require.True(t, w.acked && c.servers[0].semi.primary)
+		require.Equal(t, !force, c.servers[2].follows(c.servers[0]))
+	}
+}

@@ -1,0 +1,52 @@
+package reconcile
+
+import "github.com/lockstep-ha/lockstep/topology"
+
+// Histories are the GTIDs that the servers of a reset-replication had just before the first deletion, by server name.
+// Afterwards GTIDs no longer tell whether the servers have the same data. They do as long as none of them changes.
+type Histories map[string]History
+
+// History is what a reset deletes on one server. The parts are deleted by separate statements.
+type History struct {
+	Logged  string `json:"logged,omitempty"`
+	Applied string `json:"applied,omitempty"`
+}
+
+// HistoryOf returns the history that a probe shows.
+func HistoryOf(s *topology.Server) History {
+	return History{Logged: s.BinlogState.String(), Applied: s.SlavePos.String()}
+}
+
+// leftOf reports whether each part is unchanged or deleted.
+func (h History) leftOf(was History) bool {
+	return (h.Logged == "" || h.Logged == was.Logged) && (h.Applied == "" || h.Applied == was.Applied)
+}
+
+// Deleted reports whether no server has a history left.
+func (hs Histories) Deleted() bool {
+	for _, h := range hs {
+		if h != (History{}) {
+			return false
+		}
+	}
+	return true
+}
+
+// UnfinishedReset reports whether a reset has begun to delete histories and can still be finished: no server is writable,
+// and none has gained or lost a transaction. awaited are its servers that do not answer.
+func (in Intent) UnfinishedReset(servers []topology.Server) (awaited []string, unfinished bool) {
+	if in.Stage != Planned || len(in.Histories) == 0 {
+		return nil, false
+	}
+	for i := range servers {
+		s := &servers[i]
+		was, takesPart := in.Histories[s.Name]
+		switch answers := s.Up() || s.Evidence == topology.Outdated; {
+		case answers && (s.ReadOnly == topology.No || takesPart && !HistoryOf(s).leftOf(was)):
+			return nil, false
+		case !answers && takesPart:
+			awaited = append(awaited, s.Name)
+		}
+	}
+	return awaited, true
+}
