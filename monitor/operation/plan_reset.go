@@ -62,7 +62,7 @@ func PlanReset(c Cluster, p Policy, r Request) (Plan, error) {
 
 	// Stop writes, let the replicas catch up, delete all history, and open the primary.
 	semiSync := x.semiSync()
-	plan.Steps = slices.Concat(x.stopWrites(plan.From), x.applyRelayLogs(), x.catchUp(), x.deleteHistory(), []Step{x.open(semiSync)})
+	plan.Steps = slices.Concat(x.stopWrites(plan.From), x.applyRelayLogs(), x.catchUp(), x.deleteHistory(), []Step{x.awaitAll(), x.open(semiSync)})
 
 	// Make the other servers its replicas.
 	plan, err := b.withDuties(plan, b.primaryDuties(x.to, len(semiSync) > 0), x.joinOthers())
@@ -232,10 +232,19 @@ func (x resetPlanner) deleteHistory() (steps []Step) {
 				tookEffect: empty, stopsReplica: true, disablesSemiSync: first.disablesSemiSync,
 			}}))
 	}
-	if n := len(steps); n > 0 {
-		steps[n-1].milestone = deletesAll
-	}
 	return steps
+}
+
+// awaitAll keeps writes stopped for a server that was lost after its own deletion. Without a position, it could not rejoin later.
+func (x resetPlanner) awaitAll() Step {
+	var answers []condition
+	for _, s := range x.c.Servers {
+		if takesPart(s) {
+			answers = append(answers, isReadOnly(s.Name))
+		}
+	}
+	return waitStep("check the servers", x.to.Name, "all servers answer and are read-only", resetLimit,
+		"all servers can follow "+x.to.Name, all(answers...)).reaching(deletesAll)
 }
 
 // suspendSemiSync is a step of its own, so that a rollback turns semi-sync on before it opens the primary again.

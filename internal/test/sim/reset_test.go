@@ -54,6 +54,22 @@ func TestInterruptedResetIsFinished(t *testing.T) {
 	}
 }
 
+func TestResetWaitsForAServerThatFailsAfterItsDeletion(t *testing.T) {
+	t.Parallel()
+	c := installedCluster(t, "MariaDB")
+	c.onStatement = func(_ *instance, s *server, sql string) {
+		if s == c.servers[2] && sql == "RESET MASTER" {
+			c.onStatement = nil
+			c.w.after(0, func() { c.crash(c.servers[1], false, 90*time.Second) })
+		}
+	}
+	c.command(c.leader(), monitor.Command{Action: monitor.ActResetReplication})
+	c.pass(2 * time.Minute)
+	require.Nil(t, c.onStatement)
+	require.Nil(t, c.w.failed)
+	c.starAround(t, c.servers[0])
+}
+
 func TestUnfinishedResetWaitsForItsServers(t *testing.T) {
 	t.Parallel()
 	for _, force := range []bool{false, true} {
