@@ -240,11 +240,19 @@ func (x resetPlanner) awaitAll() Step {
 	var answers []condition
 	for _, s := range x.c.Servers {
 		if takesPart(s) {
-			answers = append(answers, isReadOnly(s.Name))
+			answers = append(answers, awaitsOpening(s.Name))
 		}
 	}
 	return waitStep("check the servers", x.to.Name, "all servers answer and are read-only", resetLimit,
 		"all servers can follow "+x.to.Name, all(answers...)).reaching(deletesAll)
+}
+
+// awaitsOpening is isReadOnly for a reset, whose primary looks outdated beside a server that was left out.
+func awaitsOpening(server string) condition {
+	return func(c Cluster, since time.Duration) (bool, string) {
+		s, _ := c.server(server)
+		return resettable(s) && s.SentAt >= since && s.ReadOnly == topology.Yes, server + " does not answer, or is writable"
+	}
 }
 
 // suspendSemiSync is a step of its own, so that a rollback turns semi-sync on before it opens the primary again.
