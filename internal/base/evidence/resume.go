@@ -32,6 +32,14 @@ func (f Facts) MayResume(t Tenure) (v Verdict) {
 			Remedy: "choose the server whose data is to be kept (docs/runbooks/errant.md says how to compare them), " +
 				"and SET GLOBAL read_only=0 there"}}
 	}
+	// Replicas can still point to a replaced primary. The writes of its successor may be confirmed, though no replica shows them.
+	if last := index(f.Servers, t.Last); !t.Led && last >= 0 && last != f.Primary && !topology.HasAll(f.Servers, f.Primary, last) {
+		return Verdict{{Code: CodeReadOnlyPrimary,
+			Text: "the primary " + p.Name + " is read-only, and " + t.Last + ", which was the primary last, has transactions that it " +
+				"lacks: writes are blocked, and no server is made writable automatically",
+			Remedy: "SET GLOBAL read_only=0 on " + p.Name + ", and repeat there the changes of " + t.Last +
+				" that are to be kept (docs/runbooks/errant.md)"}}
+	}
 	lossless := p.SemiSync.Waits() || f.Recorded.Waits() // otherwise availability comes first
 	if !lossless || p.Durability.KeepsBinlogEnd() || t.Intact.Covers(p) {
 		return nil

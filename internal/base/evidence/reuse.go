@@ -86,3 +86,30 @@ func (r *Reuse) Compare(server, file string, start gtid.Position) {
 
 // Differ names the replicas that have other transactions than the primary under the same GTIDs, and are not marked yet.
 func (r *Reuse) Differ() []string { return slices.Sorted(maps.Keys(r.differ)) }
+
+// Acquitted names the suspect that cannot differ from the outdated primary, and so may replace it; "" for none. It is the
+// former primary if the primary has only an earlier part of its writes: the primary then holds no reused GTID.
+func (f Facts) Acquitted() string {
+	if f.Primary < 0 || f.Servers[f.Primary].Evidence != topology.Outdated {
+		return ""
+	}
+	for j := range f.Servers {
+		if s := &f.Servers[j]; s.Suspect && s.Up() && wroteOnFrom(s, &f.Servers[f.Primary]) {
+			return s.Name
+		}
+	}
+	return ""
+}
+
+// wroteOnFrom reports whether the histories of two MariaDB servers end in writes of s, and s had written more than p
+// has before it was demoted. A write on a replica never enters gtid_slave_pos.
+func wroteOnFrom(s, p *topology.Server) (more bool) {
+	for id := range p.BinlogPos.All() {
+		last, _ := s.SlavePos.Get(id.Domain)
+		if uint64(id.Server) != s.ServerID || last.Server != id.Server || last.Seq < id.Seq {
+			return false
+		}
+		more = more || last.Seq > id.Seq
+	}
+	return more && s.BinlogPos.Equal(s.SlavePos)
+}

@@ -28,6 +28,9 @@ func (l *Leader) superviseRestart(ctx context.Context, x *executor.Executor) {
 	for _, replica := range append(suspects, l.planner.Checks.ReusedGTIDs()...) {
 		l.store.Suspects.Set(replica, true)
 	}
+	if former := facts.Acquitted(); former != "" {
+		l.store.Suspects.Set(former, false)
+	}
 	if l.store.Epoch.Set(next) && !slices.Equal(before.Awaited, next.Awaited) {
 		l.runner.Persist(ctx, x) // before a repair makes the primary writable, which the next monitor would take for an operator's act
 	}

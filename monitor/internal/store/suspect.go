@@ -11,7 +11,7 @@ import (
 type SuspectsRow struct{ single[[]string] }
 
 // Set records whether a server may have other transactions than the primary under the same GTIDs.
-// No comparison of positions can show that, so it is remembered until an operator has dealt with it.
+// No comparison of positions can show that, so it is remembered until an operator has dealt with it, or it is disproved.
 func (r *SuspectsRow) Set(server string, suspect bool) {
 	if slices.Contains(r.value, server) == suspect {
 		return

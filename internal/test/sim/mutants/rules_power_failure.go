@@ -115,6 +115,12 @@ var powerFailureMutants = []mutant{
 		{"monitor/operation/plan_failover.go", "(!thrownAway && unchecked)", "(false && unchecked)"},
 	}},
 	{"a former primary waits for the recorded one", test{repair, "TestFormerPrimaryWaitsForTheRecordedOne"}, []edit{
-		{"internal/base/evidence/resume.go", "last >= 0 && last != f.Primary", "false && last != f.Primary"},
+		{"internal/base/evidence/resume.go", "last != f.Primary && !f.Servers[last].Up()", "false"},
+	}},
+	{"a former primary needs the writes of the recorded one", test{evidence, "TestServerWithoutTheLastPrimarysWritesDoesNotResume"}, []edit{
+		{"internal/base/evidence/resume.go", "!topology.HasAll(f.Servers, f.Primary, last)", "false"},
+	}},
+	{"a suspect stays one beside a primary that has written", test{evidence, "TestOnlyTheWriterOfThePrimarysHistoryIsAcquitted"}, []edit{
+		{"internal/base/evidence/reuse.go", "uint64(id.Server) != s.ServerID || ", ""},
 	}},
 }
