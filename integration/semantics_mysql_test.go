@@ -3,6 +3,7 @@ package integration
 import (
 	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,7 +31,8 @@ func newMySQLRig(t *testing.T) *mysqlRig {
 	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 	require.NoError(t, c.EnableSemiSync(t.Context()))
 	require.NoError(t, c.WaitSync(t.Context()))
-	r := &mysqlRig{realRig: &realRig{t: t, c: c, ids: map[string]uint64{}}}
+	// No claim about MySQL expects sim.Waits, so a slow statement need not be taken for one that waits.
+	r := &mysqlRig{realRig: &realRig{t: t, c: c, ids: map[string]uint64{}, patience: time.Minute}}
 	for _, s := range c.Servers {
 		uuid, err := gtid.ParseUUID(s.MustQuery(t, "SELECT @@server_uuid"))
 		require.NoError(t, err)
@@ -56,6 +58,16 @@ func (r *mysqlRig) point(server, from int, applying bool) uint16 {
 	})
 	require.NoError(r.t, err)
 	return r.Exec(server, statement)
+}
+
+func (r *mysqlRig) ResetLog(server int, undo bool) uint16 {
+	s, history := r.c.Servers[server], r.before
+	if undo {
+		s.MustExec(r.t, "DELETE FROM app.t")
+	} else {
+		history = r.set(s.MustQuery(r.t, "SELECT @@global.gtid_executed"))
+	}
+	return r.Exec(server, strings.Join(r.Dialect().SetHistory(history.String(), ""), ";"))
 }
 
 var gtidOwner = regexp.MustCompile(`#\d+`)

@@ -19,6 +19,11 @@ func (r *realRig) Dialect() dialect.Dialect { return dialect.MariaDB(r.version()
 
 func (r *realRig) Redirect(server, from int) uint16 { return r.Point(server, from, false) }
 
+func (r *realRig) ResetLog(int, bool) uint16 {
+	r.t.Fatal("ResetLog is for claims about MySQL")
+	return 0
+}
+
 func (r *realRig) Begin(server int, who, statement string) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(r.t.Context()))
 	conn, err := r.c.Servers[server].Root().Connx(ctx)

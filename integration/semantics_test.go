@@ -31,6 +31,8 @@ type realRig struct {
 	ids  map[string]uint64
 	app  []*sqlx.DB
 	rows int
+	// patience is the time after which a statement counts as one that does not end.
+	patience time.Duration
 }
 
 var _ sim.Rig = (*realRig)(nil)
@@ -41,7 +43,7 @@ func newRealRig(t *testing.T) *realRig {
 	c.Primary().MustExec(t, "SET GLOBAL read_only=0", "CREATE TABLE app.t (id INT PRIMARY KEY)")
 	require.NoError(t, c.EnableSemiSync(t.Context()))
 	require.NoError(t, c.WaitSync(t.Context()))
-	r := &realRig{t: t, c: c, conn: map[string]*sqlx.Conn{}, ids: map[string]uint64{}}
+	r := &realRig{t: t, c: c, conn: map[string]*sqlx.Conn{}, ids: map[string]uint64{}, patience: 5 * time.Second}
 	for _, s := range c.Servers {
 		id, err := strconv.ParseUint(s.MustQuery(t, "SELECT @@server_id"), 10, 64)
 		require.NoError(t, err)
@@ -111,7 +113,7 @@ func number(err error) (uint16, error) {
 }
 
 func (r *realRig) Exec(server int, statement string) uint16 {
-	ctx, cancel := context.WithTimeout(r.t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(r.t.Context(), r.patience)
 	defer cancel()
 	conn, err := r.c.Servers[server].Root().Conn(ctx)
 	require.NoError(r.t, err)
@@ -162,7 +164,7 @@ func (r *realRig) Write(server int) uint16 {
 		n, err := number(err)
 		require.NoError(r.t, err)
 		return n
-	case <-time.After(5 * time.Second):
+	case <-time.After(r.patience):
 		return sim.Waits
 	}
 }

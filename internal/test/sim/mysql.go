@@ -97,11 +97,15 @@ func (l *source) autoPosition() (cursor int, refusal string) {
 	return cursor, ""
 }
 
+var errThreadsRun = sqlError(3081, "This operation cannot be performed with running replication threads")
+
 // changeMySQL is CHANGE REPLICATION SOURCE. It keeps the relay log only beside a running SQL thread.
 func (s *server) changeMySQL(name, host string, autoPosition bool, out *answer) {
 	switch l := s.link(name); {
-	case l != nil && (l.io || l.sql && autoPosition):
-		out.err = sqlError(3021, "This operation cannot be performed with running replication threads")
+	case l != nil && (l.io || l.sql) && autoPosition:
+		out.err = errThreadsRun
+	case l != nil && l.io:
+		out.err = sqlError(3021, "This operation cannot be performed with a running replica io thread")
 	case l != nil && l.sql:
 		l.host, l.from, l.sourceID, l.errno, l.errtext = host, s.c.byName(host), 0, 0, ""
 		l.disconnect()

@@ -20,6 +20,9 @@ type SessionRig interface {
 	Dialect() dialect.Dialect
 	// Redirect is Point for a MySQL server whose SQL thread runs.
 	Redirect(server, from int) uint16
+	// ResetLog empties the binary log of a MySQL server, whose transactions then count as purged. With undo, the server
+	// first loses all that the claim has written, as in a flashback. Semi-sync must be off, and no replica receiving.
+	ResetLog(server int, undo bool) uint16
 	// Begin sends a statement on a new session of an administrator, and does not wait for it.
 	Begin(server int, who, sql string)
 	// Doing is the COMMAND of a session in the process list, "" once it has ended. It waits for what is wanted.
@@ -105,6 +108,51 @@ var SessionSemantics = []SessionSemantic{
 		r.End(1, "backup")
 		return append(out, r.State(1, "io Yes sql Yes errors 0 0 received 2+0 applied 2+1 owned 0+0"))
 	}, []string{"0 0", "0", "Locked", "0 0 0 0", "io Yes sql Yes errors 0 0 received 2+0 applied 2+1 owned 0+0"}},
+	{"a MySQL source refuses a replica that has more under its UUID, until it has reused the GTIDs", topology.MySQL, func(r SessionRig) []string {
+		d := r.Dialect()
+		out := []string{fmt.Sprint(r.Exec(0, d.SemiSyncPrimaryOff()), r.Exec(1, d.StopApplying("")), r.Write(0))}
+		out = append(out, r.State(1, "io Yes sql No errors 0 0 received 1+0 applied 0+0 owned 0+0"))
+		out = append(out, fmt.Sprint(r.Exec(1, d.StopReceiving("")), r.ResetLog(0, true), r.Exec(1, d.StartReceiving(""))))
+		out = append(out, r.State(1, "io No sql No errors 13114 0 received 1+0 applied 0+0 owned 0+0"), fmt.Sprint(r.Exec(1, d.StartApplying(""))))
+		out = append(out, r.State(1, "io No sql Yes errors 13114 0 received 1+0 applied 1+0 owned 0+0"), fmt.Sprint(r.Exec(1, d.StopReplica("")), r.Point(1, 0, false), r.Exec(1, d.StartReplica(""))))
+		out = append(out, r.State(1, "io No sql Yes errors 13114 0 received 0+0 applied 1+0 owned 0+0"), fmt.Sprint(r.Write(0), r.Write(0), r.Exec(1, d.StartReceiving(""))))
+		return append(out, r.State(1, "io Yes sql Yes errors 0 0 received 1+0 applied 2+0 owned 0+0"))
+	}, []string{"0 0 0", "io Yes sql No errors 0 0 received 1+0 applied 0+0 owned 0+0", "0 0 0", "io No sql No errors 13114 0 received 1+0 applied 0+0 owned 0+0",
+		"0", "io No sql Yes errors 13114 0 received 1+0 applied 1+0 owned 0+0", "0 0 0", "io No sql Yes errors 13114 0 received 0+0 applied 1+0 owned 0+0",
+		"0 0 0", "io Yes sql Yes errors 0 0 received 1+0 applied 2+0 owned 0+0"}},
+	{"a MySQL source refuses a replica that lacks what it has purged", topology.MySQL, func(r SessionRig) []string {
+		d := r.Dialect()
+		out := []string{fmt.Sprint(r.Exec(0, d.SemiSyncPrimaryOff()), r.Write(0)), r.State(1, "io Yes sql Yes errors 0 0 received 1+0 applied 1+0 owned 0+0")}
+		out = append(out, fmt.Sprint(r.Exec(1, d.StopReceiving("")), r.ResetLog(0, false), r.Write(0), r.Exec(1, d.StartReceiving(""))))
+		out = append(out, r.State(1, "io Yes sql Yes errors 0 0 received 2+0 applied 2+0 owned 0+0"))
+		out = append(out, fmt.Sprint(r.Exec(1, d.StopReceiving("")), r.Write(0), r.ResetLog(0, false), r.Exec(1, d.StartReceiving(""))))
+		return append(out, r.State(1, "io No sql Yes errors 13114 0 received 2+0 applied 2+0 owned 0+0"))
+	}, []string{"0 0", "io Yes sql Yes errors 0 0 received 1+0 applied 1+0 owned 0+0", "0 0 0 0", "io Yes sql Yes errors 0 0 received 2+0 applied 2+0 owned 0+0",
+		"0 0 0 0", "io No sql Yes errors 13114 0 received 2+0 applied 2+0 owned 0+0"}},
+	{"MySQL refuses a new source while it receives, and auto-positioning or a reset while any thread runs", topology.MySQL, func(r SessionRig) []string {
+		d := r.Dialect()
+		change := func() string { return fmt.Sprint(r.Redirect(1, 0), r.Point(1, 0, false), r.Exec(1, d.ForgetSource(""))) }
+		out := []string{change(), fmt.Sprint(r.Exec(1, d.StopApplying(""))), change()}
+		out = append(out, fmt.Sprint(r.Exec(1, d.StartApplying("")), r.Exec(1, d.StopReceiving(""))), change())
+		return append(out, fmt.Sprint(r.Exec(1, d.StopApplying(""))), change())
+	}, []string{"3021 3081 3081", "0", "3021 3081 3081", "0 0", "0 3081 3081", "0", "0 0 0"}},
+	{"a MySQL replica skips what it wrote itself and has lost", topology.MySQL, func(r SessionRig) []string {
+		d := r.Dialect()
+		out := []string{fmt.Sprint(r.Exec(0, d.SemiSyncPrimaryOff()), r.Write(0)), r.State(1, "io Yes sql Yes errors 0 0 received 1+0 applied 1+0 owned 0+0")}
+		out = append(out, fmt.Sprint(r.Exec(1, d.StopReplica("")), r.Exec(1, d.SetWritable()), r.Write(1)))
+		out = append(out, fmt.Sprint(r.ResetLog(0, true), r.Point(0, 1, false), r.Exec(0, d.StartReplica(""))))
+		return append(out, r.State(0, "io Yes sql Yes errors 0 0 received 0+1 applied 0+1 owned 0+0"), fmt.Sprint(r.Rows(0), r.Rows(1)))
+	}, []string{"0 0", "io Yes sql Yes errors 0 0 received 1+0 applied 1+0 owned 0+0", "0 0 0", "0 0 0",
+		"io Yes sql Yes errors 0 0 received 0+1 applied 0+1 owned 0+0", "1 2"}},
+	{"a MySQL worker commits its transaction before STOP REPLICA returns", topology.MySQL, func(r SessionRig) []string {
+		r.Begin(1, "backup", readLock)
+		out := []string{fmt.Sprint(r.Write(0)), r.Doing(1, Applier, "Locked")}
+		r.Begin(1, "stop", r.Dialect().StopApplying(""))
+		r.Settle(settled) // a STOP that comes later gives the same result
+		out = append(out, r.Doing(1, "stop", "Query"))
+		r.End(1, "backup")
+		return append(out, r.Doing(1, "stop", "Sleep"), r.State(1, "io Yes sql No errors 0 0 received 1+0 applied 1+0 owned 0+0"))
+	}, []string{"0", "Locked", "Query", "Sleep", "io Yes sql No errors 0 0 received 1+0 applied 1+0 owned 0+0"}},
 }
 
 // NewSessionRig makes a simulated rig.
@@ -132,6 +180,15 @@ func (r *rig) Begin(server int, who, sql string) {
 // Redirect implements SessionRig.
 func (r *rig) Redirect(server, from int) uint16 {
 	return r.point(server, from, dialect.Source{Applying: true})
+}
+
+// ResetLog implements SessionRig.
+func (r *rig) ResetLog(server int, undo bool) uint16 {
+	s := r.c.servers[server]
+	if undo {
+		s.shorten(0)
+	}
+	return r.Exec(server, strings.Join(r.Dialect().SetHistory(setOf(s.log...).String(), ""), ";"))
 }
 
 // Count describes a GTID set by how many transactions it has of server 0 and of server 1.

@@ -341,6 +341,8 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		case l == nil:
 		case l.ending:
 			return 200 * time.Millisecond, func() { out.again = true }
+		case (l.io || l.sql) && s.c.opt.MySQL:
+			out.err = errThreadsRun
 		case l.io || l.sql:
 			out.err = sqlError(1198, "This operation cannot be performed as you have a running slave")
 		default:
