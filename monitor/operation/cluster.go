@@ -24,7 +24,7 @@ type Cluster struct {
 	Graph   topology.Graph
 	// Primary is the index of the chosen primary, up or down; negative for none.
 	Primary int
-	// Blank are the servers that were the primary without any transaction, and had none when they
+	// Blank are the servers that were the primary while no server had a transaction, and had none when they
 	// were last seen.
 	Blank []string
 	// Former are servers that this monitor has moved the primary away from.

@@ -17,7 +17,8 @@ type marks struct {
 	deniedUntil time.Duration
 	// former is true if this monitor has moved the primary away from it.
 	former bool
-	// blank is true if it has been the primary without any transaction, so that being empty is not a sign of a reinstall.
+	// blank is true if it has been the primary while no server had a transaction, so that being empty is not a sign of a
+	// reinstall or a reset.
 	blank bool
 }
 
@@ -30,12 +31,24 @@ func (r *Runner) mark(server string, change func(*marks)) {
 // Observe updates the marks. It is called in every role.
 func (r *Runner) Observe(s *snapshot.Snapshot) {
 	for i := range s.Servers {
-		if sv := &s.Servers[i]; sv.Up() && s.Rows[i].Answered {
-			r.mark(sv.Name, func(m *marks) {
-				m.blank = sv.CurrentPos.IsEmpty() && sv.BinlogState.IsEmpty() && (m.blank || sv.Name == s.Primary.Current)
-			})
-		}
+		r.mark(s.Servers[i].Name, func(m *marks) { m.blank = isBlank(s, i, m.blank) })
 	}
+}
+
+// isBlank returns the next value of marks.blank for server i. A server whose history was deleted is empty too, and can
+// be taken for the primary. Its successor would send it transactions whose rows it has.
+func isBlank(s *snapshot.Snapshot, i int, was bool) bool {
+	answers := func(k int) bool { return s.Servers[k].Up() && s.Rows[k].Answered }
+	sv, allAnswer := &s.Servers[i], true
+	primary := sv.Name == s.Primary.Current
+	for k := range s.Servers {
+		other := &s.Servers[k]
+		if (primary || k == i) && s.Rows[k].Answered && (!other.CurrentPos.IsEmpty() || !other.BinlogState.IsEmpty()) {
+			return false
+		}
+		allAnswer = allAnswer && (answers(k) || other.SameAs != "")
+	}
+	return was || primary && answers(i) && (allAnswer || sv.Writable())
 }
 
 func heldByFormerSession(r *locks.Row) bool {
