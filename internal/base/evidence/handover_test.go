@@ -47,3 +47,31 @@ func TestHandOverWhileAReplicaWithMoreIsDown(t *testing.T) {
 		}
 	}
 }
+
+func TestHandOverWhileAnAwaitedAcknowledgerIsDown(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		gap  Gap
+		sync topology.Tri
+		want string
+	}{
+		"it may have acknowledged a lost commit": {Gap{Cause: Unreachable, Acknowledges: true}, topology.No, CodeAcknowledgerDown},
+		"it acknowledged nothing":                {Gap{Cause: Unreachable}, topology.No, ""},
+		"it left before the crash":               {Gap{Acknowledges: true}, topology.No, ""},
+		"the primary keeps its commits":          {Gap{Cause: Unreachable, Acknowledges: true}, topology.Yes, ""},
+	} {
+		primary, target := servingPair(t)
+		primary.ReadOnly = topology.Yes
+		primary.Durability = topology.Durability{SyncBinlog: tc.sync, FlushLog: topology.FlushAtCommit, Truncates: topology.Yes}
+		primary.SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 365 * 24 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
+		var absent topology.Server
+		absent.Name, absent.Evidence = "s3", topology.Refused
+
+		servers := []topology.Server{*primary, *target, absent}
+		f := Facts{Servers: servers, Graph: topology.NewGraph(servers), Gaps: map[string]Gap{"s3": tc.gap}}
+		reason := append(f.MayHandOver(), Reason{})[0]
+		require.Equal(t, tc.want, reason.Code, name)
+		require.Equal(t, tc.want != "", reason.Overridable, name)
+		require.Equal(t, tc.want != "", strings.HasSuffix(f.awaiting(2).Remedy, "--force"), name)
+	}
+}

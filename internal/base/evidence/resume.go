@@ -122,20 +122,26 @@ func (f Facts) MayHandOver() Verdict {
 	return v
 }
 
-// lostCommits lists the unreachable replicas that were seen with transactions which a crash has removed from the
-// read-only primary. Unless the primary keeps its commits, clients may have seen those transactions confirmed.
+// lostCommits lists the unreachable replicas that have, or may have acknowledged, transactions which a crash has removed
+// from the read-only primary. Unless the primary keeps its commits, clients may have seen those transactions confirmed.
 func (f Facts) lostCommits() (v Verdict) {
 	p := &f.Servers[f.Primary]
 	if !f.SemiSync().Waits() || p.Durability.KeepsBinlogEnd() || p.Durability.KeepsCommits() {
 		return nil
 	}
-	for _, j := range f.Graph.Below(f.Primary, false) {
+	below := f.Graph.Below(f.Primary, false)
+	for j := range f.Servers {
 		s := &f.Servers[j]
-		if s.Up() || TaintOf(s, nil).Has(Void) || !f.Behind(f.Primary, j) {
-			continue
+		remedy := "bring " + s.Name + " back, or accept the possible loss with --force"
+		switch {
+		case j == f.Primary, s.Up(), TaintOf(s, nil).Has(Void):
+		case slices.Contains(below, j) && f.Behind(f.Primary, j):
+			v = append(v, f.risk(CodeReplicaAheadDown, j, remedy,
+				"%s, which does not answer (%s), has received transactions that the primary %s lacks", s.Name, s.Evidence, p.Name))
+		case f.Gaps[s.Name].Acknowledges && f.mayHaveLostEnd(j):
+			v = append(v, f.risk(CodeAcknowledgerDown, j, remedy,
+				"%s, which does not answer (%s), may have acknowledged transactions that the primary %s lost in a restart", s.Name, s.Evidence, p.Name))
 		}
-		v = append(v, f.risk(CodeReplicaAheadDown, j, "bring "+s.Name+" back, or accept the possible loss with --force",
-			"%s, which does not answer (%s), has received transactions that the primary %s lacks", s.Name, s.Evidence, p.Name))
 	}
 	return v
 }

@@ -63,7 +63,7 @@ var powerFailureMutants = []mutant{
 		{"internal/base/evidence/resume.go", "j != f.Primary && f.mayHaveLostEnd(j)", "false"},
 	}},
 	{"a switchover gives up no commit that a replica was seen to have", test{evidence, "TestHandOverWhileAReplicaWithMoreIsDown"}, []edit{
-		{"internal/base/evidence/resume.go", "!f.Behind(f.Primary, j)", "true"},
+		{"internal/base/evidence/resume.go", "f.Behind(f.Primary, j)", "false"},
 	}},
 	{"a replica that may have been connected is awaited", test{repair, "TestRestartedPrimaryWaitsForAReplicaThatMayHaveMore"}, []edit{
 		{"internal/base/evidence/resume.go", "gap.Cause == Unreachable || ", ""},
