@@ -35,7 +35,8 @@ const (
 	// servers, those in maintenance included.
 	MajorityOfAll Mode = iota
 	// MajorityOfRunning asks for more than half of the votes of the servers that
-	// the monitor can reach and whose locks it can ask for.
+	// the monitor can reach. One whose lock an untrusted account holds is among
+	// them: that may be a monitor with another account.
 	MajorityOfRunning
 	// None takes no locks: this is the only monitor of the cluster.
 	None
@@ -525,8 +526,8 @@ func count(c Config, tenures map[string]locks.Tenure, o Observation, keeps bool)
 			}
 			continue
 		}
-		if l := sv.Row.ServerLock; c.Mode == MajorityOfRunning && (l.Forged() || (l.State == locks.Other && l.Holder.Former)) {
-			continue // its lock cannot be asked for: by anybody, where a connection that this monitor has closed holds it
+		if l := sv.Row.ServerLock; c.Mode == MajorityOfRunning && l.State == locks.Other && l.Holder.Former {
+			continue // nobody can use a lock of a connection that this monitor has closed
 		}
 		t.Running += sv.Votes
 		switch sv.Row.ServerLock.State {

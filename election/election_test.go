@@ -384,14 +384,15 @@ func TestForgedLock(t *testing.T) {
 	d = x.step(101*second, "xff")
 	require.Equal(t, []string{"s2", "s3"}, d.Take, "it blocks nothing that can be decided without it")
 
-	// In majority_of_running that server's vote does not exist.
+	// So it is in majority_of_running: the holder may be a monitor with another account, which sees "sx".
 	x = newScript(t, MajorityOfRunning)
 	d = x.step(100*second, "xs")
-	require.Equal(t, Settling, d.Role)
-	require.Equal(t, Tally{Mode: MajorityOfRunning, Held: 1, Needed: 1, Running: 1, Total: 2}, d.Tally)
+	require.Equal(t, Secondary, d.Role)
+	require.Equal(t, Tally{Mode: MajorityOfRunning, Held: 1, Needed: 2, Others: 1, Running: 2, Total: 2}, d.Tally)
 	x = newScript(t, MajorityOfRunning)
-	d = x.step(100*second, "xff")
-	require.Equal(t, []string{"s2", "s3"}, d.Take, "nothing to contest")
+	x.step(100*second, "xff")
+	d = x.step(101*second, "xff")
+	require.Equal(t, []string{"s2", "s3"}, d.Take, "it blocks nothing that can be decided without it")
 	// A monitor's lock counts in both.
 	x = newScript(t, MajorityOfRunning)
 	require.Equal(t, Secondary, x.step(100*second, "os").Role)
