@@ -20,6 +20,7 @@ func (m *Monitor) advertise(
 	in.Promoting = in.Moving && m.runner.Current().Promoting()
 	if m.store.Persistent() { // otherwise other monitors may have moved it since
 		in.Recorded, in.RecordedAt = m.store.State().Primary, m.store.State().PrimaryAt
+		in.Replaced, in.Successor = m.store.State().Replaced, m.store.State().Intent.To
 		in.Unread, in.Handoff = m.store.Unknown(elected), advertise.Handoff(m.store.State().Handoff)
 	}
 	m.store.Standby.Observe(elected)

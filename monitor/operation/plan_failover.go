@@ -220,6 +220,9 @@ func (f *failoverPlanner) adopt(i int) (Plan, error) {
 	case f.r.Revoke:
 		return Plan{}, f.k.cannotRevoke(to.Name + " is already writable")
 	}
+	if slices.Contains(f.c.Replaced, to.Name) { // it may have stayed writable since it was replaced
+		f.k.sameUnlogged(&to, &f.from)
+	}
 	// A promotion has passed the checks, and removes the channel. A server that still has it may merely have started writable.
 	unchecked := f.c.linkFrom(i, f.c.Primary) != nil
 	for _, reason := range f.pl.facts().MayLead(i) {

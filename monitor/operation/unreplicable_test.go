@@ -71,6 +71,17 @@ func TestOnlyACompleteReplicaIsPromotedOrCopied(t *testing.T) {
 	}
 }
 
+func TestAFormerPrimaryWithoutUnloggedRowsIsNotAdopted(t *testing.T) {
+	t.Parallel()
+	c := cluster(server(1, down, withUnlogged), with(replica(2, 1), func(s *topology.Server) { s.ReadOnly, s.Replication = topology.No, nil }))
+	c.Replaced = []string{"s2"}
+	_, err := PlanFailover(c, policy(), Request{})
+	require.ErrorContains(t, err, "s2 may lack rows")
+	plan, err := PlanFailover(c, policy(), Request{Force: true})
+	require.NoError(t, err)
+	require.Equal(t, "s2", plan.To)
+}
+
 func TestWhatAReplicaNeverGets(t *testing.T) {
 	t.Parallel()
 	inRelayLog := myReplica(2, twoUUID, oneUUID+":1-9,"+dumped, oneUUID+":1-9")

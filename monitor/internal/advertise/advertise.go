@@ -24,6 +24,9 @@ type Input struct {
 	// Recorded is the primary in the state table, or "". RecordedAt is when this monitor learned of it.
 	Recorded   string
 	RecordedAt time.Duration
+	// Replaced are the former primaries, and Successor is the server that an unfinished operation promotes.
+	Replaced  map[string]bool
+	Successor string
 	// Unread is true if the table has not been read since the majority was gained.
 	Unread  bool
 	Handoff Handoff

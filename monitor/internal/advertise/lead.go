@@ -48,7 +48,7 @@ func (m *memory) choose(s Input) topology.Choice {
 	case m.current != "" && !c.Usable && (!m.unverified || !overtaken(s, m.current)):
 		c.Name = m.current // nobody else has moved it, and probes can be older than its promotion
 	}
-	if c = recordedOr(s, *m, c); s.Moving && c.Name != m.current {
+	if c = keepUnlogged(s, recordedOr(s, *m, c)); s.Moving && c.Name != m.current {
 		return topology.Choice{Name: m.current, Reason: "another server is being promoted"}
 	}
 	if s.Standby && !s.Moving && (!c.Usable || topology.FollowsOutside(s.Servers, s.Graph, s.Index(c.Name)) != "") {

@@ -45,6 +45,23 @@ func lacksUnlogged(s Input, rival, i int) bool {
 	return s.Servers[rival].ReadOnly == topology.Yes && s.Servers[i].UnloggedBeyond(&s.Servers[rival]) != ""
 }
 
+// keepUnlogged keeps the recorded primary against a former one that lacks its unlogged rows. A former primary that is
+// still writable looks like a successor: those rows have no GTIDs, and the recorded primary is read-only because of them.
+func keepUnlogged(s Input, c topology.Choice) topology.Choice {
+	i, rival := s.Index(s.Recorded), s.Server(c.Name)
+	if i < 0 || rival == nil || !s.Replaced[c.Name] || c.Name == s.Successor || s.Graph.IsReplica(i) {
+		return c
+	}
+	rows := s.Servers[i].UnloggedBeyond(rival)
+	if rows == "" {
+		return c
+	}
+	if recorded := topology.ChoosePrimary(s.Servers, s.Graph, s.Recorded); recorded.Name == s.Recorded {
+		return recorded
+	}
+	return topology.Choice{Name: s.Recorded, Reason: "the primary " + s.Recorded + " cannot take writes, and " + c.Name + " may lack " + rows}
+}
+
 // awaitsUnreachable reports whether an unreachable server may have replaced the recorded primary. If that one
 // is writable, the wait ends when no monitor can still follow a lock on the unreachable server.
 func awaitsUnreachable(s Input, recorded topology.Choice) bool {

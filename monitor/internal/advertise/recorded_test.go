@@ -18,3 +18,27 @@ func TestUnreachableRecordedPrimaryIsNamed(t *testing.T) {
 	require.Empty(t, c.Name)
 	require.Contains(t, c.Reason, "s1, which was the primary last")
 }
+
+func TestFormerPrimaryDoesNotDisplaceUnloggedRows(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		change func(*Input)
+		want   string
+	}{
+		"read-only":         {func(*Input) {}, "s3"},
+		"down":              {func(s *Input) { s.Servers[2].Evidence = topology.Refused }, "s3"},
+		"no unlogged rows":  {func(s *Input) { s.Servers[2].Unlogged = nil }, "s1"},
+		"forced promotion":  {func(s *Input) { s.Successor = "s1" }, "s1"},
+		"never the primary": {func(s *Input) { s.Replaced = nil }, "s1"},
+		"demoted by hand":   {func(s *Input) { s.Servers[2].Replication = s.Servers[1].Replication }, "s1"},
+	} {
+		s, m := newStage(election.Primary).Input, memory{}
+		s.Recorded, s.Replaced = "s3", map[string]bool{"s1": true}
+		s.Servers[2].Replication, s.Servers[2].Unlogged = nil, []string{"rows"}
+		c.change(&s)
+		s.Graph = topology.NewGraph(s.Servers)
+		got := m.choose(s)
+		require.Equal(t, c.want, got.Name, name)
+		require.Equal(t, c.want == "s1", got.Usable, name)
+	}
+}

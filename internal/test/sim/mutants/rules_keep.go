@@ -71,6 +71,9 @@ var keepMutants = []mutant{
 	{"the rows that a crash left do not hide confirmed ones", test{store, "TestInterruptedWriteDoesNotHideAClosedBinaryLog"}, []edit{
 		{"monitor/internal/store/unlogged.go", " && (!evidence.Interrupted(rows) || evidence.Interrupted(found))", ""},
 	}},
+	{"a former primary does not displace unlogged rows", test{"monitor/internal/advertise", "TestFormerPrimaryDoesNotDisplaceUnloggedRows"}, []edit{
+		{"monitor/internal/advertise/lead.go", "keepUnlogged(s, recordedOr(s, *m, c))", "recordedOr(s, *m, c)"},
+	}},
 	{"errant transactions that changed data are not adopted", test{"monitor/internal/checks", "TestOnlyMaintenanceStatementsAreHarmless"}, []edit{
 		{"monitor/internal/checks/harmless.go", " || !changesNoData.MatchString(info)", ""},
 	}},
