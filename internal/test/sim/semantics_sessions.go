@@ -131,7 +131,9 @@ var SessionSemantics = []SessionSemantic{
 		"0 0 0 0", "io No sql Yes errors 13114 0 received 2+0 applied 2+0 owned 0+0"}},
 	{"MySQL refuses a new source while it receives, and auto-positioning or a reset while any thread runs", topology.MySQL, func(r SessionRig) []string {
 		d := r.Dialect()
-		change := func() string { return fmt.Sprint(r.Redirect(1, 0), r.Point(1, 0, false), r.Exec(1, d.ForgetSource(""))) }
+		change := func() string {
+			return fmt.Sprint(r.Redirect(1, 0), r.Point(1, 0, false), r.Exec(1, d.ForgetSource("")))
+		}
 		out := []string{change(), fmt.Sprint(r.Exec(1, d.StopApplying(""))), change()}
 		out = append(out, fmt.Sprint(r.Exec(1, d.StartApplying("")), r.Exec(1, d.StopReceiving(""))), change())
 		return append(out, fmt.Sprint(r.Exec(1, d.StopApplying(""))), change())
