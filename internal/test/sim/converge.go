@@ -46,10 +46,16 @@ func (k *checker) converged() {
 	for _, s := range c.servers {
 		if s != primary && (!s.follows(primary) || !s.readOnly) {
 			k.notJoined(s, primary)
-		} else if !c.hasVote(s) && c.opt.Lag < promptly { // a slower replica may never catch up
+		} else if !c.hasVote(s) && k.dueVote(s, primary) {
 			c.w.fail("L1", "%s follows %s and has no vote: %s", s.name, primary.name, primary.members["status"].value)
 		}
 	}
+}
+
+// dueVote reports whether a replica that was added must get its vote. A slow one may never catch up, and one that has
+// other writes than the primary under the same GTIDs is not usable.
+func (k *checker) dueVote(s, primary *server) bool {
+	return k.c.opt.Lag < promptly && !k.ambiguous(s, primary)
 }
 
 // noPrimary checks L1 for a cluster that ends without a primary: an operator must have a decision to make.
