@@ -145,6 +145,19 @@ func TestStops(t *testing.T) {
 	require.Equal(t, Stops{"s3": {"", "feed"}}, Stops{"s2": {""}, "s3": {"feed", "shared"}, "s4": {""}}.AfterPromotion(in))
 }
 
+func TestStopsOfALostOperationAreInherited(t *testing.T) {
+	t.Parallel()
+	in := Intent{Stage: Planned, From: "s1", To: "s2", Duties: []Duty{
+		{Server: "s1", Task: Demote},
+		{Server: "s2", Task: ResumeFeeds, Start: []string{"feed"}},
+		{Server: "s3", Task: Follow},
+		{Server: "s4", Task: Follow, ReceiveOnly: true},
+		{Server: "s5", Task: Hold},
+	}}
+	require.Equal(t, Stops{"s2": {""}, "s3": {""}}, Stops{"s2": {""}}.Inheriting(in))
+	require.Empty(t, Stops{}.Inheriting(in.Rest()))
+}
+
 func TestDrained(t *testing.T) {
 	t.Parallel()
 	s, stops := promoted(t)[2], Stops{"s3": nil}

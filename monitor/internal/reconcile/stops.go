@@ -57,6 +57,12 @@ func (s Stops) AfterPromotion(in Intent) Stops {
 	return out
 }
 
+// Inheriting adds the replicas that the duties of another monitor's open intent may have stopped. The duties do not wait
+// for a write, so the row can lack them, and the promotion may never be seen.
+func (s Stops) Inheriting(in Intent) Stops {
+	return s.With(Stops{}.AfterPromotion(in).Without(in.From).Without(in.To))
+}
+
 // Running returns the names of the channels of a server on which no thread is stopped.
 func Running(s *topology.Server) (names []string) {
 	for _, r := range s.Replication {

@@ -26,6 +26,8 @@ func (r *Runner) Resume(x *executor.Executor) {
 	}
 	if r.inherited == nil {
 		r.inherited = map[string]time.Duration{}
+		r.store.Stops.Set(state.Stops.Inheriting(state.Intent))
+		state = r.store.State()
 		for server := range state.Stops {
 			r.inherited[server] = x.Now() + operation.StopTakes
 		}
