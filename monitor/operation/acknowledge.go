@@ -148,7 +148,7 @@ func (pl planner) goesAsynchronous(a acknowledgers, to int) bool {
 	return a.shortage.Code != "" && pl.p.NoAcknowledger == NoAcknowledgerAsync && !pl.p.LeaveSemiSync && a.missing > pl.rejoining(to)
 }
 
-// rejoining counts the semi-sync servers without a source that auto_rejoin attaches to server to once it is promoted.
+// rejoining counts the semi-sync servers that the failover does not repoint, and that auto_rejoin attaches to server to afterwards.
 func (pl planner) rejoining(to int) (n int) {
 	c := pl.c
 	if !pl.p.AutoRejoin || c.Paused {
@@ -159,7 +159,8 @@ func (pl planner) rejoining(to int) (n int) {
 	promoted.ReadOnly, promoted.Replication, promoted.SentAt = topology.No, nil, c.Now
 	c.Graph = topology.NewGraph(c.Servers)
 	for i, s := range c.Servers {
-		if i == to || i == pl.c.Primary || !joinable(&s) || len(s.Replication) > 0 || s.ReadOnly != topology.Yes || !pl.rejoinsAcknowledging(i, to) {
+		judged := i == pl.c.Primary || c.linkFrom(i, pl.c.Primary) != nil || c.linkFrom(i, to) != nil // by willFollow
+		if stray, _ := Stray(c, i); judged || stray == "" || s.ReadOnly != topology.Yes || !pl.rejoinsAcknowledging(i, to) {
 			continue
 		}
 		if _, err := PlanRejoin(c, pl.p, Request{Kind: Rejoin, To: s.Name, Automatic: true}, c.Histories[promoted.Name]); err == nil {

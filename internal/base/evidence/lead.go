@@ -41,7 +41,7 @@ func (f Facts) MayLead(i int) (v Verdict) {
 	for j := range f.Servers {
 		v = v.with(f.hadMore(j, i))
 	}
-	for _, r := range f.Unproven(i) {
+	for _, r := range append(f.Unproven(i), f.absentHaveMore(i, below)...) {
 		if !slices.ContainsFunc(v, func(known Reason) bool { return known.Server == r.Server }) {
 			v = append(v, r)
 		}
@@ -105,6 +105,26 @@ func (f Facts) outsiderHasMore(j, i int) Reason {
 			"%s, which does not replicate from %s, has replicated %s, which %s lacks", s.Name, primary, id, f.name(i))
 	}
 	return Reason{}
+}
+
+// absentHaveMore concerns the servers that are not below the primary and have stopped answering. They acknowledge nothing
+// now, but a former primary can have the only other copy of a commit that the replicas have not fetched yet.
+func (f Facts) absentHaveMore(i int, below []int) (v Verdict) {
+	if f.copies() == 0 {
+		return nil
+	}
+	primary := f.name(f.Primary)
+	for j := range f.Servers {
+		s := &f.Servers[j]
+		if j == f.Primary || j == i || s.Up() || s.SameAs != "" || s.Overruled || slices.Contains(below, j) {
+			continue
+		}
+		if id := f.missingShared(j, i); id != "" {
+			v = append(v, f.risk(CodeElsewhereAhead, j, "bring "+primary+" back, "+AcceptLoss,
+				"%s, which does not answer (%s), has %s, which %s had too and %s lacks", s.Name, s.Evidence, id, primary, f.name(i)))
+		}
+	}
+	return v
 }
 
 // primaryHasMore concerns a failed primary that still answers.

@@ -45,7 +45,7 @@ var powerFailureMutants = []mutant{
 		{"monitor/internal/failover/ledger.go", "c.ledger = evidence.Ledger{}", ""},
 	}},
 	{"a failover needs proof of every acknowledged commit", test{operation, "TestFailoverNeedsProofOfEveryAcknowledgedCommit"}, []edit{
-		{"internal/base/evidence/lead.go", "range f.Unproven(i) {", "range f.Unproven(i)[:0] {"},
+		{"internal/base/evidence/lead.go", "append(f.Unproven(i), ", "append(f.Unproven(i)[:0], "},
 	}},
 	{"that proof is repeated before the promotion", test{operation, "TestGapDuringAFailoverPreventsThePromotion"}, []edit{
 		{"monitor/operation/plan_failover_relaylog.go", ", f.pl.stillComplete(s.Name, from)", ""},
