@@ -75,3 +75,23 @@ func TestReuseSparesTheSuccessorOfAnOutdatedPrimary(t *testing.T) {
 		require.Equal(t, []string{"s3"}, r.Differ(), "%s, and the primary has passed it", name)
 	}
 }
+
+func TestAdvancesCountFromThePrimarysStart(t *testing.T) {
+	var r Reuse
+	w := newWorld()
+	advanced := func(events ...event) []string {
+		for _, e := range events {
+			e(w)
+		}
+		r.Observe(w.servers, 0)
+		return r.Advanced()
+	}
+	require.Empty(t, advanced(tick, tick))
+	require.Equal(t, []string{"s3"}, advanced(receives(15)))
+
+	w.servers[0].StartedAt = w.now
+	require.Empty(t, advanced(receives(16)), "it may have come before the crash")
+	require.Empty(t, advanced(tick, tick))
+	require.Empty(t, advanced(tick))
+	require.Equal(t, []string{"s3"}, advanced(receives(17)))
+}

@@ -74,7 +74,9 @@ func acknowledgerWith(in *Input, primary int, position gtid.Position) string {
 			got, _ := link.Received.Get(id.Domain)
 			return got != id
 		}
-		if sv.SameAs == "" && !sv.Suspect && !slices.ContainsFunc(slices.Collect(position.All()), lacks) {
+		// After a crash, the waiting commit can have the GTID of a lost transaction that the replica has.
+		same := !sv.Suspect && (in.Servers[primary].Durability.KeepsBinlogEnd() || slices.Contains(in.Advanced, sv.Name))
+		if sv.SameAs == "" && same && !slices.ContainsFunc(slices.Collect(position.All()), lacks) {
 			return sv.Name
 		}
 	}
