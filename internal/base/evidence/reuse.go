@@ -20,9 +20,9 @@ type Reuse struct {
 	applied, doubted, lost map[string]sighting
 	// differ are the replicas whose lost GTID the primary has used again.
 	differ map[string]sighting
-	// first is what each replica had when it was first seen in this run of the primary, and advanced are those with more now.
-	first    map[string]gtid.Position
-	advanced []string
+	// first is what each replica had when it was first seen after the primary's restart; nil without a restart.
+	first map[string]gtid.Position
+	stale []string
 }
 
 // sighting is the primary's last transaction that a replica had applied, and the file that the replica was reading.
@@ -36,7 +36,7 @@ func (r *Reuse) Observe(servers []topology.Server, primary int) (ask bool) {
 	p := &servers[primary]
 	if r.primary != p.Name {
 		*r = Reuse{primary: p.Name, applied: map[string]sighting{}, doubted: map[string]sighting{}, lost: map[string]sighting{},
-			differ: map[string]sighting{}, first: map[string]gtid.Position{}}
+			differ: map[string]sighting{}}
 	}
 	if p.Flavor != topology.MariaDB || p.Durability.KeepsBinlogEnd() {
 		return false
@@ -75,26 +75,31 @@ func (r *Reuse) Observe(servers []topology.Server, primary int) (ask bool) {
 }
 
 func (r *Reuse) noteAdvances(servers []topology.Server, g topology.Graph, primary int, restarted bool) {
-	if r.advanced = nil; restarted {
-		clear(r.first)
+	if r.stale = nil; restarted {
+		r.first = map[string]gtid.Position{}
+	}
+	if r.first == nil {
+		return
 	}
 	for j := range servers {
 		s, link := &servers[j], topology.LinkTo(servers, g, primary, j)
 		switch first, seen := r.first[s.Name]; {
 		case link == nil:
 			delete(r.first, s.Name)
+			continue
 		case !s.Up() || !r.boot.RanAt(s.SentAt):
 		case !seen:
 			r.first[s.Name] = progress(s, link)
 		case gtid.Backlog(progress(s, link), first) > 0:
-			r.advanced = append(r.advanced, s.Name)
+			continue
 		}
+		r.stale = append(r.stale, s.Name)
 	}
 }
 
-// Advanced names the replicas that were seen to receive a transaction in this run of the primary. The position of any
-// other replica may name a transaction that the primary has lost.
-func (r *Reuse) Advanced() []string { return r.advanced }
+// Stale names the replicas that were not seen to receive a transaction since a restart of the primary. Their position
+// may name a transaction that the primary has lost.
+func (r *Reuse) Stale() []string { return r.stale }
 
 // Compare takes in the newest binary log file of a server, and the position at which that file begins.
 func (r *Reuse) Compare(server, file string, start gtid.Position) {

@@ -76,22 +76,21 @@ func TestReuseSparesTheSuccessorOfAnOutdatedPrimary(t *testing.T) {
 	}
 }
 
-func TestAdvancesCountFromThePrimarysStart(t *testing.T) {
+func TestPositionIsStaleUntilItAdvancesAfterARestart(t *testing.T) {
 	var r Reuse
 	w := newWorld()
-	advanced := func(events ...event) []string {
+	stale := func(events ...event) []string {
 		for _, e := range events {
 			e(w)
 		}
 		r.Observe(w.servers, 0)
-		return r.Advanced()
+		return r.Stale()
 	}
-	require.Empty(t, advanced(tick, tick))
-	require.Equal(t, []string{"s3"}, advanced(receives(15)))
+	require.Empty(t, stale(tick, tick))
 
 	w.servers[0].StartedAt = w.now
-	require.Empty(t, advanced(receives(16)), "it may have come before the crash")
-	require.Empty(t, advanced(tick, tick))
-	require.Empty(t, advanced(tick))
-	require.Equal(t, []string{"s3"}, advanced(receives(17)))
+	require.Contains(t, stale(receives(16)), "s3", "it may have come before the crash")
+	require.Contains(t, stale(tick, tick), "s3")
+	require.Contains(t, stale(tick), "s3")
+	require.NotContains(t, stale(receives(17)), "s3")
 }

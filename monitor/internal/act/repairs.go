@@ -19,7 +19,7 @@ func (l *Leader) repairInput(s *snapshot.Snapshot) *repair.Input {
 	in := &repair.Input{
 		Snapshot: s, Policy: &l.env.Policy, State: l.store.State(), Cluster: l.planner.Cluster,
 		Operating: l.runner.Current() != nil, Joining: l.runner.Joining(), CommitsWaiting: l.planner.Checks.CommitsWaiting(),
-		HarmlessErrant: l.planner.Checks.HarmlessErrant(), EpochLags: l.store.Epoch.Lags(s), Advanced: l.planner.Checks.Advanced(),
+		HarmlessErrant: l.planner.Checks.HarmlessErrant(), EpochLags: l.store.Epoch.Lags(s), StalePositions: l.planner.Checks.StalePositions(),
 	}
 	if l.term != nil {
 		in.Attempts, in.ReadOnly = l.term.attempts, l.term.readOnly

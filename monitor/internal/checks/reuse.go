@@ -65,8 +65,8 @@ func newestBinlogStart(ctx context.Context, side executor.SideReader, p topology
 // ReusedGTIDs names the replicas that have other transactions than the primary under the same GTIDs.
 func (c *Checks) ReusedGTIDs() []string { return c.reuse.found.Differ() }
 
-// Advanced names the replicas whose last transaction is from this run of a primary that can reuse GTIDs.
-func (c *Checks) Advanced() []string { return c.reuse.found.Advanced() }
+// StalePositions names the replicas whose last transaction may be one that the primary has lost in a restart.
+func (c *Checks) StalePositions() []string { return c.reuse.found.Stale() }
 
 // ForgetPositions drops what the replicas were seen to have applied, after a recovery that may have restored them.
 func (c *Checks) ForgetPositions() { c.reuse.found = evidence.Reuse{} }

@@ -75,7 +75,7 @@ func acknowledgerWith(in *Input, primary int, position gtid.Position) string {
 			return got != id
 		}
 		// After a crash, the waiting commit can have the GTID of a lost transaction that the replica has.
-		same := !sv.Suspect && (in.Servers[primary].Durability.KeepsBinlogEnd() || slices.Contains(in.Advanced, sv.Name))
+		same := !sv.Suspect && (in.Servers[primary].Durability.KeepsBinlogEnd() || !slices.Contains(in.StalePositions, sv.Name))
 		if sv.SameAs == "" && same && !slices.ContainsFunc(slices.Collect(position.All()), lacks) {
 			return sv.Name
 		}

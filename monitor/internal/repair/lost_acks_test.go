@@ -26,7 +26,7 @@ func acknowledgementLost(in *Input) {
 	p.Flavor, p.BinlogPos, in.CommitsWaiting = topology.MariaDB, at("0-1-9,1-1-4"), true
 	p.SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1 << 60, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
 	r.SemiSync.ReplicaOn, r.Replication[0].Received = true, p.BinlogPos
-	in.Previous, in.Advanced = slices.Clone(in.Servers), []string{r.Name}
+	in.Previous = slices.Clone(in.Servers)
 }
 
 func TestCommitsAreReleasedOnlyIfAReplicaHasThem(t *testing.T) {
@@ -51,7 +51,7 @@ func TestCommitsAreReleasedOnlyIfAReplicaHasThem(t *testing.T) {
 		"it does not answer":         {func(in *Input) { in.Servers[1].Evidence = topology.TimedOut }, all, false},
 		"the primary is being moved": {func(in *Input) { in.Operating = true }, all, false},
 		"its GTIDs were reused":      {func(in *Input) { in.Servers[1].Suspect = true }, all, false},
-		"it may have a lost commit":  {func(in *Input) { in.Advanced = nil }, all, false},
+		"it may have a lost commit":  {func(in *Input) { in.StalePositions = []string{"s2"} }, all, false},
 		"the primary has restarted":  {func(in *Input) { in.Primary.Unverified = true }, all, false},
 		"the primary is logging":     {func(in *Input) { in.Previous[0].BinlogPos = at("0-1-8,1-1-4") }, all, false},
 	} {

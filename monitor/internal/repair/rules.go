@@ -86,8 +86,8 @@ type Input struct {
 	Joining   []string
 	// CommitsWaiting is true if commits on the primary may be waiting for an acknowledgement.
 	CommitsWaiting bool
-	// Advanced is the result of evidence.Reuse.Advanced.
-	Advanced []string
+	// StalePositions is the result of evidence.Reuse.Stale.
+	StalePositions []string
 	// HarmlessErrant are errant transactions of MySQL replicas that are known to have changed no data.
 	HarmlessErrant gtid.Set
 	// EpochLags is true while too few servers have stored that a replica may acknowledge again.
