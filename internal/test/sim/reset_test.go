@@ -91,3 +91,25 @@ func TestUnfinishedResetWaitsForItsServers(t *testing.T) {
 		require.Equal(t, !force, c.servers[2].follows(c.servers[0]))
 	}
 }
+
+// A reinstalled server has no GTIDs, like one whose history the reset has deleted.
+func TestResetDoesNotOpenAReinstalledServer(t *testing.T) {
+	t.Parallel()
+	for _, away := range []time.Duration{10 * time.Second, 90 * time.Second} {
+		c := installedCluster(t, "MariaDB")
+		s1, s2 := c.servers[0], c.servers[1]
+		require.True(t, c.interruptReset("s1", 3, func(*cluster, *instance) { s1.crash("crash") }))
+		c.pass(away)
+		s1.state = nil
+		s1.boot()
+		c.pass(90 * time.Second)
+		require.True(t, s1.readOnly && s2.readOnly)
+		require.Contains(t, fmt.Sprint(c.leader().View().Faults), "s1 was reinstalled")
+
+		c.command(c.leader(), monitor.Command{Action: monitor.ActResetReplication, Server: "s2", Force: true})
+		c.pass(20 * time.Second)
+		require.Nil(t, c.w.failed)
+		require.True(t, !s2.readOnly && c.servers[2].follows(s2))
+		require.False(t, s1.follows(s2))
+	}
+}

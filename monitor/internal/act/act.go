@@ -99,6 +99,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 		l.runner.Persist(ctx, x)
 		return 0
 	}
+	l.noteReplaced(x)
 	l.store.Epoch.Admit(s)
 	l.superviseNeighbors(ctx, x)
 	if !s.Election.Quick {

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/human"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -26,17 +27,44 @@ func (l *Leader) resetFault(s *snapshot.Snapshot) (f snapshot.Fault, unfinished 
 	f = snapshot.Fault{Code: evidence.CodeReadOnlyPrimary, Server: in.To,
 		Text:   "a reset-replication to " + in.To + " has begun to delete binary logs and is not finished: writes are blocked",
 		Remedy: "make no server writable; the primary monitor repeats the reset, and lockstepctl history shows what holds it up"}
-	if len(awaited) > 0 {
+	if i := slices.IndexFunc(awaited, in.Replaced); i >= 0 {
+		f.Remedy = fmt.Sprintf("%s was reinstalled or restored meanwhile; run lockstepctl call reset-replication SERVER --force "+
+			"with a server that has kept its data, and rebuild %[1]s", awaited[i])
+	} else if len(awaited) > 0 {
 		f.Remedy = fmt.Sprintf("bring back %s, and the primary monitor finishes the reset; to go on without a server, "+
 			"run lockstepctl call reset-replication SERVER --force with one that answers, and rebuild the missing one", human.List(awaited, "and"))
 	}
 	return f, true
 }
 
+// noteReplaced records the servers of a reset that have lost their stamp, before a write gives them a new one.
+func (l *Leader) noteReplaced(x *executor.Executor) {
+	for _, server := range l.env.Servers {
+		in := l.store.State().Intent
+		if in.Stage != reconcile.Planned || !in.SameData[server] || l.store.Service.ShowsStamp(server) != topology.No {
+			continue
+		}
+		l.store.Intent.Set(in.WithReplaced(server))
+		if l.runner.Moving() {
+			l.runner.Abandon(x, server+" was reinstalled or restored")
+		}
+	}
+}
+
+// stampsRead reports whether the last read of the state table shows that no server of the reset has been replaced.
+func (l *Leader) stampsRead(in reconcile.Intent) bool {
+	for server := range in.Histories {
+		if in.SameData[server] && slices.Contains(l.env.Servers, server) && l.store.Service.ShowsStamp(server) != topology.Yes {
+			return false
+		}
+	}
+	return true
+}
+
 // finishReset repeats an unfinished reset until it succeeds.
 func (l *Leader) finishReset(ctx context.Context, x *executor.Executor) (again time.Duration) {
 	s, in := x.Snapshot, l.store.State().Intent
-	if l.runner.Current() == nil && !s.Election.Quick && !l.store.Unknown(s) && x.Now() >= l.term.resetAt {
+	if l.runner.Current() == nil && !s.Election.Quick && !l.store.Unknown(s) && x.Now() >= l.term.resetAt && l.stampsRead(in) {
 		r := operation.Request{Kind: operation.ResetReplication, RequestedBy: in.RequestedBy}
 		if plan, err := l.planRestOfReset(ctx, x, r); err == nil {
 			l.start(ctx, x, plan, r)
@@ -52,19 +80,20 @@ func (l *Leader) finishReset(ctx context.Context, x *executor.Executor) (again t
 func (l *Leader) planRestOfReset(ctx context.Context, x *executor.Executor, r operation.Request) (operation.Plan, error) {
 	in, c := l.store.State().Intent, l.planner.Cluster(x.Snapshot)
 	awaited, _ := in.UnfinishedReset(c.Servers)
-	r.To = cmp.Or(r.To, in.To)
-	switch same := r.To == in.To && len(awaited) == 0; {
-	case r.Kind != operation.ResetReplication, !same && !r.Force:
+	same := cmp.Or(r.To, in.To) == in.To && len(awaited) == 0
+	if r.Kind != operation.ResetReplication || !same && !r.Force {
 		f, _ := l.resetFault(x.Snapshot)
 		return operation.Plan{}, refusedFor(r.Kind, f)
-	case !same:
-		return l.plan(ctx, x, r)
 	}
 	c.Servers = slices.Clone(c.Servers)
 	for i := range c.Servers {
-		if _, takesPart := in.Histories[c.Servers[i].Name]; !takesPart {
+		name := c.Servers[i].Name
+		if _, takesPart := in.Histories[name]; same && !takesPart || in.Replaced(name) && name != r.To {
 			c.Servers[i].Evidence = topology.NotAsked // its data has not been checked
 		}
+	}
+	if r.To = cmp.Or(r.To, in.To); !same {
+		return l.planner.Plan(ctx, x, c, r)
 	}
 	r.Force = true // the checks compare GTIDs, and were made before any was deleted
 	plan, err := l.planner.Plan(ctx, x, c, r)

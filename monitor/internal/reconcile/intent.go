@@ -38,6 +38,9 @@ type Intent struct {
 	Events *Events `json:"events,omitempty"`
 	// Histories is nil until a reset-replication deletes the first history.
 	Histories Histories `json:"histories,omitempty"`
+	// SameData has the servers of a reset that had their own stamp in the state table. The value is false once a server has shown
+	// another stamp or none: it was reinstalled or restored, which its GTIDs cannot tell from a deletion.
+	SameData map[string]bool `json:"same_data,omitempty"`
 	// Earlier is what the previous intent had left to do on From. It applies again if there is no promotion.
 	Earlier *Intent `json:"earlier,omitempty"`
 	// CompletedAs is the ID of the record that has completed the operation. The intent stays until the history has that record.
@@ -117,7 +120,7 @@ func (in Intent) Replacing(stored Intent) Intent {
 		in.Duties, in.Events = slices.Concat(stored.Duties, others), stored.Events
 	}
 	if in.Kind == stored.Kind && stored.Stage == Planned { // a repeated reset may fail before its own first deletion
-		in.Histories = stored.Histories
+		in.Histories, in.SameData = stored.Histories, stored.SameData
 	}
 	primary, rest := cmp.Or(in.From, in.To), stored.Rest()
 	if stored.Stage == Planned && stored.To != primary {

@@ -1,6 +1,10 @@
 package reconcile
 
-import "github.com/lockstep-ha/lockstep/topology"
+import (
+	"maps"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
 
 // Histories are the GTIDs that the servers of a reset-replication had just before the first deletion, by server name.
 // Afterwards GTIDs no longer tell whether the servers have the same data. They do as long as none of them changes.
@@ -32,8 +36,36 @@ func (hs Histories) Deleted() bool {
 	return true
 }
 
+// Deleting returns the intent of a reset that has these histories left. stamped tells whether a server has its own stamp.
+func (in Intent) Deleting(left Histories, stamped func(server string) bool) Intent {
+	same := map[string]bool{}
+	maps.Copy(same, in.SameData)
+	for server := range left {
+		if same[server] || stamped(server) {
+			same[server] = true
+		} else {
+			delete(same, server)
+		}
+	}
+	in.Histories, in.SameData = left, same
+	return in
+}
+
+// WithReplaced returns the intent of a reset in which a server no longer has the data that were checked.
+func (in Intent) WithReplaced(server string) Intent {
+	in.SameData = maps.Clone(in.SameData)
+	in.SameData[server] = false
+	return in
+}
+
+// Replaced reports whether a server was reinstalled or restored during a reset.
+func (in Intent) Replaced(server string) bool {
+	same, known := in.SameData[server]
+	return known && !same
+}
+
 // UnfinishedReset reports whether a reset has begun to delete histories and can still be finished: no server is writable,
-// and none has gained or lost a transaction. awaited are its servers that do not answer.
+// and none has gained or lost a transaction. awaited are its servers that do not answer or have been replaced.
 func (in Intent) UnfinishedReset(servers []topology.Server) (awaited []string, unfinished bool) {
 	if in.Stage != Planned || len(in.Histories) == 0 {
 		return nil, false
@@ -42,10 +74,13 @@ func (in Intent) UnfinishedReset(servers []topology.Server) (awaited []string, u
 		s := &servers[i]
 		was, takesPart := in.Histories[s.Name]
 		switch answers := s.Up() || s.Evidence == topology.Outdated; {
-		case answers && (s.ReadOnly == topology.No || takesPart && !HistoryOf(s).leftOf(was)):
+		case answers && s.ReadOnly == topology.No:
 			return nil, false
-		case !answers && takesPart:
+		case !takesPart:
+		case !answers || in.Replaced(s.Name):
 			awaited = append(awaited, s.Name)
+		case !HistoryOf(s).leftOf(was):
+			return nil, false
 		}
 	}
 	return awaited, true

@@ -54,3 +54,19 @@ func TestResetCountsAsPromotedOnlyAfterAllDeletions(t *testing.T) {
 		require.True(t, promoted)
 	}
 }
+
+func TestResetAwaitsAReplacedServer(t *testing.T) {
+	t.Parallel()
+	var s topology.Server
+	s.Name, s.Evidence, s.ReadOnly = "s1", topology.Answered, topology.Yes
+	left, unread := Histories{"s1": {Logged: "0-1-7"}}, func(string) bool { return false }
+	in := Intent{Stage: Planned, To: "s1"}.Deleting(left, func(string) bool { return true })
+	require.True(t, in.Deleting(left, unread).SameData["s1"], "a repetition keeps what is known")
+
+	in = Intent{Stage: Planned, To: "s1"}.Replacing(in.WithReplaced("s1"))
+	awaited, unfinished := in.UnfinishedReset([]topology.Server{s})
+	require.True(t, unfinished)
+	require.Equal(t, []string{"s1"}, awaited)
+	require.True(t, in.Deleting(Histories{"s2": {}}, unread).Replaced("s1"), "it was left out")
+	require.False(t, in.Deleting(left, unread).Replaced("s1"), "an operator has named it")
+}

@@ -37,9 +37,7 @@ func (s servers) IntendEvents(ctx context.Context, events reconcile.Events) {
 
 // IntendReset stores the histories that a reset-replication has yet to delete.
 func (s servers) IntendReset(ctx context.Context, left reconcile.Histories) {
-	in := s.Store.State().Intent
-	in.Histories = left
-	s.Store.Intent.Set(in)
+	s.Store.Intent.Set(s.Store.State().Intent.Deleting(left, s.Store.Service.Stamped))
 	s.Store.Write(ctx, s.Executor, s.patientWait())
 }
 

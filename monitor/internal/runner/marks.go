@@ -31,7 +31,8 @@ func (r *Runner) mark(server string, change func(*marks)) {
 // Observe updates the marks. It is called in every role.
 func (r *Runner) Observe(s *snapshot.Snapshot) {
 	for i := range s.Servers {
-		r.mark(s.Servers[i].Name, func(m *marks) { m.blank = isBlank(s, i, m.blank) })
+		name := s.Servers[i].Name
+		r.mark(name, func(m *marks) { m.blank = isBlank(s, i, m.blank) && !r.store.State().Intent.Replaced(name) })
 	}
 }
 

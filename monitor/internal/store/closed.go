@@ -54,6 +54,17 @@ func (r *ServiceRow) read(stamps map[string]string) {
 	}
 }
 
+// Stamped reports whether a server had its own stamp when it was last read, and has not been rebuilt since.
+func (r *ServiceRow) Stamped(server string) bool { return r.ownStamp[server] == topology.Yes }
+
+// ShowsStamp reports whether the primary monitor's last read found a server with its own stamp; Unknown if that read missed it.
+func (r *ServiceRow) ShowsStamp(server string) topology.Tri {
+	if stamp, read := r.st.stamps[server]; read {
+		return topology.TriOf(stamp == r.st.Removed.stamp(server))
+	}
+	return topology.Unknown
+}
+
 // Observe takes in a tick in any role. While no server takes writes, it has the table of a returning server read at once.
 func (r *ServiceRow) Observe(s *snapshot.Snapshot) {
 	if s.Serving() {

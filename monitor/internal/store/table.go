@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -64,7 +65,7 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 	sql := st.table().Select()
 	var calls []operation.Call
 	for i := range s.Servers {
-		if sv := &s.Servers[i]; sv.Up() && sv.SameAs == "" {
+		if sv := &s.Servers[i]; sv.Up() && sv.SameAs == "" || st.watchesStamp(s, sv) {
 			calls = append(calls, operation.Call{Server: sv.Name, SQL: sql, Reads: true, Limit: s.Timing.Timeout, Patience: wait})
 		}
 	}
@@ -114,11 +115,18 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 	})
 }
 
-// identifies reports whether the primary monitor waits for the stamp of an added server that answers.
+// identifies reports whether the primary monitor waits for the stamp of an added server that answers, or watches one.
 func (st *Store) identifies(s *snapshot.Snapshot) bool {
 	return s.Election.Role == election.Primary && slices.ContainsFunc(s.Servers, func(sv topology.Server) bool {
-		return st.Removed.Unidentified(sv.Name) && sv.Up() && sv.SameAs == ""
+		return st.Removed.Unidentified(sv.Name) && sv.Up() && sv.SameAs == "" || st.watchesStamp(s, &sv)
 	})
+}
+
+// watchesStamp reports whether a reset relies on the stamp of a server that answers. An emptied primary looks outdated.
+func (st *Store) watchesStamp(s *snapshot.Snapshot, sv *topology.Server) bool {
+	in := &st.state.Intent
+	return s.Election.Role == election.Primary && in.Stage == reconcile.Planned && in.SameData[sv.Name] &&
+		(sv.Up() || sv.Evidence == topology.Outdated)
 }
 
 func stampIn(t *sqlrows.Table) string {

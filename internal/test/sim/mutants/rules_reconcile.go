@@ -1,6 +1,9 @@
 package main
 
-const reconcile = "monitor/internal/reconcile"
+const (
+	reconcile = "monitor/internal/reconcile"
+	runner    = "monitor/internal/runner"
+)
 
 // reconcileMutants break the rules by which any monitor finishes an operation.
 var reconcileMutants = []mutant{
@@ -18,5 +21,23 @@ var reconcileMutants = []mutant{
 	}},
 	{"the commit block outlasts the repointing", test{"monitor/operation", "TestSwitchoverRuns"}, []edit{
 		{"monitor/operation/duties.go", "if len(followers) == 0 {", "if len(followers) >= 0 {"},
+	}},
+	{"a reset is not repeated beside a writable server", test{reconcile, "TestUnfinishedReset"}, []edit{
+		{reconcile + "/reset.go", "case answers && s.ReadOnly == topology.No:", "case false:"},
+	}},
+	{"a reset is not repeated after a history has changed", test{reconcile, "TestUnfinishedReset"}, []edit{
+		{reconcile + "/reset.go", "case !HistoryOf(s).leftOf(was):", "case false && !HistoryOf(s).leftOf(was):"},
+	}},
+	{"a reset awaits a server that is down", test{reconcile, "TestUnfinishedReset"}, []edit{
+		{reconcile + "/reset.go", "case !answers || ", "case "},
+	}},
+	{"a reset awaits a server that was replaced", test{reconcile, "TestResetAwaitsAReplacedServer"}, []edit{
+		{reconcile + "/reset.go", " || in.Replaced(s.Name):", ":"},
+	}},
+	{"an empty primary is not blank beside a history", test{runner, "TestIsBlank"}, []edit{
+		{runner + "/marks.go", "(primary || k == i)", "(k == i)"},
+	}},
+	{"an empty read-only primary is not blank beside a silent server", test{runner, "TestIsBlank"}, []edit{
+		{runner + "/marks.go", "(allAnswer || sv.Writable())", "(true || allAnswer)"},
 	}},
 }
