@@ -118,7 +118,8 @@ func (b builder) dutySteps(in reconcile.Intent, d reconcile.Duty) (steps []Step,
 	case reconcile.Release:
 		return releaseFormer(s, in), nil
 	case reconcile.Follow:
-		return b.followAgain(r, link, d)
+		steps, err = b.followAgain(r, link, d)
+		return withErrantRecheck(steps, s, to, d.Channel), err
 	case reconcile.Demote:
 		r.demote, r.first = true, b.demoteSemiSync(withPrimarySide(s, d.PrimarySide))
 		steps, err = b.repointBesideFeeds(r, link)

@@ -144,6 +144,19 @@ func TestMySQLReplicaWithItsOwn(t *testing.T) {
 	require.NotEqual(t, "check for errant transactions", lane(up, myReplica(2, twoUUID, "", oneUUID+":1-8"), myReplica(3, threeUUID, "", oneUUID+":1-9"), Switchover)[0].Name, "it was looked at later")
 }
 
+// TestErrantTransactionsInARelayLog: a running applier will commit them, and a repointing discards those of a stopped one.
+func TestErrantTransactionsInARelayLog(t *testing.T) {
+	t.Parallel()
+	primary := server(2, executed(twoUUID, oneUUID+":1-9"))
+	errant := func(received string, changes ...change) string {
+		s := myReplica(3, threeUUID, received, oneUUID+":1-8", changes...)
+		return cluster(server(1, down), primary, s).errantSet(s, primary).String()
+	}
+	require.Empty(t, errant(oneUUID+":1-9"))
+	require.Equal(t, oneUUID+":10-11", errant(oneUUID+":1-11"))
+	require.Empty(t, errant(oneUUID+":1-11", link(func(r *topology.Replication) { r.IO, r.SQL = "No", "No" })))
+}
+
 // TestMySQLThrownAway refuses a server that is known to have had more.
 func TestMySQLThrownAway(t *testing.T) {
 	t.Parallel()

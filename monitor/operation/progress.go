@@ -123,10 +123,16 @@ func errantGTIDs(s, primary topology.Server) string {
 	return strings.Join(list, ", ")
 }
 
-// errantSet is what a MySQL server has and the primary lacks. Not errant are transactions from external channels, and
-// those with the primary's UUID, which may still be waiting there for an acknowledgement.
+// errantSet is what a MySQL server has, or is about to apply, and the primary lacks. Not errant are transactions from
+// external channels, and those with the primary's UUID, which may still be waiting there for an acknowledgement.
 func (c Cluster) errantSet(s, primary topology.Server) gtid.Set {
-	errant := s.BinlogState.Set().Subtract(primary.BinlogState.Set())
+	held := s.BinlogState.Set()
+	for _, link := range s.Replication {
+		if link.SQL == "Yes" {
+			held = held.Union(link.Received.Set())
+		}
+	}
+	errant := held.Subtract(primary.BinlogState.Set())
 	return errant.Subtract(errant.ForUUID(append(topology.Brought(c.Servers, c.Graph, c.Index(s.Name)), primary.UUID)...))
 }
 

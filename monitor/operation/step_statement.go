@@ -52,6 +52,8 @@ type statement struct {
 	repoints bool
 	// acknowledges is set if the server then acknowledges commits, and its SQL thread has to stop first.
 	acknowledges bool
+	// recheck is set if it repoints a MySQL replica after a promotion.
+	recheck *errantRecheck
 }
 
 // sqlStep is a step that sends statements, and needs nothing else.
@@ -81,7 +83,14 @@ func (st statement) poll(x *execution) result {
 	return result{status: due}
 }
 
-func (st statement) send(x *execution) result { return st.request(x, st.answered) }
+func (st statement) send(x *execution) result {
+	if st.recheck != nil && x.lane.attempt.failures > 0 {
+		if why := st.recheck.finding(x.c, x.server()); why != "" {
+			return st.recheck.stop.request(x, func(*execution, Answer) result { return abort(why) })
+		}
+	}
+	return st.request(x, st.answered)
+}
 
 // request adapts the statement to the newest observation: a server that has restarted since the plan was made may
 // have the primary side of semi-sync on.

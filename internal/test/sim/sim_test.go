@@ -164,6 +164,17 @@ func TestSwitchoverTargetIsStartedAgain(t *testing.T) {
 	require.Contains(t, trace, "s2: m1: START SLAVE")
 }
 
+// TestRestartedReplicaIsComparedAgain: s5 restarts during a failover, and receives from the former primary before it is repointed.
+func TestRestartedReplicaIsComparedAgain(t *testing.T) {
+	t.Parallel()
+	r := Run(read(t, "testdata/mysql_replica_restarts_during_a_failover.json"), true)
+	require.Nil(t, r.Violation)
+	require.Contains(t, r.Stats.Exempt, p1RestartedReplica.String())
+	trace := strings.Join(r.Trace, "\n")
+	require.Contains(t, trace, "s4: replicates from s2")
+	require.NotContains(t, trace, "s5: replicates from s2")
+}
+
 // replay prints the trace of a run, and the shortest script that was found to
 // break the same invariant.
 func replay(t *testing.T, s Script) {

@@ -81,25 +81,7 @@ func (s *server) differs(primary *server) bool {
 		}
 		n = place + 1
 	}
-	want := primary.data.checksum(n)
-	if s.c.opt.MySQL {
-		want += s.reordered(primary, n)
-	}
-	return s.data.checksum(len(s.log)) != want
-}
-
-// reordered is the checksum by which a MySQL server's position differs from the primary's first n transactions. A
-// position is a set: the server can have applied later ones, and still have earlier ones in its relay log.
-func (s *server) reordered(primary *server, n int) (sum uint64) {
-	for i, g := range primary.log {
-		switch applied := s.has(g); {
-		case i >= n && applied:
-			sum += primary.data.rows[i].checksum
-		case i < n && !applied && s.holds(g):
-			sum -= primary.data.rows[i].checksum
-		}
-	}
-	return sum
+	return s.data.checksum(len(s.log)) != primary.data.checksum(n)
 }
 
 // durable is how much of the binary log InnoDB knows as committed after a crash. At flush level 1 a commit reaches
