@@ -1,10 +1,15 @@
 package sim
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // closedLog is a binary log that a server has turned off after an error. Only a client's writes are modelled: a replica
@@ -94,3 +99,47 @@ func (k *checker) leftToOperator(leader *instance) bool {
 
 // binlogName is the file that a server writes after a number of restarts. Each restart begins a file.
 func binlogName(boots int) string { return fmt.Sprintf("bin.%06d", boots+1) }
+
+// restartPlace is the last transaction in the binary log when a run of the server began.
+type restartPlace struct {
+	boots int
+	last  *write
+}
+
+// following is the transaction after a GTID in the binary log; zero for none. Its timestamp has whole seconds.
+func (s *server) following(id gtid.GTID) evidence.Logged {
+	at, logged := s.place[id]
+	after, err := gtid.ParsePosition(id.String())
+	if !logged || err != nil || at+1 < s.base || at+1 >= len(s.log) {
+		return evidence.Logged{}
+	}
+	return evidence.Logged{After: after, ID: s.log[at+1], Began: 1 + uint32(s.data.rows[at+1].at/time.Second)}
+}
+
+// dumps reports whether a server would send its binary log to the monitor now. The time that takes is not modeled.
+func (m *instance) dumps(s *server) bool {
+	net := m.c.net
+	return s.running() && s.full <= m.c.w.now && net.open(&m.node, &s.node) && net.open(&s.node, &m.node) &&
+		net.refuse[[2]string{m.name, s.name}] <= m.c.w.now && !net.rejected(&m.node, &s.node)
+}
+
+// AfterRestarts implements executor.BinlogReader.
+func (m *instance) AfterRestarts(_ context.Context, sv *topology.Server) (found []evidence.Logged) {
+	s := m.c.byName(sv.Name)
+	for _, r := range slices.Backward(s.restarts) {
+		l := s.following(r.last.gtid)
+		if l.Began != 0 && s.data.rows[s.place[r.last.gtid]] == r.last && s.boots-r.boots < evidence.RecentBinlogs && m.dumps(s) {
+			found = append(found, l)
+		}
+	}
+	return found
+}
+
+// CopyOf implements executor.BinlogReader.
+func (m *instance) CopyOf(_ context.Context, sv *topology.Server, l evidence.Logged) evidence.Logged {
+	s := m.c.byName(sv.Name)
+	if after, ok := l.After.Get(l.ID.Domain); ok && m.dumps(s) {
+		return s.following(after)
+	}
+	return evidence.Logged{}
+}

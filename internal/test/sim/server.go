@@ -117,10 +117,11 @@ type server struct {
 		readOnly bool
 		semi     semiSync
 	}
-	cutShort  bool               // a batch of statements was, by the end of its session
-	cutFor    *instance          // the monitor of which one ended early last that stops replication
-	wasHalted bool               // when the latest batch began that stops replication
-	bootPos   string             // where the binary log file begins that its last start opened
+	cutShort  bool      // a batch of statements was, by the end of its session
+	cutFor    *instance // the monitor of which one ended early last that stops replication
+	wasHalted bool      // when the latest batch began that stops replication
+	bootPos   string    // where the binary log file begins that its last start opened
+	restarts  []restartPlace
 	killConn  int                // rpl_semi_sync_slave_kill_conn_timeout
 	strict    bool               // gtid_strict_mode
 	blank     map[gtid.GTID]bool // what it has skipped of its own while its binary log had nothing of that
@@ -341,6 +342,7 @@ func (s *server) boot() {
 	s.boots++
 	if s.bootPos = ""; len(s.log) > 0 {
 		s.bootPos = s.log[len(s.log)-1].String()
+		s.restarts = append(s.restarts, restartPlace{s.boots, s.data.rows[len(s.log)-1]})
 	}
 	s.started = s.c.w.now
 	if !s.readOnly && s.cnf.readOnly {

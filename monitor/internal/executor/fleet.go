@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -48,9 +49,10 @@ var _ Complete = (*backend.Fleet)(nil)
 type Fleet struct {
 	Complete
 	lacks ability.Set
-	// Hosts and Flashback are nil except in the simulation.
+	// Hosts, Flashback and Binlogs are nil except in the simulation.
 	Hosts     HostAccess
 	Flashback Flashbacker
+	Binlogs   BinlogReader
 	// Visitor is nil for a fleet that reaches only its own servers.
 	Visitor Visitor
 }
@@ -64,6 +66,7 @@ func NewFleet(core Core) *Fleet {
 	}
 	f.Hosts, _ = core.(HostAccess)
 	f.Flashback, _ = core.(Flashbacker)
+	f.Binlogs, _ = core.(BinlogReader)
 	f.Visitor, _ = core.(Visitor)
 	return f
 }
@@ -161,6 +164,14 @@ type HostAccess interface {
 	Restart(ctx context.Context, server string) error
 	// Salvage returns the fields of a salvage.Result.
 	Salvage(ctx context.Context, server string, primary gtid.State) (transactions int, foreign, writtenSinceStart bool, err error)
+}
+
+// BinlogReader reads the timestamps of transactions, which no statement shows. What it cannot read is left out.
+type BinlogReader interface {
+	// AfterRestarts returns the first transaction after each restart in a server's recent binary logs, the newest first.
+	AfterRestarts(ctx context.Context, s *topology.Server) []evidence.Logged
+	// CopyOf returns the transaction that follows l.After in a server's binary log; zero for none.
+	CopyOf(ctx context.Context, s *topology.Server, l evidence.Logged) evidence.Logged
 }
 
 // Flashbacker is the lowest layer of a flashback: a server's sessions, row events and notes. The simulation replaces it.

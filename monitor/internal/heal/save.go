@@ -35,16 +35,25 @@ func login(p *planinput.Planner, sv *topology.Server) backend.Server {
 	return monitor
 }
 
-func salvageOrder(p *planinput.Planner, b basis) salvage.Order {
-	e, sv := p.Env, b.server
-	monitor := login(p, &sv)
+// Binlogs reads binary logs with the logins of a salvage.
+func Binlogs(p *planinput.Planner) salvage.Reader {
+	return func(sv *topology.Server) []backend.Server { return binlogLogins(p, sv) }
+}
+
+func binlogLogins(p *planinput.Planner, sv *topology.Server) []backend.Server {
+	e, monitor := p.Env, login(p, sv)
 	replica := monitor
 	replica.User, replica.Password = e.Policy.ReplicationUser, e.Policy.ReplicationPassword
 	if replica.TLS == nil && p.Store.Primary.ReplicationTLS() { // the account may require it
 		replica.TLS = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the monitor's own connection is not even encrypted
 	}
+	return []backend.Server{replica, monitor}
+}
+
+func salvageOrder(p *planinput.Planner, b basis) salvage.Order {
+	e, sv := p.Env, b.server
 	return salvage.Order{
-		Logins: []backend.Server{replica, monitor}, ServerID: sv.ServerID, Own: sv.BinlogState, Primary: b.primary.BinlogState,
+		Logins: binlogLogins(p, &sv), ServerID: sv.ServerID, Own: sv.BinlogState, Primary: b.primary.BinlogState,
 		Committing: sv.Committing, Replicated: p.Store.State().Deposed[sv.Name].Replicated,
 		Dir: e.Policy.SalvageDir, Prefix: e.Cluster + "-" + sv.Name + "-" + e.Clock.Wall().UTC().Format("20060102T150405Z"),
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
@@ -15,8 +16,11 @@ import (
 
 // quickRead is a query that a tick waits for only briefly.
 func quickRead(x *executor.Executor, server, sql string) operation.Call {
-	t := x.Snapshot.Timing
-	return operation.Call{Server: server, SQL: sql, Limit: t.Timeout, Reads: true, Patience: max(t.Interval, t.Timeout) / 4}
+	return operation.Call{Server: server, SQL: sql, Limit: x.Snapshot.Timing.Timeout, Reads: true, Patience: patience(x)}
+}
+
+func patience(x *executor.Executor) time.Duration {
+	return max(x.Snapshot.Timing.Interval, x.Snapshot.Timing.Timeout) / 4
 }
 
 // inspectCandidates marks, in the planner's copy, the replicas that a session has locked, as a backup does, those whose

@@ -39,6 +39,8 @@ type Planner struct {
 	Drain func() *operation.Drain
 	// Login returns how the monitor connects to a server.
 	Login func(server string) backend.Server
+	// Binlogs reads binary logs over connections of its own. It may be nil.
+	Binlogs executor.BinlogReader
 	// CustomRebuild is true if the embedding program copies data.
 	CustomRebuild bool
 }
@@ -79,6 +81,7 @@ func (p *Planner) Prepare(ctx context.Context, x *executor.Executor, r operation
 			inspectPrimary(ctx, x, &c.Servers[c.Primary])
 			if r.Kind == operation.Switchover {
 				p.inspectWorkload(ctx, x, &c)
+				p.inspectRestarts(ctx, x, &c, r.To)
 			}
 		}
 	case operation.Rejoin, operation.Rebuild:

@@ -20,6 +20,8 @@ import (
 // silenceLimit bounds the connection attempt and the wait for each event.
 const silenceLimit = time.Minute
 
+const dumpVariables = "@master_binlog_checksum='NONE', @source_binlog_checksum='NONE', @mariadb_slave_capability=4"
+
 // Flags of COM_BINLOG_DUMP.
 const (
 	dumpNonBlocking = 1
@@ -34,11 +36,11 @@ type dump struct {
 
 // openDump requests everything from an offset in a file, or in the oldest one for "". It sets no semi-sync
 // variable, so it acknowledges nothing, and it uses server ID 0, so it displaces no replica.
-func openDump(ctx context.Context, srv backend.Server, file string, offset uint32) (*dump, error) {
+func openDump(ctx context.Context, srv backend.Server, file string, offset uint32, variables ...string) (*dump, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	conn, err := Connect(ctx, srv)
 	if err == nil {
-		_, err = conn.Execute("SET @master_binlog_checksum='NONE', @source_binlog_checksum='NONE', @mariadb_slave_capability=4")
+		_, err = conn.Execute("SET " + strings.Join(append(variables, dumpVariables), ", "))
 	}
 	if err == nil {
 		flags := uint16(dumpNonBlocking)

@@ -39,9 +39,10 @@ var errDamaged = errors.New("an event in the binary log is damaged")
 // event is a raw binary log event, at least headerSize long.
 type event []byte
 
-func (e event) kind() byte       { return e[4] }
-func (e event) serverID() uint32 { return binary.LittleEndian.Uint32(e[5:]) }
-func (e event) end() uint32      { return binary.LittleEndian.Uint32(e[13:]) }
+func (e event) timestamp() uint32 { return binary.LittleEndian.Uint32(e) }
+func (e event) kind() byte        { return e[4] }
+func (e event) serverID() uint32  { return binary.LittleEndian.Uint32(e[5:]) }
+func (e event) end() uint32       { return binary.LittleEndian.Uint32(e[13:]) }
 
 // format is the format description with which each file begins.
 type format struct {

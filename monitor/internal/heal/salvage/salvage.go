@@ -1,4 +1,5 @@
 // Package salvage saves the transactions that a server has and the primary lacks, as a binary log file.
+// Its Reader also finds the transactions that follow restarts.
 package salvage
 
 import (

@@ -1,0 +1,105 @@
+package salvage
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// Reader implements executor.BinlogReader for MariaDB. It returns the logins to try on a server, the monitor's own last.
+type Reader func(*topology.Server) []backend.Server
+
+// AfterRestarts implements executor.BinlogReader.
+func (r Reader) AfterRestarts(ctx context.Context, s *topology.Server) (found []evidence.Logged) {
+	logins := r(s)
+	conn, err := Connect(ctx, logins[len(logins)-1])
+	if err != nil {
+		return nil
+	}
+	defer func() { _ = conn.Quit() }()
+	files, err := conn.Execute(mariadb.OldestBinlog)
+	if err != nil {
+		return nil
+	}
+	for i := files.RowNumber() - 1; i >= max(files.RowNumber()-evidence.RecentBinlogs, 0); i-- {
+		file, _ := files.GetString(i, 0)
+		start, err := conn.Execute(mariadb.BinlogStart(file))
+		if err != nil {
+			break
+		}
+		text, _ := start.GetString(0, 0)
+		after, err := gtid.ParsePosition(text)
+		if err != nil || after.IsEmpty() { // RESET MASTER looks like a restart
+			continue
+		}
+		first := readFirst(&logins, func(login backend.Server) (evidence.Logged, error) {
+			d, err := openDump(ctx, login, file, fileStart)
+			if err != nil {
+				return evidence.Logged{}, err
+			}
+			defer d.close()
+			return firstTransaction(d.next, true)
+		})
+		if first.After = after; first.Began != 0 && !slices.ContainsFunc(found, func(l evidence.Logged) bool { return l.ID == first.ID }) {
+			found = append(found, first)
+		}
+	}
+	return found
+}
+
+// CopyOf implements executor.BinlogReader.
+func (r Reader) CopyOf(ctx context.Context, s *topology.Server, l evidence.Logged) evidence.Logged {
+	logins := r(s)
+	return readFirst(&logins, func(login backend.Server) (evidence.Logged, error) {
+		// With secure_timestamp=YES, a replica logs its own time. The server then refuses the position.
+		d, err := openDump(ctx, login, "", fileStart, "@slave_connect_state=IF(@@secure_timestamp='YES', 'none', '"+l.After.String()+"')")
+		if err != nil {
+			return evidence.Logged{}, err
+		}
+		defer d.close()
+		return firstTransaction(d.next, false)
+	})
+}
+
+// readFirst tries the logins in turn, and drops those that fail.
+func readFirst(logins *[]backend.Server, read func(backend.Server) (evidence.Logged, error)) evidence.Logged {
+	for ; len(*logins) > 0; *logins = (*logins)[1:] {
+		if l, err := read((*logins)[0]); err == nil {
+			return l
+		}
+	}
+	return evidence.Logged{}
+}
+
+// firstTransaction reads a dump up to its first statement. The result is zero if there is none, or if afterStart is
+// set and the server did not create the first file when it started.
+func firstTransaction(next func() (event, error), afterStart bool) (l evidence.Logged, _ error) {
+	for {
+		e, err := next()
+		switch {
+		case errors.Is(err, errEnd):
+			return evidence.Logged{}, nil
+		case err != nil:
+			return evidence.Logged{}, err
+		case l.ID.Seq != 0:
+			l.Began = e.timestamp() // that of the GTID event is the time of the commit, which a replica need not keep
+			return l, nil
+		case e.kind() == formatEvent && afterStart:
+			if f, err := parseFormat(e); err != nil || !f.startup {
+				return l, err
+			}
+			afterStart = false
+		case e.kind() == mariadbGTIDEvent:
+			r := &fields{rest: e[headerSize:]}
+			if l.ID = (gtid.GTID{Seq: r.uint64(), Domain: r.uint32(), Server: e.serverID()}); r.err != nil {
+				return evidence.Logged{}, r.err
+			}
+		}
+	}
+}
