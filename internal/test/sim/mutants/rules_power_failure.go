@@ -65,6 +65,12 @@ var powerFailureMutants = []mutant{
 	{"a switchover gives up no commit that a replica was seen to have", test{evidence, "TestHandOverWhileAReplicaWithMoreIsDown"}, []edit{
 		{"internal/base/evidence/resume.go", "f.Behind(f.Primary, j)", "false"},
 	}},
+	{"a switchover waits for an awaited acknowledger", test{evidence, "TestHandOverWhileAnAwaitedAcknowledgerIsDown"}, []edit{
+		{"internal/base/evidence/resume.go", "f.Gaps[s.Name].Acknowledges && f.mayHaveLostEnd(j)", "false"},
+	}},
+	{"an older copy shows a reused GTID", test{evidence, "TestOnlyAnOlderCopyShowsAReusedGTID"}, []edit{
+		{"internal/base/evidence/rewritten.go", "replica.Began < l.Began", "false"},
+	}},
 	{"a replica that may have been connected is awaited", test{repair, "TestRestartedPrimaryWaitsForAReplicaThatMayHaveMore"}, []edit{
 		{"internal/base/evidence/resume.go", "gap.Cause == Unreachable || ", ""},
 	}},

@@ -24,13 +24,13 @@ func (r Reader) AfterRestarts(ctx context.Context, s *topology.Server) (found []
 	}
 	defer func() { _ = conn.Quit() }()
 	files, err := conn.Execute(mariadb.OldestBinlog)
-	if err != nil {
+	if err != nil || !files.HasResultset() {
 		return nil
 	}
 	for i := files.RowNumber() - 1; i >= max(files.RowNumber()-evidence.RecentBinlogs, 0); i-- {
 		file, _ := files.GetString(i, 0)
 		start, err := conn.Execute(mariadb.BinlogStart(file))
-		if err != nil {
+		if err != nil || !start.HasResultset() {
 			break
 		}
 		text, _ := start.GetString(0, 0)
