@@ -93,7 +93,7 @@ func TestImage(t *testing.T) {
 	url := "http://127.0.0.1:" + strconv.Itoa(testdb.FreePort(t))
 	var text strings.Builder
 	fmt.Fprintf(&text, "[http]\nlisten = %q\nallow_remote = true\ntoken_file = \"/run/secrets/lockstep/tokens\"\n", "0.0.0.0:"+url[strings.LastIndex(url, ":")+1:])
-	fmt.Fprintf(&text, "[cluster.main]\nuser = %q\npassword_file = \"/run/secrets/lockstep/password\"\ninterval = \"200ms\"\ntimeout = \"1s\"\nmonitor_name = \"${MONITOR_NAME}\"\n", testdb.MonitorUser)
+	fmt.Fprintf(&text, "[cluster.main]\nuser = %q\npassword_file = \"/run/secrets/lockstep/password\"\ninterval = \"200ms\"\ntimeout = \"3s\"\nmonitor_name = \"${MONITOR_NAME}\"\n", testdb.MonitorUser)
 	for i, s := range c.Servers {
 		fmt.Fprintf(&text, "[[cluster.main.server]]\nname = \"s%d\"\naddress = %q\n", i+1, s.Addr())
 	}

@@ -237,8 +237,12 @@ func TestHealFrozenPrimaryMySQL(t *testing.T) {
 // Unprepared: the primary has to confirm commits that no replica acknowledges.
 func TestHealAsynchronousCrash(t *testing.T) {
 	t.Parallel()
-	c := rebuilt(t, 3)
-	h := newHealable(t, c, newSite(t, c).rebuilding)
+	c := rebuiltUnprepared(t, 3)
+	x := newSite(t, c)
+	h := newHealable(t, c, func(cfg *monitor.Config) {
+		operating(cfg)
+		x.rebuilding(cfg)
+	})
 	h.crash(t)
 	require.NoError(t, c.Primary().Restart(t.Context()))
 	h.healed(t, h.finished(t, operation.Rebuild))

@@ -40,7 +40,9 @@ func built(t *testing.T, c *testdb.Cluster, x *site) *programs {
 	var b strings.Builder
 	fmt.Fprintf(&b, "[http]\nlisten = %q\n[cluster.test]\nuser = %q\npassword = %q\nreplication_user = %q\nreplication_password = %q\n",
 		listen, testdb.MonitorUser, testdb.MonitorPassword, testdb.ReplUser, testdb.ReplPassword)
-	fmt.Fprintf(&b, "interval = \"400ms\"\ntimeout = \"2s\"\nwait_timeout_floor = \"1s\"\nauto_rejoin = true\nkeep_connections = [%q]\n", testdb.RootUser)
+	fmt.Fprintf(&b, "interval = \"400ms\"\ntimeout = \"3s\"\nwait_timeout_floor = \"1s\"\nauto_rejoin = true\nkeep_connections = [%q]\n", testdb.RootUser)
+	written := configOf(c)
+	fmt.Fprintf(&b, "cluster_id = %q\ncluster_key = %q\n", written.ClusterID, written.ClusterKey)
 	fmt.Fprintf(&b, "rebuild_command = [%q, %q]\nrebuild_user = %q\nrebuild_password_file = %q\n", script, x.conf(), backupUser, password)
 	for i, s := range c.Servers {
 		fmt.Fprintf(&b, "[[cluster.test.server]]\nname = %q\naddress = %q\n", serverName(i), s.Addr())

@@ -30,17 +30,16 @@ func newDumpCluster(t *testing.T) *dumpCluster {
 	t.Helper()
 	suite.Extended(t)
 	c := &dumpCluster{conf: filepath.Join(t.TempDir(), "rebuild.conf"), dumps: t.TempDir()}
-	c.Cluster = testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{Operate: true,
-		ExtraArgs: append(testdb.SemiSyncArgs(), "--event-scheduler=ON", "--max-allowed-packet=4M", "--default-time-zone=+05:30"),
-		Accounts:  []testdb.Account{{User: backupUser, Password: backupPassword, Grants: []string{"ALL ON *.*"}}}}})
+	c.Cluster = preparedWith(t, 3, testdb.Options{
+		ExtraArgs: []string{"--event-scheduler=ON", "--max-allowed-packet=4M", "--default-time-zone=+05:30"},
+		Accounts:  []testdb.Account{{User: backupUser, Password: backupPassword, Grants: []string{"ALL ON *.*"}}}})
 	if c.Primary().MySQL() {
 		t.Skip("mariadb-dump.sh is for MariaDB")
 	}
-	require.NoError(t, c.EnableSemiSync(t.Context()))
 	script, err := filepath.Abs("../deploy/rebuild/mariadb-dump.sh")
 	require.NoError(t, err)
 	c.configure(t, "")
-	c.m = leader(t, configOf(c.Cluster, operating, slower, policy(func(p *operation.Policy) {
+	c.m = leader(t, configOf(c.Cluster, slower, policy(func(p *operation.Policy) {
 		p.RebuildCommand, p.RebuildUser, p.RebuildPassword = []string{script, c.conf}, backupUser, backupPassword
 		p.KeepConnections = []string{testdb.RootUser}
 	})))

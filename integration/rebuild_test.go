@@ -28,8 +28,25 @@ const (
 	backupPassword = `back"up\'s secret`
 )
 
-// rebuilt starts servers that mariadb-backup can copy.
+// rebuilt starts a prepared cluster that mariadb-backup can copy.
 func rebuilt(t *testing.T, n int, args ...string) *testdb.Cluster {
+	t.Helper()
+	return forBackup(t, args, func(o testdb.Options) *testdb.Cluster { return preparedWith(t, n, o) })
+}
+
+// rebuiltUnprepared is rebuilt for servers that are set up by hand. Their monitor needs operating.
+//
+// Unprepared: the tests need another replication mode than prepare sets up, or servers outside the cluster.
+func rebuiltUnprepared(t *testing.T, n int, args ...string) *testdb.Cluster {
+	t.Helper()
+	return forBackup(t, args, func(o testdb.Options) *testdb.Cluster {
+		o.Operate = true
+		return testdb.NewCluster(t, n, testdb.ClusterOptions{Server: o})
+	})
+}
+
+// forBackup starts servers with the backup account, and skips the test if mariadb-backup cannot copy them.
+func forBackup(t *testing.T, args []string, startCluster func(testdb.Options) *testdb.Cluster) *testdb.Cluster {
 	t.Helper()
 	suite.Extended(t)
 	version, err := exec.CommandContext(t.Context(), backupProgram(t), "--version").CombinedOutput()
@@ -37,8 +54,8 @@ func rebuilt(t *testing.T, n int, args ...string) *testdb.Cluster {
 		require.Empty(t, os.Getenv("CI"), err)
 		t.Skip("SKIPPED: there is no mariadb-backup: make programs")
 	}
-	c := testdb.NewCluster(t, n, testdb.ClusterOptions{Server: testdb.Options{Operate: true, ExtraArgs: args,
-		Accounts: []testdb.Account{{User: backupUser, Password: backupPassword, Grants: []string{"RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR ON *.*"}}}}})
+	c := startCluster(testdb.Options{ExtraArgs: args,
+		Accounts: []testdb.Account{{User: backupUser, Password: backupPassword, Grants: []string{"RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR ON *.*"}}}})
 	switch s := c.Primary(); {
 	case s.MySQL():
 		t.Skip("mariadb-backup is for MariaDB")
@@ -150,9 +167,8 @@ func (x *site) done() []string {
 	return slices.Clone(x.actions)
 }
 
-// rebuilding lets a monitor rebuild servers with the script, and rejoin by itself.
+// rebuilding lets a monitor rebuild servers with the script.
 func (x *site) rebuilding(c *monitor.Config) {
-	operating(c)
 	slower(c) // a backup keeps the disk busy
 	script, err := filepath.Abs("../deploy/rebuild/mariadb-backup.sh")
 	if err != nil {
@@ -204,8 +220,7 @@ func errantOn(t *testing.T, s *testdb.Server) {
 // refuses, while writes go on: it replicates again, and nothing is lost.
 func TestRebuildErrant(t *testing.T) {
 	t.Parallel() // most of it is waiting
-	c := rebuilt(t, 3, testdb.SemiSyncArgs()...)
-	require.NoError(t, c.EnableSemiSync(t.Context()))
+	c := rebuilt(t, 3)
 	x := newSite(t, c)
 	m := leader(t, configOf(c, x.rebuilding))
 	// s2 has been the primary: a copy has its transactions, and its binary log has not.
@@ -312,7 +327,7 @@ func TestRebuildDonorDies(t *testing.T) {
 	t.Parallel()
 	c := rebuilt(t, 3)
 	x := newSite(t, c)
-	m := leader(t, configOf(c, x.rebuilding, policy(func(p *operation.Policy) { p.AutoRejoin, p.EnforceReadOnly = false, true })))
+	m := leader(t, configOf(c, x.rebuilding, noRejoin))
 	w := writing(t, c, m)
 	s3 := c.Servers[2]
 	errantOn(t, s3)
@@ -447,10 +462,10 @@ func TestRebuildAndFailover(t *testing.T) {
 // Unprepared: a pair with semi-sync, which prepare does not set up.
 func TestRebuildOfTheOnlyReplica(t *testing.T) {
 	t.Parallel() // most of it is waiting
-	c := rebuilt(t, 2, testdb.SemiSyncArgs()...)
+	c := rebuiltUnprepared(t, 2, testdb.SemiSyncArgs()...)
 	require.NoError(t, c.EnableSemiSync(t.Context()))
 	x := newSite(t, c)
-	m := leader(t, configOf(c, x.rebuilding, quorum(election.MajorityOfRunning)))
+	m := leader(t, configOf(c, operating, x.rebuilding, quorum(election.MajorityOfRunning)))
 	s1, s2 := c.Servers[0], c.Servers[1]
 	accepted(t, m, monitor.Command{Action: monitor.ActMaintenance, Server: "s2", Value: "on"}) // it is not joined before all is done
 	s2.MustExec(t, "STOP SLAVE", "RESET SLAVE ALL")
@@ -589,7 +604,7 @@ func TestRebuildFromPrimaryWithEvents(t *testing.T) {
 	t.Parallel()
 	c := rebuilt(t, 2, "--event-scheduler=ON")
 	x := newSite(t, c)
-	m := leader(t, configOf(c, x.rebuilding, quorum(election.MajorityOfRunning)))
+	m := leader(t, configOf(c, x.rebuilding))
 	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY AUTO_INCREMENT, at INT)", "CREATE EVENT app.e ON SCHEDULE EVERY 1 SECOND DO INSERT INTO app.t (at) VALUES (@@server_id)")
 	for range 2 {
 		var reply monitor.Reply

@@ -38,7 +38,7 @@ func newRoutine(t *testing.T) *routine {
 	if os.Getenv(testdb.VersionEnv) == testdb.MySQL {
 		r.Cluster = cloneable(t, 5, testdb.SemiSyncArgs(testdb.MySQL)...)
 	} else {
-		r.Cluster = rebuilt(t, 5, testdb.SemiSyncArgs()...)
+		r.Cluster = rebuiltUnprepared(t, 5, testdb.SemiSyncArgs()...)
 		script, err := filepath.Abs("../deploy/rebuild/mariadb-backup.sh")
 		require.NoError(t, err)
 		rebuild = fmt.Sprintf("rebuild_command = [%q, %q]\n", script, newSite(t, r.Cluster).conf())

@@ -32,15 +32,22 @@ func (s byHandSource) Watch(ctx context.Context, publish func(routing.View)) {
 	}
 }
 
-// shown are servers that know nothing of one another, a router over them, and what tells that
-// which of them is the primary and which ones do not answer.
+// shown is shownOver for the first n servers of a prepared pair.
 func shown(t *testing.T, n int, change ...func(*routing.Options)) ([]*testdb.Server, *routing.Router, func(primary string, silent ...string)) {
 	t.Helper()
-	c := testdb.NewCluster(t, n, testdb.ClusterOptions{NoReplication: true})
+	servers := prepared(t, 2).Servers[:n]
+	r, show := shownOver(t, servers, change...)
+	return servers, r, show
+}
+
+// shownOver returns a router without a monitor, and a function that tells it which server is the primary
+// and which ones do not answer.
+func shownOver(t *testing.T, servers []*testdb.Server, change ...func(*routing.Options)) (*routing.Router, func(primary string, silent ...string)) {
+	t.Helper()
 	src := make(byHandSource)
 	show := func(primary string, silent ...string) {
 		v := routing.View{Primary: primary, Until: routing.Now() + time.Hour, Reason: "by hand"}
-		for _, s := range c.Servers {
+		for _, s := range servers {
 			v.Servers = append(v.Servers, routing.Server{Name: s.Name(), Address: s.Addr(), Readable: s.Name() != primary && !slices.Contains(silent, s.Name())})
 		}
 		src <- v
@@ -48,7 +55,7 @@ func shown(t *testing.T, n int, change ...func(*routing.Options)) ([]*testdb.Ser
 	r := router(t, src, append(change, func(o *routing.Options) { o.NoLockCheck = true })...)
 	show("s1")
 	primaryIs(t, r, "s1")
-	return c.Servers, r, show
+	return r, show
 }
 
 // TestNothingIsDoneTwice switches over while a procedure that commits in parts is carried out,
@@ -190,7 +197,7 @@ func TestHungReplicaHoldsNobody(t *testing.T) {
 		warm.Go(func() { _ = db.QueryRow("SELECT SLEEP(0.3)").Scan(new(int)) })
 	}
 	warm.Wait()
-	token, err := routing.MariaDBToken("0-1-1")
+	token, err := routing.MariaDBToken("0-1-1000000")
 	require.NoError(t, err)
 	require.NoError(t, servers[1].Freeze())
 	ended := make(chan struct{}, 4)
@@ -293,9 +300,12 @@ func TestDeadlineOfATransactionOnAHungPrimary(t *testing.T) {
 
 // TestHungPrimaryHoldsNobody: the server hangs with transactions and statements on it, and is
 // replaced. All of them end, also where they have used up the pool.
+//
+// Unprepared: both servers are writable, so that the test can name another primary without a failover.
 func TestHungPrimaryHoldsNobody(t *testing.T) {
 	t.Parallel()
-	servers, r, show := shown(t, 2, holding(time.Minute), func(o *routing.Options) { o.DialTimeout = time.Second })
+	servers := testdb.NewCluster(t, 2, testdb.ClusterOptions{NoReplication: true}).Servers
+	r, show := shownOver(t, servers, holding(time.Minute), func(o *routing.Options) { o.DialTimeout = time.Second })
 	for _, s := range servers {
 		s.MustExec(t, "CREATE TABLE app.orders (id INT PRIMARY KEY)")
 	}

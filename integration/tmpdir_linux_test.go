@@ -76,7 +76,7 @@ func TestNoSpaceForTemporaryTables(t *testing.T) {
 	}})
 	named := func(name string) func(*monitor.Config) {
 		// The list that the server shows then counts seconds.
-		return func(c *monitor.Config) { c.Name, c.Timeout, c.WaitTimeoutFloor = name, 2*time.Second, 0 }
+		return func(c *monitor.Config) { c.Name, c.WaitTimeoutFloor = name, 0 }
 	}
 	a := start(t, configOf(c, named("a")))
 	until(t, a, 10*time.Second, "a settles", settled)

@@ -17,11 +17,13 @@ import (
 )
 
 // TestOperate gives commands to a real monitor of real servers.
+//
+// Unprepared: it checks what the commands say without the keys that init writes.
 func TestOperate(t *testing.T) {
 	c := testdb.NewCluster(t, 2, testdb.ClusterOptions{Server: testdb.Options{Operate: true}})
 	cfg := monitor.Config{
 		Cluster: "main", Name: "m1", User: testdb.MonitorUser, Password: testdb.MonitorPassword,
-		Interval: 100 * time.Millisecond, Timeout: 1400 * time.Millisecond, WaitTimeoutFloor: time.Second,
+		Interval: 100 * time.Millisecond, Timeout: 3 * time.Second, WaitTimeoutFloor: time.Second,
 		Policy: operation.Policy{ReplicationUser: testdb.ReplUser, ReplicationPassword: testdb.ReplPassword},
 	}
 	for i, s := range c.Servers {

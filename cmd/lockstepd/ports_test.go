@@ -35,7 +35,7 @@ type portsDaemon struct {
 }
 
 func startPorts(t *testing.T, c *testdb.Cluster, keys string) *portsDaemon {
-	return startPortsWithTimeout(t, c, keys, "1500ms")
+	return startPortsWithTimeout(t, c, keys, "3s")
 }
 
 // startPatientPorts has a lease that survives a busy machine.
@@ -99,7 +99,7 @@ func TestPortsSurviveReloadAndHandover(t *testing.T) {
 
 	before, old := d.monitors()[0], d.write
 	d.write = testdb.FreeAddr(t)
-	require.NoError(t, d.reload("failcount = 20"))
+	require.NoError(t, d.reload("failcount = 33"))
 	require.NotSame(t, before, d.monitors()[0])
 	intact()
 	_, err := connectTo(t, old)

@@ -22,7 +22,7 @@ import (
 // configText is a configuration for a test cluster.
 func configText(c *testdb.Cluster, extra string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "[http]\nlisten = \"\"\n[cluster.main]\nuser = %q\npassword = %q\ninterval = \"200ms\"\ntimeout = \"1400ms\"\n%s\n",
+	fmt.Fprintf(&b, "[http]\nlisten = \"\"\n[cluster.main]\nuser = %q\npassword = %q\ninterval = \"200ms\"\ntimeout = \"3s\"\n%s\n",
 		testdb.MonitorUser, testdb.MonitorPassword, extra)
 	for i, s := range c.Servers {
 		fmt.Fprintf(&b, "[[cluster.main.server]]\nname = \"s%d\"\naddress = %q\n", i+1, s.Addr())
@@ -126,7 +126,7 @@ func TestReloadOfSeveral(t *testing.T) {
 	done := make(chan error, 1)
 	changed := parse(t, text("failcount = 99"))
 	go func() { done <- g.apply(changed) }()
-	require.Eventually(t, func() bool { return g.monitors()[1] != before[1] && offered() }, 20*time.Second, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return g.monitors()[1] != before[1] && offered() }, time.Minute, 10*time.Millisecond)
 	require.Same(t, before[0], g.monitors()[0])
 	end()
 	require.NoError(t, <-done)

@@ -27,6 +27,8 @@ func newCluster(t *testing.T, released binaries.Tree, grantFlags ...string) (c *
 }
 
 // newClusterOf starts n servers, of which the configuration lists the first three.
+//
+// Unprepared: the grants must be those of the release.
 func newClusterOf(t *testing.T, n int, released binaries.Tree, grantFlags ...string) (c *testdb.Cluster, config string) {
 	t.Helper()
 	c = testdb.NewCluster(t, n, testdb.ClusterOptions{Server: testdb.Options{ExtraArgs: testdb.SemiSyncArgs()}})
@@ -41,7 +43,7 @@ password = "compat-secret"
 replication_user = %q
 replication_password = %q
 interval = "400ms"
-timeout = "2s"
+timeout = "3s"
 auto_failover = true
 auto_rejoin = true
 `, testdb.ReplUser, testdb.ReplPassword)

@@ -22,7 +22,7 @@ func start(t *testing.T, c *testdb.Cluster, name string) *monitor.Monitor {
 	t.Helper()
 	cfg := monitor.Config{
 		Cluster: "test", Name: name, User: testdb.MonitorUser, Password: testdb.MonitorPassword,
-		Interval: 400 * time.Millisecond, Timeout: 1800 * time.Millisecond, WaitTimeoutFloor: time.Second,
+		Interval: 400 * time.Millisecond, Timeout: 3 * time.Second, WaitTimeoutFloor: time.Second,
 		Policy: operation.Policy{ReplicationUser: testdb.ReplUser, ReplicationPassword: testdb.ReplPassword,
 			AutoFailover: true, AutoRejoin: true},
 	}

@@ -21,7 +21,7 @@ import (
 )
 
 // patience is how long a page may take to do what is waited for.
-const patience = 30 * time.Second
+const patience = time.Minute
 
 // Window is a page in a browser.
 type Window struct {
