@@ -161,7 +161,7 @@ func (b builder) followAgain(r repointing, link *topology.Replication, d reconci
 // suspected is the planner's judgement; once the new primary is promoted, the two can be compared.
 func (b builder) errantCheck(s, to topology.Server, suspected bool) []Step {
 	promoted := b.c.Primary == b.c.Index(to.Name)
-	if !suspected && (!promoted || b.c.errantSet(s, to).IsEmpty()) {
+	if !suspected && (!promoted || b.c.eventuallyErrant(s, to).IsEmpty()) {
 		return nil
 	}
 	return []Step{waitStep("check for errant transactions", s.Name, "it has no transaction that "+to.Name+" lacks", statementLimit,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -155,6 +156,27 @@ func TestErrantTransactionsInARelayLog(t *testing.T) {
 	require.Empty(t, errant(oneUUID+":1-9"))
 	require.Equal(t, oneUUID+":10-11", errant(oneUUID+":1-11"))
 	require.Empty(t, errant(oneUUID+":1-11", link(func(r *topology.Replication) { r.IO, r.SQL = "No", "No" })))
+}
+
+// TestDelayedMySQLReplicaDiscardsWhatOnlyItReceived: if it were refused, it would apply that later and need a rebuild.
+func TestDelayedMySQLReplicaDiscardsWhatOnlyItReceived(t *testing.T) {
+	t.Parallel()
+	primary := server(2, executed(twoUUID, oneUUID+":1-9"))
+	s := myReplica(3, threeUUID, oneUUID+":1-10", oneUUID+":1-5", lost, link(func(r *topology.Replication) { r.Delay = 3600 }))
+	primary.SentAt = s.DoneAt
+	c := cluster(server(1, executed(oneUUID, oneUUID+":1-9"), down), primary, s)
+	c.Primary = 1
+
+	steps, err := builder{planner: newPlanner(c, policy())}.followAgain(repointing{server: 2, source: primary}, &s.Replication[0], reconcile.Duty{})
+	require.NoError(t, err)
+	require.Equal(t, "check for errant transactions", steps[0].Name)
+	ok, why := conditionOf(t, steps[0])(c, start)
+	require.True(t, ok, why)
+	text, _ := steps[1].action.describe()
+	require.Regexp(t, `STOP (REPLICA|SLAVE)( FOR CHANNEL '')?;`, text, "with a running applier the relay log would stay")
+
+	_, err = PlanRejoin(c, policy(), Request{Kind: Rejoin, To: "s3", Automatic: true}, History{})
+	require.NoError(t, err)
 }
 
 // TestMySQLThrownAway refuses a server that is known to have had more.

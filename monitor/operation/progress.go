@@ -125,10 +125,20 @@ func errantGTIDs(s, primary topology.Server) string {
 
 // errantSet is what a MySQL server has, or is about to apply, and the primary lacks. Not errant are transactions from
 // external channels, and those with the primary's UUID, which may still be waiting there for an acknowledgement.
+// Nor is the relay log of a delayed replica, which a repointing discards.
 func (c Cluster) errantSet(s, primary topology.Server) gtid.Set {
+	return c.errantAfterApplying(s, primary, func(link topology.Replication) bool { return link.Delay == 0 })
+}
+
+// eventuallyErrant is errantSet for a server that keeps its relay logs.
+func (c Cluster) eventuallyErrant(s, primary topology.Server) gtid.Set {
+	return c.errantAfterApplying(s, primary, func(topology.Replication) bool { return true })
+}
+
+func (c Cluster) errantAfterApplying(s, primary topology.Server, applies func(topology.Replication) bool) gtid.Set {
 	held := s.BinlogState.Set()
 	for _, link := range s.Replication {
-		if link.SQL == "Yes" {
+		if link.SQL == "Yes" && applies(link) {
 			held = held.Union(link.Received.Set())
 		}
 	}

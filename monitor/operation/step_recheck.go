@@ -27,7 +27,7 @@ func withErrantRecheck(steps []Step, s, to topology.Server, channel string) []St
 // finding says why the replica must not follow; "" if it may.
 func (r *errantRecheck) finding(c Cluster, s topology.Server) string {
 	primary, _ := c.server(r.primary)
-	if errant := c.errantSet(s, primary); !errant.IsEmpty() {
+	if errant := c.eventuallyErrant(s, primary); !errant.IsEmpty() {
 		return s.Name + " has transactions that " + r.primary + " never had, " + errant.String() + ": it does not follow"
 	}
 	return ""
