@@ -32,13 +32,11 @@ func (f Facts) MayResume(t Tenure) (v Verdict) {
 			Remedy: "choose the server whose data is to be kept (docs/runbooks/errant.md says how to compare them), " +
 				"and SET GLOBAL read_only=0 there"}}
 	}
-	// Replicas can still point to a replaced primary. The writes of its successor may be confirmed, though no replica shows them.
-	if last := index(f.Servers, t.Last); !t.Led && last >= 0 && last != f.Primary && !topology.HasAll(f.Servers, f.Primary, last) {
+	if f.lacksWritesOf(f.Primary, t.Last) {
 		return Verdict{{Code: CodeReadOnlyPrimary,
 			Text: "the primary " + p.Name + " is read-only, and " + t.Last + ", which was the primary last, has transactions that it " +
 				"lacks: writes are blocked, and no server is made writable automatically",
-			Remedy: "SET GLOBAL read_only=0 on " + p.Name + ", and repeat there the changes of " + t.Last +
-				" that are to be kept (docs/runbooks/errant.md)"}}
+			Remedy: chooseSide(p.Name, t.Last)}}
 	}
 	lossless := p.SemiSync.Waits() || f.Recorded.Waits() // otherwise availability comes first
 	if !lossless || p.Durability.KeepsBinlogEnd() || t.Intact.Covers(p) {
@@ -50,6 +48,32 @@ func (f Facts) MayResume(t Tenure) (v Verdict) {
 		}
 	}
 	return v
+}
+
+// lacksWritesOf reports whether server i lacks transactions of the recorded primary, if that is not the primary. Replicas
+// can still point to a replaced primary. The writes of its successor may be confirmed, though no replica shows them.
+func (f Facts) lacksWritesOf(i int, recorded string) bool {
+	last := index(f.Servers, recorded)
+	return last >= 0 && last != f.Primary && !topology.HasAll(f.Servers, i, last)
+}
+
+func chooseSide(former, recorded string) string {
+	return "clients may have seen the transactions of " + recorded + " confirmed, and going on with " + former +
+		" or its replicas loses them: choose the data to keep (docs/runbooks/errant.md#choosing-between-two-primaries)"
+}
+
+// MaySupersede says whether server i may replace a primary that is not the recorded one. MayLead and MayHandOver take
+// the recorded primary's own writes for errant ones.
+func (f Facts) MaySupersede(i int, recorded string) Verdict {
+	if !f.lacksWritesOf(f.Primary, recorded) || !f.lacksWritesOf(i, recorded) {
+		return nil
+	}
+	last := index(f.Servers, recorded)
+	if last == i || !f.Servers[last].Up() || len(f.Graph.Sources(last)) > 0 {
+		return nil // the record may be older than its demotion
+	}
+	return Verdict{f.risk(CodeElsewhereAhead, last, chooseSide(f.name(f.Primary), recorded),
+		"%s, which was the primary last, has transactions that %s lacks", recorded, f.name(i))}
 }
 
 // mayHaveLostEnd reports whether replica j may have transactions that the primary lost in its restart.

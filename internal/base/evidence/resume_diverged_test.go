@@ -33,6 +33,7 @@ func TestServerWithoutTheLastPrimarysWritesDoesNotResume(t *testing.T) {
 	v := f.MayResume(Tenure{Last: "s2"})
 	require.Len(t, v, 1)
 	require.Contains(t, v[0].Text, "s2, which was the primary last, has transactions")
+	require.Equal(t, v, f.MayResume(Tenure{Last: "s2", Led: true}), "the choice can move to s1 while a monitor leads")
 	require.True(t, f.MayResume(Tenure{Last: "s1"}).OK(), "a failover has left the writes of s2 behind")
 
 	setPositions(t, &servers[1], "0-1-9", "0-1-9", "0-1-9")

@@ -124,7 +124,7 @@ var powerFailureMutants = []mutant{
 		{"internal/base/evidence/resume.go", "last != f.Primary && !f.Servers[last].Up()", "false"},
 	}},
 	{"a former primary needs the writes of the recorded one", test{evidence, "TestServerWithoutTheLastPrimarysWritesDoesNotResume"}, []edit{
-		{"internal/base/evidence/resume.go", "!topology.HasAll(f.Servers, f.Primary, last)", "false"},
+		{"internal/base/evidence/resume.go", "if f.lacksWritesOf(f.Primary, t.Last)", "if false"},
 	}},
 	{"a suspect stays one beside a primary that has written", test{evidence, "TestOnlyTheWriterOfThePrimarysHistoryIsAcquitted"}, []edit{
 		{"internal/base/evidence/reuse.go", "uint64(id.Server) != s.ServerID || ", ""},
