@@ -51,6 +51,7 @@ func PlanReset(c Cluster, p Policy, r Request) (Plan, error) {
 	for _, s := range c.Servers {
 		x.check(s)
 		x.checkRelayLogs(s)
+		x.checkLock(s)
 	}
 	if err := k.err(); err != nil {
 		return Plan{}, err
@@ -118,6 +119,16 @@ func (x resetPlanner) check(s topology.Server) {
 		!hasApplied(s, x.complete.CurrentPos):
 		k.doubt("data_differ", "start its replication and let it catch up, or override and compare the data",
 			"%s does not replicate, and has applied only %s of %s", s.Name, s.CurrentPos, x.complete.CurrentPos)
+	}
+}
+
+// checkLock refuses while a lock would hold up the deletion on s. By then, the deletions on other servers cannot be undone.
+func (x resetPlanner) checkLock(s topology.Server) {
+	// Locked is not set for the primary. A dump that holds no lock is a backup without holders.
+	a := &s.Activity
+	if locked := s.Locked || a.Backup && (len(a.Holders) > 0 || a.Kept); locked && takesPart(s) {
+		x.k.doubt("locked", "wait until the backup there has ended, or override: writes may then be blocked until it ends",
+			"a backup or another session has locked %s", s.Name)
 	}
 }
 
