@@ -39,7 +39,7 @@ func (s *Server) ReusedGTIDs() Fault {
 		return Fault{}
 	}
 	return Fault{"reused_gtids",
-		"the data of " + s.Name + " may differ: a restarted primary took writes before the two were compared, and may have reused its GTIDs",
+		"the data of " + s.Name + " may differ: the primary may have reused its GTIDs, after a restart or after a reset-replication that left it out",
 		s.rebuild() + "; or compare its tables with the primary's, and run lockstepctl call rejoin " + s.Name + " --force"}
 }
 

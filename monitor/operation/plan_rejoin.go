@@ -236,6 +236,9 @@ func (j *rejoinPlanner) reseed(flag string) string {
 
 // salvage is the remedy for errant transactions.
 func (j *rejoinPlanner) salvage(tool string) string {
+	if j.s.Suspect {
+		return "its GTIDs do not show which rows differ: save what is needed, then " + j.reseed(" --force")
+	}
 	remedy := fmt.Sprintf("compare them with %s (%s on %s shows them), save what is needed, then %s",
 		j.primary.Name, tool, j.s.Name, j.reseed(" --force"))
 	if j.b.p.SalvageDir == "" || len(j.s.Replication) > 0 {

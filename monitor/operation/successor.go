@@ -124,7 +124,7 @@ func (sel selector) reusedOn(i int) topology.Fault {
 	s := &sel.c.Servers[i]
 	for j := range sel.c.Servers {
 		o := &sel.c.Servers[j]
-		if j == i || !o.Overruled || !o.Up() {
+		if j == i || !o.Overruled || o.Suspect || !o.Up() { // a suspect needs a rebuild anyway
 			continue
 		}
 		if s.Flavor == topology.MySQL && !ownLostSet(*s, *o).IsEmpty() || s.Flavor != topology.MySQL && len(evidence.OwnLost(s, o)) > 0 {

@@ -92,6 +92,34 @@ func TestUnfinishedResetWaitsForItsServers(t *testing.T) {
 	}
 }
 
+func TestServerLeftOutOfAResetNeedsARebuild(t *testing.T) {
+	t.Parallel()
+	c := installedCluster(t, "MariaDB")
+	c.configure = func(_ *instance, cfg *monitor.Config) []monitor.Option {
+		cfg.Policy.SalvageDir = t.TempDir()
+		return nil
+	}
+	c.replaceMonitors()
+	c.pass(3 * time.Minute) // the old history is longer than the new one
+	s1, s2 := c.servers[0], c.servers[1]
+	require.True(t, c.interruptReset("s1", 1, func(*cluster, *instance) { s1.crash("crash") }))
+	c.pass(100 * time.Second)
+	c.command(c.leader(), monitor.Command{Action: monitor.ActResetReplication, Server: "s2", Force: true})
+	c.pass(20 * time.Second)
+	require.True(t, !s2.readOnly && c.servers[2].follows(s2))
+	require.Contains(t, c.faults(), "reused_gtids s1")
+
+	s1.boot()
+	c.pass(20 * time.Second)
+	faults := fmt.Sprint(c.leader().View().Faults)
+	require.Contains(t, faults, "call rebuild s1 --force")
+	require.NotContains(t, faults, "call flashback")
+	c.command(c.leader(), monitor.Command{Action: monitor.ActFlashback, Server: "s1", Force: true})
+	c.pass(5 * time.Second)
+	require.Contains(t, c.told[len(c.told)-1].refusal, "under the same GTIDs")
+	require.Nil(t, c.w.failed)
+}
+
 // A reinstalled server has no GTIDs, like one whose history the reset has deleted.
 func TestResetDoesNotOpenAReinstalledServer(t *testing.T) {
 	t.Parallel()

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -67,6 +68,18 @@ func TestSuspectsCountInTheTickThatReadsThem(t *testing.T) {
 	require.True(t, servers[1].Suspect)
 	require.False(t, servers[2].Suspect)
 	require.False(t, probed[1].Suspect, "the snapshot is not changed")
+}
+
+func TestResetMarksTheServerThatItLeavesOut(t *testing.T) {
+	t.Parallel()
+	st := New(snapshottest.Env())
+	st.Intent.Set(reconcile.Intent{Stage: reconcile.Planned, To: "s1", Histories: reconcile.Histories{"s1": {}, "s2": {}}})
+	st.Primary.RecordPromotion(snapshottest.New(election.Primary).Servers, operation.Plan{Kind: operation.ResetReplication, To: "s1"})
+	for name, want := range map[string]bool{"s1": false, "s2": false, "s3": true} {
+		sv := withMarks(successorOf(st), name)
+		require.Equal(t, want, sv.Suspect, name)
+		require.Equal(t, want, sv.Overruled, name)
+	}
 }
 
 func TestUnloggedDifferenceSurvivesRemoval(t *testing.T) {

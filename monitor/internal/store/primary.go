@@ -78,6 +78,9 @@ func (r *PrimaryRow) RecordPromotion(servers []topology.Server, p operation.Plan
 
 func (r *PrimaryRow) recordPromotion(servers []topology.Server, p operation.Plan, deposed storedDeposed) {
 	r.suspectOverruled(servers, p)
+	for _, name := range r.leftOut(servers, p) {
+		r.st.Suspects.Set(name, true)
+	}
 	r.MarkReplaced(p.From, p.To)
 	r.overrule(servers, p)
 	r.change(p.To)
@@ -110,11 +113,25 @@ func (r *PrimaryRow) suspectOverruled(servers []topology.Server, p operation.Pla
 	}
 }
 
+// leftOut names the servers that a reset-replication has not reset. Their GTIDs mean nothing in the new history.
+func (r *PrimaryRow) leftOut(servers []topology.Server, p operation.Plan) (names []string) {
+	reset := r.st.state.Intent.Histories
+	if p.Kind != operation.ResetReplication || len(reset) == 0 {
+		return nil
+	}
+	for _, s := range servers {
+		if _, tookPart := reset[s.Name]; !tookPart && s.SameAs == "" {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
 // overrule records the servers whose extra transactions an operator gave up. Otherwise the new primary would
 // look like one that has been replaced, and no monitor would advertise it.
 // So are the quiet replicas that a failover could not ask: they may return with transactions that no client saw committed.
 func (r *PrimaryRow) overrule(servers []topology.Server, p operation.Plan) {
-	var overruled []string
+	overruled := r.leftOut(servers, p)
 	if to := snapshot.Index(servers, p.To); p.Lossy && to >= 0 {
 		for i, s := range servers {
 			if i != to && s.SameAs == "" && (!s.Up() || !topology.HasAll(servers, to, i)) {
