@@ -24,38 +24,35 @@ import (
 
 var flashbackS1 = monitor.Command{Action: monitor.ActFlashback, Server: "s1"}
 
-// withFlashback runs a test for each flavor, on a cluster with auto_flashback and without restart_command or a way to rebuild.
-func withFlashback(t *testing.T, newCluster func(*testing.T, string) healable, test func(*testing.T, healable)) {
+// withFlashback runs a test on a cluster with auto_flashback, and without restart_command or a way to rebuild.
+func withFlashback(t *testing.T, lossless bool, test func(*testing.T, healable)) {
 	t.Helper()
 	for _, version := range []string{"", testdb.MySQL} {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
-			test(t, newCluster(t, version))
+			test(t, newFlashback(t, version, lossless))
 		})
 	}
 }
 
-func newFlashback(t *testing.T, version string) healable {
+func newFlashback(t *testing.T, version string, lossless bool) healable {
 	t.Helper()
-	c := preparedWith(t, 3, testdb.Options{Version: version})
-	return flashingBack(t, c, configOf(c))
-}
-
-// Unprepared: the primary has to confirm commits that no replica acknowledges.
-func asynchronousFlashback(t *testing.T, version string) healable {
-	t.Helper()
-	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{Version: version, Operate: true, Flashback: true}})
-	return flashingBack(t, c, configOf(c, operating, policy(func(p *operation.Policy) { p.AutoFlashback, p.EnforceReadOnly = true, true })))
-}
-
-func flashingBack(t *testing.T, c *testdb.Cluster, cfg monitor.Config) healable {
-	t.Helper()
+	o := testdb.Options{Version: version, Operate: true, Flashback: true}
+	if lossless {
+		o.ExtraArgs = testdb.SemiSyncArgs(version)
+	}
+	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: o})
+	if lossless {
+		require.NoError(t, c.EnableSemiSync(t.Context()))
+	}
 	h := healable{Cluster: c, dir: filepath.Join(t.TempDir(), "salvage")}
 	c.Primary().MustExec(t, "CREATE TABLE app.h (id INT PRIMARY KEY, v BLOB)", "INSERT INTO app.h VALUES (0, '')")
 	require.NoError(t, c.WaitSync(t.Context()))
-	cfg.Interval = 500 * time.Millisecond
-	cfg.Policy.SalvageDir, cfg.Policy.TrustEvidence = h.dir, true
-	h.m = patient(t, cfg)
+	h.m = patient(t, configOf(c, operating, func(cfg *monitor.Config) {
+		p := &cfg.Policy
+		cfg.Interval, cfg.Timeout = 500*time.Millisecond, 3*time.Second
+		p.SalvageDir, p.AutoFlashback, p.TrustEvidence, p.EnforceReadOnly = h.dir, true, true, true
+	}))
 	return h
 }
 
@@ -69,7 +66,7 @@ func (h healable) flashedBack(t *testing.T) {
 
 func TestFlashbackFrozenPrimary(t *testing.T) {
 	t.Parallel()
-	withFlashback(t, newFlashback, func(t *testing.T, h healable) {
+	withFlashback(t, true, func(t *testing.T, h healable) {
 		pid := h.Primary().Pid()
 		h.freezeAndThaw(t)
 		h.flashedBack(t)
@@ -85,7 +82,7 @@ func TestFlashbackFrozenPrimary(t *testing.T) {
 // An archiver reads the binary logs by name, and keeps a copy of what is undone.
 func TestFlashbackMindsOtherReadersOfTheBinaryLog(t *testing.T) {
 	t.Parallel()
-	withFlashback(t, newFlashback, func(t *testing.T, h healable) {
+	withFlashback(t, true, func(t *testing.T, h healable) {
 		s1 := h.Primary()
 		logs := func() (names []string) {
 			rows, err := s1.Root().QueryxContext(t.Context(), "SHOW BINARY LOGS")
@@ -131,7 +128,7 @@ func TestFlashbackMindsOtherReadersOfTheBinaryLog(t *testing.T) {
 // Stuck commits keep their connections, and their clients open more.
 func TestFlashbackOfAFullServer(t *testing.T) {
 	t.Parallel()
-	h := newFlashback(t, "")
+	h := newFlashback(t, "", true)
 	s1 := h.Primary()
 	const limit = 20
 	h.freezeAndThaw(t, func() {
@@ -154,7 +151,7 @@ func TestFlashbackOfAFullServer(t *testing.T) {
 // MySQL's recovery commits the stuck transactions. MariaDB's removes them, and leaves nothing to undo.
 func TestFlashbackAfterACrash(t *testing.T) {
 	t.Parallel()
-	h := newFlashback(t, testdb.MySQL)
+	h := newFlashback(t, testdb.MySQL, true)
 	s1 := h.Primary()
 	accepted(t, h.m, monitor.Command{Action: monitor.ActPause})
 	for _, s := range h.Replicas() {
@@ -180,7 +177,7 @@ func TestFlashbackAfterACrash(t *testing.T) {
 // An operator confirms the stuck commits while healing is paused, and the server then crashes.
 func TestFlashbackSparesWhatMySQLConfirmedBeforeACrash(t *testing.T) {
 	t.Parallel()
-	h := newFlashback(t, testdb.MySQL)
+	h := newFlashback(t, testdb.MySQL, true)
 	s1 := h.Primary()
 	h.freezeAndThaw(t, func() {
 		s1.MustExec(t, "SET GLOBAL rpl_semi_sync_source_enabled=0")
@@ -196,7 +193,7 @@ func TestFlashbackSparesWhatMySQLConfirmedBeforeACrash(t *testing.T) {
 // Unprepared: the primary has to confirm commits that no replica acknowledges.
 func TestFlashbackByCommand(t *testing.T) {
 	t.Parallel()
-	withFlashback(t, asynchronousFlashback, func(t *testing.T, h healable) {
+	withFlashback(t, false, func(t *testing.T, h healable) {
 		s1 := h.Primary()
 		h.crash(t)
 		require.NoError(t, s1.Restart(t.Context()))
@@ -215,7 +212,7 @@ func TestFlashbackByCommand(t *testing.T) {
 // Unprepared: the primary has to confirm commits that no replica acknowledges.
 func TestFlashbackMismatchNeedsARebuild(t *testing.T) {
 	t.Parallel()
-	withFlashback(t, asynchronousFlashback, func(t *testing.T, h healable) {
+	withFlashback(t, false, func(t *testing.T, h healable) {
 		s1 := h.Primary()
 		h.crash(t)
 		require.NoError(t, s1.Restart(t.Context()))
