@@ -61,7 +61,9 @@ var timeReads = []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc",
 // they took from it before anybody sees it.
 var sortedAfter = []string{
 	"locks.Agreement.text",
-	"monitor/internal/reconcile.Stops.With", // it only fills another map
+	"monitor/internal/reconcile.Histories.Deleted", // it only tests that all are empty
+	"monitor/internal/reconcile.Intent.Deleting",   // it only fills another map
+	"monitor/internal/reconcile.Stops.With",        // it only fills another map
 	"topology.FeedDomains",
 	"topology/mariadb.CompleteAfter",
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
-	"github.com/lockstep-ha/lockstep/monitor/internal/heal"
 	"github.com/lockstep-ha/lockstep/monitor/internal/membership"
 	"github.com/lockstep-ha/lockstep/monitor/internal/planinput"
 	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
@@ -61,7 +60,6 @@ func (m *Monitor) assemble() {
 		Lag:      func() map[string]time.Duration { return lags(m.view.Load()) },
 		LagBound: func(server string) (time.Duration, bool) { return lagBound(m.view.Load(), server) },
 	}
-	p.planner.Binlogs = heal.Binlogs(p.planner)
 	p.members = membership.New(e, m.listReader(), m.instance, m.resizable, m.list)
 	p.leader = act.New(p.planner, p.publisher)
 

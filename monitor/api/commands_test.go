@@ -51,19 +51,23 @@ func (c *moving) Wake() {
 // obedient is a fleet of one writable server that carries out everything. While
 // silent is set it answers no statement and is not looked at again.
 type obedient struct {
-	clock  *moving
-	silent atomic.Bool
-	seen   atomic.Int64
+	clock    *moving
+	readOnly atomic.Bool
+	silent   atomic.Bool
+	seen     atomic.Int64
 }
 
 func (f *obedient) Observe(context.Context) ([]topology.Server, []locks.Row) {
 	if !f.silent.Load() {
 		f.seen.Store(int64(f.clock.Now()))
 	}
-	at := time.Duration(f.seen.Load())
+	at, readOnly := time.Duration(f.seen.Load()), topology.No
+	if f.readOnly.Load() {
+		readOnly = topology.Yes
+	}
 	return []topology.Server{{
 		Settings: topology.Settings{Name: "s1", Address: "10.0.0.1:3306", Votes: 1}, Flavor: topology.MariaDB, LogBin: topology.Yes,
-		Evidence: topology.Answered, EverSeen: true, ReadOnly: topology.No, ReplicationKnown: true, SentAt: at, DoneAt: at, SeenAt: at,
+		Evidence: topology.Answered, EverSeen: true, ReadOnly: readOnly, ReplicationKnown: true, SentAt: at, DoneAt: at, SeenAt: at,
 	}}, f.Rows()
 }
 
@@ -77,6 +81,8 @@ func (f *obedient) Do(_ context.Context, actions []backend.Action) []backend.Out
 		out[i] = backend.Outcome{Action: a, Result: backend.Done}
 		if f.silent.Load() {
 			out[i].Result, out[i].Err = backend.ResultUnknown, context.DeadlineExceeded
+		} else if strings.Contains(a.SQL, "GLOBAL read_only=") {
+			f.readOnly.Store(strings.Contains(a.SQL, "GLOBAL read_only=1"))
 		}
 	}
 	return out

@@ -116,7 +116,9 @@ func TestServerLeftOutOfAResetNeedsARebuild(t *testing.T) {
 	require.NotContains(t, faults, "call flashback")
 	c.command(c.leader(), monitor.Command{Action: monitor.ActFlashback, Server: "s1", Force: true})
 	c.pass(5 * time.Second)
-	require.Contains(t, c.told[len(c.told)-1].refusal, "under the same GTIDs")
+	answer := c.told[len(c.told)-1]
+	<-answer.done
+	require.Contains(t, answer.refusal, "under the same GTIDs")
 	require.Nil(t, c.w.failed)
 }
 

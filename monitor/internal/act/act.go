@@ -56,6 +56,7 @@ type term struct {
 func New(p *planinput.Planner, publisher *advertise.Publisher) *Leader {
 	l := &Leader{env: p.Env, store: p.Store, runner: p.Runner, failover: p.Failover, planner: p, publisher: publisher}
 	l.runner.OnPromote, l.runner.OnEnd, l.runner.BeginTask = l.promoted, l.ended, healingTasks(p)
+	p.Binlogs = binlogReader(p)
 	return l
 }
 

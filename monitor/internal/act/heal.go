@@ -22,6 +22,8 @@ func newHealer(p *planinput.Planner) healer { return heal.New(p) }
 
 func healingTasks(p *planinput.Planner) runner.BeginTask { return heal.Tasks(p) }
 
+func binlogReader(p *planinput.Planner) executor.BinlogReader { return heal.Binlogs(p) }
+
 // heal passes on to the healer what the repairs could not fix.
 func (l *Leader) heal(ctx context.Context, x *executor.Executor) {
 	before := l.runner.Rebuilding()

@@ -27,4 +27,6 @@ func newHealer(*planinput.Planner) healer { return nil }
 
 func healingTasks(*planinput.Planner) runner.BeginTask { return nil }
 
+func binlogReader(*planinput.Planner) executor.BinlogReader { return nil }
+
 func (*Leader) heal(context.Context, *executor.Executor) {}
