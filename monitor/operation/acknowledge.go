@@ -218,6 +218,20 @@ func (pl planner) joining(i int) acks.Wish {
 	return rule.Choose(c.Servers, c.Primary, need, append(candidates, own))
 }
 
+// afterRepointing forgets the semi-sync status of the servers that the lanes have repointed. It is read in the background,
+// possibly while their IO threads were stopped, and the new connections go by the variable.
+func (c Cluster) afterRepointing(lanes []*lane) Cluster {
+	c.Servers = slices.Clone(c.Servers)
+	for _, l := range lanes {
+		for _, step := range l.steps {
+			if st, ok := step.action.(statement); ok && st.repoints && c.Index(step.Server) >= 0 {
+				c.Servers[c.Index(step.Server)].SemiSync.ReplicaStatus = topology.Unknown
+			}
+		}
+	}
+	return c
+}
+
 // commitsHang says that too few replicas acknowledge the commits of a server, "" if there are enough.
 func (c Cluster) commitsHang(server string) string {
 	i := c.Index(server)

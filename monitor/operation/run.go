@@ -117,7 +117,7 @@ func (r *Run) Advance(ctx context.Context, c Cluster, s Servers) time.Duration {
 	if again == 0 && !r.Ended() {
 		detail := ""
 		if r.promoted {
-			detail = c.commitsHang(r.Plan.To)
+			detail = c.afterRepointing(r.followUps).commitsHang(r.Plan.To)
 		}
 		r.Record.CommitsHang = detail != ""
 		r.end(s, Done, detail)
