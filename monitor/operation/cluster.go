@@ -24,6 +24,8 @@ type Cluster struct {
 	Graph   topology.Graph
 	// Primary is the index of the chosen primary, up or down; negative for none.
 	Primary int
+	// RecordedPrimary is the primary according to the state table; "" if none is recorded.
+	RecordedPrimary string
 	// Blank are the servers that were the primary while no server had a transaction, and had none when they
 	// were last seen.
 	Blank []string

@@ -232,6 +232,7 @@ func (f *failoverPlanner) adopt(i int) (Plan, error) {
 			f.k.object(reason)
 		}
 	}
+	f.k.object(f.pl.facts().MaySupersede(i, f.c.RecordedPrimary)...)
 	plan := Plan{Kind: Failover, From: f.from.Name, To: to.Name,
 		Reason: to.Name + " was promoted already: it is writable, has no replication source, and no other server has a transaction that it lacks"}
 	if f.semiSync.PrimaryOn && !f.from.Up() {

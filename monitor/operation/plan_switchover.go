@@ -40,6 +40,7 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	if i < 0 {
 		return Plan{}, k.err()
 	}
+	k.object(c.facts().MaySupersede(i, c.RecordedPrimary)...)
 	acknowledgers := w.planAcknowledgers(i)
 	w.to, w.link, w.b.enlist = c.Servers[i], c.linkFrom(i, c.Primary), acknowledgers.enlist
 	w.checkCommits(i, acknowledgers.shortage)

@@ -64,6 +64,15 @@ func TestReplicaOfAFormerPrimaryDoesNotSupersedeTheSuccessor(t *testing.T) {
 	})
 }
 
+func TestReadinessForeseesThatTheSuccessorIsNotSuperseded(t *testing.T) {
+	t.Parallel()
+	forTwoPrimaries(t, func(t *testing.T, c *cluster, _ *write) {
+		verdict := c.leader().View().Readiness
+		require.False(t, verdict.Ready)
+		require.Contains(t, fmt.Sprint(verdict.Blockers), "s2, which was the primary last, has transactions that s3 lacks")
+	})
+}
+
 // The procedures are those of docs/runbooks/errant.md.
 func TestOperatorKeepsTheSuccessor(t *testing.T) {
 	t.Parallel()

@@ -63,7 +63,7 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 	case r.Kind == operation.Flashback:
 		plan, err = l.term.healer.PlanFlashback(ctx, x, r)
 	default:
-		plan, err = l.planFor(ctx, x, c, r)
+		plan, err = l.planner.Plan(ctx, x, c, r)
 	}
 	if err != nil {
 		return plan, "", err

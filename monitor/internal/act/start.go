@@ -18,7 +18,7 @@ func joins(kind operation.Kind) bool {
 }
 
 func (l *Leader) plan(ctx context.Context, x *executor.Executor, r operation.Request) (operation.Plan, error) {
-	return l.planFor(ctx, x, l.planner.Prepare(ctx, x, r), r)
+	return l.planner.Plan(ctx, x, l.planner.Prepare(ctx, x, r), r)
 }
 
 func (l *Leader) start(ctx context.Context, x *executor.Executor, plan operation.Plan, r operation.Request) *operation.Run {

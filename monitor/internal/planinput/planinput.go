@@ -50,7 +50,7 @@ func (p *Planner) Cluster(s *snapshot.Snapshot) operation.Cluster {
 	c := operation.Cluster{
 		Now: s.Now, Servers: p.Store.Suspects.Amend(s.Servers), Graph: s.Graph, Primary: s.Index(s.Primary.Current), NoLocks: s.Lockless(),
 		ReadOnlyWait: s.Timing.FenceWait(), SemiSync: p.Store.State().SemiSync.Settings, TLS: p.Store.Primary.ReplicationTLS(),
-		Paused: p.Store.State().Paused,
+		Paused: p.Store.State().Paused, RecordedPrimary: p.Store.State().Primary,
 	}
 	if !c.NoLocks {
 		c.Lease = s.Timing.Lease
