@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -127,6 +128,7 @@ func (c *cluster) flashbackAt(step string) func() bool {
 // The monitor dies every 20 ms into the flashback. The next one is on another host, or on the same.
 func TestFlashbackSurvivesItsMonitor(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	for after, over := time.Duration(0), false; !over; after += 20 * time.Millisecond {
 		for _, sameHost := range []bool{false, true} {
 			t.Run(fmt.Sprint(after, " same host: ", sameHost), func(t *testing.T) {

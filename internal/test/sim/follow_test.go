@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -34,6 +35,7 @@ func followedCluster(t *testing.T, seed uint64, delay time.Duration) *cluster {
 
 func TestSecondariesFollowAPromotionAtOnce(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	freeze := func(c *cluster) { c.check.published.freeze(c.w.now + time.Hour) }
 	for name, tc := range map[string]struct {
 		delay time.Duration

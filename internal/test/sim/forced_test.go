@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -82,6 +83,7 @@ func TestForcedFailoverOverAReplica(t *testing.T) {
 // what it has, is not taken for it.
 func TestOverruledServerCountsAgain(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	for seed := range uint64(steadyRuns) {
 		c := calm(seed+1, func(o *Options) {
 			o.Servers, o.Chain, o.State, o.ReadOnly, o.Block, o.SemiSync, o.Apart, o.Cuts = 3, false, true, true, 0, false, false, false

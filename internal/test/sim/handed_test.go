@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // TestWhoHadTheMajoritySendsUntilItNotices: the primary is cut off from all but the primary
@@ -14,6 +16,7 @@ import (
 // from it then, so that it cannot release its locks.
 func TestWhoHadTheMajoritySendsUntilItNotices(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	for _, x := range []struct{ interval, timeout, floor time.Duration }{
 		{2 * time.Second, 3 * time.Second, 5 * time.Second}, {time.Second, time.Second / 4, 5 * time.Second}, {10 * time.Second, time.Second, 30 * time.Second}, {time.Second, time.Second, time.Second},
 	} {

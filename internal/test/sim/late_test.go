@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // TestLateByteIsCounted has the primary stand still, for less than its followers notice,
@@ -13,6 +15,7 @@ import (
 // other run the followers stand still too, as on one host with it.
 func TestLateByteIsCounted(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	for _, x := range []struct{ interval, timeout time.Duration }{
 		{2 * time.Second, 3 * time.Second}, {5 * time.Second, 10 * time.Second}, {time.Second, time.Second}, {200 * time.Millisecond, 400 * time.Millisecond}, {10 * time.Second, time.Second},
 	} {
@@ -66,6 +69,7 @@ func split(c *cluster, leader *instance, primary *server) {
 // it says that its sessions were silent for less than they were.
 func TestPausedMachineIsNotTakenForASignOfLife(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	for _, x := range []struct{ interval, timeout time.Duration }{
 		{2 * time.Second, 3 * time.Second}, {5 * time.Second, 10 * time.Second}, {time.Second, time.Second}, {10 * time.Second, time.Second},
 	} {

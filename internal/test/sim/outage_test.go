@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -36,6 +37,7 @@ func dying(seed uint64) Script {
 // trips.
 func TestOutageOfADeadPrimary(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	var overheads []time.Duration
 	for seed := range uint64(outageRuns) {
 		s := dying(seed + 1)

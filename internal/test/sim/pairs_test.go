@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 var everyPair = flag.Bool("pairs", false, "run every pair of faults at every distance, not one in two hundred")
@@ -58,6 +60,7 @@ func distances() []time.Duration {
 // of a grid, and holds the invariants against each.
 func TestPairsOfFaults(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	var scripts []Script
 	for i, a := range alphabet {
 		for j, b := range alphabet {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -368,6 +369,7 @@ func TestFirstOfferNeedsNewAnswers(t *testing.T) {
 // away again when the former primary goes on with what clients had sent.
 func TestReplicaThatComesBackAcknowledgesNothing(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	for seed := range uint64(steadyRuns) {
 		c := calm(seed+1, func(o *Options) { o.Servers = 7 })
 		c.w.run(settledIn(c.opt))
@@ -430,6 +432,7 @@ func TestRelayThatLostWhatItPassedOn(t *testing.T) {
 // that. What it had for longer than max_loss would be lost with it.
 func TestStaleReplicaIsNotPromoted(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	for seed := range uint64(steadyRuns) {
 		broken := []time.Duration{operation.DefaultMaxLoss / 4, 2 * operation.DefaultMaxLoss}[seed%2]
 		c := calm(seed+1, func(o *Options) { o.SemiSync, o.WriteEvery, o.Chain = false, time.Second, false })
@@ -481,6 +484,7 @@ func TestWhoDoesNotReachThePrimaryStepsAside(t *testing.T) {
 // no monitor knows.
 func TestReplicaOfAnotherClusterIsNotOpened(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	for seed := range uint64(steadyRuns) {
 		c := calm(seed+1, func(o *Options) { o.Chain = false })
 		c.w.run(settledIn(c.opt))

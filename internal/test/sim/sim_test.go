@@ -64,7 +64,7 @@ func TestInvariants(t *testing.T) {
 // TestFirstSeeds is the part of TestInvariants that the core suite runs.
 func TestFirstSeeds(t *testing.T) {
 	t.Parallel()
-	sweep(t, defaultSeeds/4)
+	sweep(t, defaultSeeds/16)
 }
 
 func sweep(t *testing.T, seeds int) {
@@ -213,6 +213,7 @@ func (s *Stats) add(o Stats) {
 
 func TestSameSeedSameTrace(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	for seed := range uint64(8) {
 		s := Expand(seed + 1000)
 		first := Run(s, false)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -82,6 +83,7 @@ func (c *cluster) harmless(r *rand.Rand, leader *instance) (what string, lasts t
 // nothing replaces it.
 func TestNobodyLosesSightWhileOthersComeAndGo(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	for seed := range uint64(steadyRuns) {
 		r := generator(seed, "steady")
 		c := calm(seed+1, func(o *Options) {
@@ -220,6 +222,7 @@ func TestFullPrimaryIsKept(t *testing.T) {
 // not said to have joined it.
 func TestRejoinIsDoneWhenItIsSeen(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	for seed := range uint64(steadyRuns) {
 		c := calm(seed+1, func(o *Options) { o.Apart, o.Chain, o.ReadOnly = false, false, true })
 		c.w.run(settledIn(c.opt))
