@@ -59,6 +59,41 @@ func TestRebuildOnAwkwardHosts(t *testing.T) {
 	require.Equal(t, "-R --reference="+dataOf(s3)+"\n", string(labelled))
 }
 
+// TestRebuildFromDonorWithPreparedTransaction copies a replica on which a parallel applier has prepared a transaction,
+// and waits for an earlier one to commit. The target starts, and applies both transactions once.
+func TestRebuildFromDonorWithPreparedTransaction(t *testing.T) {
+	t.Parallel()
+	c := rebuilt(t, 3)
+	x := newSite(t, c)
+	m := leader(t, configOf(c, x.rebuilding))
+	s1, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
+	s1.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY, v INT)", "INSERT INTO app.t VALUES (1, 0)")
+	require.NoError(t, c.WaitSync(t.Context()))
+
+	hold := x.held(t, "copy")
+	reply := accepted(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3", From: "s2"})
+	there(t, hold)
+	blocker, err := s2.Root().BeginTx(t.Context(), nil)
+	require.NoError(t, err)
+	var v int
+	require.NoError(t, blocker.QueryRowContext(t.Context(), "SELECT v FROM app.t WHERE id = 1 LOCK IN SHARE MODE").Scan(&v))
+	s1.MustExec(t, "UPDATE app.t SET v = v + 1 WHERE id = 1", "INSERT INTO app.t VALUES (2, 10)")
+	until(t, m, time.Minute, "an applier of s2 waits for its turn", func(monitor.View) bool {
+		return s2.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for prior transaction to commit'") != "0"
+	})
+	require.NoError(t, os.Remove(hold))
+	until(t, m, time.Minute, "the data is copied", func(monitor.View) bool {
+		_, err := os.Stat(dataOf(s3) + ".lockstep/prepare.log")
+		return err == nil
+	})
+	require.NoError(t, blocker.Rollback())
+
+	require.Equal(t, operation.Done, ended(t, m, reply.ID, 60*time.Second).Outcome, "%+v", m.Operations())
+	oneTopology(t, m, c, "s1")
+	require.NoError(t, c.WaitSync(t.Context()))
+	require.Equal(t, "1,10", s3.MustQuery(t, "SELECT GROUP_CONCAT(v ORDER BY id) FROM app.t"))
+}
+
 // TestRebuildDiskOfDataDirectory has the data directory on a disk of its own, which is
 // too small, or fails while the copy is moved there: the rebuild fails.
 func TestRebuildDiskOfDataDirectory(t *testing.T) {

@@ -97,7 +97,7 @@ func newSite(t *testing.T, c *testdb.Cluster) *site {
 	var conf strings.Builder
 	fmt.Fprintf(&conf, "exec 8>'%s'; flock -s 8\n", x.scriptLock())
 	if dir := filepath.Dir(backupProgram(t)); dir != "." {
-		fmt.Fprintf(&conf, "PATH=%s:$PATH\n", dir)
+		fmt.Fprintf(&conf, "PATH=%[1]s:%[1]s/../sbin:$PATH\n", dir)
 	}
 	fmt.Fprintf(&conf, "remote() { sh -c \"$2\"; }\nowner=$(id -un):$(id -gn)\n")
 	fmt.Fprintf(&conf, "ask() { printf ': >%%s; while [ -e %%s ]; do sleep 0.02; done' \"%[1]s/$1\" \"%[1]s/$1\"; }\n", x.dir)

@@ -218,6 +218,22 @@ echo phase=prepare
 on_target "$still_mine$open_files"'
 mariadb-backup --prepare --target-dir="$staging" >"$work/prepare.log" 2>&1 || { tail -n 5 "$work/prepare.log" >&2; fail "mariadb-backup --prepare failed"; }
 ' </dev/null
+# The copy of a replica with parallel appliers can have prepared transactions that waited for their turn to commit. No
+# server starts with them. They come after the copy's GTID position, so they are rolled back and replicated again.
+# The rollback leaves the XA transactions of clients prepared. Any other copy is only read.
+on_target "$still_mine$open_files"'
+PATH=$PATH:/usr/sbin:/usr/libexec
+case $(mariadbd --version 2>/dev/null) in *" '"$series"'."*) ;; *) exit 0 ;; esac
+open_copy() {
+	mariadbd --defaults-file="$staging/backup-my.cnf" --datadir="$staging" --aria-log-dir-path="$work" --user="$(id -un)" \
+		--bootstrap "$1" >"$work/recover.log" 2>&1
+}
+open_copy --innodb-read-only || true
+grep -q "ERROR.* prepared transactions!" "$work/recover.log" || exit 0
+# Without a plugin for encryption or compression, the rollback could skip a table.
+if grep -i "ERROR.*plugin" "$work/recover.log" >&2; then fail "the prepared transactions in the copy cannot be rolled back: copy the primary instead"; fi
+open_copy --tc-heuristic-recover=ROLLBACK || { tail -n 5 "$work/recover.log" >&2; fail "the rollback of the prepared transactions in the copy failed: copy the primary instead"; }
+' </dev/null
 gtid=$(on_target 'for info in mariadb_backup_binlog_info xtrabackup_binlog_info; do
 	[ ! -e "$staging/$info" ] || { printf "gtid=%s\n" "$(cut -f 3 "$staging/$info" | tr -d "\n ")"; exit; }
 done' </dev/null)
