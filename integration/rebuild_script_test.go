@@ -59,18 +59,30 @@ func TestRebuildOnAwkwardHosts(t *testing.T) {
 	require.Equal(t, "-R --reference="+dataOf(s3)+"\n", string(labelled))
 }
 
-// TestRebuildFromDonorWithPreparedTransaction copies a replica on which a parallel applier has prepared a transaction,
-// and waits for an earlier one to commit. The target starts, and applies both transactions once.
-func TestRebuildFromDonorWithPreparedTransaction(t *testing.T) {
+// TestRebuildFromBusyReplica copies a replica on which a parallel applier has prepared a transaction, and waits for an
+// earlier one to commit. The backup's position is behind its data, too. The target starts, and has each transaction once.
+func TestRebuildFromBusyReplica(t *testing.T) {
 	t.Parallel()
 	c := rebuilt(t, 3)
 	x := newSite(t, c)
 	m := leader(t, configOf(c, x.rebuilding))
 	s1, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
-	s1.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY, v INT)", "INSERT INTO app.t VALUES (1, 0)")
+	s1.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY, v INT)", "INSERT INTO app.t VALUES (1, 0)", "CREATE TABLE app.keyless (v INT)")
+	stale, err := s1.GTID(t.Context())
+	require.NoError(t, err)
+	s1.MustExec(t, "INSERT INTO app.keyless VALUES (1)")
 	require.NoError(t, c.WaitSync(t.Context()))
 
 	hold := x.held(t, "copy")
+	holding, err := os.ReadFile(filepath.Join(x.dir, "more.conf"))
+	require.NoError(t, err)
+	// A real backup records a stale position only now and then.
+	x.more(t, fmt.Sprintf(`%seval "held_$(declare -f remote)"
+remote() {
+	case $2 in *--prepare*) sed -i 's/[0-9-]*$/%s/' '%s'.lockstep/data/*_binlog_info ;; esac
+	held_remote "$@"
+}
+`, holding, stale, dataOf(s3)))
 	reply := accepted(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3", From: "s2"})
 	there(t, hold)
 	blocker, err := s2.Root().BeginTx(t.Context(), nil)
@@ -92,6 +104,7 @@ func TestRebuildFromDonorWithPreparedTransaction(t *testing.T) {
 	oneTopology(t, m, c, "s1")
 	require.NoError(t, c.WaitSync(t.Context()))
 	require.Equal(t, "1,10", s3.MustQuery(t, "SELECT GROUP_CONCAT(v ORDER BY id) FROM app.t"))
+	require.Equal(t, "1", s3.MustQuery(t, "SELECT COUNT(*) FROM app.keyless"))
 }
 
 // TestRebuildDiskOfDataDirectory has the data directory on a disk of its own, which is

@@ -218,27 +218,43 @@ echo phase=prepare
 on_target "$still_mine$open_files"'
 mariadb-backup --prepare --target-dir="$staging" >"$work/prepare.log" 2>&1 || { tail -n 5 "$work/prepare.log" >&2; fail "mariadb-backup --prepare failed"; }
 ' </dev/null
-# The copy of a replica with parallel appliers can have prepared transactions that waited for their turn to commit. No
-# server starts with them. They come after the copy's GTID position, so they are rolled back and replicated again.
-# The rollback leaves the XA transactions of clients prepared. Any other copy is only read.
-on_target "$still_mine$open_files"'
+# Two things can be wrong with the copy of a busy replica, and the target's mariadbd corrects both:
+#  - Parallel appliers have prepared transactions that wait for their turn to commit. No server starts with those, so
+#    they are rolled back, and replicated again later. The XA transactions of clients stay prepared.
+#  - The GTID position that mariadb-backup records can lack the last commits. The table gtid_slave_pos has them.
+applied=$(on_target "$still_mine$open_files"'
 PATH=$PATH:/usr/sbin:/usr/libexec
-case $(mariadbd --version 2>/dev/null) in *" '"$series"'."*) ;; *) exit 0 ;; esac
+unchecked() { echo "the copy is used unchecked: $*" >&2; exit 0; }
+case $(mariadbd --version 2>/dev/null) in *" '"$series"'."*) ;; *) unchecked "there is no mariadbd '"$series"' on $(hostname)" ;; esac
 open_copy() {
 	mariadbd --defaults-file="$staging/backup-my.cnf" --datadir="$staging" --aria-log-dir-path="$work" --user="$(id -un)" \
-		--bootstrap "$1" >"$work/recover.log" 2>&1
+		--bootstrap "$@" >"$work/recover.log" 2>&1
 }
+rm -f "$work"/aria_log* "$staging/lockstep-applied"
+# Read-only first: without a plugin for encryption or compression, a rollback could skip a table.
 open_copy --innodb-read-only || true
-grep -q "ERROR.* prepared transactions!" "$work/recover.log" || exit 0
-# Without a plugin for encryption or compression, the rollback could skip a table.
-if grep -i "ERROR.*plugin" "$work/recover.log" >&2; then fail "the prepared transactions in the copy cannot be rolled back: copy the primary instead"; fi
-open_copy --tc-heuristic-recover=ROLLBACK || { tail -n 5 "$work/recover.log" >&2; fail "the rollback of the prepared transactions in the copy failed: copy the primary instead"; }
-' </dev/null
+if problem=$(grep "\[ERROR\]" "$work/recover.log" | grep -v -m 1 -e " prepared transactions!" -e "Aborting$"); then
+	if grep -q " prepared transactions!" "$work/recover.log"; then fail "the copy needs a rollback, which is not possible ($problem): copy the primary instead"; fi
+	unchecked "$problem"
+fi
+# Some versions exit with an error after a rollback. The next start shows whether it worked.
+if grep -q " prepared transactions!" "$work/recover.log"; then open_copy --tc-heuristic-recover=ROLLBACK || true; fi
+# Only an InnoDB table changes together with the data.
+if [ ! -e "$staging/mysql/gtid_slave_pos.MYD" ] && [ ! -e "$staging/mysql/gtid_slave_pos.MAD" ]; then
+	echo "SELECT domain_id, server_id, seq_no FROM mysql.gtid_slave_pos p
+	WHERE sub_id = (SELECT MAX(sub_id) FROM mysql.gtid_slave_pos WHERE domain_id = p.domain_id) INTO OUTFILE \"./lockstep-applied\";"
+fi | open_copy || { tail -n 5 "$work/recover.log" >&2; fail "mariadbd cannot recover the copy"; }
+[ ! -e "$staging/lockstep-applied" ] || tr "\t" - <"$staging/lockstep-applied"
+rm -f "$staging/lockstep-applied"
+' </dev/null)
 gtid=$(on_target 'for info in mariadb_backup_binlog_info xtrabackup_binlog_info; do
 	[ ! -e "$staging/$info" ] || { printf "gtid=%s\n" "$(cut -f 3 "$staging/$info" | tr -d "\n ")"; exit; }
 done' </dev/null)
 [ -n "$gtid" ] || fail "the copy has no GTID position: check that $LOCKSTEP_DONOR has a binary log"
-echo "$gtid"
+# The later GTID of each domain counts. Lengths and strings are compared, because awk would round the numbers.
+printf '%s\n' "${gtid#gtid=}" "$applied" | tr , '\n' | awk -F - '
+	NF == 3 && (length($3) > length(seq[$1]) || length($3) == length(seq[$1]) && $3 "" > seq[$1]) { seq[$1] = $3 ""; last[$1] = $0 }
+	END { for (domain in last) position = position "," last[domain]; print "gtid=" substr(position, 2) }'
 
 if [ "$in_place" != yes ]; then
 	may_replace
