@@ -19,12 +19,15 @@ func TestMySQLFeeds(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []operation.Kind{operation.Failover, operation.Switchover} {
 		for _, fed := range [][]int{{1}, {1, 2}} {
-			t.Run(fmt.Sprint(kind, " ", len(fed)), func(t *testing.T) { mysqlFeeds(t, kind, fed) })
+			t.Run(fmt.Sprint(kind, " ", len(fed)), func(t *testing.T) { mysqlFeeds(t, kind, fed, 0) })
 		}
 	}
+	// The promotion would never end if the feed committed a transaction during it.
+	t.Run("feed stops slowly", func(t *testing.T) { mysqlFeeds(t, operation.Failover, []int{1}, 2*time.Second) })
 }
 
-func mysqlFeeds(t *testing.T, kind operation.Kind, fed []int) {
+// mysqlFeeds lets row locks hold up the feed's applier on s2 for the first part of the move, as long as blocked says.
+func mysqlFeeds(t *testing.T, kind operation.Kind, fed []int, blocked time.Duration) {
 	t.Helper()
 	c := mysqlCluster(t, 3)
 	outside := testdb.New(t, testdb.Options{Name: "outside", Version: testdb.MySQL, ServerID: 900, ExtraArgs: testdb.SemiSyncArgs(testdb.MySQL)})
@@ -55,6 +58,13 @@ func mysqlFeeds(t *testing.T, kind operation.Kind, fed []int) {
 		}
 	}()
 	time.Sleep(time.Second)
+	if blocked > 0 {
+		blocker, err := c.Servers[1].Root().BeginTx(t.Context(), nil)
+		require.NoError(t, err)
+		_, err = blocker.ExecContext(t.Context(), "SELECT COUNT(id) FROM fed.t WHERE id > 0 FOR SHARE")
+		require.NoError(t, err)
+		time.AfterFunc(blocked, func() { _ = blocker.Rollback() })
+	}
 	if kind == operation.Failover {
 		require.NoError(t, c.Primary().Kill())
 	} else {

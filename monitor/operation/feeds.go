@@ -159,7 +159,7 @@ func (b builder) heldFeeds(to topology.Server, link *topology.Replication) []str
 	return out
 }
 
-// holdFeeds is the step that stops them. It comes before the other connection is stopped: a feed that breaks by that in the
+// holdFeeds are the steps that stop them. They come before the other connection is stopped: a feed that breaks by that in the
 // middle of a transaction takes a minute to stop.
 func (b builder) holdFeeds(to topology.Server, link *topology.Replication) []Step {
 	held, d := b.heldFeeds(to, link), dialect.Of(to)
@@ -173,9 +173,17 @@ func (b builder) holdFeeds(to topology.Server, link *topology.Replication) []Ste
 		}
 	}
 	after := "none of their commits waits for an acknowledgement while " + to.Name + " is promoted"
-	return []Step{newStep("pause external channels", to.Name, asyncLimit, after, statement{
+	pause := newStep("pause external channels", to.Name, asyncLimit, after, statement{
 		sql: append(each(broken, d.StartReceiving), each(held, d.StopApplying)...), undo: each(held, d.StartApplying), async: true,
-	}).asOptional()}
+	})
+	// The answer to an asynchronous statement is awaited only briefly.
+	paused := func(c Cluster, _ time.Duration) (bool, string) {
+		s, _ := c.server(to.Name)
+		applies := slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return slices.Contains(held, r.Name) && r.SQL == "Yes" })
+		return !applies, to.Name + " still applies transactions from an external channel"
+	}
+	wait := waitStep("wait for external channels to pause", to.Name, "their SQL threads have stopped", asyncLimit, after, paused)
+	return []Step{pause.asOptional(), wait.asOptional()}
 }
 
 // each is a statement for each of some connections.
