@@ -26,12 +26,13 @@ func TestMySQLFeeds(t *testing.T) {
 	t.Run("feed stops slowly", func(t *testing.T) { mysqlFeeds(t, operation.Failover, []int{1}, 2*time.Second) })
 }
 
-// mysqlFeeds lets row locks hold up the feed's applier on s2 for the first part of the move, as long as blocked says.
+// mysqlFeeds lets a row lock hold up the feed's applier on s2 for the first part of the move, as long as blocked says.
 func mysqlFeeds(t *testing.T, kind operation.Kind, fed []int, blocked time.Duration) {
 	t.Helper()
 	c := mysqlCluster(t, 3)
 	outside := testdb.New(t, testdb.Options{Name: "outside", Version: testdb.MySQL, ServerID: 900, ExtraArgs: testdb.SemiSyncArgs(testdb.MySQL)})
-	outside.MustExec(t, "CREATE DATABASE fed", "CREATE TABLE fed.t (id INT PRIMARY KEY)")
+	outside.MustExec(t, "CREATE DATABASE fed", "CREATE TABLE fed.t (id INT PRIMARY KEY)",
+		"CREATE TABLE fed.locked (id INT PRIMARY KEY)", "INSERT INTO fed.locked VALUES (1)")
 	for _, i := range fed {
 		c.Servers[i].MustExec(t, fmt.Sprintf("CHANGE REPLICATION SOURCE TO SOURCE_HOST='%s', SOURCE_PORT=%d, SOURCE_USER='%s', SOURCE_PASSWORD='%s', SOURCE_AUTO_POSITION=1, GET_SOURCE_PUBLIC_KEY=1, SOURCE_CONNECT_RETRY=1 FOR CHANNEL 'feed'",
 			outside.Host(), outside.Port(), testdb.ReplUser, testdb.ReplPassword), "START REPLICA FOR CHANNEL 'feed'")
@@ -61,8 +62,9 @@ func mysqlFeeds(t *testing.T, kind operation.Kind, fed []int, blocked time.Durat
 	if blocked > 0 {
 		blocker, err := c.Servers[1].Root().BeginTx(t.Context(), nil)
 		require.NoError(t, err)
-		_, err = blocker.ExecContext(t.Context(), "SELECT COUNT(id) FROM fed.t WHERE id > 0 FOR SHARE")
+		_, err = blocker.ExecContext(t.Context(), "SELECT id FROM fed.locked WHERE id = 1 FOR SHARE")
 		require.NoError(t, err)
+		outside.MustExec(t, "DELETE FROM fed.locked")
 		time.AfterFunc(blocked, func() { _ = blocker.Rollback() })
 	}
 	if kind == operation.Failover {
