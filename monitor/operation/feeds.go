@@ -113,6 +113,7 @@ func (b builder) levelFeeds(to topology.Server) []Step {
 	domains := topology.FeedDomains(b.c.Servers, b.c.Graph, b.c.Primary)
 	var out []Step
 	var names []string
+	paused := map[string][]string{} // channels by server
 	for _, i := range b.c.Graph.Replicas(b.c.Primary, false) {
 		s := b.c.Servers[i]
 		if !s.Up() || s.SameAs != "" || s.Maintenance || s.Rebuilding != "" {
@@ -123,6 +124,7 @@ func (b builder) levelFeeds(to topology.Server) []Step {
 			st := newStep("pause shared external channel", s.Name, asyncLimit, after,
 				statement{sql: []string{d.StopApplying(name)}, undo: []string{d.StartApplying(name)}, async: true}).asOptional()
 			out, names = append(out, st), append(names, s.Name)
+			paused[s.Name] = append(paused[s.Name], name)
 		}
 	}
 	if len(out) == 0 || (len(domains) == 0 && to.Flavor == topology.MariaDB) {
@@ -134,6 +136,9 @@ func (b builder) levelFeeds(to topology.Server) []Step {
 			s, _ := c.server(name)
 			if s.Up() && s.SentAt < since {
 				return false, name + " has not answered since"
+			}
+			if ok, why := feedsPaused(s, paused[name]); s.Up() && !ok {
+				return false, why
 			}
 			if left := c.missingExternal(now, s, domains); s.Up() && !left.IsEmpty() {
 				return false, name + " has " + left.String() + ", and can follow only when " + to.Name + " has it too"
@@ -176,14 +181,20 @@ func (b builder) holdFeeds(to topology.Server, link *topology.Replication, limit
 	pause := newStep("pause external channels", to.Name, asyncLimit, after, statement{
 		sql: append(each(broken, d.StartReceiving), each(held, d.StopApplying)...), undo: each(held, d.StartApplying), async: true,
 	})
-	// The answer to an asynchronous statement is awaited only briefly.
 	paused := func(c Cluster, _ time.Duration) (bool, string) {
 		s, _ := c.server(to.Name)
-		applies := slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return slices.Contains(held, r.Name) && r.SQL == "Yes" })
-		return !applies, to.Name + " still applies transactions from an external channel"
+		return feedsPaused(s, held)
 	}
 	wait := waitStep("wait for external channels to pause", to.Name, "their SQL threads have stopped", limit, after, paused)
 	return []Step{pause.asOptional(), wait}
+}
+
+// feedsPaused reports whether the SQL threads of some feeds have stopped. The step that stops them does not wait for that.
+func feedsPaused(s topology.Server, feeds []string) (ok bool, why string) {
+	if slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return slices.Contains(feeds, r.Name) && r.SQL == "Yes" }) {
+		return false, s.Name + " still applies transactions from an external channel"
+	}
+	return true, ""
 }
 
 // each is a statement for each of some connections.

@@ -49,11 +49,20 @@ func TestOneFeedOfTwo(t *testing.T) {
 	require.Equal(t, []string{"s3: STOP SLAVE 'feed' SQL_THREAD"}, named(plan.Steps, "pause shared external channel"))
 	i := slices.IndexFunc(plan.Steps, func(st Step) bool { return st.Name == "catch up on external channels" })
 	require.Positive(t, i)
-	ok, why := conditionOf(t, plan.Steps[i])(c, 0)
+	level := func(s3 topology.Server) (bool, string) {
+		return conditionOf(t, plan.Steps[i])(cluster(server(1, down), fed(2, "7", lost), s3), 0)
+	}
+	paused := func(s *topology.Server) { s.Replication[1].SQL = "No" }
+	ok, why := level(fed(3, "8", lost, paused))
 	require.False(t, ok)
-	require.Contains(t, why, "s3 has 7-900-7, and can follow only when s2 has it too")
-	ok, _ = conditionOf(t, plan.Steps[i])(cluster(server(1, down), fed(2, "7", lost), fed(3, "7", lost)), 0)
+	require.Contains(t, why, "s3 has 7-900-8, and can follow only when s2 has it too")
+	ok, why = level(fed(3, "7", lost))
+	require.False(t, ok, "s3 can still get ahead")
+	require.Contains(t, why, "s3 still applies transactions from an external channel")
+	ok, _ = level(fed(3, "7", lost, paused))
 	require.True(t, ok)
+	ok, _ = level(server(3, down))
+	require.True(t, ok, "a replica that is down is not waited for")
 	follow := named(slices.Concat(plan.Then...), "replicate from s2")
 	require.Len(t, follow, 1)
 	require.Contains(t, follow[0], "STOP SLAVE 'feed';")
