@@ -110,17 +110,19 @@ remote() {
 	require.Equal(t, "1", s3.MustQuery(t, "SELECT COUNT(*) FROM app.keyless"))
 }
 
-// TestRebuildWarnsOfAnUncheckedCopy has no mariadbd of the right version on the target's host.
+// TestRebuildWarnsOfAnUncheckedCopy has no mariadbd of the right version on the target's host. The host's name,
+// which the warning repeats, must not be taken for a position.
 func TestRebuildWarnsOfAnUncheckedCopy(t *testing.T) {
 	t.Parallel()
 	c := rebuilt(t, 3)
 	x := newSite(t, c)
 	m := leader(t, configOf(c, x.rebuilding))
-	x.more(t, "remote() { sh -c 'mariadbd() { echo Ver 5.5.68; }; '\"$2\"; }\n")
+	x.more(t, `remote() { sh -c 'mariadbd() { echo Ver 5.5.68; }; hostname() { printf %s "db\n0-1-999999"; }; '"$2"; }`+"\n")
 	reply := accepted(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3", From: "s2"})
 	rec := ended(t, m, reply.ID, 60*time.Second)
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	require.Contains(t, strings.Join(rec.Warnings, "\n"), "the copy is used unchecked")
+	require.Contains(t, strings.Join(rec.Warnings, "\n"), `db\n0-1-999999`)
 	oneTopology(t, m, c, "s1")
 }
 

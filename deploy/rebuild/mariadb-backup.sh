@@ -79,7 +79,7 @@ staging=$work/data
 [ "$in_place" = yes ] && staging=$datadir/lockstep-copy
 mine="set -eu
 work=$(quoted "$work") staging=$(quoted "$staging") datadir=$(quoted "$datadir") operation=$(quoted "$LOCKSTEP_OPERATION")
-fail() { echo \"on $(quoted "$LOCKSTEP_TARGET"): \$*\" >&2; exit 1; }
+fail() { printf 'on %s: %s\\n' $(quoted "$LOCKSTEP_TARGET") \"\$*\" >&2; exit 1; }
 mkdir -p \"\$work\"
 exec 9>\"\$work/lock\"
 flock -w 5 9 || fail \"another attempt is running\"
@@ -224,7 +224,7 @@ mariadb-backup --prepare --target-dir="$staging" >"$work/prepare.log" 2>&1 || { 
 #  - The GTID position that mariadb-backup records can lack the last commits. The table gtid_slave_pos has them.
 applied=$(on_target "$still_mine$open_files"'
 PATH=$PATH:/usr/sbin:/usr/libexec
-unchecked() { echo "warning=the copy is used unchecked, which is not safe if the donor is a busy replica: $*"; exit 0; }
+unchecked() { printf "warning=the copy is used unchecked, which is not safe if the donor is a busy replica: %s\n" "$*"; exit 0; }
 case $(mariadbd --version 2>/dev/null) in *" '"$series"'."*) ;; *) unchecked "there is no mariadbd '"$series"' on $(hostname)" ;; esac
 open_copy() {
 	mariadbd --defaults-file="$staging/backup-my.cnf" --datadir="$staging" --innodb-undo-directory="$staging" \
