@@ -25,13 +25,18 @@ func TestMySQLFeeds(t *testing.T) {
 	// The promotion would never end if the feed committed a transaction during it.
 	t.Run("feed stops slowly", func(t *testing.T) { mysqlFeeds(t, operation.Failover, []int{1}, 2*time.Second) })
 	t.Run("feed does not stop", func(t *testing.T) { mysqlFeeds(t, operation.Switchover, []int{1}, untilUndone) })
+	t.Run("feed waits for an acknowledgement", func(t *testing.T) {
+		mysqlFeeds(t, operation.Failover, []int{1}, 0,
+			"SET GLOBAL rpl_semi_sync_source_timeout = 3600000", "SET GLOBAL rpl_semi_sync_source_enabled = 1")
+	})
 }
 
 // untilUndone holds up a feed for longer than a switchover waits for it.
 const untilUndone = time.Hour
 
 // mysqlFeeds lets a row lock hold up the feed's applier on s2 for the first part of the move, as long as blocked says.
-func mysqlFeeds(t *testing.T, kind operation.Kind, fed []int, blocked time.Duration) {
+// The statements in beforeMove run on s2.
+func mysqlFeeds(t *testing.T, kind operation.Kind, fed []int, blocked time.Duration, beforeMove ...string) {
 	t.Helper()
 	c := mysqlCluster(t, 3)
 	outside := testdb.New(t, testdb.Options{Name: "outside", Version: testdb.MySQL, ServerID: 900, ExtraArgs: testdb.SemiSyncArgs(testdb.MySQL)})
@@ -85,6 +90,9 @@ func mysqlFeeds(t *testing.T, kind operation.Kind, fed []int, blocked time.Durat
 			require.NoError(t, c.Servers[1].WaitGTID(t.Context(), c.Primary().MustQuery(t, "SELECT @@global.gtid_executed")))
 			return
 		}
+	}
+	for _, statement := range beforeMove {
+		c.Servers[1].MustExec(t, statement)
 	}
 	if kind == operation.Failover {
 		require.NoError(t, c.Primary().Kill())

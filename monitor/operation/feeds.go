@@ -177,16 +177,20 @@ func (b builder) holdFeeds(to topology.Server, link *topology.Replication, limit
 			broken = append(broken, r.Name)
 		}
 	}
+	var release []string
+	if to.SemiSync.PrimaryOn && !b.p.LeaveSemiSync { // a commit that waits for an acknowledgement would block the stop
+		release = []string{d.SemiSyncPrimaryOff()}
+	}
 	after := "none of their commits waits for an acknowledgement while " + to.Name + " is promoted"
 	pause := newStep("pause external channels", to.Name, asyncLimit, after, statement{
-		sql: append(each(broken, d.StartReceiving), each(held, d.StopApplying)...), undo: each(held, d.StartApplying), async: true,
+		sql: slices.Concat(release, each(broken, d.StartReceiving), each(held, d.StopApplying)), undo: each(held, d.StartApplying), async: true,
 	})
 	paused := func(c Cluster, _ time.Duration) (bool, string) {
 		s, _ := c.server(to.Name)
 		return feedsPaused(s, held)
 	}
 	wait := waitStep("wait for external channels to pause", to.Name, "their SQL threads have stopped", limit, after, paused)
-	return []Step{pause.asOptional(), wait}
+	return []Step{pause, wait}
 }
 
 // feedsPaused reports whether the SQL threads of some feeds have stopped. The step that stops them does not wait for that.
