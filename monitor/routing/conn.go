@@ -298,7 +298,7 @@ func (c *conn) judged(err error, query string) (again bool, _ error) {
 	if f != failUnsent {
 		c.r.suspectPrimary(rc.node())
 	}
-	if first && (f == failUnsent || f == failReadOnly && !c.r.readsFile(query) && c.hold.start(c.r)) {
+	if first && (f == failUnsent || f == failReadOnly && !c.r.readsFile(query) && c.hold.start(c.r, c.r.state.Load())) {
 		c.discard()
 		if f == failUnsent {
 			c.attempts++

@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"net"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -130,5 +131,28 @@ func TestStatementOnAFrozenPrimaryEndsWithTheFailover(t *testing.T) {
 		synctest.Wait()
 		require.Len(t, ended, 1)
 		require.ErrorIs(t, <-ended, ErrOutcomeUnknown)
+	})
+}
+
+// TestWriteMeetsTheEndOfAHold has writes that see a hold which ends before they have begun to wait.
+func TestWriteMeetsTheEndOfAHold(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		b := newBed(t, 3)
+		const writers = 8
+		results := make(chan error, writers)
+		for range 2000 {
+			b.hold()
+			for range writers {
+				go func() {
+					_, err := b.Primary().ExecContext(t.Context(), insert)
+					results <- err
+				}()
+			}
+			runtime.Gosched()
+			b.endHold("s1")
+			for range writers {
+				require.NoError(t, <-results)
+			}
+		}
 	})
 }

@@ -44,10 +44,11 @@ type patience struct {
 	began time.Duration
 }
 
-// start begins to wait and reports whether there is time to.
-func (p *patience) start(r *Router) bool {
+// start begins to wait and reports whether there is time to. seen is the state in which the statement found no primary:
+// a switchover that has ended since then still counts.
+func (p *patience) start(r *Router, seen *state) bool {
 	limit := r.opts.HoldWrites
-	if r.state.Load().draining {
+	if seen.draining || r.state.Load().draining {
 		limit = max(limit, switchoverHold)
 	}
 	if limit == 0 && p.began == 0 {
@@ -116,7 +117,7 @@ func (r *Router) bindWrite(ctx context.Context, user *conn) (*realConn, error) {
 				reason = err.Error()
 			}
 		}
-		if !p.start(r) {
+		if !p.start(r, st) {
 			if p.began != 0 {
 				r.stats.holdTimeouts.Add(1)
 				return nil, &unavailable{reason, err, p.until - p.began}
@@ -224,10 +225,11 @@ func (r *Router) readmit(ctx context.Context, c *realConn) string {
 		if why == "" || r.closed.Load() || c.gen != c.pool.gen.Load() {
 			return why
 		}
-		if n, _ := r.state.Load().writable(Now()); n != nil || !p.start(r) {
-			return why
+		st := r.state.Load()
+		if n, _ := st.writable(Now()); n != nil {
+			return r.admits(c) // the primary may have returned just now
 		}
-		if pauseFor(ctx, moved, min(lookAgain, p.until-Now())) != nil {
+		if !p.start(r, st) || pauseFor(ctx, moved, min(lookAgain, p.until-Now())) != nil {
 			return why
 		}
 	}
