@@ -112,7 +112,9 @@ func (in *inbox) probesPredate(s *snapshot.Snapshot, a asked) bool {
 	return planinput.ProbedBefore(s, a.cmd.request(), a.at)
 }
 
-func needsNewerProbe(err error) bool {
+func needsNewerProbe(err error) bool { return refusedAs(err, "too_early") }
+
+func refusedAs(err error, code string) bool {
 	refused, ok := errors.AsType[*operation.RefusedError](err)
-	return ok && slices.ContainsFunc(refused.Refusals, func(r operation.Refusal) bool { return r.Code == "too_early" })
+	return ok && slices.ContainsFunc(refused.Refusals, func(r operation.Refusal) bool { return r.Code == code })
 }

@@ -272,6 +272,9 @@ func (sl *serverList) attach(ctx context.Context, s *snapshot.Snapshot, asked me
 	if needsNewerProbe(err) {
 		return "", membership.ErrTooEarly
 	}
+	if r.Kind == operation.Rejoin && refusedAs(err, "already_joined") {
+		return "", nil // the automatic rejoin came first
+	}
 	return id, err
 }
 

@@ -49,9 +49,14 @@ func (c *cluster) runUntil(t *testing.T, what string, done func() bool) {
 }
 
 // answerTo leaves a request about a server on the primary, and returns the answer.
-func (c *cluster) answerTo(t *testing.T, action members.Action, name string) (status members.Status) {
+func (c *cluster) answerTo(t *testing.T, action members.Action, name string) members.Status {
 	t.Helper()
-	r := members.Request{ID: c.w.now.String(), Action: action, Server: members.Member{Name: name, Address: name + ":3306", Votes: 1}}
+	return c.answerAbout(t, action, members.Member{Name: name, Address: name + ":3306", Votes: 1})
+}
+
+func (c *cluster) answerAbout(t *testing.T, action members.Action, m members.Member) (status members.Status) {
+	t.Helper()
+	r := members.Request{ID: c.w.now.String(), Action: action, Server: m}
 	text, err := json.Marshal(r)
 	require.NoError(t, err)
 	p := c.primary()
@@ -93,6 +98,25 @@ func TestMarkedServerCanBeReplaced(t *testing.T) {
 	c.runUntil(t, "s4 votes", c.votes("s4"))
 	c.remove(t, "s1")
 	require.Equal(t, []string{"s2", "s3", "s4"}, c.list().Voters())
+}
+
+// The request of server add to attach a server can come after the automatic rejoin, and even after the server's vote.
+func TestAttachAfterAutomaticRejoin(t *testing.T) {
+	t.Parallel()
+	for votes := range 2 {
+		c, s4 := markedCluster(t), members.Member{Name: "s4", Address: "s4:3306", Votes: votes}
+		c.remove(t, "s4")
+		require.Empty(t, c.answerAbout(t, members.Add, s4).Refusal)
+		c.runUntil(t, "s4 replicates", func() bool { return len(c.servers[3].links) > 0 })
+		c.rest()
+		require.Equal(t, votes > 0, c.votes("s4")())
+		status := c.answerAbout(t, members.Attach, s4)
+		require.Empty(t, status.Refusal)
+		require.Empty(t, status.Operation)
+		if votes > 0 {
+			require.Equal(t, "s4 is not being added", c.answerAbout(t, members.Seed, s4).Refusal, "a voter's data is not replaced")
+		}
+	}
 }
 
 // Its table is one of the two that are left for a majority, but it does not count as an acknowledger.

@@ -52,7 +52,7 @@ type Engine struct {
 	Connections func(server string) int
 	// Check reports whether the monitor could work with a list.
 	Check func(members.List) error
-	// Attach starts the operation for a request of the action Attach or Seed, and returns its ID.
+	// Attach starts the operation for a request of the action Attach or Seed, and returns its ID, if one is needed.
 	Attach func(members.Request) (string, error)
 	// Operation returns one of this monitor's operations.
 	Operation func(id string) (operation.Record, bool)
@@ -162,10 +162,14 @@ func (k *Keeper) serve(in situation, r members.Request, e Engine) (members.List,
 			}
 		}
 	case members.Attach, members.Seed:
-		if !listed || m.Votes > 0 || m.State == members.Leaving {
+		switch {
+		case !listed || m.State == members.Leaving || m.Votes > 0 && r.Action == members.Seed:
 			refusal = r.Server.Name + " is not being added"
-		} else if started, err = e.Attach(r); errors.Is(err, ErrTooEarly) {
-			return members.List{}, k.change.status.Value
+		case m.Votes > 0: // it has joined through the automatic rejoin
+		default:
+			if started, err = e.Attach(r); errors.Is(err, ErrTooEarly) {
+				return members.List{}, k.change.status.Value
+			}
 		}
 	default:
 		refusal = "the primary monitor does not know the action " + string(r.Action)
