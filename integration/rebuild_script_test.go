@@ -126,6 +126,31 @@ func TestRebuildWarnsOfAnUncheckedCopy(t *testing.T) {
 	oneTopology(t, m, c, "s1")
 }
 
+// TestRebuildRepeatsABackupThatReadATornPage has mariadb-backup fail twice after it has sent some files.
+func TestRebuildRepeatsABackupThatReadATornPage(t *testing.T) {
+	t.Parallel()
+	c := rebuilt(t, 3)
+	x := newSite(t, c)
+	m := leader(t, configOf(c, x.rebuilding))
+	programs := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(programs, "mariadb-backup"), []byte(`#!/bin/sh
+PATH=${PATH#*:}
+mariadb-backup "$@" || exit
+case " $* " in *" --backup "*) printf x >>"$0.runs" ;; *) exit 0 ;; esac
+[ "$(cat "$0.runs")" != xxx ] || exit 0
+echo "FATAL ERROR: Failed to validate first page of the file app/writes, error 61" >&2
+exit 1
+`), 0o700))
+	x.more(t, `remote() { PATH=`+programs+`:$PATH sh -c "$2"; }`+"\n")
+	reply := accepted(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3", From: "s2"})
+	rec := ended(t, m, reply.ID, 90*time.Second)
+	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
+	runs, err := os.ReadFile(filepath.Join(programs, "mariadb-backup.runs"))
+	require.NoError(t, err)
+	require.Equal(t, "xxx", string(runs))
+	oneTopology(t, m, c, "s1")
+}
+
 // TestRebuildDiskOfDataDirectory has the data directory on a disk of its own, which is
 // too small, or fails while the copy is moved there: the rebuild fails.
 func TestRebuildDiskOfDataDirectory(t *testing.T) {

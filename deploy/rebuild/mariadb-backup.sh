@@ -200,7 +200,8 @@ credentials() {
 }
 # The password goes through the standard input into a file that only its owner reads. One in
 # ~/.my.cnf would count instead.
-credentials | on_donor "${LOCKSTEP_USER:+unset HOME}
+stream_backup() {
+	credentials | on_donor "${LOCKSTEP_USER:+unset HOME}
 $open_files"'
 umask 077
 cnf=$(mktemp) log=$(mktemp)
@@ -209,9 +210,23 @@ cat >"$cnf"
 mariadb-backup --defaults-extra-file="$cnf" --backup --stream=mbstream --target-dir="${TMPDIR:-/tmp}" --datadir='"$(quoted "$donor_datadir") $backup_options"' 2>"$log" || {
 	tail -n 5 "$log" >&2
 	echo "on '"$LOCKSTEP_DONOR"': mariadb-backup --backup failed" >&2
+	if grep -q "Failed to validate first page" "$log"; then exit 75; fi
 	exit 1
 }' |
-	remote "$target_host" "mbstream -x -C $(quoted "$staging")"
+		remote "$target_host" "mbstream -x -C $(quoted "$staging")"
+	local statuses=("$?" "${PIPESTATUS[@]}")
+	[ "${statuses[2]}" != 75 ] || return 75
+	return "${statuses[0]}"
+}
+# At its start mariadb-backup reads the first page of each table, and gives up if the server is writing that page.
+for attempt in 1 2 3; do
+	stream_backup && break
+	status=$?
+	[ $status = 75 ] || exit $status
+	[ "$attempt" != 3 ] || fail "mariadb-backup found a damaged page on $LOCKSTEP_DONOR three times: copy another server"
+	on_target "$still_mine"'find "$staging" -mindepth 1 -delete' </dev/null
+	sleep 1
+done
 unwatch
 
 echo phase=prepare
