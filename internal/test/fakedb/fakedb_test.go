@@ -499,7 +499,7 @@ func TestMonitor(t *testing.T) {
 	primary := fakedb.New(t, fakedb.Options{ServerID: 1, GTID: "0-1-5"})
 	replica := fakedb.New(t, fakedb.Options{ServerID: 2, GTID: "0-1-5", ReadOnly: true,
 		Replication: []fakedb.Replication{{Host: "127.0.0.1", Port: primary.Port(), ServerID: 1, IOPos: "0-1-5"}}})
-	cfg := monitor.Config{User: testdb.MonitorUser, Interval: 100 * time.Millisecond, Timeout: 100 * time.Millisecond}
+	cfg := monitor.Config{User: testdb.MonitorUser, Interval: 100 * time.Millisecond, Timeout: 3 * time.Second}
 	for i, s := range []*fakedb.Server{primary, replica} {
 		cfg.Servers = append(cfg.Servers, monitor.ServerConfig{Name: fmt.Sprintf("s%d", i+1), Address: s.Addr()})
 	}
@@ -519,5 +519,7 @@ func TestMonitor(t *testing.T) {
 	require.NotZero(t, primary.Owner(locks.DefaultPrimaryLock))
 	cancel()
 	require.NoError(t, <-done)
-	require.Zero(t, primary.Owner(locks.DefaultServerLock))
+	// If a probe was under way, the monitor has closed the connection, and the server has yet to notice that.
+	require.Eventually(t, func() bool { return primary.Owner(locks.DefaultServerLock) == 0 }, m.Timing().WaitTimeout/2, time.Millisecond,
+		"the lock is released before it expires")
 }
