@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"database/sql"
 	"fmt"
 	"regexp"
 	"slices"
@@ -9,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	_ "github.com/go-sql-driver/mysql" // the driver of plain clients
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
@@ -18,98 +16,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
-
-// client is a connection that is no monitor's.
-type client struct {
-	t    *testing.T
-	db   *sql.DB
-	conn *sql.Conn
-	id   uint64
-}
-
-// connectAs opens one connection to a server.
-func connectAs(t *testing.T, s *testdb.Server, user string) (*client, error) {
-	t.Helper()
-	db, err := sql.Open("mysql", s.DSN(user))
-	require.NoError(t, err)
-	db.SetMaxOpenConns(1)
-	t.Cleanup(func() { _ = db.Close() })
-	conn, err := db.Conn(t.Context())
-	if err != nil {
-		_ = db.Close()
-		return nil, err
-	}
-	c := &client{t: t, db: db, conn: conn}
-	require.NoError(t, conn.QueryRowContext(t.Context(), "SELECT CONNECTION_ID()").Scan(&c.id))
-	return c, nil
-}
-
-func mustConnect(t *testing.T, s *testdb.Server, user string) *client {
-	t.Helper()
-	c, err := connectAs(t, s, user)
-	require.NoError(t, err)
-	return c
-}
-
-// lock takes locks, none of which may be held by another.
-func (c *client) lock(names ...string) *client {
-	c.t.Helper()
-	for _, n := range names {
-		var got int
-		require.NoError(c.t, c.conn.QueryRowContext(c.t.Context(), "SELECT GET_LOCK(?,0)", n).Scan(&got))
-		require.Equal(c.t, 1, got, "lock %s", n)
-	}
-	return c
-}
-
-func (c *client) close() {
-	_ = c.conn.Close()
-	_ = c.db.Close()
-}
-
-// holder returns who holds a lock on a server, "" for nobody.
-func holder(t *testing.T, s *testdb.Server, name string) string {
-	t.Helper()
-	return s.MustQuery(t, "SELECT IS_USED_LOCK(?)", name)
-}
-
-// noLocks waits until no lock is held on any server, and checks that none comes.
-func noLocks(t *testing.T, within time.Duration, servers ...*testdb.Server) {
-	t.Helper()
-	require.Eventually(t, func() bool {
-		for _, s := range servers {
-			if holder(t, s, locks.DefaultServerLock)+holder(t, s, locks.DefaultPrimaryLock) != "" {
-				return false
-			}
-		}
-		return true
-	}, waitLimit(within), poll, "locks are left")
-}
-
-func faultOf(v monitor.View, code, server string) (monitor.FaultView, bool) {
-	i := slices.IndexFunc(v.Faults, func(f monitor.FaultView) bool { return f.Code == code && f.Server == server })
-	if i < 0 {
-		return monitor.FaultView{}, false
-	}
-	return v.Faults[i], true
-}
-
-func hasFault(code, server string) func(monitor.View) bool {
-	return func(v monitor.View) bool { _, ok := faultOf(v, code, server); return ok }
-}
-
-func noFaults(v monitor.View) bool { return len(v.Faults) == 0 }
-
-func serverOf(t *testing.T, v monitor.View, name string) monitor.ServerView {
-	t.Helper()
-	i := slices.IndexFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == name })
-	require.GreaterOrEqual(t, i, 0, "no server %s", name)
-	return v.Servers[i]
-}
-
-func account(user string, grants ...string) testdb.Account {
-	return testdb.Account{User: user, Password: user + "-secret", Grants: grants}
-}
 
 // as makes a monitor log in with an account made by account.
 func as(user string) func(*monitor.Config) {

@@ -12,18 +12,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
-// at sets the timing; zero values are the defaults.
-func at(interval, timeout time.Duration) func(*monitor.Config) {
-	return func(c *monitor.Config) {
-		c.Interval, c.Timeout, c.WaitTimeoutFloor = interval, timeout, 0
-		c.Policy.FailoverBlock = -1
-	}
-}
-
-func quorum(m election.Mode) func(*monitor.Config) {
-	return func(c *monitor.Config) { c.Quorum = m }
-}
-
 // BenchmarkFailoverKilled measures the time from the first failed to the first
 // good write after kill -9 of the primary.
 func BenchmarkFailoverKilled(b *testing.B) {

@@ -8,30 +8,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
-
-// onBothFlavors runs a slow test on semi-sync clusters of three servers with the table app.t.
-func onBothFlavors(t *testing.T, test func(t *testing.T, c *testdb.Cluster)) {
-	suite.Extended(t)
-	t.Parallel()
-	for name, cluster := range map[string]func(*testing.T) *testdb.Cluster{
-		"MariaDB": func(t *testing.T) *testdb.Cluster { return prepared(t, 3) },
-		"MySQL":   func(t *testing.T) *testdb.Cluster { return preparedMySQL(t, 3) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := cluster(t)
-			c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY, v INT)", "INSERT INTO app.t VALUES (1,1)")
-			require.NoError(t, c.WaitSync(t.Context()))
-			test(t, c)
-		})
-	}
-}
 
 func labelled(server int, label string) func(monitor.View) bool {
 	return func(v monitor.View) bool { return slices.Contains(v.Servers[server].State, label) }

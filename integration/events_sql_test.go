@@ -11,7 +11,6 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -54,93 +53,6 @@ func connectMulti(t *testing.T, s *testdb.Server, user string) *client {
 	return c
 }
 
-func (c *client) exec(statements ...string) {
-	c.t.Helper()
-	for _, s := range statements {
-		_, err := c.conn.ExecContext(c.t.Context(), s)
-		require.NoError(c.t, err, "%s", s)
-	}
-}
-
-// code is the error code of a statement, 0 for success.
-func (c *client) code(statement string) uint16 {
-	c.t.Helper()
-	_, err := c.conn.ExecContext(c.t.Context(), statement)
-	if err == nil {
-		return 0
-	}
-	var my *mysql.MySQLError
-	require.ErrorAs(c.t, err, &my, "%s", statement)
-	return my.Number
-}
-
-// table sends statements as a monitor does, and reads the rows of all of them.
-func (c *client) table(statements string) (*sqlrows.Table, error) {
-	c.t.Helper()
-	rows, err := c.conn.QueryContext(c.t.Context(), statements)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = rows.Close() }()
-	out := &sqlrows.Table{}
-	out.Columns, err = rows.Columns()
-	require.NoError(c.t, err)
-	for more := true; more; more = rows.NextResultSet() {
-		for rows.Next() {
-			values := make([]*string, len(out.Columns))
-			into := make([]any, len(values))
-			for i := range values {
-				into[i] = &values[i]
-			}
-			require.NoError(c.t, rows.Scan(into...))
-			out.Rows = append(out.Rows, values)
-		}
-	}
-	return out, rows.Err()
-}
-
-func (c *client) mustTable(query string) *sqlrows.Table {
-	c.t.Helper()
-	out, err := c.table(query)
-	require.NoError(c.t, err, "%s", query)
-	return out
-}
-
-func (c *client) events() []mariadb.Event {
-	c.t.Helper()
-	events, err := mariadb.ParseEvents(c.mustTable(mariadb.EventsStatement))
-	require.NoError(c.t, err)
-	return events
-}
-
-// statuses are the events of a server by schema.name.
-func (c *client) statuses() map[string]string {
-	c.t.Helper()
-	out := map[string]string{}
-	for _, e := range c.events() {
-		out[e.Schema+"."+e.Name] = e.Status
-	}
-	return out
-}
-
-func (c *client) event(name string) mariadb.Event {
-	c.t.Helper()
-	for _, e := range c.events() {
-		if e.Name == name {
-			return e
-		}
-	}
-	require.Fail(c.t, "no event "+name)
-	return mariadb.Event{}
-}
-
-// settings are the variables of a session that moving an event touches.
-func (c *client) settings() *sqlrows.Table {
-	c.t.Helper()
-	return c.mustTable("SELECT @@session.sql_log_bin, @@session.sql_mode, @@session.character_set_client, @@session.character_set_connection," +
-		" @@session.character_set_results, @@session.collation_connection, @@session.lock_wait_timeout, @@session.autocommit, DATABASE()")
-}
-
 // kept is all that a server shows of its events but what a move changes.
 func kept(t *testing.T, s *testdb.Server) map[string]map[string]string {
 	t.Helper()
@@ -162,8 +74,6 @@ func kept(t *testing.T, s *testdb.Server) map[string]map[string]string {
 	require.NoError(t, rows.Err())
 	return out
 }
-
-const later = " ON SCHEDULE EVERY 1 DAY STARTS '2020-01-01 00:00:00' DO "
 
 func TestEventsAreKept(t *testing.T) {
 	t.Parallel()

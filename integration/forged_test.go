@@ -18,16 +18,6 @@ func trusting(users ...string) func(*monitor.Config) {
 	return func(cfg *monitor.Config) { cfg.TrustedLockUsers = users }
 }
 
-// never checks for a time that no view has a property.
-func never(t *testing.T, m running, d time.Duration, what string, bad func(monitor.View) bool) {
-	t.Helper()
-	for deadline := time.Now().Add(d); time.Now().Before(deadline); time.Sleep(poll / 4) {
-		if v := m.View(); bad(v) {
-			t.Fatalf("%s\nrole %s (%s)\nprimary %v (%s)\nfaults %v", what, v.Monitor.Role, v.Monitor.Reason, v.Primary, v.Reason, v.Faults)
-		}
-	}
-}
-
 // killsIt checks that a fault says how to end a connection.
 func killsIt(t *testing.T, v monitor.View, code, server string, c *client) {
 	t.Helper()

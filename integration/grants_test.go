@@ -1,34 +1,15 @@
 package integration
 
 import (
-	"os/exec"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
-
-// printedGrants returns the statements of lockstepctl grants, with a password.
-func printedGrants(t testing.TB, account, password string, args ...string) []string {
-	t.Helper()
-	args = append([]string{"grants", "--account", "'" + account + "'@'%'"}, args...)
-	out, err := exec.CommandContext(t.Context(), binaries.Current(t).Ctl(), args...).Output()
-	require.NoError(t, err)
-	var statements []string
-	for line := range strings.Lines(string(out)) {
-		if line = strings.TrimSuffix(strings.TrimSpace(line), ";"); line != "" && !strings.HasPrefix(line, "--") {
-			statements = append(statements, strings.ReplaceAll(line, "'...'", "'"+password+"'"))
-		}
-	}
-	require.NotEmpty(t, statements)
-	return statements
-}
 
 // TestPrintedGrantsSuffice lets a monitor do all it can do with the privileges that
 // lockstepctl prints, both for this version and without naming one.

@@ -16,28 +16,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
-// ticksLater waits for some more ticks, and checks each view.
-func ticksLater(t *testing.T, m running, n uint64, check func(v monitor.View)) {
-	t.Helper()
-	tick := m.View().Tick
-	until(t, m, 10*time.Second, "some ticks later", func(v monitor.View) bool {
-		check(v)
-		return v.Tick > tick+n
-	})
-}
-
-// byName returns a server of a cluster.
-func byName(t *testing.T, c *testdb.Cluster, name string) *testdb.Server {
-	t.Helper()
-	for i, s := range c.Servers {
-		if serverName(i) == name {
-			return s
-		}
-	}
-	t.Fatalf("no server %s", name)
-	return nil
-}
-
 // TestLeftoverConnection has the primary keep a stopped connection to a replica, as a
 // promotion that was cut short leaves it.
 func TestLeftoverConnection(t *testing.T) {
@@ -76,15 +54,6 @@ func TestStateWithoutLocks(t *testing.T) {
 	m = start(t, configOf(c, byHand, alone))
 	until(t, m, 5*time.Second, "another one knows", func(v monitor.View) bool { return v.Operations.Paused != "" })
 	require.Equal(t, logged, c.Primary().MustQuery(t, "SELECT @@gtid_binlog_pos"), "nothing was logged")
-}
-
-// keptRow returns what is kept for all monitors under a name, as a server has it.
-func keptRow(t *testing.T, s *testdb.Server, name string) string {
-	t.Helper()
-	if s.MustQuery(t, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA='lockstep' AND TABLE_NAME='state'") == "0" {
-		return ""
-	}
-	return s.MustQuery(t, "SELECT MAX(value) FROM lockstep.state WHERE cluster='test' AND name=?", name)
 }
 
 // TestFailoverBlock has a failover block the next one, for whichever monitor is in
@@ -453,11 +422,4 @@ func cannotCatchUp(t *testing.T, block []string) {
 	oneTopology(t, m, c, "s1")
 	require.Equal(t, "2", s2.MustQuery(t, "SELECT n FROM app.t"))
 	require.Equal(t, operation.Done, endOf(t, m, accepted(t, m, to("s2")).ID, 5*time.Second).Outcome)
-}
-
-func mustStatus(t *testing.T, s *testdb.Server) map[string]string {
-	t.Helper()
-	status, err := s.ReplicaStatus(t.Context())
-	require.NoError(t, err)
-	return status
 }

@@ -12,13 +12,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
-// Both are taken by backups, for hours: with readLock nobody else can write, with hotLock of
-// MySQL nobody can stop the SQL thread.
-const (
-	readLock = "FLUSH TABLES WITH READ LOCK"
-	hotLock  = "LOCK INSTANCE FOR BACKUP"
-)
-
 // lockAll has a session take a lock on a server, and keep it.
 func lockAll(t *testing.T, s *testdb.Server, statement string) {
 	t.Helper()

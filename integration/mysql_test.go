@@ -16,18 +16,6 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// needMySQL skips a test where there is no MySQL server; in CI that is a failure.
-func needMySQL(t testing.TB) {
-	t.Helper()
-	testdb.NeedVersion(t, testdb.MySQL)
-}
-
-// mysqlCluster starts unprepared MySQL servers that replicate semi-synchronously.
-func mysqlCluster(t testing.TB, n int) *testdb.Cluster {
-	t.Helper()
-	return mysqlClusterWith(t, n)
-}
-
 // mysqlClusterWith is mysqlCluster with more arguments for the servers.
 func mysqlClusterWith(t testing.TB, n int, args ...string) *testdb.Cluster {
 	t.Helper()
@@ -36,32 +24,6 @@ func mysqlClusterWith(t testing.TB, n int, args ...string) *testdb.Cluster {
 		ExtraArgs: append(append(testdb.SemiSyncArgs(testdb.MySQL), "--event-scheduler=ON"), args...)}})
 	require.NoError(t, c.EnableSemiSync(t.Context()))
 	return c
-}
-
-// slower halves the rate of probes, which leaves more of the processor to the servers.
-func slower(cfg *monitor.Config) { cfg.Interval, cfg.Timeout = 2*fastInterval, fastTimeout }
-
-// sealed checks that every server but the primary has super_read_only, and no
-// transaction of its own but what it wrote as the primary before.
-func sealed(t *testing.T, m running, c *testdb.Cluster, primary string) {
-	t.Helper()
-	for i, s := range c.Servers {
-		want := "1 1"
-		if serverName(i) == primary {
-			want = "0 0"
-		}
-		until(t, m, 5*time.Second, serverName(i)+" is as read-only as it should be", func(monitor.View) bool {
-			return s.MustQuery(t, "SELECT CONCAT(@@read_only,' ',@@super_read_only)") == want
-		})
-	}
-	// A replica can have executed what its primary has yet to commit, when it hears that
-	// the replica has it.
-	for i, s := range c.Servers {
-		set := s.MustQuery(t, "SELECT @@global.gtid_executed")
-		until(t, m, 5*time.Second, serverName(i)+" has no errant transactions", func(monitor.View) bool {
-			return byName(t, c, primary).MustQuery(t, "SELECT GTID_SUBTRACT(?, @@global.gtid_executed)", set) == ""
-		})
-	}
 }
 
 // eventOn is the status of the event app.daily on a server.
@@ -178,16 +140,6 @@ func TestMySQLStopped(t *testing.T) {
 	until(t, m, 40*time.Second, "it joins again", replicates("s1", next))
 	inSync(t, c, next)
 	nothingLost(t, w, c.Servers...)
-}
-
-// faultText is that of the first fault with a code, "" for none.
-func faultText(v monitor.View, code string) string {
-	for _, f := range v.Faults {
-		if f.Code == code {
-			return f.Text
-		}
-	}
-	return ""
 }
 
 // TestMySQLReplicationFaults causes faults that the monitor names, and that lead to no failover.

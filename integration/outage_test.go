@@ -13,11 +13,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
-// otherThan accepts a view that offers a server, but not the named one.
-func otherThan(name string) func(monitor.View) bool {
-	return func(v monitor.View) bool { return v.Primary != nil && v.Primary.Name != name }
-}
-
 // TestFailoverHungPrimary stops the process of the primary, whose connections stay
 // open: it is replaced when its locks must be gone, and the majority never goes.
 func TestFailoverHungPrimary(t *testing.T) {
@@ -51,25 +46,6 @@ func TestFailoverHungPrimary(t *testing.T) {
 	t.Logf("%+v", report.Outages)
 	inSyncExcept(t, c, next, 0)
 	nothingLost(t, w, c.Servers[1], c.Servers[2])
-}
-
-// inSyncExcept waits until the servers but one have what the primary has.
-func inSyncExcept(t testing.TB, c *testdb.Cluster, primary string, except int) {
-	t.Helper()
-	var rest testdb.Cluster
-	rest.Servers = append(rest.Servers, c.Servers...)
-	rest.Servers[except] = nil
-	var pos string
-	for i, s := range rest.Servers {
-		if s != nil && serverName(i) == primary {
-			pos = s.MustQuery(t, "SELECT @@gtid_binlog_pos")
-		}
-	}
-	for i, s := range rest.Servers {
-		if s != nil && serverName(i) != primary {
-			require.NoError(t, s.WaitGTID(t.Context(), pos))
-		}
-	}
 }
 
 // TestFailoverMonitorAndPrimaryKilled ends the primary monitor and the primary at

@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -12,43 +11,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
-
-// changedPassword gives the account of replicas another password on the primary, and returns what
-// tells that to a monitor.
-func changedPassword(t *testing.T, primary *testdb.Server, password string) func(*monitor.Config) {
-	t.Helper()
-	primary.MustExec(t, "ALTER USER "+testdb.ReplUser+" IDENTIFIED BY '"+strings.ReplaceAll(password, "'", "''")+"'")
-	return func(c *monitor.Config) { c.Policy.ReplicationPassword = password }
-}
-
-// endReplicas ends the connections of all replicas of a server.
-func endReplicas(t *testing.T, s *testdb.Server) {
-	t.Helper()
-	var ids []uint64
-	require.NoError(t, s.Root().Select(&ids, "SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'"))
-	require.NotEmpty(t, ids)
-	for _, id := range ids {
-		s.MustExec(t, fmt.Sprintf("KILL %d", id))
-	}
-	for _, id := range ids {
-		require.Eventually(t, func() bool {
-			n, err := s.QueryString(t.Context(), "SELECT COUNT(*) FROM information_schema.processlist WHERE id = ?", id)
-			return err == nil && n == "0"
-		}, time.Minute, 10*time.Millisecond)
-	}
-}
-
-// betweenWrites runs a function while the writer has no commit in progress.
-func betweenWrites(t *testing.T, s *testdb.Server, do func()) {
-	t.Helper()
-	conn, err := s.Root().Connx(t.Context())
-	require.NoError(t, err)
-	_, err = conn.ExecContext(t.Context(), "LOCK TABLES app.writes WRITE")
-	require.NoError(t, err)
-	do()
-	_, _ = conn.ExecContext(t.Context(), "UNLOCK TABLES") // the function may have killed the server
-	_ = conn.Close()
-}
 
 // newReplicationPassword: replicas get a changed password when they need it, whether their connections end
 // before the monitors know it, or a failover comes first. Until they have it nobody can write.

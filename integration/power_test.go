@@ -12,8 +12,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
-func reopening(c *monitor.Config) { c.Policy.EnforceWritable = true }
-
 func pendingFor(text string) func(monitor.View) bool {
 	return func(v monitor.View) bool { return strings.Contains(v.Operations.Pending, text) }
 }

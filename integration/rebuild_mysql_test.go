@@ -1,9 +1,7 @@
 package integration
 
 import (
-	"context"
 	"strconv"
-	"sync"
 	"testing"
 	"time"
 
@@ -13,57 +11,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
-
-// cloneable starts MySQL servers with the clone plugin.
-func cloneable(t *testing.T, n int, args ...string) *testdb.Cluster {
-	t.Helper()
-	needMySQL(t)
-	c := testdb.NewCluster(t, n, testdb.ClusterOptions{Server: testdb.Options{Version: testdb.MySQL, Operate: true,
-		Accounts:  []testdb.Account{{User: backupUser, Password: backupPassword, Grants: []string{"BACKUP_ADMIN ON *.*"}}},
-		ExtraArgs: append(args, "--performance-schema=ON", "--plugin-load-add=mysql_clone.so")}})
-	for _, s := range c.Servers {
-		s.MustExec(t, "SET SESSION sql_log_bin=0", "SET GLOBAL super_read_only=0",
-			"GRANT CLONE_ADMIN ON *.* TO monitor", "GRANT SELECT ON performance_schema.* TO monitor", "SET SESSION sql_log_bin=1")
-		if s != c.Primary() {
-			s.MustExec(t, "SET GLOBAL super_read_only=1")
-		}
-	}
-	return c
-}
-
-// cloning lets a monitor clone servers.
-func cloning(c *monitor.Config) {
-	operating(c)
-	c.Interval, c.Timeout = time.Second, 3*time.Second // a clone keeps the disk busy
-	c.Policy.KeepConnections = []string{testdb.RootUser}
-	c.Policy.RebuildUser, c.Policy.RebuildPassword = backupUser, backupPassword
-}
-
-// patient starts a monitor and waits until it may act.
-func patient(t *testing.T, cfg monitor.Config) running {
-	t.Helper()
-	m := start(t, cfg)
-	until(t, m, 40*time.Second, "settles", settled)
-	return m
-}
-
-// supervised starts a server again whenever it has ended.
-func supervised(t *testing.T, s *testdb.Server) {
-	t.Helper()
-	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for ctx.Err() == nil {
-			if !s.Running() {
-				if err := s.Restart(ctx); err != nil && ctx.Err() == nil {
-					panic(err) // the test would hang
-				}
-			}
-			time.Sleep(20 * time.Millisecond)
-		}
-	})
-	t.Cleanup(func() { cancel(); wg.Wait() })
-}
 
 // TestRebuildByClone clones a replica onto one with a transaction of its own, while
 // writes go on. There is only an administrator's login: no plugin, no grants and no rebuild_user.

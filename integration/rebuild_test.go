@@ -179,18 +179,6 @@ func (x *site) rebuilding(c *monitor.Config) {
 	c.Policy.RebuildUser, c.Policy.RebuildPassword = backupUser, backupPassword
 }
 
-// ended waits until an operation has ended.
-func ended(t *testing.T, m running, id string, within time.Duration) operation.Record {
-	t.Helper()
-	var rec operation.Record
-	require.Eventually(t, func() bool {
-		var ok bool
-		rec, ok = m.Operation(id)
-		return ok && rec.EndedAt != nil
-	}, patience*within, 10*time.Millisecond, "%s: %+v", id, m.Operations())
-	return rec
-}
-
 // doneWhole waits for the end of a rebuild that succeeds: every server replicates from s1
 // and has what the writer was acknowledged.
 func doneWhole(t *testing.T, m running, id string, c *testdb.Cluster, w *testdb.Writer) {
@@ -200,20 +188,6 @@ func doneWhole(t *testing.T, m running, id string, c *testdb.Cluster, w *testdb.
 	w.Stop()
 	oneTopology(t, m, c, "s1")
 	nothingLost(t, w, c.Servers...)
-}
-
-// moveTo switches over.
-func moveTo(t *testing.T, m running, to string) {
-	t.Helper()
-	reply := accepted(t, m, monitor.Command{Action: monitor.ActSwitchover, Server: to})
-	require.Equal(t, operation.Done, ended(t, m, reply.ID, 10*time.Second).Outcome)
-	until(t, m, 5*time.Second, "offers "+to, offers(to))
-}
-
-// errantOn gives a replica a transaction of its own.
-func errantOn(t *testing.T, s *testdb.Server) {
-	t.Helper()
-	s.MustExec(t, "SET GLOBAL read_only=0", "CREATE TABLE app.errant (id INT PRIMARY KEY)", "INSERT INTO app.errant VALUES (1)", "SET GLOBAL read_only=1")
 }
 
 // TestRebuildErrant rebuilds a replica with a transaction of its own, which a rejoin

@@ -16,73 +16,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
-// byHand lets a monitor do what a person asks for, and nothing by itself.
-func byHand(c *monitor.Config) {
-	p := &c.Policy
-	p.ReplicationUser, p.ReplicationPassword = testdb.ReplUser, testdb.ReplPassword
-	p.AutoFailover, p.AutoRejoin, p.AutoFlashback, p.EnforceReadOnly, p.EnforceWritable = false, false, false, false, false
-	p.SilentPrimaryDelay, p.AutoAckAfter = 0, 0
-}
-
-// policy changes the policy that a configuration has so far.
-func policy(change func(*operation.Policy)) func(*monitor.Config) {
-	return func(c *monitor.Config) { change(&c.Policy) }
-}
-
-// operated starts unprepared servers on which the monitor's account may operate. They
-// replicate asynchronously.
-func operated(t *testing.T, n int, each func(i int, o *testdb.Options)) *testdb.Cluster {
-	t.Helper()
-	return testdb.NewCluster(t, n, testdb.ClusterOptions{Server: testdb.Options{Operate: true}, Each: each})
-}
-
-// leader starts a monitor and waits until it may act.
-func leader(t *testing.T, cfg monitor.Config) running {
-	t.Helper()
-	m := start(t, cfg)
-	until(t, m, 10*time.Second, "settles", settled)
-	return m
-}
-
-// accepted gives a command that must not be refused.
-func accepted(t *testing.T, m running, c monitor.Command) monitor.Reply {
-	t.Helper()
-	r, err := m.Command(t.Context(), c)
-	require.NoError(t, err)
-	return r
-}
-
-// refusedAs gives a command that must be refused for a reason, with these parts in
-// what a person reads.
-func refusedAs(t *testing.T, m running, c monitor.Command, code string, parts ...string) operation.Refusal {
-	t.Helper()
-	r, err := m.Command(t.Context(), c)
-	var refused *operation.RefusedError
-	require.ErrorAs(t, err, &refused, "%+v was not refused: %+v", c, r)
-	require.Equal(t, operation.Kind(c.Action), refused.Kind)
-	i := slices.IndexFunc(refused.Refusals, func(r operation.Refusal) bool { return r.Code == code })
-	require.GreaterOrEqual(t, i, 0, "no %s: %v", code, err)
-	for _, p := range parts {
-		require.Contains(t, err.Error(), p)
-	}
-	require.Empty(t, r.ID)
-	require.Nil(t, r.Plan)
-	return refused.Refusals[i]
-}
-
-// endOf waits until an operation has ended.
-func endOf(t *testing.T, m running, id string, within time.Duration) operation.Record {
-	t.Helper()
-	require.NotEmpty(t, id)
-	var rec operation.Record
-	until(t, m, within, id+" ends", func(monitor.View) bool {
-		r, ok := m.Operation(id)
-		rec = r
-		return ok && r.EndedAt != nil
-	})
-	return rec
-}
-
 // moment is what an operation changes on servers: positions, read_only, and all
 // that SHOW ALL SLAVES STATUS says but for counters that go on by themselves.
 func moment(t *testing.T, servers ...*testdb.Server) string {
@@ -132,36 +65,6 @@ func atRest(t *testing.T, servers ...*testdb.Server) string {
 		return same >= 8
 	}, time.Minute, 50*time.Millisecond, "the servers do not come to rest")
 	return last
-}
-
-// blockApply keeps the SQL thread of a replica from going on, by a lock on a row
-// that the primary then changes. It returns what lets it go on.
-func blockApply(t *testing.T, c *testdb.Cluster, replica *testdb.Server) (release func()) {
-	t.Helper()
-	c.Primary().MustExec(t, "CREATE TABLE IF NOT EXISTS app.blocked (id INT PRIMARY KEY, n INT)", "REPLACE INTO app.blocked VALUES (1, 0)")
-	require.NoError(t, c.WaitSync(t.Context(), replica))
-	holds := mustConnect(t, replica, testdb.RootUser)
-	holds.run("BEGIN", "SELECT * FROM app.blocked WHERE id=1 FOR UPDATE")
-	c.Primary().MustExec(t, "UPDATE app.blocked SET n=n+1 WHERE id=1")
-	return holds.close
-}
-
-// run sends statements one after the other.
-func (c *client) run(statements ...string) {
-	c.t.Helper()
-	for _, s := range statements {
-		_, err := c.conn.ExecContext(c.t.Context(), s)
-		require.NoError(c.t, err, s)
-	}
-}
-
-func to(server string) monitor.Command {
-	return monitor.Command{Action: monitor.ActSwitchover, Server: server}
-}
-
-// atOnceTo is a switchover that blocks writes without waiting for its target first.
-func atOnceTo(server string) monitor.Command {
-	return monitor.Command{Action: monitor.ActSwitchover, Server: server, Force: true}
 }
 
 // TestSwitchoverRefused asks for each switchover that is refused. s2 is sound and
@@ -475,14 +378,4 @@ func TestDryRun(t *testing.T) {
 	require.Empty(t, m.Operations())
 	require.Nil(t, m.View().Operations.Running)
 	require.True(t, offers("s1")(m.View()))
-}
-
-// unwarned requires an operation without warnings, but for the connections of root, which
-// belong to the test and may write to a read-only server. Whether the drain is announced within its bound depends
-// only on the speed of the machine.
-func unwarned(t testing.TB, rec operation.Record) {
-	t.Helper()
-	for _, w := range rec.Warnings {
-		require.Regexp(t, "ended root@|^(announce|drain clients) on .*could not be announced", w, "%+v", rec)
-	}
 }

@@ -17,14 +17,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
-// trusted takes refused connections as proof of death, so that asynchronous servers
-// are failed over from at once.
-func trusted(p *operation.Policy) { p.TrustEvidence = true }
-
-// lateFailover keeps the locks of a lost primary valid for longer than a test runs, so that a
-// server has all the time it needs to restart.
-func lateFailover(cfg *monitor.Config) { cfg.WaitTimeoutFloor = 10 * time.Minute }
-
 // readOnlyIfSeen checks that a server is read-only in every view that has an answer
 // of it.
 func readOnlyIfSeen(t *testing.T, v monitor.View, name string) {
@@ -32,14 +24,6 @@ func readOnlyIfSeen(t *testing.T, v monitor.View, name string) {
 	if s := serverOf(t, v, name); s.Evidence == "answered" && s.ReadOnly != nil {
 		require.True(t, *s.ReadOnly, "%s answered and was writable", name)
 	}
-}
-
-// alone reports whether a server replicates from nobody.
-func alone(t *testing.T, s *testdb.Server) bool {
-	t.Helper()
-	status, err := s.ReplicaStatus(t.Context())
-	require.NoError(t, err)
-	return len(status) == 0
 }
 
 // neverOffered checks that no sample after an instant offers a server.
@@ -61,23 +45,6 @@ func refusedAsReadOnly(t *testing.T, s *testdb.Server, statement string) {
 	var my *mysql.MySQLError
 	require.ErrorAs(t, err, &my)
 	require.Equal(t, uint16(1290), my.Number, "%v", err)
-}
-
-// oneTopology waits until a server is the primary and all others are its replicas,
-// and checks that the servers themselves say so.
-func oneTopology(t *testing.T, m running, c *testdb.Cluster, primary string) {
-	t.Helper()
-	until(t, m, 10*time.Second, primary+" is offered", offers(primary))
-	for i, s := range c.Servers {
-		if name := serverName(i); name != primary {
-			until(t, m, 10*time.Second, name+" replicates from "+primary, replicates(name, primary))
-			require.Equal(t, "1", s.MustQuery(t, "SELECT @@read_only"), name)
-		} else {
-			require.Equal(t, "0", s.MustQuery(t, "SELECT @@read_only"), name)
-			require.True(t, alone(t, s), name)
-		}
-	}
-	inSync(t, c, primary)
 }
 
 // TestUnreplicatedTail kills a primary that has transactions which no replica has.

@@ -17,71 +17,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
-// appDSN is how the application logs in.
-const appDSN = testdb.AppUser + ":" + testdb.AppPassword + "@/" + testdb.AppDatabase
-
-// router opens a router that the test closes.
-func router(t testing.TB, source routing.Source, change ...func(*routing.Options)) *routing.Router {
-	t.Helper()
-	o := routing.Options{DSN: appDSN, SlowStart: -1, DialTimeout: time.Minute}
-	for _, f := range change {
-		f(&o)
-	}
-	r, err := routing.Open(source, o)
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, r.Close()) })
-	return r
-}
-
-func holding(d time.Duration) func(*routing.Options) {
-	return func(o *routing.Options) { o.HoldWrites = d }
-}
-
-// routed is a settled cluster with a table, and a router over its monitor.
-func routed(t testing.TB, change ...func(*routing.Options)) (*testdb.Cluster, running, *routing.Router) {
-	t.Helper()
-	c := prepared(t, 3)
-	return routedOver(t, c, configOf(c), change...)
-}
-
-func routedOver(t testing.TB, c *testdb.Cluster, cfg monitor.Config, change ...func(*routing.Options)) (*testdb.Cluster, running, *routing.Router) {
-	t.Helper()
-	m := start(t, cfg)
-	until(t, m, 10*time.Second, "settles", settled)
-	c.Primary().MustExec(t, "CREATE TABLE app.orders (id BIGINT PRIMARY KEY, n BIGINT NOT NULL, on_server INT) ENGINE=InnoDB")
-	require.NoError(t, c.WaitSync(t.Context()))
-	return c, m, router(t, routing.FromMonitor(m.Monitor), change...)
-}
-
-// primaryIs waits until a router sends writes to a server.
-func primaryIs(t testing.TB, r *routing.Router, name string) {
-	t.Helper()
-	require.Eventually(t, func() bool {
-		for _, s := range r.Stats().Servers {
-			if s.Primary {
-				return s.Name == name
-			}
-		}
-		return name == ""
-	}, time.Minute, 2*time.Millisecond, "the primary is not %q", name)
-}
-
-// picksOf returns a counter.
-func picksOf(r *routing.Router, role, reason string) uint64 {
-	for _, p := range r.Stats().Picks {
-		if p.Role == role && p.Reason == reason {
-			return p.Count
-		}
-	}
-	panic("no such pick: " + role + " " + reason)
-}
-
-func serverID(t testing.TB, db *sql.DB) (id int) {
-	t.Helper()
-	require.NoError(t, db.QueryRowContext(t.Context(), "SELECT @@server_id").Scan(&id))
-	return id
-}
-
 // shop is an application that writes rows through a router and knows which it must
 // find.
 type shop struct {
@@ -193,14 +128,6 @@ func (s *shop) check(t testing.TB, server *testdb.Server) {
 		delete(has, id)
 	}
 	require.Empty(t, has, "rows that were never acknowledged")
-}
-
-func switchTo(t testing.TB, m running, to string) {
-	t.Helper()
-	_, err := m.Command(t.Context(), monitor.Command{Action: monitor.ActSwitchover, Server: to})
-	require.NoError(t, err)
-	until(t, m, 10*time.Second, to+" is offered", offers(to))
-	until(t, m, 10*time.Second, "it ends", func(v monitor.View) bool { return v.Operations.Running == nil })
 }
 
 // TestRoutingToOnePrimary runs the cases in which s1 stays the primary. Each has its own router and an empty table.

@@ -134,11 +134,6 @@ func (r *realRig) Exec(server int, statement string) uint16 {
 
 func (r *realRig) version() topology.Version { return versionOf(r.t, r.c.Servers[1]) }
 
-func versionOf(t testing.TB, s *testdb.Server) topology.Version {
-	v, _ := topology.ParseVersion(s.MustQuery(t, "SELECT VERSION()"))
-	return v
-}
-
 func (r *realRig) Cuts() bool { return dropsUnacked(r.version()) }
 
 // dropsUnacked reports whether a server that was a semi-sync replica by its my.cnf drops, after a

@@ -1,3 +1,5 @@
+// Helpers that cut a monitor off from servers.
+
 package integration
 
 import (
@@ -12,15 +14,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
-// linkMode is what a link does with what passes through it.
-type linkMode int
-
-const (
-	linkPass  linkMode = iota // forward
-	linkDrop                  // forward nothing, not even a close; keep all connections
-	linkReset                 // reset all connections, and each new one
-)
-
 // link is the network between one monitor and some servers: one TCP proxy for
 // each, which all change at the same instant.
 type link struct {
@@ -31,20 +24,6 @@ type link struct {
 	closed bool
 	conns  map[net.Conn]bool
 	wg     sync.WaitGroup
-}
-
-func newLink(t testing.TB) *link {
-	t.Helper()
-	l := &link{conns: map[net.Conn]bool{}}
-	l.cond = sync.NewCond(&l.mu)
-	t.Cleanup(func() {
-		l.mu.Lock()
-		l.closed = true
-		l.hangUp()
-		l.mu.Unlock()
-		l.wg.Wait()
-	})
-	return l
 }
 
 // to opens a port that leads to an address, and returns its own.
@@ -186,6 +165,29 @@ func (l *link) copy(to, from net.Conn) {
 	}
 }
 
+// linkMode is what a link does with what passes through it.
+type linkMode int
+
+const (
+	linkPass  linkMode = iota // forward
+	linkDrop                  // forward nothing, not even a close; keep all connections
+	linkReset                 // reset all connections, and each new one
+)
+
+func newLink(t testing.TB) *link {
+	t.Helper()
+	l := &link{conns: map[net.Conn]bool{}}
+	l.cond = sync.NewCond(&l.mu)
+	t.Cleanup(func() {
+		l.mu.Lock()
+		l.closed = true
+		l.hangUp()
+		l.mu.Unlock()
+		l.wg.Wait()
+	})
+	return l
+}
+
 // linked returns the configuration of a monitor that reaches the servers through
 // a link of its own.
 func linked(t testing.TB, c *testdb.Cluster, name string, change ...func(*monitor.Config)) (monitor.Config, *link) {
@@ -193,8 +195,4 @@ func linked(t testing.TB, c *testdb.Cluster, name string, change ...func(*monito
 	l := newLink(t)
 	change = append([]func(*monitor.Config){named(name), l.through(t)}, change...)
 	return configOf(c, change...), l
-}
-
-func named(name string) func(*monitor.Config) {
-	return func(cfg *monitor.Config) { cfg.Name = name }
 }
