@@ -134,11 +134,11 @@ func TestImage(t *testing.T) {
 	require.Regexp(t, `Primary lock held +true\n`, out2)
 	out2, err = ctl("primary")
 	require.NoError(t, err, out2)
-	require.Equal(t, c.Primary().Addr()+"\n", out2)
+	require.Equal(suite.Safety(t), c.Primary().Addr()+"\n", out2)
 	out2, err = ctl("call", "pause")
 	require.NoError(t, err, out2)
 
-	ask := func(path, token string) int {
+	ask := func(t testing.TB, path, token string) int {
 		req, err := http.NewRequest(http.MethodGet, url+path, nil)
 		require.NoError(t, err)
 		req.Header.Set("Authorization", "Bearer "+token)
@@ -147,10 +147,10 @@ func TestImage(t *testing.T) {
 		require.NoError(t, resp.Body.Close())
 		return resp.StatusCode
 	}
-	require.Equal(t, http.StatusOK, ask("/healthz", ""))
-	require.Equal(t, http.StatusOK, ask("/readyz", ""))
-	require.Equal(t, http.StatusUnauthorized, ask("/metrics", ""))
-	require.Equal(t, http.StatusOK, ask("/metrics", readToken))
+	require.Equal(t, http.StatusOK, ask(t, "/healthz", ""))
+	require.Equal(t, http.StatusOK, ask(t, "/readyz", ""))
+	require.Equal(t, http.StatusUnauthorized, ask(t, "/metrics", ""))
+	require.Equal(t, http.StatusOK, ask(t, "/metrics", readToken))
 
 	status, err := os.ReadFile("/proc/" + docker(t, "inspect", "--format", "{{ .State.Pid }}", name) + "/status")
 	require.NoError(t, err)
@@ -162,16 +162,18 @@ func TestImage(t *testing.T) {
 	for _, s := range c.Servers {
 		require.NoError(t, s.Freeze())
 	}
-	require.Eventually(t, func() bool { return ask("/v1/clusters/main/primary", readToken) == http.StatusServiceUnavailable }, time.Minute, 100*time.Millisecond)
-	require.Equal(t, http.StatusOK, ask("/healthz", ""))
-	require.Equal(t, http.StatusOK, ask("/readyz", ""))
+	suite.Eventually(t, func(t testing.TB) bool {
+		return ask(t, "/v1/clusters/main/primary", readToken) == http.StatusServiceUnavailable
+	}, time.Minute, 100*time.Millisecond)
+	require.Equal(t, http.StatusOK, ask(t, "/healthz", ""))
+	require.Equal(t, http.StatusOK, ask(t, "/readyz", ""))
 	for _, s := range c.Servers {
 		require.NoError(t, s.Thaw())
 	}
-	holder := func() string {
+	holder := func(t testing.TB) string {
 		return c.Primary().MustQuery(t, "SELECT IFNULL(IS_USED_LOCK('maxscale_mariadbmonitor_master'),'')")
 	}
-	require.Eventually(t, func() bool { return holder() != "" }, time.Minute, 50*time.Millisecond, log())
+	suite.Eventually(t, func(t testing.TB) bool { return holder(t) != "" }, time.Minute, 50*time.Millisecond, log())
 
 	stop := func() {
 		began := time.Now()
@@ -180,11 +182,11 @@ func TestImage(t *testing.T) {
 		t.Logf("stopped in %v", time.Since(began))
 	}
 	stop()
-	require.Empty(t, holder(), "the lock is released")
+	require.Empty(t, holder(t), "the lock is released")
 
 	// It stops in time, too, while no server answers.
 	docker(t, "start", name)
-	require.Eventually(t, func() bool { return holder() != "" }, time.Minute, 50*time.Millisecond, log())
+	suite.Eventually(t, func(t testing.TB) bool { return holder(t) != "" }, time.Minute, 50*time.Millisecond, log())
 	for _, s := range c.Servers {
 		require.NoError(t, s.Freeze())
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -29,7 +30,7 @@ func TestMonitorsFindOneAnother(t *testing.T) {
 			observer, _ := run(t, passive)
 			sees := func(holder monitor.HolderAbility, want ...string) {
 				t.Helper()
-				require.Eventually(t, func() bool {
+				require.Eventually(suite.Safety(t), func() bool {
 					v := observer.View()
 					var got []string
 					for _, p := range v.Monitors[1:] {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -34,7 +35,7 @@ func directConfig(t *testing.T, c *testdb.Cluster, password string) string {
 func TestDirectShowsHolders(t *testing.T) {
 	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{})
 	path := directConfig(t, c, testdb.MonitorPassword)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	ctl := func(args ...string) (int, string, string) {
 		var out, errs bytes.Buffer
@@ -59,7 +60,7 @@ func TestDirectShowsHolders(t *testing.T) {
 	require.Equal(t, exitOK, code)
 	require.Contains(t, out, "KILL ")
 	// A server notices a closed connection a moment after the client has closed it.
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER = 'monitor'") == "0"
 	}, time.Minute, 10*time.Millisecond, "no connection may stay")
 }
@@ -139,5 +140,5 @@ func TestDirectFollowsAPrimary(t *testing.T) {
 	require.Eventually(t, func() bool { _, _, ok := m.Primary(); return ok }, time.Minute, 10*time.Millisecond)
 	var out, errs bytes.Buffer
 	require.Equal(t, exitOK, run(ctx, []string{"primary", "--direct", "--config", path}, nil, &out, &errs), errs.String())
-	require.Contains(t, out.String(), c.Servers[0].Addr())
+	require.Contains(suite.Safety(t), out.String(), c.Servers[0].Addr())
 }

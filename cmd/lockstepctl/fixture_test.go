@@ -191,7 +191,7 @@ type result struct {
 	stdout, stderr string
 }
 
-func ctl(t *testing.T, args ...string) result {
+func ctl(t testing.TB, args ...string) result {
 	t.Helper()
 	var out, errs bytes.Buffer
 	code := run(context.Background(), args, strings.NewReader(""), &out, &errs)

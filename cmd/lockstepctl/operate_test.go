@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/api"
@@ -55,14 +56,17 @@ func TestOperate(t *testing.T) {
 	r = lockstepctl("call switchover --dry-run")
 	require.Equal(t, exitOK, r.code, r.stderr)
 	require.Contains(t, r.stdout, "switchover from s1 to s2\n")
-	require.Equal(t, "s1", m.View().Primary.Name)
+	require.Equal(suite.Safety(t), "s1", m.View().Primary.Name)
 
 	r = lockstepctl("call switchover")
 	require.Equal(t, exitOK, r.code, r.stderr)
 	t.Log(r.stdout)
 	require.Contains(t, r.stdout, "switchover from s1 to s2, operation ")
 	require.Contains(t, r.stdout, "\ndone after ")
-	require.Eventually(t, func() bool { p := m.View().Primary; return p != nil && p.Name == "s2" }, time.Minute, 10*time.Millisecond)
+	require.Eventually(t, func() bool {
+		v := m.View()
+		return v.Primary != nil && v.Primary.Name == "s2" && v.Servers[0].Source == "s2" && v.Operations.Running == nil
+	}, time.Minute, 10*time.Millisecond)
 
 	for args, want := range map[string]string{
 		"call switchover s2":      "s2 is the primary already",
@@ -125,7 +129,7 @@ func TestOperate(t *testing.T) {
 	require.Regexp(t, `(?m)^s1 .* m1\b`, ctl(t, "list", "servers", "--direct", "--config", path).stdout, "the lock holder is named")
 	for _, args := range []string{"history -o json", "history " + strings.Fields(lines[1])[0] + " -o json"} {
 		want := lockstepctl(args)
-		require.Eventually(t, func() bool {
+		suite.Eventually(t, func(t testing.TB) bool {
 			return ctl(t, append(strings.Fields(args), "--direct", "--config", path)...) == want
 		}, time.Minute, 100*time.Millisecond, args)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -30,7 +31,7 @@ func newInstalled(t *testing.T, version string, args ...string) *unprepared {
 	}
 	r := ctl(t, append([]string{"init", "--from", strings.Join(addresses, ","), "--secrets", u.dir}, u.login...)...)
 	require.Equal(t, exitOK, r.code, r.stderr)
-	u.config = u.file(t, "lockstep.toml", r.stdout)
+	u.config = u.file(t, "lockstep.toml", withTestTimeout(t, r.stdout))
 	return u
 }
 
@@ -80,7 +81,7 @@ func TestCreateFromOneMariaDBWithData(t *testing.T) {
 		s.MustExec(t, "CREATE DATABASE app", "CREATE TABLE app."+s.Name()+" (id INT PRIMARY KEY) SELECT 7 AS id")
 	}
 	restarted, r := u.create(t, true)
-	require.Contains(t, r.stderr, "s2 has app.s2, and s3 has app.s3")
+	require.Contains(suite.Safety(t), r.stderr, "s2 has app.s2, and s3 has app.s3")
 	require.Empty(t, restarted)
 	u.Servers[2].MustExec(t, "DROP DATABASE app")
 
@@ -103,7 +104,9 @@ func TestCreateFromOneMariaDBWithData(t *testing.T) {
 	require.Equal(t, exitOK, r.code)
 	require.Empty(t, restarted)
 	for _, s := range u.Servers {
-		require.Equal(t, "15", s.MustQuery(t, "SELECT SUM(id) FROM app.s2"))
+		suite.Eventually(suite.Safety(t), func(t testing.TB) bool {
+			return s.MustQuery(t, "SELECT SUM(id) FROM app.s2") == "15"
+		}, time.Minute, 10*time.Millisecond, s.Name())
 	}
 	u.requireCreated(t)
 }

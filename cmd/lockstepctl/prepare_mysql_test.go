@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -31,7 +32,9 @@ func TestPrepareDelayedMySQL(t *testing.T) {
 	// The delay passes for the transactions without GTIDs only.
 	require.NoError(t, w.WaitAcked(t.Context(), 5))
 	delay("0")
-	require.Eventually(t, func() bool { return late.MustQuery(t, "SELECT @@global.gtid_executed") != "" }, time.Minute, 50*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool {
+		return late.MustQuery(t, "SELECT @@global.gtid_executed") != ""
+	}, time.Minute, 50*time.Millisecond)
 	delay("3600")
 	require.NoError(t, w.WaitAcked(t.Context(), 5))
 	r := u.prepare(t, "--apply", "--wait-timeout=1m")
@@ -41,14 +44,14 @@ func TestPrepareDelayedMySQL(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"1", "3600"}, []string{status["Auto_Position"], status["SQL_Delay"]})
 	lacks, _, _, err := w.Check(t.Context(), late)
-	require.NoError(t, err)
+	require.NoError(suite.Safety(t), err)
 	require.NotEmpty(t, lacks, "it is still behind")
 
 	delay("0")
-	require.NoError(t, u.WaitSync(t.Context()))
+	require.NoError(suite.Safety(t), u.WaitSync(t.Context()))
 	lost, twice, _, err := w.Check(t.Context(), late)
-	require.NoError(t, err)
-	require.Empty(t, append(lost, twice...))
+	require.NoError(suite.Safety(t), err)
+	require.Empty(suite.Safety(t), append(lost, twice...))
 }
 
 // TestPrepareForClone also starts a data directory that prepare has never seen with the drop-in.
@@ -65,11 +68,11 @@ func TestPrepareForClone(t *testing.T) {
 	const state = "SELECT CONCAT(@@super_read_only, @@rpl_semi_sync_source_enabled, @@rpl_semi_sync_replica_enabled, @@clone_buffer_size > 0)"
 	fresh := testdb.New(t, testdb.Options{Version: testdb.MySQL, Name: "s2"})
 	u.restartWithDropIn(t, fresh)
-	require.Equal(t, "1011", fresh.MustQuery(t, state))
+	require.Equal(suite.Safety(t), "1011", fresh.MustQuery(t, state))
 	require.NoError(t, fresh.Close())
 	target := u.Servers[1]
 	u.restartWithDropIn(t, target)
-	require.Equal(t, "1011", target.MustQuery(t, state))
+	require.Equal(suite.Safety(t), "1011", target.MustQuery(t, state))
 	t.Log(target.LogTail(20))
 
 	c := u.monitored(t)

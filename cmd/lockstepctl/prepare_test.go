@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -55,8 +56,16 @@ func newUnprepared(t *testing.T, version string, args ...string) *unprepared {
 	r := ctl(t, append([]string{"init", "--from", u.Servers[2].Addr(), "--secrets", u.dir}, u.login...)...)
 	require.Equal(t, exitOK, r.code, r.stderr)
 	require.Empty(t, r.stderr)
-	u.config = u.file(t, "lockstep.toml", r.stdout)
+	u.config = u.file(t, "lockstep.toml", withTestTimeout(t, r.stdout))
 	return u
+}
+
+// withTestTimeout raises the timeout that init writes, which is too short for a busy machine.
+func withTestTimeout(t *testing.T, text string) string {
+	t.Helper()
+	const written = "\ntimeout = \"2s\""
+	require.Contains(t, text, written)
+	return strings.Replace(text, written, "\ntimeout = \"3s\"", 1)
 }
 
 const awkwardPassword = `Qx7'; \"$$ -- zebra`
@@ -71,7 +80,9 @@ func (u *unprepared) file(t *testing.T, name, text string) string {
 func (u *unprepared) awaitTable(t *testing.T, name string) {
 	t.Helper()
 	for _, s := range u.Replicas() {
-		require.Eventually(t, func() bool { return s.Exec(t.Context(), "DESCRIBE app."+name) == nil }, time.Minute, 20*time.Millisecond)
+		require.Eventually(suite.Safety(t), func() bool {
+			return s.Exec(t.Context(), "DESCRIBE app."+name) == nil
+		}, time.Minute, 20*time.Millisecond)
 	}
 }
 
@@ -113,21 +124,21 @@ func (u *unprepared) applyUnderLoad(t *testing.T) {
 	t.Logf("%+v", report)
 	require.Empty(t, report.Outages)
 
-	require.NoError(t, u.WaitSync(t.Context()))
+	require.NoError(suite.Safety(t), u.WaitSync(t.Context()))
 	logged, err := u.Primary().GTID(t.Context())
 	require.NoError(t, err)
 	for _, s := range u.Replicas() {
 		lost, twice, _, err := w.Check(t.Context(), s)
-		require.NoError(t, err)
-		require.Empty(t, append(lost, twice...))
+		require.NoError(suite.Safety(t), err)
+		require.Empty(suite.Safety(t), append(lost, twice...))
 		own, err := s.GTID(t.Context())
 		require.NoError(t, err)
-		require.Equal(t, logged, own, "errant transactions")
+		require.Equal(suite.Safety(t), logged, own, "errant transactions")
 	}
 
 	// A server starts with its drop-in, and needs nothing more afterwards.
 	u.restartWithDropIn(t, u.Servers[1])
-	require.Equal(t, "1", u.Servers[1].MustQuery(t, "SELECT @@read_only"))
+	require.Equal(suite.Safety(t), "1", u.Servers[1].MustQuery(t, "SELECT @@read_only"))
 	u.Primary().MustExec(t, "CREATE TABLE app.restarted (id INT PRIMARY KEY)")
 	u.awaitTable(t, "restarted")
 	var again struct {
@@ -195,7 +206,8 @@ func TestPrepareMariaDB(t *testing.T) {
 	u.awaitTable(t, "late")
 
 	u.applyUnderLoad(t)
-	require.Equal(t, "2592000000", u.Primary().MustQuery(t, "SELECT @@rpl_semi_sync_master_enabled * @@rpl_semi_sync_master_timeout"))
+	require.Equal(suite.Safety(t), "2592000000",
+		u.Primary().MustQuery(t, "SELECT @@rpl_semi_sync_master_enabled * @@rpl_semi_sync_master_timeout"))
 
 	// What an earlier drop-in leaves is reported, although only a replica has started with it.
 	if s2.MustQuery(t, "SELECT VERSION() LIKE '10.5.%'") == "0" {
@@ -232,10 +244,11 @@ func TestPrepareMySQL(t *testing.T) {
 	close(stop)
 	require.NoError(t, <-failed)
 	require.Contains(t, r.stderr, "statements that would fail with GTIDs")
-	require.Equal(t, "1", u.Servers[2].MustQuery(t, "SELECT @@super_read_only"))
+	require.Equal(suite.Safety(t), "1", u.Servers[2].MustQuery(t, "SELECT @@super_read_only"))
 
 	u.applyUnderLoad(t)
-	require.Equal(t, "2592000000", u.Primary().MustQuery(t, "SELECT @@rpl_semi_sync_source_enabled * @@rpl_semi_sync_source_timeout"))
+	require.Equal(suite.Safety(t), "2592000000",
+		u.Primary().MustQuery(t, "SELECT @@rpl_semi_sync_source_enabled * @@rpl_semi_sync_source_timeout"))
 	for _, s := range u.Replicas() {
 		require.Equal(t, "2147483647", s.MustQuery(t, "SELECT CONNECTION_RETRY_COUNT FROM performance_schema.replication_connection_configuration"))
 	}
@@ -253,7 +266,8 @@ func TestPrepareMySQL(t *testing.T) {
 	go func() { done <- m.Run(ctx) }()
 	defer func() { cancel(); require.NoError(t, <-done) }()
 	require.Eventually(t, func() bool { return m.View().Primary != nil }, time.Minute, 50*time.Millisecond)
-	require.Equal(t, "2592000000", u.Primary().MustQuery(t, "SELECT @@rpl_semi_sync_source_enabled * @@rpl_semi_sync_source_timeout"))
+	require.Equal(suite.Safety(t), "2592000000",
+		u.Primary().MustQuery(t, "SELECT @@rpl_semi_sync_source_enabled * @@rpl_semi_sync_source_timeout"))
 }
 
 func TestInitBadInput(t *testing.T) {

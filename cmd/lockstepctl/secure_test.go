@@ -108,7 +108,7 @@ func testIdentity(t *testing.T, u *unprepared) {
 		require.NotContains(t, bypass, "shop")
 		routerRefuses(t, u)
 	}
-	require.Zero(t, logins.Load())
+	require.Zero(suite.Safety(t), logins.Load())
 
 	// A file with the wrong identity gets no server of a running cluster.
 	wrong := edited("wrong.toml", text(u.config), `(?m)^cluster_id = .*$`, `cluster_id = "other"`)
@@ -116,7 +116,7 @@ func testIdentity(t *testing.T, u *unprepared) {
 	require.Contains(t, u.prepare(t, "--config", wrong, "--apply").stderr, "a monitor is using it")
 	w := watch(t, wrong)
 	w.until(t, "the owner is named", func(v monitor.View) bool { return hasFault(v, `it belongs to the cluster "main"`) })
-	require.Nil(t, w.View().Primary)
+	require.Nil(suite.Safety(t), w.View().Primary)
 	w.stop()
 	m.stop()
 

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // Two empty servers and a witness become a healthy cluster. The witness is then removed, added again and stopped.
@@ -22,8 +24,9 @@ func TestWitness(t *testing.T) {
 		require.Equal(t, exitOK, r.code, r.stdout+r.stderr)
 		return r.stdout
 	}
-	u.file(t, "lockstep.toml", succeeds(append([]string{"init", "--from", u.Servers[0].Addr() + "," + u.Servers[1].Addr(),
-		"--witness", witness.Addr(), "--secrets", u.dir}, u.login...)...))
+	draft := succeeds(append([]string{"init", "--from", u.Servers[0].Addr() + "," + u.Servers[1].Addr(),
+		"--witness", witness.Addr(), "--secrets", u.dir}, u.login...)...)
+	u.file(t, "lockstep.toml", withTestTimeout(t, draft))
 	witness.MustExec(t, "CREATE DATABASE other", "CREATE TABLE other.t (id INT PRIMARY KEY)")
 	require.Contains(t, u.prepare(t, "--apply").stderr, "s3 cannot be a witness, because it has data (other.t)")
 	witness.MustExec(t, "DROP DATABASE other")
@@ -40,7 +43,7 @@ func TestWitness(t *testing.T) {
 	daemon := "--server=" + c.url
 	status := func(want string) {
 		t.Helper()
-		require.Eventually(t, func() bool {
+		suite.Eventually(t, func(t testing.TB) bool {
 			return regexp.MustCompile(want).MatchString(ctl(t, "status", daemon).stdout)
 		}, time.Minute, 50*time.Millisecond, want)
 	}

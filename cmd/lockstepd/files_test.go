@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testcert"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
@@ -52,7 +53,7 @@ func TestFiles(t *testing.T) {
 	}()
 	// ask returns the status for a token and the serial number of the certificate; -1
 	// for no answer.
-	ask := func(token string) (status int, serial int64) {
+	ask := func(t testing.TB, token string) (status int, serial int64) {
 		transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://"+addr+"/v1/clusters/main", nil)
 		require.NoError(t, err)
@@ -66,7 +67,10 @@ func TestFiles(t *testing.T) {
 	}
 	answers := func(token string, want int) {
 		t.Helper()
-		require.Eventually(t, func() bool { got, _ := ask(token); return got == want }, time.Minute, 10*time.Millisecond, log.String())
+		suite.Eventually(t, func(t testing.TB) bool {
+			got, _ := ask(t, token)
+			return got == want
+		}, time.Minute, 10*time.Millisecond, log.String())
 	}
 	hangUp := func(event string) {
 		t.Helper()
@@ -74,12 +78,12 @@ func TestFiles(t *testing.T) {
 		require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
 		require.Eventually(t, func() bool { return strings.Count(log.String(), event) > before }, time.Minute, 10*time.Millisecond, log.String())
 	}
-	holder := func() string {
+	holder := func(t testing.TB) string {
 		return c.Servers[0].MustQuery(t, "SELECT IFNULL(IS_USED_LOCK('maxscale_mariadbmonitor_master'),'')")
 	}
 	answers(tokenA, http.StatusOK)
-	require.Eventually(t, func() bool { return holder() != "" }, time.Minute, 10*time.Millisecond)
-	first := holder()
+	suite.Eventually(t, func(t testing.TB) bool { return holder(t) != "" }, time.Minute, 10*time.Millisecond)
+	first := holder(t)
 
 	write(tokens, "read bert "+tokenB+"\n")
 	answers(tokenA, http.StatusOK)
@@ -103,19 +107,25 @@ func TestFiles(t *testing.T) {
 	// shows waits for a certificate. The files are looked at once a second.
 	shows := func(want int64) {
 		t.Helper()
-		require.Eventually(t, func() bool { _, got := ask(tokenB); return got == want }, time.Minute, 50*time.Millisecond, log.String())
+		suite.Eventually(t, func(t testing.TB) bool {
+			_, got := ask(t, tokenB)
+			return got == want
+		}, time.Minute, 50*time.Millisecond, log.String())
 	}
 	shows(2)
 	testcert.Write(t, dir, 3)
 	shows(3)
 	write(cert, "half a certificate")
-	require.Eventually(t, func() bool { ask(tokenB); return strings.Contains(log.String(), "certificate_failed") }, time.Minute, 50*time.Millisecond)
-	_, serial := ask(tokenB)
+	suite.Eventually(t, func(t testing.TB) bool {
+		ask(t, tokenB)
+		return strings.Contains(log.String(), "certificate_failed")
+	}, time.Minute, 50*time.Millisecond)
+	_, serial := ask(t, tokenB)
 	require.Equal(t, int64(3), serial)
 	write(tokens, "read anna "+tokenA+"\n")
 	hangUp(`"event":"reloaded"`)
 	answers(tokenA, http.StatusOK)
 	testcert.Write(t, dir, 4)
 	shows(4)
-	require.Equal(t, first, holder(), "no lock was given up")
+	require.Equal(t, first, holder(t), "no lock was given up")
 }

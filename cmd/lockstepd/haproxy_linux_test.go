@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -74,7 +75,9 @@ func TestShippedHAProxyFileSurvivesTheLossOfADaemon(t *testing.T) {
 			require.NoError(t, syscall.Kill(a.pid, signal))
 			for range 50 { // longer than three checks that time out
 				require.NoError(t, session.PingContext(t.Context()))
-				require.Equal(t, 1, serverID(writer))
+				id := serverID(writer)
+				require.NotZero(t, id, "no server answers")
+				require.Equal(suite.Safety(t), 1, id)
 				require.Greater(t, serverID(reader), 1)
 				time.Sleep(100 * time.Millisecond)
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testcert"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
@@ -25,10 +26,10 @@ func TestWritePortHidesKilledWaits(t *testing.T) {
 	}
 	require.NoError(t, c.EnableSemiSync(t.Context()))
 	primary.MustExec(t, "CREATE TABLE app.t (id INT AUTO_INCREMENT PRIMARY KEY)")
-	require.Equal(t, "1", asker(t, startPorts(t, c, "").write)("@@server_id"))
+	require.Equal(suite.Safety(t), "1", asker(t, startPorts(t, c, "").write)("@@server_id"))
 	d := startPorts(t, c, "")
-	require.Equal(t, "1", asker(t, d.write)("@@server_id"))
-	require.NoError(t, d.reload(`hold_timeout = "2s"`))
+	require.Equal(suite.Safety(t), "1", asker(t, d.write)("@@server_id"))
+	require.NoError(t, d.reload(`hold_timeout = "3s"`))
 	encrypted := func(cfg *mysql.Config) error { cfg.TLSConfig = "skip-verify"; return nil }
 
 	const members = 3
@@ -46,7 +47,7 @@ func TestWritePortHidesKilledWaits(t *testing.T) {
 			}()
 		}
 		const leader = "SELECT COALESCE(MAX(id), 0) FROM information_schema.PROCESSLIST WHERE state LIKE '%semi-sync ACK%'"
-		require.Eventually(t, func() bool { return primary.MustQuery(t, leader) != "0" }, time.Minute, 10*time.Millisecond)
+		suite.Eventually(t, func(t testing.TB) bool { return primary.MustQuery(t, leader) != "0" }, time.Minute, 10*time.Millisecond)
 		require.Equal(t, "0", asker(t, d.write, encrypted)("SLEEP(0.3)"), "a slow query passes while commits merely wait")
 		primary.MustExec(t, kill+" "+primary.MustQuery(t, leader))
 		return results
@@ -54,16 +55,18 @@ func TestWritePortHidesKilledWaits(t *testing.T) {
 
 	results := killLeader("KILL CONNECTION")
 	for range members {
-		require.ErrorIs(t, <-results, mysql.ErrInvalidConn)
+		require.ErrorIs(suite.Safety(t), <-results, mysql.ErrInvalidConn)
 	}
-	require.Equal(t, "3", primary.MustQuery(t, "SELECT COUNT(*) FROM app.t"), "the server has committed them")
+	require.Equal(suite.Safety(t), "3", primary.MustQuery(t, "SELECT COUNT(*) FROM app.t"), "the server has committed them")
 	require.NoError(t, d.reload(`hold_timeout = "1m"`))
 	replica.MustExec(t, "START SLAVE IO_THREAD")
 	require.Equal(t, "0", asker(t, d.write, encrypted)("SLEEP(0.3)"), "the port recovers")
 
 	results = killLeader("KILL QUERY")
-	require.Eventually(t, func() bool { return primary.MustQuery(t, "SELECT COUNT(*) FROM app.t") == "6" }, time.Minute, 10*time.Millisecond)
-	require.Never(t, func() bool { return len(results) > 0 }, 500*time.Millisecond, 10*time.Millisecond)
+	suite.Eventually(suite.Safety(t), func(t testing.TB) bool {
+		return primary.MustQuery(t, "SELECT COUNT(*) FROM app.t") == "6"
+	}, time.Minute, 10*time.Millisecond)
+	require.Never(suite.Safety(t), func() bool { return len(results) > 0 }, 500*time.Millisecond, 10*time.Millisecond)
 	replica.MustExec(t, "START SLAVE IO_THREAD")
 	for range members {
 		require.NoError(t, <-results)

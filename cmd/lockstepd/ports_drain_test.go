@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testcert"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -123,9 +125,13 @@ func TestPlannedWorkCausesNoError(t *testing.T) {
 		_, err := db.ExecContext(t.Context(), insertRow, 3)
 		require.NoError(t, err)
 	}
-	require.Equal(t, "11", c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.Equal(suite.Safety(t), "11", c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 
 	eventually(t, "the switchover has ended", func() bool { return leader.View().Operations.Running == nil })
+	eventually(t, "the other daemon sees both replicas", func() bool {
+		v := follower.View()
+		return slices.Contains(v.Servers[0].State, "Replica") && slices.Contains(v.Servers[2].State, "Replica")
+	})
 	reader := appPool(t, second.read, "")
 	var id int
 	tx, err := reader.BeginTx(t.Context(), nil)
@@ -155,14 +161,16 @@ func TestRestartRefusesNobody(t *testing.T) {
 		tx := openTransaction(t, db)
 		ageConnections()
 		require.NoError(t, d.Process.Signal(signal))
-		eventually(t, "the idle connection is closed", func() bool { return c.Primary().MustQuery(t, clients) == "1" })
+		suite.Eventually(t, func(t testing.TB) bool {
+			return c.Primary().MustQuery(t, clients) == "1"
+		}, time.Minute, 2*time.Millisecond, "the idle connection is closed")
 		client := insertWithClient(t, address)
 		require.NoError(t, tx.Commit())
 		if signal == syscall.SIGTERM {
-			require.Error(t, <-client)
+			require.Error(suite.Safety(t), <-client)
 		} else {
 			require.NoError(t, <-client)
 		}
 	}
-	require.Equal(t, "8", c.Primary().MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.Equal(suite.Safety(t), "8", c.Primary().MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 }

@@ -167,7 +167,7 @@ func (vs *visits) begin(port string) (compare func()) {
 			direct := vs.arrive(forwarded.server.Addr(), forwarded.tls)
 			got, want := habits[name](forwarded), habits[name](direct)
 			comparisons = append(comparisons, func() {
-				require.Equal(vs.t, want(), got(), "%s on %s, TLS %v", name, forwarded.server.Name(), forwarded.tls)
+				require.Equal(suite.Safety(vs.t), want(), got(), "%s on %s, TLS %v", name, forwarded.server.Name(), forwarded.tls)
 				for _, v := range []*visitor{direct, forwarded} {
 					require.Equal(vs.t, fmt.Sprint(v.id), v.ask(v.conn, "SELECT CONNECTION_ID()"), name)
 					v.leave()

@@ -59,7 +59,7 @@ func (d *portsDaemon) reload(keys string) error {
 }
 
 // connectTo returns one connection that does not reconnect.
-func connectTo(t *testing.T, address string, options ...mysql.Option) (*sql.Conn, error) {
+func connectTo(t testing.TB, address string, options ...mysql.Option) (*sql.Conn, error) {
 	cfg := mysql.NewConfig()
 	cfg.Addr, cfg.User, cfg.Passwd, cfg.Logger = address, testdb.AppUser, testdb.AppPassword, &mysql.NopLogger{}
 	require.NoError(t, cfg.Apply(options...))
@@ -85,11 +85,11 @@ func TestPortsSurviveReloadAndHandover(t *testing.T) {
 	t.Parallel()
 	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{})
 	first := startPorts(t, c, "")
-	require.Equal(t, "1", asker(t, first.write)("@@server_id"))
+	require.Equal(suite.Safety(t), "1", asker(t, first.write)("@@server_id"))
 	d := startPorts(t, c, "")
 	writer, reader := asker(t, d.write), asker(t, d.read)
 	intact := func() {
-		require.Equal(t, "1", writer("@@server_id"))
+		require.Equal(suite.Safety(t), "1", writer("@@server_id"))
 		require.Equal(t, "1", reader("@@read_only+0"))
 	}
 	intact()
@@ -111,7 +111,7 @@ func TestPortsSurviveReloadAndHandover(t *testing.T) {
 	defer taken.Close()
 	old, d.write = d.write, taken.Addr().String()
 	require.ErrorContains(t, d.reload(""), "cannot listen on cluster.main.write_listen")
-	require.Equal(t, "1", asker(t, old)("@@server_id"), "a failed reload leaves the port open")
+	require.Equal(suite.Safety(t), "1", asker(t, old)("@@server_id"), "a failed reload leaves the port open")
 	intact()
 
 	registry := prometheus.NewRegistry()
@@ -140,9 +140,9 @@ func TestWritePortFollowsAFailover(t *testing.T) {
 	w.Stop()
 	promoted := map[string]*testdb.Server{"2": c.Servers[1], "3": c.Servers[2]}[asker(t, d.write)("@@server_id")]
 	lost, twice, _, err := w.Check(ctx, promoted)
-	require.NoError(t, err)
-	require.Empty(t, lost)
-	require.Empty(t, twice)
+	require.NoError(suite.Safety(t), err)
+	require.Empty(suite.Safety(t), lost)
+	require.Empty(suite.Safety(t), twice)
 }
 
 func TestPortsWithTLSAndProxyProtocol(t *testing.T) {
@@ -226,7 +226,7 @@ print(c.fetchone()[0])`
 	allPrint(`(?m)^42$`)
 	require.NoError(t, d.reload(`hold_timeout = "0s"`))
 	c.Primary().MustExec(t, "SET GLOBAL read_only=1")
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		conn, err := connectTo(t, d.write)
 		if err == nil {
 			_ = conn.Close()

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -42,29 +43,29 @@ func TestReloadKeepsLocks(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	g := newGroup(ctx, zerolog.Nop())
 	t.Cleanup(func() { cancel(); g.wait() })
-	holder := func() string {
+	holder := func(t testing.TB) string {
 		return c.Servers[0].MustQuery(t, "SELECT IFNULL(IS_USED_LOCK('maxscale_mariadbmonitor_master'),'')")
 	}
 	require.NoError(t, g.apply(parse(t, configText(c, ""))))
-	require.Eventually(t, func() bool { return holder() != "" }, time.Minute, 10*time.Millisecond)
-	first, mon := holder(), g.monitors()[0]
+	suite.Eventually(t, func(t testing.TB) bool { return holder(t) != "" }, time.Minute, 10*time.Millisecond)
+	first, mon := holder(t), g.monitors()[0]
 
 	require.NoError(t, g.apply(parse(t, configText(c, "lag_limit = \"1s\"\ntrusted_lock_users = [\"x\"]\nmonitor_name = \"m2\""))))
 	require.Same(t, mon, g.monitors()[0])
 	require.Eventually(t, func() bool { return mon.View().Monitor.Name == "m2" }, time.Minute, 10*time.Millisecond)
-	require.Equal(t, first, holder(), "the lock must stay on its connection")
+	require.Equal(t, first, holder(t), "the lock must stay on its connection")
 
 	require.NoError(t, g.apply(parse(t, configText(c, "failcount = 99"))))
 	require.NotSame(t, mon, g.monitors()[0])
-	require.Eventually(t, func() bool { h := holder(); return h != "" && h != first }, time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { h := holder(t); return h != "" && h != first }, time.Minute, 10*time.Millisecond)
 
-	after := holder()
+	after := holder(t)
 	bad := parse(t, configText(c, "failcount = 2"))
 	require.ErrorContains(t, g.apply(bad), "smallest safe one")
-	require.Equal(t, after, holder(), "an error must change nothing")
+	require.Equal(t, after, holder(t), "an error must change nothing")
 	mistyped := parse(t, strings.Replace(configText(c, "failcount = 99"), testdb.MonitorPassword, "mistyped", 1))
 	require.ErrorContains(t, g.apply(mistyped), "cluster main: server s1 refuses the account: connect: Error 1045")
-	require.Equal(t, after, holder(), "nor must a password that no server takes")
+	require.Equal(t, after, holder(t), "nor must a password that no server takes")
 }
 
 // TestReloadKeepsPrimary: a configuration in which the primary is not to be found does not come into force.

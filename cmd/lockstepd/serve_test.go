@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -52,7 +53,7 @@ func TestServe(t *testing.T) {
 	next := func() string {
 		t.Helper()
 		buf := make([]byte, 512)
-		require.NoError(t, l.SetReadDeadline(time.Now().Add(10*time.Second)))
+		require.NoError(t, l.SetReadDeadline(time.Now().Add(time.Minute)))
 		n, err := l.Read(buf)
 		require.NoError(t, err)
 		return string(buf[:n])
@@ -77,7 +78,7 @@ func TestServe(t *testing.T) {
 	go func() { done <- run(ctx, []string{"--config", path}, os.Stdout, log) }()
 	expect("READY=1")
 	expect("WATCHDOG=1")
-	primary := func() (int, map[string]any) {
+	primary := func(t testing.TB) (int, map[string]any) {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+addr+"/v1/clusters/main/primary", nil)
 		require.NoError(t, err)
 		resp, err := http.DefaultClient.Do(req)
@@ -87,21 +88,21 @@ func TestServe(t *testing.T) {
 		require.NoError(t, json.NewDecoder(resp.Body).Decode(&body))
 		return resp.StatusCode, body
 	}
-	require.Eventually(t, func() bool { code, _ := primary(); return code == http.StatusOK }, time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { code, _ := primary(t); return code == http.StatusOK }, time.Minute, 10*time.Millisecond)
 
 	require.NoError(t, os.WriteFile(path, []byte(text+"\nnonsense = 1\n"), 0o600))
 	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
 	expect("RELOADING=1")
 	expect("READY=1")
-	require.Contains(t, log.String(), "reload_failed")
-	code, _ := primary()
+	require.Eventually(t, func() bool { return strings.Contains(log.String(), "reload_failed") }, time.Minute, 10*time.Millisecond)
+	code, _ := primary(t)
 	require.Equal(t, http.StatusOK, code, "an error leaves everything as it was")
 
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
 	expect("RELOADING=1")
 	expect("READY=1")
-	require.Contains(t, log.String(), `"event":"reloaded"`)
+	require.Eventually(t, func() bool { return strings.Contains(log.String(), `"event":"reloaded"`) }, time.Minute, 10*time.Millisecond)
 
 	// A server that says nothing holds a reload up, and is no reason to kill the daemon.
 	require.NoError(t, c.Servers[0].Freeze())
@@ -119,14 +120,14 @@ func TestServe(t *testing.T) {
 	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
 	expect("RELOADING=1")
 	expect("READY=1")
-	require.Eventually(t, func() bool { code, _ := primary(); return code == http.StatusOK }, time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { code, _ := primary(t); return code == http.StatusOK }, time.Minute, 10*time.Millisecond)
 
 	// A connection on which nothing was asked must not make the stop an error.
 	var dialer net.Dialer
 	idle, err := dialer.DialContext(t.Context(), "tcp", addr)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, idle.Close()) }()
-	code, _ = primary()
+	code, _ = primary(t)
 	require.Equal(t, http.StatusOK, code, "and is accepted by now")
 
 	cancel()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/internal/test/tracetest"
 )
@@ -44,7 +45,7 @@ func TestTraceOfASwitchover(t *testing.T) {
 	log := &safeBuffer{}
 	done := make(chan int, 1)
 	go func() { done <- run(ctx, []string{"--config", path}, os.Stdout, log) }()
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+addr+"/v1/clusters/main/commands", strings.NewReader(`{"action":"switchover","server":"s2"}`))
 		require.NoError(t, err)
 		req.Header.Set("Content-Type", "application/json")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/election/leader"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 )
@@ -20,7 +21,8 @@ func TestOnRealServers(t *testing.T) {
 	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{NoReplication: true,
 		Server: testdb.Options{Accounts: []testdb.Account{{User: "jobs", Password: "secret"}}}})
 	start := func(name, password string, quorum election.Mode) (*leader.Elector, func()) {
-		cfg := leader.Config{Name: name, User: "jobs", Password: password, Quorum: quorum, Interval: time.Second / 5, Timeout: time.Second}
+		cfg := leader.Config{Name: name, User: "jobs", Password: password, Quorum: quorum,
+			Interval: time.Second / 5, Timeout: 3 * time.Second}
 		for _, s := range c.Servers {
 			cfg.Servers = append(cfg.Servers, leader.Server{Address: s.Addr()})
 		}
@@ -35,7 +37,11 @@ func TestOnRealServers(t *testing.T) {
 	}
 	await := func(e *leader.Elector, leading bool, reason string) {
 		t.Helper()
-		require.Eventually(t, func() bool {
+		var waiting testing.TB = t
+		if !leading {
+			waiting = suite.Safety(t) // it may be a second leader
+		}
+		require.Eventually(waiting, func() bool {
 			s := e.Status()
 			return s.Leading == leading && strings.Contains(s.Reason, reason)
 		}, time.Minute, 10*time.Millisecond)

@@ -39,5 +39,7 @@ func TestFailsOver(t *testing.T) {
 	}, patience, poll, "the monitor leads")
 	require.NoError(t, c.Primary().Kill())
 	const writable = "SELECT CONCAT(@@read_only) IN ('0', 'OFF')"
-	require.Eventually(t, func() bool { return holds(1, writable) != holds(2, writable) }, patience, poll, "one replica is promoted")
+	require.Eventually(suite.Safety(t), func() bool {
+		return holds(1, writable) != holds(2, writable)
+	}, patience, poll, "one replica is promoted")
 }

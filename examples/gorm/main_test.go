@@ -10,6 +10,7 @@ import (
 	"gorm.io/gorm/clause"
 
 	"github.com/lockstep-ha/lockstep/examples/internal/trial"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
@@ -26,8 +27,9 @@ func TestProducts(t *testing.T) {
 			trial.Switchover(t, m, "s2")
 		}
 		p, err := create(t.Context(), db, fmt.Sprint("P", i), 7)
+		require.NotErrorIs(suite.Safety(t), err, gorm.ErrRecordNotFound)
 		require.NoError(t, err)
-		require.Equal(t, uint(7), p.Price)
+		require.Equal(suite.Safety(t), uint(7), p.Price)
 	}
 	// A locking read belongs into a transaction, which is on the primary.
 	require.NoError(t, db.Transaction(func(tx *gorm.DB) error {
@@ -43,7 +45,7 @@ func TestProducts(t *testing.T) {
 	require.NotZero(t, direct.ID)
 	var n int64
 	require.NoError(t, db.WithContext(routing.WithLevel(t.Context(), routing.Strong)).Model(&Product{}).Where("price = 8").Count(&n).Error)
-	require.Equal(t, int64(1), n)
+	require.Equal(suite.Safety(t), int64(1), n)
 	reads := uint64(0)
 	for _, p := range r.Stats().Picks {
 		if p.Role == "replica" {

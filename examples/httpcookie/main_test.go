@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/examples/internal/trial"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
@@ -44,11 +45,11 @@ func TestUsersSeeWhatTheyWrote(t *testing.T) {
 	}
 	for i := range 30 {
 		write(i)
-		require.Len(t, read(client), i+1)
+		require.Len(suite.Safety(t), read(client), i+1)
 	}
 	trial.Switchover(t, m, "s2")
 	write(30)
-	require.Len(t, read(client), 31)
+	require.Len(suite.Safety(t), read(client), 31)
 	u, err := url.Parse(server.URL)
 	require.NoError(t, err)
 	cookies := jar.Cookies(u)

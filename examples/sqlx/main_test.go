@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/examples/internal/trial"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
@@ -22,9 +23,9 @@ func TestTransfer(t *testing.T) {
 		}
 		total, err := transfer(t.Context(), r, "alice", "bob", 10)
 		require.NoError(t, err)
-		require.Equal(t, 100, total)
+		require.Equal(suite.Safety(t), 100, total)
 	}
-	require.Equal(t, "40", c.Servers[2].MustQuery(t, "SELECT money FROM app.accounts WHERE name = 'bob'"))
+	require.Equal(suite.Safety(t), "40", c.Servers[2].MustQuery(t, "SELECT money FROM app.accounts WHERE name = 'bob'"))
 
 	// Named parameters, prepared statements and structs work as ever.
 	db := sqlx.NewDb(r.DB(routing.Strong), "mysql")
@@ -36,6 +37,6 @@ func TestTransfer(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, st.Close()) }()
 	require.NoError(t, st.SelectContext(t.Context(), &rows, map[string]any{"least": 1}))
-	require.Len(t, rows, 2)
-	require.Equal(t, 60, rows[0].Money)
+	require.Len(suite.Safety(t), rows, 2)
+	require.Equal(suite.Safety(t), 60, rows[0].Money)
 }

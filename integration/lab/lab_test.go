@@ -15,7 +15,10 @@ import (
 // and LOCKSTEP_LAB=NAME,NAME those.
 const inCI = "kill,sigstop,partition-alone,disk-full"
 
-// TestScenarios runs scenarios with short times, and fails where not all held.
+// merelyLate matches the problems that a busy machine can cause. Any other may be a lost row or a second writer.
+const merelyLate = `not met within|advertises no primary|changed 0 times|context deadline exceeded`
+
+// TestScenarios runs scenarios, and fails where not all held.
 func TestScenarios(t *testing.T) {
 	t.Parallel()
 	names := os.Getenv("LOCKSTEP_LAB")
@@ -44,7 +47,8 @@ func runScenarios(t *testing.T, names, version string) {
 	suite.Servers(t)
 	chosen, err := choose(names)
 	require.NoError(t, err)
-	l := &lab{version: version, began: time.Now(), config: []string{`interval = "1s"`, `timeout = "1s"`}, out: func(line string) { t.Log(line) }}
+	l := &lab{version: version, began: time.Now(), config: []string{`interval = "1s"`, `timeout = "3s"`},
+		out: func(line string) { t.Log(line) }}
 	require.NoError(t, l.build(t.Context(), t.TempDir()))
 	for _, spec := range chosen {
 		t.Run(spec.name, func(t *testing.T) {
@@ -53,6 +57,9 @@ func runScenarios(t *testing.T, names, version string) {
 				t.Skip(lack)
 			}
 			r, err := l.run(t.Context(), spec, 1)
+			for _, problem := range r.Problems {
+				require.Regexp(suite.Safety(t), merelyLate, problem)
+			}
 			require.NoError(t, err)
 			require.Empty(t, r.Problems)
 			require.NotZero(t, r.Acked)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -20,7 +21,7 @@ func TestLostRowsAreCounted(t *testing.T) {
 		require.NoError(t, err)
 		return n
 	}
-	require.Zero(t, lost([]probe{ok, failed, ok}, []probe{failed, ok}))
-	require.Equal(t, 1, lost([]probe{ok, ok, ok}, []probe{failed, ok}))
-	require.Equal(t, 3, lost([]probe{ok, ok, ok}, []probe{ok, ok, ok}))
+	require.Zero(suite.Safety(t), lost([]probe{ok, failed, ok}, []probe{failed, ok}))
+	require.Equal(suite.Safety(t), 1, lost([]probe{ok, ok, ok}, []probe{failed, ok}))
+	require.Equal(suite.Safety(t), 3, lost([]probe{ok, ok, ok}, []probe{ok, ok, ok}))
 }

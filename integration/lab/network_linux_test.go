@@ -65,7 +65,7 @@ func TestNetwork(t *testing.T) {
 		}
 		return err
 	}
-	const patience, short = 20 * time.Second, 500 * time.Millisecond
+	const patience, short = time.Minute, 500 * time.Millisecond
 	works := func() { t.Helper(); require.NoError(t, dial(patience)) }
 	dropped := func() {
 		t.Helper()

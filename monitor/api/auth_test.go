@@ -259,13 +259,13 @@ func TestTLS(t *testing.T) {
 	ca.issue(t, dir, "daemon", "x", 20)
 	require.Eventually(t, func() bool { _, serial, err := ask("GET", "/primary", "", ""); return err == nil && serial == 20 }, time.Minute, 50*time.Millisecond)
 	require.NoError(t, os.WriteFile(key, []byte("nonsense"), 0o600))
-	require.Eventually(t, func() bool {
+	for end := time.Now().Add(time.Minute); !strings.Contains(log.String(), "certificate_failed"); time.Sleep(50 * time.Millisecond) {
+		require.True(t, time.Now().Before(end), "the failure is not logged")
 		code, serial, err := ask("GET", "/primary", "", "")
 		require.NoError(t, err)
 		require.Equal(t, 200, code)
 		require.Equal(t, int64(20), serial)
-		return strings.Contains(log.String(), "certificate_failed")
-	}, time.Minute, 50*time.Millisecond)
+	}
 	_, err = TLSConfig(TLSFiles{cert, key, ""}, zerolog.Nop())
 	require.ErrorContains(t, err, "http.tls_cert and http.tls_key")
 }

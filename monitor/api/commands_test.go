@@ -189,14 +189,12 @@ func (s serving) list(t *testing.T) []operation.Record {
 func (s serving) ended(t *testing.T, path string) operation.Record {
 	t.Helper()
 	var rec operation.Record
-	require.Eventually(t, func() bool {
-		w := s.get(path)
-		if w.Code == http.StatusNotFound {
-			return false
+	for end := time.Now().Add(time.Minute); rec.EndedAt == nil; time.Sleep(time.Millisecond) {
+		require.True(t, time.Now().Before(end), "the operation has not ended")
+		if w := s.get(path); w.Code != http.StatusNotFound {
+			rec = read[operation.Record](t, w, http.StatusOK)
 		}
-		rec = read[operation.Record](t, w, http.StatusOK)
-		return rec.EndedAt != nil
-	}, time.Minute, time.Millisecond)
+	}
 	return rec
 }
 

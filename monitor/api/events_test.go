@@ -14,12 +14,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 // stream reads events of a server.
 type stream struct {
-	t    *testing.T
+	t    testing.TB
 	resp *http.Response
 	r    *bufio.Reader
 	stop func()
@@ -35,7 +36,7 @@ func listenAndServe(t *testing.T, a *api) *httptest.Server {
 	return server
 }
 
-func open(t *testing.T, url string) *stream {
+func open(t testing.TB, url string) *stream {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
@@ -121,7 +122,7 @@ func TestEventsAreBounded(t *testing.T) {
 	require.Equal(t, http.StatusServiceUnavailable, last.resp.StatusCode)
 	require.Equal(t, "5", last.resp.Header.Get("Retry-After"))
 	all[0].stop()
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		s := open(t, server.URL+"/v1/clusters/shop/events")
 		defer s.stop()
 		return s.resp.StatusCode == http.StatusOK

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -95,7 +96,7 @@ func TestHAProxy(t *testing.T) {
 	}
 	becomes := func(server, want string) {
 		t.Helper()
-		require.Eventually(t, func() bool { return strings.HasPrefix(state(server), want) }, time.Minute, 20*time.Millisecond,
+		require.Eventually(suite.Safety(t), func() bool { return strings.HasPrefix(state(server), want) }, time.Minute, 20*time.Millisecond,
 			"%s is %s, not %s", server, state(server), want)
 	}
 	becomes("writer/s1", "UP")

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -22,7 +23,7 @@ type lossyFleet struct {
 
 func newLossyFleet(t *testing.T, password string, addresses ...string) *lossyFleet {
 	t.Helper()
-	timing, err := locks.Derive(locks.Settings{Interval: time.Minute, Timeout: time.Second})
+	timing, err := locks.Derive(locks.Settings{Interval: time.Minute, Timeout: 3 * time.Second})
 	require.NoError(t, err)
 	names, err := locks.NewNames("", "", locks.Agreement{Timing: timing})
 	require.NoError(t, err)
@@ -119,7 +120,7 @@ func TestPublishingConnectionIsMuted(t *testing.T) {
 	_, rows := f.Observe(t.Context())
 	require.Equal(t, before.SentAt, rows[0].SentAt)
 
-	// The clock stands still until the late answer has arrived, because another second would end that server's lease.
+	// The clock stands still until the late answer has arrived, because that server's lease is about to end.
 	second.Thaw()
 	require.Eventually(t, func() bool {
 		_, rows := f.Observe(t.Context())
@@ -157,10 +158,10 @@ func TestGlanceShowsWhatAFullProbeDoes(t *testing.T) {
 	require.True(t, glances(leader))
 
 	leader.take(t, s.Addr(), ReleaseAll)
-	require.False(t, glances(follower), "the lock has changed hands")
+	require.False(suite.Safety(t), glances(follower), "the lock has changed hands")
 	follower.answered(t)
 	s.MustExec(t, "SET GLOBAL read_only=1")
-	require.False(t, glances(follower), "the server is read-only")
+	require.False(suite.Safety(t), glances(follower), "the server is read-only")
 	s.MustExec(t, "SET GLOBAL read_only=0")
 	require.True(t, glances(follower))
 	s.MustExec(t, s.ChangeSource("127.0.0.1", s.Port())) // its IO thread fails, and its SQL thread goes on

@@ -21,10 +21,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
-const serviceTTL = 3 * time.Second
+const serviceTTL = shortTTL
 
 func (n consulNode) resolver() *net.Resolver {
 	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
@@ -34,7 +35,7 @@ func (n consulNode) resolver() *net.Resolver {
 
 // lookup asks the agent's DNS for the addresses under a tag; it returns an error if
 // that does not answer.
-func (n consulNode) lookup(t *testing.T, tag string) ([]string, error) {
+func (n consulNode) lookup(t testing.TB, tag string) ([]string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
@@ -55,6 +56,9 @@ func (n consulNode) becomes(t *testing.T, tag string, want ...string) {
 		if last, err = n.lookup(t, tag); err == nil && slices.Equal(last, want) {
 			return
 		}
+	}
+	if tag == TagPrimary {
+		require.Subset(suite.Safety(t), append([]string{}, want...), last, "the DNS shows a wrong primary")
 	}
 	require.FailNow(t, "the DNS does not show what it should", "%s: %v, not %v: %v", tag, last, want, err)
 }
@@ -89,7 +93,7 @@ func (n consulNode) service(t *testing.T, token, name string) *ConsulService {
 }
 
 // health are the entries of the service with their own check's status, by server.
-func (n consulNode) health(t *testing.T) map[string]string {
+func (n consulNode) health(t testing.TB) map[string]string {
 	t.Helper()
 	out := map[string]string{}
 	found, _, err := n.client(t).Health().Service("db", "", false, &api.QueryOptions{RequireConsistent: true})
@@ -136,7 +140,7 @@ node_prefix "" { policy = "read" }`}, nil)
 // joined waits until an agent is known to the servers.
 func (n consulNode) joined(t *testing.T, node string) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		checks, _, err := n.client(t).Health().Node(node, nil)
 		return err == nil && len(checks) > 0 && checks.AggregatedStatus() == api.HealthPassing
 	}, time.Minute, 50*time.Millisecond)
@@ -206,7 +210,9 @@ func TestEnlist(t *testing.T) {
 	require.Eventually(t, func() bool { return outcome("written") > 0 }, time.Minute, 10*time.Millisecond)
 	written := outcome("written")
 	stop := server.watch(t)
-	require.Never(t, func() bool { return server.health(t)["m1/s3"] != api.HealthPassing }, 5*serviceTTL/2, 50*time.Millisecond, "it is kept up")
+	suite.Never(t, func(t testing.TB) bool {
+		return server.health(t)["m1/s3"] != api.HealthPassing
+	}, 5*serviceTTL/2, 50*time.Millisecond, "it is kept up")
 	require.Equal(t, [][]string{{"10.0.0.1"}}, stop())
 	require.InDelta(t, written, outcome("written"), 0, "and not registered anew")
 
@@ -231,7 +237,7 @@ func TestEnlist(t *testing.T) {
 	primary("10.0.0.1")
 	replicas("10.0.0.2", "10.0.0.3")
 	for _, seen := range stop() {
-		require.LessOrEqual(t, len(seen), 1)
+		require.LessOrEqual(suite.Safety(t), len(seen), 1)
 	}
 
 	// Somebody removes an entry from the agent, and from the catalog only.
@@ -290,7 +296,7 @@ func TestEnlist(t *testing.T) {
 	src.set(func(v *monitor.View) { v.Monitor.Role, v.Monitor.Primary, v.Primary = election.Secondary, false, nil })
 	primary()
 	replicas()
-	require.Eventually(t, func() bool { return len(server.health(t)) == 0 }, time.Minute, 50*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { return len(server.health(t)) == 0 }, time.Minute, 50*time.Millisecond)
 	src.set(func(v *monitor.View) { *v = led("m1", "s1") })
 	primary("10.0.0.1")
 	replicas("10.0.0.2", "10.0.0.3")
@@ -340,17 +346,17 @@ func TestEnlistTakeover(t *testing.T) {
 	// back what was removed at any time, which its successor undoes.
 	stands := func() {
 		t.Helper()
-		require.Eventually(t, func() bool {
+		suite.Eventually(suite.Safety(t), func(t testing.TB) bool {
 			b.look(ctx, young.View())
 			now, err := server.lookup(t, TagPrimary)
 			return err == nil && slices.Equal(now, []string{"10.0.0.2"})
-		}, enlistRecheck+2*time.Second, 10*time.Millisecond)
+		}, time.Minute, 10*time.Millisecond)
 	}
 	// told waits until the agent of the former one has told the catalog all that it has:
 	// what it is just telling it would put back.
 	told := func() {
 		t.Helper()
-		require.Eventually(t, func() bool {
+		suite.Eventually(t, func(t testing.TB) bool {
 			now := server.health(t)
 			return now["old/s1"] == api.HealthPassing && now["old/s2"] == api.HealthPassing && now["old/s3"] == api.HealthPassing
 		}, time.Minute, 20*time.Millisecond)
@@ -361,10 +367,10 @@ func TestEnlistTakeover(t *testing.T) {
 	require.Equal(t, []string{"s1"}, primaries())
 	b.look(ctx, young.View())
 	require.NotNil(t, before)
-	require.Empty(t, before, "the former primary has left before")
+	require.Empty(suite.Safety(t), before, "the former primary has left before")
 	stands()
 	server.becomes(t, TagReplica, "10.0.0.1", "10.0.0.3")
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		b.look(ctx, young.View())
 		return maps.Equal(server.health(t), map[string]string{"young/s1": "passing", "young/s2": "passing", "young/s3": "passing"})
 	}, time.Minute, 20*time.Millisecond)
@@ -372,7 +378,7 @@ func TestEnlistTakeover(t *testing.T) {
 	// The former one stood still, and goes on where it stood: before it read the catalog.
 	stale, err := listings(old.View())
 	require.NoError(t, err)
-	require.ErrorIs(t, a.apply(ctx, old.View(), stale), errConflict)
+	require.ErrorIs(suite.Safety(t), a.apply(ctx, old.View(), stale), errConflict)
 	// Before it read whose turn it is: it looks again.
 	old.set(func(v *monitor.View) { v.Monitor.Role, v.Monitor.Primary = election.Secondary, false })
 	a.settled = false
@@ -384,10 +390,10 @@ func TestEnlistTakeover(t *testing.T) {
 	// As a secondary that has seen the new primary it removes what it had entered.
 	old.set(func(v *monitor.View) { v.Primary = young.View().Primary })
 	a.look(ctx, old.View())
-	require.Empty(t, a.mine)
+	require.Empty(suite.Safety(t), a.mine)
 	mine, err := a.service.local(ctx, "shop")
 	require.NoError(t, err)
-	require.Empty(t, mine)
+	require.Empty(suite.Safety(t), mine)
 
 	// After it had read whose turn it is: it does not get it.
 	old.set(func(v *monitor.View) { *v = led("old", "s1") })
@@ -397,19 +403,19 @@ func TestEnlistTakeover(t *testing.T) {
 	}
 	a = of(old, agents[0].before(t, "/v1/txn", takes()))
 	_, err = a.write(ctx)
-	require.ErrorIs(t, err, errConflict)
+	require.ErrorIs(suite.Safety(t), err, errConflict)
 	require.False(t, a.touched)
 	stands()
 	// After it had read all: it takes back what it then enters.
 	a = of(old, agents[0].before(t, "/v1/agent/service/register", takes()))
 	_, err = a.write(ctx)
-	require.ErrorIs(t, err, errConflict)
+	require.ErrorIs(suite.Safety(t), err, errConflict)
 	require.True(t, a.touched)
-	require.Empty(t, a.mine)
+	require.Empty(suite.Safety(t), a.mine)
 	stands()
 	mine, err = a.service.local(ctx, "shop")
 	require.NoError(t, err)
-	require.Empty(t, mine)
+	require.Empty(suite.Safety(t), mine)
 	// If it dies before that, its successor removes it.
 	require.NoError(t, a.enter(ctx, led("old", "s1"), stale, nil, nil))
 	server.becomes(t, TagPrimary, "10.0.0.1", "10.0.0.2")
@@ -430,8 +436,13 @@ func TestEnlistTakeover(t *testing.T) {
 	passed := time.Now()
 	require.Eventually(t, func() bool { b.look(ctx, young.View()); return time.Since(passed) > serviceTTL }, time.Minute, 50*time.Millisecond)
 	agents[0].start(t)
-	require.Eventually(t, func() bool { b.look(ctx, young.View()); return server.health(t)["old/s1"] == api.HealthCritical }, time.Minute, 50*time.Millisecond)
-	require.Equal(t, [][]string{{}, {"10.0.0.2"}}, stop())
+	suite.Eventually(t, func(t testing.TB) bool {
+		b.look(ctx, young.View())
+		return server.health(t)["old/s1"] == api.HealthCritical
+	}, time.Minute, 50*time.Millisecond)
+	seen := stop()
+	require.NotContains(suite.Safety(t), slices.Concat(seen...), "10.0.0.1")
+	require.Equal(t, [][]string{{}, {"10.0.0.2"}}, seen)
 }
 
 // A run of a monitor replaces the entries of the one before at the same agent, and
@@ -452,17 +463,17 @@ func TestEnlistRestart(t *testing.T) {
 	for _, r := range local {
 		require.Equal(t, second.instance, r.instance)
 	}
-	require.Eventually(t, func() bool { return len(server.health(t)) == 3 }, time.Minute, 20*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { return len(server.health(t)) == 3 }, time.Minute, 20*time.Millisecond)
 	require.Equal(t, [][]string{{"10.0.0.1"}}, stop())
 	// The former primary was another server.
-	require.Eventually(t, func() bool { return server.health(t)["m1/s1"] == api.HealthPassing }, time.Minute, 20*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { return server.health(t)["m1/s1"] == api.HealthPassing }, time.Minute, 20*time.Millisecond)
 	src.set(func(v *monitor.View) { *v = led("m1", "s3") })
 	third := newEnlister(src, server.service(t, token, "db"), zerolog.Nop(), NewCounters())
 	stop = server.watch(t)
 	third.look(t.Context(), src.View())
 	server.becomes(t, TagPrimary, "10.0.0.3")
 	for _, seen := range stop() {
-		require.LessOrEqual(t, len(seen), 1)
+		require.LessOrEqual(suite.Safety(t), len(seen), 1)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -73,13 +74,13 @@ backend writer
 }
 
 // greeting returns who answers at a port, "" for nobody, and the connection.
-func greeting(t *testing.T, port string) (string, net.Conn) {
+func greeting(t testing.TB, port string) (string, net.Conn) {
 	t.Helper()
 	c, err := net.Dial("tcp", "127.0.0.1:"+port)
 	if err != nil {
 		return "", nil
 	}
-	require.NoError(t, c.SetReadDeadline(time.Now().Add(5*time.Second)))
+	require.NoError(t, c.SetReadDeadline(time.Now().Add(time.Minute)))
 	line, _ := bufio.NewReader(c).ReadString('\n')
 	return line, c
 }
@@ -91,7 +92,7 @@ func TestHAProxy(t *testing.T) {
 	one, two := hello(t, "one"), hello(t, "two")
 	becomes := func(want string) {
 		t.Helper()
-		require.Eventually(t, func() bool {
+		suite.Eventually(suite.Safety(t), func(t testing.TB) bool {
 			got, c := greeting(t, port)
 			if c != nil {
 				_ = c.Close()
@@ -116,9 +117,9 @@ func TestHAProxy(t *testing.T) {
 	// Another primary: the sessions with the former one are cut.
 	src.set(func(v *monitor.View) { v.Primary = &monitor.Endpoint{Name: "s2", Address: two} })
 	becomes("two\n")
-	require.NoError(t, session.SetReadDeadline(time.Now().Add(5*time.Second)))
+	require.NoError(t, session.SetReadDeadline(time.Now().Add(time.Minute)))
 	_, err := session.Read(make([]byte, 1))
-	require.ErrorIs(t, err, io.EOF)
+	require.ErrorIs(suite.Safety(t), err, io.EOF)
 	src.set(func(v *monitor.View) { v.Primary = nil })
 	becomes("")
 	src.set(func(v *monitor.View) { v.Primary = &monitor.Endpoint{Name: "s1", Address: one} })
@@ -177,11 +178,11 @@ func TestHAProxyNames(t *testing.T) {
 	_, err = h.Lead(t.Context(), "db2:"+two)
 	require.ErrorContains(t, err, "look up db2: there is no answer yet")
 	got, _ = greeting(t, port)
-	require.Empty(t, got, "nobody is led to the former primary")
+	require.Empty(suite.Safety(t), got, "nobody is led to the former primary")
 	close(hang)
 	require.Eventually(t, func() bool { _, err := h.Lead(t.Context(), "db2:"+two); return err == nil }, time.Minute, 20*time.Millisecond)
 	got, _ = greeting(t, port)
-	require.Equal(t, "two\n", got)
+	require.Equal(suite.Safety(t), "two\n", got)
 }
 
 func TestHAProxyReload(t *testing.T) {
@@ -218,7 +219,7 @@ func TestHAProxyReload(t *testing.T) {
 		lead(one)
 		require.ErrorIs(t, read(200*time.Millisecond), os.ErrDeadlineExceeded, "a reload alone closes no session")
 		lead(next)
-		require.ErrorIs(t, read(20*time.Second), io.EOF)
+		require.ErrorIs(suite.Safety(t), read(time.Minute), io.EOF)
 		require.NoError(t, session.Close())
 		require.Eventually(t, func() bool { return !hasOldWorker() }, time.Minute, 20*time.Millisecond)
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // orchestratorContract checks a store with the prefix mysql/master; get reads a key below that.
@@ -21,18 +23,18 @@ func (p place) orchestratorContract(t *testing.T, store Store, get func(key stri
 		return []string{get("orders"), get("orders/hostname"), get("orders/port"), get("orders/ipv4"), get("orders/ipv6")}
 	}
 	first := put("[fd00::1]:3306", 0)
-	require.Equal(t, []string{"[fd00::1]:3306", "fd00::1", "3306", "", "fd00::1"}, keys())
+	require.Equal(suite.Safety(t), []string{"[fd00::1]:3306", "fd00::1", "3306", "", "fd00::1"}, keys())
 	second := put("10.0.0.2:3307", first)
 	want := []string{"10.0.0.2:3307", "10.0.0.2", "3307", "10.0.0.2", ""}
-	require.Equal(t, want, keys())
+	require.Equal(suite.Safety(t), want, keys())
 	kept, err := store.Keep(t.Context(), "orders")
 	require.NoError(t, err)
 	require.True(t, kept)
-	require.Zero(t, put("10.0.0.9:1", first))
-	require.Equal(t, want, keys(), "a late write changes nothing")
+	require.Zero(suite.Safety(t), put("10.0.0.9:1", first))
+	require.Equal(suite.Safety(t), want, keys(), "a late write changes nothing")
 	_, err = store.Withdraw(t.Context(), "orders", put("", second))
 	require.NoError(t, err)
-	require.Equal(t, want, keys(), "the last primary stays")
+	require.Equal(suite.Safety(t), want, keys(), "the last primary stays")
 }
 
 func TestOrchestratorKeysFollowTheDNS(t *testing.T) {

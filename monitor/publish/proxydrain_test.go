@@ -9,6 +9,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -94,7 +95,7 @@ func TestHAProxyIsDrained(t *testing.T) {
 	began := time.Now()
 	require.Eventually(t, func() bool { d.look(t.Context(), held); return d.traffic().Drained == "s1" }, time.Minute, 10*time.Millisecond)
 	require.GreaterOrEqual(t, time.Since(began), sessionDrainTime, "it waits for the session")
-	require.Empty(t, answers())
+	require.Empty(suite.Safety(t), answers())
 
 	d.look(t.Context(), free)
 	require.Equal(t, "one\n", answers())
@@ -103,7 +104,7 @@ func TestHAProxyIsDrained(t *testing.T) {
 	d.look(t.Context(), held)
 	held.Primary = nil
 	d.look(t.Context(), held)
-	require.ErrorIs(t, read(time.Minute), io.EOF)
+	require.ErrorIs(suite.Safety(t), read(time.Minute), io.EOF)
 }
 
 func TestSwitchoverLosesNoPrimary(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -107,10 +108,13 @@ func (p *proxySQL) answer(statement string) ([]string, [][]string, error) {
 }
 
 // leadsTo are the servers of a hostgroup that get connections.
-func (p *proxySQL) leadsTo(group int) string {
-	p.t.Helper()
+func (p *proxySQL) leadsTo(t testing.TB, group int) string {
+	t.Helper()
+	rows, err := p.run(fmt.Sprintf("SELECT hostname || ':' || port FROM runtime_mysql_servers "+
+		"WHERE hostgroup_id=%d AND status IN ('ONLINE','SHUNNED') ORDER BY 1", group))
+	require.NoError(t, err)
 	var out []string
-	for i, r := range p.sql(fmt.Sprintf("SELECT hostname || ':' || port FROM runtime_mysql_servers WHERE hostgroup_id=%d AND status IN ('ONLINE','SHUNNED') ORDER BY 1", group)) {
+	for i, r := range rows {
 		if i > 0 {
 			out = append(out, r[0])
 		}
@@ -122,8 +126,8 @@ func TestProxySQL(t *testing.T) {
 	p := newProxySQL(t, "(10,'db1',3306,'OFFLINE_HARD',77), (10,'db2',3306,'OFFLINE_HARD',77), (20,'db1',3306,'ONLINE',5)")
 	becomes := func(want string) {
 		t.Helper()
-		require.Eventually(t, func() bool { return p.leadsTo(10) == want }, time.Minute, 20*time.Millisecond)
-		require.Equal(t, "db1:3306", p.leadsTo(20), "other hostgroups are left alone")
+		suite.Eventually(suite.Safety(t), func(t testing.TB) bool { return p.leadsTo(t, 10) == want }, time.Minute, 20*time.Millisecond)
+		require.Equal(t, "db1:3306", p.leadsTo(t, 20), "other hostgroups are left alone")
 	}
 	src := newChanging(leader("m1"))
 	src.view.Monitor.Timing.IntervalMS = 100
@@ -160,7 +164,7 @@ func TestProxySQLRefuses(t *testing.T) {
 	at := ProxySQL{Address: p.server.Addr(), User: "admin", Writer: 10}
 	_, err := at.Lead(t.Context(), "unix:/run/mysqld.sock")
 	require.ErrorContains(t, err, "no address that ProxySQL could use")
-	require.Empty(t, p.leadsTo(10), "it does not go on leading elsewhere")
+	require.Empty(suite.Safety(t), p.leadsTo(t, 10), "it does not go on leading elsewhere")
 	changed, err := at.Lead(t.Context(), "db1:3306")
 	require.NoError(t, err)
 	require.True(t, changed)
@@ -173,7 +177,7 @@ func TestProxySQLRefuses(t *testing.T) {
 	}
 	_, err = at.Lead(t.Context(), "it's:1")
 	require.NoError(t, err)
-	require.Equal(t, "it's:1", p.leadsTo(10))
+	require.Equal(suite.Safety(t), "it's:1", p.leadsTo(t, 10))
 
 	p.sql("INSERT INTO runtime_mysql_replication_hostgroups VALUES (5, 10)")
 	_, err = at.Lead(t.Context(), "db2:3306")
@@ -190,11 +194,11 @@ func TestProxySQLCluster(t *testing.T) {
 	p.sql("INSERT INTO runtime_proxysql_servers VALUES ('site-b')")
 	_, err := at.Lead(t.Context(), "")
 	require.ErrorContains(t, err, "SET admin-cluster_mysql_servers_diffs_before_sync=0")
-	require.Equal(t, "db1:3306", p.leadsTo(10), "a stopping daemon must not take every site offline")
+	require.Equal(suite.Safety(t), "db1:3306", p.leadsTo(t, 10), "a stopping daemon must not take every site offline")
 	p.sql("UPDATE runtime_global_variables SET variable_value='0'")
 	_, err = at.Lead(t.Context(), "db2:3306")
 	require.NoError(t, err)
-	require.Equal(t, "db2:3306", p.leadsTo(10))
+	require.Equal(suite.Safety(t), "db2:3306", p.leadsTo(t, 10))
 }
 
 func TestProxySQLReaders(t *testing.T) {
@@ -217,13 +221,15 @@ func TestProxySQLReaders(t *testing.T) {
 				{Name: "s2", Address: "db2:3306", State: strings.Fields(c.s2)}, {Name: "s3", Address: "db3:3306", State: strings.Fields(c.s3)},
 			}
 		})
-		require.Eventually(t, func() bool {
-			return fmt.Sprint(p.sql("SELECT status FROM runtime_mysql_servers WHERE hostgroup_id=0 ORDER BY hostname")[1:]) == c.want
+		suite.Eventually(t, func(t testing.TB) bool {
+			rows, err := p.run("SELECT status FROM runtime_mysql_servers WHERE hostgroup_id=0 ORDER BY hostname")
+			require.NoError(t, err)
+			return fmt.Sprint(rows[1:]) == c.want
 		}, time.Minute, 50*time.Millisecond, "%+v", c)
-		require.Equal(t, "db1:3306", p.leadsTo(10))
+		require.Equal(suite.Safety(t), "db1:3306", p.leadsTo(t, 10))
 	}
 	require.Equal(t, "77", p.sql("SELECT max_connections FROM runtime_mysql_servers WHERE hostname='db2'")[1][0])
 	cancel()
 	running.Wait()
-	require.Empty(t, p.leadsTo(0))
+	require.Empty(t, p.leadsTo(t, 0))
 }

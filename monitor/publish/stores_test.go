@@ -22,6 +22,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -56,7 +57,8 @@ func (p *program) start(t *testing.T) {
 func (p *program) stop() { _ = p.cmd.Process.Kill(); _ = p.cmd.Wait() }
 
 const (
-	shortTTL = 2 * time.Second
+	// shortTTL leaves a renewal 3 s to be late.
+	shortTTL = 5 * time.Second
 	// longTTL is for tests in which nothing may expire, however slow the machine is.
 	longTTL = time.Minute
 )
@@ -122,15 +124,15 @@ func (p place) contract(t *testing.T) {
 	require.Zero(t, version)
 	first := put(store, "1", "one", "a:1", 0)
 	require.NotZero(t, first)
-	require.Zero(t, put(store, "1", "two", "b:2", 0), "there is an entry already")
-	require.Equal(t, "a:1", p.read(t, "depot/address"))
+	require.Zero(suite.Safety(t), put(store, "1", "two", "b:2", 0), "there is an entry already")
+	require.Equal(suite.Safety(t), "a:1", p.read(t, "depot/address"))
 	entry, epoch, version = get(store)
 	require.Equal(t, []string{"one", "1"}, []string{entry, epoch})
 	require.Equal(t, first, version)
 	second := put(store, "2", "three", "", version)
 	require.NotZero(t, second)
-	require.Empty(t, p.read(t, "depot/address"))
-	require.Zero(t, put(store, "3", "late", "c:3", first))
+	require.Empty(suite.Safety(t), p.read(t, "depot/address"))
+	require.Zero(suite.Safety(t), put(store, "3", "late", "c:3", first))
 	kept, err := store.Keep(ctx, "depot")
 	require.NoError(t, err)
 	require.True(t, kept)
@@ -144,17 +146,17 @@ func (p place) contract(t *testing.T) {
 	require.NotZero(t, third)
 	removed, err := store.Withdraw(ctx, "depot", second)
 	require.NoError(t, err)
-	require.False(t, removed)
-	require.Equal(t, "d:4", p.read(t, "depot/address"))
+	require.False(suite.Safety(t), removed)
+	require.Equal(suite.Safety(t), "d:4", p.read(t, "depot/address"))
 	removed, err = other.Withdraw(ctx, "depot", third)
 	require.NoError(t, err)
 	require.True(t, removed)
-	require.Empty(t, p.read(t, "depot/primary")+p.read(t, "depot/address"))
+	require.Empty(suite.Safety(t), p.read(t, "depot/primary")+p.read(t, "depot/address"))
 	entry, epoch, version = get(store)
 	require.Equal(t, []string{"", "3"}, []string{entry, epoch})
 	require.Equal(t, third, version)
 	require.NotZero(t, put(store, "4", "five", "e:5", version))
-	require.Equal(t, "e:5", p.read(t, "depot/address"))
+	require.Equal(suite.Safety(t), "e:5", p.read(t, "depot/address"))
 	entry, _, _ = get(other)
 	require.Equal(t, "five", entry)
 }
@@ -173,11 +175,11 @@ func (p place) life(t *testing.T) {
 			return err == nil && value == want
 		}
 	}
-	becomes := func(want string, within time.Duration) {
+	becomes := func(want string) {
 		t.Helper()
-		require.Eventually(t, address(want), within, 20*time.Millisecond)
+		require.Eventually(suite.Safety(t), address(want), time.Minute, 20*time.Millisecond)
 	}
-	becomes("10.0.0.1:3306", 10*time.Second)
+	becomes("10.0.0.1:3306")
 	epoch := p.read(t, "shop/epoch")
 	require.Never(t, address(""), 5*shortTTL/2, 20*time.Millisecond, "it is kept up")
 	require.Equal(t, epoch, p.read(t, "shop/epoch"), "and not written anew")
@@ -191,19 +193,19 @@ func (p place) life(t *testing.T) {
 		return err != nil
 	}, time.Minute, 10*time.Millisecond)
 	p.start(t)
-	becomes("10.0.0.2:3306", time.Minute)
+	becomes("10.0.0.2:3306")
 
 	// It loses the majority and knows no primary: nothing is published.
 	src.set(func(v *monitor.View) { v.Monitor.Role, v.Monitor.Primary, v.Primary = election.Secondary, false, nil })
-	becomes("", 10*time.Second)
+	becomes("")
 	src.set(func(v *monitor.View) { *v = leader("m1") })
-	becomes("10.0.0.1:3306", 10*time.Second)
+	becomes("10.0.0.1:3306")
 
 	cancel()
 	<-done
 	require.NoError(t, closeStore())
 	require.Equal(t, "10.0.0.1:3306", p.read(t, "shop/address"), "the entry stays for the next primary monitor")
-	becomes("", 2*shortTTL+20*time.Second)
+	becomes("")
 	require.NotEmpty(t, p.read(t, "shop/epoch"))
 }
 
@@ -350,7 +352,7 @@ func TestZooKeeperLate(t *testing.T) {
 	// The connection that the client made is cut, and it makes none any more.
 	conn, err := l.Accept()
 	require.NoError(t, err)
-	require.NoError(t, conn.SetReadDeadline(time.Now().Add(10*time.Second)))
+	require.NoError(t, conn.SetReadDeadline(time.Now().Add(time.Minute)))
 	for err == nil {
 		_, err = conn.Read(make([]byte, 512))
 	}
@@ -386,7 +388,7 @@ func startConsul(t *testing.T, node string, join ...string) consulNode {
 	return consulNode{launch(t, dir, args...), "http://127.0.0.1:" + http, "127.0.0.1:" + dns, "127.0.0.1:" + serf}
 }
 
-func (n consulNode) client(t *testing.T) *api.Client {
+func (n consulNode) client(t testing.TB) *api.Client {
 	t.Helper()
 	client, err := api.NewClient(&api.Config{Address: n.url, Token: "root"})
 	require.NoError(t, err)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/binlogsync"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -16,17 +17,17 @@ func TestServerEndsTheRelaxationWithoutItsClient(t *testing.T) {
 	if s.MySQL() {
 		t.Skip("SKIPPED: MySQL is not relaxed")
 	}
-	value := func() string { return s.MustQuery(t, "SELECT @@global.sync_binlog") }
+	value := func(t testing.TB) string { return s.MustQuery(t, "SELECT @@global.sync_binlog") }
 	becomes := func(want string) {
 		t.Helper()
-		require.Eventually(t, func() bool { return value() == want }, 30*time.Second, 10*time.Millisecond)
+		suite.Eventually(t, func(t testing.TB) bool { return value(t) == want }, time.Minute, 10*time.Millisecond)
 	}
 	relaxAndHangUp := func(position string) {
 		t.Helper()
 		ctx, hangUp := context.WithCancel(t.Context())
 		defer hangUp()
 		ended := make(chan error, 1)
-		go func() { ended <- s.Exec(ctx, binlogsync.RelaxUntil(position, time.Minute)) }()
+		go func() { ended <- s.Exec(ctx, binlogsync.RelaxUntil(position, 2*time.Minute)) }()
 		becomes(binlogsync.Relaxed)
 		hangUp()
 		require.Error(t, <-ended)
@@ -40,7 +41,7 @@ func TestServerEndsTheRelaxationWithoutItsClient(t *testing.T) {
 	before := binlogFile()
 	relaxAndHangUp("7-9-5")
 	s.MustExec(t, "DO SLEEP(1.5)")
-	require.Equal(t, binlogsync.Relaxed, value())
+	require.Equal(t, binlogsync.Relaxed, value(t))
 	s.MustExec(t, "SET GLOBAL gtid_slave_pos=CONCAT_WS(',',NULLIF(@@gtid_binlog_pos,''),'7-9-5')")
 	becomes("1")
 	require.NotEqual(t, before, binlogFile())
@@ -52,11 +53,11 @@ func TestServerEndsTheRelaxationWithoutItsClient(t *testing.T) {
 		s.MustExec(t, durableReplica, "SET GLOBAL "+other, binlogsync.RelaxUntil("7-9-6", time.Second), binlogsync.Restore)
 		require.Equal(t, before, binlogFile(), other)
 	}
-	require.Equal(t, "100", value())
+	require.Equal(t, "100", value(t))
 
 	s.MustExec(t, durableReplica)
 	relaxAndHangUp("7-9-6")
 	s.MustExec(t, binlogsync.Restore)
-	require.Equal(t, "1", value())
+	require.Equal(t, "1", value(t))
 	require.NotEqual(t, before, binlogFile())
 }

@@ -61,7 +61,7 @@ func TestSeedByClone(t *testing.T) {
 	p := newPair(t, testdb.MySQL, "--performance-schema=ON", "--event-scheduler=ON")
 	p.donor.MustExec(t, "CREATE TABLE app.t (v INT) ENGINE=MyISAM", "INSERT INTO app.t VALUES (7)")
 	_, err := Seed(t.Context(), p.Job)
-	require.ErrorContains(t, err, "app.t (MyISAM)")
+	require.ErrorContains(suite.Safety(t), err, "app.t (MyISAM)")
 
 	p.donor.MustExec(t, "ALTER TABLE app.t ENGINE=InnoDB", "SET GLOBAL event_scheduler=OFF",
 		"CREATE EVENT app.e ON SCHEDULE EVERY 1 SECOND DO UPDATE app.t SET v=v+1")
@@ -71,9 +71,9 @@ func TestSeedByClone(t *testing.T) {
 		}
 	}
 	position, err := Seed(t.Context(), p.Job)
-	require.NoError(t, err)
-	require.Equal(t, p.donor.MustQuery(t, "SELECT @@gtid_executed"), position)
-	require.Equal(t, [][]string{{"7", "1", "0", "ON"}},
+	require.NoError(suite.Safety(t), err)
+	require.Equal(suite.Safety(t), p.donor.MustQuery(t, "SELECT @@gtid_executed"), position)
+	require.Equal(suite.Safety(t), [][]string{{"7", "1", "0", "ON"}},
 		answer(t, p.Target, "SELECT v, @@super_read_only, STATUS='ENABLED', @@event_scheduler FROM app.t, information_schema.EVENTS"))
 	require.Empty(t, answer(t, p.Target, "SELECT * FROM performance_schema.persisted_variables"))
 }

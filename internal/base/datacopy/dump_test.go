@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -96,25 +97,25 @@ func TestSeedCopiesWhatApplicationsRead(t *testing.T) {
 	}
 	_, err := Seed(ctx, p.Job)
 	require.ErrorIs(t, err, context.Canceled)
-	require.Empty(t, p.target.MustQuery(t, "SELECT @@gtid_current_pos"), "half a copy claims no transaction")
-	require.Contains(t, answer(t, p.Target, "SHOW DATABASES"), []string{UnfinishedSchema})
+	require.Empty(suite.Safety(t), p.target.MustQuery(t, "SELECT @@gtid_current_pos"), "half a copy claims no transaction")
+	require.Contains(suite.Safety(t), answer(t, p.Target, "SHOW DATABASES"), []string{UnfinishedSchema})
 
 	position, err := Seed(t.Context(), p.Job)
-	require.NoError(t, err)
-	require.Equal(t, p.donor.MustQuery(t, "SELECT @@gtid_binlog_pos"), position)
-	require.Equal(t, position, p.target.MustQuery(t, "SELECT @@gtid_slave_pos"))
-	require.Equal(t, answer(t, p.Donor, "SHOW DATABASES"), answer(t, p.Target, "SHOW DATABASES"))
+	require.NoError(suite.Safety(t), err)
+	require.Equal(suite.Safety(t), p.donor.MustQuery(t, "SELECT @@gtid_binlog_pos"), position)
+	require.Equal(suite.Safety(t), position, p.target.MustQuery(t, "SELECT @@gtid_slave_pos"))
+	require.Equal(suite.Safety(t), answer(t, p.Donor, "SHOW DATABASES"), answer(t, p.Target, "SHOW DATABASES"))
 	for _, o := range oddities {
 		want := answer(t, p.Donor, "USE app", o[1])
 		require.NotEmpty(t, want, o[1])
-		require.Equal(t, want, answer(t, p.Target, "USE app", o[1]), o[1])
+		require.Equal(suite.Safety(t), want, answer(t, p.Target, "USE app", o[1]), o[1])
 	}
 	left, err := os.ReadDir(p.DumpDirs[1])
 	require.NoError(t, err)
 	require.Empty(t, left)
 
 	_, err = Seed(t.Context(), p.Job)
-	require.ErrorContains(t, err, "target is not empty")
+	require.ErrorContains(suite.Safety(t), err, "target is not empty")
 }
 
 func TestDumpProvesBeforeItDeletes(t *testing.T) {
@@ -122,7 +123,7 @@ func TestDumpProvesBeforeItDeletes(t *testing.T) {
 	p := newPair(t, "")
 	p.target.MustExec(t, "CREATE DATABASE old", "CREATE TABLE old.t SELECT 'kept' AS v")
 	_, err := NewDump(t.Context(), p.Job)
-	require.ErrorContains(t, err, "target is writable")
+	require.ErrorContains(suite.Safety(t), err, "target is writable")
 	p.target.MustExec(t, "SET GLOBAL read_only=1, GLOBAL innodb_force_primary_key=1")
 	const contents = "SHOW DATABASES; SELECT v, @@gtid_current_pos FROM old.t"
 	before := answer(t, p.Target, contents)
@@ -140,8 +141,8 @@ func TestDumpProvesBeforeItDeletes(t *testing.T) {
 	} {
 		answer(t, p.Donor, "USE app", tc[0])
 		_, err := NewDump(t.Context(), p.Job)
-		require.ErrorContains(t, err, tc[1])
-		require.Equal(t, before, answer(t, p.Target, contents))
+		require.ErrorContains(suite.Safety(t), err, tc[1])
+		require.Equal(suite.Safety(t), before, answer(t, p.Target, contents))
 		p.donor.MustExec(t, "CREATE OR REPLACE DATABASE app", "SET GLOBAL binlog_format=ROW", "GRANT ALL ON *.* TO admin")
 	}
 
@@ -153,14 +154,14 @@ func TestDumpProvesBeforeItDeletes(t *testing.T) {
 		return d
 	}
 	stale, d := prepared(), prepared()
-	require.True(t, Intact(stale.Replace(t.Context())), "a newer attempt has taken over")
-	require.Equal(t, before, answer(t, p.Target, contents))
+	require.True(suite.Safety(t), Intact(stale.Replace(t.Context())), "a newer attempt has taken over")
+	require.Equal(suite.Safety(t), before, answer(t, p.Target, contents))
 
 	_, err = d.spool.file.WriteAt([]byte("('2')"), d.tables[0].chunks[0].offset)
 	require.NoError(t, err)
 	err = d.Replace(t.Context())
-	require.ErrorIs(t, err, errRowsDiffer)
-	require.False(t, Intact(err))
+	require.ErrorIs(suite.Safety(t), err, errRowsDiffer)
+	require.False(suite.Safety(t), Intact(err))
 }
 
 func TestLatestPosition(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 func TestSeedIsTheDonorAtItsPosition(t *testing.T) {
@@ -19,11 +21,11 @@ func TestSeedIsTheDonorAtItsPosition(t *testing.T) {
 		}
 	}
 	position, err := Seed(t.Context(), p.Job)
-	require.NoError(t, err)
-	require.Empty(t, answer(t, p.Target, "SELECT * FROM app.t"), "the rows are later than the position")
+	require.NoError(suite.Safety(t), err)
+	require.Empty(suite.Safety(t), answer(t, p.Target, "SELECT * FROM app.t"), "the rows are later than the position")
 	const read = "SELECT DISTINCT f+0e0 FROM app.t"
-	require.Equal(t, answer(t, p.Donor, read), answer(t, p.Target, "INSERT INTO app.t () VALUES ()", read))
-	require.Equal(t, want, position)
+	require.Equal(suite.Safety(t), answer(t, p.Donor, read), answer(t, p.Target, "INSERT INTO app.t () VALUES ()", read))
+	require.Equal(suite.Safety(t), want, position)
 }
 
 func TestSeedOverwritesNoData(t *testing.T) {
@@ -37,7 +39,7 @@ func TestSeedOverwritesNoData(t *testing.T) {
 	} {
 		answer(t, p.Target, tc[0])
 		_, err := Seed(t.Context(), p.Job)
-		require.ErrorContains(t, err, "`mine`", name)
+		require.ErrorContains(suite.Safety(t), err, "`mine`", name)
 		answer(t, p.Target, tc[1])
 	}
 
@@ -45,6 +47,6 @@ func TestSeedOverwritesNoData(t *testing.T) {
 	d, err := NewDump(t.Context(), p.Job)
 	require.NoError(t, err)
 	defer d.Close()
-	require.NoError(t, d.Replace(t.Context()))
-	require.NotContains(t, answer(t, p.Target, "SHOW DATABASES"), []string{UnfinishedSchema})
+	require.NoError(suite.Safety(t), d.Replace(t.Context()))
+	require.NotContains(suite.Safety(t), answer(t, p.Target, "SHOW DATABASES"), []string{UnfinishedSchema})
 }

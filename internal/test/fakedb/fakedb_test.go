@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -130,9 +131,13 @@ func (c *client) number(query string) uint16 {
 	return 0
 }
 
-func (c *client) eventually(query, want string, within time.Duration) {
+func (c *client) eventually(query, want string) {
 	c.t.Helper()
-	require.Eventually(c.t, func() bool { return c.get(query) == want }, within, 5*time.Millisecond, "%s: not %s", query, want)
+	suite.Eventually(c.t, func(t testing.TB) bool {
+		lines, err := c.query(query)
+		require.NoError(t, err)
+		return len(lines) > 0 && lines[len(lines)-1] == want
+	}, time.Minute, 5*time.Millisecond, "%s: not %s", query, want)
 }
 
 // facts hold for the fake and for a real server.
@@ -192,19 +197,19 @@ var facts = []struct {
 		a, b := dial(t, addr), dial(t, addr)
 		a.do("SELECT GET_LOCK('f5',0)")
 		a.close()
-		b.eventually("SELECT IS_USED_LOCK('f5')", "NULL", 5*time.Second)
+		b.eventually("SELECT IS_USED_LOCK('f5')", "NULL")
 	}},
 	{"a connection that is reset frees its locks", func(t *testing.T, addr string) {
 		a, b := dial(t, addr), dial(t, addr)
 		a.do("SELECT GET_LOCK('f6',0)")
 		require.NoError(t, a.net.SetLinger(0))
 		require.NoError(t, a.net.Close())
-		b.eventually("SELECT IS_USED_LOCK('f6')", "NULL", 5*time.Second)
+		b.eventually("SELECT IS_USED_LOCK('f6')", "NULL")
 	}},
 	{"wait_timeout", func(t *testing.T, addr string) {
 		idle, busy, b := dial(t, addr), dial(t, addr), dial(t, addr)
-		require.Equal(t, "2", idle.get("SET SESSION wait_timeout=2;SELECT @@session.wait_timeout"))
-		busy.do("SET SESSION wait_timeout=2")
+		require.Equal(t, "3", idle.get("SET SESSION wait_timeout=3;SELECT @@session.wait_timeout"))
+		busy.do("SET SESSION wait_timeout=3")
 		since := time.Now()
 		idle.do("SELECT GET_LOCK('f7',0)")
 		busy.do("SELECT GET_LOCK('f7b',0)")
@@ -213,7 +218,7 @@ var facts = []struct {
 			require.Less(t, time.Since(since), time.Minute)
 			time.Sleep(20 * time.Millisecond)
 		}
-		require.Greater(t, time.Since(since), 1900*time.Millisecond)
+		require.Greater(t, time.Since(since), 2900*time.Millisecond)
 		require.Equal(t, busy.id(), b.get("SELECT IS_USED_LOCK('f7b')"))
 		_, err := idle.query("SELECT 1")
 		require.Error(t, err)
@@ -272,7 +277,7 @@ var facts = []struct {
 		id := a.id()
 		a.do("SELECT GET_LOCK('f10',0)")
 		b.do("KILL " + id)
-		b.eventually("SELECT IS_USED_LOCK('f10')", "NULL", 5*time.Second)
+		b.eventually("SELECT IS_USED_LOCK('f10')", "NULL")
 		_, err := a.query("SELECT 1")
 		require.Error(t, err)
 		require.Equal(t, uint16(1094), b.number("KILL "+id))

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // waitStatus waits until a status variable has a value.
@@ -59,17 +61,17 @@ func TestSemiSync(t *testing.T) {
 	waitStatus(t, s1, "Rpl_semi_sync_master_wait_sessions", "1")
 	select {
 	case err := <-committed:
-		require.FailNow(t, "the commit did not wait", "%v", err)
+		require.FailNow(suite.Safety(t), "the commit did not wait", "%v", err)
 	default:
 	}
-	require.Equal(t, "1", s1.MustQuery(t, "SELECT COUNT(*) FROM app.writes"), "nobody sees it before a replica has it")
+	require.Equal(suite.Safety(t), "1", s1.MustQuery(t, "SELECT COUNT(*) FROM app.writes"), "nobody sees it before a replica has it")
 
 	s2.MustExec(t, "START SLAVE IO_THREAD")
 	require.NoError(t, <-committed)
-	require.Equal(t, "2", s1.MustQuery(t, "SELECT COUNT(*) FROM app.writes"))
-	require.NoError(t, c.WaitSync(ctx, s2))
-	require.Equal(t, "2", s2.MustQuery(t, "SELECT COUNT(*) FROM app.writes"))
-	require.Equal(t, "0", s1.MustQuery(t, "SELECT variable_value FROM information_schema.global_status "+
+	require.Equal(suite.Safety(t), "2", s1.MustQuery(t, "SELECT COUNT(*) FROM app.writes"))
+	require.NoError(suite.Safety(t), c.WaitSync(ctx, s2))
+	require.Equal(suite.Safety(t), "2", s2.MustQuery(t, "SELECT COUNT(*) FROM app.writes"))
+	require.Equal(suite.Safety(t), "0", s1.MustQuery(t, "SELECT variable_value FROM information_schema.global_status "+
 		"WHERE variable_name = 'Rpl_semi_sync_master_no_tx'"), "it never fell back")
 
 	// Switching on what is on is fine.
@@ -96,13 +98,13 @@ func TestSemiSyncUnknown(t *testing.T) {
 	r := w.Stop()
 	require.NotEmpty(t, r.Outages)
 	require.GreaterOrEqual(t, r.Longest, 2*time.Second)
-	require.Eventually(t, func() bool {
+	require.Eventually(suite.Safety(t), func() bool {
 		_, _, extra, err := w.Check(ctx, s1)
 		return err == nil && extra > 0
 	}, patience, 10*time.Millisecond)
-	require.Positive(t, requireComplete(t, w, s1))
-	require.NoError(t, c.WaitSync(ctx, s3))
-	require.Positive(t, requireComplete(t, w, s3))
+	require.Positive(suite.Safety(t), requireComplete(t, w, s1))
+	require.NoError(suite.Safety(t), c.WaitSync(ctx, s3))
+	require.Positive(suite.Safety(t), requireComplete(t, w, s3))
 }
 
 func TestEnableSemiSyncFails(t *testing.T) {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/jmoiron/sqlx"
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 func TestStart(t *testing.T) {
@@ -75,7 +77,7 @@ func TestAccounts(t *testing.T) {
 		_, err := monitor.ExecContext(ctx, statement)
 		require.Error(t, err, statement)
 	}
-	require.Equal(t, "0", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.Equal(suite.Safety(t), "0", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 
 	userConn(t, s, ReplUser)
 	userConn(t, s, "it's")
@@ -102,7 +104,7 @@ func TestKillAndRestart(t *testing.T) {
 	require.NoError(t, s.Restart(ctx, "--read-only=1"))
 	require.Equal(t, port, s.Port())
 	require.NotEqual(t, pid, s.Pid())
-	require.Equal(t, "2", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.Equal(suite.Safety(t), "2", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	require.Equal(t, "1", s.MustQuery(t, "SELECT @@read_only"))
 
 	// A running one is stopped first, and the arguments hold for one run.
@@ -125,7 +127,7 @@ func TestFreeze(t *testing.T) {
 		_, err := s.QueryString(ctx, "SELECT 1")
 		return err
 	}
-	require.NoError(t, query())
+	require.Equal(t, "1", s.MustQuery(t, "SELECT 1"))
 	require.NoError(t, s.Freeze())
 	require.Error(t, query())
 	require.True(t, s.Running())
@@ -155,11 +157,11 @@ func TestCluster(t *testing.T) {
 	require.Equal(t, "103", s3.MustQuery(t, "SELECT @@server_id"))
 	require.Equal(t, "44", s3.MustQuery(t, "SELECT @@max_connections"))
 	require.Equal(t, "0", s1.MustQuery(t, "SELECT @@read_only"))
-	require.Equal(t, "1", s2.MustQuery(t, "SELECT @@read_only"))
+	require.Equal(suite.Safety(t), "1", s2.MustQuery(t, "SELECT @@read_only"))
 
 	s1.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)", "INSERT INTO app.t VALUES (1)")
-	require.NoError(t, c.WaitSync(ctx))
-	require.Equal(t, "1", s3.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.NoError(suite.Safety(t), c.WaitSync(ctx))
+	require.Equal(suite.Safety(t), "1", s3.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 
 	// The source's address is the one the test knows it by.
 	status, err := s2.ReplicaStatus(ctx)
@@ -172,15 +174,15 @@ func TestCluster(t *testing.T) {
 	s2.MustExec(t, "STOP SLAVE", "RESET SLAVE ALL", "SET GLOBAL read_only = 0")
 	require.NoError(t, c.Replicate(ctx, s2, s3))
 	s2.MustExec(t, "INSERT INTO app.t VALUES (2)")
-	require.NoError(t, s3.WaitGTID(ctx, s2.MustQuery(t, "SELECT @@gtid_binlog_pos")))
-	require.Equal(t, "2", s3.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.NoError(suite.Safety(t), s3.WaitGTID(ctx, s2.MustQuery(t, "SELECT @@gtid_binlog_pos")))
+	require.Equal(suite.Safety(t), "2", s3.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 
 	// And the old primary comes back as a replica.
 	require.NoError(t, s1.Restart(ctx))
 	s1.MustExec(t, "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos")
 	require.NoError(t, c.Replicate(ctx, s2, s1))
-	require.NoError(t, s1.WaitGTID(ctx, s2.MustQuery(t, "SELECT @@gtid_binlog_pos")))
-	require.Equal(t, "2", s1.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.NoError(suite.Safety(t), s1.WaitGTID(ctx, s2.MustQuery(t, "SELECT @@gtid_binlog_pos")))
+	require.Equal(suite.Safety(t), "2", s1.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 }
 
 func TestStartFails(t *testing.T) {

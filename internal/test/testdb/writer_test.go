@@ -16,9 +16,11 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
-const patience = 30 * time.Second
+const patience = time.Minute
 
 func always(addr string) Target { return func() (string, bool) { return addr, true } }
 
@@ -61,9 +63,9 @@ func waitOpen(t *testing.T, w *Writer) {
 func requireComplete(t *testing.T, w *Writer, s *Server) (extra int) {
 	t.Helper()
 	lost, twice, extra, err := w.Check(t.Context(), s)
-	require.NoError(t, err)
-	require.Empty(t, lost)
-	require.Empty(t, twice)
+	require.NoError(suite.Safety(t), err)
+	require.Empty(suite.Safety(t), lost)
+	require.Empty(suite.Safety(t), twice)
 	return extra
 }
 
@@ -98,7 +100,7 @@ func TestWriterKillAndRestart(t *testing.T) {
 
 	require.GreaterOrEqual(t, r.Acked, 40)
 	require.LessOrEqual(t, r.Unknown, 3, "one a client, each in flight when the server died")
-	require.LessOrEqual(t, requireComplete(t, w, s), r.Unknown)
+	require.LessOrEqual(suite.Safety(t), requireComplete(t, w, s), r.Unknown)
 	require.Error(t, w.WaitAcked(t.Context(), 1))
 }
 
@@ -123,7 +125,7 @@ func TestWriterReadOnly(t *testing.T) {
 		require.Positive(t, o.Duration())
 		require.GreaterOrEqual(t, r.Longest, o.Duration())
 	}
-	require.Zero(t, requireComplete(t, w, s))
+	require.Zero(suite.Safety(t), requireComplete(t, w, s))
 }
 
 func TestWriterTarget(t *testing.T) {
@@ -168,7 +170,7 @@ func TestWriterTarget(t *testing.T) {
 	require.Empty(t, r.Outages[0].ToAddr)
 	require.Equal(t, r.Outages[0].Duration(), r.Longest)
 	require.Equal(t, r, w.Snapshot())
-	require.Zero(t, requireComplete(t, w, s))
+	require.Zero(suite.Safety(t), requireComplete(t, w, s))
 }
 
 // TestWriterUnknown kills a server while it has a write.
@@ -194,7 +196,7 @@ func TestWriterUnknown(t *testing.T) {
 	r := w.Stop()
 	require.Equal(t, 1, r.Unknown)
 	require.Len(t, r.Outages, 1)
-	require.Zero(t, requireComplete(t, w, s))
+	require.Zero(suite.Safety(t), requireComplete(t, w, s))
 }
 
 func TestWriterContext(t *testing.T) {
@@ -225,10 +227,10 @@ func TestWriterCheck(t *testing.T) {
 	// While the writer runs, its new rows are not taken for strange ones.
 	for range 10 {
 		lost, twice, extra, err := w.Check(ctx, s)
-		require.NoError(t, err)
-		require.Empty(t, lost)
-		require.Equal(t, []int64{1}, twice)
-		require.Zero(t, extra)
+		require.NoError(suite.Safety(t), err)
+		require.Empty(suite.Safety(t), lost)
+		require.Equal(suite.Safety(t), []int64{1}, twice)
+		require.Zero(suite.Safety(t), extra)
 	}
 	s.MustExec(t, "SET GLOBAL read_only = 1")
 	waitRefused(t, w, 10) // more than clients, so that the last id is a refused one
@@ -240,10 +242,10 @@ func TestWriterCheck(t *testing.T) {
 		"INSERT INTO app.writes VALUES (-1, 99, NOW(6)), (1000000, 99, NOW(6))",
 		fmt.Sprintf("INSERT INTO app.writes VALUES (%d, 1, NOW(6))", refused))
 	lost, twice, extra, err := w.Check(ctx, s)
-	require.Equal(t, []int64{3, 5}, lost)
-	require.Equal(t, []int64{1}, twice)
-	require.Zero(t, extra)
-	require.ErrorContains(t, err, "3 rows that should not be there")
+	require.Equal(suite.Safety(t), []int64{3, 5}, lost)
+	require.Equal(suite.Safety(t), []int64{1}, twice)
+	require.Zero(suite.Safety(t), extra)
+	require.ErrorContains(suite.Safety(t), err, "3 rows that should not be there")
 	require.ErrorContains(t, err, "-1 (never sent)")
 	require.ErrorContains(t, err, "1000000 (never sent)")
 	require.ErrorContains(t, err, fmt.Sprintf("%d (refused)", refused))
@@ -255,10 +257,10 @@ func TestWriterCheck(t *testing.T) {
 	// Without the key of its own table a row can be there twice.
 	s.MustExec(t, "CREATE TABLE app.writes (id BIGINT)", "INSERT INTO app.writes VALUES (2), (2), (3)")
 	lost, twice, _, err = w.Check(ctx, s)
-	require.NoError(t, err)
-	require.Equal(t, []int64{1, 2}, twice)
-	require.NotContains(t, lost, int64(2))
-	require.Contains(t, lost, int64(4))
+	require.NoError(suite.Safety(t), err)
+	require.Equal(suite.Safety(t), []int64{1, 2}, twice)
+	require.NotContains(suite.Safety(t), lost, int64(2))
+	require.Contains(suite.Safety(t), lost, int64(4))
 }
 
 // TestWriterSendsOnce looks at what goes over the wire while connections break
@@ -274,13 +276,13 @@ func TestWriterSendsOnce(t *testing.T) {
 	proxy.mu.Lock()
 	defer proxy.mu.Unlock()
 	for statement, times := range proxy.seen {
-		require.Equal(t, 1, times, statement)
+		require.Equal(suite.Safety(t), 1, times, statement)
 	}
 	require.Len(t, proxy.seen, r.Acked+r.Unknown)
 	require.Positive(t, proxy.dropped)
 	require.Positive(t, proxy.unanswered)
 	require.Equal(t, proxy.dropped+proxy.unanswered, r.Unknown)
-	require.Equal(t, proxy.unanswered, requireComplete(t, w, s))
+	require.Equal(suite.Safety(t), proxy.unanswered, requireComplete(t, w, s))
 }
 
 // cutter is a proxy that breaks the connection at some of the INSERTs.

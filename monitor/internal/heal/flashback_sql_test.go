@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/binlog"
@@ -156,10 +157,10 @@ func (d *deposed) stick(t *testing.T, commits int) {
 				_, _ = conn.ExecContext(t.Context(), statement)
 			}
 		}()
-		require.Eventually(t, func() bool { return d.MustQuery(t, stuck) == strconv.Itoa(i+1) }, time.Minute, 10*time.Millisecond)
+		suite.Eventually(t, func(t testing.TB) bool { return d.MustQuery(t, stuck) == strconv.Itoa(i+1) }, time.Minute, 10*time.Millisecond)
 	}
 	const waits = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE '%ACK from%' AND INFO<>''"
-	require.Eventually(t, func() bool { return d.MustQuery(t, waits) != "0" }, time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { return d.MustQuery(t, waits) != "0" }, time.Minute, 10*time.Millisecond)
 }
 
 // monitor returns the tasks of a new monitor, which reaches the server at an address.
@@ -228,12 +229,12 @@ func (d *deposed) flashBack(t *testing.T, size int) *meter {
 	require.NoError(t, err)
 	o.Task, q.save.Own = operation.TaskSave, d.history(t)
 	found := saveEnd(t, q, o)
-	require.Equal(t, 4, found.Transactions)
+	require.Equal(suite.Safety(t), 4, found.Transactions)
 	o.File, o.Record, o.NextBinlog = found.File, found.File, next
 	obstacle, err := q.Undo(ctx, o, "")
 	require.NoError(t, err)
-	require.Empty(t, obstacle)
-	require.Equal(t, rows, d.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.Empty(suite.Safety(t), obstacle)
+	require.Equal(suite.Safety(t), rows, d.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	d.MustExec(t, dialect.Of(o.Server).SetHistory("", "")[0])
 	require.NoError(t, q.Renumber(ctx, o, ""))
 	require.Equal(t, next, binlog.Number(d.logEnd(t).File))
@@ -261,8 +262,8 @@ func TestInterruptedReleaseLeavesItsProof(t *testing.T) {
 		}
 		endWaits := func(rows string) {
 			d.MustExec(t, d.semiSync(0))
-			ended := func() bool { return d.MustQuery(t, "SELECT COUNT(*) FROM app.t") == rows }
-			require.Eventually(t, ended, time.Minute, 10*time.Millisecond)
+			ended := func(t testing.TB) bool { return d.MustQuery(t, "SELECT COUNT(*) FROM app.t") == rows }
+			suite.Eventually(suite.Safety(t), ended, time.Minute, 10*time.Millisecond)
 			d.MustExec(t, d.semiSync(1))
 		}
 		// The monitor loses its lock with the first commit that it lets through.
@@ -274,11 +275,11 @@ func TestInterruptedReleaseLeavesItsProof(t *testing.T) {
 			}
 			guard := fmt.Sprintf("SET sql_mode=IF(%s='%s', @@sql_mode, 'interrupted')", progress, d.MustQuery(t, "SELECT "+progress))
 			_, err := q.Release(t.Context(), d.checked(t, q), guard)
-			require.ErrorContains(t, err, "interrupted")
+			require.ErrorContains(suite.Safety(t), err, "interrupted")
 		}
 		d.failOver(t)
 		d.stick(t, 6)
-		require.False(t, proven())
+		require.False(suite.Safety(t), proven())
 		interrupt()
 		require.True(t, proven())
 		endWaits("6")
@@ -287,7 +288,7 @@ func TestInterruptedReleaseLeavesItsProof(t *testing.T) {
 		d.stick(t, 1)
 		require.True(t, proven(), "a later commit still waits")
 		endWaits("7")
-		require.False(t, proven(), "a later commit was confirmed")
+		require.False(suite.Safety(t), proven(), "a later commit was confirmed")
 
 		d.failOver(t)
 		d.stick(t, 2)
@@ -296,6 +297,6 @@ func TestInterruptedReleaseLeavesItsProof(t *testing.T) {
 		require.NoError(t, d.Restart(t.Context()))
 		require.True(t, proven(), "the server has crashed too")
 		d.MustExec(t, d.semiSync(0), "INSERT INTO app.t () VALUES ()")
-		require.False(t, proven(), "it was written to after the crash")
+		require.False(suite.Safety(t), proven(), "it was written to after the crash")
 	})
 }

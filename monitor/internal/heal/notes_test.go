@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/wire"
@@ -32,9 +33,9 @@ func TestLateWritesKeepTheRecordOfAnUndo(t *testing.T) {
 	require.Empty(t, content("earlier undo"))
 
 	s.MustExec(t, n.replace("release", []byte("history"))...)
-	require.Len(t, content("undo"), len(record), "after the note of a release")
+	require.Len(suite.Safety(t), content("undo"), len(record), "after the note of a release")
 	s.MustExec(t, n.erase("earlier undo"))
-	require.Len(t, content("undo"), len(record), "after the comparison of an earlier flashback")
+	require.Len(suite.Safety(t), content("undo"), len(record), "after the comparison of an earlier flashback")
 	s.MustExec(t, n.erase("undo"))
 	require.Empty(t, content("undo"))
 }

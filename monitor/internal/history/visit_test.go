@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -30,16 +31,16 @@ func TestMySQLReplicaCopy(t *testing.T) {
 			v.known = append(v.known, encoded(t, ended(n)))
 		}
 		v.run(t.Context())
-		require.Equal(t, "1", db.MustQuery(t, "SELECT @@super_read_only"))
+		require.Equal(suite.Safety(t), "1", db.MustQuery(t, "SELECT @@super_read_only"))
 		return v.err
 	}
 
 	require.NoError(t, write(1, 80))
 	require.NoError(t, write(81, 150))
-	require.Equal(t, "100", db.MustQuery(t, "SELECT COUNT(*) FROM lockstep.history"))
+	require.Equal(suite.Safety(t), "100", db.MustQuery(t, "SELECT COUNT(*) FROM lockstep.history"))
 	list, err := table.ReadAll(t.Context(), fleet, []string{"s"})
 	require.NoError(t, err)
-	require.Equal(t, []string{"150", "51"}, []string{list[0].ID, list[99].ID})
+	require.Equal(suite.Safety(t), []string{"150", "51"}, []string{list[0].ID, list[99].ID})
 
 	db.MustExec(t, "SET GLOBAL super_read_only=0", "REVOKE INSERT ON lockstep.* FROM "+testdb.MonitorUser, "SET GLOBAL super_read_only=1")
 	require.True(t, denied(write(151, 151)))

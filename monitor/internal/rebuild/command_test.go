@@ -150,15 +150,15 @@ func TestRebuildCommandStops(t *testing.T) {
 			c.Stop(true)
 			p := reaches(t, c, isOver)
 			require.EqualError(t, p.Err, "rebuild_command was stopped")
-			require.Eventually(t, func() bool { return !alive(t, c.pid) }, time.Minute, 10*time.Millisecond)
+			suite.Linux(t, "/proc")
+			suite.Eventually(t, func(t testing.TB) bool { return !alive(t, c.pid) }, time.Minute, 10*time.Millisecond)
 		})
 	}
 }
 
 // alive reports whether a process group has a process that has not ended.
-func alive(t *testing.T, group int) bool {
+func alive(t testing.TB, group int) bool {
 	t.Helper()
-	suite.Linux(t, "/proc")
 	list, err := filepath.Glob("/proc/[0-9]*/stat")
 	require.NoError(t, err)
 	for _, f := range list {

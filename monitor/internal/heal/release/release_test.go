@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -93,7 +94,7 @@ func (s *lonely) write(t *testing.T, privileged bool) (stop func() int64) {
 		}
 		<-ctx.Done()
 	})
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		n, _ := strconv.Atoi(s.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO='COMMIT'"))
 		return n >= clients && s.waiter(t) != "0"
 	}, limit, 10*time.Millisecond)
@@ -127,12 +128,12 @@ func (s *lonely) commit(ctx context.Context, db *sql.DB, autocommit bool) error 
 	return tx.Commit()
 }
 
-func (s *lonely) waiter(t *testing.T) string {
+func (s *lonely) waiter(t testing.TB) string {
 	t.Helper()
 	return s.MustQuery(t, "SELECT COALESCE(MAX(ID), 0) FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK%'")
 }
 
-func (s *lonely) rows(t *testing.T) int {
+func (s *lonely) rows(t testing.TB) int {
 	t.Helper()
 	n, err := strconv.Atoi(s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	require.NoError(t, err)
@@ -169,15 +170,15 @@ func TestNoClientIsToldOfSuccess(t *testing.T) {
 				require.NoError(t, err)
 				now, err := Committed(ctx, s.order.Login)
 				require.NoError(t, err)
-				require.Equal(t, now, sealed)
-				require.Equal(t, "1 1", s.MustQuery(t,
+				require.Equal(suite.Safety(t), now, sealed)
+				require.Equal(suite.Safety(t), "1 1", s.MustQuery(t,
 					"SELECT CONCAT(@@read_only+0, ' ', @@"+s.order.Server.SemiSync.Prefix()+"enabled+0)"))
-				require.GreaterOrEqual(t, s.rows(t), before+clients, "the commits have ended")
+				require.GreaterOrEqual(suite.Safety(t), s.rows(t), before+clients, "the commits have ended")
 				if round == *rounds-1 {
 					time.Sleep(100 * time.Millisecond) // for replies that are on their way
 					require.NoError(t, s.Kill())
 				}
-				require.Zero(t, stop(), "commits were confirmed in round %d", round)
+				require.Zero(suite.Safety(t), stop(), "commits were confirmed in round %d", round)
 				if s.Running() {
 					s.MustExec(t, "SET GLOBAL read_only=0")
 				}
@@ -198,7 +199,7 @@ func TestEndingTheWaitFirstConfirms(t *testing.T) {
 			var err error
 			s.order.Committed, err = Committed(ctx, s.order.Login)
 			require.NoError(t, err)
-			require.Eventually(t, func() bool {
+			suite.Eventually(t, func(t testing.TB) bool {
 				if s.MySQL() {
 					s.MustExec(t, "SET GLOBAL rpl_semi_sync_source_enabled=0, GLOBAL rpl_semi_sync_source_enabled=1")
 				} else if id := s.waiter(t); id != "0" {
@@ -206,10 +207,10 @@ func TestEndingTheWaitFirstConfirms(t *testing.T) {
 				}
 				return s.rows(t) >= clients
 			}, limit, 10*time.Millisecond)
-			require.Eventually(t, func() bool { return s.waiter(t) != "0" }, limit, 10*time.Millisecond)
+			suite.Eventually(t, func(t testing.TB) bool { return s.waiter(t) != "0" }, limit, 10*time.Millisecond)
 			_, err = Run(ctx, s.order)
-			require.ErrorIs(t, err, ErrCommitted)
-			require.NotEqual(t, "0", s.waiter(t), "the wait goes on")
+			require.ErrorIs(suite.Safety(t), err, ErrCommitted)
+			require.NotEqual(suite.Safety(t), "0", s.waiter(t), "the wait goes on")
 			require.NoError(t, s.Kill())
 			require.Positive(t, stop())
 		})
@@ -229,11 +230,11 @@ func TestNoWaitEndsAfterTheLockRequestIsLost(t *testing.T) {
 	s.order.Record = func(Orphans) {
 		const request = "SELECT COALESCE(MAX(ID), 0) FROM information_schema.PROCESSLIST WHERE INFO='" + readLock + "'"
 		s.MustExec(t, "KILL QUERY "+s.MustQuery(t, request))
-		require.Eventually(t, func() bool { return s.MustQuery(t, request) == "0" }, limit, 10*time.Millisecond)
+		suite.Eventually(t, func(t testing.TB) bool { return s.MustQuery(t, request) == "0" }, limit, 10*time.Millisecond)
 	}
 	_, err = Run(ctx, s.order)
-	require.ErrorContains(t, err, "no longer blocked")
-	require.Zero(t, s.rows(t), "a wait was ended")
+	require.ErrorContains(suite.Safety(t), err, "no longer blocked")
+	require.Zero(suite.Safety(t), s.rows(t), "a wait was ended")
 	require.NoError(t, s.Kill())
-	require.Zero(t, stop())
+	require.Zero(suite.Safety(t), stop())
 }

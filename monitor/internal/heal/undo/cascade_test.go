@@ -67,8 +67,8 @@ func TestCascades(t *testing.T) {
 						r.requireRefusal(Cascade)
 						return
 					}
-					require.NoError(r, r.prepare().Apply(r.ctx(), r.login(r.former)))
-					require.Equal(r, original, r.dump(r.former))
+					require.NoError(suite.Safety(r), r.prepare().Apply(r.ctx(), r.login(r.former)))
+					require.Equal(suite.Safety(r), original, r.dump(r.former))
 				})
 			}
 			if r.mysql && server.args == nil {
@@ -85,8 +85,8 @@ func rowThatRefersToItself(r *rig) {
 	r.exec(r.former, "DELETE FROM o WHERE id=5")
 	before := r.dump(r.former)
 	var mismatch *Mismatch
-	require.ErrorAs(r, r.prepare().Apply(r.ctx(), r.login(r.former)), &mismatch)
-	require.Equal(r, before, r.dump(r.former))
+	require.ErrorAs(suite.Safety(r), r.prepare().Apply(r.ctx(), r.login(r.former)), &mismatch)
+	require.Equal(suite.Safety(r), before, r.dump(r.former))
 }
 
 func TestParentOfACascade(t *testing.T) {

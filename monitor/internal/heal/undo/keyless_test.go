@@ -2,6 +2,8 @@ package undo
 
 import (
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // The rows differ only in what a careless comparison overlooks, and each exists twice.
@@ -21,10 +23,10 @@ func withoutKey(r *rig) {
 			original := r.dump(r.former)
 			r.exec(r.former, statements(work)...)
 			reversal := r.prepare()
-			require.NoError(r, reversal.Apply(r.ctx(), r.login(r.former)))
-			require.Equal(r, original, r.dump(r.former))
+			require.NoError(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former)))
+			require.Equal(suite.Safety(r), original, r.dump(r.former))
 			r.rejoin()
-			require.NoError(r, r.compare(reversal))
+			require.NoError(suite.Safety(r), r.compare(reversal))
 		})
 	}
 	const work = "INSERT INTO o (j) VALUES ('1'); INSERT INTO o (u) VALUES (2)"
@@ -37,8 +39,8 @@ func withoutKey(r *rig) {
 			r.tamper(change)
 			before := r.dump(r.former)
 			var mismatch *Mismatch
-			require.ErrorAs(r, reversal.Apply(r.ctx(), r.login(r.former)), &mismatch)
-			require.Equal(r, before, r.dump(r.former))
+			require.ErrorAs(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former)), &mismatch)
+			require.Equal(suite.Safety(r), before, r.dump(r.former))
 		})
 	}
 	for _, change := range []string{"DELETE FROM o WHERE CAST(j AS CHAR)='1' LIMIT 1", "INSERT INTO o (j) VALUES ('1'),('1')", "UPDATE o SET j='2' WHERE j IS NOT NULL"} {
@@ -46,11 +48,11 @@ func withoutKey(r *rig) {
 			r.create(statements(twins)...)
 			r.exec(r.former, statements(work)...)
 			reversal := r.prepare()
-			require.NoError(r, reversal.Apply(r.ctx(), r.login(r.former)))
+			require.NoError(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former)))
 			r.rejoin()
 			r.tamper(change)
 			var mismatch *Mismatch
-			require.ErrorAs(r, r.compare(reversal), &mismatch)
+			require.ErrorAs(suite.Safety(r), r.compare(reversal), &mismatch)
 		})
 	}
 }
@@ -60,9 +62,9 @@ func largeTableWithoutKey(r *rig) {
 	r.create(statements(largeWithoutKey)...)
 	r.exec(r.former, "INSERT INTO o VALUES (1)")
 	reversal := r.prepare()
-	require.NoError(r, reversal.Apply(r.ctx(), r.login(r.former)))
+	require.NoError(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former)))
 	r.rejoin()
-	require.NoError(r, r.compare(reversal))
+	require.NoError(suite.Safety(r), r.compare(reversal))
 
 	writer, err := r.primary.Root().BeginTx(r.ctx(), nil)
 	require.NoError(r, err)
@@ -71,5 +73,5 @@ func largeTableWithoutKey(r *rig) {
 	require.NoError(r, err)
 	r.tamper("INSERT INTO o VALUES (1)")
 	var mismatch *Mismatch
-	require.ErrorAs(r, r.compare(reversal), &mismatch)
+	require.ErrorAs(suite.Safety(r), r.compare(reversal), &mismatch)
 }

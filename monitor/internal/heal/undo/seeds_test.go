@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 var (
@@ -78,10 +80,10 @@ func (r *rig) requireRefusal(want Reason) {
 	file, before, history := r.save(), r.dump(r.former), r.history()
 	_, err := Prepare(r.ctx(), r.login(r.former), file)
 	var refusal *Refusal
-	require.ErrorAs(r, err, &refusal)
+	require.ErrorAs(suite.Safety(r), err, &refusal)
 	require.Equal(r, want, refusal.Reason, refusal.Detail)
-	require.Equal(r, before, r.dump(r.former))
-	require.Equal(r, history, r.history())
+	require.Equal(suite.Safety(r), before, r.dump(r.former))
+	require.Equal(suite.Safety(r), history, r.history())
 }
 
 // TestSeeds draws a schema and transactions. A fifth of the seeds add an obstacle, and all others must be undone.
@@ -119,20 +121,20 @@ func (r *rig) runSeed(seed int, outcomes map[string]int) {
 	original := r.dump(r.former)
 	r.exec(r.former, work...)
 	reversal, history := r.prepare(), r.history()
-	require.NoError(r, reversal.Apply(r.ctx(), r.login(r.former)))
-	require.Equal(r, original, r.dump(r.former))
+	require.NoError(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former)))
+	require.Equal(suite.Safety(r), original, r.dump(r.former))
 	require.Equal(r, history, r.history(), "the reversal was logged")
 	for _, t := range d.tables { // finds damaged indexes
 		var ignored, verdict string
 		require.NoError(r, r.former.Root().QueryRow("CHECK TABLE d."+t.name).Scan(&ignored, &ignored, &ignored, &verdict))
-		require.Equal(r, "OK", verdict)
+		require.Equal(suite.Safety(r), "OK", verdict)
 	}
 
 	r.exec(r.primary, d.transactions()...)
 	r.rejoin()
-	require.NoError(r, r.compare(reversal))
+	require.NoError(suite.Safety(r), r.compare(reversal))
 	r.sync()
-	require.Equal(r, r.dump(r.primary), r.dump(r.former))
+	require.Equal(suite.Safety(r), r.dump(r.primary), r.dump(r.former))
 	outcomes["undone"]++
 	outcomes["row changes undone"] += reversal.Rows
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/salvage"
@@ -117,7 +118,7 @@ func (r *rig) logEnd() topology.LogPosition {
 	return topology.LogPosition{File: fmt.Sprintf("%s", row[0]), Offset: offset}
 }
 
-func (r *rig) sync() { require.NoError(r, r.cluster.WaitSync(r.ctx())) }
+func (r *rig) sync() { require.NoError(suite.Safety(r), r.cluster.WaitSync(r.ctx())) }
 
 // save makes the former primary read-only and returns its salvage file.
 func (r *rig) save() string {

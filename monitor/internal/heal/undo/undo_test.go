@@ -88,8 +88,8 @@ func undoes(r *rig) {
 			original := r.dump(r.former)
 			require.NotContains(r, fmt.Sprint(r.forecast().Irreversible), "d.o (")
 			r.exec(r.former, statements(c[1])...)
-			require.NoError(r, r.prepare().Apply(r.ctx(), r.login(r.former)))
-			require.Equal(r, original, r.dump(r.former))
+			require.NoError(suite.Safety(r), r.prepare().Apply(r.ctx(), r.login(r.former)))
+			require.Equal(suite.Safety(r), original, r.dump(r.former))
 		})
 	}
 }
@@ -99,9 +99,9 @@ func autoIncrement(r *rig) {
 	r.create("CREATE TABLE o (id INT AUTO_INCREMENT PRIMARY KEY)", "INSERT INTO o VALUES (1),(50)")
 	defer r.rejoin()
 	r.exec(r.former, "UPDATE o SET id=2 WHERE id=50", "INSERT INTO o VALUES (60)")
-	require.NoError(r, r.prepare().Apply(r.ctx(), r.login(r.former)))
+	require.NoError(suite.Safety(r), r.prepare().Apply(r.ctx(), r.login(r.former)))
 	r.tamper("INSERT INTO o VALUES (NULL)")
-	require.Equal(r, "1,50,61", r.former.MustQuery(r, "SELECT GROUP_CONCAT(id ORDER BY id) FROM d.o"))
+	require.Equal(suite.Safety(r), "1,50,61", r.former.MustQuery(r, "SELECT GROUP_CONCAT(id ORDER BY id) FROM d.o"))
 }
 
 // A server keeps its filters while it is the primary. They must neither skip nor redirect the reversed rows.
@@ -134,8 +134,8 @@ func replicationFilters(r *rig) {
 				r.requireRefusal(Setting)
 				return
 			}
-			require.NoError(r, r.prepare().Apply(r.ctx(), r.login(r.former)))
-			require.Equal(r, original, r.dump(r.former))
+			require.NoError(suite.Safety(r), r.prepare().Apply(r.ctx(), r.login(r.former)))
+			require.Equal(suite.Safety(r), original, r.dump(r.former))
 		})
 	}
 }
@@ -154,12 +154,12 @@ func endOfTheLog(r *rig) {
 	beyond.Offset += 1000
 	for _, r.replicated = range []topology.LogPosition{late, beyond, {File: late.File, Offset: shared.Offset + 1}, {File: "other.1", Offset: 9}, shared} {
 		reversal := r.prepare()
-		require.Equal(r, 2, reversal.Transactions, r.replicated)
+		require.Equal(suite.Safety(r), 2, reversal.Transactions, r.replicated)
 		const endOffset = 13 // the server clears it in the format description unless it sends the whole file
 		require.Equal(r, r.replicated == shared, binary.LittleEndian.Uint32(reversal.format.description[endOffset:]) == 0, r.replicated)
 	}
-	require.NoError(r, r.prepare().Apply(r.ctx(), r.login(r.former)))
-	require.Equal(r, original, r.dump(r.former))
+	require.NoError(suite.Safety(r), r.prepare().Apply(r.ctx(), r.login(r.former)))
+	require.Equal(suite.Safety(r), original, r.dump(r.former))
 }
 
 func TestEncryptedBinaryLog(t *testing.T) {
@@ -180,7 +180,7 @@ func generatedFromTimeZone(r *rig) {
 		require.ErrorContains(r, err, "cannot be restored exactly")
 		want = nil
 	}
-	require.Equal(r, want, r.dump(r.former))
+	require.Equal(suite.Safety(r), want, r.dump(r.former))
 }
 
 var manyRowCount = flag.Int("rows", 3*batchRows+1, "how many row changes TestCases/*/many_rows undoes; it logs the durations")
@@ -192,12 +192,12 @@ func manyRows(r *rig) {
 	start := time.Now()
 	reversal := r.prepare()
 	prepared := time.Now()
-	require.NoError(r, reversal.Apply(r.ctx(), r.login(r.former)))
+	require.NoError(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former)))
 	applied := time.Now()
 	r.rejoin()
-	require.NoError(r, r.compare(reversal))
+	require.NoError(suite.Safety(r), r.compare(reversal))
 	r.Logf("save and prepare %s, apply %s, rejoin and compare %s", prepared.Sub(start), applied.Sub(prepared), time.Since(applied))
-	require.Equal(r, "0", r.former.MustQuery(r, "SELECT SUM(v) FROM d.o"))
+	require.Equal(suite.Safety(r), "0", r.former.MustQuery(r, "SELECT SUM(v) FROM d.o"))
 }
 
 // Row 1 is updated, 2 deleted, 3 inserted, and 4 left alone.
@@ -229,10 +229,10 @@ func mismatchChangesNothing(r *rig) {
 			r.tamper(change)
 			before := r.dump(r.former)
 			var mismatch *Mismatch
-			require.ErrorAs(r, reversal.Apply(r.ctx(), r.login(r.former)), &mismatch)
+			require.ErrorAs(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former)), &mismatch)
 			require.Equal(r, "`d`.`o`", mismatch.Table)
-			require.Equal(r, before, r.dump(r.former))
-			require.Equal(r, "1", r.former.MustQuery(r, r.pick("SELECT @@read_only+0", "SELECT @@super_read_only")))
+			require.Equal(suite.Safety(r), before, r.dump(r.former))
+			require.Equal(suite.Safety(r), "1", r.former.MustQuery(r, r.pick("SELECT @@read_only+0", "SELECT @@super_read_only")))
 		})
 	}
 }
@@ -243,18 +243,19 @@ func oneTransaction(r *rig) {
 	original := r.dump(r.former)
 	r.exec(r.former, statements(subtleWork)...)
 	reversal, changed, history := r.prepare(), r.dump(r.former), r.history()
-	require.Equal(r, []any{4, 4, []string{"`d`.`first`", "`d`.`o`"}}, []any{reversal.Transactions, reversal.Rows, reversal.Tables})
+	require.Equal(suite.Safety(r), []any{4, 4, []string{"`d`.`first`", "`d`.`o`"}},
+		[]any{reversal.Transactions, reversal.Rows, reversal.Tables})
 
 	const mark = "INSERT INTO lockstep.marker VALUES (1)"
-	require.ErrorContains(r, reversal.Apply(r.ctx(), r.login(r.former), mark, mark), "Duplicate")
-	require.Equal(r, changed, r.dump(r.former))
-	require.NoError(r, reversal.Apply(r.ctx(), r.login(r.former), mark))
-	require.Equal(r, "1", r.former.MustQuery(r, "SELECT COUNT(*) FROM lockstep.marker"))
-	require.Equal(r, history, r.history())
+	require.ErrorContains(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former), mark, mark), "Duplicate")
+	require.Equal(suite.Safety(r), changed, r.dump(r.former))
+	require.NoError(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former), mark))
+	require.Equal(suite.Safety(r), "1", r.former.MustQuery(r, "SELECT COUNT(*) FROM lockstep.marker"))
+	require.Equal(suite.Safety(r), history, r.history())
 
 	var mismatch *Mismatch
-	require.ErrorAs(r, r.prepare().Apply(r.ctx(), r.login(r.former)), &mismatch, "a second monitor starts again")
-	require.Equal(r, original, r.dump(r.former))
+	require.ErrorAs(suite.Safety(r), r.prepare().Apply(r.ctx(), r.login(r.former)), &mismatch, "a second monitor starts again")
+	require.Equal(suite.Safety(r), original, r.dump(r.former))
 }
 
 func unfitServer(r *rig) {
@@ -275,7 +276,7 @@ func unfitServer(r *rig) {
 		refusedWith("SET GLOBAL slave_run_triggers_for_rbr=YES", "SET GLOBAL slave_run_triggers_for_rbr=NO", Setting)
 	}
 	r.former.MustExec(r, "SET GLOBAL read_only=0")
-	require.ErrorContains(r, reversal.Apply(r.ctx(), r.login(r.former)), "not read-only")
+	require.ErrorContains(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former)), "not read-only")
 }
 
 func damagedFile(r *rig) {
@@ -325,7 +326,7 @@ func (r *rig) undone() *Reversal {
 	r.create(statements(subtle)...)
 	r.exec(r.former, statements(subtleWork)...)
 	reversal := r.prepare()
-	require.NoError(r, reversal.Apply(r.ctx(), r.login(r.former)))
+	require.NoError(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former)))
 	return reversal
 }
 
@@ -334,11 +335,11 @@ func compareFindsDifferences(r *rig) {
 	r.exec(r.primary, "ALTER TABLE o ADD later INT")
 	ctx, cancel := context.WithTimeout(r.ctx(), time.Second)
 	defer cancel()
-	require.Error(r, r.touched(reversal).Compare(ctx, r.login(r.former), r.login(r.primary)), "it does not replicate")
+	require.Error(suite.Safety(r), r.touched(reversal).Compare(ctx, r.login(r.former), r.login(r.primary)), "it does not replicate")
 	require.Error(r, ctx.Err(), "it did not wait")
 	r.rejoin()
 	r.sync()
-	require.NoError(r, r.compare(reversal))
+	require.NoError(suite.Safety(r), r.compare(reversal))
 
 	changes := []string{"DELETE FROM o WHERE id=2", "INSERT INTO o (id) VALUES (3)"}
 	for _, set := range subtleChanges {
@@ -347,24 +348,24 @@ func compareFindsDifferences(r *rig) {
 	for _, change := range changes {
 		r.tamper(change)
 		var mismatch *Mismatch
-		require.ErrorAs(r, r.compare(reversal), &mismatch, change)
+		require.ErrorAs(suite.Safety(r), r.compare(reversal), &mismatch, change)
 		r.tamper("DELETE FROM o")
 		r.tamper("INSERT INTO o (id,v) VALUES (1,1),(2,2),(4,4)")
-		require.NoError(r, r.compare(reversal))
+		require.NoError(suite.Safety(r), r.compare(reversal))
 	}
 
 	r.exec(r.primary, "ALTER TABLE o MODIFY id BIGINT, ADD note TEXT")
-	require.NoError(r, r.compare(reversal))
+	require.NoError(suite.Safety(r), r.compare(reversal))
 	r.tamper("UPDATE o SET note='' WHERE id=1")
-	require.ErrorAs(r, r.compare(reversal), new(*Mismatch), "an altered table is still compared")
+	require.ErrorAs(suite.Safety(r), r.compare(reversal), new(*Mismatch), "an altered table is still compared")
 	r.exec(r.primary, "SET sql_log_bin=0", "ALTER TABLE o MODIFY id CHAR(9)")
-	require.ErrorContains(r, r.compare(reversal), "cannot be compared")
+	require.ErrorContains(suite.Safety(r), r.compare(reversal), "cannot be compared")
 	r.exec(r.primary, "ALTER TABLE o MODIFY id CHAR(9)")
-	require.NoError(r, r.compare(reversal))
+	require.NoError(suite.Safety(r), r.compare(reversal))
 	r.exec(r.primary, "SET sql_log_bin=0", "DROP TABLE o")
-	require.ErrorContains(r, r.compare(reversal), "does not have it")
+	require.ErrorContains(suite.Safety(r), r.compare(reversal), "does not have it")
 	r.exec(r.primary, "DROP TABLE IF EXISTS o")
-	require.NoError(r, r.compare(reversal))
+	require.NoError(suite.Safety(r), r.compare(reversal))
 }
 
 // One row never rests, and another keeps returning to an earlier state.
@@ -389,9 +390,9 @@ func compareWithBusyPrimary(r *rig) {
 		require.NoError(r, writers.Wait())
 	}()
 	for range 15 {
-		require.NoError(r, r.compare(reversal))
+		require.NoError(suite.Safety(r), r.compare(reversal))
 	}
 	r.tamper("UPDATE o SET s='A' WHERE id=2")
 	var mismatch *Mismatch
-	require.ErrorAs(r, r.compare(reversal), &mismatch)
+	require.ErrorAs(suite.Safety(r), r.compare(reversal), &mismatch)
 }
