@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -55,19 +56,19 @@ func diesWhileItSends(t *testing.T, c *testdb.Cluster, engine string) {
 	}
 	s1.MustExec(t, "INSERT INTO app.t (b) SELECT b FROM app.t")
 	for i, s := range c.Replicas() {
-		require.Eventually(t, func() bool {
+		suite.Eventually(t, func(t testing.TB) bool {
 			status := mustStatus(t, s)
-			return links[i].drops() && status["Read_Master_Log_Pos"] != status["Exec_Master_Log_Pos"] && contains(status["Slave_SQL_Running_State"], "has read all relay log")
+			return links[i].drops() && status["Read_Master_Log_Pos"] != status["Exec_Master_Log_Pos"] &&
+				contains(status["Slave_SQL_Running_State"], "has read all relay log")
 		}, time.Minute, 10*time.Millisecond, "%s waits for the rest", s.Name())
 	}
 	require.NoError(t, s1.Kill())
 	for _, l := range links {
 		l.set(linkReset)
 	}
-	until(t, m, 20*time.Second, "another primary", otherThan("s1"))
-	next := m.View().Primary.Name
+	next := until(t, m, 20*time.Second, "another primary", otherThan("s1")).Primary.Name
 	other := map[string]string{"s2": "s3", "s3": "s2"}[next]
-	require.Equal(t, "1", byName(t, c, other).MustQuery(t, "SELECT @@read_only"))
+	require.Equal(suite.Safety(t), "1", byName(t, c, other).MustQuery(t, "SELECT @@read_only"))
 	require.Len(t, m.Operations(), 1, "it took one failover")
 	until(t, m, 20*time.Second, other+" follows", replicates(other, next))
 	until(t, m, 20*time.Second, "it ends", func(v monitor.View) bool { return v.Operations.Running == nil })
@@ -77,7 +78,7 @@ func diesWhileItSends(t *testing.T, c *testdb.Cluster, engine string) {
 	byName(t, c, next).MustExec(t, "CREATE TABLE app.u (id INT PRIMARY KEY)")
 	pos, err := byName(t, c, next).GTID(t.Context())
 	require.NoError(t, err)
-	require.NoError(t, byName(t, c, other).WaitGTID(t.Context(), pos))
+	require.NoError(suite.Safety(t), byName(t, c, other).WaitGTID(t.Context(), pos))
 }
 
 // TestPromotionThatHangs: STOP SLAVE waits there for longer than the monitor knows of its locks. What
@@ -89,20 +90,22 @@ func TestPromotionThatHangs(t *testing.T) {
 	c := operated(t, 3, nil)
 	s2 := c.Servers[1]
 	release := blockApply(t, c, s2)
-	m := leader(t, configOf(c, operating, shortTimeout, policy(trusted), policy(func(p *operation.Policy) { p.RelayLog = operation.RelayLogProceed }),
+	m := leader(t, configOf(c, operating, policy(trusted), policy(func(p *operation.Policy) { p.RelayLog = operation.RelayLogProceed }),
 		func(cfg *monitor.Config) { cfg.Servers[2].Promotion = topology.MustNot }))
 	require.NoError(t, c.Primary().Kill())
-	hangs := func() bool {
+	hangs := func(t testing.TB) bool {
 		return s2.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'STOP SLAVE%'") != "0"
 	}
-	require.Eventually(t, hangs, time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, hangs, time.Minute, 10*time.Millisecond)
 	until(t, m, 20*time.Second, "it is given up", func(monitor.View) bool {
 		return slices.ContainsFunc(m.Operations(), func(r operation.Record) bool { return r.EndedAt != nil })
 	})
 	time.Sleep(m.Timing().Lease)
 	m.stop()
 	release()
-	require.Eventually(t, func() bool { return !hangs() && mustStatus(t, s2)["Slave_SQL_Running"] != "Yes" }, time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool {
+		return !hangs(t) && mustStatus(t, s2)["Slave_SQL_Running"] != "Yes"
+	}, time.Minute, 10*time.Millisecond)
 	time.Sleep(500 * time.Millisecond)
-	require.Equal(t, "1", s2.MustQuery(t, "SELECT @@read_only"))
+	require.Equal(suite.Safety(t), "1", s2.MustQuery(t, "SELECT @@read_only"))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/jmoiron/sqlx"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -32,7 +33,7 @@ func holdUp(t *testing.T, c *testdb.Cluster, batch string) (*client, <-chan erro
 	c.Primary().MustExec(t, "CREATE TABLE app.blocked (id INT PRIMARY KEY)")
 	running := func(condition string) {
 		t.Helper()
-		require.Eventually(t, func() bool {
+		suite.Eventually(t, func(t testing.TB) bool {
 			return s3.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE "+condition) != "0"
 		}, time.Minute, 20*time.Millisecond, condition)
 	}
@@ -58,7 +59,7 @@ func endPendingStatements(t *testing.T, c *testdb.Cluster) {
 	require.NoError(t, c.Primary().Kill())
 	until(t, m, 20*time.Second, "s2 is the primary", offers("s2"))
 	_, _ = backup.conn.ExecContext(t.Context(), "UNLOCK TABLES") // it may have been killed
-	require.Error(t, <-ended, "the rest of the batch must not run")
+	require.Error(suite.Safety(t), <-ended, "the rest of the batch must not run")
 	until(t, m, 20*time.Second, "s3 follows", replicates("s3", "s2"))
 }
 
@@ -86,15 +87,15 @@ func leaveKilledStop(t *testing.T, c *testdb.Cluster) {
 	m.stop()
 	_, err := backup.conn.ExecContext(t.Context(), "UNLOCK TABLES")
 	require.NoError(t, err)
-	require.Error(t, <-ended)
+	require.Error(suite.Safety(t), <-ended)
 	s3 := c.Servers[2]
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return s3.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO REGEXP '^(STOP|CHANGE|START) '") == "0"
 	}, time.Minute, 20*time.Millisecond)
 	channel, err := s3.ReplicaStatus(t.Context())
 	require.NoError(t, err)
 	if channel["Master_Host"]+":"+channel["Master_Port"] != c.Servers[1].Addr() {
-		require.Equal(t, "No", channel["Slave_IO_Running"], "s3 must not reconnect to the old primary")
+		require.Equal(suite.Safety(t), "No", channel["Slave_IO_Running"], "s3 must not reconnect to the old primary")
 	}
 }
 

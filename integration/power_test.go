@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -46,13 +47,13 @@ func TestPowerFailureWaitsForThePrimary(t *testing.T) {
 	m := start(t, configOf(c))
 	v := until(t, m, 30*time.Second, "the failover is refused", pendingFor("discarded its relay log"))
 	require.Contains(t, v.Operations.Pending, "bring s1 back")
-	require.Empty(t, m.Operations())
+	require.Empty(suite.Safety(t), m.Operations())
 
 	require.NoError(t, c.Primary().Restart(t.Context()))
 	until(t, m, 30*time.Second, "s1 is the primary again", offers("s1"))
 	inSync(t, c, "s1")
 	for _, s := range c.Servers {
-		require.Equal(t, "1", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"), s.Name())
+		require.Equal(suite.Safety(t), "1", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"), s.Name())
 	}
 }
 
@@ -73,7 +74,7 @@ func TestPowerFailureWithoutOneReplica(t *testing.T) {
 	m = start(t, configOf(c, func(cfg *monitor.Config) { cfg.Policy.FailoverTimeout = 10 * time.Second }))
 	until(t, m, time.Minute, "s2 takes over", offers("s2"))
 	require.True(t, lastOf(t, m, operation.Switchover).Automatic)
-	require.Equal(t, "1", c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.Equal(suite.Safety(t), "1", c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	require.Equal(t, "1", c.Servers[1].MustQuery(t, "SELECT @@rpl_semi_sync_master_enabled"))
 
 	require.NoError(t, c.Servers[2].Restart(t.Context()))

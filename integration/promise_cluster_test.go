@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -87,14 +88,14 @@ func (d *drawnCluster) connect(t *testing.T, server *testdb.Server, s *drawnServ
 	}
 	server.MustExec(t, statements...)
 	if slices.Contains(d.servers[s.source].cnf, "skip-log-bin") { // such a source ends the connection at once
-		require.Eventually(t, func() bool { return d.status(t, server, "Last_IO_Error") != "" }, waitLimit(0), poll)
+		suite.Eventually(t, func(t testing.TB) bool { return d.status(t, server, "Last_IO_Error") != "" }, waitLimit(0), poll)
 		return
 	}
-	require.Eventually(t, func() bool { return d.status(t, server, "Slave_IO_Running") == "Yes" }, waitLimit(0), poll)
+	suite.Eventually(t, func(t testing.TB) bool { return d.status(t, server, "Slave_IO_Running") == "Yes" }, waitLimit(0), poll)
 }
 
 // status returns a column of the replica status, whatever the name of the connection is.
-func (d *drawnCluster) status(t *testing.T, s *testdb.Server, column string) string {
+func (d *drawnCluster) status(t testing.TB, s *testdb.Server, column string) string {
 	t.Helper()
 	if d.mysql {
 		return mustStatus(t, s)[column]
@@ -131,7 +132,7 @@ func (d *drawnCluster) config(c *testdb.Cluster, monitorName string) string {
 	table("[cluster.main]", map[string]string{
 		"monitor_name": q(monitorName), "user": q(testdb.MonitorUser), "password": q(testdb.MonitorPassword),
 		"replication_user": q(testdb.ReplUser), "replication_password": q(testdb.ReplPassword),
-		"interval": q("500ms"), "timeout": q("1500ms"), "auto_failover": "true", "auto_rejoin": "true",
+		"interval": q("500ms"), "timeout": q("3s"), "auto_failover": "true", "auto_rejoin": "true",
 	}, d.toml)
 	for i, s := range d.servers {
 		table("[[cluster.main.server]]", map[string]string{"name": q(s.name), "address": q(c.Servers[i].Addr())}, s.toml)

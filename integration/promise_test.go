@@ -18,6 +18,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -63,6 +64,7 @@ func TestGreenMeansFailover(t *testing.T) {
 			}
 			t.Logf("seed %d: %s | %v | %v | %s | outage %.1fs, forecast %.1fs | %v", seed, kind, d, w, verdict, outage.Seconds(), x.forecast.Seconds(), err)
 			if ready {
+				require.NotErrorIs(suite.Safety(t), err, errLacks)
 				require.NoError(t, err)
 			}
 		})
@@ -280,6 +282,9 @@ func (x *crashTrial) commit(primary *testdb.Server, limit time.Duration) error {
 	}
 }
 
+// errLacks means that the new primary has lost data.
+var errLacks = errors.New("lacks")
+
 // complete compares the new primary with the history, the other replicas and the clients' records.
 func (x *crashTrial) complete(primary *testdb.Server) error {
 	replicas, received := x.cluster.Replicas(), x.received
@@ -292,21 +297,21 @@ func (x *crashTrial) complete(primary *testdb.Server) error {
 			want = append(want, x.ids(s, table)...)
 		}
 		if i := slices.IndexFunc(want, func(id int64) bool { return !slices.Contains(have, id) }); i >= 0 {
-			return fmt.Errorf("lacks row %d of %s", want[i], table)
+			return fmt.Errorf("%w row %d of %s", errLacks, want[i], table)
 		}
 	}
 	for _, w := range x.writers {
 		lost, _, _, err := w.Check(x.t.Context(), primary)
-		require.NoError(x.t, err)
+		require.NoError(suite.Safety(x.t), err)
 		if x.drawn.semiSync && len(lost) > 0 {
-			return fmt.Errorf("lacks the acknowledged rows %v", lost)
+			return fmt.Errorf("%w the acknowledged rows %v", errLacks, lost)
 		}
 	}
 	for _, position := range received {
 		has, err := primary.HasGTID(x.t.Context(), position)
 		require.NoError(x.t, err)
 		if !has {
-			return errors.New("lacks what a replica had received: " + position)
+			return fmt.Errorf("%w what a replica had received: %s", errLacks, position)
 		}
 	}
 	return nil

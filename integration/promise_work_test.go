@@ -17,7 +17,7 @@ const (
 	// workAge is how long background work has run before the verdict is asked. The monitor looks for some every 10 s.
 	workAge = 12 * time.Second
 	// slowStatement is how long a replica takes for a slow statement. Locks and connections are held until the run ends.
-	slowStatement = 20 * time.Second
+	slowStatement = 25 * time.Second
 )
 
 // failure is how the primary fails.

@@ -177,6 +177,6 @@ func sixSteps(u *tutorial, busy bool) {
 	u.awaitWrites()
 	stop()
 	acked := strings.Fields(u.run("cat acked"))
-	require.Subset(t, strings.Fields(u.run(stockClient+" -P4006 -e 'SELECT id FROM app.t'")), acked)
+	require.Subset(suite.Safety(t), strings.Fields(u.run(stockClient+" -P4006 -e 'SELECT id FROM app.t'")), acked)
 	t.Logf("%d rows acknowledged, none lost", len(acked))
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -139,14 +140,14 @@ func TestRebuildDaemonKilled(t *testing.T) {
 	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 	p.start(t)
 	p.says(t, "The rebuild of s3 from s2 is unfinished: the server is not used", "explain")
-	require.True(t, alone(t, c.Servers[2]), "a server of which nobody knows what it has was joined")
+	require.True(suite.Safety(t), alone(t, c.Servers[2]), "a server of which nobody knows what it has was joined")
 	x.more(t, "")
 	out, errs, code := p.ctl(t, "call", "rebuild", "s3", "--yes")
 	require.Equal(t, 0, code, errs)
 	require.Contains(t, out, "s3  copy the data")
 	t.Log(out)
-	require.NoError(t, c.WaitSync(t.Context()))
-	require.Equal(t, "0", c.Servers[2].MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.NoError(suite.Safety(t), c.WaitSync(t.Context()))
+	require.Equal(suite.Safety(t), "0", c.Servers[2].MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	p.says(t, "rebuild", "history")
 }
 

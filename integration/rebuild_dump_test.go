@@ -103,8 +103,9 @@ var awkwardSchema = []string{
 }
 
 // sameContents compares s3 with the primary, by other means than the dump's.
-func (c *dumpCluster) sameContents(t *testing.T, more ...string) {
+func (c *dumpCluster) sameContents(t testing.TB, more ...string) {
 	t.Helper()
+	t = suite.Safety(t)
 	queries := append(more,
 		"CHECKSUM TABLE app.child, app.plain, app.merged, app.keyless, `-it's ``é\\`.`a b'`, mysql.proc, mysql.roles_mapping",
 		"SELECT id, f+0e0, d, n, b+0, e+0, s+0, y, CONCAT(day), CONCAT(ts), l, u, k, j, MD5(raw), ST_AsText(g), ip, hidden, twice FROM app.types",
@@ -119,7 +120,7 @@ func (c *dumpCluster) sameContents(t *testing.T, more ...string) {
 	}
 }
 
-func allRows(t *testing.T, s *testdb.Server, query string) (out []string) {
+func allRows(t testing.TB, s *testdb.Server, query string) (out []string) {
 	t.Helper()
 	rows, err := s.Root().QueryxContext(t.Context(), query)
 	require.NoError(t, err, query)
@@ -175,12 +176,12 @@ func TestDumpRebuildUnderLoad(t *testing.T) {
 			require.Equal(t, operation.Done, rec.Outcome, rec.Detail)
 			stop()
 			load.Wait()
-			require.Empty(t, s3.MustQuery(t, "SELECT value FROM lockstep.state WHERE cluster='/flashback'"))
+			require.Empty(suite.Safety(t), s3.MustQuery(t, "SELECT value FROM lockstep.state WHERE cluster='/flashback'"))
 			require.Equal(t, "SLAVESIDE_DISABLED", s3.MustQuery(t, "SELECT status FROM mysql.event WHERE name='tick'"))
 			s1.MustExec(t, "ALTER EVENT app.tick DISABLE", "DO SLEEP(1)")
 			oneTopology(t, c.m, c.Cluster, "s1")
 			c.sameContents(t, history...)
-			require.Equal(t, s1.MustQuery(t, "SELECT @@gtid_binlog_state"), s3.MustQuery(t, "SELECT @@gtid_binlog_state"))
+			require.Equal(suite.Safety(t), s1.MustQuery(t, "SELECT @@gtid_binlog_state"), s3.MustQuery(t, "SELECT @@gtid_binlog_state"))
 			require.Greater(t, allRows(t, s3, "SHOW BINARY LOGS")[0][:len(`["binlog.000000`)], lastLog, "the name of a binary log is used again")
 			moveTo(t, c.m, "s3")
 		})
@@ -207,12 +208,12 @@ func TestDumpRebuildInterrupted(t *testing.T) {
 	rec = c.rebuild(t, "")
 	require.Contains(t, rec.Detail, "may have incomplete data")
 	leftOut(t, until(t, c.m, 5*time.Second, "the fault is stated", hasFault("rebuild_unfinished", "s3")), "s3")
-	require.True(t, alone(t, s3))
-	require.Empty(t, s3.MustQuery(t, "SELECT @@gtid_current_pos"))
+	require.True(suite.Safety(t), alone(t, s3))
+	require.Empty(suite.Safety(t), s3.MustQuery(t, "SELECT @@gtid_current_pos"))
 
 	require.NoError(t, os.Remove(stray))
 	rec = c.rebuild(t, "")
 	require.Equal(t, operation.Done, rec.Outcome, rec.Detail)
 	oneTopology(t, c.m, c.Cluster, "s1")
-	require.Equal(t, "right", s3.MustQuery(t, "SELECT v FROM app.t"))
+	require.Equal(suite.Safety(t), "right", s3.MustQuery(t, "SELECT v FROM app.t"))
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -49,7 +50,8 @@ func TestRebuildByClone(t *testing.T) {
 	inSync(t, c, "s1")
 	nothingLost(t, w, c.Servers...)
 	sealed(t, m, c, "s1")
-	require.Equal(t, "0", s3.MustQuery(t, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA='app' AND TABLE_NAME='errant'"))
+	require.Equal(suite.Safety(t), "0",
+		s3.MustQuery(t, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA='app' AND TABLE_NAME='errant'"))
 }
 
 // TestCloneOntoAPartialTransaction rebuilds a replica that has received half of a transaction. A plain STOP REPLICA
@@ -72,9 +74,10 @@ func TestCloneOntoAPartialTransaction(t *testing.T) {
 	m := patient(t, configOf(c, cloning))
 	l.dropAfter(1_500_000)
 	s1.MustExec(t, "INSERT INTO app.t (b) SELECT b FROM app.t")
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		status := mustStatus(t, s3)
-		return l.drops() && status["Read_Master_Log_Pos"] != status["Exec_Master_Log_Pos"] && contains(status["Slave_SQL_Running_State"], "has read all relay log")
+		return l.drops() && status["Read_Master_Log_Pos"] != status["Exec_Master_Log_Pos"] &&
+			contains(status["Slave_SQL_Running_State"], "has read all relay log")
 	}, time.Minute, 10*time.Millisecond, "s3 waits for the rest")
 
 	supervised(t, s3)
@@ -82,7 +85,7 @@ func TestCloneOntoAPartialTransaction(t *testing.T) {
 	rec := ended(t, m, reply.ID, 3*time.Minute)
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	inSync(t, c, "s1")
-	require.Equal(t, "64", s3.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.Equal(suite.Safety(t), "64", s3.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 }
 
 // hangsCopying freezes the donor of a clone between the deletion of the target's data and
@@ -128,7 +131,7 @@ func TestCloneIsRefused(t *testing.T) {
 	require.Contains(t, rec.Detail, "CLONE INSTANCE")
 	require.NotContains(t, rec.Detail, "IDENTIFIED")
 	t.Log(rec.Detail)
-	require.Equal(t, "0", c.Servers[2].MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.Equal(suite.Safety(t), "0", c.Servers[2].MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	until(t, m, 40*time.Second, "s3 replicates again", replicates("s3", "s1"))
 	sealed(t, m, c, "s1")
 }
@@ -185,13 +188,11 @@ func TestCloneMonitorStops(t *testing.T) {
 	v := until(t, m, 40*time.Second, "the fault is stated", hasFault("rebuild_unfinished", "s3"))
 	leftOut(t, v, "s3")
 	var reply monitor.Reply
-	require.Eventually(t, func() bool { // it may be restarting
+	suite.Eventually(t, func(t testing.TB) bool { // it may be restarting
 		var err error
 		reply, err = m.Command(t.Context(), monitor.Command{Action: monitor.ActRebuild, Server: "s3"})
-		if err != nil {
-			t.Log(err)
-		}
-		return err == nil
+		require.NoError(t, err)
+		return true
 	}, 3*time.Minute, 500*time.Millisecond)
 	rec := ended(t, m, reply.ID, 90*time.Second)
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)

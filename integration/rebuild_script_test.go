@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -52,9 +53,9 @@ func TestRebuildOnAwkwardHosts(t *testing.T) {
 	reply := accepted(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3", Force: true})
 	require.Equal(t, operation.Done, ended(t, m, reply.ID, 60*time.Second).Outcome, "%+v", m.Operations())
 	oneTopology(t, m, c, "s1")
-	require.Equal(t, "1", s3.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.Equal(suite.Safety(t), "1", s3.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	_, err := os.Stat(filepath.Join(dataOf(s3), "app", "errant.ibd"))
-	require.ErrorIs(t, err, os.ErrNotExist, "old data is left")
+	require.ErrorIs(suite.Safety(t), err, os.ErrNotExist, "old data is left")
 	labelled, err := os.ReadFile(filepath.Join(x.dir, "labelled"))
 	require.NoError(t, err)
 	require.Equal(t, "-R --reference="+dataOf(s3)+"\n", string(labelled))
@@ -91,9 +92,9 @@ remote() {
 	var v int
 	require.NoError(t, blocker.QueryRowContext(t.Context(), "SELECT v FROM app.t WHERE id = 1 LOCK IN SHARE MODE").Scan(&v))
 	s1.MustExec(t, "UPDATE app.t SET v = v + 1 WHERE id = 1", "INSERT INTO app.t VALUES (2, 10)")
-	until(t, m, time.Minute, "an applier of s2 waits for its turn", func(monitor.View) bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return s2.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for prior transaction to commit'") != "0"
-	})
+	}, waitLimit(time.Minute), poll, "an applier of s2 waits for its turn")
 	require.NoError(t, os.Remove(hold))
 	until(t, m, time.Minute, "the data is copied", func(monitor.View) bool {
 		_, err := os.Stat(dataOf(s3) + ".lockstep/prepare.log")
@@ -105,9 +106,9 @@ remote() {
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	require.NotContains(t, strings.Join(rec.Warnings, "\n"), "unchecked")
 	oneTopology(t, m, c, "s1")
-	require.NoError(t, c.WaitSync(t.Context()))
-	require.Equal(t, "1,10", s3.MustQuery(t, "SELECT GROUP_CONCAT(v ORDER BY id) FROM app.t"))
-	require.Equal(t, "1", s3.MustQuery(t, "SELECT COUNT(*) FROM app.keyless"))
+	require.NoError(suite.Safety(t), c.WaitSync(t.Context()))
+	require.Equal(suite.Safety(t), "1,10", s3.MustQuery(t, "SELECT GROUP_CONCAT(v ORDER BY id) FROM app.t"))
+	require.Equal(suite.Safety(t), "1", s3.MustQuery(t, "SELECT COUNT(*) FROM app.keyless"))
 }
 
 // TestRebuildWarnsOfAnUncheckedCopy has no mariadbd of the right version on the target's host. The host's name,
@@ -197,7 +198,7 @@ func TestRebuildDiskOfDataDirectory(t *testing.T) {
 	rec = rebuild()
 	require.Equal(t, operation.Failed, rec.Outcome)
 	require.Contains(t, rec.Detail, "No space left on device")
-	require.Equal(t, []string{"stop.s3"}, x.done(), "a server was started without a part of the data")
+	require.Equal(suite.Safety(t), []string{"stop.s3"}, x.done(), "a server was started without a part of the data")
 
 	x.more(t, "")
 	require.Equal(t, operation.Done, rebuild().Outcome)
@@ -227,7 +228,7 @@ func TestRebuildWrongDataDirectory(t *testing.T) {
 	require.NoError(t, os.Mkdir(other, 0o700))
 	x.more(t, fmt.Sprintf(soon+"datadir='%s'\n", other))
 	rec = rebuild()
-	require.Equal(t, operation.Failed, rec.Outcome, "the old data passes for the copy")
+	require.Equal(suite.Safety(t), operation.Failed, rec.Outcome, "the old data passes for the copy")
 	require.Contains(t, rec.Detail, "does not use "+other)
 
 	// What the server is started with does not keep the script from ending.

@@ -229,15 +229,15 @@ func TestRebuildErrant(t *testing.T) {
 		for _, v := range []monitor.View{m.View(), second.View()} {
 			if v.Operations.Next == "s3" {
 				// It has whole data from when it replicates on, which is before the operation ends.
-				require.Contains(t, serverOf(t, v, "s3").State, "Replica", "a server that is rebuilt would be promoted")
-				require.NotContains(t, serverOf(t, v, "s3").State, "Rebuilding")
+				require.Contains(suite.Safety(t), serverOf(t, v, "s3").State, "Replica", "a server that is rebuilt would be promoted")
+				require.NotContains(suite.Safety(t), serverOf(t, v, "s3").State, "Rebuilding")
 			}
 		}
 		v := m.View()
 		for _, b := range v.Operations.Rebuilding {
 			seen[b.Doing] = true
 			if b.Phase != "" {
-				require.NotContains(t, serverOf(t, v, "s3").State, "Replica")
+				require.NotContains(suite.Safety(t), serverOf(t, v, "s3").State, "Replica")
 			}
 		}
 		time.Sleep(5 * time.Millisecond)
@@ -257,8 +257,9 @@ func TestRebuildErrant(t *testing.T) {
 	require.Empty(t, report.Outages, "writes were held up")
 	inSync(t, c, "s1")
 	nothingLost(t, w, c.Servers...)
-	require.Equal(t, "1", s3.MustQuery(t, "SELECT @@read_only"))
-	require.Equal(t, "0", s3.MustQuery(t, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA='app' AND TABLE_NAME='errant'"))
+	require.Equal(suite.Safety(t), "1", s3.MustQuery(t, "SELECT @@read_only"))
+	require.Equal(suite.Safety(t), "0",
+		s3.MustQuery(t, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA='app' AND TABLE_NAME='errant'"))
 	// It is a replica like any other: it can become the primary.
 	moveTo(t, m, "s3")
 	s3.MustExec(t, "INSERT INTO app.once VALUES (2)")
@@ -290,9 +291,9 @@ func there(t *testing.T, file string) {
 // leftOut checks that a server is not used by a monitor.
 func leftOut(t *testing.T, v monitor.View, name string) {
 	t.Helper()
-	require.NotEqual(t, name, v.Operations.Next)
-	require.False(t, offers(name)(v))
-	require.NotContains(t, serverOf(t, v, name).State, "Replica")
+	require.NotEqual(suite.Safety(t), name, v.Operations.Next)
+	require.False(suite.Safety(t), offers(name)(v))
+	require.NotContains(suite.Safety(t), serverOf(t, v, name).State, "Replica")
 }
 
 // TestRebuildDonorDies kills the donor while it is copied: the target is as it was, and
@@ -308,7 +309,9 @@ func TestRebuildDonorDies(t *testing.T) {
 	hold := x.held(t, "copy")
 	reply := accepted(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3", Force: true})
 	there(t, hold)
-	leftOut(t, m.View(), "s3")
+	leftOut(t, until(t, m, 5*time.Second, "the rebuild is shown", func(v monitor.View) bool {
+		return len(v.Operations.Rebuilding) > 0 && v.Operations.Rebuilding[0].Phase != ""
+	}), "s3")
 	require.NoError(t, c.Servers[1].Kill())
 	require.NoError(t, os.Remove(hold))
 	rec := ended(t, m, reply.ID, 30*time.Second)
@@ -316,7 +319,7 @@ func TestRebuildDonorDies(t *testing.T) {
 	require.Contains(t, rec.Detail, "the data of s3 is unchanged")
 	require.Empty(t, x.done(), "the target was stopped")
 	until(t, m, 5*time.Second, "s3 is as before", func(v monitor.View) bool { return len(v.Operations.Rebuilding) == 0 })
-	require.Equal(t, "1", s3.MustQuery(t, "SELECT COUNT(*) FROM app.errant"))
+	require.Equal(suite.Safety(t), "1", s3.MustQuery(t, "SELECT COUNT(*) FROM app.errant"))
 	_, err := os.Stat(filepath.Join(filepath.Dir(s3.Log()), "data.lockstep", "data"))
 	require.ErrorIs(t, err, os.ErrNotExist, "the copy is left behind")
 
@@ -358,9 +361,9 @@ func TestRebuildCommandFails(t *testing.T) {
 		leftOut(t, second.View(), "s3")
 		time.Sleep(20 * time.Millisecond)
 	}
-	require.True(t, alone(t, c.Servers[2]))
-	require.True(t, hasFault("rebuild_unfinished", "s3")(m.View()))
-	require.Equal(t, "1", c.Servers[2].MustQuery(t, "SELECT @@read_only"))
+	require.True(suite.Safety(t), alone(t, c.Servers[2]))
+	until(t, m, 5*time.Second, "the fault stays", hasFault("rebuild_unfinished", "s3"))
+	require.Equal(suite.Safety(t), "1", c.Servers[2].MustQuery(t, "SELECT @@read_only"))
 	refusedAs(t, m, monitor.Command{Action: monitor.ActSwitchover, Server: "s3", Force: true}, "rebuilding")
 
 	x.more(t, "")
@@ -400,7 +403,7 @@ func TestRebuildMonitorStops(t *testing.T) {
 	m = leader(t, configOf(c, x.rebuilding, named("third")))
 	v := until(t, m, 5*time.Second, "the fault is stated", hasFault("rebuild_unfinished", "s3"))
 	leftOut(t, v, "s3")
-	require.True(t, alone(t, c.Servers[2]))
+	require.True(suite.Safety(t), alone(t, c.Servers[2]))
 	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 	reply = accepted(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3"})
 	require.Equal(t, operation.Done, ended(t, m, reply.ID, 60*time.Second).Outcome, "%+v", m.Operations())
@@ -420,7 +423,7 @@ func TestRebuildAndFailover(t *testing.T) {
 	require.NoError(t, c.Primary().Kill())
 	v := until(t, m, 10*time.Second, "another primary", otherThan("s1"))
 	next := v.Primary.Name
-	require.NotEqual(t, "s3", next)
+	require.NotEqual(suite.Safety(t), "s3", next)
 	until(t, m, 5*time.Second, "the operation ends", func(v monitor.View) bool { return v.Operations.Running == nil })
 	require.NoError(t, c.Primary().Restart(t.Context()))
 	until(t, m, 10*time.Second, "the old primary is joined", replicates("s1", next))
@@ -449,7 +452,7 @@ func TestRebuildOfTheOnlyReplica(t *testing.T) {
 	go func() { written <- s1.Exec(t.Context(), "CREATE TABLE app.waits (id INT PRIMARY KEY)") }()
 	until(t, m, 10*time.Second, "a rejoin is refused", hasFault("not_joined", "s2"))
 	refusal := refusedAs(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s2", Force: true}, "unacknowledged", "would block the copy")
-	require.Empty(t, written)
+	require.Empty(suite.Safety(t), written)
 	remedy, _, _ := strings.Cut(refusal.Remedy, " on s1")
 	s1.MustExec(t, remedy)
 	require.NoError(t, <-written)
@@ -520,10 +523,10 @@ func writeDuringTheCopy(t *testing.T, c *testdb.Cluster, x *site, m running) {
 	c.Servers[2].MustExec(t, "CREATE TABLE app.only_here (id INT PRIMARY KEY)")
 	require.NoError(t, os.Remove(hold))
 	rec := ended(t, m, reply.ID, 60*time.Second)
-	require.Equal(t, operation.Failed, rec.Outcome)
+	require.Equal(suite.Safety(t), operation.Failed, rec.Outcome)
 	require.Contains(t, rec.Detail, "s3 now has transactions that s1 never had")
 	require.Contains(t, rec.Detail, "the data of s3 is unchanged")
-	c.Servers[2].MustExec(t, "SELECT * FROM app.only_here")
+	c.Servers[2].MustExec(suite.Safety(t), "SELECT * FROM app.only_here")
 }
 
 // cancelAtTheEnd cancels a rebuild that waits until another replica has
@@ -594,6 +597,7 @@ func TestRebuildFromPrimaryWithEvents(t *testing.T) {
 			require.Regexp(t, "s2 was written to|set GTID position on s2 did not take effect", rec.Detail)
 			continue
 		}
-		require.Equal(t, "0", c.Servers[1].MustQuery(t, fmt.Sprintf("SELECT COUNT(*) FROM app.t WHERE at=%d", c.Servers[1].ServerID())))
+		require.Equal(suite.Safety(t), "0",
+			c.Servers[1].MustQuery(t, fmt.Sprintf("SELECT COUNT(*) FROM app.t WHERE at=%d", c.Servers[1].ServerID())))
 	}
 }

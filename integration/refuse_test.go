@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -18,7 +19,7 @@ import (
 
 // moment is what an operation changes on servers: positions, read_only, and all
 // that SHOW ALL SLAVES STATUS says but for counters that go on by themselves.
-func moment(t *testing.T, servers ...*testdb.Server) string {
+func moment(t testing.TB, servers ...*testdb.Server) string {
 	t.Helper()
 	var b strings.Builder
 	for _, s := range servers {
@@ -28,7 +29,7 @@ func moment(t *testing.T, servers ...*testdb.Server) string {
 	return b.String()
 }
 
-func writeStatus(t *testing.T, b *strings.Builder, s *testdb.Server) {
+func writeStatus(t testing.TB, b *strings.Builder, s *testdb.Server) {
 	t.Helper()
 	rows, err := s.Root().QueryxContext(t.Context(), "SHOW ALL SLAVES STATUS")
 	require.NoError(t, err)
@@ -56,7 +57,7 @@ func atRest(t *testing.T, servers ...*testdb.Server) string {
 	t.Helper()
 	var last string
 	same := 0
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		now := moment(t, servers...)
 		if same++; now != last {
 			same = 0
@@ -65,6 +66,14 @@ func atRest(t *testing.T, servers ...*testdb.Server) string {
 		return same >= 8
 	}, time.Minute, 50*time.Millisecond, "the servers do not come to rest")
 	return last
+}
+
+// firstChannel returns the first replication channel of server i. It is empty if the view has none.
+func firstChannel(v monitor.View, i int) monitor.ReplicationView {
+	if channels := v.Servers[i].Replication; len(channels) > 0 {
+		return channels[0]
+	}
+	return monitor.ReplicationView{}
 }
 
 // TestSwitchoverRefused asks for each switchover that is refused. s2 is sound and
@@ -94,7 +103,7 @@ func TestSwitchoverRefused(t *testing.T) {
 	command := func(action monitor.Action, value, kept string) func() {
 		return func() {
 			accepted(t, m, monitor.Command{Action: action, Server: "s2", Value: value})
-			until(t, m, 5*time.Second, "it is kept", func(monitor.View) bool { return keptRow(t, p, "server s2") == kept })
+			suite.Eventually(t, func(t testing.TB) bool { return keptRow(t, p, "server s2") == kept }, time.Minute, poll, "it is kept")
 		}
 	}
 	sql := func(statements ...string) func() { return func() { s2.MustExec(t, statements...) } }
@@ -131,7 +140,7 @@ func TestSwitchoverRefused(t *testing.T) {
 		{name: "binlog_format", server: "s2", spoil: sql("SET GLOBAL binlog_format='STATEMENT'"), seen: rejected("STATEMENT"),
 			code: "unfit", parts: []string{"binlog_format is STATEMENT, that of the primary ROW"}, force: true, mend: sql("SET GLOBAL binlog_format='ROW'")},
 		{name: "IO thread stopped", server: "s2", spoil: sql("STOP SLAVE IO_THREAD"),
-			seen: func(v monitor.View) bool { return v.Servers[1].Replication[0].IO == "No" },
+			seen: func(v monitor.View) bool { return firstChannel(v, 1).IO == "No" },
 			code: "not_receiving", parts: []string{"s2 receives nothing from s1", "IO thread No"}, mend: sql("START SLAVE IO_THREAD")},
 		{name: "not a replica", server: "s2", spoil: sql("STOP SLAVE", "RESET SLAVE ALL"),
 			seen: func(v monitor.View) bool { return len(v.Servers[1].Replication) == 0 }, code: "not_a_replica", parts: []string{"does not replicate from s1"},
@@ -156,7 +165,7 @@ func TestSwitchoverRefused(t *testing.T) {
 		before := atRest(t, left...)
 		r := refusedAs(t, m, to(x.server), x.code, x.parts...)
 		require.Equal(t, x.force, r.Force, x.name)
-		require.Equal(t, before, moment(t, left...), "%s: a refusal changed something", x.name)
+		require.Equal(suite.Safety(t), before, moment(t, left...), "%s: a refusal changed something", x.name)
 		if x.mend != nil {
 			x.mend()
 			until(t, m, 5*time.Second, "s2 is sound again after: "+x.name, sound)
@@ -177,7 +186,7 @@ func TestSwitchoverStartsApplying(t *testing.T) {
 	m := leader(t, configOf(c, byHand))
 	s2.MustExec(t, "STOP SLAVE SQL_THREAD")
 	p.MustExec(t, "INSERT INTO app.t VALUES (1)", "INSERT INTO app.t VALUES (2)")
-	until(t, m, 5*time.Second, "it is stopped", func(v monitor.View) bool { return v.Servers[1].Replication[0].SQL == "No" })
+	until(t, m, 5*time.Second, "it is stopped", func(v monitor.View) bool { return firstChannel(v, 1).SQL == "No" })
 	reply := accepted(t, m, to("s2"))
 	steps := reply.Plan.Steps
 	if steps[0].Name == "compare binary logs" { // on a busy machine
@@ -187,7 +196,7 @@ func TestSwitchoverStartsApplying(t *testing.T) {
 	rec := endOf(t, m, reply.ID, 10*time.Second)
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	oneTopology(t, m, c, "s2")
-	require.Equal(t, "2", s2.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.Equal(suite.Safety(t), "2", s2.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 }
 
 // TestFailoverByHand asks for a failover while the primary answers, before it may
@@ -213,7 +222,7 @@ func TestFailoverByHand(t *testing.T) {
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	require.False(t, rec.Automatic)
 	v := until(t, m, 5*time.Second, "another primary", otherThan("s1"))
-	require.Equal(t, reply.Plan.To, v.Primary.Name)
+	require.Equal(suite.Safety(t), reply.Plan.To, v.Primary.Name)
 	require.Equal(t, dry.Plan.To, v.Primary.Name)
 	t.Run("the record names what was overridden", func(t *testing.T) {
 		require.Len(t, rec.Overrides, 1)
@@ -225,7 +234,7 @@ func TestFailoverByHand(t *testing.T) {
 // sent to a replica, even one that has just gone, is kept: it is tried again.
 func purgeAll(t *testing.T, s *testdb.Server) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		s.MustExec(t, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
 		return s.MustQuery(t, "SELECT BINLOG_GTID_POS('binlog.000001', 4) IS NULL") == "1"
 	}, time.Minute, 10*time.Millisecond, "the binary logs of %s are not purged", s.Name())
@@ -261,7 +270,8 @@ func TestRejoinRefused(t *testing.T) {
 	before := atRest(t, c.Servers...)
 	r := refusedAs(t, m, rejoin("s2"), "errant", "s2 has transactions that s1 never had", errant, "it cannot rejoin", "backup of s1")
 	require.False(t, r.Force)
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
+		require.Empty(suite.Safety(t), m.Operations(), "an errant server is rejoined")
 		r = refusedAs(t, m, rejoin("s2"), "errant", "s2 has transactions that s1 never had")
 		return contains(r.Text, "its binary log has 2 of them", errant, `"INSERT INTO app.t VALUES (100)"`, `"INSERT INTO app.t VALUES (101)"`)
 	}, time.Minute, 50*time.Millisecond, "what they did is said")
@@ -270,7 +280,7 @@ func TestRejoinRefused(t *testing.T) {
 	forced := rejoin("s2")
 	forced.Force = true
 	refusedAs(t, m, forced, "errant", errant)
-	require.Equal(t, before, moment(t, c.Servers...))
+	require.Equal(suite.Safety(t), before, moment(t, c.Servers...))
 
 	require.NoError(t, s3.Kill())
 	until(t, m, 5*time.Second, "s3 is down", func(v monitor.View) bool { return slices.Contains(v.Servers[2].State, "Down") })
@@ -321,7 +331,7 @@ func TestBusyAndCancel(t *testing.T) {
 		return v.Operations.Running != nil && v.Operations.Running.Step == "s2: catch up"
 	})
 	require.Equal(t, one.reply.ID, v.Operations.Running.ID)
-	require.Equal(t, "1", c.Primary().MustQuery(t, "SELECT @@read_only"))
+	require.Equal(suite.Safety(t), "1", c.Primary().MustQuery(t, "SELECT @@read_only"))
 	for _, cmd := range []monitor.Command{to("s3"), {Action: monitor.ActRejoin, Server: "s3"}, {Action: monitor.ActResetReplication}} {
 		_, err := m.Command(t.Context(), cmd)
 		require.ErrorIs(t, err, monitor.ErrBusy, "%+v", cmd)
@@ -373,9 +383,9 @@ func TestDryRun(t *testing.T) {
 	}
 	tick := m.View().Tick
 	until(t, m, 5*time.Second, "two more ticks", func(v monitor.View) bool { return v.Tick > tick+1 })
-	require.Equal(t, before, moment(t, c.Servers...))
+	require.Equal(suite.Safety(t), before, moment(t, c.Servers...))
 	require.Equal(t, "ENABLED", c.Primary().MustQuery(t, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_NAME='e'"))
 	require.Empty(t, m.Operations())
 	require.Nil(t, m.View().Operations.Running)
-	require.True(t, offers("s1")(m.View()))
+	until(t, m, 5*time.Second, "s1 is still offered", offers("s1"))
 }

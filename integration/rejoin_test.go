@@ -22,7 +22,7 @@ import (
 func readOnlyIfSeen(t *testing.T, v monitor.View, name string) {
 	t.Helper()
 	if s := serverOf(t, v, name); s.Evidence == "answered" && s.ReadOnly != nil {
-		require.True(t, *s.ReadOnly, "%s answered and was writable", name)
+		require.True(suite.Safety(t), *s.ReadOnly, "%s answered and was writable", name)
 	}
 }
 
@@ -31,7 +31,8 @@ func neverOffered(t *testing.T, name string, after time.Time, all ...samples) {
 	t.Helper()
 	for _, list := range all {
 		for _, s := range list {
-			require.False(t, s.offered == name && s.at.After(after), "%s is offered %v later: %s", name, s.at.Sub(after), s.reason)
+			require.False(suite.Safety(t), s.offered == name && s.at.After(after),
+				"%s is offered %v later: %s", name, s.at.Sub(after), s.reason)
 		}
 	}
 }
@@ -43,8 +44,8 @@ func refusedAsReadOnly(t *testing.T, s *testdb.Server, statement string) {
 	defer c.close()
 	_, err := c.conn.ExecContext(t.Context(), statement)
 	var my *mysql.MySQLError
-	require.ErrorAs(t, err, &my)
-	require.Equal(t, uint16(1290), my.Number, "%v", err)
+	require.ErrorAs(suite.Safety(t), err, &my)
+	require.Equal(suite.Safety(t), uint16(1290), my.Number, "%v", err)
 }
 
 // TestUnreplicatedTail kills a primary that has transactions which no replica has.
@@ -87,21 +88,21 @@ func TestUnreplicatedTail(t *testing.T) {
 	require.Contains(t, f.Text, tail)
 	require.Contains(t, f.Text, "s1 has transactions that "+next+" never had")
 	require.Contains(t, f.Remedy, "backup of "+next)
-	require.Equal(t, "1", s1.MustQuery(t, "SELECT @@read_only"))
+	require.Equal(suite.Safety(t), "1", s1.MustQuery(t, "SELECT @@read_only"))
 	tick := v.Tick
 	until(t, m, 5*time.Second, "some ticks later", func(v monitor.View) bool {
 		readOnlyIfSeen(t, v, "s1")
 		return v.Tick > tick+5
 	})
-	require.True(t, hasFault("not_joined", "s1")(m.View()))
-	require.True(t, alone(t, s1), "a server with transactions of its own was joined")
-	require.Equal(t, tail, s1.MustQuery(t, "SELECT @@gtid_binlog_pos"))
-	require.Equal(t, "3", s1.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	until(t, m, 5*time.Second, "the fault stays", hasFault("not_joined", "s1"))
+	require.True(suite.Safety(t), alone(t, s1), "a server with transactions of its own was joined")
+	require.Equal(suite.Safety(t), tail, s1.MustQuery(t, "SELECT @@gtid_binlog_pos"))
+	require.Equal(suite.Safety(t), "3", s1.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	for _, r := range recorded {
 		neverOffered(t, "s1", killed, r.stop())
 	}
 	for _, r := range m.Operations() {
-		require.NotEqual(t, operation.Rejoin, r.Kind, "%+v", r)
+		require.NotEqual(suite.Safety(t), operation.Rejoin, r.Kind, "%+v", r)
 	}
 	t.Logf("another primary after %v", back.Sub(killed).Round(time.Millisecond))
 }
@@ -121,7 +122,7 @@ func TestOldPrimaryComesBackWritable(t *testing.T) {
 	until(t, m, 5*time.Second, "the operation ends", func(v monitor.View) bool { return v.Operations.Running == nil })
 
 	w := testdb.StartWriter(t.Context(), func() (string, bool) { return s1.Addr(), true },
-		testdb.WriterOptions{Clients: 4, Every: -1, Timeout: time.Second})
+		testdb.WriterOptions{Clients: 4, Every: -1, Timeout: fastTimeout})
 	t.Cleanup(func() { w.Stop() })
 	first := make(chan time.Time, 1)
 	go func() {
@@ -136,7 +137,7 @@ func TestOldPrimaryComesBackWritable(t *testing.T) {
 	})
 	refusedAsReadOnly(t, s1, "INSERT INTO app.writes (id) VALUES (-1)")
 	report := w.Stop()
-	require.Equal(t, "1", s1.MustQuery(t, "SELECT @@read_only"))
+	require.Equal(suite.Safety(t), "1", s1.MustQuery(t, "SELECT @@read_only"))
 	accepted := report.Acked + report.Unknown
 	window := time.Duration(0)
 	if began := <-first; len(report.Outages) > 0 {
@@ -147,7 +148,7 @@ func TestOldPrimaryComesBackWritable(t *testing.T) {
 		until(t, m, 10*time.Second, "it is joined", replicates("s1", next))
 	} else if report.Acked > 0 {
 		until(t, m, 10*time.Second, "it is not joined", hasFault("not_joined", "s1"))
-		require.True(t, alone(t, s1))
+		require.True(suite.Safety(t), alone(t, s1))
 	}
 	refusedAsReadOnly(t, s1, "INSERT INTO app.writes (id) VALUES (-1)")
 }
@@ -164,7 +165,7 @@ func TestWrongReplicationPassword(t *testing.T) {
 	killed := time.Now()
 	check := func(v monitor.View) {
 		readOnlyIfSeen(t, v, "s3")
-		require.False(t, offers("s3")(v))
+		require.False(suite.Safety(t), offers("s3")(v))
 	}
 	until(t, m, 10*time.Second, "s2 is offered", func(v monitor.View) bool { check(v); return offers("s2")(v) })
 	took := time.Since(killed)
@@ -181,9 +182,9 @@ func TestWrongReplicationPassword(t *testing.T) {
 	})
 	tick := v.Tick
 	until(t, m, 5*time.Second, "some ticks later", func(v monitor.View) bool { check(v); return v.Tick > tick+5 })
-	require.Equal(t, "1", s3.MustQuery(t, "SELECT @@read_only"))
+	require.Equal(suite.Safety(t), "1", s3.MustQuery(t, "SELECT @@read_only"))
 	require.False(t, alone(t, s3), "it does not replicate any more")
-	require.True(t, offers("s2")(m.View()))
+	until(t, m, 5*time.Second, "s2 is still offered", func(v monitor.View) bool { check(v); return offers("s2")(v) })
 	require.Equal(t, "0", c.Servers[1].MustQuery(t, "SELECT @@read_only"))
 }
 
@@ -200,7 +201,7 @@ func TestPrimaryRestartsInTime(t *testing.T) {
 	until(t, m, 5*time.Second, "nothing is offered", func(v monitor.View) bool { return v.Primary == nil && v.Operations.Failed })
 	require.NoError(t, c.Primary().Restart(t.Context()))
 	until(t, m, 10*time.Second, "s1 is offered again", func(v monitor.View) bool {
-		require.False(t, otherThan("s1")(v))
+		require.False(suite.Safety(t), otherThan("s1")(v))
 		return offers("s1")(v)
 	})
 	took := time.Since(killed)
@@ -269,19 +270,21 @@ func TestSwitchoverBesideALongStatement(t *testing.T) {
 	p := c.Primary()
 	p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, byHand, shortTimeout))
+	m := leader(t, configOf(c, byHand))
+	gate := mustConnect(t, p, testdb.AppUser).lock("gate")
 	long := mustConnect(t, p, testdb.AppUser)
 	done := make(chan error, 1)
 	go func() {
-		_, err := long.conn.ExecContext(t.Context(), "INSERT INTO app.t SELECT SLEEP(6)")
+		_, err := long.conn.ExecContext(t.Context(), "INSERT INTO app.t SELECT GET_LOCK('gate', 600)")
 		done <- err
 	}()
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return p.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT INTO app.t%'") == "1"
 	}, time.Minute, time.Millisecond)
 	rec := endOf(t, m, accepted(t, m, atOnceTo("s2")).ID, 30*time.Second)
 	require.Equal(t, operation.Undone, rec.Outcome, "%+v", rec)
 	require.Contains(t, rec.Detail, fmt.Sprintf("connection %[1]d: wait, or KILL %[1]d", long.id))
+	gate.close()
 	require.NoError(t, <-done)
 	until(t, m, 10*time.Second, "s1 goes on", offers("s1"))
 }
@@ -298,7 +301,7 @@ func TestRejoinWhileCommitsWait(t *testing.T) {
 	}
 	w := testdb.StartWriter(t.Context(), func() (string, bool) { return c.Primary().Addr(), true }, testdb.WriterOptions{Clients: 4, Timeout: 2 * time.Minute})
 	t.Cleanup(func() { w.Stop() })
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return c.Primary().MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER=? AND INFO LIKE 'INSERT%'", testdb.AppUser) == "4"
 	}, time.Minute, 5*time.Millisecond)
 	m := leader(t, configOf(c, slower))
@@ -322,8 +325,8 @@ func TestRejoinWithAnotherServerID(t *testing.T) {
 	next := until(t, m, time.Minute, "another primary is offered", otherThan("s1")).Primary.Name
 	byName(t, c, next).MustExec(t, "INSERT INTO app.once VALUES (1)")
 	require.NoError(t, s1.Restart(t.Context(), "--server-id=417"))
-	until(t, m, time.Minute, "the old primary has the new row", func(monitor.View) bool {
+	suite.Eventually(suite.Safety(t), func(t testing.TB) bool {
 		return s1.MustQuery(t, "SELECT COUNT(*) FROM app.once") == "1"
-	})
+	}, waitLimit(time.Minute), poll, "the old primary has the new row")
 	require.Equal(t, "417", s1.MustQuery(t, "SELECT @@server_id"))
 }

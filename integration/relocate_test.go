@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -57,12 +58,12 @@ func TestRelocateKeepsRelayLogAndAcknowledgements(t *testing.T) {
 	_, err := report.conn.ExecContext(t.Context(), "LOCK TABLES "+testdb.AppDatabase+".moved READ")
 	require.NoError(t, err)
 	c.Primary().MustExec(t, "INSERT INTO "+testdb.AppDatabase+".moved VALUES (1)")
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		received, err := c.Servers[2].Received(t.Context())
 		return err == nil && received == c.Primary().MustQuery(t, "SELECT @@gtid_binlog_pos")
 	}, time.Minute, poll)
 	id := accepted(t, m, relocate("s3", "s2")).ID
-	never(t, m, 3*fastInterval, "s3 was moved with an unapplied relay log", replicates("s3", "s2"))
+	never(suite.Safety(t), m, 3*fastInterval, "s3 was moved with an unapplied relay log", replicates("s3", "s2"))
 	_, err = m.Command(t.Context(), relocate("s2", "s3"))
 	require.ErrorIs(t, err, monitor.ErrBusy)
 	accepted(t, m, monitor.Command{Action: monitor.ActCancel})

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/api"
@@ -18,7 +19,7 @@ import (
 
 // onCall is an operator who knows only what lockstepctl explain prints.
 type onCall struct {
-	t   *testing.T
+	t   testing.TB
 	c   *testdb.Cluster
 	m   running
 	url string
@@ -47,14 +48,14 @@ func (o onCall) server(name string) *testdb.Server {
 func (o onCall) mend(code string) {
 	o.t.Helper()
 	var printed, server string
-	until(o.t, o.m, 15*time.Second, "explain begins with "+code, func(v monitor.View) bool {
-		if len(v.Diagnoses) == 0 || v.Diagnoses[0].Code != code {
-			return false
-		}
+	suite.Eventually(o.t, func(t testing.TB) bool {
+		o, v := onCall{t, o.c, o.m, o.url}, o.m.View()
+		require.NotEmpty(t, v.Diagnoses)
+		require.Equal(t, code, v.Diagnoses[0].Code, "%+v", v.Diagnoses)
 		printed, server = o.ctl("explain", "--server", o.url), v.Diagnoses[0].Server
 		m := firstProblem.FindStringSubmatch(printed)
 		return m != nil && m[1] == code && !strings.HasPrefix(m[2], "In a moment")
-	})
+	}, waitLimit(15*time.Second), poll, "explain begins with %s", code)
 	o.t.Log(printed)
 	remedy := firstProblem.FindStringSubmatch(printed)[2]
 	find := func(pattern string) []string { return regexp.MustCompile(pattern).FindStringSubmatch(remedy) }

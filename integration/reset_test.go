@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -17,12 +18,7 @@ import (
 func resetTo(t *testing.T, m running, server string) operation.Record {
 	t.Helper()
 	id := accepted(t, m, monitor.Command{Action: monitor.ActResetReplication, Server: server, Force: true}).ID
-	var rec operation.Record
-	until(t, m, 30*time.Second, "reset-replication ends", func(monitor.View) bool {
-		rec = lastOf(t, m, operation.ResetReplication)
-		return rec.ID == id && rec.EndedAt != nil
-	})
-	return rec
+	return endOf(t, m, id, 30*time.Second)
 }
 
 // replicateAnew checks that what is written to a server by now reaches all others,
@@ -31,7 +27,7 @@ func replicateAnew(t *testing.T, c *testdb.Cluster, p *testdb.Server) {
 	t.Helper()
 	p.MustExec(t, "INSERT INTO app.t VALUES (1000)")
 	for _, s := range c.Servers {
-		require.Eventually(t, func() bool {
+		suite.Eventually(suite.Safety(t), func(t testing.TB) bool {
 			return s.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE id=1000") == "1" && s.MustQuery(t, "SELECT @@gtid_current_pos") == p.MustQuery(t, "SELECT @@gtid_current_pos")
 		}, time.Minute, 10*time.Millisecond, "%s follows", s.Addr())
 	}
@@ -61,7 +57,7 @@ func TestResetReplication(t *testing.T) {
 	replicateAnew(t, c, p)
 	require.Equal(t, "0", p.MustQuery(t, "SELECT @@read_only"))
 	require.Equal(t, "1", p.MustQuery(t, "SELECT @@rpl_semi_sync_master_enabled"), "what was on goes on")
-	require.Equal(t, "1", s2.MustQuery(t, "SELECT @@read_only"))
+	require.Equal(suite.Safety(t), "1", s2.MustQuery(t, "SELECT @@read_only"))
 
 	rec = resetTo(t, m, "s3")
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
@@ -91,7 +87,7 @@ func TestResetReplicationCutShort(t *testing.T) {
 			}
 			m := start(t, configOf(c, byHand))
 			until(t, m, 10*time.Second, "settles", func(v monitor.View) bool { return v.Monitor.Role == election.Primary })
-			ticksLater(t, m, 3, func(v monitor.View) { require.Nil(t, v.Primary) })
+			ticksLater(t, m, 3, func(v monitor.View) { require.Nil(suite.Safety(t), v.Primary) })
 			rec := resetTo(t, m, "s1")
 			require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 			oneTopology(t, m, c, "s1")
@@ -109,7 +105,7 @@ func TestPrimaryLeftReadOnlyByReset(t *testing.T) {
 	m := leader(t, configOf(c, byHand))
 	rec := resetTo(t, m, "")
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return contains(p.MustQuery(t, "SELECT COALESCE(GROUP_CONCAT(value), '') FROM lockstep.state WHERE name='switchover'"), `"from":"s1"`, `"ended":true`)
 	}, time.Minute, 10*time.Millisecond, "its end is noted")
 	m.stop()
@@ -143,6 +139,6 @@ func TestResetWaitsForWhatIsYetToBeApplied(t *testing.T) {
 	rec := endOf(t, m, id, 60*time.Second)
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	for _, s := range c.Servers {
-		require.Equal(t, "19", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+		require.Equal(suite.Safety(t), "19", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -76,15 +77,15 @@ func TestSwitchoverComparesTheFirstWriteAfterARestart(t *testing.T) {
 	require.NoError(t, os.Truncate(file, end))
 	require.NoError(t, p.Restart(t.Context(), options...))
 	writeLater("INSERT INTO app.t VALUES (4)", "FLUSH BINARY LOGS", "INSERT INTO app.t VALUES (5)")
-	require.Equal(t, "0", differs.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE id = 4"))
+	require.Equal(suite.Safety(t), "0", differs.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE id = 4"))
 
 	m = leader(t, configOf(c, byHand))
 	require.Eventually(t, func() bool { // a slow answer is no evidence
 		_, err := m.Command(t.Context(), switchover("s2"))
-		return err != nil
+		return err != nil && contains(err.Error(), "reused its GTIDs")
 	}, time.Minute, 100*time.Millisecond)
 	require.True(t, refusedAs(t, m, switchover("s2"), "unfit", "reused its GTIDs").Force)
-	require.Equal(t, "s3", accepted(t, m, switchover("")).Plan.To)
+	require.Equal(suite.Safety(t), "s3", accepted(t, m, switchover("")).Plan.To)
 	forced := switchover("s2")
 	forced.Force = true
 	accepted(t, m, forced)

@@ -179,7 +179,7 @@ func TestMonthlyJobs(t *testing.T) {
 	for _, d := range r.daemons {
 		require.NoError(t, d.Reload())
 	}
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return strings.Count(binaries.Run(t, binaries.Current(t).Ctl(), "history", "--server", r.urls()).Stdout, "rejoin") >= 4
 	}, 2*time.Minute, time.Second, "each replica gets the new password")
 	r.awaitReady(t)
@@ -198,7 +198,7 @@ func TestMonthlyJobs(t *testing.T) {
 		require.NoError(t, err, "client errors")
 		require.Positive(t, acknowledged)
 		for _, s := range kept {
-			require.Eventually(t, func() bool {
+			require.Eventually(suite.Safety(t), func() bool {
 				rows, err := s.QueryString(t.Context(), "SELECT COUNT(*) FROM "+table)
 				return err == nil && rows == strconv.Itoa(acknowledged)
 			}, time.Minute, 100*time.Millisecond, "rows on %s", s.Name())

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
@@ -46,7 +47,7 @@ func TestRoutingFrozenPrimary(t *testing.T) {
 			beyond++
 		}
 	}
-	require.LessOrEqual(t, beyond, len(s.unknown))
+	require.LessOrEqual(suite.Safety(t), beyond, len(s.unknown))
 	t.Logf("%d writes, %d of unknown outcome, of which the old primary has %d; longest pause %v", len(s.acked), len(s.unknown), beyond, s.longest.Round(time.Millisecond))
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
@@ -49,7 +50,7 @@ func routedConn(t *testing.T, db *sql.DB) *sql.Conn {
 // serverSays waits until a query has the wanted result.
 func serverSays(t *testing.T, s *testdb.Server, query, want string) {
 	t.Helper()
-	require.Eventually(t, func() bool { return s.MustQuery(t, query) == want }, time.Minute, 5*time.Millisecond, query)
+	suite.Eventually(t, func(t testing.TB) bool { return s.MustQuery(t, query) == want }, time.Minute, 5*time.Millisecond, query)
 }
 
 // TestRoutingAsDriver checks what programs expect of any database/sql driver. The cases share one
@@ -79,7 +80,7 @@ func routedDiscard(t *testing.T, c *testdb.Cluster, r *routing.Router) {
 	routedExec(t, conn, "DO GET_LOCK('job', 0)", "START TRANSACTION", "INSERT INTO items (n) VALUES (-1)")
 	require.ErrorIs(t, conn.Raw(func(any) error { return driver.ErrBadConn }), driver.ErrBadConn)
 	routedExec(t, r.Primary(), "INSERT INTO items (n) VALUES (-2)")
-	require.Equal(t, "-2", c.Primary().MustQuery(t, "SELECT IFNULL(SUM(n), 0) FROM app.items WHERE n < 0"))
+	require.Equal(suite.Safety(t), "-2", c.Primary().MustQuery(t, "SELECT IFNULL(SUM(n), 0) FROM app.items WHERE n < 0"))
 	serverSays(t, c.Primary(), "SELECT IS_FREE_LOCK('job')", "1")
 }
 
@@ -148,7 +149,7 @@ func routedSplitting(t *testing.T, _ *testdb.Cluster, r *routing.Router) {
 	require.NoError(t, db.QueryRowContext(routing.WithTracker(t.Context(), tracker), insert).Scan(new(int)))
 	require.False(t, tracker.Token().IsEmpty(), "a write through Query is tracked")
 	_, err := db.Exec("/*ms=slave*/ " + insert)
-	require.Error(t, err, "a wrong hint cannot write to a replica")
+	require.Error(suite.Safety(t), err, "a wrong hint cannot write to a replica")
 }
 
 func routedPrevious(t *testing.T, _ *testdb.Cluster, r *routing.Router) {
@@ -239,7 +240,7 @@ func routedConflict(t *testing.T, c *testdb.Cluster, r *routing.Router) {
 		_, err := tx.Exec("UPDATE items SET n = ? WHERE id = 1", n+1)
 		return err
 	}))
-	require.Equal(t, 11, routedInt(t, r.Primary(), "SELECT n FROM items WHERE id = 1"))
+	require.Equal(suite.Safety(t), 11, routedInt(t, r.Primary(), "SELECT n FROM items WHERE id = 1"))
 }
 
 func routedCanceledRead(t *testing.T, c *testdb.Cluster, r *routing.Router) {

@@ -63,12 +63,12 @@ func TestDriverFollowsThePrimary(t *testing.T) {
 			_, err := db.ExecContext(t.Context(), "INSERT INTO orders VALUES (?, 0, 0)", rows)
 			require.NoError(t, err)
 		}
-		require.Equal(t, fmt.Sprint(rows), c.Servers[server].MustQuery(t, "SELECT COUNT(*) FROM app.orders"))
+		require.Equal(suite.Safety(t), fmt.Sprint(rows), c.Servers[server].MustQuery(t, "SELECT COUNT(*) FROM app.orders"))
 	}
 	writeOn(0)
 	switchTo(t, m, "s2")
 	writeOn(1)
-	require.Equal(t, 2, serverID(t, direct))
+	require.Equal(suite.Safety(t), 2, serverID(t, direct))
 	until(t, m, time.Minute, "s1 follows", replicates("s1", "s2"))
 	inSync(t, c, "s2")
 	require.NoError(t, c.Servers[1].Kill())

@@ -14,6 +14,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
@@ -133,9 +134,9 @@ func TestRoutingMySQL(t *testing.T) {
 		done <- all.QueryRowContext(routing.WithToken(t.Context(), token), "SELECT id FROM t").Scan(new(int))
 	}()
 	require.Eventually(t, func() bool { return r.Stats().Waits > 0 }, time.Minute, time.Millisecond)
-	require.Empty(t, done, "the read did not wait")
+	require.Empty(suite.Safety(t), done, "the read did not wait")
 	must(two, "START REPLICA SQL_THREAD")
-	require.NoError(t, <-done, "its own write")
+	require.NoError(suite.Safety(t), <-done, "its own write")
 	require.NotZero(t, picksOf(r, "replica", "session_waited"), "%+v", r.Stats())
 
 	// Without its locks the server is not written to.
@@ -145,9 +146,9 @@ func TestRoutingMySQL(t *testing.T) {
 	fresh, err := routing.Open(fixedView{[]routing.Server{{Name: "s1", Address: "unix:" + socket1, Flavor: topology.MySQL}}}, routing.Options{Config: cfg})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, fresh.Close()) }()
-	require.Eventually(t, func() bool {
+	require.Eventually(suite.Safety(t), func() bool {
 		_, err := fresh.Primary().ExecContext(t.Context(), "INSERT INTO t VALUES (2)")
 		return errors.Is(err, routing.ErrPrimaryChanged) || errors.Is(err, routing.ErrNoPrimary)
 	}, time.Minute, 20*time.Millisecond)
-	require.Error(t, one.QueryRowContext(t.Context(), "SELECT id FROM app.t WHERE id=2").Scan(new(int)))
+	require.Error(suite.Safety(t), one.QueryRowContext(t.Context(), "SELECT id FROM app.t WHERE id=2").Scan(new(int)))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
@@ -83,14 +84,16 @@ func TestNothingIsDoneTwice(t *testing.T) {
 			outcomes <- err
 		}()
 	}
-	require.Eventually(t, func() bool { return c.Primary().MustQuery(t, "SELECT COUNT(*) FROM app.ledger") == "2" }, time.Minute, time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool {
+		return c.Primary().MustQuery(t, "SELECT COUNT(*) FROM app.ledger") == "2"
+	}, time.Minute, time.Millisecond)
 	switchTo(t, m, "s2")
 	gate.close()
 	for range cap(outcomes) {
-		require.ErrorIs(t, <-outcomes, routing.ErrOutcomeUnknown)
+		require.ErrorIs(suite.Safety(t), <-outcomes, routing.ErrOutcomeUnknown)
 	}
 	for _, what := range []string{"call", "several"} {
-		require.Equal(t, "1", c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM app.ledger WHERE what='"+what+"'"), what)
+		require.Equal(suite.Safety(t), "1", c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM app.ledger WHERE what='"+what+"'"), what)
 	}
 }
 
@@ -129,16 +132,14 @@ func TestLoadDataThatBreaksOff(t *testing.T) {
 			return lines{&breaking{Reader: bytes.NewReader(bytes.Repeat([]byte("x,1\n"), 2_000)), f: func() {
 				id := s.MustQuery(t, "SELECT id FROM information_schema.processlist WHERE info LIKE '%LOAD DATA%' AND info NOT LIKE '%processlist%'")
 				s.MustExec(t, "KILL "+id)
-				for s.MustQuery(t, "SELECT COUNT(*) FROM information_schema.processlist WHERE id="+id) != "0" {
-					time.Sleep(time.Millisecond)
-				}
+				serverSays(t, s, "SELECT COUNT(*) FROM information_schema.processlist WHERE id="+id, "0")
 				time.Sleep(50 * time.Millisecond)
 			}}}
 		})
 		_, err := r.Primary().ExecContext(t.Context(), query)
 		mysql.DeregisterReaderHandler("lines")
-		require.ErrorIs(t, err, routing.ErrOutcomeUnknown, name)
-		require.Zero(t, r.Stats().Resent, name)
+		require.ErrorIs(suite.Safety(t), err, routing.ErrOutcomeUnknown, name)
+		require.Zero(suite.Safety(t), r.Stats().Resent, name)
 	}
 }
 
@@ -157,7 +158,9 @@ func TestProcedureThatBreaksOffInItsRows(t *testing.T) {
 		before := s.MustQuery(t, "SELECT COUNT(*) FROM app.ledger")
 		rows, err := r.Primary().QueryContext(ctx, "CALL app.pay()")
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { return s.MustQuery(t, "SELECT COUNT(*) FROM app.ledger") != before }, time.Minute, time.Millisecond)
+		suite.Eventually(t, func(t testing.TB) bool {
+			return s.MustQuery(t, "SELECT COUNT(*) FROM app.ledger") != before
+		}, time.Minute, time.Millisecond)
 		if late {
 			cancel()
 		} else {
@@ -189,7 +192,7 @@ func last(rows *sql.Rows) error {
 // there for a token and have used up the pool.
 func TestHungReplicaHoldsNobody(t *testing.T) {
 	t.Parallel()
-	servers, r, show := shown(t, 2, holding(time.Minute), func(o *routing.Options) { o.DialTimeout = time.Second })
+	servers, r, show := shown(t, 2, holding(time.Minute), func(o *routing.Options) { o.DialTimeout = fastTimeout })
 	db := r.DB(routing.Any)
 	db.SetMaxOpenConns(4)
 	var warm sync.WaitGroup
@@ -263,7 +266,7 @@ func TestDeadlineOfAWriteThatIsDone(t *testing.T) {
 func TestDeadlineOfATransactionOnAHungPrimary(t *testing.T) {
 	t.Parallel()
 	for _, commit := range []bool{true, false} {
-		servers, r, _ := shown(t, 1, holding(time.Minute), func(o *routing.Options) { o.DialTimeout = time.Second })
+		servers, r, _ := shown(t, 1, holding(time.Minute), func(o *routing.Options) { o.DialTimeout = fastTimeout })
 		servers[0].MustExec(t, "CREATE TABLE app.orders (id INT PRIMARY KEY)")
 		r.Primary().SetMaxOpenConns(1)
 		tracker := routing.NewTracker(routing.Token{})
@@ -277,7 +280,7 @@ func TestDeadlineOfATransactionOnAHungPrimary(t *testing.T) {
 		if commit {
 			mustConnect(t, servers[0], testdb.RootUser).run("FLUSH TABLES WITH READ LOCK")
 			go func() { ended <- tx.Commit() }()
-			require.Eventually(t, func() bool {
+			suite.Eventually(t, func(t testing.TB) bool {
 				return servers[0].MustQuery(t, "SELECT COUNT(*) FROM information_schema.processlist WHERE info='COMMIT'") == "1"
 			}, time.Minute, time.Millisecond)
 		}
@@ -305,7 +308,7 @@ func TestDeadlineOfATransactionOnAHungPrimary(t *testing.T) {
 func TestHungPrimaryHoldsNobody(t *testing.T) {
 	t.Parallel()
 	servers := testdb.NewCluster(t, 2, testdb.ClusterOptions{NoReplication: true}).Servers
-	r, show := shownOver(t, servers, holding(time.Minute), func(o *routing.Options) { o.DialTimeout = time.Second })
+	r, show := shownOver(t, servers, holding(time.Minute), func(o *routing.Options) { o.DialTimeout = fastTimeout })
 	for _, s := range servers {
 		s.MustExec(t, "CREATE TABLE app.orders (id INT PRIMARY KEY)")
 	}
@@ -334,7 +337,7 @@ func TestHungPrimaryHoldsNobody(t *testing.T) {
 			ended <- err
 		}()
 	}
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return servers[0].MustQuery(t, "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'DO SLEEP%'") == "3"
 	}, time.Minute, time.Millisecond)
 	require.NoError(t, servers[0].Freeze())
@@ -354,7 +357,7 @@ func TestHungPrimaryHoldsNobody(t *testing.T) {
 			t.Fatal("something still waits for the server that hangs")
 		}
 	}
-	require.Equal(t, "3", servers[1].MustQuery(t, "SELECT COUNT(*) FROM app.orders"), "the transaction was done again")
+	require.Equal(suite.Safety(t), "3", servers[1].MustQuery(t, "SELECT COUNT(*) FROM app.orders"), "the transaction was done again")
 }
 
 // TestOneStatementOfManyGoroutines keeps no more of them on the server than a *sql.DB does.
@@ -410,7 +413,7 @@ func TestStalenessAfterTheMonitorHasStarted(t *testing.T) {
 	primaryIs(t, r, "s1")
 	db := r.DB(routing.Eventual(time.Second))
 	for range 100 {
-		require.NoError(t, db.QueryRowContext(t.Context(), "SELECT id FROM orders WHERE id=1").Scan(new(int)))
+		require.NoError(suite.Safety(t), db.QueryRowContext(t.Context(), "SELECT id FROM orders WHERE id=1").Scan(new(int)))
 		time.Sleep(5 * time.Millisecond)
 	}
 }

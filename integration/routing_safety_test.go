@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -54,13 +55,13 @@ func TestRoutingFrozenView(t *testing.T) {
 	primaryIs(t, r, "s2")
 	late := router(t, frozen{viewOf(c, "s1", time.Hour)})
 	_, err = late.Primary().ExecContext(t.Context(), "INSERT INTO orders VALUES (3, 1, 1)")
-	require.ErrorIs(t, err, routing.ErrNoPrimary)
-	require.ErrorIs(t, err, routing.ErrNotPrimary)
+	require.ErrorIs(suite.Safety(t), err, routing.ErrNoPrimary)
+	require.ErrorIs(suite.Safety(t), err, routing.ErrNotPrimary)
 	require.ErrorContains(t, err, "it is read-only")
 
 	// A connection from before meets the server's own refusal.
 	_, err = conn.ExecContext(t.Context(), "INSERT INTO orders VALUES (4, 1, 1)")
-	require.ErrorIs(t, err, routing.ErrPrimaryChanged)
+	require.ErrorIs(suite.Safety(t), err, routing.ErrPrimaryChanged)
 	require.NotErrorIs(t, err, routing.ErrOutcomeUnknown)
 	require.NoError(t, conn.Close())
 
@@ -68,17 +69,17 @@ func TestRoutingFrozenView(t *testing.T) {
 	m.stop()
 	c.Servers[0].MustExec(t, "SET GLOBAL read_only = 0")
 	_, err = late.Primary().ExecContext(t.Context(), "INSERT INTO orders VALUES (5, 1, 1)")
-	require.ErrorIs(t, err, routing.ErrNotPrimary)
+	require.ErrorIs(suite.Safety(t), err, routing.ErrNotPrimary)
 	require.ErrorContains(t, err, "no monitor holds its primary lock")
 	taken := mustConnect(t, c.Servers[0], testdb.MonitorUser)
 	taken.run("DO GET_LOCK('" + locks.DefaultPrimaryLock + "', 0)")
 	_, err = late.Primary().ExecContext(t.Context(), "INSERT INTO orders VALUES (6, 1, 1)")
-	require.ErrorContains(t, err, "not held by the same connection")
+	require.ErrorContains(suite.Safety(t), err, "not held by the same connection")
 	taken.run("DO GET_LOCK('" + locks.DefaultServerLock + "', 0)")
 	_, err = late.Primary().ExecContext(t.Context(), "INSERT INTO orders VALUES (7, 1, 1)")
 	require.NoError(t, err)
 	require.Equal(t, uint64(3), late.Stats().Refused)
-	require.Equal(t, "3", c.Servers[0].MustQuery(t, "SELECT COUNT(*) FROM app.orders"))
+	require.Equal(suite.Safety(t), "3", c.Servers[0].MustQuery(t, "SELECT COUNT(*) FROM app.orders"))
 }
 
 // routedExpiredView: a view that has run out offers no primary, not even to what
@@ -94,12 +95,12 @@ func routedExpiredView(t *testing.T, c *testdb.Cluster, _ running) {
 	source <- viewOf(c, "s1", 50*time.Millisecond)
 	primaryIs(t, r, "")
 	_, err = r.Primary().ExecContext(t.Context(), "INSERT INTO orders VALUES (2, 1, 1)")
-	require.ErrorIs(t, err, routing.ErrNoPrimary)
+	require.ErrorIs(suite.Safety(t), err, routing.ErrNoPrimary)
 	require.ErrorContains(t, err, "the view has expired")
 	err = tx.Commit()
-	require.ErrorIs(t, err, routing.ErrPrimaryChanged)
+	require.ErrorIs(suite.Safety(t), err, routing.ErrPrimaryChanged)
 	require.NotErrorIs(t, err, routing.ErrOutcomeUnknown)
-	require.Equal(t, "0", c.Servers[0].MustQuery(t, "SELECT COUNT(*) FROM app.orders"))
+	require.Equal(suite.Safety(t), "0", c.Servers[0].MustQuery(t, "SELECT COUNT(*) FROM app.orders"))
 	_, err = r.Replica(t.Context(), routing.Any)
 	require.NoError(t, err, "replicas stay readable")
 }
@@ -128,7 +129,7 @@ func TestRoutingHardCut(t *testing.T) {
 		}()
 	}
 	ready.Wait()
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return c.Servers[0].MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'") == "2"
 	}, time.Minute, 5*time.Millisecond)
 	switchTo(t, m, "s2")
@@ -165,7 +166,7 @@ func TestRoutingOpenTransaction(t *testing.T) {
 	require.Equal(t, 2, attempts)
 	inSync(t, c, "s2")
 	for _, s := range c.Servers {
-		require.Equal(t, "2-2", s.MustQuery(t, "SELECT GROUP_CONCAT(n, '-', on_server) FROM app.orders"))
+		require.Equal(suite.Safety(t), "2-2", s.MustQuery(t, "SELECT GROUP_CONCAT(n, '-', on_server) FROM app.orders"))
 	}
 }
 
@@ -209,7 +210,7 @@ func routedReadYourWrites(t *testing.T, c *testdb.Cluster, m running) {
 	for err := range errs {
 		require.NoError(t, err)
 	}
-	require.Empty(t, stale, "reads that lack the write before them")
+	require.Empty(suite.Safety(t), stale, "reads that lack the write before them")
 	st := r.Stats()
 	t.Logf("%d known, %d waited, %d waits in vain, fallbacks %v", picksOf(r, "replica", "session_known"), picksOf(r, "replica", "session_waited"), st.WaitTimeouts, st.Fallbacks)
 	require.NotZero(t, st.WaitTimeouts, "the replica that stands still was never asked")
@@ -252,12 +253,12 @@ func routedEventual(t *testing.T, c *testdb.Cluster, m running) {
 		return s.LagMS != nil && *s.LagMS > 1200
 	})
 	for range 50 {
-		require.NotEqual(t, 2, serverID(t, all))
+		require.NotEqual(suite.Safety(t), 2, serverID(t, all))
 	}
 	close(stop)
 	wg.Wait()
 	release()
-	require.Eventually(t, func() bool { return serverID(t, all) == 2 }, time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { return serverID(t, all) == 2 }, time.Minute, 10*time.Millisecond)
 }
 
 // TestRoutingFromURL follows a daemon's view.
@@ -301,7 +302,7 @@ func TestRoutingFromLocks(t *testing.T) {
 	source, err = routing.FromLocks(cfg)
 	require.NoError(t, err)
 	other := router(t, source)
-	require.Eventually(t, func() bool {
+	require.Eventually(suite.Safety(t), func() bool {
 		_, err := other.Primary().ExecContext(t.Context(), "DO 1")
 		return err != nil && contains(err.Error(), "which is not trusted")
 	}, time.Minute, 10*time.Millisecond)
@@ -313,6 +314,7 @@ func TestRoutingFromLocks(t *testing.T) {
 func follows(t *testing.T, c *testdb.Cluster, m running, r *routing.Router) {
 	t.Helper()
 	primaryIs(t, r, "s1")
+	require.Eventually(t, func() bool { return readable(r) == 2 }, time.Minute, poll)
 	db, err := r.Replica(t.Context(), routing.Any)
 	require.NoError(t, err)
 	require.NotEqual(t, 1, serverID(t, db))
@@ -326,7 +328,8 @@ func follows(t *testing.T, c *testdb.Cluster, m running, r *routing.Router) {
 	require.Eventually(t, func() bool { return readable(r) == 2 }, time.Minute, 10*time.Millisecond)
 	_, token, err := r.Exec(t.Context(), "INSERT INTO orders VALUES (-1, 1, 1)")
 	require.NoError(t, err)
-	require.NoError(t, r.DB(routing.Session(token)).QueryRowContext(t.Context(), "SELECT n FROM orders WHERE id = -1").Scan(new(int)))
+	require.NoError(suite.Safety(t), r.DB(routing.Session(token)).QueryRowContext(t.Context(),
+		"SELECT n FROM orders WHERE id = -1").Scan(new(int)))
 	_, err = r.Primary().ExecContext(t.Context(), "DELETE FROM orders WHERE id = -1")
 	require.NoError(t, err)
 	s.stop()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
@@ -110,6 +111,7 @@ func (s *shop) more(t testing.TB, n int) {
 // done twice, and nothing there that was refused.
 func (s *shop) check(t testing.TB, server *testdb.Server) {
 	t.Helper()
+	t = suite.Safety(t)
 	rows, err := server.Root().QueryContext(t.Context(), "SELECT id, n FROM app.orders")
 	require.NoError(t, err)
 	defer func() { _ = rows.Close() }()
@@ -150,7 +152,8 @@ func TestRoutingToOnePrimary(t *testing.T) {
 func routedBasics(t *testing.T, _ *testdb.Cluster, m running) {
 	r := router(t, routing.FromMonitor(m.Monitor), func(o *routing.Options) { o.SessionWait = time.Minute })
 	primaryIs(t, r, "s1")
-	require.Equal(t, 1, serverID(t, r.Primary()))
+	require.Eventually(t, func() bool { return readable(r) == 2 }, time.Minute, poll)
+	require.Equal(suite.Safety(t), 1, serverID(t, r.Primary()))
 
 	res, token, err := r.Exec(t.Context(), "INSERT INTO orders VALUES (?, 1, 1)", 1)
 	require.NoError(t, err)
@@ -168,9 +171,9 @@ func routedBasics(t *testing.T, _ *testdb.Cluster, m running) {
 	require.NotEqual(t, 1, serverID(t, db))
 	var got int
 	require.NoError(t, db.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM orders WHERE id = ?", 1).Scan(&got))
-	require.Equal(t, 1, got)
+	require.Equal(suite.Safety(t), 1, got)
 	_, err = db.ExecContext(t.Context(), "DELETE FROM orders")
-	require.Error(t, err)
+	require.Error(suite.Safety(t), err)
 	require.NoError(t, db.QueryRowContext(t.Context(), "SELECT @@tx_read_only").Scan(&got))
 	require.Equal(t, 1, got, "an account that may write to a read-only server is stopped too")
 
@@ -220,7 +223,7 @@ func routedBasics(t *testing.T, _ *testdb.Cluster, m running) {
 		ctx := routing.WithTracker(t.Context(), routing.NewTracker(routing.Token{}))
 		_, err = all.ExecContext(ctx, "INSERT INTO orders VALUES (?, 1, 1)", 200+i)
 		require.NoError(t, err)
-		require.NoError(t, all.QueryRowContext(ctx, "SELECT id FROM orders WHERE id = ?", 200+i).Scan(&id))
+		require.NoError(suite.Safety(t), all.QueryRowContext(ctx, "SELECT id FROM orders WHERE id = ?", 200+i).Scan(&id))
 	}
 	require.NotZero(t, picksOf(r, "replica", "session_waited")+picksOf(r, "replica", "session_known"))
 	s := r.Stats()
@@ -255,7 +258,7 @@ func TestRoutingSwitchover(t *testing.T) {
 	require.Equal(t, uint64(3), st.PrimaryChanges)
 	require.NotZero(t, st.Holds)
 	require.Zero(t, st.OutcomesUnknown)
-	require.Equal(t, []string{"1", "2", "3"}, writers(t, c.Servers[0]))
+	require.Equal(suite.Safety(t), []string{"1", "2", "3"}, writers(t, c.Servers[0]))
 }
 
 // writers are the ids of the servers that took writes.

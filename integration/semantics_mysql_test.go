@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/sim"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -78,17 +79,19 @@ func (r *mysqlRig) set(text string) gtid.Set {
 	return set
 }
 
-func (r *mysqlRig) State(server int, want string) (state string) {
+func (r *mysqlRig) State(server int, want string) string {
 	s := r.c.Servers[server]
 	count := func(text string) string { return sim.Count(r.set(text).Subtract(r.before), r.uuids[0], r.uuids[1]) }
-	for end := time.Now().Add(time.Minute); state != want && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		status, err := s.ReplicaStatus(r.t.Context())
-		require.NoError(r.t, err)
-		state = fmt.Sprintf("applied %s owned %s", count(s.MustQuery(r.t, "SELECT @@global.gtid_executed")), count(s.MustQuery(r.t, "SELECT @@global.gtid_owned")))
+	suite.Eventually(suite.Safety(r.t), func(t testing.TB) bool {
+		status := mustStatus(t, s)
+		state := fmt.Sprintf("applied %s owned %s",
+			count(s.MustQuery(t, "SELECT @@global.gtid_executed")), count(s.MustQuery(t, "SELECT @@global.gtid_owned")))
 		if len(status) > 0 {
 			state = fmt.Sprintf("io %s sql %s errors %s %s received %s %s", status["Slave_IO_Running"], status["Slave_SQL_Running"],
 				status["Last_IO_Errno"], status["Last_SQL_Errno"], count(status["Retrieved_Gtid_Set"]), state)
 		}
-	}
-	return state
+		require.Equal(t, want, state)
+		return true
+	}, time.Minute, 50*time.Millisecond, "the state of %s", s.Name())
+	return want
 }

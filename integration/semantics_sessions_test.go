@@ -46,17 +46,16 @@ func (r *realRig) Begin(server int, who, statement string) {
 	}
 }
 
-func (r *realRig) Doing(server int, who, want string) (doing string) {
+func (r *realRig) Doing(server int, who, want string) string {
 	query := fmt.Sprintf("SELECT COALESCE(MAX(COMMAND),'') FROM information_schema.PROCESSLIST WHERE ID=%d", r.ids[who])
 	if who == sim.Applier {
 		query = "SELECT IF(COUNT(*),'Locked','') FROM information_schema.PROCESSLIST WHERE USER='system user' AND STATE LIKE 'Waiting for % lock'"
 	}
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if doing = r.c.Servers[server].MustQuery(r.t, query); doing == want {
-			break
-		}
-	}
-	return doing
+	suite.Eventually(r.t, func(t testing.TB) bool {
+		require.Equal(t, want, r.c.Servers[server].MustQuery(t, query))
+		return true
+	}, time.Minute, 50*time.Millisecond, "what %s does", who)
+	return want
 }
 
 // TestSessionSemantics holds real servers against what the simulation claims of backups, pending statements and MySQL.
@@ -67,9 +66,9 @@ func TestSessionSemantics(t *testing.T) {
 		t.Run(s.Name, func(t *testing.T) {
 			t.Parallel()
 			if s.Flavor == topology.MySQL {
-				require.Equal(t, s.Want, s.Run(newMySQLRig(t)))
+				require.Equal(suite.Safety(t), s.Want, s.Run(newMySQLRig(t)))
 			} else {
-				require.Equal(t, s.Want, s.Run(newRealRig(t)))
+				require.Equal(suite.Safety(t), s.Want, s.Run(newRealRig(t)))
 			}
 		})
 	}

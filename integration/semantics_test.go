@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/sim"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -23,7 +24,7 @@ import (
 // realRig is two real servers on which the claims of the simulation are tried.
 type realRig struct {
 	held *testdb.Server // whose table is locked
-	t    *testing.T
+	t    testing.TB
 	c    *testdb.Cluster
 	base uint64 // number of the last transaction before the claim
 	id   []uint64
@@ -62,6 +63,13 @@ func newRealRig(t *testing.T) *realRig {
 	r.base, err = strconv.ParseUint(pos[strings.LastIndex(pos, "-")+1:], 10, 64)
 	require.NoError(t, err)
 	return r
+}
+
+// within returns a copy of the rig for one check of a polled condition.
+func (r *realRig) within(t testing.TB) *realRig {
+	rig := *r
+	rig.t = t
+	return &rig
 }
 
 func (r *realRig) Open(server int, who string) {
@@ -178,8 +186,8 @@ func (r *realRig) Cut() {
 	go func() { // it waits for an acknowledgement
 		_ = s1.Exec(context.WithoutCancel(r.t.Context()), "INSERT INTO app.t SELECT seq+1000 FROM app.seq_1_to_300000")
 	}()
-	require.Eventually(r.t, func() bool {
-		return l.drops() && r.Ahead(1) && contains(mustStatus(r.t, s2)["Slave_SQL_Running_State"], "has read all relay log")
+	suite.Eventually(r.t, func(t testing.TB) bool {
+		return l.drops() && r.within(t).Ahead(1) && contains(mustStatus(t, s2)["Slave_SQL_Running_State"], "has read all relay log")
 	}, time.Minute, 10*time.Millisecond)
 	r.Crash(0)
 	l.set(linkReset)
@@ -206,7 +214,7 @@ func (r *realRig) Ahead(server int) bool {
 func (r *realRig) Boot(server int) {
 	require.NoError(r.t, r.c.Servers[server].Restart(r.t.Context()))
 	// Connections of the pool from before are found dead one by one.
-	require.Eventually(r.t, func() bool { return r.app[server].PingContext(r.t.Context()) == nil }, time.Minute, 20*time.Millisecond)
+	suite.Eventually(r.t, func(t testing.TB) bool { return r.app[server].PingContext(t.Context()) == nil }, time.Minute, poll)
 }
 
 func (r *realRig) Rows(server int) int {
@@ -218,13 +226,11 @@ func (r *realRig) Rows(server int) int {
 func (r *realRig) Settle(d time.Duration) { time.Sleep(d) }
 
 func (r *realRig) State(server int, want string) string {
-	var state string
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if state = r.state(server); state == want && r.applierWaits(server) {
-			break
-		}
-	}
-	return state
+	suite.Eventually(suite.Safety(r.t), func(t testing.TB) bool {
+		require.Equal(t, want, r.within(t).state(server))
+		return r.within(t).applierWaits(server)
+	}, time.Minute, 50*time.Millisecond, "the state of %s", serverName(server))
+	return want
 }
 
 func (r *realRig) state(server int) string {
@@ -261,7 +267,7 @@ func TestSemantics(t *testing.T) {
 	for _, s := range sim.Semantics {
 		t.Run(s.Name, func(t *testing.T) {
 			t.Parallel()
-			require.Equal(t, s.Want, s.Run(newRealRig(t)))
+			require.Equal(suite.Safety(t), s.Want, s.Run(newRealRig(t)))
 		})
 	}
 }

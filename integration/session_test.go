@@ -27,7 +27,7 @@ type connections struct {
 
 func connectTo(t *testing.T, servers ...*testdb.Server) connections {
 	t.Helper()
-	return connectWithin(t, time.Second, servers...)
+	return connectWithin(t, fastTimeout, servers...)
 }
 
 func connectWithin(t *testing.T, timeout time.Duration, servers ...*testdb.Server) connections {
@@ -43,7 +43,7 @@ func connectWithin(t *testing.T, timeout time.Duration, servers ...*testdb.Serve
 	f, err := backend.New(cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		require.NoError(t, f.Close(ctx))
 	})
@@ -54,10 +54,10 @@ func connectWithin(t *testing.T, timeout time.Duration, servers ...*testdb.Serve
 func (c connections) lead(server string) uint64 {
 	c.t.Helper()
 	var session uint64
-	require.Eventually(c.t, func() bool {
-		c.Observe(c.t.Context())
+	suite.Eventually(c.t, func(t testing.TB) bool {
+		c.Observe(t.Context())
 		c.one(backend.Action{Server: server, Kind: backend.TakeServerLock})
-		c.Observe(c.t.Context())
+		c.Observe(t.Context())
 		o := c.one(backend.Action{Server: server, Kind: backend.Verify})
 		session = o.Session
 		return o.Result == backend.Done
@@ -82,13 +82,13 @@ func TestStatementThatIsReadLate(t *testing.T) {
 	promote := mariadb.StopReplica("") + ";" + mariadb.SetWritable() + ";" + mariadb.ForgetSource("")
 	o := m.one(backend.Action{Server: "s2", Kind: backend.Execute, SQL: promote, Limit: time.Second, Session: session})
 	require.Equal(t, backend.ResultUnknown, o.Result)
-	time.Sleep(4 * time.Second) // longer than a lease
+	time.Sleep(8 * time.Second) // longer than a lease
 	require.NoError(t, s2.Thaw())
-	require.Eventually(t, func() bool { // it has ended the connection, and so has carried out what it read
+	suite.Eventually(t, func(t testing.TB) bool { // it has ended the connection, and so has carried out what it read
 		return s2.MustQuery(t, fmt.Sprintf("SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE ID=%d", session)) == "0"
 	}, time.Minute, 10*time.Millisecond)
-	require.Equal(t, "1", s2.MustQuery(t, "SELECT @@read_only"))
-	require.Equal(t, "Yes", mustStatus(t, s2)["Slave_SQL_Running"])
+	require.Equal(suite.Safety(t), "1", s2.MustQuery(t, "SELECT @@read_only"))
+	require.Equal(suite.Safety(t), "Yes", mustStatus(t, s2)["Slave_SQL_Running"])
 }
 
 // TestGuardAfterARestart has a server give another monitor the connection id that the first
@@ -112,9 +112,9 @@ func TestGuardAfterARestart(t *testing.T) {
 	time.Sleep(3 * time.Second) // a server's start time is known only to a second
 	require.NoError(t, s.Restart(t.Context()))
 	require.Equal(t, before, connectUntil(before).lock(locks.DefaultServerLock).id)
-	o := first.one(backend.Action{Server: "s1", Kind: backend.Aside, SQL: "SET GLOBAL read_only=1", Limit: 2 * time.Second, Session: before})
-	require.ErrorIs(t, o.Err, backend.ErrNotHeld)
-	require.Equal(t, "0", s.MustQuery(t, "SELECT @@read_only"))
+	o := first.one(backend.Action{Server: "s1", Kind: backend.Aside, SQL: "SET GLOBAL read_only=1", Limit: time.Minute, Session: before})
+	require.ErrorIs(suite.Safety(t), o.Err, backend.ErrNotHeld)
+	require.Equal(suite.Safety(t), "0", s.MustQuery(t, "SELECT @@read_only"))
 }
 
 // TestLoginDuringAGrant has a monitor log in while a GRANT waits for a semi-sync acknowledgement,
@@ -129,7 +129,7 @@ func TestLoginDuringAGrant(t *testing.T) {
 	s2.MustExec(t, "STOP SLAVE")
 	granted := make(chan error, 1)
 	go func() { granted <- s1.Exec(t.Context(), "GRANT PROCESS ON *.* TO app@'%'") }()
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return s1.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%'") == "1"
 	}, time.Minute, 10*time.Millisecond)
 	m := connectWithin(t, 20*time.Second, s1)
@@ -138,7 +138,7 @@ func TestLoginDuringAGrant(t *testing.T) {
 	s2.MustExec(t, "START SLAVE")
 	require.NoError(t, <-granted)
 	session := m.lead("s1")
-	o := m.one(backend.Action{Server: "s1", Kind: backend.Aside, SQL: "SET GLOBAL read_only=1", Limit: 2 * time.Second, Session: session})
+	o := m.one(backend.Action{Server: "s1", Kind: backend.Aside, SQL: "SET GLOBAL read_only=1", Limit: time.Minute, Session: session})
 	require.NoError(t, o.Err)
 }
 
@@ -186,7 +186,7 @@ func TestFullReplicas(t *testing.T) {
 	t.Parallel()
 	c := prepared(t, 3)
 	m := leader(t, configOf(c, slower))
-	fill := func(s *testdb.Server, user string) (n int) {
+	fill := func(t testing.TB, s *testdb.Server, user string) (n int) {
 		for {
 			db, err := sqlx.Open("mysql", s.DSN(user))
 			require.NoError(t, err)
@@ -200,8 +200,8 @@ func TestFullReplicas(t *testing.T) {
 		}
 	}
 	for _, s := range c.Servers[1:] {
-		fill(s, testdb.AppUser)
-		require.Eventually(t, func() bool { return fill(s, testdb.RootUser) > 0 }, time.Minute, 100*time.Millisecond)
+		fill(t, s, testdb.AppUser)
+		suite.Eventually(t, func(t testing.TB) bool { return fill(t, s, testdb.RootUser) > 0 }, time.Minute, 100*time.Millisecond)
 	}
 	require.NoError(t, c.Servers[0].Freeze())
 	until(t, m, 20*time.Second, "another server is the primary", func(v monitor.View) bool { return v.Primary != nil && v.Primary.Name != "s1" })

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/semisyncsql"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -76,17 +77,17 @@ func revokeSilentPrimary(t *testing.T, version string) {
 	}
 	channel, err := successor.ReplicaStatus(ctx)
 	require.NoError(t, err)
-	require.Empty(t, channel)
+	require.Empty(suite.Safety(t), channel)
 	channel, err = replica.ReplicaStatus(ctx)
 	require.NoError(t, err)
-	require.Equal(t, successor.Addr(), channel["Master_Host"]+":"+channel["Master_Port"])
+	require.Equal(suite.Safety(t), successor.Addr(), channel["Master_Host"]+":"+channel["Master_Port"])
 
 	require.NoError(t, old.Thaw())
 	require.Equal(t, "0", old.MustQuery(t, "SELECT @@read_only"))
 	write, cancel := context.WithTimeout(ctx, 2*time.Second) // replicas reconnect every second
 	defer cancel()
 	_, err = client.conn.ExecContext(write, "INSERT INTO app.late VALUES (1)")
-	require.ErrorIs(t, err, context.DeadlineExceeded, "the old primary must not confirm a write")
+	require.ErrorIs(suite.Safety(t), err, context.DeadlineExceeded, "the old primary must not confirm a write")
 	nothingLost(t, w, successor)
 }
 
@@ -120,6 +121,6 @@ func failOverBesideStoppedSQLThread(t *testing.T, c *testdb.Cluster) {
 	write, cancel := context.WithTimeout(t.Context(), 3*time.Second) // replicas reconnect every second
 	defer cancel()
 	_, err := client.conn.ExecContext(write, "INSERT INTO app.late VALUES (1)")
-	require.ErrorIs(t, err, context.DeadlineExceeded, "the old primary must not confirm a write")
+	require.ErrorIs(suite.Safety(t), err, context.DeadlineExceeded, "the old primary must not confirm a write")
 	require.NoError(t, old.Kill())
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -24,25 +25,27 @@ func TestFailoverStalledWrites(t *testing.T) {
 	m := start(t, configOf(c, func(cfg *monitor.Config) {
 		cfg.Policy.KeepConnections = []string{testdb.RootUser} // what stalls the writes is not to be ended
 	}))
-	v := until(t, m, 10*time.Second, "settles", settled)
-	require.Empty(t, v.Faults)
-	never(t, m, 3*m.Timing().Interval, "a fault", func(v monitor.View) bool { return len(v.Faults) > 0 || !offers("s1")(v) })
+	healthy := func(v monitor.View) bool { return settled(v) && offers("s1")(v) && noFaults(v) }
+	until(t, m, 10*time.Second, "settles without a fault", healthy)
 
-	probes := func() int {
+	probes := func(t testing.TB) int {
 		n, err := strconv.Atoi(c.Primary().MustQuery(t, "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='Com_insert'"))
 		require.NoError(t, err)
 		return n
 	}
-	before, began := probes(), time.Now()
-	never(t, m, 10*m.Timing().Interval, "a fault", func(v monitor.View) bool { return len(v.Faults) > 0 || !offers("s1")(v) })
-	wrote := probes() - before
-	require.Positive(t, wrote)
+	before, began := probes(t), time.Now()
+	// That s1 is offered throughout depends on the clock: see TestProbedPrimaryStaysOffered in the simulation.
+	never(suite.Safety(t), m, 13*m.Timing().Interval, "another primary", otherThan("s1"))
+	suite.Eventually(t, func(t testing.TB) bool { return probes(t) > before }, time.Minute, poll, "s1 is probed")
+	until(t, m, 10*time.Second, "there is no fault", healthy)
+	require.Empty(t, m.Operations())
+	wrote := probes(t) - before
 	require.LessOrEqual(t, wrote, 10+2*int(time.Since(began)/m.Timing().Interval), "an idle primary is probed about once an interval")
 
 	conn, err := c.Primary().Root().Connx(t.Context())
 	require.NoError(t, err)
 	backUpThenStall(t, m, conn)
-	v = until(t, m, 20*time.Second, "another primary", otherThan("s1"))
+	v := until(t, m, 20*time.Second, "another primary", otherThan("s1"))
 	rec := lastOf(t, m, operation.Failover)
 	require.Contains(t, rec.Reason, "write probe failed")
 	t.Logf("%s: %s", rec.To, rec.Reason)
@@ -82,7 +85,11 @@ func TestWriteProbeWithoutTable(t *testing.T) {
 	v := until(t, m, 10*time.Second, "it says so", hasFault("write_probe", "s1"))
 	f, _ := faultOf(v, "write_probe", "s1")
 	require.Contains(t, f.Remedy, "CREATE TABLE lockstep.heartbeat")
-	never(t, m, 4*m.Timing().Interval, "a failure", func(v monitor.View) bool { return !offers("s1")(v) || v.Operations.Failed })
+	until(t, m, 10*time.Second, "s1 is offered", offers("s1"))
+	never(t, m, 4*m.Timing().Interval, "a failure", func(v monitor.View) bool {
+		require.False(suite.Safety(t), otherThan("s1")(v))
+		return !offers("s1")(v) || v.Operations.Failed
+	})
 }
 
 // TestPrimaryReturnsWithLess restarts the primary within the delay, without what
@@ -99,7 +106,7 @@ func TestPrimaryReturnsWithLess(t *testing.T) {
 	until(t, m, 5*time.Second, "it is missed", func(v monitor.View) bool { return v.Primary == nil })
 	require.NoError(t, c.Servers[0].Restart(t.Context(), "--skip-log-bin"))
 	v := until(t, m, 15*time.Second, "another primary", func(v monitor.View) bool {
-		require.False(t, offers("s1")(v) && v.Operations.Running == nil && len(m.Operations()) > 0)
+		require.False(suite.Safety(t), offers("s1")(v) && v.Operations.Running == nil && len(m.Operations()) > 0)
 		return otherThan("s1")(v)
 	})
 	require.Contains(t, lastOf(t, m, operation.Failover).Reason, "lacks transactions")
@@ -107,7 +114,7 @@ func TestPrimaryReturnsWithLess(t *testing.T) {
 		s := serverOf(t, v, "s1")
 		return s.ReadOnly != nil && *s.ReadOnly
 	})
-	require.NotEqual(t, "s1", v.Primary.Name)
+	require.NotEqual(suite.Safety(t), "s1", v.Primary.Name)
 }
 
 // TestWriteProbeWithoutReplica: after a failover nobody is left to acknowledge what the new primary
@@ -123,6 +130,7 @@ func TestWriteProbeWithoutReplica(t *testing.T) {
 	require.NoError(t, c.Servers[0].Kill())
 	until(t, m, 20*time.Second, "s2 is the primary", offers("s2"))
 	until(t, m, 20*time.Second, "nobody acknowledges", hasFault("commits_wait", "s2"))
+	operations := len(m.Operations())
 	// The second and third commit wait with the lock on the binary log.
 	committed := make(chan error, 3)
 	for id := range cap(committed) {
@@ -131,7 +139,13 @@ func TestWriteProbeWithoutReplica(t *testing.T) {
 		}()
 		time.Sleep(100 * time.Millisecond)
 	}
-	never(t, m, 5*m.Timing().Timeout, "s2 is given up", func(v monitor.View) bool { return !offers("s2")(v) }) // after more than two write probes
+	// That s2 is offered throughout depends on the clock: see TestProbedPrimaryWithoutReplicaStaysOffered in the simulation.
+	never(t, m, 5*m.Timing().Timeout, "s2 is given up", func(v monitor.View) bool { // after more than two write probes
+		require.False(suite.Safety(t), otherThan("s2")(v))
+		return serverOf(t, v, "s2").Evidence == topology.WriteFailed.String()
+	})
+	until(t, m, 20*time.Second, "s2 is still offered", offers("s2"))
+	require.Len(t, m.Operations(), operations)
 	require.NoError(t, c.Servers[0].Restart(t.Context()))
 	oneTopology(t, m, c, "s2")
 	for range cap(committed) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -19,7 +20,7 @@ func TestSwitchoverLooksFirst(t *testing.T) {
 	p := c.Primary()
 	p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, byHand, slower, policy(func(p *operation.Policy) { p.SwitchoverTimeout = time.Second })))
+	m := leader(t, configOf(c, byHand, slower, policy(func(p *operation.Policy) { p.SwitchoverTimeout = fastTimeout })))
 	// during runs a statement as root, for at least two seconds and until check has returned.
 	during := func(statement string, check func(id string)) {
 		client, ended := mustConnect(t, p, testdb.RootUser), make(chan struct{})
@@ -28,7 +29,7 @@ func TestSwitchoverLooksFirst(t *testing.T) {
 			defer close(ended)
 			_, _ = client.conn.ExecContext(context.WithoutCancel(t.Context()), statement)
 		}()
-		require.Eventually(t, func() bool {
+		suite.Eventually(t, func(t testing.TB) bool {
 			return p.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO IS NOT NULL AND TIME>=2 AND ID="+id) == "1"
 		}, time.Minute, 50*time.Millisecond)
 		defer func() { p.MustExec(t, "KILL QUERY "+id); <-ended }()

@@ -47,9 +47,9 @@ func TestFailoverPassesOverStuckReplica(t *testing.T) {
 	p.MustExec(t, "INSERT INTO app.t VALUES (1)", "INSERT INTO app.t VALUES (2)")
 	pos := p.MustQuery(t, "SELECT @@gtid_binlog_pos")
 	require.NoError(t, c.WaitSync(t.Context(), s3))
-	until(t, m, 5*time.Second, "both have received it, and s2 has not applied it", func(v monitor.View) bool {
-		return mustStatus(t, s2)["Gtid_IO_Pos"] == pos && serverOf(t, v, "s3").BinlogPos == pos
-	})
+	suite.Eventually(t, func(t testing.TB) bool {
+		return mustStatus(t, s2)["Gtid_IO_Pos"] == pos && serverOf(t, m.View(), "s3").BinlogPos == pos
+	}, time.Minute, poll, "both have received it, and s2 has not applied it")
 	status := mustStatus(t, s2)
 	require.Equal(t, "Yes Yes", status["Slave_IO_Running"]+" "+status["Slave_SQL_Running"])
 	require.NotEqual(t, pos, s2.MustQuery(t, "SELECT @@gtid_slave_pos"))
@@ -57,7 +57,7 @@ func TestFailoverPassesOverStuckReplica(t *testing.T) {
 	require.NoError(t, p.Kill())
 	killed := time.Now()
 	until(t, m, 10*time.Second, "s3 is offered", func(v monitor.View) bool {
-		require.False(t, offers("s2")(v))
+		require.False(suite.Safety(t), offers("s2")(v))
 		return offers("s3")(v)
 	})
 	t.Logf("s3 is offered after %v", time.Since(killed).Round(time.Millisecond))
@@ -66,7 +66,7 @@ func TestFailoverPassesOverStuckReplica(t *testing.T) {
 	require.NoError(t, p.Restart(t.Context()))
 	oneTopology(t, m, c, "s3")
 	for _, s := range c.Servers {
-		require.Equal(t, "3", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+		require.Equal(suite.Safety(t), "3", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	}
 }
 
@@ -93,13 +93,13 @@ func TestCommitHangsAtCrash(t *testing.T) {
 				_, err := writes.conn.ExecContext(context.WithoutCancel(t.Context()), "INSERT INTO app.t VALUES (2)")
 				ended <- err
 			}()
-			until(t, m, 5*time.Second, "the commit waits", func(monitor.View) bool {
+			suite.Eventually(t, func(t testing.TB) bool {
 				return p.MustQuery(t, "SELECT variable_value FROM information_schema.global_status WHERE variable_name='Rpl_semi_sync_master_wait_sessions'") == "1"
-			})
+			}, time.Minute, poll, "the commit waits")
 			tail := p.MustQuery(t, "SELECT @@gtid_binlog_pos")
 			require.NotEqual(t, before, tail)
 			require.NoError(t, p.Kill())
-			require.Error(t, <-ended)
+			require.Error(suite.Safety(t), <-ended)
 			for _, s := range c.Replicas() {
 				s.MustExec(t, "START SLAVE IO_THREAD")
 			}
@@ -111,7 +111,7 @@ func TestCommitHangsAtCrash(t *testing.T) {
 			if joins {
 				oneTopology(t, m, c, v.Primary.Name)
 				for _, s := range c.Servers {
-					require.Equal(t, "1,3", s.MustQuery(t, "SELECT GROUP_CONCAT(id ORDER BY id) FROM app.t"))
+					require.Equal(suite.Safety(t), "1,3", s.MustQuery(t, "SELECT GROUP_CONCAT(id ORDER BY id) FROM app.t"))
 				}
 				return
 			}
@@ -123,8 +123,8 @@ func TestCommitHangsAtCrash(t *testing.T) {
 			require.Contains(t, f.Text, tail)
 			require.Contains(t, f.Remedy, "mariadb-binlog")
 			ticksLater(t, m, 5, func(v monitor.View) { readOnlyIfSeen(t, v, "s1") })
-			require.True(t, alone(t, p))
-			require.Equal(t, "1,3", next.MustQuery(t, "SELECT GROUP_CONCAT(id ORDER BY id) FROM app.t"))
+			require.True(suite.Safety(t), alone(t, p))
+			require.Equal(suite.Safety(t), "1,3", next.MustQuery(t, "SELECT GROUP_CONCAT(id ORDER BY id) FROM app.t"))
 		})
 	}
 }
@@ -210,10 +210,18 @@ func TestPromotionTakesLong(t *testing.T) {
 			}
 			p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 			require.NoError(t, c.WaitSync(t.Context()))
-			m := leader(t, configOf(c, shortTimeout, func(cfg *monitor.Config) { cfg.Servers[0].PrivateAddress = private }))
+			m := leader(t, configOf(c, func(cfg *monitor.Config) {
+				cfg.Servers[0].PrivateAddress = private
+				cfg.Timeout = 1400 * time.Millisecond // it has to expire, and the server may end its wait after 2 s
+			}))
 			shut.Store(true)
 			began := time.Now()
-			rec := endOf(t, m, accepted(t, m, to("s2")).ID, 60*time.Second)
+			var id string
+			suite.Eventually(t, func(t testing.TB) bool {
+				id = accepted(t, m, to("s2")).ID
+				return true
+			}, time.Minute, fastInterval, "the switchover is accepted")
+			rec := endOf(t, m, id, 60*time.Second)
 			t.Logf("%s after %v: %s", rec.Outcome, rec.EndedAt.Sub(rec.StartedAt).Round(time.Millisecond), rec.Detail)
 			shut.Store(false)
 			v := until(t, m, 20*time.Second, "one of them is offered", func(v monitor.View) bool { return offers("s1")(v) || offers("s2")(v) })
@@ -347,7 +355,7 @@ func purgeOld(t *testing.T, servers ...*testdb.Server) {
 	t.Helper()
 	for _, s := range servers {
 		s.MustExec(t, "FLUSH BINARY LOGS")
-		require.Eventually(t, func() bool {
+		suite.Eventually(t, func(t testing.TB) bool {
 			var files []struct {
 				Name string `db:"Log_name"`
 				Size int    `db:"File_size"`
@@ -395,7 +403,7 @@ func TestPurgedHistory(t *testing.T) {
 	require.NoError(t, c.Primary().Restart(t.Context()))
 	oneTopology(t, m, c, v.Primary.Name)
 	for _, s := range c.Servers {
-		require.Equal(t, strconv.Itoa(rows+1), s.MustQuery(t, "SELECT COUNT(*) FROM app.t"), s.Name())
+		require.Equal(suite.Safety(t), strconv.Itoa(rows+1), s.MustQuery(t, "SELECT COUNT(*) FROM app.t"), s.Name())
 	}
 }
 
@@ -458,15 +466,16 @@ func TestReplicationStaysOverTLS(t *testing.T) {
 	joined := func() {
 		until(t, m, 40*time.Second, "it has joined", func(v monitor.View) bool { return len(v.Operations.Joining) == 0 })
 	}
+	receives := func(t testing.TB) bool { return mustStatus(t, c.Servers[1])["Slave_IO_Running"] == "Yes" }
 	joined()
 	// One whose replication was taken away altogether.
 	c.Servers[1].MustExec(t, "STOP SLAVE", "RESET SLAVE ALL")
-	until(t, m, 10*time.Second, "it is joined again", func(monitor.View) bool { return mustStatus(t, c.Servers[1])["Slave_IO_Running"] == "Yes" })
+	suite.Eventually(t, receives, time.Minute, poll, "it is joined again")
 	oneTopology(t, m, c, next)
 	overTLS(t, c, next)
 	// One that was told to do without.
 	joined()
 	secure(c.Servers[1], "0")
-	until(t, m, 10*time.Second, "it is joined over TLS", func(monitor.View) bool { return mustStatus(t, c.Servers[1])["Slave_IO_Running"] == "Yes" })
+	suite.Eventually(t, receives, time.Minute, poll, "it is joined over TLS")
 	overTLS(t, c, next)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -122,7 +123,7 @@ func newTrio(t *testing.T, change ...func(*monitor.Config)) *trio {
 	}
 	until(t, x.m[0], 20*time.Second, "m1 settles", func(v monitor.View) bool { return v.Monitor.Role == election.Primary })
 	for _, m := range x.m[1:] {
-		require.Equal(t, election.Secondary, m.View().Monitor.Role)
+		require.Equal(suite.Safety(t), election.Secondary, m.View().Monitor.Role)
 	}
 	// What follows may come at any point between two ticks.
 	time.Sleep(rand.N(x.m[0].Timing().Interval))
@@ -147,7 +148,7 @@ func (x *trio) succession(t *testing.T, began time.Time, within time.Duration, r
 	v := until(t, other, 5*time.Second, "the third follows", func(v monitor.View) bool {
 		return offers("s1")(v) && v.Monitor.Role == election.Secondary && serverOf(t, v, "s1").PrimaryLockOwner != nil
 	})
-	require.NotEqual(t, "this monitor", serverOf(t, v, "s1").LockOwner.Kind)
+	require.NotEqual(suite.Safety(t), "this monitor", serverOf(t, v, "s1").LockOwner.Kind)
 	interval := x.m[0].Timing().Interval
 	time.Sleep(2 * interval) // what goes wrong may do so late
 	var got [2]samples
@@ -158,10 +159,10 @@ func (x *trio) succession(t *testing.T, began time.Time, within time.Duration, r
 		x.names[lead+1], took.Round(time.Millisecond), got[1-lead].without().Round(time.Millisecond), got[1-lead].why())
 	for _, s := range got {
 		for _, y := range s {
-			require.Contains(t, []string{"", "s1"}, y.offered)
+			require.Contains(suite.Safety(t), []string{"", "s1"}, y.offered)
 		}
 	}
-	require.False(t, other.View().Monitor.Primary)
+	require.False(suite.Safety(t), other.View().Monitor.Primary)
 }
 
 func TestTakeoverAfterCut(t *testing.T) {
@@ -180,14 +181,14 @@ func TestTakeoverAfterCut(t *testing.T) {
 	stopped := s.lastOffer().Sub(began)
 	t.Logf("the one cut off offered for %v more (interval %v, timeout %v)", stopped.Round(time.Millisecond), interval, timeout)
 	v := x.m[0].View()
-	require.Nil(t, v.Primary)
-	require.False(t, v.Monitor.Primary)
+	require.Nil(suite.Safety(t), v.Primary)
+	require.False(suite.Safety(t), v.Monitor.Primary)
 
 	// Back again it follows.
 	x.link[0].set(linkPass)
 	v = until(t, x.m[0], 10*time.Second, "m1 follows", offers("s1"))
-	require.Equal(t, election.Secondary, v.Monitor.Role)
-	require.False(t, v.Monitor.PrimaryLockHeld)
+	require.Equal(suite.Safety(t), election.Secondary, v.Monitor.Role)
+	require.False(suite.Safety(t), v.Monitor.PrimaryLockHeld)
 }
 
 func cleanStopLeavesNothing(t *testing.T, c *testdb.Cluster) {
@@ -200,7 +201,7 @@ func cleanStopLeavesNothing(t *testing.T, c *testdb.Cluster) {
 	}
 	// The server ends a connection a moment after its client has.
 	for _, s := range c.Servers {
-		require.Eventually(t, func() bool {
+		suite.Eventually(t, func(t testing.TB) bool {
 			return s.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER=?", testdb.MonitorUser) == "0"
 		}, time.Minute, 5*time.Millisecond, "a connection is left on %s", s.Name())
 	}

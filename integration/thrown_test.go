@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -37,24 +38,26 @@ func TestRelayLogThrownAway(t *testing.T) {
 	require.NoError(t, p.Kill())
 	until(t, m, 10*time.Second, "s1 has failed", func(v monitor.View) bool { return v.Operations.Failed })
 	failover := monitor.Command{Action: monitor.ActFailover, DryRun: true, Force: true}
-	until(t, m, time.Minute, "dead_primary_delay has passed, and nothing is lost yet", func(monitor.View) bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return len(accepted(t, m, failover).Plan.Overrides) == 0
-	})
+	}, waitLimit(time.Minute), poll, "dead_primary_delay has passed, and nothing is lost yet")
 	for _, s := range c.Replicas() {
 		s.MustExec(t, "STOP SLAVE", "START SLAVE")
 	}
 	until(t, m, 10*time.Second, "it is gone", func(v monitor.View) bool {
-		return v.Servers[1].Replication[0].Received != last && v.Servers[2].Replication[0].Received != last && v.Servers[1].Replication[0].SQL == "Yes" && v.Servers[2].Replication[0].SQL == "Yes"
+		s2, s3 := firstChannel(v, 1), firstChannel(v, 2)
+		return s2.Received != last && s3.Received != last && s2.SQL == "Yes" && s3.SQL == "Yes"
 	})
-	require.Eventually(t, func() bool {
+	require.Eventually(suite.Safety(t), func() bool {
 		_, err := m.Command(t.Context(), monitor.Command{Action: monitor.ActFailover})
 		return err != nil && contains(err.Error(), "discarded it")
 	}, time.Minute, 20*time.Millisecond, "until the failover is safe it is refused for that")
-	r := refusedAs(t, m, monitor.Command{Action: monitor.ActFailover}, "thrown_away", fmt.Sprintf("had received %s from s1 and has discarded it", last), "start s1 again")
+	r := refusedAs(suite.Safety(t), m, monitor.Command{Action: monitor.ActFailover}, "thrown_away",
+		fmt.Sprintf("had received %s from s1 and has discarded it", last), "start s1 again")
 	require.True(t, r.Force)
 	require.Len(t, accepted(t, m, failover).Plan.Overrides, 2, "each of the replicas has")
 	require.NoError(t, p.Restart(t.Context()))
 	until(t, m, 20*time.Second, "s1 is back", offers("s1"))
 	inSync(t, c, "s1")
-	require.Empty(t, m.Operations())
+	require.Empty(suite.Safety(t), m.Operations())
 }

@@ -109,7 +109,7 @@ func TestTLSModes(t *testing.T) {
 				until(t, m, 10*time.Second, "the server answers", offers("s1"))
 				return
 			}
-			v := until(t, m, 10*time.Second, "the fault is named", func(v monitor.View) bool { return len(v.Faults) > 0 })
+			v := until(t, m, 10*time.Second, "the fault is named", func(v monitor.View) bool { return faultText(v, "tls") != "" })
 			require.Equal(t, "tls", v.Faults[0].Code)
 			require.Equal(t, []string{"Auth Error"}, v.Servers[0].State, "a certificate says nothing about the server")
 		})

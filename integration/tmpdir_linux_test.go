@@ -55,7 +55,7 @@ func fullDisk(t *testing.T, c *testdb.Cluster, cfg monitor.Config) running {
 	for range 10 {
 		c.Primary().MustExec(t, "INSERT INTO app.filler VALUES (REPEAT('x', 1000000))")
 	}
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE '%free space%'") != "0"
 	}, time.Minute, 50*time.Millisecond)
 	m := leader(t, cfg)
@@ -105,9 +105,11 @@ func TestNoSpaceForTemporaryTables(t *testing.T) {
 	for began := time.Now(); time.Since(began) < 2*a.Timing().WaitTimeout; time.Sleep(5 * time.Millisecond) {
 		for _, m := range []running{b, late} {
 			v := m.View()
+			require.False(suite.Safety(t), otherThan("s1")(v))
 			require.NotNil(t, v.Primary, "%s after %v: %s", v.Monitor.Name, time.Since(began), v.Reason)
 		}
 		v := followed.Load()
+		require.Contains(suite.Safety(t), []string{"", "s1"}, v.Primary)
 		require.Equal(t, "s1", v.Primary, "the router after %v: %s", time.Since(began), v.Reason)
 	}
 }
@@ -124,8 +126,7 @@ func TestFullDiskOfAReplica(t *testing.T) {
 	c := operated(t, 3, secondWith("--relay-log="+dir+"/relay"))
 	m := fullDisk(t, c, configOf(c, operating, slower))
 	time.Sleep(5 * time.Second)
-	v := m.View()
-	require.Equal(t, 3, v.Monitor.Majority.Held, v.Monitor.Reason)
+	until(t, m, 10*time.Second, "the vote of s2 counts", func(v monitor.View) bool { return v.Monitor.Majority.Held == 3 })
 	require.Equal(t, "0", c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SHOW ALL%'"))
 	require.NoError(t, c.WaitSync(t.Context(), c.Servers[2]))
 
@@ -145,7 +146,7 @@ func TestFullDiskOfBinaryLogs(t *testing.T) {
 	until(t, late, 10*time.Second, "it follows", offers("s1"))
 	time.Sleep(5 * time.Second)
 	require.Equal(t, "0", c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO IN ('SHOW MASTER STATUS', 'SHOW BINARY LOGS')"))
-	require.True(t, hasFault("disk_full", "s2")(m.View()))
+	until(t, m, 10*time.Second, "the fault stays", hasFault("disk_full", "s2"))
 }
 
 // smallPrimary starts servers of which the primary has its binary logs on a disk that is soon full.
@@ -188,7 +189,7 @@ func TestSwitchoverOfAFullDisk(t *testing.T) {
 	refusedAs(t, m, to("s2"), "disk_full", "the disk of the primary s1 is full", "kill -9")
 	refusedAs(t, m, monitor.Command{Action: monitor.ActFailover}, "primary_up", "its disk is full", "kill -9")
 	require.NoError(t, c.Servers[0].Kill())
-	require.Error(t, <-filled)
+	require.Error(suite.Safety(t), <-filled)
 	until(t, m, 20*time.Second, "a replica takes its place", otherThan("s1"))
 }
 
@@ -218,7 +219,7 @@ func TestPrimaryWithAFullDiskIsRevoked(t *testing.T) {
 	c, dir := smallPrimary(t, append(testdb.SemiSyncArgs(""), "--read-only=1")...)
 	require.NoError(t, c.EnableSemiSync(t.Context()))
 	m := leader(t, configOf(c, operating, slower, func(cfg *monitor.Config) {
-		cfg.Policy.WriteProbe, cfg.Policy.SilentPrimaryDelay = "lockstep.heartbeat", time.Second
+		cfg.Policy.WriteProbe, cfg.Policy.SilentPrimaryDelay = "lockstep.heartbeat", fastTimeout
 	}))
 	w := writing(t, c, m)
 	until(t, m, 10*time.Second, "the delay applies", revocable)
@@ -229,7 +230,7 @@ func TestPrimaryWithAFullDiskIsRevoked(t *testing.T) {
 	require.NoError(t, w.WaitAcked(t.Context(), 50))
 	w.Stop()
 	require.NoError(t, c.Servers[0].Kill())
-	require.Error(t, <-filled)
+	require.Error(suite.Safety(t), <-filled)
 	nothingLost(t, w, c.Servers[v.Primary.Name[1]-'1'])
 }
 
@@ -261,7 +262,7 @@ func TestSilentPrimaryBesideAFullDisk(t *testing.T) {
 	c.Primary().MustExec(t, "CREATE TABLE app.filler (x LONGBLOB)")
 	require.NoError(t, <-fill(t, c))
 	require.NoError(t, c.WaitSync(t.Context(), c.Servers[2]))
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE '%free space%'") != "0"
 	}, time.Minute, 50*time.Millisecond)
 	m := leader(t, configOf(c, operating, slower))

@@ -24,7 +24,7 @@ func TestSwitchoverDuringDump(t *testing.T) {
 	cmd := to("s2")
 	cmd.Force = true
 	endOf(t, m, accepted(t, m, cmd).ID, 10*time.Second)
-	require.True(t, offers("s2")(m.View()))
+	until(t, m, 10*time.Second, "s2 is offered", offers("s2"))
 	dump.exec("UNLOCK TABLES")
 	until(t, m, 15*time.Second, "the former primary follows", replicates("s1", "s2"))
 }

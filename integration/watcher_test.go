@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -38,6 +39,6 @@ func TestWatchOnlyMonitorReadsTheState(t *testing.T) {
 		return slices.Contains(v.Servers[1].State, "Maintenance")
 	})
 	require.False(t, unreadable(v))
-	v = until(t, denied, 10*time.Second, "reports what it misses", unreadable)
-	require.Equal(t, "s1", v.Primary.Name)
+	v = until(t, denied, 10*time.Second, "reports what it misses", func(v monitor.View) bool { return unreadable(v) && v.Primary != nil })
+	require.Equal(suite.Safety(t), "s1", v.Primary.Name)
 }
