@@ -74,9 +74,7 @@ func nobodyAccepts(t *testing.T, c *testdb.Cluster) {
 		c.Servers[0].MustExec(t, "ALTER USER "+testdb.ReplUser+" "+x.shut)
 		inSync(t, c, "s1")
 		m := start(t, configOf(c))
-		v := until(t, m, 10*time.Second, x.shut, func(v monitor.View) bool { return settled(v) && hasFault("replication_user", "s2")(v) })
-		f, _ := faultOf(v, "replication_user", "s2")
-		require.Contains(t, f.Remedy, x.remedy)
+		until(t, m, 10*time.Second, x.shut, allOf(settled, hasRemedy("replication_user", "s2", x.remedy)))
 		refusedAs(t, m, to("s2"), "login_refused")
 		m.stop()
 		c.Servers[0].MustExec(t, "ALTER USER "+testdb.ReplUser+" "+x.mend)
@@ -92,9 +90,7 @@ func nobodyAcceptsOnMySQL(t *testing.T, c *testdb.Cluster) {
 		c.Servers[0].MustExec(t, "ALTER USER "+testdb.ReplUser+" "+x.shut)
 		require.NoError(t, c.WaitSync(t.Context()))
 		m := start(t, configOf(c, slower))
-		v := until(t, m, 20*time.Second, x.shut, func(v monitor.View) bool { return settled(v) && hasFault("replication_user", "s2")(v) })
-		f, _ := faultOf(v, "replication_user", "s2")
-		require.Contains(t, f.Remedy, x.remedy)
+		until(t, m, 20*time.Second, x.shut, allOf(settled, hasRemedy("replication_user", "s2", x.remedy)))
 		refusedAs(t, m, to("s2"), "login_refused")
 		m.stop()
 		c.Servers[0].MustExec(t, "ALTER USER "+testdb.ReplUser+" "+x.mend)
@@ -109,10 +105,10 @@ func TestReplicationUserLimited(t *testing.T) {
 	until(t, m, 10*time.Second, "settles", settled)
 	c.Servers[0].MustExec(t, "ALTER USER "+testdb.ReplUser+" WITH MAX_USER_CONNECTIONS 1")
 	endReplicas(t, c.Servers[0])
-	v := until(t, m, 20*time.Second, "one is refused", func(v monitor.View) bool {
-		return hasFault("not_replicating", "s2")(v) != hasFault("not_replicating", "s3")(v)
+	until(t, m, 20*time.Second, "one is refused", func(v monitor.View) bool {
+		return hasFault("not_replicating", "s2")(v) != hasFault("not_replicating", "s3")(v) &&
+			strings.Contains(v.Faults[0].Remedy, "WITH MAX_USER_CONNECTIONS 0")
 	})
-	require.Contains(t, v.Faults[0].Remedy, "WITH MAX_USER_CONNECTIONS 0")
 	c.Servers[0].MustExec(t, "SET SESSION sql_log_bin=0", "ALTER USER "+testdb.ReplUser+" WITH MAX_USER_CONNECTIONS 0")
 	until(t, m, 20*time.Second, "both replicate", func(v monitor.View) bool { return replicates("s2", "s1")(v) && replicates("s3", "s1")(v) })
 }

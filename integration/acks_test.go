@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -22,9 +23,8 @@ func TestNobodyAcknowledges(t *testing.T) {
 	until(t, m, 10*time.Second, "it is asked", func(monitor.View) bool { return w.Snapshot().Acked > 2000 })
 	require.False(t, hasFault("commits_wait", "s1")(m.View()))
 	resetBinaryLog(t, c, m)
-	v := until(t, m, 20*time.Second, "it is named", hasFault("commits_wait", "s1"))
+	v := until(t, m, 20*time.Second, "it is named", allOf(hasFault("commits_wait", "s1"), replicates("s2", "s1")))
 	require.Contains(t, faultText(v, "commits_wait"), "though semi-sync replicas are connected to it: writes are blocked")
-	require.True(t, replicates("s2", "s1")(v))
 	require.NoError(t, c.Servers[0].Kill())
 	v = until(t, m, 10*time.Second, "a replica takes its place", otherThan("s1"))
 	require.False(t, hasFault("commits_wait", "s1")(v))
@@ -39,7 +39,7 @@ func resetBinaryLog(t *testing.T, c *testdb.Cluster, m running) {
 	betweenWrites(t, c.Servers[0], func() {
 		require.NoError(t, c.WaitSync(t.Context()))
 		for _, replica := range c.Servers[1:] {
-			until(t, m, time.Second, "the last acknowledgement is sent", func(monitor.View) bool {
+			untilServers(t, m, time.Second, "the last acknowledgement is sent", func(t testing.TB) bool {
 				return replica.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE='Waiting for master to send event'") == "1"
 			})
 		}
@@ -78,8 +78,10 @@ func TestMySQLRejoinWhileCommitsWait(t *testing.T) {
 		_, err := writer.conn.ExecContext(t.Context(), "INSERT INTO app.t VALUES (1)")
 		written <- err
 	}()
-	require.Eventually(t, func() bool { return r.MustQuery(t, "SELECT COUNT(*) FROM app.t") == "1" }, time.Minute, 10*time.Millisecond)
-	require.Equal(t, "0", p.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	suite.Eventually(t, func(t testing.TB) bool {
+		return r.MustQuery(t, "SELECT COUNT(*) FROM app.t") == "1"
+	}, time.Minute, 10*time.Millisecond)
+	require.Equal(suite.Safety(t), "0", p.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	r.MustExec(t, "STOP REPLICA", "RESET REPLICA ALL", "SET GLOBAL rpl_semi_sync_replica_enabled=1")
 	until(t, m, 20*time.Second, "it is joined", replicates("s2", "s1"))
 	p.MustExec(t, "INSERT INTO app.t VALUES (2)") // what the replica has is not sent again, and so not acknowledged

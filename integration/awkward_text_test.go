@@ -244,7 +244,7 @@ func TestSemiSyncStaysOnForADisguisedWrite(t *testing.T) {
 			n, _ := s.QueryString(t.Context(), "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK%'")
 			return n == "1"
 		}, time.Minute, 20*time.Millisecond, write)
-		require.ErrorContains(t, s.Exec(t.Context(), check), "1242", write)
+		require.ErrorContains(suite.Safety(t), s.Exec(t.Context(), check), "1242", write)
 		s.MustExec(t, mariadb.SemiSyncPrimaryOff)
 		require.NoError(t, <-done)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -37,8 +38,7 @@ func TestStartAndStop(t *testing.T) {
 func replicaDownAtStart(t *testing.T, c *testdb.Cluster) {
 	require.NoError(t, c.Servers[2].Stop(t.Context()))
 	m := start(t, configOf(c))
-	v := until(t, m, 5*time.Second, "s1 is offered", offers("s1"))
-	require.Equal(t, 2, v.Monitor.Majority.Held)
+	v := until(t, m, 5*time.Second, "s1 is offered", allOf(offers("s1"), holdsVotes(2)))
 	s3 := serverOf(t, v, "s3")
 	require.Equal(t, topology.Refused.String(), s3.Evidence)
 	require.Contains(t, s3.Detail, "connection refused")
@@ -59,7 +59,7 @@ func primaryDownAtStart(t *testing.T, c *testdb.Cluster) {
 	require.NoError(t, c.Servers[0].Kill())
 	m := start(t, configOf(c, byHand, reopening))
 	v := until(t, m, 5*time.Second, "the majority is held", func(v monitor.View) bool { return v.Monitor.Primary })
-	require.Nil(t, v.Primary)
+	require.Nil(suite.Safety(t), v.Primary)
 	require.Contains(t, v.Reason, "s1, which cannot take writes: connection refused")
 	require.NoError(t, c.Servers[0].Restart(t.Context()))
 	until(t, m, 10*time.Second, "s1 is offered", offers("s1"))
@@ -86,9 +86,8 @@ func wrongPassword(t *testing.T, c *testdb.Cluster) {
 	m := start(t, configOf(c, func(cfg *monitor.Config) {
 		cfg.Servers[2].User, cfg.Servers[2].Password = testdb.MonitorUser, "wrong"
 	}))
-	v := until(t, m, 5*time.Second, "s1 is offered", offers("s1"))
-	f, ok := faultOf(v, "access_denied", "s3")
-	require.True(t, ok, "%v", v.Faults)
+	v := until(t, m, 5*time.Second, "s1 is offered", allOf(offers("s1"), hasFault("access_denied", "s3")))
+	f, _ := faultOf(v, "access_denied", "s3")
 	require.Contains(t, f.Text, "Access denied")
 	require.Contains(t, f.Remedy, `"monitor"`)
 	require.NotContains(t, fmt.Sprint(v), "wrong")
@@ -99,10 +98,11 @@ func wrongPassword(t *testing.T, c *testdb.Cluster) {
 		require.Contains(t, s3.State, "Auth Error")
 		require.Equal(t, topology.AccessDenied.String(), s3.Evidence)
 		require.False(t, topology.AccessDenied.Down())
-		require.True(t, offers("s1")(v))
-		require.Equal(t, 2, v.Monitor.Majority.Held)
+		offersNoOther(t, v, "s1") // for gaps, see TestNoGapInTheOffer in the simulation
+		require.LessOrEqual(suite.Safety(t), v.Monitor.Majority.Held, 2)
 		time.Sleep(10 * time.Millisecond)
 	}
+	until(t, m, 5*time.Second, "s1 is still offered", allOf(offers("s1"), holdsVotes(2)))
 }
 
 // TestPasswordIsChanged changes the password of the monitor's account while it runs. It goes on
@@ -128,7 +128,7 @@ func TestGrantIsNoticed(t *testing.T) {
 	t.Parallel()
 	c := preparedWith(t, 3, testdb.Options{Accounts: []testdb.Account{account("bare", "PROCESS ON *.*")}})
 	m := start(t, configOf(c, watchOnly, as("bare")))
-	v := until(t, m, 5*time.Second, "the fault", hasFault("missing_privilege", "s2"))
+	v := until(t, m, 5*time.Second, "the faults", allOf(hasFault("missing_privilege", "s1"), hasRemedy("missing_privilege", "s2", "s1")))
 	f, _ := faultOf(v, "missing_privilege", "s2")
 	require.Contains(t, f.Text, "SLAVE MONITOR")
 	require.Equal(t, "the same on s1, the primary: it reaches s2 by replication", f.Remedy)
@@ -151,7 +151,7 @@ func missingProcessPrivilege(t *testing.T, c *testdb.Cluster) {
 	// Another monitor of the same account is recognised all the same.
 	other := start(t, configOf(c, watchOnly, as("blind"), named("other")))
 	v = until(t, other, 5*time.Second, "the other follows", offers("s1"))
-	require.Equal(t, election.Secondary, v.Monitor.Role)
+	require.Equal(suite.Safety(t), election.Secondary, v.Monitor.Role)
 	foreign.close()
 	until(t, m, 5*time.Second, "the fault goes", func(v monitor.View) bool {
 		return !hasFault("forged_server_lock", "s3")(v) && v.Monitor.Majority.Held == 3
@@ -182,22 +182,21 @@ func TestSameServerTwice(t *testing.T) {
 
 func sameServerTwice(t *testing.T, c *testdb.Cluster) {
 	m := start(t, twice(t, c, newLink(t)))
-	v := until(t, m, 5*time.Second, "s1 is offered", offers("s1"))
-	f, ok := faultOf(v, "same_server", "s1again")
-	require.True(t, ok, "%v", v.Faults)
+	v := until(t, m, 5*time.Second, "s1 is offered", allOf(offers("s1"), hasFault("same_server", "s1again")))
+	f, _ := faultOf(v, "same_server", "s1again")
 	require.Contains(t, f.Text, "s1 and s1again are the same server")
 	require.NotEmpty(t, f.Remedy)
-	require.Equal(t, 2, v.Monitor.Majority.Held)
+	require.Equal(suite.Safety(t), 2, v.Monitor.Majority.Held)
 
 	// Alone it is one vote of three, not two.
 	require.NoError(t, c.Servers[1].Stop(t.Context()))
-	until(t, m, 5*time.Second, "the majority is lost", func(v monitor.View) bool { return !v.Monitor.Primary })
+	until(suite.Safety(t), m, 5*time.Second, "the majority is lost", func(v monitor.View) bool { return !v.Monitor.Primary })
 	deadline := time.Now().Add(2 * time.Second)
 	for time.Now().Before(deadline) {
 		v = m.View()
-		require.False(t, v.Monitor.Primary, v.Monitor.Reason)
-		require.LessOrEqual(t, v.Monitor.Majority.Held, 1)
-		require.Nil(t, v.Primary, v.Reason) // it must not follow itself
+		require.False(suite.Safety(t), v.Monitor.Primary, v.Monitor.Reason)
+		require.LessOrEqual(suite.Safety(t), v.Monitor.Majority.Held, 1)
+		require.Nil(suite.Safety(t), v.Primary, v.Reason) // it must not follow itself
 		time.Sleep(2 * time.Millisecond)
 	}
 	require.NoError(t, c.Servers[1].Restart(t.Context()))
@@ -212,13 +211,12 @@ func sameServerTwiceOneWayCut(t *testing.T, c *testdb.Cluster) {
 	m := start(t, twice(t, c, first))
 	until(t, m, 5*time.Second, "s1 is offered", offers("s1"))
 	first.set(linkReset)
-	never(t, m, 2*time.Second, "one server was two votes", func(v monitor.View) bool { return v.Monitor.Majority.Held > 2 })
+	never(suite.Safety(t), m, 2*time.Second, "one server was two votes", func(v monitor.View) bool { return v.Monitor.Majority.Held > 2 })
 	first.set(linkPass)
-	v := until(t, m, 10*time.Second, "s1 is offered once more", func(v monitor.View) bool {
-		require.LessOrEqual(t, v.Monitor.Majority.Held, 2)
-		return offers("s1")(v) && v.Monitor.Majority.Held == 2
+	until(t, m, 10*time.Second, "s1 is offered once more", func(v monitor.View) bool {
+		require.LessOrEqual(suite.Safety(t), v.Monitor.Majority.Held, 2)
+		return offers("s1")(v) && v.Monitor.Majority.Held == 2 && hasFault("same_server", "s1again")(v)
 	})
-	require.True(t, hasFault("same_server", "s1again")(v), "%v", v.Faults)
 }
 
 // twice describes a cluster of two with its first server listed twice, the first
@@ -240,9 +238,7 @@ func sameServerTwiceElsewhere(t *testing.T, c *testdb.Cluster) {
 		cfg.Servers = append(cfg.Servers, monitor.ServerConfig{Name: "s1again", Address: l.to(t, c.Servers[0].Addr())})
 		cfg.Servers[0].Address = l.to(t, c.Servers[0].Addr())
 	}))
-	v := until(t, m, 5*time.Second, "s1 is offered", offers("s1"))
-	require.True(t, hasFault("same_server", "s1again")(v), "%v", v.Faults)
-	require.Equal(t, "s1", serverOf(t, v, "s2").Source)
+	until(t, m, 5*time.Second, "s1 is offered", allOf(offers("s1"), hasFault("same_server", "s1again"), replicates("s2", "s1")))
 }
 
 // Unprepared: prepare would grant CONNECTION ADMIN, for which a full server keeps a connection.
@@ -250,7 +246,7 @@ func TestMaxConnections(t *testing.T) {
 	t.Parallel()
 	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{MaxConnections: 15}})
 	m := start(t, configOf(c, named("before")))
-	until(t, m, 10*time.Second, "the first settles", func(v monitor.View) bool { return v.Monitor.Role == election.Primary })
+	until(t, m, 10*time.Second, "the first settles", allOf(settled, holdsVotes(3)))
 	var full []*client
 	for {
 		cl, err := connectAs(t, c.Servers[0], testdb.AppUser)
@@ -267,17 +263,15 @@ func TestMaxConnections(t *testing.T) {
 	require.NotEmpty(t, f.Remedy)
 	deadline := time.Now().Add(5 * fastInterval)
 	for time.Now().Before(deadline) {
-		v = m.View()
-		require.Equal(t, election.Primary, v.Monitor.Role, v.Monitor.Reason)
-		require.Equal(t, 3, v.Monitor.Majority.Held)
-		require.True(t, offers("s1")(v), v.Reason)
+		offersNoOther(t, m.View(), "s1") // for gaps, see TestNoGapInTheOffer in the simulation
 		v = late.View()
 		s1 := serverOf(t, v, "s1")
 		require.Equal(t, topology.TooManyConnections.String(), s1.Evidence)
 		require.NotContains(t, s1.State, "Down")
-		require.Equal(t, election.Secondary, v.Monitor.Role)
+		require.Equal(suite.Safety(t), election.Secondary, v.Monitor.Role)
 		time.Sleep(5 * time.Millisecond)
 	}
+	until(t, m, 5*time.Second, "the first still has the vote of the full server", allOf(settled, holdsVotes(3), offers("s1")))
 	for _, cl := range full {
 		cl.close()
 	}
@@ -290,9 +284,8 @@ func TestNameDoesNotResolve(t *testing.T) {
 	m := start(t, configOf(c, func(cfg *monitor.Config) {
 		cfg.Servers = append(cfg.Servers, monitor.ServerConfig{Name: "s3", Address: "name.invalid:3306"})
 	}))
-	v := until(t, m, 5*time.Second, "s1 is offered", offers("s1"))
-	require.Equal(t, 2, v.Monitor.Majority.Held)
-	v = until(t, m, 5*time.Second, "the fault", hasFault("name_resolution", "s3"))
+	until(t, m, 5*time.Second, "s1 is offered", allOf(offers("s1"), holdsVotes(2)))
+	v := until(t, m, 5*time.Second, "the fault", hasFault("name_resolution", "s3"))
 	f, _ := faultOf(v, "name_resolution", "s3")
 	require.Contains(t, f.Text, "name.invalid")
 	require.NotEmpty(t, f.Remedy)

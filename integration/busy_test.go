@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
@@ -40,23 +41,25 @@ func TestBackupOnTheAcknowledger(t *testing.T) {
 		backup := mustConnect(t, c.Servers[1], testdb.RootUser)
 		backup.exec(readLock)
 		c.Primary().MustExec(t, "UPDATE app.t SET v=2")
-		v := until(t, keeper, time.Minute, "the backup is shown", labelled(1, topology.LabelBackup))
-		kept := slices.IndexFunc(v.Readiness.Blockers, func(b readiness.Blocker) bool { return b.Code == "lock_kept" })
-		require.GreaterOrEqual(t, kept, 0, "%+v", v.Readiness)
+		kept := -1
+		v := until(t, keeper, time.Minute, "the backup is shown, and blocks a failover", func(v monitor.View) bool {
+			kept = slices.IndexFunc(v.Readiness.Blockers, func(b readiness.Blocker) bool { return b.Code == "lock_kept" })
+			return kept >= 0 && labelled(1, topology.LabelBackup)(v)
+		})
 		require.Contains(t, v.Readiness.Blockers[kept].Remedy, "KILL ")
 		keeper.stop()
 
 		m := leader(t, configOf(c, slower))
-		v = until(t, m, time.Minute, "it is ready", func(v monitor.View) bool { return v.Readiness.Ready })
-		require.True(t, labelled(1, topology.LabelBackup)(v))
-		require.Equal(t, "s3", v.Readiness.Successor)
+		v = until(t, m, time.Minute, "it is ready to promote s3", func(v monitor.View) bool {
+			return v.Readiness.Ready && labelled(1, topology.LabelBackup)(v) && v.Readiness.Successor == "s3"
+		})
 		require.NoError(t, c.Servers[0].Kill())
 		until(t, m, time.Minute, "s3 is the primary", offers("s3"))
 		commitsOn(t, c.Servers[2], 2)
 		rec := endOf(t, m, m.Operations()[len(m.Operations())-1].ID, time.Minute)
 		require.NotNil(t, rec.WritesResumedAt)
 		t.Logf("forecast %d ms, outage %v", v.Readiness.CrashOutageMS, rec.WritesResumedAt.Sub(*rec.WritesStoppedAt))
-		require.Equal(t, "1", c.Servers[2].MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE v=2"))
+		require.Equal(suite.Safety(t), "1", c.Servers[2].MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE v=2"))
 		require.Equal(t, c.Primary().MySQL(), backup.conn.PingContext(t.Context()) == nil, "MySQL repoints a locked replica")
 	})
 }
@@ -71,11 +74,12 @@ func TestLongStatementIsShown(t *testing.T) {
 		go func() {
 			_, _ = c.Servers[2].Root().ExecContext(t.Context(), "SELECT /*!40001 SQL_NO_CACHE */ SLEEP(600)")
 		}()
-		v := until(t, m, time.Minute, "all are labelled", func(v monitor.View) bool {
+		until(t, m, time.Minute, "all are labelled", func(v monitor.View) bool {
 			return labelled(0, topology.LabelLongStatement)(v) && labelled(1, topology.LabelLongStatement)(v) && labelled(2, topology.LabelBackup)(v)
 		})
-		require.NotEmpty(t, v.Readiness.Blockers)
-		require.Equal(t, "long_statement", v.Readiness.Blockers[0].Code)
+		until(t, m, time.Minute, "it is the first blocker", func(v monitor.View) bool {
+			return len(v.Readiness.Blockers) > 0 && v.Readiness.Blockers[0].Code == "long_statement"
+		})
 	})
 }
 

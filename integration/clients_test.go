@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -24,7 +25,7 @@ func TestLoginInProgressIsNoClient(t *testing.T) {
 			conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", s.Addr())
 			require.NoError(t, err)
 			t.Cleanup(func() { _ = conn.Close() })
-			require.Eventually(t, func() bool {
+			suite.Eventually(t, func(t testing.TB) bool {
 				return s.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER='unauthenticated user'") != "0"
 			}, time.Minute, poll)
 			mustConnect(t, s, testdb.AppUser)

@@ -51,14 +51,14 @@ func closedBinaryLog(t *testing.T, c *testdb.Cluster) {
 	require.NoError(t, os.Remove(obstacle))
 	v := until(t, m, 20*time.Second, "writes are stopped", hasFault("read_only_primary", "s1"))
 	require.True(t, hasFault("binlog_closed", "s1")(v))
-	require.Nil(t, v.Primary)
+	require.Nil(suite.Safety(t), v.Primary)
 	require.False(t, v.Readiness.Ready)
 	refusedAsReadOnly(t, p, "INSERT INTO app.t VALUES (1)")
 
 	require.NoError(t, p.Kill())
-	until(t, m, 30*time.Second, "the failover is refused", pendingFor("s2 may lack rows"))
+	until(suite.Safety(t), m, 30*time.Second, "the failover is refused", pendingFor("s2 may lack rows"))
 	require.NoError(t, p.Restart(t.Context(), "--read-only=1"))
-	until(t, m, 30*time.Second, "it stays read-only", func(v monitor.View) bool {
+	until(suite.Safety(t), m, 30*time.Second, "it stays read-only", func(v monitor.View) bool {
 		return hasFault("read_only_primary", "s1")(v) && !hasFault("binlog_closed", "s1")(v)
 	})
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -36,7 +37,7 @@ func TestSwitchoverIsUndoneWhenItsCommitBlockEnds(t *testing.T) {
 	require.NoError(t, obstacle.Rollback())
 
 	rec := endOf(t, m, id, time.Minute)
-	require.Nil(t, rec.TurnedAt, "%+v", rec)
+	require.Nil(suite.Safety(t), rec.TurnedAt, "%+v", rec)
 	require.Regexp(t, "connection that block(s|ed) commits on s1", rec.Detail)
 	s1.MustExec(t, "SET GLOBAL read_only=0")
 	until(t, m, time.Minute, "s1 is the primary again", offers("s1"))

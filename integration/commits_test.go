@@ -12,6 +12,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -47,7 +48,7 @@ func TestBlockedCommits(t *testing.T) {
 		killed = append(killed, insert(strconv.Itoa(10+i)))
 	}
 	left := insert("3")
-	blocked := func(and string) []uint64 {
+	blocked := func(t testing.TB, and string) []uint64 {
 		var ids []uint64
 		list := s.MustQuery(t, "SELECT COALESCE(GROUP_CONCAT(ID),'') FROM information_schema.PROCESSLIST WHERE STATE='Waiting for backup lock'"+and)
 		for id := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
@@ -70,30 +71,30 @@ func TestBlockedCommits(t *testing.T) {
 		}
 		return ids
 	}
-	require.Eventually(t, func() bool { return len(blocked("")) == most+1 }, time.Minute, 5*time.Millisecond)
-	require.ElementsMatch(t, blocked(""), listed(mariadb.BlockedSessions(nil)))
+	suite.Eventually(t, func(t testing.TB) bool { return len(blocked(t, "")) == most+1 }, time.Minute, 5*time.Millisecond)
+	require.ElementsMatch(t, blocked(t, ""), listed(mariadb.BlockedSessions(nil)))
 	var kill []string
-	for _, id := range blocked(" AND INFO NOT LIKE '%(3)'") {
+	for _, id := range blocked(t, " AND INFO NOT LIKE '%(3)'") {
 		kill = append(kill, mariadb.Kill(id))
 	}
 	require.Len(t, kill, most)
-	require.Equal(t, before, s.MustQuery(t, "SELECT @@gtid_binlog_pos"))
+	require.Equal(suite.Safety(t), before, s.MustQuery(t, "SELECT @@gtid_binlog_pos"))
 	m.exec(strings.Join(kill, ";"))
 	for len(listed(mariadb.EndedSessions(nil))) > 0 {
 		require.NoError(t, t.Context().Err())
 	}
 	m.exec(mariadb.UnblockCommits)
 	for _, done := range killed {
-		require.Error(t, <-done)
+		require.Error(suite.Safety(t), <-done)
 	}
 	require.NoError(t, <-left, "it has only waited")
-	require.Equal(t, "1,3", s.MustQuery(t, "SELECT GROUP_CONCAT(id ORDER BY id) FROM app.t"))
+	require.Equal(suite.Safety(t), "1,3", s.MustQuery(t, "SELECT GROUP_CONCAT(id ORDER BY id) FROM app.t"))
 	require.Equal(t, s.MustQuery(t, "SELECT @@global.lock_wait_timeout"), m.mustTable("SELECT @@session.lock_wait_timeout AS w").Row(0).String("w"))
 
 	// The end of the session ends the block.
 	m.exec(block...)
 	left = insert("4")
-	require.Eventually(t, func() bool { return len(blocked("")) == 1 }, time.Minute, 5*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { return len(blocked(t, "")) == 1 }, time.Minute, 5*time.Millisecond)
 	m.close()
 	require.NoError(t, <-left)
 }
@@ -141,7 +142,7 @@ func TestWhoMayWriteByARole(t *testing.T) {
 		done <- err
 	}()
 	const waits = "SELECT COALESCE(MAX(ID),0) FROM information_schema.PROCESSLIST WHERE STATE='Waiting for backup lock' AND INFO LIKE 'GRANT%'"
-	require.Eventually(t, func() bool { return s.MustQuery(t, waits) != "0" }, time.Minute, 5*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { return s.MustQuery(t, waits) != "0" }, time.Minute, 5*time.Millisecond)
 	id := s.MustQuery(t, waits)
 	list, err := m.table(mariadb.BlockedSessions(nil))
 	var my *mysql.MySQLError
@@ -149,7 +150,7 @@ func TestWhoMayWriteByARole(t *testing.T) {
 	require.True(t, mariadb.GaveUpWaiting(my.Number), "%v", err)
 	require.True(t, slices.ContainsFunc(list.Rows, func(r []*string) bool { return *r[0] == id }))
 	m.exec("KILL SOFT CONNECTION " + id)
-	require.Error(t, <-done)
+	require.Error(suite.Safety(t), <-done)
 	users, err = listed(mariadb.BlockedSessions(nil))
 	require.NoError(t, err)
 	require.Equal(t, []string{"batch", "elder"}, users)
@@ -197,7 +198,7 @@ func TestSwitchoverDuringABackup(t *testing.T) {
 	refusedAs(t, m, to("s2"), "backup", "a backup is running on s1")
 	require.Equal(t, "0", p.MustQuery(t, "SELECT @@read_only"))
 	backup.close()
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return p.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER='backup'") == "0"
 	}, time.Minute, 10*time.Millisecond)
 	moves.Store(true)
@@ -208,6 +209,6 @@ func TestSwitchoverDuringABackup(t *testing.T) {
 	for _, s := range c.Servers {
 		last, err := strconv.ParseInt(s.MustQuery(t, "SELECT MAX(id) FROM app.t"), 10, 64)
 		require.NoError(t, err)
-		require.GreaterOrEqual(t, last, acked.Load())
+		require.GreaterOrEqual(suite.Safety(t), last, acked.Load())
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -29,7 +30,9 @@ func TestOnlyADelayedReplicaHasTheLastCommit(t *testing.T) {
 				s.MustExec(t, "STOP SLAVE")
 				at := mustStatus(t, s)
 				s.MustExec(t, fmt.Sprintf("CHANGE MASTER TO MASTER_DELAY=0, MASTER_USE_GTID=no, RELAY_LOG_FILE='%s', RELAY_LOG_POS=%s", at["Relay_Log_File"], at["Relay_Log_Pos"]), "START SLAVE SQL_THREAD")
-				require.Eventually(t, func() bool { return s.MustQuery(t, "SELECT @@gtid_slave_pos") == at["Gtid_IO_Pos"] }, time.Minute, 10*time.Millisecond)
+				suite.Eventually(t, func(t testing.TB) bool {
+					return s.MustQuery(t, "SELECT @@gtid_slave_pos") == at["Gtid_IO_Pos"]
+				}, time.Minute, 10*time.Millisecond)
 				s.MustExec(t, "STOP SLAVE", "CHANGE MASTER TO MASTER_USE_GTID=slave_pos", "START SLAVE")
 			}},
 		"MySQL": {
@@ -49,12 +52,12 @@ func TestOnlyADelayedReplicaHasTheLastCommit(t *testing.T) {
 			s2.MustExec(t, x.away)
 			s1.MustExec(t, "INSERT INTO app.last VALUES (1)") // s3 alone has acknowledged it
 			require.NoError(t, s1.Kill())
-			until(t, m, 20*time.Second, "the failover is refused", func(v monitor.View) bool {
+			until(suite.Safety(t), m, 20*time.Second, "the failover is refused", func(v monitor.View) bool {
 				return contains(v.Operations.Pending, "s3 has received more from s1 than s2 has, and cannot be promoted itself: it is a delayed replica (3600 s)")
 			})
 			x.applies(t, s3)
 			until(t, m, 30*time.Second, "it has been promoted", offers("s3"))
-			require.Equal(t, "1", s3.MustQuery(t, "SELECT COUNT(*) FROM app.last"))
+			require.Equal(suite.Safety(t), "1", s3.MustQuery(t, "SELECT COUNT(*) FROM app.last"))
 		})
 	}
 }

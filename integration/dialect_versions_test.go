@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -21,7 +22,7 @@ func TestFenceOnAnEnumeration(t *testing.T) {
 	fence := strings.ReplaceAll(dialect.MariaDB(topology.Version{Major: 12}).FenceIfHeld(time.Minute), "read_only", "delay_key_write")
 	for _, c := range []struct{ held, before, after string }{{"1", "OFF", "ON"}, {"0", "OFF", "OFF"}, {"1", "ALL", "ALL"}} {
 		s.MustExec(t, "SET GLOBAL delay_key_write='"+c.before+"'", "SET @lockstep_got="+c.held, fence)
-		require.Equal(t, c.after, s.MustQuery(t, "SELECT @@global.delay_key_write"))
+		require.Equal(suite.Safety(t), c.after, s.MustQuery(t, "SELECT @@global.delay_key_write"))
 	}
 }
 

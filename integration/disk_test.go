@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -55,10 +56,11 @@ func TestLowDisk(t *testing.T) {
 	v := until(t, m, 5*time.Second, "all are low", func(v monitor.View) bool {
 		return hasFault("disk_low", "s1")(v) && hasFault("disk_low", "s2")(v) && hasFault("disk_low", "s3")(v)
 	})
-	v = until(t, m, 5*time.Second, "a tick later", func(w monitor.View) bool { return w.Tick > v.Tick+1 })
+	v = until(t, m, 5*time.Second, "a tick later, s2 is drained", func(w monitor.View) bool {
+		return w.Tick > v.Tick+1 && labelled(1, topology.LabelDrained)(w) && w.Operations.Next != ""
+	})
 	require.Contains(t, serverOf(t, v, "s1").State, topology.LabelLowDisk)
 	require.NotContains(t, serverOf(t, v, "s1").State, topology.LabelDrained, "the primary is not drained")
-	require.Contains(t, serverOf(t, v, "s2").State, topology.LabelDrained)
 	require.Contains(t, v.Operations.Why, "of its disk is free", "the next primary is chosen all the same")
 	r := refusedAs(t, m, monitor.Command{Action: monitor.ActSwitchover}, "low_disk", "min_free_disk is 100")
 	require.True(t, r.Force)
@@ -103,6 +105,8 @@ func TestSwitchoverOnLowDisk(t *testing.T) {
 	require.Contains(t, rec.Reason, "of its disk is free")
 	require.Contains(t, rec.Reason, "disk space")
 	oneTopology(t, m, c, "s3")
-	require.Eventually(t, func() bool { return contains(keptRow(t, c.Servers[1], "switchover"), `"from":"s1"`, `"ended":true`) }, time.Minute, 20*time.Millisecond, "the end is noted")
+	suite.Eventually(t, func(t testing.TB) bool {
+		return contains(keptRow(t, c.Servers[1], "switchover"), `"from":"s1"`, `"ended":true`)
+	}, time.Minute, 20*time.Millisecond, "the end is noted")
 	require.Equal(t, "2", c.Servers[1].MustQuery(t, "SELECT version FROM lockstep.state WHERE name='switchover'"), "and so was the beginning, before s1 was set read-only")
 }

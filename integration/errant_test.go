@@ -21,23 +21,24 @@ func TestErrantReplica(t *testing.T) {
 	until(t, second, 5*time.Second, "follows", offers("s1"))
 	w := writing(t, c, m)
 	require.NoError(t, w.WaitAcked(t.Context(), 100))
-	require.Empty(t, m.View().Faults)
+	require.Empty(t, faultText(m.View(), "errant"))
+	until(t, m, 5*time.Second, "no fault", noFaults)
 	s3 := c.Servers[2]
 	s3.MustExec(t, "SET STATEMENT gtid_domain_id=7 FOR CREATE TABLE app.errant (id INT PRIMARY KEY)")
 	for _, x := range []running{m, second} {
-		v := until(t, x, 5*time.Second, "it is named", hasFault("errant", "s3"))
+		v := until(t, x, 5*time.Second, "it is named", allOf(hasFault("errant", "s3"), replicates("s3", "s1")))
 		require.Contains(t, faultText(v, "errant"), "7-"+s3.MustQuery(t, "SELECT @@server_id")+"-1")
-		require.True(t, replicates("s3", "s1")(v))
 	}
 	until(t, m, 5*time.Second, "it is no candidate", func(v monitor.View) bool {
 		return v.Operations.Next == "s2" && strings.Contains(v.Operations.Rejected["s3"], "errant transactions")
 	})
 	for until := w.Snapshot().Acked + 500; w.Snapshot().Acked < until; {
 		v := m.View()
-		require.Len(t, v.Faults, 1, "%+v", v.Faults)
+		require.False(t, hasFault("errant", "s1")(v) || hasFault("errant", "s2")(v), "%+v", v.Faults)
 		require.True(t, hasFault("errant", "s3")(v))
 		time.Sleep(2 * time.Millisecond)
 	}
+	until(t, m, 5*time.Second, "it is the only fault", func(v monitor.View) bool { return len(v.Faults) == 1 })
 	require.NoError(t, c.Servers[0].Kill())
 	until(t, m, 10*time.Second, "the primary is gone", func(v monitor.View) bool { return v.Operations.Failed })
 	require.True(t, hasFault("errant", "s3")(m.View()), "it is still said why it is not promoted")

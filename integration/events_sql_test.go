@@ -11,6 +11,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -136,7 +137,7 @@ func TestEventsAreKept(t *testing.T) {
 	require.Empty(t, mariadb.ToDisable(c.events()))
 	require.Len(t, mariadb.ToEnable(c.events(), nil), 14)
 	require.Equal(t, before, kept(t, s))
-	require.Equal(t, pos, s.MustQuery(t, "SELECT @@gtid_binlog_pos"), "nothing was logged")
+	require.Equal(suite.Safety(t), pos, s.MustQuery(t, "SELECT @@gtid_binlog_pos"), "nothing was logged")
 }
 
 func TestEventStatements(t *testing.T) {
@@ -198,22 +199,24 @@ func TestEventsMoveWithThePrimary(t *testing.T) {
 		old.exec(e.DisableOnReplica())
 	}
 	require.Equal(t, map[string]string{"app.active": replica, "app.off": disabled, "app.altered": replica}, old.statuses())
-	require.Equal(t, pos, s1.MustQuery(t, "SELECT @@gtid_binlog_pos"))
+	require.Equal(suite.Safety(t), pos, s1.MustQuery(t, "SELECT @@gtid_binlog_pos"))
 	require.NoError(t, c.WaitSync(t.Context()))
 
 	s2.MustExec(t, "STOP SLAVE", "RESET SLAVE ALL", "SET GLOBAL read_only=0")
-	require.Equal(t, "0", s2.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE server_id=2"))
+	require.Equal(suite.Safety(t), "0", s2.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE server_id=2"))
 	for _, e := range mariadb.ToEnable(fresh.events(), wasEnabled) {
 		fresh.exec(e.Enable())
 	}
 	require.Equal(t, map[string]string{"app.active": enabled, "app.off": replica, "app.altered": enabled}, fresh.statuses())
-	require.Eventually(t, func() bool { return s2.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE server_id=2") != "0" }, time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool {
+		return s2.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE server_id=2") != "0"
+	}, time.Minute, 10*time.Millisecond)
 
 	require.NoError(t, c.Replicate(t.Context(), s2, s1))
 	require.NoError(t, s1.WaitGTID(t.Context(), s2.MustQuery(t, "SELECT @@gtid_binlog_pos")))
-	require.NotEqual(t, "0", s1.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE server_id=2"))
+	require.NotEqual(suite.Safety(t), "0", s1.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE server_id=2"))
 	require.Equal(t, map[string]string{"app.active": replica, "app.off": disabled, "app.altered": replica}, old.statuses())
-	require.Equal(t, "0", s1.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE server_id=0"))
+	require.Equal(suite.Safety(t), "0", s1.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE server_id=0"))
 }
 
 func TestEventsThatRunOnce(t *testing.T) {
@@ -229,13 +232,17 @@ func TestEventsThatRunOnce(t *testing.T) {
 		"CREATE EVENT app.often ON SCHEDULE EVERY 1 DAY STARTS '2020-01-01' DISABLE ON SLAVE DO SELECT 1",
 	)
 	c := connectMulti(t, s, mover)
-	require.Eventually(t, func() bool { return c.event("past").Overdue }, time.Minute, 50*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { return c.in(t).event("past").Overdue }, time.Minute, 50*time.Millisecond)
 	for _, name := range []string{"local", "future", "ahead", "often"} {
 		require.False(t, c.event(name).Overdue, name)
 	}
 	c.exec(c.event("past").Enable())
-	require.Eventually(t, func() bool { return s.MustQuery(t, "SELECT GROUP_CONCAT(name) FROM app.t") == "past" }, time.Minute, 10*time.Millisecond)
-	require.Eventually(t, func() bool { return !c.event("past").Overdue && c.event("past").Status == "DISABLED" }, time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool {
+		return s.MustQuery(t, "SELECT GROUP_CONCAT(name) FROM app.t") == "past"
+	}, time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool {
+		return !c.in(t).event("past").Overdue && c.in(t).event("past").Status == "DISABLED"
+	}, time.Minute, 10*time.Millisecond)
 }
 
 func TestEventPrivileges(t *testing.T) {

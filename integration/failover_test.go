@@ -35,7 +35,7 @@ func TestFailoverKilledPrimary(t *testing.T) {
 	require.Len(t, report.Outages, 1)
 	inSync(t, c, next)
 	nothingLost(t, w, c.Servers...)
-	require.Equal(t, operation.Done, lastOf(t, m, operation.Failover).Outcome)
+	require.Equal(t, operation.Done, endOfLast(t, m, operation.Failover).Outcome)
 }
 
 func TestSwitchoverUnderLoad(t *testing.T) {
@@ -46,15 +46,14 @@ func TestSwitchoverUnderLoad(t *testing.T) {
 	w := writing(t, c, m)
 
 	for _, to := range []string{"s2", "s3", "s1"} {
-		before := m.View().Primary.Name
+		before := until(t, m, 5*time.Second, "a primary is offered", settled).Primary.Name
 		reply, err := m.Command(t.Context(), monitor.Command{Action: monitor.ActSwitchover, Server: to})
 		require.NoError(t, err)
 		require.NotEmpty(t, reply.ID)
 		until(t, m, 5*time.Second, to+" is offered", offers(to))
 		until(t, m, 5*time.Second, "the old primary follows", replicates(before, to))
 		until(t, m, 5*time.Second, "it ends", func(v monitor.View) bool { return v.Operations.Running == nil })
-		rec, ok := m.Operation(reply.ID)
-		require.True(t, ok)
+		rec := endOf(t, m, reply.ID, 5*time.Second)
 		require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 		unwarned(t, rec)
 		require.NoError(t, w.WaitAcked(t.Context(), 50))

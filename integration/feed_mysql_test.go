@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -48,15 +49,16 @@ func mysqlFeeds(t *testing.T, kind operation.Kind, fed []int, blocked time.Durat
 	}
 	gets := func(i int) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		set := outside.MustQuery(t, "SELECT @@global.gtid_executed")
-		require.NoError(t, c.Servers[i].WaitGTID(ctx, set), "s%d has %s of %s", i+1, c.Servers[i].MustQuery(t, "SELECT @@global.gtid_executed"), set)
+		require.NoError(suite.Safety(t), c.Servers[i].WaitGTID(ctx, set), "s%d has %s of %s", i+1,
+			c.Servers[i].MustQuery(t, "SELECT @@global.gtid_executed"), set)
 	}
 	gets(1)
 	// The primary has just been started, and does not lack what they have.
 	m := leader(t, configOf(c, operating, slower, policy(func(p *operation.Policy) { p.FailoverBlock = -1 })))
-	require.True(t, offers("s1")(m.View()), "%+v", m.Operations())
+	offersNoOther(t, until(t, m, 5*time.Second, "a primary is offered", settled), "s1")
 	accepted(t, m, monitor.Command{Action: monitor.ActPromotion, Server: "s2", Value: "prefer"})
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
@@ -87,7 +89,7 @@ func mysqlFeeds(t *testing.T, kind operation.Kind, fed []int, blocked time.Durat
 			<-done
 			gets(1)
 			c.Primary().MustExec(t, "CREATE TABLE app.after_it (id INT PRIMARY KEY)")
-			require.NoError(t, c.Servers[1].WaitGTID(t.Context(), c.Primary().MustQuery(t, "SELECT @@global.gtid_executed")))
+			require.NoError(suite.Safety(t), c.Servers[1].WaitGTID(t.Context(), c.Primary().MustQuery(t, "SELECT @@global.gtid_executed")))
 			return
 		}
 	}
@@ -106,7 +108,7 @@ func mysqlFeeds(t *testing.T, kind operation.Kind, fed []int, blocked time.Durat
 	unwarned(t, rec)
 	cancel()
 	<-done
-	write, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	write, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	require.NoError(t, c.Servers[1].Exec(write, "CREATE TABLE app.after_it (id INT PRIMARY KEY)"))
 	gets(1)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -19,7 +20,8 @@ func gets(t *testing.T, s, source *testdb.Server) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if err := s.WaitGTID(ctx, source.MustQuery(t, "SELECT @@gtid_binlog_pos")); err != nil {
-		require.NoError(t, err, "%s", s.MustQuery(t, "SELECT GROUP_CONCAT(COMMAND,' ',COALESCE(STATE,'') SEPARATOR '; ') FROM information_schema.PROCESSLIST WHERE USER='system user'"))
+		require.NoError(suite.Safety(t), err, "%s", s.MustQuery(t, "SELECT GROUP_CONCAT(COMMAND,' ',COALESCE(STATE,'') SEPARATOR '; ')"+
+			" FROM information_schema.PROCESSLIST WHERE USER='system user'"))
 	}
 }
 
@@ -58,7 +60,7 @@ func TestFeedsGoOn(t *testing.T) {
 
 			reply := accepted(t, m, monitor.Command{Action: monitor.ActSwitchover, Server: "s2"})
 			n := 0
-			until(t, m, 10*time.Second, "it ends, with an event of the feed in each moment that matters", func(monitor.View) bool {
+			untilServers(t, m, 10*time.Second, "it ends, with an event of the feed in each moment that matters", func(t testing.TB) bool {
 				n++
 				outside.MustExec(t, fmt.Sprintf("INSERT INTO fed.t VALUES (%d)", n))
 				rec, ok := m.Operation(reply.ID)

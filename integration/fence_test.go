@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -33,7 +34,7 @@ func TestFenceCommand(t *testing.T) {
 	next := until(t, m, 20*time.Second, "another primary", otherThan("s1")).Primary.Name
 	rec := lastOf(t, m, operation.Failover)
 	require.Contains(t, rec.Reason, "s1 is down, as confirmed by the fence command")
-	require.False(t, c.Servers[0].Running())
+	require.False(suite.Safety(t), c.Servers[0].Running())
 	require.NoError(t, w.WaitAcked(t.Context(), 20))
 	w.Stop()
 	inSyncExcept(t, c, next, 0)

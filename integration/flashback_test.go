@@ -17,6 +17,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -119,7 +120,7 @@ func TestFlashbackMindsOtherReadersOfTheBinaryLog(t *testing.T) {
 		})
 		require.Contains(t, accepted(t, h.m, monitor.Command{Action: monitor.ActAcknowledge}).Text, "a flashback removes")
 		until(t, h.m, healLimit, "the fault ends", func(v monitor.View) bool { return faultText(v, "undone_elsewhere") == "" })
-		require.Eventually(t, func() bool {
+		suite.Eventually(t, func(t testing.TB) bool {
 			return s1.MustQuery(t, "SELECT CONCAT(COUNT(*)>0, ' ', SUM(value<>'')) FROM lockstep.state WHERE cluster='/flashback'") == "1 0"
 		}, healLimit, 50*time.Millisecond, "the copy of the undone rows is erased")
 	})
@@ -143,7 +144,7 @@ func TestFlashbackOfAFullServer(t *testing.T) {
 		s1.MustExec(t, "SET GLOBAL max_connections="+strconv.Itoa(limit))
 	})
 	h.flashedBack(t)
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return s1.MustQuery(t, "SELECT @@max_connections") == strconv.Itoa(limit)
 	}, healLimit, 50*time.Millisecond)
 }
@@ -159,7 +160,7 @@ func TestFlashbackAfterACrash(t *testing.T) {
 	}
 	var client sync.WaitGroup
 	client.Go(func() { _ = s1.Exec(t.Context(), "INSERT INTO app.h VALUES (1, '')") })
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return s1.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK from%'") != "0"
 	}, healLimit, 20*time.Millisecond)
 	require.NoError(t, s1.Kill())
@@ -171,7 +172,7 @@ func TestFlashbackAfterACrash(t *testing.T) {
 	h.finished(t, operation.Failover)
 	require.NoError(t, s1.Restart(t.Context(), "--read-only"))
 	require.Contains(t, h.finished(t, operation.Flashback).Reason, "only s1 has (1)")
-	require.Equal(t, "1", s1.MustQuery(t, "SELECT COUNT(*) FROM app.h"))
+	require.Equal(suite.Safety(t), "1", s1.MustQuery(t, "SELECT COUNT(*) FROM app.h"))
 }
 
 // An operator confirms the stuck commits while healing is paused, and the server then crashes.
@@ -184,8 +185,8 @@ func TestFlashbackSparesWhatMySQLConfirmedBeforeACrash(t *testing.T) {
 		require.NoError(t, s1.Kill())
 		require.NoError(t, s1.Restart(t.Context(), "--read-only"))
 	})
-	h.notHealed(t, "clients may have been told")
-	require.NotEqual(t, "1", s1.MustQuery(t, "SELECT COUNT(*) FROM app.h"))
+	h.notHealed(suite.Safety(t), "clients may have been told")
+	require.NotEqual(suite.Safety(t), "1", s1.MustQuery(t, "SELECT COUNT(*) FROM app.h"))
 }
 
 // With asynchronous replication the transactions were confirmed, so it takes a command.
@@ -197,13 +198,13 @@ func TestFlashbackByCommand(t *testing.T) {
 		s1 := h.Primary()
 		h.crash(t)
 		require.NoError(t, s1.Restart(t.Context()))
-		h.notHealed(t, "clients may have been told")
+		h.notHealed(suite.Safety(t), "clients may have been told")
 		dryRun := flashbackS1
 		dryRun.DryRun = true
 		require.Contains(t, accepted(t, h.m, dryRun).Text, "s1 has 2 transactions")
 		files, _ := filepath.Glob(filepath.Join(h.dir, "*"))
 		require.Empty(t, files)
-		require.Equal(t, "3", s1.MustQuery(t, "SELECT COUNT(*) FROM app.h"))
+		require.Equal(suite.Safety(t), "3", s1.MustQuery(t, "SELECT COUNT(*) FROM app.h"))
 		accepted(t, h.m, flashbackS1)
 		h.flashedBack(t)
 	})
@@ -216,7 +217,7 @@ func TestFlashbackMismatchNeedsARebuild(t *testing.T) {
 		s1 := h.Primary()
 		h.crash(t)
 		require.NoError(t, s1.Restart(t.Context()))
-		h.notHealed(t, "clients may have been told")
+		h.notHealed(suite.Safety(t), "clients may have been told")
 
 		primary := byName(t, h.Cluster, lastOf(t, h.m, operation.Failover).To)
 		refusedAs(t, h.m, monitor.Command{Action: monitor.ActFlashback, Server: primary.Name()}, "is_primary")
@@ -224,7 +225,7 @@ func TestFlashbackMismatchNeedsARebuild(t *testing.T) {
 		// The undo removes row 1, which the primary has without a transaction that says so.
 		primary.MustExec(t, "SET SESSION sql_log_bin=0", "INSERT INTO app.h VALUES (1, 'unlogged')", "SET SESSION sql_log_bin=1")
 		accepted(t, h.m, flashbackS1)
-		until(t, h.m, healLimit, "it is marked", func(v monitor.View) bool {
+		until(suite.Safety(t), h.m, healLimit, "it is marked", func(v monitor.View) bool {
 			return strings.Contains(faultText(v, "rebuild_unfinished"), "its flashback has failed")
 		})
 		require.True(t, slices.ContainsFunc(h.m.View().Operations.Rebuilding, func(r monitor.RebuildView) bool { return r.Server == "s1" }))

@@ -102,7 +102,7 @@ func staysWithinBudget(t *testing.T, c *testdb.Cluster, sizes ...int) {
 	}
 
 	resting := secondaries[0]
-	require.True(t, offers("s1")(resting.View()))
+	until(t, resting, 5*time.Second, "a secondary follows", offers("s1"))
 	changedPassword(t, p, "another")
 	until(t, resting, 20*time.Second, "a secondary finds what the primary monitor has found", func(v monitor.View) bool {
 		return len(oldPasswords(v)) == 2 && v.Readiness.State != readiness.Ready

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -44,9 +45,8 @@ func TestLocksOfOthers(t *testing.T) {
 func forgedServerLock(t *testing.T, c *testdb.Cluster) {
 	forger := mustConnect(t, c.Servers[2], testdb.AppUser).lock(locks.DefaultServerLock)
 	m := start(t, configOf(c, watchOnly, named("a")))
-	v := until(t, m, 5*time.Second, "s1 is offered", offers("s1"))
-	require.Equal(t, 2, v.Monitor.Majority.Held)
-	v = until(t, m, 5*time.Second, "the fault", hasFault("forged_server_lock", "s3"))
+	until(t, m, 5*time.Second, "s1 is offered", allOf(offers("s1"), holdsVotes(2)))
+	v := until(t, m, 5*time.Second, "the fault", hasFault("forged_server_lock", "s3"))
 	killsIt(t, v, "forged_server_lock", "s3", forger)
 	owner := serverOf(t, v, "s3").LockOwner
 	require.NotNil(t, owner)
@@ -55,7 +55,7 @@ func forgedServerLock(t *testing.T, c *testdb.Cluster) {
 
 	other := start(t, configOf(c, watchOnly, named("b")))
 	v = until(t, other, 5*time.Second, "the secondary follows", offers("s1"))
-	require.Equal(t, election.Secondary, v.Monitor.Role)
+	require.Equal(suite.Safety(t), election.Secondary, v.Monitor.Role)
 
 	// The remedy works.
 	c.Servers[2].MustExec(t, fmt.Sprintf("KILL %d", forger.id))
@@ -67,17 +67,17 @@ func forgedServerLock(t *testing.T, c *testdb.Cluster) {
 func forgedPrimaryLock(t *testing.T, c *testdb.Cluster) {
 	forger := mustConnect(t, c.Servers[0], testdb.AppUser).lock(locks.DefaultPrimaryLock)
 	m := start(t, configOf(c, watchOnly, named("a")))
-	v := until(t, m, 5*time.Second, "the majority is held", func(v monitor.View) bool { return v.Monitor.Majority.Held == 3 })
+	v := until(t, m, 5*time.Second, "the majority is held", allOf(holdsVotes(3), hasFault("forged_primary_lock", "s1")))
 	killsIt(t, v, "forged_primary_lock", "s1", forger)
-	v = until(t, m, 5*time.Second, "the monitor settles", func(v monitor.View) bool { return v.Monitor.Role == election.Primary })
-	require.True(t, offers("s1")(v), v.Reason)
+	v = until(t, m, 5*time.Second, "the monitor settles", settled)
+	offersNoOther(t, v, "s1")
 	require.False(t, v.Monitor.PrimaryLockHeld)
 
 	other := start(t, configOf(c, watchOnly, named("b")))
 	v = until(t, other, 5*time.Second, "the fault", hasFault("forged_primary_lock", "s1"))
 	killsIt(t, v, "forged_primary_lock", "s1", forger)
 	require.Contains(t, v.Reason, "not trusted")
-	never(t, other, time.Second, "a forged lock was followed", func(v monitor.View) bool { return v.Primary != nil })
+	never(suite.Safety(t), other, time.Second, "a forged lock was followed", func(v monitor.View) bool { return v.Primary != nil })
 
 	c.Servers[0].MustExec(t, fmt.Sprintf("KILL %d", forger.id))
 	until(t, other, 5*time.Second, "the secondary follows", offers("s1"))
@@ -94,17 +94,20 @@ func forgedPublication(t *testing.T, c *testdb.Cluster) {
 	both := []running{m, other}
 	for _, x := range both {
 		v := until(t, x, 5*time.Second, "s1 is offered", func(v monitor.View) bool {
-			require.False(t, offers("s2")(v), "the forged lock was followed")
-			return offers("s1")(v) && hasFault("forged_primary_lock", "s2")(v)
+			require.False(suite.Safety(t), offers("s2")(v), "the forged lock was followed")
+			return offers("s1")(v) && hasFault("forged_primary_lock", "s2")(v) && hasFault("forged_server_lock", "s2")(v)
 		})
 		killsIt(t, v, "forged_server_lock", "s2", forger)
 		killsIt(t, v, "forged_primary_lock", "s2", forger)
 	}
 	for _, x := range both {
-		never(t, x, time.Second, "s1 is no longer offered", func(v monitor.View) bool { return !offers("s1")(v) })
+		never(t, x, time.Second, "s1 is no longer offered", func(v monitor.View) bool {
+			offersNoOther(t, v, "s1")
+			return !offers("s1")(v)
+		})
 	}
 	roles := []election.Role{m.View().Monitor.Role, other.View().Monitor.Role}
-	require.Contains(t, roles, election.Secondary)
+	require.Contains(suite.Safety(t), roles, election.Secondary)
 	require.NotEqual(t, roles[0], roles[1])
 
 	// On a majority it keeps the monitors from electing, and is still not followed.
@@ -113,8 +116,8 @@ func forgedPublication(t *testing.T, c *testdb.Cluster) {
 	mustConnect(t, c.Servers[0], testdb.AppUser).lock(locks.DefaultServerLock, locks.DefaultPrimaryLock)
 	m = start(t, configOf(c, watchOnly, named("c")))
 	v := until(t, m, 5*time.Second, "the fault", hasFault("forged_server_lock", "s1"))
-	require.Nil(t, v.Primary)
-	never(t, m, time.Second, "a forged lock was followed", func(v monitor.View) bool {
+	require.Nil(suite.Safety(t), v.Primary)
+	never(suite.Safety(t), m, time.Second, "a forged lock was followed", func(v monitor.View) bool {
 		return v.Primary != nil || v.Monitor.Primary
 	})
 }
@@ -138,9 +141,8 @@ func trustedLockUsers(t *testing.T, c *testdb.Cluster) {
 	app := mustConnect(t, c.Servers[0], testdb.AppUser).lock(locks.DefaultServerLock, locks.DefaultPrimaryLock)
 	app2 := mustConnect(t, c.Servers[1], testdb.AppUser).lock(locks.DefaultServerLock)
 	m := start(t, configOf(c, watchOnly, trusting("someone", testdb.AppUser)))
-	v := until(t, m, 5*time.Second, "the trusted account is followed", offers("s1"))
-	require.Equal(t, election.Secondary, v.Monitor.Role)
-	require.Empty(t, v.Faults)
+	v := until(t, m, 5*time.Second, "the trusted account is followed", allOf(offers("s1"), noFaults))
+	require.Equal(suite.Safety(t), election.Secondary, v.Monitor.Role)
 	require.Equal(t, 2, v.Monitor.Majority.Others)
 	require.True(t, serverOf(t, v, "s1").PrimaryLockOwner.Trusted)
 	app.close()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -38,14 +39,16 @@ func promoteFull(t *testing.T, o testdb.Options) {
 	w := testdb.StartWriter(t.Context(), func() (string, bool) {
 		p, _, ok := m.Primary()
 		return p.Address, ok
-	}, testdb.WriterOptions{Clients: 35, Every: 200 * time.Millisecond, Timeout: time.Second}) // slowly enough for the replicas to stay level
+	}, testdb.WriterOptions{Clients: 35, Every: 200 * time.Millisecond, Timeout: fastTimeout}) // slow, so that the replicas stay level
 	t.Cleanup(func() { w.Stop() })
 	require.NoError(t, w.WaitAcked(t.Context(), 500))
 	rec := endOf(t, m, accepted(t, m, to("s2")).ID, time.Minute)
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	require.NoError(t, w.WaitAcked(t.Context(), w.Snapshot().Acked+500))
 	until(t, m, time.Minute, "all replicas are connected", func(v monitor.View) bool { return replicates("s1", "s2")(v) && replicates("s3", "s2")(v) })
-	require.Eventually(t, func() bool { return s2.MustQuery(t, "SELECT @@max_connections") == "50" }, time.Minute, 100*time.Millisecond, "it is set back")
+	suite.Eventually(t, func(t testing.TB) bool {
+		return s2.MustQuery(t, "SELECT @@max_connections") == "50"
+	}, time.Minute, 100*time.Millisecond, "it is set back")
 	t.Logf("outages: %v", w.Stop().Outages)
 	nothingLost(t, w, s2)
 }
@@ -72,18 +75,18 @@ func TestConnectionsOfAFullServerAreSetBack(t *testing.T) {
 			t.Parallel()
 			c := preparedWith(t, 3, testdb.Options{MaxConnections: 40})
 			m := leader(t, configOf(c, slower))
-			limit := func() string { return c.Primary().MustQuery(t, "SELECT @@max_connections") }
+			limit := func(t testing.TB) string { return c.Primary().MustQuery(t, "SELECT @@max_connections") }
 			takeAll(t, c)
-			until(t, m, 30*time.Second, "it is raised", func(monitor.View) bool { return limit() != "40" })
+			untilServers(t, m, 30*time.Second, "it is raised", func(t testing.TB) bool { return limit(t) != "40" })
 			if !person {
 				m.stop()
-				require.Equal(t, "40", limit())
+				require.Equal(t, "40", limit(t))
 				return
 			}
 			c.Primary().MustExec(t, "SET GLOBAL max_connections=500")
 			until(t, m, 30*time.Second, "all are connected", func(v monitor.View) bool { return replicates("s2", "s1")(v) && replicates("s3", "s1")(v) })
 			m.stop()
-			require.Equal(t, "500", limit())
+			require.Equal(t, "500", limit(t))
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
@@ -49,7 +50,7 @@ func TestSwitchoverLeavesNoGap(t *testing.T) {
 	v := until(t, m, 20*time.Second, "s1 is not joined", hasFault("not_joined", "s1"))
 	f, _ := faultOf(v, "not_joined", "s1")
 	require.Contains(t, f.Remedy, "log_slave_updates=ON")
-	require.True(t, alone(t, s1))
+	require.True(suite.Safety(t), alone(t, s1))
 
 	require.NoError(t, s1.Restart(t.Context(), "--log-slave-updates", "--read-only"))
 	insertRows(t, s2, 1)
@@ -57,7 +58,7 @@ func TestSwitchoverLeavesNoGap(t *testing.T) {
 	inSyncExcept(t, c, "s2", 2)
 	s3.MustExec(t, "START SLAVE") // from s1, and from before the switchover
 	inSync(t, c, "s2")
-	require.Equal(t, "21", s3.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.Equal(suite.Safety(t), "21", s3.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 }
 
 // TestNoReplicaSkipsAGap makes the gap by hand, before there is a monitor.
@@ -93,9 +94,9 @@ func TestNoReplicaSkipsAGap(t *testing.T) {
 		return replicates("s3", "s1")(v) || strings.HasPrefix(f.Remedy, "rebuild")
 	})
 	f, _ := faultOf(v, "not_joined", "s3")
-	require.Contains(t, f.Text, refusal, "s3 has %s of 22 rows", s3.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
-	refusedAs(t, m, monitor.Command{Action: monitor.ActRejoin, Server: "s3", Force: true}, "gtid", refusal)
-	require.True(t, alone(t, s3))
+	require.Contains(suite.Safety(t), f.Text, refusal, "s3 has %s of 22 rows", s3.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	refusedAs(suite.Safety(t), m, monitor.Command{Action: monitor.ActRejoin, Server: "s3", Force: true}, "gtid", refusal)
+	require.True(suite.Safety(t), alone(t, s3))
 }
 
 // TestLateLoggerMakesNobodyErrant promotes a server whose binary log has no record of the first primary.

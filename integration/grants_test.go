@@ -55,7 +55,7 @@ func TestPrintedGrantsSuffice(t *testing.T) {
 		v := until(t, m, 15*time.Second, "it fails over", func(v monitor.View) bool { return v.Primary != nil && v.Primary.Name != to })
 		require.NoError(t, server.Restart(t.Context()))
 		until(t, m, 20*time.Second, "the old primary is rejoined", replicates(to, v.Primary.Name))
-		rec = lastOf(t, m, operation.Failover)
+		rec = endOfLast(t, m, operation.Failover)
 		require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 		unwarned(t, rec)
 		m.stop()

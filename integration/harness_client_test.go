@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
@@ -20,11 +21,14 @@ import (
 
 // client is a connection that is no monitor's.
 type client struct {
-	t    *testing.T
+	t    testing.TB
 	db   *sql.DB
 	conn *sql.Conn
 	id   uint64
 }
+
+// in returns the same connection for use in a polled condition.
+func (c *client) in(t testing.TB) *client { return &client{t: t, db: c.db, conn: c.conn, id: c.id} }
 
 // lock takes locks, none of which may be held by another.
 func (c *client) lock(names ...string) *client {
@@ -139,7 +143,7 @@ func (c *client) run(statements ...string) {
 }
 
 // connectAs opens one connection to a server.
-func connectAs(t *testing.T, s *testdb.Server, user string) (*client, error) {
+func connectAs(t testing.TB, s *testdb.Server, user string) (*client, error) {
 	t.Helper()
 	db, err := sql.Open("mysql", s.DSN(user))
 	require.NoError(t, err)
@@ -155,7 +159,7 @@ func connectAs(t *testing.T, s *testdb.Server, user string) (*client, error) {
 	return c, nil
 }
 
-func mustConnect(t *testing.T, s *testdb.Server, user string) *client {
+func mustConnect(t testing.TB, s *testdb.Server, user string) *client {
 	t.Helper()
 	c, err := connectAs(t, s, user)
 	require.NoError(t, err)
@@ -170,14 +174,14 @@ func writing(t testing.TB, c *testdb.Cluster, m running) *testdb.Writer {
 	w := testdb.StartWriter(t.Context(), func() (string, bool) {
 		p, _, ok := m.Primary()
 		return p.Address, ok
-	}, testdb.WriterOptions{Clients: 2, Every: 2 * time.Millisecond, Timeout: 2 * time.Second})
+	}, testdb.WriterOptions{Clients: 2, Every: 2 * time.Millisecond, Timeout: fastTimeout})
 	t.Cleanup(func() { w.Stop() })
 	require.NoError(t, w.WaitAcked(t.Context(), 50))
 	return w
 }
 
 // betweenWrites runs a function while the writer has no commit in progress.
-func betweenWrites(t *testing.T, s *testdb.Server, do func()) {
+func betweenWrites(t testing.TB, s *testdb.Server, do func()) {
 	t.Helper()
 	conn, err := s.Root().Connx(t.Context())
 	require.NoError(t, err)
@@ -191,6 +195,7 @@ func betweenWrites(t *testing.T, s *testdb.Server, do func()) {
 // nothingLost checks the table of a writer on a server.
 func nothingLost(t testing.TB, w *testdb.Writer, servers ...*testdb.Server) {
 	t.Helper()
+	t = suite.Safety(t)
 	for _, s := range servers {
 		lost, twice, _, err := w.Check(t.Context(), s)
 		require.NoError(t, err)

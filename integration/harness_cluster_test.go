@@ -128,7 +128,7 @@ func initConfig(t testing.TB, servers []monitor.ServerConfig) config.Cluster {
 
 // operated starts unprepared servers on which the monitor's account may operate. They
 // replicate asynchronously.
-func operated(t *testing.T, n int, each func(i int, o *testdb.Options)) *testdb.Cluster {
+func operated(t testing.TB, n int, each func(i int, o *testdb.Options)) *testdb.Cluster {
 	t.Helper()
 	return testdb.NewCluster(t, n, testdb.ClusterOptions{Server: testdb.Options{Operate: true}, Each: each})
 }
@@ -154,7 +154,7 @@ func mysqlCluster(t testing.TB, n int) *testdb.Cluster {
 }
 
 // cloneable starts MySQL servers with the clone plugin.
-func cloneable(t *testing.T, n int, args ...string) *testdb.Cluster {
+func cloneable(t testing.TB, n int, args ...string) *testdb.Cluster {
 	t.Helper()
 	needMySQL(t)
 	c := testdb.NewCluster(t, n, testdb.ClusterOptions{Server: testdb.Options{Version: testdb.MySQL, Operate: true,
@@ -214,7 +214,7 @@ func inTurn(t *testing.T, c *testdb.Cluster, cases ...clusterCase) {
 }
 
 // supervised starts a server again whenever it has ended.
-func supervised(t *testing.T, s *testdb.Server) {
+func supervised(t testing.TB, s *testdb.Server) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	var wg sync.WaitGroup
@@ -234,7 +234,7 @@ func supervised(t *testing.T, s *testdb.Server) {
 func serverName(i int) string { return fmt.Sprintf("s%d", i+1) }
 
 // byName returns a server of a cluster.
-func byName(t *testing.T, c *testdb.Cluster, name string) *testdb.Server {
+func byName(t testing.TB, c *testdb.Cluster, name string) *testdb.Server {
 	t.Helper()
 	for i, s := range c.Servers {
 		if serverName(i) == name {

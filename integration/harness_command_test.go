@@ -23,7 +23,7 @@ func atOnceTo(server string) monitor.Command {
 }
 
 // accepted gives a command that must not be refused.
-func accepted(t *testing.T, m running, c monitor.Command) monitor.Reply {
+func accepted(t testing.TB, m running, c monitor.Command) monitor.Reply {
 	t.Helper()
 	r, err := m.Command(t.Context(), c)
 	require.NoError(t, err)
@@ -32,7 +32,7 @@ func accepted(t *testing.T, m running, c monitor.Command) monitor.Reply {
 
 // refusedAs gives a command that must be refused for a reason, with these parts in
 // what a person reads.
-func refusedAs(t *testing.T, m running, c monitor.Command, code string, parts ...string) operation.Refusal {
+func refusedAs(t testing.TB, m running, c monitor.Command, code string, parts ...string) operation.Refusal {
 	t.Helper()
 	r, err := m.Command(t.Context(), c)
 	var refused *operation.RefusedError
@@ -49,7 +49,7 @@ func refusedAs(t *testing.T, m running, c monitor.Command, code string, parts ..
 }
 
 // endOf waits until an operation has ended.
-func endOf(t *testing.T, m running, id string, within time.Duration) operation.Record {
+func endOf(t testing.TB, m running, id string, within time.Duration) operation.Record {
 	t.Helper()
 	require.NotEmpty(t, id)
 	var rec operation.Record
@@ -62,19 +62,19 @@ func endOf(t *testing.T, m running, id string, within time.Duration) operation.R
 }
 
 // ended waits until an operation has ended.
-func ended(t *testing.T, m running, id string, within time.Duration) operation.Record {
+func ended(t testing.TB, m running, id string, within time.Duration) operation.Record {
 	t.Helper()
 	var rec operation.Record
 	require.Eventually(t, func() bool {
 		var ok bool
 		rec, ok = m.Operation(id)
 		return ok && rec.EndedAt != nil
-	}, patience*within, 10*time.Millisecond, "%s: %+v", id, m.Operations())
+	}, waitLimit(within), 10*time.Millisecond, "%s: %+v", id, m.Operations())
 	return rec
 }
 
 // lastOf returns the newest operation of a kind.
-func lastOf(t *testing.T, m running, kind operation.Kind) operation.Record {
+func lastOf(t testing.TB, m running, kind operation.Kind) operation.Record {
 	t.Helper()
 	for _, r := range m.Operations() {
 		if r.Kind == kind {
@@ -83,6 +83,12 @@ func lastOf(t *testing.T, m running, kind operation.Kind) operation.Record {
 	}
 	t.Fatalf("no %s in %+v", kind, m.Operations())
 	return operation.Record{}
+}
+
+// endOfLast waits until the newest operation of a kind has ended.
+func endOfLast(t testing.TB, m running, kind operation.Kind) operation.Record {
+	t.Helper()
+	return endOf(t, m, lastOf(t, m, kind).ID, 10*time.Second)
 }
 
 // unwarned requires an operation without warnings, but for the connections of root, which
@@ -96,7 +102,7 @@ func unwarned(t testing.TB, rec operation.Record) {
 }
 
 // moveTo switches over.
-func moveTo(t *testing.T, m running, to string) {
+func moveTo(t testing.TB, m running, to string) {
 	t.Helper()
 	reply := accepted(t, m, monitor.Command{Action: monitor.ActSwitchover, Server: to})
 	require.Equal(t, operation.Done, ended(t, m, reply.ID, 10*time.Second).Outcome)

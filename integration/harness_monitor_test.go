@@ -71,7 +71,7 @@ func start(t testing.TB, cfg monitor.Config, opts ...monitor.Option) running {
 }
 
 // leader starts a monitor and waits until it may act.
-func leader(t *testing.T, cfg monitor.Config) running {
+func leader(t testing.TB, cfg monitor.Config) running {
 	t.Helper()
 	m := start(t, cfg)
 	until(t, m, 10*time.Second, "settles", settled)
@@ -79,7 +79,7 @@ func leader(t *testing.T, cfg monitor.Config) running {
 }
 
 // patient starts a monitor and waits until it may act.
-func patient(t *testing.T, cfg monitor.Config) running {
+func patient(t testing.TB, cfg monitor.Config) running {
 	t.Helper()
 	m := start(t, cfg)
 	until(t, m, 40*time.Second, "settles", settled)
@@ -97,9 +97,6 @@ func at(interval, timeout time.Duration) func(*monitor.Config) {
 		c.Policy.FailoverBlock = -1
 	}
 }
-
-// shortTimeout is for tests in which a statement has to outlast the timeout.
-func shortTimeout(cfg *monitor.Config) { cfg.Timeout = 1400 * time.Millisecond }
 
 // slower halves the rate of probes, which leaves more of the processor to the servers.
 func slower(cfg *monitor.Config) { cfg.Interval, cfg.Timeout = 2*fastInterval, fastTimeout }

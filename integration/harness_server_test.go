@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -20,7 +21,7 @@ func versionOf(t testing.TB, s *testdb.Server) topology.Version {
 	return v
 }
 
-func mustStatus(t *testing.T, s *testdb.Server) map[string]string {
+func mustStatus(t testing.TB, s *testdb.Server) map[string]string {
 	t.Helper()
 	status, err := s.ReplicaStatus(t.Context())
 	require.NoError(t, err)
@@ -28,7 +29,7 @@ func mustStatus(t *testing.T, s *testdb.Server) map[string]string {
 }
 
 // alone reports whether a server replicates from nobody.
-func alone(t *testing.T, s *testdb.Server) bool {
+func alone(t testing.TB, s *testdb.Server) bool {
 	t.Helper()
 	status, err := s.ReplicaStatus(t.Context())
 	require.NoError(t, err)
@@ -36,13 +37,13 @@ func alone(t *testing.T, s *testdb.Server) bool {
 }
 
 // holder returns who holds a lock on a server, "" for nobody.
-func holder(t *testing.T, s *testdb.Server, name string) string {
+func holder(t testing.TB, s *testdb.Server, name string) string {
 	t.Helper()
 	return s.MustQuery(t, "SELECT IS_USED_LOCK(?)", name)
 }
 
 // keptRow returns what is kept for all monitors under a name, as a server has it.
-func keptRow(t *testing.T, s *testdb.Server, name string) string {
+func keptRow(t testing.TB, s *testdb.Server, name string) string {
 	t.Helper()
 	if s.MustQuery(t, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA='lockstep' AND TABLE_NAME='state'") == "0" {
 		return ""
@@ -52,14 +53,14 @@ func keptRow(t *testing.T, s *testdb.Server, name string) string {
 
 // sealed checks that every server but the primary has super_read_only, and no
 // transaction of its own but what it wrote as the primary before.
-func sealed(t *testing.T, m running, c *testdb.Cluster, primary string) {
+func sealed(t testing.TB, m running, c *testdb.Cluster, primary string) {
 	t.Helper()
 	for i, s := range c.Servers {
 		want := "1 1"
 		if serverName(i) == primary {
 			want = "0 0"
 		}
-		until(t, m, 5*time.Second, serverName(i)+" is as read-only as it should be", func(monitor.View) bool {
+		untilServers(suite.Safety(t), m, 5*time.Second, serverName(i)+" is as read-only as it should be", func(t testing.TB) bool {
 			return s.MustQuery(t, "SELECT CONCAT(@@read_only,' ',@@super_read_only)") == want
 		})
 	}
@@ -67,7 +68,7 @@ func sealed(t *testing.T, m running, c *testdb.Cluster, primary string) {
 	// the replica has it.
 	for i, s := range c.Servers {
 		set := s.MustQuery(t, "SELECT @@global.gtid_executed")
-		until(t, m, 5*time.Second, serverName(i)+" has no errant transactions", func(monitor.View) bool {
+		untilServers(suite.Safety(t), m, 5*time.Second, serverName(i)+" has no errant transactions", func(t testing.TB) bool {
 			return byName(t, c, primary).MustQuery(t, "SELECT GTID_SUBTRACT(?, @@global.gtid_executed)", set) == ""
 		})
 	}
@@ -84,7 +85,7 @@ const later = " ON SCHEDULE EVERY 1 DAY STARTS '2020-01-01 00:00:00' DO "
 
 // blockApply keeps the SQL thread of a replica from going on, by a lock on a row
 // that the primary then changes. It returns what lets it go on.
-func blockApply(t *testing.T, c *testdb.Cluster, replica *testdb.Server) (release func()) {
+func blockApply(t testing.TB, c *testdb.Cluster, replica *testdb.Server) (release func()) {
 	t.Helper()
 	c.Primary().MustExec(t, "CREATE TABLE IF NOT EXISTS app.blocked (id INT PRIMARY KEY, n INT)", "REPLACE INTO app.blocked VALUES (1, 0)")
 	require.NoError(t, c.WaitSync(t.Context(), replica))
@@ -95,13 +96,13 @@ func blockApply(t *testing.T, c *testdb.Cluster, replica *testdb.Server) (releas
 }
 
 // errantOn gives a replica a transaction of its own.
-func errantOn(t *testing.T, s *testdb.Server) {
+func errantOn(t testing.TB, s *testdb.Server) {
 	t.Helper()
 	s.MustExec(t, "SET GLOBAL read_only=0", "CREATE TABLE app.errant (id INT PRIMARY KEY)", "INSERT INTO app.errant VALUES (1)", "SET GLOBAL read_only=1")
 }
 
 // endReplicas ends the connections of all replicas of a server.
-func endReplicas(t *testing.T, s *testdb.Server) {
+func endReplicas(t testing.TB, s *testdb.Server) {
 	t.Helper()
 	var ids []uint64
 	require.NoError(t, s.Root().Select(&ids, "SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'"))
@@ -119,7 +120,7 @@ func endReplicas(t *testing.T, s *testdb.Server) {
 
 // changedPassword gives the account of replicas another password on the primary, and returns what
 // tells that to a monitor.
-func changedPassword(t *testing.T, primary *testdb.Server, password string) func(*monitor.Config) {
+func changedPassword(t testing.TB, primary *testdb.Server, password string) func(*monitor.Config) {
 	t.Helper()
 	primary.MustExec(t, "ALTER USER "+testdb.ReplUser+" IDENTIFIED BY '"+strings.ReplaceAll(password, "'", "''")+"'")
 	return func(c *monitor.Config) { c.Policy.ReplicationPassword = password }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -42,22 +43,37 @@ func until(t testing.TB, m running, usually time.Duration, what string, ok func(
 		}
 		time.Sleep(poll)
 	}
-	t.Fatalf("not within %v: %s\nrole %s (%s)\nprimary %v (%s)\nfaults %v", waitLimit(usually), what, last.Monitor.Role, last.Monitor.Reason, last.Primary, last.Reason, last.Faults)
+	t.Fatalf("not within %v: %s\n%s", waitLimit(usually), what, viewSummary(last))
 	return last
 }
 
+// untilServers is until for a condition that queries servers. A query that fails is repeated.
+func untilServers(t testing.TB, m running, usually time.Duration, what string, ok suite.Condition) {
+	t.Helper()
+	suite.Eventually(t, func(t testing.TB) bool {
+		if !ok(t) {
+			t.Fatal(viewSummary(m.View()))
+		}
+		return true
+	}, waitLimit(usually), poll, what)
+}
+
+func viewSummary(v monitor.View) string {
+	return fmt.Sprintf("role %s (%s)\nprimary %v (%s)\nfaults %v", v.Monitor.Role, v.Monitor.Reason, v.Primary, v.Reason, v.Faults)
+}
+
 // never checks for a time that no view has a property.
-func never(t *testing.T, m running, d time.Duration, what string, bad func(monitor.View) bool) {
+func never(t testing.TB, m running, d time.Duration, what string, bad func(monitor.View) bool) {
 	t.Helper()
 	for deadline := time.Now().Add(d); time.Now().Before(deadline); time.Sleep(poll / 4) {
 		if v := m.View(); bad(v) {
-			t.Fatalf("%s\nrole %s (%s)\nprimary %v (%s)\nfaults %v", what, v.Monitor.Role, v.Monitor.Reason, v.Primary, v.Reason, v.Faults)
+			t.Fatalf("%s\n%s", what, viewSummary(v))
 		}
 	}
 }
 
 // ticksLater waits for some more ticks, and checks each view.
-func ticksLater(t *testing.T, m running, n uint64, check func(v monitor.View)) {
+func ticksLater(t testing.TB, m running, n uint64, check func(v monitor.View)) {
 	t.Helper()
 	tick := m.View().Tick
 	until(t, m, 10*time.Second, "some ticks later", func(v monitor.View) bool {
@@ -79,7 +95,7 @@ func inSync(t testing.TB, c *testdb.Cluster, primary string) {
 	}
 	for i, s := range c.Servers {
 		if fmt.Sprintf("s%d", i+1) != primary {
-			require.NoError(t, s.WaitGTID(t.Context(), pos))
+			require.NoError(suite.Safety(t), s.WaitGTID(t.Context(), pos))
 		}
 	}
 }
@@ -98,22 +114,22 @@ func inSyncExcept(t testing.TB, c *testdb.Cluster, primary string, except int) {
 	}
 	for i, s := range rest.Servers {
 		if s != nil && serverName(i) != primary {
-			require.NoError(t, s.WaitGTID(t.Context(), pos))
+			require.NoError(suite.Safety(t), s.WaitGTID(t.Context(), pos))
 		}
 	}
 }
 
 // oneTopology waits until a server is the primary and all others are its replicas,
 // and checks that the servers themselves say so.
-func oneTopology(t *testing.T, m running, c *testdb.Cluster, primary string) {
+func oneTopology(t testing.TB, m running, c *testdb.Cluster, primary string) {
 	t.Helper()
 	until(t, m, 10*time.Second, primary+" is offered", offers(primary))
 	for i, s := range c.Servers {
 		if name := serverName(i); name != primary {
 			until(t, m, 10*time.Second, name+" replicates from "+primary, replicates(name, primary))
-			require.Equal(t, "1", s.MustQuery(t, "SELECT @@read_only"), name)
+			require.Equal(suite.Safety(t), "1", s.MustQuery(t, "SELECT @@read_only"), name)
 		} else {
-			require.Equal(t, "0", s.MustQuery(t, "SELECT @@read_only"), name)
+			require.Equal(suite.Safety(t), "0", s.MustQuery(t, "SELECT @@read_only"), name)
 			require.True(t, alone(t, s), name)
 		}
 	}
@@ -121,16 +137,16 @@ func oneTopology(t *testing.T, m running, c *testdb.Cluster, primary string) {
 }
 
 // noLocks waits until no lock is held on any server, and checks that none comes.
-func noLocks(t *testing.T, within time.Duration, servers ...*testdb.Server) {
+func noLocks(t testing.TB, within time.Duration, servers ...*testdb.Server) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		for _, s := range servers {
 			if holder(t, s, locks.DefaultServerLock)+holder(t, s, locks.DefaultPrimaryLock) != "" {
 				return false
 			}
 		}
 		return true
-	}, waitLimit(within), poll, "locks are left")
+	}, waitLimit(within), poll, "no lock is left")
 }
 
 // notProbed is true of a server whose first answer was too late for the first tick.
@@ -143,6 +159,25 @@ func offers(name string) func(monitor.View) bool {
 // otherThan accepts a view that offers a server, but not the named one.
 func otherThan(name string) func(monitor.View) bool {
 	return func(v monitor.View) bool { return v.Primary != nil && v.Primary.Name != name }
+}
+
+// offersNoOther requires that a view offers one of the named servers, or none.
+func offersNoOther(t testing.TB, v monitor.View, names ...string) {
+	t.Helper()
+	if v.Primary != nil {
+		require.Contains(suite.Safety(t), names, v.Primary.Name, "a wrong primary is offered")
+	}
+}
+
+// allOf accepts a view that meets every condition.
+func allOf(conditions ...func(monitor.View) bool) func(monitor.View) bool {
+	return func(v monitor.View) bool {
+		return !slices.ContainsFunc(conditions, func(ok func(monitor.View) bool) bool { return !ok(v) })
+	}
+}
+
+func holdsVotes(n int) func(monitor.View) bool {
+	return func(v monitor.View) bool { return v.Monitor.Majority.Held == n }
 }
 
 func settled(v monitor.View) bool { return v.Monitor.Role == election.Primary && v.Primary != nil }
@@ -160,6 +195,11 @@ func replicates(server, source string) func(monitor.View) bool {
 
 func hasFault(code, server string) func(monitor.View) bool {
 	return func(v monitor.View) bool { _, ok := faultOf(v, code, server); return ok }
+}
+
+// hasRemedy accepts a view with a fault whose remedy contains a text.
+func hasRemedy(code, server, text string) func(monitor.View) bool {
+	return func(v monitor.View) bool { f, _ := faultOf(v, code, server); return strings.Contains(f.Remedy, text) }
 }
 
 func noFaults(v monitor.View) bool { return len(v.Faults) == 0 }
@@ -182,7 +222,7 @@ func faultText(v monitor.View, code string) string {
 	return ""
 }
 
-func serverOf(t *testing.T, v monitor.View, name string) monitor.ServerView {
+func serverOf(t testing.TB, v monitor.View, name string) monitor.ServerView {
 	t.Helper()
 	i := slices.IndexFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == name })
 	require.GreaterOrEqual(t, i, 0, "no server %s", name)

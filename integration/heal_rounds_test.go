@@ -150,7 +150,7 @@ func (h *tpccCluster) round(t *testing.T, catchMyISAM bool) (how []string) {
 	after := h.connect(t, primary)
 	busy(after)
 	require.NoError(t, old.Thaw())
-	require.Same(t, primary, h.whole(t))
+	require.Same(suite.Safety(t), primary, h.whole(t))
 	before.stop()
 	after.stop()
 
@@ -158,7 +158,7 @@ func (h *tpccCluster) round(t *testing.T, catchMyISAM bool) (how []string) {
 	require.NoError(t, err)
 	for _, s := range h.Servers {
 		if s != primary {
-			require.NoError(t, s.WaitGTID(t.Context(), position))
+			require.NoError(suite.Safety(t), s.WaitGTID(t.Context(), position))
 		}
 	}
 	h.requireIntact(t, h.Servers)

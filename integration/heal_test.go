@@ -66,11 +66,11 @@ func (h healable) freezeAndThaw(t *testing.T, release ...func()) {
 		clients.Go(func() {
 			insert := fmt.Sprintf("INSERT INTO app.h VALUES (%d, GET_LOCK('h', 600) + SLEEP(0.3) + RELEASE_LOCK('h'))", id)
 			if s1.Exec(t.Context(), insert) == nil && len(release) == 0 {
-				t.Errorf("the former primary confirmed row %d", id)
+				suite.Safety(t).Errorf("the former primary confirmed row %d", id)
 			}
 		})
 	}
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return s1.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE='User lock'") == "2"
 	}, healLimit, 20*time.Millisecond)
 	require.NoError(t, s1.Freeze())
@@ -119,7 +119,7 @@ func (h healable) finished(t *testing.T, kind operation.Kind) operation.Record {
 	return rec
 }
 
-func (h healable) notHealed(t *testing.T, why string) {
+func (h healable) notHealed(t testing.TB, why string) {
 	t.Helper()
 	until(t, h.m, healLimit, why, func(v monitor.View) bool { return strings.Contains(faultText(v, "not_healed"), why) })
 }
@@ -130,15 +130,15 @@ func (h healable) healed(t *testing.T, rec operation.Record) {
 	const rows = "SELECT GROUP_CONCAT(id, ':', v ORDER BY id) FROM app.h"
 	primary := lastOf(t, h.m, operation.Failover).To
 	until(t, h.m, healLimit, "s1 replicates", replicates("s1", primary))
-	require.Equal(t, "0:", h.Servers[0].MustQuery(t, rows))
-	require.Eventually(t, func() bool {
+	require.Equal(suite.Safety(t), "0:", h.Servers[0].MustQuery(t, rows))
+	suite.Eventually(t, func(t testing.TB) bool {
 		return h.Servers[1].MustQuery(t, "SELECT value FROM lockstep.state WHERE name='deposed s1'") == `{"deposed":false}`
 	}, healLimit, 50*time.Millisecond, "from now on it counts as a replica")
-	require.Contains(t, rec.Reason, "only s1 has (2)")
+	require.Contains(suite.Safety(t), rec.Reason, "only s1 has (2)")
 	files, err := filepath.Glob(filepath.Join(h.dir, "*.binlog"))
 	require.NoError(t, err)
 	files = slices.DeleteFunc(files, func(file string) bool { return !strings.Contains(rec.Reason, file) })
-	require.Len(t, files, 1, rec.Reason)
+	require.Len(suite.Safety(t), files, 1, rec.Reason)
 
 	p := h.Servers[primary[1]-'1']
 	decode := `mariadb-binlog --no-defaults -c "$1" | grep -avE '^/\*M?!100001 SET @@session.(gtid_seq_no|server_id)='`
@@ -154,7 +154,7 @@ func (h healable) healed(t *testing.T, rec operation.Record) {
 		"sh", files[0], p.Socket(), login.User, login.Passwd).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	inSync(t, h.Cluster, primary)
-	require.Equal(t, "0:,1:2,2:2", h.Servers[0].MustQuery(t, rows), "%s", out)
+	require.Equal(suite.Safety(t), "0:,1:2,2:2", h.Servers[0].MustQuery(t, rows), "%s", out)
 }
 
 func TestHealFrozenPrimary(t *testing.T) {
@@ -200,8 +200,10 @@ func TestHealSparesKilledWaits(t *testing.T) {
 		killWaitingCommit(t, s1)
 		until(t, h.m, healLimit, "it is reported", hasFault("unacknowledged_commits", "s1"))
 	})
-	h.notHealed(t, "clients may have been told")
-	require.False(t, slices.ContainsFunc(h.m.Operations(), func(r operation.Record) bool { return r.Kind == operation.Restart }))
+	h.notHealed(suite.Safety(t), "clients may have been told")
+	require.False(suite.Safety(t), slices.ContainsFunc(h.m.Operations(), func(r operation.Record) bool {
+		return r.Kind == operation.Restart
+	}))
 
 	require.NoError(t, s1.Exec(t.Context(), "SET GLOBAL rpl_semi_sync_master_enabled=0")) // so that recovery keeps the rows
 	s1.MustExec(t, "FLUSH LOCAL ENGINE LOGS")
@@ -209,15 +211,15 @@ func TestHealSparesKilledWaits(t *testing.T) {
 	require.NoError(t, s1.Kill())
 	require.NoError(t, s1.Restart(t.Context(), "--read-only"))
 	h.start(t, config)
-	h.notHealed(t, "clients may have been told")
-	require.Empty(t, h.m.View().Operations.Rebuilding)
-	require.Equal(t, "3", s1.MustQuery(t, "SELECT COUNT(*) FROM app.h"))
+	h.notHealed(suite.Safety(t), "clients may have been told")
+	require.Empty(suite.Safety(t), h.m.View().Operations.Rebuilding)
+	require.Equal(suite.Safety(t), "3", s1.MustQuery(t, "SELECT COUNT(*) FROM app.h"))
 }
 
 func killWaitingCommit(t *testing.T, s *testdb.Server) {
 	t.Helper()
 	const waiting = "SELECT COALESCE(MAX(id), 0) FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK%'"
-	require.Eventually(t, func() bool { return s.MustQuery(t, waiting) != "0" }, healLimit, 20*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { return s.MustQuery(t, waiting) != "0" }, healLimit, 20*time.Millisecond)
 	s.MustExec(t, "KILL QUERY "+s.MustQuery(t, waiting))
 }
 
@@ -294,10 +296,12 @@ func TestHealLeavesTheDataAlone(t *testing.T) {
 				until(t, h.m, healLimit, "copies", func(v monitor.View) bool { return len(v.Operations.Rebuilding) > 0 })
 				tc.duringCopy(t, h)
 				h.notHealed(t, "heal_interval")
-				require.Equal(t, "1", c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM lockstep.state WHERE name='healing'"))
+				untilServers(t, h.m, 5*time.Second, "the attempt is recorded", func(t testing.TB) bool {
+					return c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM lockstep.state WHERE name='healing'") == "1"
+				})
 			}
-			h.notHealed(t, tc.fault)
-			require.Empty(t, h.m.View().Operations.Rebuilding)
+			h.notHealed(suite.Safety(t), tc.fault)
+			require.Empty(suite.Safety(t), h.m.View().Operations.Rebuilding)
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -140,8 +141,9 @@ func (c *tpccClients) stop() {
 }
 
 // requireIntact checks that the servers have the same rows, every confirmed order, and consistent sums.
-func (s *tpcc) requireIntact(t *testing.T, servers []*testdb.Server) {
+func (s *tpcc) requireIntact(t testing.TB, servers []*testdb.Server) {
 	t.Helper()
+	t = suite.Safety(t)
 	for _, table := range tpccTables {
 		want := tpccRows(t, servers[0], table)
 		require.NotEmpty(t, want, table)
@@ -158,7 +160,7 @@ func (s *tpcc) requireIntact(t *testing.T, servers []*testdb.Server) {
 	require.Equal(t, servers[0].MustQuery(t, "SELECT SUM(ytd) FROM app.district"), servers[0].MustQuery(t, "SELECT SUM(amount) FROM app.history"))
 }
 
-func tpccRows(t *testing.T, s *testdb.Server, table string) (all []string) {
+func tpccRows(t testing.TB, s *testdb.Server, table string) (all []string) {
 	t.Helper()
 	rows, err := s.Root().QueryxContext(t.Context(), "SELECT * FROM app."+table)
 	require.NoError(t, err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -59,6 +60,7 @@ func sharesHistory(t *testing.T, c *testdb.Cluster, readOnlyFlag string) {
 	// A server that is down during a failover gets the record later.
 	require.NoError(t, c.Servers[1].Kill())
 	v := until(t, berlin, 30*time.Second, "fails over", func(v monitor.View) bool { return v.Primary != nil && v.Primary.Name != "s2" })
+	endOfLast(t, berlin, operation.Failover)
 	stored(0, 2)
 	direct, err := monitor.ReadHistory(t.Context(), configOf(c, slower))
 	require.NoError(t, err)
@@ -68,7 +70,7 @@ func sharesHistory(t *testing.T, c *testdb.Cluster, readOnlyFlag string) {
 	for _, s := range c.Servers {
 		after, err := s.GTID(t.Context())
 		require.NoError(t, err)
-		require.Equal(t, before, after, "nothing is written to the binary log")
+		require.Equal(suite.Safety(t), before, after, "nothing is written to the binary log")
 	}
 	if c.Primary().MySQL() {
 		sealed(t, berlin, c, v.Primary.Name)

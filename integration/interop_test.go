@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -26,17 +27,17 @@ func TestFollowsAnotherProgram(t *testing.T) {
 		mustConnect(t, c.Servers[1], testdb.MonitorUser).lock(locks.DefaultServerLock),
 	}
 	m := start(t, configOf(c))
-	v := until(t, m, 5*time.Second, "the program is followed", offers("s1"))
-	require.Equal(t, election.Secondary, v.Monitor.Role)
-	require.Empty(t, v.Faults)
+	v := until(t, m, 5*time.Second, "the program is followed", allOf(offers("s1"), noFaults))
+	require.Equal(suite.Safety(t), election.Secondary, v.Monitor.Role)
 	require.Contains(t, strings.Join(v.Notes, "\n"), "server s1: the server lock is held by a program other than Lockstep (monitor@")
 	require.Equal(t, "other program", serverOf(t, v, "s1").LockOwner.Kind)
 	require.Equal(t, program[0].id, serverOf(t, v, "s1").PrimaryLockOwner.ConnectionID)
-	// With the majority gone, it does not take the free lock.
-	never(t, m, 5*fastInterval, "the monitor does not follow", func(v monitor.View) bool {
-		return !offers("s1")(v) || v.Monitor.Role != election.Secondary || v.Monitor.Majority.Held != 0
+	// With the majority gone, it does not take the free lock. For gaps, see TestNoGapInTheOffer in the simulation.
+	never(suite.Safety(t), m, 5*fastInterval, "the monitor does not follow", func(v monitor.View) bool {
+		return otherThan("s1")(v) || v.Monitor.Role != election.Secondary || v.Monitor.Majority.Held != 0
 	})
-	require.Empty(t, holder(t, c.Servers[2], locks.DefaultServerLock))
+	until(t, m, 5*time.Second, "the program is still followed", offers("s1"))
+	require.Empty(suite.Safety(t), holder(t, c.Servers[2], locks.DefaultServerLock))
 
 	// The program moves the primary lock off s1: nothing is published.
 	var released int
@@ -69,15 +70,17 @@ func locksOfTwoConnections(t *testing.T, c *testdb.Cluster) {
 	stray := mustConnect(t, c.Servers[0], testdb.MonitorUser).lock(locks.DefaultPrimaryLock)
 	m := start(t, configOf(c, watchOnly))
 	v := until(t, m, 5*time.Second, "the reason is given", func(v monitor.View) bool {
-		require.Nil(t, v.Primary)
+		require.Nil(suite.Safety(t), v.Primary)
 		return strings.Contains(v.Reason, "the primary lock on s1 is held by monitor@")
 	})
 	require.Contains(t, v.Reason, "the server lock by monitor@")
 	require.Equal(t, stray.id, serverOf(t, v, "s1").PrimaryLockOwner.ConnectionID)
 	require.Equal(t, voter.id, serverOf(t, v, "s1").LockOwner.ConnectionID)
-	never(t, m, time.Second, "it was followed", func(v monitor.View) bool { return v.Primary != nil || v.Monitor.Primary })
+	never(suite.Safety(t), m, time.Second, "it was followed", func(v monitor.View) bool { return v.Primary != nil || v.Monitor.Primary })
 	stray.close()
-	require.Eventually(t, func() bool { return holder(t, c.Servers[0], locks.DefaultPrimaryLock) == "" }, time.Minute, 5*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool {
+		return holder(t, c.Servers[0], locks.DefaultPrimaryLock) == ""
+	}, time.Minute, 5*time.Millisecond)
 	voter.lock(locks.DefaultPrimaryLock)
 	until(t, m, 5*time.Second, "now it is followed", offers("s1"))
 }
@@ -92,7 +95,7 @@ func TestMaxScaleSwitchesOverBesideLockstep(t *testing.T) {
 	until(t, m, 5*time.Second, "MaxScale is followed", offers("s1"))
 	x.switchOver()
 	oneTopology(t, m, c, "s2")
-	require.Empty(t, m.Operations())
+	require.Empty(suite.Safety(t), m.Operations())
 }
 
 // TestMaxScaleRunbook follows docs/setup/migrating.md, after the mistake of starting neither passive nor with auto_failover.
@@ -112,7 +115,7 @@ func TestMaxScaleRunbook(t *testing.T) {
 	require.NoError(t, m.Reconfigure(cfg))
 	x.takeLocks()
 	x.releaseLocks()
-	never(t, m, 3*fastInterval, "a passive monitor took the locks", func(v monitor.View) bool { return v.Monitor.Primary })
+	never(suite.Safety(t), m, 3*fastInterval, "a passive monitor took the locks", func(v monitor.View) bool { return v.Monitor.Primary })
 	x.takeLocks()
 
 	cfg.Passive = false
@@ -124,5 +127,5 @@ func TestMaxScaleRunbook(t *testing.T) {
 	x.releaseLocks()
 	require.Empty(t, faultText(until(t, m, 5*time.Second, "Lockstep takes over", settled), "displaced_monitor"))
 	require.NoError(t, c.Primary().Kill())
-	until(t, m, 10*time.Second, "the server in maintenance is passed over", offers("s3"))
+	offersNoOther(t, until(t, m, 10*time.Second, "the server in maintenance is passed over", otherThan("s1")), "s3")
 }

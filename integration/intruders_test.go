@@ -9,6 +9,7 @@ import (
 	"github.com/jmoiron/sqlx"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -66,15 +67,17 @@ func intruders(t *testing.T, version string) {
 		if x.after != "" {
 			s.MustExec(t, x.after)
 		}
-		exists := func(id uint64, condition string) bool {
+		exists := func(t testing.TB, id uint64, condition string) bool {
 			return s.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE ID=? AND "+condition, id) == "1"
 		}
 		waiter, waiterID := sessionOf(t, s, "guest")
 		go func() { _, _ = waiter.ExecContext(t.Context(), "DO GET_LOCK('"+names.Server+"', 600)") }()
-		require.Eventually(t, func() bool { return exists(waiterID, "STATE='User lock'") }, time.Minute, poll)
+		suite.Eventually(t, func(t testing.TB) bool { return exists(t, waiterID, "STATE='User lock'") }, time.Minute, poll)
 
 		m := start(t, configOf(c, operating, slower))
-		require.Eventually(t, func() bool { return !exists(waiterID, "TRUE") }, time.Minute, poll, "the waiter behind %s", x.user)
+		suite.Eventually(t, func(t testing.TB) bool {
+			return !exists(t, waiterID, "TRUE")
+		}, time.Minute, poll, "the waiter behind %s", x.user)
 		if x.killed {
 			until(t, m, 10*time.Second, "s1 is offered despite "+x.user, func(v monitor.View) bool { return offers("s1")(v) && v.Monitor.Primary })
 			until(t, m, 10*time.Second, "the note", func(v monitor.View) bool { return contains(fmt.Sprint(v.Notes), "was killed") })
@@ -85,7 +88,7 @@ func intruders(t *testing.T, version string) {
 			require.Contains(t, v.Readiness.Blockers[0].Remedy, kill, "%v", v.Readiness.Blockers)
 			require.NotContains(t, fmt.Sprint(v.Reason, v.Readiness.Blockers), "other monitors")
 			require.Len(t, v.Monitors, 1)
-			never(t, m, 500*time.Millisecond, x.user+" lost its lock", func(v monitor.View) bool { return v.Monitor.Primary })
+			never(suite.Safety(t), m, 500*time.Millisecond, x.user+" lost its lock", func(v monitor.View) bool { return v.Monitor.Primary })
 			s.MustExec(t, fmt.Sprintf("KILL %d", id))
 		}
 		m.stop()

@@ -24,15 +24,15 @@ func TestCloneEmptiesNoTable(t *testing.T) {
 	change("CREATE TABLE app.search (id INT PRIMARY KEY) ENGINE=MyISAM", "INSERT INTO app.search VALUES (1)",
 		"CREATE TABLE app.export (id INT NOT NULL) ENGINE=CSV", "INSERT INTO app.export VALUES (1)")
 	m := patient(t, configOf(c, cloning, func(cfg *monitor.Config) { cfg.Timeout = 5 * time.Second }))
-	refusedAs(t, m, rebuild, "not_innodb", "app/search.MYD") // the monitor has no privilege on the tables
+	refusedAs(suite.Safety(t), m, rebuild, "not_innodb", "app/search.MYD") // the monitor has no privilege on the tables
 
 	change("ALTER TABLE app.search ENGINE=InnoDB", "GRANT SHOW VIEW ON *.* TO monitor")
-	refusedAs(t, m, rebuild, "not_innodb", "app.export (CSV)")
+	refusedAs(suite.Safety(t), m, rebuild, "not_innodb", "app.export (CSV)")
 
 	change("REVOKE SHOW VIEW ON *.* FROM monitor")
 	supervised(t, c.Servers[2])
 	rec := ended(t, m, accepted(t, m, rebuild).ID, 5*time.Minute)
-	require.Equal(t, operation.Failed, rec.Outcome)
+	require.Equal(suite.Safety(t), operation.Failed, rec.Outcome)
 	require.Contains(t, rec.Detail, "app.export is not cloned")
-	until(t, m, time.Minute, "s3 stays unused", hasFault("rebuild_unfinished", "s3"))
+	until(suite.Safety(t), m, time.Minute, "s3 stays unused", hasFault("rebuild_unfinished", "s3"))
 }

@@ -11,13 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // TestLeftoverConnection has the primary keep a stopped connection to a replica, as a
-// promotion that was cut short leaves it.
+// promotion that was cut short leaves it. For gaps, see TestNoGapInTheOffer in the simulation.
 func TestLeftoverConnection(t *testing.T) {
 	t.Parallel()
 	c := prepared(t, 3)
@@ -25,12 +26,13 @@ func TestLeftoverConnection(t *testing.T) {
 	point := fmt.Sprintf("CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=%s, MASTER_USER='x', MASTER_USE_GTID=slave_pos", s2.MustQuery(t, "SELECT @@port"))
 	p.MustExec(t, point)
 	m := leader(t, configOf(c, byHand))
-	ticksLater(t, m, 3, func(v monitor.View) { require.True(t, offers("s1")(v), v.Reason) })
+	ticksLater(t, m, 3, func(v monitor.View) { offersNoOther(t, v, "s1") })
+	until(t, m, 5*time.Second, "s1 is still offered", offers("s1"))
 	require.False(t, alone(t, p), "nothing is changed by surprise")
 	m.stop()
 	m = leader(t, configOf(c, byHand, policy(func(p *operation.Policy) { p.AutoRejoin = true })))
-	until(t, m, 10*time.Second, "it is removed", func(v monitor.View) bool {
-		require.True(t, offers("s1")(v), v.Reason)
+	untilServers(t, m, 10*time.Second, "it is removed", func(t testing.TB) bool {
+		offersNoOther(t, m.View(), "s1")
 		return alone(t, p)
 	})
 	oneTopology(t, m, c, "s1")
@@ -48,12 +50,14 @@ func TestStateWithoutLocks(t *testing.T) {
 	until(t, m, 5*time.Second, "s1 is offered", offers("s1"))
 	accepted(t, m, monitor.Command{Action: monitor.ActPause})
 	for _, s := range c.Servers {
-		until(t, m, 10*time.Second, "it is kept on every server", func(monitor.View) bool { return contains(keptRow(t, s, "pause"), `"paused":true`) })
+		untilServers(t, m, 10*time.Second, "it is kept on every server", func(t testing.TB) bool {
+			return contains(keptRow(t, s, "pause"), `"paused":true`)
+		})
 	}
 	m.stop()
 	m = start(t, configOf(c, byHand, alone))
 	until(t, m, 5*time.Second, "another one knows", func(v monitor.View) bool { return v.Operations.Paused != "" })
-	require.Equal(t, logged, c.Primary().MustQuery(t, "SELECT @@gtid_binlog_pos"), "nothing was logged")
+	require.Equal(suite.Safety(t), logged, c.Primary().MustQuery(t, "SELECT @@gtid_binlog_pos"), "nothing was logged")
 }
 
 // TestFailoverBlock has a failover block the next one, for whichever monitor is in
@@ -74,7 +78,7 @@ func TestFailoverBlock(t *testing.T) {
 	until(t, first, 2*time.Second, "the block is stated", blocked)
 	require.NoError(t, c.Primary().Restart(t.Context()))
 	until(t, first, 10*time.Second, "s1 is joined", replicates("s1", next))
-	until(t, first, 5*time.Second, "it is kept", func(monitor.View) bool { return keptRow(t, byName(t, c, next), "failover") != "" })
+	untilServers(t, first, 5*time.Second, "it is kept", func(t testing.TB) bool { return keptRow(t, byName(t, c, next), "failover") != "" })
 
 	first.stop()
 	until(t, second, 10*time.Second, "the second takes over", settled)
@@ -87,8 +91,8 @@ func TestFailoverBlock(t *testing.T) {
 	until(t, third, 5*time.Second, "it is said why nothing is done", func(v monitor.View) bool {
 		return v.Operations.Failed && contains(v.Operations.Pending, "automatic failover is blocked")
 	})
-	ticksLater(t, third, 5, func(v monitor.View) { require.Nil(t, v.Primary) })
-	require.Empty(t, third.Operations())
+	ticksLater(t, third, 5, func(v monitor.View) { require.Nil(suite.Safety(t), v.Primary) })
+	require.Empty(suite.Safety(t), third.Operations())
 	require.Contains(t, accepted(t, third, monitor.Command{Action: monitor.ActAcknowledge}).Text, "from s1 to "+next)
 	until(t, third, 10*time.Second, "a third primary", otherThan(next))
 	require.Equal(t, operation.Done, endOf(t, third, lastOf(t, third, operation.Failover).ID, 5*time.Second).Outcome)
@@ -103,7 +107,7 @@ func enabledAt(t *testing.T, c *testdb.Cluster, primary string) {
 			want = "ENABLED"
 		}
 		got := s.MustQuery(t, "SELECT CONCAT_WS(' ', STATUS, DEFINER, EVENT_COMMENT, CHARACTER_SET_CLIENT) FROM information_schema.EVENTS WHERE EVENT_SCHEMA='app' AND EVENT_NAME='e'")
-		require.Equal(t, want+" app@% kept latin1", got, "on %s, while %s is the primary", serverName(i), primary)
+		require.Equal(suite.Safety(t), want+" app@% kept latin1", got, "on %s, while %s is the primary", serverName(i), primary)
 	}
 }
 
@@ -124,7 +128,9 @@ func TestRolesFollowThePrimary(t *testing.T) {
 	unwarned(t, rec)
 	enabledAt(t, c, "s2")
 	semiSyncRoles(t, m, c, "s2", timeout)
-	require.NotContains(t, strings.Join(m.View().Notes, "\n"), "a failover can lose acknowledged writes")
+	until(t, m, 5*time.Second, "no note warns of a loss", func(v monitor.View) bool {
+		return offers("s2")(v) && !strings.Contains(strings.Join(v.Notes, "\n"), "a failover can lose acknowledged writes")
+	})
 	off := "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_NAME='off'"
 	require.NotEqual(t, "ENABLED", c.Servers[1].MustQuery(t, off), "an event that was disabled has been enabled")
 
@@ -139,7 +145,7 @@ func TestRolesFollowThePrimary(t *testing.T) {
 		"docs/operate/failover.md says that a failover also enables disabled events")
 	semiSyncRoles(t, m, c, "s3", timeout)
 	c.Servers[2].MustExec(t, "CREATE TABLE app.later (id INT PRIMARY KEY)")
-	until(t, m, 5*time.Second, "all have logged the same", func(monitor.View) bool {
+	untilServers(suite.Safety(t), m, 5*time.Second, "all have logged the same", func(t testing.TB) bool {
 		pos := c.Servers[2].MustQuery(t, "SELECT @@gtid_binlog_pos")
 		return !slices.ContainsFunc(c.Servers, func(s *testdb.Server) bool { return s.MustQuery(t, "SELECT @@gtid_binlog_pos") != pos })
 	})
@@ -158,7 +164,7 @@ func semiSyncRoles(t *testing.T, m running, c *testdb.Cluster, primary, timeout 
 	p := byName(t, c, primary)
 	require.Equal(t, "AFTER_SYNC ON "+timeout,
 		p.MustQuery(t, "SELECT CONCAT_WS(' ', @@rpl_semi_sync_master_wait_point, @@rpl_semi_sync_master_wait_no_slave, @@rpl_semi_sync_master_timeout)"))
-	until(t, m, 5*time.Second, "both replicas acknowledge", func(monitor.View) bool {
+	untilServers(t, m, 5*time.Second, "both replicas acknowledge", func(t testing.TB) bool {
 		return p.MustQuery(t, "SELECT variable_value FROM information_schema.global_status WHERE variable_name='Rpl_semi_sync_master_clients'") == "2"
 	})
 }
@@ -178,7 +184,7 @@ func TestReplicaThatWaitsForItself(t *testing.T) {
 		c.Primary().MustExec(t, fmt.Sprintf("INSERT INTO app.t VALUES (%d)", i))
 	}
 	require.NoError(t, c.Servers[2].Restart(t.Context(), "--rpl-semi-sync-master-enabled=ON", "--read-only=0"))
-	until(t, m, 15*time.Second, "s3 is read-only, and has applied all", func(monitor.View) bool {
+	untilServers(suite.Safety(t), m, 15*time.Second, "s3 is read-only, and has applied all", func(t testing.TB) bool {
 		return c.Servers[2].MustQuery(t, "SELECT CONCAT_WS(' ', @@read_only, @@rpl_semi_sync_master_enabled)") == "ON OFF" &&
 			c.Servers[2].MustQuery(t, "SELECT COUNT(*) FROM app.t") == "6"
 	})
@@ -194,7 +200,7 @@ func TestReplicaThatWaitsForItself(t *testing.T) {
 func TestWaitingCommitsAreNamed(t *testing.T) {
 	t.Parallel()
 	c := prepared(t, 3)
-	m := leader(t, configOf(c, shortTimeout))
+	m := leader(t, configOf(c))
 	c.Primary().MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 	require.NoError(t, c.WaitSync(t.Context()))
 	s3 := c.Servers[2]
@@ -209,11 +215,11 @@ func TestWaitingCommitsAreNamed(t *testing.T) {
 	}()
 	until(t, m, 20*time.Second, "the commit is named", func(v monitor.View) bool {
 		f, ok := faultOf(v, "not_read_only", "s3")
-		return ok && contains(f.Text, "1 commits wait there")
+		offersNoOther(t, v, "s1")
+		return ok && contains(f.Text, "1 commits wait there") && offers("s1")(v)
 	})
-	require.True(t, offers("s1")(m.View()))
 	require.NoError(t, s3.Kill()) // as the remedy says
-	require.Error(t, <-committed)
+	require.Error(suite.Safety(t), <-committed)
 }
 
 // TestPrivilegedWriter switches over while accounts write that read_only does not
@@ -225,7 +231,7 @@ func TestPrivilegedWriter(t *testing.T) {
 	c := preparedWith(t, 3, testdb.Options{Accounts: []testdb.Account{admin}})
 	c.Primary().MustExec(t, testdb.WriterTable(""))
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, byHand, policy(func(p *operation.Policy) { p.SwitchoverTimeout = time.Second })))
+	m := leader(t, configOf(c, byHand, policy(func(p *operation.Policy) { p.SwitchoverTimeout = fastTimeout })))
 	for _, x := range []struct {
 		name, primary string
 		every         time.Duration
@@ -244,7 +250,8 @@ func TestPrivilegedWriter(t *testing.T) {
 func privilegedWriter(t *testing.T, c *testdb.Cluster, m running, admin testdb.Account, primary string, every time.Duration) {
 	t.Helper()
 	target := func() (string, bool) { p, _, ok := m.Primary(); return p.Address, ok }
-	w := testdb.StartWriter(t.Context(), target, testdb.WriterOptions{Clients: 2, Every: every, Timeout: time.Second, User: admin.User, Password: admin.Password})
+	w := testdb.StartWriter(t.Context(), target,
+		testdb.WriterOptions{Clients: 2, Every: every, Timeout: fastTimeout, User: admin.User, Password: admin.Password})
 	t.Cleanup(func() { w.Stop() })
 	require.NoError(t, w.WaitAcked(t.Context(), 20))
 
@@ -254,7 +261,7 @@ func privilegedWriter(t *testing.T, c *testdb.Cluster, m running, admin testdb.A
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	t.Logf("%d writes acknowledged; %v", report.Acked, rec.Warnings)
 	until(t, m, 5*time.Second, primary+" is offered", offers(primary))
-	require.Equal(t, "0", byName(t, c, primary).MustQuery(t, "SELECT @@read_only"))
+	require.Equal(suite.Safety(t), "0", byName(t, c, primary).MustQuery(t, "SELECT @@read_only"))
 	nothingLost(t, w, byName(t, c, primary))
 	require.True(t, slices.ContainsFunc(rec.Warnings, func(s string) bool { return contains(s, "ended admin@") }), "%v", rec.Warnings)
 	inSync(t, c, primary)
@@ -276,19 +283,17 @@ func TestOpenTransactionOfAPrivilegedAccount(t *testing.T) {
 		s.MustExec(t, "SET SESSION sql_log_bin=0", "REVOKE SELECT ON mysql.* FROM "+testdb.MonitorUser+"@'%'", "SET SESSION sql_log_bin=1")
 	}
 	m := leader(t, configOf(c, operating))
-	f, found := faultOf(m.View(), "cannot_operate", "s1")
-	require.True(t, found, "%+v", m.View().Faults)
-	require.Contains(t, f.Remedy, "GRANT SELECT ON mysql.* TO")
+	until(t, m, 5*time.Second, "the missing grant is named", hasRemedy("cannot_operate", "s1", "GRANT SELECT ON mysql.* TO"))
 	writes := mustConnect(t, p, admin.User)
 	writes.run("BEGIN", "INSERT INTO app.t VALUES (1)")
 	rec := endOf(t, m, accepted(t, m, to("s2")).ID, 10*time.Second)
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	_, err := writes.conn.ExecContext(t.Context(), "COMMIT")
-	require.Error(t, err, "%v", rec.Warnings)
+	require.Error(suite.Safety(t), err, "%v", rec.Warnings)
 	writes.close()
 	oneTopology(t, m, c, "s2")
 	for _, s := range c.Servers {
-		require.Equal(t, "0", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+		require.Equal(suite.Safety(t), "0", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	}
 }
 
@@ -314,54 +319,51 @@ func TestOpenTransaction(t *testing.T) {
 	until(t, m, 5*time.Second, "s2 is offered", offers("s2"))
 	s2.MustExec(t, "UPDATE app.t SET n=10 WHERE id<=100")
 	_, err := holds.conn.ExecContext(t.Context(), "COMMIT")
-	require.Error(t, err)
+	require.Error(suite.Safety(t), err)
 	holds.close()
 	rec := endOf(t, m, reply.ID, 10*time.Second)
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	t.Logf("%v; the open transaction: %v; %v", rec.EndedAt.Sub(rec.StartedAt).Round(time.Millisecond), err, rec.Warnings)
 	_, err = batch.conn.ExecContext(t.Context(), "UPDATE app.t SET n=1 WHERE id=20000")
-	require.Error(t, err)
+	require.Error(suite.Safety(t), err)
 	batch.close()
 	_, err = caller.conn.ExecContext(t.Context(), "CALL app.pay()")
-	require.Error(t, err)
+	require.Error(suite.Safety(t), err)
 	caller.close()
 	oneTopology(t, m, c, "s2")
 	for _, s := range c.Servers {
-		require.Equal(t, "1000", s.MustQuery(t, "SELECT SUM(n) FROM app.t"))
+		require.Equal(suite.Safety(t), "1000", s.MustQuery(t, "SELECT SUM(n) FROM app.t"))
 	}
 }
 
 // TestRunningStatement switches over while a statement writes for longer than
 // read_only is waited for. The switchover is undone, and does not come back
-// afterwards.
+// afterwards. The simulation has timeouts below that wait (TestSwitchoverBehindASlowCommit).
 func TestRunningStatement(t *testing.T) {
 	t.Parallel()
-	for _, x := range []struct {
-		name, seconds string
-		timeout       time.Duration
-	}{
-		{"within the timeout", "3", 1200 * time.Millisecond},
-		{"longer than the timeout", "3", 400 * time.Millisecond},
-		{"ends after the timeout", "0.7", 400 * time.Millisecond},
+	for _, x := range []struct{ name, seconds string }{
+		{"within the timeout", "2.5"},
+		{"longer than the timeout", "8"},
+		{"ends after the timeout", "3.5"},
 	} {
-		t.Run(x.name, func(t *testing.T) { runningStatement(t, x.seconds, x.timeout) })
+		t.Run(x.name, func(t *testing.T) { runningStatement(t, x.seconds) })
 	}
 }
 
-func runningStatement(t *testing.T, seconds string, timeout time.Duration) {
+func runningStatement(t *testing.T, seconds string) {
 	t.Helper()
 	c := prepared(t, 3)
 	p := c.Primary()
 	p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, func(cfg *monitor.Config) { cfg.Timeout = timeout }))
+	m := leader(t, configOf(c))
 	writes := mustConnect(t, p, testdb.AppUser)
 	ended := make(chan error, 1)
 	go func() {
 		_, err := writes.conn.ExecContext(context.WithoutCancel(t.Context()), "INSERT INTO app.t SELECT SLEEP("+seconds+")")
 		ended <- err
 	}()
-	until(t, m, 5*time.Second, "the statement runs", func(monitor.View) bool {
+	untilServers(t, m, 5*time.Second, "the statement runs", func(t testing.TB) bool {
 		return p.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT INTO app.t SELECT SLEEP%'") == "1"
 	})
 	rec := endOf(t, m, accepted(t, m, to("s2")).ID, 10*time.Second)
@@ -372,9 +374,9 @@ func runningStatement(t *testing.T, seconds string, timeout time.Duration) {
 		primary = "s2"
 	}
 	until(t, m, 5*time.Second, primary+" is offered", offers(primary))
-	ticksLater(t, m, 3, func(v monitor.View) { require.True(t, offers(primary)(v), v.Reason) })
+	ticksLater(t, m, 3, func(v monitor.View) { offersNoOther(t, v, primary) })
 	oneTopology(t, m, c, primary)
-	require.Equal(t, "1", byName(t, c, primary).MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.Equal(suite.Safety(t), "1", byName(t, c, primary).MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	if rec.Outcome != operation.Done {
 		require.Equal(t, operation.Undone, rec.Outcome, "%+v", rec)
 	}
@@ -394,7 +396,7 @@ func TestTargetCannotCatchUp(t *testing.T) {
 
 func cannotCatchUp(t *testing.T, block []string) {
 	t.Helper()
-	const limit = time.Second
+	const limit = fastTimeout
 	c := prepared(t, 3)
 	p, s2 := c.Primary(), c.Servers[1]
 	p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY, n INT)", "INSERT INTO app.t VALUES (1, 0)", "CREATE EVENT app.e ON SCHEDULE EVERY 1 DAY DO SELECT 1")
@@ -406,8 +408,9 @@ func cannotCatchUp(t *testing.T, block []string) {
 	began := time.Now()
 	rec := endOf(t, m, accepted(t, m, atOnceTo("s2")).ID, 10*time.Second)
 	took := time.Since(began)
+	require.NotEqual(suite.Safety(t), operation.Done, rec.Outcome, "%+v", rec)
 	require.Equal(t, operation.Undone, rec.Outcome, "%+v", rec)
-	require.Contains(t, rec.Detail, "step catch up on s2 took longer than 1s: s2 has applied")
+	require.Contains(t, rec.Detail, "step catch up on s2 took longer than 3s: s2 has applied")
 	require.Contains(t, rec.Detail, "undone: ")
 	require.GreaterOrEqual(t, took, limit)
 	t.Logf("undone after %v: %s", took.Round(time.Millisecond), rec.Detail)
@@ -420,6 +423,6 @@ func cannotCatchUp(t *testing.T, block []string) {
 	holds.close()
 	require.NoError(t, c.WaitSync(t.Context()))
 	oneTopology(t, m, c, "s1")
-	require.Equal(t, "2", s2.MustQuery(t, "SELECT n FROM app.t"))
+	require.Equal(suite.Safety(t), "2", s2.MustQuery(t, "SELECT n FROM app.t"))
 	require.Equal(t, operation.Done, endOf(t, m, accepted(t, m, to("s2")).ID, 5*time.Second).Outcome)
 }

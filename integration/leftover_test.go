@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -39,12 +40,13 @@ func TestTransactionsLeftOnTheFormerPrimary(t *testing.T) {
 				require.NoError(t, s1.Thaw())
 			} else {
 				accepted(t, m, to("s2"))
-				until(t, m, 20*time.Second, "another primary", otherThan("s1"))
 			}
-			next := m.View().Primary.Name
+			next := until(t, m, 20*time.Second, "another primary", otherThan("s1")).Primary.Name
 			byName(t, c, next).MustExec(t, "UPDATE app.t SET n=10")
 			until(t, m, 30*time.Second, "s1 follows", replicates("s1", next))
-			require.Eventually(t, func() bool { return s1.MustQuery(t, "SELECT SUM(n) FROM app.t") == "20" }, time.Minute, 20*time.Millisecond)
+			suite.Eventually(suite.Safety(t), func(t testing.TB) bool {
+				return s1.MustQuery(t, "SELECT SUM(n) FROM app.t") == "20"
+			}, time.Minute, 20*time.Millisecond)
 		})
 	}
 }

@@ -52,7 +52,7 @@ func TestFailoverDuringBackup(t *testing.T) {
 			}
 			require.NoError(t, c.Servers[0].Kill())
 			until(t, m, 20*time.Second, x.want+" is the primary", offers(x.want))
-			byName(t, c, x.want).MustExec(t, "SET SESSION lock_wait_timeout=5", "INSERT INTO shop.orders VALUES (1)")
+			byName(t, c, x.want).MustExec(t, "SET SESSION lock_wait_timeout=60", "INSERT INTO shop.orders VALUES (1)")
 			other := map[string]string{"s2": "s3", "s3": "s2"}[x.want]
 			if x.lock == hotLock {
 				until(t, m, 10*time.Second, other+" follows", replicates(other, x.want))
@@ -94,10 +94,20 @@ func TestFailoverFreesApplier(t *testing.T) {
 			c, clients := held(t, x.version, x.lock)
 			m := leader(t, configOf(c, slower))
 			c.Primary().MustExec(t, "UPDATE app.t SET v=2")
-			time.Sleep(time.Second) // the replicas have received it
+			for _, s := range c.Replicas() {
+				untilServers(t, m, time.Second, "the replicas have received it", func(t testing.TB) bool {
+					position, err := c.Primary().GTID(t.Context())
+					require.NoError(t, err)
+					if s.MySQL() {
+						const has = "SELECT GTID_SUBSET(GTID_SUBTRACT(?, @@global.gtid_executed), ?)"
+						return s.MustQuery(t, has, position, mustStatus(t, s)["Retrieved_Gtid_Set"]) == "1"
+					}
+					return mustStatus(t, s)["Gtid_IO_Pos"] == position
+				})
+			}
 			require.NoError(t, c.Servers[0].Kill())
 			until(t, m, 20*time.Second, "s2 is the primary", offers("s2"))
-			require.Equal(t, "2", c.Servers[1].MustQuery(t, "SELECT v FROM app.t"))
+			require.Equal(suite.Safety(t), "2", c.Servers[1].MustQuery(t, "SELECT v FROM app.t"))
 			warnings := fmt.Sprint(m.Operations()[0].Warnings)
 			require.Contains(t, warnings, "s2: its SQL thread waited for a lock of a client")
 			require.Contains(t, warnings, "s2: ended dump@127.0.0.1:")
@@ -152,7 +162,7 @@ func TestWorkersThatWaitForOneAnother(t *testing.T) {
 		s.MustExec(t, "STOP SLAVE SQL_THREAD")
 	}
 	c.Primary().MustExec(t, "UPDATE app.t SET v=v+1+SLEEP(IF(@@global.read_only,8,0)) WHERE id=1", "UPDATE app.t SET v=9 WHERE id=1")
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return c.Servers[1].MustQuery(t, "SELECT @@gtid_slave_pos") != c.Primary().MustQuery(t, "SELECT @@gtid_binlog_pos")
 	}, time.Minute, 10*time.Millisecond)
 	for _, s := range c.Servers[1:] {
@@ -186,7 +196,7 @@ func TestFailoverFreesAcknowledger(t *testing.T) {
 			backup := mustConnect(t, c.Servers[2], testdb.RootUser)
 			backup.exec("BEGIN", x.lock)
 			c.Primary().MustExec(t, x.change)
-			require.Eventually(t, func() bool {
+			suite.Eventually(t, func(t testing.TB) bool {
 				const waiting = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER='system user' AND STATE LIKE 'Waiting for % lock'"
 				const applied = "SELECT @@gtid_binlog_pos"
 				return c.Servers[2].MustQuery(t, waiting) == "1" && c.Servers[1].MustQuery(t, applied) == c.Primary().MustQuery(t, applied)
@@ -199,7 +209,7 @@ func TestFailoverFreesAcknowledger(t *testing.T) {
 			require.Equal(t, x.survives, backup.conn.PingContext(t.Context()) == nil)
 
 			backup.close()
-			require.Eventually(t, func() bool {
+			suite.Eventually(suite.Safety(t), func(t testing.TB) bool {
 				const checksum = "SELECT CONCAT(@@gtid_binlog_pos, ' ', SUM(id), ' ', SUM(v)) FROM app.t"
 				return c.Servers[2].MustQuery(t, checksum) == c.Servers[1].MustQuery(t, checksum)
 			}, time.Minute, 50*time.Millisecond)

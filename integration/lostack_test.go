@@ -21,16 +21,16 @@ func loseAcknowledgements(t *testing.T, c *testdb.Cluster) {
 	for _, r := range c.Replicas() {
 		require.NoError(t, r.Freeze())
 	}
-	sent := func() int {
+	sent := func(t testing.TB) int {
 		n, err := strconv.Atoi(p.MustQuery(t,
 			"SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='Rpl_semi_sync_master_net_waits'"))
 		require.NoError(t, err)
 		return n
 	}
 	for id := range 2 {
-		want := sent() + len(c.Replicas())
+		want := sent(t) + len(c.Replicas())
 		go func() { _ = p.Exec(t.Context(), fmt.Sprintf("INSERT INTO app.t (id) VALUES (%d)", id)) }()
-		require.Eventually(t, func() bool { return sent() >= want }, time.Minute, 10*time.Millisecond)
+		suite.Eventually(t, func(t testing.TB) bool { return sent(t) >= want }, time.Minute, 10*time.Millisecond)
 	}
 	endReplicas(t, p)
 	for _, r := range c.Replicas() {
@@ -53,6 +53,6 @@ func TestPrimaryThatLostAcknowledgementsIsKept(t *testing.T) {
 	})
 	require.Empty(t, m.Operations())
 	for _, s := range c.Servers {
-		require.Equal(t, "3", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+		require.Equal(suite.Safety(t), "3", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	}
 }

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,13 +11,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
-const (
-	quickStart    = "start/quickstart.md"
-	awaitThirdRow = "until [ $(mariadb --no-defaults -uroot -S s3/sock -NBe 'SELECT COUNT(*) FROM app.t') = 3 ]; do sleep 0.1; done"
-)
+const quickStart = "start/quickstart.md"
+
+// awaitRows waits until app.t has n rows on s3.
+func (u *tutorial) awaitRows(n int) {
+	u.t.Helper()
+	suite.Eventually(suite.Safety(u.t), func(testing.TB) bool {
+		return u.run("mariadb --no-defaults -uroot -S s3/sock -NBe 'SELECT COUNT(*) FROM app.t' || true") == fmt.Sprintln(n)
+	}, 5*time.Minute, 100*time.Millisecond, "s3 has %d rows", n)
+}
 
 // section returns the code blocks of a page between two headings, each as its whole text, its language and its content.
 // An empty heading stands for the page's start or end.
@@ -108,19 +115,19 @@ func TestQuickStart(t *testing.T) {
 
 	const insert = stockClient +
 		" -P4006 -e 'INSERT INTO app.t SELECT MAX(id) + 1 FROM app.t; SELECT COUNT(*), @@port - 3401 + 1 FROM app.t'"
-	require.Equal(t, "3\t2\n", u.run(insert), "the primary takes writes")
+	require.Equal(suite.Safety(t), "3\t2\n", u.run(insert), "the primary takes writes")
 
-	u.run(awaitThirdRow)
+	u.awaitRows(3)
 	u.run(`kill -9 $(cat s1.pid s2.pid)
 		until lockstepctl explain | grep -q too_few_servers; do sleep 0.2; done`)
 	require.Contains(t, u.run("lockstepctl explain"), "recover")
 	const siteLost, returns = "runbooks/majority-lost.md", "## When the site returns"
 	u.follow(siteLost, "", returns)
-	require.Equal(t, "4\t3\n", u.run(insert), "the survivor has every row, and its commits do not wait")
+	require.Equal(suite.Safety(t), "4\t3\n", u.run(insert), "the survivor has every row, and its commits do not wait")
 	u.run(`./restart s2; ./restart s1
 		until [ -z "$(mariadb --no-defaults -uroot -S s1/sock -e 'SHOW SLAVE STATUS')" ]; do sleep 0.2; done`)
 	u.follow(siteLost, returns, "")
-	require.Equal(t, "5\t3\n", u.run(insert))
+	require.Equal(suite.Safety(t), "5\t3\n", u.run(insert))
 	u.followBlocks(quickStart, section(t, quickStart, "## Clean up", ""))
 }
 
@@ -135,10 +142,10 @@ func TestPointInTimeRecovery(t *testing.T) {
 	u.run(app + "'INSERT INTO app.t VALUES (3); SELECT @@last_gtid' >last-good")
 
 	u.follow(page, "## Restoring a server", "\n### ")
-	u.run(awaitThirdRow)
+	u.awaitRows(3)
 
 	u.run(app + "'DELETE FROM app.t'")
 	u.follow(page, "## Point-in-time recovery", "\n## ")
 	u.run("lockstepctl wait healthy")
-	require.Equal(t, "3\n", u.run(app+"'SELECT COUNT(*) FROM app.t'"))
+	require.Equal(suite.Safety(t), "3\n", u.run(app+"'SELECT COUNT(*) FROM app.t'"))
 }

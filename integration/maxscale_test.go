@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 )
@@ -24,8 +25,8 @@ type maxScale struct {
 // takeLocks makes it the primary monitor and publishes s1. It keeps the locks whether or not it would fail over.
 func (x *maxScale) takeLocks() {
 	for _, s := range x.servers {
-		require.Eventually(x.t, func() bool {
-			return holder(x.t, s, locks.DefaultServerLock)+holder(x.t, s, locks.DefaultPrimaryLock) == ""
+		suite.Eventually(x.t, func(t testing.TB) bool {
+			return holder(t, s, locks.DefaultServerLock)+holder(t, s, locks.DefaultPrimaryLock) == ""
 		}, time.Minute, poll)
 		x.sessions = append(x.sessions, mustConnect(x.t, s, maxScaleUser).lock(locks.DefaultServerLock))
 	}

@@ -35,7 +35,7 @@ func hasVoters(names ...string) func(monitor.View) bool {
 }
 
 // serverCommand returns a function that runs lockstepctl server with a file that matches the monitor's.
-func serverCommand(t *testing.T, cfg monitor.Config) func(args ...string) binaries.Result {
+func serverCommand(t *testing.T, cfg monitor.Config) func(t testing.TB, args ...string) binaries.Result {
 	t.Helper()
 	text := fmt.Sprintf("[cluster.test]\nuser = %q\npassword = %q\nreplication_user = %q\nreplication_password = %q\ninterval = %q\ntimeout = %q\n",
 		testdb.MonitorUser, testdb.MonitorPassword, testdb.ReplUser, testdb.ReplPassword, cfg.Interval, cfg.Timeout)
@@ -44,7 +44,7 @@ func serverCommand(t *testing.T, cfg monitor.Config) func(args ...string) binari
 	}
 	path := filepath.Join(t.TempDir(), "lockstep.toml")
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
-	return func(args ...string) binaries.Result {
+	return func(t testing.TB, args ...string) binaries.Result {
 		return binaries.Run(t, binaries.Current(t).Ctl(), slices.Concat([]string{"server"}, args, []string{"--config", path})...)
 	}
 }
@@ -64,19 +64,19 @@ func TestServerListChanges(t *testing.T) {
 	passive.Passive = true
 	b, p, server := start(t, old("b")), start(t, passive), serverCommand(t, old("a"))
 	succeeds := func(args ...string) string {
-		r := server(args...)
+		r := server(t, args...)
 		require.Zero(t, r.Code, r.Stderr)
 		return r.Stdout
 	}
 	refused := func(text string, args ...string) {
-		r := server(args...)
+		r := server(t, args...)
 		require.Equal(t, 4, r.Code, r.Stderr)
 		require.Contains(t, r.Stderr, text)
 	}
 	add := func(i int) []string {
 		return []string{"add", serverName(i), "--address", c.Servers[i].Addr(), "-u", testdb.RootUser, "--no-defaults", "--password="}
 	}
-	left := watchRole(t, a)
+	moved := watchPrimary(t, a)
 
 	refused("s1 is the primary", "remove", "s1")
 	refused("s3 is a member at", "add", "s4", "--address", c.Servers[2].Addr())
@@ -101,8 +101,9 @@ func TestServerListChanges(t *testing.T) {
 	require.Contains(t, succeeds(add(3)...), "s4 was added; servers: 4, votes: 4")
 	require.Contains(t, succeeds(add(3)...), "s4 is a member already")
 	c.Servers[4].MustExec(t, "STOP SLAVE SQL_THREAD")
-	require.Eventually(t, func() bool {
-		return strings.Contains(server(append(add(4), "--wait-timeout=2s")...).Stderr, "the replication of s5 is stopped; run START SLAVE")
+	suite.Eventually(t, func(t testing.TB) bool {
+		r := server(t, append(add(4), "--wait-timeout=2s")...)
+		return strings.Contains(r.Stderr, "the replication of s5 is stopped; run START SLAVE")
 	}, 2*time.Minute, poll)
 	c.Servers[4].MustExec(t, "START SLAVE")
 	succeeds(add(4)...)
@@ -114,8 +115,9 @@ func TestServerListChanges(t *testing.T) {
 				strings.Contains(strings.Join(v.Notes, "\n"), "it lacks s4, it lacks s5, s2 is no member, s3 is no member")
 		})
 	}
-	require.False(t, left(), "the primary monitor has kept its role and its primary")
-	require.True(t, alone(t, c.Servers[1]), "a removed server must not acknowledge commits")
+	require.False(suite.Safety(t), moved(), "another primary was offered")
+	until(t, a, 10*time.Second, "a is still the primary monitor", settled)
+	require.True(suite.Safety(t), alone(t, c.Servers[1]), "a removed server must not acknowledge commits")
 	require.Contains(t, succeeds("list"), fmt.Sprintf("[[cluster.test.server]]\nname = \"s5\"\naddress = %q\n", c.Servers[4].Addr()))
 
 	// The locks of s2 and s3 are free, and are a majority of the old file, whose s1 this monitor cannot reach.
@@ -123,7 +125,7 @@ func TestServerListChanges(t *testing.T) {
 	late.Servers[0].Address = testdb.FreeAddr(t)
 	l := start(t, late)
 	until(t, l, 10*time.Second, "learns the list", func(v monitor.View) bool {
-		require.Equal(t, election.Secondary, v.Monitor.Role)
+		require.Equal(suite.Safety(t), election.Secondary, v.Monitor.Role)
 		return hasVoters("s1", "s4", "s5")(v)
 	})
 	l.stop()
@@ -156,16 +158,17 @@ func routerFollows(t *testing.T, cfg monitor.Config, names ...string) {
 	require.ErrorIs(t, ctx.Err(), context.Canceled)
 }
 
-// watchRole returns a function that reports whether a monitor has since been without its role or a primary.
-func watchRole(t *testing.T, m running) func() bool {
+// watchPrimary returns a function that reports whether a monitor has since offered another server than s1.
+// For gaps in its role or its offer, see TestListChangeLeavesNoGap in the simulation.
+func watchPrimary(t *testing.T, m running) func() bool {
 	t.Helper()
-	lost := make(chan struct{}, 1)
+	moved := make(chan struct{}, 1)
 	go m.Watch(t.Context(), func(v monitor.View) {
-		if (v.Monitor.Role != election.Primary || v.Primary == nil) && len(lost) == 0 {
-			lost <- struct{}{}
+		if otherThan("s1")(v) && len(moved) == 0 {
+			moved <- struct{}{}
 		}
 	})
-	return func() bool { return len(lost) > 0 }
+	return func() bool { return len(moved) > 0 }
 }
 
 // TestServerListInFiles adds a server by reloading one monitor after the other.
@@ -176,7 +179,7 @@ func TestServerListInFiles(t *testing.T) {
 	c := testdb.NewCluster(t, 4, testdb.ClusterOptions{Server: testdb.Options{Operate: true}})
 	file := func(n int, name string) monitor.Config { return configOf(c, operating, slower, firstServers(n, name)) }
 	a := patient(t, file(3, "a"))
-	b, left := start(t, file(3, "b")), watchRole(t, a)
+	b, moved := start(t, file(3, "b")), watchPrimary(t, a)
 	require.NoError(t, a.Reconfigure(file(4, "a")))
 	until(t, a, 10*time.Second, "reports b", func(v monitor.View) bool {
 		return slices.ContainsFunc(v.Faults, func(f monitor.FaultView) bool { return strings.Contains(f.Text, "the monitor b has other servers") })
@@ -190,6 +193,7 @@ func TestServerListInFiles(t *testing.T) {
 		until(t, m, 10*time.Second, "agrees", func(v monitor.View) bool { return hasVoters("s1", "s2", "s3", "s4")(v) && len(v.Faults) == 0 })
 	}
 	accepted(t, a, switchover)
-	require.False(t, left(), "the primary monitor has kept its role and its primary")
+	require.False(suite.Safety(t), moved(), "another primary was offered")
+	until(t, a, 10*time.Second, "a is still the primary monitor", settled)
 	require.Equal(t, "0", c.Primary().MustQuery(t, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_NAME='members' AND TABLE_SCHEMA='lockstep'"))
 }

@@ -4,8 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -22,11 +20,11 @@ func otherConfiguration(t *testing.T, c *testdb.Cluster) {
 		"votes":     func(c *monitor.Config) { c.Servers[2].NoVote = true },
 	} {
 		b := start(t, configOf(c, change))
-		v := until(t, b, 5*time.Second, "b follows", offers("s1"))
-		require.NotEmpty(t, v.Faults, what)
-		require.Equal(t, "other_configuration", v.Faults[0].Code, what)
+		until(t, b, 5*time.Second, "b follows, and reports that it differs in "+what, func(v monitor.View) bool {
+			return offers("s1")(v) && len(v.Faults) > 0 && v.Faults[0].Code == "other_configuration"
+		})
 		b.stop()
 	}
 	b := start(t, configOf(c))
-	require.Empty(t, until(t, b, 5*time.Second, "b follows", offers("s1")).Faults)
+	until(t, b, 5*time.Second, "b follows without a fault", allOf(offers("s1"), noFaults))
 }

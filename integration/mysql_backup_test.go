@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -38,7 +39,7 @@ func TestMySQLFormerPrimaryWithOlderData(t *testing.T) {
 	v := until(t, m, 20*time.Second, "it is said why it is not joined", func(v monitor.View) bool {
 		return hasFault("not_joined", "s1")(v) || replicates("s1", next)(v)
 	})
-	require.Contains(t, faultText(v, "not_joined"), "s1 has written "+wrote+":")
+	require.Contains(suite.Safety(t), faultText(v, "not_joined"), "s1 has written "+wrote+":")
 
 	// A person who joins it by hand is told what is missing.
 	n := byName(t, c, next)

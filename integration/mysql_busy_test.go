@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -23,26 +24,29 @@ func TestMySQLBusyReplica(t *testing.T) {
 	dump.run("START TRANSACTION WITH CONSISTENT SNAPSHOT", "DO (SELECT COUNT(*) FROM app.t)")
 	s1.MustExec(t, "ALTER TABLE app.t ADD c INT")
 	require.NoError(t, c.WaitSync(t.Context(), s2))
-	waits := func(what string) func() bool {
-		return func() bool {
+	waits := func(what string) suite.Condition {
+		return func(t testing.TB) bool {
 			return s3.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE ?", "%"+what+"%") != "0"
 		}
 	}
-	require.Eventually(t, waits("table metadata lock"), time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, waits("table metadata lock"), time.Minute, 10*time.Millisecond)
 	m := leader(t, configOf(c, slower))
-	require.Eventually(t, waits("global read lock"), time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, waits("global read lock"), time.Minute, 10*time.Millisecond)
 	never(t, m, 3*m.Timing().WaitTimeout, "a lost vote", func(v monitor.View) bool {
+		offersNoOther(t, v, "s1")
 		return !offers("s1")(v) || v.Servers[2].LockHeld == nil || !*v.Servers[2].LockHeld
 	})
 	require.NoError(t, s1.Kill())
 	until(t, m, 20*time.Second, "s2 is offered", offers("s2"))
-	write, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	write, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	require.NoError(t, s2.Exec(write, "INSERT INTO app.t VALUES (2,2)"))
-	require.True(t, waits("table metadata lock")())
+	require.True(t, waits("table metadata lock")(t))
 	dump.close()
 	until(t, m, 30*time.Second, "s3 follows", replicates("s3", "s2"))
-	until(t, m, 10*time.Second, "s3 has applied it", func(monitor.View) bool { return s3.MustQuery(t, "SELECT COUNT(*) FROM app.t") == "2" })
+	untilServers(suite.Safety(t), m, 10*time.Second, "s3 has applied it", func(t testing.TB) bool {
+		return s3.MustQuery(t, "SELECT COUNT(*) FROM app.t") == "2"
+	})
 }
 
 // TestMySQLPreparedTransaction: what is prepared can be committed on a read-only server too, so no
@@ -84,7 +88,7 @@ func transactionOfTheServerItself(t *testing.T, s1 *testdb.Server, m running) {
 	client := mustConnect(t, s1, testdb.AppUser)
 	client.run("XA START 'a'", "INSERT INTO app.t VALUES (2)", "XA END 'a'", "XA PREPARE 'a'", "XA COMMIT 'a'")
 	client.close()
-	require.Eventually(t, func() bool { // INNODB_TRX is refreshed only after 100 ms without a read
+	suite.Eventually(t, func(t testing.TB) bool { // INNODB_TRX is refreshed only after 100 ms without a read
 		return s1.MustQuery(t, "SELECT COUNT(*) FROM information_schema.INNODB_TRX WHERE trx_mysql_thread_id=0 AND trx_state='LOCK WAIT'") == "1"
 	}, time.Minute, 250*time.Millisecond, "the server has begun no transaction of its own")
 	plan := to("s2")

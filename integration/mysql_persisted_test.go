@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
 )
@@ -27,7 +28,7 @@ func TestMySQLPersistedWritable(t *testing.T) {
 		s.MustExec(t, strings.Split("SET @lockstep_got=0;"+d.FenceIfHeld(time.Minute), ";")...)
 		require.Equal(t, "0 1", s.MustQuery(t, both), "without the lock")
 		s.MustExec(t, strings.Split(fence, ";")...)
-		require.Equal(t, "1 1", s.MustQuery(t, both))
+		require.Equal(suite.Safety(t), "1 1", s.MustQuery(t, both))
 	}
 	m := start(t, configOf(c, operating, slower))
 	until(t, m, 20*time.Second, "it is reported", hasFault("starts_writable", "s1"))

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -41,12 +42,11 @@ func TestMySQLCluster(t *testing.T) {
 	require.NoError(t, c.WaitSync(t.Context()))
 	change := func(cfg *monitor.Config) { slower(cfg); cfg.Policy.FailoverBlock = -1 }
 	m := start(t, configOf(c, operating, change))
-	v := until(t, m, 20*time.Second, "settles", settled)
+	v := until(t, m, 20*time.Second, "settles", allOf(settled, noFaults))
 	require.Equal(t, topology.MySQL.String(), v.Servers[0].Flavor)
-	require.Empty(t, v.Faults)
 	second := start(t, configOf(c, operating, change, named("second")))
 	follows := until(t, second, 10*time.Second, "the secondary believes the publication", offers("s1"))
-	require.Equal(t, election.Secondary, follows.Monitor.Role)
+	require.Equal(suite.Safety(t), election.Secondary, follows.Monitor.Role)
 	w := writing(t, c, m)
 
 	// A switchover there and back, with events.
@@ -82,7 +82,7 @@ func TestMySQLCluster(t *testing.T) {
 	sealed(t, m, c, next)
 	nothingLost(t, w, c.Servers...)
 	for i, s := range c.Servers {
-		until(t, m, 10*time.Second, serverName(i)+" knows of the failover", func(monitor.View) bool {
+		untilServers(t, m, 10*time.Second, serverName(i)+" knows of the failover", func(t testing.TB) bool {
 			return s.MustQuery(t, "SELECT COUNT(*) FROM lockstep.state WHERE name='primary' AND value LIKE ?", "%"+next+"%") == "1"
 		})
 	}
@@ -130,13 +130,12 @@ func TestMySQLStopped(t *testing.T) {
 	began := time.Now()
 	require.NoError(t, c.Servers[0].Stop(t.Context()))
 	t.Logf("it took %v to stop", time.Since(began))
-	until(t, m, 30*time.Second, "another primary is offered", otherThan("s1"))
+	next := until(t, m, 30*time.Second, "another primary is offered", otherThan("s1")).Primary.Name
 	require.NoError(t, w.WaitAcked(t.Context(), 50))
 	require.Contains(t, lastOf(t, m, operation.Failover).Reason, "s1 is dead")
 	report := w.Stop()
 	t.Logf("%v", report.Outages)
 	require.NoError(t, c.Servers[0].Restart(t.Context()))
-	next := m.View().Primary.Name
 	until(t, m, 40*time.Second, "it joins again", replicates("s1", next))
 	inSync(t, c, next)
 	nothingLost(t, w, c.Servers...)
@@ -165,7 +164,7 @@ func mysqlErrant(t *testing.T, c *testdb.Cluster) {
 		return strings.Contains(text, own+` "`) && strings.Contains(text, "CREATE TABLE app.errant")
 	})
 	refusedAs(t, m, monitor.Command{Action: monitor.ActRejoin, Server: "s3"}, "errant", own)
-	until(t, m, 10*time.Second, "super_read_only is set all the same", func(monitor.View) bool {
+	untilServers(suite.Safety(t), m, 10*time.Second, "super_read_only is set all the same", func(t testing.TB) bool {
 		return s3.MustQuery(t, "SELECT @@super_read_only") == "1"
 	})
 	refusedAs(t, m, to("s3"), "not_a_replica")
@@ -180,18 +179,17 @@ func TestMySQLErrantReplicaDoesNotFollow(t *testing.T) {
 	s3.MustExec(t, "SET GLOBAL super_read_only=0", "CREATE TABLE app.errant (id INT PRIMARY KEY)", "SET GLOBAL super_read_only=1")
 	own := s3.MustQuery(t, "SELECT @@server_uuid") + ":1"
 	m := start(t, configOf(c, slower, policy(func(p *operation.Policy) { p.FailoverBlock = -1 })))
-	v := until(t, m, 20*time.Second, "settles", settled)
-	require.True(t, replicates("s3", "s1")(v))
-	v = until(t, m, 5*time.Second, "it is named while it replicates", hasFault("errant", "s3"))
+	until(t, m, 20*time.Second, "settles", settled)
+	v := until(t, m, 5*time.Second, "it is named while it replicates", allOf(hasFault("errant", "s3"), replicates("s3", "s1")))
 	require.Contains(t, faultText(v, "errant"), own)
 	require.NoError(t, c.Servers[0].Kill())
 	next := until(t, m, 30*time.Second, "another primary is offered", otherThan("s1")).Primary.Name
-	require.NotEqual(t, "s3", next)
+	require.NotEqual(suite.Safety(t), "s3", next)
 	v = until(t, m, 30*time.Second, "its transaction is named", func(v monitor.View) bool {
 		return faultText(v, "not_joined") != "" && v.Operations.Running == nil
 	})
 	require.Contains(t, faultText(v, "not_joined"), "s3 has transactions that "+next+" never had, "+own)
-	require.False(t, replicates("s3", next)(v))
+	require.False(suite.Safety(t), replicates("s3", next)(v))
 	rec := lastOf(t, m, operation.Failover)
 	require.Equal(t, operation.Done, rec.Outcome)
 	require.Equal(t, []string{"check for errant transactions on s3: s3 has transactions that " + next + " never had, " + own + ": it does not follow"}, rec.Warnings)
@@ -265,7 +263,8 @@ func TestMySQLAccounts(t *testing.T) {
 	sealed(t, m, c, "s1")
 	c.Primary().MustExec(t, "CREATE TABLE app.after_reset (id INT PRIMARY KEY)")
 	require.NoError(t, c.WaitSync(t.Context()))
-	require.Equal(t, "1", c.Servers[2].MustQuery(t, "SELECT COUNT(*) FROM information_schema.tables WHERE table_name='after_reset'"))
+	require.Equal(suite.Safety(t), "1",
+		c.Servers[2].MustQuery(t, "SELECT COUNT(*) FROM information_schema.tables WHERE table_name='after_reset'"))
 
 	// Replicas go on with TLS where the configuration does not say so.
 	cfg.Policy.ReplicationTLS = false
@@ -295,8 +294,13 @@ func TestMySQLStalledWrites(t *testing.T) {
 		cfg.Policy.KeepConnections = []string{testdb.RootUser}
 	}))
 	until(t, m, 20*time.Second, "settles", settled)
-	never(t, m, 5*m.Timing().Interval, "a fault", func(v monitor.View) bool { return len(v.Faults) > 0 || !offers("s1")(v) })
-	require.NotEmpty(t, c.Primary().MustQuery(t, "SELECT at FROM lockstep.heartbeat"))
+	// For gaps and passing faults, see TestNoGapInTheOffer in the simulation.
+	never(suite.Safety(t), m, 5*m.Timing().Interval, "another primary", otherThan("s1"))
+	untilServers(t, m, 5*time.Second, "the probe writes", func(t testing.TB) bool {
+		return c.Primary().MustQuery(t, "SELECT at FROM lockstep.heartbeat") != ""
+	})
+	until(t, m, 5*time.Second, "no fault", allOf(offers("s1"), noFaults))
+	require.Empty(t, m.Operations())
 	conn, err := c.Primary().Root().Connx(t.Context())
 	require.NoError(t, err)
 	backUpThenStall(t, m, conn)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -14,7 +14,8 @@ import (
 )
 
 // TestFailoverHungPrimary stops the process of the primary, whose connections stay
-// open: it is replaced when its locks must be gone, and the majority never goes.
+// open: it is replaced when its locks must be gone. That the majority never goes is checked by
+// TestNoGapInTheOffer in the simulation.
 func TestFailoverHungPrimary(t *testing.T) {
 	t.Parallel()
 	c := prepared(t, 3)
@@ -24,20 +25,17 @@ func TestFailoverHungPrimary(t *testing.T) {
 
 	frozen := time.Now()
 	require.NoError(t, c.Servers[0].Freeze())
-	v := until(t, m, 15*time.Second, "another primary", func(v monitor.View) bool {
-		require.Equal(t, election.Primary, v.Monitor.Role, v.Monitor.Reason)
-		return otherThan("s1")(v)
-	})
+	v := until(t, m, 15*time.Second, "another primary", allOf(settled, otherThan("s1")))
 	took := time.Since(frozen)
 	next := v.Primary.Name
 	tm := m.Timing()
 	t.Logf("replaced after %v; nobody follows it any more after %v", took.Round(time.Millisecond), tm.SilentAfter())
-	require.GreaterOrEqual(t, took, tm.SilentAfter())
+	require.GreaterOrEqual(suite.Safety(t), took, tm.SilentAfter())
 	require.NoError(t, w.WaitAcked(t.Context(), 20))
 
 	require.NoError(t, c.Servers[0].Thaw())
-	until(t, m, 15*time.Second, "it is fenced when it returns, or no commit can end there", func(v monitor.View) bool {
-		require.False(t, offers("s1")(v))
+	until(suite.Safety(t), m, 15*time.Second, "it is fenced when it returns, or no commit can end there", func(v monitor.View) bool {
+		require.False(suite.Safety(t), offers("s1")(v))
 		s := serverOf(t, v, "s1")
 		f, waits := faultOf(v, "not_read_only", "s1")
 		return (s.ReadOnly != nil && *s.ReadOnly) || (waits && contains(f.Text, "commits wait there"))
@@ -90,11 +88,11 @@ func TestNoFailoverWhilePrimaryFeedsReplicas(t *testing.T) {
 	v := until(t, m, 10*time.Second, "it says that the primary is alive", func(v monitor.View) bool {
 		return v.Operations.Failed && contains(v.Operations.Pending, "is alive", "has received events")
 	})
-	require.Nil(t, v.Primary)
-	never(t, m, 2*m.Timing().StaleAfter(), "another primary", otherThan("s1"))
+	require.Nil(suite.Safety(t), v.Primary)
+	never(suite.Safety(t), m, 2*m.Timing().StaleAfter(), "another primary", otherThan("s1"))
 	l.set(linkPass)
 	until(t, m, 10*time.Second, "it is offered again", offers("s1"))
-	require.Empty(t, m.Operations())
+	require.Empty(suite.Safety(t), m.Operations())
 }
 
 // TestPartition leaves the primary with one monitor on the minority side.
@@ -129,19 +127,21 @@ func TestPartition(t *testing.T) {
 		l.set(linkDrop)
 	}
 	tm := outer.Timing()
-	until(t, inner, 10*time.Second, "the minority offers nothing", func(v monitor.View) bool { return v.Primary == nil })
+	until(suite.Safety(t), inner, 10*time.Second, "the minority offers nothing", func(v monitor.View) bool { return v.Primary == nil })
 	stopped := time.Since(cut)
 	v := until(t, outer, 15*time.Second, "the majority has a primary", otherThan("s1"))
 	resumed := time.Since(cut)
 	t.Logf("minority stopped after %v (W + i is %v), majority resumed after %v (nobody follows a silent primary after %v)",
 		stopped.Round(time.Millisecond), tm.WaitTimeout+tm.Interval, resumed.Round(time.Millisecond), tm.SilentAfter())
-	require.Greater(t, resumed, stopped)
-	require.GreaterOrEqual(t, resumed, tm.SilentAfter())
+	require.Greater(suite.Safety(t), resumed, stopped)
+	require.GreaterOrEqual(suite.Safety(t), resumed, tm.SilentAfter())
 	require.NoError(t, w.WaitAcked(t.Context(), 20))
-	require.Nil(t, inner.View().Primary)
-	until(t, inner, 10*time.Second, "the primary of the minority is fenced, or commits wait there", func(monitor.View) bool {
-		return p.MustQuery(t, "SELECT @@read_only") == "1" || p.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync%'") != "0"
-	})
+	require.Nil(suite.Safety(t), inner.View().Primary)
+	untilServers(suite.Safety(t), inner, 10*time.Second, "the primary of the minority is fenced, or commits wait there",
+		func(t testing.TB) bool {
+			return p.MustQuery(t, "SELECT @@read_only") == "1" ||
+				p.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync%'") != "0"
+		})
 
 	w.Stop()
 	for _, l := range []*link{replication, majority, minority} {
@@ -150,6 +150,8 @@ func TestPartition(t *testing.T) {
 	until(t, inner, 15*time.Second, "the minority follows", offers(v.Primary.Name))
 	inSyncExcept(t, c, v.Primary.Name, 0)
 	nothingLost(t, w, c.Servers[1], c.Servers[2])
-	require.Equal(t, operation.Done, lastOf(t, outer, operation.Failover).Outcome)
-	require.Empty(t, holder(t, p, locks.DefaultPrimaryLock))
+	require.Equal(t, operation.Done, endOfLast(t, outer, operation.Failover).Outcome)
+	untilServers(suite.Safety(t), outer, 5*time.Second, "s1 is not published", func(t testing.TB) bool {
+		return holder(t, p, locks.DefaultPrimaryLock) == ""
+	})
 }

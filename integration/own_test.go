@@ -32,24 +32,23 @@ func TestFormerPrimaryGetsBackItsOwn(t *testing.T) {
 	require.NoError(t, c.WaitSync(t.Context()))
 	m := leader(t, configOf(c, operating))
 	w := testdb.StartWriter(t.Context(), func() (string, bool) { p, _, ok := m.Primary(); return p.Address, ok },
-		testdb.WriterOptions{Clients: 8, Every: -1, Timeout: 2 * time.Second})
+		testdb.WriterOptions{Clients: 8, Every: -1, Timeout: fastTimeout})
 	t.Cleanup(func() { w.Stop() })
 	require.NoError(t, w.WaitAcked(t.Context(), 200))
 	for range 3 {
-		was := m.View().Primary.Name
+		was := until(t, m, 5*time.Second, "a primary is offered", settled).Primary.Name
 		require.NoError(t, byName(t, c, was).Kill())
-		until(t, m, 20*time.Second, "another", otherThan(was))
-		now := m.View().Primary.Name
+		now := until(t, m, 20*time.Second, "another", otherThan(was)).Primary.Name
 		require.NoError(t, byName(t, c, was).Restart(t.Context()))
 		until(t, m, 30*time.Second, was+" is joined", replicates(was, now))
 		accepted(t, m, monitor.Command{Action: monitor.ActAcknowledge})
 		require.NoError(t, w.WaitAcked(t.Context(), 200))
 	}
 	w.Stop()
-	inSync(t, c, m.View().Primary.Name)
+	inSync(t, c, until(t, m, 5*time.Second, "a primary is offered", settled).Primary.Name)
 	rows := func(s *testdb.Server) string { return s.MustQuery(t, "SELECT COUNT(*) FROM app.writes") }
 	for _, s := range c.Servers {
-		require.Equal(t, rows(c.Servers[0]), rows(s))
+		require.Equal(suite.Safety(t), rows(c.Servers[0]), rows(s))
 	}
 }
 
@@ -81,8 +80,7 @@ func TestFormerPrimaryWithOlderData(t *testing.T) {
 			require.NoError(t, c.WaitSync(t.Context()))
 			m := leader(t, configOf(c, operating, policy(trusted)))
 			require.NoError(t, s1.Kill())
-			until(t, m, 20*time.Second, "another", otherThan("s1"))
-			now := m.View().Primary.Name
+			now := until(t, m, 20*time.Second, "another", otherThan("s1")).Primary.Name
 			accepted(t, m, monitor.Command{Action: monitor.ActMaintenance, Server: "s1", Value: "on"})
 			require.NoError(t, s1.Restart(t.Context()))
 			s1.MustExec(t, append([]string{"SET SESSION sql_log_bin=0", "DELETE FROM app.t WHERE id>1", "SET @backup='" + backup + "'"}, x.statements...)...)
@@ -94,12 +92,12 @@ func TestFormerPrimaryWithOlderData(t *testing.T) {
 			})
 			accepted(t, m, monitor.Command{Action: monitor.ActMaintenance, Server: "s1", Value: "off"})
 			if refused = slices.DeleteFunc(refused, func(s string) bool { return s == "" }); len(refused) > 0 {
-				until(t, m, 20*time.Second, "it is said why it is not joined", func(v monitor.View) bool {
+				until(suite.Safety(t), m, 20*time.Second, "it is said why it is not joined", func(v monitor.View) bool {
 					return slices.ContainsFunc(v.Faults, func(f monitor.FaultView) bool {
 						return f.Code == "not_joined" && slices.ContainsFunc(refused, func(why string) bool { return strings.Contains(f.Text, why) })
 					})
 				})
-				require.True(t, alone(t, s1))
+				require.True(suite.Safety(t), alone(t, s1))
 				return
 			}
 			until(t, m, 20*time.Second, "a person has to say that its position is right", func(v monitor.View) bool {
@@ -109,7 +107,7 @@ func TestFormerPrimaryWithOlderData(t *testing.T) {
 			until(t, m, 20*time.Second, "s1 is joined", replicates("s1", now))
 			byName(t, c, now).MustExec(t, "INSERT INTO app.t VALUES (4)")
 			inSync(t, c, now)
-			require.Equal(t, "1,2,3,4", s1.MustQuery(t, "SELECT GROUP_CONCAT(id ORDER BY id) FROM app.t"))
+			require.Equal(suite.Safety(t), "1,2,3,4", s1.MustQuery(t, "SELECT GROUP_CONCAT(id ORDER BY id) FROM app.t"))
 		})
 	}
 }
@@ -134,7 +132,7 @@ func TestPrimaryThatWasSeededByHand(t *testing.T) {
 	rec := endOf(t, m, accepted(t, m, to("s2")).ID, 45*time.Second)
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	require.NoError(t, s3.Restart(t.Context(), "--skip-slave-start"))
-	until(t, m, 20*time.Second, "s3 is not joined", func(v monitor.View) bool {
+	until(suite.Safety(t), m, 20*time.Second, "s3 is not joined", func(v monitor.View) bool {
 		return slices.ContainsFunc(v.Faults, func(f monitor.FaultView) bool {
 			return f.Code == "not_joined" && f.Server == "s3" && strings.Contains(f.Text, "lack transactions of domain 0 up to sequence number 4,")
 		})
@@ -158,10 +156,10 @@ func TestEventsOfASwitchoverThatWasCutShort(t *testing.T) {
 		return v.Operations.Running != nil && v.Operations.Running.Step == "s2: catch up"
 	})
 	l.set(linkDrop)
-	until(t, second, 20*time.Second, "s1 is writable again", func(v monitor.View) bool {
-		return offers("s1")(v) && c.Primary().MustQuery(t, "SELECT @@read_only") == "0"
+	untilServers(t, second, 20*time.Second, "s1 is writable again", func(t testing.TB) bool {
+		return offers("s1")(second.View()) && c.Primary().MustQuery(t, "SELECT @@read_only") == "0"
 	})
-	require.Eventually(t, func() bool {
+	suite.Eventually(t, func(t testing.TB) bool {
 		return c.Primary().MustQuery(t, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_NAME='e'") == "ENABLED"
 	}, time.Minute, 50*time.Millisecond)
 	l.set(linkPass)
@@ -201,7 +199,9 @@ func TestReplicaThatNeedsPurgedLogs(t *testing.T) {
 			require.Contains(t, faultText(v, "not_joined"), "purged")
 			until(t, m, 40*time.Second, "s3 follows", replicates("s3", "s2"))
 			s2.MustExec(t, "INSERT INTO app.t VALUES (3)")
-			require.Eventually(t, func() bool { return s3.MustQuery(t, "SELECT GROUP_CONCAT(id ORDER BY id) FROM app.t") == "0,1,2,3" }, time.Minute, 50*time.Millisecond)
+			suite.Eventually(suite.Safety(t), func(t testing.TB) bool {
+				return s3.MustQuery(t, "SELECT GROUP_CONCAT(id ORDER BY id) FROM app.t") == "0,1,2,3"
+			}, time.Minute, 50*time.Millisecond)
 		})
 	}
 }
@@ -226,14 +226,14 @@ func TestEventsOfAFailoverThatWasCutShort(t *testing.T) {
 	second := start(t, configOf(c, named("second")))
 	until(t, second, 5*time.Second, "follows", offers("s1"))
 	require.NoError(t, c.Primary().Kill())
-	enabled := func() string {
+	enabled := func(t testing.TB) string {
 		return s2.MustQuery(t, "SELECT COUNT(*) FROM information_schema.EVENTS WHERE STATUS='ENABLED'")
 	}
-	require.Eventually(t, func() bool { return enabled() != "0" }, time.Minute, time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { return enabled(t) != "0" }, time.Minute, time.Millisecond)
 	l.set(linkDrop)
-	require.NotEqual(t, strconv.Itoa(events-1), enabled(), "it was not cut short")
+	require.NotEqual(t, strconv.Itoa(events-1), enabled(t), "it was not cut short")
 	until(t, second, 20*time.Second, "s2 is offered", offers("s2"))
-	require.Eventually(t, func() bool { return enabled() == strconv.Itoa(events-1) }, time.Minute, 50*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { return enabled(t) == strconv.Itoa(events-1) }, time.Minute, 50*time.Millisecond)
 	require.Equal(t, "DISABLED", s2.MustQuery(t, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_NAME='e000'"))
 }
 
@@ -253,12 +253,14 @@ func TestBusyReplicaHoldsNobody(t *testing.T) {
 	dump.run("START TRANSACTION WITH CONSISTENT SNAPSHOT", "DO (SELECT COUNT(*) FROM app.t)")
 	s1.MustExec(t, "ALTER TABLE app.t ADD c INT")
 	require.NoError(t, c.WaitSync(t.Context(), c.Servers[1]))
-	require.Eventually(t, func() bool { return strings.Contains(mustStatus(t, s3)["Slave_SQL_Running_State"], "metadata lock") }, time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool {
+		return strings.Contains(mustStatus(t, s3)["Slave_SQL_Running_State"], "metadata lock")
+	}, time.Minute, 10*time.Millisecond)
 	require.NoError(t, s1.Kill())
 	until(t, m, 20*time.Second, "s2 is offered", offers("s2"))
-	for end := time.Now().Add(m.Timing().Lease + 2*time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		require.True(t, offers("s2")(m.View()), m.View().Reason)
-	}
+	// For gaps, see TestBusyReplicaLeavesNoGap in the simulation.
+	never(suite.Safety(t), m, m.Timing().Lease+2*time.Second, "another primary", otherThan("s2"))
+	until(t, m, 5*time.Second, "s2 is still offered, with the vote of s3", allOf(offers("s2"), holdsVotes(2)))
 	dump.close()
 	until(t, m, 30*time.Second, "s3 follows", replicates("s3", "s2"))
 }

@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
@@ -50,17 +50,18 @@ func changePasswords(t *testing.T, c *testdb.Cluster) {
 	}
 	changes = append(changes, newPassword, func(cfg *monitor.Config) { cfg.Password = "newer" })
 
+	publisher := holder(t, c.Primary(), locks.DefaultPrimaryLock)
 	require.NoError(t, second.Reconfigure(config("b")))
 	until(t, second, 10*time.Second, "the secondary names the replicas", bothOld)
 	require.NoError(t, first.Reconfigure(config("a")))
 	for _, m := range []running{second, first} {
 		until(t, m, 20*time.Second, "ready again", func(v monitor.View) bool {
-			require.Equal(t, election.Primary, first.View().Monitor.Role)
-			require.True(t, offers("s1")(v), v.Reason)
+			offersNoOther(t, v, "s1") // for gaps, see TestPasswordChangeLeavesNoGap in the simulation
 			require.LessOrEqual(t, len(first.View().Operations.Joining), 1)
-			return ready(v) && len(first.View().Operations.Joining) == 0
+			return ready(v) && offers("s1")(v) && settled(first.View()) && len(first.View().Operations.Joining) == 0
 		})
 	}
+	require.Equal(t, publisher, holder(t, c.Primary(), locks.DefaultPrimaryLock), "the reload has cost the connection")
 
 	// Without auto_rejoin's help, the replicas reconnect.
 	changes = append(changes, noRejoin)
@@ -68,7 +69,7 @@ func changePasswords(t *testing.T, c *testdb.Cluster) {
 	until(t, first, 10*time.Second, "auto_rejoin is off", func(v monitor.View) bool { return !v.Operations.AutoRejoin })
 	for _, s := range c.Replicas() {
 		s.MustExec(t, "STOP REPLICA IO_THREAD", "START REPLICA IO_THREAD")
-		require.Eventually(t, func() bool { return mustStatus(t, s)["Slave_IO_Running"] == "Yes" }, time.Minute, poll)
+		suite.Eventually(t, func(t testing.TB) bool { return mustStatus(t, s)["Slave_IO_Running"] == "Yes" }, time.Minute, poll)
 	}
 	require.NoError(t, w.WaitAcked(t.Context(), 20))
 	w.Stop()

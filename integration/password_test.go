@@ -28,7 +28,7 @@ func newReplicationPassword(t *testing.T, c *testdb.Cluster, change ...func(*mon
 		until(t, m, 20*time.Second, name+" logs in with the new password", replicates(name, "s1"))
 	}
 	require.NoError(t, w.WaitAcked(t.Context(), 50))
-	require.Equal(t, "s1", m.View().Primary.Name)
+	offersNoOther(t, until(t, m, 5*time.Second, "a primary is offered", settled), "s1")
 
 	third := changedPassword(t, c.Servers[0], "third")
 	inSync(t, c, "s1")
@@ -72,9 +72,9 @@ func letInNoMore(t *testing.T, c *testdb.Cluster) {
 		}
 		primary.MustExec(t, "ALTER USER "+testdb.ReplUser+" "+x.shut)
 		endReplicas(t, primary)
-		v := until(t, m, 20*time.Second, "s2 is refused", hasFault("not_replicating", "s2"))
+		remedy := "SET SESSION sql_log_bin=0; " + mend("…", "the same password")
+		v := until(t, m, 20*time.Second, "s2 is refused", hasRemedy("not_replicating", "s2", remedy))
 		f, _ := faultOf(v, "not_replicating", "s2")
-		require.Contains(t, f.Remedy, "SET SESSION sql_log_bin=0; "+mend("…", "the same password"))
 		primary.MustExec(t, "SET SESSION sql_log_bin=0", mend(testdb.ReplUser, testdb.ReplPassword))
 		if strings.Contains(f.Remedy, "START SLAVE on s2") {
 			c.Servers[1].MustExec(t, "START SLAVE")
