@@ -210,7 +210,7 @@ type cluster struct {
 	writes      *rand.Rand
 	checksums   *rand.Rand
 	skews       *rand.Rand
-	starts      int
+	started     []*instance // every monitor of the run, including those that were replaced
 	stats       Stats
 	log         zerolog.Logger
 	thaw        *server // goes on when another is published
@@ -330,10 +330,10 @@ func (c *cluster) drift() float64 { return 1 + c.opt.Drift*(2*c.skews.Float64()-
 
 // start starts a monitor, a new process.
 func (c *cluster) start(i int) {
-	c.starts++
 	o := c.opt
 	m := &instance{node: node{name: fmt.Sprintf("m%d", i+1)}, c: c, index: i, rate: c.drift(), timing: o.timing(),
-		skew: time.Duration(c.skews.Int64N(int64(time.Hour))) + time.Hour, rng: generator(c.seed, fmt.Sprintf("monitor %d", c.starts))}
+		skew: time.Duration(c.skews.Int64N(int64(time.Hour))) + time.Hour,
+		rng:  generator(c.seed, fmt.Sprintf("monitor %d", len(c.started)+1))}
 	cfg := monitor.Config{Cluster: "sim", Name: m.name, Version: "sim", Quorum: o.Mode, Interval: o.Interval, Timeout: o.Timeout, WaitTimeoutFloor: o.Floor,
 		Policy: operation.Policy{ReplicationUser: "repl", ReplicationPassword: "secret", AutoFailover: true, AutoRejoin: true, EnforceReadOnly: true, EnforceWritable: true,
 			FailoverBlock: -1, StateSchema: "-"}}
@@ -407,6 +407,7 @@ func (c *cluster) start(i int) {
 		}
 		c.w.logf("%s has stopped", m.name)
 	})
+	c.started = append(c.started, m)
 	for _, cn := range m.conns {
 		cn.arm()
 	}
@@ -529,16 +530,17 @@ func (c *cluster) command(m *instance, cmd monitor.Command) {
 	m.Wake()
 }
 
-// end ends every coroutine and goroutine of the run.
+// end ends every coroutine and goroutine of the run. One that stayed parked would keep the whole cluster in memory.
 func (c *cluster) end() {
-	for _, m := range c.monitors {
-		if m != nil && !m.gone {
-			m.gone = true
-			m.cancel()
-			m.p.stop()
-		}
+	// A monitor is gone once its connections are closed, but its loop may still be waiting for a task.
+	for _, m := range c.started {
+		m.gone = true
+		m.cancel()
+		m.p.stop()
 	}
-	for _, t := range c.tasks {
+	for len(c.tasks) > 0 { // a task's deferred calls may start further tasks
+		t := c.tasks[0]
+		c.tasks = c.tasks[1:]
 		t.p.stop()
 	}
 	for _, f := range c.busy {

@@ -57,6 +57,7 @@ func Run(s Script, keep bool) Result {
 
 // play injects the faults of a script, heals them, and checks how the cluster ends.
 func (c *cluster) play(s Script) Result {
+	defer c.end() // a sweep continues after a panic
 	for _, f := range s.Faults {
 		c.w.at(f.At, func() { c.inject(f) })
 	}
