@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -58,7 +59,7 @@ func with(config string, keys ...string) string {
 	return strings.Replace(config, "\n", "\n"+strings.Join(keys, "\n")+"\n", 1)
 }
 
-func view(t *testing.T, d *binaries.Daemon) (v monitor.View, err error) {
+func view(t testing.TB, d *binaries.Daemon) (v monitor.View, err error) {
 	body, err := d.Get(t.Context(), "/v1/clusters/main")
 	if err == nil {
 		err = json.Unmarshal(body, &v)
@@ -66,7 +67,7 @@ func view(t *testing.T, d *binaries.Daemon) (v monitor.View, err error) {
 	return v, err
 }
 
-func await(t *testing.T, d *binaries.Daemon, what string, ok func(monitor.View) bool) monitor.View {
+func await(t testing.TB, d *binaries.Daemon, what string, ok func(monitor.View) bool) monitor.View {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		v, err := view(t, d)
@@ -75,6 +76,15 @@ func await(t *testing.T, d *binaries.Daemon, what string, ok func(monitor.View) 
 		}
 		require.True(t, time.Now().Before(deadline), "timed out: %s: %v\n%+v", what, err, v)
 	}
+}
+
+// awaitValue waits until a query returns the wanted value.
+func awaitValue(t testing.TB, s *testdb.Server, query, want string) {
+	t.Helper()
+	suite.Eventually(t, func(t testing.TB) bool {
+		require.Equal(t, want, s.MustQuery(t, query))
+		return true
+	}, 2*time.Minute, 50*time.Millisecond, "%s: %s", s.Name(), query)
 }
 
 func leads(v monitor.View) bool { return v.Monitor.Role == election.Primary && v.Primary != nil }
@@ -144,7 +154,7 @@ func shareCluster(t *testing.T, p pair) {
 		first := order[0].Start(t, with(config, `monitor_name = "first"`))
 		await(t, first, "the first daemon leads", leads)
 		second := order[1].Start(t, with(config, `monitor_name = "second"`))
-		await(t, second, "the second daemon follows", follows("s1"))
+		await(suite.Safety(t), second, "the second daemon follows", follows("s1"))
 		if p.sharesHistory() {
 			await(t, first, "it lists the second daemon", listsPeer("second", false))
 			await(t, second, "it lists the first daemon", listsPeer("first", true))
@@ -163,7 +173,7 @@ func shareCluster(t *testing.T, p pair) {
 		v := await(t, first, "the failover ends", func(v monitor.View) bool {
 			return leads(v) && v.Primary.Name != "s1" && v.Operations.Running == nil
 		})
-		await(t, second, "the second daemon follows the failover", follows(v.Primary.Name))
+		await(suite.Safety(t), second, "the second daemon follows the failover", follows(v.Primary.Name))
 		require.NoError(t, c.Primary().Restart(t.Context(), "--read-only"))
 		ctl(order[1], first, "wait", "replica", "s1")
 		ctl(order[1], first, "promotion", "set", "s1", "prefer")
@@ -186,12 +196,12 @@ func shareCluster(t *testing.T, p pair) {
 		ctl(order[0], second, "call", "ack")
 		await(t, first, "it reads the rows that the other version changed", state(false))
 		ctl(order[0], second, "call", "switchover", "s1", "--yes")
-		await(t, first, "it follows the switchover", follows("s1"))
+		await(suite.Safety(t), first, "it follows the switchover", follows("s1"))
 		require.NoError(t, w.WaitAcked(t.Context(), 10))
 		w.Stop()
 		lost, _, _, err := w.Check(t.Context(), c.Primary())
-		require.NoError(t, err)
-		require.Empty(t, lost)
+		require.NoError(suite.Safety(t), err)
+		require.Empty(suite.Safety(t), lost)
 		if p.sharesHistory() {
 			requireSameHistory(t, order, [2]*binaries.Daemon{first, second})
 		}

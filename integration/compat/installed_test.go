@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -58,12 +59,12 @@ func inheritCluster(t *testing.T, p pair) {
 			return leads(v) && v.Primary.Name != "s1" && v.Operations.Running == nil
 		})
 		ctl(order[0], first, "call", "pause", "--for", "1h", "--reason", "upgrade")
+		awaitValue(t, c.Servers[1], "SELECT COUNT(*) FROM lockstep.state WHERE name IN ('epoch', 'events', 'stamp')", "3")
 		first.Stop()
-		require.Equal(t, "3", c.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM lockstep.state WHERE name IN ('epoch', 'events', 'stamp')"))
 
 		second := order[1].Start(t, config)
 		after := await(t, second, "the other version leads", leads)
-		require.Equal(t, before.Primary, after.Primary)
+		require.Equal(suite.Safety(t), before.Primary, after.Primary)
 		require.NotNil(t, after.Operations.Pause)
 		require.Equal(t, "upgrade", after.Operations.Pause.Reason)
 		ctl(order[1], second, "call", "resume")

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -62,9 +63,9 @@ func shareServerList(t *testing.T, p pair) {
 		first = start(0)
 		await(t, first, "it leads with the list of the other version", func(v monitor.View) bool { return leads(v) && hasVoters("s1", "s3", "s4")(v) })
 		second = start(1)
-		await(t, second, "the second daemon follows", follows("s1"))
+		await(suite.Safety(t), second, "the second daemon follows", follows("s1"))
 		require.NoError(t, c.Primary().Kill())
 		v := await(t, first, "it fails over", func(v monitor.View) bool { return leads(v) && v.Primary.Name != "s1" })
-		await(t, second, "the second daemon follows the failover", follows(v.Primary.Name))
+		await(suite.Safety(t), second, "the second daemon follows the failover", follows(v.Primary.Name))
 	})
 }

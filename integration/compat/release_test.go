@@ -4,6 +4,7 @@ package compat
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -60,12 +61,31 @@ func (r release) build() (binaries.Tree, error) {
 	}
 	root := filepath.Join(cache, "lockstep", "releases", r.Commit)
 	if _, err := os.Stat(root); err != nil {
-		const unpack = `mkdir -p "$2.$$" && git -C ../.. archive -o "$2.$$/tar" "$1" && tar -xf "$2.$$/tar" -C "$2.$$" && mv "$2.$$" "$2"`
-		if out, err := exec.Command("sh", "-c", unpack, "sh", r.Commit, root).CombinedOutput(); err != nil {
-			return binaries.Tree{}, fmt.Errorf("unpack the release: %w\n%s", err, out)
+		if err := r.unpack(root); err != nil {
+			return binaries.Tree{}, fmt.Errorf("unpack the release: %w", err)
 		}
 	}
 	return binaries.Build(context.Background(), root)
+}
+
+// unpack creates root atomically. If several processes do so at once, the first copy stays.
+func (r release) unpack(root string) error {
+	if err := os.MkdirAll(filepath.Dir(root), 0o755); err != nil {
+		return err
+	}
+	work, err := os.MkdirTemp(filepath.Dir(root), "unpack")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(work) }()
+	const extract = `git -C ../.. archive --prefix=tree/ -o "$2/tar" "$1" && tar -xf "$2/tar" -C "$2"`
+	if out, err := exec.Command("sh", "-c", extract, "sh", r.Commit, work).CombinedOutput(); err != nil {
+		return fmt.Errorf("%w\n%s", err, out)
+	}
+	if err := os.Rename(filepath.Join(work, "tree"), root); !errors.Is(err, os.ErrExist) {
+		return err
+	}
+	return nil
 }
 
 // pair is a release and the working tree.
@@ -131,7 +151,7 @@ func requireKept(t *testing.T, released, current surface, sample string) {
 }
 
 // output runs a program that must succeed.
-func output(t *testing.T, program string, args ...string) string {
+func output(t testing.TB, program string, args ...string) string {
 	t.Helper()
 	r := binaries.Run(t, program, args...)
 	require.Zero(t, r.Code, "%s %v:\n%s%s", program, args, r.Stdout, r.Stderr)

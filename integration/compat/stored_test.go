@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -30,7 +31,7 @@ func listsPeer(name string, primary bool) func(monitor.View) bool {
 // failover that the first daemon has stored and the switchover that the second has.
 func requireSameHistory(t *testing.T, trees [2]binaries.Tree, daemons [2]*binaries.Daemon) {
 	t.Helper()
-	read := func(tree binaries.Tree, source ...string) (moves []string) {
+	read := func(t testing.TB, tree binaries.Tree, source ...string) (moves []string) {
 		var history []operation.Record
 		require.NoError(t, json.Unmarshal([]byte(output(t, tree.Ctl(), append(source, "history", "-o", "json", "--timeout", "1m")...)), &history))
 		for _, r := range history {
@@ -40,18 +41,17 @@ func requireSameHistory(t *testing.T, trees [2]binaries.Tree, daemons [2]*binari
 		}
 		return moves
 	}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(200 * time.Millisecond) {
-		var seen [][]string
+	var seen [][]string
+	suite.Eventually(t, func(t testing.TB) bool {
+		seen = nil
 		for i, tree := range trees {
-			seen = append(seen, read(tree, "--server", daemons[i].URL), read(tree, "--direct", "--config", daemons[i].Config))
+			seen = append(seen, read(t, tree, "--server", daemons[i].URL), read(t, tree, "--direct", "--config", daemons[i].Config))
 		}
-		if len(seen[0]) == 2 && len(slices.CompactFunc(slices.Clone(seen), slices.Equal)) == 1 {
-			require.Contains(t, seen[0][0], "switchover done on second")
-			require.Contains(t, seen[0][1], "failover done on first")
-			return
-		}
-		require.True(t, time.Now().Before(deadline), "the histories differ: %q", seen)
-	}
+		require.True(t, len(seen[0]) == 2 && len(slices.CompactFunc(slices.Clone(seen), slices.Equal)) == 1, "%q", seen)
+		return true
+	}, time.Minute, 200*time.Millisecond, "the histories agree")
+	require.Contains(t, seen[0][0], "switchover done on second")
+	require.Contains(t, seen[0][1], "failover done on first")
 }
 
 // TestSalvageFiles lets each version save the same transaction into one directory, the release first.
@@ -62,14 +62,14 @@ func compareSalvageFiles(t *testing.T, p pair) {
 	released := salvage(t, p, p.released, dir)
 	before := readFile(t, released)
 	current := salvage(t, p, p.current, dir)
-	require.Equal(t, before, readFile(t, released))
+	require.Equal(suite.Safety(t), before, readFile(t, released))
 	for _, file := range []string{released, current} {
 		require.Regexp(t, `^main-s1-\d{8}T\d{6}Z-\d+\.binlog$`, filepath.Base(file))
 		info, err := os.Stat(file)
 		require.NoError(t, err)
 		require.Equal(t, os.FileMode(0o600), info.Mode())
-		decoded := output(t, "mariadb-binlog", "--no-defaults", "--verify-binlog-checksum", "--verbose", file)
-		require.Equal(t, []string{"2"}, captures(`(?m)^### +@1=(\d+)`, decoded))
+		decoded := output(suite.Safety(t), "mariadb-binlog", "--no-defaults", "--verify-binlog-checksum", "--verbose", file)
+		require.Equal(suite.Safety(t), []string{"2"}, captures(`(?m)^### +@1=(\d+)`, decoded))
 	}
 }
 
@@ -86,7 +86,7 @@ func salvage(t *testing.T, p pair, tree binaries.Tree, dir string) string {
 	strandRow(t, c, tree, d)
 	require.NoError(t, c.Primary().Restart(t.Context(), "--read-only"))
 	var saved []string
-	await(t, d, "it saves the row", func(monitor.View) bool {
+	await(suite.Safety(t), d, "it saves the row", func(monitor.View) bool {
 		saved, err = filepath.Glob(filepath.Join(dir, "*.binlog"))
 		require.NoError(t, err)
 		saved = slices.DeleteFunc(saved, func(file string) bool { return slices.Contains(earlier, file) })

@@ -37,6 +37,11 @@ func compareCommandsAndFlags(t *testing.T, p pair) {
 	}
 	walk("lockstepd", nil)
 	walk("lockstepctl", nil)
+	if p.since("0.5.0") { // the help omits these
+		for _, hidden := range []string{"call", "set", "clear"} {
+			walk("lockstepctl", []string{hidden})
+		}
+	}
 	requireKept(t, before, now, "lockstepctl call switchover --cluster")
 }
 
@@ -46,6 +51,9 @@ func subcommands(help string) (names []string) {
 	for _, section := range strings.Split(usage, "\n\n")[1:] {
 		if !strings.HasPrefix(section, "Examples:") {
 			names = append(names, captures(`(?m)^  ([a-z][\w-]*) +[A-Z]`, section)...)
+			for _, list := range captures(`(?m)^  \(also: (.*)\)$`, section) {
+				names = append(names, strings.Split(list, ", ")...)
+			}
 		}
 	}
 	return names
