@@ -2,6 +2,7 @@ package compat
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -39,18 +42,18 @@ func resumeFlashback(t *testing.T, p pair) {
 		require.NoError(t, err)
 
 		output(t, order[0].Ctl(), "call", "flashback", "s1", "--yes", "--wait=false", "--server", first.URL, "--timeout", "1m")
-		require.Eventually(t, func() bool {
-			return primary.MustQuery(t, `SELECT COUNT(*) FROM lockstep.state WHERE value LIKE '%"stage":"comparing"%'`) == "1"
-		}, 2*time.Minute, 50*time.Millisecond)
+		awaitValue(t, primary, `SELECT COUNT(*) FROM lockstep.state WHERE value LIKE '%"stage":"comparing"%'`, "1")
 		require.NoError(t, first.Process.Kill())
 
 		second := order[1].Start(t, config)
-		await(t, second, "the other version keeps s1 out of use", func(v monitor.View) bool { return len(v.Operations.Rebuilding) == 1 })
+		await(suite.Safety(t), second, "the other version keeps s1 out of use", func(v monitor.View) bool {
+			return len(v.Operations.Rebuilding) == 1
+		})
 		_, err = obstacle.ExecContext(t.Context(), "UNLOCK TABLES")
 		require.NoError(t, err)
 		await(t, second, "it finishes the flashback", func(v monitor.View) bool { return leads(v) && len(v.Operations.Rebuilding) == 0 })
 		output(t, order[1].Ctl(), "wait", "replica", "s1", "--server", second.URL, "--timeout", "1m")
-		require.Equal(t, "1", s1.MustQuery(t, "SELECT GROUP_CONCAT(id) FROM app.writes"))
+		require.Equal(suite.Safety(t), "1", s1.MustQuery(t, "SELECT GROUP_CONCAT(id) FROM app.writes"))
 	})
 }
 
@@ -59,17 +62,46 @@ func TestRollingProgress(t *testing.T) { eachReleaseSince(t, "0.3.0", resumeRoll
 
 func resumeRolling(t *testing.T, p pair) {
 	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
-		_, config := newCluster(t, p.released)
+		c, config := newCluster(t, p.released)
 		d, dir := order[0].Start(t, config), t.TempDir()
 		output(t, order[0].Ctl(), "wait", "healthy", "--cluster", "main", "--server", d.URL, "--timeout", "1m")
-		const failsSecond = `echo $LOCKSTEP_SERVER >>"$0"; [ $(wc -l <"$0") != 2 ]`
+		const failsSecond = `echo $LOCKSTEP_SERVER >>"$0"; [ $(wc -l <"$0") != 2 ] && touch "$1/$LOCKSTEP_SERVER"`
 		roll := func(tree binaries.Tree) binaries.Result {
+			requests := t.TempDir()
+			// If both programs are 0.4.0 or later, a run waits two minutes for each server that does not restart.
+			if p.since("0.4.0") || tree == p.current && order[0] == p.current {
+				stop := restartOnRequest(t, c, requests)
+				defer stop()
+			}
 			return binaries.Run(t, "env", "XDG_STATE_HOME="+dir, tree.Ctl(), "rolling", "--yes", "--server", d.URL, "--timeout", "1m",
-				"--", "sh", "-c", failsSecond, filepath.Join(dir, "visited"))
+				"--", "sh", "-c", failsSecond, filepath.Join(dir, "visited"), requests)
 		}
 		require.NotZero(t, roll(order[0]).Code)
 		r := roll(order[1])
 		require.Zero(t, r.Code, r.Stdout+r.Stderr)
 		require.Equal(t, []string{"s2", "s3", "s3", "s1"}, strings.Fields(readFile(t, dir, "visited")))
 	})
+}
+
+// restartOnRequest restarts a server whenever a file with its name appears in dir.
+func restartOnRequest(t *testing.T, c *testdb.Cluster, dir string) (stop func()) {
+	quit := make(chan struct{})
+	go func() {
+		for {
+			select {
+			case <-quit:
+				return
+			case <-time.After(50 * time.Millisecond):
+			}
+			for _, s := range c.Servers {
+				if os.Remove(filepath.Join(dir, s.Name())) != nil {
+					continue
+				}
+				if err := s.Restart(t.Context(), "--read-only"); err != nil {
+					t.Error(err)
+				}
+			}
+		}
+	}()
+	return func() { quit <- struct{}{} }
 }
