@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // The model: a monitor that has published a server, and another one that follows it. At any
@@ -209,6 +211,7 @@ func modelTiming(wait time.Duration) Timing {
 
 // TestFollowModel shows that nobody follows a silent primary any more when it may be replaced.
 func TestFollowModel(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	waits := []time.Duration{unit}
 	if *exhaustive {

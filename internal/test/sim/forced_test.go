@@ -25,6 +25,7 @@ func (c *cluster) diverge(s, by *server) {
 // primary, or is away when that is decided. A person forces the failover all the same. Every
 // monitor offers the new primary then, whoever leads and whoever comes back.
 func TestForcedFailoverGivesAPrimary(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for seed := range uint64(steadyRuns) {
 		c := calm(seed+1, func(o *Options) { o.Servers, o.Chain, o.State, o.ReadOnly, o.Block = 3, false, true, true, 0 })
@@ -56,6 +57,7 @@ func TestForcedFailoverGivesAPrimary(t *testing.T) {
 // TestForcedFailoverOverAReplica: the replica that has more is told to follow the new primary and
 // cannot.
 func TestForcedFailoverOverAReplica(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for seed := range uint64(steadyRuns) {
 		c := calm(seed+1, func(o *Options) {

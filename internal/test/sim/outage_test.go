@@ -87,6 +87,7 @@ func settledIn(o Options) time.Duration {
 // TestPrimaryThatEndsWhileItSends: its replicas have a part of a large transaction, which takes up to 5 s to
 // roll back, or a minute where they wait for the rest. It is replaced in one go.
 func TestPrimaryThatEndsWhileItSends(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for seed := range uint64(outageRuns) {
 		c := calm(seed+1, func(o *Options) { o.Large = true })
@@ -105,6 +106,7 @@ func TestPrimaryThatEndsWhileItSends(t *testing.T) {
 // still, or is cut off with whoever follows it, is replaced when its publication ends for
 // all, and not later.
 func TestSilentPrimaryIsReplacedInTime(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	var longest time.Duration
 	for seed := range uint64(outageRuns) {
@@ -136,6 +138,7 @@ func TestSilentPrimaryIsReplacedInTime(t *testing.T) {
 // TestNobodyLosesSightOfAPrimary: while nothing happens, every monitor offers the primary
 // at every instant, whatever the interval and the timeout are.
 func TestNobodyLosesSightOfAPrimary(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for _, interval := range []time.Duration{200 * time.Millisecond, time.Second, 2 * time.Second, 5 * time.Second, 10 * time.Second} {
 		for _, timeout := range []time.Duration{interval / 10, interval / 4, interval / 2, interval, 3 * interval / 2, 4 * interval} {
@@ -159,6 +162,7 @@ func TestNobodyLosesSightOfAPrimary(t *testing.T) {
 // TestNobodyLosesSightWhenThePrimaryMonitorIsLost: its host loses power, and its locks stay
 // until they have idled out. The others go on offering the primary, which is well, all the time.
 func TestNobodyLosesSightWhenThePrimaryMonitorIsLost(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for seed := range uint64(outageRuns) {
 		c := calm(seed+1, func(*Options) {})

@@ -107,6 +107,7 @@ func TestMemoryFromBeforeTheMajorityWasLost(t *testing.T) {
 // The monitor that does that, and the primary, which has the note of it, are lost before the
 // server knows the position of its data. The other one knows only that a copy was begun.
 func TestCopyThatNobodyEndedIsLeftOut(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for seed := range uint64(steadyRuns) {
 		c := calm(seed+1, func(o *Options) {
@@ -136,6 +137,7 @@ func TestCopyThatNobodyEndedIsLeftOut(t *testing.T) {
 // may go on with that, clients write to the former primary, and the replica there, which
 // acknowledges that, can be asked again.
 func TestPromotedServerIsComparedAgain(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	compared := 0
 	for seed := range uint64(steadyRuns) {
@@ -245,6 +247,7 @@ func TestNoThirdServerIsPublishedDuringASwitchover(t *testing.T) {
 // TestFailedPrimaryThatAnswersDuringThePromotion: the answer to the statement that promotes another
 // server is lost, and the failed primary goes on just then. It is not offered while that is waited for.
 func TestFailedPrimaryThatAnswersDuringThePromotion(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for seed := range uint64(steadyRuns) {
 		c := calm(seed+1, func(o *Options) { o.Servers, o.Chain, o.State = 5, false, seed%2 == 0 })
@@ -397,6 +400,7 @@ func TestReplicaThatComesBackAcknowledgesNothing(t *testing.T) {
 // TestRelayThatLostWhatItPassedOn: a relay alone acknowledges writes, and its replica has them too.
 // Primary and relay lose power together; the relay is back soon, without the end of its log.
 func TestRelayThatLostWhatItPassedOn(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for seed := range uint64(steadyRuns) {
 		c := calm(seed+1, func(o *Options) {
@@ -529,6 +533,7 @@ func TestReplicasConnectAtOnce(t *testing.T) {
 // TestWhatWasSentEndsWithItsOperation: after a switchover a replica is told to follow the new primary,
 // and takes long to stop. That primary is lost, and replaced, meanwhile: the replica is not to follow it any more.
 func TestWhatWasSentEndsWithItsOperation(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for seed := range uint64(steadyRuns) {
 		c := calm(seed+1, func(o *Options) {

@@ -236,6 +236,7 @@ func read(t *testing.T, file string) (s Script) {
 
 // TestScripts runs what once broke an invariant.
 func TestScripts(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	files, err := filepath.Glob("testdata/*.json")
 	require.NoError(t, err)

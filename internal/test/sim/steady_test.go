@@ -198,6 +198,7 @@ func TestTakingOverAsksWhoIsThePrimary(t *testing.T) {
 // TestFullPrimaryIsKept: the primary has no connection left, for any monitor or replica. It
 // runs, and is not replaced.
 func TestFullPrimaryIsKept(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for seed := range uint64(steadyRuns) {
 		c := calm(seed+1, func(*Options) {})
