@@ -3,8 +3,9 @@
 SHELL = /bin/sh
 GO ?= go
 
-# What 'make lint' runs, pinned. Go builds it once and keeps it.
+# What 'make lint' runs, pinned. Go builds each once and keeps it.
 GOLANGCI_LINT = github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+ACTIONLINT = github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 # Code that has changed since this commit, release 0.4.0, must also pass .golangci-new.yml and shellcheck.
 STYLE_SINCE = 9c51c3ee
 LINT_NEW = $(GO) run $(GOLANGCI_LINT) run $(LINTFLAGS) --config '$(CURDIR)/.golangci-new.yml' --new-from-rev $(STYLE_SINCE) ./...
@@ -31,18 +32,19 @@ setup: ## install a MariaDB server for the tests if none is found; LOCKSTEP_DB=1
 programs: ## install the other programs that the tests use: MySQL, MariaDB 11.8, mariadb-backup, HAProxy, etcd, ZooKeeper, Consul, Chromium
 	@internal/test/setup/programs.sh
 
-.PHONY: test
-test: setup ## run the core tests, including real failovers; needs only MariaDB
-	GO='$(GO)' internal/test/suite/run.sh core
+RUNNER = $(GO) run ./internal/test/suite/runner -go '$(GO)' $(if $(PARALLEL),-parallel $(PARALLEL)) $(if $(TESTTIMEOUT),-timeout $(TESTTIMEOUT))
 
-.PHONY: test-extended
-test-extended: setup programs ## run the tests that the last 'make test' skipped: MySQL, stores, proxies, browser, compatibility
-	GO='$(GO)' internal/test/suite/run.sh extended
-	@for m in $(MODULES); do (set -x; cd $$m && $(GO) test -count=1 -p 1 ./...) || exit 1; done
+.PHONY: test
+test: setup ## run the core tests, including real failovers; needs only MariaDB; RACE=1 adds the race detector
+	$(RUNNER) -core $(if $(RACE),-race)
+
+.PHONY: test-selected
+test-selected: setup programs ## run the extended tests that CI requires of every change
+	$(RUNNER) -race -modules '$(MODULES)' -list internal/test/suite/selected.txt
 
 .PHONY: test-all
-test-all: test ## run all tests
-	$(MAKE) test-extended
+test-all: setup programs ## run all tests with the race detector; PACKAGES='integration monitor/...', RUN=Flashback or SHARD=1/4 runs a part
+	$(RUNNER) -race -modules '$(MODULES)' $(if $(RUN),-run '$(value RUN)') $(if $(SHARD),-shard $(SHARD)) $(PACKAGES)
 
 .PHONY: promise
 promise: setup programs ## fail the primary of random real clusters at work and check the readiness verdict; SEEDS=1-100
@@ -53,11 +55,14 @@ VERSIONS ?= 10.5 10.11 11.8 mysql-9.7
 integration: ## run the tests against real servers for each of VERSIONS (10.5 10.11 11.8 mysql-9.7, /your/basedir or image:tag)
 	@integration/versions.sh $(if $(RUN),-run '$(RUN)') $(VERSIONS)
 
-.PHONY: lint lint-go lint-shell
-lint: lint-shell lint-go ## check the formatting, and run go vet, golangci-lint (includes staticcheck) and shellcheck
+.PHONY: lint lint-go lint-shell lint-workflow
+lint: lint-shell lint-workflow lint-go ## check the formatting, and run go vet, golangci-lint (includes staticcheck), shellcheck and actionlint
 
 lint-shell:
 	internal/test/suite/shellcheck.sh $(STYLE_SINCE)
+
+lint-workflow:
+	$(GO) run $(ACTIONLINT)
 
 lint-go:
 	@bad=$$(gofmt -l .) && if [ -n "$$bad" ]; then echo "not formatted with gofmt:"; echo "$$bad"; exit 1; fi

@@ -76,5 +76,6 @@ nav:
       - design/healing.md
       - design/ports.md
       - design/testing.md
+      - design/ci.md
       - design/simulation.md
       - design/lab.md

@@ -35,7 +35,6 @@ want openssl openssl
 want openssh-server /usr/sbin/sshd
 want openssh-client ssh
 want nftables nft
-want shellcheck shellcheck
 want strace strace
 want default-jre-headless java
 [ -e /usr/share/java/zookeeper.jar ] || missing="$missing libzookeeper-java"

@@ -19,7 +19,7 @@ const answerLimit = time.Minute
 func Eventually(t testing.TB, condition Condition, limit, tick time.Duration, message ...any) {
 	t.Helper()
 	for end := time.Now().Add(limit); ; time.Sleep(tick) {
-		holds, failure := check(t, condition, end.Add(answerLimit))
+		holds, failure := check(t, condition, limit+answerLimit)
 		if holds {
 			return
 		}
@@ -33,21 +33,20 @@ func Eventually(t testing.TB, condition Condition, limit, tick time.Duration, me
 // A check that fails proves nothing, so the period lasts until a check has succeeded at its end.
 func Never(t testing.TB, condition Condition, period, tick time.Duration, message ...any) {
 	t.Helper()
-	end := time.Now().Add(period)
-	for deadline := end.Add(answerLimit); ; time.Sleep(tick) {
-		switch holds, failure := check(t, condition, deadline); {
+	for end := time.Now().Add(period); ; time.Sleep(tick) {
+		switch holds, failure := check(t, condition, period+answerLimit); {
 		case holds:
 			t.Fatalf("the condition became true: %s", describe(message))
-		case failure == "" && !time.Now().Add(tick).Before(end):
+		case failure == "" && !time.Now().Before(end):
 			return
-		case !time.Now().Before(deadline):
+		case time.Since(end) >= answerLimit:
 			t.Fatalf("the condition could not be checked: %s\n%s", describe(message), failure)
 		}
 	}
 }
 
 // check runs a condition once, in a goroutine that a failed assertion can end.
-func check(t testing.TB, condition Condition, deadline time.Time) (holds bool, failure string) {
+func check(t testing.TB, condition Condition, limit time.Duration) (holds bool, failure string) {
 	t.Helper()
 	a := &attempt{TB: t}
 	done := make(chan struct{})
@@ -58,7 +57,7 @@ func check(t testing.TB, condition Condition, deadline time.Time) (holds bool, f
 	}()
 	select {
 	case <-done:
-	case <-time.After(time.Until(deadline)):
+	case <-time.After(limit):
 		return false, "the last check did not return"
 	}
 	if a.violated {

@@ -9,8 +9,13 @@ if ! git cat-file -e "$since" 2>/dev/null; then
 	exit 1
 fi
 if ! command -v shellcheck >/dev/null; then
-	echo "shellcheck is missing: install it, or run 'make programs' as root" >&2
-	exit 1
+	if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
+		echo "shellcheck is missing: install it, for example with 'sudo apt-get install shellcheck'" >&2
+		exit 1
+	fi
+	echo "installing shellcheck"
+	apt-get update -qq
+	DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends shellcheck >/dev/null
 fi
 
 # changed_lines FILE prints FILE:LINE: for each new line, as a finding begins.
