@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
-	_ "github.com/go-sql-driver/mysql" // the driver of plain clients
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
@@ -129,7 +128,8 @@ func (c *client) event(name string) mariadb.Event {
 // settings are the variables of a session that moving an event touches.
 func (c *client) settings() *sqlrows.Table {
 	c.t.Helper()
-	return c.mustTable("SELECT @@session.sql_log_bin, @@session.sql_mode, @@session.character_set_client, @@session.character_set_connection," +
+	return c.mustTable("SELECT @@session.sql_log_bin, @@session.sql_mode, @@session.character_set_client," +
+		" @@session.character_set_connection," +
 		" @@session.character_set_results, @@session.collation_connection, @@session.lock_wait_timeout, @@session.autocommit, DATABASE()")
 }
 
@@ -231,7 +231,9 @@ func routed(t testing.TB, change ...func(*routing.Options)) (*testdb.Cluster, ru
 	return routedOver(t, c, configOf(c), change...)
 }
 
-func routedOver(t testing.TB, c *testdb.Cluster, cfg monitor.Config, change ...func(*routing.Options)) (*testdb.Cluster, running, *routing.Router) {
+func routedOver(t testing.TB, c *testdb.Cluster, cfg monitor.Config,
+	change ...func(*routing.Options),
+) (*testdb.Cluster, running, *routing.Router) {
 	t.Helper()
 	m := start(t, cfg)
 	until(t, m, 10*time.Second, "settles", settled)

@@ -98,7 +98,8 @@ func blockApply(t testing.TB, c *testdb.Cluster, replica *testdb.Server) (releas
 // errantOn gives a replica a transaction of its own.
 func errantOn(t testing.TB, s *testdb.Server) {
 	t.Helper()
-	s.MustExec(t, "SET GLOBAL read_only=0", "CREATE TABLE app.errant (id INT PRIMARY KEY)", "INSERT INTO app.errant VALUES (1)", "SET GLOBAL read_only=1")
+	s.MustExec(t, "SET GLOBAL read_only=0", "CREATE TABLE app.errant (id INT PRIMARY KEY)", "INSERT INTO app.errant VALUES (1)",
+		"SET GLOBAL read_only=1")
 }
 
 // endReplicas ends the connections of all replicas of a server.

@@ -186,7 +186,8 @@ func replicates(server, source string) func(monitor.View) bool {
 	return func(v monitor.View) bool {
 		for _, s := range v.Servers {
 			if s.Name == server {
-				return s.Source == source && len(s.Replication) == 1 && s.Replication[0].IO == "Yes" && s.Replication[0].SQL == "Yes" && s.ReadOnly != nil && *s.ReadOnly
+				return s.Source == source && len(s.Replication) == 1 && s.Replication[0].IO == "Yes" && s.Replication[0].SQL == "Yes" &&
+					s.ReadOnly != nil && *s.ReadOnly
 			}
 		}
 		return false

@@ -86,9 +86,20 @@ type attempt struct {
 	violated        bool // an assertion has failed through Safety
 }
 
-func (a *attempt) Fail()                             { a.Error("the check failed") }
-func (a *attempt) FailNow()                          { a.Fatal("the check failed") }
-func (a *attempt) Error(args ...any)                 { a.failure += fmt.Sprintln(args...) }
+// Fail implements [testing.TB].
+func (a *attempt) Fail() { a.Error("the check failed") }
+
+// FailNow implements [testing.TB].
+func (a *attempt) FailNow() { a.Fatal("the check failed") }
+
+// Error implements [testing.TB].
+func (a *attempt) Error(args ...any) { a.failure += fmt.Sprintln(args...) }
+
+// Errorf implements [testing.TB].
 func (a *attempt) Errorf(format string, args ...any) { a.Error(fmt.Sprintf(format, args...)) }
-func (a *attempt) Fatal(args ...any)                 { a.Error(args...); runtime.Goexit() }
+
+// Fatal implements [testing.TB].
+func (a *attempt) Fatal(args ...any) { a.Error(args...); runtime.Goexit() }
+
+// Fatalf implements [testing.TB].
 func (a *attempt) Fatalf(format string, args ...any) { a.Fatal(fmt.Sprintf(format, args...)) }

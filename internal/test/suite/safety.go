@@ -32,9 +32,20 @@ func (s safety) violated() testing.TB {
 	}
 }
 
-func (s safety) Fail()                             { s.Helper(); s.violated().Fail() }
-func (s safety) FailNow()                          { s.Helper(); s.violated().FailNow() }
-func (s safety) Error(args ...any)                 { s.Helper(); s.violated().Error(args...) }
+// Fail implements [testing.TB].
+func (s safety) Fail() { s.Helper(); s.violated().Fail() }
+
+// FailNow implements [testing.TB].
+func (s safety) FailNow() { s.Helper(); s.violated().FailNow() }
+
+// Error implements [testing.TB].
+func (s safety) Error(args ...any) { s.Helper(); s.violated().Error(args...) }
+
+// Errorf implements [testing.TB].
 func (s safety) Errorf(format string, args ...any) { s.Helper(); s.violated().Errorf(format, args...) }
-func (s safety) Fatal(args ...any)                 { s.Helper(); s.violated().Fatal(args...) }
+
+// Fatal implements [testing.TB].
+func (s safety) Fatal(args ...any) { s.Helper(); s.violated().Fatal(args...) }
+
+// Fatalf implements [testing.TB].
 func (s safety) Fatalf(format string, args ...any) { s.Helper(); s.violated().Fatalf(format, args...) }
