@@ -61,8 +61,16 @@ func (d *demo) build(ctx context.Context) error {
 
 func (d *demo) startServers(ctx context.Context) error {
 	d.say("starting three MariaDB servers: s1 is the primary, s2 and s3 are semi-synchronous replicas with GTID")
-	options := testdb.Options{ExtraArgs: append(testdb.SemiSyncArgs(), "--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1")}
-	c, err := testdb.StartCluster(ctx, 3, testdb.ClusterOptions{Server: options})
+	durable := []string{"--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1"}
+	options := testdb.Options{ExtraArgs: append(durable, testdb.SemiSyncArgs()...)}
+	for _, name := range []string{"s1", "s2", "s3"} {
+		if err := os.Mkdir(d.includeDir(name), 0o700); err != nil {
+			return err
+		}
+	}
+	c, err := testdb.StartCluster(ctx, 3, testdb.ClusterOptions{Server: options, Each: func(_ int, o *testdb.Options) {
+		o.IncludeDir = d.includeDir(o.Name)
+	}})
 	if err != nil {
 		return err
 	}
@@ -80,6 +88,9 @@ func (d *demo) startServers(ctx context.Context) error {
 	version, err := c.Primary().QueryString(ctx, "SELECT VERSION()")
 	if err != nil {
 		return err
+	}
+	for _, s := range c.Servers {
+		s.Root().SetMaxIdleConns(0) // a switchover warns of root's connections, because they bypass read_only
 	}
 	d.say("servers started: MariaDB %s at %s, %s, %s", version, c.Servers[0].Addr(), c.Servers[1].Addr(), c.Servers[2].Addr())
 	return nil

@@ -33,7 +33,7 @@ func (d *demo) prepare(ctx context.Context) error {
 		Monitor:     discover.Account{User: testdb.MonitorUser, PasswordFile: write("monitor.password", testdb.MonitorPassword)},
 		Replication: discover.Account{User: testdb.ReplUser, PasswordFile: write("replication.password", testdb.ReplPassword)},
 	}).String()
-	args := []string{"prepare", "--apply", "--config", write("lockstep.toml", d.config),
+	args := []string{"prepare", "--apply", "--config", write("lockstep.toml", d.config), "--drop-ins", d.dir,
 		"--no-defaults", "--user", admin, "--password-file", write("admin.password", adminPassword)}
 	if err := errors.Join(problems...); err != nil {
 		return err
@@ -42,5 +42,14 @@ func (d *demo) prepare(ctx context.Context) error {
 	if out, err := ctl.CombinedOutput(); err != nil {
 		return fmt.Errorf("lockstepctl prepare: %w\n%s", err, out)
 	}
+	for _, s := range d.cluster.Servers {
+		dropIn := "lockstep-" + s.Name() + ".cnf"
+		if err := os.Rename(filepath.Join(d.dir, dropIn), filepath.Join(d.includeDir(s.Name()), dropIn)); err != nil {
+			return fmt.Errorf("install the drop-in: %w", err)
+		}
+	}
 	return nil
 }
+
+// includeDir is where a server finds its drop-in when it restarts.
+func (d *demo) includeDir(server string) string { return filepath.Join(d.dir, server+".conf.d") }
