@@ -65,7 +65,7 @@ func resumeRolling(t *testing.T, p pair) {
 		c, config := newCluster(t, p.released)
 		d, dir := order[0].Start(t, config), t.TempDir()
 		output(t, order[0].Ctl(), "wait", "healthy", "--cluster", "main", "--server", d.URL, "--timeout", "1m")
-		const failsSecond = `echo $LOCKSTEP_SERVER >>"$0"; [ $(wc -l <"$0") != 2 ] && touch "$1/$LOCKSTEP_SERVER"`
+		const failsSecond = `echo $LOCKSTEP_SERVER >>"$0"; [ $(wc -l <"$0") != 2 ] && touch "$REQUESTS/$LOCKSTEP_SERVER"`
 		roll := func(tree binaries.Tree) binaries.Result {
 			requests := t.TempDir()
 			// If both programs are 0.4.0 or later, a run waits two minutes for each server that does not restart.
@@ -73,8 +73,8 @@ func resumeRolling(t *testing.T, p pair) {
 				stop := restartOnRequest(t, c, requests)
 				defer stop()
 			}
-			return binaries.Run(t, "env", "XDG_STATE_HOME="+dir, tree.Ctl(), "rolling", "--yes", "--server", d.URL, "--timeout", "1m",
-				"--", "sh", "-c", failsSecond, filepath.Join(dir, "visited"), requests)
+			return binaries.Run(t, "env", "XDG_STATE_HOME="+dir, "REQUESTS="+requests, tree.Ctl(), "rolling", "--yes",
+				"--server", d.URL, "--timeout", "1m", "--", "sh", "-c", failsSecond, filepath.Join(dir, "visited"))
 		}
 		require.NotZero(t, roll(order[0]).Code)
 		r := roll(order[1])

@@ -390,7 +390,8 @@ func startConsul(t *testing.T, node string, join ...string) consulNode {
 
 func (n consulNode) client(t testing.TB) *api.Client {
 	t.Helper()
-	client, err := api.NewClient(&api.Config{Address: n.url, Token: "root"})
+	// Polls make many clients, and Consul limits the connections from one address.
+	client, err := api.NewClient(&api.Config{Address: n.url, Token: "root", Transport: &http.Transport{DisableKeepAlives: true}})
 	require.NoError(t, err)
 	return client
 }
