@@ -29,7 +29,7 @@ setup: ## install a MariaDB server for the tests if none is found; LOCKSTEP_DB=1
 	@internal/test/setup/setup.sh
 
 .PHONY: programs
-programs: ## install the other programs that the tests use: MySQL, MariaDB 11.8, mariadb-backup, HAProxy, etcd, ZooKeeper, Consul, Chromium
+programs: ## install the other programs that the tests use: MySQL, MariaDB 10.5 and 11.8, mariadb-backup, HAProxy, etcd, ZooKeeper, Consul, Chromium
 	@internal/test/setup/programs.sh
 
 RUNNER = $(GO) run ./internal/test/suite/runner -go '$(GO)' $(if $(PARALLEL),-parallel $(PARALLEL)) $(if $(TESTTIMEOUT),-timeout $(TESTTIMEOUT))

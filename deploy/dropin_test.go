@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -22,12 +21,7 @@ func allowCalls(t *testing.T, allowed map[string]bool, names string, allow bool)
 // TestVirtualAddressDropIn runs the hook as an ordinary user with the capabilities of the unit and its drop-in,
 // and compares the hook's system calls and socket families with what they allow.
 func TestVirtualAddressDropIn(t *testing.T) {
-	lacks(t, "ip", "arping", "unshare", "setpriv")
-	for _, program := range []string{"systemd-analyze", "strace"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skip("SKIPPED: " + program + " is not installed")
-		}
-	}
+	lacks(t, "ip", "arping", "unshare", "setpriv", "systemd-analyze", "strace")
 	allowed, last := map[string]bool{}, map[string]string{}
 	for line := range strings.SplitSeq(shell(t, "cat systemd/lockstepd.service systemd/virtual-address.conf"), "\n") {
 		key, value, _ := strings.Cut(line, "=")

@@ -213,7 +213,7 @@ func TestEventsMoveWithThePrimary(t *testing.T) {
 	}, time.Minute, 10*time.Millisecond)
 
 	require.NoError(t, c.Replicate(t.Context(), s2, s1))
-	require.NoError(t, s1.WaitGTID(t.Context(), s2.MustQuery(t, "SELECT @@gtid_binlog_pos")))
+	require.NoError(suite.Safety(t), s1.WaitGTID(t.Context(), s2.MustQuery(t, "SELECT @@gtid_binlog_pos")))
 	require.NotEqual(suite.Safety(t), "0", s1.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE server_id=2"))
 	require.Equal(t, map[string]string{"app.active": replica, "app.off": disabled, "app.altered": replica}, old.statuses())
 	require.Equal(suite.Safety(t), "0", s1.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE server_id=0"))

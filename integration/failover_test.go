@@ -32,9 +32,9 @@ func TestFailoverKilledPrimary(t *testing.T) {
 	require.NoError(t, w.WaitAcked(t.Context(), 50))
 	report := w.Stop()
 	t.Logf("%+v", report)
-	require.Len(t, report.Outages, 1)
 	inSync(t, c, next)
 	nothingLost(t, w, c.Servers...)
+	require.Len(t, report.Outages, 1)
 	require.Equal(t, operation.Done, endOfLast(t, m, operation.Failover).Outcome)
 }
 

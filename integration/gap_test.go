@@ -47,7 +47,7 @@ func TestSwitchoverLeavesNoGap(t *testing.T) {
 	accepted(t, m, monitor.Command{Action: monitor.ActMaintenance, Server: "s3", Value: "on"})
 	moveTo(t, m, "s2")
 	insertRows(t, s2, 20)
-	v := until(t, m, 20*time.Second, "s1 is not joined", hasFault("not_joined", "s1"))
+	v := until(suite.Safety(t), m, 20*time.Second, "s1 is not joined", hasFault("not_joined", "s1"))
 	f, _ := faultOf(v, "not_joined", "s1")
 	require.Contains(t, f.Remedy, "log_slave_updates=ON")
 	require.True(suite.Safety(t), alone(t, s1))

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -261,10 +260,10 @@ func account(user string, grants ...string) testdb.Account {
 func printedGrants(t testing.TB, account, password string, args ...string) []string {
 	t.Helper()
 	args = append([]string{"grants", "--account", "'" + account + "'@'%'"}, args...)
-	out, err := exec.CommandContext(t.Context(), binaries.Current(t).Ctl(), args...).Output()
-	require.NoError(t, err)
+	r := binaries.Run(t, binaries.Current(t).Ctl(), args...)
+	require.Zero(t, r.Code, r.Stderr)
 	var statements []string
-	for line := range strings.Lines(string(out)) {
+	for line := range strings.Lines(r.Stdout) {
 		if line = strings.TrimSuffix(strings.TrimSpace(line), ";"); line != "" && !strings.HasPrefix(line, "--") {
 			statements = append(statements, strings.ReplaceAll(line, "'...'", "'"+password+"'"))
 		}

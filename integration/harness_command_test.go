@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -35,6 +36,7 @@ func accepted(t testing.TB, m running, c monitor.Command) monitor.Reply {
 func refusedAs(t testing.TB, m running, c monitor.Command, code string, parts ...string) operation.Refusal {
 	t.Helper()
 	r, err := m.Command(t.Context(), c)
+	require.Error(suite.Safety(t), err, "%+v was accepted: %+v", c, r)
 	var refused *operation.RefusedError
 	require.ErrorAs(t, err, &refused, "%+v was not refused: %+v", c, r)
 	require.Equal(t, operation.Kind(c.Action), refused.Kind)

@@ -374,7 +374,10 @@ func runningStatement(t *testing.T, seconds string) {
 		primary = "s2"
 	}
 	until(t, m, 5*time.Second, primary+" is offered", offers(primary))
-	ticksLater(t, m, 3, func(v monitor.View) { offersNoOther(t, v, primary) })
+	ticksLater(t, m, 3, func(v monitor.View) {
+		offersNoOther(t, v, primary)
+		require.Equal(t, "0", byName(t, c, primary).MustQuery(t, "SELECT @@read_only"), "a late statement has closed the primary")
+	})
 	oneTopology(t, m, c, primary)
 	require.Equal(suite.Safety(t), "1", byName(t, c, primary).MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	if rec.Outcome != operation.Done {
@@ -421,7 +424,7 @@ func cannotCatchUp(t *testing.T, block []string) {
 	require.Equal(t, fmt.Sprint(p.Port()), mustStatus(t, s2)["Master_Port"])
 
 	holds.close()
-	require.NoError(t, c.WaitSync(t.Context()))
+	require.NoError(suite.Safety(t), c.WaitSync(t.Context()))
 	oneTopology(t, m, c, "s1")
 	require.Equal(suite.Safety(t), "2", s2.MustQuery(t, "SELECT n FROM app.t"))
 	require.Equal(t, operation.Done, endOf(t, m, accepted(t, m, to("s2")).ID, 5*time.Second).Outcome)

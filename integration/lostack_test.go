@@ -47,7 +47,7 @@ func TestPrimaryThatLostAcknowledgementsIsKept(t *testing.T) {
 	loseAcknowledgements(t, c)
 	m := start(t, configOf(c))
 	commitsOn(t, c.Primary(), 2)
-	require.NoError(t, c.WaitSync(t.Context()))
+	require.NoError(suite.Safety(t), c.WaitSync(t.Context()))
 	until(t, m, time.Minute, "s1 is healthy", func(v monitor.View) bool {
 		return offers("s1")(v) && v.Outage == nil && v.Readiness.Ready && noFaults(v)
 	})

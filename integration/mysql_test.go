@@ -65,10 +65,10 @@ func TestMySQLCluster(t *testing.T) {
 		require.NoError(t, w.WaitAcked(t.Context(), 50))
 	}
 	report := w.Stop()
-	require.Len(t, report.Outages, 2)
 	t.Logf("switchovers: %v", report.Outages)
 	inSync(t, c, "s1")
 	nothingLost(t, w, c.Servers...)
+	require.Len(t, report.Outages, 2)
 
 	// A primary that is killed is replaced, and joins again.
 	require.NoError(t, c.Servers[0].Kill())
@@ -103,9 +103,9 @@ func TestMySQLFailoverUnderLoad(t *testing.T) {
 	until(t, m, 20*time.Second, "the other replica is repointed", replicates(other, next))
 	require.NoError(t, w.WaitAcked(t.Context(), 50))
 	report := w.Stop()
-	require.Len(t, report.Outages, 1)
 	t.Logf("failover: %v", report.Outages)
 	nothingLost(t, w, byName(t, c, next))
+	require.Len(t, report.Outages, 1)
 
 	require.NoError(t, c.Servers[0].Restart(t.Context()))
 	v = until(t, m, 40*time.Second, "the old primary is rejoined, or named", func(v monitor.View) bool {
@@ -157,7 +157,9 @@ func mysqlErrant(t *testing.T, c *testdb.Cluster) {
 	s3.MustExec(t, "STOP REPLICA", "RESET REPLICA ALL", "SET GLOBAL read_only=0", "CREATE TABLE app.errant (id INT PRIMARY KEY)", "SET GLOBAL read_only=1")
 	m := leader(t, configOf(c, slower))
 	own := s3.MustQuery(t, "SELECT @@server_uuid") + ":1"
-	v := until(t, m, 20*time.Second, "its transaction is named", func(v monitor.View) bool { return faultText(v, "not_joined") != "" })
+	v := until(suite.Safety(t), m, 20*time.Second, "its transaction is named", func(v monitor.View) bool {
+		return faultText(v, "not_joined") != ""
+	})
 	require.Contains(t, faultText(v, "not_joined"), "s3 has transactions that s1 never had, "+own)
 	until(t, m, 10*time.Second, "and what it did", func(v monitor.View) bool {
 		text := faultText(v, "not_joined")
@@ -262,7 +264,7 @@ func TestMySQLAccounts(t *testing.T) {
 	until(t, m, 20*time.Second, "s3 follows", replicates("s3", "s1"))
 	sealed(t, m, c, "s1")
 	c.Primary().MustExec(t, "CREATE TABLE app.after_reset (id INT PRIMARY KEY)")
-	require.NoError(t, c.WaitSync(t.Context()))
+	require.NoError(suite.Safety(t), c.WaitSync(t.Context()))
 	require.Equal(suite.Safety(t), "1",
 		c.Servers[2].MustQuery(t, "SELECT COUNT(*) FROM information_schema.tables WHERE table_name='after_reset'"))
 

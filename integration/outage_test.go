@@ -85,7 +85,7 @@ func TestNoFailoverWhilePrimaryFeedsReplicas(t *testing.T) {
 	w := testdb.StartWriter(t.Context(), func() (string, bool) { return c.Servers[0].Addr(), true }, testdb.WriterOptions{})
 	t.Cleanup(func() { w.Stop() })
 	l.set(linkDrop)
-	v := until(t, m, 10*time.Second, "it says that the primary is alive", func(v monitor.View) bool {
+	v := until(suite.Safety(t), m, 10*time.Second, "it says that the primary is alive", func(v monitor.View) bool {
 		return v.Operations.Failed && contains(v.Operations.Pending, "is alive", "has received events")
 	})
 	require.Nil(suite.Safety(t), v.Primary)

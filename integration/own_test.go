@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -258,9 +259,11 @@ func TestBusyReplicaHoldsNobody(t *testing.T) {
 	}, time.Minute, 10*time.Millisecond)
 	require.NoError(t, s1.Kill())
 	until(t, m, 20*time.Second, "s2 is offered", offers("s2"))
+	vote := holder(t, s3, locks.DefaultServerLock)
 	// For gaps, see TestBusyReplicaLeavesNoGap in the simulation.
 	never(suite.Safety(t), m, m.Timing().Lease+2*time.Second, "another primary", otherThan("s2"))
 	until(t, m, 5*time.Second, "s2 is still offered, with the vote of s3", allOf(offers("s2"), holdsVotes(2)))
+	require.Equal(t, vote, holder(t, s3, locks.DefaultServerLock), "the vote was lost and taken again")
 	dump.close()
 	until(t, m, 30*time.Second, "s3 follows", replicates("s3", "s2"))
 }

@@ -45,7 +45,7 @@ func TestPowerFailureWaitsForThePrimary(t *testing.T) {
 		require.NoError(t, s.Restart(t.Context()))
 	}
 	m := start(t, configOf(c))
-	v := until(t, m, 30*time.Second, "the failover is refused", pendingFor("discarded its relay log"))
+	v := until(suite.Safety(t), m, 30*time.Second, "the failover is refused", pendingFor("discarded its relay log"))
 	require.Contains(t, v.Operations.Pending, "bring s1 back")
 	require.Empty(suite.Safety(t), m.Operations())
 

@@ -83,11 +83,8 @@ func (p *programs) kill(t *testing.T) {
 // ctl runs a command.
 func (p *programs) ctl(t *testing.T, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), binaries.Current(t).Ctl(), append(args, "--server", p.url)...) //nolint:gosec // built here
-	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	_ = cmd.Run() // the exit code is looked at
-	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
+	r := binaries.Run(t, binaries.Current(t).Ctl(), append(args, "--server", p.url)...)
+	return r.Stdout, r.Stderr, r.Code
 }
 
 // says waits until a command prints a text.

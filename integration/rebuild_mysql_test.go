@@ -28,7 +28,7 @@ func TestRebuildByClone(t *testing.T) {
 	accepted(t, m, monitor.Command{Action: monitor.ActMaintenance, Server: "s3", Value: "on"}) // it is not joined before all is done
 	s3.MustExec(t, "STOP REPLICA", "SET GLOBAL super_read_only=0", "SET GLOBAL read_only=0", "CREATE TABLE app.errant (id INT PRIMARY KEY)", "SET GLOBAL super_read_only=1", "RESET REPLICA ALL")
 	accepted(t, m, monitor.Command{Action: monitor.ActMaintenance, Server: "s3", Value: "off"})
-	until(t, m, 40*time.Second, "a rejoin is refused", hasFault("not_joined", "s3"))
+	until(suite.Safety(t), m, 40*time.Second, "a rejoin is refused", hasFault("not_joined", "s3"))
 	refusedAs(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3", Login: admin}, "only_there", "they are deleted")
 	supervised(t, s3)
 	reply := accepted(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3", Force: true, Login: admin})
@@ -46,12 +46,12 @@ func TestRebuildByClone(t *testing.T) {
 	until(t, m, 40*time.Second, "s3 replicates", replicates("s3", "s1"))
 	require.NoError(t, w.WaitAcked(t.Context(), 50))
 	report := w.Stop()
-	require.Empty(t, report.Outages)
 	inSync(t, c, "s1")
 	nothingLost(t, w, c.Servers...)
 	sealed(t, m, c, "s1")
 	require.Equal(suite.Safety(t), "0",
 		s3.MustQuery(t, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA='app' AND TABLE_NAME='errant'"))
+	require.Empty(t, report.Outages)
 }
 
 // TestCloneOntoAPartialTransaction rebuilds a replica that has received half of a transaction. A plain STOP REPLICA

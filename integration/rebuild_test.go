@@ -211,7 +211,7 @@ func TestRebuildErrant(t *testing.T) {
 	errantOn(t, s3)
 	s3.MustExec(t, "RESET SLAVE ALL")
 	accepted(t, m, monitor.Command{Action: monitor.ActMaintenance, Server: "s3", Value: "off"})
-	until(t, m, 10*time.Second, "a rejoin is refused", hasFault("not_joined", "s3"))
+	until(suite.Safety(t), m, 10*time.Second, "a rejoin is refused", hasFault("not_joined", "s3"))
 	refusedAs(t, m, monitor.Command{Action: monitor.ActRejoin, Server: "s3"}, "errant")
 
 	refusal := refusedAs(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3"}, "only_there", "they are deleted")
@@ -254,12 +254,12 @@ func TestRebuildErrant(t *testing.T) {
 	})
 	require.NoError(t, w.WaitAcked(t.Context(), 50))
 	report := w.Stop()
-	require.Empty(t, report.Outages, "writes were held up")
 	inSync(t, c, "s1")
 	nothingLost(t, w, c.Servers...)
 	require.Equal(suite.Safety(t), "1", s3.MustQuery(t, "SELECT @@read_only"))
 	require.Equal(suite.Safety(t), "0",
 		s3.MustQuery(t, "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA='app' AND TABLE_NAME='errant'"))
+	require.Empty(t, report.Outages, "writes were held up")
 	// It is a replica like any other: it can become the primary.
 	moveTo(t, m, "s3")
 	s3.MustExec(t, "INSERT INTO app.once VALUES (2)")
@@ -450,7 +450,7 @@ func TestRebuildOfTheOnlyReplica(t *testing.T) {
 	accepted(t, m, monitor.Command{Action: monitor.ActMaintenance, Server: "s2", Value: "off"})
 	written := make(chan error, 1)
 	go func() { written <- s1.Exec(t.Context(), "CREATE TABLE app.waits (id INT PRIMARY KEY)") }()
-	until(t, m, 10*time.Second, "a rejoin is refused", hasFault("not_joined", "s2"))
+	until(suite.Safety(t), m, 10*time.Second, "a rejoin is refused", hasFault("not_joined", "s2"))
 	refusal := refusedAs(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s2", Force: true}, "unacknowledged", "would block the copy")
 	require.Empty(suite.Safety(t), written)
 	remedy, _, _ := strings.Cut(refusal.Remedy, " on s1")

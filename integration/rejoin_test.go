@@ -94,7 +94,7 @@ func TestUnreplicatedTail(t *testing.T) {
 		readOnlyIfSeen(t, v, "s1")
 		return v.Tick > tick+5
 	})
-	until(t, m, 5*time.Second, "the fault stays", hasFault("not_joined", "s1"))
+	until(suite.Safety(t), m, 5*time.Second, "the fault stays", hasFault("not_joined", "s1"))
 	require.True(suite.Safety(t), alone(t, s1), "a server with transactions of its own was joined")
 	require.Equal(suite.Safety(t), tail, s1.MustQuery(t, "SELECT @@gtid_binlog_pos"))
 	require.Equal(suite.Safety(t), "3", s1.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
@@ -147,7 +147,7 @@ func TestOldPrimaryComesBackWritable(t *testing.T) {
 	if accepted == 0 {
 		until(t, m, 10*time.Second, "it is joined", replicates("s1", next))
 	} else if report.Acked > 0 {
-		until(t, m, 10*time.Second, "it is not joined", hasFault("not_joined", "s1"))
+		until(suite.Safety(t), m, 10*time.Second, "it is not joined", hasFault("not_joined", "s1"))
 		require.True(suite.Safety(t), alone(t, s1))
 	}
 	refusedAsReadOnly(t, s1, "INSERT INTO app.writes (id) VALUES (-1)")

@@ -35,7 +35,7 @@ func TestPrimaryThatStartsWritableReusesAGTID(t *testing.T) {
 	require.NoError(t, p.Restart(t.Context(), "--sync-binlog=0", "--read-only=0"))
 	p.MustExec(t, "INSERT INTO app.t VALUES (2)")
 	require.Equal(t, lost, p.MustQuery(t, "SELECT @@gtid_binlog_pos"))
-	until(t, m, 30*time.Second, "the difference is reported", hasFault("reused_gtids", "s2"))
+	until(suite.Safety(t), m, 30*time.Second, "the difference is reported", hasFault("reused_gtids", "s2"))
 }
 
 // No monitor sees the restarts, so only the binary logs show which replica has the transaction that the primary lost.
@@ -80,7 +80,7 @@ func TestSwitchoverComparesTheFirstWriteAfterARestart(t *testing.T) {
 	require.Equal(suite.Safety(t), "0", differs.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE id = 4"))
 
 	m = leader(t, configOf(c, byHand))
-	require.Eventually(t, func() bool { // a slow answer is no evidence
+	require.Eventually(suite.Safety(t), func() bool { // a slow answer is no evidence
 		_, err := m.Command(t.Context(), switchover("s2"))
 		return err != nil && contains(err.Error(), "reused its GTIDs")
 	}, time.Minute, 100*time.Millisecond)

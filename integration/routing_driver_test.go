@@ -292,6 +292,6 @@ func TestRoutingCustomDialer(t *testing.T) {
 		require.Len(t, dialed, 1)
 		require.Equal(t, test.address, <-dialed)
 		require.NoError(t, r.Close())
-		require.ErrorIs(t, <-ended, routing.ErrOutcomeUnknown)
+		require.ErrorIs(suite.Safety(t), <-ended, routing.ErrOutcomeUnknown)
 	}
 }

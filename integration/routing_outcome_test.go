@@ -170,7 +170,7 @@ func TestProcedureThatBreaksOffInItsRows(t *testing.T) {
 		err = last(rows)
 		require.Error(t, err)
 		if !late { // else database/sql gives the error of the context
-			require.ErrorIs(t, err, routing.ErrOutcomeUnknown)
+			require.ErrorIs(suite.Safety(t), err, routing.ErrOutcomeUnknown)
 		}
 		require.True(t, tracker.Strong(), "late: %v", late)
 		cancel()
@@ -257,7 +257,7 @@ func TestDeadlineOfAWriteThatIsDone(t *testing.T) {
 	expire()
 	err := <-ended
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.ErrorIs(t, err, routing.ErrOutcomeUnknown)
+	require.ErrorIs(suite.Safety(t), err, routing.ErrOutcomeUnknown)
 	holds.run("COMMIT")
 }
 
@@ -293,7 +293,7 @@ func TestDeadlineOfATransactionOnAHungPrimary(t *testing.T) {
 				require.Fail(t, "the commit still waits")
 			}
 			require.ErrorIs(t, err, context.Canceled)
-			require.ErrorIs(t, err, routing.ErrOutcomeUnknown)
+			require.ErrorIs(suite.Safety(t), err, routing.ErrOutcomeUnknown)
 			require.True(t, tracker.Strong())
 		}
 		require.Eventually(t, func() bool { return r.Primary().Stats().InUse == 0 }, time.Minute, time.Millisecond)

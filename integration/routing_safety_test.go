@@ -137,7 +137,7 @@ func TestRoutingHardCut(t *testing.T) {
 		select {
 		case err := <-failed:
 			require.ErrorIs(t, err, routing.ErrPrimaryChanged)
-			require.ErrorIs(t, err, routing.ErrOutcomeUnknown)
+			require.ErrorIs(suite.Safety(t), err, routing.ErrOutcomeUnknown)
 		case <-time.After(time.Minute):
 			t.Fatal("a statement is still under way on the old primary")
 		}

@@ -248,11 +248,11 @@ func TestRoutingSwitchover(t *testing.T) {
 		s.more(t, 200)
 	}
 	s.stop()
-	require.Empty(t, s.errs)
 	inSync(t, c, "s1")
 	for _, server := range c.Servers {
 		s.check(t, server)
 	}
+	require.Empty(t, s.errs)
 	st := r.Stats()
 	t.Logf("%d writes, longest pause %v, %d held, %d sent again, %d transactions again", len(s.acked), s.longest.Round(time.Millisecond), st.Holds, st.Resent, st.Retries)
 	require.Equal(t, uint64(3), st.PrimaryChanges)
@@ -282,14 +282,14 @@ func TestRoutingKilledPrimary(t *testing.T) {
 	primaryIs(t, r, v.Primary.Name)
 	s.more(t, 200)
 	s.stop()
+	inSyncExcept(t, c, v.Primary.Name, 0)
+	for _, server := range c.Servers[1:] {
+		s.check(t, server)
+	}
 	for _, err := range s.errs {
 		require.ErrorIs(t, err, routing.ErrPrimaryChanged)
 		require.ErrorIs(t, err, routing.ErrOutcomeUnknown, "a failure that is certain is not the caller's business while writes are held")
 	}
 	require.LessOrEqual(t, len(s.errs), 8)
-	inSyncExcept(t, c, v.Primary.Name, 0)
-	for _, server := range c.Servers[1:] {
-		s.check(t, server)
-	}
 	t.Logf("%d writes, %d of unknown outcome, longest pause %v", len(s.acked), len(s.unknown), s.longest.Round(time.Millisecond))
 }

@@ -105,12 +105,12 @@ func TestPrimaryReturnsWithLess(t *testing.T) {
 	require.NoError(t, c.Servers[0].Kill())
 	until(t, m, 5*time.Second, "it is missed", func(v monitor.View) bool { return v.Primary == nil })
 	require.NoError(t, c.Servers[0].Restart(t.Context(), "--skip-log-bin"))
-	v := until(t, m, 15*time.Second, "another primary", func(v monitor.View) bool {
+	v := until(suite.Safety(t), m, 15*time.Second, "another primary", func(v monitor.View) bool {
 		require.False(suite.Safety(t), offers("s1")(v) && v.Operations.Running == nil && len(m.Operations()) > 0)
 		return otherThan("s1")(v)
 	})
 	require.Contains(t, lastOf(t, m, operation.Failover).Reason, "lacks transactions")
-	until(t, m, 10*time.Second, "it is read-only", func(v monitor.View) bool {
+	until(suite.Safety(t), m, 10*time.Second, "it is read-only", func(v monitor.View) bool {
 		s := serverOf(t, v, "s1")
 		return s.ReadOnly != nil && *s.ReadOnly
 	})

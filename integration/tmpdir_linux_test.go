@@ -24,7 +24,7 @@ func smallDisk(t *testing.T, size string) string {
 	suite.Extended(t)
 	dir := t.TempDir()
 	if err := unix.Mount("lockstep-test", dir, "tmpfs", 0, "mode=0777,size="+size); err != nil {
-		t.Skipf("mount a small file system: %v", err)
+		suite.Missing(t, "mount a small file system: "+err.Error())
 	}
 	t.Cleanup(func() { require.NoError(t, unix.Unmount(dir, unix.MNT_DETACH)) })
 	return dir

@@ -38,9 +38,7 @@ func TestFailoverInTheMiddleOfAnUpgrade(t *testing.T) {
 	suite.Extended(t)
 	versions := []string{"10.5", "11.8", "11.8"}
 	for _, v := range versions {
-		if _, err := testdb.Installed(v); err != nil {
-			t.Skipf("SKIPPED: %v", err)
-		}
+		testdb.NeedVersion(t, v)
 	}
 	c := operated(t, 3, func(i int, o *testdb.Options) { o.Version = versions[i] })
 	c.Primary().MustExec(t, "CREATE DATABASE shop")

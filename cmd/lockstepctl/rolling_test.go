@@ -124,6 +124,7 @@ func (c *rolled) commitsWithout(t *testing.T, s *testdb.Server) {
 func (c *rolled) requireWhole(t *testing.T, primary string) {
 	t.Helper()
 	t.Logf("%+v", c.writer.Stop())
+	status := ctl(t, "status", "--server", c.url)
 	servers := ctl(t, "list", "servers", "--server", c.url).stdout
 	for _, s := range c.Servers {
 		require.Eventually(suite.Safety(t), func() bool {
@@ -133,11 +134,7 @@ func (c *rolled) requireWhole(t *testing.T, primary string) {
 	}
 	require.NotContains(t, ctl(t, "history", "--server", c.url).stdout, "failover")
 	require.NotRegexp(t, "Maintenance|Drained", servers)
-	suite.Eventually(t, func(t testing.TB) bool {
-		status := ctl(t, "status", "--server", c.url)
-		require.Contains(t, status.stdout, "OK main: the primary is "+primary+", 3 of 3 servers run; ready to fail over")
-		return true
-	}, time.Minute, 100*time.Millisecond)
+	require.Contains(t, status.stdout, "OK main: the primary is "+primary+", 3 of 3 servers run; ready to fail over")
 }
 
 func TestRollingRestart(t *testing.T) {

@@ -42,6 +42,7 @@ func startChild(t testing.TB, files int, clusters string) *child {
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
+		binaries.NoPanic(t, c.log.String())
 		if t.Failed() {
 			t.Logf("%.2000s", c.log.String())
 		}

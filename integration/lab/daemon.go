@@ -95,7 +95,7 @@ func (d *daemon) close() error {
 	late := time.AfterFunc(15*time.Second, func() { _ = d.signal(syscall.SIGKILL) })
 	defer late.Stop()
 	if err := d.cmd.Wait(); err != nil {
-		return fmt.Errorf("%s: %w; its log ends with:\n%s", d.name, err, lastLines(d.log(), 5))
+		return fmt.Errorf("%s: %w; its log is:\n%s", d.name, err, d.log())
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 const inCI = "kill,sigstop,partition-alone,disk-full"
 
 // merelyLate matches the problems that a busy machine can cause. Any other may be a lost row or a second writer.
-const merelyLate = `not met within|advertises no primary|changed 0 times|context deadline exceeded`
+const merelyLate = `^[^;]*(not met within|changed 0 times|context deadline exceeded)`
 
 // TestScenarios runs scenarios, and fails where not all held.
 func TestScenarios(t *testing.T) {

@@ -8,11 +8,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -50,6 +52,7 @@ func (t Tree) Start(tb testing.TB, config string) *Daemon {
 	})
 	tb.Cleanup(func() {
 		d.Stop()
+		NoPanic(tb, log.String())
 		if tb.Failed() {
 			tb.Logf("log of %s:\n%s", t.Daemon(), &log)
 		}
@@ -75,6 +78,16 @@ func (d *Daemon) Get(ctx context.Context, path string) ([]byte, error) {
 	return body, err
 }
 
+var panicTrace = regexp.MustCompile(`(?ms)^(panic|fatal error): .*`)
+
+// NoPanic fails the test if a program's output shows a panic, also in a poll that outlasts other errors.
+func NoPanic(tb testing.TB, output string) {
+	tb.Helper()
+	if trace := panicTrace.FindString(output); trace != "" {
+		suite.Safety(tb).Error(trace)
+	}
+}
+
 // Result is the output and exit code of a program.
 type Result struct {
 	Stdout, Stderr string
@@ -90,5 +103,6 @@ func Run(tb testing.TB, program string, args ...string) Result {
 	if err := cmd.Run(); cmd.ProcessState == nil {
 		tb.Fatal(err)
 	}
+	NoPanic(tb, stderr.String())
 	return Result{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
 }

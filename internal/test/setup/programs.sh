@@ -36,6 +36,7 @@ want openssh-server /usr/sbin/sshd
 want openssh-client ssh
 want nftables nft
 want strace strace
+want systemd systemd-analyze
 want default-jre-headless java
 [ -e /usr/share/java/zookeeper.jar ] || missing="$missing libzookeeper-java"
 /usr/bin/python3 -c "import pymysql" 2>/dev/null || missing="$missing python3-pymysql"
@@ -99,12 +100,12 @@ get_promtool() {
 }
 get_promtool
 
-# MySQL, and the MariaDB version that a test upgrades to, are unpacked beside what is installed, which needs root.
+# MySQL, and the MariaDB versions of the upgrade tests, are unpacked beside what is installed, which needs root.
 if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1; then
 	"$(dirname "$0")/setup.sh" mysql-9.7
-	"$(dirname "$0")/setup.sh" 11.8
+	"$(dirname "$0")/setup.sh" 10.5 11.8
 else
-	say "only root on Debian or Ubuntu can install MySQL and MariaDB 11.8: if they are missing, their tests are skipped"
+	say "only root on Debian or Ubuntu can install MySQL and MariaDB 10.5 and 11.8: if they are missing, their tests are skipped"
 fi
 [ -n "$missing" ] || exit 0
 

@@ -35,7 +35,7 @@ func TestContainer(t *testing.T) {
 	require.Equal(t, port, s1.Port())
 	s1.MustExec(t, "INSERT INTO app.t VALUES (2)")
 	require.NoError(t, c.WaitSync(ctx))
-	require.Equal(t, "2", s2.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.Equal(suite.Safety(t), "2", s2.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 
 	_, err := StartContainer(ctx, Options{Port: 3306})
 	require.ErrorContains(t, err, "chooses the port itself")

@@ -51,10 +51,11 @@ func (j job) args() []string {
 // result is what became of a job.
 type result struct {
 	job
-	took                    time.Duration
-	passed, failed, skipped int
-	output                  string // only of a failure
-	deferred                []job
+	took           time.Duration
+	passed, failed int
+	skipped        []string
+	output         string // only of a failure
+	deferred       []job
 }
 
 // execute runs a job. An error means that the job has no result.
@@ -109,7 +110,7 @@ func interpret(j job, output string, deferred []string, exit error) result {
 		case hasVerdict(output, "PASS", name):
 			res.passed++
 		case hasVerdict(output, "SKIP", name):
-			res.skipped++
+			res.skipped = append(res.skipped, name)
 		case exit == nil:
 			res.failed++
 			output += fmt.Sprintf("--- FAIL: %s did not run: the name of a subtest must be the same in every run\n", name)

@@ -35,7 +35,10 @@ func (r *runner) report(results, flaky []result) error {
 	}
 	var passed, failed, skipped int
 	for _, res := range results {
-		passed, failed, skipped = passed+res.passed, failed+res.failed, skipped+res.skipped
+		passed, failed, skipped = passed+res.passed, failed+res.failed, skipped+len(res.skipped)
+		if len(res.skipped) > 0 && !r.core {
+			fmt.Fprintf(&summary, "SKIPPED %s %s\n", res.dir, strings.Join(res.skipped, " "))
+		}
 		if res.failed > 0 {
 			list("FAILED", res)
 		}

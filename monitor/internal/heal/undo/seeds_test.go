@@ -123,7 +123,7 @@ func (r *rig) runSeed(seed int, outcomes map[string]int) {
 	reversal, history := r.prepare(), r.history()
 	require.NoError(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former)))
 	require.Equal(suite.Safety(r), original, r.dump(r.former))
-	require.Equal(r, history, r.history(), "the reversal was logged")
+	require.Equal(suite.Safety(r), history, r.history(), "the reversal was logged")
 	for _, t := range d.tables { // finds damaged indexes
 		var ignored, verdict string
 		require.NoError(r, r.former.Root().QueryRow("CHECK TABLE d."+t.name).Scan(&ignored, &ignored, &ignored, &verdict))
