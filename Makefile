@@ -32,6 +32,9 @@ setup: ## install a MariaDB server for the tests if none is found; LOCKSTEP_DB=1
 programs: ## install the other programs that the tests use: MySQL, MariaDB 10.5 and 11.8, mariadb-backup, HAProxy, etcd, ZooKeeper, Consul, Chromium
 	@internal/test/setup/programs.sh
 
+# Nothing here reads DWARF, which takes an eighth of the compiler's time.
+test test-selected test-all demo: export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
+
 RUNNER = $(GO) run ./internal/test/suite/runner -go '$(GO)' $(if $(PARALLEL),-parallel $(PARALLEL)) $(if $(TESTTIMEOUT),-timeout $(TESTTIMEOUT))
 
 .PHONY: test

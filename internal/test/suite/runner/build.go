@@ -113,7 +113,7 @@ func (r *runner) compile(ctx context.Context, packages []testPackage) error {
 func (r *runner) lines(ctx context.Context, dir, program string, args ...string) ([]string, error) {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir, cmd.Stderr = filepath.Join(r.root, dir), r.out
-	cmd.Env = append([]string{quickExit}, cmd.Environ()...)
+	cmd.Env = append([]string{quickExit, "GOGC=400"}, cmd.Environ()...) // the compiler then spends less time on garbage
 	out, err := cmd.Output()
 	if err != nil {
 		return nil, fmt.Errorf("%s %s in %s: %w\n%s", filepath.Base(program), args[0], dir, err, out)
