@@ -60,7 +60,7 @@ func (d *demo) build(ctx context.Context) error {
 }
 
 func (d *demo) startServers(ctx context.Context) error {
-	d.say("starting three MariaDB servers: s1 is the primary, s2 and s3 are semi-synchronous replicas with GTID")
+	d.say("starting three servers: s1 is the primary, s2 and s3 are semi-synchronous replicas with GTID")
 	durable := []string{"--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1"}
 	options := testdb.Options{ExtraArgs: append(durable, testdb.SemiSyncArgs()...)}
 	for _, name := range []string{"s1", "s2", "s3"} {
@@ -92,7 +92,7 @@ func (d *demo) startServers(ctx context.Context) error {
 	for _, s := range c.Servers {
 		s.Root().SetMaxIdleConns(0) // a switchover warns of root's connections, because they bypass read_only
 	}
-	d.say("servers started: MariaDB %s at %s, %s, %s", version, c.Servers[0].Addr(), c.Servers[1].Addr(), c.Servers[2].Addr())
+	d.say("servers started: version %s at %s, %s, %s", version, c.Servers[0].Addr(), c.Servers[1].Addr(), c.Servers[2].Addr())
 	return nil
 }
 

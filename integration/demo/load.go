@@ -66,7 +66,7 @@ func (d *demo) checkWrites(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	pos, err := primary.QueryString(ctx, "SELECT @@gtid_binlog_pos")
+	pos, err := primary.GTID(ctx)
 	if err != nil {
 		return err
 	}

@@ -56,7 +56,7 @@ func (r *runner) prepare(ctx context.Context, modules []string, chosen selection
 		}
 	}
 	if len(jobs) == 0 {
-		return nil, errors.New("no test is selected: RUN must match the name of a top-level test")
+		return nil, errors.New("no test is selected: RUN must match the name of a top-level test, within SHARD if that is set")
 	}
 	r.printf("--- compiling took %v\n", time.Since(began).Round(time.Second))
 	return jobs, nil
