@@ -47,7 +47,7 @@ type List struct {
 	Version uint64 `json:"version"`
 	// Servers are sorted by name.
 	Servers []Member `json:"servers"`
-	// Former are the voters of the previous version.
+	// Former are the voters of the previous version. Only earlier releases use them, and change no list that lacks them.
 	Former []string `json:"former,omitempty"`
 	// Lost are the former members that lockstepctl recover has left out. Monitors fence them until they are added again.
 	Lost []Member `json:"lost,omitempty"`

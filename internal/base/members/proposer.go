@@ -21,10 +21,11 @@ func (cs Copies) majority(voters []string, has func(Copy) bool) bool {
 	return 2*votes > total
 }
 
-// Stored reports whether a list is on a majority of its own voters and of the previous version's.
+// Stored reports whether a list is on a majority of its voters, which finishes the change that led to it. The previous
+// version differs in one vote at most, so each of its majorities then includes a server with this list.
 func (cs Copies) Stored(l List) bool {
 	has := func(c Copy) bool { return c.List.Version >= l.Version }
-	return l.Version == 0 || cs.majority(l.Former, has) && cs.majority(l.Voters(), has)
+	return l.Version == 0 || cs.majority(l.Voters(), has)
 }
 
 // Newest merges all copies.
