@@ -5,14 +5,25 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
 // Archives of binary logs go by file name, so a server whose logs were deleted must not begin at 000001 again.
 
-const renumberLimit = 10 * time.Minute
+// renumberLimit is short because the cluster may be unable to fail over meanwhile, which is worse than a reused name.
+const renumberLimit = 15 * time.Second
+
+// setHistory replaces the GTID history and the binary logs of t. On MySQL, the new log has the number next.
+// RESET MASTER TO is of no use on MariaDB, where setting gtid_binlog_state starts the numbers again.
+func setHistory(t topology.Server, position, state string, next uint64) []string {
+	set := dialect.Of(t).SetHistory(position, state)
+	if t.Flavor == topology.MySQL && next > 1 {
+		set[0] += fmt.Sprint(" TO ", next)
+	}
+	return set
+}
 
 // continueNumbering returns the step that rotates the empty binary log of t up to a number; none for an unknown number.
-// RESET MASTER TO is of no use on MariaDB, where setting gtid_binlog_state starts the numbers again.
 func continueNumbering(t topology.Server, next uint64) []Step {
 	if next <= 1 {
 		return nil
@@ -35,7 +46,8 @@ func (r renumber) send(x *execution) result {
 func (renumber) poll(x *execution) result {
 	return x.run.flashback.await(x, func(found Findings) result {
 		if found.Obstacle != "" {
-			return skip(fmt.Errorf("%s will reuse the names of earlier binary logs: %s", x.step.Server, found.Obstacle))
+			return skip(fmt.Errorf("%s will reuse the names of earlier binary logs: %s; if you archive them, start a new directory",
+				x.step.Server, found.Obstacle))
 		}
 		return done("")
 	})

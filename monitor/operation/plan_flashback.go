@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/topology"
-	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
@@ -337,10 +336,7 @@ func withHistory(t topology.Server, history gtid.State) topology.Server {
 // removeGTIDs replaces the history of t, unless a privileged account has added to it since the save.
 func removeGTIDs(t, after topology.Server, nextBinlog uint64) Step {
 	const unchanged = "fail if the server was written to since the save"
-	set := dialect.Of(t).SetHistory(after.CurrentPos.String(), after.BinlogState.String())
-	if t.Flavor == topology.MySQL && nextBinlog > 1 {
-		set[0] += fmt.Sprint(" TO ", nextBinlog)
-	}
+	set := setHistory(t, after.CurrentPos.String(), after.BinlogState.String(), nextBinlog)
 	before := []string{historyGuard(t)}
 	if t.Flavor != topology.MySQL { // RESET MASTER would wait up to a second for InnoDB to flush by itself
 		before = []string{"FLUSH LOCAL ENGINE LOGS", historyGuard(t)}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/topology"
-	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
@@ -338,14 +337,18 @@ func (x *rebuildPlanner) join(c Cluster, position gtid.Position, shown string) (
 	if err != nil {
 		return nil, err
 	}
-	setPosition := x.setPosition(t, primary, position, cmp.Or(shown, position.String())).reaching(restoresData)
+	next := c.NextBinlogs[t.Name]
+	restore := []Step{x.setPosition(t, primary, position, cmp.Or(shown, position.String()), next).reaching(restoresData)}
+	if t.Flavor != topology.MySQL || x.method == ByClone { // a reset could lose the only record of a clone's position
+		restore = append(restore, continueNumbering(t, next)...)
+	}
 	readOnly := waitStep("confirm read-only", t.Name,
 		"read_only is set", statementLimit, t.Name+" is back in service as a replica", isReadOnly(t.Name))
-	return slices.Concat([]Step{setPosition}, continueNumbering(t, c.NextBinlogs[t.Name]), b.demotionSQL(t), repoint, []Step{readOnly}), nil
+	return slices.Concat(restore, b.demotionSQL(t), repoint, []Step{readOnly}), nil
 }
 
 // setPosition removes the copied channels, and makes the GTID history match the data. A clone brings its history along.
-func (x *rebuildPlanner) setPosition(t, primary topology.Server, position gtid.Position, shown string) Step {
+func (x *rebuildPlanner) setPosition(t, primary topology.Server, position gtid.Position, shown string, nextBinlog uint64) Step {
 	const name = "set GTID position"
 	after, history := "the GTID history of "+t.Name+" matches its data", primary.BinlogState.Until(position)
 	st := statement{sql: removeAllChannels(t), async: true, tookEffect: func(s topology.Server) bool {
@@ -360,12 +363,12 @@ func (x *rebuildPlanner) setPosition(t, primary topology.Server, position gtid.P
 		return s.SlavePos.Equal(position) && s.CurrentPos.Equal(position) && s.BinlogState.Equal(history)
 	}}
 	if x.method != ByClone {
-		d, logged := dialect.Of(t), history.String()
+		logged := history.String()
 		if shown != position.String() {
 			logged = "what " + primary.Name + " had logged by then"
 		}
-		st.shown = slices.Concat(st.sql, d.SetHistory(shown, logged))
-		st.sql = append(st.sql, d.SetHistory(position.String(), history.String())...)
+		st.shown = slices.Concat(st.sql, setHistory(t, shown, logged, nextBinlog))
+		st.sql = append(st.sql, setHistory(t, position.String(), history.String(), nextBinlog)...)
 	}
 	if len(st.sql) == 0 {
 		return waitStep(name, t.Name, "its position came with the data", statementLimit, after, all())

@@ -27,16 +27,17 @@ func (q overSQL) Renumber(ctx context.Context, o operation.FlashbackOrder, guard
 	var oldest, newest uint64
 	began := time.Now()
 	deadline, limited := ctx.Deadline()
-	most := uint64(guardedRotations)
+	var p pace
 	problem := errors.New("the server does not purge its binary logs")
 	for idle := 0; idle < renumberAttempts && ctx.Err() == nil; idle++ {
 		var count uint64
 		if newest != 0 && newest < o.NextBinlog && newest-oldest < guardedRotations {
-			count, most = min(o.NextBinlog-newest, most), batchRotations
+			count = min(o.NextBinlog-newest, p.batch())
 		} else if idle > 0 {
 			time.Sleep(renumberPause)
 		}
 		first, last, err := q.rotate(ctx, cmp.Or(guard, "DO 0"), count)
+		p = pace{p.rotations + count, time.Since(began)}
 		switch _, refused := errors.AsType[*mysql.MyError](err); {
 		case refused:
 			return fmt.Errorf("%w (lockstepctl grants --operate --flashback prints the privileges)", err)
@@ -45,8 +46,8 @@ func (q overSQL) Renumber(ctx context.Context, o operation.FlashbackOrder, guard
 			continue
 		case first >= o.NextBinlog:
 			return nil
-		case limited && outOfReach(last, o.NextBinlog, time.Since(began), deadline.Sub(began)):
-			return fmt.Errorf("%d rotations would take too long", o.NextBinlog)
+		case limited && last < o.NextBinlog && !p.reaches(o.NextBinlog-last, deadline.Sub(began)):
+			return fmt.Errorf("they continue at number %d, because rotating up to %d would take too long", last, o.NextBinlog)
 		case first > oldest:
 			idle = -1
 		}
@@ -55,10 +56,25 @@ func (q overSQL) Renumber(ctx context.Context, o operation.FlashbackOrder, guard
 	return errors.Join(ctx.Err(), problem)
 }
 
-// outOfReach reports whether the rotations are far too slow to end within their limit. The cluster may be unable to fail
-// over meanwhile, and stopping halfway gains nothing. The margins allow for a disk that is busy at first.
-func outOfReach(reached, wanted uint64, spent, limit time.Duration) bool {
-	return spent >= limit/20 && spent.Seconds()*float64(wanted) > 2*limit.Seconds()*float64(reached)
+// pace is how fast a server has rotated its logs so far.
+type pace struct {
+	rotations uint64
+	spent     time.Duration
+}
+
+func (p pace) within(d time.Duration) uint64 {
+	return uint64(float64(p.rotations) * d.Seconds() / max(p.spent, time.Millisecond).Seconds())
+}
+
+// batch is about a second's work, so that the time limit does not leave a batch running on the server.
+func (p pace) batch() uint64 {
+	return min(max(p.within(time.Second), guardedRotations), batchRotations)
+}
+
+// reaches reports whether more rotations can end within the limit. Stopping halfway gains nothing, so it judges as soon as
+// the login and the round trips no longer dominate.
+func (p pace) reaches(more uint64, limit time.Duration) bool {
+	return p.rotations <= guardedRotations || p.spent < limit/10 || p.rotations+more <= p.within(limit*9/10)
 }
 
 // rotate starts count new logs in one round trip, and returns the numbers of the files that are left.

@@ -9,9 +9,17 @@ import (
 
 func TestRotationsThatCannotEndInTimeAreGivenUp(t *testing.T) {
 	t.Parallel()
-	const limit = 10 * time.Minute
-	require.False(t, outOfReach(21, 16_000, 10*time.Second, limit), "a slow start")
-	require.False(t, outOfReach(2000, 16_000, 30*time.Second, limit))
-	require.False(t, outOfReach(2000, 50_000, 30*time.Second, limit), "it may get faster")
-	require.True(t, outOfReach(2000, 160_000, 30*time.Second, limit))
+	const limit = 15 * time.Second
+	require.True(t, pace{0, 3 * time.Second}.reaches(25, limit), "a slow login")
+	require.True(t, pace{40, time.Second}.reaches(2000, limit), "it may get faster")
+	require.True(t, pace{500, 2 * time.Second}.reaches(2000, limit))
+	require.False(t, pace{500, 2 * time.Second}.reaches(30_000, limit))
+	require.False(t, pace{3000, 13 * time.Second}.reaches(200, limit), "the last batch must end before the limit")
+}
+
+func TestBatchOfRotationsTakesAboutASecond(t *testing.T) {
+	t.Parallel()
+	require.EqualValues(t, guardedRotations, pace{}.batch())
+	require.EqualValues(t, 45, pace{90, 2 * time.Second}.batch())
+	require.EqualValues(t, batchRotations, pace{3000, time.Second}.batch())
 }
