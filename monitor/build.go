@@ -102,6 +102,7 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	b.addServers(v, s, primary, took)
 	b.drains.addTraffic(v, s)
 	placeGrants(v.Faults, s.Servers, primary)
+	preferReinstall(v, s.Servers)
 	b.addFindings(v, s, primary)
 	preferRejoin(v, s, primary)
 	v.Operations = b.operationsView(s)

@@ -3,8 +3,10 @@ package monitor
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/human"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/shell"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -84,4 +86,21 @@ func enough(servers []string, n int) string {
 		return fmt.Sprintf("%d of %s", n, human.List(servers, "and"))
 	}
 	return human.List(servers, "and")
+}
+
+// preferReinstall puts the remedy for a reinstalled server first while another server accepts the monitor's login.
+// If none does, the configuration is the likelier cause.
+func preferReinstall(v *View, servers []topology.Server) {
+	const denied = "access_denied"
+	accepts := func(s topology.Server) bool { return s.Up() && !v.hasFault(s.Name, denied) }
+	for i, f := range v.Faults {
+		if f.Code != denied || !slices.ContainsFunc(servers, accepts) {
+			continue
+		}
+		s := &servers[snapshot.Index(servers, f.Server)]
+		add := members.IfReinstalled(s.Name, s.Address)
+		if others, ok := strings.CutSuffix(f.Remedy, "; "+add); ok && !s.Up() { // no connection outlives a reinstallation
+			v.Faults[i].Remedy = add + "; otherwise " + others
+		}
+	}
 }

@@ -7,8 +7,9 @@
       entries:
         - names: [access_denied]
           meaning: >-
-            The monitor gets error 1045, 1129, 1130 or 1698. Look for a wrong or expired password, a locked account, a blocked host (`FLUSH
-            HOSTS`), an anonymous account that matches first, `REQUIRE SSL` or `X509`, or `unix_socket`
+            The monitor gets error 1045, 1129, 1130 or 1698. If the server was reinstalled,
+            [add it again](../operate/topology.md#set-up-a-reinstalled-server). Otherwise look for a wrong or expired password, a locked
+            account, a blocked host (`FLUSH HOSTS`), an anonymous account that matches first, `REQUIRE SSL` or `X509`, or `unix_socket`
         - names: [name_resolution]
           meaning: The server's name does not resolve on the monitor's host
         - names: [tls]

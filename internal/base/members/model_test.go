@@ -138,8 +138,15 @@ func (p position) split() error {
 	return nil
 }
 
+// From two voters, the second change can be made without a majority of the file.
 func TestModel(t *testing.T) {
-	file := modelList{voters: allVoters}
+	for _, voters := range []uint8{allVoters, allVoters >> 1} {
+		explore(t, modelList{voters: voters})
+	}
+}
+
+func explore(t *testing.T, file modelList) {
+	t.Helper()
 	first := position{monitors: [2]modelMonitor{{list: file}, {list: file}}, chosen: [modelVersions + 1]modelList{file}}
 	seen, complete := map[position]bool{first: true}, 0
 	for queue := []position{first}; len(queue) > 0; queue = queue[1:] {

@@ -122,18 +122,23 @@ func (j *copyJob) replace() {
 	}
 	t.crash("stopped to be rebuilt")
 	j.c.check.deleted(j.m, t)
-	t.boots++ // nothing else starts it
-	t.gutted, t.bare, t.base, t.data = true, false, 0, tables{}
-	t.log, t.place, t.slave, t.logged, t.state = nil, map[gtid.GTID]int{}, gtid.GTID{}, gtid.GTID{}, nil
-	t.undoing, t.members = undoing{}, nil
-	clear(t.threw)
-	clear(t.got)
-	for len(t.links) > 0 {
-		t.forget(t.links[0])
-	}
-	t.remember()
-	t.logf("its data is deleted")
+	t.wipe()
 	j.later(15*time.Second, j.install)
+}
+
+// wipe deletes the data of a server that is down.
+func (s *server) wipe() {
+	s.boots++ // nothing else starts it
+	s.gutted, s.bare, s.base, s.data = true, false, 0, tables{}
+	s.log, s.place, s.slave, s.logged, s.state = nil, map[gtid.GTID]int{}, gtid.GTID{}, gtid.GTID{}, nil
+	s.undoing, s.members = undoing{}, nil
+	clear(s.threw)
+	clear(s.got)
+	for len(s.links) > 0 {
+		s.forget(s.links[0])
+	}
+	s.remember()
+	s.logf("its data is deleted")
 }
 
 // install starts the target with the copy.

@@ -16,6 +16,9 @@ var memberMutants = []mutant{
 	{"a list is chosen by majorities", test{members, "TestModel"}, []edit{
 		{"internal/base/members/proposer.go", "return 2*votes > total", "return votes > 0"},
 	}},
+	{"a change is finished on a majority of its voters", test{members, "TestStoredListEndsThePreviousOne"}, []edit{
+		{"internal/base/members/proposer.go", "cs.majority(l.Voters(), has)", "has(cs.Newest())"},
+	}},
 	{"a list needs the cluster's signature", test{members, "TestWhichListIsFollowed"}, []edit{
 		{"internal/base/members/identity.go", "return s.valid && s.Origin == id.Origin", "return s.Origin == id.Origin"},
 	}},
