@@ -73,6 +73,9 @@ func isUserSchema(name string) bool {
 
 const storedSchemas = "TABLE_SCHEMA NOT IN ('information_schema','performance_schema')"
 
+// storedTables also leaves out the session's temporary tables, which MariaDB lists from 11.2.
+const storedTables = storedSchemas + " AND TABLE_TYPE<>'TEMPORARY'"
+
 func listSchemas(ctx context.Context, s *session) ([]string, error) {
 	names, err := s.column(ctx, "SHOW DATABASES")
 	return slices.DeleteFunc(names, func(name string) bool { return !isUserSchema(name) }), err
@@ -82,7 +85,7 @@ func listSchemas(ctx context.Context, s *session) ([]string, error) {
 func listTables(ctx context.Context, s *session, stateSchema string) (tables []*table, err error) {
 	rows, err := s.rows(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, TABLE_TYPE, ENGINE, TABLE_ROWS, "+
 		"IF(ENGINE='MEMORY', GREATEST(MAX_DATA_LENGTH, 2*(DATA_LENGTH+INDEX_LENGTH)), 0) FROM information_schema.TABLES WHERE "+
-		storedSchemas+" AND TABLE_TYPE<>'TEMPORARY' ORDER BY TABLE_TYPE<>'SEQUENCE', 1, 2")
+		storedTables+" ORDER BY TABLE_TYPE<>'SEQUENCE', 1, 2")
 	for _, r := range rows {
 		t := &table{object: object{r[0], r[1]}, kind: r[2], engine: r[3], estimate: number(r[4]), heap: number(r[5])}
 		if !t.isLocal(stateSchema) {

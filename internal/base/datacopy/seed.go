@@ -47,7 +47,7 @@ func checkEmpty(ctx context.Context, s *session, stateSchema string) error {
 	if mariaDB && halfCopied {
 		return nil
 	}
-	rows, err := s.rows(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES",
+	rows, err := s.rows(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE "+storedTables,
 		"SELECT ROUTINE_SCHEMA, ROUTINE_NAME FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA<>'mysql'",
 		"SELECT EVENT_SCHEMA, EVENT_NAME FROM information_schema.EVENTS")
 	var found []string
