@@ -31,7 +31,7 @@ func TestMySQLFormerPrimaryWithOlderData(t *testing.T) {
 	require.NoError(t, os.Remove(filepath.Join(dir, "auto.cnf")))
 	require.NoError(t, s1.Restart(t.Context()))
 	s1.MustExec(t, "SET GLOBAL super_read_only=0", "SET SESSION sql_log_bin=0", "DELETE FROM app.t WHERE id=2", "DROP DATABASE IF EXISTS lockstep",
-		"RESET BINARY LOGS AND GTIDS", "SET GLOBAL gtid_purged='"+backup+"'", "SET GLOBAL super_read_only=1")
+		s1.ResetLogs(), "SET GLOBAL gtid_purged='"+backup+"'", "SET GLOBAL super_read_only=1")
 	first.stop() // another monitor knows it from the other servers
 
 	m := leader(t, configOf(c, operating, slower, named("second")))

@@ -64,5 +64,5 @@ func forgetMySQL(ctx context.Context, s *testdb.Server) error {
 	if err != nil {
 		return err
 	}
-	return s.Exec(ctx, "RESET BINARY LOGS AND GTIDS", "SET GLOBAL gtid_purged='"+set+"'", "RESET REPLICA ALL")
+	return s.Exec(ctx, s.ResetLogs(), "SET GLOBAL gtid_purged='"+set+"'", "RESET REPLICA ALL")
 }

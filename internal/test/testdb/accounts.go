@@ -13,11 +13,14 @@ var operateGrants = []string{
 	"CREATE, SELECT, INSERT, UPDATE ON lockstep.*",
 }
 
+const anyDefiner = "SET_ANY_DEFINER, ALLOW_NONEXISTENT_DEFINER ON *.*"
+
 // Of MySQL.
 var (
 	mysqlMonitorGrants = []string{"REPLICATION CLIENT, PROCESS ON *.*"}
 	mysqlOperateGrants = []string{
-		"REPLICATION SLAVE, REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN, CONNECTION_ADMIN, SYSTEM_USER, EVENT, SET_ANY_DEFINER, ALLOW_NONEXISTENT_DEFINER, RELOAD ON *.*",
+		"REPLICATION SLAVE, REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN, CONNECTION_ADMIN, SYSTEM_USER, EVENT, RELOAD ON *.*",
+		anyDefiner,
 		"SELECT ON performance_schema.metadata_locks",
 		"SELECT ON performance_schema.data_lock_waits",
 		"SELECT ON mysql.user",
@@ -75,6 +78,9 @@ func (s *Server) createAccounts(ctx context.Context) error {
 		name := quote(a.User) + "@'%'"
 		statements = append(statements, "CREATE USER "+name+" IDENTIFIED BY "+quote(a.Password))
 		for _, grant := range a.Grants {
+			if grant == anyDefiner {
+				grant = s.fromMySQL82(anyDefiner, "SET_USER_ID ON *.*")
+			}
 			statements = append(statements, "GRANT "+grant+" TO "+name)
 		}
 	}

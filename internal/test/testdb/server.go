@@ -25,6 +25,8 @@ var lastID atomic.Uint32
 type Server struct {
 	opts    Options
 	backend Backend
+	// mysql82 is set for MySQL 8.2 and later.
+	mysql82 bool
 
 	mu       sync.Mutex // held while the server is started, stopped or frozen
 	inst     instance
@@ -108,6 +110,9 @@ func startOnce(ctx context.Context, opts Options, backend Backend) (*Server, err
 	s.opts = opts
 	if s.root, err = s.open(RootUser, ""); err == nil {
 		err = s.up(ctx, nil)
+	}
+	if err == nil && s.MySQL() {
+		err = s.root.GetContext(ctx, &s.mysql82, "SELECT 0 /*!80200 +1 */")
 	}
 	if err == nil && !opts.NoAccounts {
 		err = s.createAccounts(ctx)

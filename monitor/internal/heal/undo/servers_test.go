@@ -111,7 +111,7 @@ func (r *rig) create(statements ...string) {
 }
 
 func (r *rig) logEnd() topology.LogPosition {
-	row, err := r.former.Root().QueryRowx(r.pick("SHOW MASTER STATUS", "SHOW BINARY LOG STATUS")).SliceScan()
+	row, err := r.former.Root().QueryRowx(r.former.ShowLogEnd()).SliceScan()
 	require.NoError(r, err)
 	offset, ok := row[1].(uint64)
 	require.True(r, ok, "%T", row[1])
@@ -141,7 +141,7 @@ func (r *rig) prepare() *Reversal {
 // rejoin removes the former primary's own GTIDs and starts replication.
 func (r *rig) rejoin() {
 	if r.mysql {
-		r.former.MustExec(r, "RESET BINARY LOGS AND GTIDS", "SET GLOBAL gtid_purged='"+r.shared.Set().String()+"'", "START REPLICA")
+		r.former.MustExec(r, r.former.ResetLogs(), "SET GLOBAL gtid_purged='"+r.shared.Set().String()+"'", "START REPLICA")
 		return
 	}
 	r.former.MustExec(r, "RESET MASTER", "START REPLICA")
