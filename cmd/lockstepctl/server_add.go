@@ -164,6 +164,7 @@ func (f *addFlags) admit(ctx context.Context, c *change, was members.Member) err
 	if c.a.dryRun {
 		return c.preview(f.joinSteps(attach)...)
 	}
+	voter = slices.Contains(c.List.Value.Voters(), name) // setUp has removed a member that was reinstalled
 	if err := c.request(ctx, members.Request{Action: members.Add, Server: f.member}); err != nil {
 		return err
 	}
