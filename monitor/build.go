@@ -234,7 +234,7 @@ func (v *View) addPeer(r locks.Row, server string) {
 // guarantees says which setting of the primary lets an acknowledged write get
 // lost, where the quorum mode could otherwise rule that out.
 func guarantees(s *topology.Server, mode election.Mode) []string {
-	if mode != election.MajorityOfAll || !s.SemiSync.Known {
+	if mode != election.MajorityOfAll || !s.SemiSync.Known && !s.SemiSync.NoPlugin {
 		return nil
 	}
 	if weak := s.SemiSync.Weakness(); weak != "" {

@@ -45,8 +45,11 @@ func acknowledged(servers []Server, g Graph, i int) bool {
 
 // AcknowledgeRemedy tells an operator how to make a replica start or stop acknowledging.
 func (s *Server) AcknowledgeRemedy(on bool) string {
+	if !s.SemiSync.Known && !on { // it has only the replica's plugin, under either name
+		return "turn rpl_semi_sync_replica_enabled (or _slave_enabled) off on " + s.Name + ", in its my.cnf too, and restart its IO thread"
+	}
 	if !s.SemiSync.Known {
-		return "add plugin_load_add=semisync_source.so and plugin_load_add=semisync_replica.so to the my.cnf of " + s.Name + " and restart it"
+		return "lockstepctl prepare --config FILE -u ADMIN -p --apply --drop-ins DIR, and install the drop-in of " + s.Name
 	}
 	value := 0
 	if on {

@@ -199,6 +199,7 @@ type Replication struct {
 	Heartbeats     uint64
 	Filtered       bool
 	TLS            bool // it connects over TLS, if at all
+	TLSOptions     ReplicationTLS
 	// Filters are the name=value rules for which Filtered is set.
 	Filters []string
 	// Until is set if it was started with an UNTIL clause.
@@ -253,6 +254,8 @@ type SemiSync struct {
 	// NewNames is true where the variables are called rpl_semi_sync_source_... and
 	// rpl_semi_sync_replica_..., as of MySQL 8.0.26.
 	NewNames bool
+	// NoPlugin is true for a MySQL server that lacks one of the two plugins, or both. Known is false then.
+	NoPlugin bool
 	// FellBack is set if the primary commits without acknowledgements whatever its settings say. Raising the
 	// timeout does not end a fallback; only a semi-sync replica that catches up does.
 	FellBack bool
@@ -289,6 +292,8 @@ func (s SemiSync) Waits() bool {
 // though no replica has it, "" for none.
 func (s SemiSync) Weakness() string {
 	switch {
+	case !s.Known && s.NoPlugin:
+		return "semi-sync is not installed"
 	case !s.Known:
 		return "its semi-sync settings are not known"
 	case !s.PrimaryOn:

@@ -229,7 +229,23 @@ func (f *addFlags) complete(ctx context.Context, c *change, attach members.Actio
 	if err := c.ExtendStamps(ctx); err != nil {
 		c.a.warn("%v; run lockstepctl prepare --apply, so that other clusters leave %s alone", err, name)
 	}
+	c.adviseProtection()
 	return c.done(outcome)
+}
+
+// adviseProtection names what a cluster that began with two servers has to change to benefit from more.
+func (c *change) adviseProtection() {
+	l, cfg := listOf(c.Client), c.Cluster()
+	withData := slices.DeleteFunc(slices.Clone(l.Servers), func(m members.Member) bool { return m.Witness })
+	semiSync := slices.ContainsFunc(c.view.Servers, func(s monitor.ServerView) bool { return s.SemiSync != nil && s.SemiSync.Primary })
+	if len(withData) >= 3 && !semiSync && !cfg.Operations.LeaveSemiSync {
+		c.a.warn("replication is asynchronous, so a failover can lose the last commits; for lossless semi-sync, run " +
+			"lockstepctl prepare --config FILE -u ADMIN -p --apply --drop-ins DIR, and install the drop-ins as it says")
+	}
+	if len(l.Voters()) >= 3 && cfg.Quorum == config.QuorumMajorityOfRunning {
+		c.a.warn("majority_of_running lets both sides of a split network act; " +
+			"remove quorum from every monitor's file, and restart the monitors")
+	}
 }
 
 // thenRepeat follows a failure that repeating the command alone does not resolve.

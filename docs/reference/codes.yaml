@@ -96,6 +96,11 @@
           meaning: The primary has restarted with semi-sync off. The monitor turns it on again
         - names: [semi_sync_suspended]
           meaning: A failover or `recover` [turned semi-sync off](../operate/failover.md#acknowledgements). Bring a replica back
+        - names: [semi_sync_off]
+          meaning: >-
+            The cluster has enough replicas for semi-sync, and `silent_primary_delay` needs it. Run `prepare` again, or remove that key
+        - names: [events_stopped]
+          meaning: The primary has [scheduled events](../operate/failover.md#scheduled-events), and `event_scheduler` is not `ON`
         - names: [not_all_logged]
           meaning: >-
             Replicas lack what `binlog_do_db` or `binlog_ignore_db` leaves out. Remove it and rebuild them, or name it in `may_differ`
@@ -148,6 +153,10 @@
           meaning: A former primary has come back writable, and could not be set read-only. [Keep clients off it](../runbooks/split.md)
         - names: [acknowledges_in_vain]
           meaning: A delayed or filtered replica acknowledges, and could block a failover. Turn its semi-sync off
+        - names: [replication_tls]
+          meaning: A `replication_tls` key is [not in effect](../setup/servers.md#after-changing-the-configuration). Run `prepare` again
+        - names: [semi_sync_plugin]
+          meaning: A MySQL replica lacks one of the two semi-sync plugins, and is not promoted. Run `prepare` again
         - names: [unlike_primary]
           meaning: Applications would notice its settings. Match the primary's, or name them in `may_differ`
         - names: [slow_to_stop]
@@ -235,8 +244,6 @@
           meaning: Too few [semi-sync replicas](../operate/failover.md#acknowledgements) would remain
         - names: [unknown_acknowledger]
           meaning: A semi-sync client is not a configured replica. Configure it, or turn its semi-sync off
-        - names: [semi_sync_plugin]
-          meaning: The MySQL successor lacks one of the two plugins
         - names: [lock_kept]
           meaning: A client has locked a replica, and `keep_connections` may spare it
         - names: [long_statement]

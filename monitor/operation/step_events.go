@@ -21,7 +21,7 @@ func enabling(s topology.Server) alterEvents {
 }
 
 func enableEvents(s topology.Server) Step {
-	return newStep("enable events", s.Name, eventsLimit, "scheduled events run on "+s.Name, enabling(s)).asOptional()
+	return newStep("enable events", s.Name, eventsLimit, "scheduled events are enabled on "+s.Name, enabling(s)).asOptional()
 }
 
 func disableEvents(s topology.Server, undoable bool) Step {

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
+	"github.com/lockstep-ha/lockstep/topology/internal/sourcetls"
 )
 
 // MinVersion is the oldest version with the privileges and variables relied on.
@@ -139,6 +140,7 @@ func ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 			SQLError:       row.String("Last_SQL_Error"),
 			Heartbeats:     p.number("Slave_received_heartbeats"),
 			TLS:            row.String("Master_SSL_Allowed") == "Yes",
+			TLSOptions:     sourcetls.Parse(row, "Master"),
 			ReadAhead:      ReadAhead(row, "Master"),
 			RelayLogEmpty:  relayLogEmpty(row),
 			ReadFile:       row.String("Master_Log_File"),

@@ -90,7 +90,8 @@ func TestParseVariables(t *testing.T) {
 
 	d.Plugin = NoPlugin
 	require.NoError(t, d.ParseVariables(&s, variableRow(nil)))
-	require.Equal(t, topology.SemiSync{}, s.SemiSync)
+	require.Equal(t, topology.SemiSync{NoPlugin: true}, s.SemiSync)
+	require.Equal(t, "semi-sync is not installed", s.SemiSync.Weakness())
 
 	for _, column := range []string{"server_id", "server_uuid", "gtid_executed", "gtid_purged"} {
 		require.ErrorContains(t, d.ParseVariables(&s, variableRow(map[string]string{column: "x"})), column)

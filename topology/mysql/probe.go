@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
+	"github.com/lockstep-ha/lockstep/topology/internal/sourcetls"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
@@ -178,7 +179,7 @@ func (d Dialect) ParseVariables(s *topology.Server, row sqlrows.Row) error {
 	s.Instance = row.String("instance")
 	s.GroupCommit = topology.GroupCommit{Count: p.number("group_count"), Micros: p.number("group_micros")}
 	s.Durability = mariadb.ParseDurability(row, topology.No)
-	s.SemiSync = topology.SemiSync{}
+	s.SemiSync = topology.SemiSync{NoPlugin: true}
 	if d.Plugin != NoPlugin {
 		s.SemiSync = topology.SemiSync{
 			Known:         true,
@@ -221,6 +222,7 @@ func (d Dialect) ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 			IOError:        row.String("Last_IO_Error"),
 			SQLError:       row.String("Last_SQL_Error"),
 			TLS:            row.String(source+"_SSL_Allowed") == "Yes",
+			TLSOptions:     sourcetls.Parse(row, source),
 			ReadAhead:      mariadb.ReadAhead(row, source),
 			ReadFile:       row.String(source + "_Log_File"),
 			ReadPos:        p.number("Read_" + source + "_Log_Pos"),

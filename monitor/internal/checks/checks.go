@@ -98,7 +98,7 @@ func New(e *env.Env) *Checks {
 	c.reuse = reuse{acks: &c.Acks, queries: newQueries[binlogStart]()}
 	c.allClear = newAllClear()
 	c.periodic = []periodic{&c.Disks, &c.Logins, &c.proxy, &c.Settings, &c.Acks, c.kills, &c.Binlogs, &c.unconfigured, c.connections, c.activity,
-		newIntruders(), c.oldLogins, &c.reuse, c.closedBinlogs, c.crashedTables, c.harmless, c.binlogSizes}
+		newIntruders(), c.oldLogins, &c.reuse, c.closedBinlogs, c.crashedTables, c.harmless, c.binlogSizes, &events{settings: &c.Settings}}
 	return c
 }
 
@@ -138,6 +138,9 @@ func (c *Checks) Report(s *snapshot.Snapshot, r *Report) {
 	for _, check := range c.periodic {
 		check.report(c.env, s, r)
 	}
+	primary := snapshot.LikelyPrimary(s.Servers, s.Primary.Advertised)
+	c.Settings.reportChannels(c.env, s, primary, r)
+	reportSemiSync(c.env, s, primary, r)
 }
 
 // CommitsWaiting reports whether the primary's commits were waiting when it was last asked, or its write probe has failed.

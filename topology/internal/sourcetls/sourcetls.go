@@ -1,10 +1,11 @@
-// Package sourcetls writes the TLS options of CHANGE MASTER, which MariaDB and MySQL share.
+// Package sourcetls writes and reads the TLS options of CHANGE MASTER, which MariaDB and MySQL share.
 package sourcetls
 
 import (
 	"fmt"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -26,4 +27,19 @@ func Options(t topology.ReplicationTLS, prefix string, literal func(string) stri
 		fmt.Fprintf(&b, ", %s_SSL_VERIFY_SERVER_CERT=0", prefix)
 	}
 	return b.String()
+}
+
+// Parse reads the options from a row of SHOW REPLICA STATUS. The prefix is Master or Source.
+func Parse(row sqlrows.Row, prefix string) topology.ReplicationTLS {
+	t := topology.ReplicationTLS{
+		CA: row.String(prefix + "_SSL_CA_File"), CAPath: row.String(prefix + "_SSL_CA_Path"), Cert: row.String(prefix + "_SSL_Cert"),
+		Key: row.String(prefix + "_SSL_Key"), CRL: row.String(prefix + "_SSL_Crl"), Cipher: row.String(prefix + "_SSL_Cipher"),
+	}
+	switch row.String(prefix + "_SSL_Verify_Server_Cert") {
+	case "Yes":
+		t.Verify = topology.VerifyOn
+	case "No":
+		t.Verify = topology.VerifyOff
+	}
+	return t
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -63,15 +64,28 @@ func awaitStatus(name, want string) Action {
 	})
 }
 
-func awaitAcknowledgers(n int) Action {
+func awaitAcknowledgers(source *Facts, n int) Action {
 	return await(fmt.Sprintf("%d semi-sync replicas are connected", n), func(ctx context.Context, s *session) (bool, error) {
-		value, err := s.status(ctx, s.facts.semiSync("master_clients"))
+		value, err := s.status(ctx, source.semiSync("master_clients"))
 		clients, _ := strconv.Atoi(value)
 		return clients >= n, err
 	})
 }
 
 var errStopped = errors.New("replication has stopped; see SHOW REPLICA STATUS")
+
+// verifyNotStopped fails if somebody has stopped a thread since the plan was made.
+func verifyNotStopped() Action {
+	return Action{"-- verify that nobody has stopped its replication", func(ctx context.Context, s *session) error {
+		now, err := s.cluster.read(ctx, s.facts.Settings)
+		if err == nil && !slices.EqualFunc(now.Replication, s.facts.Replication, func(is, was topology.Replication) bool {
+			return (is.IO != "No" || was.IO == "No") && (is.SQL != "No" || was.SQL == "No")
+		}) {
+			return errStopped
+		}
+		return err
+	}}
+}
 
 func awaitReplication() Action {
 	return await("replication runs", func(ctx context.Context, s *session) (bool, error) {

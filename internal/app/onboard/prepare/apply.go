@@ -48,12 +48,15 @@ func (s *session) apply(ctx context.Context, step Step) error {
 	if err := s.verifyRole(ctx); err != nil {
 		return err
 	}
-	for _, a := range step.Actions {
+	for i, a := range step.Actions {
 		err := ctx.Err()
 		if err == nil {
 			err = a.run(ctx, s)
 		}
 		if err != nil {
+			if i < step.checks || errors.Is(err, errStopped) { // the step has stopped nothing, or somebody else has
+				step.recovery = nil
+			}
 			first, _, _ := strings.Cut(a.text, "\n")
 			return errors.Join(fmt.Errorf("%s: %w", strings.Trim(first, "-; "), err), s.restore(ctx, step))
 		}

@@ -26,32 +26,31 @@ func (p *planner) connections() {
 func (p *planner) reconnect(s *Facts) {
 	source, r := p.link(s)
 	acknowledge := p.acknowledgesNow(s)
-	if r.UsesGTID && p.reconnectsQuickly(s) && (s.Acknowledges || !acknowledge) {
+	tls, formerTLS := p.tlsChange(s, source, r)
+	if r.UsesGTID && p.reconnectsQuickly(s) && (s.Acknowledges || !acknowledge) && len(tls) == 0 {
 		return
 	}
 	if obstacle := p.obstacle(s); obstacle != "" {
-		report := p.manual
-		if r.UsesGTID {
-			report = p.note
-		}
-		report("The replication connection of %s was left alone because %s. To change it yourself, see docs/setup/servers.md.",
-			s.Name, obstacle)
+		p.leaveAlone(s, r, obstacle, tls)
 		return
 	}
 	var caughtUp []Action
 	if r.Delay == 0 {
 		caughtUp = []Action{catchUp(source, r.Name)}
 	}
-	actions := slices.Clone(caughtUp)
+	checks, actions := p.stopAndChange(s, source, r)
 	if s.Acknowledges && source.waitsForReplicas() {
-		actions = append(actions, on(source, awaitAcknowledgers(source.acksNeeded()+1)))
+		checks = append(checks, on(source, awaitAcknowledgers(source, source.acksNeeded()+1)))
 	}
-	start := s.dialect().StartReplica(r.Name)
-	actions = append(actions, stopAndChange(s, source, r)...)
 	if acknowledge && p.cfg.Operations.CrossSiteSemiSync {
 		actions = append(actions, statement("SET GLOBAL "+s.semiSync("slave_enabled")+"=ON"))
 	}
-	actions = append(actions, statement(start), awaitReplication())
+	start := s.dialect().StartReplica(r.Name)
+	if len(tls) > 0 {
+		actions = append(actions, startWithTLS(s, r.Name, tls, formerTLS))
+	} else {
+		actions = append(actions, statement(start), awaitReplication())
+	}
 	if acknowledge {
 		actions = append(actions, awaitStatus(s.semiSync("slave_status"), "ON"))
 	}
@@ -59,7 +58,20 @@ func (p *planner) reconnect(s *Facts) {
 	if !r.UsesGTID {
 		purpose = "replicate by GTID instead of file and position"
 	}
-	p.step(s, purpose, append(actions, caughtUp...), start)
+	p.stoppingStep(s, purpose, slices.Concat(caughtUp, checks), append(actions, caughtUp...), start)
+}
+
+func (p *planner) leaveAlone(s *Facts, r *topology.Replication, obstacle string, tls []string) {
+	const text = "The replication connection of %s was left alone because %s. To change it yourself, see docs/setup/servers.md."
+	if r.UsesGTID {
+		p.note(text, s.Name, obstacle)
+	} else {
+		p.manual(text, s.Name, obstacle)
+	}
+	if len(tls) > 0 {
+		p.manual("%s lacks the replication_tls settings. In a quiet moment, when it has caught up, run there: %s;",
+			s.Name, s.reconnectWith(r.Name, tls))
+	}
 }
 
 // obstacle says why a replica cannot be reconnected safely, or nothing.
@@ -145,24 +157,24 @@ func (f *Facts) heartbeat() float64 {
 }
 
 // stopAndChange keeps the connection's source, account, TLS options and delay.
-func stopAndChange(s, source *Facts, r *topology.Replication) []Action {
+func (p *planner) stopAndChange(s, source *Facts, r *topology.Replication) (checks, actions []Action) {
 	timing := fmt.Sprintf("MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=%g", s.heartbeat())
-	stop := statement(s.dialect().StopReplica(r.Name))
+	stop := append(p.spareRelayLog(s, source, r), statement(s.dialect().StopReplica(r.Name)))
 	if s.mySQL() {
 		change := s.term("CHANGE MASTER TO " + timing + ", MASTER_RETRY_COUNT=" + strconv.Itoa(mysql.RetryCount))
 		channel := " FOR CHANNEL " + literal(r.Name)
 		if r.UsesGTID { // the relay log survives while the applier runs
-			return statements(s.dialect().StopReceiving(r.Name), change+channel)
+			return nil, statements(s.dialect().StopReceiving(r.Name), change+channel)
 		}
-		checks := []Action{verifyGTIDs(source, r)}
+		checks = []Action{verifyGTIDs(source, r)}
 		if r.Delay > 0 {
 			checks = append(checks, verifyNotPurged(source))
 		}
-		return append(checks, stop, statement(change+s.term(", MASTER_AUTO_POSITION=1")+channel))
+		return checks, append(stop, statement(change+s.term(", MASTER_AUTO_POSITION=1")+channel))
 	}
 	change := "CHANGE MASTER " + literal(r.Name) + " TO " + timing
 	if r.UsesGTID {
-		return []Action{verifyBinlogKept(source), stop, statement(change)}
+		return []Action{verifyBinlogKept(source)}, append(stop, statement(change))
 	}
-	return []Action{stop, adoptPosition(source), statement(change + ", MASTER_USE_GTID=slave_pos")}
+	return nil, append(stop, adoptPosition(source), statement(change+", MASTER_USE_GTID=slave_pos"))
 }

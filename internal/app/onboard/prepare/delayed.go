@@ -77,7 +77,7 @@ func (s *session) anonymousPending(ctx context.Context) (bool, error) {
 }
 
 // awaitReceived is catchUp for the IO thread.
-func awaitReceived(source *Facts) Action {
+func awaitReceived(source *Facts, channel string) Action {
 	return Action{"-- wait until it has received everything from " + source.Name, func(ctx context.Context, s *session) error {
 		end, err := s.cluster.ask(ctx, source, source.dialect().BinlogProbe())
 		if err != nil {
@@ -89,11 +89,11 @@ func awaitReceived(source *Facts) Action {
 			return err
 		}
 		return s.poll(ctx, func(ctx context.Context) (bool, error) {
-			status, err := s.row(ctx, s.facts.dialect().ReplicationStatement())
-			has := status.String(s.facts.term("Master_Log_File"))
-			offset, _, _ := status.Uint(s.facts.term("Read_Master_Log_Pos"))
-			later := len(has) > len(file) || len(has) == len(file) && has > file
-			return later || has == file && offset >= position, err
+			now, err := s.Read(ctx, s.facts.Settings)
+			return slices.ContainsFunc(now.Replication, func(r topology.Replication) bool {
+				later := len(r.ReadFile) > len(file) || len(r.ReadFile) == len(file) && r.ReadFile > file
+				return r.Name == channel && (later || r.ReadFile == file && r.ReadPos >= position)
+			}), err
 		})
 	}}
 }
@@ -109,7 +109,7 @@ func verifyNoAnonymous() Action {
 // pastAnonymous waits until a replica has applied all transactions of its source that have no GTID.
 func pastAnonymous(source *Facts, r *topology.Replication) []Action {
 	if r.Delay > 0 {
-		return []Action{awaitReceived(source), verifyNoAnonymous()}
+		return []Action{awaitReceived(source, r.Name), verifyNoAnonymous()}
 	}
 	return []Action{catchUp(source, r.Name)}
 }

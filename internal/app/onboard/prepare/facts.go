@@ -42,6 +42,12 @@ type Facts struct {
 	Monitored bool
 	// Contents is nil for a replica, and if the account cannot see them.
 	Contents *Contents
+	// IdleEvents are enabled, and would run if event_scheduler were turned on.
+	IdleEvents []string
+	// Registered are the semi-sync plugins in a MySQL server's table mysql.plugin.
+	Registered []string
+	// amongOldNames is true if the cluster has the semi-sync plugins under their names from before MySQL 8.0.26.
+	amongOldNames bool
 }
 
 // Account is the state of a configured account on one server.
@@ -75,18 +81,6 @@ func (f *Facts) term(old string) string {
 		return newTerms.Replace(old)
 	}
 	return old
-}
-
-// semiSync names a variable of semi-sync. The names follow the installed plugin, if there is one.
-func (f *Facts) semiSync(old string) string { return "rpl_semi_sync_" + f.pluginTerm(old) }
-
-func (f *Facts) semiSyncLibrary(side string) string { return "semisync_" + f.pluginTerm(side) + ".so" }
-
-func (f *Facts) pluginTerm(old string) string {
-	if f.Variables["rpl_semi_sync_master_enabled"] != "" || f.Variables["rpl_semi_sync_slave_enabled"] != "" {
-		return old
-	}
-	return f.term(old)
 }
 
 // waitsForReplicas does not use SemiSync, which is unknown on a MySQL server with only one of the two plugins.

@@ -122,7 +122,7 @@ func (s *session) gather(ctx context.Context) error {
 	if f.Monitored, err = s.monitored(ctx); err != nil {
 		return err
 	}
-	if err := s.readFilters(ctx); err != nil {
+	if err := errors.Join(s.readFilters(ctx), s.readIdleEvents(ctx), s.readRegistered(ctx)); err != nil {
 		return err
 	}
 	if len(f.Replication) == 0 {

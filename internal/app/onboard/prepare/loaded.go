@@ -3,6 +3,7 @@ package prepare
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
@@ -27,6 +28,9 @@ func (s *session) fromStartup(ctx context.Context) ([]string, error) {
 func (p *planner) loaded(s *Facts) bool {
 	return !slices.ContainsFunc(p.dropIn(s), func(v setting) bool {
 		switch {
+		case v.name == s.semiSync("master_timeout"): // a drop-in from before semi-sync was set up lacks it
+			timeout, _ := strconv.ParseUint(s.Variables[v.name], 10, 64)
+			return timeout < uint64(never.Milliseconds())
 		case changesWithRole(v.name):
 			return false
 		case v.name == parallelMode: // MariaDB does not show its origin

@@ -65,6 +65,8 @@ type Step struct {
 	Actions []Action `json:"actions"`
 	// recovery runs if an action fails or is interrupted.
 	recovery []string
+	// checks counts the first actions, which change nothing and so need no recovery.
+	checks int
 }
 
 type planner struct {
@@ -109,6 +111,10 @@ func NewPlan(cfg config.Cluster, facts []Facts, o Options) (Plan, error) {
 
 // planReplication is for the servers that hold the data. It writes the IDs of new servers into the facts.
 func planReplication(cfg config.Cluster, facts []Facts, o Options) (Plan, error) {
+	oldNames := slices.ContainsFunc(facts, func(s Facts) bool { return s.runsOldPlugin() })
+	for i := range facts {
+		facts[i].amongOldNames = oldNames
+	}
 	switch r, err := assignRoles(facts); {
 	case err != nil:
 		return Plan{}, err
@@ -157,6 +163,9 @@ func (p *planner) plan() error {
 	}
 	p.installClone()
 	p.chooseAcknowledgers()
+	if len(p.acknowledgers) > 0 || p.primary.waitsForReplicas() && !p.cfg.Operations.LeaveSemiSync {
+		p.installPlugins()
+	}
 	if err := p.checkFlushing(); err != nil {
 		return err
 	}
@@ -166,6 +175,7 @@ func (p *planner) plan() error {
 	p.explainCrossSite()
 	p.explainParallel()
 	p.explainFlashback()
+	p.explainScheduler()
 	p.recordStartups()
 	p.connections()
 	p.primaryWrites()
@@ -288,6 +298,16 @@ func (p *planner) step(s *Facts, purpose string, actions []Action, recovery ...s
 	if len(actions) > 0 {
 		p.Steps = append(p.Steps, Step{Server: s.Name, Purpose: purpose, Actions: actions, recovery: recovery})
 	}
+}
+
+// stoppingStep stops replication threads after some checks. Its recovery never starts a thread that was stopped before.
+func (p *planner) stoppingStep(s *Facts, purpose string, checks, actions []Action, recovery ...string) {
+	if len(recovery) > 0 {
+		checks = append(slices.Clip(checks), verifyNotStopped())
+	}
+	p.Steps = append(p.Steps, Step{
+		Server: s.Name, Purpose: purpose, Actions: slices.Concat(checks, actions), recovery: recovery, checks: len(checks),
+	})
 }
 
 // localStep writes on one server without a transaction in its binary log.

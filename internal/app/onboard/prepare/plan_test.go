@@ -84,6 +84,23 @@ func (c *scene) acknowledgedByS2() *scene {
 	return c
 }
 
+// needsTLS is a lossless cluster whose file has got replication_tls.
+func (c *scene) needsTLS() *scene {
+	c.cfg.Operations.ReplicationTLS, c.s[2].Acknowledges = true, true
+	c.s[1].Replication[0].UsesGTID, c.s[2].Replication[0].UsesGTID = true, true
+	return c.acknowledgedByS2()
+}
+
+func (c *scene) runsEvents() *scene {
+	c.set(eventScheduler, "OFF").s[0].Variables[eventScheduler] = "ON"
+	return c
+}
+
+func (c *scene) oldPluginsOnS1(version string) *scene {
+	c.mySQL(version).s[0].Variables = map[string]string{"rpl_semi_sync_master_enabled": "ON", "rpl_semi_sync_slave_enabled": "ON"}
+	return c
+}
+
 func (c *scene) crossSite() *scene {
 	c.cfg.Operations.CrossSiteSemiSync = true
 	for i, site := range []string{"a", "a", "b"} {
@@ -159,6 +176,26 @@ func TestPlans(t *testing.T) {
 		"statement format":  {func(c *scene) { c.s[1].BinlogFormat = "STATEMENT" }, semiSync, "binlog_format"},
 		"one acknowledges":  {func(c *scene) { c.acknowledgedByS2() }, "s3> START.*s2> -- wait until 2 semi.*s2> STOP", "timeout=2000;"},
 		"only one can":      {func(c *scene) { c.acknowledgedByS2().s = c.s[:2] }, "Commits wait while s2 restarts", "STOP SLAVE ''(;| IO)"},
+		"TLS, one replica at a time": {func(c *scene) { c.needsTLS() },
+			`s2> STOP SLAVE '' IO_THREAD;\ns2> -- wait until it has applied its relay log.*s2> [^\n]*MASTER_SSL=1.*` +
+				`s3> -- wait until 2 semi[^\n]*\ns3> -- verify that nobody has stopped.*MASTER_SSL=1`, "lacks the replication_tls"},
+		"TLS on a delayed acknowledger": {func(c *scene) { c.needsTLS().s[2].Replication[0].Delay = 60 },
+			`s3> STOP SLAVE '' IO_THREAD;\ns3> -- wait until it has received everything from s1 \(on s2\)`,
+			"s3> -- wait until it has applied"},
+		"TLS on the only acknowledger": {func(c *scene) { c.needsTLS().s = c.s[:2] }, "run there: STOP[^\"]*MASTER_SSL=1", "s2> CHANGE"},
+		"TLS is not offered":           {func(c *scene) { c.needsTLS().set("have_ssl", "DISABLED") }, "s1 does not offer it", "MASTER_SSL"},
+		"the scheduler starts no event on a replica": {func(c *scene) { c.runsEvents().s[2].IdleEvents = []string{"app.e"} },
+			"event_scheduler = ON.*would run app.e.*s2> SET GLOBAL event_scheduler=ON", "s3> SET GLOBAL event_scheduler"},
+		"events are not moved": {func(c *scene) { c.runsEvents().cfg.Operations.LeaveEvents = true }, semiSync, eventScheduler},
+		"the cluster's plugin names": {func(c *scene) { c.oldPluginsOnS1("8.0.45") },
+			"loose_rpl_semi_sync_source = OFF.*s2> INSTALL PLUGIN rpl_semi_sync_master", "semisync_source"},
+		"no old plugins in MySQL 9": {func(c *scene) { c.oldPluginsOnS1("8.4.0").s[1].Version.Major = 9 },
+			"s2> INSTALL PLUGIN rpl_semi_sync_source", "s3> INSTALL PLUGIN rpl_semi_sync_source"},
+		"plugins that were refused at startup": {
+			func(c *scene) {
+				c.oldPluginsOnS1("8.0.45").s[1].Registered = []string{"rpl_semi_sync_master", "rpl_semi_sync_source"}
+			},
+			`s2> DELETE [^\n]*master';\ns2> DELETE [^\n]*source';\ns2> INSTALL PLUGIN rpl_semi_sync_source`, "s[13]> DELETE FROM mysql"},
 		"large log files": {func(c *scene) { c.set("max_binlog_size", "1073741824") },
 			"max_binlog_size = 67108864.*s1> SET GLOBAL max_binlog_size=67108864", "SET GLOBAL slave_connections"},
 		"small log files": {func(c *scene) { c.set("max_binlog_size", "65536") },

@@ -2,7 +2,6 @@ package prepare
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -27,6 +26,9 @@ func (p *planner) chooseAcknowledgers() {
 	}
 	if p.options.Async || p.cfg.Operations.LeaveSemiSync {
 		p.note("Semi-sync is left as it is (--async or move_semi_sync = false). Without it a failover can lose the last commits.")
+		if p.options.Async && p.cfg.Operations.SilentPrimaryDelay > 0 && !p.primary.waitsForReplicas() {
+			p.note("silent_primary_delay needs semi-sync. Remove it from the configuration, or the monitors may report a fault.")
+		}
 		return
 	}
 	complete := slices.DeleteFunc(slices.Clone(p.replicas()), func(s *Facts) bool {
@@ -40,7 +42,6 @@ func (p *planner) chooseAcknowledgers() {
 	for _, group := range [][]*Facts{promotable, complete} {
 		p.acknowledgers = append(group, p.primary)
 		if len(p.below(p.primary, group)) > p.primary.acksNeeded() && p.wanted() >= p.primary.acksNeeded() {
-			p.installPlugins()
 			return
 		}
 	}
@@ -78,22 +79,15 @@ func (p *planner) below(source *Facts, group []*Facts) []*Facts {
 // indispensable reports whether commits would wait if a replica disconnected, even after the others have begun to acknowledge.
 func (p *planner) indispensable(s *Facts) bool {
 	source, _ := p.link(s)
-	others := slices.DeleteFunc(p.below(source, p.members), func(o *Facts) bool {
-		return o == s || !o.Acknowledges && !p.acknowledgesNow(o)
-	})
-	return s.Acknowledges && source.waitsForReplicas() && len(others) < source.acksNeeded()
+	return s.Acknowledges && source.waitsForReplicas() && len(p.standIns(s)) < source.acksNeeded()
 }
 
-func (p *planner) installPlugins() {
-	for _, s := range p.members {
-		var install []string
-		for _, side := range []string{"master", "slave"} {
-			if s.Variables[s.semiSync(side+"_enabled")] == "" {
-				install = append(install, fmt.Sprintf("INSTALL PLUGIN %s SONAME '%s'", s.semiSync(side), s.semiSyncLibrary(side)))
-			}
-		}
-		p.localStep(s, "install the semi-sync plugins", statements(install...))
-	}
+// standIns are the replicas that acknowledge while another replica of their source reconnects.
+func (p *planner) standIns(s *Facts) []*Facts {
+	source, _ := p.link(s)
+	return slices.DeleteFunc(p.below(source, p.members), func(o *Facts) bool {
+		return o == s || !o.Acknowledges && !p.acknowledgesNow(o)
+	})
 }
 
 // primaryWrites plans the two steps that log a transaction. It changes no data.
@@ -158,7 +152,7 @@ func (p *planner) enableSemiSync() {
 		recovery = []string{set("master_enabled", "OFF"), set("master_timeout", cmp.Or(s.Variables[s.semiSync("master_timeout")], "DEFAULT"))}
 	}
 	actions = append(actions, statement(set("master_wait_point", "AFTER_SYNC")), statement(set("master_enabled", "ON")),
-		awaitAcknowledgers(min(s.acksNeeded()+1, p.wanted())), marker(p.cfg), awaitStatus(s.semiSync("master_status"), "ON"),
+		awaitAcknowledgers(s, min(s.acksNeeded()+1, p.wanted())), marker(p.cfg), awaitStatus(s.semiSync("master_status"), "ON"),
 		statement(set("master_wait_no_slave", "ON")), statement(set("master_timeout", neverMS)))
 	p.step(s, "turn on lossless semi-sync, after a trial commit", actions, recovery...)
 }

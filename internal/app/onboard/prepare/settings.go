@@ -26,7 +26,7 @@ func (p *planner) dynamic(s *Facts) []setting {
 	if slices.Contains(p.acknowledgers, s) && !p.cfg.Operations.CrossSiteSemiSync {
 		list = append(list, setting{s.semiSync("slave_enabled"), "ON"})
 	}
-	return slices.Concat(list, binlogLimits(s), p.flushing(s), p.parallel(s))
+	return slices.Concat(list, binlogLimits(s), p.flushing(s), p.parallel(s), p.scheduler(s))
 }
 
 func (p *planner) settings() {
@@ -84,7 +84,7 @@ func (p *planner) setWhileNotApplying(s *Facts, list []setting) {
 			stop, start = append(stop, s.dialect().StopApplying(r.Name)), append(start, s.dialect().StartApplying(r.Name))
 		}
 	}
-	p.step(s, "set "+strings.Join(names, ", "), statements(slices.Concat(stop, set, start)...), start...)
+	p.stoppingStep(s, "set "+strings.Join(names, ", "), nil, statements(slices.Concat(stop, set, start)...), start...)
 }
 
 // errant names a transaction in a replica's binary log that the primary lacks, or nothing.

@@ -1,0 +1,70 @@
+package checks
+
+import (
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+const withDropIns = " --drop-ins DIR, and install the drop-ins as it says"
+
+// reportSemiSync names the parts of semi-sync that prepare would set up.
+func reportSemiSync(e *env.Env, s *snapshot.Snapshot, primary int, r *Report) {
+	if primary < 0 || e.Policy.LeaveSemiSync || r.Transient || !s.Servers[primary].Writable() {
+		return
+	}
+	p := &s.Servers[primary]
+	if !p.SemiSync.PrimaryOn {
+		reportAsynchronous(e, s, primary, r)
+		return
+	}
+	for i := range s.Servers {
+		if sv := &s.Servers[i]; sv.SemiSync.NoPlugin && sv.Promotion != topology.MustNot && fitToAcknowledge(s, primary, i) {
+			text := sv.Name + " lacks a semi-sync plugin, so it cannot be promoted"
+			if !sv.SemiSync.ReplicaOn {
+				text += " and acknowledges no commit"
+			}
+			r.fault("semi_sync_plugin", sv.Name, text, prepareLike(p)+withDropIns)
+		}
+	}
+}
+
+func fitToAcknowledge(s *snapshot.Snapshot, primary, i int) bool {
+	sv, link := &s.Servers[i], topology.LinkTo(s.Servers, s.Graph, primary, i)
+	return link != nil && link.Running() && link.Delay == 0 && inService(sv) && len(sv.Replication) == 1 &&
+		!acks.IsReserve(s.Servers, s.Graph, primary, i)
+}
+
+// reportAsynchronous is for a cluster with enough replicas for lossless semi-sync. It is a fault only if the configuration
+// relies on semi-sync, and nobody has set it up: to turn the primary's side off afterwards is an operator's choice.
+func reportAsynchronous(e *env.Env, s *snapshot.Snapshot, primary int, r *Report) {
+	p, rule := &s.Servers[primary], e.Policy.Acknowledgers(s.Servers)
+	fit, allowed, setUp := 0, 0, 0
+	for i := range s.Servers {
+		if !fitToAcknowledge(s, primary, i) {
+			continue
+		}
+		fit++
+		if !rule.Bars(p, &s.Servers[i]) {
+			allowed++
+		}
+		if s.Servers[i].SemiSync.ReplicaOn {
+			setUp++
+		}
+	}
+	needed := max(p.SemiSync.WaitCount, 1)
+	explained := slices.ContainsFunc(r.Faults, func(f snapshot.Fault) bool { return f.Code == "semi_sync_suspended" })
+	if fit <= needed || allowed < needed || explained || !e.Policy.AutoFailover || len(s.Graph.External[primary]) > 0 {
+		return
+	}
+	if e.Policy.SilentPrimaryDelay <= 0 || setUp >= min(needed+1, allowed) {
+		r.Notes = append(r.Notes, "the cluster has enough replicas for lossless semi-sync: to turn it on, run "+prepareCommand+withDropIns)
+		return
+	}
+	r.fault("semi_sync_off", p.Name, "semi-sync is not set up, although the cluster has enough replicas: "+
+		"a failover can lose the last commits, and silent_primary_delay has no effect",
+		prepareCommand+withDropIns+"; to stay asynchronous, remove silent_primary_delay from the configuration")
+}
