@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // reinstall destroys a server, and does what lockstepctl server add does with the empty one.
@@ -41,6 +42,7 @@ func (c *cluster) killLeaderAtWrite(n int) {
 }
 
 func TestEveryServerIsReplacedInTurn(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for name, before := range map[string]func(c *cluster, turn int){
 		"all monitors restart in between":        func(c *cluster, _ int) { c.replaceMonitors() },
@@ -56,7 +58,9 @@ func TestEveryServerIsReplacedInTurn(t *testing.T) {
 		},
 	} {
 		for _, x := range []Options{
-			{Servers: 3, Mode: election.MajorityOfAll}, {Servers: 4, Mode: election.MajorityOfAll}, {Servers: 3, Mode: election.MajorityOfRunning},
+			{Servers: 3, Mode: election.MajorityOfAll},
+			{Servers: 4, Mode: election.MajorityOfAll},
+			{Servers: 3, Mode: election.MajorityOfRunning},
 		} {
 			t.Run(fmt.Sprintf("%s, %d servers, %v", name, x.Servers, x.Mode), func(t *testing.T) {
 				t.Parallel()
