@@ -97,7 +97,7 @@ func (h healable) crash(t *testing.T) {
 		s.MustExec(t, "STOP REPLICA IO_THREAD")
 	}
 	s1, second := h.Primary(), []string{"INSERT INTO app.h VALUES (2, '2')"}
-	if s1.MySQL() {
+	if hasTags(t, s1) {
 		second = []string{"SET gtid_next='AUTOMATIC:tagged'", second[0], "SET gtid_next='AUTOMATIC'"}
 	}
 	s1.MustExec(t, append([]string{"INSERT INTO app.h VALUES (1, '2')", "FLUSH LOCAL BINARY LOGS"}, second...)...)
@@ -107,6 +107,12 @@ func (h healable) crash(t *testing.T) {
 	}
 	accepted(t, h.m, monitor.Command{Action: monitor.ActResume})
 	h.finished(t, operation.Failover)
+}
+
+// hasTags reports whether GTIDs can have tags, as from MySQL 8.3 on.
+func hasTags(t *testing.T, s *testdb.Server) bool {
+	t.Helper()
+	return s.MySQL() && s.MustQuery(t, "SELECT 0 /*!80300 +1 */") == "1"
 }
 
 func (h healable) finished(t *testing.T, kind operation.Kind) operation.Record {

@@ -49,6 +49,7 @@ var onMySQL = map[string]needs{
 	"RELOAD":                    {statement: "RESET REPLICA ALL"},
 	"REPLICATION SLAVE":         {statement: "SHOW BINLOG EVENTS LIMIT 1"},
 	"EVENT":                     onMariaDB["EVENT"],
+	"SET_USER_ID":               {statement: "ALTER DEFINER=app@'%%' EVENT app.daily ENABLE"},
 	"SET_ANY_DEFINER":           {statement: "ALTER DEFINER=app@'%%' EVENT app.daily ENABLE"},
 	"ALLOW_NONEXISTENT_DEFINER": {statement: "ALTER DEFINER=gone@'%%' EVENT app.dropped ENABLE"},
 }
@@ -164,4 +165,26 @@ func ask(t *testing.T, s *testdb.Server, account string, need needs) (string, er
 	var out string
 	err = db.QueryRowxContext(t.Context(), statement).Scan(&out)
 	return out, err
+}
+
+// Unprepared: the account has the privileges that earlier releases granted.
+func TestFlashbackWaitsForThePrivilegeOfTagsOnMySQL(t *testing.T) {
+	t.Parallel()
+	needMySQL(t)
+	h := newFlashback(t, testdb.MySQL, true)
+	s1 := h.Primary()
+	if !hasTags(t, s1) {
+		t.Skip("needs MySQL 8.3")
+	}
+	s1.MustExec(t, "SET gtid_next='AUTOMATIC:old'", "CREATE TABLE app.tagged (id INT)", "SET gtid_next='AUTOMATIC'")
+	require.NoError(t, h.WaitSync(t.Context()))
+	h.freezeAndThaw(t)
+	v := until(t, h.m, healLimit, "the privilege is named", func(v monitor.View) bool {
+		return strings.Contains(faultText(v, "not_healed"), "lacks TRANSACTION_GTID_TAG")
+	})
+	require.Equal(t, "1", s1.MustQuery(t, "SELECT COUNT(*) FROM app.h"), "the commits still wait")
+	require.Contains(t, s1.MustQuery(t, "SELECT @@gtid_executed"), ":old:")
+	fault := v.Faults[slices.IndexFunc(v.Faults, func(f monitor.FaultView) bool { return f.Code == "not_healed" })]
+	s1.MustExec(t, strings.Split(strings.TrimSuffix(fault.Remedy, "; -- on s1"), "; ")...)
+	h.flashedBack(t)
 }

@@ -46,6 +46,7 @@ func (v *View) diagnoseServer(s *ServerView) (d Diagnosis) {
 	case problems.Has(replica.Rebuilding):
 		if !v.hasFault(s.Name, codeRebuildUnfinished) {
 			d = Diagnosis{Code: "rebuilding", Happened: "The data of " + s.Name + " is being repaired.", Means: "The server is not used meanwhile.", Action: "Wait."}
+			v.referToPrimaryMonitor(&d)
 		}
 	case s.silent():
 		if _, explained := v.faultOf(s.Name); !explained {
@@ -66,6 +67,13 @@ func (v *View) diagnoseServer(s *ServerView) (d Diagnosis) {
 		d = v.diagnoseDrained(s)
 	}
 	return d
+}
+
+// referToPrimaryMonitor replaces the advice to wait in a secondary, which does not know whether a repair has failed.
+func (v *View) referToPrimaryMonitor(d *Diagnosis) {
+	if v.where() != "" {
+		v.command(d, "see whether its repair is under way or needs you", "lockstepctl explain")
+	}
 }
 
 func (v *View) diagnoseDrained(s *ServerView) (d Diagnosis) {
@@ -97,6 +105,7 @@ func (v *View) diagnoseDetached(s *ServerView) Diagnosis {
 		v.command(&d, commandFor[readiness.CodePaused], "lockstepctl resume")
 	case o.AutoRejoin || slices.Contains(o.Joining, s.Name):
 		d.Action = "Wait. Lockstep rejoins the server, or reports why it cannot."
+		v.referToPrimaryMonitor(&d)
 	default:
 		v.command(&d, "rejoin the server", "lockstepctl rejoin "+shell.Quote(s.Name))
 	}

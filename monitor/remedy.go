@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/human"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/base/privilege"
 	"github.com/lockstep-ha/lockstep/internal/base/shell"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -43,10 +44,8 @@ func placeGrants(faults []FaultView, servers []topology.Server, primary int) {
 			f.Remedy += fmt.Sprintf("; -- on %s, the primary: it reaches the others by replication", name)
 		case f.Remedy == statements:
 			f.Remedy = fmt.Sprintf("the same on %s, the primary: it reaches %s by replication", name, f.Server)
-		case servers[at].SuperReadOnly == topology.Yes:
-			f.Remedy = fmt.Sprintf("SET GLOBAL super_read_only=0; SET SESSION sql_log_bin=0; %s; SET GLOBAL super_read_only=1; -- on %s", f.Remedy, f.Server)
 		default:
-			f.Remedy = fmt.Sprintf("SET SESSION sql_log_bin=0; %s; -- on %s", f.Remedy, f.Server)
+			f.Remedy = privilege.Unlogged(f.Remedy, &servers[at])
 		}
 	}
 }

@@ -1,8 +1,19 @@
 package topology
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 const unloggedRunbook = " (docs/runbooks/replication.md#a-closed-binary-log)"
+
+// runbookFor takes an entry of Server.Unlogged. Those texts are stored, and so do not change.
+func runbookFor(rows string) string {
+	if strings.Contains(rows, " non-transactional tables ") {
+		return " (docs/runbooks/rejoin-refused.md#non-transactional-tables)"
+	}
+	return unloggedRunbook
+}
 
 // ClosedBinlog is the fault of a server whose binary log is closed; otherwise the zero Fault.
 func (s *Server) ClosedBinlog() Fault {
@@ -30,11 +41,11 @@ func (s *Server) UnloggedDifference(primary *Server) Fault {
 	if rows := s.UnloggedBeyond(primary); rows != "" {
 		return Fault{"unlogged_rows", s.Name + " may have rows that the primary " + primary.Name + " lacks: " + rows,
 			"save the rows that you need, then lockstepctl rebuild " + s.Name + " --force" +
-				orCompare + s.Name + " --force" + unloggedRunbook}
+				orCompare + s.Name + " --force" + runbookFor(rows)}
 	}
 	if rows := primary.UnloggedBeyond(s); rows != "" {
 		return Fault{"unlogged_rows", s.Name + " may lack rows that the primary " + primary.Name + " has: " + rows,
-			"when " + primary.Name + " takes writes, lockstepctl rebuild " + s.Name + orCompare + s.Name + " --force" + unloggedRunbook}
+			"when " + primary.Name + " takes writes, lockstepctl rebuild " + s.Name + orCompare + s.Name + " --force" + runbookFor(rows)}
 	}
 	return Fault{}
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/prepare"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
+	"github.com/lockstep-ha/lockstep/internal/base/privilege"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
-	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // healingFacts are what decides whether a server could be healed after it was the primary.
@@ -38,6 +38,7 @@ func healingAdvice(ctx context.Context, c config.Cluster, timeout time.Duration)
 	if cfg.Policy.AutoFailover {
 		notes = append(adviseHealing(cfg.Policy, servers), adviseCrash(cfg.Policy, servers)...)
 	}
+	notes = append(notes, adviseTags(cfg.Policy, servers)...)
 	// All servers have the same tables, so only one is burdened: a replica, if there is one.
 	s := servers[max(slices.IndexFunc(servers, func(s healingFacts) bool { return len(s.Replication) > 0 }), 0)]
 	if cfg.Policy.AutoFlashback || s.Flavor == topology.MySQL && cfg.Policy.RebuildUser != "" {
@@ -144,14 +145,24 @@ func (s healingFacts) againstFlashback() string {
 	if s.LogReplicaWrites == topology.No {
 		return "has log_slave_updates off"
 	}
-	var lacking []string
-	for _, g := range account.FlashbackGrants(dialect.Of(s.Server.Server)) {
-		if !mariadb.HasPrivilege(s.grants, g.Privilege) {
-			lacking = append(lacking, g.Privilege)
-		}
-	}
-	if len(lacking) > 0 {
-		return "does not grant the monitor " + strings.Join(lacking, ", ") + ", which lockstepctl prepare does"
+	if lacking := privilege.Lacking(s.grants, account.FlashbackGrants(dialect.Of(s.Server.Server))); len(lacking) > 0 {
+		return "does not grant the monitor " + privilege.Names(lacking) + ", which lockstepctl prepare does"
 	}
 	return ""
+}
+
+// adviseTags does not wait for the first tagged GTID, because any tool can add one.
+func adviseTags(p operation.Policy, servers []healingFacts) []string {
+	var names []string
+	var lacking string
+	for _, s := range servers {
+		if grants := privilege.Lacking(s.grants, privilege.Tags(dialect.Of(s.Server.Server))); len(grants) > 0 {
+			names, lacking = append(names, s.Name), privilege.Names(grants)
+		}
+	}
+	if lacking == "" || !p.AutoFlashback && len(p.RebuildCommand) == 0 {
+		return nil
+	}
+	return []string{"the monitor lacks " + lacking + " on " + strings.Join(names, ", ") + ", so a flashback or rebuild_command " +
+		"is refused if any GTID has a tag; lockstepctl prepare --apply grants it"}
 }

@@ -88,3 +88,12 @@ func TestTableAdvice(t *testing.T) {
 	p.AutoFlashback = false
 	require.Empty(t, adviseTables(p, found))
 }
+
+func TestTagAdvice(t *testing.T) {
+	for version, notes := range map[string]int{"8.0.45": 0, "8.4.3": 1, "11.8.2-MariaDB": 0} {
+		var s healingFacts
+		s.Version, s.Flavor = topology.ParseVersion(version)
+		require.Len(t, adviseTags(operation.Policy{AutoFlashback: true}, []healingFacts{s}), notes, version)
+		require.Empty(t, adviseTags(operation.Policy{}, []healingFacts{s}))
+	}
+}

@@ -21,7 +21,7 @@
         - names: [missing_privilege]
           meaning: The monitor lacks a privilege for monitoring. Run the printed `GRANT`
         - names: [cannot_operate]
-          meaning: The monitor lacks a privilege for operations. Run the printed `GRANT`
+          meaning: The monitor lacks a privilege for operations, or for this flashback or rebuild. Run the printed `GRANT`
         - names: [replication_unknown]
           meaning: The monitor may not read the replication status. Grant the privilege that the message names
         - names: [placeholder_password]

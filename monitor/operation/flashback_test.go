@@ -38,6 +38,9 @@ func flashbackRefusals() map[string]refused {
 		"no file":        {code: CodeFlashbackLost, servers: formerPrimary(), undo: func(f *FlashbackFacts) { f.Lost = "no file" }},
 		"half reset": {code: CodeFlashbackLost, servers: formerPrimary(), text: "GTIDs have changed",
 			undo: func(f *FlashbackFacts) { f.Begun = FlashbackMark{Stage: StageUndoing, History: "other"} }},
+		"no privileges": {code: "cannot_operate", servers: formerPrimary(), text: "BINLOG REPLAY", undo: func(f *FlashbackFacts) {
+			f.Grants = map[string][][]*string{"s2": {{new("GRANT USAGE ON *.* TO `m`@`%`")}}}
+		}},
 		"DDL":         {servers: formerPrimary(), text: "DDL", undo: func(f *FlashbackFacts) { f.Inspected.Obstacle = "DDL" }},
 		"interleaved": {servers: formerPrimary(), text: "followed by", undo: func(f *FlashbackFacts) { f.Inspected.Interleaved = true }},
 		"reused":      {servers: formerPrimary(), text: "same GTIDs", undo: func(f *FlashbackFacts) { f.Reused = true }},
@@ -111,4 +114,20 @@ func TestFlashbackNamesWhatOtherReadersMayKeep(t *testing.T) {
 
 	primary, old = server(1, executed(oneUUID, oneUUID+":1-9,"+twoUUID+":1-4")), server(2, executed(twoUUID, twoUUID+":1-6"))
 	require.Contains(t, exposure(old, rewound(old, primary), []string{"server_id 4"}), twoUUID+":5-6 from s2")
+}
+
+func TestFlashbackWaitsForTheSearchForUnloggedRows(t *testing.T) {
+	t.Parallel()
+	c := cluster(formerPrimary()...)
+	c.Servers[1] = rewound(c.Servers[1], c.Servers[0])
+	x := &flashbackPlanner{p: policy(salvaging), t: c.Servers[1]}
+	rejoin, ok := x.rejoin(nil).action.(replan)
+	require.True(t, ok)
+	for _, searching := range []bool{true, false} {
+		c.Servers[1].Unexamined = searching
+		steps, missing, err := rejoin.plan(c, 0, position(""))
+		require.NoError(t, err)
+		require.Equal(t, searching, missing != "")
+		require.Equal(t, searching, len(steps) == 0)
+	}
 }

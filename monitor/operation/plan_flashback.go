@@ -18,6 +18,8 @@ type FlashbackFacts struct {
 	History History
 	// Inspected is the result of TaskInspect; nil to make only the checks that do not need it.
 	Inspected *Findings
+	// Grants has the rows of SHOW GRANTS for the monitor's account, by server. A server without an entry is not checked.
+	Grants map[string][][]*string
 	// Unkept is why the mark cannot be written to the servers, "" if it can.
 	Unkept string
 	// Deposed is true if a failover is on record that replaced the server, and Restarted unless it has provably run since before that.
@@ -61,7 +63,12 @@ func PlanFlashback(c Cluster, p Policy, r Request, f FlashbackFacts) (Plan, erro
 	if x.checkTarget(c, k); k.err() != nil {
 		return Plan{}, k.err()
 	}
+	found := *cmp.Or(f.Inspected, &Findings{})
+	x.checkPrivileges(k, x.t, j.primary, found.Tables)
 	if rest := x.afterUndo(); rest != nil {
+		if err := k.err(); err != nil {
+			return Plan{}, err
+		}
 		plan.Reason = "an earlier attempt has undone the transactions in " + f.Begun.File
 		if f.Begun.Exposed != "" {
 			plan.Reason += "; " + f.Begun.Exposed
@@ -79,7 +86,6 @@ func PlanFlashback(c Cluster, p Policy, r Request, f FlashbackFacts) (Plan, erro
 	}
 
 	// The steps after the save are a preview: more transactions may be logged when the stuck commits end.
-	found := *cmp.Or(f.Inspected, &Findings{})
 	plan.Reason, plan.Overrides = x.describe(found, j.primary.Name), k.overrides
 	if err != nil {
 		plan.Reason += "; their waits are ended so that it can be rebuilt"
@@ -174,6 +180,7 @@ func (x *flashbackPlanner) checkTarget(c Cluster, k *checks) {
 	if t.Maintenance {
 		k.maintenance(t.Settings)
 	}
+	k.examined(&t)
 }
 
 // CodeFlashbackLost is the refusal to continue a flashback that only a rebuild can complete.
@@ -287,10 +294,16 @@ func (x *flashbackPlanner) rejoin(last []Step) Step {
 				return last, "", nil
 			}
 			steps, err := x.join(c, t)
+			if refused, ok := errors.AsType[*RefusedError](err); ok && !slices.ContainsFunc(refused.Refusals, lasts) {
+				return nil, refused.Refusals[0].Text, nil
+			}
 			return slices.Concat(steps, last), "", err
 		},
 	})
 }
+
+// lasts is false for a refusal that ends when a check of the monitor has answered.
+func lasts(r Refusal) bool { return r.Code != "not_checked" && r.Code != "binlogs_unread" }
 
 // join plans the rejoin of t as of an ordinary server.
 func (x *flashbackPlanner) join(c Cluster, t topology.Server) ([]Step, error) {
@@ -299,7 +312,11 @@ func (x *flashbackPlanner) join(c Cluster, t topology.Server) ([]Step, error) {
 	c.Servers[c.Index(t.Name)] = t
 	p := x.p
 	p.LeaveEvents = true // they are disabled already
-	plan, err := PlanRejoin(c, p, Request{Kind: Rejoin, To: t.Name}, x.f.History)
+	history := x.f.History
+	if newer, ok := c.Histories[c.Servers[c.Primary].Name]; ok && history.Unread {
+		history = newer
+	}
+	plan, err := PlanRejoin(c, p, Request{Kind: Rejoin, To: t.Name}, history)
 	return plan.Steps, err
 }
 
@@ -342,7 +359,7 @@ func removeGTIDs(t, after topology.Server, nextBinlog uint64) Step {
 		before = []string{"FLUSH LOCAL ENGINE LOGS", historyGuard(t)}
 	}
 	return newStep("remove GTIDs", t.Name, resetLimit, "the GTID history of "+t.Name+" matches its data, and its binary logs are deleted", statement{
-		sql: slices.Concat(before, set), shown: append([]string{unchanged}, set...), async: true,
+		sql: slices.Concat(before, set), shown: append([]string{unchanged}, set...), async: true, setsHistory: true,
 		tookEffect: func(s topology.Server) bool { return hasHistory(s, after) },
 	})
 }

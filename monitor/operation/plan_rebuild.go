@@ -29,6 +29,8 @@ type RebuildFacts struct {
 	NoClone map[string]string
 	// Unclonable are the tables that a clone of a server would leave empty.
 	Unclonable map[string][]string
+	// Grants has the rows of SHOW GRANTS for the monitor's account, by server. A server without an entry is not checked.
+	Grants map[string][][]*string
 	// Unasked are the servers that were asked and have not answered in time.
 	Unasked map[string]bool
 	// Unkept is why the state of a rebuild cannot be noted on the servers, "" if it can.
@@ -94,6 +96,7 @@ func PlanRebuild(c Cluster, p Policy, r Request, f RebuildFacts) (Plan, error) {
 	} else {
 		plan.From, plan.Reason = x.chooseSource(r.From)
 	}
+	x.checkPrivileges(plan.From, resumed)
 	if err := k.err(); err != nil {
 		return Plan{}, err
 	}
@@ -351,7 +354,7 @@ func (x *rebuildPlanner) join(c Cluster, position gtid.Position, shown string) (
 func (x *rebuildPlanner) setPosition(t, primary topology.Server, position gtid.Position, shown string, nextBinlog uint64) Step {
 	const name = "set GTID position"
 	after, history := "the GTID history of "+t.Name+" matches its data", primary.BinlogState.Until(position)
-	st := statement{sql: removeAllChannels(t), async: true, tookEffect: func(s topology.Server) bool {
+	st := statement{sql: removeAllChannels(t), async: true, setsHistory: true, tookEffect: func(s topology.Server) bool {
 		switch {
 		case len(s.Replication) > 0:
 			return false

@@ -458,3 +458,15 @@ func TestStepShowsNoPassword(t *testing.T) {
 	require.Equal(t, "ALTER USER a IDENTIFIED BY '********'", st.Statement)
 	require.Contains(t, sqlOf(st), "Zq7")
 }
+
+func TestRejectedHistoryFailsAtOnce(t *testing.T) {
+	t.Parallel()
+	c, r := copyingTo(t, nil)
+	c.rule(rule{server: "s3", sql: "RESET MASTER", times: 1, answer: Answer{Known: true, Code: 1227, Err: errTest}})
+	c.p.Asks = true
+	c.finishes("0-1-90")
+	c.driven(r, nil)
+	require.Equal(t, Failed, r.Record.Outcome)
+	require.Contains(t, r.Record.Detail, errTest.Error())
+	require.Less(t, c.at-start, resetLimit/2)
+}

@@ -68,6 +68,8 @@ type attempt struct {
 	// killedAt is when that connection was last sent a KILL; killed is set if that succeeded.
 	killedAt time.Duration
 	killed   bool
+	// final is set after an error of the server that rules out a late effect.
+	final bool
 }
 
 // execution is what an action works with: one step of one lane, in one tick.

@@ -164,6 +164,10 @@ func (s saveTransactions) poll(x *execution) result {
 		case t.ReadOnly != topology.Yes:
 			return abort(t.Name + " was made writable")
 		}
+		// The plan may only have been meant to end the waits, and queued commits may have changed other tables.
+		if s.checkPrivileges(k, t, primary, found.Tables); k.err() != nil && found.Transactions > 0 {
+			return abort(k.err().Error())
+		}
 		x.run.replaceRest(s.afterSave(t, primary, found, nil))
 		if found.File == "" {
 			return done("")

@@ -48,6 +48,8 @@ type statement struct {
 	// stopsReplica is set for STOP REPLICA, which hangs while the SQL thread waits for an acknowledgement.
 	// disablesSemiSync is set if the statement prevents that itself.
 	stopsReplica, disablesSemiSync bool
+	// setsHistory is set if it replaces the GTID history. Unlike a change of replication, that cannot follow an error.
+	setsHistory bool
 	// repoints is set if it starts replication from another source.
 	repoints bool
 	// early is set if a failover waits for that before it publishes the successor.
@@ -167,6 +169,7 @@ func (st statement) awaitEvidence(x *execution, a Answer) result {
 	}
 	at := &x.lane.attempt
 	at.unsure, at.problem, at.rejected, at.timedOut = true, a.Err.Error(), a.Known, errors.Is(a.Err, context.DeadlineExceeded)
+	at.final = a.Known && (mariadb.MissingPrivilege(a.Code) || st.setsHistory && a.Code != 0)
 	if at.connection = 0; !a.Known {
 		at.connection = a.Connection
 	}
@@ -206,7 +209,7 @@ func (st statement) confirmOrFail(x *execution) result {
 		return waitFor(noAnswer)
 	case e.effective:
 		return done("the server has executed it, although the monitor got no confirmation (" + x.lane.attempt.problem + ")")
-	case st.tookEffect != nil && !x.late && (st.async || e.lingers):
+	case st.tookEffect != nil && !x.late && (st.async && !x.lane.attempt.final || e.lingers):
 		return st.awaitApplier(x, noAnswer) // the server may still be executing it
 	}
 	return result{status: failed, summary: fmt.Sprintf("step %s on %s did not take effect: %s", x.step.Name, x.step.Server, st.diagnose(x))}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/base/privilege"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -24,7 +25,7 @@ type Spec struct {
 	Password string
 	// Operate adds what operations need, Disks what min_free_disk needs on MariaDB.
 	Operate, Disks bool
-	// Flashback adds FlashbackGrants.
+	// Flashback adds FlashbackGrants, and what tagged GTIDs need.
 	Flashback bool
 	// StateSchema is the database of the state table in SQL syntax, or empty for none.
 	StateSchema string
@@ -50,6 +51,7 @@ func Grants(s Spec) []dialect.Grant {
 	}
 	if s.Flashback {
 		add(FlashbackGrants(s.Dialect)...)
+		add(privilege.Tags(s.Dialect)...)
 	}
 	if s.Disks && !onMySQL {
 		add(mariadb.DiskGrant)
@@ -62,25 +64,16 @@ func Grants(s Spec) []dialect.Grant {
 			dialect.Grant{Privilege: "SELECT ON mysql.role_edges", For: "which lock holders have roles"})
 	}
 	if s.Operate && s.StateSchema != "" {
-		for _, privilege := range []string{"CREATE", "SELECT", "INSERT", "UPDATE"} {
-			add(dialect.Grant{Privilege: privilege + " ON " + s.StateSchema + ".*", For: "the state table that all monitors share"})
+		for _, verb := range []string{"CREATE", "SELECT", "INSERT", "UPDATE"} {
+			add(dialect.Grant{Privilege: verb + " ON " + s.StateSchema + ".*", For: "the state table that all monitors share"})
 		}
 	}
 	return out
 }
 
-// FlashbackGrants lists what a flashback needs beyond the privileges of other operations.
+// FlashbackGrants lists what every flashback needs beyond the privileges of other operations.
 func FlashbackGrants(d dialect.Dialect) []dialect.Grant {
-	const replay = "flashback: apply row events in reverse"
-	compare := dialect.Grant{Privilege: "SELECT", For: "flashback: compare the undone rows with the primary's"}
-	if my, onMySQL := d.(mysql.Dialect); onMySQL {
-		grants := []dialect.Grant{compare, {Privilege: "BINLOG_ADMIN", For: replay}}
-		if !my.Version.AtLeast(8, 0, 22) {
-			grants = append(grants, dialect.Grant{Privilege: "LOCK TABLES", For: "flashback: locking reads need it before 8.0.22"})
-		}
-		return grants
-	}
-	return []dialect.Grant{compare, {Privilege: "BINLOG REPLAY", For: replay}, {Privilege: "BINLOG ADMIN", For: "flashback: sql_log_bin"}}
+	return append(privilege.Compare(d), privilege.Replay(d)...)
 }
 
 // Statements create the account and grant its privileges. They can be run repeatedly. A given

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
 )
@@ -88,6 +89,8 @@ func (c *Clone) watch(ctx context.Context, done <-chan error, before uint64, tex
 		}
 		st, err := c.status(ctx)
 		switch {
+		case statetable.Denied(code(err)): // the target has the donor's accounts now
+			return fmt.Errorf("the result of the clone cannot be read on %s: %w; grant that on all servers, and repeat it", c.Target, err)
 		case err != nil:
 			if unanswered++; unanswered > 1 {
 				c.Progress("restart", -1, text)

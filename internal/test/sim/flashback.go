@@ -32,6 +32,8 @@ type undoing struct {
 	obstacle string
 	// compareFails makes the comparison fail at once, as a full tmpdir does.
 	compareFails bool
+	// deniedUntil is when SHOW GRANTS begins to list the privileges of a flashback and a rebuild.
+	deniedUntil time.Duration
 }
 
 // The methods of instance in this file are the lowest layer of a flashback, executor.Flashbacker.

@@ -117,6 +117,9 @@ func (s *server) report(sql string) []sqlrows.Table {
 	case strings.Contains(sql, " AS sending FROM information_schema.PROCESSLIST"):
 		return []sqlrows.Table{newTable([]string{"waiting", "searching", "sending"},
 			[]string{strconv.Itoa(s.unacknowledged()), during(s.search.until, "1", "0"), "0"})}
+	case sql == "SHOW GRANTS":
+		granted := during(s.undoing.deniedUntil, "PROCESS", "ALL PRIVILEGES")
+		return []sqlrows.Table{newTable([]string{"Grants"}, []string{"GRANT " + granted + " ON *.* TO `monitor`@`%`"})}
 	case sql == mariadb.DataSize:
 		return []sqlrows.Table{newTable([]string{"bytes"}, []string{"1048576"})}
 	}

@@ -107,12 +107,18 @@ func crashRemains(s *snapshot.Snapshot, state *store.State, name string) bool {
 	return lossless && primary != nil && evidence.OnlyInterrupted(s.Server(name), primary, state.UnloggedCauses)
 }
 
+// The results of suspended.
+const (
+	whilePaused   = "automatic operations are paused"
+	inMaintenance = "it is in maintenance"
+)
+
 func suspended(state *store.State, sv *topology.Server) string {
 	switch {
 	case state.Paused:
-		return "automatic operations are paused"
+		return whilePaused
 	case sv.Maintenance:
-		return "it is in maintenance"
+		return inMaintenance
 	}
 	return ""
 }

@@ -25,6 +25,9 @@ const (
 // flashback is the progress with the flashbacks of one server.
 type flashback struct {
 	inspection *work
+	// grants is read for the next plan, and watch during a pause. planned is what the last plan was given.
+	grants, watch *grants
+	planned       map[string][][]*string
 	// run is the last one that this monitor has started by itself, until it has ended.
 	run      *operation.Run
 	failures int
@@ -32,6 +35,8 @@ type flashback struct {
 	// problem is why the last attempt was refused or has failed. If it is final, a restart or rebuild may be used instead.
 	problem string
 	final   bool
+	// refusal is the first one of that problem, if it was refused.
+	refusal operation.Refusal
 	// full is whether the server was at max_connections in the last tick.
 	full bool
 	// replicas is how many servers pointed to it in the last tick.
@@ -65,6 +70,7 @@ func (f *flashback) dropInspection() {
 		f.inspection.Stop()
 		f.inspection = nil
 	}
+	f.grants = nil
 }
 
 func (h *Healer) flashback(server string) *flashback {
@@ -99,29 +105,31 @@ func (h *Healer) planFlashback(ctx context.Context, x *executor.Executor, r oper
 	}
 	facts.RebuildFollows = orRebuild
 	plan, err := operation.PlanFlashback(c, h.Env.Policy, r, facts)
-	if err != nil || facts.Begun.Stage != operation.StageNone {
+	if err != nil {
 		return plan, err
 	}
-	sv, f := s.Server(r.To), h.flashback(r.To)
-	if w := f.inspection; w != nil && (w.order.Primary.Name != s.Primary.Current || w.ended() && s.Now-w.endedAt > inspectionLife) {
-		f.dropInspection()
+	sv, f, begun := s.Server(r.To), h.flashback(r.To), facts.Begun.Stage != operation.StageNone
+	if !h.inspect(ctx, x, r.To, !begun) {
+		return operation.Plan{}, refuse("too_early", r.To+" is still being inspected", "repeat the command")
 	}
-	if f.inspection == nil {
-		f.inspection, _ = h.Runner.BeginTask(ctx, x, operation.FlashbackOrder{
-			Task: operation.TaskInspect, Server: *sv, Primary: *s.Server(s.Primary.Current),
-		}, saveLimit).(*work) // it is the function from Tasks
-	}
-	inspection := f.inspection
-	found, ended, err := inspection.Result()
-	if !ended {
-		return operation.Plan{}, refuse("too_early", "the binary log of "+r.To+" is still being read", "repeat the command")
+	inspection, granted := f.inspection, f.grants
+	var found operation.Findings
+	if !begun {
+		found, _, err = inspection.Result()
 	}
 	if found.Released {
 		h.Store.Confirmations.Set(r.To, store.Confirmation{Unconfirmed: operation.Fingerprint(f.inspection.order.Server.BinlogState)})
 	}
-	if f.dropInspection(); err != nil {
+	f.dropInspection()
+	if facts.Grants = granted.shown; r.Automatic {
+		f.planned, f.watch = granted.shown, nil
+	}
+	if err = cmp.Or(err, granted.err); err != nil {
 		return operation.Plan{}, refuse("not_inspected",
 			r.To+" could not be inspected: "+err.Error(), "remove the cause; see docs/runbooks/rejoin-refused.md#healing")
+	}
+	if begun {
+		return operation.PlanFlashback(c, h.Env.Policy, r, facts)
 	}
 	facts.Inspected, facts.History = &found, h.Checks.Binlogs.OfPrimary(ctx, x, c)
 	facts.Reused = facts.Reused || mayHaveReusedGTIDs(found, sv, h.Store.State())
@@ -135,13 +143,30 @@ func (h *Healer) planFlashback(ctx context.Context, x *executor.Executor, r oper
 		return plan, err
 	}
 	if _, refusal := h.planCopy(ctx, x, r.To); firstRefusal(refusal).Code == "too_early" {
-		f.inspection = inspection // the next call needs it again
+		f.inspection, f.grants = inspection, granted // the next call needs them again
 		return plan, refusal
 	} else if refusal != nil {
 		return plan, fmt.Errorf("%w; %v", err, refusal) //nolint:errorlint // the flashback's refusal decides
 	}
 	facts.RebuildFollows = true
 	return operation.PlanFlashback(c, h.Env.Policy, r, facts)
+}
+
+// inspect reads the monitor's privileges and, with log, the server's binary log. It reports whether that has ended.
+func (h *Healer) inspect(ctx context.Context, x *executor.Executor, name string, log bool) bool {
+	s, f := x.Snapshot, h.flashback(name)
+	if w := f.inspection; w != nil && (w.order.Primary.Name != s.Primary.Current || w.ended() && s.Now-w.endedAt > inspectionLife) {
+		f.dropInspection()
+	}
+	if f.inspection == nil && log {
+		f.inspection, _ = h.Runner.BeginTask(ctx, x, operation.FlashbackOrder{
+			Task: operation.TaskInspect, Server: *s.Server(name), Primary: *s.Server(s.Primary.Current),
+		}, saveLimit).(*work) // it is the function from Tasks
+	}
+	if g := f.grants; g == nil || g.ended() && s.Now-g.endedAt > inspectionLife {
+		f.grants = h.readGrants(ctx, x, name)
+	}
+	return f.grants.ended() && (!log || f.inspection.ended())
 }
 
 func (h *Healer) flashbackFacts(x *executor.Executor, name string) operation.FlashbackFacts {
@@ -184,9 +209,9 @@ func (h *Healer) startFlashback(ctx context.Context, x *executor.Executor, name 
 	plan, err := h.planFlashback(ctx, x, r, orRebuild)
 	switch code := firstRefusal(err).Code; {
 	case err == nil:
-		f.run, f.problem = h.Runner.Join(x, plan, r), ""
+		f.run, f.problem, f.refusal = h.Runner.Join(x, plan, r), "", operation.Refusal{}
 		h.Env.Clock.Wake() // the operations of this tick have advanced already
-	case code == "too_early":
+	case code == "too_early", code == "not_checked": // a search that lasts has a fault of its own
 	case code == operation.CodeFlashbackLost:
 		row := h.Store.State().Rebuilds[name]
 		h.Store.Rebuilds.MarkFlashback(name, row.Donor, row.Operation, operation.FlashbackMark{
@@ -194,6 +219,7 @@ func (h *Healer) startFlashback(ctx context.Context, x *executor.Executor, name 
 		})
 	default:
 		h.flashbackFailed(name, s.Now, err.Error(), !mayPass(code))
+		f.refusal = firstRefusal(err)
 	}
 }
 

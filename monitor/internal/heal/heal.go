@@ -7,14 +7,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/planinput"
-	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -40,6 +37,8 @@ type patient struct {
 	runningSince time.Duration
 	// obstacle is from the last decision, failure from the last attempt.
 	obstacle, failure string
+	// refusal is the first one of that failure, if it was refused.
+	refusal operation.Refusal
 }
 
 // New returns a healer that acts through the planner's parts.
@@ -52,6 +51,7 @@ func (h *Healer) Act(ctx context.Context, x *executor.Executor, symptoms func(se
 	s := x.Snapshot
 	h.Store.Deposed.Review(s)
 	for i, name := range h.Env.Servers {
+		h.watchGrants(ctx, x, name)
 		h.continueFlashback(ctx, x, i)
 		h.recordFlashback(s, name)
 		if _, deposed := h.Store.State().Deposed[name]; !deposed {
@@ -84,7 +84,7 @@ func (h *Healer) Act(ctx context.Context, x *executor.Executor, symptoms func(se
 		}
 		if err := h.treat(ctx, x, name, action); err != nil && firstRefusal(err).Code != "too_early" {
 			h.fail(name, err.Error())
-			p.retryAt = max(p.retryAt, x.Now()+s.Timing.Settle)
+			p.refusal, p.retryAt = firstRefusal(err), max(p.retryAt, x.Now()+s.Timing.Settle)
 		}
 	}
 }
@@ -209,17 +209,4 @@ func (h *Healer) fail(name, why string) {
 		p.failure = why
 		h.Env.Log.Warn().Str("event", "not_healed").Str("server", name).Str("reason", why).Msg("the former primary was not healed")
 	}
-}
-
-// Faults reports the servers whose healing is blocked or has failed.
-func (h *Healer) Faults() (out []snapshot.Fault) {
-	for _, name := range h.Env.Servers {
-		if p := h.patients[name]; p != nil && h.flashbackProblem(name)+p.failure+p.obstacle != "" {
-			reasons := slices.DeleteFunc([]string{h.flashbackProblem(name), p.failure, p.obstacle}, func(s string) bool { return s == "" })
-			out = append(out, snapshot.Fault{Code: "not_healed", Server: name,
-				Text:   name + " is not healed automatically: " + strings.Join(reasons, "; "),
-				Remedy: "remove the cause, or repair the server manually (docs/runbooks/rejoin-refused.md)"})
-		}
-	}
-	return out
 }

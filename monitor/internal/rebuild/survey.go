@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
+	"github.com/lockstep-ha/lockstep/internal/base/privilege"
 	"github.com/lockstep-ha/lockstep/internal/base/task"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -47,6 +48,7 @@ type answer struct {
 	stuck bool
 	// noClone is why the clone plugin cannot be used.
 	noClone string
+	grants  [][]*string
 
 	scanned    bool
 	bytes      *uint64
@@ -55,7 +57,7 @@ type answer struct {
 
 var errUnanswered = errors.New("no answer in time")
 
-// Add adds data sizes, clients, and what is in the way of a clone to f. It never waits: if it returns false, call it
+// Add adds data sizes, clients, privileges, and what is in the way of a clone to f. It never waits: if it returns false, call it
 // again in a later tick.
 func (all *Surveys) Add(ctx context.Context, e *env.Env, x *executor.Executor, target string, f *operation.RebuildFacts) bool {
 	if x.Fleet.Lacks(ability.Side) {
@@ -79,6 +81,7 @@ func (all *Surveys) Add(ctx context.Context, e *env.Env, x *executor.Executor, t
 			return false
 		}
 	}
+	f.Grants = map[string][][]*string{}
 	for _, sv := range x.Snapshot.Servers {
 		a, asked := s.answers[sv.Name]
 		if !asked {
@@ -98,7 +101,7 @@ func unanswered(sv topology.Server) answer {
 }
 
 func (a answer) addTo(f *operation.RebuildFacts, sv topology.Server, isTarget bool) {
-	f.Unasked[sv.Name], f.Unclonable[sv.Name] = a.err != nil, a.unclonable
+	f.Unasked[sv.Name], f.Unclonable[sv.Name], f.Grants[sv.Name] = a.err != nil, a.unclonable, a.grants
 	if isTarget {
 		f.Clients, f.Stuck = a.clients, a.stuck
 	}
@@ -124,7 +127,10 @@ func startSurvey(ctx context.Context, e *env.Env, x *executor.Executor, target s
 		a, look, scan := unanswered(sv), queryOn(x.Fleet, sv.Name), queryOn(x.Fleet.Scans(), sv.Name)
 		s.set(sv.Name, a)
 		task.Go(ctx, func() {
-			if a.err = a.askPlugin(ctx, look, sv); a.err == nil && sv.Name == target {
+			if a.err = a.askGrants(ctx, look); a.err == nil {
+				a.err = a.askPlugin(ctx, look, sv)
+			}
+			if a.err == nil && sv.Name == target {
 				a.err = a.askClients(ctx, look, dialect.Of(sv), keep)
 			}
 			if s.set(sv.Name, a); a.err == nil && sv.Name != target {
@@ -159,6 +165,14 @@ func (a *answer) askClients(ctx context.Context, look datacopy.Query, d dialect.
 	tables, err := look(ctx, d.ClientSessions(keep))
 	if len(tables) > 0 {
 		a.clients = len(tables[0].Rows)
+	}
+	return err
+}
+
+func (a *answer) askGrants(ctx context.Context, look datacopy.Query) error {
+	tables, err := look(ctx, privilege.Show)
+	if len(tables) > 0 {
+		a.grants = tables[0].Rows
 	}
 	return err
 }

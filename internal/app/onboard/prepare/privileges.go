@@ -1,7 +1,6 @@
 package prepare
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/account"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/base/privilege"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
@@ -25,32 +25,21 @@ func monitorGrants(o config.Operations, s *Facts) []dialect.Grant {
 		spec.StateSchema = identifier(o.Schema())
 	}
 	grants := account.Grants(spec)
+	if len(o.RebuildCommand) > 0 && !o.AutoFlashback {
+		grants = append(grants, privilege.Tags(s.dialect())...)
+	}
 	if schema, name, ok := strings.Cut(o.WriteProbe, "."); ok && schema != o.Schema() {
 		table := identifier(schema) + "." + identifier(name)
-		for _, privilege := range []string{"SELECT", "INSERT", "UPDATE"} {
-			grants = append(grants, dialect.Grant{Privilege: privilege + " ON " + table})
+		for _, verb := range []string{"SELECT", "INSERT", "UPDATE"} {
+			grants = append(grants, dialect.Grant{Privilege: verb + " ON " + table})
 		}
 	}
 	return grants
 }
 
-// lacking returns the privileges that SHOW GRANTS does not hold. Unlike Dialect.Lacking it knows
-// grants on tables, and SUPER stands for nothing: it does not let an account grant what it implies.
+// lacking does not let SUPER stand for a privilege, because it does not let an account grant what it implies.
 func lacking(shown [][]*string, needed []dialect.Grant) []dialect.Grant {
-	return slices.DeleteFunc(slices.Clone(needed), func(g dialect.Grant) bool {
-		privilege, scope, _ := strings.Cut(g.Privilege, " ON ")
-		return slices.ContainsFunc(shown, func(row []*string) bool { return covers(*row[0], privilege, cmp.Or(scope, "*.*")) })
-	})
-}
-
-// covers reports whether one line of SHOW GRANTS gives a privilege on schema.* or schema.table.
-func covers(line, privilege, scope string) bool {
-	unquote := strings.NewReplacer("`", "", `\`, "").Replace
-	list, rest, _ := strings.Cut(strings.TrimPrefix(line, "GRANT "), " ON ")
-	granted, _, isGrant := strings.Cut(unquote(rest), " TO ")
-	schema, _, _ := strings.Cut(unquote(scope), ".")
-	return isGrant && slices.Contains([]string{"*.*", schema + ".*", unquote(scope)}, granted) &&
-		slices.ContainsFunc(strings.Split(list, ","), func(p string) bool { return strings.TrimSpace(p) == privilege || p == "ALL PRIVILEGES" })
+	return privilege.Lacking(shown, needed)
 }
 
 // checkAdmin finds out before the first change whether the login can make all of them.

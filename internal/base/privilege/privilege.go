@@ -1,0 +1,82 @@
+// Package privilege lists what a flashback and a rebuild need beyond the privileges of other operations, and compares
+// such lists with an account's grants.
+package privilege
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mysql"
+)
+
+// Show lists the grants of the session's account. Its result can contain the hash of a password.
+const Show = "SHOW GRANTS"
+
+// Replay lists what a flashback needs to undo row events.
+func Replay(d dialect.Dialect) []dialect.Grant {
+	const replay = "flashback: apply row events in reverse"
+	if _, onMySQL := d.(mysql.Dialect); onMySQL {
+		return []dialect.Grant{{Privilege: "BINLOG_ADMIN", For: replay}}
+	}
+	return []dialect.Grant{{Privilege: "BINLOG REPLAY", For: replay}, {Privilege: "BINLOG ADMIN", For: "flashback: sql_log_bin"}}
+}
+
+// Compare lists what a flashback needs to read the undone rows, on the server and on the primary.
+func Compare(d dialect.Dialect) []dialect.Grant {
+	grants := []dialect.Grant{{Privilege: "SELECT", For: "flashback: compare the undone rows with the primary's"}}
+	if my, onMySQL := d.(mysql.Dialect); onMySQL && !my.Version.AtLeast(8, 0, 22) {
+		grants = append(grants, dialect.Grant{Privilege: "LOCK TABLES", For: "flashback: locking reads need it before 8.0.22"})
+	}
+	return grants
+}
+
+// Tags lists what it takes to set a GTID history that has tags; nothing on a version without tags.
+func Tags(d dialect.Dialect) []dialect.Grant {
+	if my, onMySQL := d.(mysql.Dialect); !onMySQL || !my.Version.AtLeast(8, 3, 0) {
+		return nil
+	}
+	return []dialect.Grant{{Privilege: "TRANSACTION_GTID_TAG", For: "flashback and rebuild_command: set a history that has tagged GTIDs"}}
+}
+
+// Unlogged makes statements that an operator can paste on one server without giving it errant transactions.
+func Unlogged(statements string, s *topology.Server) string {
+	if s.SuperReadOnly == topology.Yes {
+		return fmt.Sprintf("SET GLOBAL super_read_only=0; SET SESSION sql_log_bin=0; %s; SET GLOBAL super_read_only=1; -- on %s",
+			statements, s.Name)
+	}
+	return fmt.Sprintf("SET SESSION sql_log_bin=0; %s; -- on %s", statements, s.Name)
+}
+
+// Names joins the names of privileges.
+func Names(grants []dialect.Grant) string {
+	names := make([]string, len(grants))
+	for i, g := range grants {
+		names[i] = g.Privilege
+	}
+	return strings.Join(names, ", ")
+}
+
+// Lacking returns the privileges that SHOW GRANTS does not hold. Unlike Dialect.Lacking it knows
+// grants on tables, and SUPER stands for nothing.
+func Lacking(shown [][]*string, needed []dialect.Grant) []dialect.Grant {
+	return slices.DeleteFunc(slices.Clone(needed), func(g dialect.Grant) bool {
+		privilege, scope, _ := strings.Cut(g.Privilege, " ON ")
+		return slices.ContainsFunc(shown, func(row []*string) bool { return covers(*row[0], privilege, cmp.Or(scope, "*.*")) })
+	})
+}
+
+// covers reports whether one line of SHOW GRANTS gives a privilege on schema.* or schema.table.
+func covers(line, privilege, scope string) bool {
+	unquote := strings.NewReplacer("`", "", `\`, "").Replace
+	list, rest, _ := strings.Cut(strings.TrimPrefix(line, "GRANT "), " ON ")
+	granted, _, isGrant := strings.Cut(unquote(rest), " TO ")
+	schema, _, _ := strings.Cut(unquote(scope), ".")
+	return isGrant && slices.Contains([]string{"*.*", schema + ".*", unquote(scope)}, granted) &&
+		slices.ContainsFunc(strings.Split(list, ","), func(p string) bool {
+			return strings.TrimSpace(p) == privilege || p == "ALL PRIVILEGES"
+		})
+}
