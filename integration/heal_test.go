@@ -149,10 +149,7 @@ func (h healable) healed(t *testing.T, rec operation.Record) {
 	p := h.Servers[primary[1]-'1']
 	decode := `mariadb-binlog --no-defaults -c "$1" | grep -avE '^/\*M?!100001 SET @@session.(gtid_seq_no|server_id)='`
 	if p.MySQL() {
-		dir, err := testdb.Installed(testdb.MySQL)
-		require.NoError(t, err)
-		decode = "cd '" + dir + `'/root/usr/lib/*-linux-gnu* &&
-			./ld-linux*.so.* --library-path . ../../bin/mysqlbinlog --no-defaults -c --skip-gtids "$1"`
+		decode = mysqlbinlog(t) + ` --no-defaults -c --skip-gtids "$1"`
 	}
 	login, err := mysql.ParseDSN(p.DSN(testdb.RootUser))
 	require.NoError(t, err)
@@ -161,6 +158,19 @@ func (h healable) healed(t *testing.T, rec operation.Record) {
 	require.NoError(t, err, "%s", out)
 	inSync(t, h.Cluster, primary)
 	require.Equal(suite.Safety(t), "0:,1:2,2:2", h.Servers[0].MustQuery(t, rows), "%s", out)
+}
+
+// mysqlbinlog returns a shell command for that program, preferably from the installation under test.
+func mysqlbinlog(t *testing.T) string {
+	t.Helper()
+	if base := os.Getenv("LOCKSTEP_BASEDIR"); base != "" && os.Getenv(testdb.VersionEnv) == testdb.MySQL {
+		if program, err := exec.LookPath(filepath.Join(base, "bin", "mysqlbinlog")); err == nil {
+			return "'" + program + "'"
+		}
+	}
+	dir, err := testdb.Installed(testdb.MySQL)
+	require.NoError(t, err)
+	return "cd '" + dir + "'/root/usr/lib/*-linux-gnu* && ./ld-linux*.so.* --library-path . ../../bin/mysqlbinlog"
 }
 
 func TestHealFrozenPrimary(t *testing.T) {

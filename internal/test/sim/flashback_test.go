@@ -236,9 +236,9 @@ func TestFlashbackLosesItsMonitorWhileItDisconnects(t *testing.T) {
 func TestFlashbackEndsAlthoughTheRotationsDoNot(t *testing.T) {
 	t.Parallel()
 	c, old, w := returningPrimary(t, func(old *server) { old.slowLogs = old.c.w.now + time.Hour })
-	c.pass(9 * time.Minute)
+	c.pass(10 * time.Second)
 	require.False(t, c.allHealthy())
-	c.pass(90 * time.Second)
+	c.pass(30 * time.Second)
 	require.Nil(t, c.w.failed)
 	require.True(t, c.allHealthy())
 	require.False(t, old.keeps(w) || old.undoing.unverified || old.differs(c.primary()))
