@@ -56,7 +56,7 @@ func (h *Healer) watchGrants(ctx context.Context, x *executor.Executor, name str
 
 func (g *grants) differ(earlier map[string][][]*string) bool {
 	for server, now := range g.shown {
-		if !reflect.DeepEqual(now, earlier[server]) {
+		if before, known := earlier[server]; known && !reflect.DeepEqual(now, before) {
 			return true
 		}
 	}
