@@ -68,6 +68,23 @@ func TestKeysThatAreNotInEffect(t *testing.T) {
 	}
 }
 
+func TestARaisedSettingIsNotComparedWithOldValues(t *testing.T) {
+	t.Parallel()
+	e, c := snapshottest.Env(), Settings{}
+	c.poll(t.Context(), e, Input{})
+	asksOthers := func(value string) bool {
+		c.queries.next["s2"] = time.Hour
+		c.record(e, answer[[]sqlrows.Table]{server: "s1", value: []sqlrows.Table{
+			{Columns: []string{"Variable_name", "Value"}, Rows: [][]*string{{new(scheduler), &value}}},
+			{Columns: []string{topology.UTCOffset}, Rows: [][]*string{{new("0")}}},
+		}}, 0)
+		return c.queries.next["s2"] == 0
+	}
+	require.False(t, asksOthers("OFF"))
+	require.True(t, asksOthers("ON"))
+	require.False(t, asksOthers("ON"))
+}
+
 // eventsServer answers idleEvent.
 type eventsServer struct {
 	executor.Core

@@ -3,6 +3,7 @@ package checks
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -87,7 +88,12 @@ func (c *Settings) record(e *env.Env, a answer[[]sqlrows.Table], now time.Durati
 		}
 	}
 	if a.err == nil || (!h.answered && len(a.value) > 0) {
+		before := c.known[a.server]
 		c.known[a.server] = dialect.ParseSettings(a.value)
+		if len(topology.Unlike(c.known[a.server], before, nil)) > 0 {
+			// The others may have got the new value too, and would seem to differ.
+			maps.DeleteFunc(c.queries.next, func(server string, _ time.Duration) bool { return server != a.server })
+		}
 		c.apply[a.server] = topology.ParseApplySettings(c.known[a.server])
 	}
 }

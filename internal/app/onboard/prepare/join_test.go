@@ -43,6 +43,15 @@ func TestJoinPlan(t *testing.T) {
 	}
 }
 
+func TestNewcomerGetsThePluginNamesOfTheCluster(t *testing.T) {
+	c := stock().oldPluginsOnS1("8.0.45")
+	n := Newcomer{Facts: c.s[2], Empty: true}
+	n.Replication = nil
+	plan, err := NewJoinPlan(c.cfg, n, c.s[0].Server, serversOf(c.s[:2]), c.options)
+	require.NoError(t, err)
+	require.Contains(t, plan.DropIns[0].Text, "semisync_slave.so\nloose_rpl_semi_sync_source = OFF\nloose_rpl_semi_sync_replica = OFF\n")
+}
+
 func TestOnlyAReturningServerMayHaveDiverged(t *testing.T) {
 	for _, c := range []struct{ returning, replicates, refused bool }{{true, false, false}, {false, false, true}, {true, true, true}} {
 		scene := stock()
