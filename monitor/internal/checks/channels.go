@@ -72,7 +72,7 @@ func without(link *topology.Replication, lacks []channeltls.Difference) string {
 func noteLogin(replica string, link *topology.Replication, user, address string, r *Report) {
 	const until = ", until it is repointed, as by lockstepctl switchover"
 	if user != "" && link.User != "" && link.User != user {
-		r.Notes = append(r.Notes, fmt.Sprintf("%s replicates as %q, and not as replication_user %q%s", replica, link.User, user, until))
+		r.Notes = append(r.Notes, fmt.Sprintf("%s replicates as %q, and not as the configured %q%s", replica, link.User, user, until))
 	}
 	if address != "" && !strings.EqualFold(link.Address(), address) {
 		r.Notes = append(r.Notes, fmt.Sprintf("%s replicates from %s, and not from private_address %s%s",
