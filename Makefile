@@ -58,6 +58,11 @@ VERSIONS ?= 10.5 10.11 11.8 mysql-9.7
 integration: ## run the tests against real servers for each of VERSIONS (10.5 10.11 11.8 mysql-9.7, /your/basedir or image:tag)
 	@integration/versions.sh $(if $(RUN),-run '$(RUN)') $(VERSIONS)
 
+.PHONY: life
+life: ## take one cluster of each of VERSIONS through EVENTS (45) failures and procedures; SEED=N repeats a life
+	@TESTPACKAGES=./integration/life TESTTIMEOUT=0 TESTFLAGS='-events=$(or $(EVENTS),45) -seed=$(or $(SEED),$(shell date +%s))' \
+		integration/versions.sh -run '^TestLife$$' $(VERSIONS)
+
 .PHONY: lint lint-go lint-shell lint-workflow
 lint: lint-shell lint-workflow lint-go ## check the formatting, and run go vet, golangci-lint (includes staticcheck), shellcheck and actionlint
 

@@ -46,30 +46,6 @@ func TestFailoverHungPrimary(t *testing.T) {
 	nothingLost(t, w, c.Servers[1], c.Servers[2])
 }
 
-// TestFailoverMonitorAndPrimaryKilled ends the primary monitor and the primary at
-// the same instant: the other monitor saw that the locks were let go, and acts.
-func TestFailoverMonitorAndPrimaryKilled(t *testing.T) {
-	t.Parallel()
-	c := prepared(t, 3)
-	cfg, l := linked(t, c, "first")
-	first := start(t, cfg)
-	until(t, first, 10*time.Second, "settles", settled)
-	second := start(t, configOf(c, named("second")))
-	until(t, second, 5*time.Second, "follows", func(v monitor.View) bool { return offers("s1")(v) && v.Tick > 3 })
-	w := writing(t, c, second)
-
-	killed := time.Now()
-	l.set(linkReset)
-	require.NoError(t, c.Servers[0].Kill())
-	v := until(t, second, 15*time.Second, "another primary", otherThan("s1"))
-	took := time.Since(killed)
-	t.Logf("replaced after %v; settling takes %v", took.Round(time.Millisecond), second.Timing().Settle)
-	require.NoError(t, w.WaitAcked(t.Context(), 20))
-	w.Stop()
-	inSyncExcept(t, c, v.Primary.Name, 0)
-	nothingLost(t, w, c.Servers[1], c.Servers[2])
-}
-
 // TestNoFailoverWhilePrimaryFeedsReplicas cuts only the monitor off: the replicas
 // go on receiving, and the primary keeps its place.
 func TestNoFailoverWhilePrimaryFeedsReplicas(t *testing.T) {

@@ -10,6 +10,7 @@
 # tests are run, unless -run says others, that are for MySQL: the others send MariaDB's
 # statements. Environment:
 #   TESTPACKAGES  packages (default: ./integration)
+#   TESTFLAGS     further flags of the tests
 #   TESTTIMEOUT   time limit of a version (default: 25m)
 #   TESTLOGS      directory for the output (default: a new temporary one)
 set -eu
@@ -67,8 +68,9 @@ for version in "$@"; do
 	case $LOCKSTEP_DB in
 	mysql-*) these=${run:-$for_mysql} ;;
 	esac
-	# shellcheck disable=SC2086 # several packages
-	PATH=${LOCKSTEP_BASEDIR:+$LOCKSTEP_BASEDIR/bin:}$PATH go test -count=1 -v -parallel 4 -timeout "${TESTTIMEOUT:-25m}" -run "$these" $packages >"$log" 2>&1 ||
+	# shellcheck disable=SC2086 # several packages and flags
+	PATH=${LOCKSTEP_BASEDIR:+$LOCKSTEP_BASEDIR/bin:}$PATH go test -count=1 -v -parallel 4 -timeout "${TESTTIMEOUT:-25m}" \
+		-run "$these" $packages ${TESTFLAGS:-} >"$log" 2>&1 ||
 		result=FAILED
 	# What ran nothing has shown nothing.
 	if [ "$result" = ok ] && [ "$(count PASS)" = 0 ]; then

@@ -22,16 +22,6 @@ func serverScenarios() []scenario {
 			do:    func(ctx context.Context, w *world) error { return w.killAndReturn(ctx) },
 		},
 		{
-			name: "stop", title: "Primary stopped", monitors: 2, moves: once,
-			fault: "SIGTERM to the primary, which shuts down cleanly; it restarts after the failover",
-			must:  "a replica is promoted",
-			do: func(ctx context.Context, w *world) error {
-				return sequence(ctx, w,
-					func(ctx context.Context) error { return w.servers[0].Stop(ctx) },
-					w.replaced0, w.healing(w.restart(0)))
-			},
-		},
-		{
 			name: "crash-loop", title: "Primary crashes repeatedly", monitors: 2, moves: atMostOnce,
 			fault: "kill -9 and immediate restart of the primary, six times, with 2 s of uptime in between",
 			must:  "at most one failover",
@@ -52,18 +42,6 @@ func serverScenarios() []scenario {
 			must:  "a replica is promoted",
 			do: func(ctx context.Context, w *world) error {
 				return sequence(ctx, w, w.freeze, w.replaced0, w.writing(w.monitors...), w.healing(w.thaw), w.remedy(0))
-			},
-		},
-		{
-			name: "all-servers", title: "All servers crash", monitors: 2, moves: atMostOnce,
-			fault: "kill -9 of all servers at once; all are restarted 5 s later, read-only as configured",
-			must:  "one of them is made writable, and the others replicate from it",
-			do: func(ctx context.Context, w *world) error {
-				if err := sequence(ctx, w, w.kill(0), w.kill(1), w.kill(2)); err != nil {
-					return err
-				}
-				pause(ctx, 5*time.Second)
-				return sequence(ctx, w, w.restart(0), w.restart(1), w.restart(2), w.healing(nil))
 			},
 		},
 		{
@@ -98,21 +76,6 @@ func serverScenarios() []scenario {
 				return sequence(ctx, w, w.kill(0),
 					func(ctx context.Context) error { return w.replaced(ctx, w.monitors[1]) },
 					w.healing(func(context.Context) error { return w.monitors[0].signal(syscall.SIGCONT) }), w.restart(0))
-			},
-		},
-		{
-			name: "primary-and-monitor", title: "Primary and primary monitor killed", monitors: 2, moves: once,
-			fault: "kill -9 of the primary and the primary monitor at the same time; both restart once the other monitor advertises a new primary",
-			must:  "the other monitor takes over and replaces the primary",
-			do: func(ctx context.Context, w *world) error {
-				if err := sequence(ctx, w, func(context.Context) error { return w.monitors[0].kill() }, w.kill(0)); err != nil {
-					return err
-				}
-				if err := w.replaced(ctx, w.monitors[1]); err != nil {
-					return err
-				}
-				w.healed()
-				return sequence(ctx, w, func(context.Context) error { return w.monitors[0].start() }, w.restart(0))
 			},
 		},
 	}

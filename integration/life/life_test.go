@@ -1,0 +1,145 @@
+// Package life takes one cluster through its whole life with the real programs; see docs/design/testing.md.
+package life
+
+import (
+	"cmp"
+	"flag"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+)
+
+var (
+	eventsFlag = flag.String("events", "", "run TestLife with this number of events, or with these events, such as crash,rebuild")
+	seedFlag   = flag.Uint64("seed", 1, "chooses the order of the events and their servers")
+	binFlag    = flag.String("bin", "", "the directory of lockstepd and lockstepctl; by default they are built")
+)
+
+const (
+	// patience bounds a wait for the cluster, and commandLimit a command, which may restart every server.
+	patience     = 3 * time.Minute
+	commandLimit = 15 * time.Minute
+	poll         = 250 * time.Millisecond
+)
+
+// TestLife is the long life of 'make life'. Without -events, it runs the short lives of CI.
+func TestLife(t *testing.T) {
+	if *eventsFlag != "" {
+		require.Empty(t, os.Getenv("LOCKSTEP_IMAGE"), "a container cannot get its drop-in: name an installation directory")
+		events, err := parsePlan(*eventsFlag, *seedFlag)
+		require.NoError(t, err)
+		live(t, "", events)
+		return
+	}
+	for _, version := range []string{"11.8", testdb.MySQL} {
+		t.Run(version, func(t *testing.T) {
+			testdb.NeedVersion(t, version)
+			t.Parallel()
+			live(t, version, plan(len(round), *seedFlag))
+		})
+	}
+}
+
+// life is a cluster with its daemons and its application.
+type life struct {
+	t        *testing.T
+	random   *rand.Rand
+	version  string
+	dir, bin string
+
+	servers []*testdb.Server // the members, oldest first
+	named   int              // how many names have been given to servers
+	primary *testdb.Server   // as of the last check or failover
+	daemons []*daemon
+	writers []*testdb.Writer
+}
+
+func live(t *testing.T, version string, events []event) {
+	t.Helper()
+	l := newLife(t, version)
+	l.undergo(0, event{name: "create", run: (*life).create})
+	t.Logf("seed %d on %s", *seedFlag, l.primary.MustQuery(t, "SELECT CONCAT(@@version, ', ', @@version_comment)"))
+	for i, e := range events {
+		l.undergo(i+1, e)
+	}
+}
+
+func newLife(t *testing.T, version string) *life {
+	t.Helper()
+	dir, err := os.MkdirTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "lockstep-life-") // /tmp may be in memory
+	require.NoError(t, err)
+	l := &life{t: t, random: rand.New(rand.NewPCG(*seedFlag, 1)), version: version, dir: dir, bin: *binFlag}
+	if l.bin == "" {
+		l.bin = binaries.Current(t).Dir()
+	}
+	t.Cleanup(l.close)
+	return l
+}
+
+// undergo runs an event, and checks what must hold after every event.
+func (l *life) undergo(number int, e event) {
+	began := time.Now()
+	l.t.Logf("%s event %d: %s", began.Format(time.TimeOnly), number, e.name)
+	e.run(l)
+	l.awaitHealth()
+	l.requireIntact()
+	operations := l.operationsSince(began)
+	if !e.failsOver {
+		require.NotContains(l.t, operations, "failover done", "no primary has failed")
+	}
+	l.t.Logf("  ready after %v with the primary %s and %d confirmed rows; operations: %s",
+		time.Since(began).Round(time.Second), l.primary.Name(), l.confirmed(), strings.Join(operations, ", "))
+}
+
+// close ends all processes. After a failure, the logs stay.
+func (l *life) close() {
+	if l.t.Failed() {
+		l.describe()
+	}
+	for _, d := range l.daemons {
+		d.kill()
+		binaries.NoPanic(l.t, l.read(d.name+".log"))
+	}
+	for len(l.servers) > 0 {
+		l.discard(l.servers[0])
+	}
+	if l.t.Failed() {
+		l.t.Logf("seed %d failed; the logs are in %s", *seedFlag, l.dir)
+		return
+	}
+	require.NoError(l.t, os.RemoveAll(l.dir))
+}
+
+func (l *life) path(name string) string { return filepath.Join(l.dir, name) }
+
+func (l *life) read(name string) string {
+	text, err := os.ReadFile(l.path(name))
+	require.NoError(l.t, err)
+	return string(text)
+}
+
+func (l *life) write(name, text string) {
+	require.NoError(l.t, os.WriteFile(l.path(name), []byte(text), 0o600))
+}
+
+// openLog opens a file for appending.
+func (l *life) openLog(name string) *os.File {
+	f, err := os.OpenFile(l.path(name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	require.NoError(l.t, err)
+	return f
+}
+
+func (l *life) appendLog(name, text string) {
+	f := l.openLog(name)
+	defer f.Close()
+	_, err := f.WriteString(text)
+	require.NoError(l.t, err)
+}

@@ -1,0 +1,99 @@
+package life
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// event is something that happens to a healthy cluster. When run returns, all servers and daemons run.
+type event struct {
+	name      string
+	run       func(*life)
+	failsOver bool // a failover is permitted
+}
+
+// round has every event. A life is a series of rounds, each in another order.
+var round = []event{
+	{name: "crash", run: (*life).crash, failsOver: true},
+	{name: "freeze", run: (*life).freeze, failsOver: true},
+	{name: "shutdown", run: (*life).shutDown, failsOver: true},
+	{name: "host-loss", run: (*life).loseHost, failsOver: true},
+	{name: "power-failure", run: (*life).losePower, failsOver: true},
+	{name: "reinstall", run: (*life).reinstall, failsOver: true},
+	{name: "replace", run: (*life).replace, failsOver: true},
+	{name: "switchover", run: (*life).switchOver},
+	{name: "rolling", run: (*life).roll},
+	{name: "maintenance", run: (*life).maintain},
+	{name: "rebuild", run: (*life).rebuild},
+	{name: "grow", run: (*life).grow},
+	{name: "shrink", run: (*life).shrink},
+	{name: "password", run: (*life).changePasswords},
+	{name: "restart", run: (*life).restartAll},
+}
+
+func namesOf(events []event) (names []string) {
+	for _, e := range events {
+		names = append(names, e.name)
+	}
+	return names
+}
+
+// plan returns the first n events of a seed.
+func plan(n int, seed uint64) (events []event) {
+	random := rand.New(rand.NewPCG(seed, 0))
+	for len(events) < n {
+		next := shuffled(random, round)
+		// Two servers could not survive the other events.
+		if grow, shrink := slices.Index(namesOf(next), "grow"), slices.Index(namesOf(next), "shrink"); shrink < grow {
+			next[grow], next[shrink] = next[shrink], next[grow]
+		}
+		events = append(events, next...)
+	}
+	return events[:n]
+}
+
+func shuffled[T any](random *rand.Rand, items []T) []T {
+	items = slices.Clone(items)
+	random.Shuffle(len(items), func(i, j int) { items[i], items[j] = items[j], items[i] })
+	return items
+}
+
+// parsePlan reads a number of events, or a list of their names.
+func parsePlan(text string, seed uint64) (events []event, err error) {
+	if n, err := strconv.Atoi(text); err == nil && n > 0 {
+		return plan(n, seed), nil
+	}
+	for name := range strings.SplitSeq(text, ",") {
+		i := slices.Index(namesOf(round), name)
+		if i < 0 {
+			return nil, fmt.Errorf("there is no event %q: give a positive number, or some of %s", name, strings.Join(namesOf(round), ","))
+		}
+		events = append(events, round[i])
+	}
+	return events, nil
+}
+
+func TestPlan(t *testing.T) {
+	for seed := range uint64(50) {
+		names := namesOf(plan(3*len(round), seed))
+		require.Equal(t, names[:7], namesOf(plan(7, seed)), "a shorter life replays the beginning")
+		require.NotEqual(t, names, namesOf(plan(len(names), seed+1)))
+		for part := range slices.Chunk(names, len(round)) {
+			require.ElementsMatch(t, namesOf(round), part)
+			require.Less(t, slices.Index(part, "grow"), slices.Index(part, "shrink"))
+		}
+	}
+	events, err := parsePlan("rebuild,crash,crash", 1)
+	require.NoError(t, err)
+	require.Equal(t, []string{"rebuild", "crash", "crash"}, namesOf(events))
+	for _, bad := range []string{"0", "-3", "crash,", "flood"} {
+		_, err := parsePlan(bad, 1)
+		require.ErrorContains(t, err, "there is no event")
+	}
+}
