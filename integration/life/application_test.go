@@ -45,6 +45,18 @@ func (l *life) startWriters() {
 	}
 }
 
+// startImport fills a new table on the primary as fast as it can.
+func (l *life) startImport() *testdb.Writer {
+	address, table := l.primary.Addr(), fmt.Sprintf("app.import%d", len(l.writers))
+	l.primary.MustExec(l.t, testdb.WriterTable(table))
+	w := testdb.StartWriter(l.t.Context(), func() (string, bool) { return address, true },
+		testdb.WriterOptions{Table: table, Clients: 12, Every: time.Millisecond})
+	l.writers = append(l.writers, w)
+	require.NoError(l.t, w.WaitAcked(l.t.Context(), 200))
+	time.Sleep(time.Duration(l.random.IntN(100)) * time.Millisecond) // to any point of a group commit
+	return w
+}
+
 func (l *life) awaitWrites() {
 	l.t.Helper()
 	for i, d := range l.daemons {

@@ -11,9 +11,11 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
+// crash kills a busy primary, which has then probably logged commits that no replica has received.
 func (l *life) crash() {
-	old := l.primary
+	old, job := l.primary, l.startImport()
 	require.NoError(l.t, old.Kill())
+	job.Stop()
 	l.awaitFailover()
 	l.restart(old)
 }

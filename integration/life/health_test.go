@@ -85,9 +85,11 @@ func firstRemedy(v monitor.View) string {
 
 // follow runs a printed command, and answers its questions.
 func (l *life) follow(remedy string) {
-	switch args := append(strings.Fields(remedy)[1:], "--yes"); args[0] {
+	switch args := strings.Fields(remedy)[1:]; args[0] {
 	case "rebuild":
-		l.copyTo(l.servers, asAdmin(args...)...)
+		l.copyTo(l.servers, asAdmin(append(args, "--yes")...)...)
+	case "flashback":
+		l.ctl(append(args, "--yes")...)
 	default:
 		l.ctl(args...)
 	}

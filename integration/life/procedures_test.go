@@ -69,7 +69,7 @@ func (l *life) maintain() {
 func (l *life) rebuild() {
 	s := l.pick(l.replicas())
 	l.ctl("maintenance", "set", s.Name())
-	damage := []string{"SET sql_log_bin=0", "DELETE FROM app.digit", "SET sql_log_bin=1"}
+	damage := []string{"SET sql_log_bin=0", "DELETE FROM app.digit"}
 	if s.MySQL() {
 		damage = append(append([]string{"SET GLOBAL super_read_only=0"}, damage...), "SET GLOBAL super_read_only=1")
 	}
@@ -108,7 +108,9 @@ func (l *life) grow() {
 }
 
 func (l *life) add(s *testdb.Server) {
-	l.copyTo([]*testdb.Server{s}, withRestarts(asAdmin("server", "add", s.Name(), "--address", s.Addr(), withFile)...)...)
+	out := l.copyTo([]*testdb.Server{s}, withRestarts(asAdmin("server", "add", s.Name(), "--address", s.Addr(), withFile)...)...)
+	require.Contains(l.t, out, s.Name()+" was added")
+	require.Contains(l.t, out, fmt.Sprint("votes: ", len(l.servers)))
 }
 
 func (l *life) shrink() {

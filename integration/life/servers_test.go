@@ -32,6 +32,7 @@ func (l *life) install(name string, port int) *testdb.Server {
 	})
 	require.NoError(l.t, err)
 	l.servers = append(l.servers, s)
+	s.Root().SetMaxIdleConns(0) // a rebuild refuses a server that has clients
 	s.MustExec(l.t, "CREATE USER admin IDENTIFIED BY '"+adminPassword+"'", "GRANT ALL ON *.* TO admin WITH GRANT OPTION")
 	return s
 }

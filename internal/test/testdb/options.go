@@ -216,7 +216,7 @@ func (o *Options) mysqlArgs(maxConns int) []string {
 		"--enforce-gtid-consistency=ON",
 		"--relay-log-recovery=ON",
 		"--skip-name-resolve",
-		"--mysqlx=OFF",
+		"--loose-mysqlx=OFF",
 		"--secure-file-priv=",
 		"--performance-schema=OFF",
 		"--innodb-buffer-pool-size=16M",
