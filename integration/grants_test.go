@@ -40,6 +40,7 @@ func TestPrintedGrantsSuffice(t *testing.T) {
 		m := start(t, configOf(c, operating, as(user, "secret"), func(cfg *monitor.Config) {
 			cfg.Policy.EnforceReadOnly = true
 			cfg.Policy.FailoverBlock = -1
+			cfg.Policy.MayDiffer = []string{"event_scheduler"} // the events only have to be moved
 		}))
 		until(t, m, 10*time.Second, "settles without a fault", faultless)
 		to := map[string]string{"s1": "s2", "s2": "s3", "s3": "s1"}[at]

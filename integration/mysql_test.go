@@ -213,7 +213,8 @@ func TestMySQLAccounts(t *testing.T) {
 		cfg.Policy.FailoverBlock = -1
 	})
 	m := start(t, cfg)
-	until(t, m, 20*time.Second, "settles without a fault", func(v monitor.View) bool { return settled(v) && noFaults(v) })
+	until(t, m, 20*time.Second, "the only faults are the replicas in clear text", allOf(settled,
+		hasFault("replication_tls", "s2"), hasFault("replication_tls", "s3"), func(v monitor.View) bool { return len(v.Faults) == 2 }))
 	rec := endOf(t, m, accepted(t, m, to("s2")).ID, 20*time.Second)
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	unwarned(t, rec)
@@ -225,6 +226,7 @@ func TestMySQLAccounts(t *testing.T) {
 		require.Equal(t, "tlsrepl", status["Master_User"])
 		require.Equal(t, "0", status["Get_Master_public_key"])
 	}
+	until(t, m, 20*time.Second, "no fault is left", noFaults)
 	require.Equal(t, "ENABLED,ENABLED", c.Servers[1].MustQuery(t, "SELECT GROUP_CONCAT(STATUS) FROM information_schema.EVENTS WHERE EVENT_SCHEMA='app'"))
 
 	rec = endOf(t, m, accepted(t, m, monitor.Command{Action: monitor.ActResetReplication, Server: "s1", Force: true}).ID, 60*time.Second)
