@@ -3,9 +3,7 @@
 package privilege
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/topology"
@@ -58,25 +56,4 @@ func Names(grants []dialect.Grant) string {
 		names[i] = g.Privilege
 	}
 	return strings.Join(names, ", ")
-}
-
-// Lacking returns the privileges that SHOW GRANTS does not hold. Unlike Dialect.Lacking it knows
-// grants on tables, and SUPER stands for nothing.
-func Lacking(shown [][]*string, needed []dialect.Grant) []dialect.Grant {
-	return slices.DeleteFunc(slices.Clone(needed), func(g dialect.Grant) bool {
-		privilege, scope, _ := strings.Cut(g.Privilege, " ON ")
-		return slices.ContainsFunc(shown, func(row []*string) bool { return covers(*row[0], privilege, cmp.Or(scope, "*.*")) })
-	})
-}
-
-// covers reports whether one line of SHOW GRANTS gives a privilege on schema.* or schema.table.
-func covers(line, privilege, scope string) bool {
-	unquote := strings.NewReplacer("`", "", `\`, "").Replace
-	list, rest, _ := strings.Cut(strings.TrimPrefix(line, "GRANT "), " ON ")
-	granted, _, isGrant := strings.Cut(unquote(rest), " TO ")
-	schema, _, _ := strings.Cut(unquote(scope), ".")
-	return isGrant && slices.Contains([]string{"*.*", schema + ".*", unquote(scope)}, granted) &&
-		slices.ContainsFunc(strings.Split(list, ","), func(p string) bool {
-			return strings.TrimSpace(p) == privilege || p == "ALL PRIVILEGES"
-		})
 }
