@@ -112,6 +112,7 @@ func (l *life) requireIntact() {
 	for _, s := range l.replicas() {
 		require.Equal(safety, want, l.digests(s, tables), "%s differs from the primary", s.Name())
 		require.Contains(safety, []string{"1", "ON"}, s.MustQuery(l.t, "SELECT @@read_only"), s.Name())
+		require.NotEqual(l.t, "ENABLED", s.MustQuery(l.t, "SELECT STATUS FROM information_schema.EVENTS"), "the event on %s", s.Name())
 	}
 	for _, w := range l.writers {
 		lost, twice, _, err := w.Check(l.t.Context(), l.primary)
@@ -145,9 +146,14 @@ func (l *life) awaitReplicas() {
 	}
 }
 
+const storedPrograms = `SELECT GROUP_CONCAT(name ORDER BY name) FROM (
+	SELECT CAST(TRIGGER_NAME AS BINARY) AS name FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA='app' UNION ALL
+	SELECT CAST(ROUTINE_NAME AS BINARY) FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA='app' UNION ALL
+	SELECT CAST(EVENT_NAME AS BINARY) FROM information_schema.EVENTS) programs`
+
 // digests summarizes each table. CHECKSUM TABLE can differ for equal JSON and generated columns.
 func (l *life) digests(s *testdb.Server, tables []string) map[string]string {
-	digests := map[string]string{}
+	digests := map[string]string{"stored programs": s.MustQuery(l.t, storedPrograms)}
 	for _, table := range tables {
 		rows := l.rows(s, table)
 		digests[table] = fmt.Sprintf("%d rows, %.8x", len(rows), sha256.Sum256([]byte(strings.Join(rows, "\n"))))

@@ -18,6 +18,7 @@ func (l *life) crash() {
 	job.Stop()
 	l.awaitFailover()
 	l.restart(old)
+	l.mayNeedRemedy = true
 }
 
 func (l *life) shutDown() {
@@ -25,6 +26,7 @@ func (l *life) shutDown() {
 	require.NoError(l.t, old.Stop(l.t.Context()))
 	l.awaitFailover()
 	l.restart(old)
+	l.mayNeedRemedy = true
 }
 
 // freeze requires a flashback. If the monitor makes the thawed server read-only before it commits, there is nothing to undo.
@@ -35,7 +37,6 @@ func (l *life) freeze() {
 		if slices.Contains(l.operationsSince(began), "flashback done") {
 			return
 		}
-		require.NotContains(l.t, l.operationsSince(began), "rebuild done", "a flashback must suffice")
 	}
 	l.t.Fatal("three freezes led to no flashback")
 }
@@ -75,8 +76,10 @@ func (l *life) loseHost() {
 	kill()
 	l.start(d)
 	l.restart(old)
+	l.mayNeedRemedy = true
 }
 
+// losePower kills every process. Unsynced files survive, unlike in the lab's power failures.
 func (l *life) losePower() {
 	for _, d := range l.daemons {
 		d.kill()
@@ -85,6 +88,7 @@ func (l *life) losePower() {
 		require.NoError(l.t, s.Kill())
 	}
 	l.startAll()
+	l.mayFailOver, l.mayNeedRemedy = true, true
 }
 
 // startAll starts the servers and daemons in any order.

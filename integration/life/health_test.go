@@ -21,19 +21,21 @@ import (
 // operatorsDelay is how long a remedy must stay the first before the operator follows it.
 const operatorsDelay = 20 * time.Second
 
-// awaitHealth waits until the cluster is ready. The operator may follow one remedy: the first that explain prints.
+// awaitHealth waits until the cluster is ready. If a former primary has restarted with commits that it may have
+// confirmed, the operator runs the flashback, which must be the first remedy. Any other help could hide a fault.
 func (l *life) awaitHealth() {
 	l.t.Helper()
 	remedy, since := "", time.Now()
-	_, v := l.leader("the cluster is ready, or a command is the remedy", func(v monitor.View) bool {
+	_, v := l.leader("the cluster is ready, or a flashback is the remedy", func(v monitor.View) bool {
 		if now := firstRemedy(v); now != remedy {
 			remedy, since = now, time.Now()
 		}
-		return healthy(v) || remedy != "" && time.Since(since) > operatorsDelay
+		due := strings.HasPrefix(remedy, "lockstepctl flashback ") && time.Since(since) > operatorsDelay
+		return healthy(v) || l.mayNeedRemedy && due
 	})
 	if !healthy(v) {
 		l.t.Logf("  REMEDY: %v", v.Diagnoses[0])
-		l.follow(remedy)
+		l.ctl(append(strings.Fields(remedy)[1:], "--yes")...)
 	}
 	var primary string
 	suite.Eventually(l.t, func(t testing.TB) bool {
@@ -73,7 +75,7 @@ func (l *life) status(t testing.TB, d *daemon) []string {
 	return lines
 }
 
-var printedCommand = regexp.MustCompile(`lockstepctl (server )?[a-z]+( s\d+)?( --force)?`)
+var printedCommand = regexp.MustCompile(`lockstepctl (server )?[a-z]+( s\d+)?`)
 
 // firstRemedy returns the first command under the first "What to do", or "".
 func firstRemedy(v monitor.View) string {
@@ -83,23 +85,11 @@ func firstRemedy(v monitor.View) string {
 	return printedCommand.FindString(cmp.Or(v.Diagnoses[0].Command, v.Diagnoses[0].Action))
 }
 
-// follow runs a printed command, and answers its questions.
-func (l *life) follow(remedy string) {
-	switch args := strings.Fields(remedy)[1:]; args[0] {
-	case "rebuild":
-		l.copyTo(l.servers, asAdmin(append(args, "--yes")...)...)
-	case "flashback":
-		l.ctl(append(args, "--yes")...)
-	default:
-		l.ctl(args...)
-	}
-}
-
 // awaitFailover waits until another server is the primary, and the application writes there.
 func (l *life) awaitFailover() {
 	l.t.Helper()
 	_, v := l.leader("a failover", func(v monitor.View) bool { return v.Primary != nil && v.Primary.Name != l.primary.Name() })
-	l.primary = l.server(v.Primary.Name)
+	l.primary, l.mayFailOver = l.server(v.Primary.Name), true
 	l.awaitWrites()
 }
 

@@ -60,6 +60,9 @@ type life struct {
 	primary *testdb.Server   // as of the last check or failover
 	daemons []*daemon
 	writers []*testdb.Writer
+
+	// What the current event permits: a failover, and the remedy for a primary that has kept unconfirmed commits.
+	mayFailOver, mayNeedRemedy bool
 }
 
 func live(t *testing.T, version string, events []event) {
@@ -88,12 +91,18 @@ func newLife(t *testing.T, version string) *life {
 func (l *life) undergo(number int, e event) {
 	began := time.Now()
 	l.t.Logf("%s event %d: %s", began.Format(time.TimeOnly), number, e.name)
+	l.mayNeedRemedy, l.mayFailOver = false, false
 	e.run(l)
+	expected := l.primary
 	l.awaitHealth()
 	l.requireIntact()
 	operations := l.operationsSince(began)
-	if !e.failsOver {
+	if !l.mayFailOver {
+		require.Equal(l.t, expected.Name(), l.primary.Name(), "the primary")
 		require.NotContains(l.t, operations, "failover done", "no primary has failed")
+	}
+	for _, operation := range operations {
+		require.NotContains(l.t, operation, "failed")
 	}
 	l.t.Logf("  ready after %v with the primary %s and %d confirmed rows; operations: %s",
 		time.Since(began).Round(time.Second), l.primary.Name(), l.confirmed(), strings.Join(operations, ", "))

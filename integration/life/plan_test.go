@@ -13,20 +13,19 @@ import (
 
 // event is something that happens to a healthy cluster. When run returns, all servers and daemons run.
 type event struct {
-	name      string
-	run       func(*life)
-	failsOver bool // a failover is permitted
+	name string
+	run  func(*life)
 }
 
 // round has every event. A life is a series of rounds, each in another order.
 var round = []event{
-	{name: "crash", run: (*life).crash, failsOver: true},
-	{name: "freeze", run: (*life).freeze, failsOver: true},
-	{name: "shutdown", run: (*life).shutDown, failsOver: true},
-	{name: "host-loss", run: (*life).loseHost, failsOver: true},
-	{name: "power-failure", run: (*life).losePower, failsOver: true},
-	{name: "reinstall", run: (*life).reinstall, failsOver: true},
-	{name: "replace", run: (*life).replace, failsOver: true},
+	{name: "crash", run: (*life).crash},
+	{name: "freeze", run: (*life).freeze},
+	{name: "shutdown", run: (*life).shutDown},
+	{name: "host-loss", run: (*life).loseHost},
+	{name: "power-failure", run: (*life).losePower},
+	{name: "reinstall", run: (*life).reinstall},
+	{name: "replace", run: (*life).replace},
 	{name: "switchover", run: (*life).switchOver},
 	{name: "rolling", run: (*life).roll},
 	{name: "maintenance", run: (*life).maintain},

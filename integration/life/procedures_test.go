@@ -18,6 +18,8 @@ func (l *life) create() {
 	addresses := []string{l.installNew().Addr(), l.installNew().Addr(), l.installNew().Addr()}
 	l.primary = l.pick(l.servers)
 	l.createShop(l.primary)
+	l.write(l.primary.Name()+".d/shop.cnf", "[mysqld]\nevent_scheduler = ON\n") // on MariaDB, the other servers must get it from Lockstep
+	l.primary.MustExec(l.t, "SET GLOBAL event_scheduler=ON")
 	l.write("admin.password", adminPassword)
 	l.configure(l.ctl(asAdmin("init", "--from", strings.Join(addresses, ","), "--secrets=.")...))
 	l.copyTo(l.replicas(), withRestarts(asAdmin("prepare", withFile, "--apply")...)...)
@@ -48,7 +50,10 @@ func (l *life) roll() {
 	for _, s := range l.servers {
 		before = append(before, s.Pid())
 	}
-	l.ctl(withRestarts("rolling", "--yes", withFile, fmt.Sprint("--switch-back=", l.random.IntN(2) == 0))...)
+	old, back := l.primary, l.random.IntN(2) == 0
+	l.ctl(withRestarts("rolling", "--yes", withFile, fmt.Sprint("--switch-back=", back))...)
+	l.awaitHealth()
+	require.Equal(l.t, back, l.primary == old, "the primary is %s", l.primary.Name())
 	for i, s := range l.servers {
 		require.NotEqual(l.t, before[i], s.Pid(), "%s has not restarted", s.Name())
 	}

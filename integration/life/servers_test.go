@@ -27,7 +27,7 @@ func (l *life) install(name string, port int) *testdb.Server {
 	s, err := testdb.Start(l.t.Context(), testdb.Options{
 		Name: name, Port: port, ServerID: 1, Version: l.version, Backend: testdb.BackendProcess,
 		Dir: l.path(name), IncludeDir: include, NoAccounts: true,
-		ExtraArgs: []string{"--performance-schema=ON", "--event-scheduler=ON"},
+		ExtraArgs: []string{"--performance-schema=ON"},
 		Prefix:    []string{"env", "MYSQLD_PARENT_PID=" + strconv.Itoa(os.Getpid())}, // MySQL then expects a supervisor
 	})
 	require.NoError(l.t, err)
