@@ -3,6 +3,7 @@ package checks
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/replicahosts"
@@ -17,7 +18,7 @@ const unconfiguredInterval = time.Minute
 type unconfigured struct {
 	queries   *queries[[]replicahosts.Replica]
 	connected map[string][]replicahosts.Replica
-	// asPrimary is the last answer of each server while it was the primary.
+	// asPrimary has the outsiders in the last answer of each server while it was the primary.
 	asPrimary map[string][]replicahosts.Replica
 	// memberUntil is how long a server_id still counts as a member's. The answers name a removed server until they are renewed.
 	memberUntil map[uint64]time.Duration
@@ -28,18 +29,15 @@ func (u *unconfigured) poll(ctx context.Context, e *env.Env, in Input) {
 		u.queries, u.connected = newQueries[[]replicahosts.Replica](), map[string][]replicahosts.Replica{}
 		u.asPrimary, u.memberUntil = map[string][]replicahosts.Replica{}, map[uint64]time.Duration{}
 	}
-	for _, a := range u.queries.answers() {
-		if a.err != nil {
-			continue
-		}
-		if u.connected[a.server] = a.value; a.server == in.Primary && len(a.value) > 0 {
-			u.asPrimary[a.server] = a.value
-		}
-	}
 	now := e.Clock.Now()
 	for i := range in.Servers {
 		if s := &in.Servers[i]; s.EverSeen {
 			u.memberUntil[s.ServerID] = now + 2*unconfiguredInterval
+		}
+	}
+	for _, a := range u.queries.answers() {
+		if a.err == nil {
+			u.record(a.server, in.Primary, a.value, now)
 		}
 	}
 	for _, s := range u.queries.due(in.Servers, now) {
@@ -53,7 +51,19 @@ func (u *unconfigured) poll(ctx context.Context, e *env.Env, in Input) {
 	}
 }
 
-// FormerReplicas returns the replicas that a server had when it last was the primary.
+func (u *unconfigured) record(server, primary string, replicas []replicahosts.Replica, now time.Duration) {
+	u.connected[server] = replicas
+	if server == primary && len(replicas) > 0 {
+		u.asPrimary[server] = u.outsiders(replicas, now)
+	}
+}
+
+// outsiders leaves out the members, and the servers that have just been removed.
+func (u *unconfigured) outsiders(replicas []replicahosts.Replica, now time.Duration) []replicahosts.Replica {
+	return slices.DeleteFunc(slices.Clone(replicas), func(r replicahosts.Replica) bool { return now < u.memberUntil[r.ServerID] })
+}
+
+// FormerReplicas returns the outside replicas that a server had when it last was the primary.
 func (c *Checks) FormerReplicas(server string) []replicahosts.Replica {
 	return c.unconfigured.asPrimary[server]
 }
@@ -61,10 +71,7 @@ func (c *Checks) FormerReplicas(server string) []replicahosts.Replica {
 func (u *unconfigured) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 	r.Pending = r.Pending || u.queries.waiting()
 	for _, name := range e.Servers {
-		for _, replica := range replicahosts.Unconfigured(u.connected[name], s.Servers) {
-			if s.Now < u.memberUntil[replica.ServerID] {
-				continue
-			}
+		for _, replica := range replicahosts.Unconfigured(u.outsiders(u.connected[name], s.Now), s.Servers) {
 			r.Notes = append(r.Notes, fmt.Sprintf("%s has a replica that is not in the configuration, %s: "+
 				"a failover neither promotes nor repoints it; if it belongs to the cluster, run lockstepctl server add", name, replica))
 		}

@@ -24,3 +24,14 @@ func TestNoAdviceToAddAServerThatWasJustRemoved(t *testing.T) {
 	u.report(e, s, &r)
 	require.Len(t, r.Notes, 1, "it is still connected")
 }
+
+func TestARemovedServerIsNoOutsideReaderOfAFormerPrimary(t *testing.T) {
+	t.Parallel()
+	var c Checks
+	e, u, replicas := snapshottest.Env(), &c.unconfigured, []replicahosts.Replica{{ServerID: 3}, {ServerID: 99}}
+	u.poll(t.Context(), e, Input{Servers: []topology.Server{{ServerID: 3, EverSeen: true, Evidence: topology.Refused}}})
+	u.record("s1", "s1", replicas, e.Clock.Now())
+	require.Equal(t, replicas[1:], c.FormerReplicas("s1"))
+	u.record("s1", "s1", replicas, e.Clock.Now()+2*unconfiguredInterval)
+	require.Equal(t, replicas, c.FormerReplicas("s1"), "it has stayed connected")
+}
