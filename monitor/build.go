@@ -148,7 +148,7 @@ func (b *viewBuilder) addServers(v *View, s *snapshot.Snapshot, primary int, too
 
 // addFindings adds the faults and notes of the other parts. The checks come last, because they refute some faults.
 func (b *viewBuilder) addFindings(v *View, s *snapshot.Snapshot, primary int) {
-	report := checks.Report{Notes: v.Notes, Transient: b.disrupted(s)}
+	report := checks.Report{Notes: v.Notes, Transient: b.disrupted(s), Members: b.list.Servers}
 	for _, f := range v.Faults {
 		report.Faults = append(report.Faults, snapshot.Fault(f))
 	}

@@ -98,7 +98,7 @@
           meaning: A failover or `recover` [turned semi-sync off](../operate/failover.md#acknowledgements). Bring a replica back
         - names: [semi_sync_off]
           meaning: >-
-            The cluster has enough replicas for semi-sync, and `silent_primary_delay` needs it. Run `prepare` again, or remove that key
+            A pair has grown enough for semi-sync, and `silent_primary_delay` needs it. Run `prepare` again, or remove that key
         - names: [events_stopped]
           meaning: The primary has [scheduled events](../operate/failover.md#scheduled-events), and `event_scheduler` is not `ON`
         - names: [not_all_logged]

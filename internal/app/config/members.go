@@ -186,7 +186,7 @@ func (r *reader) voters(v *values, c Cluster) {
 	}
 	if c.Quorum == QuorumMajorityOfRunning && n >= 3 {
 		r.warn(at, printed, fmt.Sprintf("with %s majority_of_all is the safer choice: majority_of_running lets both sides of a split network act", plural(n)),
-			`set quorum = "majority_of_all"`)
+			`set quorum = "majority_of_all"; if the cluster began with two servers, first run lockstepctl prepare again for semi-sync`)
 	}
 }
 

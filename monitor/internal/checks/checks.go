@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -49,6 +50,8 @@ type Report struct {
 	Pending bool
 	// Transient is set by the caller while an operation may have disconnected replicas.
 	Transient bool
+	// Members is set by the caller to the server list in use.
+	Members []members.Member
 }
 
 func (r *Report) fault(code, server, text, remedy string) {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
@@ -21,10 +22,13 @@ func TestKeysThatAreNotInEffect(t *testing.T) {
 	t.Parallel()
 	type scene struct {
 		*operation.Policy
-		s     []topology.Server
-		known map[string]map[string]string
+		s      []topology.Server
+		known  map[string]map[string]string
+		list   []members.Member
+		quorum *election.Mode
 	}
-	grown := func(c scene) { c.AutoFailover, c.SilentPrimaryDelay = true, time.Second }
+	async := func(c scene) { c.AutoFailover, c.SilentPrimaryDelay = true, time.Second }
+	grown := func(c scene) { async(c); c.list[2].Added = true }
 	tls := func(c scene) { c.ReplicationTLS, c.s[1].Replication[0].TLS = true, true }
 	noPlugin := func(c scene) { c.s[0].SemiSync.PrimaryOn, c.s[2].SemiSync.NoPlugin = true, true }
 	for name, test := range map[string]struct {
@@ -49,15 +53,23 @@ func TestKeysThatAreNotInEffect(t *testing.T) {
 		"no key needs semi-sync":  {func(c scene) { c.AutoFailover = true }, "", "to turn it on"},
 		"semi-sync was turned off": {func(c scene) { grown(c); c.s[1].SemiSync.ReplicaOn, c.s[2].SemiSync.ReplicaOn = true, true },
 			"", "to turn it on"},
+		"three from the start": {async, "", "to turn it on"},
+		"a pair's quorum": {func(c scene) { async(c); *c.quorum = election.MajorityOfRunning },
+			"semi_sync_off s1;", "before any change of quorum"},
+		"no plugin, finite timeout": {noPlugin, "semi_sync_plugin s3;", "keep the present drop-ins; then turn rpl_semi_sync_replica"},
+		"no plugin, lossless": {func(c scene) {
+			c.s[0].SemiSync = topology.SemiSync{Known: true, WaitNoReplica: true, Timeout: 1000 * time.Hour}
+			noPlugin(c)
+		}, "semi_sync_plugin s3;", "--drop-ins DIR"},
 		"no plugin":                 {noPlugin, "semi_sync_plugin s3;", "acknowledges no commit"},
 		"no plugin, never promoted": {func(c scene) { noPlugin(c); c.s[2].Promotion = topology.MustNot }, "", ""},
 	} {
 		for _, role := range []election.Role{election.Primary, election.Secondary} {
 			e, s := snapshottest.Env(), snapshottest.New(role)
-			c, r, faults := New(e), Report{}, ""
+			c, r, faults := New(e), Report{Members: make([]members.Member, 3)}, ""
 			c.Settings.known = map[string]map[string]string{}
 			s.Servers[1].Replication[0].UsesGTID, s.Servers[2].Replication[0].UsesGTID = true, true
-			test.change(scene{&e.Policy, s.Servers, c.Settings.known})
+			test.change(scene{&e.Policy, s.Servers, c.Settings.known, r.Members, &s.Election.Tally.Mode})
 			c.Report(s, &r)
 			for _, f := range r.Faults {
 				faults += f.Code + " " + f.Server + ";"

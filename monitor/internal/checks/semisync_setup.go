@@ -3,7 +3,9 @@ package checks
 import (
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -27,9 +29,23 @@ func reportSemiSync(e *env.Env, s *snapshot.Snapshot, primary int, r *Report) {
 			if !sv.SemiSync.ReplicaOn {
 				text += " and acknowledges no commit"
 			}
-			r.fault("semi_sync_plugin", sv.Name, text, prepareLike(p)+withDropIns)
+			r.fault("semi_sync_plugin", sv.Name, text, pluginRemedy(e, s, primary, sv))
 		}
 	}
+}
+
+// pluginRemedy asks for drop-ins only where prepare sets semi-sync up. Elsewhere it only installs the plugins,
+// and its drop-ins have no semi-sync lines.
+func pluginRemedy(e *env.Env, s *snapshot.Snapshot, primary int, sv *topology.Server) string {
+	p := &s.Servers[primary]
+	switch enough, _ := semiSyncReplicas(e, s, primary); {
+	case enough && p.SemiSync.Waits():
+		return prepareLike(p) + withDropIns
+	case sv.SemiSync.ReplicaOn || e.Policy.Acknowledgers(s.Servers).Bars(p, sv):
+		return prepareLike(p) + ", and keep the present drop-ins"
+	}
+	return prepareLike(p) + ", and keep the present drop-ins; then turn rpl_semi_sync_replica_enabled (or _slave_enabled) on for " +
+		sv.Name + ", in its my.cnf too, and restart its IO thread"
 }
 
 func fitToAcknowledge(s *snapshot.Snapshot, primary, i int) bool {
@@ -38,9 +54,8 @@ func fitToAcknowledge(s *snapshot.Snapshot, primary, i int) bool {
 		!acks.IsReserve(s.Servers, s.Graph, primary, i)
 }
 
-// reportAsynchronous is for a cluster with enough replicas for lossless semi-sync. It is a fault only if the configuration
-// relies on semi-sync, and nobody has set it up: to turn the primary's side off afterwards is an operator's choice.
-func reportAsynchronous(e *env.Env, s *snapshot.Snapshot, primary int, r *Report) {
+// semiSyncReplicas reports whether there are enough replicas for lossless semi-sync, and whether their side of it is on.
+func semiSyncReplicas(e *env.Env, s *snapshot.Snapshot, primary int) (enough, on bool) {
 	p, rule := &s.Servers[primary], e.Policy.Acknowledgers(s.Servers)
 	fit, allowed, setUp := 0, 0, 0
 	for i := range s.Servers {
@@ -56,15 +71,30 @@ func reportAsynchronous(e *env.Env, s *snapshot.Snapshot, primary int, r *Report
 		}
 	}
 	needed := max(p.SemiSync.WaitCount, 1)
+	return fit > needed && allowed >= needed, setUp >= min(needed+1, allowed)
+}
+
+// grewFromPair reports whether a cluster still has a pair's quorum, or has more than two servers with data only by additions.
+func grewFromPair(quorum election.Mode, list []members.Member) bool {
+	original := slices.DeleteFunc(slices.Clone(list), func(m members.Member) bool { return m.Added || m.Witness })
+	return quorum == election.MajorityOfRunning || len(list) > 0 && len(original) <= 2
+}
+
+// reportAsynchronous is for a cluster with enough replicas for lossless semi-sync. It is a fault only if the configuration
+// relies on semi-sync, and the operator has had no choice yet. Beginning without it, or turning it off, is a choice.
+func reportAsynchronous(e *env.Env, s *snapshot.Snapshot, primary int, r *Report) {
+	p := &s.Servers[primary]
+	enough, setUp := semiSyncReplicas(e, s, primary)
 	explained := slices.ContainsFunc(r.Faults, func(f snapshot.Fault) bool { return f.Code == "semi_sync_suspended" })
-	if fit <= needed || allowed < needed || explained || !e.Policy.AutoFailover || len(s.Graph.External[primary]) > 0 {
+	if !enough || explained || !e.Policy.AutoFailover || len(s.Graph.External[primary]) > 0 {
 		return
 	}
-	if e.Policy.SilentPrimaryDelay <= 0 || setUp >= min(needed+1, allowed) {
+	if e.Policy.SilentPrimaryDelay <= 0 || setUp || !grewFromPair(s.Election.Tally.Mode, r.Members) {
 		r.Notes = append(r.Notes, "the cluster has enough replicas for lossless semi-sync: to turn it on, run "+prepareCommand+withDropIns)
 		return
 	}
 	r.fault("semi_sync_off", p.Name, "semi-sync is not set up, although the cluster has enough replicas: "+
 		"a failover can lose the last commits, and silent_primary_delay has no effect",
-		prepareCommand+withDropIns+"; to stay asynchronous, remove silent_primary_delay from the configuration")
+		prepareCommand+withDropIns+", before any change of quorum; "+
+			"to stay asynchronous, remove silent_primary_delay from the configuration")
 }

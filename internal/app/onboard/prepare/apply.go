@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/redact"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // Apply carries out the due steps of a plan made from facts, and calls begin before each.
@@ -54,11 +52,12 @@ func (s *session) apply(ctx context.Context, step Step) error {
 			err = a.run(ctx, s)
 		}
 		if err != nil {
-			if i < step.checks || errors.Is(err, errStopped) { // the step has stopped nothing, or somebody else has
-				step.recovery = nil
-			}
 			first, _, _ := strings.Cut(a.text, "\n")
-			return errors.Join(fmt.Errorf("%s: %w", strings.Trim(first, "-; "), err), s.restore(ctx, step))
+			err = fmt.Errorf("%s: %w", strings.Trim(first, "-; "), err)
+			if i < step.checks || errors.Is(err, errStopped) { // the step has stopped nothing, or somebody else has
+				return err
+			}
+			return errors.Join(err, s.restore(context.WithoutCancel(ctx), step, err))
 		}
 	}
 	return nil
@@ -72,18 +71,21 @@ func (s *session) verifyRole(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !slices.EqualFunc(now.Replication, s.facts.Replication, func(a, b topology.Replication) bool { return a.Address() == b.Address() }) {
+	if !sameSources(now.Replication, s.facts.Replication) {
 		return errors.New("its replication source has changed since the plan was made")
 	}
 	return nil
 }
 
 // restore uses a new connection, because an interrupt closes the step's own.
-func (s *session) restore(ctx context.Context, step Step) error {
+func (s *session) restore(ctx context.Context, step Step, failure error) error {
+	if step.stops != nil {
+		return step.stops.resume(ctx, s, failure)
+	}
 	if len(step.recovery) == 0 {
 		return nil
 	}
-	ctx, recovery := context.WithoutCancel(ctx), statement(strings.Join(step.recovery, "; "))
+	recovery := statement(strings.Join(step.recovery, "; "))
 	if err := on(s.facts, recovery).run(ctx, s); err != nil {
 		return fmt.Errorf("(recovery failed too: %w; run there: %s)", err, recovery)
 	}

@@ -31,25 +31,25 @@ func (p *planner) reconnect(s *Facts) {
 		return
 	}
 	if obstacle := p.obstacle(s); obstacle != "" {
-		p.leaveAlone(s, r, obstacle, tls)
+		p.leaveAlone(s, r, obstacle, tls, formerTLS)
 		return
 	}
 	var caughtUp []Action
 	if r.Delay == 0 {
 		caughtUp = []Action{catchUp(source, r.Name)}
 	}
-	checks, actions := p.stopAndChange(s, source, r)
+	c := p.channel(s)
+	checks, actions := p.stopAndChange(c, r)
 	if s.Acknowledges && source.waitsForReplicas() {
 		checks = append(checks, on(source, awaitAcknowledgers(source, source.acksNeeded()+1)))
 	}
 	if acknowledge && p.cfg.Operations.CrossSiteSemiSync {
-		actions = append(actions, statement("SET GLOBAL "+s.semiSync("slave_enabled")+"=ON"))
+		actions = append(actions, c.guarded(statement("SET GLOBAL "+s.semiSync("slave_enabled")+"=ON")))
 	}
-	start := s.dialect().StartReplica(r.Name)
 	if len(tls) > 0 {
-		actions = append(actions, startWithTLS(s, r.Name, tls, formerTLS))
+		actions = append(actions, c.startWithTLS(tls, formerTLS))
 	} else {
-		actions = append(actions, statement(start), awaitReplication())
+		actions = append(actions, c.start(), awaitReplication())
 	}
 	if acknowledge {
 		actions = append(actions, awaitStatus(s.semiSync("slave_status"), "ON"))
@@ -58,10 +58,13 @@ func (p *planner) reconnect(s *Facts) {
 	if !r.UsesGTID {
 		purpose = "replicate by GTID instead of file and position"
 	}
-	p.stoppingStep(s, purpose, slices.Concat(caughtUp, checks), append(actions, caughtUp...), start)
+	checks = slices.Concat(caughtUp, checks, []Action{c.verify(), verifyNotStopped()})
+	p.Steps = append(p.Steps, Step{
+		Server: s.Name, Purpose: purpose, Actions: slices.Concat(checks, actions, caughtUp), stops: &c, checks: len(checks),
+	})
 }
 
-func (p *planner) leaveAlone(s *Facts, r *topology.Replication, obstacle string, tls []string) {
+func (p *planner) leaveAlone(s *Facts, r *topology.Replication, obstacle string, tls, formerTLS []string) {
 	const text = "The replication connection of %s was left alone because %s. To change it yourself, see docs/setup/servers.md."
 	if r.UsesGTID {
 		p.note(text, s.Name, obstacle)
@@ -69,8 +72,8 @@ func (p *planner) leaveAlone(s *Facts, r *topology.Replication, obstacle string,
 		p.manual(text, s.Name, obstacle)
 	}
 	if len(tls) > 0 {
-		p.manual("%s lacks the replication_tls settings. In a quiet moment, when it has caught up, run there: %s;",
-			s.Name, s.reconnectWith(r.Name, tls))
+		p.manual("%s lacks the replication_tls settings. In a quiet moment, %s. If it cannot connect then, go back: %s.",
+			s.Name, s.reconnectByHand(r.Name, tls), s.reconnectByHand(r.Name, formerTLS))
 	}
 }
 
@@ -157,24 +160,25 @@ func (f *Facts) heartbeat() float64 {
 }
 
 // stopAndChange keeps the connection's source, account, TLS options and delay.
-func (p *planner) stopAndChange(s, source *Facts, r *topology.Replication) (checks, actions []Action) {
+func (p *planner) stopAndChange(c channel, r *topology.Replication) (checks, actions []Action) {
+	s, source := c.replica, c.source
 	timing := fmt.Sprintf("MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=%g", s.heartbeat())
-	stop := append(p.spareRelayLog(s, source, r), statement(s.dialect().StopReplica(r.Name)))
+	stop := append(p.spareRelayLog(c, r), statement(s.dialect().StopReplica(r.Name)))
 	if s.mySQL() {
 		change := s.term("CHANGE MASTER TO " + timing + ", MASTER_RETRY_COUNT=" + strconv.Itoa(mysql.RetryCount))
-		channel := " FOR CHANNEL " + literal(r.Name)
+		suffix := " FOR CHANNEL " + literal(r.Name)
 		if r.UsesGTID { // the relay log survives while the applier runs
-			return nil, statements(s.dialect().StopReceiving(r.Name), change+channel)
+			return nil, []Action{statement(s.dialect().StopReceiving(r.Name)), c.guarded(statement(change + suffix))}
 		}
 		checks = []Action{verifyGTIDs(source, r)}
 		if r.Delay > 0 {
 			checks = append(checks, verifyNotPurged(source))
 		}
-		return checks, append(stop, statement(change+s.term(", MASTER_AUTO_POSITION=1")+channel))
+		return checks, append(stop, c.guarded(statement(change+s.term(", MASTER_AUTO_POSITION=1")+suffix)))
 	}
 	change := "CHANGE MASTER " + literal(r.Name) + " TO " + timing
 	if r.UsesGTID {
-		return []Action{verifyBinlogKept(source)}, append(stop, statement(change))
+		return []Action{verifyBinlogKept(source)}, append(stop, c.guarded(statement(change)))
 	}
-	return nil, append(stop, adoptPosition(source), statement(change+", MASTER_USE_GTID=slave_pos"))
+	return nil, append(stop, c.guarded(adoptPosition(source)), c.guarded(statement(change+", MASTER_USE_GTID=slave_pos")))
 }

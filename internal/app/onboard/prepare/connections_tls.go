@@ -34,20 +34,31 @@ func (p *planner) tlsChange(s, source *Facts, r *topology.Replication) (change, 
 	return change, undo
 }
 
-// reconnectWith is the SQL that restarts a channel with other options. On MariaDB it discards the relay log.
-func (f *Facts) reconnectWith(channel string, options []string) string {
-	d, list := f.dialect(), strings.Join(options, ", ")
-	stop, change := d.StopReplica(channel), "CHANGE MASTER "+literal(channel)+" TO "+list
+// startWith is the SQL that starts a stopped channel with other options. On MariaDB it discards the relay log.
+func (f *Facts) startWith(channel string, options []string) string {
+	list := strings.Join(options, ", ")
+	change := "CHANGE MASTER " + literal(channel) + " TO " + list
 	if f.mySQL() {
-		stop, change = d.StopReceiving(channel), f.term("CHANGE MASTER TO ")+list+" FOR CHANNEL "+literal(channel)
+		change = f.term("CHANGE MASTER TO ") + list + " FOR CHANNEL " + literal(channel)
 	}
-	return stop + "; " + change + "; " + d.StartReplica(channel)
+	return change + "; " + f.dialect().StartReplica(channel)
+}
+
+// reconnectByHand tells an operator how to change options without discarding acknowledged commits.
+func (f *Facts) reconnectByHand(channel string, options []string) string {
+	text := "run there: " + f.dialect().StopReceiving(channel) + "; "
+	if !f.mySQL() { // MySQL keeps the relay log while the applier runs
+		text += "wait until it has applied its relay log (@@gtid_slave_pos has reached Gtid_IO_Pos); " +
+			"then, if the IO thread is still stopped and no failover has begun, run: " + f.dialect().StopReplica(channel) + "; "
+	}
+	return text + f.startWith(channel, options)
 }
 
 // startWithTLS starts a stopped channel with new options, and goes back to the former ones if it cannot connect.
 // It is one action, so that an interrupt cannot leave options that do not work.
-func startWithTLS(f *Facts, channel string, change, undo []string) Action {
-	start, back := statement(f.reconnectWith(channel, change)), statement(f.reconnectWith(channel, undo))
+func (c channel) startWithTLS(change, undo []string) Action {
+	f := c.replica
+	start := c.guarded(statement(f.startWith(c.name, change)))
 	return Action{start.text, func(ctx context.Context, s *session) error {
 		ctx = context.WithoutCancel(ctx)
 		if err := start.run(ctx, s); err != nil {
@@ -59,13 +70,38 @@ func startWithTLS(f *Facts, channel string, change, undo []string) Action {
 		if failure == nil {
 			return nil
 		}
-		now, err := s.cluster.read(ctx, f.Settings)
-		if err != nil || len(now.Replication) != 1 || now.Replication[0].IO == "Yes" { // it may have acknowledged commits
-			return errors.Join(failure, err)
-		}
-		if err := on(f, back).run(ctx, s); err != nil {
-			return fmt.Errorf("%w (recovery failed too: %w; run there: %s)", failure, err, back)
+		if err := s.cluster.with(ctx, f, func(s *session) error { return s.run(ctx, c.rollBack(undo)...) }); err != nil {
+			return fmt.Errorf("%w; the former TLS options were not restored: %w. To restore them, %s",
+				failure, err, f.reconnectByHand(c.name, undo))
 		}
 		return fmt.Errorf("%w; the former TLS options are back in effect, so check the replication_tls keys and the certificates", failure)
 	}}
+}
+
+// rollBack looks again after it has stopped the receiver, which may connect until then.
+func (c channel) rollBack(undo []string) []Action {
+	f := c.replica
+	harmless := c.guarded(Action{run: func(ctx context.Context, s *session) error {
+		now, err := s.cluster.read(ctx, f.Settings)
+		if err != nil {
+			return err
+		}
+		return mayRollBack(now)
+	}})
+	actions := []Action{harmless, statement(f.dialect().StopReceiving(c.name))}
+	if !f.mySQL() {
+		actions = append(actions, harmless, statement(f.dialect().StopReplica(c.name)))
+	}
+	return append(actions, c.guarded(statement(f.startWith(c.name, undo))))
+}
+
+// mayRollBack allows for a receiver that has connected, acknowledged commits, and lost its connection again.
+func mayRollBack(now *Facts) error {
+	switch {
+	case len(now.Replication) == 1 && now.Replication[0].IO == "Yes":
+		return errors.New("it has connected with the new ones")
+	case now.restartDiscards():
+		return errors.New("that would discard transactions that it has received and not applied")
+	}
+	return nil
 }

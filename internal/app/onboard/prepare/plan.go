@@ -65,6 +65,8 @@ type Step struct {
 	Actions []Action `json:"actions"`
 	// recovery runs if an action fails or is interrupted.
 	recovery []string
+	// stops is the channel whose receiver the step stops. It has a recovery of its own.
+	stops *channel
 	// checks counts the first actions, which change nothing and so need no recovery.
 	checks int
 }
@@ -300,10 +302,11 @@ func (p *planner) step(s *Facts, purpose string, actions []Action, recovery ...s
 	}
 }
 
-// stoppingStep stops replication threads after some checks. Its recovery never starts a thread that was stopped before.
-func (p *planner) stoppingStep(s *Facts, purpose string, checks, actions []Action, recovery ...string) {
+// stoppingStep stops appliers. Its recovery never starts a thread that was stopped before.
+func (p *planner) stoppingStep(s *Facts, purpose string, actions []Action, recovery ...string) {
+	var checks []Action
 	if len(recovery) > 0 {
-		checks = append(slices.Clip(checks), verifyNotStopped())
+		checks = []Action{verifyNotStopped()}
 	}
 	p.Steps = append(p.Steps, Step{
 		Server: s.Name, Purpose: purpose, Actions: slices.Concat(checks, actions), recovery: recovery, checks: len(checks),

@@ -27,7 +27,8 @@ func (p *planner) chooseAcknowledgers() {
 	if p.options.Async || p.cfg.Operations.LeaveSemiSync {
 		p.note("Semi-sync is left as it is (--async or move_semi_sync = false). Without it a failover can lose the last commits.")
 		if p.options.Async && p.cfg.Operations.SilentPrimaryDelay > 0 && !p.primary.waitsForReplicas() {
-			p.note("silent_primary_delay needs semi-sync. Remove it from the configuration, or the monitors may report a fault.")
+			p.note("silent_primary_delay has no effect without semi-sync. To stay asynchronous, remove it from the configuration: " +
+				"in a cluster that has grown from two servers, the monitors report it as a fault.")
 		}
 		return
 	}

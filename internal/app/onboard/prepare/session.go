@@ -43,6 +43,16 @@ func (c *Cluster) ask(ctx context.Context, f *Facts, query string) (row sqlrows.
 	return row, err
 }
 
+// run stops at the first action that fails.
+func (s *session) run(ctx context.Context, actions ...Action) error {
+	for _, a := range actions {
+		if err := a.run(ctx, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (s *session) row(ctx context.Context, query string) (sqlrows.Row, error) {
 	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
 	defer cancel()

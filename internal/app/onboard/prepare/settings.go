@@ -84,7 +84,7 @@ func (p *planner) setWhileNotApplying(s *Facts, list []setting) {
 			stop, start = append(stop, s.dialect().StopApplying(r.Name)), append(start, s.dialect().StartApplying(r.Name))
 		}
 	}
-	p.stoppingStep(s, "set "+strings.Join(names, ", "), nil, statements(slices.Concat(stop, set, start)...), start...)
+	p.stoppingStep(s, "set "+strings.Join(names, ", "), statements(slices.Concat(stop, set, start)...), start...)
 }
 
 // errant names a transaction in a replica's binary log that the primary lacks, or nothing.
