@@ -12,7 +12,7 @@ import (
 // tested lists the release series. A test compares it with the Makefile and the manual.
 var tested = map[topology.Flavor][]string{
 	topology.MariaDB: {"10.5", "10.11", "11.8"},
-	topology.MySQL:   {"9.7"},
+	topology.MySQL:   {"8.0", "9.7"},
 }
 
 var products = map[topology.Flavor]string{topology.MariaDB: "MariaDB", topology.MySQL: "MySQL"}

@@ -11,10 +11,10 @@ import (
 )
 
 func TestUntested(t *testing.T) {
-	require.Empty(t, Untested("10.11.9-MariaDB-log", "9.7.1", ""))
-	notes := Untested("8.0.36-28", "8.0.41", "11.4.5-MariaDB")
+	require.Empty(t, Untested("10.11.9-MariaDB-log", "8.0.45", "9.7.1", ""))
+	notes := Untested("8.4.3-3", "8.4.6", "11.4.5-MariaDB")
 	require.Len(t, notes, 2)
-	require.Contains(t, notes[0], "not been tested on MySQL 8.0, only on 9.7")
+	require.Contains(t, notes[0], "not been tested on MySQL 8.4, only on 8.0, 9.7")
 	require.Contains(t, notes[1], "not been tested on MariaDB 11.4")
 }
 
@@ -25,7 +25,9 @@ func TestTestedVersionsAreThoseOfTheSuite(t *testing.T) {
 		return string(text)
 	}
 	mariaDB, mySQL := tested[topology.MariaDB], tested[topology.MySQL]
-	require.Contains(t, read("../../../Makefile"), "\nVERSIONS ?= "+strings.Join(mariaDB, " ")+" mysql-"+strings.Join(mySQL, " mysql-")+"\n")
+	fromSource, packaged := mySQL[0], mySQL[1:] // Debian has no package of the oldest series
+	require.Contains(t, read("../../../docs/reference/versions.md"), "MySQL "+fromSource+" was built from source")
+	require.Contains(t, read("../../../Makefile"), "\nVERSIONS ?= "+strings.Join(mariaDB, " ")+" mysql-"+strings.Join(packaged, " mysql-")+"\n")
 	require.Contains(t, read("../../../README.md"), "MariaDB "+strings.Join(mariaDB, ", ")+" and MySQL "+strings.Join(mySQL, ", "))
 }
 
