@@ -68,7 +68,7 @@ for version in "$@"; do
 	case $LOCKSTEP_DB in
 	mysql-*) these=${run:-$for_mysql} ;;
 	esac
-	# shellcheck disable=SC2086 # several packages and flags
+	# shellcheck disable=SC2086,SC2031 # several packages and flags; the PATH of choose is its own
 	PATH=${LOCKSTEP_BASEDIR:+$LOCKSTEP_BASEDIR/bin:}$PATH go test -count=1 -v -parallel 4 -timeout "${TESTTIMEOUT:-25m}" \
 		-run "$these" $packages ${TESTFLAGS:-} >"$log" 2>&1 ||
 		result=FAILED

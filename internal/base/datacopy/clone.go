@@ -1,6 +1,7 @@
 package datacopy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,7 +102,7 @@ func (c *Clone) watch(ctx context.Context, done <-chan error, before uint64, tex
 			return st.failure()
 		case st.id > before:
 			unanswered = 0
-			c.Progress(strings.ToLower(st.stage), st.percent, text)
+			c.Progress(cmp.Or(strings.ToLower(st.stage), "clone"), st.percent, text) // between two stages, none is in progress
 		case code(answer) != 0:
 			return intactError{fmt.Errorf("CLONE INSTANCE: %w", answer)}
 		case answer != nil:
