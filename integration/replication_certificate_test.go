@@ -80,6 +80,11 @@ func TestExpiredClientCertificateIsNotReady(t *testing.T) {
 	cert, key := testcert.Write(t, t.TempDir(), 1)
 	expired, expiredKey := testcert.WriteUntil(t, t.TempDir(), 2, time.Now().Add(-time.Hour))
 	c := preparedWith(t, 3, testdb.Options{ExtraArgs: []string{"--ssl-ca=" + cert, "--ssl-cert=" + cert, "--ssl-key=" + key}})
+	for _, s := range c.Replicas() {
+		s.MustExec(t, "STOP SLAVE",
+			fmt.Sprintf("CHANGE MASTER TO MASTER_SSL=1, MASTER_SSL_CERT=%q, MASTER_SSL_KEY=%q", cert, key), "START SLAVE")
+		require.NoError(t, s.WaitReplicating(t.Context()))
+	}
 	withS3 := func(s3 topology.ReplicationTLS) monitor.Config {
 		return configOf(c, func(cfg *monitor.Config) {
 			valid := topology.ReplicationTLS{Cert: cert, Key: key}

@@ -312,6 +312,9 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 // errNotInBinlog is the error of an IO thread whose source lacks what it asks for.
 const errNotInBinlog = 1236
 
+// errTLS is the error of an IO thread whose TLS handshake fails.
+const errTLS = 2026
+
 // Errors of an IO thread that may be those of an address which only the monitor can use.
 const (
 	errNoConnection = 1040
@@ -392,6 +395,8 @@ func unreachable(s *Server, r *Replication) string {
 	switch r.IOErrno {
 	case errTooManyForAccount:
 		return "on the primary: SET SESSION sql_log_bin=0; " + MendLimits + "; once replicas are connected ALTER USER again, with sql_log_bin=1"
+	case errTLS:
+		return "correct the certificates or the replication_tls keys, and reload the monitors; then lockstepctl rejoin " + s.Name
 	case errNoClientPlugin:
 		how := "IDENTIFIED BY"
 		if s.Flavor == MySQL {

@@ -40,7 +40,7 @@ func TestPrepareYieldsWhileItWaitsForTheApplier(t *testing.T) {
 		require.NoError(t, s2.WaitReplicating(t.Context()))
 		require.NoError(t, u.WaitSync(t.Context()))
 		catchUp := holdApplier("app.a")
-		go func() { done <- u.prepare(t, "--apply") }()
+		go func() { done <- ctl(t, append([]string{"prepare", "--apply", "--config", u.config}, u.login...)...) }()
 		until(func() bool {
 			n, _ := s2.QueryString(t.Context(), "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT MASTER_POS%'")
 			return n == "1"

@@ -154,7 +154,9 @@
         - names: [acknowledges_in_vain]
           meaning: A delayed or filtered replica acknowledges, and could block a failover. Turn its semi-sync off
         - names: [replication_tls]
-          meaning: A `replication_tls` key is [not in effect](../setup/servers.md#after-changing-the-configuration). Run `prepare` again
+          meaning: >-
+            A `replication_tls` key is [not in effect](../setup/servers.md#after-changing-the-configuration), which can leave the readiness
+            unknown. Run `prepare` again
         - names: [semi_sync_plugin]
           meaning: A MySQL replica lacks one of the two semi-sync plugins, and is not promoted. Run `prepare` again
         - names: [unlike_primary]

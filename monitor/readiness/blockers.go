@@ -27,10 +27,11 @@ const (
 const (
 	codeLoginUnverified   = "login_unverified"
 	codeReplicaUnobserved = "replica_unobserved"
+	codeReplicationTLS    = "replication_tls"
 )
 
 // unverifiable are the blockers that alone make the state Unknown.
-var unverifiable = []string{CodeHolderUnknown, CodeNotChecked, codeLoginUnverified, codeReplicaUnobserved}
+var unverifiable = []string{CodeHolderUnknown, CodeNotChecked, codeLoginUnverified, codeReplicaUnobserved, codeReplicationTLS}
 
 // blockingFaults are the faults of any server with which a step of a failover can fail, or clients cannot follow it.
 var blockingFaults = []string{

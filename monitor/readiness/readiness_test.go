@@ -111,6 +111,9 @@ func TestBlockers(t *testing.T) {
 		"a long password":            {input(t, 3, func(in *Input, _ servers) { in.Sight.Policy.ReplicationPassword = strings.Repeat("x", 97) }), "replication_password"},
 		"an untested password":       {input(t, 3, unverified), "login_unverified"},
 		"that no commit depends on":  {input(t, 3, unverified, asynchronous), ""},
+		"untried TLS options":        {input(t, 3, wantsTLS), "replication_tls"},
+		"which block no commit":      {input(t, 3, wantsTLS, asynchronous), ""},
+		"TLS options in use":         {input(t, 3, wantsTLS, usesTLS), ""},
 		"a stranger acknowledges":    {input(t, 3, func(in *Input, _ servers) { in.UnknownAcknowledgers = 1 }), "unknown_acknowledger"},
 		"the primary in maintenance": {input(t, 3, func(_ *Input, s servers) { s[0].Maintenance = true }), "primary_in_maintenance"},
 		"a replica denies access":    {input(t, 5, func(_ *Input, s servers) { s[4].Evidence = topology.AccessDenied }), "replica_unobserved"},
@@ -208,3 +211,7 @@ func TestVoteRemedy(t *testing.T) {
 		require.Contains(t, verdict.Blockers[0].Remedy, want)
 	}
 }
+
+func wantsTLS(in *Input, _ servers) { in.Sight.Policy.ReplicationTLS = true }
+
+func usesTLS(_ *Input, s servers) { s[1].Replication[0].TLS, s[2].Replication[0].TLS = true, true }

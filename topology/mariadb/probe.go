@@ -140,7 +140,7 @@ func ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 			SQLError:       row.String("Last_SQL_Error"),
 			Heartbeats:     p.number("Slave_received_heartbeats"),
 			TLS:            row.String("Master_SSL_Allowed") == "Yes",
-			TLSOptions:     sourcetls.Parse(row, "Master"),
+			TLSOptions:     sourcetls.Parse(row.String, "Master"),
 			ReadAhead:      ReadAhead(row, "Master"),
 			RelayLogEmpty:  relayLogEmpty(row),
 			ReadFile:       row.String("Master_Log_File"),

@@ -222,7 +222,7 @@ func (d Dialect) ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 			IOError:        row.String("Last_IO_Error"),
 			SQLError:       row.String("Last_SQL_Error"),
 			TLS:            row.String(source+"_SSL_Allowed") == "Yes",
-			TLSOptions:     sourcetls.Parse(row, source),
+			TLSOptions:     sourcetls.Parse(row.String, source),
 			ReadAhead:      mariadb.ReadAhead(row, source),
 			ReadFile:       row.String(source + "_Log_File"),
 			ReadPos:        p.number("Read_" + source + "_Log_Pos"),

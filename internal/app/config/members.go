@@ -179,7 +179,7 @@ func (r *reader) voters(v *values, c Cluster) {
 			`give three servers a vote; a small one with promotion = "must_not" will do as the third`)
 	case n == 2:
 		r.warn(at, printed, "with two votes, a monitor on each side of a network partition has a majority of the servers that it reaches",
-			`add a third server and use majority_of_all; a small one with promotion = "must_not" will do`)
+			`use majority_of_all once this file lists a third server; a small one with promotion = "must_not" will do`)
 	case n%2 == 0:
 		r.warn(at, printed, fmt.Sprintf("an even number of votes, %d, can be split in two halves, neither of which is a majority", n),
 			"add a server, or give one votes = 0")

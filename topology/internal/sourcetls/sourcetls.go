@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -30,12 +29,12 @@ func Options(t topology.ReplicationTLS, prefix string, literal func(string) stri
 }
 
 // Parse reads the options from a row of SHOW REPLICA STATUS. The prefix is Master or Source.
-func Parse(row sqlrows.Row, prefix string) topology.ReplicationTLS {
+func Parse(column func(name string) string, prefix string) topology.ReplicationTLS {
 	t := topology.ReplicationTLS{
-		CA: row.String(prefix + "_SSL_CA_File"), CAPath: row.String(prefix + "_SSL_CA_Path"), Cert: row.String(prefix + "_SSL_Cert"),
-		Key: row.String(prefix + "_SSL_Key"), CRL: row.String(prefix + "_SSL_Crl"), Cipher: row.String(prefix + "_SSL_Cipher"),
+		CA: column(prefix + "_SSL_CA_File"), CAPath: column(prefix + "_SSL_CA_Path"), Cert: column(prefix + "_SSL_Cert"),
+		Key: column(prefix + "_SSL_Key"), CRL: column(prefix + "_SSL_Crl"), Cipher: column(prefix + "_SSL_Cipher"),
 	}
-	switch row.String(prefix + "_SSL_Verify_Server_Cert") {
+	switch column(prefix + "_SSL_Verify_Server_Cert") {
 	case "Yes":
 		t.Verify = topology.VerifyOn
 	case "No":
