@@ -169,12 +169,18 @@ func mustConnect(t testing.TB, s *testdb.Server, user string) *client {
 // writing starts a writer that asks a monitor where to write.
 func writing(t testing.TB, c *testdb.Cluster, m running) *testdb.Writer {
 	t.Helper()
+	return writingEvery(t, c, m, 2*time.Millisecond)
+}
+
+// writingEvery is writing with another pause between a client's rows.
+func writingEvery(t testing.TB, c *testdb.Cluster, m running, pause time.Duration) *testdb.Writer {
+	t.Helper()
 	c.Primary().MustExec(t, testdb.WriterTable(""))
 	require.NoError(t, c.WaitSync(t.Context()))
 	w := testdb.StartWriter(t.Context(), func() (string, bool) {
 		p, _, ok := m.Primary()
 		return p.Address, ok
-	}, testdb.WriterOptions{Clients: 2, Every: 2 * time.Millisecond, Timeout: fastTimeout})
+	}, testdb.WriterOptions{Clients: 2, Every: pause, Timeout: fastTimeout})
 	t.Cleanup(func() { w.Stop() })
 	require.NoError(t, w.WaitAcked(t.Context(), 50))
 	return w

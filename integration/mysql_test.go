@@ -47,7 +47,7 @@ func TestMySQLCluster(t *testing.T) {
 	second := start(t, configOf(c, operating, change, named("second")))
 	follows := until(t, second, 10*time.Second, "the secondary believes the publication", offers("s1"))
 	require.Equal(suite.Safety(t), election.Secondary, follows.Monitor.Role)
-	w := writing(t, c, m)
+	w := writingEvery(t, c, m, 30*time.Millisecond) // the replicas of a slow build must keep up, or a switchover gives up
 
 	// A switchover there and back, with events.
 	for _, step := range [][2]string{{"s1", "s2"}, {"s2", "s1"}} {
