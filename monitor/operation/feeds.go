@@ -36,7 +36,7 @@ func restartFeeds(s topology.Server, feeds []string, follows ...string) []Step {
 	after := "its other channels are receiving: stopping a channel of a semi-sync replica disconnects them"
 	return []Step{newStep("restart external channels", s.Name, 2*asyncLimit+s.StopTakes, after, statement{
 		sql: d.Hurried(append(stop, start...)...), async: true, repoints: len(follows) > 0,
-		tookEffect: never, // a running thread may be about to fail
+		retryPatience: time.Second, tookEffect: never, // a running thread may be about to fail
 	}).asOptional()}
 }
 

@@ -496,3 +496,22 @@ func TestEachKillStepHasItsOwnRounds(t *testing.T) {
 		require.Len(t, slices.DeleteFunc(f.sent(0), func(l string) bool { return l != kill }), killRounds, kill)
 	}
 }
+
+// No probe shows that the feeds have restarted, so a slow server needs time to answer.
+func TestRestartOfFeedsIsRepeatedWithMorePatience(t *testing.T) {
+	t.Parallel()
+	feed := func(s *topology.Server) { acknowledges(s); external("feed")(s) }
+	f := newFake(t, server(1, down), replica(2, 1, lost), replica(3, 1, lost, feed))
+	run := f.start(policy(leaveEvents), Request{Kind: Failover, To: "s2"})
+	f.rule(rule{server: "s3", sql: "STOP SLAVE 'feed'", answer: Answer{Err: errTest}})
+	f.drive(run, nil)
+	var waited []time.Duration
+	for _, batch := range f.batches {
+		for _, c := range batch {
+			if strings.Contains(c.SQL, "STOP SLAVE 'feed'") {
+				waited = append(waited, c.Patience)
+			}
+		}
+	}
+	require.Equal(t, []time.Duration{asyncPatience, time.Second}, waited, "the limit of the step allows two attempts")
+}

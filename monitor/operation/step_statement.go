@@ -40,6 +40,8 @@ type statement struct {
 	// for patience (asyncPatience if zero).
 	async    bool
 	patience time.Duration
+	// retryPatience is longer than asyncPatience if only the answer can confirm a follow-up statement.
+	retryPatience time.Duration
 	// serverWait is how long the server may wait for locks before it executes the statement.
 	serverWait time.Duration
 	// commits is the server's dialect if running commits can hold the statement up: an error then names them.
@@ -113,6 +115,9 @@ func (st statement) request(x *execution, answered func(*execution, Answer) resu
 	call := st.call(x.step, first...)
 	if x.lane.followUp && st.tookEffect != nil {
 		call.Patience = asyncPatience
+		if x.lane.attempt.failures > 0 { // the server has answered a probe since
+			call.Patience = max(asyncPatience, st.retryPatience)
+		}
 	}
 	return result{status: requested, call: call, answered: answered}
 }
