@@ -59,7 +59,8 @@ var onMySQL = map[string]needs{
 // what it is printed for does not work.
 func TestEveryPrintedPrivilegeIsNeeded(t *testing.T) {
 	t.Parallel()
-	c := testdb.NewCluster(t, 1, testdb.ClusterOptions{Server: testdb.Options{Operate: true, ExtraArgs: append(testdb.SemiSyncArgs(), "--plugin-load-add=disks", "--event-scheduler=ON")}})
+	c := testdb.NewCluster(t, 1, testdb.ClusterOptions{Server: testdb.Options{Operate: true,
+		ExtraArgs: append(testdb.SemiSyncArgs(), "--plugin-load-add=disks", "--event-scheduler=ON")}})
 	c.Primary().MustExec(t, "CREATE EVENT app.daily"+later+"SELECT 1", "CREATE DEFINER=gone@'%' EVENT app.dropped"+later+"SELECT 1")
 	args := []string{"--operate"}
 	if c.Primary().MustQuery(t, "SELECT COUNT(*) FROM information_schema.PLUGINS WHERE PLUGIN_NAME='DISKS'") == "1" {

@@ -270,7 +270,10 @@ func TestLowDiskNeedsDisks(t *testing.T) {
 
 func TestOperationWarnings(t *testing.T) {
 	account := []string{`replication_user = "repl"`, `replication_password = "x"`}
-	running := `F:7: cluster.main.quorum = "majority_of_running": with 3 votes majority_of_all is the safer choice: majority_of_running lets both sides of a split network act: set quorum = "majority_of_all"; if the cluster began with two servers, first run lockstepctl prepare again for semi-sync`
+	running := `F:7: cluster.main.quorum = "majority_of_running": ` +
+		`with 3 votes majority_of_all is the safer choice: majority_of_running ` +
+		`lets both sides of a split network act: ` +
+		`set quorum = "majority_of_all"; if the cluster began with two servers, first run lockstepctl prepare again for semi-sync`
 	tests := map[string]struct {
 		lines []string
 		want  []string

@@ -27,7 +27,8 @@ func TestTestedVersionsAreThoseOfTheSuite(t *testing.T) {
 	mariaDB, mySQL := tested[topology.MariaDB], tested[topology.MySQL]
 	fromSource, packaged := mySQL[0], mySQL[1:] // Debian has no package of the oldest series
 	require.Contains(t, read("../../../docs/reference/versions.md"), "MySQL "+fromSource+" was built from source")
-	require.Contains(t, read("../../../Makefile"), "\nVERSIONS ?= "+strings.Join(mariaDB, " ")+" mysql-"+strings.Join(packaged, " mysql-")+"\n")
+	require.Contains(t, read("../../../Makefile"),
+		"\nVERSIONS ?= "+strings.Join(mariaDB, " ")+" mysql-"+strings.Join(packaged, " mysql-")+"\n")
 	require.Contains(t, read("../../../README.md"), "MariaDB "+strings.Join(mariaDB, ", ")+" and MySQL "+strings.Join(mySQL, ", "))
 }
 

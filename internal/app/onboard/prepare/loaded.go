@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -30,7 +31,7 @@ func (p *planner) loaded(s *Facts) bool {
 		switch {
 		case v.name == s.semiSync("master_timeout"): // a drop-in from before semi-sync was set up lacks it
 			timeout, _ := strconv.ParseUint(s.Variables[v.name], 10, 64)
-			return timeout < uint64(never.Milliseconds())
+			return timeout < uint64(never/time.Millisecond)
 		case changesWithRole(v.name):
 			return false
 		case v.name == parallelMode: // MariaDB does not show its origin
