@@ -191,23 +191,23 @@ func TestProblems(t *testing.T) {
 
 func TestWarnings(t *testing.T) {
 	four := valid + "[[cluster.main.server]]\nname = \"s4\"\naddress = \"10.0.0.4\"\n"
+	const running = `F:5: cluster.main.quorum = "majority_of_running": with 3 votes majority_of_all is the safer choice: ` +
+		`majority_of_running lets both sides of a split network act: set quorum = "majority_of_all"; ` +
+		`if the cluster began with two servers, first run lockstepctl prepare again for semi-sync`
 	tests := map[string]struct {
 		text string
 		want []string
 	}{
-		"three": {valid, nil},
-		"none":  {strings.Replace(four, "[cluster.main]", "[cluster.main]\nquorum = \"none\"", 1), nil},
-		"four":  {four, []string{`F:2: cluster.main: an even number of votes, 4, can be split in two halves, neither of which is a majority: add a server, or give one votes = 0`}},
-		"running": {in(`quorum = "majority_of_running"`), []string{`F:5: cluster.main.quorum = "majority_of_running": ` +
-			`with 3 votes majority_of_all is the safer choice: majority_of_running ` +
-			`lets both sides of a split network act: ` +
-			`set quorum = "majority_of_all"; if the cluster began with two servers, first run lockstepctl prepare again for semi-sync`}},
-		"one":    {strings.Replace(server(), "none", "majority_of_all", 1), []string{`F:4: cluster.main.quorum = "majority_of_all": with 1 vote the cluster cannot tolerate a server failure: give three servers a vote; a small one with promotion = "must_not" will do as the third`}},
-		"two":    {valid + "votes = 0", []string{`F:2: cluster.main: with 2 votes the cluster cannot tolerate a server failure: give three servers a vote; a small one with promotion = "must_not" will do as the third`}},
-		"tls":    {in(`tls = "required"`, `tls_server_name = "x"`), []string{`F:6: cluster.main.tls_server_name = "x": this has no effect: names are verified only with tls = "verify-identity"`}},
-		"socket": {strings.Replace(valid, "10.0.0.1", "unix:/run/x", 1), []string{`F:7: cluster.main.server[0].address = "unix:/run/x": other servers cannot replicate from this address: set private_address to the address by which the other servers reach it`}},
-		"local":  {strings.Replace(valid, "10.0.0.1", "localhost", 1), []string{`F:7: cluster.main.server[0].address = "localhost": other servers cannot replicate from this address: set private_address to the address by which the other servers reach it`}},
-		"known":  {strings.Replace(valid, `"10.0.0.1"`, "\"localhost\"\nprivate_address = \"10.0.0.1\"", 1), nil},
+		"three":   {valid, nil},
+		"none":    {strings.Replace(four, "[cluster.main]", "[cluster.main]\nquorum = \"none\"", 1), nil},
+		"four":    {four, []string{`F:2: cluster.main: an even number of votes, 4, can be split in two halves, neither of which is a majority: add a server, or give one votes = 0`}},
+		"running": {in(`quorum = "majority_of_running"`), []string{running}},
+		"one":     {strings.Replace(server(), "none", "majority_of_all", 1), []string{`F:4: cluster.main.quorum = "majority_of_all": with 1 vote the cluster cannot tolerate a server failure: give three servers a vote; a small one with promotion = "must_not" will do as the third`}},
+		"two":     {valid + "votes = 0", []string{`F:2: cluster.main: with 2 votes the cluster cannot tolerate a server failure: give three servers a vote; a small one with promotion = "must_not" will do as the third`}},
+		"tls":     {in(`tls = "required"`, `tls_server_name = "x"`), []string{`F:6: cluster.main.tls_server_name = "x": this has no effect: names are verified only with tls = "verify-identity"`}},
+		"socket":  {strings.Replace(valid, "10.0.0.1", "unix:/run/x", 1), []string{`F:7: cluster.main.server[0].address = "unix:/run/x": other servers cannot replicate from this address: set private_address to the address by which the other servers reach it`}},
+		"local":   {strings.Replace(valid, "10.0.0.1", "localhost", 1), []string{`F:7: cluster.main.server[0].address = "localhost": other servers cannot replicate from this address: set private_address to the address by which the other servers reach it`}},
+		"known":   {strings.Replace(valid, `"10.0.0.1"`, "\"localhost\"\nprivate_address = \"10.0.0.1\"", 1), nil},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
