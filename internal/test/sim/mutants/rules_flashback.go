@@ -3,7 +3,7 @@ package main
 // flashbackMutants break the rules of a flashback.
 var flashbackMutants = []mutant{
 	{"a failed flashback is repeated only after a pause", test{sim, "TestFailedFlashbackIsRepeatedAfterAPause"}, []edit{
-		{"monitor/internal/heal/flashback.go", "f.run != nil || s.Now < f.retryAt", "s.Now < f.retryAt"},
+		{"monitor/internal/heal/flashback.go", "f.run != nil || s.Now < f.retryAt", "f.run != nil || s.Now < 0"},
 	}},
 	{"a flashback marks its server", test{sim, "TestFlashbackAfterAPartition"}, []edit{
 		{"monitor/internal/store/flashback.go", "if m.Stage == operation.StageNone {", "if true {"},
