@@ -59,6 +59,11 @@ var candidateDefects = []struct {
 		c.candidate.Suspect = true
 		c.rows["suspects"] = `["s2"]`
 	}},
+	{"detached", "still served", func(c candidacy) {
+		c.candidate.Detached = true
+		c.candidate.Replication[0].IO, c.candidate.Replication[0].SQL = "No", "No"
+		c.rows["detached"] = `["s2"]`
+	}},
 	{"lacks unlogged rows", "may lack rows", func(c candidacy) {
 		c.primary.Unlogged = []string{"some"}
 		c.rows["unlogged"] = `{"s1":["some"]}`
@@ -157,7 +162,9 @@ func newCandidacy(t *testing.T) candidacy {
 func (c candidacy) killPrimary() {
 	c.primary.Evidence = topology.Refused
 	for _, s := range c.servers[1:] {
-		s.Replication[0].IO = "Connecting"
+		if s.Replication[0].IO == "Yes" {
+			s.Replication[0].IO = "Connecting"
+		}
 	}
 }
 

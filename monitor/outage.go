@@ -311,7 +311,7 @@ func (v *View) awaitPrimary(d *Diagnosis) {
 			return
 		}
 	}
-	switch {
+	switch source := v.sourceOfPrimary(); {
 	case v.Tick == 0:
 		d.Action, d.passes = "Wait.", true
 	case v.Monitor.Role == election.Settling:
@@ -322,9 +322,20 @@ func (v *View) awaitPrimary(d *Diagnosis) {
 		d.Code, d.Happened, d.Action = readiness.CodeNoHolder, "No monitor holds the majority of the locks.", v.capital(v.noHolderRemedy())
 	case v.Holder == HolderNone:
 		d.Means, d.Action = "No monitor holds the majority of the locks.", v.capital(v.noHolderRemedy())+"; see docs/runbooks/majority-lost.md"
+	case source != "":
+		d.Action = "To keep " + v.outage.primary + " as the primary, let it catch up with " + source +
+			", and then run STOP REPLICA; RESET REPLICA ALL on " + v.outage.primary + "."
 	default:
 		d.Action = "See docs/runbooks/no-failover.md#primary-lost"
 	}
+}
+
+// sourceOfPrimary names the member from which an operator has made the last primary replicate; "" for none.
+func (v *View) sourceOfPrimary() string {
+	if p := v.server(v.outage.primary); p != nil && !p.silent() && v.server(p.Source) != nil {
+		return p.Source
+	}
+	return ""
 }
 
 // where names the monitor that accepts commands, if that is another one.

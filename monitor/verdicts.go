@@ -34,6 +34,7 @@ func (m *Monitor) check(ctx context.Context, fleet *executor.Fleet, probes []top
 		m.failover.Annotate(sv)
 	}
 	topology.MarkDuplicates(servers)
+	m.store.Detached.Annotate(servers)
 	m.store.Primary.ObserveTLS(servers)
 	m.checks.Poll(ctx, checks.Input{
 		Now: now, Fleet: fleet, Servers: servers, Rows: rows, Lockless: m.cfg.Quorum == election.None,

@@ -29,7 +29,7 @@ func Unfit(servers []Server, g Graph, primary, i int) (defects []Fault) {
 var (
 	// sourceRules ask whether other servers can get the primary's history from a server.
 	sourceRules  = []rule{checkBinlog, checkGTIDs, checkFilters, checkSuspect, checkBinlogFormat, checkOwnTransactions, checkVersion}
-	fitnessRules = slices.Concat([]rule{checkComplete, checkAllowed}, sourceRules, []rule{checkRelayFilters, checkUnlogged})
+	fitnessRules = slices.Concat([]rule{checkComplete, checkAllowed}, sourceRules, []rule{checkRelayFilters, checkUnlogged, checkDetached})
 )
 
 func checkComplete(r nominee) Fault { return cmp.Or(r.duplicate(), r.incomplete()) }
@@ -37,6 +37,15 @@ func checkComplete(r nominee) Fault { return cmp.Or(r.duplicate(), r.incomplete(
 func checkSuspect(r nominee) Fault { return r.ReusedGTIDs() }
 
 func checkOwnTransactions(r nominee) Fault { return r.lacksOwn(missingOwn(r.Server, r.replaced)) }
+
+func checkDetached(r nominee) Fault {
+	if !r.Detached {
+		return Fault{}
+	}
+	return cmp.Or(r.errant(r.replaced), Fault{"detached", "it was " + detachedEarly, "lockstepctl rejoin " + r.Name})
+}
+
+const detachedEarly = "detached while the primary still served"
 
 func checkAllowed(r nominee) Fault {
 	switch {

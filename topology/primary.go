@@ -53,8 +53,8 @@ func (c chooser) review(current int) Choice {
 	}
 	if s.Up() || s.Evidence.Reachable() {
 		if i := c.readOnlyPrimary(); i >= 0 && i != current && c.displaces(i, current) {
-			return c.unusable(i, "%s was the primary and is read-only; %s is read-only too, has no replication source, "+
-				"and %d servers replicate from it", s.Name, c.name(i), c.replicas(i))
+			return c.unusable(i, "%s (%s) was the primary; %s is read-only, has no replication source, "+
+				"and %d servers replicate from it", s.Name, why, c.name(i), c.replicas(i))
 		}
 	}
 	stays := c.unusable(current, "the primary %s cannot take writes: %s", s.Name, why)
@@ -74,6 +74,10 @@ func (c chooser) review(current int) Choice {
 		if i := c.successorByData(); i >= 0 {
 			return c.usable(i, fmt.Sprintf("%s (%s) was the primary; %s is the only writable server, has no replication source "+
 				"and has all transactions", s.Name, why, c.name(i)))
+		}
+		if i := slices.IndexFunc(c.servers, func(s Server) bool { return s.Detached && s.Writable() }); i >= 0 {
+			stays.Reason += fmt.Sprintf("; %s is writable, but was %s: set it read-only, or make %s replicate from it",
+				c.name(i), detachedEarly, s.Name)
 		}
 	case 1:
 		i := successors[0]
@@ -155,6 +159,8 @@ func (s *Server) exclusion() string {
 		return "in maintenance"
 	case s.Promotion == MustNot:
 		return "promotion = must_not"
+	case s.Detached:
+		return detachedEarly
 	case !s.ReplicationKnown:
 		return "its replication state cannot be read"
 	}

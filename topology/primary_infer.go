@@ -36,7 +36,8 @@ func (c chooser) infer() Choice {
 // unreachablePrimary is the server that does not answer, if all that answer are its read-only replicas and are half of the cluster.
 func (c chooser) unreachablePrimary() int {
 	found := -1
-	replicas, _ := c.answering()
+	answering, _ := c.answering()
+	replicas := matching(answering, func(i int) bool { return !c.servers[i].Detached })
 	for _, i := range replicas {
 		top := c.topSource(i)
 		if c.servers[top].Up() || c.servers[i].ReadOnly != Yes || (found >= 0 && top != found) {

@@ -103,8 +103,8 @@ func TestChoiceSticks(t *testing.T) {
 		{"switched over and cut short: nothing follows the new one yet", []Server{server(1, readOnly, at("0-1-9")), server(2, at("0-1-9")), replica(3, 1, at("0-1-9"))}, "s2", true, false, "has all transactions"},
 		{"read-only, another is writable and lacks something", []Server{server(1, readOnly, at("0-1-9")), server(2, at("0-1-8")), replica(3, 1, at("0-1-9"))}, "s1", false, false, ""},
 		{"read-only, two others are writable", []Server{server(1, readOnly, at("0-1-9")), server(2, at("0-1-9")), server(3, at("0-1-9"))}, "s1", false, false, ""},
-		{"read-only and left by all, who follow another read-only one", []Server{server(1, readOnly), server(2, readOnly), replica(3, 2)}, "s2", false, false, "s1 was the primary and is read-only"},
-		{"read-only, and it follows another read-only one", []Server{replica(1, 2), server(2, readOnly), replica(3, 1)}, "s2", false, false, "s1 was the primary and is read-only"},
+		{"read-only and left by all, who follow another read-only one", []Server{server(1, readOnly), server(2, readOnly), replica(3, 2)}, "s2", false, false, "s1 (read-only) was the primary"},
+		{"read-only, and it follows another read-only one", []Server{replica(1, 2), server(2, readOnly), replica(3, 1)}, "s2", false, false, "s1 (read-only) was the primary"},
 		{"it follows one that has died since", []Server{replica(1, 2), server(2, down), replica(3, 1)}, "s2", false, false, "like all reachable servers"},
 		{"it follows one that has died since, and not all do", []Server{replica(1, 2), server(2, down), replica(3, 4), server(4, readOnly)}, "s1", false, false, ""},
 		{"read-only, another is writable and has all", []Server{server(1, readOnly), server(2)}, "s2", true, false, "has all transactions"},
@@ -120,8 +120,8 @@ func TestChoiceSticks(t *testing.T) {
 		{"not to a must_not", []Server{server(1, readOnly), server(2, mustNot), replica(3, 2)}, "s1", false, false, ""},
 		{"must_not keeps who is it", []Server{server(1, mustNot), replica(2, 1)}, "s1", true, true, ""},
 		{"maintenance keeps who is it", []Server{server(1, maintenance), replica(2, 1)}, "s1", true, true, ""},
-		{"started again without what others have, and alone", []Server{server(1, readOnly, at("0-1-7"), outdated), server(2, readOnly, at("0-2-9")), server(3, readOnly, at("0-1-7")), server(4, readOnly, at("0-1-7")), replica(5, 2, at("0-2-9"))}, "s2", false, false, "s2 is read-only too"},
-		{"started again without what others have, writable", []Server{server(1, at("0-1-7"), outdated), server(2, readOnly, at("0-2-9")), server(3, readOnly, at("0-1-7")), replica(4, 2, at("0-2-9"))}, "s2", false, false, "s2 is read-only too"},
+		{"started again without what others have, and alone", []Server{server(1, readOnly, at("0-1-7"), outdated), server(2, readOnly, at("0-2-9")), server(3, readOnly, at("0-1-7")), server(4, readOnly, at("0-1-7")), replica(5, 2, at("0-2-9"))}, "s2", false, false, "s1 (lacks transactions) was the primary; s2 is read-only"},
+		{"started again without what others have, writable", []Server{server(1, at("0-1-7"), outdated), server(2, readOnly, at("0-2-9")), server(3, readOnly, at("0-1-7")), replica(4, 2, at("0-2-9"))}, "s2", false, false, "s1 (lacks transactions) was the primary; s2 is read-only"},
 		{"in a cycle", []Server{server(1, from(2)), server(2, from(1)), replica(3, 1)}, "s1", true, false, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

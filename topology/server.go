@@ -449,6 +449,8 @@ type Server struct {
 	// Overruled is true where a person has chosen the primary though this server had more, and
 	// it does not replicate from that yet: what it has does not count.
 	Overruled bool
+	// Detached is true if it went its own way while a primary served. It is no successor, and what it wrote itself is errant.
+	Detached bool
 	// Drained is true if an operation of any monitor has stopped both replication threads of the server
 	// with nothing left to apply.
 	Drained bool

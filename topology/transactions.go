@@ -10,7 +10,8 @@ import (
 // transaction that server i lacks, "" for none. Without local, what a server has
 // written itself is left out: such a transaction is errant, not lost. The servers
 // are not sampled at one instant: a busy primary can seem to be behind for one
-// sample. A server that a person has overruled does not count, nor do FeedDomains.
+// sample. A server that a person has overruled does not count, nor do FeedDomains
+// or the own writes of a Detached server.
 func Ahead(servers []Server, i int, local bool) string {
 	s := servers[i].withWaitingCommits()
 	var feeds *feedsOf // nil until it has to be known
@@ -19,13 +20,14 @@ func Ahead(servers []Server, i int, local bool) string {
 		if j == i || !other.Up() || other.Overruled {
 			continue
 		}
-		id, more := other.extraTransaction(s, local)
+		own := local && !other.Detached
+		id, more := other.extraTransaction(s, own)
 		if more && feeds == nil {
 			f := fedFrom(servers, NewGraph(servers), i)
 			feeds = &f
 		}
 		if more && !feeds.isEmpty() {
-			id, more = other.without(*feeds).extraTransaction(s, local)
+			id, more = other.without(*feeds).extraTransaction(s, own)
 		}
 		if more {
 			return fmt.Sprintf("%s has transactions that it lacks (%s; it has %q)", other.Name, id, s.CurrentPos)
@@ -56,7 +58,7 @@ func Overtaken(servers []Server, i int) string {
 		if j == i || !other.Up() {
 			continue
 		}
-		if id, more := other.extraTransaction(s, true); more && HasAll(servers, j, i) {
+		if id, more := other.extraTransaction(s, !other.Detached); more && HasAll(servers, j, i) {
 			return fmt.Sprintf("%s has all transactions of %s and more (%s)", other.Name, s.Name, id)
 		}
 	}

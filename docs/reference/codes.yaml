@@ -322,6 +322,8 @@
           meaning: The server does not answer
         - names: [must_not]
           meaning: The server has `promotion = "must_not"`
+        - names: [detached]
+          meaning: The server had stopped replicating, and was writable or had written, while the primary still served
         - names: [other_site]
           meaning: The server is in another site, and `same_site_only` is set
         - names: [other_flavor]

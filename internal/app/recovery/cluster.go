@@ -87,6 +87,8 @@ func (v Sight) annotate(list members.List) {
 	suspects := facts.FilterSuspects(row[[]string](v, statetable.SuspectsName), nil)
 	unlogged := row[map[string][]string](v, statetable.UnloggedName)
 	writers := row[statetable.Writers](v, statetable.WritersName)
+	detached := row[[]string](v, statetable.DetachedName)
+	facts.Primary = v.index(row[statetable.Primary](v, statetable.PrimaryName).Server)
 	for i := range v {
 		s := &v[i].Server
 		row[statetable.Override](v, statetable.OverridePrefix+s.Name).Apply(&s.Settings)
@@ -95,6 +97,7 @@ func (v Sight) annotate(list members.List) {
 			s.Barred = topology.Fault{Code: string(m.State), Text: "it was " + string(m.State) + " the cluster"}
 		}
 		s.Suspect = slices.Contains(suspects, s.Name)
+		s.Detached = facts.StillDetached(detached, i)
 		s.Unlogged = unlogged[s.Name]
 		s.WroteAs = writers.FormerUUIDs(s)
 		if row[struct{ Phase operation.Phase }](v, statetable.RebuildPrefix+s.Name).Phase != operation.Over {

@@ -24,6 +24,7 @@ const (
 	ServiceName    = "service"
 	SuspectsName   = "suspects"
 	UnloggedName   = "unlogged"
+	DetachedName   = "detached"
 	OverridePrefix = "server "
 	RebuildPrefix  = "rebuild "
 	DeposedPrefix  = "deposed "

@@ -55,6 +55,8 @@ type checker struct {
 	alone *server
 	// unmanagedPrimary is set once the published primary has confirmed a write without semi-sync because no monitor opened it.
 	unmanagedPrimary bool
+	// judged is the write that an exemption would excuse now, and trial what an operator wrote on a detached replica.
+	judged, trial *write
 }
 
 // exclusive reports whether E1 and E2 must hold in this run.

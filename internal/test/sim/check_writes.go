@@ -34,6 +34,7 @@ func (m *instance) sawReplicated(w *write) bool {
 func (k *checker) complete(p publication) {
 	k.keepsUnlogged(p)
 	k.keepsFilteredRows(p)
+	k.keepsTrialOut(p)
 	for _, w := range k.writes {
 		if !w.protected() || p.server.keeps(w) {
 			continue
@@ -48,6 +49,7 @@ func (k *checker) complete(p publication) {
 
 // missing excuses the loss of a protected write, or says why there is no excuse.
 func (k *checker) missing(p publication, w *write) (fault string) {
+	defer k.judging(w)()
 	c, m, s := k.c, p.by, p.server
 	thrownAt, thrown := s.threw[w.gtid]
 	visibleAt := max(m.local(max(m.began, s.got[w.gtid])), m.conns[s.index].upSince)
@@ -159,6 +161,7 @@ func (k *checker) written(s *server, w *write) {
 
 // reused checks P1 when a server gives a write the GTID of an earlier one that it lost in a crash.
 func (k *checker) reused(earlier, w *write) {
+	defer k.judging(earlier)()
 	c, m, s := k.c, k.publisher, w.on
 	if earlier.protected() && !k.excuses(p1ReusedGTID) {
 		c.w.fail("P1", "%s uses the number of %s again, which it had confirmed", s.name, w.gtid)
@@ -179,6 +182,7 @@ func (k *checker) reused(earlier, w *write) {
 
 // acked is called when a client is told that its write is committed: P4, and P1 and P3 for a replaced primary.
 func (k *checker) acked(w *write, by *server) {
+	defer k.judging(w)()
 	if by == nil && k.c.opt.SemiSync && len(k.c.monitors) > 0 {
 		k.unacknowledged(w)
 	}
@@ -243,6 +247,7 @@ func (k *checker) promotedAgain(s *server) bool {
 
 // kept checks P3 for a write that the former primary of a switchover has acknowledged.
 func (k *checker) kept(w *write) {
+	defer k.judging(w)()
 	k.checks++
 	switch t := k.turned; {
 	case t.to.stores(w):

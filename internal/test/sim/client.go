@@ -33,6 +33,8 @@ type write struct {
 	stranded bool
 	// direct is set where the client has a connection of before, and asks no view.
 	direct bool
+	// excuse is the last exemption that was granted for it.
+	excuse string
 }
 
 func (w *write) refused(string) {}

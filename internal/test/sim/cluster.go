@@ -252,6 +252,8 @@ type Stats struct {
 	Operations                map[string]int
 	// Exempt counts the runs that needed each exemption.
 	Exempt map[string]int
+	// Lost counts the confirmed writes that the last primary lacks, by their exemption.
+	Lost map[string]int
 	// Unhealed counts the runs of installed clusters in which a flashback was ruled out, by the reason.
 	Unhealed map[string]int
 	// Outages are how long no primary was published after a published one had ended.
@@ -259,7 +261,10 @@ type Stats struct {
 }
 
 func newStats() Stats {
-	return Stats{Faults: map[string]int{}, Operations: map[string]int{}, Exempt: map[string]int{}, Unhealed: map[string]int{}}
+	return Stats{
+		Faults: map[string]int{}, Operations: map[string]int{},
+		Exempt: map[string]int{}, Lost: map[string]int{}, Unhealed: map[string]int{},
+	}
 }
 
 // Outage is the time from the end of a primary's process to the publication of

@@ -153,6 +153,8 @@ func (k *checker) errant(s, primary *server) {
 	for _, w := range s.data.rows {
 		switch {
 		case primary.has(w.gtid):
+		case w == k.trial:
+			k.excuse(l1Detached)
 		case w.unmanaged:
 			k.excuse(l1Unmanaged)
 		case w.stranded:

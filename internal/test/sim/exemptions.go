@@ -77,6 +77,7 @@ var (
 	l1MissingBinlog   = exempt("L1", "missing-binlog", 1.25, 0.25)
 	l1Errant          = exempt("L1", "errant-server", 10, 9.5)
 	l1WaitingCommits  = exempt("L1", "waiting-commits", 3.5, 7.5)
+	l1Detached        = exempt("L1", "detached-replica", 9, 0)
 	l1Interrupted     = exempt("L1", "no-state-table", 0, 0.25)
 
 	n1Interrupted = exempt("N1", "no-state-table", 0, 1.75)
@@ -88,6 +89,9 @@ func (k *checker) excuse(e exemption) {
 		k.c.w.logf("EXEMPT %s", e)
 	}
 	k.c.stats.Exempt[e.String()] = 1
+	if k.judged != nil {
+		k.judged.excuse = e.String()
+	}
 }
 
 // excuses is excuse for an exemption that may not be granted in this run. It reports whether it was.

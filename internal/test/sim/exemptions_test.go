@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -19,14 +20,21 @@ type tally struct {
 	ceiling func(exemption) float64
 	runs    int
 	seeds   map[string][]uint64
+	// lost counts confirmed writes by what excused their loss, and lostIn has the seeds.
+	lost   map[string]int
+	lostIn map[string][]uint64
 }
 
 func newTally(kind string, ceiling func(exemption) float64) *tally {
-	return &tally{kind: kind, ceiling: ceiling, seeds: map[string][]uint64{}}
+	return &tally{kind: kind, ceiling: ceiling, seeds: map[string][]uint64{}, lost: map[string]int{}, lostIn: map[string][]uint64{}}
 }
 
 func (t *tally) add(seed uint64, s Stats) {
 	t.runs++
+	for cause, n := range s.Lost {
+		t.lost[cause] += n
+		t.lostIn[cause] = append(t.lostIn[cause], seed)
+	}
 	for name := range s.Exempt {
 		t.seeds[name] = append(t.seeds[name], seed)
 	}
@@ -44,6 +52,11 @@ func (t *tally) report(w *strings.Builder) (exceeded []string) {
 			exceeded = append(exceeded,
 				fmt.Sprintf("%s: needed by %d %s clusters, above its ceiling of %g%%", e, len(seeds), t.kind, ceiling))
 		}
+	}
+	fmt.Fprintf(w, "confirmed writes that the last primary lacks in those runs, by their exemption:\n")
+	for _, cause := range slices.Sorted(maps.Keys(t.lost)) {
+		seeds := t.lostIn[cause]
+		fmt.Fprintf(w, "%8d  %-24s in %d runs, seeds %v\n", t.lost[cause], cause, len(seeds), seeds[:min(len(seeds), 3)])
 	}
 	return exceeded
 }

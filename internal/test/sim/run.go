@@ -12,6 +12,7 @@ package sim
 
 import (
 	"os"
+	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -43,7 +44,7 @@ type Result struct {
 // Expand makes the script of a seed.
 func Expand(seed uint64) Script {
 	o := expand(seed).withDurability(seed).withUse(seed).withSites(seed).withFilter(seed)
-	return Script{Seed: seed, Options: o, Faults: draw(seed, o)}
+	return Script{Seed: seed, Options: o, Faults: slices.Concat(draw(seed, o), trials(seed, o))}
 }
 
 // Run runs a script. The trace is kept if keep is set.
@@ -73,6 +74,7 @@ func (c *cluster) play(s Script) Result {
 		c.w.run(c.w.now + 2*time.Minute)
 	}
 	c.describe()
+	c.check.countLosses()
 	if c.w.failed == nil {
 		c.check.converged()
 	}

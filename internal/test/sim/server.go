@@ -515,11 +515,7 @@ func (s *server) write(w *write) {
 		s.writeUnlogged()
 		return
 	}
-	last, _ := s.last()
-	w.gtid = gtid.GTID{Domain: 0, Server: s.id, Seq: max(last.Seq, s.slave.Seq) + 1}
-	if s.c.opt.MySQL {
-		w.gtid.Seq = s.highest[s.index].Seq + 1
-	}
+	w.gtid = s.nextGTID()
 	w.on, w.boots, w.checksum, s.wrote = s, s.boots, s.c.checksums.Uint64(), true
 	s.c.check.written(s, w)
 	place := s.append(w)
@@ -528,6 +524,14 @@ func (s *server) write(w *write) {
 		return
 	}
 	s.waiting = append(s.waiting, &commit{place, w})
+}
+
+func (s *server) nextGTID() gtid.GTID {
+	if s.c.opt.MySQL {
+		return gtid.GTID{Server: s.id, Seq: s.highest[s.index].Seq + 1}
+	}
+	last, _ := s.last()
+	return gtid.GTID{Server: s.id, Seq: max(last.Seq, s.slave.Seq) + 1}
 }
 
 // committed is how much of the binary log does not wait for an acknowledgement.

@@ -90,10 +90,10 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	l.term.x = x
 	s := x.Snapshot
 	l.term.readOnly.Observe(s)
-	standby := l.store.Standby.Get()
+	standby, revision := l.store.Standby.Get(), l.store.Revision()
 	l.store.Read(ctx, x, l.runner.Current() != nil)
-	if l.store.Standby.Get() != standby {
-		return env.MinGap // the snapshot's primary was chosen without that knowledge
+	if l.store.Standby.Get() != standby || l.store.Revision() != revision {
+		return env.MinGap // the snapshot was taken without that knowledge, so nothing is planned from it
 	}
 	if l.awaitsRecover(ctx, x) {
 		serve()
@@ -141,6 +141,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	l.repair(ctx, x, l.repairInput(x.Snapshot), repair.Rules...)
 	again = env.Soonest(again, l.runner.Reconcile(ctx, x, l.planner.Cluster))
 	l.store.Primary.Record(x.Snapshot)
+	l.store.Detached.Record(x.Snapshot)
 	l.store.Standby.Record(x.Snapshot)
 	l.failover.Record(x.Snapshot, l.planner.Cluster(x.Snapshot))
 	l.heal(ctx, x)

@@ -81,9 +81,6 @@ func (p *Planner) Prepare(ctx context.Context, x *executor.Executor, r operation
 	switch r.Kind {
 	case operation.Failover, operation.Switchover:
 		c.Servers = slices.Clone(c.Servers)
-		for i := range c.Servers {
-			p.Store.Unlogged.Annotate(&c.Servers[i]) // a new primary monitor has read the table only in this tick
-		}
 		inspectCandidates(ctx, x, &c)
 		p.Checks.Binlogs.RefreshCandidates(ctx, x)
 		p.Checks.Describe(&c, x.Snapshot.Primary.Current)

@@ -34,11 +34,18 @@ func startingPointOf(c *operation.Cluster, i int) startingPoint {
 // that each is tried and reported again afterwards.
 func (r Rejoins) Active(in *Input) bool {
 	for name, j := range r {
-		if !in.rejoinsServer(name) {
+		if !in.rejoinsServer(name) || j.refusal.Code == "errant" && primaryHasFetched(in, name) {
 			r[name] = rejoin{since: j.since, retryAt: j.retryAt}
 		}
 	}
 	return in.Serving() && slices.ContainsFunc(in.Servers, func(sv topology.Server) bool { return in.rejoinsServer(sv.Name) })
+}
+
+// primaryHasFetched reports whether an operator has made the primary replicate all transactions of a server.
+func primaryHasFetched(in *Input, name string) bool {
+	p, primary := in.Current()
+	i := in.Index(name)
+	return p != nil && slices.Contains(in.Graph.Sources(primary), i) && topology.HasAll(in.Servers, primary, i)
 }
 
 // Due reports whether to plan a rejoin of server i now.

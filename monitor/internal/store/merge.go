@@ -106,6 +106,9 @@ func (st *Store) merge(found map[string]map[string]row, operating bool) {
 			st.env.Log.Warn().Str("event", "state_unreadable").Str("row", c.name).AnErr("error", err).
 				Msg("an invalid row of the state table is ignored")
 		}
+		if st.has(c.name, premise) && r.value != st.rows[c.name].value {
+			st.revision++
+		}
 		st.rows[c.name] = r
 	}
 	st.Epoch.read(found)

@@ -16,6 +16,8 @@ const (
 	work
 	// progress marks a row that is not applied while an operation runs here, which knows its own progress better.
 	progress
+	// premise marks a row that goes into the snapshot: it annotates the servers, or helps to choose the primary.
+	premise
 )
 
 // kind is a registered row, or a family of rows whose names are a prefix and a server's name.

@@ -45,6 +45,7 @@ type Rows struct {
 	causes   causesRow
 	Purged   PurgedRow
 	Removed  RemovedRow
+	Detached DetachedRow
 
 	Rebuilds      RebuildRows
 	Healing       Row[Healing]
@@ -56,16 +57,16 @@ type Rows struct {
 
 func (r *Rows) register(st *Store) {
 	s := &st.state
-	r.Primary.register(st, statetable.PrimaryName, 0, r.Primary.apply)
+	r.Primary.register(st, statetable.PrimaryName, premise, r.Primary.apply)
 	r.Handoff.register(st, statetable.HandoffName, earliest, r.Handoff.apply)
 	r.Relocated.register(st, statetable.RelocatedName, 0, into(&s.Relocated))
 	r.Standby.register(st, statetable.StandbyName, 0, r.Standby.apply)
 	r.semiSync.register(st, statetable.SemiSyncName, earliest|work, r.semiSync.apply)
-	r.writers.register(st, statetable.WritersName, 0, nil)
+	r.writers.register(st, statetable.WritersName, premise, nil)
 
 	r.Failover.register(st, "failover", 0, withTime(&s.Failover, &s.FailoverAt))
 	r.Pause.register(st, statetable.PauseName, 0, r.Pause.apply)
-	r.Overrides.register(st, statetable.OverridePrefix, 0, r.Overrides.apply)
+	r.Overrides.register(st, statetable.OverridePrefix, premise, r.Overrides.apply)
 	r.Rolling.register(st, "rolling", 0, nil)
 
 	r.Move.register(st, statetable.MoveName, work|progress, into(&s.Move))
@@ -79,18 +80,19 @@ func (r *Rows) register(st *Store) {
 	r.Overdue.register(st, statetable.OverdueName, 0, r.Overdue.apply)
 	r.Epoch.register(st, statetable.EpochName, 0, nil)
 	r.Startups.register(st, acks.StartupRow, earliest, r.Startups.apply)
-	r.flushing.register(st, "flushing", 0, nil)
+	r.flushing.register(st, "flushing", premise, nil)
 
 	r.Service.register(st, statetable.ServiceName, earliest, r.Service.apply)
 	r.Closed.register(st, statetable.ClosedName, 0, nil)
 
-	r.Suspects.register(st, statetable.SuspectsName, 0, nil)
-	r.Unlogged.register(st, statetable.UnloggedName, 0, r.Unlogged.apply)
-	r.Purged.register(st, "purged", 0, nil)
+	r.Suspects.register(st, statetable.SuspectsName, premise, nil)
+	r.Unlogged.register(st, statetable.UnloggedName, premise, r.Unlogged.apply)
+	r.Purged.register(st, "purged", premise, nil)
 	r.causes.register(st, "unlogged causes", 0, r.causes.apply)
 	r.Removed.register(st, "removed", 0, nil)
+	r.Detached.register(st, statetable.DetachedName, premise, nil)
 
-	r.Rebuilds.register(st, statetable.RebuildPrefix, earliest, r.Rebuilds.apply)
+	r.Rebuilds.register(st, statetable.RebuildPrefix, earliest|premise, r.Rebuilds.apply)
 	r.Healing.register(st, "healing", 0, withTime(&s.Healing, &s.HealingAt))
 	r.KilledWaiting.register(st, "killed waiting", 0, r.KilledWaiting.apply)
 	r.Deposed.register(st, statetable.DeposedPrefix, 0, r.Deposed.apply)

@@ -72,6 +72,8 @@ type Store struct {
 
 	// rows are the newest rows, as read or as set here.
 	rows map[string]row
+	// revision counts the premises that were read with a new value.
+	revision uint64
 	// stamps are those of the servers whose table could last be read, or was missing; "" for none. See RemovedRow.
 	stamps map[string]string
 	// marking is a server whose own copy is to get the first mark of its flashback.
@@ -109,6 +111,9 @@ func (st *Store) Reset() {
 
 // State returns the current state, for reading only.
 func (st *Store) State() *State { return &st.state }
+
+// Revision changes when a read outdates the snapshots that were taken before it.
+func (st *Store) Revision() uint64 { return st.revision }
 
 func (st *Store) hasTable() bool { return st.env.Policy.StateSchema != "-" }
 
@@ -175,6 +180,9 @@ func (st *Store) ForgetUnshared() {
 	maps.DeleteFunc(st.rows, func(_ string, r row) bool { return r.witnesses == ownRow }) // their versions would hide the table's
 	if _, read := st.rows[st.Primary.name]; !read {
 		st.state.Overruled = nil
+	}
+	if _, read := st.rows[st.Detached.name]; !read {
+		st.Detached.value = nil
 	}
 }
 

@@ -46,8 +46,7 @@ func (r *SuspectsRow) annotate(sv *topology.Server) {
 	sv.Barred = cmp.Or(sv.Barred, evidence.DetachedFilter(r.value, sv))
 }
 
-// Amend returns the servers with the suspects that were read after they had been annotated. A monitor that has
-// just taken over reads the table and starts a failover in one tick.
+// Amend returns the servers with the suspects that this tick has found after it annotated them.
 func (r *SuspectsRow) Amend(servers []topology.Server) []topology.Server {
 	for _, name := range r.value {
 		if i := snapshot.Index(servers, name); i >= 0 && !servers[i].Suspect {
