@@ -76,7 +76,9 @@ func (m *Monitor) detect(ctx context.Context, fleet *executor.Fleet, s *snapshot
 	m.checks.ProbeWrites(ctx, fleet, s, m.runner.Moving())
 	fleet.Pulse(m.failover.Pulse(s))
 	m.failover.Track(s, m.checks.Acks.CountedAt())
-	m.failover.Detect(ctx, s, m.planner.Cluster(s))
+	cluster := m.planner.Cluster(s)
+	m.failover.TrackHeirs(&cluster)
+	m.failover.Detect(ctx, s, cluster)
 	if m.failover.StepDown(s, m.runner.Busy()) {
 		m.clock.Wake()
 	}

@@ -9,13 +9,16 @@ import (
 // Detached returns the servers that have gone their own way: they follow no member, and are writable or have transactions
 // of their own. The primary must be serving, because afterwards such a server cannot be told from a promoted one.
 // before is the last result, which stands for the servers that cannot be compared with the primary now.
-func (f Facts) Detached(before []string) (detached []string) {
+// replaced are the former primaries.
+func (f Facts) Detached(before []string, replaced map[string]bool) (detached []string) {
 	p := &f.Servers[f.Primary]
 	for i := range f.Servers {
 		s := &f.Servers[i]
 		alone := slices.Contains(before, s.Name)
 		if s.Up() && s.ReplicationKnown && s.SentAt <= p.DoneAt {
-			alone = f.standsAlone(i) && (s.Writable() || topology.OwnErrant(*s, *p) != "")
+			// A replaced primary stays writable while its commits wait. That is no operator's doing.
+			leftOver := !alone && replaced[s.Name] && s.Writable() && s.SemiSync.Waits()
+			alone = !leftOver && f.standsAlone(i) && (s.Writable() || topology.OwnErrant(*s, *p) != "")
 		}
 		if alone && i != f.Primary && !s.Witness && !TaintOf(s, nil).Has(Absent) {
 			detached = append(detached, s.Name)

@@ -42,6 +42,6 @@ func TestWhichServersAreDetached(t *testing.T) {
 		servers[2].ServerID = 3
 		x.change(&servers[2])
 		f := evidence.Facts{Servers: servers, Graph: topology.Graph{Links: x.links}}
-		require.Equal(t, x.want, f.Detached(x.before), name)
+		require.Equal(t, x.want, f.Detached(x.before, map[string]bool{"s3": true}), name)
 	}
 }

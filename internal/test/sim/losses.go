@@ -15,8 +15,11 @@ func (k *checker) judging(w *write) (done func()) {
 
 // countLosses counts the confirmed writes that the last primary lacks, by the exemption that excused each.
 func (k *checker) countLosses() {
+	if k.published == nil || !k.published.publishes() {
+		return // an operator has yet to choose the data
+	}
 	for _, w := range k.writes {
-		if !w.acked || k.published == nil || k.published.stores(w) {
+		if !w.acked || k.published.stores(w) {
 			continue
 		}
 		switch {

@@ -140,6 +140,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	}
 	l.repair(ctx, x, l.repairInput(x.Snapshot), repair.Rules...)
 	again = env.Soonest(again, l.runner.Reconcile(ctx, x, l.planner.Cluster))
+	l.failover.DeposeBypassed(x.Snapshot)
 	l.store.Primary.Record(x.Snapshot)
 	l.store.Detached.Record(x.Snapshot)
 	l.store.Standby.Record(x.Snapshot)

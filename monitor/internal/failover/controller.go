@@ -42,6 +42,8 @@ type Controller struct {
 	retry struct{ failover, switchover time.Duration }
 	// lowDiskAt is when the last low-disk switchover began; zero for never.
 	lowDiskAt time.Duration
+
+	heirs heirs
 }
 
 // New returns a controller. limit and fencer may be nil.

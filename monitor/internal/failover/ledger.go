@@ -22,6 +22,7 @@ func (c *Controller) Track(s *snapshot.Snapshot, countedAt time.Duration) {
 // Thawed is called after the monitor was frozen: servers may have restarted more than once meanwhile.
 func (c *Controller) Thawed() {
 	c.ledger = evidence.Ledger{}
+	c.heirs = heirs{}
 	c.healthySince = 0
 }
 

@@ -18,7 +18,7 @@ func (r *DetachedRow) Record(s *snapshot.Snapshot) {
 		return
 	}
 	facts := evidence.Facts{Servers: s.Servers, Graph: s.Graph, Primary: s.Index(s.Primary.Current)}
-	if next := facts.Detached(r.value); !slices.Equal(next, r.value) {
+	if next := facts.Detached(r.value, r.st.state.Replaced); !slices.Equal(next, r.value) {
 		r.set(next)
 	}
 }

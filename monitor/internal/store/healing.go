@@ -94,6 +94,13 @@ func (r *DeposedRows) deposal(servers []topology.Server, plan operation.Plan) st
 	return row
 }
 
+// Depose records what a failover without overrides would have recorded about a server.
+func (r *DeposedRows) Depose(servers []topology.Server, name string) {
+	if row := r.deposal(servers, operation.Plan{Kind: operation.Failover, From: name}); row.Lossless {
+		r.set(name, row)
+	}
+}
+
 // noteDisplaced deposes the recorded primary if its predecessor serves instead. A new monitor returns to the predecessor
 // if it cannot reach a successor that has no replica yet. The row is not Lossless, so a flashback undoes only waiting
 // commits. An automatic rebuild would also delete confirmed ones once semi-sync is off, so that policy gets no row.

@@ -35,6 +35,12 @@ var memberMutants = []mutant{
 	{"a vote counts only after the list was read under its lock", test{sim, "TestVoteNeedsTheList"}, []edit{
 		{"election/election.go", "t.Session != 0 && !sv.Void", "t.Session != 0"},
 	}},
+	{"a detached server is recorded", test{sim, "TestDetachedReplicaIsNoSuccessor"}, []edit{
+		{"monitor/internal/act/act.go", `l.store.Detached.Record(x.Snapshot)`, ``},
+	}},
+	{"a takeover plans with the rows that it has read", test{sim, "TestTakeoverObeysARuleThatItHasJustRead"}, []edit{
+		{"monitor/internal/store/merge.go", `st.revision++`, ``},
+	}},
 	{"a standby is not made writable", test{sim, "TestStandbyIsNotMadeWritable"}, []edit{
 		{"monitor/internal/advertise/choose.go", "if s.Standby &&", "if false &&"},
 	}},

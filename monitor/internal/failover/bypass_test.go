@@ -1,0 +1,36 @@
+package failover
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+func TestHeirsNeedTheProofOfAFailover(t *testing.T) {
+	t.Parallel()
+	killed, err := gtid.ParseState("0-1-1000")
+	require.NoError(t, err)
+	for name, doubt := range map[string]func(*operation.Cluster){
+		"the primary is only silent": func(c *operation.Cluster) { c.Servers[0].Evidence = topology.TimedOut },
+		"a server does not answer":   func(c *operation.Cluster) { c.Servers[2].Evidence = topology.Refused },
+		"it has a replica":           func(c *operation.Cluster) { c.Graph = snapshottest.New(election.Primary).Graph },
+		"a KILL confirmed a commit":  func(c *operation.Cluster) { c.Unacknowledged = killed.Position() },
+	} {
+		servers := snapshottest.New(election.Primary).Servers
+		servers[0].Evidence = topology.Refused
+		servers[1].Replication, servers[2].Replication = nil, nil
+		cluster := operation.Cluster{Servers: servers, Graph: topology.NewGraph(servers), RecordedPrimary: "s1"}
+		var c Controller
+		c.TrackHeirs(&cluster)
+		require.Equal(t, heirs{"s1", []string{"s2", "s3"}}, c.heirs)
+		doubt(&cluster)
+		c.TrackHeirs(&cluster)
+		require.Empty(t, c.heirs.names, name)
+	}
+}
