@@ -1,7 +1,6 @@
 package heal
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -54,21 +53,6 @@ func mayConfirmUnseen(sv *topology.Server, state *store.State) bool {
 	beingKilled := k.Server == sv.Name && sv.SentAt < k.At+restartLimit
 	running := sv.Up() && !mayHaveRestarted(sv, state) && !restartedUnseen(sv, state.Deposed[sv.Name]) && !beingKilled
 	return sv.Flavor == topology.MySQL && (running || sv.Maintenance) && !state.Released(sv)
-}
-
-// noteDoubt records the result of mayConfirmUnseen. It gives an automatic flashback the settling time to disconnect the
-// clients, as long as every probe shows that the commits still wait. A crash in that time then needs no operator.
-func (h *Healer) noteDoubt(s *snapshot.Snapshot, sv *topology.Server, p *patient) {
-	state, primary := h.Store.State(), s.Server(s.Primary.Current)
-	if !mayConfirmUnseen(sv, state) {
-		return
-	}
-	p.runningSince = cmp.Or(p.runningSince, s.Now)
-	flashbackComes := h.Env.Policy.AutoFlashback && suspended(state, sv)+p.obstacle+h.flashbackProblem(sv.Name) == ""
-	allWait := primary != nil && sv.SemiSync.Weakness() == "" && committedNoMore(sv, primary)
-	if !flashbackComes || !allWait || s.Now >= p.runningSince+s.Timing.Settle {
-		h.Store.Confirmations.Set(sv.Name, store.Confirmation{Confirmed: true})
-	}
 }
 
 // restartedUnseen reports whether a server has restarted since its last answer as the primary, and has stayed read-only.

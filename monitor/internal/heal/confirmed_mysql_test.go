@@ -2,7 +2,6 @@ package heal
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -65,31 +64,4 @@ func TestRestartOfMySQLProvesWhatWaited(t *testing.T) {
 
 	former.StartedAt, c.healer.patients["s3"].save = snapshottest.Now, c.saved
 	require.NoError(t, c.healer.checkDiscard(t.Context(), c.x, "s3", operation.Rebuild))
-}
-
-func TestDoubtWaitsOnlyForAnImminentFlashback(t *testing.T) {
-	type change func(*stuckCluster, *topology.Server, *patient)
-	byCommandOnly := func(c *stuckCluster, _ *topology.Server, _ *patient) { c.healer.Env.Policy.AutoFlashback = false }
-	for name, tc := range map[string]struct {
-		executed string
-		change   change
-		doubted  bool
-	}{
-		"its commits wait":      {"1-5", func(*stuckCluster, *topology.Server, *patient) {}, false},
-		"one is committed":      {"1-6", func(*stuckCluster, *topology.Server, *patient) {}, true},
-		"semi-sync is off":      {"1-5", func(_ *stuckCluster, sv *topology.Server, _ *patient) { sv.SemiSync.PrimaryOn = false }, true},
-		"in maintenance":        {"1-5", func(_ *stuckCluster, sv *topology.Server, _ *patient) { sv.Maintenance = true }, true},
-		"healing is blocked":    {"1-5", func(_ *stuckCluster, _ *topology.Server, p *patient) { p.obstacle = "its disk is full" }, true},
-		"it has run for long":   {"1-5", func(_ *stuckCluster, _ *topology.Server, p *patient) { p.runningSince = time.Second }, true},
-		"auto_flashback is off": {"1-5", byCommandOnly, true},
-	} {
-		c, former := stuckMySQL(t, tc.executed)
-		c.healer.Env.Policy.AutoFlashback = true
-		former.SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC",
-			WaitNoReplica: true}
-		p := &patient{}
-		tc.change(c, former, p)
-		c.healer.noteDoubt(c.x.Snapshot, former, p)
-		require.Equal(t, tc.doubted, c.healer.Store.State().Confirmation("s3").Confirmed, name)
-	}
 }

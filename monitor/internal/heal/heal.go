@@ -33,8 +33,6 @@ type patient struct {
 	// outdatedSaves makes the pauses longer for a server that keeps changing.
 	outdatedSaves int
 	retryAt       time.Duration
-	// runningSince is when it was first seen in a state in which it could confirm its commits; zero for never.
-	runningSince time.Duration
 	// obstacle is from the last decision, failure from the last attempt.
 	obstacle, failure string
 	// refusal is the first one of that failure, if it was refused.
@@ -61,9 +59,11 @@ func (h *Healer) Act(ctx context.Context, x *executor.Executor, symptoms func(se
 		if s.Previous != nil && writtenWhileReadOnly(&s.Previous[i], &s.Servers[i]) {
 			h.Store.Deposed.MarkModified(name)
 		}
+		if mayConfirmUnseen(&s.Servers[i], h.Store.State()) {
+			h.Store.Confirmations.Set(name, store.Confirmation{Confirmed: true})
+		}
 		p := cmp.Or(h.patients[name], &patient{})
 		h.patients[name] = p
-		h.noteDoubt(s, &s.Servers[i], p)
 		var action operation.Kind
 		last := h.flashback(name)
 		last.noteFull(s.Servers[i].Full)
