@@ -51,7 +51,8 @@ func (v *View) recovered() bool {
 }
 
 func (f FaultView) blocksWritesOn(server string) bool {
-	return f.Server == server && slices.Contains([]string{topology.CodeCommitsWait, topology.CodeDiskFull, checks.CodeWritesLocked}, f.Code)
+	blocking := []string{topology.CodeCommitsWait, topology.CodeDiskFull, checks.CodeWritesLocked, checks.CodePrimaryBusy}
+	return f.Server == server && slices.Contains(blocking, f.Code)
 }
 
 func (o OperationsView) awaitsAcknowledger() bool { return o.Running != nil && o.Running.commitsWait }

@@ -112,6 +112,8 @@
           meaning: The server has [turned its binary log off](../runbooks/replication.md#a-closed-binary-log) after an error
         - names: [write_probe]
           meaning: The probe itself fails, for example because its table is missing
+        - names: [primary_busy]
+          meaning: Commits wait behind a [large commit](../operate/failover.md#large-commits) that makes progress. Wait
         - names: [writes_locked]
           meaning: A session holds a [global read lock](../operate/backups.md). Wait, or kill it
     - title: Replicas

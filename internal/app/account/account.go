@@ -63,6 +63,9 @@ func Grants(s Spec) []dialect.Grant {
 			dialect.Grant{Privilege: "SELECT ON mysql.user", For: "which lock holders cannot be monitors, and when a password was changed"},
 			dialect.Grant{Privilege: "SELECT ON mysql.role_edges", For: "which lock holders have roles"})
 	}
+	if s.Operate {
+		add(dialect.Grant{Privilege: "SELECT ON " + privilege.FileIOTable, For: "whether a large commit makes progress"})
+	}
 	if s.Operate && s.StateSchema != "" {
 		for _, verb := range []string{"CREATE", "SELECT", "INSERT", "UPDATE"} {
 			add(dialect.Grant{Privilege: verb + " ON " + s.StateSchema + ".*", For: "the state table that all monitors share"})

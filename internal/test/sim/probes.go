@@ -117,6 +117,8 @@ func (s *server) report(sql string) []sqlrows.Table {
 	case strings.Contains(sql, " AS sending FROM information_schema.PROCESSLIST"):
 		return []sqlrows.Table{newTable([]string{"waiting", "searching", "sending"},
 			[]string{strconv.Itoa(s.unacknowledged()), during(s.search.until, "1", "0"), "0"})}
+	case strings.Contains(sql, "SUM_NUMBER_OF_BYTES_WRITE"):
+		return []sqlrows.Table{newTable([]string{"written"}, []string{uintText(logOffset(len(s.log)))})}
 	case sql == "SHOW GRANTS":
 		granted := during(s.undoing.deniedUntil, "PROCESS", "ALL PRIVILEGES")
 		return []sqlrows.Table{newTable([]string{"Grants"}, []string{"GRANT " + granted + " ON *.* TO `monitor`@`%`"})}

@@ -37,6 +37,8 @@ type Acks struct {
 	// searching is true while a search of the binary log explains that.
 	searching bool
 	search    searchGrace
+	// transferring is true while the progress of a large commit does.
+	transferring bool
 	// clients is the number of connected semi-sync replicas; "" if unknown.
 	clients  string
 	fellBack bool
@@ -115,7 +117,7 @@ func (a *Acks) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
 	if a.clients != "" && a.clients != "0" {
 		r.Faults = slices.DeleteFunc(r.Faults, noReplica)
 	}
-	if !a.stuck || r.Transient || slices.ContainsFunc(r.Faults, noReplica) {
+	if !a.stuck || a.transferring || r.Transient || slices.ContainsFunc(r.Faults, noReplica) {
 		return
 	}
 	text := "receive none, although semi-sync replicas are connected to it"

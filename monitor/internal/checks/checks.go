@@ -76,6 +76,7 @@ type Checks struct {
 	Errant   Errant
 
 	env           *env.Env
+	busy          busy
 	kills         *kills
 	proxy         proxyLogins
 	unconfigured  unconfigured
@@ -137,6 +138,7 @@ func needs(check periodic) ability.Set {
 // Report adds the findings to r. It also removes faults that the findings refute.
 func (c *Checks) Report(s *snapshot.Snapshot, r *Report) {
 	c.Writes.report(c.env, r)
+	c.busy.report(s, r)
 	c.Errant.report(s, r)
 	for _, check := range c.periodic {
 		check.report(c.env, s, r)

@@ -42,9 +42,10 @@ func TestWhenAMySQLPrimaryIsCutOff(t *testing.T) {
 		"stopped by an operator":   {own + ":8-9", 1, [2]replica{stopped, stopped}, false},
 		"external applier":         {other + ":5", 1, [2]replica{away, away}, false},
 	} {
-		s, r := snapshottest.New(election.Primary), reception{}
+		s, r := snapshottest.New(election.Primary), progress{}
 		p := &s.Servers[0]
 		p.Committing, p.SemiSync = set(test.committing), topology.SemiSync{PrimaryOn: true, WaitCount: test.needed}
+		p.Flavor = topology.MySQL
 		p.UUID, _ = gtid.ParseUUID(own)
 		require.False(t, r.cutOff(s, 0), name)
 		var got [2]bool
@@ -53,9 +54,10 @@ func TestWhenAMySQLPrimaryIsCutOff(t *testing.T) {
 				sv := &s.Servers[k+1]
 				link := &sv.Replication[0]
 				sv.SemiSync.ReplicaOn, link.IO, link.Received = !x.async, x.io, gtid.PositionOfSet(set(own+x.received))
-				link.ReadPos += x.reads
+				link.ReadFile, link.ReadPos = "bin.1", link.ReadPos+x.reads
 			}
 			s.Now += acksInterval
+			r.observe(s, 0)
 			got[probe] = r.cutOff(s, 0)
 		}
 		require.Equal(t, [2]bool{false, test.want}, got, name)

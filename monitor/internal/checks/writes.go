@@ -44,9 +44,10 @@ type Writes struct {
 	// lock is what kept the last probe from writing; nil unless that was a global read lock.
 	lock *readLock
 	done chan probeResult // buffered; nil while no probe runs
+	// excused is set if progress explained why the last probe timed out.
+	excused bool
 	// next spaces out the probes, because the end of one triggers a tick.
 	next      time.Duration
-	reception reception
 	isolation isolation
 }
 
@@ -56,6 +57,10 @@ type probeResult struct {
 	lock     *readLock
 	wait     commitWait
 	examined bool
+	// work is what the primary was doing when the probe ended.
+	work work
+	// blindSpot says what kept the monitor from seeing any.
+	blindSpot string
 }
 
 // ProbeWrites probes the primary if it has logged nothing since the last tick. With silent_primary_delay it does not wait
@@ -64,6 +69,7 @@ type probeResult struct {
 func (c *Checks) ProbeWrites(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot, moving bool) {
 	w, e := &c.Writes, c.env
 	p, i := s.Current()
+	c.watchProgress(ctx, fleet, s)
 	if e.Policy.WriteProbe == "" || fleet.Lacks(ability.Writes) || p == nil || s.Election.Role != election.Primary {
 		*w = Writes{}
 		return
@@ -72,21 +78,11 @@ func (c *Checks) ProbeWrites(ctx context.Context, fleet *executor.Fleet, s *snap
 		*w = Writes{server: p.Name}
 	}
 	c.watchReplicas(ctx, fleet, s, moving)
-	cutOff := w.reception.cutOff(s, i) && c.Acks.Stuck(p.Name)
-	if w.done != nil {
-		select {
-		case result := <-w.done:
-			if result.err == nil && cutOff {
-				result.err = errCutOff
-			}
-			if !result.examined && !fleet.Lacks(ability.Side) && mayBeHarmless(p, result.err) {
-				w.examine(ctx, e, fleet, s, result.err)
-				return
-			}
-			w.record(e, p, result)
-		default:
-			return
-		}
+	if w.failures > 0 && c.busy.work.excuses(w.storage) {
+		w.excuse()
+	}
+	if w.done != nil && !c.finishProbe(ctx, fleet, s) {
+		return
 	}
 	logged := !p.BinlogPos.Equal(w.pos)
 	if w.pos = p.BinlogPos; logged && s.Rows[i].Answered {
@@ -109,6 +105,37 @@ func (c *Checks) ProbeWrites(ctx context.Context, fleet *executor.Fleet, s *snap
 		done <- probeResult{err: err}
 		e.Clock.Wake()
 	})
+}
+
+// finishProbe reports whether the running probe has ended, and records its result.
+func (c *Checks) finishProbe(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot) bool {
+	w := &c.Writes
+	p, i := s.Current()
+	select {
+	case result := <-w.done:
+		if result.err == nil && c.busy.cutOff(s, i) && c.Acks.Stuck(p.Name) {
+			result.err = errCutOff
+		}
+		if !result.examined && !fleet.Lacks(ability.Side) && mayBeHarmless(p, result.err) {
+			w.examine(ctx, c.env, fleet, s, result.err)
+			return false
+		}
+		result.work, result.blindSpot = c.busy.work, c.busy.blindSpot()
+		w.record(c.env, p, result)
+		return true
+	default:
+		return false
+	}
+}
+
+// troubled reports whether the last probe did not get through, or the running one is slow.
+func (w *Writes) troubled(s *snapshot.Snapshot) bool {
+	return w.failures > 0 || w.excused || w.done != nil && s.Now-w.sentAt >= s.Timing.Timeout/4
+}
+
+func (w *Writes) excuse() {
+	w.forgetFailures()
+	w.excused = true
 }
 
 // watchReplicas finds a primary that is cut off from its replicas sooner than the probe would.
@@ -167,15 +194,18 @@ const errReadOnly = 1290
 
 func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 	err := result.err
-	w.done, w.problem, w.lock = nil, "", result.lock
+	w.done, w.problem, w.lock, w.excused = nil, "", result.lock, false
 	if result.wait == waitsForSearch && !w.storage && w.search.excuses(w.sentAt, e.Clock.Now()) {
 		w.failures = 0
 		return
 	}
-	switch code := backend.Code(err); {
+	code := backend.Code(err)
+	switch timedOut := errors.Is(err, backend.ErrWriteStalled) || mariadb.GaveUpWaiting(code); {
 	case err == nil || w.lock != nil:
 		w.forgetFailures()
-	case errors.Is(err, backend.ErrWriteStalled) || mariadb.GaveUpWaiting(code) || mariadb.StorageFailed(code):
+	case timedOut && result.work.excuses(w.storage || errors.Is(err, backend.ErrStorageStalled)):
+		w.excuse()
+	case timedOut || mariadb.StorageFailed(code):
 		if w.failures++; w.failures == 1 {
 			w.failingSince = w.sentAt
 		}
@@ -186,6 +216,9 @@ func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 			e.Clock.Wake() // this tick has judged the primary already
 		}
 		w.detail, w.boot = err.Error(), evidence.BootOf(p)
+		if !w.storage && code == 0 {
+			w.detail += result.blindSpot
+		}
 		e.Log.Warn().Str("event", "write_probe_failed").Str("server", p.Name).Int("failures", w.failures).AnErr("error", err).
 			Msg("the primary cannot commit writes")
 	case code == 0 || errors.Is(err, backend.ErrShut):

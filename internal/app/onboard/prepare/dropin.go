@@ -43,7 +43,7 @@ func (p *planner) dropInText(s *Facts) string {
 	for _, library := range p.plugins(s) {
 		text.WriteString("plugin_load_add = " + library + "\n")
 	}
-	for _, v := range slices.Concat(p.rivalPlugins(s), p.dropIn(s), afterUpgrade(s)) {
+	for _, v := range slices.Concat(p.rivalPlugins(s), p.dropIn(s), p.commitProgress(s), afterUpgrade(s)) {
 		text.WriteString(optionName(s, v.name) + " = " + v.value + "\n")
 	}
 	return text.String()
@@ -54,6 +54,14 @@ func (p *planner) dropIn(s *Facts) []setting {
 		return witnessSettings(s)
 	}
 	return slices.Concat(p.atStartup(s), p.recovery(s), p.dynamic(s))
+}
+
+// commitProgress lets the write probe tell a large commit from hung storage. It is MySQL's default, and not worth a restart of its own.
+func (p *planner) commitProgress(s *Facts) []setting {
+	if s.mySQL() || s.Witness || p.cfg.Operations.WriteProbe == "" {
+		return nil
+	}
+	return []setting{{"performance_schema", "ON"}}
 }
 
 // plugins are loaded by the drop-in too, because a new or restored data directory has none installed.

@@ -1,0 +1,107 @@
+package checks
+
+import (
+	"context"
+	"errors"
+	"os"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/privilege"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// CodePrimaryBusy is the fault of a primary whose commits wait behind one that makes progress.
+const CodePrimaryBusy = "primary_busy"
+
+const binlogBytesStatement = "SELECT SUM_NUMBER_OF_BYTES_WRITE AS written FROM " + privilege.FileIOTable +
+	" WHERE EVENT_NAME='wait/io/file/sql/binlog'"
+
+// maxUnansweredSamples bounds the sessions that are left on hung storage, where opening a table can block.
+const maxUnansweredSamples = 3
+
+// busy feeds progress with samples, and reports its verdict.
+type busy struct {
+	progress
+	server  string
+	queries *queries[commitSample]
+}
+
+// watchProgress queries the primary only while a write probe is in trouble. Other monitors see only a transfer.
+func (c *Checks) watchProgress(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot) {
+	b := &c.busy
+	p, i := s.Current()
+	if p == nil {
+		*b = busy{}
+		return
+	}
+	if b.server != p.Name {
+		*b = busy{server: p.Name}
+	}
+	if c.Writes.server == p.Name && c.Writes.troubled(s) && s.Rows[i].Answered && !fleet.Lacks(ability.Side) {
+		b.poll(ctx, fleet, s)
+	} else {
+		b.queries = nil
+		b.measure(commitSample{waiting: topology.TriOf(c.Acks.Stuck(p.Name))})
+	}
+	b.observe(s, i)
+	c.Acks.transferring = b.within(s, acksInterval+s.Timing.Timeout) // its counters are that old
+}
+
+func (b *busy) poll(ctx context.Context, side executor.SideReader, s *snapshot.Snapshot) {
+	if b.queries == nil {
+		b.queries = newQueries[commitSample]()
+	}
+	q, server := b.queries, b.server
+	for _, got := range q.answers() {
+		b.measure(got.value)
+	}
+	if !q.waiting() && s.Now >= q.next[server] && q.health[server].failures < maxUnansweredSamples {
+		q.start(ctx, server, s.Now+s.Timing.Interval/2, func() (commitSample, error) { return readCommitSample(ctx, side, server) })
+	}
+}
+
+// readCommitSample returns only timeouts as errors. Without the privilege or the Performance Schema, written stays zero.
+func readCommitSample(ctx context.Context, side executor.SideReader, server string) (sample commitSample, err error) {
+	tables, err := side.Look(ctx, server, acksStatement)
+	if err == nil && len(tables) == 1 {
+		var acks Acks
+		acks.record(&tables[0])
+		sample.waiting = topology.TriOf(acks.count != "")
+	}
+	if sample.waiting == topology.No {
+		if tables, err = side.Look(ctx, server, binlogBytesStatement); err == nil && len(tables) == 1 && len(tables[0].Rows) == 1 {
+			sample.written, _, _ = tables[0].Row(0).Uint("written")
+		}
+	}
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) {
+		return sample, err
+	}
+	return sample, nil
+}
+
+func (b *busy) within(s *snapshot.Snapshot, d time.Duration) bool {
+	return b.lastAt != 0 && s.Now-b.lastAt < d
+}
+
+// blindSpot is added to the reason for a failover that a large commit may have caused.
+func (b *busy) blindSpot() string {
+	if b.queries == nil || !b.queries.passed(b.server) || b.sample.waiting != topology.No || b.sample.written != 0 {
+		return ""
+	}
+	return "; a large commit looks the same without performance_schema=ON and SELECT on " + privilege.FileIOTable
+}
+
+func (b *busy) report(s *snapshot.Snapshot, r *Report) {
+	if b.last == noWork || !b.within(s, s.Timing.Interval+s.Timing.Timeout) {
+		return
+	}
+	doing := " is writing a large commit to its binary log"
+	if b.last == sendingLog {
+		doing = " is sending a large commit or a backlog to its replicas"
+	}
+	r.fault(CodePrimaryBusy, b.server, b.server+doing+", and other commits wait. It is not replaced while it makes progress",
+		"wait, and do not kill the commit; split such jobs into smaller transactions")
+}

@@ -1,0 +1,135 @@
+package checks
+
+import (
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// This file alone decides whether a primary whose commits do not end is making progress. It does no I/O.
+// docs/design/promotion.md#large-commits says what the servers show.
+
+// work is what a primary is visibly doing for a commit that has not ended.
+type work uint8
+
+const (
+	noWork work = iota
+	// writingLog means that the binary log grows, and that no commit waits for an acknowledgement.
+	writingLog
+	// sendingLog means that a commit waits for acknowledgements, and that enough replicas are getting closer to giving them.
+	sendingLog
+)
+
+// maxRewinds is how often a replica may start a transfer again. A link that breaks every time never completes it.
+const maxRewinds = 2
+
+// commitSample is what a primary shows without taking the mutex of its binary log.
+type commitSample struct {
+	// waiting is whether a commit waits for an acknowledgement.
+	waiting topology.Tri
+	// written counts the bytes written to the binary log; zero if the server does not show them.
+	written uint64
+}
+
+// reader is how far a semi-sync replica has read. Heartbeats do not move that, and the monitors' writes are not logged.
+type reader struct {
+	file       string
+	pos        uint64
+	advancedAt time.Duration
+	rewinds    int
+}
+
+func (r reader) after(link *topology.Replication, now time.Duration) reader {
+	switch {
+	case r.file == "":
+	case link.ReadFile == r.file && link.ReadPos < r.pos, link.ReadFile < r.file:
+		r.rewinds++
+	case (link.ReadFile != r.file || link.ReadPos > r.pos) && r.rewinds <= maxRewinds:
+		r.advancedAt = now
+	}
+	r.file, r.pos = link.ReadFile, link.ReadPos
+	return r
+}
+
+// progress follows one primary.
+type progress struct {
+	logged  gtid.Position
+	readers map[string]reader
+	// movedAt is when a reader last appeared or advanced.
+	movedAt time.Duration
+	sample  commitSample
+	grew    bool
+	// work is the verdict of this tick.
+	work work
+	// last is the latest work since the primary's position changed, and lastAt is when any was last seen.
+	last   work
+	lastAt time.Duration
+}
+
+// measure takes in a sample. The zero value ends the effect of earlier ones.
+func (g *progress) measure(next commitSample) {
+	g.sample, g.grew = next, g.sample.written != 0 && next.written > g.sample.written
+}
+
+// observe takes in a snapshot whose primary is server i.
+func (g *progress) observe(s *snapshot.Snapshot, i int) {
+	p := &s.Servers[i]
+	logged := !p.BinlogPos.Equal(g.logged)
+	receiving := g.receiving(s, i, logged)
+	g.logged, g.work = p.BinlogPos, noWork
+	switch {
+	case logged: // ordinary commits make the log grow too
+		g.last = noWork
+		g.measure(commitSample{})
+	case !s.Rows[i].Answered || p.NoSpace:
+	case g.sample.waiting == topology.Yes && receiving:
+		g.work = sendingLog
+	case g.sample.waiting == topology.No && g.grew: // a MySQL primary that is cut off goes on logging new commits
+		g.work = writingLog
+	}
+	if g.work != noWork {
+		g.last, g.lastAt = g.work, s.Now
+	}
+}
+
+// receiving updates the readers. It reports whether enough of them will have the commits of server i if they go on like this.
+func (g *progress) receiving(s *snapshot.Snapshot, i int, logged bool) bool {
+	p, readers, advancing, complete := &s.Servers[i], map[string]reader{}, 0, 0
+	for _, j := range listeners(s, i) {
+		name, link := s.Servers[j].Name, topology.LinkTo(s.Servers, s.Graph, i, j)
+		r, known := g.readers[name]
+		if logged {
+			r.rewinds = 0
+		}
+		if r = r.after(link, s.Now); !known || r.advancedAt == s.Now {
+			g.movedAt = s.Now
+		}
+		readers[name] = r
+		switch {
+		case link.IO != "Yes":
+		case !lacksCommit(link, p):
+			complete++
+		case r.advancedAt != 0 && s.Now-r.advancedAt < s.Timing.Interval:
+			advancing++
+		}
+	}
+	g.readers = readers
+	return advancing > 0 && advancing+complete >= p.SemiSync.Acknowledgements()
+}
+
+// listeners returns the semi-sync replicas of server i that answer and try to receive.
+func listeners(s *snapshot.Snapshot, i int) (list []int) {
+	for _, j := range s.Graph.Replicas(i, false) {
+		if r := &s.Servers[j]; r.Up() && evidence.MayAcknowledge(r) && topology.LinkTo(s.Servers, s.Graph, i, j).IO != "No" {
+			list = append(list, j)
+		}
+	}
+	return list
+}
+
+// excuses reports whether the work explains write probes that time out. storage is true if InnoDB wrote nothing meanwhile.
+// A growing log can starve InnoDB, whereas a transfer says nothing about the storage: it may come from the page cache.
+func (w work) excuses(storage bool) bool { return w == writingLog || w == sendingLog && !storage }
