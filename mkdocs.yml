@@ -74,6 +74,7 @@ nav:
       - design/election.md
       - design/promotion.md
       - design/healing.md
+      - design/semi-sync.md
       - design/ports.md
       - design/testing.md
       - design/ci.md

@@ -5,7 +5,9 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
@@ -17,17 +19,27 @@ import (
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
-// Neither statement needs a privilege, or the lock on the binary log that waiting commits hold.
+// No statement needs a privilege, or the lock on the binary log that waiting commits hold.
 // These counters are global in either scope, but SHOW GLOBAL STATUS would visit every connection.
 const (
-	commitCounters = "SHOW SESSION STATUS WHERE Variable_name IN ('Rpl_semi_sync_master_yes_tx', 'Rpl_semi_sync_master_no_tx', " +
-		"'Rpl_semi_sync_master_wait_sessions', 'Rpl_semi_sync_master_status', 'Uptime')"
-	commitSettings = "SELECT @@gtid_binlog_pos, @@rpl_semi_sync_master_enabled, LEAST(@@rpl_semi_sync_master_timeout, 1<<40), " +
-		"@@rpl_semi_sync_master_wait_point, @@rpl_semi_sync_master_wait_no_slave, @@version"
+	commitCounters = "SHOW SESSION STATUS WHERE Variable_name IN ('Uptime', " +
+		"'%[1]syes_tx', '%[1]sno_tx', '%[1]swait_sessions', '%[1]sstatus', '%[1]sclients', " +
+		"'%[2]syes_tx', '%[2]sno_tx', '%[2]swait_sessions', '%[2]sstatus', '%[2]sclients')"
+	commitSettings = "SELECT @@%[1]senabled, LEAST(@@%[1]stimeout, 1<<40), @@%[1]swait_point, @@%[1]swait_no_%[2]s, "
+	mariadbCommits = commitSettings + "0, '', @@gtid_binlog_pos"
+	// A commit moves from the first set to the second.
+	mysqlCommits = commitSettings + "@@%[1]swait_for_%[2]s_count, @@GLOBAL.gtid_owned, @@GLOBAL.gtid_executed"
+
+	oldStatusPrefix, newStatusPrefix = "Rpl_semi_sync_master_", "Rpl_semi_sync_source_"
 )
 
+var gtidOwner = regexp.MustCompile(`#\d+`)
+
 // commitReader implements forward.CommitReader with the monitor's account.
-type commitReader struct{ *sql.DB }
+type commitReader struct {
+	*sql.DB
+	version string
+}
 
 // portCommits returns forward.Settings.ReadCommits for a cluster.
 func portCommits(c config.Cluster) func(string) (forward.CommitReader, error) {
@@ -36,54 +48,79 @@ func portCommits(c config.Cluster) func(string) (forward.CommitReader, error) {
 		if err != nil {
 			return nil, err
 		}
-		return commitReader{db}, nil
+		return &commitReader{DB: db}, nil
 	}
 }
 
-func (r commitReader) Read(ctx context.Context) (forward.Commits, error) {
+func (r *commitReader) Read(ctx context.Context) (forward.Commits, error) {
 	c, err := r.read(ctx)
-	if _, refused := errors.AsType[*mysql.MySQLError](err); refused {
+	switch answer, answered := errors.AsType[*mysql.MySQLError](err); {
+	case answered && mariadb.Classify(answer.Number) == topology.ShuttingDown, errors.Is(err, syscall.ECONNREFUSED):
+		err = fmt.Errorf("%w: %w", forward.ErrStopping, err)
+	case answered:
 		err = fmt.Errorf("%w: %w", forward.ErrRefused, err)
 	}
 	return c, err
 }
 
-func (r commitReader) read(ctx context.Context) (c forward.Commits, err error) {
+func (r *commitReader) read(ctx context.Context) (c forward.Commits, err error) {
 	conn, err := r.Conn(ctx) // one connection, so that the server cannot restart between the statements
 	if err != nil {
 		return c, err
 	}
 	defer conn.Close()
+	if r.version == "" {
+		if err := conn.QueryRowContext(ctx, "SELECT @@version").Scan(&r.version); err != nil {
+			return c, err
+		}
+	}
 	status, err := readStatus(ctx, conn)
 	if err != nil {
 		return c, err
 	}
+	s, prefix := topology.SemiSync{Known: true}, oldStatusPrefix
+	if _, s.NewNames = status[newStatusPrefix+"status"]; s.NewNames {
+		prefix = newStatusPrefix
+	}
+	if c.Uptime, err = strconv.ParseUint(status["Uptime"], 10, 64); err != nil || status[prefix+"status"] == "" {
+		return c, err // without the plugin, nothing waits
+	}
+	var clients, needed uint64
 	for name, to := range map[string]*uint64{
-		"Rpl_semi_sync_master_yes_tx": &c.Acknowledged, "Rpl_semi_sync_master_no_tx": &c.Unacknowledged,
-		"Rpl_semi_sync_master_wait_sessions": &c.Waiting, "Uptime": &c.Uptime,
+		"yes_tx": &c.Acknowledged, "no_tx": &c.Unacknowledged, "wait_sessions": &c.Waiting, "clients": &clients,
 	} {
-		if *to, err = strconv.ParseUint(status[name], 10, 64); err != nil {
-			return c, fmt.Errorf("%s: %w", name, err)
+		if *to, err = strconv.ParseUint(status[prefix+name], 10, 64); err != nil {
+			return c, fmt.Errorf("%s%s: %w", prefix, name, err)
 		}
 	}
-	var logged, version string
+	version, flavor := topology.ParseVersion(r.version)
+	query := mariadbCommits
+	if flavor == topology.MySQL {
+		query = mysqlCommits
+	}
+	var owned, logged string
 	var timeoutMS int64
-	s := topology.SemiSync{Known: true, FellBack: status["Rpl_semi_sync_master_status"] == "OFF"}
-	err = conn.QueryRowContext(ctx, commitSettings).Scan(&logged, &s.PrimaryOn, &timeoutMS, &s.WaitPoint, &s.WaitNoReplica, &version)
+	err = conn.QueryRowContext(ctx, fmt.Sprintf(query, s.Prefix(), s.ReplicaWord())).
+		Scan(&s.PrimaryOn, &timeoutMS, &s.WaitPoint, &s.WaitNoReplica, &needed, &owned, &logged)
 	if err != nil {
 		return c, err
 	}
-	// The counters were corrected some releases before this change of recovery. Distrusting too many only delays replies.
-	v, _ := topology.ParseVersion(version)
-	c.CountsKills = mariadb.TruncatesByRole(v)
 	s.Timeout = time.Duration(timeoutMS) * time.Millisecond
-	c.Lossless = s.Weakness() == ""
+	c.Lossless, c.FellBack, c.Alone = s.Weakness() == "", status[prefix+"status"] == "OFF", clients < needed
+	if flavor == topology.MySQL {
+		committing, ownedErr := gtid.ParseSet(gtidOwner.ReplaceAllString(owned, ""))
+		executed, executedErr := gtid.ParseSet(logged)
+		c.CountsKills, c.Logged = true, gtid.PositionOfSet(executed.Union(committing))
+		return c, errors.Join(ownedErr, executedErr)
+	}
+	// The counters were corrected some releases before this change of recovery. Distrusting too many only delays replies.
+	c.CountsKills = mariadb.TruncatesByRole(version)
 	c.Logged, err = gtid.ParsePosition(logged)
 	return c, err
 }
 
 func readStatus(ctx context.Context, conn *sql.Conn) (map[string]string, error) {
-	rows, err := conn.QueryContext(ctx, commitCounters)
+	rows, err := conn.QueryContext(ctx, fmt.Sprintf(commitCounters, oldStatusPrefix, newStatusPrefix))
 	if err != nil {
 		return nil, err
 	}

@@ -33,7 +33,7 @@ type Settings struct {
 	ProxyProtocol  bool
 	// LogIn logs in to a server successfully, which resets its count of this host's aborted handshakes.
 	LogIn func(ctx context.Context, address string) (HandshakeLimits, error)
-	// ReadCommits returns a reader for a MariaDB primary. It does not connect yet.
+	// ReadCommits returns a reader for a primary. It does not connect yet.
 	ReadCommits func(address string) (CommitReader, error)
 	// ReadActivities returns a reader for any server. It does not connect yet.
 	ReadActivities func(address string) (ActivityReader, error)

@@ -19,7 +19,7 @@ const (
 
 // CommitReader queries one server on a connection that it keeps open.
 type CommitReader interface {
-	// Read returns an error that wraps ErrRefused if the server itself sent the error.
+	// Read returns an error that wraps ErrStopping or ErrRefused, if one of them applies.
 	Read(ctx context.Context) (Commits, error)
 	Close() error
 }
@@ -27,11 +27,15 @@ type CommitReader interface {
 // ErrRefused marks an error from a server that is running, such as "too many connections".
 var ErrRefused = errors.New("the server refused the query")
 
+// ErrStopping marks an error from a server that is shutting down, or no longer listens.
+var ErrStopping = errors.New("the server is shutting down")
+
 // gate holds back the replies of a primary that could confirm a commit which no replica has.
 //
 // MariaDB ends the semi-sync wait of a killed session, and then reports success to its whole commit group. The
 // replies are opaque, but the server counts such commits before it sends them. So a reply is safe if the count,
 // read after the reply arrived, has not changed, or if a replica has received what had been logged by then.
+// MySQL confirms its waiting commits when it shuts down. It answers no query then, so those replies are never passed on.
 type gate struct {
 	f       *Forwarder
 	link    *link
@@ -52,6 +56,7 @@ type gate struct {
 
 // verdict is what connections need of the ledger. replaced is closed when there is a newer one.
 type verdict struct {
+	// stalled is true while even a fast reply can confirm a commit that was not acknowledged.
 	active, stalled      bool
 	safeUntil, voidUntil time.Time
 	// prompt is true if a check holds a reply only for one query, unless a commit has just been killed.
@@ -90,7 +95,7 @@ func (g *gate) await(ctx context.Context, needs check, limit time.Duration) erro
 		v := g.verdict.Load()
 		switch {
 		case !arrived.After(v.voidUntil):
-			return errors.New("the primary has restarted, refused the monitor's account or turned semi-sync off")
+			return errors.New("the primary has stopped or restarted, refused the monitor's account or turned semi-sync off")
 		case arrived.Before(v.safeUntil), !v.active:
 			return nil
 		}
@@ -201,12 +206,11 @@ func (g *gate) read() {
 		return
 	}
 	g.disconnect()
-	refused := errors.Is(err, ErrRefused)
-	if refused && !g.ledger.refused {
+	if errors.Is(err, ErrRefused) && !g.ledger.refused {
 		g.f.log.Warn().Str("event", "port_check_failed").Str("address", g.link.address).Err(err).
 			Msg("cannot read the primary's semi-sync counters; slow replies wait for the monitor's probes instead")
 	}
-	g.ledger.fail(refused, time.Now())
+	g.ledger.fail(err, time.Now())
 }
 
 func (g *gate) disconnect() {
@@ -226,7 +230,8 @@ func (g *gate) publish(r *replication) {
 	// The first reading doubts every unacknowledged commit since the server's start.
 	oldDoubt := l.doubt != nil && l.troubleSince.IsZero()
 	next := &verdict{
-		active: active, stalled: l.stalled, safeUntil: l.safeUntil, voidUntil: l.voidUntil,
+		active: active, stalled: l.stalled || l.stopping || l.last.Alone && !l.refused,
+		safeUntil: l.safeUntil, voidUntil: l.voidUntil,
 		prompt: g.reader != nil && !oldDoubt, readAt: l.last.at, replaced: make(chan struct{}),
 	}
 	close(g.verdict.Swap(next).replaced)

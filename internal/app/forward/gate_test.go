@@ -148,6 +148,7 @@ func TestReplyToAKilledCommit(t *testing.T) {
 		"the primary changes":        {then: func(p *primary) { p.changes = []change{promoted} }, after: 3 * time.Second},
 		"the primary restarts":       {then: func(p *primary) { p.commits, p.logged = Commits{Lossless: true}, 1 }, after: 3 * time.Second},
 		"semi-sync is turned off":    {then: func(p *primary) { p.commits.Lossless = false }, after: 3 * time.Second},
+		"it falls back by itself":    {then: func(p *primary) { p.commits.FellBack = true }, after: 15 * time.Second},
 		"FLUSH STATUS":               {then: func(p *primary) { p.commits.Unacknowledged = 0 }, after: 15 * time.Second},
 		"the primary falls silent":   {then: func(p *primary) { p.err = io.EOF }, after: 15 * time.Second},
 	} {
@@ -275,6 +276,52 @@ func TestCommitThatIsKilledAtOnceIsNotConfirmed(t *testing.T) {
 	}
 }
 
+func TestShutdownConfirmsNothingThroughABusyPort(t *testing.T) {
+	const usual = 2 * time.Millisecond
+	shutDown := func(p *primary) { p.set(func() { p.err = ErrStopping }) }
+	for name, commit := range map[string]func(*primary, client){
+		"it has waited": func(p *primary, c client) { c.ask(slowReply); shutDown(p) },
+		"it has just begun, without a replica": func(p *primary, c client) {
+			p.set(func() { p.commits.Alone = true })
+			time.Sleep(readEvery + 2*slowReply)
+			c.ask(usual / 10)
+			shutDown(p)
+		},
+		"it begins during the shutdown": func(p *primary, c client) {
+			shutDown(p)
+			time.Sleep(readEvery + 2*slowReply)
+			p.set(func() { p.err = io.EOF })
+			time.Sleep(readEvery + 2*slowReply)
+			c.ask(usual / 10)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			semiSynchronous(t, func(_ *testing.T, p *primary) {
+				p.set(func() { p.changes = []change{func(v *monitor.View) { v.Servers[0].Flavor = "mysql" }} })
+				p.probe()
+				c, other := p.connect(), p.connect()
+				c.work(2000, usual)
+				p.set(func() { p.commits.Waiting = 0 })
+				commit(p, c)
+				c.closedAfter(0)
+
+				p.set(func() { p.err = nil })
+				other.ask(time.Second).passesWithin(2 * slowReply)
+			})
+		})
+	}
+}
+
+func TestMySQLReplicaHasWhatItExecutedOrReceived(t *testing.T) {
+	const id = "11111111-1111-1111-1111-111111111111:"
+	replica := monitor.ServerView{BinlogPos: id + "1-5", Replication: []monitor.ReplicationView{{SourceID: 1, Received: id + "5-7"}}}
+	for logged, want := range map[string]bool{"1-7": true, "1-8": false} {
+		source := monitor.ServerView{ServerID: 1, BinlogPos: id + logged}
+		r := replicationOf(monitor.View{Servers: []monitor.ServerView{replica}}, source, time.Now(), nil)
+		require.Equal(t, want, r.has(r.probe.Logged), logged)
+	}
+}
+
 func TestSpotChecksOfADistantPrimaryTakeLittleTime(t *testing.T) {
 	const roundTrip, total = 40 * time.Millisecond, 10 * time.Minute
 	var budget spotBudget
@@ -325,12 +372,11 @@ func TestSlowRepliesShareAQuery(t *testing.T) {
 	})
 }
 
-func TestOnlyLosslessMariaDBIsGated(t *testing.T) {
+func TestOnlyLosslessSemiSyncIsGated(t *testing.T) {
 	for name, x := range map[string]struct {
 		change  change
 		queried bool
 	}{
-		"MySQL":          {change: func(v *monitor.View) { v.Servers[0].Flavor = "mysql" }},
 		"asynchronous":   {change: func(v *monitor.View) { v.Servers[0].SemiSync.Primary = false }},
 		"finite timeout": {change: func(*monitor.View) {}, queried: true},
 	} {

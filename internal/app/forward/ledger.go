@@ -1,25 +1,28 @@
 package forward
 
 import (
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor"
-	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
-// Commits is what a MariaDB primary says about its commits.
+// Commits is what a primary says about its commits.
 type Commits struct {
-	// Lossless is true if every commit waits for a replica's acknowledgement, however long that takes.
-	Lossless bool
+	// Lossless is true if the settings make every commit wait for a replica's acknowledgement, however long that takes.
+	// FellBack is true if the server has stopped waiting, whatever they say.
+	Lossless, FellBack bool
+	// Alone is true if MySQL has too few semi-sync replicas. A shutdown would confirm a commit without any delay.
+	Alone bool
 	// Acknowledged, Unacknowledged and Waiting are Rpl_semi_sync_master_yes_tx, _no_tx and _wait_sessions.
 	// A restart, FLUSH STATUS and RESET MASTER reset the first two.
 	Acknowledged, Unacknowledged, Waiting uint64
 	Uptime                                uint64
 	// CountsKills is false if the server may count a killed wait as acknowledged, as older releases do.
 	CountsKills bool
-	// Logged is gtid_binlog_pos, read after the counters.
+	// Logged is gtid_binlog_pos, or gtid_executed and gtid_owned, read after the counters.
 	Logged gtid.Position
 }
 
@@ -33,7 +36,7 @@ type reading struct {
 
 // replication is what the monitor's last view says about a primary and its replicas.
 type replication struct {
-	semiSync bool // on MariaDB
+	semiSync bool
 	probe    reading
 	received []gtid.Position
 }
@@ -42,22 +45,31 @@ type replication struct {
 func replicationOf(v monitor.View, primary monitor.ServerView, now time.Time, before *replication) *replication {
 	r := &replication{semiSync: before != nil && before.semiSync}
 	if primary.SemiSync != nil {
-		r.semiSync = primary.SemiSync.Primary && primary.Flavor == topology.MariaDB.String()
+		r.semiSync = primary.SemiSync.Primary
 	}
-	if logged, err := gtid.ParsePosition(primary.BinlogPos); err == nil && primary.ProbeAgeMS >= 0 {
+	if logged, err := parsePosition(primary.BinlogPos); err == nil && primary.ProbeAgeMS >= 0 {
 		r.probe = reading{Commits: Commits{Logged: logged}, at: now.Add(-millis(primary.ProbeAgeMS + 1))}
 	}
 	for _, s := range v.Servers {
 		if s.SemiSync != nil && !s.SemiSync.Replica && !s.SemiSync.Acknowledges { // as evidence.MayAcknowledge
 			continue // a failover may give up what only an asynchronous replica has
 		}
+		executed, _ := gtid.ParseSet(s.BinlogPos) // MySQL lists as received only what came since the relay log was reset
 		for _, channel := range s.Replication {
-			if received, err := gtid.ParsePosition(channel.Received); err == nil && channel.SourceID == primary.ServerID {
-				r.received = append(r.received, received)
+			if received, err := parsePosition(channel.Received); err == nil && channel.SourceID == primary.ServerID {
+				r.received = append(r.received, gtid.Progress{Received: received, Applied: gtid.PositionOfSet(executed)}.Have())
 			}
 		}
 	}
 	return r
+}
+
+// parsePosition accepts both flavors.
+func parsePosition(text string) (gtid.Position, error) {
+	if set, err := gtid.ParseSet(text); err == nil {
+		return gtid.PositionOfSet(set), nil
+	}
+	return gtid.ParsePosition(text)
 }
 
 func (r *replication) has(logged gtid.Position) bool {
@@ -70,6 +82,8 @@ type ledger struct {
 	safeUntil, voidUntil time.Time
 	// stalled is true while commits wait or are killed, and none is acknowledged.
 	stalled bool
+	// stopping is true from the first sign of a shutdown until the server answers again. No reply can be checked meanwhile.
+	stopping bool
 
 	// distrust is true from a stall until a replica has received what was logged, if the server does not count kills.
 	// Acknowledgements are taken for kills meanwhile. misread is how many have been.
@@ -93,10 +107,12 @@ func (l *ledger) record(c Commits, sent, answered time.Time) {
 	if restarted { // recovery may have removed what the held replies confirm
 		*l, before = ledger{voidUntil: answered}, reading{}
 	}
+	// A shutdown or a lack of memory causes a fallback that nobody has asked for. Its commits are counted like killed ones.
+	c.Lossless = c.Lossless && (!c.FellBack || before.Lossless)
 	c = l.recount(c, before.Commits)
 	reset := c.Acknowledged < before.Acknowledged || c.Unacknowledged < before.Unacknowledged
 	killed := reset || c.Unacknowledged != before.Unacknowledged
-	l.last, l.refused, l.probe = reading{c, sent, before.kills}, false, nil
+	l.last, l.refused, l.stopping, l.probe = reading{c, sent, before.kills}, false, false, nil
 	if killed {
 		l.last.kills++
 	}
@@ -134,8 +150,12 @@ func (l *ledger) recount(c, before Commits) Commits {
 	return c
 }
 
-// fail takes in a query without an answer. refused is true if the server is running and has rejected it.
-func (l *ledger) fail(refused bool, now time.Time) {
+// fail takes in a query without an answer.
+func (l *ledger) fail(err error, now time.Time) {
+	refused := errors.Is(err, ErrRefused)
+	if l.stopping = errors.Is(err, ErrStopping) || l.stopping && !refused; l.stopping {
+		l.voidUntil = now
+	}
 	if refused && !l.refused { // the probes would not show a restart before this
 		l.voidUntil, l.stalled = now, false
 	}
