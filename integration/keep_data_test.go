@@ -22,7 +22,8 @@ func TestCloneEmptiesNoTable(t *testing.T) {
 		require.NoError(t, c.WaitSync(t.Context()))
 	}
 	change("CREATE TABLE app.search (id INT PRIMARY KEY) ENGINE=MyISAM", "INSERT INTO app.search VALUES (1)",
-		"CREATE TABLE app.export (id INT NOT NULL) ENGINE=CSV", "INSERT INTO app.export VALUES (1)")
+		"CREATE TABLE app.export (id INT NOT NULL) ENGINE=CSV", "INSERT INTO app.export VALUES (1)",
+		"REVOKE SHOW VIEW ON *.* FROM monitor")
 	m := patient(t, configOf(c, cloning, func(cfg *monitor.Config) { cfg.Timeout = 5 * time.Second }))
 	refusedAs(suite.Safety(t), m, rebuild, "not_innodb", "app/search.MYD") // the monitor has no privilege on the tables
 

@@ -35,6 +35,7 @@ var onMariaDB = map[string]needs{
 	"SET USER":                 {statement: "ALTER DEFINER=gone@'%%' EVENT app.dropped ENABLE"},
 	"BINLOG ADMIN":             {statement: "SET SESSION sql_log_bin=0"},
 	mariadb.SeePrivileges:      {"SELECT COUNT(DISTINCT GRANTEE) > 1 FROM information_schema.USER_PRIVILEGES", "1"},
+	"SHOW VIEW":                {"SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_NAME='unseen'", "1"},
 	"FILE":                     {"SELECT COUNT(*) > 0 FROM information_schema.DISKS", "1"},
 }
 
@@ -49,6 +50,7 @@ var onMySQL = map[string]needs{
 	"RELOAD":                    {statement: "RESET REPLICA ALL"},
 	"REPLICATION SLAVE":         {statement: "SHOW BINLOG EVENTS LIMIT 1"},
 	"EVENT":                     onMariaDB["EVENT"],
+	"SHOW VIEW":                 onMariaDB["SHOW VIEW"],
 	"SET_USER_ID":               {statement: "ALTER DEFINER=app@'%%' EVENT app.daily ENABLE"},
 	"SET_ANY_DEFINER":           {statement: "ALTER DEFINER=app@'%%' EVENT app.daily ENABLE"},
 	"ALLOW_NONEXISTENT_DEFINER": {statement: "ALTER DEFINER=gone@'%%' EVENT app.dropped ENABLE"},
@@ -85,6 +87,7 @@ func privileges(t *testing.T, c *testdb.Cluster, of map[string]needs, args ...st
 	version := s.MustQuery(t, "SELECT VERSION()")
 	printed := printedGrants(t, "all", "secret", append(args, "--for", version)...)
 	s.MustExec(t, printed...)
+	s.MustExec(t, "CREATE TABLE app.unseen (id INT) ENGINE=MyISAM")
 	var names []string
 	for _, st := range printed {
 		if m := globalGrant.FindStringSubmatch(st); m != nil {
@@ -125,8 +128,8 @@ func privileges(t *testing.T, c *testdb.Cluster, of map[string]needs, args ...st
 				_, err = ask(t, s, account, need)
 				require.Error(t, err, "%s works without it", need.statement)
 			}
-			if name == "FILE" {
-				return // needed only with min_free_disk, whose fault is disk_unknown
+			if name == "FILE" || name == "SHOW VIEW" {
+				return // needed only with min_free_disk (disk_unknown), and after a crash (tables_unchecked)
 			}
 			m := start(t, configOf(c, slower, operating, func(cfg *monitor.Config) { cfg.User, cfg.Password = account, "secret" }))
 			v := until(t, m, 20*time.Second, "it is named", func(v monitor.View) bool {

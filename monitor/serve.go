@@ -78,8 +78,8 @@ func (in *inbox) acknowledge(dryRun bool) Reply {
 	if f := in.store.State().Failover; in.failover.Acknowledge() {
 		text = fmt.Sprintf("the failover from %s to %s is acknowledged; automatic failover is not blocked by it any more", f.From, f.To)
 	}
-	for _, exposed := range in.store.Exposed.Acknowledge() {
-		text += "; acknowledged: " + exposed
+	for _, fault := range append(in.store.Exposed.Acknowledge(), in.store.Unchecked.Acknowledge()...) {
+		text += "; acknowledged: " + fault
 	}
 	return Reply{Text: text}
 }

@@ -39,7 +39,7 @@ func (m *Monitor) check(ctx context.Context, fleet *executor.Fleet, probes []top
 	m.checks.Poll(ctx, checks.Input{
 		Now: now, Fleet: fleet, Servers: servers, Rows: rows, Lockless: m.cfg.Quorum == election.None,
 		Leads: m.elector.leads(), Primary: primary, TLS: m.store.Primary.ReplicationTLS(), Moving: m.runner.Moving(),
-		Released: m.runner.Released, Crashed: m.store.State().Crashed,
+		Released: m.runner.Released, Crashed: m.store.State().Crashed, Rollovers: m.store.Rollovers.Get(),
 	})
 	for i := range servers {
 		m.checks.Annotate(&servers[i], primary)
@@ -47,7 +47,11 @@ func (m *Monitor) check(ctx context.Context, fleet *executor.Fleet, probes []top
 			m.store.Unlogged.Note(servers[i].Name, rows, cause)
 		}
 		m.store.Unlogged.Annotate(&servers[i])
+		if m.checks.TablesUnseen(servers[i].Name) {
+			m.store.Unchecked.Note(servers[i].Name)
+		}
 	}
+	m.store.Rollovers.Note(m.checks.Rollovers())
 	m.checks.Binlogs.Annotate(servers)
 	drainUnfit(servers, primary, &m.env.Policy)
 	drainFiltered(servers, primary, &m.env.Policy)

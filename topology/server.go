@@ -259,6 +259,9 @@ type SemiSync struct {
 	// FellBack is set if the primary commits without acknowledgements whatever its settings say. Raising the
 	// timeout does not end a fallback; only a semi-sync replica that catches up does.
 	FellBack bool
+	// Rollover is set if the names of its binary logs have got another digit, or are about to, and it may therefore take
+	// every commit for acknowledged.
+	Rollover bool
 	// ReplicaStatus is whether the running IO thread acknowledges. A change of ReplicaOn takes effect only
 	// when that thread connects again.
 	ReplicaStatus Tri
@@ -306,6 +309,8 @@ func (s SemiSync) Weakness() string {
 		return s.Prefix() + "wait_point is " + s.WaitPoint + ", not AFTER_SYNC"
 	case s.FellBack:
 		return "semi-sync has fallen back to asynchronous replication until a semi-sync replica connects and catches up"
+	case s.Rollover:
+		return "the names of the binary logs get another digit, which can keep semi-sync from waiting"
 	}
 	return ""
 }

@@ -39,6 +39,9 @@ func healingAdvice(ctx context.Context, c config.Cluster, timeout time.Duration)
 		notes = append(adviseHealing(cfg.Policy, servers), adviseCrash(cfg.Policy, servers)...)
 	}
 	notes = append(notes, adviseTags(cfg.Policy, servers)...)
+	if cfg.Policy.ReplicationUser != "" {
+		notes = append(notes, adviseUnseen(servers)...)
+	}
 	// All servers have the same tables, so only one is burdened: a replica, if there is one.
 	s := servers[max(slices.IndexFunc(servers, func(s healingFacts) bool { return len(s.Replication) > 0 }), 0)]
 	if cfg.Policy.AutoFlashback || s.Flavor == topology.MySQL && cfg.Policy.RebuildUser != "" {

@@ -98,7 +98,8 @@ func TestGrantsForMySQL(t *testing.T) {
 		return out.String()
 	}
 	text := printed("--for", "9.7", "--operate", "--account", "m@'10.%'")
-	require.Contains(t, text, "GRANT REPLICATION CLIENT, PROCESS, REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN, CONNECTION_ADMIN, SYSTEM_USER, RELOAD, REPLICATION SLAVE, EVENT, SET_ANY_DEFINER, ALLOW_NONEXISTENT_DEFINER ON *.* TO m@'10.%';\n")
+	require.Contains(t, text, "GRANT REPLICATION CLIENT, PROCESS, REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN, CONNECTION_ADMIN, "+
+		"SYSTEM_USER, RELOAD, REPLICATION SLAVE, EVENT, SET_ANY_DEFINER, ALLOW_NONEXISTENT_DEFINER, SHOW VIEW ON *.* TO m@'10.%';\n")
 	require.Contains(t, text, "GRANT SELECT ON performance_schema.replication_connection_status TO m@'10.%';\n")
 	require.Contains(t, text, "GRANT SELECT ON performance_schema.metadata_locks TO m@'10.%';\n")
 	require.Contains(t, printed("--for", "8.0", "--operate"), "SET_USER_ID")

@@ -101,6 +101,8 @@
             A pair has grown enough for semi-sync, and `silent_primary_delay` needs it. Run `prepare` again, or remove that key
         - names: [events_stopped]
           meaning: The primary has [scheduled events](../operate/failover.md#scheduled-events), and `event_scheduler` is not `ON`
+        - names: [binlog_rollover]
+          meaning: The primary is near or past its [millionth binary log](../runbooks/replication.md#the-millionth-binary-log), where semi-sync stops waiting
         - names: [not_all_logged]
           meaning: >-
             Replicas lack what `binlog_do_db` or `binlog_ignore_db` leaves out. Remove it and rebuild them, or name it in `may_differ`
@@ -149,6 +151,10 @@
             closed](../runbooks/replication.md#a-closed-binary-log), or that a crash left in [non-transactional
             tables](../runbooks/rejoin-refused.md#non-transactional-tables). The replica is drained. Rebuild it, or make its tables equal
             and `rejoin --force`
+        - names: [tables_unchecked]
+          meaning: >-
+            The monitor's account could not see the [non-transactional tables](../runbooks/rejoin-refused.md#non-transactional-tables) of a
+            crashed primary. Compare them and run `ack`, or rebuild the server
         - names: [writable_beside_primary]
           meaning: A [second server is writable](../runbooks/split.md)
         - names: [fence_failed]

@@ -52,6 +52,8 @@ func Grants(s Spec) []dialect.Grant {
 	if s.Flashback {
 		add(FlashbackGrants(s.Dialect)...)
 		add(privilege.Tags(s.Dialect)...)
+	} else if s.Operate {
+		add(privilege.ListTables) // the flashback's SELECT shows them too
 	}
 	if s.Disks && !onMySQL {
 		add(mariadb.DiskGrant)

@@ -69,6 +69,12 @@ func (f Facts) Connected(i int) bool {
 // probed as the primary is assumed to have the configuration of its predecessor.
 func (f Facts) SemiSync() topology.SemiSync {
 	p := &f.Servers[f.Primary]
+	settings := f.semiSyncSettings(p)
+	settings.Rollover = p.SemiSync.Rollover
+	return settings
+}
+
+func (f Facts) semiSyncSettings(p *topology.Server) topology.SemiSync {
 	switch {
 	case p.SemiSync.PrimaryOn, p.Up() && p.ReadOnly != topology.Yes:
 	case f.Recorded.PrimaryOn:

@@ -12,16 +12,20 @@ import (
 // Lacking returns the privileges that SHOW GRANTS does not hold. Unlike Dialect.Lacking it knows grants on tables,
 // patterns of schemas and MySQL's partial revokes. SUPER and a grant on columns stand for nothing.
 func Lacking(shown [][]*string, needed []dialect.Grant) []dialect.Grant {
-	var entries []entry
+	entries := parseGrants(shown)
+	return slices.DeleteFunc(slices.Clone(needed), func(g dialect.Grant) bool {
+		privilege, on, _ := strings.Cut(g.Privilege, " ON ")
+		return holds(entries, privilege, parseScope(cmp.Or(on, "*.*")))
+	})
+}
+
+func parseGrants(shown [][]*string) (entries []entry) {
 	for _, row := range shown {
 		if m := shownLine.FindStringSubmatch(*row[0]); m != nil {
 			entries = append(entries, entry{m[1] == "REVOKE", strings.Split(strings.ReplaceAll(m[2], ", ", ","), ","), parseScope(m[3])})
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(needed), func(g dialect.Grant) bool {
-		privilege, on, _ := strings.Cut(g.Privilege, " ON ")
-		return holds(entries, privilege, parseScope(cmp.Or(on, "*.*")))
-	})
+	return entries
 }
 
 // entry is a line of SHOW GRANTS.

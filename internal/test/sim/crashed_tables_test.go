@@ -71,3 +71,21 @@ func TestEveryServerHasItsOwnStamp(t *testing.T) {
 		require.Equal(t, s.name+"#0", s.state["stamp"].value)
 	}
 }
+
+func TestCrashedPrimaryWithUnseenTablesIsReported(t *testing.T) {
+	t.Parallel()
+	c := scripted(t, func(o *Options) { o.WriteEvery = time.Hour })
+	old := c.servers[0]
+	c.crash(old, false, time.Hour)
+	c.rest()
+	old.boot()
+	old.undoing.deniedUntil = c.w.now + time.Hour
+	c.rest()
+	require.True(t, old.follows(c.primary()))
+	c.replaceMonitors()
+	c.rest()
+	require.Contains(t, c.faults(), "tables_unchecked s1")
+	c.command(c.leader(), monitor.Command{Action: monitor.ActAcknowledge})
+	c.rest()
+	require.NotContains(t, c.faults(), "tables_unchecked s1")
+}

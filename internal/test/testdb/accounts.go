@@ -9,6 +9,7 @@ var monitorGrants = []string{"REPLICA MONITOR, BINLOG MONITOR, PROCESS ON *.*"}
 
 var operateGrants = []string{
 	"REPLICATION SLAVE ADMIN, REPLICATION MASTER ADMIN, READ_ONLY ADMIN, CONNECTION ADMIN, BINLOG ADMIN, EVENT, SET USER, RELOAD ON *.*",
+	"SHOW VIEW ON *.*",
 	"SELECT ON mysql.*",
 	"CREATE, SELECT, INSERT, UPDATE ON lockstep.*",
 }
@@ -21,6 +22,7 @@ var (
 	mysqlOperateGrants = []string{
 		"REPLICATION SLAVE, REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN, CONNECTION_ADMIN, SYSTEM_USER, EVENT, RELOAD ON *.*",
 		anyDefiner,
+		"SHOW VIEW ON *.*",
 		"SELECT ON performance_schema.metadata_locks",
 		"SELECT ON performance_schema.data_lock_waits",
 		"SELECT ON mysql.user",

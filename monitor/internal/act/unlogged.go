@@ -24,7 +24,8 @@ func (l *Leader) guardUnlogged(ctx context.Context, x *executor.Executor) {
 	if l.store.Unknown(s) {
 		return
 	}
-	if l.store.Unlogged.Record() {
+	l.store.Rollovers.Record()
+	if unlogged, unchecked := l.store.Unlogged.Record(), l.store.Unchecked.Record(); unlogged || unchecked {
 		l.runner.Persist(ctx, x)
 	}
 	if p, _ := s.Current(); p != nil && p.Up() {
@@ -66,6 +67,7 @@ func (l *Leader) settleUnlogged(run *operation.Run) {
 	r := &run.Record
 	if rows, expected := l.term.unlogged[r.To]; expected && settlesSuspicion(run) {
 		l.store.Unlogged.Set(r.To, rows)
+		l.store.Unchecked.Forget(r.To)
 	}
 	delete(l.term.unlogged, r.To)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -37,6 +38,8 @@ type Input struct {
 	Crashed func(*topology.Server) (at time.Duration, crashed bool)
 	// Released, if set, reports whether a flashback is ending or has ended the waiting commits of a server.
 	Released func(*topology.Server) bool
+	// Rollovers are the stored results of Checks.Rollovers.
+	Rollovers map[string]evidence.Rollover
 
 	// clearSince is allClear.since.
 	clearSince map[string]time.Duration
@@ -87,6 +90,7 @@ type Checks struct {
 	binlogSizes   *binlogSizes
 	crashedTables *crashedTables
 	harmless      *harmless
+	rollovers     *rollovers
 	reuse         reuse
 	periodic      []periodic
 	allClear      allClear
@@ -98,11 +102,12 @@ func New(e *env.Env) *Checks {
 	c := &Checks{env: e, kills: newKills(), connections: newConnections(), activity: newActivity(), closedBinlogs: newClosedBinlogs()}
 	c.Binlogs, c.oldLogins = newBinlogs(&c.Acks), newOldLogins(&c.Logins)
 	c.crashedTables, c.harmless = newCrashedTables(), &harmless{&c.Errant, c.closedBinlogs, newQueries[errantVerdict](), map[string]errantVerdict{}}
-	c.binlogSizes = newBinlogSizes(&c.Settings)
+	c.binlogSizes, c.rollovers = newBinlogSizes(&c.Settings), newRollovers(&c.Settings, &c.Acks)
 	c.reuse = reuse{acks: &c.Acks, queries: newQueries[binlogStart]()}
 	c.allClear = newAllClear()
 	c.periodic = []periodic{&c.Disks, &c.Logins, &c.proxy, &c.Settings, &c.Acks, c.kills, &c.Binlogs, &c.unconfigured, c.connections, c.activity,
-		newIntruders(), c.oldLogins, &c.reuse, c.closedBinlogs, c.crashedTables, c.harmless, c.binlogSizes, &events{settings: &c.Settings}}
+		newIntruders(), c.oldLogins, &c.reuse, c.closedBinlogs, c.crashedTables, c.harmless, c.binlogSizes, &events{settings: &c.Settings},
+		c.rollovers}
 	return c
 }
 
@@ -121,7 +126,7 @@ func (c *Checks) Poll(ctx context.Context, in Input) {
 // needs returns the ability of the fleet without which a check does not run.
 func needs(check periodic) ability.Set {
 	switch check.(type) {
-	case *Acks, *activity: // they also learn from the probes
+	case *Acks, *activity, *rollovers: // they also learn from the probes
 		return 0
 	case *Logins:
 		return ability.Login
@@ -159,6 +164,7 @@ func (c *Checks) Annotate(sv *topology.Server, primary string) {
 	c.Errant.annotate(sv, primary)
 	sv.Apply, sv.LogFilter = c.Settings.apply[sv.Name], c.Settings.logFilter(c.env, sv.Name, primary)
 	sv.SemiSync.FellBack, sv.SemiSync.ReplicaStatus = c.Acks.tracker.FellBack(sv.Name), c.Acks.tracker.Status(sv.Name)
+	sv.SemiSync.Rollover = c.rollovers.servers[sv.Name].known.Unsafe()
 	sv.Full, sv.BinlogClosed = c.connections.full[sv.Name], c.closedBinlogs.closed(sv.Name)
 	sv.UnindexedBinlog = c.binlogSizes.sizes[sv.Name]
 	sv.LowDisk = c.Disks.low[sv.Name]

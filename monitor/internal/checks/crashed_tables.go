@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/privilege"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -28,17 +29,23 @@ const (
 // crashedTables examines a former primary that has restarted. A write to a non-transactional table reaches the table
 // before the binary log, so a crash can leave a row that no other server has, with equal GTIDs.
 type crashedTables struct {
-	queries *queries[[]string]
+	queries *queries[tableSearch]
 	// examined is the last run of each server that has been dealt with. waiting are the servers that have yet to answer,
 	// with the time of the failover that replaced each.
 	examined map[string]evidence.Boot
 	waiting  map[string]time.Duration
 	// found are the answers of this tick.
-	found map[string][]string
+	found map[string]tableSearch
+}
+
+// tableSearch names the tables that may differ. If it has none, partial says that the account may not see them.
+type tableSearch struct {
+	names   []string
+	partial bool
 }
 
 func newCrashedTables() *crashedTables {
-	return &crashedTables{newQueries[[]string](), map[string]evidence.Boot{}, map[string]time.Duration{}, map[string][]string{}}
+	return &crashedTables{newQueries[tableSearch](), map[string]evidence.Boot{}, map[string]time.Duration{}, map[string]tableSearch{}}
 }
 
 func (c *crashedTables) poll(ctx context.Context, e *env.Env, in Input) {
@@ -64,12 +71,22 @@ func (c *crashedTables) poll(ctx context.Context, e *env.Env, in Input) {
 		}
 		if at, wanted := c.waiting[s.Name]; wanted && c.queries.isDue(s, in.Now) {
 			server, since := *s, in.Now-at+inUse
-			c.queries.start(ctx, s.Name, in.Now+crashedTablesRetry, func() ([]string, error) {
+			c.queries.start(ctx, s.Name, in.Now+crashedTablesRetry, func() (tableSearch, error) {
 				defer e.Clock.Wake() // its rejoin waits
-				return writtenWithin(ctx, in.Fleet.Scans(), server, since)
+				return searchTables(ctx, in.Fleet.Scans(), server, since)
 			})
 		}
 	}
+}
+
+func searchTables(ctx context.Context, side executor.SideReader, s topology.Server, within time.Duration) (tableSearch, error) {
+	grants, err := side.Look(ctx, s.Name, privilege.Show)
+	if err != nil {
+		return tableSearch{}, err
+	}
+	complete := len(grants) > 0 && privilege.SeesAllTables(grants[0].Rows)
+	names, err := writtenWithin(ctx, side, s, within)
+	return tableSearch{names, len(names) == 0 && !complete}, err
 }
 
 // writtenWithin names some of the non-transactional tables that may have been written to within a time.
@@ -116,12 +133,15 @@ func (c *crashedTables) report(_ *env.Env, s *snapshot.Snapshot, r *Report) {
 	}
 }
 
+// TablesUnseen reports whether the search of a server has just ended without a result, for lack of a privilege.
+func (c *Checks) TablesUnseen(server string) bool { return c.crashedTables.found[server].partial }
+
 // UnloggedRows describes the rows that a server has just been found to hold outside its binary log; "" for none.
 func (c *Checks) UnloggedRows(server string) (rows string, cause evidence.UnloggedCause) {
 	if run := c.closedBinlogs.runs[server]; run != nil && run.closed && run.writableAt > run.openAt {
 		return "the rows that " + server + " committed while its binary log was closed", evidence.ClosedBinlog
 	}
-	names := c.crashedTables.found[server]
+	names := c.crashedTables.found[server].names
 	if len(names) == 0 {
 		return "", ""
 	}

@@ -39,6 +39,8 @@ type Settings struct {
 	health map[string]health
 	// nextBinlogs is operation.Cluster.NextBinlogs. A rebuild does not lower it.
 	nextBinlogs map[string]uint64
+	// freshBinlogs are the numbers of the current binary logs that have arrived in this tick.
+	freshBinlogs map[string]uint64
 }
 
 func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
@@ -47,6 +49,7 @@ func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
 		c.known, c.apply = map[string]map[string]string{}, map[string]topology.ApplySettings{}
 		c.health, c.nextBinlogs = map[string]health{}, map[string]uint64{}
 	}
+	c.freshBinlogs = map[string]uint64{}
 	for _, a := range c.queries.answers() {
 		c.record(e, a, in.Now)
 	}
@@ -84,7 +87,8 @@ func (c *Settings) record(e *env.Env, a answer[[]sqlrows.Table], now time.Durati
 	c.health[a.server] = h
 	for i := range a.value {
 		if t := &a.value[i]; len(t.Rows) > 0 && slices.Contains(t.Columns, "File") {
-			c.nextBinlogs[a.server] = max(c.nextBinlogs[a.server], binlog.Number(t.Row(0).String("File"))+unseenRotations)
+			c.freshBinlogs[a.server] = binlog.Number(t.Row(0).String("File"))
+			c.nextBinlogs[a.server] = max(c.nextBinlogs[a.server], c.freshBinlogs[a.server]+unseenRotations)
 		}
 	}
 	if a.err == nil || (!h.answered && len(a.value) > 0) {

@@ -133,6 +133,7 @@ func (r *DeposedRows) lossless(from *topology.Server, p operation.Plan) bool {
 	policy, semiSync := &r.st.env.Policy, from.SemiSync
 	if !semiSync.Known && policy.NoAcknowledger != operation.NoAcknowledgerAsync {
 		semiSync = r.st.state.SemiSync.Observed()
+		semiSync.Rollover = from.SemiSync.Rollover
 	}
 	return semiSync.Weakness() == "" && len(p.Overrides) == 0 && policy.RelayLog != operation.RelayLogProceed
 }

@@ -136,6 +136,9 @@ func (r *DeposedRows) Review(s *snapshot.Snapshot) {
 // Crashed returns when a failover replaced a server that has restarted, and has not rejoined or been overwritten since.
 func (s *State) Crashed(sv *topology.Server) (at time.Duration, crashed bool) {
 	deposed, known := s.Deposed[sv.Name]
+	if !known {
+		deposed, known = s.failed[sv.Name]
+	}
 	restarted := deposed.Outdated || !evidence.BootOf(sv).RanAt(deposed.At)
 	copied := s.Rebuilds[sv.Name].Phase != operation.Over && s.Rebuilds[sv.Name].Flashback.Stage == operation.StageNone
 	return deposed.At, known && restarted && !copied && len(sv.Replication) == 0 && sv.Name != s.Primary

@@ -89,6 +89,8 @@ func (r *PrimaryRow) recordPromotion(servers []topology.Server, p operation.Plan
 	}
 	if deposed.Deposed {
 		r.st.Deposed.set(p.From, deposed)
+	} else if p.Kind == operation.Failover {
+		r.st.failed.add(servers, p.From)
 	}
 	r.st.Confirmations.revoke(p)
 }
@@ -176,6 +178,7 @@ func (r *PrimaryRow) Record(s *snapshot.Snapshot) {
 		r.st.writers.record(p)
 		r.st.flushing.record(s, p)
 		r.st.Relocated.forget(p.Name)
+		r.st.failed.review(s, i)
 		r.reconcile(s, i)
 	}
 }

@@ -18,6 +18,7 @@ type Rows struct {
 	Standby   StandbyRow
 	semiSync  semiSyncRow
 	writers   writersRow
+	Rollovers RolloversRow
 
 	Failover  FailoverRow
 	Pause     PauseRow
@@ -51,8 +52,10 @@ type Rows struct {
 	Healing       Row[Healing]
 	KilledWaiting KilledWaitingRow
 	Deposed       DeposedRows
+	failed        failedRows
 	Confirmations ConfirmationRows
 	Exposed       ExposedRow
+	Unchecked     UncheckedRow
 }
 
 func (r *Rows) register(st *Store) {
@@ -63,6 +66,7 @@ func (r *Rows) register(st *Store) {
 	r.Standby.register(st, statetable.StandbyName, 0, r.Standby.apply)
 	r.semiSync.register(st, statetable.SemiSyncName, earliest|work, r.semiSync.apply)
 	r.writers.register(st, statetable.WritersName, premise, nil)
+	r.Rollovers.register(st, "rollovers", premise, nil)
 
 	r.Failover.register(st, "failover", 0, withTime(&s.Failover, &s.FailoverAt))
 	r.Pause.register(st, statetable.PauseName, 0, r.Pause.apply)
@@ -96,8 +100,10 @@ func (r *Rows) register(st *Store) {
 	r.Healing.register(st, "healing", 0, withTime(&s.Healing, &s.HealingAt))
 	r.KilledWaiting.register(st, "killed waiting", 0, r.KilledWaiting.apply)
 	r.Deposed.register(st, statetable.DeposedPrefix, 0, r.Deposed.apply)
+	r.failed.register(st, "failed ", 0, r.failed.apply)
 	r.Confirmations.register(st, "confirmation ", 0, r.Confirmations.apply)
 	r.Exposed.register(st, "exposed", 0, nil)
+	r.Unchecked.register(st, "unchecked tables", 0, nil)
 }
 
 // into shows a row in a field of State.

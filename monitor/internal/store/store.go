@@ -51,6 +51,7 @@ type State struct {
 	Handoff  Handoff
 	// Deposed are the servers that a failover has replaced and that have not rejoined since. They are kept only for healing.
 	Deposed       map[string]Deposed
+	failed        map[string]Deposed
 	Healing       Healing
 	HealingAt     time.Duration
 	KilledWaiting KilledWaiting
@@ -104,6 +105,7 @@ func (st *Store) Reset() {
 		state: State{
 			Replaced: map[string]bool{}, Overrides: map[string]Override{}, Rebuilds: map[string]Rebuild{},
 			Deposed: map[string]Deposed{}, Confirmations: map[string]Confirmation{}, UnloggedCauses: evidence.UnloggedCauses{},
+			failed: map[string]Deposed{},
 		},
 	}
 	st.register(st)
@@ -146,6 +148,7 @@ func (st *Store) Faults(s *snapshot.Snapshot, leads bool) (out []snapshot.Fault)
 			Remedy: "look for a session that locks it (SHOW PROCESSLIST) and run CHECK TABLE; lockstepctl failover still works"})
 	}
 	out = append(out, st.Exposed.faults()...)
+	out = append(out, st.Unchecked.faults()...)
 	return append(out, st.Suspects.faults(s)...)
 }
 

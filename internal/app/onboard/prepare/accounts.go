@@ -28,7 +28,8 @@ func wantedAccounts(cfg config.Cluster, s *Facts) []wantedAccount {
 	wanted := []wantedAccount{{user: own.User, password: own.Password, grants: monitorGrants(o, s)}}
 	add := func(user, password string, grants ...dialect.Grant) {
 		if i := slices.IndexFunc(wanted, func(w wantedAccount) bool { return w.user == user }); i >= 0 {
-			wanted[i].grants = append(wanted[i].grants, grants...)
+			has := func(g dialect.Grant) bool { return slices.Contains(wanted[i].grants, g) }
+			wanted[i].grants = append(wanted[i].grants, slices.DeleteFunc(slices.Clone(grants), has)...)
 		} else {
 			wanted = append(wanted, wantedAccount{user, config.Secret(password), slices.Clone(grants), true})
 		}

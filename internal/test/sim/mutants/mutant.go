@@ -37,5 +37,6 @@ const (
 )
 
 var mutants = slices.Concat(coreMutants, reconcileMutants, rollingMutants, revocationMutants,
+	unseenMutants,
 	healingMutants, flashbackMutants, undoMutants, maxLossMutants, powerFailureMutants, settlingMutants, siteMutants, crossSiteMutants, busyMutants, memberMutants, recoverMutants,
 	overtimeMutants, portMutants, catchUpMutants, epochMutants, keepMutants)
