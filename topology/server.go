@@ -338,6 +338,8 @@ type Server struct {
 	// the monitor, until it answers again or fails to answer in time: a server that
 	// is silent has not said that it ended.
 	PeerClosed bool
+	// ShutDown is true after the server has said that it is shutting down, until it answers again.
+	ShutDown bool
 	// LockSentAt is the last instant at which something may have been sent on a
 	// connection that can hold locks, retransmissions included.
 	LockSentAt time.Duration

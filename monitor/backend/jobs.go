@@ -230,6 +230,7 @@ func (p *prober) abandon(cause error) {
 	p.doomed = false
 	p.server.LockSentAt = last
 	p.server.PeerClosed = p.server.PeerClosed || closed
+	p.server.ShutDown = p.server.ShutDown || closed && classify(cause, true) == topology.ShuttingDown
 	p.row = locks.Row{Server: p.srv.Name, SentAt: p.row.SentAt, DoneAt: p.f.cfg.Now()}
 	p.mu.Unlock()
 }

@@ -294,6 +294,7 @@ func (p *prober) probe(parent context.Context) (changed bool) {
 			server.LockSentAt = last
 		}
 		server.Evidence, server.Detail = classify(err, established), err.Error()
+		server.ShutDown = server.ShutDown || server.Evidence == topology.ShuttingDown
 		switch {
 		case errors.Is(err, context.Canceled):
 			server.Evidence = topology.TimedOut

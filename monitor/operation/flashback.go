@@ -48,6 +48,8 @@ type Findings struct {
 	Foreign, Interleaved bool
 	// Restarted is true if the server was started after it had logged one, WrittenSinceStart if it has written since its start.
 	Restarted, WrittenSinceStart bool
+	// ShutDown is true if the run of the server that logged the first of them has ended with a clean shutdown.
+	ShutDown bool
 	// Waiting is true if none has been committed while its client was connected. Committed identifies what has been committed.
 	Waiting   bool
 	Committed string

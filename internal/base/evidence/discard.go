@@ -33,6 +33,8 @@ type Surplus struct {
 	// Restarted is true if the server's binary log shows a restart after them, and WrittenSinceStart if it shows
 	// writes after a start.
 	Restarted, WrittenSinceStart bool
+	// ShutDown is true if the run of the server that logged the first of them has ended with a clean shutdown.
+	ShutDown bool
 	// Waiting is true if all of them are seen to wait for an acknowledgement.
 	Waiting bool
 
@@ -93,7 +95,9 @@ func (x Surplus) unconfirmed(s *topology.Server, how Disposal) bool {
 		return true
 	case how == ByRestart || x.WrittenSinceStart || x.Confirmed:
 		return false
+	case x.ShutDown: // that ends the waits, even if restart_command has done it
+		return false
 	}
-	// The recovery of MySQL commits what waited, and no KILL could confirm it before.
+	// The crash recovery of MySQL commits what waited, and no KILL could confirm it before.
 	return killed || x.Restarted && x.Lossless && s.Flavor == topology.MySQL
 }

@@ -14,33 +14,48 @@ import (
 // kills finds commits that a primary, present or former, has confirmed although no replica has them.
 type kills struct {
 	queries *queries[semisync.Counters]
-	servers map[string]*evidence.Kills
+	servers map[string]*unacknowledged
 	// reported are the servers with such commits. A flashback raises the same counter, after it has disconnected the clients.
 	reported map[string]bool
 }
 
+// unacknowledged follows one server. Only one of its parts applies to each flavor.
+type unacknowledged struct {
+	kills     evidence.Kills
+	shutdowns evidence.Shutdowns
+}
+
+func (u *unacknowledged) missing() gtid.Position {
+	if u.kills.Missing() == "" {
+		return gtid.PositionOfSet(u.shutdowns.Missing())
+	}
+	upTo, _ := gtid.ParsePosition(u.kills.Missing()) // it was formatted from a GTID
+	return upTo
+}
+
 func newKills() *kills {
-	return &kills{newQueries[semisync.Counters](), map[string]*evidence.Kills{}, map[string]bool{}}
+	return &kills{newQueries[semisync.Counters](), map[string]*unacknowledged{}, map[string]bool{}}
 }
 
 func (k *kills) poll(ctx context.Context, e *env.Env, in Input) {
 	for _, a := range k.queries.answers() {
 		if a.err == nil {
-			k.servers[a.server].Count(a.value, in.Now)
+			k.servers[a.server].kills.Count(a.value, in.Now)
 		}
 	}
 	for i := range in.Servers {
 		s := &in.Servers[i]
 		name := s.Name
 		if k.servers[name] == nil {
-			k.servers[name] = &evidence.Kills{}
+			k.servers[name] = &unacknowledged{}
 		}
-		tracked := k.servers[name]
-		tracked.Observe(withoutNeighbors(e, in.Servers, i), i)
+		tracked, servers := k.servers[name], withoutNeighbors(e, in.Servers, i)
+		tracked.kills.Observe(servers, i)
+		tracked.shutdowns.Observe(servers, i)
 		before := k.reported[name]
-		k.reported[name] = tracked.Missing() != "" && (in.Released == nil || !in.Released(s))
+		k.reported[name] = !tracked.missing().IsEmpty() && (in.Released == nil || !in.Released(s))
 		if !before && k.reported[name] {
-			e.Log.Warn().Str("event", "unacknowledged_commits").Str("server", name).Str("gtid", tracked.Missing()).
+			e.Log.Warn().Str("event", "unacknowledged_commits").Str("server", name).Stringer("gtid", tracked.missing()).
 				Msg("commits were confirmed without a semi-sync acknowledgement, and no other server is known to have them")
 		}
 		if !evidence.Killable(s) || name != in.Primary && len(s.Replication) > 0 {
@@ -66,8 +81,8 @@ func withoutNeighbors(e *env.Env, servers []topology.Server, i int) []topology.S
 
 // unreplicated is the position up to which a server has confirmed such commits; empty for none.
 func (k *kills) unreplicated(server string) (upTo gtid.Position) {
-	if tracked := k.servers[server]; tracked != nil && tracked.Missing() != "" {
-		upTo, _ = gtid.ParsePosition(tracked.Missing()) // it was formatted from a GTID
+	if tracked := k.servers[server]; tracked != nil {
+		upTo = tracked.missing()
 	}
 	return upTo
 }
@@ -77,11 +92,15 @@ func (k *kills) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 		if !k.reported[name] {
 			continue
 		}
+		tracked, cause := k.servers[name], "as after a KILL (Rpl_semi_sync_master_no_tx)"
 		remedy := "start or reconnect a replica before " + name + " fails, and stop whatever sends KILL to waiting commits"
+		if !tracked.shutdowns.Missing().IsEmpty() {
+			cause, remedy = "because it was shut down while they waited", "start "+name+" if it is down, and let a replica fetch them"
+		}
 		if name != s.Primary.Current {
 			remedy = "save them and apply them to the primary before you restart or rebuild " + name + " (docs/runbooks/errant.md)"
 		}
-		r.fault("unacknowledged_commits", name, name+" has confirmed commits without a semi-sync acknowledgement, as after a KILL "+
-			"(Rpl_semi_sync_master_no_tx), and no other server is known to have its transactions up to "+k.servers[name].Missing(), remedy)
+		r.fault("unacknowledged_commits", name, name+" has confirmed commits without a semi-sync acknowledgement, "+cause+
+			", and no other server is known to have its transactions up to "+tracked.missing().String(), remedy)
 	}
 }

@@ -19,7 +19,7 @@ func surplus(found operation.Findings, sv, primary *topology.Server, state *stor
 	deposed := state.Deposed[sv.Name]
 	x := evidence.Surplus{
 		Transactions: found.Transactions, Foreign: found.Foreign, Waiting: found.Waiting,
-		Restarted: found.Restarted, WrittenSinceStart: found.WrittenSinceStart,
+		Restarted: found.Restarted, ShutDown: found.ShutDown, WrittenSinceStart: found.WrittenSinceStart,
 		DeposedAt: deposed.At, Outdated: deposed.Outdated, Lossless: deposed.Lossless,
 		Released: state.Released(sv), Confirmed: state.Confirmation(sv.Name).Confirmed,
 		SemiSync: []topology.SemiSync{primary.SemiSync, state.SemiSync.Settings},
@@ -47,11 +47,12 @@ func committedNoMore(sv, primary *topology.Server) bool {
 }
 
 // mayConfirmUnseen reports whether a former MySQL primary can confirm its waiting commits now, as when an operator turns
-// semi-sync off. After a restart, nothing would tell those from the commits that its recovery completed.
+// semi-sync off or shuts it down. After a restart, nothing would tell those from the commits that its recovery completed.
 func mayConfirmUnseen(sv *topology.Server, state *store.State) bool {
 	k := state.KilledWaiting
 	beingKilled := k.Server == sv.Name && sv.SentAt < k.At+restartLimit
-	running := sv.Up() && !mayHaveRestarted(sv, state) && !restartedUnseen(sv, state.Deposed[sv.Name]) && !beingKilled
+	sameRun := !mayHaveRestarted(sv, state) && !restartedUnseen(sv, state.Deposed[sv.Name])
+	running := sameRun && (sv.Up() && !beingKilled || sv.ShutDown) // a shutdown that is then killed leaves no Stop event
 	return sv.Flavor == topology.MySQL && (running || sv.Maintenance) && !state.Released(sv)
 }
 
@@ -98,6 +99,6 @@ func (h *Healer) checkDiscard(ctx context.Context, x *executor.Executor, name st
 func findings(saved salvage.Result) operation.Findings {
 	return operation.Findings{
 		File: saved.File, Transactions: saved.Transactions, Foreign: saved.Foreign, Interleaved: saved.Interleaved,
-		Restarted: saved.Restarted, WrittenSinceStart: saved.WrittenSinceStart || saved.WrittenAfterRestart,
+		Restarted: saved.Restarted, ShutDown: saved.ShutDown, WrittenSinceStart: saved.WrittenSinceStart || saved.WrittenAfterRestart,
 	}
 }

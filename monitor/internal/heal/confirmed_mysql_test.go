@@ -45,6 +45,23 @@ func TestMySQLIsRebuiltOnlyIfNothingWasConfirmed(t *testing.T) {
 	}
 }
 
+func TestShutdownProvesNothing(t *testing.T) {
+	c, former := stuckMySQL(t, "1-6")
+	st := c.healer.Store
+	former.Evidence, former.EverSeen = topology.Refused, true
+	require.False(t, mayConfirmUnseen(former, st.State()), "a crash")
+	former.ShutDown = true
+	require.True(t, mayConfirmUnseen(former, st.State()))
+	st.KilledWaiting.Set("s3")
+	require.True(t, mayConfirmUnseen(former, st.State()), "restart_command shuts it down")
+
+	former.Evidence, former.ShutDown, former.StartedAt = topology.Answered, false, snapshottest.Now
+	c.saved.result.Restarted = true
+	require.NoError(t, c.healer.checkDiscard(t.Context(), c.x, "s3", operation.Rebuild))
+	c.saved.result.ShutDown = true
+	require.ErrorContains(t, c.healer.checkDiscard(t.Context(), c.x, "s3", operation.Rebuild), "clients may have been told")
+}
+
 func TestRestartOfMySQLProvesWhatWaited(t *testing.T) {
 	c, _ := stuckMySQL(t, "1-6")
 	_, err := c.treat(t)

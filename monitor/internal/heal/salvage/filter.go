@@ -78,7 +78,10 @@ func (f *filter) extract(next func() (event, error), out io.Writer) (Result, err
 
 func (f *filter) add(e event) (err error) {
 	switch e.kind() {
-	case stopEvent, rotateEvent, heartbeatEvent, heartbeatV2Event, previousGTIDsEvent, checkpointEvent, gtidListEvent, encryptionEvent:
+	case stopEvent:
+		f.result.ShutDown = f.result.ShutDown || f.result.Transactions > 0 && !f.result.Restarted
+		return nil
+	case rotateEvent, heartbeatEvent, heartbeatV2Event, previousGTIDsEvent, checkpointEvent, gtidListEvent, encryptionEvent:
 		return nil // not part of a transaction
 	case anonymousGTIDEvent:
 		return errors.New("a transaction has no GTID")

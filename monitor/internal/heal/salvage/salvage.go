@@ -48,6 +48,8 @@ type Result struct {
 	WrittenSinceStart bool
 	// Restarted is true if the server was started after it had logged one of them.
 	Restarted bool
+	// ShutDown is true if the run of the server that logged the first of them has ended with a clean shutdown.
+	ShutDown bool
 	// WrittenAfterRestart is true if one of them was logged after such a start.
 	WrittenAfterRestart bool
 	// Interleaved is true if one of them is followed by a transaction that the primary has.
