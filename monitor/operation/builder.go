@@ -16,6 +16,8 @@ type builder struct {
 	enlist []int
 	// resumes is set for the duties that an interrupted operation has left.
 	resumes bool
+	// startsApplier is set if a repointed server has to apply even though an operator has stopped it.
+	startsApplier bool
 }
 
 // releaseLocks removes what would make a new primary useless: a client that holds its primary lock, so that other monitors

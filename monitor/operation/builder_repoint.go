@@ -14,7 +14,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
-	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // repointing is a change of a server's replication source.
@@ -33,13 +32,30 @@ type repointing struct {
 	receiveOnly bool
 }
 
-// threads returns the statements that stop and start the channel. If an operator starts the SQL thread of a
-// receiveOnly channel meanwhile, the server refuses the change of source, and a rejoin follows.
-func (r repointing) threads(d dialect.Dialect) (stop, start string) {
-	if r.receiveOnly {
-		return d.StopReceiving(r.channel), d.StartReceiving(r.channel)
+// ownStop is what Lockstep may have stopped on a server.
+func (c Cluster) ownStop(server string) attach.Stop {
+	switch {
+	case slices.Contains(c.Stopped, server):
+		return attach.FullStop
+	case slices.Contains(c.StoppedReceivers, server):
+		return attach.ReceiverStop
 	}
-	return d.StopReplica(r.channel), d.StartReplica(r.channel)
+	return attach.NoStop
+}
+
+// receiveOnly reports whether an operator has stopped the SQL thread of a channel of server i.
+func (c Cluster) receiveOnly(i int, link *topology.Replication) bool {
+	return attach.ReceiveOnly(link, c.ownStop(c.Servers[i].Name))
+}
+
+// change describes a repointing to package attach.
+func (b builder) change(r repointing) attach.Change {
+	return attach.Change{
+		Source: dialect.Source{Connection: r.channel, Address: addressFor(r.source), User: b.p.ReplicationUser,
+			Password: b.p.ReplicationPassword, Delay: b.delay, Demote: r.demote},
+		TLS:         attach.TLS{Required: b.p.ReplicationTLS, Options: b.p.ReplicationTLSOptions[b.c.Servers[r.server].Name], Usual: b.c.TLS},
+		ReceiveOnly: r.receiveOnly, Rewind: r.rewind,
+	}
 }
 
 // confirm is the step that waits until the started threads are seen to run.
@@ -58,9 +74,8 @@ func (r repointing) confirm(server string) Step {
 // changeSource is the statement for a repointing.
 func (b builder) changeSource(r repointing) (statement, error) {
 	s := b.c.Servers[r.server]
-	d, source := dialect.Of(s), b.source(s, r.channel, r.source)
-	source.Demote = r.demote
-	change, masked, err := d.ChangeSource(source)
+	d := dialect.Of(s)
+	sql, err := b.change(r).On(&s)
 	if err != nil {
 		return statement{}, err
 	}
@@ -70,8 +85,7 @@ func (b builder) changeSource(r repointing) (statement, error) {
 	}
 	slowStop, hasChannel := stopIsSlow(s, old), len(s.Replication) > 0
 	hurried := slowStop || r.first.restoresTimeout || b.c.leftStopped(&s, r.channel)
-	halt, start := r.threads(d)
-	before := slices.Concat(r.first.sql, []string{halt})
+	before := slices.Concat(r.first.sql, []string{sql.Stop})
 	if b.dismisses(r) {
 		before = slices.DeleteFunc(before, func(sql string) bool { return sql == d.SemiSyncReplicaOn() }) // of a demotion
 	}
@@ -86,20 +100,14 @@ func (b builder) changeSource(r repointing) (statement, error) {
 	case hurried:
 		before = d.Hurried(before...)
 	}
-	before = slices.Concat(before, b.acknowledging(r))
-	if r.demote {
-		before = append(before, attach.SetPosition(&s)...)
-	}
-	if r.rewind {
-		before = append(before, rewindStatement)
-	}
+	before = slices.Concat(before, b.acknowledging(r), sql.Position)
 	slowChange := d.RepointLingers() && (hasChannel || s.Flavor == topology.MySQL)
 	return statement{
-		sql:          slices.Concat(before, []string{change, start}),
-		shown:        slices.Concat(before, []string{masked, start}),
+		sql:          slices.Concat(before, []string{sql.Change, sql.Start}),
+		shown:        slices.Concat(before, []string{sql.Masked, sql.Start}),
 		async:        slowStop || slowChange || (r.first.disablesSemiSync && d.SemiSyncOffLingers()),
 		tookEffect:   startedFrom(r.source),
-		stopsReplica: true, disablesSemiSync: r.first.disablesSemiSync, repoints: true,
+		stopsReplica: true, disablesSemiSync: r.first.disablesSemiSync, repoints: true, receiveOnly: r.receiveOnly,
 		acknowledges: b.acknowledgesAfter(r),
 	}, nil
 }
@@ -108,7 +116,7 @@ func (b builder) changeSource(r repointing) (statement, error) {
 // timeout is still shortened, and the repointing ends the record by which a later tick would restore it.
 func (c Cluster) leftStopped(s *topology.Server, channel string) bool {
 	link := reconcile.Channel(s, channel)
-	return link != nil && link.IO != "Yes" && slices.Contains(c.Stopped, s.Name)
+	return link != nil && link.IO != "Yes" && c.ownStop(s.Name) != attach.NoStop
 }
 
 func replicateFrom(server, source string, change statement) Step {
@@ -141,7 +149,7 @@ func (b builder) follow(i int, link *topology.Replication, to topology.Server, d
 		channel = link.Name
 	}
 	return b.repointBesideFeeds(repointing{server: i, channel: channel, source: to, demote: demote, rewind: b.rewinds(i, to),
-		retire: b.sharedFeeds(i, to), first: first}, link)
+		retire: b.sharedFeeds(i, to), first: first, receiveOnly: !b.startsApplier && b.c.receiveOnly(i, link)}, link)
 }
 
 func (b builder) repointBesideFeeds(r repointing, link *topology.Replication) ([]Step, error) {
@@ -158,12 +166,13 @@ func (b builder) repointBesideFeeds(r repointing, link *topology.Replication) ([
 func (b builder) repointReversibly(i, source int, first preamble) (statement, error) {
 	s := b.c.Servers[i]
 	channel, old := s.Replication[0].Name, b.c.Servers[b.c.Graph.Sources(i)[0]]
+	receiveOnly := !b.startsApplier && b.c.receiveOnly(i, &s.Replication[0])
 	change, err := b.changeSource(repointing{server: i, channel: channel, source: b.c.Servers[source],
-		rewind: b.rewinds(i, b.c.Servers[source]), first: first})
+		rewind: b.rewinds(i, b.c.Servers[source]), first: first, receiveOnly: receiveOnly})
 	if err != nil {
 		return statement{}, err
 	}
-	change.undo, change.undoShown, err = b.pointBack(repointing{server: i, channel: channel, source: old})
+	change.undo, change.undoShown, err = b.pointBack(repointing{server: i, channel: channel, source: old, receiveOnly: receiveOnly})
 	return change, err
 }
 
@@ -171,29 +180,28 @@ func (b builder) repointReversibly(i, source int, first preamble) (statement, er
 func (b builder) pointBack(r repointing) (sql []string, shown string, err error) {
 	s, old := b.c.Servers[r.server], r.source
 	d := dialect.Of(s)
-	change, _, err := d.ChangeSource(b.source(s, r.channel, old))
-	stop, start := r.threads(d)
-	sql = []string{stop}
+	back, err := b.change(r).On(&s)
+	sql = []string{back.Stop}
 	if s.SemiSync.Known && b.rule().Dismisses(&old, &s) { // the epoch may say that it is quiet
 		sql = append(sql, acks.Off(&s))
 	}
-	return slices.Concat(sql, []string{change, start}, each(r.retire, d.StartReplica)), "replicate from " + old.Name + " again", err
+	sql = append(sql, back.Change, back.Start)
+	return append(sql, each(r.retire, d.StartReplica)...), "replicate from " + old.Name + " again", err
 }
 
 // redirect repoints only the IO thread of a MySQL replica, so that it acknowledges to the new source at once. Stopping
 // the applier can take as long as a query that holds it up, or 60 s after a partial transaction.
 func (b builder) redirect(r repointing, link *topology.Replication) ([]Step, error) {
 	s, to := b.c.Servers[r.server], r.source
-	d, source := dialect.Of(s), b.source(s, link.Name, to)
-	source.Applying = true
-	change, masked, err := d.ChangeSource(source)
+	d, change := dialect.Of(s), b.change(r)
+	change.Source.Applying = true
+	sql, err := change.On(&s)
 	if err != nil {
 		return nil, err
 	}
-	start := d.StartReceiving(link.Name)
-	before := slices.Concat(each(r.retire, d.StopReplica), []string{d.StopReceiving(link.Name)}, b.acknowledging(r))
+	before := slices.Concat(each(r.retire, d.StopReplica), []string{sql.Stop}, b.acknowledging(r))
 	steps := []Step{replicateFrom(s.Name, to.Name, statement{
-		sql: slices.Concat(before, []string{change, start}), shown: slices.Concat(before, []string{masked, start}),
+		sql: slices.Concat(before, []string{sql.Change, sql.Start}), shown: slices.Concat(before, []string{sql.Masked, sql.Start}),
 		async: true, tookEffect: startedFrom(to), repoints: true,
 	})}
 	if b.acknowledgesAfter(r) {
@@ -221,30 +229,6 @@ func removeChannel(s topology.Server, from string, link *topology.Replication) S
 		sql: []string{d.StopReplica(link.Name), d.ForgetSource(link.Name)}, async: true, stopsReplica: true,
 		tookEffect: func(s topology.Server) bool { return !pointsTo(s, link.Address()) },
 	}).asOptional()
-}
-
-// source are the settings with which a channel of s replicates from another server.
-func (b builder) source(s topology.Server, connection string, to topology.Server) dialect.Source {
-	return dialect.Source{Connection: connection, Address: addressFor(to), User: b.p.ReplicationUser, Password: b.p.ReplicationPassword,
-		TLS: b.tls(s, connection), TLSOptions: b.p.ReplicationTLSOptions[s.Name], Delay: b.delay}
-}
-
-// tls reports whether a channel of s is to use TLS. One that used it keeps it.
-func (b builder) tls(s topology.Server, connection string) bool {
-	if b.p.ReplicationTLS {
-		return true
-	}
-	for _, r := range s.Replication {
-		if r.Name == connection && !refusedWithoutTLS(r) {
-			return r.TLS
-		}
-	}
-	return b.c.TLS
-}
-
-// refusedWithoutTLS reports whether a channel fails with an error that TLS might avoid.
-func refusedWithoutTLS(r topology.Replication) bool {
-	return !r.TLS && r.IO != "Yes" && mariadb.NeedsTLS(r.IOErrno)
 }
 
 // stopIsSlow reports whether the IO thread of s may take seconds to stop. A semi-sync replica reconnects to its source to

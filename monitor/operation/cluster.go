@@ -50,6 +50,8 @@ type Cluster struct {
 	// Stopped are the servers on which an operation of any monitor may have stopped
 	// replication, and not started it again.
 	Stopped []string
+	// StoppedReceivers is the same for servers on which only the IO thread is to run, because an operator has stopped the other.
+	StoppedReceivers []string
 	// NoLocks is true where the monitor is alone and takes no locks.
 	NoLocks bool
 	// Lease is how long after the majority was seen a promotion may take effect; zero for

@@ -51,7 +51,7 @@ func (b builder) replicaDuties(kind Kind, to topology.Server, primaryStopped boo
 			d.Task, d.SemiSync, d.Rewind, d.Retire = reconcile.Follow, slices.Contains(b.enlist, i), b.rewinds(i, to), b.sharedFeeds(i, to)
 			d.Compare = s.Flavor == topology.MySQL && !c.errantAfterPromotion(i, c.Index(to.Name), primaryStopped).IsEmpty()
 			d.Restart = c.heldUp(&s) // behind a pending STOP, its applier has to be freed and started again
-			d.ReceiveOnly = reconcile.ApplierStopped(link) && !slices.Contains(c.Stopped, s.Name)
+			d.ReceiveOnly = c.receiveOnly(i, link)
 		case kind == Failover && link.SQL == "Yes" && link.IO != "No":
 			// It needs its relay log, which a repointing or stopping both threads would discard. It rejoins later.
 			d.Task = reconcile.Hold
@@ -67,7 +67,8 @@ func (b builder) replicaDuties(kind Kind, to topology.Server, primaryStopped boo
 func (b builder) enlistDuties(to int) (duties []reconcile.Duty) {
 	for _, i := range b.enlist {
 		if link := b.c.linkFrom(i, to); link != nil {
-			duties = append(duties, reconcile.Duty{Server: b.c.Servers[i].Name, Task: reconcile.Enlist, Channel: link.Name})
+			duties = append(duties, reconcile.Duty{Server: b.c.Servers[i].Name, Task: reconcile.Enlist, Channel: link.Name,
+				ReceiveOnly: b.c.receiveOnly(i, link)})
 		}
 	}
 	return duties
@@ -114,7 +115,7 @@ func (b builder) dutySteps(in reconcile.Intent, d reconcile.Duty) (steps []Step,
 		after := s.Name + " applies what it has received from " + in.From + ": the new primary " + b.c.lacks(to) + " some of that"
 		return []Step{stopIOStep(s.Name, asyncLimit+s.StopTakes, after, stopIO(s, d.Channel)).asOptional()}, nil
 	case reconcile.Enlist:
-		return []Step{enlist(s, to.Name, d.Channel), confirm(s.Name, to.Name)}, nil
+		return []Step{enlist(s, to.Name, d.Channel), r.confirm(s.Name)}, nil
 	case reconcile.Release:
 		return releaseFormer(s, in), nil
 	case reconcile.Follow:

@@ -44,7 +44,7 @@ func (f *failoverPlanner) attachToDonor(s succession) (steps []Step, err error) 
 			steps = append(steps, awaitStop(f.c.Servers[s.to], link))
 		}
 	}
-	change, err := builder{planner: f.pl}.repointReversibly(s.to, s.donor, preamble{})
+	change, err := builder{planner: f.pl, startsApplier: true}.repointReversibly(s.to, s.donor, preamble{})
 	if s.optional {
 		change.tookEffect = nil // the next step waits for the effect, within its own limit
 	}

@@ -63,6 +63,8 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 	}
 
 	// Stop writes on it, and make it replicate.
+	// If it has the right source already, an operator's command can only mean to start it.
+	j.b.startsApplier = !r.Automatic && c.linkFrom(j.i, c.Primary) != nil
 	follow, err := j.follow()
 	if err != nil {
 		return Plan{}, err

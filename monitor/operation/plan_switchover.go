@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -47,6 +48,7 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	w.checkLocks()
 	w.checkWorkload()
 	w.checkReplication()
+	w.checkAttachment(i)
 	if err := k.err(); err != nil {
 		return Plan{}, err
 	}
@@ -208,6 +210,20 @@ func (w *switchoverPlanner) checkReplication() {
 	case link.SecondsBehind == topology.Yes && time.Duration(link.Seconds)*time.Second > timeout:
 		k.refuse("lagging", "wait until it has caught up, or raise switchover_timeout",
 			"%s is %d s behind, and switchover_timeout is %v", to, link.Seconds, timeout)
+	}
+}
+
+// checkAttachment refuses to start an SQL thread unasked, and to let the commits of target i depend on untried TLS options.
+func (w *switchoverPlanner) checkAttachment(i int) {
+	c, p := w.c, w.b.p
+	if w.r.To == "" && c.receiveOnly(i, w.link) {
+		w.k.refuse("no_candidate", "start that thread, or name the server to have it started",
+			"the SQL thread of %s, the best candidate, has been stopped", w.to.Name)
+	}
+	untried := attach.UntriedTLS(c.Servers, c.Graph, c.Primary, p.ReplicationTLS, p.ReplicationTLSOptions)
+	if len(untried) > 0 && w.b.semiSyncAfter(i).Blocks() {
+		w.k.doubt("cannot_commit", "apply them with lockstepctl prepare, which goes back if they fail; or correct or remove the keys",
+			"the replication_tls keys are untried on %s: commits on %s would hang if they do not work", strings.Join(untried, ", "), w.to.Name)
 	}
 }
 

@@ -148,7 +148,7 @@ func TestSwitchoverPlans(t *testing.T) {
 		"switchover_without_demote": {servers: list(server(1, old), replica(2, 1, old))},
 		"switchover_purged":         {purged: "0-1-90", servers: list(server(1), replica(2, 1), replica(3, 1, received("0-1-100"), applied("0-1-80")))},
 		"switchover_named":          {servers: list(server(1), replica(2, 1), replica(3, 1)), request: Request{To: "s3"}},
-		"switchover_sql_stopped":    {servers: list(server(1), replica(2, 1, threads("Yes", "No")))},
+		"switchover_sql_stopped":    {servers: list(server(1), replica(2, 1, threads("Yes", "No"))), request: Request{To: "s2"}},
 		"switchover_sql":            {servers: list(server(1), replica(2, 1)), policy: sql},
 		"switchover_external":       {servers: list(server(1, external("dc2")), replica(2, 1)), request: Request{Force: true}},
 		// A feed that a person has stopped stays so.

@@ -24,18 +24,19 @@ const StopTakes = 90 * time.Second
 // unanswered is a step that makes a server replicate from another one, sent on a connection on which
 // that has not been answered.
 type unanswered struct {
-	server     string
-	connection uint64
-	sent       time.Duration
+	server      string
+	connection  uint64
+	sent        time.Duration
+	receiveOnly bool
 }
 
 // note takes the error of a repointing.
-func (r *repoints) note(server string, a Answer, now time.Duration) {
+func (r *repoints) note(server string, receiveOnly bool, a Answer, now time.Duration) {
 	if !errors.Is(a.Err, ErrNotSent) {
 		r.halted = append(r.halted, server)
 	}
 	if !a.Known && a.Connection != 0 {
-		r.unanswered = append(r.unanswered, unanswered{server, a.Connection, now})
+		r.unanswered = append(r.unanswered, unanswered{server, a.Connection, now, receiveOnly})
 	}
 }
 
@@ -63,7 +64,7 @@ func (r *Run) Lingering(c Cluster, own func(server string) uint64) []Call {
 		}
 		d := dialect.Of(s)
 		statements := append([]string{d.Kill(u.connection)}, d.Hurried()...) // which sets back what that would have
-		if len(s.Replication) == 1 {
+		if len(s.Replication) == 1 && !u.receiveOnly {
 			// It waits for the STOP SLAVE. What then only applies whoever is the primary monitor joins again.
 			statements = append(statements, d.StartApplying(s.Replication[0].Name))
 		}

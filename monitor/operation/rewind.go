@@ -3,15 +3,12 @@ package operation
 import (
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
-// MariaDB does not log a transaction that it filters out, and refuses a replica that stands at one
-// (error 1236). Such a replica starts from the last transaction that it has logged instead.
-const rewindStatement = "SET GLOBAL gtid_slave_pos=@@global.gtid_binlog_pos"
-
-// rewinds reports whether replica i needs rewindStatement to follow a new primary with filters, and cannot apply
+// rewinds reports whether replica i needs a rewind to follow a new primary with filters, and cannot apply
 // anything twice because of it.
 func (pl planner) rewinds(i int, to topology.Server) bool {
 	return pl.needsRewind(i, &to) && pl.mayRewind(i, &to)
@@ -50,32 +47,13 @@ func (pl planner) mayBeStranded(i int, to *topology.Server) bool {
 }
 
 func (pl planner) needsRewind(i int, to *topology.Server) bool {
-	c, s := pl.c, &pl.c.Servers[i]
-	link, theirs := c.linkFrom(i, c.Primary), c.linkFrom(c.Index(to.Name), c.Primary)
-	return s.Flavor == topology.MariaDB && link != nil && theirs != nil && to.Omits(theirs) && s.Omits(link)
+	c := pl.c
+	return attach.NeedsRewind(&c.Servers[i], to, c.linkFrom(i, c.Primary), c.linkFrom(c.Index(to.Name), c.Primary))
 }
 
 func (pl planner) mayRewind(i int, to *topology.Server) bool {
 	c, s := pl.c, &pl.c.Servers[i]
-	logsAll := s.LogReplicaWrites == topology.Yes && s.Apply.Known && !s.Apply.BinlogFiltered && !s.Apply.BinlogFilterUnknown
-	if len(s.Replication) > 1 || !logsAll || topology.OwnErrant(*s, c.Servers[c.Primary]) != "" {
-		return false
-	}
-	for applied := range s.SlavePos.All() {
-		logged, ok := s.BinlogPos.Get(applied.Domain)
-		current := logged == applied || filteredGap(to, logged, applied) || c.Logging.safe[rewind{s.Name, to.Name, applied.Domain}]
-		if !ok || !current {
-			return false // its data may be newer than its binary log, as after a restore
-		}
-	}
-	return true
-}
-
-// filteredGap reports whether a server has applied up to one transaction and logged nothing after another.
-func filteredGap(s *topology.Server, logged, applied gtid.GTID) bool {
-	ownLogged, _ := s.BinlogPos.Get(logged.Domain)
-	ownApplied, _ := s.SlavePos.Get(logged.Domain)
-	return s.Up() && ownLogged == logged && ownApplied.Seq >= applied.Seq
+	return attach.MayRewind(s, to, &c.Servers[c.Primary], func(domain uint32) bool { return c.Logging.safe[rewind{s.Name, to.Name, domain}] })
 }
 
 // rewind is that of one replica in one domain, to follow one source.
@@ -151,5 +129,5 @@ func (l Logging) proves(s, source *topology.Server, logged gtid.GTID) bool {
 		}
 		applied, _ = last.first.Get(logged.Domain)
 	}
-	return filteredGap(source, logged, applied)
+	return attach.FilteredGap(source, logged, applied)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -30,11 +31,11 @@ func TestRewindNeedsProofThatTheGapWasFiltered(t *testing.T) {
 		require.NoError(t, err)
 		return p.String()
 	}
-	require.Contains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("0-1-90"), loggedUpTo("0-1-90")), rewindStatement)
-	require.Contains(t, plan(loggedUpTo(""), loggedUpTo("0-1-90")), rewindStatement)
-	require.NotContains(t, plan(loggedUpTo("0-1-90"), loggedUpTo("0-1-90")), rewindStatement)
-	require.NotContains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("0-1-90", threads("No", "No")), loggedUpTo("0-1-90")), rewindStatement)
-	require.NotContains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("")), rewindStatement)
+	require.Contains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("0-1-90"), loggedUpTo("0-1-90")), attach.RewindStatement)
+	require.Contains(t, plan(loggedUpTo(""), loggedUpTo("0-1-90")), attach.RewindStatement)
+	require.NotContains(t, plan(loggedUpTo("0-1-90"), loggedUpTo("0-1-90")), attach.RewindStatement)
+	require.NotContains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("0-1-90", threads("No", "No")), loggedUpTo("0-1-90")), attach.RewindStatement)
+	require.NotContains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("")), attach.RewindStatement)
 }
 
 // filtering is a replica with a shared filter that has logged less than it has applied.
@@ -53,7 +54,7 @@ func TestRewindWhenTheSourceFilteredTheSameGap(t *testing.T) {
 		}
 		p, err := PlanFailover(c, policy(), Request{})
 		require.NoError(t, err)
-		return strings.Contains(p.String(), rewindStatement)
+		return strings.Contains(p.String(), attach.RewindStatement)
 	}
 	s3 := filtering(3, "0-1-90", "0-1-100")
 	require.True(t, rewinds(list(filtering(2, "0-1-90", "0-1-100"), s3)))

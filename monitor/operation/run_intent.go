@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 )
 
@@ -13,8 +14,8 @@ import (
 type keeper interface {
 	// Intend stores an intent, and the replication that its steps may stop.
 	Intend(ctx context.Context, plan Plan, in reconcile.Intent, stops reconcile.Stops)
-	// IntendStop stores that the replication of a server is about to be stopped.
-	IntendStop(ctx context.Context, server string)
+	// IntendStop stores that the replication of a server is about to be stopped, under its attach.StopKey.
+	IntendStop(ctx context.Context, key string)
 	// IntendEvents adds to the intent which scheduled events are meant to run.
 	IntendEvents(ctx context.Context, events reconcile.Events)
 	// IntendReset adds to the intent which histories are left to delete.
@@ -44,14 +45,17 @@ func (r *Run) declare(ctx context.Context, c Cluster, s Servers) {
 		if running := reconcile.Running(&sv); sv.Name != in.From && (running != nil || sv.Name == in.To || sv.Name == r.Plan.donor) {
 			stops[sv.Name] = running
 		}
+		if change, ok := st.action.(statement); ok && change.receiveOnly {
+			stops[attach.StopKey(sv.Name, true)] = nil
+		}
 	}
 	k.Intend(ctx, r.Plan, in, stops)
 }
 
 // declareStop stores that a step is about to stop replication. The intent of a plan that moves the primary has done so already.
-func (x *execution) declareStop() {
+func (x *execution) declareStop(receiveOnly bool) {
 	if k, keeps := x.s.(keeper); keeps && x.run.declared == "" && x.run.Plan.intent.Stage == reconcile.Ended && !x.lane.followUp {
-		k.IntendStop(x.ctx, x.step.Server)
+		k.IntendStop(x.ctx, attach.StopKey(x.step.Server, receiveOnly))
 	}
 }
 

@@ -50,6 +50,8 @@ type statement struct {
 	// stopsReplica is set for STOP REPLICA, which hangs while the SQL thread waits for an acknowledgement.
 	// disablesSemiSync is set if the statement prevents that itself.
 	stopsReplica, disablesSemiSync bool
+	// receiveOnly is set for a repointing beside an SQL thread that an operator has stopped.
+	receiveOnly bool
 	// setsHistory is set if it replaces the GTID history. Unlike a change of replication, that cannot follow an error.
 	setsHistory bool
 	// repoints is set if it starts replication from another source.
@@ -86,7 +88,7 @@ func (st statement) poll(x *execution) result {
 	case st.early && x.c.acknowledgesTo(x.c.Index(x.step.Server), x.run.Plan.To):
 		return done("") // a preferred server that has not caught up follows its donor already
 	case st.repoints || st.stopsReplica:
-		x.declareStop()
+		x.declareStop(st.receiveOnly)
 	}
 	return result{status: due}
 }
@@ -170,7 +172,7 @@ func (st statement) failedInMainLane(x *execution, a Answer) result {
 // awaitEvidence leaves it to a later observation whether the statement took effect.
 func (st statement) awaitEvidence(x *execution, a Answer) result {
 	if st.repoints {
-		x.run.repoints.note(x.step.Server, a, x.s.Now())
+		x.run.repoints.note(x.step.Server, st.receiveOnly, a, x.s.Now())
 	}
 	at := &x.lane.attempt
 	at.unsure, at.problem, at.rejected, at.timedOut = true, a.Err.Error(), a.Known, errors.Is(a.Err, context.DeadlineExceeded)
@@ -273,7 +275,7 @@ func (st statement) rollBack(x *execution) error {
 		return a.Err
 	}
 	if st.repoints {
-		x.run.repoints.note(x.step.Server, a, x.s.Now())
+		x.run.repoints.note(x.step.Server, st.receiveOnly, a, x.s.Now())
 	}
 	return nil // it takes effect when the asynchronous statement has ended
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -27,6 +28,8 @@ func Stray(c Cluster, i int) (reason string, lasting bool) {
 	switch l, sources := &s.Replication[0], c.Graph.Sources(i); {
 	case slices.Contains(c.Stopped, s.Name) && l.SQL == "No" && l.SQLErrno == 0:
 		reason = s.Name + " does not replicate: a failed operation stopped its replication"
+	case c.ownStop(s.Name) == attach.ReceiverStop && c.receiveOnly(i, l) && l.IO == "No" && !mariadb.StoppedReplication(l.IOErrno):
+		reason = s.Name + " receives nothing: a failed operation stopped its IO thread"
 	case NeverStarted(c, i):
 		return s.Name + " has not replicated since it was started, as with skip-slave-start", false
 	case len(sources) == 0:
@@ -75,7 +78,7 @@ func (c Cluster) disconnected(i int) string {
 		return fmt.Sprintf("%s cannot read its relay log (error %d), and fetches it again from %s", s.Name, l.SQLErrno, primary)
 	case Halted(c, i):
 		return fmt.Sprintf("%s receives nothing: %s did not have what it needs (error %d)", s.Name, primary, l.IOErrno)
-	case c.TLS && l.IO != "No" && refusedWithoutTLS(*l):
+	case c.TLS && l.IO != "No" && attach.RefusedWithoutTLS(*l):
 		return fmt.Sprintf("%s logs in to %s without TLS, which is refused (error %d)", s.Name, primary, l.IOErrno)
 	case LoginOutdated(c, i):
 		return fmt.Sprintf("%s logs in to %s with credentials that are refused (error %d), while replication_user is accepted", s.Name, primary, l.IOErrno)
@@ -146,5 +149,5 @@ func LoginOutdated(c Cluster, i int) bool {
 		return false
 	}
 	l := &s.Replication[0]
-	return l.LoginRefused() && l.SQL == "Yes" && s.Unapplied(l) == 0 && (!c.TLS || !refusedWithoutTLS(*l))
+	return l.LoginRefused() && l.SQL == "Yes" && s.Unapplied(l) == 0 && (!c.TLS || !attach.RefusedWithoutTLS(*l))
 }

@@ -20,6 +20,7 @@ type grade uint8
 const (
 	sound          grade = iota
 	delayed              // in a forecast: it has probably applied less than the others
+	keptStopped          // an operator has stopped its SQL thread, and another replica has as much
 	sharesID             // another replica has its server_id, and could not follow it
 	reusesGTIDs          // it would give new writes the GTIDs of transactions that an overruled server still has
 	mayDiffer            // its SQL thread ignores errors
@@ -116,10 +117,27 @@ func (sel selector) grade(i int) (grade, topology.Fault) {
 	if f := sel.duplicateID(i); f.Code != "" {
 		return sharesID, f
 	}
+	if f := sel.mayStayStopped(i); f.Code != "" {
+		return keptStopped, f
+	}
 	if sel.crash != nil && sel.crash.Ahead != i && occupied(&sel.c.Servers[i]) {
 		return delayed, topology.Fault{}
 	}
 	return sound, topology.Fault{}
+}
+
+// mayStayStopped reports a replica that an operator has stopped, unless a failover needs its relay log anyway.
+func (sel selector) mayStayStopped(i int) topology.Fault {
+	c, name := sel.c, sel.c.Servers[i].Name
+	hasAsMuch := func(j int) bool {
+		switchover := c.Servers[c.Primary].Up() && sel.crash == nil
+		return c.Servers[j].Up() && !c.receiveOnly(j, c.linkFrom(j, c.Primary)) && (switchover || sel.hasMost(j))
+	}
+	if !c.receiveOnly(i, c.linkFrom(i, c.Primary)) || !slices.ContainsFunc(c.Graph.Replicas(c.Primary, false), hasAsMuch) {
+		return topology.Fault{}
+	}
+	return topology.Fault{Code: topology.CodeNotReplicating, Text: "the SQL thread of " + name + " has been stopped",
+		Remedy: "start it, or put " + name + " into maintenance to keep it stopped"}
 }
 
 // reusedOn names an overruled server that has transactions which server i wrote and no longer has.

@@ -53,6 +53,8 @@ type Plan struct {
 	newest uint64
 	// enlisted are the replicas on which the replica side of semi-sync is turned on.
 	enlisted []string
+	// receiveOnly are the replicas whose SQL thread stays stopped, and filtered those whose position the server may refuse.
+	receiveOnly, filtered []string
 	// events are the scheduled events to disable, by replica.
 	events map[string][]dialect.Event
 	// rows start the state of the new term.
@@ -132,6 +134,7 @@ func NewPlan(c Cluster, v Sight, r Request) (Plan, error) {
 	for i := range p.sight {
 		p.newest = max(p.newest, p.sight[i].Found.List.Version)
 	}
+	p.planChannels()
 	p.beginTerm()
 	p.planEvents()
 	p.describe()
@@ -151,7 +154,7 @@ func (p *Plan) Recheck(v Sight, r Request) error {
 }
 
 func (p *Plan) groups() [][]string {
-	return [][]string{p.Replicas, p.Maintenance, p.Silent, p.Diverged, p.Unlisted}
+	return [][]string{p.Replicas, p.Maintenance, p.Silent, p.Diverged, p.Unlisted, p.receiveOnly}
 }
 
 func (p *planner) closed() statetable.Closed {
@@ -265,6 +268,9 @@ func (p *planner) describe() {
 	}
 	if len(p.Replicas) > 0 {
 		p.change("%s will replicate from %s", strings.Join(p.Replicas, ", "), p.Server)
+	}
+	for _, name := range p.receiveOnly {
+		p.change("the SQL thread of %s stays stopped until you start it", name)
 	}
 	if row[statetable.Pause](p.sight, statetable.PauseName).Paused {
 		p.change("the pause ends")

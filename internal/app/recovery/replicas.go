@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -77,6 +78,36 @@ func (p *Plan) channels(v Sight, s *Server) []topology.Replication {
 	return links
 }
 
+// planChannels decides what cannot be seen any more once the recovery has begun to stop and remove channels.
+func (p *planner) planChannels() {
+	stops := row[map[string][]string](p.sight, statetable.StopsName)
+	for _, s := range p.sight.servers(p.Replicas) {
+		links := p.channels(p.sight, s)
+		if len(links) == 0 {
+			continue
+		}
+		if attach.ReceiveOnly(&links[0], attach.StopOf(stops, s.Name)) {
+			p.receiveOnly = append(p.receiveOnly, s.Name)
+		}
+		if slices.ContainsFunc(p.target.Replication, func(theirs topology.Replication) bool {
+			return theirs.Address() == links[0].Address() && attach.NeedsRewind(&s.Server, &p.target.Server, &links[0], &theirs)
+		}) {
+			p.filtered = append(p.filtered, s.Name)
+		}
+	}
+}
+
+// stopsRow lists the replicas that do not follow yet, so that a monitor or a repeated command knows who has stopped them.
+func (p *Plan) stopsRow(step uint64, v Sight) statetable.Row {
+	stops := map[string][]string{}
+	for _, s := range v.servers(p.Replicas) {
+		if !p.follows(v, s) || step == 0 && slices.Contains(p.enlisted, s.Name) {
+			stops[attach.StopKey(s.Name, slices.Contains(p.receiveOnly, s.Name))] = nil
+		}
+	}
+	return stored(p, statetable.StopsName, step, stops)
+}
+
 // repoint changes one channel of each replica, which keeps its delay and its filters.
 func (p *Plan) repoint(v Sight) (w work) {
 	t, policy := v.server(p.Server), &p.cluster.Policy
@@ -92,25 +123,29 @@ func (p *Plan) repoint(v Sight) (w work) {
 		if p.follows(v, s) && !enlist {
 			continue
 		}
-		source := dialect.Source{
-			Address: cmp.Or(t.PrivateAddress, t.Address), User: policy.ReplicationUser, Password: policy.ReplicationPassword,
-			TLS: p.tls || policy.ReplicationTLS, TLSOptions: policy.ReplicationTLSOptions[s.Name], Demote: attach.Demotes(&s.Server),
+		change := attach.Change{
+			Source: dialect.Source{Address: cmp.Or(t.PrivateAddress, t.Address), User: policy.ReplicationUser,
+				Password: policy.ReplicationPassword, Demote: attach.Demotes(&s.Server)},
+			TLS:    attach.TLS{Required: policy.ReplicationTLS, Options: policy.ReplicationTLSOptions[s.Name], Usual: p.tls},
+			Rewind: slices.Contains(p.filtered, s.Name) && attach.MayRewind(&s.Server, &t.Server, &t.Server, nil),
 		}
 		if len(links) > 0 {
-			source.Connection = links[0].Name
-			source.TLS = source.TLS || links[0].TLS
-			w.endPart(s, links[0])
-			w.send(s, d.Hurried(d.StopReplica(source.Connection))...)
+			change.Source.Connection = links[0].Name
+			change.ReceiveOnly = slices.Contains(p.receiveOnly, s.Name) && links[0].SQL == "No"
 		}
-		change, _, err := d.ChangeSource(source)
+		sql, err := change.On(&s.Server)
 		if err != nil {
 			return work{err: err}
+		}
+		if len(links) > 0 {
+			w.endPart(s, links[0])
+			w.send(s, d.Hurried(sql.Stop)...)
 		}
 		if enlist { // only while it is stopped: a connected replica would show the setting and acknowledge nothing
 			w.send(s, d.SemiSyncReplicaOn())
 		}
 		acceptOwn, _ := attach.AcceptOwn(&s.Server, &t.Server, enlist)
-		w.send(s, slices.Concat(acceptOwn, attach.SetPosition(&s.Server), []string{change, d.StartReplica(source.Connection)})...)
+		w.send(s, slices.Concat(acceptOwn, sql.Position, []string{sql.Change, sql.Start})...)
 	}
 	return w
 }

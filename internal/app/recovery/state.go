@@ -13,7 +13,7 @@ import (
 
 // endedRows describe the former primary and its operations. Every release reads null as the empty value of a row.
 var endedRows = []string{
-	statetable.PauseName, statetable.MoveName, statetable.StopsName, statetable.HandoffName, statetable.EpochName,
+	statetable.PauseName, statetable.MoveName, statetable.HandoffName, statetable.EpochName,
 	statetable.OverdueName, statetable.RelocatedName, statetable.StandbyName,
 }
 
@@ -38,6 +38,7 @@ func (p *planner) beginTerm() {
 		stored(plan, statetable.ClosedName, 0, statetable.Closed{Recovering: p.Server, WasWritable: p.target.Writable()}),
 		stored(plan, statetable.PrimaryName, 0, statetable.Primary{Server: p.Server, TLS: p.tls}),
 		stored(plan, statetable.IntentName, 0, statetable.Events{Pending: p.Server}), // a monitor enables the scheduled events
+		plan.stopsRow(0, v),
 		stored(plan, statetable.SuspectsName, 0, p.suspects()))
 	ended := append(slices.Clone(endedRows), statetable.RebuildPrefix+p.Server, statetable.OverridePrefix+p.Server)
 	for i := range v {
@@ -102,7 +103,10 @@ func (p *Plan) acknowledgers(v Sight, connected bool) []string {
 }
 
 func (p *Plan) follows(v Sight, s *Server) bool {
-	return slices.ContainsFunc(s.Replication, func(link topology.Replication) bool { return link.Running() && v.source(s, link) == p.Server })
+	return slices.ContainsFunc(s.Replication, func(link topology.Replication) bool {
+		runs := link.Running() || link.IO == "Yes" && slices.Contains(p.receiveOnly, s.Name)
+		return runs && v.source(s, link) == p.Server
+	})
 }
 
 // waits reports whether commits are to wait for these acknowledgers.

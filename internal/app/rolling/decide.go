@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/shell"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
@@ -153,6 +154,16 @@ func (v view) othersBroken(name string) string {
 		}
 	}
 	return ""
+}
+
+// keptStopped names an SQL thread that somebody has stopped. A restart or the rejoin command would start it.
+func (v view) keptStopped(s monitor.ServerView) string {
+	link, linked := v.link(s)
+	channel := topology.Replication{IO: link.IO, SQL: link.SQL, SourceServerID: link.SourceID}
+	if !answers(s) || !linked || link.SQLError != "" || !attach.ReceiveOnly(&channel, attach.NoStop) {
+		return ""
+	}
+	return "the SQL thread of " + s.Name + " has been stopped; start it to go on"
 }
 
 // stopped reports a server whose replication does not start by itself, as with skip_slave_start.

@@ -19,7 +19,7 @@ func (r *Run) takeOut(ctx context.Context, name string) (monitor.ServerView, err
 		if v.Primary.Name == name {
 			return name + " is the primary"
 		}
-		return cmp.Or(v.othersBroken(name), v.indispensable(name))
+		return cmp.Or(v.keptStopped(v.server(name)), v.othersBroken(name), v.indispensable(name))
 	}
 	v, err := r.await(ctx, r.brief(), needed)
 	if err != nil {
@@ -87,7 +87,7 @@ func (r *Run) relieve(ctx context.Context, v view) {
 		if r.Cluster.Command(ctx, monitor.Command{Action: monitor.ActMaintenance, Server: s.Name, Value: "off"}) == nil {
 			r.Report(s.Name + ": maintenance ended, because the cluster takes no writes")
 		}
-	case v.Primary != nil && v.broken(s) != "":
+	case v.Primary != nil && v.broken(s) != "" && v.keptStopped(s) == "":
 		_ = r.commandRejoin(ctx, s.Name) // the wait reports the outage
 	}
 }
@@ -128,7 +128,7 @@ func (r *Run) bringBack(ctx context.Context) error {
 // rejoin starts the replication of a server, unless it runs or auto_rejoin is quicker.
 func (r *Run) rejoin(ctx context.Context, name string) error {
 	_, err := r.await(ctx, r.brief(), func(v view) string {
-		if s := v.server(name); !v.stopped(s) && !v.detached(s) {
+		if s := v.server(name); v.keptStopped(s) != "" || !v.stopped(s) && !v.detached(s) {
 			return ""
 		}
 		if err := r.commandRejoin(ctx, name); err != nil {

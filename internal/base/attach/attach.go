@@ -1,6 +1,6 @@
-// Package attach decides from which position, and with which settings, a server starts to replicate, so that it
-// neither skips nor repeats a transaction. The monitor's operations and lockstepctl recover share it. Whether the
-// server may replicate at all is decided by operation.PlanRejoin.
+// Package attach decides how a server starts to replicate: from which position, so that it neither skips nor repeats a
+// transaction, with which threads, and with which TLS settings. The monitor's operations, recover and prepare share it.
+// Whether the server may replicate at all is decided by operation.PlanRejoin.
 package attach
 
 import (

@@ -160,7 +160,9 @@ func (s *server) obey(l *source) {
 	}
 	o, boots := l.orders[0], s.boots
 	if l.byPerson = true; o.start {
-		l.resumed = s.c.w.now
+		l.resumed, l.kept = s.c.w.now, nil
+	} else if o.which != "IO_THREAD" {
+		l.keepStopped()
 	}
 	var out answer
 	took, finish := s.threads(o.start, l.name, o.which, &out)

@@ -37,6 +37,7 @@ type source struct {
 	starts    int           // of the threads, by a statement
 	ring      bool          // leads to a replica of this server: its own events are left out
 	byPerson  bool          // its threads were stopped by a person, who starts them again
+	kept      *keptStop     // nil unless a person has stopped the SQL thread
 	orders    []order       // of a person, not done yet
 	resumed   time.Duration // when that was, or a session did it whose monitor has ended
 	since     time.Duration // when it connected last

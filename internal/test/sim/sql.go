@@ -341,6 +341,9 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		if l := s.link(m[2]); l != nil && !s.c.owned(s, ses) {
 			l.resumed = s.c.w.now // the monitor that sent it has ended
 		}
+		if l := s.link(m[2]); l != nil && m[1] == "START" && m[3] != "IO_THREAD" {
+			l.checkStart(ses)
+		}
 		return s.threads(m[1] == "START", m[2], m[3], out)
 	}
 	if m := resetRE.FindStringSubmatch(sql); m != nil {

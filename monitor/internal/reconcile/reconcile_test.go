@@ -154,7 +154,7 @@ func TestStopsOfALostOperationAreInherited(t *testing.T) {
 		{Server: "s4", Task: Follow, ReceiveOnly: true},
 		{Server: "s5", Task: Hold},
 	}}
-	require.Equal(t, Stops{"s2": {""}, "s3": {""}}, Stops{"s2": {""}}.Inheriting(in))
+	require.Equal(t, Stops{"s2": {""}, "s3": {""}, "receiver s4": nil}, Stops{"s2": {""}}.Inheriting(in))
 	require.Empty(t, Stops{}.Inheriting(in.Rest()))
 }
 

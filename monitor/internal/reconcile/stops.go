@@ -4,20 +4,18 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // Stops are the servers whose replication Lockstep may have stopped and has not seen running since. Any other stop is an
 // operator's. The value names the channels, which matters only on a server that has external ones.
-// The methods return changed copies.
+// The keys are those of attach.StopKey. The methods return changed copies.
 type Stops map[string][]string
 
-// Has reports whether Lockstep may have stopped the replication of a server.
-func (s Stops) Has(server string) bool {
-	_, found := s[server]
-	return found
-}
+// Has reports whether Lockstep may have stopped a replication thread of a server.
+func (s Stops) Has(server string) bool { return attach.StopOf(s, server) != attach.NoStop }
 
 // With adds servers and channels.
 func (s Stops) With(more Stops) Stops {
@@ -33,6 +31,7 @@ func (s Stops) With(more Stops) Stops {
 func (s Stops) Without(server string) Stops {
 	out := s.With(nil)
 	delete(out, server)
+	delete(out, attach.StopKey(server, true))
 	return out
 }
 
@@ -41,6 +40,7 @@ func (s Stops) AfterPromotion(in Intent) Stops {
 	out := s.Without(in.To)
 	for _, d := range in.Duties {
 		if d.ReceiveOnly {
+			out[attach.StopKey(d.Server, true)] = nil
 			continue
 		}
 		switch d.Task {
@@ -82,11 +82,6 @@ func halted(r *topology.Replication) bool {
 	return r.SQL == "No" || r.IO == "No" && (!mariadb.StoppedReplication(r.IOErrno) || mariadb.LostHeader(r.IOErrno))
 }
 
-// ApplierStopped reports whether a statement has stopped the SQL thread of a channel that has run since the server's start.
-func ApplierStopped(r *topology.Replication) bool {
-	return r.SQL == "No" && r.SQLErrno == 0 && r.SourceServerID != 0
-}
-
 // onlyChannel is the channel of server i if it has just one, and that leads to a member. A rejoin restarts such a channel.
 func onlyChannel(servers []topology.Server, g topology.Graph, i int) *topology.Replication {
 	if s := &servers[i]; len(s.Replication) == 1 && len(g.External[i]) == 0 {
@@ -119,6 +114,8 @@ func (s Stops) Undone(servers []topology.Server, g topology.Graph, primary, i in
 		return false
 	case i == primary:
 		return true
+	case only != nil && attach.StopOf(s, sv.Name) == attach.ReceiverStop:
+		return only.IO == "Yes" || only.SQL != "No"
 	case only != nil:
 		return only.Running() || !halted(only) && topology.LinkTo(servers, g, primary, i) != nil
 	}
@@ -128,7 +125,7 @@ func (s Stops) Undone(servers []topology.Server, g topology.Graph, primary, i in
 // Drained reports whether Lockstep has stopped both threads of a replica with nothing left to apply, so that a failover
 // loses nothing by promoting it. A server that has not connected since its start does not know what it had received.
 func (s Stops) Drained(sv *topology.Server) bool {
-	return s.Has(sv.Name) && slices.ContainsFunc(sv.Replication, func(r topology.Replication) bool {
+	return attach.StopOf(s, sv.Name) == attach.FullStop && slices.ContainsFunc(sv.Replication, func(r topology.Replication) bool {
 		return r.IO == "No" && r.SQL == "No" && r.SourceServerID != 0 && sv.Unapplied(&r) == 0
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -33,13 +34,14 @@ var moveAcknowledgers = &Rule{Name: "move_acknowledgers", Plan: func(in *Input) 
 	}
 	w := Wish(in)
 	change := func(i int, statement, message string) {
-		sv, channel := &in.Servers[i], topology.LinkTo(in.Servers, in.Graph, primary, i).Name
+		sv, link := &in.Servers[i], topology.LinkTo(in.Servers, in.Graph, primary, i)
 		if slices.Contains(in.Joining, sv.Name) {
 			return
 		}
-		d := dialect.Of(*sv)
+		d, channel := dialect.Of(*sv), link.Name
+		key := attach.StopKey(sv.Name, attach.ReceiveOnly(link, attach.StopOf(in.State.Stops, sv.Name)))
 		fixes = append(fixes, Fix{Call: in.afterStop(sv, d.StopReceiving(channel), statement+";"+d.StartReceiving(channel)),
-			Save:  func(st *store.Store) { st.Stops.Set(st.State().Stops.With(map[string][]string{sv.Name: {channel}})) },
+			Save:  func(st *store.Store) { st.Stops.Set(st.State().Stops.With(map[string][]string{key: {channel}})) },
 			Retry: in.Timing.Settle, Log: Log{Event: "acknowledger_changed", Routine: true, Message: message},
 			// The statement usually goes on: restarting an IO thread can take longer than a tick waits.
 			LogFailed: Log{Event: "acknowledger_changed", Routine: true,

@@ -42,8 +42,8 @@ func (s servers) IntendReset(ctx context.Context, left reconcile.Histories) {
 }
 
 // IntendStop stores that the replication of a server is about to be stopped.
-func (s servers) IntendStop(ctx context.Context, server string) {
-	if s.Store.Stops.Set(s.Store.State().Stops.With(reconcile.Stops{server: nil})) {
+func (s servers) IntendStop(ctx context.Context, key string) {
+	if s.Store.Stops.Set(s.Store.State().Stops.With(reconcile.Stops{key: nil})) {
 		s.Persist(ctx, s.Executor)
 	}
 }

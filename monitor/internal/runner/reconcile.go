@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
@@ -28,8 +29,8 @@ func (r *Runner) Resume(x *executor.Executor) {
 		r.inherited = map[string]time.Duration{}
 		r.store.Stops.Set(state.Stops.Inheriting(state.Intent))
 		state = r.store.State()
-		for server := range state.Stops {
-			r.inherited[server] = x.Now() + operation.StopTakes
+		for key := range state.Stops {
+			r.inherited[attach.ServerOfKey(key)] = x.Now() + operation.StopTakes
 		}
 	}
 	if r.current != nil || !s.Serving() {
@@ -120,8 +121,8 @@ func (r *Runner) logRest() {
 func (r *Runner) forgetStops(ctx context.Context, x *executor.Executor) (again time.Duration) {
 	s, stops := x.Snapshot, r.store.State().Stops
 	_, primary := s.Current()
-	for server := range stops {
-		if s.Index(server) < 0 {
+	for key := range stops {
+		if server := attach.ServerOfKey(key); s.Index(server) < 0 {
 			stops = stops.Without(server)
 		}
 	}

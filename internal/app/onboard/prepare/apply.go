@@ -82,11 +82,21 @@ func (s *session) restore(ctx context.Context, step Step, failure error) error {
 	if step.stops != nil {
 		return step.stops.resume(ctx, s, failure)
 	}
-	if len(step.recovery) == 0 {
-		return nil
+	var errs []error
+	for _, start := range step.restart {
+		errs = append(errs, s.recoverWith(ctx, start))
 	}
-	recovery := statement(strings.Join(step.recovery, "; "))
-	if err := on(s.facts, recovery).run(ctx, s); err != nil {
+	if len(step.recovery) > 0 {
+		errs = append(errs, s.recoverWith(ctx, statement(strings.Join(step.recovery, "; "))))
+	}
+	return errors.Join(errs...)
+}
+
+func (s *session) recoverWith(ctx context.Context, recovery Action) error {
+	switch err := on(s.facts, recovery).run(ctx, s); {
+	case errors.Is(err, errKeepsRelayLog):
+		return err
+	case err != nil:
 		return fmt.Errorf("(recovery failed too: %w; run there: %s)", err, recovery)
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -103,8 +104,28 @@ func (c channel) keepApplying(ctx context.Context, s *session) error {
 	switch {
 	case err != nil, !sameSources(now.Replication, c.replica.Replication), now.Replication[0].SQL != "No":
 		return err
-	case !now.receives() && now.restartDiscards():
-		return errors.New("(its SQL thread stays stopped, because starting it would discard the relay log)")
+	case attach.StartDiscards(&now.Server.Server, &now.Replication[0]):
+		return errKeepsRelayLog
 	}
 	return on(c.replica, statement(c.replica.dialect().StartApplying(c.name))).run(ctx, s)
+}
+
+var errKeepsRelayLog = errors.New("(its SQL thread stays stopped, because starting it would discard the relay log)")
+
+// restartApplier starts an SQL thread that prepare has stopped. A failover may have stopped the IO thread since.
+func restartApplier(f *Facts, channel string) Action {
+	start := statement(f.dialect().StartApplying(channel))
+	return Action{start.text, func(ctx context.Context, s *session) error {
+		now, err := s.cluster.read(context.WithoutCancel(ctx), f.Settings)
+		if err != nil {
+			return err
+		}
+		switch k := slices.IndexFunc(now.Replication, func(r topology.Replication) bool { return r.Name == channel }); {
+		case k < 0: // it has been promoted, which the next step notices
+			return nil
+		case attach.StartDiscards(&now.Server.Server, &now.Replication[k]):
+			return errKeepsRelayLog
+		}
+		return start.run(ctx, s)
+	}}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -56,7 +57,7 @@ func (c creation) replicate() ([]Step, error) {
 		default:
 			p.adoptHistory(s)
 		}
-		if err := p.startReplica(s); err != nil {
+		if err := p.startReplica(s, c.encrypted()); err != nil {
 			return nil, err
 		}
 		if copied {
@@ -127,25 +128,32 @@ func finishClone() Action {
 	}}
 }
 
-// startReplica removes a channel that does not work, so that the next run finds the server as this one did.
-func (p *planner) startReplica(s *Facts) error {
-	d, o := s.dialect(), p.cfg.Operations
-	change, masked, err := d.ChangeSource(dialect.Source{
-		Address: p.primary.peerAddress(), User: o.ReplicationUser, Password: o.ReplicationPassword,
-		TLS: o.ReplicationTLS, TLSOptions: p.cfg.ServerAt(s.Address).ReplicationTLS,
+// encrypted reports whether a replica that the primary has already uses TLS.
+func (c creation) encrypted() bool {
+	return slices.ContainsFunc(c.facts, func(f Facts) bool {
+		return slices.ContainsFunc(f.Replication, func(r topology.Replication) bool { return r.TLS && r.SourceServerID == c.primary.ServerID })
 	})
+}
+
+// startReplica removes a channel that does not work, so that the next run finds the server as this one did.
+func (p *planner) startReplica(s *Facts, encrypted bool) error {
+	d, o := s.dialect(), p.cfg.Operations
+	sql, err := attach.Change{
+		Source: dialect.Source{Address: p.primary.peerAddress(), User: o.ReplicationUser, Password: o.ReplicationPassword},
+		TLS:    attach.TLS{Required: o.ReplicationTLS, Options: p.cfg.ServerAt(s.Address).ReplicationTLS, Usual: encrypted},
+	}.On(&s.Server.Server)
 	if err != nil {
 		return err
 	}
-	start := func(change string) Action { return statement(change + ";\n" + d.StartReplica("")) }
-	attach := Action{start(masked).text, func(ctx context.Context, s *session) error {
-		if err := start(change).run(ctx, s); err != nil {
+	start := func(change string) Action { return statement(change + ";\n" + sql.Start) }
+	connect := Action{start(sql.Masked).text, func(ctx context.Context, s *session) error {
+		if err := start(sql.Change).run(ctx, s); err != nil {
 			return err
 		}
 		now, err := s.Read(ctx, s.facts.Settings)
 		s.facts.Replication = now.Replication // which verifyRole expects from now on
 		return err
 	}}
-	p.step(s, "replicate from "+p.primary.Name, []Action{attach, awaitReplication()}, d.StopReplica(""), d.ForgetSource(""))
+	p.step(s, "replicate from "+p.primary.Name, []Action{connect, awaitReplication()}, d.StopReplica(""), d.ForgetSource(""))
 	return nil
 }

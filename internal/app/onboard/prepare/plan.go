@@ -65,6 +65,8 @@ type Step struct {
 	Actions []Action `json:"actions"`
 	// recovery runs if an action fails or is interrupted.
 	recovery []string
+	// restart starts the appliers that the step stops.
+	restart []Action
 	// stops is the channel whose receiver the step stops. It has a recovery of its own.
 	stops *channel
 	// checks counts the first actions, which change nothing and so need no recovery.
@@ -302,14 +304,14 @@ func (p *planner) step(s *Facts, purpose string, actions []Action, recovery ...s
 	}
 }
 
-// stoppingStep stops appliers. Its recovery never starts a thread that was stopped before.
-func (p *planner) stoppingStep(s *Facts, purpose string, actions []Action, recovery ...string) {
+// stoppingStep stops appliers, and restarts them even after a failure. It never starts a thread that was stopped before.
+func (p *planner) stoppingStep(s *Facts, purpose string, actions, restart []Action) {
 	var checks []Action
-	if len(recovery) > 0 {
+	if len(restart) > 0 {
 		checks = []Action{verifyNotStopped()}
 	}
 	p.Steps = append(p.Steps, Step{
-		Server: s.Name, Purpose: purpose, Actions: slices.Concat(checks, actions), recovery: recovery, checks: len(checks),
+		Server: s.Name, Purpose: purpose, Actions: slices.Concat(checks, actions, restart), restart: restart, checks: len(checks),
 	})
 }
 

@@ -72,7 +72,8 @@ func (p *planner) setWhileNotApplying(s *Facts, list []setting) {
 	if len(list) == 0 {
 		return
 	}
-	var names, stop, set, start []string
+	var names, stop, set []string
+	var start []Action
 	for _, v := range list {
 		if v.name == parallelMode {
 			set = append(set, s.setChannelModes(v.value)...)
@@ -81,10 +82,10 @@ func (p *planner) setWhileNotApplying(s *Facts, list []setting) {
 	}
 	for _, r := range s.Replication {
 		if r.SQL == "Yes" {
-			stop, start = append(stop, s.dialect().StopApplying(r.Name)), append(start, s.dialect().StartApplying(r.Name))
+			stop, start = append(stop, s.dialect().StopApplying(r.Name)), append(start, restartApplier(s, r.Name))
 		}
 	}
-	p.stoppingStep(s, "set "+strings.Join(names, ", "), statements(slices.Concat(stop, set, start)...), start...)
+	p.stoppingStep(s, "set "+strings.Join(names, ", "), statements(slices.Concat(stop, set)...), start)
 }
 
 // errant names a transaction in a replica's binary log that the primary lacks, or nothing.

@@ -17,7 +17,7 @@ var reconcileMutants = []mutant{
 		{reconcile + "/stops.go", " && sv.Unapplied(&r) == 0", ""},
 	}},
 	{"a move leaves a stopped SQL thread stopped", test{sim, "TestMoveLeavesAStoppedSQLThreadStopped"}, []edit{
-		{"monitor/operation/duties.go", "= reconcile.ApplierStopped(link) &&", "= false && reconcile.ApplierStopped(link) &&"},
+		{"monitor/operation/duties.go", "d.ReceiveOnly = c.receiveOnly(i, link)", "d.ReceiveOnly = false"},
 	}},
 	{"the commit block outlasts the repointing", test{"monitor/operation", "TestSwitchoverRuns"}, []edit{
 		{"monitor/operation/duties.go", "if len(followers) == 0 {", "if len(followers) >= 0 {"},

@@ -1,0 +1,43 @@
+package attach
+
+import (
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// Change points a channel to a source. A planner may decide its fields before a promotion, and store them.
+type Change struct {
+	// Source has no TLS settings: they follow from TLS and from the channel.
+	Source dialect.Source
+	TLS    TLS
+	// ReceiveOnly is the answer of that function, and Rewind that of NeedsRewind and MayRewind.
+	ReceiveOnly, Rewind bool
+}
+
+// Statements carry out a Change, in the order of the fields.
+type Statements struct {
+	Stop     string
+	Position []string
+	// Masked is Change without the password.
+	Change, Masked string
+	Start          string
+}
+
+// On returns the statements for a server. If an operator starts the SQL thread of a ReceiveOnly channel meanwhile, the
+// server refuses the change of source.
+func (c Change) On(s *topology.Server) (out Statements, err error) {
+	d, source, channel := dialect.Of(*s), c.Source, c.Source.Connection
+	out.Stop, out.Start = d.StopReplica(channel), d.StartReplica(channel)
+	if c.ReceiveOnly || source.Applying {
+		out.Stop, out.Start = d.StopReceiving(channel), d.StartReceiving(channel)
+	}
+	if source.Demote {
+		out.Position = SetPosition(s)
+	}
+	if c.Rewind {
+		out.Position = append(out.Position, RewindStatement)
+	}
+	source.TLS, source.TLSOptions = c.TLS.encrypts(s, channel), c.TLS.Options
+	out.Change, out.Masked, err = d.ChangeSource(source)
+	return out, err
+}

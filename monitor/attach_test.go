@@ -1,0 +1,267 @@
+package monitor_test
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/app/recovery"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// attachment is a cluster in which s3 is to replicate from s2 instead of s1.
+type attachment struct {
+	candidacy
+	link     *topology.Replication
+	policy   operation.Policy
+	own      attach.Stop
+	usualTLS bool
+}
+
+// attached is what the statements for s3 do.
+type attached struct{ receiveOnly, tls, rewind bool }
+
+var attachCases = []struct {
+	name  string
+	cause func(a *attachment)
+	want  attached
+}{
+	{"running", func(*attachment) {}, attached{}},
+	{"operator stopped the SQL thread", func(a *attachment) { a.threads("Yes", "No", 1) }, attached{receiveOnly: true}},
+	{"operator stopped both", func(a *attachment) { a.threads("No", "No", 1) }, attached{receiveOnly: true}},
+	{"stopped, and not connected since the last move", func(a *attachment) { a.threads("Connecting", "No", 0) }, attached{receiveOnly: true}},
+	{"stopped, and the last move was cut short", func(a *attachment) {
+		a.threads("No", "No", 0)
+		a.own = attach.ReceiverStop
+	}, attached{receiveOnly: true}},
+	{"operator started it again", func(a *attachment) { a.own = attach.ReceiverStop }, attached{}},
+	{"only the IO thread is stopped", func(a *attachment) { a.threads("No", "Yes", 1) }, attached{}},
+	{"Lockstep stopped it", func(a *attachment) {
+		a.threads("No", "No", 1)
+		a.own = attach.FullStop
+	}, attached{}},
+	{"an error stopped it", func(a *attachment) { a.link.SQL, a.link.SQLErrno = "No", 1594 }, attached{}},
+	{"a restart stopped it", func(a *attachment) { a.threads("No", "No", 0) }, attached{}},
+	{"encrypted channel", func(a *attachment) { a.link.TLS = true }, attached{tls: true}},
+	{"replication_tls", func(a *attachment) { a.policy.ReplicationTLS = true }, attached{tls: true}},
+	{"clear text beside encrypted channels", func(a *attachment) { a.usualTLS = true }, attached{}},
+	{"clear text is refused", func(a *attachment) { a.usualTLS, a.link.IO, a.link.IOErrno = true, "Connecting", 1045 }, attached{tls: true}},
+	{"shared filter", (*attachment).filter, attached{rewind: true}},
+	{"shared filter, incomplete binary log", func(a *attachment) {
+		a.filter()
+		a.servers[2].Apply.BinlogFilterUnknown = true
+	}, attached{}},
+}
+
+// Each way returns the statements that it sends to s3.
+var waysToAttach = map[string]func(*attachment) (string, error){
+	"switchover": func(a *attachment) (string, error) { return a.move(operation.PlanSwitchover) },
+	"failover": func(a *attachment) (string, error) {
+		a.killPrimary()
+		return a.move(operation.PlanFailover)
+	},
+	"automatic rejoin": func(a *attachment) (string, error) { return a.rejoin(true) },
+	"manual rejoin":    func(a *attachment) (string, error) { return a.rejoin(false) },
+	"recover":          (*attachment).runRecovery,
+}
+
+func TestEveryWayAttachesAlike(t *testing.T) {
+	t.Parallel()
+	for way, statements := range waysToAttach {
+		for _, x := range attachCases {
+			t.Run(way+"/"+x.name, func(t *testing.T) {
+				a, want := newAttachment(t), x.want
+				x.cause(a)
+				sql, err := statements(a)
+				require.NoError(t, err)
+				require.Contains(t, sql, "MASTER_HOST='10.0.0.2'")
+				require.Contains(t, sql, "START SLAVE")
+				// A source that serves already has no channel from which its filters could be read.
+				want.rewind = want.rewind && !strings.HasSuffix(way, "rejoin")
+				require.Equal(t, want, effectOf(sql), sql)
+			})
+		}
+	}
+}
+
+func TestRejoinCommandStartsAReplicaOfThePrimary(t *testing.T) {
+	t.Parallel()
+	for _, automatic := range []bool{false, true} {
+		a := newAttachment(t)
+		a.link.Host = "10.0.0.2"
+		a.threads("No", "No", 2)
+		sql, err := a.rejoin(automatic)
+		require.NoError(t, err)
+		require.Equal(t, automatic, effectOf(sql).receiveOnly)
+	}
+}
+
+func TestStoppedReplicaIsPassedOver(t *testing.T) {
+	t.Parallel()
+	a := newAttachment(t)
+	a.servers[2].Promotion, a.link.SQL = topology.Prefer, "No"
+	plan, err := operation.PlanSwitchover(a.cluster(), a.policy, operation.Request{})
+	require.NoError(t, err)
+	require.Equal(t, "s2", plan.To)
+
+	a.candidate.Maintenance = true
+	_, err = operation.PlanSwitchover(a.cluster(), a.policy, operation.Request{})
+	require.ErrorContains(t, err, "has been stopped")
+
+	a.killPrimary()
+	for want, maintenance := range map[string]bool{"s2": false, "s3": true} {
+		a.candidate.Maintenance = maintenance
+		plan, err = operation.PlanFailover(a.cluster(), a.policy, operation.Request{})
+		require.NoError(t, err)
+		require.Equal(t, want, plan.To)
+	}
+}
+
+func TestSwitchoverDoesNotRelyOnUntriedTLS(t *testing.T) {
+	t.Parallel()
+	a := newAttachment(t)
+	for i := range a.servers {
+		a.servers[i].SemiSync = topology.SemiSync{Known: true, PrimaryOn: i == 0, ReplicaOn: true, WaitNoReplica: true, Timeout: 1000 * time.Hour}
+	}
+	a.link.TLS = true
+	a.policy.ReplicationTLSOptions = map[string]topology.ReplicationTLS{"s3": {CA: "/new.pem"}}
+	_, err := a.move(operation.PlanSwitchover)
+	require.ErrorContains(t, err, "untried on s3")
+	_, err = operation.PlanSwitchover(a.cluster(), a.policy, operation.Request{To: "s2", Force: true})
+	require.NoError(t, err)
+	a.link.TLSOptions.CA = "/new.pem"
+	_, err = a.move(operation.PlanSwitchover)
+	require.NoError(t, err)
+}
+
+var startsApplier = regexp.MustCompile(`(?m)START SLAVE ''( SQL_THREAD)?(;|$)`)
+
+func effectOf(sql string) attached {
+	return attached{!startsApplier.MatchString(sql), strings.Contains(sql, "MASTER_SSL=1"), strings.Contains(sql, attach.RewindStatement)}
+}
+
+func newAttachment(t *testing.T) *attachment {
+	t.Helper()
+	c := newCandidacy(t)
+	return &attachment{candidacy: c, link: &c.servers[2].Replication[0], policy: candidacyPolicy}
+}
+
+func (a *attachment) threads(io, sql string, sourceID uint64) {
+	a.link.IO, a.link.SQL, a.link.SourceServerID = io, sql, sourceID
+}
+
+func (a *attachment) filter() {
+	for i := range a.servers {
+		s := &a.servers[i]
+		s.Apply.Filters = []string{"replicate_ignore_table=app.t"}
+		for k := range s.Replication {
+			s.Replication[k].Filters, s.Replication[k].Filtered = s.Apply.Filters, true
+		}
+	}
+}
+
+func (a *attachment) cluster() operation.Cluster {
+	c, listed := a.candidacy.cluster(), map[attach.Stop][]string{a.own: {"s3"}}
+	c.TLS, c.Stopped, c.StoppedReceivers = a.usualTLS, listed[attach.FullStop], listed[attach.ReceiverStop]
+	return c
+}
+
+func (a *attachment) move(planner func(operation.Cluster, operation.Policy, operation.Request) (operation.Plan, error)) (string, error) {
+	return sentToS3(planner(a.cluster(), a.policy, operation.Request{To: "s2"}))
+}
+
+func (a *attachment) rejoin(automatic bool) (string, error) {
+	a.promoteByHand()
+	c := a.cluster()
+	c.Primary, a.candidate.SentAt = 1, c.Now
+	return sentToS3(operation.PlanRejoin(c, a.policy, operation.Request{To: "s3", Automatic: automatic}, operation.History{}))
+}
+
+func sentToS3(plan operation.Plan, err error) (string, error) {
+	var sql []string
+	for _, lane := range append(plan.Then, plan.Steps) {
+		for _, step := range lane {
+			if step.Server == "s3" {
+				sql = append(sql, step.Statement)
+			}
+		}
+	}
+	return strings.Join(sql, ";"), err
+}
+
+func (a *attachment) runRecovery() (string, error) {
+	a.killPrimary()
+	a.primary.Votes = 3
+	stops := map[string][]string{}
+	if a.own != attach.NoStop {
+		stops[attach.StopKey("s3", a.own == attach.ReceiverStop)] = nil
+	}
+	stopsRow, err1 := json.Marshal(stops)
+	primaryRow, err2 := json.Marshal(statetable.Primary{Server: "s1", TLS: a.usualTLS})
+	servers, cluster := &obedient{}, recovery.Cluster{Policy: a.policy}
+	for _, s := range a.servers {
+		cluster.List.Servers = append(cluster.List.Servers, members.Member{Name: s.Name, Address: s.Address, Votes: s.Votes})
+		servers.sight = append(servers.sight, recovery.Server{Server: s, Rows: map[string]statetable.Row{
+			statetable.StopsName: {Value: string(stopsRow), Version: 1}, statetable.PrimaryName: {Value: string(primaryRow), Version: 1},
+		}})
+	}
+	plan, err := recovery.NewPlan(cluster, servers.sight, recovery.Request{Server: "s2"})
+	if err = cmp.Or(err1, err2, err); err != nil {
+		return "", err
+	}
+	servers.sight[0].Evidence = topology.NotAsked
+	if err = plan.Run(context.Background(), servers, func(string) {}); errors.Is(err, errRepointed) {
+		err = nil
+	}
+	return servers.change, err
+}
+
+var errRepointed = errors.New("s3 has been repointed")
+
+// obedient are servers that follow a recovery up to the change of source.
+type obedient struct {
+	sight  recovery.Sight
+	list   members.List
+	change string
+}
+
+var quoted = regexp.MustCompile(`'([^']*)'`)
+
+// Look returns the servers as the statements have left them.
+func (o *obedient) Look(_ context.Context, l members.List, _ string, _ []string) recovery.Sight {
+	o.list = l
+	return o.sight
+}
+
+// Sleep returns at once.
+func (*obedient) Sleep(context.Context, time.Duration) error { return nil }
+
+// Exec carries out as much of a batch as the next step looks at.
+func (o *obedient) Exec(_ context.Context, server, sql string) error {
+	switch s := &o.sight[server[1]-'1']; {
+	case strings.Contains(sql, "CHANGE MASTER"):
+		o.change = sql
+		return errRepointed
+	case strings.Contains(sql, "RESET SLAVE"):
+		s.Replication = nil
+	case strings.Contains(sql, "STOP SLAVE"):
+		s.Replication[0].IO = "No"
+	default:
+		s.Found.List.Version, s.Found.List.Value = o.list.Version, o.list
+		for _, name := range quoted.FindAllStringSubmatch(sql, -1) {
+			s.Rows[name[1]] = statetable.Row{Value: `{"server":"s2"}`, Version: o.list.Version}
+		}
+	}
+	return nil
+}
