@@ -215,7 +215,11 @@ func TestMySQLAccounts(t *testing.T) {
 	m := start(t, cfg)
 	until(t, m, 20*time.Second, "the only faults are the replicas in clear text", allOf(settled,
 		hasFault("replication_tls", "s2"), hasFault("replication_tls", "s3"), func(v monitor.View) bool { return len(v.Faults) == 2 }))
-	rec := endOf(t, m, accepted(t, m, to("s2")).ID, 20*time.Second)
+	untried := to("s2")
+	_, refusal := m.Command(t.Context(), untried)
+	require.ErrorContains(t, refusal, "keys are untried on s2, s3")
+	untried.Force = true
+	rec := endOf(t, m, accepted(t, m, untried).ID, 20*time.Second)
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 	unwarned(t, rec)
 	sealed(t, m, c, "s2")

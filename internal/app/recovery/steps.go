@@ -211,7 +211,8 @@ func (p *Plan) open(v Sight) (w work) {
 		}
 	}
 	write(p.semiSyncRow(1, acknowledgers)...)
-	write(p.serviceRow(v), p.stopsRow(1, v))
+	write(p.serviceRow(v))
+	write(p.stopsRow(1, v))
 	switch {
 	case p.cluster.Policy.LeaveSemiSync || !t.SemiSync.Known:
 	case p.waits(acknowledgers):

@@ -26,6 +26,7 @@ type node struct {
 	votes                          int
 	started                        time.Time
 	down, async, stopped, delayed  bool
+	sourceID                       uint64
 	maintenance, drain, configured bool // configured: maintenance = true in the file
 }
 
@@ -92,7 +93,7 @@ func (f *fake) View(context.Context) (monitor.View, error) {
 		}
 		if n.source != "" {
 			state := map[bool]string{true: "Yes", false: "No"}[replicates]
-			s.Replication = []monitor.ReplicationView{{IO: state, SQL: state}}
+			s.Replication = []monitor.ReplicationView{{IO: state, SQL: state, SourceID: n.sourceID}}
 			if !replicates && !n.stopped {
 				s.Replication[0].IO = "Connecting"
 			}

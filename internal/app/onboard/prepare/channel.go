@@ -120,12 +120,19 @@ func restartApplier(f *Facts, channel string) Action {
 		if err != nil {
 			return err
 		}
-		switch k := slices.IndexFunc(now.Replication, func(r topology.Replication) bool { return r.Name == channel }); {
-		case k < 0: // it has been promoted, which the next step notices
-			return nil
-		case attach.StartDiscards(&now.Server.Server, &now.Replication[k]):
-			return errKeepsRelayLog
+		if may, err := mayRestartApplier(now, channel); !may {
+			return err
 		}
 		return start.run(ctx, s)
 	}}
+}
+
+func mayRestartApplier(now *Facts, channel string) (bool, error) {
+	switch k := slices.IndexFunc(now.Replication, func(r topology.Replication) bool { return r.Name == channel }); {
+	case k < 0: // it has been promoted, which its next step notices
+		return false, nil
+	case attach.StartDiscards(&now.Server.Server, &now.Replication[k]):
+		return false, errKeepsRelayLog
+	}
+	return true, nil
 }

@@ -19,6 +19,12 @@ var reconcileMutants = []mutant{
 	{"a move leaves a stopped SQL thread stopped", test{sim, "TestMoveLeavesAStoppedSQLThreadStopped"}, []edit{
 		{"monitor/operation/duties.go", "d.ReceiveOnly = c.receiveOnly(i, link)", "d.ReceiveOnly = false"},
 	}},
+	{"a rejoin leaves a stopped SQL thread stopped", test{sim, "TestStoppedReplicaThatMissesAMoveStaysStopped"}, []edit{
+		{"monitor/operation/plan_rejoin.go", "startsApplier = !r.Automatic &&", "startsApplier = true ||"},
+	}},
+	{"the stop of a receiver is not recorded as a full stop", test{sim, "TestStoppedReplicaThatMissesAMoveStaysStopped"}, []edit{
+		{"monitor/operation/run_intent.go", "StopKey(x.step.Server, receiveOnly)", "StopKey(x.step.Server, false)"},
+	}},
 	{"the commit block outlasts the repointing", test{"monitor/operation", "TestSwitchoverRuns"}, []edit{
 		{"monitor/operation/duties.go", "if len(followers) == 0 {", "if len(followers) >= 0 {"},
 	}},
