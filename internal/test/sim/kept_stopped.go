@@ -77,7 +77,7 @@ func (c *cluster) rowHas(name, text string) bool {
 
 // checkStart is called before a session starts the SQL thread.
 func (l *source) checkStart(ses *session) {
-	if l.kept != nil && l.kept.binding && !l.sql && !l.mayBeStarted() {
+	if ses.owner != "person" && l.kept != nil && l.kept.binding && !l.sql && !l.mayBeStarted() {
 		l.s.c.w.fail("O1", "%s starts the SQL thread of %s, which a person has stopped", ses.owner, l.s.name)
 	}
 	l.kept = nil
