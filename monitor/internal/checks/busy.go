@@ -27,9 +27,10 @@ type busy struct {
 	progress
 	server  string
 	queries *queries[commitSample]
+	askedAt time.Duration
 }
 
-// watchProgress queries the primary only while a write probe is in trouble. Other monitors see only a transfer.
+// watchProgress queries the primary only while a write probe is in trouble, or a commit is slow to reach the replicas.
 func (c *Checks) watchProgress(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot) {
 	b := &c.busy
 	p, i := s.Current()
@@ -40,26 +41,31 @@ func (c *Checks) watchProgress(ctx context.Context, fleet *executor.Fleet, s *sn
 	if b.server != p.Name {
 		*b = busy{server: p.Name}
 	}
-	if c.Writes.server == p.Name && c.Writes.troubled(s) && s.Rows[i].Answered && !fleet.Lacks(ability.Side) {
-		b.poll(ctx, fleet, s)
-	} else {
+	askable := s.Rows[i].Answered && !fleet.Lacks(ability.Side)
+	switch {
+	case askable && c.Writes.server == p.Name && c.Writes.troubled(s):
+		b.poll(ctx, fleet, s, s.Timing.Interval/2)
+	case askable && b.flowedAt != 0 && s.Now-b.flowedAt > s.Timing.Interval+s.Timing.Timeout:
+		b.poll(ctx, fleet, s, acksInterval) // every monitor does this, and only for its status
+	default:
 		b.queries = nil
-		b.measure(commitSample{waiting: topology.TriOf(c.Acks.Stuck(p.Name))})
+		b.measure(commitSample{})
 	}
 	b.observe(s, i)
 	c.Acks.transferring = b.within(s, acksInterval+s.Timing.Timeout) // its counters are that old
 }
 
-func (b *busy) poll(ctx context.Context, side executor.SideReader, s *snapshot.Snapshot) {
+func (b *busy) poll(ctx context.Context, side executor.SideReader, s *snapshot.Snapshot, every time.Duration) {
 	if b.queries == nil {
-		b.queries = newQueries[commitSample]()
+		b.queries, b.askedAt = newQueries[commitSample](), s.Now-every
 	}
 	q, server := b.queries, b.server
 	for _, got := range q.answers() {
 		b.measure(got.value)
 	}
-	if !q.waiting() && s.Now >= q.next[server] && q.health[server].failures < maxUnansweredSamples {
-		q.start(ctx, server, s.Now+s.Timing.Interval/2, func() (commitSample, error) { return readCommitSample(ctx, side, server) })
+	if !q.waiting() && s.Now-b.askedAt >= every && q.health[server].failures < maxUnansweredSamples {
+		b.askedAt = s.Now
+		q.start(ctx, server, 0, func() (commitSample, error) { return readCommitSample(ctx, side, server) })
 	}
 }
 

@@ -60,8 +60,10 @@ type progress struct {
 	readers map[string]reader
 	// movedAt is when a reader last appeared or advanced.
 	movedAt time.Duration
-	sample  commitSample
-	grew    bool
+	// flowedAt is when the position last changed, or enough readers had all of it.
+	flowedAt time.Duration
+	sample   commitSample
+	grew     bool
 	// work is the verdict of this tick.
 	work work
 	// last is the latest work since the primary's position changed, and lastAt is when any was last seen.
@@ -117,6 +119,9 @@ func (g *progress) receiving(s *snapshot.Snapshot, i int, logged bool) bool {
 		}
 	}
 	g.readers = readers
+	if logged || complete >= min(p.SemiSync.Acknowledgements(), len(readers)) {
+		g.flowedAt = s.Now
+	}
 	return advancing > 0 && advancing+complete >= p.SemiSync.Acknowledgements()
 }
 

@@ -1,0 +1,50 @@
+package checks
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+func TestWhatCountsAsProgress(t *testing.T) {
+	t.Parallel()
+	steady := [8]uint64{1, 2, 3, 4, 5, 6, 7, 8}
+	stops := [8]uint64{1, 2, 3, 4, 5, 6, 7, 7}
+	for name, x := range map[string]struct {
+		written, read           [8]uint64
+		waiting, async, noSpace bool
+		needed                  int
+		want                    work
+	}{
+		"log grows":                 {written: steady, want: writingLog},
+		"log stops":                 {written: stops},
+		"counter appears":           {written: [8]uint64{7: 100}},
+		"disk is full":              {written: steady, noSpace: true},
+		"log grows while cut off":   {written: steady, waiting: true},
+		"replica receives":          {read: steady, waiting: true, want: sendingLog},
+		"only heartbeats":           {read: stops, waiting: true},
+		"backlog beside a hung log": {read: steady},
+		"asynchronous replica":      {read: steady, waiting: true, async: true},
+		"one of two receives":       {read: steady, waiting: true, needed: 2},
+		"one reconnection":          {read: [8]uint64{1, 5, 9, 1, 2, 3, 4, 5}, waiting: true, want: sendingLog},
+		"link always breaks":        {read: [8]uint64{1, 5, 1, 5, 1, 5, 1, 5}, waiting: true},
+	} {
+		s, g := snapshottest.New(election.Primary), progress{}
+		p, link := &s.Servers[0], &s.Servers[1].Replication[0]
+		p.BinlogPos, _ = gtid.ParsePosition("0-1-1000")
+		p.SemiSync, p.NoSpace = topology.SemiSync{PrimaryOn: true, WaitCount: x.needed}, x.noSpace
+		s.Servers[1].SemiSync.ReplicaOn = !x.async
+		for k := range steady {
+			s.Now += s.Timing.Interval
+			link.ReadFile, link.ReadPos, link.Heartbeats = "bin.1", x.read[k], steady[k]
+			g.measure(commitSample{topology.TriOf(x.waiting), x.written[k]})
+			g.observe(s, 0)
+		}
+		require.Equal(t, x.want, g.work, name)
+	}
+}
