@@ -45,8 +45,9 @@ type Tick struct {
 	Servers []topology.Server
 	Graph   topology.Graph
 	// Primary is the index of the primary, up or down; negative for none.
-	Primary int
-	Intact  Intact
+	Primary  int
+	Intact   Intact
+	Partials Partials
 	// CountedAt is the time of the primary's probe with which all its semi-sync clients were last found among the
 	// replicas that answer; zero if the last count does not show that.
 	CountedAt time.Duration
@@ -77,6 +78,11 @@ type entry struct {
 	upToAt time.Duration
 	// reachedEnd stands in for the proof that Unproven lacks, until the primary answers or a record contradicts it.
 	reachedEnd bool
+
+	// connectedAt is when it was last seen connected to the primary.
+	connectedAt time.Duration
+	// stillEmpty is true if its relay log is empty, and it was either watched or found stopped since that happened.
+	stillEmpty bool
 
 	// away is nil while it answers.
 	away *absence
@@ -146,6 +152,7 @@ func (s *entry) answered(in Tick, i int) {
 	if cause, at := s.loss(sv, link); cause != Bounded {
 		s.lost, s.lostAt = cause, at
 	}
+	s.excusePartial(in, sv, link)
 	// While there is a gap, it also counts whether it acknowledged before.
 	s.acknowledges = acknowledgesOver(sv, link) || s.acknowledges && (link != nil || s.last.EverSeen)
 	// Beside a running primary, a stopped replica can be started and acknowledge before the next probe.

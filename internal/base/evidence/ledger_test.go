@@ -18,6 +18,7 @@ type world struct {
 	now       time.Duration
 	countedAt time.Duration
 	recorded  Intact
+	partials  Partials
 }
 
 type event func(*world)
@@ -61,7 +62,7 @@ func tick(w *world) {
 		sv.SentAt, sv.DoneAt, sv.EverSeen = w.now, w.now+time.Millisecond, sv.EverSeen || sv.Up()
 	}
 	w.Observe(Tick{Servers: w.servers, Graph: topology.NewGraph(w.servers), CountedAt: w.countedAt,
-		Intact: w.recorded})
+		Intact: w.recorded, Partials: w.partials})
 }
 
 func logs(seq int) event {

@@ -157,6 +157,9 @@ func (l *Leader) advance(ctx context.Context, x *executor.Executor) time.Duratio
 	if !l.runner.Busy() {
 		return 0
 	}
+	if l.runner.Moving() && l.runner.Current().Plan.Kind == operation.Failover && l.failover.RecordPartials(x.Snapshot) {
+		l.store.Write(ctx, x, l.env.Timing.Interval/4)
+	}
 	return l.runner.Advance(ctx, x, l.planner.Cluster(x.Snapshot))
 }
 

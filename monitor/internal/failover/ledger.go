@@ -15,8 +15,18 @@ import (
 func (c *Controller) Track(s *snapshot.Snapshot, countedAt time.Duration) {
 	c.ledger.Observe(evidence.Tick{
 		Servers: s.Servers, Graph: s.Graph, Primary: snapshot.LikelyPrimary(s.Servers, s.Primary.Current),
-		Intact: c.store.State().Intact, CountedAt: countedAt,
+		Intact: c.store.State().Intact, Partials: c.store.Partials.Get(), CountedAt: countedAt,
 	})
+}
+
+// RecordPartials comes before each step of a failover. It reports whether the record has to be written now, because the step may
+// discard a relay log.
+func (c *Controller) RecordPartials(s *snapshot.Snapshot) bool {
+	next, news := c.ledger.Partials(s.Servers, c.store.Partials.Get())
+	if news {
+		c.store.Partials.Set(next)
+	}
+	return news
 }
 
 // Thawed is called after the monitor was frozen: servers may have restarted more than once meanwhile.
@@ -39,6 +49,9 @@ func (c *Controller) past(primary string) operation.Past {
 func (c *Controller) Record(s *snapshot.Snapshot, cluster operation.Cluster) {
 	if !s.Serving() {
 		return
+	}
+	if c.ledger.Outdated(c.store.Partials.Get(), s.Servers) {
+		c.store.Partials.Set(evidence.Partials{})
 	}
 	p, primary := s.Current()
 	c.store.Intact.Record(s, c.ledger.Intact(p.Name, cluster.Had))

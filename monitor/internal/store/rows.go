@@ -33,6 +33,7 @@ type Rows struct {
 	GroupCommit GroupCommitRow
 
 	Intact   IntactRow
+	Partials PartialsRow
 	Overdue  OverdueRow
 	Epoch    EpochRow
 	Startups StartupRows
@@ -81,6 +82,7 @@ func (r *Rows) register(st *Store) {
 	r.GroupCommit.register(st, "group commit", 0, into(&s.GroupCommit))
 
 	r.Intact.register(st, "intact", earliest, r.Intact.apply)
+	r.Partials.register(st, "partials", earliest|premise, r.Partials.apply)
 	r.Overdue.register(st, statetable.OverdueName, 0, r.Overdue.apply)
 	r.Epoch.register(st, statetable.EpochName, 0, nil)
 	r.Startups.register(st, acks.StartupRow, earliest, r.Startups.apply)
