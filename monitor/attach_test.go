@@ -40,7 +40,7 @@ var attachCases = []struct {
 	{"running", func(*attachment) {}, attached{}},
 	{"operator stopped the SQL thread", func(a *attachment) { a.threads("Yes", "No", 1) }, attached{receiveOnly: true}},
 	{"operator stopped both", func(a *attachment) { a.threads("No", "No", 1) }, attached{receiveOnly: true}},
-	{"stopped, and not connected since the last move", func(a *attachment) { a.threads("Connecting", "No", 0) }, attached{receiveOnly: true}},
+	{"stopped, and connecting after a move", func(a *attachment) { a.threads("Connecting", "No", 0) }, attached{receiveOnly: true}},
 	{"stopped, and the last move was cut short", func(a *attachment) {
 		a.threads("No", "No", 0)
 		a.own = attach.ReceiverStop
@@ -56,7 +56,7 @@ var attachCases = []struct {
 	{"encrypted channel", func(a *attachment) { a.link.TLS = true }, attached{tls: true}},
 	{"replication_tls", func(a *attachment) { a.policy.ReplicationTLS = true }, attached{tls: true}},
 	{"clear text beside encrypted channels", func(a *attachment) { a.usualTLS = true }, attached{}},
-	{"clear text is refused", func(a *attachment) { a.usualTLS, a.link.IO, a.link.IOErrno = true, "Connecting", 1045 }, attached{tls: true}},
+	{"refused clear text", func(a *attachment) { a.usualTLS, a.link.IO, a.link.IOErrno = true, "Connecting", 1045 }, attached{tls: true}},
 	{"shared filter", (*attachment).filter, attached{rewind: true}},
 	{"shared filter, incomplete binary log", func(a *attachment) {
 		a.filter()
@@ -132,7 +132,7 @@ func TestSwitchoverDoesNotRelyOnUntriedTLS(t *testing.T) {
 	t.Parallel()
 	a := newAttachment(t)
 	for i := range a.servers {
-		a.servers[i].SemiSync = topology.SemiSync{Known: true, PrimaryOn: i == 0, ReplicaOn: true, WaitNoReplica: true, Timeout: 1000 * time.Hour}
+		a.servers[i].SemiSync = topology.SemiSync{Known: true, PrimaryOn: i == 0, ReplicaOn: true, WaitNoReplica: true, Timeout: time.Hour}
 	}
 	a.link.TLS = true
 	a.policy.ReplicationTLSOptions = map[string]topology.ReplicationTLS{"s3": {CA: "/new.pem"}}

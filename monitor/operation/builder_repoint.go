@@ -50,10 +50,11 @@ func (c Cluster) receiveOnly(i int, link *topology.Replication) bool {
 
 // change describes a repointing to package attach.
 func (b builder) change(r repointing) attach.Change {
+	options := b.p.ReplicationTLSOptions[b.c.Servers[r.server].Name]
 	return attach.Change{
 		Source: dialect.Source{Connection: r.channel, Address: addressFor(r.source), User: b.p.ReplicationUser,
 			Password: b.p.ReplicationPassword, Delay: b.delay, Demote: r.demote},
-		TLS:         attach.TLS{Required: b.p.ReplicationTLS, Options: b.p.ReplicationTLSOptions[b.c.Servers[r.server].Name], Usual: b.c.TLS},
+		TLS:         attach.TLS{Required: b.p.ReplicationTLS, Options: options, Usual: b.c.TLS},
 		ReceiveOnly: r.receiveOnly, Rewind: r.rewind,
 	}
 }

@@ -223,7 +223,8 @@ func (w *switchoverPlanner) checkAttachment(i int) {
 	untried := attach.UntriedTLS(c.Servers, c.Graph, c.Primary, p.ReplicationTLS, p.ReplicationTLSOptions)
 	if len(untried) > 0 && w.b.semiSyncAfter(i).Blocks() {
 		w.k.doubt("cannot_commit", "apply them with lockstepctl prepare, which goes back if they fail; or correct or remove the keys",
-			"the replication_tls keys are untried on %s: commits on %s would hang if they do not work", strings.Join(untried, ", "), w.to.Name)
+			"the replication_tls keys are untried on %s: commits on %s would hang if they do not work",
+			strings.Join(untried, ", "), w.to.Name)
 	}
 }
 

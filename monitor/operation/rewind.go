@@ -53,7 +53,9 @@ func (pl planner) needsRewind(i int, to *topology.Server) bool {
 
 func (pl planner) mayRewind(i int, to *topology.Server) bool {
 	c, s := pl.c, &pl.c.Servers[i]
-	return attach.MayRewind(s, to, &c.Servers[c.Primary], func(domain uint32) bool { return c.Logging.safe[rewind{s.Name, to.Name, domain}] })
+	return attach.MayRewind(s, to, &c.Servers[c.Primary], func(domain uint32) bool {
+		return c.Logging.safe[rewind{s.Name, to.Name, domain}]
+	})
 }
 
 // rewind is that of one replica in one domain, to follow one source.

@@ -34,7 +34,8 @@ func TestRewindNeedsProofThatTheGapWasFiltered(t *testing.T) {
 	require.Contains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("0-1-90"), loggedUpTo("0-1-90")), attach.RewindStatement)
 	require.Contains(t, plan(loggedUpTo(""), loggedUpTo("0-1-90")), attach.RewindStatement)
 	require.NotContains(t, plan(loggedUpTo("0-1-90"), loggedUpTo("0-1-90")), attach.RewindStatement)
-	require.NotContains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("0-1-90", threads("No", "No")), loggedUpTo("0-1-90")), attach.RewindStatement)
+	require.NotContains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("0-1-90", threads("No", "No")), loggedUpTo("0-1-90")),
+		attach.RewindStatement)
 	require.NotContains(t, plan(loggedUpTo("0-1-80"), loggedUpTo("")), attach.RewindStatement)
 }
 

@@ -131,7 +131,9 @@ func finishClone() Action {
 // encrypted reports whether a replica that the primary has already uses TLS.
 func (c creation) encrypted() bool {
 	return slices.ContainsFunc(c.facts, func(f Facts) bool {
-		return slices.ContainsFunc(f.Replication, func(r topology.Replication) bool { return r.TLS && r.SourceServerID == c.primary.ServerID })
+		return slices.ContainsFunc(f.Replication, func(r topology.Replication) bool {
+			return r.TLS && r.SourceServerID == c.primary.ServerID
+		})
 	})
 }
 
