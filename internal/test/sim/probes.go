@@ -102,6 +102,10 @@ func (s *server) report(sql string) []sqlrows.Table {
 	case sql == s.c.dialect().BinlogProbe():
 		return []sqlrows.Table{newTable([]string{"File", "Position", "Binlog_Do_DB", "Binlog_Ignore_DB"},
 			[]string{fmt.Sprintf("bin.%06d", s.rotations+1), strconv.Itoa(s.search.megabytes * 1e6), "", ""})}
+	case sql == "SHOW BINLOG EVENTS LIMIT 1":
+		return []sqlrows.Table{newTable([]string{"Log_name"}, []string{binlogName(0)})}
+	case strings.Contains(sql, "_tx_waits$"):
+		return []sqlrows.Table{newTable(variables, []string{"Rpl_semi_sync_master_tx_waits", strconv.Itoa(s.acked)})}
 	case sql == mariadb.DisksStatement:
 		return []sqlrows.Table{
 			newTable([]string{"datadir", "binlog"}, []string{"/data/", "/data/bin"}),
