@@ -25,7 +25,7 @@ const (
 	commitCounters = "SHOW SESSION STATUS WHERE Variable_name IN ('Uptime', " +
 		"'%[1]syes_tx', '%[1]sno_tx', '%[1]swait_sessions', '%[1]sstatus', '%[1]sclients', " +
 		"'%[2]syes_tx', '%[2]sno_tx', '%[2]swait_sessions', '%[2]sstatus', '%[2]sclients')"
-	commitSettings = "SELECT @@%[1]senabled, LEAST(@@%[1]stimeout, 1<<40), @@%[1]swait_point, @@%[1]swait_no_%[2]s, "
+	commitSettings = "SELECT @@%[1]senabled, @@%[1]stimeout, @@%[1]swait_point, @@%[1]swait_no_%[2]s, "
 	mariadbCommits = commitSettings + "0, '', @@gtid_binlog_pos"
 	// A commit moves from the first set to the second.
 	mysqlCommits = commitSettings + "@@%[1]swait_for_%[2]s_count, @@GLOBAL.gtid_owned, @@GLOBAL.gtid_executed"
@@ -99,13 +99,13 @@ func (r *commitReader) read(ctx context.Context) (c forward.Commits, err error) 
 		query = mysqlCommits
 	}
 	var owned, logged string
-	var timeoutMS int64
+	var timeoutMS uint64
 	err = conn.QueryRowContext(ctx, fmt.Sprintf(query, s.Prefix(), s.ReplicaWord())).
 		Scan(&s.PrimaryOn, &timeoutMS, &s.WaitPoint, &s.WaitNoReplica, &needed, &owned, &logged)
 	if err != nil {
 		return c, err
 	}
-	s.Timeout = time.Duration(timeoutMS) * time.Millisecond
+	s.Timeout = time.Duration(min(timeoutMS, 1<<40)) * time.Millisecond // LEAST of MariaDB 10.5 takes the maximum for -1
 	c.Lossless, c.FellBack, c.Alone = s.Weakness() == "", status[prefix+"status"] == "OFF", clients < needed
 	if flavor == topology.MySQL {
 		committing, ownedErr := gtid.ParseSet(gtidOwner.ReplaceAllString(owned, ""))
