@@ -92,6 +92,8 @@ func (k *checker) discarded(m *instance, t *server) {
 	for _, w := range k.writes {
 		switch {
 		case !w.acked || !t.keeps(w) || k.published.keeps(w):
+		case w.shutDown:
+			k.c.w.fail("R3", "%s rebuilds %s by itself, and deletes %s, which a shutdown had confirmed", m.name, t.name, w.gtid)
 		case w.killed && (t.restartOrdered == 0 || w.ackedAt < t.restartOrdered-m.timing.Timeout):
 			k.c.w.fail("R3", "%s rebuilds %s by itself, and deletes %s, which a KILL had confirmed", m.name, t.name, w.gtid)
 		case !w.saved && (t.data.unlogged[w] || w.ambiguous) && k.excuses(r3BinlogLoss):

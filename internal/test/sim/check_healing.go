@@ -26,6 +26,8 @@ func (s *server) flashbackObstacle(primary *server) string {
 	switch {
 	case slices.ContainsFunc(surplus, func(w *write) bool { return w.acked }):
 		return "a client saw one of its commits succeed"
+	case len(surplus) > 0 && slices.ContainsFunc(s.cleanRuns, func(run int) bool { return run >= surplus[0].boots }):
+		return "it was shut down with them, which can confirm commits"
 	case s.opened || slices.ContainsFunc(surplus, func(w *write) bool { return w.unmanaged }):
 		return "an operator has made it writable"
 	case slices.ContainsFunc(surplus, func(w *write) bool { return w.on != s }):

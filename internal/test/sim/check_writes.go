@@ -221,6 +221,8 @@ func (k *checker) unacknowledged(w *write) {
 	switch {
 	case w.killed:
 		k.excuse(p4KilledWait)
+	case w.shutDown:
+		k.excuse(p4Shutdown)
 	case w.unmanaged:
 		k.unmanagedPrimary = k.unmanagedPrimary || s == k.published // its successors are set up like it
 		k.excuse(p4Unmanaged)

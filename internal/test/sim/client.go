@@ -29,6 +29,8 @@ type write struct {
 	checksum      uint64
 	// ambiguous is set where another write has the same GTID, unmanaged where no monitor had made its server writable.
 	ambiguous, unmanaged bool
+	// shutDown is set where a shutdown ended its wait.
+	shutDown bool
 	// stranded is set once a failover has replaced its server.
 	stranded bool
 	// direct is set where the client has a connection of before, and asks no view.

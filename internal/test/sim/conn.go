@@ -272,7 +272,7 @@ func (c *conn) drop() (last time.Duration) {
 	}
 	ses, s := c.ses, c.s
 	c.former[ses.id] = true
-	c.ses = nil
+	c.ses, c.server.ShutDown = nil, c.server.ShutDown || ses.toldOfShutdown
 	ses.onEnd = nil
 	last = m.local(c.lastSent)
 	if m.c.net.open(&m.node, &s.node) {

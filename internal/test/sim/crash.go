@@ -7,8 +7,11 @@ import (
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
-// crash ends the process.
-func (s *server) crash(why string) {
+// crash ends the process at once.
+func (s *server) crash(why string) { s.exit(why, s.recoverData) }
+
+// exit ends the process. settleData decides what it will have when it starts.
+func (s *server) exit(why string, settleData func()) {
 	if !s.up {
 		return
 	}
@@ -23,6 +26,30 @@ func (s *server) crash(why string) {
 	for _, ses := range s.sorted() {
 		s.end(ses, why)
 	}
+	settleData()
+	s.groupCommitSet = nil
+	for _, l := range s.links {
+		l.disconnect()
+		l.orders = nil
+		for _, g := range l.relay {
+			s.forgot[g] = true
+		}
+		// Relay log that was not applied is fetched anew.
+		l.relay, l.received, l.retrieved = nil, s.slave, gtid.Set{}
+		l.emptied, l.sourceID, l.beats = true, 0, 0
+		l.applying, l.leaving, l.both, l.part, l.leaves, l.failed = false, false, false, 0, 0, 0
+	}
+	for _, other := range s.c.servers {
+		for _, l := range other.links {
+			if l.connected && l.from == s {
+				l.lost(s.off)
+			}
+		}
+	}
+}
+
+// recoverData leaves what survives a crash.
+func (s *server) recoverData() {
 	durable := s.durable()
 	if s.c.opt.Cuts && durable < len(s.log) {
 		s.logf("will have cut off %d transactions when it starts", len(s.log)-durable)
@@ -46,25 +73,6 @@ func (s *server) crash(why string) {
 		s.loseReplicated(generator(s.c.seed, fmt.Sprint("tail of ", s.name, s.boots)).IntN(4))
 	}
 	s.loseUnsynced()
-	s.groupCommitSet = nil
-	for _, l := range s.links {
-		l.disconnect()
-		l.orders = nil
-		for _, g := range l.relay {
-			s.forgot[g] = true
-		}
-		// Relay log that was not applied is fetched anew.
-		l.relay, l.received, l.retrieved = nil, s.slave, gtid.Set{}
-		l.emptied, l.sourceID, l.beats = true, 0, 0
-		l.applying, l.leaving, l.both, l.part, l.leaves, l.failed = false, false, false, 0, 0, 0
-	}
-	for _, other := range s.c.servers {
-		for _, l := range other.links {
-			if l.connected && l.from == s {
-				l.lost(s.off)
-			}
-		}
-	}
 }
 
 // rollBack is truncating recovery. gtid_slave_pos is in an InnoDB table, and goes back with the transactions.

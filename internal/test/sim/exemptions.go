@@ -56,6 +56,7 @@ var (
 	p3Unmanaged = exempt("P3", "unmanaged-writable", 0.25, 0.25)
 
 	p4KilledWait     = exempt("P4", "killed-wait", 15.5, 14)
+	p4Shutdown       = exempt("P4", "shutdown", 5, 3)
 	p4Unmanaged      = exempt("P4", "unmanaged-writable", 0.75, 5)
 	p4NoAcknowledger = exempt("P4", "no-acknowledger", 0.75, 5)
 

@@ -171,7 +171,7 @@ func (s *server) save(m *instance, o operation.FlashbackOrder) (found operation.
 			continue
 		}
 		if saved = append(saved, w); len(saved) == 1 {
-			offset = logOffset(s.base+i) + 1
+			offset, found.ShutDown = logOffset(s.base+i)+1, slices.Contains(s.cleanRuns, w.boots)
 		}
 		found.Foreign, found.Restarted = found.Foreign || !own, found.Restarted || w.boots != s.boots
 	}

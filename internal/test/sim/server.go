@@ -37,6 +37,8 @@ type session struct {
 	resetting bool
 	// waited is for how long SET GLOBAL read_only=1 has waited for commits.
 	waited time.Duration
+	// toldOfShutdown is set if it has ended with error 1053.
+	toldOfShutdown bool
 	// polls is the variable @lockstep_polls.
 	polls int
 	// skipping is how many IF blocks with a false condition the session is in.
@@ -95,6 +97,9 @@ type server struct {
 	up      bool
 	boots   int
 	started time.Duration
+	// stopping is set during a shutdown, and cleanRuns are the boots that have ended with one.
+	stopping  bool
+	cleanRuns []int
 
 	readOnly bool
 	sealedAt time.Duration // when read_only was set last
@@ -492,6 +497,9 @@ func (s *server) positions() positions {
 // commit is what a client's write does.
 func (s *server) commit(w *write) {
 	switch {
+	case s.stopping:
+		w.refused("shutdown")
+		return
 	case s.readOnly:
 		w.refused("read-only")
 		return

@@ -2,6 +2,15 @@ package main
 
 // keepMutants break the rules that keep an operation from discarding data, or from using data that may be wrong.
 var keepMutants = []mutant{
+	{"a failover waits for what a shutdown has confirmed", test{sim, "TestFailoverWaitsForWhatAShutdownConfirmed"}, []edit{
+		{"internal/base/evidence/shutdowns.go", "if s.ShutDown &&", "if false &&"},
+	}},
+	{"a clean restart proves nothing", test{sim, "TestFlashbackSparesWhatAnUnseenShutdownConfirmed"}, []edit{
+		{"internal/base/evidence/discard.go", "case x.ShutDown:", "case false:"},
+	}},
+	{"a shutdown that was seen may have been killed", test{heal, "TestShutdownProvesNothing"}, []edit{
+		{"monitor/internal/heal/confirmed.go", " || sv.ShutDown)", ")"},
+	}},
 	{"a reset applies the relay log first", test{operation, "TestResetAppliesTheRelayLogFirst"}, []edit{
 		{"monitor/operation/plan_reset.go", "x.applyRelayLogs(), ", ""},
 	}},
