@@ -9,6 +9,7 @@ import (
 // write is one write of a client, which asks the view of the monitor at its side
 // where to.
 type write struct {
+	bulk  bulk
 	c     *cluster
 	from  *instance
 	sent  time.Duration

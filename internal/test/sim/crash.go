@@ -18,7 +18,7 @@ func (s *server) exit(why string, settleData func()) {
 	s.logf("ends: %s", why)
 	s.c.check.crashed(s)
 	s.up, s.frozen, s.stuck = false, 0, 0
-	s.deferred, s.later = nil, nil
+	s.deferred, s.later, s.large = nil, nil, largeCommit{}
 	for _, w := range append(s.jam, s.blocked...) {
 		w.unknown()
 	}

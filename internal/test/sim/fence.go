@@ -60,7 +60,13 @@ func (m *instance) ProbeWrite(_ context.Context, server, _, _ string, done func(
 					}
 				})
 			default:
-				answer(nil)
+				s.afterBinlog(m.real(m.timing.Timeout*3/2), func(free bool) {
+					if free {
+						answer(nil)
+					} else {
+						finish(backend.ErrWriteStalled)
+					}
+				})
 			}
 		})
 	})

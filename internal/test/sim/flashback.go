@@ -192,13 +192,17 @@ func (s *server) disconnectClients(committed string) error {
 	switch {
 	case committed != "" && committed != s.committedText():
 		return errors.New("transactions were committed after they had been checked")
-	case s.jams() || s.blocker != nil:
+	case s.jams() || s.large.writing || s.blocker != nil:
 		return errors.New("a running statement blocks read_only")
 	}
 	if s.backup != nil {
 		s.blocked = nil
 		s.end(s.backup, "killed by a flashback")
 	}
+	for _, w := range s.jam { // they were queued behind a large commit
+		s.write(w)
+	}
+	s.jam = nil
 	s.logf("ends %d waiting commits, and confirms none", len(s.waiting))
 	if s.noTx += len(s.waiting); !s.readOnly {
 		s.readOnly, s.sealedAt = true, s.c.w.now

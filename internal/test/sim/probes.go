@@ -122,7 +122,7 @@ func (s *server) report(sql string) []sqlrows.Table {
 		return []sqlrows.Table{newTable([]string{"waiting", "searching", "sending"},
 			[]string{strconv.Itoa(s.unacknowledged()), during(s.search.until, "1", "0"), "0"})}
 	case strings.Contains(sql, "SUM_NUMBER_OF_BYTES_WRITE"):
-		return []sqlrows.Table{newTable([]string{"written"}, []string{uintText(logOffset(len(s.log)))})}
+		return []sqlrows.Table{newTable([]string{"written"}, s.binlogBytes()...)}
 	case sql == "SHOW GRANTS":
 		granted := during(s.undoing.deniedUntil, "PROCESS", "ALL PRIVILEGES")
 		return []sqlrows.Table{newTable([]string{"Grants"}, []string{"GRANT " + granted + " ON *.* TO `monitor`@`%`"})}

@@ -52,6 +52,8 @@ type source struct {
 	leaves    time.Duration // when the SQL thread ends that has such a part
 	// killedUntil is when a killed IO thread gives up its last login.
 	killedUntil time.Duration
+	// chunks counts the events that it has of a large commit.
+	chunks uint32
 }
 
 // reconnect is MASTER_CONNECT_RETRY, unless a test sets another one.
@@ -108,7 +110,7 @@ func (l *source) try(epoch int) {
 	}
 	l.connected, l.cursor, l.semi, l.sourceID, l.errno, l.errtext = true, cursor, s.semi.replica, uint64(l.from.id), 0, ""
 	l.emptied, l.since = false, s.c.w.now
-	l.part = 0 // the rest comes, or all of it anew
+	l.part, l.chunks = 0, 0 // the rest comes, or all of it anew
 	l.boots = l.from.boots
 	s.logf("replicates from %s", l.host)
 	l.afterSearch(func() {
@@ -213,6 +215,11 @@ func (l *source) pump() {
 				return
 			}
 			s.c.w.after(200*time.Millisecond, arrive)
+			return
+		}
+		if l.receivesPart() {
+			sent = s.c.w.now
+			s.c.w.after(chunk, arrive)
 			return
 		}
 		l.flying = false
@@ -395,7 +402,7 @@ func (l *source) status() topology.Replication {
 	if l.searching {
 		r.ReadPos = 4
 	} else if l.sourceID != 0 {
-		r.ReadFile = binlogName(l.boots)
+		r.ReadFile, r.ReadPos = binlogName(l.boots), uint64(l.chunks)
 	}
 	if r.SQLErrno, r.RelayLogEmpty = l.failed, l.emptied; l.s.c.opt.MySQL {
 		r.Received, r.RelayLogEmpty = gtid.PositionOfSet(l.retrieved), false

@@ -178,6 +178,7 @@ type server struct {
 	// groupCommitSet are the group commit variables that have been set since the start.
 	groupCommitSet map[string]uint64
 	search         gtidSearch
+	large          largeCommit
 	duties         duties
 
 	conditions conditions
@@ -506,12 +507,17 @@ func (s *server) commit(w *write) {
 	case len(s.links) > 0 && s.links[0].sql && s.links[0].io:
 		// An application that writes to a replica that is not read-only.
 	}
-	if s.jams() {
+	if s.jams() || s.holdsBinlog() {
 		s.jam = append(s.jam, w)
+		s.awaitBinlog()
 		return
 	}
 	if s.blocker != nil || s.backup != nil {
 		s.blocked = append(s.blocked, w)
+		return
+	}
+	if w.bulk.writing > 0 {
+		s.writeSlowly(w)
 		return
 	}
 	s.write(w)

@@ -30,11 +30,9 @@ func (s *server) flow() {
 	}
 	s.stuck = 0
 	s.logf("its storage goes on, for %d commits", len(s.jam))
-	jam, later := s.jam, s.later
-	s.jam, s.later = nil, nil
-	for _, w := range jam {
-		s.write(w)
-	}
+	later := s.later
+	s.later = nil
+	s.writeQueued()
 	for _, f := range later {
 		f()
 	}

@@ -1,13 +1,24 @@
 package main
 
 const (
+	progressFile = "monitor/internal/checks/progress.go"
+
 	lostAcks  = "monitor/internal/repair/lost_acks.go"
 	crashLoop = "monitor/internal/failover/crashloop.go"
 	autoAck   = "monitor/internal/failover/autoack.go"
 )
 
-// busyMutants break the release of commits, the rule for crash loops and the end of failover_block.
+// busyMutants break the release of commits, the rules for large commits and crash loops and the end of failover_block.
 var busyMutants = []mutant{
+	{"a primary that makes progress is not replaced", test{sim, "TestBusyPrimaryStays"}, []edit{
+		{progressFile, "return w == writingLog || w == sendingLog && !storage", "return false"},
+	}},
+	{"a transfer does not excuse stalled storage", test{sim, "TestProgressEarnsNoTime"}, []edit{
+		{progressFile, "w == sendingLog && !storage", "w == sendingLog"},
+	}},
+	{"only a recorded part is discarded without a gap", test{evidence, "TestOnlyARecordedPartIsDiscardedWithoutAGap"}, []edit{
+		{"internal/base/evidence/partials.go", "&& unchanged", "|| unchanged"},
+	}},
 	{"a commit is released only if a replica has it", test{sim, "TestCommitThatNoReplicaHasIsNotReleased"}, []edit{
 		{lostAcks, "return got != id", "return false && got != id"},
 	}},
