@@ -13,7 +13,7 @@ import (
 // idleInstalled has four installed servers and no clients, so that a detached replica lacks no transaction.
 func idleInstalled(t *testing.T, mysql, enforces bool) *cluster {
 	t.Helper()
-	o := Options{Servers: 4, Monitors: 2, Lag: 2 * time.Millisecond, NetTimeout: 8 * time.Second, WriteEvery: 100 * time.Hour}.afterPrepare()
+	o := Options{Servers: 4, Monitors: 2, Lag: 2 * time.Millisecond, NetTimeout: 8 * time.Second, WriteEvery: time.Hour}.afterPrepare()
 	if mysql {
 		o = o.onMySQL()
 	}
