@@ -108,7 +108,7 @@
             Replicas lack what `binlog_do_db` or `binlog_ignore_db` leaves out. Remove it and rebuild them, or name it in `may_differ`
         - names: [unacknowledged_commits]
           meaning: >-
-            MariaDB has confirmed commits that no other server has, as after a [`KILL`](guarantees.md#killed-commits). Bring that server
+            A server has confirmed commits that no other has, as after a [`KILL` or a shutdown](guarantees.md#killed-commits). Bring that server
             back so that a replica fetches them; on a former primary, [save them](../runbooks/errant.md)
         - names: [binlog_closed]
           meaning: The server has [turned its binary log off](../runbooks/replication.md#a-closed-binary-log) after an error

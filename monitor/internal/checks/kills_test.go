@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
@@ -22,8 +21,8 @@ func TestFlashbackIsNotReportedAsAKill(t *testing.T) {
 		SentAt: time.Second, BinlogState: state, BinlogPos: state.Position()}}
 	for _, released := range []bool{false, true} {
 		e, k, r := snapshottest.Env(), newKills(), &Report{}
-		k.servers["s1"] = &evidence.Kills{}
-		k.servers["s1"].Count(semisync.Counters{Unacknowledged: 1}, 0)
+		k.servers["s1"] = &unacknowledged{}
+		k.servers["s1"].kills.Count(semisync.Counters{Unacknowledged: 1}, 0)
 		for range 2 {
 			k.poll(t.Context(), e, Input{
 				Servers: servers, Fleet: executor.NewFleet(&filteredServer{}), Released: func(*topology.Server) bool { return released },
