@@ -29,10 +29,11 @@ const sourceTLS = "topology/internal/sourcetls"
 // packages of the module.
 var purePackages = map[string][]string{
 	"locks":                      {"internal/sqlrows"},
-	"monitor/internal/reconcile": {"internal/base/evidence", "topology", "topology/gtid", "topology/mariadb"},
+	"monitor/internal/reconcile": {"internal/base/evidence", "internal/base/ownstop", "topology", "topology/gtid", "topology/mariadb"},
 	"election":                   {"locks"},
 	"topology":                   {"topology/gtid"},
 	"topology/gtid":              nil,
+	"internal/base/ownstop":      nil,
 	"internal/base/syntax":       nil,
 	"internal/base/binlogsync":   nil,
 	sourceTLS:                    {"topology"},

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/recovery"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -25,7 +26,7 @@ type attachment struct {
 	candidacy
 	link     *topology.Replication
 	policy   operation.Policy
-	own      attach.Stop
+	own      ownstop.Stop
 	usualTLS bool
 }
 
@@ -43,13 +44,13 @@ var attachCases = []struct {
 	{"stopped, and connecting after a move", func(a *attachment) { a.threads("Connecting", "No", 0) }, attached{receiveOnly: true}},
 	{"stopped, and the last move was cut short", func(a *attachment) {
 		a.threads("No", "No", 0)
-		a.own = attach.ReceiverStop
+		a.own = ownstop.Receiver
 	}, attached{receiveOnly: true}},
-	{"operator started it again", func(a *attachment) { a.own = attach.ReceiverStop }, attached{}},
+	{"operator started it again", func(a *attachment) { a.own = ownstop.Receiver }, attached{}},
 	{"only the IO thread is stopped", func(a *attachment) { a.threads("No", "Yes", 1) }, attached{}},
 	{"Lockstep stopped it", func(a *attachment) {
 		a.threads("No", "No", 1)
-		a.own = attach.FullStop
+		a.own = ownstop.Full
 	}, attached{}},
 	{"an error stopped it", func(a *attachment) { a.link.SQL, a.link.SQLErrno = "No", 1594 }, attached{}},
 	{"a restart stopped it", func(a *attachment) { a.threads("No", "No", 0) }, attached{}},
@@ -172,8 +173,8 @@ func (a *attachment) filter() {
 }
 
 func (a *attachment) cluster() operation.Cluster {
-	c, listed := a.candidacy.cluster(), map[attach.Stop][]string{a.own: {"s3"}}
-	c.TLS, c.Stopped, c.StoppedReceivers = a.usualTLS, listed[attach.FullStop], listed[attach.ReceiverStop]
+	c, listed := a.candidacy.cluster(), map[ownstop.Stop][]string{a.own: {"s3"}}
+	c.TLS, c.Stopped, c.StoppedReceivers = a.usualTLS, listed[ownstop.Full], listed[ownstop.Receiver]
 	return c
 }
 
@@ -204,8 +205,8 @@ func (a *attachment) runRecovery() (string, error) {
 	a.killPrimary()
 	a.primary.Votes = 3
 	stops := map[string][]string{}
-	if a.own != attach.NoStop {
-		stops[attach.StopKey("s3", a.own == attach.ReceiverStop)] = nil
+	if a.own != ownstop.None {
+		stops[ownstop.Key("s3", a.own == ownstop.Receiver)] = nil
 	}
 	stopsRow, err1 := json.Marshal(stops)
 	primaryRow, err2 := json.Marshal(statetable.Primary{Server: "s1", TLS: a.usualTLS})

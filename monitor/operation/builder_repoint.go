@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -33,14 +34,14 @@ type repointing struct {
 }
 
 // ownStop is what Lockstep may have stopped on a server.
-func (c Cluster) ownStop(server string) attach.Stop {
+func (c Cluster) ownStop(server string) ownstop.Stop {
 	switch {
 	case slices.Contains(c.Stopped, server):
-		return attach.FullStop
+		return ownstop.Full
 	case slices.Contains(c.StoppedReceivers, server):
-		return attach.ReceiverStop
+		return ownstop.Receiver
 	}
-	return attach.NoStop
+	return ownstop.None
 }
 
 // receiveOnly reports whether an operator has stopped the SQL thread of a channel of server i.
@@ -117,7 +118,7 @@ func (b builder) changeSource(r repointing) (statement, error) {
 // timeout is still shortened, and the repointing ends the record by which a later tick would restore it.
 func (c Cluster) leftStopped(s *topology.Server, channel string) bool {
 	link := reconcile.Channel(s, channel)
-	return link != nil && link.IO != "Yes" && c.ownStop(s.Name) != attach.NoStop
+	return link != nil && link.IO != "Yes" && c.ownStop(s.Name) != ownstop.None
 }
 
 func replicateFrom(server, source string, change statement) Step {

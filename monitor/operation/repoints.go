@@ -64,7 +64,7 @@ func (r *Run) Lingering(c Cluster, own func(server string) uint64) []Call {
 		}
 		d := dialect.Of(s)
 		statements := append([]string{d.Kill(u.connection)}, d.Hurried()...) // which sets back what that would have
-		if len(s.Replication) == 1 && !u.receiveOnly {
+		if len(s.Replication) == 1 && !u.receiveOnly && !c.receiveOnly(c.Index(u.server), &s.Replication[0]) {
 			// It waits for the STOP SLAVE. What then only applies whoever is the primary monitor joins again.
 			statements = append(statements, d.StartApplying(s.Replication[0].Name))
 		}

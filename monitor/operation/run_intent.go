@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 )
 
@@ -14,7 +14,7 @@ import (
 type keeper interface {
 	// Intend stores an intent, and the replication that its steps may stop.
 	Intend(ctx context.Context, plan Plan, in reconcile.Intent, stops reconcile.Stops)
-	// IntendStop stores that the replication of a server is about to be stopped, under its attach.StopKey.
+	// IntendStop stores that the replication of a server is about to be stopped, under its ownstop.Key.
 	IntendStop(ctx context.Context, key string)
 	// IntendEvents adds to the intent which scheduled events are meant to run.
 	IntendEvents(ctx context.Context, events reconcile.Events)
@@ -46,7 +46,7 @@ func (r *Run) declare(ctx context.Context, c Cluster, s Servers) {
 			stops[sv.Name] = running
 		}
 		if change, ok := st.action.(statement); ok && change.receiveOnly {
-			stops[attach.StopKey(sv.Name, true)] = nil
+			stops[ownstop.Key(sv.Name, true)] = nil
 		}
 	}
 	k.Intend(ctx, r.Plan, in, stops)
@@ -55,7 +55,7 @@ func (r *Run) declare(ctx context.Context, c Cluster, s Servers) {
 // declareStop stores that a step is about to stop replication. The intent of a plan that moves the primary has done so already.
 func (x *execution) declareStop(receiveOnly bool) {
 	if k, keeps := x.s.(keeper); keeps && x.run.declared == "" && x.run.Plan.intent.Stage == reconcile.Ended && !x.lane.followUp {
-		k.IntendStop(x.ctx, attach.StopKey(x.step.Server, receiveOnly))
+		k.IntendStop(x.ctx, ownstop.Key(x.step.Server, receiveOnly))
 	}
 }
 

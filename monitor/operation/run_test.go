@@ -547,6 +547,16 @@ func TestOwnConnectionDoesNotLinger(t *testing.T) {
 	require.False(t, r.Lingers(c.Now))
 }
 
+func TestLingeringStepStartsOnlyItsOwnStop(t *testing.T) {
+	t.Parallel()
+	c := cluster(server(1), replica(2, 1, threads("Yes", "No")))
+	r := &Run{repoints: repoints{unanswered: []unanswered{{server: "s2", connection: 7, sent: c.Servers[1].SentAt - second}}}}
+	other := func(string) uint64 { return 8 }
+	require.NotContains(t, r.Lingering(c, other)[0].SQL, "START")
+	c.Stopped = []string{"s2"}
+	require.Contains(t, r.Lingering(c, other)[0].SQL, "START")
+}
+
 // A plan that was decoded from JSON has the texts of its steps, and nothing to execute.
 func TestStepWithoutAnActionFails(t *testing.T) {
 	t.Parallel()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
 	"github.com/lockstep-ha/lockstep/internal/base/shell"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
@@ -160,7 +161,7 @@ func (v view) othersBroken(name string) string {
 func (v view) keptStopped(s monitor.ServerView) string {
 	link, linked := v.link(s)
 	channel := topology.Replication{IO: link.IO, SQL: link.SQL, SourceServerID: link.SourceID}
-	if !answers(s) || !linked || link.SQLError != "" || !attach.ReceiveOnly(&channel, attach.NoStop) {
+	if !answers(s) || !linked || link.SQLError != "" || !attach.ReceiveOnly(&channel, ownstop.None) {
 		return ""
 	}
 	return "the SQL thread of " + s.Name + " has been stopped; start it to go on"

@@ -30,7 +30,7 @@ func (l *source) keepStopped() {
 	watch = func() {
 		switch {
 		case l.kept != stop:
-		case l.mayBeStarted():
+		case l.mayBeStarted(stop):
 			l.kept = nil
 		default:
 			stop.binding = stop.binding || l.seenStopped()
@@ -54,11 +54,11 @@ func (l *source) seenStopped() bool {
 }
 
 // mayBeStarted reports a restart, an error, a person's command, or a promotion that needs the server's relay log.
-func (l *source) mayBeStarted() bool {
+func (l *source) mayBeStarted(stop *keptStop) bool {
 	s, c := l.s, l.s.c
 	const commandTakes = 10 * time.Second
 	commanded := slices.ContainsFunc(c.told, func(t *told) bool {
-		return t.at+commandTakes >= l.kept.at && t.command == string(monitor.ActRejoin)+" "+s.name
+		return t.at+commandTakes >= stop.at && t.command == string(monitor.ActRejoin)+" "+s.name
 	})
 	promotes := slices.ContainsFunc(c.monitors, func(m *instance) bool {
 		if m == nil || m.gone {
@@ -67,7 +67,7 @@ func (l *source) mayBeStarted() bool {
 		running := m.View().Operations.Running
 		return running != nil && running.Kind != operation.Rejoin && running.To == s.name
 	})
-	return s.boots != l.kept.boots || l.failed != 0 || !slices.Contains(s.links, l) || commanded || promotes ||
+	return s.boots != stop.boots || l.failed != 0 || !slices.Contains(s.links, l) || commanded || promotes ||
 		c.rowHas(statetable.IntentName, `"to":"`+s.name+`"`) || c.rowHas(statetable.IntentName, "catches up from "+s.name)
 }
 
@@ -75,10 +75,23 @@ func (c *cluster) rowHas(name, text string) bool {
 	return slices.ContainsFunc(c.servers, func(s *server) bool { return strings.Contains(s.state[name].value, text) })
 }
 
-// checkStart is called before a session starts the SQL thread.
+// checkStart is called before a session starts the SQL thread. It judges when the monitor shows its next view, because
+// a backup's lock can keep the intent of a failover out of the state table.
 func (l *source) checkStart(ses *session) {
-	if ses.owner != "person" && l.kept != nil && l.kept.binding && !l.sql && !l.mayBeStarted() {
-		l.s.c.w.fail("O1", "%s starts the SQL thread of %s, which a person has stopped", ses.owner, l.s.name)
+	stop, m, w := l.kept, ses.of, l.s.c.w
+	if l.kept = nil; m == nil || stop == nil || !stop.binding || l.sql {
+		return
 	}
-	l.kept = nil
+	tick := m.View().Tick
+	var judge func()
+	judge = func() {
+		switch {
+		case m.gone, l.mayBeStarted(stop):
+		case m.View().Tick <= tick:
+			w.after(10*time.Millisecond, judge)
+		default:
+			w.fail("O1", "%s has started the SQL thread of %s, which a person had stopped", m.name, l.s.name)
+		}
+	}
+	judge()
 }

@@ -98,6 +98,11 @@ func (c *cluster) followRemedy(t *testing.T, d monitor.Diagnosis) {
 		if len(words) > 2 {
 			command.Value = map[string]string{"set": "on", "clear": "off"}[words[1]]
 		}
+		if command.Action == monitor.ActRejoin {
+			for _, l := range c.byName(command.Server).links {
+				l.kept = nil // the person asks for the start
+			}
+		}
 		c.mustAccept(t, command)
 		return
 	}

@@ -4,18 +4,18 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // Stops are the servers whose replication Lockstep may have stopped and has not seen running since. Any other stop is an
 // operator's. The value names the channels, which matters only on a server that has external ones.
-// The keys are those of attach.StopKey. The methods return changed copies.
+// The keys are those of ownstop.Key. The methods return changed copies.
 type Stops map[string][]string
 
 // Has reports whether Lockstep may have stopped a replication thread of a server.
-func (s Stops) Has(server string) bool { return attach.StopOf(s, server) != attach.NoStop }
+func (s Stops) Has(server string) bool { return ownstop.Of(s, server) != ownstop.None }
 
 // With adds servers and channels.
 func (s Stops) With(more Stops) Stops {
@@ -31,7 +31,7 @@ func (s Stops) With(more Stops) Stops {
 func (s Stops) Without(server string) Stops {
 	out := s.With(nil)
 	delete(out, server)
-	delete(out, attach.StopKey(server, true))
+	delete(out, ownstop.Key(server, true))
 	return out
 }
 
@@ -40,7 +40,7 @@ func (s Stops) AfterPromotion(in Intent) Stops {
 	out := s.Without(in.To)
 	for _, d := range in.Duties {
 		if d.ReceiveOnly {
-			out[attach.StopKey(d.Server, true)] = nil
+			out[ownstop.Key(d.Server, true)] = nil
 			continue
 		}
 		switch d.Task {
@@ -114,7 +114,7 @@ func (s Stops) Undone(servers []topology.Server, g topology.Graph, primary, i in
 		return false
 	case i == primary:
 		return true
-	case only != nil && attach.StopOf(s, sv.Name) == attach.ReceiverStop:
+	case only != nil && ownstop.Of(s, sv.Name) == ownstop.Receiver:
 		return only.IO == "Yes" || only.SQL != "No"
 	case only != nil:
 		return only.Running() || !halted(only) && topology.LinkTo(servers, g, primary, i) != nil
@@ -125,7 +125,7 @@ func (s Stops) Undone(servers []topology.Server, g topology.Graph, primary, i in
 // Drained reports whether Lockstep has stopped both threads of a replica with nothing left to apply, so that a failover
 // loses nothing by promoting it. A server that has not connected since its start does not know what it had received.
 func (s Stops) Drained(sv *topology.Server) bool {
-	return attach.StopOf(s, sv.Name) == attach.FullStop && slices.ContainsFunc(sv.Replication, func(r topology.Replication) bool {
+	return ownstop.Of(s, sv.Name) == ownstop.Full && slices.ContainsFunc(sv.Replication, func(r topology.Replication) bool {
 		return r.IO == "No" && r.SQL == "No" && r.SourceServerID != 0 && sv.Unapplied(&r) == 0
 	})
 }

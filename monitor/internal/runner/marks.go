@@ -3,7 +3,7 @@ package runner
 import (
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -76,12 +76,12 @@ func (r *Runner) Describe(c *operation.Cluster, rows []locks.Row) {
 			c.Lingering[name] = rows[i].ServerLock.Holder.ConnectionID
 		}
 		m := r.marks[name]
-		switch attach.StopOf(state.Stops, name) {
-		case attach.FullStop:
+		switch ownstop.Of(state.Stops, name) {
+		case ownstop.Full:
 			c.Stopped = append(c.Stopped, name)
-		case attach.ReceiverStop:
+		case ownstop.Receiver:
 			c.StoppedReceivers = append(c.StoppedReceivers, name)
-		case attach.NoStop:
+		case ownstop.None:
 		}
 		if m.blank {
 			c.Blank = append(c.Blank, name)

@@ -23,7 +23,7 @@ var reconcileMutants = []mutant{
 		{"monitor/operation/plan_rejoin.go", "startsApplier = !r.Automatic &&", "startsApplier = true ||"},
 	}},
 	{"the stop of a receiver is not recorded as a full stop", test{sim, "TestStoppedReplicaThatMissesAMoveStaysStopped"}, []edit{
-		{"monitor/operation/run_intent.go", "StopKey(x.step.Server, receiveOnly)", "StopKey(x.step.Server, false)"},
+		{"monitor/operation/run_intent.go", "ownstop.Key(x.step.Server, receiveOnly)", "ownstop.Key(x.step.Server, false)"},
 	}},
 	{"the commit block outlasts the repointing", test{"monitor/operation", "TestSwitchoverRuns"}, []edit{
 		{"monitor/operation/duties.go", "if len(followers) == 0 {", "if len(followers) >= 0 {"},
