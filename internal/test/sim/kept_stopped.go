@@ -68,7 +68,8 @@ func (l *source) mayBeStarted(stop *keptStop) bool {
 		return running != nil && running.Kind != operation.Rejoin && running.To == s.name
 	})
 	return s.boots != stop.boots || l.failed != 0 || !slices.Contains(s.links, l) || commanded || promotes ||
-		c.rowHas(statetable.IntentName, `"to":"`+s.name+`"`) || c.rowHas(statetable.IntentName, "catches up from "+s.name)
+		c.rowHas(statetable.IntentName, `"to":"`+s.name+`"`) || c.rowHas(statetable.IntentName, "catches up from "+s.name) ||
+		c.rowHas(statetable.IntentName, s.name+" is promoted unless")
 }
 
 func (c *cluster) rowHas(name, text string) bool {
