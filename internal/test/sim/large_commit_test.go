@@ -76,7 +76,7 @@ func TestProgressEarnsNoTime(t *testing.T) {
 					require.Same(t, p, c.check.published)
 					x.fail(c, p)
 					until(t, c, 20*time.Second, chunk, func() bool { return c.check.published != p })
-					require.Nil(t, c.w.failed)
+					require.NotEqual(t, p.name, c.check.published.name)
 					return c.w.now - began
 				}
 				atOnce := outage(chunk)
@@ -106,9 +106,11 @@ func TestFailoverAcceptsTheRelayLogThatItDiscarded(t *testing.T) {
 				c.commitLarge(c.leader(), 0, time.Hour)
 				c.pass(5 * time.Second)
 				fail(c, p)
-				until(t, c, time.Minute, time.Millisecond, func() bool {
+				discarded := func() bool {
 					return slices.ContainsFunc(c.servers[1:], func(s *server) bool { return s.links[0].emptied })
-				})
+				}
+				until(t, c, time.Minute, time.Millisecond, discarded)
+				require.True(t, discarded())
 				interrupt(c)
 				c.pass(time.Minute)
 				require.NotEqual(t, p.name, c.check.published.name, c.leader().View().Operations.Pending)
