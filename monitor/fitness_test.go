@@ -62,7 +62,7 @@ var candidateDefects = []struct {
 	{"detached", "still served", func(c candidacy) {
 		c.candidate.Detached = true
 		c.candidate.Replication[0].IO, c.candidate.Replication[0].SQL = "No", "No"
-		c.rows["detached"] = `["s2"]`
+		c.rows["detached"] = `{"s2":null}`
 	}},
 	{"lacks unlogged rows", "may lack rows", func(c candidacy) {
 		c.primary.Unlogged = []string{"some"}

@@ -87,7 +87,7 @@ func (f *failoverPlanner) canRepoint(i, to int) bool {
 // has accepted a loss. A revocation repoints all replicas itself.
 func (f *failoverPlanner) needsLastingFence() bool {
 	readOnly := f.from.Evidence.Reachable() && f.from.ReadOnly == topology.Yes
-	lossless := f.semiSync.Weakness() == "" && len(f.k.overrides) == 0 && f.pl.p.RelayLog != RelayLogProceed
+	lossless := evidence.MeantLossless(f.semiSync) && len(f.k.overrides) == 0 && f.pl.p.RelayLog != RelayLogProceed
 	return f.mayConfirm() && !readOnly && lossless && !f.r.Revoke
 }
 

@@ -87,7 +87,7 @@ func (v Sight) annotate(list members.List) {
 	suspects := facts.FilterSuspects(row[[]string](v, statetable.SuspectsName), nil)
 	unlogged := row[map[string][]string](v, statetable.UnloggedName)
 	writers := row[statetable.Writers](v, statetable.WritersName)
-	detached := row[[]string](v, statetable.DetachedName)
+	detached := row[evidence.Detached](v, statetable.DetachedName)
 	facts.Primary = v.index(row[statetable.Primary](v, statetable.PrimaryName).Server)
 	for i := range v {
 		s := &v[i].Server

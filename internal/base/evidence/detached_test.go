@@ -17,11 +17,11 @@ func TestWhichServersAreDetached(t *testing.T) {
 	require.NoError(t, err)
 	open := func(s *topology.Server) { s.ReadOnly = topology.No }
 	usual := []topology.Link{{Source: 0, Replica: 1}}
-	s3 := []string{"s3"}
+	s3, relay := evidence.Detached{"s3": nil}, evidence.Detached{"s3": {"s2"}}
 	for name, x := range map[string]struct {
 		change       func(*topology.Server)
 		links        []topology.Link
-		before, want []string
+		before, want evidence.Detached
 	}{
 		"writable":                 {open, usual, nil, s3},
 		"has written":              {func(s *topology.Server) { s.BinlogState = own }, usual, nil, s3},
@@ -30,6 +30,7 @@ func TestWhichServersAreDetached(t *testing.T) {
 		"replicates again":         {open, []topology.Link{{Source: 0, Replica: 2}}, s3, nil},
 		"the replicas have moved":  {open, []topology.Link{{Source: 2, Replica: 1}}, s3, nil},
 		"the primary follows it":   {open, []topology.Link{{Source: 2, Replica: 0}, {Source: 0, Replica: 1}}, s3, nil},
+		"it took a replica along":  {open, []topology.Link{{Source: 2, Replica: 1}}, relay, relay},
 		"down":                     {func(s *topology.Server) { s.Evidence = topology.Refused }, usual, s3, s3},
 		"probed after the primary": {func(s *topology.Server) { s.ReadOnly, s.SentAt = topology.No, time.Second }, usual, nil, nil},
 	} {
@@ -42,6 +43,9 @@ func TestWhichServersAreDetached(t *testing.T) {
 		servers[2].ServerID = 3
 		x.change(&servers[2])
 		f := evidence.Facts{Servers: servers, Graph: topology.Graph{Links: x.links}}
+		if x.want == nil {
+			x.want = evidence.Detached{}
+		}
 		require.Equal(t, x.want, f.Detached(x.before, map[string]bool{"s3": true}), name)
 	}
 }

@@ -82,8 +82,7 @@ func (x Surplus) modified(s *topology.Server) string {
 // asynchronous reports whether the cluster never promised to keep a confirmed commit. An operator who configures
 // an automatic restart or rebuild for such a cluster accepts the loss.
 func (x Surplus) asynchronous(s *topology.Server) bool {
-	lossless := func(settings topology.SemiSync) bool { return settings.Weakness() == "" }
-	return !x.Lossless && !lossless(s.SemiSync) && !slices.ContainsFunc(x.SemiSync, lossless)
+	return !x.Lossless && !MeantLossless(s.SemiSync) && !slices.ContainsFunc(x.SemiSync, MeantLossless)
 }
 
 // unconfirmed reports whether no client can have been told of a transaction of the surplus. Nothing on a restarted

@@ -10,7 +10,7 @@ import (
 
 // Killable reports whether a KILL can make a server confirm a commit that it otherwise would not. MySQL keeps waiting.
 func Killable(s *topology.Server) bool {
-	return s.Flavor == topology.MariaDB && s.SemiSync.Weakness() == ""
+	return s.Flavor == topology.MariaDB && MeantLossless(s.SemiSync)
 }
 
 // Counters are the semi-sync counters of a MariaDB primary.

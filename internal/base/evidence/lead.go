@@ -148,7 +148,7 @@ func (f Facts) primaryHasMore(i int) Reason {
 // has all that the failed primary had replicated before its own promotion. An earlier primary that is still writable does not.
 func (f Facts) earlierPrimary(i int) Reason {
 	s, p := &f.Servers[i], &f.Servers[f.Primary]
-	if !s.Writable() || len(s.Replication) > 0 || f.SemiSync().Weakness() != "" {
+	if !s.Writable() || len(s.Replication) > 0 || !MeantLossless(f.SemiSync()) {
 		return Reason{}
 	}
 	if p.Evidence == topology.Outdated || len(p.Replication) > 0 {

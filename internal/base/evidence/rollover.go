@@ -55,6 +55,13 @@ func (r Rollover) Sampled(first, second RolloverSample, s *topology.Server) Roll
 	return r
 }
 
+// MeantLossless reports whether only a rollover, if anything, weakens semi-sync. A rollover withdraws the claims and
+// permissions that rest on the wait, but none of the precautions that keep confirmed commits.
+func MeantLossless(settings topology.SemiSync) bool {
+	settings.Rollover = false
+	return settings.Weakness() == ""
+}
+
 // ComingRollover returns the rollover that a number is close to; zero for none.
 func ComingRollover(number uint64) uint64 {
 	if next := lastRollover(number + rolloverWarning); next > number {

@@ -12,7 +12,7 @@ type Shutdowns struct{ missing gtid.Set }
 // Observe takes in one tick for server i.
 func (d *Shutdowns) Observe(servers []topology.Server, i int) {
 	s := &servers[i]
-	if s.ShutDown && s.SemiSync.Weakness() == "" {
+	if s.ShutDown && MeantLossless(s.SemiSync) {
 		d.missing = d.missing.Union(s.Committing.ForUUID(s.UUID))
 	}
 	if d.missing.IsEmpty() {

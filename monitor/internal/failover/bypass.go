@@ -15,6 +15,7 @@ import (
 
 // heirs are the servers that have every commit which a dead primary has confirmed.
 type heirs struct {
+	// of has had no replica since its last answer. Otherwise an operator may have discarded a relay log with its channel.
 	of    string
 	names []string
 }
@@ -22,33 +23,41 @@ type heirs struct {
 // TrackHeirs asks the question of a failover for each server, while the recorded primary is dead and has no replicas.
 func (c *Controller) TrackHeirs(cluster *operation.Cluster) {
 	recorded := cluster.Index(cluster.RecordedPrimary)
-	if recorded < 0 || !deadAndAlone(cluster, recorded) {
+	switch {
+	case recorded < 0 || !hasNoReplica(cluster, recorded):
 		c.heirs = heirs{}
-		return
-	}
-	if recorded != cluster.Primary {
-		return
-	}
-	facts := evidence.Facts{
-		Now: cluster.Now, Servers: cluster.Servers, Graph: cluster.Graph, Primary: recorded, Gaps: receipts.ToEvidence(cluster.Gaps),
-		Had: cluster.Had, Unacknowledged: cluster.Unacknowledged, Recorded: cluster.SemiSync,
-	}
-	c.heirs = heirs{of: cluster.RecordedPrimary}
-	for i := range cluster.Servers {
-		if i != recorded && facts.MayLead(i).OK() {
-			c.heirs.names = append(c.heirs.names, cluster.Servers[i].Name)
-		}
+	case cluster.Servers[recorded].Up():
+		c.heirs = heirs{of: cluster.RecordedPrimary}
+	case c.heirs.of != cluster.RecordedPrimary || cluster.Servers[recorded].Evidence != topology.Refused:
+		c.heirs.names = nil
+	case recorded == cluster.Primary:
+		c.heirs.names = mayLead(cluster)
 	}
 }
 
-// deadAndAlone reports whether a server refuses connections, and all others show that they cannot acknowledge its commits.
-func deadAndAlone(c *operation.Cluster, dead int) bool {
+func mayLead(cluster *operation.Cluster) (names []string) {
+	facts := evidence.Facts{
+		Now: cluster.Now, Servers: cluster.Servers, Graph: cluster.Graph, Primary: cluster.Primary,
+		Gaps: receipts.ToEvidence(cluster.Gaps), Had: cluster.Had, Unacknowledged: cluster.Unacknowledged, Recorded: cluster.SemiSync,
+	}
+	for i := range cluster.Servers {
+		if i != cluster.Primary && facts.MayLead(i).OK() {
+			names = append(names, cluster.Servers[i].Name)
+		}
+	}
+	return names
+}
+
+// hasNoReplica reports whether every other server shows that it has no channel to a source, or has ended without one.
+func hasNoReplica(c *operation.Cluster, source int) bool {
 	for i := range c.Servers {
-		if sv := &c.Servers[i]; i != dead && (!sv.Up() || !sv.ReplicationKnown) {
+		sv := &c.Servers[i]
+		ended := sv.Evidence == topology.Refused || sv.Evidence == topology.Closed
+		if shows := sv.ReplicationKnown && (sv.Up() || ended); i != source && !shows {
 			return false
 		}
 	}
-	return c.Servers[dead].Evidence == topology.Refused && len(c.Graph.Replicas(dead, false)) == 0
+	return len(c.Graph.Replicas(source, false)) == 0
 }
 
 // DeposeBypassed lets the recorded primary be healed as after a failover, if one of its heirs serves in its place.

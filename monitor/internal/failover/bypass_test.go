@@ -18,19 +18,33 @@ func TestHeirsNeedTheProofOfAFailover(t *testing.T) {
 	require.NoError(t, err)
 	for name, doubt := range map[string]func(*operation.Cluster){
 		"the primary is only silent": func(c *operation.Cluster) { c.Servers[0].Evidence = topology.TimedOut },
-		"a server does not answer":   func(c *operation.Cluster) { c.Servers[2].Evidence = topology.Refused },
+		"a server does not answer":   func(c *operation.Cluster) { c.Servers[2].Evidence = topology.TimedOut },
 		"it has a replica":           func(c *operation.Cluster) { c.Graph = snapshottest.New(election.Primary).Graph },
 		"a KILL confirmed a commit":  func(c *operation.Cluster) { c.Unacknowledged = killed.Position() },
 	} {
 		servers := snapshottest.New(election.Primary).Servers
-		servers[0].Evidence = topology.Refused
 		servers[1].Replication, servers[2].Replication = nil, nil
 		cluster := operation.Cluster{Servers: servers, Graph: topology.NewGraph(servers), RecordedPrimary: "s1"}
 		var c Controller
+		c.TrackHeirs(&cluster)
+		servers[0].Evidence = topology.Refused
 		c.TrackHeirs(&cluster)
 		require.Equal(t, heirs{"s1", []string{"s2", "s3"}}, c.heirs)
 		doubt(&cluster)
 		c.TrackHeirs(&cluster)
 		require.Empty(t, c.heirs.names, name)
 	}
+}
+
+func TestNoHeirsOnceAnOperatorHasRemovedTheChannels(t *testing.T) {
+	t.Parallel()
+	s := snapshottest.New(election.Primary)
+	cluster := operation.Cluster{Servers: s.Servers, Graph: s.Graph, RecordedPrimary: "s1"}
+	var c Controller
+	c.TrackHeirs(&cluster)
+	s.Servers[0].Evidence = topology.Refused
+	s.Servers[1].Replication, s.Servers[2].Replication = nil, nil
+	cluster.Graph = topology.NewGraph(s.Servers)
+	c.TrackHeirs(&cluster)
+	require.Empty(t, c.heirs.names)
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
@@ -10,7 +11,7 @@ import (
 
 // DetachedRow stores the result of evidence.Facts.Detached. It outlasts a failover, after which such a server can still
 // look like a better primary than the successor.
-type DetachedRow struct{ single[[]string] }
+type DetachedRow struct{ single[evidence.Detached] }
 
 // Record compares the servers with a primary that serves.
 func (r *DetachedRow) Record(s *snapshot.Snapshot) {
@@ -18,7 +19,7 @@ func (r *DetachedRow) Record(s *snapshot.Snapshot) {
 		return
 	}
 	facts := evidence.Facts{Servers: s.Servers, Graph: s.Graph, Primary: s.Index(s.Primary.Current)}
-	if next := facts.Detached(r.value, r.st.state.Replaced); !slices.Equal(next, r.value) {
+	if next := facts.Detached(r.value, r.st.state.Replaced); !maps.EqualFunc(next, r.value, slices.Equal) {
 		r.set(next)
 	}
 }
