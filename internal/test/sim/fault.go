@@ -562,4 +562,5 @@ var faults = append([]fault{
 			c.crash(p, f.B%2 == 0, f.For+time.Duration(f.A%7000)*time.Millisecond)
 		}
 	}},
-}, slices.Concat(shutdownFaults, durabilityFaults, failoverFaults, backupFaults, memberFaults, binlogFaults, detachFaults, largeCommitFaults)...)
+}, slices.Concat(shutdownFaults, durabilityFaults, failoverFaults, backupFaults, memberFaults,
+	binlogFaults, detachFaults, largeCommitFaults)...)
