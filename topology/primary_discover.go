@@ -42,6 +42,9 @@ func (c chooser) discover() Choice {
 func (c chooser) breakTie(tied []int) Choice {
 	if complete := matching(tied, c.hasAllTransactions); len(complete) == 1 {
 		i := complete[0]
+		if why := BehindSilent(c.servers, c.graph, i); why != "" { // all of them may have been replaced
+			return noPrimary("%s is writable, but %s", c.name(i), why)
+		}
 		return c.usable(i, fmt.Sprintf("%s are writable, and only %s has all transactions", c.names(tied, " and "), c.name(i)))
 	}
 	return noPrimary("%d writable servers with %d replicas each (%s): "+keepOneWritable,
