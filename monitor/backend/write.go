@@ -14,6 +14,9 @@ import (
 // that time.
 var ErrWriteStalled = errors.New("the write timed out")
 
+// ErrBinlogHeld accompanies ErrWriteStalled if the row was written, and only the query of the binary log timed out.
+var ErrBinlogHeld = errors.New("a commit holds the binary log")
+
 // LogIn logs in to a server with another account than the monitor's, and out again. Whether that is
 // over TLS does not depend on the monitor's own connections; how the certificate is verified does.
 func (f *Fleet) LogIn(ctx context.Context, server, user, password string, overTLS bool) error {
@@ -102,7 +105,7 @@ func (f *Fleet) probeWrite(ctx context.Context, server, sql, binlog string) (err
 	_, err = s.Query(write, binlog)
 	if p.binlogStalled.Store(err != nil); err != nil {
 		if stalled(err) {
-			return fmt.Errorf("%w (%v): a commit holds the binary log, %s got no answer", ErrWriteStalled, f.cfg.Timing.Timeout, binlog)
+			return fmt.Errorf("%w (%v): %w, %s got no answer", ErrWriteStalled, f.cfg.Timing.Timeout, ErrBinlogHeld, binlog)
 		}
 		return fmt.Errorf("%s: %w", binlog, err)
 	}

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -64,7 +65,7 @@ func (m *instance) ProbeWrite(_ context.Context, server, _, _ string, done func(
 					if free {
 						answer(nil)
 					} else {
-						finish(backend.ErrWriteStalled)
+						finish(fmt.Errorf("%w: %w", backend.ErrWriteStalled, backend.ErrBinlogHeld))
 					}
 				})
 			}

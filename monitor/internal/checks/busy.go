@@ -19,15 +19,21 @@ const CodePrimaryBusy = "primary_busy"
 const binlogBytesStatement = "SELECT SUM_NUMBER_OF_BYTES_WRITE AS written FROM " + privilege.FileIOTable +
 	" WHERE EVENT_NAME='wait/io/file/sql/binlog'"
 
-// maxUnansweredSamples bounds the sessions that are left on hung storage, where opening a table can block.
-const maxUnansweredSamples = 3
+const (
+	// maxUnansweredSamples bounds the sessions that are left on hung storage, where opening a table can block. After that many
+	// timeouts the Performance Schema is left alone until the primary logs again, and the status query backs off.
+	maxUnansweredSamples = 3
+	maxSampleGap         = time.Minute
+)
 
 // busy feeds progress with samples, and reports its verdict.
 type busy struct {
 	progress
 	server  string
-	queries *queries[commitSample]
+	queries *queries[sampling]
 	askedAt time.Duration
+	// bytes is how the queries of the Performance Schema have gone.
+	bytes health
 }
 
 // watchProgress queries the primary only while a write probe is in trouble, or a commit is slow to reach the replicas.
@@ -57,35 +63,58 @@ func (c *Checks) watchProgress(ctx context.Context, fleet *executor.Fleet, s *sn
 
 func (b *busy) poll(ctx context.Context, side executor.SideReader, s *snapshot.Snapshot, every time.Duration) {
 	if b.queries == nil {
-		b.queries, b.askedAt = newQueries[commitSample](), s.Now-every
+		b.queries, b.askedAt, b.bytes = newQueries[sampling](), s.Now-every, health{}
+	}
+	if p, _ := s.Current(); !p.BinlogPos.Equal(b.logged) {
+		b.bytes = health{}
 	}
 	q, server := b.queries, b.server
 	for _, got := range q.answers() {
-		b.measure(got.value)
+		b.measure(got.value.commitSample)
+		if got.value.askedBytes {
+			b.bytes = b.bytes.after(got.value.bytesErr)
+		}
 	}
-	if !q.waiting() && s.Now-b.askedAt >= every && q.health[server].failures < maxUnansweredSamples {
+	if excess := q.health[server].failures - maxUnansweredSamples; excess >= 0 {
+		every = max(every, health{failures: excess + 1}.retry(maxSampleGap))
+	}
+	if !q.waiting() && s.Now-b.askedAt >= every {
 		b.askedAt = s.Now
-		q.start(ctx, server, 0, func() (commitSample, error) { return readCommitSample(ctx, side, server) })
+		withBytes := b.bytes.failures < maxUnansweredSamples
+		q.start(ctx, server, 0, func() (sampling, error) { return readCommitSample(ctx, side, server, withBytes) })
 	}
 }
 
-// readCommitSample returns only timeouts as errors. Without the privilege or the Performance Schema, written stays zero.
-func readCommitSample(ctx context.Context, side executor.SideReader, server string) (sample commitSample, err error) {
+// sampling is a sample, and how its query of the Performance Schema went.
+type sampling struct {
+	commitSample
+	askedBytes bool
+	bytesErr   error
+}
+
+// readCommitSample reports only timeouts as errors. Without the privilege or the Performance Schema, written stays zero.
+func readCommitSample(ctx context.Context, side executor.SideReader, server string, withBytes bool) (got sampling, err error) {
 	tables, err := side.Look(ctx, server, acksStatement)
-	if err == nil && len(tables) == 1 {
-		var acks Acks
-		acks.record(&tables[0])
-		sample.waiting = topology.TriOf(acks.count != "")
+	if err != nil || len(tables) != 1 {
+		return got, onlyTimeout(err)
 	}
-	if sample.waiting == topology.No {
+	var acks Acks
+	acks.record(&tables[0])
+	got.waiting = topology.TriOf(acks.count != "")
+	if withBytes && got.waiting == topology.No {
 		if tables, err = side.Look(ctx, server, binlogBytesStatement); err == nil && len(tables) == 1 && len(tables[0].Rows) == 1 {
-			sample.written, _, _ = tables[0].Row(0).Uint("written")
+			got.written, _, _ = tables[0].Row(0).Uint("written")
 		}
+		got.askedBytes, got.bytesErr = true, onlyTimeout(err)
 	}
+	return got, nil
+}
+
+func onlyTimeout(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) {
-		return sample, err
+		return err
 	}
-	return sample, nil
+	return nil
 }
 
 func (b *busy) within(s *snapshot.Snapshot, d time.Duration) bool {
@@ -94,7 +123,7 @@ func (b *busy) within(s *snapshot.Snapshot, d time.Duration) bool {
 
 // blindSpot is added to the reason for a failover that a large commit may have caused.
 func (b *busy) blindSpot() string {
-	if b.queries == nil || !b.queries.passed(b.server) || b.sample.waiting != topology.No || b.sample.written != 0 {
+	if b.queries == nil || b.bytes.failures > 0 || b.sample.waiting != topology.No || b.sample.written != 0 {
 		return ""
 	}
 	return "; a large commit looks the same without performance_schema=ON and SELECT on " + privilege.FileIOTable

@@ -195,6 +195,7 @@ const errReadOnly = 1290
 func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 	err := result.err
 	w.done, w.problem, w.lock, w.excused = nil, "", result.lock, false
+	w.noteWrittenRow(p, err)
 	if result.wait == waitsForSearch && !w.storage && w.search.excuses(w.sentAt, e.Clock.Now()) {
 		w.failures = 0
 		return
@@ -228,6 +229,13 @@ func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 	default:
 		w.forgetFailures()
 		w.problem = fmt.Sprintf("%s: the write probe to %s does not work: %v", p.Name, e.Policy.WriteProbe, err)
+	}
+}
+
+// noteWrittenRow withdraws an earlier finding about the storage, which the fsync of a large commit can cause. The failures still count.
+func (w *Writes) noteWrittenRow(p *topology.Server, err error) {
+	if errors.Is(err, backend.ErrBinlogHeld) && !p.NoSpace {
+		w.storage, w.revocable = false, false
 	}
 }
 

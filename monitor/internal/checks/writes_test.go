@@ -104,3 +104,26 @@ func TestASearchExcusesFailedProbesForALimitedTime(t *testing.T) {
 		}
 	}
 }
+
+func TestAWrittenRowClearsStalledStorage(t *testing.T) {
+	held := fmt.Errorf("%w: %w", backend.ErrWriteStalled, backend.ErrBinlogHeld)
+	for name, x := range map[string]struct {
+		second                     probeResult
+		noSpace, failed, revocable bool
+	}{
+		"replicas receive":   {second: probeResult{err: held, work: sendingLog}},
+		"no progress":        {second: probeResult{err: held}, failed: true},
+		"disk is full":       {second: probeResult{err: held, wait: waitsForSearch}, noSpace: true, failed: true, revocable: true},
+		"row is not written": {second: probeResult{err: backend.ErrWriteStalled, work: sendingLog}, failed: true, revocable: true},
+	} {
+		e, w, now := snapshottest.Env(), Writes{server: "s1"}, snapshottest.Now
+		e.Policy.SilentPrimaryDelay = 5 * time.Second
+		for _, result := range []probeResult{{err: backend.ErrStorageStalled}, x.second} {
+			w.sentAt, now = now, now+3*time.Second
+			e.Clock = snapshottest.Clock(now)
+			w.record(e, &topology.Server{NoSpace: x.noSpace}, result)
+		}
+		require.Equal(t, x.failed, w.failed(), name)
+		require.Equal(t, x.revocable, w.Revocable("s1"), name)
+	}
+}
