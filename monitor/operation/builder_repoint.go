@@ -104,13 +104,17 @@ func (b builder) changeSource(r repointing) (statement, error) {
 	}
 	before = slices.Concat(before, b.acknowledging(r), sql.Position)
 	slowChange := d.RepointLingers() && (hasChannel || s.Flavor == topology.MySQL)
+	var restarts []string
+	if !r.receiveOnly {
+		restarts = []string{r.channel}
+	}
 	return statement{
 		sql:          slices.Concat(before, []string{sql.Change, sql.Start}),
 		shown:        slices.Concat(before, []string{sql.Masked, sql.Start}),
 		async:        slowStop || slowChange || (r.first.disablesSemiSync && d.SemiSyncOffLingers()),
 		tookEffect:   startedFrom(r.source),
 		stopsReplica: true, disablesSemiSync: r.first.disablesSemiSync, repoints: true, receiveOnly: r.receiveOnly,
-		acknowledges: b.acknowledgesAfter(r),
+		acknowledges: b.acknowledgesAfter(r), restarts: restarts,
 	}, nil
 }
 

@@ -38,18 +38,31 @@ func (r *Run) declare(ctx context.Context, c Cluster, s Servers) {
 	r.declared = in.To
 	in.Origin = reconcile.Origin{ID: rec.ID, Kind: string(rec.Kind), Monitor: rec.Monitor, Automatic: rec.Automatic,
 		RequestedBy: rec.RequestedBy, Reason: rec.Reason, Overrides: rec.Overrides}
+	k.Intend(ctx, r.Plan, in, r.Plan.stops(c))
+}
+
+// stops is the replication that the steps before the promotion may stop.
+func (p Plan) stops(c Cluster) reconcile.Stops {
 	stops := reconcile.Stops{}
-	for _, st := range r.Plan.Steps {
+	for _, st := range p.Steps {
 		sv, _ := c.server(st.Server)
+		change, _ := st.action.(statement)
+		channels := append(reconcile.Running(&sv), change.restarts...)
 		// The plan starts the threads of its successor and donor even if an operator has stopped them.
-		if running := reconcile.Running(&sv); sv.Name != in.From && (running != nil || sv.Name == in.To || sv.Name == r.Plan.donor) {
-			stops[sv.Name] = running
+		needed := sv.Name == p.intent.To || sv.Name == p.donor
+		if i, from := c.Index(sv.Name), c.Index(p.intent.From); needed && i >= 0 && from >= 0 {
+			if link := c.linkFrom(i, from); link != nil {
+				channels = append(channels, link.Name)
+			}
 		}
-		if change, ok := st.action.(statement); ok && change.receiveOnly {
+		if sv.Name != p.intent.From && (channels != nil || needed) {
+			stops = stops.With(reconcile.Stops{sv.Name: channels})
+		}
+		if change.receiveOnly {
 			stops[ownstop.Key(sv.Name, true)] = nil
 		}
 	}
-	k.Intend(ctx, r.Plan, in, stops)
+	return stops
 }
 
 // declareStop stores that a step is about to stop replication. The intent of a plan that moves the primary has done so already.

@@ -52,6 +52,8 @@ type statement struct {
 	stopsReplica, disablesSemiSync bool
 	// receiveOnly is set for a repointing beside an SQL thread that an operator has stopped.
 	receiveOnly bool
+	// restarts names the channels whose SQL thread it stops, and that are meant to run afterwards.
+	restarts []string
 	// setsHistory is set if it replaces the GTID history. Unlike a change of replication, that cannot follow an error.
 	setsHistory bool
 	// repoints is set if it starts replication from another source.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -156,6 +157,21 @@ func TestStopsOfALostOperationAreInherited(t *testing.T) {
 	}}
 	require.Equal(t, Stops{"s2": {""}, "s3": {""}, "receiver s4": nil}, Stops{"s2": {""}}.Inheriting(in))
 	require.Empty(t, Stops{}.Inheriting(in.Rest()))
+}
+
+func TestStopOfAFeedDoesNotCoverTheOtherChannel(t *testing.T) {
+	t.Parallel()
+	servers := promoted(t)
+	servers[2].Replication = []topology.Replication{channel("", 1, "No", "No"), channel("feed", 9, "Yes", "Yes")}
+	for want, rows := range map[ownstop.Stop][]Stops{
+		ownstop.None:     {nil, {"s3": {"feed"}}},
+		ownstop.Receiver: {{"s3": {"feed"}, "receiver s3": nil}},
+		ownstop.Full:     {{"s3": nil}, {"s3": {"", "feed"}}},
+	} {
+		for _, stops := range rows {
+			require.Equal(t, want, stops.InCluster(servers, topology.NewGraph(servers), 2), stops)
+		}
+	}
 }
 
 func TestDrained(t *testing.T) {

@@ -17,6 +17,21 @@ type Stops map[string][]string
 // Has reports whether Lockstep may have stopped a replication thread of a server.
 func (s Stops) Has(server string) bool { return ownstop.Of(s, server) != ownstop.None }
 
+// InCluster is what Lockstep may have stopped on the channel of server i to a member. An entry that names only external
+// channels says nothing about that one.
+func (s Stops) InCluster(servers []topology.Server, g topology.Graph, i int) ownstop.Stop {
+	sv := &servers[i]
+	mayBeInternal := func(name string) bool {
+		r := Channel(sv, name)
+		return r == nil || !slices.Contains(g.External[i], r.Address())
+	}
+	if len(sv.Replication) > 1 && len(s[sv.Name]) > 0 && !slices.ContainsFunc(s[sv.Name], mayBeInternal) {
+		s = s.With(nil)
+		delete(s, sv.Name)
+	}
+	return ownstop.Of(s, sv.Name)
+}
+
 // With adds servers and channels.
 func (s Stops) With(more Stops) Stops {
 	out := Stops{}
@@ -79,7 +94,11 @@ func halted(r *topology.Replication) bool {
 	if r.SQL == "No" && r.SQLErrno != 0 {
 		return false
 	}
-	return r.SQL == "No" || r.IO == "No" && (!mariadb.StoppedReplication(r.IOErrno) || mariadb.LostHeader(r.IOErrno))
+	return r.SQL == "No" || receiverHalted(r)
+}
+
+func receiverHalted(r *topology.Replication) bool {
+	return r.IO == "No" && (!mariadb.StoppedReplication(r.IOErrno) || mariadb.LostHeader(r.IOErrno))
 }
 
 // onlyChannel is the channel of server i if it has just one, and that leads to a member. A rejoin restarts such a channel.
@@ -106,11 +125,22 @@ func (s Stops) ToStart(servers []topology.Server, g topology.Graph, primary, i i
 	return names
 }
 
+// ToReceive returns the channel to the primary of server i, if Lockstep has stopped only its IO thread and no rejoin would start that.
+func (s Stops) ToReceive(servers []topology.Server, g topology.Graph, primary, i int) *topology.Replication {
+	if s.InCluster(servers, g, i) != ownstop.Receiver || onlyChannel(servers, g, i) != nil {
+		return nil
+	}
+	if link := topology.LinkTo(servers, g, primary, i); link != nil && receiverHalted(link) {
+		return link
+	}
+	return nil
+}
+
 // Undone reports whether the probe of server i shows no stop by Lockstep, and no repointing that is left to do.
 func (s Stops) Undone(servers []topology.Server, g topology.Graph, primary, i int) bool {
 	sv, only := &servers[i], onlyChannel(servers, g, i)
 	switch {
-	case !sv.Up() || !sv.ReplicationKnown || len(s.ToStart(servers, g, primary, i)) > 0:
+	case !sv.Up() || !sv.ReplicationKnown || len(s.ToStart(servers, g, primary, i)) > 0 || s.ToReceive(servers, g, primary, i) != nil:
 		return false
 	case i == primary:
 		return true

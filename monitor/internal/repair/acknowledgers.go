@@ -40,7 +40,7 @@ var moveAcknowledgers = &Rule{Name: "move_acknowledgers", Plan: func(in *Input) 
 			return
 		}
 		d, channel := dialect.Of(*sv), link.Name
-		key := ownstop.Key(sv.Name, attach.ReceiveOnly(link, ownstop.Of(in.State.Stops, sv.Name)))
+		key := ownstop.Key(sv.Name, attach.ReceiveOnly(link, in.State.Stops.InCluster(in.Servers, in.Graph, i)))
 		fixes = append(fixes, Fix{Call: in.afterStop(sv, d.StopReceiving(channel), statement+";"+d.StartReceiving(channel)),
 			Save:  func(st *store.Store) { st.Stops.Set(st.State().Stops.With(map[string][]string{key: {channel}})) },
 			Retry: in.Timing.Settle, Log: Log{Event: "acknowledger_changed", Routine: true, Message: message},

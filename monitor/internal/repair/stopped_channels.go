@@ -14,6 +14,9 @@ var startStoppedChannels = &Rule{Name: "start_stopped_channels", Plan: func(in *
 	for i := range in.Servers {
 		sv := &in.Servers[i]
 		var statements []string
+		if link := in.State.Stops.ToReceive(in.Servers, in.Graph, primary, i); link != nil {
+			statements = append(statements, dialect.Of(*sv).StartReceiving(link.Name))
+		}
 		for _, channel := range in.State.Stops.ToStart(in.Servers, in.Graph, primary, i) {
 			statements = append(statements, dialect.Of(*sv).StartReplica(channel))
 		}

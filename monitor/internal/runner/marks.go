@@ -76,7 +76,7 @@ func (r *Runner) Describe(c *operation.Cluster, rows []locks.Row) {
 			c.Lingering[name] = rows[i].ServerLock.Holder.ConnectionID
 		}
 		m := r.marks[name]
-		switch ownstop.Of(state.Stops, name) {
+		switch state.Stops.InCluster(c.Servers, c.Graph, i) {
 		case ownstop.Full:
 			c.Stopped = append(c.Stopped, name)
 		case ownstop.Receiver:

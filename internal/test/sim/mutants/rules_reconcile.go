@@ -25,6 +25,9 @@ var reconcileMutants = []mutant{
 	{"the stop of a receiver is not recorded as a full stop", test{sim, "TestStoppedReplicaThatMissesAMoveStaysStopped"}, []edit{
 		{"monitor/operation/run_intent.go", "ownstop.Key(x.step.Server, receiveOnly)", "ownstop.Key(x.step.Server, false)"},
 	}},
+	{"an early repointing is recorded as a stop", test{"monitor/operation", "TestEarlyRepointingIsRecordedAsAStop"}, []edit{
+		{"monitor/operation/run_intent.go", "append(reconcile.Running(&sv), change.restarts...)", "reconcile.Running(&sv)"},
+	}},
 	{"the commit block outlasts the repointing", test{"monitor/operation", "TestSwitchoverRuns"}, []edit{
 		{"monitor/operation/duties.go", "if len(followers) == 0 {", "if len(followers) >= 0 {"},
 	}},
