@@ -64,6 +64,8 @@ type prober struct {
 	fenceUntil atomic.Int64
 	boot       atomic.Int64 // of the server in this session
 	pingedAt   atomic.Int64 // see pulse
+	// shutDownAt is when a ping was last answered with a shutdown; zero for never.
+	shutDownAt atomic.Int64
 	// pingOpenSince is when the first ping was sent that the server has yet to answer; zero for none.
 	pingOpenSince atomic.Int64
 	// silentDelay is silent_primary_delay while the server is pinged, and otherwise zero.
@@ -157,6 +159,9 @@ func (p *prober) snapshot() (topology.Server, locks.Row) {
 	defer p.mu.Unlock()
 	server := p.server
 	server.PingedAt = time.Duration(p.pingedAt.Load())
+	if at := time.Duration(p.shutDownAt.Load()); at != 0 && server.SeenAt < at+shutdownSpread {
+		server.ShutDown = true
+	}
 	return server, nameHolders(p.row, p.roster)
 }
 

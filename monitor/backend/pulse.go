@@ -13,6 +13,9 @@ import (
 // TCP doubles its pauses, so the old one can stay silent for twice as long as the network was down.
 const pulsePatience = 19
 
+// shutdownSpread is how long a shutdown may take to reach every session. A probe that succeeds meanwhile does not refute it.
+const shutdownSpread = time.Second
+
 const ping = "DO 0"
 
 // pulse is a connection that notices when a server falls silent. It starts a tick, whose probes date the silence.
@@ -87,6 +90,10 @@ func (p *pulse) ping(ctx context.Context, cfg Config, s *session) (silent bool) 
 		overdue.Stop()
 		if late.Stop(); err != nil {
 			s.close()
+			if classify(err, true) == topology.ShuttingDown { // the server may be gone before the next probe
+				p.server.shutDownAt.Store(int64(cfg.Now()))
+				cfg.Wake()
+			}
 			return silent
 		}
 		p.answered(began)

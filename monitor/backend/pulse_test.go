@@ -51,6 +51,26 @@ func TestPulseReconnectsInTheNextTick(t *testing.T) {
 	require.Same(t, second, f.pulse)
 }
 
+func TestPulseReportsAShutdown(t *testing.T) {
+	t.Parallel()
+	for code, shutDown := range map[uint16]bool{1053: true, 1927: false} {
+		s := fakedb.New(t, fakedb.Options{})
+		f, wake := fleetOf(t, s)
+		s.Fail("DO 0", code)
+		f.Pulse("s1", time.Hour)
+		require.Eventually(t, f.pulse.ended.Load, time.Minute, time.Millisecond)
+		require.Equal(t, shutDown, len(wake) > 0)
+
+		at, p := f.prober("s1").shutDownAt.Load(), newProber(f, Server{})
+		p.shutDownAt.Store(at)
+		for after, want := range map[time.Duration]bool{-time.Second: shutDown, time.Millisecond: shutDown, shutdownSpread: false} {
+			p.server.SeenAt = time.Duration(at) + after
+			server, _ := p.snapshot()
+			require.Equal(t, want, server.ShutDown, "the last answer came %v after error %d", after, code)
+		}
+	}
+}
+
 func TestStatementThatTimesOutCountsAsAProbeOnlyIfPingsDoToo(t *testing.T) {
 	t.Parallel()
 	const began, now = 10 * time.Second, 13 * time.Second
