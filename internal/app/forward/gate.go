@@ -59,6 +59,9 @@ type verdict struct {
 	// stalled is true while even a fast reply can confirm a commit that was not acknowledged.
 	active, stalled      bool
 	safeUntil, voidUntil time.Time
+	// alone is true while MySQL refuses the query and has too few replicas. refusedAt is when the last refused query was sent.
+	alone     bool
+	refusedAt time.Time
 	// prompt is true if a check holds a reply only for one query, unless a commit has just been killed.
 	prompt bool
 	// readAt is when the last answered query was sent.
@@ -96,7 +99,7 @@ func (g *gate) await(ctx context.Context, needs check, limit time.Duration) erro
 		switch {
 		case !arrived.After(v.voidUntil):
 			return errors.New("the primary has stopped or restarted, refused the monitor's account or turned semi-sync off")
-		case arrived.Before(v.safeUntil), !v.active:
+		case arrived.Before(v.safeUntil), !v.active, needs == runningCheck && arrived.Before(v.refusedAt):
 			return nil
 		}
 		if spotPending := needs == spotCheck && v.prompt && !arrived.Before(v.readAt); !spotPending {
@@ -210,7 +213,7 @@ func (g *gate) read() {
 		g.f.log.Warn().Str("event", "port_check_failed").Str("address", g.link.address).Err(err).
 			Msg("cannot read the primary's semi-sync counters; slow replies wait for the monitor's probes instead")
 	}
-	g.ledger.fail(err, time.Now())
+	g.ledger.fail(err, sent, time.Now())
 }
 
 func (g *gate) disconnect() {
@@ -231,7 +234,7 @@ func (g *gate) publish(r *replication) {
 	oldDoubt := l.doubt != nil && l.troubleSince.IsZero()
 	next := &verdict{
 		active: active, stalled: l.stalled || l.stopping || l.last.Alone && !l.refused,
-		safeUntil: l.safeUntil, voidUntil: l.voidUntil,
+		safeUntil: l.safeUntil, voidUntil: l.voidUntil, alone: l.refused && r.alone, refusedAt: l.refusedAt,
 		prompt: g.reader != nil && !oldDoubt, readAt: l.last.at, replaced: make(chan struct{}),
 	}
 	close(g.verdict.Swap(next).replaced)

@@ -408,6 +408,28 @@ func TestProbesStandInForARefusedQuery(t *testing.T) {
 	})
 }
 
+func TestShutdownConfirmsNothingWhileTheQueryIsRefused(t *testing.T) {
+	semiSynchronous(t, func(_ *testing.T, p *primary) {
+		connected := true
+		p.set(func() {
+			p.err, p.changes = ErrRefused, []change{func(v *monitor.View) {
+				v.Servers[0].Flavor, v.Servers[0].SemiSync.Acknowledgements = "mysql", 1
+				v.Servers[1].Source, v.Servers[1].SemiSync = "s1", &monitor.SemiSyncView{Replica: true, Acknowledges: connected}
+			}}
+		})
+		c := p.connect()
+		time.Sleep(2 * readEvery)
+		c.ask(time.Millisecond).passesWithin(0)
+
+		p.set(func() { connected = false; p.logged++ })
+		time.Sleep(2 * readEvery)
+		c.ask(time.Millisecond).passesWithin(slowReply)
+		c.ask(time.Millisecond)
+		p.set(func() { p.err = ErrStopping })
+		c.closedAfter(slowReply - time.Millisecond)
+	})
+}
+
 // BenchmarkFastRequest is all that the gate adds to a request and its reply.
 func BenchmarkFastRequest(b *testing.B) {
 	g, timer := newGate(nil, nil, true), &replyTimer{}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
@@ -39,13 +40,16 @@ type replication struct {
 	semiSync bool
 	probe    reading
 	received []gtid.Position
+	// alone stands in for Commits.Alone.
+	alone bool
 }
 
 // replicationOf reads a view that was taken at now or just after. What a silent primary does not say stays as before.
 func replicationOf(v monitor.View, primary monitor.ServerView, now time.Time, before *replication) *replication {
-	r := &replication{semiSync: before != nil && before.semiSync}
+	r := &replication{semiSync: before != nil && before.semiSync, alone: before != nil && before.alone}
 	if primary.SemiSync != nil {
 		r.semiSync = primary.SemiSync.Primary
+		r.alone = primary.Flavor == topology.MySQL.String() && acknowledgers(v, primary.Name) < primary.SemiSync.Acknowledgements
 	}
 	if logged, err := parsePosition(primary.BinlogPos); err == nil && primary.ProbeAgeMS >= 0 {
 		r.probe = reading{Commits: Commits{Logged: logged}, at: now.Add(-millis(primary.ProbeAgeMS + 1))}
@@ -62,6 +66,15 @@ func replicationOf(v monitor.View, primary monitor.ServerView, now time.Time, be
 		}
 	}
 	return r
+}
+
+func acknowledgers(v monitor.View, primary string) (n int) {
+	for _, s := range v.Servers {
+		if s.Source == primary && s.SemiSync != nil && s.SemiSync.Acknowledges {
+			n++
+		}
+	}
+	return n
 }
 
 // parsePosition accepts both flavors.
@@ -98,6 +111,8 @@ type ledger struct {
 	// refused is true while the server rejects the query. The monitor's probes then take its place, one at a time.
 	refused bool
 	probe   *reading
+	// refusedAt is when the last rejected query was sent.
+	refusedAt time.Time
 }
 
 // record takes in the answer to a query that was sent at one time and answered at another.
@@ -151,7 +166,7 @@ func (l *ledger) recount(c, before Commits) Commits {
 }
 
 // fail takes in a query without an answer.
-func (l *ledger) fail(err error, now time.Time) {
+func (l *ledger) fail(err error, sent, now time.Time) {
 	refused := errors.Is(err, ErrRefused)
 	if l.stopping = errors.Is(err, ErrStopping) || l.stopping && !refused; l.stopping {
 		l.voidUntil = now
@@ -159,7 +174,9 @@ func (l *ledger) fail(err error, now time.Time) {
 	if refused && !l.refused { // the probes would not show a restart before this
 		l.voidUntil, l.stalled = now, false
 	}
-	if l.refused = refused; !refused {
+	if l.refused = refused; refused {
+		l.refusedAt = sent
+	} else {
 		l.probe = nil
 	}
 }

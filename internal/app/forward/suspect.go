@@ -23,6 +23,8 @@ const (
 	spotCheck
 	// fullCheck is the next regular query, whatever that costs.
 	fullCheck
+	// runningCheck is a fullCheck that a refusal passes too, because a server that shuts down accepts no connection.
+	runningCheck
 )
 
 // replyTimer is the timing of one connection.
@@ -61,6 +63,8 @@ func (g *gate) checkFor(t *replyTimer, now time.Duration, n int) check {
 		return noCheck
 	case v.stalled: // a commit can join a group just before its leader is killed
 		return fullCheck
+	case v.alone:
+		return runningCheck
 	case v.prompt && now-silentSince >= g.budget.threshold(now):
 		return spotCheck
 	}
