@@ -39,7 +39,7 @@ func (m *Monitor) check(ctx context.Context, fleet *executor.Fleet, probes []top
 	m.checks.Poll(ctx, checks.Input{
 		Now: now, Fleet: fleet, Servers: servers, Rows: rows, Lockless: m.cfg.Quorum == election.None,
 		Leads: m.elector.leads(), Primary: primary, TLS: m.store.Primary.ReplicationTLS(), Moving: m.runner.Moving(),
-		Released: m.runner.Released, Crashed: m.store.State().Crashed, Rollovers: m.store.Rollovers.Get(),
+		Released: m.runner.Released, Crashed: m.store.State().Crashed, Rollovers: m.store.Rollovers.Get(), Doubts: m.store.Doubt.News(),
 	})
 	for i := range servers {
 		m.checks.Annotate(&servers[i], primary)
@@ -51,6 +51,7 @@ func (m *Monitor) check(ctx context.Context, fleet *executor.Fleet, probes []top
 			m.store.Unchecked.Note(servers[i].Name)
 		}
 	}
+	m.store.Doubt.Note(m.checks.Doubts())
 	m.store.Rollovers.Note(m.checks.Rollovers())
 	m.checks.Binlogs.Annotate(servers)
 	drainUnfit(servers, primary, &m.env.Policy)

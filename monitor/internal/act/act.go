@@ -104,6 +104,9 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	l.store.Epoch.Admit(s)
 	if !l.store.Unknown(s) {
 		l.store.Suspects.ObserveFilters(s)
+		if l.store.Doubt.Record() { // even before the majority has settled: no other monitor may have seen it
+			l.runner.Persist(ctx, x)
+		}
 	}
 	l.superviseNeighbors(ctx, x)
 	if !s.Election.Quick {

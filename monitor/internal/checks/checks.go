@@ -40,6 +40,8 @@ type Input struct {
 	Released func(*topology.Server) bool
 	// Rollovers are the stored results of Checks.Rollovers.
 	Rollovers map[string]evidence.Rollover
+	// Doubts, unless nil, are results of Checks.Doubts that another monitor has stored. They replace the earlier ones.
+	Doubts map[string]evidence.Doubt
 
 	// clearSince is allClear.since.
 	clearSince map[string]time.Duration

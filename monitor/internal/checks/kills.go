@@ -19,19 +19,16 @@ type kills struct {
 	reported map[string]bool
 }
 
-// unacknowledged follows one server. Only one of its parts applies to each flavor.
+// unacknowledged follows one server. kills applies to MariaDB, and shutdowns to MySQL.
 type unacknowledged struct {
 	kills     evidence.Kills
 	shutdowns evidence.Shutdowns
+	recalled  evidence.Recalled
 }
 
-func (u *unacknowledged) missing() gtid.Position {
-	if u.kills.Missing() == "" {
-		return gtid.PositionOfSet(u.shutdowns.Missing())
-	}
-	upTo, _ := gtid.ParsePosition(u.kills.Missing()) // it was formatted from a GTID
-	return upTo
-}
+func (u *unacknowledged) doubt() evidence.Doubt { return u.recalled.With(&u.kills, &u.shutdowns) }
+
+func (u *unacknowledged) missing() gtid.Position { return u.doubt().Missing }
 
 func newKills() *kills {
 	return &kills{newQueries[semisync.Counters](), map[string]*unacknowledged{}, map[string]bool{}}
@@ -50,6 +47,10 @@ func (k *kills) poll(ctx context.Context, e *env.Env, in Input) {
 			k.servers[name] = &unacknowledged{}
 		}
 		tracked, servers := k.servers[name], withoutNeighbors(e, in.Servers, i)
+		if in.Doubts != nil {
+			tracked.recalled = evidence.Recall(in.Doubts[name], in.Now)
+		}
+		tracked.recalled.Observe(servers, i)
 		tracked.kills.Observe(servers, i)
 		tracked.shutdowns.Observe(servers, i)
 		before := k.reported[name]
@@ -87,6 +88,15 @@ func (k *kills) unreplicated(server string) (upTo gtid.Position) {
 	return upTo
 }
 
+// Doubts returns what is known of each server's commits without an acknowledgement.
+func (c *Checks) Doubts() map[string]evidence.Doubt {
+	doubts := make(map[string]evidence.Doubt, len(c.kills.servers))
+	for name, tracked := range c.kills.servers {
+		doubts[name] = tracked.doubt()
+	}
+	return doubts
+}
+
 func (k *kills) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 	for _, name := range e.Servers {
 		if !k.reported[name] {
@@ -94,7 +104,7 @@ func (k *kills) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 		}
 		tracked, cause := k.servers[name], "as after a KILL (Rpl_semi_sync_master_no_tx)"
 		remedy := "start or reconnect a replica before " + name + " fails, and stop whatever sends KILL to waiting commits"
-		if !tracked.shutdowns.Missing().IsEmpty() {
+		if tracked.doubt().ShutDown {
 			cause, remedy = "because it was shut down while they waited", "start "+name+" if it is down, and let a replica fetch them"
 		}
 		if name != s.Primary.Current {

@@ -19,7 +19,7 @@ func surplus(found operation.Findings, sv, primary *topology.Server, state *stor
 	deposed := state.Deposed[sv.Name]
 	x := evidence.Surplus{
 		Transactions: found.Transactions, Foreign: found.Foreign, Waiting: found.Waiting,
-		Restarted: found.Restarted, ShutDown: found.ShutDown, WrittenSinceStart: found.WrittenSinceStart,
+		Restarted: found.Restarted, ShutDown: found.ShutDown || deposed.ShutDown, WrittenSinceStart: found.WrittenSinceStart,
 		DeposedAt: deposed.At, Outdated: deposed.Outdated, Lossless: deposed.Lossless,
 		Released: state.Released(sv), Confirmed: state.Confirmation(sv.Name).Confirmed,
 		SemiSync: []topology.SemiSync{primary.SemiSync, state.SemiSync.Settings},

@@ -102,9 +102,15 @@ const codeUnlogged = "unlogged_rows"
 // crashRemains reports whether the unlogged rows of a former primary may be deleted although no save has them.
 // After a lossless failover, the primary has every write that was confirmed, so no client was told of these.
 func crashRemains(s *snapshot.Snapshot, state *store.State, name string) bool {
-	primary := s.Server(s.Primary.Current)
-	lossless := state.Deposed[name].Lossless && !state.Confirmation(name).Confirmed
-	return lossless && primary != nil && evidence.OnlyInterrupted(s.Server(name), primary, state.UnloggedCauses)
+	sv, primary, deposed := s.Server(name), s.Server(s.Primary.Current), state.Deposed[name]
+	if primary == nil || !deposed.Lossless || !evidence.OnlyInterrupted(sv, primary, state.UnloggedCauses) {
+		return false
+	}
+	if deposed.ShutDown || state.Confirmation(name).Confirmed {
+		// Whatever ends a wait confirms only what has been logged, and a synchronized log still shows all of that.
+		return sv.Durability.SyncBinlog == topology.Yes && committedNoMore(sv, primary)
+	}
+	return true
 }
 
 // The results of suspended.

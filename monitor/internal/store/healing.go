@@ -46,6 +46,8 @@ type Deposed struct {
 	Replicated topology.LogPosition
 	// Silence is for how long a MySQL server had not answered before the failover; zero if unknown.
 	Silence time.Duration
+	// ShutDown is true if Lossless holds only until a shutdown, which may have confirmed more.
+	ShutDown bool
 }
 
 // DeposedRows store State.Deposed.
@@ -64,6 +66,8 @@ type storedDeposed struct {
 	Modified bool `json:"modified,omitempty"`
 	Outdated bool `json:"outdated,omitempty"`
 	Lossless bool `json:"lossless,omitempty"`
+	// UntilShutdown replaces Lossless, so that an older release undoes nothing either.
+	UntilShutdown bool `json:"lossless_until_shutdown,omitempty"`
 
 	Replicated topology.LogPosition `json:"replicated,omitzero"`
 	SilenceMS  int64                `json:"silence_ms,omitempty"`
@@ -72,7 +76,7 @@ type storedDeposed struct {
 func (r *DeposedRows) apply(server string, v storedDeposed, at time.Duration) {
 	if delete(r.st.state.Deposed, server); v.Deposed {
 		silence := time.Duration(v.SilenceMS) * time.Millisecond
-		r.st.state.Deposed[server] = Deposed{at, v.Modified, v.Outdated, v.Lossless, v.Replicated, silence}
+		r.st.state.Deposed[server] = Deposed{at, v.Modified, v.Outdated, v.Lossless || v.UntilShutdown, v.Replicated, silence, v.UntilShutdown}
 	}
 }
 
@@ -88,6 +92,9 @@ func (r *DeposedRows) deposal(servers []topology.Server, plan operation.Plan) st
 			row.SilenceMS = (r.st.env.Clock.Now() - from.SeenAt).Milliseconds()
 		}
 	}
+	if row.Lossless && r.st.Doubt.noted[plan.From].ShutDown {
+		row.Lossless, row.UntilShutdown = false, true
+	}
 	if !row.Outdated { // otherwise its log is no longer the one that the replicas read
 		row.Replicated = plan.Replicated
 	}
@@ -96,7 +103,7 @@ func (r *DeposedRows) deposal(servers []topology.Server, plan operation.Plan) st
 
 // Depose records what a failover without overrides would have recorded about a server.
 func (r *DeposedRows) Depose(servers []topology.Server, name string) {
-	if row := r.deposal(servers, operation.Plan{Kind: operation.Failover, From: name}); row.Lossless {
+	if row := r.deposal(servers, operation.Plan{Kind: operation.Failover, From: name}); row.Lossless || row.UntilShutdown {
 		r.set(name, row)
 	}
 }

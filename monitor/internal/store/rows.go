@@ -19,6 +19,7 @@ type Rows struct {
 	semiSync  semiSyncRow
 	writers   writersRow
 	Rollovers RolloversRow
+	Doubt     DoubtRow
 
 	Failover  FailoverRow
 	Pause     PauseRow
@@ -68,6 +69,7 @@ func (r *Rows) register(st *Store) {
 	r.semiSync.register(st, statetable.SemiSyncName, earliest|work, r.semiSync.apply)
 	r.writers.register(st, statetable.WritersName, premise, nil)
 	r.Rollovers.register(st, "rollovers", premise, nil)
+	r.Doubt.register(st, "unacknowledged", premise, r.Doubt.apply)
 
 	r.Failover.register(st, "failover", 0, withTime(&s.Failover, &s.FailoverAt))
 	r.Pause.register(st, statetable.PauseName, 0, r.Pause.apply)

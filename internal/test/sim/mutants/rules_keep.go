@@ -5,6 +5,12 @@ var keepMutants = []mutant{
 	{"a failover waits for what a shutdown has confirmed", test{sim, "TestFailoverWaitsForWhatAShutdownConfirmed"}, []edit{
 		{"internal/base/evidence/shutdowns.go", "if s.ShutDown &&", "if false &&"},
 	}},
+	{"the next monitor knows what a shutdown has confirmed", test{sim, "TestNewMonitorWaitsForWhatAShutdownConfirmed"}, []edit{
+		{"monitor/internal/act/act.go", "if l.store.Doubt.Record()", "if false"},
+	}},
+	{"a killed shutdown before the failover is no crash", test{sim, "TestFlashbackSparesWhatAKilledShutdownConfirmed"}, []edit{
+		{"monitor/internal/heal/confirmed.go", " || deposed.ShutDown", ""},
+	}},
 	{"a clean restart proves nothing", test{sim, "TestFlashbackSparesWhatAnUnseenShutdownConfirmed"}, []edit{
 		{"internal/base/evidence/discard.go", "case x.ShutDown:", "case false:"},
 	}},
@@ -90,7 +96,7 @@ var keepMutants = []mutant{
 		{"monitor/internal/store/healing.go", "known && restarted &&", "false && known && restarted &&"},
 	}},
 	{"the rows that a crash left are deleted only after a lossless failover", test{sim, "TestCrashedPrimaryWithMyISAMIsRebuilt"}, []edit{
-		{"monitor/internal/heal/decide.go", "state.Deposed[name].Lossless && !state", "!state"},
+		{"monitor/internal/heal/decide.go", " || !deposed.Lossless", ""},
 	}},
 	{"the rows that a crash left do not hide confirmed ones", test{store, "TestInterruptedWriteDoesNotHideAClosedBinaryLog"}, []edit{
 		{"monitor/internal/store/unlogged.go", "(!discardable || found", "(true || !discardable || found"},
