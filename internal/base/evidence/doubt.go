@@ -39,7 +39,8 @@ func (r *Recalled) Observe(servers []topology.Server, i int) {
 		r.killed = r.killed.Within(s.BinlogState)
 	}
 	r.killed = r.killed.Except(func(id gtid.GTID) bool {
-		return slices.ContainsFunc(servers, func(o topology.Server) bool { return o.Name != s.Name && o.SameAs == "" && hasReceived(&o, id) })
+		has := func(o topology.Server) bool { return o.Name != s.Name && o.SameAs == "" && hasReceived(&o, id) }
+		return slices.ContainsFunc(servers, has)
 	}, gtid.Set{})
 }
 

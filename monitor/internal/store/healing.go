@@ -75,8 +75,9 @@ type storedDeposed struct {
 
 func (r *DeposedRows) apply(server string, v storedDeposed, at time.Duration) {
 	if delete(r.st.state.Deposed, server); v.Deposed {
+		lossless := v.Lossless || v.UntilShutdown
 		silence := time.Duration(v.SilenceMS) * time.Millisecond
-		r.st.state.Deposed[server] = Deposed{at, v.Modified, v.Outdated, v.Lossless || v.UntilShutdown, v.Replicated, silence, v.UntilShutdown}
+		r.st.state.Deposed[server] = Deposed{at, v.Modified, v.Outdated, lossless, v.Replicated, silence, v.UntilShutdown}
 	}
 }
 
