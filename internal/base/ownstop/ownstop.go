@@ -39,4 +39,3 @@ func Of(row map[string][]string, server string) Stop {
 	}
 	return None
 }
-
