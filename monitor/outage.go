@@ -323,8 +323,8 @@ func (v *View) awaitPrimary(d *Diagnosis) {
 	case v.Holder == HolderNone:
 		d.Means, d.Action = "No monitor holds the majority of the locks.", v.capital(v.noHolderRemedy())+"; see docs/runbooks/majority-lost.md"
 	case source != "":
-		d.Action = "To keep " + v.outage.primary + " as the primary, let it catch up with " + source +
-			", and then run STOP REPLICA; RESET REPLICA ALL on " + v.outage.primary + "."
+		d.Action = "To keep " + v.outage.primary + " as the primary, run STOP REPLICA; RESET REPLICA ALL there. " +
+			"If its replication from " + source + " is running, wait until it has caught up."
 	default:
 		d.Action = "See docs/runbooks/no-failover.md#primary-lost"
 	}

@@ -115,7 +115,7 @@
         - names: [write_probe]
           meaning: The probe itself fails, for example because its table is missing
         - names: [primary_busy]
-          meaning: Commits wait behind a [large commit](../operate/failover.md#large-commits) that makes progress. Wait
+          meaning: Commits wait behind a [large commit](../operate/failover.md#large-commits), or for a slow `fsync` of MySQL's binary log
         - names: [writes_locked]
           meaning: A session holds a [global read lock](../operate/backups.md). Wait, or kill it
     - title: Replicas

@@ -16,8 +16,9 @@ import (
 // CodePrimaryBusy is the fault of a primary whose commits wait behind one that makes progress.
 const CodePrimaryBusy = "primary_busy"
 
-const binlogBytesStatement = "SELECT SUM_NUMBER_OF_BYTES_WRITE AS written FROM " + privilege.FileIOTable +
-	" WHERE EVENT_NAME='wait/io/file/sql/binlog'"
+// MariaDB skips a comment with a version of MySQL 8.
+const binlogBytesStatement = "SELECT SUM_NUMBER_OF_BYTES_WRITE AS written /*!80000 , CRC32(@@GLOBAL.gtid_owned) AS committing */ FROM " +
+	privilege.FileIOTable + " WHERE EVENT_NAME='wait/io/file/sql/binlog'"
 
 const (
 	// maxUnansweredSamples bounds the sessions that are left on hung storage, where opening a table can block. After that many
@@ -104,6 +105,7 @@ func readCommitSample(ctx context.Context, side executor.SideReader, server stri
 	if withBytes && got.waiting == topology.No {
 		if tables, err = side.Look(ctx, server, binlogBytesStatement); err == nil && len(tables) == 1 && len(tables[0].Rows) == 1 {
 			got.written, _, _ = tables[0].Row(0).Uint("written")
+			got.committing = tables[0].Row(0).String("committing")
 		}
 		got.askedBytes, got.bytesErr = true, onlyTimeout(err)
 	}
@@ -130,6 +132,11 @@ func (b *busy) blindSpot() string {
 }
 
 func (b *busy) report(s *snapshot.Snapshot, r *Report) {
+	if p := s.Server(b.server); p != nil && b.unsynced(p, s.Now) {
+		r.fault(CodePrimaryBusy, p.Name, "commits on "+p.Name+" wait for its binary log to reach the disk, and show no progress",
+			"wait if a large commit is running; if the storage of "+p.Name+" hangs, end mysqld with kill -9, so that a failover starts")
+		return
+	}
 	if b.last == noWork || !b.within(s, s.Timing.Interval+s.Timing.Timeout) {
 		return
 	}

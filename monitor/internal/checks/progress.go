@@ -32,6 +32,8 @@ type commitSample struct {
 	waiting topology.Tri
 	// written counts the bytes written to the binary log; zero if the server does not show them.
 	written uint64
+	// committing changes whenever another commit begins to write a MySQL binary log.
+	committing string
 }
 
 // reader is how far a semi-sync replica has read. Heartbeats do not move that, and the monitors' writes are not logged.
@@ -73,7 +75,9 @@ type progress struct {
 
 // measure takes in a sample. The zero value ends the effect of earlier ones.
 func (g *progress) measure(next commitSample) {
-	g.sample, g.grew = next, g.sample.written != 0 && next.written > g.sample.written
+	// While its fsync hangs, MySQL goes on writing new commits. A large commit keeps all others out.
+	sameCommits := next.committing == g.sample.committing
+	g.sample, g.grew = next, sameCommits && g.sample.written != 0 && next.written > g.sample.written
 }
 
 // observe takes in a snapshot whose primary is server i.
@@ -123,6 +127,13 @@ func (g *progress) receiving(s *snapshot.Snapshot, i int, logged bool) bool {
 		g.flowedAt = s.Now
 	}
 	return advancing > 0 && advancing+complete >= p.SemiSync.Acknowledgements()
+}
+
+// unsynced reports whether commits of a MySQL primary have stood still before their wait for a replica, for two samples.
+// The write probe does not notice that, because MySQL syncs its binary log without holding the log's mutex.
+func (g *progress) unsynced(p *topology.Server, now time.Duration) bool {
+	logging := p.Up() && g.sample.waiting == topology.No && !p.Committing.ForUUID(p.UUID).IsEmpty()
+	return logging && now-max(g.flowedAt, g.lastAt) > 2*acksInterval
 }
 
 // listeners returns the semi-sync replicas of server i that answer and try to receive.

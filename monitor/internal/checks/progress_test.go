@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,23 +17,24 @@ func TestWhatCountsAsProgress(t *testing.T) {
 	steady := [8]uint64{1, 2, 3, 4, 5, 6, 7, 8}
 	stops := [8]uint64{1, 2, 3, 4, 5, 6, 7, 7}
 	for name, x := range map[string]struct {
-		written, read           [8]uint64
+		written, read, commits  [8]uint64
 		waiting, async, noSpace bool
 		needed                  int
 		want                    work
 	}{
-		"log grows":                 {written: steady, want: writingLog},
-		"log stops":                 {written: stops},
-		"counter appears":           {written: [8]uint64{7: 100}},
-		"disk is full":              {written: steady, noSpace: true},
-		"log grows while cut off":   {written: steady, waiting: true},
-		"replica receives":          {read: steady, waiting: true, want: sendingLog},
-		"only heartbeats":           {read: stops, waiting: true},
-		"backlog beside a hung log": {read: steady},
-		"asynchronous replica":      {read: steady, waiting: true, async: true},
-		"one of two receives":       {read: steady, waiting: true, needed: 2},
-		"one reconnection":          {read: [8]uint64{1, 5, 9, 1, 2, 3, 4, 5}, waiting: true, want: sendingLog},
-		"link always breaks":        {read: [8]uint64{1, 5, 1, 5, 1, 5, 1, 5}, waiting: true},
+		"log grows":                  {written: steady, want: writingLog},
+		"commits beside a hung sync": {written: steady, commits: steady},
+		"log stops":                  {written: stops},
+		"counter appears":            {written: [8]uint64{7: 100}},
+		"disk is full":               {written: steady, noSpace: true},
+		"log grows while cut off":    {written: steady, waiting: true},
+		"replica receives":           {read: steady, waiting: true, want: sendingLog},
+		"only heartbeats":            {read: stops, waiting: true},
+		"backlog beside a hung log":  {read: steady},
+		"asynchronous replica":       {read: steady, waiting: true, async: true},
+		"one of two receives":        {read: steady, waiting: true, needed: 2},
+		"one reconnection":           {read: [8]uint64{1, 5, 9, 1, 2, 3, 4, 5}, waiting: true, want: sendingLog},
+		"link always breaks":         {read: [8]uint64{1, 5, 1, 5, 1, 5, 1, 5}, waiting: true},
 	} {
 		s, g := snapshottest.New(election.Primary), progress{}
 		p, link := &s.Servers[0], &s.Servers[1].Replication[0]
@@ -42,9 +44,29 @@ func TestWhatCountsAsProgress(t *testing.T) {
 		for k := range steady {
 			s.Now += s.Timing.Interval
 			link.ReadFile, link.ReadPos, link.Heartbeats = "bin.1", x.read[k], steady[k]
-			g.measure(commitSample{topology.TriOf(x.waiting), x.written[k]})
+			g.measure(commitSample{topology.TriOf(x.waiting), x.written[k], strconv.FormatUint(x.commits[k], 10)})
 			g.observe(s, 0)
 		}
 		require.Equal(t, x.want, g.work, name)
 	}
+}
+
+func TestHungSyncOfMySQLIsReported(t *testing.T) {
+	t.Parallel()
+	const uuid = "00000000-0000-0000-0000-000000000001"
+	s := snapshottest.New(election.Primary)
+	p := &s.Servers[0]
+	p.UUID, _ = gtid.ParseUUID(uuid)
+	p.Committing, _ = gtid.ParseSet(uuid + ":7")
+	b := busy{server: p.Name, progress: progress{flowedAt: s.Now}}
+	faults := func(waiting topology.Tri) int {
+		var r Report
+		b.measure(commitSample{waiting: waiting})
+		b.report(s, &r)
+		return len(r.Faults)
+	}
+	require.Zero(t, faults(topology.No), "an ordinary commit")
+	s.Now += 3 * acksInterval
+	require.Equal(t, 1, faults(topology.No))
+	require.Zero(t, faults(topology.Yes), "it waits for a replica")
 }
