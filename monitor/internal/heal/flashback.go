@@ -285,8 +285,3 @@ func (h *Healer) superviseFlashback(x *executor.Executor, name string) {
 		}
 	}
 }
-
-// flashbackProblem is why the last automatic flashback of a server was refused or has failed; "" for none.
-func (h *Healer) flashbackProblem(name string) string {
-	return cmp.Or(h.flashbacks[name], &flashback{}).problem
-}
