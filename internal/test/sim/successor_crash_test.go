@@ -96,3 +96,18 @@ func TestFailoverThatAdoptsAFormerPrimaryStrandsItsSuccessor(t *testing.T) {
 	c.offered(t, first, "after both failovers")
 	require.True(t, second.data.rows[len(second.log)-1].stranded)
 }
+
+// The failover has repointed s3, and has not stored the promotion.
+func TestReplicaLeavesASuccessorThatCrashedAtItsPromotion(t *testing.T) {
+	t.Parallel()
+	c := idleInstalled(t, true, true)
+	old, next := c.servers[0], c.servers[1]
+	old.freeze(c.w.now + 20*time.Second)
+	c.commitOn(old)
+	until(t, c, 10*time.Second, 100*time.Microsecond, next.writes)
+	require.True(t, next.writes())
+	c.kill(c.leader(), false)
+	c.crash(next, false, 20*time.Second)
+	c.pass(2 * time.Minute)
+	c.requireSound(t, c.servers[2].links[0].from == c.primary(), "s3 follows %s", c.servers[2].links[0].from.name)
+}

@@ -37,6 +37,7 @@ func (r *Runner) Resume(x *executor.Executor) {
 		return
 	}
 	p, _ := s.Current()
+	r.store.Intent.NoteLostSuccessor(s)
 	in, unrecorded := reconcile.Review(state.Intent, p)
 	if unrecorded || in.Stage == reconcile.Promoted && state.Primary != in.To { // the rows are not written atomically
 		r.store.Intent.RecordPromotion(s.Servers)

@@ -107,6 +107,19 @@ func (r *IntentRow) RecordPromotion(servers []topology.Server) {
 	r.st.Primary.recordPromotion(servers, planOf(r.st.state.Intent), r.value.Deposed)
 }
 
+// NoteLostSuccessor counts a successor as replaced if it has restarted after an unrecorded promotion, and the old primary
+// serves again. The replicas that the failover had repointed would otherwise stay below it.
+func (r *IntentRow) NoteLostSuccessor(s *snapshot.Snapshot) {
+	in := &r.st.state.Intent
+	to := s.Server(in.To)
+	if in.Stage != reconcile.Planned || in.From != s.Primary.Current || to == nil || in.To == in.From {
+		return
+	}
+	if to.Up() && to.ReadOnly == topology.Yes && to.ReplicationKnown && len(to.Replication) == 0 {
+		r.st.Primary.MarkReplaced(in.To, in.From)
+	}
+}
+
 func planOf(in reconcile.Intent) operation.Plan {
 	return operation.Plan{Kind: operation.Kind(in.Kind), From: in.From, To: in.To, Lossy: in.Lossy, Overrides: in.Overrides}
 }
