@@ -230,12 +230,13 @@ func TestNoThirdServerIsPublishedDuringASwitchover(t *testing.T) {
 		for len(third.links) > 0 {
 			third.forget(third.links[0])
 		}
-		third.readOnly = false
+		third.readOnly = seed%2 == 0 // if it is opened only during the switchover, it is not recorded as detached
 		c.w.run(c.w.now + 2*c.opt.Interval)
 		c.command(leader, monitor.Command{Action: monitor.ActSwitchover, Server: to.name, Force: true}) // or it gives up before it stops writes
 		moved := false
 		until(t, c, 10*time.Second, time.Millisecond, func() bool {
 			moved = moved || c.servers[0].readOnly
+			third.readOnly = third.readOnly && !moved
 			require.NotEqual(t, third.name, c.check.published.name, "seed %d at %v", seed+1, c.w.now)
 			return c.check.published == to
 		})
