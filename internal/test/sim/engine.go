@@ -72,9 +72,12 @@ func (e *engine) Exec(st fakedb.Statement) ([]string, [][]string, error) {
 	e.l.do(func() {
 		ses = e.session(st.Session)
 		ses.got = st.Local("@lockstep_got") == "1"
-		if strings.HasPrefix(st.SQL, "INSERT INTO app.") {
+		switch {
+		case strings.HasPrefix(st.SQL, "INSERT INTO app."):
 			ended = e.write()
-		} else {
+		case strings.Contains(st.SQL, "ENGINE IN ('MyISAM'"):
+			ended = func() (answer, bool) { return answer{tables: e.s.report(st.SQL)}, true }
+		default:
 			ended = e.run(ses, e.l.names.Replace(st.SQL))
 		}
 		e.l.under[ses] = ended

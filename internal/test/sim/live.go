@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/privilege"
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -45,7 +46,7 @@ func NewLive(t testing.TB, servers int, cuts bool) *Live {
 			t.Log(strings.Join(l.c.w.trace, "\n"))
 		}
 	})
-	var grants []string
+	grants := []string{privilege.ListTables.Privilege}
 	for _, g := range append(mariadb.Grants(simVersion), mariadb.OperateGrants(simVersion, true)...) {
 		grants = append(grants, g.Privilege)
 	}
