@@ -84,8 +84,8 @@ func TestCrashedPrimaryWithUnseenTablesIsReported(t *testing.T) {
 	require.True(t, old.follows(c.primary()))
 	c.replaceMonitors()
 	c.rest()
-	require.Contains(t, c.faults(), "tables_unchecked s1")
+	require.Contains(t, c.faults(), "tables_unchecked ")
 	c.command(c.leader(), monitor.Command{Action: monitor.ActAcknowledge})
 	c.rest()
-	require.NotContains(t, c.faults(), "tables_unchecked s1")
+	require.NotContains(t, c.faults(), "tables_unchecked ")
 }

@@ -43,10 +43,11 @@ func (r *UncheckedRow) Acknowledge() (texts []string) {
 	return texts
 }
 
+// faults belong to the cluster: a fault of the server would keep lockstepctl wait replica of every release waiting.
 func (r *UncheckedRow) faults() (out []snapshot.Fault) {
 	for _, server := range r.value {
 		if slices.Contains(r.st.env.Servers, server) {
-			out = append(out, snapshot.Fault{Code: "tables_unchecked", Server: server,
+			out = append(out, snapshot.Fault{Code: "tables_unchecked",
 				Text: server + " was not checked after its crash, because the monitor's account cannot see all tables: " +
 					"its MyISAM and other non-transactional tables, if it has any, may differ from those of the other servers",
 				Remedy: "compare such tables (CHECKSUM TABLE) and run lockstepctl ack, or rebuild it; " +
