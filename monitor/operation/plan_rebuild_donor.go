@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/human"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -42,7 +43,11 @@ func (x *rebuildPlanner) chooseSource(named string) (name, reason string) {
 	}
 	d := x.c.Servers[donor]
 	x.checkAcknowledged(donor)
-	return d.Name, why + donorLoad(d, x.f) + "; " + deleted(x.t, x.method)
+	reason = why + donorLoad(d, x.f) + "; " + deleted(x.t, x.method)
+	if advice := copymethod.Method(x.method).Advice(x.f.DataBytes[d.Name]); advice != "" {
+		reason += "; " + advice
+	}
+	return d.Name, reason
 }
 
 // chooseDonor prefers a replica, which spares the primary, and then the target's site. It returns -1 after a refusal.
@@ -124,7 +129,7 @@ func (x *rebuildPlanner) unfitDonor(j int) (why string, lag bool) {
 		return c.uncopyable(j), false
 	case t.Flavor != topology.FlavorUnknown && s.Flavor != t.Flavor:
 		return fmt.Sprintf("it is %s", s.Flavor), false
-	case t.EverSeen && !canCopy(x.method, s.Version, t.Version):
+	case t.EverSeen && !copymethod.Method(x.method).CanCopy(s.Version, t.Version):
 		return fmt.Sprintf("it has version %s, and %s has %s", s.Version.Text, t.Name, t.Version.Text), false
 	case j == c.Primary:
 		return "", false
@@ -149,17 +154,15 @@ func (x *rebuildPlanner) unfitDonor(j int) (why string, lag bool) {
 	return "", false
 }
 
-// chooseMethod prefers what the operator has set up to the monitor's own ways to copy.
+// chooseMethod prefers the embedding program's function. Only the built-in methods get the login.
 func (x *rebuildPlanner) chooseMethod(login *Login) {
-	switch {
-	case x.f.Function:
+	if x.f.Function {
 		x.method = ByFunction
-	case len(x.p.RebuildCommand) > 0:
-		x.method = ByCommand
-	case x.primary.Flavor == topology.MySQL:
-		x.method, x.login = ByClone, login
-	default:
-		x.method, x.login = ByDump, login
+		return
+	}
+	x.method = Method(copymethod.Choose(x.primary.Flavor, x.p.RebuildCommand))
+	if x.method != ByCommand {
+		x.login = login
 	}
 }
 
@@ -198,15 +201,6 @@ func (f RebuildFacts) cloneRemedy(server string) string {
 	return "INSTALL PLUGIN clone SONAME 'mysql_clone.so' on " + server + ", or plugin-load-add in its my.cnf"
 }
 
-// canCopy reports whether a method can copy data between two versions. Every method needs the same release
-// series. The clone plugin also needs the same patch level, unless both are 8.0.37 or newer.
-func canCopy(m Method, donor, target topology.Version) bool {
-	if donor.Major != target.Major || donor.Minor != target.Minor {
-		return false
-	}
-	return m != ByClone || donor.Patch == target.Patch || (donor.AtLeast(8, 0, 37) && target.AtLeast(8, 0, 37))
-}
-
 // hasClonePlugin reports whether the clone plugin exists for a version of MySQL.
 func hasClonePlugin(v topology.Version) bool { return v.AtLeast(8, 0, 17) }
 
@@ -229,22 +223,8 @@ func donorLoad(donor topology.Server, f RebuildFacts) string {
 	if !known {
 		return fmt.Sprintf("; %s is under extra load while its data, of unknown size, is read", donor.Name)
 	}
-	return fmt.Sprintf("; %s is under extra load while its %s of data are read: %v at %s a second", donor.Name, size(n),
-		max(time.Duration(float64(n)/assumedRate*float64(time.Second)), time.Second).Round(time.Second), size(assumedRate))
-}
-
-// size formats a number of bytes.
-func size(n uint64) string {
-	const unit = 1 << 10
-	if n < unit<<10 {
-		return fmt.Sprintf("%d KiB", n/unit)
-	}
-	value, prefix := float64(n)/(unit<<10), 0
-	for value >= unit && prefix < 2 {
-		value /= unit
-		prefix++
-	}
-	return fmt.Sprintf("%.1f %s", value, [...]string{"MiB", "GiB", "TiB"}[prefix])
+	return fmt.Sprintf("; %s is under extra load while its %s of data are read: %v at %s a second", donor.Name, human.Size(n),
+		max(time.Duration(float64(n)/assumedRate*float64(time.Second)), time.Second).Round(time.Second), human.Size(assumedRate))
 }
 
 // deleted says what the target loses.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -448,9 +449,9 @@ func TestRebuildGoesOn(t *testing.T) {
 
 func TestPatchLevelsThatCanBeCopied(t *testing.T) {
 	v := func(patch int) topology.Version { return topology.Version{Major: 8, Patch: patch} }
-	require.True(t, canCopy(ByClone, v(42), v(37)))
-	require.False(t, canCopy(ByClone, v(42), v(36)))
-	require.True(t, canCopy(ByCommand, v(36), v(42)))
+	require.True(t, copymethod.Clone.CanCopy(v(42), v(37)))
+	require.False(t, copymethod.Clone.CanCopy(v(42), v(36)))
+	require.True(t, copymethod.Command.CanCopy(v(36), v(42)))
 }
 
 func TestStepShowsNoPassword(t *testing.T) {

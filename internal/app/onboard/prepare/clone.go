@@ -2,6 +2,7 @@ package prepare
 
 import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
 	"github.com/lockstep-ha/lockstep/internal/base/privilege"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
@@ -10,7 +11,7 @@ const cloneLibrary = "mysql_clone.so"
 
 // clones reports whether a rebuild would use MySQL's clone plugin.
 func clones(o config.Operations, s *Facts) bool {
-	return s.mySQL() && o.RebuildUser != "" && len(o.RebuildCommand) == 0
+	return o.RebuildUser != "" && copymethod.Choose(s.Flavor, o.RebuildCommand) == copymethod.Clone
 }
 
 // Privileges for a clone: of the monitor on the target, and of rebuild_user on the donor. SHOW VIEW is the least with

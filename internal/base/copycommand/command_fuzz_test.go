@@ -1,4 +1,4 @@
-package rebuild
+package copycommand
 
 import (
 	"testing"
@@ -15,7 +15,7 @@ func FuzzRebuildOutput(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, line string) {
 		for _, flavor := range []topology.Flavor{topology.MariaDB, topology.MySQL} {
-			c := &commandCopy{flavor: flavor}
+			c := &Process{flavor: flavor}
 			c.line(line)
 			p := c.Progress()
 			require.LessOrEqual(t, p.Percent, 100.0)

@@ -1,4 +1,4 @@
-package rebuild
+package copycommand
 
 import (
 	"errors"
@@ -15,54 +15,51 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/redact"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
-	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
-	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // copyWith begins a rebuild_command that is a script of sh.
-func copyWith(t *testing.T, script string, limit time.Duration) *commandCopy {
+func copyWith(t *testing.T, script string, limit time.Duration) *Process {
 	t.Helper()
-	e := snapshottest.Env()
-	e.Policy = operation.Policy{RebuildCommand: []string{"/bin/sh", "-c", script, "copy"}, RebuildUser: "backup", RebuildPassword: "hush"}
 	at := func(name, address string) topology.Server {
-		return topology.Server{Settings: topology.Settings{Name: name, Address: address}, Flavor: topology.MariaDB, Version: topology.Version{Text: "10.11.6-MariaDB"}}
+		return topology.Server{Settings: topology.Settings{Name: name, Address: address}, Flavor: topology.MariaDB,
+			Version: topology.Version{Text: "10.11.6-MariaDB"}}
 	}
-	c, err := beginCommand(e, operation.CopyOrder{Operation: "op-1", Donor: "s2", Target: "s3", Limit: limit}, at("s2", "10.0.0.2:3306"), at("s3", "10.0.0.3:3306"))
+	c, err := Start(Order{Command: []string{"/bin/sh", "-c", script, "copy"}, User: "backup", Password: "hush", Cluster: "shop",
+		Operation: "op-1", Donor: at("s2", "10.0.0.2:3306"), Target: at("s3", "10.0.0.3:3306"), Limit: limit}, func() {})
 	require.NoError(t, err)
-	cc, ok := c.(*commandCopy)
-	require.True(t, ok)
-	t.Cleanup(func() { cc.Stop(true) })
-	return cc
+	t.Cleanup(c.Stop)
+	return c
 }
 
-func reaches(t *testing.T, c *commandCopy, ok func(p operation.Progress) bool) operation.Progress {
+func reaches(t *testing.T, c *Process, ok func(p Progress) bool) Progress {
 	t.Helper()
 	require.Eventually(t, func() bool { return ok(c.Progress()) }, time.Minute, 2*time.Millisecond, "%+v", c.Progress())
 	return c.Progress()
 }
 
-func isOver(p operation.Progress) bool { return p.Ended }
+func isOver(p Progress) bool { return p.Ended }
 
 // TestRebuildCommand has a command say how far it is, ask, and end.
 func TestRebuildCommand(t *testing.T) {
 	t.Parallel()
 	hold := filepath.Join(t.TempDir(), "hold")
 	require.NoError(t, os.WriteFile(hold, nil, 0o600))
-	c := copyWith(t, `echo phase=copy; echo percent=12.5; echo percent=900; echo; echo "$LOCKSTEP_TARGET $LOCKSTEP_TARGET_ADDRESS $LOCKSTEP_DONOR $LOCKSTEP_DONOR_ADDRESS"
+	c := copyWith(t, `echo phase=copy; echo percent=12.5; echo percent=900; echo
+		echo "$LOCKSTEP_TARGET $LOCKSTEP_TARGET_ADDRESS $LOCKSTEP_DONOR $LOCKSTEP_DONOR_ADDRESS"
 		while [ -e `+hold+` ]; do sleep 0.01; done
 		echo "$LOCKSTEP_CLUSTER $LOCKSTEP_FLAVOR $LOCKSTEP_OPERATION $LOCKSTEP_DONOR_VERSION $LOCKSTEP_USER $#"; echo ready
 		read answer; echo "$answer"; echo phase=start; echo gtid=0-1-100,1-2-3; sleep 0.3`, time.Minute)
-	p := reaches(t, c, func(p operation.Progress) bool { return p.Text != "" })
+	p := reaches(t, c, func(p Progress) bool { return p.Text != "" })
 	require.Equal(t, "copy", p.Phase)
 	require.InDelta(t, 12.5, p.Percent, 0)
 	require.Equal(t, "s3 10.0.0.3:3306 s2 10.0.0.2:3306", p.Text)
 	require.False(t, p.Asks)
 	require.NoError(t, os.Remove(hold))
-	p = reaches(t, c, func(p operation.Progress) bool { return p.Asks })
+	p = reaches(t, c, func(p Progress) bool { return p.Asks })
 	require.Equal(t, "shop mariadb op-1 10.11.6-MariaDB backup 0", p.Text)
-	c.allow()
-	p = reaches(t, c, func(p operation.Progress) bool { return p.Phase == "start" })
+	c.Allow()
+	p = reaches(t, c, func(p Progress) bool { return p.Phase == "start" })
 	require.False(t, p.Asks)
 	require.Equal(t, "go", p.Text)
 	require.Negative(t, p.Percent)
@@ -128,9 +125,7 @@ func TestRebuildCommandFails(t *testing.T) {
 			require.NotContains(t, p.Err.Error(), "hush")
 		})
 	}
-	e := snapshottest.Env()
-	e.Policy.RebuildCommand = []string{"/nonexistent/copy"}
-	_, err := beginCommand(e, operation.CopyOrder{Limit: time.Minute}, topology.Server{}, topology.Server{})
+	_, err := Start(Order{Command: []string{"/nonexistent/copy"}, Limit: time.Minute}, func() {})
 	require.ErrorContains(t, err, "/nonexistent/copy")
 }
 
@@ -146,12 +141,12 @@ func TestRebuildCommandStops(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := copyWith(t, script, time.Hour)
-			reaches(t, c, func(p operation.Progress) bool { return p.Text == "child" })
-			c.Stop(true)
+			reaches(t, c, func(p Progress) bool { return p.Text == "child" })
+			c.Stop()
 			p := reaches(t, c, isOver)
 			require.EqualError(t, p.Err, "rebuild_command was stopped")
 			suite.Linux(t, "/proc")
-			suite.Eventually(t, func(t testing.TB) bool { return !alive(t, c.pid) }, time.Minute, 10*time.Millisecond)
+			suite.Eventually(t, func(t testing.TB) bool { return !alive(t, c.PID) }, time.Minute, 10*time.Millisecond)
 		})
 	}
 }
@@ -178,7 +173,7 @@ func alive(t testing.TB, group int) bool {
 func TestCommandOutputShowsNoPassword(t *testing.T) {
 	const password = "Zq7-Tr0ub4dor-Zq7"
 	redact.Register(password)
-	c := &commandCopy{}
+	c := &Process{}
 	c.line("backup --password " + password)
 	require.Equal(t, "backup --password ********", c.Progress().Text)
 	_, err := fmt.Fprint((*commandErrors)(c), password, strings.Repeat(".", maxOutput-3))
