@@ -133,7 +133,7 @@ func TestSwitchoverRefused(t *testing.T) {
 		{name: "SQL thread stopped by an error", server: "s2", spoil: func() {
 			s2.MustExec(t, "SET SESSION sql_log_bin=0", "INSERT INTO app.t VALUES (10)", "SET SESSION sql_log_bin=1")
 			p.MustExec(t, "INSERT INTO app.t VALUES (10)")
-		}, seen: rejected("1062"), code: "unfit", parts: []string{"its replication has stopped with error 1062", "Duplicate entry '10'"}, force: true,
+		}, seen: rejected("1062"), code: "unfit", parts: []string{"its replication has stopped with error 1062", "Duplicate entry [...]"}, force: true,
 			mend: sql("SET SESSION sql_log_bin=0", "DELETE FROM app.t WHERE id=10", "SET SESSION sql_log_bin=1", "START SLAVE SQL_THREAD")},
 		{name: "both threads stopped", server: "s2", spoil: sql("STOP SLAVE"), seen: rejected("both"),
 			code: "unfit", parts: []string{"both of its replication threads are stopped"}, force: true, mend: sql("START SLAVE")},
@@ -273,7 +273,7 @@ func TestRejoinRefused(t *testing.T) {
 	suite.Eventually(t, func(t testing.TB) bool {
 		require.Empty(suite.Safety(t), m.Operations(), "an errant server is rejoined")
 		r = refusedAs(t, m, rejoin("s2"), "errant", "s2 has transactions that s1 never had")
-		return contains(r.Text, "its binary log has 2 of them", errant, `"INSERT INTO app.t VALUES (100)"`, `"INSERT INTO app.t VALUES (101)"`)
+		return contains(r.Text, "its binary log has 2 of them", errant, `"INSERT INTO app.t VALUES [...]"`)
 	}, time.Minute, 50*time.Millisecond, "what they did is said")
 	r = refusedAs(t, m, rejoin("s3"), "gtid", "s3 cannot replicate from s1", "purged")
 	require.False(t, r.Force)

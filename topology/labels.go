@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/redact"
 )
 
 // Labels of servers.
@@ -285,7 +287,8 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 		}
 		switch {
 		case i == primary:
-			out = append(out, Fault{CodeNotReplicating, fmt.Sprintf("%s receives nothing from %s, outside the cluster: %s", which, r.Address(), cmp.Or(r.SQLError, r.IOError)), "fix that, then " + stopped})
+			out = append(out, Fault{CodeNotReplicating, fmt.Sprintf("%s receives nothing from %s, outside the cluster: %s",
+				which, r.Address(), cmp.Or(redact.WithoutValues(r.SQLError), r.IOError)), "fix that, then " + stopped})
 		case r.SQL != "Yes" && r.SQLErrno != 0:
 			remedy := "compare its data with the primary's, or rebuild it; then " + stopped
 			if r.RelayLogDamaged() && len(s.Replication) == 1 && source == primary {
@@ -294,7 +297,8 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 			} else if source >= 0 && !s.Version.AtLeast(servers[source].Version.Major, servers[source].Version.Minor, 0) {
 				remedy = fmt.Sprintf("it is older (%d.%d) than %s (%d.%d), and may not understand its events: upgrade it; then %s", s.Version.Major, s.Version.Minor, servers[source].Name, servers[source].Version.Major, servers[source].Version.Minor, stopped)
 			}
-			out = append(out, Fault{CodeNotReplicating, fmt.Sprintf("%s cannot apply what %s sends: error %d: %s", which, r.Address(), r.SQLErrno, r.SQLError), remedy})
+			out = append(out, Fault{CodeNotReplicating, fmt.Sprintf("%s cannot apply what %s sends: error %d: %s",
+				which, r.Address(), r.SQLErrno, redact.WithoutValues(r.SQLError)), remedy})
 		case source >= 0 && !servers[source].Up():
 		case r.IO != "Yes" && r.IOErrno != 0:
 			out = append(out, Fault{CodeNotReplicating, fmt.Sprintf("%s receives nothing from %s: error %d: %s", which, r.Address(), r.IOErrno, r.IOError), cmp.Or(unreachable(s, r), refused)})

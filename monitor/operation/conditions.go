@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/redact"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -44,7 +45,7 @@ func relayLogApplied(server, source string, lossy bool) condition {
 		}
 		if n := s.Unapplied(link); n > 0 {
 			return false, fmt.Sprintf("%s has yet to apply %d transactions (received %s, applied %s); SQL thread: %s %s",
-				server, n, link.Received, s.SlavePos, link.SQL, link.SQLError)
+				server, n, link.Received, s.SlavePos, link.SQL, redact.WithoutValues(link.SQLError))
 		}
 		return true, ""
 	}
@@ -130,7 +131,8 @@ func caughtUpWithDonor(server, donor string) condition {
 		case link == nil:
 			return false, fmt.Sprintf("%s does not replicate from %s", server, donor)
 		case !link.Running():
-			return false, fmt.Sprintf("%s: IO %s, SQL %s %s", server, link.IO, link.SQL, cmp.Or(link.SQLError, link.IOError))
+			return false, fmt.Sprintf("%s: IO %s, SQL %s %s",
+				server, link.IO, link.SQL, cmp.Or(redact.WithoutValues(link.SQLError), link.IOError))
 		case !hasApplied(*s, d.BinlogPos) || !hasApplied(*s, d.CurrentPos):
 			return false, fmt.Sprintf("%s has applied %s of %s", server, s.CurrentPos, d.CurrentPos)
 		}
@@ -167,7 +169,8 @@ func replicatesFrom(server, source string) condition {
 		case link.IOErrno != 0:
 			return false, fmt.Sprintf("%s cannot replicate from %s: error %d: %s", server, source, link.IOErrno, link.IOError)
 		case link.SQLErrno != 0:
-			return false, fmt.Sprintf("%s cannot apply what %s sends: error %d: %s", server, source, link.SQLErrno, link.SQLError)
+			return false, fmt.Sprintf("%s cannot apply what %s sends: error %d: %s",
+				server, source, link.SQLErrno, redact.WithoutValues(link.SQLError))
 		}
 		return false, fmt.Sprintf("%s: IO %s, SQL %s", server, link.IO, link.SQL)
 	}
