@@ -31,7 +31,8 @@ func logStart(log zerolog.Logger, d *derived) {
 	}
 	e.Str("event", "monitor_started").Stringer("quorum", d.cfg.Quorum).Int("servers", len(d.servers)).
 		Dur("interval_ms", t.Interval).Dur("timeout_ms", t.Timeout).Dur("wait_timeout_ms", t.WaitTimeout).
-		Int("failcount", t.Failcount).Dur("settle_ms", t.Settle).Bool("passive", d.cfg.Passive).Msg("monitoring")
+		Int("failcount", t.Failcount).Dur("settle_ms", t.Settle).Bool("passive", d.cfg.Passive).
+		Msg("the monitor has started to probe the servers")
 	if d.cfg.Quorum == election.MajorityOfRunning && len(d.servers) > 2 {
 		log.Warn().Str("event", "quorum_warning").Msg("majority_of_running: when the network splits, each side may have a majority of what it can reach")
 	}
@@ -40,7 +41,8 @@ func logStart(log zerolog.Logger, d *derived) {
 // record logs what differs from the view before, one event a line.
 func (l *changeLog) record(v *View) {
 	if !l.started || l.role != v.Monitor.Role {
-		l.log.Info().Str("event", "role_changed").Stringer("role", v.Monitor.Role).Str("reason", v.Monitor.Reason).Msg("role")
+		l.log.Info().Str("event", "role_changed").Stringer("role", v.Monitor.Role).Str("reason", v.Monitor.Reason).
+			Msg(roleSentences[v.Monitor.Role])
 		l.role = v.Monitor.Role
 	}
 	l.recordPrimary(v)
@@ -57,7 +59,7 @@ func (l *changeLog) record(v *View) {
 			e = l.log.Warn()
 		}
 		e.Str("event", "server_changed").Str("server", s.Name).Str("state", strings.Join(s.State, ", ")).Str("was", strings.Join(l.servers[s.Name], ", ")).
-			Str("evidence", s.Evidence).Str("reason", s.Detail).Msg("server")
+			Str("evidence", s.Evidence).Str("reason", s.Detail).Msg(serverSentence(s, l.servers[s.Name]))
 		l.servers[s.Name] = s.State
 	}
 	for i, f := range v.Faults {
@@ -78,14 +80,15 @@ func (l *changeLog) recordPrimary(v *View) {
 	switch {
 	case v.Primary != nil && l.primary != v.Primary.Name:
 		l.log.Info().Str("event", "primary").Str("server", v.Primary.Name).Str("address", v.Primary.Address).Str("was", l.primary).
-			Stringer("role", v.Monitor.Role).Str("reason", v.Reason).Msg("primary")
+			Stringer("role", v.Monitor.Role).Str("reason", v.Reason).Msgf("the primary is %s at %s", v.Primary.Name, v.Primary.Address)
 		l.primary, l.none = v.Primary.Name, ""
 	case v.Primary == nil && (l.primary != "" || !sameButForTimes(l.none, v.Reason)):
 		level := zerolog.WarnLevel
 		if v.Drain != nil || (l.primary == "" && (l.started || v.Monitor.Role == election.Settling)) {
 			level = zerolog.InfoLevel
 		}
-		l.log.WithLevel(level).Str("event", "no_primary").Str("was", l.primary).Stringer("role", v.Monitor.Role).Str("reason", v.Reason).Msg("no primary")
+		l.log.WithLevel(level).Str("event", "no_primary").Str("was", l.primary).Stringer("role", v.Monitor.Role).Str("reason", v.Reason).
+			Msg(noPrimarySentence(v))
 		l.primary, l.none = "", v.Reason
 	}
 }

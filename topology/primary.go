@@ -49,7 +49,7 @@ func (c chooser) review(current int) Choice {
 	s := &c.servers[current]
 	why := c.whyNoWrites(current)
 	if why == "" {
-		return c.usable(current, s.Name+" is writable and remains the primary")
+		return c.usable(current, s.Name+" is the current primary and is writable")
 	}
 	if s.Up() || s.Evidence.Reachable() {
 		if i := c.readOnlyPrimary(); i >= 0 && i != current && c.displaces(i, current) {

@@ -96,7 +96,7 @@ func TestChoiceSticks(t *testing.T) {
 		usable, sole bool
 		reason       string
 	}{
-		{"as before", []Server{server(1), replica(2, 1)}, "s1", true, true, "remains the primary"},
+		{"as before", []Server{server(1), replica(2, 1)}, "s1", true, true, "is the current primary"},
 		{"although more follow another writable one", []Server{server(1), server(2), replica(3, 2), replica(4, 2)}, "s1", true, false, ""},
 		{"although nobody follows", []Server{server(1, at("")), server(2, readOnly)}, "s1", true, false, ""},
 		{"down", []Server{server(1, down), replica(2, 1), replica(3, 1)}, "s1", false, false, "connection refused"},

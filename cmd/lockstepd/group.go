@@ -178,7 +178,8 @@ func (g *group) adjust(m *member, c config.Cluster) bool {
 	}
 	err = m.mon.Reconfigure(cfg)
 	if err != nil {
-		g.log.Warn().Str("event", "restarting_monitor").Str("cluster", c.Name).Str("reason", err.Error()).Msg("its locks are released and taken again")
+		g.log.Warn().Str("event", "restarting_monitor").Str("cluster", c.Name).Str("reason", err.Error()).
+			Msg("the monitor restarts for the new configuration; its locks are released and taken again")
 	}
 	return err == nil
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"io"
 	"os"
 	"sync/atomic"
@@ -102,16 +103,36 @@ func setLevel(f *config.File) {
 func newLogger(f *config.File, out *logWriter) zerolog.Logger {
 	setLevel(f)
 	zerolog.TimeFieldFormat = time.RFC3339Nano
-	console := f.LogFormat == "console"
-	if file, ok := out.out.(*os.File); ok && f.LogFormat == "auto" {
-		console = term.IsTerminal(int(file.Fd()))
+	file, ok := out.out.(*os.File)
+	return zerolog.New(formatted(out, f.LogFormat, ok && term.IsTerminal(int(file.Fd())))).With().Timestamp().Logger()
+}
+
+// formatted returns a writer that takes JSON lines, and writes them in a log_format.
+func formatted(out io.Writer, format string, terminal bool) io.Writer {
+	console := zerolog.ConsoleWriter{Out: out, TimeFormat: time.RFC3339, NoColor: true, FormatPrepare: cleanEvent}
+	switch {
+	case terminal && (format == "console" || format == "auto"):
+		_, noColor := os.LookupEnv("NO_COLOR")
+		console.NoColor = noColor || os.Getenv("TERM") == "dumb"
+		return concise{console}
+	case format == "console":
+		return console
 	}
-	if !console {
-		return zerolog.New(out).With().Timestamp().Logger()
+	return out
+}
+
+// concise leaves out the lines that repeat another line. They serve programs that filter by event, which read no terminal.
+type concise struct{ out io.Writer }
+
+func (c concise) Write(line []byte) (int, error) {
+	var fields struct {
+		Repeats string `json:"repeats"`
 	}
-	_, noColor := os.LookupEnv("NO_COLOR")
-	writer := zerolog.ConsoleWriter{Out: out, TimeFormat: time.RFC3339, NoColor: noColor, FormatPrepare: cleanEvent}
-	return zerolog.New(writer).With().Timestamp().Logger()
+	// At a higher level the other line may be missing, and debug shows everything.
+	if zerolog.GlobalLevel() == zerolog.InfoLevel && json.Unmarshal(line, &fields) == nil && fields.Repeats != "" {
+		return len(line), nil
+	}
+	return c.out.Write(line)
 }
 
 // cleanEvent keeps text from servers and commands from steering the terminal or adding lines.

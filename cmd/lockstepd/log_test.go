@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
@@ -79,7 +80,6 @@ func TestLogReaderIsGone(t *testing.T) {
 }
 
 func TestConsoleLogHasNoControls(t *testing.T) {
-	t.Setenv("NO_COLOR", "1")
 	const text = "a\x1b[2J\nb\u009b\u202e"
 	var out strings.Builder
 	w := newLogWriter(&out)
@@ -87,4 +87,34 @@ func TestConsoleLogHasNoControls(t *testing.T) {
 	log.Warn().Str("user", text).Strs("warnings", []string{text}).Msg(text)
 	w.flush()
 	require.Equal(t, 3, strings.Count(out.String(), "a?[2J b??"), out.String())
+	require.NotContains(t, out.String(), "\x1b")
+	require.Equal(t, 1, strings.Count(out.String(), "\n"))
+}
+
+func TestOnlyATerminalGetsColourAndLosesRepetitions(t *testing.T) {
+	t.Setenv("NO_COLOR", "") // restores the variable after the test
+	require.NoError(t, os.Unsetenv("NO_COLOR"))
+	defer zerolog.SetGlobalLevel(zerolog.GlobalLevel())
+	for _, c := range []struct {
+		format, term, level string // term is "" for a file
+		colour, repetition  bool
+	}{
+		{"console", "", "info", false, true},
+		{"auto", "", "info", false, true},
+		{"json", "xterm", "info", false, true},
+		{"auto", "xterm", "info", true, false},
+		{"console", "dumb", "info", false, false},
+		{"console", "xterm", "warn", true, true},
+	} {
+		t.Setenv("TERM", c.term)
+		setLevel(&config.File{LogLevel: c.level})
+		var out strings.Builder
+		log := zerolog.New(formatted(&out, c.format, c.term != ""))
+		log.Warn().Msg("first \x1b[2J \"repeats\":\"fault\"")
+		log.Warn().Str("repeats", "fault").Msg("second")
+		require.Contains(t, out.String(), "first", c)
+		require.NotContains(t, out.String(), "\x1b[2J", c)
+		require.Equal(t, c.colour, strings.Contains(out.String(), "\x1b"), c)
+		require.Equal(t, c.repetition, strings.Contains(out.String(), "second"), c)
+	}
 }

@@ -124,7 +124,7 @@ func (p *ports) serve(bindings []binding) {
 	for _, b := range bindings {
 		l, f := p.listeners[b], p.forwarders[b.cluster]
 		log := p.log.With().Str("cluster", b.cluster).Str("port", string(b.port)).Stringer("address", l.Addr()).Logger()
-		log.Info().Str("event", "forwarding").Msg("accepting client connections")
+		log.Info().Str("event", "forwarding").Msg("the port accepts client connections")
 		l.accepting.Go(func() {
 			for {
 				switch client, err := l.Accept(); {

@@ -70,13 +70,14 @@ func serve(ctx context.Context, path string, stderr *logWriter) error {
 	served := make(chan error, 2)
 	if listener != nil {
 		go func() { served <- web.serve(listener) }()
-		log.Info().Str("event", "listening").Str("address", listener.Addr().String()).Bool("tls", f.HTTP.Cert != "").Str("version", version).Msg("serving HTTP")
+		log.Info().Str("event", "listening").Str("address", listener.Addr().String()).Bool("tls", f.HTTP.Cert != "").Str("version", version).
+			Msg("the daemon serves its HTTP API")
 	}
 	agentCtx, stopAgent := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopAgent()
 	if agent != nil {
 		go func() { served <- api.ServeAgent(agentCtx, agent, g.monitors, web.metrics, api.WithLookup(g.named)) }()
-		log.Info().Str("event", "listening").Str("address", agent.Addr().String()).Msg("answering agent checks")
+		log.Info().Str("event", "listening").Str("address", agent.Addr().String()).Msg("the daemon answers agent checks")
 	}
 	notify(log, daemon.SdNotifyReady)
 	err = loop(ctx, g, web, path, signals, served, log)
@@ -97,12 +98,12 @@ func serve(ctx context.Context, path string, stderr *logWriter) error {
 	hooked, cancelHooks := context.WithTimeout(context.WithoutCancel(ctx), hookTime)
 	defer cancelHooks()
 	if late := web.hooks.Close(hooked); late != nil {
-		log.Error().Str("event", "hooks_late").AnErr("error", late).Msg("the daemon is exiting")
+		log.Error().Str("event", "hooks_late").AnErr("error", late).Msg("the daemon exits before all hooks have run")
 	}
 	traced, cancelTraces := context.WithTimeout(context.WithoutCancel(ctx), traceTime)
 	defer cancelTraces()
 	if late := web.tracer.Close(traced); late != nil {
-		log.Error().Str("event", "traces_failed").AnErr("error", late).Msg("the daemon is exiting")
+		log.Error().Str("event", "traces_failed").AnErr("error", late).Msg("the daemon exits before all traces were sent")
 	}
 	return err
 }
@@ -224,6 +225,6 @@ func reload(g *group, web *web, path string, log zerolog.Logger) {
 
 func notify(log zerolog.Logger, state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
-		log.Warn().Str("event", "notify_failed").AnErr("error", err).Msg("cannot notify systemd")
+		log.Warn().Str("event", "notify_failed").AnErr("error", err).Msg("the daemon cannot notify systemd")
 	}
 }

@@ -564,6 +564,8 @@
       entries:
         - names: [operation_started, operation_step, operation_ended]
           meaning: With the operation's `id`
+        - names: [operation_waiting]
+          meaning: A step has waited for a second, or the `reason` for its wait has changed
         - names: [failover_acknowledged, low_disk_switchover_refused]
           meaning: From `auto_ack_after` and `switchover_on_low_disk`
         - names: [fence_command_started, fence_command_failed, fenced, fence_failed]

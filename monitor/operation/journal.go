@@ -70,10 +70,12 @@ type journal struct {
 	index map[string]int
 	// byTask finds the newest record of a step that fulfils a duty.
 	byTask map[reconcile.Task]int
+	// waits has what each step lacked when it was last polled, by the index of its record.
+	waits map[int]string
 }
 
 func newJournal(record *Record, s Servers) *journal {
-	return &journal{record: record, startedAt: s.Now(), index: map[string]int{}, byTask: map[reconcile.Task]int{}}
+	return &journal{record: record, startedAt: s.Now(), index: map[string]int{}, byTask: map[reconcile.Task]int{}, waits: map[int]string{}}
 }
 
 func key(st Step) string { return st.Server + "\x00" + st.Name }
@@ -105,6 +107,24 @@ func (j *journal) detail(st Step, text string) {
 	if i, ok := j.index[key(st)]; ok {
 		j.record.Steps[i].Detail = text
 	}
+}
+
+func (j *journal) wait(st Step, why string) {
+	if i, ok := j.index[key(st)]; ok {
+		j.waits[i] = why
+	}
+}
+
+// WaitReason says what holds up the running step at an index of Record.Steps; "" if nothing is known to.
+func (r *Run) WaitReason(step int) string {
+	why, detail := r.journal.waits[step], r.Record.Steps[step].Detail
+	switch {
+	case why == "":
+		return detail
+	case strings.Contains(why, detail):
+		return why
+	}
+	return also(why, detail)
 }
 
 // DutyRecord returns the record of the step that fulfils a task of the stored intent, if the run has begun it.
@@ -154,5 +174,5 @@ func also(why, more string) string {
 	if more == "" {
 		return why
 	}
-	return why + "; " + more
+	return strings.TrimSpace(why) + "; " + more
 }

@@ -261,12 +261,15 @@ func (r *Run) settle(p pending) bool {
 		x.step.optional = true
 		r.pass(x, p.detail)
 	case waiting:
+		r.journal.wait(st, p.detail)
 		return x.late && r.timeOut(x, p.detail)
 	case failed:
 		r.failStep(x, p.detail, cmp.Or(p.summary, fmt.Sprintf("step %s on %s: %s", st.Name, st.Server, p.detail)))
 	case deposed:
 		r.abandonAt(x, "at", p.result)
-	case busy, due, dueWhenIdle, requested:
+	case busy:
+		r.journal.wait(st, "")
+	case due, dueWhenIdle, requested:
 	}
 	return false
 }

@@ -50,7 +50,7 @@ func (d drain) poll(x *execution) result {
 	case progress == nil || progress.Announced != d.phase:
 		return waitFor("it could not be announced")
 	case len(progress.Awaited) > 0:
-		return waitFor("not followed in time by " + strings.Join(progress.Awaited, ", "))
+		return waitFor("no confirmation has come from " + strings.Join(progress.Awaited, ", "))
 	}
 	return done("")
 }

@@ -109,7 +109,7 @@ func (e *enlister) look(ctx context.Context, v monitor.View) {
 		e.count(v.Cluster, "written")
 		primary := primaryOf(want)
 		e.log.Info().Str("event", "registry_written").Str("cluster", v.Cluster).Uint64("epoch", e.epoch).Str("primary", primary.address).
-			Int("port", primary.port).Int("servers", len(want)).Msg("published")
+			Int("port", primary.port).Int("servers", len(want)).Msg("the entries of the service were updated in Consul")
 	}
 }
 

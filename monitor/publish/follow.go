@@ -62,18 +62,3 @@ func each(ctx context.Context, src Source, fn func(monitor.View)) {
 	<-watching
 	fn(src.View())
 }
-
-func logEvent(log zerolog.Logger, e Event) {
-	l := log.Info()
-	switch e.Name {
-	case PrimaryLost, PrimaryFailed, MajorityLost, ServerDown, ReplicationStopped, FaultRaised, FailoverBlocked:
-		l = log.Warn()
-	}
-	l.Str("event", e.Name).Str("id", e.ID).Str("cluster", e.Cluster).Bool("primary_monitor", e.PrimaryMonitor)
-	for key, value := range map[string]string{"server": e.Server, "from": e.From, "to": e.To, "operation": e.Operation, "outcome": e.Outcome, "code": e.Code} {
-		if value != "" {
-			l.Str(key, value)
-		}
-	}
-	l.Str("reason", e.Reason).Msg("event")
-}

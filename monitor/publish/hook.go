@@ -271,7 +271,7 @@ func (w *worker) deliver(e Event) {
 		switch {
 		case err == nil:
 			w.count("done")
-			l.Str("event", "hook_done").Msg("hook")
+			l.Str("event", "hook_done").Msgf("the hook %s has handled the event %s", w.name, e.Name)
 			return
 		case !again:
 			w.count("failed")

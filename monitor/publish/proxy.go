@@ -143,6 +143,7 @@ func (d *driver) look(ctx context.Context, v monitor.View) {
 	d.failing = ""
 	if changed {
 		d.counters.stores.WithLabelValues(d.p.Name(), v.Cluster, "written").Inc()
-		d.log.Info().Str("event", d.p.Name()+"_set").Str("cluster", v.Cluster).Str("primary", want).Msg("the proxy routes to the primary")
+		d.log.Info().Str("event", d.p.Name()+"_set").Str("cluster", v.Cluster).Str("primary", want).
+			Msg("the routing of the proxy was updated")
 	}
 }

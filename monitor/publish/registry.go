@@ -150,7 +150,8 @@ func (r *registrar) look(ctx context.Context, v monitor.View) {
 	r.settled, r.at, r.wanted = true, began, wish(monitor.View{Primary: e.Primary})
 	if written {
 		r.count(e.Cluster, "written")
-		r.log.Info().Str("event", "registry_written").Str("cluster", e.Cluster).Uint64("epoch", e.Epoch).Str("primary", r.wanted).Msg("published")
+		r.log.Info().Str("event", "registry_written").Str("cluster", e.Cluster).Uint64("epoch", e.Epoch).Str("primary", r.wanted).
+			Msg("the cluster's entry was updated in the registry")
 	}
 }
 

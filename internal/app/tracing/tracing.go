@@ -152,7 +152,7 @@ func (e *teller) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpan)
 	switch {
 	case err != nil && e.failing != err.Error():
 		e.failing = err.Error()
-		e.log.Error().Str("event", "traces_failed").Int("spans", len(spans)).AnErr("error", err).Msg("traces are lost")
+		e.log.Error().Str("event", "traces_failed").Int("spans", len(spans)).AnErr("error", err).Msg("traces cannot be sent, and are lost")
 	case err == nil && e.failing != "":
 		e.failing = ""
 		e.log.Info().Str("event", "traces_back").Msg("traces can be sent again")

@@ -103,8 +103,11 @@ func firstRow(tables []sqlrows.Table) sqlrows.Row {
 
 func (l *Leader) logFix(f repair.Fix, err error) {
 	entry, level := f.Log, zerolog.WarnLevel
-	if err != nil && f.LogFailed.Event != "" {
+	switch {
+	case err != nil && f.LogFailed.Event != "":
 		entry = f.LogFailed
+	case err != nil:
+		entry.Message = "a repair returned an error, and may not have had its effect (" + entry.Message + ")"
 	}
 	if entry.Event == "" {
 		return
@@ -116,5 +119,5 @@ func (l *Leader) logFix(f repair.Fix, err error) {
 	if entry.Fields != nil {
 		e = e.Func(entry.Fields)
 	}
-	e.AnErr("error", err).Msg(entry.Message)
+	e.AnErr("error", err).Msg(f.Call.Server + ": " + entry.Message)
 }

@@ -76,7 +76,7 @@ func (d *Disks) record(e *env.Env, a answer[[]sqlrows.Table]) {
 		}
 		if low != was {
 			e.Log.Warn().Str("event", "disk_space").Str("server", a.server).Bool("low", low).Float64("free_percent", free).
-				Str("path", disk.Path).Msg("disk space")
+				Str("path", disk.Path).Msgf("%s has %.1f %% of its disk free, and min_free_disk is %d", a.server, free, limit)
 		}
 	}
 }

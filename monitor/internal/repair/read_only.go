@@ -88,8 +88,12 @@ func waitingCommits(in *Input, sv *topology.Server) uint64 {
 
 func readOnlyLogs(writable bool) (done, failed Log) {
 	fields := func(e *zerolog.Event) { e.Bool("writable", writable) }
-	return Log{Event: "read_only_enforced", Message: "read_only was set according to the policy", Fields: fields},
-		Log{Event: "read_only_failed", Message: "read_only could not be set", Fields: fields}
+	change := "made read-only"
+	if writable {
+		change = "made writable as the primary"
+	}
+	return Log{Event: "read_only_enforced", Message: "the server was " + change, Fields: fields},
+		Log{Event: "read_only_failed", Message: "the server could not be " + change, Fields: fields}
 }
 
 // ReadOnlyOnConnect lists the unreachable servers that are to be set read-only as soon as they accept a connection.

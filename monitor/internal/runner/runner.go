@@ -69,7 +69,7 @@ type Runner struct {
 func New(e *env.Env, st *store.Store, custom rebuild.Custom) *Runner {
 	return &Runner{
 		env: e, store: st, custom: custom, joins: map[string]*operation.Run{}, marks: map[string]marks{}, idleAt: map[string]time.Duration{},
-		history: ownHistory{logged: map[string]int{}}, Shared: history.New(e),
+		history: ownHistory{logged: map[string]stepLog{}}, Shared: history.New(e),
 	}
 }
 
