@@ -163,6 +163,8 @@ type ServerView struct {
 	ProbeAgeMS int64 `json:"probe_age_ms"`
 	// UptimeMS is how long ago the server started. It is nil unless the server answers.
 	UptimeMS *int64 `json:"uptime_ms,omitempty"`
+	// LastResort is true if the server gets readers despite its lag or its stopped IO thread, because no other server can.
+	LastResort bool `json:"last_resort,omitempty"`
 	// barred is what the server list has against the server, such as that it is joining.
 	barred topology.Fault
 	// falseWitness is true for a server that is configured as a witness and has data.
@@ -323,6 +325,7 @@ func (v View) at(now time.Duration) View {
 		servers[i] = s
 	}
 	v.Servers = servers
+	v.markLastResort()
 	v.Health, v.Outage = HealthOf(v), nil
 	if v.Diagnoses = DiagnosesOf(v); v.Health == HealthCritical {
 		v.Outage = v.outageView(v.Diagnoses[0])

@@ -27,6 +27,7 @@ const (
 	LabelRebuilding    = "Rebuilding"
 	LabelBackup        = "Backup"
 	LabelLongStatement = "Long Statement"
+	LabelOffline       = "Offline"
 )
 
 // Labels names what server i is. primary is the index of the server that the
@@ -52,6 +53,9 @@ func Labels(servers []Server, g Graph, i, primary int, lag Lag, limit time.Durat
 	case s.Up():
 		if s.ReadOnly == Yes && i != primary {
 			out = append(out, LabelReadOnly)
+		}
+		if s.Offline == Yes {
+			out = append(out, LabelOffline)
 		}
 	case s.notLetIn():
 		out = append(out, LabelAuthError)

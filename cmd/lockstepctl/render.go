@@ -145,7 +145,7 @@ func (p *page) state(labels []string) string {
 	switch {
 	case has(topology.LabelDown, topology.LabelAuthError):
 		code = red
-	case has(topology.LabelLagging, topology.LabelMaintenance, topology.LabelDrained, topology.LabelRebuilding):
+	case has(topology.LabelLagging, topology.LabelMaintenance, topology.LabelDrained, topology.LabelRebuilding, topology.LabelOffline):
 		code = yellow
 	case has(topology.LabelRunning):
 		code = green

@@ -110,7 +110,7 @@ func (a *api) agentAnswer(text string) string {
 	if parts[1] == "" {
 		return "down #no server is named"
 	}
-	v, known := c.decide(m, question{server: parts[1], lag: -1, drained: true})
+	v, known := c.decide(m, question{server: parts[1], lag: -1, orphans: true, drained: true})
 	switch {
 	case !known:
 		return "down #" + plain(v.Reason)

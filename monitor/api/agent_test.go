@@ -37,7 +37,7 @@ func TestAgentAnswers(t *testing.T) {
 		require.Equal(t, want, a.agentAnswer(line), line)
 	}
 	f.set(func(v *monitor.View) { v.Primary = nil })
-	require.Equal(t, "down #no primary is available", a.agentAnswer("shop/s2"))
+	require.Equal(t, "up ready", a.agentAnswer("shop/s2"))
 	require.Equal(t, "down #no primary is available", a.agentAnswer("shop/s1/primary"))
 	f.dead = true
 	require.Equal(t, "down #the monitor has not probed the servers for too long", a.agentAnswer("shop/s1"))

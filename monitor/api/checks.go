@@ -49,7 +49,7 @@ var (
 	checkReadWrite = check{false, isPrimary}
 	checkReplica   = check{false, isReplica}
 	checkReadOnly  = check{false, func(v monitor.View, s *monitor.ServerView, q question) (bool, string) {
-		if ok, why := isPrimary(v, s, q); ok {
+		if ok, why := isPrimary(v, s, q); ok && !problemsOf(v, s).Has(replica.Offline) {
 			return true, why
 		}
 		return isReplica(v, s, q)
@@ -83,6 +83,8 @@ func isReplica(v monitor.View, s *monitor.ServerView, q question) (bool, string)
 		return false, s.Name + " has not answered recently"
 	case p.Has(replica.Rebuilding):
 		return false, s.Name + " is being rebuilt"
+	case p.Has(replica.Offline):
+		return false, s.Name + " is in offline_mode"
 	case p.Has(replica.NotReplicating):
 		return false, s.Name + " is not a replica"
 	case v.Primary == nil && !q.orphans:
@@ -107,6 +109,8 @@ func isHealthy(v monitor.View, s *monitor.ServerView, _ question) (bool, string)
 		return false, s.Name + " is in maintenance"
 	case slices.Contains(s.State, topology.LabelRebuilding):
 		return false, s.Name + " is being rebuilt"
+	case slices.Contains(s.State, topology.LabelOffline):
+		return false, s.Name + " is in offline_mode"
 	}
 	return true, s.Name + " answers"
 }
@@ -127,7 +131,7 @@ func hasRoom(v monitor.View, s *monitor.ServerView, q question) (bool, string) {
 }
 
 func problemsOf(v monitor.View, s *monitor.ServerView) replica.Problems {
-	return replica.Check(s.State, s.ProbeAgeMS, v.Monitor.Timing.LeaseMS)
+	return replica.Check(s.State, s.ProbeAgeMS, v.Monitor.Timing.LeaseMS).ForReaders(s.LastResort)
 }
 
 // decide answers a question about a cluster; known is false for an unknown server.

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // codes asks with the three methods that load balancers use, which must say the same.
@@ -148,4 +149,23 @@ func TestMethods(t *testing.T) {
 		require.Equal(t, http.StatusMethodNotAllowed, w.Code, path)
 		require.Equal(t, allow, w.Header().Get("Allow"), path)
 	}
+}
+
+func TestChecksOfOfflineServersAndTheLastResort(t *testing.T) {
+	f := shop()
+	passes := func(c check, q question) bool {
+		v, _ := c.decide(f, q)
+		return v.OK
+	}
+	f.set(func(v *monitor.View) {
+		v.Servers[0].State = append(v.Servers[0].State, topology.LabelOffline)
+		v.Servers[1].State = append(v.Servers[1].State, topology.LabelOffline)
+		v.Servers[2].State, v.Servers[2].LastResort = []string{topology.LabelLagging}, true
+	})
+	for _, c := range []check{checkReplica, checkReadOnly, checkHealth} {
+		require.False(t, passes(c, question{server: "s1", lag: -1}))
+		require.False(t, passes(c, question{server: "s2", lag: -1}))
+	}
+	require.True(t, passes(checkReplica, question{server: "s3", lag: -1}))
+	require.False(t, passes(checkReplica, question{server: "s3", lag: 0}), "an explicit bound holds")
 }

@@ -38,7 +38,10 @@ func readersOf(v monitor.View) hostgroup {
 			out[b] = offlineSoft
 		}
 	}
-	if v.Primary != nil {
+	offline := func(s monitor.ServerView) bool {
+		return s.Name == v.Primary.Name && problemsOf(v, s).Has(replica.Offline)
+	}
+	if v.Primary != nil && !slices.ContainsFunc(v.Servers, offline) {
 		if b, err := backendOf(v.Primary.Address); err == nil {
 			out[b] = fallback
 		}

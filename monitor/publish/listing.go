@@ -54,7 +54,7 @@ func listings(v monitor.View) (map[string]listing, error) {
 }
 
 func problemsOf(v monitor.View, s monitor.ServerView) replica.Problems {
-	return replica.Check(s.State, s.ProbeAgeMS, v.Monitor.Timing.LeaseMS)
+	return replica.Check(s.State, s.ProbeAgeMS, v.Monitor.Timing.LeaseMS).ForReaders(s.LastResort)
 }
 
 // primaryOf is the listing of the primary, and the zero one if there is none.

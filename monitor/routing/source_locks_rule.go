@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/replica"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -50,22 +51,37 @@ func (m *lockMemory) decide(seen []sighting, now time.Duration) View {
 		m.primarySeen, m.everSeen = s.server.SentAt, true
 		m.lag.Note(s.server.Name, s.server.BinlogPos, s.server.SentAt)
 	}
+	candidates := make([]replica.Candidate, len(seen))
 	for i, s := range seen {
+		candidates[i] = s.asCandidate(m.lag.Measure(s.server, now))
 		if s.drain != presence.NoDrain && (at < 0 || at == i) {
 			v.Drain = &monitor.DrainView{Server: s.server.Name, Hold: s.drain == presence.Hold}
 			m.again = follower.DrainPoll
 		}
 		r := Server{Name: s.server.Name, Address: s.server.Address, Site: s.server.Site, ServerID: uint32(s.server.ServerID), Flavor: s.server.Flavor}
 		if r.silent = !s.server.Up(); !r.silent {
-			r.Readable = i != at && s.server.ReadOnly == topology.Yes && !s.server.SlavePos.IsEmpty() && readable(s.labels())
+			r.Readable = i != at && readable(candidates[i].Problems)
 			r.Position = s.server.CurrentPos
-			if lag := m.lag.Measure(s.server, now); lag.Known && !lag.Least && i != at && m.everSeen {
+			if lag := candidates[i].Lag; lag.Known && !lag.Least && i != at && m.everSeen {
 				r.Fresh, r.FreshKnown = freshAt(m.primarySeen, s.server.SentAt, lag.Behind, m.timing.Interval), true
 			}
 		}
 		v.Servers = append(v.Servers, r)
 	}
+	if at < 0 && v.Drain == nil {
+		for i, chosen := range replica.LastResort(candidates) {
+			v.Servers[i].Readable = readable(candidates[i].Problems.ForReaders(chosen))
+		}
+	}
 	return v
+}
+
+// asCandidate cannot tell a delayed replica, because the process list does not show the delay.
+func (s sighting) asCandidate(lag topology.Lag) replica.Candidate {
+	if !s.server.Up() || s.server.ReadOnly != topology.Yes || s.server.SlavePos.IsEmpty() {
+		return replica.Candidate{Problems: replica.NotReplicating, Lag: lag}
+	}
+	return replica.Candidate{Problems: replica.FromLabels(s.labels()), Lag: lag, Applies: s.threads[sqlThread]}
 }
 
 // labels are those that a monitor would give a server other than the primary, as far as the process list shows.

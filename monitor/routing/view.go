@@ -48,6 +48,8 @@ type Server struct {
 
 	// silent is set if the server is known not to answer.
 	silent bool
+	// offline is set if the server lets no application in.
+	offline bool
 }
 
 // Source tells a router what is true of its cluster.
@@ -143,7 +145,8 @@ func (f *freshness) convert(v monitor.View, at time.Duration) View {
 	interval := millis(v.Monitor.Timing.IntervalMS)
 	for _, s := range v.Servers {
 		r := Server{Name: s.Name, Address: s.Address, Site: s.Site, ServerID: uint32(s.ServerID), Flavor: flavorOf(s.Flavor)}
-		r.Readable = s.Evidence == topology.Answered.String() && readable(s.State)
+		problems := replica.FromLabels(s.State).ForReaders(s.LastResort)
+		r.Readable, r.offline = s.Evidence == topology.Answered.String() && readable(problems), problems.Has(replica.Offline)
 		r.silent = s.Evidence != topology.Answered.String() || millis(s.ProbeAgeMS) > 2*interval
 		// A position that cannot be read says nothing; the monitor has parsed it before.
 		r.Position, _ = gtid.ParsePosition(s.CurrentPos)
@@ -156,8 +159,8 @@ func (f *freshness) convert(v monitor.View, at time.Duration) View {
 	return out
 }
 
-// readable reports whether a server with these labels may serve reads. Each read's level decides about lag and age.
-func readable(labels []string) bool { return replica.FromLabels(labels).HealthyExcept(replica.Lagging) }
+// readable reports whether a server with these problems may serve reads. Each read's level decides about lag and age.
+func readable(p replica.Problems) bool { return p.HealthyExcept(replica.Lagging) }
 
 // freshAt is the instant before which a replica is known to have everything. A
 // replica without lag had all that the primary had when both were asked; one with

@@ -30,6 +30,7 @@ type target struct {
 type route struct {
 	name, site string
 	fallback   bool // the primary, on the read port
+	lastResort bool
 	mysql      bool
 	// changingRole is true for a server of the read port that is neither replica nor primary during an operation.
 	changingRole bool
@@ -120,8 +121,8 @@ func writeRoute(before route, v monitor.View, s monitor.ServerView, now, leaseEn
 // readRoute opens the route to a healthy replica or the primary. A server that is neither keeps its
 // connections for a lease, which covers the moment in which a replica is repointed or promoted.
 func readRoute(before, write route, v monitor.View, s monitor.ServerView, now time.Duration, latest string) route {
-	out := route{keepUntil: max(before.keepUntil, write.keepUntil)}
-	problems := replica.FromLabels(s.State) // the route expires when the server becomes stale
+	out := route{keepUntil: max(before.keepUntil, write.keepUntil), lastResort: s.LastResort}
+	problems := replica.FromLabels(s.State).ForReaders(s.LastResort) // the route expires when the server becomes stale
 	switch {
 	case v.Tick == 0 && before.keepUntil > now:
 		out.keepUntil = now + handoverTime(v)
@@ -137,14 +138,14 @@ func readRoute(before, write route, v monitor.View, s monitor.ServerView, now ti
 	case v.Drain != nil, v.Operations.Running != nil:
 		out.changingRole = !slices.Contains(s.State, topology.LabelDown)
 	}
-	if problems.Has(replica.Draining) {
+	if problems.Has(replica.Draining | replica.Offline) {
 		out.openUntil, out.changingRole = 0, false
 	}
 	return out
 }
 
-// choose returns the target for a new connection: replicas of the site, then other replicas, then
-// the primary, and among equals the one with the least load, and then with the fewest connections from all daemons.
+// choose returns the target for a new connection: replicas of the site, then other replicas, then the primary, then those of
+// last resort, and among equals the one with the least load, and then with the fewest connections from all daemons.
 func (r routes) choose(port Port, site string, now time.Duration, failed []target, load func(target) int) (best target, ok bool) {
 	var bestRank []int
 	for t, to := range r.targets {
@@ -159,10 +160,14 @@ func (r routes) choose(port Port, site string, now time.Duration, failed []targe
 }
 
 func (to route) tier(site string) int {
-	switch {
+	switch remote := site != "" && to.site != site; {
+	case to.lastResort && remote:
+		return 4
+	case to.lastResort:
+		return 3
 	case to.fallback:
 		return 2
-	case site != "" && to.site != site:
+	case remote:
 		return 1
 	}
 	return 0

@@ -52,6 +52,7 @@ func restarting(v *monitor.View) {
 }
 
 func TestChooseForReads(t *testing.T) {
+	lastResort := func(v *monitor.View) { v.Servers[2].LastResort = true }
 	noReplica := func(v *monitor.View) { v.Servers = v.Servers[:1] }
 	for name, tc := range map[string]struct {
 		view       monitor.View
@@ -66,6 +67,9 @@ func TestChooseForReads(t *testing.T) {
 		"stopped":            {view(stopped), "a", "s3"},
 		"silent":             {view(func(v *monitor.View) { v.Servers[1].ProbeAgeMS = 9000 }), "a", "s3"},
 		"fallback":           {view(noReplica), "a", "s1"},
+		"offline":            {view(label(2, topology.LabelOffline)), "a", "s3"},
+		"offline fallback":   {view(noReplica, label(1, topology.LabelOffline)), "a", ""},
+		"last resort":        {view(unpublished, stopped, label(3, topology.LabelLagging), lastResort), "a", "s3"},
 		"drained fallback":   {view(noReplica, label(1, topology.LabelDrained)), "a", ""},
 	} {
 		load := func(t target) int { return map[string]int{"s2": 5, "s3": 1}[t.address] }

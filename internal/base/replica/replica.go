@@ -18,7 +18,8 @@ const (
 	Rebuilding
 	Drained
 	Lagging
-	Stale // its last answer is older than a lease
+	Stale   // its last answer is older than a lease
+	Offline // it lets no application in
 )
 
 // Draining are the problems with which a replica gets no new connections and keeps those that it has.
@@ -38,7 +39,7 @@ func FromLabels(labels []string) (p Problems) {
 var byLabel = map[string]Problems{
 	topology.LabelMaintenance: Maintenance, topology.LabelRebuilding: Rebuilding,
 	topology.LabelDrained: Drained, topology.LabelLagging: Lagging,
-	topology.LabelWitness: Maintenance,
+	topology.LabelWitness: Maintenance, topology.LabelOffline: Offline,
 }
 
 // Check returns all problems of a server. probeAgeMS is negative if it has never answered.

@@ -12,7 +12,7 @@ export const shownLabels = (server) => labels(server).map((l) => (l === "Replica
 
 const LABEL_TONES = new Map([
   ["Down", "bad"], ["Auth Error", "bad"], ["Disconnected", "warn"], ["Lagging", "warn"], ["Low Disk", "warn"], ["Rebuilding", "warn"],
-  ["Backup", "warn"], ["Long Statement", "warn"],
+  ["Offline", "bad"], ["Backup", "warn"], ["Long Statement", "warn"],
   ["Primary", "accent"], ["Maintenance", "idle"], ["Drained", "idle"], ["Replica", "good"], ["Witness", "good"],
 ]);
 
