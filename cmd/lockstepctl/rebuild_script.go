@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
+	"github.com/lockstep-ha/lockstep/locks"
 )
 
 // dumpScriptCommand is what deploy/rebuild/mariadb-dump.sh runs. It speaks the protocol of a rebuild_command.
@@ -18,7 +19,7 @@ func dumpScriptCommand(a *app) *cobra.Command {
 	var job datacopy.Job
 	cmd := &cobra.Command{Use: "mariadb-dump [-- CLIENT_OPTION...]", Short: "Copy a MariaDB server as a rebuild_command", Hidden: true}
 	cmd.Flags().StringArrayVar(&job.DumpDirs, "dump-dir", nil, "`DIR` for the dump")
-	cmd.Flags().DurationVar(&job.LockWait, "lock-wait", 10*time.Second, "how long the donor's writes may wait for the read lock")
+	cmd.Flags().DurationVar(&job.LockWait, "lock-wait", time.Second, "how long the donor's writes may wait at each attempt to get the read lock")
 	cmd.Flags().DurationVar(&job.Silence, "silence", time.Minute, "how long the donor keeps the locks of a silent dump")
 	cmd.RunE = func(cmd *cobra.Command, options []string) error { return a.runDumpScript(cmd.Context(), job, options) }
 	return cmd
@@ -50,6 +51,11 @@ func (a *app) runDumpScript(ctx context.Context, job datacopy.Job, options []str
 			encryption, optional)}
 	}
 	job.Donor, job.Target, job.StateSchema = server("DONOR"), server("TARGET"), env("STATE_SCHEMA")
+	names, err := locks.NewNames(env("SERVER_LOCK"), "", locks.Agreement{})
+	if err != nil {
+		return err
+	}
+	job.MarkerLock = names.Marker
 	var last string
 	job.Progress = func(phase string, percent float64, _ string) {
 		if phase != last {

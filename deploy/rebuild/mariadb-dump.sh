@@ -13,8 +13,8 @@ set -euo pipefail
 dump_dir=${TMPDIR:-/var/tmp}
 # TLS options as for the mariadb client, such as --ssl-ca=FILE --ssl-verify-server-cert.
 client_options=
-# How long the donor's writes may wait while the script tries to get the read lock.
-lock_wait_seconds=10
+# How long the donor's writes may wait each time that the script tries to get the read lock.
+lock_wait_seconds=1
 # The donor releases its locks if the script is silent for this long.
 silence_seconds=60
 

@@ -14,20 +14,30 @@ type object struct{ schema, name string }
 
 func (o object) String() string { return identifier(o.schema) + "." + identifier(o.name) }
 
+// matches is the condition for a table's rows in information_schema, whatever the session's character set.
+func (o object) matches(schemaColumn string) string {
+	return schemaColumn + "=_utf8" + literal(o.schema) + " AND TABLE_NAME=_utf8" + literal(o.name)
+}
+
 // table is a table, sequence or view. Dump.read fills in what listTables does not.
 type table struct {
 	object
 	kind, engine string
 	// estimate is the approximate number of rows, and heap the max_heap_table_size that a MEMORY table needs.
 	estimate, heap uint64
+	// size is the approximate size of the rows in bytes.
+	size uint64
 
 	columns []column
 	// body is the CREATE TABLE statement after the name.
 	body     string
 	triggers []trigger
 	chunks   []chunk
-	// zone is the time zone in which its generated columns get the donor's values; "" for the session's, which is UTC.
-	zone string
+	// zone is the time zone in which its generated columns get the donor's values, which the trial chooses among zones.
+	zone  string
+	zones []string
+	// savepoint precedes its metadata lock in the donor's transaction.
+	savepoint string
 }
 
 func (t *table) isView() bool     { return t.kind == "VIEW" }
@@ -81,13 +91,28 @@ func listSchemas(ctx context.Context, s *session) ([]string, error) {
 	return slices.DeleteFunc(names, func(name string) bool { return !isUserSchema(name) }), err
 }
 
+// schema is a database, with the part of its CREATE statement that follows the name.
+type schema struct{ name, options string }
+
+func readSchemas(ctx context.Context, s *session) (schemas []schema, err error) {
+	names, err := listSchemas(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	created, err := s.rows(ctx, each(names, func(name string) string { return "SHOW CREATE DATABASE " + identifier(name) })...)
+	for _, r := range created {
+		schemas = append(schemas, schema{r[0], strings.TrimPrefix(r[1], "CREATE DATABASE "+identifier(r[0]))})
+	}
+	return schemas, err
+}
+
 // listTables returns the tables that are not local. Sequences come first, because a column's default may name one.
 func listTables(ctx context.Context, s *session, stateSchema string) (tables []*table, err error) {
 	rows, err := s.rows(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, TABLE_TYPE, ENGINE, TABLE_ROWS, "+
-		"IF(ENGINE='MEMORY', GREATEST(MAX_DATA_LENGTH, 2*(DATA_LENGTH+INDEX_LENGTH)), 0) FROM information_schema.TABLES WHERE "+
-		storedTables+" ORDER BY TABLE_TYPE<>'SEQUENCE', 1, 2")
+		"IF(ENGINE='MEMORY', GREATEST(MAX_DATA_LENGTH, 2*(DATA_LENGTH+INDEX_LENGTH)), 0), DATA_LENGTH "+
+		"FROM information_schema.TABLES WHERE "+storedTables+" ORDER BY TABLE_TYPE<>'SEQUENCE', 1, 2")
 	for _, r := range rows {
-		t := &table{object: object{r[0], r[1]}, kind: r[2], engine: r[3], estimate: number(r[4]), heap: number(r[5])}
+		t := &table{object: object{r[0], r[1]}, kind: r[2], engine: r[3], estimate: number(r[4]), heap: number(r[5]), size: number(r[6])}
 		if !t.isLocal(stateSchema) {
 			tables = append(tables, t)
 		}

@@ -1,6 +1,7 @@
 package datacopy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -60,10 +61,34 @@ func CheckEngines(ctx context.Context, donor string, scan Query) error {
 	return nil
 }
 
-// PrepareClone checks both servers with an administrator's account, and installs the plugin where it is missing.
-func PrepareClone(ctx context.Context, donor, target Server) error {
+// cloneNeeds lists what the plugin requires to be the same on both servers. That includes the patch level before 8.0.37.
+const cloneNeeds = "SELECT CONCAT('MySQL ', /*!80037 SUBSTRING_INDEX( */ SUBSTRING_INDEX(@@version, '-', 1) /*!80037 , '.', 2) */, " +
+	"' for ', @@version_compile_os, ' ', @@version_compile_machine, ' with innodb_page_size=', @@innodb_page_size, " +
+	"' and collation_server=', @@global.collation_server) AS name"
+
+// CheckClone returns the refusals of a clone that can be known without changing either server.
+func CheckClone(ctx context.Context, job Job) error {
+	login := job.Donor.Config
+	if _, err := mysql.Clone(cmp.Or(job.Donor.PeerAddress, login.Addr), login.User, "", false); err != nil {
+		return err
+	}
+	return checkClonable(ctx, job.Donor, job.Target)
+}
+
+func checkClonable(ctx context.Context, donor, target Server) error {
 	if err := CheckEngines(ctx, donor.Name, donor.Query); err != nil {
 		return err
+	}
+	var kinds []string
+	for _, s := range []Server{donor, target} {
+		kind, err := s.Query(ctx, cloneNeeds)
+		if err != nil {
+			return err
+		}
+		kinds = append(kinds, some(names(kind)))
+	}
+	if kinds[0] != kinds[1] {
+		return fmt.Errorf("a clone of %s needs %s, and %s is %s: change %[3]s to match", donor.Name, kinds[0], target.Name, kinds[1])
 	}
 	off, err := target.Query(ctx, "SELECT 1 AS name FROM DUAL WHERE NOT @@performance_schema")
 	if err != nil {
@@ -71,6 +96,14 @@ func PrepareClone(ctx context.Context, donor, target Server) error {
 	}
 	if len(names(off)) > 0 {
 		return fmt.Errorf("%s could not report the result of a clone: restart it with performance_schema=ON", target.Name)
+	}
+	return nil
+}
+
+// PrepareClone checks both servers with an administrator's account, and installs the plugin where it is missing.
+func PrepareClone(ctx context.Context, donor, target Server) error {
+	if err := checkClonable(ctx, donor, target); err != nil {
+		return err
 	}
 	return inOrder(ctx, donor.installClone, target.installClone)
 }

@@ -25,6 +25,8 @@ func (c column) generated() bool {
 	return c.expression != "" && c.expression != "ROW START" && c.expression != "ROW END"
 }
 
+func (c column) virtual() bool { return strings.Contains(c.extra, "VIRTUAL") }
+
 const columnsQuery = "SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, DATA_TYPE, COLUMN_TYPE, IS_NULLABLE, COLLATION_NAME, " +
 	"COLUMN_DEFAULT, EXTRA, GENERATION_EXPRESSION FROM information_schema.COLUMNS WHERE %s ORDER BY ORDINAL_POSITION"
 

@@ -28,9 +28,11 @@ type Job struct {
 	// Progress, if set, is called often. A negative percentage is not known.
 	Progress func(phase string, percent float64, text string)
 
+	// MarkerLock is the locks.Names.Marker by which a Dump recognizes the monitors on the target.
+	MarkerLock string
 	// DumpDirs are tried in order for the file of a Dump. The default is TempDirs.
 	DumpDirs []string
-	// LockWait is how long the donor's writes may wait while a Dump tries to get the read lock; 10 s when zero.
+	// LockWait is how long the donor's writes may wait each time that a Dump tries to get the read lock; 1 s when zero.
 	LockWait time.Duration
 	// Silence is how long the donor keeps the locks of a Dump that has stopped talking to it; a minute when zero.
 	Silence time.Duration

@@ -3,6 +3,7 @@ package datacopy
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -16,24 +17,40 @@ type definition struct {
 // trigger also has the parts from which the trial creates it on another table.
 type trigger struct {
 	definition
-	timing, action string
+	timing string
 	// schemaCollation is that of its schema when it was created. It applies to the trigger's variables.
 	schemaCollation string
 }
 
+const comment = `/\*.*?\*/|(?:--\s|#)[^\n]*`
+
+// triggerHead matches the end of FOR EACH ROW, which it captures, or else a name or comment in which to ignore those words.
+var triggerHead = regexp.MustCompile(`(?is)(\bEACH(?:\s|` + comment + `)+ROW\b)|` + quotedName + `|"[^"]*"|` + comment)
+
+// action returns the body as it was written. The ACTION_STATEMENT of information_schema has lost its escapes.
+func (g trigger) action() string {
+	for _, m := range triggerHead.FindAllStringSubmatchIndex(g.text, -1) {
+		if end := m[3]; end >= 0 {
+			return g.text[end:]
+		}
+	}
+	return ""
+}
+
 // readDefinitions reads everything but rows. Routines, events and accounts are rows of system tables.
-func (d *Dump) readDefinitions(ctx context.Context, donor *session) error {
-	schemas, err := listSchemas(ctx, donor)
-	if err != nil {
+func (d *Dump) readDefinitions(ctx context.Context, donor *session) (err error) {
+	if d.schemas, err = readSchemas(ctx, donor); err != nil {
 		return err
 	}
-	created, err := donor.rows(ctx, each(schemas, func(s string) string {
-		return "SHOW CREATE DATABASE IF NOT EXISTS " + identifier(s)
-	})...)
-	if err != nil {
-		return err
+	for _, step := range []func(context.Context, *session) error{d.readTableDefinitions, d.checkReferences, d.readViews, d.readTriggers} {
+		if err := step(ctx, donor); err != nil {
+			return err
+		}
 	}
-	d.schemas = each(created, func(r []string) string { return r[1] })
+	return nil
+}
+
+func (d *Dump) readTableDefinitions(ctx context.Context, donor *session) error {
 	tables, err := listTables(ctx, donor, d.StateSchema)
 	if err != nil {
 		return err
@@ -42,31 +59,28 @@ func (d *Dump) readDefinitions(ctx context.Context, donor *session) error {
 	if err != nil {
 		return err
 	}
+	d.system, d.tables, d.views = nil, nil, nil
 	for _, t := range tables {
-		if t.columns = columns[t.object]; !t.isView() {
-			err = t.checkCopyable(d.insertsHistory)
-		} else if len(t.columns) == 0 {
-			err = fmt.Errorf("the view %s is invalid: correct or drop it%s", t, orPhysical)
-		}
-		if err != nil {
+		if t.columns = columns[t.object]; t.isView() {
+			d.views = append(d.views, definition{object: t.object, mode: loadMode})
+		} else if err := t.checkCopyable(d.insertsHistory); err != nil {
 			return donor.failed(err)
 		}
 	}
-	if created, err = donor.rows(ctx, each(tables, func(t *table) string { return "SHOW CREATE TABLE " + t.String() })...); err != nil {
+	tables = slices.DeleteFunc(tables, (*table).isView)
+	created, err := donor.rows(ctx, each(tables, func(t *table) string { return "SHOW CREATE TABLE " + t.String() })...)
+	if err != nil {
 		return err
 	}
 	for i, t := range tables {
-		switch r := created[i]; {
-		case t.isView():
-			d.views = append(d.views, definition{t.object, r[1], loadMode, r[2], r[3]})
-		case t.isSystem():
+		if t.isSystem() {
 			d.system = append(d.system, t)
-		default:
-			t.body = strings.TrimPrefix(r[1], "CREATE TABLE "+identifier(t.name))
+		} else {
+			t.body = strings.TrimPrefix(created[i][1], "CREATE TABLE "+identifier(t.name))
 			d.tables = append(d.tables, t)
 		}
 	}
-	return d.readTriggers(ctx, donor)
+	return nil
 }
 
 func (d *Dump) readTriggers(ctx context.Context, donor *session) error {
@@ -75,7 +89,7 @@ func (d *Dump) readTriggers(ctx context.Context, donor *session) error {
 		tables[t.object] = t
 	}
 	listed, err := donor.rows(ctx, "SELECT TRIGGER_SCHEMA, TRIGGER_NAME, EVENT_OBJECT_TABLE, "+
-		"CONCAT(ACTION_TIMING, ' ', REPLACE(EVENT_MANIPULATION, ',', ' OR ')), ACTION_STATEMENT "+
+		"CONCAT(ACTION_TIMING, ' ', REPLACE(EVENT_MANIPULATION, ',', ' OR ')) "+
 		"FROM information_schema.TRIGGERS ORDER BY ACTION_ORDER")
 	if err != nil {
 		return err
@@ -88,7 +102,7 @@ func (d *Dump) readTriggers(ctx context.Context, donor *session) error {
 	}
 	for i, r := range listed {
 		if t, c := tables[object{r[0], r[2]}], created[i]; t != nil {
-			t.triggers = append(t.triggers, trigger{definition{object{r[0], r[1]}, c[2], c[1], c[3], c[4]}, r[3], r[4], c[5]})
+			t.triggers = append(t.triggers, trigger{definition{object{r[0], r[1]}, c[2], c[1], c[3], c[4]}, r[3], c[5]})
 		}
 	}
 	return nil
@@ -100,10 +114,13 @@ func (t *table) create(name object, body string) []string {
 		"CREATE TABLE " + name.String() + body, rowSettings}
 }
 
+func (f definition) settings() string {
+	return "SET sql_mode=" + literal(f.mode) + ", character_set_client=" + literal(f.charset) + ", collation_connection=" + literal(f.collation)
+}
+
 // create runs the statement in its schema. It ends its batch, because it may end in a comment.
 func (f definition) create(ctx context.Context, s *session) error {
-	err := s.exec(ctx, "USE "+identifier(f.schema), "SET sql_mode="+literal(f.mode)+", character_set_client="+literal(f.charset)+
-		", collation_connection="+literal(f.collation), f.text)
+	err := s.exec(ctx, "USE "+identifier(f.schema), f.settings(), f.text)
 	if failed := s.exec(ctx, rowSettings, "USE mysql"); err == nil {
 		return failed
 	}
@@ -126,23 +143,4 @@ func (g trigger) create(ctx context.Context, s *session) error {
 		return err
 	}
 	return s.exec(ctx, alter+literal(now[0]))
-}
-
-// createViews retries the views that need other views, for as long as that gets any further.
-func createViews(ctx context.Context, s *session, views []definition) error {
-	for len(views) > 0 {
-		var waiting []definition
-		var failure error
-		for _, v := range views {
-			if err := v.create(ctx, s); err != nil {
-				waiting, failure = append(waiting, v), fmt.Errorf("cannot create the view %s: %w", v.object, err)
-			}
-		}
-		if len(waiting) == len(views) {
-			return failure
-		}
-		slices.Reverse(waiting)
-		views = waiting
-	}
-	return nil
 }

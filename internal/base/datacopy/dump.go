@@ -1,12 +1,10 @@
 package datacopy
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -22,28 +20,35 @@ type Dump struct {
 	// history and zone are the donor's gtid_binlog_state and time_zone.
 	history, zone  string
 	insertsHistory bool
-	// schemas are CREATE DATABASE statements.
-	schemas        []string
+	schemas        []schema
 	system, tables []*table
 	views          []definition
 }
 
 // NewDump checks both servers, reads the donor, and tries the result on the target, whose data it leaves intact.
 // The account needs ALL PRIVILEGES on both. The caller closes the Dump.
-func NewDump(ctx context.Context, job Job) (_ *Dump, err error) {
-	d := &Dump{Job: job}
-	if len(d.DumpDirs) == 0 {
-		d.DumpDirs = TempDirs()
-	}
-	if d.spool, err = newSpool(d.DumpDirs); err != nil {
+func NewDump(ctx context.Context, job Job) (*Dump, error) {
+	d, err := emptyDump(job)
+	if err != nil {
 		return nil, err
 	}
 	d.report("check", -1, "")
-	if err := inOrder(ctx, d.openTarget, d.checkTarget, d.read, d.try, d.checkTarget); err != nil {
+	if err := inOrder(ctx, d.openTarget, d.checkTarget, d.takeOver, d.read, d.try, d.checkTarget); err != nil {
 		d.Close()
 		return nil, err
 	}
 	return d, nil
+}
+
+func emptyDump(job Job) (*Dump, error) {
+	if len(job.DumpDirs) == 0 {
+		job.DumpDirs = TempDirs()
+	}
+	file, err := newSpool(job.DumpDirs)
+	if err != nil {
+		return nil, err
+	}
+	return &Dump{Job: job, spool: file}, nil
 }
 
 // Close deletes the dump.
@@ -69,15 +74,10 @@ func (d *Dump) read(ctx context.Context) error {
 		return err
 	}
 	defer donor.close()
-	if err := d.checkDonor(ctx, donor); err != nil {
-		return err
-	}
-	d.report("lock", -1, "")
-	if err := d.lock(ctx, donor); err != nil {
-		return err
-	}
-	if err := d.readDefinitions(ctx, donor); err != nil {
-		return err
+	for _, step := range []func(context.Context, *session) error{d.checkLogging, d.checkAlike, d.lock, d.readPosition, d.readDefinitions} {
+		if err := step(ctx, donor); err != nil {
+			return err
+		}
 	}
 	var locked, unlocked []*table
 	for _, t := range slices.Concat(d.system, d.tables) {
@@ -90,24 +90,19 @@ func (d *Dump) read(ctx context.Context) error {
 	if err := d.readTables(ctx, donor, "lock", locked); err != nil {
 		return err
 	}
-	// A table that the transaction has opened cannot be altered, renamed or emptied until the dump ends.
-	opens := each(unlocked, func(t *table) string { return "SELECT 1 FROM " + t.String() + " LIMIT 0" })
-	if err := donor.exec(ctx, append(opens, "UNLOCK TABLES")...); err != nil {
+	if err := snapshot(ctx, donor, unlocked); err != nil {
 		return err
 	}
 	return d.readTables(ctx, donor, "dump", unlocked)
 }
 
-// lock stops the donor's writes, starts a snapshot and notes its position.
-func (d *Dump) lock(ctx context.Context, donor *session) error {
-	limits := fmt.Sprintf("SET lock_wait_timeout=%.0f, wait_timeout=%.0[2]f, net_write_timeout=%.0[2]f",
-		cmp.Or(d.LockWait, 10*time.Second).Seconds(), cmp.Or(d.Silence, time.Minute).Seconds())
-	at, err := donor.row(ctx, limits, "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ", "FLUSH TABLES WITH READ LOCK",
-		"START TRANSACTION WITH CONSISTENT SNAPSHOT", "SELECT @@gtid_binlog_pos, @@gtid_slave_pos, @@gtid_binlog_state, @@global.time_zone")
+// readPosition needs the read lock.
+func (d *Dump) readPosition(ctx context.Context, donor *session) error {
+	at, err := donor.row(ctx, "SELECT @@gtid_binlog_pos, @@gtid_slave_pos, @@gtid_binlog_state")
 	if err != nil {
-		return fmt.Errorf("cannot get the read lock %w; repeat the command when no long statement runs there", err)
+		return err
 	}
-	d.history, d.zone = at[2], at[3]
+	d.history = at[2]
 	channels, err := donor.rows(ctx, "SHOW ALL SLAVES STATUS")
 	if err != nil {
 		return err
@@ -151,9 +146,9 @@ func (d *Dump) readTables(ctx context.Context, donor *session, phase string, tab
 	}
 	d.report(phase, 0, "")
 	for _, t := range tables {
-		err := readExact(ctx, donor, t.object, t.columns)
-		if t.body = withExact(t.body, t.columns); err == nil && t.hasRows() {
-			err = t.dumpRows(ctx, donor, d.spool, func(c chunk) {
+		err := d.inspect(ctx, donor, t)
+		if err == nil {
+			err = t.dumpRows(ctx, donor, "", d.spool, func(c chunk) {
 				read += c.rows
 				d.report(phase, min(100*float64(read)/float64(estimate+1), 99), "")
 			})
@@ -161,6 +156,19 @@ func (d *Dump) readTables(ctx context.Context, donor *session, phase string, tab
 		if err != nil {
 			return fmt.Errorf("cannot dump %s: %w", t, err)
 		}
+		if err := t.release(ctx, donor); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// inspect reads what SHOW CREATE TABLE does not tell about a table.
+func (d *Dump) inspect(ctx context.Context, donor *session, t *table) (err error) {
+	if err := readExact(ctx, donor, t.object, t.columns); err != nil {
+		return err
+	}
+	t.body = withExact(t.body, t.columns)
+	t.zones, err = d.possibleZones(ctx, donor, t)
+	return err
 }

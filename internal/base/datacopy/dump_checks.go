@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/base/querylog"
 )
 
 const (
@@ -62,7 +64,7 @@ func (d *Dump) openTarget(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return d.target.exec(ctx, loadSettings)
+	return d.target.exec(ctx, loadSettings, querylog.All) // the rows include the accounts
 }
 
 // takeOver ends the session of an earlier attempt, which outlives a host that has vanished.
@@ -104,26 +106,44 @@ var installed = []string{
 		"AND PLUGIN_TYPE IN ('STORAGE ENGINE','AUTHENTICATION','DATA TYPE') AND PLUGIN_LIBRARY IS NOT NULL",
 	"SELECT CONCAT('the function ', name) FROM mysql.func",
 	"SELECT CONCAT('lower_case_table_names=', @@lower_case_table_names)",
-	"SELECT CONCAT('MariaDB ', SUBSTRING_INDEX(@@version, '.', 2))",
 }
 
-func (d *Dump) checkDonor(ctx context.Context, donor *session) error {
+// checkLogging refuses a donor whose position would not describe the dump.
+func (d *Dump) checkLogging(ctx context.Context, donor *session) error {
 	id, err := d.target.row(ctx, "SELECT @@server_id")
 	if err != nil {
 		return err
 	}
-	r, err := donor.row(ctx, "SELECT @@server_id, 0 /*M!101100 +1 */, "+
+	r, err := donor.row(ctx, "SELECT @@server_id, "+
 		"NOT @@log_bin OR @@global.binlog_format='STATEMENT' OR NOT @@log_slave_updates AND @@gtid_slave_pos<>''")
 	switch {
 	case err != nil:
 		return err
 	case r[0] == id[0]:
 		return fmt.Errorf("%s has the same server_id as %s: check the addresses of both", d.Target.Name, d.Donor.Name)
-	case r[2] == "1":
+	case r[1] == "1":
 		return fmt.Errorf("%s does not log every change when it is made: the position of the dump needs log_bin, log_slave_updates, "+
 			"and binlog_format ROW or MIXED", d.Donor.Name)
 	}
-	d.insertsHistory = r[1] == "1"
+	return nil
+}
+
+// checkAlike refuses a target that cannot hold the donor's data.
+func (d *Dump) checkAlike(ctx context.Context, donor *session) error {
+	const series = "SELECT SUBSTRING_INDEX(@@version, '.', 2)"
+	own, err := d.target.row(ctx, series)
+	if err != nil {
+		return err
+	}
+	r, err := donor.row(ctx, series+", 0 /*M!101100 +1 */, @@global.time_zone")
+	if err != nil {
+		return err
+	}
+	if r[0] != own[0] {
+		return fmt.Errorf("%s runs MariaDB %s, and a copy of %s needs MariaDB %s: install that release series on %[1]s, and upgrade afterwards",
+			d.Target.Name, own[0], d.Donor.Name, r[0])
+	}
+	d.insertsHistory, d.zone = r[1] == "1", r[2]
 	needed, err := donor.column(ctx, installed...)
 	if err != nil {
 		return err

@@ -3,19 +3,15 @@ package datacopy
 import (
 	"context"
 	"fmt"
-	"path"
+	"slices"
 	"strings"
 )
 
 // Replace disconnects the target's clients, deletes its data, and loads the dump outside the binary log. The target
 // is left without replication channels and GTIDs.
 func (d *Dump) Replace(ctx context.Context) error {
-	if err := d.checkTarget(ctx); err != nil {
+	if err := inOrder(ctx, d.checkTarget, d.disconnect); err != nil {
 		return intactError{err}
-	}
-	// This also ends every earlier attempt, even one that has been allowed to delete and has not begun.
-	if err := d.target.exec(ctx, "STOP ALL SLAVES", killSessions("USER<>'system user' AND COMMAND<>'Daemon'")); err != nil {
-		return err
 	}
 	if err := d.replace(ctx); err != nil {
 		return err
@@ -27,69 +23,13 @@ func (d *Dump) Replace(ctx context.Context) error {
 // accounts and the routines, which are in the system tables.
 func (d *Dump) replace(ctx context.Context) error {
 	d.report("delete", -1, "")
-	if err := inOrder(ctx, d.forgetReplication, d.deleteData, d.loadSystem, d.loadTables); err != nil {
+	if err := inOrder(ctx, d.forgetReplication, d.deleteData, d.loadSystem, d.createSchemas, d.loadTables); err != nil {
 		return err
 	}
 	if err := createViews(ctx, d.target, d.views); err != nil {
 		return err
 	}
 	return d.target.exec(ctx, "FLUSH LOCAL TABLES", "FLUSH LOCAL ENGINE LOGS")
-}
-
-func (d *Dump) forgetReplication(ctx context.Context) error {
-	channels, err := d.target.column(ctx, "STOP ALL SLAVES", "SHOW ALL SLAVES STATUS")
-	if err != nil {
-		return err
-	}
-	statements := each(channels, func(name string) string { return "RESET SLAVE " + literal(name) + " ALL" })
-	prepared, err := d.target.rows(ctx, preparedTransactions) // they keep their locks without a session
-	if err != nil {
-		return err
-	}
-	for _, xa := range prepared {
-		statements = append(statements, ignoring(codeEmptyXA, "XA ROLLBACK "+xa[3]))
-	}
-	logs, err := d.target.column(ctx, "SHOW MASTER STATUS")
-	if err != nil {
-		return err
-	}
-	for _, last := range logs { // archives keep binary logs by file name, so the numbering continues
-		statements = append(statements, fmt.Sprintf("RESET MASTER TO %d", number(strings.TrimPrefix(path.Ext(last), "."))+1))
-	}
-	return d.target.exec(ctx, append(statements, "SET GLOBAL gtid_slave_pos=''")...)
-}
-
-func (d *Dump) deleteData(ctx context.Context) error {
-	schemas, err := listSchemas(ctx, d.target)
-	if err != nil {
-		return err
-	}
-	var statements []string
-	for _, name := range schemas {
-		if name != d.StateSchema {
-			statements = append(statements, "DROP DATABASE "+identifier(name))
-		}
-	}
-	if err := d.target.exec(ctx, statements...); err != nil {
-		return err
-	}
-	remaining, err := listTables(ctx, d.target, d.StateSchema)
-	if err != nil {
-		return err
-	}
-	statements = nil
-	for _, t := range remaining {
-		if t.isView() {
-			statements = append(statements, "DROP VIEW "+t.String())
-		} else if !t.isSystem() {
-			statements = append(statements, "DROP TABLE "+t.String())
-		}
-	}
-	if d.StateSchema != "" { // the notes of a flashback describe the deleted data, and have keys from it
-		state := object{d.StateSchema, "state"}
-		statements = append(statements, ignoring(codeNoTable, "UPDATE "+state.String()+" SET value='' WHERE cluster='/flashback'"))
-	}
-	return d.target.exec(ctx, statements...)
 }
 
 // stageSystem loads rows of a system table into the temporary table.
@@ -100,6 +40,10 @@ func (d *Dump) stageSystem(ctx context.Context, t *table, chunks []chunk) error 
 	schema, name, _ := strings.Cut(temporary, ".")
 	return d.loadRows(ctx, t, object{schema, name}, chunks, func(chunk) {})
 }
+
+// HostAccounts are the local accounts that packages and container images create, with a password that is stored on that
+// host. A Dump keeps the target's passwords and global privileges for them.
+var HostAccounts = []string{"debian-sys-maint", "healthcheck"}
 
 // replaceSystem replaces the rows of a system table. For accounts that is one statement, so that a lost connection
 // cannot leave the target without any. The server lets no statement combine the other system tables with a second table.
@@ -112,6 +56,13 @@ func (d *Dump) replaceSystem(ctx context.Context, t *table) error {
 	}
 	if err := d.stageSystem(ctx, t, t.chunks); err != nil {
 		return err
+	}
+	if t.name == "global_priv" {
+		err := d.target.exec(ctx, "REPLACE INTO "+temporary+" SELECT * FROM "+t.String()+" WHERE User IN ("+
+			strings.Join(each(HostAccounts, literal), ",")+") AND Host IN ('localhost','127.0.0.1','::1')")
+		if err != nil {
+			return err
+		}
 	}
 	return d.target.exec(ctx, fmt.Sprintf("BEGIN NOT ATOMIC DELETE FROM %s; INSERT INTO %[1]s SELECT * FROM %s; END", t, temporary))
 }
@@ -126,8 +77,26 @@ func (d *Dump) loadSystem(ctx context.Context) error {
 	return d.target.exec(ctx, "FLUSH LOCAL PRIVILEGES")
 }
 
+// createSchemas also gives the donor's options to a schema whose directory has outlived the deletion.
+func (d *Dump) createSchemas(ctx context.Context) error {
+	left, err := readSchemas(ctx, d.target)
+	if err != nil {
+		return err
+	}
+	statements := []string{"SET NAMES utf8mb4"}
+	for _, s := range d.schemas {
+		switch i := slices.IndexFunc(left, func(l schema) bool { return l.name == s.name }); {
+		case i < 0:
+			statements = append(statements, "CREATE DATABASE "+identifier(s.name)+s.options)
+		case left[i] != s:
+			statements = append(statements, "ALTER DATABASE "+identifier(s.name)+s.options)
+		}
+	}
+	return d.target.exec(ctx, append(statements, rowSettings)...)
+}
+
 func (d *Dump) loadTables(ctx context.Context) error {
-	statements := append([]string{"SET NAMES utf8mb4"}, d.schemas...)
+	var statements []string
 	for _, t := range d.tables { // a MERGE table names the parts in its own schema without that schema
 		statements = append(append(statements, "USE "+identifier(t.schema)), t.create(t.object, t.body)...)
 	}

@@ -24,9 +24,6 @@ var (
 func (d *Dump) try(ctx context.Context) (err error) {
 	const drop = "DROP DATABASE IF EXISTS " + trialSchema
 	d.report("trial", 0, "")
-	if err := d.takeOver(ctx); err != nil {
-		return err
-	}
 	defer func() {
 		if failed := d.target.exec(ctx, rowSettings, drop); failed != nil {
 			err = cmp.Or(err, failed)
@@ -51,7 +48,7 @@ func (d *Dump) try(ctx context.Context) (err error) {
 	}
 	for _, v := range d.views {
 		// The donor has opened the view. The target may lack its tables yet, but can tell whether the text parses.
-		v.text = fmt.Sprintf("PREPARE trial FROM _%s X'%x'", v.charset, v.text)
+		v.text = dryRun(v.charset, v.text)
 		name := v.object
 		v.schema = trialSchema
 		if err := v.create(ctx, d.target); err != nil && (code(err) == 0 || code(err) == codeSyntax) {
@@ -70,18 +67,19 @@ func (d *Dump) cleanUp(ctx context.Context, statement string) {
 	_, _ = d.Target.Query(ctx, "SET sql_log_bin=0;IF GET_LOCK("+copyLock+", 5) THEN "+statement+"; END IF")
 }
 
-var (
-	errColumnDiffers = errors.New("it would get another definition")
-	errGenerated     = errors.New("its stored generated columns would get other values, as when clients write in several time zones")
-)
+var errColumnDiffers = errors.New("it would get another definition")
 
 // refusal adds the way out to a failure of the trial.
 func (d *Dump) refusal(of object, err error) error {
 	switch {
+	case code(err) == codeUnknownZone:
+		return fmt.Errorf("the generated columns of %s need the time zone %s, which %s does not know: load its time zone tables "+
+			"with mariadb-tzinfo-to-sql and sql_log_bin=0%s", of, d.zone, d.Target.Name, orPhysical)
 	case errors.Is(err, errGenerated):
 		return fmt.Errorf("%s cannot be copied exactly: %w; make them ordinary columns%s", of, err, orPhysical)
 	case code(err) != 0, errors.Is(err, errRowsDiffer), errors.Is(err, errColumnDiffers):
-		return fmt.Errorf("%s cannot be copied exactly: %w; change it or the settings of %s%s", of, err, d.Target.Name, orPhysical)
+		return fmt.Errorf("%s cannot be copied exactly: %w; change its definition, its rows or the settings of %s%s",
+			of, err, d.Target.Name, orPhysical)
 	}
 	return fmt.Errorf("the trial of %s was interrupted: %w", of, err)
 }
@@ -124,40 +122,24 @@ func (d *Dump) tryTable(ctx context.Context, t *table, rename *strings.Replacer)
 		return err
 	}
 	for _, g := range t.triggers { // one may name a column that was dropped since
-		text := "CREATE OR REPLACE TRIGGER trial " + g.timing + " ON " + trialTable.String() + " FOR EACH ROW " + g.action
-		if err := (definition{trialTable, text, g.mode, "utf8mb4", g.collation}).create(ctx, d.target); err != nil {
+		text := "CREATE OR REPLACE TRIGGER trial " + g.timing + " ON " + trialTable.String() + " FOR EACH ROW " + g.action()
+		if err := (definition{trialTable, text, g.mode, g.charset, g.collation}).create(ctx, d.target); err != nil {
 			return fmt.Errorf("trigger %s: %w", g.object, err)
 		}
 	}
 	return nil
 }
 
-// sample returns the largest chunk, which has any row that is too large.
+// sample returns the largest chunk, which has any row that is too large, and chunks with odd rows.
 func sample(chunks []chunk) []chunk {
 	if len(chunks) == 0 {
 		return nil
 	}
-	return []chunk{slices.MaxFunc(chunks, func(a, b chunk) int { return cmp.Compare(a.size, b.size) })}
-}
-
-// chooseZone finds the time zone in which every row gets the donor's generated values, which cannot be inserted.
-// Clients usually write in the server's zone or in UTC.
-func (d *Dump) chooseZone(ctx context.Context, t *table, create []string) (err error) {
-	for _, t.zone = range []string{d.zone, ""} {
-		for chunks := range slices.Chunk(t.chunks, trialChunks) {
-			if err = d.target.exec(ctx, create...); err == nil {
-				err = d.loadRows(ctx, t, trialTable, chunks, func(chunk) {})
-			}
-			if err != nil {
-				break
-			}
-		}
-		if err == nil {
-			return nil
+	chosen := []chunk{slices.MaxFunc(chunks, func(a, b chunk) int { return cmp.Compare(a.size, b.size) })}
+	for _, c := range chunks {
+		if c.odd && c != chosen[0] && len(chosen) < trialChunks {
+			chosen = append(chosen, c)
 		}
 	}
-	if errors.Is(err, errRowsDiffer) {
-		return errGenerated
-	}
-	return err
+	return chosen
 }

@@ -57,20 +57,47 @@ func (t *table) field(c column) field {
 	return f
 }
 
+// allColumns includes the implicit columns of system versioning.
+func (t *table) allColumns() []column {
+	if !t.versioned() || slices.ContainsFunc(t.columns, func(c column) bool { return c.expression == "ROW START" }) {
+		return t.columns
+	}
+	return slices.Concat(t.columns, []column{{name: "row_start", kind: "timestamp", expression: "ROW START"},
+		{name: "row_end", kind: "timestamp", expression: "ROW END"}})
+}
+
+const noRow = "FALSE"
+
+// oddRows is the condition for the rows that a table can hold and an INSERT may refuse: the empty geometry that ADD COLUMN
+// leaves, and history without a duration.
+func (t *table) oddRows() string {
+	odd, start, end := noRow, "", ""
+	for _, c := range t.allColumns() {
+		switch name := identifier(c.name); {
+		case c.expression == "ROW START":
+			start = name
+		case c.expression == "ROW END":
+			end = name
+		case spatialKinds.MatchString(c.kind):
+			odd += " OR LENGTH(" + name + ")<=>0"
+		}
+	}
+	if start != "" {
+		odd += " OR " + start + ">=" + end
+	}
+	return odd
+}
+
 // fields returns what is inserted, and the expression for the checksum of a row. That includes stored generated
 // columns. Virtual ones follow from the definition, and may depend on the clock.
 func (t *table) fields() (inserted []field, hash string) {
-	columns := t.columns
-	if t.versioned() && !slices.ContainsFunc(columns, func(c column) bool { return c.expression == "ROW START" }) {
-		columns = slices.Concat(columns, []column{{name: "row_start", kind: "timestamp"}, {name: "row_end", kind: "timestamp"}})
-	}
 	parts := []string{"0"}
-	for _, c := range columns {
+	for _, c := range t.allColumns() {
 		f := t.field(c)
 		if !c.generated() {
 			inserted = append(inserted, f)
 		}
-		if !strings.Contains(c.extra, "VIRTUAL") {
+		if !c.virtual() {
 			parts = append(parts, each(f.compared, func(e string) string { return "IFNULL(CRC32(" + e + "),-1)" })...)
 		}
 	}
@@ -86,30 +113,37 @@ func (t *table) from(name object) string {
 }
 
 // dumpRows writes the rows to the spool. The donor computes their checksums, so these also cover the way through this program.
-func (t *table) dumpRows(ctx context.Context, donor *session, to *spool, done func(chunk)) error {
+// clause ends the query.
+func (t *table) dumpRows(ctx context.Context, donor *session, clause string, to *spool, done func(chunk)) error {
+	if !t.hasRows() {
+		return nil
+	}
 	fields, hash := t.fields()
-	selected := append(each(fields, func(f field) string { return f.value }), hash)
-	rows, err := donor.conn.QueryContext(ctx, "SELECT "+strings.Join(selected, ",")+t.from(t.object)) //nolint:gosec // the names are quoted
+	selected := append(each(fields, func(f field) string { return f.value }), hash, t.oddRows())
+	rows, err := donor.conn.QueryContext(ctx, "SELECT "+strings.Join(selected, ",")+t.from(t.object)+clause) //nolint:gosec // quoted names
 	if err != nil {
 		return donor.failed(err)
 	}
 	defer rows.Close()
 	var values []byte
 	var sum checksum
+	var odd, rowOdd bool
 	flush := func() error {
 		c, err := to.write(values[1:], sum)
+		c.odd, odd = odd, false
 		t.chunks, values, sum = append(t.chunks, c), values[:0], checksum{}
 		done(c)
 		return err
 	}
 	var rowSum uint64
 	cells := make([]sql.RawBytes, len(fields))
-	into := append(pointers(cells), &rowSum)
+	into := append(pointers(cells), &rowSum, &rowOdd)
 	for rows.Next() {
 		if err := rows.Scan(into...); err != nil {
 			return donor.failed(err)
 		}
 		values, sum = appendRow(append(values, ','), fields, cells), checksum{sum.rows + 1, sum.sum + rowSum}
+		odd = odd || rowOdd
 		if len(values) >= chunkSize {
 			if err := flush(); err != nil {
 				return err
@@ -145,7 +179,7 @@ func (t *table) insert(into object) (before, after string) {
 	fields, _ := t.fields()
 	names := strings.Join(each(fields, func(f field) string { return identifier(f.name) }), ",")
 	insert := "INSERT INTO " + into.String() + " (" + names + ") "
-	if t.zone == "" {
+	if t.zone == "" || t.zone == utc {
 		return insert + "VALUES ", ""
 	}
 	insert = "SET STATEMENT time_zone=" + literal(t.zone) + " FOR " + insert

@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/base/querylog"
 	"github.com/lockstep-ha/lockstep/internal/base/redact"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 )
@@ -26,11 +27,15 @@ const (
 
 // Server error codes.
 const (
-	codeSyntax      = 1064
-	codeNoSession   = 1094
-	codeDeniedTable = 1142
-	codeNoTable     = 1146
-	codeEmptyXA     = 1402
+	codeDirectoryStays = 1010
+	codeSyntax         = 1064
+	codeNoSession      = 1094
+	codeDeniedTable    = 1142
+	codeNoTable        = 1146
+	codeLockWait       = 1205
+	codeNotUpdatable   = 1288
+	codeUnknownZone    = 1298
+	codeEmptyXA        = 1402
 )
 
 // Login returns the Config of a Server at host:port or unix:/path.
@@ -77,7 +82,7 @@ func (s Server) Query(ctx context.Context, statements string) ([]sqlrows.Table, 
 		return nil, err
 	}
 	defer c.close()
-	if err := c.exec(ctx, "SET SESSION sql_mode='', autocommit=1"); err != nil {
+	if err := c.exec(ctx, "SET SESSION sql_mode='', autocommit=1", querylog.Slow); err != nil {
 		return nil, err
 	}
 	return c.query(ctx, statements)

@@ -24,6 +24,8 @@ type spool struct {
 type chunk struct {
 	offset, size int64
 	checksum
+	// odd is true if it has any of the table's oddRows.
+	odd bool
 }
 
 func newSpool(dirs []string) (*spool, error) {
@@ -40,17 +42,20 @@ func newSpool(dirs []string) (*spool, error) {
 }
 
 func (s *spool) write(values []byte, sum checksum) (chunk, error) {
-	c := chunk{s.size, int64(len(values)), sum}
+	c := chunk{offset: s.size, size: int64(len(values)), checksum: sum}
 	_, err := s.file.Write(values)
-	if s.size += c.size; err == nil && nearlyFull(s.file) {
+	s.size += c.size
+	if free, known := room(s.file); err == nil && known && free < 0 {
 		err = errors.New("the disk is nearly full")
 	}
 	if err != nil {
 		return c, fmt.Errorf("cannot store more than %d MiB of the dump in %s: %w; make room, or set TMPDIR to another directory",
-			s.size>>20, filepath.Dir(s.file.Name()), err)
+			s.size>>20, s.dir(), err)
 	}
 	return c, nil
 }
+
+func (s *spool) dir() string { return filepath.Dir(s.file.Name()) }
 
 func (s *spool) read(c chunk) (string, error) {
 	values := make([]byte, c.size)

@@ -4,4 +4,4 @@ package datacopy
 
 import "os"
 
-func nearlyFull(*os.File) bool { return false }
+func room(*os.File) (bytes float64, known bool) { return 0, false }

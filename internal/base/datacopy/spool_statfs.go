@@ -7,11 +7,12 @@ import (
 	"syscall"
 )
 
-// nearlyFull reports whether less than diskReserve is left, or less than a tenth of a small disk.
-func nearlyFull(f *os.File) bool {
+// room is the free space beyond diskReserve, or beyond a tenth of a small disk.
+func room(f *os.File) (bytes float64, known bool) {
 	var fs syscall.Statfs_t
-	if syscall.Fstatfs(int(f.Fd()), &fs) != nil {
-		return false // a write fails when it is full
+	if syscall.Fstatfs(int(f.Fd()), &fs) != nil || fs.Blocks == 0 {
+		return 0, false // a write fails when it is full
 	}
-	return float64(fs.Bavail) < min(diskReserve/float64(fs.Bsize), float64(fs.Blocks)/10)
+	block := float64(fs.Bsize)
+	return float64(fs.Bavail)*block - min(diskReserve, float64(fs.Blocks)*block/10), true
 }

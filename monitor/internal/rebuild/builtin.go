@@ -100,7 +100,7 @@ func (c Copier) server(o operation.CopyOrder, name string) datacopy.Server {
 func (c Copier) beginDump(o operation.CopyOrder) operation.Copy {
 	b := c.newBuiltin(o.Target)
 	job := datacopy.Job{Donor: c.server(o, o.Donor), Target: c.server(o, o.Target), StateSchema: c.Env.Policy.StateSchema,
-		Progress: b.report, DumpDirs: datacopy.TempDirs()}
+		Progress: b.report, DumpDirs: datacopy.TempDirs(), MarkerLock: c.Env.Locks.Marker}
 	if dir := c.Env.Policy.SalvageDir; dir != "" { // a container may have no other writable directory
 		job.DumpDirs = append(job.DumpDirs, dir)
 	}
