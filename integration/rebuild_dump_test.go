@@ -188,7 +188,7 @@ func TestDumpRebuildUnderLoad(t *testing.T) {
 	}
 }
 
-// TestDumpRebuildInterrupted stops a rebuild while it deletes. The target stays marked, and claims no transaction, until
+// TestDumpRebuildInterrupted stops a rebuild after the deletion. The target stays marked, and claims no transaction, until
 // the next attempt.
 func TestDumpRebuildInterrupted(t *testing.T) {
 	t.Parallel()
@@ -202,10 +202,11 @@ func TestDumpRebuildInterrupted(t *testing.T) {
 	require.Contains(t, rec.Detail, "the data of s3 is unchanged")
 	require.NotContains(t, fmt.Sprint(rec), "mistyped")
 
-	// DROP DATABASE deletes the tables, and then fails on a file that the server does not know.
-	stray := filepath.Join(s3.MustQuery(t, "SELECT @@datadir"), "app", "notes.text")
+	// A file has the name of a database, which therefore cannot be created.
+	s1.MustExec(t, "SET STATEMENT sql_log_bin=0 FOR CREATE DATABASE blocked")
+	stray := filepath.Join(s3.MustQuery(t, "SELECT @@datadir"), "blocked")
 	require.NoError(t, os.WriteFile(stray, nil, 0o600))
-	rec = c.rebuild(t, "")
+	rec = c.rebuild(t, "s1")
 	require.Contains(t, rec.Detail, "may have incomplete data")
 	leftOut(t, until(t, c.m, 5*time.Second, "the fault is stated", hasFault("rebuild_unfinished", "s3")), "s3")
 	require.True(suite.Safety(t), alone(t, s3))

@@ -13,6 +13,7 @@ import (
 	"github.com/jmoiron/sqlx"
 
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
+	"github.com/lockstep-ha/lockstep/internal/base/querylog"
 	"github.com/lockstep-ha/lockstep/internal/base/versions"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -148,8 +149,8 @@ func logInWith(ctx context.Context, srv Server, password string) (*session, erro
 }
 
 func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flavor) error {
-	tables, err := s.Query(ctx, locks.SetWaitTimeout(w)+";SET SESSION sql_mode='';SET SESSION autocommit=1"+
-		";SELECT CONNECTION_ID() AS id, VERSION() AS version, @@session.wait_timeout AS wait_timeout"+
+	tables, err := s.Query(ctx, locks.SetWaitTimeout(w)+";SET SESSION sql_mode='';SET SESSION autocommit=1;"+querylog.Slow+
+		";SELECT CONNECTION_ID() AS id, VERSION() AS version, @@session.wait_timeout AS wait_timeout, @@general_log AS general_log"+
 		// SHOW GRANTS can wait for a GRANT: the clock is asked after it, at once before the uptime.
 		";SHOW GLOBAL VARIABLES LIKE 'wsrep_on';SHOW GRANTS;SELECT UNIX_TIMESTAMP() AS clock;SHOW GLOBAL STATUS LIKE 'Uptime';"+
 		mariadb.RoleStatement+";SHOW GLOBAL VARIABLES LIKE 'wsrep_provider'")
@@ -201,6 +202,19 @@ func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flav
 	}
 	if len(tables) > 6 && versions.Galera(tables[1].Row(0).String("Value"), tables[6].Row(0).String("Value")) {
 		return fmt.Errorf("%w: Galera nodes do not support advisory locks and need no failover", errUnsupported)
+	}
+	return s.avoidGeneralLog(ctx, tables)
+}
+
+// avoidGeneralLog keeps the replication password out of MariaDB's general log, if the greeting shows that the log is on
+// and that the account may do so.
+func (s *session) avoidGeneralLog(ctx context.Context, greeting []sqlrows.Table) error {
+	if s.flavor == topology.MySQL || len(greeting) < 3 || greeting[0].Row(0).String("general_log") != "1" ||
+		!mariadb.HasPrivilege(greeting[2].Rows, "SUPER") {
+		return nil
+	}
+	if _, err := s.Query(ctx, querylog.All); err != nil && Code(err) != errNeedsPrivilege {
+		return fmt.Errorf("start session: %w", err)
 	}
 	return nil
 }

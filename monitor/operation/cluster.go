@@ -54,6 +54,8 @@ type Cluster struct {
 	StoppedReceivers []string
 	// NoLocks is true where the monitor is alone and takes no locks.
 	NoLocks bool
+	// NeedsVote says why the majority would not survive a restart of server i; "" if it would. It may be nil.
+	NeedsVote func(i int) string `json:"-"`
 	// Lease is how long after the majority was seen a promotion may take effect; zero for
 	// no limit.
 	Lease time.Duration

@@ -104,20 +104,6 @@ type Copier interface {
 	NoteOver(target string)
 }
 
-// replaceable says why the data of a server must not be deleted, never or not yet.
-func replaceable(c Cluster, target string) (never, wait string) {
-	i := c.Index(target)
-	switch behind := c.Graph.Replicas(i, true); {
-	case i == c.Primary:
-		return target + " is the primary now", ""
-	case !c.hasWritablePrimary():
-		return "", "there is no primary: the data may still be needed and is not deleted"
-	case len(behind) > 0:
-		return c.Servers[behind[0]].Name + " replicates from " + target, ""
-	}
-	return "", ""
-}
-
 // stopReceiving are the statements that stop the IO threads of a server, and those that start
 // them again; "" where there is none that runs.
 func stopReceiving(c Cluster, target string) (stop, resume string) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
@@ -35,6 +36,9 @@ type copyJob struct {
 	readyAt time.Duration
 	// unpersistedAt is since when the phase could not be written to the servers.
 	unpersistedAt time.Duration
+	// needed is why the cluster has needed the target since neededAt.
+	needed   need
+	neededAt time.Duration
 	// over is set once the target needs nothing more of the rebuild.
 	over bool
 	// restart starts the IO threads that were stopped.
@@ -60,7 +64,7 @@ func (k *copyJob) state() string {
 }
 
 // advance goes on with the step, which began at an instant.
-func (k *copyJob) advance(ctx context.Context, c Cluster, s Servers, st Step, order CopyOrder, began time.Duration) (done bool, err error) {
+func (k *copyJob) advance(ctx context.Context, c Cluster, s Servers, st Step, d copyData, began time.Duration) (done bool, err error) {
 	cp, able := s.(Copier)
 	switch {
 	case !able:
@@ -68,7 +72,7 @@ func (k *copyJob) advance(ctx context.Context, c Cluster, s Servers, st Step, or
 	case k.ended:
 		return k.persist(ctx, cp, s, st, Copied)
 	case k.running == nil:
-		k.order = order
+		k.order = d.order
 		k.order.Operation = k.journal.record.ID
 		if ok, err := k.persist(ctx, cp, s, st, k.order.Phase); !ok {
 			return false, err
@@ -94,10 +98,32 @@ func (k *copyJob) advance(ctx context.Context, c Cluster, s Servers, st Step, or
 		k.ended, k.position, k.running = true, p.Position, nil
 	case s.Now()-began > st.limit():
 		return false, fmt.Errorf("it took longer than %v", st.limit())
-	case p.Asks && !k.allowed:
-		return false, k.allow(ctx, c, s, st, cp)
+	case !k.allowed:
+		n := replaceable(c, k.target, d.stake)
+		if n.why != "" && (p.Asks || n.urgent) {
+			return false, k.yield(s, st, n)
+		}
+		if k.needed != (need{}) {
+			k.needed = need{}
+			k.journal.detail(st, "")
+		}
+		if p.Asks {
+			return false, k.allow(ctx, c, s, st, cp)
+		}
 	}
 	return false, nil
+}
+
+// yield waits while the cluster needs the target, and then gives the rebuild up.
+func (k *copyJob) yield(s Servers, st Step, n need) error {
+	if k.readyAt = 0; n != k.needed {
+		k.needed, k.neededAt = n, s.Now()
+	}
+	if s.Now()-k.neededAt >= n.patience {
+		return errors.New(n.why)
+	}
+	k.journal.detail(st, n.why)
+	return nil
 }
 
 // allow lets the copy replace the data once nobody needs it any more.
@@ -125,15 +151,8 @@ func (k *copyJob) allow(ctx context.Context, c Cluster, s Servers, st Step, cp C
 
 // detach stops the target from receiving, and reports whether replication no longer depends on it.
 func (k *copyJob) detach(ctx context.Context, c Cluster, s Servers, st Step) (bool, error) {
-	never, wait := replaceable(c, k.target)
-	stop, restart := stopReceiving(c, k.target)
-	switch {
-	case never != "":
-		return false, errors.New(never)
-	case wait != "":
-		k.journal.detail(st, wait)
-		return false, nil
-	case stop != "":
+	if stop, restart := stopReceiving(c, k.target); stop != "" {
+		k.declareStop(ctx, c, s)
 		// What it acknowledges from now on would be deleted with it.
 		if k.lost = s.Verify(ctx); k.lost != nil {
 			return false, k.lost
@@ -154,6 +173,15 @@ func (k *copyJob) detach(ctx context.Context, c Cluster, s Servers, st Step) (bo
 		return false, nil
 	}
 	return true, nil
+}
+
+// declareStop lets any monitor start the target's replication again if this one dies before the deletion.
+func (k *copyJob) declareStop(ctx context.Context, c Cluster, s Servers) {
+	i := c.Index(k.target)
+	if store, keeps := s.(keeper); keeps && !k.damaged() {
+		link := c.linkFrom(i, c.Primary)
+		store.IntendStop(ctx, ownstop.Key(k.target, link != nil && c.receiveOnly(i, link)))
+	}
 }
 
 // compare repeats the plan's check for errant transactions, since a copy can take hours. A forced rebuild also

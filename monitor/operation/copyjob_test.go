@@ -61,3 +61,14 @@ func TestCancelledRetryKeepsTheRebuildingLabel(t *testing.T) {
 		require.Contains(t, r.Record.Detail, "s3 may have incomplete data", phase)
 	}
 }
+
+func TestUnfinishedDumpNeedsNoSpareVote(t *testing.T) {
+	t.Parallel()
+	c := newFake(t, server(1), replica(2, 1), server(3, looked)).look()
+	c.Servers[2].DoneAt = 0
+	f := facts(begun(Replacing), func(f *RebuildFacts) { f.NeedsVote = "without the vote of s3" })
+	_, err := PlanRebuild(c, policy(cloned), Request{Kind: Rebuild, To: "s3"}, f)
+	require.NoError(t, err)
+	_, err = PlanRebuild(c, policy(copied), Request{Kind: Rebuild, To: "s3"}, f)
+	require.ErrorContains(t, err, f.NeedsVote, "a command may restart the server")
+}

@@ -156,7 +156,7 @@ func (x *rebuildPlanner) checkTarget() {
 		k.refuse("same_server", "remove one of them from the configuration", "%s is the same server as %s", t.Name, t.SameAs)
 	case f.Unkept != "":
 		k.refuse("state_not_kept", unkeptRemedy, "the rebuild of %s cannot begin until it is recorded for the other monitors: %s", t.Name, f.Unkept)
-	case f.NeedsVote != "":
+	case f.NeedsVote != "" && x.stake().vote:
 		k.refuse("vote_needed", `bring other servers back first; with two servers, use quorum = "majority_of_running", or a witness`,
 			"%s", f.NeedsVote)
 	case t.Up() && t.DoneAt > primary.SentAt:
@@ -182,6 +182,10 @@ func (x *rebuildPlanner) checkUnused() {
 	if len(replicas) > 0 {
 		k.refuse("has_replicas", "make them replicate from "+x.primary.Name+" first: lockstepctl rejoin",
 			"%s replicates from %s", strings.Join(replicas, ", "), t.Name)
+	}
+	if why := x.c.needsAcknowledger(x.i); why != "" && x.stake().replica {
+		k.doubt("unacknowledged", "bring another replica back first, turn semi-sync off, or override",
+			"%s: writes hang from the deletion until the rebuild ends", why)
 	}
 	switch {
 	case x.f.Clients < 0:
@@ -248,9 +252,11 @@ func (x *rebuildPlanner) copy(donor string) []Step {
 	if x.f.Begun.replacedData() {
 		order.Phase = Replacing
 	}
+	at := x.stake()
+	at.replica = at.replica && x.c.needsAcknowledger(x.i) == "" // or else the operator has overridden that
 	return []Step{
 		newStep("copy the data", name, order.Limit, name+" has the data of "+donor+", as of a known position",
-			copyData{order, x.p.RebuildCommand}),
+			copyData{order, x.p.RebuildCommand, at}),
 		waitStep("wait for restart", name, "it answers with the new data", answerLimit, name+" runs with the data of "+donor, answersAgain(name)),
 	}
 }

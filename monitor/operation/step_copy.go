@@ -9,6 +9,7 @@ type copyData struct {
 	order CopyOrder
 	// command is the program that ByCommand runs.
 	command []string
+	stake   stake
 }
 
 func (d copyData) describe() (text, undo string) {
@@ -27,7 +28,7 @@ func (d copyData) describe() (text, undo string) {
 
 func (d copyData) poll(x *execution) result {
 	job := &x.run.copy
-	copied, err := job.advance(x.ctx, x.c, x.s, x.step, d.order, x.lane.attempt.began)
+	copied, err := job.advance(x.ctx, x.c, x.s, x.step, d, x.lane.attempt.began)
 	switch {
 	case job.lost != nil:
 		res := abandon(job.lost)

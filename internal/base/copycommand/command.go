@@ -35,6 +35,8 @@ type Order struct {
 	// User and Password are those of rebuild_user.
 	User, Password       string
 	Cluster, StateSchema string
+	// ServerLock is the name of the monitors' lock; "" if no monitor uses the target yet.
+	ServerLock string
 	// Operation tells this attempt from others.
 	Operation     string
 	Donor, Target topology.Server
@@ -77,7 +79,7 @@ func Start(o Order, asks func()) (*Process, error) {
 	cmd.Env = append(inherited(o.Password),
 		"LOCKSTEP_CLUSTER="+o.Cluster, "LOCKSTEP_OPERATION="+o.Operation, "LOCKSTEP_FLAVOR="+donor.Flavor.String(),
 		"LOCKSTEP_TARGET="+target.Name, "LOCKSTEP_TARGET_ADDRESS="+target.Address, "LOCKSTEP_STATE_SCHEMA="+o.StateSchema,
-		"LOCKSTEP_DONOR="+donor.Name, "LOCKSTEP_DONOR_ADDRESS="+donor.Address,
+		"LOCKSTEP_DONOR="+donor.Name, "LOCKSTEP_DONOR_ADDRESS="+donor.Address, "LOCKSTEP_SERVER_LOCK="+o.ServerLock,
 		"LOCKSTEP_DONOR_VERSION="+donor.Version.Text, "LOCKSTEP_USER="+o.User, "LOCKSTEP_PASSWORD="+o.Password)
 	if program, err := os.Executable(); err == nil {
 		cmd.Env = append(cmd.Env, "LOCKSTEP_PROGRAM_DIR="+filepath.Dir(program))

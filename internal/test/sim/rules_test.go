@@ -112,6 +112,7 @@ func TestCopyThatNobodyEndedIsLeftOut(t *testing.T) {
 	for seed := range uint64(steadyRuns) {
 		c := calm(seed+1, func(o *Options) {
 			o.Mode, o.Calm, o.Servers, o.State, o.Rebuild, o.Chain, o.Block = election.MajorityOfRunning, true, 3, true, true, false, 0
+			o.SemiSync = false // or the last replica would not be deleted
 		})
 		c.w.run(settledIn(c.opt))
 		primary, away, target, leader := c.servers[0], c.servers[1], c.servers[2], c.leader()

@@ -114,6 +114,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 		l.runner.Resume(x)
 	}
 	l.guardUnlogged(ctx, x)
+	l.runner.RecordLostRebuilds(s)
 	serve()
 	l.term.healer.Supervise(x)
 	if _, unfinished := l.resetFault(s); unfinished {

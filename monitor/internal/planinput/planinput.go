@@ -63,6 +63,7 @@ func (p *Planner) Cluster(s *snapshot.Snapshot) operation.Cluster {
 	}
 	if !c.NoLocks {
 		c.Lease = s.Timing.Lease
+		c.NeedsVote = func(i int) string { return NeedsVote(s, i) }
 	}
 	c.Servers = withMeasuredLag(c.Servers, p.LagBound)
 	if p.Drain != nil {

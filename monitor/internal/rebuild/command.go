@@ -19,7 +19,7 @@ func beginCommand(e *env.Env, o operation.CopyOrder, donor, target topology.Serv
 	p, log, wake := e.Policy, e.Log, e.Clock.Wake
 	process, err := copycommand.Start(copycommand.Order{
 		Command: p.RebuildCommand, User: p.RebuildUser, Password: p.RebuildPassword, StateSchema: p.StateSchema,
-		Cluster: e.Cluster, Operation: o.Operation, Donor: donor, Target: target, Limit: o.Limit,
+		Cluster: e.Cluster, ServerLock: e.Locks.Server, Operation: o.Operation, Donor: donor, Target: target, Limit: o.Limit,
 	}, wake)
 	if err != nil {
 		return nil, err

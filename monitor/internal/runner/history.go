@@ -12,6 +12,9 @@ import (
 // maxRecords bounds the history.
 const maxRecords = 100
 
+// idTime is the layout of the time with which the ID of an operation begins.
+const idTime = "20060102T150405"
+
 // ownHistory numbers, logs and publishes the operations of this monitor.
 type ownHistory struct {
 	serial int
@@ -25,7 +28,7 @@ type ownHistory struct {
 
 func (h *ownHistory) nextID(e *env.Env) string {
 	h.serial++
-	return fmt.Sprintf("%s-%s-%d", e.Clock.Wall().Format("20060102T150405"), e.Monitor, h.serial)
+	return fmt.Sprintf("%s-%s-%d", e.Clock.Wall().Format(idTime), e.Monitor, h.serial)
 }
 
 func (h *ownHistory) open(e *env.Env, plan operation.Plan, req operation.Request) (id string) {

@@ -61,6 +61,7 @@ type Runner struct {
 	blocking  *operation.Run
 	marks     map[string]marks
 	history   ownHistory
+	lost      []lostRebuild
 	// outageSince is when the present outage began; zero for none.
 	outageSince time.Time
 }

@@ -1,0 +1,86 @@
+package operation
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+)
+
+// A rebuild waits this long for the cluster to manage without the target, because a copy may have taken hours.
+const (
+	needPatience = time.Minute
+	// hangPatience applies while commits hang.
+	hangPatience = 10 * time.Second
+)
+
+// need is a reason not to delete the data of a server; the zero value for none.
+type need struct {
+	why string
+	// patience is how long the rebuild waits for the reason to pass.
+	patience time.Duration
+	// urgent ends a rebuild even before its copy is ready.
+	urgent bool
+}
+
+// stake is what the cluster may lose with the target of a rebuild.
+type stake struct {
+	// vote is false if the rebuild cannot cost a vote.
+	vote bool
+	// replica is true for a sound replica, which can acknowledge or be promoted if the rebuild gives it back.
+	replica bool
+}
+
+// replaceable says why the data of a server must not be deleted now.
+func replaceable(c Cluster, target string, at stake) need {
+	const noPrimary = "there is no primary: the data may still be needed and is not deleted"
+	i := c.Index(target)
+	switch behind := c.Graph.Replicas(i, true); {
+	case i == c.Primary:
+		return need{why: target + " is the primary now"}
+	case !c.hasWritablePrimary() && at.replica:
+		return need{why: noPrimary, patience: needPatience, urgent: true}
+	case !c.hasWritablePrimary():
+		return need{why: noPrimary, patience: math.MaxInt64}
+	case len(behind) > 0:
+		return need{why: c.Servers[behind[0]].Name + " replicates from " + target}
+	case at.replica && c.Servers[i].Up() && c.needsAcknowledger(i) != "":
+		if c.receives(i) {
+			return need{why: c.needsAcknowledger(i), patience: needPatience}
+		}
+		return need{why: c.needsAcknowledger(i), patience: hangPatience, urgent: true}
+	case at.vote && c.NeedsVote != nil:
+		return need{why: c.NeedsVote(i), patience: needPatience}
+	}
+	return need{}
+}
+
+// needsAcknowledger says why commits would hang without server i; "" if they would not. Any connected replica counts,
+// because it can be made to acknowledge.
+func (c Cluster) needsAcknowledger(i int) string {
+	primary, others := &c.Servers[c.Primary], 0
+	for j := range c.Servers {
+		if j != i && c.receives(j) {
+			others++
+		}
+	}
+	if !primary.SemiSync.Waits() || others >= primary.SemiSync.Acknowledgements() {
+		return ""
+	}
+	return fmt.Sprintf("%s is needed to acknowledge the commits of %s, which has too few other replicas", c.Servers[i].Name, primary.Name)
+}
+
+func (c Cluster) receives(i int) bool {
+	link := c.linkFrom(i, c.Primary)
+	return link != nil && link.IO == "Yes" && c.Servers[i].Up()
+}
+
+// stake is judged when the rebuild is planned. A dump leaves the server running, so it may always finish what was begun.
+func (x *rebuildPlanner) stake() stake {
+	replaced, link := x.f.Begun.replacedData(), x.c.linkFrom(x.i, x.c.Primary)
+	return stake{
+		vote:    !replaced || x.method != ByDump,
+		replica: !replaced && x.t.Up() && link != nil && link.Running() && evidence.MayServe(&x.t, &x.primary, evidence.Copy).OK(),
+	}
+}
