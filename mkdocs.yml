@@ -76,6 +76,7 @@ nav:
       - design/healing.md
       - design/semi-sync.md
       - design/ports.md
+      - design/report.md
       - design/testing.md
       - design/ci.md
       - design/simulation.md

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -364,15 +365,7 @@ func (b *viewBuilder) operationsView(s *snapshot.Snapshot) OperationsView {
 		}
 	}
 	if v.Failed {
-		v.Pending = b.leader.Pending()
-		if v.Pending == "" {
-			v.Pending = b.failover.Verdict().Reason
-			if at := b.failover.Verdict().At; s.Election.Role == election.Secondary && at != 0 && s.Now > at+s.Timing.Settle {
-				v.Pending = fmt.Sprintf("%s could have been replaced %v ago: %s; auto_failover may be off there, or the failover "+
-					"is blocked: run lockstepctl explain there",
-					s.Primary.Current, (s.Now - at).Round(time.Second), primaryMonitor(s))
-			}
-		}
+		v.Pending = cmp.Or(b.leader.Pending(), b.failover.Verdict().Reason)
 	}
 	return v
 }

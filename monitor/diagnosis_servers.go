@@ -69,9 +69,9 @@ func (v *View) diagnoseServer(s *ServerView) (d Diagnosis) {
 	return d
 }
 
-// referToPrimaryMonitor replaces the advice to wait in a secondary, which does not know whether a repair has failed.
+// referToPrimaryMonitor replaces the advice to wait in a secondary that has no report on whether a repair has failed.
 func (v *View) referToPrimaryMonitor(d *Diagnosis) {
-	if v.where() != "" {
+	if v.where() != "" && (v.reported == nil || v.reported.Shortened) {
 		v.command(d, "see whether its repair is under way or needs you", "lockstepctl explain")
 	}
 }

@@ -26,7 +26,7 @@ func HealthOf(v View) Health {
 	if v.Standby != nil {
 		return v.standbyHealth()
 	}
-	if v.Primary == nil || v.Operations.Failed || v.Operations.awaitsAcknowledger() {
+	if v.Primary == nil || v.Operations.Failed || v.Operations.awaitsAcknowledger() || v.outageReported() {
 		return HealthCritical
 	}
 	for _, f := range v.Faults {

@@ -63,7 +63,8 @@ func toStart(silent []string, primary string, missingVotes int) string {
 func (v *View) lostMajority(tooFew FaultView) (Diagnosis, []FaultView) {
 	t := v.Monitor.Majority
 	d := Diagnosis{Code: tooFew.Code, Action: v.capital(tooFew.Remedy),
-		Means: fmt.Sprintf("This monitor reaches %d of %d votes, and a majority needs %d.", t.Running, t.Total, t.Needed)}
+		Means: fmt.Sprintf("This monitor reaches %d of %d votes, and a majority needs %d. "+
+			"If the other servers run, another monitor may still serve a primary.", t.Running, t.Total, t.Needed)}
 	var primary string
 	var others []string
 	var lockouts []FaultView

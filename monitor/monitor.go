@@ -54,6 +54,7 @@ type Monitor struct {
 	serverList serverList
 	inbox      inbox
 	builder    viewBuilder
+	reports    reports
 	changes    changeLog
 	lastTick   time.Duration
 }

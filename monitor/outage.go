@@ -23,6 +23,8 @@ type OutageView struct {
 	Since time.Time `json:"since,omitzero"`
 	// Remedy ends the outage. It is "" if the monitor is already doing so.
 	Remedy string `json:"remedy,omitempty"`
+	// Unconfirmed is true if this monitor offers no primary, and cannot tell whether other monitors do.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 }
 
 // outageFacts are what a view needs beside its exported fields to describe an outage.
@@ -93,7 +95,7 @@ func OutageOf(v View) *OutageView {
 }
 
 func (v *View) outageView(d Diagnosis) *OutageView {
-	o := &OutageView{Text: d.String(), Since: v.outageBegan()}
+	o := &OutageView{Text: d.String(), Since: v.outageBegan(), Unconfirmed: v.outageUnconfirmed()}
 	switch {
 	case d.Command != "":
 		o.Remedy = d.Command + v.where()
@@ -116,6 +118,8 @@ func (v *View) diagnoseOutage() (Diagnosis, []FaultView) {
 	effect := "Applications have no primary"
 	if v.Primary != nil {
 		effect = "Writes are blocked"
+	} else if v.outageUnconfirmed() {
+		effect = "This monitor offers no primary"
 	}
 	if began := v.outageBegan(); !began.IsZero() {
 		since := began.UTC().Format(time.DateTime + " MST")
@@ -132,6 +136,9 @@ func (v *View) outageCause() (d Diagnosis, explained []FaultView) {
 	if v.Reason == reasonExpired {
 		return Diagnosis{Code: readiness.CodeNotChecked, Happened: "The monitor has not probed the servers for too long.",
 			Action: "See whether lockstepd is frozen or its host is overloaded."}, nil
+	}
+	if v.outageReported() {
+		return v.reportedCause()
 	}
 	if f, blocking := v.untrustedLocks(); blocking && v.Operations.Running == nil && (v.Primary == nil || v.Operations.Failed) {
 		return Diagnosis{Code: f.Code, Happened: v.sentence(f.Text), Action: v.capital(f.Remedy)}, v.faultsWith(f.Code)
@@ -252,6 +259,10 @@ func (v *View) awaitFailover(d *Diagnosis) {
 		if slices.Contains(gateCodes, b.Code) {
 			gates, texts = append(gates, b), append(texts, b.Text)
 		}
+	}
+	if len(gates) == 0 && v.uninformed() {
+		v.askPrimaryMonitor(d)
+		return
 	}
 	if len(gates) == 0 {
 		d.Means = v.sentence("a failover is pending: " + cmp.Or(o.Pending, "the monitor is checking the replicas"))

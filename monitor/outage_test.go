@@ -25,6 +25,8 @@ func TestOutageText(t *testing.T) {
 		v.Operations.Next, v.Operations.Why = "", "s2 has restarted"
 		v.Readiness.Blockers = append(v.Readiness.Blockers, readiness.Blocker{Code: "relay_log_lost", Text: v.Operations.Why, Remedy: "start s1"})
 	}
+	const minority = "This monitor offers no primary. This monitor reaches 1 of 3 votes, and a majority needs 2. " +
+		"If the other servers run, another monitor may still serve a primary. "
 	const down, none, blocked = "The primary s1 is down (connection refused). ", "Applications have no primary. ", "Writes are blocked. "
 	alive := func(v *View) { v.Primary, v.Servers[0].Evidence = &Endpoint{Name: "s1"}, topology.Answered.String() }
 	commitsWait := FaultView{Code: topology.CodeCommitsWait, Server: "s1", Text: "commits wait", Remedy: "turn semi-sync off"}
@@ -58,12 +60,11 @@ func TestOutageText(t *testing.T) {
 			refused(v)
 			v.outage.primaryAlive = true
 		},
-		down + "s2 is down (connection refused). " + none +
-			"This monitor reaches 1 of 3 votes, and a majority needs 2. Start one": func(v *View) {
+		down + "s2 is down (connection refused). " + minority + "Start one": func(v *View) {
 			refused(v)
 			v.Servers[1].Evidence, v.Faults = topology.Refused.String(), []FaultView{{Code: codeTooFewServers, Remedy: "start one"}}
 		},
-		"s1 denies access. " + none + "This monitor reaches 1 of 3 votes, and a majority needs 2. Check the password": func(v *View) {
+		"s1 denies access. " + minority + "Check the password": func(v *View) {
 			v.Servers[0].Evidence = topology.AccessDenied.String()
 			v.Faults = []FaultView{{Code: "access_denied", Server: "s1", Text: "s1 denies access", Remedy: "check the password"}, {Code: codeTooFewServers}}
 		},

@@ -71,6 +71,7 @@ func (m *Monitor) assemble() {
 	m.serverList = serverList{p, m.Operation}
 	m.inbox = inbox{parts: p, drains: &m.drains, waiting: make(chan asked, maxWaiting)}
 	m.builder = viewBuilder{parts: p, drains: &m.drains}
+	m.reports = reports{parts: p}
 	m.changes.log = m.log
 }
 

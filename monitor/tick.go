@@ -31,7 +31,7 @@ func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 	s := m.elector.elect(ctx, fleet, servers, rows)
 	s, offer := m.advertise(ctx, fleet, s, rows)
 	s = m.detect(ctx, fleet, s)
-	m.show(s, offer, began, observed)
+	m.show(ctx, fleet, s, offer, began, observed)
 	drained := m.drains.follow(ctx, fleet, s, offer.Publish, began)
 	acted := m.act(ctx, fleet, s)
 	handedOver := m.elector.handOver(ctx, fleet, s, began)
@@ -86,9 +86,12 @@ func (m *Monitor) detect(ctx context.Context, fleet *executor.Fleet, s *snapshot
 }
 
 // show builds and publishes the view.
-func (m *Monitor) show(s *snapshot.Snapshot, offer advertise.Offer, began, observed time.Duration) {
+func (m *Monitor) show(
+	ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot, offer advertise.Offer, began, observed time.Duration,
+) {
 	m.lastTick = m.clock.Now()
 	v := m.builder.build(s, offer, began, observed)
+	m.reports.exchange(ctx, fleet, s, v)
 	m.view.publish(v)
 	m.changes.record(v)
 	m.failover.ObserveHealth(s, v.recovered())

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -12,7 +13,7 @@ import (
 
 // View is what is true of a cluster now, until when it may be believed, and why.
 // A value returned by Monitor.View is a copy that nobody changes. Its JSON form
-// is what the HTTP API serves.
+// is what the HTTP API serves, after WithReport.
 type View struct {
 	Cluster string `json:"cluster"`
 	// ClusterID is Config.ClusterID, which may be empty.
@@ -31,6 +32,8 @@ type View struct {
 	Monitors []PeerView `json:"monitors"`
 	// Holder says whether the monitor that holds the majority would fail over.
 	Holder HolderAbility `json:"holder"`
+	// Report is nil unless this is the result of WithReport in a secondary.
+	Report *ReportView `json:"report,omitempty"`
 	// Standby is nil unless the cluster only replicates from elsewhere. Primary is nil then, and that is no outage.
 	Standby *StandbyView `json:"standby,omitempty"`
 	// Health is the level that lockstepctl status and the status page show.
@@ -66,6 +69,9 @@ type View struct {
 	outage          outageFacts
 	// lacksRebuildMethod is set if a rebuild needs an administrator's login.
 	lacksRebuildMethod bool
+	// received has no effect until WithReport merges it and sets reported.
+	received received
+	reported *report.Report
 }
 
 // Asking reports whether a server has yet to answer what it is asked now and then, beside
@@ -270,7 +276,7 @@ type RebuildView struct {
 	// server has whole data and only has to replicate.
 	Phase     string `json:"phase"`
 	Operation string `json:"operation"`
-	// Running is true where this monitor is at it; what follows is known only then.
+	// Running is true where this monitor is at it, or the primary monitor reports so; what follows is known only then.
 	Running   bool   `json:"running"`
 	Step      string `json:"step,omitempty"`
 	ElapsedMS int64  `json:"elapsed_ms"`
@@ -326,13 +332,21 @@ func (v View) at(now time.Duration) View {
 	}
 	v.Servers = servers
 	v.markLastResort()
-	v.Health, v.Outage = HealthOf(v), nil
-	if v.Diagnoses = DiagnosesOf(v); v.Health == HealthCritical {
+	if v.received.report != nil && now >= v.received.until {
+		v.received = received{err: report.ErrUnread}
+	}
+	v.conclude()
+	return v
+}
+
+// conclude derives the health, the diagnoses and the outage from the rest of the view.
+func (v *View) conclude() {
+	v.Health, v.Outage = HealthOf(*v), nil
+	if v.Diagnoses = DiagnosesOf(*v); v.Health == HealthCritical {
 		v.Outage = v.outageView(v.Diagnoses[0])
 	}
 	if v.Outage != nil && v.Readiness.Ready {
 		v.Readiness = v.Readiness.With(readiness.Blocker{Code: readiness.CodeOutage, Text: "no server is published that accepts writes",
 			Remedy: cmp.Or(v.Outage.Remedy, "wait")})
 	}
-	return v
 }

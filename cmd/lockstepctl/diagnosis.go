@@ -54,6 +54,8 @@ func withoutDaemon(err error) error {
 // writeDiagnoses is the text of explain for a cluster with problems.
 func writeDiagnoses(p *page, e explanation) {
 	switch {
+	case e.Outage != nil && e.Outage.Unconfirmed:
+		p.line("%s: this monitor sees no primary of cluster %s.", p.paint(red, "Outage"), clean(e.Cluster))
 	case e.Outage != nil:
 		p.line("%s: cluster %s takes no writes.", p.paint(red, "Outage"), clean(e.Cluster))
 	case e.Standby != nil:

@@ -190,14 +190,14 @@ func (a *api) names() []string {
 func (a *api) clusters(w http.ResponseWriter, _ *http.Request) {
 	views := []monitor.View{}
 	for _, m := range a.list() {
-		views = append(views, m.View())
+		views = append(views, m.View().WithReport())
 	}
 	answer(w, http.StatusOK, map[string]any{"clusters": views})
 }
 
 func (a *api) cluster(w http.ResponseWriter, r *http.Request) {
 	if m := a.find(w, r); m != nil {
-		answer(w, http.StatusOK, m.View())
+		answer(w, http.StatusOK, m.View().WithReport())
 	}
 }
 

@@ -60,7 +60,7 @@ func (a *api) events(w http.ResponseWriter, r *http.Request) {
 		}
 	})
 	for a.runs(m) {
-		v := m.View()
+		v := m.View().WithReport()
 		if err := send(w, rc, v); err != nil {
 			return
 		}

@@ -103,7 +103,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	list := c.list()
 	views := make([]monitor.View, len(list))
 	for i, m := range list {
-		views[i] = m.View()
+		views[i] = m.View().WithReport()
 	}
 	for i := range families {
 		f := &families[i]

@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -158,6 +159,8 @@ type Fleet struct {
 	trusted atomic.Pointer[[]string]
 	// announcement is nil until Announce is called.
 	announcement atomic.Pointer[presence.Announcement]
+	// exchange is nil until SetReport is called.
+	exchange atomic.Pointer[report.Exchange]
 	// pulse is nil while no server is pinged.
 	pulse *pulse
 }

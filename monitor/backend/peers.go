@@ -61,7 +61,7 @@ func (p *prober) queryWithPeers(ctx context.Context, probe string, announce bool
 	if statements != "" {
 		probe = statements + "," + strings.TrimPrefix(probe, "SELECT ")
 	}
-	tables, err := p.sess.Query(ctx, probe)
+	tables, err := p.queryWithReport(ctx, probe, announce)
 	if statements == "" || len(tables) == 0 {
 		return tables, err
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/overtime"
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -50,6 +51,7 @@ type prober struct {
 	former    formerSessions
 	peers     peers
 	heartbeat heartbeat
+	reporting reporting
 	link      overtime.Link
 	// lookedAt is when the last full probe of this session was sent, and slowAt when a slow one last ended; zero for none.
 	lookedAt, slowAt time.Duration
@@ -91,6 +93,7 @@ type prober struct {
 	row    locks.Row
 	roster presence.Roster
 	status presence.Status
+	signal report.Signal
 	// busy is true from the start of a probe or job to its end; stop ends it.
 	busy bool
 	stop context.CancelFunc
@@ -338,6 +341,7 @@ func (p *prober) probe(parent context.Context) (changed bool) {
 // was opened.
 func (p *prober) use(s *session, began time.Duration) {
 	p.sess, p.heartbeat, p.lookedAt = s, newHeartbeat(p.f.cfg.Timing), 0
+	p.reporting = reporting{writer: report.Writer{Session: s.id}}
 	p.shut.Store(nil)
 	p.peers = peers{directory: presence.NewDirectory(p.names.Marker, s.id, rosterIntervals*p.f.cfg.Timing.Interval)}
 	p.holders, p.missing = map[uint64]locks.Holder{}, map[uint64]bool{}
@@ -441,6 +445,7 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 	}
 	p.noteLeader(row.ServerLock)
 	p.heartbeat.read(first, &row)
+	p.readReportSignal(first)
 	if relay {
 		if err := errors.Join(p.identify(ctx, &row), p.idle(ctx, &row)); err != nil {
 			return server, row, err
@@ -497,7 +502,7 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 // statement is the SQL of an ordinary probe. waits and relay are the results of noSpace.
 func (p *prober) statement(brief, waits, relay bool) string {
 	_, last := p.snapshot()
-	signals := slices.Concat(p.heartbeatColumns(last, brief, waits), p.allClearColumns(last))
+	signals := slices.Concat(p.heartbeatColumns(last, brief, waits), p.allClearColumns(last), p.reportColumns(last))
 	if relay {
 		return lockStatement(p.names, signals...)
 	}

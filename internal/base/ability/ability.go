@@ -15,4 +15,5 @@ const (
 	Lengthy                    // Lengthy
 	Status                     // Report
 	Resize                     // Resize
+	Reports                    // SetReport and ReportSignals
 )

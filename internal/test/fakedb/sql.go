@@ -70,6 +70,9 @@ func prepare(text string) ([]prepared, *sqlError) {
 				return nil, &sqlError{1146, "42S02", "Table 'members' doesn't exist"}
 			}, nil
 		}
+		if known := reportStatement(part.text); known != nil {
+			st, err = known, nil
+		}
 		global := (&parser{toks: part.toks}).words("SET", "GLOBAL")
 		out = append(out, prepared{part.text, st, err != nil || global})
 	}

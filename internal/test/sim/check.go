@@ -72,6 +72,7 @@ func (k *checker) viewed(m *instance) {
 	}
 	k.checks++
 	role, _ := m.Role()
+	k.agrees(m)
 	p, _, ok := m.Primary()
 	if !ok {
 		p.Name = "none"

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/overtime"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -19,11 +20,12 @@ import (
 // conn is the connection of one monitor to one server, with what the goroutine
 // of package backend that owns it does.
 type conn struct {
-	m    *instance
-	s    *server
-	ses  *session
-	busy bool
-	want bool // a probe is wanted as soon as the connection is not busy
+	signal report.Signal
+	m      *instance
+	s      *server
+	ses    *session
+	busy   bool
+	want   bool // a probe is wanted as soon as the connection is not busy
 	// sending is what the connection was busy with last, beside probes.
 	sending backend.Action
 	jobs    []func()
@@ -341,12 +343,14 @@ func (c *conn) probe(then func()) {
 func (c *conn) look(established bool, end func()) {
 	m, s, ses := c.m, c.s, c.ses
 	sent := m.Now()
+	var signal report.Signal
 	c.call(m.timing.Timeout, true, func(x *exchange) {
 		if c.ses == ses { // else nobody reads the answer
 			c.next.server = topology.Server{}
 			s.fill(&c.next.server, m.local)
 			c.next.row = c.see(ses)
 			c.exchangeSignals(ses, &c.next.row)
+			signal = c.exchangeReports(ses)
 			m.c.check.probed(m, s)
 		}
 		x.reply()
@@ -363,7 +367,7 @@ func (c *conn) look(established bool, end func()) {
 		if !c.server.Up() {
 			c.upSince = done
 		}
-		c.server, c.row = *sv, *row
+		c.server, c.row, c.signal = *sv, *row, signal
 		end()
 	})
 }

@@ -27,6 +27,7 @@ func (k *checker) converged() {
 		c.w.fail("L1", "there is no primary monitor")
 		return
 	}
+	k.informed()
 	if slices.Contains(c.opt.Layout.Manual, leader.index) {
 		c.w.fail("L1", "%s keeps the majority although it has auto_failover off", leader.name)
 	}

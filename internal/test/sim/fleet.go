@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -49,6 +50,8 @@ type instance struct {
 
 	announcement presence.Announcement
 	allClear     []string
+	exchange     report.Exchange
+	agreement    agreement
 	rosters      []presence.Roster
 }
 

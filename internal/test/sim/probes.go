@@ -86,6 +86,8 @@ func (s *server) report(sql string) []sqlrows.Table {
 	}
 	variables := []string{"Variable_name", "Value"}
 	switch {
+	case strings.Contains(sql, " AS report_word "):
+		return s.reportWords(sql)
 	case slices.Contains(settingsStatements, sql):
 		origin := "COMPILE-TIME"
 		if s.cnf.readOnly {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -57,6 +58,7 @@ type session struct {
 	deaf, killed bool
 	of           *instance // nil for a person
 	announcement presence.Announcement
+	posted       report.Exchange
 	signals
 }
 

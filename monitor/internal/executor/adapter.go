@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -31,6 +32,7 @@ type adapted struct {
 	loginAger
 	passwordSetter
 	allClearSetter
+	reportCarrier
 }
 
 // adapt completes a fleet that may have only some of the methods, and says which abilities it lacks.
@@ -56,6 +58,7 @@ func adapt(core Core) (Complete, ability.Set) {
 		fill(&a.lengthyRunner, core, ability.Lengthy) |
 		fill(&a.statusReporter, core, ability.Status) |
 		fill(&a.resizer, core, ability.Resize) |
+		fill(&a.reportCarrier, core, ability.Reports) |
 		fill(&a.pulser, core, 0) | fill(&a.connectFencer, core, 0) | fill(&a.announcer, core, 0) |
 		fill(&a.truster, core, 0) | fill(&a.passwordSetter, core, 0) | fill(&a.allClearSetter, core, 0)
 	return a, lacks
@@ -150,3 +153,9 @@ func (absent) SetPassword(string, string) {}
 
 // SetAllClear implements Complete.
 func (absent) SetAllClear([]string) {}
+
+// SetReport implements Complete.
+func (absent) SetReport(report.Exchange) {}
+
+// ReportSignals implements Complete.
+func (absent) ReportSignals() map[string]report.Signal { return nil }

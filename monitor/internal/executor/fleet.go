@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -42,6 +43,7 @@ type Complete interface {
 	loginAger
 	passwordSetter
 	allClearSetter
+	reportCarrier
 }
 
 var _ Complete = (*backend.Fleet)(nil)
@@ -183,6 +185,12 @@ type passwordSetter interface {
 // allClearSetter tells other monitors on which servers their costly checks may rest.
 type allClearSetter interface {
 	SetAllClear(servers []string)
+}
+
+// reportCarrier passes the primary monitor's report to the other monitors.
+type reportCarrier interface {
+	SetReport(report.Exchange)
+	ReportSignals() map[string]report.Signal
 }
 
 // Visitor reaches servers that are no members.

@@ -39,4 +39,5 @@ const (
 var mutants = slices.Concat(coreMutants, reconcileMutants, rollingMutants, revocationMutants,
 	unseenMutants,
 	healingMutants, flashbackMutants, undoMutants, maxLossMutants, powerFailureMutants, settlingMutants, siteMutants, crossSiteMutants, busyMutants, memberMutants, recoverMutants,
+	reportMutants,
 	overtimeMutants, portMutants, catchUpMutants, epochMutants, keepMutants)

@@ -55,10 +55,12 @@ export function summary(view) {
 export function verdict(view) {
   const r = view.readiness;
   const aside = (text) => el("span.muted", ` ${text}`);
-  const lead = view.outage ? "Applications cannot write." : summary(view);
+  const effect = view.outage?.unconfirmed ? "This monitor sees no primary. Other monitors may." : "Applications cannot write.";
+  const lead = view.outage ? effect : summary(view);
   return banner(level(view), lead, view.outage && outageButtons(view, diagnoses(view)[0]), explained(view), pairs([
     ["Primary", view.primary ? [view.primary.name, aside(view.primary.address)] : "None"],
     ["Successor", r.successor],
+    ["Not shown", view.report?.reason],
     ["Expected outage", r.ready && [duration(r.crash_outage_ms), aside(`(${duration(r.hang_outage_ms)} if it freezes)`)]],
     ["A failover can lose", r.ready && r.loss_detail],
     ["A power failure can lose", !view.outage && r.power_loss_detail],

@@ -1,0 +1,96 @@
+package monitor
+
+import (
+	"context"
+	"errors"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/internal/base/task"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+)
+
+var errNoLeader = errors.New("no monitor is seen to hold the majority of the locks")
+
+// reports sends the report of a primary monitor, and reads that report in a secondary. A tick waits for neither.
+type reports struct {
+	*parts
+	outbox report.Outbox
+	inbox  report.Inbox
+	// reading is nil unless a read is in progress; reads counts them.
+	reading chan report.Delivery
+	reads   int
+}
+
+// exchange takes the report from a view that has just been built, or attaches the primary monitor's report to that view.
+func (r *reports) exchange(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot, v *View) {
+	if s.Lockless() || fleet.Lacks(ability.Side|ability.Reports) {
+		return
+	}
+	x := report.Exchange{Channel: report.NewChannel(r.names.Marker, r.cfg.ClusterKey), Leads: s.Election.Role != election.Secondary}
+	if x.Leads {
+		r.inbox.Forget()
+		x.Own = r.outbox.Update(v.ownReport(), s.Now, len(v.Monitors))
+	} else {
+		r.outbox = report.Outbox{}
+		v.received.report, v.received.err = r.receive(ctx, fleet, s, x.Channel, v.holderName())
+		v.received.until, x.Known = s.Now+s.Timing.WaitTimeout, r.inbox.Known()
+	}
+	fleet.SetReport(x)
+}
+
+func (r *reports) receive(
+	ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot, channel report.Channel, author string,
+) (*report.Report, error) {
+	select {
+	case d := <-r.reading:
+		r.reading = nil
+		r.inbox.Receive(d, r.env.Servers, s.Now)
+	default:
+	}
+	at, leader := majorityHolder(s, r.rosters)
+	if leader == 0 {
+		r.inbox.Forget()
+		switch {
+		case at < 0:
+			return nil, errNoLeader
+		case discovering(r.rosters):
+			return nil, report.ErrUnread
+		}
+		return nil, report.ErrAbsent
+	}
+	shown, sources, err := r.inbox.Observe(report.Sight{Now: s.Now, Leader: leader, Sources: r.sources(s, fleet.ReportSignals(), leader),
+		Patience: 4*s.Timing.Interval + 2*s.Timing.Timeout})
+	if len(sources) > 0 && r.reading == nil {
+		from, done := r.nextSource(s, sources), make(chan report.Delivery, 1)
+		r.reading = done
+		task.Go(ctx, func() {
+			packed, err := channel.Fetch(from.Holder, func(sql string) ([]sqlrows.Table, error) { return fleet.Look(ctx, from.Server, sql) })
+			done <- report.Delivery{Leader: leader, Author: author, Packed: packed, Err: err}
+		})
+	}
+	return shown, err
+}
+
+// sources returns the signals of the sessions with which the primary monitor holds server locks.
+func (r *reports) sources(s *snapshot.Snapshot, signals map[string]report.Signal, leader uint32) (out []report.Source) {
+	for i := range s.Servers {
+		l, signal := s.Rows[i].ServerLock, signals[s.Servers[i].Name]
+		peer, _ := r.rosters[i].On(signal.Holder)
+		if l.State == locks.Other && l.Holder.ConnectionID == signal.Holder && peer.Instance == leader {
+			out = append(out, report.Source{Server: s.Servers[i].Name, Signal: signal})
+		}
+	}
+	return out
+}
+
+// nextSource takes the servers in turn. Monitors start at different servers, by their connection IDs.
+func (r *reports) nextSource(s *snapshot.Snapshot, sources []report.Source) report.Source {
+	r.reads++
+	offset := int(s.Rows[s.Index(sources[0].Server)].Session & 0xffff)
+	return sources[(r.reads+offset)%len(sources)]
+}

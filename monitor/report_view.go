@@ -1,0 +1,182 @@
+package monitor
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
+)
+
+const codeReportUnreadable = "report_unreadable"
+
+// ReportView says whether a secondary's view includes what the primary monitor knows.
+type ReportView struct {
+	// Monitor is the name of the primary monitor; "" if that is unknown.
+	Monitor string `json:"monitor"`
+	Known   bool   `json:"known"`
+	// Reason says what is missing, and why; "" if nothing is.
+	Reason string `json:"reason,omitempty"`
+}
+
+// received is the primary monitor's report in a secondary's view, or why there is none.
+type received struct {
+	report *report.Report
+	err    error
+	until  time.Duration
+}
+
+// ownBlockers are those that every monitor derives for itself, from the locks and the state table.
+var ownBlockers = []string{readiness.CodeNotChecked, readiness.CodeNoPrimary, readiness.CodeAutoFailoverOff, readiness.CodePaused,
+	readiness.CodeCooldown}
+
+// ownReport is what a primary monitor with this view tells the others.
+func (v *View) ownReport() report.Report {
+	o := &v.Operations
+	r := report.Report{Joining: o.Joining}
+	if v.Primary != nil {
+		r.Primary = v.Primary.Name
+	}
+	var explained []FaultView
+	if v.critical() {
+		var d Diagnosis
+		d, explained = v.outageCause()
+		r.Outage = report.Outage{Problem: report.Problem{Code: d.Code, Server: d.Server, Text: d.Happened, Remedy: d.Action},
+			Means: d.Means, Command: d.Command, Passes: d.passes, Failed: o.Failed, Pending: o.Pending}
+	}
+	if run := o.Running; run != nil {
+		r.Running = report.Running{ID: run.ID, Kind: string(run.Kind), From: run.From, To: run.To, Step: run.Step, Detail: run.Detail}
+	}
+	rank := func(f FaultView) int {
+		return slices.Index([]bool{slices.Contains(explained, f), f.blocksWritesOn(r.Primary), slices.Contains(keepOut, f.Code), true}, true)
+	}
+	for _, f := range slices.SortedStableFunc(slices.Values(v.Faults), func(a, b FaultView) int { return cmp.Compare(rank(a), rank(b)) }) {
+		r.Faults = append(r.Faults,
+			report.Problem{Code: f.Code, Server: f.Server, Text: f.Text, Remedy: f.Remedy, Explained: slices.Contains(explained, f)})
+	}
+	for _, b := range v.Readiness.Without(ownBlockers...).Blockers {
+		r.Blockers = append(r.Blockers, report.Problem{Code: b.Code, Server: b.Server, Text: b.Text, Remedy: b.Remedy})
+	}
+	for _, b := range o.Rebuilding {
+		if b.Running { // without Text, which is the output of another program
+			r.Rebuilds = append(r.Rebuilds,
+				report.Rebuild{Server: b.Server, Step: b.Step, Doing: b.Doing, Percent: b.Percent, ElapsedMS: b.ElapsedMS})
+		}
+	}
+	return r
+}
+
+// WithReport returns the view that the HTTP API and the metrics show. In a secondary it adds the primary monitor's faults,
+// blockers, running operations and diagnosis of an outage. They are a few seconds old: display them, and do not act on them.
+func (v View) WithReport() View {
+	r, err := v.received.report, v.received.err
+	if r == nil && err == nil {
+		return v
+	}
+	if r != nil && !r.Empty() && v.Primary != nil && r.Primary != v.Primary.Name { // the primary lock travels faster
+		err = report.ErrUnread
+	}
+	v.received, v.Report = received{}, &ReportView{Monitor: v.holderName(), Known: err == nil}
+	if err != nil {
+		v.lackReport(err)
+	} else {
+		v.reported = r
+		v.addReportedProblems(r)
+		v.addReportedOperations(r)
+	}
+	if v.Report.Reason != "" {
+		v.Notes = append(slices.Clip(v.Notes), v.Report.Reason)
+	}
+	if v.Outage != nil {
+		v.Readiness = v.Readiness.Without(readiness.CodeOutage) // its remedy may change
+	}
+	v.conclude()
+	return v
+}
+
+// lackReport says why the view is incomplete. That is a fault only if the primary monitor has something to tell.
+func (v *View) lackReport(err error) {
+	v.Report.Reason = "this monitor cannot show the faults and operations of the primary monitor: " + err.Error()
+	if !errors.Is(err, report.ErrAbsent) && !errors.Is(err, report.ErrUnread) && !errors.Is(err, errNoLeader) {
+		v.Report.Reason = "the report of the primary monitor " + v.Report.Monitor + " cannot be read: " + err.Error()
+		v.Faults = append(slices.Clip(v.Faults),
+			FaultView{Code: codeReportUnreadable, Text: v.Report.Reason, Remedy: "run lockstepctl explain" + v.where()})
+	}
+}
+
+// addReportedProblems prefers this monitor's own finding of a problem, which is newer and has the full text.
+func (v *View) addReportedProblems(r *report.Report) {
+	var faults []FaultView
+	for _, p := range r.Faults {
+		if !v.hasFault(p.Server, p.Code) {
+			faults = append(faults, FaultView{Code: p.Code, Server: p.Server, Text: p.Text, Remedy: p.Remedy})
+		}
+	}
+	v.Faults = append(slices.Clip(v.Faults), faults...)
+	own := v.Readiness.Blockers
+	for _, p := range r.Blockers {
+		if !slices.ContainsFunc(own, func(b readiness.Blocker) bool { return b.Code == p.Code && b.Server == p.Server }) {
+			v.Readiness = v.Readiness.With(readiness.Blocker{Code: p.Code, Server: p.Server, Text: p.Text, Remedy: p.Remedy})
+		}
+	}
+	if r.Shortened {
+		v.Report.Reason = "the primary monitor " + v.Report.Monitor + " knows more than fits into its report: run lockstepctl explain there"
+	}
+}
+
+func (v *View) addReportedOperations(r *report.Report) {
+	o := &v.Operations
+	if run := r.Running; run.Kind != "" {
+		o.Running = &RunningView{ID: run.ID, Kind: operation.Kind(run.Kind), From: run.From, To: run.To, Step: run.Step, Detail: run.Detail}
+	}
+	if r.Outage.Failed {
+		o.Failed, o.Pending = true, r.Outage.Pending
+	}
+	o.Joining, o.Rebuilding = append([]string{}, r.Joining...), slices.Clone(o.Rebuilding)
+	for _, p := range r.Rebuilds {
+		if i := slices.IndexFunc(o.Rebuilding, func(b RebuildView) bool { return b.Server == p.Server }); i >= 0 {
+			b := &o.Rebuilding[i]
+			b.Running, b.Step, b.Doing, b.Percent, b.ElapsedMS = true, p.Step, p.Doing, p.Percent, p.ElapsedMS
+		}
+	}
+}
+
+func (v *View) outageReported() bool { return v.reported != nil && v.reported.Outage.Code != "" }
+
+// reportedCause is the primary monitor's diagnosis of the outage, and the faults that it explains.
+func (v *View) reportedCause() (d Diagnosis, explained []FaultView) {
+	o := v.reported.Outage
+	d = Diagnosis{Code: o.Code, Server: o.Server, Happened: o.Text, Means: o.Means, Action: o.Remedy, Command: o.Command, passes: o.Passes}
+	switch {
+	case strings.HasPrefix(o.Command, "lockstepctl "):
+		v.command(&d, strings.TrimSuffix(o.Remedy, ":"), o.Command)
+	case strings.Contains(o.Remedy, "lockstepctl "):
+		d.Action += v.where()
+	}
+	for _, f := range v.Faults {
+		if slices.ContainsFunc(v.reported.Faults, func(p report.Problem) bool { return p.Explained && p.Code == f.Code && p.Server == f.Server }) {
+			explained = append(explained, f)
+		}
+	}
+	return d, explained
+}
+
+// uninformed reports whether another monitor leads, and this view lacks its account of an outage.
+func (v *View) uninformed() bool {
+	return v.Report != nil && v.Holder != HolderNone && !v.outageReported()
+}
+
+// outageUnconfirmed reports whether other monitors may be serving a primary although this monitor offers none.
+func (v *View) outageUnconfirmed() bool {
+	return v.Primary == nil && (v.uninformed() || v.hasFault("", codeTooFewServers))
+}
+
+// askPrimaryMonitor completes the diagnosis of an uninformed view.
+func (v *View) askPrimaryMonitor(d *Diagnosis) {
+	d.Means = v.sentence(cmp.Or(v.Report.Reason, "the primary monitor has not reported an outage"))
+	d.Action, d.Command = "Run lockstepctl explain"+cmp.Or(v.where(), " on the primary monitor"), ""
+}
