@@ -357,7 +357,7 @@ func (b *viewBuilder) operationsView(s *snapshot.Snapshot) OperationsView {
 		v.Paused = failover.Gate{Paused: true, PauseTerms: v.Pause.Suffix()}.Reason()
 	}
 	if r := b.runner.Current(); r != nil {
-		v.Running = &RunningView{ID: r.Record.ID, Kind: r.Plan.Kind, From: r.Plan.From, To: r.Plan.To,
+		v.Running = &RunningView{ID: r.Record.ID, Kind: r.Plan.Kind, From: r.Plan.From, To: r.Plan.To, Remedy: r.Remedy(),
 			commitsWait: r.Plan.Kind == operation.Failover && r.Record.TurnedAt != nil && r.Record.WritesStoppedAt != nil && r.Record.WritesResumedAt == nil}
 		if n := len(r.Record.Steps); n > 0 {
 			st := r.Record.Steps[n-1]

@@ -50,8 +50,10 @@ func (v *View) recovered() bool {
 	return ready && !v.outage.ongoing && v.Operations.Running == nil && !v.hasTroubledServer()
 }
 
+const codeOffline = "offline_mode"
+
 func (f FaultView) blocksWritesOn(server string) bool {
-	blocking := []string{topology.CodeCommitsWait, topology.CodeDiskFull, checks.CodeWritesLocked, checks.CodePrimaryBusy}
+	blocking := []string{topology.CodeCommitsWait, topology.CodeDiskFull, checks.CodeWritesLocked, checks.CodePrimaryBusy, codeOffline}
 	return f.Server == server && slices.Contains(blocking, f.Code)
 }
 

@@ -153,8 +153,9 @@ func (v *View) outageCause() (d Diagnosis, explained []FaultView) {
 	}
 	switch minority := v.faultsWith(codeTooFewServers); {
 	case v.Operations.Running != nil:
-		d.Means, d.Action, d.passes = v.sentence(v.Operations.Running.progress()), "Wait until it has ended.", true
-		d.Command = ""
+		r := v.Operations.Running
+		d.Means, d.Command = v.sentence(r.progress()), ""
+		d.Action, d.passes = v.capital(cmp.Or(r.Remedy, "wait until the "+string(r.Kind)+" has ended.")), r.Remedy == ""
 	case len(minority) > 0:
 		return v.lostMajority(minority[0])
 	case len(explained) > 1: // a replica's fault blocks the commits, and a failover would not help
@@ -235,7 +236,7 @@ func (r *RunningView) progress() string {
 	if r.Step != "" {
 		text += ", at the step " + r.Step
 	}
-	if r.Detail != "" {
+	if r.Detail != "" && r.Remedy == "" {
 		text += " (" + r.Detail + ")"
 	}
 	return text
@@ -351,8 +352,13 @@ func (v *View) sourceOfPrimary() string {
 
 // where names the monitor that accepts commands, if that is another one.
 func (v *View) where() string {
-	if name := v.holderName(); name != "" && !v.Monitor.Primary {
-		return " (on the primary monitor " + name + ")"
+	i := slices.IndexFunc(v.Monitors, func(p PeerView) bool { return p.Primary })
+	if i < 0 || v.Monitors[i].Name == "" || v.Monitor.Primary {
+		return ""
 	}
-	return ""
+	holder := v.Monitors[i]
+	if holder.Host == "" || holder.Host == holder.Name {
+		return " (on the primary monitor " + holder.Name + ")"
+	}
+	return " (on the primary monitor " + holder.Name + ", host " + holder.Host + ")"
 }

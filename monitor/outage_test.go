@@ -68,9 +68,13 @@ func TestOutageText(t *testing.T) {
 			v.Servers[0].Evidence = topology.AccessDenied.String()
 			v.Faults = []FaultView{{Code: "access_denied", Server: "s1", Text: "s1 denies access", Remedy: "check the password"}, {Code: codeTooFewServers}}
 		},
-		down + none + "A failover to s2 is in progress, at the step s2: apply (9 left). Wait until it has ended.": func(v *View) {
+		down + none + "A failover to s2 is in progress, at the step s2: apply (9 left). Wait until the failover has ended.": func(v *View) {
 			failed(v, failover.Gate{})
 			v.Operations.Running = &RunningView{Kind: operation.Failover, To: "s2", Step: "s2: apply", Detail: "9 left"}
+		},
+		down + none + "A failover to s2 is in progress, at the step s2: apply. On s2, KILL 7": func(v *View) {
+			failed(v, failover.Gate{})
+			v.Operations.Running = &RunningView{Kind: operation.Failover, To: "s2", Step: "s2: apply", Detail: "a lock", Remedy: "on s2, KILL 7"}
 		},
 		"s1 waits for s3. " + none + "A switchover is tried automatically in 1m. lockstepctl switchover": func(v *View) {
 			v.Faults = []FaultView{{Code: evidence.CodeReadOnlyPrimary, Text: "s1 waits for s3: writes are blocked",
@@ -87,7 +91,7 @@ func TestOutageText(t *testing.T) {
 			alive(v)
 			v.Faults = []FaultView{{Code: "writes_locked", Server: "s1", Text: "locked", Remedy: "KILL 7"}}
 		},
-		"The new primary s2 waits for a replica to connect. " + blocked + "A failover to s2 is in progress. Wait until it has ended.": func(v *View) {
+		"The new primary s2 waits for a replica to connect. " + blocked + "A failover to s2 is in progress. Wait until the failover has ended.": func(v *View) {
 			v.Primary, v.Operations.Running = &Endpoint{Name: "s2"}, &RunningView{Kind: operation.Failover, To: "s2", commitsWait: true}
 		},
 		"Full. " + blocked + "Free space": func(v *View) {

@@ -187,8 +187,8 @@ func holdRolling(row *store.RollingRow, s *snapshot.Snapshot, c Command) (Reply,
 func primaryMonitor(s *snapshot.Snapshot) string {
 	for i, r := range s.Rows {
 		if r.Published() {
-			return fmt.Sprintf("the primary monitor is %s, which connects from %s (it holds the primary lock on %s)",
-				cmp.Or(r.PrimaryLock.Holder.Monitor, "another one"), r.PrimaryLock.Holder.Host, s.Servers[i].Name)
+			return fmt.Sprintf("the primary monitor is %s, on the host %s (it holds the primary lock on %s)",
+				cmp.Or(r.PrimaryLock.Holder.Monitor, "another one"), hostOf(r.PrimaryLock.Holder.Host), s.Servers[i].Name)
 		}
 	}
 	for i, r := range s.Rows {

@@ -262,6 +262,8 @@ type RunningView struct {
 	Step string `json:"step"`
 	// Detail says what holds it up, as far as that is known.
 	Detail string `json:"detail,omitempty"`
+	// Remedy is what an operator must do so that the operation can go on; "" for nothing.
+	Remedy string `json:"remedy,omitempty"`
 
 	// commitsWait is set from a failover's promotion until the new primary can commit.
 	commitsWait bool

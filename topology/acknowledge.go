@@ -43,6 +43,22 @@ func acknowledged(servers []Server, g Graph, i int) bool {
 	return len(Acknowledgers(servers, g, i)) >= servers[i].SemiSync.Acknowledgements()
 }
 
+// commitsWaitRemedy never offers to turn semi-sync off, which would confirm commits that no replica has and leave the cause.
+func commitsWaitRemedy(servers []Server, g Graph, primary int) string {
+	p := &servers[primary]
+	if p.Offline == Yes {
+		return "SET GLOBAL offline_mode=0 on " + p.Name
+	}
+	for _, j := range g.Replicas(primary, false) {
+		s, link := &servers[j], LinkTo(servers, g, primary, j)
+		onPurpose := link.Delay > 0 || link.Filtered || s.Maintenance || s.Site != "" && s.Site == p.Site
+		if s.Up() && link.Running() && !s.SemiSync.acknowledges() && !onPurpose {
+			return "make " + s.Name + " acknowledge: " + s.AcknowledgeRemedy(true)
+		}
+	}
+	return "start or repair a replica (docs/runbooks/no-failover.md#all-commits-hang)"
+}
+
 // AcknowledgeRemedy tells an operator how to make a replica start or stop acknowledging.
 func (s *Server) AcknowledgeRemedy(on bool) string {
 	if !s.SemiSync.Known && !on { // it has only the replica's plugin, under either name

@@ -132,8 +132,7 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 		if i == primary && s.Writable() && s.SemiSync.Waits() && !acknowledged(servers, g, i) {
 			out[i] = append(out[i], Fault{CodeCommitsWait, fmt.Sprintf("commits on %s wait for an acknowledgement without a "+
 				"timeout, and no semi-sync replica is connected to it: writes are blocked", s.Name),
-				fmt.Sprintf("start or repair a replica; SET GLOBAL %senabled=0 on %s unblocks writes, which then exist on that "+
-					"server only", s.SemiSync.Prefix(), s.Name)})
+				commitsWaitRemedy(servers, g, i)})
 		}
 		if primary >= 0 && i != primary && s.Writable() {
 			remedy := "SET GLOBAL read_only=1 on " + s.Name
@@ -304,6 +303,7 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 			out = append(out, Fault{CodeNotReplicating, fmt.Sprintf("%s cannot apply what %s sends: error %d: %s",
 				which, r.Address(), r.SQLErrno, redact.WithoutValues(r.SQLError)), remedy})
 		case source >= 0 && !servers[source].Up():
+		case source >= 0 && servers[source].Offline == Yes && r.IO == "Connecting" && r.SQL == "Yes": // the source has the fault
 		case r.IO != "Yes" && r.IOErrno != 0:
 			out = append(out, Fault{CodeNotReplicating, fmt.Sprintf("%s receives nothing from %s: error %d: %s", which, r.Address(), r.IOErrno, r.IOError), cmp.Or(unreachable(s, r), refused)})
 		case r.IO == "No" && r.SQL == "No":

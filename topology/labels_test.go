@@ -155,3 +155,24 @@ func TestMarkDuplicates(t *testing.T) {
 		require.Equal(t, want[i], servers[i].SameAs, servers[i].Name)
 	}
 }
+
+func TestCommitsWaitRemedyNamesTheCause(t *testing.T) {
+	t.Parallel()
+	servers := []Server{server(1), replica(2, 1)}
+	servers[1].SemiSync = SemiSync{Known: true}
+	remedy := func() string { return commitsWaitRemedy(servers, NewGraph(servers), 0) }
+	require.Contains(t, remedy(), "SET GLOBAL rpl_semi_sync_slave_enabled=1 on s2")
+	servers[1].Replication[0].Delay = 60
+	require.NotContains(t, remedy(), "SET GLOBAL")
+	servers[0].Offline = Yes
+	require.Equal(t, "SET GLOBAL offline_mode=0 on s1", remedy())
+}
+
+func TestRebuildByCloneNeedsInnoDB(t *testing.T) {
+	t.Parallel()
+	primary, s := server(1), server(2)
+	s.Unlogged = []string{"rows of its non-transactional tables app.t"}
+	require.NotContains(t, s.UnloggedDifference(&primary).Remedy, "InnoDB")
+	s.Flavor = MySQL
+	require.Regexp(t, "ENGINE=InnoDB.*then lockstepctl rebuild s2 --force", s.UnloggedDifference(&primary).Remedy)
+}

@@ -7,9 +7,19 @@ import (
 
 const unloggedRunbook = " (docs/runbooks/replication.md#a-closed-binary-log)"
 
-// runbookFor takes an entry of Server.Unlogged. Those texts are stored, and so do not change.
+// nonTransactional takes an entry of Server.Unlogged. Those texts are stored, and so do not change.
+func nonTransactional(rows string) bool { return strings.Contains(rows, " non-transactional tables ") }
+
+// beforeRebuild is the step without which the clone plugin would be refused.
+func (s *Server) beforeRebuild(rows string) string {
+	if s.Flavor != MySQL || !nonTransactional(rows) {
+		return ""
+	}
+	return "convert those tables on the primary with ALTER TABLE ... ENGINE=InnoDB unless rebuild_command is set, then "
+}
+
 func runbookFor(rows string) string {
-	if strings.Contains(rows, " non-transactional tables ") {
+	if nonTransactional(rows) {
 		return " (docs/runbooks/rejoin-refused.md#non-transactional-tables)"
 	}
 	return unloggedRunbook
@@ -40,12 +50,13 @@ func (s *Server) UnloggedDifference(primary *Server) Fault {
 	const orCompare = "; or make its tables equal to the primary's, and run lockstepctl rejoin "
 	if rows := s.UnloggedBeyond(primary); rows != "" {
 		return Fault{"unlogged_rows", s.Name + " may have rows that the primary " + primary.Name + " lacks: " + rows,
-			"save the rows that you need, then lockstepctl rebuild " + s.Name + " --force" +
+			"save the rows that you need, then " + s.beforeRebuild(rows) + "lockstepctl rebuild " + s.Name + " --force" +
 				orCompare + s.Name + " --force" + runbookFor(rows)}
 	}
 	if rows := primary.UnloggedBeyond(s); rows != "" {
 		return Fault{"unlogged_rows", s.Name + " may lack rows that the primary " + primary.Name + " has: " + rows,
-			"when " + primary.Name + " takes writes, lockstepctl rebuild " + s.Name + orCompare + s.Name + " --force" + runbookFor(rows)}
+			"when " + primary.Name + " takes writes, " + s.beforeRebuild(rows) + "lockstepctl rebuild " + s.Name +
+				orCompare + s.Name + " --force" + runbookFor(rows)}
 	}
 	return Fault{}
 }

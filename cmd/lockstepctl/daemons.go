@@ -108,6 +108,10 @@ func (c *client) Cluster(ctx context.Context, name string) (monitor.View, error)
 	return c.best(views), nil
 }
 
+const runElsewhere = "Run the command on that monitor's host. To make commands work from every host, give each lockstepd " +
+	"an [http] listen address with allow_remote, TLS and tokens, and list all of them in /etc/lockstep/lockstepctl.toml or --server " +
+	"(docs/reference/commands.md#choosing-the-daemon)"
+
 // Command gives a command to the monitor of a cluster: to the first daemon that can be reached
 // and does not say that it is not the primary monitor.
 func (c *client) Command(ctx context.Context, cluster string, cmd monitor.Command) (monitor.Reply, error) {
@@ -145,7 +149,7 @@ func (c *client) Command(ctx context.Context, cluster string, cmd monitor.Comman
 		case err == nil && v.Monitor.Role == election.Secondary && !led:
 			return monitor.Reply{}, fmt.Errorf("%w; no monitor has a majority: lockstepctl explain says why", declined)
 		}
-		return monitor.Reply{}, fmt.Errorf("%w; name every lockstepd in --server or %s, with commas between them, and the command goes to the right one", declined, serverEnv)
+		return monitor.Reply{}, fmt.Errorf("%w. %s", declined, runElsewhere)
 	}
 	return monitor.Reply{}, declined
 }

@@ -101,8 +101,8 @@ func statusOf(v monitor.View) statusLine {
 	up := fmt.Sprintf("%d of %d servers run", countUp(v.Servers), len(v.Servers))
 	slowed := ""
 	if b := v.Backlog; b.Throttling {
-		slowed = fmt.Sprintf("; writes are slowed to %.0f per second: %s needs %s to catch up (max_catch_up is %s)",
-			b.AllowedPerSecond, b.Server, about(b.CatchUpMS), ms(b.LimitMS))
+		slowed = fmt.Sprintf("; writes are slowed to %.0f per second: the replicas need %s to catch up (max_catch_up is %s)",
+			b.AllowedPerSecond, about(b.CatchUpMS), ms(b.LimitMS))
 	}
 	switch level := cmp.Or(v.Health, monitor.HealthOf(v)); {
 	case v.Primary == nil:
@@ -127,10 +127,33 @@ func firstDiagnosis(v monitor.View) string {
 	case 0:
 		return cmp.Or(append(olderDaemonBlockers(v), "See lockstepctl explain")...)
 	case 1:
-		return all[0].String()
+		return brief(all[0])
 	default:
-		return fmt.Sprintf("%v (and %d more: see explain)", all[0], len(all)-1)
+		return fmt.Sprintf("%s (and %d more: see explain)", brief(all[0]), len(all)-1)
 	}
+}
+
+// maxBrief bounds the prose of a diagnosis in a status line, in bytes.
+const maxBrief = 220
+
+// brief leaves out whole parts of a long diagnosis, because half a remedy could do harm.
+func brief(d monitor.Diagnosis) string {
+	const seeExplain, ellipsis = "See lockstepctl explain", "..."
+	for _, short := range []monitor.Diagnosis{
+		d,
+		{Happened: d.Happened, Action: d.Action, Command: d.Command},
+		{Happened: d.Happened, Means: d.Means, Action: seeExplain},
+		{Happened: d.Happened, Action: seeExplain},
+	} {
+		if len(short.Happened+short.Means+short.Action) <= maxBrief {
+			return short.String()
+		}
+	}
+	start := d.Happened[:maxBrief-len(seeExplain+ellipsis)]
+	if space := strings.LastIndexByte(start, ' '); space > 0 {
+		start = start[:space]
+	}
+	return strings.ToValidUTF8(start, "") + ellipsis + " " + seeExplain
 }
 
 // troubles are the faults of a cluster and what is not well with its servers.

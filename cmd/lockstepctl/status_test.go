@@ -37,7 +37,7 @@ func TestStatus(t *testing.T) {
 		says  string
 	}{
 		"well":       {[]monitor.View{well(t)}, 0, "OK shop: the primary is s1, 1 of 1 servers run\n"},
-		"slowed":     {[]monitor.View{slowed}, 0, "OK shop: the primary is s1, 1 of 1 servers run; writes are slowed to 612 per second: s2 needs 2.4s"},
+		"slowed":     {[]monitor.View{slowed}, 0, "OK shop: the primary is s1, 1 of 1 servers run; writes are slowed to 612 per second: the replicas need 2.4s"},
 		"faults":     {[]monitor.View{shop(t)}, 1, "WARNING shop: the primary is s1, 4 of 5 servers run. s3 is 43s behind the primary. "},
 		"paused":     {[]monitor.View{paused}, 1, "WARNING shop: the primary is s1, 1 of 1 servers run. Automatic operations are paused. "},
 		"disk full":  {[]monitor.View{full}, 2, "CRITICAL shop: writes are blocked on the primary s1, 1 of 1 servers run. Its disk is full. Writes are blocked. Free space\n"},
@@ -125,4 +125,17 @@ func TestSeveralDaemons(t *testing.T) {
 	require.Equal(t, exitRefused, r.code)
 	require.Equal(t, "lockstepctl: none of the 2 lockstepd instances accepted the command: this is not the primary monitor\n", r.stderr)
 	require.Equal(t, exitUsage, ctl(t, "primary", "--server", take+",").code)
+}
+
+func TestStatusIsShort(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("word ", 100)
+	for want, d := range map[string]monitor.Diagnosis{
+		"Cause. Effect. Do: this":                  {Happened: "Cause.", Means: "Effect.", Action: "Do:", Command: "this"},
+		"Cause. Do: this":                          {Happened: "Cause.", Means: long, Action: "Do:", Command: "this"},
+		"Cause. Effect. See lockstepctl explain":   {Happened: "Cause.", Means: "Effect.", Action: long, Command: "this"},
+		long[:189] + "... See lockstepctl explain": {Happened: long, Action: "Wait."},
+	} {
+		require.Equal(t, want, brief(d))
+	}
 }

@@ -466,6 +466,7 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 		server.ReplicationKnown = true
 	}
 	if server.Flavor == topology.MySQL {
+		server.Name = p.srv.Name
 		server.Faults = append(server.Faults, mysqldialect.Faults(server)...)
 		if waits, perr = p.commitAwaitsSpace(ctx, server.Committing); perr != nil {
 			return server, row, perr

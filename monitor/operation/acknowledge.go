@@ -245,8 +245,7 @@ func (c Cluster) commitsHang(server string) string {
 		return ""
 	}
 	return fmt.Sprintf("%s is the primary, but its commits hang: %d of %d needed semi-sync replicas are connected; "+
-		"start or repair a replica, or run SET GLOBAL %senabled=0 on %s to write without one",
-		server, have, settings.Acknowledgements(), settings.Prefix(), server)
+		"start or repair a replica", server, have, settings.Acknowledgements())
 }
 
 // CanResumeSemiSync reports whether as many semi-sync replicas as c.SemiSync requires have received

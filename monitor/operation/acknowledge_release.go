@@ -41,7 +41,9 @@ func (a *acknowledgerRelease) free(x *execution, early bool) error {
 	a.askedAt[s.Name] = now
 	found, what := obstructions(x, s)
 	if len(found) == 0 {
-		if kept := blockers(x.ctx, x.s, s); kept != "" {
+		kept, remedy := blockers(x.ctx, x.s, s)
+		r.applier.advise(x.step, remedy)
+		if kept != "" {
 			r.journal.detail(x.step, kept)
 		}
 		return nil

@@ -60,7 +60,8 @@ func TestFailoverSparesKeptConnectionsOfAcknowledger(t *testing.T) {
 	run := f.start(policy(func(p *Policy) { p.KeepConnections = []string{"app"} }), Request{Kind: Failover})
 	named := false
 	f.drive(run, func() bool {
-		named = named || slices.ContainsFunc(run.Record.Steps, func(st StepRecord) bool { return st.Detail == blockers(t.Context(), f, f.servers[2]) })
+		clients, _ := blockers(t.Context(), f, f.servers[2])
+		named = named || slices.ContainsFunc(run.Record.Steps, func(st StepRecord) bool { return st.Detail == clients })
 		return false
 	})
 	require.True(t, named)

@@ -27,6 +27,8 @@ type applier struct {
 	rounds   int
 	// blockers names who keeps it from applying more, "" for nobody.
 	blockers string
+	// remedies are what an operator can do about blockers, by the index of the step's record.
+	remedies map[int]string
 	// reporting is set while the step's detail is the progress.
 	reporting bool
 }
@@ -57,7 +59,8 @@ func (p Plan) waitsForApplier(server string) bool {
 // going on. A failover ends their connections, which cost less than an outage. Those that are left it names.
 func (a *applier) free(ctx context.Context, s Servers, st Step, to topology.Server, began time.Duration) string {
 	now := s.Now()
-	name := func(text string) {
+	name := func(text, remedy string) {
+		a.advise(st, remedy)
 		if text != a.blockers {
 			a.blockers = text
 			a.journal.detail(st, text)
@@ -65,7 +68,7 @@ func (a *applier) free(ctx context.Context, s Servers, st Step, to topology.Serv
 	}
 	if !a.applied.Equal(to.SlavePos) {
 		a.applied, a.since = to.SlavePos, now
-		name("")
+		name("", "")
 	}
 	if now-max(a.since, began) < stuckAfter {
 		return a.blockers
@@ -84,16 +87,34 @@ func (a *applier) free(ctx context.Context, s Servers, st Step, to topology.Serv
 	return a.blockers
 }
 
-// blockers names the clients for whose locks the SQL thread of a server may wait, "" for none.
-func blockers(ctx context.Context, s Servers, server topology.Server) string {
+// blockers names the clients for whose locks the SQL thread of a server may wait, and says how to end them; "" for none.
+func blockers(ctx context.Context, s Servers, server topology.Server) (text, remedy string) {
 	found, _, err := sessions(ctx, s, server.Name, dialect.Of(server).ApplierBlockers(nil))
 	if err != nil || len(found) == 0 {
-		return ""
+		return "", ""
 	}
-	var names []string
+	var names, kills []string
 	for _, f := range found[:min(len(found), most)] {
 		names = append(names, fmt.Sprintf("%s (KILL %d)", f.who, f.id))
+		kills = append(kills, fmt.Sprintf("KILL %d (%s)", f.id, f.who))
 	}
+	remedy = "on " + server.Name + ", end the client whose lock blocks the SQL thread: " + strings.Join(kills, " or ")
 	return fmt.Sprintf("the SQL thread of %s waits for a lock: end the client that holds it, %s%s",
-		server.Name, strings.Join(names, " or "), andMore(len(found)-most))
+		server.Name, strings.Join(names, " or "), andMore(len(found)-most)), remedy
+}
+
+func (a *applier) advise(st Step, remedy string) {
+	if i, begun := a.journal.index[key(st)]; begun {
+		a.remedies[i] = remedy
+	}
+}
+
+// Remedy says what an operator must do so that a waiting step can go on; "" for nothing.
+func (r *Run) Remedy() string {
+	for i, st := range r.Record.Steps {
+		if remedy := r.applier.remedies[i]; remedy != "" && st.Outcome == Running {
+			return remedy
+		}
+	}
+	return ""
 }

@@ -29,9 +29,11 @@ func TestApplierStaysBlocked(t *testing.T) {
 	require.InDelta(t, (blockerRounds+1)*stuckAfter.Seconds(), (f.at - start).Seconds(), 2)
 	const named = "the SQL thread of s2 waits for a lock: end the client that holds it, app@10.1.1.1:5000, connection 7 (KILL 7) or app@10.1.1.1:5000, connection 8 (KILL 8)"
 	require.Equal(t, named, run.Record.Steps[0].Detail)
+	require.Regexp(t, `^on s2, .*: KILL 7 .* or KILL 8 `, run.Remedy())
 	f.server("s2").SlavePos = position("0-1-120")
 	run.Advance(t.Context(), f.look(), f)
 	require.Empty(t, run.Record.Steps[0].Detail)
+	require.Empty(t, run.Remedy())
 	f.drive(run, nil)
 	require.Contains(t, run.Record.Detail, "s2 has yet to apply 30 transactions")
 	require.Contains(t, run.Record.Detail, named)

@@ -36,6 +36,8 @@ type Cluster struct {
 	// Replaced are the servers that anybody has moved the primary away from. One that
 	// is a replica again may be an intended relay.
 	Replaced []string
+	// Deposed are the servers that a failover has replaced, and that have not rejoined.
+	Deposed []string
 	// Relocated are intended even if one of the two servers is a former primary.
 	Relocated []Placement
 	// Lingering are the former connections of this monitor that still hold locks, by

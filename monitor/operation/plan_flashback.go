@@ -143,7 +143,11 @@ func (x *flashbackPlanner) describe(found Findings, primary string) string {
 
 // rebuildInstead is the remedy for a server that a flashback cannot repair.
 func (x *flashbackPlanner) rebuildInstead() string {
-	return "save what is needed (docs/runbooks/errant.md), then lockstepctl rebuild " + x.t.Name + " --force"
+	first := "save what is needed (docs/runbooks/errant.md), "
+	if x.t.Flavor == topology.MySQL && len(x.p.RebuildCommand) == 0 { // see the refusal not_innodb
+		first += "convert any MyISAM tables on the primary with ALTER TABLE ... ENGINE=InnoDB, "
+	}
+	return first + "then lockstepctl rebuild " + x.t.Name + " --force"
 }
 
 func (x *flashbackPlanner) checkTarget(c Cluster, k *checks) {

@@ -255,7 +255,11 @@ func (j *rejoinPlanner) salvage(tool string) string {
 	if j.b.p.SalvageDir == "" || len(j.s.Replication) > 0 {
 		return remedy
 	}
-	return "lockstepctl flashback " + j.s.Name + " saves and undoes them (see --dry-run first); if it refuses, " + remedy
+	flashback := "lockstepctl flashback " + j.s.Name
+	if !slices.Contains(j.c.Deposed, j.s.Name) { // see the refusal not_deposed
+		flashback = "unless " + j.s.Name + " lost transactions in a crash and was written to afterwards, " + flashback + " --force"
+	}
+	return flashback + " saves and undoes them (see --dry-run first); if it refuses, " + remedy
 }
 
 func (j *rejoinPlanner) stopWrites() (steps []Step) {

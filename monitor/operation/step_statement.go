@@ -258,7 +258,8 @@ func (st statement) diagnose(x *execution) string {
 		problem = st.heldUpBy(x) + ": " + problem
 	}
 	if a.timedOut && st.stopsReplica { // STOP REPLICA waits for the SQL thread
-		problem = also(problem, blockers(x.ctx, x.s, x.server()))
+		clients, _ := blockers(x.ctx, x.s, x.server())
+		problem = also(problem, clients)
 	}
 	return problem
 }

@@ -53,6 +53,10 @@ func TestKeysThatAreNotInEffect(t *testing.T) {
 		"no key needs semi-sync":  {func(c scene) { c.AutoFailover = true }, "", "to turn it on"},
 		"semi-sync was turned off": {func(c scene) { grown(c); c.s[1].SemiSync.ReplicaOn, c.s[2].SemiSync.ReplicaOn = true, true },
 			"", "to turn it on"},
+		"turned off after prepare": {func(c scene) {
+			c.s[0].SemiSync = topology.SemiSync{Known: true, WaitNoReplica: true, Timeout: 1000 * time.Hour}
+			c.s[1].SemiSync.ReplicaOn, c.s[2].SemiSync.ReplicaOn = true, true
+		}, "semi_sync_off s1;", "SET GLOBAL rpl_semi_sync_master_enabled=1 on s1"},
 		"three from the start": {async, "", "to turn it on"},
 		"a pair's quorum": {func(c scene) { async(c); *c.quorum = election.MajorityOfRunning },
 			"semi_sync_off s1;", "before any change of quorum"},

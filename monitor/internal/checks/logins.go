@@ -153,6 +153,8 @@ func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {
 	}
 }
 
+const errOfflineMode = 3032
+
 func (l *Logins) record(e *env.Env, a answer[refusal], now time.Duration) {
 	h := health{answered: true}
 	switch {
@@ -161,6 +163,7 @@ func (l *Logins) record(e *env.Env, a answer[refusal], now time.Duration) {
 		l.unprivileged[a.server] = a.value.unprivileged
 		delete(l.refused, a.server)
 		delete(l.refusals, a.server)
+	case backend.Code(a.err) == errOfflineMode: // says nothing about the account, and has a fault of its own
 	case mariadb.NeedsTLS(uint64(backend.Code(a.err))), mariadb.Classify(backend.Code(a.err)) == topology.AccessDenied:
 		l.refused[a.server] = a.value
 		if l.refusals[a.server]++; topology.MendAccount(uint64(backend.Code(a.err))) != "" {

@@ -80,13 +80,25 @@ func grewFromPair(quorum election.Mode, list []members.Member) bool {
 	return quorum == election.MajorityOfRunning || len(list) > 0 && len(original) <= 2
 }
 
-// reportAsynchronous is for a cluster with enough replicas for lossless semi-sync. It is a fault only if the configuration
-// relies on semi-sync, and the operator has had no choice yet. Beginning without it, or turning it off, is a choice.
+// reportAsynchronous is for a cluster with enough replicas for lossless semi-sync. It is a fault if the servers are set up
+// for semi-sync, or if the configuration relies on it and the operator has had no choice yet. Beginning without it is a choice.
 func reportAsynchronous(e *env.Env, s *snapshot.Snapshot, primary int, r *Report) {
 	p := &s.Servers[primary]
 	enough, setUp := semiSyncReplicas(e, s, primary)
-	explained := slices.ContainsFunc(r.Faults, func(f snapshot.Fault) bool { return f.Code == "semi_sync_suspended" })
-	if !enough || explained || !e.Policy.AutoFailover || len(s.Graph.External[primary]) > 0 {
+	explained := slices.ContainsFunc(r.Faults, func(f snapshot.Fault) bool {
+		return f.Code == "semi_sync_suspended" || f.Code == "semi_sync_lost"
+	})
+	if !enough || explained {
+		return
+	}
+	turnedOn := p.SemiSync
+	turnedOn.PrimaryOn = true
+	if setUp && turnedOn.Waits() {
+		r.fault("semi_sync_off", p.Name, "semi-sync is set up, but is off on "+p.Name+": a failover can lose the last commits",
+			"SET GLOBAL "+p.SemiSync.Prefix()+"enabled=1 on "+p.Name+"; to stay asynchronous, set move_semi_sync = false")
+		return
+	}
+	if !e.Policy.AutoFailover || len(s.Graph.External[primary]) > 0 {
 		return
 	}
 	if e.Policy.SilentPrimaryDelay <= 0 || setUp || !grewFromPair(s.Election.Tally.Mode, r.Members) {

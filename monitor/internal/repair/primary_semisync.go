@@ -83,7 +83,7 @@ func semiSyncFaults(in *Input) []snapshot.Fault {
 		return []snapshot.Fault{{Code: "semi_sync_suspended", Server: p.Name,
 			Text: "semi-sync is off on " + p.Name + ", because the recovery left too few replicas: " +
 				"another failure loses committed transactions",
-			Remedy: "add replicas with lockstepctl server add; if semi-sync stays off, run lockstepctl prepare --apply"}}
+			Remedy: "add replicas with lockstepctl server add; if semi-sync stays off, run lockstepctl prepare --apply -u ADMIN -p"}}
 	}
 	statements := lostSemiSync(in, i)
 	handled := restoresSemiSync(in) && in.Attempts.of(semiSyncRule, p.Name).Err == nil
