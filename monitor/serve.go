@@ -36,6 +36,9 @@ func (in *inbox) command(ctx context.Context, s *snapshot.Snapshot, c Command) (
 		if minority := in.tooFew(s); minority != nil {
 			return Reply{}, fmt.Errorf("%w: %s; %s", ErrNotPrimaryMonitor, s.Election.Reason, minority[0].Remedy)
 		}
+		if !in.cfg.Passive && slices.ContainsFunc(s.Rows, locks.Row.Published) { // "no majority" would sound like a fault
+			return Reply{}, fmt.Errorf("%w: %s", ErrNotPrimaryMonitor, primaryMonitor(s))
+		}
 		return Reply{}, fmt.Errorf("%w: %s; %s", ErrNotPrimaryMonitor, s.Election.Reason, primaryMonitor(s))
 	case is(ActRelocate) != (c.Below != ""):
 		return Reply{}, fmt.Errorf("%w: relocate needs the new source in below, and no other action takes it", ErrInvalid)

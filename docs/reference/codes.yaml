@@ -100,7 +100,8 @@
           meaning: A failover or `recover` [turned semi-sync off](../operate/failover.md#acknowledgements). Bring a replica back
         - names: [semi_sync_off]
           meaning: >-
-            A pair has grown enough for semi-sync, and `silent_primary_delay` needs it. Run `prepare` again, or remove that key
+            Semi-sync is set up, but is off on the primary: turn it on, or set `move_semi_sync = false`.
+            Or a pair has grown enough for semi-sync, and `silent_primary_delay` needs it: run `prepare` again, or remove that key
         - names: [events_stopped]
           meaning: The primary has [scheduled events](../operate/failover.md#scheduled-events), and `event_scheduler` is not `ON`
         - names: [binlog_rollover]
@@ -199,7 +200,7 @@
         - names: [gtid_mode]
           meaning: MySQL's GTIDs are off. Run `prepare`
         - names: [offline_mode]
-          meaning: MySQL's `offline_mode` keeps clients and replicas from logging in
+          meaning: MySQL's `offline_mode` keeps clients and replicas from logging in. The server gets no readers; on the primary, writes stop without a failover
         - names: [starts_writable]
           meaning: On MySQL, a persisted value overrides my.cnf. Run `RESET PERSIST read_only`
         - names: [max_connections]

@@ -4,7 +4,7 @@ diagnoses:
     server: ""
     happened: 'The primary s1 cannot take writes: connection refused.'
     means: 'Applications have no primary. A failover to s2 is in progress, at the step s2: apply relay log.'
-    action: Wait until it has ended.
+    action: Wait until the failover has ended.
 primary: 'Cluster mill has no primary: the primary s1 cannot take writes: connection refused.'
 monitor: 'Monitor m1 is the primary monitor, which acts: has the majority. Its lease lasts another 6.2s.'
 operations:

@@ -81,7 +81,8 @@ func (v view) unsettled() string {
 	case v.Monitor.Role == election.Settling:
 		return "the monitor has just won the majority and accepts no commands yet"
 	case v.Monitor.Role != election.Primary:
-		return v.Monitor.Name + " is not the primary monitor (" + v.Monitor.Reason + "); name every lockstepd in --server"
+		return v.Monitor.Name + " is not the primary monitor (" + v.Monitor.Reason + "); " +
+			"run this on the host that lockstepctl list monitors names as primary, or name every lockstepd in --server"
 	case v.Outage != nil:
 		return v.Outage.Text + v.withheld()
 	case v.Primary == nil:

@@ -164,6 +164,7 @@ func (l *Logins) record(e *env.Env, a answer[refusal], now time.Duration) {
 		delete(l.refused, a.server)
 		delete(l.refusals, a.server)
 	case backend.Code(a.err) == errOfflineMode: // says nothing about the account, and has a fault of its own
+		delete(l.accepted, a.server)
 	case mariadb.NeedsTLS(uint64(backend.Code(a.err))), mariadb.Classify(backend.Code(a.err)) == topology.AccessDenied:
 		l.refused[a.server] = a.value
 		if l.refusals[a.server]++; topology.MendAccount(uint64(backend.Code(a.err))) != "" {
