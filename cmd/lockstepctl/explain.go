@@ -72,7 +72,7 @@ const directNote = "--direct does not show running operations, a pause or a fail
 
 func explain(v monitor.View) explanation {
 	e := explanation{Cluster: v.Cluster, Readiness: v.Readiness, Primary: explainPrimary(v), Monitor: explainMonitor(v.Monitor), Operations: explainOperations(v),
-		Servers: []string{}, Faults: []monitor.FaultView{}, Notes: []string{}, hasPrimary: v.Primary != nil, role: monitorRole(v.Monitor) + "."}
+		Servers: []string{}, Faults: []monitor.FaultView{}, Notes: []string{}, hasPrimary: v.Primary != nil, role: roleAndLimits(v)}
 	if v.Primary != nil {
 		e.role = "The primary is " + clean(v.Primary.Name) + ". " + e.role
 	}
@@ -93,6 +93,15 @@ func explainPrimary(v monitor.View) string {
 	}
 	return sentence("The primary of cluster %s is %s (%s): %s", v.Cluster, v.Primary.Name, v.Primary.Address, or(v.Reason, "the monitor gives no reason")) +
 		fmt.Sprintf(" The lease expires in %s.", about(v.ValidForMS))
+}
+
+// roleAndLimits gives the monitor's role, and says what a secondary cannot know.
+func roleAndLimits(v monitor.View) string {
+	text := monitorRole(v.Monitor) + "."
+	if v.Report != nil && v.Report.Reason != "" {
+		text += " " + sentence("Note: %s", v.Report.Reason)
+	}
+	return text
 }
 
 func monitorRole(m monitor.MonitorView) string {
@@ -190,7 +199,7 @@ func writeHealthy(p *page, v monitor.View, e explanation) {
 	if n := len(v.Notes) + len(e.Readiness.Advice); n > 0 {
 		more = fmt.Sprintf("details and notes (%d)", n)
 	}
-	p.prose(monitorRole(v.Monitor) + ". Add --verbose for " + more + ".")
+	p.prose(roleAndLimits(v) + " Add --verbose for " + more + ".")
 }
 
 func writeExplanation(p *page, e explanation) {

@@ -117,6 +117,9 @@ func statusOf(v monitor.View) statusLine {
 	if v.Operations.Paused != "" && !strings.Contains(l.Text, "paused") {
 		l.Text = strings.Replace(l.Text, up, up+", automatic operations are paused", 1)
 	}
+	if l.health == wellHealth && v.Report != nil && !v.Report.Known {
+		l.Text += "; no report from the primary monitor"
+	}
 	l.Status = l.health.String()
 	return l
 }

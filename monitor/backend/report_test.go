@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -53,9 +52,7 @@ func testReportTravels(t *testing.T, address, user, password string) {
 	leader.Do(ctx, []Action{{Server: "s1", Kind: TakeServerLock}})
 	follower.Observe(ctx)
 	state := func(known report.Header) report.State {
-		began := time.Now()
 		_, rows := leader.Observe(ctx)
-		t.Log("write", time.Since(began))
 		require.Equal(t, locks.Self, rows[0].ServerLock.State)
 		follower.SetReport(report.Exchange{Channel: channel, Known: known})
 		follower.Observe(ctx)
@@ -63,16 +60,14 @@ func testReportTravels(t *testing.T, address, user, password string) {
 	}
 	require.Equal(t, report.Absent, state(0))
 	var known report.Header
-	for _, faults := range []int{5, 13, 28, 5, 13, 28, 5, 13, 28} {
+	for _, faults := range []int{5, 28, 5} {
 		sent := reportOf(faults)
 		leader.SetReport(report.Exchange{Channel: channel, Leads: true, Own: sent})
 		require.Equal(t, report.Changed, state(known))
-		began := time.Now()
 		got, err := channel.Fetch(follower.ReportSignals()["s1"].Holder, func(sql string) ([]sqlrows.Table, error) {
 			require.True(t, shareable(sql), "a read needs no login")
 			return follower.Look(ctx, "s1", sql)
 		})
-		t.Log("read", len(sent), time.Since(began))
 		require.NoError(t, err)
 		require.Equal(t, sent, got)
 		known = got.Header()

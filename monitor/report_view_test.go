@@ -1,0 +1,57 @@
+package monitor
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
+)
+
+func secondaryWith(r *report.Report, err error) View {
+	return View{Primary: &Endpoint{Name: "s1"}, Tick: 1, deadline: time.Hour, Readiness: readiness.Blocked(), Holder: HolderCanFailOver,
+		Monitors: []PeerView{{Name: "m2", Self: true}, {Name: "m1", Primary: true}}, received: received{r, err, time.Minute}}
+}
+
+func TestWithReport(t *testing.T) {
+	t.Parallel()
+	outage := report.Outage{Problem: report.Problem{Code: "from_a_newer_release", Text: "Writes hang."}}
+	refusal := &report.Report{Primary: "s1", Faults: []report.Problem{{Code: "not_joined", Server: "s2", Text: "refused"}}}
+	for name, c := range map[string]struct {
+		view   View
+		age    time.Duration
+		health Health
+		known  bool
+	}{
+		"nothing to tell":     {secondaryWith(&report.Report{}, nil), 0, HealthOK, true},
+		"a refusal":           {secondaryWith(refusal, nil), 0, HealthWarning, true},
+		"an expired report":   {secondaryWith(refusal, nil), time.Minute, HealthOK, false},
+		"an outage":           {secondaryWith(&report.Report{Primary: "s1", Outage: outage}, nil), 0, HealthCritical, true},
+		"a finished failover": {secondaryWith(&report.Report{Outage: outage}, nil), 0, HealthOK, false},
+		"an older leader":     {secondaryWith(nil, report.ErrAbsent), 0, HealthOK, false},
+		"unreadable":          {secondaryWith(nil, errors.New("timeout")), 0, HealthWarning, false},
+	} {
+		own := c.view.at(c.age)
+		shown := own.WithReport()
+		require.Equal(t, HealthOK, own.Health, name)
+		require.Equal(t, c.health, shown.Health, name)
+		require.Equal(t, c.known, shown.Report.Known, name)
+		require.Equal(t, c.known, shown.Report.Reason == "", name)
+		require.Equal(t, c.health != HealthCritical, shown.Readiness.Ready, name)
+		require.Equal(t, shown, shown.WithReport(), name)
+	}
+}
+
+func TestUninformedSecondaryDoesNotGuess(t *testing.T) {
+	t.Parallel()
+	v := secondaryWith(nil, report.ErrAbsent)
+	v.Primary, v.Operations.Failed = nil, true
+	outage := v.at(0).WithReport().Outage
+	require.True(t, outage.Unconfirmed)
+	require.Contains(t, outage.Text, "an older release")
+	require.NotContains(t, outage.Text, "pending")
+	require.Contains(t, outage.Remedy, "m1")
+}
