@@ -575,8 +575,7 @@ func TestRebuildDelayed(t *testing.T) {
 	require.Equal(t, "3600", st["SQL_Delay"])
 }
 
-// TestRebuildFromPrimaryWithEvents copies a primary whose events write all the time: what they write
-// on the copy is noticed, or they did not run there.
+// TestRebuildFromPrimaryWithEvents copies a primary whose events write all the time. They must not run on the copy.
 func TestRebuildFromPrimaryWithEvents(t *testing.T) {
 	t.Parallel()
 	c := rebuilt(t, 2, "--event-scheduler=ON")
@@ -591,12 +590,7 @@ func TestRebuildFromPrimaryWithEvents(t *testing.T) {
 			return err == nil
 		}, time.Minute, 100*time.Millisecond)
 		rec := ended(t, m, reply.ID, 90*time.Second)
-		t.Log(rec.Outcome, rec.Detail)
-		if rec.Outcome != operation.Done {
-			// An event that had begun can write after the position was set: its history is another one then.
-			require.Regexp(t, "s2 was written to|set GTID position on s2 did not take effect", rec.Detail)
-			continue
-		}
+		require.Equal(t, operation.Done, rec.Outcome, rec.Detail)
 		require.Equal(suite.Safety(t), "0",
 			c.Servers[1].MustQuery(t, fmt.Sprintf("SELECT COUNT(*) FROM app.t WHERE at=%d", c.Servers[1].ServerID())))
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/prepare"
+	"github.com/lockstep-ha/lockstep/internal/base/redact"
 )
 
 // prepareFlags are the flags of prepare.
@@ -120,42 +122,87 @@ func (a *app) prepare(ctx context.Context, cfg config.Cluster, f prepareFlags) (
 		return result, err
 	}
 	cluster.CopyProgress = a.copyProgress()
-	for range prepare.Stages {
-		var facts []prepare.Facts
-		said := result.Notes // about changes that a later stage finds made
-		switch facts, result.Plan, err = f.plan(ctx, cluster, cfg); {
-		case err != nil && len(result.Applied) == 0:
-			return result, fmt.Errorf("%w. No server was changed", err)
-		case err != nil:
-			return result, fmt.Errorf("%w. Earlier steps remain in effect; run prepare again to continue", err)
+	facts, first, err := f.firstPlan(ctx, cluster, cfg)
+	if err != nil {
+		return result, afterSentence(prepare.LeftReadOnly(facts), fmt.Errorf("%w. No server was changed", err))
+	}
+	if result.Plan = first; f.apply {
+		if err := a.applyStages(ctx, cluster, cfg, f, facts, &result); errors.Is(err, prepare.ErrNoAdmin) {
+			return result, err
+		} else if err != nil {
+			return result, afterSentence(cluster.Writes(ctx, first), err)
 		}
-		result.Notes = slices.Insert(slices.DeleteFunc(result.Notes, func(n string) bool { return slices.Contains(said, n) }), 0, said...)
-		due := result.Due()
-		if result.awaitsRestarts = len(result.NewReplicas) > 0 && len(due) == 0; !f.apply || result.awaitsRestarts {
-			break
-		}
-		// Progress goes to standard error: a closed pipe on standard output would end the process midway.
-		err = cluster.Apply(ctx, facts, result.Plan, func(s prepare.Step) { fmt.Fprintf(a.stderr, "%s: %s\n", s.Server, clean(s.Purpose)) })
+	}
+	result.awaitsRestarts = len(result.NewReplicas) > 0 && len(result.Due()) == 0
+	result.Impact, result.Notes, result.Complete = first.Impact, append(result.Notes, cluster.Warnings...), result.Plan.Complete()
+	return result, nil
+}
+
+func afterSentence(sentence string, err error) error {
+	if sentence == "" {
+		return err
+	}
+	return fmt.Errorf("%s %w", sentence, err)
+}
+
+// applyStages carries out the plan in result, and the plans that follow from it.
+func (a *app) applyStages(ctx context.Context, cluster *prepare.Cluster, cfg config.Cluster, f prepareFlags, facts []prepare.Facts,
+	result *prepareAnswer,
+) (err error) {
+	// Progress goes to standard error: a closed pipe on standard output would end the process midway.
+	begin := func(s prepare.Step) { fmt.Fprintf(a.stderr, "%s: %s\n", s.Server, clean(s.Purpose)) }
+	if len(result.Due()) > 0 {
+		showImpact(&page{out: a.stderr}, result.Impact)
+	}
+	if err := cluster.Try(ctx, result.Plan, begin); err != nil {
+		return fmt.Errorf("%w. No server was restarted", redact.Error(err))
+	}
+	for stage := 1; len(result.Due()) > 0; stage++ {
+		due, said := result.Due(), result.Notes // about changes that a later stage finds made
+		err = cluster.Apply(ctx, facts, result.Plan, begin)
 		result.Applied, result.Steps = append(result.Applied, due...), result.Steps[len(due):]
-		if err != nil || len(result.NewReplicas) == 0 {
-			break
+		if err != nil || len(result.NewReplicas) == 0 || stage == prepare.Stages {
+			return err
 		}
 		f.Restart = nil // all restarts are in the first stage
+		if facts, result.Plan, err = f.plan(ctx, cluster, cfg); err == nil {
+			err = f.writeDropIns(result.Plan)
+		}
+		if err != nil {
+			return fmt.Errorf("%w. Earlier steps remain in effect; run prepare again to continue", err)
+		}
+		result.Notes = slices.Insert(slices.DeleteFunc(result.Notes, func(n string) bool { return slices.Contains(said, n) }), 0, said...)
 	}
-	result.Complete = result.Plan.Complete()
-	return result, err
+	return nil
 }
 
 func (f *prepareFlags) plan(ctx context.Context, cluster *prepare.Cluster, cfg config.Cluster) ([]prepare.Facts, prepare.Plan, error) {
 	facts, err := cluster.Gather(ctx)
 	if err != nil {
-		return nil, prepare.Plan{}, err
+		return facts, prepare.Plan{}, err
 	}
 	plan, err := prepare.NewPlan(cfg, facts, f.Options)
-	if err == nil && f.dropIns != "" {
-		err = writeDropIns(f.dropIns, plan.DropIns)
-	}
 	return facts, plan, err
+}
+
+// firstPlan also measures and checks the copies of a new cluster, before anybody gets a drop-in to restart with.
+func (f *prepareFlags) firstPlan(ctx context.Context, cluster *prepare.Cluster, cfg config.Cluster) ([]prepare.Facts, prepare.Plan, error) {
+	facts, plan, err := f.plan(ctx, cluster, cfg)
+	if err != nil {
+		return facts, plan, err
+	}
+	if len(plan.NewReplicas) > 0 {
+		if err := cluster.Measure(ctx, facts, plan); err != nil {
+			return facts, plan, err
+		}
+		if plan, err = prepare.NewPlan(cfg, facts, f.Options); err != nil {
+			return facts, plan, err
+		}
+		if err := cluster.Check(ctx, &plan); err != nil {
+			return facts, plan, err
+		}
+	}
+	return facts, plan, f.writeDropIns(plan)
 }
 
 // copyProgress prints a line when the phase changes, and now and then in between.
@@ -174,9 +221,13 @@ func (a *app) copyProgress() func(phase string, percent float64, text string) {
 	}
 }
 
-func writeDropIns(dir string, dropIns []prepare.DropIn) error {
-	for _, d := range dropIns {
-		if err := os.WriteFile(filepath.Join(dir, "lockstep-"+d.Server+".cnf"), []byte(d.Text), 0o644); err != nil {
+func (f *prepareFlags) writeDropIns(plan prepare.Plan) error {
+	if f.dropIns == "" {
+		return nil
+	}
+	for _, d := range plan.DropIns {
+		//nolint:gosec // the server's user must be able to read a copy
+		if err := os.WriteFile(filepath.Join(f.dropIns, "lockstep-"+d.Server+".cnf"), []byte(d.Text), 0o644); err != nil {
 			return fmt.Errorf("--drop-ins: %w; give a directory that you may write to", err)
 		}
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -89,20 +90,27 @@ func TestCreateFromOneMariaDBWithData(t *testing.T) {
 	require.Contains(t, r.stderr, "s1 has started with server_id = 1, read_only = OFF")
 	require.Equal(t, []string{"s1"}, restarted)
 
-	// The run fails after the first copy, because the replicas cannot reach the primary.
 	text, err := os.ReadFile(u.config)
 	require.NoError(t, err)
 	const name = `name = "s2"`
 	u.file(t, "lockstep.toml", strings.Replace(string(text), name, name+"\nprivate_address = '"+testdb.FreeAddr(t)+"'", 1))
 	restarted, r = u.create(t, true)
+	require.Contains(t, r.stderr, "s1: try to reach s2: it cannot connect")
+	require.Empty(t, restarted)
+
+	// The run fails after the first copy, because the replicas cannot log in.
+	u.file(t, "lockstep.toml", string(text))
+	user := regexp.MustCompile(`replication_user *= "(.*)"`).FindStringSubmatch(string(text))[1]
+	u.Servers[1].MustExec(t, "CREATE USER "+user+"@'192.0.2.1'")
+	restarted, r = u.create(t, true)
 	require.Contains(t, r.stderr, "s1: cannot replicate from s2")
 	require.Equal(t, []string{"s1", "s3", "s2"}, restarted)
 
-	u.Servers[1].MustExec(t, "INSERT INTO app.s2 VALUES (8)")
-	u.file(t, "lockstep.toml", string(text))
+	u.Servers[1].MustExec(t, "INSERT INTO app.s2 VALUES (8)", "DROP USER "+user+"@'192.0.2.1'")
 	restarted, r = u.create(t, true)
 	require.Equal(t, exitOK, r.code)
 	require.Empty(t, restarted)
+	require.Contains(t, r.stderr, "s3: copy the data of s1")
 	for _, s := range u.Servers {
 		suite.Eventually(suite.Safety(t), func(t testing.TB) bool {
 			return s.MustQuery(t, "SELECT SUM(id) FROM app.s2") == "15"

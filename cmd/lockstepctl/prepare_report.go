@@ -9,6 +9,9 @@ import (
 )
 
 func showPreparation(p *page, r prepareAnswer, in invocation) {
+	if len(r.Applied) == 0 { // otherwise it came before the first step
+		showImpact(p, r.Impact)
+	}
 	p.line("Cluster %s, primary %s. Changes made: %d. Changes pending: %d. Restarts pending: %d.",
 		r.Cluster, r.Primary, len(r.Applied), len(r.Steps), len(r.Restarts))
 	showBlocks(p, stepBlocks(r.Steps))
@@ -22,6 +25,17 @@ func showPreparation(p *page, r prepareAnswer, in invocation) {
 		p.line("%s %s", p.paint(red, "To do:"), clean(text))
 	}
 	showNext(p, r, in)
+}
+
+func showImpact(p *page, impact []string) {
+	if len(impact) == 0 {
+		return
+	}
+	p.line("What applications will notice:")
+	for _, text := range impact {
+		p.wrap("- "+clean(text), 2)
+	}
+	p.line("")
 }
 
 // showDropIns leaves out those that a server has loaded already.

@@ -65,6 +65,9 @@ func (a *app) runDumpScript(ctx context.Context, job datacopy.Job, options []str
 			fmt.Fprintf(a.stdout, "percent=%.0f\n", percent)
 		}
 	}
+	if env("CHECK_ONLY") != "" {
+		return datacopy.TryDump(ctx, job)
+	}
 	dump, err := datacopy.NewDump(ctx, job)
 	if err != nil {
 		return err

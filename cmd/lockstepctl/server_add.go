@@ -29,6 +29,8 @@ type addFlags struct {
 	given func(flag string) bool
 	// seeded is set once this command has copied the data, which may have no tables.
 	seeded bool
+	// copying describes the copy once it has been checked, and replaced names the logins that it ends.
+	copying, replaced string
 }
 
 func serverAddCommand(a *app) *cobra.Command {
@@ -229,6 +231,9 @@ func (f *addFlags) complete(ctx context.Context, c *change, attach members.Actio
 	if err := c.ExtendStamps(ctx); err != nil {
 		c.a.warn("%v; run lockstepctl prepare --apply, so that other clusters leave %s alone", err, name)
 	}
+	if f.replaced != "" {
+		c.a.warn("%s", f.replaced)
+	}
 	c.adviseProtection()
 	return c.done(outcome)
 }
@@ -326,6 +331,9 @@ func (f *addFlags) setUp(ctx context.Context, c *change) (attach members.Action,
 	if err != nil {
 		return "", refusef("%v. No server was changed", err)
 	}
+	if err := f.checkSeed(ctx, c, cfg, n, plan); err != nil {
+		return "", err
+	}
 	if restarted, err := f.startUp(ctx, c, cluster, n.Facts, plan); err != nil {
 		return "", err
 	} else if restarted {
@@ -367,8 +375,8 @@ func (f *addFlags) setUp(ctx context.Context, c *change) (attach members.Action,
 
 // startUp refuses a server that cannot join as it runs, unless the program restarts it. The plan is outdated then.
 func (f *addFlags) startUp(ctx context.Context, c *change, cluster *prepare.Cluster, s prepare.Facts, plan prepare.Plan) (bool, error) {
-	if f.prepare.dropIns != "" && !c.a.dryRun {
-		if err := writeDropIns(f.prepare.dropIns, plan.DropIns); err != nil {
+	if !c.a.dryRun {
+		if err := f.prepare.writeDropIns(plan); err != nil {
 			return false, err
 		}
 	}
@@ -416,7 +424,7 @@ func setUpSteps(plan prepare.Plan, name string, reinstalled bool) (steps []strin
 func (f *addFlags) joinSteps(attach members.Action) []string {
 	steps := []string{"add " + describeMember(f.member) + " to all monitors, unless it is a member"}
 	if attach == members.Seed {
-		steps = append(steps, "copy the data to it")
+		steps = append(steps, f.copying)
 	}
 	if attach != "" {
 		steps = append(steps, "make it replicate from the primary")

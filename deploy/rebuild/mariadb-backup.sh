@@ -2,8 +2,8 @@
 # Copies the data of one MariaDB server onto another with mariadb-backup: a
 # rebuild_command for Lockstep (docs/operate/rebuild.md says what it is given and has to write).
 #
-# It runs on the host of lockstepd and reaches both servers' hosts by ssh, as a user who
-# may read the donor's data directory, and stop, start and replace that of the target:
+# It runs on the host of lockstepd or lockstepctl prepare, and reaches both servers' hosts by ssh, as a
+# user who may read the donor's data directory, and stop, start and replace that of the target:
 #
 #     rebuild_command = ["/usr/share/lockstep/rebuild/mariadb-backup.sh", "/etc/lockstep/rebuild.conf"]
 #
@@ -49,9 +49,14 @@ for name in LOCKSTEP_OPERATION LOCKSTEP_TARGET LOCKSTEP_TARGET_ADDRESS LOCKSTEP_
 done
 [ "${LOCKSTEP_FLAVOR:-mariadb}" = mariadb ] || fail "$LOCKSTEP_DONOR is $LOCKSTEP_FLAVOR: this is for MariaDB"
 if [ $# -gt 0 ]; then
-	[ -r "$1" ] || fail "$1 cannot be read"
+	if [ ! -r "$1" ] || [ -d "$1" ]; then fail "$1 cannot be read"; fi
+	if IFS= LC_ALL=C read -r -d '' settings <"$1"; then fail "$1 has NUL bytes, as UTF-16 has: save it as UTF-8"; fi
+	# An editor may have added a byte order mark, or CR line ends.
+	plain=${settings#$'\xef\xbb\xbf'}
+	plain=${plain//$'\r\n'/$'\n'}
+	plain=${plain//$'\r'/$'\n'}
 	# shellcheck disable=SC1090 # it is the operator's
-	. "$1"
+	if [ "$plain" = "$settings" ] && [ -f "$1" ]; then . "$1"; else . <(printf '%s\n' "$plain"); fi
 fi
 donor_datadir=${donor_datadir:-$datadir}
 # Without this it would delete what is not meant.
@@ -143,6 +148,26 @@ find "$datadir" -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf {} +
 ' </dev/null
 }
 
+# mariadb-backup keeps every table open, and a session of ssh may open 1024 files by default.
+open_files='for limit in 1048576 "$(ulimit -Hn)"; do if ulimit -n "$limit" 2>/dev/null; then break; fi; done
+'
+cnf_value() { printf '"%s"' "$(printf '%s' "$1" | sed 's/[\\"]/\\&/g')"; }
+credentials() {
+	echo '[client]'
+	[ -z "${LOCKSTEP_USER:-}" ] || printf 'user=%s\npassword=%s\n' "$(cnf_value "$LOCKSTEP_USER")" "$(cnf_value "${LOCKSTEP_PASSWORD:-}")"
+}
+# The password goes through the standard input into a file that only its owner reads. One in
+# ~/.my.cnf would count instead.
+with_login() { # with_login SCRIPT: on the donor, with the files $cnf and $log
+	credentials | on_donor "${LOCKSTEP_USER:+unset HOME}
+$open_files"'
+umask 077
+cnf=$(mktemp) log=$(mktemp)
+trap '"'rm -f \"\$cnf\" \"\$log\"'"' EXIT
+cat >"$cnf"
+'"$1"
+}
+
 echo phase=check
 series=$(printf '%s' "$LOCKSTEP_DONOR_VERSION" | cut -d. -f1,2)
 check_program="have=\$(mariadb-backup --version 2>&1) || { echo \"mariadb-backup cannot be run on \$(hostname)\" >&2; exit 1; }
@@ -174,6 +199,13 @@ room "$work"' </dev/null)
 if [ "$in_place" != yes ] && [ "$room" -lt "$need" ]; then
 	fail "on $LOCKSTEP_TARGET $room KiB are free beside $datadir, and the data of $LOCKSTEP_DONOR needs $need: make room, or set in_place=yes"
 fi
+if [ -n "${LOCKSTEP_CHECK_ONLY:-}" ]; then
+	on_target 'rm -rf "$work"' </dev/null
+	# Without a data directory, mariadb-backup ends after its login.
+	with_login 'mariadb-backup --defaults-extra-file="$cnf" --backup --stream=mbstream --target-dir="${TMPDIR:-/tmp}" '"$backup_options"' --datadir=/dev/null/none >/dev/null 2>"$log" || true
+! grep "Failed to connect" "$log" >&2' || fail "mariadb-backup cannot log in to $LOCKSTEP_DONOR: create rebuild_user there (docs/operate/rebuild.md)"
+	exit 0
+fi
 if [ "$in_place" = yes ]; then
 	may_replace
 	echo phase=delete
@@ -190,24 +222,8 @@ on_target 'mkdir -p "$staging"; chmod 700 "$staging"; : >"$work/copying"' </dev/
 		done
 } &
 watcher=$!
-# mariadb-backup keeps every table open, and a session of ssh may open 1024 files by default.
-open_files='for limit in 1048576 "$(ulimit -Hn)"; do if ulimit -n "$limit" 2>/dev/null; then break; fi; done
-'
-cnf_value() { printf '"%s"' "$(printf '%s' "$1" | sed 's/[\\"]/\\&/g')"; }
-credentials() {
-	echo '[client]'
-	[ -z "${LOCKSTEP_USER:-}" ] || printf 'user=%s\npassword=%s\n' "$(cnf_value "$LOCKSTEP_USER")" "$(cnf_value "${LOCKSTEP_PASSWORD:-}")"
-}
-# The password goes through the standard input into a file that only its owner reads. One in
-# ~/.my.cnf would count instead.
 stream_backup() {
-	credentials | on_donor "${LOCKSTEP_USER:+unset HOME}
-$open_files"'
-umask 077
-cnf=$(mktemp) log=$(mktemp)
-trap '"'rm -f \"\$cnf\" \"\$log\"'"' EXIT
-cat >"$cnf"
-mariadb-backup --defaults-extra-file="$cnf" --backup --stream=mbstream --target-dir="${TMPDIR:-/tmp}" --datadir='"$(quoted "$donor_datadir") $backup_options"' 2>"$log" || {
+	with_login 'mariadb-backup --defaults-extra-file="$cnf" --backup --stream=mbstream --target-dir="${TMPDIR:-/tmp}" --datadir='"$(quoted "$donor_datadir") $backup_options"' 2>"$log" || {
 	tail -n 5 "$log" >&2
 	echo "on '"$LOCKSTEP_DONOR"': mariadb-backup --backup failed" >&2
 	if grep -q "Failed to validate first page" "$log"; then exit 75; fi
@@ -215,7 +231,7 @@ mariadb-backup --defaults-extra-file="$cnf" --backup --stream=mbstream --target-
 }' |
 		remote "$target_host" "mbstream -x -C $(quoted "$staging")"
 	local statuses=("$?" "${PIPESTATUS[@]}")
-	[ "${statuses[2]}" != 75 ] || return 75
+	[ "${statuses[1]}" != 75 ] || return 75
 	return "${statuses[0]}"
 }
 # At its start mariadb-backup reads the first page of each table, and gives up if the server is writing that page.
@@ -262,6 +278,11 @@ if [ ! -e "$staging/mysql/gtid_slave_pos.MYD" ] && [ ! -e "$staging/mysql/gtid_s
 fi | open_copy || { tail -n 5 "$work/recover.log" >&2; fail "mariadbd cannot recover the copy"; }
 [ ! -e "$staging/lockstep-applied" ] || tr "\t" - <"$staging/lockstep-applied"
 rm -f "$staging/lockstep-applied"
+# The events of a primary would write as soon as the target starts.
+if [ -n '"$(quoted "${LOCKSTEP_DISABLE_EVENTS:-}")"' ]; then
+	echo "UPDATE mysql.event SET status = \"SLAVESIDE_DISABLED\", created = created WHERE status = \"ENABLED\";" |
+		open_copy --aria-log-dir-path="$staging" || { tail -n 5 "$work/recover.log" >&2; fail "mariadbd cannot disable the events of the copy"; }
+fi
 for table in "$staging"/mysql/gtid_slave_pos.M[AY]D "$staging"/mysql/gtid_slave_pos_*.frm; do
 	[ ! -e "$table" ] || unchecked "its position is not only in the InnoDB table mysql.gtid_slave_pos"
 done

@@ -5,6 +5,7 @@
 #     rebuild_command = ["/usr/share/lockstep/rebuild/mariadb-dump.sh", "/etc/lockstep/rebuild.conf"]
 #
 # rebuild_user needs ALL PRIVILEGES ON *.* on both servers. The optional argument is a file of shell assignments.
+# With LOCKSTEP_CHECK_ONLY, it tries the definitions and copies nothing.
 set -euo pipefail
 
 # --- What the file may set.
@@ -25,9 +26,14 @@ fail() {
 	exit 1
 }
 if [ $# -gt 0 ]; then
-	[ -r "$1" ] || fail "$1 cannot be read"
+	if [ ! -r "$1" ] || [ -d "$1" ]; then fail "$1 cannot be read"; fi
+	if IFS= LC_ALL=C read -r -d '' settings <"$1"; then fail "$1 has NUL bytes, as UTF-16 has: save it as UTF-8"; fi
+	# An editor may have added a byte order mark, or CR line ends.
+	plain=${settings#$'\xef\xbb\xbf'}
+	plain=${plain//$'\r\n'/$'\n'}
+	plain=${plain//$'\r'/$'\n'}
 	# shellcheck disable=SC1090 # it is the operator's
-	. "$1"
+	if [ "$plain" = "$settings" ] && [ -f "$1" ]; then . "$1"; else . <(printf '%s\n' "$plain"); fi
 fi
 PATH=${LOCKSTEP_PROGRAM_DIR:+$LOCKSTEP_PROGRAM_DIR:}$PATH
 command -v lockstepctl >/dev/null || fail "lockstepctl is neither beside lockstepd nor in PATH: install it, or remove rebuild_command"

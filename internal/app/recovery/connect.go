@@ -133,6 +133,9 @@ func (c *Connection) Exec(ctx context.Context, server, sql string) error {
 		return err
 	}
 	defer conn.Close()
+	if err := conn.HideFromLogs(ctx); err != nil {
+		return err
+	}
 	if err := conn.Exec(ctx, sql); err != nil {
 		return errors.New(redact.Reply(sql, err.Error())) // the server may quote the replication password
 	}

@@ -41,6 +41,10 @@ type Order struct {
 	Operation     string
 	Donor, Target topology.Server
 	Limit         time.Duration
+	// DisableEvents is true if the copied events must not run on the target.
+	DisableEvents bool
+
+	checkOnly bool
 }
 
 // Progress is what the command has reported.
@@ -81,12 +85,15 @@ func Start(o Order, asks func()) (*Process, error) {
 		"LOCKSTEP_TARGET="+target.Name, "LOCKSTEP_TARGET_ADDRESS="+target.Address, "LOCKSTEP_STATE_SCHEMA="+o.StateSchema,
 		"LOCKSTEP_DONOR="+donor.Name, "LOCKSTEP_DONOR_ADDRESS="+donor.Address, "LOCKSTEP_SERVER_LOCK="+o.ServerLock,
 		"LOCKSTEP_DONOR_VERSION="+donor.Version.Text, "LOCKSTEP_USER="+o.User, "LOCKSTEP_PASSWORD="+o.Password)
+	yes := map[bool]string{true: "yes"}
+	cmd.Env = append(cmd.Env, "LOCKSTEP_DISABLE_EVENTS="+yes[o.DisableEvents], checkVariable+"="+yes[o.checkOnly])
 	if program, err := os.Executable(); err == nil {
 		cmd.Env = append(cmd.Env, "LOCKSTEP_PROGRAM_DIR="+filepath.Dir(program))
 	}
 	procgroup.Isolate(cmd)
 	cmd.WaitDelay = rebuildGrace
 	c := &Process{stop: cancel, ended: make(chan struct{}), flavor: donor.Flavor, p: Progress{Phase: "start", Percent: -1}}
+	c.given = o.checkOnly // it needs none
 	var err error
 	if c.stdin, err = cmd.StdinPipe(); err != nil {
 		cancel()

@@ -18,13 +18,14 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
+func at(name, address string) topology.Server {
+	return topology.Server{Settings: topology.Settings{Name: name, Address: address}, Flavor: topology.MariaDB,
+		Version: topology.Version{Text: "10.11.6-MariaDB"}}
+}
+
 // copyWith begins a rebuild_command that is a script of sh.
 func copyWith(t *testing.T, script string, limit time.Duration) *Process {
 	t.Helper()
-	at := func(name, address string) topology.Server {
-		return topology.Server{Settings: topology.Settings{Name: name, Address: address}, Flavor: topology.MariaDB,
-			Version: topology.Version{Text: "10.11.6-MariaDB"}}
-	}
 	c, err := Start(Order{Command: []string{"/bin/sh", "-c", script, "copy"}, User: "backup", Password: "hush", Cluster: "shop",
 		Operation: "op-1", Donor: at("s2", "10.0.0.2:3306"), Target: at("s3", "10.0.0.3:3306"), Limit: limit}, func() {})
 	require.NoError(t, err)

@@ -2,6 +2,9 @@
 package copymethod
 
 import (
+	"fmt"
+
+	"github.com/lockstep-ha/lockstep/internal/base/human"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -45,4 +48,27 @@ func (m Method) Advice(bytes uint64) string {
 	}
 	return "a dump suits up to about 10 GB, and a physical copy is several times faster: " +
 		"set rebuild_command to mariadb-backup.sh (docs/operate/rebuild.md)"
+}
+
+// CheckVersions is CanCopy for an empty server, with the remedy.
+func (m Method) CheckVersions(donor, target topology.Server) error {
+	if m.CanCopy(donor.Version, target.Version) {
+		return nil
+	}
+	return fmt.Errorf("%s has version %s and %s has %s, between which the data cannot be copied; install the version of %[1]s on %[3]s, "+
+		"and upgrade the cluster afterwards", donor.Name, donor.Version.Text, target.Name, target.Version.Text)
+}
+
+// Tool names the method in a sentence.
+func (m Method) Tool() string {
+	return map[Method]string{Command: "rebuild_command", Clone: "the clone plugin", Dump: "a dump"}[m]
+}
+
+// Replaces warns about the accounts whose passwords the target's host keeps in a file; "" if they survive, as in a dump.
+func (m Method) Replaces(target string, hostAccounts []string) string {
+	if m == Dump || len(hostAccounts) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s gets the donor's accounts with a clone or physical copy, so its host can no longer log in as %s; "+
+		"restore that login there with sql_log_bin=0 (docs/operate/rebuild.md#the-hosts-own-accounts)", target, human.List(hostAccounts, "or"))
 }

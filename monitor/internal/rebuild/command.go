@@ -20,6 +20,7 @@ func beginCommand(e *env.Env, o operation.CopyOrder, donor, target topology.Serv
 	process, err := copycommand.Start(copycommand.Order{
 		Command: p.RebuildCommand, User: p.RebuildUser, Password: p.RebuildPassword, StateSchema: p.StateSchema,
 		Cluster: e.Cluster, ServerLock: e.Locks.Server, Operation: o.Operation, Donor: donor, Target: target, Limit: o.Limit,
+		DisableEvents: !p.LeaveEvents,
 	}, wake)
 	if err != nil {
 		return nil, err

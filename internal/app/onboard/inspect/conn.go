@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
+	"github.com/lockstep-ha/lockstep/internal/base/querylog"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -84,6 +85,14 @@ func (c *Conn) Close() {
 func (c *Conn) Exec(ctx context.Context, statements ...string) error {
 	_, err := c.conn.ExecContext(ctx, strings.Join(statements, ";"))
 	return err
+}
+
+// HideFromLogs comes before a statement with a password. It keeps the session out of the query logs, as far as the account may.
+func (c *Conn) HideFromLogs(ctx context.Context) error {
+	if err := c.Exec(ctx, querylog.Slow, querylog.All); !Forbidden(err) {
+		return err
+	}
+	return nil
 }
 
 // Query returns the result of one statement. The table is empty, not nil, after an error.

@@ -114,12 +114,12 @@ func (p *planner) create(s *Facts, w wantedAccount) {
 		names = append(names, accountName(w.user, host))
 	}
 	// One action, so that an interrupt cannot leave an account without its privileges.
-	sql := func(password string) Action {
+	sql := func(password string) string {
 		identified := " IDENTIFIED BY " + literal(password)
 		create := "CREATE USER " + strings.Join(names, identified+", ") + identified + " PASSWORD EXPIRE NEVER"
-		return statement(strings.Join(append([]string{create}, mariadb.Statements(w.grants, strings.Join(names, ", "))...), ";\n"))
+		return strings.Join(append([]string{create}, mariadb.Statements(w.grants, strings.Join(names, ", "))...), ";\n")
 	}
-	p.localStep(s, "create the account "+w.user, []Action{{text: sql(mariadb.Masked).text, run: sql(w.password.Reveal()).run}})
+	p.localStep(s, "create the account "+w.user, []Action{secret(sql(w.password.Reveal()), sql(mariadb.Masked))})
 }
 
 func accountName(user, host string) string { return literal(user) + "@" + literal(host) }

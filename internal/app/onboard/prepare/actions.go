@@ -36,6 +36,16 @@ func statement(sql string) Action {
 	}}
 }
 
+// secret is a statement with a password, which is masked in the plan and stays out of the server's logs.
+func secret(sql, masked string) Action {
+	return Action{statement(masked).text, func(ctx context.Context, s *session) error {
+		if err := s.HideFromLogs(ctx); err != nil {
+			return err
+		}
+		return statement(sql).run(ctx, s)
+	}}
+}
+
 func statements(sql ...string) []Action {
 	var out []Action
 	for _, text := range sql {

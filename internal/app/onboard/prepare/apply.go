@@ -32,12 +32,15 @@ func (c *Cluster) Apply(ctx context.Context, facts []Facts, plan Plan, begin fun
 	return nil
 }
 
+const (
+	invalidPassword = 1819
+	meetPolicy      = "put a password that meets the server's policy (SHOW VARIABLES LIKE '%password%') in the account's password file"
+)
+
 // continuation says how to go on after a failed step.
 func continuation(err error) string {
-	const invalidPassword = 1819
 	if backend.Code(err) == invalidPassword {
-		return "put a password that meets the server's policy (SHOW VARIABLES LIKE '%password%') in the account's password file, " +
-			"and run prepare again to continue"
+		return meetPolicy + ", and run prepare again to continue"
 	}
 	return "run prepare again to continue"
 }

@@ -19,6 +19,8 @@ type Contents struct {
 	Definitions []string
 	// Details are the collations of those databases and the privileges of those accounts. They are read only without Objects.
 	Details []string
+	// HostAccounts are those of datacopy.HostAccounts that it has.
+	HostAccounts []string
 	// HalfCopied is true after an interrupted copy. Nothing on the server is its own then.
 	HalfCopied bool
 }
@@ -87,6 +89,9 @@ func (s *session) contents(ctx context.Context) (*Contents, error) {
 		if c.empty() {
 			c.Details = append(c.Details, name+" "+schemas.Row(i).String("rules"))
 		}
+	}
+	if c.HostAccounts, err = s.Column(ctx, datacopy.HostAccountsStatement()); err != nil {
+		return nil, err
 	}
 	return c, s.addAccounts(ctx, c)
 }

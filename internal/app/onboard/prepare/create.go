@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/base/channeltls"
 	"github.com/lockstep-ha/lockstep/internal/base/syntax"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -30,6 +31,10 @@ func (c creation) plan() (Plan, error) {
 	if c.primary.LogFilter != "" { // the copies would be out of date at once
 		return Plan{}, errors.New(filteredLog(c.primary, "restart it"))
 	}
+	if c.cfg.Operations.ReplicationTLS && channeltls.NotOffered(c.primary.Variables) {
+		return Plan{}, errors.New("replication_tls is set, but " + c.primary.Name + " does not offer TLS; " +
+			"set ssl_cert and ssl_key in its my.cnf, and restart it")
+	}
 	for _, s := range c.unconnected() {
 		assignID(c.cfg, s, serversOf(c.facts))
 	}
@@ -45,17 +50,24 @@ func (c creation) plan() (Plan, error) {
 	if err != nil {
 		return Plan{}, err
 	}
-	own := slices.Concat(first, second)
+	own := slices.Concat(first, second.Steps)
 	p.Steps = slices.Concat(own, slices.DeleteFunc(p.Steps, func(later Step) bool {
 		return slices.ContainsFunc(own, func(s Step) bool { return s.Server == later.Server && s.Purpose == later.Purpose })
 	}))
-	due := first
-	if len(first) == 0 && !c.awaitsRestart(p.Restarts) {
-		due = second
+	due, started := first, len(first) == 0 && !c.awaitsRestart(p.Restarts)
+	if started {
+		due = second.Steps
 	}
 	p.deferred = len(p.Steps) - len(due)
 	for _, s := range c.replicas {
 		p.NewReplicas = append(p.NewReplicas, s.Name)
+	}
+	p.roles, p.copies, p.Notes = c.roles, second.copies, append(p.Notes, second.Notes...)
+	if !c.primary.Contents.empty() {
+		p.announceCreation(c.primary, c.restartsPrimary(p))
+		if !started {
+			p.trials = c.trials(p.copies)
+		}
 	}
 	return p.Plan, nil
 }
@@ -75,6 +87,13 @@ func (c creation) awaitsRestart(restarts []Restart) bool {
 		return slices.Contains(r.Settings, "server_id") ||
 			slices.ContainsFunc(c.replicas, func(s *Facts) bool { return s.Name == r.Server })
 	})
+}
+
+// restartsPrimary reports whether the program or the operator restarts the primary before it has replicas.
+func (c creation) restartsPrimary(forecast *planner) bool {
+	own := slices.DeleteFunc(slices.Clone(forecast.Restarts), func(r Restart) bool { return r.Server != c.primary.Name })
+	byHand := len(own) > 0 && c.awaitsRestart(forecast.Restarts)
+	return !c.serving && (byHand || len(forecast.restartSteps(c.primary.Name)) > 0)
 }
 
 // forecast plans for the cluster as it will be when it replicates. That gives the final drop-ins before the only
@@ -117,7 +136,11 @@ func (c creation) startUp(forecast *planner) ([]Step, error) {
 		if !s.Contents.empty() {
 			forecast.Notes = append(forecast.Notes, plan.Notes...)
 		}
-		restarts = append(restarts, forecast.restartSteps(s.Name)...)
+		restart := forecast.restartSteps(s.Name)
+		if len(restart) > 0 && s == c.primary && s.Writable() { // at once, because the next stage needs all servers
+			restart = append(restart, writableStep(s))
+		}
+		restarts = append(restarts, restart...)
 	}
 	return append(online, restarts...), nil
 }

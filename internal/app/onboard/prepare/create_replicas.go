@@ -7,42 +7,25 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
-	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
-	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
-	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
-
-// copyRow, followed by a server's name, is in the primary's state table from before a copy until that server replicates.
-// A repeated run could not otherwise tell the copy from the data of another installation, whose GTIDs may be the same.
-const copyRow = "first copy "
-
-// copiedFrom reports whether an interrupted run has left the server with a complete copy, and nothing else.
-func (f *Facts) copiedFrom(primary *Facts) bool {
-	if f == primary || primary.Versions[copyRow+f.Name] == 0 || f.Contents.HalfCopied {
-		return false
-	}
-	if has := f.BinlogState.Set(); f.mySQL() {
-		return !has.IsEmpty() && primary.BinlogState.Set().Contains(has)
-	}
-	return !f.SlavePos.IsEmpty() && gtid.Covers(primary.BinlogState, f.SlavePos) &&
-		len(gtid.Errant(f.BinlogState, primary.BinlogState)) == 0
-}
 
 func (f *Facts) peerAddress() string { return cmp.Or(f.PrivateAddress, f.Address) }
 
 // replicate plans the stage that gives the primary its new replicas.
-func (c creation) replicate() ([]Step, error) {
+func (c creation) replicate() (Plan, error) {
 	p := plannerOfOne(c.cfg, *c.primary, c.options)
 	if s := p.primary; !s.Writable() { // as its drop-in starts it
-		p.step(s, "make the primary writable", statements(s.dialect().SetWritable()))
+		p.Steps = append(p.Steps, writableStep(s))
 		s.ReadOnly, s.SuperReadOnly = topology.No, topology.No
 	}
 	if err := p.accounts(); err != nil {
-		return nil, err
+		return Plan{}, err
 	}
-	for _, s := range c.replicas {
+	replicas := slices.Clone(c.replicas) // those that have their copy come first, as donors for the others
+	slices.SortStableFunc(replicas, func(a, b *Facts) int { return topology.CompareBool(b.copiedFrom(p.primary), a.copiedFrom(p.primary)) })
+	for i, s := range replicas {
 		if !s.Sealed() {
 			p.seal(s)
 		}
@@ -52,20 +35,28 @@ func (c creation) replicate() ([]Step, error) {
 			p.step(s, "finish its copy", []Action{finishClone()})
 		case copied:
 		case s.Contents.needsCopyOf(p.primary.Contents):
-			p.copyTo(s)
+			k, err := c.seeding(s, replicas[:i])
+			if err != nil {
+				return Plan{}, err
+			}
+			p.copy(k)
 			copied = true
 		default:
 			p.adoptHistory(s)
 		}
 		if err := p.startReplica(s, c.encrypted()); err != nil {
-			return nil, err
+			return Plan{}, err
 		}
 		if copied {
 			p.forgetCopy(s)
 		}
 		p.step(s, "catch up", []Action{catchUp(p.primary, "")})
 	}
-	return p.Steps, nil
+	return p.Plan, nil
+}
+
+func writableStep(primary *Facts) Step {
+	return Step{Server: primary.Name, Purpose: "make the primary writable", Actions: statements(primary.dialect().SetWritable())}
 }
 
 // adoptHistory replaces what an empty server has logged, such as the creation of the administrator. The primary's
@@ -88,46 +79,6 @@ func verifyEmpty(primary *Facts) Action {
 	}}
 }
 
-func (p *planner) copyTo(s *Facts) {
-	primary := p.primary
-	if table := stateTable(p.cfg); table.Schema != "" {
-		row := statetable.Row{Name: copyRow + s.Name, Value: "true", Version: 1, Writer: "prepare"}
-		p.localStep(primary, "record that "+s.Name+" gets a copy", statements(append(table.Create(), table.Upsert(row))...))
-	}
-	seed := Action{"-- copy all databases and accounts", func(ctx context.Context, s *session) error {
-		c := s.cluster
-		_, err := datacopy.Seed(ctx, datacopy.Job{
-			Donor: c.forCopy(primary), Target: c.forCopy(s.facts), StateSchema: c.cfg.Operations.Schema(), Progress: c.CopyProgress,
-		})
-		return err
-	}}
-	p.step(s, "copy the data of "+primary.Name, []Action{verifyEmpty(primary), seed})
-}
-
-// forgetCopy includes the replica, because the row may have been copied too.
-func (p *planner) forgetCopy(replica *Facts) {
-	table := stateTable(p.cfg)
-	if table.Schema == "" {
-		return
-	}
-	forget := "DELETE FROM " + table.String() + " WHERE cluster=" + literal(table.Cluster) + " AND name=" + literal(copyRow+replica.Name)
-	for _, s := range []*Facts{replica, p.primary} {
-		p.localStep(s, "record that "+replica.Name+" has its copy", statements(append(table.Create(), forget)...))
-	}
-}
-
-func (c *Cluster) forCopy(f *Facts) datacopy.Server {
-	l := c.logins[f.Name]
-	login := datacopy.Login(l.Address, l.User, l.Password.Reveal(), l.TLS, l.TLSOptional)
-	return datacopy.Server{Name: f.Name, Config: login, PeerAddress: f.peerAddress()}
-}
-
-func finishClone() Action {
-	return Action{"-- disable the copied events", func(ctx context.Context, s *session) error {
-		return datacopy.FinishSeed(ctx, s.cluster.forCopy(s.facts), s.facts.Version)
-	}}
-}
-
 // encrypted reports whether a replica that the primary has already uses TLS.
 func (c creation) encrypted() bool {
 	return slices.ContainsFunc(c.facts, func(f Facts) bool {
@@ -147,9 +98,9 @@ func (p *planner) startReplica(s *Facts, encrypted bool) error {
 	if err != nil {
 		return err
 	}
-	start := func(change string) Action { return statement(change + ";\n" + sql.Start) }
-	connect := Action{start(sql.Masked).text, func(ctx context.Context, s *session) error {
-		if err := start(sql.Change).run(ctx, s); err != nil {
+	start := secret(sql.Change+";\n"+sql.Start, sql.Masked+";\n"+sql.Start)
+	connect := Action{start.text, func(ctx context.Context, s *session) error {
+		if err := start.run(ctx, s); err != nil {
 			return err
 		}
 		now, err := s.Read(ctx, s.facts.Settings)

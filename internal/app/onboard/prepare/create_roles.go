@@ -24,7 +24,7 @@ func assignRoles(facts []Facts) (roles, error) {
 	var sources, single []*Facts
 	for i := range facts {
 		switch s := &facts[i]; {
-		case s.Monitored || s.Versions[statetable.PrimaryName] > 0:
+		case s.everMonitored():
 			return roles{}, nil // an empty server may have lost commits that the monitors count on; server add knows what to do
 		case len(graph.Sources(i)) > 0 || s.Maintenance && s.Contents.empty():
 		case s.Maintenance || s.Contents == nil:
@@ -47,6 +47,8 @@ func assignRoles(facts []Facts) (roles, error) {
 	r.replicas = slices.DeleteFunc(single, func(s *Facts) bool { return s == r.primary })
 	return r, r.checkContents()
 }
+
+func (f *Facts) everMonitored() bool { return f.Monitored || f.Versions[statetable.PrimaryName] > 0 }
 
 // claimToLead ranks a server by what it holds, and then by its promotion rule. Of equals, the first in the file leads.
 func claimToLead(s *Facts, all []*Facts) []int {

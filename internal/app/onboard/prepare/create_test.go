@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -35,6 +36,12 @@ func (c *scene) data(servers ...int) *scene {
 	return c
 }
 
+func (c *scene) following(i int) *scene {
+	c.s[i].Replication, c.s[i].Contents, c.s[i].ReplicaStatus = from(1), nil, &sqlrows.Table{}
+	c.s[i].Replication[0].UsesGTID = true
+	return c
+}
+
 func (c *scene) restarting() {
 	c.options.Restart = func(context.Context, topology.Settings, string) error { return nil }
 }
@@ -48,6 +55,10 @@ func TestCreation(t *testing.T) {
 		c.data(0, 1).s[1].Versions = map[string]uint64{copyRow + "s1": 1}
 		c.s[0].SlavePos, c.s[1].BinlogState = history.Position(), history
 	}
+	overwritten := func(c *scene) {
+		copied(c)
+		c.s[1].Overwritten, c.s[0].ReadOnly = map[string]string{"s1": `"s1:3306"`}, topology.Yes
+	}
 	const refused = "^each of .* could be the primary"
 	for name, test := range map[string]struct {
 		change     func(*scene)
@@ -59,12 +70,23 @@ func TestCreation(t *testing.T) {
 		"MySQL": {func(c *scene) { c.mySQL("8.4.0").installed().restarting() },
 			"s3: set a server_id.*s1: advance gtid_mode.*s2: restart", "s1: set a server_id"},
 		"must_not":      {func(c *scene) { c.s[0].Promotion = topology.MustNot }, "s1: replicate from s2", "copy"},
-		"one with data": {func(c *scene) { c.data(2) }, "s1: copy the data of s3.*s2: copy the data of s3", "take over"},
+		"one with data": {func(c *scene) { c.data(2) }, "s1: copy the data of s3.*s2: copy the data of s1", "take over"},
 		"an account": {func(c *scene) { c.s[1].Contents = &Contents{Definitions: []string{"a"}, Details: []string{"a"}} },
 			"s1: copy the data of s2", "take"},
 		"half attached": {func(c *scene) { c.s[1].Replication = from(1); c.restarting() }, "s3: restart", "s[12]: restart"},
 		"half copied":   {func(c *scene) { c.data(1).s[0].Contents.HalfCopied = true }, "s1: copy the data of s2", "take over"},
-		"copied":        {copied, "s1: replicate from s2.*s3: copy", "s1: copy|take over"},
+		"copied":        {copied, "s1: replicate from s2.*s3: copy the data of s1", "s1: copy|take over"},
+
+		"writable at once":   {func(c *scene) { c.installed().restarting() }, "s1: restart[^;]*; s1: make the primary writable; $", "copy"},
+		"first replica runs": {func(c *scene) { c.data(0).following(1) }, "s3: copy the data of s2", "data of s1"},
+		"delayed replica":    {func(c *scene) { c.data(0).following(1).s[1].Replication[0].Delay = 9 }, "s3: copy the data of s1", "of s2"},
+		"filtered replica":   {func(c *scene) { c.data(0).s[1].Apply.Filters = []string{"a"} }, "s3: copy the data of s1", "of s2"},
+		"newer server":       {func(c *scene) { c.installed().data(0).s[2].Version.Major++ }, "install the version of s1 on s3", "s2"},
+
+		"command interrupted": {overwritten, "s1: copy the data of s2", "take over"},
+		"and written to":      {func(c *scene) { overwritten(c); c.s[0].BinlogState = own }, refused, "s3"},
+		"and made writable":   {func(c *scene) { overwritten(c); c.s[0].ReadOnly = topology.No }, refused, "s3"},
+		"and another server":  {func(c *scene) { overwritten(c); c.s[0].Address = "other:3306" }, refused, "s3"},
 
 		"two with data": {func(c *scene) { c.data(0, 2) }, "s1 has app.t1, and s3 has app.t3", "s2"},
 		"an own account": {func(c *scene) { c.data(0).s[1].Contents.Definitions = []string{"the account a"} },

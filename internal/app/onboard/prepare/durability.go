@@ -95,11 +95,11 @@ func (p *planner) explainFlushing() {
 	}
 }
 
-// flushCost compares the disk flushes that a commit waits for on the primary.
-func (p *planner) flushCost() string {
+// flushes counts the disk flushes that a commit waits for on the primary.
+func (p *planner) flushes() (now, then int) {
 	perLevel := map[topology.FlushLevel]int{topology.FlushAtPrepare: 1, topology.FlushAtCommit: 2}
-	now, then := perLevel[p.primary.Durability.FlushLog], 1
-	if p.primary.Durability.SyncBinlog == topology.Yes {
+	now, then = perLevel[p.primary.Durability.FlushLog], 1
+	if p.primary.Durability.SyncBinlog == topology.Yes && p.primary.LogBin == topology.Yes {
 		now++
 	}
 	for _, v := range p.flushing(p.primary) {
@@ -107,6 +107,11 @@ func (p *planner) flushCost() string {
 			then += perLevel[topology.FlushLevel(v.value)]
 		}
 	}
+	return now, then
+}
+
+func (p *planner) flushCost() string {
+	now, then := p.flushes()
 	if then == now {
 		return "The primary has these settings already."
 	}

@@ -35,6 +35,8 @@ type Facts struct {
 	Recorded, Standby statetable.Row
 	// Versions are those of all rows of its state table, by name.
 	Versions map[string]uint64
+	// Overwritten has the values of its commandRows, by server.
+	Overwritten map[string]string
 	// StartedAcknowledging is the replica side of semi-sync at its start. It is read only with cross_site_semi_sync.
 	StartedAcknowledging topology.Tri
 	// Stored is its table of the server list, and Monitored is true if a monitor holds its lock.
@@ -42,6 +44,8 @@ type Facts struct {
 	Monitored bool
 	// Contents is nil for a replica, and if the account cannot see them.
 	Contents *Contents
+	// Volume is set by Cluster.Measure.
+	Volume Volume
 	// IdleEvents are enabled, and would run if event_scheduler were turned on.
 	IdleEvents []string
 	// Registered are the semi-sync plugins in a MySQL server's table mysql.plugin.

@@ -28,8 +28,10 @@ type Cluster struct {
 	Access
 	// CopyProgress, if set, is told how far the copy to a new replica is.
 	CopyProgress func(phase string, percent float64, text string)
-	cfg          config.Cluster
-	logins       map[string]inspect.Login
+	// Warnings are those of rebuild_command.
+	Warnings []string
+	cfg      config.Cluster
+	logins   map[string]inspect.Login
 }
 
 // NewCluster connects to nothing yet.
@@ -50,6 +52,7 @@ func NewCluster(cfg config.Cluster, access Access) (*Cluster, error) {
 }
 
 // Gather reads all servers and changes nothing. Only a server in maintenance may be unreachable.
+// After an error, the facts are incomplete.
 func (c *Cluster) Gather(ctx context.Context) ([]Facts, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
@@ -70,7 +73,7 @@ func (c *Cluster) Gather(ctx context.Context) ([]Facts, error) {
 		if c.User == "" && inspect.Forbidden(err) {
 			remedy = ErrNoAdmin
 		}
-		return nil, fmt.Errorf("cannot inspect %s (%s): %w; %w", facts[i].Name, facts[i].Address, err, remedy)
+		return facts, fmt.Errorf("cannot inspect %s (%s): %w; %w", facts[i].Name, facts[i].Address, err, remedy)
 	}
 	return facts, nil
 }

@@ -39,6 +39,8 @@ type Plan struct {
 	StandbyOf string `json:"standby_of,omitempty"`
 	// NewReplicas do not replicate yet. With them, the plan has Stages.
 	NewReplicas []string `json:"new_replicas,omitempty"`
+	// Impact is what applications notice, during the steps and afterwards.
+	Impact []string `json:"impact,omitempty"`
 	// Steps change running servers, in this order.
 	Steps []Step `json:"steps"`
 	// DropIns keep the settings across restarts.
@@ -50,6 +52,10 @@ type Plan struct {
 	Notes  []string `json:"notes"`
 	// deferred counts the last steps, which only preview a later stage.
 	deferred int
+	// roles, copies and trials are set only with NewReplicas.
+	roles  roles
+	copies []seeding
+	trials []trial
 }
 
 // Due are the steps that Apply carries out. The others need a new plan, after these steps or after the restarts.
@@ -119,6 +125,7 @@ func planReplication(cfg config.Cluster, facts []Facts, o Options) (Plan, error)
 	for i := range facts {
 		facts[i].amongOldNames = oldNames
 	}
+	recognizeCopies(facts)
 	switch r, err := assignRoles(facts); {
 	case err != nil:
 		return Plan{}, err
@@ -129,6 +136,7 @@ func planReplication(cfg config.Cluster, facts []Facts, o Options) (Plan, error)
 	if err := p.plan(); err != nil {
 		return Plan{}, err
 	}
+	p.announceChanges()
 	return p.Plan, nil
 }
 

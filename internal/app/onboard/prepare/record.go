@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
@@ -60,7 +61,7 @@ func (p *planner) recordedStandby() string {
 	return standby.Source
 }
 
-// recorded reads this server's copy of the semi-sync row; the zero Row if it has none. It also notes Facts.Versions and Facts.Standby.
+// recorded reads this server's copy of the semi-sync row; the zero Row if it has none. It also notes the facts from the other rows.
 func (s *session) recorded(ctx context.Context) (statetable.Row, error) {
 	const noDatabase, noTable = 1049, 1146
 	if s.cluster.cfg.Operations.Schema() == "" {
@@ -74,10 +75,13 @@ func (s *session) recorded(ctx context.Context) (statetable.Row, error) {
 		return statetable.Row{}, err
 	}
 	var semiSync statetable.Row
-	s.facts.Versions = map[string]uint64{}
+	s.facts.Versions, s.facts.Overwritten = map[string]uint64{}, map[string]string{}
 	for i := range rows.Rows {
 		r := rows.Row(i)
 		version, _, err := r.Uint("version")
+		if server, ok := strings.CutPrefix(r.String("name"), commandRow); ok {
+			s.facts.Overwritten[server] = r.String("value")
+		}
 		if r.String("name") == statetable.StandbyName {
 			s.facts.Standby = statetable.Row{Value: r.String("value"), Version: version}
 		}

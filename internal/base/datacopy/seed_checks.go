@@ -1,0 +1,37 @@
+package datacopy
+
+import (
+	"context"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
+)
+
+// CheckSeed returns what would stop Seed, as far as reading the servers shows. They may still lack their replication settings.
+func CheckSeed(ctx context.Context, job Job, method copymethod.Method) error {
+	target, err := job.Target.open(ctx)
+	if err != nil {
+		return err
+	}
+	defer target.close()
+	if err := checkEmpty(ctx, target, job.StateSchema); err != nil {
+		return err
+	}
+	if job.Progress = nil; method == copymethod.Clone {
+		return CheckClone(ctx, job)
+	}
+	return CheckDump(ctx, job)
+}
+
+// TrySeed follows CheckSeed. It tries the donor's definitions on the target, or installs the clone plugin on both.
+func TrySeed(ctx context.Context, job Job, method copymethod.Method) error {
+	if method == copymethod.Clone {
+		return PrepareClone(ctx, job.Donor, job.Target)
+	}
+	return TryDump(ctx, job)
+}
+
+// HostAccountsStatement lists the HostAccounts that a server has, in the column name.
+func HostAccountsStatement() string {
+	return "SELECT DISTINCT User AS name FROM mysql.user WHERE User IN (" + strings.Join(each(HostAccounts, literal), ",") + ") ORDER BY 1"
+}
