@@ -44,6 +44,9 @@ func (x *rebuildPlanner) chooseSource(named string) (name, reason string) {
 	d := x.c.Servers[donor]
 	x.checkAcknowledged(donor)
 	reason = why + donorLoad(d, x.f) + "; " + deleted(x.t, x.method)
+	if x.method == ByClone || x.method == ByCommand {
+		reason += "; a physical copy also replaces the host's own accounts, such as debian-sys-maint and healthcheck"
+	}
 	if advice := copymethod.Method(x.method).Advice(x.f.DataBytes[d.Name]); advice != "" {
 		reason += "; " + advice
 	}

@@ -31,7 +31,9 @@ func TrySeed(ctx context.Context, job Job, method copymethod.Method) error {
 	return TryDump(ctx, job)
 }
 
-// HostAccountsStatement lists the HostAccounts that a server has, in the column name.
-func HostAccountsStatement() string {
-	return "SELECT DISTINCT User AS name FROM mysql.user WHERE User IN (" + strings.Join(each(HostAccounts, literal), ",") + ") ORDER BY 1"
+// HostAccountsOn lists the HostAccounts that a server has.
+func HostAccountsOn(ctx context.Context, ask Query) ([]string, error) {
+	users := strings.Join(each(HostAccounts, literal), ",")
+	found, err := ask(ctx, "SELECT DISTINCT User AS name FROM mysql.user WHERE User IN ("+users+") ORDER BY 1")
+	return names(found), err
 }

@@ -41,6 +41,14 @@ var _ operation.Copier = Copier{}
 
 // Begin implements operation.Copier.
 func (c Copier) Begin(o operation.CopyOrder) (operation.Copy, error) {
+	running, err := c.begin(o)
+	if err != nil {
+		return nil, err
+	}
+	return c.namingHostAccounts(o, running), nil
+}
+
+func (c Copier) begin(o operation.CopyOrder) (operation.Copy, error) {
 	donor, target := c.Snapshot.Server(o.Donor), c.Snapshot.Server(o.Target)
 	if donor == nil || target == nil {
 		return nil, fmt.Errorf("%s or %s is not in the configuration any more", o.Donor, o.Target)
@@ -64,6 +72,8 @@ func (c Copier) Begin(o operation.CopyOrder) (operation.Copy, error) {
 // Allow implements operation.Copier.
 func (c Copier) Allow(running operation.Copy) {
 	switch running := running.(type) {
+	case *physicalCopy:
+		c.Allow(running.Copy)
 	case *builtinCopy:
 		running.allow(c.Session(running.target))
 	case *commandCopy:

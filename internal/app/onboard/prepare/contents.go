@@ -90,7 +90,7 @@ func (s *session) contents(ctx context.Context) (*Contents, error) {
 			c.Details = append(c.Details, name+" "+schemas.Row(i).String("rules"))
 		}
 	}
-	if c.HostAccounts, err = s.Column(ctx, datacopy.HostAccountsStatement()); err != nil {
+	if c.HostAccounts, err = datacopy.HostAccountsOn(ctx, s.Batch); err != nil {
 		return nil, err
 	}
 	return c, s.addAccounts(ctx, c)

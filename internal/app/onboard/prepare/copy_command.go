@@ -20,7 +20,7 @@ func (c *Cluster) order(donor, target *Facts) copycommand.Order {
 	return copycommand.Order{
 		Command: o.RebuildCommand, User: o.RebuildUser, Password: o.RebuildPassword, StateSchema: o.Schema(), DisableEvents: true,
 		Cluster: c.cfg.Name, Operation: "prepare-" + rand.Text(), Donor: donor.Server.Server, Target: target.Server.Server,
-		Limit: cmp.Or(o.RebuildTimeout, operation.DefaultRebuildTimeout),
+		ServerLock: c.cfg.ServerLock, Limit: cmp.Or(o.RebuildTimeout, operation.DefaultRebuildTimeout),
 	}
 }
 
