@@ -59,12 +59,17 @@ func TestSeedByClone(t *testing.T) {
 	suite.Extended(t)
 	testdb.NeedVersion(t, testdb.MySQL)
 	p := newPair(t, testdb.MySQL, "--performance-schema=ON", "--event-scheduler=ON")
+	logs := logQueries(t, p.target)
 	p.donor.MustExec(t, "CREATE TABLE app.t (v INT) ENGINE=MyISAM", "INSERT INTO app.t VALUES (7)")
 	_, err := Seed(t.Context(), p.Job)
 	require.ErrorContains(suite.Safety(t), err, "app.t (MyISAM)")
 
 	p.donor.MustExec(t, "ALTER TABLE app.t ENGINE=InnoDB", "SET GLOBAL event_scheduler=OFF",
 		"CREATE EVENT app.e ON SCHEDULE EVERY 1 SECOND DO UPDATE app.t SET v=v+1")
+	require.NoError(t, CheckClone(t.Context(), p.Job))
+	byIPv6 := p.Job
+	byIPv6.Donor.PeerAddress = "[::1]:3306"
+	require.ErrorContains(t, CheckClone(t.Context(), byIPv6), "use a host name")
 	p.Progress = func(string, float64, string) {
 		if !p.target.Running() {
 			require.NoError(t, p.target.Restart(t.Context()))
@@ -75,5 +80,7 @@ func TestSeedByClone(t *testing.T) {
 	require.Equal(suite.Safety(t), p.donor.MustQuery(t, "SELECT @@gtid_executed"), position)
 	require.Equal(suite.Safety(t), [][]string{{"7", "1", "0", "ON"}},
 		answer(t, p.Target, "SELECT v, @@super_read_only, STATUS='ENABLED', @@event_scheduler FROM app.t, information_schema.EVENTS"))
+	require.Contains(t, logs(), "CLONE INSTANCE")
+	require.NotRegexp(t, `it[\\']+s`, logs(), "the password")
 	require.Empty(t, answer(t, p.Target, "SELECT * FROM performance_schema.persisted_variables"))
 }

@@ -73,36 +73,46 @@ func createTemporary(columns string, from object) string {
 	return "CREATE OR REPLACE TEMPORARY TABLE " + temporary + " ENGINE=MyISAM SELECT " + columns + " FROM " + from.String() + " LIMIT 0"
 }
 
-// readExact sets exactType and exactDefault.
-func readExact(ctx context.Context, s *session, of object, columns []column) error {
-	for i := range columns {
-		c := &columns[i]
-		name := identifier(c.name)
-		stored := func(values string) string {
-			return createTemporary(name, of) + ";INSERT INTO " + temporary + " (" + name + ") VALUES " + values +
-				";SELECT CONCAT('X''', HEX(CAST(" + name + " AS BINARY)), '''') FROM " + temporary
-		}
-		if c.hasLabels() && lossy(c.declared) {
-			labels, err := s.column(ctx, stored(c.everyLabel()))
-			if err != nil {
-				return err
+// readExact sets exactType and exactDefault. All tables share the round trips, because the donor may be locked.
+func readExact(ctx context.Context, s *session, tables ...*table) error {
+	var queries []string
+	var setters []func(values string)
+	for _, t := range tables {
+		for i := range t.columns {
+			c := &t.columns[i]
+			if c.hasLabels() && lossy(c.declared) {
+				queries = append(queries, c.storedQuery(t.object, c.everyLabel()))
+				setters = append(setters, func(labels string) { c.exactType = c.kind + "(" + labels + ")" })
 			}
-			c.exactType = c.kind + "(" + strings.Join(labels, ",") + ")"
-		}
-		if c.lossyDefault() {
-			query := stored("(DEFAULT)")
-			if c.kind == "float" { // the temporary table would get the rounded default
-				query = "SELECT CONCAT(CAST(DEFAULT(t." + name + ") AS DOUBLE)) FROM (SELECT 1) one " +
-					"LEFT JOIN (SELECT " + name + " FROM " + of.String() + " LIMIT 0) t ON TRUE"
+			if c.lossyDefault() {
+				queries = append(queries, c.defaultQuery(t.object))
+				setters = append(setters, func(value string) { c.exactDefault = value })
 			}
-			value, err := s.column(ctx, query)
-			if err != nil {
-				return err
-			}
-			c.exactDefault = strings.Join(value, "")
 		}
 	}
-	return nil
+	results, err := s.query(ctx, queries...)
+	if err == nil && len(results) != len(queries) {
+		return s.failed(fmt.Errorf("%d queries for labels and defaults returned %d results", len(queries), len(results)))
+	}
+	for i := range results {
+		setters[i](strings.Join(names(results[i:i+1]), ","))
+	}
+	return err
+}
+
+// storedQuery selects what the column stores for a VALUES list, as hexadecimal literals.
+func (c column) storedQuery(of object, values string) string {
+	name := identifier(c.name)
+	return createTemporary(name, of) + ";INSERT INTO " + temporary + " (" + name + ") VALUES " + values +
+		";SELECT CONCAT('X''', HEX(CAST(" + name + " AS BINARY)), '''') AS name FROM " + temporary
+}
+
+func (c column) defaultQuery(of object) string {
+	if name := identifier(c.name); c.kind == "float" { // the temporary table would get the rounded default
+		return "SELECT CONCAT(CAST(DEFAULT(t." + name + ") AS DOUBLE)) AS name FROM (SELECT 1) one " +
+			"LEFT JOIN (SELECT " + name + " FROM " + of.String() + " LIMIT 0) t ON TRUE"
+	}
+	return c.storedQuery(of, "(DEFAULT)")
 }
 
 // everyLabel is a VALUES list with the number of each label.

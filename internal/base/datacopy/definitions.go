@@ -72,11 +72,15 @@ func (d *Dump) readTableDefinitions(ctx context.Context, donor *session) error {
 	if err != nil {
 		return err
 	}
+	// This cannot wait for the snapshot: a transaction that has written a temporary table releases no metadata lock.
+	if err := readExact(ctx, donor, tables...); err != nil {
+		return err
+	}
 	for i, t := range tables {
 		if t.isSystem() {
 			d.system = append(d.system, t)
 		} else {
-			t.body = strings.TrimPrefix(created[i][1], "CREATE TABLE "+identifier(t.name))
+			t.body = withExact(strings.TrimPrefix(created[i][1], "CREATE TABLE "+identifier(t.name)), t.columns)
 			d.tables = append(d.tables, t)
 		}
 	}

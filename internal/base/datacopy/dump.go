@@ -146,7 +146,7 @@ func (d *Dump) readTables(ctx context.Context, donor *session, phase string, tab
 	}
 	d.report(phase, 0, "")
 	for _, t := range tables {
-		err := d.inspect(ctx, donor, t)
+		err := d.readZones(ctx, donor, t)
 		if err == nil {
 			err = t.dumpRows(ctx, donor, "", d.spool, func(c chunk) {
 				read += c.rows
@@ -161,14 +161,4 @@ func (d *Dump) readTables(ctx context.Context, donor *session, phase string, tab
 		}
 	}
 	return nil
-}
-
-// inspect reads what SHOW CREATE TABLE does not tell about a table.
-func (d *Dump) inspect(ctx context.Context, donor *session, t *table) (err error) {
-	if err := readExact(ctx, donor, t.object, t.columns); err != nil {
-		return err
-	}
-	t.body = withExact(t.body, t.columns)
-	t.zones, err = d.possibleZones(ctx, donor, t)
-	return err
 }

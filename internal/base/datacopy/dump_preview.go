@@ -76,7 +76,7 @@ func (d *Dump) readSamples(ctx context.Context, donor *session) error {
 		return err
 	}
 	for _, t := range slices.Concat(d.system, d.tables) {
-		err := d.inspect(ctx, donor, t)
+		err := d.readZones(ctx, donor, t)
 		if clause := t.previewed(); err == nil && clause != "" {
 			err = t.dumpRows(ctx, donor, clause, d.spool, func(chunk) {})
 		}

@@ -74,7 +74,16 @@ var oddities = [][2]string{
 		`CREATE TRIGGER a BEFORE INSERT ON fired FOR EACH ROW BEGIN SET NEW."v"=NEW.v||'👍'; END;` +
 		"CREATE TRIGGER b BEFORE INSERT ON fired FOR EACH ROW PRECEDES a SET NEW.v='b'; ALTER DATABASE app COLLATE utf8mb4_general_ci",
 		"INSERT INTO fired VALUES (''); SELECT *, @@collation_database FROM fired;" +
-			"SELECT DATABASE_COLLATION FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA='app'"},
+			"SELECT DATABASE_COLLATION FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA='app' ORDER BY TRIGGER_NAME"},
+	{"SET time_zone='+00:00'; CREATE TABLE indexed (at TIMESTAMP NULL, day DATE AS (DATE(at)), KEY (day));" +
+		"INSERT INTO indexed (at) VALUES ('2026-03-02 20:00')", "SET time_zone='+00:00'; SELECT * FROM indexed WHERE day='2026-03-02'"},
+	{"CREATE VIEW months AS SELECT DATE_FORMAT(day, '%Y') COLLATE utf8mb4_unicode_ci AS m FROM utc;" +
+		"CREATE DEFINER=gone VIEW checked AS SELECT day+1 AS d FROM utc WITH CHECK OPTION; SET NAMES latin1;" +
+		"CREATE VIEW years AS SELECT DATE_FORMAT(day, '%Y') COLLATE latin1_bin AS y FROM utc",
+		"SELECT * FROM months; SHOW CREATE VIEW checked; SET NAMES latin1; SELECT * FROM years"},
+	{"CREATE TABLE files (p TEXT); CREATE TRIGGER `each row` /* each row */ BEFORE INSERT ON files FOR each -- it's\n row " +
+		`SET NEW.p=REPLACE(NEW.p, '\\', '/')`, `INSERT INTO files VALUES ('a\\b'); SELECT * FROM files`},
+	{"SET foreign_key_checks=0; CREATE TABLE orphan (k INT, FOREIGN KEY (k) REFERENCES gone (k))", "SHOW CREATE TABLE orphan"},
 	{"CREATE TABLE parts (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 2 SELECT 1 AS id;" +
 		"CREATE TABLE tree (id INT PRIMARY KEY, up INT, t TEXT, FULLTEXT (t), FOREIGN KEY (up) REFERENCES tree (id));" +
 		"INSERT INTO tree VALUES (2, NULL, 'root'), (1, 2, 'leaf')",
@@ -87,6 +96,8 @@ func TestSeedCopiesWhatApplicationsRead(t *testing.T) {
 	for _, o := range oddities {
 		answer(t, p.Donor, "USE app", o[0])
 	}
+
+	require.NoError(t, CheckDump(t.Context(), p.Job))
 
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()

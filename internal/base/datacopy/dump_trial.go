@@ -104,7 +104,7 @@ func (d *Dump) tryTable(ctx context.Context, t *table, rename *strings.Replacer)
 	if err != nil {
 		return err
 	}
-	if err := readExact(ctx, d.target, trialTable, found[trialTable]); err != nil {
+	if err := readExact(ctx, d.target, &table{object: trialTable, columns: found[trialTable]}); err != nil {
 		return err
 	}
 	if name := differingColumn(t.columns, found[trialTable], rename); name != "" {

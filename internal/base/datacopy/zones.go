@@ -25,17 +25,17 @@ func (t *table) dependsOnZone() bool {
 	})
 }
 
-// possibleZones returns the zones in which the donor's virtual columns have the values that their indexes hold. The
+// readZones finds the zones in which the donor's virtual columns have the values that their indexes hold. The
 // checksums of the rows do not cover those.
-func (d *Dump) possibleZones(ctx context.Context, donor *session, t *table) ([]string, error) {
-	zones := slices.Compact([]string{d.zone, utc})
+func (d *Dump) readZones(ctx context.Context, donor *session, t *table) error {
+	t.zones = slices.Compact([]string{d.zone, utc})
 	if !t.dependsOnZone() {
-		return zones, nil
+		return nil
 	}
 	indexed, err := donor.rows(ctx, "SELECT COLUMN_NAME, INDEX_NAME FROM information_schema.STATISTICS WHERE INDEX_TYPE='BTREE' "+
 		"/*M!100600 AND IGNORED='NO' */ AND "+t.matches("TABLE_SCHEMA"))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	agree := "TRUE"
 	for _, r := range indexed {
@@ -44,9 +44,10 @@ func (d *Dump) possibleZones(ctx context.Context, donor *session, t *table) ([]s
 			agree += " AND " + sum + " FORCE INDEX (" + identifier(r[1]) + "))<=>" + sum + " USE INDEX ())"
 		}
 	}
-	return donor.column(ctx, each(zones, func(zone string) string {
+	t.zones, err = donor.column(ctx, each(t.zones, func(zone string) string {
 		return fmt.Sprintf("SET STATEMENT time_zone=%s FOR SELECT %[1]s FROM DUAL WHERE %s", literal(zone), agree)
 	})...)
+	return err
 }
 
 // chooseZone tries all rows in each possible zone, until they get the donor's values.
