@@ -500,7 +500,7 @@
           forcible: true
           meaning: The donor lags by more than `lag_limit`. Name another with `--from`, which forcing needs too
         - names: [unacknowledged]
-          meaning: The donor's commits hang. Turn semi-sync off there until the rebuilt server replicates
+          meaning: The donor's commits hang, or the primary's would without the server. Turn semi-sync off there until the rebuilt server replicates. `--force` overrides only the second case
         - names: [only_there]
           forcible: true
           meaning: The server has transactions that the primary lacks. [Save them](../runbooks/errant.md) first

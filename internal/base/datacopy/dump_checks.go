@@ -114,34 +114,35 @@ func (d *Dump) checkLogging(ctx context.Context, donor *session) error {
 	if err != nil {
 		return err
 	}
-	r, err := donor.row(ctx, "SELECT @@server_id, "+
-		"NOT @@log_bin OR @@global.binlog_format='STATEMENT' OR NOT @@log_slave_updates AND @@gtid_slave_pos<>''")
+	r, err := donor.row(ctx, "SELECT @@server_id, NOT @@log_bin OR NOT @@log_slave_updates AND @@gtid_slave_pos<>''")
 	switch {
 	case err != nil:
 		return err
 	case r[0] == id[0]:
 		return fmt.Errorf("%s has the same server_id as %s: check the addresses of both", d.Target.Name, d.Donor.Name)
 	case r[1] == "1":
-		return fmt.Errorf("%s does not log every change when it is made: the position of the dump needs log_bin, log_slave_updates, "+
-			"and binlog_format ROW or MIXED", d.Donor.Name)
+		return fmt.Errorf("%s does not log every change: the position of the dump needs log_bin and log_slave_updates", d.Donor.Name)
 	}
 	return nil
 }
 
-// checkAlike refuses a target that cannot hold the donor's data.
+// checkAlike compares what prepare does not change on the two servers.
 func (d *Dump) checkAlike(ctx context.Context, donor *session) error {
 	const series = "SELECT SUBSTRING_INDEX(@@version, '.', 2)"
 	own, err := d.target.row(ctx, series)
 	if err != nil {
 		return err
 	}
-	r, err := donor.row(ctx, series+", 0 /*M!101100 +1 */, @@global.time_zone")
+	r, err := donor.row(ctx, series+", 0 /*M!101100 +1 */, @@global.time_zone, @@global.binlog_format")
 	if err != nil {
 		return err
 	}
 	if r[0] != own[0] {
 		return fmt.Errorf("%s runs MariaDB %s, and a copy of %s needs MariaDB %s: install that release series on %[1]s, and upgrade afterwards",
 			d.Target.Name, own[0], d.Donor.Name, r[0])
+	}
+	if r[3] == "STATEMENT" {
+		return fmt.Errorf("%s does not log every change when it is made: the position of the dump needs binlog_format ROW or MIXED", d.Donor.Name)
 	}
 	d.insertsHistory, d.zone = r[1] == "1", r[2]
 	needed, err := donor.column(ctx, installed...)
