@@ -39,6 +39,15 @@ func (f *Facts) loggedOnly(history gtid.State) bool {
 	return history.Set().Contains(f.BinlogState.Set()) && len(gtid.Errant(f.BinlogState, history)) == 0
 }
 
+// forgetCopies is for a run that was interrupted when a copy already replicated.
+func (p *planner) forgetCopies() {
+	for _, s := range p.replicas() {
+		if p.primary.Versions[copyRow+s.Name] > 0 && !p.primary.everMonitored() {
+			p.forgetCopy(s)
+		}
+	}
+}
+
 // recognizeCopies corrects the facts of the servers whose copy was interrupted.
 func recognizeCopies(facts []Facts) {
 	for i := range facts {
@@ -54,7 +63,7 @@ func recognizeCopies(facts []Facts) {
 			case s.Contents != nil && s.leftByCommand(primary):
 				s.Contents = &Contents{HalfCopied: true, HostAccounts: s.Contents.HostAccounts}
 			case s.mySQL() && len(s.Replication) == 1 && !s.Replication[0].Running() && detached.copiedFrom(primary):
-				*s = detached // the clone of a replica has its channel, without the relay log
+				*s = detached // the clone of a replica has its channel, which need not start
 			}
 		}
 	}

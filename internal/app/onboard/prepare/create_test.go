@@ -88,6 +88,11 @@ func TestCreation(t *testing.T) {
 		"and made writable":   {func(c *scene) { overwritten(c); c.s[0].ReadOnly = topology.No }, refused, "s3"},
 		"and another server":  {func(c *scene) { overwritten(c); c.s[0].Address = "other:3306" }, refused, "s3"},
 
+		"copy replicates": {func(c *scene) {
+			c.data(0).following(1).following(2).s[0].Versions = map[string]uint64{copyRow + "s3": 1}
+		},
+			"s1: record that s3 has its copy", "s2 has its copy"},
+
 		"two with data": {func(c *scene) { c.data(0, 2) }, "s1 has app.t1, and s3 has app.t3", "s2"},
 		"an own account": {func(c *scene) { c.data(0).s[1].Contents.Definitions = []string{"the account a"} },
 			"s2 has the account a", "s3"},
@@ -116,6 +121,14 @@ func TestCreation(t *testing.T) {
 			require.NotRegexp(t, test.lacks, got.String())
 		})
 	}
+}
+
+func TestFirstDropInOfMySQLWithoutBinaryLogIsFinal(t *testing.T) {
+	c := apart().mySQL("8.4.0").set("replica_parallel_workers", "4")
+	c.s[0].LogBin = topology.No
+	plan, err := NewPlan(c.cfg, c.s, c.options)
+	require.NoError(t, err)
+	require.Contains(t, plan.DropIns[2].Text, "replica_parallel_workers = 16")
 }
 
 func TestBlockers(t *testing.T) {

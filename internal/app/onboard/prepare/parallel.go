@@ -101,6 +101,7 @@ func (p *planner) notParallel(s *Facts) string {
 		return order + " is off, so more appliers would commit more transactions out of order"
 	case !p.rowFormat:
 		return "parallel appliers do not keep the order of statements on non-transactional tables, and binlog_format is STATEMENT"
+	case p.forecast: // the drop-in turns the logs on too, and must not need a second restart
 	case s.LogBin != topology.Yes || s.LogReplicaWrites != topology.Yes:
 		return "it has to restart first"
 	}

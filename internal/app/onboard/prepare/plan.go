@@ -136,6 +136,7 @@ func planReplication(cfg config.Cluster, facts []Facts, o Options) (Plan, error)
 	if err := p.plan(); err != nil {
 		return Plan{}, err
 	}
+	p.forgetCopies()
 	p.announceChanges()
 	return p.Plan, nil
 }
