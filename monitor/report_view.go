@@ -49,7 +49,8 @@ func (v *View) ownReport() report.Report {
 			Means: d.Means, Command: d.Command, Passes: d.passes, Failed: o.Failed, Pending: o.Pending}
 	}
 	if run := o.Running; run != nil {
-		r.Running = report.Running{ID: run.ID, Kind: string(run.Kind), From: run.From, To: run.To, Step: run.Step, Detail: run.Detail}
+		r.Running = report.Running{ID: run.ID, Kind: string(run.Kind), From: run.From, To: run.To,
+			Step: run.Step, Detail: run.Detail, Remedy: run.Remedy}
 	}
 	rank := func(f FaultView) int {
 		return slices.Index([]bool{slices.Contains(explained, f), f.blocksWritesOn(r.Primary), slices.Contains(keepOut, f.Code), true}, true)
@@ -131,7 +132,8 @@ func (v *View) addReportedProblems(r *report.Report) {
 func (v *View) addReportedOperations(r *report.Report) {
 	o := &v.Operations
 	if run := r.Running; run.Kind != "" {
-		o.Running = &RunningView{ID: run.ID, Kind: operation.Kind(run.Kind), From: run.From, To: run.To, Step: run.Step, Detail: run.Detail}
+		o.Running = &RunningView{ID: run.ID, Kind: operation.Kind(run.Kind), From: run.From, To: run.To,
+			Step: run.Step, Detail: run.Detail, Remedy: run.Remedy}
 	}
 	if r.Outage.Failed {
 		o.Failed, o.Pending = true, r.Outage.Pending
@@ -158,7 +160,8 @@ func (v *View) reportedCause() (d Diagnosis, explained []FaultView) {
 		d.Action += v.where()
 	}
 	for _, f := range v.Faults {
-		if slices.ContainsFunc(v.reported.Faults, func(p report.Problem) bool { return p.Explained && p.Code == f.Code && p.Server == f.Server }) {
+		covers := func(p report.Problem) bool { return p.Explained && p.Code == f.Code && p.Server == f.Server }
+		if slices.ContainsFunc(v.reported.Faults, covers) {
 			explained = append(explained, f)
 		}
 	}

@@ -45,6 +45,20 @@ func TestWithReport(t *testing.T) {
 	}
 }
 
+func TestOperationsReachTheSecondary(t *testing.T) {
+	t.Parallel()
+	leader := secondaryWith(nil, nil)
+	leader.Operations = OperationsView{Joining: []string{"s3"},
+		Running:    &RunningView{ID: "1", Kind: "switchover", From: "s1", To: "s2", Step: "catch up", Detail: "a lock", Remedy: "KILL 7"},
+		Rebuilding: []RebuildView{{Server: "s3", Running: true, Step: "copy", Doing: "rows", Percent: new(12.5), ElapsedMS: 9}}}
+	r, err := report.Unpack(report.Pack(leader.ownReport()))
+	require.NoError(t, err)
+	v := secondaryWith(&r, nil)
+	v.Operations.Rebuilding = []RebuildView{{Server: "s3"}}
+	require.Equal(t, leader.Operations, v.WithReport().Operations)
+	require.False(t, v.Operations.Rebuilding[0].Running, "the monitor's own view is unchanged")
+}
+
 func TestUninformedSecondaryDoesNotGuess(t *testing.T) {
 	t.Parallel()
 	v := secondaryWith(nil, report.ErrAbsent)

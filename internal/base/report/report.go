@@ -50,6 +50,7 @@ type Running struct {
 	To     string `json:"to"`
 	Step   string `json:"step"`
 	Detail string `json:"detail,omitempty"`
+	Remedy string `json:"remedy,omitempty"`
 }
 
 // Rebuild is the progress of a running rebuild or flashback.
@@ -100,7 +101,7 @@ func (r Report) rewritten(f func(field, string) string) Report {
 	edit(server, &r.Primary, &r.Running.From, &r.Running.To)
 	edit(name, &r.Running.ID, &r.Running.Step)
 	edit(prose, &r.Outage.Means, &r.Outage.Pending, &r.Running.Detail)
-	edit(advice, &r.Outage.Command)
+	edit(advice, &r.Outage.Command, &r.Running.Remedy)
 	r.Faults, r.Blockers = edited(r.Faults, problem), edited(r.Blockers, problem)
 	r.Joining = edited(r.Joining, func(s *string) { edit(server, s) })
 	r.Rebuilds = edited(r.Rebuilds, func(b *Rebuild) {
