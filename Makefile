@@ -59,8 +59,8 @@ integration: ## run the tests against real servers for each of VERSIONS (10.5 10
 	@integration/versions.sh $(if $(RUN),-run '$(RUN)') $(VERSIONS)
 
 .PHONY: life
-life: ## take one cluster of each of VERSIONS through EVENTS (45) failures and procedures; SEED=N repeats a life
-	@TESTPACKAGES=./integration/life TESTTIMEOUT=0 TESTFLAGS='-events=$(or $(EVENTS),45) -seed=$(or $(SEED),$(shell date +%s))' \
+life: ## take one cluster of each of VERSIONS through EVENTS (48) failures and procedures; SEED=N repeats a life
+	@TESTPACKAGES=./integration/life TESTTIMEOUT=0 TESTFLAGS='-events=$(or $(EVENTS),48) -seed=$(or $(SEED),$(shell date +%s))' \
 		integration/versions.sh -run '^TestLife$$' $(VERSIONS)
 
 .PHONY: lint lint-go lint-shell lint-workflow

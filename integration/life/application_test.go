@@ -75,14 +75,40 @@ func (l *life) confirmed() (rows int) {
 
 // connect opens one connection of the application.
 func (l *life) connect(address string) *sqlx.DB {
+	return l.connectAs(testdb.AppUser, testdb.AppPassword, address)
+}
+
+func (l *life) connectAs(user, password, address string) *sqlx.DB {
 	c := mysql.NewConfig()
-	c.User, c.Passwd, c.DBName = testdb.AppUser, testdb.AppPassword, testdb.AppDatabase
+	c.User, c.Passwd, c.DBName = user, password, testdb.AppDatabase
 	c.Net, c.Addr, c.ReadTimeout, c.Logger = "tcp", address, commandLimit, &mysql.NopLogger{}
 	connector, err := mysql.NewConnector(c)
 	require.NoError(l.t, err)
 	db := sqlx.NewDb(sql.OpenDB(connector), "mysql")
 	db.SetMaxOpenConns(1)
 	return db
+}
+
+// analyst is the shop's account in keep_connections.
+const analyst = "analyst"
+
+// blockAppliers makes replication on some replicas wait for an analyst's row lock.
+func (l *life) blockAppliers(replicas ...*testdb.Server) (release func()) {
+	var sessions []*sqlx.DB
+	for _, s := range replicas {
+		db := l.connectAs(analyst, "analyst-secret", s.Addr())
+		sessions = append(sessions, db)
+		for _, statement := range []string{"BEGIN", "SELECT * FROM product WHERE id = 1 LOCK IN SHARE MODE"} {
+			_, err := db.ExecContext(l.t.Context(), statement)
+			require.NoError(l.t, err)
+		}
+	}
+	l.primary.MustExec(l.t, "UPDATE app.product SET description = CONCAT(description, '!') WHERE id = 1")
+	return func() {
+		for _, db := range sessions {
+			require.NoError(l.t, db.Close())
+		}
+	}
 }
 
 // requireIntact checks that the application works, and that all servers have the same data, with every confirmed row.

@@ -87,6 +87,9 @@ func (l *life) supervise(cloned []*testdb.Server) {
 	for _, s := range l.servers {
 		request := l.path(s.Name() + ".d/restart")
 		if _, err := os.Stat(request); err == nil {
+			if l.beforeRestart != nil {
+				l.beforeRestart(s)
+			}
 			l.restartAged(s)
 			require.NoError(l.t, os.Remove(request))
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -35,11 +36,12 @@ func (l *life) configure(printed string) {
 	const section = "[cluster.main]\n"
 	for _, name := range []string{"m1", "m2"} {
 		d := &daemon{name: name, http: testdb.FreeAddr(l.t), writes: testdb.FreeAddr(l.t), reads: testdb.FreeAddr(l.t)}
-		text := printed
+		text := strings.Replace(printed, section, fmt.Sprintf("%skeep_connections = [%q]\n", section, analyst), 1)
 		for key, value := range map[string]string{
 			"monitor_name": name, "write_listen": d.writes, "read_listen": d.reads,
-			"timeout":        "3s", // as in the other tests
-			"auto_ack_after": "1s", // months pass between two real failovers
+			"timeout":            "3s",  // as in the other tests
+			"auto_ack_after":     "1s",  // months pass between two real failovers
+			"switchover_timeout": "90s", // the daemons are compared while a switchover waits
 		} {
 			text = regexp.MustCompile(`(?m)^`+key+` = .*\n`).ReplaceAllString(text, "")
 			text = strings.Replace(text, section, fmt.Sprintf("%s%s = %q\n", section, key, value), 1)
@@ -87,6 +89,13 @@ func (l *life) freezeDaemon(d *daemon) {
 	d.frozen = true
 }
 
+func (l *life) thawDaemon(d *daemon) {
+	require.NoError(l.t, d.cmd.Process.Signal(syscall.SIGCONT))
+	d.frozen = false
+}
+
+func (l *life) other(d *daemon) *daemon { return l.daemons[1-slices.Index(l.daemons, d)] }
+
 func (d *daemon) kill() {
 	if d.cmd != nil {
 		_ = d.cmd.Process.Kill() // it may have ended already
@@ -95,11 +104,16 @@ func (d *daemon) kill() {
 	}
 }
 
+func (d *daemon) get(t testing.TB, path string) []byte {
+	t.Helper()
+	body, err := (&binaries.Daemon{URL: d.url()}).Get(t.Context(), path)
+	require.NoError(t, err)
+	return body
+}
+
 func (d *daemon) view(t testing.TB) (v monitor.View) {
 	t.Helper()
-	body, err := (&binaries.Daemon{URL: d.url()}).Get(t.Context(), "/v1/clusters/main")
-	require.NoError(t, err)
-	require.NoError(t, json.Unmarshal(body, &v))
+	require.NoError(t, json.Unmarshal(d.get(t, "/v1/clusters/main"), &v))
 	return v
 }
 

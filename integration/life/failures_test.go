@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // crash kills a busy primary, which has then probably logged commits that no replica has received.
@@ -17,13 +18,17 @@ func (l *life) crash() {
 	require.NoError(l.t, old.Kill())
 	job.Stop()
 	l.awaitFailover()
+	l.awaitAgreement(down(old))
 	l.restart(old)
 	l.mayNeedRemedy = true
 }
 
+// shutDown leads to a failover that has to wait for the relay log.
 func (l *life) shutDown() {
-	old := l.primary
+	old, release := l.primary, l.blockAppliers(l.replicas()...)
 	require.NoError(l.t, old.Stop(l.t.Context()))
+	l.awaitAgreement(running(operation.Failover))
+	release()
 	l.awaitFailover()
 	l.restart(old)
 	l.mayNeedRemedy = true
@@ -54,9 +59,19 @@ func (l *life) freezeDuringCommit() {
 	committed := make(chan error, 1)
 	go func() { committed <- purchase.Commit() }()
 	l.awaitFailover()
+	l.awaitAgreement(down(old))
 	require.NoError(l.t, old.Thaw())
 	l.awaitHealth()
 	require.Error(suite.Safety(l.t), <-committed, "the former primary has confirmed a commit")
+}
+
+// backUp stops all writes with a global read lock, which only the primary monitor's write probe finds.
+func (l *life) backUp() {
+	backup := l.connectAs("admin", adminPassword, l.primary.Addr())
+	defer backup.Close()
+	_, err := backup.ExecContext(l.t.Context(), "FLUSH TABLES WITH READ LOCK")
+	require.NoError(l.t, err)
+	l.awaitAgreement(outage("writes_locked"))
 }
 
 // loseHost takes the primary and the primary monitor away together.
@@ -75,18 +90,24 @@ func (l *life) loseHost() {
 	l.awaitFailover()
 	kill()
 	l.start(d)
+	l.awaitAgreement(down(old))
 	l.restart(old)
 	l.mayNeedRemedy = true
 }
 
 // losePower kills every process. Unsynced files survive, unlike in the lab's power failures.
+// The secondary goes last, and until then cannot tell the failure from a cut in its own network.
 func (l *life) losePower() {
-	for _, d := range l.daemons {
-		d.kill()
-	}
+	leader, _ := l.anyLeader()
+	secondary := l.other(leader)
+	l.freezeDaemon(secondary) // it must not act between the kills
+	leader.kill()
 	for _, s := range shuffled(l.random, l.servers) {
 		require.NoError(l.t, s.Kill())
 	}
+	l.thawDaemon(secondary)
+	l.awaitDoubt(secondary)
+	secondary.kill()
 	l.startAll()
 	l.mayFailOver, l.mayNeedRemedy = true, true
 }

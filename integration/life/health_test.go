@@ -35,6 +35,7 @@ func (l *life) awaitHealth() {
 	})
 	if !healthy(v) {
 		l.t.Logf("  REMEDY: %v", v.Diagnoses[0])
+		l.awaitAgreement(remediedBy(remedy))
 		l.ctl(append(strings.Fields(remedy)[1:], "--yes")...)
 	}
 	var primary string
@@ -82,7 +83,11 @@ func firstRemedy(v monitor.View) string {
 	if len(v.Diagnoses) == 0 || !idle(v) {
 		return ""
 	}
-	return printedCommand.FindString(cmp.Or(v.Diagnoses[0].Command, v.Diagnoses[0].Action))
+	return commandOf(v.Diagnoses[0])
+}
+
+func commandOf(d monitor.Diagnosis) string {
+	return printedCommand.FindString(cmp.Or(d.Command, d.Action))
 }
 
 // awaitFailover waits until another server is the primary, and the application writes there.

@@ -63,12 +63,16 @@ type life struct {
 
 	// What the current event permits: a failover, and the remedy for a primary that has kept unconfirmed commits.
 	mayFailOver, mayNeedRemedy bool
+	// compared is set once the daemons' accounts of the current event have been checked.
+	compared bool
+	// beforeRestart, if set, is called while a command waits for the restart of a server.
+	beforeRestart func(*testdb.Server)
 }
 
 func live(t *testing.T, version string, events []event) {
 	t.Helper()
 	l := newLife(t, version)
-	l.undergo(0, event{name: "create", run: (*life).create})
+	l.undergo(0, event{name: "create", run: (*life).create, calm: true})
 	t.Logf("seed %d on %s", *seedFlag, l.primary.MustQuery(t, "SELECT CONCAT(@@version, ', ', @@version_comment)"))
 	for i, e := range events {
 		l.undergo(i+1, e)
@@ -91,8 +95,9 @@ func newLife(t *testing.T, version string) *life {
 func (l *life) undergo(number int, e event) {
 	began := time.Now()
 	l.t.Logf("%s event %d: %s", began.Format(time.TimeOnly), number, e.name)
-	l.mayNeedRemedy, l.mayFailOver = false, false
+	l.mayNeedRemedy, l.mayFailOver, l.compared, l.beforeRestart = false, false, false, nil
 	e.run(l)
+	require.True(l.t, l.compared || e.calm, "the event has not compared the daemons")
 	expected := l.primary
 	l.awaitHealth()
 	l.requireIntact()

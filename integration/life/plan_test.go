@@ -15,6 +15,8 @@ import (
 type event struct {
 	name string
 	run  func(*life)
+	// calm events have no incident during which the daemons could be compared.
+	calm bool
 }
 
 // round has every event. A life is a series of rounds, each in another order.
@@ -26,14 +28,15 @@ var round = []event{
 	{name: "power-failure", run: (*life).losePower},
 	{name: "reinstall", run: (*life).reinstall},
 	{name: "replace", run: (*life).replace},
-	{name: "switchover", run: (*life).switchOver},
+	{name: "switchover", run: (*life).switchOverSlowly},
 	{name: "rolling", run: (*life).roll},
 	{name: "maintenance", run: (*life).maintain},
 	{name: "rebuild", run: (*life).rebuild},
-	{name: "grow", run: (*life).grow},
-	{name: "shrink", run: (*life).shrink},
-	{name: "password", run: (*life).changePasswords},
+	{name: "grow", run: (*life).grow, calm: true},
+	{name: "shrink", run: (*life).shrink, calm: true},
+	{name: "password", run: (*life).changePasswords, calm: true},
 	{name: "restart", run: (*life).restartAll},
+	{name: "backup", run: (*life).backUp},
 }
 
 func namesOf(events []event) (names []string) {

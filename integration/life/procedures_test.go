@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // create makes a cluster of one server with data and two empty servers.
@@ -38,6 +38,17 @@ func (l *life) switchOver() {
 	l.ctl("wait", "primary", l.primary.Name())
 }
 
+// switchOverSlowly has to wait for its target.
+func (l *life) switchOverSlowly() {
+	target := l.pick(l.replicas())
+	release := l.blockAppliers(target)
+	l.ctl("switchover", target.Name(), "--wait=false")
+	l.awaitAgreement(running(operation.Switchover))
+	release()
+	l.primary = target
+	l.ctl("wait", "primary", target.Name())
+}
+
 // relieve switches over if the server is the primary.
 func (l *life) relieve(s *testdb.Server) {
 	if s == l.primary {
@@ -51,6 +62,7 @@ func (l *life) roll() {
 		before = append(before, s.Pid())
 	}
 	old, back := l.primary, l.random.IntN(2) == 0
+	l.beforeRestart = func(s *testdb.Server) { l.awaitAgreement(inMaintenance(s)) }
 	l.ctl(withRestarts("rolling", "--yes", withFile, fmt.Sprint("--switch-back=", back))...)
 	l.awaitHealth()
 	require.Equal(l.t, back, l.primary == old, "the primary is %s", l.primary.Name())
@@ -65,6 +77,7 @@ func (l *life) maintain() {
 	l.ctl("maintenance", "set", s.Name())
 	require.NoError(l.t, s.Stop(l.t.Context()))
 	l.awaitWrites()
+	l.awaitAgreement(down(s))
 	l.restart(s)
 	l.ctl("maintenance", "clear", s.Name())
 	l.ctl("wait", "replica", s.Name())
@@ -79,6 +92,7 @@ func (l *life) rebuild() {
 		damage = append(append([]string{"SET GLOBAL super_read_only=0"}, damage...), "SET GLOBAL super_read_only=1")
 	}
 	s.MustExec(l.t, damage...)
+	l.awaitAgreement(inMaintenance(s))
 	l.ctl("maintenance", "clear", s.Name())
 	l.copyTo([]*testdb.Server{s}, asAdmin("rebuild", s.Name(), "--yes")...)
 }
@@ -90,6 +104,7 @@ func (l *life) lose() *testdb.Server {
 	if s == l.primary {
 		l.awaitFailover()
 	}
+	l.awaitAgreement(down(s))
 	return s
 }
 
@@ -97,7 +112,7 @@ func (l *life) lose() *testdb.Server {
 func (l *life) reinstall() {
 	lost := l.lose()
 	s := l.install(lost.Name(), lost.Port())
-	l.leader("server add is the first remedy", func(v monitor.View) bool { return firstRemedy(v) == "lockstepctl server add "+s.Name() })
+	l.awaitAgreement(remediedBy("lockstepctl server add " + s.Name()))
 	l.add(s)
 }
 
@@ -157,5 +172,6 @@ func (l *life) restartAll() {
 	}
 	l.startAll()
 	l.ctl("wait", "primary-monitor")
+	l.awaitAgreement(paused)
 	l.ctl("resume")
 }

@@ -13,6 +13,10 @@ GRANT SELECT ON app.* TO reporting
 
 GRANT reporting TO app
 
+CREATE USER analyst IDENTIFIED BY 'analyst-secret'
+
+GRANT SELECT ON app.* TO analyst
+
 CREATE TABLE digit (n INT PRIMARY KEY)
 
 INSERT INTO digit VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9)
