@@ -76,6 +76,7 @@ nav:
       - design/healing.md
       - design/semi-sync.md
       - design/ports.md
+      - design/connections.md
       - design/report.md
       - design/testing.md
       - design/ci.md

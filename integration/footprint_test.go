@@ -88,8 +88,9 @@ func staysWithinBudget(t *testing.T, c *testdb.Cluster, sizes ...int) {
 			}
 		}
 		lateHeartbeats := float64(n) / 10 // any periodic check would read twice as many
+		const primaryLogins = 2           // one every 3 s
 		budgets := map[string]footprint{
-			testdb.MonitorUser: {Connections: 3, Statements: 30, ProcessLists: 5},
+			testdb.MonitorUser: {Logins: primaryLogins, Connections: 3 + primaryLogins, Statements: 30, ProcessLists: 5},
 			"follower":         {Connections: 2 * n, Statements: 5 * float64(n), ProcessLists: lateHeartbeats},
 			"driver":           {Connections: n, Statements: 5 * float64(n), ProcessLists: lateHeartbeats},
 		}

@@ -142,6 +142,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	if m.routingOnly {
 		fleet.Forgo(ability.Side | ability.Login | ability.ProxyLogin | ability.LoginAges | ability.Lengthy)
 	}
+	fleet.Lead(false, "")
 	logStart(m.log, &m.derived)
 	for ctx.Err() == nil {
 		began := m.clock.Now()

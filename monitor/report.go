@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/base/task"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
@@ -69,6 +70,7 @@ func (r *reports) receive(
 		from, done := r.nextSource(s, sources), make(chan report.Delivery, 1)
 		r.reading = done
 		task.Go(ctx, func() {
+			ctx := allowance.For(ctx, allowance.Safety)
 			packed, err := channel.Fetch(from.Holder, func(sql string) ([]sqlrows.Table, error) { return fleet.Look(ctx, from.Server, sql) })
 			done <- report.Delivery{Leader: leader, Author: author, Packed: packed, Err: err}
 		})

@@ -9,14 +9,8 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/monitor"
-)
-
-const (
-	// connectionsPerDaemon are the lock connection, the side connection and that of the write port.
-	connectionsPerDaemon = 3
-	// primaryMonitorConnections are what the primary monitor adds: the pings, and room for an operation.
-	primaryMonitorConnections = 4
 )
 
 // connectionWarnings compares the connections that the daemons need with each server's max_connections.
@@ -52,12 +46,12 @@ func readConnectionUse(ctx context.Context, conn *inspect.Conn) (use connectionU
 
 // warning is "" if the daemons fit beside the other connections, and leave at least half of the limit to those.
 func (u connectionUse) warning(server string, daemons int) string {
-	budget := daemons*connectionsPerDaemon + primaryMonitorConnections
+	budget := daemons*allowance.PerDaemon + allowance.Reserve
 	needed := budget + max(u.others, budget)
 	if needed <= u.limit {
 		return ""
 	}
 	return fmt.Sprintf("max_connections is %d on %s; Lockstep needs up to %d connections (%d for each daemon, and %d more), "+
 		"and other accounts have %d: raise it to at least %d",
-		u.limit, server, budget, connectionsPerDaemon, primaryMonitorConnections, u.others, needed)
+		u.limit, server, budget, allowance.PerDaemon, allowance.Reserve, u.others, needed)
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/forward"
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/topology"
 	mysqldialect "github.com/lockstep-ha/lockstep/topology/mysql"
@@ -50,8 +51,10 @@ const readOnlyEvery = 250 * time.Millisecond
 
 // portActivities returns forward.Settings.ReadActivities for a cluster.
 func portActivities(c config.Cluster) func(string) (forward.ActivityReader, error) {
+	limit := allowance.NewLimit(allowance.Briefly, nil)
+	limit.Resize(2) // both ports can drain the same server
 	return func(address string) (forward.ActivityReader, error) {
-		db, err := openAsMonitor(c, address)
+		db, err := openAsMonitor(c, address, limit)
 		if err != nil {
 			return nil, err
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/forward"
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -43,8 +44,9 @@ type commitReader struct {
 
 // portCommits returns forward.Settings.ReadCommits for a cluster.
 func portCommits(c config.Cluster) func(string) (forward.CommitReader, error) {
+	limit := allowance.NewLimit(allowance.Briefly, nil)
 	return func(address string) (forward.CommitReader, error) {
-		db, err := openAsMonitor(c, address)
+		db, err := openAsMonitor(c, address, limit)
 		if err != nil {
 			return nil, err
 		}

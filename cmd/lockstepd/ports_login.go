@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"math"
+	"net"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
@@ -12,12 +13,14 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/forward"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 )
 
 // portLogin returns forward.Settings.LogIn for a cluster. It uses the monitor's account and needs no privilege.
 func portLogin(c config.Cluster) func(context.Context, string) (forward.HandshakeLimits, error) {
+	limit := allowance.NewLimit(allowance.Briefly, nil)
 	return func(ctx context.Context, address string) (limits forward.HandshakeLimits, err error) {
-		db, err := openAsMonitor(c, address)
+		db, err := openAsMonitor(c, address, limit)
 		if err != nil {
 			return limits, err
 		}
@@ -43,7 +46,7 @@ func portLogin(c config.Cluster) func(context.Context, string) (forward.Handshak
 	}
 }
 
-func openAsMonitor(c config.Cluster, address string) (*sql.DB, error) {
+func openAsMonitor(c config.Cluster, address string, limit *allowance.Limit) (*sql.DB, error) {
 	c.Servers = []config.Server{c.ServerAt(address)}
 	cfg, err := wiring.Config(c, version)
 	if err != nil {
@@ -52,6 +55,13 @@ func openAsMonitor(c config.Cluster, address string) (*sql.DB, error) {
 	s, dsn := cfg.Servers[0], mysql.NewConfig()
 	dsn.Net, dsn.Addr, dsn.User, dsn.Passwd = "tcp", address, s.User, s.Password
 	dsn.TLS, dsn.AllowFallbackToPlaintext, dsn.Logger = s.TLS, s.TLSOptional, &mysql.NopLogger{}
+	dsn.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := limit.Dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return conn, nil
+	}
 	connector, err := mysql.NewConnector(dsn)
 	if err != nil {
 		return nil, err

@@ -84,6 +84,7 @@ func testManyMonitors(t *testing.T, version string) {
 	t.Logf("lookups in a secondary's probe with 20 and 200 monitors: %v", lookups)
 	require.Less(t, lookups[1], 2*lookups[0])
 
+	c.checkReconnect(t)
 	c.checkLegacySlots(t)
 
 	leader := c.members[0]
@@ -102,6 +103,21 @@ func testManyMonitors(t *testing.T, version string) {
 	c.members[stopped].probe(t)
 	c.members[stopped].probe(t)
 	require.Len(t, join(t, db, Announcement{}).discover(t), slotPages*pageSlots-stopped, "monitors beyond empty pages")
+}
+
+// checkReconnect requires that a new connection recognizes the peers without reading their whole records.
+func (c *crowd) checkReconnect(t *testing.T) {
+	t.Helper()
+	m := join(t, c.db, Announcement{})
+	peers := m.discover(t)
+	before, probes := m.directory, m.probes
+	for _, p := range peers[1:] {
+		before.Remember(p.Connection)
+	}
+	m.directory, m.probes = NewDirectory("lockstep", m.Connection, 0), 0
+	m.directory.Inherit(before)
+	require.Equal(t, peers, m.discover(t))
+	require.Less(t, m.probes, probes/4)
 }
 
 // checkLegacySlots requires that an older version finds a slot, and sees a leader that was the last to start.

@@ -17,17 +17,19 @@ type Directory struct {
 	session uint64
 	period  time.Duration
 
-	own      record
-	status   statusWord
-	list     string
-	fullList string
-	follows  bool
-	timing   Timing
+	// own is what this connection has written, and latest what any connection of this monitor has.
+	own, latest record
+	status      statusWord
+	list        string
+	fullList    string
+	follows     bool
+	timing      Timing
 
 	slots slots
 	// moreSlots is true if the last statement may have read too few of them.
-	moreSlots bool
-	entries   []*entry
+	moreSlots  bool
+	entries    []*entry
+	remembered map[header]record
 	// leader is the connection that holds the server lock.
 	leader uint64
 	// expected is the last status that was given. A passive monitor has one too, and does not announce it.
@@ -71,7 +73,8 @@ func (d *Directory) SetLeader(connection uint64) { d.leader = connection }
 // Statements returns SQL that ends with the columns of its only SELECT, so that more can be added, or "" if nothing is due.
 func (d *Directory) Statements(a Announcement, now time.Duration) string {
 	d.expire(a)
-	own := encode(a, d.own)
+	own := encode(a, d.latest)
+	d.latest = own
 	if a.Instance == 0 {
 		a.Status = Status{}
 	}
@@ -170,7 +173,7 @@ func (d *Directory) Read(t *sqlrows.Table) error {
 		if cells[i] == nil || len(*cells[i]) != own+d.listDigits() {
 			return fmt.Errorf("list monitors: the server did not send %d digits for connection %d", own+d.listDigits(), e.connection)
 		}
-		e.read((*cells[i])[:own])
+		e.read((*cells[i])[:own], d.remembered)
 		e.readList((*cells[i])[own:])
 	}
 	d.moreSlots = d.slots.read(cells[len(asked):])
@@ -179,18 +182,21 @@ func (d *Directory) Read(t *sqlrows.Table) error {
 		known[e.connection] = e
 	}
 	d.entries = nil
+	var added []*entry
 	for _, id := range d.slots.holders() {
 		switch {
 		case known[id] != nil:
 			d.entries = append(d.entries, known[id])
 		case id != d.session:
-			d.entries = append(d.entries, &entry{connection: id, wanted: shortRead})
+			e := &entry{connection: id, wanted: shortRead}
+			d.entries, added = append(d.entries, e), append(added, e)
 		}
 	}
+	d.expectReturns(added)
 	return nil
 }
 
-func (e *entry) read(digits string) {
+func (e *entry) read(digits string, remembered map[header]record) {
 	e.status, e.outdated = parseStatus(digits[8*e.asked:]), false
 	var r record
 	for n := range 8 * e.asked {
@@ -201,6 +207,11 @@ func (e *entry) read(digits string) {
 	switch {
 	case r.endsWithin(e.asked):
 		e.record, e.wanted = r, 0
+	case e.asked == textStart:
+		e.wanted = shortRead
+		if whole, ok := remembered[r.header()]; ok {
+			e.record, e.wanted = whole, 0
+		}
 	case e.asked == shortRead:
 		e.wanted = len(r)
 	case r.revision() != e.record.revision():

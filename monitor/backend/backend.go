@@ -12,11 +12,13 @@ package backend
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
@@ -48,6 +50,9 @@ type Server struct {
 	recovered *func()
 	// collation is announced in the handshake; "" means utf8mb4.
 	collation string
+	// limit counts the connections; nil outside a fleet. turn is set for a side connection.
+	limit *allowance.Limit
+	turn  *turn
 }
 
 // Config is what a Fleet is made from.
@@ -163,6 +168,8 @@ type Fleet struct {
 	exchange atomic.Pointer[report.Exchange]
 	// pulse is nil while no server is pinged.
 	pulse *pulse
+	// secondary is set by Lead.
+	secondary bool
 }
 
 // New starts the goroutines of a fleet; they connect on their own.
@@ -296,7 +303,12 @@ func (f *Fleet) aside(ctx context.Context, a Action) Outcome {
 // lengthy notes the connection before it sends anything.
 func (f *Fleet) lengthy(ctx context.Context, a Action, session *atomic.Uint64) Outcome {
 	p := f.prober(a.Server)
-	s, err := p.beside(ctx)
+	t, err := p.awaitTurn(ctx, allowance.Operation)
+	if err != nil {
+		return Outcome{Result: NotDone, Err: fmt.Errorf("%w: %w", ErrShut, err)}
+	}
+	defer t.release()
+	s, err := t.connect(ctx)
 	if err != nil {
 		return Outcome{Result: NotDone, Err: err}
 	}

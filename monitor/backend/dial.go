@@ -6,8 +6,11 @@ import (
 	"encoding/binary"
 	"net"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 )
 
 // socket is a TCP or unix connection.
@@ -20,6 +23,9 @@ type socket interface {
 // greeting as it passes.
 type lockConn struct {
 	socket
+	counted *allowance.Conn
+	// cuts is true if Close must not leave the connection half open until the server ends it.
+	cuts atomic.Bool
 	// recovered is Server.recovered.
 	recovered *func()
 
@@ -38,23 +44,21 @@ type lockConn struct {
 // maxGreeting bounds what is kept of the first packet while looking for the id.
 const maxGreeting = 512
 
-func dialLock(ctx context.Context, network, addr string) (*lockConn, error) {
-	var d net.Dialer
-	c, err := d.DialContext(ctx, network, addr)
+func dialLock(ctx context.Context, srv Server, network, addr string) (*lockConn, error) {
+	c, err := srv.limit.Dial(ctx, network, addr)
 	if err != nil {
 		return nil, err
 	}
-	s, ok := c.(socket)
-	if !ok {
-		_ = c.Close()
-		return nil, &net.OpError{Op: "dial", Net: network, Err: net.UnknownNetworkError(network)}
+	if srv.turn != nil {
+		srv.turn.conn = c
 	}
-	return &lockConn{socket: s}, nil
+	return &lockConn{socket: c.Socket, counted: c}, nil
 }
 
 // linger sets what a close does with unsent bytes: 0 resets, -1 sends them. A
 // unix socket has no such setting, and no need of it.
 func (c *lockConn) linger(seconds int) {
+	c.cuts.Store(seconds == 0)
 	if tcp, ok := c.socket.(*net.TCPConn); ok {
 		// It does not fail on an open socket in a way that matters: without it the
 		// close is merely slower.
@@ -69,7 +73,10 @@ func (c *lockConn) Close() error {
 		c.closed, c.quiet = true, sentAgo(c.socket)
 	}
 	c.mu.Unlock()
-	return c.socket.Close()
+	if c.cuts.Load() {
+		return c.counted.Cut()
+	}
+	return c.counted.Close()
 }
 
 // quietFor is for how long nothing had been sent when the connection was closed;

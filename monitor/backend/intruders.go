@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -74,7 +75,10 @@ func (p *prober) trusts(session uint64, h locks.Holder) bool {
 // those that are certainly no monitors, if that is allowed, and returns them. It is for package monitor.
 func (f *Fleet) InspectLocks(ctx context.Context, server string, e Eviction) (ended []Evicted, err error) {
 	p := f.prober(server)
-	side := p.borrow(ctx)
+	side, err := p.borrow(ctx, allowance.Safety, true)
+	if err != nil {
+		return nil, err
+	}
 	side.keepNew = false // a monitor that only routes has no other use for it
 	ctx, cancel := context.WithTimeout(ctx, f.cfg.Timing.Timeout)
 	defer cancel()

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/writelock"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -43,13 +44,13 @@ func (f *Fleet) Scan(ctx context.Context, server, sql string) ([]sqlrows.Table, 
 		return !row.Answered || row.Session != before.Session
 	})
 	defer stop()
-	return p.askAside(ctx, sql, scanLimit)
+	return p.askAside(allowance.For(ctx, allowance.Scan), sql, scanLimit)
 }
 
 func (p *prober) askAside(ctx context.Context, sql string, limit time.Duration) ([]sqlrows.Table, error) {
-	l := &loan{p: p}
-	if shareable(sql) && !listsTables(sql) {
-		l = p.borrow(ctx)
+	l, err := p.borrow(ctx, allowance.PurposeOf(ctx), shareable(sql) && !listsTables(sql))
+	if err != nil {
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

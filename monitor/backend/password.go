@@ -19,6 +19,7 @@ func (f *Fleet) SetPassword(server, password string) {
 	if was := p.srv.current.Load(); was.configured != password {
 		p.srv.current.Store(&passwords{password, cmp.Or(was.former, was.configured)})
 		p.shut.Store(nil)
+		p.backoff.reset()
 		p.side.expire(f.cfg.Now())
 	}
 }

@@ -83,6 +83,7 @@ func (p *prober) updateRoster(ctx context.Context) error {
 	roster := presence.Roster{Incomplete: found.Incomplete, Full: found.Full}
 	for _, peer := range found.Peers {
 		if account := p.peers.accounts[peer.Connection]; p.trusts(p.sess.id, account) {
+			p.peers.directory.Remember(peer.Connection)
 			peer.Host = account.Host
 			roster.Peers = append(roster.Peers, peer)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/overtime"
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
@@ -79,7 +80,16 @@ type prober struct {
 	unansweredAt atomic.Int64
 	// binlogStalled is set if the last write probe got no answer about the binary log.
 	binlogStalled atomic.Bool
-	side          sideConn
+	// hungProbe is the last write probe if that got no answer, and otherwise nil.
+	hungProbe atomic.Pointer[hungProbe]
+	side      sideConn
+	// srv.limit counts the lock connection, and sideLimit all others.
+	sideLimit *allowance.Limit
+	turns     allowance.Queue
+	backoff   loginBackoff
+	// nextLoginAt is when watchLogins logs in again. loginHangs is true from an unanswered login to the next answered one.
+	nextLoginAt atomic.Int64
+	loginHangs  atomic.Bool
 	// passwordStamp is PasswordChange.Stamp of the monitor's own account; zero while unknown.
 	passwordStamp atomic.Int64
 	// givesAllClear is set by SetAllClear. unclearAt is when a probe last found no all-clear of another monitor.
@@ -111,17 +121,19 @@ type job struct {
 }
 
 func newProber(f *Fleet, srv Server) *prober {
-	srv.last = &lastAddress{}
+	srv.last, srv.limit = &lastAddress{}, allowance.NewLimit(allowance.Briefly, nil)
 	p := &prober{
 		f: f, srv: srv, names: f.cfg.Names,
 		rounds: make(chan *round, 1),
 		jobs:   make(chan job),
 		hungup: make(chan *session, 1),
 		former: formerSessions{},
-		side:   sideConn{turn: make(chan struct{}, 1)},
+		side:   sideConn{inUse: make(chan struct{}, 1)},
 		server: topology.Server{Settings: srv.Settings},
 		row:    locks.Row{Server: srv.Name},
 	}
+	p.sideLimit = allowance.NewLimit(allowance.Long, p.side.closeIdle)
+	p.setPlan(allowance.PlanOf(!f.secondary, false))
 	if f.cfg.Overtime {
 		p.srv.recovered = new(func() { p.link.Recovered(f.cfg.Now()) })
 	}
@@ -176,6 +188,8 @@ func (p *prober) refreshAfter() time.Duration {
 func (p *prober) run(ctx context.Context) {
 	timer := time.NewTimer(p.refreshAfter())
 	defer timer.Stop()
+	defer p.srv.limit.Forget()
+	defer p.sideLimit.Forget()
 	defer func() { _ = p.drop() }()
 	defer p.side.expire(math.MaxInt64)
 	for {
@@ -343,7 +357,10 @@ func (p *prober) use(s *session, began time.Duration) {
 	p.sess, p.heartbeat, p.lookedAt = s, newHeartbeat(p.f.cfg.Timing), 0
 	p.reporting = reporting{writer: report.Writer{Session: s.id}}
 	p.shut.Store(nil)
-	p.peers = peers{directory: presence.NewDirectory(p.names.Marker, s.id, rosterIntervals*p.f.cfg.Timing.Interval)}
+	p.backoff.reset()
+	directory := presence.NewDirectory(p.names.Marker, s.id, rosterIntervals*p.f.cfg.Timing.Interval)
+	directory.Inherit(p.peers.directory)
+	p.peers = peers{directory: directory}
 	p.holders, p.missing = map[uint64]locks.Holder{}, map[uint64]bool{}
 	s.openedAt = p.f.cfg.Now()
 	s.startedAt = s.openedAt - s.uptime
@@ -353,7 +370,9 @@ func (p *prober) use(s *session, began time.Duration) {
 	}
 	p.former.outlived(s.id, p.lastID, since)
 	p.lastID = s.id
-	p.boot.Store(s.boot)
+	if before := p.boot.Swap(s.boot); before != 0 && max(s.boot-before, before-s.boot) > 1 {
+		p.sideLimit.Forget()
+	}
 	s.stop = p.f.hang.add(s.net, func() {
 		select {
 		case p.hungup <- s:
@@ -375,18 +394,34 @@ func (p *prober) regrant(parent context.Context) {
 	p.checked = p.f.cfg.Now()
 	ctx, end := p.begin(parent, p.f.cfg.Timing.Timeout)
 	defer end()
-	began := p.f.cfg.Now()
-	s, err := openSession(ctx, p.srv, p.f.cfg.Timing.WaitTimeout, "")
-	if err != nil {
-		return
-	}
-	if _, err := s.Query(ctx, s.probeStatement(p.names)); err != nil || !s.seesProcesses || (p.f.cfg.Operates && len(s.lacks) > 0) {
-		s.goodbye()
+	if !p.granted(ctx) {
 		return
 	}
 	p.abandon(nil)
-	p.use(s, began)
+	began := p.f.cfg.Now()
+	if s, err := openSession(ctx, p.srv, p.f.cfg.Timing.WaitTimeout, ""); err == nil {
+		p.use(s, began)
+	}
 	p.f.cfg.Wake()
+}
+
+// granted reports whether a new session has all privileges.
+func (p *prober) granted(ctx context.Context) bool {
+	brief, cancel := context.WithTimeout(ctx, p.f.patience()/2) // the probes wait meanwhile
+	defer cancel()
+	t, err := p.awaitTurn(brief, allowance.Check)
+	if err != nil {
+		return false
+	}
+	defer t.release()
+	s, err := openSession(ctx, t.through(p.srv), p.f.cfg.Timing.WaitTimeout, "")
+	if err != nil {
+		return false
+	}
+	defer s.goodbye()
+	t.adopt(s)
+	_, err = s.Query(ctx, s.probeStatement(p.names))
+	return err == nil && s.seesProcesses && (!p.f.cfg.Operates || len(s.lacks) == 0)
 }
 
 // explainClose connects once more after the peer closed the connection, so that

@@ -20,15 +20,15 @@ var ErrProxyHeaderRefused = errors.New("the PROXY header is not accepted")
 // With TLS a refusal looks like any broken handshake, so a login without the header tells them apart.
 // That login also resets the server's count of failed handshakes.
 func (f *Fleet) LogInThroughProxy(ctx context.Context, server string) error {
-	plain := f.prober(server).srv
-	proxied := plain
+	p := f.prober(server)
+	proxied := p.srv
 	proxied.proxied = true
-	err := LogIn(ctx, proxied, f.cfg.Timing.Timeout)
+	err := p.testLogin(ctx, proxied)
 	if err == nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) ||
 		mariadb.Classify(Code(err)) == topology.TooManyConnections {
 		return err
 	}
-	if failure := LogIn(ctx, plain, f.cfg.Timing.Timeout); failure != nil {
+	if failure := p.testLogin(ctx, p.srv); failure != nil {
 		return failure
 	}
 	return fmt.Errorf("%w: %w", ErrProxyHeaderRefused, err)

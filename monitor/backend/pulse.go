@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -59,17 +60,28 @@ func (f *Fleet) Pulse(server string, period time.Duration) {
 // run pings until the server cannot be reached, or ends the connection.
 func (p *pulse) run(ctx context.Context, cfg Config) {
 	for ctx.Err() == nil {
-		connect, cancel := context.WithTimeout(ctx, cfg.Timing.Timeout)
-		began := cfg.Now()
-		s, err := p.server.beside(connect)
-		if cancel(); err != nil {
-			return
-		}
-		p.answered(began)
-		if !p.ping(ctx, cfg, s) {
+		if silent := p.connect(ctx, cfg); !silent {
 			return
 		}
 	}
+}
+
+// connect pings on a new connection, and reports whether that fell silent.
+func (p *pulse) connect(ctx context.Context, cfg Config) (silent bool) {
+	login, cancel := context.WithTimeout(ctx, cfg.Timing.Timeout)
+	defer cancel()
+	t, err := p.server.awaitTurn(login, allowance.Ping)
+	if err != nil {
+		return false
+	}
+	defer t.release()
+	began := cfg.Now()
+	s, err := t.connect(login)
+	if err != nil {
+		return false
+	}
+	p.answered(began)
+	return p.ping(ctx, cfg, s)
 }
 
 // ping uses up a session, and reports whether it fell silent.

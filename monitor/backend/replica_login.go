@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/textfile"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -33,8 +34,6 @@ func (f *Fleet) LogInAsReplica(ctx context.Context, server, user, password strin
 		srv.TLS = srv.TLS.Clone()
 		srv.TLS.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return pair, nil }
 	}
-	ctx, cancel := context.WithTimeout(ctx, f.cfg.Timing.Timeout)
-	defer cancel()
 	charset, err := f.replicaCharset(ctx, server, user)
 	if err != nil {
 		return err
@@ -42,7 +41,14 @@ func (f *Fleet) LogInAsReplica(ctx context.Context, server, user, password strin
 	if charset != "" {
 		srv.collation = charset + "_bin"
 	}
-	s, err := logIn(ctx, srv)
+	t, err := f.prober(server).awaitTurn(ctx, allowance.Check)
+	if err != nil {
+		return err
+	}
+	defer t.release()
+	ctx, cancel := context.WithTimeout(ctx, f.cfg.Timing.Timeout)
+	defer cancel()
+	s, err := logIn(ctx, t.through(srv))
 	if charset != "" && topology.PasswordRefused(uint64(Code(err))) {
 		err = fmt.Errorf("%w; replicas log in with character_set_server=%s, so use a replication_user in ASCII", err, charset)
 	}

@@ -57,7 +57,7 @@ func TestNameIsLookedUpForNewSessionsOnly(t *testing.T) {
 	p.probe(t.Context())
 	require.NotNil(t, p.sess)
 
-	beside, err := p.beside(t.Context())
+	beside, err := (&turn{p: p}).connect(t.Context())
 	require.NoError(t, err)
 	beside.goodbye()
 	require.Zero(t, lookups)

@@ -124,7 +124,7 @@ func logInWith(ctx context.Context, srv Server, password string) (*session, erro
 	cfg.Logger = &mysql.NopLogger{}
 	cfg.ConnectionAttributes = "program_name:lockstep"
 	cfg.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		c, err := dialLock(ctx, network, srv.last.target(ctx, network, addr, srv.anew))
+		c, err := dialLock(ctx, srv, network, srv.last.target(ctx, network, addr, srv.anew))
 		if err == nil && srv.proxied {
 			err = sendProxyHeader(c)
 		}

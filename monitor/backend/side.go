@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -31,8 +32,8 @@ var ErrShut = errors.New("no new connection")
 
 // sideConn is the connection that the background queries of one server take turns on. It holds no vote.
 type sideConn struct {
-	// turn has an element while a query has the connection.
-	turn chan struct{}
+	// inUse has an element while a query has the connection.
+	inUse chan struct{}
 
 	mu      sync.Mutex
 	idle    *session
@@ -41,14 +42,18 @@ type sideConn struct {
 	validFrom time.Duration
 }
 
-// await reports whether the caller has got the turn. Nobody waits behind a query that seems to hang.
-func (c *sideConn) await(ctx context.Context, cfg *Config) bool {
+// await reports whether the caller has got the connection. A caller that has a turn does not wait behind a query that seems
+// to hang, and an operation hardly waits at all.
+func (c *sideConn) await(ctx context.Context, cfg *Config, purpose allowance.Purpose) bool {
 	select {
-	case c.turn <- struct{}{}:
+	case c.inUse <- struct{}{}:
 		return true
 	default:
 	}
 	patience := cfg.Timing.Timeout / 4
+	if purpose == allowance.Operation {
+		patience /= 10
+	}
 	c.mu.Lock()
 	if c.takenAt != 0 {
 		patience -= cfg.Now() - c.takenAt
@@ -58,7 +63,7 @@ func (c *sideConn) await(ctx context.Context, cfg *Config) bool {
 		patience = min(patience, time.Until(deadline)/4)
 	}
 	select {
-	case c.turn <- struct{}{}:
+	case c.inUse <- struct{}{}:
 		return true
 	case <-time.After(patience):
 	case <-ctx.Done():
@@ -66,7 +71,7 @@ func (c *sideConn) await(ctx context.Context, cfg *Config) bool {
 	return false
 }
 
-// take returns the idle session, if any, to the caller that has the turn.
+// take returns the idle session, if any, to the caller that has got the connection.
 func (c *sideConn) take(now time.Duration) (s *session) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,13 +79,13 @@ func (c *sideConn) take(now time.Duration) (s *session) {
 	return s
 }
 
-// put ends a turn, and keeps a session unless that is nil or has expired.
+// put ends a use, and keeps a session unless that is nil or has expired.
 func (c *sideConn) put(s *session) {
 	c.mu.Lock()
 	c.idle, c.takenAt = s, 0
 	c.mu.Unlock()
 	c.expire(0)
-	<-c.turn
+	<-c.inUse
 }
 
 // expire ends the use of the sessions that were opened before an instant.
@@ -94,23 +99,41 @@ func (c *sideConn) expire(before time.Duration) {
 	}
 }
 
+// closeIdle makes room for another connection.
+func (c *sideConn) closeIdle() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.idle != nil {
+		c.idle.goodbye()
+		c.idle = nil
+	}
+}
+
 // loan is one use of a side connection: the shared one, or a temporary one.
 type loan struct {
 	*session
-	p       *prober
-	hasTurn bool
+	turn   *turn
+	shared bool
 	// keepNew is true if a session that has to be opened becomes the shared one, and keep if the present one is.
 	keepNew, keep bool
 }
 
-// borrow waits briefly for the shared connection. The caller calls start, and then end.
-func (p *prober) borrow(ctx context.Context) *loan {
-	if !p.side.await(ctx, &p.f.cfg) {
-		return &loan{p: p}
+// borrow waits for a turn, and briefly for the shared connection. The caller calls start, and then end.
+func (p *prober) borrow(ctx context.Context, purpose allowance.Purpose, share bool) (*loan, error) {
+	t, err := p.awaitTurn(ctx, purpose)
+	if err != nil {
+		return nil, err
+	}
+	if !share || !p.side.await(ctx, &p.f.cfg, purpose) {
+		return &loan{turn: t}, nil
 	}
 	now := p.f.cfg.Now()
 	p.side.expire(p.loginDue(now))
-	return &loan{session: p.side.take(now), p: p, hasTurn: true, keepNew: true, keep: true}
+	s := p.side.take(now)
+	if s != nil {
+		t.adopt(s)
+	}
+	return &loan{session: s, turn: t, shared: true, keepNew: true, keep: true}, nil
 }
 
 // loginDue returns the instant before which a login is too old to show that the monitor is let in.
@@ -137,15 +160,16 @@ func (l *loan) start(ctx context.Context, sql string) ([]sqlrows.Table, error) {
 }
 
 func (l *loan) open(ctx context.Context) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, l.p.f.cfg.Timing.Timeout)
+	cfg := &l.turn.p.f.cfg
+	ctx, cancel := context.WithTimeout(ctx, cfg.Timing.Timeout)
 	defer cancel()
-	began := l.p.f.cfg.Now()
+	began := cfg.Now()
 	l.keep = false
-	if l.session, err = l.p.beside(ctx); err != nil || !l.keepNew {
+	if l.session, err = l.turn.connect(ctx); err != nil || !l.keepNew {
 		return err
 	}
 	// Without this lock, lockstepctl server add takes a lasting connection for a monitor that would not follow the change.
-	follows := presence.FollowsLock(l.p.f.cfg.Names.Marker, "CONNECTION_ID()")
+	follows := presence.FollowsLock(cfg.Names.Marker, "CONNECTION_ID()")
 	tables, err := l.Query(ctx, fmt.Sprintf("SET SESSION wait_timeout=%.0f;DO GET_LOCK(%s,0);"+
 		"SHOW GLOBAL STATUS LIKE 'Threads_connected';SHOW GLOBAL VARIABLES LIKE 'max_connections'", sideIdle.Seconds(), follows))
 	if err != nil || len(tables) != 2 {
@@ -165,13 +189,14 @@ func (l *loan) end(err error) {
 	case !survives(err):
 		l.close()
 	case l.keep && Code(err) != errNeedsPrivilege:
-		kept = l.session
+		kept, l.turn.conn = l.session, nil
 	default:
 		l.goodbye() // also after an SQL error, or the server logs an aborted connection
 	}
-	if l.hasTurn {
-		l.p.side.put(kept)
+	if l.shared {
+		l.turn.p.side.put(kept)
 	}
+	l.turn.release()
 }
 
 // survives reports whether a connection can still be used after a query with this result.
@@ -180,20 +205,30 @@ func survives(err error) bool {
 	return err == nil || code != 0 && mariadb.RefusedStatement(code)
 }
 
-// beside opens a connection beside the one that holds the locks. That one goes on for as long as
+// connect opens a connection beside the one that holds the locks. That one goes on for as long as
 // the server runs, so that only here it is seen that the monitor would not be let in any more.
-func (p *prober) beside(ctx context.Context) (*session, error) {
+func (t *turn) connect(ctx context.Context) (*session, error) {
+	p := t.p
 	began := p.f.cfg.Now()
-	s, err := openSession(ctx, p.srv, p.f.cfg.Timing.WaitTimeout, "")
+	if err := p.backoff.refusal(began); err != nil && t.purpose >= allowance.Check {
+		return nil, err
+	}
+	s, err := openSession(ctx, t.through(p.srv), p.f.cfg.Timing.WaitTimeout, "")
 	if err == nil {
+		t.adopt(s)
 		p.shut.Store(nil)
+		p.backoff.reset()
+		p.loginHangs.Store(false)
 		return s, nil
 	}
-	p.noteUnanswered(began)
+	if !errors.Is(err, allowance.ErrUsedUp) {
+		p.noteUnanswered(began)
+	}
 	if e := classify(err, false); ctx.Err() != nil || e.Down() || e == topology.ShuttingDown {
 		return nil, err
 	}
 	err = fmt.Errorf("%w: %w", ErrShut, err)
 	p.shut.Store(&err)
+	p.backoff.refused(err, p.f.cfg.Now(), p.f.cfg.Timing.Timeout)
 	return nil, err
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -44,7 +45,8 @@ func TestSideConnection(t *testing.T) {
 	require.Error(t, err)
 	require.Equal(t, first, connection(), "a refused query does not end the connection")
 
-	hanging := f.prober("s1").borrow(t.Context())
+	hanging, err := f.prober("s1").borrow(t.Context(), allowance.Check, true)
+	require.NoError(t, err)
 	require.NotEqual(t, first, connection(), "a query that hangs holds up no other")
 	hanging.end(nil)
 	require.Equal(t, first, connection())

@@ -10,8 +10,9 @@ import (
 // executing the write all the time, and InnoDB wrote nothing.
 var ErrStorageStalled = fmt.Errorf("%w, and the storage made no progress", ErrWriteStalled)
 
-const storageProgress = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Innodb_pages_written', 'Innodb_data_fsyncs');" +
-	"SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Query', 'Killed') AND ID=%d"
+const stillExecuting = "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Query', 'Killed') AND ID=%d"
+
+const storageProgress = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Innodb_pages_written', 'Innodb_data_fsyncs');" + stillExecuting
 
 // watchStorage observes a server if a session's write takes long. stoodStill ends that, and reports whether the session
 // is still writing and the storage has done nothing since the first look.

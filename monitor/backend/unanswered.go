@@ -1,14 +1,55 @@
 package backend
 
 import (
+	"context"
 	"fmt"
+	"math"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // unansweredFor is how long the fault stays after the last such connection. The stalls recur, with short gaps.
 const unansweredFor = 10 * time.Second
+
+// primaryLoginInterval is how often the primary monitor logs in to the primary.
+const primaryLoginInterval = 3 * time.Second
+
+// watchLogins starts a login if one is due. Established connections do not show that a server lets no client in.
+func (p *prober) watchLogins() {
+	if server, _ := p.snapshot(); !server.Up() || p.f.cfg.Now() < time.Duration(p.nextLoginAt.Load()) {
+		return
+	}
+	p.nextLoginAt.Store(math.MaxInt64)
+	p.f.wg.Go(func() {
+		pause := primaryLoginInterval
+		if err := p.timeLogin(p.f.ctx); err != nil && classify(err, false) == topology.AccessDenied {
+			pause = loginTestInterval // servers may lock an account after failed logins
+		}
+		p.nextLoginAt.Store(int64(p.f.cfg.Now() + pause))
+	})
+}
+
+func (p *prober) timeLogin(ctx context.Context) error {
+	timeout, began := p.f.cfg.Timing.Timeout, p.f.cfg.Now()
+	queued, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	t, err := p.awaitTurn(queued, allowance.Check)
+	if err != nil {
+		if p.loginHangs.Load() { // the earlier login still has the turn
+			p.noteUnanswered(began)
+		}
+		return err
+	}
+	defer t.release()
+	began = p.f.cfg.Now()
+	err = LogIn(ctx, t.through(p.srv), timeout)
+	if p.loginHangs.Store(false); err != nil {
+		p.noteUnanswered(began)
+	}
+	return err
+}
 
 // noteUnanswered takes in a connection attempt that has failed. It counts if the attempt waited for the whole timeout
 // while the established connection kept answering: a server or a monitor that stands still answers neither.
@@ -18,6 +59,7 @@ func (p *prober) noteUnanswered(began time.Duration) {
 	waited := now-began >= timeout*9/10 && now-began < 2*timeout
 	if waited && server.Up() && server.SeenAt > began+timeout/10 {
 		p.unansweredAt.Store(int64(now))
+		p.loginHangs.Store(true)
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 )
 
 // ErrWriteStalled reports a write that was not done within the timeout although
@@ -20,7 +22,7 @@ var ErrBinlogHeld = errors.New("a commit holds the binary log")
 // LogIn logs in to a server with another account than the monitor's, and out again. Whether that is
 // over TLS does not depend on the monitor's own connections; how the certificate is verified does.
 func (f *Fleet) LogIn(ctx context.Context, server, user, password string, overTLS bool) error {
-	return LogIn(ctx, f.as(server, user, password, overTLS), f.cfg.Timing.Timeout)
+	return f.prober(server).testLogin(ctx, f.as(server, user, password, overTLS))
 }
 
 // as is a server with another account.
@@ -74,15 +76,17 @@ func (f *Fleet) ProbeWrite(ctx context.Context, server, sql, binlog string, done
 
 func (f *Fleet) probeWrite(ctx context.Context, server, sql, binlog string) (err error) {
 	p := f.prober(server)
-	s := p.borrow(ctx)
+	s, err := p.borrowForWrite(ctx)
+	if err != nil {
+		return err
+	}
 	defer func() { s.end(err) }()
 	connect, cancel := context.WithTimeout(ctx, f.cfg.Timing.Timeout)
 	defer cancel()
 	if _, err := s.start(connect, ping); err != nil { // a dead connection must not pass for a stalled write
 		return err
 	}
-	// The server's own limit comes first.
-	write, cancel := context.WithTimeout(ctx, f.cfg.Timing.Timeout*3/2)
+	write, cancel := context.WithTimeout(ctx, writeLimit(f.cfg.Timing.Timeout))
 	defer cancel()
 	stalled := func(err error) bool {
 		return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) || write.Err() != nil
@@ -91,10 +95,7 @@ func (f *Fleet) probeWrite(ctx context.Context, server, sql, binlog string) (err
 	_, err = s.Query(write, sql)
 	if err != nil && stalled(err) {
 		s.close()
-		if stoodStill() {
-			return fmt.Errorf("%w (%v)", ErrStorageStalled, f.cfg.Timing.Timeout)
-		}
-		return fmt.Errorf("%w (%v)", ErrWriteStalled, f.cfg.Timing.Timeout)
+		return p.noteHung(&hungProbe{conn: s.net.counted, session: s.id}, stoodStill)
 	}
 	if stop(); err != nil {
 		return err
@@ -105,14 +106,63 @@ func (f *Fleet) probeWrite(ctx context.Context, server, sql, binlog string) (err
 	_, err = s.Query(write, binlog)
 	if p.binlogStalled.Store(err != nil); err != nil {
 		if stalled(err) {
-			return fmt.Errorf("%w (%v): %w, %s got no answer", ErrWriteStalled, f.cfg.Timing.Timeout, ErrBinlogHeld, binlog)
+			return p.noteHung(&hungProbe{conn: s.net.counted, session: s.id, binlog: binlog}, nil)
 		}
 		return fmt.Errorf("%s: %w", binlog, err)
 	}
 	return nil
 }
 
-// maxHungProbes bounds the sessions that wait for the binary log. Neither KILL nor closing the connection ends them.
+// writeLimit is how long a write probe may take. The server's own limit comes first.
+func writeLimit(timeout time.Duration) time.Duration { return timeout * 3 / 2 }
+
+// hungProbe is a write probe that got no answer.
+type hungProbe struct {
+	conn    *allowance.Conn
+	session uint64
+	// binlog is the query that hung after the row had been written; "" if the write hung.
+	binlog string
+}
+
+// noteHung remembers such a probe, and returns its error. stoodStill is from watchStorage.
+func (p *prober) noteHung(h *hungProbe, stoodStill func() bool) error {
+	p.hungProbe.Store(h)
+	switch timeout := p.f.cfg.Timing.Timeout; {
+	case h.binlog != "":
+		return fmt.Errorf("%w (%v): %w, %s got no answer", ErrWriteStalled, timeout, ErrBinlogHeld, h.binlog)
+	case stoodStill():
+		return fmt.Errorf("%w (%v)", ErrStorageStalled, timeout)
+	default:
+		return fmt.Errorf("%w (%v)", ErrWriteStalled, timeout)
+	}
+}
+
+// borrowForWrite waits for the previous probe to end. If the server is executing that probe all the while, this probe has
+// failed in the same way, without another connection.
+func (p *prober) borrowForWrite(ctx context.Context) (*loan, error) {
+	hung := p.hungProbe.Load()
+	if hung == nil {
+		return p.borrow(ctx, allowance.WriteProbe, true)
+	}
+	stoodStill, stop := p.f.watchStorage(ctx, p.srv.Name, hung.session)
+	defer stop()
+	l, err := p.borrow(ctx, allowance.WriteProbe, true)
+	if err == nil {
+		p.hungProbe.Store(nil)
+		return l, nil
+	}
+	switch tables, unknown := p.f.Look(ctx, p.srv.Name, fmt.Sprintf(stillExecuting, hung.session)); {
+	case unknown != nil || len(tables) == 0:
+		return nil, err
+	case len(tables[0].Rows) == 0: // a dead connection must not pass for a stalled write
+		_ = hung.conn.Cut()
+		p.hungProbe.Store(nil)
+		return p.borrow(ctx, allowance.WriteProbe, true)
+	}
+	return nil, p.noteHung(hung, stoodStill)
+}
+
+// maxHungProbes bounds the sessions that wait for the binary log after a KILL or a proxy has closed their connections.
 const maxHungProbes = 3
 
 // awaitHungProbes waits, at most until ctx ends, while too many sessions are executing a statement.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/privilege"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -82,6 +83,7 @@ func (b *busy) poll(ctx context.Context, side executor.SideReader, s *snapshot.S
 	if !q.waiting() && s.Now-b.askedAt >= every {
 		b.askedAt = s.Now
 		withBytes := b.bytes.failures < maxUnansweredSamples
+		ctx := allowance.For(ctx, allowance.Safety) // other checks hang behind a large commit
 		q.start(ctx, server, 0, func() (sampling, error) { return readCommitSample(ctx, side, server, withBytes) })
 	}
 }

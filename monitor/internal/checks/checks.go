@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -119,10 +120,19 @@ func (c *Checks) Poll(ctx context.Context, in Input) {
 	c.leads, in.clearSince = in.Leads, c.allClear.since
 	for _, check := range c.periodic {
 		if !in.Fleet.Lacks(needs(check)) {
-			check.poll(ctx, c.env, in)
+			check.poll(allowance.For(ctx, purpose(check)), c.env, in)
 		}
 	}
 	in.Fleet.SetAllClear(c.cleared(in))
+}
+
+// purpose returns the share of the connections that a check uses. Only queries that touch no file may use that of Safety.
+func purpose(check periodic) allowance.Purpose {
+	switch check.(type) {
+	case *Acks, *kills, *connections:
+		return allowance.Safety
+	}
+	return allowance.Check
 }
 
 // needs returns the ability of the fleet without which a check does not run.

@@ -1,6 +1,11 @@
 package checks
 
-import "time"
+import (
+	"errors"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+)
 
 const (
 	// firstRetry follows a failed query. It doubles, because a query that hangs keeps its connection on the server.
@@ -33,6 +38,9 @@ func (h health) problem() error {
 
 // retry is how long to wait after a failure.
 func (h health) retry(interval time.Duration) time.Duration {
+	if errors.Is(h.err, allowance.ErrUsedUp) {
+		return 0 // it has waited in the queue, and cost the server nothing
+	}
 	wait := firstRetry
 	for n := 1; n < h.failures && wait < interval; n++ {
 		wait *= 2

@@ -174,7 +174,7 @@ func (l *Logins) record(e *env.Env, a answer[refusal], now time.Duration) {
 			Msg("the replication account was refused")
 	default:
 		h = l.health[a.server].after(a.err)
-		l.queries.next[a.server] = now + h.retry(loginInterval)
+		l.queries.next[a.server] = now + e.Jitter(h.retry(loginInterval))
 	}
 	l.health[a.server] = h
 }

@@ -82,7 +82,7 @@ func (c *Settings) record(e *env.Env, a answer[[]sqlrows.Table], now time.Durati
 	h := c.health[a.server].after(a.err)
 	if a.err != nil {
 		e.Log.Debug().Str("event", "settings_unknown").Str("server", a.server).Err(a.err).Msg("the settings could not be read")
-		c.queries.next[a.server] = now + h.retry(settingsInterval)
+		c.queries.next[a.server] = now + e.Jitter(h.retry(settingsInterval))
 	}
 	c.health[a.server] = h
 	for i := range a.value {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/task"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -222,6 +223,7 @@ func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 		}
 		e.Log.Warn().Str("event", "write_probe_failed").Str("server", p.Name).Int("failures", w.failures).AnErr("error", err).
 			Msg("the primary cannot commit writes")
+	case errors.Is(err, allowance.ErrUsedUp): // a skipped probe neither confirms nor refutes a failure
 	case code == 0 || errors.Is(err, backend.ErrShut):
 		w.forgetFailures() // a failed connection says nothing about storage
 	case code == errReadOnly:

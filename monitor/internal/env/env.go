@@ -2,6 +2,8 @@
 package env
 
 import (
+	"fmt"
+	"hash/crc32"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -44,6 +46,14 @@ type Settings struct {
 	TrustedUsers []string
 	// ProxyProtocol is true if clients reach the servers from this host with a PROXY header.
 	ProxyProtocol bool
+}
+
+// Jitter shortens a pause by up to a quarter, so that monitors do not retry together. The result depends only on the
+// monitor's name and clock, so a simulation can repeat it.
+func (e *Env) Jitter(pause time.Duration) time.Duration {
+	const steps = 256
+	step := crc32.ChecksumIEEE(fmt.Append(nil, e.Monitor, e.Clock.Now())) % steps
+	return pause - pause/4/steps*time.Duration(step)
 }
 
 // Soonest returns the shortest of some delays until the next tick. Zero means a whole interval.

@@ -53,6 +53,7 @@ type Fleet struct {
 	Complete
 	lacks   ability.Set
 	scanner scanner
+	leader  leader
 	// Hosts, Flashback and Binlogs are nil except in the simulation.
 	Hosts     HostAccess
 	Flashback Flashbacker
@@ -69,6 +70,7 @@ func NewFleet(core Core) *Fleet {
 		f.lacks |= simulated.Lacks()
 	}
 	f.scanner, _ = core.(scanner)
+	f.leader, _ = core.(leader)
 	f.Hosts, _ = core.(HostAccess)
 	f.Flashback, _ = core.(Flashbacker)
 	f.Binlogs, _ = core.(BinlogReader)
@@ -90,6 +92,19 @@ func (f *Fleet) Scans() SideReader {
 	}
 	return scans{f.scanner}
 }
+
+// Lead tells a fleet that limits its connections whether this monitor has the primary monitor's reserve.
+func (f *Fleet) Lead(leads bool, primary string) {
+	if f.leader != nil {
+		f.leader.Lead(leads, primary)
+	}
+}
+
+type leader interface {
+	Lead(leads bool, primary string)
+}
+
+var _ leader = (*backend.Fleet)(nil)
 
 // scanner is a SideReader with a long time limit.
 type scanner interface {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/task"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -166,7 +167,7 @@ func (h *History) start(ctx context.Context, fleet *executor.Fleet, i int, a acc
 		fleet: fleet, table: h.table(), server: h.env.Servers[i], access: a, timeout: h.env.Timing.Timeout + serverWaits,
 		known: h.entries, seen: c.slots, unsealed: c.unsealed,
 	}
-	c.visit, v.task = v, task.Go(ctx, func() { v.run(ctx) })
+	c.visit, v.task = v, task.Go(ctx, func() { v.run(allowance.For(ctx, allowance.Check)) })
 }
 
 func (h *History) collect() {

@@ -1,0 +1,154 @@
+package allowance
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync"
+	"time"
+)
+
+// How long a closed connection counts at least, and half of how long at most, if the server never ends it. A proxy may
+// have lost the connection.
+const (
+	// Briefly is for a connection without which the daemon cannot use the server.
+	Briefly = 30 * time.Second
+	// Long is for side connections, whose statements can hang for minutes.
+	Long = 10 * time.Minute
+)
+
+// pollEvery is how often a wait looks for what sends no signal.
+const pollEvery = 100 * time.Millisecond
+
+const resolveLimit = 250 * time.Millisecond
+
+// Limit bounds the connections to each server that it dials. A nil Limit only dials.
+type Limit struct {
+	patience time.Duration
+	makeRoom func()
+
+	mu   sync.Mutex
+	size int
+	// conns holds the IP address and port of each connection; "" until it is open.
+	conns map[*Conn]string
+	// freed is closed and replaced when a connection ends.
+	freed chan struct{}
+}
+
+// NewLimit returns a limit of one connection. patience is Briefly or Long. makeRoom, unless nil, closes an idle connection.
+func NewLimit(patience time.Duration, makeRoom func()) *Limit {
+	return &Limit{patience: patience, makeRoom: makeRoom, size: 1, conns: map[*Conn]string{}, freed: make(chan struct{})}
+}
+
+// Resize changes the limit for the following connections.
+func (l *Limit) Resize(size int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.size = size
+}
+
+// Forget stops waiting for the server to end the present connections, as when another server has taken its place.
+func (l *Limit) Forget() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for c := range l.conns {
+		c.forgotten.Store(true)
+	}
+}
+
+// Dial waits until the limit allows another connection, and opens it.
+func (l *Limit) Dial(ctx context.Context, network, address string) (*Conn, error) {
+	c := &Conn{limit: l, address: address}
+	c.ended, c.markEnded = context.WithCancel(context.Background())
+	if err := l.await(ctx, c); err != nil {
+		return nil, err
+	}
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		c.end()
+		return nil, err
+	}
+	var ok bool
+	if c.Socket, ok = conn.(Socket); !ok {
+		_ = conn.Close()
+		c.end()
+		return nil, &net.OpError{Op: "dial", Net: network, Err: net.UnknownNetworkError(network)}
+	}
+	if l != nil && network == "tcp" {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.conns[c] = conn.RemoteAddr().String()
+	}
+	return c, nil
+}
+
+func (l *Limit) await(ctx context.Context, c *Conn) error {
+	if l == nil {
+		return nil
+	}
+	// A name can move away from a server that hangs.
+	var targets []string
+	if l.crowded() {
+		targets = resolve(ctx, c.address)
+	}
+	for {
+		added, freed := l.add(c, targets)
+		if added {
+			return nil
+		}
+		if l.makeRoom != nil {
+			l.makeRoom()
+		}
+		select {
+		case <-freed:
+		case <-time.After(pollEvery):
+		case <-ctx.Done():
+			return gaveUp(ctx)
+		}
+	}
+}
+
+func (l *Limit) crowded() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.conns) >= l.size
+}
+
+// resolve returns the IP addresses of a host, each with the port; nil if they are not known promptly.
+func resolve(ctx context.Context, address string) (targets []string) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, resolveLimit)
+	defer cancel()
+	ips, _ := net.DefaultResolver.LookupIPAddr(ctx, host) // the dial reports a failure
+	for _, ip := range ips {
+		targets = append(targets, net.JoinHostPort(ip.String(), port))
+	}
+	return targets
+}
+
+func (l *Limit) add(c *Conn, targets []string) (added bool, freed <-chan struct{}) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	open := 0
+	for other, remote := range l.conns {
+		unresolved := remote == "" || targets == nil
+		if slices.Contains(targets, remote) || unresolved && other.address == c.address {
+			open++
+		}
+	}
+	if open < l.size {
+		l.conns[c] = ""
+	}
+	return open < l.size, l.freed
+}
+
+func (l *Limit) remove(c *Conn) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.conns, c)
+	close(l.freed)
+	l.freed = make(chan struct{})
+}

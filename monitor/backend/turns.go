@@ -1,0 +1,92 @@
+package backend
+
+import (
+	"context"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+)
+
+// Lead tells the fleet whether this monitor is the primary monitor, which has a reserve of connections and tests the
+// logins of the primary. It must be called in every tick, from the goroutine that calls Observe. It is for package monitor.
+func (f *Fleet) Lead(leads bool, primary string) {
+	f.secondary = !leads
+	for _, p := range f.probers {
+		p.setPlan(allowance.PlanOf(leads, p.srv.Name == primary))
+		if leads && p.srv.Name == primary {
+			p.watchLogins()
+		}
+	}
+}
+
+func (p *prober) setPlan(plan allowance.Plan) {
+	p.sideLimit.Resize(plan.Size())
+	p.turns.SetPlan(plan)
+}
+
+// turn is the right to use one side connection at a time.
+type turn struct {
+	p       *prober
+	purpose allowance.Purpose
+	done    func()
+	// conn is the last connection of the turn; nil if there is none, or if it has been left for the next turn.
+	conn *allowance.Conn
+}
+
+// awaitTurn queues for a side connection. The caller calls release.
+func (p *prober) awaitTurn(ctx context.Context, purpose allowance.Purpose) (*turn, error) {
+	ctx, cancel := context.WithTimeout(ctx, queueLimit(purpose, p.f.cfg.Timing.Timeout))
+	defer cancel()
+	done, err := p.turns.Await(ctx, purpose)
+	if err != nil {
+		return nil, err
+	}
+	return &turn{p: p, purpose: purpose, done: done}, nil
+}
+
+// queueLimit is how long a query waits for its turn before it is skipped.
+func queueLimit(purpose allowance.Purpose, timeout time.Duration) time.Duration {
+	switch purpose {
+	case allowance.Operation:
+		return timeout / 2
+	case allowance.WriteProbe:
+		return writeLimit(timeout)
+	case allowance.Scan:
+		return scanLimit
+	default:
+		return 3 * timeout // all checks are due together at the start
+	}
+}
+
+// release ends the turn once the server has ended its connection, so that a query that hangs uses up only the share of
+// its own purpose.
+func (t *turn) release() {
+	if t.conn == nil {
+		t.done()
+		return
+	}
+	t.conn.AfterEnd(t.done)
+}
+
+// through returns a server whose connections belong to the turn.
+func (t *turn) through(srv Server) Server {
+	srv.limit, srv.turn = t.p.sideLimit, t
+	return srv
+}
+
+// adopt makes a session that of the turn. An operation's abandoned statement is cut off: the rest of its batch must not
+// run, and the next statement may be the one that ends the stall.
+func (t *turn) adopt(s *session) {
+	t.conn = s.net.counted
+	s.net.cuts.Store(t.purpose == allowance.Operation)
+}
+
+// testLogin logs in and out again in the turn of a check.
+func (p *prober) testLogin(ctx context.Context, srv Server) error {
+	t, err := p.awaitTurn(ctx, allowance.Check)
+	if err != nil {
+		return err
+	}
+	defer t.release()
+	return LogIn(ctx, t.through(srv), p.f.cfg.Timing.Timeout)
+}

@@ -1,0 +1,23 @@
+package checks
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func TestSkippedCheckIsUnknown(t *testing.T) {
+	t.Parallel()
+	h := health{}.after(unanswered(allowance.ErrUsedUp))
+	require.Error(t, h.problem())
+	require.Zero(t, h.retry(time.Minute), "it queues again at once")
+
+	w := Writes{failures: 1}
+	w.record(&env.Env{}, &topology.Server{}, probeResult{err: allowance.ErrUsedUp})
+	require.Equal(t, 1, w.failures)
+}
