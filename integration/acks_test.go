@@ -88,8 +88,8 @@ func TestMySQLRejoinWhileCommitsWait(t *testing.T) {
 	require.NoError(t, <-written)
 }
 
-// TestWriteProbesDoNotPileUp keeps a primary whose commits hang although it counts a replica. Each probe that waits for
-// its binary log holds a connection until they end.
+// TestWriteProbesDoNotPileUp keeps a primary whose commits hang although it counts a replica. A probe that waits for
+// its binary log holds a connection until they end, and the later probes wait for it.
 func TestWriteProbesDoNotPileUp(t *testing.T) {
 	t.Parallel()
 	c := prepared(t, 3)
@@ -101,6 +101,6 @@ func TestWriteProbesDoNotPileUp(t *testing.T) {
 	until(t, m, 20*time.Second, "it does not write", func(v monitor.View) bool { return v.Operations.Failed })
 	never(t, m, 8*m.Timing().Timeout, "it writes again", func(v monitor.View) bool { return !v.Operations.Failed })
 	hung := p.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO='SHOW MASTER STATUS'")
-	require.Contains(t, []string{"2", "3", "4"}, hung, "the check of the settings can add one")
+	require.Contains(t, []string{"1", "2"}, hung, "the check of the settings can add one")
 	require.NoError(t, p.Kill())
 }

@@ -194,7 +194,7 @@ func TestSwitchoverOfAFullDisk(t *testing.T) {
 }
 
 // TestWriteProbeOfAFullDisk: a primary has no space for its binary log, and nobody replaces it.
-// Two write probes that hang there say so; more of them would use up its connections.
+// One write probe that hangs there says so; more of them would use up its connections.
 func TestWriteProbeOfAFullDisk(t *testing.T) {
 	t.Parallel()
 	c, dir := smallPrimary(t)
@@ -205,7 +205,7 @@ func TestWriteProbeOfAFullDisk(t *testing.T) {
 	until(t, m, 20*time.Second, "it does not write", func(v monitor.View) bool { return v.Operations.Failed })
 	const hung = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO='SHOW MASTER STATUS'"
 	before := c.Servers[0].MustQuery(t, hung)
-	require.Contains(t, []string{"2", "3"}, before, "the last commit can restart the count of failures once")
+	require.Contains(t, []string{"1", "2"}, before, "the check of the settings can add one")
 	time.Sleep(8 * m.Timing().Timeout)
 	require.True(t, m.View().Operations.Failed)
 	require.Equal(t, before, c.Servers[0].MustQuery(t, hung))

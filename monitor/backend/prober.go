@@ -288,7 +288,7 @@ func (p *prober) probe(parent context.Context) (changed bool) {
 	var row locks.Row
 	if err == nil {
 		sent = p.f.cfg.Now()
-		server, row, err = p.look(ctx)
+		server, row, err = p.lookCounted(ctx)
 	}
 	done := p.f.cfg.Now()
 	if done-sent > p.f.cfg.Timing.Timeout/4 {

@@ -2,9 +2,12 @@ package backend
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // Lead tells the fleet whether this monitor is the primary monitor, which has a reserve of connections and tests the
@@ -22,6 +25,33 @@ func (f *Fleet) Lead(leads bool, primary string) {
 func (p *prober) setPlan(plan allowance.Plan) {
 	p.sideLimit.Resize(plan.Size())
 	p.turns.SetPlan(plan)
+}
+
+// lookCounted is look. If a follower's probe times out, its connection still counts, so that a stalled server gets no second
+// one. That ends when the server closes the side connection, which shows that only the probe hangs. A connection that may
+// hold a vote is always cut.
+func (p *prober) lookCounted(ctx context.Context) (topology.Server, locks.Row, error) {
+	if _, last := p.snapshot(); last.ServerLock.State != locks.Other || last.PrimaryLock.State == locks.Self {
+		return p.look(ctx)
+	}
+	conn := p.sess.net
+	conn.cuts.Store(false)
+	server, row, err := p.look(ctx)
+	if err == nil || errors.Is(err, errNoSpace) {
+		conn.cuts.Store(true)
+		return server, row, err
+	}
+	sideEnded := p.sideLimit.NextEnd()
+	_ = conn.Close()
+	p.f.wg.Go(func() {
+		select {
+		case <-sideEnded:
+		case <-time.After(p.f.cfg.Timing.WaitTimeout):
+		case <-p.gone:
+		}
+		_ = conn.counted.Cut()
+	})
+	return server, row, err
 }
 
 // turn is the right to use one side connection at a time.

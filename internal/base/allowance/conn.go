@@ -36,7 +36,7 @@ type Conn struct {
 // AfterEnd calls f when the connection no longer counts.
 func (c *Conn) AfterEnd(f func()) { context.AfterFunc(c.ended, f) }
 
-// Cut closes the connection, and does not wait for the server to end it.
+// Cut closes the connection, and does not wait for the server to end it. It may follow Close.
 func (c *Conn) Cut() error {
 	c.forgotten.Store(true)
 	return c.Close()

@@ -56,6 +56,18 @@ func (l *Limit) Forget() {
 	}
 }
 
+// NextEnd returns a channel that is closed when one of the connections ends, or at once if there is none.
+func (l *Limit) NextEnd() <-chan struct{} {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.conns) == 0 {
+		none := make(chan struct{})
+		close(none)
+		return none
+	}
+	return l.freed
+}
+
 // Dial waits until the limit allows another connection, and opens it.
 func (l *Limit) Dial(ctx context.Context, network, address string) (*Conn, error) {
 	c := &Conn{limit: l, address: address}
