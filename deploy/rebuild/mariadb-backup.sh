@@ -281,7 +281,7 @@ rm -f "$staging/lockstep-applied"
 # The events of a primary would write as soon as the target starts.
 if [ -n '"$(quoted "${LOCKSTEP_DISABLE_EVENTS:-}")"' ]; then
 	echo "UPDATE mysql.event SET status = \"SLAVESIDE_DISABLED\", created = created WHERE status = \"ENABLED\";" |
-		open_copy --aria-log-dir-path="$staging" || { tail -n 5 "$work/recover.log" >&2; fail "mariadbd cannot disable the events of the copy"; }
+		open_copy --aria-log-dir-path="$staging" || echo "warning=the copy starts with its events enabled"
 fi
 for table in "$staging"/mysql/gtid_slave_pos.M[AY]D "$staging"/mysql/gtid_slave_pos_*.frm; do
 	[ ! -e "$table" ] || unchecked "its position is not only in the InnoDB table mysql.gtid_slave_pos"

@@ -86,7 +86,7 @@ func operationKeysOf(o *Operations) []key {
 			doc: "Absolute path and arguments of a program that runs before replacing a primary that may still be alive. Exit status " +
 				"0 confirms that the primary is off."},
 		{name: "rebuild_command", store: toCommand(&o.RebuildCommand), kind: kindStrings, def: []string{}, hide: true,
-			doc: "Absolute path and arguments of the program that copies the data for lockstepctl rebuild; see docs/operate/rebuild.md. " +
+			doc: "Absolute path and arguments of the program that copies the data of a server; see docs/operate/rebuild.md. " +
 				"Without it, the monitor dumps MariaDB and clones MySQL."},
 		{name: "rebuild_user", store: toText(&o.RebuildUser), check: checkNotEmpty,
 			doc: "Account that copies the data, so that a rebuild needs no administrator's login."},
