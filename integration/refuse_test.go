@@ -133,7 +133,8 @@ func TestSwitchoverRefused(t *testing.T) {
 		{name: "SQL thread stopped by an error", server: "s2", spoil: func() {
 			s2.MustExec(t, "SET SESSION sql_log_bin=0", "INSERT INTO app.t VALUES (10)", "SET SESSION sql_log_bin=1")
 			p.MustExec(t, "INSERT INTO app.t VALUES (10)")
-		}, seen: rejected("1062"), code: "unfit", parts: []string{"its replication has stopped with error 1062", "Duplicate entry [...]"}, force: true,
+		}, seen: rejected("1062"), code: "unfit",
+			parts: []string{"its replication has stopped with error 1062", "Duplicate entry [...]"}, force: true,
 			mend: sql("SET SESSION sql_log_bin=0", "DELETE FROM app.t WHERE id=10", "SET SESSION sql_log_bin=1", "START SLAVE SQL_THREAD")},
 		{name: "both threads stopped", server: "s2", spoil: sql("STOP SLAVE"), seen: rejected("both"),
 			code: "unfit", parts: []string{"both of its replication threads are stopped"}, force: true, mend: sql("START SLAVE")},

@@ -91,7 +91,8 @@ func TestOutageText(t *testing.T) {
 			alive(v)
 			v.Faults = []FaultView{{Code: "writes_locked", Server: "s1", Text: "locked", Remedy: "KILL 7"}}
 		},
-		"The new primary s2 waits for a replica to connect. " + blocked + "A failover to s2 is in progress. Wait until the failover has ended.": func(v *View) {
+		"The new primary s2 waits for a replica to connect. " + blocked +
+			"A failover to s2 is in progress. Wait until the failover has ended.": func(v *View) {
 			v.Primary, v.Operations.Running = &Endpoint{Name: "s2"}, &RunningView{Kind: operation.Failover, To: "s2", commitsWait: true}
 		},
 		"Full. " + blocked + "Free space": func(v *View) {

@@ -335,7 +335,8 @@ func TestProblems(t *testing.T) {
 		code    int
 		says    string
 	}{
-		{http.StatusConflict, api.Problem{Error: "this is not the primary monitor: the primary monitor is the one at 10.0.0.2", Code: "not_primary_monitor"}, exitRefused, "at 10.0.0.2. Run the command on that monitor's host"},
+		{http.StatusConflict, api.Problem{Error: "this is not the primary monitor: the primary monitor is the one at 10.0.0.2",
+			Code: "not_primary_monitor"}, exitRefused, "at 10.0.0.2. Run the command on that monitor's host"},
 		{http.StatusConflict, api.Problem{Error: "another operation is in progress: switchover x", Code: "busy"}, exitRefused, "in progress: switchover x\n"},
 		{http.StatusServiceUnavailable, api.Problem{Error: "the monitor is not running", Code: "stopped"}, exitError, "is not running\n"},
 		{http.StatusBadRequest, api.Problem{Error: "invalid command: there is no server \"s9\"", Code: "invalid"}, exitError, "no server"},

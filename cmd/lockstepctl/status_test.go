@@ -36,8 +36,9 @@ func TestStatus(t *testing.T) {
 		code  int
 		says  string
 	}{
-		"well":       {[]monitor.View{well(t)}, 0, "OK shop: the primary is s1, 1 of 1 servers run\n"},
-		"slowed":     {[]monitor.View{slowed}, 0, "OK shop: the primary is s1, 1 of 1 servers run; writes are slowed to 612 per second: the replicas need 2.4s"},
+		"well": {[]monitor.View{well(t)}, 0, "OK shop: the primary is s1, 1 of 1 servers run\n"},
+		"slowed": {[]monitor.View{slowed}, 0,
+			"OK shop: the primary is s1, 1 of 1 servers run; writes are slowed to 612 per second: the replicas need 2.4s"},
 		"faults":     {[]monitor.View{shop(t)}, 1, "WARNING shop: the primary is s1, 4 of 5 servers run. s3 is 43s behind the primary. "},
 		"paused":     {[]monitor.View{paused}, 1, "WARNING shop: the primary is s1, 1 of 1 servers run. Automatic operations are paused. "},
 		"disk full":  {[]monitor.View{full}, 2, "CRITICAL shop: writes are blocked on the primary s1, 1 of 1 servers run. Its disk is full. Writes are blocked. Free space\n"},

@@ -164,7 +164,8 @@ func (s situation) needsOperator(name string, operating func(server string) bool
 func (s situation) stopped(i int) string {
 	for _, l := range s.links(i) {
 		if l.IO != "Yes" && l.IOError != "" || l.SQL != "Yes" && l.SQLError != "" {
-			return fmt.Sprintf("the replication of %s has failed: %s; fix that and start it", s.Servers[i].Name, cmp.Or(redact.WithoutValues(l.SQLError), l.IOError))
+			return fmt.Sprintf("the replication of %s has failed: %s; fix that and start it",
+				s.Servers[i].Name, cmp.Or(redact.WithoutValues(l.SQLError), l.IOError))
 		}
 		if l.IO == "No" || l.SQL == "No" {
 			return fmt.Sprintf("the replication of %s is stopped; run %s there", s.Servers[i].Name, dialect.Of(s.Servers[i]).StartReplica(l.Name))
