@@ -142,7 +142,8 @@ func (d *Dump) checkAlike(ctx context.Context, donor *session) error {
 			d.Target.Name, own[0], d.Donor.Name, r[0])
 	}
 	if r[3] == "STATEMENT" {
-		return fmt.Errorf("%s does not log every change when it is made: the position of the dump needs binlog_format ROW or MIXED", d.Donor.Name)
+		return fmt.Errorf("%s does not log every change when it is made: the position of the dump needs binlog_format ROW or MIXED",
+			d.Donor.Name)
 	}
 	d.insertsHistory, d.zone = r[1] == "1", r[2]
 	needed, err := donor.column(ctx, installed...)

@@ -96,6 +96,9 @@ func TestDumpRefusesRareObjectsInAdvance(t *testing.T) {
 			"INSERT INTO mysql.time_zone_transition_type VALUES (9999, 0, 7200, 0, 'F'); SET time_zone='Far', GLOBAL time_zone='Far';" +
 			dated + " STORED" + now + "DO 0", "load its time zone tables", true},
 	} {
+		if tc.why == "geometry" && p.donor.MustQuery(t, "SELECT @@version LIKE '10.5.%'") == "1" {
+			continue // that release loads the row
+		}
 		answer(t, p.Donor, "CREATE OR REPLACE DATABASE app", "USE app", "CREATE TABLE t (id INT PRIMARY KEY, v TEXT)", tc.statements)
 		_, err := NewDump(t.Context(), p.Job)
 		require.ErrorContains(suite.Safety(t), err, tc.why)
