@@ -211,7 +211,8 @@ func (c *Process) line(text string) bool {
 	case "gtid":
 		position, err := parsePosition(c.flavor, value)
 		if err != nil {
-			c.p.Err = fmt.Errorf("rebuild_command wrote a position that cannot be read, %q: %w", bounded(value, maxOutput), redact.Error(err))
+			c.p.Err = fmt.Errorf("rebuild_command wrote a position that cannot be read, %q: %w",
+				bounded(value, maxOutput), redact.Error(err))
 			return false
 		}
 		c.p.Position, c.given = position, true

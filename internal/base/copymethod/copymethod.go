@@ -70,5 +70,6 @@ func (m Method) Replaces(target string, hostAccounts []string) string {
 		return ""
 	}
 	return fmt.Sprintf("%s gets the donor's accounts with a clone or physical copy, so its host can no longer log in as %s; "+
-		"restore that login there with sql_log_bin=0 (docs/operate/rebuild.md#the-hosts-own-accounts)", target, human.List(hostAccounts, "or"))
+		"restore that login there with sql_log_bin=0 (docs/operate/rebuild.md#the-hosts-own-accounts)",
+		target, human.List(hostAccounts, "or"))
 }

@@ -117,7 +117,9 @@ func deleteRow(table statetable.Table, name string) string {
 }
 
 func (c *Cluster) job(donor, target *Facts) datacopy.Job {
-	return datacopy.Job{Donor: c.forCopy(donor), Target: c.forCopy(target), StateSchema: c.cfg.Operations.Schema(), Progress: c.CopyProgress}
+	return datacopy.Job{
+		Donor: c.forCopy(donor), Target: c.forCopy(target), StateSchema: c.cfg.Operations.Schema(), Progress: c.CopyProgress,
+	}
 }
 
 func (c *Cluster) forCopy(f *Facts) datacopy.Server {

@@ -105,8 +105,8 @@ func (k seeding) locks(v Volume) string {
 // announceStatements names what works today and fails afterwards. primary has today's settings.
 func (p *planner) announceStatements(primary *Facts) {
 	if primary.LogBin != topology.Yes && primary.Variables["log_bin_trust_function_creators"] != "ON" {
-		p.announce("With the binary log on, CREATE TRIGGER, DROP TRIGGER and CREATE FUNCTION need the SUPER privilege (error 1419), and a " +
-			"new function must be DETERMINISTIC, NO SQL or READS SQL DATA (error 1418). If migrations create them, first put " +
+		p.announce("With the binary log on, CREATE TRIGGER, DROP TRIGGER and CREATE FUNCTION need the SUPER privilege (error 1419), " +
+			"and a new function must be DETERMINISTIC, NO SQL or READS SQL DATA (error 1418). If migrations create them, first put " +
 			"log_bin_trust_function_creators = ON into the my.cnf of every server.")
 	}
 	if primary.mySQL() && primary.GTIDMode != "ON" && primary.Variables["enforce_gtid_consistency"] != "ON" {
