@@ -214,8 +214,8 @@ func (e *entry) read(digits string, remembered map[header]record) {
 		}
 	case e.asked == shortRead:
 		e.wanted = len(r)
-	case r.revision() != e.record.revision():
-		e.wanted = max(e.wanted, shortRead)
+	case e.wanted == 0 && r.revision() != e.record.revision():
+		e.wanted = shortRead
 	}
 	e.record[0] = r[0]
 }

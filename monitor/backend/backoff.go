@@ -18,7 +18,7 @@ func (b *loginBackoff) refused(err error, now, longest time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.pause = min(max(2*b.pause, longest/16), longest)
-	b.until, b.err = now+b.pause-rand.N(b.pause/2+1), err
+	b.until, b.err = now+b.pause-rand.N(b.pause/2+1), err //nolint:gosec // jitter
 }
 
 func (b *loginBackoff) reset() {

@@ -76,7 +76,7 @@ func (c *Conn) awaitServer(file *os.File) {
 	if tcp, ok := conn.(*net.TCPConn); ok { // the host may restart
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second, Count: 2})
 	}
-	unread, until := io.LimitReader(conn, maxUnread), time.Now().Add(c.limit.patience+rand.N(c.limit.patience))
+	unread, until := io.LimitReader(conn, maxUnread), time.Now().Add(c.limit.patience+rand.N(c.limit.patience)) //nolint:gosec // jitter
 	for time.Now().Before(until) && !c.forgotten.Load() && !unreachable(socket) {
 		_ = conn.SetReadDeadline(time.Now().Add(pollEvery))
 		if _, err := io.Copy(io.Discard, unread); !errors.Is(err, os.ErrDeadlineExceeded) {
