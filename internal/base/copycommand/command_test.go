@@ -103,14 +103,16 @@ func TestRebuildCommandFails(t *testing.T) {
 		limit  time.Duration
 		want   []string
 	}{
-		"status":            {script: "echo gtid=0-1-1; echo first >&2; echo last words >&2; exit 3", want: []string{"exit status 3", "last words"}},
-		"bell":              {script: `printf 'rung\a out\n' >&2; exit 1`, want: []string{"rung out"}},
-		"no position":       {script: "echo phase=copy", want: []string{"without printing the position"}},
-		"bad position":      {script: "echo gtid=nonsense; echo gtid=0-1-1", want: []string{`cannot be read, "nonsense"`}},
-		"too long":          {script: "sleep 60", limit: 50 * time.Millisecond, want: []string{"took longer than 50ms"}},
-		"much on the error": {script: `i=0; while [ $i -lt 3000 ]; do echo "line $i"; i=$((i+1)); done >&2; exit 1`, want: []string{"line 2999"}},
-		"a line too long":   {script: "head -c 3000000 /dev/zero | tr '\\0' x; echo; sleep 60", want: []string{"cannot read its output"}},
-		"killed":            {script: "kill -9 $$", want: []string{"signal: killed"}},
+		"status": {script: "echo gtid=0-1-1; echo first >&2; echo last words >&2; exit 3",
+			want: []string{"exit status 3", "last words"}},
+		"bell":         {script: `printf 'rung\a out\n' >&2; exit 1`, want: []string{"rung out"}},
+		"no position":  {script: "echo phase=copy", want: []string{"without printing the position"}},
+		"bad position": {script: "echo gtid=nonsense; echo gtid=0-1-1", want: []string{`cannot be read, "nonsense"`}},
+		"too long":     {script: "sleep 60", limit: 50 * time.Millisecond, want: []string{"took longer than 50ms"}},
+		"much on the error": {script: `i=0; while [ $i -lt 3000 ]; do echo "line $i"; i=$((i+1)); done >&2; exit 1`,
+			want: []string{"line 2999"}},
+		"a line too long": {script: "head -c 3000000 /dev/zero | tr '\\0' x; echo; sleep 60", want: []string{"cannot read its output"}},
+		"killed":          {script: "kill -9 $$", want: []string{"signal: killed"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -188,6 +190,7 @@ func TestCommandInheritsNoOtherSecret(t *testing.T) {
 		redact.RegisterVariable(name)
 	}
 	t.Setenv("ORDINARY", "kept")
-	c := copyWith(t, `[ "${MONITOR_SECRET-unset} $LOCKSTEP_PASSWORD $BACKUP_SECRET $ORDINARY" = "unset hush hush kept" ] && echo gtid=0-1-1`, time.Minute)
+	c := copyWith(t, `[ "${MONITOR_SECRET-unset} $LOCKSTEP_PASSWORD $BACKUP_SECRET $ORDINARY" = "unset hush hush kept" ] &&
+		echo gtid=0-1-1`, time.Minute)
 	require.NoError(t, reaches(t, c, isOver).Err)
 }
