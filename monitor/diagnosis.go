@@ -79,6 +79,7 @@ const (
 	codeErrant            = "errant"
 	codeNotReadOnly       = "not_read_only"
 	codeFenceFailed       = "fence_failed"
+	codeNoNewConnections  = "no_new_connections"
 	codeNotHealed         = "not_healed"
 	codeRebuildUnfinished = "rebuild_unfinished"
 	codePrimaryMaintained = "primary_in_maintenance"
@@ -180,6 +181,8 @@ func (v *View) consequence(blocks bool) string {
 		return "This needs a repair too."
 	case v.Standby != nil:
 		return "The standby may not be fit for a promotion."
+	case v.hasFault(v.Primary.Name, codeNoNewConnections):
+		return "Only clients that are already connected can write."
 	case blocks:
 		return "Writes continue, but the cluster may not survive a failure of " + v.Primary.Name + "."
 	case v.Readiness.Ready:

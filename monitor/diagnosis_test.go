@@ -136,3 +136,12 @@ func TestServerThatCannotRejoinIsNotToldToStart(t *testing.T) {
 		require.Equal(t, want, DiagnosesOf(v)[0].Code)
 	}
 }
+
+func TestPrimaryWithoutNewConnectionsDoesNotPromiseWrites(t *testing.T) {
+	t.Parallel()
+	for server, means := range map[string]string{"s1": "already connected", "s2": "Writes continue"} {
+		v := workingView()
+		v.Faults = []FaultView{{Code: codeNoNewConnections, Server: server, Text: "clients cannot connect"}}
+		require.Contains(t, DiagnosesOf(v)[0].Means, means)
+	}
+}
