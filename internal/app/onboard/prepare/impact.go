@@ -27,12 +27,25 @@ func (p *planner) announceCreation(primary *Facts, restarts bool) {
 			text += " Its MEMORY tables lose their rows."
 		}
 		p.announce("%s", text)
+		p.announceUntriedLogin(primary)
 	} else {
 		p.announceRolling()
 	}
 	p.announceCopies(primary.Volume)
 	p.announceStatements(primary)
 	p.announceCommits()
+}
+
+// announceUntriedLogin is for a replication account that is limited to some hosts, which no trial covers.
+func (p *planner) announceUntriedLogin(primary *Facts) {
+	const untried = "The replicas' login as %s is tried only after the restart. Check first that they connect from %s"
+	user := p.cfg.Operations.ReplicationUser
+	switch hosts := primary.Accounts[user].Hosts; {
+	case len(hosts) > 0 && !slices.Contains(hosts, "%"):
+		p.announce(untried+", and that the account has the configured password and REPLICATION SLAVE.", user, human.List(hosts, "or"))
+	case len(hosts) == 0 && !slices.Contains(p.options.AccountHosts, "%"):
+		p.announce(untried+" (--account-host).", user, human.List(p.options.AccountHosts, "or"))
+	}
 }
 
 // announceChanges is for servers that replicate already.

@@ -1,12 +1,14 @@
 package prepare
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 func TestImpact(t *testing.T) {
@@ -72,4 +74,26 @@ func TestWritesAfterInterruption(t *testing.T) {
 	require.NotContains(t, describeWrites(existing, s, true)+describeWrites(existing, nil, true), "read_only=0")
 	s.Monitored = true
 	require.NotContains(t, describeWrites(created, s, true)+LeftReadOnly(c.s), "read_only=0")
+}
+
+func TestDumpIsNotTakenForTheUnreachablePrimary(t *testing.T) {
+	c := apart().data(1)
+	position, err := gtid.ParsePosition("0-1-5")
+	require.NoError(t, err)
+	c.s[0].Contents, c.s[1].ReadOnly, c.s[1].SlavePos = nil, topology.Yes, position
+	require.Empty(t, LeftReadOnly(c.s))
+}
+
+func TestUntriedLoginIsAnnounced(t *testing.T) {
+	impact := func(accountHost string, existing ...string) string {
+		c := apart().data(0).installed()
+		c.options.AccountHosts = []string{accountHost}
+		c.s[0].Accounts[c.cfg.Operations.ReplicationUser] = Account{Hosts: existing, Refusal: errors.New("denied")}
+		plan, err := NewPlan(c.cfg, c.s, c.options)
+		require.NoError(t, err)
+		return strings.Join(plan.Impact, " ")
+	}
+	require.NotContains(t, impact("%"), "only after the restart")
+	require.Regexp(t, "only after the restart.*db-%", impact("db-%"))
+	require.Regexp(t, "only after the restart.*old-%.*password", impact("%", "old-%"))
 }

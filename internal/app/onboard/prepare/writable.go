@@ -58,8 +58,13 @@ const makeWritable = "SET GLOBAL read_only=0"
 // like those of a new cluster whose primary has restarted.
 func LeftReadOnly(facts []Facts) string {
 	facts = slices.DeleteFunc(slices.Clone(facts), func(s Facts) bool { return s.Contents == nil || s.Contents.empty() })
-	if len(facts) != 1 || facts[0].Writable() || facts[0].everMonitored() || facts[0].Versions[copyRow+facts[0].Name] > 0 {
+	if len(facts) != 1 || facts[0].Writable() || facts[0].everMonitored() || facts[0].mayBeCopy() {
 		return ""
 	}
 	return "Applications cannot write to " + facts[0].Name + ", which is read-only. If it is their server, run " + makeWritable + " there."
+}
+
+// mayBeCopy needs no facts of the primary. A dump leaves out the state table, so only its position gives it away.
+func (f *Facts) mayBeCopy() bool {
+	return f.Versions[copyRow+f.Name] > 0 || !f.mySQL() && !f.SlavePos.IsEmpty()
 }
