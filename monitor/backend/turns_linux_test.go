@@ -67,3 +67,24 @@ func TestChecksShareARefusedLogin(t *testing.T) {
 	_, err = f.Look(check, "s1", "SELECT 1")
 	require.NoError(t, err)
 }
+
+// A full disk stalls the probe, and leaves no space for the temporary table of the process list.
+func TestWriteProbesGoOnWithoutTheProcessList(t *testing.T) {
+	t.Parallel()
+	const diskFull = 1021
+	s := fakedb.New(t, fakedb.Options{})
+	f, _ := fleetOf(t, s)
+	f.Lead(true, "s1")
+	p := f.prober("s1")
+	stuck, err := p.awaitTurn(t.Context(), allowance.WriteProbe)
+	require.NoError(t, err)
+	session, err := stuck.connect(t.Context())
+	require.NoError(t, err)
+	defer session.close()
+	stuck.release()
+	p.hungProbe.Store(&hungProbe{conn: session.net.counted, session: session.id})
+
+	s.Fail("'Killed'", diskFull) // for watchStorage
+	s.Fail("'Killed'", diskFull)
+	require.NoError(t, f.probeWrite(t.Context(), "s1", ping, ping))
+}

@@ -152,9 +152,10 @@ func (p *prober) borrowForWrite(ctx context.Context) (*loan, error) {
 		return l, nil
 	}
 	switch tables, unknown := p.f.Look(ctx, p.srv.Name, fmt.Sprintf(stillExecuting, hung.session)); {
-	case unknown != nil || len(tables) == 0:
+	case errors.Is(unknown, allowance.ErrUsedUp):
 		return nil, err
-	case len(tables[0].Rows) == 0: // a dead connection must not pass for a stalled write
+	case unknown != nil || len(tables) == 0 || len(tables[0].Rows) == 0:
+		// Only a new probe can tell: the connection is dead, or the failed storage breaks the process list too.
 		_ = hung.conn.Cut()
 		p.hungProbe.Store(nil)
 		return p.borrow(ctx, allowance.WriteProbe, true)
