@@ -88,3 +88,22 @@ func TestShippedHAProxyFileSurvivesTheLossOfADaemon(t *testing.T) {
 		})
 	}
 }
+
+func TestShippedHAProxyFileServesReadsWithoutAPrimary(t *testing.T) {
+	t.Parallel()
+	program := testdb.Program(t, "haproxy", "haproxy")
+	eventually := func(ok func() bool) { t.Helper(); require.Eventually(t, ok, time.Minute, 100*time.Millisecond) }
+	primary, cluster := fakeCluster(t, "main", time.Second)
+	d := startChild(t, 1024, cluster)
+	eventually(func() bool { return d.passes("/primary") })
+	primary.Stop()
+	eventually(func() bool { return !d.passes("/primary") })
+
+	writer, reader, log := startHAProxy(t, program, cluster, d, d)
+	eventually(func() bool { // servers count as up until their first check
+		return strings.Contains(log.String(), "writer/s3 is DOWN") && strings.Contains(log.String(), "reader/s1 is DOWN")
+	})
+	time.Sleep(2 * time.Second) // longer than three checks
+	eventually(func() bool { return reader.PingContext(t.Context()) == nil })
+	require.Error(t, writer.PingContext(t.Context()))
+}
