@@ -52,6 +52,7 @@ func (p *prober) askAside(ctx context.Context, sql string, limit time.Duration) 
 	if err != nil {
 		return nil, err
 	}
+	l.cut = allowance.Cuts(ctx)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	tables, err := l.start(ctx, sql)

@@ -116,6 +116,8 @@ type loan struct {
 	shared bool
 	// keepNew is true if a session that has to be opened becomes the shared one, and keep if the present one is.
 	keepNew, keep bool
+	// cut is true if a failed query must not keep the turn until the server ends the connection.
+	cut bool
 }
 
 // borrow waits for a turn, and briefly for the shared connection. The caller calls start, and then end.
@@ -188,6 +190,9 @@ func (l *loan) end(err error) {
 	case l.session == nil:
 	case !survives(err):
 		l.close()
+		if l.cut {
+			_ = l.net.counted.Cut()
+		}
 	case l.keep && Code(err) != errNeedsPrivilege:
 		kept, l.turn.conn = l.session, nil
 	default:

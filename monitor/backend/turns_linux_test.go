@@ -88,3 +88,27 @@ func TestWriteProbesGoOnWithoutTheProcessList(t *testing.T) {
 	s.Fail("'Killed'", diskFull)
 	require.NoError(t, f.probeWrite(t.Context(), "s1", ping, ping))
 }
+
+func TestOnlyACutQueryGivesUpItsTurn(t *testing.T) {
+	t.Parallel()
+	for _, cut := range []bool{false, true} {
+		s := fakedb.New(t, fakedb.Options{})
+		s.SetVariable("max_connections", "10") // so that the first connection is kept
+		f, _ := fleetOf(t, s)
+		ctx, patience := allowance.For(t.Context(), allowance.Safety), 300*time.Millisecond
+		if cut {
+			ctx, patience = allowance.WithCut(ctx), time.Minute
+		}
+		_, err := f.Look(ctx, "s1", "SELECT 1")
+		require.NoError(t, err)
+		s.Freeze()
+		_, err = f.prober("s1").askAside(ctx, "SELECT 1", 200*time.Millisecond)
+		require.Error(t, err)
+
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		_, err = f.prober("s1").awaitTurn(ctx, allowance.Safety)
+		cancel()
+		s.Thaw()
+		require.Equal(t, cut, err == nil, "%v", err)
+	}
+}

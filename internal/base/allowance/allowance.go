@@ -58,6 +58,15 @@ func PurposeOf(ctx context.Context) Purpose {
 	return p
 }
 
+type cutKey struct{}
+
+// WithCut returns a context whose queries give up their turn when they time out. Each may leave a session on the server,
+// so the caller limits the attempts.
+func WithCut(ctx context.Context) context.Context { return context.WithValue(ctx, cutKey{}, true) }
+
+// Cuts reports whether a context comes from WithCut.
+func Cuts(ctx context.Context) bool { return ctx.Value(cutKey{}) != nil }
+
 // Plan divides the side connections to one server among the purposes.
 type Plan struct {
 	size int

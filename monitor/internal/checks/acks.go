@@ -44,6 +44,8 @@ type Acks struct {
 	fellBack bool
 	// tracker outlives the primary: a failover needs it.
 	tracker evidence.Clients
+	// unexplained counts the answers in a row in which the process list did not show why commits are stuck.
+	unexplained int
 }
 
 func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
@@ -65,6 +67,9 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 			continue
 		}
 		a.record(&got.value.primary[0])
+		if a.unexplained++; !a.stuck || got.value.wait != waitUnknown {
+			a.unexplained = 0
+		}
 		a.searching = got.value.wait == waitsForSearch && a.search.excuses(now, now)
 		if clients, err := strconv.Atoi(a.clients); err == nil {
 			report = &evidence.ClientReport{Clients: clients, Acknowledges: got.value.acknowledges, Registered: got.value.registered, FellBack: a.fellBack}
@@ -77,13 +82,14 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 	if a.queries.isDue(&in.Servers[i], now) {
 		primary, replicas, list := in.Servers[i], evidence.ToAsk(in.Servers, i), evidence.MayLinger(in.Servers, i)
 		ahead, waits := Acks{count: a.count}, commitWaitStatement(e.Policy.ReplicationUser, in.Servers)
+		explain := a.unexplained < maxCutQueries
 		a.queries.start(ctx, name, now+acksInterval, func() (ackStatus, error) {
 			status, err := readAckStatus(ctx, in.Fleet, primary, replicas, list)
 			if err != nil || len(status.primary) == 0 {
 				return status, err
 			}
-			if ahead.record(&status.primary[0]); ahead.stuck { // the process list is too costly for every time
-				status.wait = readCommitWait(ctx, in.Fleet, name, waits)
+			if ahead.record(&status.primary[0]); ahead.stuck && explain { // the process list is too costly for every time
+				status.wait = readCommitWait(mayHang(ctx, in.Leads, health{}), in.Fleet, name, waits)
 			}
 			return status, nil
 		})

@@ -135,6 +135,18 @@ func purpose(check periodic) allowance.Purpose {
 	return allowance.Check
 }
 
+// maxCutQueries bounds the sessions that consecutive timeouts of one check leave beyond the allowance.
+const maxCutQueries = 3
+
+// mayHang returns the context of an urgent query that can block on the storage. The primary monitor lends it the connection
+// of the safety checks for one timeout. In a secondary it is an ordinary check, so that a takeover finds that connection free.
+func mayHang(ctx context.Context, leads bool, h health) context.Context {
+	if leads && h.failures < maxCutQueries {
+		return allowance.WithCut(allowance.For(ctx, allowance.Safety))
+	}
+	return allowance.For(ctx, allowance.Check)
+}
+
 // needs returns the ability of the fleet without which a check does not run.
 func needs(check periodic) ability.Set {
 	switch check.(type) {
