@@ -73,7 +73,13 @@ func TestCreateWithMariaDBBackup(t *testing.T) {
 		}, slices.Concat([]string{"prepare", "--apply", "--config", u.config}, u.login)...)
 	}
 
+	u.Servers[1].MustExec(t, "CREATE TABLE mysql.mine SELECT 1")
 	restarted, r := create("")
+	require.Contains(suite.Safety(t), r.stderr, "s2 has mysql.mine")
+	require.Empty(t, restarted)
+	u.Servers[1].MustExec(t, "DROP TABLE mysql.mine")
+
+	restarted, r = create("")
 	require.Contains(t, r.stderr, "mariadb-backup cannot log in to s1")
 	require.Empty(t, restarted)
 	primary.MustExec(t, "CREATE USER backup@localhost IDENTIFIED BY 'b4ckup-pw'",

@@ -58,6 +58,11 @@ var (
 		`func|plugin|user|host|transaction_registry)$`)
 )
 
+// IsStockTable reports whether a table in the schema mysql is MariaDB's own.
+func IsStockTable(name string) bool {
+	return accountTables.MatchString(name) || sharedTables.MatchString(name) || localTables.MatchString(name)
+}
+
 // isSystem reports whether every server has the table, so that only its rows are copied.
 func (t *table) isSystem() bool {
 	return t.schema == "mysql" && (accountTables.MatchString(t.name) || sharedTables.MatchString(t.name))

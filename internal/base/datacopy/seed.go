@@ -53,7 +53,7 @@ func checkEmpty(ctx context.Context, s *session, stateSchema string) error {
 	var found []string
 	for _, r := range rows {
 		t := table{object: object{r[0], r[1]}}
-		amongSystem := mariaDB && t.schema == "mysql" && !t.isSystem() && !t.isLocal(stateSchema)
+		amongSystem := mariaDB && t.schema == "mysql" && !IsStockTable(t.name)
 		if amongSystem || isUserSchema(t.schema) && t.schema != stateSchema {
 			found = append(found, t.String())
 		}

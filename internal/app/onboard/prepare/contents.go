@@ -100,10 +100,11 @@ func (s *session) contents(ctx context.Context) (*Contents, error) {
 func (s *session) objects(ctx context.Context) ([]string, error) {
 	o := s.cluster.cfg.Operations
 	probeSchema, probeTable, _ := strings.Cut(o.WriteProbe, ".")
+	notOurs := " AND NOT (TABLE_SCHEMA=" + literal(o.Schema()) + " AND TABLE_NAME IN ('state','history','members'))" +
+		" AND NOT (TABLE_SCHEMA=" + literal(probeSchema) + " AND TABLE_NAME=" + literal(probeTable) + ")"
 	for _, query := range []string{
 		"SELECT CONCAT(TABLE_SCHEMA,'.',TABLE_NAME) AS name FROM information_schema.TABLES WHERE TABLE_SCHEMA NOT IN " + systemSchemas +
-			" AND NOT (TABLE_SCHEMA=" + literal(o.Schema()) + " AND TABLE_NAME IN ('state','history','members'))" +
-			" AND NOT (TABLE_SCHEMA=" + literal(probeSchema) + " AND TABLE_NAME=" + literal(probeTable) + ")",
+			notOurs,
 		"SELECT CONCAT(ROUTINE_SCHEMA,'.',ROUTINE_NAME) AS name FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA NOT IN " +
 			systemSchemas,
 		"SELECT CONCAT(EVENT_SCHEMA,'.',EVENT_NAME) AS name FROM information_schema.EVENTS",
@@ -112,7 +113,15 @@ func (s *session) objects(ctx context.Context) ([]string, error) {
 			return names, err
 		}
 	}
-	return nil, nil
+	if s.facts.mySQL() {
+		return nil, nil
+	}
+	names, err := s.Column(ctx, "SELECT TABLE_NAME AS name FROM information_schema.TABLES WHERE TABLE_SCHEMA='mysql'"+notOurs)
+	names = slices.DeleteFunc(names, datacopy.IsStockTable)
+	for i := range names {
+		names[i] = "mysql." + names[i]
+	}
+	return names[:min(len(names), 3)], err
 }
 
 func (s *session) addAccounts(ctx context.Context, c *Contents) error {
