@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -64,7 +66,7 @@ func CheckEngines(ctx context.Context, donor string, scan Query) error {
 // cloneNeeds lists what the plugin requires to be the same on both servers. That includes the patch level before 8.0.37.
 const cloneNeeds = "SELECT CONCAT('MySQL ', /*!80037 SUBSTRING_INDEX( */ SUBSTRING_INDEX(@@version, '-', 1) /*!80037 , '.', 2) */, " +
 	"' for ', @@version_compile_os, ' ', @@version_compile_machine, ' with innodb_page_size=', @@innodb_page_size, " +
-	"' and collation_server=', @@global.collation_server) AS name"
+	"', character_set_filesystem=', @@global.character_set_filesystem, ' and collation_server=', @@global.collation_server) AS name"
 
 // CheckClone returns the refusals of a clone that can be known without changing either server.
 func CheckClone(ctx context.Context, job Job) error {
@@ -79,16 +81,20 @@ func checkClonable(ctx context.Context, donor, target Server) error {
 	if err := CheckEngines(ctx, donor.Name, donor.Query); err != nil {
 		return err
 	}
-	var kinds []string
+	var kinds, files []string
 	for _, s := range []Server{donor, target} {
-		kind, err := s.Query(ctx, cloneNeeds)
+		found, err := s.Query(ctx, cloneNeeds+", @@innodb_data_file_path AS files")
 		if err != nil {
 			return err
 		}
-		kinds = append(kinds, some(names(kind)))
+		kinds, files = append(kinds, some(names(found))), append(files, found[0].Row(0).String("files"))
 	}
 	if kinds[0] != kinds[1] {
 		return fmt.Errorf("a clone of %s needs %s, and %s is %s: change %[3]s to match", donor.Name, kinds[0], target.Name, kinds[1])
+	}
+	if !dataFilesFit(files[0], files[1]) {
+		return fmt.Errorf("a clone of %s needs innodb_data_file_path=%s, and %s has %s: initialize %[3]s again with the donor's value",
+			donor.Name, files[0], target.Name, files[1])
 	}
 	off, err := target.Query(ctx, "SELECT 1 AS name FROM DUAL WHERE NOT @@performance_schema")
 	if err != nil {
@@ -98,6 +104,35 @@ func checkClonable(ctx context.Context, donor, target Server) error {
 		return fmt.Errorf("%s could not report the result of a clone: restart it with performance_schema=ON", target.Name)
 	}
 	return nil
+}
+
+// dataFile matches a file of innodb_data_file_path: its size, the unit, and whether it grows.
+var dataFile = regexp.MustCompile(`:(\d+)([KMG]?)(:AUTOEXTEND)?[^;]*`)
+
+// dataFilesFit is false if a clone is certain to reject the target's innodb_data_file_path. Each of the donor's files needs
+// a counterpart that has the same size or grows. The names may differ.
+func dataFilesFit(donor, target string) bool {
+	parse := func(path string) [][]string { return dataFile.FindAllStringSubmatch(strings.ToUpper(path), -1) }
+	mib := func(file []string) uint64 {
+		return number(file[1]) << map[string]int{"K": 10, "M": 20, "G": 30}[file[2]] >> 20
+	}
+	from, to := parse(donor), parse(target)
+	return len(from) <= len(to) && slices.EqualFunc(from, to[:len(from)], func(d, t []string) bool {
+		return t[3] != "" || mib(d) == mib(t) || d[3] != "" && mib(d) < mib(t)
+	})
+}
+
+// MissingPlugins names the donor's plugins that the target does not run, apart from those that Lockstep installs.
+// A clone fails only if the target lacks their libraries too, which no query shows.
+func MissingPlugins(ctx context.Context, donor, target Query) ([]string, error) {
+	const active = "SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS='ACTIVE' " +
+		"AND PLUGIN_LIBRARY IS NOT NULL AND PLUGIN_NAME<>'clone' AND PLUGIN_NAME NOT LIKE 'rpl_semi_sync_%'"
+	needed, err := donor(ctx, active)
+	if err != nil {
+		return nil, err
+	}
+	present, err := target(ctx, active)
+	return slices.DeleteFunc(names(needed), func(name string) bool { return slices.Contains(names(present), name) }), err
 }
 
 // PrepareClone checks both servers with an administrator's account, and installs the plugin where it is missing.

@@ -54,6 +54,20 @@ func TestCloneThatEmptiedATableFails(t *testing.T) {
 	})
 }
 
+func TestDataFilesFit(t *testing.T) {
+	t.Parallel()
+	for paths, fit := range map[[2]string]bool{
+		{"a:1G:autoextend:max:9G", "b:12M:autoextend"}:        true,
+		{"a:1g;b:12M:autoextend", "a:1024M;b:12M:autoextend"}: true,
+		{"a:12M:autoextend", "a:76M"}:                         true,
+		{"a:76M:autoextend", "a:12M"}:                         false,
+		{"a:12M;b:12M:autoextend", "a:12M:autoextend"}:        false,
+		{"a:12M;b:12M:autoextend", "a:1G;b:12M:autoextend"}:   false,
+	} {
+		require.Equal(t, fit, dataFilesFit(paths[0], paths[1]), paths)
+	}
+}
+
 func TestSeedByClone(t *testing.T) {
 	t.Parallel()
 	suite.Extended(t)
@@ -67,6 +81,13 @@ func TestSeedByClone(t *testing.T) {
 	p.donor.MustExec(t, "ALTER TABLE app.t ENGINE=InnoDB", "SET GLOBAL event_scheduler=OFF",
 		"CREATE EVENT app.e ON SCHEDULE EVERY 1 SECOND DO UPDATE app.t SET v=v+1")
 	require.NoError(t, CheckClone(t.Context(), p.Job))
+	p.target.MustExec(t, "SET GLOBAL character_set_filesystem=latin1")
+	require.ErrorContains(t, CheckClone(t.Context(), p.Job), "character_set_filesystem=latin1")
+	p.target.MustExec(t, "SET GLOBAL character_set_filesystem=DEFAULT")
+	p.donor.MustExec(t, "INSTALL PLUGIN mysql_no_login SONAME 'mysql_no_login.so'") // the clone needs only its library
+	missing, err := MissingPlugins(t.Context(), p.Donor.Query, p.Target.Query)
+	require.NoError(t, err)
+	require.Equal(t, []string{"mysql_no_login"}, missing)
 	byIPv6 := p.Job
 	byIPv6.Donor.PeerAddress = "[::1]:3306"
 	require.ErrorContains(t, CheckClone(t.Context(), byIPv6), "use a host name")

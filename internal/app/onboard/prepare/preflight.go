@@ -31,6 +31,9 @@ func (c *Cluster) Check(ctx context.Context, plan *Plan) error {
 		} else {
 			err = datacopy.CheckSeed(ctx, c.job(k.original, k.target), k.method)
 		}
+		if err == nil && k.method == copymethod.Clone {
+			err = c.announcePlugins(ctx, plan, k)
+		}
 		if err != nil {
 			return fmt.Errorf("%s cannot be copied to %s: %w", k.original.Name, k.target.Name, err)
 		}
@@ -39,6 +42,15 @@ func (c *Cluster) Check(ctx context.Context, plan *Plan) error {
 		plan.Impact = append(plan.Impact, "rebuild_command does not know LOCKSTEP_CHECK_ONLY, so it can still refuse after the restarts.")
 	}
 	return nil
+}
+
+func (c *Cluster) announcePlugins(ctx context.Context, plan *Plan, k seeding) error {
+	missing, err := datacopy.MissingPlugins(ctx, c.forCopy(k.original).Query, c.forCopy(k.target).Query)
+	if err == nil && len(missing) > 0 {
+		plan.Impact = append(plan.Impact, fmt.Sprintf("%s does not run these plugins of %s: %s. Install them first, "+
+			"or the clone can fail after the restarts.", k.target.Name, k.original.Name, strings.Join(missing, ", ")))
+	}
+	return err
 }
 
 // Try finds what Check cannot, with changes that applications do not notice. Only MySQL's clone plugin remains of them.
