@@ -64,10 +64,10 @@ func (c creation) plan() (Plan, error) {
 	}
 	p.roles, p.copies, p.Notes = c.roles, second.copies, append(p.Notes, second.Notes...)
 	if !c.primary.Contents.empty() {
-		p.announceCreation(c.primary, c.restartsPrimary(p))
 		if !started {
 			p.trials = c.trials(p.copies)
 		}
+		p.announceCreation(c.primary, c.restartsPrimary(p))
 	}
 	return p.Plan, nil
 }

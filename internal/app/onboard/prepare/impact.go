@@ -83,6 +83,10 @@ func (p *planner) announceCopies(v Volume) {
 	}
 	method := p.copies[0].method
 	p.announce("About %s of data is copied with %s, %s.", human.Size(v.Bytes), method.Tool(), strings.Join(routes, ", then "))
+	if method == copymethod.Dump && len(p.trials) > 0 {
+		p.announce("Before that, a trial can scan whole tables on %s: those with spatial columns, system versioning, "+
+			"or generated columns that depend on the time zone.", p.copies[0].original.Name)
+	}
 	if advice := method.Advice(v.Bytes); advice != "" {
 		p.announce("That can take hours; %s.", advice)
 	}

@@ -22,6 +22,7 @@ func TestImpact(t *testing.T) {
 			"repeat prepare|MEMORY|GTID|mariadb-backup|on s2|1290|InnoDB"},
 		"restart by hand": {func(c *scene) { c.installed() }, "^s1 restarts.*until you repeat prepare", "rolling"},
 		"binary log on":   {func(c *scene) { c.s[0].BinlogFormat = "MIXED" }, "^s1 does not restart now.*every changed row", "TRIGGER"},
+		"trial":           {func(c *scene) { c.installed() }, "trial can scan whole tables on s1", "on s2"},
 		"trusted":         {func(c *scene) { c.installed().set("log_bin_trust_function_creators", "ON") }, "binary log", "TRIGGER"},
 		"declined":        {func(c *scene) { c.options.Async, c.options.KeepFlushing = true, true }, "a dump", "commit"},
 		"large": {func(c *scene) {
@@ -29,7 +30,7 @@ func TestImpact(t *testing.T) {
 		},
 			"MEMORY.*20.0 GiB.*mariadb-backup.sh.*1.0 GiB of tables that are not InnoDB", "GTID"},
 		"command": {func(c *scene) { c.cfg.Operations.RebuildCommand, c.s[0].Volume.Bytes = []string{"copy"}, 20<<30 },
-			"with rebuild_command", "dump"},
+			"with rebuild_command", "dump|scan"},
 		"MySQL":     {func(c *scene) { c.mySQL("8.4.0") }, "clone plugin.*can wait.*1785", "1786|1787|TRIGGER"},
 		"old MySQL": {func(c *scene) { c.mySQL("8.0.20") }, "until the copy ends.*1786", "1787"},
 		"resumed":   {func(c *scene) { c.following(1) }, "from s2 to s3.*locks nothing on the primary", "from s1|restarts once"},
