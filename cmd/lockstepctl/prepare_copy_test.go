@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -127,4 +128,16 @@ func TestCreateLeavesNoPasswordInLogs(t *testing.T) {
 			require.Zero(t, strings.Count(string(text), strings.TrimSpace(string(password))), "%s is in %s", file, log)
 		}
 	}
+}
+
+func TestCreateRefusesAccountThatCannotReplicate(t *testing.T) {
+	u := newInstalled(t, "", "--performance-schema=ON")
+	text, err := os.ReadFile(u.config)
+	require.NoError(t, err)
+	account := regexp.MustCompile(`replication_user *= "(.*)"`).FindStringSubmatch(string(text))[1] + "@'192.0.2.%'"
+	u.Servers[0].MustExec(t, "CREATE DATABASE app", "CREATE TABLE app.t (id SERIAL)", "CREATE USER "+account)
+	require.Contains(t, u.prepare(t).stderr, "lacks REPLICATION SLAVE")
+	u.Servers[0].MustExec(t, "GRANT REPLICATION SLAVE ON *.* TO "+account)
+	r := u.prepare(t)
+	require.Contains(t, r.stdout, "copy the data of s1", r.stderr)
 }

@@ -101,7 +101,7 @@ func TestCreateFromOneMariaDBWithData(t *testing.T) {
 	// The run fails after the first copy, because the replicas cannot log in.
 	u.file(t, "lockstep.toml", string(text))
 	user := regexp.MustCompile(`replication_user *= "(.*)"`).FindStringSubmatch(string(text))[1]
-	u.Servers[1].MustExec(t, "CREATE USER "+user+"@'192.0.2.1'")
+	u.Servers[1].MustExec(t, "CREATE USER "+user+"@'192.0.2.1'", "GRANT REPLICATION SLAVE ON *.* TO "+user+"@'192.0.2.1'")
 	restarted, r = u.create(t, true)
 	require.Contains(t, r.stderr, "s1: cannot replicate from s2")
 	require.Equal(t, []string{"s1", "s3", "s2"}, restarted)

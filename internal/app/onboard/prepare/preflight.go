@@ -24,6 +24,9 @@ func (c *Cluster) Check(ctx context.Context, plan *Plan) error {
 			return err
 		}
 	}
+	if err := c.checkMayReplicate(ctx, plan.roles.primary); err != nil {
+		return err
+	}
 	for _, k := range plan.copies {
 		var err error
 		if k.method == copymethod.Command {
@@ -42,6 +45,27 @@ func (c *Cluster) Check(ctx context.Context, plan *Plan) error {
 		plan.Impact = append(plan.Impact, "rebuild_command does not know LOCKSTEP_CHECK_ONLY, so it can still refuse after the restarts.")
 	}
 	return nil
+}
+
+// checkMayReplicate is for an existing account that cannot log in from here, so that the plan grants it nothing.
+// The account passes if a role might give it the privilege.
+func (c *Cluster) checkMayReplicate(ctx context.Context, primary *Facts) error {
+	user := c.cfg.Operations.ReplicationUser
+	has := primary.Accounts[user]
+	if has.Refusal == nil || len(has.Hosts) == 0 {
+		return nil
+	}
+	byRole := "is_role=BINARY 'Y'"
+	if primary.mySQL() {
+		byRole = "@@mandatory_roles<>'' OR User IN (SELECT FROM_USER FROM mysql.role_edges)"
+	}
+	row, err := c.ask(ctx, primary,
+		"SELECT COUNT(*) AS n FROM mysql.user WHERE Repl_slave_priv=BINARY 'Y' AND (User="+literal(user)+" OR "+byRole+")")
+	if err == nil && row.String("n") == "0" {
+		return fmt.Errorf("%q exists on %s (for %s) but lacks REPLICATION SLAVE; grant that privilege, or configure another user",
+			user, primary.Name, strings.Join(has.Hosts, ", "))
+	}
+	return err
 }
 
 func (c *Cluster) announcePlugins(ctx context.Context, plan *Plan, k seeding) error {
