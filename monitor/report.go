@@ -65,7 +65,7 @@ func (r *reports) receive(
 		return nil, report.ErrAbsent
 	}
 	shown, sources, err := r.inbox.Observe(report.Sight{Now: s.Now, Leader: leader, Sources: r.sources(s, fleet.ReportSignals(), leader),
-		Patience: 4*s.Timing.Interval + 2*s.Timing.Timeout})
+		Members: r.env.Servers, Patience: 4*s.Timing.Interval + 2*s.Timing.Timeout})
 	if len(sources) > 0 && r.reading == nil {
 		from, done := r.nextSource(s, sources), make(chan report.Delivery, 1)
 		r.reading = done

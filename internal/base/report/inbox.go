@@ -37,13 +37,16 @@ type Sight struct {
 	// Leader is the primary monitor's instance number.
 	Leader  uint32
 	Sources []Source
+	// Members are the servers that this monitor knows. When they change, the report is read again for the names that were dropped.
+	Members []string
 	// Patience is how long a changed report may remain unread. The previous report is shown meanwhile.
 	Patience time.Duration
 }
 
 // Inbox decides which report a secondary shows, and when it reads another.
 type Inbox struct {
-	leader uint32
+	leader  uint32
+	members []string
 	// shown is the last report, and known is its header.
 	shown *Report
 	known Header
@@ -64,6 +67,9 @@ func (in *Inbox) Observe(s Sight) (r *Report, readFrom []Source, err error) {
 	if s.Leader != in.leader || in.currentAt == 0 {
 		in.Forget()
 		in.leader, in.currentAt = s.Leader, s.Now
+	}
+	if !slices.Equal(s.Members, in.members) {
+		in.members, in.known = slices.Clone(s.Members), 0
 	}
 	state, sources := in.prevailing(s.Sources)
 	switch {
