@@ -106,6 +106,9 @@ func (v *View) outageView(d Diagnosis) *OutageView {
 }
 
 func (v *View) outageBegan() time.Time {
+	if v.Primary != nil && v.outageReported() && !v.outage.ongoing { // the report has no time
+		return time.Time{}
+	}
 	if v.Primary == nil && v.outage.since.After(v.TakenAt) && v.Reason != reasonExpired { // withdrawn between two ticks
 		return v.TakenAt
 	}

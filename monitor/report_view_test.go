@@ -69,3 +69,12 @@ func TestUninformedSecondaryDoesNotGuess(t *testing.T) {
 	require.NotContains(t, outage.Text, "pending")
 	require.Contains(t, outage.Remedy, "m1")
 }
+
+func TestReportedOutageDoesNotBeginInTheFuture(t *testing.T) {
+	t.Parallel()
+	v := secondaryWith(&report.Report{Primary: "s1", Outage: report.Outage{Problem: report.Problem{Code: "writes_locked"}}}, nil)
+	v.dateOutage(&View{}, 0, 0)
+	outage := v.at(0).WithReport().Outage
+	require.Zero(t, outage.Since)
+	require.NotContains(t, outage.Text, "since")
+}
