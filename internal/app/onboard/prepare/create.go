@@ -67,7 +67,7 @@ func (c creation) plan() (Plan, error) {
 		if !started {
 			p.trials = c.trials(p.copies)
 		}
-		p.announceCreation(c.primary, c.restartsPrimary(p))
+		p.announceCreation(c.primary, c.restartsPrimary(p), c.serving)
 	}
 	return p.Plan, nil
 }

@@ -16,9 +16,11 @@ func (p *planner) announce(format string, args ...any) {
 	p.Impact = append(p.Impact, fmt.Sprintf(format, args...))
 }
 
-// announceCreation is for a primary that has data. restarts is true if the plan or the operator restarts it first.
-func (p *planner) announceCreation(primary *Facts, restarts bool) {
-	if restarts {
+// announceCreation is for a primary that has data. restarts is true if the plan or the operator restarts it first,
+// and serving if it already has a replica.
+func (p *planner) announceCreation(primary *Facts, restarts, serving bool) {
+	switch {
+	case restarts:
 		text := primary.Name + " restarts once: its connections close, and it is unavailable until it has started."
 		if p.options.Restart == nil {
 			text += " It then refuses writes until you repeat prepare --apply."
@@ -28,7 +30,10 @@ func (p *planner) announceCreation(primary *Facts, restarts bool) {
 		}
 		p.announce("%s", text)
 		p.announceUntriedLogin(primary)
-	} else {
+	case !serving && p.primaryLacksDropIn(): // the plan is often read without the program that --apply then gets
+		p.announce("%s restarts once if you give a program after --: its connections close, and it is unavailable until it has started. "+
+			"Without a program, lockstepctl rolling restarts it later, after a switchover.", primary.Name)
+	default:
 		p.announceRolling()
 	}
 	p.announceCopies(primary.Volume)
@@ -82,7 +87,8 @@ func (p *planner) announceCopies(v Volume) {
 		}
 	}
 	method := p.copies[0].method
-	p.announce("About %s of data is copied with %s, %s.", human.Size(v.Bytes), method.Tool(), strings.Join(routes, ", then "))
+	p.announce("About %s of data, by the server's statistics, is copied with %s, %s.",
+		human.Size(v.Bytes), method.Tool(), strings.Join(routes, ", then "))
 	if method == copymethod.Dump && len(p.trials) > 0 {
 		p.announce("Before that, a trial can scan whole tables on %s: those with spatial columns, system versioning, "+
 			"or generated columns that depend on the time zone.", p.copies[0].original.Name)
