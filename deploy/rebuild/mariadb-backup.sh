@@ -12,6 +12,7 @@
 # copied beside that of the target while that server goes on to run; only when Lockstep
 # has said "go" is it stopped and its data replaced. On both hosts mariadb-backup and
 # mbstream of the servers' version are needed.
+# shellcheck disable=SC2016 # the quoted scripts are expanded on the other host
 set -euo pipefail
 
 # --- What the file may set.
