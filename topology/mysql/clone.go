@@ -2,7 +2,6 @@ package mysql
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/syntax"
 )
@@ -20,10 +19,6 @@ func Clone(address, user, password string, tls bool) (string, error) {
 	host, port, err := syntax.HostPort(address)
 	if err != nil {
 		return "", fmt.Errorf("address %q of the donor: %w", address, err)
-	}
-	if strings.Contains(host, ":") {
-		return "", fmt.Errorf("the clone plugin accepts no IPv6 address such as %s: use a host name in the donor's address or private_address",
-			address)
 	}
 	require := ""
 	if tls {

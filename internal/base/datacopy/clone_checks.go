@@ -71,7 +71,12 @@ const cloneNeeds = "SELECT CONCAT('MySQL ', /*!80037 SUBSTRING_INDEX( */ SUBSTRI
 // CheckClone returns the refusals of a clone that can be known without changing either server.
 func CheckClone(ctx context.Context, job Job) error {
 	login := job.Donor.Config
-	if _, err := mysql.Clone(cmp.Or(job.Donor.PeerAddress, login.Addr), login.User, "", false); err != nil {
+	address := cmp.Or(job.Donor.PeerAddress, login.Addr)
+	if strings.HasPrefix(address, "[") {
+		return fmt.Errorf("the clone plugin accepts no IPv6 address such as %s: use a host name in the donor's address or private_address",
+			address)
+	}
+	if _, err := mysql.Clone(address, login.User, "", false); err != nil {
 		return err
 	}
 	return checkClonable(ctx, job.Donor, job.Target)
