@@ -11,8 +11,10 @@ import (
 // A rebuild waits this long for the cluster to manage without the target, because a copy may have taken hours.
 const (
 	needPatience = time.Minute
-	// hangPatience applies while commits hang.
+	// hangPatience applies while commits hang or the primary is down.
 	hangPatience = 10 * time.Second
+	// failoverPatience applies if the failover needs the target. It only outlasts a failed probe.
+	failoverPatience = time.Second
 )
 
 // need is a reason not to delete the data of a server; the zero value for none.
@@ -30,6 +32,8 @@ type stake struct {
 	vote bool
 	// replica is true for a sound replica, which can acknowledge or be promoted if the rebuild gives it back.
 	replica bool
+	// intact is false if an earlier attempt has begun to replace the data.
+	intact bool
 }
 
 // replaceable says why the data of a server must not be deleted now.
@@ -39,6 +43,11 @@ func replaceable(c Cluster, target string, at stake) need {
 	switch behind := c.Graph.Replicas(i, true); {
 	case i == c.Primary:
 		return need{why: target + " is the primary now"}
+	case at.intact && c.lostPrimary(i):
+		if c.aheadOfReplicas(i) {
+			return need{why: "the primary is down, and the failover needs " + target, patience: failoverPatience, urgent: true}
+		}
+		return need{why: noPrimary, patience: hangPatience, urgent: true}
 	case !c.hasWritablePrimary() && at.replica:
 		return need{why: noPrimary, patience: needPatience, urgent: true}
 	case !c.hasWritablePrimary():
@@ -54,6 +63,22 @@ func replaceable(c Cluster, target string, at stake) need {
 		return need{why: c.NeedsVote(i), patience: needPatience}
 	}
 	return need{}
+}
+
+// lostPrimary reports whether server i is a running replica of a primary that is down.
+func (c Cluster) lostPrimary(i int) bool {
+	return c.Primary >= 0 && !c.Servers[c.Primary].Up() && c.Servers[i].Up() && c.linkFrom(i, c.Primary) != nil
+}
+
+// aheadOfReplicas reports whether no other running replica has received all that server i has.
+func (c Cluster) aheadOfReplicas(i int) bool {
+	facts := c.facts()
+	for j := range c.Servers {
+		if j != i && c.Servers[j].Up() && c.linkFrom(j, c.Primary) != nil && !facts.Outruns(i, j) {
+			return false
+		}
+	}
+	return true
 }
 
 // needsAcknowledger says why commits would hang without server i; "" if they would not. Any connected replica counts,
@@ -80,6 +105,7 @@ func (c Cluster) receives(i int) bool {
 func (x *rebuildPlanner) stake() stake {
 	replaced, link := x.f.Begun.replacedData(), x.c.linkFrom(x.i, x.c.Primary)
 	return stake{
+		intact:  !replaced,
 		vote:    !replaced || x.method != ByDump,
 		replica: !replaced && x.t.Up() && link != nil && link.Running() && evidence.MayServe(&x.t, &x.primary, evidence.Copy).OK(),
 	}

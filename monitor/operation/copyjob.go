@@ -221,10 +221,10 @@ func (k *copyJob) persist(ctx context.Context, cp Copier, s Servers, st Step, ph
 	return false, nil
 }
 
-// resume lets a target whose data stays receive again, unless its source is no longer the primary: it
-// would acknowledge that server's writes.
+// resume lets a target whose data stays receive again, unless its source is no longer the primary, or is down and
+// may be in the middle of a failover: it would acknowledge that server's writes.
 func (k *copyJob) resume(ctx context.Context, c Cluster, s Servers) {
-	if k.restart == "" || k.damaged() || c.Primary < 0 || c.linkFrom(c.Index(k.target), c.Primary) == nil {
+	if k.restart == "" || k.damaged() || c.Primary < 0 || !c.Servers[c.Primary].Up() || c.linkFrom(c.Index(k.target), c.Primary) == nil {
 		return
 	}
 	err := s.Verify(ctx)

@@ -214,10 +214,12 @@ func (x *rebuildPlanner) checkAcknowledged(donor int) {
 	if d.Flavor != topology.MariaDB || !d.SemiSync.Waits() || len(topology.Acknowledgers(c.Servers, c.Graph, donor)) > 0 {
 		return
 	}
-	k.refuse("unacknowledged", fmt.Sprintf("SET GLOBAL %senabled=0 on %s, and 1 again when a replica replicates: "+
-		"until then what is written is on %s alone",
-		d.SemiSync.Prefix(), d.Name, d.Name),
-		"no replica acknowledges commits on %s: they wait indefinitely and would block the copy", d.Name)
+	remedy := fmt.Sprintf("SET GLOBAL %senabled=0 on %s, and 1 again when a replica replicates: until then what is written is on %s alone",
+		d.SemiSync.Prefix(), d.Name, d.Name)
+	if slices.ContainsFunc(k.refusals, func(r Refusal) bool { return !r.Force }) { // turning semi-sync off would not be enough
+		remedy = "bring a replica back first"
+	}
+	k.refuse("unacknowledged", remedy, "no replica acknowledges commits on %s: they wait indefinitely and would block the copy", d.Name)
 }
 
 // donorLoad estimates for how long the donor is under extra load.

@@ -310,8 +310,10 @@ func TestRebuildIsNotAllowed(t *testing.T) {
 		// never is true where the run ends.
 		never string
 	}{
-		"no primary": {spoil: func(c *copies) { c.server("s1").Evidence = topology.Refused }, mend: func(c *copies) { c.server("s1").Evidence = topology.Answered }},
-		"not noted":  {spoil: func(c *copies) { c.missing = "it is not written to s2 yet" }, mend: func(c *copies) { c.missing = "" }},
+		"no primary": {spoil: func(c *copies) { c.server("s1").Evidence = topology.Refused }, never: "there is no primary"},
+		"read-only primary": {spoil: func(c *copies) { c.server("s1").ReadOnly = topology.Yes },
+			mend: func(c *copies) { c.server("s1").ReadOnly = topology.No }},
+		"not noted": {spoil: func(c *copies) { c.missing = "it is not written to s2 yet" }, mend: func(c *copies) { c.missing = "" }},
 		"more than others": {spoil: func(c *copies) {
 			c.server("s1").BinlogPos, c.server("s1").BinlogState = position("0-1-105"), state("0-1-105")
 			c.frozen = true

@@ -57,10 +57,42 @@ func TestRebuildGivesBackATargetThatIsNeeded(t *testing.T) {
 			c.servers[tc.dies].crash("crash")
 			require.Contains(t, c.endedRebuild(t).Detail, tc.why)
 			require.False(t, c.copies[target].allowed)
+			until(t, c, 3*time.Second, time.Millisecond, func() bool { return target.follows(c.primary()) })
+			require.True(t, target.follows(c.primary()), "it rejoins at once")
 			c.rest()
 			require.True(t, target.follows(c.primary()))
 			require.True(t, c.commitOn(c.primary()).acked)
 			require.Empty(t, c.leader().View().Operations.Rebuilding)
+		})
+	}
+}
+
+func TestFailoverGetsATargetThatIsAhead(t *testing.T) {
+	t.Parallel()
+	for name, detached := range map[string]bool{"during the copy": false, "just before the deletion": true} {
+		t.Run(name, func(t *testing.T) {
+			c, _ := duringCopy(t, func(*Options) {})
+			old, donor, target := c.servers[0], c.servers[1], c.servers[2]
+			donor.freeze(c.w.now + time.Hour)
+			w := c.commitOn(old)
+			require.True(t, w.acked)
+			if job := c.copies[target]; detached {
+				job.tell(func() { job.p.Asks = true })
+				until(t, c, time.Minute, time.Millisecond, func() bool { return !target.links[0].io })
+				require.False(t, target.links[0].io)
+				donor.links[0].io, donor.links[0].connected = false, false // it stays behind, but votes again
+				donor.goOn()
+				c.pass(2 * time.Second)
+			}
+			old.crash("crash")
+			donor.goOn()
+			until(t, c, 8*time.Second, time.Millisecond, func() bool { return c.primary() != nil && c.primary() != old })
+			require.NotEqual(t, old.name, c.primary().name)
+			require.Contains(t, c.endedRebuild(t).Detail, "the failover needs s3")
+			c.rest()
+			require.False(t, c.copies[target].allowed)
+			require.True(t, c.primary().keeps(w))
+			require.True(t, c.commitOn(c.primary()).acked)
 		})
 	}
 }

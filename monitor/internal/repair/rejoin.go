@@ -82,6 +82,8 @@ func (r Rejoins) Planned(c *operation.Cluster, i int, err error, retryAt time.Du
 		j.retryAt = retryAt
 	case refused.Refusals[0].Code == "too_early":
 		soon = true
+	case refused.Refusals[0].Code == "rebuilding": // it was given back in this tick, or the rebuild has its own fault
+		j.refusal = operation.Refusal{}
 	case refused.Refusals[0].Code == "already_joined", refused.Refusals[0].Code == "not_checked": // the check has its own fault
 		j.refusal = operation.Refusal{}
 	default:
