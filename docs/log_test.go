@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -22,7 +21,7 @@ func TestLogMessagesAreSentences(t *testing.T) {
 			}
 			if message, ok := call.Args[0].(*ast.BasicLit); ok {
 				checked++
-				assert.GreaterOrEqual(t, len(strings.Fields(message.Value)), 4, "%s: say in a sentence what %s means", dir, message.Value)
+				require.GreaterOrEqual(t, len(strings.Fields(message.Value)), 4, "%s: say in a sentence what %s means", dir, message.Value)
 			}
 		})
 	}

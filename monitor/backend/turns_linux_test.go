@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
@@ -19,7 +18,11 @@ func giveUpOnEverything(t *testing.T, f *Fleet) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	var wg sync.WaitGroup
-	fails := func(_ any, err error) { assert.Error(t, err) }
+	fails := func(_ any, err error) {
+		if err == nil {
+			t.Error("a query of a stalled server succeeded")
+		}
+	}
 	for _, purpose := range []allowance.Purpose{allowance.Operation, allowance.Safety, allowance.Check} {
 		wg.Go(func() { fails(f.Look(allowance.For(ctx, purpose), "s1", "SELECT 1")) })
 	}
