@@ -1,4 +1,5 @@
-package redact
+// Package excerpt shortens servers' errors and statements, so that they show no values of applications.
+package excerpt
 
 import (
 	"regexp"
