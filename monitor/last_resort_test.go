@@ -12,8 +12,9 @@ import (
 func TestLastResort(t *testing.T) {
 	t.Parallel()
 	lagging := func(name string, ms int64) ServerView {
-		return ServerView{Name: name, Source: "s1", LagMS: &ms, everSeen: true, Replication: []ReplicationView{{IO: "Connecting", SQL: "Yes"}},
-			State: []string{topology.LabelReplica, topology.LabelReadOnly, topology.LabelLagging}}
+		return ServerView{Name: name, Source: "s1", LagMS: &ms, everSeen: true,
+			Replication: []ReplicationView{{IO: "Connecting", SQL: "Yes"}},
+			State:       []string{topology.LabelReplica, topology.LabelReadOnly, topology.LabelLagging}}
 	}
 	label := func(l string) func(*View, *ServerView) {
 		return func(_ *View, s *ServerView) { s.State = append(s.State, l) }
@@ -24,9 +25,12 @@ func TestLastResort(t *testing.T) {
 		change func(v *View, s2 *ServerView)
 		want   string
 	}{
-		"both lag":            {func(*View, *ServerView) {}, "s2s3"},
-		"a primary":           {primary, ""},
-		"an offline primary":  {func(v *View, s *ServerView) { primary(v, s); v.Servers[0].State = []string{topology.LabelOffline} }, "s2s3"},
+		"both lag":  {func(*View, *ServerView) {}, "s2s3"},
+		"a primary": {primary, ""},
+		"an offline primary": {func(v *View, s *ServerView) {
+			primary(v, s)
+			v.Servers[0].State = []string{topology.LabelOffline}
+		}, "s2s3"},
 		"a switchover":        {func(v *View, _ *ServerView) { v.Drain = &DrainView{Server: "s1"} }, ""},
 		"a healthy replica":   {func(_ *View, s *ServerView) { s.State = s.State[:2] }, ""},
 		"healthy, but silent": {func(_ *View, s *ServerView) { s.State, s.seenAt = s.State[:2], -time.Minute }, "s3"},

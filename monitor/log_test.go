@@ -28,6 +28,7 @@ func TestServerSentence(t *testing.T) {
 		{"Replica Running", "Primary Running", "", "s1 is now the published primary, and no longer replicating"},
 		{"Replica Lagging Running", "Replica Running", "", "s1 is no longer lagging"},
 	} {
-		require.Equal(t, c.want, serverSentence(&ServerView{Name: "s1", State: strings.Fields(c.is), Detail: c.detail}, strings.Fields(c.was)))
+		require.Equal(t, c.want,
+			serverSentence(&ServerView{Name: "s1", State: strings.Fields(c.is), Detail: c.detail}, strings.Fields(c.was)))
 	}
 }

@@ -74,7 +74,8 @@ func TestOutageText(t *testing.T) {
 		},
 		down + none + "A failover to s2 is in progress, at the step s2: apply. On s2, KILL 7": func(v *View) {
 			failed(v, failover.Gate{})
-			v.Operations.Running = &RunningView{Kind: operation.Failover, To: "s2", Step: "s2: apply", Detail: "a lock", Remedy: "on s2, KILL 7"}
+			v.Operations.Running = &RunningView{Kind: operation.Failover, To: "s2", Step: "s2: apply",
+				Detail: "a lock", Remedy: "on s2, KILL 7"}
 		},
 		"s1 waits for s3. " + none + "A switchover is tried automatically in 1m. lockstepctl switchover": func(v *View) {
 			v.Faults = []FaultView{{Code: evidence.CodeReadOnlyPrimary, Text: "s1 waits for s3: writes are blocked",

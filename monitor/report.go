@@ -71,7 +71,9 @@ func (r *reports) receive(
 		r.reading = done
 		task.Go(ctx, func() {
 			ctx := allowance.For(ctx, allowance.Safety)
-			packed, err := channel.Fetch(from.Holder, func(sql string) ([]sqlrows.Table, error) { return fleet.Look(ctx, from.Server, sql) })
+			packed, err := channel.Fetch(from.Holder, func(sql string) ([]sqlrows.Table, error) {
+				return fleet.Look(ctx, from.Server, sql)
+			})
 			done <- report.Delivery{Leader: leader, Author: author, Packed: packed, Err: err}
 		})
 	}

@@ -53,7 +53,8 @@ func (v *View) ownReport() report.Report {
 			Step: run.Step, Detail: run.Detail, Remedy: run.Remedy}
 	}
 	rank := func(f FaultView) int {
-		return slices.Index([]bool{slices.Contains(explained, f), f.blocksWritesOn(r.Primary), slices.Contains(keepOut, f.Code), true}, true)
+		return slices.Index([]bool{slices.Contains(explained, f), f.blocksWritesOn(r.Primary),
+			slices.Contains(keepOut, f.Code), true}, true)
 	}
 	for _, f := range slices.SortedStableFunc(slices.Values(v.Faults), func(a, b FaultView) int { return cmp.Compare(rank(a), rank(b)) }) {
 		r.Faults = append(r.Faults,

@@ -19,7 +19,8 @@ func dumpScriptCommand(a *app) *cobra.Command {
 	var job datacopy.Job
 	cmd := &cobra.Command{Use: "mariadb-dump [-- CLIENT_OPTION...]", Short: "Copy a MariaDB server as a rebuild_command", Hidden: true}
 	cmd.Flags().StringArrayVar(&job.DumpDirs, "dump-dir", nil, "`DIR` for the dump")
-	cmd.Flags().DurationVar(&job.LockWait, "lock-wait", time.Second, "how long the donor's writes may wait at each attempt to get the read lock")
+	cmd.Flags().DurationVar(&job.LockWait, "lock-wait", time.Second,
+		"how long the donor's writes may wait at each attempt to get the read lock")
 	cmd.Flags().DurationVar(&job.Silence, "silence", time.Minute, "how long the donor keeps the locks of a silent dump")
 	cmd.RunE = func(cmd *cobra.Command, options []string) error { return a.runDumpScript(cmd.Context(), job, options) }
 	return cmd

@@ -70,7 +70,8 @@ func serve(ctx context.Context, path string, stderr *logWriter) error {
 	served := make(chan error, 2)
 	if listener != nil {
 		go func() { served <- web.serve(listener) }()
-		log.Info().Str("event", "listening").Str("address", listener.Addr().String()).Bool("tls", f.HTTP.Cert != "").Str("version", version).
+		log.Info().Str("event", "listening").Str("address", listener.Addr().String()).Bool("tls", f.HTTP.Cert != "").
+			Str("version", version).
 			Msg("the daemon serves its HTTP API")
 	}
 	agentCtx, stopAgent := context.WithCancel(context.WithoutCancel(ctx))

@@ -28,7 +28,9 @@ type incident struct {
 
 func labelled(s *testdb.Server, label string) incident {
 	return incident{s.Name() + ": " + label, func(v monitor.View) bool {
-		return slices.ContainsFunc(v.Servers, func(sv monitor.ServerView) bool { return sv.Name == s.Name() && slices.Contains(sv.State, label) })
+		return slices.ContainsFunc(v.Servers, func(sv monitor.ServerView) bool {
+			return sv.Name == s.Name() && slices.Contains(sv.State, label)
+		})
 	}}
 }
 

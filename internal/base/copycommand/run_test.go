@@ -14,7 +14,7 @@ import (
 func script(t *testing.T, text string) Order {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "copy")
-	require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\n"+text), 0o700)) //nolint:gosec // a program
+	require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\n"+text), 0o700))
 	return Order{Command: []string{path}, Limit: time.Minute}
 }
 

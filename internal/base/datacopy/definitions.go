@@ -119,7 +119,8 @@ func (t *table) create(name object, body string) []string {
 }
 
 func (f definition) settings() string {
-	return "SET sql_mode=" + literal(f.mode) + ", character_set_client=" + literal(f.charset) + ", collation_connection=" + literal(f.collation)
+	return "SET sql_mode=" + literal(f.mode) + ", character_set_client=" + literal(f.charset) +
+		", collation_connection=" + literal(f.collation)
 }
 
 // create runs the statement in its schema. It ends its batch, because it may end in a comment.

@@ -138,7 +138,8 @@ func (d *Dump) checkAlike(ctx context.Context, donor *session) error {
 		return err
 	}
 	if r[0] != own[0] {
-		return fmt.Errorf("%s runs MariaDB %s, and a copy of %s needs MariaDB %s: install that release series on %[1]s, and upgrade afterwards",
+		return fmt.Errorf("%s runs MariaDB %s, and a copy of %s needs MariaDB %s: "+
+			"install that release series on %[1]s, and upgrade afterwards",
 			d.Target.Name, own[0], d.Donor.Name, r[0])
 	}
 	if r[3] == "STATEMENT" {

@@ -14,7 +14,8 @@ var lockPauses = []time.Duration{2 * time.Second, 4 * time.Second, 8 * time.Seco
 // lock stops the donor's writes. A request that waits for a long write stops all others too, so each attempt is short.
 func (d *Dump) lock(ctx context.Context, donor *session) error {
 	wait := fmt.Sprintf("SET lock_wait_timeout=%.0f", cmp.Or(d.LockWait, time.Second).Seconds())
-	limits := fmt.Sprintf("SET lock_wait_timeout=10, wait_timeout=%.0f, net_write_timeout=%.0[1]f", cmp.Or(d.Silence, time.Minute).Seconds())
+	limits := fmt.Sprintf("SET lock_wait_timeout=10, wait_timeout=%.0f, net_write_timeout=%.0[1]f",
+		cmp.Or(d.Silence, time.Minute).Seconds())
 	d.report("lock", -1, "")
 	for attempt := 0; ; attempt++ {
 		err := donor.exec(ctx, wait+", wait_timeout=3600", "FLUSH TABLES WITH READ LOCK", limits)

@@ -30,7 +30,8 @@ func (d *Dump) checkReferences(ctx context.Context, donor *session) error {
 			}
 		}
 		if strings.Contains(t.body, " FOREIGN KEY (") {
-			queries = append(queries, "SELECT CONSTRAINT_SCHEMA, TABLE_NAME, CONSTRAINT_NAME, UNIQUE_CONSTRAINT_SCHEMA, REFERENCED_TABLE_NAME "+
+			queries = append(queries, "SELECT CONSTRAINT_SCHEMA, TABLE_NAME, CONSTRAINT_NAME, "+
+				"UNIQUE_CONSTRAINT_SCHEMA, REFERENCED_TABLE_NAME "+
 				"FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE UNIQUE_CONSTRAINT_NAME IS NULL AND "+t.matches("CONSTRAINT_SCHEMA"))
 		}
 	}

@@ -33,7 +33,8 @@ func readViewTexts(ctx context.Context, donor *session, views []definition) (err
 	defer func() { err = cmp.Or(err, donor.exec(ctx, rowSettings)) }()
 	rows, err := donor.rows(ctx, each(views, func(v definition) string {
 		where := " WHERE " + v.matches("TABLE_SCHEMA")
-		return "SET collation_connection=(SELECT COLLATION_CONNECTION FROM information_schema.VIEWS" + where + ");SHOW CREATE VIEW " + v.String() +
+		return "SET collation_connection=(SELECT COLLATION_CONNECTION FROM information_schema.VIEWS" + where +
+			");SHOW CREATE VIEW " + v.String() +
 			";SELECT MIN(COLUMN_NAME) FROM information_schema.COLUMNS" + where
 	})...)
 	if err != nil {

@@ -11,7 +11,8 @@ func TestWithoutValues(t *testing.T) {
 	for _, x := range [][2]string{
 		{"", ""},
 		{"Can't find record in 't', Error_code: 1032", "Can't find record in [...]"},
-		{"Write_rows_v1 event on table a.t; Duplicate entry 'O'Neil' for key 'k'", "Write_rows_v1 event on table a.t; Duplicate entry [...]"},
+		{"Write_rows_v1 event on table a.t; Duplicate entry 'O'Neil' for key 'k'",
+			"Write_rows_v1 event on table a.t; Duplicate entry [...]"},
 		{"Error 'Table 'a.t' doesn't exist' on query. Query: 'INSERT INTO t VALUES (4711)'", "Table 'a.t' doesn't exist [...]"},
 		{"Error 'Duplicate entry 'cut off", "Duplicate entry [...]"},
 		{"Duplicate entry 'Error 'x' for key 'k'", "Duplicate entry [...]"},

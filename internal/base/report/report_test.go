@@ -17,7 +17,8 @@ import (
 )
 
 func faulty(text string) Report {
-	return Report{Primary: "s1", Faults: []Problem{{Code: "not_joined", Server: "s2", Text: text, Remedy: "GRANT PROCESS ON *.* TO 'm'@'%'"}}}
+	return Report{Primary: "s1",
+		Faults: []Problem{{Code: "not_joined", Server: "s2", Text: text, Remedy: "GRANT PROCESS ON *.* TO 'm'@'%'"}}}
 }
 
 func TestPackKeepsValuesOut(t *testing.T) {
@@ -90,8 +91,10 @@ func TestOutboxWritesRarely(t *testing.T) {
 		report                  func(tick int) Report
 		ticks, monitors, writes int
 	}{
-		"no change":          {func(int) Report { return faulty("x") }, 600, 2, 1},
-		"ages and counters":  {func(n int) Report { return faulty(fmt.Sprintf("%v, 0-1-%d", time.Duration(n)*time.Second/4, n)) }, 600, 2, 2},
+		"no change": {func(int) Report { return faulty("x") }, 600, 2, 1},
+		"ages and counters": {func(n int) Report {
+			return faulty(fmt.Sprintf("%v, 0-1-%d", time.Duration(n)*time.Second/4, n))
+		}, 600, 2, 2},
 		"another server":     {func(n int) Report { return faulty(fmt.Sprint("s", n/50)) }, 100, 2, 2},
 		"a quick failover":   {step, 25, 2, 0},
 		"continuous changes": {step, 600, 2, 19},

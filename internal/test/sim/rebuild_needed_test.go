@@ -105,7 +105,8 @@ func TestMonitorDiesJustBeforeTheDeletion(t *testing.T) {
 	until(t, c, time.Minute, 100*time.Microsecond, func() bool { return !target.links[0].connected })
 	c.kill(leader, false)
 	record := c.endedRebuild(t)
-	require.Equal(t, []string{operation.Abandoned, leader.name, "s2", "s3"}, []string{record.Outcome, record.Monitor, record.From, record.To})
+	require.Equal(t, []string{operation.Abandoned, leader.name, "s2", "s3"},
+		[]string{record.Outcome, record.Monitor, record.From, record.To})
 	c.runUntil(t, "s3 replicates again", func() bool { return target.follows(c.primary()) && target.links[0].connected })
 	require.Empty(t, c.leader().View().Operations.Rebuilding)
 }

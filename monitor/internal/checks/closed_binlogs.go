@@ -64,7 +64,8 @@ func (c *closedBinlogs) poll(ctx context.Context, e *env.Env, in Input) {
 		case a.err == nil && !run.closed:
 			run.openAt = max(run.openAt, run.askedAt)
 		case errors.Is(a.err, context.DeadlineExceeded) && run.health.failures > 1:
-			c.queries.next[a.server] = in.Now + e.Jitter(run.health.retry(settingsInterval)) // the process list did not show the earlier one
+			// the process list did not show the earlier one
+			c.queries.next[a.server] = in.Now + e.Jitter(run.health.retry(settingsInterval))
 		}
 	}
 	for i := range in.Servers {

@@ -21,10 +21,11 @@ func TestImpact(t *testing.T) {
 			"^s1 restarts.*a dump, from s1 to s2, then from s2 to s3.*writes on s1 wait.*CREATE TRIGGER.*flushes.*commits hang.*read-only",
 			"repeat prepare|MEMORY|GTID|mariadb-backup|on s2|1290|InnoDB"},
 		"restart by hand": {func(c *scene) { c.installed() }, "^s1 restarts.*until you repeat prepare", "rolling"},
-		"binary log on":   {func(c *scene) { c.s[0].BinlogFormat = "MIXED" }, "^s1 restarts once if you.*rolling.*every changed row", "TRIGGER"},
-		"trial":           {func(c *scene) { c.installed() }, "trial can scan whole tables on s1", "on s2"},
-		"trusted":         {func(c *scene) { c.installed().set("log_bin_trust_function_creators", "ON") }, "binary log", "TRIGGER"},
-		"declined":        {func(c *scene) { c.options.Async, c.options.KeepFlushing = true, true }, "a dump", "commit"},
+		"binary log on": {func(c *scene) { c.s[0].BinlogFormat = "MIXED" },
+			"^s1 restarts once if you.*rolling.*every changed row", "TRIGGER"},
+		"trial":    {func(c *scene) { c.installed() }, "trial can scan whole tables on s1", "on s2"},
+		"trusted":  {func(c *scene) { c.installed().set("log_bin_trust_function_creators", "ON") }, "binary log", "TRIGGER"},
+		"declined": {func(c *scene) { c.options.Async, c.options.KeepFlushing = true, true }, "a dump", "commit"},
 		"large": {func(c *scene) {
 			c.installed().s[0].Volume = Volume{Bytes: 20 << 30, NotInnoDB: 1 << 30, HasMemoryTables: true}
 		},
