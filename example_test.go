@@ -1,0 +1,32 @@
+package lockstep_test
+
+import (
+	"context"
+	"log"
+	"os"
+	"os/signal"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/configfile"
+)
+
+// This program is a complete monitor. Run it on several hosts, beside lockstepd or in its place.
+func Example() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	if err := run(ctx); err != nil {
+		log.Print(err)
+	}
+}
+
+func run(ctx context.Context) error {
+	file, err := configfile.Load("lockstep.toml")
+	if err != nil {
+		return err
+	}
+	m, err := monitor.New(file.Clusters[0])
+	if err != nil {
+		return err
+	}
+	return m.Run(ctx) // meanwhile, m.Primary() names the server to write to
+}
