@@ -59,9 +59,10 @@ for ARCH in $ARCHES; do
 	export ARCH STAGE
 	mkdir -p "$STAGE"
 	cp -R "$common/man" "$common/completions" "$common/doc" "$STAGE/"
+	install -m 0644 LICENSE "$STAGE/"
 	GOOS=linux GOARCH=$ARCH build "$STAGE/bin/"
 	find "$STAGE" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
-	tar --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -C "$STAGE" -cf - bin man completions |
+	tar --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -C "$STAGE" -cf - LICENSE bin man completions |
 		gzip -9n >"$out/lockstep_${PLAIN_VERSION}_linux_$ARCH.tar.gz"
 	$IMAGE -programs "$STAGE/bin" -license "$PWD/LICENSE" -arch "$ARCH" -version "$VERSION" -created "$SOURCE_DATE_EPOCH" \
 		-tag "${IMAGE_NAME:-lockstep}:$PLAIN_VERSION" -o "$out/lockstep_${PLAIN_VERSION}_linux_${ARCH}_image.tar"
