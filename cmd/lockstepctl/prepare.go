@@ -43,7 +43,7 @@ func prepareCommand(a *app) *cobra.Command {
 			"replicas, GTID replication, lossless semi-sync and durable commits. With --apply,\n" +
 			"make those changes while applications keep writing. It is safe to interrupt and repeat.\n\n" +
 			"Empty servers become replicas of the server that has data, or of the first. Each server needs a\n" +
-			"my.cnf drop-in. For those that take no part in replication yet, PROGRAM installs the file\n" +
+			"my.cnf drop-in. For a server that is not yet a source or replica, PROGRAM installs the file\n" +
 			"$LOCKSTEP_DROP_IN on $LOCKSTEP_SERVER ($LOCKSTEP_ADDRESS) and restarts it. For the others,\n" +
 			"prepare prints a lockstepctl rolling command. See docs/setup/servers.md.",
 		Example: "  lockstepctl prepare --config lockstep.toml -u admin -p\n" +

@@ -86,9 +86,9 @@
       entries:
         - names: [commits_wait]
           meaning: >-
-            Too few semi-sync replicas are connected: start one. If replicas are connected but have acknowledged nothing for 5 s, and the
-            fault names no search of the binary log, end the primary with `kill -9`, so that a replica is promoted. Do not shut it down
-            cleanly: that commits the waiting transactions on this server alone
+            Too few semi-sync replicas are connected: start one. If replicas are connected but have acknowledged nothing for 5 s, read the
+            fault's text. If it says that the primary "is searching its binary log", wait. Otherwise end the primary with `kill -9`, so that
+            a replica is promoted. Do not shut it down cleanly: that commits the waiting transactions on this server alone
         - names: [read_only_primary]
           meaning: >-
             Start the server that it [waits for](../runbooks/no-failover.md#after-a-restart-of-all-servers), if it names one. Let an
@@ -524,7 +524,9 @@
           meaning: The binary log could not be read, or `salvage_dir` written
         - names: [not_deposed]
           forcible: true
-          meaning: No failover from it was recorded while `salvage_dir` was set. Force unless it was written to after a crash
+          meaning: >-
+            There is no record that a failover replaced this server; such records need `salvage_dir`. If the server lost transactions in a
+            crash and then took writes, rebuild it. Otherwise use `--force`
         - names: [confirmed]
           meaning: >-
             A client [may have seen a transaction commit](../runbooks/rejoin-refused.md#confirmed-commits), so healing leaves the server to
