@@ -18,7 +18,14 @@ type hangups struct {
 	raw   syscall.RawConn
 	next  int32
 	watch map[int32]func()
-	done  chan struct{}
+	// The goroutine starts with the first socket, because virtual time stands still while one waits for the kernel.
+	start   sync.Once
+	running sync.WaitGroup
+}
+
+// hangupNotifier is a connection without a descriptor, which reports a hangup itself.
+type hangupNotifier interface {
+	AfterHangup(fn func()) (stop func())
 }
 
 func newHangups() (*hangups, error) {
@@ -31,18 +38,21 @@ func newHangups() (*hangups, error) {
 		_ = unix.Close(fd)
 		return nil, os.NewSyscallError("fcntl", err)
 	}
-	h := &hangups{epoll: os.NewFile(uintptr(fd), "epoll"), watch: map[int32]func(){}, done: make(chan struct{})}
+	h := &hangups{epoll: os.NewFile(uintptr(fd), "epoll"), watch: map[int32]func(){}}
 	if h.raw, err = h.epoll.SyscallConn(); err != nil {
 		_ = h.epoll.Close()
 		return nil, err
 	}
-	go h.run()
 	return h, nil
 }
 
 // add calls fn, once and on another goroutine, when the peer of c hangs up. The
 // returned function ends the watch.
 func (h *hangups) add(c *lockConn, fn func()) (stop func()) {
+	if n, ok := c.socket.(hangupNotifier); ok {
+		return n.AfterHangup(fn)
+	}
+	h.start.Do(func() { h.running.Go(h.run) })
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return func() {}
@@ -81,7 +91,6 @@ func (h *hangups) forget(token int32) func() {
 }
 
 func (h *hangups) run() {
-	defer close(h.done)
 	events := make([]unix.EpollEvent, 32)
 	for {
 		n := 0
@@ -108,5 +117,6 @@ func (h *hangups) run() {
 
 func (h *hangups) close() {
 	_ = h.epoll.Close()
-	<-h.done
+	h.start.Do(func() {}) // a late add starts nothing
+	h.running.Wait()
 }

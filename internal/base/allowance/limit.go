@@ -22,6 +22,9 @@ const pollEvery = 100 * time.Millisecond
 
 const resolveLimit = 250 * time.Millisecond
 
+// DialContext opens a connection without counting it. Only tests in virtual time replace it.
+var DialContext = new(net.Dialer).DialContext
+
 // Limit bounds the connections to each server that it dials. A nil Limit only dials.
 type Limit struct {
 	patience time.Duration
@@ -75,7 +78,7 @@ func (l *Limit) Dial(ctx context.Context, network, address string) (*Conn, error
 	if err := l.await(ctx, c); err != nil {
 		return nil, err
 	}
-	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	conn, err := DialContext(ctx, network, address)
 	if err != nil {
 		c.end()
 		return nil, err

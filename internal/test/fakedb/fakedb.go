@@ -35,6 +35,8 @@ type Options struct {
 	ServerID uint32
 	// Addr is where to listen; "" takes a free port on 127.0.0.1.
 	Addr string
+	// Listen, if given, replaces the network of the operating system.
+	Listen ListenFunc
 	// Version is what VERSION() says; "" means DefaultVersion.
 	Version string
 	// ReadOnly is the read_only at the start.
@@ -52,6 +54,9 @@ type Options struct {
 	// Engine, if given, has data and replication for the server.
 	Engine Engine
 }
+
+// ListenFunc is like net.ListenConfig.Listen.
+type ListenFunc func(ctx context.Context, network, address string) (net.Listener, error)
 
 // DefaultGrants are what a monitor needs.
 func DefaultGrants() []string { return []string{"PROCESS", "BINLOG MONITOR", "SLAVE MONITOR"} }
@@ -81,6 +86,7 @@ type Server struct {
 	version string
 	answer  func(sql string) (columns []string, rows [][]string, err error)
 	engine  Engine
+	listen  ListenFunc
 
 	mu          sync.Mutex
 	listener    net.Listener // nil while stopped
@@ -113,6 +119,9 @@ func Start(opts Options) (*Server, error) {
 	}
 	if len(s.grants) == 0 {
 		s.grants = DefaultGrants()
+	}
+	if s.listen = opts.Listen; s.listen == nil {
+		s.listen = new(net.ListenConfig).Listen
 	}
 	if s.addr == "" {
 		s.addr = "127.0.0.1:0"
@@ -158,8 +167,7 @@ func (s *Server) Start() error {
 	if s.listener != nil {
 		return errors.New("the fake server runs already")
 	}
-	var lc net.ListenConfig
-	l, err := lc.Listen(context.Background(), "tcp", s.addr)
+	l, err := s.listen(context.Background(), "tcp", s.addr)
 	if err != nil {
 		return fmt.Errorf("start fake server: %w", err)
 	}

@@ -75,6 +75,8 @@ func (e *engine) Exec(st fakedb.Statement) ([]string, [][]string, error) {
 		switch {
 		case strings.HasPrefix(st.SQL, "INSERT INTO app."):
 			ended = e.write()
+		case strings.Contains(st.SQL, "INSERT INTO `lockstep`.`heartbeat`"): // the write probe is not logged
+			ended = func() (answer, bool) { return answer{}, true }
 		case strings.Contains(st.SQL, "ENGINE IN ('MyISAM'"):
 			ended = func() (answer, bool) { return answer{tables: e.s.report(st.SQL)}, true }
 		default:

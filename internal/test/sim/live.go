@@ -38,21 +38,40 @@ type Live struct {
 // NewLive starts servers, which end with the test. cuts is what Options.Cuts says.
 func NewLive(t testing.TB, servers int, cuts bool) *Live {
 	t.Helper()
+	l := newLive(t, servers, cuts, nil)
+	t.Cleanup(func() {
+		if t.Failed() {
+			l.do(func() { t.Log(strings.Join(l.c.w.trace, "\n")) })
+		}
+	})
+	return l
+}
+
+// NewDistant starts servers that listen on another network, and replicate with a fixed round trip between any two.
+func NewDistant(t testing.TB, servers int, roundTrip time.Duration, listen fakedb.ListenFunc) *Live {
+	t.Helper()
+	l := newLive(t, servers, true, listen)
+	l.do(func() { l.c.net.oneWay = roundTrip / 2 })
+	for _, f := range l.Servers { // as after prepare; otherwise the monitors would keep logging in
+		f.SetGrants(append(fakedb.DefaultGrants(), "ALL PRIVILEGES")...)
+		f.SetVariable("max_connections", "151")
+	}
+	return l
+}
+
+func newLive(t testing.TB, servers int, cuts bool, listen fakedb.ListenFunc) *Live {
+	t.Helper()
 	l := &Live{t: t, began: time.Now(), under: map[*session]func() (answer, bool){}, c: newCluster(1, Options{Servers: servers, Mode: election.MajorityOfAll,
 		Interval: time.Second, Timeout: time.Second, Floor: time.Second, SemiSync: true, ReadOnly: true,
 		Lag: 2 * time.Millisecond, NetTimeout: 8 * time.Second, Cuts: cuts}, true)}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(strings.Join(l.c.w.trace, "\n"))
-		}
-	})
 	grants := []string{privilege.ListTables.Privilege}
 	for _, g := range append(mariadb.Grants(simVersion), mariadb.OperateGrants(simVersion, true)...) {
 		grants = append(grants, g.Privilege)
 	}
 	var names []string
 	for _, s := range l.c.servers {
-		f := fakedb.New(t, fakedb.Options{ServerID: s.id, Version: simVersion.Text, Grants: grants, Engine: &engine{l: l, s: s, sessions: map[uint32]*session{}}})
+		f := fakedb.New(t, fakedb.Options{ServerID: s.id, Version: simVersion.Text, Grants: grants, Listen: listen,
+			Engine: &engine{l: l, s: s, sessions: map[uint32]*session{}}})
 		l.Servers = append(l.Servers, f)
 		names = append(names, fmt.Sprintf("MASTER_HOST='127.0.0.1', MASTER_PORT=%d,", f.Port()), fmt.Sprintf("MASTER_HOST='%s', MASTER_PORT=3306,", s.name))
 	}

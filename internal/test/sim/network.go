@@ -20,6 +20,8 @@ type network struct {
 	// slow is until when answers to and from a host take long, and how long.
 	slow map[string]slowness
 	rng  *rand.Rand
+	// oneWay, unless zero, is how long every message takes.
+	oneWay time.Duration
 }
 
 type slowness struct {
@@ -52,11 +54,25 @@ func (n *network) rejected(a, b *node) bool { return n.reject[[2]string{a.name, 
 
 // delay is how long a message takes to or from a host.
 func (n *network) delay(host string) time.Duration {
+	if n.oneWay > 0 {
+		return n.oneWay
+	}
 	d := 200*time.Microsecond + time.Duration(n.rng.Int64N(int64(2*time.Millisecond)))
 	if s := n.slow[host]; s.until > n.c.w.now {
 		d += time.Duration(n.rng.Int64N(int64(s.by) + 1))
 	}
 	return d
+}
+
+// replicaHandshake is how many round trips a real replica needs from START SLAVE to its first acknowledgement.
+const replicaHandshake = 18
+
+// handshake is how long a replica takes until its source gets the request for the binary log.
+func (n *network) handshake(host string) time.Duration {
+	if n.oneWay > 0 {
+		return (replicaHandshake - 1) * 2 * n.oneWay
+	}
+	return n.delay(host)
 }
 
 // meanDelay is how long a message between two hosts takes on average.

@@ -73,7 +73,7 @@ func (l *source) begin() {
 		return
 	}
 	epoch := l.epoch
-	l.s.c.w.after(l.s.c.net.delay(l.s.name), func() { l.try(epoch) })
+	l.s.c.w.after(l.s.c.net.handshake(l.s.name), func() { l.try(epoch) })
 }
 
 func (l *source) try(epoch int) {

@@ -55,7 +55,11 @@ func (c *cluster) start(name string) {
 	for i, s := range c.Servers {
 		cfg.Servers = append(cfg.Servers, monitor.ServerConfig{Name: fmt.Sprintf("s%d", i+1), Address: s.Addr()})
 	}
-	m, err := monitor.New(cfg, monitor.WithLogger(zerolog.New(zerolog.NewTestWriter(c.t)).With().Str("monitor", name).Logger()))
+	c.run(cfg, monitor.WithLogger(zerolog.New(zerolog.NewTestWriter(c.t)).With().Str("monitor", name).Logger()))
+}
+
+func (c *cluster) run(cfg monitor.Config, options ...monitor.Option) {
+	m, err := monitor.New(cfg, options...)
 	require.NoError(c.t, err)
 	ctx, cancel := context.WithCancel(c.t.Context())
 	done := make(chan error, 1)

@@ -15,6 +15,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/client"
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 )
 
@@ -46,7 +47,9 @@ func connect(ctx context.Context, srv backend.Server, setup []string) (_ *Conn, 
 		network, address = "unix", path
 	}
 	c := &Conn{}
-	if c.socket, err = (&net.Dialer{Timeout: silenceLimit}).DialContext(ctx, network, address); err != nil {
+	dialing, cancel := context.WithTimeout(ctx, silenceLimit)
+	defer cancel()
+	if c.socket, err = allowance.DialContext(dialing, network, address); err != nil {
 		return nil, err
 	}
 	c.attach(ctx)

@@ -1,0 +1,111 @@
+package memnet
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"syscall"
+	"time"
+)
+
+// window is how many writes can be in flight.
+const window = 256
+
+// Conn is one end of a connection.
+type Conn struct {
+	// The embedded pipe carries what has arrived.
+	net.Conn
+	address net.Addr
+	oneWay  time.Duration
+	sent    chan segment
+	// peerOpen ends when the peer's close has arrived.
+	peerOpen context.Context
+	open     context.Context
+	close    context.CancelFunc
+}
+
+// segment is data in flight. Without data, it ends the stream.
+type segment struct {
+	data []byte
+	due  time.Time
+}
+
+func pair(address net.Addr, oneWay time.Duration) (client, server *Conn) {
+	end := func() *Conn {
+		c := &Conn{address: address, oneWay: oneWay, sent: make(chan segment, window)}
+		c.open, c.close = context.WithCancel(context.Background())
+		return c
+	}
+	client, server = end(), end()
+	client.receive(server.sent)
+	server.receive(client.sent)
+	return client, server
+}
+
+func (c *Conn) receive(segments <-chan segment) {
+	reader, writer := net.Pipe()
+	peerOpen, hangUp := context.WithCancel(context.Background())
+	c.Conn, c.peerOpen = reader, peerOpen
+	go func() {
+		defer hangUp()
+		defer writer.Close()
+		for s := range segments {
+			time.Sleep(time.Until(s.due))
+			if s.data == nil {
+				return
+			}
+			_, _ = writer.Write(s.data) // a closed end discards it
+		}
+	}()
+}
+
+// Write does not wait for the peer.
+func (c *Conn) Write(p []byte) (int, error) {
+	if c.open.Err() != nil {
+		return 0, net.ErrClosed
+	}
+	if len(p) > 0 {
+		c.sent <- segment{bytes.Clone(p), time.Now().Add(c.oneWay)}
+	}
+	return len(p), nil
+}
+
+// CloseWrite ends the stream to the peer.
+func (c *Conn) CloseWrite() error {
+	c.close()
+	c.sent <- segment{due: time.Now().Add(c.oneWay)}
+	return nil
+}
+
+// Close implements net.Conn.
+func (c *Conn) Close() error { return errors.Join(c.CloseWrite(), c.Conn.Close()) }
+
+// RemoteAddr is the address that was dialed.
+func (c *Conn) RemoteAddr() net.Addr { return c.address }
+
+// AfterHangup calls fn when the peer's close arrives.
+func (c *Conn) AfterHangup(fn func()) (stop func()) {
+	cancel := context.AfterFunc(c.peerOpen, fn)
+	return func() { cancel() }
+}
+
+// File fails, because there is no descriptor.
+func (*Conn) File() (*os.File, error) { return nil, errors.ErrUnsupported }
+
+// SyscallConn supports only the read with which the MySQL driver tests an idle connection.
+func (c *Conn) SyscallConn() (syscall.RawConn, error) { return rawConn{c}, nil }
+
+type rawConn struct{ c *Conn }
+
+func (rawConn) Control(func(uintptr)) error    { return errors.ErrUnsupported }
+func (rawConn) Write(func(uintptr) bool) error { return errors.ErrUnsupported }
+
+func (r rawConn) Read(func(uintptr) bool) error {
+	if r.c.peerOpen.Err() != nil {
+		return io.EOF
+	}
+	return nil
+}
