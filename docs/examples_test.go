@@ -19,25 +19,43 @@ func read(t *testing.T, page string) string {
 	return string(text)
 }
 
-// The verdict that other pages quote is the one that TestQuickStart compares with a real cluster's.
+// The verdict that another page quotes is the one that TestQuickStart compares with a real cluster's.
 func TestQuotedVerdictIsTheQuickStarts(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"../README.md", "start/how-it-works.md"} {
-		verdict := regexp.MustCompile(`(?m)^Ready: .*\n`).FindString(read(t, page))
-		require.NotEmpty(t, verdict, page)
-		require.Contains(t, read(t, "start/quickstart.md"), verdict, page)
+	verdict := regexp.MustCompile(`(?m)^Ready: .*\n`).FindString(read(t, "start/how-it-works.md"))
+	require.NotEmpty(t, verdict)
+	require.Contains(t, read(t, "start/quickstart.md"), verdict)
+}
+
+// The tables that are copied from a real cluster have the columns of lockstepctl's golden files.
+func TestShownTablesHaveCurrentColumns(t *testing.T) {
+	t.Parallel()
+	padding := regexp.MustCompile(` +`)
+	golden := strings.Split(padding.ReplaceAllString(goldenOutput(t), " "), "\n")
+	for _, page := range []string{"../README.md", "reference/commands.md"} {
+		headers := regexp.MustCompile(`\$ lockstepctl (?:list servers|history)\n(.*)`).FindAllStringSubmatch(read(t, page), -1)
+		require.NotEmpty(t, headers, page)
+		for _, header := range headers {
+			require.Contains(t, golden, padding.ReplaceAllString(header[1], " "), page)
+		}
 	}
+}
+
+func goldenOutput(t *testing.T) string {
+	t.Helper()
+	files, err := filepath.Glob("../cmd/lockstepctl/testdata/*.txt")
+	require.NoError(t, err)
+	var all strings.Builder
+	for _, file := range files {
+		all.WriteString(read(t, file))
+	}
+	return all.String()
 }
 
 // The output that these pages show is a part of a golden file, or of the quick start, which runs against real servers.
 func TestShownOutputIsTested(t *testing.T) {
 	t.Parallel()
-	tested := read(t, "start/quickstart.md")
-	files, err := filepath.Glob("../cmd/lockstepctl/testdata/*.txt")
-	require.NoError(t, err)
-	for _, file := range files {
-		tested += read(t, file)
-	}
+	tested := read(t, "start/quickstart.md") + goldenOutput(t)
 	output := regexp.MustCompile("(?s)```text\n(.*?)```")
 	for page := range strings.FieldsSeq("start/how-it-works.md setup/monitoring.md") {
 		blocks := output.FindAllStringSubmatch(read(t, page), -1)

@@ -4,22 +4,24 @@ package examples
 
 import (
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestReadmeShowsTheProgramThatCompiles(t *testing.T) {
+func TestReadmeShowsCodeThatCompiles(t *testing.T) {
 	readme, err := os.ReadFile("../README.md")
 	require.NoError(t, err)
-	program, err := os.ReadFile("driver/main.go")
-	require.NoError(t, err)
-	_, rest, ok := strings.Cut(string(readme), "```go\n")
-	require.True(t, ok, "README.md has no Go example")
-	shown, _, _ := strings.Cut(rest, "```")
-	_, code, _ := strings.Cut(string(program), "\n") // the comment above the package clause
-	require.Equal(t, code, shown)
+	sources := []string{"../example_test.go", "driver/main.go"}
+	blocks := regexp.MustCompile("(?s)```go(\n.*?)```").FindAllStringSubmatch(string(readme), -1)
+	require.Len(t, blocks, len(sources))
+	for i, source := range sources {
+		program, err := os.ReadFile(source)
+		require.NoError(t, err)
+		require.Contains(t, strings.ReplaceAll(string(program), "\n\t", "\n"), blocks[i][1], source)
+	}
 }
 
 func TestReadmeIsShort(t *testing.T) {

@@ -50,7 +50,7 @@ func TestPageVerdict(t *testing.T) {
 	w.Lists("#toolbar button, #verdict button", "Switch over", "Pause automation")
 	w.Says("link", "Live")
 	w.Says("timeline", "Failover from db3 to db1")
-	w.Shoot("page-ready", false)
+	w.Shoot("page-healthy", false)
 
 	// Focus and expanded details survive updates.
 	w.Press("#timeline summary")
