@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -36,10 +37,13 @@ const (
 
 var gtidOwner = regexp.MustCompile(`#\d+`)
 
+var errOtherSettings = errors.New("the server's semi-sync plugin has changed")
+
 // commitReader implements forward.CommitReader with the monitor's account.
 type commitReader struct {
 	*sql.DB
-	version string
+	// settings is the statement that suits the flavor and the plugin of the last answer, or empty.
+	settings string
 }
 
 // portCommits returns forward.Settings.ReadCommits for a cluster.
@@ -56,6 +60,9 @@ func portCommits(c config.Cluster) func(string) (forward.CommitReader, error) {
 
 func (r *commitReader) Read(ctx context.Context) (forward.Commits, error) {
 	c, err := r.read(ctx)
+	if errors.Is(err, errOtherSettings) {
+		c, err = r.read(ctx)
+	}
 	switch answer, answered := errors.AsType[*mysql.MySQLError](err); {
 	case answered && mariadb.Classify(answer.Number) == topology.ShuttingDown, errors.Is(err, syscall.ECONNREFUSED):
 		err = fmt.Errorf("%w: %w", forward.ErrStopping, err)
@@ -65,18 +72,18 @@ func (r *commitReader) Read(ctx context.Context) (forward.Commits, error) {
 	return c, err
 }
 
+// read takes one round trip. If the server needs another statement for its settings, it notes that and returns errOtherSettings.
 func (r *commitReader) read(ctx context.Context) (c forward.Commits, err error) {
-	conn, err := r.Conn(ctx) // one connection, so that the server cannot restart between the statements
+	rows, err := r.QueryContext(ctx, "SELECT @@version;"+fmt.Sprintf(commitCounters, oldStatusPrefix, newStatusPrefix)+";"+r.settings)
 	if err != nil {
 		return c, err
 	}
-	defer conn.Close()
-	if r.version == "" {
-		if err := conn.QueryRowContext(ctx, "SELECT @@version").Scan(&r.version); err != nil {
-			return c, err
-		}
+	defer rows.Close()
+	var versionText string
+	if err := scanResult(rows, &versionText); err != nil {
+		return c, err
 	}
-	status, err := readStatus(ctx, conn)
+	status, err := scanStatus(rows)
 	if err != nil {
 		return c, err
 	}
@@ -85,6 +92,7 @@ func (r *commitReader) read(ctx context.Context) (c forward.Commits, err error) 
 		prefix = newStatusPrefix
 	}
 	if c.Uptime, err = strconv.ParseUint(status["Uptime"], 10, 64); err != nil || status[prefix+"status"] == "" {
+		r.settings = ""
 		return c, err // without the plugin, nothing waits
 	}
 	var clients, needed uint64
@@ -95,15 +103,21 @@ func (r *commitReader) read(ctx context.Context) (c forward.Commits, err error) 
 			return c, fmt.Errorf("%s%s: %w", prefix, name, err)
 		}
 	}
-	version, flavor := topology.ParseVersion(r.version)
+	version, flavor := topology.ParseVersion(versionText)
 	query := mariadbCommits
 	if flavor == topology.MySQL {
 		query = mysqlCommits
 	}
+	if query = fmt.Sprintf(query, s.Prefix(), s.ReplicaWord()); query != r.settings {
+		r.settings = query
+		return c, errOtherSettings
+	}
+	if !rows.NextResultSet() {
+		return c, cmp.Or(rows.Err(), sql.ErrNoRows)
+	}
 	var owned, logged string
 	var timeoutMS uint64
-	err = conn.QueryRowContext(ctx, fmt.Sprintf(query, s.Prefix(), s.ReplicaWord())).
-		Scan(&s.PrimaryOn, &timeoutMS, &s.WaitPoint, &s.WaitNoReplica, &needed, &owned, &logged)
+	err = scanResult(rows, &s.PrimaryOn, &timeoutMS, &s.WaitPoint, &s.WaitNoReplica, &needed, &owned, &logged)
 	if err != nil {
 		return c, err
 	}
@@ -121,12 +135,7 @@ func (r *commitReader) read(ctx context.Context) (c forward.Commits, err error) 
 	return c, err
 }
 
-func readStatus(ctx context.Context, conn *sql.Conn) (map[string]string, error) {
-	rows, err := conn.QueryContext(ctx, fmt.Sprintf(commitCounters, oldStatusPrefix, newStatusPrefix))
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
+func scanStatus(rows *sql.Rows) (map[string]string, error) {
 	status := map[string]string{}
 	for rows.Next() {
 		var name, value string

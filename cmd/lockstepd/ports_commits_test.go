@@ -1,7 +1,11 @@
 package main
 
 import (
+	"context"
+	"database/sql"
 	"fmt"
+	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,6 +16,66 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/testcert"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
+
+type countedConn struct {
+	net.Conn
+	requests *atomic.Int64
+}
+
+func (c countedConn) Write(p []byte) (int, error) {
+	c.requests.Add(1)
+	return c.Conn.Write(p)
+}
+
+// countedReader returns a reader, and the number of requests that it has sent.
+func countedReader(t *testing.T, s *testdb.Server) (*commitReader, *atomic.Int64) {
+	cfg, err := mysql.ParseDSN(s.DSN("root"))
+	require.NoError(t, err)
+	requests := new(atomic.Int64)
+	cfg.MultiStatements = true
+	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		return countedConn{conn, requests}, err
+	}
+	connector, err := mysql.NewConnector(cfg)
+	require.NoError(t, err)
+	r := &commitReader{DB: sql.OpenDB(connector)}
+	t.Cleanup(func() { require.NoError(t, r.Close()) })
+	return r, requests
+}
+
+func TestCommitCheckTakesOneRoundTrip(t *testing.T)        { testCommitCheck(t, "") }
+func TestCommitCheckTakesOneRoundTripOnMySQL(t *testing.T) { testCommitCheck(t, testdb.MySQL) }
+
+func testCommitCheck(t *testing.T, version string) {
+	t.Parallel()
+	options := testdb.Options{Version: version, ExtraArgs: testdb.SemiSyncArgs(version)}
+	s := testdb.NewCluster(t, 1, testdb.ClusterOptions{Server: options}).Primary()
+	reader, requests := countedReader(t, s)
+	check := func(lossless bool) {
+		for range 2 { // the first finds out which statement the server needs
+			requests.Store(0)
+			c, err := reader.Read(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, lossless, c.Lossless)
+		}
+		require.EqualValues(t, 1, requests.Load())
+	}
+	check(false)
+	if s.MySQL() {
+		s.MustExec(t, "UNINSTALL PLUGIN rpl_semi_sync_source")
+		check(false)
+		s.MustExec(t, "INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so'", "SET GLOBAL rpl_semi_sync_source_enabled=ON")
+	} else {
+		s.MustExec(t, "SET GLOBAL rpl_semi_sync_master_enabled=ON")
+	}
+	check(true)
+
+	limits, err := readLimits(t.Context(), reader.DB)
+	require.NoError(t, err)
+	require.Equal(t, s.MustQuery(t, "SELECT @@max_connections"), fmt.Sprint(limits.MaxConnections))
+	require.False(t, limits.Full)
+}
 
 // MariaDB reports success to a whole commit group if its leader is killed. The clients use TLS, and a secondary monitor.
 func TestWritePortHidesKilledWaits(t *testing.T) {

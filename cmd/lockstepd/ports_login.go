@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -25,25 +26,44 @@ func portLogin(c config.Cluster) func(context.Context, string) (forward.Handshak
 			return limits, err
 		}
 		defer db.Close()
-		var seconds int
-		var uncounted bool
-		err = db.QueryRowContext(ctx, "SELECT @@max_connect_errors, @@connect_timeout, @@skip_name_resolve, @@max_connections").
-			Scan(&limits.MaxErrors, &seconds, &uncounted, &limits.MaxConnections)
-		if err != nil {
-			const tooManyConnections = 1040
-			limits.Full = errors.Is(err, &mysql.MySQLError{Number: tooManyConnections})
-			return limits, err
-		}
-		var name string
-		var connected int
-		err = db.QueryRowContext(ctx, "SHOW GLOBAL STATUS LIKE 'Threads_connected'").Scan(&name, &connected)
-		limits.Full = connected > limits.MaxConnections // this login may have the connection that is reserved for administrators
-		limits.Timeout = time.Duration(seconds) * time.Second
-		if uncounted {
-			limits.MaxErrors = math.MaxUint64
-		}
+		limits, err = readLimits(ctx, db)
+		const tooManyConnections = 1040
+		limits.Full = limits.Full || errors.Is(err, &mysql.MySQLError{Number: tooManyConnections})
 		return limits, err
 	}
+}
+
+func readLimits(ctx context.Context, db *sql.DB) (limits forward.HandshakeLimits, err error) {
+	rows, err := db.QueryContext(ctx, "SELECT @@max_connect_errors, @@connect_timeout, @@skip_name_resolve, @@max_connections;"+
+		"SHOW GLOBAL STATUS LIKE 'Threads_connected'")
+	if err != nil {
+		return limits, err
+	}
+	defer rows.Close()
+	var seconds, connected int
+	var uncounted bool
+	if err := scanResult(rows, &limits.MaxErrors, &seconds, &uncounted, &limits.MaxConnections); err != nil {
+		return limits, err
+	}
+	err = scanResult(rows, new(string), &connected)
+	limits.Full = connected > limits.MaxConnections // this login may have the connection that is reserved for administrators
+	limits.Timeout = time.Duration(seconds) * time.Second
+	if uncounted {
+		limits.MaxErrors = math.MaxUint64
+	}
+	return limits, err
+}
+
+// scanResult reads a result of one row, and moves on to the next result.
+func scanResult(rows *sql.Rows, to ...any) error {
+	if !rows.Next() {
+		return cmp.Or(rows.Err(), sql.ErrNoRows)
+	}
+	if err := rows.Scan(to...); err != nil {
+		return err
+	}
+	rows.NextResultSet()
+	return rows.Err()
 }
 
 func openAsMonitor(c config.Cluster, address string, limit *allowance.Limit) (*sql.DB, error) {
@@ -55,6 +75,7 @@ func openAsMonitor(c config.Cluster, address string, limit *allowance.Limit) (*s
 	s, dsn := cfg.Servers[0], mysql.NewConfig()
 	dsn.Net, dsn.Addr, dsn.User, dsn.Passwd = "tcp", address, s.User, s.Password
 	dsn.TLS, dsn.AllowFallbackToPlaintext, dsn.Logger = s.TLS, s.TLSOptional, &mysql.NopLogger{}
+	dsn.MultiStatements = true
 	dsn.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := limit.Dial(ctx, network, address)
 		if err != nil {

@@ -47,8 +47,9 @@ func TestWhatEndsASemiSyncWait(t *testing.T) {
 	if s.MySQL() {
 		set, replica = "SET GLOBAL rpl_semi_sync_source_", "replica"
 	}
+	reader, _ := countedReader(t, s)
 	read := func(t *testing.T) forward.Commits {
-		c, err := (&commitReader{DB: s.Root().DB}).Read(t.Context())
+		c, err := reader.Read(t.Context())
 		require.NoError(t, err)
 		return c
 	}

@@ -196,6 +196,7 @@ func (f *Forwarder) join(port Port, site string, host netip.Addr, failed []targe
 		f.links[t] = l
 		if port == Write {
 			l.gate = newGate(f, l, current.targets[t].replication.semiSync)
+			f.wg.Go(l.upstream.prepare)
 			defer f.wg.Go(l.gate.run) // once the connection counts
 		}
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// slowReply is the silence on a connection after which a reply is always checked.
+	// slowReply is the silence on a connection after which a reply of a nearby primary is always checked.
 	slowReply = 100 * time.Millisecond
 	// A primary with clients is queried at least every readEvery, and at most every readGap.
 	readEvery = time.Second
@@ -66,6 +66,7 @@ type verdict struct {
 	prompt bool
 	// readAt is when the last answered query was sent.
 	readAt   time.Time
+	path     path
 	replaced chan struct{}
 }
 
@@ -136,7 +137,7 @@ func (g *gate) run() {
 		case !r.semiSync && !g.verdict.Load().active:
 			g.disconnect()
 		case due && g.link.sessions.Load() == 0: // the connection stays, so that short-lived clients cause no logins
-		case due, recheck && now-readAt >= slowReply:
+		case due, recheck && now-readAt >= g.ledger.path.stall():
 			g.read()
 			if wanted == spotCheck {
 				g.budget.spend(now, g.f.now()-now)
@@ -182,10 +183,11 @@ func (g *gate) pause() time.Duration {
 
 // turnedSlow reports whether an unanswered request has become slow between two instants.
 func (g *gate) turnedSlow(from, to time.Duration) bool {
+	slow := g.ledger.path.slow()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for t := range g.timers {
-		if at := time.Duration(t.lastData.Load()) + slowReply; from < at && at <= to && t.asking.Load() {
+		if at := time.Duration(t.lastData.Load()) + slow; from < at && at <= to && t.asking.Load() {
 			return true
 		}
 	}
@@ -235,7 +237,7 @@ func (g *gate) publish(r *replication) {
 	next := &verdict{
 		active: active, stalled: l.stalled || l.stopping || l.last.Alone && !l.refused,
 		safeUntil: l.safeUntil, voidUntil: l.voidUntil, alone: l.refused && r.alone, refusedAt: l.refusedAt,
-		prompt: g.reader != nil && !oldDoubt, readAt: l.last.at, replaced: make(chan struct{}),
+		prompt: g.reader != nil && !oldDoubt, readAt: l.last.at, path: l.path, replaced: make(chan struct{}),
 	}
 	close(g.verdict.Swap(next).replaced)
 }

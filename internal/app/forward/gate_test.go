@@ -27,6 +27,7 @@ type primary struct {
 	logged, received int
 	err              error
 	reads            int
+	roundTrip        time.Duration
 	changes          []change
 }
 
@@ -75,6 +76,10 @@ func (p *primary) probe() {
 }
 
 func (p *primary) Read(context.Context) (c Commits, err error) {
+	var oneWay time.Duration
+	p.set(func() { oneWay = p.roundTrip / 2 })
+	time.Sleep(oneWay)
+	defer time.Sleep(oneWay)
 	p.set(func() {
 		p.reads++
 		c = p.commits

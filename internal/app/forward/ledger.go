@@ -103,6 +103,7 @@ type ledger struct {
 	distrust bool
 	misread  uint64
 
+	path path
 	last reading
 	// doubt is the oldest reading with unacknowledged commits that no replica is known to have.
 	doubt *reading
@@ -122,6 +123,7 @@ func (l *ledger) record(c Commits, sent, answered time.Time) {
 	if restarted { // recovery may have removed what the held replies confirm
 		*l, before = ledger{voidUntil: answered}, reading{}
 	}
+	l.path.measure(answered.Sub(sent))
 	// A shutdown or a lack of memory causes a fallback that nobody has asked for. Its commits are counted like killed ones.
 	c.Lossless = c.Lossless && (!c.FellBack || before.Lossless)
 	c = l.recount(c, before.Commits)
@@ -148,7 +150,7 @@ func (l *ledger) record(c Commits, sent, answered time.Time) {
 	switch {
 	case trouble && l.troubleSince.IsZero():
 		l.troubleSince = sent
-	case trouble && sent.Sub(l.troubleSince) >= slowReply:
+	case trouble && sent.Sub(l.troubleSince) >= l.path.stall():
 		l.stalled, l.distrust = true, l.distrust || !c.CountsKills && c.Waiting > 0
 	}
 }

@@ -57,7 +57,7 @@ func (g *gate) checkFor(t *replyTimer, now time.Duration, n int) check {
 	switch v := g.verdict.Load(); {
 	case !v.active:
 		return noCheck
-	case now-silentSince >= slowReply, int64(silentSince) < g.killedAt.Load():
+	case now-silentSince >= v.path.slow(), int64(silentSince) < g.killedAt.Load():
 		return fullCheck
 	case streaming:
 		return noCheck
@@ -65,26 +65,26 @@ func (g *gate) checkFor(t *replyTimer, now time.Duration, n int) check {
 		return fullCheck
 	case v.alone:
 		return runningCheck
-	case v.prompt && now-silentSince >= g.budget.threshold(now):
+	case v.prompt && now-silentSince >= v.path.usual()+g.budget.threshold(now):
 		return spotCheck
 	}
 	return noCheck
 }
 
-// spotBudget chooses the replies that are checked although they are faster than slowReply. A killed commit has waited
+// spotBudget chooses the replies that are checked although they are not slow. A killed commit has waited
 // for longer than usual, so the budget of one check a second goes to the slowest replies. On a quiet port it covers all.
 type spotBudget struct {
 	// repaidAt is when the checks so far will have been paid for.
 	repaidAt atomic.Int64
 }
 
-// threshold is the delay from which a reply gets a spot check.
+// threshold is the delay beyond the usual one from which a reply gets a spot check.
 func (b *spotBudget) threshold(now time.Duration) time.Duration {
 	excess := time.Duration(b.repaidAt.Load()) - now - spotAllowance
 	if excess <= 0 {
 		return 0
 	}
-	const doublingsToSlowReply = 8
+	const doublingsToSlowReply = 9 // on the longest path
 	return spotFloor << min(excess/readEvery, doublingsToSlowReply)
 }
 

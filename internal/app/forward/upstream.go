@@ -92,6 +92,12 @@ func (u *upstream) spend() {
 	u.expiresAt = now + limitsMaxAge
 }
 
+// prepare renews the allowance while the first client of a new primary still waits for its greeting.
+func (u *upstream) prepare() {
+	u.spend()
+	u.refund()
+}
+
 // abort closes a connection whose greeting was not answered. It waits until the server has counted that:
 // otherwise a busy server could count many at once, after the logins that were meant to reset the count.
 func (u *upstream) abort(conn net.Conn) {

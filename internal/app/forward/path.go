@@ -1,0 +1,45 @@
+package forward
+
+import "time"
+
+const (
+	// A primary is distant from this round trip on. A shorter one is mostly the server's own work.
+	distantFrom = 5 * time.Millisecond
+	// maxRoundTrip bounds how much of a delay the distance can excuse.
+	maxRoundTrip = 250 * time.Millisecond
+	// minSamples keeps the login and a single pause of the server from being taken for distance.
+	minSamples = 3
+)
+
+// path is the way from this daemon to a primary. It is measured by the fastest of the gate's own queries, and never by
+// clients' statements, so that neither slow statements nor a stall can make a delay look usual.
+//
+// A commit takes one round trip to the primary and one to a replica, and up to a third behind the previous commit group.
+type path struct {
+	fastest time.Duration
+	samples int
+}
+
+func (p *path) measure(took time.Duration) {
+	if p.samples == 0 || took < p.fastest {
+		p.fastest = took
+	}
+	p.samples = min(p.samples+1, minSamples)
+}
+
+// roundTrip is zero unless the primary is known to be distant.
+func (p *path) roundTrip() time.Duration {
+	if p.samples < minSamples || p.fastest < distantFrom {
+		return 0
+	}
+	return min(p.fastest, maxRoundTrip)
+}
+
+// usual is the delay below which a reply gets no spot check.
+func (p *path) usual() time.Duration { return 3 * p.roundTrip() }
+
+// slow is the silence on a connection after which a reply is always checked.
+func (p *path) slow() time.Duration { return max(slowReply, 4*p.roundTrip()) }
+
+// stall is the time without an acknowledgement after which waiting commits count as stalled.
+func (p *path) stall() time.Duration { return max(slowReply, 2*p.roundTrip()) }
