@@ -200,6 +200,8 @@ type Replication struct {
 	Filtered       bool
 	TLS            bool // it connects over TLS, if at all
 	TLSOptions     ReplicationTLS
+	// HeartbeatPeriod is zero if heartbeats are off, and on MySQL, whose probe does not show it.
+	HeartbeatPeriod time.Duration
 	// Filters are the name=value rules for which Filtered is set.
 	Filters []string
 	// Until is set if it was started with an UNTIL clause.

@@ -584,6 +584,9 @@
           meaning: The commit delay of [`max_catch_up`](../operate/throttling.md) began, ended, or could not be changed
         - names: [binlog_rotated]
           meaning: A replica without a GTID index was told to start a new binary log, because the current one exceeded 64 MiB
+        - names: [net_timeout_lowered]
+          meaning: >-
+            `slave_net_timeout` was [lowered](../design/promotion.md#a-connection-attempt-cannot-be-interrupted) on a connected replica
         - names: [replica_detached]
           meaning: >-
             A replica that cannot rejoin was disconnected from a former primary, so that the former primary can be

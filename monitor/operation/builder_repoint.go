@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/nettimeout"
 	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -102,7 +103,7 @@ func (b builder) changeSource(r repointing) (statement, error) {
 	case hurried:
 		before = d.Hurried(before...)
 	}
-	before = slices.Concat(before, b.acknowledging(r), sql.Position)
+	before = slices.Concat(before, b.acknowledging(r), nettimeout.Raise(&s, b.c.Servers, b.p.SilentPrimaryDelay), sql.Position)
 	slowChange := d.RepointLingers() && (hasChannel || s.Flavor == topology.MySQL)
 	var restarts []string
 	if !r.receiveOnly {

@@ -150,6 +150,7 @@ func ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 		if _, ok := row.Value("Seconds_Behind_Master"); ok {
 			r.SecondsBehind, r.Seconds = topology.Yes, p.number("Seconds_Behind_Master")
 		}
+		r.HeartbeatPeriod, _ = time.ParseDuration(row.String("Slave_heartbeat_period") + "s")
 		r.ReadFilters(row.String)
 		if p.err != nil {
 			return fmt.Errorf("replication connection %q: %w", r.Name, p.err)

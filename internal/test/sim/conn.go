@@ -467,7 +467,7 @@ func (c *conn) abandon(cause error) {
 func (s *server) fill(sv *topology.Server, local func(time.Duration) time.Duration) {
 	sv.Flavor, sv.Version, sv.StopTakes = topology.MariaDB, simVersion, 0
 	if s.c.opt.Newer {
-		sv.Version, sv.StopTakes = newerVersion, s.c.opt.NetTimeout
+		sv.Version, sv.StopTakes = newerVersion, s.netTimeout()
 	}
 	sv.ServerID, sv.Instance, sv.PeerIP = uint64(s.id), s.name, s.name
 	sv.StartedAt = local(s.started).Truncate(time.Second)
@@ -483,6 +483,9 @@ func (s *server) fill(sv *topology.Server, local func(time.Duration) time.Durati
 	if s.c.opt.MySQL {
 		s.fillMySQL(sv)
 		return
+	}
+	for i := range sv.Replication {
+		sv.Replication[i].HeartbeatPeriod = time.Second
 	}
 	p := s.positions()
 	sv.BinlogPos, sv.BinlogState, sv.SlavePos, sv.CurrentPos = p.binlog, p.state, p.applied, p.current

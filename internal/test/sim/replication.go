@@ -41,6 +41,7 @@ type source struct {
 	orders    []order       // of a person, not done yet
 	resumed   time.Duration // when that was, or a session did it whose monitor has ended
 	since     time.Duration // when it connected last
+	timeout   time.Duration // slave_net_timeout at that time
 	applying  bool
 	busySince time.Duration // when the SQL thread began the statement that it is at
 	trying    time.Duration // until when an attempt to connect lasts to which nobody answers
@@ -90,7 +91,7 @@ func (l *source) try(epoch int) {
 			return
 		}
 		if over && l.from != nil && s.c.opt.Newer && (l.from.off || l.from.up) && l.from.full <= s.c.w.now {
-			l.trying = s.c.w.now + s.c.opt.NetTimeout
+			l.trying = s.c.w.now + s.netTimeout()
 		}
 		again()
 		return
@@ -109,7 +110,7 @@ func (l *source) try(epoch int) {
 		return
 	}
 	l.connected, l.cursor, l.semi, l.sourceID, l.errno, l.errtext = true, cursor, s.semi.replica, uint64(l.from.id), 0, ""
-	l.emptied, l.since = false, s.c.w.now
+	l.emptied, l.since, l.timeout = false, s.c.w.now, s.netTimeout()
 	l.part, l.chunks = 0, 0 // the rest comes, or all of it anew
 	l.boots = l.from.boots
 	s.logf("replicates from %s", l.host)
@@ -170,7 +171,7 @@ func (l *source) lost(silent bool) {
 	}
 	d := s.c.net.delay(s.name)
 	if silent || !s.c.net.open(&l.from.node, &s.node) {
-		d = s.c.opt.NetTimeout
+		d = l.timeout
 	}
 	s.c.w.after(d, func() {
 		s.awake(func() {
@@ -210,7 +211,7 @@ func (l *source) pump() {
 			return
 		}
 		if !s.c.net.open(&l.from.node, &s.node) {
-			if s.c.w.now-sent > s.c.opt.NetTimeout {
+			if s.c.w.now-sent > l.timeout {
 				l.begin()
 				return
 			}

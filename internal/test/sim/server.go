@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -131,6 +132,7 @@ type server struct {
 	bootPos   string    // where the binary log file begins that its last start opened
 	restarts  []restartPlace
 	slowLogs  time.Duration      // see awaitLogs
+	timeout   time.Duration      // slave_net_timeout, if it was set since the start
 	killConn  int                // rpl_semi_sync_slave_kill_conn_timeout
 	strict    bool               // gtid_strict_mode
 	blank     map[gtid.GTID]bool // what it has skipped of its own while its binary log had nothing of that
@@ -210,6 +212,8 @@ func (s *server) logf(format string, args ...any) { s.c.w.logf(s.name+": "+forma
 
 // running reports whether the process takes part in anything now.
 func (s *server) running() bool { return s.up && !s.off && s.frozen <= s.c.w.now }
+
+func (s *server) netTimeout() time.Duration { return cmp.Or(s.timeout, s.c.opt.NetTimeout) }
 
 // connect opens a session.
 func (s *server) connect(owner, user string) *session {
@@ -362,6 +366,7 @@ func (s *server) boot() {
 	if !s.readOnly && s.cnf.readOnly {
 		s.sealedAt = s.c.w.now
 	}
+	s.timeout = 0
 	s.readOnly, s.semi, s.killConn, s.strict = s.cnf.readOnly, s.cnf.semi, 5, !s.c.opt.Lax
 	s.acked, s.noTx, s.data.flushed, s.semiChanged = len(s.log), 0, len(s.log), false
 	s.opened, s.wrote, s.met = !s.readOnly, s.wrote && !s.met, false

@@ -473,6 +473,8 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		if ses.kill = s.killConn; ses.kill == 1 {
 			ses.kill = 5
 		}
+	case strings.HasPrefix(sql, "SET GLOBAL slave_net_timeout="):
+		s.timeout, out.err = time.ParseDuration(strings.TrimPrefix(sql, "SET GLOBAL slave_net_timeout=") + "s")
 	case sql == killIOThread:
 		s.killReceiver()
 		return 30 * time.Millisecond, nil

@@ -3,10 +3,12 @@ package repair
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/nettimeout"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
@@ -58,6 +60,13 @@ func TestRulesAndWhatAPauseSuspends(t *testing.T) {
 		"make_room_for_healing s2": {func(in *Input) {
 			in.Servers[1].Full, in.Servers[2].Full, in.State.Deposed = true, true, map[string]store.Deposed{"s2": {}}
 			in.State.Raised = []store.RaisedLimit{{Server: "s2", Was: 1, Set: 2}}
+		}, false},
+		"lower_net_timeout s2": {func(in *Input) {
+			for i := range in.Servers {
+				in.Servers[i].Version, _ = topology.ParseVersion("11.8.9-MariaDB")
+			}
+			in.Policy.SilentPrimaryDelay = 3 * time.Second
+			in.Servers[1].StopTakes, in.Servers[1].Replication[0].HeartbeatPeriod = nettimeout.Long, time.Second
 		}, false},
 		"adopt_harmless_errant s1": {func(in *Input) {
 			in.HarmlessErrant, _ = gtid.ParseSet("22222222-2222-2222-2222-222222222222:1-2")

@@ -39,6 +39,7 @@ var Rules = []*Rule{
 	detachOverruled,
 	adoptHarmlessErrant,
 	rotateBinlog,
+	lowerNetTimeout,
 }
 
 // Rule is one kind of repair.

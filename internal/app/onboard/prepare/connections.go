@@ -2,10 +2,10 @@ package prepare
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 
+	"github.com/lockstep-ha/lockstep/internal/base/nettimeout"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
@@ -92,33 +92,31 @@ func (p *planner) obstacle(s *Facts) string {
 	return ""
 }
 
-// Limits of slave_net_timeout, in seconds.
-const (
-	longNetTimeout  = 15
-	shortNetTimeout = 4
-)
+// usualNetTimeout is the slave_net_timeout, in seconds, of a server that does not get the two values of package nettimeout.
+const usualNetTimeout = 15
 
-// netTimeout lowers the slave_net_timeout of a server as far as its heartbeats allow.
+// netTimeout is the slave_net_timeout with which a server connects. It is only as low as the server's heartbeats allow.
 func (p *planner) netTimeout(s *Facts, current int) int {
-	for _, seconds := range []int{p.wantedNetTimeout(s), longNetTimeout} {
-		if !p.keepsSlowHeartbeat(s, seconds) {
-			return min(current, seconds)
-		}
+	switch short, ok := p.shortNetTimeout(); {
+	case ok && current >= short && !p.keepsSlowHeartbeat(s, short):
+		return int(nettimeout.Long.Seconds())
+	case p.keepsSlowHeartbeat(s, usualNetTimeout):
+		return current
 	}
-	return current
+	return min(current, usualNetTimeout)
 }
 
-// wantedNetTimeout is short where a failover has to wait for a connection attempt, which lasts that long. It exceeds
-// silent_primary_delay, so that the IO thread is stopped before it reconnects to a silent primary. Before 11.4 a
-// source has no GTID index, and can be silent for longer while it searches its binary log. Any server can
-// become the source.
-func (p *planner) wantedNetTimeout(s *Facts) int {
-	delay := p.cfg.Operations.SilentPrimaryDelay
-	older := slices.ContainsFunc(p.members, func(m *Facts) bool { return !m.Version.AtLeast(11, 4, 0) })
-	if s.mySQL() || !s.Version.AtLeast(11, 4, 0) || older || delay <= 0 {
-		return longNetTimeout
-	}
-	return min(max(int(math.Ceil(delay.Seconds()))+1, shortNetTimeout), longNetTimeout)
+// shortNetTimeout is the value to which the monitors lower nettimeout.Long.
+func (p *planner) shortNetTimeout() (seconds int, ok bool) {
+	short, ok := nettimeout.Short(p.servers, p.cfg.Operations.SilentPrimaryDelay)
+	return int(short.Seconds()), ok
+}
+
+// alternates reports whether a setting is slave_net_timeout, and the server has one of the two values that the monitors set.
+func (p *planner) alternates(s *Facts, v setting) bool {
+	short, ok := p.shortNetTimeout()
+	long := setting{"slave_net_timeout", fmt.Sprint(nettimeout.Long.Seconds())}
+	return ok && v == long && (!s.lacks(long) || s.number(v.name) == short)
 }
 
 // keepsSlowHeartbeat reports a connection that is left alone, and that would be idle for a timeout in seconds.
@@ -144,8 +142,8 @@ func (p *planner) keepsSlowHeartbeat(s *Facts, timeout int) bool {
 func (p *planner) reconnectsQuickly(s *Facts) bool {
 	row := s.ReplicaStatus.Row(0)
 	heartbeat, _ := strconv.ParseFloat(row.String("Slave_heartbeat_period"), 64) // MySQL does not show it here
-	often := heartbeat < longNetTimeout
-	if p.wantedNetTimeout(s) < longNetTimeout {
+	often := heartbeat < usualNetTimeout
+	if _, short := p.shortNetTimeout(); short {
 		often = heartbeat > 0 && heartbeat <= s.heartbeat()
 	}
 	return row.String("Connect_Retry") == "1" && often

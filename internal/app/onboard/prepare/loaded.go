@@ -34,6 +34,8 @@ func (p *planner) loaded(s *Facts) bool {
 			return timeout < uint64(never/time.Millisecond)
 		case changesWithRole(v.name):
 			return false
+		case p.alternates(s, v):
+			return s.lacks(v) && slices.Contains(s.FromStartup, v.name)
 		case v.name == parallelMode: // MariaDB does not show its origin
 			return s.lacks(v)
 		case v.name == "log_bin":

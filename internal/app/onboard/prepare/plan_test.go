@@ -219,17 +219,19 @@ func TestPlans(t *testing.T) {
 			},
 			"slave_net_timeout = 60.*s1> SET GLOBAL slave_net_timeout=15", "s2> SET GLOBAL slave_net_timeout"},
 		"11.8 waits for a connection attempt": {func(c *scene) { c.on118(3 * time.Second) },
-			"slave_net_timeout = 4.*s2> CHANGE MASTER[^;]*HEARTBEAT_PERIOD=0.25", "slave_net_timeout ?= ?15"},
-		"11.8 with a long silent delay": {func(c *scene) { c.on118(6500 * time.Millisecond) }, "slave_net_timeout = 8", "slave_net_timeout ?= ?15"},
-		"11.8 without a silent delay":   {func(c *scene) { c.on118(0) }, "slave_net_timeout = 15", "slave_net_timeout ?= ?4"},
+			"slave_net_timeout = 12.*s2> CHANGE MASTER[^;]*HEARTBEAT_PERIOD=0.25", "slave_net_timeout ?= ?15"},
+		"11.8 with a long silent delay": {func(c *scene) { c.on118(11 * time.Second) }, "slave_net_timeout = 15", "net_timeout ?= ?12"},
+		"11.8 with a lowered timeout": {func(c *scene) { c.on118(3*time.Second).set("slave_net_timeout", "4") },
+			"slave_net_timeout = 12", "SET GLOBAL slave_net_timeout"},
+		"11.8 without a silent delay": {func(c *scene) { c.on118(0) }, "slave_net_timeout = 15", "slave_net_timeout ?= ?12"},
 		"11.8 below an older primary": {func(c *scene) { old := c.s[0].Version; c.on118(3 * time.Second).s[0].Version = old },
-			"s2> SET GLOBAL slave_net_timeout=15", "slave_net_timeout ?= ?4"},
+			"s2> SET GLOBAL slave_net_timeout=15", "slave_net_timeout ?= ?12"},
 		"11.8 with a heartbeat that stays": {
 			func(c *scene) {
 				c.on118(3 * time.Second).acknowledgedByS2().s = c.s[:2]
 				c.s[1].ReplicaStatus = &sqlrows.Table{Columns: []string{"Slave_heartbeat_period"}, Rows: [][]*string{{new("7.500")}}}
 			},
-			"s2> SET GLOBAL slave_net_timeout=15", "s2> SET GLOBAL slave_net_timeout=4"},
+			"s2> SET GLOBAL slave_net_timeout=15", "s2> SET GLOBAL slave_net_timeout=12"},
 		"anonymous account": {func(c *scene) { c.s[0].AnonymousHosts = []string{"localhost"} }, "'mon'@'localhost' IDENTIFIED", "DROP"},
 		"second run keeps log_bin": {
 			func(c *scene) { c.s[1].Variables["log_bin_basename"] = "/data/lockstep-bin" }, "log_bin = lockstep-bin", `"log_bin"`},

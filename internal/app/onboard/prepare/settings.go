@@ -50,7 +50,7 @@ func (p *planner) settings() {
 		var idle []setting
 		for _, v := range p.dynamic(s) {
 			switch {
-			case !s.lacks(v):
+			case !s.lacks(v), p.alternates(s, v):
 			case len(s.Replication) > 0 && (v.name == "binlog_format" && s.mySQL() || slices.Contains(p.parallel(s), v)):
 				idle = append(idle, v)
 			default:

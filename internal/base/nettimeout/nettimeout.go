@@ -1,0 +1,55 @@
+// Package nettimeout chooses slave_net_timeout for MariaDB 11.4 and later, where a failover cannot interrupt a replica's
+// connection attempt. The variable decides both when a silent connection ends and how long the next attempt lasts, but a
+// connection keeps the value with which it was made. So a replica connects with Long, and then gets the Short value.
+// See docs/design/promotion.md#a-connection-attempt-cannot-be-interrupted.
+package nettimeout
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Long keeps a replica connected to a silent primary until another monitor has taken over. Monitors lower no other value.
+const Long = 12 * time.Second
+
+const shortest = 4 * time.Second
+
+// Short exceeds silent_primary_delay, because a replica that reconnects by itself does so with this value. ok is false if the
+// cluster has no use for two values. Before 11.4 a source has no GTID index, and can be silent for longer while it searches
+// its binary log. Any server can become the source.
+func Short(servers []topology.Server, silentDelay time.Duration) (timeout time.Duration, ok bool) {
+	unsuited := func(s topology.Server) bool {
+		return s.Flavor == topology.MySQL || s.Flavor == topology.MariaDB && !s.Version.AtLeast(11, 4, 0)
+	}
+	timeout = max((silentDelay+time.Second-1).Truncate(time.Second)+time.Second, shortest)
+	return timeout, silentDelay > 0 && timeout < Long && !slices.ContainsFunc(servers, unsuited)
+}
+
+// Raise returns the statements that precede a change of the source of s.
+func Raise(s *topology.Server, servers []topology.Server, silentDelay time.Duration) []string {
+	if short, ok := Short(servers, silentDelay); !ok || s.StopTakes != short {
+		return nil
+	}
+	return set(Long)
+}
+
+// Lower returns the statements for a replica that has connected, unless the short timeout would end an idle connection.
+func Lower(s *topology.Server, servers []topology.Server, silentDelay time.Duration) []string {
+	if s.StopTakes != Long {
+		return nil
+	}
+	short, ok := Short(servers, silentDelay)
+	connected := func(r topology.Replication) bool { return r.IO == "Yes" }
+	needsLong := func(r topology.Replication) bool { return r.HeartbeatPeriod == 0 || r.HeartbeatPeriod >= short }
+	if !ok || !slices.ContainsFunc(s.Replication, connected) || slices.ContainsFunc(s.Replication, needsLong) {
+		return nil
+	}
+	return set(short)
+}
+
+func set(timeout time.Duration) []string {
+	return []string{fmt.Sprintf("SET GLOBAL slave_net_timeout=%.0f", timeout.Seconds())}
+}
