@@ -27,6 +27,7 @@ type viewBuilder struct {
 	ticks   uint64
 	checked bool // the background checks have answered once
 	lag     topology.LagTracker
+	place   placement
 	// movedAt is when the current primary last changed; zero for never.
 	movedAt time.Duration
 }
@@ -174,6 +175,9 @@ func (b *viewBuilder) addFindings(v *View, s *snapshot.Snapshot, primary int) {
 func (b *viewBuilder) assess(v *View, s *snapshot.Snapshot) {
 	sight := b.failover.Sight(s, b.planner.Cluster(s))
 	sight.Primary = snapshot.LikelyPrimary(s.Servers, s.Primary.Current)
+	b.place.measure(s.Servers)
+	v.leader = b.place.leader(s, sight.Primary, b.cfg.Site, b.view.Load().received.report)
+	sight.Leader = v.leader
 	unchecked := b.checks.Failed(s.Servers)
 	if !b.checked {
 		unchecked = "the monitor has not finished its first checks of the servers"

@@ -40,6 +40,8 @@ type Config struct {
 	ClusterID, ClusterKey string
 	// Name of this monitor in views; the host name when empty.
 	Name string
+	// Site is where this monitor runs, for the forecast of an outage; "" if that is unknown.
+	Site string
 	// Version of the program, for views.
 	Version string
 	// Servers are the members until lockstepctl server add or remove has stored a list. From then on they are

@@ -37,7 +37,7 @@ var ownBlockers = []string{readiness.CodeNotChecked, readiness.CodeNoPrimary, re
 // ownReport is what a primary monitor with this view tells the others.
 func (v *View) ownReport() report.Report {
 	o := &v.Operations
-	r := report.Report{Joining: o.Joining}
+	r := report.Report{Joining: o.Joining, Leader: report.Leader(v.leader)}
 	if v.Primary != nil {
 		r.Primary = v.Primary.Name
 	}
@@ -79,7 +79,7 @@ func (v View) WithReport() View {
 	if r == nil && err == nil {
 		return v
 	}
-	if r != nil && !r.Empty() && v.Primary != nil && r.Primary != v.Primary.Name { // the primary lock travels faster
+	if r != nil && r.HasFindings() && v.Primary != nil && r.Primary != v.Primary.Name { // the primary lock travels faster
 		err = report.ErrUnread
 	}
 	v.received, v.Report = received{}, &ReportView{Monitor: v.holderName(), Known: err == nil}

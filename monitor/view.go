@@ -72,6 +72,8 @@ type View struct {
 	// received has no effect until WithReport merges it and sets reported.
 	received received
 	reported *report.Report
+	// leader is what the forecast has assumed about the primary monitor.
+	leader operation.Leader
 }
 
 // Asking reports whether a server has yet to answer what it is asked now and then, beside

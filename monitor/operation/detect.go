@@ -61,6 +61,8 @@ type Sight struct {
 	Patient bool
 	// NoMajority is true if no monitor holds the majority, so that none could carry out a forced failover.
 	NoMajority bool
+	// Leader matters only to the expected outage of a Forecast.
+	Leader Leader
 }
 
 // Verdict is what Detector found.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/distance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/gtidsearch"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -33,6 +34,16 @@ type Forecast struct {
 	NeedsLogin bool
 	// MayWaitFor are the replicas whose long statements would delay the failover if they alone received the last transaction.
 	MayWaitFor []string
+}
+
+// Leader is what a forecast needs to know about the primary monitor.
+type Leader struct {
+	// RoundTrip is its distance from the replicas.
+	RoundTrip time.Duration
+	// BesidePrimary is set if it would be lost with the primary's host or site.
+	BesidePrimary bool
+	// Settling is set while its majority is too new to replace a dead primary.
+	Settling bool
 }
 
 // Obstacle is a fault and the server that it is about, "" for the cluster.
@@ -180,23 +191,41 @@ func (f *Forecast) addStranded(sel selector, candidates []candidate, successor i
 	}
 }
 
+// silenceLasts is how long a silent primary stays in place. takeover is set if the primary monitor is lost with it.
+func (s Sight) silenceLasts(revokes, takeover bool) time.Duration {
+	t := s.Timing
+	expiry, delay := t.FailoverAfter(), min(s.Policy.PulsePeriod(), t.Interval/2)+max(s.Policy.SilentPrimaryDelay, t.Timeout)
+	newMajority := max(t.TakeoverAfter(), t.Settle)
+	switch {
+	case takeover:
+		expiry, delay = t.WaitTimeout+newMajority, max(delay, t.WaitTimeout)
+	case s.Leader.Settling:
+		expiry = newMajority
+	case s.Mode != election.None:
+		expiry = max(expiry, s.silentAfter())
+	}
+	if revokes {
+		return min(expiry, delay+s.revocationTakes())
+	}
+	return expiry
+}
+
 func (f *Forecast) addOutage(s Sight, sel selector, chosen succession) {
-	to := chosen.to
-	f.Hang = s.Timing.FailoverAfter()
-	if s.Mode != election.None {
-		f.Hang = max(f.Hang, s.silentAfter())
+	to, revokes := chosen.to, false
+	if s.Policy.SilentPrimaryDelay > 0 {
+		f.NoRevocation = cmp.Or(s.unrevocable(), sel.cannotRevoke(chosen.withoutPreference(s.Cluster)))
+		revokes = f.NoRevocation == ""
 	}
-	if delay := s.Policy.SilentPrimaryDelay; delay > 0 {
-		if f.NoRevocation = cmp.Or(s.unrevocable(), sel.cannotRevoke(chosen.withoutPreference(s.Cluster))); f.NoRevocation == "" {
-			f.Hang = min(f.Hang, min(s.Policy.PulsePeriod(), s.Timing.Interval/2)+max(delay, s.Timing.Timeout)+s.revocationTakes())
-		}
-	}
-	f.Crash, f.CrashIsProven = f.Hang, s.forgeable() == ""
-	if f.CrashIsProven {
+	switch f.CrashIsProven = s.forgeable() == ""; {
+	case !f.CrashIsProven:
+		f.Crash = s.silenceLasts(revokes, false)
+	case s.Leader.Settling:
+		f.Crash = max(s.Policy.DeadPrimaryDelay, s.Timing.Settle)
+	default:
 		f.Crash = s.Policy.DeadPrimaryDelay
 	}
-	f.Hang = max(f.Hang, s.Servers[to].StopTakes)
-	after := sel.freeing(to)
+	f.Hang = max(s.silenceLasts(revokes, s.Leader.BesidePrimary), s.Servers[to].StopTakes)
+	after := sel.freeing(to) + distance.FailoverRoundTrips*s.Leader.RoundTrip
 	if takes, measured := s.catchUpTime(to); measured {
 		after += takes
 	} else if link := s.linkFrom(to, s.Primary); link != nil && link.SecondsBehind == topology.Yes {

@@ -183,6 +183,13 @@ func advice(in *Input, f *operation.Forecast) []string {
 	default:
 		out = append(out, "a crash takes as long as a hang until all replicas answer")
 	}
+	if f.Successor != "" && in.Sight.Leader.BesidePrimary {
+		out = append(out, "the primary monitor shares a host or site with "+in.primary().Name+
+			", so the time for a hang includes the takeover by another monitor")
+	}
+	if f.Successor != "" && in.Sight.Leader.Settling {
+		out = append(out, "a failover takes longer until the primary monitor's new majority has settled")
+	}
 	if f.NoRevocation != "" {
 		out = append(out, "silent_primary_delay would not apply: "+f.NoRevocation)
 	}

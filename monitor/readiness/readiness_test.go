@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/distance"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -128,6 +129,28 @@ func TestBlockers(t *testing.T) {
 		require.Equal(t, x.codes, strings.Join(codes, " "), name)
 		require.Equal(t, x.codes == "", v.Ready, name)
 		require.True(t, x.in.Sight.Servers[0].Up(), "the observation is not modified")
+	}
+}
+
+func TestOutageDependsOnTheLeader(t *testing.T) {
+	t.Parallel()
+	const delay, far = 3 * time.Second, 40 * distance.FailoverRoundTrips
+	for name, x := range map[string]struct {
+		leader      operation.Leader
+		silentDelay time.Duration
+		crash, hang int64
+	}{
+		"nearby":                     {operation.Leader{}, delay, 1000, 3350},
+		"distant":                    {operation.Leader{RoundTrip: 40 * time.Millisecond}, delay, 1000 + far, 3350 + far},
+		"beside the primary":         {operation.Leader{BesidePrimary: true}, delay, 1000, 8200},
+		"beside it, without a delay": {operation.Leader{BesidePrimary: true}, 0, 1000, 24000},
+		"settling":                   {operation.Leader{Settling: true}, delay, 10000, 3350},
+		"settling, without a delay":  {operation.Leader{Settling: true}, 0, 10000, 16000},
+	} {
+		in := input(t, 3)
+		in.Sight.Leader, in.Sight.Policy.SilentPrimaryDelay, in.Sight.Revocation.AcknowledgersKnown = x.leader, x.silentDelay, true
+		v, _ := Assess(in)
+		require.Equal(t, []int64{x.crash, x.hang}, []int64{v.CrashOutageMS, v.HangOutageMS}, name)
 	}
 }
 

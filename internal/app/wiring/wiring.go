@@ -28,7 +28,7 @@ func Config(c config.Cluster, version string) (monitor.Config, error) {
 	cfg := monitor.Config{
 		Flavor:  map[string]topology.Flavor{config.FlavorMariaDB: topology.MariaDB, config.FlavorMySQL: topology.MySQL}[c.Flavor],
 		Cluster: c.Name, Name: c.MonitorName, Version: version, User: c.User, Password: c.Password.Reveal(),
-		ClusterID: c.ID, ClusterKey: c.Key.Reveal(),
+		ClusterID: c.ID, ClusterKey: c.Key.Reveal(), Site: c.Ports.Site,
 		Quorum: mode, Interval: c.Interval, Timeout: c.Timeout, Failcount: c.Failcount, AllowUnsafeFailcount: c.AllowUnsafeFailcount,
 		WaitTimeoutFloor: c.WaitTimeoutFloor, ServerLock: c.ServerLock, PrimaryLock: c.PrimaryLock,
 		TrustedLockUsers: c.TrustedLockUsers, Passive: c.Passive, LagLimit: c.LagLimit,

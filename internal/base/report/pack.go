@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/redact"
 )
@@ -138,6 +139,7 @@ func Unpack(p Packed) (Report, error) {
 	if json.NewDecoder(document).Decode(&r) != nil { // the error could quote the document
 		return Report{}, fmt.Errorf("it is not a valid document of at most %d bytes", maxDocument)
 	}
+	r.Leader.RoundTrip = min(max(r.Leader.RoundTrip, 0), time.Minute)
 	uncoded := func(p Problem) bool { return p.Code == "" }
 	r.Faults, r.Blockers = slices.DeleteFunc(r.Faults, uncoded), slices.DeleteFunc(r.Blockers, uncoded)
 	return r.limited(maxEntries).rewritten(func(kind field, text string) string {

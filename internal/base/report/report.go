@@ -6,6 +6,8 @@
 // Monitors of different versions read the JSON and the lock names, so both must stay compatible. The package does no I/O.
 package report
 
+import "time"
+
 // Report is what the primary monitor has to tell. Each list has its most severe entries first.
 type Report struct {
 	// Primary is the server that the primary monitor offers; "" for none.
@@ -16,8 +18,16 @@ type Report struct {
 	Blockers []Problem `json:"blockers,omitempty"`
 	Joining  []string  `json:"joining,omitempty"`
 	Rebuilds []Rebuild `json:"rebuilds,omitempty"`
+	Leader   Leader    `json:"leader,omitzero"`
 	// Shortened is true if something was left out for lack of room.
 	Shortened bool `json:"shortened,omitempty"`
+}
+
+// Leader is operation.Leader, from which a secondary makes the same forecast as the primary monitor.
+type Leader struct {
+	RoundTrip     time.Duration `json:"round_trip_ns,omitempty"`
+	BesidePrimary bool          `json:"beside_primary,omitempty"`
+	Settling      bool          `json:"settling,omitempty"`
 }
 
 // Problem is a fault, a blocker or the cause of an outage.
@@ -63,8 +73,11 @@ type Rebuild struct {
 }
 
 // Empty reports whether there is nothing to tell.
-func (r *Report) Empty() bool {
-	return !r.urgent() && !r.Shortened && len(r.Faults)+len(r.Blockers)+len(r.Joining)+len(r.Rebuilds) == 0
+func (r *Report) Empty() bool { return !r.HasFindings() && r.Leader == Leader{} }
+
+// HasFindings reports whether something is wrong or in progress.
+func (r *Report) HasFindings() bool {
+	return r.urgent() || r.Shortened || len(r.Faults)+len(r.Blockers)+len(r.Joining)+len(r.Rebuilds) > 0
 }
 
 // urgent reports whether clients may be waiting for the primary monitor.

@@ -1,0 +1,49 @@
+package monitor
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func TestPlacement(t *testing.T) {
+	t.Parallel()
+	const near, far = time.Millisecond, 40 * time.Millisecond
+	local, beside := [3]time.Duration{near, near, near}, operation.Leader{BesidePrimary: true}
+	// Each server has one letter in hosts and in sites. The primary is first, and the monitor runs on host m.
+	for name, x := range map[string]struct {
+		hosts, sites, site string
+		roundTrips         [3]time.Duration
+		want               operation.Leader
+	}{
+		"a host of its own":    {"abc", "xxx", "x", local, operation.Leader{}},
+		"one host for all":     {"mmm", "xyz", "", local, operation.Leader{}},
+		"the primary's host":   {"mbc", "xxx", "", local, beside},
+		"a neighbor's host":    {"amc", "xxy", "", local, beside},
+		"the primary's site":   {"abc", "xyz", "x", local, beside},
+		"another site":         {"abc", "xyz", "y", local, operation.Leader{}},
+		"close to the primary": {"abc", "xxx", "", [3]time.Duration{near, far, far}, operation.Leader{RoundTrip: far, BesidePrimary: true}},
+		"close to a replica":   {"abc", "xxx", "", [3]time.Duration{far, near, far}, operation.Leader{RoundTrip: far}},
+	} {
+		s, p := &snapshot.Snapshot{Servers: make([]topology.Server, 3)}, placement{host: "m"}
+		for i, id := range []uint64{1, 2, 3} {
+			s.Servers[i] = topology.Server{Settings: topology.Settings{Name: fmt.Sprint("s", id), Site: x.sites[i : i+1]}, ServerID: id,
+				Evidence: topology.Answered, EverSeen: true, Instance: fmt.Sprintf("%c:%d", x.hosts[i], id), DoneAt: x.roundTrips[i]}
+			if i > 0 {
+				s.Servers[i].Replication = []topology.Replication{{SourceServerID: 1, IO: "Yes", SQL: "Yes"}}
+			}
+		}
+		s.Graph, s.Election.Role = topology.NewGraph(s.Servers), election.Primary
+		for range 3 {
+			p.measure(s.Servers)
+		}
+		require.Equal(t, x.want, p.leader(s, 0, x.site, nil), name)
+	}
+}
