@@ -17,8 +17,12 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
-// loadRows is the size of the table. The transactions resemble those of sysbench's oltp_write_only.
-const loadRows = 20_000
+const (
+	// loadRows is the size of the table.
+	loadRows = 20_000
+	// hotRows are so few that writers often wait for each other.
+	hotRows = 200
+)
 
 // stockBuffers replace the small buffers of the test servers.
 var stockBuffers = []string{"--innodb-buffer-pool-size=128M", "--innodb-log-buffer-size=16M",
@@ -30,17 +34,20 @@ type writeLoad struct {
 	length  time.Duration
 	// throughPort connects the clients to the write port of the first monitor, and not to the primary.
 	throughPort bool
+	transaction func(*rand.Rand) string
 }
 
 // loadScenarios fail a primary under load, so that the replicas may have a backlog.
 func loadScenarios() []scenario {
 	return []scenario{
-		writeLoad{8, 30 * time.Second, false}.scenario("load", "Primary killed under load"),
-		writeLoad{32, 30 * time.Second, false}.scenario("overload", "Primary killed under 32 writers"),
-		writeLoad{32, 30 * time.Second, true}.scenario("overload-port", "Primary killed under 32 writers at the write port"),
-		writeLoad{32, 120 * time.Second, true}.scenario("overload-port-long", "The same after two minutes"),
-		writeLoad{32, 30 * time.Second, true}.bounded("overload-bounded", "Primary killed under 32 throttled writers"),
-		writeLoad{32, 120 * time.Second, true}.bounded("overload-bounded-long", "The same after two minutes of throttling"),
+		writeLoad{8, 30 * time.Second, false, mixedWrites}.scenario("load", "Primary killed under load"),
+		writeLoad{32, 30 * time.Second, false, mixedWrites}.scenario("overload", "Primary killed under 32 writers"),
+		writeLoad{32, 30 * time.Second, true, mixedWrites}.scenario("overload-port", "Primary killed under 32 writers at the write port"),
+		writeLoad{32, 120 * time.Second, true, mixedWrites}.scenario("overload-port-long", "The same after two minutes"),
+		writeLoad{32, 30 * time.Second, true, mixedWrites}.bounded("overload-bounded", "Primary killed under 32 throttled writers"),
+		writeLoad{32, 120 * time.Second, true, mixedWrites}.bounded("overload-bounded-long", "The same after two minutes of throttling"),
+		writeLoad{128, 30 * time.Second, false, oneInsert}.scenario("inserts", "Primary killed under 128 inserting writers"),
+		writeLoad{64, 30 * time.Second, false, hotUpdate}.scenario("hot-rows", "Primary killed under 64 writers on 200 rows"),
 	}
 }
 
@@ -77,9 +84,9 @@ func (l writeLoad) scenario(name, title string) scenario {
 func (w *world) fillLoadTable(ctx context.Context) error {
 	rows := make([]string, loadRows)
 	for i := range rows {
-		rows[i] = fmt.Sprintf("(%d, %[1]d, REPEAT('c', 120), REPEAT('p', 60))", i)
+		rows[i] = fmt.Sprintf("(%d, %[1]d, REPEAT('c', 120), REPEAT('p', 60))", 1+i)
 	}
-	return w.servers[0].Exec(ctx, "CREATE TABLE app.busy (id INT PRIMARY KEY, k INT, c CHAR(120), pad CHAR(60), KEY (k))",
+	return w.servers[0].Exec(ctx, "CREATE TABLE app.busy (id INT AUTO_INCREMENT PRIMARY KEY, k INT, c CHAR(120), pad CHAR(60), KEY (k))",
 		"INSERT INTO app.busy VALUES "+strings.Join(rows, ","))
 }
 
@@ -104,7 +111,7 @@ func (w *world) killUnder(ctx context.Context, l writeLoad) error {
 	for i := range uint64(l.clients) {
 		clients.Go(func() {
 			for random := rand.New(rand.NewPCG(w.seed, i)); writing.Err() == nil; { //nolint:gosec // repeatable by its seed
-				if _, err := db.ExecContext(writing, loadTransaction(random)); err == nil {
+				if _, err := db.ExecContext(writing, l.transaction(random)); err == nil {
 					commits.Add(1)
 				}
 			}
@@ -123,10 +130,19 @@ func (w *world) killUnder(ctx context.Context, l writeLoad) error {
 	return errors.Join(err, db.Close())
 }
 
-func loadTransaction(random *rand.Rand) string {
+// mixedWrites resembles a transaction of sysbench's oltp_write_only.
+func mixedWrites(random *rand.Rand) string {
 	return fmt.Sprintf("BEGIN; UPDATE busy SET k = k + 1 WHERE id = %d; UPDATE busy SET c = REPEAT('%[4]d', 20) WHERE id = %[2]d; "+
 		"DELETE FROM busy WHERE id = %[3]d; INSERT INTO busy VALUES (%[3]d, %[4]d, REPEAT('%[4]d', 20), REPEAT('p', 60)); COMMIT",
-		random.IntN(loadRows), random.IntN(loadRows), random.IntN(loadRows), random.IntN(loadRows))
+		1+random.IntN(loadRows), 1+random.IntN(loadRows), 1+random.IntN(loadRows), random.IntN(loadRows))
+}
+
+func oneInsert(random *rand.Rand) string {
+	return fmt.Sprintf("INSERT INTO busy (k, c, pad) VALUES (%d, REPEAT('%[1]d', 20), REPEAT('p', 60))", random.IntN(loadRows))
+}
+
+func hotUpdate(random *rand.Rand) string {
+	return fmt.Sprintf("UPDATE busy SET k = k + 1 WHERE id = %d", 1+random.IntN(hotRows))
 }
 
 // lags says how far behind each replica is.

@@ -88,7 +88,7 @@ func command(ctx context.Context, args []string) (err error) {
 		l.config = append(l.config, line)
 		return nil
 	})
-	flags.DurationVar(&l.loadFor, "load-for", 0, "how long the clients of the scenarios load and overload* write (default: as the scenario says)")
+	flags.DurationVar(&l.loadFor, "load-for", 0, "how long the clients of a scenario with a load write (default: as the scenario says)")
 	flags.BoolVar(&l.heal, "heal", false, "enable restart_command and auto_rebuild")
 	flags.Func("logs", "directory for the logs of monitors and servers", func(dir string) error {
 		l.keepLogs = dir
