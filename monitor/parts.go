@@ -77,7 +77,9 @@ func (m *Monitor) assemble() {
 
 // executor returns an executor whose verifications extend the role in the view.
 func (p *parts) executor(fleet *executor.Fleet, s *snapshot.Snapshot) *executor.Executor {
-	return executor.New(fleet, s, p.env.Clock, p.view.extendLease)
+	x := executor.New(fleet, s, p.env.Clock, p.view.extendLease)
+	x.MayReuse = p.mayReuseCheck
+	return x
 }
 
 func lagBound(v *View, server string) (time.Duration, bool) {

@@ -80,6 +80,7 @@ func (m *Monitor) detect(ctx context.Context, fleet *executor.Fleet, s *snapshot
 	cluster := m.planner.Cluster(s)
 	m.failover.TrackHeirs(&cluster)
 	m.failover.Detect(ctx, s, cluster)
+	fleet.Expect(m.expectsStatements(s))
 	if m.failover.StepDown(s, m.runner.Busy()) {
 		m.clock.Wake()
 	}

@@ -91,6 +91,9 @@ type Action struct {
 	// Session is the connection that must carry out an Execute: the one on which
 	// the lock was verified.
 	Session uint64
+	// MaxAge lets a Verify be answered from a probe or a Verify that was sent less than that long ago. Outcome.SentAt is
+	// then that of the earlier exchange.
+	MaxAge time.Duration
 }
 
 // ActionKind enumerates the actions.
@@ -308,7 +311,7 @@ func (f *Fleet) lengthy(ctx context.Context, a Action, session *atomic.Uint64) O
 		return Outcome{Result: NotDone, Err: fmt.Errorf("%w: %w", ErrShut, err)}
 	}
 	defer t.release()
-	s, err := t.connect(ctx)
+	s, guard, err := t.connectForBatch(ctx)
 	if err != nil {
 		return Outcome{Result: NotDone, Err: err}
 	}
@@ -323,7 +326,11 @@ func (f *Fleet) lengthy(ctx context.Context, a Action, session *atomic.Uint64) O
 	if a.Session != 0 {
 		statements = f.cfg.Names.GuardStatement(a.Session) + ";" + statements
 	}
-	if o.Tables, o.Err = s.Query(ctx, statements); o.Err == nil {
+	o.Tables, o.Err = s.Query(ctx, guard+statements)
+	if guard != "" && len(o.Tables) > 0 {
+		o.Tables = o.Tables[1:]
+	}
+	if o.Err == nil {
 		s.goodbye()
 		return o
 	}

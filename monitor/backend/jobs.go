@@ -145,28 +145,6 @@ func (p *prober) noteSilence(a Action, began time.Duration, err error) {
 	p.f.cfg.Wake()
 }
 
-// verify asks whether the server lock is still this connection's.
-func (p *prober) verify(j job) Outcome {
-	if p.sess == nil {
-		return Outcome{Err: errNoSession}
-	}
-	ctx, end := p.beginJob(j, p.f.cfg.Timing.Timeout)
-	defer end()
-	o := Outcome{Session: p.sess.id, SentAt: p.f.cfg.Now()}
-	tables, err := p.sess.Query(ctx, p.names.VerifyStatement())
-	if err != nil {
-		return Outcome{Err: fmt.Errorf("verify: %w", err)}
-	}
-	p.touched()
-	o.Result = NotDone
-	if len(tables) > 0 && tables[0].Row(0).String("held") == "1" {
-		o.Result = Done
-	} else {
-		o.Err = ErrNotHeld
-	}
-	return o
-}
-
 // execute sends statements. An Execute is refused without sending where the lock
 // is not known to be this connection's.
 func (p *prober) execute(j job) Outcome {
@@ -192,7 +170,7 @@ func (p *prober) execute(j job) Outcome {
 	var err error
 	statements, verified := j.action.SQL, j.action.Kind == Execute && j.action.Session != 0
 	if verified {
-		statements = locks.FreshStatement(p.f.cfg.Timing.Lease) + ";" + statements
+		statements = p.sess.stamp + locks.FreshStatement(p.f.cfg.Timing.Lease) + ";" + statements
 	}
 	o.Tables, err = p.sess.Query(ctx, statements)
 	stale := verified && len(o.Tables) == 0 && Code(err) == mariadb.ErrSeveralRows
@@ -255,6 +233,7 @@ func (p *prober) act(j job) (Result, error) {
 	case ReleasePrimaryLock:
 		_, err = p.sess.Query(ctx, names.ReleasePrimary())
 	case ReleaseAll:
+		p.lastCheck.Store(nil)
 		_, err = p.sess.Query(ctx, names.ReleaseAll())
 	case Verify, Execute, Aside, Ask:
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/base/distance"
 	"github.com/lockstep-ha/lockstep/internal/base/overtime"
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
@@ -54,6 +55,7 @@ type prober struct {
 	heartbeat heartbeat
 	reporting reporting
 	link      overtime.Link
+	distance  distance.Meter
 	// lookedAt is when the last full probe of this session was sent, and slowAt when a slow one last ended; zero for none.
 	lookedAt, slowAt time.Duration
 	// probing is true while the running exchange is a probe.
@@ -83,6 +85,11 @@ type prober struct {
 	// hungProbe is the last write probe if that got no answer, and otherwise nil.
 	hungProbe atomic.Pointer[hungProbe]
 	side      sideConn
+	spares    spares
+	// lastCheck is nil unless the session's last answer about the server lock has shown it to be held.
+	lastCheck atomic.Pointer[lockCheck]
+	// distant is true if the probes take long enough for spares to save time.
+	distant atomic.Bool
 	// srv.limit counts the lock connection, and sideLimit all others.
 	sideLimit *allowance.Limit
 	turns     allowance.Queue
@@ -132,7 +139,7 @@ func newProber(f *Fleet, srv Server) *prober {
 		server: topology.Server{Settings: srv.Settings},
 		row:    locks.Row{Server: srv.Name},
 	}
-	p.sideLimit = allowance.NewLimit(allowance.Long, p.side.closeIdle)
+	p.sideLimit = allowance.NewLimit(allowance.Long, p.makeRoom)
 	p.setPlan(allowance.PlanOf(!f.secondary, false))
 	if f.cfg.Overtime {
 		p.srv.recovered = new(func() { p.link.Recovered(f.cfg.Now()) })
@@ -339,6 +346,8 @@ func (p *prober) probe(parent context.Context) (changed bool) {
 		if server.ReadOnly != before.ReadOnly || server.StartedAt > before.SeenAt {
 			p.cut = cut{} // a restart closes connections, and so does a switchover, to wake secondaries
 		}
+		p.distance.Add(done - sent)
+		p.distant.Store(p.distance.RoundTrip() > 0)
 		server.Faults = append(server.Faults, p.cutFaults()...)
 		server.LockSentAt, server.ReceivedAt = done, receivedAt(&before, &server, sent)
 		server.Settings, server.Evidence, server.EverSeen, server.SeenAt = p.srv.Settings, topology.Answered, true, sent
@@ -420,7 +429,7 @@ func (p *prober) granted(ctx context.Context) bool {
 	}
 	defer s.goodbye()
 	t.adopt(s)
-	_, err = s.Query(ctx, s.probeStatement(p.names))
+	_, err = s.Query(ctx, s.withStatus(lockStatement(p.names)))
 	return err == nil && s.seesProcesses && (!p.f.cfg.Operates || len(s.lacks) == 0)
 }
 
@@ -451,7 +460,7 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 	if err := p.renameConfigLock(ctx); err != nil {
 		return server, locks.Row{}, err
 	}
-	brief := p.brief()
+	brief, sent := p.brief(), p.f.cfg.Now()
 	tables, err := p.glance(ctx, brief)
 	if err != nil {
 		return server, locks.Row{}, fmt.Errorf("probe: %w", err)
@@ -461,10 +470,8 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 		if !brief {
 			p.lookedAt = p.f.cfg.Now()
 		}
-		if waits, relay, err = p.noSpace(ctx); err != nil {
-			return server, locks.Row{}, err
-		}
-		tables, err = p.queryWithPeers(ctx, p.statement(brief, waits, relay), !brief)
+		tables, err = p.queryWithPeers(ctx, p.statement(brief), !brief)
+		waits, relay = p.sess.space.waits, p.sess.space.relay
 	}
 	if len(tables) == 0 {
 		return server, locks.Row{}, fmt.Errorf("probe: %w", errors.Join(err, errNoRows(err)))
@@ -478,6 +485,7 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 	if perr != nil {
 		return server, row, fmt.Errorf("probe: %w", perr)
 	}
+	p.noteCheck(row.ServerLock.State == locks.Self, first, sent)
 	p.noteLeader(row.ServerLock)
 	p.heartbeat.read(first, &row)
 	p.readReportSignal(first)
@@ -535,14 +543,11 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 	return server, row, nil
 }
 
-// statement is the SQL of an ordinary probe. waits and relay are the results of noSpace.
-func (p *prober) statement(brief, waits, relay bool) string {
+// statement is the part of an ordinary probe that concerns locks.
+func (p *prober) statement(brief bool) string {
 	_, last := p.snapshot()
-	signals := slices.Concat(p.heartbeatColumns(last, brief, waits), p.allClearColumns(last), p.reportColumns(last))
-	if relay {
-		return lockStatement(p.names, signals...)
-	}
-	return p.sess.probeStatement(p.names, signals...)
+	heartbeat := p.heartbeatColumns(last, brief, p.sess.space.waits)
+	return lockStatement(p.names, slices.Concat(heartbeat, p.allClearColumns(last), p.reportColumns(last), clockColumns(last))...)
 }
 
 // parseReplication reads what a probe shows after the variables. A semi-sync
@@ -715,6 +720,8 @@ func (p *prober) drop() (last time.Duration) {
 	// The clock is read last: this process may have stood still meanwhile.
 	last = p.f.cfg.Now() - p.sess.net.quietFor()
 	p.sess = nil
+	p.lastCheck.Store(nil)
+	p.spares.retire()
 	p.side.expire(p.f.cfg.Now()) // the next lock connection may need its place, or reach another server
 	return last
 }

@@ -56,12 +56,12 @@ func (p *prober) queryWithReport(ctx context.Context, probe string, write bool) 
 		statements = p.reporting.writer.Statements(*x)
 	}
 	if statements == "" {
-		return p.sess.Query(ctx, probe)
+		return p.queryWithStatus(ctx, probe)
 	}
-	tables, err := p.sess.Query(ctx, statements+probe)
+	tables, err := p.queryWithStatus(ctx, statements+probe)
 	p.reporting.writer.Done(len(tables) > 0)
 	if len(tables) == 0 && survives(err) { // a refused report must not cost the vote
-		return p.sess.Query(ctx, probe)
+		return p.queryWithStatus(ctx, probe)
 	}
 	return tables, err
 }

@@ -59,6 +59,10 @@ type session struct {
 	account string
 	// fenceErr is why the server refused the fence that the session began with.
 	fenceErr error
+	// stamp precedes the guard of an Execute if the last Verify has reused an earlier check.
+	stamp string
+	// space is what the last probe has found.
+	space diskSpace
 	// role is what mariadb.RoleStatement showed.
 	role string
 	// binlogInInnoDB is true for binlog_storage_engine=innodb.
@@ -271,9 +275,9 @@ func lockStatement(names locks.Names, columns ...string) string {
 	return "SELECT " + strings.Join(append(names.ProbeColumns(), columns...), ",")
 }
 
-// probeStatement asks for all that a probe shows.
-func (s *session) probeStatement(names locks.Names, columns ...string) string {
-	text := lockStatement(names, columns...) + "," + strings.Join(s.dialect.ProbeColumns(), ",") + ";" + s.dialect.ReplicationStatement()
+// withStatus extends SQL that ends in a lockStatement to all that a probe shows.
+func (s *session) withStatus(sql string) string {
+	text := sql + "," + strings.Join(s.dialect.ProbeColumns(), ",") + ";" + s.dialect.ReplicationStatement()
 	if s.heartbeats {
 		text += ";" + mysqldialect.HeartbeatStatement
 	}

@@ -234,6 +234,7 @@ func (t *turn) connect(ctx context.Context) (*session, error) {
 	}
 	err = fmt.Errorf("%w: %w", ErrShut, err)
 	p.shut.Store(&err)
+	p.spares.giveUp()
 	p.backoff.refused(err, p.f.cfg.Now(), p.f.cfg.Timing.Timeout)
 	return nil, err
 }

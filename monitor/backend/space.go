@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -14,23 +15,47 @@ import (
 // until there is some: who asks waits for that, with all locks, and cannot be killed.
 var errNoSpace = errors.New("its disk is full: it waits for space for its relay log")
 
-// noSpace reports whether a MariaDB server waits for space on a disk, and whether it does so for its relay log.
-// A follower leaves that to the holder of the server lock, for as long as that sends its heartbeat. If the relay
+// diskSpace tells whether a MariaDB server waits for space on a disk, and whether it does so for its relay log.
+type diskSpace struct{ waits, relay bool }
+
+// spaceGuard fails while a thread waits for space, which keeps the rest of a batch from running.
+const spaceGuard = "SELECT IF(ID,(SELECT 1 UNION SELECT 2),0) AS waits FROM information_schema.PROCESSLIST WHERE STATE='" +
+	mariadb.WaitsForSpace + "';"
+
+// queryWithStatus sends SQL that ends in a lockStatement, and adds the server's status unless the relay log has no space.
+// A follower leaves that question to the holder of the server lock, for as long as that sends its heartbeat. If the relay
 // log fills up meanwhile, one probe hangs, and the next session asks first.
-func (p *prober) noSpace(ctx context.Context) (waits, relay bool, err error) {
-	if p.sess.flavor != topology.MariaDB || p.heartbeat.believed {
-		return false, false, nil
+func (p *prober) queryWithStatus(ctx context.Context, sql string) (tables []sqlrows.Table, err error) {
+	s := p.sess
+	if s.flavor != topology.MariaDB || p.heartbeat.believed {
+		s.space = diskSpace{}
+		return s.Query(ctx, s.withStatus(sql))
 	}
-	t, err := p.processes(ctx, mariadb.Waiting)
-	if err != nil {
-		return false, false, err
-	}
-	for i := range t.Rows {
-		if r := t.Row(i); r.String("STATE")+r.String("State") == mariadb.WaitsForSpace {
-			waits, relay = true, relay || r.String("COMMAND")+r.String("Command") == "Slave_IO"
+	if !s.space.waits {
+		if tables, err = s.Query(ctx, spaceGuard+s.withStatus(sql)); len(tables) > 0 {
+			return tables[1:], err
+		}
+		if code := Code(err); code != mariadb.ErrSeveralRows && !mariadb.StorageFailed(code) {
+			return nil, err
 		}
 	}
-	return waits, relay, nil
+	if s.space, err = p.readSpace(ctx); err != nil {
+		return nil, err
+	}
+	if !s.space.relay {
+		sql = s.withStatus(sql)
+	}
+	return s.Query(ctx, sql)
+}
+
+func (p *prober) readSpace(ctx context.Context) (space diskSpace, err error) {
+	t, err := p.processes(ctx, mariadb.Waiting)
+	for i := range t.Rows {
+		if r := t.Row(i); r.String("STATE")+r.String("State") == mariadb.WaitsForSpace {
+			space = diskSpace{waits: true, relay: space.relay || r.String("COMMAND")+r.String("Command") == "Slave_IO"}
+		}
+	}
+	return space, err
 }
 
 // commitsOnFullDisk finds a MySQL session that has logged "Disk is full" during its current commit; its state does not show

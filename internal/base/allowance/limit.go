@@ -103,7 +103,7 @@ func (l *Limit) await(ctx context.Context, c *Conn) error {
 	}
 	// A name can move away from a server that hangs.
 	var targets []string
-	if l.crowded() {
+	if l.Room() == 0 {
 		targets = resolve(ctx, c.address)
 	}
 	for {
@@ -123,10 +123,11 @@ func (l *Limit) await(ctx context.Context, c *Conn) error {
 	}
 }
 
-func (l *Limit) crowded() bool {
+// Room is how many more connections can be opened without waiting.
+func (l *Limit) Room() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.conns) >= l.size
+	return max(l.size-len(l.conns), 0)
 }
 
 // resolve returns the IP addresses of a host, each with the port; nil if they are not known promptly.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/base/lockcheck"
 	"github.com/lockstep-ha/lockstep/internal/base/overtime"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -70,6 +71,13 @@ func (c *conn) perform(a backend.Action, out func(backend.Outcome)) {
 	touched := func() { c.server.LockSentAt = m.Now() }
 	switch a.Kind {
 	case backend.Verify:
+		last := lockcheck.Check{SentAt: c.row.SentAt, DoneAt: c.row.DoneAt}
+		if c.row.ServerLock.State == locks.Self && c.row.Session == ses.id && last.Reusable(sent, a.MaxAge) {
+			ses.verified = m.c.w.now - (sent - last.DoneAt) // the latest instant at which the server can have answered
+			o.Result, o.SentAt, c.verified = backend.Done, last.SentAt, last.SentAt
+			out(o)
+			return
+		}
 		held := false
 		c.call(m.timing.Timeout, c.patient(a), func(x *exchange) {
 			held = s.locks[serverLock] == ses

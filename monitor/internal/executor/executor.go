@@ -27,6 +27,8 @@ type Executor struct {
 	Fleet *Fleet
 	// Snapshot is the tick's. It is replaced when an operation promotes a server.
 	Snapshot *snapshot.Snapshot
+	// MayReuse, if set, names the servers whose lock Verify may take from a very recent answer.
+	MayReuse func(server string) bool
 
 	clock    env.Clock
 	onVerify func(leaseEnd time.Duration)
@@ -51,7 +53,7 @@ func (x *Executor) Wall() time.Time { return x.clock.Wall() }
 // Session returns the connection on which a server's lock was last verified, or zero.
 func (x *Executor) Session(server string) uint64 { return x.sessions[server] }
 
-// Verify confirms the majority in one parallel round trip.
+// Verify confirms the majority in at most one parallel round trip.
 func (x *Executor) Verify(ctx context.Context) error {
 	s := x.Snapshot
 	if s.Lockless() {
@@ -61,7 +63,7 @@ func (x *Executor) Verify(ctx context.Context) error {
 	var ask []backend.Action
 	for i := range s.Servers {
 		if sv := &s.Servers[i]; s.Rows[i].Answered && sv.SameAs == "" && s.Rows[i].ServerLock.State == locks.Self {
-			ask = append(ask, backend.Action{Server: sv.Name, Kind: backend.Verify, Patience: s.Timing.Timeout / 2})
+			ask = append(ask, x.verification(sv.Name))
 		}
 	}
 	x.sessions = map[string]uint64{}
@@ -86,6 +88,15 @@ func (x *Executor) Verify(ctx context.Context) error {
 	x.leaseEnd = first + s.Timing.Lease
 	x.onVerify(x.leaseEnd)
 	return nil
+}
+
+// verification asks for one server's lock. A reused answer shortens the lease by its age, at most by a tenth.
+func (x *Executor) verification(server string) backend.Action {
+	a := backend.Action{Server: server, Kind: backend.Verify, Patience: x.Snapshot.Timing.Timeout / 2}
+	if x.MayReuse != nil && x.MayReuse(server) {
+		a.MaxAge = x.Snapshot.Timing.Lease / 10
+	}
+	return a
 }
 
 // Execute makes calls in parallel.

@@ -100,8 +100,16 @@ func (f *Fleet) Lead(leads bool, primary string) {
 	}
 }
 
+// Expect tells such a fleet whether to log in ahead of an operation's statements.
+func (f *Fleet) Expect(statements bool) {
+	if f.leader != nil {
+		f.leader.Expect(statements)
+	}
+}
+
 type leader interface {
 	Lead(leads bool, primary string)
+	Expect(statements bool)
 }
 
 var _ leader = (*backend.Fleet)(nil)

@@ -1,0 +1,78 @@
+package backend
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
+)
+
+// distantHolder holds the lock of a server that counts as distant.
+type distantHolder struct {
+	*prober
+	t       *testing.T
+	db      *fakedb.Server
+	session uint64
+}
+
+func newDistantHolder(t *testing.T) *distantHolder {
+	t.Helper()
+	db := fakedb.New(t, fakedb.Options{})
+	f, _ := fleetOf(t, db)
+	_, rows := f.Observe(t.Context())
+	h := &distantHolder{f.prober("s1"), t, db, rows[0].Session}
+	require.Equal(t, Done, h.send(TakeServerLock, "").Result)
+	f.Observe(t.Context())
+	h.distant.Store(true)
+	return h
+}
+
+func (h *distantHolder) send(kind ActionKind, sql string) Outcome {
+	return h.f.Do(h.t.Context(), []Action{{Server: "s1", Kind: kind, SQL: sql, Session: h.session, Limit: time.Minute}})[0]
+}
+
+func (h *distantHolder) verifyWithin(maxAge time.Duration) Outcome {
+	return h.f.Do(h.t.Context(), []Action{{Server: "s1", Kind: Verify, MaxAge: maxAge}})[0]
+}
+
+// alterCheck keeps the last check reusable for the whole test, and lets time pass on the server only.
+func (h *distantHolder) alterCheck(frozenFor time.Duration) lockCheck {
+	c := *h.lastCheck.Load()
+	c.DoneAt, c.serverTime = c.DoneAt+time.Hour, c.serverTime.Add(-frozenFor)
+	h.lastCheck.Store(&c)
+	return c
+}
+
+func TestProbeVerifiesTheLock(t *testing.T) {
+	t.Parallel()
+	h := newDistantHolder(t)
+	probe := h.alterCheck(0)
+	require.Equal(t, probe.SentAt, h.verifyWithin(time.Hour).SentAt, "the lease counts from the probe")
+	require.NoError(t, h.send(Execute, "DO 0").Err)
+
+	h.alterCheck(h.f.cfg.Timing.Lease)
+	require.Equal(t, Done, h.verifyWithin(time.Hour).Result)
+	h.f.Observe(t.Context())
+	require.ErrorIs(t, h.send(Execute, "DO 0").Err, ErrNotHeld, "so does the guard, and a later probe does not extend it")
+
+	probe = h.alterCheck(0)
+	require.Greater(t, h.verifyWithin(0).SentAt, probe.SentAt)
+	require.NoError(t, h.send(Execute, "DO 0").Err)
+
+	h.alterCheck(0)
+	require.Equal(t, Done, h.send(ReleaseAll, "").Result)
+	require.Equal(t, NotDone, h.verifyWithin(time.Hour).Result)
+	require.Nil(t, h.lastCheck.Load())
+}
+
+func TestCheckEndsWithItsSession(t *testing.T) {
+	t.Parallel()
+	h := newDistantHolder(t)
+	h.db.Stop()
+	require.Eventually(t, func() bool {
+		h.f.Observe(t.Context())
+		return h.lastCheck.Load() == nil
+	}, time.Minute, time.Millisecond)
+}
