@@ -62,10 +62,10 @@ func TestCancelOfAFailoverStartsReceivingAgain(t *testing.T) {
 	n := len(f.log)
 	f.drive(run, nil)
 	require.Equal(t, Cancelled, run.Record.Outcome)
-	require.Contains(t, run.Record.Detail, "undone: stop IO thread on s3, stop IO thread on s2")
-	require.Equal(t, []string{"verify", "s3: START SLAVE '' IO_THREAD", "verify", "s2: START SLAVE '' IO_THREAD"}, f.log[n:])
+	require.Contains(t, run.Record.Detail, "undone: stop IO thread on s2, stop IO thread on s3")
+	require.Equal(t, []string{"verify", "s2: START SLAVE '' IO_THREAD", "verify", "s3: START SLAVE '' IO_THREAD"}, f.log[n:])
 	i := slices.IndexFunc(run.Record.Steps, func(s StepRecord) bool { return s.Name == "undo stop IO thread" })
-	require.Equal(t, StepRecord{Name: "undo stop IO thread", Server: "s3", Statement: "START SLAVE '' IO_THREAD",
+	require.Equal(t, StepRecord{Name: "undo stop IO thread", Server: "s2", Statement: "START SLAVE '' IO_THREAD",
 		StartedAt: run.Record.Steps[i].StartedAt, TookMS: 2, Outcome: Done}, run.Record.Steps[i])
 }
 
@@ -146,8 +146,8 @@ func TestPrimaryThatAnswersAgain(t *testing.T) {
 			continue
 		}
 		require.Equal(t, Cancelled, run.Record.Outcome)
-		require.Equal(t, "s1 answers again; undone: stop IO thread on s3, stop IO thread on s2", run.Record.Detail)
-		require.Equal(t, []string{"s3: START SLAVE '' IO_THREAD", "s2: START SLAVE '' IO_THREAD"}, f.sent(n))
+		require.Equal(t, "s1 answers again; undone: stop IO thread on s2, stop IO thread on s3", run.Record.Detail)
+		require.Equal(t, []string{"s2: START SLAVE '' IO_THREAD", "s3: START SLAVE '' IO_THREAD"}, f.sent(n))
 		require.Equal(t, topology.Yes, f.server("s2").ReadOnly)
 	}
 }
@@ -173,7 +173,7 @@ func TestAbandonUndoesNothing(t *testing.T) {
 	require.True(t, run.Ended())
 	require.Equal(t, Abandoned, run.Record.Outcome)
 	require.Equal(t, "aborted at the step wait for locks to expire on s1: the majority was lost; nothing is rolled back: "+
-		"completed: stop IO thread on s2, stop IO thread on s3", run.Record.Detail)
+		"completed: stop IO thread on s3, stop IO thread on s2", run.Record.Detail)
 	run.Advance(context.Background(), f.look(), f)
 	require.Len(t, f.log, n, "nothing is sent after the end")
 

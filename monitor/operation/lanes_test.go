@@ -287,7 +287,7 @@ func TestAsideSteps(t *testing.T) {
 	slow("s2", "STOP SLAVE '' IO_THREAD", 1)
 	slow("s3", "STOP SLAVE '' IO_THREAD", 2)
 	f.drive(run, at(run, "wait for IO thread to stop"))
-	require.Equal(t, []bool{true, true}, []bool{f.batches[0][0].Aside, f.batches[1][0].Aside})
+	require.Equal(t, []bool{true, true}, []bool{f.batches[0][0].Aside, f.batches[0][1].Aside})
 	require.Equal(t, asyncPatience, f.batches[0][0].Patience)
 	require.Equal(t, asyncLimit, f.batches[0][0].Limit)
 	began := f.at

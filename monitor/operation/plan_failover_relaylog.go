@@ -62,10 +62,10 @@ func (f *failoverPlanner) looksUpPrimary(link *topology.Replication) bool {
 	return !f.from.Evidence.Reachable() && mayLookUp(link)
 }
 
-// stopAllIO stops the IO threads of the primary's replicas, including those in maintenance, which acknowledge too. Only
-// that of the required replica has to stop.
+// stopAllIO stops the IO threads of the primary's replicas in one round trip, including those in maintenance, which
+// acknowledge too. Only that of the required replica has to stop.
 func (f *failoverPlanner) stopAllIO(required string) []Step {
-	var stops, waits []Step
+	var stops, last []Step
 	var others []nudge
 	for _, i := range f.c.Graph.Replicas(f.c.Primary, false) {
 		s, l := f.c.Servers[i], f.c.linkFrom(i, f.c.Primary)
@@ -86,25 +86,26 @@ func (f *failoverPlanner) stopAllIO(required string) []Step {
 		}
 		limit, after := asyncLimit+s.StopTakes, s.Name+" is about to receive nothing more"
 		st := stopIOStep(s.Name, limit, after, stop)
-		st.optional = optional
-		stops = append(stops, st)
-
 		if !optional {
-			waits = append(waits, awaitStop(s, l))
+			last = []Step{st, awaitStop(s, l)}
 			continue
 		}
+		stops = append(stops, st.sentWithNext())
 		stop.tookEffect = func(now topology.Server) bool { return now.Up() && ioStopped(l.Name)(now) }
 		again := stopIONudge(s.Name, limit, after, stop)
 		again.awaitsLookup = f.r.Revoke && mayLookUp(l)
 		others = append(others, again)
 	}
+	if last == nil && len(stops) > 0 { // an adopted server has no channel
+		stops[len(stops)-1].withNext = false
+	}
 	if len(others) > 0 {
 		w := allStopped("the IO threads of "+serversOf(others)+" have stopped", others)
 		w.alreadySent = true
 		after := "no reachable replica receives anything from " + f.from.Name
-		waits = append(waits, newStep("wait for other IO threads to stop", f.from.Name, asyncLimit, after, w).asOptional())
+		last = append(last, newStep("wait for other IO threads to stop", f.from.Name, asyncLimit, after, w).asOptional())
 	}
-	return append(stops, waits...)
+	return append(stops, last...)
 }
 
 // awaitStop waits for an IO thread that an earlier step has told to stop.

@@ -24,7 +24,7 @@ type Revocation struct {
 	StorageFailed bool
 }
 
-// stopPatience is how long one replica's STOP is awaited before the next is sent, so that they stop together.
+// stopPatience is how long the STOP statements are awaited. The intent is stored while they run.
 const stopPatience = 30 * time.Millisecond
 
 // PulsePeriod is how often the primary is pinged, which bounds how late its silence is noticed. It is zero without SilentPrimaryDelay.

@@ -108,11 +108,16 @@ func (r *Run) Advance(ctx context.Context, c Cluster, s Servers) time.Duration {
 			return r.pace(s)
 		}
 	}
-	if r.Ended() || r.promoted != wasPromoted {
-		return pollPause // the new primary is published before anything else is done
+	k, keeps := s.(keeper)
+	if keeps && r.promoted != wasPromoted && !r.stopping {
+		k.Promoted(r.Plan)
+		r.giveHeadStart(ctx, c, s, k)
 	}
-	if k, keeps := s.(keeper); keeps && r.promoted {
-		r.beginDuties(c, k)
+	if r.Ended() || r.promoted != wasPromoted {
+		return pollPause // the new primary is published before the other duties begin
+	}
+	if keeps && r.promoted {
+		r.beginDuties(c, k, func(reconcile.Duty) bool { return true })
 	}
 	again := r.advanceFollowUps(ctx, c, s)
 	if again == 0 && !r.Ended() {

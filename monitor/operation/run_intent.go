@@ -22,6 +22,9 @@ type keeper interface {
 	IntendReset(ctx context.Context, left reconcile.Histories)
 	// Intent returns the stored intent, and when it was first stored.
 	Intent() (in reconcile.Intent, storedAt time.Duration)
+	// Promoted records the promotion of a plan in memory, and StorePromotion writes that to the servers.
+	Promoted(plan Plan)
+	StorePromotion(ctx context.Context)
 	// Fulfil removes a duty from the intent.
 	Fulfil(d reconcile.Duty)
 	// Preempted says why a switchover has to give way to a failover; "" if it need not.
@@ -103,8 +106,8 @@ func (r *Run) leavesRevocation(s Servers) bool {
 	})
 }
 
-// beginDuties adds a lane for each duty that is due and that the run has not begun yet.
-func (r *Run) beginDuties(c Cluster, k keeper) {
+// beginDuties adds a lane for each wanted duty that is due and that the run has not begun yet.
+func (r *Run) beginDuties(c Cluster, k keeper, wanted func(reconcile.Duty) bool) {
 	in, storedAt := k.Intent()
 	if in.To != r.Plan.To {
 		return
@@ -112,7 +115,7 @@ func (r *Run) beginDuties(c Cluster, k keeper) {
 	var due []reconcile.Duty
 	for _, d := range reconcile.Next(in, storedAt, c.Servers, c.Graph) {
 		switch {
-		case slices.ContainsFunc(r.begun, d.Same):
+		case slices.ContainsFunc(r.begun, d.Same), !wanted(d):
 		case d.Task == reconcile.EnableEvents && r.p.LeaveEvents, d.Task == reconcile.RunPromotionSQL && len(r.p.PromotionSQL) == 0:
 			k.Fulfil(d) // this monitor is configured otherwise
 		default:

@@ -149,10 +149,26 @@ type pending struct {
 // advanceMain runs the current step of the main lane, and reports whether the next one may begin at once.
 func (r *Run) advanceMain(ctx context.Context, c Cluster, s Servers) bool {
 	p := r.poll(ctx, c, s, &r.main)
-	if p.isDue() {
-		return r.send([]pending{p})
+	switch {
+	case !p.isDue():
+		return r.settle(p)
+	case !r.verify(p.x):
+		return false
 	}
-	return r.settle(p)
+	// The main lane moves on to the last step of a round trip, which alone can fail. The others end in copies of the lane.
+	var ready []pending
+	for r.main.current().withNext {
+		p.x.lane = new(r.main)
+		if r.settle(p); p.isDue() {
+			ready = append(ready, p)
+		}
+		r.main.next, r.main.attempt = r.main.next+1, attempt{}
+		p = r.poll(ctx, c, s, &r.main)
+	}
+	last := r.main.next
+	r.settle(p)
+	r.send(append(ready, p))
+	return r.main.next > last
 }
 
 // advanceFollowUps runs all follow-up lanes. It returns after what time to call again, zero when they have finished.
@@ -168,7 +184,9 @@ func (r *Run) advanceFollowUps(ctx context.Context, c Cluster, s Servers) (again
 		}
 	}
 	if len(ready) > 0 {
-		r.send(ready)
+		if r.verify(ready[0].x) {
+			r.send(ready)
+		}
 		return pollPause
 	}
 	for _, l := range r.followUps {
@@ -199,13 +217,18 @@ func (r *Run) poll(ctx context.Context, c Cluster, s Servers, l *lane) pending {
 	return pending{x, x.step.action.poll(x)}
 }
 
-// send verifies the majority once, and lets the due steps change their servers. It reports whether one has passed.
-func (r *Run) send(ready []pending) (passed bool) {
-	first := ready[0].x
-	if err := first.s.Verify(first.ctx); err != nil {
-		r.abandonAt(first, "before", abandon(err))
-		return false
+// verify confirms the majority before a step, and abandons the run without it.
+func (r *Run) verify(x *execution) bool {
+	err := x.s.Verify(x.ctx)
+	if err != nil {
+		r.abandonAt(x, "before", abandon(err))
 	}
+	return err == nil
+}
+
+// send lets the due steps change their servers, once the majority has been verified.
+func (r *Run) send(ready []pending) {
+	first := ready[0].x
 	var requests []pending
 	for _, when := range []status{due, dueWhenIdle} {
 		if len(requests) > 0 {
@@ -217,7 +240,6 @@ func (r *Run) send(ready []pending) (passed bool) {
 				if p.status == requested {
 					requests = append(requests, p)
 				} else if r.settle(p) {
-					passed = true
 					if l := p.x.lane; when == due && l.followUp && !l.finished() {
 						// Clients could reconnect before the next tick: the statement after a kill goes out with it.
 						p = r.poll(first.ctx, first.c, first.s, l)
@@ -226,13 +248,13 @@ func (r *Run) send(ready []pending) (passed bool) {
 			}
 		}
 	}
-	return r.roundTrip(requests) || passed
+	r.roundTrip(requests)
 }
 
-// roundTrip sends requests in parallel, and reports whether a step has passed.
-func (r *Run) roundTrip(requests []pending) (passed bool) {
+// roundTrip sends requests in parallel.
+func (r *Run) roundTrip(requests []pending) {
 	if len(requests) == 0 || r.Ended() {
-		return false
+		return
 	}
 	calls := make([]Call, len(requests))
 	for i, p := range requests {
@@ -241,9 +263,8 @@ func (r *Run) roundTrip(requests []pending) (passed bool) {
 	for i, a := range execute(requests[0].x.ctx, requests[0].x.s, calls) {
 		p := requests[i]
 		p.x.noteAnswer(a)
-		passed = r.settle(pending{p.x, p.answered(p.x, a)}) || passed
+		r.settle(pending{p.x, p.answered(p.x, a)})
 	}
-	return passed
 }
 
 // settle acts on a result, and reports whether the lane's next step may begin at once.

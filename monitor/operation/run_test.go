@@ -107,8 +107,9 @@ func TestFailoverRuns(t *testing.T) {
 	f.requireVerified()
 	sent := f.sent(0)
 	require.Len(t, sent, 4)
-	require.Contains(t, sent[0], "s2: SET @lockstep_kill")
-	require.Contains(t, sent[1], "s3: SET @lockstep_kill")
+	require.Contains(t, sent[0], "s3: SET @lockstep_kill")
+	require.Contains(t, sent[1], "s2: SET @lockstep_kill")
+	require.Len(t, f.batches[0], 2, "in one round trip")
 	require.Contains(t, sent[2], "CHANGE MASTER 10.0.0.2")
 	require.Contains(t, sent[3], "s2: STOP SLAVE ''; SET GLOBAL rpl_semi_sync_master_timeout=5184000000;")
 	require.False(t, run.Record.TurnedAt.Before(f.Wall().Add(start+1500*time.Millisecond-f.at)), "not before it was allowed")
@@ -131,7 +132,7 @@ func TestVerificationFails(t *testing.T) {
 		f.drive(run, nil)
 		total := f.verifies
 		require.Equal(t, Done, run.Record.Outcome)
-		require.Greater(t, total, 3)
+		require.GreaterOrEqual(t, total, 3)
 		for n := 1; n <= total; n++ {
 			f, run := begin()
 			f.refuse = n

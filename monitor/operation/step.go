@@ -23,6 +23,8 @@ type Step struct {
 	milestone milestone
 	// optional steps may fail: the run continues with a warning.
 	optional bool
+	// withNext is set if the step is sent in one round trip with the next one.
+	withNext bool
 	// survivesPromotion is set if the primary may be moved while the step runs.
 	survivesPromotion bool
 	// fulfils is the duty that ends with this step, or nil.
@@ -79,6 +81,12 @@ func newStep(name, server string, limit time.Duration, after string, a action) S
 
 func (s Step) asOptional() Step {
 	s.optional = true
+	return s
+}
+
+// sentWithNext makes an optional step of an asynchronous statement, which any answer ends, and a lost answer too.
+func (s Step) sentWithNext() Step {
+	s.optional, s.withNext = true, true
 	return s
 }
 

@@ -107,12 +107,14 @@ type sessionReporter interface {
 	Session(server string) uint64
 }
 
+// required reports whether the promotion depends on the block.
+func (b *commitBlock) required() bool { return b != nil && b.connection != 0 && !b.optional }
+
 // holds reports, after a verification, whether a promotion may rely on the block; if not, with the promotion's result.
 // Once the block has ended, a privileged account can commit what the new primary lacks.
 func (b *commitBlock) holds(x *execution) (result, bool) {
 	reporter, able := x.s.(sessionReporter)
-	required := b != nil && b.connection != 0 && !b.optional
-	if !required || !able || x.c.NoLocks {
+	if !b.required() || !able || x.c.NoLocks {
 		return result{}, true
 	}
 	switch reporter.Session(b.server) {

@@ -89,6 +89,8 @@ func (st statement) poll(x *execution) result {
 		return waitFor(a.problem)
 	case st.early && x.c.acknowledgesTo(x.c.Index(x.step.Server), x.run.Plan.To):
 		return done("") // a preferred server that has not caught up follows its donor already
+	case st.repoints && x.stillDisconnecting():
+		return waitFor("its IO thread is still stopping")
 	case st.repoints || st.stopsReplica:
 		x.declareStop(st.receiveOnly)
 	}

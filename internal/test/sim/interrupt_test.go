@@ -53,6 +53,8 @@ var procedures = []procedure{
 		c.burst(0)
 		c.command(c.leader(), switchoverTo("s2"))
 	}, func(*cluster) {}},
+	{"failover between sites", operation.Failover, crashBetweenSites, func(c *cluster) { c.servers[0].boot() }},
+	{"switchover between sites", operation.Switchover, switchBetweenSites, func(*cluster) {}},
 	{"flashback", operation.Flashback, func(c *cluster) {
 		cutOffAmidWrites(c)
 		c.pass(20 * time.Second)

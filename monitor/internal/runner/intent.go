@@ -53,6 +53,16 @@ func (s servers) Intent() (reconcile.Intent, time.Duration) {
 	return s.Store.State().Intent, s.Store.State().IntentAt
 }
 
+// Promoted records that the current operation has promoted its successor.
+func (s servers) Promoted(plan operation.Plan) {
+	s.Store.Primary.RecordPromotion(s.Snapshot.Servers, plan)
+	s.runner.promoted(s.Store.State().Intent)
+	s.runner.OnPromote(plan.To)
+}
+
+// StorePromotion writes that record to the servers.
+func (s servers) StorePromotion(ctx context.Context) { s.Persist(ctx, s.Executor) }
+
 // Fulfil removes a duty. Once a server is seen to replicate, a stop there is an operator's.
 func (s servers) Fulfil(d reconcile.Duty) {
 	s.Store.Intent.Fulfil(d)

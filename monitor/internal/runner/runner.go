@@ -188,9 +188,6 @@ func (r *Runner) Advance(ctx context.Context, x *executor.Executor, c operation.
 	if run := r.current; run != nil {
 		promoted := run.Turned()
 		if again = run.Advance(ctx, c, r.copier(x)); run.Turned() && !promoted {
-			r.store.Primary.RecordPromotion(x.Snapshot.Servers, run.Plan)
-			r.promoted(r.store.State().Intent)
-			r.OnPromote(run.Plan.To)
 			again = env.MinGap
 		}
 	}

@@ -28,6 +28,18 @@ var reconcileMutants = []mutant{
 	{"an early repointing is recorded as a stop", test{"monitor/operation", "TestEarlyRepointingIsRecordedAsAStop"}, []edit{
 		{"monitor/operation/run_intent.go", "append(reconcile.Running(&sv), change.restarts...)", "reconcile.Running(&sv)"},
 	}},
+	{"the new primary is stored before a replica's head start", test{sim, "TestHeadStartFollowsTheStoredPromotion"}, []edit{
+		{operation + "/run_headstart.go", "k.StorePromotion(ctx)", ""},
+	}},
+	{"a replica with a backlog gets no head start", test{sim, "TestNoHeadStartWithABacklog"}, []edit{
+		{operation + "/run_headstart.go", " && s.Unapplied(link) == 0", ""},
+	}},
+	{"a head start needs the commit block", test{sim, "TestNoHeadStartInAForcedSwitchover"}, []edit{
+		{operation + "/run_headstart.go", ` && (link.IO == "No" || r.hasStoppedCommits(c))`, ""},
+	}},
+	{"a repointing does not overtake an unanswered STOP", test{operation, "TestRepointingAwaitsAnUnansweredStop"}, []edit{
+		{operation + "/step_statement.go", "st.repoints && x.stillDisconnecting()", "false"},
+	}},
 	{"the commit block outlasts the repointing", test{"monitor/operation", "TestSwitchoverRuns"}, []edit{
 		{"monitor/operation/duties.go", "if len(followers) == 0 {", "if len(followers) >= 0 {"},
 	}},

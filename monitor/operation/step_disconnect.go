@@ -1,0 +1,53 @@
+package operation
+
+import (
+	"time"
+
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// stopRoundTrips bounds the round trips of a STOP that logs in to the source, also with TLS.
+const stopRoundTrips = 8
+
+// disconnect is the kind of step that stops the IO thread of a distant replica together with the promotion of a switchover.
+// Each of the two servers logs in to the old primary when it stops, which would otherwise happen in sequence.
+type disconnect struct{ statement }
+
+// disconnectReplicas are those steps.
+func (w *switchoverPlanner) disconnectReplicas() (steps []Step) {
+	for _, duty := range w.b.replicaDuties(Switchover, w.to, false) {
+		s, _ := w.c.server(duty.Server)
+		receives := len(s.Replication) == 1 && s.Replication[0].Running()
+		if !receives || !logsInAtStop(&s) || !w.b.needsHeadStart(duty, w.c.Index(w.to.Name)) {
+			continue
+		}
+		d := dialect.Of(s)
+		stop := statement{
+			sql: []string{d.StopReceiving(duty.Channel)}, undo: []string{d.StartReceiving(duty.Channel)}, async: true,
+			patience: min(max(stopRoundTrips*longestProbe(&s, &w.from), asyncPatience), time.Second),
+		}
+		steps = append(steps, newStep(disconnectName, s.Name, asyncLimit, s.Name+" receives nothing more", disconnect{stop}).sentWithNext())
+	}
+	return steps
+}
+
+const disconnectName = "stop IO thread"
+
+// poll leaves out a replica that is behind: with half a transaction, its SQL thread would be slow to stop.
+func (disconnect) poll(x *execution) result {
+	s := x.server()
+	from, _ := x.c.server(x.run.Plan.From)
+	if link := idleChannel(&s); link != nil && link.Running() && hasApplied(s, from.BinlogPos) && x.run.hasStoppedCommits(x.c) {
+		return result{status: due}
+	}
+	x.step.Undo = ""
+	x.run.journal.detail(x.step, "not sent: it stops when it is repointed")
+	return done("")
+}
+
+// stillDisconnecting reports whether that STOP may be on its way to the step's server, and could arrive after a START.
+func (x *execution) stillDisconnecting() bool {
+	s := x.server()
+	unanswered := x.run.Plan.Kind == Switchover && x.s.Now() < x.run.resendAt[key(Step{Server: s.Name, Name: disconnectName})]
+	return unanswered && len(s.Replication) == 1 && s.Replication[0].IO != "No"
+}
