@@ -23,6 +23,7 @@ const mainModule = "."
 
 // testPackage is a package with tests. Its directories are relative to the repository's root.
 type testPackage struct {
+	importPath  string
 	module, dir string
 	binary      string
 }
@@ -63,15 +64,16 @@ func (r *runner) prepare(ctx context.Context, modules []string, chosen selection
 }
 
 func (r *runner) findPackages(ctx context.Context, modules []string) ([]testPackage, error) {
-	const relativeDir = "{{if or .TestGoFiles .XTestGoFiles}}.{{slice .ImportPath (len .Module.Path)}}{{end}}"
+	const pathAndDir = "{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} .{{slice .ImportPath (len .Module.Path)}}{{end}}"
 	var packages []testPackage
 	for _, module := range modules {
-		dirs, err := r.lines(ctx, module, r.goTool, "list", "-find", "-f", relativeDir, "./...")
+		found, err := r.lines(ctx, module, r.goTool, "list", "-find", "-f", pathAndDir, "./...")
 		if err != nil {
 			return nil, err
 		}
-		for _, dir := range dirs {
-			packages = append(packages, testPackage{module: module, dir: path.Join(module, dir)})
+		for _, line := range found {
+			importPath, dir, _ := strings.Cut(line, " ")
+			packages = append(packages, testPackage{importPath: importPath, module: module, dir: path.Join(module, dir)})
 		}
 	}
 	return packages, nil
@@ -91,7 +93,7 @@ func (r *runner) compile(ctx context.Context, packages []testPackage) error {
 	dirs, seen := map[batch][]string{}, map[string]int{}
 	target := func(b batch) string { return filepath.Join(r.work, strconv.Itoa(slices.Index(batches, b))) + "/" }
 	for i, p := range packages {
-		name := path.Base(p.dir)
+		name := path.Base(p.importPath)
 		b := batch{p.module, r.race && p.module == mainModule && !sequential.MatchString(p.dir), seen[name]}
 		seen[name]++
 		if dirs[b] == nil {
