@@ -7,10 +7,14 @@ import (
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // maxStepDownBackoff bounds the time between two attempts to let another monitor take over.
 const maxStepDownBackoff = 10 * time.Minute
+
+// shutdownTakes covers the eight seconds for which a MySQL server that shuts down may still send heartbeats.
+const shutdownTakes = 10 * time.Second
 
 // stepDown is reset when this monitor reaches the primary again.
 type stepDown struct {
@@ -34,12 +38,24 @@ func (c *Controller) StepDown(s *snapshot.Snapshot, busy bool) bool {
 	if !v.Alive || !due || s.Election.Role == election.Secondary || busy || s.Now < d.next {
 		return false
 	}
+	if likelyShutdown(s, v) {
+		return false
+	}
 	away := 2*t.Interval + t.Timeout
 	d.backoff = min(max(2*d.backoff, 2*t.Settle), maxStepDownBackoff)
 	d.until, d.next = s.Now+away, s.Now+d.backoff
 	c.env.Log.Warn().Str("event", "stepped_aside").Str("server", s.Primary.Current).Dur("for_ms", away).Str("reason", v.Reason).
 		Msg("this monitor cannot reach the primary, which is alive: it releases its locks so that another monitor takes over")
 	return true
+}
+
+// likelyShutdown reports whether a MySQL primary has turned away this monitor, which has taken over since. If every monitor
+// stepped aside in turn, none would hold the locks when the shutdown ends, and the next majority would have to settle first.
+// The first monitor does step aside, because a firewall that rejects its connections looks the same.
+func likelyShutdown(s *snapshot.Snapshot, v operation.Verdict) bool {
+	p, _ := s.Current()
+	turnedAway := p != nil && p.Flavor == topology.MySQL && p.Evidence == topology.Refused && p.PeerClosed
+	return turnedAway && s.Election.Since > v.Since && s.Now < v.Since+shutdownTakes
 }
 
 func (d *stepDown) observe(v operation.Verdict, now time.Duration, t locks.Timing) {

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // TestPrimaryThatStoodStillIsWaitedFor: its replicas hear it again before this monitor does, which keeps its
@@ -69,5 +70,29 @@ func TestStepDown(t *testing.T) {
 		c.verdict = operation.Verdict{}
 		c.StepDown(st, false)
 		require.Zero(t, c.AsideUntil(), "%s: the primary answers again", name)
+	}
+}
+
+func TestSecondMonitorAwaitsTheEndOfAShutdown(t *testing.T) {
+	t.Parallel()
+	const since, promptly = time.Hour, 4500 * time.Millisecond
+	for name, tc := range map[string]struct {
+		evidence       topology.Evidence
+		majority, want time.Duration
+	}{
+		"the first monitor":  {topology.Refused, since - time.Minute, promptly},
+		"the second monitor": {topology.Refused, since + time.Second, shutdownTakes},
+		"a silent primary":   {topology.TimedOut, since + time.Second, promptly},
+	} {
+		st, c := snapshottest.New(election.Settling), New(snapshottest.Env(), nil, nil, nil)
+		st.Servers = []topology.Server{{Flavor: topology.MySQL, Evidence: tc.evidence, PeerClosed: true}}
+		st.Servers[0].Name, st.Primary.Current, st.Election.Since = "s1", "s1", tc.majority
+		for st.Now = since + time.Second; st.Now < since+time.Minute; st.Now += time.Second / 2 {
+			c.verdict = operation.Verdict{Failed: true, Alive: true, Since: since, HeardAt: st.Now}
+			if c.StepDown(st, false) {
+				break
+			}
+		}
+		require.Equal(t, tc.want, st.Now-since, name)
 	}
 }
