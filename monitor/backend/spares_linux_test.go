@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -63,6 +64,7 @@ func TestSpareKeepsTheGuards(t *testing.T) {
 func TestKilledSparesAreNotUsed(t *testing.T) {
 	t.Parallel()
 	h := withSpares(t)
+	time.Sleep(100 * time.Millisecond) // a kill during the login is the easier case
 	for i := range uint32(spareCount) {
 		h.db.Kill(uint32(h.session) + 1 + i)
 	}
@@ -73,13 +75,15 @@ func TestKilledSparesAreNotUsed(t *testing.T) {
 func TestSparesGiveWay(t *testing.T) {
 	t.Parallel()
 	h := withSpares(t)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
 	for _, purpose := range []allowance.Purpose{
 		allowance.Operation, allowance.Operation, allowance.Safety, allowance.Check, allowance.Scan,
 	} {
-		l, err := h.borrow(t.Context(), purpose, false)
+		l, err := h.borrow(ctx, purpose, false)
 		require.NoError(t, err)
 		t.Cleanup(func() { l.end(nil) })
-		_, err = l.start(t.Context(), "DO 0")
+		_, err = l.start(ctx, "DO 0")
 		require.NoError(t, err)
 	}
 	h.f.Expect(true)

@@ -1,12 +1,16 @@
 package backend
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/boottime"
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // distantHolder holds the lock of a server that counts as distant.
@@ -20,7 +24,16 @@ type distantHolder struct {
 func newDistantHolder(t *testing.T) *distantHolder {
 	t.Helper()
 	db := fakedb.New(t, fakedb.Options{})
-	f, _ := fleetOf(t, db)
+	timing, err := locks.Derive(locks.Settings{Interval: 2 * time.Minute, Timeout: 2 * time.Minute}) // nothing expires
+	require.NoError(t, err)
+	names, err := locks.NewNames("", "", locks.Agreement{Timing: timing})
+	require.NoError(t, err)
+	f, err := New(Config{
+		Servers: []Server{{Settings: topology.Settings{Name: "s1", Address: db.Addr(), Votes: 1}, User: "monitor"}},
+		Names:   names, Timing: timing, Now: boottime.Now, Wake: func() {},
+	})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, f.Close(context.Background())) })
 	_, rows := f.Observe(t.Context())
 	h := &distantHolder{f.prober("s1"), t, db, rows[0].Session}
 	require.Equal(t, Done, h.send(TakeServerLock, "").Result)

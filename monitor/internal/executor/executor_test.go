@@ -56,3 +56,12 @@ func TestNothingIsSentWithoutAVerifiedMajority(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyNamedServersReuseACheck(t *testing.T) {
+	t.Parallel()
+	x := &Executor{Snapshot: snapshottest.New(election.Primary)}
+	require.Zero(t, x.verification("s2").MaxAge)
+	x.MayReuse = func(server string) bool { return server == "s2" }
+	require.Zero(t, x.verification("s1").MaxAge)
+	require.Equal(t, x.Snapshot.Timing.Lease/10, x.verification("s2").MaxAge)
+}
