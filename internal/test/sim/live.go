@@ -61,7 +61,8 @@ func NewDistant(t testing.TB, servers int, roundTrip time.Duration, listen faked
 
 func newLive(t testing.TB, servers int, cuts bool, listen fakedb.ListenFunc) *Live {
 	t.Helper()
-	l := &Live{t: t, began: time.Now(), under: map[*session]func() (answer, bool){}, c: newCluster(1, Options{Servers: servers, Mode: election.MajorityOfAll,
+	l := &Live{t: t, began: time.Now(), under: map[*session]func() (answer, bool){}, c: newCluster(1, Options{
+		Servers: servers, Mode: election.MajorityOfAll,
 		Interval: time.Second, Timeout: time.Second, Floor: time.Second, SemiSync: true, ReadOnly: true,
 		Lag: 2 * time.Millisecond, NetTimeout: 8 * time.Second, Cuts: cuts}, true)}
 	grants := []string{privilege.ListTables.Privilege}

@@ -10,6 +10,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/distance"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -18,14 +19,15 @@ var showTrips = flag.Bool("trips", false, "print the traces of TestRoundTrips ev
 // TestRoundTrips counts the sequential round trips for which a client in the third site cannot write. They include the
 // replica's own handshake, but not dead_primary_delay. Lower a budget when you save a round trip.
 func TestRoundTrips(t *testing.T) {
+	const portCheck = 2 // the forecast includes the write port's check, which may wait for another
 	for _, x := range []struct {
 		name   string
 		begin  func(*sites)
 		delay  time.Duration
 		budget float64
 	}{
-		{name: "crash", begin: func(s *sites) { s.Crash(0) }, delay: deadDelay, budget: 60},
-		{name: "switchover", begin: (*sites).beginSwitchover, budget: 42},
+		{name: "crash", begin: func(s *sites) { s.Crash(0) }, delay: deadDelay, budget: distance.FailoverRoundTrips - portCheck},
+		{name: "switchover", begin: (*sites).beginSwitchover, budget: 26},
 	} {
 		// The event can come at any point between two ticks.
 		for phase := time.Duration(0); phase < interval; phase += interval / 2 {
