@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -104,17 +106,28 @@ func (p *Planner) Prepare(ctx context.Context, x *executor.Executor, r operation
 }
 
 // withPreviousProbe uses the previous tick's probe of server i, so that nothing that the primary logged
-// between the two probes looks errant.
+// between the two probes looks errant. If an operator has stopped, started or removed a channel since, a plan from that probe
+// would start the wrong threads. The latest probe then stays, and the planner refuses it if it is too early.
 func withPreviousProbe(c operation.Cluster, previous []topology.Server, i int) operation.Cluster {
 	if i < 0 || c.Primary < 0 || i == c.Primary || previous == nil {
 		return c
 	}
-	if was := previous[i]; was.Up() && c.Servers[i].Up() {
+	if was := previous[i]; was.Up() && c.Servers[i].Up() && slices.Equal(stoppedChannels(&was), stoppedChannels(&c.Servers[i])) {
 		was.Settings, was.Unlogged, was.Unexamined = c.Servers[i].Settings, c.Servers[i].Unlogged, c.Servers[i].Unexamined
 		c.Servers = snapshot.Amend(c.Servers, i, func(sv *topology.Server) { *sv = was })
 		c.Graph = topology.NewGraph(c.Servers)
 	}
 	return c
+}
+
+// stoppedChannels names the channels whose SQL thread an operator may have stopped.
+func stoppedChannels(s *topology.Server) (names []string) {
+	for _, link := range s.Replication {
+		if attach.ReceiveOnly(&link, ownstop.None) {
+			names = append(names, link.Name)
+		}
+	}
+	return names
 }
 
 // ProbedBefore reports whether Prepare would use a probe from before an instant for a server that the request

@@ -1,0 +1,41 @@
+package planinput
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func TestPreviousProbeMustShowTheSameStops(t *testing.T) {
+	t.Parallel()
+	const previous, latest = time.Second, 2 * time.Second
+	probes := func(at time.Duration, channels []topology.Replication) []topology.Server {
+		servers := make([]topology.Server, 2)
+		servers[1].Evidence, servers[1].SentAt, servers[1].Replication = topology.Answered, at, channels
+		return servers
+	}
+	running := []topology.Replication{{IO: "Yes", SQL: "Yes", SourceServerID: 1}}
+	connecting := []topology.Replication{{IO: "Connecting", SQL: "Yes", SourceServerID: 1}}
+	stopped := []topology.Replication{{IO: "No", SQL: "No", SourceServerID: 1}}
+	for name, c := range map[string]struct {
+		was, is []topology.Replication
+		want    time.Duration
+	}{
+		"no channel":           {nil, nil, previous},
+		"still stopped":        {stopped, stopped, previous},
+		"reconnecting":         {running, connecting, previous},
+		"stopped, and removed": {stopped, nil, latest},
+		"stopped since":        {running, stopped, latest},
+		"started since":        {stopped, running, latest},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			got := withPreviousProbe(operation.Cluster{Servers: probes(latest, c.is)}, probes(previous, c.was), 1)
+			require.Equal(t, c.want, got.Servers[1].SentAt)
+		})
+	}
+}
