@@ -58,7 +58,8 @@ func (o *Outbox) Update(r Report, now time.Duration, monitors int) Packed {
 			o.changedAt = now
 		}
 	}
-	if o.due(now) && now-o.sentAt >= time.Duration(monitors)*readerTime {
+	allClear := o.sent.report.HasFindings() && !r.HasFindings()
+	if allClear || o.due(now) && now-o.sentAt >= time.Duration(monitors)*readerTime {
 		o.packed, o.sent, o.sentAt = Pack(r), o.latest, now
 	}
 	return o.packed

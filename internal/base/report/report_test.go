@@ -171,3 +171,15 @@ func TestWriterGivesUpWithoutClaimingSuccess(t *testing.T) {
 	x.Own = Pack(faulty("b"))
 	require.NotContains(t, w.Statements(x), "GET_LOCK('c_7_h")
 }
+
+func TestAllClearDoesNotWait(t *testing.T) {
+	t.Parallel()
+	const monitors = 200
+	healthy := Report{Primary: "s1", Leader: Leader{BesidePrimary: true}}
+	faulty := healthy
+	faulty.Faults = []Problem{{Code: "commits_wait"}}
+	var o Outbox
+	o.Update(faulty, time.Minute, monitors)
+	require.Equal(t, Pack(faulty), o.Update(faulty, time.Minute+time.Second, monitors))
+	require.Equal(t, Pack(healthy), o.Update(healthy, time.Minute+2*time.Second, monitors))
+}
