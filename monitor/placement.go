@@ -14,6 +14,9 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
+// otherSite is the round trip from which a server cannot be taken for a nearby one that is a little busier.
+const otherSite = 10 * time.Millisecond
+
 // placement is where this monitor runs, relative to the servers. Only the forecast of an outage depends on it.
 type placement struct {
 	host   string
@@ -89,7 +92,7 @@ func (p *placement) beside(s *snapshot.Snapshot, primary int, site string) bool 
 		case site != "":
 			return source.Site == site && replica.Site != site
 		default:
-			return p.roundTripTo(source) == 0 && p.roundTripTo(replica) > 0
+			return p.roundTripTo(source) == 0 && p.roundTripTo(replica) >= otherSite
 		}
 	})
 }

@@ -30,6 +30,7 @@ func TestPlacement(t *testing.T) {
 		"the primary's site":   {"abc", "xyz", "x", local, beside},
 		"another site":         {"abc", "xyz", "y", local, operation.Leader{}},
 		"close to the primary": {"abc", "xxx", "", [3]time.Duration{near, far, far}, operation.Leader{RoundTrip: far, BesidePrimary: true}},
+		"busy replicas":        {"abc", "xxx", "", [3]time.Duration{4 * near, 6 * near, 6 * near}, operation.Leader{RoundTrip: 6 * near}},
 		"close to a replica":   {"abc", "xxx", "", [3]time.Duration{far, near, far}, operation.Leader{RoundTrip: far}},
 	} {
 		s, p := &snapshot.Snapshot{Servers: make([]topology.Server, 3)}, placement{host: "m"}

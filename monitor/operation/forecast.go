@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/distance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/gtidsearch"
+	"github.com/lockstep-ha/lockstep/internal/base/nettimeout"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -224,7 +225,8 @@ func (f *Forecast) addOutage(s Sight, sel selector, chosen succession) {
 	default:
 		f.Crash = s.Policy.DeadPrimaryDelay
 	}
-	f.Hang = max(s.silenceLasts(revokes, s.Leader.BesidePrimary), s.Servers[to].StopTakes)
+	stopTakes := nettimeout.Steady(&s.Servers[to], s.Servers, s.Policy.SilentPrimaryDelay)
+	f.Hang = max(s.silenceLasts(revokes, s.Leader.BesidePrimary), stopTakes)
 	after := sel.freeing(to) + distance.FailoverRoundTrips*s.Leader.RoundTrip
 	if takes, measured := s.catchUpTime(to); measured {
 		after += takes

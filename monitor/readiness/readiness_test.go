@@ -154,6 +154,24 @@ func TestOutageDependsOnTheLeader(t *testing.T) {
 	}
 }
 
+func TestOutageBeforeTheNetTimeoutIsLowered(t *testing.T) {
+	t.Parallel()
+	for heartbeat, hang := range map[time.Duration]int64{time.Second: 4300, 6 * time.Second: 12000} {
+		in := input(t, 3)
+		in.Sight.Policy.SilentPrimaryDelay, in.Sight.Revocation.AcknowledgersKnown = 2*time.Second, true
+		for i := range in.Sight.Servers {
+			s := &in.Sight.Servers[i]
+			s.Version, _ = topology.ParseVersion("11.8.9-MariaDB")
+			s.StopTakes = 12 * time.Second
+			for j := range s.Replication {
+				s.Replication[j].HeartbeatPeriod = heartbeat
+			}
+		}
+		v, _ := Assess(in)
+		require.Equal(t, hang, v.HangOutageMS, heartbeat)
+	}
+}
+
 func TestOutageAndLoss(t *testing.T) {
 	t.Parallel()
 	v, _ := Assess(input(t, 3))

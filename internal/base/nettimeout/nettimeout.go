@@ -36,18 +36,27 @@ func Raise(s *topology.Server, servers []topology.Server, silentDelay time.Durat
 	return set(Long)
 }
 
-// Lower returns the statements for a replica that has connected, unless the short timeout would end an idle connection.
+// Lower returns the statements that give s its Steady value.
 func Lower(s *topology.Server, servers []topology.Server, silentDelay time.Duration) []string {
+	if steady := Steady(s, servers, silentDelay); steady != s.StopTakes {
+		return set(steady)
+	}
+	return nil
+}
+
+// Steady is the value that a primary monitor leaves on s. It is the short one for a replica that has connected with Long,
+// unless that would end an idle connection.
+func Steady(s *topology.Server, servers []topology.Server, silentDelay time.Duration) time.Duration {
 	if s.StopTakes != Long {
-		return nil
+		return s.StopTakes
 	}
 	short, ok := Short(servers, silentDelay)
 	connected := func(r topology.Replication) bool { return r.IO == "Yes" }
 	needsLong := func(r topology.Replication) bool { return r.HeartbeatPeriod == 0 || r.HeartbeatPeriod >= short }
 	if !ok || !slices.ContainsFunc(s.Replication, connected) || slices.ContainsFunc(s.Replication, needsLong) {
-		return nil
+		return Long
 	}
-	return set(short)
+	return short
 }
 
 func set(timeout time.Duration) []string {
