@@ -74,7 +74,8 @@ func (d *Dump) read(ctx context.Context) error {
 		return err
 	}
 	defer donor.close()
-	for _, step := range []func(context.Context, *session) error{d.checkLogging, d.checkAlike, d.lock, d.readPosition, d.readDefinitions} {
+	steps := []func(context.Context, *session) error{d.checkLogging, d.checkAlike, d.lockAtPosition, d.readPosition, d.readDefinitions}
+	for _, step := range steps {
 		if err := step(ctx, donor); err != nil {
 			return err
 		}

@@ -28,6 +28,7 @@ const (
 // Server error codes.
 const (
 	codeDirectoryStays = 1010
+	codeNotForEngine   = 1031
 	codeSyntax         = 1064
 	codeNoSession      = 1094
 	codeDeniedTable    = 1142
