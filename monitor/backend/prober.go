@@ -625,7 +625,7 @@ func (p *prober) identify(ctx context.Context, row *locks.Row) error {
 // that fails it shows the whole list, which needs none.
 func (p *prober) processes(ctx context.Context, query string) (sqlrows.Table, error) {
 	tables, err := p.sess.send(ctx, query)
-	if mariadb.StorageFailed(Code(err)) || processlist.Unconvertible(err) {
+	if processlist.NoSpace(err) || processlist.Unconvertible(err) {
 		tables, err = p.sess.send(ctx, processlist.Show)
 	}
 	if err == nil && len(tables) == 0 {

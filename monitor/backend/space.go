@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -35,7 +36,7 @@ func (p *prober) queryWithStatus(ctx context.Context, sql string) (tables []sqlr
 		if tables, err = s.Query(ctx, spaceGuard+s.withStatus(sql)); len(tables) > 0 {
 			return tables[1:], err
 		}
-		if code := Code(err); code != mariadb.ErrSeveralRows && !mariadb.StorageFailed(code) {
+		if Code(err) != mariadb.ErrSeveralRows && !processlist.NoSpace(err) {
 			return nil, err
 		}
 	}

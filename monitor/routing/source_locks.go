@@ -16,6 +16,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -209,9 +210,8 @@ func (s *locksSource) ask(ctx context.Context, srv LockServer, db *sql.DB) (sigh
 	out.server.SentAt = Now()
 	out.server.Evidence = topology.TimedOut
 	table, err := read(ctx, db, s.query)
-	var answer *mysql.MySQLError
 	var processes sqlrows.Table
-	if errors.As(err, &answer) && mariadb.StorageFailed(answer.Number) {
+	if processlist.NoSpace(err) {
 		// There is no space for a temporary table, into which the server puts the list.
 		table, err = read(ctx, db, s.plain)
 		if err == nil {
