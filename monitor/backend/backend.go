@@ -147,6 +147,8 @@ type Outcome struct {
 	// (also where its answer was lost), SentAt the instant before that.
 	Session uint64
 	SentAt  time.Duration
+	// Succeeded is set for an Aside that has outlasted its patience. It is closed if the server later confirms all statements.
+	Succeeded <-chan struct{}
 }
 
 // Fleet is the servers of a cluster.
@@ -287,19 +289,23 @@ func (f *Fleet) Lengthy(ctx context.Context, server, sql string, session uint64)
 
 // aside carries out an Aside action.
 func (f *Fleet) aside(ctx context.Context, a Action) Outcome {
-	done := make(chan Outcome, 1)
+	done, succeeded := make(chan Outcome, 1), make(chan struct{})
 	var session atomic.Uint64
 	go func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.Limit)
 		defer cancel()
 		defer f.cfg.Wake()
-		done <- f.lengthy(ctx, a, &session)
+		o := f.lengthy(ctx, a, &session)
+		if o.Result == Done {
+			close(succeeded)
+		}
+		done <- o
 	}()
 	select {
 	case o := <-done:
 		return o
 	case <-ctx.Done():
-		return Outcome{Err: ctx.Err(), Session: session.Load()}
+		return Outcome{Err: ctx.Err(), Session: session.Load(), Succeeded: succeeded}
 	}
 }
 

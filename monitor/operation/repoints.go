@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
@@ -28,6 +29,18 @@ type unanswered struct {
 	connection  uint64
 	sent        time.Duration
 	receiveOnly bool
+	succeeded   <-chan struct{}
+}
+
+// ended reports whether the server can no longer be executing the step. own is the connection of the server's newest probe.
+func (u unanswered) ended(s *topology.Server, own uint64, now time.Duration) bool {
+	select {
+	case <-u.succeeded:
+		return true
+	default:
+	}
+	restarted := !evidence.BootOf(s).RanAt(u.sent) // then the connection is somebody else's
+	return now-u.sent >= StopTakes || restarted || (s.SentAt >= u.sent && own == u.connection)
 }
 
 // note takes the error of a repointing.
@@ -36,7 +49,7 @@ func (r *repoints) note(server string, receiveOnly bool, a Answer, now time.Dura
 		r.halted = append(r.halted, server)
 	}
 	if !a.Known && a.Connection != 0 {
-		r.unanswered = append(r.unanswered, unanswered{server, a.Connection, now, receiveOnly})
+		r.unanswered = append(r.unanswered, unanswered{server, a.Connection, now, receiveOnly, a.Succeeded})
 	}
 }
 
@@ -58,8 +71,7 @@ func (r *Run) Lingering(c Cluster, own func(server string) uint64) []Call {
 	var out []Call
 	for _, u := range r.repoints.unanswered {
 		s, _ := c.server(u.server)
-		restarted := !evidence.BootOf(&s).RanAt(u.sent) // then the connection is somebody else's
-		if c.Now-u.sent >= StopTakes || restarted || (s.SentAt >= u.sent && own(u.server) == u.connection) {
+		if u.ended(&s, own(u.server), c.Now) {
 			continue
 		}
 		d := dialect.Of(s)

@@ -548,6 +548,17 @@ func TestOwnConnectionDoesNotLinger(t *testing.T) {
 	require.False(t, r.Lingers(c.Now))
 }
 
+func TestLateAnswerLeavesNothingToKill(t *testing.T) {
+	t.Parallel()
+	c := cluster(server(1), replica(2, 1))
+	r, succeeded := &Run{}, make(chan struct{})
+	r.repoints.note("s2", false, Answer{Connection: 7, Succeeded: succeeded}, c.Servers[1].SentAt-second)
+	other := func(string) uint64 { return 8 }
+	require.Len(t, r.Lingering(c, other), 1)
+	close(succeeded)
+	require.Empty(t, r.Lingering(c, other))
+}
+
 func TestLingeringStepStartsOnlyItsOwnStop(t *testing.T) {
 	t.Parallel()
 	c := cluster(server(1), replica(2, 1, threads("Yes", "No")))

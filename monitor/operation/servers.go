@@ -23,6 +23,8 @@ type Answer struct {
 	Connection uint64
 	// Shut is true where a server that runs gave no connection for a call that is Aside.
 	Shut bool
+	// Succeeded is closed if the server confirms all statements after the call has returned. It may be nil.
+	Succeeded <-chan struct{}
 }
 
 // Call is one round trip to one server.

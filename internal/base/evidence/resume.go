@@ -29,7 +29,8 @@ func (f Facts) MayResume(t Tenure) (v Verdict) {
 	if why := f.mayBeReplaced(t); why != "" {
 		return Verdict{{Code: CodeReadOnlyPrimary,
 			Text: "the primary " + p.Name + " is read-only, and " + why + ": writes are blocked, and no server is made writable automatically",
-			Remedy: "choose the server whose data is to be kept (docs/runbooks/errant.md says how to compare them), " +
+			Remedy: "start any server that is down, because it may have confirmed commits; if writes stay blocked, " +
+				"choose the server whose data is to be kept (docs/runbooks/errant.md says how to compare them), " +
 				"and SET GLOBAL read_only=0 there"}}
 	}
 	if f.lacksWritesOf(f.Primary, t.Last) {

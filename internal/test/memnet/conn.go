@@ -100,7 +100,9 @@ func (c *Conn) SyscallConn() (syscall.RawConn, error) { return rawConn{c}, nil }
 
 type rawConn struct{ c *Conn }
 
-func (rawConn) Control(func(uintptr)) error    { return errors.ErrUnsupported }
+// Control fails, because there is no descriptor.
+func (rawConn) Control(func(uintptr)) error { return errors.ErrUnsupported }
+
 func (rawConn) Write(func(uintptr) bool) error { return errors.ErrUnsupported }
 
 func (r rawConn) Read(func(uintptr) bool) error {

@@ -69,6 +69,7 @@ type listener struct {
 	close    context.CancelFunc
 }
 
+// Accept implements net.Listener.
 func (l *listener) Accept() (net.Conn, error) {
 	select {
 	case c := <-l.accepted:
@@ -78,8 +79,10 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
+// Addr implements net.Listener.
 func (l *listener) Addr() net.Addr { return l.address }
 
+// Close implements net.Listener.
 func (l *listener) Close() error {
 	l.close()
 	return nil
