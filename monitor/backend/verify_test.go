@@ -89,3 +89,22 @@ func TestCheckEndsWithItsSession(t *testing.T) {
 		return h.lastCheck.Load() == nil
 	}, time.Minute, time.Millisecond)
 }
+
+func TestAsideReportsALateSuccess(t *testing.T) {
+	t.Parallel()
+	h := newDistantHolder(t)
+	h.db.Freeze()
+	o := h.f.Do(t.Context(), []Action{{Server: h.srv.Name, Kind: Aside, SQL: "DO 0", Limit: time.Minute, Patience: time.Millisecond}})[0]
+	succeeded := func() bool {
+		select {
+		case <-o.Succeeded:
+			return true
+		default:
+			return false
+		}
+	}
+	require.Equal(t, ResultUnknown, o.Result)
+	require.False(t, succeeded())
+	h.db.Thaw()
+	require.Eventually(t, succeeded, time.Minute, time.Millisecond)
+}

@@ -27,6 +27,8 @@ type Run struct {
 	// resendAt is, by step, when a waiting step may send it again.
 	resendAt map[string]time.Duration
 	newest   Cluster
+	// noticedAt is when the other monitors should have seen a promotion that had a head start.
+	noticedAt time.Duration
 	// boot is the run of To, as first seen.
 	boot     evidence.Boot
 	promoted bool

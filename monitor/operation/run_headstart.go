@@ -65,6 +65,18 @@ func (r *Run) giveHeadStart(ctx context.Context, c Cluster, s Servers, k keeper)
 		k.StorePromotion(ctx)
 	}
 	r.advanceFollowUps(ctx, c, s)
+	if len(r.followUps) >= pl.semiSyncAfter(to).WaitCount { // otherwise commits may wait for the old primary
+		r.noticedAt = s.Now() + min(noticeRoundTrips*longestProbe(&c.Servers[c.Primary], &c.Servers[to]), time.Second)
+	}
+}
+
+// noticeRoundTrips allows for the publication, and for the other monitors' next probes.
+const noticeRoundTrips = 10
+
+// holdsUpFollowers reports whether repointing the step's server now would keep other monitors from seeing the new primary.
+// A former MySQL primary answers no probe for up to a second while its semi-sync is turned off, and ticks wait for probes.
+func (x *execution) holdsUpFollowers() bool {
+	return x.step.Server == x.run.Plan.From && x.server().Flavor == topology.MySQL && x.s.Now() < x.run.noticedAt
 }
 
 // hasStoppedCommits reports whether a switchover keeps every account from committing on the old primary.

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 const stopsReceiving = "STOP SLAVE '' IO_THREAD"
@@ -57,4 +59,22 @@ func TestRepointingAwaitsAnUnansweredStop(t *testing.T) {
 	f.server("s3").Replication[0].IO = "No"
 	f.drive(run, repointed)
 	require.Less(t, f.at, turnedAt+2*second)
+}
+
+func TestFormerMySQLPrimaryIsRepointedLast(t *testing.T) {
+	t.Parallel()
+	f, run := distantSwitchover(t)
+	f.drive(run, run.Turned)
+	run.noticedAt = f.at + second
+	f.server("s1").Flavor = topology.MySQL
+	repointed := func(server string) func() bool {
+		return func() bool {
+			return slices.ContainsFunc(f.log, func(l string) bool { return strings.HasPrefix(l, server) && strings.Contains(l, "CHANGE") })
+		}
+	}
+	f.drive(run, repointed("s3"))
+	require.Less(t, f.at, run.noticedAt)
+	f.drive(run, repointed("s1"))
+	require.True(t, repointed("s1")())
+	require.GreaterOrEqual(t, f.at, run.noticedAt)
 }

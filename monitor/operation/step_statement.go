@@ -91,6 +91,8 @@ func (st statement) poll(x *execution) result {
 		return done("") // a preferred server that has not caught up follows its donor already
 	case st.repoints && x.stillDisconnecting():
 		return waitFor("its IO thread is still stopping")
+	case st.repoints && x.holdsUpFollowers():
+		return waitFor("the other monitors are moving to the new primary")
 	case st.repoints || st.stopsReplica:
 		x.declareStop(st.receiveOnly)
 	}
