@@ -37,7 +37,8 @@ func TestDumpOfReplicaInMidTransaction(t *testing.T) {
 			blocker := sessionOn(t, p.Donor, "LOCK TABLES mysql.gtid_slave_pos READ")
 			answer(t, p.Target, "SET binlog_format="+format, "INSERT INTO app.t VALUES (1)")
 			const waiting = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE='Waiting for table metadata lock'"
-			require.Eventually(t, func() bool { return p.donor.MustQuery(t, waiting) == "1" }, 20*time.Second, 10*time.Millisecond)
+			suite.Eventually(t, func(t testing.TB) bool { return p.donor.MustQuery(t, waiting) == "1" },
+				20*time.Second, 10*time.Millisecond)
 
 			d, err := emptyDump(p.Job)
 			require.NoError(t, err)
