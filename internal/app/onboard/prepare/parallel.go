@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// appliers is high because they share their flushes. Twice as many spend their time on retries when rows are contended.
+	// appliers is high because they share their flushes. Twice as many spend their time on retries when rows are contended,
+	// and gain little on MySQL.
 	appliers = 16
 	// mySQLDefaultAppliers is the default as of 8.0.27.
 	mySQLDefaultAppliers = 4
@@ -18,7 +19,7 @@ const (
 )
 
 // MariaDB's default mode holds back each transaction that waited for a lock on the primary, which breaks up the commit groups.
-// The conservative mode runs slow statements one at a time. See docs/reference/performance.md#parallel-appliers.
+// The conservative mode is faster on short transactions, but runs slow statements one at a time, which costs several times more.
 const (
 	parallelMode = "slave_parallel_mode"
 	defaultMode  = "optimistic"
