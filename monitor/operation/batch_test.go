@@ -236,6 +236,29 @@ func TestEnablingIsTriedAgain(t *testing.T) {
 	require.ErrorIs(t, enable(t, f, EnableEvents(f, *f.server("s1"), nil)), ErrNotSent)
 }
 
+// A rollback cannot pause between its attempts, and a failover may be waiting for it.
+func TestRollbackLeavesEventsThatCannotBeSent(t *testing.T) {
+	t.Parallel()
+	for refusals, left := range map[int]bool{maxAttempts - 1: false, maxAttempts: true} {
+		t.Run(fmt.Sprint(refusals), func(t *testing.T) {
+			t.Parallel()
+			f, run := switchover(t)
+			f.events["s1"] = manyEvents(150, "ENABLED")
+			far(f, "ALTER DEFINER", 2*time.Millisecond)
+			watched(f, run, func() bool { return f.events["s1"][0].Status != "ENABLED" })
+			f.slow = nil
+			f.rule(rule{server: "s1", sql: "ALTER", times: refusals, answer: notSent})
+			require.True(t, run.Cancel())
+			watched(f, run, nil)
+			require.Equal(t, left, run.Left())
+			if left {
+				require.NoError(t, enable(t, f, EnableEvents(f, *f.server("s1"), run)))
+			}
+			require.Equal(t, manyEvents(150, "ENABLED"), f.events["s1"])
+		})
+	}
+}
+
 // TestNewPrimaryWithoutConnections gets its events when it has some again, and is not asked all the time.
 func TestNewPrimaryWithoutConnections(t *testing.T) {
 	t.Parallel()

@@ -190,16 +190,22 @@ func (m *eventMover) alter(ctx context.Context, s Servers, st Step, al *altering
 	return false
 }
 
-// enableAgain enables the events that a switchover has disabled. Of very many the rest is left to the tick that
-// finds the primary writable.
+// enableAgain enables the events that a switchover has disabled. If there are very many, or the statements cannot
+// be sent, the rest is left to the tick that finds the primary writable.
 func (m *eventMover) enableAgain(ctx context.Context, s Servers, st Step, kind alterEvents) error {
 	al := newAltering(st, kind)
 	al.until = s.Now() + 4*sliceTime
 	for _, e := range m.enabled {
 		al.add(e, al.kind.dialect.EnableEvent(e))
 	}
-	for again := true; again; {
-		again = m.alter(ctx, s, st, al)
+	// A statement that is not sent may take no time, so the time limit alone would make this a busy loop.
+	for unsent := 0; m.alter(ctx, s, st, al); {
+		if al.unsent != 0 {
+			unsent++
+		}
+		if unsent == maxAttempts {
+			return errors.Join(append(al.problems, al.why)...)
+		}
 	}
 	return errors.Join(al.problems...)
 }
