@@ -149,6 +149,8 @@ type Outcome struct {
 	SentAt  time.Duration
 	// Succeeded is set for an Aside that has outlasted its patience. It is closed if the server later confirms all statements.
 	Succeeded <-chan struct{}
+	// Unsent is set with Succeeded. It is closed if the Aside ends without having got a connection.
+	Unsent <-chan struct{}
 }
 
 // Fleet is the servers of a cluster.
@@ -289,7 +291,7 @@ func (f *Fleet) Lengthy(ctx context.Context, server, sql string, session uint64)
 
 // aside carries out an Aside action.
 func (f *Fleet) aside(ctx context.Context, a Action) Outcome {
-	done, succeeded := make(chan Outcome, 1), make(chan struct{})
+	done, succeeded, unsent := make(chan Outcome, 1), make(chan struct{}), make(chan struct{})
 	var session atomic.Uint64
 	go func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.Limit)
@@ -298,6 +300,8 @@ func (f *Fleet) aside(ctx context.Context, a Action) Outcome {
 		o := f.lengthy(ctx, a, &session)
 		if o.Result == Done {
 			close(succeeded)
+		} else if session.Load() == 0 {
+			close(unsent)
 		}
 		done <- o
 	}()
@@ -305,13 +309,17 @@ func (f *Fleet) aside(ctx context.Context, a Action) Outcome {
 	case o := <-done:
 		return o
 	case <-ctx.Done():
-		return Outcome{Err: ctx.Err(), Session: session.Load(), Succeeded: succeeded}
+		return Outcome{Err: ctx.Err(), Session: session.Load(), Succeeded: succeeded, Unsent: unsent}
 	}
 }
 
 // lengthy notes the connection before it sends anything.
 func (f *Fleet) lengthy(ctx context.Context, a Action, session *atomic.Uint64) Outcome {
 	p := f.prober(a.Server)
+	if allowance.WritesState(ctx) {
+		p.stateWrites.Add(1)
+		defer p.stateWrites.Add(-1)
+	}
 	t, err := p.awaitTurn(ctx, allowance.Operation)
 	if err != nil {
 		return Outcome{Result: NotDone, Err: fmt.Errorf("%w: %w", ErrShut, err)}

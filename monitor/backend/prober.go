@@ -86,6 +86,8 @@ type prober struct {
 	hungProbe atomic.Pointer[hungProbe]
 	side      sideConn
 	spares    spares
+	// stateWrites counts the writes of the state table that are running or queued.
+	stateWrites atomic.Int32
 	// lastCheck is nil unless the session's last answer about the server lock has shown it to be held.
 	lastCheck atomic.Pointer[lockCheck]
 	// distant is true if the probes take long enough for spares to save time.

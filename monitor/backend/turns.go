@@ -67,7 +67,11 @@ type turn struct {
 func (p *prober) awaitTurn(ctx context.Context, purpose allowance.Purpose) (*turn, error) {
 	ctx, cancel := context.WithTimeout(ctx, queueLimit(purpose, p.f.cfg.Timing.Timeout))
 	defer cancel()
-	done, err := p.turns.Await(ctx, purpose)
+	await := p.turns.Await
+	if allowance.WritesState(ctx) && p.stateWrites.Load() > 1 { // the earlier write may hang, and then this one will
+		await = p.turns.AwaitYielding
+	}
+	done, err := await(ctx, purpose)
 	if err != nil {
 		return nil, err
 	}

@@ -34,13 +34,20 @@ type unanswered struct {
 
 // ended reports whether the server can no longer be executing the step. own is the connection of the server's newest probe.
 func (u unanswered) ended(s *topology.Server, own uint64, now time.Duration) bool {
-	select {
-	case <-u.succeeded:
+	if isClosed(u.succeeded) {
 		return true
-	default:
 	}
 	restarted := !evidence.BootOf(s).RanAt(u.sent) // then the connection is somebody else's
 	return now-u.sent >= StopTakes || restarted || (s.SentAt >= u.sent && own == u.connection)
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
 }
 
 // note takes the error of a repointing.

@@ -70,6 +70,8 @@ type attempt struct {
 	killed   bool
 	// final is set after an error of the server that rules out a late effect.
 	final bool
+	// dropped is closed once it is known that the unanswered statement was never sent.
+	dropped <-chan struct{}
 }
 
 // execution is what an action works with: one step of one lane, in one tick.

@@ -25,6 +25,8 @@ type Answer struct {
 	Shut bool
 	// Succeeded is closed if the server confirms all statements after the call has returned. It may be nil.
 	Succeeded <-chan struct{}
+	// Unsent is closed if it turns out after the call has returned that nothing was sent. It may be nil.
+	Unsent <-chan struct{}
 }
 
 // Call is one round trip to one server.

@@ -78,3 +78,19 @@ func TestFormerMySQLPrimaryIsRepointedLast(t *testing.T) {
 	require.True(t, repointed("s1")())
 	require.GreaterOrEqual(t, f.at, run.noticedAt)
 }
+
+func TestUnsentRepointingIsRepeated(t *testing.T) {
+	t.Parallel()
+	f, run := switchover(t)
+	unsent := make(chan struct{})
+	f.rule(rule{server: "s3", sql: "CHANGE", times: 1, answer: Answer{Err: errTest, Unsent: unsent}})
+	follows := func() bool { return pointsTo(*f.server("s3"), f.server("s2").Address) }
+	f.drive(run, run.Turned)
+	turnedAt := f.at
+	f.drive(run, func() bool { return f.at > turnedAt+3*second })
+	require.False(t, follows(), "the first statement may still be running")
+	close(unsent)
+	f.drive(run, follows)
+	require.True(t, follows())
+	require.Less(t, f.at, turnedAt+asyncLimit)
+}

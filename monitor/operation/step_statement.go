@@ -183,6 +183,7 @@ func (st statement) awaitEvidence(x *execution, a Answer) result {
 	at := &x.lane.attempt
 	at.unsure, at.problem, at.rejected, at.timedOut = true, a.Err.Error(), a.Known, errors.Is(a.Err, context.DeadlineExceeded)
 	at.final = a.Known && (mariadb.MissingPrivilege(a.Code) || st.setsHistory && a.Code != 0)
+	at.dropped = a.Unsent
 	if at.connection = 0; !a.Known {
 		at.connection = a.Connection
 	}
@@ -231,7 +232,7 @@ func (st statement) confirmOrFail(x *execution) result {
 // confirmOrRetry decides a statement of a follow-up lane.
 func (st statement) confirmOrRetry(x *execution) result {
 	a := &x.lane.attempt
-	mayStillRun := st.async && !a.rejected && x.s.Now()-x.lane.sent <= asyncLimit
+	mayStillRun := st.async && !a.rejected && !isClosed(a.dropped) && x.s.Now()-x.lane.sent <= asyncLimit
 	switch e := st.observe(x); {
 	case e.fresh && e.effective:
 		return done("")

@@ -67,6 +67,14 @@ func WithCut(ctx context.Context) context.Context { return context.WithValue(ctx
 // Cuts reports whether a context comes from WithCut.
 func Cuts(ctx context.Context) bool { return ctx.Value(cutKey{}) != nil }
 
+type stateKey struct{}
+
+// ForState returns a context whose statements write the state table. They pile up behind a backup's lock.
+func ForState(ctx context.Context) context.Context { return context.WithValue(ctx, stateKey{}, true) }
+
+// WritesState reports whether a context comes from ForState.
+func WritesState(ctx context.Context) bool { return ctx.Value(stateKey{}) != nil }
+
 // Plan divides the side connections to one server among the purposes.
 type Plan struct {
 	size int

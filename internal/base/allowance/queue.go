@@ -17,6 +17,7 @@ type Queue struct {
 
 type waiter struct {
 	purpose  Purpose
+	yields   bool
 	admitted chan struct{}
 }
 
@@ -30,7 +31,16 @@ func (q *Queue) SetPlan(p Plan) {
 
 // Await waits for the right to use one connection. The caller calls done once.
 func (q *Queue) Await(ctx context.Context, p Purpose) (done func(), err error) {
-	w := waiter{p, make(chan struct{})}
+	return q.await(ctx, p, false)
+}
+
+// AwaitYielding is Await, but leaves the last of several turns of the purpose to others.
+func (q *Queue) AwaitYielding(ctx context.Context, p Purpose) (done func(), err error) {
+	return q.await(ctx, p, true)
+}
+
+func (q *Queue) await(ctx context.Context, p Purpose, yields bool) (done func(), err error) {
+	w := waiter{p, yields, make(chan struct{})}
 	q.mu.Lock()
 	q.waiting = append(q.waiting, w)
 	slices.SortStableFunc(q.waiting, func(a, b waiter) int { return cmp.Compare(a.purpose, b.purpose) })
@@ -54,10 +64,18 @@ func (q *Queue) Await(ctx context.Context, p Purpose) (done func(), err error) {
 	}, nil
 }
 
+func (q *Queue) admits(w waiter) bool {
+	used := q.used
+	if w.yields && used[w.purpose] > 0 {
+		used[w.purpose]++
+	}
+	return q.plan.admits(used, w.purpose)
+}
+
 func (q *Queue) admit() {
 	var rest []waiter
 	for _, w := range q.waiting {
-		if q.plan.admits(q.used, w.purpose) {
+		if q.admits(w) {
 			q.used[w.purpose]++
 			close(w.admitted)
 		} else {

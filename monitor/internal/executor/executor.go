@@ -121,7 +121,7 @@ func (x *Executor) Execute(ctx context.Context, calls []operation.Call) []operat
 		}
 		out[at[k]] = operation.Answer{
 			Known: o.Result != backend.ResultUnknown, Tables: o.Tables, Err: o.Err, Code: backend.Code(o.Err),
-			Connection: o.Session, Shut: errors.Is(o.Err, backend.ErrShut), Succeeded: o.Succeeded,
+			Connection: o.Session, Shut: errors.Is(o.Err, backend.ErrShut), Succeeded: o.Succeeded, Unsent: o.Unsent,
 		}
 	}
 	return out

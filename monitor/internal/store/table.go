@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -234,7 +235,7 @@ func (st *Store) send(
 		}
 		first = append(first, call(sv, dialect.Of(*sv).Unlogged(statements...)))
 	}
-	answers := x.Execute(ctx, first)
+	answers := x.Execute(allowance.ForState(ctx), first)
 	defer x.Reseal(ctx, first, slices.Clone(answers))
 	var retried []int
 	for i, sv := range targets {
@@ -243,7 +244,7 @@ func (st *Store) send(
 			second, retried = append(second, call(sv, dialect.Of(*sv).Unlogged(withTable...))), append(retried, i)
 		}
 	}
-	for k, a := range x.Execute(ctx, second) {
+	for k, a := range x.Execute(allowance.ForState(ctx), second) {
 		answers[retried[k]] = a
 	}
 	return answers
