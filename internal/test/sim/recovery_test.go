@@ -23,6 +23,7 @@ func scripted(t *testing.T, change func(*Options)) *cluster {
 			}
 		}
 		c.end()
+		c = nil // package testing keeps the cleanup functions of parallel tests until all tests have ended
 	})
 	c.rest()
 	c.offered(t, c.servers[0], "at the start")
