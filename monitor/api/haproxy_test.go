@@ -109,6 +109,11 @@ func TestHAProxy(t *testing.T) {
 	becomes("other/s2", "UP")
 	f.set(func(v *monitor.View) { v.Primary = nil })
 	becomes("other/s2", "DOWN")
+	f.set(func(v *monitor.View) { labelSecond(v, "Down") })
+	becomes("reader/s2", "DOWN")
+	f.set(func(v *monitor.View) { labelSecond(v, "Replica", "Read-only", "Running") })
+	becomes("reader/s2", "no check") // reads go on without a primary
+	f.set(func(v *monitor.View) { labelSecond(v, "Down") })
 	becomes("reader/s2", "DOWN")
 	f.set(func(v *monitor.View) {
 		v.Primary = &monitor.Endpoint{Name: "s1"}
