@@ -104,21 +104,22 @@ func (in *inbox) serve(ctx context.Context, x *executor.Executor) {
 // try answers a command unless it should wait. A slow server must not delay the commands behind it.
 func (in *inbox) try(ctx context.Context, s *snapshot.Snapshot, a *attempt) (answer answered, postpone bool) {
 	inTime, alone := s.Now < a.until, len(in.waiting) == 0
-	if inTime && (alone || a.tries < quickTries) && in.probesPredate(s, a.asked) {
+	if inTime && (alone || a.tries < quickTries) && in.lacksFacts(s, a.asked) {
 		return answered{}, true
 	}
 	reply, err := in.command(ContextWithRequester(ctx, a.by), s, a.cmd)
 	return answered{reply, err}, inTime && alone && needsNewerProbe(err)
 }
 
-// probesPredate reports whether a plan could miss what happened just before the command.
-func (in *inbox) probesPredate(s *snapshot.Snapshot, a asked) bool {
+// lacksFacts reports whether a plan could miss what happened just before the command, or needs a check that is still running.
+func (in *inbox) lacksFacts(s *snapshot.Snapshot, a asked) bool {
 	// A repeated command must be refused now, not run after the first one has ended.
 	busy := in.runner.Moving() || in.runner.On(a.cmd.Server) != nil
 	if busy || s.Election.Role != election.Primary || !a.cmd.Action.isOperation() {
 		return false
 	}
-	return planinput.ProbedBefore(s, a.cmd.request(), a.at)
+	r := a.cmd.request()
+	return planinput.ProbedBefore(s, r, a.at) || planinput.AwaitsSearch(s, r)
 }
 
 func needsNewerProbe(err error) bool { return refusedAs(err, "too_early") }

@@ -58,6 +58,34 @@ func TestCrashedPrimaryStaysOutUntilItsTablesAreExamined(t *testing.T) {
 	require.NotContains(t, c.faults(), "not_checked s1")
 }
 
+// A script may start a crashed primary and rejoin it at once.
+func TestCommandWaitsBrieflyForTheSearchOfCrashedTables(t *testing.T) {
+	t.Parallel()
+	const retry = 10 * time.Second // of a search that has failed
+	slow, failedAt := true, time.Duration(0)
+	c := withSlowChecks(t, func(m *instance, _, sql string) bool {
+		fails := slow && strings.Contains(sql, "'MyISAM'")
+		if fails {
+			failedAt = m.c.w.now
+		}
+		return fails
+	})
+	old, rejoin := c.servers[0], monitor.Command{Action: monitor.ActRejoin, Server: "s1"}
+	c.commitOn(old)
+	c.crash(old, false, time.Hour)
+	c.rest()
+	require.Empty(t, c.ask(monitor.Command{Action: monitor.ActPause}))
+	old.boot()
+	c.rest()
+	require.Contains(t, c.ask(rejoin), "s1 is being searched", "a long search does not hold the command")
+
+	c.w.run(failedAt + retry + 2*c.opt.Interval) // just after the next failure
+	slow = false
+	c.w.run(failedAt + retry - c.opt.Timeout/2)
+	require.Empty(t, c.ask(rejoin))
+	require.True(t, old.follows(c.primary()))
+}
+
 func TestReplicaWithUnreadSettingsIsNotPromoted(t *testing.T) {
 	t.Parallel()
 	c := withSlowChecks(t, func(_ *instance, server, sql string) bool { return server == "s2" && sql == settingsStatements[0] })

@@ -143,6 +143,16 @@ func ProbedBefore(s *snapshot.Snapshot, r operation.Request, instant time.Durati
 	})
 }
 
+// AwaitsSearch reports whether a request would be refused until a crashed primary has been searched for unlogged rows.
+// With few tables, that search ends within a tick.
+func AwaitsSearch(s *snapshot.Snapshot, r operation.Request) bool {
+	joins := r.Kind == operation.Rejoin || r.Kind == operation.Rebuild || r.Kind == operation.Flashback
+	return !r.Force && slices.ContainsFunc(s.Servers, func(sv topology.Server) bool {
+		concerned := r.Kind == operation.ResetReplication || joins && sv.Name == r.To
+		return concerned && sv.Up() && sv.Unexamined
+	})
+}
+
 // Plan plans a request with the result of Prepare.
 func (p *Planner) Plan(ctx context.Context, x *executor.Executor, c operation.Cluster, r operation.Request) (operation.Plan, error) {
 	switch r.Kind {
