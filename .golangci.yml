@@ -61,6 +61,12 @@ linters:
               desc: use the monitor/backend package
             - pkg: github.com/jmoiron/sqlx
               desc: use the monitor/backend package
+        util:
+          list-mode: lax
+          files: ["**/internal/util/**"]
+          allow: [github.com/lockstep-ha/lockstep/internal/util]
+          deny:
+            - {pkg: github.com/lockstep-ha/lockstep, desc: internal/util knows no server; move the code to the package of its subject}
         # The engine's layers (docs/design/architecture.md). Each rule keeps one layer out of all layers before it.
         engine-access:
           list-mode: lax
@@ -104,7 +110,10 @@ linters:
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/act, desc: it is in a later layer}
         engine-pure:
           list-mode: lax
-          files: ["**/monitor/internal/{evidence,reconcile,snapshot,follower,handover,semisync,binlog,workload,advertise,repair}/**", "!$test"]
+          files:
+            - "**/internal/base/acks/**"
+            - "**/monitor/internal/{evidence,reconcile,snapshot,follower,handover,binlog,workload,advertise,repair}/**"
+            - "!$test"
           deny:
             - {pkg: context, desc: this package does no I/O}
             - {pkg: os, desc: this package does no I/O}

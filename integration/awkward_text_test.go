@@ -17,7 +17,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/semisyncsql"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
@@ -233,7 +233,7 @@ func TestSemiSyncStaysOnForADisguisedWrite(t *testing.T) {
 	s.MustExec(t, "CREATE TABLE app.t (id INT)", "CREATE FUNCTION app.f() RETURNS INT DETERMINISTIC BEGIN INSERT INTO app.t VALUES (1); RETURN 1; END",
 		"GRANT EXECUTE ON app.* TO "+testdb.AppUser, "SET GLOBAL rpl_semi_sync_master_timeout=3600000")
 	app := applicationAt(t, s.Addr(), "utf8mb4_general_ci")
-	check, _, _ := strings.Cut(semisyncsql.OffForReplication, ";")
+	check, _, _ := strings.Cut(serversql.SemiSyncOffForReplication, ";")
 	for _, write := range []string{"SET STATEMENT max_statement_time=3600 FOR INSERT INTO t VALUES (1)", "SELECT f()"} {
 		s.MustExec(t, mariadb.SemiSyncPrimaryOn)
 		// A server lists the previous write for a moment after it has replied.

@@ -29,18 +29,18 @@ const sourceTLS = "topology/internal/sourcetls"
 // packages of the module.
 var purePackages = map[string][]string{
 	"locks":                      {"internal/sqlrows"},
-	"monitor/internal/reconcile": {"internal/base/evidence", "internal/base/ownstop", "topology", "topology/gtid", "topology/mariadb"},
+	"monitor/internal/reconcile": {"internal/base/evidence", "internal/base/statetable", "topology", "topology/gtid", "topology/mariadb"},
 	"election":                   {"locks"},
-	"topology":                   {"internal/base/excerpt", "topology/gtid"},
-	"internal/base/excerpt":      nil,
+	"topology":                   {"internal/util/human", "topology/gtid"},
+	"internal/util/human":        nil,
 	"topology/gtid":              nil,
-	"internal/base/ownstop":      nil,
-	"internal/base/syntax":       nil,
-	"internal/base/binlogsync":   nil,
+	"internal/base/statetable":   {"topology", "topology/gtid"},
+	"internal/util/syntax":       nil,
 	sourceTLS:                    {"topology"},
-	"topology/mariadb":           {"internal/sqlrows", "internal/base/binlogsync", "internal/base/syntax", "topology", "topology/gtid", sourceTLS},
-	"topology/mysql":             {"internal/sqlrows", "internal/base/syntax", "topology", "topology/gtid", "topology/mariadb", sourceTLS}, // what both flavours have
-	"topology/dialect":           {"internal/sqlrows", "topology", "topology/gtid", "topology/mariadb", "topology/mysql"},
+	"topology/mariadb":           {"internal/sqlrows", "internal/util/syntax", "topology", "topology/gtid", sourceTLS},
+	// Package mariadb has what both flavours have.
+	"topology/mysql":   {"internal/sqlrows", "internal/util/syntax", "topology", "topology/gtid", "topology/mariadb", sourceTLS},
+	"topology/dialect": {"internal/sqlrows", "topology", "topology/gtid", "topology/mariadb", "topology/mysql"},
 }
 
 // impure are packages that do I/O, start goroutines or share state.
@@ -62,6 +62,7 @@ var timeReads = []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc",
 // sortedAfter are the functions that may go through a map, since they sort what
 // they took from it before anybody sees it.
 var sortedAfter = []string{
+	"internal/base/statetable.Writers.FormerUUIDs",
 	"locks.Agreement.text",
 	"monitor/internal/reconcile.Histories.Deleted", // it only tests that all are empty
 	"monitor/internal/reconcile.Intent.Deleting",   // it only fills another map

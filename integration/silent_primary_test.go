@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/semisyncsql"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -31,7 +31,7 @@ func TestKillIOThreadEndsOnlyThatThread(t *testing.T) {
 	replica := prepared(t, 2).Servers[1]
 	session := mustConnect(t, replica, testdb.MonitorUser)
 	for range 2 { // the second time there is no such thread
-		_, err := session.conn.ExecContext(t.Context(), semisyncsql.KillIOThread)
+		_, err := session.conn.ExecContext(t.Context(), serversql.KillIOThread)
 		require.NoError(t, err)
 		require.Eventually(t, func() bool {
 			channel, err := replica.ReplicaStatus(t.Context())

@@ -15,7 +15,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/recovery"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
-	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -26,7 +25,7 @@ type attachment struct {
 	candidacy
 	link     *topology.Replication
 	policy   operation.Policy
-	own      ownstop.Stop
+	own      statetable.OwnStop
 	usualTLS bool
 }
 
@@ -44,13 +43,13 @@ var attachCases = []struct {
 	{"stopped, and connecting after a move", func(a *attachment) { a.threads("Connecting", "No", 0) }, attached{receiveOnly: true}},
 	{"stopped, and the last move was cut short", func(a *attachment) {
 		a.threads("No", "No", 0)
-		a.own = ownstop.Receiver
+		a.own = statetable.OwnIOStop
 	}, attached{receiveOnly: true}},
-	{"operator started it again", func(a *attachment) { a.own = ownstop.Receiver }, attached{}},
+	{"operator started it again", func(a *attachment) { a.own = statetable.OwnIOStop }, attached{}},
 	{"only the IO thread is stopped", func(a *attachment) { a.threads("No", "Yes", 1) }, attached{}},
 	{"Lockstep stopped it", func(a *attachment) {
 		a.threads("No", "No", 1)
-		a.own = ownstop.Full
+		a.own = statetable.OwnFullStop
 	}, attached{}},
 	{"an error stopped it", func(a *attachment) { a.link.SQL, a.link.SQLErrno = "No", 1594 }, attached{}},
 	{"a restart stopped it", func(a *attachment) { a.threads("No", "No", 0) }, attached{}},
@@ -173,8 +172,8 @@ func (a *attachment) filter() {
 }
 
 func (a *attachment) cluster() operation.Cluster {
-	c, listed := a.candidacy.cluster(), map[ownstop.Stop][]string{a.own: {"s3"}}
-	c.TLS, c.Stopped, c.StoppedReceivers = a.usualTLS, listed[ownstop.Full], listed[ownstop.Receiver]
+	c, listed := a.candidacy.cluster(), map[statetable.OwnStop][]string{a.own: {"s3"}}
+	c.TLS, c.Stopped, c.StoppedReceivers = a.usualTLS, listed[statetable.OwnFullStop], listed[statetable.OwnIOStop]
 	return c
 }
 
@@ -205,8 +204,8 @@ func (a *attachment) runRecovery() (string, error) {
 	a.killPrimary()
 	a.primary.Votes = 3
 	stops := map[string][]string{}
-	if a.own != ownstop.None {
-		stops[ownstop.Key("s3", a.own == ownstop.Receiver)] = nil
+	if a.own != statetable.NoOwnStop {
+		stops[statetable.StopKey("s3", a.own == statetable.OwnIOStop)] = nil
 	}
 	stopsRow, err1 := json.Marshal(stops)
 	primaryRow, err2 := json.Marshal(statetable.Primary{Server: "s1", TLS: a.usualTLS})

@@ -1,7 +1,6 @@
 package monitor
 
 import (
-	"github.com/lockstep-ha/lockstep/internal/base/commitdelay"
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -37,7 +36,7 @@ func (b *viewBuilder) addBacklog(v *View, s *snapshot.Snapshot, primary int) {
 	}
 	*meter = meter.Next(throttle.Input{
 		Now: s.Now, Interval: s.Timing.Interval, Limit: limit, Replicas: applyingSuccessors(s.Servers, s.Graph, primary, v.Operations),
-		Delayed: primary >= 0 && commitdelay.Of(&s.Servers[primary], saved).Added() > 0,
+		Delayed: primary >= 0 && throttle.CommitDelayOf(&s.Servers[primary], saved).Added() > 0,
 	})
 	if v.Backlog = BacklogView(meter.Signal); v.Backlog.Throttling {
 		v.Notes = append(v.Notes, noteThrottling)
@@ -47,7 +46,7 @@ func (b *viewBuilder) addBacklog(v *View, s *snapshot.Snapshot, primary int) {
 // delayNotes names the servers that show a monitor's commit delay.
 func delayNotes(servers []topology.Server, saved map[string]topology.GroupCommit) (notes []string) {
 	for i := range servers {
-		if s := commitdelay.Of(&servers[i], saved); servers[i].Up() && s.Changed() {
+		if s := throttle.CommitDelayOf(&servers[i], saved); servers[i].Up() && s.Changed() {
 			notes = append(notes, servers[i].Name+" delays its commits for max_catch_up; its own settings are "+s.OwnText())
 		}
 	}

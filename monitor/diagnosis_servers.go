@@ -5,10 +5,9 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/human"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -42,7 +41,7 @@ func (v *View) diagnoseServer(s *ServerView) (d Diagnosis) {
 		if s.mayBeMeantAsWitness() {
 			d.Means += " If it is only there to vote, set witness = true for it, and do not end the maintenance."
 		}
-		v.command(&d, "when the work is done, end the maintenance", "lockstepctl maintenance clear "+shell.Quote(s.Name))
+		v.command(&d, "when the work is done, end the maintenance", "lockstepctl maintenance clear "+human.ShellWord(s.Name))
 	case problems.Has(replica.Rebuilding):
 		if !v.hasFault(s.Name, codeRebuildUnfinished) {
 			d = Diagnosis{Code: "rebuilding", Happened: "The data of " + s.Name + " is being repaired.", Means: "The server is not used meanwhile.", Action: "Wait."}
@@ -87,7 +86,7 @@ func (v *View) diagnoseDrained(s *ServerView) (d Diagnosis) {
 				evidence.FiltersMayDiffer + `" to may_differ instead.`}
 	default:
 		d = Diagnosis{Code: "drained", Happened: s.Name + " is drained.", Means: "It gets no new readers."}
-		v.command(&d, "when the work is done, end the drain", "lockstepctl drain clear "+shell.Quote(s.Name))
+		v.command(&d, "when the work is done, end the drain", "lockstepctl drain clear "+human.ShellWord(s.Name))
 	}
 	return d
 }
@@ -107,7 +106,7 @@ func (v *View) diagnoseDetached(s *ServerView) Diagnosis {
 		d.Action = "Wait. Lockstep rejoins the server, or reports why it cannot."
 		v.referToPrimaryMonitor(&d)
 	default:
-		v.command(&d, "rejoin the server", "lockstepctl rejoin "+shell.Quote(s.Name))
+		v.command(&d, "rejoin the server", "lockstepctl rejoin "+human.ShellWord(s.Name))
 	}
 	return d
 }

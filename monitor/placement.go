@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/distance"
+	"github.com/lockstep-ha/lockstep/internal/base/lockconn"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -20,14 +20,14 @@ const otherSite = 10 * time.Millisecond
 // placement is where this monitor runs, relative to the servers. Only the forecast of an outage depends on it.
 type placement struct {
 	host   string
-	meters map[string]distance.Meter
+	meters map[string]lockconn.RoundTripMeter
 }
 
 func (p *placement) measure(servers []topology.Server) {
 	if p.host == "" {
 		p.host, _ = os.Hostname() // without a name it matches no server
 	}
-	meters := make(map[string]distance.Meter, len(servers))
+	meters := make(map[string]lockconn.RoundTripMeter, len(servers))
 	for i := range servers {
 		s := &servers[i]
 		m := p.meters[s.Name]

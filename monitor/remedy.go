@@ -5,10 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/human"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
-	"github.com/lockstep-ha/lockstep/internal/base/privilege"
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -45,7 +44,7 @@ func placeGrants(faults []FaultView, servers []topology.Server, primary int) {
 		case f.Remedy == statements:
 			f.Remedy = fmt.Sprintf("the same on %s, the primary: it reaches %s by replication", name, f.Server)
 		default:
-			f.Remedy = privilege.Unlogged(f.Remedy, &servers[at])
+			f.Remedy = accounts.Unlogged(f.Remedy, &servers[at])
 		}
 	}
 }
@@ -60,7 +59,7 @@ func preferRejoin(v *View, s *snapshot.Snapshot, primary int) {
 			continue
 		}
 		if i := s.Index(f.Server); i >= 0 && slices.Equal(s.Graph.Sources(i), []int{primary}) && merelyStopped(&s.Servers[i]) {
-			v.Faults[k].Remedy = "lockstepctl rejoin " + shell.Quote(f.Server)
+			v.Faults[k].Remedy = "lockstepctl rejoin " + human.ShellWord(f.Server)
 		}
 	}
 }

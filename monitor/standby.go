@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -23,7 +23,7 @@ func (b *viewBuilder) addStandby(v *View, s *snapshot.Snapshot) {
 	if standby.Server == "" || v.Primary != nil || v.Operations.Running != nil {
 		return
 	}
-	promote := "to promote the standby, run lockstepctl recover " + shell.Quote(standby.Server) + " --config FILE"
+	promote := "to promote the standby, run lockstepctl recover " + human.ShellWord(standby.Server) + " --config FILE"
 	v.Standby, v.deadline = new(StandbyView(standby)), s.Now+s.Timing.Lease
 	v.Reason = fmt.Sprintf("the cluster is a standby of %s", standby.Source)
 	v.Readiness = readiness.Blocked(readiness.Blocker{Code: readiness.CodeNoPrimary, Text: v.Reason + ", and does not fail over", Remedy: promote})

@@ -7,7 +7,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/witness"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -27,7 +27,7 @@ func (m *Monitor) check(ctx context.Context, fleet *executor.Fleet, probes []top
 		sv := &servers[i]
 		sv.Settings = m.servers[i].Settings
 		m.store.Annotate(sv)
-		sv.Witness = witness.Is(sv, servers)
+		sv.Witness = members.IsWitness(sv, servers)
 		m.members.Annotate(sv)
 		m.runner.Annotate(sv, now)
 		m.runner.Shared.Annotate(sv)

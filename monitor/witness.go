@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -74,5 +74,5 @@ func diagnoseFalseWitness(name string) Diagnosis {
 		Means: "It is treated as a server in maintenance.",
 		Action: "Empty the server, or remove its key witness. If the stored server list names it as a witness, run lockstepctl " +
 			"server remove " +
-			shell.Quote(name) + ", and add it again."}
+			human.ShellWord(name) + ", and add it again."}
 }

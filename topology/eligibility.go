@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lockstep-ha/lockstep/internal/base/excerpt"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 )
 
 // Ineligible says why server i, which replicates from server source, cannot replace the primary: it is down, it is
@@ -113,7 +113,7 @@ func checkApplier(r nominee) Fault {
 	switch {
 	case link.SQL != "Yes" && link.SQLErrno != 0:
 		return Fault{CodeNotReplicating, fmt.Sprintf("its replication has stopped with error %d: %s",
-			link.SQLErrno, excerpt.WithoutValues(link.SQLError)),
+			link.SQLErrno, human.ErrorHead(link.SQLError)),
 			"fix the error and run " + r.statement("START") + " on " + r.Name + ", or " + r.rebuild()}
 	case link.SQL != "Yes" && link.IO == "No" && !r.stoppedByFailover():
 		return Fault{CodeNotReplicating, "both of its replication threads are stopped: it has only what it has applied",

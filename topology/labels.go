@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/excerpt"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 )
 
 // Labels of servers.
@@ -291,7 +291,7 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 		switch {
 		case i == primary:
 			out = append(out, Fault{CodeNotReplicating, fmt.Sprintf("%s receives nothing from %s, outside the cluster: %s",
-				which, r.Address(), cmp.Or(excerpt.WithoutValues(r.SQLError), r.IOError)), "fix that, then " + stopped})
+				which, r.Address(), cmp.Or(human.ErrorHead(r.SQLError), r.IOError)), "fix that, then " + stopped})
 		case r.SQL != "Yes" && r.SQLErrno != 0:
 			remedy := "compare its data with the primary's, or rebuild it; then " + stopped
 			if r.RelayLogDamaged() && len(s.Replication) == 1 && source == primary {
@@ -301,7 +301,7 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 				remedy = fmt.Sprintf("it is older (%d.%d) than %s (%d.%d), and may not understand its events: upgrade it; then %s", s.Version.Major, s.Version.Minor, servers[source].Name, servers[source].Version.Major, servers[source].Version.Minor, stopped)
 			}
 			out = append(out, Fault{CodeNotReplicating, fmt.Sprintf("%s cannot apply what %s sends: error %d: %s",
-				which, r.Address(), r.SQLErrno, excerpt.WithoutValues(r.SQLError)), remedy})
+				which, r.Address(), r.SQLErrno, human.ErrorHead(r.SQLError)), remedy})
 		case source >= 0 && !servers[source].Up():
 		case source >= 0 && servers[source].Offline == Yes && r.IO == "Connecting" && r.SQL == "Yes": // the source has the fault
 		case r.IO != "Yes" && r.IOErrno != 0:

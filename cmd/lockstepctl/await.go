@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -67,7 +67,7 @@ func afterInterruption(rec *operation.Record) string {
 // the last one that was seen, nil for none.
 func (a *app) follow(ctx context.Context, c *client, cluster, id string, limit time.Duration, show func(*operation.Record) error) (*operation.Record, error) {
 	var rec *operation.Record
-	goesOn := "the operation continues; see lockstepctl history " + shell.Quote(id)
+	goesOn := "the operation continues; see lockstepctl history " + human.ShellWord(id)
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	answered := time.Now()

@@ -11,8 +11,8 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
-	"github.com/lockstep-ha/lockstep/internal/base/task"
-	"github.com/lockstep-ha/lockstep/internal/base/versions"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
@@ -66,7 +66,7 @@ func untestedVersions(servers []monitor.ServerView) []string {
 	for _, s := range servers {
 		reported = append(reported, s.Version)
 	}
-	return versions.Untested(reported...)
+	return serversql.UntestedVersions(reported...)
 }
 
 // checkAnswer is the JSON form of check.

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
-	"github.com/lockstep-ha/lockstep/internal/base/lockout"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -21,7 +21,7 @@ func lockoutWarnings(ctx context.Context, c config.Cluster, timeout time.Duratio
 		return nil
 	}
 	n := len(cfg.Servers)
-	servers, clients, accounts := make([]topology.Server, n), make([]sqlrows.Table, n), make([]sqlrows.Table, n)
+	servers, clients, known := make([]topology.Server, n), make([]sqlrows.Table, n), make([]sqlrows.Table, n)
 	for i, s := range cfg.Servers {
 		servers[i].Settings = topology.Settings{Name: s.Name, Address: s.Address, PrivateAddress: s.PrivateAddress, Promotion: s.Promotion}
 	}
@@ -29,11 +29,11 @@ func lockoutWarnings(ctx context.Context, c config.Cluster, timeout time.Duratio
 		if read, err := conn.Read(ctx, servers[i].Settings); err == nil {
 			servers[i] = read.Server
 		}
-		if t, err := conn.Query(ctx, lockout.ClientsStatement); err == nil {
+		if t, err := conn.Query(ctx, accounts.ClientsStatement); err == nil {
 			clients[i] = *t
 		}
-		if t, err := conn.Query(ctx, lockout.AccountsStatement); err == nil {
-			accounts[i] = *t
+		if t, err := conn.Query(ctx, accounts.AccountsStatement); err == nil {
+			known[i] = *t
 		}
 	})
 	primary := topology.ChoosePrimary(servers, topology.NewGraph(servers), "").Name
@@ -42,7 +42,8 @@ func lockoutWarnings(ctx context.Context, c config.Cluster, timeout time.Duratio
 		if from < 0 || to == from || servers[to].Promotion == topology.MustNot {
 			continue
 		}
-		move := lockout.Move{From: &servers[from], To: &servers[to], Clients: clients[from], Accounts: accounts[to], ProxyProtocol: cfg.ProxyProtocol}
+		move := accounts.Lockout{From: &servers[from], To: &servers[to], Clients: clients[from], Accounts: known[to],
+			ProxyProtocol: cfg.ProxyProtocol}
 		if warning := move.Warning(); warning != "" {
 			warnings = append(warnings, warning)
 		}

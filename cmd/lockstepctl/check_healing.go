@@ -6,12 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/app/account"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/prepare"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
-	"github.com/lockstep-ha/lockstep/internal/base/privilege"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -148,8 +147,8 @@ func (s healingFacts) againstFlashback() string {
 	if s.LogReplicaWrites == topology.No {
 		return "has log_slave_updates off"
 	}
-	if lacking := privilege.Lacking(s.grants, account.FlashbackGrants(dialect.Of(s.Server.Server))); len(lacking) > 0 {
-		return "does not grant the monitor " + privilege.Names(lacking) + ", which lockstepctl prepare does"
+	if lacking := accounts.Lacking(s.grants, accounts.FlashbackGrants(dialect.Of(s.Server.Server))); len(lacking) > 0 {
+		return "does not grant the monitor " + accounts.GrantNames(lacking) + ", which lockstepctl prepare does"
 	}
 	return ""
 }
@@ -159,8 +158,8 @@ func adviseTags(p operation.Policy, servers []healingFacts) []string {
 	var names []string
 	var lacking string
 	for _, s := range servers {
-		if grants := privilege.Lacking(s.grants, privilege.Tags(dialect.Of(s.Server.Server))); len(grants) > 0 {
-			names, lacking = append(names, s.Name), privilege.Names(grants)
+		if grants := accounts.Lacking(s.grants, accounts.TagGrants(dialect.Of(s.Server.Server))); len(grants) > 0 {
+			names, lacking = append(names, s.Name), accounts.GrantNames(grants)
 		}
 	}
 	if lacking == "" || !p.AutoFlashback && len(p.RebuildCommand) == 0 {

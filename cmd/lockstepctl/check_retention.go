@@ -7,7 +7,6 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
-	"github.com/lockstep-ha/lockstep/internal/app/onboard/retention"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -24,6 +23,6 @@ func retentionAdvice(ctx context.Context, c config.Cluster, timeout time.Duratio
 			servers[i] = s
 		}
 	})
-	notes := []string{retention.KeptByReplicas(servers), retention.Unlimited(servers)}
+	notes := []string{inspect.BinlogsKeptByReplicas(servers), inspect.UnlimitedBinlogs(servers)}
 	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
 }

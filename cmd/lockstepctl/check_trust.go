@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/app/account"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 )
 
 // trustAdvice says who can change what the monitors store on the servers.
@@ -24,10 +24,10 @@ func trustAdvice(ctx context.Context, c config.Cluster, timeout time.Duration) (
 		notes = append(notes, "the cluster has no cluster_key, so an account that can write to the schema "+schema+
 			" can make the monitors log in at any address: run lockstepctl secure (docs/setup/security.md)")
 	}
-	found, errs := make([][]account.Writer, len(cfg.Servers)), make([]error, len(cfg.Servers))
+	found, errs := make([][]accounts.Writer, len(cfg.Servers)), make([]error, len(cfg.Servers))
 	askEach(ctx, cfg, timeout, func(ctx context.Context, i int, conn *inspect.Conn) {
-		rows, err := conn.Query(ctx, account.WritersQuery(schema))
-		found[i], errs[i] = account.ParseWriters(rows, cfg.Servers[i].User), err
+		rows, err := conn.Query(ctx, accounts.WritersQuery(schema))
+		found[i], errs[i] = accounts.ParseWriters(rows, cfg.Servers[i].User), err
 	})
 	if slices.ContainsFunc(errs, inspect.Forbidden) {
 		notes = append(notes, "the monitor's account cannot see which accounts can write to the schema "+schema+
@@ -36,7 +36,7 @@ func trustAdvice(ctx context.Context, c config.Cluster, timeout time.Duration) (
 	return append(notes, describeWriters(schema, slices.Concat(found...))...)
 }
 
-func describeWriters(schema string, writers []account.Writer) (notes []string) {
+func describeWriters(schema string, writers []accounts.Writer) (notes []string) {
 	names := func(administrators bool) string {
 		var out []string
 		for _, w := range writers {
@@ -65,8 +65,8 @@ func bypassAdvice(ctx context.Context, c config.Cluster, timeout time.Duration) 
 	}
 	found := make([][]string, len(cfg.Servers))
 	askEach(ctx, cfg, timeout, func(ctx context.Context, i int, conn *inspect.Conn) {
-		if rows, err := conn.Query(ctx, account.BypassQuery); err == nil {
-			found[i] = account.ParseBypass(rows, cfg.Servers[i].User, "root", "mysql")
+		if rows, err := conn.Query(ctx, accounts.BypassQuery); err == nil {
+			found[i] = accounts.ParseBypass(rows, cfg.Servers[i].User, "root", "mysql")
 		}
 	})
 	names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(found...))))

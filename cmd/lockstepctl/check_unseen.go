@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/app/account"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
@@ -13,7 +13,7 @@ func adviseUnseen(servers []healingFacts) (notes []string) {
 	var lacking []dialect.Grant
 	names := map[dialect.Grant][]string{}
 	for _, s := range servers {
-		for _, g := range account.Unseen(dialect.Of(s.Server.Server), s.grants) {
+		for _, g := range accounts.Unseen(dialect.Of(s.Server.Server), s.grants) {
 			if !slices.Contains(lacking, g) {
 				lacking = append(lacking, g)
 			}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -35,7 +35,7 @@ func (a *app) addressed(v monitor.View, nameCluster bool) monitor.View {
 	for i := range v.Diagnoses {
 		for _, flag := range flags {
 			if d := &v.Diagnoses[i]; d.Command != "" && flag[1] != "" {
-				d.Command += " --" + flag[0] + " " + shell.Quote(flag[1])
+				d.Command += " --" + flag[0] + " " + human.ShellWord(flag[1])
 			}
 		}
 	}

@@ -86,7 +86,7 @@ func TestPrintedCommandsExist(t *testing.T) {
 func eachString(t *testing.T, visit func(place, text string)) {
 	t.Helper()
 	files := token.NewFileSet()
-	for _, dir := range []string{"cmd", "internal/app", "internal/base", "monitor", "topology"} {
+	for _, dir := range []string{"cmd", "internal/app", "internal/base", "internal/util", "monitor", "topology"} {
 		require.NoError(t, filepath.WalkDir("../../"+dir, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err

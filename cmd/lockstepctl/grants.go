@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-ha/lockstep/internal/app/account"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -18,7 +18,7 @@ import (
 
 // grantsCommand prints the statements that create a monitor's account.
 func grantsCommand(a *app) *cobra.Command {
-	spec := account.Spec{StateSchema: operation.DefaultStateSchema}
+	spec := accounts.Spec{StateSchema: operation.DefaultStateSchema}
 	var serverVersion, passwordFile string
 	c := &cobra.Command{
 		Use:   "grants",
@@ -52,10 +52,10 @@ func grantsCommand(a *app) *cobra.Command {
 			} else {
 				fmt.Fprintln(cmd.ErrOrStderr(), "warning: the password is the placeholder '...': replace it, or use --password-file FILE")
 			}
-			for _, g := range account.Grants(spec) {
+			for _, g := range accounts.Grants(spec) {
 				fmt.Fprintf(cmd.OutOrStdout(), "-- %s: %s\n", g.Privilege, g.For)
 			}
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), strings.Join(account.Statements(spec), ";\n")+";")
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), strings.Join(accounts.Statements(spec), ";\n")+";")
 			return err
 		},
 	}
@@ -69,13 +69,13 @@ func grantsCommand(a *app) *cobra.Command {
 }
 
 // takeAccount fills in the names that the configuration has.
-func (a *app) takeAccount(cmd *cobra.Command, spec *account.Spec) error {
+func (a *app) takeAccount(cmd *cobra.Command, spec *accounts.Spec) error {
 	c, err := a.configuredCluster(a.cluster)
 	if err != nil {
 		return err
 	}
 	if !cmd.Flags().Changed("account") {
-		spec.Name = account.Quote(c.User) + "@'%'"
+		spec.Name = accounts.Quote(c.User) + "@'%'"
 	}
 	spec.StateSchema = ""
 	if schema := c.Operations.Schema(); schema != "" {

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
-	"github.com/lockstep-ha/lockstep/internal/base/textfile"
+	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 )
 
 func isStdin(path string) bool { return path == "-" || path == "/dev/stdin" }

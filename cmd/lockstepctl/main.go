@@ -16,7 +16,7 @@ import (
 	"syscall"
 
 	"github.com/lockstep-ha/lockstep/internal/app/buildinfo"
-	"github.com/lockstep-ha/lockstep/internal/base/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
 
 // version is set by the linker.

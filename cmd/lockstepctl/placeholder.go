@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/lockstep-ha/lockstep/internal/app/account"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -17,7 +17,7 @@ import (
 
 // placeholderQuery finds accounts by their password hash, which MariaDB does not salt.
 const placeholderQuery = "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) FROM mysql.user " +
-	"WHERE authentication_string = CONCAT('*', UPPER(SHA1(UNHEX(SHA1('" + account.Placeholder + "')))))"
+	"WHERE authentication_string = CONCAT('*', UPPER(SHA1(UNHEX(SHA1('" + accounts.Placeholder + "')))))"
 
 // placeholderFaults names the accounts that still have the password that grants prints.
 func placeholderFaults(ctx context.Context, cfg monitor.Config) []monitor.FaultView {
@@ -52,8 +52,8 @@ func placeholderFaults(ctx context.Context, cfg monitor.Config) []monitor.FaultV
 func placeholderAccounts(ctx context.Context, s monitor.ServerConfig) []string {
 	names, err := queryColumn(ctx, s, placeholderQuery)
 	refused := topology.PasswordRefused(uint64(backend.Code(err)))
-	if len(names) == 0 && (refused || s.Password == account.Placeholder) {
-		s.Password = account.Placeholder
+	if len(names) == 0 && (refused || s.Password == accounts.Placeholder) {
+		s.Password = accounts.Placeholder
 		names, _ = queryColumn(ctx, s, "SELECT CURRENT_USER()")
 	}
 	return names

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -69,11 +69,12 @@ func (a *app) notDrained(v monitor.View, server string) string {
 		}
 		return ""
 	case !replica.FromLabels(s.State).Has(replica.Drained | replica.Maintenance):
-		return server + " is neither drained nor in maintenance: run lockstepctl drain set " + shell.Quote(server)
+		return server + " is neither drained nor in maintenance: run lockstepctl drain set " + human.ShellWord(server)
 	case len(s.NotFollowing) > 0:
 		return "not followed yet by " + strings.Join(s.NotFollowing, ", ")
 	case v.Primary != nil && v.Primary.Name == server:
 		return fmt.Sprintf("%s is the primary and has %d connections, which the write port keeps: switch over", server, s.Connections)
 	}
-	return fmt.Sprintf("%d connections are busy or in a transaction; lockstepctl maintenance set %s ends them", s.Connections, shell.Quote(server))
+	return fmt.Sprintf("%d connections are busy or in a transaction; lockstepctl maintenance set %s ends them",
+		s.Connections, human.ShellWord(server))
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/prepare"
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -20,7 +20,7 @@ type invocation struct {
 
 // showNext ends the report with the one thing to do next.
 func showNext(p *page, r prepareAnswer, in invocation) {
-	start := "lockstepd --config " + shell.Quote(in.config)
+	start := "lockstepd --config " + human.ShellWord(in.config)
 	switch {
 	case len(r.NewReplicas) > 0 && !in.restarts:
 		if r.awaitsRestarts {
@@ -57,12 +57,12 @@ func showNext(p *page, r prepareAnswer, in invocation) {
 }
 
 func rollingCommandLine(plan prepare.Plan, in invocation) string {
-	line, dropIn := "lockstepctl rolling --config "+shell.Quote(in.config), ""
+	line, dropIn := "lockstepctl rolling --config "+human.ShellWord(in.config), ""
 	if in.cluster != "" {
-		line += " --cluster " + shell.Quote(in.cluster)
+		line += " --cluster " + human.ShellWord(in.cluster)
 	}
 	if in.dropIns != "" {
-		dropIn = shell.Quote(filepath.Join(in.dropIns, "lockstep-")) + "$LOCKSTEP_SERVER.cnf"
+		dropIn = human.ShellWord(filepath.Join(in.dropIns, "lockstep-")) + "$LOCKSTEP_SERVER.cnf"
 	}
 	return line + " " + restartOverSSH(plan.Flavor, dropIn)
 }
@@ -77,5 +77,5 @@ func restartOverSSH(flavor topology.Flavor, dropIn string) string {
 	if dropIn != "" {
 		remote = fmt.Sprintf(`"cat >/etc/mysql/%s.conf.d/zz-lockstep.cnf && %s" <%s`, service, remote, dropIn)
 	}
-	return "-- sh -c " + shell.Quote(`ssh "root@${LOCKSTEP_ADDRESS%:*}" `+remote)
+	return "-- sh -c " + human.ShellWord(`ssh "root@${LOCKSTEP_ADDRESS%:*}" `+remote)
 }

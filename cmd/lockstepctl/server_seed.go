@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
 	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
-	"github.com/lockstep-ha/lockstep/internal/base/human"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )

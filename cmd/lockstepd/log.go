@@ -12,7 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
-	"github.com/lockstep-ha/lockstep/internal/base/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/manpages"
-	"github.com/lockstep-ha/lockstep/internal/base/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
 
 // Exit codes.

@@ -16,7 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/internal/app/wiring/outputs"
-	"github.com/lockstep-ha/lockstep/internal/base/boottime"
+	"github.com/lockstep-ha/lockstep/internal/util/boottime"
 	"github.com/lockstep-ha/lockstep/monitor/api"
 )
 

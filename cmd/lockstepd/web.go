@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/tracing"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring/outputs"
-	"github.com/lockstep-ha/lockstep/internal/base/httplimit"
+	"github.com/lockstep-ha/lockstep/internal/util/httplimit"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/api"
 	"github.com/lockstep-ha/lockstep/monitor/publish"

@@ -37,7 +37,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/boottime"
+	"github.com/lockstep-ha/lockstep/internal/util/boottime"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/binlogsync"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -75,7 +75,7 @@ func relaxedLog(ctx context.Context, replicas []*testdb.Server) (end logEnd, err
 	}
 	err = eventually(ctx, patience, func() error {
 		for _, s := range replicas {
-			base, err := s.QueryString(ctx, "SELECT IF(@@sync_binlog = "+binlogsync.Relaxed+", @@log_bin_basename, '')")
+			base, err := s.QueryString(ctx, "SELECT IF(@@sync_binlog = "+serversql.RelaxedSyncBinlog+", @@log_bin_basename, '')")
 			if err != nil {
 				return err
 			}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/httplimit"
+	"github.com/lockstep-ha/lockstep/internal/util/httplimit"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/lockstep-ha/lockstep/internal/base/overtime"
+	"github.com/lockstep-ha/lockstep/internal/base/lockconn"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -86,7 +86,7 @@ func (p *prober) leave(ctx context.Context) {
 }
 
 func (p *prober) perform(j job) {
-	if kind := j.action.Kind; kind != ReleaseAll && kind != ReleasePrimaryLock && p.inDoubt(overtime.Mutes) {
+	if kind := j.action.Kind; kind != ReleaseAll && kind != ReleasePrimaryLock && p.inDoubt(lockconn.MustMute) {
 		j.out <- Outcome{Err: errBusy}
 		return
 	}

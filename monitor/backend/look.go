@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
-	"github.com/lockstep-ha/lockstep/internal/base/writelock"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -22,7 +22,7 @@ var onlyReads = regexp.MustCompile(`^(((SELECT|SHOW) [^;]*|` + shortLockWait + `
 
 // shareable reports whether statements may be repeated, and leave nothing on their connection.
 func shareable(sql string) bool {
-	return sql == mariadb.WriteLock || sql == writelock.Confirm || onlyReads.MatchString(sql) && !strings.Contains(sql, "GET_LOCK")
+	return sql == mariadb.WriteLock || sql == serversql.ConfirmWriteLock || onlyReads.MatchString(sql) && !strings.Contains(sql, "GET_LOCK")
 }
 
 // listsTables reports whether statements silently omit the tables that the account may not see. Only a new login has the

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/overtime"
+	"github.com/lockstep-ha/lockstep/internal/base/lockconn"
 	"github.com/lockstep-ha/lockstep/locks"
 )
 
@@ -46,13 +46,13 @@ func (p *prober) silent(began time.Duration) bool {
 	return delay > 0 && p.f.cfg.Now() >= max(began, time.Duration(p.pingedAt.Load()))+delay
 }
 
-// inDoubt applies overtime.Mutes or overtime.Cuts, if this connection holds the primary lock.
-func (p *prober) inDoubt(rule func([]overtime.Vote, int, locks.Timing) bool) bool {
+// inDoubt applies lockconn.MustMute or lockconn.MustCut, if this connection holds the primary lock.
+func (p *prober) inDoubt(rule func([]lockconn.Vote, int, locks.Timing) bool) bool {
 	if _, row := p.snapshot(); row.PrimaryLock.State != locks.Self {
 		return false
 	}
 	voters, now := *p.f.voters.Load(), p.f.cfg.Now()
-	votes := make([]overtime.Vote, len(voters))
+	votes := make([]lockconn.Vote, len(voters))
 	for i, v := range voters {
 		_, row := v.snapshot()
 		votes[i] = v.link.Vote(v.votes, row, now, p.f.cfg.Timing)

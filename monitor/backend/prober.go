@@ -14,8 +14,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
-	"github.com/lockstep-ha/lockstep/internal/base/distance"
-	"github.com/lockstep-ha/lockstep/internal/base/overtime"
+	"github.com/lockstep-ha/lockstep/internal/base/lockconn"
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
@@ -54,8 +53,8 @@ type prober struct {
 	peers     peers
 	heartbeat heartbeat
 	reporting reporting
-	link      overtime.Link
-	distance  distance.Meter
+	link      lockconn.Link
+	distance  lockconn.RoundTripMeter
 	// lookedAt is when the last full probe of this session was sent, and slowAt when a slow one last ended; zero for none.
 	lookedAt, slowAt time.Duration
 	// probing is true while the running exchange is a probe.
@@ -243,7 +242,7 @@ func (p *prober) run(ctx context.Context) {
 // may take as long as limit.
 func (p *prober) begin(parent context.Context, limit time.Duration) (context.Context, func()) {
 	t := p.f.cfg.Timing
-	ctx, stop := watch(parent, overtime.Grace(t), t.Timeout/20, func() bool { return p.inDoubt(overtime.Cuts) })
+	ctx, stop := watch(parent, lockconn.Grace(t), t.Timeout/20, func() bool { return p.inDoubt(lockconn.MustCut) })
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	p.mu.Lock()
 	p.busy, p.stop = true, cancel
@@ -263,7 +262,7 @@ func (p *prober) begin(parent context.Context, limit time.Duration) (context.Con
 // probe looks at the server once and reports whether something changed that a
 // tick should know of at once.
 func (p *prober) probe(parent context.Context) (changed bool) {
-	if p.f.cfg.Now() < p.awayUntil || p.inDoubt(overtime.Mutes) {
+	if p.f.cfg.Now() < p.awayUntil || p.inDoubt(lockconn.MustMute) {
 		return false
 	}
 	ctx, end := p.beginPatiently(parent)

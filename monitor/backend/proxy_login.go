@@ -7,7 +7,7 @@ import (
 	"net"
 	"os"
 
-	"github.com/lockstep-ha/lockstep/internal/base/proxyproto"
+	"github.com/lockstep-ha/lockstep/internal/util/proxyproto"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
-	"github.com/lockstep-ha/lockstep/internal/base/textfile"
+	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )

@@ -13,8 +13,7 @@ import (
 	"github.com/jmoiron/sqlx"
 
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
-	"github.com/lockstep-ha/lockstep/internal/base/querylog"
-	"github.com/lockstep-ha/lockstep/internal/base/versions"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -153,7 +152,7 @@ func logInWith(ctx context.Context, srv Server, password string) (*session, erro
 }
 
 func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flavor) error {
-	tables, err := s.Query(ctx, locks.SetWaitTimeout(w)+";SET SESSION sql_mode='';SET SESSION autocommit=1;"+querylog.Slow+
+	tables, err := s.Query(ctx, locks.SetWaitTimeout(w)+";SET SESSION sql_mode='';SET SESSION autocommit=1;"+serversql.SkipSlowLog+
 		";SELECT CONNECTION_ID() AS id, VERSION() AS version, @@session.wait_timeout AS wait_timeout, @@general_log AS general_log"+
 		// SHOW GRANTS can wait for a GRANT: the clock is asked after it, at once before the uptime.
 		";SHOW GLOBAL VARIABLES LIKE 'wsrep_on';SHOW GRANTS;SELECT UNIX_TIMESTAMP() AS clock;SHOW GLOBAL STATUS LIKE 'Uptime';"+
@@ -204,7 +203,7 @@ func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flav
 		s.lacks = s.dialect.Lacking(tables[2].Rows, s.dialect.OperateGrants(true))
 		s.heartbeats = s.flavor == topology.MySQL && mayRead(tables[2].Rows, mysqldialect.HeartbeatTable)
 	}
-	if len(tables) > 6 && versions.Galera(tables[1].Row(0).String("Value"), tables[6].Row(0).String("Value")) {
+	if len(tables) > 6 && serversql.IsGalera(tables[1].Row(0).String("Value"), tables[6].Row(0).String("Value")) {
 		return fmt.Errorf("%w: Galera nodes do not support advisory locks and need no failover", errUnsupported)
 	}
 	return s.avoidGeneralLog(ctx, tables)
@@ -217,7 +216,7 @@ func (s *session) avoidGeneralLog(ctx context.Context, greeting []sqlrows.Table)
 		!mariadb.HasPrivilege(greeting[2].Rows, "SUPER") {
 		return nil
 	}
-	if _, err := s.Query(ctx, querylog.All); err != nil && Code(err) != errNeedsPrivilege {
+	if _, err := s.Query(ctx, serversql.SkipQueryLogs); err != nil && Code(err) != errNeedsPrivilege {
 		return fmt.Errorf("start session: %w", err)
 	}
 	return nil

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/lockcheck"
+	"github.com/lockstep-ha/lockstep/internal/base/lockconn"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
 )
@@ -14,7 +14,7 @@ const clockColumn = "UTC_TIMESTAMP(6) AS checked_at"
 
 // lockCheck is an answer that has shown the server lock to be this session's.
 type lockCheck struct {
-	lockcheck.Check
+	lockconn.Check
 	serverTime time.Time
 }
 
@@ -35,7 +35,7 @@ func clockColumns(last locks.Row) []string {
 func (p *prober) noteCheck(held bool, answer sqlrows.Row, sent time.Duration) {
 	var check *lockCheck
 	if at, err := time.Parse(time.DateTime, answer.String("checked_at")); held && err == nil {
-		check = &lockCheck{lockcheck.Check{SentAt: sent, DoneAt: p.f.cfg.Now()}, at}
+		check = &lockCheck{lockconn.Check{SentAt: sent, DoneAt: p.f.cfg.Now()}, at}
 	}
 	p.lastCheck.Store(check)
 }

@@ -11,8 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/nettimeout"
-	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -35,14 +34,14 @@ type repointing struct {
 }
 
 // ownStop is what Lockstep may have stopped on a server.
-func (c Cluster) ownStop(server string) ownstop.Stop {
+func (c Cluster) ownStop(server string) statetable.OwnStop {
 	switch {
 	case slices.Contains(c.Stopped, server):
-		return ownstop.Full
+		return statetable.OwnFullStop
 	case slices.Contains(c.StoppedReceivers, server):
-		return ownstop.Receiver
+		return statetable.OwnIOStop
 	}
-	return ownstop.None
+	return statetable.NoOwnStop
 }
 
 // receiveOnly reports whether an operator has stopped the SQL thread of a channel of server i.
@@ -103,7 +102,7 @@ func (b builder) changeSource(r repointing) (statement, error) {
 	case hurried:
 		before = d.Hurried(before...)
 	}
-	before = slices.Concat(before, b.acknowledging(r), nettimeout.Raise(&s, b.c.Servers, b.p.SilentPrimaryDelay), sql.Position)
+	before = slices.Concat(before, b.acknowledging(r), attach.RaiseNetTimeout(&s, b.c.Servers, b.p.SilentPrimaryDelay), sql.Position)
 	slowChange := d.RepointLingers() && (hasChannel || s.Flavor == topology.MySQL)
 	var restarts []string
 	if !r.receiveOnly {
@@ -123,7 +122,7 @@ func (b builder) changeSource(r repointing) (statement, error) {
 // timeout is still shortened, and the repointing ends the record by which a later tick would restore it.
 func (c Cluster) leftStopped(s *topology.Server, channel string) bool {
 	link := reconcile.Channel(s, channel)
-	return link != nil && link.IO != "Yes" && c.ownStop(s.Name) != ownstop.None
+	return link != nil && link.IO != "Yes" && c.ownStop(s.Name) != statetable.NoOwnStop
 }
 
 func replicateFrom(server, source string, change statement) Step {

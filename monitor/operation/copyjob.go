@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
@@ -180,7 +180,7 @@ func (k *copyJob) declareStop(ctx context.Context, c Cluster, s Servers) {
 	i := c.Index(k.target)
 	if store, keeps := s.(keeper); keeps && !k.damaged() {
 		link := c.linkFrom(i, c.Primary)
-		store.IntendStop(ctx, ownstop.Key(k.target, link != nil && c.receiveOnly(i, link)))
+		store.IntendStop(ctx, statetable.StopKey(k.target, link != nil && c.receiveOnly(i, link)))
 	}
 }
 

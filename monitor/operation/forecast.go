@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/distance"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/gtidsearch"
-	"github.com/lockstep-ha/lockstep/internal/base/nettimeout"
+	"github.com/lockstep-ha/lockstep/internal/base/lockconn"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -225,9 +225,9 @@ func (f *Forecast) addOutage(s Sight, sel selector, chosen succession) {
 	default:
 		f.Crash = s.Policy.DeadPrimaryDelay
 	}
-	stopTakes := nettimeout.Steady(&s.Servers[to], s.Servers, s.Policy.SilentPrimaryDelay)
+	stopTakes := attach.SteadyNetTimeout(&s.Servers[to], s.Servers, s.Policy.SilentPrimaryDelay)
 	f.Hang = max(s.silenceLasts(revokes, s.Leader.BesidePrimary), stopTakes)
-	after := sel.freeing(to) + distance.FailoverRoundTrips*s.Leader.RoundTrip
+	after := sel.freeing(to) + lockconn.FailoverRoundTrips*s.Leader.RoundTrip
 	if takes, measured := s.catchUpTime(to); measured {
 		after += takes
 	} else if link := s.linkFrom(to, s.Primary); link != nil && link.SecondsBehind == topology.Yes {
@@ -238,7 +238,7 @@ func (f *Forecast) addOutage(s Sight, sel selector, chosen succession) {
 	if settings := sel.semiSyncAfter(to); settings.WaitNoReplica && !settings.Blocks() && sel.acknowledgers(to).missing > 0 {
 		after += settings.Timeout // the first commit waits until semi-sync falls back
 	} else if settings.PrimaryOn && !f.Asynchronous {
-		after += min(gtidsearch.Time(s.Servers[to].UnindexedBinlog), settings.Timeout)
+		after += min(serversql.GTIDSearchTime(s.Servers[to].UnindexedBinlog), settings.Timeout)
 	}
 	f.Crash, f.Hang = f.Crash+after, f.Hang+after
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/semisyncsql"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -83,7 +83,7 @@ func TestReplicaThatStartsAnewMeanwhile(t *testing.T) {
 		want    string
 	}{
 		"read-only": {func(*topology.Server) {}, mariadb.SemiSyncPrimaryOff + ";"},
-		"writable":  {func(s *topology.Server) { s.ReadOnly = topology.No }, semisyncsql.OffForReplication + ";"},
+		"writable":  {func(s *topology.Server) { s.ReadOnly = topology.No }, serversql.SemiSyncOffForReplication + ";"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/semisyncsql"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
@@ -15,7 +15,7 @@ func logsInAtStop(s *topology.Server) bool {
 	return s.Flavor == topology.MariaDB && evidence.MayAcknowledge(s)
 }
 
-// canInterruptLogin reports whether semisyncsql.KillIOThread saves the wait for that login.
+// canInterruptLogin reports whether serversql.KillIOThread saves the wait for that login.
 func canInterruptLogin(s *topology.Server) bool {
 	connected := len(s.Replication) == 1 && s.Replication[0].IO == "Yes"
 	return logsInAtStop(s) && connected && !s.NoSpace && !dialect.Of(*s).StopAwaitsConnect()
@@ -27,7 +27,7 @@ func (f *failoverPlanner) revokeIO(s topology.Server, channel string) statement 
 	stop.patience = stopPatience
 	// If the primary answered, the killed thread would end at once, and the next steps could overtake the STOP.
 	if d := dialect.Of(s); f.from.Evidence == topology.TimedOut && canInterruptLogin(&s) {
-		stop.sql = d.Hurried(semisyncsql.KillIOThread, d.StopReceiving(channel))
+		stop.sql = d.Hurried(serversql.KillIOThread, d.StopReceiving(channel))
 	}
 	return stop
 }

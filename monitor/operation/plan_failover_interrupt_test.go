@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/semisyncsql"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -14,7 +14,7 @@ func TestIOThreadIsKilledOnlyWhereItsLoginWouldHang(t *testing.T) {
 	t.Parallel()
 	kills := func(primary topology.Evidence, s topology.Server) bool {
 		f := failoverPlanner{from: topology.Server{Evidence: primary}}
-		return slices.Contains(f.revokeIO(s, "").sql, semisyncsql.KillIOThread)
+		return slices.Contains(f.revokeIO(s, "").sql, serversql.KillIOThread)
 	}
 	require.True(t, kills(topology.TimedOut, replica(2, 1, acknowledges)))
 	require.False(t, kills(topology.WriteFailed, replica(2, 1, acknowledges)))

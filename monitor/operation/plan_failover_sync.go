@@ -3,7 +3,7 @@ package operation
 import (
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/binlogsync"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -20,7 +20,7 @@ func (f *failoverPlanner) relaxSync(s topology.Server, upTo gtid.Position) (befo
 	if !mayRelax || gtid.Backlog(upTo, s.CurrentPos) < relaxFrom {
 		return nil, f.awaitSync(s)
 	}
-	relax := statement{sql: []string{binlogsync.RelaxUntil(upTo.String(), limit)}, async: true, patience: stopPatience}
+	relax := statement{sql: []string{serversql.RelaxSyncBinlogUntil(upTo.String(), limit)}, async: true, patience: stopPatience}
 	s.Durability.Relaxed = true
 	return []Step{
 		newStep("relax sync_binlog", s.Name, limit+asyncLimit, s.Name+" does not sync its binary log until it has caught up", relax).asOptional(),
@@ -35,7 +35,8 @@ func (f *failoverPlanner) awaitSync(s topology.Server) []Step {
 	}
 	const name = "restore sync_binlog"
 	limit := f.pl.p.FailoverTimeout
-	restore := statement{sql: []string{binlogsync.Restore}, async: true, tookEffect: func(now topology.Server) bool { return !now.Durability.Relaxed }}
+	restore := statement{sql: []string{serversql.RestoreSyncBinlog}, async: true,
+		tookEffect: func(now topology.Server) bool { return !now.Durability.Relaxed }}
 	return []Step{newStep(name, s.Name, limit, "all that it has applied is on its disk", wait{
 		what:   "its binary log is synced, and sync_binlog is 1 again",
 		nudges: []nudge{{Step: newStep(name, s.Name, limit, "", restore), statement: restore}},

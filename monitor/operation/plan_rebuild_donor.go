@@ -10,7 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/human"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/semisyncsql"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -65,7 +65,7 @@ func (pl planner) unblockApplier(i int) preamble {
 	case s.ReadOnly == topology.Yes:
 		return preamble{sql: []string{mariadb.SemiSyncPrimaryOff}, disablesSemiSync: true}
 	}
-	return preamble{sql: []string{semisyncsql.OffForReplication}, disablesSemiSync: true}
+	return preamble{sql: []string{serversql.SemiSyncOffForReplication}, disablesSemiSync: true}
 }
 
 // demoteSemiSync moves a former primary to the replica side of semi-sync.

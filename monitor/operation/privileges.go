@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/privilege"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -25,14 +25,15 @@ func (k *checks) granted(s topology.Server, shown [][]*string, need privileges) 
 		return
 	}
 	var lacking []dialect.Grant
-	for _, g := range append(dialect.Of(s).Lacking(shown, need.admin), privilege.Lacking(shown, need.exact)...) {
+	for _, g := range append(dialect.Of(s).Lacking(shown, need.admin), accounts.Lacking(shown, need.exact)...) {
 		if g.For = ""; !slices.Contains(lacking, g) {
 			lacking = append(lacking, g)
 		}
 	}
 	if len(lacking) > 0 {
 		grant := strings.Join(mariadb.Statements(lacking, mariadb.Account(shown, "the monitor's account")), "; ")
-		k.refuse("cannot_operate", privilege.Unlogged(grant, &s), "the monitor's account on %s lacks %s", s.Name, privilege.Names(lacking))
+		k.refuse("cannot_operate", accounts.Unlogged(grant, &s),
+			"the monitor's account on %s lacks %s", s.Name, accounts.GrantNames(lacking))
 	}
 }
 
@@ -41,12 +42,12 @@ func toSetHistory(s, primary topology.Server) []dialect.Grant {
 	if !slices.ContainsFunc(primary.BinlogState.Set().Sources(), func(id gtid.TSID) bool { return id.Tag != "" }) {
 		return nil
 	}
-	return privilege.Tags(dialect.Of(s))
+	return accounts.TagGrants(dialect.Of(s))
 }
 
 // toCompare is what s needs to read the rows of some tables.
 func toCompare(s topology.Server, tables []string) (grants []dialect.Grant) {
-	for _, g := range privilege.Compare(dialect.Of(s)) {
+	for _, g := range accounts.CompareGrants(dialect.Of(s)) {
 		for _, scope := range tables {
 			if schema, _, _ := strings.Cut(scope, "`.`"); g.Privilege != "SELECT" { // LOCK TABLES cannot be granted on a table
 				scope = schema + "`.*"
@@ -62,7 +63,7 @@ func (x *flashbackPlanner) checkPrivileges(k *checks, t, primary topology.Server
 	d := dialect.Of(t)
 	need := privileges{d.OperateGrants(!x.p.LeaveEvents), toCompare(t, tables)}
 	if x.f.Begun.Stage != StageComparing {
-		need.admin, need.exact = append(need.admin, privilege.Replay(d)...), append(need.exact, toSetHistory(t, primary)...)
+		need.admin, need.exact = append(need.admin, accounts.ReplayGrants(d)...), append(need.exact, toSetHistory(t, primary)...)
 	}
 	k.granted(t, x.f.Grants[t.Name], need)
 	k.granted(primary, x.f.Grants[primary.Name], privileges{exact: toCompare(primary, tables)})

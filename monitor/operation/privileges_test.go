@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/privilege"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
@@ -15,7 +15,7 @@ import (
 func grantsWithout(servers []topology.Server, missing string) map[string][][]*string {
 	out := map[string][][]*string{}
 	for _, s := range servers {
-		all := privilege.Names(dialect.Of(s).OperateGrants(true)) + ", SELECT, BINLOG_ADMIN, CLONE_ADMIN, TRANSACTION_GTID_TAG"
+		all := accounts.GrantNames(dialect.Of(s).OperateGrants(true)) + ", SELECT, BINLOG_ADMIN, CLONE_ADMIN, TRANSACTION_GTID_TAG"
 		for name := range strings.SplitSeq(all, ", ") {
 			if s.Name+" "+name != missing {
 				out[s.Name] = append(out[s.Name], []*string{new("GRANT " + name + " ON *.* TO `m`@`%`")})

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 )
 
@@ -14,7 +14,7 @@ import (
 type keeper interface {
 	// Intend stores an intent, and the replication that its steps may stop.
 	Intend(ctx context.Context, plan Plan, in reconcile.Intent, stops reconcile.Stops)
-	// IntendStop stores that the replication of a server is about to be stopped, under its ownstop.Key.
+	// IntendStop stores that the replication of a server is about to be stopped, under its statetable.StopKey.
 	IntendStop(ctx context.Context, key string)
 	// IntendEvents adds to the intent which scheduled events are meant to run.
 	IntendEvents(ctx context.Context, events reconcile.Events)
@@ -62,7 +62,7 @@ func (p Plan) stops(c Cluster) reconcile.Stops {
 			stops = stops.With(reconcile.Stops{sv.Name: channels})
 		}
 		if change.receiveOnly {
-			stops[ownstop.Key(sv.Name, true)] = nil
+			stops[statetable.StopKey(sv.Name, true)] = nil
 		}
 	}
 	return stops
@@ -71,7 +71,7 @@ func (p Plan) stops(c Cluster) reconcile.Stops {
 // declareStop stores that a step is about to stop replication. The intent of a plan that moves the primary has done so already.
 func (x *execution) declareStop(receiveOnly bool) {
 	if k, keeps := x.s.(keeper); keeps && x.run.declared == "" && x.run.Plan.intent.Stage == reconcile.Ended && !x.lane.followUp {
-		k.IntendStop(x.ctx, ownstop.Key(x.step.Server, receiveOnly))
+		k.IntendStop(x.ctx, statetable.StopKey(x.step.Server, receiveOnly))
 	}
 }
 

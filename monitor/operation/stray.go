@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
-	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -29,7 +29,7 @@ func Stray(c Cluster, i int) (reason string, lasting bool) {
 	switch l, sources := &s.Replication[0], c.Graph.Sources(i); {
 	case slices.Contains(c.Stopped, s.Name) && l.SQL == "No" && l.SQLErrno == 0:
 		reason = s.Name + " does not replicate: a failed operation stopped its replication"
-	case c.ownStop(s.Name) == ownstop.Receiver && c.receiveOnly(i, l) && l.IO == "No" && !mariadb.StoppedReplication(l.IOErrno):
+	case c.ownStop(s.Name) == statetable.OwnIOStop && c.receiveOnly(i, l) && l.IO == "No" && !mariadb.StoppedReplication(l.IOErrno):
 		reason = s.Name + " receives nothing: a failed operation stopped its IO thread"
 	case NeverStarted(c, i):
 		return s.Name + " has not replicated since it was started, as with skip-slave-start", false

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/procgroup"
-	"github.com/lockstep-ha/lockstep/internal/base/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/procgroup"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
 
 const (

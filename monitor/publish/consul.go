@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/lockstep-ha/lockstep/internal/base/redact"
-	"github.com/lockstep-ha/lockstep/internal/base/textfile"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 )
 
 // ConsulConfig says how to reach Consul.

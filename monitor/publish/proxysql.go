@@ -12,8 +12,8 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/jmoiron/sqlx"
 
-	"github.com/lockstep-ha/lockstep/internal/base/redact"
-	"github.com/lockstep-ha/lockstep/internal/base/syntax"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 

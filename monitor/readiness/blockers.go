@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -76,7 +76,8 @@ func voteRemedy(in *Input, name string) string {
 		if s := &in.Sight.Servers[i]; s.Suspect {
 			return s.ReusedGTIDs().Remedy // it gets no vote before that
 		}
-		return "give " + name + " a vote: lockstepctl server add " + name + " --address " + shell.Quote(in.Sight.Servers[i].Address) + " --config FILE"
+		return "give " + name + " a vote: lockstepctl server add " + name +
+			" --address " + human.ShellWord(in.Sight.Servers[i].Address) + " --config FILE"
 	}
 	return "set votes = 1 for " + name
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/distance"
+	"github.com/lockstep-ha/lockstep/internal/base/lockconn"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -134,7 +134,7 @@ func TestBlockers(t *testing.T) {
 
 func TestOutageDependsOnTheLeader(t *testing.T) {
 	t.Parallel()
-	const delay, far = 3 * time.Second, 40 * distance.FailoverRoundTrips
+	const delay, far = 3 * time.Second, 40 * lockconn.FailoverRoundTrips
 	for name, x := range map[string]struct {
 		leader      operation.Leader
 		silentDelay time.Duration

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/boottime"
+	"github.com/lockstep-ha/lockstep/internal/util/boottime"
 )
 
 // Now is the clock of views: time since the machine was started, suspend included.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/replicahosts"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -61,7 +61,7 @@ func FuzzServerReply(f *testing.F) {
 		_, _, _ = mariadb.ParseDisks([]sqlrows.Table{*table, *table})
 		topology.ParseApplySettings(ParseSettings([]sqlrows.Table{*table, *table}))
 		mysql.ParsePlugin(table)
-		replicahosts.Parse(table)
+		serversql.ParseReplicaHosts(table)
 		events, _ := mariadb.ParseEvents(table)
 		transactions := mariadb.Transactions(table, func(gtid.GTID) bool { return true })
 		require.LessOrEqual(t, max(len(s.Replication), len(events), len(transactions)), len(table.Rows))

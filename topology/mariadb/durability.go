@@ -1,7 +1,6 @@
 package mariadb
 
 import (
-	"github.com/lockstep-ha/lockstep/internal/base/binlogsync"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -9,11 +8,14 @@ import (
 // RoleStatement shows init_rpl_role, which has no variable. The answer holds until the server restarts: see Truncates.
 const RoleStatement = "SHOW GLOBAL STATUS LIKE 'Rpl_status'"
 
+// relaxedSyncBinlog is serversql.RelaxedSyncBinlog, whose package imports this one. The value is frozen.
+const relaxedSyncBinlog = "1000000001"
+
 // ParseDurability reads the probe's columns sync_binlog and flush_log, which both flavors have.
 func ParseDurability(row sqlrows.Row, truncates topology.Tri) topology.Durability {
 	d := topology.Durability{FlushLog: topology.FlushLevel(row.String("flush_log")), Truncates: truncates}
 	if every := row.String("sync_binlog"); every != "" {
-		d.SyncBinlog, d.Relaxed = topology.TriOf(every == "1"), every == binlogsync.Relaxed
+		d.SyncBinlog, d.Relaxed = topology.TriOf(every == "1"), every == relaxedSyncBinlog
 	}
 	return d
 }

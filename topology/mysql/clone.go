@@ -3,7 +3,7 @@ package mysql
 import (
 	"fmt"
 
-	"github.com/lockstep-ha/lockstep/internal/base/syntax"
+	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 )
 
 // Error codes of CLONE INSTANCE where the data was copied, and the server ends.

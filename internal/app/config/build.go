@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/textfile"
+	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 )
 
 // file makes the result out of the values of the document, and checks what more

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/syntax"
+	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 )
 
 var (

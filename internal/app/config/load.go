@@ -11,7 +11,7 @@ import (
 
 	"github.com/BurntSushi/toml"
 
-	"github.com/lockstep-ha/lockstep/internal/base/textfile"
+	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 )
 
 // DefaultPath is where the packages put the configuration, and where both programs look for it.

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/sqlscript"
-	"github.com/lockstep-ha/lockstep/internal/base/textfile"
+	"github.com/lockstep-ha/lockstep/internal/app/config/sqlscript"
+	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 )
 
 // operations reads what the monitor may change, and checks it against the rest of

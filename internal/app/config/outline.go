@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/textfile"
+	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 )
 
 // outlineKeys identify a daemon and its clusters. A problem without a key is about the whole file.

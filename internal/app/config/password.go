@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/redact"
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
 
 // givenPasswords are the keys, out of name and its two variants, that a table has.
@@ -62,7 +62,7 @@ func (r *reader) password(v *values, name string, required bool) Secret {
 	}
 	if raw != "" && !strings.Contains(raw, "${") && r.mode&0o007 != 0 {
 		r.warn(v.path(name), mask, fmt.Sprintf("any user of this host can read the password: the file's mode is %04o", r.mode.Perm()),
-			"chmod o= "+shell.Quote(r.path)+", or use "+name+"_file")
+			"chmod o= "+human.ShellWord(r.path)+", or use "+name+"_file")
 	}
 	if strings.Contains(raw, "$$") {
 		r.warn(v.path(name), mask, "$$ is read as one $", "for two dollar signs write $$$$, or use "+name+"_file, which is read literally")

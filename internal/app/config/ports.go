@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/syntax"
+	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 )
 
 // Ports says where the daemon forwards client connections to the servers of a cluster.

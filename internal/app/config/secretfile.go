@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
-	"github.com/lockstep-ha/lockstep/internal/base/textfile"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 )
 
 // readSecretFile returns the text of a file that only its owner can access. A file owned by
@@ -75,7 +75,7 @@ func platformOf(path string) platform {
 // remedy says how to make a secret readable by a group of the process and by nobody else.
 func (p process) remedy(path string, group int) string {
 	pod := fmt.Sprintf("set defaultMode: 0440 on the Secret's volume and fsGroup: %d in the pod's securityContext", group)
-	commands := fmt.Sprintf("chown 0:%d %s; chmod 640 %[2]s", group, shell.Quote(path))
+	commands := fmt.Sprintf("chown 0:%d %s; chmod 640 %[2]s", group, human.ShellWord(path))
 	switch p.platform {
 	case kubernetes:
 		return "in Kubernetes " + pod
@@ -96,7 +96,7 @@ func (f rights) problem(path string, p process) (text, remedy string) {
 	}
 	text = fmt.Sprintf("other users can access this file: its mode is %04o", f.mode)
 	if !f.known || f.owner == p.user && p.platform == plainFile {
-		return text, "chmod 600 " + shell.Quote(path)
+		return text, "chmod 600 " + human.ShellWord(path)
 	}
 	group := f.group
 	if !slices.Contains(p.groups, group) {

@@ -14,9 +14,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/internal/app/fdbudget"
-	"github.com/lockstep-ha/lockstep/internal/base/boottime"
-	"github.com/lockstep-ha/lockstep/internal/base/proxyproto"
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
+	"github.com/lockstep-ha/lockstep/internal/util/boottime"
+	"github.com/lockstep-ha/lockstep/internal/util/proxyproto"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/app/fdbudget"
-	"github.com/lockstep-ha/lockstep/internal/base/proxyproto"
+	"github.com/lockstep-ha/lockstep/internal/util/proxyproto"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/proxyproto"
+	"github.com/lockstep-ha/lockstep/internal/util/proxyproto"
 )
 
 // relay sends the client's handshake response and starts to copy both ways, until the server closes, a side fails or the link is cut.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/textfile"
+	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 )
 
 // Limits; docs/reference/configuration.md#limits lists them.

@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
-	"github.com/lockstep-ha/lockstep/internal/base/textfile"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 )
 
 // Limits; docs/reference/configuration.md#limits lists them.
@@ -48,7 +48,7 @@ func Parse(path, text string) (Options, error) {
 // CheckMode refuses a file that the mariadb client ignores, because anyone could redirect the login.
 func CheckMode(path string, info os.FileInfo) error {
 	if info.Mode().IsRegular() && info.Mode().Perm()&0o002 != 0 {
-		return fmt.Errorf("any user can write to %s: chmod 600 %s", path, shell.Quote(path))
+		return fmt.Errorf("any user can write to %s: chmod 600 %s", path, human.ShellWord(path))
 	}
 	return nil
 }

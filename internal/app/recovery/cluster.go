@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/lost"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -44,8 +43,8 @@ type Server struct {
 	OtherHolder bool
 }
 
-func (s *Server) asLost() lost.Server {
-	return lost.Server{Server: s.Server, Found: s.Found, HasState: len(s.Rows) > 0}
+func (s *Server) asLost() members.LostServer {
+	return members.LostServer{Server: s.Server, Found: s.Found, HasState: len(s.Rows) > 0}
 }
 
 // Sight is all members at one time.
@@ -112,7 +111,7 @@ func (v Sight) withoutAliases(named string) Sight {
 	for i := range v {
 		s := &v[i]
 		for j := range v {
-			if other := &v[j]; s.Name != named && (j < i || other.Name == named) && lost.Same(&s.Server, &other.Server) {
+			if other := &v[j]; s.Name != named && (j < i || other.Name == named) && members.SameServer(&s.Server, &other.Server) {
 				*s = Server{Server: topology.Server{Settings: s.Settings, Evidence: topology.OtherFailure, Detail: "its address leads to " + other.Name}}
 			}
 		}

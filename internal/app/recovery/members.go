@@ -6,7 +6,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
-	"github.com/lockstep-ha/lockstep/internal/base/witness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -118,5 +117,5 @@ func isWitness(s, target *Server) bool {
 	if !s.Maintenance || !s.Witness && target.BinlogState.IsEmpty() {
 		return false
 	}
-	return witness.Unrelated(&s.Server, []topology.Server{target.Server})
+	return members.Unrelated(&s.Server, []topology.Server{target.Server})
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
-	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -87,7 +86,7 @@ func (p *planner) planChannels() {
 		if len(links) == 0 {
 			continue
 		}
-		if attach.ReceiveOnly(&links[0], ownstop.Of(stops, s.Name)) {
+		if attach.ReceiveOnly(&links[0], statetable.OwnStopOf(stops, s.Name)) {
 			p.receiveOnly = append(p.receiveOnly, s.Name)
 		}
 		if slices.ContainsFunc(p.target.Replication, func(theirs topology.Replication) bool {
@@ -103,7 +102,7 @@ func (p *Plan) stopsRow(step uint64, v Sight) statetable.Row {
 	stops := map[string][]string{}
 	for _, s := range v.servers(p.Replicas) {
 		if !p.follows(v, s) || step == 0 && slices.Contains(p.enlisted, s.Name) {
-			stops[ownstop.Key(s.Name, slices.Contains(p.receiveOnly, s.Name))] = nil
+			stops[statetable.StopKey(s.Name, slices.Contains(p.receiveOnly, s.Name))] = nil
 		}
 	}
 	return stored(p, statetable.StopsName, step, stops)

@@ -6,9 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/binlogsync"
-	"github.com/lockstep-ha/lockstep/internal/base/lost"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -118,7 +117,7 @@ func (p *Plan) applyRelayLog(v Sight) (w work) {
 // syncBinlog ends the relaxation that an unfinished failover has left on the server.
 func (p *Plan) syncBinlog(v Sight) (w work) {
 	if t := v.server(p.Server); t.Durability.Relaxed {
-		w.send(t, binlogsync.Restore)
+		w.send(t, serversql.RestoreSyncBinlog)
 	}
 	return w
 }
@@ -152,7 +151,7 @@ func (p *Plan) awaitMonitors(v Sight) work {
 }
 
 func (p *Plan) fence(v Sight) (w work) {
-	f := lost.Fence{List: p.list, Table: p.cluster.Table, State: p.cluster.State, Wait: fenceWait}
+	f := members.LostFence{List: p.list, Table: p.cluster.Table, State: p.cluster.State, Wait: fenceWait}
 	for _, name := range p.Diverged {
 		s := v.server(name)
 		for _, batch := range slices.Concat(f.Close(s.asLost()), f.Detach(s.asLost())) {

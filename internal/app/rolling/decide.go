@@ -9,8 +9,8 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
-	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -104,7 +104,8 @@ func (v view) unsettled() string {
 func (v view) withheld() string {
 	for _, s := range v.Servers {
 		if answers(s) && has(s, topology.LabelMaintenance) {
-			return "; " + s.Name + " answers but is in maintenance, which lockstepctl maintenance clear " + shell.Quote(s.Name) + " ends"
+			return "; " + s.Name + " answers but is in maintenance, which lockstepctl maintenance clear " +
+				human.ShellWord(s.Name) + " ends"
 		}
 	}
 	return ""
@@ -162,7 +163,7 @@ func (v view) othersBroken(name string) string {
 func (v view) keptStopped(s monitor.ServerView) string {
 	link, linked := v.link(s)
 	channel := topology.Replication{IO: link.IO, SQL: link.SQL, SourceServerID: link.SourceID}
-	if !answers(s) || !linked || link.SQLError != "" || !attach.ReceiveOnly(&channel, ownstop.None) {
+	if !answers(s) || !linked || link.SQLError != "" || !attach.ReceiveOnly(&channel, statetable.NoOwnStop) {
 		return ""
 	}
 	return "the SQL thread of " + s.Name + " has been stopped; start it to go on"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -189,7 +189,7 @@ func (r *Run) resume(v view) error {
 func (r *Run) obstacle(v view) string {
 	current := r.progress.Current
 	if has(v.server(v.Primary.Name), topology.LabelMaintenance) && v.Primary.Name != current {
-		return "the primary " + v.Primary.Name + " is in maintenance; run lockstepctl maintenance clear " + shell.Quote(v.Primary.Name)
+		return "the primary " + v.Primary.Name + " is in maintenance; run lockstepctl maintenance clear " + human.ShellWord(v.Primary.Name)
 	}
 	if why := v.othersBroken(current); why != "" {
 		return why + "; repair it, or leave it out with lockstepctl maintenance set"
@@ -217,7 +217,7 @@ func (r *Run) Execute(ctx context.Context) error {
 		}
 		if name := r.progress.Current; name != "" {
 			return fmt.Errorf("%w. %s stays out of service. Run the same command again to continue with it; "+
-				"to give up, run lockstepctl maintenance reset %[3]s and lockstepctl drain reset %[3]s", err, name, shell.Quote(name))
+				"to give up, run lockstepctl maintenance reset %[3]s and lockstepctl drain reset %[3]s", err, name, human.ShellWord(name))
 		}
 		return fmt.Errorf("%w. Run the same command again to continue", err)
 	}

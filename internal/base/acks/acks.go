@@ -1,5 +1,3 @@
-// Package acks decides which replicas should acknowledge the commits of a primary. The planners, the repair rules, the
-// readiness verdict and prepare all ask it. Which replicas may have acknowledged a commit is a question for package evidence.
 package acks
 
 import (

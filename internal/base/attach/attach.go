@@ -1,6 +1,3 @@
-// Package attach decides how a server starts to replicate: from which position, so that it neither skips nor repeats a
-// transaction, with which threads, and with which TLS settings. The monitor's operations, recover and prepare share it.
-// Whether the server may replicate at all is decided by operation.PlanRejoin.
 package attach
 
 import (

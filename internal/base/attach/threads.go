@@ -1,19 +1,19 @@
 package attach
 
 import (
-	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // ReceiveOnly reports whether an operator or a backup has stopped the SQL thread of a channel, which may be nil. That thread
 // stays stopped. The IO thread changes no data, and is started because the source may need its acknowledgements.
-func ReceiveOnly(link *topology.Replication, own ownstop.Stop) bool {
-	if link == nil || link.SQL != "No" || link.SQLErrno != 0 || own == ownstop.Full {
+func ReceiveOnly(link *topology.Replication, own statetable.OwnStop) bool {
+	if link == nil || link.SQL != "No" || link.SQLErrno != 0 || own == statetable.OwnFullStop {
 		return false
 	}
 	// A change of source resets the server id too, so only the row tells an interrupted one from a restart.
 	ranSinceStart := link.SourceServerID != 0 || link.IO != "No" || link.IOErrno != 0
-	return ranSinceStart || own == ownstop.Receiver
+	return ranSinceStart || own == statetable.OwnIOStop
 }
 
 // StartDiscards reports whether starting a thread of a channel would discard transactions that it has only received.

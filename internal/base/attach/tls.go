@@ -1,7 +1,6 @@
 package attach
 
 import (
-	"github.com/lockstep-ha/lockstep/internal/base/channeltls"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -37,7 +36,7 @@ func UntriedTLS(servers []topology.Server, g topology.Graph, primary int, requir
 ) (names []string) {
 	for _, i := range g.Replicas(primary, false) {
 		s, link := &servers[i], topology.LinkTo(servers, g, primary, i)
-		if link != nil && s.Up() && !s.Maintenance && len(channeltls.Compare(link, required, options[s.Name])) > 0 {
+		if link != nil && s.Up() && !s.Maintenance && len(CompareTLS(link, required, options[s.Name])) > 0 {
 			names = append(names, s.Name)
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/lockstep-ha/lockstep/internal/base/procgroup"
-	"github.com/lockstep-ha/lockstep/internal/base/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/procgroup"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )

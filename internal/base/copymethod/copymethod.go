@@ -4,7 +4,7 @@ package copymethod
 import (
 	"fmt"
 
-	"github.com/lockstep-ha/lockstep/internal/base/human"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/querylog"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 )
 
 const (
@@ -64,7 +64,7 @@ func (d *Dump) openTarget(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return d.target.exec(ctx, loadSettings, querylog.All) // the rows include the accounts
+	return d.target.exec(ctx, loadSettings, serversql.SkipQueryLogs) // the rows include the accounts
 }
 
 // takeOver ends the session of an earlier attempt, which outlives a host that has vanished.

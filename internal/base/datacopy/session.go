@@ -12,9 +12,9 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/lockstep-ha/lockstep/internal/base/querylog"
-	"github.com/lockstep-ha/lockstep/internal/base/redact"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
 
 const (
@@ -83,7 +83,7 @@ func (s Server) Query(ctx context.Context, statements string) ([]sqlrows.Table, 
 		return nil, err
 	}
 	defer c.close()
-	if err := c.exec(ctx, "SET SESSION sql_mode='', autocommit=1", querylog.Slow); err != nil {
+	if err := c.exec(ctx, "SET SESSION sql_mode='', autocommit=1", serversql.SkipSlowLog); err != nil {
 		return nil, err
 	}
 	return c.query(ctx, statements)

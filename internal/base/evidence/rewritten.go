@@ -4,14 +4,14 @@ import (
 	"errors"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/gtidsearch"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 const (
 	// RecentBinlogs is how many of a primary's newest binary log files are searched for restarts: 8 GiB of full ones, or more.
-	RecentBinlogs = (8 << 30) / gtidsearch.MaxFileSize
+	RecentBinlogs = (8 << 30) / serversql.MaxUnindexedBinlog
 	// RecentRestarts is how many of those restarts are examined. Each costs a login on every server.
 	RecentRestarts = 8
 	// ComparisonLimit bounds all that. It must pass before a connection gives up on a silent server, which looks like no finding.

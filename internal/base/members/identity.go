@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lockstep-ha/lockstep/internal/base/syntax"
+	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 )
 
 // Origin names the cluster that has written a row. Both fields are empty in the rows of Lockstep 0.3.0, and ID is

@@ -1,6 +1,3 @@
-// Package members is the server list that a cluster stores on its servers, and the rules by which it changes.
-// docs/design/election.md#changing-the-server-list-safely has the safety argument. The package does no I/O.
-// Other versions of Lockstep read its JSON and its table, so they must stay compatible.
 package members
 
 import (

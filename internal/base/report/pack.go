@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
 
 const (

@@ -1,5 +1,3 @@
-// Package statetable is the part of the state table's format that both monitors and lockstepctl write.
-// Other versions of Lockstep read it, so it must stay compatible. monitor/internal/store owns the other rows.
 package statetable
 
 import (

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/writelock"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -78,7 +78,9 @@ func (c *cluster) dump(s *server, d time.Duration, locks bool) {
 	c.w.after(d, func() { c.replicate(s) })
 }
 
-func probesWriteLock(sql string) bool { return sql == mariadb.WriteLock || sql == writelock.Confirm }
+func probesWriteLock(sql string) bool {
+	return sql == mariadb.WriteLock || sql == serversql.ConfirmWriteLock
+}
 
 // needsWriteLock reports whether a global read lock holds a statement up.
 func needsWriteLock(sql string) bool {

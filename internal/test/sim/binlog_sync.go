@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/binlogsync"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -29,12 +29,12 @@ var (
 func (s *server) durability() topology.Durability {
 	d := s.c.opt.durability()
 	if s.sync.value != "" {
-		d.SyncBinlog, d.Relaxed = topology.TriOf(!s.sync.off()), s.sync.value == binlogsync.Relaxed
+		d.SyncBinlog, d.Relaxed = topology.TriOf(!s.sync.off()), s.sync.value == serversql.RelaxedSyncBinlog
 	}
 	return d
 }
 
-// syncStatement carries out one piece of the compound statements of package binlogsync, and reports whether it was one.
+// syncStatement carries out one piece of the compound statements for sync_binlog, and reports whether it was one.
 func (s *server) syncStatement(ses *session, sql string, out *answer) (took time.Duration, known bool) {
 	sql = strings.TrimPrefix(sql, "BEGIN NOT ATOMIC ")
 	if m := ifRE.FindStringSubmatch(sql); m != nil {
@@ -81,7 +81,7 @@ func (s *server) satisfies(condition string) bool {
 		switch {
 		case term == "@@global.sync_binlog=1":
 			holds = d.SyncBinlog == topology.Yes
-		case term == "@@global.sync_binlog="+binlogsync.Relaxed:
+		case term == "@@global.sync_binlog="+serversql.RelaxedSyncBinlog:
 			holds = d.Relaxed
 		case term == "@@global.innodb_flush_log_at_trx_commit=3":
 			holds = d.FlushLog == topology.FlushAtCommit
@@ -111,7 +111,7 @@ func (s *server) loseUnsynced() {
 
 // synced checks D4: a monitor does not make a server writable whose binary log it has left unsynced.
 func (k *checker) synced(s *server, ses *session) {
-	if s.sync.value == binlogsync.Relaxed || s.sync.unsynced && !s.sync.off() {
+	if s.sync.value == serversql.RelaxedSyncBinlog || s.sync.unsynced && !s.sync.off() {
 		k.c.w.fail("D4", "%s makes %s writable, which has not synced its binary log", ses.owner, s.name)
 	}
 }

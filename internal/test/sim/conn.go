@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/overtime"
+	"github.com/lockstep-ha/lockstep/internal/base/lockconn"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -47,7 +47,7 @@ type conn struct {
 	upSince    time.Duration
 	verified   time.Duration // when its lock was last asked for and confirmed, on the monitor's clock
 	lastSent   time.Duration // in the world: of the last byte, sent again or not
-	link       overtime.Link
+	link       lockconn.Link
 	// patientSince is when under began, on the monitor's clock, if it would outlast the timeout on a lossy link; otherwise zero.
 	patientSince time.Duration
 }
@@ -119,7 +119,7 @@ func (c *conn) call(limit time.Duration, patient bool, exec func(x *exchange), t
 	c.lastSent = w.now
 	c.under, c.doomed = x, c.cancel
 	w.after(c.m.c.net.delay(c.m.name), x.arrive)
-	c.limit.after(c.m.real(min(limit, overtime.Grace(c.m.timing))))
+	c.limit.after(c.m.real(min(limit, lockconn.Grace(c.m.timing))))
 }
 
 // exchange is what was sent on a session, and the answer to it.
@@ -310,7 +310,7 @@ func (c *conn) use(ses *session) {
 // probe looks at the server once, and calls then.
 func (c *conn) probe(then func()) {
 	m := c.m
-	if c.inDoubt(overtime.Mutes) {
+	if c.inDoubt(lockconn.MustMute) {
 		if c.arm(); then != nil {
 			then()
 		}

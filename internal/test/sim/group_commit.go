@@ -29,7 +29,7 @@ func (s *server) groupCommit() topology.GroupCommit {
 	return topology.GroupCommit{Count: set["binlog_commit_wait_count"], Micros: s.groupCommitVariables()["binlog_commit_wait_usec"]}
 }
 
-// setGroupCommit carries out a statement of package commitdelay, and reports whether it was one.
+// setGroupCommit carries out a statement of throttle.CommitDelay, and reports whether it was one.
 func (s *server) setGroupCommit(sql string) bool {
 	assignments := assignIfRE.FindAllStringSubmatch(sql, -1)
 	if assignments == nil {

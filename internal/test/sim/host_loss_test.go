@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/distance"
-	"github.com/lockstep-ha/lockstep/internal/base/nettimeout"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/lockconn"
 )
 
 // onMariaDB11 has the recommended timing, and a slave_net_timeout in its my.cnf.
@@ -28,7 +28,7 @@ func (c *cluster) replacedAfter(t *testing.T) time.Duration {
 
 func TestHostLossWaitsForNoConnectionAttempt(t *testing.T) {
 	t.Parallel()
-	c := onMariaDB11(t, nettimeout.Long)
+	c := onMariaDB11(t, attach.LongNetTimeout)
 	c.kill(c.leader(), true)
 	require.Less(t, c.replacedAfter(t), 6500*time.Millisecond)
 }
@@ -40,14 +40,15 @@ func TestRepointedReplicasConnectWithTheLongTimeout(t *testing.T) {
 	c.pass(2 * time.Minute)
 	for _, s := range c.servers {
 		if s != c.check.published {
-			require.Equal(t, []time.Duration{nettimeout.Long, 4 * time.Second}, []time.Duration{s.links[0].timeout, s.netTimeout()}, s.name)
+			require.Equal(t, []time.Duration{attach.LongNetTimeout, 4 * time.Second},
+				[]time.Duration{s.links[0].timeout, s.netTimeout()}, s.name)
 		}
 	}
 }
 
 func TestConnectionAttemptAfterACloseIsShort(t *testing.T) {
 	t.Parallel()
-	c := onMariaDB11(t, nettimeout.Long)
+	c := onMariaDB11(t, attach.LongNetTimeout)
 	for _, s := range c.servers[1:] {
 		s.links[0].begin()
 	}
@@ -68,9 +69,9 @@ func TestEveryMonitorForecastsTheSameOutage(t *testing.T) {
 	forecasts(delay)
 	c.net.oneWay = roundTrip / 2
 	c.pass(time.Minute)
-	forecasts(delay + distance.FailoverRoundTrips*roundTrip)
+	forecasts(delay + lockconn.FailoverRoundTrips*roundTrip)
 
 	c.kill(c.leader(), true)
 	c.pass(c.opt.timing().WaitTimeout + 4500*time.Millisecond)
-	forecasts(c.opt.timing().Settle + distance.FailoverRoundTrips*roundTrip)
+	forecasts(c.opt.timing().Settle + lockconn.FailoverRoundTrips*roundTrip)
 }

@@ -6,8 +6,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/lockstep-ha/lockstep/internal/base/lockcheck"
-	"github.com/lockstep-ha/lockstep/internal/base/overtime"
+	"github.com/lockstep-ha/lockstep/internal/base/lockconn"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -36,7 +35,7 @@ func (c *conn) do(a backend.Action, out func(backend.Outcome)) {
 			c.idle() // nobody waits for it any more
 			return
 		}
-		if a.Kind != backend.ReleaseAll && a.Kind != backend.ReleasePrimaryLock && c.inDoubt(overtime.Mutes) {
+		if a.Kind != backend.ReleaseAll && a.Kind != backend.ReleasePrimaryLock && c.inDoubt(lockconn.MustMute) {
 			c.idle()
 			out(backend.Outcome{Err: errBusy})
 			return
@@ -71,7 +70,7 @@ func (c *conn) perform(a backend.Action, out func(backend.Outcome)) {
 	touched := func() { c.server.LockSentAt = m.Now() }
 	switch a.Kind {
 	case backend.Verify:
-		last := lockcheck.Check{SentAt: c.row.SentAt, DoneAt: c.row.DoneAt}
+		last := lockconn.Check{SentAt: c.row.SentAt, DoneAt: c.row.DoneAt}
 		if c.row.ServerLock.State == locks.Self && c.row.Session == ses.id && last.Reusable(sent, a.MaxAge) {
 			ses.verified = m.c.w.now - (sent - last.DoneAt) // the latest instant at which the server can have answered
 			o.Result, o.SentAt, c.verified = backend.Done, last.SentAt, last.SentAt

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/privilege"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -65,7 +65,7 @@ func newLive(t testing.TB, servers int, cuts bool, listen fakedb.ListenFunc) *Li
 		Servers: servers, Mode: election.MajorityOfAll,
 		Interval: time.Second, Timeout: time.Second, Floor: time.Second, SemiSync: true, ReadOnly: true,
 		Lag: 2 * time.Millisecond, NetTimeout: 8 * time.Second, Cuts: cuts}, true)}
-	grants := []string{privilege.ListTables.Privilege}
+	grants := []string{accounts.ListTables.Privilege}
 	for _, g := range append(mariadb.Grants(simVersion), mariadb.OperateGrants(simVersion, true)...) {
 		grants = append(grants, g.Privilege)
 	}

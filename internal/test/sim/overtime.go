@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/overtime"
+	"github.com/lockstep-ha/lockstep/internal/base/lockconn"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -54,19 +54,19 @@ func (c *conn) watch() {
 		deadline = c.deadline(c.patientSince)
 	}
 	left := deadline - m.Now()
-	if left < time.Microsecond || c.inDoubt(overtime.Cuts) {
+	if left < time.Microsecond || c.inDoubt(lockconn.MustCut) {
 		x.end(context.DeadlineExceeded)
 		return
 	}
 	c.limit.after(m.real(min(left, m.timing.Timeout/20)))
 }
 
-// inDoubt applies overtime.Mutes or overtime.Cuts, if this connection holds the primary lock.
-func (c *conn) inDoubt(rule func([]overtime.Vote, int, locks.Timing) bool) bool {
+// inDoubt applies lockconn.MustMute or lockconn.MustCut, if this connection holds the primary lock.
+func (c *conn) inDoubt(rule func([]lockconn.Vote, int, locks.Timing) bool) bool {
 	if c.row.PrimaryLock.State != locks.Self {
 		return false
 	}
-	var votes []overtime.Vote
+	var votes []lockconn.Vote
 	own := -1
 	for _, other := range c.m.conns {
 		if c.m.listed != nil && !slices.Contains(c.m.listed, other.s.name) {

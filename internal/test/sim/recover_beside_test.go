@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/app/recovery"
-	"github.com/lockstep-ha/lockstep/internal/base/binlogsync"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 )
 
 // TestLostAddressLeadsToTheNewPrimary moves the name or the floating address of the old primary to the survivor.
@@ -97,7 +97,7 @@ func TestRecoverEndsARelaxedSyncBinlog(t *testing.T) {
 	c.loseMajority(t)
 	c.kill(c.monitors[1], false)
 	s3 := c.servers[2]
-	s3.sync.value = binlogsync.Relaxed
+	s3.sync.value = serversql.RelaxedSyncBinlog
 	require.NoError(t, c.recoverAs(t, recovery.Request{Server: "s3"}, -1))
 	require.Equal(t, "1", s3.sync.value)
 }

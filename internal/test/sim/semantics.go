@@ -9,7 +9,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/semisyncsql"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
@@ -197,11 +197,11 @@ var Semantics = []Semantic{
 		out = append(out, fmt.Sprint(r.Point(0, 1, true), r.Exec(0, mariadb.StartReplica(""))))
 		r.Settle(settled)
 		out = append(out, fmt.Sprint(r.Exec(0, mariadb.StopReplica(""))))
-		out = append(out, fmt.Sprint(r.Exec(0, semisyncsql.OffForReplication), r.Exec(0, mariadb.StopReplica(""))))
+		out = append(out, fmt.Sprint(r.Exec(0, serversql.SemiSyncOffForReplication), r.Exec(0, mariadb.StopReplica(""))))
 		return append(out, r.State(0, "io No sql No errors 0 0 received 2:1 applied 2:1"))
 	}, []string{"0 0 0 0 0", "0 0", "65535", "0 0", "io No sql No errors 0 0 received 2:1 applied 2:1"}},
 	{"what waits for an acknowledgement for a client is not released", func(r Rig) []string {
-		return []string{fmt.Sprint(r.Exec(1, mariadb.StopReplica("")), r.Write(0), r.Exec(0, semisyncsql.OffForReplication))}
+		return []string{fmt.Sprint(r.Exec(1, mariadb.StopReplica("")), r.Write(0), r.Exec(0, serversql.SemiSyncOffForReplication))}
 	}, []string{"0 65535 1242"}},
 	{"what nobody acknowledged is cut off after a crash, from 10.6 on", func(r Rig) []string {
 		out := []string{fmt.Sprint(r.Exec(1, mariadb.StopReplica("")), r.Write(0), r.Write(0))}

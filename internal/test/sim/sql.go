@@ -12,7 +12,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/lockstep-ha/lockstep/internal/base/semisyncsql"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -67,7 +67,7 @@ var (
 
 var unescape = strings.NewReplacer(`\\`, `\`, `''`, `'`)
 
-// killIOThread stands for the compound statement semisyncsql.KillIOThread.
+// killIOThread stands for the compound statement serversql.KillIOThread.
 const killIOThread = "KILL @lockstep_io"
 
 // splitBatch splits at each semicolon, except within the text of an inserted row.
@@ -95,7 +95,7 @@ func (s *server) run(ses *session, sql string, answered func(answer)) {
 		}
 	}
 	var out answer
-	sent := splitBatch(strings.ReplaceAll(s.withPlainEvents(sql), semisyncsql.KillIOThread, killIOThread))
+	sent := splitBatch(strings.ReplaceAll(s.withPlainEvents(sql), serversql.KillIOThread, killIOThread))
 	statements := sent
 	if s.c.opt.MySQL {
 		statements = asMariaDB(sent)

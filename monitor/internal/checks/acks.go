@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/replicahosts"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
-	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -152,13 +152,13 @@ type ackStatus struct {
 func readAckStatus(ctx context.Context, f executor.SideReader, primary topology.Server, replicas []string, list bool) (status ackStatus, err error) {
 	status.acknowledges = map[string]bool{}
 	for _, name := range replicas {
-		if t, err := f.Look(ctx, name, semisync.ReplicaStatus); err == nil && len(t) == 1 {
+		if t, err := f.Look(ctx, name, acks.ReplicaStatusStatement); err == nil && len(t) == 1 {
 			status.acknowledges[name] = len(t[0].Rows) > 0
 		}
 	}
 	if list || len(status.acknowledges) < len(replicas) {
-		if t, err := f.Look(ctx, primary.Name, replicahosts.Statement(primary)); err == nil && len(t) == 1 {
-			for _, replica := range replicahosts.Parse(&t[0]) {
+		if t, err := f.Look(ctx, primary.Name, serversql.ShowReplicaHosts(primary)); err == nil && len(t) == 1 {
+			for _, replica := range serversql.ParseReplicaHosts(&t[0]) {
 				status.registered = append(status.registered, replica.ServerID)
 			}
 		}

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/gtidsearch"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -37,7 +37,7 @@ func (b *binlogSizes) poll(ctx context.Context, _ *env.Env, in Input) {
 	for i := range in.Servers {
 		s := &in.Servers[i]
 		switch {
-		case !in.Leads || len(s.Replication) == 0 || s.Name == in.Primary || gtidsearch.Indexed(s, b.settings.known[s.Name]):
+		case !in.Leads || len(s.Replication) == 0 || s.Name == in.Primary || serversql.HasGTIDIndex(s, b.settings.known[s.Name]):
 			delete(b.sizes, s.Name)
 			delete(b.logged, s.Name)
 		case b.queries.isDue(s, in.Now) && !s.NoSpace && b.mayHaveChanged(s):
@@ -53,7 +53,7 @@ func (b *binlogSizes) poll(ctx context.Context, _ *env.Env, in Input) {
 // mayHaveChanged is true if the file has grown, or is large and may have been rotated. A server whose log hangs is therefore
 // not asked again, which would use up its connections.
 func (b *binlogSizes) mayHaveChanged(s *topology.Server) bool {
-	return !s.BinlogPos.Equal(b.logged[s.Name]) || gtidsearch.Time(b.sizes[s.Name]) > 0
+	return !s.BinlogPos.Equal(b.logged[s.Name]) || serversql.GTIDSearchTime(b.sizes[s.Name]) > 0
 }
 
 func readBinlogSize(ctx context.Context, side executor.SideReader, server, sql string) (int64, error) {

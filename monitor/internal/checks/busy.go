@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
-	"github.com/lockstep-ha/lockstep/internal/base/privilege"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -19,7 +19,7 @@ const CodePrimaryBusy = "primary_busy"
 
 // MariaDB skips a comment with a version of MySQL 8.
 const binlogBytesStatement = "SELECT SUM_NUMBER_OF_BYTES_WRITE AS written /*!80000 , CRC32(@@GLOBAL.gtid_owned) AS committing */ FROM " +
-	privilege.FileIOTable + " WHERE EVENT_NAME='wait/io/file/sql/binlog'"
+	accounts.FileIOTable + " WHERE EVENT_NAME='wait/io/file/sql/binlog'"
 
 const (
 	// maxUnansweredSamples bounds the sessions that are left on hung storage, where opening a table can block. After that many
@@ -133,7 +133,7 @@ func (b *busy) blindSpot() string {
 	if b.queries == nil || b.bytes.failures > 0 || b.sample.waiting != topology.No || b.sample.written != 0 {
 		return ""
 	}
-	return "; a large commit looks the same without performance_schema=ON and SELECT on " + privilege.FileIOTable
+	return "; a large commit looks the same without performance_schema=ON and SELECT on " + accounts.FileIOTable
 }
 
 func (b *busy) report(s *snapshot.Snapshot, r *Report) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/channeltls"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -31,7 +31,7 @@ func prepareLike(source *topology.Server) string {
 func (c *Settings) reportChannels(e *env.Env, s *snapshot.Snapshot, primary int, r *Report) {
 	for i := range s.Servers {
 		sv := &s.Servers[i]
-		if e.Policy.ReplicationTLS && inService(sv) && channeltls.NotOffered(c.known[sv.Name]) &&
+		if e.Policy.ReplicationTLS && inService(sv) && attach.TLSNotOffered(c.known[sv.Name]) &&
 			(sv.Promotion != topology.MustNot || len(s.Graph.Replicas(i, false)) > 0) {
 			r.fault(codeReplicationTLS, sv.Name, "replication_tls is set, but "+sv.Name+" does not offer TLS to replicas",
 				"set ssl_cert and ssl_key in the my.cnf of "+sv.Name+", and restart it")
@@ -46,7 +46,7 @@ func (c *Settings) reportChannels(e *env.Env, s *snapshot.Snapshot, primary int,
 			top = &s.Servers[primary]
 		}
 		link := topology.LinkTo(s.Servers, s.Graph, l.Source, l.Replica)
-		if lacks := channeltls.Compare(link, e.Policy.ReplicationTLS, e.Policy.ReplicationTLSOptions[sv.Name]); len(lacks) > 0 {
+		if lacks := attach.CompareTLS(link, e.Policy.ReplicationTLS, e.Policy.ReplicationTLSOptions[sv.Name]); len(lacks) > 0 {
 			r.fault(codeReplicationTLS, sv.Name, sv.Name+" replicates "+without(link, lacks), prepareLike(top))
 		}
 		if l.Source == primary {
@@ -57,7 +57,7 @@ func (c *Settings) reportChannels(e *env.Env, s *snapshot.Snapshot, primary int,
 
 func inService(s *topology.Server) bool { return s.Up() && !s.Maintenance && s.Rebuilding == "" }
 
-func without(link *topology.Replication, lacks []channeltls.Difference) string {
+func without(link *topology.Replication, lacks []attach.TLSDifference) string {
 	if !link.TLS {
 		return "in clear text, although replication_tls is set"
 	}

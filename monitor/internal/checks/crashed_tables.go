@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/privilege"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -80,11 +80,11 @@ func (c *crashedTables) poll(ctx context.Context, e *env.Env, in Input) {
 }
 
 func searchTables(ctx context.Context, side executor.SideReader, s topology.Server, within time.Duration) (tableSearch, error) {
-	grants, err := side.Look(ctx, s.Name, privilege.Show)
+	grants, err := side.Look(ctx, s.Name, accounts.ShowGrants)
 	if err != nil {
 		return tableSearch{}, err
 	}
-	complete := len(grants) > 0 && privilege.SeesAllTables(grants[0].Rows)
+	complete := len(grants) > 0 && accounts.SeesAllTables(grants[0].Rows)
 	names, err := writtenWithin(ctx, side, s, within)
 	return tableSearch{names, len(names) == 0 && !complete}, err
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/excerpt"
-	"github.com/lockstep-ha/lockstep/internal/base/task"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -157,7 +157,7 @@ func searchBinlogs(ctx context.Context, f executor.SideReader, s topology.Server
 	shown := found[max(len(found)-maxErrant, 0):]
 	parts := make([]string, len(shown))
 	for i, t := range shown {
-		parts[i] = fmt.Sprintf("%s %q", t.GTID, excerpt.StatementHead(t.Summary))
+		parts[i] = fmt.Sprintf("%s %q", t.GTID, human.StatementHead(t.Summary))
 		if t.More > 0 {
 			parts[i] += fmt.Sprintf(" and %d more", t.More)
 		}

@@ -3,9 +3,9 @@ package checks
 import (
 	"context"
 
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
-	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -13,7 +13,7 @@ import (
 
 // kills finds commits that a primary, present or former, has confirmed although no replica has them.
 type kills struct {
-	queries *queries[semisync.Counters]
+	queries *queries[acks.Counters]
 	servers map[string]*unacknowledged
 	// reported are the servers with such commits. A flashback raises the same counter, after it has disconnected the clients.
 	reported map[string]bool
@@ -31,7 +31,7 @@ func (u *unacknowledged) doubt() evidence.Doubt { return u.recalled.With(&u.kill
 func (u *unacknowledged) missing() gtid.Position { return u.doubt().Missing }
 
 func newKills() *kills {
-	return &kills{newQueries[semisync.Counters](), map[string]*unacknowledged{}, map[string]bool{}}
+	return &kills{newQueries[acks.Counters](), map[string]*unacknowledged{}, map[string]bool{}}
 }
 
 func (k *kills) poll(ctx context.Context, e *env.Env, in Input) {
@@ -62,8 +62,8 @@ func (k *kills) poll(ctx context.Context, e *env.Env, in Input) {
 		if !evidence.Killable(s) || name != in.Primary && len(s.Replication) > 0 {
 			delete(k.queries.health, name)
 		} else if k.queries.isDue(s, in.Now) {
-			k.queries.start(ctx, name, in.Now+acksInterval, func() (semisync.Counters, error) {
-				return semisync.ParseCounters(in.Fleet.Look(ctx, name, semisync.CountersStatement))
+			k.queries.start(ctx, name, in.Now+acksInterval, func() (acks.Counters, error) {
+				return acks.ParseCounters(in.Fleet.Look(ctx, name, acks.CountersStatement))
 			})
 		}
 	}

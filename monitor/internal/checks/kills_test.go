@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
-	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -22,7 +22,7 @@ func TestFlashbackIsNotReportedAsAKill(t *testing.T) {
 	for _, released := range []bool{false, true} {
 		e, k, r := snapshottest.Env(), newKills(), &Report{}
 		k.servers["s1"] = &unacknowledged{}
-		k.servers["s1"].kills.Count(semisync.Counters{Unacknowledged: 1}, 0)
+		k.servers["s1"].kills.Count(acks.Counters{Unacknowledged: 1}, 0)
 		for range 2 {
 			k.poll(t.Context(), e, Input{
 				Servers: servers, Fleet: executor.NewFleet(&filteredServer{}), Released: func(*topology.Server) bool { return released },

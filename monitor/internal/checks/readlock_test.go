@@ -7,7 +7,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/writelock"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -25,7 +25,7 @@ func (s lockedServer) Look(_ context.Context, _, sql string) ([]sqlrows.Table, e
 	if sql == mariadb.WriteLock {
 		return nil, &mysql.MySQLError{Number: 1205}
 	}
-	if sql == writelock.Confirm {
+	if sql == serversql.ConfirmWriteLock {
 		return nil, &mysql.MySQLError{Number: s.code}
 	}
 	table := sqlrows.Table{Columns: []string{"ID", "USER", "HOST"}}

@@ -24,7 +24,7 @@ import (
 
 const settingsInterval = time.Minute
 
-// unseenRotations is more than a server rotates its binary log within settingsInterval, at gtidsearch.MaxFileSize.
+// unseenRotations is more than a server rotates its binary log within settingsInterval, at serversql.MaxUnindexedBinlog.
 const unseenRotations = 100
 
 var binlogFilters = [...]string{topology.BinlogDoDB, topology.BinlogIgnoreDB}

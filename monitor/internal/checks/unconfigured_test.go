@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/replicahosts"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -16,7 +16,7 @@ func TestNoAdviceToAddAServerThatWasJustRemoved(t *testing.T) {
 	e, s := snapshottest.Env(), snapshottest.New(election.Primary)
 	var u unconfigured
 	u.poll(t.Context(), e, Input{Servers: []topology.Server{{ServerID: 3, EverSeen: true, Evidence: topology.Refused}}})
-	u.connected["s1"], s.Servers = []replicahosts.Replica{{ServerID: 3}}, s.Servers[:2]
+	u.connected["s1"], s.Servers = []serversql.ReplicaHost{{ServerID: 3}}, s.Servers[:2]
 	var r Report
 	u.report(e, s, &r)
 	require.Empty(t, r.Notes)
@@ -28,7 +28,7 @@ func TestNoAdviceToAddAServerThatWasJustRemoved(t *testing.T) {
 func TestARemovedServerIsNoOutsideReaderOfAFormerPrimary(t *testing.T) {
 	t.Parallel()
 	var c Checks
-	e, u, replicas := snapshottest.Env(), &c.unconfigured, []replicahosts.Replica{{ServerID: 3}, {ServerID: 99}}
+	e, u, replicas := snapshottest.Env(), &c.unconfigured, []serversql.ReplicaHost{{ServerID: 3}, {ServerID: 99}}
 	u.poll(t.Context(), e, Input{Servers: []topology.Server{{ServerID: 3, EverSeen: true, Evidence: topology.Refused}}})
 	u.record("s1", "s1", replicas, e.Clock.Now())
 	require.Equal(t, replicas[1:], c.FormerReplicas("s1"))

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/salvage"
-	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -64,7 +64,7 @@ func restartedUnseen(sv *topology.Server, d store.Deposed) bool {
 
 // stillWaiting reports whether none of the saved transactions has been committed. Their place in the binary log
 // decides, because the counter also includes old kills that replicas have long received.
-func stillWaiting(saved salvage.Result, c semisync.Counters) bool {
+func stillWaiting(saved salvage.Result, c acks.Counters) bool {
 	if saved.Offset == 0 || c.Committed == 0 {
 		return !saved.Rotated && c.Unacknowledged == 0
 	}
@@ -82,7 +82,7 @@ func (h *Healer) checkDiscard(ctx context.Context, x *executor.Executor, name st
 	if !v.OK() && v[0].Code == evidence.CodeConfirmed && how == evidence.ByRestart {
 		if sv := s.Server(name); sv.Flavor == topology.MySQL {
 			found.Waiting = committedNoMore(sv, s.Server(s.Primary.Current))
-		} else if counters, err := semisync.ParseCounters(x.Fleet.Look(ctx, name, semisync.CountersStatement)); err == nil {
+		} else if counters, err := acks.ParseCounters(x.Fleet.Look(ctx, name, acks.CountersStatement)); err == nil {
 			found.Waiting = stillWaiting(saved.result, counters)
 		} else {
 			return fmt.Errorf("its semi-sync counters cannot be read: %w", err)

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/salvage"
-	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -32,16 +32,16 @@ func TestMustProve(t *testing.T) {
 func TestStillWaiting(t *testing.T) {
 	for name, x := range map[string]struct {
 		saved    salvage.Result
-		counters semisync.Counters
+		counters acks.Counters
 		want     bool
 	}{
-		"frozen":                {salvage.Result{Offset: 542}, semisync.Counters{Committed: 500}, true},
-		"an old kill":           {salvage.Result{Offset: 542}, semisync.Counters{Committed: 500, Unacknowledged: 3}, true},
-		"killed":                {salvage.Result{Offset: 542}, semisync.Counters{Committed: 700, Unacknowledged: 1}, false},
-		"killed, FLUSH STATUS":  {salvage.Result{Offset: 542}, semisync.Counters{Committed: 700}, false},
-		"in an earlier log":     {salvage.Result{Offset: 542, Rotated: true}, semisync.Counters{Committed: 400}, false},
-		"no offset and no kill": {salvage.Result{}, semisync.Counters{}, true},
-		"no offset, and a kill": {salvage.Result{Offset: 542}, semisync.Counters{Unacknowledged: 1}, false},
+		"frozen":                {salvage.Result{Offset: 542}, acks.Counters{Committed: 500}, true},
+		"an old kill":           {salvage.Result{Offset: 542}, acks.Counters{Committed: 500, Unacknowledged: 3}, true},
+		"killed":                {salvage.Result{Offset: 542}, acks.Counters{Committed: 700, Unacknowledged: 1}, false},
+		"killed, FLUSH STATUS":  {salvage.Result{Offset: 542}, acks.Counters{Committed: 700}, false},
+		"in an earlier log":     {salvage.Result{Offset: 542, Rotated: true}, acks.Counters{Committed: 400}, false},
+		"no offset and no kill": {salvage.Result{}, acks.Counters{}, true},
+		"no offset, and a kill": {salvage.Result{Offset: 542}, acks.Counters{Unacknowledged: 1}, false},
 	} {
 		require.Equal(t, x.want, stillWaiting(x.saved, x.counters), name)
 	}

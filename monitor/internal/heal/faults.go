@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/shell"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -37,10 +37,10 @@ func remedy(server, obstacle string, r operation.Refusal) string {
 	case obstacle == whilePaused:
 		return "when the reason for the pause is over, lockstepctl resume"
 	case obstacle == inMaintenance:
-		return "when the work is done, lockstepctl maintenance clear " + shell.Quote(server)
+		return "when the work is done, lockstepctl maintenance clear " + human.ShellWord(server)
 	case r.Code == topology.CodeCannotOperate, strings.Contains(r.Remedy, "lockstepctl "):
 		return r.Remedy
 	}
 	return "remove the cause, and the monitor tries again; or save what is needed (docs/runbooks/errant.md), then lockstepctl rebuild " +
-		shell.Quote(server) + " --force"
+		human.ShellWord(server) + " --force"
 }

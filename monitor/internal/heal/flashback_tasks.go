@@ -8,15 +8,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/redact"
-	"github.com/lockstep-ha/lockstep/internal/base/task"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/internal/binlog"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/release"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/salvage"
 	"github.com/lockstep-ha/lockstep/monitor/internal/planinput"
 	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
-	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -151,7 +151,7 @@ func (w worker) proveWaiting(ctx context.Context, offset uint64, found *operatio
 		found.Waiting = err == nil && salvage.Covers(w.Primary.BinlogState, executed)
 		return err
 	}
-	counters, err := semisync.ParseCounters(w.side.Look(ctx, w.Server.Name, semisync.CountersStatement))
+	counters, err := acks.ParseCounters(w.side.Look(ctx, w.Server.Name, acks.CountersStatement))
 	found.Waiting = err == nil && counters.Committed != 0 && offset > counters.Committed
 	return err
 }
@@ -180,7 +180,7 @@ func (w worker) proveReleased(ctx context.Context, committed string) (bool, erro
 		return false, err
 	}
 	// A later commit that waits now could still be confirmed.
-	waiting, err := semisync.ParseWaiting(w.side.Look(ctx, w.Server.Name, dialect.Of(w.Server).WaitingCommits()))
+	waiting, err := acks.ParseWaiting(w.side.Look(ctx, w.Server.Name, dialect.Of(w.Server).WaitingCommits()))
 	err = cmp.Or(err, w.checkCommitted(ctx, committed))
 	return err == nil && waiting == 0, err
 }

@@ -6,7 +6,7 @@ import (
 	"reflect"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
-	"github.com/lockstep-ha/lockstep/internal/base/privilege"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 )
 
@@ -23,7 +23,7 @@ func (h *Healer) readGrants(ctx context.Context, x *executor.Executor, name stri
 	}
 	g.job = startJob(ctx, h.Env.Clock, func(ctx context.Context) error {
 		for _, server := range servers {
-			tables, err := fleet.Look(ctx, server, privilege.Show)
+			tables, err := fleet.Look(ctx, server, accounts.ShowGrants)
 			// The primary may have no connection to spare until this very server acknowledges its commits.
 			if err != nil && server == name {
 				return fmt.Errorf("the monitor's privileges could not be read: %w", err)

@@ -10,13 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/salvage"
 	"github.com/lockstep-ha/lockstep/monitor/internal/planinput"
 	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
-	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -67,7 +67,7 @@ func (c *stuckCluster) Do(_ context.Context, actions []backend.Action) (out []ba
 
 func (c *stuckCluster) Look(_ context.Context, _, sql string) ([]sqlrows.Table, error) {
 	rows := [][]*string{{new("Rpl_semi_sync_master_wait_sessions"), new("1")}}
-	if sql == semisync.CountersStatement {
+	if sql == acks.CountersStatement {
 		rows = [][]*string{{new("Rpl_semi_sync_master_no_tx"), new("0")}, {new("Binlog_snapshot_position"), new(strconv.Itoa(c.committed))}}
 	}
 	return []sqlrows.Table{{Columns: []string{"Variable_name", "Value"}, Rows: rows}}, nil

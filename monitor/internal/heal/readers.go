@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
-	"github.com/lockstep-ha/lockstep/internal/base/replicahosts"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -18,7 +18,7 @@ type audience struct {
 	// accounts are those with which the configured servers and the monitors read.
 	accounts []string
 	// earlier were connected to the former primary before its failover.
-	earlier []replicahosts.Replica
+	earlier []serversql.ReplicaHost
 }
 
 // readers names those that may have received a transaction of the former primary. One that follows the primary's
@@ -27,9 +27,9 @@ func (w worker) readers(ctx context.Context) (names []string) {
 	a := w.audience
 	replicas := slices.Clone(a.earlier)
 	for _, sv := range []topology.Server{w.Server, w.Primary} {
-		var registered []replicahosts.Replica
-		if tables, _ := w.side.Look(ctx, sv.Name, replicahosts.Statement(sv)); len(tables) > 0 {
-			registered = replicahosts.Parse(&tables[0])
+		var registered []serversql.ReplicaHost
+		if tables, _ := w.side.Look(ctx, sv.Name, serversql.ShowReplicaHosts(sv)); len(tables) > 0 {
+			registered = serversql.ParseReplicaHosts(&tables[0])
 		}
 		if tables, _ := w.side.Look(ctx, sv.Name, processlist.Show); len(tables) > 0 {
 			names = append(names, a.unregistered(&tables[0], len(registered))...)
@@ -38,7 +38,7 @@ func (w worker) readers(ctx context.Context) (names []string) {
 	}
 	// A configured server that this monitor has never seen must not hide the others.
 	seen := slices.DeleteFunc(slices.Clone(a.configured), func(sv topology.Server) bool { return !sv.EverSeen })
-	for _, r := range replicahosts.Unconfigured(replicas, seen) {
+	for _, r := range serversql.UnconfiguredReplicas(replicas, seen) {
 		names = append(names, r.String())
 	}
 	return names

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
-	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
@@ -23,7 +23,7 @@ type restart struct {
 }
 
 func planRestart(ctx context.Context, x *executor.Executor, name string) (operation.Plan, error) {
-	waiting, err := semisync.ParseWaiting(x.Query(ctx, name, dialect.Of(*x.Snapshot.Server(name)).WaitingCommits(), x.Snapshot.Timing.Timeout))
+	waiting, err := acks.ParseWaiting(x.Query(ctx, name, dialect.Of(*x.Snapshot.Server(name)).WaitingCommits(), x.Snapshot.Timing.Timeout))
 	switch {
 	case err != nil:
 		return operation.Plan{}, fmt.Errorf("its waiting commits cannot be counted: %w", err)

@@ -8,8 +8,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/redact"
-	"github.com/lockstep-ha/lockstep/internal/base/task"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/salvage"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/wire"

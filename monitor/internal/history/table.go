@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
-	"github.com/lockstep-ha/lockstep/internal/base/task"
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"

@@ -9,10 +9,9 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/lost"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
-	"github.com/lockstep-ha/lockstep/internal/base/task"
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -32,7 +31,7 @@ type patrol struct {
 }
 
 type visit struct {
-	lost.Server
+	members.LostServer
 	// clean is true if nothing was left to do, and problem is why a statement has failed.
 	clean   bool
 	problem error
@@ -50,7 +49,7 @@ func (k *Keeper) Patrol(ctx context.Context, x *executor.Executor, logins []back
 	if len(logins) == 0 || p.round != nil || x.Now() < p.nextAt || x.Fleet.Visitor == nil || e.Passive || e.Policy.ReplicationUser == "" {
 		return
 	}
-	fence := lost.Fence{List: k.list, Table: k.table(), Wait: e.Timing.FenceWait(),
+	fence := members.LostFence{List: k.list, Table: k.table(), Wait: e.Timing.FenceWait(),
 		State: statetable.Table{Schema: e.Policy.StateSchema, Cluster: e.Cluster, ID: e.ClusterID}}
 	round, visitor, detach, log := make(chan map[string]visit, 1), x.Fleet.Visitor, x.Snapshot.Election.Role == election.Primary, e.Log
 	kept := slices.Clone(x.Snapshot.Servers)
@@ -67,10 +66,11 @@ func (k *Keeper) Patrol(ctx context.Context, x *executor.Executor, logins []back
 		}
 		for _, login := range logins {
 			s, err := inspectLost(ctx, visitor, fence, login)
-			if err != nil || slices.ContainsFunc(kept, func(member topology.Server) bool { return lost.Same(&member, &s.Server) }) {
+			same := func(member topology.Server) bool { return members.SameServer(&member, &s.Server) }
+			if err != nil || slices.ContainsFunc(kept, same) {
 				continue
 			}
-			visits[login.Name] = visit{Server: s, clean: detach}
+			visits[login.Name] = visit{LostServer: s, clean: detach}
 			batches := fence.Close(s)
 			if send(login, batches); len(batches) > 0 && visits[login.Name].problem == nil {
 				log.Warn().Str("event", "lost_server_fenced").Str("server", login.Name).Bool("was_writable", s.Writable()).
@@ -79,14 +79,14 @@ func (k *Keeper) Patrol(ctx context.Context, x *executor.Executor, logins []back
 		}
 		for _, login := range logins {
 			if v, answered := visits[login.Name]; answered && detach {
-				send(login, fence.Detach(v.Server))
+				send(login, fence.Detach(v.LostServer))
 			}
 		}
 		round <- visits
 	})
 }
 
-func inspectLost(ctx context.Context, v executor.Visitor, f lost.Fence, login backend.Server) (s lost.Server, err error) {
+func inspectLost(ctx context.Context, v executor.Visitor, f members.LostFence, login backend.Server) (s members.LostServer, err error) {
 	if s.Server, err = v.Inspect(ctx, login); err != nil {
 		return s, err
 	}

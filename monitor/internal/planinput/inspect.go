@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/writelock"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -67,7 +67,7 @@ func isLocked(ctx context.Context, x *executor.Executor, sv *topology.Server, a 
 	if sv.Flavor != topology.MariaDB {
 		return true
 	}
-	code := ask(ctx, x, sv, writelock.Confirm).Code
+	code := ask(ctx, x, sv, serversql.ConfirmWriteLock).Code
 	return code == 0 || mariadb.GaveUpWaiting(code)
 }
 

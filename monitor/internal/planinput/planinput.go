@@ -12,7 +12,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
-	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -123,7 +123,7 @@ func withPreviousProbe(c operation.Cluster, previous []topology.Server, i int) o
 // stoppedChannels names the channels whose SQL thread an operator may have stopped.
 func stoppedChannels(s *topology.Server) (names []string) {
 	for _, link := range s.Replication {
-		if attach.ReceiveOnly(&link, ownstop.None) {
+		if attach.ReceiveOnly(&link, statetable.NoOwnStop) {
 			names = append(names, link.Name)
 		}
 	}

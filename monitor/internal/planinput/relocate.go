@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/lockstep-ha/lockstep/internal/base/task"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
-	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -22,7 +22,7 @@ func (p *Planner) forRelocation(ctx context.Context, x *executor.Executor, c ope
 	defer cancel()
 	c.Servers = slices.Clone(c.Servers)
 	for _, i := range topology.Acknowledgers(c.Servers, c.Graph, c.Primary) {
-		tables, err := x.Query(ctx, c.Servers[i].Name, semisync.ReplicaStatus, limit)
+		tables, err := x.Query(ctx, c.Servers[i].Name, acks.ReplicaStatusStatement, limit)
 		c.Servers[i].SemiSync.ReplicaStatus = topology.TriOf(err == nil && len(tables) > 0 && len(tables[0].Rows) > 0)
 	}
 	if sv := x.Snapshot.Server(source); sv != nil {

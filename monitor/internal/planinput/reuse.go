@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/task"
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
-	"github.com/lockstep-ha/lockstep/internal/base/privilege"
-	"github.com/lockstep-ha/lockstep/internal/base/task"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
-	"github.com/lockstep-ha/lockstep/monitor/internal/semisync"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -156,7 +156,7 @@ func queryOn(side executor.SideReader, server string) datacopy.Query {
 
 func (a *answer) askClients(ctx context.Context, look datacopy.Query, d dialect.Dialect, keep []string) error {
 	if a.stuck {
-		waiting, err := semisync.ParseWaiting(look(ctx, d.WaitingCommits()))
+		waiting, err := acks.ParseWaiting(look(ctx, d.WaitingCommits()))
 		if err != nil {
 			return err
 		}
@@ -170,7 +170,7 @@ func (a *answer) askClients(ctx context.Context, look datacopy.Query, d dialect.
 }
 
 func (a *answer) askGrants(ctx context.Context, look datacopy.Query) error {
-	tables, err := look(ctx, privilege.Show)
+	tables, err := look(ctx, accounts.ShowGrants)
 	if len(tables) > 0 {
 		a.grants = tables[0].Rows
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -163,10 +163,10 @@ func TestStopOfAFeedDoesNotCoverTheOtherChannel(t *testing.T) {
 	t.Parallel()
 	servers := promoted(t)
 	servers[2].Replication = []topology.Replication{channel("", 1, "No", "No"), channel("feed", 9, "Yes", "Yes")}
-	for want, rows := range map[ownstop.Stop][]Stops{
-		ownstop.None:     {nil, {"s3": {"feed"}}},
-		ownstop.Receiver: {{"s3": {"feed"}, "receiver s3": nil}},
-		ownstop.Full:     {{"s3": nil}, {"s3": {"", "feed"}}},
+	for want, rows := range map[statetable.OwnStop][]Stops{
+		statetable.NoOwnStop:   {nil, {"s3": {"feed"}}},
+		statetable.OwnIOStop:   {{"s3": {"feed"}, "receiver s3": nil}},
+		statetable.OwnFullStop: {{"s3": nil}, {"s3": {"", "feed"}}},
 	} {
 		for _, stops := range rows {
 			require.Equal(t, want, stops.InCluster(servers, topology.NewGraph(servers), 2), stops)

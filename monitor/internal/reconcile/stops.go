@@ -4,22 +4,24 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // Stops are the servers whose replication Lockstep may have stopped and has not seen running since. Any other stop is an
 // operator's. The value names the channels, which matters only on a server that has external ones.
-// The keys are those of ownstop.Key. The methods return changed copies.
+// The keys are those of statetable.StopKey. The methods return changed copies.
 type Stops map[string][]string
 
 // Has reports whether Lockstep may have stopped a replication thread of a server.
-func (s Stops) Has(server string) bool { return ownstop.Of(s, server) != ownstop.None }
+func (s Stops) Has(server string) bool {
+	return statetable.OwnStopOf(s, server) != statetable.NoOwnStop
+}
 
 // InCluster is what Lockstep may have stopped on the channel of server i to a member. An entry that names only external
 // channels says nothing about that one.
-func (s Stops) InCluster(servers []topology.Server, g topology.Graph, i int) ownstop.Stop {
+func (s Stops) InCluster(servers []topology.Server, g topology.Graph, i int) statetable.OwnStop {
 	sv := &servers[i]
 	mayBeInternal := func(name string) bool {
 		r := Channel(sv, name)
@@ -29,7 +31,7 @@ func (s Stops) InCluster(servers []topology.Server, g topology.Graph, i int) own
 		s = s.With(nil)
 		delete(s, sv.Name)
 	}
-	return ownstop.Of(s, sv.Name)
+	return statetable.OwnStopOf(s, sv.Name)
 }
 
 // With adds servers and channels.
@@ -46,7 +48,7 @@ func (s Stops) With(more Stops) Stops {
 func (s Stops) Without(server string) Stops {
 	out := s.With(nil)
 	delete(out, server)
-	delete(out, ownstop.Key(server, true))
+	delete(out, statetable.StopKey(server, true))
 	return out
 }
 
@@ -55,7 +57,7 @@ func (s Stops) AfterPromotion(in Intent) Stops {
 	out := s.Without(in.To)
 	for _, d := range in.Duties {
 		if d.ReceiveOnly {
-			out[ownstop.Key(d.Server, true)] = nil
+			out[statetable.StopKey(d.Server, true)] = nil
 			continue
 		}
 		switch d.Task {
@@ -127,7 +129,7 @@ func (s Stops) ToStart(servers []topology.Server, g topology.Graph, primary, i i
 
 // ToReceive returns the channel to the primary of server i, if Lockstep has stopped only its IO thread and no rejoin would start that.
 func (s Stops) ToReceive(servers []topology.Server, g topology.Graph, primary, i int) *topology.Replication {
-	if s.InCluster(servers, g, i) != ownstop.Receiver || onlyChannel(servers, g, i) != nil {
+	if s.InCluster(servers, g, i) != statetable.OwnIOStop || onlyChannel(servers, g, i) != nil {
 		return nil
 	}
 	if link := topology.LinkTo(servers, g, primary, i); link != nil && receiverHalted(link) {
@@ -144,7 +146,7 @@ func (s Stops) Undone(servers []topology.Server, g topology.Graph, primary, i in
 		return false
 	case i == primary:
 		return true
-	case only != nil && ownstop.Of(s, sv.Name) == ownstop.Receiver:
+	case only != nil && statetable.OwnStopOf(s, sv.Name) == statetable.OwnIOStop:
 		return only.IO == "Yes" || only.SQL != "No"
 	case only != nil:
 		return only.Running() || !halted(only) && topology.LinkTo(servers, g, primary, i) != nil
@@ -155,7 +157,8 @@ func (s Stops) Undone(servers []topology.Server, g topology.Graph, primary, i in
 // Drained reports whether Lockstep has stopped both threads of a replica with nothing left to apply, so that a failover
 // loses nothing by promoting it. A server that has not connected since its start does not know what it had received.
 func (s Stops) Drained(sv *topology.Server) bool {
-	return ownstop.Of(s, sv.Name) == ownstop.Full && slices.ContainsFunc(sv.Replication, func(r topology.Replication) bool {
-		return r.IO == "No" && r.SQL == "No" && r.SourceServerID != 0 && sv.Unapplied(&r) == 0
-	})
+	return statetable.OwnStopOf(s, sv.Name) == statetable.OwnFullStop &&
+		slices.ContainsFunc(sv.Replication, func(r topology.Replication) bool {
+			return r.IO == "No" && r.SQL == "No" && r.SourceServerID != 0 && sv.Unapplied(&r) == 0
+		})
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
-	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -40,7 +40,7 @@ var moveAcknowledgers = &Rule{Name: "move_acknowledgers", Plan: func(in *Input) 
 			return
 		}
 		d, channel := dialect.Of(*sv), link.Name
-		key := ownstop.Key(sv.Name, attach.ReceiveOnly(link, in.State.Stops.InCluster(in.Servers, in.Graph, i)))
+		key := statetable.StopKey(sv.Name, attach.ReceiveOnly(link, in.State.Stops.InCluster(in.Servers, in.Graph, i)))
 		fixes = append(fixes, Fix{Call: in.afterStop(sv, d.StopReceiving(channel), statement+";"+d.StartReceiving(channel)),
 			Save:  func(st *store.Store) { st.Stops.Set(st.State().Stops.With(map[string][]string{key: {channel}})) },
 			Retry: in.Timing.Settle, Log: Log{Event: "acknowledger_changed", Routine: true, Message: message},

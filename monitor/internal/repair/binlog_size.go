@@ -3,7 +3,7 @@ package repair
 import (
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/gtidsearch"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -18,8 +18,9 @@ var rotateBinlog = &Rule{Name: "rotate_binlog", Plan: func(in *Input) (fixes []F
 	}
 	for i := range in.Servers {
 		sv := &in.Servers[i]
-		if sv.UnindexedBinlog > gtidsearch.MaxFileSize && in.available(sv) && sv.Promotion != topology.MustNot && gtidsearch.MayRotate(sv) {
-			call := in.call(sv, gtidsearch.Rotate)
+		if sv.UnindexedBinlog > serversql.MaxUnindexedBinlog && in.available(sv) &&
+			sv.Promotion != topology.MustNot && serversql.MayRotateBinlog(sv) {
+			call := in.call(sv, serversql.RotateBinlog)
 			call.Aside, call.Patience = true, in.Timing.Interval/4 // the server syncs the file and purges expired ones
 			fixes = append(fixes, Fix{Call: call, Retry: rotatePause + in.Timing.Interval, Log: Log{Event: "binlog_rotated", Routine: true,
 				Message: "a large binary log is rotated, because it would delay a failover; lockstepctl prepare lowers max_binlog_size"}})

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/gtidsearch"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -22,7 +22,7 @@ func TestWhenALargeLogIsLeftAlone(t *testing.T) {
 	} {
 		in := healthy()
 		in.Policy.AutoFailover = true
-		in.Servers[1].UnindexedBinlog = gtidsearch.MaxFileSize + 1
+		in.Servers[1].UnindexedBinlog = serversql.MaxUnindexedBinlog + 1
 		require.Equal(t, []string{"rotate_binlog s2"}, due(in))
 		change(in, &in.Servers[1])
 		require.Empty(t, rotateBinlog.Plan(in), name)

@@ -3,7 +3,6 @@ package repair
 import (
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/commitdelay"
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -25,7 +24,7 @@ func (in *Input) mayDelay(sv *topology.Server) bool {
 }
 
 // wantedDelay stays far below the timeout, so that no write of a monitor is taken for a stall.
-func (in *Input) wantedDelay(s commitdelay.Setting) time.Duration {
+func (in *Input) wantedDelay(s throttle.CommitDelay) time.Duration {
 	if s.Changed() && s.Added() == 0 {
 		return 0 // an operator has set one variable; the other is restored first
 	}
@@ -41,12 +40,12 @@ func planDelay(in *Input) []Fix {
 	if p == nil || !in.mayDelay(p) {
 		return nil
 	}
-	s := commitdelay.Of(p, in.State.GroupCommit)
+	s := throttle.CommitDelayOf(p, in.State.GroupCommit)
 	if saved, ok := in.State.GroupCommit[p.Name]; !ok || saved != s.Own {
 		return []Fix{{Save: func(st *store.Store) { st.GroupCommit.Record(p.Name, s.Own) }}}
 	}
 	delay := in.wantedDelay(s)
-	restorable := s.Changed() || in.GroupCommitShared || s.Own == commitdelay.Default(p.Flavor)
+	restorable := s.Changed() || in.GroupCommitShared || s.Own == throttle.DefaultGroupCommit(p.Flavor)
 	if delay == 0 || !restorable || s.Add(delay) == "" {
 		return nil
 	}
@@ -63,7 +62,7 @@ func planRemoveDelay(in *Input) (fixes []Fix) {
 	}
 	for i := range in.Servers {
 		sv := &in.Servers[i]
-		if s := commitdelay.Of(sv, in.State.GroupCommit); sv.Up() && sv.SameAs == "" && in.delayEnds(sv, s) {
+		if s := throttle.CommitDelayOf(sv, in.State.GroupCommit); sv.Up() && sv.SameAs == "" && in.delayEnds(sv, s) {
 			fix := in.delayFix(sv, s.Restore())
 			fix.Log = Log{Event: "commit_delay_removed", Message: "commits are no longer delayed", Routine: true}
 			fixes = append(fixes, fix)
@@ -72,7 +71,7 @@ func planRemoveDelay(in *Input) (fixes []Fix) {
 	return fixes
 }
 
-func (in *Input) delayEnds(sv *topology.Server, s commitdelay.Setting) bool {
+func (in *Input) delayEnds(sv *topology.Server, s throttle.CommitDelay) bool {
 	switch {
 	case in.Stopping: // the last tick may have begun a delay after its probe
 		return s.Changed() || in.Attempts.of(delayRule, sv.Name).Count > 0

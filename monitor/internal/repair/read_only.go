@@ -6,7 +6,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/lockstep-ha/lockstep/internal/base/semisyncsql"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -45,7 +45,7 @@ func planReadOnly(in *Input) (fixes []Fix) {
 			Retry: in.Timing.Interval, RetryFailed: in.Timing.Settle, Diagnose: d.WaitingCommits(),
 		}
 		if applierMayBeStuck(in, sv) {
-			fix.Call.SQL = semisyncsql.OffForReplication + ";" + fix.Call.SQL
+			fix.Call.SQL = serversql.SemiSyncOffForReplication + ";" + fix.Call.SQL
 		}
 		fix.Log, fix.LogFailed = readOnlyLogs(false)
 		fixes = append(fixes, fix)

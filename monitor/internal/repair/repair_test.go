@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/nettimeout"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
@@ -66,7 +66,7 @@ func TestRulesAndWhatAPauseSuspends(t *testing.T) {
 				in.Servers[i].Version, _ = topology.ParseVersion("11.8.9-MariaDB")
 			}
 			in.Policy.SilentPrimaryDelay = 3 * time.Second
-			in.Servers[1].StopTakes, in.Servers[1].Replication[0].HeartbeatPeriod = nettimeout.Long, time.Second
+			in.Servers[1].StopTakes, in.Servers[1].Replication[0].HeartbeatPeriod = attach.LongNetTimeout, time.Second
 		}, false},
 		"adopt_harmless_errant s1": {func(in *Input) {
 			in.HarmlessErrant, _ = gtid.ParseSet("22222222-2222-2222-2222-222222222222:1-2")

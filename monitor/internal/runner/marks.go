@@ -3,7 +3,7 @@ package runner
 import (
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -77,11 +77,11 @@ func (r *Runner) Describe(c *operation.Cluster, rows []locks.Row) {
 		}
 		m := r.marks[name]
 		switch state.Stops.InCluster(c.Servers, c.Graph, i) {
-		case ownstop.Full:
+		case statetable.OwnFullStop:
 			c.Stopped = append(c.Stopped, name)
-		case ownstop.Receiver:
+		case statetable.OwnIOStop:
 			c.StoppedReceivers = append(c.StoppedReceivers, name)
-		case ownstop.None:
+		case statetable.NoOwnStop:
 		}
 		if m.blank {
 			c.Blank = append(c.Blank, name)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/ownstop"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
@@ -30,7 +30,7 @@ func (r *Runner) Resume(x *executor.Executor) {
 		r.store.Stops.Set(state.Stops.Inheriting(state.Intent))
 		state = r.store.State()
 		for key := range state.Stops {
-			r.inherited[ownstop.Server(key)] = x.Now() + operation.StopTakes
+			r.inherited[statetable.StoppedServer(key)] = x.Now() + operation.StopTakes
 		}
 	}
 	if r.current != nil || !s.Serving() {
@@ -123,7 +123,7 @@ func (r *Runner) forgetStops(ctx context.Context, x *executor.Executor) (again t
 	s, stops := x.Snapshot, r.store.State().Stops
 	_, primary := s.Current()
 	for key := range stops {
-		if server := ownstop.Server(key); s.Index(server) < 0 {
+		if server := statetable.StoppedServer(key); s.Index(server) < 0 {
 			stops = stops.Without(server)
 		}
 	}

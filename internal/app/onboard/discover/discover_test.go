@@ -10,7 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
-	"github.com/lockstep-ha/lockstep/internal/base/replicahosts"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -31,7 +31,7 @@ func newNetwork(links ...[2]uint64) network {
 	for _, l := range links {
 		source, sourceHost := server(l[0])
 		replica, replicaHost := server(l[1])
-		source.Replicas = append(source.Replicas, replicahosts.Replica{ServerID: l[1], Port: "3306"})
+		source.Replicas = append(source.Replicas, serversql.ReplicaHost{ServerID: l[1], Port: "3306"})
 		source.ReaderHosts = append(source.ReaderHosts, replicaHost)
 		replica.Replication = append(replica.Replication, topology.Replication{Host: sourceHost, Port: 3306, SourceServerID: l[0], IO: "Yes"})
 	}

@@ -1,4 +1,3 @@
-// Package inspect connects to a server for a one-off command and reads its replication setup.
 package inspect
 
 import (
@@ -12,7 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
-	"github.com/lockstep-ha/lockstep/internal/base/querylog"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -89,7 +88,7 @@ func (c *Conn) Exec(ctx context.Context, statements ...string) error {
 
 // HideFromLogs comes before a statement with a password. It keeps the session out of the query logs, as far as the account may.
 func (c *Conn) HideFromLogs(ctx context.Context) error {
-	if err := c.Exec(ctx, querylog.Slow, querylog.All); !Forbidden(err) {
+	if err := c.Exec(ctx, serversql.SkipSlowLog, serversql.SkipQueryLogs); !Forbidden(err) {
 		return err
 	}
 	return nil

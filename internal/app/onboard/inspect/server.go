@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/replicahosts"
-	"github.com/lockstep-ha/lockstep/internal/base/versions"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -26,7 +25,7 @@ type Server struct {
 	// ReplicaStatus has one row for each element of Replication.
 	ReplicaStatus *sqlrows.Table
 	// Replicas are connected to it. ReplicasHidden means that the account may not list them.
-	Replicas       []replicahosts.Replica
+	Replicas       []serversql.ReplicaHost
 	ReplicasHidden bool
 	// ReaderHosts are the hosts from which its binary log is being read.
 	ReaderHosts []string
@@ -73,11 +72,11 @@ func (c *Conn) Read(ctx context.Context, settings topology.Settings) (Server, er
 }
 
 func (c *Conn) readReplicas(ctx context.Context, s *Server) error {
-	hosts, err := c.Query(ctx, replicahosts.Statement(s.Server))
+	hosts, err := c.Query(ctx, serversql.ShowReplicaHosts(s.Server))
 	if err != nil && !Forbidden(err) {
 		return err
 	}
-	s.Replicas, s.ReplicasHidden = replicahosts.Parse(hosts), err != nil
+	s.Replicas, s.ReplicasHidden = serversql.ParseReplicaHosts(hosts), err != nil
 	readers, err := c.Column(ctx, "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' ORDER BY ID")
 	for _, reader := range readers {
 		if i := strings.LastIndexByte(reader, ':'); i > 0 { // IPv6 addresses have no brackets here
@@ -89,7 +88,7 @@ func (c *Conn) readReplicas(ctx context.Context, s *Server) error {
 
 func (s Server) supported() error {
 	switch {
-	case versions.Galera(s.Variables["wsrep_on"], s.Variables["wsrep_provider"]):
+	case serversql.IsGalera(s.Variables["wsrep_on"], s.Variables["wsrep_provider"]):
 		return errors.New("it is a Galera node, and Galera handles failures itself")
 	case s.Variables["group_replication_group_name"] != "":
 		return errors.New("it is a member of Group Replication, which elects its own primary")

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/app/account"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -126,4 +126,4 @@ func accountName(user, host string) string { return literal(user) + "@" + litera
 
 func identifier(s string) string { return "`" + strings.ReplaceAll(s, "`", "``") + "`" }
 
-func literal(s string) string { return account.Quote(s) }
+func literal(s string) string { return accounts.Quote(s) }

@@ -4,28 +4,27 @@ import (
 	"strconv"
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
-	"github.com/lockstep-ha/lockstep/internal/app/onboard/retention"
-	"github.com/lockstep-ha/lockstep/internal/base/gtidsearch"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // binlogLimits lists the settings that keep the search for a GTID short, and that let a replica expire its binary logs.
 func binlogLimits(s *Facts) (list []setting) {
-	if !gtidsearch.Indexed(&s.Server.Server, s.Variables) && s.number("max_binlog_size") >= gtidsearch.MaxFileSize {
-		list = append(list, setting{"max_binlog_size", strconv.Itoa(gtidsearch.MaxFileSize)})
+	if !serversql.HasGTIDIndex(&s.Server.Server, s.Variables) && s.number("max_binlog_size") >= serversql.MaxUnindexedBinlog {
+		list = append(list, setting{"max_binlog_size", strconv.Itoa(serversql.MaxUnindexedBinlog)})
 	}
-	if s.Variables[retention.ReplicasForPurge] != "" {
-		list = append(list, setting{retention.ReplicasForPurge, "0"})
+	if s.Variables[inspect.ReplicasForPurge] != "" {
+		list = append(list, setting{inspect.ReplicasForPurge, "0"})
 	}
 	return list
 }
 
 // afterUpgrade lists the settings that a server does not know yet. Its drop-in has them for later versions.
 func afterUpgrade(s *Facts) []setting {
-	if s.mySQL() || s.Variables[retention.ReplicasForPurge] != "" {
+	if s.mySQL() || s.Variables[inspect.ReplicasForPurge] != "" {
 		return nil
 	}
-	return []setting{{retention.ReplicasForPurge, "0"}}
+	return []setting{{inspect.ReplicasForPurge, "0"}}
 }
 
 // explainRetention warns if the drop-ins make servers log all writes that would keep them for ever.
@@ -36,7 +35,7 @@ func (p *planner) explainRetention() {
 			logging = append(logging, s.Server)
 		}
 	}
-	if text := retention.Unlimited(logging); text != "" {
+	if text := inspect.UnlimitedBinlogs(logging); text != "" {
 		p.note("With the drop-in, a replica logs every write. But %s.", text)
 	}
 }

@@ -2,8 +2,8 @@ package prepare
 
 import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
-	"github.com/lockstep-ha/lockstep/internal/base/privilege"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
@@ -17,7 +17,7 @@ func clones(o config.Operations, s *Facts) bool {
 // Privileges for a clone: of the monitor on the target, and of rebuild_user on the donor. SHOW VIEW is the least with
 // which the monitor sees the engines of all tables.
 var (
-	cloneTargetGrants = []dialect.Grant{{Privilege: "CLONE_ADMIN"}, privilege.ListTables, {Privilege: "SELECT ON performance_schema.*"}}
+	cloneTargetGrants = []dialect.Grant{{Privilege: "CLONE_ADMIN"}, accounts.ListTables, {Privilege: "SELECT ON performance_schema.*"}}
 	cloneDonorGrants  = []dialect.Grant{{Privilege: "BACKUP_ADMIN"}}
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/lockstep-ha/lockstep/internal/base/nettimeout"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
@@ -92,30 +92,30 @@ func (p *planner) obstacle(s *Facts) string {
 	return ""
 }
 
-// usualNetTimeout is the slave_net_timeout, in seconds, of a server that does not get the two values of package nettimeout.
+// usualNetTimeout is the slave_net_timeout, in seconds, of a server that does not get the two values of package attach.
 const usualNetTimeout = 15
 
 // netTimeout is the slave_net_timeout with which a server connects. It is only as low as the server's heartbeats allow.
 func (p *planner) netTimeout(s *Facts, current int) int {
 	switch short, ok := p.shortNetTimeout(); {
 	case ok && current >= short && !p.keepsSlowHeartbeat(s, short):
-		return int(nettimeout.Long.Seconds())
+		return int(attach.LongNetTimeout.Seconds())
 	case p.keepsSlowHeartbeat(s, usualNetTimeout):
 		return current
 	}
 	return min(current, usualNetTimeout)
 }
 
-// shortNetTimeout is the value to which the monitors lower nettimeout.Long.
+// shortNetTimeout is the value to which the monitors lower attach.LongNetTimeout.
 func (p *planner) shortNetTimeout() (seconds int, ok bool) {
-	short, ok := nettimeout.Short(p.servers, p.cfg.Operations.SilentPrimaryDelay)
+	short, ok := attach.ShortNetTimeout(p.servers, p.cfg.Operations.SilentPrimaryDelay)
 	return int(short.Seconds()), ok
 }
 
 // alternates reports whether a setting is slave_net_timeout, and the server has one of the two values that the monitors set.
 func (p *planner) alternates(s *Facts, v setting) bool {
 	short, ok := p.shortNetTimeout()
-	long := setting{"slave_net_timeout", fmt.Sprint(nettimeout.Long.Seconds())}
+	long := setting{"slave_net_timeout", fmt.Sprint(attach.LongNetTimeout.Seconds())}
 	return ok && v == long && (!s.lacks(long) || s.number(v.name) == short)
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/channeltls"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -17,7 +17,7 @@ const tlsTrial = 30 * time.Second
 // tlsChange returns the options of CHANGE MASTER that apply the replication_tls keys, and those that undo that.
 func (p *planner) tlsChange(s, source *Facts, r *topology.Replication) (change, undo []string) {
 	encrypt := p.cfg.Operations.ReplicationTLS
-	if encrypt && channeltls.NotOffered(source.Variables) {
+	if encrypt && attach.TLSNotOffered(source.Variables) {
 		p.manual("%s cannot replicate over TLS, because %s does not offer it. Set ssl_cert and ssl_key in that server's my.cnf, "+
 			"and restart it.", s.Name, source.Name)
 		return nil, nil
@@ -25,7 +25,7 @@ func (p *planner) tlsChange(s, source *Facts, r *topology.Replication) (change, 
 	if p.forecast { // a new replica starts with the options
 		return nil, nil
 	}
-	for _, d := range channeltls.Compare(r, encrypt, p.cfg.ServerAt(s.Address).ReplicationTLS) {
+	for _, d := range attach.CompareTLS(r, encrypt, p.cfg.ServerAt(s.Address).ReplicationTLS) {
 		if !d.Flag {
 			d.Has, d.Want = literal(d.Has), literal(d.Want)
 		}

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
-	"github.com/lockstep-ha/lockstep/internal/base/channeltls"
-	"github.com/lockstep-ha/lockstep/internal/base/syntax"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -31,7 +31,7 @@ func (c creation) plan() (Plan, error) {
 	if c.primary.LogFilter != "" { // the copies would be out of date at once
 		return Plan{}, errors.New(filteredLog(c.primary, "restart it"))
 	}
-	if c.cfg.Operations.ReplicationTLS && channeltls.NotOffered(c.primary.Variables) {
+	if c.cfg.Operations.ReplicationTLS && attach.TLSNotOffered(c.primary.Variables) {
 		return Plan{}, errors.New("replication_tls is set, but " + c.primary.Name + " does not offer TLS; " +
 			"set ssl_cert and ssl_key in its my.cnf, and restart it")
 	}

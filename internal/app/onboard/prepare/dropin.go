@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/app/onboard/retention"
+	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -77,7 +77,7 @@ func (p *planner) plugins(s *Facts) (libraries []string) {
 
 // optionName lets MySQL start without the plugins, as it does with --initialize, and MariaDB in any version.
 func optionName(s *Facts, name string) string {
-	if s.mySQL() && strings.HasPrefix(name, "rpl_semi_sync_") || name == retention.ReplicasForPurge {
+	if s.mySQL() && strings.HasPrefix(name, "rpl_semi_sync_") || name == inspect.ReplicasForPurge {
 		return "loose_" + name
 	}
 	return name

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/app/account"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
@@ -21,7 +21,7 @@ func (p *planner) fullRows(s *Facts) []setting {
 func (p *planner) explainAccess() {
 	for _, s := range p.members {
 		user := wantedAccounts(p.cfg, s)[0].user
-		if p.cfg.Operations.AutoFlashback && len(lacking(s.Accounts[user].Grants, account.FlashbackGrants(s.dialect()))) > 0 {
+		if p.cfg.Operations.AutoFlashback && len(lacking(s.Accounts[user].Grants, accounts.FlashbackGrants(s.dialect()))) > 0 {
 			p.note("For auto_flashback, the monitor's account %[1]s gets privileges with which it can read all data and change it without logging. "+
 				"To decline, set auto_flashback = false before you use --apply. Afterwards, also run on every server, with sql_log_bin=0: "+
 				"REVOKE %[2]s ON *.* FROM that account. Without a flashback, a former primary may need an operator.",

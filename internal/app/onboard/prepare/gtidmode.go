@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lockstep-ha/lockstep/internal/base/replicahosts"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 )
 
 var gtidModes = []string{"OFF", "OFF_PERMISSIVE", "ON_PERMISSIVE", "ON"}
@@ -64,7 +64,7 @@ func (p *planner) gtidStage(mode string) {
 func (p *planner) gtidModeObstacle() string {
 	for i := range p.facts {
 		s := &p.facts[i]
-		strangers := replicahosts.Unconfigured(s.Replicas, p.servers)
+		strangers := serversql.UnconfiguredReplicas(s.Replicas, p.servers)
 		switch {
 		case s.Maintenance:
 			return s.Name + " is in maintenance"

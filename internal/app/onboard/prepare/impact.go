@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
-	"github.com/lockstep-ha/lockstep/internal/base/human"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 

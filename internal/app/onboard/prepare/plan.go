@@ -12,7 +12,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
-	"github.com/lockstep-ha/lockstep/internal/base/replicahosts"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -286,7 +286,7 @@ func (p *planner) checkReplication() error {
 			return fmt.Errorf("%s is not replicating from the primary; start or repair its replication (SHOW REPLICA STATUS), "+
 				"or set maintenance = true for it", s.Name)
 		}
-		for _, r := range replicahosts.Unconfigured(s.Replicas, p.servers) {
+		for _, r := range serversql.UnconfiguredReplicas(s.Replicas, p.servers) {
 			p.note("%s has a replica that is not in the configuration: %s. It will not follow a failover.", s.Name, r)
 		}
 	}

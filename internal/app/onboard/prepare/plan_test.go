@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
-	"github.com/lockstep-ha/lockstep/internal/base/replicahosts"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -142,7 +142,7 @@ func TestRefusals(t *testing.T) {
 		},
 		"leave out --keep-flushing": func(c *scene) { c.options.KeepFlushing, c.s[1].Version.Patch = true, 8 },
 		"with another password":     func(c *scene) { c.mySQL("8.4.0").cfg.Operations.RebuildUser = "repl" },
-		"not in the configuration;": func(c *scene) { c.mySQL("8.4.0").s[0].Replicas = []replicahosts.Replica{{ServerID: 9}} },
+		"not in the configuration;": func(c *scene) { c.mySQL("8.4.0").s[0].Replicas = []serversql.ReplicaHost{{ServerID: 9}} },
 	} {
 		c := stock()
 		change(c)

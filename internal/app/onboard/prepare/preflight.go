@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/copycommand"
 	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
-	"github.com/lockstep-ha/lockstep/internal/base/syntax"
+	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 )
 

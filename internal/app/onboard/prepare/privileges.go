@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/app/account"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
-	"github.com/lockstep-ha/lockstep/internal/base/privilege"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
@@ -20,13 +19,13 @@ var ErrNoAdmin = errors.New("give an administrator's login with -u USER -p")
 var grantee = regexp.MustCompile(" TO (`[^`]*`@`[^`]*`)")
 
 func monitorGrants(o config.Operations, s *Facts) []dialect.Grant {
-	spec := account.Spec{Dialect: s.dialect(), Operate: true, Flashback: o.AutoFlashback, Disks: o.MinFreeDisk > 0}
+	spec := accounts.Spec{Dialect: s.dialect(), Operate: true, Flashback: o.AutoFlashback, Disks: o.MinFreeDisk > 0}
 	if o.Schema() != "" {
 		spec.StateSchema = identifier(o.Schema())
 	}
-	grants := account.Grants(spec)
+	grants := accounts.Grants(spec)
 	if len(o.RebuildCommand) > 0 && !o.AutoFlashback {
-		grants = append(grants, privilege.Tags(s.dialect())...)
+		grants = append(grants, accounts.TagGrants(s.dialect())...)
 	}
 	if schema, name, ok := strings.Cut(o.WriteProbe, "."); ok && schema != o.Schema() {
 		table := identifier(schema) + "." + identifier(name)
@@ -39,7 +38,7 @@ func monitorGrants(o config.Operations, s *Facts) []dialect.Grant {
 
 // lacking does not let SUPER stand for a privilege, because it does not let an account grant what it implies.
 func lacking(shown [][]*string, needed []dialect.Grant) []dialect.Grant {
-	return privilege.Lacking(shown, needed)
+	return accounts.Lacking(shown, needed)
 }
 
 // checkAdmin finds out before the first change whether the login can make all of them.

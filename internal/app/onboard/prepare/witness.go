@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
-	"github.com/lockstep-ha/lockstep/internal/base/witness"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -86,7 +86,7 @@ func (p *planner) separateWitness(s *Facts, others []topology.Server) {
 			p.step(s, "set a server_id of its own", statements(s.set(id.name, id.value)))
 		}
 	}
-	if !witness.Unrelated(&s.Server.Server, others) {
+	if !members.Unrelated(&s.Server.Server, others) {
 		p.step(s, "delete the binary logs, whose GTIDs would pass for the cluster's", statements(s.dialect().ForgetHistory()...))
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/tracing"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
-	"github.com/lockstep-ha/lockstep/internal/base/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/monitor/publish"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/distance"
+	"github.com/lockstep-ha/lockstep/internal/base/lockconn"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -26,7 +26,7 @@ func TestRoundTrips(t *testing.T) {
 		delay  time.Duration
 		budget float64
 	}{
-		{name: "crash", begin: func(s *sites) { s.Crash(0) }, delay: deadDelay, budget: distance.FailoverRoundTrips - portCheck},
+		{name: "crash", begin: func(s *sites) { s.Crash(0) }, delay: deadDelay, budget: lockconn.FailoverRoundTrips - portCheck},
 		{name: "switchover", begin: (*sites).beginSwitchover, budget: 26},
 	} {
 		// The event can come at any point between two ticks.

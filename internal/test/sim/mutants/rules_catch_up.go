@@ -6,7 +6,7 @@ var catchUpMutants = []mutant{
 		{"monitor/internal/store/group_commit.go", "r.set(next)", "r.take(next, 0)"},
 	}},
 	{"a relaxed server restores sync_binlog by itself", test{sim, "TestServerRestoresSyncBinlogWithoutAMonitor"}, []edit{
-		{"internal/base/binlogsync/binlogsync.go", `wait + ";" + restore +`, "wait +"},
+		{"internal/base/serversql/sync_binlog.go", `wait + ";" + restore +`, "wait +"},
 	}},
 	{"a relaxed server is not promoted", test{sim, "TestKilledRelaxationIsRestoredBeforeThePromotion"}, []edit{
 		{"monitor/operation/plan_failover_sync.go", "if !s.Durability.Relaxed {", "if true {"},

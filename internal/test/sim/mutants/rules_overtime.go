@@ -1,7 +1,7 @@
 package main
 
 const (
-	overtimePackage = "internal/base/overtime"
+	overtimePackage = "internal/base/lockconn"
 	overtimeFile    = overtimePackage + "/overtime.go"
 )
 

@@ -23,7 +23,7 @@ var reconcileMutants = []mutant{
 		{"monitor/operation/plan_rejoin.go", "startsApplier = !r.Automatic &&", "startsApplier = true ||"},
 	}},
 	{"the stop of a receiver is not recorded as a full stop", test{sim, "TestStoppedReplicaThatMissesAMoveStaysStopped"}, []edit{
-		{"monitor/operation/run_intent.go", "ownstop.Key(x.step.Server, receiveOnly)", "ownstop.Key(x.step.Server, false)"},
+		{"monitor/operation/run_intent.go", "statetable.StopKey(x.step.Server, receiveOnly)", "statetable.StopKey(x.step.Server, false)"},
 	}},
 	{"an early repointing is recorded as a stop", test{"monitor/operation", "TestEarlyRepointingIsRecordedAsAStop"}, []edit{
 		{"monitor/operation/run_intent.go", "append(reconcile.Running(&sv), change.restarts...)", "reconcile.Running(&sv)"},

@@ -21,16 +21,16 @@ var recoverMutants = []mutant{
 		{"internal/base/members/term.go", "max(l.Term()+1, uint64(max(now.Unix(), 0))) * termSpan", "l.Version + 1"},
 	}},
 	{"a lost server gets the new list", test{sim, "TestLostSiteIsFenced"}, []edit{
-		{"internal/base/lost/lost.go", "if s.Found.List.Value.Term() < f.List.Term() {", "if false {"},
+		{"internal/base/members/lost.go", "if s.Found.List.Value.Term() < f.List.Term() {", "if false {"},
 	}},
 	{"a lost server is set read-only", test{sim, "TestLostSiteIsFenced"}, []edit{
-		{"internal/base/lost/lost.go", "if s.Writable() {", "if false {"},
+		{"internal/base/members/lost.go", "if s.Writable() {", "if false {"},
 	}},
 	{"the state of a lost server is void", test{sim, "TestLostSiteIsFenced"}, []edit{
-		{"internal/base/lost/lost.go", "if s.HasState {", "if false {"},
+		{"internal/base/members/lost.go", "if s.HasState {", "if false {"},
 	}},
 	{"a member is not fenced at a lost server's address", test{sim, "TestLostAddressLeadsToTheNewPrimary"}, []edit{
-		{"internal/base/lost/lost.go", `return a.Instance != "" &&`, "return false &&"},
+		{"internal/base/members/lost.go", `return a.Instance != "" &&`, "return false &&"},
 	}},
 	{"a recovery gives way to another", test{sim, "TestRecoveryIsOvertaken"}, []edit{
 		{"internal/app/recovery/run.go", "p.overtaken(v); err != nil", "p.overtaken(v); false"},

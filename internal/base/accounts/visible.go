@@ -1,0 +1,20 @@
+package accounts
+
+import (
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// ListTables makes information_schema show every table. Without SELECT, it gives access to no row or definition.
+var ListTables = dialect.Grant{Privilege: "SHOW VIEW", For: "which MyISAM and other non-transactional tables a crash may have changed"}
+
+// SeesAllTables reports whether the result of SHOW GRANTS proves that information_schema.TABLES is complete. The server
+// leaves out, without an error, the tables on which an account has no privilege.
+func SeesAllTables(shown [][]*string) bool {
+	entries := parseGrants(shown)
+	return slices.ContainsFunc([]string{ListTables.Privilege, "SELECT"}, func(privilege string) bool {
+		hidden := func(e entry) bool { return e.revoked && e.on.schema != "mysql" && !holds(entries, privilege, e.on) }
+		return holds(entries, privilege, scope{}) && !slices.ContainsFunc(entries, hidden)
+	})
+}

@@ -1,0 +1,42 @@
+package serversql
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func TestUntested(t *testing.T) {
+	require.Empty(t, UntestedVersions("10.11.9-MariaDB-log", "8.0.45", "9.7.1", ""))
+	notes := UntestedVersions("8.4.3-3", "8.4.6", "11.4.5-MariaDB")
+	require.Len(t, notes, 2)
+	require.Contains(t, notes[0], "not been tested on MySQL 8.4, only on 8.0, 9.7")
+	require.Contains(t, notes[1], "not been tested on MariaDB 11.4")
+}
+
+func TestTestedVersionsAreThoseOfTheSuite(t *testing.T) {
+	read := func(path string) string {
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		return string(text)
+	}
+	mariaDB, mySQL := tested[topology.MariaDB], tested[topology.MySQL]
+	fromSource, packaged := mySQL[0], mySQL[1:] // Debian has no package of the oldest series
+	require.Contains(t, read("../../../docs/reference/versions.md"), "MySQL "+fromSource+" was built from source")
+	require.Contains(t, read("../../../Makefile"),
+		"\nVERSIONS ?= "+strings.Join(mariaDB, " ")+" mysql-"+strings.Join(packaged, " mysql-")+"\n")
+	require.Contains(t, read("../../../README.md"), "MariaDB "+strings.Join(mariaDB, ", ")+" and MySQL "+strings.Join(mySQL, ", "))
+}
+
+func TestGalera(t *testing.T) {
+	const library = "/usr/lib/galera4/libgalera_smm.so"
+	require.True(t, IsGalera("ON", library))
+	require.True(t, IsGalera("", library), "Percona XtraDB Cluster")
+	require.False(t, IsGalera("", "none"), "Percona XtraDB Cluster as a plain server")
+	require.False(t, IsGalera("OFF", library), "MariaDB with Galera turned off")
+	require.False(t, IsGalera("", ""), "MySQL")
+}
