@@ -14,13 +14,14 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
+	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
+	"github.com/lockstep-ha/lockstep/internal/app/config/clientfile"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 // Defaults of the global flags.
 const (
-	serverEnv      = "LOCKSTEP_SERVER"
-	defaultServer  = "http://127.0.0.1:8990"
 	defaultTimeout = 5 * time.Second
 	defaultWatch   = 2 * time.Second
 )
@@ -54,7 +55,7 @@ type app struct {
 	direct    bool
 	config    string
 	cluster   string
-	access    access
+	access    apiclient.Access
 
 	// dryRun is the flag of the commands that have no flags type of their own.
 	dryRun bool
@@ -90,12 +91,19 @@ func (a *app) source() (source, error) {
 	return a.client()
 }
 
+// clientFiles are the places of lockstepctl.toml.
+var clientFiles = clientfile.Places()
+
 // client returns the client of lockstepd, always the same.
-func (a *app) client() (*client, error) {
-	if c, ok := a.src.(*client); ok {
+func (a *app) client() (*apiclient.Client, error) {
+	if c, ok := a.src.(*apiclient.Client); ok {
 		return c, nil
 	}
-	c, err := a.connect()
+	f, err := clientfile.Find(clientFiles)
+	if err != nil {
+		return nil, usagef("%v", err)
+	}
+	c, err := apiclient.Connect(a.server, a.config, a.access, f)
 	if err != nil {
 		return nil, err
 	}
@@ -177,7 +185,7 @@ func (a *app) repeat(ctx context.Context, args []string, q query) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case errors.Is(err, errUsage) || errors.Is(err, errOutput):
+		case errors.Is(err, cmderr.ErrUsage) || errors.Is(err, errOutput):
 			return err
 		case err != nil:
 			report(a.stderr, err)

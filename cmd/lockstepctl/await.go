@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -23,7 +24,7 @@ const (
 
 // await waits for the end of an operation, prints its steps as they end, and
 // returns nil if it was done.
-func (a *app) await(ctx context.Context, c *client, cluster string, reply monitor.Reply, limit time.Duration) error {
+func (a *app) await(ctx context.Context, c *apiclient.Client, cluster string, reply monitor.Reply, limit time.Duration) error {
 	steps := &stepWriter{a: a, seen: map[int]bool{}}
 	if a.output == formatTable {
 		if err := steps.begin(reply); err != nil {
@@ -65,7 +66,8 @@ func afterInterruption(rec *operation.Record) string {
 
 // follow looks at an operation again and again until it has ended. The record is
 // the last one that was seen, nil for none.
-func (a *app) follow(ctx context.Context, c *client, cluster, id string, limit time.Duration, show func(*operation.Record) error) (*operation.Record, error) {
+func (a *app) follow(ctx context.Context, c *apiclient.Client, cluster, id string, limit time.Duration,
+	show func(*operation.Record) error) (*operation.Record, error) {
 	var rec *operation.Record
 	goesOn := "the operation continues; see lockstepctl history " + human.ShellWord(id)
 	bounded, cancel := context.WithTimeout(ctx, limit)
@@ -73,7 +75,7 @@ func (a *app) follow(ctx context.Context, c *client, cluster, id string, limit t
 	answered := time.Now()
 	for {
 		now, err := a.look(bounded, c, cluster, id)
-		var p *problem
+		var p *apiclient.Problem
 		switch {
 		case err == nil:
 			rec, answered = &now, time.Now()
@@ -81,7 +83,7 @@ func (a *app) follow(ctx context.Context, c *client, cluster, id string, limit t
 				return rec, err
 			}
 		case bounded.Err() != nil:
-		case errors.As(err, &p) && p.status == http.StatusNotFound && rec != nil:
+		case errors.As(err, &p) && p.Status == http.StatusNotFound && rec != nil:
 			return rec, fmt.Errorf("the result of %s is not known: lockstepd no longer has it, probably because it restarted; see its log", id)
 		case time.Since(answered) > max(minPatience, 2*a.timeout):
 			return rec, fmt.Errorf("%w; the result of %s is not known: if lockstepd has stopped, %s", err, id, afterInterruption(rec))
@@ -97,7 +99,7 @@ func (a *app) follow(ctx context.Context, c *client, cluster, id string, limit t
 	}
 }
 
-func (a *app) look(ctx context.Context, c *client, cluster, id string) (operation.Record, error) {
+func (a *app) look(ctx context.Context, c *apiclient.Client, cluster, id string) (operation.Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	return c.Operation(ctx, cluster, id)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -87,8 +88,9 @@ func (a *app) callCommands() []*cobra.Command {
 
 // act makes a cobra function of what works against a daemon only. The checks are
 // of the command line.
-func (a *app) act(f func(ctx context.Context, c *client, cluster string, args []string) error, checks ...func(*cobra.Command) error) func(*cobra.Command, []string) error {
-	return a.withClient(func(cmd *cobra.Command, c *client, args []string) error {
+func (a *app) act(f func(ctx context.Context, c *apiclient.Client, cluster string, args []string) error,
+	checks ...func(*cobra.Command) error) func(*cobra.Command, []string) error {
+	return a.withClient(func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
 		cluster, err := a.clusterName(cmd.Context(), c, a.cluster)
 		if err != nil {
 			return err
@@ -98,7 +100,8 @@ func (a *app) act(f func(ctx context.Context, c *client, cluster string, args []
 }
 
 // withClient checks the command line of a command that needs a daemon, and does not contact the daemon.
-func (a *app) withClient(f func(cmd *cobra.Command, c *client, args []string) error, checks ...func(*cobra.Command) error) func(*cobra.Command, []string) error {
+func (a *app) withClient(f func(cmd *cobra.Command, c *apiclient.Client, args []string) error,
+	checks ...func(*cobra.Command) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := a.daemonOnly(cmd); err != nil {
 			return err
@@ -138,7 +141,7 @@ func (a *app) daemonOnly(cmd *cobra.Command) error {
 }
 
 // clusterName returns the given name, or that of the only cluster.
-func (a *app) clusterName(ctx context.Context, c *client, given string) (string, error) {
+func (a *app) clusterName(ctx context.Context, c *apiclient.Client, given string) (string, error) {
 	if given != "" {
 		return given, nil
 	}
@@ -158,7 +161,7 @@ func (a *app) clusterName(ctx context.Context, c *client, given string) (string,
 
 // send gives a command to the monitor. What was not carried out is written in
 // JSON and YAML too, with the reasons.
-func (a *app) send(ctx context.Context, c *client, cluster string, cmd monitor.Command) (monitor.Reply, error) {
+func (a *app) send(ctx context.Context, c *apiclient.Client, cluster string, cmd monitor.Command) (monitor.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	reply, err := c.Command(ctx, cluster, cmd)
@@ -166,17 +169,17 @@ func (a *app) send(ctx context.Context, c *client, cluster string, cmd monitor.C
 }
 
 func (a *app) printProblem(err error) error {
-	if p, ok := errors.AsType[*problem](err); ok && a.output != formatTable {
+	if p, ok := errors.AsType[*apiclient.Problem](err); ok && a.output != formatTable {
 		return a.print(answer{data: p.Problem, err: err})
 	}
 	return err
 }
 
 // tell sends a command that is carried out at once and writes the reply.
-func (a *app) tell(ctx context.Context, c *client, cluster string, cmd monitor.Command) error {
+func (a *app) tell(ctx context.Context, c *apiclient.Client, cluster string, cmd monitor.Command) error {
 	cmd.DryRun = a.dryRun
 	reply, err := a.send(ctx, c, cluster, cmd)
-	if p, ok := errors.AsType[*problem](err); ok && strings.Contains(p.Problem.Error, "no plan to show") {
+	if p, ok := errors.AsType[*apiclient.Problem](err); ok && strings.Contains(p.Problem.Error, "no plan to show") {
 		return refusef("this lockstepd is too old for a dry run of %s, and nothing was changed; upgrade it", cmd.Action)
 	}
 	if err != nil {
@@ -194,7 +197,7 @@ func (a *app) tell(ctx context.Context, c *client, cluster string, cmd monitor.C
 func (a *app) plainCommand(action monitor.Action, short, long string) *cobra.Command {
 	return a.withDryRun(&cobra.Command{
 		Use: string(action), Short: short, Long: long, Args: argsBetween(0, 0),
-		RunE: a.act(func(ctx context.Context, c *client, cluster string, _ []string) error {
+		RunE: a.act(func(ctx context.Context, c *apiclient.Client, cluster string, _ []string) error {
 			return a.tell(ctx, c, cluster, monitor.Command{Action: action})
 		}),
 	})
@@ -208,7 +211,7 @@ func (a *app) releaseCommand() *cobra.Command {
 			"becomes the primary one. It works on any monitor.",
 	}
 	cmd.Flags().Var((*durationFlag)(&d), "for", "how long to take no locks")
-	cmd.RunE = a.act(func(ctx context.Context, c *client, cluster string, _ []string) error {
+	cmd.RunE = a.act(func(ctx context.Context, c *apiclient.Client, cluster string, _ []string) error {
 		if a.dryRun {
 			return a.previewRelease(ctx, c, cluster, d)
 		}
@@ -223,7 +226,7 @@ func (a *app) releaseCommand() *cobra.Command {
 }
 
 // previewRelease sends no command, because an older daemon would release its locks despite dry_run.
-func (a *app) previewRelease(ctx context.Context, c *client, cluster string, d time.Duration) error {
+func (a *app) previewRelease(ctx context.Context, c *apiclient.Client, cluster string, d time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	v, err := c.Cluster(ctx, cluster)
@@ -285,7 +288,7 @@ func (a *app) operationCommand(t operationText) *cobra.Command {
 	if t.below {
 		serverFlag(&f.below, "below", "the server to replicate from")
 	}
-	cmd.RunE = a.act(func(ctx context.Context, c *client, cluster string, args []string) error {
+	cmd.RunE = a.act(func(ctx context.Context, c *apiclient.Client, cluster string, args []string) error {
 		command := monitor.Command{Action: t.action, Server: firstArg(args), From: f.from, Below: f.below, Force: f.force, DryRun: f.dryRun}
 		return a.operate(ctx, c, cluster, command, t, f)
 	}, func(cmd *cobra.Command) error {
@@ -314,7 +317,8 @@ func (t operationText) question(f operationFlags) string {
 }
 
 // operate plans or runs an operation.
-func (a *app) operate(ctx context.Context, c *client, cluster string, command monitor.Command, t operationText, f operationFlags) error {
+func (a *app) operate(ctx context.Context, c *apiclient.Client, cluster string, command monitor.Command,
+	t operationText, f operationFlags) error {
 	if risk := t.question(f); risk != "" {
 		// What is refused is refused before a person is asked.
 		dry := command
@@ -349,7 +353,7 @@ func (a *app) operate(ctx context.Context, c *client, cluster string, command mo
 const transactionCache = 100 * time.Millisecond
 
 // planOf returns the plan of a dry run, or nil. It drops the error, which the command itself reports if it lasts.
-func (a *app) planOf(ctx context.Context, c *client, cluster string, command monitor.Command) *operation.Plan {
+func (a *app) planOf(ctx context.Context, c *apiclient.Client, cluster string, command monitor.Command) *operation.Plan {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	command.DryRun = true

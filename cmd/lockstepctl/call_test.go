@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/api"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -510,7 +511,7 @@ func TestSwitchoverWarnsWithoutAsking(t *testing.T) {
 		require.Contains(t, r.stderr, "warning: pulse bypasses read_only")
 	}
 
-	c, err := newClient(s.url, access{})
+	c, err := apiclient.New(s.url, apiclient.Access{})
 	require.NoError(t, err)
 	cluster := rollingCluster{&app{timeout: time.Minute}, c, "shop"}
 	require.Equal(t, []string{"For the switchover: pulse bypasses read_only"}, cluster.switchoverNotes(t.Context()))

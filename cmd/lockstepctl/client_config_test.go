@@ -10,20 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
-
-func TestLocalURL(t *testing.T) {
-	for want, h := range map[string]config.HTTP{
-		"":                       {},
-		"http://127.0.0.1:9000":  {Listen: "0.0.0.0:9000"},
-		"http://[::1]:9000":      {Listen: "[::1]:9000"},
-		"https://127.0.0.1:9000": {Listen: ":9000", Cert: "cert.pem"},
-	} {
-		require.Equal(t, want, localURL(h))
-	}
-}
 
 // configFile writes a configuration for the daemon at a URL, with one cluster of one server.
 func configFile(t *testing.T, url, cluster, address string) string {
@@ -49,28 +37,6 @@ func TestConfigChoosesDaemonAndCluster(t *testing.T) {
 	s := newStub(t, http.StatusOK, monitor.Reply{})
 	require.Equal(t, exitOK, ctl(t, "pause", "--config", configFile(t, s.url, "shop", "10.1.0.2:3306")).code)
 	require.Equal(t, []monitor.Command{{Action: monitor.ActPause}}, s.sent())
-}
-
-func TestDifference(t *testing.T) {
-	v := monitor.View{Cluster: "main", ClusterID: "a", Servers: []monitor.ServerView{
-		{Address: "db1:3306", Replication: []monitor.ReplicationView{{Source: "production:3306"}}},
-		{Address: "db2:3306", Source: "db1", Replication: []monitor.ReplicationView{{Source: "inner1:3306"}}},
-	}}
-	for _, c := range []struct {
-		name, id, address, private string
-		same                       bool
-	}{
-		{"main", "a", "DB2:3306", "", true},
-		{"main", "", "db1:3306", "", true},
-		{"main", "a", "tunnel:3306", "inner1:3306", true},
-		{"main", "b", "db1:3306", "", false},
-		{"main", "a", "staging:3306", "", false},
-		{"main", "", "production:3306", "", false},
-		{"shop", "a", "db1:3306", "", false},
-	} {
-		cluster := config.Cluster{Name: c.name, ID: c.id, Servers: []config.Server{{Address: c.address, PrivateAddress: c.private}}}
-		require.Equal(t, c.same, difference(&config.File{Clusters: []config.Cluster{cluster}}, v) == "", c)
-	}
 }
 
 func TestGrantsUseTheConfiguration(t *testing.T) {

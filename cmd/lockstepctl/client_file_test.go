@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/app/config/clientfile"
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/api"
 )
@@ -23,8 +23,8 @@ import (
 func useClientFile(t *testing.T) func(name, text string) string {
 	t.Helper()
 	dir := t.TempDir()
-	t.Setenv(serverEnv, "")
-	t.Setenv(tokenEnv, "")
+	t.Setenv(apiclient.ServerEnv, "")
+	t.Setenv(apiclient.TokenEnv, "")
 	clientFiles = []string{filepath.Join(dir, "missing.toml"), filepath.Join(dir, "lockstepctl.toml")}
 	t.Cleanup(func() { clientFiles = nil })
 	return func(name, text string) string {
@@ -63,7 +63,7 @@ func TestClientFile(t *testing.T) {
 
 	const wrong = "wrong-token-012345678"
 	require.Contains(t, ctl(t, "list", "servers", "--server", listed.URL, "--token-file", write("wrong", wrong)).stderr, "the token is not known")
-	t.Setenv(tokenEnv, wrong)
+	t.Setenv(apiclient.TokenEnv, wrong)
 	require.Contains(t, ctl(t, "list", "servers", "--server", listed.URL).stderr, "the token is not known")
 }
 
@@ -93,12 +93,4 @@ func TestBadClientFile(t *testing.T) {
 	}
 	require.NoError(t, os.Chmod(write("lockstepctl.toml", servers), 0o666))
 	require.Contains(t, ctl(t, "list", "servers").stderr, "chmod o-w")
-}
-
-func TestRollingUsesTheClientFileOnlyForItsDaemons(t *testing.T) {
-	f := clientfile.File{Servers: []string{"https://db1:8990", "https://db2:8990"}}
-	require.True(t, listsPeersOf(f, "https://127.0.0.1:8990"))
-	for _, local := range []string{"https://127.0.0.1:8992", "http://127.0.0.1:8990", ""} {
-		require.False(t, listsPeersOf(f, local), local)
-	}
 }

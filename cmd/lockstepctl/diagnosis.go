@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -20,7 +21,8 @@ func diagnoses(v monitor.View) []monitor.Diagnosis {
 
 // addressed gives the commands of a view's diagnoses the flags that they need to reach the same daemon and cluster.
 func (a *app) addressed(v monitor.View, nameCluster bool) monitor.View {
-	flags := [][2]string{{"server", a.server}, {"token-file", a.access.tokenFile}, {"ca", a.access.ca}, {"cert", a.access.cert}, {"key", a.access.key}}
+	flags := [][2]string{{"server", a.server}, {"token-file", a.access.TokenFile},
+		{"ca", a.access.CA}, {"cert", a.access.Cert}, {"key", a.access.Key}}
 	if strings.Contains(a.server, "@") { // the URL may contain a password
 		flags[0][1] = "URL"
 	}
@@ -44,7 +46,7 @@ func (a *app) addressed(v monitor.View, nameCluster bool) monitor.View {
 
 // withoutDaemon says what it means that no daemon answers, and what to do.
 func withoutDaemon(err error) error {
-	if !errors.Is(err, errUnreached) {
+	if !errors.Is(err, apiclient.ErrUnreached) {
 		return err
 	}
 	return fmt.Errorf("%w. Unless another daemon runs, a failed primary is not replaced. "+

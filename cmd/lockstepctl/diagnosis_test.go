@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
@@ -38,7 +39,7 @@ The primary is s1. Monitor m1 is the primary monitor, which acts. Add --verbose 
 func TestCommandsAreAddressed(t *testing.T) {
 	v := well(t)
 	v.Diagnoses = []monitor.Diagnosis{{Command: "lockstepctl ack"}}
-	a := &app{server: "https://me:secret@db1", access: access{tokenFile: "my token"}}
+	a := &app{server: "https://me:secret@db1", access: apiclient.Access{TokenFile: "my token"}}
 	require.Equal(t, "lockstepctl ack --server URL --token-file 'my token'", a.addressed(v, false).Diagnoses[0].Command)
 	v.Monitor.Primary = false
 	require.Equal(t, "lockstepctl ack --cluster shop", a.addressed(v, true).Diagnoses[0].Command, "this daemon would refuse it")

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -24,7 +25,7 @@ import (
 var update = flag.Bool("update", false, "write the golden files")
 
 func TestMain(m *testing.M) {
-	_, _, userOptionFile = os.Unsetenv(serverEnv), os.Unsetenv(passwordEnv), ""
+	_, _, userOptionFile = os.Unsetenv(apiclient.ServerEnv), os.Unsetenv(passwordEnv), ""
 	clientFiles, defaultConfig = nil, "testdata/missing.toml"
 	os.Exit(m.Run())
 }

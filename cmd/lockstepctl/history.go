@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -56,7 +57,7 @@ func (a *app) directHistory(ctx context.Context, cluster string, args []string) 
 }
 
 // operations returns the history of a cluster, newest first.
-func (a *app) operations(ctx context.Context, c *client, cluster string) ([]operation.Record, error) {
+func (a *app) operations(ctx context.Context, c *apiclient.Client, cluster string) ([]operation.Record, error) {
 	cluster, err := a.clusterName(ctx, c, cluster)
 	if err != nil {
 		return nil, err

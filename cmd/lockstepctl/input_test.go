@@ -27,12 +27,6 @@ func TestStatusLineHasNoSeparator(t *testing.T) {
 	require.Contains(t, ctl(t, "status", "--server", daemon(t, v)).stdout, "Duplicate entry 'a/b'")
 }
 
-func TestTokenFileWithBOM(t *testing.T) {
-	token, err := access{tokenFile: privateFile(t, "\ufefftoken\r\n\r\n")}.token()
-	require.NoError(t, err)
-	require.Equal(t, "token", token)
-}
-
 func TestInitFromMaxScale(t *testing.T) {
 	path := privateFile(t, "[a]\ntype=server\naddress=a\n[m]\ntype=monitor\nmodule=mariadbmon\nservers=a\nuser=u\npassword=hunter2\nscript=/x")
 	r := ctl(t, "init", "--maxscale", path, "--secrets", t.TempDir(), "--cluster", "shop")

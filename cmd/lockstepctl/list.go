@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -31,7 +32,7 @@ func primaryCommand(a *app) *cobra.Command {
 			}
 			ans := answer{data: primaryAnswer{v.Cluster, v.Primary, v.Reason, v.ValidForMS}, text: func(*page) {}}
 			if v.Primary == nil {
-				ans.err = marked{errNoPrimary, fmt.Sprintf("%s has no primary: %s", v.Cluster, v.Reason)}
+				ans.err = cmderr.Mark(cmderr.ErrNoPrimary, fmt.Sprintf("%s has no primary: %s", v.Cluster, v.Reason))
 				return ans, nil
 			}
 			ans.text = func(p *page) { p.line("%s", clean(v.Primary.Address)) }

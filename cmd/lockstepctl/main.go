@@ -15,7 +15,9 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/internal/app/buildinfo"
+	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
 
@@ -31,26 +33,8 @@ const (
 	exitRefused   = 4 // the monitor has not carried the command out
 )
 
-// errUsage marks a wrong command line, errNoPrimary a cluster without a primary,
-// errRefused a command that the monitor did not accept.
-var (
-	errUsage     = errors.New("usage")
-	errNoPrimary = errors.New("no primary")
-	errRefused   = errors.New("refused")
-)
-
-// marked is an error with a mark that does not show in its text.
-type marked struct {
-	mark error
-	text string
-}
-
-func (m marked) Error() string        { return m.text }
-func (m marked) Is(target error) bool { return errors.Is(m.mark, target) }
-
-func usagef(format string, args ...any) error {
-	return marked{errUsage, fmt.Sprintf(format, args...)}
-}
+func usagef(format string, args ...any) error  { return cmderr.Usagef(format, args...) }
+func refusef(format string, args ...any) error { return cmderr.Refusef(format, args...) }
 
 func main() {
 	version = buildinfo.Version(version)
@@ -79,11 +63,11 @@ func (a *app) run(ctx context.Context, args []string) int {
 	switch {
 	case errors.As(err, &how):
 		return int(how)
-	case errors.Is(err, errUsage):
+	case errors.Is(err, cmderr.ErrUsage):
 		return exitUsage
-	case errors.Is(err, errNoPrimary):
+	case errors.Is(err, cmderr.ErrNoPrimary):
 		return exitNoPrimary
-	case errors.Is(err, errRefused):
+	case errors.Is(err, cmderr.ErrRefused):
 		return exitRefused
 	}
 	return exitError
@@ -97,7 +81,7 @@ func report(stderr io.Writer, err error) {
 		return // it has been written
 	}
 	_, _ = fmt.Fprintf(stderr, "lockstepctl: %s\n", clean(err.Error()))
-	var p *problem
+	var p *apiclient.Problem
 	if !errors.As(err, &p) {
 		return
 	}

@@ -14,11 +14,12 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 func TestOutputs(t *testing.T) {
-	t.Setenv(serverEnv, daemon(t, shop(t), depot(t), lone(t), mill(t)))
+	t.Setenv(apiclient.ServerEnv, daemon(t, shop(t), depot(t), lone(t), mill(t)))
 	for name, args := range map[string]string{
 		"primary":            "primary shop",
 		"list_servers":       "list servers shop",
@@ -85,7 +86,7 @@ func TestYAMLEqualsJSON(t *testing.T) {
 // What is decoded is what was served.
 func TestViewRoundTrip(t *testing.T) {
 	for _, v := range []monitor.View{shop(t), depot(t), lone(t), mill(t)} {
-		c, err := newClient(daemon(t, v), access{})
+		c, err := apiclient.New(daemon(t, v), apiclient.Access{})
 		require.NoError(t, err)
 		one, err := c.Cluster(context.Background(), v.Cluster)
 		require.NoError(t, err)
@@ -163,7 +164,7 @@ func TestPrimary(t *testing.T) {
 	url := daemon(t, shop(t))
 	require.Equal(t, "10.1.0.1:3306\n", ctl(t, "primary", "--server", url).stdout)
 	require.Equal(t, "10.1.0.1:3306\n", ctl(t, "primary", "--server", strings.TrimPrefix(url, "http://")+"/").stdout)
-	t.Setenv(serverEnv, url)
+	t.Setenv(apiclient.ServerEnv, url)
 	require.Equal(t, "10.1.0.1:3306\n", ctl(t, "primary").stdout)
 	require.Equal(t, exitError, ctl(t, "primary", "--server", "http://127.0.0.1:1").code)
 

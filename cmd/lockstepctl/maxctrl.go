@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -76,12 +77,12 @@ func (a *app) clusterFirst(cmd *cobra.Command) *cobra.Command {
 func (a *app) acceptCurrentPrimary(cmd *cobra.Command) {
 	cmd.Use, cmd.Args = "switchover [SERVER [CURRENT_PRIMARY]]", argsBetween(0, 2)
 	run := cmd.RunE
-	verify := a.act(func(ctx context.Context, c *client, cluster string, args []string) error {
+	verify := a.act(func(ctx context.Context, c *apiclient.Client, cluster string, args []string) error {
 		ctx, cancel := context.WithTimeout(ctx, a.timeout)
 		defer cancel()
 		v, err := c.Cluster(ctx, cluster)
 		if err == nil && (v.Primary == nil || v.Primary.Name != args[1]) {
-			return marked{errRefused, fmt.Sprintf("%s is not the primary of %s, so nothing was done; see lockstepctl list servers", args[1], cluster)}
+			return refusef("%s is not the primary of %s, so nothing was done; see lockstepctl list servers", args[1], cluster)
 		}
 		return err
 	})
@@ -99,7 +100,7 @@ func (a *app) acceptCurrentPrimary(cmd *cobra.Command) {
 func (a *app) lastResultCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "fetch-cmd-result", Short: "Show the last operation that an operator started", Args: argsBetween(0, 0),
-		RunE: a.act(func(ctx context.Context, c *client, cluster string, _ []string) error {
+		RunE: a.act(func(ctx context.Context, c *apiclient.Client, cluster string, _ []string) error {
 			ctx, cancel := context.WithTimeout(ctx, a.timeout)
 			defer cancel()
 			list, err := a.operations(ctx, c, cluster)
@@ -128,7 +129,7 @@ func serverStateCommand(a *app, verb, short, value string) *cobra.Command {
 			}
 			return nil
 		}),
-		RunE: a.act(func(ctx context.Context, c *client, cluster string, args []string) error {
+		RunE: a.act(func(ctx context.Context, c *apiclient.Client, cluster string, args []string) error {
 			return a.tell(ctx, c, cluster, monitor.Command{Action: states[strings.ToLower(args[1])], Server: args[0], Value: value})
 		}),
 	}

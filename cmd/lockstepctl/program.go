@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/prepare"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -39,7 +40,7 @@ func findProgram(name string) error {
 
 // runProgram gives the program the variables of fence_command, and the terminal for ssh or sudo to ask on.
 func (a *app) runProgram(ctx context.Context, argv []string, cluster string, s monitor.ServerView, env ...string) error {
-	redact.RegisterVariable(tokenEnv)
+	redact.RegisterVariable(apiclient.TokenEnv)
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...) //nolint:gosec // the operator names it
 	cmd.Env = append(redact.Environ(), "LOCKSTEP_CLUSTER="+cluster, "LOCKSTEP_SERVER="+s.Name,
 		"LOCKSTEP_ADDRESS="+s.Address, "LOCKSTEP_EVIDENCE="+s.Evidence)

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -25,7 +25,7 @@ func (l *loginFlags) addAccount(cmd *cobra.Command, userHelp string) {
 
 // sendAs is send for a command that takes an administrator's login, which it keeps in cmd. Unless the command line has
 // one, a login is looked for only if the monitor has no other way to copy. l is nil for other commands.
-func (a *app) sendAs(ctx context.Context, c *client, cluster string, cmd *monitor.Command, l *loginFlags) (monitor.Reply, error) {
+func (a *app) sendAs(ctx context.Context, c *apiclient.Client, cluster string, cmd *monitor.Command, l *loginFlags) (monitor.Reply, error) {
 	if l == nil {
 		return a.send(ctx, c, cluster, *cmd)
 	}
@@ -46,7 +46,7 @@ func (a *app) sendAs(ctx context.Context, c *client, cluster string, cmd *monito
 			reply, err = a.sendPatiently(ctx, c, cluster, *cmd)
 		}
 	}
-	if p, ok := errors.AsType[*problem](err); ok && strings.Contains(p.Problem.Error, `unknown field "login"`) {
+	if p, ok := errors.AsType[*apiclient.Problem](err); ok && strings.Contains(p.Problem.Error, `unknown field "login"`) {
 		return reply,
 			refusef("this lockstepd is too old to rebuild with a login, and nothing was changed; upgrade it, or set rebuild_command")
 	}
@@ -54,7 +54,7 @@ func (a *app) sendAs(ctx context.Context, c *client, cluster string, cmd *monito
 }
 
 // sendPatiently asks again while the monitor is waiting for a slow server.
-func (a *app) sendPatiently(ctx context.Context, c *client, cluster string, cmd monitor.Command) (monitor.Reply, error) {
+func (a *app) sendPatiently(ctx context.Context, c *apiclient.Client, cluster string, cmd monitor.Command) (monitor.Reply, error) {
 	const attempts = 4
 	for attempt := 1; ; attempt++ {
 		bounded, cancel := context.WithTimeout(ctx, a.timeout)
@@ -88,14 +88,6 @@ func (a *app) addLogin(ctx context.Context, cmd *monitor.Command, l *loginFlags)
 }
 
 func refusedWith(err error, code string) bool {
-	p, ok := errors.AsType[*problem](err)
+	p, ok := errors.AsType[*apiclient.Problem](err)
 	return ok && slices.ContainsFunc(p.Refusals, func(r operation.Refusal) bool { return r.Code == code })
-}
-
-// checkPrivate keeps a password off an unencrypted network.
-func (c *client) checkPrivate(cmd monitor.Command) error {
-	if u, err := url.Parse(c.base); cmd.Login != nil && (err != nil || u.Scheme == "http" && !onHost(u.Hostname())) {
-		return usagef("the password would cross the network in the clear: run the command on the host of %s, or use https://", c.base)
-	}
-	return nil
 }

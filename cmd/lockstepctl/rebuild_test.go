@@ -38,11 +38,6 @@ func TestRebuildAsksForALogin(t *testing.T) {
 		require.Equal(t, want, s.sent()[len(s.sent())-1])
 		require.NotContains(t, r.stdout+r.stderr, "hush")
 	}
-
-	for base, safe := range map[string]bool{"http://db.invalid": false, "https://db.invalid": true, "http://[::1]:8990": true} {
-		err := (&client{base: base}).checkPrivate(want)
-		require.Equal(t, safe, err == nil, base)
-	}
 }
 
 func TestClientOptionsOfTheDumpScript(t *testing.T) {

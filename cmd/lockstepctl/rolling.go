@@ -13,6 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
+	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/prepare"
 	"github.com/lockstep-ha/lockstep/internal/app/rolling"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -54,7 +56,7 @@ func rollingCommand(a *app) *cobra.Command {
 	flags.BoolVar(&f.StartOver, "start-over", false, "also visit the servers that an unfinished run has finished")
 	flags.BoolVar(&f.RequireRestart, "require-restart", false, "stop if a server does not restart, instead of continuing after two minutes")
 	flags.DurationVar(&f.Patience, "wait-timeout", rollingPatience, "how long to wait for a server to return and catch up")
-	cmd.RunE = a.act(func(ctx context.Context, c *client, cluster string, args []string) error {
+	cmd.RunE = a.act(func(ctx context.Context, c *apiclient.Client, cluster string, args []string) error {
 		f.Command = args
 		return a.roll(ctx, rollingCluster{a, c, cluster}, f)
 	}, func(cmd *cobra.Command) error {
@@ -116,7 +118,7 @@ func (a *app) roll(ctx context.Context, c rollingCluster, f rollingFlags) (err e
 
 func markRefusal(err error) error {
 	if errors.As(err, new(*rolling.RefusedError)) {
-		return marked{errRefused, err.Error()}
+		return cmderr.Mark(cmderr.ErrRefused, err.Error())
 	}
 	return err
 }
@@ -181,7 +183,7 @@ func stateDir() (string, error) {
 // rollingCluster implements rolling.Cluster.
 type rollingCluster struct {
 	a    *app
-	c    *client
+	c    *apiclient.Client
 	name string
 }
 
@@ -195,10 +197,10 @@ func (r rollingCluster) View(ctx context.Context) (monitor.View, error) {
 // Command implements rolling.Cluster.
 func (r rollingCluster) Command(ctx context.Context, command monitor.Command) error {
 	reply, err := r.a.send(ctx, r.c, r.name, command)
-	p, answered := errors.AsType[*problem](err)
+	p, answered := errors.AsType[*apiclient.Problem](err)
 	holds := command.Action == monitor.ActHoldRolling
-	if answered && holds && p.Code == "invalid" && p.status == http.StatusBadRequest {
-		return marked{monitor.ErrInvalid, err.Error()}
+	if answered && holds && p.Code == "invalid" && p.Status == http.StatusBadRequest {
+		return cmderr.Mark(monitor.ErrInvalid, err.Error())
 	}
 	if answered && len(p.Refusals) > 0 {
 		var reasons []string
@@ -208,10 +210,10 @@ func (r rollingCluster) Command(ctx context.Context, command monitor.Command) er
 		if holds {
 			return &rolling.RefusedError{Reason: strings.Join(reasons, "; ")}
 		}
-		return marked{rolling.ErrNotStarted, fmt.Sprintf("%s is refused: %s", command.Action, strings.Join(reasons, "; "))}
+		return cmderr.Mark(rolling.ErrNotStarted, fmt.Sprintf("%s is refused: %s", command.Action, strings.Join(reasons, "; ")))
 	}
 	if answered && p.Code == "busy" {
-		return marked{rolling.ErrNotStarted, err.Error()}
+		return cmderr.Mark(rolling.ErrNotStarted, err.Error())
 	}
 	if command.DryRun && reply.Plan != nil { // the run previews each operation just before it starts it
 		r.a.warnOf(reply.Plan)
@@ -227,7 +229,7 @@ func (r rollingCluster) switchoverRefusals(ctx context.Context) []operation.Refu
 	ctx, cancel := context.WithTimeout(ctx, r.a.timeout)
 	defer cancel()
 	_, err := r.c.Command(ctx, r.name, monitor.Command{Action: monitor.ActSwitchover, DryRun: true})
-	if p, answered := errors.AsType[*problem](err); answered {
+	if p, answered := errors.AsType[*apiclient.Problem](err); answered {
 		return p.Refusals
 	}
 	return nil

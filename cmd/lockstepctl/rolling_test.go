@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
@@ -88,7 +89,7 @@ func (u *unprepared) withProgram(t *testing.T, work func(*testdb.Server) (status
 	const program = `cd "$0"; [ -z "$LOCKSTEP_DROP_IN" ] || cp "$LOCKSTEP_DROP_IN" given-$LOCKSTEP_SERVER.cnf
 		echo "$LOCKSTEP_CLUSTER $LOCKSTEP_SERVER $LOCKSTEP_ADDRESS $LOCKSTEP_TOKEN" >new; mv new asked
 		until mv answer read 2>/dev/null; do [ -e "$0" ] || exit 1; sleep 0.05; done; exit $(cat read)`
-	t.Setenv(tokenEnv, "a-token")
+	t.Setenv(apiclient.TokenEnv, "a-token")
 	ended := make(chan result, 1)
 	go func() {
 		ended <- ctl(t, append(args, "--", "sh", "-c", program, u.dir)...)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 )
 
@@ -34,11 +35,13 @@ func newRoot(a *app) *cobra.Command {
 		return usagef("%v; see %s --help", err, cmd.CommandPath())
 	})
 	f := root.PersistentFlags()
-	f.StringVar(&a.server, "server", "", "URL of lockstepd, or a comma-separated list (default $"+serverEnv+", lockstepctl.toml, or "+defaultServer+")")
-	f.StringVar(&a.access.tokenFile, "token-file", "", "file that holds the token for lockstepd (default: the token in $"+tokenEnv+")")
-	f.StringVar(&a.access.ca, "ca", "", "PEM file with the authorities of lockstepd's certificate (default: the system's)")
-	f.StringVar(&a.access.cert, "cert", "", "PEM file with a client certificate for lockstepd; needs --key")
-	f.StringVar(&a.access.key, "key", "", "PEM file with the key of --cert")
+	f.StringVar(&a.server, "server", "",
+		"URL of lockstepd, or a comma-separated list (default $"+apiclient.ServerEnv+", lockstepctl.toml, or "+apiclient.DefaultServer+")")
+	f.StringVar(&a.access.TokenFile, "token-file", "",
+		"file that holds the token for lockstepd (default: the token in $"+apiclient.TokenEnv+")")
+	f.StringVar(&a.access.CA, "ca", "", "PEM file with the authorities of lockstepd's certificate (default: the system's)")
+	f.StringVar(&a.access.Cert, "cert", "", "PEM file with a client certificate for lockstepd; needs --key")
+	f.StringVar(&a.access.Key, "key", "", "PEM file with the key of --cert")
 	f.VarP(&a.output, "output", "o", "output: table, json or yaml")
 	f.DurationVar(&a.watch, "watch", 0, "repeat after this time until interrupted: --watch or --watch=5s")
 	f.Lookup("watch").NoOptDefVal = defaultWatch.String()

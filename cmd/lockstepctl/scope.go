@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 )
 
 // scope is what a command works on. It decides which global flags have an effect.
@@ -90,9 +92,10 @@ func (a *app) checkGlobalFlags(cmd *cobra.Command, _ []string) error {
 	}
 	// Whoever names a daemon may mean another cluster than that of this host's file.
 	changes := cmd.Flags().Lookup("dry-run") != nil
-	namesDaemon := a.server != "" || changes && os.Getenv(serverEnv) != ""
+	namesDaemon := a.server != "" || changes && os.Getenv(apiclient.ServerEnv) != ""
 	if a.scopeOf(cmd) == onFile && a.config == "" && namesDaemon {
-		return usagef("give --config FILE: %s takes its cluster from there, and not from --server or %s", cmd.CommandPath(), serverEnv)
+		return usagef("give --config FILE: %s takes its cluster from there, and not from --server or %s",
+			cmd.CommandPath(), apiclient.ServerEnv)
 	}
 	for _, name := range a.idleFlags(cmd) {
 		if cmd.Flags().Changed(name) {

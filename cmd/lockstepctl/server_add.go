@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/prepare"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
@@ -258,7 +259,7 @@ const thenRepeat = ". When that is resolved, repeat the command"
 
 // notJoined adds to an error what has become of the server.
 func notJoined(name string, err error) error {
-	if errors.Is(err, errRefused) {
+	if errors.Is(err, cmderr.ErrRefused) {
 		err = fmt.Errorf("%w%s", err, thenRepeat)
 	}
 	return fmt.Errorf("%w. %s is a member without a vote; to give it up, run lockstepctl server remove %[2]s --config FILE", err, name)

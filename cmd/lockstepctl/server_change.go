@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/serverlist"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
@@ -61,10 +62,6 @@ func (f *changeFlags) run(a *app, do func(ctx context.Context, c *change, name s
 	}
 }
 
-func refusef(format string, args ...any) error {
-	return marked{errRefused, fmt.Sprintf(format, args...)}
-}
-
 // begin looks at the cluster, and refuses a change that a monitor would not follow or that none would make.
 func (c *change) begin(ctx context.Context) (err error) {
 	cfg := c.Cluster()
@@ -83,7 +80,7 @@ func (c *change) begin(ctx context.Context) (err error) {
 	case cfg.Quorum == config.QuorumNone:
 		return refusef(`with quorum = "none" there is one monitor; edit its file and reload it, which does not pause writes`)
 	case c.view.Primary == nil:
-		return marked{errNoPrimary, "there is no primary, or no monitor that could make the change: " + c.view.Reason}
+		return cmderr.Mark(cmderr.ErrNoPrimary, "there is no primary, or no monitor that could make the change: "+c.view.Reason)
 	case c.view.Holder == monitor.HolderUnknown:
 		return refusef("an older Lockstep or a MaxScale holds the locks and would not follow the change; upgrade or stop it")
 	case holder >= 0 && !c.view.Monitors[holder].Operates:

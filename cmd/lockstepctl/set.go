@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -20,7 +21,7 @@ func maintenanceCommand(a *app) *cobra.Command {
 	terms.add(set)
 	set.Flags().BoolVar(&force, "force", false, "do it even if the server is the primary; give a time limit to a maintenance that has none")
 	set.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
-	set.RunE = a.act(func(ctx context.Context, c *client, cluster string, args []string) error {
+	set.RunE = a.act(func(ctx context.Context, c *apiclient.Client, cluster string, args []string) error {
 		if force && !yes && !a.dryRun {
 			risk := "A primary in maintenance is not replaced when it fails."
 			if terms.limit > 0 {
@@ -83,7 +84,7 @@ func promotionCommand(a *app) *cobra.Command {
 			}
 			return a.completeServers(cmd, args, s)
 		},
-		RunE: a.act(func(ctx context.Context, c *client, cluster string, args []string) error {
+		RunE: a.act(func(ctx context.Context, c *apiclient.Client, cluster string, args []string) error {
 			return a.tell(ctx, c, cluster, monitor.Command{Action: monitor.ActPromotion, Server: args[0], Value: args[1]})
 		}),
 	}
@@ -100,7 +101,7 @@ func promotionCommand(a *app) *cobra.Command {
 func (a *app) setCommand(use, short string, of func(server string) monitor.Command) *cobra.Command {
 	return a.withDryRun(&cobra.Command{
 		Use: use, Short: short, Args: argsBetween(1, 1), ValidArgsFunction: a.completeServers,
-		RunE: a.act(func(ctx context.Context, c *client, cluster string, args []string) error {
+		RunE: a.act(func(ctx context.Context, c *apiclient.Client, cluster string, args []string) error {
 			return a.tell(ctx, c, cluster, of(args[0]))
 		}),
 	})

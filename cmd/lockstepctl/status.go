@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -262,7 +263,7 @@ func (a *app) waitFor(use, short string, least int, missing func(v monitor.View,
 	cmd := &cobra.Command{Use: use, Short: short, Args: argsBetween(least, most), ValidArgsFunction: a.completeServers}
 	cmd.Example = "  lockstepctl wait " + strings.NewReplacer("[SERVER]", "db2", "SERVER", "db2").Replace(use) + " --wait-timeout 1m"
 	cmd.Flags().DurationVar(&limit, "wait-timeout", defaultPatience, "how long to wait")
-	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *client, args []string) error {
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
 		ctx, cluster := cmd.Context(), a.cluster
 		bounded, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
@@ -274,10 +275,10 @@ func (a *app) waitFor(use, short string, least int, missing func(v monitor.View,
 				look, end := context.WithTimeout(bounded, a.timeout)
 				v, err = c.Cluster(look, cluster)
 				end()
-			} else if !errors.Is(err, errUnreached) && !errors.Is(err, errLost) && bounded.Err() == nil {
+			} else if !errors.Is(err, apiclient.ErrUnreached) && !errors.Is(err, apiclient.ErrLost) && bounded.Err() == nil {
 				return err // the daemon has answered
 			}
-			if errors.Is(err, errOtherCluster) {
+			if errors.Is(err, apiclient.ErrOtherCluster) {
 				return err
 			}
 			if err == nil && len(args) > 0 && !slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == args[0] }) {

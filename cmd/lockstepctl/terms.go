@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -54,12 +55,12 @@ func (f *termsFlags) check(cmd *cobra.Command) error {
 }
 
 // tell sends a command with these terms.
-func (f *termsFlags) tell(ctx context.Context, a *app, c *client, cluster string, cmd monitor.Command) error {
+func (f *termsFlags) tell(ctx context.Context, a *app, c *apiclient.Client, cluster string, cmd monitor.Command) error {
 	if cmd.Reason = f.reason; f.limit > 0 {
 		cmd.For = f.limit.String()
 	}
 	err := a.tell(ctx, c, cluster, cmd)
-	if p, ok := errors.AsType[*problem](err); ok && strings.Contains(p.Problem.Error, "unknown field") {
+	if p, ok := errors.AsType[*apiclient.Problem](err); ok && strings.Contains(p.Problem.Error, "unknown field") {
 		return refusef("this lockstepd is too old for --reason and --for, and nothing was changed; upgrade it, or leave them out")
 	}
 	return err
@@ -74,7 +75,7 @@ func (a *app) pauseCommand() *cobra.Command {
 	}
 	terms.add(cmd)
 	cmd.Flags().BoolVar(&force, "force", false, "give a time limit to a pause that has none")
-	cmd.RunE = a.act(func(ctx context.Context, c *client, cluster string, _ []string) error {
+	cmd.RunE = a.act(func(ctx context.Context, c *apiclient.Client, cluster string, _ []string) error {
 		return terms.tell(ctx, a, c, cluster, monitor.Command{Action: monitor.ActPause, Force: force})
 	}, terms.check)
 	return a.withDryRun(cmd)

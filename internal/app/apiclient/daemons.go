@@ -1,4 +1,4 @@
-package main
+package apiclient
 
 import (
 	"context"
@@ -20,18 +20,18 @@ import (
 // is cut off says nothing.
 const grace = 500 * time.Millisecond
 
-func (c *client) daemons() []*client { return append([]*client{c}, c.others...) }
+func (c *Client) daemons() []*Client { return append([]*Client{c}, c.others...) }
 
 // said is the answer of one daemon.
 type said[T any] struct {
-	from *client
+	from *Client
 	what T
 	err  error
 }
 
 // ask asks all daemons at a time. It returns the answers in the order of the daemons, or the
 // error of the first where there is none.
-func ask[T any](c *client, f func(*client) (T, error)) ([]said[T], error) {
+func ask[T any](c *Client, f func(*Client) (T, error)) ([]said[T], error) {
 	all := c.daemons()
 	answers := make(chan said[T], len(all))
 	for _, d := range all {
@@ -41,7 +41,7 @@ func ask[T any](c *client, f func(*client) (T, error)) ([]said[T], error) {
 		}()
 	}
 	var good []said[T]
-	problems := map[*client]error{}
+	problems := map[*Client]error{}
 	var enough <-chan time.Time
 	for range all {
 		select {
@@ -67,18 +67,18 @@ func ask[T any](c *client, f func(*client) (T, error)) ([]said[T], error) {
 
 // best is the view of the primary monitor, or else the first. Who that is from gets the
 // commands for the cluster.
-func (c *client) best(views []said[monitor.View]) monitor.View {
+func (c *Client) best(views []said[monitor.View]) monitor.View {
 	i := max(slices.IndexFunc(views, func(v said[monitor.View]) bool { return v.what.Monitor.Role == election.Primary }), 0)
 	if c.leads == nil {
-		c.leads = map[string]*client{}
+		c.leads = map[string]*Client{}
 	}
 	c.leads[views[i].what.Cluster] = views[i].from
 	return views[i].what
 }
 
-// Clusters implements source.
-func (c *client) Clusters(ctx context.Context) ([]monitor.View, error) {
-	answers, err := ask(c, func(d *client) ([]monitor.View, error) { return d.clusters(ctx) })
+// Clusters returns the views of all clusters.
+func (c *Client) Clusters(ctx context.Context) ([]monitor.View, error) {
+	answers, err := ask(c, func(d *Client) ([]monitor.View, error) { return d.clusters(ctx) })
 	if err != nil {
 		return nil, err
 	}
@@ -99,9 +99,9 @@ func (c *client) Clusters(ctx context.Context) ([]monitor.View, error) {
 	return out, nil
 }
 
-// Cluster implements source.
-func (c *client) Cluster(ctx context.Context, name string) (monitor.View, error) {
-	views, err := ask(c, func(d *client) (monitor.View, error) { return d.cluster(ctx, name) })
+// Cluster returns the view of one cluster.
+func (c *Client) Cluster(ctx context.Context, name string) (monitor.View, error) {
+	views, err := ask(c, func(d *Client) (monitor.View, error) { return d.cluster(ctx, name) })
 	if err != nil {
 		return monitor.View{}, err
 	}
@@ -114,22 +114,22 @@ const runElsewhere = "Run the command on that monitor's host. To make commands w
 
 // Command gives a command to the monitor of a cluster: to the first daemon that can be reached
 // and does not say that it is not the primary monitor.
-func (c *client) Command(ctx context.Context, cluster string, cmd monitor.Command) (monitor.Reply, error) {
+func (c *Client) Command(ctx context.Context, cluster string, cmd monitor.Command) (monitor.Reply, error) {
 	order := c.daemons()
 	if len(order) > 1 {
 		// Without an answer the command itself says what is wrong.
 		_, _ = c.Cluster(ctx, cluster)
 		if lead := c.leads[cluster]; lead != nil {
-			order = append([]*client{lead}, slices.DeleteFunc(order, func(d *client) bool { return d == lead })...)
+			order = append([]*Client{lead}, slices.DeleteFunc(order, func(d *Client) bool { return d == lead })...)
 		}
 	}
 	var declined error
 	elsewhere := false
 	for _, d := range order {
 		reply, err := d.command(ctx, cluster, cmd)
-		var p *problem
+		var p *Problem
 		no := errors.As(err, &p) && p.Code == "not_primary_monitor"
-		if !no && !errors.Is(err, errUnreached) && !errors.Is(err, errOtherCluster) {
+		if !no && !errors.Is(err, ErrUnreached) && !errors.Is(err, ErrOtherCluster) {
 			return reply, err
 		}
 		if declined == nil || (no && !elsewhere) {
@@ -155,8 +155,8 @@ func (c *client) Command(ctx context.Context, cluster string, cmd monitor.Comman
 }
 
 // Operations merges the histories of all daemons, newest first.
-func (c *client) Operations(ctx context.Context, cluster string) ([]operation.Record, error) {
-	answers, err := ask(c, func(d *client) ([]operation.Record, error) { return d.operations(ctx, cluster) })
+func (c *Client) Operations(ctx context.Context, cluster string) ([]operation.Record, error) {
+	answers, err := ask(c, func(d *Client) ([]operation.Record, error) { return d.operations(ctx, cluster) })
 	if err != nil {
 		return nil, err
 	}
@@ -174,15 +174,15 @@ func (c *client) Operations(ctx context.Context, cluster string) ([]operation.Re
 
 // Operation returns one of them, from whoever knows it: the one that gets the commands is asked
 // first.
-func (c *client) Operation(ctx context.Context, cluster, id string) (operation.Record, error) {
+func (c *Client) Operation(ctx context.Context, cluster, id string) (operation.Record, error) {
 	if lead := c.leads[cluster]; lead != nil {
 		rec, err := lead.operation(ctx, cluster, id)
-		var p *problem
-		if len(c.others) == 0 || err == nil || !errors.As(err, &p) || p.status != http.StatusNotFound {
+		var p *Problem
+		if len(c.others) == 0 || err == nil || !errors.As(err, &p) || p.Status != http.StatusNotFound {
 			return rec, err
 		}
 	}
-	answers, err := ask(c, func(d *client) (operation.Record, error) { return d.operation(ctx, cluster, id) })
+	answers, err := ask(c, func(d *Client) (operation.Record, error) { return d.operation(ctx, cluster, id) })
 	if err != nil {
 		return operation.Record{}, err
 	}

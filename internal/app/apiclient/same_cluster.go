@@ -1,21 +1,21 @@
-package main
+package apiclient
 
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
-// errOtherCluster marks a daemon's cluster that is not the one of --config. No command has been sent.
-var errOtherCluster = fmt.Errorf("another cluster: %w", errRefused)
+// ErrOtherCluster marks a daemon's cluster that is not the one of --config. No command has been sent.
+var ErrOtherCluster = fmt.Errorf("another cluster: %w", cmderr.ErrRefused)
 
 // admit refuses a view of a cluster that the file of --config does not describe.
-func (c *client) admit(v monitor.View) error {
+func (c *Client) admit(v monitor.View) error {
 	if c.only == nil {
 		return nil
 	}
@@ -23,12 +23,12 @@ func (c *client) admit(v monitor.View) error {
 	if why == "" {
 		return nil
 	}
-	return marked{errOtherCluster, fmt.Sprintf("lockstepd at %s monitors another cluster than %s describes: %s. "+
-		"Name the right daemon with --server, or leave out --config", c.base, c.only.Path, why)}
+	return cmderr.Mark(ErrOtherCluster, fmt.Sprintf("lockstepd at %s monitors another cluster than %s describes: %s. "+
+		"Name the right daemon with --server, or leave out --config", c.base, c.only.Path, why))
 }
 
 // admitted returns the views that admit accepts, or its error if it accepts none.
-func (c *client) admitted(views []monitor.View) ([]monitor.View, error) {
+func (c *Client) admitted(views []monitor.View) ([]monitor.View, error) {
 	own := slices.DeleteFunc(slices.Clone(views), func(v monitor.View) bool { return c.admit(v) != nil })
 	if len(own) == 0 && len(views) > 0 {
 		return nil, c.admit(views[0])
@@ -37,7 +37,7 @@ func (c *client) admitted(views []monitor.View) ([]monitor.View, error) {
 }
 
 // verify comes before each request whose answer has no view to admit.
-func (c *client) verify(ctx context.Context, cluster string) error {
+func (c *Client) verify(ctx context.Context, cluster string) error {
 	if c.only == nil {
 		return nil
 	}
@@ -76,19 +76,4 @@ func memberAddresses(v monitor.View) map[string]bool {
 	}
 	delete(seen, "")
 	return seen
-}
-
-// localURL is where a daemon with these settings answers on its own host, "" if it does not listen.
-func localURL(h config.HTTP) string {
-	host, port, err := net.SplitHostPort(h.Listen)
-	if err != nil {
-		return ""
-	}
-	if host == "" || net.ParseIP(host).IsUnspecified() {
-		host = "127.0.0.1"
-	}
-	if h.Cert != "" {
-		return "https://" + net.JoinHostPort(host, port)
-	}
-	return "http://" + net.JoinHostPort(host, port)
 }

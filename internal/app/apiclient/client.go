@@ -1,4 +1,4 @@
-package main
+package apiclient
 
 import (
 	"bytes"
@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/config/clientfile"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -23,22 +24,22 @@ import (
 // maxBody bounds what is read of an answer.
 const maxBody = 64 << 20
 
-// client speaks the HTTP API of one lockstepd.
-type client struct {
+// Client speaks the HTTP API of one lockstepd.
+type Client struct {
 	base  string
 	token string
 	http  *http.Client
 	// only is the file of --config, to whose clusters the client is confined; nil for none.
 	only *config.File
 	// others are the lockstepd of other sites, which are asked too: see daemons.go.
-	others []*client
+	others []*Client
 	// leads are, by cluster, those whose monitor is the primary one, as far as was seen.
-	leads map[string]*client
+	leads map[string]*Client
 }
 
-// newClient checks the URLs, which commas separate; "host:port" means http.
-func newClient(servers string, with access) (*client, error) {
-	var first *client
+// New checks the URLs, which commas separate; "host:port" means http.
+func New(servers string, with Access) (*Client, error) {
+	var first *Client
 	for server := range strings.SplitSeq(servers, ",") {
 		c, err := newDaemon(strings.TrimSpace(server), with)
 		if err != nil {
@@ -61,13 +62,13 @@ func baseURL(server string) string {
 	return text
 }
 
-func newDaemon(server string, with access) (*client, error) {
+func newDaemon(server string, with Access) (*Client, error) {
 	text := baseURL(server)
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
-		return nil, usagef("server %q is not a URL like %s", server, defaultServer)
+		return nil, cmderr.Usagef("server %q is not a URL like %s", server, DefaultServer)
 	}
-	c := &client{base: text}
+	c := &Client{base: text}
 	if c.token, err = with.token(); err != nil {
 		return nil, err
 	}
@@ -77,9 +78,9 @@ func newDaemon(server string, with access) (*client, error) {
 	}
 	switch {
 	case u.Scheme == "http" && config != nil:
-		return nil, usagef("--ca, --cert and --key are for TLS, but %s is not: write https://", text)
+		return nil, cmderr.Usagef("--ca, --cert and --key are for TLS, but %s is not: write https://", text)
 	case u.Scheme == "http" && c.token != "" && !onHost(u.Hostname()):
-		return nil, usagef("the token would cross the network in the clear: write https:// in place of %s", text)
+		return nil, cmderr.Usagef("the token would cross the network in the clear: write https:// in place of %s", text)
 	}
 	t := http.DefaultTransport
 	if std, ok := t.(*http.Transport); ok && config != nil {
@@ -91,7 +92,7 @@ func newDaemon(server string, with access) (*client, error) {
 	return c, nil
 }
 
-func (c *client) clusters(ctx context.Context) ([]monitor.View, error) {
+func (c *Client) clusters(ctx context.Context) ([]monitor.View, error) {
 	var body struct {
 		Clusters []monitor.View `json:"clusters"`
 	}
@@ -101,7 +102,7 @@ func (c *client) clusters(ctx context.Context) ([]monitor.View, error) {
 	return c.admitted(body.Clusters)
 }
 
-func (c *client) cluster(ctx context.Context, name string) (monitor.View, error) {
+func (c *Client) cluster(ctx context.Context, name string) (monitor.View, error) {
 	var view monitor.View
 	if err := c.do(ctx, http.MethodGet, "/v1/clusters/"+url.PathEscape(name), nil, &view); err != nil {
 		return view, err
@@ -109,7 +110,7 @@ func (c *client) cluster(ctx context.Context, name string) (monitor.View, error)
 	return view, c.admit(view)
 }
 
-func (c *client) command(ctx context.Context, cluster string, cmd monitor.Command) (monitor.Reply, error) {
+func (c *Client) command(ctx context.Context, cluster string, cmd monitor.Command) (monitor.Reply, error) {
 	var reply monitor.Reply
 	if err := c.verify(ctx, cluster); err != nil {
 		return reply, err
@@ -118,14 +119,14 @@ func (c *client) command(ctx context.Context, cluster string, cmd monitor.Comman
 		return reply, err
 	}
 	err := c.do(ctx, http.MethodPost, "/v1/clusters/"+url.PathEscape(cluster)+"/commands", cmd, &reply)
-	var p *problem
+	var p *Problem
 	switch {
 	case errors.As(err, &p):
 		p.action = cmd.Action
-		if p.status >= http.StatusInternalServerError && p.Code == "failed" && !cmd.DryRun {
+		if p.Status >= http.StatusInternalServerError && p.Code == "failed" && !cmd.DryRun {
 			return reply, fmt.Errorf("%w; %s", err, notKnown)
 		}
-	case errors.Is(err, errLost) && !cmd.DryRun:
+	case errors.Is(err, ErrLost) && !cmd.DryRun:
 		return reply, fmt.Errorf("%w; %s", err, notKnown)
 	}
 	return reply, err
@@ -134,7 +135,7 @@ func (c *client) command(ctx context.Context, cluster string, cmd monitor.Comman
 // notKnown is said of commands to which there was no answer.
 const notKnown = "it is not known whether the command was executed: see lockstepctl history and explain"
 
-func (c *client) operations(ctx context.Context, cluster string) ([]operation.Record, error) {
+func (c *Client) operations(ctx context.Context, cluster string) ([]operation.Record, error) {
 	if err := c.verify(ctx, cluster); err != nil {
 		return nil, err
 	}
@@ -145,7 +146,7 @@ func (c *client) operations(ctx context.Context, cluster string) ([]operation.Re
 	return body.Operations, err
 }
 
-func (c *client) operation(ctx context.Context, cluster, id string) (operation.Record, error) {
+func (c *Client) operation(ctx context.Context, cluster, id string) (operation.Record, error) {
 	var rec operation.Record
 	if err := c.verify(ctx, cluster); err != nil {
 		return rec, err
@@ -154,21 +155,22 @@ func (c *client) operation(ctx context.Context, cluster, id string) (operation.R
 	return rec, err
 }
 
-// errUnreached marks that there was no connection: nothing was sent.
-var errUnreached = errors.New("not reached")
+// ErrUnreached marks that there was no connection: nothing was sent.
+var ErrUnreached = errors.New("not reached")
 
-// errLost marks that a request may have arrived though there is no answer.
-var errLost = errors.New("no answer")
+// ErrLost marks that a request may have arrived though there is no answer.
+var ErrLost = errors.New("no answer")
 
-// problem is what lockstepd answers instead of what was asked for.
-type problem struct {
+// Problem is what lockstepd answers instead of what was asked for.
+type Problem struct {
 	api.Problem
-	status int
+	// Status is the HTTP status code.
+	Status int
 	// action is what was commanded, "" for queries.
 	action monitor.Action
 }
 
-func (p *problem) Error() string {
+func (p *Problem) Error() string {
 	if len(p.Refusals) > 0 {
 		return string(p.action) + " is refused; nothing was done"
 	}
@@ -176,12 +178,12 @@ func (p *problem) Error() string {
 }
 
 // Is tells that a command was not carried out, and that the command line was not wrong.
-func (p *problem) Is(target error) bool {
-	return target == errRefused && p.status == http.StatusConflict
+func (p *Problem) Is(target error) bool {
+	return target == cmderr.ErrRefused && p.Status == http.StatusConflict
 }
 
 // do makes a request; send is nil for none.
-func (c *client) do(ctx context.Context, method, path string, send, into any) error {
+func (c *Client) do(ctx context.Context, method, path string, send, into any) error {
 	var content io.Reader
 	if send != nil {
 		b, err := json.Marshal(send)
@@ -220,11 +222,11 @@ func (c *client) do(ctx context.Context, method, path string, send, into any) er
 }
 
 // refused makes an error of an answer that is not 200 or 202.
-func (c *client) refused(resp *http.Response, body []byte) error {
-	p := &problem{status: resp.StatusCode}
+func (c *Client) refused(resp *http.Response, body []byte) error {
+	p := &Problem{Status: resp.StatusCode}
 	if err := json.Unmarshal(body, &p.Problem); err == nil && p.Problem.Error != "" {
 		if resp.StatusCode == http.StatusUnauthorized {
-			p.Problem.Error += "; give --token-file or " + tokenEnv
+			p.Problem.Error += "; give --token-file or " + TokenEnv
 		}
 		return p
 	}
@@ -233,14 +235,14 @@ func (c *client) refused(resp *http.Response, body []byte) error {
 	}
 	text := fmt.Sprintf("%s answers %s; is it lockstepd?", c.base, resp.Status)
 	if resp.StatusCode >= http.StatusInternalServerError {
-		return marked{errLost, text}
+		return cmderr.Mark(ErrLost, text)
 	}
 	return errors.New(text)
 }
 
 // unreachable says why there is no answer.
-func (c *client) unreachable(err error) error {
-	const hint = "is it running? give --server or " + serverEnv
+func (c *Client) unreachable(err error) error {
+	const hint = "is it running? give --server or " + ServerEnv
 	var netErr net.Error
 	var urlErr *url.Error
 	var text string
@@ -262,7 +264,16 @@ func (c *client) unreachable(err error) error {
 	}
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "dial" {
-		return marked{errUnreached, text}
+		return cmderr.Mark(ErrUnreached, text)
 	}
-	return marked{errLost, text}
+	return cmderr.Mark(ErrLost, text)
+}
+
+// checkPrivate keeps a password off an unencrypted network.
+func (c *Client) checkPrivate(cmd monitor.Command) error {
+	if u, err := url.Parse(c.base); cmd.Login != nil && (err != nil || u.Scheme == "http" && !onHost(u.Hostname())) {
+		return cmderr.Usagef("the password would cross the network in the clear: run the command on the host of %s, or use https://",
+			c.base)
+	}
+	return nil
 }
