@@ -1,18 +1,14 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/app/check"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
-	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
-	"github.com/lockstep-ha/lockstep/internal/base/serversql"
-	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
@@ -50,23 +46,16 @@ func checkCommand(a *app) *cobra.Command {
 				return err
 			}
 			for i, c := range d.file.Clusters {
-				result.Warnings = append(result.Warnings, lockoutWarnings(cmd.Context(), c, a.timeout)...)
 				v := &result.Clusters[i]
-				result.Warnings = append(result.Warnings, connectionWarnings(cmd.Context(), c, v.Monitors, a.timeout)...)
-				v.Notes = slices.Concat(v.Notes, healingAdvice(cmd.Context(), c, a.timeout), trustAdvice(cmd.Context(), c, a.timeout),
-					bypassAdvice(cmd.Context(), c, a.timeout), retentionAdvice(cmd.Context(), c, a.timeout), untestedVersions(v.Servers))
+				warnings, notes, err := check.Advise(cmd.Context(), c, *v, a.timeout)
+				if err != nil {
+					return err
+				}
+				result.Warnings, v.Notes = append(result.Warnings, warnings...), slices.Concat(v.Notes, notes)
 			}
 			return a.print(result.answer())
 		},
 	}
-}
-
-func untestedVersions(servers []monitor.ServerView) []string {
-	var reported []string
-	for _, s := range servers {
-		reported = append(reported, s.Version)
-	}
-	return serversql.UntestedVersions(reported...)
 }
 
 // checkAnswer is the JSON form of check.
@@ -178,16 +167,4 @@ func arrow(remedy string) string {
 // named reports whether one of the faults is about a server.
 func named(faults []monitor.FaultView, server string) bool {
 	return slices.ContainsFunc(faults, func(f monitor.FaultView) bool { return f.Server == server })
-}
-
-// askEach connects to all servers at once, and calls ask for each that accepts the connection. The others have a fault already.
-func askEach(ctx context.Context, cfg monitor.Config, timeout time.Duration, ask func(ctx context.Context, i int, conn *inspect.Conn)) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	task.Each(ctx, len(cfg.Servers), func(i int) {
-		if conn, err := inspect.Open(ctx, inspect.LoginOf(cfg.Servers[i])); err == nil {
-			defer conn.Close()
-			ask(ctx, i, conn)
-		}
-	})
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/app/check"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -116,7 +117,7 @@ func (d *direct) look(ctx context.Context, c config.Cluster) (monitor.View, erro
 	}
 	var placeholders []monitor.FaultView
 	if d.thorough {
-		placeholders = placeholderFaults(ctx, cfg)
+		placeholders = check.PlaceholderFaults(ctx, cfg)
 	}
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()

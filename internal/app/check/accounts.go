@@ -1,25 +1,20 @@
-package main
+package check
 
 import (
 	"context"
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
-	"github.com/lockstep-ha/lockstep/internal/app/wiring"
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // lockoutWarnings names the clients of the primary that a possible successor would refuse. What cannot be read is
 // left out: a server that does not answer has a fault already.
-func lockoutWarnings(ctx context.Context, c config.Cluster, timeout time.Duration) (warnings []string) {
-	cfg, err := wiring.Config(c, version)
-	if err != nil {
-		return nil
-	}
+func lockoutWarnings(ctx context.Context, cfg monitor.Config, timeout time.Duration) (warnings []string) {
 	n := len(cfg.Servers)
 	servers, clients, known := make([]topology.Server, n), make([]sqlrows.Table, n), make([]sqlrows.Table, n)
 	for i, s := range cfg.Servers {

@@ -1,4 +1,4 @@
-package main
+package check
 
 import (
 	"context"
@@ -6,19 +6,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
-	"github.com/lockstep-ha/lockstep/internal/app/wiring"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 // connectionWarnings compares the connections that the daemons need with each server's max_connections.
-func connectionWarnings(ctx context.Context, c config.Cluster, monitors []monitor.PeerView, timeout time.Duration) []string {
-	cfg, err := wiring.Config(c, version)
-	if err != nil {
-		return nil
-	}
+func connectionWarnings(ctx context.Context, cfg monitor.Config, monitors []monitor.PeerView, timeout time.Duration) []string {
 	daemons := max(len(monitors)-1, 1) // check lists itself, and may run before the first daemon
 	warnings := make([]string, len(cfg.Servers))
 	askEach(ctx, cfg, timeout, func(ctx context.Context, i int, conn *inspect.Conn) {

@@ -1,4 +1,4 @@
-package main
+package check
 
 import (
 	"context"
@@ -6,10 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/prepare"
-	"github.com/lockstep-ha/lockstep/internal/app/wiring"
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -25,11 +23,7 @@ type healingFacts struct {
 }
 
 // healingAdvice says what a partition or a crash will need from the operator. Servers that do not answer have a fault already.
-func healingAdvice(ctx context.Context, c config.Cluster, timeout time.Duration) (notes []string) {
-	cfg, err := wiring.Config(c, version)
-	if err != nil {
-		return nil
-	}
+func healingAdvice(ctx context.Context, cfg monitor.Config, timeout time.Duration) (notes []string) {
 	servers := readHealingFacts(ctx, cfg, timeout)
 	if len(servers) == 0 {
 		return nil

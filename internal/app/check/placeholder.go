@@ -1,4 +1,4 @@
-package main
+package check
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -19,8 +20,8 @@ import (
 const placeholderQuery = "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) FROM mysql.user " +
 	"WHERE authentication_string = CONCAT('*', UPPER(SHA1(UNHEX(SHA1('" + accounts.Placeholder + "')))))"
 
-// placeholderFaults names the accounts that still have the password that grants prints.
-func placeholderFaults(ctx context.Context, cfg monitor.Config) []monitor.FaultView {
+// PlaceholderFaults names the accounts that still have the password that grants prints.
+func PlaceholderFaults(ctx context.Context, cfg monitor.Config) []monitor.FaultView {
 	ctx, cancel := context.WithTimeout(ctx, cfg.Timeout)
 	defer cancel()
 	found := make([][]string, len(cfg.Servers))
@@ -40,7 +41,7 @@ func placeholderFaults(ctx context.Context, cfg monitor.Config) []monitor.FaultV
 		faults = append(faults, monitor.FaultView{
 			Code: "placeholder_password",
 			Text: fmt.Sprintf("account %s on %s has the placeholder password of lockstepctl grants, so anyone can log in with it",
-				clean(name), strings.Join(servers[name], ", ")),
+				redact.Controls(name), strings.Join(servers[name], ", ")),
 			Remedy: "drop the account, or run the output of lockstepctl grants --account ACCOUNT --password-file FILE on the primary",
 		})
 	}

@@ -1,4 +1,4 @@
-package main
+package check
 
 import (
 	"context"
@@ -9,15 +9,14 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
-	"github.com/lockstep-ha/lockstep/internal/app/wiring"
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 // trustAdvice says who can change what the monitors store on the servers.
-func trustAdvice(ctx context.Context, c config.Cluster, timeout time.Duration) (notes []string) {
-	cfg, err := wiring.Config(c, version)
+func trustAdvice(ctx context.Context, c config.Cluster, cfg monitor.Config, timeout time.Duration) (notes []string) {
 	schema := c.Operations.Schema()
-	if err != nil || schema == "" {
+	if schema == "" {
 		return nil
 	}
 	if c.Key == "" {
@@ -58,11 +57,7 @@ func describeWriters(schema string, writers []accounts.Writer) (notes []string) 
 }
 
 // bypassAdvice names the accounts that can write to a read-only server, except the monitor's and those of an installation.
-func bypassAdvice(ctx context.Context, c config.Cluster, timeout time.Duration) []string {
-	cfg, err := wiring.Config(c, version)
-	if err != nil {
-		return nil
-	}
+func bypassAdvice(ctx context.Context, cfg monitor.Config, timeout time.Duration) []string {
 	found := make([][]string, len(cfg.Servers))
 	askEach(ctx, cfg, timeout, func(ctx context.Context, i int, conn *inspect.Conn) {
 		if rows, err := conn.Query(ctx, accounts.BypassQuery); err == nil {
