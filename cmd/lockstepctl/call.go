@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/monitor"
-	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // Defaults of the flags of call.
@@ -31,50 +29,13 @@ func callCommand(a *app) *cobra.Command {
 
 func (a *app) callCommands() []*cobra.Command {
 	return []*cobra.Command{
-		a.operationCommand(operationText{
-			action: monitor.ActFailover, use: "failover [SERVER]", short: "Replace a primary that has failed",
-			long: "Promote SERVER, or by default the most advanced replica, to replace a\n" +
-				"primary that does not answer.",
-			risk: "Transactions that only the failed primary has are lost.",
-		}),
-		a.operationCommand(operationText{
-			action: monitor.ActSwitchover, use: "switchover [SERVER]", short: "Move the primary to another server",
-			long: "Make SERVER the primary, or by default the best candidate. No\n" +
-				"acknowledged write is lost. While it runs, writes are refused for a moment.",
-		}),
-		a.operationCommand(operationText{
-			action: monitor.ActRejoin, use: "rejoin SERVER", short: "Make a server replicate from the primary", least: 1,
-			long: "Make SERVER read-only and have it replicate from the primary. This is refused if\n" +
-				"SERVER has transactions that the primary lacks.",
-		}),
-		a.operationCommand(operationText{
-			action: monitor.ActResetReplication, use: "reset-replication [SERVER]", short: "Delete all binary logs and set up replication again",
-			long: "Delete the binary logs and GTID positions of all servers, and make the others\n" +
-				"replicate from SERVER, or by default from the primary. Data is not compared.",
-			risk: "The binary logs and positions of all servers are deleted. Data is not compared, so any differences remain.",
-		}),
-		a.operationCommand(operationText{
-			action: monitor.ActRebuild, use: "rebuild SERVER", short: "Replace a server's data with a copy", least: 1, from: true, limit: rebuildWaitTimeout,
-			long: "Replace the data of SERVER with a copy of another server, and make it replicate from the\n" +
-				"primary. Use it if a server cannot rejoin. Without --from a replica is copied, or\n" +
-				"the primary if there is none.\n\n" +
-				"Unless rebuild_user or rebuild_command is set, the copy needs an administrator's login, which\n" +
-				"lockstepd uses for this rebuild only. See docs/operate/rebuild.md.",
-			risk: "All data on the server is deleted.",
-		}),
-		a.operationCommand(operationText{
-			action: monitor.ActFlashback, use: "flashback SERVER", short: "Undo what only a former primary has, and rejoin it", least: 1,
-			limit: rebuildWaitTimeout,
-			long: "Disconnect the clients of SERVER, save the transactions that the primary lacks to salvage_dir,\n" +
-				"undo them, and make SERVER replicate. It is refused if they cannot be undone exactly.\n" +
-				"See docs/runbooks/rejoin-refused.md#healing.",
-			risk: "The transactions that only the server has are undone, and its binary logs are deleted.",
-		}),
-		a.operationCommand(operationText{
-			action: monitor.ActRelocate, use: "relocate SERVER --below OTHER", short: "Move a replica below another server", least: 1, below: true,
-			long: "Make SERVER replicate from OTHER, which is another replica or the primary. Its own\n" +
-				"replicas move with it. See docs/operate/topology.md#moving-a-replica.",
-		}),
+		a.failoverCommand(),
+		a.switchoverCommand(),
+		a.rejoinCommand(),
+		a.resetReplicationCommand(),
+		a.rebuildCommand(),
+		a.flashbackCommand(),
+		a.relocateCommand(),
 		a.releaseCommand(),
 		a.plainCommand(monitor.ActCancel, "Stop the running operation before its next step",
 			"Stop the operation that moves the primary before its next step, and undo what can be\nundone. Once the new primary is published it is too late."),
@@ -235,160 +196,4 @@ func (a *app) previewRelease(ctx context.Context, c *apiclient.Client, cluster s
 	}
 	text := fmt.Sprintf("monitor %s would release its locks for %v; nothing was changed", v.Monitor.Name, d)
 	return a.print(answer{data: monitor.Reply{Text: text}, text: func(p *page) { writeLines(p, text) }})
-}
-
-// operationText is how an operation is told to a person.
-type operationText struct {
-	action           monitor.Action
-	use, short, long string
-	least            int // arguments
-	// from is true where a server can be named whose data is copied; limit is how long
-	// the end is waited for, the default when zero.
-	from  bool
-	limit time.Duration
-	// below is true if the new source must be named.
-	below bool
-	// risk is what a person is asked about, "" for nothing.
-	risk string
-}
-
-// operationFlags are the flags of an operation.
-type operationFlags struct {
-	dryRun, force, yes, wait bool
-	limit                    time.Duration
-	from, below              string
-	// login is nil unless the operation takes one.
-	login *loginFlags
-}
-
-func (a *app) operationCommand(t operationText) *cobra.Command {
-	var f operationFlags
-	cmd := &cobra.Command{Use: t.use, Short: t.short, Long: t.long, Args: argsBetween(t.least, 1), ValidArgsFunction: a.completeServers}
-	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "print the plan and change nothing")
-	cmd.Flags().BoolVar(&f.force, "force", false, "skip the safety checks that allow it; this can lose data")
-	yes := "do not ask for confirmation"
-	if t.risk == "" {
-		yes = "with --force, " + yes
-	}
-	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, yes)
-	cmd.Flags().BoolVar(&f.wait, "wait", true, "wait for the end and print each step; --wait=false prints the id of the operation")
-	cmd.Flags().DurationVar(&f.limit, "wait-timeout", cmp.Or(t.limit, defaultWaitTimeout), "how long to wait; the operation continues after that")
-	serverFlag := func(value *string, name, usage string) {
-		cmd.Flags().StringVar(value, name, "", usage)
-		// Without completion the flag still works.
-		_ = cmd.RegisterFlagCompletionFunc(name, func(cmd *cobra.Command, _ []string, s string) ([]cobra.Completion, cobra.ShellCompDirective) {
-			return a.completeServers(cmd, nil, s)
-		})
-	}
-	if t.from {
-		serverFlag(&f.from, "from", "the server whose data is copied; the monitor chooses one if it is not given")
-		f.login = &loginFlags{}
-		f.login.addAccount(cmd, "administrator's account on the servers (default: rebuild_user, then that of ~/.my.cnf, then ask)")
-	}
-	if t.below {
-		serverFlag(&f.below, "below", "the server to replicate from")
-	}
-	cmd.RunE = a.act(func(ctx context.Context, c *apiclient.Client, cluster string, args []string) error {
-		command := monitor.Command{Action: t.action, Server: firstArg(args), From: f.from, Below: f.below, Force: f.force, DryRun: f.dryRun}
-		return a.operate(ctx, c, cluster, command, t, f)
-	}, func(cmd *cobra.Command) error {
-		switch {
-		case t.below && f.below == "":
-			return usagef("name the new source with --below")
-		case f.limit <= 0:
-			return usagef("--wait-timeout is %v: it must be greater than zero", f.limit)
-		case t.question(f) != "":
-			return a.canAsk(cmd)
-		}
-		return nil
-	})
-	return cmd
-}
-
-// question is what has to be answered before an operation, "" for nothing.
-func (t operationText) question(f operationFlags) string {
-	if f.yes || f.dryRun {
-		return ""
-	}
-	if f.force {
-		return strings.TrimSpace(t.risk + " --force overrides checks that prevent data loss.")
-	}
-	return t.risk
-}
-
-// operate plans or runs an operation.
-func (a *app) operate(ctx context.Context, c *apiclient.Client, cluster string, command monitor.Command,
-	t operationText, f operationFlags) error {
-	if risk := t.question(f); risk != "" {
-		// What is refused is refused before a person is asked.
-		dry := command
-		dry.DryRun = true
-		reply, err := a.sendAs(ctx, c, cluster, &dry, f.login)
-		if err != nil {
-			return err
-		}
-		command.Login = dry.Login
-		if err := a.confirm(ctx, summary(reply.Plan)+risk+"\nStart it?"); err != nil {
-			return err
-		}
-	} else if t.action == monitor.ActSwitchover && !f.dryRun {
-		if plan := a.planOf(ctx, c, cluster, command); plan != nil { // only a dry run lists the affected clients
-			a.warnOf(plan)
-			time.Sleep(transactionCache)
-		}
-	}
-	reply, err := a.sendAs(ctx, c, cluster, &command, f.login)
-	switch {
-	case err != nil:
-		return err
-	case f.dryRun:
-		return a.print(answer{data: reply.Plan, text: func(p *page) { writeLines(p, reply.Text) }})
-	case !f.wait:
-		return a.print(answer{data: reply, text: func(p *page) { p.line("%s", clean(reply.ID)) }})
-	}
-	return a.await(ctx, c, cluster, reply, f.limit)
-}
-
-// transactionCache is how long a server keeps the INNODB_TRX that a dry run has read. A switchover needs a fresh one.
-const transactionCache = 100 * time.Millisecond
-
-// planOf returns the plan of a dry run, or nil. It drops the error, which the command itself reports if it lasts.
-func (a *app) planOf(ctx context.Context, c *apiclient.Client, cluster string, command monitor.Command) *operation.Plan {
-	ctx, cancel := context.WithTimeout(ctx, a.timeout)
-	defer cancel()
-	command.DryRun = true
-	reply, _ := c.Command(ctx, cluster, command)
-	return reply.Plan
-}
-
-func (a *app) warnOf(plan *operation.Plan) {
-	for _, note := range plan.Notes {
-		a.warn("%s", note)
-	}
-}
-
-// summary is a plan without its steps, "" for none.
-func summary(p *operation.Plan) string {
-	if p == nil {
-		return ""
-	}
-	var b strings.Builder
-	b.WriteString(movement(p.Kind, p.From, p.To) + "\n")
-	if p.Reason != "" {
-		fmt.Fprintf(&b, "  %s\n", clean(p.Reason))
-	}
-	for _, o := range p.Overrides {
-		fmt.Fprintf(&b, "  overridden: %s\n", clean(o))
-	}
-	for _, note := range p.Notes {
-		fmt.Fprintf(&b, "  %s\n", clean(note))
-	}
-	return b.String()
-}
-
-// writeLines writes text of several lines.
-func writeLines(p *page, text string) {
-	for line := range strings.Lines(text) {
-		p.line("%s", clean(strings.TrimRight(line, "\n")))
-	}
 }

@@ -1,0 +1,30 @@
+package main
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
+	"github.com/lockstep-ha/lockstep/monitor"
+)
+
+func (a *app) switchoverCommand() *cobra.Command {
+	return a.operationCommand(operationText{
+		action: monitor.ActSwitchover, use: "switchover [SERVER]", short: "Move the primary to another server",
+		long: "Make SERVER the primary, or by default the best candidate. No\n" +
+			"acknowledged write is lost. While it runs, writes are refused for a moment.",
+	})
+}
+
+// transactionCache is how long a server keeps the INNODB_TRX that a dry run has read. A switchover needs a fresh one.
+const transactionCache = 100 * time.Millisecond
+
+// warnBeforeSwitchover prints the notes of a dry run, because only a dry run lists the affected clients.
+func (a *app) warnBeforeSwitchover(ctx context.Context, c *apiclient.Client, cluster string, command monitor.Command) {
+	if plan := a.planOf(ctx, c, cluster, command); plan != nil {
+		a.warnOf(plan)
+		time.Sleep(transactionCache)
+	}
+}
