@@ -241,6 +241,10 @@ func (a *app) print(ans answer) error {
 	return ans.err
 }
 
+func (a *app) warn(format string, args ...any) {
+	fmt.Fprintln(a.stderr, "lockstepctl: warning:", clean(fmt.Sprintf(format, args...)))
+}
+
 // errOutput marks that the output cannot be written.
 var errOutput = errors.New("cannot write the output")
 

@@ -91,7 +91,7 @@ func (a *app) listToSign(cmd *cobra.Command, cfg config.Cluster, yes bool) (*ser
 	}
 	fmt.Fprintf(a.stderr, "Version %d of the stored server list:\n", c.List.Version)
 	for _, m := range c.List.Value.Servers {
-		fmt.Fprintf(a.stderr, "  %s, votes: %d\n", describeMember(m), m.Votes)
+		fmt.Fprintf(a.stderr, "  %s, votes: %d\n", serverlist.Describe(m), m.Votes)
 	}
 	return c, a.confirm(cmd.Context(), "Are these the servers of this cluster?")
 }
@@ -119,8 +119,8 @@ func (a *app) previewSecure(c *serverlist.Client, cfg config.Cluster) error {
 	if key == "" {
 		steps = append(steps, "create a key in "+keyFile)
 	}
-	for _, m := range listOf(c).Servers {
-		steps = append(steps, "mark "+describeMember(m)+" as a server of this cluster")
+	for _, m := range c.Members().Servers {
+		steps = append(steps, "mark "+serverlist.Describe(m)+" as a server of this cluster")
 	}
 	if c.List.Version > 0 {
 		steps = append(steps, fmt.Sprintf("sign version %d of the stored server list", c.List.Version))

@@ -64,20 +64,13 @@ func (a *app) confirmStrangers(cmd *cobra.Command, yes bool) func([]members.Memb
 		}
 		fmt.Fprintf(a.stderr, "The stored server list has servers that %s lacks:\n", clean(a.config))
 		for _, m := range strangers {
-			fmt.Fprintln(a.stderr, "  "+describeMember(m))
+			fmt.Fprintln(a.stderr, "  "+serverlist.Describe(m))
 		}
 		if err := a.canAsk(cmd); err != nil {
 			return err
 		}
 		return a.confirm(cmd.Context(), "Log in there? Those addresses will receive the passwords.")
 	}
-}
-
-func describeMember(m members.Member) string {
-	if m.PrivateAddress != "" {
-		return clean(m.Name + " at " + m.Address + " (for replicas: " + m.PrivateAddress + ")")
-	}
-	return clean(m.Name + " at " + m.Address)
 }
 
 func (a *app) warnOfObjections(c *serverlist.Client) {
@@ -104,22 +97,10 @@ func serverListCommand(a *app) *cobra.Command {
 				return refusef("%v", c.Objections[0]) // the file's servers must not pass for the current ones
 			}
 			a.warnOfObjections(c)
-			l := listOf(c)
+			l := c.Members()
 			return a.print(answer{data: l, text: func(p *page) { showList(p, c.Cluster().Name, l) }})
 		},
 	}
-}
-
-// listOf returns the members as a monitor with this file has them.
-func listOf(c *serverlist.Client) members.List {
-	l := members.List{Version: c.List.Version}
-	for _, s := range c.Cluster().Servers {
-		m, _ := c.List.Value.Find(s.Name)
-		m.Name, m.Address, m.PrivateAddress, m.Votes, m.Promotion, m.Site = s.Name, s.Address, s.PrivateAddress, s.Votes, s.Promotion, s.Site
-		m.Witness = s.Witness
-		l.Servers = append(l.Servers, m)
-	}
-	return l
 }
 
 func showList(p *page, cluster string, l members.List) {
@@ -166,28 +147,12 @@ func serverRemoveCommand(a *app) *cobra.Command {
 		Example: "  lockstepctl server remove db3 --config lockstep.toml",
 	}
 	f.add(cmd, defaultWaitTimeout)
-	cmd.RunE = f.run(a, func(ctx context.Context, c *change, name string) error {
-		_, lost := c.List.Value.LostAs(members.Member{Name: name})
-		if _, ok := listOf(c.Client).Find(name); !ok && !lost {
-			return fmt.Errorf("%s is no member; see lockstepctl server list", name)
-		}
-		if err := c.begin(ctx); err != nil {
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		list, options, err := f.open(a, cmd, args[0])
+		if err != nil {
 			return err
 		}
-		if a.dryRun {
-			return c.previewRemoval(name)
-		}
-		if err := c.remove(ctx, name); err != nil {
-			return err
-		}
-		if c.List.Version == 0 {
-			return fmt.Errorf("%s is in %s, but the primary monitor does not have it; nothing was changed", name, a.config)
-		}
-		if !c.answered(name) && !lost {
-			c.a.warn("%s did not answer, so its replication could not be ended. Before it rejoins the network, make it read-only "+
-				"and run STOP REPLICA and RESET REPLICA ALL there", name)
-		}
-		return c.done(name + " was removed")
-	})
+		return a.printChange(list.Remove(cmd.Context(), args[0], options))
+	}
 	return cmd
 }

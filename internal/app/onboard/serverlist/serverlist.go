@@ -1,5 +1,3 @@
-// Package serverlist is the side of lockstepctl in a change of the server list. It reads the list from the servers
-// and leaves requests there, with the credentials of the configuration. The primary monitor does the rest.
 package serverlist
 
 import (
@@ -17,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -46,6 +45,26 @@ func New(file config.Cluster) (*Client, error) {
 
 // Cluster returns the configuration with the servers of the last list that was read.
 func (c *Client) Cluster() config.Cluster { return c.file.WithList(c.List.Value) }
+
+// Members returns the members as a monitor with this file has them.
+func (c *Client) Members() members.List {
+	l := members.List{Version: c.List.Version}
+	for _, s := range c.Cluster().Servers {
+		m, _ := c.List.Value.Find(s.Name)
+		m.Name, m.Address, m.PrivateAddress = s.Name, s.Address, s.PrivateAddress
+		m.Votes, m.Promotion, m.Site, m.Witness = s.Votes, s.Promotion, s.Site, s.Witness
+		l.Servers = append(l.Servers, m)
+	}
+	return l
+}
+
+// Describe names a member and its addresses for a terminal.
+func Describe(m members.Member) string {
+	if m.PrivateAddress != "" {
+		return redact.Controls(m.Name + " at " + m.Address + " (for replicas: " + m.PrivateAddress + ")")
+	}
+	return redact.Controls(m.Name + " at " + m.Address)
+}
 
 func (c *Client) reader(witnessed map[string]bool) members.Reader {
 	own := c.Cluster().List()

@@ -1,10 +1,9 @@
-package main
+package serverlist
 
 import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
@@ -18,38 +17,46 @@ import (
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
+// checkedCopy is what the check of a copy has found. It is zero before that check.
+type checkedCopy struct {
+	description string
+	// replacedLogins names the logins that the copy ends.
+	replacedLogins string
+}
+
 // monitorCopies reports whether the monitors can fill an empty server without an administrator's login.
 func monitorCopies(o config.Operations) bool { return len(o.RebuildCommand) > 0 || o.RebuildUser != "" }
 
-// checkSeed refuses an empty server to which no member can be copied, before that server is restarted or removed.
+// checkCopy refuses an empty server to which no member can be copied, before that server is restarted or removed.
 // The primary monitor chooses the donor later.
-func (f *addFlags) checkSeed(ctx context.Context, c *change, cfg config.Cluster, n prepare.Newcomer, plan prepare.Plan) (err error) {
-	if !n.Empty || n.Witness || f.copying != "" {
+func (s *setUp) checkCopy(ctx context.Context, v *survey) (err error) {
+	n := v.server
+	if !n.Empty || n.Witness || s.copy.description != "" {
 		return nil
 	}
-	method := copymethod.Choose(n.Flavor, cfg.Operations.RebuildCommand)
-	restarts := len(plan.Restarts) > 0 || len(plan.Due()) < len(plan.Steps)
-	for _, donor := range c.donors(n.Name) {
-		if err = f.checkDonor(ctx, c, cfg, donor, n.Server.Server, restarts && !c.a.dryRun); err == nil {
-			f.copying = "copy the data to it with " + method.Tool() + ", from a healthy replica if there is one"
-			f.replaced = method.Replaces(n.Name, n.Contents.HostAccounts)
+	method := copymethod.Choose(n.Flavor, v.cfg.Operations.RebuildCommand)
+	restarts := len(v.plan.Restarts) > 0 || v.needsRestart()
+	for _, donor := range s.donors(n.Name) {
+		if err = s.checkDonor(ctx, v.cfg, donor, n.Server.Server, restarts && !s.DryRun); err == nil {
+			s.copy.description = "copy the data to it with " + method.Tool() + ", from a healthy replica if there is one"
+			s.copy.replacedLogins = method.Replaces(n.Name, n.Contents.HostAccounts)
 			break
 		}
 	}
 	return err
 }
 
-func (f *addFlags) checkDonor(ctx context.Context, c *change, cfg config.Cluster, donor, n topology.Server, try bool) error {
+func (s *setUp) checkDonor(ctx context.Context, cfg config.Cluster, donor, n topology.Server, try bool) error {
 	method := copymethod.Choose(n.Flavor, cfg.Operations.RebuildCommand)
 	if err := method.CheckVersions(donor, n); err != nil {
 		return fmt.Errorf("%w. No server was changed", err)
 	}
-	job, err := f.job(c, cfg, donor.Name)
+	job, err := s.job(cfg, donor.Name)
 	switch {
 	case err != nil:
 		return err
 	case monitorCopies(cfg.Operations): // with an account or a program that this host may lack
-	case f.prepare.User == "":
+	case s.access.User == "":
 		return fmt.Errorf("%s is empty, and needs a copy of the data; %w", n.Name, prepare.ErrNoAdmin)
 	default:
 		if err = datacopy.CheckSeed(ctx, job, method); err == nil && try {
@@ -59,19 +66,19 @@ func (f *addFlags) checkDonor(ctx context.Context, c *change, cfg config.Cluster
 			return fmt.Errorf("%w. %s was not restarted, and was not added%s", err, n.Name, thenRepeat)
 		}
 	}
-	if f.prepare.User != "" {
-		c.adviseMethod(ctx, job.Donor, dialect.Of(n), method)
+	if s.access.User != "" {
+		s.adviseMethod(ctx, job.Donor, dialect.Of(n), method)
 	}
 	return nil
 }
 
 // adviseMethod says nothing if the size cannot be read.
 func (c *change) adviseMethod(ctx context.Context, donor datacopy.Server, d dialect.Dialect, method copymethod.Method) {
-	ctx, cancel := context.WithTimeout(ctx, c.a.timeout)
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	if size, _ := donor.Query(ctx, d.DataSize()); len(size) > 0 {
 		if bytes, _, _ := size[0].Row(0).Uint("bytes"); method.Advice(bytes) != "" {
-			c.a.warn("%s has %s of data; %s", donor.Name, human.Size(bytes), method.Advice(bytes))
+			c.Report.Warn("%s has %s of data; %s", donor.Name, human.Size(bytes), method.Advice(bytes))
 		}
 	}
 }
@@ -91,50 +98,48 @@ func (c *change) donors(target string) (donors []topology.Server) {
 	return append(donors, primary)
 }
 
-// seed fills the empty server of cfg with the administrator's login, and sets it up again. The server becomes a member
-// only afterwards, so no monitor ever sees half a copy.
-func (f *addFlags) seed(ctx context.Context, c *change, cfg config.Cluster) (members.Action, error) {
-	name := f.member.Name
-	if _, listed := listOf(c.Client).Find(name); listed {
-		if err := c.remove(ctx, name); err != nil {
-			return "", err
+// copyData fills the empty server with the administrator's login. The server becomes a member only afterwards, so no
+// monitor ever sees half a copy.
+func (s *setUp) copyData(ctx context.Context) error {
+	name := s.member.Name
+	if _, listed := s.Members().Find(name); listed {
+		if err := s.remove(ctx, name); err != nil {
+			return err
 		}
 	}
-	err := c.request(ctx, members.Request{Action: members.ChooseDonor, Server: f.member})
+	err := s.request(ctx, members.Request{Action: members.ChooseDonor, Server: s.member})
 	if err != nil {
-		return "", fmt.Errorf("%s is empty, and no donor was chosen: %w%s", name, err, thenRepeat)
+		return fmt.Errorf("%s is empty, and no donor was chosen: %w%s", name, err, thenRepeat)
 	}
-	job, err := f.job(c, cfg, c.Status.Value.Donor)
+	job, err := s.job(s.survey.cfg, s.Status.Value.Donor)
 	if err != nil {
-		return "", err
+		return err
 	}
-	c.say(name + ": copy the data of " + job.Donor.Name)
+	s.Report.Progress(name + ": copy the data of " + job.Donor.Name)
 	if _, err := datacopy.Seed(ctx, job); err != nil {
-		return "", fmt.Errorf("%w. %s was not added%s", err, name, thenRepeat)
+		return fmt.Errorf("%w. %s was not added%s", err, name, thenRepeat)
 	}
-	f.seeded = true
-	return f.setUp(ctx, c)
+	s.copied, s.survey = true, nil
+	return nil
 }
 
 // job is the copy from a member to the server of cfg.
-func (f *addFlags) job(c *change, cfg config.Cluster, donor string) (job datacopy.Job, err error) {
-	name := f.member.Name
+func (s *setUp) job(cfg config.Cluster, donor string) (job datacopy.Job, err error) {
+	name := s.member.Name
 	job.StateSchema = cfg.Operations.Schema()
-	job.Progress = func(phase string, percent float64, text string) {
-		c.say(name + ": " + progressText(phase, math.Floor(percent/10)*10, text))
-	}
-	if job.Donor, err = f.asCopied(c.Cluster(), donor); err == nil {
-		job.Target, err = f.asCopied(cfg, name)
+	job.Progress = func(phase string, percent float64, text string) { s.Report.CopyProgress(name, phase, percent, text) }
+	if job.Donor, err = asCopied(s.Cluster(), donor, s.access); err == nil {
+		job.Target, err = asCopied(cfg, name, s.access)
 	}
 	return job, err
 }
 
 // asCopied returns a server of a configuration with the administrator's login.
-func (f *addFlags) asCopied(cfg config.Cluster, name string) (datacopy.Server, error) {
-	wired, err := wiring.Config(cfg, version)
+func asCopied(cfg config.Cluster, name string, admin prepare.Access) (datacopy.Server, error) {
+	wired, err := wiring.Config(cfg, "")
 	for _, s := range wired.Servers {
 		if s.Name == name {
-			login := datacopy.Login(s.Address, f.prepare.User, f.prepare.Password.Reveal(), s.TLS, s.TLSOptional)
+			login := datacopy.Login(s.Address, admin.User, admin.Password.Reveal(), s.TLS, s.TLSOptional)
 			return datacopy.Server{Name: name, Config: login, PeerAddress: s.PrivateAddress}, nil
 		}
 	}

@@ -1,0 +1,78 @@
+package serverlist
+
+import (
+	"context"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func (a *addition) endIfReplicating(ctx context.Context) error {
+	if !a.wasVoter() {
+		return nil
+	}
+	if s, err := a.Inspect(ctx, a.member.Name); err == nil && len(s.Replication)+len(s.Replicas) > 0 {
+		a.endAsMember()
+	}
+	return nil
+}
+
+// endIfNoSourceIsNeeded leaves the primary alone, and a witness that lacks the role.
+func (a *addition) endIfNoSourceIsNeeded(context.Context) error {
+	name := a.member.Name
+	primary := a.was.Votes > 0 && name == a.view.Primary.Name
+	witness := a.wasVoter() && a.was.Promotion == string(topology.MustNot) && a.answered(name)
+	if primary || witness {
+		a.endAsMember()
+	}
+	return nil
+}
+
+// setUpReplica does not touch a server to which data is being copied, unless that is a voter and does not answer the monitors.
+func (a *addition) setUpReplica(ctx context.Context) error {
+	name := a.member.Name
+	copying := slices.ContainsFunc(a.view.Servers, func(s monitor.ServerView) bool {
+		return s.Name == name && slices.Contains(s.State, topology.LabelRebuilding)
+	})
+	if copying && (a.answered(name) || a.was.Votes == 0) {
+		a.attach = members.Attach // which also resumes a copy, or waits for one
+		return nil
+	}
+	return a.setUpServer(ctx)
+}
+
+func (a *addition) previewReplica(context.Context) error {
+	if !a.DryRun {
+		return nil
+	}
+	steps := []string{"add " + Describe(a.member) + " to all monitors, unless it is a member"}
+	if a.attach == members.Seed {
+		steps = append(steps, a.copy.description)
+	}
+	if a.attach != "" {
+		steps = append(steps, "make it replicate from the primary")
+	}
+	if a.member.Votes > 0 {
+		steps = append(steps, "give it a vote when it has caught up")
+	}
+	a.outcome = preview(a.setUpPlan, steps...)
+	return nil
+}
+
+// listReplica has the server added without a vote. An established member is left to a rejoin or a rebuild.
+func (a *addition) listReplica(ctx context.Context) error {
+	name := a.member.Name
+	voter := slices.Contains(a.List.Value.Voters(), name) // the set-up has removed a member that was reinstalled
+	if err := a.request(ctx, members.Request{Action: members.Add, Server: a.member}); err != nil {
+		return err
+	}
+	if m, _ := a.List.Value.Find(name); a.attach != members.Seed && (voter || !m.Added && m.State == "") {
+		if a.attach != "" {
+			a.Report.Warn("%s does not replicate; lockstepctl explain says whether it needs a rejoin or a rebuild", name)
+		}
+		a.endAsMember()
+	}
+	return nil
+}

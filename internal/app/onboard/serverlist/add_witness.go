@@ -1,0 +1,44 @@
+package serverlist
+
+import (
+	"context"
+
+	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
+)
+
+func (a *addition) endIfWorkingWitness(ctx context.Context) error {
+	if a.was.Votes > 0 { // a witness is always empty, so only the loss of the monitor's account shows that it was reinstalled
+		_, err := a.Inspect(ctx, a.member.Name)
+		a.workingWitness = err == nil
+	}
+	if a.workingWitness && a.wasVoter() {
+		a.endAsMember()
+	}
+	return nil
+}
+
+func (a *addition) setUpWitness(ctx context.Context) error {
+	if a.workingWitness {
+		return nil
+	}
+	return a.setUpServer(ctx)
+}
+
+func (a *addition) previewWitness(context.Context) error {
+	if a.DryRun {
+		a.outcome = preview(a.setUpPlan, "add "+Describe(a.member)+" to all monitors as a witness, and give it a vote")
+	}
+	return nil
+}
+
+func (a *addition) listWitness(ctx context.Context) error {
+	if err := a.request(ctx, members.Request{Action: members.AddWitness, Server: a.member}); err != nil {
+		return err
+	}
+	if a.Cluster().Quorum == config.QuorumMajorityOfRunning {
+		a.Report.Warn("both sides of a split network can take writes until you remove the key quorum from every monitor's file, and " +
+			"restart them")
+	}
+	return nil
+}
