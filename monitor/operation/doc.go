@@ -19,3 +19,13 @@
 // was seen afterwards decides. It does not decide when a failover is due because
 // of locks; Detector says from which instant on that is safe.
 package operation
+
+// The planners are in plan_*.go, the kinds of step in step_*.go, and the interpreter in run*.go. The other files are:
+//
+//   - What a planner is given and returns: cluster, policy, plan, refusal.
+//   - Whether the primary has failed, and what would follow: detect, revoke, past, forecast, applyrate, activity.
+//   - Questions about servers: planner, successor*, progress, relaylog, gap, rewind, stray, unreplicable, privileges.
+//   - Steps that several plans share: builder*, conditions, duties, acknowledge*, events, feeds, sessions.
+//   - What holds a replica up: applier, lookup, repoints, search.
+//   - Rebuild and flashback: copy*, flashback, binlog_number.
+//   - What a run sends and records: servers, batch, journal, outage.
