@@ -3,9 +3,8 @@ package failover
 
 import "cmp"
 
-// PausedReason is shown while an operator has paused automatic operations.
+// PausedText is shown while an operator has paused automatic operations.
 const (
-	PausedReason = PausedText + pausedRemedy
 	PausedText   = "automatic operations are paused"
 	pausedRemedy = ": resume them with lockstepctl resume"
 )

@@ -55,15 +55,6 @@ func Bool(b bool) Value { return Value{strconv.FormatBool(b)} }
 // Int is a number.
 func Int(n int) Value { return Value{strconv.Itoa(n)} }
 
-// Strings is an array of strings.
-func Strings(list ...string) Value {
-	items := make([]string, len(list))
-	for i, s := range list {
-		items[i] = String(s).toml
-	}
-	return Value{"[" + strings.Join(items, ", ") + "]"}
-}
-
 // Add appends a key; the comment may be empty.
 func (t *Table) Add(name string, value Value, comment string) {
 	t.Keys = append(t.Keys, Key{Name: name, Value: value, Comment: comment})

@@ -13,7 +13,6 @@ func TestTextStaysText(t *testing.T) {
 		cluster := Table{Path: []string{"cluster", "eu.shop"}, Comment: s}
 		cluster.Add("user", String(s), s)
 		cluster.Add("password", String(""), "")
-		cluster.Add("trusted_lock_users", Strings(s, "b"), "")
 		cluster.Keys = append(cluster.Keys, Key{Name: "passive", Value: Bool(true), Disabled: true})
 		server := Table{Path: []string{"cluster", "eu.shop", "server"}, Array: true}
 		server.Add("name", String("db1"), "")
@@ -28,7 +27,6 @@ func TestTextStaysText(t *testing.T) {
 		c := f.Clusters[0]
 		require.Equal(t, "eu.shop", c.Name)
 		require.Equal(t, s, c.User)
-		require.Equal(t, []string{s, "b"}, c.TrustedLockUsers)
 		require.False(t, c.Passive)
 		require.Len(t, c.Servers, 1)
 	}
