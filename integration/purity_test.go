@@ -22,7 +22,10 @@ import (
 
 const modulePath = "github.com/lockstep-ha/lockstep"
 
-const sourceTLS = "topology/internal/sourcetls"
+const (
+	rowParse  = "topology/internal/rowparse"
+	sourceTLS = "topology/internal/sourcetls"
+)
 
 // purePackages must be functions of their arguments alone, so that a failure
 // seen once can be repeated by pasting its observation. Each may import these
@@ -36,10 +39,11 @@ var purePackages = map[string][]string{
 	"topology/gtid":              nil,
 	"internal/base/statetable":   {"topology", "topology/gtid"},
 	"internal/util/syntax":       nil,
+	rowParse:                     {"internal/sqlrows", "topology", "topology/gtid"},
 	sourceTLS:                    {"topology"},
-	"topology/mariadb":           {"internal/sqlrows", "internal/util/syntax", "topology", "topology/gtid", sourceTLS},
+	"topology/mariadb":           {"internal/sqlrows", "internal/util/syntax", "topology", "topology/gtid", rowParse, sourceTLS},
 	// Package mariadb has what both flavours have.
-	"topology/mysql":   {"internal/sqlrows", "internal/util/syntax", "topology", "topology/gtid", "topology/mariadb", sourceTLS},
+	"topology/mysql":   {"internal/sqlrows", "internal/util/syntax", "topology", "topology/gtid", "topology/mariadb", rowParse, sourceTLS},
 	"topology/dialect": {"internal/sqlrows", "topology", "topology/gtid", "topology/mariadb", "topology/mysql"},
 }
 

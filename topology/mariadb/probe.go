@@ -8,13 +8,13 @@ package mariadb
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
+	"github.com/lockstep-ha/lockstep/topology/internal/rowparse"
 	"github.com/lockstep-ha/lockstep/topology/internal/sourcetls"
 )
 
@@ -84,36 +84,36 @@ func ReadOnly(v string) topology.Tri {
 
 // ParseVariables reads what ProbeColumns asked for into s.
 func ParseVariables(s *topology.Server, row sqlrows.Row) error {
-	p := parser{row: row}
+	p := rowparse.Parser{Row: row}
 	s.ReadOnlyText = row.String("read_only")
 	s.ReadOnly = ReadOnly(s.ReadOnlyText)
-	s.ServerID = p.number("server_id")
-	s.DomainID = p.number("gtid_domain_id")
-	s.SlavePos = p.position("gtid_slave_pos")
-	s.CurrentPos = p.position("gtid_current_pos")
-	s.BinlogPos = p.position("gtid_binlog_pos")
+	s.ServerID = p.Number("server_id")
+	s.DomainID = p.Number("gtid_domain_id")
+	s.SlavePos = p.Position("gtid_slave_pos")
+	s.CurrentPos = p.Position("gtid_current_pos")
+	s.BinlogPos = p.Position("gtid_binlog_pos")
 	state, err := gtid.ParseState(row.String("gtid_binlog_state"))
-	p.note("gtid_binlog_state", err)
+	p.Note("gtid_binlog_state", err)
 	s.BinlogState = state
-	s.StrictMode = p.flag("gtid_strict_mode")
-	s.LogBin = p.flag("log_bin")
-	s.LogReplicaWrites = p.flag("log_slave_updates")
+	s.StrictMode = p.Flag("gtid_strict_mode")
+	s.LogBin = p.Flag("log_bin")
+	s.LogReplicaWrites = p.Flag("log_slave_updates")
 	s.BinlogFormat = row.String("binlog_format")
 	s.Instance = row.String("instance")
 	s.SemiSync = topology.SemiSync{
 		Known:         true,
-		PrimaryOn:     p.flag("semi_sync_primary") == topology.Yes,
-		ReplicaOn:     p.flag("semi_sync_replica") == topology.Yes,
-		Timeout:       time.Duration(min(p.number("semi_sync_timeout"), 1<<40)) * time.Millisecond,
+		PrimaryOn:     p.Flag("semi_sync_primary") == topology.Yes,
+		ReplicaOn:     p.Flag("semi_sync_replica") == topology.Yes,
+		Timeout:       time.Duration(min(p.Number("semi_sync_timeout"), 1<<40)) * time.Millisecond,
 		WaitPoint:     row.String("semi_sync_wait_point"),
-		WaitNoReplica: p.flag("semi_sync_wait_no_slave") == topology.Yes,
+		WaitNoReplica: p.Flag("semi_sync_wait_no_slave") == topology.Yes,
 	}
-	s.GroupCommit = topology.GroupCommit{Count: p.number("group_count"), Micros: p.number("group_micros")}
+	s.GroupCommit = topology.GroupCommit{Count: p.Number("group_count"), Micros: p.Number("group_micros")}
 	s.Durability = ParseDurability(row, Truncates(*s, ""))
 	if StopAwaitsConnect(s.Version) {
-		s.StopTakes = time.Duration(min(p.number("net_timeout"), 1<<30)) * time.Second
+		s.StopTakes = time.Duration(min(p.Number("net_timeout"), 1<<30)) * time.Second
 	}
-	return p.err
+	return p.Err
 }
 
 // ParseReplication reads the result of ReplicationStatement into s. Call it after ParseVariables.
@@ -122,38 +122,38 @@ func ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 	s.Replication = nil
 	for i := range t.Rows {
 		row := t.Row(i)
-		p := parser{row: row}
+		p := rowparse.Parser{Row: row}
 		r := topology.Replication{
 			Name:           row.String("Connection_name"),
 			Host:           row.String("Master_Host"),
 			User:           row.String("Master_User"),
-			Port:           int(min(p.number("Master_Port"), 65535)),
-			SourceServerID: p.number("Master_Server_Id"),
+			Port:           int(min(p.Number("Master_Port"), 65535)),
+			SourceServerID: p.Number("Master_Server_Id"),
 			IO:             row.String("Slave_IO_Running"),
 			SQL:            row.String("Slave_SQL_Running"),
-			Received:       p.position("Gtid_IO_Pos"),
+			Received:       p.Position("Gtid_IO_Pos"),
 			UsesGTID:       row.String("Using_Gtid") != "No",
-			Delay:          p.number("SQL_Delay"),
-			IOErrno:        p.number("Last_IO_Errno"),
-			SQLErrno:       p.number("Last_SQL_Errno"),
+			Delay:          p.Number("SQL_Delay"),
+			IOErrno:        p.Number("Last_IO_Errno"),
+			SQLErrno:       p.Number("Last_SQL_Errno"),
 			IOError:        row.String("Last_IO_Error"),
 			SQLError:       row.String("Last_SQL_Error"),
-			Heartbeats:     p.number("Slave_received_heartbeats"),
+			Heartbeats:     p.Number("Slave_received_heartbeats"),
 			TLS:            row.String("Master_SSL_Allowed") == "Yes",
 			TLSOptions:     sourcetls.Parse(row.String, "Master"),
 			ReadAhead:      ReadAhead(row, "Master"),
 			RelayLogEmpty:  relayLogEmpty(row),
 			ReadFile:       row.String("Master_Log_File"),
-			ReadPos:        p.number("Read_Master_Log_Pos"),
+			ReadPos:        p.Number("Read_Master_Log_Pos"),
 			Applied:        Applied(row, "Master"),
 		}
 		if _, ok := row.Value("Seconds_Behind_Master"); ok {
-			r.SecondsBehind, r.Seconds = topology.Yes, p.number("Seconds_Behind_Master")
+			r.SecondsBehind, r.Seconds = topology.Yes, p.Number("Seconds_Behind_Master")
 		}
 		r.HeartbeatPeriod, _ = time.ParseDuration(row.String("Slave_heartbeat_period") + "s")
 		r.ReadFilters(row.String)
-		if p.err != nil {
-			return fmt.Errorf("replication connection %q: %w", r.Name, p.err)
+		if p.Err != nil {
+			return fmt.Errorf("replication connection %q: %w", r.Name, p.Err)
 		}
 		s.Replication = append(s.Replication, r)
 	}
@@ -200,41 +200,4 @@ func ReadAhead(row sqlrows.Row, source string) bool {
 // from the source opens the second.
 func relayLogEmpty(row sqlrows.Row) bool {
 	return strings.HasSuffix(row.String("Relay_Log_File"), ".000001") && row.String("Relay_Log_Pos") == "4" && !ReadAhead(row, "Master")
-}
-
-type parser struct {
-	row sqlrows.Row
-	err error
-}
-
-func (p *parser) note(column string, err error) {
-	if err != nil && p.err == nil {
-		p.err = fmt.Errorf("%s: %w", column, err)
-	}
-}
-
-func (p *parser) number(column string) uint64 {
-	v, ok := p.row.Value(column)
-	if !ok || v == "" {
-		return 0
-	}
-	n, err := strconv.ParseUint(v, 10, 64)
-	p.note(column, err)
-	return n
-}
-
-func (p *parser) position(column string) gtid.Position {
-	pos, err := gtid.ParsePosition(p.row.String(column))
-	p.note(column, err)
-	return pos
-}
-
-func (p *parser) flag(column string) topology.Tri {
-	switch strings.ToUpper(p.row.String(column)) {
-	case "1", "ON":
-		return topology.Yes
-	case "0", "OFF":
-		return topology.No
-	}
-	return topology.Unknown
 }

@@ -12,13 +12,13 @@ package mysql
 import (
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
+	"github.com/lockstep-ha/lockstep/topology/internal/rowparse"
 	"github.com/lockstep-ha/lockstep/topology/internal/sourcetls"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -155,44 +155,44 @@ func (d Dialect) ProbeColumns() []string {
 
 // ParseVariables reads what ProbeColumns asked for into s.
 func (d Dialect) ParseVariables(s *topology.Server, row sqlrows.Row) error {
-	p := parser{row: row}
-	s.ReadOnly, s.SuperReadOnly = p.flag("read_only"), p.flag("super_read_only")
-	s.ReadOnlyText, s.Offline = row.String("read_only"), p.flag("offline_mode")
+	p := rowparse.Parser{Row: row}
+	s.ReadOnly, s.SuperReadOnly = p.Flag("read_only"), p.Flag("super_read_only")
+	s.ReadOnlyText, s.Offline = row.String("read_only"), p.Flag("offline_mode")
 	if s.SuperReadOnly == topology.Yes && s.ReadOnly == topology.Yes {
 		s.ReadOnlyText = "super"
 	}
-	s.ServerID = p.number("server_id")
+	s.ServerID = p.Number("server_id")
 	uuid, err := gtid.ParseUUID(row.String("server_uuid"))
-	p.note("server_uuid", err)
+	p.Note("server_uuid", err)
 	s.UUID = uuid
-	executed := p.set("gtid_executed")
+	executed := p.Set("gtid_executed")
 	s.BinlogState, s.BinlogPos, s.CurrentPos = gtid.StateOfSet(executed), gtid.PositionOfSet(executed), gtid.PositionOfSet(executed)
 	s.SlavePos = gtid.PositionOfSet(executed.Subtract(executed.ForUUID(uuid)))
-	s.Purged = p.set("gtid_purged")
+	s.Purged = p.Set("gtid_purged")
 	s.Committing, err = gtid.ParseSet(ownerPattern.ReplaceAllString(row.String("gtid_owned"), ""))
-	p.note("gtid_owned", err)
+	p.Note("gtid_owned", err)
 	s.GTIDMode = strings.ToUpper(row.String("gtid_mode"))
-	s.StrictMode = p.flag("enforce_gtid_consistency")
-	s.LogBin = p.flag("log_bin")
-	s.LogReplicaWrites = p.flag("log_replica_updates")
+	s.StrictMode = p.Flag("enforce_gtid_consistency")
+	s.LogBin = p.Flag("log_bin")
+	s.LogReplicaWrites = p.Flag("log_replica_updates")
 	s.BinlogFormat = row.String("binlog_format")
 	s.Instance = row.String("instance")
-	s.GroupCommit = topology.GroupCommit{Count: p.number("group_count"), Micros: p.number("group_micros")}
+	s.GroupCommit = topology.GroupCommit{Count: p.Number("group_count"), Micros: p.Number("group_micros")}
 	s.Durability = mariadb.ParseDurability(row, topology.No)
 	s.SemiSync = topology.SemiSync{NoPlugin: true}
 	if d.Plugin != NoPlugin {
 		s.SemiSync = topology.SemiSync{
 			Known:         true,
 			NewNames:      d.Plugin == NewPlugin,
-			PrimaryOn:     p.flag("semi_sync_primary") == topology.Yes,
-			ReplicaOn:     p.flag("semi_sync_replica") == topology.Yes,
-			Timeout:       time.Duration(min(p.number("semi_sync_timeout"), 1<<40)) * time.Millisecond,
+			PrimaryOn:     p.Flag("semi_sync_primary") == topology.Yes,
+			ReplicaOn:     p.Flag("semi_sync_replica") == topology.Yes,
+			Timeout:       time.Duration(min(p.Number("semi_sync_timeout"), 1<<40)) * time.Millisecond,
 			WaitPoint:     row.String("semi_sync_wait_point"),
-			WaitCount:     int(min(p.number("semi_sync_wait_count"), 1<<16)),
-			WaitNoReplica: p.flag("semi_sync_wait_no_replica") == topology.Yes,
+			WaitCount:     int(min(p.Number("semi_sync_wait_count"), 1<<16)),
+			WaitNoReplica: p.Flag("semi_sync_wait_no_replica") == topology.Yes,
 		}
 	}
-	return p.err
+	return p.Err
 }
 
 // ParseReplication reads the result of ReplicationStatement into s.
@@ -205,35 +205,35 @@ func (d Dialect) ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 	}
 	for i := range t.Rows {
 		row := t.Row(i)
-		p := parser{row: row}
+		p := rowparse.Parser{Row: row}
 		r := topology.Replication{
 			Name:           row.String("Channel_Name"),
 			Host:           row.String(source + "_Host"),
 			User:           row.String(source + "_User"),
-			Port:           int(min(p.number(source+"_Port"), 65535)),
-			SourceServerID: p.number(source + "_Server_Id"),
+			Port:           int(min(p.Number(source+"_Port"), 65535)),
+			SourceServerID: p.Number(source + "_Server_Id"),
 			IO:             row.String(replica + "_IO_Running"),
 			SQL:            row.String(replica + "_SQL_Running"),
-			Received:       gtid.PositionOfSet(p.set("Retrieved_Gtid_Set")),
+			Received:       gtid.PositionOfSet(p.Set("Retrieved_Gtid_Set")),
 			UsesGTID:       row.String("Auto_Position") == "1",
-			Delay:          p.number("SQL_Delay"),
-			IOErrno:        p.number("Last_IO_Errno"),
-			SQLErrno:       p.number("Last_SQL_Errno"),
+			Delay:          p.Number("SQL_Delay"),
+			IOErrno:        p.Number("Last_IO_Errno"),
+			SQLErrno:       p.Number("Last_SQL_Errno"),
 			IOError:        row.String("Last_IO_Error"),
 			SQLError:       row.String("Last_SQL_Error"),
 			TLS:            row.String(source+"_SSL_Allowed") == "Yes",
 			TLSOptions:     sourcetls.Parse(row.String, source),
 			ReadAhead:      mariadb.ReadAhead(row, source),
 			ReadFile:       row.String(source + "_Log_File"),
-			ReadPos:        p.number("Read_" + source + "_Log_Pos"),
+			ReadPos:        p.Number("Read_" + source + "_Log_Pos"),
 			Applied:        mariadb.Applied(row, source),
 		}
 		if _, ok := row.Value("Seconds_Behind_" + source); ok {
-			r.SecondsBehind, r.Seconds = topology.Yes, p.number("Seconds_Behind_"+source)
+			r.SecondsBehind, r.Seconds = topology.Yes, p.Number("Seconds_Behind_"+source)
 		}
 		r.ReadFilters(row.String)
-		if p.err != nil {
-			return fmt.Errorf("replication channel %q: %w", r.Name, p.err)
+		if p.Err != nil {
+			return fmt.Errorf("replication channel %q: %w", r.Name, p.Err)
 		}
 		if r.Host == "" && strings.HasPrefix(r.Name, "group_replication_") {
 			continue // not a connection to a source
@@ -250,10 +250,10 @@ const HeartbeatStatement = "SELECT CHANNEL_NAME, COUNT_RECEIVED_HEARTBEATS FROM 
 // ParseHeartbeats reads the result of HeartbeatStatement into s.
 func ParseHeartbeats(s *topology.Server, t *sqlrows.Table) error {
 	for i := range t.Rows {
-		p := parser{row: t.Row(i)}
-		n := p.number("COUNT_RECEIVED_HEARTBEATS")
-		if p.err != nil {
-			return p.err
+		p := rowparse.Parser{Row: t.Row(i)}
+		n := p.Number("COUNT_RECEIVED_HEARTBEATS")
+		if p.Err != nil {
+			return p.Err
 		}
 		for k := range s.Replication {
 			if s.Replication[k].Name == t.Row(i).String("CHANNEL_NAME") {
@@ -276,41 +276,4 @@ func Faults(s topology.Server) (out []topology.Fault) {
 	return append(out, topology.Fault{Code: "gtid_mode", Text: fmt.Sprintf("%s has gtid_mode %s: it can neither replace the "+
 		"primary nor rejoin", s.Name, s.GTIDMode),
 		Remedy: "start it with gtid_mode=ON and enforce_gtid_consistency=ON"})
-}
-
-type parser struct {
-	row sqlrows.Row
-	err error
-}
-
-func (p *parser) note(column string, err error) {
-	if err != nil && p.err == nil {
-		p.err = fmt.Errorf("%s: %w", column, err)
-	}
-}
-
-func (p *parser) number(column string) uint64 {
-	v, ok := p.row.Value(column)
-	if !ok || v == "" {
-		return 0
-	}
-	n, err := strconv.ParseUint(v, 10, 64)
-	p.note(column, err)
-	return n
-}
-
-func (p *parser) set(column string) gtid.Set {
-	set, err := gtid.ParseSet(p.row.String(column))
-	p.note(column, err)
-	return set
-}
-
-func (p *parser) flag(column string) topology.Tri {
-	switch strings.ToUpper(p.row.String(column)) {
-	case "1", "ON":
-		return topology.Yes
-	case "0", "OFF":
-		return topology.No
-	}
-	return topology.Unknown
 }

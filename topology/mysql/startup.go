@@ -3,6 +3,7 @@ package mysql
 import (
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/internal/rowparse"
 )
 
 // StartupStatement shows what decides whether the server starts read-only: see ReadOnlyOrigin. It needs no
@@ -15,14 +16,14 @@ const StartupStatement = "SELECT @@global.read_only AS read_only," +
 // ReadOnlyOrigin reads the answer to StartupStatement as a value of topology.ReadOnlyOrigin. It is "" if the
 // server starts read-only, and also if a SET GLOBAL has hidden what its option files say.
 func ReadOnlyOrigin(row sqlrows.Row) string {
-	p := parser{row: row}
+	p := rowparse.Parser{Row: row}
 	source := row.String("read_only_source")
 	switch {
-	case p.flag("persisted") == topology.No:
+	case p.Flag("persisted") == topology.No:
 		return topology.OriginPersistedOff
-	case p.flag("persisted") == topology.Yes || p.flag("persisted_super") == topology.Yes:
+	case p.Flag("persisted") == topology.Yes || p.Flag("persisted_super") == topology.Yes:
 		return ""
-	case p.flag("read_only") == topology.No && source != "" && source != "DYNAMIC" && source != "PERSISTED":
+	case p.Flag("read_only") == topology.No && source != "" && source != "DYNAMIC" && source != "PERSISTED":
 		return topology.OriginDefault
 	}
 	return ""
