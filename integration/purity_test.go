@@ -38,6 +38,7 @@ var purePackages = map[string][]string{
 	"internal/util/human":        nil,
 	"topology/gtid":              nil,
 	"internal/base/statetable":   {"topology", "topology/gtid"},
+	"internal/sqlrows":           nil,
 	"internal/util/syntax":       nil,
 	rowParse:                     {"internal/sqlrows", "topology", "topology/gtid"},
 	sourceTLS:                    {"topology"},

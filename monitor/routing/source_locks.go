@@ -306,30 +306,10 @@ func listed(processes sqlrows.Table, r *locks.Row, trusted []string) {
 
 // read runs a query and returns its result as text.
 func read(ctx context.Context, db *sql.DB, query string) (t sqlrows.Table, err error) {
-	rows, err := db.QueryContext(ctx, query)
+	rows, err := db.QueryContext(ctx, query) //nolint:rowserrcheck // sqlrows.Read checks it
 	if err != nil {
 		return t, err
 	}
 	defer func() { err = errors.Join(err, rows.Close()) }()
-	if t.Columns, err = rows.Columns(); err != nil {
-		return t, err
-	}
-	for rows.Next() {
-		values := make([]sql.NullString, len(t.Columns))
-		into := make([]any, len(values))
-		for i := range values {
-			into[i] = &values[i]
-		}
-		if err := rows.Scan(into...); err != nil {
-			return t, err
-		}
-		line := make([]*string, len(values))
-		for i, v := range values {
-			if v.Valid {
-				line[i] = &v.String
-			}
-		}
-		t.Rows = append(t.Rows, line)
-	}
-	return t, rows.Err()
+	return sqlrows.Read(rows)
 }

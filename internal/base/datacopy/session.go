@@ -127,18 +127,8 @@ func (s *session) appendResults(ctx context.Context, tables []sqlrows.Table, sta
 	}
 	defer rows.Close()
 	for more := true; more; more = rows.NextResultSet() {
-		var t sqlrows.Table
-		if t.Columns, err = rows.Columns(); err != nil {
-			return nil, err
-		}
-		for rows.Next() {
-			cells := make([]*string, len(t.Columns))
-			if err := rows.Scan(pointers(cells)...); err != nil {
-				return nil, err
-			}
-			t.Rows = append(t.Rows, cells)
-		}
-		if err := rows.Err(); err != nil {
+		t, err := sqlrows.Read(rows)
+		if err != nil {
 			return nil, err
 		}
 		tables = append(tables, t)

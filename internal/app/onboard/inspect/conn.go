@@ -107,12 +107,13 @@ func (c *Conn) Query(ctx context.Context, statement string) (*sqlrows.Table, err
 }
 
 func (c *Conn) send(ctx context.Context, statement string) (*sqlrows.Table, error) {
-	rows, err := c.conn.QueryContext(ctx, statement)
+	rows, err := c.conn.QueryContext(ctx, statement) //nolint:rowserrcheck // sqlrows.Read checks it
 	if err != nil {
 		return &sqlrows.Table{}, err
 	}
 	defer rows.Close()
-	return scanTable(rows)
+	t, err := sqlrows.Read(rows)
+	return &t, err
 }
 
 // Batch returns the results of several statements, up to the first error.
@@ -123,31 +124,13 @@ func (c *Conn) Batch(ctx context.Context, statements string) (tables []sqlrows.T
 	}
 	defer rows.Close()
 	for more := true; more; more = rows.NextResultSet() {
-		t, err := scanTable(rows)
+		t, err := sqlrows.Read(rows)
 		if err != nil {
 			return tables, err
 		}
-		tables = append(tables, *t)
+		tables = append(tables, t)
 	}
 	return tables, rows.Err()
-}
-
-func scanTable(rows *sql.Rows) (t *sqlrows.Table, err error) {
-	t = &sqlrows.Table{}
-	if t.Columns, err = rows.Columns(); err != nil {
-		return t, err
-	}
-	for rows.Next() {
-		cells, into := make([]*string, len(t.Columns)), make([]any, len(t.Columns))
-		for i := range cells {
-			into[i] = &cells[i]
-		}
-		if err := rows.Scan(into...); err != nil {
-			return t, err
-		}
-		t.Rows = append(t.Rows, cells)
-	}
-	return t, rows.Err()
 }
 
 // Column returns the first column of a result.
