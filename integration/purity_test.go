@@ -24,6 +24,7 @@ const modulePath = "github.com/lockstep-ha/lockstep"
 
 const (
 	rowParse  = "topology/internal/rowparse"
+	sqlQuote  = "internal/util/sqlquote"
 	sourceTLS = "topology/internal/sourcetls"
 )
 
@@ -34,17 +35,22 @@ var purePackages = map[string][]string{
 	"locks":                      {"internal/sqlrows"},
 	"monitor/internal/reconcile": {"internal/base/evidence", "internal/base/statetable", "topology", "topology/gtid", "topology/mariadb"},
 	"election":                   {"locks"},
-	"topology":                   {"internal/util/human", "topology/gtid"},
+	"topology":                   {"internal/util/human", sqlQuote, "topology/gtid"},
 	"internal/util/human":        nil,
 	"topology/gtid":              nil,
-	"internal/base/statetable":   {"topology", "topology/gtid"},
+	"internal/base/statetable":   {sqlQuote, "topology", "topology/gtid"},
 	"internal/sqlrows":           nil,
 	"internal/util/syntax":       nil,
 	rowParse:                     {"internal/sqlrows", "topology", "topology/gtid"},
-	sourceTLS:                    {"topology"},
-	"topology/mariadb":           {"internal/sqlrows", "internal/util/syntax", "topology", "topology/gtid", rowParse, sourceTLS},
+	sqlQuote:                     nil,
+	sourceTLS:                    {sqlQuote, "topology"},
+	"topology/mariadb": {
+		"internal/sqlrows", sqlQuote, "internal/util/syntax", "topology", "topology/gtid", rowParse, sourceTLS,
+	},
 	// Package mariadb has what both flavours have.
-	"topology/mysql":   {"internal/sqlrows", "internal/util/syntax", "topology", "topology/gtid", "topology/mariadb", rowParse, sourceTLS},
+	"topology/mysql": {
+		"internal/sqlrows", sqlQuote, "internal/util/syntax", "topology", "topology/gtid", "topology/mariadb", rowParse, sourceTLS,
+	},
 	"topology/dialect": {"internal/sqlrows", "topology", "topology/gtid", "topology/mariadb", "topology/mysql"},
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // Ineligible says why server i, which replicates from server source, cannot replace the primary: it is down, it is
@@ -69,9 +70,9 @@ func (r nominee) changeSource(mariadb, mysql string) string {
 	var change string
 	switch name := r.link.Name; {
 	case r.Flavor == MySQL:
-		change = "CHANGE REPLICATION SOURCE TO " + mysql + " FOR CHANNEL " + channelLiteral(name)
+		change = "CHANGE REPLICATION SOURCE TO " + mysql + " FOR CHANNEL " + sqlquote.Minimal(name)
 	case name != "":
-		change = "CHANGE MASTER " + channelLiteral(name) + " TO " + mariadb
+		change = "CHANGE MASTER " + sqlquote.Minimal(name) + " TO " + mariadb
 	default:
 		change = "CHANGE MASTER TO " + mariadb
 	}

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // Labels of servers.
@@ -246,18 +246,13 @@ const CodeNotReplicating = "not_replicating"
 func (s *Server) replicationStatement(verb, connection string) string {
 	switch {
 	case s.Flavor == MySQL && connection != "":
-		return verb + " REPLICA FOR CHANNEL " + channelLiteral(connection)
+		return verb + " REPLICA FOR CHANNEL " + sqlquote.Minimal(connection)
 	case s.Flavor == MySQL:
 		return verb + " REPLICA"
 	case connection != "":
-		return verb + " SLAVE " + channelLiteral(connection)
+		return verb + " SLAVE " + sqlquote.Minimal(connection)
 	}
 	return verb + " SLAVE"
-}
-
-// channelLiteral quotes the name of a channel for a statement that an operator pastes.
-func channelLiteral(name string) string {
-	return "'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(name) + "'"
 }
 
 // replicationFaults names the connections of a server that replicate nothing,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -39,7 +40,7 @@ func (f *Fleet) LoginAges(ctx context.Context, server string, flavor topology.Fl
 	users = append(slices.Clip(users), p.srv.User)
 	names := make([]string, len(users))
 	for i, user := range users {
-		names[i] = "'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(user) + "'"
+		names[i] = sqlquote.Minimal(user)
 	}
 	threads := "SELECT ID, TIME FROM information_schema.PROCESSLIST WHERE " + thread + " ORDER BY ID DESC LIMIT 1"
 	sent := f.cfg.Now()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jmoiron/sqlx"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -73,7 +74,7 @@ func (p ProxySQL) drain(ctx context.Context, waited time.Duration) (done bool, e
 	}
 	if now.has(online) {
 		soften := fmt.Sprintf("UPDATE mysql_servers SET status='%s', comment=comment||%s WHERE hostgroup_id=%d AND status='%s'",
-			offlineSoft, literal(drainMark), p.Writer, online)
+			offlineSoft, sqlquote.SQLite(drainMark), p.Writer, online)
 		if err := execAll(ctx, db, soften, loadServers); err != nil {
 			return true, err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/jmoiron/sqlx"
 
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -96,7 +97,7 @@ func checkNotSynchronized(ctx context.Context, db *sqlx.DB) error {
 	if err := db.GetContext(ctx, &peers, "SELECT COUNT(*) FROM runtime_proxysql_servers"); err != nil || peers == 0 {
 		return err
 	}
-	err := db.GetContext(ctx, &diffs, "SELECT variable_value FROM runtime_global_variables WHERE variable_name="+literal(variable))
+	err := db.GetContext(ctx, &diffs, "SELECT variable_value FROM runtime_global_variables WHERE variable_name="+sqlquote.SQLite(variable))
 	if err != nil || diffs == 0 {
 		return err
 	}
@@ -147,14 +148,14 @@ func syncHostgroup(ctx context.Context, db *sqlx.DB, id int, want hostgroup, sam
 // hostgroupStatements sets all statuses in one statement, because the monitor of another cluster can load the
 // table at any moment.
 func hostgroupStatements(id int, want hostgroup) []string {
-	update := "UPDATE mysql_servers SET comment=REPLACE(comment," + literal(drainMark) + ",''), status="
+	update := "UPDATE mysql_servers SET comment=REPLACE(comment," + sqlquote.SQLite(drainMark) + ",''), status="
 	if len(want) == 0 {
 		return []string{fmt.Sprintf("%s'OFFLINE_HARD' WHERE hostgroup_id=%d", update, id), loadServers}
 	}
 	var cases, rows []string
 	for b, status := range want {
-		cases = append(cases, fmt.Sprintf("WHEN hostname=%s AND port=%d THEN '%s'", literal(b.Host), b.Port, status))
-		rows = append(rows, fmt.Sprintf("(%d, %s, %d, '%s', 'added by lockstep')", id, literal(b.Host), b.Port, status))
+		cases = append(cases, fmt.Sprintf("WHEN hostname=%s AND port=%d THEN '%s'", sqlquote.SQLite(b.Host), b.Port, status))
+		rows = append(rows, fmt.Sprintf("(%d, %s, %d, '%s', 'added by lockstep')", id, sqlquote.SQLite(b.Host), b.Port, status))
 	}
 	// The same failure must give the same text, so that it is logged once.
 	slices.Sort(cases)
@@ -209,6 +210,3 @@ func backendOf(address string) (backend, error) {
 	}
 	return backend{host, int(port)}, nil
 }
-
-// literal quotes text as SQLite does, which reads ProxySQL's statements.
-func literal(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }

@@ -5,11 +5,12 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // BinlogEvents shows the events of a binary log file.
-func BinlogEvents(file string) string { return "SHOW BINLOG EVENTS IN " + literal(file) }
+func BinlogEvents(file string) string { return "SHOW BINLOG EVENTS IN " + sqlquote.String(file) }
 
 // FirstBinlogEvents shows the first of them.
 func FirstBinlogEvents(file string) string { return BinlogEvents(file) + " LIMIT 100" }

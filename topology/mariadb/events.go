@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -94,24 +95,25 @@ func (e Event) alter(status string) string {
 		" DECLARE c, k VARCHAR(64);" +
 		" DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN " + restore + "RESIGNAL; END;" +
 		" SET w=@@session.lock_wait_timeout, l=@@session.sql_log_bin, c=@@session.character_set_client, k=@@session.collation_connection;" +
-		" SET lock_wait_timeout=2, character_set_client=" + literal(e.Charset) + ", collation_connection=" + literal(e.Collation) + ", sql_log_bin=0;" +
+		" SET lock_wait_timeout=2, character_set_client=" + sqlquote.String(e.Charset) +
+		", collation_connection=" + sqlquote.String(e.Collation) + ", sql_log_bin=0;" +
 		" ALTER DEFINER=" + e.DefinerSQL() + " EVENT " + e.NameSQL() + " " + status + "; " +
 		restore + "END"
 }
 
 // NameSQL is the name as SQL writes it.
-func (e Event) NameSQL() string { return backquoted(e.Schema) + "." + backquoted(e.Name) }
+func (e Event) NameSQL() string {
+	return sqlquote.Identifier(e.Schema) + "." + sqlquote.Identifier(e.Name)
+}
 
 // DefinerSQL is the definer as SQL writes it.
 func (e Event) DefinerSQL() string {
 	at := strings.LastIndex(e.Definer, "@")
 	if at < 0 || at == len(e.Definer)-1 {
-		return backquoted(strings.TrimSuffix(e.Definer, "@"))
+		return sqlquote.Identifier(strings.TrimSuffix(e.Definer, "@"))
 	}
-	return backquoted(e.Definer[:at]) + "@" + backquoted(e.Definer[at+1:])
+	return sqlquote.Identifier(e.Definer[:at]) + "@" + sqlquote.Identifier(e.Definer[at+1:])
 }
-
-func backquoted(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
 func (e Event) replicaSide() bool {
 	return e.Status == "SLAVESIDE_DISABLED" || e.Status == "REPLICA_SIDE_DISABLED"

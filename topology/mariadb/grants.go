@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -17,7 +18,7 @@ const SeePrivileges = "SELECT ON mysql.*"
 // LimitedAccounts lists the accounts of a name, and the anonymous ones, that are for certain hosts. Where
 // there is none, a login that is refused from one host is refused from all. It fails without SeePrivileges.
 func LimitedAccounts(user string) string {
-	return "SELECT User, Host FROM mysql.global_priv WHERE User IN (''," + literal(user) + ") AND Host NOT IN ('','%')"
+	return "SELECT User, Host FROM mysql.global_priv WHERE User IN (''," + sqlquote.String(user) + ") AND Host NOT IN ('','%')"
 }
 
 // Grant is one privilege and what it is needed for.

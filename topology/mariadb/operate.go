@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/internal/sourcetls"
@@ -14,11 +15,6 @@ import (
 
 // Masked stands for a secret in statements that people see.
 const Masked = "********"
-
-var quoting = strings.NewReplacer(`\`, `\\`, `'`, `''`, "\x00", `\0`)
-
-// literal makes a string of SQL for sessions with sql_mode = ”.
-func literal(s string) string { return "'" + quoting.Replace(s) + "'" }
 
 // bounded makes a statement give up after wait instead of standing in the way of
 // others: SET GLOBAL read_only blocks new writes while it waits for running ones.
@@ -38,22 +34,22 @@ func SetWritable() string { return "SET GLOBAL read_only=0" }
 // StopReceiving stops the IO thread of one replication connection. What it has
 // received stays, and the SQL thread goes on.
 func StopReceiving(connection string) string {
-	return "STOP SLAVE " + literal(connection) + " IO_THREAD"
+	return "STOP SLAVE " + sqlquote.String(connection) + " IO_THREAD"
 }
 
 // StartReceiving starts it again.
 func StartReceiving(connection string) string {
-	return "START SLAVE " + literal(connection) + " IO_THREAD"
+	return "START SLAVE " + sqlquote.String(connection) + " IO_THREAD"
 }
 
 // StartApplying starts the SQL thread of one replication connection.
 func StartApplying(connection string) string {
-	return "START SLAVE " + literal(connection) + " SQL_THREAD"
+	return "START SLAVE " + sqlquote.String(connection) + " SQL_THREAD"
 }
 
 // StopApplying stops it.
 func StopApplying(connection string) string {
-	return "STOP SLAVE " + literal(connection) + " SQL_THREAD"
+	return "STOP SLAVE " + sqlquote.String(connection) + " SQL_THREAD"
 }
 
 // EndApplying ends the SQL thread of a server that has one only, where it waits for the rest of a transaction.
@@ -74,20 +70,23 @@ func DropPart(connection string) []string {
 
 // StopReplica stops both threads of one replication connection, which makes the
 // server throw away relay log that it has not applied.
-func StopReplica(connection string) string { return "STOP SLAVE " + literal(connection) }
+func StopReplica(connection string) string { return "STOP SLAVE " + sqlquote.String(connection) }
 
 // StartReplica starts both threads.
-func StartReplica(connection string) string { return "START SLAVE " + literal(connection) }
+func StartReplica(connection string) string { return "START SLAVE " + sqlquote.String(connection) }
 
 // ForgetSource removes one replication connection, which must be stopped.
-func ForgetSource(connection string) string { return "RESET SLAVE " + literal(connection) + " ALL" }
+func ForgetSource(connection string) string {
+	return "RESET SLAVE " + sqlquote.String(connection) + " ALL"
+}
 
 // SetHistory throws away the binary logs and the positions of a server that replicates
 // from nobody, and sets the position of its data and what was logged up to it. Without
 // the latter, what others have logged before that would look as if this server had never
 // had it. It needs REPLICATION MASTER ADMIN and RELOAD.
 func SetHistory(position, state string) []string {
-	return []string{"RESET MASTER", "SET GLOBAL gtid_binlog_state=" + literal(state), "SET GLOBAL gtid_slave_pos=" + literal(position)}
+	return []string{"RESET MASTER", "SET GLOBAL gtid_binlog_state=" + sqlquote.String(state),
+		"SET GLOBAL gtid_slave_pos=" + sqlquote.String(position)}
 }
 
 // DataSize shows how many bytes the tablespaces of InnoDB have as column bytes. It needs
@@ -149,15 +148,16 @@ func ChangeSource(v topology.Version, s Source) (statement, masked string, err e
 	}
 	text := func(password string) string {
 		return before + fmt.Sprintf("CHANGE MASTER %s TO MASTER_HOST=%s, MASTER_PORT=%d, MASTER_USER=%s, MASTER_PASSWORD=%s, MASTER_SSL=%d%s, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=%g, %sMASTER_USE_GTID=%s",
-			literal(s.Connection), literal(host), port, literal(s.User), literal(password),
-			ssl, sourcetls.Options(s.TLSOptions, "MASTER", literal), HeartbeatPeriod(v).Seconds(), delay, position)
+			sqlquote.String(s.Connection), sqlquote.String(host), port, sqlquote.String(s.User), sqlquote.String(password),
+			ssl, sourcetls.Options(s.TLSOptions, "MASTER"), HeartbeatPeriod(v).Seconds(), delay, position)
 	}
 	return text(s.Password), text(Masked), nil
 }
 
 // ChangeLogin changes only the account of a stopped replication connection. The relay log is discarded.
 func ChangeLogin(connection, user, password string) string {
-	return "CHANGE MASTER " + literal(connection) + " TO MASTER_USER=" + literal(user) + ", MASTER_PASSWORD=" + literal(password)
+	return "CHANGE MASTER " + sqlquote.String(connection) + " TO MASTER_USER=" + sqlquote.String(user) +
+		", MASTER_PASSWORD=" + sqlquote.String(password)
 }
 
 // Sides of semi-synchronous replication.
@@ -240,7 +240,7 @@ func EndedSessions(except []string) string {
 func clients(except []string) string {
 	users := []string{"'system user'", "'event_scheduler'", "'unauthenticated user'", "SUBSTRING_INDEX(USER(),'@',1)"}
 	for _, u := range except {
-		users = append(users, literal(u))
+		users = append(users, sqlquote.String(u))
 	}
 	return "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST WHERE ID<>CONNECTION_ID()" +
 		" AND USER NOT IN (" + strings.Join(users, ",") + ")" +
@@ -394,7 +394,7 @@ const OldestBinlog = "SHOW BINARY LOGS"
 
 // BinlogStart shows the position at the start of a binary log file as column pos.
 func BinlogStart(file string) string {
-	return "SELECT BINLOG_GTID_POS(" + literal(file) + ",4) AS pos"
+	return "SELECT BINLOG_GTID_POS(" + sqlquote.String(file) + ",4) AS pos"
 }
 
 // FenceIfHeld sets a server read-only if the session variable @lockstep_got is 1:

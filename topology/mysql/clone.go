@@ -3,6 +3,7 @@ package mysql
 import (
 	"fmt"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 )
 
@@ -25,7 +26,7 @@ func Clone(address, user, password string, tls bool) (string, error) {
 		require = " REQUIRE SSL"
 	}
 	return fmt.Sprintf("DO GET_LOCK('lockstep_unlogged',10);SET GLOBAL clone_valid_donor_list=%s;SET GLOBAL super_read_only=0;CLONE INSTANCE FROM %s@%s:%d IDENTIFIED BY %s%s",
-		literal(address), literal(user), literal(host), port, literal(password), require), nil
+		sqlquote.String(address), sqlquote.String(user), sqlquote.String(host), port, sqlquote.String(password), require), nil
 }
 
 // StopClone ends the clone of a connection.

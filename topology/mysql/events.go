@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -30,9 +31,11 @@ func (d Dialect) DisableEvent(e Event) string {
 func (d Dialect) alterEvent(e Event, status string) string {
 	alter := "ALTER DEFINER=" + e.DefinerSQL() + " EVENT " + e.NameSQL() + " " + status
 	if !strings.HasPrefix(e.Charset, "utf8") && strings.IndexFunc(alter, func(r rune) bool { return r >= utf8.RuneSelf }) >= 0 {
-		return "SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT=" + literal("the event has character set "+e.Charset+" and a name or definer outside of ASCII: alter it manually")
+		return "SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT=" +
+			sqlquote.String("the event has character set "+e.Charset+" and a name or definer outside of ASCII: alter it manually")
 	}
-	return d.Unlogged("SET SESSION lock_wait_timeout=2, character_set_client="+literal(e.Charset)+", collation_connection="+literal(e.Collation), alter)
+	return d.Unlogged("SET SESSION lock_wait_timeout=2, character_set_client="+sqlquote.String(e.Charset)+
+		", collation_connection="+sqlquote.String(e.Collation), alter)
 }
 
 // BinlogEvents shows the events of a binary log file.

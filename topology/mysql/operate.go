@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/internal/sourcetls"
@@ -20,11 +21,6 @@ type (
 	// Grant is a privilege and what it is for.
 	Grant = mariadb.Grant
 )
-
-var quoting = strings.NewReplacer(`\`, `\\`, `'`, `''`, "\x00", `\0`)
-
-// literal makes a string of SQL for sessions with sql_mode = ”.
-func literal(s string) string { return "'" + quoting.Replace(s) + "'" }
 
 // bounded makes a statement give up after wait instead of standing in the way of
 // others. Where it does, the session keeps the short lock_wait_timeout.
@@ -72,7 +68,7 @@ func (Dialect) FenceIfHeld(wait time.Duration) string {
 		";PREPARE lockstep_fence FROM @lockstep_fence;EXECUTE lockstep_fence;DEALLOCATE PREPARE lockstep_fence") + ";" + failIf(writable)
 }
 
-func channel(name string) string { return " FOR CHANNEL " + literal(name) }
+func channel(name string) string { return " FOR CHANNEL " + sqlquote.String(name) }
 
 // StopReceiving stops the IO thread of one channel. What it has received stays.
 func (d Dialect) StopReceiving(name string) string {
@@ -147,10 +143,11 @@ func (d Dialect) ChangeSource(s Source) (statement, masked string, err error) {
 	if s.Delay > 0 {
 		position += fmt.Sprintf(", %s_DELAY=%d", p, s.Delay)
 	}
-	position += sourcetls.Options(s.TLSOptions, p, literal)
+	position += sourcetls.Options(s.TLSOptions, p)
 	text := func(password string) string {
 		return fmt.Sprintf("%s %s_HOST=%s, %s_PORT=%d, %s_USER=%s, %s_PASSWORD=%s, %s_SSL=%d, GET_%s_PUBLIC_KEY=%d, %s_CONNECT_RETRY=1, %s_HEARTBEAT_PERIOD=1, %s_RETRY_COUNT=%d%s%s",
-			change, p, literal(host), p, port, p, literal(s.User), p, literal(password), p, ssl, p, key, p, p, p, RetryCount, position, channel(s.Connection))
+			change, p, sqlquote.String(host), p, port, p, sqlquote.String(s.User), p, sqlquote.String(password),
+			p, ssl, p, key, p, p, p, RetryCount, position, channel(s.Connection))
 	}
 	return text(s.Password), text(mariadb.Masked), nil
 }
@@ -160,7 +157,7 @@ func (d Dialect) ChangeSource(s Source) (statement, masked string, err error) {
 func (d Dialect) ChangeLogin(name, user, password string) string {
 	text := d.word("CHANGE REPLICATION SOURCE TO SOURCE_USER=%s, SOURCE_PASSWORD=%s, GET_SOURCE_PUBLIC_KEY=1",
 		"CHANGE MASTER TO MASTER_USER=%s, MASTER_PASSWORD=%s, GET_MASTER_PUBLIC_KEY=1", 8, 0, 23)
-	return fmt.Sprintf(text, literal(user), literal(password)) + channel(name)
+	return fmt.Sprintf(text, sqlquote.String(user), sqlquote.String(password)) + channel(name)
 }
 
 // ForgetHistory throws away the binary logs and all that is known of executed
@@ -171,7 +168,7 @@ func (d Dialect) ForgetHistory() []string {
 
 // SetHistory throws away the binary logs, and makes a set all that was executed.
 func (d Dialect) SetHistory(position, _ string) []string {
-	return append(d.ForgetHistory(), "SET GLOBAL gtid_purged="+literal(position))
+	return append(d.ForgetHistory(), "SET GLOBAL gtid_purged="+sqlquote.String(position))
 }
 
 // DataSize shows how many bytes the tablespaces of InnoDB have as column bytes. It needs
@@ -244,7 +241,7 @@ func (d Dialect) SemiSyncLike(s topology.SemiSync) []string {
 func (Dialect) ClientSessions(except []string) string {
 	users := []string{"'system user'", "'event_scheduler'", "'unauthenticated user'", "SUBSTRING_INDEX(USER(),'@',1)"}
 	for _, u := range except {
-		users = append(users, literal(u))
+		users = append(users, sqlquote.String(u))
 	}
 	return "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST WHERE ID<>CONNECTION_ID()" +
 		" AND USER NOT IN (" + strings.Join(users, ",") + ")" +

@@ -11,11 +11,11 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
-	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -93,7 +93,7 @@ func (c *Connection) look(ctx context.Context, l members.List, login monitor.Ser
 
 // read asks for the holder of the lock first: one that follows the list can no longer overwrite the rows that are read next.
 func (c *Connection) read(ctx context.Context, conn *inspect.Conn, l members.List, s *Server) error {
-	holder := "IFNULL(IS_USED_LOCK(" + accounts.Quote(c.serverLock) + "),0)"
+	holder := "IFNULL(IS_USED_LOCK(" + sqlquote.OneLine(c.serverLock) + "),0)"
 	other, err := conn.Column(ctx, "SELECT "+holder+"<>0 AND NOT "+presence.WorksWith(c.Table.Marker, holder, l.Digest(), l.FullDigest())+" AS other")
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -83,7 +84,7 @@ func FlashbackGrants(d dialect.Dialect) []dialect.Grant {
 // password replaces that of an existing account; the placeholder never does.
 func Statements(s Spec) []string {
 	var out []string
-	password := Quote(cmp.Or(s.Password, Placeholder))
+	password := sqlquote.OneLine(cmp.Or(s.Password, Placeholder))
 	if strings.Contains(password, `\`) {
 		out = append(out, "SET SESSION sql_mode = ''") // NO_BACKSLASH_ESCAPES would change the password
 	}
@@ -94,7 +95,5 @@ func Statements(s Spec) []string {
 	return append(out, mariadb.Statements(Grants(s), s.Name)...)
 }
 
-var literalEscapes = strings.NewReplacer(`\`, `\\`, `'`, `''`, "\x00", `\0`, "\n", `\n`, "\r", `\r`)
-
-// Quote returns a one-line string literal for a session without NO_BACKSLASH_ESCAPES.
-func Quote(s string) string { return "'" + literalEscapes.Replace(s) + "'" }
+// Quote is sqlquote.OneLine.
+func Quote(s string) string { return sqlquote.OneLine(s) }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // Writer is an account or role that can change the tables of a schema.
@@ -24,14 +25,15 @@ func WritersQuery(schema string) string {
 		who+"Create_user_priv='Y' AND Grant_priv='Y' AS administrator FROM mysql.user WHERE "+writes+
 		" UNION ALL "+who+"0 FROM mysql.db WHERE %[1]s LIKE Db AND "+writes+
 		" UNION ALL "+who+"0 FROM mysql.tables_priv WHERE Db=%[1]s AND CONCAT(Table_priv, Column_priv) REGEXP 'Insert|Update|Delete|Create|Drop|Alter'"+
-		") AS writers GROUP BY user, host", Quote(schema))
+		") AS writers GROUP BY user, host", sqlquote.OneLine(schema))
 }
 
 // ParseWriters reads the result of WritersQuery, without the accounts of one user.
 func ParseWriters(t *sqlrows.Table, except string) (out []Writer) {
 	for i := range t.Rows {
 		if r := t.Row(i); r.String("user") != except {
-			out = append(out, Writer{Quote(r.String("user")) + "@" + Quote(r.String("host")), r.String("administrator") == "1"})
+			name := sqlquote.OneLine(r.String("user")) + "@" + sqlquote.OneLine(r.String("host"))
+			out = append(out, Writer{name, r.String("administrator") == "1"})
 		}
 	}
 	return out

@@ -7,16 +7,20 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // object is the name of a table, view or trigger.
 type object struct{ schema, name string }
 
-func (o object) String() string { return identifier(o.schema) + "." + identifier(o.name) }
+func (o object) String() string {
+	return sqlquote.Identifier(o.schema) + "." + sqlquote.Identifier(o.name)
+}
 
 // matches is the condition for a table's rows in information_schema, whatever the session's character set.
 func (o object) matches(schemaColumn string) string {
-	return schemaColumn + "=_utf8" + literal(o.schema) + " AND TABLE_NAME=_utf8" + literal(o.name)
+	return schemaColumn + "=_utf8" + sqlquote.Binary(o.schema) + " AND TABLE_NAME=_utf8" + sqlquote.Binary(o.name)
 }
 
 // table is a table, sequence or view. Dump.read fills in what listTables does not.
@@ -104,9 +108,9 @@ func readSchemas(ctx context.Context, s *session) (schemas []schema, err error) 
 	if err != nil {
 		return nil, err
 	}
-	created, err := s.rows(ctx, each(names, func(name string) string { return "SHOW CREATE DATABASE " + identifier(name) })...)
+	created, err := s.rows(ctx, each(names, func(name string) string { return "SHOW CREATE DATABASE " + sqlquote.Identifier(name) })...)
 	for _, r := range created {
-		schemas = append(schemas, schema{r[0], strings.TrimPrefix(r[1], "CREATE DATABASE "+identifier(r[0]))})
+		schemas = append(schemas, schema{r[0], strings.TrimPrefix(r[1], "CREATE DATABASE "+sqlquote.Identifier(r[0]))})
 	}
 	return schemas, err
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // column is a column as applications see it. Columns of two servers can be compared with ==.
@@ -102,13 +104,13 @@ func readExact(ctx context.Context, s *session, tables ...*table) error {
 
 // storedQuery selects what the column stores for a VALUES list, as hexadecimal literals.
 func (c column) storedQuery(of object, values string) string {
-	name := identifier(c.name)
+	name := sqlquote.Identifier(c.name)
 	return createTemporary(name, of) + ";INSERT INTO " + temporary + " (" + name + ") VALUES " + values +
 		";SELECT CONCAT('X''', HEX(CAST(" + name + " AS BINARY)), '''') AS name FROM " + temporary
 }
 
 func (c column) defaultQuery(of object) string {
-	if name := identifier(c.name); c.kind == "float" { // the temporary table would get the rounded default
+	if name := sqlquote.Identifier(c.name); c.kind == "float" { // the temporary table would get the rounded default
 		return "SELECT CONCAT(CAST(DEFAULT(t." + name + ") AS DOUBLE)) AS name FROM (SELECT 1) one " +
 			"LEFT JOIN (SELECT " + name + " FROM " + of.String() + " LIMIT 0) t ON TRUE"
 	}
@@ -132,7 +134,7 @@ func withExact(body string, columns []column) string {
 		if c.exactType == "" && c.exactDefault == "" {
 			continue
 		}
-		start := "\n  " + identifier(c.name) + " "
+		start := "\n  " + sqlquote.Identifier(c.name) + " "
 		before, line, _ := strings.Cut(body, start)
 		m := afterName.FindStringSubmatch(line)
 		if m == nil {
@@ -154,7 +156,7 @@ func withExact(body string, columns []column) string {
 func differingColumn(donor, copied []column, rename *strings.Replacer) string {
 	for _, c := range donor {
 		if c.initial = rename.Replace(c.initial); !slices.Contains(copied, c) {
-			return identifier(c.name)
+			return sqlquote.Identifier(c.name)
 		}
 	}
 	return ""

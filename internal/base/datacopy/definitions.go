@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // definition is a CREATE statement with the session settings under which it was written.
@@ -80,7 +82,7 @@ func (d *Dump) readTableDefinitions(ctx context.Context, donor *session) error {
 		if t.isSystem() {
 			d.system = append(d.system, t)
 		} else {
-			t.body = withExact(strings.TrimPrefix(created[i][1], "CREATE TABLE "+identifier(t.name)), t.columns)
+			t.body = withExact(strings.TrimPrefix(created[i][1], "CREATE TABLE "+sqlquote.Identifier(t.name)), t.columns)
 			d.tables = append(d.tables, t)
 		}
 	}
@@ -119,13 +121,13 @@ func (t *table) create(name object, body string) []string {
 }
 
 func (f definition) settings() string {
-	return "SET sql_mode=" + literal(f.mode) + ", character_set_client=" + literal(f.charset) +
-		", collation_connection=" + literal(f.collation)
+	return "SET sql_mode=" + sqlquote.Binary(f.mode) + ", character_set_client=" + sqlquote.Binary(f.charset) +
+		", collation_connection=" + sqlquote.Binary(f.collation)
 }
 
 // create runs the statement in its schema. It ends its batch, because it may end in a comment.
 func (f definition) create(ctx context.Context, s *session) error {
-	err := s.exec(ctx, "USE "+identifier(f.schema), f.settings(), f.text)
+	err := s.exec(ctx, "USE "+sqlquote.Identifier(f.schema), f.settings(), f.text)
 	if failed := s.exec(ctx, rowSettings, "USE mysql"); err == nil {
 		return failed
 	}
@@ -133,19 +135,19 @@ func (f definition) create(ctx context.Context, s *session) error {
 }
 
 func (g trigger) create(ctx context.Context, s *session) error {
-	now, err := s.row(ctx, "USE "+identifier(g.schema), "SELECT @@collation_database")
+	now, err := s.row(ctx, "USE "+sqlquote.Identifier(g.schema), "SELECT @@collation_database")
 	if err != nil {
 		return err
 	}
 	if now[0] == g.schemaCollation {
 		return g.definition.create(ctx, s)
 	}
-	alter := "ALTER DATABASE " + identifier(g.schema) + " COLLATE "
-	if err := s.exec(ctx, alter+literal(g.schemaCollation)); err != nil {
+	alter := "ALTER DATABASE " + sqlquote.Identifier(g.schema) + " COLLATE "
+	if err := s.exec(ctx, alter+sqlquote.Binary(g.schemaCollation)); err != nil {
 		return err
 	}
 	if err := g.definition.create(ctx, s); err != nil {
 		return err
 	}
-	return s.exec(ctx, alter+literal(now[0]))
+	return s.exec(ctx, alter+sqlquote.Binary(now[0]))
 }

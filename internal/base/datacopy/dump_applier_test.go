@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 func TestDumpOfReplicaInMidTransaction(t *testing.T) {
@@ -18,7 +19,7 @@ func TestDumpOfReplicaInMidTransaction(t *testing.T) {
 	require.NoError(t, err)
 	const logged = "SELECT @@gtid_binlog_pos"
 	p.target.MustExec(t, "RESET MASTER", "CREATE OR REPLACE DATABASE app")
-	p.donor.MustExec(t, "RESET MASTER", "CHANGE MASTER TO MASTER_HOST="+literal(host)+", MASTER_PORT="+port+
+	p.donor.MustExec(t, "RESET MASTER", "CHANGE MASTER TO MASTER_HOST="+sqlquote.Binary(host)+", MASTER_PORT="+port+
 		", MASTER_USER='admin', MASTER_PASSWORD='it''s', MASTER_USE_GTID=slave_pos", "START SLAVE")
 
 	for _, tc := range [][2]string{{"MyISAM", "ROW"}, {"MyISAM", "MIXED"}, {"Aria", "ROW"}, {"MEMORY", "MIXED"}, {"InnoDB", "ROW"}} {
@@ -26,7 +27,7 @@ func TestDumpOfReplicaInMidTransaction(t *testing.T) {
 		t.Run(engine+" "+format, func(t *testing.T) {
 			catchUp := func() string {
 				at := p.target.MustQuery(t, logged)
-				require.Equal(t, "0", p.donor.MustQuery(t, "SELECT MASTER_GTID_WAIT("+literal(at)+", 20)"))
+				require.Equal(t, "0", p.donor.MustQuery(t, "SELECT MASTER_GTID_WAIT("+sqlquote.Binary(at)+", 20)"))
 				return at
 			}
 			answer(t, p.Target, "CREATE OR REPLACE TABLE app.t (v INT) ENGINE="+engine,

@@ -8,17 +8,18 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // disconnect ends the target's replication and the sessions of its clients. The accounts of monitors keep their
 // sessions, because one of those holds the target's vote.
 func (d *Dump) disconnect(ctx context.Context) error {
 	monitors, err := d.target.column(ctx, "SELECT DISTINCT USER FROM information_schema.PROCESSLIST WHERE "+
-		"ID=IS_USED_LOCK("+literal(d.MarkerLock)+") OR ID=IS_USED_LOCK("+presence.FollowsLock(d.MarkerLock, "ID")+")")
+		"ID=IS_USED_LOCK("+sqlquote.Binary(d.MarkerLock)+") OR ID=IS_USED_LOCK("+presence.FollowsLock(d.MarkerLock, "ID")+")")
 	if err != nil {
 		return err
 	}
-	kept := strings.Join(each(append(monitors, "system user"), literal), ",")
+	kept := strings.Join(each(append(monitors, "system user"), sqlquote.Binary), ",")
 	return d.target.exec(ctx, "STOP ALL SLAVES", killSessions("USER NOT IN ("+kept+") AND COMMAND<>'Daemon'"))
 }
 
@@ -38,7 +39,7 @@ func (d *Dump) forgetReplication(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	statements := each(channels, func(name string) string { return "RESET SLAVE " + literal(name) + " ALL" })
+	statements := each(channels, func(name string) string { return "RESET SLAVE " + sqlquote.Binary(name) + " ALL" })
 	prepared, err := d.target.rows(ctx, preparedTransactions) // they keep their locks without a session
 	if err != nil {
 		return err
@@ -68,7 +69,7 @@ func (d *Dump) deleteData(ctx context.Context) error {
 	var statements []string
 	for _, name := range schemas {
 		if name != d.StateSchema && !slices.Contains(kept, name) { // a stray file keeps the directory, but no table
-			statements = append(statements, ignoring(codeDirectoryStays, "DROP DATABASE "+identifier(name)))
+			statements = append(statements, ignoring(codeDirectoryStays, "DROP DATABASE "+sqlquote.Identifier(name)))
 		}
 	}
 	if err := d.target.exec(ctx, statements...); err != nil {

@@ -10,13 +10,14 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // logQueries turns the slow and general logs on, and returns a function that reads them.
 func logQueries(t *testing.T, s *testdb.Server) func() string {
 	t.Helper()
 	file := s.MustQuery(t, "SELECT CONCAT(@@socket, '.queries')")
-	s.MustExec(t, "SET GLOBAL slow_query_log_file="+literal(file)+", general_log_file="+literal(file),
+	s.MustExec(t, "SET GLOBAL slow_query_log_file="+sqlquote.Binary(file)+", general_log_file="+sqlquote.Binary(file),
 		"SET GLOBAL slow_query_log=1, general_log=1, long_query_time=0, log_queries_not_using_indexes=1")
 	return func() string {
 		text, err := os.ReadFile(file)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // Replace disconnects the target's clients, deletes its data, and loads the dump outside the binary log. The target
@@ -59,7 +61,7 @@ func (d *Dump) replaceSystem(ctx context.Context, t *table) error {
 	}
 	if t.name == "global_priv" {
 		err := d.target.exec(ctx, "REPLACE INTO "+temporary+" SELECT * FROM "+t.String()+" WHERE User IN ("+
-			strings.Join(each(HostAccounts, literal), ",")+") AND Host IN ('localhost','127.0.0.1','::1')")
+			strings.Join(each(HostAccounts, sqlquote.Binary), ",")+") AND Host IN ('localhost','127.0.0.1','::1')")
 		if err != nil {
 			return err
 		}
@@ -87,9 +89,9 @@ func (d *Dump) createSchemas(ctx context.Context) error {
 	for _, s := range d.schemas {
 		switch i := slices.IndexFunc(left, func(l schema) bool { return l.name == s.name }); {
 		case i < 0:
-			statements = append(statements, "CREATE DATABASE "+identifier(s.name)+s.options)
+			statements = append(statements, "CREATE DATABASE "+sqlquote.Identifier(s.name)+s.options)
 		case left[i] != s:
-			statements = append(statements, "ALTER DATABASE "+identifier(s.name)+s.options)
+			statements = append(statements, "ALTER DATABASE "+sqlquote.Identifier(s.name)+s.options)
 		}
 	}
 	return d.target.exec(ctx, append(statements, rowSettings)...)
@@ -98,7 +100,7 @@ func (d *Dump) createSchemas(ctx context.Context) error {
 func (d *Dump) loadTables(ctx context.Context) error {
 	var statements []string
 	for _, t := range d.tables { // a MERGE table names the parts in its own schema without that schema
-		statements = append(append(statements, "USE "+identifier(t.schema)), t.create(t.object, t.body)...)
+		statements = append(append(statements, "USE "+sqlquote.Identifier(t.schema)), t.create(t.object, t.body)...)
 	}
 	if err := d.target.exec(ctx, append(statements, rowSettings)...); err != nil {
 		return fmt.Errorf("cannot create the tables %w", err)

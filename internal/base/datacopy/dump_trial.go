@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // trialSchema is where a dump is tried on the target, one table at a time and outside the binary log.
@@ -100,7 +102,8 @@ func (d *Dump) tryTable(ctx context.Context, t *table, rename *strings.Replacer)
 	if err := d.target.exec(ctx, create...); err != nil || t.engine == "MRG_MyISAM" { // which cannot be opened without its parts
 		return err
 	}
-	found, err := readColumns(ctx, d.target, "TABLE_SCHEMA="+literal(trialSchema)+" AND TABLE_NAME="+literal(trialTable.name))
+	found, err := readColumns(ctx, d.target,
+		"TABLE_SCHEMA="+sqlquote.Binary(trialSchema)+" AND TABLE_NAME="+sqlquote.Binary(trialTable.name))
 	if err != nil {
 		return err
 	}

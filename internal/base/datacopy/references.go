@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 const quotedName = "`(?:[^`]|``)*`"
@@ -25,7 +27,7 @@ func (d *Dump) checkReferences(ctx context.Context, donor *session) error {
 			for _, m := range sequenceUse.FindAllStringSubmatch(c.initial, -1) {
 				if m[1] != "" && !exists[m[1]] {
 					return fmt.Errorf("the default of %s.%s uses the missing sequence %s: change the default%s",
-						t, identifier(c.name), m[1], orPhysical)
+						t, sqlquote.Identifier(c.name), m[1], orPhysical)
 				}
 			}
 		}
@@ -39,7 +41,7 @@ func (d *Dump) checkReferences(ctx context.Context, donor *session) error {
 	for _, r := range unindexed {
 		if parent := (object{r[3], r[4]}); exists[parent.String()] { // a key without any parent can be created
 			return fmt.Errorf("the foreign key %s of %s has no matching index in %s: add the index or drop the key%s",
-				identifier(r[2]), object{r[0], r[1]}, parent, orPhysical)
+				sqlquote.Identifier(r[2]), object{r[0], r[1]}, parent, orPhysical)
 		}
 	}
 	return err

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // chunkSize is the size from which a chunk takes no further row.
@@ -39,7 +41,7 @@ var (
 )
 
 func (t *table) field(c column) field {
-	name := identifier(c.name)
+	name := sqlquote.Identifier(c.name)
 	f := field{column: c, value: "CAST(" + name + " AS BINARY)"}
 	switch {
 	case t.object == object{"mysql", "event"} && c.name == "status": // as replication would store it
@@ -73,7 +75,7 @@ const noRow = "FALSE"
 func (t *table) oddRows() string {
 	odd, start, end := noRow, "", ""
 	for _, c := range t.allColumns() {
-		switch name := identifier(c.name); {
+		switch name := sqlquote.Identifier(c.name); {
 		case c.expression == "ROW START":
 			start = name
 		case c.expression == "ROW END":
@@ -168,7 +170,7 @@ func appendRow(out []byte, fields []field, cells []sql.RawBytes) []byte {
 		case fields[i].numeric:
 			out = append(out, cell...)
 		default:
-			out = appendLiteral(out, cell)
+			out = sqlquote.AppendBinary(out, cell)
 		}
 	}
 	return append(out, ')')
@@ -177,12 +179,12 @@ func appendRow(out []byte, fields []field, cells []sql.RawBytes) []byte {
 // insert returns the text before and after the values of a chunk.
 func (t *table) insert(into object) (before, after string) {
 	fields, _ := t.fields()
-	names := strings.Join(each(fields, func(f field) string { return identifier(f.name) }), ",")
+	names := strings.Join(each(fields, func(f field) string { return sqlquote.Identifier(f.name) }), ",")
 	insert := "INSERT INTO " + into.String() + " (" + names + ") "
 	if t.zone == "" || t.zone == utc {
 		return insert + "VALUES ", ""
 	}
-	insert = "SET STATEMENT time_zone=" + literal(t.zone) + " FOR " + insert
+	insert = "SET STATEMENT time_zone=" + sqlquote.Binary(t.zone) + " FOR " + insert
 	if !slices.ContainsFunc(fields, func(f field) bool { return f.kind == "timestamp" }) {
 		return insert + "VALUES ", ""
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
@@ -39,7 +40,7 @@ func Seed(ctx context.Context, job Job) (position string, err error) {
 
 func checkEmpty(ctx context.Context, s *session, stateSchema string) error {
 	r, err := s.row(ctx, "SELECT 0 /*M! +1 */, COUNT(*) /*M! AND @@gtid_binlog_pos='' AND @@gtid_slave_pos='' */ "+
-		"FROM information_schema.SCHEMATA WHERE SCHEMA_NAME="+literal(UnfinishedSchema))
+		"FROM information_schema.SCHEMATA WHERE SCHEMA_NAME="+sqlquote.Binary(UnfinishedSchema))
 	if err != nil {
 		return err
 	}
@@ -83,7 +84,7 @@ func seedByDump(ctx context.Context, job Job, logs bool) (string, error) {
 		return "", err
 	}
 	position := d.Position.String()
-	finish := []string{"SET GLOBAL gtid_slave_pos=" + literal(position)}
+	finish := []string{"SET GLOBAL gtid_slave_pos=" + sqlquote.Binary(position)}
 	if logs {
 		finish = mariadb.SetHistory(position, d.history)
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // CheckSeed returns what would stop Seed, as far as reading the servers shows. They may still lack their replication settings.
@@ -33,7 +34,7 @@ func TrySeed(ctx context.Context, job Job, method copymethod.Method) error {
 
 // HostAccountsOn lists the HostAccounts that a server has.
 func HostAccountsOn(ctx context.Context, ask Query) ([]string, error) {
-	users := strings.Join(each(HostAccounts, literal), ",")
+	users := strings.Join(each(HostAccounts, sqlquote.Binary), ",")
 	found, err := ask(ctx, "SELECT DISTINCT User AS name FROM mysql.user WHERE User IN ("+users+") ORDER BY 1")
 	return names(found), err
 }

@@ -194,19 +194,3 @@ func code(err error) uint16 {
 	}
 	return 0
 }
-
-func identifier(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
-
-func literal(text string) string { return string(appendLiteral(nil, []byte(text))) }
-
-// appendLiteral quotes bytes for a session without NO_BACKSLASH_ESCAPES, whose character set is binary or UTF-8.
-func appendLiteral(out, value []byte) []byte {
-	out = append(out, '\'')
-	for _, b := range value {
-		if b == '\'' || b == '\\' {
-			out = append(out, '\\')
-		}
-		out = append(out, b)
-	}
-	return append(out, '\'')
-}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // readViews reads each view under its own collation, without which a valid one can fail to open. The donor also tells
@@ -49,7 +51,7 @@ func readViewTexts(ctx context.Context, donor *session, views []definition) (err
 		}
 		checks = append(checks, v.settings(), dryRun(v.charset, v.text))
 		if strings.HasSuffix(v.text, " CHECK OPTION") { // which requires that the view is still updatable
-			update := dryRun("utf8mb4", "UPDATE "+v.String()+" SET "+identifier(column)+"=NULL")
+			update := dryRun("utf8mb4", "UPDATE "+v.String()+" SET "+sqlquote.Identifier(column)+"=NULL")
 			if err := donor.exec(ctx, "SET NAMES utf8mb4", update); code(err) == codeNotUpdatable {
 				return err
 			}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // Generated values cannot be inserted, and some depend on the time zone of the session that wrote the row. Clients
@@ -20,7 +22,7 @@ var errGenerated = errors.New("its generated columns would get other values, as 
 func (t *table) dependsOnZone() bool {
 	return slices.ContainsFunc(t.columns, func(c column) bool {
 		return strings.Contains(c.expression, "unix") || slices.ContainsFunc(t.columns, func(used column) bool {
-			return c.generated() && used.kind == "timestamp" && strings.Contains(c.expression, identifier(used.name))
+			return c.generated() && used.kind == "timestamp" && strings.Contains(c.expression, sqlquote.Identifier(used.name))
 		})
 	})
 }
@@ -40,12 +42,12 @@ func (d *Dump) readZones(ctx context.Context, donor *session, t *table) error {
 	agree := "TRUE"
 	for _, r := range indexed {
 		if slices.ContainsFunc(t.columns, func(c column) bool { return c.name == r[0] && c.virtual() }) {
-			sum := "(SELECT SUM(CRC32(" + identifier(r[0]) + "))" + t.from(t.object)
-			agree += " AND " + sum + " FORCE INDEX (" + identifier(r[1]) + "))<=>" + sum + " USE INDEX ())"
+			sum := "(SELECT SUM(CRC32(" + sqlquote.Identifier(r[0]) + "))" + t.from(t.object)
+			agree += " AND " + sum + " FORCE INDEX (" + sqlquote.Identifier(r[1]) + "))<=>" + sum + " USE INDEX ())"
 		}
 	}
 	t.zones, err = donor.column(ctx, each(t.zones, func(zone string) string {
-		return fmt.Sprintf("SET STATEMENT time_zone=%s FOR SELECT %[1]s FROM DUAL WHERE %s", literal(zone), agree)
+		return fmt.Sprintf("SET STATEMENT time_zone=%s FOR SELECT %[1]s FROM DUAL WHERE %s", sqlquote.Binary(zone), agree)
 	})...)
 	return err
 }

@@ -1,6 +1,10 @@
 package statetable
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
+)
 
 // ClosedName is the name of the row that holds a Closed as JSON.
 const ClosedName = "closed"
@@ -17,5 +21,5 @@ type Closed struct {
 
 // Void takes the time from all rows, so that the monitors of all releases leave them out.
 func (t Table) Void() string {
-	return fmt.Sprintf("UPDATE %s SET at=NULL WHERE cluster=%s", t, quote(t.Cluster))
+	return fmt.Sprintf("UPDATE %s SET at=NULL WHERE cluster=%s", t, sqlquote.Minimal(t.Cluster))
 }

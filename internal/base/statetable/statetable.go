@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -33,10 +34,6 @@ type Row struct {
 	Age         time.Duration
 }
 
-var escaper = strings.NewReplacer(`\`, `\\`, `'`, `''`)
-
-func quote(s string) string { return "'" + escaper.Replace(s) + "'" }
-
 // QuotedSchema is the schema as SQL writes it.
 func (t Table) QuotedSchema() string { return "`" + t.Schema + "`" }
 
@@ -55,9 +52,9 @@ func (t Table) Create() []string {
 // Select reads name, value, version, and age in microseconds of all rows but those with another cluster_id.
 func (t Table) Select() string {
 	query := "SELECT name, value, version, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(6)) AS age FROM " + t.String() +
-		" WHERE cluster=" + quote(t.Cluster)
+		" WHERE cluster=" + sqlquote.Minimal(t.Cluster)
 	if t.ID != "" {
-		query += " AND (LOCATE(" + quote(idPrefix) + ", monitor)<>1 OR LOCATE(" + quote(t.tag()) + ", monitor)=1)"
+		query += " AND (LOCATE(" + sqlquote.Minimal(idPrefix) + ", monitor)<>1 OR LOCATE(" + sqlquote.Minimal(t.tag()) + ", monitor)=1)"
 	}
 	return query
 }
@@ -65,7 +62,7 @@ func (t Table) Select() string {
 // Claim puts the cluster_id into the rows that were written without one.
 func (t Table) Claim() string {
 	return fmt.Sprintf("UPDATE %s SET monitor=CONCAT(%s, monitor) WHERE cluster=%s AND LOCATE(%s, monitor)<>1",
-		t, quote(t.tag()), quote(t.Cluster), quote(idPrefix))
+		t, sqlquote.Minimal(t.tag()), sqlquote.Minimal(t.Cluster), sqlquote.Minimal(idPrefix))
 }
 
 // Upsert writes a row.
@@ -73,7 +70,8 @@ func (t Table) Upsert(r Row) string {
 	return fmt.Sprintf("INSERT INTO %s (cluster, name, value, version, monitor, at)"+
 		" VALUES (%s, %s, %s, %d, %s, UTC_TIMESTAMP(6) - INTERVAL %d MICROSECOND)"+
 		" ON DUPLICATE KEY UPDATE value=VALUES(value), version=VALUES(version), monitor=VALUES(monitor), at=VALUES(at)",
-		t, quote(t.Cluster), quote(r.Name), quote(r.Value), r.Version, quote(t.tag()+r.Writer), max(r.Age, 0).Microseconds())
+		t, sqlquote.Minimal(t.Cluster), sqlquote.Minimal(r.Name), sqlquote.Minimal(r.Value), r.Version,
+		sqlquote.Minimal(t.tag()+r.Writer), max(r.Age, 0).Microseconds())
 }
 
 // SemiSyncName is the name of the row that holds a SemiSync as JSON.
@@ -120,5 +118,5 @@ func StampedMember(stamp string) string { return stamp[:max(strings.LastIndexByt
 func (t Table) Stamp(stamp, writer string) string {
 	return fmt.Sprintf("INSERT INTO %s (cluster, name, value, version, monitor, at) VALUES (%s, %s, %s, 0, %s, NULL)"+
 		" ON DUPLICATE KEY UPDATE value=VALUES(value), monitor=VALUES(monitor)",
-		t, quote(t.Cluster), quote(StampName), quote(stamp), quote(t.tag()+writer))
+		t, sqlquote.Minimal(t.Cluster), sqlquote.Minimal(StampName), sqlquote.Minimal(stamp), sqlquote.Minimal(t.tag()+writer))
 }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // fragments holds every substring of one length of some secrets, so that a search takes the
@@ -51,7 +53,6 @@ func insideWord(text string, i int) bool {
 }
 
 var escapers = []*strings.Replacer{
-	strings.NewReplacer(`\`, `\\`, `'`, `''`, "\x00", `\0`),            // SQL, as the monitor writes it
 	strings.NewReplacer(`\`, `\\`, `'`, `\'`, `"`, `\"`, "\x00", `\0`), // SQL, as clients write it
 	strings.NewReplacer(`'`, `'\''`),                                   // a shell trace
 }
@@ -61,6 +62,8 @@ func spellings(secret string) []string {
 	quoted := strconv.Quote(secret)
 	encoded, _ := json.Marshal(secret) // a string always encodes
 	out := []string{secret, quoted[1 : len(quoted)-1], string(encoded[1 : len(encoded)-1]), url.QueryEscape(secret), url.PathEscape(secret)}
+	sent := sqlquote.String(secret) // SQL, as the monitor writes it
+	out = append(out, sent[1:len(sent)-1])
 	for _, e := range escapers {
 		out = append(out, e.Replace(secret))
 	}

@@ -5,18 +5,18 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// Options returns the options that are set, each with a leading comma. The prefix is MASTER
-// or SOURCE; literal quotes a string.
-func Options(t topology.ReplicationTLS, prefix string, literal func(string) string) string {
+// Options returns the options that are set, each with a leading comma. The prefix is MASTER or SOURCE.
+func Options(t topology.ReplicationTLS, prefix string) string {
 	var b strings.Builder
 	for _, o := range []struct{ name, value string }{
 		{"CA", t.CA}, {"CAPATH", t.CAPath}, {"CERT", t.Cert}, {"KEY", t.Key}, {"CRL", t.CRL}, {"CIPHER", t.Cipher},
 	} {
 		if o.value != "" {
-			fmt.Fprintf(&b, ", %s_SSL_%s=%s", prefix, o.name, literal(o.value))
+			fmt.Fprintf(&b, ", %s_SSL_%s=%s", prefix, o.name, sqlquote.String(o.value))
 		}
 	}
 	switch t.Verify {

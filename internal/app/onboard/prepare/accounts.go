@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
-	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -115,15 +115,13 @@ func (p *planner) create(s *Facts, w wantedAccount) {
 	}
 	// One action, so that an interrupt cannot leave an account without its privileges.
 	sql := func(password string) string {
-		identified := " IDENTIFIED BY " + literal(password)
+		identified := " IDENTIFIED BY " + sqlquote.OneLine(password)
 		create := "CREATE USER " + strings.Join(names, identified+", ") + identified + " PASSWORD EXPIRE NEVER"
 		return strings.Join(append([]string{create}, mariadb.Statements(w.grants, strings.Join(names, ", "))...), ";\n")
 	}
 	p.localStep(s, "create the account "+w.user, []Action{secret(sql(w.password.Reveal()), sql(mariadb.Masked))})
 }
 
-func accountName(user, host string) string { return literal(user) + "@" + literal(host) }
-
-func identifier(s string) string { return "`" + strings.ReplaceAll(s, "`", "``") + "`" }
-
-func literal(s string) string { return accounts.Quote(s) }
+func accountName(user, host string) string {
+	return sqlquote.OneLine(user) + "@" + sqlquote.OneLine(host)
+}

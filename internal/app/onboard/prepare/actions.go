@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -126,7 +127,7 @@ func catchUp(source *Facts, connection string) Action {
 			return err
 		}
 		query := fmt.Sprintf("SELECT %s(%s, %d, 1, %s) AS events",
-			s.facts.term("MASTER_POS_WAIT"), literal(end.String("File")), position, literal(connection))
+			s.facts.term("MASTER_POS_WAIT"), sqlquote.OneLine(end.String("File")), position, sqlquote.OneLine(connection))
 		return s.poll(ctx, func(ctx context.Context) (bool, error) {
 			row, err := s.row(ctx, query)
 			events, running := row.Value("events")
@@ -154,8 +155,8 @@ func verifyGTIDs(source *Facts, r *topology.Replication) Action {
 		if err != nil {
 			return err
 		}
-		row, err := s.row(ctx, "SELECT GTID_SUBTRACT(GTID_SUBTRACT("+literal(has.String("gtids"))+", "+
-			literal(status.String("Retrieved_Gtid_Set"))+"), @@global.gtid_executed) AS missing")
+		row, err := s.row(ctx, "SELECT GTID_SUBTRACT(GTID_SUBTRACT("+sqlquote.OneLine(has.String("gtids"))+", "+
+			sqlquote.OneLine(status.String("Retrieved_Gtid_Set"))+"), @@global.gtid_executed) AS missing")
 		if missing := row.String("missing"); missing != "" {
 			return fmt.Errorf("it has no record of %s and would apply them again; if its data includes them, "+
 				"run SET GLOBAL gtid_purged='+%[1]s' there, otherwise rebuild it", missing)
@@ -172,7 +173,7 @@ func adoptPosition(source *Facts) Action {
 		if err != nil {
 			return err
 		}
-		return statement("SET GLOBAL gtid_slave_pos="+literal(position)).run(ctx, s)
+		return statement("SET GLOBAL gtid_slave_pos="+sqlquote.OneLine(position)).run(ctx, s)
 	}}
 }
 
@@ -191,7 +192,7 @@ func appliedPosition(ctx context.Context, s *session, source *Facts) (string, er
 		return "", err
 	}
 	file, offset := status.String("Relay_Master_Log_File"), status.String("Exec_Master_Log_Pos")
-	row, err := s.cluster.ask(ctx, source, "SELECT BINLOG_GTID_POS("+literal(file)+", "+literal(offset)+") AS pos")
+	row, err := s.cluster.ask(ctx, source, "SELECT BINLOG_GTID_POS("+sqlquote.OneLine(file)+", "+sqlquote.OneLine(offset)+") AS pos")
 	position, found := row.Value("pos")
 	if err == nil && !found {
 		err = fmt.Errorf("%s no longer has %s:%s; let the replica apply its relay log first", source.Name, file, offset)

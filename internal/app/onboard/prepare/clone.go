@@ -4,6 +4,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
@@ -24,7 +25,7 @@ var (
 func (p *planner) installClone() {
 	for _, s := range p.members {
 		if clones(p.cfg.Operations, s) && s.Variables["clone_buffer_size"] == "" {
-			p.localStep(s, "install the clone plugin", statements("INSTALL PLUGIN clone SONAME "+literal(cloneLibrary)))
+			p.localStep(s, "install the clone plugin", statements("INSTALL PLUGIN clone SONAME "+sqlquote.OneLine(cloneLibrary)))
 		}
 	}
 }

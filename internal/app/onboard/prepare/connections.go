@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
@@ -164,7 +165,7 @@ func (p *planner) stopAndChange(c channel, r *topology.Replication) (checks, act
 	stop := append(p.spareRelayLog(c, r), statement(s.dialect().StopReplica(r.Name)))
 	if s.mySQL() {
 		change := s.term("CHANGE MASTER TO " + timing + ", MASTER_RETRY_COUNT=" + strconv.Itoa(mysql.RetryCount))
-		suffix := " FOR CHANNEL " + literal(r.Name)
+		suffix := " FOR CHANNEL " + sqlquote.OneLine(r.Name)
 		if r.UsesGTID { // the relay log survives while the applier runs
 			return nil, []Action{statement(s.dialect().StopReceiving(r.Name)), c.guarded(statement(change + suffix))}
 		}
@@ -174,7 +175,7 @@ func (p *planner) stopAndChange(c channel, r *topology.Replication) (checks, act
 		}
 		return checks, append(stop, c.guarded(statement(change+s.term(", MASTER_AUTO_POSITION=1")+suffix)))
 	}
-	change := "CHANGE MASTER " + literal(r.Name) + " TO " + timing
+	change := "CHANGE MASTER " + sqlquote.OneLine(r.Name) + " TO " + timing
 	if r.UsesGTID {
 		return []Action{verifyBinlogKept(source)}, append(stop, c.guarded(statement(change)))
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -27,7 +28,7 @@ func (p *planner) tlsChange(s, source *Facts, r *topology.Replication) (change, 
 	}
 	for _, d := range attach.CompareTLS(r, encrypt, p.cfg.ServerAt(s.Address).ReplicationTLS) {
 		if !d.Flag {
-			d.Has, d.Want = literal(d.Has), literal(d.Want)
+			d.Has, d.Want = sqlquote.OneLine(d.Has), sqlquote.OneLine(d.Want)
 		}
 		change, undo = append(change, s.term(d.Option)+"="+d.Want), append(undo, s.term(d.Option)+"="+d.Has)
 	}
@@ -37,9 +38,9 @@ func (p *planner) tlsChange(s, source *Facts, r *topology.Replication) (change, 
 // startWith is the SQL that starts a stopped channel with other options. On MariaDB it discards the relay log.
 func (f *Facts) startWith(channel string, options []string) string {
 	list := strings.Join(options, ", ")
-	change := "CHANGE MASTER " + literal(channel) + " TO " + list
+	change := "CHANGE MASTER " + sqlquote.OneLine(channel) + " TO " + list
 	if f.mySQL() {
-		change = f.term("CHANGE MASTER TO ") + list + " FOR CHANNEL " + literal(channel)
+		change = f.term("CHANGE MASTER TO ") + list + " FOR CHANNEL " + sqlquote.OneLine(channel)
 	}
 	return change + "; " + f.dialect().StartReplica(channel)
 }

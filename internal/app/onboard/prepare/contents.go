@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
@@ -71,7 +72,8 @@ func (s *session) contents(ctx context.Context) (*Contents, error) {
 	o := s.cluster.cfg.Operations
 	probeSchema, _, _ := strings.Cut(o.WriteProbe, ".")
 	schemas, schemasErr := s.Query(ctx, "SELECT SCHEMA_NAME AS name, DEFAULT_COLLATION_NAME AS rules FROM information_schema.SCHEMATA"+
-		" WHERE SCHEMA_NAME NOT IN "+systemSchemas+" AND SCHEMA_NAME NOT IN ("+literal(o.Schema())+","+literal(probeSchema)+")")
+		" WHERE SCHEMA_NAME NOT IN "+systemSchemas+
+		" AND SCHEMA_NAME NOT IN ("+sqlquote.OneLine(o.Schema())+","+sqlquote.OneLine(probeSchema)+")")
 	objects, err := s.objects(ctx)
 	if err := errors.Join(schemasErr, err); err != nil {
 		return nil, err
@@ -100,8 +102,8 @@ func (s *session) contents(ctx context.Context) (*Contents, error) {
 func (s *session) objects(ctx context.Context) ([]string, error) {
 	o := s.cluster.cfg.Operations
 	probeSchema, probeTable, _ := strings.Cut(o.WriteProbe, ".")
-	notOurs := " AND NOT (TABLE_SCHEMA=" + literal(o.Schema()) + " AND TABLE_NAME IN ('state','history','members'))" +
-		" AND NOT (TABLE_SCHEMA=" + literal(probeSchema) + " AND TABLE_NAME=" + literal(probeTable) + ")"
+	notOurs := " AND NOT (TABLE_SCHEMA=" + sqlquote.OneLine(o.Schema()) + " AND TABLE_NAME IN ('state','history','members'))" +
+		" AND NOT (TABLE_SCHEMA=" + sqlquote.OneLine(probeSchema) + " AND TABLE_NAME=" + sqlquote.OneLine(probeTable) + ")"
 	for _, query := range []string{
 		"SELECT CONCAT(TABLE_SCHEMA,'.',TABLE_NAME) AS name FROM information_schema.TABLES WHERE TABLE_SCHEMA NOT IN " + systemSchemas +
 			notOurs,
@@ -125,9 +127,9 @@ func (s *session) objects(ctx context.Context) ([]string, error) {
 }
 
 func (s *session) addAccounts(ctx context.Context, c *Contents) error {
-	own := []string{literal(s.cluster.logins[s.facts.Name].User)}
+	own := []string{sqlquote.OneLine(s.cluster.logins[s.facts.Name].User)}
 	for _, w := range wantedAccounts(s.cluster.cfg, s.facts) {
-		own = append(own, literal(w.user))
+		own = append(own, sqlquote.OneLine(w.user))
 	}
 	accounts, err := s.Query(ctx,
 		"SELECT User, Host FROM mysql.user WHERE NOT ("+stockAccounts+") AND User NOT IN ("+strings.Join(own, ",")+")")
@@ -138,7 +140,7 @@ func (s *session) addAccounts(ctx context.Context, c *Contents) error {
 		user, host := accounts.Row(i).String("User"), accounts.Row(i).String("Host")
 		name := accountName(user, host)
 		if host == "" && !s.facts.mySQL() { // a role
-			name = literal(user)
+			name = sqlquote.OneLine(user)
 		}
 		c.Definitions = append(c.Definitions, "the account "+name)
 		if c.empty() {

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -113,7 +114,7 @@ func (p *planner) forgetCopy(replica *Facts) {
 }
 
 func deleteRow(table statetable.Table, name string) string {
-	return "DELETE FROM " + table.String() + " WHERE cluster=" + literal(table.Cluster) + " AND name=" + literal(name)
+	return "DELETE FROM " + table.String() + " WHERE cluster=" + sqlquote.OneLine(table.Cluster) + " AND name=" + sqlquote.OneLine(name)
 }
 
 func (c *Cluster) job(donor, target *Facts) datacopy.Job {

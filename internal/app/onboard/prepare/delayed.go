@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -61,7 +62,7 @@ func (s *session) anonymousPending(ctx context.Context) (bool, error) {
 	}
 	const headers = 20 // more events than a relay log has before its first transaction
 	events, err := s.Query(ctx, fmt.Sprintf("SHOW RELAYLOG EVENTS IN %s FROM %d LIMIT %d FOR CHANNEL %s",
-		literal(status.String("Relay_Log_File")), offset, headers, literal(status.String("Channel_Name"))))
+		sqlquote.OneLine(status.String("Relay_Log_File")), offset, headers, sqlquote.OneLine(status.String("Channel_Name"))))
 	if inspect.Forbidden(err) { // such an account may not apply a plan either
 		return true, nil
 	}
@@ -121,7 +122,7 @@ func verifyNotPurged(source *Facts) Action {
 		if err != nil {
 			return err
 		}
-		row, err := s.row(ctx, "SELECT GTID_SUBSET("+literal(purged.String("gtids"))+", @@global.gtid_executed) AS applied")
+		row, err := s.row(ctx, "SELECT GTID_SUBSET("+sqlquote.OneLine(purged.String("gtids"))+", @@global.gtid_executed) AS applied")
 		if err == nil && row.String("applied") != "1" {
 			err = errors.New(source.Name + " has purged transactions that the replica has not applied; let it apply its relay log first")
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -86,8 +87,8 @@ func (s *session) gather(ctx context.Context) error {
 	f := s.facts
 	f.Server, f.Accounts = server, map[string]Account{}
 	schema, table, _ := strings.Cut(s.cluster.cfg.Operations.WriteProbe, ".")
-	tables, tablesErr := s.Column(ctx, "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA="+literal(schema)+
-		" AND TABLE_NAME="+literal(table))
+	tables, tablesErr := s.Column(ctx, "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA="+sqlquote.OneLine(schema)+
+		" AND TABLE_NAME="+sqlquote.OneLine(table))
 	acknowledges, statusErr := s.status(ctx, f.semiSync("slave_status"))
 	grants, grantsErr := s.Query(ctx, "SHOW GRANTS")
 	anonymous, hostsErr := s.hosts(ctx, "")
@@ -96,7 +97,7 @@ func (s *session) gather(ctx context.Context) error {
 	}
 	f.HasHeartbeat, f.Acknowledges, f.AdminGrants, f.AnonymousHosts = len(tables) > 0, acknowledges == "ON", grants.Rows, anonymous
 	if own := s.cluster.cfg.Operations.Schema(); own != "" {
-		found, err := s.Column(ctx, "SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME="+literal(own))
+		found, err := s.Column(ctx, "SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME="+sqlquote.OneLine(own))
 		if err != nil {
 			return err
 		}
@@ -143,7 +144,7 @@ func (s *session) gather(ctx context.Context) error {
 
 // hosts returns none if the account may not look. Such an account may not apply a plan either.
 func (s *session) hosts(ctx context.Context, user string) ([]string, error) {
-	hosts, err := s.Column(ctx, "SELECT Host FROM mysql.user WHERE User="+literal(user)+" ORDER BY Host")
+	hosts, err := s.Column(ctx, "SELECT Host FROM mysql.user WHERE User="+sqlquote.OneLine(user)+" ORDER BY Host")
 	if inspect.Forbidden(err) {
 		return nil, nil
 	}

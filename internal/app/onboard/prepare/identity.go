@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 )
 
@@ -39,7 +40,7 @@ func (p *planner) claim() error {
 		case id.Copied(stamp) || id.Excludes(s.Stored.Author()):
 			p.note("%s has data of %s. That cluster's server list, history, pauses and marks will not apply here. "+
 				"If it is this cluster, copy its name, cluster_id and cluster_key into the configuration instead.", s.Name, s.Stored.Author())
-			sql = append(sql, table.Clear(), "DROP TABLE IF EXISTS "+identifier(table.Schema)+".`history`")
+			sql = append(sql, table.Clear(), "DROP TABLE IF EXISTS "+sqlquote.Identifier(table.Schema)+".`history`")
 		case s.Stored.List.Version > 0 && s.Stored.Author().ID == "":
 			p.manual("%s has a server list without a cluster_id. If it is this cluster's list, run lockstepctl secure. "+
 				"If %[1]s is a copy, run SET sql_log_bin=0; DROP TABLE %s there.", s.Name, table)
@@ -71,6 +72,6 @@ func (s *session) stored(ctx context.Context) (found members.Found, err error) {
 
 // monitored reports whether a monitor holds the server's lock.
 func (s *session) monitored(ctx context.Context) (bool, error) {
-	lock, err := s.row(ctx, "SELECT IS_USED_LOCK("+literal(s.cluster.cfg.ServerLock)+") IS NOT NULL AS held")
+	lock, err := s.row(ctx, "SELECT IS_USED_LOCK("+sqlquote.OneLine(s.cluster.cfg.ServerLock)+") IS NOT NULL AS held")
 	return lock.String("held") == "1", err
 }

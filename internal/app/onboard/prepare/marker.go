@@ -6,13 +6,14 @@ import (
 	"fmt"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // marker logs a transaction that changes no data.
 func marker(cfg config.Cluster) Action {
-	return statement("CREATE DATABASE IF NOT EXISTS " + identifier(cmp.Or(cfg.Operations.Schema(), "lockstep")))
+	return statement("CREATE DATABASE IF NOT EXISTS " + sqlquote.Identifier(cmp.Or(cfg.Operations.Schema(), "lockstep")))
 }
 
 // LogTransaction writes the marker on the primary, for replicas whose binary logs are still empty.

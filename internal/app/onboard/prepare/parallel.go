@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -49,7 +50,7 @@ func (p *planner) parallel(s *Facts) []setting {
 func (f *Facts) setChannelModes(mode string) (sql []string) {
 	for _, r := range f.Replication {
 		if r.Name != "" {
-			sql = append(sql, f.set("`"+strings.ReplaceAll(r.Name, "`", "``")+"`."+parallelMode, mode))
+			sql = append(sql, f.set(sqlquote.Identifier(r.Name)+"."+parallelMode, mode))
 		}
 	}
 	return sql

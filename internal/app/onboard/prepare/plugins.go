@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // MySQL 8 has each semi-sync plugin under an old and a new name, and loads neither if it is told to load both.
@@ -66,7 +67,7 @@ func (p *planner) installPlugins() {
 		}
 		for _, name := range s.Registered { // UNINSTALL PLUGIN refuses one that is not loaded
 			if len(install) > 0 && !s.runsPlugin(strings.TrimPrefix(name, semiSyncPrefix)) {
-				forget = append(forget, statement("DELETE FROM mysql.plugin WHERE name="+literal(name)))
+				forget = append(forget, statement("DELETE FROM mysql.plugin WHERE name="+sqlquote.OneLine(name)))
 			}
 		}
 		p.localStep(s, "install the semi-sync plugins", append(forget, install...))

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/copycommand"
 	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 )
@@ -60,7 +61,7 @@ func (c *Cluster) checkMayReplicate(ctx context.Context, primary *Facts) error {
 		byRole = "@@mandatory_roles<>'' OR User IN (SELECT FROM_USER FROM mysql.role_edges)"
 	}
 	row, err := c.ask(ctx, primary,
-		"SELECT COUNT(*) AS n FROM mysql.user WHERE Repl_slave_priv=BINARY 'Y' AND (User="+literal(user)+" OR "+byRole+")")
+		"SELECT COUNT(*) AS n FROM mysql.user WHERE Repl_slave_priv=BINARY 'Y' AND (User="+sqlquote.OneLine(user)+" OR "+byRole+")")
 	if err == nil && row.String("n") == "0" {
 		return fmt.Errorf("%q exists on %s (for %s) but lacks REPLICATION SLAVE; grant that privilege, or configure another user",
 			user, primary.Name, strings.Join(has.Hosts, ", "))
@@ -136,7 +137,7 @@ func tryPasswords(ctx context.Context, s *session) error {
 		}
 		name := accountName(trialUser(), "localhost")
 		err := s.Exec(ctx, "SET SESSION sql_log_bin=0",
-			"CREATE USER "+name+" IDENTIFIED BY "+literal(w.password.Reveal())+" ACCOUNT LOCK", "DROP USER "+name)
+			"CREATE USER "+name+" IDENTIFIED BY "+sqlquote.OneLine(w.password.Reveal())+" ACCOUNT LOCK", "DROP USER "+name)
 		if backend.Code(err) == invalidPassword { // other errors, such as that of super_read_only, say nothing about the policy
 			return fmt.Errorf("the server rejects the password of %s; %s", w.user, meetPolicy)
 		}
@@ -163,7 +164,7 @@ func (s *session) tryToReach(ctx context.Context, source *Facts) (err error) {
 		err = errors.Join(err, s.recoverWith(context.WithoutCancel(ctx), statement(d.StopReplica("")+"; "+d.ForgetSource(""))))
 	}()
 	change := fmt.Sprintf(s.facts.term("CHANGE MASTER TO MASTER_HOST=%s, MASTER_PORT=%d, MASTER_USER=%s, MASTER_PASSWORD='none'"),
-		literal(host), port, literal(trialUser()))
+		sqlquote.OneLine(host), port, sqlquote.OneLine(trialUser()))
 	if err := s.run(ctx, statements(change, d.StartReceiving(""))...); err != nil {
 		return err
 	}

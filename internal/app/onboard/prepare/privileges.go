@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
@@ -21,14 +22,14 @@ var grantee = regexp.MustCompile(" TO (`[^`]*`@`[^`]*`)")
 func monitorGrants(o config.Operations, s *Facts) []dialect.Grant {
 	spec := accounts.Spec{Dialect: s.dialect(), Operate: true, Flashback: o.AutoFlashback, Disks: o.MinFreeDisk > 0}
 	if o.Schema() != "" {
-		spec.StateSchema = identifier(o.Schema())
+		spec.StateSchema = sqlquote.Identifier(o.Schema())
 	}
 	grants := accounts.Grants(spec)
 	if len(o.RebuildCommand) > 0 && !o.AutoFlashback {
 		grants = append(grants, accounts.TagGrants(s.dialect())...)
 	}
 	if schema, name, ok := strings.Cut(o.WriteProbe, "."); ok && schema != o.Schema() {
-		table := identifier(schema) + "." + identifier(name)
+		table := sqlquote.Identifier(schema) + "." + sqlquote.Identifier(name)
 		for _, verb := range []string{"SELECT", "INSERT", "UPDATE"} {
 			grants = append(grants, dialect.Grant{Privilege: verb + " ON " + table})
 		}
@@ -67,7 +68,7 @@ func checkAdmin(cfg config.Cluster, s *Facts, user string) error {
 	slices.Sort(names)
 	remedy := ErrNoAdmin
 	if user != "" {
-		account := literal(user) + "@'%'"
+		account := sqlquote.OneLine(user) + "@'%'"
 		for _, row := range s.AdminGrants {
 			if m := grantee.FindStringSubmatch(*row[0]); m != nil {
 				account = m[1]

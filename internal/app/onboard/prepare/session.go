@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 const (
@@ -61,7 +62,7 @@ func (s *session) row(ctx context.Context, query string) (sqlrows.Row, error) {
 }
 
 func (s *session) status(ctx context.Context, name string) (string, error) {
-	row, err := s.row(ctx, "SHOW GLOBAL STATUS LIKE "+literal(name))
+	row, err := s.row(ctx, "SHOW GLOBAL STATUS LIKE "+sqlquote.OneLine(name))
 	return row.String("Value"), err
 }
 

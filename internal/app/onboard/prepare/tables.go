@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // tables creates Lockstep's own tables. Their rows are local to each server.
@@ -14,7 +15,8 @@ func (p *planner) tables() {
 	schema, table, wanted := strings.Cut(p.cfg.Operations.WriteProbe, ".")
 	for _, s := range p.members {
 		if wanted && !s.HasHeartbeat {
-			p.localStep(s, "create the heartbeat table", statements("CREATE DATABASE IF NOT EXISTS "+identifier(schema), createHeartbeat(schema, table)))
+			p.localStep(s, "create the heartbeat table",
+				statements("CREATE DATABASE IF NOT EXISTS "+sqlquote.Identifier(schema), createHeartbeat(schema, table)))
 		}
 	}
 }
@@ -53,5 +55,6 @@ func (p *planner) acknowledging() (n int) {
 }
 
 func createHeartbeat(schema, table string) string {
-	return "CREATE TABLE IF NOT EXISTS " + identifier(schema) + "." + identifier(table) + " (id INT PRIMARY KEY, at DATETIME(6)) ENGINE=InnoDB"
+	return "CREATE TABLE IF NOT EXISTS " + sqlquote.Identifier(schema) + "." + sqlquote.Identifier(table) +
+		" (id INT PRIMARY KEY, at DATETIME(6)) ENGINE=InnoDB"
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
-	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -104,7 +104,7 @@ func (c *Client) readMembers(ctx context.Context) (witnessed map[string]bool, er
 				if found[i], err = c.read(ctx, conn); err != nil || found[i].List.Version <= c.List.Version {
 					return err
 				}
-				l, holder := found[i].List.Value, "IFNULL(IS_USED_LOCK("+accounts.Quote(c.file.ServerLock)+"),0)"
+				l, holder := found[i].List.Value, "IFNULL(IS_USED_LOCK("+sqlquote.OneLine(c.file.ServerLock)+"),0)"
 				answer, err := conn.Column(ctx, "SELECT "+presence.WorksWith(c.table.Marker, holder, l.Digest(), l.FullDigest())+" AS used")
 				inUse[i] = slices.Contains(answer, "1")
 				return err

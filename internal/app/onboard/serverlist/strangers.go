@@ -7,17 +7,17 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
-	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // Strangers describes the lasting connections to a server that have a monitor's account and do not announce that they
 // follow the list. A MaxScale and the first release of Lockstep show in no other way while they hold no lock.
 // Ask a replica if there is one: a write port has a connection of its own to the primary.
 func (c *Client) Strangers(ctx context.Context, server string) (found []string, err error) {
-	users := []string{accounts.Quote(c.server(server).User)}
+	users := []string{sqlquote.OneLine(c.server(server).User)}
 	for _, u := range c.file.TrustedLockUsers {
-		users = append(users, accounts.Quote(u))
+		users = append(users, sqlquote.OneLine(u))
 	}
 	query := "SELECT CONCAT(USER,'@',HOST,' (connection ',ID,')') AS who FROM information_schema.PROCESSLIST WHERE USER IN (" +
 		strings.Join(users, ",") + ") AND ID<>CONNECTION_ID() AND COMMAND NOT LIKE 'Binlog Dump%' AND NOT (IS_USED_LOCK(" +

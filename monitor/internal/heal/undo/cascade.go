@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/wire"
 )
 
@@ -54,7 +55,7 @@ func (s *session) queueSpellings(name tableName) *spellings {
 	if s.mariaDB { // both parts are encoded like file names, unless they date from before that encoding
 		for _, part := range []*[]string{&found.schemas, &found.tables} {
 			plain := (*part)[0]
-			s.queueRows("SELECT CAST(CONVERT("+quote(plain)+" USING filename) AS BINARY)", func(r []string) {
+			s.queueRows("SELECT CAST(CONVERT("+sqlquote.Backslashed(plain)+" USING filename) AS BINARY)", func(r []string) {
 				*part = []string{r[0], r[0] + reservedSuffix, strings.TrimPrefix(plain, "#mysql50#")}
 			})
 		}
@@ -116,7 +117,8 @@ func checkCascades(t *table, s *savedTable) error {
 				before, after := c.before.cells(s.layout), c.after.cells(s.layout)
 				for _, i := range watched {
 					if !bytes.Equal(before[i], after[i]) {
-						return refuse(Cascade, "column %s of %s was updated, and a foreign key has ON UPDATE CASCADE or SET NULL", identifier(t.columns[i].name), t.name)
+						return refuse(Cascade, "column %s of %s was updated, and a foreign key has ON UPDATE CASCADE or SET NULL",
+							sqlquote.Identifier(t.columns[i].name), t.name)
 					}
 				}
 			}

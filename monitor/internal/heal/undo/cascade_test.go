@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 const tree = "CREATE TABLE o (id INT PRIMARY KEY, up INT, FOREIGN KEY (up) REFERENCES o (id) ON DELETE %s); INSERT INTO o VALUES (1,NULL),(2,1),(3,2),(4,2),(5,5)"
@@ -33,14 +34,14 @@ func cascading() map[string][2]string {
 	for name, table := range map[string]string{
 		"odd": "Ö/-日", "reserved": "aux", "Japanese": strings.Repeat("日", 45), "Cyrillic": strings.Repeat("Я", 64), "cut in a letter": "ab" + strings.Repeat("日", 45),
 	} {
-		table = identifier(table)
+		table = sqlquote.Identifier(table)
 		create := strings.ReplaceAll(strings.ReplaceAll(fmt.Sprintf(parent, "ON DELETE CASCADE ON UPDATE CASCADE"), "TABLE o ", "TABLE "+table+" "), "INTO o ", "INTO "+table+" ")
 		if name != "reserved" { // MariaDB accepts no new reference to it
 			cases[name+" name"] = [2]string{strings.ReplaceAll(create, "REFERENCES o ", "REFERENCES "+table+" "), "UPDATE " + table + " SET id=2"}
 		}
 		cases[name+" name after a rename"] = [2]string{onDelete + "; RENAME TABLE o TO " + table, "DELETE FROM " + table}
 	}
-	long := identifier(strings.Repeat("日", 45))
+	long := sqlquote.Identifier(strings.Repeat("日", 45))
 	cases["long name of the schema"] = [2]string{"DROP DATABASE IF EXISTS " + long + "; CREATE DATABASE " + long + "; " + onDelete + "; RENAME TABLE o TO " + long + ".o",
 		"DELETE FROM " + long + ".o"}
 	return cases

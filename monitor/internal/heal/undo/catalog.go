@@ -6,6 +6,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/wire"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -62,7 +63,7 @@ func (s *session) describe(name tableName) (*table, error) {
 
 func (s *session) queueDefinition(name tableName) *table {
 	t := &table{name: name}
-	where := " WHERE TABLE_SCHEMA=" + quote(name.schema) + " AND TABLE_NAME=" + quote(name.table)
+	where := " WHERE TABLE_SCHEMA=" + sqlquote.Backslashed(name.schema) + " AND TABLE_NAME=" + sqlquote.Backslashed(name.table)
 	s.queueRows("SELECT TABLE_TYPE, ENGINE FROM information_schema.TABLES"+where, func(r []string) { t.kind, t.engine = r[0], r[1] })
 	s.queueRows("SELECT COLUMN_NAME, DATA_TYPE, NULLIF(CHARACTER_SET_NAME,'binary'), COLUMN_KEY, IS_NULLABLE, COLUMN_TYPE, EXTRA"+
 		" FROM information_schema.COLUMNS"+where+" ORDER BY ORDINAL_POSITION", func(r []string) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/wire"
 )
 
@@ -222,6 +223,6 @@ func (s *session) waitFor(position string) (reached bool, err error) {
 	if s.mariaDB {
 		function = "MASTER_GTID_WAIT"
 	}
-	result, err := s.value(function + "(" + quote(position) + ",0.5)")
+	result, err := s.value(function + "(" + sqlquote.Backslashed(position) + ",0.5)")
 	return result == "0", err
 }

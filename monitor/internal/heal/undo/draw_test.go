@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // columnType is a type with a source of literals for it.
@@ -85,12 +87,14 @@ func (d *drawing) numbers() (types []columnType) {
 func (d *drawing) temporals() []columnType {
 	date := func() string { return fmt.Sprintf("%d-%d-%d", 1971+d.IntN(66), 1+d.IntN(12), 1+d.IntN(28)) }
 	clock := func() string { return fmt.Sprintf("%d:%d:%d.%s", d.IntN(24), d.IntN(60), d.IntN(60), d.digits(6)) }
-	moment := func() string { return quote(date() + " " + clock()) }
+	moment := func() string { return sqlquote.Backslashed(date() + " " + clock()) }
 	precise := func(name string) string { return fmt.Sprintf("%s(%d)", name, d.IntN(7)) }
 	return []columnType{
 		{"YEAR", d.among(func() string { return fmt.Sprint(1901 + d.IntN(255)) }, "0", "1901", "2155"), "%s"},
-		{"DATE", d.among(func() string { return quote(date()) }, "'0000-00-00'", "'2020-00-00'", "'2021-02-31'", "'0001-01-01'", "'9999-12-31'"), "%s"},
-		{precise("TIME"), d.among(func() string { return quote(d.oneOf("", "-") + clock()) }, "'0:0:0'", "'-0:0:0.01'", "'-0:0:0.000001'", "'-838:59:59'", "'838:59:59'"), "%s"},
+		{"DATE", d.among(func() string { return sqlquote.Backslashed(date()) },
+			"'0000-00-00'", "'2020-00-00'", "'2021-02-31'", "'0001-01-01'", "'9999-12-31'"), "%s"},
+		{precise("TIME"), d.among(func() string { return sqlquote.Backslashed(d.oneOf("", "-") + clock()) },
+			"'0:0:0'", "'-0:0:0.01'", "'-0:0:0.000001'", "'-838:59:59'", "'838:59:59'"), "%s"},
 		{precise("DATETIME"), d.among(moment, "'0000-00-00'", "'2020-05-00 1:2:3'", "'1000-01-01'", "'9999-12-31 23:59:59'"), "%s"},
 		{precise("TIMESTAMP"), d.among(moment, "'0000-00-00'", "'1969-12-31 21:00:01'", "'2038-01-19 00:14:07'"), "%s"},
 	}
@@ -102,7 +106,7 @@ func (d *drawing) strings() (types []columnType) {
 		for range d.IntN(12) {
 			s += d.oneOf("a", "A", "ä", "ß", "s", " ", "'", `\`, "\x00", "%", "日", "ソ", "😀", "я")
 		}
-		return quote(s)
+		return sqlquote.Backslashed(s)
 	}, "''", "' '", "'a'", "'A'", "'a '", "'á'", "REPEAT('xy',200)")
 	collations := []string{"latin1_swedish_ci", "latin1_bin", "ascii_general_ci", "utf8mb4_general_ci", "utf8mb4_unicode_ci", "utf8mb4_bin", "utf8_general_ci",
 		"ucs2_general_ci", "utf16_unicode_ci", "utf16le_general_ci", "utf32_general_ci", "sjis_japanese_ci", "gbk_chinese_ci", "cp1251_general_ci"}
@@ -150,7 +154,7 @@ func (d *drawing) structured() (types []columnType) {
 		types = append(types, columnType{"VECTOR(3)", func() string { return fmt.Sprintf("STRING_TO_VECTOR('[%f,0,1]')", d.Float32()) }, ""})
 	case d.recent:
 		uuid := func() string {
-			return quote(d.digits(12) + d.oneOf("1", "4") + d.digits(3) + "a" + d.digits(13) + d.oneOf("00", "ff"))
+			return sqlquote.Backslashed(d.digits(12) + d.oneOf("1", "4") + d.digits(3) + "a" + d.digits(13) + d.oneOf("00", "ff"))
 		}
 		types = append(types, columnType{"UUID", d.among(uuid, "'00000000-0000-0000-0000-000000000000'"), "%s"},
 			columnType{"INET4", d.among(func() string { return d.bytes(4) }, "'10.0.0.0'"), "%s"})
@@ -189,7 +193,8 @@ func (d *drawing) completeSchema() []string {
 
 // table creates and fills a table. Statements choose rows by its column n. Its triggers write to the table audit.
 func (d *drawing) table(keys, others []columnType) []string {
-	t := drawnTable{identifier(fmt.Sprintf("t%d%s", len(d.tables), d.oneOf("", "", "-ü `'"))), slices.Concat(keys, others), len(keys)}
+	name := sqlquote.Identifier(fmt.Sprintf("t%d%s", len(d.tables), d.oneOf("", "", "-ü `'")))
+	t := drawnTable{name, slices.Concat(keys, others), len(keys)}
 	d.tables = append(d.tables, t)
 	parts, keyParts := []string{"n INT NOT NULL"}, []string{}
 	partitioned := d.chance(25)

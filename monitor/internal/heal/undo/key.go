@@ -12,6 +12,8 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // key is an SQL condition that selects one row or, in a table without a unique key, all rows with the same values.
@@ -74,7 +76,7 @@ func withGenerated(k key, t *table, layout *replication.TableMapEvent, m image) 
 
 // equals returns the condition that a column has a value.
 func equals(c column, f field, cell []byte) (condition string, ok bool) {
-	name := identifier(c.name)
+	name := sqlquote.Identifier(c.name)
 	if cell == nil {
 		return name + "<=>NULL", true
 	}
@@ -95,9 +97,9 @@ func equals(c column, f field, cell []byte) (condition string, ok bool) {
 	case mysql.MYSQL_TYPE_NEWDECIMAL, mysql.MYSQL_TYPE_YEAR:
 		literal = decodeValue(f, cell)
 	case mysql.MYSQL_TYPE_DATE, mysql.MYSQL_TYPE_TIME2, mysql.MYSQL_TYPE_DATETIME2:
-		literal = quote(decodeValue(f, cell))
+		literal = sqlquote.Backslashed(decodeValue(f, cell))
 	case mysql.MYSQL_TYPE_TIMESTAMP2:
-		literal = quote(timestamp(cell))
+		literal = sqlquote.Backslashed(timestamp(cell))
 	case mysql.MYSQL_TYPE_STRING, mysql.MYSQL_TYPE_VARCHAR, mysql.MYSQL_TYPE_BLOB:
 		_, prefix, _ := f.size()
 		value := cell[prefix:]
@@ -154,5 +156,3 @@ func timestamp(cell []byte) string {
 	}
 	return text
 }
-
-func quote(text string) string { return "'" + mysql.Escape(text) + "'" }

@@ -3,6 +3,8 @@ package undo
 import (
 	"encoding/base64"
 	"slices"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // Limits of a batch, unless it has a single change.
@@ -98,11 +100,11 @@ func checkColumns(t *table, s *savedTable) error {
 	for i, c := range t.columns {
 		switch kinds := loggedTypes[c.dataType]; {
 		case kinds == nil:
-			return refuse(ColumnType, "column %s of %s has the unknown type %s", identifier(c.name), t.name, c.dataType)
+			return refuse(ColumnType, "column %s of %s has the unknown type %s", sqlquote.Identifier(c.name), t.name, c.dataType)
 		case c.name == "FTS_DOC_ID":
 			return refuse(ColumnType, "%s has a column FTS_DOC_ID, whose values InnoDB does not accept twice", t.name)
 		case !slices.Contains(kinds, fieldOf(s.layout, i).kind) || c.nullable != bit(s.layout.NullBitmap, i):
-			return refuse(Definition, "column %s of %s was altered after the transactions", identifier(c.name), t.name)
+			return refuse(Definition, "column %s of %s was altered after the transactions", sqlquote.Identifier(c.name), t.name)
 		}
 	}
 	return nil

@@ -5,15 +5,17 @@ import (
 	"strings"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 type tableName struct {
 	schema, table string
 }
 
-func (n tableName) String() string { return identifier(n.schema) + "." + identifier(n.table) }
-
-func identifier(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+func (n tableName) String() string {
+	return sqlquote.Identifier(n.schema) + "." + sqlquote.Identifier(n.table)
+}
 
 // table is a definition from information_schema. It has no columns if the table does not exist.
 type table struct {
@@ -107,7 +109,7 @@ func (t *table) keyColumns() []column {
 func (t *table) selectList() string {
 	var list []string
 	for _, c := range t.columns {
-		switch name := identifier(c.name); {
+		switch name := sqlquote.Identifier(c.name); {
 		case c.virtual:
 		case c.dataType == "float" || c.dataType == "double":
 			list = append(list, name+"*1e0") // prints every digit
