@@ -24,6 +24,7 @@ const modulePath = "github.com/lockstep-ha/lockstep"
 
 const (
 	rowParse  = "topology/internal/rowparse"
+	sqlCode   = "internal/util/sqlcode"
 	sqlQuote  = "internal/util/sqlquote"
 	sourceTLS = "topology/internal/sourcetls"
 )
@@ -35,21 +36,22 @@ var purePackages = map[string][]string{
 	"locks":                      {"internal/sqlrows"},
 	"monitor/internal/reconcile": {"internal/base/evidence", "internal/base/statetable", "topology", "topology/gtid", "topology/mariadb"},
 	"election":                   {"locks"},
-	"topology":                   {"internal/util/human", sqlQuote, "topology/gtid"},
+	"topology":                   {"internal/util/human", sqlCode, sqlQuote, "topology/gtid"},
 	"internal/util/human":        nil,
 	"topology/gtid":              nil,
-	"internal/base/statetable":   {sqlQuote, "topology", "topology/gtid"},
+	"internal/base/statetable":   {sqlCode, sqlQuote, "topology", "topology/gtid"},
 	"internal/sqlrows":           nil,
 	"internal/util/syntax":       nil,
 	rowParse:                     {"internal/sqlrows", "topology", "topology/gtid"},
+	sqlCode:                      nil,
 	sqlQuote:                     nil,
 	sourceTLS:                    {sqlQuote, "topology"},
 	"topology/mariadb": {
-		"internal/sqlrows", sqlQuote, "internal/util/syntax", "topology", "topology/gtid", rowParse, sourceTLS,
+		"internal/sqlrows", sqlCode, sqlQuote, "internal/util/syntax", "topology", "topology/gtid", rowParse, sourceTLS,
 	},
 	// Package mariadb has what both flavours have.
 	"topology/mysql": {
-		"internal/sqlrows", sqlQuote, "internal/util/syntax", "topology", "topology/gtid", "topology/mariadb", rowParse, sourceTLS,
+		"internal/sqlrows", sqlCode, sqlQuote, "internal/util/syntax", "topology", "topology/gtid", "topology/mariadb", rowParse, sourceTLS,
 	},
 	"topology/dialect": {"internal/sqlrows", "topology", "topology/gtid", "topology/mariadb", "topology/mysql"},
 }

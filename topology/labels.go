@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
@@ -280,7 +281,8 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 		}
 		stopped := s.replicationStatement("START", r.Name) + " on " + s.Name
 		refused := ""
-		if r.IO == "No" && r.IOErrno == errNotInBinlog && len(s.Replication) > 1 { // with one connection auto_rejoin does that
+		// With one connection auto_rejoin does that.
+		if r.IO == "No" && r.IOErrno == sqlcode.MasterFatalErrorReadingBinlog && len(s.Replication) > 1 {
 			refused = "if that has the transaction now, " + stopped
 		}
 		switch {
@@ -312,37 +314,10 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 	return out
 }
 
-// errNotInBinlog is the error of an IO thread whose source lacks what it asks for.
-const errNotInBinlog = 1236
-
-// errTLS is the error of an IO thread whose TLS handshake fails.
-const errTLS = 2026
-
-// Errors of an IO thread that may be those of an address which only the monitor can use.
-const (
-	errNoConnection = 1040
-	errUnknownHost  = 2005
-	errItself       = 1593 // it has the server_id of its source
-)
-
-// Errors of a replica's login that the monitor's may not meet.
-const (
-	errTooManyForAccount = 1226
-	errNoClientPlugin    = 2059
-)
-
-// Errors of a login that was refused.
-const (
-	errAccessDenied       = 1045
-	errNoPassword         = 1698
-	errPasswordExpired    = 1820
-	errPasswordMustChange = 1862
-	errLocked             = 4151
-	errLockedMySQL        = 3118
-)
-
 // PasswordRefused reports whether the code, of a login, may mean a wrong password, or no account at all.
-func PasswordRefused(code uint64) bool { return code == errAccessDenied || code == errNoPassword }
+func PasswordRefused(code uint64) bool {
+	return code == sqlcode.AccessDenied || code == sqlcode.AccessDeniedNoPassword
+}
 
 // LoginRefused reports whether a connection is down because its source refuses the account or
 // the password.
@@ -350,19 +325,13 @@ func (r *Replication) LoginRefused() bool {
 	return r.IO != "Yes" && (PasswordRefused(r.IOErrno) || MendAccount(r.IOErrno) != "")
 }
 
-// The errors of an SQL thread that cannot read an event from its relay log.
-const (
-	errRelayLogRead      = 1594
-	errRelayLogReadMySQL = 13121
-)
-
 // RelayLogDamaged reports whether the SQL thread has stopped at an event that it cannot read. The tables are not affected.
 func (r *Replication) RelayLogDamaged() bool {
-	return r.SQL == "No" && (r.SQLErrno == errRelayLogRead || r.SQLErrno == errRelayLogReadMySQL)
+	return r.SQL == "No" && (r.SQLErrno == sqlcode.SlaveRelayLogReadFailure || r.SQLErrno == sqlcode.ReplicaRelayLogReadFailure)
 }
 
 // NoConnectionLeft reports whether a connection is down because all connections of the source are in use.
-func (r *Replication) NoConnectionLeft() bool { return r.IO != "Yes" && r.IOErrno == errNoConnection }
+func (r *Replication) NoConnectionLeft() bool { return r.IO != "Yes" && r.IOErrno == sqlcode.ConCount }
 
 // ReloadPassword is how monitors take over a password that was changed in their configuration.
 const ReloadPassword = "reload them (SIGHUP; restart them where it comes from an environment variable)"
@@ -373,9 +342,9 @@ const MendLimits = "ALTER USER … WITH MAX_USER_CONNECTIONS 0 (and the same for
 // MendAccount says what lets an account in again that is refused whatever its password, "" for other codes.
 func MendAccount(code uint64) string {
 	switch code {
-	case errLocked, errLockedMySQL:
+	case sqlcode.AccountHasBeenLockedMariaDB, sqlcode.AccountHasBeenLockedMySQL:
 		return "ALTER USER … ACCOUNT UNLOCK"
-	case errPasswordExpired, errPasswordMustChange:
+	case sqlcode.MustChangePassword, sqlcode.MustChangePasswordLogin:
 		return "ALTER USER … IDENTIFIED BY 'the same password' PASSWORD EXPIRE NEVER"
 	}
 	return ""
@@ -396,11 +365,11 @@ func unreachable(s *Server, r *Replication) string {
 		return "on the primary: SET SESSION sql_log_bin=0; " + mend + "; once replicas are connected ALTER USER again, with sql_log_bin=1"
 	}
 	switch r.IOErrno {
-	case errTooManyForAccount:
+	case sqlcode.UserLimitReached:
 		return "on the primary: SET SESSION sql_log_bin=0; " + MendLimits + "; once replicas are connected ALTER USER again, with sql_log_bin=1"
-	case errTLS:
+	case sqlcode.SSLConnectionError:
 		return "correct the certificates or the replication_tls keys, and reload the monitors; then lockstepctl rejoin " + s.Name
-	case errNoClientPlugin:
+	case sqlcode.AuthPluginCannotLoad:
 		how := "IDENTIFIED BY"
 		if s.Flavor == MySQL {
 			how = "IDENTIFIED WITH caching_sha2_password BY"
@@ -411,7 +380,8 @@ func unreachable(s *Server, r *Replication) string {
 		return fmt.Sprintf("if the password of its account was changed: give every monitor the new replication_password, %s, "+
 			"then lockstepctl rejoin %s", ReloadPassword, s.Name)
 	}
-	if r.IOErrno != errUnknownHost && (r.IOErrno != errItself || !Loopback(r.Host)) {
+	// Both can come from an address that only the monitor can use. The fatal error is that of a replica that has reached itself.
+	if r.IOErrno != sqlcode.UnknownHost && (r.IOErrno != sqlcode.SlaveFatalError || !Loopback(r.Host)) {
 		return ""
 	}
 	return fmt.Sprintf("give the monitors the address by which the other servers reach that one (private_address), "+

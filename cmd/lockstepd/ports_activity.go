@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/forward"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/topology"
 	mysqldialect "github.com/lockstep-ha/lockstep/topology/mysql"
 )
@@ -157,14 +158,14 @@ func (r *activityReader) holders(ctx context.Context, idle []uint64) ([]uint64, 
 
 // optional is ids for a query that not every server allows.
 func (r *activityReader) optional(ctx context.Context, format string, args ...any) ([]uint64, error) {
-	const unknownTable, tableDenied, noSuchTable, unknownFunction, routineDenied, noDatabase, noPerformanceSchema = 1109, 1142, 1146, 1305, 1370, 1046, 3182
 	if slices.Contains(r.unavailable, format) {
 		return nil, nil
 	}
 	ids, err := r.ids(ctx, fmt.Sprintf(format, args...))
 	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
 		switch e.Number {
-		case unknownTable, tableDenied, noSuchTable, unknownFunction, routineDenied, noDatabase, noPerformanceSchema:
+		case sqlcode.UnknownTable, sqlcode.TableAccessDenied, sqlcode.NoSuchTable, sqlcode.SPDoesNotExist,
+			sqlcode.ProcAccessDenied, sqlcode.NoDB, sqlcode.MasterKeyRotationSEUnavailable:
 			r.unavailable = append(r.unavailable, format)
 			return nil, nil
 		}

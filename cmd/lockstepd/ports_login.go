@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/forward"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
 // portLogin returns forward.Settings.LogIn for a cluster. It uses the monitor's account and needs no privilege.
@@ -27,8 +28,7 @@ func portLogin(c config.Cluster) func(context.Context, string) (forward.Handshak
 		}
 		defer db.Close()
 		limits, err = readLimits(ctx, db)
-		const tooManyConnections = 1040
-		limits.Full = limits.Full || errors.Is(err, &mysql.MySQLError{Number: tooManyConnections})
+		limits.Full = limits.Full || errors.Is(err, &mysql.MySQLError{Number: sqlcode.ConCount})
 		return limits, err
 	}
 }

@@ -9,14 +9,12 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
-
-// errHostUnknown is the answer of a server on which no account matches the client's host.
-const errHostUnknown = 1130
 
 // faultsOf names what a person can mend behind a failed probe.
 func faultsOf(srv Server, s topology.Server, err error) []topology.Fault {
@@ -32,7 +30,7 @@ func faultsOf(srv Server, s topology.Server, err error) []topology.Fault {
 	switch s.Evidence {
 	case topology.AccessDenied:
 		remedy := deniedRemedy(srv.User, err)
-		if code := Code(err); topology.PasswordRefused(uint64(code)) || code == errHostUnknown {
+		if code := Code(err); topology.PasswordRefused(uint64(code)) || code == sqlcode.HostNotPrivileged {
 			remedy += "; " + members.IfReinstalled(srv.Name, srv.Address)
 		}
 		return fault("access_denied", remedy)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -177,7 +178,7 @@ func (p *prober) judge(ctx context.Context, s *session, session uint64, users []
 	}
 	if slices.ContainsFunc(users, func(u lockUser) bool { _, ok := known[u.ConnectionID]; return !ok }) {
 		tables, err := s.Query(ctx, shortLockWait+";"+accountsQuery(s.flavor))
-		if Code(err) == errTableDenied {
+		if Code(err) == sqlcode.TableAccessDenied {
 			return nil
 		}
 		if err != nil || len(tables) == 0 {
@@ -197,5 +198,3 @@ func (p *prober) judge(ctx context.Context, s *session, session uint64, users []
 	p.standings.Store(&standings{session, known})
 	return nil
 }
-
-const errTableDenied = 1142

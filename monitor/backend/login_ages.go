@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -46,7 +47,7 @@ func (f *Fleet) LoginAges(ctx context.Context, server string, flavor topology.Fl
 	sent := f.cfg.Now()
 	tables, err := f.Look(ctx, server, threads+";"+shortLockWait+";SELECT User, MAX("+stamp+") AS stamp, UNIX_TIMESTAMP() AS clock FROM "+
 		table+" WHERE User IN ("+strings.Join(names, ",")+") GROUP BY User")
-	if Code(err) == errTableDenied {
+	if Code(err) == sqlcode.TableAccessDenied {
 		tables, err = f.Look(ctx, server, threads)
 	}
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -216,7 +217,7 @@ func (s *session) avoidGeneralLog(ctx context.Context, greeting []sqlrows.Table)
 		!mariadb.HasPrivilege(greeting[2].Rows, "SUPER") {
 		return nil
 	}
-	if _, err := s.Query(ctx, serversql.SkipQueryLogs); err != nil && Code(err) != errNeedsPrivilege {
+	if _, err := s.Query(ctx, serversql.SkipQueryLogs); err != nil && Code(err) != sqlcode.SpecificAccessDenied {
 		return fmt.Errorf("start session: %w", err)
 	}
 	return nil

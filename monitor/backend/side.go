@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -22,8 +23,6 @@ const (
 	loginTestInterval = time.Minute
 	// restingLoginTestInterval applies instead while another monitor gives the all-clear.
 	restingLoginTestInterval = time.Hour
-	// errNeedsPrivilege is ER_SPECIFIC_ACCESS_DENIED_ERROR.
-	errNeedsPrivilege = 1227
 )
 
 // ErrShut is in the chain of errors of statements that got no connection of their own from
@@ -193,7 +192,7 @@ func (l *loan) end(err error) {
 		if l.cut {
 			_ = l.net.counted.Cut()
 		}
-	case l.keep && Code(err) != errNeedsPrivilege:
+	case l.keep && Code(err) != sqlcode.SpecificAccessDenied:
 		kept, l.turn.conn = l.session, nil
 	default:
 		l.goodbye() // also after an SQL error, or the server logs an aborted connection

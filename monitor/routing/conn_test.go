@@ -13,11 +13,14 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
 var (
-	errReadOnly = &mysql.MySQLError{Number: codeOptionPrevents, Message: "The MariaDB server is running with the --read-only option so it cannot execute this statement"}
-	errDeadlock = &mysql.MySQLError{Number: codeDeadlock, Message: "Deadlock found"}
+	errReadOnly = &mysql.MySQLError{Number: sqlcode.OptionPreventsStatement,
+		Message: "The MariaDB server is running with the --read-only option so it cannot execute this statement"}
+	errDeadlock = &mysql.MySQLError{Number: sqlcode.LockDeadlock, Message: "Deadlock found"}
 	errSnapshot = &mysql.MySQLError{Number: 1020, Message: "Record has changed since last read"}
 )
 
@@ -43,9 +46,9 @@ func TestClassify(t *testing.T) {
 		errReadOnly:              failReadOnly,
 		errDeadlock:              failNone,
 		errors.New("x"):          failNone,
-		&mysql.MySQLError{Number: codeReadOnlyMode}: failReadOnly,
-		&mysql.MySQLError{Number: codeKilled}:       failLost,
-		&mysql.MySQLError{Number: codeOptionPrevents, Message: "running with the --secure-file-priv option"}: failNone,
+		&mysql.MySQLError{Number: sqlcode.ReadOnlyMode}:                                                                   failReadOnly,
+		&mysql.MySQLError{Number: sqlcode.ConnectionKilled}:                                                               failLost,
+		&mysql.MySQLError{Number: sqlcode.OptionPreventsStatement, Message: "running with the --secure-file-priv option"}: failNone,
 	} {
 		require.Equal(t, want, classify(err), "%v", err)
 	}

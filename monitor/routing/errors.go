@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/routing/internal/statement"
 )
 
@@ -94,19 +95,6 @@ const (
 	failReadOnly                // the server did nothing, since it is read-only
 )
 
-// Error codes of servers.
-const (
-	codeRecordChanged     = 1020
-	codeShutdown          = 1053
-	codeForcedClose       = 1080
-	codeLockWait          = 1205
-	codeDeadlock          = 1213
-	codeOptionPrevents    = 1290
-	codeReadOnlyMode      = 1836
-	codeKilled            = 1927
-	codeDisconnectTimeout = 4031
-)
-
 // judge is classify for a statement outside a transaction. That a server refused it as
 // read-only says that nothing was done only of a single statement that commits at once: a
 // procedure, or the first of several statements, may have committed before. The driver says
@@ -144,14 +132,14 @@ func classify(err error) failure {
 	var my *mysql.MySQLError
 	if errors.As(err, &my) {
 		switch my.Number {
-		case codeReadOnlyMode:
+		case sqlcode.ReadOnlyMode:
 			return failReadOnly
-		case codeOptionPrevents:
+		case sqlcode.OptionPreventsStatement:
 			// The code is also that of --secure-file-priv and others.
 			if text := strings.ToLower(my.Message); strings.Contains(text, "read-only") || strings.Contains(text, "read_only") {
 				return failReadOnly
 			}
-		case codeKilled, codeShutdown, codeForcedClose, codeDisconnectTimeout:
+		case sqlcode.ConnectionKilled, sqlcode.ServerShutdown, sqlcode.ForcingClose, sqlcode.ClientInteractionTimeout:
 			return failLost
 		}
 		return failNone

@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
 // RetryOption changes what Retry and Write do.
@@ -60,7 +62,7 @@ func retryPause(attempt int) time.Duration {
 
 // conflictCodes report a conflict with another transaction. MariaDB returns codeRecordChanged under
 // innodb_snapshot_isolation, which is the default from 11.6.2.
-var conflictCodes = []uint16{codeDeadlock, codeLockWait, codeRecordChanged}
+var conflictCodes = []uint16{sqlcode.LockDeadlock, sqlcode.LockWaitTimeout, sqlcode.CheckRead}
 
 // repeatable reports whether a transaction that ended with an error may be begun
 // again.

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
 // unavailable is an error that nothing was sent because there is no primary to
@@ -242,7 +244,8 @@ func worthRepeating(err error) bool {
 		return false
 	}
 	switch codeOf(err) {
-	case 1044, 1045, 1049, 1130, 1698, 1820, 3118, 4151:
+	case sqlcode.DBAccessDenied, sqlcode.AccessDenied, sqlcode.BadDB, sqlcode.HostNotPrivileged, sqlcode.AccessDeniedNoPassword,
+		sqlcode.MustChangePassword, sqlcode.AccountHasBeenLockedMySQL, sqlcode.AccountHasBeenLockedMariaDB:
 		return false
 	}
 	return true

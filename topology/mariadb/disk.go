@@ -5,11 +5,12 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // ErrNoDisks is the error code of DisksStatement where the plugin is missing.
-const ErrNoDisks = 1109
+const ErrNoDisks = sqlcode.UnknownTable
 
 // DisksStatement shows where the server keeps its data and its binary log, and
 // the file systems of its host with their sizes in KiB. It needs the plugin disks

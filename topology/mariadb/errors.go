@@ -1,67 +1,36 @@
 package mariadb
 
-import "github.com/lockstep-ha/lockstep/topology"
-
-// Error codes of MariaDB and MySQL that mean something to a monitor.
-const (
-	errTooManyConnections     = 1040
-	errDBAccessDenied         = 1044
-	errAccessDenied           = 1045
-	errServerShutdown         = 1053
-	errHostNotPrivileged      = 1130
-	errTooManyUserConnections = 1203
-	errAccessDeniedNoPassword = 1698
-	errAccountLocked          = 4151
-	errPasswordExpired        = 1820
-	errConnectionKilled       = 1927
-	errSpecificAccessDenied   = 1227
-	errNoSuchThread           = 1094
-	errLockWaitTimeout        = 1205
-	errStatementTimeout       = 1969
-	errDiskFull               = 1021
-	errWriteFile              = 1026
-	errFromStorage            = 1030
-	errTableFull              = 1114
-	errReadOnlyStorage        = 1036
-	errSourceReadingBinlog    = 1236
-	errQueueEvent             = 1595
-	errQueueEventMySQL        = 13122
-
-	// Of MySQL alone.
-	errPasswordMustChange = 1862
-	errOfflineMode        = 3032
-	errAccountLockedMySQL = 3118
-	errSecureTransport    = 3159 // of MariaDB too
-	errSessionWasKilled   = 3169
-	errIdledOut           = 4031
-
-	errSourceReadingBinlogMySQL = 13114
+import (
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // ErrHostBlocked is the code with which a server refuses a host from which connections have
 // broken off too often.
-const ErrHostBlocked = 1129
+const ErrHostBlocked = sqlcode.HostIsBlocked
 
 // ErrTooManyForAccount is the code with which a server refuses an account that has reached a limit of
 // its own.
-const ErrTooManyForAccount = 1226
+const ErrTooManyForAccount = sqlcode.UserLimitReached
 
 // ErrSeveralRows is the code of a subquery that should give one row: a condition in front
 // of other statements fails with it.
-const ErrSeveralRows = 1242
+const ErrSeveralRows = sqlcode.SubqueryNo1Row
 
 // Classify maps an error code to its class of evidence.
 func Classify(code uint16) topology.Evidence {
 	switch code {
-	case errTooManyConnections, errTooManyUserConnections, ErrTooManyForAccount:
+	case sqlcode.ConCount, sqlcode.TooManyUserConnections, ErrTooManyForAccount:
 		return topology.TooManyConnections
-	case errDBAccessDenied, errAccessDenied, ErrHostBlocked, errHostNotPrivileged, errAccessDeniedNoPassword, errAccountLocked, errPasswordExpired, errPasswordMustChange, errAccountLockedMySQL, errOfflineMode:
+	case sqlcode.DBAccessDenied, sqlcode.AccessDenied, ErrHostBlocked, sqlcode.HostNotPrivileged, sqlcode.AccessDeniedNoPassword,
+		sqlcode.AccountHasBeenLockedMariaDB, sqlcode.MustChangePassword, sqlcode.MustChangePasswordLogin,
+		sqlcode.AccountHasBeenLockedMySQL, sqlcode.ServerOfflineMode:
 		return topology.AccessDenied
-	case errSecureTransport:
+	case sqlcode.SecureTransportRequired:
 		return topology.TLSFailed
-	case errServerShutdown:
+	case sqlcode.ServerShutdown:
 		return topology.ShuttingDown
-	case errConnectionKilled, errSessionWasKilled, errIdledOut:
+	case sqlcode.ConnectionKilled, sqlcode.SessionWasKilled, sqlcode.ClientInteractionTimeout:
 		return topology.Closed
 	}
 	return topology.OtherFailure
@@ -78,41 +47,46 @@ func RefusedStatement(code uint16) bool {
 // one that has stopped it. After errors of the connection it tries again by itself:
 // with such a code, which is kept, it was stopped by a statement.
 func StoppedReplication(code uint64) bool {
-	return code != 0 && (code < 2000 || code >= 3000) && (code > 1<<16-1 || Classify(uint16(code)) == topology.OtherFailure)
+	return code != 0 && (code < sqlcode.MinClientError || code > sqlcode.MaxClientError) &&
+		(code > 1<<16-1 || Classify(uint16(code)) == topology.OtherFailure)
 }
 
 // NeedsTLS reports whether the code, of a login without TLS, may mean that there must be TLS.
-func NeedsTLS(code uint64) bool { return code == errAccessDenied || code == errSecureTransport }
+func NeedsTLS(code uint64) bool {
+	return code == sqlcode.AccessDenied || code == sqlcode.SecureTransportRequired
+}
 
 // SourceRefused reports whether the code, of an IO thread that does not run, means
 // that the source could not send its binary log from where the replica asked.
 func SourceRefused(code uint64) bool {
-	return code == errSourceReadingBinlog || code == errSourceReadingBinlogMySQL
+	return code == sqlcode.MasterFatalErrorReadingBinlog || code == sqlcode.ServerSourceFatalErrorReadingBinlog
 }
 
 // LostHeader reports whether the code, of an IO thread that does not run, is that with which it ends where another
 // one of a semi-sync replica was stopped.
-func LostHeader(code uint64) bool { return code == errQueueEvent || code == errQueueEventMySQL }
+func LostHeader(code uint64) bool {
+	return code == sqlcode.SlaveRelayLogWriteFailure || code == sqlcode.ReplicaRelayLogWriteFailure
+}
 
 // MissingPrivilege reports whether the code means that a statement needs a
 // privilege that the account lacks.
-func MissingPrivilege(code uint16) bool { return code == errSpecificAccessDenied }
+func MissingPrivilege(code uint16) bool { return code == sqlcode.SpecificAccessDenied }
 
 // GaveUpWaiting reports whether the code means that a statement ran into the
 // bound on how long it may wait for others.
 func GaveUpWaiting(code uint16) bool {
-	return code == errLockWaitTimeout || code == errStatementTimeout
+	return code == sqlcode.LockWaitTimeout || code == sqlcode.StatementTimeout
 }
 
 // NoSuchConnection reports whether the code means that a connection to be killed
 // had ended already.
-func NoSuchConnection(code uint16) bool { return code == errNoSuchThread }
+func NoSuchConnection(code uint16) bool { return code == sqlcode.NoSuchThread }
 
 // StorageFailed reports whether the code means that the server could not write:
 // its disk is full, or its file system fails or is read-only.
 func StorageFailed(code uint16) bool {
 	switch code {
-	case errDiskFull, errWriteFile, errFromStorage, errTableFull, errReadOnlyStorage:
+	case sqlcode.DiskFull, sqlcode.ErrorOnWrite, sqlcode.GetErrno, sqlcode.RecordFileFull, sqlcode.OpenAsReadOnly:
 		return true
 	}
 	return false

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -12,10 +13,10 @@ import (
 // Error codes of statements about scheduled events.
 const (
 	// ErrEventMissing is the code for an event that does not exist.
-	ErrEventMissing = 1539
+	ErrEventMissing = sqlcode.EventDoesNotExist
 	// ErrEventsDisabled is the code for everything about events on a server that
 	// was started with event_scheduler=DISABLED.
-	ErrEventsDisabled = 1577
+	ErrEventsDisabled = sqlcode.EventsDBError
 )
 
 // EventsUnavailable reports whether the code means that a server runs no events,

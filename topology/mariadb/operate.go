@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -343,14 +344,11 @@ func BlockCommits(wait time.Duration) []string {
 const UnblockCommits = "SET SESSION lock_wait_timeout=DEFAULT;BACKUP STAGE END"
 
 // ErrNotBlocked is the error code of UnblockCommits where nothing is blocked.
-const ErrNotBlocked = 4146
-
-// errBackupStage is the error code of a stage of a backup that is not after the one that the session is at.
-const errBackupStage = 4147
+const ErrNotBlocked = sqlcode.BackupNotRunning
 
 // CommitsAreBlocked reports whether an error of BlockCommits says that the session blocks them already.
 func CommitsAreBlocked(code uint16, err error) bool {
-	return code == errBackupStage && strings.Contains(err.Error(), "'BLOCK_COMMIT'")
+	return code == sqlcode.BackupWrongStage && strings.Contains(err.Error(), "'BLOCK_COMMIT'")
 }
 
 // Kill ends a connection. A connection that has ended meanwhile gives code 1094.

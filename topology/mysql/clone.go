@@ -3,14 +3,15 @@ package mysql
 import (
 	"fmt"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 )
 
 // Error codes of CLONE INSTANCE where the data was copied, and the server ends.
 const (
-	ErrShutdown   = 1053
-	ErrNotManaged = 3707 // it does not start again by itself
+	ErrShutdown   = sqlcode.ServerShutdown
+	ErrNotManaged = sqlcode.RestartServerFailed // it does not start again by itself
 )
 
 // Clone makes the statements that replace the data of the server by that of another.

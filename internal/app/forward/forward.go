@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
 	"github.com/lockstep-ha/lockstep/internal/util/boottime"
 	"github.com/lockstep-ha/lockstep/internal/util/proxyproto"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -270,7 +271,7 @@ func (f *Forwarder) Handle(client net.Conn, port Port) {
 	s.stats.accepted.Add(1)
 	if err := s.reserve(); err != nil {
 		s.stats.overLimit.Add(1)
-		s.refuse(codeTooManyConnections, err)
+		s.refuse(sqlcode.ConCount, err)
 		return
 	}
 	f.wg.Add(1)

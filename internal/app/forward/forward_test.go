@@ -18,6 +18,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/fdbudget"
 	"github.com/lockstep-ha/lockstep/internal/util/proxyproto"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -71,7 +72,7 @@ func (r *rig) serve(_ context.Context, _, address string) (net.Conn, error) {
 		_, _ = far.Write(frame(0, address))
 		_, _ = readPacket(far)
 		if address == r.full {
-			_, _ = far.Write(errorPacket(codeTooManyConnections, "full"))
+			_, _ = far.Write(errorPacket(sqlcode.ConCount, "full"))
 			return
 		}
 		_, _ = far.Write(frame(2, "\x00"))

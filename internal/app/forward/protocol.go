@@ -25,9 +25,7 @@ const (
 	statusAutocommit    = 0x0002
 	statusMoreResults   = 0x0008
 
-	codeTooManyConnections = 1040
-	codeUnknownError       = 1105
-	stateRejected          = "08004"
+	stateRejected = "08004"
 )
 
 var errNotMySQL = errors.New("the peer does not speak the MySQL protocol")

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/util/proxyproto"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
 // relay sends the client's handshake response and starts to copy both ways, until the server closes, a side fails or the link is cut.
@@ -79,7 +80,7 @@ func (s *session) relayLogin() bool {
 			s.loggedIn.Store(true)
 			s.link.upstream.refund()
 			s.leaveLobby()
-		} else if p.isError(codeTooManyConnections) {
+		} else if p.isError(sqlcode.ConCount) {
 			s.link.upstream.avoid()
 		}
 		s.flow.reply(s.f.now(), p)

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
 const (
@@ -93,7 +95,7 @@ func (s *session) begin() bool {
 	if err != nil {
 		if ctx.Err() == nil {
 			s.stats.noServer.Add(1)
-			s.refuse(codeUnknownError, err)
+			s.refuse(sqlcode.UnknownError, err)
 		}
 		return false
 	}

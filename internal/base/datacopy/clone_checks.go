@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
 )
 
@@ -45,7 +46,7 @@ func Unclonable(ctx context.Context, scan Query) ([]string, error) {
 	if found := names(tables); err != nil || len(found) > 0 {
 		return found, err
 	}
-	if tables, err = scan(ctx, openedMyISAM); code(err) == codeDeniedTable {
+	if tables, err = scan(ctx, openedMyISAM); code(err) == sqlcode.TableAccessDenied {
 		return nil, nil
 	}
 	return names(tables), err
@@ -183,7 +184,7 @@ func (c *Clone) checkComplete(ctx context.Context) error {
 	case len(emptied) > 0:
 		return fmt.Errorf("the clone plugin copies only InnoDB tables: convert the others to InnoDB, or set rebuild_command, and "+
 			"repeat the rebuild; %s reports: %s", c.Target, strings.Join(emptied, " "))
-	case err != nil && code(err) != codeNoTable:
+	case err != nil && code(err) != sqlcode.NoSuchTable:
 		return fmt.Errorf("cannot check whether the clone has all tables: %w", err)
 	}
 	return nil

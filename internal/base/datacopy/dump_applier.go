@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
 const (
@@ -72,10 +74,10 @@ func (d *Dump) hasOpenWrite(ctx context.Context, donor *session) (bool, error) {
 	defer probe.close()
 	for names := range slices.Chunk(each(tables, (*table).String), batchSize) {
 		err := probe.exec(ctx, "SET lock_wait_timeout=0", "FLUSH TABLES "+strings.Join(names, ",")+" FOR EXPORT", "UNLOCK TABLES")
-		if code(err) == codeLockWait {
+		if code(err) == sqlcode.LockWaitTimeout {
 			return true, nil
 		}
-		if err != nil && code(err) != codeNotForEngine { // the server checks the engines when it has all the locks
+		if err != nil && code(err) != sqlcode.IllegalHA { // the server checks the engines when it has all the locks
 			return false, err
 		}
 	}

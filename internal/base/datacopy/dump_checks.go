@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
 const (
@@ -77,8 +78,9 @@ func (d *Dump) takeOver(ctx context.Context) error {
 }
 
 func killSessions(condition string) string {
-	return ignoring(codeNoSession, "FOR s IN (SELECT ID FROM information_schema.PROCESSLIST WHERE ID<>CONNECTION_ID() AND "+condition+
-		") DO KILL CONNECTION s.ID; END FOR")
+	return ignoring(sqlcode.NoSuchThread,
+		"FOR s IN (SELECT ID FROM information_schema.PROCESSLIST WHERE ID<>CONNECTION_ID() AND "+condition+
+			") DO KILL CONNECTION s.ID; END FOR")
 }
 
 func ignoring(code int, statement string) string {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
@@ -45,7 +46,7 @@ func (d *Dump) forgetReplication(ctx context.Context) error {
 		return err
 	}
 	for _, xa := range prepared {
-		statements = append(statements, ignoring(codeEmptyXA, "XA ROLLBACK "+xa[3]))
+		statements = append(statements, ignoring(sqlcode.XARBRollback, "XA ROLLBACK "+xa[3]))
 	}
 	logs, err := d.target.column(ctx, "SHOW MASTER STATUS")
 	if err != nil {
@@ -69,7 +70,7 @@ func (d *Dump) deleteData(ctx context.Context) error {
 	var statements []string
 	for _, name := range schemas {
 		if name != d.StateSchema && !slices.Contains(kept, name) { // a stray file keeps the directory, but no table
-			statements = append(statements, ignoring(codeDirectoryStays, "DROP DATABASE "+sqlquote.Identifier(name)))
+			statements = append(statements, ignoring(sqlcode.DBDropRmdir, "DROP DATABASE "+sqlquote.Identifier(name)))
 		}
 	}
 	if err := d.target.exec(ctx, statements...); err != nil {
@@ -89,7 +90,7 @@ func (d *Dump) deleteData(ctx context.Context) error {
 	}
 	if d.StateSchema != "" { // the notes of a flashback describe the deleted data, and have keys from it
 		state := object{d.StateSchema, "state"}
-		statements = append(statements, ignoring(codeNoTable, "UPDATE "+state.String()+" SET value='' WHERE cluster='/flashback'"))
+		statements = append(statements, ignoring(sqlcode.NoSuchTable, "UPDATE "+state.String()+" SET value='' WHERE cluster='/flashback'"))
 	}
 	return d.target.exec(ctx, statements...)
 }

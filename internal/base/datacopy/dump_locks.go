@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
 // lockPauses separate the attempts to get the read lock, and let the writes run that have queued behind an attempt.
@@ -22,7 +24,7 @@ func (d *Dump) lock(ctx context.Context, donor *session) error {
 		if err == nil {
 			return nil
 		}
-		if code(err) != codeLockWait || attempt == len(lockPauses) {
+		if code(err) != sqlcode.LockWaitTimeout || attempt == len(lockPauses) {
 			return fmt.Errorf("cannot get the read lock %w; repeat the command when no long statement runs there", err)
 		}
 		d.report("lock", -1, "waiting for a long statement on "+d.Donor.Name)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
@@ -53,7 +54,7 @@ func (d *Dump) try(ctx context.Context) (err error) {
 		v.text = dryRun(v.charset, v.text)
 		name := v.object
 		v.schema = trialSchema
-		if err := v.create(ctx, d.target); err != nil && (code(err) == 0 || code(err) == codeSyntax) {
+		if err := v.create(ctx, d.target); err != nil && (code(err) == 0 || code(err) == sqlcode.ParseError) {
 			return d.refusal(name, err)
 		}
 	}
@@ -74,7 +75,7 @@ var errColumnDiffers = errors.New("it would get another definition")
 // refusal adds the way out to a failure of the trial.
 func (d *Dump) refusal(of object, err error) error {
 	switch {
-	case code(err) == codeUnknownZone:
+	case code(err) == sqlcode.UnknownTimeZone:
 		return fmt.Errorf("the generated columns of %s need the time zone %s, which %s does not know: load its time zone tables "+
 			"with mariadb-tzinfo-to-sql and sql_log_bin=0%s", of, d.zone, d.Target.Name, orPhysical)
 	case errors.Is(err, errGenerated):

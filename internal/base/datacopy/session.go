@@ -25,20 +25,6 @@ const (
 	batchSize = 200
 )
 
-// Server error codes.
-const (
-	codeDirectoryStays = 1010
-	codeNotForEngine   = 1031
-	codeSyntax         = 1064
-	codeNoSession      = 1094
-	codeDeniedTable    = 1142
-	codeNoTable        = 1146
-	codeLockWait       = 1205
-	codeNotUpdatable   = 1288
-	codeUnknownZone    = 1298
-	codeEmptyXA        = 1402
-)
-
 // Login returns the Config of a Server at host:port or unix:/path.
 func Login(address, user, password string, encryption *tls.Config, optional bool) *mysql.Config {
 	cfg := mysql.NewConfig()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
@@ -52,7 +53,7 @@ func readViewTexts(ctx context.Context, donor *session, views []definition) (err
 		checks = append(checks, v.settings(), dryRun(v.charset, v.text))
 		if strings.HasSuffix(v.text, " CHECK OPTION") { // which requires that the view is still updatable
 			update := dryRun("utf8mb4", "UPDATE "+v.String()+" SET "+sqlquote.Identifier(column)+"=NULL")
-			if err := donor.exec(ctx, "SET NAMES utf8mb4", update); code(err) == codeNotUpdatable {
+			if err := donor.exec(ctx, "SET NAMES utf8mb4", update); code(err) == sqlcode.NonUpdatableTable {
 				return err
 			}
 		}

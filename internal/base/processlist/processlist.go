@@ -21,6 +21,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
 // Show lists all connections on both flavours, with the first 100 characters of their statements. No statement makes it fail.
@@ -28,9 +29,8 @@ const Show = "SHOW PROCESSLIST"
 
 // Unconvertible reports whether a query failed on the text of a running statement.
 func Unconvertible(err error) bool {
-	const cannotConvertString = 3854
 	e, ok := errors.AsType[*mysql.MySQLError](err)
-	return ok && e.Number == cannotConvertString
+	return ok && e.Number == sqlcode.CannotConvertString
 }
 
 // Query sends SQL with send, and repeats it with substitutes for the two tables if it failed on a running statement.

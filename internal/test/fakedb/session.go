@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
 // Capabilities and status flags of the protocol.
@@ -335,7 +337,7 @@ func (ss *session) queries(text string) bool {
 			ss.hang()
 		}
 		if err != nil {
-			return err.number != errKilled
+			return err.number != sqlcode.ConnectionKilled
 		}
 		if ss.flush() != nil {
 			return false

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
 // sqlError is an error that the client gets.
@@ -13,14 +15,10 @@ type sqlError struct {
 	text   string
 }
 
-const (
-	// errKilled is the error of a statement whose session was killed.
-	errKilled = 1927
-	// errUnknownVariable is that of one with a variable that the server has not got.
-	errUnknownVariable = 1193
-)
+// errUnknownVariable is the error of a statement with a variable that the server has not got.
+const errUnknownVariable = 1193
 
-func killed() *sqlError { return &sqlError{errKilled, "70100", "Connection was killed"} }
+func killed() *sqlError { return &sqlError{sqlcode.ConnectionKilled, "70100", "Connection was killed"} }
 
 func syntaxError(near string) *sqlError {
 	return &sqlError{1064, "42000", fmt.Sprintf("You have an error in your SQL syntax, or the fake server does not know it; near '%s'", near)}

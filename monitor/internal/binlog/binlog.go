@@ -7,16 +7,13 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
-const (
-	// errNoBinaryLogging is ER_NO_BINARY_LOGGING.
-	errNoBinaryLogging = 1381
-	// mariadbStatement asks about a file that does not exist. Unlike SHOW MASTER STATUS, it does not wait for commits.
-	mariadbStatement = "SELECT BINLOG_GTID_POS(0,4) AS pos"
-)
+// mariadbStatement asks about a file that does not exist. Unlike SHOW MASTER STATUS, it does not wait for commits.
+const mariadbStatement = "SELECT BINLOG_GTID_POS(0,4) AS pos"
 
 // Statement asks a server whether its binary log is open. It can hang, and KILL does not end it.
 func Statement(s topology.Server) string {
@@ -33,7 +30,7 @@ func Hanging(s topology.Server) string {
 
 // Closed reads the result of Statement, or its error code.
 func Closed(tables []sqlrows.Table, code uint16) bool {
-	return code == errNoBinaryLogging || len(tables) == 1 && len(tables[0].Rows) == 0
+	return code == sqlcode.NoBinaryLogging || len(tables) == 1 && len(tables[0].Rows) == 0
 }
 
 // Number is the number in the name of a binary log; zero if it has none.

@@ -5,15 +5,13 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 )
 
 const connectionsInterval = 10 * time.Second
-
-// errServerFull is ER_CON_COUNT_ERROR. The limits of an account have other codes.
-const errServerFull = 1040
 
 const connectionsStatement = "SHOW GLOBAL STATUS LIKE 'Threads_connected';SELECT @@global.max_connections AS max_connections"
 
@@ -49,7 +47,7 @@ func (c *connections) poll(ctx context.Context, _ *env.Env, in Input) {
 // isFull reads the answer to connectionsStatement. Its own connection counts, because that stays open.
 func isFull(tables []sqlrows.Table, err error) bool {
 	if err != nil || len(tables) != 2 || len(tables[0].Rows) == 0 || len(tables[1].Rows) == 0 {
-		return backend.Code(err) == errServerFull
+		return backend.Code(err) == sqlcode.ConCount
 	}
 	connected, _, _ := tables[0].Row(0).Uint("Value")
 	limit, known, _ := tables[1].Row(0).Uint("max_connections")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -153,8 +154,6 @@ func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {
 	}
 }
 
-const errOfflineMode = 3032
-
 func (l *Logins) record(e *env.Env, a answer[refusal], now time.Duration) {
 	h := health{answered: true}
 	switch {
@@ -163,7 +162,7 @@ func (l *Logins) record(e *env.Env, a answer[refusal], now time.Duration) {
 		l.unprivileged[a.server] = a.value.unprivileged
 		delete(l.refused, a.server)
 		delete(l.refusals, a.server)
-	case backend.Code(a.err) == errOfflineMode: // says nothing about the account, and has a fault of its own
+	case backend.Code(a.err) == sqlcode.ServerOfflineMode: // says nothing about the account, and has a fault of its own
 		delete(l.accepted, a.server)
 	case mariadb.NeedsTLS(uint64(backend.Code(a.err))), mariadb.Classify(backend.Code(a.err)) == topology.AccessDenied:
 		l.refused[a.server] = a.value

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/binlog"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -136,8 +137,9 @@ func readSettings(ctx context.Context, side executor.SideReader, s topology.Serv
 
 // unavailable reports whether a query lacks an optional privilege or table, so that asking again would not help.
 func unavailable(err error) bool {
-	const deniedSchema, deniedTable, deniedColumn, noTable, deniedPrivilege = 1044, 1142, 1143, 1146, 1227
-	return slices.Contains([]uint16{deniedSchema, deniedTable, deniedColumn, noTable, deniedPrivilege}, backend.Code(err))
+	return slices.Contains([]uint16{
+		sqlcode.DBAccessDenied, sqlcode.TableAccessDenied, sqlcode.ColumnAccessDenied, sqlcode.NoSuchTable, sqlcode.SpecificAccessDenied,
+	}, backend.Code(err))
 }
 
 // logFilter lists the binary log filters of a server that may_differ does not allow.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -12,18 +13,11 @@ import (
 // codeNotChecked is readiness.CodeNotChecked.
 const codeNotChecked = "not_checked"
 
-// The errors of a statement that the server has cut short: by KILL QUERY, max_statement_time or max_execution_time.
-const (
-	errQueryInterrupted = 1317
-	errStatementTimeout = 1969
-	errQueryTimeout     = 3024
-)
-
 // unanswered returns the error of a query unless that is the server's refusal of the statement.
 func unanswered(err error) error {
 	code := backend.Code(err)
 	switch code {
-	case 0, errQueryInterrupted, errStatementTimeout, errQueryTimeout:
+	case 0, sqlcode.QueryInterrupted, sqlcode.StatementTimeout, sqlcode.QueryTimeout:
 		return err
 	}
 	if mariadb.RefusedStatement(code) && !errors.Is(err, backend.ErrShut) {

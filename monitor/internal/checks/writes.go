@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -191,8 +192,6 @@ func (w *Writes) examine(ctx context.Context, e *env.Env, side executor.SideRead
 	})
 }
 
-const errReadOnly = 1290
-
 func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 	err := result.err
 	w.done, w.problem, w.lock, w.excused = nil, "", result.lock, false
@@ -226,7 +225,7 @@ func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 	case errors.Is(err, allowance.ErrUsedUp): // a skipped probe neither confirms nor refutes a failure
 	case code == 0 || errors.Is(err, backend.ErrShut):
 		w.forgetFailures() // a failed connection says nothing about storage
-	case code == errReadOnly:
+	case code == sqlcode.OptionPreventsStatement:
 		w.forgetFailures() // the server was set read-only after the probe was decided on, which has a fault of its own
 	default:
 		w.forgetFailures()

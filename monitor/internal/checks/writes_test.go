@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
@@ -39,7 +40,8 @@ func TestWriteProbeThatIsNotLetIn(t *testing.T) {
 	expired := &mysql.MySQLError{Number: 1862, Message: "Your password has expired"}
 	require.Len(t, faults(expired), 1)
 	require.Empty(t, faults(fmt.Errorf("connect: %w: %w", backend.ErrShut, expired)))
-	require.Empty(t, faults(&mysql.MySQLError{Number: errReadOnly}), "the table is not at fault on a read-only server either")
+	require.Empty(t, faults(&mysql.MySQLError{Number: sqlcode.OptionPreventsStatement}),
+		"the table is not at fault on a read-only server either")
 }
 
 func TestOnlyFailedStorageIsRevocable(t *testing.T) {

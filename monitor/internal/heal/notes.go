@@ -8,9 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/go-mysql-org/go-mysql/mysql"
-
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/wire"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -71,7 +70,7 @@ func (n notes) read(ctx context.Context, id string) (data []byte, found bool, er
 	}
 	defer conn.Close()
 	result, err := conn.Execute("SELECT value FROM " + n.table.String() + n.where(id) + " ORDER BY name LIMIT 1000000")
-	if wire.HasCode(err, mysql.ER_NO_SUCH_TABLE, mysql.ER_BAD_DB_ERROR) {
+	if wire.HasCode(err, sqlcode.NoSuchTable, sqlcode.BadDB) {
 		return nil, false, nil
 	} else if err != nil {
 		return nil, false, err

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -26,7 +27,7 @@ func TestFirstMarkReachesItsServerAndAMajority(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			e, s := snapshottest.Env(), snapshottest.New(election.Primary)
 			s.Election.Tally.Mode, e.Policy.ReplicationUser = election.None, "repl"
-			st, code := New(e), uint16(codeInterrupted)
+			st, code := New(e), uint16(sqlcode.QueryInterrupted)
 			x := executor.New(executor.NewFleet(refusingWrites{code: &code}), s, e.Clock, nil)
 			st.Read(t.Context(), x, false)
 			for _, i := range tc.down {

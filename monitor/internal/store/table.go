@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/follower"
@@ -26,15 +27,9 @@ import (
 // readInterval is how often the table is read.
 const readInterval = 10 * time.Second
 
-// Server error codes.
-const (
-	codeDenied      = 1045
-	codeInterrupted = 1317
-)
-
 // lastingError reports whether a server would refuse the same query again.
 func lastingError(code uint16) bool {
-	return code != 0 && code != codeInterrupted && mariadb.RefusedStatement(code) && !mariadb.GaveUpWaiting(code)
+	return code != 0 && code != sqlcode.QueryInterrupted && mariadb.RefusedStatement(code) && !mariadb.GaveUpWaiting(code)
 }
 
 func (st *Store) table() statetable.Table {
@@ -85,7 +80,7 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 		switch server := calls[i].Server; {
 		case statetable.Missing(a.Code):
 			found[server], st.stamps[server], st.noTable[server] = nil, "", true
-		case statetable.Denied(a.Code) || a.Code == codeDenied:
+		case statetable.Denied(a.Code) || a.Code == sqlcode.AccessDenied:
 			found[server] = nil
 			st.readProblem = fmt.Sprintf("the table %s on %s cannot be read (access denied): this monitor misses the pauses, "+
 				"maintenance, rebuilds and failovers that other monitors record", st.table(), server)

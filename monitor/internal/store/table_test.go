@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
@@ -34,11 +35,11 @@ func (f failing) Do(context.Context, []backend.Action) (out []backend.Outcome) {
 func TestWhenTheStateCountsAsRead(t *testing.T) {
 	const lockWait, tableCrashed = 1205, 1194
 	for codes, read := range map[[3]uint16]bool{
-		{codeNoTable, codeNoTable, lockWait}:            true,
-		{codeNoTable, lockWait, lockWait}:               false,
-		{codeNoTable, codeInterrupted, codeInterrupted}: false,
-		{codeNoTable, tableCrashed, tableCrashed}:       true,
-		{tableCrashed, tableCrashed, tableCrashed}:      false,
+		{codeNoTable, codeNoTable, lockWait}:                              true,
+		{codeNoTable, lockWait, lockWait}:                                 false,
+		{codeNoTable, sqlcode.QueryInterrupted, sqlcode.QueryInterrupted}: false,
+		{codeNoTable, tableCrashed, tableCrashed}:                         true,
+		{tableCrashed, tableCrashed, tableCrashed}:                        false,
 	} {
 		e, s := snapshottest.Env(), snapshottest.New(election.Primary)
 		e.Policy.ReplicationUser = "repl"

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -150,17 +151,15 @@ func LoginRefused(err error) bool {
 
 // Forbidden reports whether a statement failed because the account lacks a privilege.
 func Forbidden(err error) bool {
-	const database, table, column, specific = 1044, 1142, 1143, 1227
-	code := backend.Code(err)
-	return code == database || code == table || code == column || code == specific || LoginRefused(err)
+	switch backend.Code(err) {
+	case sqlcode.DBAccessDenied, sqlcode.TableAccessDenied, sqlcode.ColumnAccessDenied, sqlcode.SpecificAccessDenied:
+		return true
+	}
+	return LoginRefused(err)
 }
 
-const (
-	hostNotAllowed, socketOnly = 1130, 1698
-
-	createAdmin = "To create an administrator, run this on the primary with a password of your own, and log in with -u admin -p: " +
-		"CREATE USER admin@'%' IDENTIFIED BY '...'; GRANT ALL ON *.* TO admin@'%' WITH GRANT OPTION"
-)
+const createAdmin = "To create an administrator, run this on the primary with a password of your own, and log in with -u admin -p: " +
+	"CREATE USER admin@'%' IDENTIFIED BY '...'; GRANT ALL ON *.* TO admin@'%' WITH GRANT OPTION"
 
 // Remedy says what to do about an error of Open or Read.
 func Remedy(err error) string {
@@ -169,9 +168,9 @@ func Remedy(err error) string {
 		return "see docs/setup/servers.md for the supported servers"
 	case errors.Is(err, context.Canceled):
 		return "the command was interrupted"
-	case backend.Code(err) == socketOnly:
+	case backend.Code(err) == sqlcode.AccessDeniedNoPassword:
 		return "no password can help, because this account logs in only through the server's socket. " + createAdmin
-	case LoginRefused(err) && strings.Contains(err.Error(), "user 'root'@"), backend.Code(err) == hostNotAllowed:
+	case LoginRefused(err) && strings.Contains(err.Error(), "user 'root'@"), backend.Code(err) == sqlcode.HostNotPrivileged:
 		return "check the password, and that the account may connect from this host; by default root may not. " + createAdmin
 	case LoginRefused(err):
 		return "check the user, the password, and that the account may connect from this host"

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 )
 
@@ -32,14 +33,11 @@ func (c *Cluster) Apply(ctx context.Context, facts []Facts, plan Plan, begin fun
 	return nil
 }
 
-const (
-	invalidPassword = 1819
-	meetPolicy      = "put a password that meets the server's policy (SHOW VARIABLES LIKE '%password%') in the account's password file"
-)
+const meetPolicy = "put a password that meets the server's policy (SHOW VARIABLES LIKE '%password%') in the account's password file"
 
 // continuation says how to go on after a failed step.
 func continuation(err error) string {
-	if backend.Code(err) == invalidPassword {
+	if backend.Code(err) == sqlcode.NotValidPassword {
 		return meetPolicy + ", and run prepare again to continue"
 	}
 	return "run prepare again to continue"

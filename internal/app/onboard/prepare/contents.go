@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -32,8 +33,6 @@ const (
 	// stockAccounts matches the accounts that the installers and container images create.
 	stockAccounts = "User='PUBLIC' OR (User IN ('','root','mysql','mariadb.sys','debian-sys-maint','healthcheck') OR User LIKE 'mysql.%')" +
 		" AND CAST(Host AS BINARY) IN ('localhost','127.0.0.1','::1',LOWER(@@hostname))"
-	// noSuchGrant is the error for an account that the server ignores, as skip_name_resolve does those with host names.
-	noSuchGrant = 1141
 	// stockDatabase is created by mariadb-install-db.
 	stockDatabase = "the database test"
 )
@@ -145,7 +144,8 @@ func (s *session) addAccounts(ctx context.Context, c *Contents) error {
 		c.Definitions = append(c.Definitions, "the account "+name)
 		if c.empty() {
 			grants, err := s.Column(ctx, "SHOW GRANTS FOR "+name)
-			if err != nil && backend.Code(err) != noSuchGrant {
+			// The server ignores some accounts, as skip_name_resolve does those with host names.
+			if err != nil && backend.Code(err) != sqlcode.NonexistingGrant {
 				return err
 			}
 			c.Details = append(c.Details, grants...)

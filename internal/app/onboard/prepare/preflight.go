@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/copycommand"
 	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -138,7 +140,7 @@ func tryPasswords(ctx context.Context, s *session) error {
 		name := accountName(trialUser(), "localhost")
 		err := s.Exec(ctx, "SET SESSION sql_log_bin=0",
 			"CREATE USER "+name+" IDENTIFIED BY "+sqlquote.OneLine(w.password.Reveal())+" ACCOUNT LOCK", "DROP USER "+name)
-		if backend.Code(err) == invalidPassword { // other errors, such as that of super_read_only, say nothing about the policy
+		if backend.Code(err) == sqlcode.NotValidPassword { // other errors, such as that of super_read_only, say nothing about the policy
 			return fmt.Errorf("the server rejects the password of %s; %s", w.user, meetPolicy)
 		}
 	}
@@ -151,7 +153,7 @@ func trialUser() string { return "lockstep_trial_" + rand.Text()[:8] }
 const reachLimit = 30 * time.Second
 
 // unreachable are the client's errors for a connection that fails, and for an unknown host.
-var unreachable = []string{"2002", "2003", "2005"}
+var unreachable = []string{strconv.Itoa(sqlcode.ConnectionError), strconv.Itoa(sqlcode.ConnHostError), strconv.Itoa(sqlcode.UnknownHost)}
 
 // tryToReach connects a channel with an account that does not exist. A refused login shows that the network works.
 func (s *session) tryToReach(ctx context.Context, source *Facts) (err error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -63,12 +64,11 @@ func (p *planner) recordedStandby() string {
 
 // recorded reads this server's copy of the semi-sync row; the zero Row if it has none. It also notes the facts from the other rows.
 func (s *session) recorded(ctx context.Context) (statetable.Row, error) {
-	const noDatabase, noTable = 1049, 1146
 	if s.cluster.cfg.Operations.Schema() == "" {
 		return statetable.Row{}, nil
 	}
 	rows, err := s.Query(ctx, stateTable(s.cluster.cfg).Select())
-	if code := backend.Code(err); code == noDatabase || code == noTable || inspect.Forbidden(err) {
+	if code := backend.Code(err); code == sqlcode.BadDB || code == sqlcode.NoSuchTable || inspect.Forbidden(err) {
 		return statetable.Row{}, nil
 	}
 	if err != nil {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/wire"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -230,7 +231,7 @@ func (r *releaser) disconnect(list []session) error {
 	}
 	slices.Sort(ids) // short-lived connections last, because one that has ended stops the batch
 	for len(ids) > 0 {
-		if err := r.kill(ids); !wire.HasCode(err, mysql.ER_NO_SUCH_THREAD) {
+		if err := r.kill(ids); !wire.HasCode(err, sqlcode.NoSuchThread) {
 			return err
 		}
 		list, err := sessionsAfter(r.control)
@@ -262,7 +263,7 @@ func (r *releaser) kill(ids []uint64) error {
 		r.closed[id] = true
 	}
 	if err != nil {
-		r.closed[ids[killed]] = wire.HasCode(err, mysql.ER_NO_SUCH_THREAD)
+		r.closed[ids[killed]] = wire.HasCode(err, sqlcode.NoSuchThread)
 		return fmt.Errorf("connection %d could not be closed: %w", ids[killed], err)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/wire"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -123,9 +124,9 @@ func readFailure(err error) error {
 	switch {
 	case !answered:
 		return err
-	case wire.HasCode(err, mysql.ER_MASTER_FATAL_ERROR_READING_BINLOG, mysql.ER_ERROR_WHEN_EXECUTING_COMMAND, mysql.ER_NO_BINARY_LOGGING):
+	case wire.HasCode(err, sqlcode.MasterFatalErrorReadingBinlog, sqlcode.ErrorWhenExecutingCommand, sqlcode.NoBinaryLogging):
 		return nil
-	case answer.Code == mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR, mariadb.Classify(answer.Code) == topology.AccessDenied:
+	case answer.Code == sqlcode.SpecificAccessDenied, mariadb.Classify(answer.Code) == topology.AccessDenied:
 		return evidence.ErrLogsForbidden
 	}
 	return err

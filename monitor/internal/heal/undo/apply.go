@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/go-mysql-org/go-mysql/mysql"
-
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/wire"
 )
 
@@ -85,7 +84,7 @@ func (s *session) undo(f format, t tableReversal, b batch) error {
 	replay := func(changes []change, keys []key) ([]digest, error) {
 		err := s.exec(f.statement(t.saved, changes))
 		switch {
-		case wire.HasCode(err, mysql.ER_DUP_ENTRY, mysql.ER_KEY_NOT_FOUND): // the message quotes the row
+		case wire.HasCode(err, sqlcode.DupEntry, sqlcode.KeyNotFound): // the message quotes the row
 			return nil, mismatch("conflicts with one that the binary log does not account for")
 		case err != nil:
 			return nil, fmt.Errorf("replaying rows of %s: %w", t.saved.name, err)

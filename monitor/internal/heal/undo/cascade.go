@@ -6,8 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/go-mysql-org/go-mysql/mysql"
-
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/wire"
 )
@@ -33,7 +32,7 @@ func (s *session) queueCascades(keys *[]cascade) {
 	}
 	columns := map[string][]string{}
 	s.queue("SELECT ID, REF_COL_NAME FROM "+view+"_COLS", func(rows [][]string, err error) error {
-		if wire.HasCode(err, mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR) {
+		if wire.HasCode(err, sqlcode.SpecificAccessDenied) {
 			return refuse(Privilege, "the monitor's account needs the PROCESS privilege to see the foreign keys")
 		}
 		for _, r := range rows {

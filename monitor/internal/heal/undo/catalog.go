@@ -4,8 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/go-mysql-org/go-mysql/mysql"
-
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/wire"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -48,7 +47,7 @@ func (s *session) queueUnsafeSetting(setting *string) {
 		if len(rules) > 0 {
 			*setting = "replicate_rewrite_db"
 		}
-		if wire.HasCode(err, mysql.ER_TABLEACCESS_DENIED_ERROR) { // SELECT may be granted only on the changed tables
+		if wire.HasCode(err, sqlcode.TableAccessDenied) { // SELECT may be granted only on the changed tables
 			return nil
 		}
 		return err
@@ -89,7 +88,7 @@ func (s *session) queueDefinition(name tableName) *table {
 
 func (s *session) queueAccessCheck(t *table) {
 	s.queue("SELECT "+t.selectList()+" FROM "+t.name.String()+" LIMIT 0", func(_ [][]string, err error) error {
-		if wire.HasCode(err, mysql.ER_TABLEACCESS_DENIED_ERROR, mysql.ER_COLUMNACCESS_DENIED_ERROR) {
+		if wire.HasCode(err, sqlcode.TableAccessDenied, sqlcode.ColumnAccessDenied) {
 			return refuse(Privilege, "the monitor's account needs the SELECT privilege for %s", t.name)
 		}
 		return err

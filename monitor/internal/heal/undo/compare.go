@@ -7,8 +7,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/go-mysql-org/go-mysql/mysql"
-
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/wire"
 )
@@ -165,7 +164,7 @@ func (p pair) compareLocked(t *table, k key) (same bool, err error) {
 	}
 	defer func() { err = errors.Join(err, p.primary.exec("ROLLBACK", idleTimeout)) }()
 	want, err := p.primary.read(t, []key{k}, locked)
-	if wire.HasCode(err, mysql.ER_LOCK_WAIT_TIMEOUT, mysql.ER_LOCK_DEADLOCK) {
+	if wire.HasCode(err, sqlcode.LockWaitTimeout, sqlcode.LockDeadlock) {
 		return false, nil
 	} else if err != nil {
 		return false, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/wire"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -121,7 +122,7 @@ func (s *session) queueReplay(f format) {
 	}
 	for _, statement := range statements {
 		s.queue(statement, func(_ [][]string, err error) error {
-			if wire.HasCode(err, mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR) {
+			if wire.HasCode(err, sqlcode.SpecificAccessDenied) {
 				return refuse(Privilege, "the monitor's account needs the privileges %s", needed)
 			}
 			return err

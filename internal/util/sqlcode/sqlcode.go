@@ -1,0 +1,98 @@
+// Package sqlcode lists the error numbers of MariaDB and MySQL. Each has the servers' own name, as perror prints it:
+// ER_TABLEACCESS_DENIED_ERROR is TableAccessDenied. What an error means for a subject is decided in the package of that subject.
+//
+// The constants are untyped, because a number is a uint16 in an answer and a uint64 in the status of a replica.
+package sqlcode
+
+// Errors that have the same number in both flavours.
+const (
+	DBDropRmdir                   = 1010
+	CheckRead                     = 1020 // a row has changed since the transaction read it
+	DiskFull                      = 1021 // obsolete in MySQL
+	ErrorOnWrite                  = 1026
+	GetErrno                      = 1030 // the storage engine reports an error
+	IllegalHA                     = 1031 // the storage engine lacks the feature
+	KeyNotFound                   = 1032
+	OpenAsReadOnly                = 1036
+	ConCount                      = 1040 // max_connections; the limits of an account have other numbers
+	DBAccessDenied                = 1044
+	AccessDenied                  = 1045
+	NoDB                          = 1046 // no database is selected
+	BadDB                         = 1049 // the database does not exist
+	ServerShutdown                = 1053
+	DupEntry                      = 1062
+	ParseError                    = 1064
+	ForcingClose                  = 1080
+	NoSuchThread                  = 1094
+	UnknownError                  = 1105
+	UnknownTable                  = 1109
+	RecordFileFull                = 1114 // the table is full
+	HostIsBlocked                 = 1129
+	HostNotPrivileged             = 1130 // no account matches the client's host
+	NonexistingGrant              = 1141
+	TableAccessDenied             = 1142
+	ColumnAccessDenied            = 1143
+	NoSuchTable                   = 1146
+	TooManyUserConnections        = 1203
+	LockWaitTimeout               = 1205
+	LockDeadlock                  = 1213
+	ErrorWhenExecutingCommand     = 1220
+	UserLimitReached              = 1226
+	SpecificAccessDenied          = 1227 // the statement needs a global privilege
+	MasterFatalErrorReadingBinlog = 1236 // a replica of MySQL shows ServerSourceFatalErrorReadingBinlog
+	SubqueryNo1Row                = 1242
+	NonUpdatableTable             = 1288
+	OptionPreventsStatement       = 1290 // read_only, among others
+	UnknownTimeZone               = 1298
+	SPDoesNotExist                = 1305
+	QueryInterrupted              = 1317 // by KILL QUERY
+	ProcAccessDenied              = 1370
+	NoBinaryLogging               = 1381
+	XARBRollback                  = 1402
+	EventDoesNotExist             = 1539
+	EventsDBError                 = 1577 // obsolete in MySQL
+	SlaveFatalError               = 1593 // ER_BINLOG_FATAL_ERROR in MySQL
+	SlaveRelayLogReadFailure      = 1594 // MySQL uses ReplicaRelayLogReadFailure
+	SlaveRelayLogWriteFailure     = 1595 // MySQL uses ReplicaRelayLogWriteFailure
+	AccessDeniedNoPassword        = 1698 // for example, the account logs in only through the socket
+	NotValidPassword              = 1819
+	MustChangePassword            = 1820
+	ReadOnlyMode                  = 1836
+	MustChangePasswordLogin       = 1862
+)
+
+// Errors of MariaDB. From 4000 on, MySQL uses the same numbers for other errors.
+const (
+	ConnectionKilled            = 1927
+	StatementTimeout            = 1969 // max_statement_time
+	BackupNotRunning            = 4146
+	BackupWrongStage            = 4147
+	AccountHasBeenLockedMariaDB = 4151
+)
+
+// Errors of MySQL.
+const (
+	QueryTimeout                        = 3024 // max_execution_time
+	ServerOfflineMode                   = 3032
+	AccountHasBeenLockedMySQL           = 3118
+	SecureTransportRequired             = 3159 // of MariaDB too
+	SessionWasKilled                    = 3169
+	MasterKeyRotationSEUnavailable      = 3182 // expected of PS_THREAD_ID without performance_schema, but 9.7 sends 1683
+	RestartServerFailed                 = 3707
+	CannotConvertString                 = 3854
+	ClientInteractionTimeout            = 4031 // in MariaDB, this number is ER_REFERENCED_TRG_DOES_NOT_EXIST
+	ServerSourceFatalErrorReadingBinlog = 13114
+	ReplicaRelayLogReadFailure          = 13121
+	ReplicaRelayLogWriteFailure         = 13122
+)
+
+// Errors of the client library (CR_), which a replica shows for the connection to its source.
+const (
+	MinClientError       = 2000
+	ConnectionError      = 2002
+	ConnHostError        = 2003
+	UnknownHost          = 2005
+	SSLConnectionError   = 2026
+	AuthPluginCannotLoad = 2059
+	MaxClientError       = 2999
+)
