@@ -70,9 +70,9 @@ func (r nominee) changeSource(mariadb, mysql string) string {
 	var change string
 	switch name := r.link.Name; {
 	case r.Flavor == MySQL:
-		change = "CHANGE REPLICATION SOURCE TO " + mysql + " FOR CHANNEL " + sqlquote.Minimal(name)
+		change = "CHANGE REPLICATION SOURCE TO " + mysql + " FOR CHANNEL " + sqlquote.String(name)
 	case name != "":
-		change = "CHANGE MASTER " + sqlquote.Minimal(name) + " TO " + mariadb
+		change = "CHANGE MASTER " + sqlquote.String(name) + " TO " + mariadb
 	default:
 		change = "CHANGE MASTER TO " + mariadb
 	}

@@ -247,11 +247,11 @@ const CodeNotReplicating = "not_replicating"
 func (s *Server) replicationStatement(verb, connection string) string {
 	switch {
 	case s.Flavor == MySQL && connection != "":
-		return verb + " REPLICA FOR CHANNEL " + sqlquote.Minimal(connection)
+		return verb + " REPLICA FOR CHANNEL " + sqlquote.String(connection)
 	case s.Flavor == MySQL:
 		return verb + " REPLICA"
 	case connection != "":
-		return verb + " SLAVE " + sqlquote.Minimal(connection)
+		return verb + " SLAVE " + sqlquote.String(connection)
 	}
 	return verb + " SLAVE"
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -75,11 +76,11 @@ func (a *app) takeAccount(cmd *cobra.Command, spec *accounts.Spec) error {
 		return err
 	}
 	if !cmd.Flags().Changed("account") {
-		spec.Name = accounts.Quote(c.User) + "@'%'"
+		spec.Name = sqlquote.OneLine(c.User) + "@'%'"
 	}
 	spec.StateSchema = ""
 	if schema := c.Operations.Schema(); schema != "" {
-		spec.StateSchema = "`" + strings.ReplaceAll(schema, "`", "``") + "`"
+		spec.StateSchema = sqlquote.Identifier(schema)
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func (f *Fleet) LoginAges(ctx context.Context, server string, flavor topology.Fl
 	users = append(slices.Clip(users), p.srv.User)
 	names := make([]string, len(users))
 	for i, user := range users {
-		names[i] = sqlquote.Minimal(user)
+		names[i] = sqlquote.String(user)
 	}
 	threads := "SELECT ID, TIME FROM information_schema.PROCESSLIST WHERE " + thread + " ORDER BY ID DESC LIMIT 1"
 	sent := f.cfg.Now()

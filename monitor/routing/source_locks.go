@@ -75,7 +75,7 @@ type locksSource struct {
 func FromLocks(cfg LocksConfig) (Source, error) {
 	cfg.Interval = cmp.Or(cfg.Interval, 2*time.Second)
 	cfg.Timeout = cmp.Or(cfg.Timeout, 3*time.Second)
-	cfg.StateSchema = strings.ReplaceAll(cmp.Or(cfg.StateSchema, "lockstep"), "`", "``")
+	cfg.StateSchema = cmp.Or(cfg.StateSchema, "lockstep")
 	if cfg.OnError == nil {
 		cfg.OnError = func(string, error) {}
 	}

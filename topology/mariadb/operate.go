@@ -378,7 +378,8 @@ const WriteLock = "SET STATEMENT lock_wait_timeout=0 FOR ALTER EVENT mysql.locks
 // that a stalled server commits after it was replaced must not keep it from
 // joining again. The server itself ends it after limit.
 func WriteProbe(schema, table string, limit time.Duration) string {
-	return "SET SESSION sql_log_bin=0;" + bounded(limit, "INSERT INTO `"+schema+"`.`"+table+"` (id, at) VALUES (1, UTC_TIMESTAMP(6)) ON DUPLICATE KEY UPDATE at=VALUES(at)")
+	return "SET SESSION sql_log_bin=0;" + bounded(limit, "INSERT INTO "+sqlquote.Identifier(schema)+"."+sqlquote.Identifier(table)+
+		" (id, at) VALUES (1, UTC_TIMESTAMP(6)) ON DUPLICATE KEY UPDATE at=VALUES(at)")
 }
 
 // BinlogProbe asks where the binary log ends. The server answers when nobody is

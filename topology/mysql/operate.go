@@ -314,7 +314,8 @@ func (d Dialect) WaitingCommits() string {
 // server ends it after limit where it waits for a lock.
 func (Dialect) WriteProbe(schema, table string, limit time.Duration) string {
 	return "SET SESSION sql_log_bin=0;" + fmt.Sprintf("SET SESSION innodb_lock_wait_timeout=%d;", max(int(limit/time.Second), 1)) +
-		bounded(limit, "INSERT INTO `"+schema+"`.`"+table+"` (id, at) VALUES (1, UTC_TIMESTAMP(6)) ON DUPLICATE KEY UPDATE at=VALUES(at)")
+		bounded(limit, "INSERT INTO "+sqlquote.Identifier(schema)+"."+sqlquote.Identifier(table)+
+			" (id, at) VALUES (1, UTC_TIMESTAMP(6)) ON DUPLICATE KEY UPDATE at=VALUES(at)")
 }
 
 // BinlogProbe asks where the binary log ends. The server answers when nobody is

@@ -94,6 +94,3 @@ func Statements(s Spec) []string {
 	}
 	return append(out, mariadb.Statements(Grants(s), s.Name)...)
 }
-
-// Quote is sqlquote.OneLine.
-func Quote(s string) string { return sqlquote.OneLine(s) }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // Row names.
@@ -155,13 +156,13 @@ func (t Table) ListRank(version uint64) Rank {
 }
 
 // String is the table as SQL writes it.
-func (t Table) String() string { return "`" + t.Schema + "`.`members`" }
+func (t Table) String() string { return sqlquote.Identifier(t.Schema) + ".`members`" }
 
 // Create makes the table if it is missing.
 func (t Table) Create() []string {
 	return []string{
 		"SET SESSION lock_wait_timeout=1",
-		"CREATE DATABASE IF NOT EXISTS `" + t.Schema + "`",
+		"CREATE DATABASE IF NOT EXISTS " + sqlquote.Identifier(t.Schema),
 		"CREATE TABLE IF NOT EXISTS " + t.String() + " (marker VARCHAR(64), name VARCHAR(32), version BIGINT UNSIGNED," +
 			" ballot BIGINT UNSIGNED, value BLOB, at DATETIME(6), PRIMARY KEY (marker, name)) ENGINE=InnoDB",
 	}

@@ -21,5 +21,5 @@ type Closed struct {
 
 // Void takes the time from all rows, so that the monitors of all releases leave them out.
 func (t Table) Void() string {
-	return fmt.Sprintf("UPDATE %s SET at=NULL WHERE cluster=%s", t, sqlquote.Minimal(t.Cluster))
+	return fmt.Sprintf("UPDATE %s SET at=NULL WHERE cluster=%s", t, sqlquote.String(t.Cluster))
 }

@@ -35,7 +35,7 @@ type Row struct {
 }
 
 // QuotedSchema is the schema as SQL writes it.
-func (t Table) QuotedSchema() string { return "`" + t.Schema + "`" }
+func (t Table) QuotedSchema() string { return sqlquote.Identifier(t.Schema) }
 
 // String is the table as SQL writes it.
 func (t Table) String() string { return t.QuotedSchema() + ".`state`" }
@@ -52,9 +52,9 @@ func (t Table) Create() []string {
 // Select reads name, value, version, and age in microseconds of all rows but those with another cluster_id.
 func (t Table) Select() string {
 	query := "SELECT name, value, version, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(6)) AS age FROM " + t.String() +
-		" WHERE cluster=" + sqlquote.Minimal(t.Cluster)
+		" WHERE cluster=" + sqlquote.String(t.Cluster)
 	if t.ID != "" {
-		query += " AND (LOCATE(" + sqlquote.Minimal(idPrefix) + ", monitor)<>1 OR LOCATE(" + sqlquote.Minimal(t.tag()) + ", monitor)=1)"
+		query += " AND (LOCATE(" + sqlquote.String(idPrefix) + ", monitor)<>1 OR LOCATE(" + sqlquote.String(t.tag()) + ", monitor)=1)"
 	}
 	return query
 }
@@ -62,7 +62,7 @@ func (t Table) Select() string {
 // Claim puts the cluster_id into the rows that were written without one.
 func (t Table) Claim() string {
 	return fmt.Sprintf("UPDATE %s SET monitor=CONCAT(%s, monitor) WHERE cluster=%s AND LOCATE(%s, monitor)<>1",
-		t, sqlquote.Minimal(t.tag()), sqlquote.Minimal(t.Cluster), sqlquote.Minimal(idPrefix))
+		t, sqlquote.String(t.tag()), sqlquote.String(t.Cluster), sqlquote.String(idPrefix))
 }
 
 // Upsert writes a row.
@@ -70,8 +70,8 @@ func (t Table) Upsert(r Row) string {
 	return fmt.Sprintf("INSERT INTO %s (cluster, name, value, version, monitor, at)"+
 		" VALUES (%s, %s, %s, %d, %s, UTC_TIMESTAMP(6) - INTERVAL %d MICROSECOND)"+
 		" ON DUPLICATE KEY UPDATE value=VALUES(value), version=VALUES(version), monitor=VALUES(monitor), at=VALUES(at)",
-		t, sqlquote.Minimal(t.Cluster), sqlquote.Minimal(r.Name), sqlquote.Minimal(r.Value), r.Version,
-		sqlquote.Minimal(t.tag()+r.Writer), max(r.Age, 0).Microseconds())
+		t, sqlquote.String(t.Cluster), sqlquote.String(r.Name), sqlquote.String(r.Value), r.Version,
+		sqlquote.String(t.tag()+r.Writer), max(r.Age, 0).Microseconds())
 }
 
 // SemiSyncName is the name of the row that holds a SemiSync as JSON.
@@ -118,5 +118,5 @@ func StampedMember(stamp string) string { return stamp[:max(strings.LastIndexByt
 func (t Table) Stamp(stamp, writer string) string {
 	return fmt.Sprintf("INSERT INTO %s (cluster, name, value, version, monitor, at) VALUES (%s, %s, %s, 0, %s, NULL)"+
 		" ON DUPLICATE KEY UPDATE value=VALUES(value), monitor=VALUES(monitor)",
-		t, sqlquote.Minimal(t.Cluster), sqlquote.Minimal(StampName), sqlquote.Minimal(stamp), sqlquote.Minimal(t.tag()+writer))
+		t, sqlquote.String(t.Cluster), sqlquote.String(StampName), sqlquote.String(stamp), sqlquote.String(t.tag()+writer))
 }

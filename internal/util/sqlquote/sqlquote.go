@@ -11,7 +11,6 @@ import "strings"
 func Identifier(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
 var (
-	minimal     = strings.NewReplacer(`\`, `\\`, `'`, `''`)
 	usual       = strings.NewReplacer(`\`, `\\`, `'`, `''`, "\x00", `\0`)
 	oneLine     = strings.NewReplacer(`\`, `\\`, `'`, `''`, "\x00", `\0`, "\n", `\n`, "\r", `\r`)
 	backslashed = strings.NewReplacer(`\`, `\\`, `'`, `\'`, "\x00", `\0`, "\n", `\n`, "\r", `\r`,
@@ -20,9 +19,6 @@ var (
 
 // String quotes text. It is the usual choice for a statement that is sent to a server.
 func String(text string) string { return "'" + usual.Replace(text) + "'" }
-
-// Minimal is String, but leaves NUL bytes as they are. A server accepts them; its command-line client does not.
-func Minimal(text string) string { return "'" + minimal.Replace(text) + "'" }
 
 // OneLine is String with escaped line breaks, for a statement that may also be printed or saved as a script.
 func OneLine(text string) string { return "'" + oneLine.Replace(text) + "'" }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -30,7 +31,7 @@ type Table struct{ Schema, Cluster string }
 // Enabled is false if state_schema turns the table off.
 func (t Table) Enabled() bool { return t.Schema != "-" }
 
-func (t Table) name() string { return "`" + t.Schema + "`.`history`" }
+func (t Table) name() string { return sqlquote.Identifier(t.Schema) + ".`history`" }
 
 func (t Table) query(columns string) string {
 	return fmt.Sprintf("SELECT %s FROM %s WHERE cluster=X'%x'", columns, t.name(), t.Cluster)
@@ -38,7 +39,7 @@ func (t Table) query(columns string) string {
 
 func (t Table) create() []string {
 	return []string{
-		"CREATE DATABASE IF NOT EXISTS `" + t.Schema + "`",
+		"CREATE DATABASE IF NOT EXISTS " + sqlquote.Identifier(t.Schema),
 		statetable.Table{Schema: t.Schema}.CreateHistory(),
 	}
 }
@@ -111,7 +112,8 @@ func (t Table) ReadAll(ctx context.Context, side executor.SideReader, servers []
 	case slices.Contains(errs, nil):
 		return records(merge(found...)), nil
 	case slices.ContainsFunc(errs, denied):
-		return nil, fmt.Errorf("the account may not read the history; grant it SELECT ON `%s`.*:\n%w", t.Schema, errors.Join(errs...))
+		return nil, fmt.Errorf("the account may not read the history; grant it SELECT ON %s.*:\n%w",
+			sqlquote.Identifier(t.Schema), errors.Join(errs...))
 	}
 	return nil, fmt.Errorf("the history cannot be read on any server:\n%w", errors.Join(errs...))
 }
