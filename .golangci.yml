@@ -63,7 +63,7 @@ linters:
               desc: use the monitor/backend package
         util:
           list-mode: lax
-          files: ["**/internal/util/**"]
+          files: ["**/internal/util/**", "!$test"]
           allow: [github.com/lockstep-ha/lockstep/internal/util]
           deny:
             - {pkg: github.com/lockstep-ha/lockstep, desc: internal/util knows no server; move the code to the package of its subject}

@@ -21,7 +21,9 @@ type marked struct {
 	text string
 }
 
-func (m marked) Error() string        { return m.text }
+func (m marked) Error() string { return m.text }
+
+// Is matches the mark, and whatever the mark wraps.
 func (m marked) Is(target error) bool { return errors.Is(m.mark, target) }
 
 // Mark returns an error with a mark that errors.Is finds, and that does not show in its text.

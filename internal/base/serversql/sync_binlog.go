@@ -26,7 +26,8 @@ const RestoreSyncBinlog = "BEGIN NOT ATOMIC " + restore + ";END"
 // It polls, because SET GLOBAL gtid_slave_pos hangs for as long as a session waits in MASTER_GTID_WAIT.
 func RelaxSyncBinlogUntil(position string, limit time.Duration) string {
 	behind := "MASTER_GTID_WAIT('" + position + "',0)<0"
-	wait := fmt.Sprintf("SET @lockstep_polls=%d;WHILE %s AND @lockstep_polls>0 DO SET @lockstep_polls=@lockstep_polls-1+SLEEP(%g);END WHILE",
+	wait := fmt.Sprintf("SET @lockstep_polls=%d;WHILE %s AND @lockstep_polls>0 DO "+
+		"SET @lockstep_polls=@lockstep_polls-1+SLEEP(%g);END WHILE",
 		limit/pollPause, behind, pollPause.Seconds())
 	return "BEGIN NOT ATOMIC IF @@global.sync_binlog=1 AND @@global.innodb_flush_log_at_trx_commit=3" +
 		" AND CONCAT(@@global.read_only) NOT IN ('0','OFF') AND " + behind +
