@@ -1,5 +1,10 @@
 package members
 
+import (
+	"maps"
+	"slices"
+)
+
 // Copies are the tables that a monitor has read while it held the server's lock, by server name.
 type Copies struct {
 	ByServer map[string]Copy
@@ -28,10 +33,10 @@ func (cs Copies) Stored(l List) bool {
 	return l.Version == 0 || cs.majority(l.Voters(), has)
 }
 
-// Newest merges all copies.
+// Newest merges all copies. Of two rows with the same rank, it always takes that of the first server by name.
 func (cs Copies) Newest() (newest Copy) {
-	for _, c := range cs.ByServer {
-		newest = newest.Merge(c)
+	for _, name := range slices.Sorted(maps.Keys(cs.ByServer)) {
+		newest = newest.Merge(cs.ByServer[name])
 	}
 	return newest
 }

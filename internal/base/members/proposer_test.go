@@ -63,3 +63,14 @@ func TestStoredListEndsThePreviousOne(t *testing.T) {
 		}
 	}
 }
+
+// Two successive primary monitors can each have written a status with the same rank.
+func TestNewestDoesNotDependOnMapOrder(t *testing.T) {
+	cs := Copies{ByServer: map[string]Copy{}}
+	for _, server := range []string{"s3", "s1", "s2"} {
+		cs.ByServer[server] = Copy{Status: Ranked[Status]{Rank{Version: 1, Ballot: 1}, Status{Request: server}}}
+	}
+	for range 100 {
+		require.Equal(t, "s1", cs.Newest().Status.Value.Request)
+	}
+}
