@@ -24,15 +24,15 @@ import (
 // newCluster starts three servers. The monitor's account has only the grants that the release prints.
 func newCluster(t *testing.T, released binaries.Tree, grantFlags ...string) (c *testdb.Cluster, config string) {
 	t.Helper()
-	return newClusterOf(t, 3, released, grantFlags...)
+	return newClusterOf(t, 3, "", released, grantFlags...)
 }
 
-// newClusterOf starts n servers, of which the configuration lists the first three.
+// newClusterOf starts n servers, of which the configuration lists the first three. An empty version is the default one.
 //
 // Unprepared: the grants must be those of the release.
-func newClusterOf(t *testing.T, n int, released binaries.Tree, grantFlags ...string) (c *testdb.Cluster, config string) {
+func newClusterOf(t *testing.T, n int, version string, released binaries.Tree, grantFlags ...string) (c *testdb.Cluster, config string) {
 	t.Helper()
-	c = testdb.NewCluster(t, n, testdb.ClusterOptions{Server: testdb.Options{ExtraArgs: testdb.SemiSyncArgs()}})
+	c = testdb.NewCluster(t, n, testdb.ClusterOptions{Server: testdb.Options{Version: version, ExtraArgs: testdb.SemiSyncArgs(version)}})
 	require.NoError(t, c.EnableSemiSync(t.Context()))
 	grants := output(t, released.Ctl(), append([]string{"grants", "--operate", "--for", c.Primary().MustQuery(t, "SELECT VERSION()")}, grantFlags...)...)
 	c.Primary().MustExec(t, captures(`(?m)^([A-Z].*);$`, strings.ReplaceAll(grants, "'...'", "'compat-secret'"))...)

@@ -24,7 +24,7 @@ func TestStoredServerList(t *testing.T) { eachReleaseSince(t, "0.3.0", shareServ
 
 func shareServerList(t *testing.T, p pair) {
 	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
-		c, config := newClusterOf(t, 4, p.released)
+		c, config := newClusterOf(t, 4, "", p.released)
 		if c.Primary().MySQL() {
 			t.Skip("root cannot log in over TCP to the MySQL servers of the tests")
 		}

@@ -43,6 +43,11 @@ func resumeFlashback(t *testing.T, p pair) {
 
 		output(t, order[0].Ctl(), "call", "flashback", "s1", "--yes", "--wait=false", "--server", first.URL, "--timeout", "1m")
 		awaitValue(t, primary, `SELECT COUNT(*) FROM lockstep.state WHERE value LIKE '%"stage":"comparing"%'`, "1")
+		if p.since("0.6.0") {
+			secondary := order[1].Start(t, config)
+			requireReport(t, first, secondary, sameRebuild)
+			secondary.Stop()
+		}
 		require.NoError(t, first.Process.Kill())
 
 		second := order[1].Start(t, config)
