@@ -142,7 +142,7 @@ command = ["/bin/sh", "-c", 'cd "$0" && cat >1 && env >2 && mv 1 stdin && mv 2 e
 
 // TestSharedCluster runs both versions side by side, as in a rolling upgrade or downgrade.
 // Each daemon gets its commands from the lockstepctl of the other version.
-func TestSharedCluster(t *testing.T) { eachRelease(t, shareCluster) }
+func TestSharedCluster(t *testing.T) { mixedSince(t, "0.1.0", shareCluster) }
 
 func shareCluster(t *testing.T, p pair) {
 	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {

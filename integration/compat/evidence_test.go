@@ -18,7 +18,7 @@ import (
 
 // TestRolloverDetachedServerAndReport has a primary that is safely past its millionth binary log, and a detached replica.
 func TestRolloverDetachedServerAndReport(t *testing.T) {
-	eachReleaseSince(t, "0.6.0", inheritRolloverAndDetached)
+	mixedSince(t, "0.6.0", inheritRolloverAndDetached)
 }
 
 func inheritRolloverAndDetached(t *testing.T, p pair) {
@@ -82,7 +82,7 @@ func inheritRolloverAndDetached(t *testing.T, p pair) {
 }
 
 // TestShutdownAndReport shuts a MySQL primary down, which confirms a commit that no replica has.
-func TestShutdownAndReport(t *testing.T) { eachReleaseSince(t, "0.6.0", inheritShutdown) }
+func TestShutdownAndReport(t *testing.T) { mixedSince(t, "0.6.0", inheritShutdown) }
 
 func inheritShutdown(t *testing.T, p pair) {
 	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {

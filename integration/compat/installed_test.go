@@ -37,7 +37,7 @@ func install(t *testing.T, tree binaries.Tree) (c *testdb.Cluster, config string
 
 // TestInstalledCluster lets one version install a cluster and fail over. The other then starts with only what is stored:
 // the identity and key, the stamps, the epoch, the intent, the terms of a pause, and lockstepctl.toml.
-func TestInstalledCluster(t *testing.T) { eachReleaseSince(t, "0.4.0", inheritCluster) }
+func TestInstalledCluster(t *testing.T) { mixedSince(t, "0.4.0", inheritCluster) }
 
 func inheritCluster(t *testing.T, p pair) {
 	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {

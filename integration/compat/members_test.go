@@ -20,7 +20,7 @@ func hasVoters(names ...string) func(monitor.View) bool {
 }
 
 // TestStoredServerList lets one version store the list and the other change it. The files keep naming s1 to s3.
-func TestStoredServerList(t *testing.T) { eachReleaseSince(t, "0.3.0", shareServerList) }
+func TestStoredServerList(t *testing.T) { mixedSince(t, "0.3.0", shareServerList) }
 
 func shareServerList(t *testing.T, p pair) {
 	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {

@@ -94,22 +94,32 @@ type pair struct {
 	released, current binaries.Tree
 }
 
-// eachRelease runs a parallel subtest for every release.
+// eachRelease runs a parallel subtest for every release, also in the gate.
 func eachRelease(t *testing.T, compare func(*testing.T, pair)) {
 	t.Helper()
-	eachReleaseSince(t, "0.1.0", compare)
+	compareWith(t, buildinfo.Releases(), compare)
 }
 
-// eachReleaseSince is eachRelease for something that the releases before first lack.
-func eachReleaseSince(t *testing.T, first string, compare func(*testing.T, pair)) {
+// skipMiddleEnv is set by the gate, whose time must not grow with the number of releases.
+const skipMiddleEnv = "LOCKSTEP_SKIP_MIDDLE_RELEASES"
+
+// mixedSince is eachRelease for a test of mixed clusters, which applies from the release first on.
+// The gate runs it only for that release and the latest.
+func mixedSince(t *testing.T, first string, compare func(*testing.T, pair)) {
+	t.Helper()
+	releases := slices.DeleteFunc(buildinfo.Releases(), func(r buildinfo.Release) bool { return !release{r}.since(first) })
+	if os.Getenv(skipMiddleEnv) != "" && len(releases) > 2 {
+		releases = slices.Delete(releases, 1, len(releases)-1)
+	}
+	compareWith(t, releases, compare)
+}
+
+func compareWith(t *testing.T, releases []buildinfo.Release, compare func(*testing.T, pair)) {
 	t.Helper()
 	suite.Extended(t)
 	t.Parallel()
-	for _, listed := range buildinfo.Releases() {
+	for _, listed := range releases {
 		r := release{listed}
-		if !r.since(first) {
-			continue
-		}
 		t.Run(r.Number, func(t *testing.T) {
 			t.Parallel()
 			if exec.Command("git", "cat-file", "-e", r.Commit).Run() != nil {

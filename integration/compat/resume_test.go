@@ -19,7 +19,7 @@ import (
 )
 
 // TestFlashbackMarks kills a daemon in the middle of a flashback, which the other version has to finish.
-func TestFlashbackMarks(t *testing.T) { eachReleaseSince(t, "0.3.0", resumeFlashback) }
+func TestFlashbackMarks(t *testing.T) { mixedSince(t, "0.3.0", resumeFlashback) }
 
 func resumeFlashback(t *testing.T, p pair) {
 	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
@@ -63,7 +63,7 @@ func resumeFlashback(t *testing.T, p pair) {
 }
 
 // TestRollingProgress lets the lockstepctl of one version continue the run that the other has left at its second server.
-func TestRollingProgress(t *testing.T) { eachReleaseSince(t, "0.3.0", resumeRolling) }
+func TestRollingProgress(t *testing.T) { mixedSince(t, "0.3.0", resumeRolling) }
 
 func resumeRolling(t *testing.T, p pair) {
 	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {

@@ -55,7 +55,7 @@ func requireSameHistory(t *testing.T, trees [2]binaries.Tree, daemons [2]*binari
 }
 
 // TestSalvageFiles lets each version save the same transaction into one directory, the release first.
-func TestSalvageFiles(t *testing.T) { eachReleaseSince(t, "0.2.0", compareSalvageFiles) }
+func TestSalvageFiles(t *testing.T) { mixedSince(t, "0.2.0", compareSalvageFiles) }
 
 func compareSalvageFiles(t *testing.T, p pair) {
 	dir := t.TempDir()

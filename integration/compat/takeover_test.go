@@ -19,7 +19,7 @@ import (
 
 // TestSignalsWitnessAndCommitDelay lets one version follow the other's signal locks, and then inherit its witness and its
 // commit delay. They share a cluster to save time.
-func TestSignalsWitnessAndCommitDelay(t *testing.T) { eachReleaseSince(t, "0.5.0", followAndTakeOver) }
+func TestSignalsWitnessAndCommitDelay(t *testing.T) { mixedSince(t, "0.5.0", followAndTakeOver) }
 
 func followAndTakeOver(t *testing.T, p pair) {
 	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
