@@ -81,6 +81,7 @@ linters:
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/store, desc: it is in a later layer}
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/checks, desc: it is in a later layer}
             - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/history, desc: it is in a later layer}
+            - {pkg: github.com/lockstep-ha/lockstep/monitor/internal/membership, desc: it is in a later layer}
         engine-decisions:
           list-mode: lax
           files: ["**/monitor/internal/**", "!**/monitor/internal/{rebuild,failover,repair,runner,planinput,heal,act}/**"]
@@ -111,8 +112,8 @@ linters:
         engine-pure:
           list-mode: lax
           files:
-            - "**/internal/base/acks/**"
-            - "**/monitor/internal/{evidence,reconcile,snapshot,follower,handover,binlog,workload,advertise,repair}/**"
+            - "**/internal/base/{acks,evidence}/**"
+            - "**/monitor/internal/{reconcile,snapshot,follower,handover,binlog,workload,advertise,repair}/**"
             - "!$test"
           deny:
             - {pkg: context, desc: this package does no I/O}
