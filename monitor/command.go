@@ -59,7 +59,9 @@ type Command struct {
 	// ("" lets the planner choose), the one that is to rejoin or to be rebuilt, or the
 	// one that is set.
 	Server string `json:"server,omitempty"`
-	// From is the server whose data a rebuild copies; "" lets the planner choose.
+	// From is the server whose data a rebuild copies; "" lets the planner choose. For a switchover, it can name a server
+	// that is about to stop. The switchover then kills a backup there instead of being refused. If that server is not the
+	// primary, or during a pause, nothing is changed, and the Reply has no Plan.
 	From string `json:"from,omitempty"`
 	// Login lets a rebuild copy without a RebuildUser. It is never stored or logged, and a RebuildCommand does not get it.
 	Login *operation.Login `json:"login,omitempty"`

@@ -92,7 +92,7 @@ func (in *inbox) serve(ctx context.Context, x *executor.Executor) {
 		a.taken.Store(false)
 		return
 	}
-	if a.cmd.Action == ActPause && answer.err == nil {
+	if a.cmd.Action.isSetting() && answer.err == nil {
 		in.runner.Persist(ctx, x) // the operator may stop the servers or this monitor as soon as it has answered
 	}
 	in.runner.Publish()

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/act"
+	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
@@ -18,6 +19,10 @@ import (
 
 func (a Action) isOperation() bool {
 	return slices.Contains([]Action{ActFailover, ActSwitchover, ActResetReplication, ActRejoin, ActRebuild, ActFlashback, ActRelocate}, a)
+}
+
+func (a Action) isSetting() bool {
+	return slices.Contains([]Action{ActAcknowledge, ActPause, ActResume, ActMaintenance, ActPromotion, ActDrain}, a)
 }
 
 func (c Command) request() operation.Request {
@@ -44,13 +49,17 @@ func (in *inbox) command(ctx context.Context, s *snapshot.Snapshot, c Command) (
 		return Reply{}, fmt.Errorf("%w: relocate needs the new source in below, and no other action takes it", ErrInvalid)
 	case c.Login != nil && (!is(ActRebuild) || c.Login.User == ""):
 		return Reply{}, fmt.Errorf("%w: only rebuild takes a login, which needs a user", ErrInvalid)
+	case is(ActSwitchover) && c.From != "":
+		return in.switchFrom(ctx, s, c)
+	case c.Action.isOperation() && c.From != "" && !is(ActRebuild):
+		return Reply{}, fmt.Errorf("%w: only rebuild and switchover take a server in from", ErrInvalid)
 	case c.Action.isOperation():
 		return startOperation(ctx, in.leader, c)
 	case c.DryRun && is(ActReleaseRolling):
 		return Reply{}, fmt.Errorf("%w: there is no plan to show for %s", ErrInvalid, c.Action)
 	case is(ActCancel):
 		return cancelOperation(in.runner, c.DryRun)
-	case !is(ActAcknowledge, ActPause, ActResume, ActMaintenance, ActPromotion, ActDrain, ActHoldRolling, ActReleaseRolling):
+	case !c.Action.isSetting() && !is(ActHoldRolling, ActReleaseRolling):
 		return Reply{}, fmt.Errorf("%w: there is no action %q", ErrInvalid, c.Action)
 	case in.store.Unknown(s):
 		return Reply{}, fmt.Errorf("%w: the state table has not been read yet, so this setting could be lost; try again", ErrBusy)
@@ -68,7 +77,7 @@ func (in *inbox) command(ctx context.Context, s *snapshot.Snapshot, c Command) (
 	return in.setServer(ctx, s, c, terms)
 }
 
-// preview is the reply to the dry run of a command that has no plan.
+// preview is the reply to a command that has no plan and changes nothing, such as a dry run.
 func preview(format string, args ...any) Reply {
 	return Reply{Text: fmt.Sprintf(format, args...) + "; nothing was changed"}
 }
@@ -96,10 +105,24 @@ func (settlingError) Error() string {
 
 func (settlingError) Unwrap() error { return ErrNotPrimaryMonitor }
 
-func startOperation(ctx context.Context, l *act.Leader, c Command) (Reply, error) {
-	if c.From != "" && c.Action != ActRebuild {
-		return Reply{}, fmt.Errorf("%w: %s takes no server to copy from", ErrInvalid, c.Action)
+// switchFrom starts a switchover only if the server that is about to stop is the primary.
+func (in *inbox) switchFrom(ctx context.Context, s *snapshot.Snapshot, c Command) (Reply, error) {
+	switch run := in.runner.Current(); {
+	case s.Index(c.From) < 0:
+		return Reply{}, fmt.Errorf("%w: there is no server %q", ErrInvalid, c.From)
+	case in.store.Unknown(s):
+		return Reply{}, fmt.Errorf("%w: the state table, which may have a pause, has not been read yet; try again", ErrBusy)
+	case in.store.State().Paused:
+		return preview("%s", failover.PausedText), nil
+	case run != nil && (run.Plan.From == c.From || run.Plan.To == c.From):
+		return Reply{}, fmt.Errorf("%w: %s %s", ErrBusy, run.Plan.Kind, run.Record.ID)
+	case s.Primary.Current != c.From:
+		return preview("%s is not the primary", c.From), nil
 	}
+	return startOperation(ctx, in.leader, c)
+}
+
+func startOperation(ctx context.Context, l *act.Leader, c Command) (Reply, error) {
 	r := c.request()
 	r.RequestedBy = requester(ctx)
 	switch plan, id, err := l.Request(ctx, r, c.DryRun); {

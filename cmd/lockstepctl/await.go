@@ -52,7 +52,14 @@ func (a *app) await(ctx context.Context, c *apiclient.Client, cluster string, re
 	if err != nil || (rec.Outcome == operation.Done && !rec.CommitsHang) {
 		return err
 	}
-	return fmt.Errorf("%s %s: %s: %s", rec.Kind, rec.ID, rec.Outcome, or(rec.Detail, "no reason is given"))
+	return &outcomeError{rec}
+}
+
+// outcomeError is an operation that has ended without success.
+type outcomeError struct{ *operation.Record }
+
+func (e *outcomeError) Error() string {
+	return fmt.Sprintf("%s %s: %s: %s", e.Kind, e.ID, e.Outcome, or(e.Detail, "no reason is given"))
 }
 
 // afterInterruption says what becomes of an operation whose monitor has stopped. The record is nil if none was seen.

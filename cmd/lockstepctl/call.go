@@ -109,9 +109,14 @@ func (a *app) clusterName(ctx context.Context, c *apiclient.Client, given string
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	all, err := c.Clusters(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return "", err
+	}
+	return onlyCluster(all)
+}
+
+func onlyCluster(all []monitor.View) (string, error) {
+	switch {
 	case len(all) == 0:
 		return "", errNoCluster
 	case len(all) > 1:
@@ -146,6 +151,10 @@ func (a *app) tell(ctx context.Context, c *apiclient.Client, cluster string, cmd
 	if err != nil {
 		return err
 	}
+	return a.printReply(reply)
+}
+
+func (a *app) printReply(reply monitor.Reply) error {
 	return a.print(answer{data: reply, text: func(p *page) {
 		if reply.ID != "" {
 			p.line("%s: %s", clean(reply.ID), clean(reply.Text))

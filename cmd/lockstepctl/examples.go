@@ -14,7 +14,7 @@ var examples = []string{
 	"list clusters --watch", "list monitors", "list ports",
 	"show monitor", "show monitors", "show server db2", "show servers -o json",
 	"topology --cluster main", "history", "history 20260301T120000-site-a-2",
-	"switchover db2", "switchover --dry-run", "failover --dry-run", "failover db2 --yes",
+	"switchover db2", "switchover --dry-run", "switchover --from db1 --wait-timeout 45s", "failover --dry-run", "failover db2 --yes",
 	"rejoin db1", "reset-replication db1 --dry-run", "rebuild db1 -u admin -p", "rebuild db1 --from db3",
 	"flashback db1 --dry-run", "relocate db3 --below db2", "release-locks --for 5m", "cancel", "ack", "pause --for 2h --reason migration",
 	"resume",

@@ -76,6 +76,8 @@ type operationText struct {
 	limit time.Duration
 	// below is true if the new source must be named.
 	below bool
+	// vacates is true if a server can be named that is about to stop.
+	vacates bool
 	// risk is what a person is asked about, "" for nothing.
 	risk string
 }
@@ -117,11 +119,25 @@ func (a *app) operationCommand(t operationText) *cobra.Command {
 	if t.below {
 		serverFlag(&f.below, "below", "the server to replicate from")
 	}
-	cmd.RunE = a.act(func(ctx context.Context, c *apiclient.Client, cluster string, args []string) error {
+	if t.vacates {
+		serverFlag(&f.from, "from", "the server that is about to stop; nothing is changed unless it is the primary")
+	}
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
 		command := monitor.Command{Action: t.action, Server: firstArg(args), From: f.from, Below: f.below, Force: f.force, DryRun: f.dryRun}
-		return a.operate(ctx, c, cluster, command, t, f)
+		if t.vacates && f.from != "" {
+			return a.switchFrom(cmd.Context(), c, command, f)
+		}
+		cluster, err := a.clusterName(cmd.Context(), c, a.cluster)
+		if err != nil {
+			return err
+		}
+		return a.operate(cmd.Context(), c, cluster, command, t, f)
 	}, func(cmd *cobra.Command) error {
-		switch {
+		switch vacates := t.vacates && cmd.Flags().Changed("from"); {
+		case vacates && f.from == "": // an unset variable in a stop hook must not move another host's primary
+			return usagef("--from is empty: name the server that is about to stop")
+		case vacates && f.force:
+			return usagef("--from takes no --force: it ends a backup by itself, and never risks data")
 		case t.below && f.below == "":
 			return usagef("name the new source with --below")
 		case f.limit <= 0:
@@ -164,9 +180,15 @@ func (a *app) operate(ctx context.Context, c *apiclient.Client, cluster string, 
 		a.warnBeforeSwitchover(ctx, c, cluster, command)
 	}
 	reply, err := a.sendAs(ctx, c, cluster, &command, f.login)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	return a.showOperation(ctx, c, cluster, reply, f)
+}
+
+// showOperation prints the plan of a dry run, or follows an operation that has started.
+func (a *app) showOperation(ctx context.Context, c *apiclient.Client, cluster string, reply monitor.Reply, f operationFlags) error {
+	switch {
 	case f.dryRun:
 		return a.print(answer{data: reply.Plan, text: func(p *page) { writeLines(p, reply.Text) }})
 	case !f.wait:

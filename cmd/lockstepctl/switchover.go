@@ -12,9 +12,12 @@ import (
 
 func (a *app) switchoverCommand() *cobra.Command {
 	return a.operationCommand(operationText{
-		action: monitor.ActSwitchover, use: "switchover [SERVER]", short: "Move the primary to another server",
+		action: monitor.ActSwitchover, use: "switchover [SERVER]", short: "Move the primary to another server", vacates: true,
 		long: "Make SERVER the primary, or by default the best candidate. No\n" +
-			"acknowledged write is lost. While it runs, writes are refused for a moment.",
+			"acknowledged write is lost. While it runs, writes are refused for a moment.\n\n" +
+			"--from is for the stop hook of a database server. If that server is not the primary, or during\n" +
+			"a pause, the command succeeds without a change. Otherwise it kills a backup on that server, and\n" +
+			"retries for half of --wait-timeout. See docs/operate/maintenance.md#restarting-or-rebooting-a-host.",
 	})
 }
 

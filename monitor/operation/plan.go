@@ -33,7 +33,8 @@ type Request struct {
 	To string `json:"to,omitempty"`
 	// Force overrides refusals that allow it.
 	Force bool `json:"force,omitempty"`
-	// From is the server whose data a rebuild copies; "" lets the planner choose.
+	// From is the server whose data a rebuild copies; "" lets the planner choose. A switchover with From is for a
+	// primary that is about to stop, and kills a backup there.
 	From string `json:"from,omitempty"`
 	// Login replaces the policy's RebuildUser in a rebuild.
 	Login *Login `json:"-"`

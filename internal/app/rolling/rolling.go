@@ -1,5 +1,6 @@
 // Package rolling takes the servers of a cluster out of service one at a time, and runs an operator's program for
-// each. It works through the commands and the view of the primary monitor, and never connects to a server.
+// each. It also moves the primary off one server that somebody else stops.
+// It works through the commands and the view of the primary monitor, and never connects to a server.
 package rolling
 
 import (

@@ -1,0 +1,121 @@
+package rolling
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
+	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Vacating moves the primary off one server that is about to stop. The server's host waits meanwhile, so Run gives up as
+// soon as waiting cannot help.
+type Vacating struct {
+	Server string
+	// Limit bounds Run. Switchovers begin only in its first half, so that the last one has time to end.
+	Limit time.Duration
+	View  func(context.Context) (monitor.View, error)
+	// Switchover returns when the operation has ended, or its limit has passed. It marks an operation that has failed
+	// with ErrFailed.
+	Switchover func(ctx context.Context, limit time.Duration) error
+	// Report gets a line for each obstacle that Run waits for.
+	Report func(string)
+}
+
+// ErrFailed marks a switchover that has failed. The next may succeed, or choose another replica.
+var ErrFailed = errors.New("the switchover has failed")
+
+// errUnderWay marks an operation that must end before it is known whether the server is the primary.
+var errUnderWay = errors.New("an operation is in progress")
+
+// retryPause spares the servers the queries of a plan, and lets held clients write between two switchovers.
+const retryPause = 500 * time.Millisecond
+
+// passingRefusals end by themselves, or with the choice of another replica.
+var passingRefusals = []string{"too_early", "lagging", "locked", "not_receiving"}
+
+// Run returns why the server needs no switchover, or "" after a successful Switchover.
+func (r Vacating) Run(ctx context.Context) (needless string, err error) {
+	start, reported := time.Now(), ""
+	for {
+		needless, err = r.try(ctx, r.Limit-time.Since(start))
+		if err == nil || !passes(err) || time.Since(start) >= r.Limit/2 {
+			return needless, err
+		}
+		if why := obstacle(err); why != reported {
+			r.Report("waiting: " + why)
+			reported = why
+		}
+		select {
+		case <-ctx.Done():
+			return "", errInterrupted
+		case <-time.After(retryPause):
+		}
+	}
+}
+
+func (r Vacating) try(ctx context.Context, limit time.Duration) (needless string, err error) {
+	v, err := r.View(ctx)
+	if err != nil {
+		return "", err
+	}
+	if needless, err = needsNoSwitchover(&v, r.Server); needless != "" || err != nil {
+		return needless, err
+	}
+	return "", r.Switchover(ctx, limit)
+}
+
+// needsNoSwitchover says why a server may stop as it is, or why it cannot be helped. With neither, a switchover is due.
+// Any monitor's view answers for a replica, so that its host does not depend on the primary monitor.
+func needsNoSwitchover(v *monitor.View, server string) (why string, err error) {
+	i := slices.IndexFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == server })
+	if i < 0 {
+		return "", cmderr.Usagef("the cluster %s has no server %q: lockstepctl list servers shows the names", v.Cluster, server)
+	}
+	s, run, votes := v.Servers[i], v.Operations.Running, v.Monitor.Majority
+	switch {
+	case v.Operations.Paused != "":
+		return v.Operations.Paused, nil
+	case has(s, topology.LabelMaintenance):
+		return server + " is in maintenance", nil
+	case run != nil && (run.To == server || run.Kind == operation.Switchover && run.From == server):
+		return "", cmderr.Mark(errUnderWay, fmt.Sprintf("the %s to %s is in progress", run.Kind, run.To))
+	case v.Primary != nil && v.Primary.Name != server, v.Primary == nil && (s.Source != "" || v.Standby != nil):
+		return server + " is not the primary", nil
+	case s.Evidence != topology.Answered.String():
+		return "", cmderr.Refusef("%s does not answer, so it cannot be switched over: %s", server, s.Detail)
+	case v.Operations.Failed: // fence_command may be what stops the server, and the failover waits for that
+		return "", cmderr.Refusef("the primary has failed, so a failover replaces it instead of a switchover")
+	case votes.Running < votes.Needed:
+		return "", cmderr.Refusef("too few servers run for a switchover: they have %d votes, and %d are needed", votes.Running, votes.Needed)
+	}
+	return "", nil
+}
+
+// passes reports whether an attempt may succeed a little later.
+func passes(err error) bool {
+	p, answered := errors.AsType[*apiclient.Problem](err)
+	if !answered {
+		return errors.Is(err, ErrFailed) || errors.Is(err, errUnderWay)
+	}
+	if len(p.Refusals) > 0 {
+		return !slices.ContainsFunc(p.Refusals, func(r operation.Refusal) bool { return !slices.Contains(passingRefusals, r.Code) })
+	}
+	return slices.Contains([]string{"busy", "not_primary_monitor", "stopped"}, p.Code)
+}
+
+func obstacle(err error) string {
+	switch p, answered := errors.AsType[*apiclient.Problem](err); {
+	case answered && len(p.Refusals) > 0:
+		return p.Refusals[0].Text
+	case answered:
+		return p.Problem.Error
+	}
+	return err.Error()
+}

@@ -1,0 +1,126 @@
+package rolling
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
+	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/api"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// beforeStop is a healthy cluster whose primary is s1.
+func beforeStop() monitor.View {
+	up := topology.Answered.String()
+	return monitor.View{
+		Cluster: "main", Primary: &monitor.Endpoint{Name: "s1"}, Monitor: monitor.MonitorView{Majority: election.Tally{Running: 3, Needed: 2}},
+		Servers: []monitor.ServerView{
+			{Name: "s1", Evidence: up}, {Name: "s2", Evidence: up, Source: "s1"}, {Name: "s3", Evidence: up, Source: "s1"},
+		},
+	}
+}
+
+func TestWhichStopNeedsASwitchover(t *testing.T) {
+	t.Parallel()
+	running := func(kind operation.Kind) func(*monitor.View) {
+		return func(v *monitor.View) {
+			v.Primary, v.Operations.Running = nil, &monitor.RunningView{Kind: kind, From: "s1", To: "s2"}
+			v.Operations.Failed = kind == operation.Failover
+		}
+	}
+	for name, tc := range map[string]struct {
+		server   string
+		change   func(*monitor.View)
+		needless string
+		err      error
+	}{
+		"the primary":      {server: "s1"},
+		"a replica":        {server: "s2", needless: "s2 is not the primary"},
+		"an unknown name":  {server: "s9", err: cmderr.ErrUsage},
+		"a pause":          {server: "s1", change: func(v *monitor.View) { v.Operations.Paused = "paused" }, needless: "paused"},
+		"a takeover":       {server: "s1", change: func(v *monitor.View) { v.Primary = nil }},
+		"a lone replica":   {server: "s2", change: func(v *monitor.View) { v.Primary = nil }, needless: "s2 is not the primary"},
+		"a lone primary":   {server: "s1", change: func(v *monitor.View) { v.Monitor.Majority.Running = 1 }, err: cmderr.ErrRefused},
+		"a dead primary":   {server: "s1", change: func(v *monitor.View) { v.Servers[0].Evidence = "refused" }, err: cmderr.ErrRefused},
+		"a fenced primary": {server: "s1", change: running(operation.Failover), err: cmderr.ErrRefused},
+		"its successor":    {server: "s2", change: running(operation.Failover), err: errUnderWay},
+		"a moving primary": {server: "s1", change: running(operation.Switchover), err: errUnderWay},
+		"its target":       {server: "s2", change: running(operation.Switchover), err: errUnderWay},
+		"a bystander":      {server: "s3", change: running(operation.Switchover), needless: "s3 is not the primary"},
+		"maintenance": {server: "s1", needless: "s1 is in maintenance",
+			change: func(v *monitor.View) { v.Servers[0].State = []string{topology.LabelMaintenance} }},
+		"a standby": {server: "s1", needless: "s1 is not the primary",
+			change: func(v *monitor.View) { v.Primary, v.Standby = nil, &monitor.StandbyView{} }},
+	} {
+		v := beforeStop()
+		if tc.change != nil {
+			tc.change(&v)
+		}
+		needless, err := needsNoSwitchover(&v, tc.server)
+		require.Equal(t, tc.needless, needless, name)
+		require.ErrorIs(t, err, tc.err, name)
+	}
+}
+
+func TestVacatingWaitsOnlyForWhatPasses(t *testing.T) {
+	t.Parallel()
+	const limit = 40 * time.Second
+	problem := func(code string, refusals ...string) error {
+		p := &apiclient.Problem{Status: http.StatusConflict, Problem: api.Problem{Code: code, Error: code}}
+		for _, r := range refusals {
+			p.Refusals = append(p.Refusals, operation.Refusal{Code: r, Text: r})
+		}
+		return p
+	}
+	for name, tc := range map[string]struct {
+		err    error
+		passes bool
+	}{
+		"a settling monitor": {problem("not_primary_monitor"), true},
+		"another operation":  {problem("busy"), true},
+		"lag":                {problem("refused", "lagging"), true},
+		"a failure":          {ErrFailed, true},
+		"no candidate":       {problem("refused", "no_candidate"), false},
+		"lag and more":       {problem("refused", "lagging", "prepared"), false},
+		"a wrong token":      {problem("unauthorized"), false},
+		"no daemon":          {apiclient.ErrUnreached, false},
+		"a cancellation":     {errors.New("cancelled"), false},
+	} {
+		for _, lasts := range []time.Duration{3 * time.Second, time.Hour} {
+			synctest.Test(t, func(t *testing.T) {
+				start, reports := time.Now(), 0
+				_, err := Vacating{
+					Server: "s1", Limit: limit, Report: func(string) { reports++ },
+					View: func(context.Context) (monitor.View, error) { return beforeStop(), nil },
+					Switchover: func(_ context.Context, left time.Duration) error {
+						require.Equal(t, limit-time.Since(start), left)
+						if time.Since(start) >= lasts {
+							return nil
+						}
+						return tc.err
+					},
+				}.Run(t.Context())
+				wantErr, wantTime, wantReports := tc.err, time.Duration(0), 0
+				if tc.passes {
+					wantTime, wantReports = min(lasts, limit/2), 1
+				}
+				if tc.passes && lasts < limit/2 {
+					wantErr = nil
+				}
+				require.ErrorIs(t, err, wantErr, name)
+				require.Equal(t, wantTime, time.Since(start), name)
+				require.Equal(t, wantReports, reports, name)
+			})
+		}
+	}
+}
