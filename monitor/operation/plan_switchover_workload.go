@@ -13,19 +13,34 @@ import (
 // mostNoted bounds the connections that a plan lists.
 const mostNoted = 20
 
-// checkWorkload refuses while a backup or a schema change would be killed, or would defeat the switchover.
+// checkWorkload refuses while a backup or a schema change would be ended, or would defeat the switchover.
 func (w *switchoverPlanner) checkWorkload() {
+	w.checkBackups()
+	w.checkSchemaChanges()
+}
+
+// checkBackups refuses for every dump, because the server does not show whether a port or a proxy will cut its connection.
+// An automatic switchover averts or ends an outage, so it waits only for a dump that it would kill.
+func (w *switchoverPlanner) checkBackups() {
 	k, from, work := w.k, w.from.Name, &w.c.Workload
 	if work.Backup && !w.from.Locked {
 		k.doubt("backup", "wait until it has ended, or override: a privileged account's backup is then killed, and any other "+
 			"leaves privileged accounts free to commit", "a backup is running on %s (BACKUP STAGE), so commits cannot be blocked there", from)
 	}
 	for _, c := range work.Running {
-		if c.Kind == workload.Dump && slices.ContainsFunc(work.Ended, func(e workload.Client) bool { return e.ID == c.ID }) {
-			k.doubt("backup", "wait until it has ended, list its account in keep_connections, or override",
-				"a dump is running on %s and would be killed: %s", from, c)
+		switch {
+		case c.Kind != workload.Dump:
+		case slices.ContainsFunc(work.Ended, func(e workload.Client) bool { return e.ID == c.ID }):
+			k.doubt("backup", "wait until it has ended, or override", "a dump is running on %s and would be killed: %s", from, c)
+		case !w.r.Automatic:
+			k.doubt("backup", "wait until it has ended, or override: it fails if it is connected through a port or a proxy, "+
+				"or if its account bypasses read_only", "a dump is running on %s: %s", from, c)
 		}
 	}
+}
+
+func (w *switchoverPlanner) checkSchemaChanges() {
+	k, from, work := w.k, w.from.Name, &w.c.Workload
 	copier, copying := workload.Longest(work.Running, workload.OnlineCopy)
 	alter, _ := workload.Longest(work.Running, workload.SchemaChange)
 	switch {

@@ -98,11 +98,11 @@ func TestNotesOfASwitchover(t *testing.T) {
 	c := cluster(server(1), replica(2, 1, behind))
 	admin := workload.Client{ID: 7, User: "dba", Host: "h"}
 	c.Workload = workload.Workload{
-		Running: []workload.Client{{ID: 8, User: "app", Host: "h", Kind: workload.Write, Running: 2 * time.Second}, {ID: 9, Kind: workload.Dump}},
+		Running: []workload.Client{{ID: 8, User: "app", Host: "h", Kind: workload.Write, Running: 2 * time.Second}},
 		Ended:   []workload.Client{admin}, Privileged: []workload.Client{admin, {ID: 10, User: "kept"}, admin},
 	}
 	plan, err := PlanSwitchover(c, policy(), Request{To: "s2"})
-	require.NoError(t, err, "a dump that is not killed is no obstacle")
+	require.NoError(t, err)
 	require.Contains(t, plan.String(), `
   a write has been running on s1 for 2s, by app@h, connection 8: wait, or KILL 8
   s2 is 3 s behind
@@ -116,6 +116,17 @@ func TestAutomaticSwitchoverIgnoresALeftoverCopy(t *testing.T) {
 	c.Workload.Copies = []string{"db._t_new"}
 	_, err := PlanSwitchover(c, policy(), Request{Automatic: true})
 	require.NoError(t, err)
+}
+
+func TestAutomaticSwitchoverWaitsOnlyForADumpThatItWouldKill(t *testing.T) {
+	t.Parallel()
+	c := cluster(server(1), replica(2, 1))
+	c.Workload.Running = []workload.Client{{ID: 9, Kind: workload.Dump}}
+	_, err := PlanSwitchover(c, policy(), Request{Automatic: true})
+	require.NoError(t, err)
+	c.Workload.Ended = c.Workload.Running
+	_, err = PlanSwitchover(c, policy(), Request{Automatic: true})
+	require.ErrorContains(t, err, "would be killed")
 }
 
 func TestTransactionPreparedSinceThePlan(t *testing.T) {

@@ -24,7 +24,7 @@ const (
 	Write             // changes rows
 	SchemaChange      // changes a table's definition
 	OnlineCopy        // copies a table for pt-online-schema-change or gh-ost
-	Dump              // reads a table for mariadb-dump or mysqldump
+	Dump              // belongs to mariadb-dump or mysqldump
 	Unconfirmed       // waits for a semi-sync acknowledgement
 )
 
@@ -40,13 +40,14 @@ func (c Client) String() string { return fmt.Sprintf("%s@%s, connection %d", c.U
 
 // Workload is what was found on the primary just before a switchover is planned.
 type Workload struct {
+	// Running are the connections with a statement, and the dumps that are between two statements.
 	Running []Client
 	// Backup is true if a session is between BACKUP STAGE START and END.
 	Backup bool
 	// Copies are the tables that an online schema change is filling.
 	Copies []string
 	// Ended are the connections that the switchover would kill, and Privileged those that bypass read_only.
-	// They are asked for only in a dry run, or if a dump is running.
+	// They are asked for only in a dry run, or if a dump is running before an automatic switchover.
 	Ended, Privileged []Client
 }
 
@@ -109,7 +110,6 @@ var (
 	unconfirmed  = regexp.MustCompile(`semi-sync`)
 	committing   = regexp.MustCompile(`(?i)commit`)
 	onlineCopy   = regexp.MustCompile("(?i)^\\s*(INSERT LOW_PRIORITY IGNORE INTO `[^`]+`\\.`_[^`]+_new`|\\w+\\s+/\\* gh-ost )")
-	dump         = regexp.MustCompile(`^SELECT /\*!40001 SQL_NO_CACHE \*/`)
 	temporary    = regexp.MustCompile(`(?i)^CREATE\s+(OR\s+REPLACE\s+)?TEMPORARY\b`)
 	schemaChange = regexp.MustCompile(`(?i)^(ALTER|OPTIMIZE|CREATE\s+(\w+\s+)?INDEX)\b`)
 	write        = regexp.MustCompile(`(?i)^(INSERT|UPDATE|DELETE|REPLACE|LOAD|CREATE|DROP|TRUNCATE|RENAME|REPAIR)\b`)
@@ -122,7 +122,7 @@ func classify(state, statement string) Kind {
 		return Unconfirmed
 	case onlineCopy.MatchString(statement):
 		return OnlineCopy
-	case dump.MatchString(statement):
+	case isDump(statement):
 		return Dump
 	case committing.MatchString(state), temporary.MatchString(bare): // nobody should be advised to kill a commit
 		return Other
