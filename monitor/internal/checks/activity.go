@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -28,14 +29,14 @@ const (
 	maxHolders = 5
 )
 
-// activityStatement lists the longest write of a client, a dump, and an SQL thread that waits for a lock.
+// activityStatement lists the longest write of a client, the dumps, and an SQL thread that waits for a lock.
 // It reads no statement text, which can hold secrets.
 var activityStatement = fmt.Sprintf("SELECT ID, USER, HOST, TIME FROM information_schema.PROCESSLIST WHERE USER<>'system user' AND TIME>=%.0f"+
 	" AND COALESCE(STATE,'') NOT LIKE '%%semi-sync%%' AND LEFT(INFO,500) REGEXP"+
 	" '^([[:space:]]|/[*][^*]*[*]/)*(ALTER|CREATE|OPTIMIZE|INSERT|REPLACE|UPDATE|DELETE|LOAD)[[:space:]]' ORDER BY TIME DESC LIMIT 1;"+
-	"%[2]sINFO LIKE 'SELECT /*!40001 SQL_NO_CACHE */%%' LIMIT 1;"+
+	"%[2]s%[4]s LIMIT %[5]d;"+
 	"%[2]sUSER='system user' AND TIME>=%.0[3]f AND STATE REGEXP '^Waiting for .*(lock|flush)$' LIMIT 1",
-	topology.LongStatement.Seconds(), listSessions, stalledAfter.Seconds())
+	topology.LongStatement.Seconds(), listSessions, stalledAfter.Seconds(), workload.DumpCondition, workload.MostDumps)
 
 // mariadbMayLock lists the connections whose accounts may take a backup lock.
 const mariadbMayLock = listSessions + mayReload + " ORDER BY TIME DESC"
@@ -51,12 +52,14 @@ type activity struct {
 	queries *queries[finding]
 	found   map[string]finding
 	applied map[string]applied
+	dumps   map[string]workload.Sightings
 }
 
 // finding is the answer of one server. locked becomes topology.Server.Locked.
 type finding struct {
 	topology.Activity
 	locked bool
+	dumps  []topology.Session
 }
 
 func (f finding) empty() bool {
@@ -70,8 +73,11 @@ type applied struct {
 }
 
 func newActivity() *activity {
-	return &activity{newQueries[finding](), map[string]finding{}, map[string]applied{}}
+	return &activity{newQueries[finding](), map[string]finding{}, map[string]applied{}, map[string]workload.Sightings{}}
 }
+
+// Dumps returns the connections that were recently seen to dump a server.
+func (c *Checks) Dumps(server string) workload.Sightings { return c.activity.dumps[server] }
 
 func (a *activity) poll(ctx context.Context, e *env.Env, in Input) {
 	for i := range in.Servers {
@@ -85,6 +91,7 @@ func (a *activity) poll(ctx context.Context, e *env.Env, in Input) {
 		if got.err != nil {
 			continue
 		}
+		a.dumps[got.server] = a.dumps[got.server].With(got.value.dumps, in.Now)
 		if a.found[got.server] = got.value; got.value.locked || got.value.Blocked {
 			a.queries.next[got.server] = min(a.queries.next[got.server], in.Now+e.Timing.Interval/2) // to see it end
 		}
@@ -153,7 +160,8 @@ func readActivity(ctx context.Context, side executor.SideReader, s topology.Serv
 	if stalled && s.Flavor == topology.MariaDB && len(s.Replication) == 1 {
 		f.Interruptible = len(list(mariadb.InterruptibleAppliers)) > 0
 	}
-	f.Backup = f.locked || len(sessionsOf(tables, 1)) > 0
+	f.dumps = sessionsOf(tables, 1)
+	f.Backup = f.locked || len(f.dumps) > 0
 	f.Holders, f.Kept = keptFirst(f.Holders, keep)
 	f.Kept = f.Kept || (f.locked && len(f.Holders) == 0) // the monitor's own account is never killed
 	return f, failed

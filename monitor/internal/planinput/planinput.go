@@ -92,7 +92,7 @@ func (p *Planner) Prepare(ctx context.Context, x *executor.Executor, r operation
 		if c.Primary >= 0 && c.Servers[c.Primary].Up() {
 			inspectPrimary(ctx, x, &c.Servers[c.Primary])
 			if r.Kind == operation.Switchover {
-				p.inspectWorkload(ctx, x, &c)
+				p.inspectWorkload(ctx, x, &c, r.Automatic)
 				p.inspectRestarts(ctx, x, &c, r.To)
 			}
 		}

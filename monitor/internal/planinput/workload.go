@@ -20,9 +20,14 @@ func ask(ctx context.Context, x *executor.Executor, sv *topology.Server, sql str
 
 // inspectWorkload looks for backups, schema changes and long writes on the primary. What the server does not show at
 // once, or not to this account, counts as absent.
-func (p *Planner) inspectWorkload(ctx context.Context, x *executor.Executor, c *operation.Cluster) {
+func (p *Planner) inspectWorkload(ctx context.Context, x *executor.Executor, c *operation.Cluster, automatic bool) {
 	sv, w := &c.Servers[c.Primary], &c.Workload
 	w.Running = workload.Clients(ask(ctx, x, sv, workload.RunningStatement(sv.Flavor)).Tables)
+	seen := p.Checks.Dumps(sv.Name)
+	w.Running = workload.WithDumps(w.Running, seen.Open(ask(ctx, x, sv, seen.Statement()).Tables))
+	if !automatic {
+		w.Running = workload.WithDumps(w.Running, workload.Clients(ask(ctx, x, sv, workload.NamedDumps).Tables))
+	}
 	if sv.Flavor == topology.MySQL {
 		sv.Locked = isLocked(ctx, x, sv, ask(ctx, x, sv, dialect.Of(*sv).WriteLock()))
 	} else {
@@ -33,7 +38,7 @@ func (p *Planner) inspectWorkload(ctx context.Context, x *executor.Executor, c *
 			w.Copies = append(w.Copies, t.Row(i).String("name"))
 		}
 	}
-	if _, dumps := workload.Longest(w.Running, workload.Dump); dumps {
+	if _, dumps := workload.Longest(w.Running, workload.Dump); dumps && automatic {
 		p.ListAffected(ctx, x, c)
 	}
 }
