@@ -44,10 +44,10 @@ type rolled struct {
 	writer *testdb.Writer
 }
 
-func newRolled(t *testing.T, version string) *rolled {
+func newRolled(t *testing.T, version string, args ...string) *rolled {
 	t.Helper()
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
-	u := newUnprepared(t, version)
+	u := newUnprepared(t, version, args...)
 	r := u.prepare(t, "--apply", "--drop-ins", u.dir)
 	require.Equal(t, exitOK, r.code, r.stderr)
 	return u.monitored(t)

@@ -58,7 +58,7 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	if err != nil {
 		return Plan{}, err
 	}
-	steps := slices.Concat(w.awaitComparison(), announceDrain(c, w.from.Name), w.prepareTarget(), w.awaitReadiness(),
+	steps := slices.Concat(w.killBackups(), w.awaitComparison(), announceDrain(c, w.from.Name), w.prepareTarget(), w.awaitReadiness(),
 		w.stopWrites(), w.catchUp(), promote)
 
 	// Demote the old primary, and repoint the other replicas.
@@ -178,14 +178,9 @@ func (w *switchoverPlanner) checkCommits(i int, shortage topology.Fault) {
 	}
 }
 
-// checkLocks refuses while a lock or a filling disk would hold up one of the two servers.
+// checkLocks refuses while a lock or a filling disk would hold up the target.
 func (w *switchoverPlanner) checkLocks() {
-	k, from, to := w.k, w.from, w.to
-	if from.Locked {
-		k.doubt("primary_locked",
-			"wait until the dump or backup there has ended, or override: commits may have to wait for it if no other replica acknowledges them",
-			"a dump or another session has locked %s, which could replicate from %s only after that", from.Name, to.Name)
-	}
+	k, to := w.k, w.to
 	if to.LowDisk != "" {
 		k.doubt("low_disk", "free disk space there, name another server, or override", "%s: %s", to.Name, to.LowDisk)
 	}

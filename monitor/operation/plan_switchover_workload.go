@@ -3,11 +3,13 @@ package operation
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
 // mostNoted bounds the connections that a plan lists.
@@ -15,7 +17,9 @@ const mostNoted = 20
 
 // checkWorkload refuses while a backup or a schema change would be ended, or would defeat the switchover.
 func (w *switchoverPlanner) checkWorkload() {
-	w.checkBackups()
+	if len(w.doomedBackups()) == 0 {
+		w.checkBackups()
+	}
 	w.checkSchemaChanges()
 }
 
@@ -23,7 +27,11 @@ func (w *switchoverPlanner) checkWorkload() {
 // An automatic switchover averts or ends an outage, so it waits only for a dump that it would kill.
 func (w *switchoverPlanner) checkBackups() {
 	k, from, work := w.k, w.from.Name, &w.c.Workload
-	if work.Backup && !w.from.Locked {
+	if w.from.Locked {
+		k.doubt("primary_locked",
+			"wait until the dump or backup there has ended, or override: commits may have to wait for it if no other replica acknowledges them",
+			"a dump or another session has locked %s, which could replicate from %s only after that", from, w.to.Name)
+	} else if work.Backup {
 		k.doubt("backup", "wait until it has ended, or override: a privileged account's backup is then killed, and any other "+
 			"leaves privileged accounts free to commit", "a backup is running on %s (BACKUP STAGE), so commits cannot be blocked there", from)
 	}
@@ -37,6 +45,29 @@ func (w *switchoverPlanner) checkBackups() {
 				"or if its account bypasses read_only", "a dump is running on %s: %s", from, c)
 		}
 	}
+}
+
+// doomedBackups are the connections of backups on a primary that is about to stop, which would end them anyway.
+func (w *switchoverPlanner) doomedBackups() []workload.Client {
+	return slices.DeleteFunc(slices.Clone(w.c.Workload.Running), func(c workload.Client) bool {
+		return w.r.From == "" || c.Kind != workload.Dump
+	})
+}
+
+// killBackups ends the doomed backups, so that no later step has to be skipped as with force. A commit that waits for
+// its acknowledgement is spared, because a KILL would complete it on this server only.
+func (w *switchoverPlanner) killBackups() []Step {
+	var ids []string
+	for _, c := range w.doomedBackups() {
+		ids = append(ids, strconv.FormatUint(c.ID, 10))
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	d, list := dialect.Of(w.from), strings.Join(ids, ",")
+	sql := d.ClientSessions(w.c.TrustedUsers) + " AND ID IN (" + list + ") AND COALESCE(STATE,'') NOT LIKE '%semi-sync%'"
+	kill := killSessions{d, "that may belong to a backup (" + list + ")", func([]string) string { return sql }}
+	return []Step{newStep("kill backups", w.from.Name, statementLimit, "no backup runs on "+w.from.Name, kill).asOptional()}
 }
 
 func (w *switchoverPlanner) checkSchemaChanges() {

@@ -140,3 +140,20 @@ func TestTransactionPreparedSinceThePlan(t *testing.T) {
 	require.Equal(t, Undone, run.Record.Outcome)
 	require.Contains(t, run.Record.Detail, "1 XA transactions are prepared")
 }
+
+func TestSwitchoverKillsTheBackupsOfAPrimaryThatIsAboutToStop(t *testing.T) {
+	t.Parallel()
+	c := cluster(server(1, func(s *topology.Server) { s.Locked = true }), replica(2, 1))
+	c.Workload.Backup = true
+	_, err := PlanSwitchover(c, policy(), Request{From: "s1"})
+	require.ErrorContains(t, err, "has locked s1", "the holder is unknown")
+
+	c.Workload.Running = []workload.Client{{ID: 7, Kind: workload.Dump}, {ID: 8}, {ID: 9, Kind: workload.Dump}}
+	plan, err := PlanSwitchover(c, policy(), Request{From: "s1"})
+	require.NoError(t, err)
+	require.Contains(t, plan.Steps[0].Statement, "may belong to a backup (7,9)")
+	ordinary, err := PlanSwitchover(cluster(server(1), replica(2, 1)), policy(), Request{})
+	require.NoError(t, err)
+	plan.Steps = plan.Steps[1:]
+	require.Equal(t, ordinary.String(), plan.String(), "no check is overridden, and no step becomes optional")
+}

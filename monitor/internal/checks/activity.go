@@ -47,6 +47,14 @@ const mysqlBackupLocks = mysqlSharedLock + "'GLOBAL');" + mysqlSharedLock + "'BA
 const mysqlSharedLock = listSessions + "PS_THREAD_ID(ID) IN (SELECT OWNER_THREAD_ID FROM " + mysql.LockTable +
 	" WHERE LOCK_TYPE='SHARED' AND LOCK_STATUS='GRANTED' AND OBJECT_TYPE="
 
+// BackupLockHolders lists the connections that hold a backup lock, or on MariaDB those that may.
+func BackupLockHolders(f topology.Flavor) string {
+	if f == topology.MySQL {
+		return mysqlBackupLocks
+	}
+	return mariadbMayLock
+}
+
 // activity finds backups and long statements.
 type activity struct {
 	queries *queries[finding]

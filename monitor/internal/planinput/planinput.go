@@ -93,6 +93,7 @@ func (p *Planner) Prepare(ctx context.Context, x *executor.Executor, r operation
 			inspectPrimary(ctx, x, &c.Servers[c.Primary])
 			if r.Kind == operation.Switchover {
 				p.inspectWorkload(ctx, x, &c, r.Automatic)
+				inspectBackupLocks(ctx, x, &c, r)
 				p.inspectRestarts(ctx, x, &c, r.To)
 			}
 		}

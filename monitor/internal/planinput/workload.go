@@ -3,6 +3,7 @@ package planinput
 import (
 	"context"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -41,6 +42,19 @@ func (p *Planner) inspectWorkload(ctx context.Context, x *executor.Executor, c *
 	if _, dumps := workload.Longest(w.Running, workload.Dump); dumps && automatic {
 		p.ListAffected(ctx, x, c)
 	}
+}
+
+// inspectBackupLocks counts the holders of a backup lock among the dumps, which a switchover kills if the primary is about to stop.
+func inspectBackupLocks(ctx context.Context, x *executor.Executor, c *operation.Cluster, r operation.Request) {
+	sv, w := &c.Servers[c.Primary], &c.Workload
+	if r.From == "" || !sv.Locked && !w.Backup {
+		return
+	}
+	holders := workload.Clients(ask(ctx, x, sv, checks.BackupLockHolders(sv.Flavor)).Tables)
+	if len(holders) == 0 && sv.Flavor == topology.MariaDB { // the privilege may come from a role
+		holders = workload.Clients(ask(ctx, x, sv, dialect.Of(*sv).ClientSessions(nil)).Tables)
+	}
+	w.Running = workload.WithDumps(w.Running, holders)
 }
 
 // ListAffected adds the connections that a switchover would kill, and those that bypass read_only. A switchover

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"database/sql"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/api"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+func TestSwitchoverFromBadInput(t *testing.T) {
+	s := newStub(t, http.StatusAccepted, started())
+	for args, want := range map[string]string{
+		"--from=":                 "--from is empty",
+		"--from s1 --force --yes": "--from takes no --force",
+		"--from s9":               `the cluster shop has no server "s9"`,
+	} {
+		r := s.ctl(t, "switchover "+args)
+		require.Equal(t, exitUsage, r.code, args)
+		require.Contains(t, r.stderr, want)
+	}
+	require.Empty(t, s.sent())
+}
+
+func TestSwitchoverFromFindsTheServersCluster(t *testing.T) {
+	other := depot(t)
+	other.Servers = nil
+	r := ctl(t, "switchover", "--from", "s2", "--server", daemon(t, other, shop(t)))
+	require.Equal(t, result{exitOK, "s2 is not the primary; nothing was changed\n", ""}, r)
+}
+
+func TestSwitchoverFromWithAnOlderDaemon(t *testing.T) {
+	s := newStub(t, 0, nil, moved(3, operation.Done))
+	s.reply = func(c monitor.Command) (int, any) {
+		if c.From != "" {
+			return http.StatusBadRequest, api.Problem{Error: "invalid command: switchover takes no server to copy from", Code: "invalid"}
+		}
+		return http.StatusAccepted, started()
+	}
+	primary := shop(t).Primary.Name
+	r := s.ctl(t, "switchover --from "+primary)
+	require.Equal(t, exitOK, r.code, r.stderr)
+	require.Equal(t, []monitor.Command{{Action: monitor.ActSwitchover, From: primary}, {Action: monitor.ActSwitchover}}, s.sent())
+}
+
+func TestSwitchoverFromEndsABackup(t *testing.T) {
+	suite.Extended(t)
+	for name, tc := range map[string]struct {
+		version string
+		locks   []string
+	}{
+		"MariaDB": {"", []string{"BACKUP STAGE START", "FLUSH TABLES WITH READ LOCK"}},
+		"MySQL":   {testdb.MySQL, []string{"LOCK INSTANCE FOR BACKUP", "FLUSH TABLES WITH READ LOCK"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newRolled(t, tc.version, "--performance-schema=ON")
+			command := func(args ...string) result { return ctl(t, append(args, "--server", c.url)...) }
+			privileges := map[bool]string{false: "RELOAD", true: "RELOAD, BACKUP_ADMIN"}[c.Primary().MySQL()]
+			c.Primary().MustExec(t, "CREATE USER backup IDENTIFIED BY 'Backup-pw'", "GRANT "+privileges+" ON *.* TO backup")
+			for i, lock := range tc.locks {
+				from, to := c.Servers[i], c.Servers[1-i]
+				require.Equal(t, exitOK, command("wait", "healthy").code)
+				backup := sessionAs(t, from, "backup", "Backup-pw")
+				_, err := backup.ExecContext(t.Context(), lock)
+				require.NoError(t, err)
+				require.Equal(t, exitRefused, command("switchover", to.Name()).code, lock)
+
+				require.Equal(t, result{exitOK, "s3 is not the primary; nothing was changed\n", ""}, command("switchover", "--from", "s3"))
+				require.Contains(t, command("switchover", "--from", from.Name(), "--dry-run").stdout, "kill backups")
+				require.NoError(t, backup.PingContext(t.Context()))
+
+				r := command("switchover", to.Name(), "--from", from.Name())
+				require.Equal(t, exitOK, r.code, r.stdout+r.stderr)
+				require.NotContains(t, r.stdout, "overridden")
+				require.Error(t, backup.PingContext(t.Context()), lock)
+				c.commitsWithout(t, from)
+				c.restartWithDropIn(t, from)
+				require.Equal(t, exitOK, command("wait", "replica", from.Name()).code)
+			}
+			c.restartWithDropIn(t, c.Servers[2])
+			require.Equal(t, exitOK, command("wait", "healthy").code)
+			c.requireWhole(t, "s1")
+		})
+	}
+}
+
+// sessionAs opens one connection, which is not replaced if it is killed.
+func sessionAs(t *testing.T, s *testdb.Server, user, password string) *sql.Conn {
+	t.Helper()
+	db, err := sql.Open("mysql", user+":"+password+"@tcp("+s.Addr()+")/")
+	require.NoError(t, err)
+	conn, err := db.Conn(t.Context())
+	require.NoError(t, err)
+	t.Cleanup(func() { _, _ = conn.Close(), db.Close() })
+	return conn
+}
