@@ -116,7 +116,7 @@ func (in *inbox) switchFrom(ctx context.Context, s *snapshot.Snapshot, c Command
 		return preview("%s", failover.PausedText), nil
 	case run != nil && (run.Plan.From == c.From || run.Plan.To == c.From):
 		return Reply{}, fmt.Errorf("%w: %s %s", ErrBusy, run.Plan.Kind, run.Record.ID)
-	case s.Primary.Current != c.From:
+	case s.Primary.Current != c.From && s.Primary.Current != "":
 		return preview("%s is not the primary", c.From), nil
 	}
 	return startOperation(ctx, in.leader, c)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -20,45 +21,81 @@ func (a *app) switchFrom(ctx context.Context, c *apiclient.Client, command monit
 	if err != nil {
 		return err
 	}
-	unchanged := "; nothing was changed"
+	run := &stoppingServer{a: a, c: c, cluster: cluster, command: command, flags: f}
 	needless, err := rolling.Vacating{
-		Server: command.From, Limit: f.limit, View: rollingCluster{a, c, cluster}.View,
+		Server: command.From, Limit: f.limit, View: rollingCluster{a, c, cluster}.View, Switchover: run.switchover,
 		Report: func(line string) { _, _ = fmt.Fprintln(a.stderr, clean(line)) },
-		Switchover: func(ctx context.Context, limit time.Duration) error {
-			reply, err := a.sendFrom(ctx, c, cluster, command)
-			if err != nil {
-				return err
-			}
-			if reply.Plan == nil { // the monitor knew better than the view
-				return a.printReply(reply)
-			}
-			f.limit = limit.Round(100 * time.Millisecond)
-			unchanged, err = "", a.showOperation(ctx, c, cluster, reply, f)
-			if end, ended := errors.AsType[*outcomeError](err); ended && end.Outcome != operation.Done && end.Outcome != operation.Cancelled {
-				return cmderr.Mark(rolling.ErrFailed, err.Error())
-			}
-			return err
-		},
 	}.Run(ctx)
-	if needless != "" {
-		return a.printReply(monitor.Reply{Text: needless + unchanged})
+	if needless != "" && f.dryRun {
+		err = run.checkAccess(ctx)
 	}
-	return a.printProblem(err)
+	_, refused := errors.AsType[*apiclient.Problem](err)
+	switch {
+	case refused:
+		return a.printProblem(err)
+	case err != nil || needless == "":
+		return errors.Join(err, a.write(run.document.String()))
+	case run.started:
+		return a.printReply(monitor.Reply{Text: needless})
+	}
+	return a.printReply(monitor.Reply{Text: needless + "; nothing was changed"})
 }
 
-// sendFrom gives an ordinary switchover to a daemon that is too old to take the server. The view has just shown it as the primary.
-func (a *app) sendFrom(ctx context.Context, c *apiclient.Client, cluster string, command monitor.Command) (monitor.Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, a.timeout)
-	defer cancel()
-	reply, err := c.Command(ctx, cluster, command)
-	if p, answered := errors.AsType[*apiclient.Problem](err); answered && p.Code == "invalid" {
-		if v, unseen := c.Cluster(ctx, cluster); unseen != nil || v.Primary == nil || v.Primary.Name != command.From {
-			return reply, err
-		}
-		command.From = ""
-		return c.Command(ctx, cluster, command)
+// stoppingServer sends and shows the attempts of one switchFrom.
+type stoppingServer struct {
+	a       *app
+	c       *apiclient.Client
+	cluster string
+	command monitor.Command
+	flags   operationFlags
+	started bool
+	// document is the last attempt in JSON or YAML. A program expects one document, however many attempts there are.
+	document bytes.Buffer
+}
+
+func (s *stoppingServer) switchover(ctx context.Context, limit time.Duration) error {
+	reply, err := s.send(ctx)
+	if err != nil {
+		return err
 	}
-	return reply, err
+	shown := *s.a
+	if s.document.Reset(); shown.output != formatTable {
+		shown.stdout = &s.document
+	}
+	if reply.Plan == nil { // the monitor knew better than the view
+		return shown.printReply(reply)
+	}
+	s.started, s.flags.limit = true, limit.Round(100*time.Millisecond)
+	err = shown.showOperation(ctx, s.c, s.cluster, reply, s.flags)
+	if end, ended := errors.AsType[*outcomeError](err); ended && end.Outcome != operation.Done && end.Outcome != operation.Cancelled {
+		return cmderr.Mark(rolling.ErrFailed, err.Error())
+	}
+	return err
+}
+
+// checkAccess lets a dry run on a replica's host show whether the primary monitor would take the command.
+func (s *stoppingServer) checkAccess(ctx context.Context) error {
+	_, err := s.send(ctx)
+	if p, answered := errors.AsType[*apiclient.Problem](err); answered && slices.Contains([]string{"invalid", "refused", "busy"}, p.Code) {
+		return nil
+	}
+	return err
+}
+
+// send gives an ordinary switchover to a daemon that is too old to take the server, if its view has that server as the primary.
+func (s *stoppingServer) send(ctx context.Context) (monitor.Reply, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.a.timeout)
+	defer cancel()
+	command := s.command
+	reply, err := s.c.Command(ctx, s.cluster, command)
+	if p, answered := errors.AsType[*apiclient.Problem](err); !answered || p.Code != "invalid" {
+		return reply, err
+	}
+	if v, unseen := s.c.Cluster(ctx, s.cluster); unseen != nil || v.Primary == nil || v.Primary.Name != command.From {
+		return reply, err
+	}
+	command.From = ""
+	return s.c.Command(ctx, s.cluster, command)
 }
 
 // clusterWith returns the cluster of --cluster, or else the only one that has a server. A stop hook names only its server.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"database/sql"
+	"encoding/json"
 	"net/http"
 	"testing"
 
@@ -33,6 +34,24 @@ func TestSwitchoverFromFindsTheServersCluster(t *testing.T) {
 	other.Servers = nil
 	r := ctl(t, "switchover", "--from", "s2", "--server", daemon(t, other, shop(t)))
 	require.Equal(t, result{exitOK, "s2 is not the primary; nothing was changed\n", ""}, r)
+}
+
+func TestSwitchoverFromDryRunOnAReplicaChecksTheToken(t *testing.T) {
+	s := newStub(t, http.StatusForbidden, api.Problem{Error: "this token may only read", Code: "forbidden"})
+	require.Equal(t, exitOK, s.ctl(t, "switchover --from s2").code)
+	r := s.ctl(t, "switchover --from s2 --dry-run")
+	require.Equal(t, exitError, r.code)
+	require.Contains(t, r.stderr, "may only read")
+}
+
+func TestSwitchoverFromPrintsOneDocument(t *testing.T) {
+	s := newStub(t, http.StatusAccepted, started(), moved(3, operation.Undone), moved(3, operation.Done))
+	r := s.ctl(t, "switchover --from s1 -o json")
+	require.Equal(t, exitOK, r.code, r.stderr)
+	require.Len(t, s.sent(), 2)
+	var record operation.Record
+	require.NoError(t, json.Unmarshal([]byte(r.stdout), &record))
+	require.Equal(t, operation.Done, record.Outcome)
 }
 
 func TestSwitchoverFromWithAnOlderDaemon(t *testing.T) {

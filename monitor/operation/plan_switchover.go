@@ -58,8 +58,9 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	if err != nil {
 		return Plan{}, err
 	}
-	steps := slices.Concat(w.killBackups(), w.awaitComparison(), announceDrain(c, w.from.Name), w.prepareTarget(), w.awaitReadiness(),
-		w.stopWrites(), w.catchUp(), promote)
+	killFirst, killLater := w.killBackups()
+	steps := slices.Concat(killFirst, w.awaitComparison(), announceDrain(c, w.from.Name), w.prepareTarget(), w.awaitReadiness(),
+		w.stopWrites(killLater), w.catchUp(), promote)
 
 	// Demote the old primary, and repoint the other replicas.
 	plan := Plan{
@@ -228,13 +229,14 @@ func (w *switchoverPlanner) prepareTarget() []Step {
 }
 
 // stopWrites are the steps after which no account can commit on the primary.
-func (w *switchoverPlanner) stopWrites() (steps []Step) {
+func (w *switchoverPlanner) stopWrites(killBackups []Step) (steps []Step) {
 	from, d := w.from, dialect.Of(w.from)
 	if !w.b.p.LeaveEvents {
 		steps = append(steps, disableEvents(from, true)) // first: there can be many, and writes continue meanwhile
 	}
 	steps = append(steps, drainClients(w.c, from.Name)...)
 	steps = append(steps, newSetReadOnly(w.c, from).reversibleIf(from.ReadOnly != topology.Yes).step(from.Name))
+	steps = append(steps, killBackups...)
 	if d.PreparedTransactions() != "" && !w.r.Force {
 		steps = append(steps, newStep("check for prepared transactions", from.Name, statementLimit, "none can commit on "+from.Name, nonePrepared{d}))
 	}

@@ -54,20 +54,29 @@ func (w *switchoverPlanner) doomedBackups() []workload.Client {
 	})
 }
 
-// killBackups ends the doomed backups, so that no later step has to be skipped as with force. A commit that waits for
-// its acknowledgement is spared, because a KILL would complete it on this server only.
-func (w *switchoverPlanner) killBackups() []Step {
+// notCommitting is true for a connection that is idle or runs a backup's statement. A KILL of a connection that waits for its
+// acknowledgement would complete the commits of its whole group on this server only.
+const notCommitting = "(INFO IS NULL OR INFO LIKE 'SELECT %' OR INFO LIKE 'SHOW %' OR INFO LIKE 'BACKUP %' OR INFO LIKE 'FLUSH %')" +
+	" AND COALESCE(STATE,'') NOT LIKE '%semi-sync%'"
+
+// killBackups ends the doomed backups, so that no step has to be skipped as with force. A backup that may be blocking writes
+// goes first. MariaDB's BACKUP STAGE is in the way only later, and its holder is a guess, so it goes when writes have stopped.
+func (w *switchoverPlanner) killBackups() (first, afterReadOnly []Step) {
 	var ids []string
 	for _, c := range w.doomedBackups() {
 		ids = append(ids, strconv.FormatUint(c.ID, 10))
 	}
 	if len(ids) == 0 {
-		return nil
+		return nil, nil
 	}
 	d, list := dialect.Of(w.from), strings.Join(ids, ",")
-	sql := d.ClientSessions(w.c.TrustedUsers) + " AND ID IN (" + list + ") AND COALESCE(STATE,'') NOT LIKE '%semi-sync%'"
+	sql := d.ClientSessions(w.c.TrustedUsers) + " AND ID IN (" + list + ") AND " + notCommitting
 	kill := killSessions{d, "that may belong to a backup (" + list + ")", func([]string) string { return sql }}
-	return []Step{newStep("kill backups", w.from.Name, statementLimit, "no backup runs on "+w.from.Name, kill).asOptional()}
+	steps := []Step{newStep("kill backups", w.from.Name, statementLimit, "no backup runs on "+w.from.Name, kill).asOptional()}
+	if w.c.Workload.Backup && !w.from.Locked {
+		return nil, steps
+	}
+	return steps, nil
 }
 
 func (w *switchoverPlanner) checkSchemaChanges() {

@@ -156,4 +156,9 @@ func TestSwitchoverKillsTheBackupsOfAPrimaryThatIsAboutToStop(t *testing.T) {
 	require.NoError(t, err)
 	plan.Steps = plan.Steps[1:]
 	require.Equal(t, ordinary.String(), plan.String(), "no check is overridden, and no step becomes optional")
+
+	c.Servers[0].Locked = false
+	plan, err = PlanSwitchover(c, policy(), Request{From: "s1"})
+	require.NoError(t, err)
+	require.Regexp(t, `(?s)set read-only.*kill backups.*block commits`, plan.String(), "no guess is killed while clients commit")
 }

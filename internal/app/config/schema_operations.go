@@ -118,8 +118,8 @@ func operationKeysOf(o *Operations) []key {
 			doc: "Database for the state that monitors share: the primary, the last failover (for failover_block), pauses and " +
 				"maintenance. It is written on each server and not replicated; empty for none."},
 		{name: "keep_connections", store: toList(&o.KeepConnections), kind: kindStrings, def: []string{}, check: checkNotEmpty,
-			doc: "Accounts whose connections are not killed, except by a flashback. If one can write to a read-only server, " +
-				"a switchover waits for it, and rolls back if it keeps writing."},
+			doc: "Accounts whose connections are not killed, except by a flashback or by `switchover --from`. " +
+				"If one can write to a read-only server, a switchover waits for it, and rolls back if it keeps writing."},
 		{name: "min_free_disk", store: toNumber(&o.MinFreeDisk), kind: kindInt, def: int64(0), min: int64(0), max: int64(90), unit: "percent",
 			doc: "Minimum free space on the data and binary log disks. A server below it is promoted only if no other is as up to " +
 				"date; 0 disables the check. Requires INSTALL SONAME 'disks' and the FILE privilege."},

@@ -68,7 +68,11 @@ func (r Vacating) try(ctx context.Context, limit time.Duration) (needless string
 	if needless, err = needsNoSwitchover(&v, r.Server); needless != "" || err != nil {
 		return needless, err
 	}
-	return "", r.Switchover(ctx, limit)
+	err = r.Switchover(ctx, limit)
+	if errors.Is(err, apiclient.ErrUnreached) || errors.Is(err, apiclient.ErrLost) { // the primary monitor's host may be stopping too
+		err = cmderr.Mark(ErrFailed, err.Error())
+	}
+	return "", err
 }
 
 // needsNoSwitchover says why a server may stop as it is, or why it cannot be helped. With neither, a switchover is due.
@@ -79,6 +83,7 @@ func needsNoSwitchover(v *monitor.View, server string) (why string, err error) {
 		return "", cmderr.Usagef("the cluster %s has no server %q: lockstepctl list servers shows the names", v.Cluster, server)
 	}
 	s, run, votes := v.Servers[i], v.Operations.Running, v.Monitor.Majority
+	follows := s.Source != "" && s.ReadOnly != nil && *s.ReadOnly // the primary of a ring has a source too
 	switch {
 	case v.Operations.Paused != "":
 		return v.Operations.Paused, nil
@@ -86,7 +91,7 @@ func needsNoSwitchover(v *monitor.View, server string) (why string, err error) {
 		return server + " is in maintenance", nil
 	case run != nil && (run.To == server || run.Kind == operation.Switchover && run.From == server):
 		return "", cmderr.Mark(errUnderWay, fmt.Sprintf("the %s to %s is in progress", run.Kind, run.To))
-	case v.Primary != nil && v.Primary.Name != server, v.Primary == nil && (s.Source != "" || v.Standby != nil):
+	case v.Primary != nil && v.Primary.Name != server, v.Primary == nil && (follows || v.Standby != nil):
 		return server + " is not the primary", nil
 	case s.Evidence != topology.Answered.String():
 		return "", cmderr.Refusef("%s does not answer, so it cannot be switched over: %s", server, s.Detail)

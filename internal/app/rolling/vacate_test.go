@@ -25,7 +25,9 @@ func beforeStop() monitor.View {
 	return monitor.View{
 		Cluster: "main", Primary: &monitor.Endpoint{Name: "s1"}, Monitor: monitor.MonitorView{Majority: election.Tally{Running: 3, Needed: 2}},
 		Servers: []monitor.ServerView{
-			{Name: "s1", Evidence: up}, {Name: "s2", Evidence: up, Source: "s1"}, {Name: "s3", Evidence: up, Source: "s1"},
+			{Name: "s1", Evidence: up, ReadOnly: new(false)},
+			{Name: "s2", Evidence: up, ReadOnly: new(true), Source: "s1"},
+			{Name: "s3", Evidence: up, ReadOnly: new(true), Source: "s1"},
 		},
 	}
 }
@@ -49,6 +51,7 @@ func TestWhichStopNeedsASwitchover(t *testing.T) {
 		"an unknown name":  {server: "s9", err: cmderr.ErrUsage},
 		"a pause":          {server: "s1", change: func(v *monitor.View) { v.Operations.Paused = "paused" }, needless: "paused"},
 		"a takeover":       {server: "s1", change: func(v *monitor.View) { v.Primary = nil }},
+		"a ring's head":    {server: "s1", change: func(v *monitor.View) { v.Primary, v.Servers[0].Source = nil, "s2" }},
 		"a lone replica":   {server: "s2", change: func(v *monitor.View) { v.Primary = nil }, needless: "s2 is not the primary"},
 		"a lone primary":   {server: "s1", change: func(v *monitor.View) { v.Monitor.Majority.Running = 1 }, err: cmderr.ErrRefused},
 		"a dead primary":   {server: "s1", change: func(v *monitor.View) { v.Servers[0].Evidence = "refused" }, err: cmderr.ErrRefused},
@@ -93,7 +96,6 @@ func TestVacatingWaitsOnlyForWhatPasses(t *testing.T) {
 		"no candidate":       {problem("refused", "no_candidate"), false},
 		"lag and more":       {problem("refused", "lagging", "prepared"), false},
 		"a wrong token":      {problem("unauthorized"), false},
-		"no daemon":          {apiclient.ErrUnreached, false},
 		"a cancellation":     {errors.New("cancelled"), false},
 	} {
 		for _, lasts := range []time.Duration{3 * time.Second, time.Hour} {
@@ -123,4 +125,23 @@ func TestVacatingWaitsOnlyForWhatPasses(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestVacatingOutlivesADaemonButWaitsForNone(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		looks := 0
+		_, err := Vacating{
+			Server: "s1", Limit: time.Minute, Report: func(string) {},
+			View: func(context.Context) (monitor.View, error) {
+				if looks++; looks > 1 {
+					return monitor.View{}, apiclient.ErrUnreached
+				}
+				return beforeStop(), nil
+			},
+			Switchover: func(context.Context, time.Duration) error { return apiclient.ErrLost },
+		}.Run(t.Context())
+		require.ErrorIs(t, err, apiclient.ErrUnreached)
+		require.Equal(t, 2, looks)
+	})
 }
