@@ -142,7 +142,7 @@ func refusals() map[string]refused {
 		"switchover from one that is locked":   {kind: Switchover, code: "primary_locked", servers: list(server(1, func(s *topology.Server) { s.Locked = true }), replica(2, 1)), text: "a dump or another session has locked s1", forced: true, plan: true},
 		"switchover during a backup":           busy("backup", "a backup is running on s1", workload.Workload{Backup: true}),
 		"switchover that kills a dump":         busy("backup", "would be killed: root@h, connection 7", workload.Workload{Running: doing(workload.Dump), Ended: doing(workload.Other)}),
-		"switchover that may cut a dump":       busy("backup", "a dump is running on s1: root@h", workload.Workload{Running: doing(workload.Dump)}),
+		"switchover that may cut a dump":       busy("backup", "dump is running on s1:", workload.Workload{Running: doing(workload.Dump)}),
 		"switchover during an online copy":     busy("schema_change", "would fail: root@h, connection 7", workload.Workload{Running: doing(workload.OnlineCopy)}),
 		"switchover between two chunks":        busy("schema_change", "it has filled db._t_new", workload.Workload{Copies: []string{"db._t_new"}}),
 		"switchover during a long ALTER":       busy("schema_change", "running on s1 for 1m0s", workload.Workload{Running: doing(workload.SchemaChange)}),

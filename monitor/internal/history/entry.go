@@ -83,8 +83,12 @@ func merge(lists ...[]entry) (kept []entry) {
 		kind     operation.Kind
 		from, to string
 	}
-	retries := map[attempt]int{}
-	for _, e := range slices.CompactFunc(all, func(a, b entry) bool { return a.record.ID == b.record.ID }) {
+	retries, seen := map[attempt]int{}, map[string]bool{}
+	for _, e := range all {
+		if seen[e.record.ID] { // another monitor's stand-in for a record has an earlier start, so the two need not be neighbors
+			continue
+		}
+		seen[e.record.ID] = true
 		if r := e.record; r.Automatic && r.Outcome != operation.Done {
 			a := attempt{r.Kind, r.From, r.To}
 			if retries[a]++; retries[a] > maxRetries {

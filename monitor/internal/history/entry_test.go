@@ -77,3 +77,10 @@ func TestUnreadableRowsAreIgnored(t *testing.T) {
 		require.False(t, ok, stored)
 	}
 }
+
+func TestOriginalRecordReplacesItsStandIn(t *testing.T) {
+	standIn, between, original := ended(1), ended(2), ended(3)
+	standIn.ID = original.ID
+	kept := merge([]entry{encoded(t, standIn), encoded(t, between), encoded(t, original)})
+	require.Equal(t, []entry{encoded(t, original), encoded(t, between)}, kept)
+}

@@ -66,10 +66,14 @@ func (h *History) Add(r operation.Record) {
 	}
 }
 
+// Has reports whether an operation is known to have ended.
+func (h *History) Has(id string) bool {
+	return slices.ContainsFunc(h.entries, func(e entry) bool { return e.record.ID == id })
+}
+
 // Stored reports whether a server is known to have the record of an operation.
 func (h *History) Stored(id string) bool {
-	is := func(e entry) bool { return e.record.ID == id }
-	return slices.ContainsFunc(h.entries, is) && !slices.ContainsFunc(h.unsaved, is)
+	return h.Has(id) && !slices.ContainsFunc(h.unsaved, func(e entry) bool { return e.record.ID == id })
 }
 
 // With returns the history and those of the given operations that are still running, newest first.

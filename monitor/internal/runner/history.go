@@ -3,7 +3,9 @@ package runner
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -29,6 +31,17 @@ type ownHistory struct {
 func (h *ownHistory) nextID(e *env.Env) string {
 	h.serial++
 	return fmt.Sprintf("%s-%s-%d", e.Clock.Wall().Format(idTime), e.Monitor, h.serial)
+}
+
+// abandonedRecord stands in for the record of another monitor's operation, and takes the start and the monitor from the ID.
+// That time is rounded down, so the original record wins a merge.
+func abandonedRecord(id string, now time.Time) (record operation.Record, ok bool) {
+	stamp, rest, _ := strings.Cut(id, "-")
+	started, err := time.Parse(idTime, stamp)
+	return operation.Record{
+		ID: id, Monitor: rest[:max(strings.LastIndex(rest, "-"), 0)], StartedAt: started, EndedAt: &now, Outcome: operation.Abandoned,
+		Steps: []operation.StepRecord{}, Warnings: []string{"the steps are only in that monitor's log"},
+	}, err == nil
 }
 
 func (h *ownHistory) open(e *env.Env, plan operation.Plan, req operation.Request) (id string) {

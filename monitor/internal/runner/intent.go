@@ -13,6 +13,7 @@ import (
 
 // Intend stores the intent of a plan that moves the primary.
 func (s servers) Intend(ctx context.Context, plan operation.Plan, in reconcile.Intent, stops reconcile.Stops) {
+	s.runner.recordReplaced(in)
 	s.Store.Intent.Declare(in, plan, s.Snapshot.Servers)
 	s.Store.Stops.Set(s.Store.State().Stops.With(stops))
 	wait := s.Env.Timing.Interval / 4

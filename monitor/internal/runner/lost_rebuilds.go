@@ -2,7 +2,6 @@ package runner
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -35,23 +34,18 @@ func (r *Runner) RecordLostRebuilds(s *snapshot.Snapshot) {
 		if l.dueAt == 0 || s.Now < l.dueAt {
 			continue
 		}
-		if l.dueAt = 0; !slices.ContainsFunc(r.Shared.With(nil), func(o operation.Record) bool { return o.ID == l.record.ID }) {
+		if l.dueAt = 0; !r.Shared.Has(l.record.ID) {
 			r.Shared.Add(l.record)
 		}
 	}
 }
 
-// lostRecord takes the start and the monitor from the ID. That time is rounded down, so the original record wins a merge.
 func lostRecord(target string, row store.Rebuild, now time.Time) (record operation.Record, ok bool) {
-	stamp, rest, _ := strings.Cut(row.Operation, "-")
-	started, err := time.Parse(idTime, stamp)
-	detail := "its monitor stopped while the data was being copied"
+	record, ok = abandonedRecord(row.Operation, now)
+	record.Kind, record.From, record.To = operation.Rebuild, row.Donor, target
+	record.Detail = "its monitor stopped while the data was being copied"
 	if row.Phase != operation.Copying {
-		detail = "its monitor stopped after it had begun to replace the data: repeat lockstepctl rebuild " + target
+		record.Detail = "its monitor stopped after it had begun to replace the data: repeat lockstepctl rebuild " + target
 	}
-	return operation.Record{
-		ID: row.Operation, Kind: operation.Rebuild, From: row.Donor, To: target, Monitor: rest[:max(strings.LastIndex(rest, "-"), 0)],
-		StartedAt: started, EndedAt: &now, Outcome: operation.Abandoned, Detail: detail, Steps: []operation.StepRecord{},
-		Warnings: []string{"the steps are only in that monitor's log"},
-	}, err == nil
+	return record, ok
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // Resume takes over the stored intent once a primary serves: it records a promotion that no monitor has recorded and
-// starts an operation that completes it, or withdraws an intent that has come to nothing.
+// starts an operation that completes it, or withdraws and records an intent that has come to nothing.
 func (r *Runner) Resume(x *executor.Executor) {
 	s, state := x.Snapshot, r.store.State()
 	if r.store.Unknown(s) {
@@ -41,7 +41,10 @@ func (r *Runner) Resume(x *executor.Executor) {
 	in, unrecorded := reconcile.Review(state.Intent, p)
 	if unrecorded || in.Stage == reconcile.Promoted && state.Primary != in.To { // the rows are not written atomically
 		r.store.Intent.RecordPromotion(s.Servers)
+	} else {
+		r.recordWithdrawn(p.Name)
 	}
+	r.listWithdrawn()
 	if move := state.Move; move.Unfinished() {
 		if in.Stage == reconcile.Ended { // a monitor of an earlier release stores no more than the move
 			in.To, r.inherited[move.To] = p.Name, x.Now()+operation.StopTakes

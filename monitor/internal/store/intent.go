@@ -22,6 +22,8 @@ type Move struct {
 	From  string `json:"from"`
 	To    string `json:"to"`
 	Ended bool   `json:"ended"`
+	// Unlisted is the record of a switchover that another monitor has withdrawn, until the history has stored it.
+	Unlisted *operation.Record `json:"unlisted,omitempty"`
 }
 
 // Unfinished reports whether the move has begun and no monitor has ended it.

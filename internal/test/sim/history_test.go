@@ -1,0 +1,73 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+func recordsOf(m *instance, kind operation.Kind) []operation.Record {
+	return slices.DeleteFunc(m.History(), func(r operation.Record) bool { return r.Kind != kind })
+}
+
+func TestHistoryListsAnInterruptedSwitchoverOnce(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		interrupt func(c *cluster, first *instance)
+		detail    string
+	}{
+		"its monitor dies": {func(c *cluster, first *instance) { c.killForGood(first) }, "withdrew the switchover, and s1 is the primary"},
+		"the primary dies too": {func(c *cluster, first *instance) {
+			c.killForGood(first)
+			c.crash(c.servers[0], false, time.Hour)
+		}, "the failover "},
+		"its monitor returns with a record of its own": {func(c *cluster, first *instance) {
+			c.cutOff(first, time.Hour, "s1", "s2", "s3")
+			c.rest()
+			c.net.heal()
+		}, "aborted "},
+		"the next monitor dies before it has stored the history": {func(c *cluster, first *instance) {
+			c.killForGood(first)
+			for !strings.Contains(c.servers[0].state["switchover"].value, `"ended":true`) {
+				c.pass(time.Millisecond)
+			}
+			c.replaceMonitors()
+		}, "withdrew the switchover"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := installedCluster(t, "MariaDB")
+			c.slowApply["s2"] = c.w.now + 10*time.Second
+			for range 3 {
+				c.commitOn(c.servers[0])
+			}
+			first := c.leader()
+			id := c.mustAccept(t, monitor.Command{Action: monitor.ActSwitchover, Server: "s2", Force: true}).ID
+			for !c.servers[0].readOnly {
+				c.pass(10 * time.Millisecond)
+			}
+			tc.interrupt(c, first)
+			c.rest()
+			c.rest()
+			require.Nil(t, c.w.failed)
+			for _, m := range c.monitors {
+				if m.gone {
+					continue
+				}
+				listed := recordsOf(m, operation.Switchover)
+				require.Len(t, listed, 1, m.name)
+				r := listed[0]
+				require.Equal(t, []string{id, first.name, "s1", "s2", operation.Abandoned},
+					[]string{r.ID, r.Monitor, r.From, r.To, r.Outcome})
+				require.Contains(t, r.Detail, tc.detail)
+			}
+			require.NotContains(t, c.primary().state["switchover"].value, "unlisted")
+		})
+	}
+}
