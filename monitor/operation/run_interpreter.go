@@ -340,6 +340,11 @@ func (r *Run) timeOut(x *execution, why string) bool {
 
 // failStep rolls the run back, or ends the follow-up lane unless the step is optional.
 func (r *Run) failStep(x *execution, detail, summary string) {
+	if why := x.leftToHealing(); why != "" {
+		r.journal.finish(x.s, x.step, Warned, detail)
+		r.rollBack(x.ctx, x.s, Cancelled, "the rejoin gives way to healing, because "+why)
+		return
+	}
 	l := x.lane
 	r.journal.finish(x.s, x.step, Failed, detail)
 	if !l.followUp {

@@ -102,7 +102,11 @@ func (r Rejoins) Ended(rec *operation.Record, retryAt time.Duration) {
 	if rec.Outcome != operation.Failed {
 		j.tried = startingPoint{} // it may not have sent anything
 	}
-	if rec.Kind == operation.Rejoin {
+	switch {
+	case rec.Kind != operation.Rejoin:
+	case rec.Outcome == operation.Cancelled: // it has given way to healing, which starts only while no rejoin runs
+		j.retryAt = retryAt
+	default:
 		j.retryAt, j.refusal = retryAt, operation.Refusal{
 			Code: "rejoin_failed", Text: "the last attempt to rejoin it failed: " + rec.Detail, Remedy: "the monitor will retry; see " +
 				"lockstepctl history",
