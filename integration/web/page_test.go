@@ -48,6 +48,7 @@ func TestPageVerdict(t *testing.T) {
 	w.Lists(".verdict.good h2", "Ready to fail over")
 	w.Lists("#verdict dd", "db1 10.0.0.1:3306", "db2", "0.5 s (4.4 s if it freezes)", "no acknowledged commit")
 	w.Lists("#toolbar button, #verdict button", "Switch over", "Pause automation")
+	w.Says("topology", "Successor")
 	w.Says("link", "Live")
 	w.Says("timeline", "Failover from db3 to db1")
 	w.Shoot("page-healthy", false)
@@ -57,7 +58,9 @@ func TestPageVerdict(t *testing.T) {
 	w.Press("[data-expand=db2]")
 	ready := f.View().Readiness
 	f.set(func(v *monitor.View) { *v = degradedCluster("shop").view })
-	w.Lists(".verdict.bad h2", "Not ready to fail over")
+	w.Lists(".verdict.warn h2", "Not ready to fail over")
+	w.Says("verdict", "db1 takes writes.")
+	w.Is("!document.body.innerText.includes('Successor')")
 	w.Lists("#verdict button", "Rejoin", "Acknowledge failover")
 	w.Says("timeline", "Server db3: Running → Down")
 	w.Says("servers", "10.11.6")
@@ -102,6 +105,22 @@ func TestPageVerdict(t *testing.T) {
 	f.set(func(v *monitor.View) { v.Monitor.Role, v.Monitor.Primary = election.Secondary, false })
 	w.Says("toolbar", "This is a secondary monitor")
 	w.Is("!document.querySelector('[data-action]')")
+}
+
+func TestPageOfASecondary(t *testing.T) {
+	f := readyCluster("shop", 3)
+	v := &f.view
+	v.Monitor.Role, v.Monitor.Primary, v.Monitor.Reason, v.Monitor.Majority.Held = election.Secondary, false, "no majority: 0 of 3", 0
+	v.Monitors[0].Primary, v.Monitors[1].Primary = false, true
+	w := visit(t, serve([]*fake{f}))
+	w.Says("monitors", "Follows the primary monitor, mon-b")
+	w.Says("toolbar", "mon-b (connects from 10.0.1.2)")
+	w.Is("!document.body.innerText.includes('majority')")
+	w.Shoot("page-secondary", false)
+	fitsPhone(w)
+
+	f.set(func(v *monitor.View) { v.Monitors = v.Monitors[:1] })
+	w.Says("monitors", "no majority")
 }
 
 func TestPageOverviewAndTopology(t *testing.T) {

@@ -102,7 +102,9 @@ export function toolbar(view) {
   if (view.monitor.role === "settling") return el("span.muted", "This monitor has just won the majority, and accepts commands once it has settled.");
   if (!accepts(view)) {
     const holder = view.monitors.find((m) => m.primary);
-    const advice = holder ? `Give commands on the primary monitor, ${monitorName(holder)}.` : "Commands need a primary monitor.";
+    // Monitors do not announce their HTTP addresses, so there is no link.
+    const host = holder?.name && holder.host ? ` (connects from ${holder.host})` : "";
+    const advice = holder ? `Give commands on the primary monitor, ${monitorName(holder)}${host}.` : "Commands need a primary monitor.";
     return el("span.muted", `This is a secondary monitor. ${advice}`);
   }
   const { paused, running, primary_failed: failed } = view.operations;

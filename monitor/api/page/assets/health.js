@@ -24,10 +24,13 @@ export const mainLabel = (server) => [...LABEL_TONES.keys()].find((label) => sho
 // diagnoses are the root causes of what is wrong. In an outage the first is its cause.
 export const diagnoses = (view) => view.diagnoses ?? [];
 
-// LEVELS are ordered from worst to best.
+// successor is the server that an automatic failover would promote. The view also names one while that failover is blocked.
+export const successor = (view) => (view.readiness.ready ? view.readiness.successor : "");
+
+// LEVELS are ordered from worst to best. Only an outage is red.
 export const LEVELS = {
   noPrimary: { tone: "bad", sign: "✕", label: "No primary", headline: "No writable primary" },
-  notReady: { tone: "bad", sign: "!", label: "Not ready", headline: "Not ready to fail over" },
+  notReady: { tone: "warn", sign: "!", label: "Not ready", headline: "Not ready to fail over" },
   unknown: { tone: "warn", sign: "?", label: "Unknown", headline: "Failover readiness is unknown" },
   busy: { tone: "warn", sign: "…", label: "In progress", headline: "An operation is in progress" },
   degraded: { tone: "warn", sign: "!", label: "Warnings", headline: "Ready to fail over, with warnings" },

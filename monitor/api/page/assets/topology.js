@@ -2,7 +2,7 @@
 
 import { el, keyed } from "./dom.js";
 import { lag } from "./format.js";
-import { is, labelTone, mainLabel } from "./health.js";
+import { is, labelTone, mainLabel, successor } from "./health.js";
 
 // link returns the classes and the label of the edge from a source to its replica.
 function link(source, replica) {
@@ -25,7 +25,7 @@ function edge(source, replica) {
 
 function node(view, server) {
   const label = mainLabel(server);
-  const role = server.name === view.readiness.successor ? "Successor" : "";
+  const role = server.name === successor(view) ? "Successor" : "";
   const note = label === "Replica" ? role : label;
   return el(`span.node.${labelTone(label)}`, el("strong.dot", server.name), note && el("small", note));
 }

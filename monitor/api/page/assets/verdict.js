@@ -3,7 +3,7 @@
 import { fixButton, outageButtons } from "./actions.js";
 import { attrs, el, keyed, pairs } from "./dom.js";
 import { duration, joined, movement } from "./format.js";
-import { LEVELS, diagnoses, level } from "./health.js";
+import { LEVELS, diagnoses, level, successor } from "./health.js";
 
 function banner({ tone, sign, headline }, text, action, ...body) {
   return el(`div.verdict.${tone}`,
@@ -44,7 +44,7 @@ export function summary(view) {
   if (running) return joined(movement(running), running.step, running.detail);
   switch (level(view)) {
     case LEVELS.notReady:
-      return `If ${view.primary.name} fails now, the cluster may be left without a writable and complete primary.`;
+      return `${view.primary.name} takes writes. If it fails now, the cluster may be left without a writable and complete primary.`;
     case LEVELS.unknown:
       return "This monitor cannot verify that an automatic failover would succeed.";
     default:
@@ -59,7 +59,7 @@ export function verdict(view) {
   const lead = view.outage ? effect : summary(view);
   return banner(level(view), lead, view.outage && outageButtons(view, diagnoses(view)[0]), explained(view), pairs([
     ["Primary", view.primary ? [view.primary.name, aside(view.primary.address)] : "None"],
-    ["Successor", r.successor],
+    ["Successor", successor(view)],
     ["Not shown", view.report?.reason],
     ["Expected outage", r.ready && [duration(r.crash_outage_ms), aside(`(${duration(r.hang_outage_ms)} if it freezes)`)]],
     ["A failover can lose", r.ready && r.loss_detail],
