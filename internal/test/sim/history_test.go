@@ -66,6 +66,10 @@ func TestHistoryListsAnInterruptedSwitchoverOnce(t *testing.T) {
 				require.Equal(t, []string{id, first.name, "s1", "s2", operation.Abandoned},
 					[]string{r.ID, r.Monitor, r.From, r.To, r.Outcome})
 				require.Contains(t, r.Detail, tc.detail)
+				if strings.Contains(tc.detail, "withdrew") {
+					require.NotNil(t, r.WritesResumedAt, "the record has the outage")
+					require.Greater(t, r.WritesResumedAt.Sub(*r.WritesStoppedAt), time.Second)
+				}
 			}
 			require.NotContains(t, c.primary().state["switchover"].value, "unlisted")
 		})

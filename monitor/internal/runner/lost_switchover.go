@@ -34,8 +34,8 @@ func (r *Runner) recordWithdrawn(primary string) {
 	if !lost {
 		return
 	}
-	if since := r.outageSince; !since.IsZero() {
-		rec.WritesStoppedAt, rec.WritesResumedAt = &since, rec.EndedAt
+	if o := r.lastOutage; o.ended.After(rec.StartedAt) {
+		rec.WritesStoppedAt, rec.WritesResumedAt = &o.began, &o.ended
 	}
 	logEnd(r.env.Log, &rec)
 	move := r.store.State().Move

@@ -64,6 +64,9 @@ type Runner struct {
 	lost      []lostRebuild
 	// outageSince is when the present outage began; zero for none.
 	outageSince time.Time
+	// served is set once this monitor has seen a primary serve, and lastOutage is the latest outage that has come and gone since.
+	served     bool
+	lastOutage struct{ began, ended time.Time }
 }
 
 // New returns an idle runner. custom may be nil.
@@ -75,7 +78,12 @@ func New(e *env.Env, st *store.Store, custom rebuild.Custom) *Runner {
 }
 
 // ObserveOutage takes in when the present outage began; zero for none.
-func (r *Runner) ObserveOutage(since time.Time) { r.outageSince = since }
+func (r *Runner) ObserveOutage(since time.Time) {
+	if since.IsZero() && r.served && !r.outageSince.IsZero() {
+		r.lastOutage.began, r.lastOutage.ended = r.outageSince, r.env.Clock.Wall()
+	}
+	r.outageSince, r.served = since, r.served || since.IsZero()
+}
 
 // Current returns the operation that moves the primary, or nil.
 func (r *Runner) Current() *operation.Run { return r.current }
