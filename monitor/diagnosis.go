@@ -40,6 +40,9 @@ func DiagnosesOf(v View) []Diagnosis {
 		return []Diagnosis{{Code: readiness.CodeOutage, Happened: v.sentence(v.Outage.Text), Means: "No server takes writes.",
 			Action: v.capital(cmp.Or(v.Outage.Remedy, "wait."))}}
 	}
+	if v.switchingOver() {
+		return []Diagnosis{v.diagnoseSwitchover()}
+	}
 	if v.critical() {
 		first, explained := v.diagnoseOutage()
 		return v.withPause(append([]Diagnosis{first}, v.diagnoseFaults(explained)...))

@@ -15,9 +15,10 @@ type Health string
 // Values of View.Health.
 const (
 	HealthOK Health = "ok"
-	// HealthWarning is a fault, a server that needs attention, or auto_failover that is on and not ready.
+	// HealthWarning is a fault, a server that needs attention, auto_failover that is on and not ready, or the
+	// pause of a switchover that goes to plan. View.Primary is nil during that pause.
 	HealthWarning Health = "warning"
-	// HealthCritical means that no server accepts writes.
+	// HealthCritical means that no server accepts writes, for any other reason.
 	HealthCritical Health = "critical"
 )
 
@@ -25,6 +26,9 @@ const (
 func HealthOf(v View) Health {
 	if v.Standby != nil {
 		return v.standbyHealth()
+	}
+	if v.switchingOver() {
+		return HealthWarning
 	}
 	if v.Primary == nil || v.Operations.Failed || v.Operations.awaitsAcknowledger() || v.outageReported() {
 		return HealthCritical

@@ -46,6 +46,7 @@ type outageFacts struct {
 // trackOutage completes a view that has just been built.
 func (b *viewBuilder) trackOutage(v *View, s *snapshot.Snapshot) {
 	now, verdict := b.env.Clock.Now(), b.failover.Verdict()
+	v.trackSwitchover(b.view.Load(), now, b.env.Policy.SwitchoverTimeout)
 	v.dateOutage(b.view.Load(), now, verdict.Since)
 	v.outage.primary, v.outage.primaryAlive = s.Primary.Current, verdict.Alive
 	if v.hasFault("", codeTooFewServers) { // without a majority there may be no current primary
@@ -62,7 +63,7 @@ func (b *viewBuilder) trackOutage(v *View, s *snapshot.Snapshot) {
 // dateOutage carries the beginning of an outage from view to view. failedAt is zero unless the primary has failed.
 func (v *View) dateOutage(previous *View, now, failedAt time.Duration) {
 	switch {
-	case HealthOf(*v) != HealthCritical:
+	case HealthOf(*v) != HealthCritical && !v.gap.open: // if a switchover goes wrong, the outage includes its pause
 		v.outage = outageFacts{since: v.TakenAt.Add(v.deadline - now)}
 	case previous.Tick == 0:
 		v.outage = outageFacts{since: v.TakenAt, ongoing: true, fromStart: true}
@@ -87,7 +88,7 @@ func (v *View) critical() bool {
 
 // OutageOf computes View.Outage. A client needs it only for the view of an older daemon, which lacks that field.
 func OutageOf(v View) *OutageView {
-	if !v.critical() {
+	if !v.critical() || v.Primary == nil && v.Health == HealthWarning {
 		return nil
 	}
 	d, _ := v.diagnoseOutage()
@@ -327,6 +328,8 @@ func (v *View) awaitPrimary(d *Diagnosis) {
 		}
 	}
 	switch source := v.sourceOfPrimary(); {
+	case v.Drain != nil:
+		d.Means, d.Action = "A switchover from "+v.Drain.Server+" has not ended.", "Run lockstepctl explain"+v.where()
 	case v.Tick == 0:
 		d.Action, d.passes = "Wait.", true
 	case v.Monitor.Role == election.Settling:

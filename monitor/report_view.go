@@ -42,7 +42,7 @@ func (v *View) ownReport() report.Report {
 		r.Primary = v.Primary.Name
 	}
 	var explained []FaultView
-	if v.critical() {
+	if v.critical() && !v.switchingOver() {
 		var d Diagnosis
 		d, explained = v.outageCause()
 		r.Outage = report.Outage{Problem: report.Problem{Code: d.Code, Server: d.Server, Text: d.Happened, Remedy: d.Action},
@@ -93,7 +93,7 @@ func (v View) WithReport() View {
 	if v.Report.Reason != "" {
 		v.Notes = append(slices.Clip(v.Notes), v.Report.Reason)
 	}
-	if v.Outage != nil {
+	if v.Outage != nil || v.gap.open {
 		v.Readiness = v.Readiness.Without(readiness.CodeOutage) // its remedy may change
 	}
 	v.conclude()

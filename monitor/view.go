@@ -67,6 +67,7 @@ type View struct {
 	deadline, lease time.Duration
 	asking          bool
 	outage          outageFacts
+	gap             plannedGap
 	// lacksRebuildMethod is set if a rebuild needs an administrator's login.
 	lacksRebuildMethod bool
 	// received has no effect until WithReport merges it and sets reported.
@@ -317,6 +318,7 @@ func (v View) at(now time.Duration) View {
 		v.Reason = reasonExpired
 		v.Readiness = readiness.Blocked(notChecked(v.Reason))
 	}
+	v.gap.open = v.gap.open && now < v.gap.closesAt
 	if v.Primary == nil {
 		v.Backlog = BacklogView{LimitMS: v.Backlog.LimitMS}
 	}
@@ -349,8 +351,12 @@ func (v *View) conclude() {
 	if v.Diagnoses = DiagnosesOf(*v); v.Health == HealthCritical {
 		v.Outage = v.outageView(v.Diagnoses[0])
 	}
-	if v.Outage != nil && v.Readiness.Ready {
+	if (v.Outage != nil || v.switchingOver()) && v.Readiness.Ready {
+		remedy := "wait"
+		if v.Outage != nil {
+			remedy = cmp.Or(v.Outage.Remedy, remedy)
+		}
 		v.Readiness = v.Readiness.With(readiness.Blocker{Code: readiness.CodeOutage, Text: "no server is published that accepts writes",
-			Remedy: cmp.Or(v.Outage.Remedy, "wait")})
+			Remedy: remedy})
 	}
 }

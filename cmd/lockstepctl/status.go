@@ -41,9 +41,9 @@ func statusCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use: "status", Short: "Print a one-line health summary, for Nagios, Icinga and cron",
 		Long: "Print a one-line health summary of each cluster.\n\n" +
-			"Exit codes follow monitoring plugins: 0 OK, 1 WARNING (a fault, an unhealthy server, or\n" +
-			"auto_failover is on and not ready), 2 CRITICAL (no primary, or it accepts no writes),\n" +
-			"3 UNKNOWN (lockstepd does not answer).",
+			"Exit codes follow monitoring plugins: 0 OK, 1 WARNING (a fault, an unhealthy server, a\n" +
+			"switchover, or auto_failover is on and not ready), 2 CRITICAL (no primary, or it accepts\n" +
+			"no writes), 3 UNKNOWN (lockstepd does not answer).",
 		Example: "  lockstepctl status",
 		Args:    a.clusterArgument,
 		RunE: a.runE(func(ctx context.Context, _ []string) (answer, error) {
@@ -101,6 +101,8 @@ func statusOf(v monitor.View) statusLine {
 			b.AllowedPerSecond, about(b.CatchUpMS), ms(b.LimitMS))
 	}
 	switch level := cmp.Or(v.Health, monitor.HealthOf(v)); {
+	case v.Primary == nil && level == monitor.HealthWarning:
+		l.health, l.Text = warnHealth, "the primary is changing, "+up+". "+firstDiagnosis(v)
 	case v.Primary == nil:
 		l.health, l.Text = criticalHealth, "no primary, "+up+". "+firstDiagnosis(v)
 	case level == monitor.HealthCritical:

@@ -22,11 +22,18 @@ type Deriver struct {
 	// lost is true if primary_lost has been raised since. plannedAt is the last view of a switchover under way.
 	lost      bool
 	plannedAt time.Time
-	// stopped are the servers that have replicated and do not.
-	stopped map[string]bool
-	ops     map[string]string // outcome by id
-	seq     int
-	run     string
+	// tick is that of the last view, and probeAgeMS the age of its oldest probe when the view was new.
+	tick       uint64
+	probeAgeMS int64
+	// excusedUntil follows a change of the primary or of the primary monitor.
+	excusedUntil time.Time
+	outage       outageAlarm
+	servers      map[string]*serverAlarms
+	// faults have been raised and not cleared.
+	faults []monitor.FaultView
+	ops    map[string]string // outcome by id
+	seq    int
+	run    string
 }
 
 // Next returns what has happened since the view before. Views before the first tick
@@ -36,16 +43,18 @@ func (d *Deriver) Next(v monitor.View, ops []operation.Record) []Event {
 		return nil
 	}
 	if !d.begun {
-		d.begun, d.ops, d.stopped = true, map[string]string{}, map[string]bool{}
+		d.begun, d.ops = true, map[string]string{}
 		d.run = time.Now().UTC().Format("20060102T150405.000")
 		d.last = monitor.View{Servers: v.Servers} // as found: no news
 	}
-	b := batch{d: d, v: v}
+	b := batch{d: d, v: v, ops: ops, now: d.timeOf(v), formerPrimary: d.primary}
 	b.monitor()
-	b.operations(ops, true)
+	b.operations(true)
 	b.offered()
-	b.operations(ops, false)
+	b.operations(false)
 	if v.Tick > 0 { // the view of a monitor that stops says nothing of servers
+		b.outage()
+		b.noteExcuses()
 		b.servers()
 		b.automatic()
 		b.faults()
@@ -56,11 +65,27 @@ func (d *Deriver) Next(v monitor.View, ops []operation.Record) []Event {
 	return b.out
 }
 
+// timeOf is the time at which a view was read. If the monitor stands still, only the ages of its probes advance.
+func (d *Deriver) timeOf(v monitor.View) time.Time {
+	var age int64
+	for _, s := range v.Servers {
+		age = max(age, s.ProbeAgeMS)
+	}
+	if v.Tick != d.tick {
+		d.tick, d.probeAgeMS = v.Tick, age
+	}
+	return v.TakenAt.Add(time.Duration(age-d.probeAgeMS) * time.Millisecond)
+}
+
 // batch collects the events of one view.
 type batch struct {
 	d   *Deriver
 	v   monitor.View
-	out []Event
+	ops []operation.Record
+	now time.Time
+	// formerPrimary is the server that was offered last before this view.
+	formerPrimary string
+	out           []Event
 }
 
 func (b *batch) add(name string, set func(e *Event)) {
@@ -139,8 +164,8 @@ func (b *batch) planned() bool {
 
 // operations compares the history: the beginnings first, then, after what has become
 // of the primary, the ends.
-func (b *batch) operations(ops []operation.Record, beginnings bool) {
-	for _, r := range slices.Backward(ops) { // the oldest first
+func (b *batch) operations(beginnings bool) {
+	for _, r := range slices.Backward(b.ops) { // the oldest first
 		name := strings.ReplaceAll(string(r.Kind), "-", "_")
 		tell := func(suffix, reason string) {
 			b.add(name+suffix, func(e *Event) {
@@ -158,14 +183,14 @@ func (b *batch) operations(ops []operation.Record, beginnings bool) {
 		case !beginnings && before == operation.Running && r.Outcome != operation.Running:
 			b.d.ops[r.ID] = r.Outcome
 			if r.Outcome == operation.Done {
-				tell("_done", r.Detail)
+				tell("_done", story(r))
 			} else {
-				tell("_failed", r.Detail)
+				tell("_failed", story(r))
 			}
 		}
 	}
 	for id := range b.d.ops {
-		if !slices.ContainsFunc(ops, func(r operation.Record) bool { return r.ID == id }) {
+		if !slices.ContainsFunc(b.ops, func(r operation.Record) bool { return r.ID == id }) {
 			delete(b.d.ops, id) // the history is bounded
 		}
 	}
@@ -186,14 +211,11 @@ func (b *batch) servers() {
 			switch {
 			case now && !before:
 				tell(on, reason)
-			case before && !now && off != "":
+			case before && !now:
 				tell(off, reason)
 			}
 		}
-		label(topology.LabelDown, ServerDown, "", s.Detail)
-		if slices.Contains(s.State, topology.LabelRunning) && slices.Contains(was.State, topology.LabelDown) {
-			tell(ServerUp, "")
-		}
+		b.reachability(s, tell)
 		lag := ""
 		if s.LagMS != nil {
 			lag = fmt.Sprintf("%v behind", time.Duration(*s.LagMS)*time.Millisecond)
@@ -201,30 +223,7 @@ func (b *batch) servers() {
 		label(topology.LabelLagging, ReplicaLagging, ReplicaCaughtUp, lag)
 		label(topology.LabelMaintenance, MaintenanceSet, MaintenanceCleared, strings.TrimSpace(s.Maintenance.Suffix()))
 		label(topology.LabelDrained, DrainSet, DrainCleared, "")
-		b.replication(s, was, tell)
-	}
-}
-
-// replication tells when a server that answers stops to replicate, and when it
-// replicates again.
-func (b *batch) replication(s, was monitor.ServerView, tell func(name, reason string)) {
-	has := func(v monitor.ServerView, l string) bool { return slices.Contains(v.State, l) }
-	stopped := b.d.stopped
-	switch {
-	case has(s, topology.LabelReplica) && stopped[s.Name]:
-		delete(stopped, s.Name)
-		tell(ReplicationRuns, "")
-	case has(s, topology.LabelPrimary):
-		delete(stopped, s.Name)
-	case has(was, topology.LabelReplica) && !has(s, topology.LabelReplica) && has(s, topology.LabelRunning):
-		stopped[s.Name] = true
-		why := "replication does not run"
-		for _, r := range s.Replication {
-			if text := r.SQLError + r.IOError; text != "" {
-				why = text
-			}
-		}
-		tell(ReplicationStopped, why)
+		b.replication(s, tell)
 	}
 }
 
@@ -241,24 +240,4 @@ func (b *batch) automatic() {
 	flip(was.Failed, is.Failed, PrimaryFailed, PrimaryRecovered, is.Pending)
 	flip(was.Paused != "", is.Paused != "", Paused, Resumed, is.Paused)
 	flip(was.Blocked != "", is.Blocked != "", FailoverBlocked, FailoverUnblocked, is.Blocked)
-}
-
-func (b *batch) faults() {
-	type key struct{ code, server string }
-	find := func(list []monitor.FaultView, k key) bool {
-		return slices.ContainsFunc(list, func(f monitor.FaultView) bool { return key{f.Code, f.Server} == k })
-	}
-	tell := func(name string, list, other []monitor.FaultView) {
-		seen := map[key]bool{}
-		for _, f := range list {
-			k := key{f.Code, f.Server}
-			if seen[k] || find(other, k) {
-				continue
-			}
-			seen[k] = true
-			b.add(name, func(e *Event) { e.Code, e.Server, e.Reason = f.Code, f.Server, f.Text })
-		}
-	}
-	tell(FaultRaised, b.v.Faults, b.d.last.Faults)
-	tell(FaultCleared, b.d.last.Faults, b.v.Faults)
 }

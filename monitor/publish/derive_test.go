@@ -71,6 +71,7 @@ func TestDerive(t *testing.T) {
 	step := func(what string, change func(), want ...string) {
 		t.Helper()
 		change()
+		v.TakenAt = v.TakenAt.Add(time.Minute)
 		events := d.Next(copyOf(t, v), slices.Clone(ops))
 		require.Equal(t, append([]string{}, want...), short(events), what)
 		for _, e := range events {
@@ -97,10 +98,10 @@ func TestDerive(t *testing.T) {
 		state(1, "Running", "Read-only")
 		v.Servers[1].Replication = []monitor.ReplicationView{{IOError: "cannot connect"}}
 		v.Primary = nil
-	}, "primary_lost s1 s1>", "server_down s1", "replication_stopped s2", "primary_failed")
+	}, "primary_lost s1 s1>", "server_down s1", "primary_failed")
 	step("failover", func() {
 		ops = append([]operation.Record{{ID: "1", Kind: operation.Failover, From: "s1", To: "s2", Outcome: operation.Running}}, ops...)
-	}, "failover_started s2 s1>s2")
+	}, "failover_started s2 s1>s2", "outage s1", "replication_stopped s2") // a step lasts a minute
 	step("done", func() {
 		ops[0].Outcome = operation.Done
 		v.Operations.Failed, v.Operations.Blocked = false, "for 1h"
@@ -110,7 +111,8 @@ func TestDerive(t *testing.T) {
 	step("comes back", func() {
 		state(0, "Running")
 		v.Faults = []monitor.FaultView{{Code: "not_joined", Server: "s1", Text: "errant"}, {Code: "not_joined", Server: "s1", Text: "another"}}
-	}, "server_up s1", "fault_raised s1 not_joined")
+	}, "server_up s1")
+	step("does not rejoin", func() {}, "fault_raised s1 not_joined")
 	step("another text", func() { v.Faults[0].Text = "errant now" })
 	step("joined", func() {
 		v.Faults = nil
@@ -132,6 +134,8 @@ func TestDerive(t *testing.T) {
 		v.Operations.Paused = ""
 	}, "maintenance_cleared s3", "drain_cleared s3", "replication_stopped s3", "resumed")
 	step("replicates", func() { state(2, "Replica", "Running") }, "replication_runs s3")
+	step("down", func() { state(2, "Down") }, "server_down s3", "replica_down s3")
+	step("up", func() { state(2, "Replica", "Running") }, "server_up s3")
 	step("expired", func() { v.Primary, v.Monitor.Primary, v.Monitor.Role = nil, false, election.Secondary }, "majority_lost", "primary_lost s2 s2>")
 	step("the same again", func() { v.Primary = &monitor.Endpoint{Name: "s2"} }, "primary_found s2 >s2")
 	step("at once", func() { v.Primary = &monitor.Endpoint{Name: "s1"} }, "primary_changed s1 s2>s1")

@@ -1,0 +1,201 @@
+package publish
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// An alarm is raised when its condition holds and nothing excuses it. An excuse therefore only delays the alarm of a
+// condition that lasts.
+
+// afterWork is how long replicas get to connect, and the monitor to start a rejoin, once an excuse has ended.
+const afterWork = 5 * time.Second
+
+const codeRebuildUnfinished = "rebuild_unfinished"
+
+// neverPlanned are the faults that work on a server does not excuse: that work has failed, or the server endangers the cluster.
+var neverPlanned = []string{codeRebuildUnfinished, "rejoin_failed", "not_healed", "writable_beside_primary", "fence_failed",
+	"forged_server_lock", "forged_primary_lock"}
+
+// serverAlarms is what is remembered of one server.
+type serverAlarms struct {
+	// down and stopped are true from the event until its opposite.
+	down, stopped bool
+	// replicated is true for a server that is expected to replicate, because it did.
+	replicated bool
+	// excusedUntil follows planned work on the server, and its return.
+	excusedUntil time.Time
+}
+
+// outageAlarm is what is remembered of a time without a working primary.
+type outageAlarm struct {
+	since time.Time
+	// failed is the primary, if it was seen to be down; why is the diagnosis of that time.
+	failed, why string
+	raised      bool
+}
+
+func has(s monitor.ServerView, label string) bool { return slices.Contains(s.State, label) }
+
+// workedOn reports whether an operator or an operation may stop a server.
+func workedOn(v *monitor.View, s monitor.ServerView) bool {
+	failed := hasFault(v.Faults, monitor.FaultView{Code: codeRebuildUnfinished, Server: s.Name})
+	return has(s, topology.LabelMaintenance) || slices.Contains(v.Operations.Joining, s.Name) || has(s, topology.LabelRebuilding) && !failed
+}
+
+func isDown(v *monitor.View, name string) bool {
+	return slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == name && has(s, topology.LabelDown) })
+}
+
+// outage raises its event if neither a switchover, a failover nor a change of the primary monitor explains the lack of a primary.
+func (b *batch) outage() {
+	v, o := &b.v, &b.d.outage
+	tell := func() {
+		o.raised = true
+		b.add(Outage, func(e *Event) { e.Server, e.Reason = b.formerPrimary, o.why })
+	}
+	down := isDown(v, b.d.primary)
+	switch lacks := v.Primary == nil && v.Standby == nil || v.Operations.Failed || down; {
+	case !lacks:
+		if !o.raised && v.Primary != nil && v.Primary.Name == o.failed { // no failover tells of this failure
+			o.why = o.failed + " was down, and has returned as the primary. " + o.why
+			tell()
+		}
+		*o = outageAlarm{}
+	case v.Primary == nil && v.Health == monitor.HealthWarning: // a switchover that goes to plan
+	default:
+		if o.since.IsZero() {
+			o.since = b.now
+		}
+		if down {
+			o.failed = b.d.primary
+		}
+		if down || o.failed == "" || b.now.Sub(o.since) >= patience(v) {
+			o.why = outageText(v)
+		}
+		if !o.raised && b.now.Sub(o.since) >= patience(v) {
+			tell()
+		}
+	}
+}
+
+func outageText(v *monitor.View) string {
+	if v.Outage != nil {
+		return v.Outage.Text
+	}
+	return v.Reason
+}
+
+// patience is how long an outage may last before it is an alarm of its own: as long as another monitor needs to take over
+// and replace a silent primary. There is nothing to wait for if a switchover is critical, or no failover may start.
+func patience(v *monitor.View) time.Duration {
+	t, o := v.Monitor.Timing, &v.Operations
+	if v.Drain != nil || o.Failed && o.Running == nil && (o.Paused != "" || o.Blocked != "" || v.Holder == monitor.HolderCannotFailOver) {
+		return time.Duration(t.IntervalMS) * time.Millisecond
+	}
+	return time.Duration(max(t.FailoverWorstMS, t.SilentAfterMS)+t.SettleMS)*time.Millisecond + afterWork
+}
+
+// noteExcuses finds out what is being worked on.
+func (b *batch) noteExcuses() {
+	v, d := &b.v, b.d
+	takesOver := v.Monitor.Role == election.Settling || v.Monitor.Primary && !d.last.Monitor.Primary
+	switch {
+	case d.outage.raised: // the faults may say why the outage lasts
+		d.excusedUntil = time.Time{}
+	case v.Drain != nil || v.Operations.Running != nil || !d.outage.since.IsZero() || takesOver || d.primary != b.formerPrimary:
+		d.excusedUntil = b.now.Add(afterWork)
+	}
+	known := d.servers
+	d.servers = make(map[string]*serverAlarms, len(v.Servers))
+	for _, s := range v.Servers {
+		// A server that is down when it is first seen is no news, unless its maintenance ends that way.
+		a := cmp.Or(known[s.Name], &serverAlarms{down: has(s, topology.LabelDown) && !workedOn(v, s)})
+		if workedOn(v, s) || isDown(&d.last, s.Name) && !has(s, topology.LabelDown) {
+			a.excusedUntil = b.now.Add(afterWork)
+		}
+		d.servers[s.Name] = a
+	}
+}
+
+// excused reports whether work on the cluster or on a server may have stopped its replication, or caused its fault.
+func (b *batch) excused(server, fault string) bool {
+	a := b.d.servers[server]
+	return b.now.Before(b.d.excusedUntil) || a != nil && b.now.Before(a.excusedUntil) && !slices.Contains(neverPlanned, fault)
+}
+
+// reachability tells when a server stops responding, and when it responds again.
+func (b *batch) reachability(s monitor.ServerView, tell func(name, reason string)) {
+	switch a := b.d.servers[s.Name]; {
+	case has(s, topology.LabelDown) && !a.down && !workedOn(&b.v, s):
+		tell(ServerDown, s.Detail)
+		if s.Name != b.formerPrimary && (a.replicated || !b.justReplaced(s.Name)) {
+			tell(ReplicaDown, s.Name+" does not answer: "+cmp.Or(s.Detail, s.Evidence))
+		}
+		a.down, a.replicated = true, false
+	case has(s, topology.LabelRunning) && a.down:
+		a.down = false
+		tell(ServerUp, "")
+	}
+}
+
+// justReplaced reports whether a failover tells of a server. A silent primary can be replaced before its probe times out.
+func (b *batch) justReplaced(server string) bool {
+	return slices.ContainsFunc(b.ops, func(r operation.Record) bool {
+		return r.Kind == operation.Failover && r.From == server && (r.EndedAt == nil || b.now.Sub(*r.EndedAt) < afterWork)
+	})
+}
+
+// replication tells when a server that answers stops to replicate, and when it replicates again.
+func (b *batch) replication(s monitor.ServerView, tell func(name, reason string)) {
+	switch a := b.d.servers[s.Name]; {
+	case has(s, topology.LabelReplica):
+		if a.stopped {
+			tell(ReplicationRuns, "")
+		}
+		a.replicated, a.stopped = true, false
+	case has(s, topology.LabelPrimary):
+		a.replicated, a.stopped = false, false
+	case a.replicated && !a.stopped && has(s, topology.LabelRunning) && !b.excused(s.Name, ""):
+		a.stopped = true
+		why := "replication does not run"
+		for _, r := range s.Replication {
+			why = cmp.Or(r.SQLError+r.IOError, why)
+		}
+		tell(ReplicationStopped, why)
+	}
+}
+
+func hasFault(list []monitor.FaultView, f monitor.FaultView) bool {
+	return slices.ContainsFunc(list, func(o monitor.FaultView) bool { return o.Code == f.Code && o.Server == f.Server })
+}
+
+// faults raises each fault once for its code and server, and clears only those that it has raised.
+func (b *batch) faults() {
+	tell := func(name string, f monitor.FaultView) {
+		b.add(name, func(e *Event) { e.Code, e.Server, e.Reason = f.Code, f.Server, f.Text })
+	}
+	var raised []monitor.FaultView
+	for _, f := range b.v.Faults {
+		switch {
+		case hasFault(raised, f):
+		case hasFault(b.d.faults, f):
+			raised = append(raised, f)
+		case !b.excused(f.Server, f.Code):
+			raised = append(raised, f)
+			tell(FaultRaised, f)
+		}
+	}
+	for _, f := range b.d.faults {
+		if !hasFault(raised, f) {
+			tell(FaultCleared, f)
+		}
+	}
+	b.d.faults = raised
+}
