@@ -331,3 +331,36 @@ tests:
               runbook: "docs/connect/proxies.md"
               description: "The log of lockstepd says why."
       - {alertname: LockstepPublicationFails, eval_time: 12m, exp_alerts: []}
+  - name: LockstepLongMaintenance
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_server_state{cluster="shop",server="s2",state="Maintenance",instance="a"}', values: "1x730 0x20"}
+      - {series: 'lockstep_server_state{cluster="shop",server="s3",state="Maintenance",instance="a"}', values: "0x750"}
+    alert_rule_test:
+      - {alertname: LockstepLongMaintenance, eval_time: 11h59m, exp_alerts: []}
+      - alertname: LockstepLongMaintenance
+        eval_time: 12h
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: shop, server: s2}
+            exp_annotations:
+              summary: "shop: s2 is still in maintenance or being rebuilt"
+              runbook: "docs/operate/maintenance.md"
+              description: "Meanwhile no alert says that this server is down, or that a failover might not succeed."
+      - {alertname: LockstepLongMaintenance, eval_time: 12h15m, exp_alerts: []}
+  - name: planned work is quiet until it ends
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_server_state{cluster="shop",server="s2",instance="a",state="Maintenance"}', values: "1x30 0x30"}
+      - {series: 'lockstep_server_state{cluster="shop",server="s3",instance="a",state="Rebuilding"}', values: "1x30 0x30"}
+      - {series: 'lockstep_server_up{cluster="shop",server="s2",instance="a"}', values: "0x60"}
+      - {series: 'lockstep_server_state{cluster="shop",server="s3",instance="a",state="Lagging"}', values: "1x60"}
+      - {series: 'lockstep_server_replication_running{cluster="shop",server="s3",instance="a",thread="io"}', values: "0x60"}
+      - {series: 'lockstep_failover_ready{cluster="shop",instance="a"}', values: "0x60"}
+      - {series: 'lockstep_auto_failover_enabled{cluster="shop",instance="a"}', values: "1x60"}
+      - {series: 'lockstep_failover_candidate_known{cluster="shop",instance="a"}', values: "0x60"}
+      - {series: 'lockstep_votes_running{cluster="shop",instance="a"}', values: "2x60"}
+      - {series: 'lockstep_votes_needed{cluster="shop",instance="a"}', values: "2x60"}
+      - {series: 'lockstep_cluster_info{cluster="shop",instance="a",quorum="majority_of_all"}', values: "1x60"}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 30m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 45m, exp_samples: [{labels: "{}", value: 6}]}

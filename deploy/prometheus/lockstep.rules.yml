@@ -1,5 +1,6 @@
 # Alerts on the metrics of lockstepd. Every monitor of a cluster is to be scraped,
 # by a job named lockstep. See docs/reference/metrics.md.
+# Planned work is a server in the state Maintenance or Rebuilding. A rebuild that has failed raises LockstepFault.
 groups:
   - name: lockstep
     rules:
@@ -67,21 +68,27 @@ groups:
           runbook: "docs/runbooks/no-failover.md#primary-lost"
           description: "Run lockstepctl explain to see what blocks the failover."
       - alert: LockstepNotReady
-        expr: min by (cluster) (lockstep_failover_ready and lockstep_auto_failover_enabled == 1) == 0 unless on (cluster) lockstep_standby == 1
+        expr: >-
+          min by (cluster) (lockstep_failover_ready and lockstep_auto_failover_enabled == 1) == 0 unless on (cluster) lockstep_standby == 1
+          unless on (cluster) lockstep_server_state{state=~"Maintenance|Rebuilding"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.cluster }}: an automatic failover might not succeed"
           runbook: "docs/reference/codes.md#blockers"
       - alert: LockstepNoCandidate
-        expr: max by (cluster) (lockstep_failover_candidate_known) == 0 unless on (cluster) lockstep_standby == 1
+        expr: >-
+          max by (cluster) (lockstep_failover_candidate_known) == 0 unless on (cluster) lockstep_standby == 1
+          unless on (cluster) lockstep_server_state{state=~"Maintenance|Rebuilding"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.cluster }}: no server can be promoted"
           runbook: "docs/runbooks/no-failover.md#no_candidate"
       - alert: LockstepMajorityThin
-        expr: min by (cluster) ((lockstep_votes_running - lockstep_votes_needed) and on (cluster, instance) lockstep_cluster_info{quorum="majority_of_all"}) < 1
+        expr: >-
+          min by (cluster) ((lockstep_votes_running - lockstep_votes_needed) and on (cluster, instance) lockstep_cluster_info{quorum="majority_of_all"}) < 1
+          unless on (cluster) lockstep_server_state{state=~"Maintenance|Rebuilding"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -103,22 +110,36 @@ groups:
           summary: "{{ $labels.cluster }}: automatic operations are paused"
           runbook: "docs/runbooks/no-failover.md"
           description: "If no maintenance is in progress, run lockstepctl resume."
+      - alert: LockstepLongMaintenance
+        expr: max by (cluster, server) (lockstep_server_state{state=~"Maintenance|Rebuilding"}) == 1
+        for: 12h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }}: {{ $labels.server }} is still in maintenance or being rebuilt"
+          runbook: "docs/operate/maintenance.md"
+          description: "Meanwhile no alert says that this server is down, or that a failover might not succeed."
       - alert: LockstepServerDown
-        expr: max by (cluster, server) (lockstep_server_up) == 0
+        expr: >-
+          max by (cluster, server) (lockstep_server_up) == 0
+          unless on (cluster, server) lockstep_server_state{state=~"Maintenance|Rebuilding"} == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.cluster }}: {{ $labels.server }} is unreachable from all monitors"
           runbook: "docs/operate/maintenance.md#a-server-is-down"
       - alert: LockstepReplicationStopped
-        expr: min by (cluster, server, connection, thread) (lockstep_server_replication_running) == 0
+        expr: >-
+          min by (cluster, server, connection, thread) (lockstep_server_replication_running) == 0
+          unless on (cluster, server) lockstep_server_state{state=~"Maintenance|Rebuilding"} == 1
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.cluster }}: the {{ $labels.thread }} thread of {{ $labels.server }} does not run"
           runbook: "docs/runbooks/replication.md"
       - alert: LockstepReplicaLagging
-        expr: max by (cluster, server) (lockstep_server_state{state="Lagging"}) == 1
+        expr: >-
+          max by (cluster, server) (lockstep_server_state{state="Lagging"}) == 1
+          unless on (cluster, server) lockstep_server_state{state=~"Maintenance|Rebuilding"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -129,6 +130,16 @@ var operationFamilies = []family{
 		}},
 	{name: "lockstep_failover_candidate_known", help: "1 if there is a server that could become the primary.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return yesNo(v.Operations.Next != "") }},
+	{name: "lockstep_last_failover_outage_seconds", kind: gauge, history: lastFailoverOutage,
+		help: "Time without writes in the history's last completed failover, including detection; absent if none or unknown."},
+}
+
+func lastFailoverOutage(records []operation.Record) []sample {
+	i := slices.IndexFunc(records, func(r operation.Record) bool { return r.Kind == operation.Failover && r.Outcome == operation.Done })
+	if i < 0 || records[i].WritesStoppedAt == nil || records[i].WritesResumedAt == nil {
+		return nil
+	}
+	return millis(records[i].WritesResumedAt.Sub(*records[i].WritesStoppedAt).Milliseconds())
 }
 
 // labels of servers, each a value of lockstep_server_state.

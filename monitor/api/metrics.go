@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // Metrics are the metrics of a daemon. What they say of clusters and servers is
@@ -69,13 +70,15 @@ type family struct {
 	kind       prometheus.ValueType
 	cluster    func(v *monitor.View, live bool) []sample
 	server     func(v *monitor.View, s *monitor.ServerView) []sample
+	// history gets the operations of a cluster, newest first.
+	history func(records []operation.Record) []sample
 }
 
 func (f *family) allLabels() []string {
 	switch {
 	case f.server != nil:
 		return append([]string{"cluster", "server"}, f.labels...)
-	case f.cluster != nil:
+	case f.cluster != nil || f.history != nil:
 		return append([]string{"cluster"}, f.labels...)
 	}
 	return f.labels
@@ -108,13 +111,16 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	for i := range families {
 		f := &families[i]
 		desc := f.desc()
-		if f.cluster == nil && f.server == nil {
+		if f.cluster == nil && f.server == nil && f.history == nil {
 			ch <- prometheus.MustNewConstMetric(desc, f.kind, 1, strings.ToValidUTF8(c.version, "?"), runtime.Version())
 		}
 		for j := range views {
 			v := &views[j]
 			if f.cluster != nil {
 				emit(ch, desc, f.kind, f.cluster(v, list[j].Live()), v.Cluster)
+			}
+			if f.history != nil {
+				emit(ch, desc, f.kind, f.history(list[j].History()), v.Cluster)
 			}
 			for k := range v.Servers {
 				if f.server != nil {

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/VictoriaMetrics/metricsql"
 	"github.com/prometheus/client_golang/prometheus"
@@ -94,6 +95,24 @@ func TestMetricsAreWhatTheViewSays(t *testing.T) {
 		h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("BREW", "/nothing/"+t.Name(), nil))
 	}
 	require.Contains(t, scrape(), `lockstep_http_requests_total{code="404",method="other",path="other"} 3`)
+}
+
+func TestLastFailoverOutage(t *testing.T) {
+	at := time.Now()
+	record := func(kind operation.Kind, outcome string, outage time.Duration) operation.Record {
+		return operation.Record{Kind: kind, Outcome: outcome, WritesStoppedAt: &at, WritesResumedAt: new(at.Add(outage))}
+	}
+	f := shop()
+	f.ops = []operation.Record{record(operation.Switchover, operation.Done, time.Second), record(operation.Failover, operation.Undone, 0),
+		record(operation.Failover, operation.Done, 1500*time.Millisecond), record(operation.Failover, operation.Done, time.Minute)}
+	scrape := func() string {
+		w := httptest.NewRecorder()
+		newMetrics(fakes(f), "v1").handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+		return w.Body.String()
+	}
+	require.Contains(t, scrape(), `lockstep_last_failover_outage_seconds{cluster="shop"} 1.5`+"\n")
+	f.ops[2].WritesResumedAt = nil
+	require.NotContains(t, scrape(), "lockstep_last_failover_outage_seconds", "an older failover must not stand in")
 }
 
 // Prometheus' own check of what is served.
