@@ -22,12 +22,12 @@ type plannedGap struct {
 // trackSwitchover carries a switchover from view to view. limit is switchover_timeout.
 func (v *View) trackSwitchover(previous *View, now, limit time.Duration) {
 	g, t := previous.gap, v.Monitor.Timing
-	interval := time.Duration(t.IntervalMS) * time.Millisecond
+	tick := time.Duration(t.IntervalMS+t.TimeoutMS) * time.Millisecond
 	if from := v.switchingFrom(); from != "" {
 		g.from, g.seenAt = from, now
 	}
 	// The next primary may be published a tick after the switchover has ceased to show.
-	if g.from == "" || now-g.seenAt >= interval {
+	if g.from == "" || now-g.seenAt >= tick {
 		return
 	}
 	v.gap = plannedGap{from: g.from, seenAt: g.seenAt}

@@ -10,6 +10,12 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
 
+func TestStatusDuringASwitchover(t *testing.T) {
+	l := statusOf(monitor.View{Health: monitor.HealthWarning, Diagnoses: []monitor.Diagnosis{{Happened: "A switchover is in progress."}}})
+	require.Equal(t, warnHealth, l.health)
+	require.Equal(t, "the primary is changing, 0 of 0 servers run. A switchover is in progress.", l.Text)
+}
+
 func TestCommandsUseTheVerdict(t *testing.T) {
 	t.Parallel()
 	for _, x := range []struct {

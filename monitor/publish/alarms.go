@@ -29,6 +29,8 @@ type serverAlarms struct {
 	down, stopped bool
 	// replicated is true for a server that is expected to replicate, because it did.
 	replicated bool
+	// unheardUntil is set after a replica_down in a secondary. Until then the primary monitor may have died with that server.
+	unheardUntil time.Time
 	// excusedUntil follows planned work on the server, and its return.
 	excusedUntil time.Time
 }
@@ -92,13 +94,18 @@ func outageText(v *monitor.View) string {
 	return v.Reason
 }
 
-// patience is how long an outage may last before it is an alarm of its own: as long as another monitor needs to take over
-// and replace a silent primary. There is nothing to wait for if a switchover is critical, or no failover may start.
+// patience is how long an outage may last before it is an alarm of its own. There is nothing to wait for if a
+// switchover is critical, or if no failover may start.
 func patience(v *monitor.View) time.Duration {
 	t, o := v.Monitor.Timing, &v.Operations
 	if v.Drain != nil || o.Failed && o.Running == nil && (o.Paused != "" || o.Blocked != "" || v.Holder == monitor.HolderCannotFailOver) {
 		return time.Duration(t.IntervalMS) * time.Millisecond
 	}
+	return takeoverTime(t)
+}
+
+// takeoverTime is how long another monitor needs to take over and replace a silent primary.
+func takeoverTime(t monitor.TimingView) time.Duration {
 	return time.Duration(max(t.FailoverWorstMS, t.SilentAfterMS)+t.SettleMS)*time.Millisecond + afterWork
 }
 
@@ -118,7 +125,7 @@ func (b *batch) noteExcuses() {
 		// A server that is down when it is first seen is no news, unless its maintenance ends that way.
 		a := cmp.Or(known[s.Name], &serverAlarms{down: has(s, topology.LabelDown) && !workedOn(v, s)})
 		if workedOn(v, s) || isDown(&d.last, s.Name) && !has(s, topology.LabelDown) {
-			a.excusedUntil = b.now.Add(afterWork)
+			a.excusedUntil = b.now.Add(afterWork + time.Duration(v.Monitor.Timing.SettleMS)*time.Millisecond) // a rejoin may need a retry
 		}
 		d.servers[s.Name] = a
 	}
@@ -132,15 +139,24 @@ func (b *batch) excused(server, fault string) bool {
 
 // reachability tells when a server stops responding, and when it responds again.
 func (b *batch) reachability(s monitor.ServerView, tell func(name, reason string)) {
-	switch a := b.d.servers[s.Name]; {
+	a := b.d.servers[s.Name]
+	replicaDown := func() {
+		tell(ReplicaDown, s.Name+" does not answer: "+cmp.Or(s.Detail, s.Evidence))
+		if a.unheardUntil = (time.Time{}); !b.v.Monitor.Primary {
+			a.unheardUntil = b.now.Add(takeoverTime(b.v.Monitor.Timing))
+		}
+	}
+	switch {
 	case has(s, topology.LabelDown) && !a.down && !workedOn(&b.v, s):
 		tell(ServerDown, s.Detail)
 		if s.Name != b.formerPrimary && (a.replicated || !b.justReplaced(s.Name)) {
-			tell(ReplicaDown, s.Name+" does not answer: "+cmp.Or(s.Detail, s.Evidence))
+			replicaDown()
 		}
 		a.down, a.replicated = true, false
+	case has(s, topology.LabelDown) && b.v.Monitor.Primary && b.now.Before(a.unheardUntil):
+		replicaDown()
 	case has(s, topology.LabelRunning) && a.down:
-		a.down = false
+		a.down, a.unheardUntil = false, time.Time{}
 		tell(ServerUp, "")
 	}
 }

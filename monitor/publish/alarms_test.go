@@ -85,7 +85,8 @@ func TestWorkOnAServerOnlyDelaysAlarms(t *testing.T) {
 			s.fault("not_replicating", "s3")
 			s.expect(time.Minute)
 			end(s, "Running")
-			s.expect(afterWork, "replication_stopped s3", "fault_raised s3 not_replicating")
+			s.expect(afterWork)
+			s.expect(5*time.Second, "replication_stopped s3", "fault_raised s3 not_replicating")
 		})
 		t.Run(name+" excuses nothing else", func(t *testing.T) {
 			s := begin(t)
@@ -102,6 +103,18 @@ func TestFailedRebuildIsAnAlarm(t *testing.T) {
 	s.expect(time.Minute)
 	s.fault("rebuild_unfinished", "s3")
 	s.expect(time.Second, "server_down s3", "replica_down s3", "fault_raised s3 rebuild_unfinished")
+}
+
+// A hook with only_primary_monitor would otherwise miss the failure of a host with a replica and the primary monitor.
+func TestReplicaDownIsRepeatedAfterATakeover(t *testing.T) {
+	for wait, want := range map[time.Duration][]string{5 * time.Second: {"replica_down s3"}, time.Hour: nil} {
+		s := newScene(t)
+		s.v.Monitor.Primary = false
+		s.state(3, "Down")
+		s.expect(wait, "server_down s3", "replica_down s3")
+		s.v.Monitor.Primary = true
+		s.expect(time.Minute, want...)
+	}
 }
 
 func TestAlarmsOfASwitchover(t *testing.T) {

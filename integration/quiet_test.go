@@ -1,0 +1,48 @@
+package integration
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/publish"
+)
+
+// The secondary has no ports, so no switchover waits for it.
+func TestSwitchoverIsNeitherCriticalNorAnAlarm(t *testing.T) {
+	t.Parallel()
+	c := prepared(t, 3)
+	a := leader(t, configOf(c, named("a")))
+	b := start(t, configOf(c, named("b")))
+	healthy := func(primary string) {
+		ok := func(v monitor.View) bool { return offers(primary)(v) && v.Health == monitor.HealthOK && len(v.Monitors) == 2 }
+		until(t, a, time.Minute, "a is healthy", ok)
+		until(t, b, time.Minute, "b is healthy", ok)
+	}
+	healthy("s1")
+	ctx, cancel := context.WithCancel(t.Context())
+	var watchers sync.WaitGroup
+	defer watchers.Wait()
+	defer cancel()
+	alarms := []string{publish.Outage, publish.ReplicaDown, publish.ReplicationStopped, publish.FaultRaised}
+	for _, watch := range []func(context.Context, func(monitor.View)){a.Watch, b.Watch} {
+		watchers.Go(func() {
+			var d publish.Deriver
+			watch(ctx, func(v monitor.View) {
+				shown := v.WithReport()
+				assert.NotEqual(t, monitor.HealthCritical, shown.Health, "%s: %v", v.Monitor.Name, shown.Diagnoses)
+				for _, e := range d.Next(v, nil) {
+					assert.NotContains(t, alarms, e.Name, "%+v", e)
+				}
+			})
+		})
+	}
+	for _, to := range []string{"s2", "s3", "s1"} {
+		accepted(t, a, monitor.Command{Action: monitor.ActSwitchover, Server: to})
+		healthy(to)
+	}
+}
