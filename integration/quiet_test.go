@@ -19,7 +19,9 @@ func TestSwitchoverIsNeitherCriticalNorAnAlarm(t *testing.T) {
 	a := leader(t, configOf(c, named("a"), at(time.Second, 2*time.Second)))
 	b := start(t, configOf(c, named("b"), at(time.Second, 2*time.Second)))
 	healthy := func(primary string) {
-		ok := func(v monitor.View) bool { return offers(primary)(v) && v.Health == monitor.HealthOK && len(v.Monitors) == 2 }
+		ok := func(v monitor.View) bool {
+			return offers(primary)(v) && v.Health == monitor.HealthOK && len(v.Monitors) == 2
+		}
 		until(t, a, time.Minute, "a is healthy", ok)
 		until(t, b, time.Minute, "b is healthy", ok)
 	}

@@ -57,7 +57,7 @@ func TestWorkOnAServerOnlyDelaysAlarms(t *testing.T) {
 		begin := func(t *testing.T) *scene {
 			s := newScene(t)
 			work(s, "Down")
-			s.expect(time.Hour)
+			s.expect(time.Minute)
 			return s
 		}
 		end := func(s *scene, labels ...string) { s.state(3, labels...); s.v.Operations.Joining = nil }
@@ -107,7 +107,7 @@ func TestFailedRebuildIsAnAlarm(t *testing.T) {
 
 // A hook with only_primary_monitor would otherwise miss the failure of a host with a replica and the primary monitor.
 func TestReplicaDownIsRepeatedAfterATakeover(t *testing.T) {
-	for wait, want := range map[time.Duration][]string{5 * time.Second: {"replica_down s3"}, time.Hour: nil} {
+	for wait, want := range map[time.Duration][]string{5 * time.Second: {"replica_down s3"}, time.Minute: nil} {
 		s := newScene(t)
 		s.v.Monitor.Primary = false
 		s.state(3, "Down")
@@ -184,7 +184,7 @@ func TestOutage(t *testing.T) {
 		s.v.Primary, s.v.Outage = nil, &monitor.OutageView{Text: "the cause"}
 		s.fault("too_few_servers", "")
 		s.expect(20 * time.Second)
-		require.Equal(t, "the cause", s.expect(time.Hour, "outage s1", "fault_raised too_few_servers")[0].Reason)
+		require.Equal(t, "the cause", s.expect(time.Minute, "outage s1", "fault_raised too_few_servers")[0].Reason)
 	})
 	t.Run("no failover may start", func(t *testing.T) {
 		s := newScene(t)

@@ -22,7 +22,7 @@ func story(r operation.Record) string {
 	case r.WritesResumedAt != nil:
 		parts = append(parts, "Writes stopped for "+human.Duration(r.WritesResumedAt.Sub(*r.WritesStoppedAt)))
 	case r.EndedAt != nil:
-		parts = append(parts, "Writes had stopped for "+human.Duration(r.EndedAt.Sub(*r.WritesStoppedAt))+", and were not yet seen to resume")
+		parts = append(parts, "Writes had stopped for "+human.Duration(r.EndedAt.Sub(*r.WritesStoppedAt))+", and may still be stopped")
 	}
 	labelled := func(label string, texts ...string) {
 		for _, text := range slices.DeleteFunc(slices.Clone(texts), func(s string) bool { return s == "" }) {
