@@ -182,9 +182,11 @@ func (b *batch) operations(beginnings bool) {
 			tell("_started", r.Reason)
 		case !beginnings && before == operation.Running && r.Outcome != operation.Running:
 			b.d.ops[r.ID] = r.Outcome
-			if r.Outcome == operation.Done {
+			switch {
+			case r.Outcome == operation.Done:
 				tell("_done", story(r))
-			} else {
+			case r.Kind == operation.Rejoin && r.Outcome == operation.Cancelled: // it has given way to healing, whose events follow
+			default:
 				tell("_failed", story(r))
 			}
 		}
