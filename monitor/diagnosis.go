@@ -113,8 +113,7 @@ var meanings = map[string]string{
 // diagnoseFaults leaves out repetitions, consequences, and the faults that the outage's diagnosis has explained.
 func (v *View) diagnoseFaults(explained []FaultView) (out []Diagnosis) {
 	for i, f := range v.Faults {
-		repeated := slices.ContainsFunc(v.Faults[:i], func(earlier FaultView) bool { return earlier.Text == f.Text })
-		if repeated || v.followsFromFault(f) || slices.Contains(explained, f) {
+		if v.repeats(i) || v.followsFromFault(f) || slices.Contains(explained, f) {
 			continue
 		}
 		blocks := slices.ContainsFunc(v.Readiness.Blockers, func(b readiness.Blocker) bool { return b.Text == f.Text })
@@ -127,6 +126,16 @@ func (v *View) diagnoseFaults(explained []FaultView) (out []Diagnosis) {
 		out = append(out, d)
 	}
 	return out
+}
+
+// repeats reports whether another fault stands for the ith, with the same text. not_joined only quotes its cause, and gives
+// way wherever that cause is listed: a secondary has its faults in another order than the primary monitor.
+func (v *View) repeats(i int) bool {
+	f, rivals := v.Faults[i], v.Faults[:i]
+	if f.Code == snapshot.CodeNotJoined {
+		rivals = v.Faults
+	}
+	return slices.ContainsFunc(rivals, func(other FaultView) bool { return other.Text == f.Text && other.Code != snapshot.CodeNotJoined })
 }
 
 // followsFromFault reports whether a fault is only a consequence of another one, or of the outage.
