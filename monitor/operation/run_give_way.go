@@ -16,7 +16,7 @@ func (x *execution) leftToHealing() string {
 	case !slices.Contains(x.c.Deposed, s.Name) || !s.Up() || len(s.Replication) > 0:
 	case (r.p.AutoFlashback || r.p.AutoRebuild) && refusedAsErrant(x.c, r.p, s.Name):
 		return s.Name + " has transactions that the primary lacks"
-	case r.p.Heals() && !s.Sealed():
+	case (r.p.AutoFlashback || len(r.p.RestartCommand) > 0) && !s.Sealed():
 		clients, _ := runningClients(x.ctx, x.s, s)
 		if _, waits := workload.Longest(clients, workload.Unconfirmed); waits {
 			return "commits on " + s.Name + " wait for an acknowledgement"

@@ -20,7 +20,7 @@ const afterWork = 5 * time.Second
 const codeRebuildUnfinished = "rebuild_unfinished"
 
 // neverPlanned are the faults that work on a server does not excuse: that work has failed, or the server endangers the cluster.
-var neverPlanned = []string{codeRebuildUnfinished, "rejoin_failed", "not_healed", "writable_beside_primary", "fence_failed",
+var neverPlanned = []string{codeRebuildUnfinished, "not_healed", "writable_beside_primary", "fence_failed",
 	"forged_server_lock", "forged_primary_lock"}
 
 // serverAlarms is what is remembered of one server.
@@ -124,11 +124,18 @@ func (b *batch) noteExcuses() {
 	for _, s := range v.Servers {
 		// A server that is down when it is first seen is no news, unless its maintenance ends that way.
 		a := cmp.Or(known[s.Name], &serverAlarms{down: has(s, topology.LabelDown) && !workedOn(v, s)})
-		if workedOn(v, s) || isDown(&d.last, s.Name) && !has(s, topology.LabelDown) {
+		if workedOn(v, s) && !b.retriesRejoin(s) || isDown(&d.last, s.Name) && !has(s, topology.LabelDown) {
 			a.excusedUntil = b.now.Add(afterWork + time.Duration(v.Monitor.Timing.SettleMS)*time.Millisecond) // a rejoin may need a retry
 		}
 		d.servers[s.Name] = a
 	}
+}
+
+// retriesRejoin reports whether the work on a server only repeats a rejoin that has failed, which can go on for ever.
+func (b *batch) retriesRejoin(s monitor.ServerView) bool {
+	ops := slices.DeleteFunc(slices.Clone(b.ops), func(r operation.Record) bool { return r.To != s.Name })
+	return len(ops) > 1 && ops[0].Kind == operation.Rejoin && ops[0].Outcome == operation.Running && ops[1].Kind == operation.Rejoin &&
+		(ops[1].Outcome == operation.Failed || ops[1].Outcome == operation.Undone) && !has(s, topology.LabelMaintenance)
 }
 
 // excused reports whether work on the cluster or on a server may have stopped its replication, or caused its fault.

@@ -97,6 +97,19 @@ func TestWorkOnAServerOnlyDelaysAlarms(t *testing.T) {
 	}
 }
 
+func TestRejoinThatKeepsFailingIsAnAlarm(t *testing.T) {
+	s := newScene(t)
+	s.state(3, "Running")
+	s.v.Operations.Joining = []string{"s3"}
+	s.ops = []operation.Record{{ID: "1", Kind: operation.Rejoin, To: "s3", Outcome: operation.Running}}
+	s.expect(time.Minute)
+	s.ops[0].Outcome = operation.Failed
+	s.ops = slices.Insert(s.ops, 0, operation.Record{ID: "2", Kind: operation.Rejoin, To: "s3", Outcome: operation.Running})
+	s.fault("not_joined", "s3")
+	s.expect(afterWork)
+	s.expect(time.Minute, "replication_stopped s3", "fault_raised s3 not_joined")
+}
+
 func TestFailedRebuildIsAnAlarm(t *testing.T) {
 	s := newScene(t)
 	s.state(3, "Rebuilding", "Down")

@@ -72,6 +72,10 @@ func TestHistoryListsAnInterruptedSwitchoverOnce(t *testing.T) {
 				}
 			}
 			require.NotContains(t, c.primary().state["switchover"].value, "unlisted")
+			if name == "its monitor dies" {
+				_, told := c.leader().Operation(id)
+				require.True(t, told, "hooks get switchover_failed")
+			}
 		})
 	}
 }

@@ -51,10 +51,14 @@ func (h *ownHistory) open(e *env.Env, plan operation.Plan, req operation.Request
 }
 
 func (h *ownHistory) close(e *env.Env, run *operation.Run) {
-	rec := run.Record
-	h.closed, h.changed = append([]operation.Record{rec}, h.closed[:min(len(h.closed), maxRecords-1)]...), true
 	h.logSteps(e, run)
-	delete(h.logged, rec.ID)
+	delete(h.logged, run.Record.ID)
+	h.add(e, run.Record)
+}
+
+// add lists an operation that has ended, which raises its event.
+func (h *ownHistory) add(e *env.Env, rec operation.Record) {
+	h.closed, h.changed = append([]operation.Record{rec}, h.closed[:min(len(h.closed), maxRecords-1)]...), true
 	logEnd(e.Log, &rec)
 }
 

@@ -22,7 +22,7 @@ func (r *Runner) lostSwitchover(sequel string) (rec operation.Record, lost bool)
 // recordReplaced records a lost switchover whose intent another operation replaces. That operation's record has the outage.
 func (r *Runner) recordReplaced(by reconcile.Intent) {
 	if rec, lost := r.lostSwitchover("the " + by.Kind + " " + by.ID + " took over"); lost && rec.ID != by.ID {
-		logEnd(r.env.Log, &rec)
+		r.history.add(r.env, rec)
 		r.Shared.Add(rec)
 	}
 }
@@ -37,7 +37,7 @@ func (r *Runner) recordWithdrawn(primary string) {
 	if o := r.lastOutage; o.ended.After(rec.StartedAt) {
 		rec.WritesStoppedAt, rec.WritesResumedAt = &o.began, &o.ended
 	}
-	logEnd(r.env.Log, &rec)
+	r.history.add(r.env, rec)
 	move := r.store.State().Move
 	move.Unlisted = &rec
 	r.store.Move.Set(move)

@@ -42,7 +42,7 @@ export const LEVELS = {
 export function level(view) {
   if (view.health === "critical") return LEVELS.noPrimary;
   if (view.standby) return view.health === "ok" ? LEVELS.standby : LEVELS.standbyDegraded;
-  if (view.operations.running) return LEVELS.busy;
+  if (view.operations.running || !view.primary) return LEVELS.busy;
   if (view.readiness.state === "not_ready") return LEVELS.notReady;
   if (!view.readiness.ready) return LEVELS.unknown;
   return view.health === "ok" ? LEVELS.ready : LEVELS.degraded;

@@ -42,6 +42,7 @@ export function summary(view) {
   if (view.outage) return diagnoses(view)[0].happened;
   if (view.standby) return `${view.standby.server} replicates from ${view.standby.source}. No server takes writes until you promote one.`;
   if (running) return joined(movement(running), running.step, running.detail);
+  if (!view.primary) return diagnoses(view)[0].happened; // a switchover that another monitor has not reported yet
   switch (level(view)) {
     case LEVELS.notReady:
       return `${view.primary.name} takes writes. If it fails now, the cluster may be left without a writable and complete primary.`;
