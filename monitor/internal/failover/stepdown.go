@@ -16,6 +16,10 @@ const maxStepDownBackoff = 10 * time.Minute
 // shutdownTakes covers the eight seconds for which a MySQL server that shuts down may still send heartbeats.
 const shutdownTakes = 10 * time.Second
 
+// announcedShutdownTakes bounds the wait for a shutdown that the server has announced. Replicas that hear the server later
+// may be connected to its next run, which this monitor cannot reach.
+const announcedShutdownTakes = 2 * shutdownTakes
+
 // stepDown is reset when this monitor reaches the primary again.
 type stepDown struct {
 	failedAt   time.Duration // the first tick that showed the failure
@@ -38,7 +42,7 @@ func (c *Controller) StepDown(s *snapshot.Snapshot, busy bool) bool {
 	if !v.Alive || !due || s.Election.Role == election.Secondary || busy || s.Now < d.next {
 		return false
 	}
-	if likelyShutdown(s, v) {
+	if s.Now < v.Since+shutdownWait(s, v) {
 		return false
 	}
 	away := 2*t.Interval + t.Timeout
@@ -49,13 +53,20 @@ func (c *Controller) StepDown(s *snapshot.Snapshot, busy bool) bool {
 	return true
 }
 
-// likelyShutdown reports whether a MySQL primary has turned away this monitor, which has taken over since. If every monitor
-// stepped aside in turn, none would hold the locks when the shutdown ends, and the next majority would have to settle first.
-// The first monitor does step aside, because a firewall that rejects its connections looks the same.
-func likelyShutdown(s *snapshot.Snapshot, v operation.Verdict) bool {
-	p, _ := s.Current()
-	turnedAway := p != nil && p.Flavor == topology.MySQL && p.Evidence == topology.Refused && p.PeerClosed
-	return turnedAway && s.Election.Since > v.Since && s.Now < v.Since+shutdownTakes
+// shutdownWait is for how long after its failure the primary may be shutting down. No other monitor reaches it then, and
+// the next majority would have to settle before it could fail over.
+//
+// A monitor misses the announcement if the server only closes the connection. The first monitor then steps aside, because a
+// firewall that rejects its connections looks the same. One that has taken over since, and is turned away too, waits.
+func shutdownWait(s *snapshot.Snapshot, v operation.Verdict) time.Duration {
+	switch p, _ := s.Current(); {
+	case p == nil:
+	case p.ShutDown:
+		return announcedShutdownTakes
+	case p.Flavor == topology.MySQL && p.Evidence == topology.Refused && p.PeerClosed && s.Election.Since > v.Since:
+		return shutdownTakes
+	}
+	return 0
 }
 
 func (d *stepDown) observe(v operation.Verdict, now time.Duration, t locks.Timing) {

@@ -73,19 +73,23 @@ func TestStepDown(t *testing.T) {
 	}
 }
 
-func TestSecondMonitorAwaitsTheEndOfAShutdown(t *testing.T) {
+func TestMonitorAwaitsTheEndOfAShutdown(t *testing.T) {
 	t.Parallel()
 	const since, promptly = time.Hour, 4500 * time.Millisecond
 	for name, tc := range map[string]struct {
 		evidence       topology.Evidence
+		announced      bool
 		majority, want time.Duration
 	}{
-		"the first monitor":  {topology.Refused, since - time.Minute, promptly},
-		"the second monitor": {topology.Refused, since + time.Second, shutdownTakes},
-		"a silent primary":   {topology.TimedOut, since + time.Second, promptly},
+		"the first monitor":  {topology.Refused, false, since - time.Minute, promptly},
+		"the second monitor": {topology.Refused, false, since + time.Second, shutdownTakes},
+		"a silent primary":   {topology.TimedOut, false, since + time.Second, promptly},
+		// The replicas go on hearing the server, as if it had restarted behind a firewall.
+		"an announced shutdown":         {topology.Refused, true, since - time.Minute, announcedShutdownTakes},
+		"silent since the announcement": {topology.TimedOut, true, since - time.Minute, announcedShutdownTakes},
 	} {
 		st, c := snapshottest.New(election.Settling), New(snapshottest.Env(), nil, nil, nil)
-		st.Servers = []topology.Server{{Flavor: topology.MySQL, Evidence: tc.evidence, PeerClosed: true}}
+		st.Servers = []topology.Server{{Flavor: topology.MySQL, Evidence: tc.evidence, PeerClosed: true, ShutDown: tc.announced}}
 		st.Servers[0].Name, st.Primary.Current, st.Election.Since = "s1", "s1", tc.majority
 		for st.Now = since + time.Second; st.Now < since+time.Minute; st.Now += time.Second / 2 {
 			c.verdict = operation.Verdict{Failed: true, Alive: true, Since: since, HeardAt: st.Now}
