@@ -451,7 +451,7 @@ type Server struct {
 	// Unlogged describes the rows that it may have and that are in no binary log: one text for each time that a server
 	// took writes while its log was closed. A copy of its data has the same.
 	Unlogged []string
-	// Unexamined is true if it has crashed as the primary, and the search for such rows has not ended.
+	// Unexamined is true if it has restarted after failing as the primary, and the search for such rows has not ended.
 	Unexamined bool
 	// Barred is why the server list, an unanswered check or an earlier filter rules out its promotion; otherwise the zero Fault.
 	Barred Fault

@@ -151,13 +151,13 @@
         - names: [unlogged_rows]
           meaning: >-
             The server may differ from the primary by rows that were committed while a [binary log was
-            closed](../runbooks/replication.md#a-closed-binary-log), or that a crash left in [non-transactional
+            closed](../runbooks/replication.md#a-closed-binary-log), or that a crash or a killed statement left in [non-transactional
             tables](../runbooks/rejoin-refused.md#non-transactional-tables). The replica is drained. Rebuild it, or make its tables equal
             and `rejoin --force`
         - names: [tables_unchecked]
           meaning: >-
             The monitor's account could not see the [non-transactional tables](../runbooks/rejoin-refused.md#non-transactional-tables) of a
-            crashed primary. Compare them and run `ack`, or rebuild the server
+            restarted former primary. Compare them and run `ack`, or rebuild the server
         - names: [writable_beside_primary]
           meaning: A [second server is writable](../runbooks/split.md)
         - names: [fence_failed]
@@ -280,7 +280,7 @@
           meaning: Nothing else blocks, but no primary accepts writes
         - names: [not_checked]
           meaning: >-
-            The monitor has just started, or a check has not answered yet. The check of a crashed primary's tables can take 10 minutes
+            The monitor has just started, or a check has not answered yet. The check of a former primary's tables can take 10 minutes
 
 - title: Refusals
   intro: >-

@@ -137,3 +137,22 @@ func TestSecondaryRestsOnlyUnderTheAllClear(t *testing.T) {
 	c.rest()
 	require.NotEqual(t, "s1", c.primary().name)
 }
+
+func TestStoppedPrimaryStaysOutUntilItsBinaryLogAnswers(t *testing.T) {
+	t.Parallel()
+	slow := true
+	c := withSlowChecks(t, func(_ *instance, _, sql string) bool { return slow && strings.Contains(sql, "'run.000001' FROM") })
+	old := c.servers[0]
+	old.nonTransactional = [][]string{{"app.search"}}
+	c.commitOn(old)
+	c.rest()
+	old.shutDown()
+	c.rest()
+	old.boot()
+	c.rest()
+	require.False(t, old.follows(c.primary()))
+	require.Contains(t, c.faults(), "not_checked s1")
+	slow = false
+	c.rest()
+	require.True(t, old.follows(c.primary()))
+}

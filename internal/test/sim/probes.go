@@ -84,6 +84,9 @@ func (s *server) report(sql string) []sqlrows.Table {
 		}
 		return good
 	}
+	if tables := s.reportRuns(sql); tables != nil {
+		return tables
+	}
 	variables := []string{"Variable_name", "Value"}
 	switch {
 	case strings.Contains(sql, " AS report_word "):
@@ -99,6 +102,8 @@ func (s *server) report(sql string) []sqlrows.Table {
 		}
 	case strings.Contains(sql, "'Threads_connected'"): // a full server has refused the connection
 		return []sqlrows.Table{newTable(variables, []string{"Threads_connected", "1"}), newTable([]string{"max_connections"}, []string{"151"})}
+	case strings.Contains(sql, " AS tab FROM information_schema.TABLES"):
+		return []sqlrows.Table{newTable([]string{"name"}, s.emptyTables...)}
 	case strings.Contains(sql, "ENGINE IN ('MyISAM'"):
 		return []sqlrows.Table{newTable([]string{"name"}, s.nonTransactional...)}
 	case sql == s.c.dialect().BinlogProbe():

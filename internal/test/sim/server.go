@@ -103,26 +103,29 @@ type server struct {
 	// stopping is set during a shutdown, and cleanRuns are the boots that have ended with one.
 	stopping  bool
 	cleanRuns []int
+	// runStarts are the transactions that precede each run. The binary logs of the first purgedRuns are gone.
+	runStarts  map[int]string
+	purgedRuns int
 
 	readOnly bool
 	sealedAt time.Duration // when read_only was set last
 	openedAt time.Duration // when a monitor took it away last
 	state    map[string]stateRow
-	// nonTransactional are the rows with which it lists its MyISAM tables.
-	nonTransactional [][]string
-	operations       map[string]historyRow
-	opened           bool          // by its my.cnf, or by a person
-	revoked          bool          // replaced under silent_primary_delay, and not promoted since
-	failedOver       bool          // replaced by a failover, and not promoted since
-	lastProbed       time.Duration // by the primary monitor, while it was published
-	strayed          bool          // a client has written to it while it was
-	wrote            bool          // a client has written to it since a monitor had its lock before it was started
-	met              bool          // a monitor has had its lock since it was started
-	semi             semiSync
-	leadsTo          string // the server at which a visitor of its address arrives instead
-	semiChanged      bool   // a SET GLOBAL hides with which replica side it started
-	semiPersisted    bool   // SET PERSIST has turned the replica side on
-	cnf              struct {
+	// nonTransactional are the rows with which it lists its MyISAM tables, and emptyTables those without rows.
+	nonTransactional, emptyTables [][]string
+	operations                    map[string]historyRow
+	opened                        bool          // by its my.cnf, or by a person
+	revoked                       bool          // replaced under silent_primary_delay, and not promoted since
+	failedOver                    bool          // replaced by a failover, and not promoted since
+	lastProbed                    time.Duration // by the primary monitor, while it was published
+	strayed                       bool          // a client has written to it while it was
+	wrote                         bool          // a client has written to it since a monitor had its lock before it was started
+	met                           bool          // a monitor has had its lock since it was started
+	semi                          semiSync
+	leadsTo                       string // the server at which a visitor of its address arrives instead
+	semiChanged                   bool   // a SET GLOBAL hides with which replica side it started
+	semiPersisted                 bool   // SET PERSIST has turned the replica side on
+	cnf                           struct {
 		readOnly bool
 		semi     semiSync
 	}
@@ -362,6 +365,7 @@ func (s *server) boot() {
 		s.bootPos = s.log[len(s.log)-1].String()
 		s.restarts = append(s.restarts, restartPlace{s.boots, s.data.rows[len(s.log)-1]})
 	}
+	s.noteRunStart()
 	s.started = s.c.w.now
 	if !s.readOnly && s.cnf.readOnly {
 		s.sealedAt = s.c.w.now

@@ -122,7 +122,7 @@ func TestFlashbackSparesWhatAKilledShutdownConfirmed(t *testing.T) {
 	require.Contains(t, c.faults(), "not_healed s1")
 }
 
-func TestShutDownPrimaryWithMyISAMIsRebuiltUnlessItHasMore(t *testing.T) {
+func TestShutDownPrimaryWithAnEmptiedTableIsRebuiltUnlessItHasMore(t *testing.T) {
 	t.Parallel()
 	for _, surplus := range []bool{false, true} {
 		c := underPolicy(t, func(o *Options) {
@@ -132,6 +132,7 @@ func TestShutDownPrimaryWithMyISAMIsRebuiltUnlessItHasMore(t *testing.T) {
 		}, func(p *operation.Policy) { p.AutoRebuild = true })
 		p := c.servers[0]
 		p.nonTransactional = [][]string{{"app.search"}}
+		p.emptyTables = p.nonTransactional
 		if surplus {
 			c.net.part("s1", "s2", time.Hour)
 			c.net.part("s1", "s3", time.Hour)

@@ -31,6 +31,8 @@ type Input struct {
 	Leads bool
 	// Primary is the current primary; "" for none.
 	Primary string
+	// Recorded is the recorded primary; "" for none.
+	Recorded string
 	// TLS is true if replicas connect over TLS.
 	TLS bool
 	// Moving is true while an operation of this monitor moves the primary.

@@ -2,12 +2,15 @@ package checks
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -15,9 +18,8 @@ import (
 )
 
 const (
-	// nonTransactional selects the tables whose changes a crash recovery does not match with the binary log.
-	nonTransactional = "SELECT CONCAT(TABLE_SCHEMA,'.',TABLE_NAME) AS name FROM information_schema.TABLES " +
-		"WHERE ENGINE IN ('MyISAM','Aria','ARCHIVE','CSV') AND TABLE_SCHEMA NOT IN ('mysql','sys','performance_schema','information_schema')"
+	tableName        = "CONCAT(TABLE_SCHEMA,'.',TABLE_NAME) AS name"
+	nonTransactional = "SELECT " + tableName + " FROM information_schema.TABLES WHERE " + serversql.NonTransactional
 	// inUse is how long before a failover a table must have been written to. The failover may have been delayed.
 	inUse = 24 * time.Hour
 	// namedTables is how many tables a finding names.
@@ -27,7 +29,8 @@ const (
 )
 
 // crashedTables examines a former primary that has restarted. A write to a non-transactional table reaches the table
-// before the binary log, so a crash can leave a row that no other server has, with equal GTIDs.
+// before the binary log, so a crash can leave a row that no other server has, with equal GTIDs. A shutdown lets
+// every statement log its rows.
 type crashedTables struct {
 	queries *queries[tableSearch]
 	// examined is the last run of each server that has been dealt with. waiting are the servers that have yet to answer,
@@ -42,6 +45,8 @@ type crashedTables struct {
 type tableSearch struct {
 	names   []string
 	partial bool
+	// boot is the run of the server for which the search began. The answer says nothing about the end of that run.
+	boot evidence.Boot
 }
 
 func newCrashedTables() *crashedTables {
@@ -51,7 +56,7 @@ func newCrashedTables() *crashedTables {
 func (c *crashedTables) poll(ctx context.Context, e *env.Env, in Input) {
 	clear(c.found)
 	for _, a := range c.queries.answers() {
-		if _, wanted := c.waiting[a.server]; wanted && a.err == nil {
+		if _, wanted := c.waiting[a.server]; wanted && a.err == nil && a.value.boot == c.examined[a.server] {
 			c.found[a.server] = a.value
 			delete(c.waiting, a.server)
 		}
@@ -70,53 +75,93 @@ func (c *crashedTables) poll(ctx context.Context, e *env.Env, in Input) {
 			}
 		}
 		if at, wanted := c.waiting[s.Name]; wanted && c.queries.isDue(s, in.Now) {
-			server, since := *s, in.Now-at+inUse
-			c.queries.start(ctx, s.Name, in.Now+crashedTablesRetry, func() (tableSearch, error) {
-				defer e.Clock.Wake() // its rejoin waits
-				return searchTables(ctx, in.Fleet.Scans(), server, since)
-			})
+			c.search(ctx, e, in, *s, in.Now-at+inUse)
 		}
 	}
 }
 
-func searchTables(ctx context.Context, side executor.SideReader, s topology.Server, within time.Duration) (tableSearch, error) {
+func (c *crashedTables) search(ctx context.Context, e *env.Env, in Input, s topology.Server, within time.Duration) {
+	boot, successor := c.examined[s.Name], topology.Server{}
+	if i := snapshot.Index(in.Servers, in.Recorded); i >= 0 {
+		successor = in.Servers[i]
+	}
+	c.queries.start(ctx, s.Name, in.Now+crashedTablesRetry, func() (tableSearch, error) {
+		defer e.Clock.Wake() // its rejoin waits
+		found, err := searchTables(ctx, in.Fleet.Scans(), &s, &successor, within)
+		found.boot = boot
+		return found, err
+	})
+}
+
+var errSuccessorUnseen = errors.New("the primary has not answered this monitor yet")
+
+// searchTables looks for tables that may differ from those of the successor, and were written to within a time.
+func searchTables(ctx context.Context, side executor.SideReader, s, successor *topology.Server, within time.Duration) (tableSearch, error) {
 	grants, err := side.Look(ctx, s.Name, accounts.ShowGrants)
 	if err != nil {
 		return tableSearch{}, err
 	}
 	complete := len(grants) > 0 && accounts.SeesAllTables(grants[0].Rows)
-	names, err := writtenWithin(ctx, side, s, within)
-	return tableSearch{names, len(names) == 0 && !complete}, err
+	names, err := mayDiffer(ctx, side, s, successor, within)
+	return tableSearch{names: names, partial: len(names) == 0 && !complete}, err
+}
+
+// mayDiffer names some of those tables.
+func mayDiffer(ctx context.Context, side executor.SideReader, s, successor *topology.Server, within time.Duration) ([]string, error) {
+	written, err := writtenWithin(ctx, side, s, within)
+	if err != nil || len(written) == 0 {
+		return nil, err
+	}
+	if !evidence.BootOf(successor).Known() {
+		return nil, errSuccessorUnseen
+	}
+	if clean, err := stoppedCleanly(ctx, side, s, successor); !clean {
+		return written, err
+	}
+	return emptiedByShutdown(ctx, side, s, successor, within)
 }
 
 // writtenWithin names some of the non-transactional tables that may have been written to within a time.
-func writtenWithin(ctx context.Context, side executor.SideReader, s topology.Server, within time.Duration) (names []string, err error) {
+func writtenWithin(ctx context.Context, side executor.SideReader, s *topology.Server, within time.Duration) ([]string, error) {
 	// UPDATE_TIME makes the server open every table, so it is read only where there is such a table.
 	tables, err := side.Look(ctx, s.Name, nonTransactional+" LIMIT 1")
-	if err != nil || len(tables) == 0 || len(tables[0].Rows) == 0 {
+	if err != nil || len(namesIn(tables)) == 0 {
 		return nil, err
 	}
-	query := fmt.Sprintf("%s AND (UPDATE_TIME IS NULL OR UPDATE_TIME>NOW()-INTERVAL %d SECOND) ORDER BY name LIMIT %d",
-		nonTransactional, within/time.Second, namedTables+1)
+	query := fmt.Sprintf("%s AND %s ORDER BY name LIMIT %d", nonTransactional, updatedWithin(within), namedTables+1)
+	tables, err = side.Look(ctx, s.Name, uncached(s, query))
+	return namesIn(tables), err
+}
+
+func updatedWithin(d time.Duration) string {
+	return fmt.Sprintf("(UPDATE_TIME IS NULL OR UPDATE_TIME>NOW()-INTERVAL %d SECOND)", d/time.Second)
+}
+
+// uncached makes a query of information_schema.TABLES read the current statistics.
+func uncached(s *topology.Server, query string) string {
 	if s.Flavor == topology.MySQL {
-		query = "SET SESSION information_schema_stats_expiry=0;" + query
+		return "SET SESSION information_schema_stats_expiry=0;" + query
 	}
-	tables, err = side.Look(ctx, s.Name, query)
+	return query
+}
+
+func namesIn(tables []sqlrows.Table) (names []string) {
 	for _, t := range tables {
 		for k := range t.Rows {
 			names = append(names, t.Row(k).String("name"))
 		}
 	}
-	return names, err
+	return names
 }
 
 // fault describes a server that has yet to answer.
 func (c *crashedTables) fault(server string) topology.Fault {
 	f := topology.Fault{Code: codeNotChecked, Remedy: "wait: with many tables, that can take minutes",
-		Text: server + " is neither rejoined nor promoted until its tables have been searched for rows that its crash left unlogged"}
+		Text: server + " is neither rejoined nor promoted until its tables have been searched for rows that are not in its binary log"}
 	if err := c.queries.health[server].err; err != nil {
 		f.Text += "; the last search failed: " + err.Error()
-		f.Remedy = "the monitor will retry; find out why information_schema.TABLES cannot be read on " + server
+		f.Remedy = "the monitor will retry; it must read the binary log of " + server +
+			", and information_schema.TABLES there and on the primary"
 	}
 	return f
 }

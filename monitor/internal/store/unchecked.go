@@ -6,7 +6,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 )
 
-// UncheckedRow lists the former primaries whose tables the monitor could not see after their crash.
+// UncheckedRow lists the former primaries whose tables the monitor could not see after their restart.
 type UncheckedRow struct {
 	single[[]string]
 	noted []string
@@ -48,7 +48,7 @@ func (r *UncheckedRow) faults() (out []snapshot.Fault) {
 	for _, server := range r.value {
 		if slices.Contains(r.st.env.Servers, server) {
 			out = append(out, snapshot.Fault{Code: "tables_unchecked",
-				Text: server + " was not checked after its crash, because the monitor's account cannot see all tables: " +
+				Text: server + " was not checked after its restart, because the monitor's account cannot see all tables: " +
 					"its MyISAM and other non-transactional tables, if it has any, may differ from those of the other servers",
 				Remedy: "compare such tables (CHECKSUM TABLE) and run lockstepctl ack, or rebuild it; " +
 					"lockstepctl prepare --apply grants what the check needs"})

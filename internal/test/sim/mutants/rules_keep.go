@@ -95,6 +95,9 @@ var keepMutants = []mutant{
 	{"a crashed primary with MyISAM tables is not rejoined", test{sim, "TestCrashedPrimaryWithMyISAMIsNotRejoined"}, []edit{
 		{"monitor/internal/store/healing.go", "known && restarted &&", "false && known && restarted &&"},
 	}},
+	{"a clean restart does not hide a crash", test{sim, "TestPrimaryWithMyISAMReturnsOnlyAfterCleanStops"}, []edit{
+		{"monitor/internal/checks/clean_stop.go", "if hasAnyBetween(", "if true || hasAnyBetween("},
+	}},
 	{"the rows that a crash left are deleted only after a lossless failover", test{sim, "TestCrashedPrimaryWithMyISAMIsRebuilt"}, []edit{
 		{"monitor/internal/heal/decide.go", " || !deposed.Lossless", ""},
 	}},
