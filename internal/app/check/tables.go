@@ -13,6 +13,13 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
+// nonTransactionalAdvice names the tables of one server that would keep a crashed primary out.
+func nonTransactionalAdvice(ctx context.Context, p operation.Policy, login monitor.ServerConfig, timeout time.Duration) []string {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return tables.FindNonTransactional(ctx, inspect.LoginOf(login)).Advice(p.AutoRebuild)
+}
+
 // tableAdvice names the tables of one server that would defeat a flashback or a clone.
 func tableAdvice(ctx context.Context, p operation.Policy, login monitor.ServerConfig, s inspect.Server, timeout time.Duration) []string {
 	ctx, cancel := context.WithTimeout(ctx, timeout)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
+	"github.com/lockstep-ha/lockstep/internal/app/onboard/tables"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -44,6 +45,8 @@ type Facts struct {
 	Monitored bool
 	// Contents is nil for a replica, and if the account cannot see them.
 	Contents *Contents
+	// NonTransactional is read only on a server without a source.
+	NonTransactional tables.NonTransactional
 	// Volume is set by Cluster.Measure.
 	Volume Volume
 	// IdleEvents are enabled, and would run if event_scheduler were turned on.

@@ -55,6 +55,14 @@ func NewCluster(cfg config.Cluster, access Access) (*Cluster, error) {
 // Gather reads all servers and changes nothing. Only a server in maintenance may be unreachable.
 // After an error, the facts are incomplete.
 func (c *Cluster) Gather(ctx context.Context) ([]Facts, error) {
+	facts, err := c.gather(ctx)
+	if err == nil {
+		c.findNonTransactional(ctx, facts)
+	}
+	return facts, err
+}
+
+func (c *Cluster) gather(ctx context.Context) ([]Facts, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	facts, errs := make([]Facts, len(c.cfg.Servers)), make([]error, len(c.cfg.Servers))

@@ -23,7 +23,7 @@ type Newcomer struct {
 
 // GatherNewcomer reads the only server of the cluster's configuration.
 func (c *Cluster) GatherNewcomer(ctx context.Context) (n Newcomer, err error) {
-	facts, err := c.Gather(ctx)
+	facts, err := c.gather(ctx)
 	if err != nil {
 		return n, err
 	}

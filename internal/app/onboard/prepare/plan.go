@@ -188,6 +188,7 @@ func (p *planner) plan() error {
 	p.explainCrossSite()
 	p.explainParallel()
 	p.explainFlashback()
+	p.explainNonTransactional()
 	p.explainScheduler()
 	p.recordStartups()
 	p.connections()

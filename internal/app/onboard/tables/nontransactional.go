@@ -1,0 +1,65 @@
+package tables
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
+)
+
+// mostConversions bounds the statements in the advice.
+const mostConversions = 10
+
+// NonTransactional is the result of a search for the tables that keep a crashed primary from rejoining.
+type NonTransactional struct {
+	// quoted has one name more than mostConversions, if the server has that many.
+	quoted []string
+	err    error
+}
+
+// FindNonTransactional reads the engine of each table, and opens none.
+func FindNonTransactional(ctx context.Context, login inspect.Login) (found NonTransactional) {
+	conn, err := inspect.Open(ctx, login)
+	if err != nil {
+		return NonTransactional{err: err}
+	}
+	defer conn.Close()
+	list, err := conn.Query(ctx, fmt.Sprintf("SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name FROM information_schema.TABLES "+
+		"WHERE %s ORDER BY 1,2 LIMIT %d", serversql.NonTransactional, mostConversions+1))
+	if err != nil {
+		return NonTransactional{err: err}
+	}
+	for i := range list.Rows {
+		row := list.Row(i)
+		found.quoted = append(found.quoted, sqlquote.Identifier(row.String("db"))+"."+sqlquote.Identifier(row.String("name")))
+	}
+	return found
+}
+
+// Advice returns notes for the operator. Each statement is a note of its own, so that it can be copied.
+func (t NonTransactional) Advice(autoRebuild bool) []string {
+	const runbook = "docs/runbooks/rejoin-refused.md#non-transactional-tables"
+	if t.err != nil {
+		return []string{fmt.Sprintf("the search for MyISAM and other non-transactional tables failed: %v; "+
+			"if there are very many tables, raise --timeout", t.err)}
+	}
+	if len(t.quoted) == 0 {
+		return nil
+	}
+	needs := "an operator"
+	if autoRebuild {
+		needs = "a rebuild or an operator"
+	}
+	notes := []string{"after a crash, the primary will need " + needs + " before it can rejoin, because a MyISAM, Aria, ARCHIVE or CSV " +
+		"table that is in use may then differ (" + runbook + "); to avoid that, run these statements on the primary, " +
+		"each of which blocks writes while it copies its table:"}
+	for _, name := range t.quoted[:min(len(t.quoted), mostConversions)] {
+		notes = append(notes, "ALTER TABLE "+name+" ENGINE=InnoDB;")
+	}
+	if len(t.quoted) > mostConversions {
+		notes = append(notes, "there are more such tables; "+runbook+" has a query that prints all the statements")
+	}
+	return notes
+}
