@@ -48,12 +48,12 @@ func probed(t *testing.T, s *testdb.Server) *topology.Server {
 	if sv.Version, sv.Flavor = topology.ParseVersion(s.MustQuery(t, "SELECT @@version")); s.MySQL() {
 		set, err := gtid.ParseSet(s.MustQuery(t, "SELECT @@GLOBAL.gtid_executed"))
 		require.NoError(t, err)
-		sv.BinlogState = gtid.StateOfSet(set)
+		sv.BinlogState, sv.BinlogPos = gtid.StateOfSet(set), gtid.PositionOfSet(set)
 		return sv
 	}
 	state, err := gtid.ParseState(s.MustQuery(t, "SELECT @@gtid_binlog_state"))
 	require.NoError(t, err)
-	sv.BinlogState = state
+	sv.BinlogState, sv.BinlogPos = state, state.Position()
 	return sv
 }
 
@@ -106,6 +106,8 @@ func TestShutdownThatKillsStatementsHidesNoDifference(t *testing.T) {
 	old.MustExec(t, "CREATE TABLE app.source (id INT PRIMARY KEY) ENGINE=MyISAM", "INSERT INTO app.source VALUES (0),(1)",
 		"CREATE TABLE app.updated (id INT, v INT) ENGINE=MyISAM", "INSERT INTO app.updated VALUES (0,0),(1,0)",
 		"CREATE TABLE app.loaded (id INT, v INT, KEY (v)) ENGINE=MyISAM", "CREATE TABLE app.`it's \\ é` (id INT) ENGINE=MyISAM")
+	require.NoError(t, c.WaitSync(t.Context()))
+	next.MustExec(t, "STOP REPLICA")
 	ended := make(chan error, 2)
 	for _, statement := range []string{
 		"UPDATE app.updated SET v=1+SLEEP(id*3600)", "INSERT INTO app.loaded SELECT id, SLEEP(id*3600) FROM app.source",
@@ -118,7 +120,13 @@ func TestShutdownThatKillsStatementsHidesNoDifference(t *testing.T) {
 	require.NoError(t, old.Restart(t.Context()))
 	<-ended
 	<-ended
-	next.MustExec(t, "STOP REPLICA", "START REPLICA")
+	search := func() []string {
+		found, err := mayDiffer(t.Context(), asRoot{old.Name(): old, next.Name(): next}, probed(t, old), probed(t, next), time.Hour)
+		require.NoError(t, err)
+		return found
+	}
+	require.Contains(suite.Safety(t), search(), "app.loaded", "it is empty on both only until the successor fetches the rest")
+	next.MustExec(t, "START REPLICA")
 	require.NoError(t, c.WaitSync(t.Context()))
 
 	var differ []string
@@ -128,7 +136,5 @@ func TestShutdownThatKillsStatementsHidesNoDifference(t *testing.T) {
 		}
 	}
 	t.Log("differ:", differ)
-	found, err := mayDiffer(t.Context(), asRoot{old.Name(): old, next.Name(): next}, probed(t, old), probed(t, next), time.Hour)
-	require.NoError(t, err)
-	require.ElementsMatch(suite.Safety(t), differ, found)
+	require.ElementsMatch(suite.Safety(t), differ, search())
 }

@@ -31,6 +31,9 @@ func emptiedByShutdown(
 	if err != nil || len(names) == 0 {
 		return nil, err
 	}
+	if !topology.HasAll([]topology.Server{*successor, *s}, 0, 1) { // an operator may yet have the successor fetch the rows
+		return names, nil
+	}
 	var lookups []string // with both names given, the server opens no other table
 	for _, t := range tables {
 		for k := range t.Rows {
