@@ -22,12 +22,17 @@ func (a *app) switchFrom(ctx context.Context, c *apiclient.Client, command monit
 		return err
 	}
 	run := &stoppingServer{a: a, c: c, cluster: cluster, command: command, flags: f}
-	needless, err := rolling.Vacating{
+	vacating := rolling.Vacating{
 		Server: command.From, Limit: f.limit, View: rollingCluster{a, c, cluster}.View, Switchover: run.switchover,
 		Report: func(line string) { _, _ = fmt.Fprintln(a.stderr, clean(line)) },
-	}.Run(ctx)
-	if needless != "" && f.dryRun {
+	}
+	deadline := time.Now().Add(f.limit)
+	needless, err := vacating.Run(ctx)
+	switch {
+	case f.dryRun && needless != "":
 		err = run.checkAccess(ctx)
+	case !f.dryRun && f.wait && run.started && err == nil:
+		vacating.AwaitReplica(ctx, time.Until(deadline))
 	}
 	_, refused := errors.AsType[*apiclient.Problem](err)
 	switch {

@@ -60,6 +60,37 @@ func (r Vacating) Run(ctx context.Context) (needless string, err error) {
 	}
 }
 
+// AwaitReplica waits, after a switchover, until the former primary may be stopped, or for a time.
+func (r Vacating) AwaitReplica(ctx context.Context, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for reported := false; ctx.Err() == nil; reported = true {
+		if v, err := r.View(ctx); err != nil || !startsReplication(&v, r.Server) {
+			return
+		}
+		if !reported {
+			r.Report("waiting: " + r.Server + " has not started to replicate yet")
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pollPause):
+		}
+	}
+}
+
+// startsReplication reports whether a START REPLICA may be running on a MySQL server, or is about to. A shutdown then
+// deadlocks the server. On a busy host, that statement outlasts the switchover, and the probes time out meanwhile.
+func startsReplication(v *monitor.View, server string) bool {
+	i := slices.IndexFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == server })
+	if i < 0 || v.Servers[i].Flavor != topology.MySQL.String() {
+		return false
+	}
+	s := v.Servers[i]
+	refused := slices.ContainsFunc(v.Faults, func(f monitor.FaultView) bool { return f.Server == server && f.Code == "not_joined" })
+	return s.Evidence == topology.TimedOut.String() ||
+		s.Evidence == topology.Answered.String() && !has(s, topology.LabelReplica) && v.Operations.AutoRejoin && !refused
+}
+
 func (r Vacating) try(ctx context.Context, limit time.Duration) (needless string, err error) {
 	v, err := r.View(ctx)
 	if err != nil {

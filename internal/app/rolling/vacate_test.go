@@ -145,3 +145,35 @@ func TestVacatingOutlivesADaemonButWaitsForNone(t *testing.T) {
 		require.Equal(t, 2, looks)
 	})
 }
+
+func TestMySQLIsNotStoppedWhileItStartsReplication(t *testing.T) {
+	t.Parallel()
+	const limit, starts = time.Minute, 9 * time.Second
+	for name, tc := range map[string]struct {
+		change func(v *monitor.View, since time.Duration)
+		want   time.Duration
+	}{
+		"it never answers": {func(v *monitor.View, _ time.Duration) { v.Servers[0].Evidence = topology.TimedOut.String() }, limit},
+		"it has stopped":   {func(v *monitor.View, _ time.Duration) { v.Servers[0].Evidence = topology.Refused.String() }, 0},
+		"it is MariaDB":    {func(v *monitor.View, _ time.Duration) { v.Servers[0].Flavor = topology.MariaDB.String() }, 0},
+		"it cannot rejoin": {func(v *monitor.View, _ time.Duration) {
+			v.Faults = []monitor.FaultView{{Code: "not_joined", Server: "s1"}}
+		}, 0},
+		"it is slow": {func(v *monitor.View, since time.Duration) {
+			if since >= starts {
+				v.Servers[0].State = []string{topology.LabelReplica}
+			}
+		}, starts},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			Vacating{Server: "s1", Report: func(string) {}, View: func(context.Context) (monitor.View, error) {
+				v := beforeStop()
+				v.Servers[0].Flavor, v.Operations.AutoRejoin = topology.MySQL.String(), true
+				tc.change(&v, time.Since(start))
+				return v, nil
+			}}.AwaitReplica(t.Context(), limit)
+			require.Equal(t, tc.want, time.Since(start), name)
+		})
+	}
+}
