@@ -123,7 +123,7 @@ demo: setup ## demonstrate failover on a local cluster; KEEP=1 keeps it running
 	$(GO) run ./integration/demo $(if $(KEEP),-keep)
 
 .PHONY: lab
-lab: setup programs ## inject faults into real clusters and measure the outage; SCENARIO=list|NAME|power-failure, VERSION=mysql-9.7, REPEAT=3
+lab: setup programs ## inject faults into real clusters and measure the outage; SCENARIO=list|NAME|reboot|power-failure, VERSION=mysql-9.7, REPEAT=3
 	$(if $(filter 10.% 11.% 12.% mysql-%,$(VERSION)),internal/test/setup/setup.sh $(VERSION) && LOCKSTEP_DB=$(VERSION)) $(GO) run ./integration/lab -scenario '$(SCENARIO)' -repeat $(or $(REPEAT),1) $(if $(PARALLEL),-parallel $(PARALLEL)) $(LABFLAGS) $(if $(RESULTS),-results $(RESULTS))
 
 .PHONY: site

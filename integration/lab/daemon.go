@@ -29,6 +29,7 @@ type daemon struct {
 	dial                            dialer
 	http                            *http.Client
 	cmd                             *exec.Cmd
+	env                             []string // in addition to the lab's own
 	writer                          *testdb.Writer
 	// flashback is true if the configuration has auto_flashback.
 	flashback bool
@@ -66,7 +67,7 @@ func (d *daemon) start() error {
 	defer func() { _ = log.Close() }()
 	argv := append(d.host.prefix(), d.bin, "--config", d.config)
 	d.cmd = exec.CommandContext(context.Background(), argv[0], argv[1:]...) //nolint:gosec // built here
-	d.cmd.Stderr = log
+	d.cmd.Stderr, d.cmd.Env = log, append(os.Environ(), d.env...)
 	return testdb.StartTied(d.cmd)
 }
 

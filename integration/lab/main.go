@@ -75,7 +75,8 @@ func command(ctx context.Context, args []string) (err error) {
 	flags := flag.NewFlagSet("lab", flag.ExitOnError)
 	names := flags.String("scenario", "", "comma-separated scenarios to run (default all); 'list' prints them; "+
 		productionName+" takes one large cluster through three faults; "+
-		powerName+" cuts the power of whole clusters; switchover and daemon-restart count what clients notice of -repeat events")
+		powerName+" cuts the power of whole clusters; "+
+		"switchover, reboot and daemon-restart count what clients notice of -repeat events")
 	scale := flags.Int("scale", 100, "size of the scenario "+productionName+", in percent")
 	var b batch
 	flags.IntVar(&b.repeat, "repeat", 1, "number of runs per scenario")
@@ -103,7 +104,7 @@ func command(ctx context.Context, args []string) (err error) {
 		l.baseline, err = filepath.Abs(dir)
 		return err
 	})
-	flags.Func("client", "NAME=COMMAND of a further client for switchover and daemon-restart; may be repeated", l.addClient)
+	flags.Func("client", "NAME=COMMAND of a further client for planned work, such as switchover; may be repeated", l.addClient)
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

@@ -22,6 +22,14 @@ func serverScenarios() []scenario {
 			do:    func(ctx context.Context, w *world) error { return w.killAndReturn(ctx) },
 		},
 		{
+			name: "shutdown", title: "Primary shut down", monitors: 2, moves: once,
+			fault: "SIGTERM to the primary, without a switchover; it restarts after the failover",
+			must:  "a replica is promoted, and the former primary rejoins as a replica",
+			do: func(ctx context.Context, w *world) error {
+				return sequence(ctx, w, w.servers[0].Stop, w.replaced0, w.healing(w.restart(0)))
+			},
+		},
+		{
 			name: "crash-loop", title: "Primary crashes repeatedly", monitors: 2, moves: atMostOnce,
 			fault: "kill -9 and immediate restart of the primary, six times, with 2 s of uptime in between",
 			must:  "at most one failover",

@@ -229,18 +229,23 @@ func startAll(ctx context.Context, monitors []*daemon, ready func(monitor.View) 
 // table is that of the writer beside a monitor.
 func table(d *daemon) string { return testdb.AppDatabase + ".writes_" + d.name }
 
-func (w *world) startWriting(ctx context.Context) error {
+// startWriters starts a writer on each monitor's write port, and waits until all of them write.
+func (w *world) startWriters(ctx context.Context) error {
 	for _, d := range w.monitors {
 		if err := w.servers[0].Exec(ctx, testdb.WriterTable(table(d))); err != nil {
 			return err
 		}
 	}
-	w.prober = startProber(ctx, w.servers)
 	for _, d := range w.monitors {
 		port := func() (string, bool) { return d.writePort, true }
 		d.writer = testdb.StartWriter(ctx, port, testdb.WriterOptions{Table: table(d), Timeout: 2 * time.Second, Dial: d.dial})
 	}
-	if err := w.writing(w.monitors...)(ctx); err != nil {
+	return w.writing(w.monitors...)(ctx)
+}
+
+func (w *world) startWriting(ctx context.Context) error {
+	w.prober = startProber(ctx, w.servers)
+	if err := w.startWriters(ctx); err != nil {
 		return err
 	}
 	// Write something that could be lost. Successive seeds spread the fault evenly over the default interval.
