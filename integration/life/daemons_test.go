@@ -31,9 +31,10 @@ func (d *daemon) url() string    { return "http://" + d.http }
 func (d *daemon) answers() bool  { return d.cmd != nil && !d.frozen }
 func (d *daemon) config() string { return d.name + ".toml" }
 
-// configure gives two daemons the file that init has printed.
+// configure gives two daemons the file that init has printed, and the mail hooks of the manual.
 func (l *life) configure(printed string) {
 	const section = "[cluster.main]\n"
+	hooks := mailHooks(l.t, l.path(mailbox))
 	for _, name := range []string{"m1", "m2"} {
 		d := &daemon{name: name, http: testdb.FreeAddr(l.t), writes: testdb.FreeAddr(l.t), reads: testdb.FreeAddr(l.t)}
 		text := strings.Replace(printed, section, fmt.Sprintf("%skeep_connections = [%q]\n", section, analyst), 1)
@@ -46,7 +47,7 @@ func (l *life) configure(printed string) {
 			text = regexp.MustCompile(`(?m)^`+key+` = .*\n`).ReplaceAllString(text, "")
 			text = strings.Replace(text, section, fmt.Sprintf("%s%s = %q\n", section, key, value), 1)
 		}
-		l.write(d.config(), strings.Replace(text, section, fmt.Sprintf("[http]\nlisten = %q\n%s", d.http, section), 1))
+		l.write(d.config(), strings.Replace(text, section, fmt.Sprintf("[http]\nlisten = %q\n%s%s", d.http, hooks, section), 1))
 		l.write(name+".log", "")
 		l.daemons = append(l.daemons, d)
 	}
@@ -73,15 +74,20 @@ func (l *life) start(d *daemon) {
 	log := l.openLog(d.name)
 	defer log.Close()
 	cmd := l.command(context.Background(), "lockstepd", "--config", l.path(d.config())) // close still needs the daemon
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, append(cmd.Env, l.systemd.Variable())
 	require.NoError(l.t, testdb.StartTied(cmd))
 	d.cmd = cmd
 }
 
-func (l *life) stop(d *daemon) {
-	require.NoError(l.t, d.cmd.Process.Signal(syscall.SIGTERM))
-	require.NoError(l.t, d.cmd.Wait())
+func (l *life) stop(d *daemon) { require.NoError(l.t, d.terminate()) }
+
+func (d *daemon) terminate() error {
+	if err := d.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+		return err
+	}
+	err := d.cmd.Wait()
 	d.cmd = nil
+	return err
 }
 
 func (l *life) freezeDaemon(d *daemon) {

@@ -19,12 +19,14 @@ func (l *life) crash() {
 	job.Stop()
 	l.awaitFailover()
 	l.awaitAgreement(down(old))
+	l.awaitMail("failover_done")
 	l.restart(old)
 	l.mayNeedRemedy = true
 }
 
 // shutDown leads to a failover that has to wait for the relay log.
 func (l *life) shutDown() {
+	l.index.writer.Stop() // no flashback can undo a write to MyISAM that the shutdown has left unconfirmed
 	old, release := l.primary, l.blockAppliers(l.replicas()...)
 	require.NoError(l.t, old.Stop(l.t.Context()))
 	l.awaitAgreement(running(operation.Failover))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/integration/lab/systemd"
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
@@ -43,7 +44,7 @@ func TestLife(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			testdb.NeedVersion(t, version)
 			t.Parallel()
-			live(t, version, plan(len(round), *seedFlag))
+			live(t, version, shortLife(*seedFlag))
 		})
 	}
 }
@@ -60,9 +61,14 @@ type life struct {
 	primary *testdb.Server   // as of the last check or failover
 	daemons []*daemon
 	writers []*testdb.Writer
+	index   *searchIndex // nil while all tables are InnoDB
+	systemd systemd.Socket
+	periods []period // of the events so far
 
 	// What the current event permits: a failover, and the remedy for a primary that has kept unconfirmed commits.
 	mayFailOver, mayNeedRemedy bool
+	// mayFailSwitchover is set if the current event stops servers during a switchover.
+	mayFailSwitchover bool
 	// compared is set once the daemons' accounts of the current event have been checked.
 	compared bool
 	// beforeRestart, if set, is called while a command waits for the restart of a server.
@@ -77,6 +83,10 @@ func live(t *testing.T, version string, events []event) {
 	for i, e := range events {
 		l.undergo(i+1, e)
 	}
+	for _, d := range l.daemons {
+		l.stop(d) // it runs its remaining hooks first
+	}
+	l.requireQuiet()
 }
 
 func newLife(t *testing.T, version string) *life {
@@ -87,6 +97,9 @@ func newLife(t *testing.T, version string) *life {
 	if l.bin == "" {
 		l.bin = binaries.Current(t).Dir()
 	}
+	l.systemd, err = systemd.Listen(l.path("notify"))
+	require.NoError(t, err)
+	l.write(mailbox, "")
 	t.Cleanup(l.close)
 	return l
 }
@@ -95,7 +108,11 @@ func newLife(t *testing.T, version string) *life {
 func (l *life) undergo(number int, e event) {
 	began := time.Now()
 	l.t.Logf("%s event %d: %s", began.Format(time.TimeOnly), number, e.name)
-	l.mayNeedRemedy, l.mayFailOver, l.compared, l.beforeRestart = false, false, false, nil
+	l.periods = append(l.periods, period{event: e, began: began})
+	l.mayNeedRemedy, l.mayFailOver, l.mayFailSwitchover, l.compared, l.beforeRestart = false, false, false, false, nil
+	if e.myISAM {
+		l.startIndex()
+	}
 	e.run(l)
 	require.True(l.t, l.compared || e.calm, "the event has not compared the daemons")
 	expected := l.primary
@@ -107,10 +124,15 @@ func (l *life) undergo(number int, e event) {
 		require.NotContains(l.t, operations, "failover done", "no primary has failed")
 	}
 	for _, operation := range operations {
-		require.NotContains(l.t, operation, "failed")
+		if !l.mayFailSwitchover || operation != "switchover failed" {
+			require.NotContains(l.t, operation, "failed")
+		}
 	}
-	l.t.Logf("  ready after %v with the primary %s and %d confirmed rows; operations: %s",
-		time.Since(began).Round(time.Second), l.primary.Name(), l.confirmed(), strings.Join(operations, ", "))
+	l.requireQuiet()
+	l.convertIndex()
+	l.awaitReplicas()
+	l.t.Logf("  ready after %v with the primary %s and %d confirmed rows; %d alarms; operations: %s", time.Since(began).Round(time.Second),
+		l.primary.Name(), l.confirmed(), len(l.mailsSince(l.t, began)), strings.Join(operations, ", "))
 }
 
 // close ends all processes. After a failure, the logs stay.
@@ -122,6 +144,7 @@ func (l *life) close() {
 		d.kill()
 		binaries.NoPanic(l.t, l.read(d.name+".log"))
 	}
+	require.NoError(l.t, l.systemd.Close())
 	for len(l.servers) > 0 {
 		l.discard(l.servers[0])
 	}

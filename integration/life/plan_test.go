@@ -17,26 +17,37 @@ type event struct {
 	run  func(*life)
 	// calm events have no incident during which the daemons could be compared.
 	calm bool
+	// quiet events must send no alarm.
+	quiet bool
+	// myISAM gives the shop a MyISAM table, with a writer, for the time of the event.
+	myISAM bool
+	// long events are left out of the short lives of CI.
+	long bool
 }
 
 // round has every event. A life is a series of rounds, each in another order.
 var round = []event{
 	{name: "crash", run: (*life).crash},
 	{name: "freeze", run: (*life).freeze},
-	{name: "shutdown", run: (*life).shutDown},
+	{name: "shutdown", run: (*life).shutDown, myISAM: true},
 	{name: "host-loss", run: (*life).loseHost},
 	{name: "power-failure", run: (*life).losePower},
 	{name: "reinstall", run: (*life).reinstall},
 	{name: "replace", run: (*life).replace},
-	{name: "switchover", run: (*life).switchOverSlowly},
-	{name: "rolling", run: (*life).roll},
-	{name: "maintenance", run: (*life).maintain},
-	{name: "rebuild", run: (*life).rebuild},
+	{name: "switchover", run: (*life).switchOverSlowly, quiet: true, myISAM: true},
+	{name: "rolling", run: (*life).roll, quiet: true, myISAM: true},
+	{name: "maintenance", run: (*life).maintain, quiet: true, myISAM: true},
+	{name: "rebuild", run: (*life).rebuild, quiet: true},
 	{name: "grow", run: (*life).grow, calm: true},
 	{name: "shrink", run: (*life).shrink, calm: true},
 	{name: "password", run: (*life).changePasswords, calm: true},
-	{name: "restart", run: (*life).restartAll},
+	{name: "restart", run: (*life).restartAll, myISAM: true},
 	{name: "backup", run: (*life).backUp},
+	{name: "reboot", run: (*life).rebootPrimary, quiet: true, myISAM: true},
+	{name: "daemon-restart", run: (*life).restartDaemons, calm: true, quiet: true},
+	{name: "reboot-replica", run: (*life).rebootReplica, quiet: true, myISAM: true, long: true},
+	{name: "reboot-all", run: (*life).rebootAll, calm: true, myISAM: true, long: true},
+	{name: "crash-myisam", run: (*life).crashWithIndex, myISAM: true, long: true},
 }
 
 func namesOf(events []event) (names []string) {
@@ -58,6 +69,11 @@ func plan(n int, seed uint64) (events []event) {
 		events = append(events, next...)
 	}
 	return events[:n]
+}
+
+// shortLife is the first round of a seed without the long events.
+func shortLife(seed uint64) []event {
+	return slices.DeleteFunc(plan(len(round), seed), func(e event) bool { return e.long })
 }
 
 func shuffled[T any](random *rand.Rand, items []T) []T {
@@ -91,6 +107,7 @@ func TestPlan(t *testing.T) {
 			require.Less(t, slices.Index(part, "grow"), slices.Index(part, "shrink"))
 		}
 	}
+	require.Contains(t, namesOf(shortLife(1)), "reboot")
 	events, err := parsePlan("rebuild,crash,crash", 1)
 	require.NoError(t, err)
 	require.Equal(t, []string{"rebuild", "crash", "crash"}, namesOf(events))
