@@ -31,6 +31,8 @@ type serverAlarms struct {
 	replicated bool
 	// unheardUntil is set after a replica_down in a secondary. Until then the primary monitor may have died with that server.
 	unheardUntil time.Time
+	// unseenUntil follows maintenance, which an operator can end before a probe has seen the server start.
+	unseenUntil time.Time
 	// excusedUntil follows planned work on the server, and its return.
 	excusedUntil time.Time
 }
@@ -124,6 +126,11 @@ func (b *batch) noteExcuses() {
 	for _, s := range v.Servers {
 		// A server that is down when it is first seen is no news, unless its maintenance ends that way.
 		a := cmp.Or(known[s.Name], &serverAlarms{down: has(s, topology.LabelDown) && !workedOn(v, s)})
+		if has(s, topology.LabelMaintenance) {
+			a.unseenUntil = b.now.Add(afterWork)
+		} else if !has(s, topology.LabelDown) {
+			a.unseenUntil = time.Time{}
+		}
 		if workedOn(v, s) && !b.retriesRejoin(s) || isDown(&d.last, s.Name) && !has(s, topology.LabelDown) {
 			a.excusedUntil = b.now.Add(afterWork + time.Duration(v.Monitor.Timing.SettleMS)*time.Millisecond) // a rejoin may need a retry
 		}
@@ -154,7 +161,7 @@ func (b *batch) reachability(s monitor.ServerView, tell func(name, reason string
 		}
 	}
 	switch {
-	case has(s, topology.LabelDown) && !a.down && !workedOn(&b.v, s):
+	case has(s, topology.LabelDown) && !a.down && !workedOn(&b.v, s) && !b.now.Before(a.unseenUntil):
 		tell(ServerDown, s.Detail)
 		if s.Name != b.formerPrimary && (a.replicated || !b.justReplaced(s.Name)) {
 			replicaDown()

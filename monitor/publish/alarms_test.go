@@ -75,7 +75,7 @@ func TestWorkOnAServerOnlyDelaysAlarms(t *testing.T) {
 			s.d = Deriver{} // the daemon has restarted meanwhile
 			s.expect(time.Minute)
 			end(s, "Down")
-			s.expect(time.Second, "server_down s3", "replica_down s3")
+			s.expect(afterWork+time.Second, "server_down s3", "replica_down s3")
 			end(s, "Replica", "Running")
 			s.expect(time.Second, "server_up s3")
 		})
@@ -108,6 +108,16 @@ func TestRejoinThatKeepsFailingIsAnAlarm(t *testing.T) {
 	s.fault("not_joined", "s3")
 	s.expect(afterWork)
 	s.expect(time.Minute, "replication_stopped s3", "fault_raised s3 not_joined")
+}
+
+func TestMaintenanceEndsBeforeTheNextProbe(t *testing.T) {
+	s := newScene(t)
+	s.state(3, "Down", "Maintenance")
+	s.expect(time.Minute)
+	s.state(3, "Down")
+	s.expect(2 * time.Second)
+	s.state(3, "Replica", "Running")
+	s.expect(time.Minute)
 }
 
 func TestFailedRebuildIsAnAlarm(t *testing.T) {
