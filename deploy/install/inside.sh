@@ -31,6 +31,27 @@ secondary_site_b() { follows --server http://127.0.0.1:8992; }
 primary_site_b() { acts --server http://127.0.0.1:8992; }
 was_reloaded() { journalctl --no-pager -u lockstepd | grep '"event":"reloaded"'; }
 running() { systemctl is-active --quiet lockstepd; }
+switchover_units() {
+	systemctl list-units --all --no-legend 'lockstep-switchover@*'
+	find /etc/systemd/system -name 'lockstep-switchover@*'
+}
+# switchovers_tried counts the lines that the switchover units have logged.
+switchovers_tried() { journalctl --sync && journalctl --quiet --no-pager --identifier lockstepctl | wc -l; }
+# arm turns on the switchover unit of the primary.
+arm() {
+	unit=lockstep-switchover@db${primary#s}
+	systemctl enable --now "$unit" 2>&1
+	tried=$(switchovers_tried)
+}
+still_armed() {
+	systemctl is-active --quiet "$unit" || fail "$1 stopped $unit"
+	systemctl is-enabled --quiet "$unit" || fail "$1 disabled $unit"
+	[ "$(switchovers_tried)" = "$tried" ] || fail "$1 ran the switchover"
+}
+disarmed() {
+	[ -z "$(switchover_units)" ] || fail "$1 left $(switchover_units)"
+	[ "$(switchovers_tried)" = "$tried" ] || fail "$1 ran the switchover"
+}
 
 booted() { case $(systemctl is-system-running) in running | degraded) ;; *) false ;; esac; }
 eventually 60 booted
@@ -70,10 +91,11 @@ for i in 1 2 3; do eventually 60 sql s$i 'SELECT 1'; done
 step "installs"
 dpkg -i /packages/1/*.deb
 running && fail "the package started a daemon that nobody has configured"
+[ -z "$(switchover_units)" ] || fail "the package turned on $(switchover_units)"
 [ "$(stat -c '%U:%G %a' /etc/lockstep)" = "root:lockstep 750" ] || fail "/etc/lockstep is $(stat -c '%U:%G %a' /etc/lockstep)"
 [ "$(lockstepd version)" = "$(lockstepctl version | awk '{print $NF}')" ] || fail "$(lockstepd version) and $(lockstepctl version)"
 dpkg --verify lockstep
-systemd-analyze verify --man=no /lib/systemd/system/lockstepd.service
+systemd-analyze verify --man=no /lib/systemd/system/lockstepd.service lockstep-switchover@db1.service
 systemd-analyze security --no-pager --threshold=15 lockstepd.service | tail -1
 uncompressed=$(find /usr/share/man -name 'lockstep*' ! -name '*.gz')
 [ -z "$uncompressed" ] || fail "manual pages that are not compressed: $uncompressed"
@@ -172,14 +194,26 @@ watching() {
 }
 upgrade() { dpkg -i /packages/2/*.deb; }
 
-step "upgrades while it runs"
+step "the switchover unit runs when it stops, unless it is masked"
 eventually 60 acts
+systemctl start lockstep-switchover@db1 # a replica
+systemctl stop lockstep-switchover@db1
+[ "$(switchovers_tried)" -gt 0 ] || fail "the unit has logged nothing"
+arm
+systemctl mask --now "$unit"
+systemctl is-active --quiet "$unit" && fail "the masked unit is active"
+systemctl unmask "$unit"
+systemctl start "$unit"
+still_armed "masking"
+
+step "upgrades while it runs"
 sha256sum /etc/lockstep/* >/tmp/configuration
 pid=$(systemctl show -p MainPID --value lockstepd)
 watching "the package is upgraded" 1000 1 upgrade
 [ "$(systemctl show -p MainPID --value lockstepd)" = "$pid" ] || fail "the upgrade restarted the daemon"
 sha256sum --quiet -c /tmp/configuration
 systemctl is-enabled --quiet lockstepd || fail "the upgrade disabled the unit"
+still_armed "the upgrade"
 watching "restart beside another monitor" 1000 2 systemctl restart lockstepd
 # Whichever asks first has the locks now.
 someone_acts() { acts || primary_site_b; }
@@ -203,9 +237,11 @@ eventually 60 acts
 # With no other monitor there is nobody to hand over to: this is told, not judged.
 watching "restart, no other monitor" 15000 2 systemctl restart lockstepd
 eventually 60 acts
+still_armed "a restart of the daemon"
 
 step "removes: the configuration stays"
 dpkg -r lockstep
+disarmed "the removal"
 systemctl is-active --quiet lockstepd && fail "it still runs"
 [ -z "$(sql $primary "SELECT IS_USED_LOCK('maxscale_mariadbmonitor')" | grep -v NULL)" ] || fail "a lock is left"
 sha256sum --quiet -c /tmp/configuration
@@ -221,18 +257,22 @@ rpm -qp --dump /packages/1/*.rpm | awk '{print $5, $6 ":" $7, $1}' | grep -v /do
 rpm -i --nodeps /packages/1/*.rpm
 rpm -V --nodeps lockstep
 systemctl cat lockstepd >/dev/null
+disarmed "the installation"
 install -m 0640 -g lockstep /tmp/lockstep.toml /etc/lockstep/lockstep.toml
 install -m 0640 -g lockstep /tmp/replication /etc/lockstep/replication
 (umask 077 && echo DB_PASSWORD=monitor-secret >/etc/lockstep/environment)
 systemctl enable --now lockstepd 2>&1
 eventually 60 acts
 pid=$(systemctl show -p MainPID --value lockstepd)
+arm
 rpm -U --nodeps /packages/2/*.rpm
+still_armed "the upgrade"
 [ "$(systemctl show -p MainPID --value lockstepd)" = "$pid" ] || fail "the upgrade restarted the daemon"
 systemctl is-enabled --quiet lockstepd || fail "the upgrade disabled the unit"
 sha256sum --quiet -c /tmp/configuration
 [ "$(lockstepd version)" = "$new" ] || fail "$(lockstepd version) is installed"
 rpm -e lockstep
+disarmed "the removal"
 running && fail "it still runs"
 sha256sum --quiet -c /tmp/configuration
 step "all held"

@@ -19,6 +19,8 @@ contents:
   - {src: "${STAGE}/bin/lockstepctl", expand: true, dst: /usr/bin/lockstepctl, file_info: {mode: 0755}}
   - {src: deploy/systemd/lockstepd.service, dst: /lib/systemd/system/lockstepd.service, packager: deb, file_info: {mode: 0644}}
   - {src: deploy/systemd/lockstepd.service, dst: /usr/lib/systemd/system/lockstepd.service, packager: rpm, file_info: {mode: 0644}}
+  - {src: deploy/systemd/lockstep-switchover@.service, dst: /lib/systemd/system/lockstep-switchover@.service, packager: deb, file_info: {mode: 0644}}
+  - {src: deploy/systemd/lockstep-switchover@.service, dst: /usr/lib/systemd/system/lockstep-switchover@.service, packager: rpm, file_info: {mode: 0644}}
   - {dst: /etc/lockstep, type: dir, file_info: {mode: 0750, group: lockstep}}
   - {src: "${STAGE}/doc/", expand: true, dst: /usr/share/doc/lockstep/, type: tree}
   - {src: LICENSE, dst: /usr/share/doc/lockstep/LICENSE, file_info: {mode: 0644}}

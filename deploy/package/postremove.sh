@@ -4,6 +4,10 @@
 set -e
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
+	case "$1" in
+	# The unit's file is gone by now, and with it the command that switches over.
+	remove | 0) systemctl stop 'lockstep-switchover@*.service' || true ;;
+	esac
 fi
 if [ "$1" = purge ]; then
 	rm -rf /etc/lockstep

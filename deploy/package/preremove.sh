@@ -5,6 +5,8 @@ case "$1" in
 remove | 0)
 	if [ -d /run/systemd/system ]; then
 		systemctl --no-reload disable --now lockstepd.service || true
+		# Without --now, which would switch over: postremove.sh stops the instances.
+		systemctl --no-reload disable lockstep-switchover@.service || true
 	fi
 	;;
 esac
