@@ -18,7 +18,10 @@
 
 - name: Say what remains on the removed hosts
   ansible.builtin.debug:
-    msg: "{{ item.stderr_lines + ['Run systemctl disable --now lockstepd on the host of ' ~ item.item ~ '.'] }}"
+    msg: "{{ item.stderr_lines + [lockstep_remains] }}"
+  vars:
+    lockstep_remains: >-
+      Remove the package lockstep from the host of {{ item.item }}. That stops its monitor and its switchover unit.
   loop: "{{ lockstep_removed.results | default([]) | select('changed') | list }}"
   loop_control: {label: "{{ item.item }}"}
 

@@ -41,6 +41,20 @@
   ansible.builtin.command: lockstepctl wait primary-monitor
   changed_when: false
 
+- name: Ask whether an operator has masked the switchover unit
+  ansible.builtin.command: systemctl is-enabled {{ lockstep_switchover_unit | quote }}
+  register: lockstep_switchover
+  changed_when: false
+  failed_when: false
+
+# Never "restarted", which would switch over.
+- name: Switch over whenever this host's server stops
+  ansible.builtin.systemd:
+    name: "{{ lockstep_switchover_unit }}"
+    enabled: true
+    state: started
+  when: lockstep_switchover.stdout is not match('masked')
+
 - name: Load the drop-ins
   when: lockstep_drop_ins | rejectattr('loaded') | list | length > 0
   run_once: true

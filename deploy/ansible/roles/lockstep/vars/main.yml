@@ -14,6 +14,7 @@ lockstep_servers: >-
   {{ servers }}
 lockstep_server: "{{ lockstep_servers[inventory_hostname] }}"
 lockstep_names: "{{ lockstep_servers.values() | map(attribute='name') | list }}"
+lockstep_switchover_unit: lockstep-switchover@{{ lockstep_server.name }}.service
 
 # The options with which lockstepctl reads the administrator's password from standard input.
 lockstep_as_admin: [--config, /etc/lockstep/lockstep.toml, --user, "{{ lockstep_admin_user }}", --password-file, "-"]
