@@ -1,15 +1,17 @@
 #!/bin/bash
-# Tests the documented deployments in containers. Each ends with a failover.
+# Tests the documented deployments in containers. Each has a failover.
 #
 #   deploy/install/deployments.sh [tutorial] [ansible] [compose]     all three by default
 #
 # tutorial runs the commands of docs/start/production.md on hosts with systemd, and ansible runs the role. Each does so on empty
 # servers (NAME-new), and on servers that replicate (NAME-existing). compose runs the trial of docs/setup/containers.md.
+# tutorial-restarts restarts the tutorial's servers and reboots its hosts: see restarts.sh.
 # Needs root on Debian and a Docker engine, but no registry.
 # DIST names a directory that 'make dist' has filled, to save the build. KEEP=1 leaves the containers of the last test.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . deploy/install/debian.sh
+. deploy/install/restarts.sh
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/lockstep-deploy.XXXXXX")
 run=lockstep-deploy-$$
@@ -232,7 +234,10 @@ test_ansible_new() {
 	must_play -e lockstep_restart_servers=true
 	members_are db1 db2 db3 "$fourth"
 	[ "$(on db4 mariadb -NBe 'SELECT * FROM app.t')" = 1 ] || fail "db4 lacks the data"
-	say "a further run changes nothing"
+	for host in $hosts; do armed "$host" || fail "the switchover unit of $host is off"; done
+	armed db4 "$fourth" || fail "the switchover unit of db4 is off"
+	say "a further run changes nothing, and leaves a masked unit alone"
+	on db3 systemctl mask --now lockstep-switchover@db3
 	must_change_nothing
 	for host in $hosts db4; do
 		on "$host" journalctl --no-pager >>"$work/logged"
