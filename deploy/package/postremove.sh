@@ -11,6 +11,8 @@ if [ -d /run/systemd/system ]; then
 fi
 if [ "$1" = purge ]; then
 	rm -rf /etc/lockstep
+	# Only if it is empty: saved transactions can be the only copy.
+	rmdir /var/lib/lockstep 2>/dev/null || true
 	if getent passwd lockstep >/dev/null; then
 		userdel lockstep
 	fi
