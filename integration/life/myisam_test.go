@@ -33,6 +33,9 @@ func (l *life) startIndex() {
 	l.index = &searchIndex{table, testdb.StartWriter(l.t.Context(), port, testdb.WriterOptions{Table: table, Every: 100 * time.Millisecond})}
 	l.writers = append(l.writers, l.index.writer)
 	require.NoError(l.t, l.index.writer.WaitAcked(l.t.Context(), 3))
+	if l.primary.MySQL() { // further writes would need a single applier, as the manual says, and the life tests parallel ones
+		l.index.writer.Stop()
+	}
 	l.awaitReplicas()
 }
 

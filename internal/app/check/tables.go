@@ -11,13 +11,16 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // nonTransactionalAdvice names the tables of one server that would keep a crashed primary out.
-func nonTransactionalAdvice(ctx context.Context, p operation.Policy, login monitor.ServerConfig, timeout time.Duration) []string {
+func nonTransactionalAdvice(
+	ctx context.Context, p operation.Policy, login monitor.ServerConfig, flavor topology.Flavor, timeout time.Duration,
+) []string {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return tables.FindNonTransactional(ctx, inspect.LoginOf(login)).Advice(p.AutoRebuild)
+	return inspect.FindNonTransactional(ctx, inspect.LoginOf(login)).Advice(flavor, p.AutoRebuild)
 }
 
 // tableAdvice names the tables of one server that would defeat a flashback or a clone.

@@ -38,7 +38,7 @@ var errUnderWay = errors.New("an operation is in progress")
 const retryPause = 500 * time.Millisecond
 
 // passingRefusals end by themselves, or with the choice of another replica.
-var passingRefusals = []string{"too_early", "lagging", "locked", "not_receiving"}
+var passingRefusals = []string{"too_early", "lagging", "locked", "not_receiving", "primary_down"}
 
 // Run returns why the server needs no switchover, or "" after a successful Switchover.
 func (r Vacating) Run(ctx context.Context) (needless string, err error) {
@@ -117,17 +117,17 @@ func needsNoSwitchover(v *monitor.View, server string) (why string, err error) {
 	follows := s.Source != "" && s.ReadOnly != nil && *s.ReadOnly // the primary of a ring has a source too
 	switch {
 	case v.Operations.Paused != "":
-		return v.Operations.Paused, nil
+		return "automatic operations are paused" + v.Operations.Pause.Suffix(), nil
 	case has(s, topology.LabelMaintenance):
 		return server + " is in maintenance", nil
 	case run != nil && (run.To == server || run.Kind == operation.Switchover && run.From == server):
 		return "", cmderr.Mark(errUnderWay, fmt.Sprintf("the %s to %s is in progress", run.Kind, run.To))
 	case v.Primary != nil && v.Primary.Name != server, v.Primary == nil && (follows || v.Standby != nil):
 		return server + " is not the primary", nil
-	case s.Evidence != topology.Answered.String():
-		return "", cmderr.Refusef("%s does not answer, so it cannot be switched over: %s", server, s.Detail)
 	case v.Operations.Failed: // fence_command may be what stops the server, and the failover waits for that
 		return "", cmderr.Refusef("the primary has failed, so a failover replaces it instead of a switchover")
+	case s.Evidence != topology.Answered.String() && s.Evidence != topology.TimedOut.String(): // a busy server may answer the next probe
+		return "", cmderr.Refusef("%s does not answer, so it cannot be switched over: %s", server, s.Detail)
 	case votes.Running < votes.Needed:
 		return "", cmderr.Refusef("too few servers run for a switchover: they have %d votes, and %d are needed", votes.Running, votes.Needed)
 	}

@@ -34,6 +34,7 @@ func beforeStop() monitor.View {
 
 func TestWhichStopNeedsASwitchover(t *testing.T) {
 	t.Parallel()
+	const paused = "automatic operations are paused"
 	running := func(kind operation.Kind) func(*monitor.View) {
 		return func(v *monitor.View) {
 			v.Primary, v.Operations.Running = nil, &monitor.RunningView{Kind: kind, From: "s1", To: "s2"}
@@ -49,7 +50,8 @@ func TestWhichStopNeedsASwitchover(t *testing.T) {
 		"the primary":      {server: "s1"},
 		"a replica":        {server: "s2", needless: "s2 is not the primary"},
 		"an unknown name":  {server: "s9", err: cmderr.ErrUsage},
-		"a pause":          {server: "s1", change: func(v *monitor.View) { v.Operations.Paused = "paused" }, needless: "paused"},
+		"a pause":          {server: "s1", change: func(v *monitor.View) { v.Operations.Paused = "yes" }, needless: paused},
+		"a busy primary":   {server: "s1", change: func(v *monitor.View) { v.Servers[0].Evidence = topology.TimedOut.String() }},
 		"a takeover":       {server: "s1", change: func(v *monitor.View) { v.Primary = nil }},
 		"a ring's head":    {server: "s1", change: func(v *monitor.View) { v.Primary, v.Servers[0].Source = nil, "s2" }},
 		"a lone replica":   {server: "s2", change: func(v *monitor.View) { v.Primary = nil }, needless: "s2 is not the primary"},

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
-	"github.com/lockstep-ha/lockstep/internal/app/onboard/tables"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -46,7 +45,7 @@ type Facts struct {
 	// Contents is nil for a replica, and if the account cannot see them.
 	Contents *Contents
 	// NonTransactional is read only on a server without a source.
-	NonTransactional tables.NonTransactional
+	NonTransactional inspect.NonTransactional
 	// Volume is set by Cluster.Measure.
 	Volume Volume
 	// IdleEvents are enabled, and would run if event_scheduler were turned on.

@@ -3,7 +3,7 @@ package prepare
 import (
 	"context"
 
-	"github.com/lockstep-ha/lockstep/internal/app/onboard/tables"
+	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/util/task"
 )
 
@@ -13,11 +13,11 @@ func (c *Cluster) findNonTransactional(ctx context.Context, facts []Facts) {
 	defer cancel()
 	task.Each(ctx, len(facts), func(i int) {
 		if s := &facts[i]; s.Up() && !s.Witness && len(s.Replication) == 0 {
-			s.NonTransactional = tables.FindNonTransactional(ctx, c.logins[s.Name])
+			s.NonTransactional = inspect.FindNonTransactional(ctx, c.logins[s.Name])
 		}
 	})
 }
 
 func (p *planner) explainNonTransactional() {
-	p.Notes = append(p.Notes, p.primary.NonTransactional.Advice(p.cfg.Operations.AutoRebuild)...)
+	p.Notes = append(p.Notes, p.primary.NonTransactional.Advice(p.primary.Flavor, p.cfg.Operations.AutoRebuild)...)
 }

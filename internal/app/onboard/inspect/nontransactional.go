@@ -1,12 +1,12 @@
-package tables
+package inspect
 
 import (
 	"context"
 	"fmt"
 
-	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // mostConversions bounds the statements in the advice.
@@ -20,8 +20,8 @@ type NonTransactional struct {
 }
 
 // FindNonTransactional reads the engine of each table, and opens none.
-func FindNonTransactional(ctx context.Context, login inspect.Login) (found NonTransactional) {
-	conn, err := inspect.Open(ctx, login)
+func FindNonTransactional(ctx context.Context, login Login) (found NonTransactional) {
+	conn, err := Open(ctx, login)
 	if err != nil {
 		return NonTransactional{err: err}
 	}
@@ -39,7 +39,7 @@ func FindNonTransactional(ctx context.Context, login inspect.Login) (found NonTr
 }
 
 // Advice returns notes for the operator. Each statement is a note of its own, so that it can be copied.
-func (t NonTransactional) Advice(autoRebuild bool) []string {
+func (t NonTransactional) Advice(flavor topology.Flavor, autoRebuild bool) []string {
 	const runbook = "docs/runbooks/rejoin-refused.md#non-transactional-tables"
 	if t.err != nil {
 		return []string{fmt.Sprintf("the search for MyISAM and other non-transactional tables failed: %v; "+
@@ -60,6 +60,10 @@ func (t NonTransactional) Advice(autoRebuild bool) []string {
 	}
 	if len(t.quoted) > mostConversions {
 		notes = append(notes, "there are more such tables; "+runbook+" has a query that prints all the statements")
+	}
+	if flavor == topology.MySQL {
+		notes = append(notes, "until those tables are converted, set replica_parallel_workers=1 on all servers: MySQL cannot retry a write "+
+			"to such a table, so parallel appliers can stop when a backup or the monitor takes a global read lock")
 	}
 	return notes
 }
