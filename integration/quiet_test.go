@@ -2,11 +2,10 @@ package integration
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/stretchr/testify/assert"
 
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/publish"
@@ -35,10 +34,13 @@ func TestSwitchoverIsNeitherCriticalNorAnAlarm(t *testing.T) {
 		watchers.Go(func() {
 			var d publish.Deriver
 			watch(ctx, func(v monitor.View) {
-				shown := v.WithReport()
-				assert.NotEqual(t, monitor.HealthCritical, shown.Health, "%s: %v", v.Monitor.Name, shown.Diagnoses)
+				if shown := v.WithReport(); shown.Health == monitor.HealthCritical {
+					t.Errorf("%s is critical: %v", v.Monitor.Name, shown.Diagnoses)
+				}
 				for _, e := range d.Next(v, nil) {
-					assert.NotContains(t, alarms, e.Name, "%+v", e)
+					if slices.Contains(alarms, e.Name) {
+						t.Errorf("an alarm: %+v", e)
+					}
 				}
 			})
 		})

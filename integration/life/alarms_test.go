@@ -6,14 +6,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/BurntSushi/toml"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
@@ -24,28 +22,25 @@ const (
 	mailbox        = "mails.log"
 )
 
-var hookExample = regexp.MustCompile("(?s)```toml\n(\\[\\[hook]].*?)```")
+var (
+	hookExample = regexp.MustCompile("(?s)```toml\n(\\[\\[hook]].*?)```")
+	mailCommand = regexp.MustCompile(`(?m)^command = \["[^"]*/lockstep-mail".*$`)
+)
 
 // mailHooks returns the manual's mail hooks as TOML. Only their command differs: it appends the event to a file.
 func mailHooks(t *testing.T, file string) string {
 	t.Helper()
 	page, err := os.ReadFile(monitoringPage)
 	require.NoError(t, err)
-	var mail []map[string]any
-	for _, example := range hookExample.FindAllSubmatch(page, -1) {
-		var config struct{ Hook []map[string]any }
-		require.NoError(t, toml.Unmarshal(example[1], &config))
-		for _, hook := range config.Hook {
-			if command, _ := hook["command"].([]any); len(command) > 0 && path.Base(fmt.Sprint(command[0])) == "lockstep-mail" {
-				hook["command"] = []string{"/bin/sh", "-c", `printf '%s\n' "$(cat)" >>"$0"`, file}
-				mail = append(mail, hook)
-			}
+	command := fmt.Sprintf("command = [%q, %q, %q, %q]", "/bin/sh", "-c", `printf '%s\n' "$(cat)" >>"$0"`, file)
+	var hooks []string
+	for _, example := range hookExample.FindAllStringSubmatch(string(page), -1) {
+		if mailCommand.MatchString(example[1]) {
+			hooks = append(hooks, mailCommand.ReplaceAllLiteralString(example[1], command))
 		}
 	}
-	require.NotEmpty(t, mail, "%s has no hook that runs lockstep-mail", monitoringPage)
-	text, err := toml.Marshal(map[string]any{"hook": mail})
-	require.NoError(t, err)
-	return string(text)
+	require.NotEmpty(t, hooks, "%s has no hook that runs lockstep-mail", monitoringPage)
+	return strings.Join(hooks, "\n")
 }
 
 // mail is an alarm: an event that a mail hook has received.

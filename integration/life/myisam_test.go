@@ -30,7 +30,8 @@ func (l *life) startIndex() {
 		time.Sleep(50 * time.Millisecond) // a stopped daemon refuses at once
 		return l.daemons[int(attempts.Add(1))%len(l.daemons)].writes, true
 	}
-	l.index = &searchIndex{table, testdb.StartWriter(l.t.Context(), port, testdb.WriterOptions{Table: table, Every: 100 * time.Millisecond})}
+	options := testdb.WriterOptions{Table: table, Every: 100 * time.Millisecond}
+	l.index = &searchIndex{table, testdb.StartWriter(l.t.Context(), port, options)}
 	l.writers = append(l.writers, l.index.writer)
 	require.NoError(l.t, l.index.writer.WaitAcked(l.t.Context(), 3))
 	if l.primary.MySQL() { // further writes would need a single applier, as the manual says, and the life tests parallel ones

@@ -28,8 +28,8 @@ func (w *switchoverPlanner) checkWorkload() {
 func (w *switchoverPlanner) checkBackups() {
 	k, from, work := w.k, w.from.Name, &w.c.Workload
 	if w.from.Locked {
-		k.doubt("primary_locked",
-			"wait until the dump or backup there has ended, or override: commits may have to wait for it if no other replica acknowledges them",
+		k.doubt("primary_locked", "wait until the dump or backup there has ended, or override: commits may have to wait for it "+
+			"if no other replica acknowledges them",
 			"a dump or another session has locked %s, which could replicate from %s only after that", from, w.to.Name)
 	} else if work.Backup {
 		k.doubt("backup", "wait until it has ended, or override: a privileged account's backup is then killed, and any other "+

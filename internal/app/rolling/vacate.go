@@ -129,7 +129,7 @@ func needsNoSwitchover(v *monitor.View, server string) (why string, err error) {
 	case s.Evidence != topology.Answered.String() && s.Evidence != topology.TimedOut.String(): // a busy server may answer the next probe
 		return "", cmderr.Refusef("%s does not answer, so it cannot be switched over: %s", server, s.Detail)
 	case votes.Running < votes.Needed:
-		return "", cmderr.Refusef("too few servers run for a switchover: they have %d votes, and %d are needed", votes.Running, votes.Needed)
+		return "", cmderr.Refusef("too few servers run for a switchover: they have %d of %d needed votes", votes.Running, votes.Needed)
 	}
 	return "", nil
 }

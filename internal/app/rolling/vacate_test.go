@@ -23,7 +23,8 @@ import (
 func beforeStop() monitor.View {
 	up := topology.Answered.String()
 	return monitor.View{
-		Cluster: "main", Primary: &monitor.Endpoint{Name: "s1"}, Monitor: monitor.MonitorView{Majority: election.Tally{Running: 3, Needed: 2}},
+		Cluster: "main", Primary: &monitor.Endpoint{Name: "s1"},
+		Monitor: monitor.MonitorView{Majority: election.Tally{Running: 3, Needed: 2}},
 		Servers: []monitor.ServerView{
 			{Name: "s1", Evidence: up, ReadOnly: new(false)},
 			{Name: "s2", Evidence: up, ReadOnly: new(true), Source: "s1"},

@@ -118,8 +118,7 @@ func TestShutdownThatKillsStatementsHidesNoDifference(t *testing.T) {
 		return old.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE='User sleep' AND TIME>0") == "2"
 	}, time.Minute, 50*time.Millisecond)
 	require.NoError(t, old.Restart(t.Context()))
-	<-ended
-	<-ended
+	t.Log("the statements ended with:", <-ended, <-ended)
 	search := func() []string {
 		found, err := mayDiffer(t.Context(), asRoot{old.Name(): old, next.Name(): next}, probed(t, old), probed(t, next), time.Hour)
 		require.NoError(t, err)

@@ -62,8 +62,8 @@ func (t NonTransactional) Advice(flavor topology.Flavor, autoRebuild bool) []str
 		notes = append(notes, "there are more such tables; "+runbook+" has a query that prints all the statements")
 	}
 	if flavor == topology.MySQL {
-		notes = append(notes, "until those tables are converted, set replica_parallel_workers=1 on all servers: MySQL cannot retry a write "+
-			"to such a table, so parallel appliers can stop when a backup or the monitor takes a global read lock")
+		notes = append(notes, "until those tables are converted, set replica_parallel_workers=1 on all servers: MySQL cannot retry "+
+			"a write to such a table, so parallel appliers can stop when a backup or the monitor takes a global read lock")
 	}
 	return notes
 }
