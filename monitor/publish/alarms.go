@@ -31,6 +31,8 @@ type serverAlarms struct {
 	replicated bool
 	// unheardUntil is set after a replica_down in a secondary. Until then the primary monitor may have died with that server.
 	unheardUntil time.Time
+	// foundDownAt is set while a server has been down since this monitor first saw it. No monitor may have told of that.
+	foundDownAt time.Time
 	// unseenUntil follows maintenance, which an operator can end before a probe has seen the server start.
 	unseenUntil time.Time
 	// excusedUntil follows planned work on the server, and its return.
@@ -124,8 +126,12 @@ func (b *batch) noteExcuses() {
 	known := d.servers
 	d.servers = make(map[string]*serverAlarms, len(v.Servers))
 	for _, s := range v.Servers {
-		// A server that is down when it is first seen is no news, unless its maintenance ends that way.
-		a := cmp.Or(known[s.Name], &serverAlarms{down: has(s, topology.LabelDown) && !workedOn(v, s)})
+		a := known[s.Name]
+		if a == nil { // a server that is down when it is first seen has not gone down, unless its maintenance ends that way
+			if a = (&serverAlarms{}); has(s, topology.LabelDown) && !workedOn(v, s) {
+				a.down, a.foundDownAt = true, b.now
+			}
+		}
 		if has(s, topology.LabelMaintenance) {
 			a.unseenUntil = b.now.Add(afterWork)
 		} else if !has(s, topology.LabelDown) {
@@ -156,7 +162,7 @@ func (b *batch) reachability(s monitor.ServerView, tell func(name, reason string
 	a := b.d.servers[s.Name]
 	replicaDown := func() {
 		tell(ReplicaDown, s.Name+" does not answer: "+cmp.Or(s.Detail, s.Evidence))
-		if a.unheardUntil = (time.Time{}); !b.v.Monitor.Primary {
+		if a.unheardUntil, a.foundDownAt = (time.Time{}), (time.Time{}); !b.v.Monitor.Primary {
 			a.unheardUntil = b.now.Add(takeoverTime(b.v.Monitor.Timing))
 		}
 	}
@@ -169,10 +175,17 @@ func (b *batch) reachability(s monitor.ServerView, tell func(name, reason string
 		a.down, a.replicated = true, false
 	case has(s, topology.LabelDown) && b.v.Monitor.Primary && b.now.Before(a.unheardUntil):
 		replicaDown()
+	case has(s, topology.LabelDown) && b.v.Monitor.Primary && !workedOn(&b.v, s) && b.overdue(a):
+		replicaDown()
 	case has(s, topology.LabelRunning) && a.down:
-		a.down, a.unheardUntil = false, time.Time{}
+		a.down, a.unheardUntil, a.foundDownAt = false, time.Time{}, time.Time{}
 		tell(ServerUp, "")
 	}
+}
+
+// overdue reports whether a server that was down when this monitor started has had time to start too.
+func (b *batch) overdue(a *serverAlarms) bool {
+	return !a.foundDownAt.IsZero() && b.now.Sub(a.foundDownAt) >= takeoverTime(b.v.Monitor.Timing)
 }
 
 // justReplaced reports whether a failover tells of a server. A silent primary can be replaced before its probe times out.

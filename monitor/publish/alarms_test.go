@@ -97,6 +97,16 @@ func TestWorkOnAServerOnlyDelaysAlarms(t *testing.T) {
 	}
 }
 
+func TestServerThatIsDownFromTheStartIsAnAlarm(t *testing.T) {
+	s := newScene(t)
+	s.d = Deriver{}
+	s.state(2, "Down")
+	s.state(3, "Down")
+	s.expect(10 * time.Second)
+	s.state(2, "Replica", "Running")
+	s.expect(time.Hour, "server_up s2", "replica_down s3")
+}
+
 func TestRejoinThatKeepsFailingIsAnAlarm(t *testing.T) {
 	s := newScene(t)
 	s.state(3, "Running")

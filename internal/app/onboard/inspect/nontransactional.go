@@ -14,9 +14,21 @@ const mostConversions = 10
 
 // NonTransactional is the result of a search for the tables that keep a crashed primary from rejoining.
 type NonTransactional struct {
-	// quoted has one name more than mostConversions, if the server has that many.
-	quoted []string
+	// Tables has one more than mostConversions, if the server has that many.
+	Tables []EngineTable
 	err    error
+}
+
+// EngineTable is a table with its storage engine.
+type EngineTable struct{ Schema, Name, Engine string }
+
+// conversion also resets the options that InnoDB refuses, such as ROW_FORMAT=FIXED.
+func (t EngineTable) conversion() string {
+	options := "ENGINE=InnoDB ROW_FORMAT=DEFAULT"
+	if t.Engine == "Aria" {
+		options += " TRANSACTIONAL=DEFAULT"
+	}
+	return "ALTER TABLE " + sqlquote.Identifier(t.Schema) + "." + sqlquote.Identifier(t.Name) + " " + options + ";"
 }
 
 // FindNonTransactional reads the engine of each table, and opens none.
@@ -26,14 +38,14 @@ func FindNonTransactional(ctx context.Context, login Login) (found NonTransactio
 		return NonTransactional{err: err}
 	}
 	defer conn.Close()
-	list, err := conn.Query(ctx, fmt.Sprintf("SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name FROM information_schema.TABLES "+
-		"WHERE %s ORDER BY 1,2 LIMIT %d", serversql.NonTransactional, mostConversions+1))
+	list, err := conn.Query(ctx, fmt.Sprintf("SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name, ENGINE AS kind "+
+		"FROM information_schema.TABLES WHERE %s ORDER BY 1,2 LIMIT %d", serversql.NonTransactional, mostConversions+1))
 	if err != nil {
 		return NonTransactional{err: err}
 	}
 	for i := range list.Rows {
 		row := list.Row(i)
-		found.quoted = append(found.quoted, sqlquote.Identifier(row.String("db"))+"."+sqlquote.Identifier(row.String("name")))
+		found.Tables = append(found.Tables, EngineTable{row.String("db"), row.String("name"), row.String("kind")})
 	}
 	return found
 }
@@ -45,7 +57,7 @@ func (t NonTransactional) Advice(flavor topology.Flavor, autoRebuild bool) []str
 		return []string{fmt.Sprintf("the search for MyISAM and other non-transactional tables failed: %v; "+
 			"if there are very many tables, raise --timeout", t.err)}
 	}
-	if len(t.quoted) == 0 {
+	if len(t.Tables) == 0 {
 		return nil
 	}
 	needs := "an operator"
@@ -55,14 +67,14 @@ func (t NonTransactional) Advice(flavor topology.Flavor, autoRebuild bool) []str
 	notes := []string{"after a crash, the primary will need " + needs + " before it can rejoin, because a MyISAM, Aria, ARCHIVE or CSV " +
 		"table that is in use may then differ (" + runbook + "); to avoid that, run these statements on the primary, " +
 		"each of which blocks writes while it copies its table:"}
-	for _, name := range t.quoted[:min(len(t.quoted), mostConversions)] {
-		notes = append(notes, "ALTER TABLE "+name+" ENGINE=InnoDB;")
+	for _, table := range t.Tables[:min(len(t.Tables), mostConversions)] {
+		notes = append(notes, table.conversion())
 	}
-	if len(t.quoted) > mostConversions {
+	if len(t.Tables) > mostConversions {
 		notes = append(notes, "there are more such tables; "+runbook+" has a query that prints all the statements")
 	}
 	if flavor == topology.MySQL {
-		notes = append(notes, "until those tables are converted, set replica_parallel_workers=1 on all servers: MySQL cannot retry "+
+		notes = append(notes, "until those tables are converted, keep replica_parallel_workers=1 on all servers: MySQL cannot retry "+
 			"a write to such a table, so parallel appliers can stop when a backup or the monitor takes a global read lock")
 	}
 	return notes

@@ -60,6 +60,8 @@ func (f *Facts) setChannelModes(mode string) (sql []string) {
 func (p *planner) applierCount(s *Facts) []setting {
 	count, wanted := s.appliersVariable(), strconv.Itoa(appliers)
 	switch n := s.number(count); {
+	case p.needsOneApplier(s):
+		return []setting{{count, "1"}}
 	case s.parallelByDefault() && (n == appliers || s.hasDefaultAppliers() && p.notParallel(s) == ""):
 		return []setting{{count, wanted}}
 	case n > 1 && s.mySQL(): // it persists its settings
@@ -70,6 +72,13 @@ func (p *planner) applierCount(s *Facts) []setting {
 		return nil
 	}
 	return []setting{{count, wanted}}
+}
+
+// needsOneApplier reports whether prepare turns MySQL's parallel appliers off, or has done so. They deadlock when Lockstep sets
+// super_read_only, and MySQL cannot retry a write to a non-transactional table, so replication would stop.
+func (p *planner) needsOneApplier(s *Facts) bool {
+	unchosen := s.hasDefaultAppliers() && p.notParallel(s) == ""
+	return s.parallelByDefault() && len(p.primary.NonTransactional.Tables) > 0 && (unchosen || s.number(s.appliersVariable()) == 1)
 }
 
 // parallelByDefault reports whether a server's defaults apply in parallel and keep the commit order.
@@ -120,6 +129,11 @@ func (p *planner) severalDomains() bool {
 func (p *planner) explainParallel() {
 	var changed, former []string
 	for _, s := range p.members {
+		if p.needsOneApplier(s) {
+			p.note("%s has one applier while the primary has non-transactional tables. A failover waits for its backlog. After converting "+
+				"the tables, set %s = %d in zz-lockstep.cnf and with SET PERSIST.", s.Name, s.appliersVariable(), appliers)
+			continue
+		}
 		if slices.ContainsFunc(p.parallel(s), s.lacks) {
 			changed = append(changed, s.Name)
 			continue

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -325,6 +326,14 @@ func TestPlans(t *testing.T) {
 				c.s[2].FromStartup = []string{"replica_parallel_workers"}
 			},
 			`s2> STOP REPLICA SQL_THREAD FOR CHANNEL .*s2> SET PERSIST replica_parallel_workers=16;\ns2> START REPLICA SQL_THREAD`, "s[13]> SET PERSIST replica_parallel"},
+		"MySQL with a MyISAM table gets one applier": {
+			func(c *scene) {
+				for i := range c.mySQL("8.4.0").s {
+					c.s[i].LogReplicaWrites, c.s[i].Variables["replica_parallel_workers"] = topology.Yes, "4"
+				}
+				c.s[0].NonTransactional.Tables = []inspect.EngineTable{{Schema: "wiki", Name: "searchindex", Engine: "MyISAM"}}
+			},
+			`s2> SET PERSIST replica_parallel_workers=1;`, "workers=16|gets 16"},
 		"MySQL without the commit order": {
 			func(c *scene) {
 				for i := range c.mySQL("8.4.0").s {
