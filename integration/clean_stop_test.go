@@ -50,7 +50,8 @@ func TestMonitorKeepsItsLocksDuringAShutdown(t *testing.T) {
 func TestPrepareAndCheckPrintTheConversionOfMyISAMTables(t *testing.T) {
 	t.Parallel()
 	c := prepared(t, 2)
-	c.Primary().MustExec(t, "CREATE TABLE app.`a``b.é's` (id INT) ENGINE=MyISAM ROW_FORMAT=FIXED", "CREATE TABLE app.a (id INT) ENGINE=InnoDB")
+	c.Primary().MustExec(t, "CREATE TABLE app.`a``b.é's` (id INT) ENGINE=MyISAM ROW_FORMAT=FIXED",
+		"CREATE TABLE app.a (id INT) ENGINE=InnoDB")
 	c.Primary().MustExec(t, "CREATE TABLE app.b (id INT) "+map[bool]string{
 		false: "ENGINE=Aria TRANSACTIONAL=1 ROW_FORMAT=PAGE PAGE_CHECKSUM=1", true: "ENGINE=MyISAM"}[c.Primary().MySQL()])
 	for i := range 10 {
