@@ -15,7 +15,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/integration/lab/clients"
-	"github.com/lockstep-ha/lockstep/integration/lab/systemd"
+	"github.com/lockstep-ha/lockstep/internal/test/systemd"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -192,7 +192,7 @@ func (p *plannedRun) longestPause(except *daemon) (longest time.Duration) {
 }
 
 func (p *plannedRun) addResults(ctx context.Context, group *clients.Group, primary *testdb.Server) error {
-	results, err := group.Results(ctx, primary, p.began)
+	results, err := group.Results(ctx, primary, []time.Time{p.began})
 	if err != nil {
 		return err
 	}
@@ -200,9 +200,24 @@ func (p *plannedRun) addResults(ctx context.Context, group *clients.Group, prima
 		p.results = make([]clients.Result, len(results))
 	}
 	for i, r := range results {
-		p.results[i].Add(r)
+		addEvent(&p.results[i], r)
 	}
-	return primary.Exec(ctx, clients.EmptyTable)
+	return primary.Exec(ctx, "TRUNCATE TABLE "+testdb.AppDatabase+".requests") // the next group's requests have the same numbers
+}
+
+// addEvent adds what the same client saw of one more event.
+func addEvent(sum *clients.Result, next clients.Result) {
+	sum.Name, sum.Allowed = next.Name, next.Allowed
+	sum.Requests += next.Requests
+	sum.Errors += next.Errors
+	sum.ReadOnly += next.ReadOnly
+	sum.Unknown += next.Unknown
+	sum.Lost += next.Lost
+	sum.Worst = max(sum.Worst, next.Worst)
+	sum.Stalls = slices.Sorted(slices.Values(append(sum.Stalls, next.Stalls...)))
+	for _, failure := range next.Failures {
+		sum.Failures = append(sum.Failures, fmt.Sprintf("event %d%s", len(sum.Stalls), strings.TrimPrefix(failure, "event 1")))
+	}
 }
 
 // requireNoLoss looks for the rows that the writers have had acknowledged since the first event.

@@ -16,9 +16,6 @@ import (
 // CreateTable makes the table to which each request adds a row.
 const CreateTable = "CREATE TABLE " + testdb.AppDatabase + ".requests (client VARCHAR(100), seq INT, PRIMARY KEY (client, seq))"
 
-// EmptyTable prepares the table for another Group, whose requests have the same numbers.
-const EmptyTable = "TRUNCATE TABLE " + testdb.AppDatabase + ".requests"
-
 // Kind is an application. It is run with and without TLS, and with single statements and transactions.
 type Kind struct {
 	Name string
@@ -141,8 +138,8 @@ func (g *Group) Stop() {
 	g.running.Wait()
 }
 
-// Results compares what the stopped clients were told with the rows on the primary, for an event that began at a time.
-func (g *Group) Results(ctx context.Context, primary *testdb.Server, began time.Time) ([]Result, error) {
+// Results compares what the stopped clients were told with the rows on the primary. events are the times at which those began.
+func (g *Group) Results(ctx context.Context, primary *testdb.Server, events []time.Time) ([]Result, error) {
 	var results []Result
 	for _, c := range g.clients {
 		var rows []int
@@ -150,7 +147,7 @@ func (g *Group) Results(ctx context.Context, primary *testdb.Server, began time.
 		if err := primary.Root().SelectContext(ctx, &rows, query, c.label()); err != nil {
 			return nil, err
 		}
-		r := count(c.requests, rows, began)
+		r := count(c.requests, rows, events)
 		r.Name, r.Allowed = c.label(), c.Unchecked
 		results = append(results, r)
 	}

@@ -13,7 +13,7 @@ const commitFailed = "COMMIT: "
 
 var readOnlyError = regexp.MustCompile(`\b1290\b`)
 
-// Result is what one client saw of some events.
+// Result is what one client saw from the first event on.
 type Result struct {
 	Name             string
 	Requests, Errors int
@@ -28,50 +28,38 @@ type Result struct {
 	Failures []string
 }
 
-// count is the result of one event, to which the requests belong that ended after it began. rows are in ascending order.
-func count(requests []request, rows []int, began time.Time) Result {
-	var out Result
-	var stall time.Duration
+// count takes rows and events in ascending order. A request belongs to the last event that began before its end.
+func count(requests []request, rows []int, events []time.Time) Result {
+	out, errors := Result{Stalls: make([]time.Duration, len(events))}, make([]int, len(events))
 	for _, r := range requests {
 		_, written := slices.BinarySearch(rows, r.seq)
 		if r.failure == "" && !written {
 			out.Lost++
 		}
-		if !r.end.After(began) {
+		next, _ := slices.BinarySearchFunc(events, r.end, time.Time.Compare)
+		if next == 0 {
 			continue
 		}
+		event := next - 1
 		out.Requests++
-		stall = max(stall, r.end.Sub(r.start))
+		out.Stalls[event] = max(out.Stalls[event], r.end.Sub(r.start))
 		if r.failure == "" {
 			continue
 		}
 		out.Errors++
+		errors[event]++
+		out.Worst = max(out.Worst, errors[event])
 		if readOnlyError.MatchString(r.failure) {
 			out.ReadOnly++
 		}
 		if written || strings.HasPrefix(r.failure, commitFailed) {
 			out.Unknown++
 		}
-		out.Failures = append(out.Failures, fmt.Sprintf("%s after %d ms: %s",
-			r.end.UTC().Format("15:04:05.000"), r.end.Sub(r.start).Milliseconds(), r.failure))
+		out.Failures = append(out.Failures, fmt.Sprintf("event %d, %s after %d ms: %s",
+			event+1, r.end.UTC().Format("15:04:05.000"), r.end.Sub(r.start).Milliseconds(), r.failure))
 	}
-	out.Worst, out.Stalls = out.Errors, []time.Duration{stall}
+	slices.Sort(out.Stalls)
 	return out
-}
-
-// Add adds what the same client saw of the next event.
-func (r *Result) Add(next Result) {
-	r.Name, r.Allowed = next.Name, next.Allowed
-	r.Requests += next.Requests
-	r.Errors += next.Errors
-	r.ReadOnly += next.ReadOnly
-	r.Unknown += next.Unknown
-	r.Lost += next.Lost
-	r.Worst = max(r.Worst, next.Worst)
-	r.Stalls = slices.Sorted(slices.Values(append(r.Stalls, next.Stalls...)))
-	for _, failure := range next.Failures {
-		r.Failures = append(r.Failures, fmt.Sprintf("event %d, %s", len(r.Stalls), failure))
-	}
 }
 
 // Miss says which target was missed, or is "". Stalls depend on the machine, and are left to the reader.

@@ -18,9 +18,7 @@ func TestCount(t *testing.T) {
 		require.NoError(t, err)
 		requests = append(requests, r)
 	}
-	var got Result
-	got.Add(count(requests[:5], []int{2, 3, 5}, time.UnixMilli(1000)))
-	got.Add(count(requests[5:], nil, time.UnixMilli(2000)))
+	got := count(requests, []int{2, 3, 5}, []time.Time{time.UnixMilli(1000), time.UnixMilli(2000)})
 	require.Len(t, got.Failures, 3)
 	require.Contains(t, got.Miss(), "event 2, 00:00:02.200 after 100 ms: COMMIT")
 	got.Failures = nil
