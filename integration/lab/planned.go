@@ -15,7 +15,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/integration/lab/clients"
-	"github.com/lockstep-ha/lockstep/internal/test/systemd"
+	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -117,7 +117,7 @@ func (l *lab) runPlanned(ctx context.Context, name string, events int) (_ *plann
 		}
 		err = errors.Join(err, p.close())
 	}()
-	notifications, err := systemd.Listen(p.path("notify"))
+	notifications, err := binaries.ListenForNotifications(p.path("notify"))
 	if err != nil {
 		return nil, err
 	}
@@ -271,7 +271,7 @@ func (p *plannedRun) reboot(ctx context.Context, leader *daemon, _ int) error {
 	if err != nil {
 		return err
 	}
-	hook, err := systemd.StopHook(ctx, primary.Name())
+	hook, err := binaries.StopHook(ctx, primary.Name())
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
-	"github.com/lockstep-ha/lockstep/internal/test/systemd"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -62,7 +61,7 @@ type life struct {
 	daemons []*daemon
 	writers []*testdb.Writer
 	index   *searchIndex // nil while all tables are InnoDB
-	systemd systemd.Socket
+	systemd binaries.NotifySocket
 	periods []period // of the events so far
 
 	// What the current event permits: a failover, and the remedy for a primary that has kept unconfirmed commits.
@@ -97,7 +96,7 @@ func newLife(t *testing.T, version string) *life {
 	if l.bin == "" {
 		l.bin = binaries.Current(t).Dir()
 	}
-	l.systemd, err = systemd.Listen(l.path("notify"))
+	l.systemd, err = binaries.ListenForNotifications(l.path("notify"))
 	require.NoError(t, err)
 	l.write(mailbox, "")
 	t.Cleanup(l.close)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
-	"github.com/lockstep-ha/lockstep/internal/test/systemd"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -29,7 +28,7 @@ func (l *life) halt(hosts ...host) (hooksSucceeded bool) {
 	outputs, failures := make([][]byte, len(hosts)), make([]error, len(hosts))
 	var halts errgroup.Group
 	for i, h := range hosts {
-		hook, err := systemd.StopHook(l.t.Context(), h.server.Name())
+		hook, err := binaries.StopHook(l.t.Context(), h.server.Name())
 		require.NoError(l.t, err)
 		halts.Go(func() error {
 			outputs[i], failures[i] = l.command(l.t.Context(), "lockstepctl", hook...).CombinedOutput()

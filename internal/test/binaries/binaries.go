@@ -1,4 +1,4 @@
-// Package binaries builds lockstepd and lockstepctl for tests, once for all of them.
+// Package binaries builds lockstepd and lockstepctl once for all tests, and runs them as their systemd units do.
 package binaries
 
 import (

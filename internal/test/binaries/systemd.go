@@ -1,5 +1,4 @@
-// Package systemd does what systemd does with the shipped units, for the lab and the life test.
-package systemd
+package binaries
 
 import (
 	"context"
@@ -34,14 +33,14 @@ func StopHook(ctx context.Context, server string) ([]string, error) {
 	return strings.Fields(strings.ReplaceAll(string(found[1]), "%i", server)), nil
 }
 
-// Socket takes the notifications of daemons. A daemon that has such a socket tells its peers before it stops.
-type Socket struct{ *net.UnixConn }
+// NotifySocket takes the notifications of daemons. A daemon that has such a socket tells its peers before it stops.
+type NotifySocket struct{ *net.UnixConn }
 
-// Listen opens a Socket. It keeps none of the listeners that a daemon sends, because none survives a reboot.
-func Listen(path string) (Socket, error) {
+// ListenForNotifications opens a NotifySocket. It keeps none of the listeners that a daemon sends, because none survives a reboot.
+func ListenForNotifications(path string) (NotifySocket, error) {
 	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
 	if err != nil {
-		return Socket{}, err
+		return NotifySocket{}, err
 	}
 	go func() {
 		for message := make([]byte, 4096); ; {
@@ -50,8 +49,8 @@ func Listen(path string) (Socket, error) {
 			}
 		}
 	}()
-	return Socket{conn}, nil
+	return NotifySocket{conn}, nil
 }
 
 // Variable is the entry for a daemon's environment.
-func (s Socket) Variable() string { return "NOTIFY_SOCKET=" + s.LocalAddr().String() }
+func (s NotifySocket) Variable() string { return "NOTIFY_SOCKET=" + s.LocalAddr().String() }
