@@ -59,6 +59,8 @@ type Options struct {
 	Members bool `json:"membership,omitempty"`
 	// Backups lock servers and stop their SQL threads, and the process list shows pending statements.
 	Backups bool `json:"backups,omitempty"`
+	// Spares has monitors log in ahead of an operation, as they do on distant servers.
+	Spares bool `json:"spares,omitempty"`
 	// ClosesLogs has servers turn their binary logs off, as after a disk error.
 	ClosesLogs bool `json:"closes_logs,omitempty"`
 	// Resets has people ask for reset-replication.

@@ -48,6 +48,7 @@ type conn struct {
 	verified   time.Duration // when its lock was last asked for and confirmed, on the monitor's clock
 	lastSent   time.Duration // in the world: of the last byte, sent again or not
 	link       lockconn.Link
+	side       sideLink
 	// patientSince is when under began, on the monitor's clock, if it would outlast the timeout on a lossy link; otherwise zero.
 	patientSince time.Duration
 }

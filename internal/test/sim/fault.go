@@ -563,4 +563,4 @@ var faults = append([]fault{
 		}
 	}},
 }, slices.Concat(shutdownFaults, durabilityFaults, failoverFaults, backupFaults, memberFaults,
-	binlogFaults, detachFaults, largeCommitFaults)...)
+	binlogFaults, detachFaults, largeCommitFaults, lateFaults)...)

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -211,7 +212,7 @@ func (m *instance) count(rows []locks.Row) {
 }
 
 // Do implements monitor.Fleet.
-func (m *instance) Do(_ context.Context, actions []backend.Action) []backend.Outcome {
+func (m *instance) Do(ctx context.Context, actions []backend.Action) []backend.Outcome {
 	out := make([]backend.Outcome, len(actions))
 	if len(actions) == 0 {
 		return out
@@ -249,19 +250,20 @@ func (m *instance) Do(_ context.Context, actions []backend.Action) []backend.Out
 				}
 			}
 			c := m.conns[m.c.byName(a.Server).index]
-			aside := uint64(0)
+			var batch *allowance.Batch
 			m.c.w.after(m.real(m.limit(a)), func() {
 				o := backend.Outcome{Err: context.DeadlineExceeded}
 				switch {
 				case a.Kind == backend.Aside:
-					o.Session = aside
+					o.Session = batch.Delivery().Connection
 				case c.busy && c.sending == a && c.ses != nil:
 					o.Session = c.ses.id
 				}
 				set(o)
 			})
 			if a.Kind == backend.Aside {
-				c.aside(a, &aside, set)
+				batch = allowance.Post(ctx, a.Server)
+				c.aside(a, batch, set)
 			} else {
 				c.do(a, set)
 			}

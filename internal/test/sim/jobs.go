@@ -193,40 +193,6 @@ func (c *conn) act(a backend.Action, sent time.Duration, out func(backend.Outcom
 	})
 }
 
-// aside carries out statements on a connection of its own, whose id it notes.
-func (c *conn) aside(a backend.Action, id *uint64, out func(backend.Outcome)) {
-	m, w := c.m, c.m.c.w
-	over := false
-	finish := func(o backend.Outcome) {
-		m.live(func() {
-			if !over {
-				over = true
-				out(o)
-				m.Wake()
-			}
-		})
-	}
-	w.after(2*m.c.net.delay(m.name), func() {
-		if !c.s.running() || !m.c.net.open(&m.node, &c.s.node) {
-			finish(backend.Outcome{Result: backend.NotDone, Err: errNoSession})
-			return
-		}
-		if c.s.full > w.now {
-			finish(backend.Outcome{Result: backend.NotDone, Err: errFull})
-			return
-		}
-		ses := c.s.connect(m.name, "monitor")
-		*id, ses.of = ses.id, m
-		c.s.touch(ses)
-		guard := "SELECT IF(IS_USED_LOCK('" + serverLock + "')<=>" + uintText(a.Session) + ", 1, (SELECT 1 UNION SELECT 2)) AS held"
-		c.s.run(ses, guard+";"+a.SQL, func(an answer) {
-			c.s.end(ses, "the statements are done")
-			result, err := resultOf(nil, an.err)
-			w.after(m.c.net.delay(m.name), func() { finish(backend.Outcome{Result: result, Err: err, Tables: an.tables}) })
-		})
-	})
-}
-
 // leave releases all locks by a statement and ends the connection.
 func (c *conn) leave(done func()) {
 	if c.ses == nil {

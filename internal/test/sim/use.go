@@ -32,6 +32,7 @@ func (o Options) withUse(seed uint64) Options {
 	// A server that misses a reset while it is removed can only be rebuilt.
 	o.Members = o.State && o.Mode == election.MajorityOfAll && !o.Strangers && !o.FenceMinority && !o.Resets && r.IntN(4) == 0
 	o.ClosesLogs = o.State && generator(seed, "closed logs").IntN(8) == 0
+	o.Spares = generator(seed, "spares").IntN(4) == 0
 	return o
 }
 
