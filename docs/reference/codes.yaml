@@ -17,7 +17,7 @@
         - names: [too_many_connections]
           meaning: The server has no connection left for the monitor
         - names: [probe_failed]
-          meaning: The monitor's query fails with the error that the message quotes
+          meaning: The monitor's query fails with the error that the message quotes, or hangs in the state that the message quotes
         - names: [missing_privilege]
           meaning: The monitor lacks a privilege for monitoring. Run the printed `GRANT`
         - names: [cannot_operate]
@@ -309,7 +309,11 @@
         - names: [rolling_in_progress]
           meaning: Another run of `lockstepctl rolling` [holds the cluster](../design/election.md#one-run-at-a-time)
         - names: [too_early]
-          meaning: There is no current probe of the primary. Repeat the command
+          meaning: The monitor needs newer probes. Repeat the command
+        - names: [statement_pending]
+          meaning: >-
+            The server is still executing a replication statement of an earlier operation, usually because a client's lock blocks its SQL
+            thread. The rejoin follows when that statement has ended
         - names: [maintenance]
           forcible: true
           meaning: The server is in maintenance

@@ -12,7 +12,6 @@ package backend
 import (
 	"context"
 	"crypto/tls"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -280,79 +279,6 @@ func (f *Fleet) Do(ctx context.Context, actions []Action) []Outcome {
 	}
 	wg.Wait()
 	return out
-}
-
-// Lengthy runs statements that change a server and may take hours, on a connection of
-// its own, which sees to it that the lock is held by session, where that is not zero,
-// when they begin.
-func (f *Fleet) Lengthy(ctx context.Context, server, sql string, session uint64) error {
-	return f.lengthy(ctx, Action{Server: server, SQL: sql, Session: session}, new(atomic.Uint64)).Err
-}
-
-// aside carries out an Aside action.
-func (f *Fleet) aside(ctx context.Context, a Action) Outcome {
-	done, succeeded, unsent := make(chan Outcome, 1), make(chan struct{}), make(chan struct{})
-	var session atomic.Uint64
-	go func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.Limit)
-		defer cancel()
-		defer f.cfg.Wake()
-		o := f.lengthy(ctx, a, &session)
-		if o.Result == Done {
-			close(succeeded)
-		} else if session.Load() == 0 {
-			close(unsent)
-		}
-		done <- o
-	}()
-	select {
-	case o := <-done:
-		return o
-	case <-ctx.Done():
-		return Outcome{Err: ctx.Err(), Session: session.Load(), Succeeded: succeeded, Unsent: unsent}
-	}
-}
-
-// lengthy notes the connection before it sends anything.
-func (f *Fleet) lengthy(ctx context.Context, a Action, session *atomic.Uint64) Outcome {
-	p := f.prober(a.Server)
-	if allowance.WritesState(ctx) {
-		p.stateWrites.Add(1)
-		defer p.stateWrites.Add(-1)
-	}
-	t, err := p.awaitTurn(ctx, allowance.Operation)
-	if err != nil {
-		return Outcome{Result: NotDone, Err: fmt.Errorf("%w: %w", ErrShut, err)}
-	}
-	defer t.release()
-	s, guard, err := t.connectForBatch(ctx)
-	if err != nil {
-		return Outcome{Result: NotDone, Err: err}
-	}
-	session.Store(s.id)
-	o := Outcome{Result: Done}
-	statements := a.SQL
-	// A server that was started again gives the id of the session to somebody else.
-	if _, row := p.snapshot(); a.Session != 0 && (row.Session != a.Session || max(s.boot-p.boot.Load(), p.boot.Load()-s.boot) > 1) {
-		s.goodbye()
-		return Outcome{Result: NotDone, Err: ErrNotHeld}
-	}
-	if a.Session != 0 {
-		statements = f.cfg.Names.GuardStatement(a.Session) + ";" + statements
-	}
-	o.Tables, o.Err = s.Query(ctx, guard+statements)
-	if guard != "" && len(o.Tables) > 0 {
-		o.Tables = o.Tables[1:]
-	}
-	if o.Err == nil {
-		s.goodbye()
-		return o
-	}
-	if o.Result = ResultUnknown; Code(o.Err) != 0 {
-		o.Result = NotDone
-	}
-	s.close()
-	return o
 }
 
 // Rows returns the newest lock rows without asking the servers again.

@@ -27,6 +27,9 @@ func faultsOf(srv Server, s topology.Server, err error) []topology.Fault {
 	if errors.Is(err, errNoSpace) {
 		return fault(topology.CodeDiskFull, "free space on its relay log disk; replication resumes within a minute")
 	}
+	if _, hung := errors.AsType[*hungProbeError](err); hung {
+		return fault("probe_failed", hungProbeRemedy)
+	}
 	switch s.Evidence {
 	case topology.AccessDenied:
 		remedy := deniedRemedy(srv.User, err)

@@ -51,6 +51,7 @@ type prober struct {
 	missing   map[uint64]bool
 	former    formerSessions
 	peers     peers
+	earlier   earlierProbes
 	heartbeat heartbeat
 	reporting reporting
 	link      lockconn.Link
@@ -85,6 +86,7 @@ type prober struct {
 	hungProbe atomic.Pointer[hungProbe]
 	side      sideConn
 	spares    spares
+	copies    allowance.Copies
 	// stateWrites counts the writes of the state table that are running or queued.
 	stateWrites atomic.Int32
 	// lastCheck is nil unless the session's last answer about the server lock has shown it to be held.
@@ -296,7 +298,13 @@ func (p *prober) probe(parent context.Context) (changed bool) {
 	var row locks.Row
 	if err == nil {
 		sent = p.f.cfg.Now()
-		server, row, err = p.lookCounted(ctx)
+		if !established {
+			err = p.awaitEarlierProbe(ctx)
+		}
+		if err == nil {
+			server, row, err = p.lookCounted(ctx)
+		}
+		p.earlier.note(p.sess.id, err)
 	}
 	done := p.f.cfg.Now()
 	if done-sent > p.f.cfg.Timing.Timeout/4 {

@@ -330,7 +330,7 @@ func TestRejoinRuns(t *testing.T) {
 	run := Start("op-1", plan, policy(), Request{Kind: Rejoin}, f)
 	f.drive(run, nil)
 	require.Equal(t, Done, run.Record.Outcome)
-	require.Equal(t, []string{"verify", "s2: " + toReadOnly, "s2: clients?", "verify", "s2: events?", "verify",
+	require.Equal(t, []string{"verify", "s2: " + toReadOnly, "s2: clients?", "verify", "s2: events?", "s2: clients?", "verify",
 		"s2: STOP SLAVE ''; SET GLOBAL gtid_slave_pos=@@global.gtid_binlog_pos; CHANGE MASTER 10.0.0.1; START SLAVE ''"}, f.log)
 	require.Nil(t, run.Record.TurnedAt)
 	require.False(t, run.Turned())

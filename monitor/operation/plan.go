@@ -87,6 +87,8 @@ type Plan struct {
 	marked FlashbackMark
 	// donor is the replica from which To catches up, "" for none.
 	donor string
+	// pending is Cluster.Pending.
+	pending []string
 	// warning goes into the record once To is promoted, "" for none.
 	warning string
 }

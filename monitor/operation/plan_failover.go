@@ -44,7 +44,7 @@ func PlanFailover(c Cluster, p Policy, r Request) (Plan, error) {
 	f := newFailover(pl, r, k)
 	plan, err := f.plan()
 	if err == nil {
-		plan.Steps = append(f.endPendingSteps(plan.Steps), plan.Steps...)
+		plan.Steps, plan.pending = append(f.endPendingSteps(plan.Steps), plan.Steps...), c.Pending
 	}
 	return plan, err
 }

@@ -65,7 +65,7 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	// Demote the old primary, and repoint the other replicas.
 	plan := Plan{
 		Kind: Switchover, From: w.from.Name, To: w.to.Name, Reason: reason + w.detachment() + w.b.lateFollowers(w.to),
-		Overrides: k.overrides, Notes: w.notes(), Lossy: k.mayLose, Steps: steps,
+		Overrides: k.overrides, Notes: w.notes(), Lossy: k.mayLose, Steps: steps, pending: c.Pending,
 	}
 	return w.b.withDuties(plan, w.b.primaryDuties(w.to, pl.primarySemiSync().PrimaryOn), w.b.feedDuties(w.to, w.link),
 		w.demote(), w.b.replicaDuties(Switchover, w.to, false))

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
@@ -45,6 +46,9 @@ type Run struct {
 	block *commitBlock
 	drain presence.Phase
 
+	// outbox has the statements of the steps. Those of a rollback come after it is closed.
+	outbox *allowance.Outbox
+
 	journal  *journal
 	undo     undoLog
 	repoints repoints
@@ -61,7 +65,7 @@ type Run struct {
 
 // Start begins an operation.
 func Start(id string, plan Plan, p Policy, r Request, s Servers) *Run {
-	run := &Run{Plan: plan, p: p, main: lane{steps: plan.Steps}, resendAt: map[string]time.Duration{}}
+	run := &Run{Plan: plan, p: p, main: lane{steps: plan.Steps}, resendAt: map[string]time.Duration{}, outbox: new(allowance.Outbox)}
 	run.Record = Record{ID: id, Kind: plan.Kind, From: plan.From, To: plan.To, Automatic: r.Automatic, RequestedBy: r.RequestedBy,
 		Reason: plan.Reason, Overrides: plan.Overrides, StartedAt: s.Wall(), Outcome: Running, Steps: []StepRecord{}}
 	run.journal = newJournal(&run.Record, s)
@@ -86,6 +90,7 @@ const pollPause = 5 * time.Millisecond
 // the newest observation, while the majority is held. It returns after what time
 // to call again.
 func (r *Run) Advance(ctx context.Context, c Cluster, s Servers) time.Duration {
+	ctx = allowance.WithOutbox(ctx, r.outbox)
 	wasPromoted := r.promoted
 	r.newest = c
 	r.noteResumption(c, s)
@@ -125,6 +130,9 @@ func (r *Run) Advance(ctx context.Context, c Cluster, s Servers) time.Duration {
 	if again == 0 && !r.Ended() {
 		if pause := r.awaitSearch(s); pause > 0 {
 			return pause
+		}
+		if r.outbox.Waiting() { // the end would withdraw a statement whose answer no step waits for
+			return asyncPatience / 5
 		}
 		detail := ""
 		if r.promoted {
@@ -221,6 +229,7 @@ func (r *Run) state() string {
 }
 
 func (r *Run) end(s Servers, outcome, detail string) {
+	r.outbox.Close()
 	if r.Plan.Kind == Rebuild {
 		r.copy.stop(s, outcome != Abandoned)
 	}

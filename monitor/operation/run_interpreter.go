@@ -70,6 +70,9 @@ type attempt struct {
 	killed   bool
 	// final is set after an error of the server that rules out a late effect.
 	final bool
+	// behind describes the pending statement that the step waits for, as of askedAt.
+	behind  string
+	askedAt time.Duration
 	// dropped is closed once it is known that the unanswered statement was never sent.
 	dropped <-chan struct{}
 }
@@ -319,6 +322,7 @@ func (r *Run) pass(x *execution, detail string) {
 			cp.NoteOver(r.Plan.To)
 		}
 	case promotes:
+		r.outbox.Withdraw() // what was meant for the time before must not undo a duty
 		at := r.journal.date(x.s)
 		r.promoted, r.Record.TurnedAt = true, &at
 		if r.Plan.warning != "" {

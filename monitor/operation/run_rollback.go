@@ -36,6 +36,7 @@ func (x *execution) rollBack() error {
 
 // rollBack undoes the steps in reverse order, and ends the run.
 func (r *Run) rollBack(ctx context.Context, s Servers, outcome, detail string) {
+	r.outbox.Close()
 	r.copy.resume(ctx, r.newest, s)
 	var steps []Step
 	for _, i := range r.undo.steps {

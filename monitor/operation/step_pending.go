@@ -80,14 +80,38 @@ func (e endPending) poll(x *execution) result {
 }
 
 func pendingOn(x *execution) ([]workload.Pending, error) {
-	ask := func(sql string) Answer {
-		return x.s.Execute(x.ctx, []Call{{Server: x.step.Server, SQL: sql, Limit: statementLimit, Reads: true}})[0]
+	return workload.FindPending(x.c.TrustedUsers, func(sql string) workload.Reply {
+		a := x.s.Execute(x.ctx, []Call{{Server: x.step.Server, SQL: sql, Limit: statementLimit, Reads: true}})[0]
+		return workload.Reply{Tables: a.Tables, Err: a.Err, Code: a.Code}
+	})
+}
+
+// behindPending says why a replication statement must not be sent yet; "" if it may. A second one would run at an unknown
+// time, and several can deadlock MariaDB.
+func (x *execution) behindPending() string {
+	a := &x.lane.attempt
+	if !x.mayMeetPending() || !x.server().Up() {
+		return ""
 	}
-	a := ask(workload.MonitorStatements(x.c.TrustedUsers))
-	if a.Code != 0 {
-		a = ask(workload.AllStatements)
+	if a.behind == "" || x.s.Now() >= a.askedAt+resendPause/4 {
+		found, _ := pendingOn(x) // a server that does not answer this gets no statement either
+		if a.behind, a.askedAt = "", x.s.Now(); len(found) > 0 {
+			a.behind = workload.StillExecuting(x.step.Server, found)
+		}
 	}
-	return workload.PendingIn(a.Tables, x.c.TrustedUsers...), a.Err
+	return a.behind
+}
+
+// mayMeetPending is false where asking would only prolong an outage: the planner has just asked, or endPending has dealt with it.
+func (x *execution) mayMeetPending() bool {
+	switch plan := &x.run.Plan; {
+	case x.lane.attempt.failures > 0, plan.Kind != Failover && plan.Kind != Switchover, len(plan.Steps) == 0:
+		return true
+	case plan.Kind == Failover && !x.lane.followUp:
+		return false
+	default:
+		return slices.Contains(plan.pending, x.step.Server)
+	}
 }
 
 func onlyKilledStops(found []workload.Pending) bool {

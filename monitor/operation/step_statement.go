@@ -94,12 +94,18 @@ func (st statement) poll(x *execution) result {
 	case st.repoints && x.holdsUpFollowers():
 		return waitFor("the other monitors are moving to the new primary")
 	case st.repoints || st.stopsReplica:
+		if why := x.behindPending(); why != "" {
+			return st.awaitApplier(x, why)
+		}
 		x.declareStop(st.receiveOnly)
 	}
 	return result{status: due}
 }
 
 func (st statement) send(x *execution) result {
+	if st.repoints && x.run.Plan.Kind == Failover && !x.lane.followUp {
+		x.run.outbox.Withdraw(x.step.Server) // a late STOP would disconnect it from its new source
+	}
 	if st.recheck != nil && x.lane.attempt.failures > 0 {
 		if why := st.recheck.finding(x.c, x.server()); why != "" {
 			return st.recheck.stop.request(x, func(*execution, Answer) result { return abort(why) })

@@ -99,6 +99,7 @@ func (r *Run) fallBack(plan Plan, why string) {
 	if r.declared == "" {
 		r.followUps = followUpLanes(plan.Then)
 	}
+	plan.pending = r.Plan.pending
 	r.Plan, r.Record.To, r.boot = plan, plan.To, evidence.Boot{}
 	r.replaceRest(plan.Steps)
 }

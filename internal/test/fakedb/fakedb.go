@@ -100,6 +100,7 @@ type Server struct {
 	freed       chan struct{}    // closed and replaced when a lock is freed
 	thawed      chan struct{}    // nil while not frozen, closed by Thaw
 	faults      []fault
+	stall       *stall
 	limit       int               // of the connections; 0 for none
 	status      map[string]string // by name
 	wg          sync.WaitGroup

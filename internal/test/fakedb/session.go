@@ -313,6 +313,10 @@ func (ss *session) queries(text string) bool {
 		ss.reply(t, err, 0)
 		return true
 	}
+	if t := ss.srv.stalledThreads(text); t != nil {
+		ss.reply(t, nil, 0)
+		return true
+	}
 	stmts, err := prepare(text)
 	if err == nil && len(stmts) > 1 && !ss.multi {
 		err = syntaxError(text)
@@ -331,6 +335,7 @@ func (ss *session) queries(text string) bool {
 			ss.fail(&sqlError{f.number, "HY000", "This error was asked for"})
 			return true
 		}
+		ss.awaitStall(st.text)
 		t, err := ss.run(st)
 		ss.reply(t, err, status)
 		if disturbed {

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/repair"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -40,7 +41,7 @@ func (l *Leader) guardReturningServers(x *executor.Executor) {
 // repair applies rules in order. It verifies the majority before each one that has something to do.
 func (l *Leader) repair(ctx context.Context, x *executor.Executor, in *repair.Input, rules ...*repair.Rule) {
 	for _, rule := range rules {
-		fixes := l.term.attempts.Due(rule, in, x.Now)
+		fixes := slices.DeleteFunc(l.term.attempts.Due(rule, in, x.Now), func(f repair.Fix) bool { return l.behindPending(ctx, x, f.Call) })
 		if len(fixes) == 0 || x.Verify(ctx) != nil {
 			continue
 		}
@@ -52,6 +53,15 @@ func (l *Leader) repair(ctx context.Context, x *executor.Executor, in *repair.In
 			fixes = l.apply(ctx, x, fixes, func(repair.Fix, operation.Answer) {})
 		}
 	}
+}
+
+// behindPending reports whether a repair has to wait for a replication statement that the server is still executing.
+func (l *Leader) behindPending(ctx context.Context, x *executor.Executor, c operation.Call) bool {
+	if !c.Aside || !workload.ChangesReplication(c.SQL) {
+		return false
+	}
+	found, _ := x.Pending(ctx, c.Server, l.env.TrustedUsers) // a server that does not answer this gets no repair either
+	return len(found) > 0
 }
 
 // apply sends fixes in parallel and returns those that follow from the answers.
@@ -71,7 +81,7 @@ func (l *Leader) apply(
 	if slices.ContainsFunc(pending, func(f repair.Fix) bool { return f.Save != nil }) {
 		l.runner.Persist(ctx, x)
 	}
-	for i, a := range x.Execute(ctx, calls) {
+	for i, a := range x.Execute(l.runner.Withdrawable(ctx), calls) {
 		if errors.Is(a.Err, operation.ErrNotSent) {
 			continue // it is tried again as soon as this monitor holds the server's lock
 		}

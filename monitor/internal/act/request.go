@@ -83,6 +83,9 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 	if joins(r.Kind) && l.runner.On(plan.To) != nil {
 		return plan, "", fmt.Errorf("%w: %s is rejoining", ErrBusy, plan.To)
 	}
+	if r.Kind == operation.Failover && !l.runner.MakeWayForFailover(ctx, x, plan.From) {
+		return plan, "", refusedFor(r.Kind, snapshot.Fault{Code: "too_early", Text: statementsInTheWay, Remedy: "repeat the command"})
+	}
 	if vouched {
 		l.store.Rebuilds.End(r.To)
 	}

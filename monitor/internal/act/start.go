@@ -12,6 +12,9 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
+// statementsInTheWay is why a planned failover waits for the next probes.
+const statementsInTheWay = "statements of an earlier operation or repair are being ended"
+
 // joins reports whether an operation concerns one replica instead of moving the primary.
 func joins(kind operation.Kind) bool {
 	return kind == operation.Rejoin || kind == operation.Rebuild || kind == operation.Relocate || kind == operation.Flashback
@@ -54,6 +57,11 @@ func (l *Leader) startFailover(ctx context.Context, x *executor.Executor) {
 	plan, err := l.plan(ctx, x, r)
 	if err != nil {
 		l.term.pending = err.Error()
+		return
+	}
+	if !l.runner.MakeWayForFailover(ctx, x, plan.From) {
+		l.term.pending = statementsInTheWay
+		l.env.Clock.Wake()
 		return
 	}
 	if l.term.pending = l.failover.Reserve(now); l.term.pending == "" {

@@ -184,6 +184,9 @@ func (p *Planner) Plan(ctx context.Context, x *executor.Executor, c operation.Cl
 		}}}
 	}
 	plan, err := operation.PlanRejoin(c, p.Env.Policy, r, p.Checks.Binlogs.OfPrimary(ctx, x, c))
+	if err == nil {
+		return plan, refuseWhilePending(ctx, x, c, r.To)
+	}
 	if refused, ok := errors.AsType[*operation.RefusedError](err); ok && refused.Refusals[0].Code == "errant" {
 		if text := p.Checks.Errant.Explain(ctx, x, c.Servers[c.Index(r.To)], c.Servers[c.Primary].BinlogState); text != "" {
 			refused.Refusals[0].Text += "; " + text

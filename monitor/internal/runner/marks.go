@@ -29,8 +29,9 @@ func (r *Runner) mark(server string, change func(*marks)) {
 	r.marks[server] = m
 }
 
-// Observe updates the marks. It is called in every role.
+// Observe updates the marks, and forgets old statements. It is called in every role.
 func (r *Runner) Observe(s *snapshot.Snapshot) {
+	r.outbox.Forget(s.Now - operation.StopTakes)
 	for i := range s.Servers {
 		name := s.Servers[i].Name
 		r.mark(name, func(m *marks) { m.blank = isBlank(s, i, m.blank) && !r.store.State().Intent.Replaced(name) })

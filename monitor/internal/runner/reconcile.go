@@ -93,7 +93,7 @@ func (r *Runner) advanceRest(ctx context.Context, x *executor.Executor, cluster 
 	if r.rest == nil {
 		r.rest = operation.Start("", operation.Plan{To: in.To}, r.env.Policy, operation.Request{Automatic: true}, r.copier(x))
 	}
-	again := r.rest.Advance(context.WithoutCancel(ctx), cluster(s), r.copier(x))
+	again := r.rest.Advance(r.Withdrawable(context.WithoutCancel(ctx)), cluster(s), r.copier(x))
 	if !r.rest.Ended() && len(r.store.State().Intent.Duties) > 0 {
 		return again
 	}

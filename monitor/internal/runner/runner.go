@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -59,6 +60,9 @@ type Runner struct {
 	// left commits blocked. Both matter after the majority is lost.
 	lingering []*operation.Run
 	blocking  *operation.Run
+	// outbox has the statements of operations and repairs. lostKills counts the unanswered attempts to kill them.
+	outbox    allowance.Outbox
+	lostKills int
 	marks     map[string]marks
 	history   ownHistory
 	lost      []lostRebuild
@@ -161,16 +165,11 @@ func (r *Runner) Move(
 	ctx context.Context, x *executor.Executor, c operation.Cluster, plan operation.Plan, req operation.Request,
 ) *operation.Run {
 	r.Shared.Yield()
-	for _, old := range r.running() {
-		if !old.Aloof() {
-			old.Abandon(r.copier(x), "a "+string(plan.Kind)+" has started")
-		}
-	}
-	r.collect()
+	r.makeWay(x, plan.Kind)
 	if plan.Kind == operation.Failover { // otherwise the former primary takes no writes that could be acknowledged
 		r.killLingering(ctx, x, c)
 	}
-	r.current, r.rest, r.preempted = r.start(x, plan, req), nil, ""
+	r.current, r.preempted = r.start(x, plan, req), ""
 	if !r.outageSince.IsZero() {
 		r.current.WritesStopped(r.outageSince)
 	}
@@ -192,7 +191,7 @@ func (r *Runner) start(x *executor.Executor, plan operation.Plan, req operation.
 // Advance continues all operations and returns how soon it wants to be called again. It ignores the end of ctx,
 // because half a statement can be neither completed nor undone.
 func (r *Runner) Advance(ctx context.Context, x *executor.Executor, c operation.Cluster) (again time.Duration) {
-	ctx = context.WithoutCancel(ctx)
+	ctx = r.Withdrawable(context.WithoutCancel(ctx))
 	if run := r.current; run != nil {
 		promoted := run.Turned()
 		if again = run.Advance(ctx, c, r.copier(x)); run.Turned() && !promoted {
@@ -211,6 +210,7 @@ func (r *Runner) Advance(ctx context.Context, x *executor.Executor, c operation.
 // Abandon ends all operations without sending anything.
 func (r *Runner) Abandon(x *executor.Executor, why string) {
 	r.rest, r.inherited = nil, nil
+	r.outbox.Withdraw()
 	clear(r.idleAt)
 	for _, run := range r.running() {
 		if !run.Ended() {

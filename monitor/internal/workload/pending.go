@@ -42,6 +42,36 @@ var (
 	singleThread = regexp.MustCompile(`^[^;]*\b(IO|SQL)_THREAD\b`)
 )
 
+// ChangesReplication reports whether a batch has a statement that would queue behind a pending one, or deadlock with it.
+func ChangesReplication(sql string) bool {
+	return slices.ContainsFunc(strings.Split(sql, ";"), func(statement string) bool { return beforeStart.MatchString(fromVerb(statement)) })
+}
+
+// StillExecuting describes the first of a server's pending statements.
+func StillExecuting(server string, found []Pending) string {
+	what := "a replication statement"
+	if found[0].Stop {
+		what = "STOP REPLICA"
+	}
+	return fmt.Sprintf("%s is still executing %s of an earlier operation (%s)", server, what, found[0].Client)
+}
+
+// Reply is a server's answer to a query. Code is the number of the server's error.
+type Reply struct {
+	Tables []sqlrows.Table
+	Err    error
+	Code   uint16
+}
+
+// FindPending lists the pending statements of a server, which ask queries.
+func FindPending(trusted []string, ask func(sql string) Reply) ([]Pending, error) {
+	reply := ask(MonitorStatements(trusted))
+	if reply.Code != 0 {
+		reply = ask(AllStatements)
+	}
+	return PendingIn(reply.Tables, trusted...), reply.Err
+}
+
 // PendingIn reads the answer to MonitorStatements, or to AllStatements, for which it needs the trusted accounts.
 func PendingIn(tables []sqlrows.Table, trusted ...string) (out []Pending) {
 	if len(tables) == 0 {

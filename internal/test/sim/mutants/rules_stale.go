@@ -1,0 +1,19 @@
+package main
+
+const (
+	withdrawFile = "monitor/internal/runner/withdraw.go"
+	lateRejoin   = "TestLateRejoinDoesNotReturnToTheReplacedPrimary"
+)
+
+// staleMutants break the rules for statements that outlive their decision.
+var staleMutants = []mutant{
+	{"an abandoned statement is not sent", test{sim, "TestAbandonedRejoinIsNotSent"}, []edit{
+		{"internal/base/allowance/outbox.go", "			b.Drop()\n", "			_ = b\n"},
+	}},
+	{"a failover kills the statements that are on their way", test{sim, lateRejoin}, []edit{
+		{withdrawFile, "if sv == nil || !sv.Up()", "if true || !sv.Up()"},
+	}},
+	{"no replication statement follows a pending one", test{sim, "TestRepointingsDoNotPileUp"}, []edit{
+		{"monitor/operation/step_pending.go", "if !x.mayMeetPending() ||", "if true ||"},
+	}},
+}

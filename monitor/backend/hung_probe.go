@@ -1,0 +1,116 @@
+package backend
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/processlist"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+)
+
+// earlierProbes is what a prober knows of the probes that its server has not answered. A query that waits for a mutex
+// outlives its connection and cannot be killed, so every further probe would use up one more connection.
+type earlierProbes struct {
+	// ruledOut is true from an answered probe to the next one that times out.
+	ruledOut bool
+	// own are the sessions that have timed out.
+	own []uint64
+	// listHangs is true if information_schema.PROCESSLIST has timed out too. It needs a temporary table.
+	listHangs bool
+}
+
+// hungProbeError is the result of a probe that was not sent. It counts as the timeout that the probe would have had.
+type hungProbeError struct {
+	probe processlist.Thread
+	// replication are the states of the server's replication threads.
+	replication []string
+}
+
+func (e *hungProbeError) Error() string {
+	text := fmt.Sprintf("it accepts logins, but the status query of connection %d still waits in the state %q", e.probe.ID, e.probe.Doing())
+	if len(e.replication) > 0 {
+		text += "; its replication threads are in the states " + strings.Join(e.replication, ", ")
+	}
+	return text
+}
+
+func (*hungProbeError) Unwrap() error { return context.DeadlineExceeded }
+
+const hungProbeRemedy = "check for a full or stalled disk, especially that of the relay log, and for a client whose lock blocks " +
+	"STOP REPLICA (SHOW PROCESSLIST, and the error log); if there is neither, kill the server (kill -9) and start it again"
+
+// note takes in the result of a probe on a session.
+func (e *earlierProbes) note(session uint64, err error) {
+	_, withheld := errors.AsType[*hungProbeError](err)
+	switch {
+	case err == nil:
+		*e = earlierProbes{ruledOut: true}
+	case !withheld && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)):
+		e.ruledOut, e.own = false, append(e.own, session)
+	}
+}
+
+// awaitEarlierProbe precedes the first probe of a session. If a probe of any monitor hangs, it fails when ctx ends.
+func (p *prober) awaitEarlierProbe(ctx context.Context) error {
+	e := &p.earlier
+	if e.ruledOut {
+		return nil
+	}
+	e.own = slices.DeleteFunc(e.own, func(id uint64) bool { _, sameRun := p.former[id]; return !sameRun })
+	table, err := p.activeThreads(ctx)
+	if Code(err) != 0 {
+		return nil // the probe reports what the server refuses
+	}
+	if err != nil {
+		e.listHangs = errors.Is(err, context.DeadlineExceeded)
+		return err
+	}
+	threads := processlist.Threads(table)
+	e.own = slices.DeleteFunc(e.own, func(id uint64) bool {
+		return !slices.ContainsFunc(threads, func(t processlist.Thread) bool { return t.ID == id && t.Executing() })
+	})
+	hung := findHungProbe(threads, func(t processlist.Thread) bool {
+		status := strings.HasPrefix(t.Statement, p.sess.dialect.ReplicationStatement()) && p.f.trusts(p.srv.User, t.User)
+		return slices.Contains(e.own, t.ID) || status && t.Time >= max(p.f.cfg.Timing.Timeout, time.Second)
+	})
+	if hung == nil {
+		return nil
+	}
+	<-ctx.Done()
+	return hung
+}
+
+// activeThreads lists at least the possible probes and the server's own threads.
+func (p *prober) activeThreads(ctx context.Context) (sqlrows.Table, error) {
+	if p.earlier.listHangs {
+		return p.processes(ctx, processlist.Show)
+	}
+	query := processlist.Columns + " WHERE USER='system user' OR INFO LIKE 'SHOW % STATUS%'"
+	for _, id := range p.earlier.own {
+		query += fmt.Sprintf(" OR ID=%d", id)
+	}
+	return p.processes(ctx, query)
+}
+
+// findHungProbe returns nil unless a probe waits for the server. One that is sending its answer waits for its own network.
+func findHungProbe(threads []processlist.Thread, isProbe func(processlist.Thread) bool) *hungProbeError {
+	const mostStates = 4
+	i := slices.IndexFunc(threads, func(t processlist.Thread) bool {
+		return t.Executing() && isProbe(t) && t.State != "Writing to net" && t.State != "Sending to client"
+	})
+	if i < 0 {
+		return nil
+	}
+	hung := &hungProbeError{probe: threads[i]}
+	for _, t := range threads {
+		state := fmt.Sprintf("%q", t.Doing())
+		if t.User == "system user" && t.State != "" && !slices.Contains(hung.replication, state) && len(hung.replication) < mostStates {
+			hung.replication = append(hung.replication, state)
+		}
+	}
+	return hung
+}

@@ -1,0 +1,66 @@
+package runner
+
+import (
+	"context"
+
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// killAttempts bounds how long a KILL without an answer delays a failover. Each such KILL costs the lock connection, and the
+// batch's guard fails without that.
+const killAttempts = 3
+
+// Withdrawable returns a context whose statements are withdrawn when the primary moves or the term ends.
+func (r *Runner) Withdrawable(ctx context.Context) context.Context {
+	return allowance.WithOutbox(ctx, &r.outbox)
+}
+
+// makeWay abandons the operations that a move of the primary makes pointless, and withdraws all unsent statements.
+func (r *Runner) makeWay(x *executor.Executor, kind operation.Kind) {
+	for _, old := range r.running() {
+		if !old.Aloof() {
+			old.Abandon(r.copier(x), "a "+string(kind)+" has started")
+		}
+	}
+	r.rest = nil
+	r.outbox.Withdraw()
+	r.collect()
+}
+
+// MakeWayForFailover is called when a failover has been planned, and reports whether that plan may start. A statement of this
+// monitor that is on its way could still connect a replica to the failed primary, so it is killed. If any statement may have
+// run since the plan's probes, the failover must be planned again from newer ones.
+func (r *Runner) MakeWayForFailover(ctx context.Context, x *executor.Executor, failed string) (planHolds bool) {
+	r.makeWay(x, operation.Failover)
+	var kills []operation.Call
+	var unanswered []*allowance.Batch
+	planHolds = true
+	for _, batch := range r.outbox.Departed() {
+		d := batch.Delivery()
+		sv := x.Snapshot.Server(d.Server)
+		// On the failed primary, a KILL could confirm waiting commits. A restarted server has given the ID to another session.
+		if sv == nil || !sv.Up() || sv.Name == failed || evidence.BootOf(sv).StartedAfterRecord(d.SentAt) {
+			continue
+		}
+		if d.Stage == allowance.Unanswered {
+			t := x.Snapshot.Timing
+			kill := operation.Call{Server: sv.Name, SQL: dialect.Of(*sv).Kill(d.Connection), Limit: t.Timeout, Reads: true}
+			kills, unanswered = append(kills, kill), append(unanswered, batch)
+		}
+		planHolds = planHolds && d.Stage == allowance.Finished && d.FinishedAt <= sv.SentAt
+	}
+	lost := r.lostKills + 1
+	r.lostKills = 0
+	for i, a := range x.Execute(ctx, kills) {
+		if a.Known || lost >= killAttempts {
+			unanswered[i].Finish(x.Now())
+		} else {
+			r.lostKills = lost
+		}
+	}
+	return planHolds
+}
