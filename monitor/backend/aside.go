@@ -28,7 +28,7 @@ func (f *Fleet) Lengthy(ctx context.Context, server, sql string, session uint64)
 // aside carries out an Aside action.
 func (f *Fleet) aside(ctx context.Context, a Action) Outcome {
 	done, succeeded, unsent := make(chan Outcome, 1), make(chan struct{}), make(chan struct{})
-	batch := allowance.Post(ctx, a.Server)
+	batch := allowance.Post(ctx, allowance.Content{Server: a.Server, SQL: a.SQL, LockSession: a.Session})
 	go func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.Limit)
 		defer cancel()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -26,22 +27,24 @@ type earlierProbes struct {
 // hungProbeError is the result of a probe that was not sent. It counts as the timeout that the probe would have had.
 type hungProbeError struct {
 	probe processlist.Thread
-	// replication are the states of the server's replication threads.
+	// replication are the states of the replication threads that are not idle.
 	replication []string
 }
 
 func (e *hungProbeError) Error() string {
-	text := fmt.Sprintf("it accepts logins, but the status query of connection %d still waits in the state %q", e.probe.ID, e.probe.Doing())
 	if len(e.replication) > 0 {
-		text += "; its replication threads are in the states " + strings.Join(e.replication, ", ")
+		return "its status query hangs while replication is in the state " + strings.Join(e.replication, ", ")
 	}
-	return text
+	return fmt.Sprintf("its status query hangs in the state %q, on connection %d", e.probe.Doing(), e.probe.ID)
 }
 
 func (*hungProbeError) Unwrap() error { return context.DeadlineExceeded }
 
 const hungProbeRemedy = "check for a full or stalled disk, especially that of the relay log, and for a client whose lock blocks " +
 	"STOP REPLICA (SHOW PROCESSLIST, and the error log); if there is neither, kill the server (kill -9) and start it again"
+
+// idleState matches the states of the server's own threads that have nothing to do.
+var idleState = regexp.MustCompile(`^$|has read all relay log|^Waiting for (work|an event from|(master|source) to send event)|^InnoDB `)
 
 // note takes in the result of a probe on a session.
 func (e *earlierProbes) note(session uint64, err error) {
@@ -54,34 +57,45 @@ func (e *earlierProbes) note(session uint64, err error) {
 	}
 }
 
-// awaitEarlierProbe precedes the first probe of a session. If a probe of any monitor hangs, it fails when ctx ends.
+// awaitEarlierProbe precedes the first probe of a session. It waits while a probe of any monitor hangs.
 func (p *prober) awaitEarlierProbe(ctx context.Context) error {
-	e := &p.earlier
-	if e.ruledOut {
+	if p.earlier.ruledOut {
 		return nil
 	}
+	hung, err := p.searchHungProbe(ctx)
+	for hung != nil {
+		// A short stall must not cost a whole timeout, and a long one must not cost many queries.
+		select {
+		case <-ctx.Done():
+			return hung
+		case <-time.After(max(p.f.cfg.Timing.Timeout/20, hung.probe.Time/20)):
+		}
+		before := hung
+		if hung, err = p.searchHungProbe(ctx); ctx.Err() != nil {
+			return before
+		}
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		p.earlier.listHangs = true
+	}
+	return err
+}
+
+func (p *prober) searchHungProbe(ctx context.Context) (*hungProbeError, error) {
+	e := &p.earlier
 	e.own = slices.DeleteFunc(e.own, func(id uint64) bool { _, sameRun := p.former[id]; return !sameRun })
 	table, err := p.activeThreads(ctx)
-	if Code(err) != 0 {
-		return nil // the probe reports what the server refuses
-	}
-	if err != nil {
-		e.listHangs = errors.Is(err, context.DeadlineExceeded)
-		return err
+	if err != nil && Code(err) == 0 { // the probe reports what the server refuses
+		return nil, err
 	}
 	threads := processlist.Threads(table)
 	e.own = slices.DeleteFunc(e.own, func(id uint64) bool {
 		return !slices.ContainsFunc(threads, func(t processlist.Thread) bool { return t.ID == id && t.Executing() })
 	})
-	hung := findHungProbe(threads, func(t processlist.Thread) bool {
+	return findHungProbe(threads, func(t processlist.Thread) bool {
 		status := strings.HasPrefix(t.Statement, p.sess.dialect.ReplicationStatement()) && p.f.trusts(p.srv.User, t.User)
 		return slices.Contains(e.own, t.ID) || status && t.Time >= max(p.f.cfg.Timing.Timeout, time.Second)
-	})
-	if hung == nil {
-		return nil
-	}
-	<-ctx.Done()
-	return hung
+	}), nil
 }
 
 // activeThreads lists at least the possible probes and the server's own threads.
@@ -108,7 +122,7 @@ func findHungProbe(threads []processlist.Thread, isProbe func(processlist.Thread
 	hung := &hungProbeError{probe: threads[i]}
 	for _, t := range threads {
 		state := fmt.Sprintf("%q", t.Doing())
-		if t.User == "system user" && t.State != "" && !slices.Contains(hung.replication, state) && len(hung.replication) < mostStates {
+		if t.User == "system user" && !idleState.MatchString(t.State) && !slices.Contains(hung.replication, state) && len(hung.replication) < mostStates {
 			hung.replication = append(hung.replication, state)
 		}
 	}

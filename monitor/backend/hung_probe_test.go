@@ -48,7 +48,7 @@ func TestHungStatusIsAskedOnce(t *testing.T) {
 	explained := func(s topology.Server) bool { return len(s.Faults) > 0 }
 	server := observeUntil(t, first, explained)
 	require.Equal(t, topology.TimedOut, server.Evidence, "a primary in this state is still replaced")
-	require.Contains(t, server.Faults[0].Text, `still waits in the state "stalled"`)
+	require.Contains(t, server.Faults[0].Text, `hangs in the state "stalled"`)
 
 	second := impatientFleet(t, s)
 	observeUntil(t, second, explained)
@@ -63,6 +63,7 @@ func TestFindHungProbe(t *testing.T) {
 	t.Parallel()
 	isProbe := func(t processlist.Thread) bool { return t.ID == 7 }
 	receiver := processlist.Thread{ID: 5, User: "system user", Command: "Slave_IO", State: "Queueing master event to the relay log"}
+	idle := processlist.Thread{ID: 6, User: "system user", State: "Slave has read all relay log; waiting for more updates"}
 	for name, x := range map[string]struct {
 		probe processlist.Thread
 		hangs bool
@@ -73,9 +74,9 @@ func TestFindHungProbe(t *testing.T) {
 		"slow network":    {processlist.Thread{ID: 7, Command: "Query", State: "Writing to net"}, false},
 		"another session": {processlist.Thread{ID: 8, Command: "Query"}, false},
 	} {
-		hung := findHungProbe([]processlist.Thread{receiver, x.probe}, isProbe)
+		hung := findHungProbe([]processlist.Thread{idle, receiver, x.probe}, isProbe)
 		if require.Equal(t, x.hangs, hung != nil, name); x.hangs {
-			require.ErrorContains(t, hung, receiver.State, name)
+			require.EqualError(t, hung, `its status query hangs while replication is in the state "`+receiver.State+`"`, name)
 		}
 	}
 }

@@ -322,7 +322,9 @@ func (r *Run) pass(x *execution, detail string) {
 			cp.NoteOver(r.Plan.To)
 		}
 	case promotes:
-		r.outbox.Withdraw() // what was meant for the time before must not undo a duty
+		for _, server := range r.outbox.Withdraw() { // what was meant for the time before must not undo a duty
+			delete(r.resendAt, key(Step{Server: server, Name: disconnectName})) // nor does a duty wait for it
+		}
 		at := r.journal.date(x.s)
 		r.promoted, r.Record.TurnedAt = true, &at
 		if r.Plan.warning != "" {

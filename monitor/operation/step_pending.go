@@ -1,6 +1,8 @@
 package operation
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -94,9 +96,12 @@ func (x *execution) behindPending() string {
 		return ""
 	}
 	if a.behind == "" || x.s.Now() >= a.askedAt+resendPause/4 {
-		found, _ := pendingOn(x) // a server that does not answer this gets no statement either
-		if a.behind, a.askedAt = "", x.s.Now(); len(found) > 0 {
+		found, err := pendingOn(x)
+		switch a.behind, a.askedAt = "", x.s.Now(); {
+		case len(found) > 0:
 			a.behind = workload.StillExecuting(x.step.Server, found)
+		case errors.Is(err, context.DeadlineExceeded):
+			a.behind = x.step.Server + " does not show its process list"
 		}
 	}
 	return a.behind

@@ -30,9 +30,18 @@ const (
 	Finished
 )
 
+// Content is what a batch runs where.
+type Content struct {
+	Server string
+	// SQL can hold secrets.
+	SQL string
+	// LockSession must hold the server lock when the batch begins; zero for a batch without that guard.
+	LockSession uint64
+}
+
 // Delivery is the state of a batch. The instants are on the monitor's clock.
 type Delivery struct {
-	Server     string
+	Content
 	Stage      Stage
 	Connection uint64
 	SentAt     time.Duration
@@ -55,8 +64,8 @@ func WithOutbox(ctx context.Context, o *Outbox) context.Context {
 
 // Post adds a batch to the outboxes of a context. The fleet calls it before it returns to the sender. A write of the state
 // table stays outside: its rows have versions, so a late write is harmless.
-func Post(ctx context.Context, server string) *Batch {
-	b := &Batch{delivery: Delivery{Server: server}}
+func Post(ctx context.Context, c Content) *Batch {
+	b := &Batch{delivery: Delivery{Content: c}}
 	if outboxes, _ := ctx.Value(outboxKey{}).([]*Outbox); !WritesState(ctx) {
 		for _, o := range outboxes {
 			o.add(b)
@@ -73,13 +82,17 @@ func (o *Outbox) add(b *Batch) {
 	}
 }
 
-// Withdraw drops the batches that have not been sent: those for some servers, or all if none is named.
-func (o *Outbox) Withdraw(servers ...string) {
+// Withdraw drops the batches that have not been sent: those for some servers, or all if none is named. It returns their servers.
+func (o *Outbox) Withdraw(servers ...string) (affected []string) {
 	for _, b := range o.in(Queued) {
 		if len(servers) == 0 || slices.Contains(servers, b.Delivery().Server) {
 			b.Drop()
 		}
+		if d := b.Delivery(); d.Stage == Dropped {
+			affected = append(affected, d.Server)
+		}
 	}
+	return affected
 }
 
 // Close is Withdraw for a sender that has ended. The batches that clean up after it belong to the outer outboxes only.

@@ -12,7 +12,7 @@ func TestBatchIsDroppedOrListed(t *testing.T) {
 	t.Parallel()
 	for range 1000 {
 		var outbox Outbox
-		batch := Post(WithOutbox(t.Context(), &outbox), "s1")
+		batch := Post(WithOutbox(t.Context(), &outbox), Content{Server: "s1"})
 		var sent bool
 		var wg sync.WaitGroup
 		wg.Go(func() { sent = batch.Depart(7, time.Second) })
@@ -27,13 +27,14 @@ func TestWithdrawnBatches(t *testing.T) {
 	t.Parallel()
 	var term, run Outbox
 	ctx := WithOutbox(WithOutbox(t.Context(), &term), &run)
-	first, second, state := Post(ctx, "s1"), Post(ctx, "s2"), Post(ForState(ctx), "s1")
-	run.Withdraw("s1")
+	first, second := Post(ctx, Content{Server: "s1"}), Post(ctx, Content{Server: "s2"})
+	state := Post(ForState(ctx), Content{Server: "s1"})
+	require.Equal(t, []string{"s1"}, run.Withdraw("s1"))
 	require.Equal(t, Dropped, first.Delivery().Stage)
 	require.True(t, run.Waiting())
 
 	run.Close()
-	rollback := Post(ctx, "s2")
+	rollback := Post(ctx, Content{Server: "s2"})
 	run.Close()
 	require.Equal(t, Dropped, second.Delivery().Stage)
 	require.Equal(t, Queued, rollback.Delivery().Stage)
@@ -47,8 +48,8 @@ func TestOutboxForgetsOldBatches(t *testing.T) {
 	t.Parallel()
 	var outbox Outbox
 	ctx := WithOutbox(t.Context(), &outbox)
-	old, slow := Post(ctx, "s1"), Post(ctx, "s1")
-	Post(ctx, "s1")
+	old, slow := Post(ctx, Content{Server: "s1"}), Post(ctx, Content{Server: "s1"})
+	Post(ctx, Content{Server: "s1"})
 	old.Depart(7, time.Second)
 	slow.Depart(8, time.Second)
 	slow.Finish(time.Hour)

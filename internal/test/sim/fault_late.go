@@ -24,7 +24,7 @@ var lateFaults = []fault{
 		c.w.after(2*c.opt.Interval, func() {
 			c.delaySide(r, f, 300*time.Millisecond)
 			c.command(c.leader(), monitor.Command{Action: monitor.ActRejoin, Server: r.name})
-			c.w.after(300*time.Millisecond, func() { c.hangBesideDirectClient(f) })
+			c.w.after(300*time.Millisecond, func() { c.hangOutOfReach(f) })
 		})
 		c.w.after(time.Minute, func() { c.replicate(r) })
 	}},
@@ -47,18 +47,14 @@ func (c *cluster) delaySide(s *server, f Fault, within time.Duration) {
 	}
 }
 
-// hangBesideDirectClient freezes the primary until it is replaced. No monitor reaches it then, but a client goes on writing there.
-func (c *cluster) hangBesideDirectClient(f Fault) {
+// hangOutOfReach freezes the primary amid writes until it is replaced. No monitor reaches it then, so its commits keep waiting.
+func (c *cluster) hangOutOfReach(f Fault) {
 	p, until := c.primary(), c.w.now+20*time.Second
 	c.hangUntilReplaced(f)
 	for _, m := range c.monitors {
 		if m != nil {
 			c.net.part(m.name, p.name, until)
 		}
-	}
-	client := &instance{node: node{name: "client"}}
-	for at := c.w.now; at < until; at += time.Second {
-		c.w.at(at, func() { c.send(&write{c: c, from: client, sent: c.w.now, direct: true}, p) })
 	}
 }
 

@@ -262,7 +262,7 @@ func (m *instance) Do(ctx context.Context, actions []backend.Action) []backend.O
 				set(o)
 			})
 			if a.Kind == backend.Aside {
-				batch = allowance.Post(ctx, a.Server)
+				batch = allowance.Post(ctx, allowance.Content{Server: a.Server, SQL: a.SQL, LockSession: a.Session})
 				c.aside(a, batch, set)
 			} else {
 				c.do(a, set)

@@ -221,8 +221,10 @@ func (l *Leader) ended(run *operation.Run) {
 		return
 	}
 	if run.Record.Outcome != operation.Done {
-		l.failover.BackOff(run.Plan.Kind, now+min(t.Settle, 5*t.Interval))
 		l.term.resetAt = now + t.Settle
+	}
+	if run.Record.Outcome != operation.Done && !run.Turned() { // otherwise the next failover may be why it was abandoned
+		l.failover.BackOff(run.Plan.Kind, now+min(t.Settle, 5*t.Interval))
 	}
 }
 

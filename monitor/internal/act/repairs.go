@@ -60,8 +60,8 @@ func (l *Leader) behindPending(ctx context.Context, x *executor.Executor, c oper
 	if !c.Aside || !workload.ChangesReplication(c.SQL) {
 		return false
 	}
-	found, _ := x.Pending(ctx, c.Server, l.env.TrustedUsers) // a server that does not answer this gets no repair either
-	return len(found) > 0
+	found, err := x.Pending(ctx, c.Server, l.env.TrustedUsers)
+	return len(found) > 0 || errors.Is(err, context.DeadlineExceeded)
 }
 
 // apply sends fixes in parallel and returns those that follow from the answers.

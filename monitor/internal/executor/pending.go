@@ -10,7 +10,8 @@ import (
 // Pending lists the replication statements of any monitor that a server is executing.
 func (x *Executor) Pending(ctx context.Context, server string, trusted []string) ([]workload.Pending, error) {
 	return workload.FindPending(trusted, func(sql string) workload.Reply {
-		a := x.Execute(ctx, []operation.Call{{Server: server, SQL: sql, Limit: x.Snapshot.Timing.Timeout, Reads: true}})[0]
+		t := x.Snapshot.Timing
+		a := x.Execute(ctx, []operation.Call{{Server: server, SQL: sql, Limit: t.Timeout, Patience: t.Timeout / 2, Reads: true}})[0]
 		return workload.Reply{Tables: a.Tables, Err: a.Err, Code: a.Code}
 	})
 }

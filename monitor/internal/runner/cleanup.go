@@ -20,7 +20,7 @@ func (r *Runner) killLingering(ctx context.Context, x *executor.Executor, c oper
 		kills = append(kills, old.Lingering(c, ownSession)...)
 	}
 	if len(kills) > 0 && x.Verify(ctx) == nil {
-		x.Execute(ctx, kills)
+		x.Execute(r.Withdrawable(ctx), kills)
 	}
 }
 

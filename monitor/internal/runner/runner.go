@@ -63,9 +63,11 @@ type Runner struct {
 	// outbox has the statements of operations and repairs. lostKills counts the unanswered attempts to kill them.
 	outbox    allowance.Outbox
 	lostKills int
-	marks     map[string]marks
-	history   ownHistory
-	lost      []lostRebuild
+	// primary is the one that AbandonSuperseded saw last.
+	primary string
+	marks   map[string]marks
+	history ownHistory
+	lost    []lostRebuild
 	// outageSince is when the present outage began; zero for none.
 	outageSince time.Time
 	// served is set once this monitor has seen a primary serve, and lastOutage is the latest outage that has come and gone since.
@@ -220,12 +222,18 @@ func (r *Runner) Abandon(x *executor.Executor, why string) {
 	r.collect()
 }
 
-// AbandonSuperseded ends an operation whose promoted server is no longer the primary.
+// AbandonSuperseded ends an operation whose promoted server is no longer the primary. If the primary has changed without an
+// operation, it also withdraws the unsent statements.
 func (r *Runner) AbandonSuperseded(x *executor.Executor) {
-	if run, primary := r.current, x.Snapshot.Primary.Current; run != nil && run.Turned() && run.Plan.To != primary {
+	primary := x.Snapshot.Primary.Current
+	if run := r.current; run != nil && run.Turned() && run.Plan.To != primary {
 		run.Abandon(r.copier(x), primary+" is the primary now")
 		r.collect()
 	}
+	if primary != r.primary && r.current == nil {
+		r.outbox.Withdraw()
+	}
+	r.primary = primary
 }
 
 // Stop rolls back an operation that has not promoted yet. The rest is left to the next primary monitor.

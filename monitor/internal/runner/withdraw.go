@@ -6,12 +6,14 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
-// killAttempts bounds how long a KILL without an answer delays a failover. Each such KILL costs the lock connection, and the
-// batch's guard fails without that.
+// killAttempts bounds how long a KILL without an answer delays a failover. A KILL that times out also ends the lock connection,
+// without which the batch's guard fails.
 const killAttempts = 3
 
 // Withdrawable returns a context whose statements are withdrawn when the primary moves or the term ends.
@@ -32,7 +34,7 @@ func (r *Runner) makeWay(x *executor.Executor, kind operation.Kind) {
 }
 
 // MakeWayForFailover is called when a failover has been planned, and reports whether that plan may start. A statement of this
-// monitor that is on its way could still connect a replica to the failed primary, so it is killed. If any statement may have
+// monitor that is on its way could still connect a replica to the failed primary, so it is killed. If such a statement may have
 // run since the plan's probes, the failover must be planned again from newer ones.
 func (r *Runner) MakeWayForFailover(ctx context.Context, x *executor.Executor, failed string) (planHolds bool) {
 	r.makeWay(x, operation.Failover)
@@ -41,11 +43,10 @@ func (r *Runner) MakeWayForFailover(ctx context.Context, x *executor.Executor, f
 	planHolds = true
 	for _, batch := range r.outbox.Departed() {
 		d := batch.Delivery()
-		sv := x.Snapshot.Server(d.Server)
-		// On the failed primary, a KILL could confirm waiting commits. A restarted server has given the ID to another session.
-		if sv == nil || !sv.Up() || sv.Name == failed || evidence.BootOf(sv).StartedAfterRecord(d.SentAt) {
+		if d.Server == failed || !mayRepoint(x.Snapshot, d) {
 			continue
 		}
+		sv := x.Snapshot.Server(d.Server)
 		if d.Stage == allowance.Unanswered {
 			t := x.Snapshot.Timing
 			kill := operation.Call{Server: sv.Name, SQL: dialect.Of(*sv).Kill(d.Connection), Limit: t.Timeout, Reads: true}
@@ -63,4 +64,18 @@ func (r *Runner) MakeWayForFailover(ctx context.Context, x *executor.Executor, f
 		}
 	}
 	return planHolds
+}
+
+// mayRepoint reports whether a batch changes the replication of a server that answers, and could still begin there. A restarted
+// server has given its connection ID to another session.
+func mayRepoint(s *snapshot.Snapshot, d allowance.Delivery) bool {
+	i := s.Index(d.Server)
+	if i < 0 || !s.Servers[i].Up() || !workload.ChangesReplication(d.SQL) {
+		return false
+	}
+	boot := evidence.BootOf(&s.Servers[i])
+	if d.LockSession == 0 {
+		return boot.RanAt(d.SentAt)
+	}
+	return s.Rows[i].ServerLock.Holder.ConnectionID == d.LockSession && !boot.StartedAfterRecord(d.SentAt)
 }

@@ -11,7 +11,7 @@ var staleMutants = []mutant{
 		{"internal/base/allowance/outbox.go", "			b.Drop()\n", "			_ = b\n"},
 	}},
 	{"a failover kills the statements that are on their way", test{sim, lateRejoin}, []edit{
-		{withdrawFile, "if sv == nil || !sv.Up()", "if true || !sv.Up()"},
+		{withdrawFile, "if d.Server == failed ||", "if true ||"},
 	}},
 	{"no replication statement follows a pending one", test{sim, "TestRepointingsDoNotPileUp"}, []edit{
 		{"monitor/operation/step_pending.go", "if !x.mayMeetPending() ||", "if true ||"},
