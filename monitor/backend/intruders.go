@@ -76,7 +76,7 @@ func (p *prober) trusts(session uint64, h locks.Holder) bool {
 // those that are certainly no monitors, if that is allowed, and returns them. It is for package monitor.
 func (f *Fleet) InspectLocks(ctx context.Context, server string, e Eviction) (ended []Evicted, err error) {
 	p := f.prober(server)
-	side, err := p.borrow(ctx, max(allowance.PurposeOf(ctx), allowance.Safety), true)
+	side, err := p.borrowFor(ctx, allowance.Safety, "the users of the locks", true)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +93,6 @@ func (f *Fleet) InspectLocks(ctx context.Context, server string, e Eviction) (en
 	if _, err := side.start(ctx, ping); err != nil {
 		return nil, err
 	}
-	side.cut = allowance.Cuts(ctx) // the ping has shown that the server is not stalled as a whole
 	s := side.session
 	for range maxEvictionRounds {
 		users, err := p.lockUsers(ctx, s)

@@ -44,15 +44,17 @@ func (f *Fleet) Scan(ctx context.Context, server, sql string) ([]sqlrows.Table, 
 		return !row.Answered || row.Session != before.Session
 	})
 	defer stop()
-	return p.askAside(allowance.For(ctx, allowance.Scan), sql, scanLimit)
+	if allowance.PurposeOf(ctx) != allowance.Safety { // a safety check must not wait for other scans
+		ctx = allowance.For(ctx, allowance.Scan)
+	}
+	return p.askAside(ctx, sql, scanLimit)
 }
 
 func (p *prober) askAside(ctx context.Context, sql string, limit time.Duration) ([]sqlrows.Table, error) {
-	l, err := p.borrow(ctx, allowance.PurposeOf(ctx), shareable(sql) && !listsTables(sql))
+	l, err := p.borrowFor(ctx, allowance.PurposeOf(ctx), sql, shareable(sql) && !listsTables(sql))
 	if err != nil {
 		return nil, err
 	}
-	l.cut = allowance.Cuts(ctx)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	tables, err := l.start(ctx, sql)

@@ -143,7 +143,8 @@ func newProber(f *Fleet, srv Server) *prober {
 		row:    locks.Row{Server: srv.Name},
 	}
 	p.sideLimit = allowance.NewLimit(allowance.Long, p.makeRoom)
-	p.setPlan(allowance.PlanOf(!f.secondary, false))
+	p.turns.Limit = p.sideLimit
+	p.turns.SetPlan(allowance.PlanOf(!f.secondary, false))
 	if f.cfg.Overtime {
 		p.srv.recovered = new(func() { p.link.Recovered(f.cfg.Now()) })
 	}

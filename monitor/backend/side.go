@@ -49,7 +49,7 @@ func (c *sideConn) await(ctx context.Context, cfg *Config, purpose allowance.Pur
 		return true
 	default:
 	}
-	patience := cfg.Timing.Timeout / 4
+	patience := slowAfter(cfg.Timing.Timeout)
 	if purpose == allowance.Operation {
 		patience /= 10
 	}
@@ -115,8 +115,8 @@ type loan struct {
 	shared bool
 	// keepNew is true if a session that has to be opened becomes the shared one, and keep if the present one is.
 	keepNew, keep bool
-	// cut is true if a failed query must not keep the turn until the server ends the connection.
-	cut bool
+	// stepAside is set once a safety check has sent a statement.
+	stepAside *time.Timer
 }
 
 // borrow waits for a turn, and briefly for the shared connection. The caller calls start, and then end.
@@ -137,6 +137,27 @@ func (p *prober) borrow(ctx context.Context, purpose allowance.Purpose, share bo
 	return &loan{session: s, turn: t, shared: true, keepNew: true, keep: true}, nil
 }
 
+// borrowFor is borrow for a statement. That of a safety check can outlast its share of the connections, so it is not sent
+// while the server has an earlier copy. It waits for that copy as long as it would for an answer.
+func (p *prober) borrowFor(ctx context.Context, purpose allowance.Purpose, statement string, share bool) (*loan, error) {
+	if purpose != allowance.Safety {
+		return p.borrow(ctx, purpose, share)
+	}
+	wait, cancel := context.WithTimeout(ctx, p.f.cfg.Timing.Timeout)
+	defer cancel()
+	unclaim, err := p.turns.Claim(wait, statement)
+	if err != nil {
+		return nil, err
+	}
+	l, err := p.borrow(ctx, purpose, share)
+	if err != nil {
+		unclaim()
+		return nil, err
+	}
+	l.turn.unclaim = unclaim
+	return l, nil
+}
+
 // loginDue returns the instant before which a login is too old to show that the monitor is let in.
 func (p *prober) loginDue(now time.Duration) time.Duration {
 	if len(p.shutFaults()) > 0 {
@@ -148,7 +169,7 @@ func (p *prober) loginDue(now time.Duration) time.Duration {
 // start sends the first query, which must be harmless to repeat: the server may have closed an idle connection.
 func (l *loan) start(ctx context.Context, sql string) ([]sqlrows.Table, error) {
 	if l.session != nil {
-		tables, err := l.Query(ctx, sql)
+		tables, err := l.send(ctx, sql)
 		if survives(err) || ctx.Err() != nil {
 			return tables, err
 		}
@@ -156,6 +177,14 @@ func (l *loan) start(ctx context.Context, sql string) ([]sqlrows.Table, error) {
 	}
 	if err := l.open(ctx); err != nil {
 		return nil, fmt.Errorf("connect: %w", err)
+	}
+	return l.send(ctx, sql)
+}
+
+// send lets a safety check step aside if the loan lasts from here on. A slow login does not: the next would be slow too.
+func (l *loan) send(ctx context.Context, sql string) ([]sqlrows.Table, error) {
+	if t := l.turn; t.purpose == allowance.Safety && l.stepAside == nil {
+		l.stepAside = time.AfterFunc(slowAfter(t.p.f.cfg.Timing.Timeout), t.held.StepAside)
 	}
 	return l.Query(ctx, sql)
 }
@@ -184,14 +213,14 @@ func (l *loan) open(ctx context.Context) (err error) {
 
 // end takes in the error of the last query.
 func (l *loan) end(err error) {
+	if l.stepAside != nil && survives(err) { // otherwise the server may still be executing the statement
+		l.stepAside.Stop()
+	}
 	var kept *session
 	switch {
 	case l.session == nil:
 	case !survives(err):
 		l.close()
-		if l.cut {
-			_ = l.net.counted.Cut()
-		}
 	case l.keep && Code(err) != sqlcode.SpecificAccessDenied:
 		kept, l.turn.conn = l.session, nil
 	default:

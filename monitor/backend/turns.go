@@ -15,17 +15,18 @@ import (
 func (f *Fleet) Lead(leads bool, primary string) {
 	f.secondary = !leads
 	for _, p := range f.probers {
-		p.setPlan(allowance.PlanOf(leads, p.srv.Name == primary))
+		p.turns.SetPlan(allowance.PlanOf(leads, p.srv.Name == primary))
+		if _, row := p.snapshot(); row.Answered {
+			p.turns.MarkOverdue(f.cfg.Now() - row.SentAt + slowAfter(f.cfg.Timing.Timeout))
+		}
 		if leads && p.srv.Name == primary {
 			p.watchLogins()
 		}
 	}
 }
 
-func (p *prober) setPlan(plan allowance.Plan) {
-	p.sideLimit.Resize(plan.Size())
-	p.turns.SetPlan(plan)
-}
+// slowAfter is from when on a query seems to hang, so that others no longer wait behind it.
+func slowAfter(timeout time.Duration) time.Duration { return timeout / 4 }
 
 // lookCounted is look. If a follower's probe times out, its connection still counts, so that a stalled server gets no second
 // one. That ends when the server closes the side connection, which shows that only the probe hangs. A connection that may
@@ -58,7 +59,9 @@ func (p *prober) lookCounted(ctx context.Context) (topology.Server, locks.Row, e
 type turn struct {
 	p       *prober
 	purpose allowance.Purpose
-	done    func()
+	held    *allowance.Turn
+	// unclaim, unless nil, lets the statement of the turn be sent again.
+	unclaim func()
 	// conn is the last connection of the turn; nil if there is none, or if it has been left for the next turn.
 	conn *allowance.Conn
 }
@@ -71,11 +74,11 @@ func (p *prober) awaitTurn(ctx context.Context, purpose allowance.Purpose) (*tur
 	if allowance.WritesState(ctx) && p.stateWrites.Load() > 1 { // the earlier write may hang, and then this one will
 		await = p.turns.AwaitYielding
 	}
-	done, err := await(ctx, purpose)
+	held, err := await(ctx, purpose)
 	if err != nil {
 		return nil, err
 	}
-	return &turn{p: p, purpose: purpose, done: done}, nil
+	return &turn{p: p, purpose: purpose, held: held}, nil
 }
 
 // queueLimit is how long a query waits for its turn before it is skipped.
@@ -100,6 +103,13 @@ func (t *turn) release() {
 		return
 	}
 	t.conn.AfterEnd(t.done)
+}
+
+func (t *turn) done() {
+	t.held.Done()
+	if t.unclaim != nil {
+		t.unclaim()
+	}
 }
 
 // through returns a server whose connections belong to the turn.

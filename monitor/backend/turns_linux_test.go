@@ -92,26 +92,29 @@ func TestWriteProbesGoOnWithoutTheProcessList(t *testing.T) {
 	require.NoError(t, f.probeWrite(t.Context(), "s1", ping, ping))
 }
 
-func TestOnlyACutQueryGivesUpItsTurn(t *testing.T) {
+// A slow safety check may take the daemon beyond its allowance, but only on a server that has answered since.
+func TestFrozenServerGetsNoOverdraft(t *testing.T) {
 	t.Parallel()
-	for _, cut := range []bool{false, true} {
-		s := fakedb.New(t, fakedb.Options{})
-		s.SetVariable("max_connections", "10") // so that the first connection is kept
-		f, _ := fleetOf(t, s)
-		ctx, patience := allowance.For(t.Context(), allowance.Safety), 300*time.Millisecond
-		if cut {
-			ctx, patience = allowance.WithCut(ctx), time.Minute
-		}
-		_, err := f.Look(ctx, "s1", "SELECT 1")
+	s := fakedb.New(t, fakedb.Options{})
+	f, _ := fleetOf(t, s)
+	f.Observe(t.Context())
+	p := f.prober("s1")
+	s.Freeze()
+	for range 2 {
+		_, err := p.awaitTurn(t.Context(), allowance.Check)
 		require.NoError(t, err)
-		s.Freeze()
-		_, err = f.prober("s1").askAside(ctx, "SELECT 1", 200*time.Millisecond)
-		require.Error(t, err)
-
-		ctx, cancel := context.WithTimeout(ctx, patience)
-		_, err = f.prober("s1").awaitTurn(ctx, allowance.Safety)
-		cancel()
-		s.Thaw()
-		require.Equal(t, cut, err == nil, "%v", err)
 	}
+	time.Sleep(slowAfter(f.cfg.Timing.Timeout))
+	const lockConnectionAndPort = allowance.PerDaemon - 1
+	size := func() int {
+		p.turns.SetPlan(allowance.PlanOf(true, true))
+		return lockConnectionAndPort + p.sideLimit.Room()
+	}
+	f.Lead(true, "s2")
+	require.Equal(t, allowance.PerDaemon+allowance.Reserve, size())
+
+	s.Thaw()
+	f.Observe(t.Context())
+	f.Lead(true, "s2")
+	require.Equal(t, allowance.PerDaemon+allowance.Reserve+1, size())
 }

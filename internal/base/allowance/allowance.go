@@ -36,9 +36,9 @@ const (
 	Operation Purpose = iota
 	Ping
 	WriteProbe
-	// Safety is a short status query that a failover relies on.
+	// Safety is a query of a check that guards data. If it is slow, it goes on as a Check.
 	Safety
-	// Check is any other background query. It may hang on the binary log or the storage.
+	// Check is any other background query.
 	Check
 	// Scan may take minutes.
 	Scan
@@ -58,15 +58,6 @@ func PurposeOf(ctx context.Context) Purpose {
 	return p
 }
 
-type cutKey struct{}
-
-// WithCut returns a context whose queries give up their turn when they time out. Each may leave a session on the server,
-// so the caller limits the attempts.
-func WithCut(ctx context.Context) context.Context { return context.WithValue(ctx, cutKey{}, true) }
-
-// Cuts reports whether a context comes from WithCut.
-func Cuts(ctx context.Context) bool { return ctx.Value(cutKey{}) != nil }
-
 type stateKey struct{}
 
 // ForState returns a context whose statements write the state table. They pile up behind a backup's lock.
@@ -75,40 +66,57 @@ func ForState(ctx context.Context) context.Context { return context.WithValue(ct
 // WritesState reports whether a context comes from ForState.
 func WritesState(ctx context.Context) bool { return ctx.Value(stateKey{}) != nil }
 
+// shares counts connections by their purpose.
+type shares [purposes]int
+
 // Plan divides the side connections to one server among the purposes.
 type Plan struct {
 	size int
 	// kept connections are not given to another purpose.
-	kept, most [purposes]int
+	kept, most shares
 }
 
 // PlanOf returns the plan of the primary monitor or of a secondary, for the primary or for another server.
 func PlanOf(leads, primary bool) Plan {
-	p := Plan{size: 1 + Reserve, most: [purposes]int{Operation: Reserve, Ping: 2, WriteProbe: 1, Safety: 1, Check: 2, Scan: 1}}
+	p := Plan{size: 1 + Reserve, most: shares{Operation: Reserve, Ping: 2, WriteProbe: 1, Safety: 1, Check: 2, Scan: 1}}
 	switch {
 	case !leads:
 		p.size = 1
 	case primary:
-		p.kept = [purposes]int{Operation: 1, Ping: 1, WriteProbe: 1, Safety: 1}
+		p.kept = shares{Operation: 1, Ping: 1, WriteProbe: 1, Safety: 1}
 	default:
-		p.kept = [purposes]int{Operation: 2, Safety: 1, Check: 1}
+		p.kept = shares{Operation: 2, Safety: 1, Check: 1}
 	}
 	return p
 }
 
-// Size is the number of side connections.
-func (p Plan) Size() int { return p.size }
+// overdraft is the number of connections beyond the plan's size that it takes to keep the reservations. Only overdue
+// queries outside the reservations justify any. A secondary reserves nothing, and so never has one.
+func (p Plan) overdraft(used, overdue shares) int {
+	if p.kept == (shares{}) {
+		return 0
+	}
+	needed, displaced := 0, 0
+	for purpose, n := range used {
+		needed += max(n, p.kept[purpose])
+		displaced += min(overdue[purpose], max(n-p.kept[purpose], 0))
+	}
+	return min(max(needed-p.size, 0), displaced)
+}
 
 // admits reports whether there is one more connection for a purpose.
-func (p Plan) admits(used [purposes]int, purpose Purpose) bool {
+func (p Plan) admits(used, overdue shares, purpose Purpose) bool {
 	free, promised := p.size, 0
 	for other, n := range used {
 		free -= n
 		promised += max(p.kept[other]-n, 0)
 	}
-	if used[purpose] < p.kept[purpose] {
-		// After a change of the plan, too few may be left for all promises. The last connection is for operations.
-		return free > 1 || free == 1 && (purpose == Operation || used[Operation] > 0)
+	if used[purpose] >= p.kept[purpose] {
+		return used[purpose] < p.most[purpose] && free > promised
 	}
-	return used[purpose] < p.most[purpose] && free > promised
+	if purpose < Check {
+		free += p.overdraft(used, overdue)
+	}
+	// Until the other queries end or are overdue, too few may be left for all promises. The last connection is for operations.
+	return free > 1 || free == 1 && (purpose == Operation || used[Operation] > 0)
 }

@@ -20,6 +20,9 @@ import (
 
 const acksInterval = 5 * time.Second
 
+// maxUnexplained is how often in a row the process list is read in vain. That query can hang, and delays the next status.
+const maxUnexplained = 3
+
 // acksStatement counts the commits that wait for an acknowledgement, those that got one, and the semi-sync replicas.
 // It also shows whether the primary has fallen back.
 const acksStatement = "SHOW GLOBAL STATUS WHERE Variable_name REGEXP '^Rpl_semi_sync_(master|source)_(wait_sessions|yes_tx|clients|status)$'"
@@ -82,14 +85,14 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 	if a.queries.isDue(&in.Servers[i], now) {
 		primary, replicas, list := in.Servers[i], evidence.ToAsk(in.Servers, i), evidence.MayLinger(in.Servers, i)
 		ahead, waits := Acks{count: a.count}, commitWaitStatement(e.Policy.ReplicationUser, in.Servers)
-		explain := a.unexplained < maxCutQueries
+		explain := a.unexplained < maxUnexplained
 		a.queries.start(ctx, name, now+acksInterval, func() (ackStatus, error) {
 			status, err := readAckStatus(ctx, in.Fleet, primary, replicas, list)
 			if err != nil || len(status.primary) == 0 {
 				return status, err
 			}
 			if ahead.record(&status.primary[0]); ahead.stuck && explain { // the process list is too costly for every time
-				status.wait = readCommitWait(mayHang(ctx, in.Leads, health{}), in.Fleet, name, waits)
+				status.wait = readCommitWait(ctx, in.Fleet, name, waits)
 			}
 			return status, nil
 		})

@@ -32,7 +32,6 @@ const (
 type busy struct {
 	progress
 	server  string
-	leads   bool
 	queries *queries[sampling]
 	askedAt time.Duration
 	// bytes is how the queries of the Performance Schema have gone.
@@ -50,7 +49,6 @@ func (c *Checks) watchProgress(ctx context.Context, fleet *executor.Fleet, s *sn
 	if b.server != p.Name {
 		*b = busy{server: p.Name}
 	}
-	b.leads = c.leads
 	askable := s.Rows[i].Answered && !fleet.Lacks(ability.Side)
 	switch {
 	case askable && c.Writes.server == p.Name && c.Writes.troubled(s):
@@ -84,9 +82,9 @@ func (b *busy) poll(ctx context.Context, side executor.SideReader, s *snapshot.S
 	}
 	if !q.waiting() && s.Now-b.askedAt >= every {
 		b.askedAt = s.Now
-		leads, bytes := b.leads, b.bytes
-		ctx := allowance.For(ctx, allowance.Safety) // other checks hang behind a large commit
-		q.start(ctx, server, 0, func() (sampling, error) { return readCommitSample(ctx, side, server, leads, bytes) })
+		bytes := b.bytes
+		ctx := allowance.For(ctx, guard) // other checks hang behind a large commit
+		q.start(ctx, server, 0, func() (sampling, error) { return readCommitSample(ctx, side, server, bytes) })
 	}
 }
 
@@ -98,7 +96,7 @@ type sampling struct {
 }
 
 // readCommitSample reports only timeouts as errors. Without the privilege or the Performance Schema, written stays zero.
-func readCommitSample(ctx context.Context, side executor.SideReader, server string, leads bool, bytes health) (got sampling, err error) {
+func readCommitSample(ctx context.Context, side executor.SideReader, server string, bytes health) (got sampling, err error) {
 	tables, err := side.Look(ctx, server, acksStatement)
 	if err != nil || len(tables) != 1 {
 		return got, onlyTimeout(err)
@@ -107,7 +105,6 @@ func readCommitSample(ctx context.Context, side executor.SideReader, server stri
 	acks.record(&tables[0])
 	got.waiting = topology.TriOf(acks.count != "")
 	if bytes.failures < maxUnansweredSamples && got.waiting == topology.No {
-		ctx := mayHang(ctx, leads, bytes)
 		if tables, err = side.Look(ctx, server, binlogBytesStatement); err == nil && len(tables) == 1 && len(tables[0].Rows) == 1 {
 			got.written, _, _ = tables[0].Row(0).Uint("written")
 			got.committing = tables[0].Row(0).String("committing")

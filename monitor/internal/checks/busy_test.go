@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/internal/util/task"
@@ -70,30 +69,4 @@ func TestSamplingOutlastsTimeouts(t *testing.T) {
 	s.Servers[0].BinlogPos, _ = gtid.ParsePosition("0-1-1000")
 	require.Equal(t, map[string]int{acksStatement: 30, binlogBytesStatement: 30}, halfAMinute(""), "the storage works again")
 	require.NotEmpty(t, b.blindSpot())
-}
-
-type share struct {
-	purpose allowance.Purpose
-	cuts    bool
-}
-
-func shareOf(ctx context.Context) share { return share{allowance.PurposeOf(ctx), allowance.Cuts(ctx)} }
-
-// shares records the share of each statement.
-type shares map[string]share
-
-func (s shares) Look(ctx context.Context, _, sql string) ([]sqlrows.Table, error) {
-	s[sql] = shareOf(ctx)
-	return []sqlrows.Table{{}}, nil
-}
-
-func TestByteCounterCannotKeepTheSafetyConnection(t *testing.T) {
-	t.Parallel()
-	ctx := task.WithScheduler(t.Context(), inlineTasks{})
-	for leads, want := range map[bool]share{true: {allowance.Safety, true}, false: {allowance.Check, false}} {
-		b, got := busy{server: "s1", leads: leads}, shares{}
-		b.poll(ctx, got, snapshottest.New(election.Primary), time.Second)
-		require.Equal(t, shares{acksStatement: {allowance.Safety, false}, binlogBytesStatement: want}, got)
-	}
-	require.Equal(t, share{allowance.Check, false}, shareOf(mayHang(ctx, true, health{failures: maxCutQueries})))
 }

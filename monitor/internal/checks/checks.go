@@ -97,7 +97,7 @@ type Checks struct {
 	harmless      *harmless
 	rollovers     *rollovers
 	reuse         reuse
-	periodic      []periodic
+	periodic      []scheduled
 	allClear      allClear
 	leads         bool
 }
@@ -110,9 +110,7 @@ func New(e *env.Env) *Checks {
 	c.binlogSizes, c.rollovers = newBinlogSizes(&c.Settings), newRollovers(&c.Settings, &c.Acks)
 	c.reuse = reuse{acks: &c.Acks, queries: newQueries[binlogStart]()}
 	c.allClear = newAllClear()
-	c.periodic = []periodic{&c.Disks, &c.Logins, &c.proxy, &c.Settings, &c.Acks, c.kills, &c.Binlogs, &c.unconfigured, c.connections, c.activity,
-		newIntruders(), c.oldLogins, &c.reuse, c.closedBinlogs, c.crashedTables, c.harmless, c.binlogSizes, &events{settings: &c.Settings},
-		c.rollovers}
+	c.periodic = c.schedule()
 	return c
 }
 
@@ -121,32 +119,11 @@ func (c *Checks) Poll(ctx context.Context, in Input) {
 	c.allClear.observe(in)
 	c.leads, in.clearSince = in.Leads, c.allClear.since
 	for _, check := range c.periodic {
-		if !in.Fleet.Lacks(needs(check)) {
-			check.poll(allowance.For(ctx, purpose(check)), c.env, in)
+		if !in.Fleet.Lacks(needs(check.periodic)) {
+			check.poll(allowance.For(ctx, check.purpose), c.env, in)
 		}
 	}
 	in.Fleet.SetAllClear(c.cleared(in))
-}
-
-// purpose returns the share of the connections that a check uses. Only queries that touch no file may use that of Safety.
-func purpose(check periodic) allowance.Purpose {
-	switch check.(type) {
-	case *Acks, *kills, *connections:
-		return allowance.Safety
-	}
-	return allowance.Check
-}
-
-// maxCutQueries bounds the sessions that consecutive timeouts of one check leave beyond the allowance.
-const maxCutQueries = 3
-
-// mayHang returns the context of an urgent query that can block on the storage. The primary monitor lends it the connection
-// of the safety checks for one timeout. In a secondary it is an ordinary check, so that a takeover finds that connection free.
-func mayHang(ctx context.Context, leads bool, h health) context.Context {
-	if leads && h.failures < maxCutQueries {
-		return allowance.WithCut(allowance.For(ctx, allowance.Safety))
-	}
-	return allowance.For(ctx, allowance.Check)
 }
 
 // needs returns the ability of the fleet without which a check does not run.

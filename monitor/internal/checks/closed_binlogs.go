@@ -74,6 +74,9 @@ func (c *closedBinlogs) poll(ctx context.Context, e *env.Env, in Input) {
 		if run == nil || !run.observe(s, in.Primary) {
 			continue
 		}
+		if run.health.failures == 0 {
+			delete(c.queries.next, s.Name) // a log that has advanced no longer hangs, and may close at any time
+		}
 		interval := closedBinlogsInterval
 		if in.Leads && s.Writable() {
 			interval = e.Timing.Interval / 2

@@ -69,7 +69,6 @@ func (c *intruders) poll(ctx context.Context, e *env.Env, in Input) {
 			again = intruderRetry
 		}
 		c.holders[name] = holders
-		ctx := mayHang(ctx, in.Leads, c.queries.health[name]) // the process list needs a temporary table
 		c.queries.start(ctx, name, in.Now+again, func() ([]backend.Evicted, error) { return in.Fleet.InspectLocks(ctx, name, eviction) })
 	}
 }

@@ -1,0 +1,42 @@
+package checks
+
+import "github.com/lockstep-ha/lockstep/internal/base/allowance"
+
+// A check guards data if, without its answer, a confirmed row can be lost or the wrong server promoted. Any other check is
+// ordinary: it only informs, or what depends on it waits for the answer. docs/design/connections.md lists the guards.
+const (
+	guard    = allowance.Safety
+	ordinary = allowance.Check
+)
+
+// scheduled is a check, and the share of the connections that its queries use.
+type scheduled struct {
+	periodic
+	purpose allowance.Purpose
+}
+
+// schedule lists the periodic checks in the order in which they are polled and report. Two more guards run only in
+// ProbeWrites: the write probe, which has a share of its own, and the samples of progress.
+func (c *Checks) schedule() []scheduled {
+	return []scheduled{
+		{&c.Disks, ordinary},
+		{&c.Logins, ordinary},
+		{&c.proxy, ordinary},
+		{&c.Settings, guard},
+		{&c.Acks, guard},
+		{c.kills, guard},
+		{&c.Binlogs, ordinary}, // the planners ask again
+		{&c.unconfigured, ordinary},
+		{c.connections, guard},
+		{c.activity, ordinary},
+		{newIntruders(), guard},
+		{c.oldLogins, ordinary},
+		{&c.reuse, guard},
+		{c.closedBinlogs, guard},
+		{c.crashedTables, ordinary}, // the server is not used until the search has ended
+		{c.harmless, ordinary},      // an errant transaction counts as harmful until then
+		{c.binlogSizes, ordinary},
+		{&events{settings: &c.Settings}, ordinary},
+		{c.rollovers, ordinary}, // its query only ends a fault that the probes or Settings have found
+	}
+}
