@@ -187,7 +187,8 @@ func newRig(t *testing.T, hung string) *rig {
 		r.engines[name] = &hangingEngine{hung: map[string]int{}}
 		db := fakedb.New(t, fakedb.Options{Engine: r.engines[name]})
 		db.SetVariable("max_connections", "151")
-		cfg.Servers = append(cfg.Servers, backend.Server{Settings: topology.Settings{Name: name, Address: db.Addr(), Votes: 1}, User: "monitor"})
+		settings := topology.Settings{Name: name, Address: db.Addr(), Votes: 1}
+		cfg.Servers = append(cfg.Servers, backend.Server{Settings: settings, User: "monitor"})
 	}
 	r.Fleet, err = backend.New(cfg)
 	require.NoError(t, err)
