@@ -58,7 +58,13 @@ func (p Plan) stops(c Cluster) reconcile.Stops {
 				channels = append(channels, link.Name)
 			}
 		}
-		if sv.Name != p.intent.From && (channels != nil || needed) {
+		// A replica in maintenance is only kept from acknowledging. Its SQL thread is the operator's, even during the operation.
+		keepsApplier := sv.Maintenance && len(sv.Replication) == 1 && !needed && !change.stopsReplica
+		switch {
+		case sv.Name == p.intent.From, channels == nil && !needed:
+		case keepsApplier:
+			stops[statetable.StopKey(sv.Name, true)] = nil
+		default:
 			stops = stops.With(reconcile.Stops{sv.Name: channels})
 		}
 		if change.receiveOnly {

@@ -22,3 +22,12 @@ func TestEarlyRepointingIsRecordedAsAStop(t *testing.T) {
 		require.Equal(t, want, plan.stops(cluster(servers...)), sql)
 	}
 }
+
+func TestFailoverRecordsOnlyTheReceiverOfAReplicaInMaintenance(t *testing.T) {
+	t.Parallel()
+	inMaintenance := func(s *topology.Server) { s.Maintenance = true }
+	servers := []topology.Server{server(1, silent, strong), replica(2, 1, acknowledges), replica(3, 1, acknowledges),
+		replica(4, 1, acknowledges, inMaintenance)}
+	plan := newFake(t, servers...).start(policy(), Request{Kind: Failover}).Plan
+	require.Equal(t, reconcile.Stops{"s2": {""}, "s3": {""}, "receiver s4": nil}, plan.stops(cluster(servers...)))
+}

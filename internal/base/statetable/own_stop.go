@@ -10,7 +10,7 @@ type OwnStop uint8
 const (
 	// NoOwnStop means that any stop is an operator's, an error's or a restart's.
 	NoOwnStop OwnStop = iota
-	// OwnIOStop is a stop of the IO thread, beside an SQL thread that an operator had stopped.
+	// OwnIOStop is a stop of the IO thread alone. A stop of the SQL thread is an operator's.
 	OwnIOStop
 	// OwnFullStop is a stop of either thread.
 	OwnFullStop

@@ -147,11 +147,32 @@ func (s Stops) Undone(servers []topology.Server, g topology.Graph, primary, i in
 	case i == primary:
 		return true
 	case only != nil && statetable.OwnStopOf(s, sv.Name) == statetable.OwnIOStop:
-		return only.IO == "Yes" || only.SQL != "No"
+		return only.IO == "Yes" || only.SQL != "No" && !halted(only) && topology.LinkTo(servers, g, primary, i) != nil
 	case only != nil:
 		return only.Running() || !halted(only) && topology.LinkTo(servers, g, primary, i) != nil
 	}
 	return len(sv.Replication) > 0
+}
+
+// Reviewed returns what remains of the entry of server i, if its probe followed all statements of Lockstep. An SQL thread
+// that still runs was not stopped, so a later stop is an operator's, however long the rest has to wait.
+func (s Stops) Reviewed(servers []topology.Server, g topology.Graph, primary, i int) (next Stops, changed bool) {
+	switch name := servers[i].Name; {
+	case s.Undone(servers, g, primary, i):
+		return s.Without(name), true
+	case statetable.OwnStopOf(s, name) == statetable.OwnFullStop && onlyReceiverIsLeft(servers, g, i):
+		return s.Without(name).With(Stops{statetable.StopKey(name, true): nil}), true
+	}
+	return s, false
+}
+
+// onlyReceiverIsLeft reports whether all SQL threads of server i run, and no external channel has to be started.
+func onlyReceiverIsLeft(servers []topology.Server, g topology.Graph, i int) bool {
+	sv := &servers[i]
+	needsFullEntry := func(r topology.Replication) bool {
+		return r.SQL != "Yes" || halted(&r) && slices.Contains(g.External[i], r.Address())
+	}
+	return sv.Up() && sv.ReplicationKnown && len(sv.Replication) > 0 && !slices.ContainsFunc(sv.Replication, needsFullEntry)
 }
 
 // Drained reports whether Lockstep has stopped both threads of a replica with nothing left to apply, so that a failover

@@ -119,7 +119,7 @@ func (r *Runner) logRest() {
 	}
 }
 
-// forgetStops removes the servers from State.Stops that replicate again. A STOP can wait for a lock for any time while
+// forgetStops removes the threads from State.Stops that run again. A STOP can wait for a lock for any time while
 // the threads still run, so the deciding probe has to follow a moment at which no statement was pending.
 // That of another monitor may be on its way still, or belong to an account whose statements this monitor does not see.
 func (r *Runner) forgetStops(ctx context.Context, x *executor.Executor) (again time.Duration) {
@@ -131,12 +131,16 @@ func (r *Runner) forgetStops(ctx context.Context, x *executor.Executor) (again t
 		}
 	}
 	for i := range s.Servers {
-		switch sv := &s.Servers[i]; {
-		case !stops.Has(sv.Name) || x.Now() < r.inherited[sv.Name] || r.mayBeStopping(sv.Name, x.Now()):
-		case primary < 0 || r.Involves(sv.Name) || heldByFormerSession(&s.Rows[i]) || !stops.Undone(s.Servers, s.Graph, primary, i):
+		sv := &s.Servers[i]
+		if !stops.Has(sv.Name) || x.Now() < r.inherited[sv.Name] || r.mayBeStopping(sv.Name, x.Now()) {
+			continue
+		}
+		switch next, changed := stops.Reviewed(s.Servers, s.Graph, primary, i); {
+		case primary < 0 || r.Involves(sv.Name) || heldByFormerSession(&s.Rows[i]) || !changed:
 			delete(r.idleAt, sv.Name)
 		case r.idleAt[sv.Name] != 0 && sv.SentAt >= r.idleAt[sv.Name]:
-			stops = stops.Without(sv.Name)
+			stops = next
+			delete(r.idleAt, sv.Name)
 		case r.idle(ctx, x, sv):
 			r.idleAt[sv.Name], again = x.Now(), env.MinGap
 		}
