@@ -100,13 +100,15 @@ func (v View) WithReport() View {
 	return v
 }
 
-// lackReport says why the view is incomplete. That is a fault only if the primary monitor has something to tell.
+// lackReport says why the view is incomplete. That is a fault only if the primary monitor has something to tell, which
+// may be that it cannot fail over.
 func (v *View) lackReport(err error) {
 	v.Report.Reason = "this monitor cannot show the faults and operations of the primary monitor: " + err.Error()
 	if !errors.Is(err, report.ErrAbsent) && !errors.Is(err, report.ErrUnread) && !errors.Is(err, errNoLeader) {
 		v.Report.Reason = "the report of the primary monitor " + v.Report.Monitor + " cannot be read: " + err.Error()
-		v.Faults = append(slices.Clip(v.Faults),
-			FaultView{Code: codeReportUnreadable, Text: v.Report.Reason, Remedy: "run lockstepctl explain" + v.where()})
+		f := FaultView{Code: codeReportUnreadable, Text: v.Report.Reason, Remedy: "run lockstepctl explain" + v.where()}
+		v.Faults = append(slices.Clip(v.Faults), f)
+		v.Readiness = v.Readiness.With(readiness.Blocker{Code: f.Code, Text: f.Text, Remedy: f.Remedy})
 	}
 }
 

@@ -40,7 +40,7 @@ func TestWithReport(t *testing.T) {
 		require.Equal(t, c.health, shown.Health, name)
 		require.Equal(t, c.known, shown.Report.Known, name)
 		require.Equal(t, c.known, shown.Report.Reason == "", name)
-		require.Equal(t, c.health != HealthCritical, shown.Readiness.Ready, name)
+		require.Equal(t, c.health != HealthCritical && name != "unreadable", shown.Readiness.Ready, name)
 		require.Equal(t, shown, shown.WithReport(), name)
 	}
 }
@@ -77,4 +77,14 @@ func TestReportedOutageDoesNotBeginInTheFuture(t *testing.T) {
 	outage := v.at(0).WithReport().Outage
 	require.Zero(t, outage.Since)
 	require.NotContains(t, outage.Text, "since")
+}
+
+func TestUnreadableReportLeavesReadinessUnknown(t *testing.T) {
+	t.Parallel()
+	v := secondaryWith(nil, errors.New("timeout"))
+	shown := v.at(0).WithReport().Readiness
+	require.Equal(t, readiness.Unknown, shown.State)
+	require.Len(t, shown.Blockers, 1)
+	require.Equal(t, codeReportUnreadable, shown.Blockers[0].Code)
+	require.True(t, v.Readiness.Ready, "the engine uses the view without the report")
 }

@@ -54,7 +54,9 @@
         - names: [too_many_monitors]
           meaning: The cluster has more monitors than [one of them can see](../start/how-it-works.md#several-monitors)
         - names: [report_unreadable]
-          meaning: A secondary cannot read [what the primary monitor reports](../design/report.md). Run `lockstepctl explain` on the primary monitor
+          meaning: >-
+            A secondary cannot read [what the primary monitor reports](../design/report.md), so its readiness is unknown. Run
+            `lockstepctl explain` on the primary monitor
         - names: [lost_server]
           meaning: >-
             A server that `recover` has left out [is back](../runbooks/majority-lost.md#when-the-site-returns). Add it again, or remove it

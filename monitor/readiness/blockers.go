@@ -31,7 +31,9 @@ const (
 )
 
 // unverifiable are the blockers that alone make the state Unknown.
-var unverifiable = []string{CodeHolderUnknown, CodeNotChecked, codeLoginUnverified, codeReplicaUnobserved, codeReplicationTLS}
+var unverifiable = []string{
+	CodeHolderUnknown, CodeNotChecked, codeLoginUnverified, codeReplicaUnobserved, codeReplicationTLS, "report_unreadable",
+}
 
 // blockingFaults are the faults of any server with which a step of a failover can fail, or clients cannot follow it.
 var blockingFaults = []string{

@@ -21,6 +21,7 @@ import (
 type Channel string
 
 // NewChannel derives the names from cluster_key, because any account can test or take a lock whose name it knows.
+// The key is no protection on a server that lists the names of its locks.
 func NewChannel(marker, key string) Channel {
 	h := hmac.New(sha256.New, []byte(key))
 	h.Write([]byte("report " + marker))
