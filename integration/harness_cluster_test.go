@@ -161,7 +161,8 @@ func cloneable(t testing.TB, n int, args ...string) *testdb.Cluster {
 		ExtraArgs: append(args, "--performance-schema=ON", "--plugin-load-add=mysql_clone.so")}})
 	for _, s := range c.Servers {
 		s.MustExec(t, "SET SESSION sql_log_bin=0", "SET GLOBAL super_read_only=0",
-			"GRANT CLONE_ADMIN ON *.* TO monitor", "GRANT SELECT ON performance_schema.* TO monitor", "SET SESSION sql_log_bin=1")
+			"GRANT CLONE_ADMIN, PERSIST_RO_VARIABLES_ADMIN ON *.* TO monitor",
+			"GRANT SELECT ON performance_schema.* TO monitor", "SET SESSION sql_log_bin=1")
 		if s != c.Primary() {
 			s.MustExec(t, "SET GLOBAL super_read_only=1")
 		}

@@ -132,6 +132,7 @@ func TestCloneIsRefused(t *testing.T) {
 	require.NotContains(t, rec.Detail, "IDENTIFIED")
 	t.Log(rec.Detail)
 	require.Equal(suite.Safety(t), "0", c.Servers[2].MustQuery(t, "SELECT COUNT(*) FROM app.t"))
+	require.Equal(t, "0", c.Servers[2].MustQuery(t, persistedVariables))
 	until(t, m, 40*time.Second, "s3 replicates again", replicates("s3", "s1"))
 	sealed(t, m, c, "s1")
 }

@@ -24,6 +24,10 @@ type Clone struct {
 	// Ask is for short queries on the target.
 	Ask      Query
 	Progress func(phase string, percent float64, text string)
+	// Warn may be nil.
+	Warn func(text string)
+	// Repeated is true if an earlier attempt may have deleted the target's data.
+	Repeated bool
 }
 
 const (
@@ -42,12 +46,20 @@ func (c *Clone) ask(ctx context.Context, statements string) ([]sqlrows.Table, er
 
 // Replace calls prepare and sends the statements, or waits for a clone that was started earlier. Only the status
 // tells the outcome, because the restart ends all connections. The clone continues after the end of ctx, until Kill.
-func (c *Clone) Replace(ctx context.Context, prepare func(context.Context) error, send Query) error {
+func (c *Clone) Replace(ctx context.Context, prepare func(context.Context) error, send Query) (err error) {
 	st, err := c.status(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return intactError{fmt.Errorf("cannot query the clone plugin of %s: %w", c.Target, err)}
-	case st.state == inProgress:
+	}
+	c.Repeated = c.Repeated || st.state == inProgress
+	own, err := c.hold(ctx, send)
+	if err != nil {
+		return intactError{err}
+	}
+	if own {
+		defer func() { c.release(ctx, err) }()
+	}
+	if st.state == inProgress {
 		return c.watch(ctx, nil, st.id-1, "waiting for a clone that was started earlier")
 	}
 	if err := prepare(ctx); err != nil {

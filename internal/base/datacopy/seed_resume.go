@@ -13,7 +13,10 @@ import (
 // disables the events that came with the data. It is harmless to repeat.
 func FinishSeed(ctx context.Context, target Server, flavor topology.Flavor, version topology.Version) error {
 	if flavor == topology.MySQL {
-		_, err := finishClone(ctx, target, mysql.Dialect{Version: version}, false)
+		if _, err := finishClone(ctx, target, mysql.Dialect{Version: version}, false); err != nil {
+			return err
+		}
+		_, err := target.Query(ctx, endHold)
 		return err
 	}
 	s, err := target.open(ctx)

@@ -53,6 +53,8 @@ func (b *builtinCopy) report(phase string, percent float64, text string) {
 	b.update(func(p *operation.Progress) { p.Phase, p.Percent, p.Text = phase, percent, text })
 }
 
+func (b *builtinCopy) warn(text string) { b.update(func(p *operation.Progress) { p.Warning = text }) }
+
 // permission waits until the target's data may be deleted.
 func (b *builtinCopy) permission(ctx context.Context) (session uint64, err error) {
 	b.update(func(p *operation.Progress) { p.Asks = true })

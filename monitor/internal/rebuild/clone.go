@@ -54,7 +54,9 @@ func (c Copier) beginClone(o operation.CopyOrder, donor, target topology.Server)
 	}
 	b := c.newBuiltin(o.Target)
 	stop, start := replicationOf(target)
-	m := &memberClone{Clone: datacopy.Clone{Target: o.Target, Statements: statements, Progress: b.report}, log: c.Env.Log, fleet: c.Fleet,
+	clone := datacopy.Clone{Target: o.Target, Statements: statements, Progress: b.report, Warn: b.warn,
+		Repeated: o.Phase == operation.Replacing}
+	m := &memberClone{Clone: clone, log: c.Env.Log, fleet: c.Fleet,
 		stop: stop, restore: strings.Join(append(start, mysql.Dialect{}.Reseal()), ";")}
 	if o.Login == nil {
 		m.asMonitor(o.Donor, queryOn(c.Fleet.Scans(), o.Donor))

@@ -71,7 +71,7 @@ func TestRulesAndWhatAPauseSuspends(t *testing.T) {
 		"adopt_harmless_errant s1": {func(in *Input) {
 			in.HarmlessErrant, _ = gtid.ParseSet("22222222-2222-2222-2222-222222222222:1-2")
 		}, false},
-		"stop_failed_flashback s2": {func(in *Input) {
+		"stop_unfinished_copy s2": {func(in *Input) {
 			in.State.Rebuilds = map[string]store.Rebuild{"s2": {Flashback: operation.FlashbackMark{Stage: operation.StageFailed}}}
 		}, false},
 		"remove_unused_channel s1": {func(in *Input) {

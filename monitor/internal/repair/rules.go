@@ -35,7 +35,7 @@ var Rules = []*Rule{
 	reconnect,
 	startStoppedChannels,
 	releaseCommits,
-	stopFailedFlashback,
+	stopUnfinishedCopy,
 	detachOverruled,
 	adoptHarmlessErrant,
 	rotateBinlog,

@@ -18,8 +18,11 @@ func clones(o config.Operations, s *Facts) bool {
 // Privileges for a clone: of the monitor on the target, and of rebuild_user on the donor. SHOW VIEW is the least with
 // which the monitor sees the engines of all tables.
 var (
-	cloneTargetGrants = []dialect.Grant{{Privilege: "CLONE_ADMIN"}, accounts.ListTables, {Privilege: "SELECT ON performance_schema.*"}}
-	cloneDonorGrants  = []dialect.Grant{{Privilege: "BACKUP_ADMIN"}}
+	cloneTargetGrants = []dialect.Grant{
+		{Privilege: "CLONE_ADMIN"}, {Privilege: "PERSIST_RO_VARIABLES_ADMIN"},
+		accounts.ListTables, {Privilege: "SELECT ON performance_schema.*"},
+	}
+	cloneDonorGrants = []dialect.Grant{{Privilege: "BACKUP_ADMIN"}}
 )
 
 func (p *planner) installClone() {
