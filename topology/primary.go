@@ -25,7 +25,8 @@ type Choice struct {
 // A choice sticks while its server is writable or down: what replaces a dead
 // primary is a failover, never a new look at the topology. It moves only when
 // its server is read-only, or replicates from a member, and one other server is
-// writable with more running replicas. Without a choice before, the primary is
+// writable with more running replicas. A dead channel does not count as
+// replication here. Without a choice before, the primary is
 // the writable server from which the most others replicate; when two are equal,
 // or when more servers replicate from one that cannot be it, there is none.
 func ChoosePrimary(servers []Server, g Graph, before string) Choice {
@@ -50,6 +51,10 @@ func (c chooser) review(current int) Choice {
 	why := c.whyNoWrites(current)
 	if why == "" {
 		return c.usable(current, s.Name+" is the current primary and is writable")
+	}
+	if dead := c.deadSources(current); len(dead) > 0 {
+		return c.usable(current, fmt.Sprintf("%s is the current primary and is writable; its channel to %s is not connected",
+			s.Name, c.names(dead, " and ")))
 	}
 	if s.Up() || s.Evidence.Reachable() {
 		if i := c.readOnlyPrimary(); i >= 0 && i != current && c.displaces(i, current) {

@@ -1,6 +1,7 @@
 package advertise
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
@@ -27,7 +28,7 @@ func (m *memory) preferRecorded(s Input, c topology.Choice) topology.Choice {
 	}
 	unconfirmed := rival == i && recorded.Usable // the topology alone doubts it, as when its replicas are stopped
 	if rival < 0 || unconfirmed || ringPeer || lacksUnlogged(s, rival, i) {
-		if !awaitsUnreachable(s, recorded) && !s.Graph.IsReplica(i) && lacksOnlyAbandoned(s, i) {
+		if !awaitsUnreachable(s, recorded) && !demoted(s, i, recorded) && lacksOnlyAbandoned(s, i) {
 			return unlessSilentConfirms(s, recorded)
 		}
 		return c
@@ -37,6 +38,30 @@ func (m *memory) preferRecorded(s Input, c topology.Choice) topology.Choice {
 		return recorded
 	}
 	return c
+}
+
+// demoted reports whether the recorded primary i has become a replica. Dead channels to former primaries do not show that,
+// provided that another server still replicates from it: the record alone may be out of date.
+func demoted(s Input, i int, recorded topology.Choice) bool {
+	neverPrimary := func(source int) bool { return !s.Replaced[s.Servers[source].Name] }
+	inService := recorded.Usable && len(s.Graph.Replicas(i, true)) > 0 && !slices.ContainsFunc(s.Graph.Follows(i), neverPrimary)
+	return s.Graph.IsReplica(i) && !inService
+}
+
+// keepWrites keeps the recorded primary against a former one that lacks its writes. If the recorded primary is writable and
+// has a channel to that server, it looks demoted as soon as that server returns writable.
+func keepWrites(s Input, c topology.Choice, current string) topology.Choice {
+	i, rival := s.Index(s.Recorded), s.Index(c.Name)
+	if i < 0 || rival < 0 || c.Name == current || !s.Replaced[c.Name] || c.Name == s.Successor {
+		return c
+	}
+	recorded := &s.Servers[i]
+	own := topology.OwnErrant(*recorded, s.Servers[rival])
+	if own == "" || !recorded.Writable() || !slices.Contains(s.Graph.Follows(i), rival) {
+		return c
+	}
+	return topology.Choice{Name: s.Recorded, Reason: fmt.Sprintf("the primary %[1]s is set to replicate from the former primary %[2]s, "+
+		"which lacks %[3]s: remove that channel from %[1]s", s.Recorded, c.Name, own)}
 }
 
 // unlessSilentConfirms returns the recorded primary, unless that has no replica and a silent server has one that acknowledges.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 func TestUnreachableRecordedPrimaryIsNamed(t *testing.T) {
@@ -63,5 +64,40 @@ func TestRecordedPrimaryBesideASilentServerWithAReplica(t *testing.T) {
 		got := m.choose(s)
 		require.Equal(t, c.want, got.Name, name)
 		require.Equal(t, c.want == "s3", got.Usable, name)
+	}
+}
+
+func TestRecordedPrimaryWithAChannelToAFormerOne(t *testing.T) {
+	t.Parallel()
+	returns := func(s *Input) { s.Servers[1].Evidence, s.Servers[1].ReadOnly = topology.Answered, topology.No }
+	wrote := func(s *Input) {
+		var err error
+		s.Servers[0].BinlogState, err = gtid.ParseState("0-1-999")
+		require.NoError(t, err)
+	}
+	for name, c := range map[string]struct {
+		changes []func(*Input)
+		want    string
+		usable  bool
+	}{
+		"the source is down":         {nil, "s1", true},
+		"it was never the primary":   {[]func(*Input){func(s *Input) { s.Replaced = nil }}, "", false},
+		"no replica confirms it":     {[]func(*Input){func(s *Input) { s.Servers[2].Replication[0].IO = "No" }}, "", false},
+		"it returns without a write": {[]func(*Input){returns, wrote}, "s1", false},
+		"it returns with all":        {[]func(*Input){returns}, "s2", true},
+		"demoted by hand":            {[]func(*Input){returns, wrote, func(s *Input) { s.Servers[0].ReadOnly = topology.Yes }}, "s2", true},
+	} {
+		s, m := newStage(election.Primary).Input, memory{}
+		s.Recorded, s.Replaced = "s1", map[string]bool{"s2": true}
+		s.Servers[0].Replication = []topology.Replication{{Host: "10.0.0.2", Port: 3306, IO: "Connecting", SQL: "Yes", IOErrno: 2003}}
+		s.Servers[1].Evidence, s.Servers[1].Replication = topology.Refused, nil
+		s.Now += s.Timing.StaleAfter()
+		for _, change := range c.changes {
+			change(&s)
+		}
+		s.Graph = topology.NewGraph(s.Servers)
+		got := m.choose(s)
+		require.Equal(t, c.want, got.Name, "%s: %s", name, got.Reason)
+		require.Equal(t, c.usable, got.Usable, name)
 	}
 }
