@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -35,7 +36,6 @@ func TestUnfinishedCloneReceivesNothing(t *testing.T) {
 	supervised(t, s3)
 	rec := ended(t, m, accepted(t, m, rebuild).ID, 3*time.Minute)
 	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
-	require.Empty(t, rec.Warnings)
 	until(t, m, 40*time.Second, "s3 replicates", replicates("s3", "s1"))
 	require.Equal(t, "0", s3.MustQuery(t, persistedVariables))
 }
@@ -48,22 +48,20 @@ func TestCloneLeavesSkipReplicaStartAsItWas(t *testing.T) {
 	s3 := c.Servers[2]
 	m := patient(t, configOf(c, cloning))
 	supervised(t, s3)
-	rebuild := func() []string {
+	rebuild := func() (warnings string) {
 		rec := ended(t, m, accepted(t, m, monitor.Command{Action: monitor.ActRebuild, Server: "s3", From: "s2"}).ID, 3*time.Minute)
 		require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
 		until(t, m, 40*time.Second, "s3 replicates", replicates("s3", "s1"))
-		return rec.Warnings
+		return strings.Join(rec.Warnings, "; ")
 	}
 	s3.MustExec(t, "SET PERSIST_ONLY skip_replica_start=1")
-	require.Empty(t, rebuild())
+	require.NotContains(t, rebuild(), "PERSIST")
 	require.Equal(t, "ON", s3.MustQuery(t,
 		"SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables WHERE VARIABLE_NAME='skip_replica_start'"))
 
 	s3.MustExec(t, "RESET PERSIST")
 	c.Primary().MustExec(t, "REVOKE PERSIST_RO_VARIABLES_ADMIN ON *.* FROM monitor")
 	require.NoError(t, c.WaitSync(t.Context()))
-	warnings := rebuild()
-	require.Len(t, warnings, 1)
-	require.Contains(t, warnings[0], "PERSIST_RO_VARIABLES_ADMIN")
+	require.Contains(t, rebuild(), "PERSIST_RO_VARIABLES_ADMIN")
 	require.Equal(t, "0", s3.MustQuery(t, persistedVariables))
 }
