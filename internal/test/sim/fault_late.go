@@ -58,7 +58,7 @@ func (c *cluster) hangOutOfReach(f Fault) {
 	}
 }
 
-// lateStatements draws such faults for one in four clusters.
+// lateStatements draws such faults for one in four clusters. A quarter of those also get the aimed one.
 func lateStatements(seed uint64, o Options) (out []Fault) {
 	r := generator(seed, "late statements")
 	if r.IntN(4) > 0 {
@@ -66,7 +66,7 @@ func lateStatements(seed uint64, o Options) (out []Fault) {
 	}
 	for range 4 {
 		f := Fault{At: 20*time.Second + time.Duration(r.Int64N(int64(o.Length/2))), Kind: slowSideFault, A: r.IntN(1 << 20), B: r.IntN(1 << 20)}
-		if f.For = length(r); !o.Calm && len(out) == 0 {
+		if f.For = length(r); !o.Calm && len(out) == 0 && f.A/64%4 == 0 {
 			f.Kind = lateRejoinFault
 		}
 		out = append(out, f)
