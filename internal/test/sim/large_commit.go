@@ -25,6 +25,13 @@ func largeCommits(seed uint64, o Options) []Fault {
 // chunk is how long one event of a large commit takes.
 const chunk = 100 * time.Millisecond
 
+// The bytes that one chunk adds to the binary log on healthy and on crawling storage, and to a replica's read position.
+const (
+	chunkWritten = 1 << 20
+	chunkCrawled = 5 << 10
+	chunkSent    = 8 << 10
+)
+
 // bulk is how long a commit takes to reach the binary log, and from there a replica of the same server.
 type bulk struct{ writing, sending time.Duration }
 
@@ -34,10 +41,10 @@ type largeCommit struct {
 	writing bool
 	// awaited is true while awaitBinlog has an event scheduled.
 	awaited bool
-	// chunks counts what large commits have written.
-	chunks uint64
-	// hung stops the volume of the binary log alone, and hidden is performance_schema=OFF. Only tests set them.
-	hung, hidden bool
+	// written counts the bytes that large commits have written.
+	written uint64
+	// hung stops the volume of the binary log alone, crawls slows it down, and hidden is performance_schema=OFF. Only tests set them.
+	hung, crawls, hidden bool
 }
 
 // commitLarge has a client of monitor m send a large commit. It returns nil if m names no primary.
@@ -61,8 +68,12 @@ func (s *server) writeSlowly(w *write) {
 		if !s.up || s.boots != boots {
 			return
 		}
-		if s.running() && !s.jams() && !s.large.hung {
-			s.large.chunks++
+		switch {
+		case !s.running() || s.jams() || s.large.hung:
+		case s.large.crawls:
+			s.large.written += chunkCrawled
+		default:
+			s.large.written += chunkWritten
 			left -= chunk
 		}
 		if left > 0 {
@@ -118,7 +129,7 @@ func (s *server) binlogBytes() [][]string {
 	if s.large.hidden {
 		return nil
 	}
-	return [][]string{{uintText(logOffset(len(s.log)) + s.large.chunks)}}
+	return [][]string{{uintText(logOffset(len(s.log)) + s.large.written)}}
 }
 
 // receivesPart takes in one event of a large commit, and reports whether more have to come.

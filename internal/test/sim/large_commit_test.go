@@ -61,6 +61,7 @@ func TestProgressEarnsNoTime(t *testing.T) {
 		fail func(*cluster, *server)
 	}{
 		"log hangs":                   {bulk{writing: time.Hour}, func(_ *cluster, p *server) { p.large.hung = true }},
+		"log crawls":                  {bulk{writing: time.Hour}, func(_ *cluster, p *server) { p.large.crawls = true }},
 		"storage hangs":               {bulk{writing: time.Hour}, hang},
 		"storage hangs in a transfer": {bulk{sending: time.Hour}, hang},
 		"cut off":                     {bulk{sending: time.Hour}, cutFromReplicas},

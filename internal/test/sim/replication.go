@@ -403,7 +403,7 @@ func (l *source) status() topology.Replication {
 	if l.searching {
 		r.ReadPos = 4
 	} else if l.sourceID != 0 {
-		r.ReadFile, r.ReadPos = binlogName(l.boots), uint64(l.chunks)
+		r.ReadFile, r.ReadPos = binlogName(l.boots), uint64(l.chunks)*chunkSent
 	}
 	if r.SQLErrno, r.RelayLogEmpty = l.failed, l.emptied; l.s.c.opt.MySQL {
 		r.Received, r.RelayLogEmpty = gtid.PositionOfSet(l.retrieved), false

@@ -3,6 +3,7 @@ package checks
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"time"
 
@@ -57,7 +58,7 @@ func (c *Checks) watchProgress(ctx context.Context, fleet *executor.Fleet, s *sn
 		b.poll(ctx, fleet, s, acksInterval) // every monitor does this, and only for its status
 	default:
 		b.queries = nil
-		b.measure(commitSample{})
+		b.measure(commitSample{}, s.Now)
 	}
 	b.observe(s, i)
 	c.Acks.transferring = b.within(s, acksInterval+s.Timing.Timeout) // its counters are that old
@@ -72,7 +73,7 @@ func (b *busy) poll(ctx context.Context, side executor.SideReader, s *snapshot.S
 	}
 	q, server := b.queries, b.server
 	for _, got := range q.answers() {
-		b.measure(got.value.commitSample)
+		b.measure(got.value.commitSample, b.askedAt) // the answer may have waited for this tick
 		if got.value.askedBytes {
 			b.bytes = b.bytes.after(got.value.bytesErr)
 		}
@@ -127,6 +128,9 @@ func (b *busy) within(s *snapshot.Snapshot, d time.Duration) bool {
 
 // blindSpot is added to the reason for a failover that a large commit may have caused.
 func (b *busy) blindSpot() string {
+	if b.writeRate > 0 && b.writeRate < minWriteRate {
+		return fmt.Sprintf("; its binary log grows by only %.0f KiB/s", b.writeRate/1024)
+	}
 	if b.queries == nil || b.bytes.failures > 0 || b.sample.waiting != topology.No || b.sample.written != 0 {
 		return ""
 	}
@@ -136,7 +140,7 @@ func (b *busy) blindSpot() string {
 func (b *busy) report(s *snapshot.Snapshot, r *Report) {
 	if p := s.Server(b.server); p != nil && b.unsynced(p, s.Now) {
 		r.fault(CodePrimaryBusy, p.Name, "commits on "+p.Name+" wait for its binary log to reach the disk, and show no progress",
-			"wait if a large commit is running; if the storage of "+p.Name+" hangs, end mysqld with kill -9, so that a failover starts")
+			"wait if a large commit is running, and otherwise check the storage of "+p.Name)
 		return
 	}
 	if b.last == noWork || !b.within(s, s.Timing.Interval+s.Timing.Timeout) {

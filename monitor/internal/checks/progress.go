@@ -17,7 +17,7 @@ type work uint8
 
 const (
 	noWork work = iota
-	// writingLog means that the binary log grows, and that no commit waits for an acknowledgement.
+	// writingLog means that the binary log grows fast enough, and that no commit waits for an acknowledgement.
 	writingLog
 	// sendingLog means that a commit waits for acknowledgements, and that enough replicas are getting closer to giving them.
 	sendingLog
@@ -25,6 +25,21 @@ const (
 
 // maxRewinds is how often a replica may start a transfer again. A link that breaks every time never completes it.
 const maxRewinds = 2
+
+// The rates, in bytes per second, below which a primary makes no progress. Storage that writes less has failed, whereas a slow link
+// has not, and a successor may well have to use the same link.
+const (
+	minWriteRate    = 1 << 20
+	minTransferRate = 1 << 10
+)
+
+// rate is how many bytes a counter has gained per second.
+func rate(bytes uint64, in time.Duration) float64 {
+	return float64(bytes) / max(in, time.Millisecond).Seconds()
+}
+
+// longestPause bounds the time to which a replica's advance is attributed, because it may have had nothing to read before.
+const longestPause = 10 * time.Second
 
 // commitSample is what a primary shows without taking the mutex of its binary log.
 type commitSample struct {
@@ -38,21 +53,27 @@ type commitSample struct {
 
 // reader is how far a semi-sync replica has read. Heartbeats do not move that, and the monitors' writes are not logged.
 type reader struct {
-	file       string
-	pos        uint64
-	advancedAt time.Duration
-	rewinds    int
+	file string
+	pos  uint64
+	// changedAt is when that position last changed, and advancedAt when it last did so fast enough.
+	changedAt, advancedAt time.Duration
+	rewinds               int
 }
 
-func (r reader) after(link *topology.Replication, now time.Duration) reader {
+// after takes in a probe. logged is true if the primary has ended a commit, so that the replica was fast enough for it.
+func (r reader) after(link *topology.Replication, now time.Duration, logged bool) reader {
+	if link.ReadFile == r.file && link.ReadPos == r.pos {
+		return r
+	}
 	switch {
 	case r.file == "":
 	case link.ReadFile == r.file && link.ReadPos < r.pos, link.ReadFile < r.file:
 		r.rewinds++
-	case (link.ReadFile != r.file || link.ReadPos > r.pos) && r.rewinds <= maxRewinds:
+	case r.rewinds > maxRewinds:
+	case logged, link.ReadFile != r.file, rate(link.ReadPos-r.pos, min(now-r.changedAt, longestPause)) >= minTransferRate:
 		r.advancedAt = now
 	}
-	r.file, r.pos = link.ReadFile, link.ReadPos
+	r.file, r.pos, r.changedAt = link.ReadFile, link.ReadPos, now
 	return r
 }
 
@@ -65,7 +86,9 @@ type progress struct {
 	// flowedAt is when the position last changed, or enough readers had all of it.
 	flowedAt time.Duration
 	sample   commitSample
-	grew     bool
+	// writtenAt is when the count of written bytes last changed, and writeRate how fast; zero unless the last sample showed growth.
+	writtenAt time.Duration
+	writeRate float64
 	// work is the verdict of this tick.
 	work work
 	// last is the latest work since the primary's position changed, and lastAt is when any was last seen.
@@ -73,11 +96,17 @@ type progress struct {
 	lastAt time.Duration
 }
 
-// measure takes in a sample. The zero value ends the effect of earlier ones.
-func (g *progress) measure(next commitSample) {
+// measure takes in a sample that was taken at an instant. The zero value ends the effect of earlier ones.
+func (g *progress) measure(next commitSample, at time.Duration) {
 	// While its fsync hangs, MySQL goes on writing new commits. A large commit keeps all others out.
 	sameCommits := next.committing == g.sample.committing
-	g.sample, g.grew = next, sameCommits && g.sample.written != 0 && next.written > g.sample.written
+	if g.writeRate = 0; sameCommits && g.sample.written != 0 && next.written > g.sample.written {
+		g.writeRate = rate(next.written-g.sample.written, at-g.writtenAt)
+	}
+	if next.written != g.sample.written {
+		g.writtenAt = at
+	}
+	g.sample = next
 }
 
 // observe takes in a snapshot whose primary is server i.
@@ -89,11 +118,11 @@ func (g *progress) observe(s *snapshot.Snapshot, i int) {
 	switch {
 	case logged: // ordinary commits make the log grow too
 		g.last = noWork
-		g.measure(commitSample{})
+		g.measure(commitSample{}, s.Now)
 	case !s.Rows[i].Answered || p.NoSpace:
 	case g.sample.waiting == topology.Yes && receiving:
 		g.work = sendingLog
-	case g.sample.waiting == topology.No && g.grew: // a MySQL primary that is cut off goes on logging new commits
+	case g.sample.waiting == topology.No && g.writeRate >= minWriteRate: // a MySQL primary that is cut off goes on logging new commits
 		g.work = writingLog
 	}
 	if g.work != noWork {
@@ -110,7 +139,7 @@ func (g *progress) receiving(s *snapshot.Snapshot, i int, logged bool) bool {
 		if logged {
 			r.rewinds = 0
 		}
-		if r = r.after(link, s.Now); !known || r.advancedAt == s.Now {
+		if r = r.after(link, s.Now, logged); !known || r.advancedAt == s.Now {
 			g.movedAt = s.Now
 		}
 		readers[name] = r

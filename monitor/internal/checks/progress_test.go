@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"cmp"
 	"strconv"
 	"testing"
 
@@ -14,16 +15,24 @@ import (
 
 func TestWhatCountsAsProgress(t *testing.T) {
 	t.Parallel()
+	// Unless a case has its own unit, written counts in 4 MiB, and read in events of 8 KiB. The samples are 2 s apart.
 	steady := [8]uint64{1, 2, 3, 4, 5, 6, 7, 8}
 	stops := [8]uint64{1, 2, 3, 4, 5, 6, 7, 7}
 	for name, x := range map[string]struct {
 		written, read, commits  [8]uint64
 		waiting, async, noSpace bool
 		needed                  int
+		unit                    uint64
 		want                    work
 	}{
 		"log grows":                  {written: steady, want: writingLog},
 		"commits beside a hung sync": {written: steady, commits: steady},
+		"slowest healthy storage":    {written: steady, unit: 2 << 20, want: writingLog},
+		"log crawls":                 {written: steady, unit: 1900 << 10},
+		"log crawls in large writes": {written: [8]uint64{1, 1, 1, 1, 1, 1, 1, 2}},
+		"slowest link":               {read: steady, unit: 2 << 10, waiting: true, want: sendingLog},
+		"transfer begins late":       {read: [8]uint64{1, 1, 1, 1, 1, 1, 1, 3}, waiting: true, want: sendingLog},
+		"transfer trickles":          {read: steady, unit: 1900, waiting: true},
 		"log stops":                  {written: stops},
 		"counter appears":            {written: [8]uint64{7: 100}},
 		"disk is full":               {written: steady, noSpace: true},
@@ -43,8 +52,9 @@ func TestWhatCountsAsProgress(t *testing.T) {
 		s.Servers[1].SemiSync.ReplicaOn = !x.async
 		for k := range steady {
 			s.Now += s.Timing.Interval
-			link.ReadFile, link.ReadPos, link.Heartbeats = "bin.1", x.read[k], steady[k]
-			g.measure(commitSample{topology.TriOf(x.waiting), x.written[k], strconv.FormatUint(x.commits[k], 10)})
+			link.ReadFile, link.ReadPos, link.Heartbeats = "bin.1", x.read[k]*cmp.Or(x.unit, 8<<10), steady[k]
+			written := x.written[k] * cmp.Or(x.unit, 4<<20)
+			g.measure(commitSample{topology.TriOf(x.waiting), written, strconv.FormatUint(x.commits[k], 10)}, s.Now)
 			g.observe(s, 0)
 		}
 		require.Equal(t, x.want, g.work, name)
@@ -61,7 +71,7 @@ func TestHungSyncOfMySQLIsReported(t *testing.T) {
 	b := busy{server: p.Name, progress: progress{flowedAt: s.Now}}
 	faults := func(waiting topology.Tri) int {
 		var r Report
-		b.measure(commitSample{waiting: waiting})
+		b.measure(commitSample{waiting: waiting}, s.Now)
 		b.report(s, &r)
 		return len(r.Faults)
 	}

@@ -61,7 +61,7 @@ type probeResult struct {
 	examined bool
 	// work is what the primary was doing when the probe ended.
 	work work
-	// blindSpot says what kept the monitor from seeing any.
+	// blindSpot says why the monitor has seen none, if a large commit may be the cause.
 	blindSpot string
 }
 

@@ -13,6 +13,9 @@ var busyMutants = []mutant{
 	{"a primary that makes progress is not replaced", test{sim, "TestBusyPrimaryStays"}, []edit{
 		{progressFile, "return w == writingLog || w == sendingLog && !storage", "return false"},
 	}},
+	{"a binary log that crawls makes no progress", test{sim, "TestProgressEarnsNoTime"}, []edit{
+		{progressFile, "g.writeRate >= minWriteRate", "g.writeRate > 0"},
+	}},
 	{"a transfer does not excuse stalled storage", test{sim, "TestProgressEarnsNoTime"}, []edit{
 		{progressFile, "w == sendingLog && !storage", "w == sendingLog"},
 	}},
