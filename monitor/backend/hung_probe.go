@@ -122,7 +122,8 @@ func findHungProbe(threads []processlist.Thread, isProbe func(processlist.Thread
 	hung := &hungProbeError{probe: threads[i]}
 	for _, t := range threads {
 		state := fmt.Sprintf("%q", t.Doing())
-		if t.User == "system user" && !idleState.MatchString(t.State) && !slices.Contains(hung.replication, state) && len(hung.replication) < mostStates {
+		busy := t.User == "system user" && !idleState.MatchString(t.State)
+		if busy && !slices.Contains(hung.replication, state) && len(hung.replication) < mostStates {
 			hung.replication = append(hung.replication, state)
 		}
 	}

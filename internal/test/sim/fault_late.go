@@ -65,7 +65,8 @@ func lateStatements(seed uint64, o Options) (out []Fault) {
 		return nil
 	}
 	for range 4 {
-		f := Fault{At: 20*time.Second + time.Duration(r.Int64N(int64(o.Length/2))), Kind: slowSideFault, A: r.IntN(1 << 20), B: r.IntN(1 << 20)}
+		at := 20*time.Second + time.Duration(r.Int64N(int64(o.Length/2)))
+		f := Fault{At: at, Kind: slowSideFault, A: r.IntN(1 << 20), B: r.IntN(1 << 20)}
 		if f.For = length(r); !o.Calm && len(out) == 0 && f.A/64%4 == 0 {
 			f.Kind = lateRejoinFault
 		}

@@ -37,7 +37,8 @@ func TestLateRejoinDoesNotReturnToTheReplacedPrimary(t *testing.T) {
 					c.inject(Fault{Kind: lateRejoinFault, A: 1, B: 3*ms + delayed})
 					for range 150 {
 						c.pass(100 * time.Millisecond)
-						returned := c.check.published != old && slices.ContainsFunc(late.links, func(l *source) bool { return l.from == old && l.io })
+						receives := slices.ContainsFunc(late.links, func(l *source) bool { return l.from == old && l.io })
+						returned := c.check.published != old && receives
 						require.False(t, returned, "after a delay of %d ms", 500+ms)
 					}
 					require.True(t, c.ran(operation.Failover))
