@@ -107,6 +107,7 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	preferReinstall(v, s.Servers)
 	b.addFindings(v, s, primary)
 	preferRejoin(v, s, primary)
+	offerFailover(v, s.Primary.Current)
 	v.Operations = b.operationsView(s)
 	v.Operations.Pending = v.pendingReason()
 	b.assess(v, s)

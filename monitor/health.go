@@ -61,6 +61,22 @@ func (f FaultView) blocksWritesOn(server string) bool {
 	return f.Server == server && slices.Contains(blocking, f.Code)
 }
 
+// admissionCodes are the faults of a server that admits no new client. Clients that are connected already may still write.
+var admissionCodes = []string{"max_connections", "too_many_connections", codeNoNewConnections}
+
+// obstructs reports whether a fault keeps a primary from serving clients, so that an operator may replace it while it answers.
+func (f FaultView) obstructs(primary string) bool {
+	return f.blocksWritesOn(primary) || f.Server == primary && slices.Contains(admissionCodes, f.Code)
+}
+
+// obstacle returns the first such fault; the zero value for none.
+func (v *View) obstacle(primary string) FaultView {
+	if i := slices.IndexFunc(v.Faults, func(f FaultView) bool { return f.obstructs(primary) }); i >= 0 {
+		return v.Faults[i]
+	}
+	return FaultView{}
+}
+
 func (o OperationsView) awaitsAcknowledger() bool { return o.Running != nil && o.Running.commitsWait }
 
 func (s ServerView) needsAttention(primary bool) bool {

@@ -327,7 +327,7 @@ func (v *View) awaitPrimary(d *Diagnosis) {
 			return
 		}
 	}
-	switch source := v.sourceOfPrimary(); {
+	switch source, obstacle := v.sourceOfPrimary(), v.obstacle(v.outage.primary); {
 	case v.Drain != nil:
 		d.Means, d.Action = "A switchover from "+v.Drain.Server+" has not ended.", "Run lockstepctl explain"+v.where()
 	case v.Tick == 0:
@@ -340,6 +340,8 @@ func (v *View) awaitPrimary(d *Diagnosis) {
 		d.Code, d.Happened, d.Action = readiness.CodeNoHolder, "No monitor holds the majority of the locks.", v.capital(v.noHolderRemedy())
 	case v.Holder == HolderNone:
 		d.Means, d.Action = "No monitor holds the majority of the locks.", v.capital(v.noHolderRemedy())+"; see docs/runbooks/majority-lost.md"
+	case obstacle.Code != "":
+		v.remedy(d, obstacle)
 	case source != "":
 		d.Action = "To keep " + v.outage.primary + " as the primary, run STOP REPLICA; RESET REPLICA ALL there. " +
 			"If its replication from " + source + " is running, wait until it has caught up."

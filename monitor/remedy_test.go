@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -8,6 +9,21 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/topology"
 )
+
+func TestFailoverIsOfferedForAPrimaryThatDoesNotServe(t *testing.T) {
+	for code, offered := range map[string]bool{
+		"primary_busy": true, "disk_full": true, "offline_mode": true, "max_connections": true, "too_many_connections": true,
+		"no_new_connections": true, "writes_locked": false, "commits_wait": false, "disk_low": false,
+	} {
+		v := View{Tick: 1, Holder: HolderCanFailOver, Monitors: []PeerView{{Primary: true, Operates: true}},
+			outage: outageFacts{primary: "s1"},
+			Faults: []FaultView{{Code: code, Server: "s2", Remedy: "mend it"}, {Code: code, Server: "s1", Remedy: "mend it"}}}
+		offerFailover(&v, "s1")
+		require.Equal(t, "mend it", v.Faults[0].Remedy, "a replica")
+		require.Equal(t, offered, strings.HasSuffix(OutageOf(v).Remedy, "lockstepctl failover --force"), code)
+		require.Equal(t, code != "disk_low", v.obstacle("s1").Code == code, code)
+	}
+}
 
 func TestRemedyForAReinstalledServerComesFirst(t *testing.T) {
 	const up, denied = topology.Answered, topology.AccessDenied

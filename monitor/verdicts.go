@@ -75,6 +75,9 @@ func (m *Monitor) judge(observed []topology.Server, now time.Duration) []topolog
 	if i, detail = m.failover.CrashLooping(judged, m.publisher.Primary().Current, now, m.runner.Moving()); i >= 0 {
 		return withEvidence(judged, i, topology.CrashLoop, detail)
 	}
+	if i, detail = m.leader.Ousted(judged); i >= 0 {
+		return withEvidence(judged, i, topology.WriteFailed, detail)
+	}
 	return judged
 }
 

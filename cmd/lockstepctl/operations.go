@@ -173,7 +173,12 @@ func (a *app) operate(ctx context.Context, c *apiclient.Client, cluster string, 
 			return err
 		}
 		command.Login = dry.Login
-		if err := a.confirm(ctx, summary(reply.Plan)+risk+"\nStart it?"); err != nil {
+		if statesLoss(reply.Plan) {
+			err = a.confirmLoss(ctx, c, cluster, command, reply.Plan)
+		} else {
+			err = a.confirm(ctx, summary(reply.Plan)+risk+"\nStart it?")
+		}
+		if err != nil {
 			return err
 		}
 	} else if t.action == monitor.ActSwitchover && !f.dryRun {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -140,6 +141,10 @@ const maxBrief = 220
 // brief leaves out whole parts of a long diagnosis, because half a remedy could do harm.
 func brief(d monitor.Diagnosis) string {
 	const seeExplain, ellipsis = "See lockstepctl explain", "..."
+	if remedy, where, offered := strings.Cut(d.Action, evidence.OfferFailover); offered { // a remedy of its own, which is never left out
+		d.Action = remedy
+		return brief(d) + evidence.OfferFailover + where
+	}
 	for _, short := range []monitor.Diagnosis{
 		d,
 		{Happened: d.Happened, Action: d.Action, Command: d.Command},

@@ -202,7 +202,7 @@
         - names: [gtid_mode]
           meaning: MySQL's GTIDs are off. Run `prepare`
         - names: [offline_mode]
-          meaning: MySQL's `offline_mode` keeps clients and replicas from logging in. The server gets no readers; on the primary, writes stop without a failover
+          meaning: MySQL's `offline_mode` keeps clients and replicas from logging in. The server gets no readers; on the primary, writes stop without an automatic failover
         - names: [starts_writable]
           meaning: On MySQL, a persisted value overrides my.cnf. Run `RESET PERSIST read_only`
         - names: [max_connections]
@@ -307,7 +307,9 @@
         - names: [primary_down]
           meaning: The primary does not answer. Use `failover`
         - names: [primary_up]
-          meaning: The primary works. Use `switchover`
+          meaning: >-
+            The primary answers. Use `switchover`, or `--force` if it
+            [does not serve](../operate/failover.md#a-primary-that-answers-but-does-not-serve)
         - names: [rolling_in_progress]
           meaning: Another run of `lockstepctl rolling` [holds the cluster](../design/election.md#one-run-at-a-time)
         - names: [too_early]

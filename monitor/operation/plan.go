@@ -62,7 +62,8 @@ type Plan struct {
 	// Overrides are the checks that failed and were overridden by force.
 	Overrides []string `json:"overrides,omitempty"`
 	// Notes say what a switchover would wait for. In a dry run they also list the connections that it would kill,
-	// and the connected accounts that bypass read_only.
+	// and the connected accounts that bypass read_only. If an operator replaces a primary that is still running, they say
+	// whether a confirmed commit can be lost.
 	Notes []string `json:"notes,omitempty"`
 	// Lossy is true where one of these is that other servers have what the new primary lacks.
 	Lossy bool `json:"lossy,omitempty"`

@@ -12,7 +12,7 @@ import (
 )
 
 // failoverPlanner plans one failover. Its checks are in plan_failover_checks.go, and the steps of its phases in
-// plan_failover_relaylog.go, plan_failover_catchup.go and plan_failover_repoint.go.
+// plan_failover_running.go, plan_failover_relaylog.go, plan_failover_catchup.go and plan_failover_repoint.go.
 type failoverPlanner struct {
 	pl planner
 	c  Cluster
@@ -103,20 +103,6 @@ func (f *failoverPlanner) abandonUnacknowledged(donor int) (reason string) {
 	return reason
 }
 
-// fenceOldPrimary stops writes on a failed primary that still answers.
-func (f *failoverPlanner) fenceOldPrimary() []Step {
-	from := f.from
-	if !from.Evidence.Reachable() {
-		return nil
-	}
-	// Writes on a primary that has restarted could reuse GTIDs that other servers have, or lack semi-sync.
-	ro := newSetReadOnly(f.c, from).reversibleIf(from.Evidence == topology.WriteFailed)
-	return []Step{
-		ro.step(from.Name).asOptional(),
-		killClients("kill client connections", from, "open client transactions on "+from.Name+" cannot commit later"),
-	}
-}
-
 // promote ends a plan with the promotion of server i and its follow-ups.
 func (f *failoverPlanner) promote(plan Plan, i int, channel string, first ...reconcile.Duty) (Plan, error) {
 	to, a := f.c.Servers[i], f.pl.acknowledgers(i)
@@ -168,6 +154,7 @@ func (f *failoverPlanner) followUp(plan Plan, i int, semiSync bool, first []reco
 	if !f.r.Revoke { // otherwise the replicas have been repointed already
 		replicas, plan.Reason = b.replicaDuties(Failover, to, !f.from.Up() || f.k.lossy), plan.Reason+b.lateFollowers(to)
 	}
+	plan.Notes, plan.intent.Seals = f.lossNotes(), f.interruptsWrites()
 	plan.intent.Required = f.required(cmp.Or(plan.donor, to.Name))
 	return b.withDuties(plan, first, b.primaryDuties(to, semiSync), b.feedDuties(to, f.c.linkFrom(i, source)), early.remaining(replicas))
 }

@@ -18,7 +18,11 @@ func (f *failoverPlanner) applyRelayLog(s topology.Server, link *topology.Replic
 	apply := waitStep("apply relay log", s.Name, "its relay log is fully applied ("+dialect.Of(s).Wording().Applied+")", limit,
 		"its relay log is empty", applied)
 	relax, restore := f.relaxSync(s, link.Received)
-	steps := slices.Concat(f.unblockApplier(s, link), relax, []Step{apply}, f.stopReceiving(s, link), f.waitForLocks(), f.stopAcknowledgers(s.Name))
+	drain := slices.Concat(relax, []Step{apply}, f.stopReceiving(s, link))
+	if f.mayBeCommitting() { // the relay log may never be empty while it receives
+		drain = slices.Concat(f.stopInTurn(s), relax, []Step{apply})
+	}
+	steps := slices.Concat(f.unblockApplier(s, link), drain, f.waitForLocks(), f.stopAcknowledgers(s.Name))
 
 	// If somebody has restarted its replication meanwhile, it is stopped again and applies what it has received.
 	settled := all(ioStaysStopped(s.Name, link.Name), applied, noPartialTransaction(s.Name, from))
@@ -65,9 +69,14 @@ func (f *failoverPlanner) looksUpPrimary(link *topology.Replication) bool {
 // stopAllIO stops the IO threads of the primary's replicas in one round trip, including those in maintenance, which
 // acknowledge too. Only that of the required replica has to stop.
 func (f *failoverPlanner) stopAllIO(required string) []Step {
+	return f.stopIOThreads(f.c.Graph.Replicas(f.c.Primary, false), required)
+}
+
+// stopIOThreads does that for some of the replicas.
+func (f *failoverPlanner) stopIOThreads(replicas []int, required string) []Step {
 	var stops, last []Step
 	var others []nudge
-	for _, i := range f.c.Graph.Replicas(f.c.Primary, false) {
+	for _, i := range replicas {
 		s, l := f.c.Servers[i], f.c.linkFrom(i, f.c.Primary)
 		optional := s.Name != required
 		if l == nil || !s.Up() || s.SameAs != "" {

@@ -17,6 +17,8 @@ import (
 // conditions are problems of a server that only background checks find. Each lasts until an instant.
 type conditions struct {
 	lowDisk, drift, lockedAccount time.Duration
+	// crowded is max_connections for clients alone, of which those that are connected go on. Only tests set it.
+	crowded time.Duration
 }
 
 // Look is a query on a side connection, which holds no lock.
@@ -101,7 +103,9 @@ func (s *server) report(sql string) []sqlrows.Table {
 			newTable([]string{topology.UTCOffset, topology.ReadOnlyOrigin}, []string{"0", origin}),
 		}
 	case strings.Contains(sql, "'Threads_connected'"): // a full server has refused the connection
-		return []sqlrows.Table{newTable(variables, []string{"Threads_connected", "1"}), newTable([]string{"max_connections"}, []string{"151"})}
+		connected := during(s.conditions.crowded, "151", "1")
+		return []sqlrows.Table{newTable(variables, []string{"Threads_connected", connected}),
+			newTable([]string{"max_connections"}, []string{"151"})}
 	case strings.Contains(sql, " AS tab FROM information_schema.TABLES"):
 		return []sqlrows.Table{newTable([]string{"name"}, s.emptyTables...)}
 	case strings.Contains(sql, "ENGINE IN ('MyISAM'"):

@@ -24,6 +24,9 @@ import (
 
 // Leader acts on the decisions of the other packages.
 type Leader struct {
+	// Obstacle returns the fault that keeps the current primary from serving clients; the zero value for none.
+	Obstacle func() snapshot.Fault
+
 	env       *env.Env
 	store     *store.Store
 	runner    *runner.Runner
@@ -46,6 +49,8 @@ type term struct {
 	quieting evidence.Quieting
 	// pending is why no failover has started although the primary has failed.
 	pending string
+	// ousting is the last failover that an operator has started from a running primary, or nil.
+	ousting *operation.Run
 	// resetAt is when an unfinished reset-replication may be repeated.
 	resetAt time.Duration
 	// unlogged is topology.Server.Unlogged of each server, for when its rebuild or rejoin has succeeded.
@@ -160,6 +165,9 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 func (l *Leader) advance(ctx context.Context, x *executor.Executor) time.Duration {
 	if !l.runner.Busy() {
 		return 0
+	}
+	if i, _ := l.Ousted(x.Snapshot.Servers); i >= 0 {
+		return env.MinGap // the next tick unpublishes it, before a statement can hang on the connection that holds its locks
 	}
 	if l.runner.Moving() && l.runner.Current().Plan.Kind == operation.Failover && l.failover.RecordPartials(x.Snapshot) {
 		l.store.Write(ctx, x, l.env.Timing.Interval/4)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -21,34 +23,15 @@ func refusedFor(kind operation.Kind, f snapshot.Fault) error {
 // Request plans what an operator asks for and, unless it is a dry run, starts it. It may only be called from
 // the serve function of Act, in the role of the primary monitor.
 func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) (plan operation.Plan, id string, err error) {
-	x, move := l.term.x, l.runner.Current()
-	if l.store.Closed.Holds() {
-		return plan, "", refusedFor(r.Kind, l.store.Closed.Fault())
-	}
-	// A switchover would take the remaining events for ones that an operator has disabled.
-	eventsLeft := l.store.State().Intent.Owes(reconcile.EnableEvents) && x.Snapshot.Serving() && !l.runner.Moving()
-	if r.Kind == operation.Switchover && eventsLeft && !dryRun && !r.Force {
-		return plan, "", fmt.Errorf("%w: scheduled events are still being enabled on %s (an override leaves the rest disabled)",
-			ErrBusy, x.Snapshot.Primary.Current)
-	}
-	c := l.planner.Prepare(ctx, x, r)
-	switch other := l.runner.Rebuilding(); {
-	case l.runner.Moving() && !dryRun:
-		err = fmt.Errorf("%w: %s %s", ErrBusy, move.Plan.Kind, move.Record.ID)
-	case r.Kind == operation.Rebuild && other != nil:
-		err = fmt.Errorf("%w: %s is being rebuilt: %s", ErrBusy, other.Plan.To, other.Record.ID)
-	case r.Kind == operation.Relocate && l.runner.Busy() && !dryRun: // two moves that are safe alone can make a cycle
-		err = fmt.Errorf("%w: relocate when it has ended; see lockstepctl history", ErrBusy)
-	case r.Kind == operation.Flashback && l.store.Unknown(x.Snapshot):
-		err = fmt.Errorf("%w: the state table has not been read yet; try again", ErrBusy)
-	case r.Kind == operation.Flashback && l.runner.On(r.To) != nil:
-		err = fmt.Errorf("%w: %s %s", ErrBusy, l.runner.On(r.To).Plan.Kind, l.runner.On(r.To).Record.ID)
-	case r.Kind == operation.Failover:
-		err = l.failover.CheckManual(x.Snapshot, x.Now(), r.Force)
-	}
-	if err != nil {
+	x := l.term.x
+	if err = l.admit(x, r, dryRun); err != nil {
 		return plan, "", err
 	}
+	_, resetting := l.resetFault(x.Snapshot)
+	if r.Kind == operation.Failover && failover.Running(x.Snapshot) && !resetting {
+		return l.oust(ctx, r, dryRun)
+	}
+	c := l.planner.Prepare(ctx, x, r)
 	if dryRun && r.Kind == operation.Switchover {
 		l.planner.ListAffected(ctx, x, &c)
 	}
@@ -57,7 +40,7 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 	if vouched {
 		c.Servers = snapshot.Amend(c.Servers, c.Index(r.To), func(sv *topology.Server) { sv.Rebuilding = "" })
 	}
-	switch _, resetting := l.resetFault(x.Snapshot); {
+	switch {
 	case resetting:
 		plan, err = l.planRestOfReset(ctx, x, r)
 	case r.Kind == operation.Flashback:
@@ -90,4 +73,32 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 		l.store.Rebuilds.End(r.To)
 	}
 	return plan, l.start(ctx, x, plan, r).Record.ID, nil
+}
+
+// admit returns why a request is not even planned now.
+func (l *Leader) admit(x *executor.Executor, r operation.Request, dryRun bool) error {
+	if l.store.Closed.Holds() {
+		return refusedFor(r.Kind, l.store.Closed.Fault())
+	}
+	// A switchover would take the remaining events for ones that an operator has disabled.
+	eventsLeft := l.store.State().Intent.Owes(reconcile.EnableEvents) && x.Snapshot.Serving() && !l.runner.Moving()
+	if r.Kind == operation.Switchover && eventsLeft && !dryRun && !r.Force {
+		return fmt.Errorf("%w: scheduled events are still being enabled on %s (an override leaves the rest disabled)",
+			ErrBusy, x.Snapshot.Primary.Current)
+	}
+	switch move, other := l.runner.Current(), l.runner.Rebuilding(); {
+	case l.runner.Moving() && !dryRun:
+		return fmt.Errorf("%w: %s %s", ErrBusy, move.Plan.Kind, move.Record.ID)
+	case r.Kind == operation.Rebuild && other != nil:
+		return fmt.Errorf("%w: %s is being rebuilt: %s", ErrBusy, other.Plan.To, other.Record.ID)
+	case r.Kind == operation.Relocate && l.runner.Busy() && !dryRun: // two moves that are safe alone can make a cycle
+		return fmt.Errorf("%w: relocate when it has ended; see lockstepctl history", ErrBusy)
+	case r.Kind == operation.Flashback && l.store.Unknown(x.Snapshot):
+		return fmt.Errorf("%w: the state table has not been read yet; try again", ErrBusy)
+	case r.Kind == operation.Flashback && l.runner.On(r.To) != nil:
+		return fmt.Errorf("%w: %s %s", ErrBusy, l.runner.On(r.To).Plan.Kind, l.runner.On(r.To).Record.ID)
+	case r.Kind == operation.Failover:
+		return l.failover.CheckManual(x.Snapshot, x.Now(), r.Force, l.Obstacle())
+	}
+	return nil
 }

@@ -212,23 +212,3 @@ func (c *Controller) RecoveryDue(s *snapshot.Snapshot, now time.Duration) bool {
 
 // LowDiskStarted notes that such a switchover has begun.
 func (c *Controller) LowDiskStarted(now time.Duration) { c.lowDiskAt = now }
-
-// CheckManual returns a *operation.RefusedError if an operator may not start a failover yet.
-func (c *Controller) CheckManual(s *snapshot.Snapshot, now time.Duration, force bool) error {
-	var r operation.Refusal
-	switch p, _ := s.Current(); {
-	case p == nil:
-		return nil
-	case p.Up() && p.NoSpace:
-		r = operation.Refusal{Code: "primary_up", Text: "the primary " + p.Name + " answers, though its disk is full",
-			Remedy: "free disk space there, or kill the server (kill -9) and try again"}
-	case p.Up():
-		r = operation.Refusal{Code: "primary_up", Text: "the primary " + p.Name + " answers", Remedy: "use switchover"}
-	case force || c.verdict.Due(now):
-		return nil
-	default:
-		r = operation.Refusal{Code: "not_safe_yet", Text: c.verdict.Reason, Force: true,
-			Remedy: "wait, or override if you know that it is down"}
-	}
-	return &operation.RefusedError{Kind: operation.Failover, Refusals: []operation.Refusal{r}}
-}

@@ -34,6 +34,8 @@ type Intent struct {
 	// Lossy is true if other servers may have transactions that To lacks.
 	Lossy  bool   `json:"lossy,omitempty"`
 	Duties []Duty `json:"duties,omitempty"`
+	// Seals is true if an operator's failover sets From read-only, which has to be undone if there is no promotion.
+	Seals bool `json:"seals,omitempty"`
 	// Events is nil unless a switchover has listed the scheduled events of From.
 	Events *Events `json:"events,omitempty"`
 	// Histories is nil until a reset-replication deletes the first history.
@@ -64,6 +66,11 @@ type Origin struct {
 type Events struct {
 	// Disabled are the schemas and names of the events that did not run on the former primary.
 	Disabled [][2]string `json:"disabled,omitempty"`
+}
+
+// MayHaveSealed reports whether a failover that has recorded no promotion may have left a server read-only.
+func (in Intent) MayHaveSealed(server string) bool {
+	return in.Stage == Planned && in.Seals && in.From == server
 }
 
 // Owes reports whether a task is left to do on any server.

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
-// makeWritable makes a read-only primary writable, if the policy says so or an interrupted switchover left it
+// makeWritable makes a read-only primary writable, if the policy says so or an interrupted operation left it
 // read-only. If another server could be the primary, an operator has to choose.
 var makeWritable = &Rule{Name: "make_writable", Plan: planWritable, Faults: readOnlyPrimaryFaults}
 
@@ -21,7 +21,7 @@ func planWritable(in *Input) []Fix {
 		return nil
 	}
 	enforced := keptWritable(in, p) && !in.State.Paused
-	interrupted := in.State.Move.Unfinished() && in.State.Move.From == p.Name
+	interrupted := in.State.Move.Unfinished() && in.State.Move.From == p.Name || in.State.Intent.MayHaveSealed(p.Name)
 	if (!enforced && !interrupted) || !mayResume(in, i).OK() {
 		return nil
 	}

@@ -16,6 +16,12 @@ var busyMutants = []mutant{
 	{"a binary log that crawls makes no progress", test{sim, "TestProgressEarnsNoTime"}, []edit{
 		{progressFile, "g.writeRate >= minWriteRate", "g.writeRate > 0"},
 	}},
+	{"force gives up no commit of a primary that answers", test{sim, "TestForceGivesUpNoCommitOfAPrimaryThatAnswers"}, []edit{
+		{"monitor/internal/act/oust.go", `p.Up() && p.SemiSync.Weakness() == ""`, "false"},
+	}},
+	{"running commits are not killed", test{operation, "TestClientsOfAWritablePrimaryAreNotKilled"}, []edit{
+		{"monitor/operation/plan_failover_running.go", "case s.ReadOnly != topology.Yes:", "case false:"},
+	}},
 	{"a transfer does not excuse stalled storage", test{sim, "TestProgressEarnsNoTime"}, []edit{
 		{progressFile, "w == sendingLog && !storage", "w == sendingLog"},
 	}},

@@ -1,0 +1,79 @@
+package act
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// An operator ousts a primary by replacing it while it is running. It then counts as a primary that fails the write probe,
+// and is unpublished, replaced and healed in the same way.
+
+// Ousted returns the position of a primary that answers while an operator's failover replaces it, or -1.
+func (l *Leader) Ousted(servers []topology.Server) (i int, detail string) {
+	if l.term == nil || !l.runner.Moving() || l.runner.Current() != l.term.ousting {
+		return -1, ""
+	}
+	if i = snapshot.Index(servers, l.term.ousting.Plan.From); i < 0 || !servers[i].Up() {
+		return -1, ""
+	}
+	return i, "an operator is replacing it"
+}
+
+// oust plans that failover and, unless it is a dry run, starts it.
+func (l *Leader) oust(ctx context.Context, r operation.Request, dryRun bool) (plan operation.Plan, id string, err error) {
+	x := l.term.x
+	observed := x.Snapshot
+	defer func() { x.Snapshot = observed }()
+	p, i := observed.Current()
+	if p.Up() {
+		failed := *observed
+		failed.Servers = snapshot.Amend(failed.Servers, i, func(sv *topology.Server) { sv.Evidence = topology.WriteFailed })
+		x.Snapshot = &failed
+	}
+	c := l.planner.Prepare(ctx, x, r)
+	r.NotBefore = l.failover.UnpublishedAt(observed, x.Now())
+
+	// A forced plan omits steps that protect confirmed commits, so it is made only if there is a refusal to override.
+	unforced := r
+	unforced.Force = false
+	plan, err = l.planner.Plan(ctx, x, c, unforced)
+	if refused, ok := errors.AsType[*operation.RefusedError](err); ok && r.Force {
+		if p.Up() && p.SemiSync.Weakness() == "" {
+			return plan, "", withoutOverrides(refused, p.Name)
+		}
+		plan, err = l.planner.Plan(ctx, x, c, r)
+	}
+	if err != nil {
+		return plan, "", err
+	}
+	why := p.Name + ": " + p.Why()
+	if p.Up() {
+		why = l.Obstacle().Text
+	}
+	if plan.Reason = why + "; " + plan.Reason; dryRun {
+		return plan, "", nil
+	}
+	l.term.ousting = l.start(ctx, x, plan, r)
+	return plan, l.term.ousting.Record.ID, nil
+}
+
+// withoutOverrides explains why force does not help: the operator has asked to replace a primary, and not to give up its commits.
+func withoutOverrides(refused *operation.RefusedError, primary string) error {
+	if !slices.ContainsFunc(refused.Refusals, func(r operation.Refusal) bool { return r.Force }) {
+		return refused
+	}
+	for i := range refused.Refusals {
+		refused.Refusals[i].Force = false
+	}
+	refused.Refusals = append(refused.Refusals, operation.Refusal{
+		Code: failover.CodePrimaryUp, Text: "the primary " + primary + " answers, so --force overrides no check that protects its commits",
+		Remedy: "remove the other obstacles; to accept a loss, first end " + primary + " with kill -9",
+	})
+	return refused
+}

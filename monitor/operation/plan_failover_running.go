@@ -1,0 +1,112 @@
+package operation
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// This file has what a failover needs if the old primary is still running.
+// docs/design/promotion.md#a-primary-that-answers has the argument.
+
+// fenceOldPrimary stops writes on a failed primary that still answers.
+func (f *failoverPlanner) fenceOldPrimary() []Step {
+	from := f.from
+	if !from.Evidence.Reachable() {
+		return nil
+	}
+	// Writes on a primary that has restarted could reuse GTIDs that other servers have, or lack semi-sync.
+	reversible := from.Evidence == topology.WriteFailed && (f.r.Automatic || f.interruptsWrites())
+	kill := killClients("kill client connections", from, "open client transactions on "+from.Name+" cannot commit later")
+	if from.Flavor == topology.MariaDB && from.Evidence == topology.WriteFailed && evidence.MeantLossless(f.semiSync) {
+		kill.action = killIfReadOnly{kill.action}
+	}
+	return []Step{newSetReadOnly(f.c, from).reversibleIf(reversible).step(from.Name).asOptional(), kill}
+}
+
+// killIfReadOnly is the kind of step that kills the clients of a MariaDB primary only if no commit is running there. A killed
+// commit that waits for the binary log skips its wait for an acknowledgement later, for every client that joins its group.
+type killIfReadOnly struct{ action }
+
+func (k killIfReadOnly) poll(x *execution) result {
+	switch s := x.server(); {
+	case !s.Up() && !s.Evidence.Reachable():
+		return done("connections could not be listed: " + s.Why())
+	case s.SeenAt < x.lane.attempt.began:
+		return waitFor(s.Name + " has not answered since")
+	case s.ReadOnly != topology.Yes:
+		return done("none is killed, because that would confirm the commits that are still running")
+	}
+	return k.action.poll(x)
+}
+
+// mayBeCommitting reports whether an operator replaces a primary that may be confirming commits all the while.
+func (f *failoverPlanner) mayBeCommitting() bool {
+	e := f.from.Evidence
+	return !f.r.Automatic && !f.r.Revoke && (e == topology.WriteFailed || e == topology.TooManyConnections)
+}
+
+// interruptsWrites reports whether an operator's failover sets a writable primary read-only.
+func (f *failoverPlanner) interruptsWrites() bool {
+	return f.mayBeCommitting() && f.from.Evidence.Reachable() && f.from.ReadOnly == topology.No
+}
+
+// stopInTurn stops the IO threads of all replicas, and that of the donor last, so that no other replica overtakes the donor.
+func (f *failoverPlanner) stopInTurn(donor topology.Server) []Step {
+	i, from := f.c.Index(donor.Name), f.from.Name
+	others := slices.DeleteFunc(slices.Clone(f.c.Graph.Replicas(f.c.Primary, false)), func(j int) bool { return j == i })
+	what, until := "no other replica has received more", mostAdvanced(donor.Name, from, f.abandoned...)
+	if f.semiSync.Weakness() != "" { // confirmed commits may be on no replica yet
+		what, until = "it has received what "+from+" has logged", all(until, receivedLog(donor.Name, from))
+	}
+	catchUp := waitStep("receive last commits", donor.Name, what, statementLimit, donor.Name+" is the most advanced replica", until)
+	return slices.Concat(f.stopIOThreads(others, ""), []Step{catchUp.asOptional()}, f.stopIOThreads([]int{i}, donor.Name))
+}
+
+// receivedLog holds when a replica has received what its source had logged when the wait began, or can receive no more.
+func receivedLog(server, source string) condition {
+	var logged *gtid.Position
+	return func(c Cluster, _ time.Duration) (bool, string) {
+		c = c.withPrimary(source)
+		if logged == nil {
+			logged = new(c.Servers[c.Primary].BinlogPos)
+		}
+		i := c.Index(server)
+		id := c.facts().Lacking(i, *logged)
+		return id == "" || !c.facts().Connected(i), server + " has not received " + id
+	}
+}
+
+// lossNotes tell an operator whether replacing such a primary can lose a confirmed commit.
+func (f *failoverPlanner) lossNotes() []string {
+	if !f.mayBeCommitting() {
+		return nil
+	}
+	if why := f.lossRisk(); why != "" {
+		return []string{"confirmed commits CAN BE LOST: " + why}
+	}
+	return []string{"no confirmed commit is lost: " + f.from.Name + " uses lossless semi-sync, and its replicas stop acknowledging first"}
+}
+
+// lossRisk says why the successor may lack a commit that the old primary has confirmed or will confirm; "" if it cannot.
+func (f *failoverPlanner) lossRisk() string {
+	switch weak := f.semiSync.Weakness(); {
+	case weak != "":
+		return f.from.Name + " can confirm commits that no replica has: " + weak
+	case f.r.Force:
+		return "checks that protect them are overridden"
+	case f.pl.p.RelayLog == RelayLogProceed:
+		return "relay_log is proceed"
+	case !f.c.Revocation.AcknowledgersKnown:
+		return "not all semi-sync clients of " + f.from.Name + " are known, and another one could acknowledge its commits"
+	}
+	for _, i := range f.couldReconnect(-1) {
+		if s := &f.c.Servers[i]; !s.Up() {
+			return s.Name + " does not answer, and could acknowledge commits of " + f.from.Name
+		}
+	}
+	return ""
+}

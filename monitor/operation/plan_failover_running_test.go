@@ -1,0 +1,72 @@
+package operation
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func runningPrimary(changes ...change) []topology.Server {
+	changes = append([]change{probedAs(topology.WriteFailed), strong}, changes...)
+	return list(server(1, changes...), replica(2, 1, acknowledges), replica(3, 1, acknowledges))
+}
+
+func TestFailoverSaysWhatItCanLose(t *testing.T) {
+	t.Parallel()
+	const lossless = "no confirmed commit is lost"
+	for name, x := range map[string]struct {
+		servers []topology.Server
+		unknown bool
+		policy  func(*Policy)
+		request Request
+		want    string
+	}{
+		"lossless":          {servers: runningPrimary(), want: lossless},
+		"refuses monitor":   {servers: runningPrimary(probedAs(topology.TooManyConnections)), want: lossless},
+		"asynchronous":      {servers: runningPrimary(func(s *topology.Server) { s.SemiSync.PrimaryOn = false }), want: "enabled is OFF"},
+		"semi-sync timeout": {servers: runningPrimary(func(s *topology.Server) { s.SemiSync.Timeout = second }), want: "timeout is 1s"},
+		"unknown client":    {servers: runningPrimary(), unknown: true, want: "not all semi-sync clients"},
+		"replica is down":   {servers: append(runningPrimary(), replica(4, 1, acknowledges, down)), want: "s4 does not answer"},
+		"relay log is lost": {servers: runningPrimary(), policy: func(p *Policy) { p.RelayLog = RelayLogProceed }, want: "proceed"},
+		"overridden":        {servers: runningPrimary(), request: Request{Force: true}, want: "overridden"},
+	} {
+		c, p := cluster(x.servers...), policy()
+		if c.Revocation.AcknowledgersKnown = !x.unknown; x.policy != nil {
+			p = policy(x.policy)
+		}
+		plan, err := PlanFailover(c, p, x.request)
+		require.NoError(t, err, name)
+		require.Len(t, plan.Notes, 1, name)
+		require.Contains(t, plan.Notes[0], x.want, name)
+		require.Equal(t, x.want != lossless, strings.Contains(plan.Notes[0], "CAN BE LOST"), name)
+	}
+}
+
+func TestClientsOfAWritablePrimaryAreNotKilled(t *testing.T) {
+	t.Parallel()
+	for name, x := range map[string]struct {
+		commitsRun, asynchronous, killed bool
+	}{
+		"read-only":            {killed: true},
+		"commits run":          {commitsRun: true},
+		"no commit ever waits": {commitsRun: true, asynchronous: true, killed: true},
+	} {
+		f := newFake(t, runningPrimary(func(s *topology.Server) { s.SemiSync.PrimaryOn = !x.asynchronous })...)
+		f.sessions["s1"] = []uint64{8}
+		if x.commitsRun {
+			f.rule(rule{server: "s1", sql: "read_only=1", answer: Answer{Known: true, Code: 1205, Err: errTest}})
+		}
+		run := f.start(policy(), Request{Kind: Failover, Automatic: true})
+		for n := 0; n < 100 && run.main.next < 2; n++ {
+			f.at += pollPause
+			f.server("s1").SeenAt = f.at
+			run.Advance(t.Context(), f.look(), f)
+		}
+		require.GreaterOrEqual(t, run.main.next, 2, name)
+		require.Equal(t, x.killed, slices.ContainsFunc(f.log, func(l string) bool { return strings.HasPrefix(l, "s1: KILL") }), name)
+	}
+}
