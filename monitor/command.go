@@ -68,7 +68,8 @@ type Command struct {
 	// Below is the new source of the Server that is relocated.
 	Below string `json:"below,omitempty"`
 	// Value is what is set: on or off for maintenance and drain; prefer, neutral or
-	// must_not for promotion; "" to return to the configuration.
+	// must_not for promotion; "" to return to the configuration. For a failover, "accept: "
+	// and the note of a dry run's plan refuses every plan with another note.
 	Value string `json:"value,omitempty"`
 	// Reason says why a pause or a maintenance begins. It is one line of at most 200 characters.
 	Reason string `json:"reason,omitempty"`

@@ -5,8 +5,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/act"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
@@ -125,7 +127,15 @@ func (in *inbox) switchFrom(ctx context.Context, s *snapshot.Snapshot, c Command
 func startOperation(ctx context.Context, l *act.Leader, c Command) (Reply, error) {
 	r := c.request()
 	r.RequestedBy = requester(ctx)
-	switch plan, id, err := l.Request(ctx, r, c.DryRun); {
+	var plan operation.Plan
+	var id string
+	var err error
+	if note, accepted := strings.CutPrefix(c.Value, evidence.AcceptsNote); accepted && c.Action == ActFailover {
+		plan, id, err = l.RequestAccepted(ctx, r, note, c.DryRun)
+	} else {
+		plan, id, err = l.Request(ctx, r, c.DryRun)
+	}
+	switch {
 	case err != nil:
 		return Reply{}, err
 	case c.DryRun:

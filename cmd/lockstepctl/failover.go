@@ -1,13 +1,8 @@
 package main
 
 import (
-	"context"
-	"errors"
-	"slices"
-
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -27,17 +22,4 @@ func (a *app) failoverCommand() *cobra.Command {
 // statesLoss reports whether a plan says itself what it can lose, as a failover from a running primary does.
 func statesLoss(p *operation.Plan) bool {
 	return p != nil && p.Kind == operation.Failover && len(p.Notes) > 0
-}
-
-// confirmLoss asks about such a plan. The answer holds only for the loss that was shown.
-func (a *app) confirmLoss(ctx context.Context, c *apiclient.Client, cluster string, command monitor.Command, shown *operation.Plan) error {
-	if err := a.confirm(ctx, summary(shown)+"Start it?"); err != nil {
-		return err
-	}
-	command.DryRun = true
-	reply, err := a.send(ctx, c, cluster, command)
-	if err == nil && (reply.Plan == nil || !slices.Equal(reply.Plan.Notes, shown.Notes)) {
-		return errors.New("the failover was not started, because the cluster has changed since the question; repeat the command")
-	}
-	return err
 }

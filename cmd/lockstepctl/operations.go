@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -173,12 +174,10 @@ func (a *app) operate(ctx context.Context, c *apiclient.Client, cluster string, 
 			return err
 		}
 		command.Login = dry.Login
-		if statesLoss(reply.Plan) {
-			err = a.confirmLoss(ctx, c, cluster, command, reply.Plan)
-		} else {
-			err = a.confirm(ctx, summary(reply.Plan)+risk+"\nStart it?")
+		if risk += "\n"; statesLoss(reply.Plan) { // the answer holds only for the loss that is shown
+			risk, command.Value = "", evidence.AcceptsNote+reply.Plan.Notes[0]
 		}
-		if err != nil {
+		if err := a.confirm(ctx, summary(reply.Plan)+risk+"Start it?"); err != nil {
 			return err
 		}
 	} else if t.action == monitor.ActSwitchover && !f.dryRun {
@@ -187,6 +186,9 @@ func (a *app) operate(ctx context.Context, c *apiclient.Client, cluster string, 
 	reply, err := a.sendAs(ctx, c, cluster, &command, f.login)
 	if err != nil {
 		return err
+	}
+	if f.yes && !f.dryRun && statesLoss(reply.Plan) {
+		a.warnOf(reply.Plan)
 	}
 	return a.showOperation(ctx, c, cluster, reply, f)
 }

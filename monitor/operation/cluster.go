@@ -95,7 +95,7 @@ type Cluster struct {
 	AsynchronousSince map[string]gtid.Position
 	// Revocation is what decides, beyond a probe, whether SilentPrimaryDelay applies.
 	Revocation Revocation
-	// Workload is what the primary's clients are doing. It is known only when a switchover is planned.
+	// Workload is what the primary's clients are doing. Most of it is known only when a switchover is planned.
 	Workload workload.Workload
 	// NoLogin is what servers have said that refuse the account of replicas, wherever it logs in from.
 	NoLogin map[string]string

@@ -154,7 +154,7 @@ func (f *failoverPlanner) followUp(plan Plan, i int, semiSync bool, first []reco
 	if !f.r.Revoke { // otherwise the replicas have been repointed already
 		replicas, plan.Reason = b.replicaDuties(Failover, to, !f.from.Up() || f.k.lossy), plan.Reason+b.lateFollowers(to)
 	}
-	plan.Notes, plan.intent.Seals = f.lossNotes(), f.interruptsWrites()
+	plan.Notes, plan.intent.Seals = f.lossNotes(i, early), f.interruptsWrites()
 	plan.intent.Required = f.required(cmp.Or(plan.donor, to.Name))
 	return b.withDuties(plan, first, b.primaryDuties(to, semiSync), b.feedDuties(to, f.c.linkFrom(i, source)), early.remaining(replicas))
 }

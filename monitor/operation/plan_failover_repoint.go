@@ -32,6 +32,9 @@ func (f *failoverPlanner) repointEarly(to int, reversible bool) (earlyRepointing
 	if f.r.Force {
 		return early, nil
 	}
+	if f.mayBeCommitting() && f.needsLastingFence() { // the old primary is known to run, so the fence is worth the wait for every replica
+		replicas = slices.DeleteFunc(f.couldReconnect(to), func(i int) bool { return !f.canRepoint(i, to) })
+	}
 	for _, d := range b.replicaDuties(Failover, f.c.Servers[to], true) {
 		if !slices.Contains(replicas, f.c.Index(d.Server)) {
 			continue

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -21,10 +20,15 @@ func (f *failoverPlanner) fenceOldPrimary() []Step {
 	// Writes on a primary that has restarted could reuse GTIDs that other servers have, or lack semi-sync.
 	reversible := from.Evidence == topology.WriteFailed && (f.r.Automatic || f.interruptsWrites())
 	kill := killClients("kill client connections", from, "open client transactions on "+from.Name+" cannot commit later")
-	if from.Flavor == topology.MariaDB && from.Evidence == topology.WriteFailed && evidence.MeantLossless(f.semiSync) {
+	if from.Flavor == topology.MariaDB && from.Evidence == topology.WriteFailed && f.onlyReplicasConfirm() {
 		kill.action = killIfReadOnly{kill.action}
 	}
 	return []Step{newSetReadOnly(f.c, from).reversibleIf(reversible).step(from.Name).asOptional(), kill}
+}
+
+// onlyReplicasConfirm reports whether the old primary's commits wait once its replicas have left, as far as is known.
+func (f *failoverPlanner) onlyReplicasConfirm() bool {
+	return f.semiSync.Weakness() == "" && f.c.Workload.UnknownAcknowledgers == 0
 }
 
 // killIfReadOnly is the kind of step that kills the clients of a MariaDB primary only if no commit is running there. A killed
@@ -81,18 +85,22 @@ func receivedLog(server, source string) condition {
 }
 
 // lossNotes tell an operator whether replacing such a primary can lose a confirmed commit.
-func (f *failoverPlanner) lossNotes() []string {
+func (f *failoverPlanner) lossNotes(successor int, early earlyRepointing) []string {
 	if !f.mayBeCommitting() {
 		return nil
 	}
-	if why := f.lossRisk(); why != "" {
+	if why := f.lossRisk(successor, early); why != "" {
 		return []string{"confirmed commits CAN BE LOST: " + why}
 	}
-	return []string{"no confirmed commit is lost: " + f.from.Name + " uses lossless semi-sync, and its replicas stop acknowledging first"}
+	promise := "no confirmed commit is lost: " + f.from.Name + " uses lossless semi-sync, and its replicas stop acknowledging first"
+	if f.from.Evidence == topology.TooManyConnections {
+		promise += "; this assumes that its semi-sync settings and clients have not changed since it last admitted the monitor"
+	}
+	return []string{promise}
 }
 
 // lossRisk says why the successor may lack a commit that the old primary has confirmed or will confirm; "" if it cannot.
-func (f *failoverPlanner) lossRisk() string {
+func (f *failoverPlanner) lossRisk(successor int, early earlyRepointing) string {
 	switch weak := f.semiSync.Weakness(); {
 	case weak != "":
 		return f.from.Name + " can confirm commits that no replica has: " + weak
@@ -103,9 +111,12 @@ func (f *failoverPlanner) lossRisk() string {
 	case !f.c.Revocation.AcknowledgersKnown:
 		return "not all semi-sync clients of " + f.from.Name + " are known, and another one could acknowledge its commits"
 	}
-	for _, i := range f.couldReconnect(-1) {
-		if s := &f.c.Servers[i]; !s.Up() {
+	for _, i := range f.couldReconnect(successor) {
+		switch s := &f.c.Servers[i]; {
+		case !s.Up():
 			return s.Name + " does not answer, and could acknowledge commits of " + f.from.Name
+		case f.needsLastingFence() && !slices.Contains(early.replicas, s.Name):
+			return s.Name + " cannot be repointed first, and would acknowledge commits of " + f.from.Name + " if its replication started again"
 		}
 	}
 	return ""

@@ -18,6 +18,7 @@ func runningPrimary(changes ...change) []topology.Server {
 func TestFailoverSaysWhatItCanLose(t *testing.T) {
 	t.Parallel()
 	const lossless = "no confirmed commit is lost"
+	diskFull := func(s *topology.Server) { s.NoSpace = true }
 	for name, x := range map[string]struct {
 		servers []topology.Server
 		unknown bool
@@ -31,6 +32,8 @@ func TestFailoverSaysWhatItCanLose(t *testing.T) {
 		"semi-sync timeout": {servers: runningPrimary(func(s *topology.Server) { s.SemiSync.Timeout = second }), want: "timeout is 1s"},
 		"unknown client":    {servers: runningPrimary(), unknown: true, want: "not all semi-sync clients"},
 		"replica is down":   {servers: append(runningPrimary(), replica(4, 1, acknowledges, down)), want: "s4 does not answer"},
+		"four servers":      {servers: append(runningPrimary(), replica(4, 1, acknowledges)), want: lossless},
+		"replica is stuck":  {servers: append(runningPrimary(), replica(4, 1, acknowledges, diskFull)), want: "s4 cannot be repointed first"},
 		"relay log is lost": {servers: runningPrimary(), policy: func(p *Policy) { p.RelayLog = RelayLogProceed }, want: "proceed"},
 		"overridden":        {servers: runningPrimary(), request: Request{Force: true}, want: "overridden"},
 	} {
@@ -43,24 +46,35 @@ func TestFailoverSaysWhatItCanLose(t *testing.T) {
 		require.Len(t, plan.Notes, 1, name)
 		require.Contains(t, plan.Notes[0], x.want, name)
 		require.Equal(t, x.want != lossless, strings.Contains(plan.Notes[0], "CAN BE LOST"), name)
+		if x.want == lossless { // every other replica leaves before the promotion
+			early := slices.DeleteFunc(slices.Clone(plan.Steps), func(s Step) bool { return !s.repointsEarly() })
+			require.Len(t, early, len(x.servers)-2, name)
+		}
 	}
 }
 
 func TestClientsOfAWritablePrimaryAreNotKilled(t *testing.T) {
 	t.Parallel()
 	for name, x := range map[string]struct {
-		commitsRun, asynchronous, killed bool
+		commitsRun, asynchronous, rollover, killed bool
+		unknownClients                             int
 	}{
 		"read-only":            {killed: true},
 		"commits run":          {commitsRun: true},
 		"no commit ever waits": {commitsRun: true, asynchronous: true, killed: true},
+		"commits may not wait": {commitsRun: true, rollover: true, killed: true},
+		"another acknowledger": {commitsRun: true, unknownClients: 1, killed: true},
 	} {
-		f := newFake(t, runningPrimary(func(s *topology.Server) { s.SemiSync.PrimaryOn = !x.asynchronous })...)
+		f := newFake(t, runningPrimary(func(s *topology.Server) { s.SemiSync.PrimaryOn, s.SemiSync.Rollover = !x.asynchronous, x.rollover })...)
 		f.sessions["s1"] = []uint64{8}
 		if x.commitsRun {
 			f.rule(rule{server: "s1", sql: "read_only=1", answer: Answer{Known: true, Code: 1205, Err: errTest}})
 		}
-		run := f.start(policy(), Request{Kind: Failover, Automatic: true})
+		c, r := f.look(), Request{Kind: Failover, Automatic: true}
+		c.Workload.UnknownAcknowledgers = x.unknownClients
+		plan, err := PlanFailover(c, policy(), r)
+		require.NoError(t, err, name)
+		run := Start("op-1", plan, policy(), r, f)
 		for n := 0; n < 100 && run.main.next < 2; n++ {
 			f.at += pollPause
 			f.server("s1").SeenAt = f.at

@@ -28,6 +28,9 @@ const AcceptLoss = "or accept the possible loss: lockstepctl failover --force"
 // OfferFailover follows the remedy for a primary that answers but does not serve.
 const OfferFailover = ". Or replace the primary: lockstepctl failover --force"
 
+// AcceptsNote begins the value of a failover command that may start only a plan with the note that follows.
+const AcceptsNote = "accept: "
+
 // MayLead says whether server i may replace the failed primary. It may not if another server is known to have had a
 // transaction that i lacks and that a client may have seen committed, or if too many acknowledgers may have had one.
 func (f Facts) MayLead(i int) (v Verdict) {

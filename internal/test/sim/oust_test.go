@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -139,11 +140,47 @@ func TestForceSaysWhatItCanLose(t *testing.T) {
 	c.offered(t, c.servers[2], "forced")
 }
 
+func TestAcceptedNoteBindsTheFailover(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*cluster){
+		"nothing changes": nil,
+		"replica crashes": func(c *cluster) { c.servers[3].crash("crash") },
+		"primary crashes": func(c *cluster) { c.servers[0].crash("crash") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := underPolicy(t, func(o *Options) { asPrepared(o); o.Servers = 5 }, manualOnly)
+			obstacles["max_connections"](c, time.Hour)
+			c.pass(obstacleShows)
+			command := forcedFailover
+			command.DryRun = true
+			note := c.mustAccept(t, command).Plan.Notes[0]
+			require.Contains(t, note, "no confirmed commit is lost")
+			command.DryRun, command.Value = false, evidence.AcceptsNote+note
+			if change != nil {
+				change(c)
+				c.pass(4 * time.Second)
+				c.mustRefuse(t, command, "not_safe_yet", "the cluster has changed")
+				return
+			}
+			writes := c.writeDirectly(c.servers[0], 12*time.Second)
+			c.mustAccept(t, command)
+			c.pass(time.Minute)
+			p := c.check.published
+			require.NotSame(t, c.servers[0], p)
+			require.False(t, slices.ContainsFunc(writes, func(w *write) bool { return w.acked && !p.keeps(w) }), "a confirmed write is lost")
+		})
+	}
+}
+
 func TestInterruptedForceRestoresThePrimary(t *testing.T) {
 	t.Parallel()
 	for name, interrupt := range map[string]func(*cluster){
 		"cancelled":    func(c *cluster) { c.command(c.leader(), monitor.Command{Action: monitor.ActCancel}) },
 		"monitor dies": func(c *cluster) { c.kill(c.leader(), false) },
+		"undo fails": func(c *cluster) {
+			c.net.cut(c.leader().name, "s1", c.w.now+20*time.Second)
+			c.command(c.leader(), monitor.Command{Action: monitor.ActCancel})
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := underPolicy(t, asPrepared, manualOnly)

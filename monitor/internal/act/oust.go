@@ -25,8 +25,31 @@ func (l *Leader) Ousted(servers []topology.Server) (i int, detail string) {
 	return i, "an operator is replacing it"
 }
 
-// oust plans that failover and, unless it is a dry run, starts it.
-func (l *Leader) oust(ctx context.Context, r operation.Request, dryRun bool) (plan operation.Plan, id string, err error) {
+// RequestAccepted is Request for a failover whose note about lost commits an operator has accepted. No plan with another note starts.
+func (l *Leader) RequestAccepted(ctx context.Context, r operation.Request, note string, dryRun bool) (operation.Plan, string, error) {
+	if err := l.admit(l.term.x, r, dryRun); err != nil {
+		return operation.Plan{}, "", err
+	}
+	if !l.ousts(r) {
+		return operation.Plan{}, "", noteChanged()
+	}
+	return l.oust(ctx, r, note, dryRun)
+}
+
+func noteChanged() error {
+	return refusedFor(operation.Failover, snapshot.Fault{Code: "not_safe_yet",
+		Text: "the cluster has changed since you were told whether commits can be lost", Remedy: "repeat the command"})
+}
+
+// ousts reports whether a request replaces a running primary.
+func (l *Leader) ousts(r operation.Request) bool {
+	s := l.term.x.Snapshot
+	_, resetting := l.resetFault(s)
+	return r.Kind == operation.Failover && failover.Running(s) && !resetting
+}
+
+// oust plans that failover and, unless it is a dry run, starts it. The plan must have the accepted note, unless that is empty.
+func (l *Leader) oust(ctx context.Context, r operation.Request, accepted string, dryRun bool) (plan operation.Plan, id string, err error) {
 	x := l.term.x
 	observed := x.Snapshot
 	defer func() { x.Snapshot = observed }()
@@ -51,6 +74,9 @@ func (l *Leader) oust(ctx context.Context, r operation.Request, dryRun bool) (pl
 	}
 	if err != nil {
 		return plan, "", err
+	}
+	if accepted != "" && !slices.Contains(plan.Notes, accepted) {
+		return operation.Plan{}, "", noteChanged()
 	}
 	why := p.Name + ": " + p.Why()
 	if p.Up() {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
-	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -27,9 +26,8 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 	if err = l.admit(x, r, dryRun); err != nil {
 		return plan, "", err
 	}
-	_, resetting := l.resetFault(x.Snapshot)
-	if r.Kind == operation.Failover && failover.Running(x.Snapshot) && !resetting {
-		return l.oust(ctx, r, dryRun)
+	if l.ousts(r) {
+		return l.oust(ctx, r, "", dryRun)
 	}
 	c := l.planner.Prepare(ctx, x, r)
 	if dryRun && r.Kind == operation.Switchover {
@@ -40,7 +38,7 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 	if vouched {
 		c.Servers = snapshot.Amend(c.Servers, c.Index(r.To), func(sv *topology.Server) { sv.Rebuilding = "" })
 	}
-	switch {
+	switch _, resetting := l.resetFault(x.Snapshot); {
 	case resetting:
 		plan, err = l.planRestOfReset(ctx, x, r)
 	case r.Kind == operation.Flashback:

@@ -185,6 +185,7 @@ func (c *Checks) Describe(cluster *operation.Cluster, primary string) {
 	cluster.LoginWorks, cluster.NoLogin = c.Logins.Works(primary), c.Logins.refusing()
 	cluster.OldLogins, cluster.NextBinlogs = c.OldLogins(), c.Settings.nextBinlogs
 	cluster.Revocation.AcknowledgersKnown = c.Acks.tracker.AllKnown()
+	cluster.Workload.UnknownAcknowledgers = c.Acks.UnknownClients()
 	cluster.Revocation.StorageFailed = c.Writes.Revocable(primary)
 	cluster.Revocation.StartsWritable = topology.OpenFromStart(c.Settings.known[primary])
 }

@@ -129,6 +129,7 @@ func (in Intent) Replacing(stored Intent) Intent {
 	if in.Kind == stored.Kind && stored.Stage == Planned { // a repeated reset may fail before its own first deletion
 		in.Histories, in.SameData = stored.Histories, stored.SameData
 	}
+	in.Seals = in.Seals || stored.MayHaveSealed(in.From)
 	primary, rest := cmp.Or(in.From, in.To), stored.Rest()
 	if stored.Stage == Planned && stored.To != primary {
 		rest = stored.Withdrawn(false)

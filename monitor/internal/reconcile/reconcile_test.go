@@ -186,3 +186,11 @@ func TestDrained(t *testing.T) {
 	link.Received, link.SourceServerID = gtid.Position{}, 0
 	require.False(t, stops.Drained(&s), "it has restarted")
 }
+
+func TestRepeatedFailoverInheritsTheSeal(t *testing.T) {
+	stored := Intent{Stage: Planned, From: "s1", To: "s2", Seals: true}
+	require.True(t, Intent{Stage: Planned, From: "s1", To: "s3"}.Replacing(stored).MayHaveSealed("s1"))
+	require.False(t, Intent{Stage: Planned, From: "s2", To: "s3"}.Replacing(stored).Seals)
+	stored.Stage = Promoted
+	require.False(t, Intent{Stage: Planned, From: "s1", To: "s3"}.Replacing(stored).Seals)
+}

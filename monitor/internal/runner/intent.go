@@ -106,6 +106,7 @@ func (r *Runner) closeIntent(run *operation.Run) {
 		r.store.Intent.Set(in.Completed(run.Record.ID))
 		r.completed.id, r.completed.at = run.Record.ID, r.env.Clock.Now()
 	case len(in.Histories) > 0: // the reset is repeated
+	case in.Seals: // Resume withdraws the intent once the primary takes writes again
 	case in.ID == run.Record.ID && (!run.Left() || run.Stopped() == ""):
 		r.store.Intent.Set(in.Withdrawn(!run.Left()))
 	}

@@ -49,6 +49,8 @@ type Workload struct {
 	// Ended are the connections that the switchover would kill, and Privileged those that bypass read_only.
 	// They are asked for only in a dry run, or if a dump is running before an automatic switchover.
 	Ended, Privileged []Client
+	// UnknownAcknowledgers counts the semi-sync clients that are not configured servers. It is known for every plan.
+	UnknownAcknowledgers int
 }
 
 // BackupProbe gives up at once if a backup is running on a MariaDB server. Nothing else shows its first stage, which

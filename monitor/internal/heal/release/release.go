@@ -128,7 +128,7 @@ func (r *releaser) round() error {
 		return err
 	}
 	enabled := "GLOBAL " + r.Server.SemiSync.Prefix() + "enabled"
-	for list := parseSessions(results[2]); r.blocked(list); {
+	for list := parseSessions(results[2]); r.blocked(list) && !killWouldConfirm(r.Server.Flavor, list); {
 		if err := r.disconnect(list); err != nil || !slices.ContainsFunc(list, session.waitsForAcknowledgement) {
 			return err
 		}
@@ -141,6 +141,13 @@ func (r *releaser) round() error {
 		}
 	}
 	return nil
+}
+
+// killWouldConfirm reports whether commits are on their way to the binary log of a MariaDB server, and no waiting commit holds them
+// back. A killed commit skips its own wait for its whole group, which new clients could join if the release were given up.
+func killWouldConfirm(flavor topology.Flavor, list []session) bool {
+	return flavor == topology.MariaDB && slices.ContainsFunc(list, session.commits) &&
+		!slices.ContainsFunc(list, session.waitsForAcknowledgement)
 }
 
 // blocked reports whether new writes queue behind the request for the read lock.

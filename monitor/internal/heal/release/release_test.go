@@ -238,3 +238,12 @@ func TestNoWaitEndsAfterTheLockRequestIsLost(t *testing.T) {
 	require.NoError(t, s.Kill())
 	require.Zero(suite.Safety(t), stop())
 }
+
+func TestRunningCommitsAreKilledOnlyBehindAWaitingCommit(t *testing.T) {
+	statement, running := session{State: "Sending data"}, session{State: "Commit"}
+	waiting := session{State: "Waiting for semi-sync ACK from slave"}
+	require.True(t, killWouldConfirm(topology.MariaDB, []session{statement, running}))
+	require.False(t, killWouldConfirm(topology.MariaDB, []session{waiting, running}))
+	require.False(t, killWouldConfirm(topology.MariaDB, []session{statement}))
+	require.False(t, killWouldConfirm(topology.MySQL, []session{running}))
+}
