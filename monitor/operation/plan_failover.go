@@ -134,7 +134,7 @@ func (f *failoverPlanner) promote(plan Plan, i int, channel string, first ...rec
 	if followsDonor {
 		plan.Steps = append(plan.Steps, early.after(p.step(to.Name), f.from.Name)...)
 	} else {
-		plan.Steps = append(plan.Steps, early.before(p.step(to.Name), f.from.Name)...)
+		plan.Steps = append(plan.Steps, early.before(p.step(to.Name), f.from.Name, f.abandoned)...)
 	}
 	return f.followUp(plan, i, semiSync.PrimaryOn, first, early)
 }

@@ -158,14 +158,14 @@ func (s Step) repointsEarly() bool {
 }
 
 // before returns the steps of the repointing, followed by the promotion.
-func (e earlyRepointing) before(promote Step, from string) []Step {
+func (e earlyRepointing) before(promote Step, from string, abandoned []string) []Step {
 	if len(e.steps) == 0 {
 		return []Step{promote}
 	}
 	to := promote.Server
 	check := waitStep("confirm replicas have left", to, "no other replica is set to replicate from "+from, statementLimit,
 		from+" can confirm no commit that "+to+" lacks",
-		all(e.haveLeft(from, to), relayLogApplied(to, from, false), mostAdvanced(to, from)))
+		all(e.haveLeft(from, to), relayLogApplied(to, from, false), mostAdvanced(to, from, abandoned...)))
 	return slices.Concat(e.steps, []Step{check, promote})
 }
 

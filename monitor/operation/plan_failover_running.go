@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -90,6 +91,9 @@ func (f *failoverPlanner) lossNotes(successor int, early earlyRepointing) []stri
 		return nil
 	}
 	if why := f.lossRisk(successor, early); why != "" {
+		if n := len(f.k.overrides); n > 0 { // the operator accepts the note, and must be asked again if there are more
+			why += fmt.Sprintf(" (overridden checks: %d)", n)
+		}
 		return []string{"confirmed commits CAN BE LOST: " + why}
 	}
 	promise := "no confirmed commit is lost: " + f.from.Name + " uses lossless semi-sync, and its replicas stop acknowledging first"

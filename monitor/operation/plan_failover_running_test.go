@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 func runningPrimary(changes ...change) []topology.Server {
@@ -83,4 +84,23 @@ func TestClientsOfAWritablePrimaryAreNotKilled(t *testing.T) {
 		require.GreaterOrEqual(t, run.main.next, 2, name)
 		require.Equal(t, x.killed, slices.ContainsFunc(f.log, func(l string) bool { return strings.HasPrefix(l, "s1: KILL") }), name)
 	}
+}
+
+func TestAbandonedReplicaDoesNotHoldUpTheRepointing(t *testing.T) {
+	t.Parallel()
+	deadEnd := replica(4, 1, logsOnlyItsOwn, received("0-1-101"))
+	c := cluster(append(runningPrimary(logged("0-1-101")), deadEnd)...)
+	c.Servers[0].SeenAt, c.AsynchronousSince = start, map[string]gtid.Position{"s4": position("0-1-100")}
+	for i := 1; i <= 2; i++ {
+		c.Servers[i].Replication[0].IO = "No"
+	}
+	plan, err := PlanFailover(c, policy(), Request{})
+	require.NoError(t, err)
+	require.Contains(t, plan.Reason, "s4 has received transactions that no client saw committed")
+
+	c.Servers[2].Replication[0] = replica(3, 2).Replication[0]
+	c.Graph = topology.NewGraph(c.Servers)
+	check := plan.Steps[slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Name == "confirm replicas have left" })]
+	holds, why := check.action.(wait).until(c, 0)
+	require.True(t, holds, why)
 }

@@ -251,9 +251,10 @@ func (st statement) confirmOrRetry(x *execution) result {
 	return result{status: busy}
 }
 
-// awaitApplier waits for a statement that may be held up by the SQL thread, and frees that thread if commits depend on it.
+// awaitApplier waits for a statement that may be held up by the SQL thread, and frees that thread if commits or the promotion
+// depend on it.
 func (st statement) awaitApplier(x *execution, why string) result {
-	if st.acknowledges {
+	if st.acknowledges || st.early {
 		if err := x.run.release.free(x, st.early); err != nil {
 			return abandon(err)
 		}

@@ -136,6 +136,7 @@ func TestForceSaysWhatItCanLose(t *testing.T) {
 	plan := c.mustAccept(t, named).Plan
 	require.Contains(t, plan.Notes[0], "confirmed commits CAN BE LOST: s1 can confirm commits that no replica has")
 	require.Len(t, plan.Overrides, 1)
+	require.Contains(t, plan.Notes[0], "overridden checks: 1")
 	c.rest()
 	c.offered(t, c.servers[2], "forced")
 }

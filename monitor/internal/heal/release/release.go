@@ -128,7 +128,7 @@ func (r *releaser) round() error {
 		return err
 	}
 	enabled := "GLOBAL " + r.Server.SemiSync.Prefix() + "enabled"
-	for list := parseSessions(results[2]); r.blocked(list) && !killWouldConfirm(r.Server.Flavor, list); {
+	for list := parseSessions(results[2]); r.blocked(list) && !killWouldConfirm(&r.Server, list); {
 		if err := r.disconnect(list); err != nil || !slices.ContainsFunc(list, session.waitsForAcknowledgement) {
 			return err
 		}
@@ -145,8 +145,8 @@ func (r *releaser) round() error {
 
 // killWouldConfirm reports whether commits are on their way to the binary log of a MariaDB server, and no waiting commit holds them
 // back. A killed commit skips its own wait for its whole group, which new clients could join if the release were given up.
-func killWouldConfirm(flavor topology.Flavor, list []session) bool {
-	return flavor == topology.MariaDB && slices.ContainsFunc(list, session.commits) &&
+func killWouldConfirm(s *topology.Server, list []session) bool {
+	return s.Flavor == topology.MariaDB && s.SemiSync.Weakness() == "" && slices.ContainsFunc(list, session.commits) &&
 		!slices.ContainsFunc(list, session.waitsForAcknowledgement)
 }
 

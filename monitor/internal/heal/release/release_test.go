@@ -26,6 +26,8 @@ const (
 	clients = 12
 )
 
+var lossless = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitNoReplica: true, WaitPoint: "AFTER_SYNC"}
+
 // lonely is a semi-sync primary without a replica.
 type lonely struct {
 	*testdb.Server
@@ -41,7 +43,8 @@ func newLonely(t *testing.T, version string, args ...string) *lonely {
 	})}
 	sv := &s.order.Server
 	sv.Version, sv.Flavor = topology.ParseVersion(s.MustQuery(t, "SELECT VERSION()"))
-	sv.SemiSync = topology.SemiSync{PrimaryOn: true, NewNames: s.MySQL()}
+	sv.SemiSync = lossless
+	sv.SemiSync.NewNames = s.MySQL()
 	s.order.Login.Server = backend.Server{
 		Settings: topology.Settings{Address: s.Addr()}, User: testdb.MonitorUser, Password: testdb.MonitorPassword, Flavor: sv.Flavor,
 	}
@@ -242,8 +245,11 @@ func TestNoWaitEndsAfterTheLockRequestIsLost(t *testing.T) {
 func TestRunningCommitsAreKilledOnlyBehindAWaitingCommit(t *testing.T) {
 	statement, running := session{State: "Sending data"}, session{State: "Commit"}
 	waiting := session{State: "Waiting for semi-sync ACK from slave"}
-	require.True(t, killWouldConfirm(topology.MariaDB, []session{statement, running}))
-	require.False(t, killWouldConfirm(topology.MariaDB, []session{waiting, running}))
-	require.False(t, killWouldConfirm(topology.MariaDB, []session{statement}))
-	require.False(t, killWouldConfirm(topology.MySQL, []session{running}))
+	maria := &topology.Server{Flavor: topology.MariaDB, SemiSync: lossless}
+	require.True(t, killWouldConfirm(maria, []session{statement, running}))
+	require.False(t, killWouldConfirm(maria, []session{waiting, running}))
+	require.False(t, killWouldConfirm(maria, []session{statement}))
+	require.False(t, killWouldConfirm(&topology.Server{Flavor: topology.MySQL, SemiSync: lossless}, []session{running}))
+	maria.SemiSync.FellBack = true
+	require.False(t, killWouldConfirm(maria, []session{running}), "the commit would be confirmed without a kill")
 }
