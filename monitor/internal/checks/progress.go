@@ -152,7 +152,9 @@ func (g *progress) receiving(s *snapshot.Snapshot, i int, logged bool) bool {
 		}
 	}
 	g.readers = readers
-	if logged || complete >= min(p.SemiSync.Acknowledgements(), len(readers)) {
+	// An interrupted failover stops all readers for a while, which says nothing about a commit that stands still.
+	unread := len(readers) == 0 && p.SemiSync.Waits() && !p.Committing.ForUUID(p.UUID).IsEmpty()
+	if logged || !unread && complete >= min(p.SemiSync.Acknowledgements(), len(readers)) {
 		g.flowedAt = s.Now
 	}
 	return advancing > 0 && advancing+complete >= p.SemiSync.Acknowledgements()

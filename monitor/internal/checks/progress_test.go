@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -79,4 +80,12 @@ func TestHungSyncOfMySQLIsReported(t *testing.T) {
 	s.Now += 3 * acksInterval
 	require.Equal(t, 1, faults(topology.No))
 	require.Zero(t, faults(topology.Yes), "it waits for a replica")
+
+	p.SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitNoReplica: true}
+	for i := 1; i < len(s.Servers); i++ {
+		s.Servers[i].Replication[0].IO = "No"
+	}
+	b.logged = p.BinlogPos
+	b.observe(s, 0)
+	require.Equal(t, 1, faults(topology.No), "a failover has stopped the replicas")
 }
