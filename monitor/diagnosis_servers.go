@@ -56,8 +56,8 @@ func (v *View) diagnoseServer(s *ServerView) (d Diagnosis) {
 		d = Diagnosis{Code: topology.CodeNotReplicating, Happened: s.Name + " does not replicate.", Action: "Start or repair its replication."}
 	case !v.isPrimary(s) && s.detached():
 		d = v.diagnoseDetached(s)
-	case problems.Has(replica.Lagging) && s.LagMS != nil:
-		d = Diagnosis{Code: "lagging", Happened: s.Name + " is " + human.Duration(time.Duration(*s.LagMS)*time.Millisecond) + " behind the primary.",
+	case problems.Has(replica.Lagging):
+		d = Diagnosis{Code: "lagging", Happened: s.lagSentence(),
 			Means: "It gets no new readers until it has caught up.", Action: "If the lag does not shrink, see docs/runbooks/replication.md"}
 		if v.Backlog.LimitMS == 0 {
 			d.Action = "If the writes are too fast for every replica, set max_catch_up. " + d.Action
@@ -66,6 +66,20 @@ func (v *View) diagnoseServer(s *ServerView) (d Diagnosis) {
 		d = v.diagnoseDrained(s)
 	}
 	return d
+}
+
+func (s *ServerView) lagSentence() string {
+	if s.LagMS == nil {
+		return s.Name + " is behind the primary by an unknown time."
+	}
+	lag := human.Duration(time.Duration(*s.LagMS) * time.Millisecond)
+	switch {
+	case replica.LagUnknown(s.LagAtLeast, s.LagSource):
+		return s.Name + " is behind the primary by an unknown time, at least " + lag + "."
+	case s.LagAtLeast:
+		lag = "at least " + lag
+	}
+	return s.Name + " is " + lag + " behind the primary."
 }
 
 // referToPrimaryMonitor replaces the advice to wait in a secondary that has no report on whether a repair has failed.

@@ -56,6 +56,12 @@ func TestDiagnosesNameOnlyRootCauses(t *testing.T) {
 				"fast for every replica, set max_catch_up. If the lag does not shrink, see docs/runbooks/replication.md",
 			"There is no_acknowledger." + atRisk + "Mend it",
 		}},
+		"an unknown lag": {func(v *View) {
+			label(v, topology.LabelLagging)
+			s := &v.Servers[2]
+			s.LagMS, s.LagAtLeast, s.LagSource, v.Backlog.LimitMS = new(int64(2000)), true, "gtid", 1
+		}, []string{"s3 is behind the primary by an unknown time, at least 2s. It gets no new readers until it has caught up." + ready +
+			"If the lag does not shrink, see docs/runbooks/replication.md"}},
 		"joining": {func(v *View) { label(v, topology.LabelDrained); v.Servers[2].barred.Code = "joining" },
 			[]string{"s3 is being added and has no vote yet. It gets no readers." + ready + "Wait until it has caught up."}},
 		"stopped": {func(v *View) {

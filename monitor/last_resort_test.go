@@ -42,6 +42,7 @@ func TestLastResort(t *testing.T) {
 		"being rebuilt":       {label(topology.LabelRebuilding), "s3"},
 		"offline":             {label(topology.LabelOffline), "s3"},
 		"IO thread stopped":   {stopIO, "s2s3"},
+		"by an unknown time":  {func(_ *View, s *ServerView) { s.LagAtLeast, s.LagSource = true, "gtid" }, "s3"},
 		"stopped long ago":    {func(v *View, s *ServerView) { stopIO(v, s); s.LagAtLeast = true }, "s3"},
 		"both stopped":        {func(v *View, s *ServerView) { stopIO(v, s); s.Replication[0].SQL = "No" }, "s3"},
 	} {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/replica"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/act"
@@ -95,7 +96,7 @@ func lagBound(v *View, server string) (time.Duration, bool) {
 func lags(v *View) map[string]time.Duration {
 	out := map[string]time.Duration{}
 	for _, s := range v.Servers {
-		if s.LagMS != nil {
+		if s.LagMS != nil && !replica.LagUnknown(s.LagAtLeast, s.LagSource) {
 			out[s.Name] = time.Duration(*s.LagMS) * time.Millisecond
 		}
 	}

@@ -47,7 +47,7 @@ func Labels(servers []Server, g Graph, i, primary int, lag Lag, limit time.Durat
 	if s.Witness {
 		out = append(out, LabelWitness)
 	}
-	if limit > 0 && lag.Known && lag.Behind > limit {
+	if limit > 0 && lag.exceeds(limit) {
 		out = append(out, LabelLagging)
 	}
 	switch {

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -10,13 +11,18 @@ import (
 type Lag struct {
 	Known  bool
 	Behind time.Duration
-	// Least is set where it lacks the oldest position that is remembered: then it is behind by
-	// Behind at least, and nobody knows by how much.
+	// Least is set if the replica lacks transactions that were written at an unknown time, such as before
+	// the first position that is remembered. It may then be further behind than Behind.
 	Least bool
 	// Source is "gtid" where it was measured from positions, else
 	// "seconds_behind".
 	Source string
+	// unbounded is set if the replica is behind, and nothing suggests by how much at most.
+	unbounded bool
 }
+
+// exceeds reports whether a replica cannot be taken to be within a limit.
+func (l Lag) exceeds(limit time.Duration) bool { return l.unbounded || l.Known && l.Behind > limit }
 
 // beats is how many positions of the primary are remembered.
 const beats = 128
@@ -24,6 +30,8 @@ const beats = 128
 type beat struct {
 	at  time.Duration
 	pos gtid.Position
+	// late is set for the first position after a promotion or a crash, which may include writes from before the outage.
+	late bool
 }
 
 // LagTracker measures lag from GTID heartbeats: it remembers which position the
@@ -38,13 +46,18 @@ type LagTracker struct {
 	ring    []beat // each position has all of the one before
 }
 
-// Note records the position of the primary, which was sampled at an instant.
+// Note records the position of the primary, which was sampled at an instant. The positions of
+// earlier primaries stay valid, as far as this one has them. An empty name forgets all.
 func (t *LagTracker) Note(primary string, pos gtid.Position, at time.Duration) {
-	if primary != t.primary {
-		t.primary, t.ring = primary, nil
+	late := primary != t.primary
+	if t.primary = primary; primary == "" || late && pos.IsEmpty() {
+		t.ring = nil
 	}
 	if primary == "" || pos.IsEmpty() {
 		return
+	}
+	for n := len(t.ring); n > 0 && !reached(pos, t.ring[n-1].pos); n-- {
+		t.ring, late = t.ring[:n-1], true // lost in a crash or a failover: nobody lags for want of that
 	}
 	if n := len(t.ring); n > 0 && t.ring[n-1].pos.Equal(pos) {
 		return // nothing new: the beat that first showed it stands
@@ -52,10 +65,7 @@ func (t *LagTracker) Note(primary string, pos gtid.Position, at time.Duration) {
 	if len(t.ring) == beats {
 		t.ring = append(t.ring[:0], t.ring[beats/2:]...)
 	}
-	if n := len(t.ring); n > 0 && !reached(pos, t.ring[n-1].pos) {
-		t.ring = t.ring[:0] // it was started again and has lost something: nobody lags for want of that
-	}
-	t.ring = append(t.ring, beat{at, pos})
+	t.ring = append(t.ring, beat{at, pos, late})
 }
 
 // Measure returns the lag of a replica at an instant. A replica that has all of
@@ -64,22 +74,38 @@ func (t *LagTracker) Measure(s Server, now time.Duration) Lag {
 	if !s.Up() {
 		return Lag{}
 	}
-	if len(t.ring) > 0 && !s.CurrentPos.IsEmpty() {
-		oldest := len(t.ring) // of those that it lacks
-		for oldest > 0 && !reached(s.CurrentPos, t.ring[oldest-1].pos) {
-			oldest--
-		}
-		if oldest == len(t.ring) {
-			return Lag{Known: true, Source: "gtid"}
-		}
-		return Lag{Known: true, Behind: max(now-t.ring[oldest].at, 0), Least: oldest == 0, Source: "gtid"}
+	reported := reportedLag(&s)
+	if len(t.ring) == 0 || s.CurrentPos.IsEmpty() {
+		reported.unbounded = !reported.Known && slices.ContainsFunc(s.Replication, func(r Replication) bool { return s.Unapplied(&r) > 0 })
+		return reported
 	}
-	var worst Lag
+	oldest := len(t.ring) // of those that it lacks
+	for oldest > 0 && !reached(s.CurrentPos, t.ring[oldest-1].pos) {
+		oldest--
+	}
+	if oldest == len(t.ring) {
+		return Lag{Known: true, Source: "gtid"}
+	}
+	lacked := t.ring[oldest]
+	lag := Lag{Known: true, Behind: max(now-lacked.at, 0), Least: oldest == 0 || lacked.late, Source: "gtid"}
+	switch {
+	case !lag.Least:
+	// The server counts whole seconds. It reports too little if it has not even received what it lacks.
+	case reported.Known && s.SentAt-lacked.at <= reported.Behind+time.Second:
+		lag.Behind, lag.Source = max(lag.Behind, reported.Behind), reported.Source
+	default:
+		lag.unbounded = oldest == 0
+	}
+	return lag
+}
+
+// reportedLag is the lag of a server's worst channel, by its own account.
+func reportedLag(s *Server) (worst Lag) {
 	for _, r := range s.Replication {
 		if r.SecondsBehind != Yes {
 			return Lag{}
 		}
-		if d := time.Duration(r.Seconds) * time.Second; !worst.Known || d > worst.Behind {
+		if d := time.Duration(min(r.Seconds, 1<<30)) * time.Second; !worst.Known || d > worst.Behind {
 			worst = Lag{Known: true, Behind: d, Source: "seconds_behind"}
 		}
 	}

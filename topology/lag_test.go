@@ -2,6 +2,7 @@ package topology
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -26,15 +27,78 @@ func TestLagFromPositions(t *testing.T) {
 		"0-1-9":        10 * s,
 		"1-1-1":        10 * s,
 	} {
-		require.Equal(t, Lag{Known: true, Behind: want, Least: want == 10*s, Source: "gtid"}, k.Measure(replica(2, 1, at(pos)), 20*s), pos)
+		least := want == 10*s
+		require.Equal(t, Lag{Known: true, Behind: want, Least: least, Source: "gtid", unbounded: least},
+			k.Measure(probed(pos, 20*s, 0), 20*s), pos)
 	}
-	require.Equal(t, Lag{Known: true, Least: true, Source: "gtid"}, k.Measure(replica(2, 1, at("0-1-9")), 5*s), "never less than nothing")
+	require.Zero(t, k.Measure(replica(2, 1, at("0-1-9")), 5*s).Behind, "never less than nothing")
 
-	// What was known of the primary before says nothing of another one.
-	k.Note("s3", position("0-3-40"), 20*s)
-	require.Equal(t, 1*s, k.Measure(replica(2, 1, at("0-1-30")), 21*s).Behind)
 	k.Note("", position("0-3-40"), 21*s)
 	require.Equal(t, "seconds_behind", k.Measure(replica(2, 1, at("0-1-30")), 21*s).Source)
+}
+
+// probed is a replica that was asked at an instant, and reports a lag in seconds; a negative one is NULL.
+func probed(pos string, when time.Duration, seconds int) Server {
+	s := replica(2, 1, at(pos))
+	s.SentAt, s.Replication[0].SecondsBehind = when, Unknown
+	if seconds >= 0 {
+		s.Replication[0].SecondsBehind, s.Replication[0].Seconds = Yes, uint64(seconds)
+	}
+	return s
+}
+
+func lagging(s Server, lag Lag) bool {
+	alone := []Server{s}
+	return slices.Contains(Labels(alone, NewGraph(alone), 0, -1, lag, 10*time.Second), LabelLagging)
+}
+
+func TestLagAfterTheMonitorsStart(t *testing.T) {
+	const s, start = time.Second, 100 * time.Second
+	for name, x := range map[string]struct {
+		replica Server
+		behind  time.Duration
+		lagging bool
+	}{
+		"idle":                          {probed("0-1-50", start+time.Hour, 0), 0, false},
+		"caught up, with a wrong clock": {probed("0-1-50", start, 3600), 0, false},
+		"a commit is on its way":        {probed("0-1-49", start, 0), 0, false},
+		"within the limit":              {probed("0-1-40", start+2*s, 3), 3 * s, false},
+		"far behind":                    {probed("0-1-10", start, 30), 30 * s, true},
+		"it has not received the rest":  {probed("0-1-10", start+2*s, 0), 2 * s, true},
+		"it reports no lag":             {probed("0-1-10", start, -1), 0, true},
+	} {
+		var k LagTracker
+		k.Note("s1", position("0-1-50"), start)
+		lag := k.Measure(x.replica, x.replica.SentAt)
+		require.Equal(t, x.behind, lag.Behind, name)
+		require.Equal(t, x.lagging, lagging(x.replica, lag), name)
+	}
+}
+
+func TestBacklogWithoutAPrimaryIsAnUnknownLag(t *testing.T) {
+	for received, want := range map[string]bool{"0-1-10": false, "0-1-90": true} {
+		s := probed("0-1-10", 0, -1)
+		s.SlavePos, s.Replication[0].Received = position("0-1-10"), position(received)
+		require.Equal(t, want, lagging(s, new(LagTracker).Measure(s, 0)), received)
+	}
+}
+
+func TestLagOutlastsAChangeOfPrimary(t *testing.T) {
+	const s = time.Second
+	var k LagTracker
+	k.Note("s1", position("0-1-10"), 10*s)
+	k.Note("s1", position("0-1-20"), 12*s)
+	k.Note("s1", position("0-1-30"), 40*s)
+	k.Note("s1", position("0-1-39"), 41*s) // lost in the failover
+	k.Note("s3", position("0-3-32"), 60*s)
+	for pos, want := range map[string]Lag{
+		"0-1-10": {Known: true, Behind: 49 * s, Source: "gtid"},
+		// It is being repointed. What it lacks may be from before the outage, so a router must not take it for fresh.
+		"0-1-30": {Known: true, Behind: s, Least: true, Source: "gtid"},
+		"0-3-32": {Known: true, Source: "gtid"},
+	} {
+		require.Equal(t, want, k.Measure(probed(pos, 61*s, -1), 61*s), pos)
+	}
 }
 
 // TestLagAfterTheEndWasLost: nobody lags for want of what the primary has lost in a crash.
@@ -46,6 +110,7 @@ func TestLagAfterTheEndWasLost(t *testing.T) {
 	k.Note("s1", position("0-1-20"), 14*s)
 	require.Zero(t, k.Measure(replica(2, 1, at("0-1-20")), 60*s).Behind)
 	require.Equal(t, 46*s, k.Measure(replica(2, 1, at("0-1-15")), 60*s).Behind)
+	require.True(t, k.Measure(replica(2, 1, at("0-1-15")), 60*s).Least, "when the rest was written is unknown")
 }
 
 func TestLagFromSeconds(t *testing.T) {

@@ -58,6 +58,8 @@ func ownerOrNull(o *monitor.OwnerView) string {
 // lagText writes the lag; "-" for a server that does not replicate.
 func lagText(s monitor.ServerView) string {
 	switch {
+	case s.LagMS != nil && s.LagAtLeast:
+		return ">=" + about(*s.LagMS)
 	case s.LagMS != nil:
 		return about(*s.LagMS)
 	case s.Source == "" && len(s.Replication) == 0, slices.Contains(s.State, topology.LabelPrimary):

@@ -89,7 +89,7 @@ func isReplica(v monitor.View, s *monitor.ServerView, q question) (bool, string)
 		return false, s.Name + " is not a replica"
 	case v.Primary == nil && !q.orphans:
 		return false, "no primary is available"
-	case q.lag >= 0 && s.LagMS == nil:
+	case q.lag >= 0 && (s.LagMS == nil || replica.LagUnknown(s.LagAtLeast, s.LagSource)):
 		return false, "the lag of " + s.Name + " is not known"
 	case q.lag >= 0 && *s.LagMS > q.lag.Milliseconds():
 		return false, fmt.Sprintf("%s is %v behind", s.Name, time.Duration(*s.LagMS)*time.Millisecond)

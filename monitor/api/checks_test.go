@@ -102,6 +102,16 @@ func TestStaleServer(t *testing.T) {
 	require.Equal(t, 503, codes(t, h, "/replica?server=s2"))
 }
 
+func TestUnknownLagIsWithinNoLimit(t *testing.T) {
+	f := shop()
+	h, s := newRouter(newAPI(fakes(f))), &f.view.Servers[1]
+	s.LagAtLeast, s.LagSource = true, "gtid"
+	require.Equal(t, 503, codes(t, h, "/replica?server=s2&lag=1h"))
+	require.Equal(t, 200, codes(t, h, "/replica?server=s2"))
+	s.LagSource = "seconds_behind"
+	require.Equal(t, 200, codes(t, h, "/replica?server=s2&lag=1h"))
+}
+
 func TestSeveralClusters(t *testing.T) {
 	a, b := shop(), shop()
 	b.view.Cluster, b.view.Primary = "depot", &monitor.Endpoint{Name: "s2"}

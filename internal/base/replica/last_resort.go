@@ -29,13 +29,21 @@ func LastResort(servers []Candidate) []bool {
 			return chosen
 		}
 		if s.usable() {
-			least = min(least, s.Lag.Behind)
+			least = min(least, s.behind())
 		}
 	}
 	for i, s := range servers {
-		chosen[i] = s.usable() && s.Lag.Behind-least <= lagSpread
+		chosen[i] = s.usable() && s.behind()-least <= lagSpread
 	}
 	return chosen
+}
+
+// behind ranks a replica whose lag is unknown after all others.
+func (c Candidate) behind() time.Duration {
+	if LagUnknown(c.Lag.Least, c.Lag.Source) || !c.Lag.Known {
+		return math.MaxInt64/2 + c.Lag.Behind
+	}
+	return c.Lag.Behind
 }
 
 func (c Candidate) usable() bool {

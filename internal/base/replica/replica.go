@@ -51,6 +51,9 @@ func Check(labels []string, probeAgeMS, leaseMS int64) Problems {
 	return p
 }
 
+// LagUnknown reports whether a lag is only a lower bound, without the server's own estimate. See topology.Lag.
+func LagUnknown(least bool, source string) bool { return least && source == "gtid" }
+
 // Has reports whether there is any of some problems.
 func (p Problems) Has(some Problems) bool { return p&some != 0 }
 
