@@ -12,7 +12,7 @@ import (
 // rateWindow is the shortest time over which an apply rate is measured.
 const rateWindow = time.Second
 
-// unmeasuredApply is assumed for each transaction of a stopped replica, which shows neither a rate nor a lag.
+// unmeasuredApply is assumed for each transaction of a replica that has not shown a rate yet.
 const unmeasuredApply = 5 * time.Millisecond
 
 // ApplyRates is how fast replicas work off their backlogs, by name. It is never changed.
@@ -23,6 +23,8 @@ type applyRate struct {
 	at      time.Duration
 	// perSecond is zero until it is known, and while one transaction takes longer than a window.
 	perSecond float64
+	// stalled is set in the second case.
+	stalled bool
 }
 
 // after takes in an observation. Only a replica with a backlog is measured: any other shows how fast its source writes.
@@ -40,9 +42,10 @@ func (old ApplyRates) after(servers []topology.Server) ApplyRates {
 			}
 			rates[s.Name] = applyRate{applied: s.SlavePos, at: s.SentAt}
 		case applierStopped(s): // a failover starts it again
-			rates[s.Name] = applyRate{s.SlavePos, s.SentAt, r.perSecond}
+			rates[s.Name] = applyRate{applied: s.SlavePos, at: s.SentAt, perSecond: r.perSecond}
 		case s.SentAt-r.at >= rateWindow:
-			rates[s.Name] = applyRate{s.SlavePos, s.SentAt, float64(gtid.Backlog(s.SlavePos, r.applied)) / (s.SentAt - r.at).Seconds()}
+			done := gtid.Backlog(s.SlavePos, r.applied)
+			rates[s.Name] = applyRate{s.SlavePos, s.SentAt, float64(done) / (s.SentAt - r.at).Seconds(), done == 0}
 		}
 	}
 	return rates
@@ -66,4 +69,22 @@ func (c Cluster) catchUpTime(i int) (_ time.Duration, measured bool) {
 		return 0, false
 	}
 	return time.Duration(min(float64(unapplied(&c.Servers[i]))/rate, 1<<30) * float64(time.Second)), true
+}
+
+// expectedCatchUp is catchUpTime, or a guess without a rate. The reported lag is the age of the backlog, which after a rejoin is
+// the server's absence. So it only limits the guess, unless the replica is held up by one transaction.
+func (c Cluster) expectedCatchUp(i int) time.Duration {
+	if takes, measured := c.catchUpTime(i); measured {
+		return takes
+	}
+	s, link := &c.Servers[i], c.linkFrom(i, c.Primary)
+	guess := time.Duration(min(unapplied(s), 1<<30)) * unmeasuredApply
+	if link == nil || link.SecondsBehind != topology.Yes {
+		return guess
+	}
+	age := time.Duration(min(link.Seconds, 1<<30)) * time.Second
+	if c.ApplyRates[s.Name].stalled {
+		return age
+	}
+	return min(guess, age)
 }

@@ -23,7 +23,7 @@ func TestForecastFromTheApplyRate(t *testing.T) {
 		s.ApplyRates = d.ApplyRates()
 		return ForecastFailover(s).Crash - s.Policy.DeadPrimaryDelay
 	}
-	require.Equal(t, 30*second, outage(0, "0-1-100"), "the lag stands in for an unknown rate")
+	require.Equal(t, 900*unmeasuredApply, outage(0, "0-1-100"), "after a rejoin, the lag is the absence and not the time to catch up")
 	require.Equal(t, 7*second, outage(2*second, "0-1-300"))
 	require.Equal(t, 6*second, outage(2*second+time.Millisecond, "0-1-400"), "too short to measure")
 	require.Equal(t, 12*second, outage(4*second, "0-1-400"))

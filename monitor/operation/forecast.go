@@ -227,14 +227,7 @@ func (f *Forecast) addOutage(s Sight, sel selector, chosen succession) {
 	}
 	stopTakes := attach.SteadyNetTimeout(&s.Servers[to], s.Servers, s.Policy.SilentPrimaryDelay)
 	f.Hang = max(s.silenceLasts(revokes, s.Leader.BesidePrimary), stopTakes)
-	after := sel.freeing(to) + lockconn.FailoverRoundTrips*s.Leader.RoundTrip
-	if takes, measured := s.catchUpTime(to); measured {
-		after += takes
-	} else if link := s.linkFrom(to, s.Primary); link != nil && link.SecondsBehind == topology.Yes {
-		after += time.Duration(min(link.Seconds, 1<<30)) * time.Second
-	} else if applierStopped(&s.Servers[to]) {
-		after += time.Duration(min(unapplied(&s.Servers[to]), 1<<30)) * unmeasuredApply
-	}
+	after := sel.freeing(to) + s.expectedCatchUp(to) + lockconn.FailoverRoundTrips*s.Leader.RoundTrip
 	if settings := sel.semiSyncAfter(to); settings.WaitNoReplica && !settings.Blocks() && sel.acknowledgers(to).missing > 0 {
 		after += settings.Timeout // the first commit waits until semi-sync falls back
 	} else if settings.PrimaryOn && !f.Asynchronous {
