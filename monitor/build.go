@@ -114,6 +114,7 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	b.addBacklog(v, s, primary)
 	v.Faults = append(v.Faults, slices.Concat(passwordFaults(s.Servers, b.env.Policy.ReplicationPassword), b.tooFew(s))...)
 	v.Faults = append(v.Faults, tooManyMonitors(s.Rows, b.rosters)...)
+	v.Faults = append(v.Faults, pairQuorum(b.cfg.Quorum, b.given.list(), b.list)...)
 	v.Notes = append(v.Notes, b.cautions(s)...)
 	b.addStandby(v, s)
 	b.trackOutage(v, s)
@@ -206,11 +207,6 @@ func (b *viewBuilder) cautions(s *snapshot.Snapshot) (notes []string) {
 	if t := s.Election.Tally; s.Election.Role == election.Primary && t.Mode == election.MajorityOfAll && t.Held == t.Needed && t.Running < t.Total {
 		notes = append(notes, fmt.Sprintf("%d of %d votes are held, and %d are needed: if one more server fails no monitor "+
 			"can act, and no primary is published", t.Held, t.Total, t.Needed))
-	}
-	// The file's own warning does not know of added servers.
-	if s.Election.Tally.Mode == election.MajorityOfRunning && b.list.Version > 0 && len(b.list.Voters()) >= 3 {
-		notes = append(notes, "majority_of_running lets both sides of a split network act, and the cluster has enough servers for "+
-			"majority_of_all: put the output of lockstepctl server list into the files, and change quorum")
 	}
 	if b.timing.Unsafe() {
 		notes = append(notes, fmt.Sprintf("failcount %d is below the smallest safe one, %d (allow_unsafe_failcount is set)",

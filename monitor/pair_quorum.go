@@ -1,0 +1,21 @@
+package monitor
+
+import (
+	"fmt"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
+)
+
+// pairQuorum reports a cluster that has outgrown the quorum of its file. init writes majority_of_running only for two
+// servers, so a file with that quorum and three votes is an operator's choice.
+func pairQuorum(quorum election.Mode, file, current members.List) []FaultView {
+	votes := len(current.Voters())
+	if quorum != election.MajorityOfRunning || votes < 3 || len(file.Voters()) >= 3 {
+		return nil
+	}
+	return []FaultView{{Code: "pair_quorum",
+		Text: fmt.Sprintf("the cluster has %d votes, but still a pair's majority_of_running: both sides of a split network can act", votes),
+		Remedy: "run lockstepctl pause, remove quorum from every monitor's file, restart the monitors, and run lockstepctl resume; " +
+			"to keep it, see docs/operate/topology.md#add-a-server"}}
+}
