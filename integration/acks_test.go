@@ -24,7 +24,7 @@ func TestNobodyAcknowledges(t *testing.T) {
 	require.False(t, hasFault("commits_wait", "s1")(m.View()))
 	resetBinaryLog(t, c, m)
 	v := until(t, m, 20*time.Second, "it is named", allOf(hasFault("commits_wait", "s1"), replicates("s2", "s1")))
-	require.Contains(t, faultText(v, "commits_wait"), "though semi-sync replicas are connected to it: writes are blocked")
+	require.Contains(t, faultText(v, "commits_wait"), "though semi-sync replicas are connected to it")
 	require.NoError(t, c.Servers[0].Kill())
 	v = until(t, m, 10*time.Second, "a replica takes its place", otherThan("s1"))
 	require.False(t, hasFault("commits_wait", "s1")(v))

@@ -104,7 +104,7 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	b.addServers(v, s, primary, took)
 	b.drains.addTraffic(v, s)
 	placeGrants(v.Faults, s.Servers, primary)
-	preferReinstall(v, s.Servers)
+	offerReinstall(v, s.Servers)
 	b.addFindings(v, s, primary)
 	preferRejoin(v, s, primary)
 	offerFailover(v, s.Primary.Current)
@@ -352,7 +352,7 @@ func (b *viewBuilder) operationsView(s *snapshot.Snapshot) OperationsView {
 	p := b.env.Policy
 	v := OperationsView{AutoFailover: p.AutoFailover, AutoRejoin: p.AutoRejoin, Joining: b.runner.Joining(), Rejected: map[string]string{},
 		Rebuilding: rebuildViews(b.store.Rebuilds.OfMembers(), b.runner, b.env.Clock.Wall()),
-		Blocked:    b.failover.Gate(s, s.Now).Cooldown, Failed: b.failover.Verdict().Failed}
+		Blocked:    failover.Gate{Cooldown: b.failover.Gate(s, s.Now).Cooldown}.Reason(), Failed: b.failover.Verdict().Failed}
 	if state := b.store.State(); state.Paused {
 		v.Pause = b.termsView(state.PauseTerms)
 		v.Paused = failover.Gate{Paused: true, PauseTerms: v.Pause.Suffix()}.Reason()

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
@@ -53,28 +54,33 @@ func DiagnosesOf(v View) []Diagnosis {
 		return v.withPause(out)
 	}
 	for _, b := range v.Readiness.Blockers {
-		if !v.followsFromServer(b) && !slices.ContainsFunc(v.Faults, func(f FaultView) bool { return f.Text == b.Text }) {
+		if !v.followsFromServer(b) && !slices.ContainsFunc(v.Faults, func(f FaultView) bool { return f.restatedBy(b) }) {
 			out = append(out, v.diagnoseBlocker(b))
 		}
 	}
-	if slices.ContainsFunc(v.Readiness.Blockers, func(b readiness.Blocker) bool { return b.Code == readiness.CodePaused }) {
-		return out
-	}
 	return v.withPause(out)
+}
+
+func (f FaultView) restatedBy(b readiness.Blocker) bool {
+	return report.Restates(report.Subject{Code: b.Code, Server: b.Server}, report.Subject{Code: f.Code, Server: f.Server})
 }
 
 // withPause adds the pause, unless a diagnosis mentions it.
 func (v *View) withPause(all []Diagnosis) []Diagnosis {
 	mentions := func(d Diagnosis) bool {
-		return strings.Contains(strings.ToLower(d.String()), strings.ToLower(v.pauseText()))
+		listsGates := v.Operations.Failed && slices.Contains(gateCodes, d.Code)
+		// A diagnosis that only leads to the command lacks the reason and the time limit.
+		return listsGates || d.Code == readiness.CodePaused && d.Server == "" || d.Command == resumeCommand && v.Operations.Pause == nil
 	}
 	if v.Operations.Paused == "" && v.Operations.Pause == nil || slices.ContainsFunc(all, mentions) {
 		return all
 	}
 	d := Diagnosis{Code: readiness.CodePaused, Happened: v.sentence(v.pauseText()), Means: "Lockstep makes no server writable meanwhile."}
-	v.command(&d, commandFor[readiness.CodePaused], "lockstepctl resume")
+	v.command(&d, commandFor[readiness.CodePaused], resumeCommand)
 	return append(all, d)
 }
+
+const resumeCommand = "lockstepctl resume"
 
 func (v *View) pauseText() string { return failover.PausedText + v.Operations.Pause.Suffix() }
 
@@ -85,6 +91,7 @@ const (
 	codeNoNewConnections  = "no_new_connections"
 	codeNotHealed         = "not_healed"
 	codeRebuildUnfinished = "rebuild_unfinished"
+	codeUnloggedRows      = "unlogged_rows"
 	codePrimaryMaintained = "primary_in_maintenance"
 )
 
@@ -92,14 +99,14 @@ const (
 var causes = map[string][]string{
 	"writable_beside_primary": {codeNotReadOnly, codeFenceFailed},
 	codeFenceFailed:           {codeNotReadOnly},
-	snapshot.CodeNotJoined:    {codeNotReadOnly, codeRebuildUnfinished},
+	snapshot.CodeNotJoined:    {codeNotReadOnly, codeRebuildUnfinished, codeUnloggedRows},
 }
 
 // followOutage are the faults that say nothing new during an outage.
 var followOutage = []string{codeTooFewServers, topology.CodeCommitsWait, "write_probe", "disk_unknown"}
 
 // needRebuild are the faults whose remedy is a rebuild.
-var needRebuild = []string{codeErrant, codeRebuildUnfinished, "lacks_own", "no_history", "reused_gtids", "unlogged_rows"}
+var needRebuild = []string{codeErrant, codeRebuildUnfinished, "lacks_own", "no_history", "reused_gtids", codeUnloggedRows}
 
 // meanings say what a fault means for its server, where the fault's text does not.
 var meanings = map[string]string{
@@ -112,30 +119,28 @@ var meanings = map[string]string{
 
 // diagnoseFaults leaves out repetitions, consequences, and the faults that the outage's diagnosis has explained.
 func (v *View) diagnoseFaults(explained []FaultView) (out []Diagnosis) {
-	for i, f := range v.Faults {
-		if v.repeats(i) || v.followsFromFault(f) || slices.Contains(explained, f) {
+	for _, f := range v.Faults {
+		if v.followsFromFault(f) || slices.Contains(explained, f) {
 			continue
 		}
-		blocks := slices.ContainsFunc(v.Readiness.Blockers, func(b readiness.Blocker) bool { return b.Text == f.Text })
+		blocks := slices.ContainsFunc(v.Readiness.Blockers, f.restatedBy)
 		d := Diagnosis{Code: f.Code, Server: f.Server, Happened: v.sentence(f.Text),
 			Means: sentences(meanings[f.Code], v.consequence(blocks || v.blocksFailover(f.Server)))}
 		v.remedy(&d, f)
 		if v.lacksRebuildMethod && slices.Contains(needRebuild, f.Code) {
 			d.Means += " A rebuild asks for an administrator's login, or takes it as -u USER -p."
 		}
-		out = append(out, d)
+		if !slices.ContainsFunc(out, d.readsLike) {
+			out = append(out, d)
+		}
 	}
 	return out
 }
 
-// repeats reports whether another fault stands for the ith, with the same text. not_joined only quotes its cause, and gives
-// way wherever that cause is listed: a secondary has its faults in another order than the primary monitor.
-func (v *View) repeats(i int) bool {
-	f, rivals := v.Faults[i], v.Faults[:i]
-	if f.Code == snapshot.CodeNotJoined {
-		rivals = v.Faults
-	}
-	return slices.ContainsFunc(rivals, func(other FaultView) bool { return other.Text == f.Text && other.Code != snapshot.CodeNotJoined })
+// readsLike reports whether showing both diagnoses would print the same twice, as for a fault of the cluster that each server shows.
+func (d Diagnosis) readsLike(other Diagnosis) bool {
+	other.Server = d.Server
+	return d == other
 }
 
 // followsFromFault reports whether a fault is only a consequence of another one, or of the outage.

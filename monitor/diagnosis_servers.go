@@ -115,7 +115,7 @@ func (v *View) diagnoseDetached(s *ServerView) Diagnosis {
 	switch {
 	case o.AutoRejoin && o.Paused != "":
 		d.Code, d.Means = readiness.CodePaused, "The server does not rejoin while automatic operations are paused."
-		v.command(&d, commandFor[readiness.CodePaused], "lockstepctl resume")
+		v.command(&d, commandFor[readiness.CodePaused], resumeCommand)
 	case o.AutoRejoin || slices.Contains(o.Joining, s.Name):
 		d.Action = "Wait. Lockstep rejoins the server, or reports why it cannot."
 		v.referToPrimaryMonitor(&d)

@@ -85,7 +85,9 @@ func TestDiagnosesNameOnlyRootCauses(t *testing.T) {
 		"during an operation": {func(v *View) { v.Servers[2].State, v.Operations.Running = nil, &RunningView{} }, nil},
 		"one fault on two servers, and as a blocker": {func(v *View) {
 			v.Faults = []FaultView{{Code: "x", Server: "s2", Text: "there is x"}, {Code: "x", Server: "s3", Text: "there is x"}}
-			block(v, "x")
+			for _, f := range v.Faults {
+				v.Readiness = v.Readiness.With(readiness.Blocker{Code: f.Code, Server: f.Server, Text: f.Text})
+			}
 		}, []string{"There is x." + atRisk + "Look up x in docs/reference/codes.md"}},
 	} {
 		v := workingView()

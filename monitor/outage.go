@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
@@ -205,7 +204,7 @@ func (v *View) blockingFault() (FaultView, bool) {
 
 // blockedBy describes a blocking fault. If commits wait because no replica is connected, the root cause is on a replica.
 func (v *View) blockedBy(f FaultView) (Diagnosis, []FaultView) {
-	d := Diagnosis{Code: f.Code, Server: f.Server, Happened: v.sentence(strings.TrimSuffix(f.Text, ": writes are blocked"))}
+	d := Diagnosis{Code: f.Code, Server: f.Server, Happened: v.sentence(f.Text)}
 	v.remedy(&d, f)
 	acknowledges := func(s ServerView) bool { return s.SemiSync != nil && s.SemiSync.Acknowledges }
 	if f.Code != topology.CodeCommitsWait || slices.ContainsFunc(v.Servers, acknowledges) {
@@ -257,7 +256,7 @@ func (v *View) awaitFailover(d *Diagnosis) {
 	var gates []readiness.Blocker
 	var texts []string
 	for _, b := range v.Readiness.Blockers {
-		if o.Next == "" && b.Text == o.Why {
+		if b.Server == "" && b.Code == cmp.Or(v.refusal, readiness.CodeNoPrimary) {
 			d.Code, d.Means, d.Action = b.Code, v.sentence("a failover is refused: "+b.Text), v.action(b.Code, b.Remedy)+v.where()
 			return
 		}

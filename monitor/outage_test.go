@@ -22,7 +22,7 @@ func TestOutageText(t *testing.T) {
 	}
 	refused := func(v *View) {
 		failed(v, failover.Gate{Cooldown: "blocked"})
-		v.Operations.Next, v.Operations.Why = "", "s2 has restarted"
+		v.Operations.Next, v.Operations.Why, v.refusal = "", "s2 has restarted", "relay_log_lost"
 		v.Readiness.Blockers = append(v.Readiness.Blockers, readiness.Blocker{Code: "relay_log_lost", Text: v.Operations.Why, Remedy: "start s1"})
 	}
 	const minority = "This monitor offers no primary. This monitor reaches 1 of 3 votes, and a majority needs 2. " +
@@ -78,7 +78,7 @@ func TestOutageText(t *testing.T) {
 				Detail: "a lock", Remedy: "on s2, KILL 7"}
 		},
 		"s1 waits for s3. " + none + "A switchover is tried automatically in 1m. lockstepctl switchover": func(v *View) {
-			v.Faults = []FaultView{{Code: evidence.CodeReadOnlyPrimary, Text: "s1 waits for s3: writes are blocked",
+			v.Faults = []FaultView{{Code: evidence.CodeReadOnlyPrimary, Text: "s1 waits for s3",
 				Remedy: "lockstepctl switchover"}}
 			v.outage.switchoverIn = time.Minute
 		},

@@ -18,6 +18,6 @@ func TestSecondaryNamesTheMonitorThatWillNotFailOver(t *testing.T) {
 }
 
 func TestBlockerTextOmitsItsRemedy(t *testing.T) {
-	got := gateBlockers(failover.Gate{Cooldown: "blocked" + failover.CooldownRemedy, RateLimit: "limited" + failover.RateLimitRemedy})
+	got := gateBlockers(failover.Gate{Cooldown: "blocked", RateLimit: "limited"})
 	require.Equal(t, []string{"blocked", "limited"}, []string{got[0].Text, got[1].Text})
 }

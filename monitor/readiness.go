@@ -2,11 +2,11 @@ package monitor
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -44,6 +44,17 @@ func (v *View) addReadiness(in readiness.Input, gate failover.Gate, unchecked st
 	}
 	v.Readiness = verdict
 	v.Operations.Next, v.Operations.Why, v.Operations.Rejected = forecast.Successor, forecast.Reason, forecast.Rejected
+	v.refusal = refusalCode(&forecast)
+}
+
+// refusalCode is the code of the first reason why a forecast has no successor; "" for none.
+// The obstacles that name a server are no refusals.
+func refusalCode(f *operation.Forecast) string {
+	i := slices.IndexFunc(f.Obstacles, func(o operation.Obstacle) bool { return o.Server == "" })
+	if f.Successor != "" || i < 0 {
+		return ""
+	}
+	return f.Obstacles[i].Code
 }
 
 // holderName is the name of the primary monitor, "" if it is unknown.
@@ -109,11 +120,10 @@ func gateBlockers(gate failover.Gate) (out []readiness.Blocker) {
 			Remedy: "lockstepctl resume"})
 	}
 	if gate.Cooldown != "" {
-		out = append(out, readiness.Blocker{Code: readiness.CodeCooldown, Text: strings.TrimSuffix(gate.Cooldown, failover.CooldownRemedy),
-			Remedy: "lockstepctl ack"})
+		out = append(out, readiness.Blocker{Code: readiness.CodeCooldown, Text: gate.Cooldown, Remedy: "lockstepctl ack"})
 	}
 	if gate.RateLimit != "" {
-		out = append(out, readiness.Blocker{Code: readiness.CodeRateLimit, Text: strings.TrimSuffix(gate.RateLimit, failover.RateLimitRemedy),
+		out = append(out, readiness.Blocker{Code: readiness.CodeRateLimit, Text: gate.RateLimit,
 			Remedy: "lockstepctl ack, for one of those clusters"})
 	}
 	return out

@@ -3,7 +3,6 @@ package monitor
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
@@ -106,19 +105,22 @@ func enough(servers []string, n int) string {
 	return human.List(servers, "and")
 }
 
-// preferReinstall puts the remedy for a reinstalled server first while another server accepts the monitor's login.
+// offerReinstall adds the remedy for a reinstalled server. It comes first while another server accepts the monitor's login.
 // If none does, the configuration is the likelier cause.
-func preferReinstall(v *View, servers []topology.Server) {
+func offerReinstall(v *View, servers []topology.Server) {
 	const denied = "access_denied"
 	accepts := func(s topology.Server) bool { return s.Up() && !v.hasFault(s.Name, denied) }
 	for i, f := range v.Faults {
-		if f.Code != denied || !slices.ContainsFunc(servers, accepts) {
+		if f.Code != denied {
 			continue
 		}
 		s := &servers[snapshot.Index(servers, f.Server)]
-		add := members.IfReinstalled(s.Name, s.Address)
-		if others, ok := strings.CutSuffix(f.Remedy, "; "+add); ok && !s.Up() { // no connection outlives a reinstallation
-			v.Faults[i].Remedy = add + "; otherwise " + others
+		switch add := members.IfReinstalled(s.Name, s.Address); {
+		case s.Up() || !s.AccountUnknown: // no connection outlives a reinstallation
+		case slices.ContainsFunc(servers, accepts):
+			v.Faults[i].Remedy = add + "; otherwise " + f.Remedy
+		default:
+			v.Faults[i].Remedy += "; " + add
 		}
 	}
 }

@@ -34,19 +34,19 @@ func TestRemedyForAReinstalledServerComesFirst(t *testing.T) {
 		s1Refuses    bool
 		remedy, want string
 	}{
-		"only it refuses":            {up, denied, false, last, add + "; otherwise check user"},
-		"all refuse":                 {denied, denied, true, last, last},
-		"the password has changed":   {up, denied, true, last, last},
-		"an old connection survives": {up, up, false, last, last},
+		"only it refuses":            {up, denied, false, "check user", add + "; otherwise check user"},
+		"all refuse":                 {denied, denied, true, "check user", last},
+		"the password has changed":   {up, denied, true, "check user", last},
+		"an old connection survives": {up, up, false, "check user", "check user"},
 		"the account is locked":      {up, denied, false, "unlock it", "unlock it"},
 	} {
 		v := View{Faults: []FaultView{{Code: "access_denied", Server: "s2", Remedy: x.remedy}}}
 		if x.s1Refuses {
 			v.Faults = append(v.Faults, FaultView{Code: "access_denied", Server: "s1"})
 		}
-		preferReinstall(&v, []topology.Server{
+		offerReinstall(&v, []topology.Server{
 			{Settings: topology.Settings{Name: "s1"}, Evidence: x.s1},
-			{Settings: topology.Settings{Name: "s2", Address: "db2:3306"}, Evidence: x.s2},
+			{Settings: topology.Settings{Name: "s2", Address: "db2:3306"}, Evidence: x.s2, AccountUnknown: x.remedy == "check user"},
 		})
 		require.Equal(t, x.want, v.Faults[0].Remedy, name)
 	}

@@ -70,6 +70,8 @@ type View struct {
 	gap             plannedGap
 	// lacksRebuildMethod is set if a rebuild needs an administrator's login.
 	lacksRebuildMethod bool
+	// refusal is the code of the blocker for which Operations.Next is empty.
+	refusal string
 	// received has no effect until WithReport merges it and sets reported.
 	received received
 	reported *report.Report

@@ -327,6 +327,8 @@ type Server struct {
 	Evidence Evidence
 	// Detail is the text of the failure.
 	Detail string
+	// AccountUnknown is set if the probe was refused in the way of a server that lacks the monitor's account.
+	AccountUnknown bool
 	// SentAt is the instant before the probe was sent, DoneAt the one when its
 	// outcome was known. SeenAt is the SentAt of the last probe that was answered.
 	SentAt, DoneAt, SeenAt time.Duration

@@ -134,7 +134,7 @@ func readinessFindings(v monitor.View) (all []finding) {
 		label = labelFault
 	}
 	for _, b := range v.Readiness.Blockers {
-		if !slices.ContainsFunc(v.Faults, func(f monitor.FaultView) bool { return f.Text == b.Text }) {
+		if !slices.ContainsFunc(v.Faults, func(f monitor.FaultView) bool { return restates(b, f) }) {
 			all = append(all, finding{label, b.Text + " (" + b.Code + ")", arrow(b.Remedy)})
 		}
 	}

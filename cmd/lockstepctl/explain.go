@@ -226,7 +226,7 @@ func writeExplanation(p *page, e explanation) {
 		p.prose(s)
 	}
 	for _, f := range distinct(e.Faults) {
-		if !slices.ContainsFunc(e.Readiness.Blockers, func(b readiness.Blocker) bool { return b.Text == f.Text }) {
+		if !slices.ContainsFunc(e.Readiness.Blockers, func(b readiness.Blocker) bool { return restates(b, f) }) {
 			p.problem(p.paint(red, "Fault"), f.Text, f.Remedy)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	problems "github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
@@ -114,6 +115,10 @@ func anyWritable(v monitor.View) bool {
 func awaitsWritable(v monitor.View) bool {
 	return v.Outage != nil && !v.Operations.Failed && !anyWritable(v) &&
 		!slices.ContainsFunc(v.Readiness.Blockers, func(b readiness.Blocker) bool { return b.Code == readiness.CodeNoPrimary })
+}
+
+func restates(b readiness.Blocker, f monitor.FaultView) bool {
+	return problems.Restates(problems.Subject{Code: b.Code, Server: b.Server}, problems.Subject{Code: f.Code, Server: f.Server})
 }
 
 // inBlockers reports whether one blocker of the verdict already says all the given parts.

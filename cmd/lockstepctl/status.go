@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
 
 // health is how well a cluster is, with the exit codes of monitoring plugins. As an error it
@@ -113,7 +114,7 @@ func statusOf(v monitor.View) statusLine {
 	default:
 		l.health, l.Text = warnHealth, "the primary is "+v.Primary.Name+", "+up+slowed+". "+firstDiagnosis(v)
 	}
-	if v.Operations.Paused != "" && !strings.Contains(l.Text, "paused") {
+	if v.Operations.Paused != "" && !showsPause(v, l.health) {
 		l.Text = strings.Replace(l.Text, up, up+", automatic operations are paused", 1)
 	}
 	if l.health == wellHealth && v.Report != nil && !v.Report.Known {
@@ -121,6 +122,12 @@ func statusOf(v monitor.View) statusLine {
 	}
 	l.Status = l.health.String()
 	return l
+}
+
+// showsPause reports whether the diagnosis in a status line is that of the pause. In an outage, brief may leave that part out.
+func showsPause(v monitor.View, h health) bool {
+	all := diagnoses(v)
+	return h == warnHealth && len(all) > 0 && all[0].Code == readiness.CodePaused && all[0].Server == ""
 }
 
 // firstDiagnosis ends a status line that is not OK.

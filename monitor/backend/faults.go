@@ -8,13 +8,18 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
+
+// accountUnknown reports whether a server without the account would fail a login with this error.
+func accountUnknown(err error) bool {
+	code := Code(err)
+	return topology.PasswordRefused(uint64(code)) || code == sqlcode.HostNotPrivileged
+}
 
 // faultsOf names what a person can mend behind a failed probe.
 func faultsOf(srv Server, s topology.Server, err error) []topology.Fault {
@@ -32,11 +37,7 @@ func faultsOf(srv Server, s topology.Server, err error) []topology.Fault {
 	}
 	switch s.Evidence {
 	case topology.AccessDenied:
-		remedy := deniedRemedy(srv.User, err)
-		if code := Code(err); topology.PasswordRefused(uint64(code)) || code == sqlcode.HostNotPrivileged {
-			remedy += "; " + members.IfReinstalled(srv.Name, srv.Address)
-		}
-		return fault("access_denied", remedy)
+		return fault("access_denied", deniedRemedy(srv.User, err))
 	case topology.TooManyConnections:
 		if Code(err) == mariadb.ErrTooManyForAccount {
 			return fault("too_many_connections", "the account has a resource limit: "+topology.MendLimits)

@@ -347,7 +347,7 @@ func (p *prober) probe(parent context.Context) (changed bool) {
 		default:
 			server.PeerClosed = false
 		}
-		server.Faults = faultsOf(p.srv, server, err)
+		server.Faults, server.AccountUnknown = faultsOf(p.srv, server, err), accountUnknown(err)
 		row = locks.Row{}
 	default:
 		if established {

@@ -109,7 +109,7 @@ func (f Facts) awaiting(j int) Reason {
 	}
 	return Reason{Code: CodeReadOnlyPrimary, Server: replica, EndsBySwitchover: bySwitchover,
 		Text: "the primary " + primary + " has restarted and stays read-only until " + replica + " answers, which may have " +
-			"transactions that the restart removed from the binary log: writes are blocked",
+			"transactions that the restart removed from the binary log",
 		Remedy: "bring " + replica + " back; or go on without what only it has: " + instead}
 }
 

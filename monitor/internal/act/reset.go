@@ -25,7 +25,7 @@ func (l *Leader) resetFault(s *snapshot.Snapshot) (f snapshot.Fault, unfinished 
 		return f, false
 	}
 	f = snapshot.Fault{Code: evidence.CodeReadOnlyPrimary, Server: in.To,
-		Text:   "a reset-replication to " + in.To + " has begun to delete binary logs and is not finished: writes are blocked",
+		Text:   "a reset-replication to " + in.To + " has begun to delete binary logs and is not finished",
 		Remedy: "make no server writable; the primary monitor repeats the reset, and lockstepctl history shows what holds it up"}
 	if i := slices.IndexFunc(awaited, in.Replaced); i >= 0 {
 		f.Remedy = fmt.Sprintf("%s was reinstalled or restored meanwhile; run lockstepctl reset-replication SERVER --force "+

@@ -140,7 +140,7 @@ func (a *Acks) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
 	case e.Policy.WriteProbe == "":
 		remedy += "; with write_probe the monitor replaces such a primary automatically"
 	}
-	r.fault(topology.CodeCommitsWait, a.server, "commits on "+a.server+" wait for an acknowledgement and "+text+": writes are blocked", remedy)
+	r.fault(topology.CodeCommitsWait, a.server, "commits on "+a.server+" wait for an acknowledgement and "+text, remedy)
 }
 
 // ackStatus is the primary's answer to acksStatement, and whether each replica acknowledges.

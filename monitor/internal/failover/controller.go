@@ -79,7 +79,7 @@ func cooldown(state *store.State, p *operation.Policy, now time.Duration) string
 	if state.FailoverAt == 0 || f.Acknowledged || block < 0 || ago >= block {
 		return ""
 	}
-	return fmt.Sprintf("there was a failover from %s to %s %v ago; automatic failover is blocked for another %v%s"+CooldownRemedy,
+	return fmt.Sprintf("there was a failover from %s to %s %v ago; automatic failover is blocked for another %v%s",
 		f.From, f.To, human.Duration(ago.Round(time.Second)), human.Duration((block - ago).Round(time.Second)), autoAckNote(p.AutoAckAfter))
 }
 
@@ -173,7 +173,7 @@ func (c *Controller) NextCheck(s *snapshot.Snapshot) time.Duration {
 
 // Reserve counts a failover against max_failovers, or says why it must not begin.
 func (c *Controller) Reserve(now time.Duration) (refused string) {
-	return c.limit.take(c.env.Cluster, now)
+	return Gate{RateLimit: c.limit.take(c.env.Cluster, now)}.Reason()
 }
 
 // Acknowledge lifts the cooldown and the rate limit, and reports whether there was a failover to acknowledge.

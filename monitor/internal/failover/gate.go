@@ -1,18 +1,15 @@
 // Package failover decides whether and when a failed primary is fenced or replaced.
 package failover
 
-import "cmp"
-
 // PausedText is shown while an operator has paused automatic operations.
 const (
 	PausedText   = "automatic operations are paused"
 	pausedRemedy = ": resume them with lockstepctl resume"
 )
 
-// The endings of Gate.Cooldown and Gate.RateLimit, for callers that show the remedy separately.
 const (
-	CooldownRemedy  = ": acknowledge it with lockstepctl ack"
-	RateLimitRemedy = "; acknowledge one of them with lockstepctl ack, or start the failover manually"
+	cooldownRemedy  = ": acknowledge it with lockstepctl ack"
+	rateLimitRemedy = "; acknowledge one of them with lockstepctl ack, or start the failover manually"
 )
 
 // Gate is the one rule for whether automatic failover may run. Fencing obeys it too, so a primary is not
@@ -25,7 +22,7 @@ type Gate struct {
 	Paused       bool
 	// PauseTerms follows PausedText in messages: a space, and the time limit and the reason of the pause.
 	PauseTerms string
-	// Cooldown and RateLimit say why failover_block and max_failovers apply; "" if they do not.
+	// Cooldown and RateLimit say why failover_block and max_failovers apply, without a remedy; "" if they do not.
 	Cooldown, RateLimit string
 }
 
@@ -41,6 +38,10 @@ func (g Gate) Reason() string {
 		return "the state table has not been read yet, so a pause or a recent failover cannot be ruled out"
 	case g.Paused:
 		return PausedText + g.PauseTerms + pausedRemedy
+	case g.Cooldown != "":
+		return g.Cooldown + cooldownRemedy
+	case g.RateLimit != "":
+		return g.RateLimit + rateLimitRemedy
 	}
-	return cmp.Or(g.Cooldown, g.RateLimit)
+	return ""
 }

@@ -57,7 +57,7 @@ func (l *RateLimit) refusal(cluster string, now time.Duration) string {
 	if _, again := l.at[cluster]; l.limit > 0 && !again && len(l.at) >= l.limit {
 		others := slices.Sorted(maps.Keys(l.at))
 		oldest := slices.Min(slices.Collect(maps.Values(l.at)))
-		return fmt.Sprintf("%s failed over within the last %v, and max_failovers is %d: this cluster waits for another %v"+RateLimitRemedy,
+		return fmt.Sprintf("%s failed over within the last %v, and max_failovers is %d: this cluster waits for another %v",
 			strings.Join(others, ", "), l.within, l.limit, (oldest + l.within - now).Round(time.Second))
 	}
 	return ""

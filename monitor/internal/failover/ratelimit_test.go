@@ -22,7 +22,8 @@ func TestRateLimit(t *testing.T) {
 	require.Empty(t, l.take("a", 20*time.Second))
 	require.Empty(t, l.take("a", 30*time.Second), "one that has begun may begin anew")
 	require.Equal(t, "a, b failed over within the last 1m0s, and max_failovers is 2: this cluster waits for another 30s; "+
-		"acknowledge one of them with lockstepctl ack, or start the failover manually", l.take("c", 40*time.Second))
+		"acknowledge one of them with lockstepctl ack, or start the failover manually",
+		Gate{RateLimit: l.take("c", 40*time.Second)}.Reason())
 	require.NotEmpty(t, l.take("c", 69*time.Second))
 	require.Empty(t, l.take("c", 70*time.Second), "that of b is long ago")
 	require.NotEmpty(t, l.take("d", 71*time.Second))

@@ -44,7 +44,7 @@ func unloggedPrimaryFault(p *topology.Server, rows, statements string) snapshot.
 		keep = "restart " + p.Name + ", and run lockstepctl explain for the next step"
 	}
 	return snapshot.Fault{Code: evidence.CodeReadOnlyPrimary, Server: p.Name,
-		Text: "the primary " + p.Name + " stays read-only, because no other server has " + rows + ": writes are blocked",
+		Text: "the primary " + p.Name + " stays read-only, because no other server has " + rows,
 		Remedy: "to keep those rows, " + keep + "; to go on without them, name a replica in " +
 			"lockstepctl switchover SERVER --force (docs/runbooks/replication.md#a-closed-binary-log)"}
 }

@@ -91,10 +91,10 @@ func readOnlyPrimaryFaults(in *Input) []snapshot.Fault {
 	if rows := unloggedOnlyOn(in, p); rows != "" {
 		return []snapshot.Fault{unloggedPrimaryFault(p, rows, statements)}
 	}
-	f := snapshot.Fault{Code: evidence.CodeReadOnlyPrimary, Server: p.Name, Text: "the primary " + p.Name + " is read-only: writes are blocked",
+	f := snapshot.Fault{Code: evidence.CodeReadOnlyPrimary, Server: p.Name, Text: "the primary " + p.Name + " is read-only",
 		Remedy: statements + "; -- on " + p.Name + "; enforce_writable does this automatically, except during a pause"}
 	if in.State.Paused && keptWritable(in, p) {
-		f.Text = "the primary " + p.Name + " is read-only, and automatic operations are paused: writes are blocked"
+		f.Text = "the primary " + p.Name + " is read-only, and automatic operations are paused"
 		f.Remedy = "lockstepctl resume"
 	}
 	if v := mayResume(in, i); !v.OK() && (v[0].Server == "" || !in.Server(v[0].Server).Up()) {

@@ -1,0 +1,17 @@
+package report
+
+import "github.com/lockstep-ha/lockstep/topology"
+
+// Subject is what identifies a fault or a blocker, however it is worded. Server is "" for the whole cluster.
+type Subject struct{ Code, Server string }
+
+// Restates reports whether a blocker is the same problem as a fault, so that one of them need not be shown.
+func Restates(blocker, fault Subject) bool {
+	switch blocker.Code {
+	case topology.CodeNotReplicating: // on the primary, the blocker is about its replicas, and the fault about its own source
+		return false
+	case topology.CodeForgedServerLock, topology.CodeForgedPrimaryLock: // one blocker can sum up those of all servers
+		return blocker.Code == fault.Code && (blocker.Server == "" || blocker.Server == fault.Server)
+	}
+	return blocker.Code == fault.Code && (fault.Server == "" || fault.Server == blocker.Server)
+}
