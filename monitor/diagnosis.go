@@ -48,8 +48,7 @@ func DiagnosesOf(v View) []Diagnosis {
 		first, explained := v.diagnoseOutage()
 		return v.withPause(append([]Diagnosis{first}, v.diagnoseFaults(explained)...))
 	}
-	out := v.diagnoseServers()
-	out = append(out, v.diagnoseFaults(nil)...)
+	out := v.obstaclesFirst(append(v.diagnoseServers(), v.diagnoseFaults(nil)...))
 	if v.Standby != nil { // it is not meant to be ready for a failover
 		return v.withPause(out)
 	}
@@ -59,6 +58,19 @@ func DiagnosesOf(v View) []Diagnosis {
 		}
 	}
 	return v.withPause(out)
+}
+
+// obstaclesFirst moves what keeps clients from the primary to the front, because status shows only the first diagnosis.
+func (v *View) obstaclesFirst(all []Diagnosis) []Diagnosis {
+	var obstacles, others []Diagnosis
+	for _, d := range all {
+		if v.Primary != nil && (FaultView{Code: d.Code, Server: d.Server}).obstructs(v.Primary.Name) {
+			obstacles = append(obstacles, d)
+		} else {
+			others = append(others, d)
+		}
+	}
+	return append(obstacles, others...)
 }
 
 func (f FaultView) restatedBy(b readiness.Blocker) bool {

@@ -125,6 +125,16 @@ func TestForceGivesUpNoCommitOfAPrimaryThatAnswers(t *testing.T) {
 	c.kept(t, c.servers[0])
 }
 
+func TestObstacleComesBeforeLesserWarnings(t *testing.T) {
+	t.Parallel()
+	c := obstructed(t, "MariaDB", "max_connections", time.Hour)
+	c.servers[2].crash("crash")
+	c.pass(obstacleShows)
+	diagnoses := c.leader().View().Diagnoses
+	require.Greater(t, len(diagnoses), 1)
+	require.Equal(t, "max_connections", diagnoses[0].Code)
+}
+
 func TestForceSaysWhatItCanLose(t *testing.T) {
 	t.Parallel()
 	c := scripted(t, func(o *Options) { o.SemiSync = false })
