@@ -89,6 +89,7 @@ func TestEveryWayAttachesAlike(t *testing.T) {
 				require.Contains(t, sql, "START SLAVE")
 				// A source that serves already has no channel from which its filters could be read.
 				want.rewind = want.rewind && !strings.HasSuffix(way, "rejoin")
+				want.tls = want.tls && (way != "failover" || !a.policy.ReplicationTLS) // see TestFailoverKeepsALoginThatWorks
 				require.Equal(t, want, effectOf(sql), sql)
 			})
 		}
@@ -145,6 +146,85 @@ func TestSwitchoverDoesNotRelyOnUntriedTLS(t *testing.T) {
 	require.NoError(t, err)
 }
 
+func TestFailoverKeepsALoginThatWorks(t *testing.T) {
+	t.Parallel()
+	newCA := func(a *attachment) {
+		a.link.TLS, a.policy.ReplicationTLSOptions = true, map[string]topology.ReplicationTLS{"s3": {CA: "/new.pem"}}
+	}
+	encrypt := func(a *attachment) { a.policy.ReplicationTLS = true }
+	otherUser := func(a *attachment) { a.link.User = "old" }
+	own := func(prefer topology.Tri) func(*attachment) {
+		return func(a *attachment) { a.servers[2].PreferOwnLogin = prefer }
+	}
+	fails := func(code, sourceID uint64) func(*attachment) {
+		return func(a *attachment) { a.link.IO, a.link.IOErrno, a.link.SourceServerID = "Connecting", code, sourceID }
+	}
+	type causes = []func(*attachment)
+	type sent struct{ account, tls, ca bool }
+	for name, x := range map[string]struct {
+		causes causes
+		want   sent
+	}{
+		"another account":                     {causes{otherUser}, sent{account: true}},
+		"the configured account is in doubt":  {causes{otherUser, own(topology.Yes)}, sent{}},
+		"an encrypted channel stays so":       {causes{func(a *attachment) { a.link.TLS = true }, own(topology.Yes)}, sent{tls: true}},
+		"the channel is refused too":          {causes{otherUser, own(topology.Yes), fails(1045, 1)}, sent{account: true}},
+		"untried encryption":                  {causes{encrypt}, sent{account: true}},
+		"clear text is refused":               {causes{encrypt, fails(3159, 1)}, sent{account: true, tls: true}},
+		"an untried CA":                       {causes{newCA}, sent{account: true, tls: true}},
+		"a tried CA":                          {causes{newCA, func(a *attachment) { a.link.TLSOptions.CA = "/new.pem" }}, sent{true, true, true}},
+		"an account that may need the new CA": {causes{newCA, otherUser}, sent{tls: true}},
+		"the old account is gone":             {causes{newCA, otherUser, own(topology.No)}, sent{true, true, true}},
+		"the password has changed":            {causes{newCA, own(topology.No)}, sent{account: true, tls: true}},
+		"a handshake was cut":                 {causes{newCA, fails(2026, 1)}, sent{account: true, tls: true}},
+		"the old CA has never worked":         {causes{newCA, fails(2026, 0)}, sent{true, true, true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := newAttachment(t)
+			for _, cause := range x.causes {
+				cause(a)
+			}
+			sql, err := waysToAttach["failover"](a)
+			require.NoError(t, err)
+			require.Contains(t, sql, "MASTER_HOST='10.0.0.2'")
+			require.Equal(t, x.want, sent{strings.Contains(sql, "MASTER_USER='repl'"), effectOf(sql).tls, strings.Contains(sql, "/new.pem")}, sql)
+			require.Equal(t, x.want.account, strings.Contains(sql, "MASTER_PASSWORD"))
+		})
+	}
+}
+
+func TestReplicaWithAnotherAccountAcknowledgesAfterAFailover(t *testing.T) {
+	t.Parallel()
+	a := newAttachment(t)
+	for i := range a.servers {
+		a.servers[i].SemiSync = topology.SemiSync{Known: true, PrimaryOn: i == 0, ReplicaOn: true, WaitNoReplica: true, Timeout: time.Hour}
+	}
+	a.link.User, a.policy.NoAcknowledger = "old", operation.NoAcknowledgerAsync
+	a.killPrimary()
+	for prefer, asynchronous := range map[topology.Tri]bool{topology.Yes: false, topology.No: true} {
+		a.servers[2].PreferOwnLogin = prefer
+		c := a.cluster()
+		c.NoLogin = map[string]string{"s2": "denied", "s3": "denied"}
+		plan, err := operation.PlanFailover(c, a.policy, operation.Request{})
+		require.NoError(t, err)
+		require.Equal(t, asynchronous, strings.Contains(plan.Reason, "semi-sync is off"), plan.Reason)
+	}
+}
+
+func TestSwitchoverNeedsAnAccountForEveryHost(t *testing.T) {
+	t.Parallel()
+	for server, refused := range []bool{true, true, false} {
+		a := newAttachment(t)
+		a.servers[server].Faults = []topology.Fault{{Code: attach.CodeHostRefused, Text: "a host is missing", Remedy: "add it"}}
+		_, err := a.move(operation.PlanSwitchover)
+		if refused {
+			require.ErrorContains(t, err, "a host is missing")
+		} else {
+			require.NoError(t, err)
+		}
+	}
+}
+
 var startsApplier = regexp.MustCompile(`(?m)START SLAVE ''( SQL_THREAD)?(;|$)`)
 
 func effectOf(sql string) attached {
@@ -154,6 +234,7 @@ func effectOf(sql string) attached {
 func newAttachment(t *testing.T) *attachment {
 	t.Helper()
 	c := newCandidacy(t)
+	c.servers[2].Replication[0].User = candidacyPolicy.ReplicationUser
 	return &attachment{candidacy: c, link: &c.servers[2].Replication[0], policy: candidacyPolicy}
 }
 

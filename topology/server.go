@@ -410,6 +410,9 @@ type Server struct {
 	// UnindexedBinlog is the size in bytes of a replica's current binary log file, which it would have to search for the
 	// positions of its own replicas. It is zero if it is unknown, or if the server has a GTID index.
 	UnindexedBinlog int64
+	// PreferOwnLogin is Yes if the account of the server's channel is more likely to work on another source than the
+	// configured one, and No if that account or its password is out of date.
+	PreferOwnLogin Tri
 	// Locked is true where a session, like that of a backup, is known to keep all others from
 	// writing, or from promoting the server.
 	Locked bool

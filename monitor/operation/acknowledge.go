@@ -129,7 +129,7 @@ func (pl planner) willFollow(i, to int) bool {
 	if link := c.linkFrom(i, to); link != nil && i != c.Primary {
 		return link.IO == "Yes" && (pl.willAcknowledge(i, to) || !s.Maintenance)
 	}
-	if s.Flavor != t.Flavor || s.ServerID == t.ServerID || pl.refusesReplicas(to).Code != "" {
+	if s.Flavor != t.Flavor || s.ServerID == t.ServerID || pl.refusesReplicas(to).Code != "" && !pl.keepsOtherAccount(i) {
 		return false
 	}
 	if i == c.Primary {
@@ -142,6 +142,12 @@ func (pl planner) willFollow(i, to int) bool {
 	// A delayed replica has not applied what only it has, and discards that when it is repointed.
 	diverges := !c.Servers[c.Primary].Up() && link.Delay == 0 && pl.facts().Behind(to, i) && pl.deadEnd(i)
 	return !diverges && topology.OwnErrant(*s, c.Servers[c.Primary]) == "" && pl.c.purgedFor(i, *t) == ""
+}
+
+// keepsOtherAccount reports whether replica i does not need the configured account to follow the successor of a failed primary.
+func (pl planner) keepsOtherAccount(i int) bool {
+	link := pl.c.linkFrom(i, pl.c.Primary)
+	return !pl.c.Servers[pl.c.Primary].Up() && pl.fallback(i, link).Account && link.User != pl.p.ReplicationUser
 }
 
 // goesAsynchronous reports whether a failover leaves semi-sync off on the new primary. A replica that is only busy,

@@ -31,6 +31,8 @@ type repointing struct {
 	first  preamble
 	// receiveOnly leaves the SQL thread stopped.
 	receiveOnly bool
+	// kept is what the channel keeps of its login: see fallback.
+	kept attach.Kept
 }
 
 // ownStop is what Lockstep may have stopped on a server.
@@ -49,14 +51,22 @@ func (c Cluster) receiveOnly(i int, link *topology.Replication) bool {
 	return attach.ReceiveOnly(link, c.ownStop(c.Servers[i].Name))
 }
 
+// tlsOf is the configured encryption of the channel of server i.
+func (pl planner) tlsOf(i int) attach.TLS {
+	return attach.TLS{Required: pl.p.ReplicationTLS, Options: pl.p.ReplicationTLSOptions[pl.c.Servers[i].Name], Usual: pl.c.TLS}
+}
+
+// fallback is what a channel of server i keeps of its login in a failover.
+func (pl planner) fallback(i int, link *topology.Replication) attach.Kept {
+	return attach.Fallback(&pl.c.Servers[i], link, pl.p.ReplicationUser, pl.tlsOf(i))
+}
+
 // change describes a repointing to package attach.
 func (b builder) change(r repointing) attach.Change {
-	options := b.p.ReplicationTLSOptions[b.c.Servers[r.server].Name]
 	return attach.Change{
 		Source: dialect.Source{Connection: r.channel, Address: addressFor(r.source), User: b.p.ReplicationUser,
 			Password: b.p.ReplicationPassword, Delay: b.delay, Demote: r.demote},
-		TLS:         attach.TLS{Required: b.p.ReplicationTLS, Options: options, Usual: b.c.TLS},
-		ReceiveOnly: r.receiveOnly, Rewind: r.rewind,
+		TLS: b.tlsOf(r.server), ReceiveOnly: r.receiveOnly, Rewind: r.rewind, Kept: r.kept,
 	}
 }
 
@@ -168,17 +178,18 @@ func (b builder) repointBesideFeeds(r repointing, link *topology.Replication) ([
 	return slices.Insert(steps, 1, restartFeeds(s, receivingFeeds(s, link, r.retire), r.channel)...), nil
 }
 
-// repointReversibly points a replica with one channel to another replica before the promotion.
+// repointReversibly points a replica with one channel to another replica before the promotion of a failover.
 func (b builder) repointReversibly(i, source int, first preamble) (statement, error) {
 	s := b.c.Servers[i]
 	channel, old := s.Replication[0].Name, b.c.Servers[b.c.Graph.Sources(i)[0]]
 	receiveOnly := !b.startsApplier && b.c.receiveOnly(i, &s.Replication[0])
+	kept := b.fallback(i, &s.Replication[0])
 	change, err := b.changeSource(repointing{server: i, channel: channel, source: b.c.Servers[source],
-		rewind: b.rewinds(i, b.c.Servers[source]), first: first, receiveOnly: receiveOnly})
+		rewind: b.rewinds(i, b.c.Servers[source]), first: first, receiveOnly: receiveOnly, kept: kept})
 	if err != nil {
 		return statement{}, err
 	}
-	change.undo, change.undoShown, err = b.pointBack(repointing{server: i, channel: channel, source: old, receiveOnly: receiveOnly})
+	change.undo, change.undoShown, err = b.pointBack(repointing{server: i, channel: channel, source: old, receiveOnly: receiveOnly, kept: kept})
 	return change, err
 }
 

@@ -52,6 +52,9 @@ func (b builder) replicaDuties(kind Kind, to topology.Server, primaryStopped boo
 			d.Compare = s.Flavor == topology.MySQL && !c.errantAfterPromotion(i, c.Index(to.Name), primaryStopped).IsEmpty()
 			d.Restart = c.heldUp(&s) // behind a pending STOP, its applier has to be freed and started again
 			d.ReceiveOnly = c.receiveOnly(i, link)
+			if kind == Failover {
+				d.Kept = b.fallback(i, link)
+			}
 		case kind == Failover && link.SQL == "Yes" && link.IO != "No":
 			// It needs its relay log, which a repointing or stopping both threads would discard. It rejoins later.
 			d.Task = reconcile.Hold
@@ -97,7 +100,7 @@ func (b builder) lanes(in reconcile.Intent, duties []reconcile.Duty) (lanes [][]
 func (b builder) dutySteps(in reconcile.Intent, d reconcile.Duty) (steps []Step, err error) {
 	i := b.c.Index(d.Server)
 	s, to := b.c.Servers[i], b.c.Servers[b.c.Index(in.To)]
-	r := repointing{server: i, channel: d.Channel, source: to, rewind: d.Rewind, retire: d.Retire, receiveOnly: d.ReceiveOnly}
+	r := repointing{server: i, channel: d.Channel, source: to, rewind: d.Rewind, retire: d.Retire, receiveOnly: d.ReceiveOnly, kept: d.Kept}
 	link := reconcile.Channel(&s, d.Channel)
 	if b.enlist = nil; d.SemiSync {
 		b.enlist = []int{i}

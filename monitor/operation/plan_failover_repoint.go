@@ -125,7 +125,7 @@ func (b builder) earlySteps(to string, d reconcile.Duty, reversible bool) ([]Ste
 		change.early = true
 		if reversible {
 			back := repointing{server: i, channel: d.Channel, source: b.c.Servers[b.c.Primary], retire: d.Retire,
-				receiveOnly: d.ReceiveOnly}
+				receiveOnly: d.ReceiveOnly, kept: d.Kept}
 			if change.undo, change.undoShown, err = b.pointBack(back); err != nil {
 				return nil, err
 			}

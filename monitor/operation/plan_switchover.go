@@ -209,12 +209,17 @@ func (w *switchoverPlanner) checkReplication() {
 	}
 }
 
-// checkAttachment refuses to start an SQL thread unasked, and to let the commits of target i depend on untried TLS options.
+// checkAttachment refuses to start an SQL thread unasked, to give a replica an account that does not cover its host,
+// and to let the commits of target i depend on untried TLS options.
 func (w *switchoverPlanner) checkAttachment(i int) {
 	c, p := w.c, w.b.p
 	if w.r.To == "" && c.receiveOnly(i, w.link) {
 		w.k.refuse("no_candidate", "start that thread, or name the server to have it started",
 			"the SQL thread of %s, the best candidate, has been stopped", w.to.Name)
+	}
+	faults := slices.Concat(w.to.Faults, w.from.Faults)
+	if k := slices.IndexFunc(faults, func(f topology.Fault) bool { return f.Code == attach.CodeHostRefused }); k >= 0 {
+		w.k.doubt("replication_host", faults[k].Remedy, "%s", faults[k].Text)
 	}
 	untried := attach.UntriedTLS(c.Servers, c.Graph, c.Primary, p.ReplicationTLS, p.ReplicationTLSOptions)
 	if len(untried) > 0 && w.b.semiSyncAfter(i).Blocks() {

@@ -213,8 +213,9 @@ func (pl planner) refusesReplicas(i int) topology.Fault {
 	s := &pl.c.Servers[i]
 	if text, refused := pl.c.NoLogin[s.Name]; refused {
 		return topology.Fault{Code: "login_refused",
-			Text:   fmt.Sprintf("%s refuses the replication account: nothing could replicate from it (%s)", s.Name, text),
-			Remedy: "fix the account there, or give the monitors its new password, and " + topology.ReloadPassword}
+			Text: fmt.Sprintf("%s refuses the replication account: nothing could replicate from it (%s)", s.Name, text),
+			Remedy: "correct the account there as the error says; if its password has changed, give the monitors the new one, and " +
+				topology.ReloadPassword}
 	}
 	return topology.UnusablePassword(s.Flavor, pl.p.ReplicationPassword)
 }

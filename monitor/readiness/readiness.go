@@ -105,7 +105,7 @@ func Assess(in Input) (Verdict, operation.Forecast) {
 	for _, o := range f.Obstacles {
 		blockers = append(blockers, blocker(o.Server, o.Fault))
 	}
-	v := Blocked(slices.Concat(blockers, serverBlockers(&in), tlsBlockers(&in), policyBlockers(&in, &f))...)
+	v := Blocked(slices.Concat(blockers, serverBlockers(&in), hostBlockers(&in), tlsBlockers(&in), policyBlockers(&in, &f))...)
 	v.Successor, v.CrashOutageMS, v.HangOutageMS = f.Successor, f.Crash.Milliseconds(), f.Hang.Milliseconds()
 	v.Loss, v.LossDetail = loss(&in)
 	v.PowerLoss, v.PowerLossDetail = powerLoss(&in, v.Loss, v.LossDetail)

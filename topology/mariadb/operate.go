@@ -104,8 +104,9 @@ type Wording struct {
 
 // Source is where a replication connection leads.
 type Source struct {
-	Connection     string
-	Address        string // host:port
+	Connection string
+	Address    string // host:port
+	// User is empty if the connection keeps its user and password.
 	User, Password string
 	TLS            bool
 	// Demote is set for a server with transactions of its own: they become part of
@@ -147,9 +148,15 @@ func ChangeSource(v topology.Version, s Source) (statement, masked string, err e
 	if s.Delay > 0 {
 		delay = fmt.Sprintf("MASTER_DELAY=%d, ", s.Delay)
 	}
+	account := func(password string) string {
+		if s.User == "" {
+			return ""
+		}
+		return ", MASTER_USER=" + sqlquote.String(s.User) + ", MASTER_PASSWORD=" + sqlquote.String(password)
+	}
 	text := func(password string) string {
-		return before + fmt.Sprintf("CHANGE MASTER %s TO MASTER_HOST=%s, MASTER_PORT=%d, MASTER_USER=%s, MASTER_PASSWORD=%s, MASTER_SSL=%d%s, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=%g, %sMASTER_USE_GTID=%s",
-			sqlquote.String(s.Connection), sqlquote.String(host), port, sqlquote.String(s.User), sqlquote.String(password),
+		return before + fmt.Sprintf("CHANGE MASTER %s TO MASTER_HOST=%s, MASTER_PORT=%d%s, MASTER_SSL=%d%s, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=%g, %sMASTER_USE_GTID=%s",
+			sqlquote.String(s.Connection), sqlquote.String(host), port, account(password),
 			ssl, sourcetls.Options(s.TLSOptions, "MASTER"), HeartbeatPeriod(v).Seconds(), delay, position)
 	}
 	return text(s.Password), text(Masked), nil

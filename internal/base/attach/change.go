@@ -12,6 +12,8 @@ type Change struct {
 	TLS    TLS
 	// ReceiveOnly is the answer of that function, and Rewind that of NeedsRewind and MayRewind.
 	ReceiveOnly, Rewind bool
+	// Kept is the answer of Fallback in a failover.
+	Kept Kept
 }
 
 // Statements carry out a Change, in the order of the fields.
@@ -36,6 +38,12 @@ func (c Change) On(s *topology.Server) (out Statements, err error) {
 	}
 	if c.Rewind {
 		out.Position = append(out.Position, RewindStatement)
+	}
+	if c.Kept.Account {
+		source.User, source.Password = "", ""
+	}
+	if c.Kept.TLS {
+		c.TLS = TLS{Usual: c.TLS.Usual}
 	}
 	source.TLS, source.TLSOptions = c.TLS.encrypts(s, channel), c.TLS.Options
 	out.Change, out.Masked, err = d.ChangeSource(source)

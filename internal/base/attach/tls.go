@@ -29,7 +29,7 @@ func RefusedWithoutTLS(link topology.Replication) bool {
 	return !link.TLS && link.IO != "Yes" && mariadb.NeedsTLS(link.IOErrno)
 }
 
-// UntriedTLS names the replicas that a move of the primary would give TLS options with which they have never connected.
+// UntriedTLS names the replicas that a switchover would give TLS options with which they have never connected.
 // A monitor cannot try those options, because the files are on the servers' hosts.
 func UntriedTLS(servers []topology.Server, g topology.Graph, primary int, required bool,
 	options map[string]topology.ReplicationTLS,

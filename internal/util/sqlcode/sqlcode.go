@@ -14,7 +14,12 @@ const (
 	IllegalHA                     = 1031 // the storage engine lacks the feature
 	KeyNotFound                   = 1032
 	OpenAsReadOnly                = 1036
+	OutOfMemory                   = 1037
+	OutOfSortMemory               = 1038
 	ConCount                      = 1040 // max_connections; the limits of an account have other numbers
+	OutOfResources                = 1041
+	BadHost                       = 1042 // the name of the client cannot be resolved
+	HandshakeError                = 1043
 	DBAccessDenied                = 1044
 	AccessDenied                  = 1045
 	NoDB                          = 1046 // no database is selected
@@ -29,10 +34,13 @@ const (
 	RecordFileFull                = 1114 // the table is full
 	HostIsBlocked                 = 1129
 	HostNotPrivileged             = 1130 // no account matches the client's host
+	CantCreateThread              = 1135
 	NonexistingGrant              = 1141
 	TableAccessDenied             = 1142
 	ColumnAccessDenied            = 1143
 	NoSuchTable                   = 1146
+	AbortingConnection            = 1152 // the first of the errors of the network
+	NetWriteInterrupted           = 1161 // and the last
 	TooManyUserConnections        = 1203
 	LockWaitTimeout               = 1205
 	LockDeadlock                  = 1213
@@ -49,6 +57,7 @@ const (
 	ProcAccessDenied              = 1370
 	NoBinaryLogging               = 1381
 	XARBRollback                  = 1402
+	PluginIsNotLoaded             = 1524
 	EventDoesNotExist             = 1539
 	EventsDBError                 = 1577 // obsolete in MySQL
 	SlaveFatalError               = 1593 // ER_BINLOG_FATAL_ERROR in MySQL

@@ -55,7 +55,7 @@ func (c *Checks) cleared(in Input) (names []string) {
 	}
 	a, l := &c.allClear, &c.Logins
 	accounts := fmt.Sprint(l.accepted, l.refusals, l.unprivileged, l.untested(), c.proxy.refusing, c.oldLogins.changedAt,
-		len(c.Disks.unknown))
+		len(c.Disks.unknown), len(c.hosts.refused))
 	changed := accounts != a.accounts || len(c.oldLogins.found) > 0
 	a.accounts = accounts
 	for i := range in.Servers {

@@ -86,6 +86,7 @@ type Checks struct {
 	env           *env.Env
 	busy          busy
 	kills         *kills
+	hosts         loginHosts
 	proxy         proxyLogins
 	unconfigured  unconfigured
 	connections   *connections
@@ -106,6 +107,7 @@ type Checks struct {
 func New(e *env.Env) *Checks {
 	c := &Checks{env: e, kills: newKills(), connections: newConnections(), activity: newActivity(), closedBinlogs: newClosedBinlogs()}
 	c.Binlogs, c.oldLogins = newBinlogs(&c.Acks), newOldLogins(&c.Logins)
+	c.oldLogins.mayAdmit = c.hosts.mayAdmit
 	c.crashedTables, c.harmless = newCrashedTables(), &harmless{&c.Errant, c.closedBinlogs, newQueries[errantVerdict](), map[string]errantVerdict{}}
 	c.binlogSizes, c.rollovers = newBinlogSizes(&c.Settings), newRollovers(&c.Settings, &c.Acks)
 	c.reuse = reuse{acks: &c.Acks, queries: newQueries[binlogStart]()}
@@ -163,6 +165,8 @@ func (c *Checks) CommitsWaiting() bool { return c.Acks.count != "" || c.Writes.f
 func (c *Checks) Annotate(sv *topology.Server, primary string) {
 	c.proxy.annotate(sv)
 	c.oldLogins.annotate(sv)
+	c.hosts.annotate(sv)
+	sv.PreferOwnLogin = c.preferOwnLogin(sv)
 	c.activity.annotate(sv, primary)
 	c.Errant.annotate(sv, primary)
 	sv.Apply, sv.LogFilter = c.Settings.apply[sv.Name], c.Settings.logFilter(c.env, sv.Name, primary)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -164,10 +165,10 @@ func (l *Logins) record(e *env.Env, a answer[refusal], now time.Duration) {
 		delete(l.refusals, a.server)
 	case backend.Code(a.err) == sqlcode.ServerOfflineMode: // says nothing about the account, and has a fault of its own
 		delete(l.accepted, a.server)
-	case mariadb.NeedsTLS(uint64(backend.Code(a.err))), mariadb.Classify(backend.Code(a.err)) == topology.AccessDenied:
+	case attach.RefusesLogin(uint64(backend.Code(a.err))):
 		l.refused[a.server] = a.value
-		if l.refusals[a.server]++; topology.MendAccount(uint64(backend.Code(a.err))) != "" {
-			l.refusals[a.server] = 1 // the password is right
+		if l.refusals[a.server]++; !mayLockOut(backend.Code(a.err)) {
+			l.refusals[a.server] = 1
 		}
 		e.Log.Warn().Str("event", "replication_user_refused").Str("server", a.server).Err(a.err).
 			Msg("the replication account was refused")
@@ -176,6 +177,12 @@ func (l *Logins) record(e *env.Env, a answer[refusal], now time.Duration) {
 		l.queries.next[a.server] = now + e.Jitter(h.retry(loginInterval))
 	}
 	l.health[a.server] = h
+}
+
+// mayLockOut reports whether a server may count a refusal against the account or against this host.
+func mayLockOut(code uint16) bool {
+	denied := mariadb.Classify(code) == topology.AccessDenied || mariadb.NeedsTLS(uint64(code))
+	return denied && topology.MendAccount(uint64(code)) == ""
 }
 
 // testLogin logs in as a replica does. A password that was refused before is risked only once more: over TLS, and
@@ -198,8 +205,12 @@ func testLogin(ctx context.Context, f asReplica, s topology.Server, user, passwo
 	r.needsTLS = !tls && mariadb.NeedsTLS(code) && (r.needsTLS || !topology.PasswordRefused(code))
 	// The server reveals these errors only after the right password from an allowed host.
 	r.anywhere = r.needsTLS || topology.MendAccount(code) != ""
-	if !r.anywhere && s.Flavor == topology.MariaDB && topology.PasswordRefused(code) {
-		tables, err := f.Look(ctx, s.Name, mariadb.LimitedAccounts(user))
+	if aboutHost := code == sqlcode.HostIsBlocked || code == sqlcode.HostNotPrivileged; !r.anywhere && !aboutHost && attach.RefusesLogin(code) {
+		limited := mariadb.LimitedAccounts(user)
+		if s.Flavor == topology.MySQL {
+			limited = strings.Replace(limited, "mysql.global_priv", "mysql.user", 1)
+		}
+		tables, err := f.Look(ctx, s.Name, limited)
 		r.anywhere = err == nil && len(tables) == 1 && len(tables[0].Rows) == 0
 	}
 	return r
@@ -231,7 +242,8 @@ func (l *Logins) findings(user string) (faults []snapshot.Fault, notes []string)
 		}
 		which := "which other servers accept"
 		remedy := "create the account on " + name + " as it is on the others, then reload this monitor (SIGHUP)"
-		fix := topology.MendAccount(uint64(backend.Code(r.err)))
+		code := backend.Code(r.err)
+		fix := topology.MendAccount(uint64(code))
 		switch {
 		case fix != "":
 			which = "whose password is right"
@@ -239,6 +251,13 @@ func (l *Logins) findings(user string) (faults []snapshot.Fault, notes []string)
 		case r.needsTLS:
 			which = "which it accepts over TLS only"
 			remedy = "set replication_tls = true in every monitor, and " + topology.ReloadPassword
+		case code == sqlcode.PluginIsNotLoaded:
+			which = "whose authentication plugin it has not loaded"
+			remedy = "load that plugin on " + name + "; or on the primary, give the account a plugin that all servers have: " +
+				"ALTER USER … IDENTIFIED WITH …, with the same password"
+		case !mayLockOut(code):
+			which = "for a reason other than its password"
+			remedy = "correct what the error names; the error log of " + name + " may say more"
 		case l.accepted[name]:
 			which = "which it accepted before"
 			remedy = "if its password was changed, give every monitor the new one (replication_password) and " +
@@ -249,7 +268,7 @@ func (l *Logins) findings(user string) (faults []snapshot.Fault, notes []string)
 				"replicas log in with a password, not by unix_socket; REQUIRE X509 needs " +
 				"replication_tls_cert and replication_tls_key; then " + topology.ReloadPassword
 		}
-		if !l.tls && !r.needsTLS && fix == "" {
+		if !l.tls && !r.needsTLS && mayLockOut(code) {
 			remedy += "; if the account is to log in over TLS only, set replication_tls = true"
 		}
 		faults = append(faults, snapshot.Fault{Code: "replication_user", Server: name, Remedy: remedy,

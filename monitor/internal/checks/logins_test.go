@@ -82,3 +82,28 @@ func TestChangedReplicationPassword(t *testing.T) {
 	require.Len(t, notes, 1, "it may be limited to the hosts of the servers")
 	require.Empty(t, l.refusing())
 }
+
+func TestEveryRefusalOfALoginCounts(t *testing.T) {
+	t.Parallel()
+	const denied, noPlugin, unheardOf = 1045, 1524, 9999
+	for code, refuses := range map[uint16]bool{
+		denied: true, noPlugin: true, unheardOf: true, 1130: true, 1184: true, 1251: true, 3159: true, 3955: true,
+		1040: false, 1041: false, 1043: false, 1053: false, 1135: false, 1159: false, 1203: false, 1226: false, 1927: false,
+		2013: false, 3032: false,
+	} {
+		e, l := snapshottest.Env(), Logins{}
+		e.Policy.ReplicationUser = "repl"
+		l.poll(t.Context(), e, Input{})
+		l.record(e, answer[refusal]{server: "s1"}, 0)
+		err := &mysql.MySQLError{Number: code}
+		for range 2 {
+			l.record(e, answer[refusal]{"s2", refusal{err: err}, err}, 0)
+		}
+		faults, _ := l.findings("repl")
+		require.Equal(t, refuses, len(faults) == 1, code)
+		if code == noPlugin || code == unheardOf {
+			require.NotContains(t, faults[0].Remedy, "replication_password")
+			require.Less(t, l.refusals["s2"], 2, "the test goes on, because it cannot lock the account")
+		}
+	}
+}

@@ -38,6 +38,16 @@ type oldLogins struct {
 	reloadedAt time.Duration
 
 	found map[string]operation.OldLogin
+	// worked is the login with which each replica was last seen connected.
+	worked map[string]workedLogin
+	// mayAdmit is false if the configured account would cut a replica off, because it does not cover its host.
+	mayAdmit func(source *topology.Server, replica string) bool
+}
+
+type workedLogin struct {
+	user string
+	// outdated is true if the source has had another password since.
+	outdated bool
 }
 
 type askedAges struct {
@@ -47,7 +57,8 @@ type askedAges struct {
 
 func newOldLogins(l *Logins) *oldLogins {
 	return &oldLogins{logins: l, queries: newQueries[askedAges](), ages: map[string]askedAges{}, changedAt: map[string]time.Duration{},
-		reloaded: map[string]uint64{}}
+		reloaded: map[string]uint64{}, worked: map[string]workedLogin{},
+		mayAdmit: func(*topology.Server, string) bool { return true }}
 }
 
 func (c *oldLogins) poll(ctx context.Context, e *env.Env, in Input) {
@@ -133,7 +144,11 @@ func (c *oldLogins) find(in Input, graph topology.Graph) {
 		reloaded = reloaded && in.Leads
 		// A thread of MySQL is not recognized in every state.
 		_, wasOld := before[replica.Name]
-		if older := (ages.Thread == 0 && wasOld) || (ages.Thread != 0 && ages.StartedBy < change.After); !reloaded && (!changed || !older) {
+		older := (ages.Thread == 0 && wasOld) || (ages.Thread != 0 && ages.StartedBy < change.After)
+		if ages.Thread != 0 || c.worked[replica.Name].user != link.User {
+			c.worked[replica.Name] = workedLogin{link.User, changed && ages.Thread != 0 && older}
+		}
+		if !reloaded && (!changed || !older) {
 			continue
 		}
 		if c.found == nil {
@@ -141,6 +156,7 @@ func (c *oldLogins) find(in Input, graph topology.Graph) {
 		}
 		proof, works := c.logins.hurry(source, in.Now+oldLoginInterval)
 		_, asked := c.ages[source]
+		works = works && c.mayAdmit(&in.Servers[l.Source], replica.Name)
 		c.found[replica.Name] = operation.OldLogin{
 			Source: source, SeenAt: ages.askedAt, Reloaded: reloaded,
 			Replaceable: works && asked && proof >= c.changedAt[source] && in.Now-proof < proofLasts && (!reloaded || thread != 0),

@@ -21,6 +21,7 @@ func (c *Checks) schedule() []scheduled {
 	return []scheduled{
 		{&c.Disks, ordinary},
 		{&c.Logins, ordinary},
+		{&c.hosts, ordinary},
 		{&c.proxy, ordinary},
 		{&c.Settings, guard},
 		{&c.Acks, guard},

@@ -43,6 +43,7 @@ func (c *Checks) Failed(servers []topology.Server) string {
 		{"the sessions", c.activity.queries.problem},
 		{"the number of connections", c.connections.queries.problem},
 		{"the age of the replication password", c.oldLogins.queries.problem},
+		{"the hosts of the replication account", c.hosts.problem},
 	} {
 		for i := range servers {
 			if err := check.problem(servers[i].Name); err != nil && servers[i].Up() {

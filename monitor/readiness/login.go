@@ -6,7 +6,20 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 )
 
-// tlsBlockers names the replicas that a failover would give TLS options with which they have never connected.
+// hostBlockers names the servers whose replication account does not cover the host of another server.
+func hostBlockers(in *Input) (out []Blocker) {
+	for i := range in.Sight.Servers {
+		s := &in.Sight.Servers[i]
+		for _, f := range s.Faults {
+			if f.Code == attach.CodeHostRefused {
+				out = append(out, blocker(s.Name, f))
+			}
+		}
+	}
+	return out
+}
+
+// tlsBlockers names the replicas that have never connected with the configured TLS options.
 func tlsBlockers(in *Input) []Blocker {
 	s := &in.Sight
 	if !in.primary().SemiSync.Waits() {
@@ -18,6 +31,6 @@ func tlsBlockers(in *Input) []Blocker {
 	}
 	return []Blocker{{Code: codeReplicationTLS,
 		Text: "the replication_tls keys are untried on " + strings.Join(untried, ", ") +
-			": a failover applies them, and commits wait if they do not work",
+			": a former primary gets them when it rejoins, and cannot acknowledge commits if they do not work",
 		Remedy: "apply them with lockstepctl prepare; if that fails, correct or remove the keys, and reload the monitors"}}
 }

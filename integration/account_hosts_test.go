@@ -1,0 +1,82 @@
+package integration
+
+import (
+	"database/sql"
+	"fmt"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// TestHostPatternsAsTheServerMatchesThem compares each verdict with a real login.
+func TestHostPatternsAsTheServerMatchesThem(t *testing.T) {
+	suite.Extended(t)
+	t.Parallel()
+	for name, options := range map[string]testdb.Options{
+		"MariaDB":             {ExtraArgs: []string{"--skip-name-resolve=ON"}},
+		"MariaDB, with names": {ExtraArgs: []string{"--skip-name-resolve=OFF"}},
+		"MySQL":               {Version: testdb.MySQL, ExtraArgs: []string{"--skip-name-resolve=ON"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := testdb.New(t, options)
+			var server topology.Server
+			server.Version, server.Flavor = topology.ParseVersion(s.MustQuery(t, "SELECT VERSION()"))
+			hosts := accounts.HostPatterns{Resolves: s.MustQuery(t, "SELECT @@skip_name_resolve+0") == "0", CIDR: accounts.UnderstandsCIDR(&server)}
+			for i, pattern := range []string{
+				"127.0.0.1", "127.0.0.2", "127.%", "127.0.0._", "127.0.0.__", "localhost", "local%", "%.example.com", "::1",
+				"127.0.0.0/255.255.255.0", "127.0.1.0/255.255.255.0", "127.0.0.1/255.255.255.0", "127.0.0.0/8", "10.0.0.0/8",
+			} {
+				cfg := mysql.NewConfig()
+				cfg.User, cfg.Passwd, cfg.Net, cfg.Addr = fmt.Sprint("u", i), "secret", "tcp", s.Addr()
+				s.MustExec(t, fmt.Sprintf("CREATE USER %s@'%s' IDENTIFIED BY 'secret'", cfg.User, pattern))
+				connector, err := mysql.NewConnector(cfg)
+				require.NoError(t, err)
+				db := sql.OpenDB(connector)
+				err = db.PingContext(t.Context())
+				require.NoError(t, db.Close())
+				hosts.Patterns = []string{pattern}
+				from, _, _ := net.SplitHostPort(s.Addr())
+				require.Equal(t, topology.TriOf(err == nil), hosts.Admit(accounts.Peer{IPs: []string{from}}), "%s: %v", pattern, err)
+			}
+		})
+	}
+}
+
+// TestReplicationAccountForOtherHosts: the cluster is not ready and refuses a switchover, but survives a crash.
+func TestReplicationAccountForOtherHosts(t *testing.T) {
+	onBothFlavors(t, func(t *testing.T, c *testdb.Cluster) {
+		create := func(s *testdb.Server, host string) {
+			account := "limited@'" + host + "'"
+			s.MustExec(t, "CREATE USER "+account+" IDENTIFIED BY 'right'", "GRANT REPLICATION SLAVE ON *.* TO "+account)
+		}
+		create(c.Primary(), "192.0.2.1")
+		require.NoError(t, c.WaitSync(t.Context()))
+		m := start(t, configOf(c, slower, func(cfg *monitor.Config) {
+			cfg.Policy.ReplicationUser, cfg.Policy.ReplicationPassword = "limited", "right"
+		}))
+		v := until(t, m, time.Minute, "the host is named", allOf(settled, hasRemedy("replication_host", "s1", "'limited'@'127.0.0.1'")))
+		require.Contains(t, fmt.Sprint(v.Readiness.Blockers), "replication_host")
+		refusedAs(t, m, to("s2"), "replication_host")
+
+		require.NoError(t, c.Primary().Kill())
+		until(t, m, time.Minute, "the failover", otherThan("s1"))
+		v = until(t, m, time.Minute, "the other replica follows", func(v monitor.View) bool {
+			return replicates("s2", "s3")(v) || replicates("s3", "s2")(v)
+		})
+		successor := c.Servers[1]
+		if replicates("s2", "s3")(v) {
+			successor = c.Servers[2]
+		}
+		create(successor, "127.0.0.1") // its commit needs the acknowledgement
+		until(t, m, time.Minute, "the fault ends", func(v monitor.View) bool { return faultText(v, "replication_host") == "" })
+	})
+}

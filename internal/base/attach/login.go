@@ -1,0 +1,65 @@
+package attach
+
+import (
+	"math"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// CodeHostRefused is the code of the fault of a server whose replication account does not cover the host of another server.
+const CodeHostRefused = "replication_host"
+
+// RefusesLogin reports whether the error of a login is the server's verdict on the account. Every error of a server
+// is, except those that come from the connection, from overload or from the state of the server.
+func RefusesLogin(code uint64) bool {
+	switch {
+	case code == 0, code > math.MaxUint16,
+		code >= sqlcode.MinClientError && code <= sqlcode.MaxClientError,
+		code >= sqlcode.AbortingConnection && code <= sqlcode.NetWriteInterrupted:
+		return false
+	}
+	number := uint16(code)
+	switch number {
+	case sqlcode.OutOfMemory, sqlcode.OutOfSortMemory, sqlcode.OutOfResources, sqlcode.CantCreateThread, sqlcode.BadHost,
+		sqlcode.HandshakeError, sqlcode.ForcingClose, sqlcode.QueryInterrupted, sqlcode.QueryTimeout, sqlcode.ServerOfflineMode:
+		return false
+	case sqlcode.NonexistingGrant, sqlcode.OptionPreventsStatement: // of SHOW GRANTS, after the login
+		return false
+	}
+	switch mariadb.Classify(number) {
+	case topology.TooManyConnections, topology.ShuttingDown, topology.Closed:
+		return false
+	}
+	return !mariadb.GaveUpWaiting(number) && !mariadb.StorageFailed(number)
+}
+
+// Kept is what a channel keeps at a change of its source, in place of the configured values.
+type Kept struct {
+	// Account is the user and the password.
+	Account bool `json:"account,omitempty"`
+	// TLS is whether the channel is encrypted, and its certificates and other options.
+	TLS bool `json:"tls,omitempty"`
+}
+
+// Fallback returns what the channel of s keeps in a failover. Commits wait for that channel, so this is not the time to
+// try a login. The channel may be nil.
+func Fallback(s *topology.Server, link *topology.Replication, user string, tls TLS) Kept {
+	if link == nil || link.User == "" || failsToLogIn(link) {
+		return Kept{}
+	}
+	untried, otherUser := len(CompareTLS(link, tls.Required, tls.Options)) > 0, link.User != user
+	if s.PreferOwnLogin == topology.No {
+		return Kept{TLS: untried && !otherUser}
+	}
+	// The configured account may require the options that are left out.
+	return Kept{Account: s.PreferOwnLogin == topology.Yes || untried && otherUser, TLS: untried}
+}
+
+// failsToLogIn reports whether a channel has no working login to keep. One that has been connected also shows a TLS
+// error if its source dies during a handshake.
+func failsToLogIn(link *topology.Replication) bool {
+	neverEncrypted := link.IOErrno == sqlcode.SSLConnectionError && link.SourceServerID == 0
+	return link.LoginRefused() || RefusedWithoutTLS(*link) || link.IO != "Yes" && neverEncrypted
+}

@@ -1,0 +1,273 @@
+package checks
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// hostsRetry replaces loginInterval while a host is refused, so that the fault ends soon after its remedy.
+const hostsRetry = 5 * time.Second
+
+// loginHosts checks that the replication account covers the hosts of the servers. Logins shows only that it covers the monitor's.
+type loginHosts struct {
+	queries *queries[hostsAnswer]
+	// setup is the configuration to which the findings belong.
+	setup hostsSetup
+	// accounts are by server, then by user. A server whose accounts the monitor may not read has nil.
+	accounts map[string]map[string]accounts.HostPatterns
+	// asked are the replicas that were connected to each server at its last query.
+	asked map[string][]follower
+	// seen is from where each server has last connected to another. It outlasts the connection, because a failover needs it.
+	seen map[string]sighting
+
+	// refused are the faults, by the server that would refuse.
+	refused map[string]topology.Fault
+	// undecided are the replicas that may or may not be covered.
+	undecided []string
+}
+
+type hostsSetup struct {
+	user      string
+	addresses []string
+}
+
+func (c *loginHosts) poll(ctx context.Context, e *env.Env, in Input) {
+	user := e.Policy.ReplicationUser
+	if user == "" {
+		return
+	}
+	c.adopt(user, in.Servers)
+	answers := c.queries.answers()
+	for _, a := range answers {
+		c.record(a, in.Now)
+	}
+	if c.forgetAbsent(in.Servers) || len(answers) > 0 {
+		c.judge(in.Servers, in.Primary)
+	}
+	var graph topology.Graph
+	limited := c.limited()
+	if limited {
+		graph = topology.NewGraph(in.Servers)
+	}
+	for i := range in.Servers {
+		s, connected := &in.Servers[i], followers(in.Servers, graph, i)
+		switch {
+		case len(connected) > 0 && !slices.EqualFunc(connected, c.asked[s.Name], follower.same):
+			delete(c.queries.next, s.Name)
+		case len(c.refused) > 0:
+			c.queries.next[s.Name] = min(c.queries.next[s.Name], in.Now+hostsRetry)
+		case c.queries.rests(in, s.Name, loginInterval):
+			continue
+		}
+		if c.queries.isDue(s, in.Now) {
+			c.asked[s.Name] = connected
+			server, users := *s, channelUsers(user, in.Servers)
+			c.queries.start(ctx, s.Name, in.Now+loginInterval, func() (hostsAnswer, error) {
+				return askHosts(ctx, in.Fleet, &server, users, connected)
+			})
+		}
+	}
+}
+
+// adopt starts again if the account or an address has changed.
+func (c *loginHosts) adopt(user string, servers []topology.Server) {
+	addresses := make([]string, 0, 2*len(servers))
+	for i := range servers {
+		addresses = append(addresses, servers[i].Name, peerAddress(&servers[i]))
+	}
+	if c.setup.user != user || !slices.Equal(c.setup.addresses, addresses) {
+		*c = loginHosts{queries: newQueries[hostsAnswer](), setup: hostsSetup{user, addresses},
+			accounts: map[string]map[string]accounts.HostPatterns{}, asked: map[string][]follower{}, seen: map[string]sighting{}}
+	}
+}
+
+func (c *loginHosts) record(a answer[hostsAnswer], now time.Duration) {
+	if a.err != nil {
+		c.queries.next[a.server] = now + c.queries.health[a.server].retry(loginInterval)
+		return
+	}
+	c.accounts[a.server] = a.value.accounts
+	maps.Copy(c.seen, a.value.seen)
+}
+
+// forgetAbsent drops the accounts of the servers that do not answer, which no remedy would reach. It reports whether there were any.
+func (c *loginHosts) forgetAbsent(servers []topology.Server) (forgot bool) {
+	for i := range servers {
+		if _, known := c.accounts[servers[i].Name]; known && !servers[i].Up() {
+			delete(c.accounts, servers[i].Name)
+			delete(c.queries.next, servers[i].Name)
+			forgot = true
+		}
+	}
+	return forgot
+}
+
+// limited reports whether hosts matter. With an account for every host, no process list is read.
+func (c *loginHosts) limited() bool {
+	for _, users := range c.accounts {
+		if users[c.setup.user].Limited() {
+			return true
+		}
+	}
+	return false
+}
+
+// problem is why a server's accounts are unknown although the monitor may read them.
+func (c *loginHosts) problem(server string) error {
+	if c.queries == nil {
+		return nil
+	}
+	return unanswered(c.queries.problem(server))
+}
+
+// judge compares the accounts of every server that can be the primary with the hosts of the others.
+func (c *loginHosts) judge(servers []topology.Server, primary string) {
+	c.refused, c.undecided = map[string]topology.Fault{}, nil
+	refused := map[string][]sighting{}
+	for i := range servers {
+		target := &servers[i]
+		hosts := c.accounts[target.Name][c.setup.user]
+		if !hosts.Limited() || target.Name != primary && (target.Promotion == topology.MustNot || target.Maintenance) {
+			continue
+		}
+		blamed := c.blamed(target.Name, primary)
+		for k := range servers {
+			s := &servers[k]
+			if k == i || s.Maintenance || s.SameAs != "" {
+				continue
+			}
+			from := c.sightingOf(s, servers, primary)
+			switch verdict := from.admitted(hosts, target); {
+			case verdict == topology.No:
+				refused[blamed] = append(refused[blamed], from)
+			case verdict == topology.Unknown && s.Name != primary && !c.proven(s, servers, hosts):
+				c.undecided = append(c.undecided, s.Name)
+			}
+		}
+	}
+	for name, sightings := range refused {
+		c.refused[name] = hostFault(name, c.setup.user, c.accounts[name][c.setup.user], sightings)
+	}
+	slices.Sort(c.undecided)
+	c.undecided = slices.Compact(c.undecided)
+}
+
+// blamed is the server that gets the fault of a target: the primary, if the target only has a copy of its accounts.
+func (c *loginHosts) blamed(target, primary string) string {
+	if reflect.DeepEqual(c.accounts[target][c.setup.user], c.accounts[primary][c.setup.user]) {
+		return primary
+	}
+	return target
+}
+
+// sightingOf also answers for a primary that has not been seen as a replica. It is taken to connect from its own
+// address if all other servers do.
+func (c *loginHosts) sightingOf(s *topology.Server, servers []topology.Server, primary string) sighting {
+	if from, seen := c.seen[s.Name]; seen || s.Name != primary {
+		return from
+	}
+	others := slices.Collect(maps.Values(c.seen))
+	if len(others) == 0 || peerIP(s) == "" || slices.ContainsFunc(others, func(o sighting) bool { return !o.usual }) {
+		return sighting{}
+	}
+	ips := ownIPs(s)
+	for i := range servers {
+		for _, link := range servers[i].Replication {
+			if link.SourceServerID == s.ServerID && isIP(link.Host) {
+				ips = append(ips, link.Host)
+			}
+		}
+	}
+	return sighting{servers: []string{s.Name}, peers: []accounts.Peer{{IPs: ips}}, loopback: topology.Loopback(peerIP(s))}
+}
+
+// proven reports whether s is connected with the configured account, to a server that has it for no other hosts.
+func (c *loginHosts) proven(s *topology.Server, servers []topology.Server, hosts accounts.HostPatterns) bool {
+	return slices.ContainsFunc(s.Replication, func(link topology.Replication) bool {
+		i := slices.IndexFunc(servers, func(source topology.Server) bool { return source.ServerID == link.SourceServerID })
+		if i < 0 || link.IO != "Yes" || link.User != c.setup.user {
+			return false
+		}
+		there := c.accounts[servers[i].Name][link.User].Patterns
+		return !slices.ContainsFunc(there, func(pattern string) bool { return !slices.Contains(hosts.Patterns, pattern) })
+	})
+}
+
+func hostFault(server, user string, hosts accounts.HostPatterns, refused []sighting) topology.Fault {
+	var who, missing, create []string
+	for _, from := range refused {
+		if len(from.refusedBy(hosts)) == len(from.peers) {
+			who = append(who, from.servers...)
+		} else {
+			who = append(who, strings.Join(from.servers, " or "))
+		}
+		missing = append(missing, from.refusedBy(hosts)...)
+	}
+	slices.Sort(who)
+	slices.Sort(missing)
+	missing = slices.Compact(missing)
+	for _, host := range missing {
+		create = append(create, sqlquote.OneLine(user)+"@"+sqlquote.OneLine(host))
+	}
+	return topology.Fault{Code: attach.CodeHostRefused,
+		Text: fmt.Sprintf("replication_user %q does not cover the host of %s (%s): on %s it exists only for %s", user,
+			strings.Join(slices.Compact(who), ", "), strings.Join(missing, ", "), server, quoted(hosts.Patterns)),
+		Remedy: "on the primary, create " + strings.Join(create, ", ") + " (or one account whose host covers all servers) " +
+			"with the configured replication_password, and grant it REPLICATION SLAVE"}
+}
+
+func quoted(patterns []string) string {
+	out := make([]string, len(patterns))
+	for i, pattern := range patterns {
+		out[i] = strconv.Quote(pattern)
+	}
+	return strings.Join(out, ", ")
+}
+
+// mayAdmit reports whether a source has been asked, and may have the account for the host of a replica.
+func (c *loginHosts) mayAdmit(source *topology.Server, replica string) bool {
+	if c.queries == nil {
+		return true // the fleet cannot ask
+	}
+	users, answered := c.accounts[source.Name]
+	hosts := users[c.setup.user]
+	return answered && (!hosts.Limited() || !c.queries.pending[source.Name] && c.seen[replica].admitted(hosts, source) != topology.No)
+}
+
+// dropped reports whether a server is known to have no account with a user name.
+func (c *loginHosts) dropped(user string) bool {
+	for _, users := range c.accounts {
+		if hosts, asked := users[user]; asked && len(hosts.Patterns) == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *loginHosts) report(_ *env.Env, _ *snapshot.Snapshot, r *Report) {
+	r.Pending = r.Pending || c.queries.waiting()
+	if len(c.undecided) > 0 && len(c.refused) == 0 {
+		r.Notes = append(r.Notes, fmt.Sprintf("replication_user %q is limited to certain hosts, and it is unknown whether they include %s: "+
+			"lockstepctl prepare tries the login from there", c.setup.user, strings.Join(c.undecided, ", ")))
+	}
+}
+
+// annotate puts the fault on the server, where readiness and the planners find it.
+func (c *loginHosts) annotate(sv *topology.Server) {
+	if f, refuses := c.refused[sv.Name]; refuses {
+		sv.Faults = append(slices.Clip(sv.Faults), f)
+	}
+}

@@ -1,0 +1,202 @@
+package checks
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// hostsRig is s1 to s3 at 10.0.0.1 to 10.0.0.3. The replicas use the account "old", and "repl" is configured.
+type hostsRig struct {
+	executor.Core
+	checks *Checks
+	in     Input
+	// hosts are those of "repl", and hostsOnS3 replaces them there. dumps are the hosts in the process list of s1.
+	hosts, hostsOnS3, dumps string
+	oldDropped              bool
+	err                     error
+	processLists            atomic.Int32
+}
+
+func newHostsRig(hosts, dumps string) *hostsRig {
+	e := snapshottest.Env()
+	e.Policy.ReplicationUser = "repl"
+	r := &hostsRig{checks: New(e), hosts: hosts, dumps: dumps}
+	r.in = Input{Fleet: executor.NewFleet(r), Servers: snapshottest.New(election.Primary).Servers, Primary: "s1"}
+	for _, s := range r.in.Servers[1:] {
+		s.Replication[0].User = "old"
+	}
+	return r
+}
+
+func dumpsOf(user, hosts string) sqlrows.Table {
+	t := sqlrows.Table{Columns: []string{"USER", "HOST"}}
+	for host := range strings.FieldsSeq(hosts) {
+		t.Rows = append(t.Rows, []*string{&user, new(host + ":40000")})
+	}
+	return t
+}
+
+func (r *hostsRig) Look(_ context.Context, server, sql string) ([]sqlrows.Table, error) {
+	users, hosts := sqlrows.Table{Columns: []string{"User", "Host", "skips_names"}}, r.hosts
+	if server == "s3" && r.hostsOnS3 != "" {
+		hosts = r.hostsOnS3
+	}
+	for host := range strings.FieldsSeq(hosts) {
+		users.Rows = append(users.Rows, []*string{new("repl"), &host, new("0")})
+	}
+	if !r.oldDropped {
+		users.Rows = append(users.Rows, []*string{new("old"), new("%"), new("0")})
+	}
+	if !strings.Contains(sql, "PROCESSLIST") {
+		return []sqlrows.Table{users}, r.err
+	}
+	r.processLists.Add(1)
+	return []sqlrows.Table{users, dumpsOf(r.in.Servers[1].Replication[0].User, r.dumps)}, r.err
+}
+
+// look polls until all answers are in, and returns the faults by server.
+func (r *hostsRig) look(t *testing.T) map[string]string {
+	t.Helper()
+	c := &r.checks.hosts
+	require.Eventually(t, func() bool { c.poll(t.Context(), r.checks.env, r.in); return !c.queries.waiting() }, time.Minute, time.Millisecond)
+	texts := map[string]string{}
+	for _, s := range r.in.Servers {
+		c.annotate(&s)
+		for _, f := range s.Faults {
+			texts[s.Name] = f.Text
+		}
+	}
+	return texts
+}
+
+func TestHostsOfTheReplicationAccount(t *testing.T) {
+	t.Parallel()
+	const own = "10.0.0.2 10.0.0.3"
+	for name, x := range map[string]struct {
+		hosts, dumps string
+		change       func(*hostsRig)
+		// on is the server with the fault.
+		on, refused, undecided string
+	}{
+		"all are covered":        {hosts: "10.0.0.%", dumps: own},
+		"only the monitor is":    {hosts: "10.9.9.9", dumps: own, on: "s1", refused: "s1, s2, s3 (10.0.0.1, 10.0.0.2, 10.0.0.3)"},
+		"a replica is missing":   {hosts: "10.0.0.1 10.0.0.2", dumps: own, on: "s1", refused: "s3 (10.0.0.3)"},
+		"the primary is missing": {hosts: own, dumps: own, on: "s1", refused: "s1 (10.0.0.1)"},
+		"one server differs": {hosts: "%", dumps: own, change: func(r *hostsRig) { r.hostsOnS3 = "10.0.0.1" },
+			on: "s3", refused: "s2 (10.0.0.2)"},
+		"which is never promoted": {hosts: "%", dumps: own,
+			change: func(r *hostsRig) { r.hostsOnS3, r.in.Servers[2].Promotion = "10.0.0.1", topology.MustNot }},
+		"a replica in maintenance":    {hosts: "10.0.0.1 10.0.0.2", dumps: own, change: func(r *hostsRig) { r.in.Servers[2].Maintenance = true }},
+		"a covered gateway":           {hosts: "10.5.0.1", dumps: "10.5.0.1 10.5.0.1"},
+		"an uncovered gateway":        {hosts: "10.0.0.%", dumps: "10.5.0.1 10.5.0.1", on: "s1", refused: "s2, s3 (10.5.0.1)"},
+		"one of two gateways":         {hosts: "10.5.0.1", dumps: "10.5.0.1 10.5.0.2", on: "s1", refused: "s2 or s3 (10.5.0.2)"},
+		"another reader":              {hosts: "10.0.0.%", dumps: own + " 10.7.0.1"},
+		"a reader beside the gateway": {hosts: "10.5.0.1", dumps: "10.5.0.1 10.5.0.1 10.7.0.1", undecided: "s2 s3"},
+		"no PROCESS privilege":        {hosts: "10.9.9.9", undecided: "s2 s3"},
+		"names that are not shown":    {hosts: "%.example.com", dumps: own, undecided: "s2 s3"},
+		"but the channels prove them": {hosts: "%.example.com", dumps: own, change: func(r *hostsRig) {
+			r.in.Servers[1].Replication[0].User, r.in.Servers[2].Replication[0].User = "repl", "repl"
+		}},
+		"operations use another network": {hosts: "192.168.%", dumps: own, undecided: "s2 s3",
+			change: func(r *hostsRig) { r.in.Servers[0].PrivateAddress = "192.168.0.1:3306" }},
+		"unreadable accounts": {hosts: "10.9.9.9", dumps: own, change: func(r *hostsRig) { r.err = &mysql.MySQLError{Number: 1142} }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newHostsRig(x.hosts, x.dumps)
+			if x.change != nil {
+				x.change(r)
+			}
+			faults := r.look(t)
+			require.NoError(t, r.checks.hosts.problem("s1"))
+			if x.on == "" {
+				require.Empty(t, faults)
+				require.Equal(t, x.undecided, strings.Join(r.checks.hosts.undecided, " "))
+				return
+			}
+			require.Len(t, faults, 1)
+			require.Contains(t, faults[x.on], "the host of "+x.refused+":")
+		})
+	}
+}
+
+func TestAccountForEveryHostNeedsNoProcessList(t *testing.T) {
+	t.Parallel()
+	r := newHostsRig("% 10.9.9.9", "10.0.0.2 10.0.0.3")
+	require.Empty(t, r.look(t))
+	require.Zero(t, r.processLists.Load())
+}
+
+func TestUncoveredHostOutlastsThePrimary(t *testing.T) {
+	t.Parallel()
+	r := newHostsRig("10.0.0.1 10.0.0.2", "10.0.0.2 10.0.0.3")
+	c, s1, s3 := r.checks, &r.in.Servers[0], &r.in.Servers[2]
+	require.Contains(t, r.look(t), "s1")
+	require.True(t, c.oldLogins.mayAdmit(s1, "s2"))
+	require.False(t, c.oldLogins.mayAdmit(s1, "s3"), "a reload must not cut it off")
+
+	s1.Evidence, s3.Replication[0].IO = topology.Refused, "Connecting"
+	r.in.Now += hostsRetry
+	require.Contains(t, r.look(t), "s2")
+	require.Equal(t, topology.Yes, c.preferOwnLogin(s3))
+
+	c.oldLogins.worked["s3"] = workedLogin{user: "old", outdated: true}
+	require.Equal(t, topology.No, c.preferOwnLogin(s3))
+	clear(c.oldLogins.worked)
+
+	r.oldDropped, r.in.Now = true, r.in.Now+hostsRetry
+	r.look(t)
+	require.Equal(t, topology.No, c.preferOwnLogin(s3))
+
+	r.oldDropped, r.hosts, r.in.Now = false, "10.0.0.%", r.in.Now+hostsRetry
+	require.Empty(t, r.look(t))
+	require.Equal(t, topology.Unknown, c.preferOwnLogin(s3))
+}
+
+func TestUnansweredHostsAreNoProof(t *testing.T) {
+	t.Parallel()
+	r := newHostsRig("%", "")
+	r.err = context.DeadlineExceeded
+	r.look(t)
+	require.Error(t, r.checks.hosts.problem("s2"))
+	require.False(t, r.checks.hosts.mayAdmit(&r.in.Servers[0], "s2"))
+}
+
+func TestNamesInTheProcessList(t *testing.T) {
+	t.Parallel()
+	dumps := dumpsOf("old", "db2 db3")
+	replicas := []follower{{name: "s2", user: "old", ips: []string{"10.0.0.2"}}, {name: "s3", user: "old", ips: []string{"10.0.0.3"}}}
+	seen := sight(&dumps, replicas, func(name string) []string {
+		return map[string][]string{"db2": {"10.0.0.2"}, "db3": {"203.0.113.3"}}[name]
+	})
+	require.Equal(t, []accounts.Peer{{Name: "db2", IPs: []string{"10.0.0.2"}}}, seen["s2"].peers)
+	require.Equal(t, []accounts.Peer{{Name: "db3"}}, seen["s3"].peers, "the monitor has another view of that name")
+}
+
+func TestReloadDoesNotOutdateAWorkingLogin(t *testing.T) {
+	t.Parallel()
+	c, in, graph := oldLoginsRig()
+	e := snapshottest.Env()
+	e.Policy.ReplicationUser, e.Policy.ReplicationPassword = "repl", "mistyped"
+	c.noteReload(e, in, graph)
+	c.find(in, graph)
+	require.Equal(t, workedLogin{user: "repl"}, c.worked["s2"])
+
+	c.record("s1", changed(198*time.Second), in.Now)
+	c.find(in, graph)
+	in.Servers[1].Replication[0].IO = "Connecting"
+	c.find(in, graph)
+	require.Equal(t, workedLogin{user: "repl", outdated: true}, c.worked["s2"])
+}
