@@ -175,7 +175,7 @@ func (s *setUp) checkStartup(plan prepare.Plan) error {
 // restart runs the operator's program. That is all that is due in such a plan, so the other changes need a new survey.
 func (s *setUp) restart(ctx context.Context) error {
 	err := s.applyPlan(ctx)
-	s.restarted, s.survey = true, nil
+	s.restarted, s.survey = err == nil, nil
 	return err
 }
 

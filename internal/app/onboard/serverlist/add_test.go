@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
+	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/app/onboard/prepare"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 )
 
@@ -75,4 +77,15 @@ func TestCandidateIsResolved(t *testing.T) {
 		require.ErrorContains(t, err, text)
 		require.ErrorIs(t, err, c.mark, text)
 	}
+}
+
+// The set-up is repeated with an administrator's account, which must still run the operator's program.
+func TestRefusedRestartStaysDue(t *testing.T) {
+	cfg := config.Cluster{Quorum: "majority_of_all", Servers: []config.Server{{Name: "s4", Address: "127.0.0.1:1", User: "lockstep"}}}
+	cluster, err := prepare.NewCluster(cfg, prepare.Access{})
+	require.NoError(t, err)
+	s := &setUp{survey: &survey{cluster: cluster, plan: prepare.Plan{Steps: []prepare.Step{{Server: "s4"}}}}}
+	s.survey.server.Name = "s4"
+	require.ErrorIs(t, s.restart(t.Context()), prepare.ErrNoAdmin)
+	require.False(t, s.restarted)
 }
