@@ -9,6 +9,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -146,7 +147,7 @@ func (p *prober) lockFaults(row locks.Row) []topology.Fault {
 		}
 		if host := p.standing(row.Session, h.ConnectionID).anonymous; host != "" {
 			f.Text = fmt.Sprintf("server %s: the %s lock is held by %s, which logged in through an anonymous account", p.srv.Name, l.what, h)
-			f.Remedy = fmt.Sprintf("KILL %d on %s, and DROP USER ''@'%s'", h.ConnectionID, p.srv.Name, host)
+			f.Remedy = fmt.Sprintf("KILL %d on %s, and DROP USER ''@%s", h.ConnectionID, p.srv.Name, sqlquote.OneLine(host))
 		}
 		if h.User == "" {
 			f.Text = fmt.Sprintf("server %s: the %s lock is held by connection %d, whose account the monitor cannot see", p.srv.Name, l.what, h.ConnectionID)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -85,7 +86,7 @@ func (c *intruders) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 func describeEviction(server string, e backend.Evicted) string {
 	why := "its account is not trusted"
 	if e.Anonymous != "" {
-		why = fmt.Sprintf("it had logged in through an anonymous account (DROP USER ''@'%s')", e.Anonymous)
+		why = fmt.Sprintf("it had logged in through an anonymous account (DROP USER ''@%s)", sqlquote.OneLine(e.Anonymous))
 	}
 	return fmt.Sprintf("server %s: %s, was killed: it used the monitors' locks, and %s", server, e.Holder, why)
 }

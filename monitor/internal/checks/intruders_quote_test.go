@@ -1,0 +1,13 @@
+package checks
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+)
+
+func TestEvictionQuotesTheHost(t *testing.T) {
+	require.Contains(t, describeEviction("s1", backend.Evicted{Anonymous: `it's\`}), `DROP USER ''@'it''s\\'`)
+}
