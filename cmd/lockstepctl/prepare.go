@@ -72,7 +72,7 @@ func prepareCommand(a *app) *cobra.Command {
 		if a.dryRun && (f.apply || f.dropIns != "") {
 			return usagef("--dry-run changes nothing; leave it out, or leave out --apply and --drop-ins")
 		}
-		f.Timeout = a.timeout
+		f.Timeout, f.AddHosts = a.timeout, flags.Changed("account-host")
 		if err := f.validate(); err != nil {
 			return err
 		}

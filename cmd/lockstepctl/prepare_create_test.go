@@ -98,18 +98,33 @@ func TestCreateFromOneMariaDBWithData(t *testing.T) {
 	require.Contains(t, r.stderr, "s1: try to reach s2: it cannot connect")
 	require.Empty(t, restarted)
 
-	// The run fails after the first copy, because the replicas cannot log in.
 	u.file(t, "lockstep.toml", string(text))
 	user := regexp.MustCompile(`replication_user *= "(.*)"`).FindStringSubmatch(string(text))[1]
-	u.Servers[1].MustExec(t, "CREATE USER "+user+"@'192.0.2.1'", "GRANT REPLICATION SLAVE ON *.* TO "+user+"@'192.0.2.1'")
-	restarted, r = u.create(t, true)
+	for host, want := range map[string]string{"192.0.2.1": "s2 does not admit it", "127.0.0.%": "it cannot log in as"} {
+		account := user + "@'" + host + "'"
+		u.Servers[1].MustExec(t, "CREATE USER "+account+" IDENTIFIED BY 'other'", "GRANT REPLICATION SLAVE ON *.* TO "+account)
+		restarted, r = u.create(t, true)
+		require.Contains(t, r.stderr, want)
+		require.Empty(t, restarted)
+		u.Servers[1].MustExec(t, "DROP USER "+account)
+	}
+	require.Equal(t, "0", u.Servers[1].MustQuery(t, "SELECT COUNT(*) FROM mysql.user WHERE User LIKE 'lockstep%'"))
+
+	// The run fails after the first copy, because the account is limited after the trial.
+	restarted, r = u.withProgram(t, func(s *testdb.Server) string {
+		if s == u.Servers[1] {
+			s.MustExec(t, "CREATE USER "+user+"@'192.0.2.1'", "GRANT REPLICATION SLAVE ON *.* TO "+user+"@'192.0.2.1'")
+		}
+		require.NoError(t, os.Rename(filepath.Join(u.dir, "given-"+s.Name()+".cnf"), filepath.Join(u.dir, s.Name(), "zz.cnf")))
+		require.NoError(t, s.Restart(t.Context()))
+		return "0"
+	}, slices.Concat([]string{"prepare", "--apply", "--config", u.config}, u.login)...)
 	require.Contains(t, r.stderr, "s1: cannot replicate from s2")
 	require.Equal(t, []string{"s1", "s3", "s2"}, restarted)
 
-	u.Servers[1].MustExec(t, "INSERT INTO app.s2 VALUES (8)", "DROP USER "+user+"@'192.0.2.1'")
-	restarted, r = u.create(t, true)
-	require.Equal(t, exitOK, r.code)
-	require.Empty(t, restarted)
+	u.Servers[1].MustExec(t, "INSERT INTO app.s2 VALUES (8)")
+	r = u.prepare(t, "--apply", "--account-host=127.0.0.%")
+	require.Equal(t, exitOK, r.code, r.stderr)
 	require.Contains(t, r.stderr, "s3: copy the data of s1")
 	for _, s := range u.Servers {
 		suite.Eventually(suite.Safety(t), func(t testing.TB) bool {

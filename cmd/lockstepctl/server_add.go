@@ -46,6 +46,7 @@ func serverAddCommand(a *app) *cobra.Command {
 	f.add(cmd, rebuildWaitTimeout)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		f.prepare.Timeout, f.prepare.Patience = a.timeout, defaultWaitTimeout
+		f.prepare.AddHosts = flags.Changed("account-host")
 		given := &f.member.Given
 		given.Site, given.Promotion = flags.Changed("site"), flags.Changed("promotion")
 		given.Witness, given.PrivateAddress = flags.Changed("witness"), flags.Changed("private-address")

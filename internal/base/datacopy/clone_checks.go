@@ -128,10 +128,10 @@ func dataFilesFit(donor, target string) bool {
 	})
 }
 
-// MissingPlugins names the donor's plugins that the target does not run, apart from those that Lockstep installs.
-// A clone fails only if the target lacks their libraries too, which no query shows.
+// MissingPlugins names the plugin libraries that only the donor has loaded, apart from those that Lockstep installs.
+// A clone fails if the target lacks these files, which no query shows.
 func MissingPlugins(ctx context.Context, donor, target Query) ([]string, error) {
-	const active = "SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS='ACTIVE' " +
+	const active = "SELECT DISTINCT PLUGIN_LIBRARY AS name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS='ACTIVE' " +
 		"AND PLUGIN_LIBRARY IS NOT NULL AND PLUGIN_NAME<>'clone' AND PLUGIN_NAME NOT LIKE 'rpl_semi_sync_%'"
 	needed, err := donor(ctx, active)
 	if err != nil {

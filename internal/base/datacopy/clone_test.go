@@ -87,7 +87,7 @@ func TestSeedByClone(t *testing.T) {
 	p.donor.MustExec(t, "INSTALL PLUGIN mysql_no_login SONAME 'mysql_no_login.so'") // the clone needs only its library
 	missing, err := MissingPlugins(t.Context(), p.Donor.Query, p.Target.Query)
 	require.NoError(t, err)
-	require.Equal(t, []string{"mysql_no_login"}, missing)
+	require.Equal(t, []string{"mysql_no_login.so"}, missing)
 	byIPv6 := p.Job
 	byIPv6.Donor.PeerAddress = "[::1]:3306"
 	require.ErrorContains(t, CheckClone(t.Context(), byIPv6), "use a host name")

@@ -32,6 +32,7 @@ const (
 	UnknownError                  = 1105
 	UnknownTable                  = 1109
 	RecordFileFull                = 1114 // the table is full
+	CantOpenLibrary               = 1126
 	HostIsBlocked                 = 1129
 	HostNotPrivileged             = 1130 // no account matches the client's host
 	CantCreateThread              = 1135
@@ -91,6 +92,7 @@ const (
 	CannotConvertString                 = 3854
 	ClientInteractionTimeout            = 4031 // in MariaDB, this number is ER_REFERENCED_TRG_DOES_NOT_EXIST
 	ServerSourceFatalErrorReadingBinlog = 13114
+	ReplicaFatalError                   = 13117
 	ReplicaRelayLogReadFailure          = 13121
 	ReplicaRelayLogWriteFailure         = 13122
 )

@@ -85,32 +85,82 @@ func (p *planner) checkReplicationAccount() error {
 	return nil
 }
 
+func (p *planner) replicationAccount(s *Facts) wantedAccount {
+	wanted := wantedAccounts(p.cfg, s)
+	return wanted[slices.IndexFunc(wanted, func(w wantedAccount) bool { return w.user == p.cfg.Operations.ReplicationUser })]
+}
+
 func (p *planner) account(s *Facts, w wantedAccount) error {
-	switch has := s.Accounts[w.user]; {
+	has, added := s.Accounts[w.user], p.newHosts(s, w)
+	all := slices.Concat(has.Hosts, added)
+	switch {
+	case len(added) > 0 && w.password == "":
+		return fmt.Errorf("the account %q would have no password; set one in the configuration", w.user)
 	case has.Refusal == nil:
 		grants := mariadb.Statements(lacking(has.Grants, w.grants), accountName(w.user, has.Host))
 		p.localStep(s, "grant "+w.user+" the missing privileges", statements(grants...))
-	case len(has.Hosts) == 0 && w.password == "":
-		return fmt.Errorf("the account %q would have no password; set one in the configuration", w.user)
-	case len(has.Hosts) == 0:
-		p.create(s, w)
+	case !w.replicasOnly && s.Here.matchesAny(all) == topology.No:
+		return fmt.Errorf("a monitor on this host could not log in: %s", notCovered(s, w.user, all, s.Here.Host))
+	case len(has.Hosts) == 0, len(added) > 0 && s.Here.matchesAny(has.Hosts) != topology.Yes:
 	case w.replicasOnly && !slices.Contains(has.Hosts, "%"):
 		p.note("%s exists on %s only for %s, so its password and privileges were not verified.", w.user, s.Name, strings.Join(has.Hosts, ", "))
 	default:
 		return fmt.Errorf("%q exists on %s (for %s) but cannot log in from here: %w; prepare never changes a password, "+
 			"so correct the configuration or the account, or configure another user", w.user, s.Name, strings.Join(has.Hosts, ", "), has.Refusal)
 	}
+	if len(added) > 0 {
+		p.create(s, w, added)
+	}
 	return nil
 }
 
-func (p *planner) create(s *Facts, w wantedAccount) {
+// newHosts are the patterns for which the plan creates an account. An existing account gets none within its own,
+// because that would take precedence, perhaps with another password.
+func (p *planner) newHosts(s *Facts, w wantedAccount) []string {
+	has := s.Accounts[w.user]
+	if len(has.Hosts) == 0 && has.Refusal == nil || len(has.Hosts) > 0 && (!p.options.AddHosts || p.admitsAll(has, w)) {
+		return nil
+	}
 	hosts := slices.Clone(p.options.AccountHosts)
 	if slices.Contains(hosts, "%") {
 		hosts = append(hosts, s.AnonymousHosts...)
 	}
 	slices.Sort(hosts)
+	return slices.DeleteFunc(slices.Compact(hosts), func(host string) bool {
+		return slices.ContainsFunc(has.Hosts, func(wider string) bool { return within(host, wider) })
+	})
+}
+
+// admitsAll reports whether an existing account is known to have the hosts of all that are going to use it.
+func (p *planner) admitsAll(has Account, w wantedAccount) bool {
+	onlyOnPrimary := func(host string) bool {
+		return slices.Contains(p.primary.Accounts[w.user].Hosts, host) && !slices.Contains(has.Hosts, host)
+	}
+	if slices.ContainsFunc(p.options.AccountHosts, onlyOnPrimary) { // as on a replica that was copied before the correction
+		return false
+	}
+	inUse := slices.ContainsFunc(p.servers, func(s topology.Server) bool {
+		return slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return r.User == w.user })
+	})
+	if has.Refusal != nil && (!w.replicasOnly || !inUse) { // working channels may have another password
+		return false
+	}
+	if o := p.cfg.Operations; w.user != o.ReplicationUser && w.user != o.RebuildUser {
+		return true
+	}
+	var users []Origin
+	if p.newReplicas {
+		users = append(users, Origin{})
+	}
+	for _, s := range p.otherLogins() {
+		users = append(users, p.origins(s)...)
+	}
+	return !slices.ContainsFunc(users, func(from Origin) bool { return from.matchesAny(has.Hosts) != topology.Yes })
+}
+
+func (p *planner) create(s *Facts, w wantedAccount, hosts []string) {
 	var names []string
-	for _, host := range slices.Compact(hosts) {
+	for _, host := range hosts {
 		names = append(names, accountName(w.user, host))
 	}
 	// One action, so that an interrupt cannot leave an account without its privileges.

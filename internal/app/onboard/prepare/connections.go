@@ -35,15 +35,8 @@ func (p *planner) reconnect(s *Facts) {
 		p.leaveAlone(s, r, obstacle, tls, formerTLS)
 		return
 	}
-	var caughtUp []Action
-	if r.Delay == 0 {
-		caughtUp = []Action{catchUp(source, r.Name)}
-	}
 	c := p.channel(s)
 	checks, actions := p.stopAndChange(c, r)
-	if s.Acknowledges && source.waitsForReplicas() {
-		checks = append(checks, on(source, awaitAcknowledgers(source, source.acksNeeded()+1)))
-	}
 	if acknowledge && p.cfg.Operations.CrossSiteSemiSync {
 		actions = append(actions, c.guarded(statement("SET GLOBAL "+s.semiSync("slave_enabled")+"=ON")))
 	}
@@ -52,12 +45,25 @@ func (p *planner) reconnect(s *Facts) {
 	} else {
 		actions = append(actions, c.start(), awaitReplication())
 	}
-	if acknowledge {
-		actions = append(actions, awaitStatus(s.semiSync("slave_status"), "ON"))
-	}
 	purpose := "reconnect with the new settings"
 	if !r.UsesGTID {
 		purpose = "replicate by GTID instead of file and position"
+	}
+	p.channelStep(c, r, purpose, checks, actions, acknowledge)
+}
+
+// channelStep surrounds actions that stop and start a channel with the waits that keep commits going.
+func (p *planner) channelStep(c channel, r *topology.Replication, purpose string, checks, actions []Action, acknowledge bool) {
+	s, source := c.replica, c.source
+	var caughtUp []Action
+	if r.Delay == 0 {
+		caughtUp = []Action{catchUp(source, r.Name)}
+	}
+	if s.Acknowledges && source.waitsForReplicas() {
+		checks = append(checks, on(source, awaitAcknowledgers(source, source.acksNeeded()+1)))
+	}
+	if acknowledge {
+		actions = append(actions, awaitStatus(s.semiSync("slave_status"), "ON"))
 	}
 	checks = slices.Concat(caughtUp, checks, []Action{c.verify(), verifyNotStopped()})
 	p.Steps = append(p.Steps, Step{
@@ -78,6 +84,8 @@ func (p *planner) leaveAlone(s *Facts, r *topology.Replication, obstacle string,
 	}
 }
 
+const onlyAcknowledger = "commits would wait meanwhile: no other replica acknowledges them"
+
 // obstacle says why a replica cannot be reconnected safely, or nothing.
 func (p *planner) obstacle(s *Facts) string {
 	switch source, _ := p.link(s); {
@@ -88,7 +96,7 @@ func (p *planner) obstacle(s *Facts) string {
 	case !source.Up():
 		return "its source does not answer"
 	case p.indispensable(s):
-		return "commits would wait meanwhile: no other replica acknowledges them"
+		return onlyAcknowledger
 	}
 	return ""
 }
@@ -156,6 +164,11 @@ func (f *Facts) heartbeat() float64 {
 		return 1
 	}
 	return mariadb.HeartbeatPeriod(f.Version).Seconds()
+}
+
+// keepHeartbeat ends a CHANGE MASTER on MariaDB, which would otherwise set the period to half of slave_net_timeout.
+func (f *Facts) keepHeartbeat() string {
+	return fmt.Sprintf(", MASTER_HEARTBEAT_PERIOD=%g", f.heartbeat())
 }
 
 // stopAndChange keeps the connection's source, account, TLS options and delay.

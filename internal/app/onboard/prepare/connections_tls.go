@@ -12,8 +12,8 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// tlsTrial is how long a replica may take to connect with new TLS options.
-const tlsTrial = 30 * time.Second
+// connectionTrial is how long a replica may take to connect with new TLS options or a new account.
+const connectionTrial = 30 * time.Second
 
 // tlsChange returns the options of CHANGE MASTER that apply the replication_tls keys, and those that undo that.
 func (p *planner) tlsChange(s, source *Facts, r *topology.Replication) (change, undo []string) {
@@ -38,7 +38,7 @@ func (p *planner) tlsChange(s, source *Facts, r *topology.Replication) (change, 
 // startWith is the SQL that starts a stopped channel with other options. On MariaDB it discards the relay log.
 func (f *Facts) startWith(channel string, options []string) string {
 	list := strings.Join(options, ", ")
-	change := "CHANGE MASTER " + sqlquote.OneLine(channel) + " TO " + list
+	change := "CHANGE MASTER " + sqlquote.OneLine(channel) + " TO " + list + f.keepHeartbeat()
 	if f.mySQL() {
 		change = f.term("CHANGE MASTER TO ") + list + " FOR CHANNEL " + sqlquote.OneLine(channel)
 	}
@@ -65,7 +65,7 @@ func (c channel) startWithTLS(change, undo []string) Action {
 		if err := start.run(ctx, s); err != nil {
 			return err
 		}
-		trial, cancel := context.WithTimeout(ctx, tlsTrial)
+		trial, cancel := context.WithTimeout(ctx, connectionTrial)
 		defer cancel()
 		failure := awaitReplication().run(trial, s)
 		if failure == nil {

@@ -65,7 +65,7 @@ func (c creation) plan() (Plan, error) {
 	p.roles, p.copies, p.Notes = c.roles, second.copies, append(p.Notes, second.Notes...)
 	if !c.primary.Contents.empty() {
 		if !started {
-			p.trials = c.trials(p.copies)
+			p.trials = c.trials(p)
 		}
 		p.announceCreation(c.primary, c.restartsPrimary(p), c.serving)
 	}
@@ -120,7 +120,7 @@ func (c creation) forecast() (*planner, error) {
 		}
 	}
 	p := newPlanner(c.cfg, future, c.options)
-	p.forecast = true
+	p.forecast, p.newReplicas = true, true
 	return p, p.plan()
 }
 

@@ -16,6 +16,7 @@ func (f *Facts) peerAddress() string { return cmp.Or(f.PrivateAddress, f.Address
 // replicate plans the stage that gives the primary its new replicas.
 func (c creation) replicate() (Plan, error) {
 	p := plannerOfOne(c.cfg, *c.primary, c.options)
+	p.newReplicas = true
 	if s := p.primary; !s.Writable() { // as its drop-in starts it
 		p.Steps = append(p.Steps, writableStep(s))
 		s.ReadOnly, s.SuperReadOnly = topology.No, topology.No

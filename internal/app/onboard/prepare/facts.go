@@ -18,6 +18,9 @@ type Facts struct {
 	Accounts map[string]Account
 	// AnonymousHosts have an account without a name, which takes precedence over 'user'@'%'.
 	AnonymousHosts []string
+	// Here is the host of prepare, as the server sees it.
+	Here    Origin
+	Readers []Reader
 	// AdminGrants is SHOW GRANTS for the account that prepares.
 	AdminGrants  [][]*string
 	HasHeartbeat bool
@@ -65,6 +68,8 @@ type Account struct {
 	// Host and Grants are those of the account that logged in.
 	Host   string
 	Grants [][]*string
+	// Terms are by host. They are read only for the replication account, on MariaDB.
+	Terms map[string]Terms
 }
 
 func (f *Facts) dialect() dialect.Dialect { return dialect.Of(f.Server.Server) }

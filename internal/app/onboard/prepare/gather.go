@@ -134,7 +134,7 @@ func (s *session) gather(ctx context.Context) error {
 	if f.Monitored, err = s.monitored(ctx); err != nil {
 		return err
 	}
-	if err := errors.Join(s.readFilters(ctx), s.readIdleEvents(ctx), s.readRegistered(ctx)); err != nil {
+	if err := errors.Join(s.readFilters(ctx), s.readIdleEvents(ctx), s.readRegistered(ctx), s.readOrigins(ctx)); err != nil {
 		return err
 	}
 	if len(f.Replication) == 0 {
@@ -147,7 +147,7 @@ func (s *session) gather(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return s.readTerms(ctx)
 }
 
 // hosts returns none if the account may not look. Such an account may not apply a plan either.

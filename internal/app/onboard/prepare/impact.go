@@ -29,7 +29,6 @@ func (p *planner) announceCreation(primary *Facts, restarts, serving bool) {
 			text += " Its MEMORY tables lose their rows."
 		}
 		p.announce("%s", text)
-		p.announceUntriedLogin(primary)
 	case !serving && p.primaryLacksDropIn(): // the plan is often read without the program that --apply then gets
 		p.announce("%s restarts once if you give a program after --: its connections close, and it is unavailable until it has started. "+
 			"Without a program, lockstepctl rolling restarts it later, after a switchover.", primary.Name)
@@ -39,18 +38,6 @@ func (p *planner) announceCreation(primary *Facts, restarts, serving bool) {
 	p.announceCopies(primary.Volume)
 	p.announceStatements(primary)
 	p.announceCommits()
-}
-
-// announceUntriedLogin is for a replication account that is limited to some hosts, which no trial covers.
-func (p *planner) announceUntriedLogin(primary *Facts) {
-	const untried = "The replicas' login as %s is tried only after the restart. Check first that they connect from %s"
-	user := p.cfg.Operations.ReplicationUser
-	switch hosts := primary.Accounts[user].Hosts; {
-	case len(hosts) > 0 && !slices.Contains(hosts, "%"):
-		p.announce(untried+", and that the account has the configured password and REPLICATION SLAVE.", user, human.List(hosts, "or"))
-	case len(hosts) == 0 && !slices.Contains(p.options.AccountHosts, "%"):
-		p.announce(untried+" (--account-host).", user, human.List(p.options.AccountHosts, "or"))
-	}
 }
 
 // announceChanges is for servers that replicate already.

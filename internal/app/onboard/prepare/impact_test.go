@@ -1,7 +1,6 @@
 package prepare
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
@@ -84,18 +83,4 @@ func TestDumpIsNotTakenForTheUnreachablePrimary(t *testing.T) {
 	require.NoError(t, err)
 	c.s[0].Contents, c.s[1].ReadOnly, c.s[1].SlavePos = nil, topology.Yes, position
 	require.Empty(t, LeftReadOnly(c.s))
-}
-
-func TestUntriedLoginIsAnnounced(t *testing.T) {
-	impact := func(accountHost string, existing ...string) string {
-		c := apart().data(0).installed()
-		c.options.AccountHosts = []string{accountHost}
-		c.s[0].Accounts[c.cfg.Operations.ReplicationUser] = Account{Hosts: existing, Refusal: errors.New("denied")}
-		plan, err := NewPlan(c.cfg, c.s, c.options)
-		require.NoError(t, err)
-		return strings.Join(plan.Impact, " ")
-	}
-	require.NotContains(t, impact("%"), "only after the restart")
-	require.Regexp(t, "only after the restart.*db-%", impact("db-%"))
-	require.Regexp(t, "only after the restart.*old-%.*password", impact("%", "old-%"))
 }

@@ -20,6 +20,8 @@ import (
 type Options struct {
 	// AccountHosts are the host patterns of new accounts.
 	AccountHosts []string
+	// AddHosts is set if the operator has chosen AccountHosts. An account that does not admit all its users then gets them too.
+	AddHosts bool
 	// Async leaves semi-synchronous replication as it is.
 	Async bool
 	// KeepFlushing leaves sync_binlog and innodb_flush_log_at_trx_commit as they are.
@@ -100,6 +102,8 @@ type planner struct {
 	mayDiverge bool
 	// forecast is set if the facts are those that a new cluster is going to have.
 	forecast bool
+	// newReplicas is set if servers are going to replicate from hosts that the primary has not seen yet.
+	newReplicas bool
 	// Settings that are safe for this cluster.
 	strictGTID, rowFormat bool
 }
@@ -165,7 +169,9 @@ func serversOf(facts []Facts) (servers []topology.Server) {
 
 // plan is for servers that replicate.
 func (p *planner) plan() error {
-	for _, phase := range []func() error{p.checkIdentities, p.findPrimary, p.checkReplication, p.accounts, p.claim, p.gtidMode} {
+	for _, phase := range []func() error{
+		p.checkIdentities, p.findPrimary, p.checkReplication, p.accounts, p.checkLogins, p.claim, p.gtidMode,
+	} {
 		if err := phase(); err != nil {
 			return err
 		}
@@ -192,6 +198,7 @@ func (p *planner) plan() error {
 	p.explainScheduler()
 	p.recordStartups()
 	p.connections()
+	p.logins()
 	p.primaryWrites()
 	p.dropIns()
 	p.blockers()

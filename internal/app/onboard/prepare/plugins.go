@@ -57,6 +57,16 @@ func (p *planner) rivalPlugins(s *Facts) []setting {
 	return []setting{{semiSyncPrefix + "master", "OFF"}, {semiSyncPrefix + "slave", "OFF"}}
 }
 
+// unloadedSemiSync lists the libraries of semi-sync that a server is not known to have. MariaDB needs none.
+func (f *Facts) unloadedSemiSync() (libraries []string) {
+	for _, side := range pluginSides {
+		if f.mySQL() && !f.runsPlugin(f.pluginTerm(side)) {
+			libraries = append(libraries, f.semiSyncLibrary(side))
+		}
+	}
+	return libraries
+}
+
 func (p *planner) installPlugins() {
 	for _, s := range p.members {
 		var forget, install []Action

@@ -5,18 +5,16 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"slices"
-	"strconv"
 	"strings"
-	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/copycommand"
 	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
-	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // Check returns what would stop a plan with NewReplicas after its restarts, as far as reading the servers shows.
@@ -38,7 +36,7 @@ func (c *Cluster) Check(ctx context.Context, plan *Plan) error {
 			err = datacopy.CheckSeed(ctx, c.job(k.original, k.target), k.method)
 		}
 		if err == nil && k.method == copymethod.Clone {
-			err = c.announcePlugins(ctx, plan, k)
+			err = c.planPluginTrial(ctx, plan, k)
 		}
 		if err != nil {
 			return fmt.Errorf("%s cannot be copied to %s: %w", k.original.Name, k.target.Name, err)
@@ -71,13 +69,35 @@ func (c *Cluster) checkMayReplicate(ctx context.Context, primary *Facts) error {
 	return err
 }
 
-func (c *Cluster) announcePlugins(ctx context.Context, plan *Plan, k seeding) error {
+func (c *Cluster) planPluginTrial(ctx context.Context, plan *Plan, k seeding) error {
 	missing, err := datacopy.MissingPlugins(ctx, c.forCopy(k.original).Query, c.forCopy(k.target).Query)
 	if err == nil && len(missing) > 0 {
-		plan.Impact = append(plan.Impact, fmt.Sprintf("%s does not run these plugins of %s: %s. Install them first, "+
-			"or the clone can fail after the restarts.", k.target.Name, k.original.Name, strings.Join(missing, ", ")))
+		plan.trials = append(plan.trials, libraryTrial(k.target, missing, "which a clone of "+k.original.Name+" needs"))
+		plan.Impact = append(plan.Impact, fmt.Sprintf("A clone of %s needs these plugin libraries on %s: %s. --apply tries them first.",
+			k.original.Name, k.target.Name, strings.Join(missing, ", ")))
 	}
 	return err
+}
+
+// libraryTrial asks each library for a plugin that it does not have, which installs nothing.
+func libraryTrial(server *Facts, libraries []string, need string) trial {
+	return newTrial(server, "try the plugin libraries", func(ctx context.Context, s *session) (err error) {
+		if server.SuperReadOnly == topology.Yes { // read_only stays on
+			defer func() {
+				err = errors.Join(err, s.recoverWith(context.WithoutCancel(ctx), statement(server.dialect().Reseal())))
+			}()
+			if err := statement("SET GLOBAL super_read_only=0").run(ctx, s); err != nil {
+				return err
+			}
+		}
+		for _, library := range libraries {
+			err := s.Exec(ctx, "SET SESSION sql_log_bin=0", "INSTALL PLUGIN lockstep_trial SONAME "+sqlquote.OneLine(library))
+			if backend.Code(err) == sqlcode.CantOpenLibrary {
+				return fmt.Errorf("it cannot load %s, %s (%w); install that library in its plugin_dir", library, need, err)
+			}
+		}
+		return ctx.Err()
+	})
 }
 
 // Try finds what Check cannot, with changes that applications do not notice. Only MySQL's clone plugin remains of them.
@@ -97,17 +117,31 @@ type trial struct {
 	server *Facts
 }
 
+func newTrial(s *Facts, purpose string, run func(context.Context, *session) error) trial {
+	return trial{Step{Server: s.Name, Purpose: purpose, Actions: []Action{{run: run}}}, s}
+}
+
 // trials come before a server with data is restarted or gets GTIDs.
-func (c creation) trials(copies []seeding) (list []trial) {
-	add := func(s *Facts, purpose string, run func(context.Context, *session) error) {
-		list = append(list, trial{Step{Server: s.Name, Purpose: purpose, Actions: []Action{{run: run}}}, s})
-	}
+func (c creation) trials(forecast *planner) (list []trial) {
 	if c.primary.hasPasswordPolicy() {
-		add(c.primary, "try the passwords of the new accounts", tryPasswords)
+		list = append(list, newTrial(c.primary, "try the passwords of the new accounts", tryPasswords))
 	}
-	for _, k := range copies {
-		add(k.target, "try to reach "+c.primary.Name, func(ctx context.Context, s *session) error { return s.tryToReach(ctx, c.primary) })
-		add(k.target, "try the copy", func(ctx context.Context, s *session) error { return s.cluster.tryCopy(ctx, k) })
+	for _, s := range c.unconnected() {
+		if missing := s.unloadedSemiSync(); len(missing) > 0 && len(forecast.acknowledgers) > 0 {
+			list = append(list, libraryTrial(s, missing, "which semi-sync needs"))
+		}
+	}
+	o := c.cfg.Operations
+	for _, k := range forecast.copies {
+		login := loginTrial{
+			source: c.primary, mayReceive: !c.serving && !c.primary.waitsForReplicas(),
+			existing: c.primary.Accounts[o.ReplicationUser].Hosts,
+			added:    forecast.newHosts(c.primary, forecast.replicationAccount(c.primary)),
+			tls:      attach.TLS{Required: o.ReplicationTLS, Usual: c.encrypted()},
+		}
+		login.tls.Options = c.cfg.ServerAt(k.target.Address).ReplicationTLS
+		list = append(list, newTrial(k.target, "try to reach "+c.primary.Name, login.run),
+			newTrial(k.target, "try the copy", func(ctx context.Context, s *session) error { return s.cluster.tryCopy(ctx, k) }))
 	}
 	return list
 }
@@ -148,44 +182,3 @@ func tryPasswords(ctx context.Context, s *session) error {
 }
 
 func trialUser() string { return "lockstep_trial_" + rand.Text()[:8] }
-
-// reachLimit is how long a new replica may take to get any answer from the primary.
-const reachLimit = 30 * time.Second
-
-// unreachable are the client's errors for a connection that fails, and for an unknown host.
-var unreachable = []string{strconv.Itoa(sqlcode.ConnectionError), strconv.Itoa(sqlcode.ConnHostError), strconv.Itoa(sqlcode.UnknownHost)}
-
-// tryToReach connects a channel with an account that does not exist. A refused login shows that the network works.
-func (s *session) tryToReach(ctx context.Context, source *Facts) (err error) {
-	host, port, err := syntax.HostPort(source.peerAddress())
-	if err != nil || s.facts.number("server_id") == 0 { // without an ID, it starts no channel
-		return err
-	}
-	d := s.facts.dialect()
-	defer func() {
-		err = errors.Join(err, s.recoverWith(context.WithoutCancel(ctx), statement(d.StopReplica("")+"; "+d.ForgetSource(""))))
-	}()
-	change := fmt.Sprintf(s.facts.term("CHANGE MASTER TO MASTER_HOST=%s, MASTER_PORT=%d, MASTER_USER=%s, MASTER_PASSWORD='none'"),
-		sqlquote.OneLine(host), port, sqlquote.OneLine(trialUser()))
-	if err := s.run(ctx, statements(change, d.StartReceiving(""))...); err != nil {
-		return err
-	}
-	reason := fmt.Sprintf("no answer within %v", reachLimit)
-	for end := time.Now().Add(reachLimit); time.Now().Before(end); {
-		status, err := s.row(ctx, d.ReplicationStatement())
-		if err != nil {
-			return err
-		}
-		if code := status.String("Last_IO_Errno"); slices.Contains(unreachable, code) {
-			reason = status.String("Last_IO_Error")
-			break
-		} else if code != "0" {
-			return nil
-		}
-		if err := sleep(ctx, pollInterval); err != nil {
-			return err
-		}
-	}
-	return fmt.Errorf("it cannot connect to %s (%s); check the firewall, and the private_address of %s",
-		source.peerAddress(), reason, source.Name)
-}

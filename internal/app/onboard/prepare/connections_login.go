@@ -1,0 +1,161 @@
+package prepare
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+	"github.com/lockstep-ha/lockstep/topology/mysql"
+)
+
+// otherLogins are the replicas that use another account than the one that a failover would give them.
+func (p *planner) otherLogins() (list []*Facts) {
+	for _, s := range p.replicas() {
+		source, r := p.link(s)
+		if slices.Contains(p.members, source) && r.User != "" && r.User != p.cfg.Operations.ReplicationUser {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+// checkLogins refuses an account that would leave a new primary without replicas.
+func (p *planner) checkLogins() error {
+	for _, s := range p.otherLogins() {
+		if works, why := p.judgeLogin(s); works == topology.No {
+			return fmt.Errorf("%s could not log in as replication_user: %s", s.Name, why)
+		}
+	}
+	return nil
+}
+
+// logins follows connections, so that the TLS options have been tried with an account that is known to work.
+func (p *planner) logins() {
+	user := p.cfg.Operations.ReplicationUser
+	for _, s := range p.otherLogins() {
+		_, r := p.link(s)
+		c, link, then := p.channel(s), *r, *s
+		link.UsesGTID, then.Acknowledges, c.replica = true, s.Acknowledges || p.acknowledgesNow(s), &then
+		if obstacle := p.loginObstacle(s, c); obstacle != "" {
+			p.note("%s keeps replicating as %q, so its login as %q is untried, because %s. "+
+				"To change it yourself, see docs/setup/servers.md.", s.Name, r.User, user, obstacle)
+			continue
+		}
+		var checks, actions []Action
+		if s.mySQL() {
+			actions = []Action{statement(s.dialect().StopReceiving(r.Name)), c.tryLogin(user, p.cfg.Operations.ReplicationPassword)}
+		} else {
+			checks = []Action{verifyBinlogKept(c.source)}
+			actions = append(p.spareRelayLog(c, &link), statement(s.dialect().StopReplica(r.Name)))
+		}
+		actions = append(actions, c.guarded(c.changeLogin(user, p.cfg.Operations.ReplicationPassword)), c.start(), awaitNewLogin(c.source))
+		p.channelStep(c, &link, "replicate as "+user, checks, actions, p.acknowledgesNow(s))
+	}
+}
+
+func (p *planner) loginObstacle(s *Facts, c channel) string {
+	if obstacle := p.obstacle(s); obstacle != "" {
+		return obstacle
+	}
+	if c.replica.Acknowledges && c.source.waitsForReplicas() && len(c.standIns) < c.source.acksNeeded() {
+		return onlyAcknowledger
+	}
+	if works, why := p.judgeLogin(s); works != topology.Yes && !s.mySQL() {
+		return "a refused login could not be undone, and " + why
+	}
+	return ""
+}
+
+func (c channel) changeLogin(user, password string) Action {
+	sql := func(password string) string {
+		if c.replica.mySQL() {
+			return mysql.Of(c.replica.Server.Server).ChangeLogin(c.name, user, password)
+		}
+		return mariadb.ChangeLogin(c.name, user, password) + c.replica.keepHeartbeat()
+	}
+	return secret(sql(password), sql(mariadb.Masked))
+}
+
+// tryLogin connects a stopped MySQL receiver with an account that it forgets when it stops again.
+// It is one action, so that an interrupt cannot leave that account in use.
+func (c channel) tryLogin(user, password string) Action {
+	f, name := c.replica, " FOR CHANNEL "+sqlquote.OneLine(c.name)
+	sql := func(password string) string {
+		login := " USER=" + sqlquote.OneLine(user) + " PASSWORD=" + sqlquote.OneLine(password)
+		return f.term("CHANGE MASTER TO GET_MASTER_PUBLIC_KEY=1") + name + ";\n" +
+			strings.Replace(f.dialect().StartReceiving(c.name), "IO_THREAD", "IO_THREAD"+login, 1)
+	}
+	start, stop := c.guarded(secret(sql(password), sql(mariadb.Masked))), statement(f.dialect().StopReceiving(c.name))
+	text := "-- try the account without storing it\n" + start.text + "\n" + stop.text
+	return Action{text, func(ctx context.Context, s *session) error {
+		ctx = context.WithoutCancel(ctx)
+		if err := start.run(ctx, s); err != nil {
+			return err
+		}
+		trial, cancel := context.WithTimeout(ctx, connectionTrial)
+		defer cancel()
+		failure := awaitReceiving().run(trial, s)
+		// Once a failover has repointed the channel, its new primary may need the receiver.
+		if err := s.run(ctx, verifySameSource(), stop); err != nil || failure == nil {
+			return err
+		}
+		return fmt.Errorf("%w; it keeps its former account. On %s, %s", failure, c.source.Name, checkAccount)
+	}}
+}
+
+const checkAccount = "check that replication_user has the configured password and REPLICATION SLAVE, " +
+	"and exists for this replica's host (--account-host adds a host)"
+
+func verifySameSource() Action {
+	return Action{run: func(ctx context.Context, s *session) error {
+		now, err := s.cluster.read(ctx, s.facts.Settings)
+		if err == nil && !sameSources(now.Replication, s.facts.Replication) {
+			return fmt.Errorf("its source has changed, so %w", errFailover)
+		}
+		return err
+	}}
+}
+
+// awaitReceiving waits for more than the login, because the source checks the privilege after it.
+func awaitReceiving() Action {
+	return await("it receives", func(ctx context.Context, s *session) (bool, error) {
+		status, err := s.receiver(ctx)
+		if err == nil && status.code != 0 {
+			err = fmt.Errorf("replication does not run: %s", status.message)
+		}
+		return status.receives, err
+	})
+}
+
+func awaitNewLogin(source *Facts) Action {
+	wait := awaitReplication()
+	return Action{wait.text, func(ctx context.Context, s *session) error {
+		err := wait.run(ctx, s)
+		if err != nil && ctx.Err() == nil {
+			return fmt.Errorf("%w; if the login is refused, the replica retries every second: on %s, %s", err, source.Name, checkAccount)
+		}
+		return err
+	}}
+}
+
+// receiver is the state of a server's only IO thread.
+type receiver struct {
+	receives bool
+	code     uint64
+	message  string
+}
+
+func (s *session) receiver(ctx context.Context) (receiver, error) {
+	row, err := s.row(ctx, s.facts.dialect().ReplicationStatement())
+	if err != nil {
+		return receiver{}, err
+	}
+	code, _, err := row.Uint("Last_IO_Errno")
+	state := row.String("Slave_IO_State") + row.String("Replica_IO_State")
+	receives := strings.HasSuffix(state, " to send event") || strings.Contains(state, "relay log")
+	return receiver{receives, code, row.String("Last_IO_Error")}, err
+}
