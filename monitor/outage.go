@@ -342,8 +342,8 @@ func (v *View) awaitPrimary(d *Diagnosis) {
 	case obstacle.Code != "":
 		v.remedy(d, obstacle)
 	case source != "":
-		d.Action = "To keep " + v.outage.primary + " as the primary, run STOP REPLICA; RESET REPLICA ALL there. " +
-			"If its replication from " + source + " is running, wait until it has caught up."
+		d.Action = "To keep " + v.outage.primary + " as the primary, let it apply all that " + source + " has sent. " +
+			"Then run STOP REPLICA; RESET REPLICA ALL there, for that channel only."
 	default:
 		d.Action = "See docs/runbooks/no-failover.md#primary-lost"
 	}

@@ -71,8 +71,8 @@ func (s *Server) AcknowledgeRemedy(on bool) string {
 	if on {
 		value = 1
 	}
-	return fmt.Sprintf("SET GLOBAL rpl_semi_sync_%s_enabled=%d on %s, in its my.cnf too, then %s IO_THREAD; %s IO_THREAD",
-		s.SemiSync.ReplicaWord(), value, s.Name, s.replicationStatement("STOP", ""), s.replicationStatement("START", ""))
+	return fmt.Sprintf("SET GLOBAL rpl_semi_sync_%s_enabled=%d on %s, in its my.cnf too, then %s",
+		s.SemiSync.ReplicaWord(), value, s.Name, s.reconnect())
 }
 
 // uselessAcknowledger is the fault of a replica that acknowledges commits and cannot pass them on, while

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/util/human"
-	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // Ineligible says why server i, which replicates from server source, cannot replace the primary: it is down, it is
@@ -61,25 +60,7 @@ func (r nominee) firstFault(rules []rule) Fault {
 	return Fault{}
 }
 
-func (r nominee) inMyCnf(line string) string {
-	return "set " + line + " in the my.cnf of " + r.Name + " and restart it"
-}
-
-// changeSource is what an operator runs to set an option of the channel.
-func (r nominee) changeSource(mariadb, mysql string) string {
-	var change string
-	switch name := r.link.Name; {
-	case r.Flavor == MySQL:
-		change = "CHANGE REPLICATION SOURCE TO " + mysql + " FOR CHANNEL " + sqlquote.String(name)
-	case name != "":
-		change = "CHANGE MASTER " + sqlquote.String(name) + " TO " + mariadb
-	default:
-		change = "CHANGE MASTER TO " + mariadb
-	}
-	return fmt.Sprintf("on %s: %s; %s; %s", r.Name, r.statement("STOP"), change, r.statement("START"))
-}
-
-func (r nominee) statement(verb string) string { return r.replicationStatement(verb, r.link.Name) }
+func (r nominee) inMyCnf(line string) string { return r.restartWith("set " + line + " in") }
 
 func checkAnswers(r nominee) Fault {
 	if r.SameAs == "" && !r.Up() {
@@ -102,9 +83,10 @@ func checkChannel(r nominee) Fault {
 	case r.link == nil:
 		return Fault{"not_a_replica", "it does not replicate from " + r.replaced.Name, "lockstepctl rejoin " + r.Name}
 	case !r.link.UsesGTID:
-		return Fault{"no_gtid", "it does not replicate by GTID", r.changeSource("MASTER_USE_GTID=slave_pos", "SOURCE_AUTO_POSITION=1")}
+		return Fault{"no_gtid", "it does not replicate by GTID", "run lockstepctl prepare while the primary runs, because changing " +
+			"the channel by hand discards its relay log; if the primary is lost, see docs/runbooks/no-failover.md#a-replica-without-gtids"}
 	case r.link.Delay > 0:
-		return Fault{"delayed", fmt.Sprintf("it is a delayed replica (%d s)", r.link.Delay), r.changeSource("MASTER_DELAY=0", "SOURCE_DELAY=0")}
+		return Fault{"delayed", fmt.Sprintf("it is a delayed replica (%d s)", r.link.Delay), r.endDelay(r.link)}
 	}
 	return Fault{}
 }
@@ -115,12 +97,12 @@ func checkApplier(r nominee) Fault {
 	case link.SQL != "Yes" && link.SQLErrno != 0:
 		return Fault{CodeNotReplicating, fmt.Sprintf("its replication has stopped with error %d: %s",
 			link.SQLErrno, human.ErrorHead(link.SQLError)),
-			"fix the error and run " + r.statement("START") + " on " + r.Name + ", or " + r.rebuild()}
+			"fix the error, then " + r.startChannel(link, r.replaced) + "; or " + r.rebuild()}
 	case link.SQL != "Yes" && link.IO == "No" && !r.stoppedByFailover():
 		return Fault{CodeNotReplicating, "both of its replication threads are stopped: it has only what it has applied",
-			r.statement("START") + " on " + r.Name}
+			r.startChannel(link, r.replaced)}
 	case link.Until:
-		return Fault{"until", "its replication was started with UNTIL", fmt.Sprintf("on %s: %s; %s", r.Name, r.statement("STOP"), r.statement("START"))}
+		return Fault{"until", "its replication was started with UNTIL", r.endUntil(link)}
 	}
 	return Fault{}
 }

@@ -66,14 +66,14 @@ func checkBinlog(r nominee) Fault {
 	case !r.ReplicationKnown:
 		return Fault{CodeMissingPrivilege, "its replication state cannot be read", "run the statements that lockstepctl grants prints"}
 	case r.LogBin != Yes:
-		return Fault{"no_binlog", "it has no binary log (log_bin)", r.inMyCnf("log_bin and log_slave_updates=ON")}
+		return Fault{"no_binlog", "it has no binary log (log_bin)", r.inMyCnf("log_bin and " + r.logUpdates() + "=ON")}
 	case r.BinlogClosed:
 		return r.ClosedBinlog()
 	case r.LogReplicaWrites != Yes:
-		return Fault{"no_binlog", "it does not log what it replicates (log_slave_updates)", r.inMyCnf("log_slave_updates=ON")}
+		return Fault{"no_binlog", "it does not log what it replicates (" + r.logUpdates() + ")", r.inMyCnf(r.logUpdates() + "=ON")}
 	case r.LogFilter != "" && r.LogFilter != r.replaced.LogFilter:
 		return Fault{"not_all_logged", "it does not log all databases (" + r.LogFilter + "): others would lack them",
-			"remove that filter from the my.cnf of " + r.Name + " and restart it"}
+			r.restartWith("remove that filter from")}
 	}
 	return Fault{}
 }
@@ -84,7 +84,7 @@ func checkGTIDs(r nominee) Fault {
 		return Fault{"other_flavor", fmt.Sprintf("it is %s, and the primary is %s", r.Flavor, flavor),
 			fmt.Sprintf("replace %s with a %s server", r.Name, flavor)}
 	case r.GTIDMode != "" && r.GTIDMode != "ON":
-		return Fault{"gtid_mode", "its gtid_mode is " + r.GTIDMode, r.inMyCnf("gtid_mode=ON and enforce_gtid_consistency=ON")}
+		return Fault{"gtid_mode", "its gtid_mode is " + r.GTIDMode, "run lockstepctl prepare, which turns GTIDs on while replication runs"}
 	}
 	return Fault{}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
-	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // Labels of servers.
@@ -149,7 +148,7 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 		if primary >= 0 && i != primary && len(s.Replication) > 0 && s.StopTakes > longestStop {
 			out[i] = append(out[i], Fault{"slow_to_stop", fmt.Sprintf("a failover may take %v if the host of %s becomes "+
 				"unreachable: %s cannot be stopped while it tries to reconnect (slave_net_timeout)", s.StopTakes, servers[primary].Name, s.Name),
-				fmt.Sprintf("set slave_net_timeout=%.0f in its my.cnf and with SET GLOBAL; then STOP SLAVE; CHANGE MASTER TO MASTER_HEARTBEAT_PERIOD=1; START SLAVE", longestStop.Seconds())})
+				"run lockstepctl prepare, which lowers it together with the channel's heartbeat period"})
 		}
 		if f, found := uselessAcknowledger(servers, g, primary, i); found {
 			out[i] = append(out[i], f)
@@ -175,26 +174,42 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 			if id := skipped(s, &servers[primary]); id != "" {
 				out[i] = append(out[i], Fault{"lacks_own", fmt.Sprintf("%s lacks %s, which it has written itself and then lost: "+
 					"a replica skips events with its own server_id; it is not promoted", s.Name, id),
-					fmt.Sprintf("lockstepctl rebuild %s; on MariaDB gtid_strict_mode=1 and rpl_semi_sync_slave_enabled=1 in "+
-						"its my.cnf prevent this. If it was seeded manually and lacks nothing, set gtid_binlog_state on it "+
-						"(docs/operate/backups.md#after-restoring-a-backup)", s.Name)})
+					s.lacksOwnRemedy()})
 			}
 		}
-		for _, e := range g.External[i] {
-			remedy := ""
-			end := "STOP SLAVE and RESET SLAVE ALL, with its name"
-			if s.Flavor == MySQL {
-				end = "STOP REPLICA and RESET REPLICA ALL, FOR CHANNEL with its name"
-			}
-			if passedOn(servers, i, primary, e) {
-				remedy = fmt.Sprintf("%[1]s has the same external channel and relays it: %[2]s would get it twice. Leave the "+
-					"connection of %[2]s stopped, with skip_slave_start in its my.cnf, or remove it (%[3]s)", servers[primary].Name, s.Name, end)
-			} else if primary >= 0 && i != primary && len(s.Replication) > 0 {
-				remedy = fmt.Sprintf("if the cluster needs that external channel, move it to %s: connect it to %s by GTID, and "+
-					"when it has caught up remove the connection of %s (%s)", servers[primary].Name, e, s.Name, end)
-			}
-			out[i] = append(out[i], Fault{"external_source", fmt.Sprintf("%s replicates from %s, which is not in the configuration", s.Name, e), remedy})
+		if len(g.External[i]) > 0 {
+			out[i] = append(out[i], externalFaults(servers, g, i, primary)...)
 		}
+	}
+	return out
+}
+
+func (s *Server) lacksOwnRemedy() string {
+	if s.Flavor == MySQL {
+		return s.rebuild()
+	}
+	return s.rebuild() + "; gtid_strict_mode=1 and rpl_semi_sync_slave_enabled=1 in its my.cnf prevent this. If it was seeded " +
+		"manually and lacks nothing, set gtid_binlog_state on it (docs/operate/backups.md#after-restoring-a-backup)"
+}
+
+// externalFaults names the channels of server i that lead out of the cluster.
+func externalFaults(servers []Server, g Graph, i, primary int) (out []Fault) {
+	s := &servers[i]
+	for k := range s.Replication {
+		r, remedy := &s.Replication[k], ""
+		switch source := r.Address(); {
+		case !slices.Contains(g.External[i], source) || followsItself(servers, i, r):
+			continue
+		case passedOn(servers, i, primary, source):
+			remedy = fmt.Sprintf("%[1]s has the same external channel and relays it: %[2]s would get it twice. Leave the "+
+				"connection of %[2]s stopped, with %[3]s in its my.cnf, or remove it: %[4]s",
+				servers[primary].Name, s.Name, s.skipStart(), s.removeChannel(r))
+		case primary >= 0 && i != primary:
+			remedy = fmt.Sprintf("if the cluster needs that external channel, move it to %s: connect it to %s by GTID, and "+
+				"let it catch up; then, %s", servers[primary].Name, source, s.removeChannel(r))
+		}
+		out = append(out, Fault{"external_source",
+			fmt.Sprintf("%s replicates from %s, which is not in the configuration", s.Name, r.Address()), remedy})
 	}
 	return out
 }
@@ -243,19 +258,6 @@ func forgotten(servers []Server, primary, i int) string {
 // stopped.
 const CodeNotReplicating = "not_replicating"
 
-// replicationStatement starts or stops a connection, as people write that.
-func (s *Server) replicationStatement(verb, connection string) string {
-	switch {
-	case s.Flavor == MySQL && connection != "":
-		return verb + " REPLICA FOR CHANNEL " + sqlquote.String(connection)
-	case s.Flavor == MySQL:
-		return verb + " REPLICA"
-	case connection != "":
-		return verb + " SLAVE " + sqlquote.String(connection)
-	}
-	return verb + " SLAVE"
-}
-
 // replicationFaults names the connections of a server that replicate nothing,
 // though their source is there; of a primary, feeds from outside the cluster that have failed.
 func replicationFaults(servers []Server, i, primary int) []Fault {
@@ -269,6 +271,10 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 		if r.Running() {
 			continue
 		}
+		if followsItself(servers, i, r) {
+			out = append(out, s.ownAddressFault(r, i == primary))
+			continue
+		}
 		which, source := s.Name, findSource(servers, i, r)
 		if i == primary && (source >= 0 || r.IOErrno == 0 && r.SQLErrno == 0) {
 			continue // what is left of a promotion, or stopped by a person
@@ -279,7 +285,7 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 		if r.Name != "" {
 			which += " (connection " + r.Name + ")"
 		}
-		stopped := s.replicationStatement("START", r.Name) + " on " + s.Name
+		stopped := s.startChannel(r, serverAt(servers, source))
 		refused := ""
 		// With one connection auto_rejoin does that.
 		if r.IO == "No" && r.IOErrno == sqlcode.MasterFatalErrorReadingBinlog && len(s.Replication) > 1 {
@@ -359,7 +365,7 @@ func unreachable(s *Server, r *Replication) string {
 	}
 	if mend := MendAccount(r.IOErrno); mend != "" {
 		if r.IO == "No" { // MariaDB lets an account in whose password has expired, and refuses the first statement
-			mend += "; then " + s.replicationStatement("START", r.Name) + " on " + s.Name
+			mend += "; then " + s.channelStatement("START", bothThreads, r.Name) + " on " + s.Name
 		}
 		// With semi-sync a logged statement would wait for the replica, and every login for the statement.
 		return "on the primary: SET SESSION sql_log_bin=0; " + mend + "; once replicas are connected ALTER USER again, with sql_log_bin=1"

@@ -166,7 +166,7 @@ func (x *flashbackPlanner) checkTarget(c Cluster, k *checks) {
 	case t.BinlogClosed || t.UnloggedBeyond(&c.Servers[c.Primary]) != "":
 		k.refuse("unlogged_rows", x.rebuildInstead(), "%s may have rows that are not in its binary log: a flashback could not save them", t.Name)
 	case !t.ReplicationKnown:
-		k.refuse("replication_unknown", "grant the monitor SLAVE MONITOR", "the replication state of %s cannot be read", t.Name)
+		k.refuse("replication_unknown", runGrants, "the replication state of %s cannot be read", t.Name)
 	case f.Lost != "":
 		k.refuse("flashback_lost", "lockstepctl rebuild "+t.Name, "the flashback of %s cannot be continued: %s", t.Name, f.Lost)
 	case f.Begun.Stage == StageUndoing && f.Begun.History != Fingerprint(t.BinlogState) && x.afterUndo() == nil:

@@ -11,6 +11,8 @@ import (
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
+const runGrants = "run the statements that lockstepctl grants prints"
+
 // History is what a rejoin has to know of the primary beyond a probe.
 type History struct {
 	// Oldest is the position after which its binary logs are complete: the start of the oldest one, or the
@@ -112,9 +114,10 @@ func (j *rejoinPlanner) checkState() {
 	case s.Maintenance:
 		k.maintenance(s.Settings)
 	case !s.ReplicationKnown:
-		k.refuse("replication_unknown", "grant the monitor SLAVE MONITOR", "the replication state of %s cannot be read", s.Name)
+		k.refuse("replication_unknown", runGrants, "the replication state of %s cannot be read", s.Name)
 	case len(s.Replication) > 1:
-		k.refuse("several_sources", "remove all but one", "%s has %d replication connections", s.Name, len(s.Replication))
+		k.refuse("several_sources", "let them apply their relay logs, then remove all but one",
+			"%s has %d replication connections", s.Name, len(s.Replication))
 	}
 	if j.link != nil && slices.Equal(j.c.Graph.Sources(j.i), []int{j.c.Primary}) && j.link.Running() && j.link.SQLErrno == 0 {
 		k.doubt("already_joined", "", "%s replicates from %s already", s.Name, j.primary.Name)
@@ -182,7 +185,8 @@ func (j *rejoinPlanner) checkMySQLHistory() {
 	k, s, primary := j.k, j.s, j.primary
 	for _, m := range []topology.Server{s, primary} {
 		if m.GTIDMode != "ON" {
-			k.refuse("gtid_mode", "set gtid_mode = ON", "%s has gtid_mode %s: rejoin requires GTIDs", m.Name, m.GTIDMode)
+			k.refuse("gtid_mode", "run lockstepctl prepare, which turns GTIDs on while replication runs",
+				"%s has gtid_mode %s: rejoin requires GTIDs", m.Name, m.GTIDMode)
 			return
 		}
 	}

@@ -98,7 +98,7 @@ func (x resetPlanner) check(s topology.Server) {
 	case !hasApplied(to, s.CurrentPos) && !s.CurrentPos.IsEmpty():
 		k.doubt("data_differ", "compare the data", "%s has applied %s, and %s only %s", s.Name, s.CurrentPos, to.Name, to.CurrentPos)
 	case isDelayed(s):
-		k.doubt("delayed", "set its MASTER_DELAY to 0 and let it catch up, or override and rebuild it",
+		k.doubt("delayed", "let it apply its relay log (docs/runbooks/no-failover.md#applying-a-relay-log), or override and rebuild it",
 			"%s is a delayed replica: it would lack what it has yet to apply", s.Name)
 	case slices.ContainsFunc(s.Replication, func(l topology.Replication) bool { return time.Duration(l.Seconds)*time.Second > timeout }):
 		k.doubt("lagging", "wait until it has caught up, or override and rebuild it",

@@ -177,7 +177,8 @@ func (sel selector) toleratesMore(i int) topology.Fault {
 	}
 	return topology.Fault{Code: "data_may_differ",
 		Text:   fmt.Sprintf("%s has %s: its data can differ from that of %s without an error", s.Name, strings.Join(extra, ", "), primary.Name),
-		Remedy: "remove that from the my.cnf of " + s.Name + ", restart it, and compare its data or rebuild it"}
+		Remedy: "remove that from the my.cnf of " + s.Name + ", restart it when it has applied its relay log, " +
+			"and compare its data or rebuild it"}
 }
 
 func (pl planner) lacksPlugin(i int) topology.Fault {

@@ -275,5 +275,5 @@ func Faults(s topology.Server) (out []topology.Fault) {
 	}
 	return append(out, topology.Fault{Code: "gtid_mode", Text: fmt.Sprintf("%s has gtid_mode %s: it can neither replace the "+
 		"primary nor rejoin", s.Name, s.GTIDMode),
-		Remedy: "start it with gtid_mode=ON and enforce_gtid_consistency=ON"})
+		Remedy: "run lockstepctl prepare, which turns GTIDs on while replication runs"})
 }

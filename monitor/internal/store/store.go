@@ -145,7 +145,7 @@ func (st *Store) Faults(s *snapshot.Snapshot, leads bool) (out []snapshot.Fault)
 	if leads && st.Unknown(s) {
 		out = append(out, snapshot.Fault{Code: "state_not_read",
 			Text:   "the table " + st.table().String() + " cannot be read on enough servers: no automatic operation runs until it is",
-			Remedy: "look for a session that locks it (SHOW PROCESSLIST) and run CHECK TABLE; lockstepctl failover still works"})
+			Remedy: "look for a session that locks it (SHOW PROCESSLIST) and run CHECK TABLE; an operator can still start a failover"})
 	}
 	out = append(out, st.Exposed.faults()...)
 	out = append(out, st.Unchecked.faults()...)
