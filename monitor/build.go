@@ -105,9 +105,13 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	b.drains.addTraffic(v, s)
 	placeGrants(v.Faults, s.Servers, primary)
 	offerReinstall(v, s.Servers)
+	adviseDenialsOnce(v, s.Servers)
 	b.addFindings(v, s, primary)
 	preferRejoin(v, s, primary)
-	offerFailover(v, s.Primary.Current)
+	adviser := b.leader.Adviser(s)
+	if v.obstacle(s.Primary.Current).Code != "" && adviser.OffersFailover() {
+		offerFailover(v, s.Primary.Current)
+	}
 	v.Operations = b.operationsView(s)
 	v.Operations.Pending = v.pendingReason()
 	b.assess(v, s)
@@ -117,6 +121,7 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	v.Faults = append(v.Faults, pairQuorum(b.cfg.Quorum, b.given.list(), b.list)...)
 	v.Notes = append(v.Notes, b.cautions(s)...)
 	b.addStandby(v, s)
+	v.vetRemedies(adviser)
 	b.trackOutage(v, s)
 	v.lacksRebuildMethod = len(b.env.Policy.RebuildCommand) == 0 && b.env.Policy.RebuildUser == "" && !b.planner.CustomRebuild
 	return v

@@ -119,8 +119,10 @@ func (v *View) diagnoseDetached(s *ServerView) Diagnosis {
 	case o.AutoRejoin || slices.Contains(o.Joining, s.Name):
 		d.Action = "Wait. Lockstep rejoins the server, or reports why it cannot."
 		v.referToPrimaryMonitor(&d)
+	case s.insteadOfRejoin != "":
+		d.Action = v.capital(s.insteadOfRejoin)
 	default:
-		v.command(&d, "rejoin the server", "lockstepctl rejoin "+human.ShellWord(s.Name))
+		v.command(&d, "rejoin the server", rejoinCommand(s.Name))
 	}
 	return d
 }

@@ -178,6 +178,8 @@ type ServerView struct {
 	LastResort bool `json:"last_resort,omitempty"`
 	// barred is what the server list has against the server, such as that it is joining.
 	barred topology.Fault
+	// insteadOfRejoin is the remedy for a server that does not replicate, if its rejoin would be refused.
+	insteadOfRejoin string
 	// falseWitness is true for a server that is configured as a witness and has data.
 	falseWitness bool
 	// filter is the replication filter for which it is drained.

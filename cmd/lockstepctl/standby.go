@@ -9,7 +9,7 @@ import (
 // standbyStatus is the status line of a cluster that only replicates from elsewhere.
 func standbyStatus(v monitor.View) statusLine {
 	l := statusLine{Cluster: v.Cluster, Faults: len(v.Faults),
-		Text: fmt.Sprintf("a standby of %s, %d of %d servers run", v.Standby.Source, countUp(v.Servers), len(v.Servers))}
+		Text: fmt.Sprintf("a standby of %s, %s", v.Standby.Source, serversRunning(v.Servers))}
 	if v.Health != monitor.HealthOK {
 		l.health, l.Text = warnHealth, l.Text+". "+firstDiagnosis(v)
 	}

@@ -96,7 +96,7 @@ func statusOf(v monitor.View) statusLine {
 		return standbyStatus(v)
 	}
 	l := statusLine{Cluster: v.Cluster, Primary: v.Primary, Faults: len(v.Faults)}
-	up := fmt.Sprintf("%d of %d servers run", countUp(v.Servers), len(v.Servers))
+	up := serversRunning(v.Servers)
 	slowed := ""
 	if b := v.Backlog; b.Throttling {
 		slowed = fmt.Sprintf("; writes are slowed to %.0f per second: the replicas need %s to catch up (max_catch_up is %s)",

@@ -80,6 +80,21 @@ func countUp(servers []monitor.ServerView) int {
 	return n
 }
 
+// serversRunning counts a server that refuses the monitor's login as running: it has answered.
+func serversRunning(servers []monitor.ServerView) string {
+	denying := 0
+	for _, s := range servers {
+		if slices.Contains(s.State, topology.LabelAuthError) {
+			denying++
+		}
+	}
+	text := fmt.Sprintf("%d of %d servers run", countUp(servers)+denying, len(servers))
+	if denying > 0 {
+		text += fmt.Sprintf(", but the monitor cannot log in to %d", denying)
+	}
+	return text
+}
+
 // faultCodes names the faults of a server; explain says what they mean.
 func faultCodes(v monitor.View, server string) string {
 	var codes []string

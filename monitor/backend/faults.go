@@ -3,10 +3,7 @@ package backend
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
-
-	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
@@ -38,12 +35,17 @@ func faultsOf(srv Server, s topology.Server, err error) []topology.Fault {
 	}
 	switch s.Evidence {
 	case topology.AccessDenied:
-		return fault("access_denied", deniedRemedy(srv.User, err))
+		return fault("access_denied", deniedRemedy(srv.User, s.Flavor, err))
 	case topology.TooManyConnections:
 		if Code(err) == mariadb.ErrTooManyForAccount {
 			return fault("too_many_connections", "the account has a resource limit: "+topology.MendLimits)
 		}
-		return fault("too_many_connections", "raise max_connections, end connections, or GRANT CONNECTION ADMIN to the monitor's account, which lets it use the extra one")
+		privilege := "CONNECTION ADMIN"
+		if s.Flavor == topology.MySQL {
+			privilege = "CONNECTION_ADMIN"
+		}
+		return fault("too_many_connections",
+			"raise max_connections, end connections, or GRANT "+privilege+" to the monitor's account, which lets it use the extra one")
 	case topology.NameResolution:
 		return fault("name_resolution", "check the address in the configuration and the name service of this host")
 	case topology.TLSFailed:
@@ -61,8 +63,11 @@ func faultsOf(srv Server, s topology.Server, err error) []topology.Fault {
 	return nil
 }
 
+// shutOut reports whether the server would not let the monitor in again.
+func (p *prober) shutOut() bool { return len(p.shutFaults(topology.FlavorUnknown)) > 0 }
+
 // shutFaults names why the server would not let the monitor in again.
-func (p *prober) shutFaults() []topology.Fault {
+func (p *prober) shutFaults(flavor topology.Flavor) []topology.Fault {
 	shut := p.shut.Load()
 	if shut == nil {
 		return nil
@@ -71,41 +76,37 @@ func (p *prober) shutFaults() []topology.Fault {
 	if e == topology.TooManyConnections { // that passes
 		return nil
 	}
-	out := faultsOf(p.srv, topology.Server{Evidence: e, Detail: (*shut).Error()}, *shut)
+	out := faultsOf(p.srv, topology.Server{Flavor: flavor, Evidence: e, Detail: (*shut).Error()}, *shut)
 	for i := range out {
 		out[i].Text += "; the monitor keeps using its existing connection until that closes"
 	}
 	return out
 }
 
-// deniedAccount finds the host that the server knows the client by.
-var deniedAccount = regexp.MustCompile(`for user '.*'@'([^']+)'`)
-
-// deniedRemedy says what to check where the account was not let in. A server takes the
-// account with the most exact host, so an anonymous one for this host comes before
-// one for '%'; mariadb-install-db makes such accounts.
-func deniedRemedy(user string, err error) string {
-	out := fmt.Sprintf("check user %q and its password in the configuration, and that the account may connect from this host", user)
-	var my *mysql.MySQLError
-	if !errors.As(err, &my) {
-		return out
-	}
-	if my.Number == mariadb.ErrHostBlocked {
-		return "FLUSH HOSTS there (MySQL: TRUNCATE TABLE performance_schema.host_cache), from another host or over the socket; " +
+// deniedRemedy names the likeliest causes. The server gives the same error for the others, which the runbook lists.
+func deniedRemedy(user string, flavor topology.Flavor, err error) string {
+	code := Code(err)
+	if code == mariadb.ErrHostBlocked {
+		return unblockHost(flavor) + " there, from another host or over the socket; " +
 			"TCP-only health checks from this host, such as HAProxy's, cause this: make them log in, or raise max_connect_errors"
 	}
-	if mend := topology.MendAccount(uint64(my.Number)); mend != "" {
+	if mend := topology.MendAccount(uint64(code)); mend != "" {
 		return fmt.Sprintf("for the account %q, on the primary: %s", user, mend)
 	}
-	if topology.PasswordRefused(uint64(my.Number)) {
-		// Said of every password, so that the hint reveals nothing about this one.
-		out += "; in the configuration file $$ means one $, so write $$$$ for two or use password_file"
-		out += "; where SHOW CREATE USER has REQUIRE SSL, set tls = \"required\", and with REQUIRE X509 tls_cert and tls_key too; where it has unix_socket (error 1698), give the account a password: ALTER USER … IDENTIFIED BY '…'"
+	return fmt.Sprintf("on a new cluster, let lockstepctl prepare finish; otherwise check user %q and its password in the "+
+		"configuration (docs/runbooks/README.md#access-denied)", user)
+}
+
+func unblockHost(flavor topology.Flavor) string {
+	const onMariaDB, onMySQL = "FLUSH HOSTS", "TRUNCATE TABLE performance_schema.host_cache"
+	switch flavor {
+	case topology.MariaDB:
+		return onMariaDB
+	case topology.MySQL:
+		return onMySQL
+	default: // it has never let this monitor in
+		return onMariaDB + " (MySQL: " + onMySQL + ")"
 	}
-	if host := deniedAccount.FindStringSubmatch(my.Message); host != nil {
-		out += fmt.Sprintf("; an anonymous account for this host comes before one for '%%': if SELECT user, host FROM mysql.user WHERE user='' shows one, DROP USER ''@'%s'", host[1])
-	}
-	return out
 }
 
 func (p *prober) missingPrivilege(g dialect.Grant) topology.Fault {

@@ -24,18 +24,20 @@ func TestBlockedHost(t *testing.T) {
 // TestAccountThatIsLetInNoMore: the password is right where it has expired, or the account is locked.
 func TestAccountThatIsLetInNoMore(t *testing.T) {
 	for code, want := range map[uint16]string{1820: "PASSWORD EXPIRE NEVER", 1862: "PASSWORD EXPIRE NEVER", 4151: "ACCOUNT UNLOCK", 3118: "ACCOUNT UNLOCK", 1045: "check user"} {
-		remedy := deniedRemedy("lockstep", fmt.Errorf("connect: %w", &mysql.MySQLError{Number: code}))
+		remedy := deniedRemedy("lockstep", topology.MariaDB, fmt.Errorf("connect: %w", &mysql.MySQLError{Number: code}))
 		require.Contains(t, remedy, want)
 		require.Equal(t, code == 1045, strings.Contains(remedy, "in the configuration"))
 	}
 }
 
-// TestAccountThatNeedsMoreThanAPassword: the server does not say that it wants TLS, or a login over its socket.
-func TestAccountThatNeedsMoreThanAPassword(t *testing.T) {
-	for _, code := range []uint16{1045, 1698} {
-		remedy := deniedRemedy("lockstep", &mysql.MySQLError{Number: code})
-		for _, want := range []string{`tls = "required"`, "tls_cert", "unix_socket"} {
-			require.Contains(t, remedy, want)
-		}
+// TestDeniedLogin: the server does not say which of many causes it is, so the remedy names the likeliest and the runbook.
+func TestDeniedLogin(t *testing.T) {
+	for _, code := range []uint16{1045, 1130, 1698} {
+		remedy := deniedRemedy("lockstep", topology.FlavorUnknown, &mysql.MySQLError{Number: code})
+		require.Regexp(t, `^on a new cluster, let lockstepctl prepare finish; .*"lockstep".*README.md#access-denied`, remedy)
+		require.Less(t, len(strings.Fields(remedy)), 25)
 	}
+	blocked := &mysql.MySQLError{Number: 1129}
+	require.NotContains(t, deniedRemedy("lockstep", topology.MySQL, blocked), "FLUSH HOSTS")
+	require.NotContains(t, deniedRemedy("lockstep", topology.MariaDB, blocked), "performance_schema")
 }

@@ -160,7 +160,7 @@ func (p *prober) borrowFor(ctx context.Context, purpose allowance.Purpose, state
 
 // loginDue returns the instant before which a login is too old to show that the monitor is let in.
 func (p *prober) loginDue(now time.Duration) time.Duration {
-	if len(p.shutFaults()) > 0 {
+	if p.shutOut() {
 		return now
 	}
 	return max(min(now-loginTestInterval, time.Duration(p.unclearAt.Load())), now-restingLoginTestInterval)

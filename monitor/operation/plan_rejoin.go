@@ -263,7 +263,7 @@ func (j *rejoinPlanner) salvage(tool string) string {
 	if !slices.Contains(j.c.Deposed, j.s.Name) { // see the refusal not_deposed
 		flashback = "unless " + j.s.Name + " lost transactions in a crash and was written to afterwards, " + flashback + " --force"
 	}
-	return flashback + " saves and undoes them (see --dry-run first); if it refuses, " + remedy
+	return flashback + " saves and undoes them (see --dry-run first)" + evidence.IfRefused + remedy
 }
 
 func (j *rejoinPlanner) stopWrites() (steps []Step) {

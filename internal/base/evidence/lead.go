@@ -31,6 +31,9 @@ const OfferFailover = ". Or replace the primary: lockstepctl failover --force"
 // AcceptsNote begins the value of a failover command that may start only a plan with the note that follows.
 const AcceptsNote = "accept: "
 
+// IfRefused separates a command from the remedy that replaces it. If a refusal is known in advance, only the second is shown.
+const IfRefused = "; if it refuses, "
+
 // MayLead says whether server i may replace the failed primary. It may not if another server is known to have had a
 // transaction that i lacks and that a client may have seen committed, or if too many acknowledgers may have had one.
 func (f Facts) MayLead(i int) (v Verdict) {

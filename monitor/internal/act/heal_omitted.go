@@ -19,6 +19,7 @@ const Linked = false
 type healer interface {
 	Supervise(*executor.Executor)
 	PlanFlashback(context.Context, *executor.Executor, operation.Request) (operation.Plan, error)
+	ForeseeFlashback(*snapshot.Snapshot, operation.Request) error
 	Faults() []snapshot.Fault
 	Stop()
 }

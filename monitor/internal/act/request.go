@@ -23,6 +23,7 @@ func refusedFor(kind operation.Kind, f snapshot.Fault) error {
 // the serve function of Act, in the role of the primary monitor.
 func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) (plan operation.Plan, id string, err error) {
 	x := l.term.x
+	defer func() { l.vetRefusals(x.Snapshot, err) }()
 	if err = l.admit(x, r, dryRun); err != nil {
 		return plan, "", err
 	}
@@ -33,11 +34,7 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 	if dryRun && r.Kind == operation.Switchover {
 		l.planner.ListAffected(ctx, x, &c)
 	}
-	// Only an operator can know that a server was restored by hand while it was no member.
-	vouched := r.Kind == operation.Rejoin && r.Force && l.store.State().Rebuilds[r.To].Readded && c.Index(r.To) >= 0
-	if vouched {
-		c.Servers = snapshot.Amend(c.Servers, c.Index(r.To), func(sv *topology.Server) { sv.Rebuilding = "" })
-	}
+	vouched := l.vouch(&c, r)
 	switch _, resetting := l.resetFault(x.Snapshot); {
 	case resetting:
 		plan, err = l.planRestOfReset(ctx, x, r)
@@ -71,6 +68,15 @@ func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) 
 		l.store.Rebuilds.End(r.To)
 	}
 	return plan, l.start(ctx, x, plan, r).Record.ID, nil
+}
+
+// vouch takes the mark off a server that was restored by hand while it was no member. Only an operator can know that.
+func (l *Leader) vouch(c *operation.Cluster, r operation.Request) bool {
+	vouched := r.Kind == operation.Rejoin && r.Force && l.store.State().Rebuilds[r.To].Readded && c.Index(r.To) >= 0
+	if vouched {
+		c.Servers = snapshot.Amend(c.Servers, c.Index(r.To), func(sv *topology.Server) { sv.Rebuilding = "" })
+	}
+	return vouched
 }
 
 // admit returns why a request is not even planned now.

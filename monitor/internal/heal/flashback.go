@@ -41,6 +41,7 @@ type flashback struct {
 	full bool
 	// replicas is how many servers pointed to it in the last tick.
 	replicas int
+	preview  preview
 }
 
 // noteFull ends the pause when the server is found to be full: a repair has just made room for the next attempt.
@@ -71,6 +72,7 @@ func (f *flashback) dropInspection() {
 		f.inspection = nil
 	}
 	f.grants = nil
+	f.preview.stop()
 }
 
 func (h *Healer) flashback(server string) *flashback {
@@ -82,6 +84,11 @@ func (h *Healer) flashback(server string) *flashback {
 
 func refuse(code, text, remedy string) error {
 	return &operation.RefusedError{Kind: operation.Flashback, Refusals: []operation.Refusal{{Code: code, Text: text, Remedy: remedy}}}
+}
+
+func notInspected(server string, err error) error {
+	return refuse("not_inspected",
+		server+" could not be inspected: "+err.Error(), "remove the cause; see docs/runbooks/rejoin-refused.md#healing")
 }
 
 func firstRefusal(err error) operation.Refusal {
@@ -99,7 +106,7 @@ func (h *Healer) PlanFlashback(ctx context.Context, x *executor.Executor, r oper
 // planFlashback with orRebuild also accepts a flashback that can only end the stuck commits, if a rebuild is possible.
 func (h *Healer) planFlashback(ctx context.Context, x *executor.Executor, r operation.Request, orRebuild bool) (operation.Plan, error) {
 	s, c := x.Snapshot, h.Cluster(x.Snapshot)
-	facts := h.flashbackFacts(x, r.To)
+	facts := h.flashbackFacts(s, r.To)
 	if facts.Begun.Stage != operation.StageNone && c.Primary >= 0 {
 		facts.History = h.Checks.Binlogs.OfPrimary(ctx, x, c)
 	}
@@ -116,6 +123,7 @@ func (h *Healer) planFlashback(ctx context.Context, x *executor.Executor, r oper
 	var found operation.Findings
 	if !begun {
 		found, _, err = inspection.Result()
+		f.preview.record(inspection, granted, s.Now)
 	}
 	if found.Released {
 		h.Store.Confirmations.Set(r.To, store.Confirmation{Unconfirmed: operation.Fingerprint(f.inspection.order.Server.BinlogState)})
@@ -125,8 +133,7 @@ func (h *Healer) planFlashback(ctx context.Context, x *executor.Executor, r oper
 		f.planned, f.watch = granted.shown, nil
 	}
 	if err = cmp.Or(err, granted.err); err != nil {
-		return operation.Plan{}, refuse("not_inspected",
-			r.To+" could not be inspected: "+err.Error(), "remove the cause; see docs/runbooks/rejoin-refused.md#healing")
+		return operation.Plan{}, notInspected(r.To, err)
 	}
 	if begun {
 		return operation.PlanFlashback(c, h.Env.Policy, r, facts)
@@ -159,9 +166,8 @@ func (h *Healer) inspect(ctx context.Context, x *executor.Executor, name string,
 		f.dropInspection()
 	}
 	if f.inspection == nil && log {
-		f.inspection, _ = h.Runner.BeginTask(ctx, x, operation.FlashbackOrder{
-			Task: operation.TaskInspect, Server: *s.Server(name), Primary: *s.Server(s.Primary.Current),
-		}, saveLimit).(*work) // it is the function from Tasks
+		f.preview.stop()
+		f.inspection = h.beginInspection(ctx, x, name)
 	}
 	if g := f.grants; g == nil || g.ended() && s.Now-g.endedAt > inspectionLife {
 		f.grants = h.readGrants(ctx, x, name)
@@ -169,8 +175,16 @@ func (h *Healer) inspect(ctx context.Context, x *executor.Executor, name string,
 	return f.grants.ended() && (!log || f.inspection.ended())
 }
 
-func (h *Healer) flashbackFacts(x *executor.Executor, name string) operation.FlashbackFacts {
-	state, sv := h.Store.State(), x.Snapshot.Server(name)
+func (h *Healer) beginInspection(ctx context.Context, x *executor.Executor, name string) *work {
+	s := x.Snapshot
+	w, _ := h.Runner.BeginTask(ctx, x, operation.FlashbackOrder{
+		Task: operation.TaskInspect, Server: *s.Server(name), Primary: *s.Server(s.Primary.Current),
+	}, saveLimit).(*work) // it is the function from Tasks
+	return w
+}
+
+func (h *Healer) flashbackFacts(s *snapshot.Snapshot, name string) operation.FlashbackFacts {
+	state, sv := h.Store.State(), s.Server(name)
 	f := operation.FlashbackFacts{
 		Unkept: h.Store.ProblemExcept(name), Reused: h.Store.Suspects.Has(name), Begun: state.Rebuilds[name].Flashback,
 	}

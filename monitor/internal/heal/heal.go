@@ -87,6 +87,7 @@ func (h *Healer) Act(ctx context.Context, x *executor.Executor, symptoms func(se
 			p.refusal, p.retryAt = firstRefusal(err), max(p.retryAt, x.Now()+s.Timing.Settle)
 		}
 	}
+	h.previewFlashbacks(ctx, x)
 }
 
 // treat starts a save, and the action once a later probe shows that the save is complete.

@@ -82,7 +82,7 @@ func (p *Planner) Cluster(s *snapshot.Snapshot) operation.Cluster {
 
 // Prepare returns the input for planning a request.
 func (p *Planner) Prepare(ctx context.Context, x *executor.Executor, r operation.Request) operation.Cluster {
-	c := p.Cluster(x.Snapshot)
+	c := p.Known(x.Snapshot, r)
 	switch r.Kind {
 	case operation.Failover, operation.Switchover:
 		c.Servers = slices.Clone(c.Servers)
@@ -97,11 +97,9 @@ func (p *Planner) Prepare(ctx context.Context, x *executor.Executor, r operation
 				p.inspectRestarts(ctx, x, &c, r.To)
 			}
 		}
-	case operation.Rejoin, operation.Rebuild:
-		return withPreviousProbe(c, x.Snapshot.Previous, c.Index(r.To))
 	case operation.Relocate:
 		return p.forRelocation(ctx, x, c, r.From)
-	case operation.ResetReplication, operation.Flashback:
+	case operation.Rejoin, operation.Rebuild, operation.ResetReplication, operation.Flashback:
 	}
 	return c
 }
@@ -199,14 +197,7 @@ func (p *Planner) Plan(ctx context.Context, x *executor.Executor, c operation.Cl
 func (p *Planner) RebuildFacts(
 	ctx context.Context, x *executor.Executor, c operation.Cluster, target string,
 ) (operation.RebuildFacts, error) {
-	f := operation.RebuildFacts{
-		Lag: p.Lag(), LagLimit: p.Env.LagLimit, Function: p.CustomRebuild,
-		Begun: p.Store.State().Rebuilds[target].Begun(), Unkept: p.Store.ProblemExcept(target),
-		DataBytes: map[string]uint64{}, NoClone: map[string]string{}, Unasked: map[string]bool{}, Unclonable: map[string][]string{},
-	}
-	if !p.Store.Persistent() {
-		f.Unkept = "state_schema is empty"
-	}
+	f := p.knownRebuildFacts(target)
 	if i := c.Index(target); i >= 0 {
 		if !p.surveys.Add(ctx, p.Env, x, target, &f) {
 			return f, &operation.RefusedError{Kind: operation.Rebuild, Refusals: []operation.Refusal{{
@@ -216,6 +207,19 @@ func (p *Planner) RebuildFacts(
 		f.NeedsVote, f.History = NeedsVote(x.Snapshot, i), p.Checks.Binlogs.OfPrimary(ctx, x, c)
 	}
 	return f, nil
+}
+
+// knownRebuildFacts are those that need no query.
+func (p *Planner) knownRebuildFacts(target string) operation.RebuildFacts {
+	f := operation.RebuildFacts{
+		Lag: p.Lag(), LagLimit: p.Env.LagLimit, Function: p.CustomRebuild,
+		Begun: p.Store.State().Rebuilds[target].Begun(), Unkept: p.Store.ProblemExcept(target),
+		DataBytes: map[string]uint64{}, NoClone: map[string]string{}, Unasked: map[string]bool{}, Unclonable: map[string][]string{},
+	}
+	if !p.Store.Persistent() {
+		f.Unkept = "state_schema is empty"
+	}
+	return f
 }
 
 // Donor chooses the server to copy to a new one in a site.

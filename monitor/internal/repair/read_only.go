@@ -6,6 +6,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -152,7 +153,7 @@ func flashbackFirst(p *operation.Policy, server string) string {
 	if p.AutoFlashback {
 		return "wait for auto_flashback. Only if not_healed says that it cannot undo them, "
 	}
-	return "lockstepctl flashback " + server + " saves and undoes them. If it refuses, "
+	return "lockstepctl flashback " + server + " saves and undoes them" + evidence.IfRefused
 }
 
 // notReadOnlyRemedy advises a kill only where commits wait, or may wait, for an acknowledgement.
