@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -76,9 +77,12 @@ func TestAnonymousAccount(t *testing.T) {
 	m := start(t, configOf(c, func(cfg *monitor.Config) { cfg.User, cfg.Password = "anywhere", "secret" }))
 	v := until(t, m, 5*time.Second, "it is not let in", hasFault("access_denied", "s1"))
 	f, _ := faultOf(v, "access_denied", "s1")
-	drop := regexp.MustCompile(`DROP USER ''@'[^']+'`).FindString(f.Remedy)
-	require.NotEmpty(t, drop, f.Remedy)
-	s.MustExec(t, drop)
+	require.Contains(t, f.Remedy, "docs/runbooks/README.md#access-denied")
+	runbook, err := os.ReadFile("../docs/runbooks/README.md")
+	require.NoError(t, err)
+	drop := regexp.MustCompile(`DROP USER ''@'HOST'`).Find(runbook)
+	require.NotEmpty(t, drop)
+	s.MustExec(t, strings.Replace(string(drop), "HOST", "127.0.0.1", 1))
 	until(t, m, 10*time.Second, "it is let in", func(v monitor.View) bool { return len(v.Faults) == 0 && offers("s1")(v) })
 }
 

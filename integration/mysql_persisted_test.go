@@ -31,5 +31,9 @@ func TestMySQLPersistedWritable(t *testing.T) {
 		require.Equal(suite.Safety(t), "1 1", s.MustQuery(t, both))
 	}
 	m := start(t, configOf(c, operating, slower))
-	until(t, m, 20*time.Second, "it is reported", hasFault("starts_writable", "s1"))
+	v := until(t, m, 20*time.Second, "it is reported", hasFault("starts_writable", "s1"))
+	statement, _, _ := strings.Cut(remedyOf(v, "starts_writable"), ";")
+	c.Primary().MustExec(t, statement)
+	const persisted = "SELECT COUNT(*) FROM performance_schema.persisted_variables WHERE VARIABLE_NAME='read_only'"
+	require.Equal(t, "0", c.Primary().MustQuery(t, persisted))
 }

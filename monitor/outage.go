@@ -149,6 +149,9 @@ func (v *View) outageCause() (d Diagnosis, explained []FaultView) {
 	if closed := v.faultsWith(evidence.CodeAwaitsRecover); len(closed) > 0 {
 		return Diagnosis{Code: closed[0].Code, Happened: v.sentence(closed[0].Text), Action: v.capital(closed[0].Remedy)}, closed
 	}
+	if d, denials := v.lockedOut(); len(denials) > 0 {
+		return d, denials
+	}
 	d = v.primaryTrouble()
 	f, faulty := v.blockingFault()
 	if faulty {

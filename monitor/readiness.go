@@ -103,6 +103,8 @@ func (v *View) holderBlockers(gate failover.Gate) []readiness.Blocker {
 
 func (v *View) noHolderRemedy() string {
 	switch t := v.Monitor.Majority; {
+	case v.deniedEverywhere():
+		return "let the monitor log in to the servers"
 	case t.Running < t.Needed:
 		return "start the servers that do not answer, or repair the network to them; " + recoverRemedy
 	case v.Monitor.Passive:

@@ -143,3 +143,8 @@ func TestStatusIsShort(t *testing.T) {
 		require.Equal(t, want, brief(d))
 	}
 }
+
+func TestServerThatDeniesTheLoginRuns(t *testing.T) {
+	v := monitor.View{Servers: []monitor.ServerView{{State: []string{"Auth Error"}}, {State: []string{"Auth Error"}}, {State: []string{"Down"}}}}
+	require.Contains(t, statusOf(v).Text, "no primary, 2 of 3 servers run, but the monitor cannot log in to 2. ")
+}

@@ -7,9 +7,8 @@
       entries:
         - names: [access_denied]
           meaning: >-
-            The monitor gets error 1045, 1129, 1130 or 1698. If the server was reinstalled,
-            [add it again](../operate/topology.md#set-up-a-reinstalled-server). Otherwise look for a wrong or expired password, a locked
-            account, a blocked host (`FLUSH HOSTS`), an anonymous account that matches first, `REQUIRE SSL` or `X509`, or `unix_socket`
+            The server runs, but the monitor gets error 1045, 1129, 1130 or 1698. On a new cluster, let `prepare` finish. Otherwise see
+            [Access denied](../runbooks/README.md#access-denied)
         - names: [name_resolution]
           meaning: The server's name does not resolve on the monitor's host
         - names: [tls]
@@ -132,7 +131,7 @@
     - title: Replicas
       entries:
         - names: [not_replicating]
-          meaning: A channel has [stopped or failed](../runbooks/replication.md)
+          meaning: A channel has [stopped or failed](../runbooks/replication.md), or points to the server's own address
         - names: [not_joined]
           meaning: The server does not replicate, and [cannot rejoin](../runbooks/rejoin-refused.md#rejoin-refused)
         - names: [not_read_only]
@@ -182,7 +181,7 @@
           meaning: Applications would notice its settings. Match the primary's, or name them in `may_differ`
         - names: [slow_to_stop]
           meaning: >-
-            `slave_net_timeout` is over 15 s, which [slows a failover](../operate/failover.md#what-slows-a-failover-down)
+            `slave_net_timeout` is over 15 s, which [slows a failover](../operate/failover.md#what-slows-a-failover-down). Run `prepare`
         - names: [drained]
           meaning: >-
             An operator has [drained](../operate/maintenance.md#pauses-and-run-time-settings) the server, or it has a
@@ -356,11 +355,11 @@
         - names: [no_binlog]
           meaning: The server lacks `log_bin` or `log_slave_updates`
         - names: [no_gtid]
-          meaning: The server does not replicate by GTID. Run `prepare`
+          meaning: The server [does not replicate by GTID](../runbooks/no-failover.md#a-replica-without-gtids). Run `prepare` while the primary runs
         - names: [filtered]
           meaning: The server has a replication filter
         - names: [delayed]
-          meaning: The server is a delayed replica
+          meaning: The server is a delayed replica. End the delay so that it [keeps its relay log](../runbooks/no-failover.md#applying-a-relay-log)
         - names: [until]
           meaning: The server replicates with `UNTIL`
         - names: [joining]
