@@ -143,11 +143,11 @@ func keepsRelayLog(t *testing.T, c *testdb.Cluster, p mender, id int) {
 	statements := p.prescription(t, "no_candidate")
 	require.Equal(t, "0", p.s.MustQuery(t, count))
 
-	primary.MustExec(t, "SET SESSION sql_log_bin=0", "ALTER USER "+testdb.ReplUser+" ACCOUNT LOCK")
+	primary.MustExec(t, "SET SESSION sql_log_bin=0", "ALTER USER "+testdb.ReplUser+" ACCOUNT LOCK", "SET SESSION sql_log_bin=1")
 	endReplicas(t, primary)
 	p.s.MustExec(t, statements...)
 	suite.Eventually(t, func(t testing.TB) bool { return p.s.MustQuery(t, count) == "1" }, waitLimit(10*time.Second), poll, "it is applied")
-	primary.MustExec(t, "SET SESSION sql_log_bin=0", "ALTER USER "+testdb.ReplUser+" ACCOUNT UNLOCK")
+	primary.MustExec(t, "SET SESSION sql_log_bin=0", "ALTER USER "+testdb.ReplUser+" ACCOUNT UNLOCK", "SET SESSION sql_log_bin=1")
 	until(t, p.m, 20*time.Second, "it is eligible", func(v monitor.View) bool { return remedyOf(v, "no_candidate") == "" })
 }
 
