@@ -14,8 +14,9 @@ func TestDeniedLoginIsAdvisedOnce(t *testing.T) {
 		var v View
 		servers := []topology.Server{{Settings: topology.Settings{Name: "s3"}, Evidence: third}}
 		for _, name := range []string{"s1", "s2"} {
-			servers = append(servers, topology.Server{Settings: topology.Settings{Name: name, Address: name}, Evidence: topology.AccessDenied})
-			v.Faults = append(v.Faults, FaultView{Code: "access_denied", Server: name, Remedy: "check; " + members.IfReinstalled(name, name)})
+			settings, remedy := topology.Settings{Name: name, Address: name}, "check; "+members.IfReinstalled(name, name)
+			servers = append(servers, topology.Server{Settings: settings, Evidence: topology.AccessDenied})
+			v.Faults = append(v.Faults, FaultView{Code: "access_denied", Server: name, Remedy: remedy})
 		}
 		adviseDenialsOnce(&v, servers)
 		return []string{v.Faults[0].Remedy, v.Faults[1].Remedy}

@@ -24,7 +24,7 @@ func replicaWith(flavor Flavor, change func(primary, s *Server, r *Replication))
 
 func TestRemediesKeepTheRelayLog(t *testing.T) {
 	t.Parallel()
-	const runbook = "#applying-a-relay-log$"
+	const runbook, prepare = "#applying-a-relay-log$", "^run lockstepctl prepare"
 	otherFlavor := map[Flavor]*regexp.Regexp{
 		MariaDB: regexp.MustCompile(`REPLICA|SOURCE_|log_replica`), MySQL: regexp.MustCompile(`SLAVE|MASTER|_slave_|gtid_(strict|binlog)`),
 	}
@@ -32,9 +32,10 @@ func TestRemediesKeepTheRelayLog(t *testing.T) {
 		change         func(primary, s *Server, r *Replication)
 		mariaDB, mySQL string
 	}{
-		"file positions":             {func(_, _ *Server, r *Replication) { r.UsesGTID = false }, "^run lockstepctl prepare", "^run lockstepctl prepare"},
-		"gtid_mode":                  {func(_, s *Server, _ *Replication) { s.GTIDMode = "OFF" }, "^run lockstepctl prepare", "^run lockstepctl prepare"},
-		"delayed":                    {func(_, _ *Server, r *Replication) { r.Delay = 60 }, runbook, "^on s2: STOP REPLICA SQL_THREAD; CHANGE"},
+		"file positions": {func(_, _ *Server, r *Replication) { r.UsesGTID = false }, prepare, prepare},
+		"gtid_mode":      {func(_, s *Server, _ *Replication) { s.GTIDMode = "OFF" }, prepare, prepare},
+		"delayed": {func(_, _ *Server, r *Replication) { r.Delay = 60 }, runbook,
+			"^on s2: STOP REPLICA SQL_THREAD; CHANGE"},
 		"delayed, and not receiving": {func(_, _ *Server, r *Replication) { r.Delay, r.IO = 60, "No" }, runbook, runbook},
 		"until": {func(_, _ *Server, r *Replication) { r.Until, r.Name = true, "a" },
 			"^on s2: STOP SLAVE 'a' SQL_THREAD; START SLAVE 'a' SQL_THREAD; STOP SLAVE 'a' IO_THREAD; START SLAVE 'a' IO_THREAD$",

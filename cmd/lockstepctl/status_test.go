@@ -145,6 +145,7 @@ func TestStatusIsShort(t *testing.T) {
 }
 
 func TestServerThatDeniesTheLoginRuns(t *testing.T) {
-	v := monitor.View{Servers: []monitor.ServerView{{State: []string{"Auth Error"}}, {State: []string{"Auth Error"}}, {State: []string{"Down"}}}}
+	denies := monitor.ServerView{State: []string{"Auth Error"}}
+	v := monitor.View{Servers: []monitor.ServerView{denies, denies, {State: []string{"Down"}}}}
 	require.Contains(t, statusOf(v).Text, "no primary, 2 of 3 servers run, but the monitor cannot log in to 2. ")
 }

@@ -549,7 +549,8 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 			"binary log disk; writes resume within a minute. If that is impossible on a primary, kill the server (kill -9) " +
 			"so that a replica is promoted. Do not KILL its connections: partial transactions would stay in the binary log"})
 	}
-	server.Faults = slices.Concat(server.Faults, p.lockFaults(row), p.shutFaults(server.Flavor), p.unansweredFaults(), p.fenceFaults(server, row), p.mariadb12Faults(server))
+	server.Faults = slices.Concat(server.Faults, p.lockFaults(row), p.shutFaults(server.Flavor), p.unansweredFaults(),
+		p.fenceFaults(server, row), p.mariadb12Faults(server))
 	return server, row, nil
 }
 

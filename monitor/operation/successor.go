@@ -176,7 +176,8 @@ func (sel selector) toleratesMore(i int) topology.Fault {
 		return topology.Fault{}
 	}
 	return topology.Fault{Code: "data_may_differ",
-		Text: fmt.Sprintf("%s has %s: its data can differ from that of %s without an error", s.Name, strings.Join(extra, ", "), primary.Name),
+		Text: fmt.Sprintf("%s has %s: its data can differ from that of %s without an error",
+			s.Name, strings.Join(extra, ", "), primary.Name),
 		Remedy: "remove that from the my.cnf of " + s.Name + ", restart it when it has applied its relay log, " +
 			"and compare its data or rebuild it"}
 }

@@ -39,7 +39,8 @@ func subjectOf(sv *topology.Server, primary string) subject {
 
 func (p *preview) record(w *work, g *grants, now time.Duration) {
 	found, _, err := w.Result()
-	p.last = &inspected{found: found, grants: g.shown, err: cmp.Or(err, g.err), of: subjectOf(&w.order.Server, w.order.Primary.Name), at: now}
+	of := subjectOf(&w.order.Server, w.order.Primary.Name)
+	p.last = &inspected{found: found, grants: g.shown, err: cmp.Or(err, g.err), of: of, at: now}
 }
 
 func (p *preview) stop() {
