@@ -2,10 +2,7 @@ package monitor
 
 import (
 	"slices"
-	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/members"
-	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -14,11 +11,12 @@ const (
 	sameAs     = "the same as for "
 )
 
-// adviseDenialsOnce gives the remedy once if several servers deny the monitor's login and none accepts it.
-// They have hardly all been reinstalled.
-func adviseDenialsOnce(v *View, servers []topology.Server) {
+// adviseOnDenials gives the remedy once if several servers deny the monitor's login and none accepts it.
+// They have hardly all been reinstalled, as a single server may have been.
+func adviseOnDenials(v *View, servers []topology.Server) {
 	accepts := func(s topology.Server) bool { return s.Up() && !v.hasFault(s.Name, codeDenied) }
 	if slices.ContainsFunc(servers, accepts) || len(v.faultsWith(codeDenied)) < 2 {
+		offerReinstall(v, servers)
 		return
 	}
 	var first *FaultView
@@ -27,8 +25,7 @@ func adviseDenialsOnce(v *View, servers []topology.Server) {
 		if f.Code != codeDenied {
 			continue
 		}
-		s := &servers[snapshot.Index(servers, f.Server)]
-		switch f.Remedy = strings.TrimSuffix(f.Remedy, "; "+members.IfReinstalled(s.Name, s.Address)); {
+		switch {
 		case first == nil:
 			first = f
 		case f.Remedy == first.Remedy:

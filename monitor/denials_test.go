@@ -18,7 +18,7 @@ func TestDeniedLoginIsAdvisedOnce(t *testing.T) {
 			servers = append(servers, topology.Server{Settings: settings, Evidence: topology.AccessDenied})
 			v.Faults = append(v.Faults, FaultView{Code: "access_denied", Server: name, Remedy: remedy})
 		}
-		adviseDenialsOnce(&v, servers)
+		adviseOnDenials(&v, servers)
 		return []string{v.Faults[0].Remedy, v.Faults[1].Remedy}
 	}
 	require.Equal(t, []string{"check", "the same as for s1"}, remedies(topology.Refused))
