@@ -30,7 +30,8 @@ func TestHostPatternsAsTheServerMatchesThem(t *testing.T) {
 			s := testdb.New(t, options)
 			var server topology.Server
 			server.Version, server.Flavor = topology.ParseVersion(s.MustQuery(t, "SELECT VERSION()"))
-			hosts := accounts.HostPatterns{Resolves: s.MustQuery(t, "SELECT @@skip_name_resolve+0") == "0", CIDR: accounts.UnderstandsCIDR(&server)}
+			hosts := accounts.HostPatterns{Resolves: s.MustQuery(t, "SELECT @@skip_name_resolve+0") == "0",
+				CIDR: accounts.UnderstandsCIDR(&server)}
 			for i, pattern := range []string{
 				"127.0.0.1", "127.0.0.2", "127.%", "127.0.0._", "127.0.0.__", "localhost", "local%", "%.example.com", "::1",
 				"127.0.0.0/255.255.255.0", "127.0.1.0/255.255.255.0", "127.0.0.1/255.255.255.0", "127.0.0.0/8", "10.0.0.0/8",

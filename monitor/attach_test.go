@@ -165,14 +165,15 @@ func TestFailoverKeepsALoginThatWorks(t *testing.T) {
 		causes causes
 		want   sent
 	}{
-		"another account":                     {causes{otherUser}, sent{account: true}},
-		"the configured account is in doubt":  {causes{otherUser, own(topology.Yes)}, sent{}},
-		"an encrypted channel stays so":       {causes{func(a *attachment) { a.link.TLS = true }, own(topology.Yes)}, sent{tls: true}},
-		"the channel is refused too":          {causes{otherUser, own(topology.Yes), fails(1045, 1)}, sent{account: true}},
-		"untried encryption":                  {causes{encrypt}, sent{account: true}},
-		"clear text is refused":               {causes{encrypt, fails(3159, 1)}, sent{account: true, tls: true}},
-		"an untried CA":                       {causes{newCA}, sent{account: true, tls: true}},
-		"a tried CA":                          {causes{newCA, func(a *attachment) { a.link.TLSOptions.CA = "/new.pem" }}, sent{true, true, true}},
+		"another account":                    {causes{otherUser}, sent{account: true}},
+		"the configured account is in doubt": {causes{otherUser, own(topology.Yes)}, sent{}},
+		"an encrypted channel stays so":      {causes{func(a *attachment) { a.link.TLS = true }, own(topology.Yes)}, sent{tls: true}},
+		"the channel is refused too":         {causes{otherUser, own(topology.Yes), fails(1045, 1)}, sent{account: true}},
+		"untried encryption":                 {causes{encrypt}, sent{account: true}},
+		"clear text is refused":              {causes{encrypt, fails(3159, 1)}, sent{account: true, tls: true}},
+		"an untried CA":                      {causes{newCA}, sent{account: true, tls: true}},
+		"a tried CA": {causes{newCA, func(a *attachment) { a.link.TLSOptions.CA = "/new.pem" }},
+			sent{true, true, true}},
 		"an account that may need the new CA": {causes{newCA, otherUser}, sent{tls: true}},
 		"the old account is gone":             {causes{newCA, otherUser, own(topology.No)}, sent{true, true, true}},
 		"the password has changed":            {causes{newCA, own(topology.No)}, sent{account: true, tls: true}},
@@ -187,7 +188,8 @@ func TestFailoverKeepsALoginThatWorks(t *testing.T) {
 			sql, err := waysToAttach["failover"](a)
 			require.NoError(t, err)
 			require.Contains(t, sql, "MASTER_HOST='10.0.0.2'")
-			require.Equal(t, x.want, sent{strings.Contains(sql, "MASTER_USER='repl'"), effectOf(sql).tls, strings.Contains(sql, "/new.pem")}, sql)
+			require.Equal(t, x.want,
+				sent{strings.Contains(sql, "MASTER_USER='repl'"), effectOf(sql).tls, strings.Contains(sql, "/new.pem")}, sql)
 			require.Equal(t, x.want.account, strings.Contains(sql, "MASTER_PASSWORD"))
 		})
 	}

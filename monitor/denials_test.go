@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -14,9 +13,9 @@ func TestDeniedLoginIsAdvisedOnce(t *testing.T) {
 		var v View
 		servers := []topology.Server{{Settings: topology.Settings{Name: "s3"}, Evidence: third}}
 		for _, name := range []string{"s1", "s2"} {
-			settings, remedy := topology.Settings{Name: name, Address: name}, "check; "+members.IfReinstalled(name, name)
-			servers = append(servers, topology.Server{Settings: settings, Evidence: topology.AccessDenied})
-			v.Faults = append(v.Faults, FaultView{Code: "access_denied", Server: name, Remedy: remedy})
+			settings := topology.Settings{Name: name, Address: name}
+			servers = append(servers, topology.Server{Settings: settings, Evidence: topology.AccessDenied, AccountUnknown: true})
+			v.Faults = append(v.Faults, FaultView{Code: "access_denied", Server: name, Remedy: "check"})
 		}
 		adviseOnDenials(&v, servers)
 		return []string{v.Faults[0].Remedy, v.Faults[1].Remedy}

@@ -189,7 +189,8 @@ func (b builder) repointReversibly(i, source int, first preamble) (statement, er
 	if err != nil {
 		return statement{}, err
 	}
-	change.undo, change.undoShown, err = b.pointBack(repointing{server: i, channel: channel, source: old, receiveOnly: receiveOnly, kept: kept})
+	change.undo, change.undoShown, err = b.pointBack(repointing{server: i, channel: channel, source: old,
+		receiveOnly: receiveOnly, kept: kept})
 	return change, err
 }
 

@@ -120,7 +120,8 @@ func (f *failoverPlanner) lossRisk(successor int, early earlyRepointing) string 
 		case !s.Up():
 			return s.Name + " does not answer, and could acknowledge commits of " + f.from.Name
 		case f.needsLastingFence() && !slices.Contains(early.replicas, s.Name):
-			return s.Name + " cannot be repointed first, and would acknowledge commits of " + f.from.Name + " if its replication started again"
+			return s.Name + " cannot be repointed first, and would acknowledge commits of " + f.from.Name +
+				" if its replication started again"
 		}
 	}
 	return ""

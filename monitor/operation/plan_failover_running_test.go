@@ -34,7 +34,7 @@ func TestFailoverSaysWhatItCanLose(t *testing.T) {
 		"unknown client":    {servers: runningPrimary(), unknown: true, want: "not all semi-sync clients"},
 		"replica is down":   {servers: append(runningPrimary(), replica(4, 1, acknowledges, down)), want: "s4 does not answer"},
 		"four servers":      {servers: append(runningPrimary(), replica(4, 1, acknowledges)), want: lossless},
-		"replica is stuck":  {servers: append(runningPrimary(), replica(4, 1, acknowledges, diskFull)), want: "s4 cannot be repointed first"},
+		"replica is stuck":  {servers: append(runningPrimary(), replica(4, 1, acknowledges, diskFull)), want: "s4 cannot be repointed"},
 		"relay log is lost": {servers: runningPrimary(), policy: func(p *Policy) { p.RelayLog = RelayLogProceed }, want: "proceed"},
 		"overridden":        {servers: runningPrimary(), request: Request{Force: true}, want: "overridden"},
 	} {
@@ -66,7 +66,9 @@ func TestClientsOfAWritablePrimaryAreNotKilled(t *testing.T) {
 		"commits may not wait": {commitsRun: true, rollover: true, killed: true},
 		"another acknowledger": {commitsRun: true, unknownClients: 1, killed: true},
 	} {
-		f := newFake(t, runningPrimary(func(s *topology.Server) { s.SemiSync.PrimaryOn, s.SemiSync.Rollover = !x.asynchronous, x.rollover })...)
+		f := newFake(t, runningPrimary(func(s *topology.Server) {
+			s.SemiSync.PrimaryOn, s.SemiSync.Rollover = !x.asynchronous, x.rollover
+		})...)
 		f.sessions["s1"] = []uint64{8}
 		if x.commitsRun {
 			f.rule(rule{server: "s1", sql: "read_only=1", answer: Answer{Known: true, Code: 1205, Err: errTest}})

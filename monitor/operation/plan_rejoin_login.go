@@ -98,7 +98,11 @@ func (j *rejoinPlanner) changeLogin(link *topology.Replication, source string) [
 		steps = append(steps, waitStep("wait for the relay log", s.Name, what, drainLimit, "no acknowledged transaction depends on its relay log",
 			all(ioStaysStopped(s.Name, link.Name), dispensable)))
 		change = func(password string) []string {
-			return []string{d.StopReplica(link.Name), mariadb.ChangeLogin(link.Name, p.ReplicationUser, password), d.StartReplica(link.Name)}
+			login := mariadb.ChangeLogin(link.Name, p.ReplicationUser, password)
+			if link.HeartbeatPeriod > 0 { // CHANGE MASTER would set it to half of slave_net_timeout
+				login += fmt.Sprintf(", MASTER_HEARTBEAT_PERIOD=%g", link.HeartbeatPeriod.Seconds())
+			}
+			return []string{d.StopReplica(link.Name), login, d.StartReplica(link.Name)}
 		}
 	}
 	return append(steps, newStep("change replication password", s.Name, asyncLimit, s.Name+" logs in as configured", statement{

@@ -53,3 +53,12 @@ func TestPlanLogin(t *testing.T) {
 		}
 	}
 }
+
+func TestNewPasswordKeepsTheHeartbeatPeriod(t *testing.T) {
+	t.Parallel()
+	c := cluster(server(1), replica(2, 1, link(func(r *topology.Replication) { r.HeartbeatPeriod = second / 4 })))
+	c.OldLogins = map[string]OldLogin{"s2": {Source: "s1", Replaceable: true}}
+	plan, err := PlanRejoin(c, policy(), Request{Kind: Rejoin, To: "s2"}, History{Known: true})
+	require.NoError(t, err)
+	require.Contains(t, plan.String(), "MASTER_HEARTBEAT_PERIOD=0.25")
+}

@@ -91,7 +91,8 @@ func (w *switchoverPlanner) checkPrimary() {
 	for _, l := range from.Replication {
 		if l.Name == "" && slices.Contains(external, l.Address()) { // even if it is stopped: the demotion would overwrite it
 			k.refuse("external_default", "let it apply its relay log, then replace it by a channel with a name", "the default replication "+
-				"connection of %s points to %s, outside the cluster: it is needed to replicate from the new primary", from.Name, l.Address())
+				"connection of %s points to %s, outside the cluster: it is needed to replicate from the new primary",
+				from.Name, l.Address())
 		}
 	}
 	k.doubt("external_source", "the connection is left as it is: move it manually",

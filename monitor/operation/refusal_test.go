@@ -133,7 +133,8 @@ func refusals() map[string]refused {
 		"switchover of one with a full disk":    {kind: Switchover, code: "disk_full", servers: list(server(1, func(s *topology.Server) { s.NoSpace = true }), replica(2, 1)), text: "the disk of the primary s1 is full"},
 		"switchover from one that filters":      {kind: Switchover, code: "not_all_logged", servers: list(server(1, func(s *topology.Server) { s.LogFilter = "binlog_do_db = shop" }), replica(2, 1)), text: "s1 does not log all databases (binlog_do_db = shop): s2 lacks what is not logged", forced: true, plan: true},
 		"switchover to one without the account": {kind: Switchover, code: "login_refused", servers: list(server(1), replica(2, 1)), noLogin: map[string]string{"s2": "Access denied"}, text: "s2 refuses the replication account: nothing could replicate from it (Access denied)", forced: true, plan: true},
-		"switchover with an uncovered host": {kind: Switchover, code: "replication_host", text: "s2 is not covered", forced: true, plan: true,
+		"switchover with an uncovered host": {kind: Switchover, code: "replication_host", text: "s2 is not covered",
+			forced: true, plan: true,
 			servers: list(server(1, func(s *topology.Server) {
 				s.Faults = []topology.Fault{{Code: "replication_host", Text: "s2 is not covered", Remedy: "create the account"}}
 			}), replica(2, 1))},

@@ -102,14 +102,18 @@ func TestBlockers(t *testing.T) {
 		"two servers":               {input(t, 2), "no_quorum no_acknowledger"},
 		"two asynchronous servers":  {input(t, 2, asynchronous, ofRunning), ""},
 		"two servers with one vote": {input(t, 2, asynchronous, ofRunning, func(_ *Input, s servers) { s[1].Votes = 0 }), "no_quorum"},
-		"two that go asynchronous":  {input(t, 2, ofRunning, func(in *Input, _ servers) { in.Sight.Policy.NoAcknowledger = operation.NoAcknowledgerAsync }), ""},
-		"two acknowledgements":      {input(t, 3, func(_ *Input, s servers) { s[0].SemiSync.WaitCount = 2 }), "no_acknowledger"},
-		"a shared filter":           {input(t, 3, filter(0, 1, 2)), ""},
-		"all replicas filter":       {input(t, 3, filter(1, 2)), "no_candidate"},
-		"one replica filters":       {input(t, 3, filter(0, 2)), "replica_may_be_ahead"},
-		"it does not acknowledge":   {input(t, 4, filter(3), lastIsAsynchronous), ""},
-		"but would have to":         {input(t, 3, filter(2), lastIsAsynchronous), "no_acknowledger"},
-		"a long password":           {input(t, 3, func(in *Input, _ servers) { in.Sight.Policy.ReplicationPassword = strings.Repeat("x", 97) }), "replication_password"},
+		"two that go asynchronous": {input(t, 2, ofRunning, func(in *Input, _ servers) {
+			in.Sight.Policy.NoAcknowledger = operation.NoAcknowledgerAsync
+		}), ""},
+		"two acknowledgements":    {input(t, 3, func(_ *Input, s servers) { s[0].SemiSync.WaitCount = 2 }), "no_acknowledger"},
+		"a shared filter":         {input(t, 3, filter(0, 1, 2)), ""},
+		"all replicas filter":     {input(t, 3, filter(1, 2)), "no_candidate"},
+		"one replica filters":     {input(t, 3, filter(0, 2)), "replica_may_be_ahead"},
+		"it does not acknowledge": {input(t, 4, filter(3), lastIsAsynchronous), ""},
+		"but would have to":       {input(t, 3, filter(2), lastIsAsynchronous), "no_acknowledger"},
+		"a long password": {input(t, 3, func(in *Input, _ servers) {
+			in.Sight.Policy.ReplicationPassword = strings.Repeat("x", 97)
+		}), "replication_password"},
 		"an untested password":      {input(t, 3, unverified), "login_unverified"},
 		"that no commit depends on": {input(t, 3, unverified, asynchronous), ""},
 		"an uncovered host": {input(t, 3, func(_ *Input, s servers) {

@@ -155,7 +155,8 @@ func ChangeSource(v topology.Version, s Source) (statement, masked string, err e
 		return ", MASTER_USER=" + sqlquote.String(s.User) + ", MASTER_PASSWORD=" + sqlquote.String(password)
 	}
 	text := func(password string) string {
-		return before + fmt.Sprintf("CHANGE MASTER %s TO MASTER_HOST=%s, MASTER_PORT=%d%s, MASTER_SSL=%d%s, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=%g, %sMASTER_USE_GTID=%s",
+		return before + fmt.Sprintf("CHANGE MASTER %s TO MASTER_HOST=%s, MASTER_PORT=%d%s, MASTER_SSL=%d%s, "+
+			"MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=%g, %sMASTER_USE_GTID=%s",
 			sqlquote.String(s.Connection), sqlquote.String(host), port, account(password),
 			ssl, sourcetls.Options(s.TLSOptions, "MASTER"), HeartbeatPeriod(v).Seconds(), delay, position)
 	}

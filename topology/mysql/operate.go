@@ -151,7 +151,8 @@ func (d Dialect) ChangeSource(s Source) (statement, masked string, err error) {
 		return fmt.Sprintf(", %s_USER=%s, %s_PASSWORD=%s", p, sqlquote.String(s.User), p, sqlquote.String(password))
 	}
 	text := func(password string) string {
-		return fmt.Sprintf("%s %s_HOST=%s, %s_PORT=%d%s, %s_SSL=%d, GET_%s_PUBLIC_KEY=%d, %s_CONNECT_RETRY=1, %s_HEARTBEAT_PERIOD=1, %s_RETRY_COUNT=%d%s%s",
+		return fmt.Sprintf("%s %s_HOST=%s, %s_PORT=%d%s, %s_SSL=%d, GET_%s_PUBLIC_KEY=%d, "+
+			"%s_CONNECT_RETRY=1, %s_HEARTBEAT_PERIOD=1, %s_RETRY_COUNT=%d%s%s",
 			change, p, sqlquote.String(host), p, port, account(password),
 			p, ssl, p, key, p, p, p, RetryCount, position, channel(s.Connection))
 	}

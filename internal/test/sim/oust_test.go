@@ -178,7 +178,8 @@ func TestAcceptedNoteBindsTheFailover(t *testing.T) {
 			c.pass(time.Minute)
 			p := c.check.published
 			require.NotSame(t, c.servers[0], p)
-			require.False(t, slices.ContainsFunc(writes, func(w *write) bool { return w.acked && !p.keeps(w) }), "a confirmed write is lost")
+			require.False(t, slices.ContainsFunc(writes, func(w *write) bool { return w.acked && !p.keeps(w) }),
+				"a confirmed write is lost")
 		})
 	}
 }

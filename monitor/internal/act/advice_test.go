@@ -45,7 +45,8 @@ func TestRemedyNamesOnlyAcceptedCommands(t *testing.T) {
 		flashback + "lockstepctl rebuild db.1 --force":  "lockstepctl rebuild db.1 --force",
 		"lockstepctl rejoin db.1": "a rejoin of db.1 is refused at present: it is ahead; " +
 			"lockstepctl rebuild db.1 --force",
-		"bring it back, or lockstepctl failover --force": "bring it back, or a forced failover (refused at present: no replica is eligible)",
+		"bring it back, or lockstepctl failover --force": "bring it back, or a forced failover " +
+			"(refused at present: no replica is eligible)",
 		"save it, then lockstepctl rebuild db.1.": "save it, then a rebuild of db.1 (refused at present: it has more; " +
 			"a rejoin of db.1 is refused at present: it is ahead).",
 	} {

@@ -260,7 +260,8 @@ func (c *loginHosts) dropped(user string) bool {
 func (c *loginHosts) report(_ *env.Env, _ *snapshot.Snapshot, r *Report) {
 	r.Pending = r.Pending || c.queries.waiting()
 	if len(c.undecided) > 0 && len(c.refused) == 0 {
-		r.Notes = append(r.Notes, fmt.Sprintf("replication_user %q is limited to certain hosts, and it is unknown whether they include %s: "+
+		r.Notes = append(r.Notes, fmt.Sprintf("replication_user %q is limited to certain hosts, "+
+			"and it is unknown whether they include %s: "+
 			"lockstepctl prepare tries the login from there", c.setup.user, strings.Join(c.undecided, ", ")))
 	}
 }

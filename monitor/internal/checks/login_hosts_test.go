@@ -71,7 +71,8 @@ func (r *hostsRig) Look(_ context.Context, server, sql string) ([]sqlrows.Table,
 func (r *hostsRig) look(t *testing.T) map[string]string {
 	t.Helper()
 	c := &r.checks.hosts
-	require.Eventually(t, func() bool { c.poll(t.Context(), r.checks.env, r.in); return !c.queries.waiting() }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { c.poll(t.Context(), r.checks.env, r.in); return !c.queries.waiting() },
+		time.Minute, time.Millisecond)
 	texts := map[string]string{}
 	for _, s := range r.in.Servers {
 		c.annotate(&s)
@@ -99,7 +100,8 @@ func TestHostsOfTheReplicationAccount(t *testing.T) {
 			on: "s3", refused: "s2 (10.0.0.2)"},
 		"which is never promoted": {hosts: "%", dumps: own,
 			change: func(r *hostsRig) { r.hostsOnS3, r.in.Servers[2].Promotion = "10.0.0.1", topology.MustNot }},
-		"a replica in maintenance":    {hosts: "10.0.0.1 10.0.0.2", dumps: own, change: func(r *hostsRig) { r.in.Servers[2].Maintenance = true }},
+		"a replica in maintenance": {hosts: "10.0.0.1 10.0.0.2", dumps: own,
+			change: func(r *hostsRig) { r.in.Servers[2].Maintenance = true }},
 		"a covered gateway":           {hosts: "10.5.0.1", dumps: "10.5.0.1 10.5.0.1"},
 		"an uncovered gateway":        {hosts: "10.0.0.%", dumps: "10.5.0.1 10.5.0.1", on: "s1", refused: "s2, s3 (10.5.0.1)"},
 		"one of two gateways":         {hosts: "10.5.0.1", dumps: "10.5.0.1 10.5.0.2", on: "s1", refused: "s2 or s3 (10.5.0.2)"},

@@ -205,7 +205,8 @@ func testLogin(ctx context.Context, f asReplica, s topology.Server, user, passwo
 	r.needsTLS = !tls && mariadb.NeedsTLS(code) && (r.needsTLS || !topology.PasswordRefused(code))
 	// The server reveals these errors only after the right password from an allowed host.
 	r.anywhere = r.needsTLS || topology.MendAccount(code) != ""
-	if aboutHost := code == sqlcode.HostIsBlocked || code == sqlcode.HostNotPrivileged; !r.anywhere && !aboutHost && attach.RefusesLogin(code) {
+	aboutHost := code == sqlcode.HostIsBlocked || code == sqlcode.HostNotPrivileged
+	if !r.anywhere && !aboutHost && attach.RefusesLogin(code) {
 		limited := mariadb.LimitedAccounts(user)
 		if s.Flavor == topology.MySQL {
 			limited = strings.Replace(limited, "mysql.global_priv", "mysql.user", 1)
