@@ -89,7 +89,6 @@ func TestEveryWayAttachesAlike(t *testing.T) {
 				require.Contains(t, sql, "START SLAVE")
 				// A source that serves already has no channel from which its filters could be read.
 				want.rewind = want.rewind && !strings.HasSuffix(way, "rejoin")
-				want.tls = want.tls && (way != "failover" || !a.policy.ReplicationTLS) // see TestFailoverKeepsALoginThatWorks
 				require.Equal(t, want, effectOf(sql), sql)
 			})
 		}
@@ -169,7 +168,9 @@ func TestFailoverKeepsALoginThatWorks(t *testing.T) {
 		"the configured account is in doubt": {causes{otherUser, own(topology.Yes)}, sent{}},
 		"an encrypted channel stays so":      {causes{func(a *attachment) { a.link.TLS = true }, own(topology.Yes)}, sent{tls: true}},
 		"the channel is refused too":         {causes{otherUser, own(topology.Yes), fails(1045, 1)}, sent{account: true}},
-		"untried encryption":                 {causes{encrypt}, sent{account: true}},
+		"encryption alone":                   {causes{encrypt}, sent{account: true, tls: true}},
+		"encryption that the monitor doubts": {causes{encrypt, own(topology.Yes)}, sent{}},
+		"encryption with an untried CA":      {causes{newCA, encrypt, func(a *attachment) { a.link.TLS = false }}, sent{account: true}},
 		"clear text is refused":              {causes{encrypt, fails(3159, 1)}, sent{account: true, tls: true}},
 		"an untried CA":                      {causes{newCA}, sent{account: true, tls: true}},
 		"a tried CA": {causes{newCA, func(a *attachment) { a.link.TLSOptions.CA = "/new.pem" }},

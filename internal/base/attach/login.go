@@ -50,6 +50,9 @@ func Fallback(s *topology.Server, link *topology.Replication, user string, tls T
 		return Kept{}
 	}
 	untried, otherUser := len(CompareTLS(link, tls.Required, tls.Options)) > 0, link.User != user
+	if tls.Options == (topology.ReplicationTLS{}) && s.PreferOwnLogin != topology.Yes {
+		untried = false // encryption alone needs no file on the replica's host, and the servers may require it by now
+	}
 	if s.PreferOwnLogin == topology.No {
 		return Kept{TLS: untried && !otherUser}
 	}

@@ -102,8 +102,6 @@ func (s *server) report(sql string) []sqlrows.Table {
 			newTable(variables, []string{"max_allowed_packet", during(s.conditions.drift, "1048576", "16777216")}),
 			newTable([]string{topology.UTCOffset, topology.ReadOnlyOrigin}, []string{"0", origin}),
 		}
-	case strings.Contains(sql, " AS skips_names FROM mysql.user"):
-		return []sqlrows.Table{newTable([]string{"User", "Host", "skips_names"}, []string{"repl", "%", "1"})}
 	case strings.Contains(sql, "'Threads_connected'"): // a full server has refused the connection
 		connected := during(s.conditions.crowded, "151", "1")
 		return []sqlrows.Table{newTable(variables, []string{"Threads_connected", connected}),

@@ -185,6 +185,9 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 	case sql == "SHOW PROCESSLIST", sql == "SELECT User, Host FROM mysql.user":
 		table([]string{"User", "Host"}) // simulated clients have no accounts
 		return 0, nil
+	case strings.Contains(sql, " AS skips_names FROM mysql.user"):
+		table([]string{"User", "Host", "skips_names"}, []string{"repl", "%", "1"})
+		return 0, nil
 	case sql == "SHOW SLAVE HOSTS":
 		table([]string{"Server_id", "Host", "Port"}, s.registered()...)
 		return 0, nil

@@ -21,7 +21,11 @@ func (c *Checks) preferOwnLogin(sv *topology.Server) topology.Tri {
 	switch {
 	case last.outdated, otherUser && c.hosts.dropped(last.user):
 		return topology.No
-	case len(c.hosts.refused) > 0, len(c.Logins.refusing()) > 0:
+	case len(c.Logins.refusing()) > 0:
+		return topology.Yes
+	case !otherUser && c.oldLogins.mayBeSuperseded(sv.Name):
+		return topology.No
+	case len(c.hosts.refused) > 0:
 		return topology.Yes
 	case seen && (c.Logins.Unverified() || otherUser && slices.Contains(c.hosts.undecided, sv.Name)):
 		return topology.Yes

@@ -158,6 +158,12 @@ func TestUncoveredHostOutlastsThePrimary(t *testing.T) {
 	require.Equal(t, topology.No, c.preferOwnLogin(s3))
 	clear(c.oldLogins.worked)
 
+	s3.Replication[0].User, c.oldLogins.reloaded["s3"] = c.env.Policy.ReplicationUser, 0
+	require.Equal(t, topology.No, c.preferOwnLogin(s3), "its password may have been replaced")
+	clear(c.oldLogins.reloaded)
+	require.Equal(t, topology.Yes, c.preferOwnLogin(s3))
+	s3.Replication[0].User = "old"
+
 	r.oldDropped, r.in.Now = true, r.in.Now+hostsRetry
 	r.look(t)
 	require.Equal(t, topology.No, c.preferOwnLogin(s3))

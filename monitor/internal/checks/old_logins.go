@@ -164,6 +164,18 @@ func (c *oldLogins) find(in Input, graph topology.Graph) {
 	}
 }
 
+// mayBeSuperseded reports whether a replica connected before a reload changed the password, and no server shows whether the
+// account's password has changed too.
+func (c *oldLogins) mayBeSuperseded(replica string) bool {
+	_, reloaded := c.reloaded[replica]
+	for _, ages := range c.ages {
+		if _, shown := ages.Changes[c.user]; shown {
+			return false
+		}
+	}
+	return reloaded
+}
+
 func (c *oldLogins) report(_ *env.Env, _ *snapshot.Snapshot, r *Report) {
 	for name := range c.queries.pending {
 		_, answered := c.ages[name]
