@@ -94,7 +94,7 @@ func deniedRemedy(user string, flavor topology.Flavor, err error) string {
 		return fmt.Sprintf("for the account %q, on the primary: %s", user, mend)
 	}
 	return fmt.Sprintf("on a new cluster, let lockstepctl prepare finish; otherwise check user %q and its password in the "+
-		"configuration (docs/runbooks/README.md#access-denied)", user)
+		"configuration, where $$ means one $ (docs/runbooks/README.md#access-denied)", user)
 }
 
 func unblockHost(flavor topology.Flavor) string {
