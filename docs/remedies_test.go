@@ -145,7 +145,8 @@ func TestEveryRemedyIsReviewed(t *testing.T) {
 			require.Equal(t, row.commands, words(plannedWord, text), "its commands")
 			require.Equal(t, row.sql, words(statementWord, text), "its statements")
 			if row.followedBy != "" {
-				require.True(t, strings.Contains(tests.String(), "func "+row.followedBy+"("), "there is no %s", row.followedBy)
+				exists := strings.Contains(tests.String(), "func "+row.followedBy+"(") // require.Contains would print every test
+				require.True(t, exists, "there is no %s", row.followedBy)
 			}
 			if strings.Contains(row.sql, "RESET") || strings.Contains(row.sql, "CHANGE") {
 				require.NotEmpty(t, row.followedBy, "such a statement must be tried on a real server")

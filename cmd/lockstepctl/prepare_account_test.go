@@ -42,7 +42,9 @@ func relayFrom(t *testing.T, host string, s *testdb.Server) int {
 			go pass(server, client)
 		}
 	}()
-	return listener.Addr().(*net.TCPAddr).Port
+	address, isTCP := listener.Addr().(*net.TCPAddr)
+	require.True(t, isTCP)
+	return address.Port
 }
 
 func TestPrepareProvesTheAccount(t *testing.T) { testAccount(t, "") }

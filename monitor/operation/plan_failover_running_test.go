@@ -103,6 +103,8 @@ func TestAbandonedReplicaDoesNotHoldUpTheRepointing(t *testing.T) {
 	c.Servers[2].Replication[0] = replica(3, 2).Replication[0]
 	c.Graph = topology.NewGraph(c.Servers)
 	check := plan.Steps[slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Name == "confirm replicas have left" })]
-	holds, why := check.action.(wait).until(c, 0)
+	w, waits := check.action.(wait)
+	require.True(t, waits)
+	holds, why := w.until(c, 0)
 	require.True(t, holds, why)
 }
