@@ -154,7 +154,7 @@ func TestOldPrimaryComesBackWritable(t *testing.T) {
 }
 
 // TestWrongReplicationPassword fails over with a password that the new primary does
-// not accept: the other replica is lost, and that is all.
+// not accept: the other replica keeps its own login, and the fault remains.
 func TestWrongReplicationPassword(t *testing.T) {
 	t.Parallel()
 	c := prepared(t, 3)
@@ -170,10 +170,10 @@ func TestWrongReplicationPassword(t *testing.T) {
 	until(t, m, 10*time.Second, "s2 is offered", func(v monitor.View) bool { check(v); return offers("s2")(v) })
 	took := time.Since(killed)
 	t.Logf("s2 is offered %v after the kill", took.Round(time.Millisecond))
-	v := until(t, m, 10*time.Second, "the error of s3 is reported", func(v monitor.View) bool {
+	v := until(t, m, 10*time.Second, "s3 replicates from s2", func(v monitor.View) bool {
 		check(v)
 		s := serverOf(t, v, "s3")
-		return s.Source == "s2" && contains(s.Replication[0].IOError, "Access denied")
+		return s.Source == "s2" && s.Replication[0].IO == "Yes"
 	})
 	t.Run("it is a fault", func(t *testing.T) {
 		until(t, m, 5*time.Second, "a fault of s3", func(v monitor.View) bool {
@@ -183,7 +183,7 @@ func TestWrongReplicationPassword(t *testing.T) {
 	tick := v.Tick
 	until(t, m, 5*time.Second, "some ticks later", func(v monitor.View) bool { check(v); return v.Tick > tick+5 })
 	require.Equal(suite.Safety(t), "1", s3.MustQuery(t, "SELECT @@read_only"))
-	require.False(t, alone(t, s3), "it does not replicate any more")
+	require.False(t, alone(t, s3), "it still has its channel")
 	until(t, m, 5*time.Second, "s2 is still offered", func(v monitor.View) bool { check(v); return offers("s2")(v) })
 	require.Equal(t, "0", c.Servers[1].MustQuery(t, "SELECT @@read_only"))
 }

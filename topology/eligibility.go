@@ -97,10 +97,10 @@ func checkApplier(r nominee) Fault {
 	case link.SQL != "Yes" && link.SQLErrno != 0:
 		return Fault{CodeNotReplicating, fmt.Sprintf("its replication has stopped with error %d: %s",
 			link.SQLErrno, human.ErrorHead(link.SQLError)),
-			"fix the error, then " + r.startChannel(link, r.replaced) + "; or " + r.rebuild()}
+			"fix the error, then " + r.startChannel(link, r.replaced, r.servers) + "; or " + r.rebuild()}
 	case link.SQL != "Yes" && link.IO == "No" && !r.stoppedByFailover():
 		return Fault{CodeNotReplicating, "both of its replication threads are stopped: it has only what it has applied",
-			r.startChannel(link, r.replaced)}
+			r.startChannel(link, r.replaced, r.servers)}
 	case link.Until:
 		return Fault{"until", "its replication was started with UNTIL", r.endUntil(link)}
 	}

@@ -285,7 +285,7 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 		if r.Name != "" {
 			which += " (connection " + r.Name + ")"
 		}
-		stopped := s.startChannel(r, serverAt(servers, source))
+		stopped := s.startChannel(r, serverAt(servers, source), servers)
 		refused := ""
 		// With one connection auto_rejoin does that.
 		if r.IO == "No" && r.IOErrno == sqlcode.MasterFatalErrorReadingBinlog && len(s.Replication) > 1 {

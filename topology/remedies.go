@@ -37,9 +37,11 @@ func (s *Server) restartThread(thread, channel string) string {
 }
 
 // startChannel is the remedy for a stopped channel. source is nil if it is no member.
-func (s *Server) startChannel(r *Replication, source *Server) string {
+func (s *Server) startChannel(r *Replication, source *Server, servers []Server) string {
 	discards := s.Flavor != MySQL && r.UsesGTID && r.IO == "No" && r.SQL == "No" && s.Unapplied(r) > 0
-	if discards && !resends(source, r) {
+	// The source may fail before it has sent the transactions again, so a third server must have them too.
+	hasCopy := func(o Server) bool { return o.Name != s.Name && o.Name != source.Name && o.SameAs == "" && resends(&o, r) }
+	if discards && (!resends(source, r) || !slices.ContainsFunc(servers, hasCopy)) {
 		return "make " + s.Name + " apply its relay log, which starting its replication would discard: " + relayLogRunbook
 	}
 	return s.channelStatement("START", bothThreads, r.Name) + " on " + s.Name

@@ -45,10 +45,10 @@ func TestRemediesKeepTheRelayLog(t *testing.T) {
 			runbook, "^START REPLICA on s2$"},
 		"stopped, and the primary has lost the end": {func(_, _ *Server, r *Replication) { r.IO, r.SQL = "No", "No" },
 			runbook, "^START REPLICA on s2$"},
-		"stopped, and the primary sends it again": {func(p, _ *Server, r *Replication) {
+		"stopped, and only the primary has it too": {func(p, _ *Server, r *Replication) {
 			r.IO, r.SQL = "No", "No"
 			p.BinlogState, _ = gtid.ParseState("0-1-103")
-		}, "^START SLAVE on s2$", "^START REPLICA on s2$"},
+		}, runbook, "^START REPLICA on s2$"},
 		"a restart": {func(_, s *Server, _ *Replication) { s.LogReplicaWrites = No },
 			"log_slave_updates=ON .* when it has applied its relay log$", "log_replica_updates=ON .* when it has applied its relay log$"},
 	} {
@@ -60,6 +60,17 @@ func TestRemediesKeepTheRelayLog(t *testing.T) {
 			require.NotRegexp(t, otherFlavor[flavor], servers[1].lacksOwnRemedy())
 		}
 	}
+}
+
+func TestRelayLogMayBeDiscardedIfTwoOtherServersHaveIt(t *testing.T) {
+	t.Parallel()
+	servers := replicaWith(MariaDB, func(p, _ *Server, r *Replication) {
+		r.IO, r.SQL = "No", "No"
+		p.BinlogState, _ = gtid.ParseState("0-1-103")
+	})
+	third := servers[0]
+	third.Name = "s3"
+	require.Equal(t, "START SLAVE on s2", servers[1].startChannel(&servers[1].Replication[0], &servers[0], append(servers[:2:2], third)))
 }
 
 func TestStoppedApplierDelaysAReconnection(t *testing.T) {
