@@ -40,7 +40,9 @@ func (s *Server) restartThread(thread, channel string) string {
 func (s *Server) startChannel(r *Replication, source *Server, servers []Server) string {
 	discards := s.Flavor != MySQL && r.UsesGTID && r.IO == "No" && r.SQL == "No" && s.Unapplied(r) > 0
 	// The source may fail before it has sent the transactions again, so a third server must have them too.
-	hasCopy := func(o Server) bool { return o.Name != s.Name && o.Name != source.Name && o.SameAs == "" && resends(&o, r) }
+	hasCopy := func(o Server) bool {
+		return o.Name != s.Name && o.Name != source.Name && o.SameAs == "" && resends(&o, r)
+	}
 	if discards && (!resends(source, r) || !slices.ContainsFunc(servers, hasCopy)) {
 		return "make " + s.Name + " apply its relay log, which starting its replication would discard: " + relayLogRunbook
 	}
