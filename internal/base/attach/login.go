@@ -3,6 +3,7 @@ package attach
 import (
 	"math"
 
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -35,13 +36,8 @@ func RefusesLogin(code uint64) bool {
 	return !mariadb.GaveUpWaiting(number) && !mariadb.StorageFailed(number)
 }
 
-// Kept is what a channel keeps at a change of its source, in place of the configured values.
-type Kept struct {
-	// Account is the user and the password.
-	Account bool `json:"account,omitempty"`
-	// TLS is whether the channel is encrypted, and its certificates and other options.
-	TLS bool `json:"tls,omitempty"`
-}
+// Kept is stored with a duty, so a pure package has to define it.
+type Kept = statetable.Kept
 
 // Fallback returns what the channel of s keeps in a failover. Commits wait for that channel, so this is not the time to
 // try a login. The channel may be nil.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -57,7 +57,7 @@ type Duty struct {
 	// ReceiveOnly is true if an operator or a backup has stopped the replica's SQL thread, which stays stopped.
 	ReceiveOnly bool `json:"receive_only,omitempty"`
 	// Kept is what a replica keeps of its login in a failover.
-	Kept attach.Kept `json:"kept,omitzero"`
+	Kept statetable.Kept `json:"kept,omitzero"`
 	// Demoted is true for the former primary of a switchover and for a server that was reset: demotion_sql_file runs there.
 	Demoted bool `json:"demoted,omitempty"`
 	// Retire are the external channels of a replica that stay stopped, because the new primary relays their transactions.
