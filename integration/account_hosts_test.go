@@ -81,3 +81,19 @@ func TestReplicationAccountForOtherHosts(t *testing.T) {
 		until(t, m, time.Minute, "the fault ends", func(v monitor.View) bool { return faultText(v, "replication_host") == "" })
 	})
 }
+
+// TestReplicationAccountWithAnotherPasswordForOneHost: the replicas are connected, but their next login would be refused.
+func TestReplicationAccountWithAnotherPasswordForOneHost(t *testing.T) {
+	onBothFlavors(t, func(t *testing.T, c *testdb.Cluster) {
+		cfg := configOf(c, slower)
+		account := cfg.Policy.ReplicationUser + "@'127.0.0.1'"
+		c.Primary().MustExec(t, "CREATE USER "+account+" IDENTIFIED BY 'other'", "GRANT REPLICATION SLAVE ON *.* TO "+account)
+		require.NoError(t, c.WaitSync(t.Context()))
+		m := start(t, cfg)
+		v := until(t, m, time.Minute, "the account is named", hasRemedy("replication_host", "s1", "@'127.0.0.1' the configured"))
+		require.Contains(t, fmt.Sprint(v.Readiness.Blockers), "replication_host")
+
+		c.Primary().MustExec(t, "ALTER USER "+account+" IDENTIFIED BY '"+cfg.Policy.ReplicationPassword+"'")
+		until(t, m, time.Minute, "the fault ends", func(v monitor.View) bool { return faultText(v, "replication_host") == "" })
+	})
+}

@@ -28,6 +28,9 @@ func (p Peer) String() string {
 // HostPatterns are the hosts of all accounts with one user name on a server, and the rules by which it matches them.
 type HostPatterns struct {
 	Patterns []string
+	// OtherPassword are the hosts of the user's accounts that refuse its password, and Anonymous those of the accounts
+	// without a user name. A server tries only the account with the most specific host, so they can hide one of Patterns.
+	OtherPassword, Anonymous []string
 	// Resolves is false with skip_name_resolve.
 	Resolves bool
 	// CIDR is true if the server may understand 10.0.0.0/8.
@@ -42,31 +45,83 @@ func UnderstandsCIDR(s *topology.Server) bool {
 	return s.Version.AtLeast(12, 0, 0)
 }
 
-// Limited reports whether there are accounts, and none of them is for every host.
+// Limited reports whether there are accounts, and whether a login succeeds may depend on the host.
 func (h HostPatterns) Limited() bool {
-	return len(h.Patterns) > 0 && !slices.ContainsFunc(h.Patterns, func(p string) bool { return strings.Trim(p, "%") == "" })
+	return len(h.Patterns) > 0 && (!h.Everywhere() || len(h.OtherPassword)+len(h.Anonymous) > 0)
 }
 
-// Admit reports whether an account matches a peer. A server compares each pattern with both the address and the name,
-// so the answer is No only if every comparison that could succeed has been made.
+// Everywhere reports whether one of Patterns is for every host.
+func (h HostPatterns) Everywhere() bool {
+	return slices.ContainsFunc(h.Patterns, func(p string) bool { return specificityOf(p) == everyHost })
+}
+
+// Admit reports whether the account that a server would choose for a peer is one of Patterns. A server compares each
+// pattern with both the address and the name, so the answer is No only if every comparison that could succeed has been made.
 func (h HostPatterns) Admit(p Peer) topology.Tri {
+	surely, perhaps := h.bestMatch(h.Patterns, p)
+	surelyHidden, perhapsHidden := h.bestMatch(slices.Concat(h.OtherPassword, h.Anonymous), p)
+	switch {
+	case perhaps == noMatch, surelyHidden > perhaps:
+		return topology.No
+	case surely > perhapsHidden:
+		return topology.Yes
+	}
+	return topology.Unknown
+}
+
+// Matching returns those of some patterns that certainly match a peer.
+func (h HostPatterns) Matching(patterns []string, p Peer) []string {
+	return slices.DeleteFunc(slices.Clone(patterns), func(pattern string) bool { return h.match(pattern, p) != topology.Yes })
+}
+
+// specificity orders hosts as far as all servers agree.
+type specificity int
+
+const (
+	noMatch specificity = iota
+	everyHost
+	someHosts
+	oneHost
+)
+
+func specificityOf(pattern string) specificity {
+	switch {
+	case strings.Trim(pattern, "%") == "":
+		return everyHost
+	case strings.ContainsAny(pattern, "%_/"):
+		return someHosts
+	}
+	return oneHost
+}
+
+// bestMatch returns the highest specificity of the patterns that match a peer, and of those that may match it.
+func (h HostPatterns) bestMatch(patterns []string, p Peer) (surely, perhaps specificity) {
+	for _, pattern := range patterns {
+		verdict := h.match(pattern, p)
+		if verdict == topology.Yes {
+			surely = max(surely, specificityOf(pattern))
+		}
+		if verdict != topology.No {
+			perhaps = max(perhaps, specificityOf(pattern))
+		}
+	}
+	return surely, perhaps
+}
+
+func (h HostPatterns) match(pattern string, p Peer) topology.Tri {
 	switch {
 	case !h.Resolves:
 		p.Name = ""
 	case slices.Contains(p.IPs, "127.0.0.1") || slices.Contains(p.IPs, "::1"):
 		p.Name = "localhost"
 	}
-	verdict := topology.No
-	for _, pattern := range h.Patterns {
-		byAddress, byName := h.matchAddress(pattern, p.IPs), h.matchName(pattern, p)
-		switch {
-		case strings.Trim(pattern, "%") == "", byAddress == topology.Yes, byName == topology.Yes:
-			return topology.Yes
-		case byAddress == topology.Unknown, byName == topology.Unknown:
-			verdict = topology.Unknown
-		}
+	switch byAddress, byName := h.matchAddress(pattern, p.IPs), h.matchName(pattern, p); {
+	case specificityOf(pattern) == everyHost, byAddress == topology.Yes, byName == topology.Yes:
+		return topology.Yes
+	case byAddress == topology.Unknown, byName == topology.Unknown:
+		return topology.Unknown
 	}
-	return verdict
+	return topology.No
 }
 
 var (

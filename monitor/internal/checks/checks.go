@@ -107,7 +107,7 @@ type Checks struct {
 func New(e *env.Env) *Checks {
 	c := &Checks{env: e, kills: newKills(), connections: newConnections(), activity: newActivity(), closedBinlogs: newClosedBinlogs()}
 	c.Binlogs, c.oldLogins = newBinlogs(&c.Acks), newOldLogins(&c.Logins)
-	c.oldLogins.mayAdmit = c.hosts.mayAdmit
+	c.oldLogins.mayAdmit, c.oldLogins.accountsChanged = c.hosts.mayAdmit, c.hosts.forget
 	c.crashedTables, c.harmless = newCrashedTables(), &harmless{&c.Errant, c.closedBinlogs, newQueries[errantVerdict](), map[string]errantVerdict{}}
 	c.binlogSizes, c.rollovers = newBinlogSizes(&c.Settings), newRollovers(&c.Settings, &c.Acks)
 	c.reuse = reuse{acks: &c.Acks, queries: newQueries[binlogStart]()}

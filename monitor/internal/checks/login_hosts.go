@@ -6,13 +6,10 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
-	"github.com/lockstep-ha/lockstep/internal/base/attach"
-	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -37,10 +34,12 @@ type loginHosts struct {
 	refused map[string]topology.Fault
 	// undecided are the replicas that may or may not be covered.
 	undecided []string
+	// unplaced is the primary, if its host matters and nothing shows from which address it would connect.
+	unplaced string
 }
 
 type hostsSetup struct {
-	user      string
+	login
 	addresses []string
 }
 
@@ -49,7 +48,7 @@ func (c *loginHosts) poll(ctx context.Context, e *env.Env, in Input) {
 	if user == "" {
 		return
 	}
-	c.adopt(user, in.Servers)
+	c.adopt(login{user, e.Policy.ReplicationPassword}, in.Servers)
 	answers := c.queries.answers()
 	for _, a := range answers {
 		c.record(a, in.Now)
@@ -74,22 +73,20 @@ func (c *loginHosts) poll(ctx context.Context, e *env.Env, in Input) {
 		}
 		if c.queries.isDue(s, in.Now) {
 			c.asked[s.Name] = connected
-			server, users := *s, channelUsers(user, in.Servers)
-			c.queries.start(ctx, s.Name, in.Now+loginInterval, func() (hostsAnswer, error) {
-				return askHosts(ctx, in.Fleet, &server, users, connected)
-			})
+			q := &hostsQuestion{*s, c.setup.login, channelUsers(user, in.Servers), connected}
+			c.queries.start(ctx, s.Name, in.Now+loginInterval, func() (hostsAnswer, error) { return askHosts(ctx, in.Fleet, q) })
 		}
 	}
 }
 
 // adopt starts again if the account or an address has changed.
-func (c *loginHosts) adopt(user string, servers []topology.Server) {
+func (c *loginHosts) adopt(configured login, servers []topology.Server) {
 	addresses := make([]string, 0, 2*len(servers))
 	for i := range servers {
 		addresses = append(addresses, servers[i].Name, peerAddress(&servers[i]))
 	}
-	if c.setup.user != user || !slices.Equal(c.setup.addresses, addresses) {
-		*c = loginHosts{queries: newQueries[hostsAnswer](), setup: hostsSetup{user, addresses},
+	if c.setup.login != configured || !slices.Equal(c.setup.addresses, addresses) {
+		*c = loginHosts{queries: newQueries[hostsAnswer](), setup: hostsSetup{configured, addresses},
 			accounts: map[string]map[string]accounts.HostPatterns{}, asked: map[string][]follower{}, seen: map[string]sighting{}}
 	}
 }
@@ -107,12 +104,19 @@ func (c *loginHosts) record(a answer[hostsAnswer], now time.Duration) {
 func (c *loginHosts) forgetAbsent(servers []topology.Server) (forgot bool) {
 	for i := range servers {
 		if _, known := c.accounts[servers[i].Name]; known && !servers[i].Up() {
-			delete(c.accounts, servers[i].Name)
-			delete(c.queries.next, servers[i].Name)
+			c.forget(servers[i].Name)
 			forgot = true
 		}
 	}
 	return forgot
+}
+
+// forget has the accounts of a server read again.
+func (c *loginHosts) forget(server string) {
+	if c.queries != nil {
+		delete(c.accounts, server)
+		delete(c.queries.next, server)
+	}
 }
 
 // limited reports whether hosts matter. With an account for every host, no process list is read.
@@ -135,7 +139,7 @@ func (c *loginHosts) problem(server string) error {
 
 // judge compares the accounts of every server that can be the primary with the hosts of the others.
 func (c *loginHosts) judge(servers []topology.Server, primary string) {
-	c.refused, c.undecided = map[string]topology.Fault{}, nil
+	c.refused, c.undecided, c.unplaced = map[string]topology.Fault{}, nil, ""
 	refused := map[string][]sighting{}
 	for i := range servers {
 		target := &servers[i]
@@ -155,6 +159,8 @@ func (c *loginHosts) judge(servers []topology.Server, primary string) {
 				refused[blamed] = append(refused[blamed], from)
 			case verdict == topology.Unknown && s.Name != primary && !c.proven(s, servers, hosts):
 				c.undecided = append(c.undecided, s.Name)
+			case s.Name == primary && len(from.servers) == 0 && !hosts.Everywhere():
+				c.unplaced = primary
 			}
 		}
 	}
@@ -206,37 +212,6 @@ func (c *loginHosts) proven(s *topology.Server, servers []topology.Server, hosts
 	})
 }
 
-func hostFault(server, user string, hosts accounts.HostPatterns, refused []sighting) topology.Fault {
-	var who, missing, create []string
-	for _, from := range refused {
-		if len(from.refusedBy(hosts)) == len(from.peers) {
-			who = append(who, from.servers...)
-		} else {
-			who = append(who, strings.Join(from.servers, " or "))
-		}
-		missing = append(missing, from.refusedBy(hosts)...)
-	}
-	slices.Sort(who)
-	slices.Sort(missing)
-	missing = slices.Compact(missing)
-	for _, host := range missing {
-		create = append(create, sqlquote.OneLine(user)+"@"+sqlquote.OneLine(host))
-	}
-	return topology.Fault{Code: attach.CodeHostRefused,
-		Text: fmt.Sprintf("replication_user %q does not cover the host of %s (%s): on %s it exists only for %s", user,
-			strings.Join(slices.Compact(who), ", "), strings.Join(missing, ", "), server, quoted(hosts.Patterns)),
-		Remedy: "on the primary, create " + strings.Join(create, ", ") + " (or one account whose host covers all servers) " +
-			"with the configured replication_password, and grant it REPLICATION SLAVE"}
-}
-
-func quoted(patterns []string) string {
-	out := make([]string, len(patterns))
-	for i, pattern := range patterns {
-		out[i] = strconv.Quote(pattern)
-	}
-	return strings.Join(out, ", ")
-}
-
 // mayAdmit reports whether a source has been asked, and may have the account for the host of a replica.
 func (c *loginHosts) mayAdmit(source *topology.Server, replica string) bool {
 	if c.queries == nil {
@@ -263,6 +238,10 @@ func (c *loginHosts) report(_ *env.Env, _ *snapshot.Snapshot, r *Report) {
 		r.Notes = append(r.Notes, fmt.Sprintf("replication_user %q is limited to certain hosts, "+
 			"and it is unknown whether they include %s: "+
 			"lockstepctl prepare tries the login from there", c.setup.user, strings.Join(c.undecided, ", ")))
+	}
+	if c.unplaced != "" && len(c.refused) == 0 {
+		r.Notes = append(r.Notes, fmt.Sprintf("replication_user %q is limited to certain hosts, and it is unknown from which address "+
+			"%s would connect as a replica: make sure that the account covers that address", c.setup.user, c.unplaced))
 	}
 }
 

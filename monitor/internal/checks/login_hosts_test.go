@@ -2,12 +2,14 @@ package checks
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+	"github.com/pingcap/tidb/pkg/parser/auth"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
@@ -25,14 +27,16 @@ type hostsRig struct {
 	in     Input
 	// hosts are those of "repl", and hostsOnS3 replaces them there. dumps are the hosts in the process list of s1.
 	hosts, hostsOnS3, dumps string
-	oldDropped              bool
-	err                     error
-	processLists            atomic.Int32
+	// otherPassword and anonymous are the hosts of further accounts.
+	otherPassword, anonymous string
+	oldDropped               bool
+	err                      error
+	processLists             atomic.Int32
 }
 
 func newHostsRig(hosts, dumps string) *hostsRig {
 	e := snapshottest.Env()
-	e.Policy.ReplicationUser = "repl"
+	e.Policy.ReplicationUser, e.Policy.ReplicationPassword = "repl", "right"
 	r := &hostsRig{checks: New(e), hosts: hosts, dumps: dumps}
 	r.in = Input{Fleet: executor.NewFleet(r), Servers: snapshottest.New(election.Primary).Servers, Primary: "s1"}
 	for _, s := range r.in.Servers[1:] {
@@ -50,15 +54,21 @@ func dumpsOf(user, hosts string) sqlrows.Table {
 }
 
 func (r *hostsRig) Look(_ context.Context, server, sql string) ([]sqlrows.Table, error) {
-	users, hosts := sqlrows.Table{Columns: []string{"User", "Host", "skips_names"}}, r.hosts
+	users, hosts := sqlrows.Table{Columns: []string{"User", "Host", "plugin", "hash", "skips_names"}}, r.hosts
 	if server == "s3" && r.hostsOnS3 != "" {
 		hosts = r.hostsOnS3
 	}
-	for host := range strings.FieldsSeq(hosts) {
-		users.Rows = append(users.Rows, []*string{new("repl"), &host, new("0")})
+	add := func(user, hosts, password string) {
+		hash := fmt.Sprintf("%X", auth.EncodePassword(password))
+		for host := range strings.FieldsSeq(hosts) {
+			users.Rows = append(users.Rows, []*string{&user, &host, new("mysql_native_password"), &hash, new("0")})
+		}
 	}
+	add("repl", hosts, "right")
+	add("repl", r.otherPassword, "other")
+	add("", r.anonymous, "")
 	if !r.oldDropped {
-		users.Rows = append(users.Rows, []*string{new("old"), new("%"), new("0")})
+		add("old", "%", "old")
 	}
 	if !strings.Contains(sql, "PROCESSLIST") {
 		return []sqlrows.Table{users}, r.err
@@ -114,7 +124,18 @@ func TestHostsOfTheReplicationAccount(t *testing.T) {
 		}},
 		"operations use another network": {hosts: "192.168.%", dumps: own, undecided: "s2 s3",
 			change: func(r *hostsRig) { r.in.Servers[0].PrivateAddress = "192.168.0.1:3306" }},
-		"unreadable accounts": {hosts: "10.9.9.9", dumps: own, change: func(r *hostsRig) { r.err = &mysql.MySQLError{Number: 1142} }},
+		"a replica's account has another password": {hosts: "%", dumps: own, change: func(r *hostsRig) { r.otherPassword = "10.0.0.3" },
+			on: "s1", refused: "s3 (10.0.0.3)"},
+		"the primary's has": {hosts: "10.0.0.%", dumps: own, change: func(r *hostsRig) { r.otherPassword = "10.0.0.1" },
+			on: "s1", refused: "s1 (10.0.0.1)"},
+		"a less specific account has": {hosts: "10.0.0.%", dumps: own, change: func(r *hostsRig) { r.otherPassword = "%" }},
+		"an equally specific account has": {hosts: "10.0.0.%", dumps: own, change: func(r *hostsRig) { r.otherPassword = "10.0.%" },
+			undecided: "s2 s3"},
+		"all accounts have": {dumps: own, change: func(r *hostsRig) { r.otherPassword = "% 10.0.0.3" }},
+		"an anonymous account hides it": {hosts: "%", dumps: own, change: func(r *hostsRig) { r.anonymous = "localhost 10.0.0.2" },
+			on: "s1", refused: "s2 (10.0.0.2)"},
+		"a local anonymous account": {hosts: "%", dumps: own, change: func(r *hostsRig) { r.anonymous = "localhost" }},
+		"unreadable accounts":       {hosts: "10.9.9.9", dumps: own, change: func(r *hostsRig) { r.err = &mysql.MySQLError{Number: 1142} }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newHostsRig(x.hosts, x.dumps)
@@ -139,6 +160,31 @@ func TestAccountForEveryHostNeedsNoProcessList(t *testing.T) {
 	r := newHostsRig("% 10.9.9.9", "10.0.0.2 10.0.0.3")
 	require.Empty(t, r.look(t))
 	require.Zero(t, r.processLists.Load())
+}
+
+func TestPrimaryBehindAGateway(t *testing.T) {
+	t.Parallel()
+	for dumps, unplaced := range map[string]string{"10.5.0.1 10.5.0.1": "s1", "10.0.0.2 10.0.0.3": ""} {
+		r := newHostsRig("10.%", dumps)
+		require.Empty(t, r.look(t))
+		require.Equal(t, unplaced, r.checks.hosts.unplaced)
+	}
+}
+
+func TestNewAccountIsReadBeforeAReplicaReconnects(t *testing.T) {
+	t.Parallel()
+	r := newHostsRig("%", "10.0.0.2 10.0.0.3")
+	c, s1 := r.checks.oldLogins, &r.in.Servers[0]
+	c.user = "repl"
+	c.record("s1", changed(time.Second), r.in.Now)
+	require.Empty(t, r.look(t))
+
+	r.otherPassword = "10.0.0.3"
+	c.record("s1", changed(time.Minute), r.in.Now)
+	require.False(t, c.mayAdmit(s1, "s3"))
+	require.Contains(t, r.look(t)["s1"], "'repl'@'10.0.0.3' has another password")
+	require.True(t, c.mayAdmit(s1, "s2"))
+	require.False(t, c.mayAdmit(s1, "s3"))
 }
 
 func TestUncoveredHostOutlastsThePrimary(t *testing.T) {

@@ -3,7 +3,6 @@ package checks
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -112,10 +111,10 @@ func (s sighting) admitted(hosts accounts.HostPatterns, target *topology.Server)
 	return topology.Yes
 }
 
-func (s sighting) refusedBy(hosts accounts.HostPatterns) (refused []string) {
+func (s sighting) refusedBy(hosts accounts.HostPatterns) (refused []accounts.Peer) {
 	for _, p := range s.peers {
 		if hosts.Admit(p) == topology.No {
-			refused = append(refused, p.String())
+			refused = append(refused, p)
 		}
 	}
 	return refused
@@ -127,13 +126,17 @@ type hostsAnswer struct {
 	seen     map[string]sighting
 }
 
-func askHosts(ctx context.Context, side executor.SideReader, s *topology.Server, users []string, replicas []follower) (hostsAnswer, error) {
-	names := make([]string, len(users))
-	for i, user := range users {
-		names[i] = fmt.Sprintf("'%X'", user)
-	}
-	sql := "SET SESSION lock_wait_timeout=1;SELECT User, Host, @@global.skip_name_resolve+0 AS skips_names FROM mysql.user " +
-		"WHERE HEX(User) IN (" + strings.Join(names, ",") + ") ORDER BY Host"
+// hostsQuestion is what askHosts needs to know about a server and its cluster.
+type hostsQuestion struct {
+	server     topology.Server
+	configured login
+	users      []string
+	replicas   []follower
+}
+
+func askHosts(ctx context.Context, side executor.SideReader, q *hostsQuestion) (hostsAnswer, error) {
+	s, replicas := &q.server, q.replicas
+	sql := "SET SESSION lock_wait_timeout=1;" + accountsStatement(s.Flavor, q.users)
 	if len(replicas) > 0 {
 		sql += ";" + dumpHostsStatement
 	}
@@ -143,7 +146,7 @@ func askHosts(ctx context.Context, side executor.SideReader, s *topology.Server,
 	} else if err != nil {
 		return hostsAnswer{}, err
 	}
-	a := hostsAnswer{accounts: parseHostPatterns(&tables[0], s, users)}
+	a := hostsAnswer{accounts: parseHostPatterns(&tables[0], s, q.users, q.configured)}
 	if len(tables) > 1 {
 		ctx, cancel := context.WithTimeout(ctx, lookupLimit)
 		defer cancel()
@@ -153,20 +156,6 @@ func askHosts(ctx context.Context, side executor.SideReader, s *topology.Server,
 		})
 	}
 	return a, nil
-}
-
-func parseHostPatterns(t *sqlrows.Table, s *topology.Server, users []string) map[string]accounts.HostPatterns {
-	out := map[string]accounts.HostPatterns{}
-	for _, user := range users {
-		out[user] = accounts.HostPatterns{}
-	}
-	for i := range t.Rows {
-		row := t.Row(i)
-		user := row.String("User")
-		out[user] = accounts.HostPatterns{Patterns: append(out[user].Patterns, row.String("Host")),
-			Resolves: row.String("skips_names") == "0", CIDR: accounts.UnderstandsCIDR(s)}
-	}
-	return out
 }
 
 // sight assigns the dump threads of a source to its replicas: by their own addresses, and what is left by the account.

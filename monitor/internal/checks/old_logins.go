@@ -42,6 +42,8 @@ type oldLogins struct {
 	worked map[string]workedLogin
 	// mayAdmit is false if the configured account would cut a replica off, because it does not cover its host.
 	mayAdmit func(source *topology.Server, replica string) bool
+	// accountsChanged is told of a server on which an account of replication_user was created or got a password.
+	accountsChanged func(server string)
 }
 
 type workedLogin struct {
@@ -58,7 +60,7 @@ type askedAges struct {
 func newOldLogins(l *Logins) *oldLogins {
 	return &oldLogins{logins: l, queries: newQueries[askedAges](), ages: map[string]askedAges{}, changedAt: map[string]time.Duration{},
 		reloaded: map[string]uint64{}, worked: map[string]workedLogin{},
-		mayAdmit: func(*topology.Server, string) bool { return true }}
+		mayAdmit: func(*topology.Server, string) bool { return true }, accountsChanged: func(string) {}}
 }
 
 func (c *oldLogins) poll(ctx context.Context, e *env.Env, in Input) {
@@ -116,6 +118,7 @@ func (c *oldLogins) record(server string, a askedAges, now time.Duration) {
 	if before, known := c.ages[server]; !known || before.Changes[c.user].Stamp != a.Changes[c.user].Stamp {
 		if c.changedAt[server] = now; known {
 			c.logins.passwordChanged(server)
+			c.accountsChanged(server)
 		}
 	}
 	c.ages[server] = a

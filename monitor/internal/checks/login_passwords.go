@@ -1,0 +1,107 @@
+package checks
+
+import (
+	"encoding/hex"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	gomysql "github.com/go-mysql-org/go-mysql/mysql"
+	"github.com/pingcap/tidb/pkg/parser/auth"
+
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// This file reads the accounts of a server for loginHosts. The monitor can log in only to the account for its own host,
+// so it compares the configured password with the hashes of the others.
+
+// login is the configured replication account.
+type login struct{ user, password string }
+
+// accountsStatement selects the accounts of some users, and the anonymous accounts.
+func accountsStatement(flavor topology.Flavor, users []string) string {
+	names := []string{"''"}
+	for _, user := range users {
+		names = append(names, fmt.Sprintf("'%X'", user))
+	}
+	hash := "HEX(authentication_string)"
+	if flavor == topology.MySQL {
+		hash = "IF(User_attributes LIKE '%additional_password%', 'several', " + hash + ")"
+	}
+	return "SELECT User, Host, plugin, " + hash + " AS hash, @@global.skip_name_resolve+0 AS skips_names FROM mysql.user " +
+		"WHERE HEX(User) IN (" + strings.Join(names, ",") + ") ORDER BY Host"
+}
+
+func parseHostPatterns(t *sqlrows.Table, s *topology.Server, users []string, configured login) map[string]accounts.HostPatterns {
+	rows := map[string][]sqlrows.Row{}
+	rules := accounts.HostPatterns{CIDR: accounts.UnderstandsCIDR(s)}
+	for i := range t.Rows {
+		row := t.Row(i)
+		rows[row.String("User")] = append(rows[row.String("User")], row)
+		rules.Resolves = row.String("skips_names") == "0"
+	}
+	out := map[string]accounts.HostPatterns{}
+	for _, user := range users {
+		hosts := rules
+		hosts.Patterns = hostsOf(rows[user])
+		if user == configured.user && len(hosts.Patterns) > 0 {
+			hosts.Anonymous = hostsOf(rows[""])
+			hosts.Patterns, hosts.OtherPassword = splitByPassword(rows[user], configured.password)
+		}
+		out[user] = hosts
+	}
+	return out
+}
+
+func hostsOf(rows []sqlrows.Row) (hosts []string) {
+	for _, row := range rows {
+		hosts = append(hosts, row.String("Host"))
+	}
+	return hosts
+}
+
+// splitByPassword separates the hosts of the accounts that have another password than the configured one. If all
+// accounts have, the configuration is as likely to be wrong, and Logins reports that.
+func splitByPassword(rows []sqlrows.Row, password string) (same, other []string) {
+	if len(rows) == 1 {
+		return hostsOf(rows), nil
+	}
+	for _, row := range rows {
+		if hasPassword(row.String("plugin"), row.String("hash"), password) == topology.No {
+			other = append(other, row.String("Host"))
+		} else {
+			same = append(same, row.String("Host"))
+		}
+	}
+	if len(same) == 0 {
+		return other, nil
+	}
+	return same, other
+}
+
+var (
+	nativeHash = regexp.MustCompile(`^\*[0-9A-Fa-f]{40}$`)
+	// The pattern bounds the rounds, and thereby the time of a comparison.
+	sha2Hash = regexp.MustCompile(`^\$A\$0[0-9A-F]{2}\$[^$]{63}$`)
+)
+
+// hasPassword compares a password with an authentication string in hexadecimal. It knows each flavor's default plugin.
+func hasPassword(plugin, hexHash, password string) topology.Tri {
+	hash, err := hex.DecodeString(hexHash)
+	switch {
+	case err != nil || !slices.Contains([]string{gomysql.AUTH_NATIVE_PASSWORD, gomysql.AUTH_CACHING_SHA2_PASSWORD}, plugin):
+		return topology.Unknown
+	case len(hash) == 0:
+		return topology.TriOf(password == "")
+	case plugin == gomysql.AUTH_NATIVE_PASSWORD && nativeHash.Match(hash):
+		return topology.TriOf(strings.EqualFold(auth.EncodePassword(password), string(hash)))
+	case plugin == gomysql.AUTH_CACHING_SHA2_PASSWORD && sha2Hash.Match(hash):
+		if same, err := auth.CheckHashingPassword(hash, password, plugin); err == nil {
+			return topology.TriOf(same)
+		}
+	}
+	return topology.Unknown
+}
