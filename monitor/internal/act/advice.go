@@ -119,7 +119,7 @@ func (c command) noun() string {
 
 // foresee plans a command from what is known already.
 func (l *Leader) foresee(s *snapshot.Snapshot, c command) error {
-	p, i := s.Current()
+	p, _ := s.Current()
 	if !Linked || l.env.Policy.ReplicationUser == "" || p == nil && s.Election.Role != election.Primary {
 		return nil // the monitor that would run it has another configuration, or knows more
 	}
@@ -129,10 +129,8 @@ func (l *Leader) foresee(s *snapshot.Snapshot, c command) error {
 		return nil // only the primary monitor advises one
 	case c.kind == operation.Flashback:
 		return l.term.healer.ForeseeFlashback(s, r)
-	case c.kind == operation.Failover && p != nil && p.Up(): // as in oust
-		failed := *s
-		failed.Servers = snapshot.Amend(s.Servers, i, func(sv *topology.Server) { sv.Evidence = topology.WriteFailed })
-		s, r.Force = &failed, r.Force && p.SemiSync.Weakness() != ""
+	case c.kind == operation.Failover && p != nil && p.Up():
+		s, r.Force = withFailedPrimary(s), r.Force && !protectsCommits(p)
 	}
 	cluster := l.planner.Known(s, r)
 	l.vouch(&cluster, r)

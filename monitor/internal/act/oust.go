@@ -48,16 +48,25 @@ func (l *Leader) ousts(r operation.Request) bool {
 	return r.Kind == operation.Failover && failover.Running(s) && !resetting
 }
 
+// withFailedPrimary returns a copy of a snapshot in which the running primary fails the write probe.
+func withFailedPrimary(s *snapshot.Snapshot) *snapshot.Snapshot {
+	failed := *s
+	_, i := s.Current()
+	failed.Servers = snapshot.Amend(s.Servers, i, func(sv *topology.Server) { sv.Evidence = topology.WriteFailed })
+	return &failed
+}
+
+// protectsCommits reports whether a primary answers and loses no confirmed commit. Force then overrides no refusal.
+func protectsCommits(p *topology.Server) bool { return p.Up() && p.SemiSync.Weakness() == "" }
+
 // oust plans that failover and, unless it is a dry run, starts it. The plan must have the accepted note, unless that is empty.
 func (l *Leader) oust(ctx context.Context, r operation.Request, accepted string, dryRun bool) (plan operation.Plan, id string, err error) {
 	x := l.term.x
 	observed := x.Snapshot
 	defer func() { x.Snapshot = observed }()
-	p, i := observed.Current()
+	p, _ := observed.Current()
 	if p.Up() {
-		failed := *observed
-		failed.Servers = snapshot.Amend(failed.Servers, i, func(sv *topology.Server) { sv.Evidence = topology.WriteFailed })
-		x.Snapshot = &failed
+		x.Snapshot = withFailedPrimary(observed)
 	}
 	c := l.planner.Prepare(ctx, x, r)
 	r.NotBefore = l.failover.UnpublishedAt(observed, x.Now())
@@ -67,7 +76,7 @@ func (l *Leader) oust(ctx context.Context, r operation.Request, accepted string,
 	unforced.Force = false
 	plan, err = l.planner.Plan(ctx, x, c, unforced)
 	if refused, ok := errors.AsType[*operation.RefusedError](err); ok && r.Force {
-		if p.Up() && p.SemiSync.Weakness() == "" {
+		if protectsCommits(p) {
 			return plan, "", withoutOverrides(refused, p.Name)
 		}
 		plan, err = l.planner.Plan(ctx, x, c, r)

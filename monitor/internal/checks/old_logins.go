@@ -192,8 +192,11 @@ func (c *oldLogins) annotate(sv *topology.Server) {
 	if !found {
 		return
 	}
+	change, remedy := "the replication password was changed", "give every monitor the new replication_password and "
+	if old.Reloaded && !c.worked[sv.Name].outdated {
+		change, remedy = "this monitor was reloaded with another replication login", "check replication_password in every monitor, and "
+	}
 	sv.Faults = append(slices.Clip(sv.Faults), topology.Fault{Code: topology.CodeOldPassword,
-		Text: fmt.Sprintf("%s connected to %s before the replication password was changed, and may be refused at its next connection", sv.Name, old.Source),
-		Remedy: "give every monitor the new replication_password and " + topology.ReloadPassword +
-			"; if the replica does not get it within a minute, lockstepctl rejoin " + sv.Name})
+		Text:   fmt.Sprintf("%s connected to %s before %s, and may be refused at its next connection", sv.Name, old.Source, change),
+		Remedy: remedy + topology.ReloadPassword + "; if the replica does not get it within a minute, lockstepctl rejoin " + sv.Name})
 }

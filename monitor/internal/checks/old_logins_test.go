@@ -69,6 +69,8 @@ func TestPasswordChangedInTheConfiguration(t *testing.T) {
 	require.Empty(t, c.found)
 	c.find(in, graph)
 	require.True(t, c.found["s2"].Reloaded)
+	c.annotate(&in.Servers[1])
+	require.Contains(t, in.Servers[1].Faults[0].Remedy, "check replication_password", "it may be mistyped")
 	require.False(t, c.found["s2"].Replaceable, "its thread is not known yet, so the change could not be recognized")
 
 	c.record("s2", thread(7, 100*time.Second, in.Now), in.Now)
