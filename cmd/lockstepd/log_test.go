@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/internal/util/logsink"
 )
 
 // answers waits until a daemon answers a path with a status.
@@ -82,10 +83,10 @@ func TestLogReaderIsGone(t *testing.T) {
 func TestConsoleLogHasNoControls(t *testing.T) {
 	const text = "a\x1b[2J\nb\u009b\u202e"
 	var out strings.Builder
-	w := newLogWriter(&out)
+	w := logsink.NewWriter(&out)
 	log := newLogger(&config.File{LogLevel: "info", LogFormat: "console"}, w)
 	log.Warn().Str("user", text).Strs("warnings", []string{text}).Msg(text)
-	w.flush()
+	w.Flush()
 	require.Equal(t, 3, strings.Count(out.String(), "a?[2J b??"), out.String())
 	require.NotContains(t, out.String(), "\x1b")
 	require.Equal(t, 1, strings.Count(out.String(), "\n"))

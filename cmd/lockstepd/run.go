@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/manpages"
+	"github.com/lockstep-ha/lockstep/internal/util/logsink"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
 
@@ -29,8 +30,8 @@ var errConfig = errors.New("configuration")
 var errUsage = errors.New("usage")
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	log := newLogWriter(stderr)
-	defer log.flush()
+	log := logsink.NewWriter(stderr)
+	defer log.Flush()
 	root := newRoot(stdout, log)
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
@@ -38,7 +39,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		if ctx.Err() != nil { // it was also told to stop
 			return exitOK
 		}
-		log.flush()
+		log.Flush()
 		err = restart.execute()
 	}
 	if err == nil {
@@ -54,7 +55,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return exitError
 }
 
-func newRoot(stdout io.Writer, stderr *logWriter) *cobra.Command {
+func newRoot(stdout io.Writer, stderr *logsink.Writer) *cobra.Command {
 	var path string
 	root := &cobra.Command{
 		Use:   "lockstepd",

@@ -17,6 +17,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/wiring/outputs"
 	"github.com/lockstep-ha/lockstep/internal/util/boottime"
+	"github.com/lockstep-ha/lockstep/internal/util/logsink"
 	"github.com/lockstep-ha/lockstep/monitor/api"
 )
 
@@ -28,7 +29,7 @@ const (
 )
 
 // serve runs the daemon until ctx ends.
-func serve(ctx context.Context, path string, stderr *logWriter) error {
+func serve(ctx context.Context, path string, stderr *logsink.Writer) error {
 	f, err := load(path)
 	if err != nil {
 		return err

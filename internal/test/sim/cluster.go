@@ -11,6 +11,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/util/logsink"
 	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -373,7 +374,8 @@ func (c *cluster) start(i int) {
 	}
 	cfg.Policy.FenceOnLostMajority = o.FenceMinority && o.Mode == election.MajorityOfAll
 	cfg.Policy.RebuildTimeout = 2 * time.Minute
-	options := []monitor.Option{monitor.WithFleet(m), monitor.WithClock(m), monitor.WithRand(m.rng), monitor.WithLogger(c.log)}
+	options := []monitor.Option{monitor.WithFleet(m), monitor.WithClock(m), monitor.WithRand(m.rng),
+		monitor.WithLogger(logsink.Direct(c.log))}
 	if o.Members {
 		options = append(options, monitor.WithFleet(&resizable{m, c.names()}))
 	}
