@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -58,7 +59,8 @@ func (d *derived) listReader() members.Reader {
 }
 
 // deriveWith is derive for the servers of a stored list, or for the configured ones if its version is zero.
-func deriveWith(given Config, l members.List) (derived, error) {
+// The servers are reached with dial, unless that is nil.
+func deriveWith(given Config, l members.List, dial dialer.Func) (derived, error) {
 	c := given
 	if l.Version == 0 {
 		l = given.list()
@@ -70,6 +72,11 @@ func deriveWith(given Config, l members.List) (derived, error) {
 	if len(l.Lost) > 0 {
 		former, _ := derive(given.withList(members.List{Servers: l.Lost})) // they need not make a valid cluster
 		d.lost = former.servers
+	}
+	for _, servers := range [][]backend.Server{d.servers, d.lost} {
+		for i := range servers {
+			dialer.Set(&servers[i], dial)
+		}
 	}
 	return d, err
 }
@@ -131,10 +138,10 @@ func (m *Monitor) nextDerived() (next derived, ok bool) {
 		return next, false
 	}
 	given := cmp.Or(m.pending, &m.derived).given
-	next, err := deriveWith(given, list)
+	next, err := deriveWith(given, list, m.dial)
 	if err != nil {
 		m.members.Rejected(err)
-		if next, err = deriveWith(given, m.list); err != nil || m.pending == nil {
+		if next, err = deriveWith(given, m.list, m.dial); err != nil || m.pending == nil {
 			m.pending = nil
 			return next, false
 		}
@@ -229,7 +236,7 @@ func (sl *serverList) change(ctx context.Context, x *executor.Executor) (again t
 		Restored:    sl.store.Closed.Restored(),
 		Connections: func(server string) int { return sl.view.Load().Servers[s.Index(server)].Connections },
 		Check: func(l members.List) error {
-			_, err := deriveWith(sl.given, l)
+			_, err := deriveWith(sl.given, l, nil)
 			return err
 		},
 		Attach:    func(r members.Request) (string, error) { return sl.attach(ctx, s, r) },

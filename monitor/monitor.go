@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"math/rand/v2"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +17,8 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
+	"github.com/lockstep-ha/lockstep/internal/util/logsink"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -31,7 +35,9 @@ type Monitor struct {
 	// timing and cluster are copies for other goroutines; Reconfigure never changes them.
 	timing    locks.Timing
 	cluster   string
+	sink      logsink.Log
 	log       zerolog.Logger
+	dial      dialer.Func
 	clock     Clock
 	rng       *rand.Rand
 	fleet     func(d derived, c Clock) (Fleet, error)
@@ -62,8 +68,26 @@ type Monitor struct {
 // Option changes how a Monitor is made.
 type Option func(*Monitor)
 
-// WithLogger sets the logger; without it nothing is logged.
-func WithLogger(l zerolog.Logger) Option { return func(m *Monitor) { m.log = l } }
+// WithLogger sets the logger; without it or WithSlog nothing is logged. The logger's hooks and writer run on a
+// goroutine of their own, and cannot stop the monitor by blocking or panicking. While they block, 4096 lines are
+// kept; the event log_lost counts the rest.
+func WithLogger(l zerolog.Logger) Option { return func(m *Monitor) { m.sink = logsink.Guard(l) } }
+
+// WithSlog is WithLogger for a logger of log/slog. In a program that calls zerolog.SetGlobalLevel, that level
+// applies too.
+func WithSlog(l *slog.Logger) Option { return func(m *Monitor) { m.sink = logsink.Slog(l) } }
+
+// WithDialer makes the monitor open all its connections to the servers with dial, for example through a tunnel.
+// dial gets "tcp" and the unresolved address of a server, or "unix" and a path. It is called concurrently, and must
+// return when ctx ends. Its connections must support deadlines and outlive ctx, and one address must lead to one
+// server. If a connection is no *net.TCPConn, the monitor notices its end only at the next probe. A failure
+// of a tunnel does not prove that a server is dead, so a failover then waits until the primary's locks have expired.
+//
+// Other programs cannot use dial: neither the commands of the Policy, nor the servers, which replicate and clone from
+// each other at PrivateAddress or Address. ReadHistory takes no options, and connects directly.
+func WithDialer(dial func(ctx context.Context, network, address string) (net.Conn, error)) Option {
+	return func(m *Monitor) { m.dial = dial }
+}
 
 // WithClock sets the clock, for tests in virtual time.
 func WithClock(c Clock) Option { return func(m *Monitor) { m.clock = c } }
@@ -87,13 +111,13 @@ func RoutingOnly() Option { return func(m *Monitor) { m.routingOnly = m.cfg.Poli
 // New makes a monitor. It opens no connection; errors are those of the
 // configuration, all at once.
 func New(cfg Config, opts ...Option) (*Monitor, error) {
-	d, err := deriveWith(cfg, members.List{})
+	d, err := deriveWith(cfg, members.List{}, nil)
 	if err != nil {
 		return nil, err
 	}
 	m := &Monitor{
 		parts: parts{derived: d, instance: max(rand.Uint32(), 1)}, timing: d.timing,
-		cluster: d.cfg.Cluster, log: zerolog.Nop(), clock: newRealClock(),
+		cluster: d.cfg.Cluster, sink: logsink.Guard(zerolog.Nop()), clock: newRealClock(),
 		rng:   rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		fleet: connect, resizable: true,
 		stopped: make(chan struct{}),
@@ -104,12 +128,12 @@ func New(cfg Config, opts ...Option) (*Monitor, error) {
 	if m.routingOnly && !cfg.Passive {
 		return nil, errors.New("the option RoutingOnly needs Passive: a monitor that takes locks must run all checks")
 	}
-	if m.list.Version > 0 { // see InPlaceOf
-		if m.derived, err = deriveWith(cfg, m.list); err != nil {
+	if m.list.Version > 0 || m.dial != nil { // see InPlaceOf and WithDialer
+		if m.derived, err = deriveWith(cfg, m.list, m.dial); err != nil {
 			return nil, err
 		}
 	}
-	m.log = m.log.With().Str("cluster", d.cfg.Cluster).Logger()
+	m.log = m.sink.Logger.With().Str("cluster", d.cfg.Cluster).Logger()
 	m.assemble()
 	m.view.Store(m.builder.blank("the monitor has not probed the servers yet"))
 	return m, nil
@@ -134,8 +158,10 @@ func (m *Monitor) Run(ctx context.Context) error {
 		return ErrRunning
 	}
 	defer close(m.stopped)
+	defer m.sink.Flush()
 	core, err := m.fleet(m.derived, m.clock)
 	if err != nil {
+		m.view.publish(m.builder.blank("the monitor could not start: " + err.Error()))
 		return fmt.Errorf("cluster %s: %w", m.cfg.Cluster, err)
 	}
 	fleet := executor.NewFleet(core)

@@ -21,6 +21,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -52,7 +53,11 @@ type Server struct {
 	// limit counts the connections; nil outside a fleet. turn is set for a side connection.
 	limit *allowance.Limit
 	turn  *turn
+	dialSlot
 }
+
+// dialSlot is set with dialer.Set.
+type dialSlot = dialer.Slot
 
 // Config is what a Fleet is made from.
 type Config struct {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 )
 
 // socket is a TCP or unix connection.
@@ -45,7 +46,7 @@ type lockConn struct {
 const maxGreeting = 512
 
 func dialLock(ctx context.Context, srv Server, network, addr string) (*lockConn, error) {
-	c, err := srv.limit.Dial(ctx, network, addr)
+	c, err := srv.limit.DialWith(ctx, dialer.Of(&srv), network, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -55,11 +56,24 @@ func dialLock(ctx context.Context, srv Server, network, addr string) (*lockConn,
 	return &lockConn{socket: c.Socket, counted: c}, nil
 }
 
+// peerIP is the IP address of the server; "" if that is unknown. The connection of a program's own dialer may end at a
+// tunnel, which all servers share.
+func peerIP(srv Server, c net.Conn) string {
+	if dialer.Of(&srv) == nil {
+		host, _, _ := net.SplitHostPort(c.RemoteAddr().String()) // a unix socket has none
+		return host
+	}
+	if host, _, _ := net.SplitHostPort(srv.Address); net.ParseIP(host) != nil {
+		return host
+	}
+	return ""
+}
+
 // linger sets what a close does with unsent bytes: 0 resets, -1 sends them. A
 // unix socket has no such setting, and no need of it.
 func (c *lockConn) linger(seconds int) {
 	c.cuts.Store(seconds == 0)
-	if tcp, ok := c.socket.(*net.TCPConn); ok {
+	if tcp, ok := c.socket.(interface{ SetLinger(seconds int) error }); ok {
 		// It does not fail on an open socket in a way that matters: without it the
 		// close is merely slower.
 		_ = tcp.SetLinger(seconds)

@@ -52,11 +52,11 @@ func (h *hangups) add(c *lockConn, fn func()) (stop func()) {
 	if n, ok := c.socket.(hangupNotifier); ok {
 		return n.AfterHangup(fn)
 	}
-	h.start.Do(func() { h.running.Go(h.run) })
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return func() {}
 	}
+	h.start.Do(func() { h.running.Go(h.run) })
 	h.mu.Lock()
 	h.next++
 	if h.next <= 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -127,6 +128,9 @@ func logInWith(ctx context.Context, srv Server, password string) (*session, erro
 	cfg.AllowFallbackToPlaintext = srv.TLSOptional
 	cfg.Logger = &mysql.NopLogger{}
 	cfg.ConnectionAttributes = "program_name:lockstep"
+	if dialer.Of(&srv) != nil {
+		srv.last = nil // the dialer resolves names
+	}
 	cfg.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		c, err := dialLock(ctx, srv, network, srv.last.target(ctx, network, addr, srv.anew))
 		if err == nil && srv.proxied {
@@ -136,7 +140,7 @@ func logInWith(ctx context.Context, srv Server, password string) (*session, erro
 			return nil, err
 		}
 		srv.last.reached(c)
-		c.recovered, s.net = srv.recovered, c
+		c.recovered, s.net, s.peerIP = srv.recovered, c, peerIP(srv, c)
 		return c, nil
 	}
 	connector, err := mysql.NewConnector(cfg)
@@ -177,9 +181,6 @@ func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flav
 		return fmt.Errorf("start session: %w: asked for %v, it is %d s", locks.ErrWaitTimeout, w, got)
 	}
 	s.version, s.flavor = topology.ParseVersion(row.String("version"))
-	if host, _, err := net.SplitHostPort(s.net.RemoteAddr().String()); err == nil {
-		s.peerIP = host
-	}
 	if want != topology.FlavorUnknown && want != s.flavor {
 		return fmt.Errorf("%w: the server is %s (version %s), the configuration says flavor = %s", errUnsupported, s.flavor, s.version.Text, want)
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 )
 
 // How long a closed connection counts at least, and half of how long at most, if the server never ends it. A proxy may
@@ -24,6 +26,14 @@ const resolveLimit = 250 * time.Millisecond
 
 // DialContext opens a connection without counting it. Only tests in virtual time replace it.
 var DialContext = new(net.Dialer).DialContext
+
+// Open opens a connection without counting it, with a program's own dialer unless that is nil.
+func Open(ctx context.Context, own dialer.Func, network, address string) (net.Conn, error) {
+	if own != nil {
+		return own(ctx, network, address)
+	}
+	return DialContext(ctx, network, address)
+}
 
 // Limit bounds the connections to each server that it dials. A nil Limit only dials.
 type Limit struct {
@@ -73,23 +83,27 @@ func (l *Limit) NextEnd() <-chan struct{} {
 
 // Dial waits until the limit allows another connection, and opens it.
 func (l *Limit) Dial(ctx context.Context, network, address string) (*Conn, error) {
+	return l.DialWith(ctx, nil, network, address)
+}
+
+// DialWith is Dial with a program's own dialer, unless that is nil. Such a dialer resolves names itself, and its
+// connections may end at a tunnel, so they are counted by address.
+func (l *Limit) DialWith(ctx context.Context, own dialer.Func, network, address string) (*Conn, error) {
 	c := &Conn{limit: l, address: address}
 	c.ended, c.markEnded = context.WithCancel(context.Background())
-	if err := l.await(ctx, c); err != nil {
+	if err := l.await(ctx, c, own == nil); err != nil {
 		return nil, err
 	}
-	conn, err := DialContext(ctx, network, address)
+	conn, err := Open(ctx, own, network, address)
 	if err != nil {
 		c.end()
 		return nil, err
 	}
 	var ok bool
 	if c.Socket, ok = conn.(Socket); !ok {
-		_ = conn.Close()
-		c.end()
-		return nil, &net.OpError{Op: "dial", Net: network, Err: net.UnknownNetworkError(network)}
+		c.Socket = stream{conn}
 	}
-	if l != nil && network == "tcp" {
+	if l != nil && own == nil && network == "tcp" {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.conns[c] = conn.RemoteAddr().String()
@@ -97,13 +111,13 @@ func (l *Limit) Dial(ctx context.Context, network, address string) (*Conn, error
 	return c, nil
 }
 
-func (l *Limit) await(ctx context.Context, c *Conn) error {
+func (l *Limit) await(ctx context.Context, c *Conn, resolves bool) error {
 	if l == nil {
 		return nil
 	}
 	// A name can move away from a server that hangs.
 	var targets []string
-	if l.Room() == 0 {
+	if resolves && l.Room() == 0 {
 		targets = resolve(ctx, c.address)
 	}
 	for {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -96,7 +97,9 @@ func (c Copier) account(o operation.CopyOrder) operation.Login {
 // server connects as the monitor does, but with the account of the copy.
 func (c Copier) server(o operation.CopyOrder, name string) datacopy.Server {
 	s, account := c.Login(name), c.account(o)
-	return datacopy.Server{Name: name, Config: datacopy.Login(s.Address, account.User, account.Password, s.TLS, s.TLSOptional)}
+	login := datacopy.Login(s.Address, account.User, account.Password, s.TLS, s.TLSOptional)
+	login.DialFunc = dialer.Of(&s)
+	return datacopy.Server{Name: name, Config: login}
 }
 
 func (c Copier) beginDump(o operation.CopyOrder) operation.Copy {

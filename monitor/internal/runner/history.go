@@ -85,6 +85,7 @@ func (r *Runner) Publish() {
 	}
 	list, h.changed = append(list, h.closed...), false
 	h.published.Store(&list)
+	r.Published.Raise()
 }
 
 // Records returns its own operations, newest first. It is the only method that other goroutines may call.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -29,6 +30,8 @@ type Runner struct {
 	BeginTask BeginTask
 	// Shared is the history of the whole cluster.
 	Shared *history.History
+	// Published is raised when Records has changed. Any goroutine may wait for it.
+	Published task.Signal
 	// Login returns how the monitor connects to a server.
 	Login func(server string) backend.Server
 

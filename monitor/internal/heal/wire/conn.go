@@ -16,6 +16,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 )
 
@@ -49,7 +50,7 @@ func connect(ctx context.Context, srv backend.Server, setup []string) (_ *Conn, 
 	c := &Conn{}
 	dialing, cancel := context.WithTimeout(ctx, silenceLimit)
 	defer cancel()
-	if c.socket, err = allowance.DialContext(dialing, network, address); err != nil {
+	if c.socket, err = allowance.Open(dialing, dialer.Of(&srv), network, address); err != nil {
 		return nil, err
 	}
 	c.attach(ctx)

@@ -1,0 +1,34 @@
+// Package dialer carries a program's own way of connecting to the code that connects, without an exported name in
+// the packages between them.
+package dialer
+
+import (
+	"context"
+	"net"
+)
+
+// Func opens a connection, as net.Dialer.DialContext does.
+type Func = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// Slot holds a Func. A struct that embeds it under an unexported alias is a Holder, and stays comparable.
+type Slot struct{ dial *Func }
+
+func (s *Slot) slot() *Slot { return s }
+
+// Holder is a pointer to a struct that embeds a Slot, such as *backend.Server.
+type Holder interface{ slot() *Slot }
+
+// Set makes all connections of h use dial; nil stands for the system's dialer.
+func Set(h Holder, dial Func) {
+	if h.slot().dial = nil; dial != nil {
+		h.slot().dial = new(checked(dial))
+	}
+}
+
+// Of returns the Func of h; nil for the system's dialer.
+func Of(h Holder) Func {
+	if dial := h.slot().dial; dial != nil {
+		return *dial
+	}
+	return nil
+}
