@@ -16,7 +16,8 @@
 //   - [github.com/lockstep-ha/lockstep/monitor] watches a cluster, names its primary, and fails it over.
 //   - [github.com/lockstep-ha/lockstep/monitor/configfile] loads the configuration that "lockstepctl init" writes.
 //   - [github.com/lockstep-ha/lockstep/monitor/api] serves the HTTP API, which lockstepctl uses.
-//   - [github.com/lockstep-ha/lockstep/monitor/publish] delivers events, and updates service discovery.
+//   - [github.com/lockstep-ha/lockstep/monitor/events] delivers events, such as a change of the primary.
+//   - [github.com/lockstep-ha/lockstep/monitor/publish] runs hooks, and updates service discovery.
 //
 // # Without a monitor
 //

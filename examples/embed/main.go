@@ -18,7 +18,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/monitor"
-	"github.com/lockstep-ha/lockstep/monitor/publish"
+	"github.com/lockstep-ha/lockstep/monitor/events"
 )
 
 func main() {
@@ -45,6 +45,6 @@ func run(ctx context.Context, servers []string) error {
 	if err != nil {
 		return err
 	}
-	go publish.Follow(ctx, m, logger, func(e publish.Event) { fmt.Println(e.Name, e.Server) })
+	go events.Follow(ctx, m, func(e events.Event) { fmt.Println(e.Name, e.Server) })
 	return m.Run(ctx)
 }

@@ -7,6 +7,9 @@
 //
 // What it says about the primary is what the view says. Where the view offers none,
 // or has expired, every check fails.
+//
+// The package serves nothing on http.DefaultServeMux. But the Prometheus client imports expvar, which registers /debug/vars there,
+// with the program's command line. Do not serve that mux to others.
 package api
 
 import (

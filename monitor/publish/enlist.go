@@ -14,6 +14,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/viewloop"
 )
 
 const (
@@ -37,7 +38,7 @@ const (
 // become critical TTL after the monitor ends.
 func Enlist(ctx context.Context, src Source, service *ConsulService, log zerolog.Logger, counters *Counters) {
 	e := newEnlister(src, service, log, counters)
-	each(ctx, src, func(v monitor.View) {
+	viewloop.Run(ctx, src, func(v monitor.View) {
 		if ctx.Err() == nil {
 			e.look(ctx, v)
 		}

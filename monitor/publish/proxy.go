@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/viewloop"
 )
 
 // Proxy is a program between clients and servers that is kept leading to the primary
@@ -48,7 +49,7 @@ func Drive(ctx context.Context, src Source, p Proxy, log zerolog.Logger, counter
 	if m, ok := src.(attacher); ok {
 		defer m.Attach(d.traffic)()
 	}
-	each(ctx, src, func(v monitor.View) {
+	viewloop.Run(ctx, src, func(v monitor.View) {
 		if ctx.Err() != nil {
 			v.Primary, v.Servers = nil, nil // nobody will say when they change
 		}

@@ -106,25 +106,3 @@ func TestHAProxyIsDrained(t *testing.T) {
 	d.look(t.Context(), held)
 	require.ErrorIs(suite.Safety(t), read(time.Minute), io.EOF)
 }
-
-func TestSwitchoverLosesNoPrimary(t *testing.T) {
-	for name, tc := range map[string]struct {
-		then func(*monitor.View)
-		want []string
-	}{
-		"done":              {func(v *monitor.View) { v.Drain, v.Primary = nil, &monitor.Endpoint{Name: "s2"} }, []string{"primary_changed s2 s1>s2"}},
-		"undone":            {func(v *monitor.View) { v.Drain, v.Primary = nil, calm().Primary }, []string{}},
-		"abandoned":         {func(v *monitor.View) { v.Drain, v.TakenAt = nil, v.TakenAt.Add(time.Second) }, []string{"primary_lost s1 s1>"}},
-		"the server fails":  {func(v *monitor.View) { v.Servers[0].ReadOnly = nil }, []string{"primary_lost s1 s1>"}},
-		"the monitor hangs": {func(v *monitor.View) { v.Servers[0].ProbeAgeMS = 9000 }, []string{"primary_lost s1 s1>", "outage s1"}},
-	} {
-		var d Deriver
-		v := calm()
-		v.TakenAt = time.Now()
-		d.Next(copyOf(t, v), nil)
-		v.Primary, v.Drain, v.Servers[0].ReadOnly = nil, &monitor.DrainView{Server: "s1", Hold: true}, new(true)
-		require.Empty(t, d.Next(copyOf(t, v), nil), name)
-		tc.then(&v)
-		require.Equal(t, tc.want, short(d.Next(copyOf(t, v), nil)), name)
-	}
-}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/viewloop"
 )
 
 // Entry is what is written into service discovery for a cluster, as JSON under
@@ -78,7 +79,7 @@ const (
 // the entry of its successor.
 func Register(ctx context.Context, src Source, store Store, log zerolog.Logger, counters *Counters) {
 	r := registrar{instance: rand.Text(), src: src, store: store, teller: tellerOf(store.Name(), log, counters)}
-	each(ctx, src, func(v monitor.View) {
+	viewloop.Run(ctx, src, func(v monitor.View) {
 		if ctx.Err() == nil {
 			r.look(ctx, v)
 		}

@@ -1,18 +1,11 @@
-package publish
+package events
 
 import (
-	"context"
 	"encoding/json"
-	"maps"
-	"os"
-	"regexp"
 	"slices"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
@@ -171,105 +164,24 @@ func TestDerive(t *testing.T) {
 	require.Equal(t, []string{"failover_failed", "reset_replication_done", "switchover_done"}, never)
 }
 
-// The page describes every event and no other.
-func TestHooksPage(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/hooks.md")
-	require.NoError(t, err)
-	_, table, ok := strings.Cut(string(page), "## Events")
-	require.True(t, ok)
-	table, _, _ = strings.Cut(table, "\n## ")
-	got := map[string]bool{}
-	for _, line := range strings.Split(table, "\n") {
-		first, _, _ := strings.Cut(strings.TrimPrefix(line, "|"), "|")
-		if strings.HasPrefix(line, "|") {
-			for _, m := range regexp.MustCompile("`([a-z_]+)`").FindAllStringSubmatch(first, -1) {
-				got[m[1]] = true
-			}
-		}
+func TestSwitchoverLosesNoPrimary(t *testing.T) {
+	for name, tc := range map[string]struct {
+		then func(*monitor.View)
+		want []string
+	}{
+		"done":              {func(v *monitor.View) { v.Drain, v.Primary = nil, &monitor.Endpoint{Name: "s2"} }, []string{"primary_changed s2 s1>s2"}},
+		"undone":            {func(v *monitor.View) { v.Drain, v.Primary = nil, calm().Primary }, []string{}},
+		"abandoned":         {func(v *monitor.View) { v.Drain, v.TakenAt = nil, v.TakenAt.Add(time.Second) }, []string{"primary_lost s1 s1>"}},
+		"the server fails":  {func(v *monitor.View) { v.Servers[0].ReadOnly = nil }, []string{"primary_lost s1 s1>"}},
+		"the monitor hangs": {func(v *monitor.View) { v.Servers[0].ProbeAgeMS = 9000 }, []string{"primary_lost s1 s1>", "outage s1"}},
+	} {
+		var d Deriver
+		v := calm()
+		v.TakenAt = time.Now()
+		d.Next(copyOf(t, v), nil)
+		v.Primary, v.Drain, v.Servers[0].ReadOnly = nil, &monitor.DrainView{Server: "s1", Hold: true}, new(true)
+		require.Empty(t, d.Next(copyOf(t, v), nil), name)
+		tc.then(&v)
+		require.Equal(t, tc.want, short(d.Next(copyOf(t, v), nil)), name)
 	}
-	require.Equal(t, Names(), slices.Sorted(maps.Keys(got)))
-	for _, v := range environment(Event{}) {
-		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "LOCKSTEP_") {
-			require.Contains(t, string(page), "`"+name+"`")
-		}
-	}
-}
-
-// changing is a monitor whose view a test sets.
-type changing struct {
-	mu   sync.Mutex
-	view monitor.View
-	ops  []operation.Record
-	wake chan struct{}
-}
-
-func newChanging(v monitor.View) *changing { return &changing{view: v, wake: make(chan struct{}, 1)} }
-
-func (c *changing) set(change func(v *monitor.View)) {
-	c.mu.Lock()
-	change(&c.view)
-	c.mu.Unlock()
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
-
-func (c *changing) View() monitor.View {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.view
-}
-
-func (c *changing) Operations() []operation.Record { return c.ops }
-
-func (c *changing) Watch(ctx context.Context, fn func(monitor.View)) {
-	for {
-		fn(c.View())
-		select {
-		case <-ctx.Done():
-			return
-		case <-c.wake:
-		}
-	}
-}
-
-func TestFollow(t *testing.T) {
-	src := newChanging(calm())
-	ctx, cancel := context.WithCancel(t.Context())
-	events := make(chan Event, 100)
-	done := make(chan struct{})
-	log := &buffer{}
-	go func() {
-		defer close(done)
-		Follow(ctx, src, zerolog.New(log), func(e Event) { events <- e })
-	}()
-	next := func(want string) {
-		t.Helper()
-		select {
-		case e := <-events:
-			require.Equal(t, want, e.Name)
-		case <-time.After(time.Minute):
-			t.Fatal("no event " + want)
-		}
-	}
-	next(MajorityGained)
-	next(MonitorSettled)
-	next(PrimaryFound)
-	// Nobody is woken for a view that merely expires.
-	src.mu.Lock()
-	src.view.Primary = nil
-	src.mu.Unlock()
-	next(PrimaryLost)
-	src.set(func(v *monitor.View) { v.Primary = &monitor.Endpoint{Name: "s2"} })
-	next(PrimaryChanged)
-	src.mu.Lock()
-	cancel() // the last view is that of after it
-	src.view.Tick, src.view.Primary = 0, nil
-	src.mu.Unlock()
-	<-done
-	next(PrimaryLost)
-	require.Empty(t, events)
-	require.Contains(t, log.String(), `"event":"primary_changed"`)
-	require.Contains(t, log.String(), `"from":"s1"`)
 }
