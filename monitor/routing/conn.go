@@ -5,6 +5,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"slices"
+	"sync/atomic"
 
 	"github.com/go-sql-driver/mysql"
 
@@ -30,7 +31,7 @@ func (k *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err := k.level.check(); err != nil {
 		return nil, err
 	}
-	c := &conn{connector: k}
+	c := &conn{connector: k, serial: k.r.serials.Add(1)}
 	if k.r.checker.Load() == nil {
 		// Arguments are converted before it is known where they go.
 		_, err := c.ensure(ctx, statement.Replica)
@@ -62,7 +63,9 @@ func (k *connector) writes() bool { return k.pin == nil && k.level.kind == kindS
 // server is chosen anew.
 type conn struct {
 	*connector
-	real *realConn
+	serial uint64
+	closed atomic.Bool
+	real   *realConn
 	// parked is the replica connection from which the conn moved to the primary.
 	parked *realConn
 	// last is the pool of the connection that ran the previous statement.
@@ -136,12 +139,13 @@ func (c *conn) IsValid() bool {
 	return !c.r.closed.Load()
 }
 
-// Close implements driver.Conn. The caller relies on it to roll back and to release locks, so
-// neither the session in use nor an idle one with state may be used again.
+// Close implements driver.Conn. The caller relies on it to roll back, to release locks and to
+// keep its limits, so all sessions of the conn end.
 func (c *conn) Close() error {
+	c.closed.Store(true)
 	c.discard()
 	c.release()
-	c.r.closeIdle(func(rc *realConn) bool { return rc.user == c && rc.private })
+	c.r.closeIdle(c.owns)
 	return nil
 }
 

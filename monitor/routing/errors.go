@@ -159,6 +159,14 @@ func classify(err error) failure {
 	return failNone
 }
 
+// asRefusal returns the server's own error for a refused login, as go-sql-driver does, and any other error unchanged.
+func asRefusal(err error) error {
+	if refusal, ok := errors.AsType[*mysql.MySQLError](err); ok {
+		return refusal
+	}
+	return err
+}
+
 // codeOf returns the server's error code, 0 where there is none.
 func codeOf(err error) uint16 {
 	var my *mysql.MySQLError

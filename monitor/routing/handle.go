@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 )
 
-// handleIdle is how many conns a handle keeps. An idle conn holds no server connection.
+// handleIdle is how many conns a handle keeps. Options.MaxIdle bounds their sessions.
 const handleIdle = 256
 
 // handle is a *sql.DB that the router opened, and its connector.

@@ -111,8 +111,8 @@ func (p *pool) borrow(ctx context.Context, user *conn) (*realConn, error) {
 }
 
 func (p *pool) lend(c *realConn, user *conn) {
-	if user != nil {
-		c.user = user
+	if user != nil && c.user != user {
+		user.adopt(c)
 	}
 	p.handed.Add(1)
 	p.node.out.Add(1)
@@ -167,7 +167,7 @@ func (p *pool) push(c *realConn) (surplus *realConn) {
 	r := p.node.r
 	// gen is read under the lock: revoke empties the list after it has changed it.
 	// A switchover waits until the connections to the primary are closed.
-	if c.gen != p.gen.Load() || r.opts.MaxIdle < 0 || r.closed.Load() || (p.write && r.state.Load().draining) {
+	if c.gen != p.gen.Load() || r.opts.MaxIdle < 0 || c.orphaned() || r.closed.Load() || (p.write && r.state.Load().draining) {
 		return c
 	}
 	if len(p.idle) >= r.opts.MaxIdle {
@@ -281,7 +281,7 @@ func (p *pool) dial(caller context.Context) (*realConn, error) {
 		return nil, fmt.Errorf("connect to server %s: %w", n.name, errDriver)
 	}
 	c.session, c.socket, c.made = s, socketOf(dc), Now()
-	c.used = c.made
+	c.used, c.serial = c.made, n.r.serials.Add(1)
 	n.r.learnChecker(s)
 	if p.write {
 		err = c.checkPrimary(ctx)

@@ -29,6 +29,7 @@ type Router struct {
 	stats    counters
 	pacer    throttle.Pacer
 	turn     atomic.Uint64
+	serials  atomic.Uint64 // numbers conns and sessions in the order of their creation
 	checker  atomic.Pointer[driver.NamedValueChecker]
 	closed   atomic.Bool
 	viewed   atomic.Int64 // when the last view came

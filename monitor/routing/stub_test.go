@@ -28,7 +28,8 @@ type stub struct {
 	check    []driver.Value // what it says of itself
 	sent     []string
 	wait     int64 // result of a wait for a token
-	sessions int
+	sessions int   // opened so far
+	ended    int
 	socket   net.Conn
 }
 
@@ -89,8 +90,14 @@ func (c *stubConn) do(query string) error {
 	return err
 }
 
+func (c *stubConn) Close() error {
+	c.s.mu.Lock()
+	defer c.s.mu.Unlock()
+	c.s.ended++
+	return nil
+}
+
 func (c *stubConn) Prepare(string) (driver.Stmt, error)      { return nil, driver.ErrSkip }
-func (c *stubConn) Close() error                             { return nil }
 func (c *stubConn) Begin() (driver.Tx, error)                { return nil, driver.ErrSkip }
 func (c *stubConn) Ping(context.Context) error               { return c.do("PING") }
 func (c *stubConn) ResetSession(context.Context) error       { return nil }

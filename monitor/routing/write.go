@@ -113,7 +113,7 @@ func (r *Router) bindWrite(ctx context.Context, user *conn) (*realConn, error) {
 				wait, pause = pause, min(2*pause, maxProbePause)
 			}
 			if err != nil && !worthRepeating(err) {
-				return nil, err
+				return nil, asRefusal(err)
 			}
 			if err != nil {
 				reason = err.Error()
