@@ -42,6 +42,7 @@ nav:
       - connect/ports.md
       - connect/proxies.md
       - connect/go.md
+      - connect/go-driver.md
   - Operate:
       - operate/failover.md
       - operate/maintenance.md

@@ -82,8 +82,12 @@
 //     with LAST_INSERT_ID() or FOUND_ROWS().
 //   - Returning driver.ErrBadConn from Conn.Raw ends the session, which rolls back and releases its
 //     locks.
-//   - Give a migration tool its own r.DB(routing.Strong); golang-migrate closes the handle that it
-//     is given. If the handle from Primary() or Replica() is closed, the next call opens a new one.
+//   - Give a migration tool its own r.DB(routing.Strong): it must not read its version table from a
+//     replica, and golang-migrate closes the handle that it is given. If the handle from Primary() or
+//     Replica() is closed, the next call opens a new one.
+//   - Each connection of a *sql.DB has at most one session on each server, and those end with it. The
+//     limits and lifetimes of the *sql.DB therefore apply to each server. The router's own handles keep
+//     up to 256 idle connections, and one from sql.OpenDB two, unless SetMaxIdleConns says otherwise.
 //
 // Transactions and the handles from Primary() and Replica() are never split and ignore hints.
 // Sessions on replicas are read-only, so a write fails there whatever the account's privileges.
@@ -114,12 +118,12 @@
 // These differences are deliberate:
 //
 //   - Connection errors are wrapped in ErrNoPrimary, and the context error or timeout of an
-//     interrupted write in ErrOutcomeUnknown. Use errors.Is.
+//     interrupted write in ErrOutcomeUnknown. Use errors.Is. A refused login is a *mysql.MySQLError.
 //   - Conn.Raw passes the router's connection, which keeps the failover checks. The
 //     database/sql/driver interfaces and mysql.Result work.
 //   - rejectReadOnly is refused, because it can repeat a partly executed procedure. Use HoldWrites.
-//   - The router pools per server: use MaxIdle, MaxIdleTime and MaxLifetime. The pool settings of
-//     sql.DB close only sessions that may hold state; SetMaxOpenConns applies.
+//   - MaxIdle, MaxIdleTime and MaxLifetime limit the sessions of all handles on each server, in
+//     addition to the pool settings of each sql.DB.
 //
 // Also, an SQL error in Prepare on a splitting handle appears at the first execution, and a write
 // with a tracker resets ROW_COUNT(): use Result.RowsAffected.

@@ -129,7 +129,7 @@ type Options struct {
 	// MaxIdle is how many unused connections are kept per server and role, and
 	// MaxIdleTime for how long; MaxLifetime is the age at which a connection is
 	// replaced, zero for never. Zero MaxIdle and MaxIdleTime are the defaults,
-	// negative ones mean none and for ever.
+	// negative ones mean none and for ever. The pool settings of each *sql.DB apply too.
 	MaxIdle                  int
 	MaxIdleTime, MaxLifetime time.Duration
 	// SlowStart is the time in which a replica that has come back gets from a tenth

@@ -6,7 +6,9 @@
 //	db, err := sql.Open("lockstep", "app:secret@tcp(db1:3306,db2:3306,db3:3306)/shop")
 //
 // The DSN is that of go-sql-driver/mysql with a list of servers. docs/connect/go.md describes its
-// additional parameters. Each sql.Open starts a [routing.Router], and closing the handle stops it.
+// additional parameters, such as lockstepSingle=true for a server without Lockstep, and
+// docs/connect/go-driver.md the pool limits, wrappers and registered networks. Each sql.Open starts a
+// [routing.Router], and closing the handle stops it.
 //
 // The package is meant for use, through the blank import alone.
 package sqldriver
@@ -25,18 +27,49 @@ func init() { sql.Register("lockstep", lockstepDriver{}) }
 
 type lockstepDriver struct{}
 
-// Open implements driver.Driver. database/sql never calls it.
-func (lockstepDriver) Open(string) (driver.Conn, error) {
-	return nil, errors.New("lockstep: a single connection cannot follow the primary: use sql.Open or OpenConnector")
-}
+// Open implements driver.Driver, for wrappers that do not use OpenConnector.
+func (lockstepDriver) Open(dsn string) (driver.Conn, error) { return shared.open(dsn) }
 
 // OpenConnector implements driver.DriverContext.
 func (lockstepDriver) OpenConnector(dsn string) (driver.Connector, error) {
+	if dsn == "" {
+		return emptyConnector{}, nil
+	}
+	c, err := newConnector(dsn)
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// emptyConnector lets a wrapper get the driver with sql.Open("lockstep", "").
+type emptyConnector struct{}
+
+var errEmptyDSN = errors.New("lockstep: the DSN is empty: write user:password@tcp(db1:3306,db2:3306,db3:3306)/database")
+
+// Connect implements driver.Connector.
+func (emptyConnector) Connect(context.Context) (driver.Conn, error) { return nil, errEmptyDSN }
+
+// Driver implements driver.Connector.
+func (emptyConnector) Driver() driver.Driver { return lockstepDriver{} }
+
+// connector owns a router.
+type connector struct {
+	router  *routing.Router
+	level   routing.Level
+	routed  driver.Connector
+	startup *startup
+}
+
+func newConnector(dsn string) (*connector, error) {
+	if dsn == "" {
+		return nil, errEmptyDSN
+	}
 	s, err := parseDSN(dsn)
 	if err != nil {
 		return nil, fmt.Errorf("lockstep: %w", err)
 	}
-	c := &connector{startup: newStartup()}
+	c := &connector{level: s.level, startup: newStartup()}
 	source, err := s.source(c.startup)
 	if err == nil {
 		c.router, err = routing.Open(source, s.router)
@@ -48,17 +81,10 @@ func (lockstepDriver) OpenConnector(dsn string) (driver.Connector, error) {
 	return c, nil
 }
 
-// connector owns a router.
-type connector struct {
-	router  *routing.Router
-	routed  driver.Connector
-	startup *startup
-}
-
 // Connect implements driver.Connector.
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err := c.startup.check(ctx); err != nil {
-		return nil, fmt.Errorf("lockstep: %w", err)
+		return nil, err
 	}
 	return c.routed.Connect(ctx)
 }

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -20,13 +22,19 @@ import (
 // defaultHold is the hold_timeout that lockstepctl init writes.
 const defaultHold = 30 * time.Second
 
-// settings are what a DSN says. With daemon.URLs the monitor is not used.
+// unlimited leaves the number of idle sessions to SetMaxIdleConns.
+const unlimited = math.MaxInt
+
+// settings are what a DSN says. With daemon.URLs or single the monitor is not used.
 type settings struct {
 	router  routing.Options
 	level   routing.Level
 	monitor monitor.Config
 	daemon  routing.URLConfig
 	token   string
+	single  bool
+	// network is set if the monitor must use a registered network.
+	network *network
 }
 
 // parameters are taken out of the DSN; the server would read them as system variables.
@@ -38,6 +46,7 @@ var parameters = map[string]func(s *settings, value string) error{
 	"lockstepTimeout":    func(s *settings, v string) error { return parseDuration(v, &s.monitor.Timeout) },
 	"lockstepMaxCatchUp": func(s *settings, v string) error { return parseDuration(v, &s.monitor.Policy.MaxCatchUp) },
 	"lockstepQuorum":     (*settings).setQuorum,
+	"lockstepSingle":     (*settings).setSingle,
 	"lockstepURL":        func(s *settings, v string) error { s.daemon.URLs = strings.Split(v, ","); return nil },
 	"lockstepCluster":    func(s *settings, v string) error { s.daemon.Cluster = v; return nil },
 	"lockstepToken":      func(s *settings, v string) error { s.token = v; return nil },
@@ -71,6 +80,13 @@ func (s *settings) setQuorum(text string) (err error) {
 	return nil
 }
 
+func (s *settings) setSingle(text string) (err error) {
+	if s.single, err = strconv.ParseBool(text); err != nil {
+		return errors.New("write true or false")
+	}
+	return nil
+}
+
 // checkSecrets refuses the mistakes that would make a URL or the token a part of another value, which errors of
 // the servers and of HTTP then repeat.
 func checkSecrets(text string) error {
@@ -100,7 +116,7 @@ func parseDSN(text string) (settings, error) {
 	}
 	cfg.Logger = &mysql.NopLogger{} // the router returns or counts every failure
 	s := settings{
-		router:  routing.Options{Config: cfg, HoldWrites: defaultHold, DialTimeout: cfg.Timeout},
+		router:  routing.Options{Config: cfg, HoldWrites: defaultHold, DialTimeout: cfg.Timeout, MaxIdle: unlimited},
 		monitor: monitor.Config{Passive: true, User: cfg.User, Password: cfg.Passwd, TrustedLockUsers: []string{"lockstep"}},
 	}
 	for name, value := range cfg.Params {
@@ -119,38 +135,59 @@ func parseDSN(text string) (settings, error) {
 	if s.level.String() == routing.Strong.String() {
 		s.monitor.Policy.StateSchema = "-" // maintenance and draining matter only for reads from replicas
 	}
-	s.router.NoLockCheck = s.monitor.Quorum == election.None
+	return s, s.settle(cfg)
+}
+
+// settle checks that the parameters and the address name one way to find the primary.
+func (s *settings) settle(cfg *mysql.Config) error {
+	s.router.NoLockCheck = s.single || s.monitor.Quorum == election.None
 	switch {
+	case s.single && len(s.daemon.URLs) > 0:
+		return errors.New("lockstepSingle is for a server without Lockstep: remove it or lockstepURL")
 	case len(s.daemon.URLs) > 0 && s.monitor.Policy.MaxCatchUp != 0:
-		return s, errors.New("with lockstepURL the daemons' max_catch_up applies: remove lockstepMaxCatchUp")
+		return errors.New("with lockstepURL the daemons' max_catch_up applies: remove lockstepMaxCatchUp")
 	case len(s.daemon.URLs) > 0:
-		return s, nil
+		return nil
 	case s.daemon.Cluster != "" || s.token != "":
-		return s, errors.New("lockstepCluster and lockstepToken need lockstepURL")
+		return errors.New("lockstepCluster and lockstepToken need lockstepURL")
+	case cfg.Net != "tcp" && cfg.Net != "unix" && registeredDialer(cfg.Net) == nil:
+		return errNetwork
+	case s.single && strings.Contains(cfg.Addr, ","):
+		return errors.New("lockstepSingle does not follow a failover, but the DSN lists several servers: remove lockstepSingle")
+	case s.single:
+		return nil
 	case s.router.NoLockCheck:
-		return s, errors.New("with quorum none the servers do not show the primary: set lockstepURL")
+		return errors.New("with quorum none the servers do not show the primary: set lockstepURL")
+	case cfg.Net == "unix" || !strings.Contains(cfg.Addr, ","):
+		return errors.New("list all servers of the cluster, as in tcp(db1:3306,db2:3306,db3:3306), or set lockstepURL; " +
+			"for one server without Lockstep, set lockstepSingle=true")
 	}
-	return s, s.addServers(cfg)
+	return s.addServers(cfg)
 }
 
 func (s *settings) addServers(cfg *mysql.Config) error {
 	list := cfg.Addr
-	if cfg.Net != "tcp" || !strings.Contains(list, ",") {
-		return errors.New("list all servers of the cluster, as in tcp(db1:3306,db2:3306,db3:3306), or set lockstepURL")
-	}
-	if inner, wrapped := strings.CutSuffix(list, "]:3306"); wrapped { // ParseDSN took the list for an IPv6 address
+	if inner, wrapped := strings.CutSuffix(list, "]:3306"); wrapped && cfg.Net == "tcp" { // ParseDSN took the list for an IPv6 address
 		list = strings.TrimPrefix(inner, "[")
 	}
-	for address := range strings.SplitSeq(list, ",") {
-		host, port, err := net.SplitHostPort(strings.TrimSpace(address))
+	written := map[string]string{}
+	for entry := range strings.SplitSeq(list, ",") {
+		host, port, err := net.SplitHostPort(strings.TrimSpace(entry))
 		if err != nil {
-			host, port = strings.Trim(address, " []"), "3306"
+			host, port = strings.Trim(entry, " []"), "3306"
 		}
 		if host == "" {
 			return errors.New("the list of servers has an empty address")
 		}
-		address = net.JoinHostPort(host, port)
+		address := net.JoinHostPort(host, port)
+		if cfg.Net != "tcp" { // go-sql-driver adds a port only for tcp
+			written[address] = strings.TrimSpace(entry)
+		}
 		s.monitor.Servers = append(s.monitor.Servers, monitor.ServerConfig{Name: address, Address: address})
+	}
+	if registeredDialer(cfg.Net) != nil {
+		s.network = &network{name: cfg.Net, written: written}
+		cfg.DialFunc = s.network.dial
 	}
 	if cfg.TLS != nil {
 		if derived, _, _ := net.SplitHostPort(cfg.Addr); cfg.TLS.ServerName == derived {

@@ -1,9 +1,11 @@
 package sqldriver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"regexp"
 	"slices"
@@ -21,20 +23,48 @@ func (s settings) source(start *startup) (routing.Source, error) {
 	if len(s.daemon.URLs) > 0 {
 		return newDaemonSource(s.daemon, s.token, start)
 	}
-	m, unannounced, err := firstMonitor(s.monitor)
-	return serverSource{s.monitor, m, start, &timingLearner{ask: askServers(s.router.Config), latest: unannounced}}, err
+	if s.single {
+		return newSingleSource(s.router.Config, start)
+	}
+	return s.serverSource(start)
+}
+
+func (s settings) serverSource(start *startup) (routing.Source, error) {
+	source := serverSource{config: s.monitor, options: []monitor.Option{monitor.RoutingOnly()}, start: start, registered: s.network != nil}
+	own := s.router.Config.Clone()
+	if source.registered {
+		// A dialer may need values from the application's context, which the source's own connections would lack.
+		own.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+			return s.network.dial(withValues{ctx, start.caller}, network, address)
+		}
+		source.options = append(source.options, monitor.WithDialer(own.DialFunc))
+	}
+	source.logins = &loginCheck{base: own, servers: s.monitor.Servers, registered: source.registered}
+	m, unannounced, err := firstMonitor(s.monitor, source.options...)
+	source.first, source.learner = m, &timingLearner{ask: askServers(own), latest: unannounced}
+	return source, err
 }
 
 // serverSource reads the servers with a passive monitor, which it replaces when the monitors announce another timing.
 type serverSource struct {
 	config  monitor.Config
+	options []monitor.Option
 	first   *monitor.Monitor
+	logins  *loginCheck
 	start   *startup
 	learner *timingLearner
+	// registered is set for a registered network. The source then begins at the first connection, when start.caller is known.
+	registered bool
 }
 
 // Watch implements routing.Source.
 func (s serverSource) Watch(ctx context.Context, publish func(routing.View)) {
+	if s.registered {
+		select {
+		case <-s.start.asked:
+		case <-ctx.Done():
+		}
+	}
 	for m := s.first; m != nil && ctx.Err() == nil; {
 		m = s.follow(ctx, m, publish)
 	}
@@ -59,7 +89,7 @@ func (s serverSource) follow(ctx context.Context, m *monitor.Monitor, publish fu
 		full := m.View()
 		if t, known := s.learner.observe(ctx, full); known && t != presence.TimingOf(m.Timing()) {
 			// New refuses a timing that no monitor can have.
-			if next, _ = monitor.New(withTiming(s.config, t), monitor.InPlaceOf(m), monitor.RoutingOnly()); next != nil {
+			if next, _ = monitor.New(withTiming(s.config, t), append(slices.Clip(s.options), monitor.InPlaceOf(m))...); next != nil {
 				stop()
 				return
 			}
@@ -69,9 +99,12 @@ func (s serverSource) follow(ctx context.Context, m *monitor.Monitor, publish fu
 		if v.Primary != "" || slices.ContainsFunc(full.Servers, notAsked) {
 			return
 		}
-		if mistake := mistakeIn(full); mistake == nil && verifying(full, routing.Now()-began) {
+		switch mistake := mistakeIn(full); {
+		case mistake == nil && verifying(full, routing.Now()-began):
 			s.start.note(nil)
-		} else {
+		case errors.Is(mistake, errNoServer) && !s.start.over():
+			s.start.report(cmp.Or(s.logins.cause(ctx, full), mistake))
+		default:
 			s.start.report(mistake)
 		}
 	})
@@ -115,8 +148,10 @@ func mistakeIn(v monitor.View) error {
 	for _, s := range v.Servers {
 		failures = append(failures, s.Name+": "+s.Detail)
 	}
-	return errors.New("no server of the DSN can be used: " + strings.Join(failures, "; "))
+	return fmt.Errorf("%w: %s", errNoServer, strings.Join(failures, "; "))
 }
+
+var errNoServer = errors.New("no server of the DSN can be used")
 
 // daemonSource reads the view of lockstepd.
 type daemonSource struct {

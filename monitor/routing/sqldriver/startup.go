@@ -2,6 +2,7 @@ package sqldriver
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -14,12 +15,20 @@ type startup struct {
 	looked chan struct{} // closed by the first report
 	once   sync.Once
 
+	asked     chan struct{} // closed by the first check
+	askedOnce sync.Once
+	// caller has the values of the context of the first check.
+	caller context.Context
+
+	// logIn, if set, replaces the reports: a single server is found by the first login that succeeds.
+	logIn func(context.Context) error
+
 	mu      sync.Mutex
 	found   bool
 	mistake error
 }
 
-func newStartup() *startup { return &startup{looked: make(chan struct{})} }
+func newStartup() *startup { return &startup{looked: make(chan struct{}), asked: make(chan struct{})} }
 
 // note replaces the current mistake; nil means that none is known.
 func (s *startup) note(mistake error) {
@@ -45,17 +54,52 @@ func (s *startup) observe(v routing.View) {
 	s.report(nil)
 }
 
+// over reports whether a primary has been found.
+func (s *startup) over() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.found
+}
+
 // check waits for the first report, and returns the current mistake.
 func (s *startup) check(ctx context.Context) error {
+	s.askedOnce.Do(func() {
+		s.caller = context.WithoutCancel(ctx)
+		close(s.asked)
+	})
+	if s.logIn != nil {
+		return s.checkLogin(ctx)
+	}
 	select {
 	case <-s.looked:
 	case <-ctx.Done():
-		return ctx.Err()
+		return fmt.Errorf("lockstep: %w", ctx.Err())
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.found || s.mistake == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: %w", routing.ErrNoPrimary, s.mistake)
+	if plain, ok := errors.AsType[plainError](s.mistake); ok {
+		return plain.err
+	}
+	return fmt.Errorf("lockstep: %w: %w", routing.ErrNoPrimary, s.mistake)
 }
+
+func (s *startup) checkLogin(ctx context.Context) error {
+	select {
+	case <-s.looked:
+		return nil
+	default:
+	}
+	err := s.logIn(ctx)
+	if err == nil {
+		s.report(nil)
+	}
+	return err
+}
+
+// plainError is a mistake that the application gets without the driver's own words, as from go-sql-driver.
+type plainError struct{ err error }
+
+func (e plainError) Error() string { return e.err.Error() }

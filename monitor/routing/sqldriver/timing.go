@@ -24,12 +24,12 @@ var (
 )
 
 // firstMonitor returns the monitor to start with, and the timing to use if the servers announce none.
-func firstMonitor(c monitor.Config) (m *monitor.Monitor, unannounced presence.Timing, err error) {
+func firstMonitor(c monitor.Config, options ...monitor.Option) (m *monitor.Monitor, unannounced presence.Timing, err error) {
 	if c.Interval == 0 && c.Timeout == 0 {
-		m, err = monitor.New(withTiming(c, initTiming), monitor.RoutingOnly())
+		m, err = monitor.New(withTiming(c, initTiming), options...)
 		return m, olderTiming, err
 	}
-	if m, err = monitor.New(c, monitor.RoutingOnly()); err != nil {
+	if m, err = monitor.New(c, options...); err != nil {
 		return nil, unannounced, err
 	}
 	return m, presence.TimingOf(m.Timing()), nil
