@@ -153,13 +153,16 @@ func (a asked) await(stopped <-chan struct{}) (Reply, error) {
 
 func notExecuted(cause error) error { return fmt.Errorf("the command was not executed: %w", cause) }
 
-// Operations returns the operations of this monitor, the newest first.
-func (m *Monitor) Operations() []operation.Record { return m.runner.Records() }
+// Operations returns the operations of this monitor, the newest first. The records belong to the caller.
+func (m *Monitor) Operations() []operation.Record {
+	return cloneEach(m.runner.Records(), unshareRecord)
+}
 
-// Operation returns one of them.
+// Operation returns the operation of this monitor that has an ID. To wait for its end, use WaitOperation.
 func (m *Monitor) Operation(id string) (operation.Record, bool) {
-	for _, r := range m.Operations() {
+	for _, r := range m.runner.Records() {
 		if r.ID == id {
+			unshareRecord(&r)
 			return r, true
 		}
 	}

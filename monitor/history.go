@@ -11,7 +11,9 @@ import (
 
 // History returns the last operations of all monitors of the cluster, newest first. Those of other monitors appear
 // a few seconds after they have ended. To react once to each operation, use Operations.
-func (m *Monitor) History() []operation.Record { return m.runner.Shared.With(m.Operations()) }
+func (m *Monitor) History() []operation.Record {
+	return cloneEach(m.runner.Shared.With(m.runner.Records()), unshareRecord)
+}
 
 // ReadHistory reads the history from the servers without running a monitor. It fails if no server can be read.
 func ReadHistory(ctx context.Context, cfg Config) ([]operation.Record, error) {

@@ -45,8 +45,8 @@ type Monitor struct {
 	fencer    Fencer
 	brake     *Brake
 	rebuilder rebuild.Custom
-	ran       atomic.Bool
-	ticked    atomic.Int64 // instant of the end of the last tick
+	runErr    atomic.Pointer[func() error] // the Err method of the context of Run; nil before Run
+	ticked    atomic.Int64                 // instant of the end of the last tick
 	stopped   chan struct{}
 
 	// mu guards pending, and changes of the configuration.
@@ -111,6 +111,7 @@ func RoutingOnly() Option { return func(m *Monitor) { m.routingOnly = m.cfg.Poli
 // New makes a monitor. It opens no connection; errors are those of the
 // configuration, all at once.
 func New(cfg Config, opts ...Option) (*Monitor, error) {
+	cfg = cfg.clone()
 	d, err := deriveWith(cfg, members.List{}, nil)
 	if err != nil {
 		return nil, err
@@ -154,7 +155,7 @@ func (m *Monitor) Cluster() string { return m.cluster }
 // Run monitors until ctx ends; then it releases all locks, ends its connections
 // and returns nil. It can be called once.
 func (m *Monitor) Run(ctx context.Context) error {
-	if !m.ran.CompareAndSwap(false, true) {
+	if !m.runErr.CompareAndSwap(nil, new(ctx.Err)) {
 		return ErrRunning
 	}
 	defer close(m.stopped)
@@ -228,24 +229,8 @@ func (m *Monitor) Live() bool {
 	return last != 0 && m.clock.Now()-last < m.timing.WaitTimeout
 }
 
-// Ready reports whether the first tick has ended.
+// Ready reports whether the first tick has ended, even if no server has accepted the login: see WaitPrimary.
 func (m *Monitor) Ready() bool { return m.ticked.Load() != 0 }
-
-// Watch calls fn with the current view and then after each change of it, until
-// ctx ends. Changes that come faster than fn returns are merged. A view that
-// merely expires is not a change: see View.ValidForMS.
-func (m *Monitor) Watch(ctx context.Context, fn func(View)) {
-	ch, stop := m.view.subscribe()
-	defer stop()
-	for {
-		fn(m.View())
-		select {
-		case <-ctx.Done():
-			return
-		case <-ch:
-		}
-	}
-}
 
 // ReleaseLocks makes the monitor release all locks and take none for d, so that
 // another one takes over.

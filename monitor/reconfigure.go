@@ -26,7 +26,7 @@ var ErrNeedsRestart = errors.New("the change needs a new monitor")
 func (m *Monitor) Reconfigure(cfg Config) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	d, err := deriveWith(cfg, m.list, m.dial)
+	d, err := deriveWith(cfg.clone(), m.list, m.dial)
 	if err != nil {
 		return err
 	}

@@ -145,7 +145,7 @@ func (v *View) addReportedOperations(r *report.Report) {
 	for _, p := range r.Rebuilds {
 		if i := slices.IndexFunc(o.Rebuilding, func(b RebuildView) bool { return b.Server == p.Server }); i >= 0 {
 			b := &o.Rebuilding[i]
-			b.Running, b.Step, b.Doing, b.Percent, b.ElapsedMS = true, p.Step, p.Doing, p.Percent, p.ElapsedMS
+			b.Running, b.Step, b.Doing, b.Percent, b.ElapsedMS = true, p.Step, p.Doing, clonePointer(p.Percent), p.ElapsedMS
 		}
 	}
 }

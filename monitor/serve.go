@@ -139,9 +139,9 @@ func startOperation(ctx context.Context, l *act.Leader, c Command) (Reply, error
 	case err != nil:
 		return Reply{}, err
 	case c.DryRun:
-		return Reply{Plan: &plan, Text: plan.String()}, nil
+		return Reply{Plan: clonePlan(plan), Text: plan.String()}, nil
 	default:
-		return Reply{ID: id, Plan: &plan, Text: "started"}, nil
+		return Reply{ID: id, Plan: clonePlan(plan), Text: "started"}, nil
 	}
 }
 

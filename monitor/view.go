@@ -12,7 +12,7 @@ import (
 )
 
 // View is what is true of a cluster now, until when it may be believed, and why.
-// A value returned by Monitor.View is a copy that nobody changes. Its JSON form
+// Each view that a Monitor hands out belongs to its caller, who may change it. Its JSON form
 // is what the HTTP API serves, after WithReport.
 type View struct {
 	Cluster string `json:"cluster"`
@@ -306,8 +306,9 @@ type FaultView struct {
 
 const reasonExpired = "the view has expired: the monitor has not probed the servers for too long"
 
-// at returns the view as it is to be believed at an instant.
+// at returns a copy of the view as it is to be believed at an instant.
 func (v View) at(now time.Duration) View {
+	v = v.clone()
 	v.ValidForMS = max(v.deadline-now, 0).Milliseconds()
 	v.Monitor.LeaseLeftMS = max(v.lease-now, 0).Milliseconds()
 	v.Monitor.SettlesInMS = 0
@@ -329,8 +330,8 @@ func (v View) at(now time.Duration) View {
 	if v.Monitor.Primary && v.Monitor.Majority.Mode != election.None && now >= v.lease {
 		v.dropMajority("the lease on the locks has expired: the monitor has not probed the servers for too long")
 	}
-	servers := make([]ServerView, len(v.Servers))
-	for i, s := range v.Servers {
+	for i := range v.Servers {
+		s := &v.Servers[i]
 		s.ProbeAgeMS = -1
 		if s.everSeen {
 			s.ProbeAgeMS = max(now-s.seenAt, 0).Milliseconds()
@@ -338,9 +339,7 @@ func (v View) at(now time.Duration) View {
 		if s.Evidence == topology.Answered.String() {
 			s.UptimeMS = new(max(now-s.startedAt, 0).Milliseconds())
 		}
-		servers[i] = s
 	}
-	v.Servers = servers
 	v.markLastResort()
 	if v.received.report != nil && now >= v.received.until {
 		v.received = received{err: report.ErrUnread}

@@ -9,6 +9,32 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
+// Watch calls fn with the current view and then after each change of it, until ctx ends or Run has returned.
+// Changes that come faster than fn returns are merged. A view that merely expires is not a change: see
+// View.ValidForMS. When the monitor stops, the last view has neither a primary nor a role. To deliver that view,
+// Watch waits for Run if both contexts have ended.
+func (m *Monitor) Watch(ctx context.Context, fn func(View)) {
+	changed, stop := m.view.subscribe()
+	defer stop()
+	fn(m.View())
+	for ended := ctx.Done(); ; {
+		select {
+		case <-changed:
+			fn(m.View())
+		case <-m.stopped:
+			if len(changed) > 0 {
+				fn(m.View())
+			}
+			return
+		case <-ended:
+			if runErr := m.runErr.Load(); runErr == nil || (*runErr)() == nil {
+				return
+			}
+			ended = nil
+		}
+	}
+}
+
 // WaitPrimary returns the server to write to, as soon as there is one. If ctx ends first, the error wraps ctx.Err()
 // and says why there is no primary, such as a wrong password. Once Run has returned, the error is ErrStopped.
 func (m *Monitor) WaitPrimary(ctx context.Context) (Endpoint, error) {
@@ -39,7 +65,7 @@ func (v *View) whyNoPrimary() string {
 		return v.Reason
 	}
 	cause := v.Diagnoses[0]
-	return fmt.Sprintf("%s (%s)", cause.Happened, cause.Action)
+	return strings.TrimSuffix(strings.Join([]string{cause.Happened, cause.Means, cause.Action}, " "), ".")
 }
 
 // WaitOperation waits for the end of the operation that Reply.ID names, and returns its record. The error is nil

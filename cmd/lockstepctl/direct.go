@@ -126,6 +126,9 @@ func (d *direct) look(ctx context.Context, c config.Cluster) (monitor.View, erro
 	var view monitor.View
 	watch, stop := context.WithCancel(ctx)
 	m.Watch(watch, func(v monitor.View) {
+		if v.Tick == 0 && view.Cluster != "" {
+			return // the monitor is stopping, and its view says nothing about the servers
+		}
 		view = v
 		if v.Tick > 0 && complete(v) && decided(v) && (!d.peers || !v.Asking()) && (!d.thorough || thorough(v)) {
 			stop()

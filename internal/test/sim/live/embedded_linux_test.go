@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -61,10 +62,13 @@ func (c *tunnel) dial(ctx context.Context, _, address string) (net.Conn, error) 
 	return struct{ net.Conn }{conn}, nil
 }
 
+func newVirtualClock() virtualClock {
+	return virtualClock{booted: time.Now().Add(-time.Hour), wake: make(chan struct{}, 1)}
+}
+
 // lead starts a monitor and waits until it is the primary monitor.
 func (c *tunnel) lead(options ...monitor.Option) running {
-	clock := virtualClock{booted: time.Now().Add(-time.Hour), wake: make(chan struct{}, 1)}
-	c.run(c.cfg, append(options, monitor.WithClock(clock), monitor.WithDialer(c.dial))...)
+	c.run(c.cfg, append(options, monitor.WithClock(newVirtualClock()), monitor.WithDialer(c.dial))...)
 	m := c.monitors[len(c.monitors)-1]
 	p, err := m.WaitPrimary(c.t.Context())
 	require.NoError(c.t, err)
@@ -123,6 +127,12 @@ func TestWaitOperation(t *testing.T) {
 		p, err := m.WaitPrimary(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, "s2", p.Name)
+		for _, own := range []operation.Record{r, m.Operations()[0], m.History()[0]} {
+			own.Steps[0].Name = "edited"
+		}
+		for _, other := range []operation.Record{m.Operations()[0], m.History()[0]} {
+			require.NotEqual(t, "edited", other.Steps[0].Name)
+		}
 
 		id = switchTo("s3")
 		go m.stop()
@@ -131,5 +141,65 @@ func TestWaitOperation(t *testing.T) {
 		require.ErrorContains(t, err, "switchover "+id+" ended as "+r.Outcome)
 		_, err = m.WaitPrimary(t.Context())
 		require.ErrorIs(t, err, monitor.ErrStopped)
+	})
+}
+
+func TestWatchEndsWithRunAndWithoutAPrimary(t *testing.T) {
+	inTunnel(t, func(t *testing.T, c *tunnel) {
+		m, err := monitor.New(c.cfg, monitor.WithClock(newVirtualClock()), monitor.WithDialer(c.dial))
+		require.NoError(t, err)
+		ctx, stop := context.WithCancel(t.Context())
+		var last [3]monitor.View
+		var wg sync.WaitGroup
+		wg.Go(func() { err = m.Run(ctx) })
+		wg.Go(func() { m.Watch(ctx, func(v monitor.View) { last[0] = v }) })
+		wg.Go(func() { m.Watch(context.Background(), func(v monitor.View) { last[1] = v }) })
+
+		brief, cancel := context.WithTimeout(ctx, 20*time.Second)
+		defer cancel()
+		m.Watch(brief, func(v monitor.View) { last[2] = v })
+		require.Equal(t, election.Primary, last[2].Monitor.Role, "a context of its own ends only the Watch")
+		require.NotNil(t, last[2].Primary)
+
+		stop()
+		wg.Wait()
+		require.NoError(t, err)
+		m.Watch(context.Background(), func(v monitor.View) { last[2] = v })
+		for _, v := range last {
+			require.Nil(t, v.Primary)
+			require.False(t, v.Monitor.Primary)
+			require.Equal(t, election.Secondary, v.Monitor.Role)
+		}
+	})
+}
+
+func TestWaitPrimarySaysThatThePasswordIsWrong(t *testing.T) {
+	inTunnel(t, func(t *testing.T, c *tunnel) {
+		const packet = "\xff\x15\x04#28000Access denied for user 'monitor'@'app' (using password: YES)"
+		deny := func(context.Context, string, string) (net.Conn, error) {
+			client, server := net.Pipe()
+			go func() {
+				_, _ = server.Write(append([]byte{byte(len(packet)), 0, 0, 0}, packet...))
+				_ = server.Close()
+			}()
+			return client, nil
+		}
+		var log strings.Builder
+		c.cfg.Password = "not-the-password"
+		c.run(c.cfg, monitor.WithClock(newVirtualClock()), monitor.WithDialer(deny), monitor.WithSlog(slog.New(slog.NewTextHandler(&log, nil))))
+		m := c.monitors[0]
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		_, err := m.WaitPrimary(ctx)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Regexp(t, "denies the monitor's login.*Access denied for user 'monitor'", err.Error())
+		t.Log(err)
+
+		time.AfterFunc(time.Second, m.stop)
+		_, err = m.WaitPrimary(t.Context())
+		require.ErrorIs(t, err, monitor.ErrStopped)
+		require.ErrorContains(t, err, "Access denied")
+		require.Regexp(t, "level=WARN .*Access denied", log.String())
+		require.NotContains(t, log.String()+err.Error(), c.cfg.Password)
 	})
 }
