@@ -8,13 +8,12 @@ import (
 	"net"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
-	"github.com/lockstep-ha/lockstep/internal/util/syntax"
+	"github.com/lockstep-ha/lockstep/internal/validate"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/act"
@@ -132,31 +131,9 @@ type derived struct {
 	lost []backend.Server
 }
 
-// unusable says what of the policy could never be done.
-func unusable(c Config) (problems []error) {
-	p := c.Policy
-	for _, use := range []struct {
-		name string
-		set  bool
-	}{{"AutoFailover", p.AutoFailover}, {"AutoRejoin", p.AutoRejoin}, {"SwitchoverOnLowDisk", p.SwitchoverOnLowDisk}} {
-		if use.set && p.ReplicationUser == "" {
-			problems = append(problems, fmt.Errorf("policy: %s needs ReplicationUser, the account with which replicas log in to the primary", use.name))
-		}
-	}
-	if p.Heals() && (!p.AutoRejoin || p.SalvageDir == "" || p.StateSchema == "-") {
-		problems = append(problems, errors.New("policy: AutoFlashback, RestartCommand and AutoRebuild need AutoRejoin, SalvageDir and a StateSchema"))
-	}
-	if !act.Linked && !c.Passive {
-		problems = append(problems, errors.New("this program was built with the tag lockstep_passive: set Passive, or build it without the tag"))
-	}
-	if p.FenceOnLostMajority && c.Quorum != election.MajorityOfAll {
-		problems = append(problems, fmt.Errorf("policy: FenceOnLostMajority needs quorum %s: with %s another monitor may not act where this one has lost the majority", election.MajorityOfAll, c.Quorum))
-	}
-	return problems
-}
-
-// derive fills in defaults and returns all problems at once.
-func derive(c Config) (derived, error) {
+// derive fills in defaults, and returns all problems at once: its own, and those that some rules find.
+func derive(c Config, rules func(validate.Cluster) []validate.Finding) (derived, error) {
+	problems := c.refusals(rules)
 	redact.Register(c.Password, c.ClusterKey, c.Policy.ReplicationPassword, c.Policy.RebuildPassword)
 	c.Cluster = cmp.Or(c.Cluster, "main")
 	c.Interval = cmp.Or(c.Interval, DefaultInterval)
@@ -169,37 +146,12 @@ func derive(c Config) (derived, error) {
 	c.Policy = c.Policy.WithDefaults(c.Interval)
 	c.Policy.KeepConnections = append(slices.Clone(c.Policy.KeepConnections), c.TrustedLockUsers...)
 	d := derived{cfg: c}
-	var problems []error
 	var err error
 	d.timing, err = locks.Derive(locks.Settings{Interval: c.Interval, Timeout: c.Timeout, Failcount: c.Failcount,
 		AllowUnsafe: c.AllowUnsafeFailcount, Floor: c.WaitTimeoutFloor})
 	problems = append(problems, err)
-	if _, invalid := syntax.Name(c.ClusterID); invalid != nil && c.ClusterID+c.ClusterKey != "" {
-		problems = append(problems, fmt.Errorf("ClusterID %q is invalid: %s", c.ClusterID, invalid.Remedy))
-	}
-	if len(c.Servers) == 0 {
-		problems = append(problems, errors.New("no servers: give at least one"))
-	}
-	voters, votes := map[string]int{}, 0
-	names, addresses := map[string]bool{}, map[string]string{}
+	voters := map[string]int{}
 	for _, s := range c.Servers {
-		if s.Name == "" {
-			problems = append(problems, fmt.Errorf("server %s has no name", s.Address))
-		}
-		if names[s.Name] {
-			problems = append(problems, fmt.Errorf("two servers have the name %q", s.Name))
-		}
-		names[s.Name] = true
-		if _, _, err := net.SplitHostPort(s.Address); err != nil && !strings.HasPrefix(s.Address, "unix:/") {
-			problems = append(problems, fmt.Errorf("server %s: address %q is not host:port: %w", s.Name, s.Address, err))
-		}
-		if other, ok := addresses[s.Address]; ok {
-			problems = append(problems, fmt.Errorf("servers %s and %s have the same address %s", other, s.Name, s.Address))
-		}
-		addresses[s.Address] = s.Name
-		if !slices.Contains([]topology.Promotion{"", topology.Prefer, topology.Neutral, topology.MustNot}, s.Promotion) {
-			problems = append(problems, fmt.Errorf("server %s: promotion is %q: it must be %s, %s or %s", s.Name, s.Promotion, topology.Prefer, topology.Neutral, topology.MustNot))
-		}
 		b := backend.Server{
 			Settings: s.settings(), User: c.User, Password: c.Password, Flavor: c.Flavor, TLSOptional: c.TLSOptional,
 		}
@@ -218,21 +170,10 @@ func derive(c Config) (derived, error) {
 			}
 		}
 		voters[s.Name] = b.Votes
-		votes += b.Votes
 		d.servers = append(d.servers, b)
 	}
-	problems = append(problems, unusable(c)...)
-	if c.Policy.ReplicationUser != "" {
-		settings := make([]topology.Settings, len(d.servers))
-		for i, s := range d.servers {
-			settings[i] = s.Settings
-		}
-		for _, name := range topology.OnlyHere(settings) {
-			problems = append(problems, fmt.Errorf("server %s: no other server can replicate from its address: set PrivateAddress to the one by which they reach it", name))
-		}
-	}
-	if votes == 0 && c.Quorum != election.None && len(c.Servers) > 0 {
-		problems = append(problems, errors.New("no server has a vote: at least one must"))
+	if !act.Linked && !c.Passive {
+		problems = append(problems, errors.New("this program was built with the tag lockstep_passive: set Passive, or build it without the tag"))
 	}
 	slices.SortFunc(d.servers, func(a, b backend.Server) int { return cmp.Compare(a.Name, b.Name) })
 	d.names, err = locks.NewNames(c.ServerLock, c.PrimaryLock, locks.Agreement{Mode: c.Quorum.String(), Voters: voters, Timing: d.timing})

@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/logsink"
+	"github.com/lockstep-ha/lockstep/internal/validate"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -62,6 +63,7 @@ type Monitor struct {
 	builder    viewBuilder
 	reports    reports
 	changes    changeLog
+	doubts     doubts
 	lastTick   time.Duration
 }
 
@@ -99,6 +101,7 @@ func WithRand(r *rand.Rand) Option { return func(m *Monitor) { m.rng = r } }
 func WithFleet(f Fleet) Option {
 	return func(m *Monitor) {
 		m.fleet = func(derived, Clock) (Fleet, error) { return f, nil }
+		m.doubts.host = nil
 		m.resizable = !executor.NewFleet(f).Lacks(ability.Resize)
 	}
 }
@@ -108,8 +111,9 @@ func WithFleet(f Fleet) Option {
 // with Policy.MaxCatchUp, which needs those findings.
 func RoutingOnly() Option { return func(m *Monitor) { m.routingOnly = m.cfg.Policy.MaxCatchUp <= 0 } }
 
-// New makes a monitor. It opens no connection; errors are those of the
-// configuration, all at once.
+// New makes a monitor. It opens no connection; errors are those of the configuration, all at once. New applies the
+// rules of lockstepd's file, but accepts a doubtful value with which a monitor can work. Run logs such values, and a
+// SalvageDir or a command that this process cannot use, as the event config_warning.
 func New(cfg Config, opts ...Option) (*Monitor, error) {
 	cfg = cfg.clone()
 	d, err := deriveWith(cfg, members.List{}, nil)
@@ -120,7 +124,7 @@ func New(cfg Config, opts ...Option) (*Monitor, error) {
 		parts: parts{derived: d, instance: max(rand.Uint32(), 1)}, timing: d.timing,
 		cluster: d.cfg.Cluster, sink: logsink.Guard(zerolog.Nop()), clock: newRealClock(),
 		rng:   rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
-		fleet: connect, resizable: true,
+		fleet: connect, resizable: true, doubts: doubts{host: validate.Host},
 		stopped: make(chan struct{}),
 	}
 	for _, o := range opts {
@@ -171,6 +175,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	}
 	fleet.Lead(false, "")
 	logStart(m.log, &m.derived)
+	m.warnOfConfig()
 	for ctx.Err() == nil {
 		began := m.clock.Now()
 		again := m.tick(ctx, fleet)
@@ -188,6 +193,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	m.leader.Stop(bounded)
 	err = fleet.Close(bounded)
 	m.runner.Shared.Close(ctx, fleet)
+	m.doubts.wait(bounded)
 	m.log.Info().Str("event", "monitor_stopped").Msg("stopped; all locks are released")
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -22,11 +23,15 @@ var ErrNeedsRestart = errors.New("the change needs a new monitor")
 // touching its locks: lag limit, passive, trusted lock users, name, passwords, the policy
 // of operations, the promotion rule, maintenance, drain, site and vote of servers, and servers that are added or
 // removed. Any other change gives
-// ErrNeedsRestart and has no effect. TLS settings are not compared.
+// ErrNeedsRestart and has no effect. TLS settings are not compared. cfg is checked as by New.
 func (m *Monitor) Reconfigure(cfg Config) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	d, err := deriveWith(cfg.clone(), m.list, m.dial)
+	cfg = cfg.clone()
+	d, err := deriveWith(cfg, members.List{}, m.dial) // the rules of New
+	if err == nil && m.list.Version > 0 {
+		d, err = deriveWith(cfg, m.list, m.dial)
+	}
 	if err != nil {
 		return err
 	}
@@ -96,6 +101,7 @@ func (m *Monitor) adopt(fleet *executor.Fleet) {
 	m.checks.Logins.Reset()
 	m.leader.Reconfigured()
 	m.log.Info().Str("event", "reconfigured").Msg("the changed configuration is in effect; all locks were kept")
+	m.warnOfConfig()
 }
 
 // CheckAccounts logs in to the servers whose account is another one than in the configuration

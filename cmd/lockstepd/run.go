@@ -111,7 +111,7 @@ func check(path string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	for _, w := range append(salvageWarnings(f), f.CheckWarnings()...) {
+	for _, w := range append(f.HostWarnings(), f.CheckWarnings()...) {
 		fmt.Fprintf(out, "warning: %s\n", redact.Controls(w.String()))
 	}
 	var problems []error

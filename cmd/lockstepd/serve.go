@@ -37,7 +37,7 @@ func serve(ctx context.Context, path string, stderr *logsink.Writer) error {
 	// Where whoever reads the log has ended, a write to it fails and does not end the daemon.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	log := newLogger(f, stderr)
-	for _, w := range append(salvageWarnings(f), f.Warnings...) {
+	for _, w := range f.Warnings {
 		log.Warn().Str("event", "config_warning").Msg(w.String())
 	}
 	signals := make(chan os.Signal, 2)

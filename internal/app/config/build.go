@@ -85,14 +85,11 @@ func (r *reader) cluster(v *values) Cluster {
 	for _, s := range v.sub("server") {
 		c.Servers = append(c.Servers, r.server(s, c))
 	}
-	if len(c.Servers) == 0 && !v.bad["server"] {
-		r.problem(v.at, "", "the cluster has no server", "add a table [["+v.at+".server]]")
-	}
-	r.duplicates(v, c)
 	r.voters(v, c)
 	r.siteSpellings(v)
 	r.tlsUse(v, c)
-	c.Operations = r.operations(v, c)
+	c.Operations = r.operations(v)
+	r.applyRules(v, c)
 	r.replicationTLS(v, &c)
 	c.Ports = r.ports(v, c)
 	return c

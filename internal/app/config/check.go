@@ -8,21 +8,22 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/util/syntax"
+	"github.com/lockstep-ha/lockstep/internal/validate"
 )
 
-var (
-	dnsPattern = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
-	// identifierPattern allows what SQL takes for a name even without quotes.
-	identifierPattern = regexp.MustCompile(`^[A-Za-z0-9_$]{1,64}$`)
-)
+var dnsPattern = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
-// The checks of single keys in the schema. Those that the stored server list gets too are in package syntax.
+// The checks of single keys in the schema. Those that the stored server list gets too are in package syntax,
+// and those that the library applies too are in package validate.
 var (
 	checkName       = checking(syntax.Name)
 	checkLabel      = checking(syntax.Label)
 	checkHost       = checking(syntax.Host)
 	checkAddress    = checking(syntax.Address)
 	checkTCPAddress = checking(syntax.TCPAddress)
+	checkSchema     = checking(validate.Schema)
+	checkTable      = checking(validate.Table)
+	checkTLSOption  = checking(validate.TLSOption)
 )
 
 func checking(check func(string) (string, *syntax.Error)) func(string) (string, *fault) {
@@ -60,22 +61,6 @@ func checkLock(s string) (string, *fault) {
 		return "", &fault{text: "a lock name must be printable ASCII without quotes or backslashes"}
 	case strings.TrimSpace(s) != s:
 		return "", &fault{text: "a lock name must not begin or end with a space"}
-	}
-	return s, nil
-}
-
-func checkSchema(s string) (string, *fault) {
-	if s != "" && !identifierPattern.MatchString(s) {
-		return "", &fault{text: "invalid database name", remedy: "use 1 to 64 letters, digits, _ and $"}
-	}
-	return s, nil
-}
-
-func checkTable(s string) (string, *fault) {
-	schema, table, _ := strings.Cut(s, ".")
-	if !identifierPattern.MatchString(schema) || !identifierPattern.MatchString(table) {
-		return "", &fault{text: "database.table is expected",
-			remedy: `for example "lockstep.probe", each part with 1 to 64 letters, digits, _ and $`}
 	}
 	return s, nil
 }

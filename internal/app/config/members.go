@@ -4,25 +4,19 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/lockstep-ha/lockstep/internal/base/members"
-	"github.com/lockstep-ha/lockstep/internal/util/syntax"
+	"github.com/lockstep-ha/lockstep/internal/validate"
 	"github.com/lockstep-ha/lockstep/locks"
-	"github.com/lockstep-ha/lockstep/topology"
 )
-
-// minKeyLength keeps an account that can read a signed row from guessing the key.
-const minKeyLength = 16
 
 func (r *reader) clusterKey(v *values) Secret {
 	key, given := r.password(v, "cluster_key", false), givenPasswords(v, "cluster_key")
-	switch {
-	case len(given) != 1 || key == "" && given[0] != "cluster_key": // an empty file or variable has been reported
-	case !v.given("cluster_id"):
-		r.problem(v.path(given[0]), "", "a key needs cluster_id", "copy cluster_id from another monitor, or run lockstepctl secure without the key")
-	case len(key) < minKeyLength:
-		r.problem(v.path(given[0]), "", fmt.Sprintf("the key has fewer than %d characters", minKeyLength), "generate one with openssl rand -hex 32")
+	if len(given) != 1 || key == "" && given[0] != "cluster_key" { // an empty file or variable has been reported
+		return key
+	}
+	for _, f := range validate.Key(v.given("cluster_id"), key.Reveal()) {
+		r.problem(v.path(given[0]), "", f.Text, f.Remedy)
 	}
 	return key
 }
@@ -85,76 +79,7 @@ func TCPAddress(s string) (string, error) {
 	return address, nil
 }
 
-// duplicates finds servers of a cluster that are one and the same.
-func (r *reader) duplicates(v *values, c Cluster) {
-	tables := v.sub("server")
-	names, addresses, private := map[string]int{}, map[string]int{}, map[string]int{}
-	// seen returns the earlier server that has the value, or -1.
-	seen := func(in map[string]int, value string, i int) int {
-		if first, ok := in[value]; ok {
-			return first
-		}
-		in[value] = i
-		return -1
-	}
-	called := func(i int) string {
-		if c.Servers[i].Name == "" {
-			return fmt.Sprintf("[%d]", i)
-		}
-		return c.Servers[i].Name
-	}
-	for i, s := range c.Servers {
-		t := tables[i]
-		if s.Name != "" && seen(names, s.Name, i) >= 0 {
-			r.problem(t.path("name"), t.printed("name"), "another server of this cluster has the same name", "rename one")
-		}
-		if s.Address == "" {
-			continue
-		}
-		if j := seen(addresses, syntax.Comparable(s.Address), i); j >= 0 {
-			r.problem(t.path("address"), t.printed("address"), "this is also the address of server "+called(j), "list each server once")
-		}
-		reached := s.PrivateAddress
-		if reached == "" {
-			reached = s.Address
-		}
-		j := seen(private, syntax.Comparable(reached), i)
-		switch {
-		case j < 0:
-		case s.PrivateAddress != "":
-			r.problem(t.path("private_address"), t.printed("private_address"), "replicas reach server "+called(j)+" at the same address", "list each server once")
-		case c.Servers[j].PrivateAddress != "":
-			r.problem(tables[j].path("private_address"), tables[j].printed("private_address"), "replicas reach server "+called(i)+" at the same address", "list each server once")
-		}
-	}
-	r.reachable(v, c)
-}
-
-// reachable checks that the servers can replicate from one another, which operations need.
-func (r *reader) reachable(v *values, c Cluster) {
-	settings := make([]topology.Settings, len(c.Servers))
-	for i, s := range c.Servers {
-		settings[i] = topology.Settings{Name: strconv.Itoa(i), Address: s.Address, PrivateAddress: s.PrivateAddress}
-	}
-	say := r.warn
-	if v.given("replication_user") {
-		say = r.problem
-	}
-	for _, name := range topology.OnlyHere(settings) {
-		i, _ := strconv.Atoi(name)
-		t, key := v.sub("server")[i], "address"
-		if t.given("private_address") {
-			key = "private_address"
-		}
-		if t.bad[key] || t.bad["private_address"] {
-			continue
-		}
-		say(t.path(key), t.printed(key), "other servers cannot replicate from this address", "set private_address to the address by which the other servers reach it")
-	}
-}
-
-// voters checks that the votes can give a majority, and warns where they give less
-// than people expect.
+// voters warns where the votes give less than people expect.
 func (r *reader) voters(v *values, c Cluster) {
 	n := 0
 	for i, t := range v.sub("server") {
@@ -163,7 +88,7 @@ func (r *reader) voters(v *values, c Cluster) {
 		}
 		n += c.Servers[i].Votes
 	}
-	if len(c.Servers) == 0 || c.Quorum == QuorumNone || v.bad["quorum"] || v.bad["server"] {
+	if n == 0 || c.Quorum == QuorumNone || v.bad["quorum"] || v.bad["server"] {
 		return
 	}
 	at, printed := v.at, ""
@@ -171,9 +96,6 @@ func (r *reader) voters(v *values, c Cluster) {
 		at, printed = v.path("quorum"), v.printed("quorum")
 	}
 	switch {
-	case n == 0:
-		r.problem(at, printed, "no server of this cluster has a vote, so no monitor could ever act", `give a server votes = 1, or set quorum = "none" if this is the only monitor`)
-		return
 	case c.Quorum == QuorumMajorityOfAll && n <= 2:
 		r.warn(at, printed, fmt.Sprintf("with %s the cluster cannot tolerate a server failure", plural(n)),
 			`give three servers a vote; a small one with promotion = "must_not" will do as the third`)

@@ -1,14 +1,8 @@
 package config
 
 import (
-	"strings"
-	"unicode"
-
 	"github.com/lockstep-ha/lockstep/topology"
 )
-
-// maxTLSOption is the longest file name that CHANGE MASTER stores.
-const maxTLSOption = 511
 
 // replicationTLSKeys are valid in a cluster and in a server, which overrides the cluster key by key.
 var replicationTLSKeys = []key{
@@ -20,14 +14,6 @@ var replicationTLSKeys = []key{
 	{name: "replication_tls_cipher", check: checkTLSOption, doc: "MASTER_SSL_CIPHER: permitted ciphers, separated by colons."},
 	{name: "replication_tls_verify", kind: kindBool,
 		doc: "MASTER_SSL_VERIFY_SERVER_CERT: whether the replica checks the host name in the primary's certificate."},
-}
-
-// checkTLSOption refuses control characters, because a server stores these options one per line.
-func checkTLSOption(s string) (string, *fault) {
-	if len(s) > maxTLSOption || strings.ContainsFunc(s, unicode.IsControl) {
-		return "", &fault{text: "CHANGE MASTER cannot store this value", remedy: "use at most 511 bytes and no control characters"}
-	}
-	return s, nil
 }
 
 // tlsOptions reads each option from the table that from returns for its key.

@@ -113,7 +113,7 @@ var clusterKeys = slices.Concat(monitorKeys, portKeys, operationKeys, replicatio
 	{name: "server", kind: kindList, doc: "A server of the cluster. At least one is required.", keys: slices.Concat(serverKeys, replicationTLSKeys), limit: maxServers},
 })
 
-var monitorKeys = []key{
+var monitorKeys = withRanges([]key{
 	{name: "flavor", kind: kindEnum, def: FlavorAuto, choices: []string{FlavorMariaDB, FlavorMySQL, FlavorAuto},
 		doc: "Server product; auto detects it."},
 	{name: "user", required: true, check: checkNotEmpty,
@@ -130,9 +130,9 @@ var monitorKeys = []key{
 	{name: "cluster_key_file", doc: "File that contains only the key."},
 	{name: "cluster_key_env", check: checkVariable, hide: true, doc: "Environment variable that holds the key."},
 
-	{name: "interval", kind: kindDuration, def: 2 * time.Second, min: 100 * time.Millisecond, max: 10 * time.Minute,
+	{name: "interval", kind: kindDuration, def: 2 * time.Second,
 		doc: "Time between probes of the servers."},
-	{name: "timeout", kind: kindDuration, def: 3 * time.Second, min: 100 * time.Millisecond, max: 5 * time.Minute,
+	{name: "timeout", kind: kindDuration, def: 3 * time.Second,
 		doc: "Timeout of each connection attempt and query."},
 	{name: "failcount", kind: kindInt, def: int64(0), min: int64(0), max: int64(MaxFailcount), unit: "intervals",
 		doc: "Probes that a silent primary must miss before it is replaced; 0 for the smallest safe number. This is no grace period: " +
@@ -140,7 +140,7 @@ var monitorKeys = []key{
 			"See docs/operate/failover.md#tuning-failure-detection."},
 	{name: "allow_unsafe_failcount", kind: kindBool, def: false,
 		doc: "Accept a failcount so low that two monitors could act at once."},
-	{name: "wait_timeout_floor", kind: kindDuration, def: 5 * time.Second, min: time.Second, max: 8 * time.Hour,
+	{name: "wait_timeout_floor", kind: kindDuration, def: 5 * time.Second,
 		doc: "Minimum time before a server releases the locks of an unreachable monitor."},
 	{name: "lag_limit", kind: kindDuration, def: 10 * time.Second,
 		doc: "A replica with more lag than this is labelled Lagging; 0s disables the label."},
@@ -168,7 +168,7 @@ var monitorKeys = []key{
 	{name: "tls_key", doc: "PEM file with the key of tls_cert."},
 	{name: "tls_server_name", check: checkHost, defDoc: "the host of the address",
 		doc: "Host name that verify-identity expects in the servers' certificates."},
-}
+})
 
 var serverKeys = []key{
 	{name: "name", required: true, check: checkName, doc: "Name of the server, unique in its cluster."},

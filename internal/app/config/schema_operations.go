@@ -3,11 +3,12 @@ package config
 import (
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/validate"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // operationKeys are the keys of a cluster that say what the monitor may change.
-var operationKeys = operationKeysOf(new(Operations))
+var operationKeys = withRanges(operationKeysOf(new(Operations)))
 
 // operationKeysOf declares those keys, each with the field of o that takes its value.
 func operationKeysOf(o *Operations) []key {
@@ -32,10 +33,10 @@ func operationKeysOf(o *Operations) []key {
 			doc: "Make the primary writable if it is read-only, for example after a restart."},
 
 		{name: "dead_primary_delay", store: toDuration(&o.DeadPrimaryDelay),
-			kind: kindDuration, min: time.Duration(0), max: 5 * time.Minute, defDoc: "half of interval, at most 1s",
+			kind: kindDuration, defDoc: "half of interval, at most 1s",
 			doc: "How long the primary must appear dead before a failover starts; 0s selects the default."},
 		{name: "silent_primary_delay", store: toDuration(&o.SilentPrimaryDelay),
-			kind: kindDuration, min: time.Duration(0), max: 5 * time.Minute, defDoc: "off",
+			kind: kindDuration, defDoc: "off",
 			doc: "Replace a primary from which neither the monitor nor any replica has heard for this long, or whose storage " +
 				"has failed for as long, without waiting for its locks to expire. Needs semi-sync that never falls back; " +
 				"see docs/operate/failover.md#faster-failover-and-fencing."},
@@ -43,28 +44,28 @@ func operationKeysOf(o *Operations) []key {
 			doc: "With majority_of_all, treat refused connections as proof that the primary is dead. An acknowledged write can be " +
 				"lost if something else, such as a firewall, refused them."},
 		{name: "relay_log", store: toText(&o.RelayLog), kind: kindEnum, def: string(operation.RelayLogWait),
-			choices: []string{string(operation.RelayLogWait), string(operation.RelayLogAbort), string(operation.RelayLogProceed)},
+			choices: validate.RelayLogs,
 			doc: "What a failover does if its candidate has not applied all that it received: wait for at most failover_timeout, " +
 				"abort, or proceed and lose those writes."},
 		{name: "failover_timeout", store: toDuration(&o.FailoverTimeout),
-			kind: kindDuration, def: operation.DefaultFailoverTimeout, min: time.Second,
+			kind: kindDuration, def: operation.DefaultFailoverTimeout,
 			doc: "How long a failover waits until the relay log is applied."},
 		{name: "switchover_timeout", store: toDuration(&o.SwitchoverTimeout),
-			kind: kindDuration, def: operation.DefaultSwitchoverTimeout, min: time.Second,
+			kind: kindDuration, def: operation.DefaultSwitchoverTimeout,
 			doc: "Maximum time for which a switchover blocks writes."},
 		{name: "failover_block", store: toLimit(&o.FailoverBlock), kind: kindDuration, def: operation.DefaultFailoverBlock,
 			doc: "Cooldown after a failover, during which no automatic failover starts; 0s for none."},
-		{name: "auto_ack_after", store: toDuration(&o.AutoAckAfter), kind: kindDuration, min: time.Duration(0), defDoc: "off",
+		{name: "auto_ack_after", store: toDuration(&o.AutoAckAfter), kind: kindDuration, defDoc: "off",
 			doc: "End failover_block once every server has been healthy, and the cluster ready for a failover, for this long."},
 		{name: "max_loss", store: toLimit(&o.MaxLoss), kind: kindDuration, def: operation.DefaultMaxLoss, min: time.Duration(0),
 			doc: "Refuse a failover if the candidate has not received transactions that the primary had for longer than this, for " +
 				"example after replication broke; 0s for no limit."},
-		{name: "max_catch_up", store: toDuration(&o.MaxCatchUp), kind: kindDuration, min: time.Duration(0), defDoc: "off",
+		{name: "max_catch_up", store: toDuration(&o.MaxCatchUp), kind: kindDuration, defDoc: "off",
 			doc: "Slow the writers of the primary while the best successor would need longer than this to " +
 				"apply its backlog. Set it on every daemon; see docs/operate/throttling.md."},
 
 		{name: "no_acknowledger", store: toText(&o.NoAcknowledger), kind: kindEnum, def: string(operation.NoAcknowledgerWait),
-			choices: []string{string(operation.NoAcknowledgerWait), string(operation.NoAcknowledgerAsync)},
+			choices: validate.NoAcknowledgers,
 			doc: "What a failover does if too few semi-sync replicas are left: wait (commits hang until one connects), or async " +
 				"(semi-sync is off until they have caught up). With cross_site_semi_sync, async first lets a replica in the primary's site acknowledge."},
 		{name: "cross_site_semi_sync", store: toFlag(&o.CrossSiteSemiSync), kind: kindBool, def: false,
@@ -95,7 +96,7 @@ func operationKeysOf(o *Operations) []key {
 		{name: "rebuild_password_file", doc: passwordFileDoc},
 		{name: "rebuild_password_env", check: checkVariable, hide: true, doc: passwordEnvDoc},
 		{name: "rebuild_timeout", store: toDuration(&o.RebuildTimeout),
-			kind: kindDuration, def: operation.DefaultRebuildTimeout, min: time.Minute,
+			kind: kindDuration, def: operation.DefaultRebuildTimeout,
 			doc: "Time limit for the copy in a rebuild."},
 		{name: "auto_flashback", store: toFlag(&o.AutoFlashback), kind: kindBool, def: false,
 			doc: "Undo the unconfirmed transactions of a former primary, so that it can rejoin; " +
@@ -108,7 +109,7 @@ func operationKeysOf(o *Operations) []key {
 		{name: "salvage_dir", store: toPath(&o.SalvageDir), check: checkNotEmpty,
 			doc: "Directory on the monitor's host where the transactions that only a former primary has are saved before a " +
 				"flashback, restart or rebuild."},
-		{name: "heal_interval", store: toDuration(&o.HealInterval), kind: kindDuration, def: time.Hour, min: 10 * time.Minute,
+		{name: "heal_interval", store: toDuration(&o.HealInterval), kind: kindDuration, def: time.Hour,
 			doc: "Minimum time between two automatic restarts or rebuilds in the cluster. A rebuild may follow the restart of the " +
 				"same server at once."},
 		{name: "fence_on_lost_majority", store: toFlag(&o.FenceOnLostMajority), kind: kindBool, def: false,
@@ -120,7 +121,8 @@ func operationKeysOf(o *Operations) []key {
 		{name: "keep_connections", store: toList(&o.KeepConnections), kind: kindStrings, def: []string{}, check: checkNotEmpty,
 			doc: "Accounts whose connections are not killed, except by a flashback or by `switchover --from`. " +
 				"If one can write to a read-only server, a switchover waits for it, and rolls back if it keeps writing."},
-		{name: "min_free_disk", store: toNumber(&o.MinFreeDisk), kind: kindInt, def: int64(0), min: int64(0), max: int64(90), unit: "percent",
+		{name: "min_free_disk", store: toNumber(&o.MinFreeDisk), kind: kindInt, def: int64(0), min: int64(0), max: int64(validate.MaxFreeDisk),
+			unit: "percent",
 			doc: "Minimum free space on the data and binary log disks. A server below it is promoted only if no other is as up to " +
 				"date; 0 disables the check. Requires INSTALL SONAME 'disks' and the FILE privilege."},
 		{name: "drain_on_low_disk", store: toFlag(&o.DrainOnLowDisk), kind: kindBool, def: false,

@@ -11,10 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/publish"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 const smallest = `
@@ -28,12 +25,6 @@ address = "h"
 `
 
 func TestEventNamesAgree(t *testing.T) { require.Equal(t, publish.Names(), config.EventNames) }
-
-// TestSettingNamesAgree: all is what a Policy calls it too.
-func TestSettingNamesAgree(t *testing.T) {
-	compared := append([]string{operation.AllMayDiffer}, topology.UnlikeNames()...)
-	require.Equal(t, append(compared, evidence.FiltersMayDiffer), config.SettingNames)
-}
 
 func TestHooks(t *testing.T) {
 	f, err := config.Parse("x.toml", []byte(`

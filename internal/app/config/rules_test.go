@@ -1,4 +1,4 @@
-package main
+package config
 
 import (
 	"os"
@@ -6,15 +6,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/lockstep-ha/lockstep/internal/app/config"
 )
 
 func TestSalvageDirThatCannotBeWritten(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "file"), nil, 0o600))
-	warnings := func(path string) []config.Problem {
-		return salvageWarnings(&config.File{Clusters: []config.Cluster{{Operations: config.Operations{SalvageDir: path}}}})
+	warnings := func(path string) []Problem {
+		return (&File{Clusters: []Cluster{{Operations: Operations{SalvageDir: path}}}}).HostWarnings()
 	}
 	require.Empty(t, warnings(filepath.Join(dir, "new", "salvage")))
 	require.Len(t, warnings(filepath.Join(dir, "file", "salvage")), 1)

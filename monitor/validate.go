@@ -1,0 +1,79 @@
+package monitor
+
+import (
+	"context"
+	"errors"
+
+	"github.com/rs/zerolog"
+
+	"github.com/lockstep-ha/lockstep/internal/validate"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+func (c *Config) forRules() validate.Cluster {
+	in := validate.Cluster{ID: c.ClusterID, Key: c.ClusterKey, MonitorName: c.Name, Quorum: c.Quorum, Flavor: c.Flavor,
+		Interval: c.Interval, Timeout: c.Timeout, WaitTimeoutFloor: c.WaitTimeoutFloor, Passive: c.Passive, Policy: c.Policy}
+	for _, s := range c.Servers {
+		settings := s.settings()
+		settings.Promotion = s.Promotion // as given, even for a witness
+		in.Servers = append(in.Servers, settings)
+	}
+	return in
+}
+
+// refusals returns an error for each finding of some rules that makes the configuration unusable.
+func (c *Config) refusals(rules func(validate.Cluster) []validate.Finding) (problems []error) {
+	in := c.forRules()
+	for _, f := range rules(in) {
+		if f.Severity == validate.Unusable {
+			problems = append(problems, errors.New(f.ForGo(in)))
+		}
+	}
+	return problems
+}
+
+// doubts logs what the configuration file would refuse, and what this host lacks for the policy.
+type doubts struct {
+	// host is validate.Host, unless the servers are simulated.
+	host func(operation.Policy) []validate.Finding
+	// hostChecked is closed when the latest call of host has been logged.
+	hostChecked chan struct{}
+}
+
+// warnOfConfig checks the host in the background, because a file system can hang.
+func (m *Monitor) warnOfConfig() {
+	if m.log.GetLevel() == zerolog.Disabled {
+		return
+	}
+	in := m.given.forRules()
+	in.OwnRebuilder = m.rebuilder != nil
+	warn := func(findings []validate.Finding) {
+		for _, f := range findings {
+			if f.Severity == validate.Doubtful {
+				m.log.Warn().Str("event", "config_warning").Msg(f.ForGo(in))
+			}
+		}
+	}
+	warn(validate.Check(in))
+	if m.doubts.host == nil {
+		return
+	}
+	earlier, done := m.doubts.hostChecked, make(chan struct{})
+	m.doubts.hostChecked = done
+	go func() {
+		defer close(done)
+		if earlier != nil {
+			<-earlier
+		}
+		warn(m.doubts.host(in.Policy))
+	}()
+}
+
+func (d *doubts) wait(ctx context.Context) {
+	if d.hostChecked != nil {
+		select {
+		case <-d.hostChecked:
+		case <-ctx.Done():
+		}
+	}
+}
