@@ -2,9 +2,11 @@ package leader
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"regexp"
 	"slices"
@@ -14,6 +16,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
+	"github.com/lockstep-ha/lockstep/internal/util/logsink"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -30,6 +34,9 @@ type Config struct {
 	User, Password string
 	// TLS is nil for unencrypted connections.
 	TLS *tls.Config
+	// Dial opens the connections, for example through a tunnel. It gets "tcp" or "unix" and a server's unresolved address,
+	// and must return when ctx ends. Each connection must lead to that very server. The default is the system's dialer.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Quorum is election.MajorityOfAll, the default, or election.MajorityOfRunning.
 	Quorum election.Mode
 	// Interval is the time between renewals of the lease. The default is 2 s.
@@ -37,7 +44,17 @@ type Config struct {
 	// Timeout bounds each connection attempt and query. The default is 3 s.
 	Timeout time.Duration
 	// Logger receives changes of leadership and problems with servers. The zero value discards them.
+	// A logger that blocks loses lines, and does not stop the election.
 	Logger zerolog.Logger
+	// Slog, if set, receives those lines instead of Logger.
+	Slog *slog.Logger
+}
+
+func (c Config) sink() logsink.Log {
+	if c.Slog != nil {
+		return logsink.Slog(c.Slog)
+	}
+	return logsink.Guard(c.Logger)
 }
 
 // Server is a MariaDB or MySQL server, reached without a proxy.
@@ -105,6 +122,7 @@ func (c Config) servers() (out []backend.Server, err error) {
 		out = append(out, backend.Server{
 			Settings: topology.Settings{Name: s.Name, Address: s.Address, Votes: 1}, User: c.User, Password: c.Password, TLS: c.TLS,
 		})
+		dialer.Set(&out[len(out)-1], c.Dial)
 	}
 	slices.SortFunc(out, func(a, b backend.Server) int { return cmp.Compare(a.Name, b.Name) })
 	return out, err

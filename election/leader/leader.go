@@ -51,6 +51,7 @@ type Elector struct {
 	backend backend.Config
 	quorum  election.Mode
 	log     zerolog.Logger
+	flush   func()
 	now     func() time.Duration
 	connect func(backend.Config) (fleet, error)
 
@@ -73,8 +74,9 @@ func New(cfg Config) (*Elector, error) {
 	if err != nil {
 		return nil, fmt.Errorf("election %q: %w", cfg.Name, err)
 	}
+	sink := cfg.sink()
 	return &Elector{
-		backend: derived, quorum: cfg.Quorum, log: cfg.Logger.With().Str("election", cfg.Name).Logger(), now: boottime.Now,
+		backend: derived, quorum: cfg.Quorum, log: sink.Logger.With().Str("election", cfg.Name).Logger(), flush: sink.Flush, now: boottime.Now,
 		connect: func(c backend.Config) (fleet, error) { return backend.New(c) },
 	}, nil
 }
@@ -97,6 +99,7 @@ func (e *Elector) Run(ctx context.Context, lead func(context.Context) error) err
 		return errors.New("this Elector is already running: create one for each candidate")
 	}
 	defer e.running.Store(false)
+	defer e.flush()
 	defer e.reason.Store(nil)
 	c, err := newCampaign(e, lead)
 	if err != nil {
