@@ -123,8 +123,17 @@ func (a *app) prepare(ctx context.Context, cfg config.Cluster, f prepareFlags) (
 	}
 	cluster.CopyProgress = a.copyProgress()
 	facts, first, err := f.firstPlan(ctx, cluster, cfg)
+	changed := "No server was changed"
+	if err == nil && f.apply && first.Resumes() {
+		result.Plan = first
+		if err := a.applyStages(ctx, cluster, cfg, f, facts, &result); err != nil {
+			return result, err
+		}
+		changed = "Earlier steps remain in effect"
+		facts, first, err = f.firstPlan(ctx, cluster, cfg)
+	}
 	if err != nil {
-		return result, afterSentence(prepare.LeftReadOnly(facts), fmt.Errorf("%w. No server was changed", err))
+		return result, afterSentence(prepare.LeftReadOnly(facts), fmt.Errorf("%w. %s", err, changed))
 	}
 	if result.Plan = first; f.apply {
 		if err := a.applyStages(ctx, cluster, cfg, f, facts, &result); errors.Is(err, prepare.ErrNoAdmin) {

@@ -50,6 +50,15 @@ func testChangedKeys(t *testing.T, version string) {
 	for _, s := range u.Replicas() {
 		require.NoError(t, s.WaitReplicating(t.Context()))
 	}
+	// A run that is killed while it tries the options.
+	stop, try := "STOP SLAVE '';", "CHANGE MASTER TO MASTER_SSL=1, MASTER_SSL_CERT='%s.missing'"
+	if u.Primary().MySQL() {
+		stop, try = "STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_SSL=1, SOURCE_SSL_CERT='%s.missing'"
+	}
+	killed := u.killAfter(t, stop)
+	killed.MustExec(t, fmt.Sprintf(try, cert), "START REPLICA")
+	require.Regexp(t, "an interrupted run.*the former TLS options are back in effect", u.prepare(t, "--apply").stderr)
+	require.NoError(t, killed.WaitReplicating(t.Context()))
 
 	trust(cert)
 	require.Regexp(t, "replication_tls.*\n *-> lockstepctl prepare .* --apply\n", check().stdout)

@@ -114,9 +114,12 @@ const StampName = "stamp"
 // StampedMember returns the name in a stamp, which is followed by # and a number.
 func StampedMember(stamp string) string { return stamp[:max(strings.LastIndexByte(stamp, '#'), 0)] }
 
-// Stamp writes that row. It has no time, so the monitors of all releases leave it out when they merge and copy the rows.
-func (t Table) Stamp(stamp, writer string) string {
+// Stamp writes that row.
+func (t Table) Stamp(stamp, writer string) string { return t.Local(StampName, stamp, writer) }
+
+// Local writes a row that has no time, so the monitors of all releases leave it out when they merge and copy the rows.
+func (t Table) Local(name, value, writer string) string {
 	return fmt.Sprintf("INSERT INTO %s (cluster, name, value, version, monitor, at) VALUES (%s, %s, %s, 0, %s, NULL)"+
 		" ON DUPLICATE KEY UPDATE value=VALUES(value), monitor=VALUES(monitor)",
-		t, sqlquote.String(t.Cluster), sqlquote.String(StampName), sqlquote.String(stamp), sqlquote.String(t.tag()+writer))
+		t, sqlquote.String(t.Cluster), sqlquote.String(name), sqlquote.String(value), sqlquote.String(t.tag()+writer))
 }

@@ -148,6 +148,10 @@ func (p *planner) admitsAll(has Account, w wantedAccount) bool {
 	if o := p.cfg.Operations; w.user != o.ReplicationUser && w.user != o.RebuildUser {
 		return true
 	}
+	// The primary becomes a replica after a failover. A doubt about its host does not outweigh that about the password.
+	if admitted := p.primary.ownOrigin().matchesAny(has.Hosts); admitted == topology.No || admitted != topology.Yes && has.Refusal == nil {
+		return false
+	}
 	var users []Origin
 	if p.newReplicas {
 		users = append(users, Origin{})

@@ -49,11 +49,11 @@ func (p *planner) reconnect(s *Facts) {
 	if !r.UsesGTID {
 		purpose = "replicate by GTID instead of file and position"
 	}
-	p.channelStep(c, r, purpose, checks, actions, acknowledge)
+	p.channelStep(c, r, purpose, checks, actions, StopRecord{FormerTLS: formerTLS})
 }
 
 // channelStep surrounds actions that stop and start a channel with the waits that keep commits going.
-func (p *planner) channelStep(c channel, r *topology.Replication, purpose string, checks, actions []Action, acknowledge bool) {
+func (p *planner) channelStep(c channel, r *topology.Replication, purpose string, checks, actions []Action, record StopRecord) {
 	s, source := c.replica, c.source
 	var caughtUp []Action
 	if r.Delay == 0 {
@@ -62,12 +62,13 @@ func (p *planner) channelStep(c channel, r *topology.Replication, purpose string
 	if s.Acknowledges && source.waitsForReplicas() {
 		checks = append(checks, on(source, awaitAcknowledgers(source, source.acksNeeded()+1)))
 	}
-	if acknowledge {
+	if p.acknowledgesNow(p.named(s.Name)) {
 		actions = append(actions, awaitStatus(s.semiSync("slave_status"), "ON"))
 	}
-	checks = slices.Concat(caughtUp, checks, []Action{c.verify(), verifyNotStopped()})
+	store, forget := p.recordStop(s, c.describe(record))
+	checks = slices.Concat(caughtUp, checks, store, []Action{c.verify(), verifyNotStopped()})
 	p.Steps = append(p.Steps, Step{
-		Server: s.Name, Purpose: purpose, Actions: slices.Concat(checks, actions, caughtUp), stops: &c, checks: len(checks),
+		Server: s.Name, Purpose: purpose, Actions: slices.Concat(checks, actions, forget, caughtUp), stops: &c, checks: len(checks),
 	})
 }
 
@@ -175,12 +176,12 @@ func (f *Facts) keepHeartbeat() string {
 func (p *planner) stopAndChange(c channel, r *topology.Replication) (checks, actions []Action) {
 	s, source := c.replica, c.source
 	timing := fmt.Sprintf("MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=%g", s.heartbeat())
-	stop := append(p.spareRelayLog(c, r), statement(s.dialect().StopReplica(r.Name)))
+	stop := append(p.spareRelayLog(c, r), ownStop(s.dialect().StopReplica(r.Name)))
 	if s.mySQL() {
 		change := s.term("CHANGE MASTER TO " + timing + ", MASTER_RETRY_COUNT=" + strconv.Itoa(mysql.RetryCount))
 		suffix := " FOR CHANNEL " + sqlquote.OneLine(r.Name)
 		if r.UsesGTID { // the relay log survives while the applier runs
-			return nil, []Action{statement(s.dialect().StopReceiving(r.Name)), c.guarded(statement(change + suffix))}
+			return nil, []Action{ownStop(s.dialect().StopReceiving(r.Name)), c.guarded(statement(change + suffix))}
 		}
 		checks = []Action{verifyGTIDs(source, r)}
 		if r.Delay > 0 {

@@ -46,14 +46,16 @@ func (p *planner) logins() {
 			continue
 		}
 		var checks, actions []Action
+		var record StopRecord
 		if s.mySQL() {
-			actions = []Action{statement(s.dialect().StopReceiving(r.Name)), c.tryLogin(user, p.cfg.Operations.ReplicationPassword)}
+			record.FormerUser = r.User
+			actions = []Action{ownStop(s.dialect().StopReceiving(r.Name)), c.tryLogin(user, p.cfg.Operations.ReplicationPassword)}
 		} else {
 			checks = []Action{verifyBinlogKept(c.source)}
-			actions = append(p.spareRelayLog(c, &link), statement(s.dialect().StopReplica(r.Name)))
+			actions = append(p.spareRelayLog(c, &link), ownStop(s.dialect().StopReplica(r.Name)))
 		}
 		actions = append(actions, c.guarded(c.changeLogin(user, p.cfg.Operations.ReplicationPassword)), c.start(), awaitNewLogin(c.source))
-		p.channelStep(c, &link, "replicate as "+user, checks, actions, p.acknowledgesNow(s))
+		p.channelStep(c, &link, "replicate as "+user, checks, actions, record)
 	}
 }
 
@@ -89,7 +91,7 @@ func (c channel) tryLogin(user, password string) Action {
 		return f.term("CHANGE MASTER TO GET_MASTER_PUBLIC_KEY=1") + name + ";\n" +
 			strings.Replace(f.dialect().StartReceiving(c.name), "IO_THREAD", "IO_THREAD"+login, 1)
 	}
-	start, stop := c.guarded(secret(sql(password), sql(mariadb.Masked))), statement(f.dialect().StopReceiving(c.name))
+	start, stop := c.guarded(secret(sql(password), sql(mariadb.Masked))), ownStop(f.dialect().StopReceiving(c.name))
 	text := "-- try the account without storing it\n" + start.text + "\n" + stop.text
 	return Action{text, func(ctx context.Context, s *session) error {
 		ctx = context.WithoutCancel(ctx)

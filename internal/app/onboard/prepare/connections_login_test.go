@@ -88,6 +88,17 @@ func TestLogins(t *testing.T) {
 				c.s[1].Replication[0].User, c.s[2].Replication[0].User = "repl", "repl"
 			},
 			"s2> CREATE USER 'repl'@'10.%'", "s1> CREATE USER 'repl'"},
+		"corrected for the primary": {
+			func(c *scene) {
+				c.existing("repl", Account{Hosts: []string{"10.0.0.2", "10.0.0.3", "10.1.%"}, Host: "10.1.%"}).accountHosts("10.%")
+			},
+			"s2> CREATE USER 'repl'@'10.%'.*s3> CREATE USER 'repl'@'10.%'", "DROP"},
+		"corrected for the primary, while in use": {
+			func(c *scene) {
+				c.existing("repl", Account{Hosts: []string{"10.0.0.2", "10.0.0.3"}, Refusal: errDenied}).accountHosts("10.1.%", "10.0.0.1")
+				c.s[1].Replication[0].User, c.s[2].Replication[0].User = "repl", "repl"
+			},
+			"s2> CREATE USER 'repl'@'10.0.0.1'", changed},
 		"the default widens nothing": {func(c *scene) { c.existing("repl", Account{Hosts: []string{"10.1.%"}, Host: "10.1.%"}) },
 			"^s2 could not.*--account-host", ">"},
 		"an account in use is not widened": {

@@ -55,11 +55,15 @@ func (f *Facts) reconnectByHand(channel string, options []string) string {
 	return text + f.startWith(channel, options)
 }
 
-// startWithTLS starts a stopped channel with new options, and goes back to the former ones if it cannot connect.
-// It is one action, so that an interrupt cannot leave options that do not work.
+// startWithTLS starts a stopped channel with new options.
 func (c channel) startWithTLS(change, undo []string) Action {
+	return c.tryTLS(c.guarded(statement(c.replica.startWith(c.name, change))), undo)
+}
+
+// tryTLS starts a channel, and goes back to the former options if it cannot connect.
+// It is one action, so that an interrupt cannot leave options that do not work.
+func (c channel) tryTLS(start Action, undo []string) Action {
 	f := c.replica
-	start := c.guarded(statement(f.startWith(c.name, change)))
 	return Action{start.text, func(ctx context.Context, s *session) error {
 		ctx = context.WithoutCancel(ctx)
 		if err := start.run(ctx, s); err != nil {
@@ -89,9 +93,9 @@ func (c channel) rollBack(undo []string) []Action {
 		}
 		return mayRollBack(now)
 	}})
-	actions := []Action{harmless, statement(f.dialect().StopReceiving(c.name))}
+	actions := []Action{harmless, ownStop(f.dialect().StopReceiving(c.name))}
 	if !f.mySQL() {
-		actions = append(actions, harmless, statement(f.dialect().StopReplica(c.name)))
+		actions = append(actions, harmless, ownStop(f.dialect().StopReplica(c.name)))
 	}
 	return append(actions, c.guarded(statement(f.startWith(c.name, undo))))
 }

@@ -1,6 +1,7 @@
 package prepare
 
 import (
+	"net/netip"
 	"strconv"
 	"strings"
 
@@ -21,6 +22,8 @@ type Facts struct {
 	// Here is the host of prepare, as the server sees it.
 	Here    Origin
 	Readers []Reader
+	// Addresses are those that the name of the server's own host stands for.
+	Addresses []netip.Addr
 	// AdminGrants is SHOW GRANTS for the account that prepares.
 	AdminGrants  [][]*string
 	HasHeartbeat bool
@@ -40,6 +43,9 @@ type Facts struct {
 	Versions map[string]uint64
 	// Overwritten has the values of its commandRows, by server.
 	Overwritten map[string]string
+	// StopRecords has the values of its stopRows, by server. StopCounts are its own.
+	StopRecords map[string]string
+	StopCounts  StopCounts
 	// StartedAcknowledging is the replica side of semi-sync at its start. It is read only with cross_site_semi_sync.
 	StartedAcknowledging topology.Tri
 	// Stored is its table of the server list, and Monitored is true if a monitor holds its lock.

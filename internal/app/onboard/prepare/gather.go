@@ -128,6 +128,9 @@ func (s *session) gather(ctx context.Context) error {
 	if f.Recorded, err = s.recorded(ctx); err != nil {
 		return err
 	}
+	if f.StopCounts, err = s.stopCounts(ctx); err != nil {
+		return err
+	}
 	if f.Stored, err = s.stored(ctx); err != nil {
 		return err
 	}

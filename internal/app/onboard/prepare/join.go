@@ -60,7 +60,7 @@ func NewJoinPlan(cfg config.Cluster, n Newcomer, primary inspect.Server, others 
 		assignID(cfg, s, others)
 	}
 	o.KeepFlushing = o.KeepFlushing || !primary.Durability.KeepsCommits()
-	p := &planner{cfg: cfg, options: o, primary: &Facts{Server: primary}, members: []*Facts{s}}
+	p := &planner{cfg: cfg, options: o, primary: &Facts{Server: primary}, members: []*Facts{s}, joining: true}
 	s.amongOldNames = p.primary.runsOldPlugin()
 	p.mayDiverge = n.Returning && len(n.Replication) == 0
 	p.Plan = Plan{Cluster: cfg.Name, Primary: primary.Name, Flavor: primary.Flavor}

@@ -66,6 +66,7 @@ func (s *session) readOrigins(ctx context.Context) error {
 	defer cancel()
 	dialed, _, _ := net.SplitHostPort(s.facts.Address)
 	s.facts.Here = via(s.facts.resolve(lookups, self.String("host")), dialed)
+	s.facts.Addresses = s.facts.resolve(lookups, s.facts.ownOrigin().Host).Addresses
 	for i := range list.Rows {
 		host := list.Row(i).String("HOST")
 		if port := strings.LastIndexByte(host, ':'); port > 0 { // IPv6 addresses have no brackets here
@@ -90,6 +91,12 @@ func (f *Facts) resolve(ctx context.Context, host string) Origin {
 		peer.Addresses = append(peer.Addresses, address.Unmap())
 	}
 	return peer
+}
+
+// ownOrigin is the host from which a server is expected to connect to the others.
+func (f *Facts) ownOrigin() Origin {
+	host, _, _ := net.SplitHostPort(f.peerAddress())
+	return Origin{Host: host, Addresses: f.Addresses, cidr: accounts.UnderstandsCIDR(&f.Server.Server)}
 }
 
 // via leaves out the addresses from which a peer cannot reach the host that it has dialed.

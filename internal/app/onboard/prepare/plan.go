@@ -54,6 +54,7 @@ type Plan struct {
 	Notes  []string `json:"notes"`
 	// deferred counts the last steps, which only preview a later stage.
 	deferred int
+	resumes  bool
 	// roles, copies and trials are set only with NewReplicas.
 	roles  roles
 	copies []seeding
@@ -62,6 +63,9 @@ type Plan struct {
 
 // Due are the steps that Apply carries out. The others need a new plan, after these steps or after the restarts.
 func (p Plan) Due() []Step { return p.Steps[:len(p.Steps)-p.deferred] }
+
+// Resumes reports whether the plan only starts what an interrupted run has stopped. The rest needs a new plan afterwards.
+func (p Plan) Resumes() bool { return p.resumes }
 
 // Complete reports whether nothing is left to do.
 func (p Plan) Complete() bool { return len(p.Steps)+len(p.Restarts)+len(p.Manual) == 0 }
@@ -100,6 +104,8 @@ type planner struct {
 	// mayDiverge is set for a returning server without a source. The monitor refuses to attach it if it has diverged,
 	// and it must be a member to be rebuilt.
 	mayDiverge bool
+	// joining is set for a server that is being added. No other server may be changed then.
+	joining bool
 	// forecast is set if the facts are those that a new cluster is going to have.
 	forecast bool
 	// newReplicas is set if servers are going to replicate from hosts that the primary has not seen yet.
@@ -111,6 +117,9 @@ type planner struct {
 // NewPlan decides what to change. The facts are in the order of cfg.Servers. An error means that
 // nothing should be changed.
 func NewPlan(cfg config.Cluster, facts []Facts, o Options) (Plan, error) {
+	if p := newPlanner(cfg, facts, o); p.resume() {
+		return p.Plan, nil
+	}
 	plan, err := planReplication(cfg, slices.DeleteFunc(slices.Clone(facts), func(s Facts) bool { return s.Witness }), o)
 	for i := range facts {
 		if err == nil && facts[i].Witness {
@@ -141,6 +150,7 @@ func planReplication(cfg config.Cluster, facts []Facts, o Options) (Plan, error)
 		return Plan{}, err
 	}
 	p.forgetCopies()
+	p.forgetStops()
 	p.announceChanges()
 	return p.Plan, nil
 }
@@ -322,13 +332,22 @@ func (p *planner) step(s *Facts, purpose string, actions []Action, recovery ...s
 }
 
 // stoppingStep stops appliers, and restarts them even after a failure. It never starts a thread that was stopped before.
-func (p *planner) stoppingStep(s *Facts, purpose string, actions, restart []Action) {
-	var checks []Action
+func (p *planner) stoppingStep(s *Facts, purpose string, actions []Action) {
+	var checks, stop, restart, forget []Action
+	record := StopRecord{Sources: map[string][]string{s.Name: sourcesOf(s)}}
+	for _, r := range s.Replication {
+		if r.SQL == "Yes" {
+			stop, restart = append(stop, ownStop(s.dialect().StopApplying(r.Name))), append(restart, restartApplier(s, r.Name))
+			record.Appliers = append(record.Appliers, r.Name)
+		}
+	}
 	if len(restart) > 0 {
-		checks = []Action{verifyNotStopped()}
+		checks, forget = p.recordStop(s, record)
+		checks = append(checks, verifyNotStopped())
 	}
 	p.Steps = append(p.Steps, Step{
-		Server: s.Name, Purpose: purpose, Actions: slices.Concat(checks, actions, restart), restart: restart, checks: len(checks),
+		Server: s.Name, Purpose: purpose, Actions: slices.Concat(checks, stop, actions, restart, forget),
+		restart: restart, checks: len(checks),
 	})
 }
 
@@ -337,11 +356,21 @@ func (p *planner) localStep(s *Facts, purpose string, actions []Action) {
 	if len(actions) == 0 {
 		return
 	}
-	before, after := []string{"SET SESSION sql_log_bin=0"}, []string{"SET SESSION sql_log_bin=1"}
-	if s.SuperReadOnly == topology.Yes || s.mySQL() && slices.Contains(p.sealed, s) { // read_only stays on
-		before, after = append(before, "SET GLOBAL super_read_only=0"), append(after, s.dialect().Reseal())
-	}
+	before, after := unlogged(s, p.needsUnsealing(s))
 	p.step(s, purpose, slices.Concat(statements(before...), actions, statements(after...)), after...)
+}
+
+func (p *planner) needsUnsealing(s *Facts) bool {
+	return s.SuperReadOnly == topology.Yes || s.mySQL() && slices.Contains(p.sealed, s)
+}
+
+// unlogged returns the statements around a local write.
+func unlogged(s *Facts, unseal bool) (before, after []string) {
+	before, after = []string{"SET SESSION sql_log_bin=0"}, []string{"SET SESSION sql_log_bin=1"}
+	if unseal { // read_only stays on
+		return append(before, "SET GLOBAL super_read_only=0"), append(after, s.dialect().Reseal())
+	}
+	return before, after
 }
 
 func (p *planner) note(format string, args ...any) {

@@ -181,4 +181,6 @@ func tryPasswords(ctx context.Context, s *session) error {
 	return ctx.Err()
 }
 
-func trialUser() string { return "lockstep_trial_" + rand.Text()[:8] }
+const trialPrefix = "lockstep_trial_"
+
+func trialUser() string { return trialPrefix + rand.Text()[:8] }

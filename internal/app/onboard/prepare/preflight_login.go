@@ -66,11 +66,11 @@ func (t loginTrial) tryHosts(ctx context.Context, s *session, hosts []string) (a
 	for _, host := range hosts {
 		names = append(names, accountName(user, host))
 	}
-	identified, unlogged := " IDENTIFIED BY "+sqlquote.OneLine(password), "SET SESSION sql_log_bin=0; "
-	create := secret(unlogged+"CREATE USER "+strings.Join(names, identified+", ")+identified+" ACCOUNT LOCK", "")
+	identified, local := " IDENTIFIED BY "+sqlquote.OneLine(password), "SET SESSION sql_log_bin=0; "
+	create := secret(local+"CREATE USER "+strings.Join(names, identified+", ")+identified+" ACCOUNT LOCK", "")
 	if known = on(t.source, create).run(ctx, s) == nil; known {
 		defer func() {
-			drop := statement(unlogged + "DROP USER " + strings.Join(names, ", "))
+			drop := statement(local + "DROP USER " + strings.Join(names, ", "))
 			err = errors.Join(err, on(t.source, drop).run(context.WithoutCancel(ctx), s))
 		}()
 	}
@@ -102,9 +102,13 @@ const reachLimit = 30 * time.Second
 // unreachable are the client's errors for a connection that fails, and for an unknown host.
 var unreachable = []uint64{sqlcode.ConnectionError, sqlcode.ConnHostError, sqlcode.UnknownHost}
 
+func forgetTrial(f *Facts) Action {
+	return statement(f.dialect().StopReplica("") + "; " + f.dialect().ForgetSource(""))
+}
+
 // connect returns the primary's answer to a login, and removes the channel again. It applies nothing.
 func (t loginTrial) connect(ctx context.Context, s *session, user, password string) (answer receiver, err error) {
-	d, address := s.facts.dialect(), t.source.peerAddress()
+	address := t.source.peerAddress()
 	// Applying starts only the receiver, and asks for no GTIDs, which MySQL may not have yet.
 	sql, err := attach.Change{Source: dialect.Source{Address: address, User: user, Password: password, Applying: true}, TLS: t.tls}.
 		On(&s.facts.Server.Server)
@@ -112,7 +116,7 @@ func (t loginTrial) connect(ctx context.Context, s *session, user, password stri
 		return answer, err
 	}
 	defer func() {
-		err = errors.Join(err, s.recoverWith(context.WithoutCancel(ctx), statement(d.StopReplica("")+"; "+d.ForgetSource(""))))
+		err = errors.Join(err, s.recoverWith(context.WithoutCancel(ctx), forgetTrial(s.facts)))
 	}()
 	if err := s.run(ctx, secret(sql.Change, sql.Masked), statement(sql.Start)); err != nil {
 		return answer, err

@@ -75,12 +75,15 @@ func (s *session) recorded(ctx context.Context) (statetable.Row, error) {
 		return statetable.Row{}, err
 	}
 	var semiSync statetable.Row
-	s.facts.Versions, s.facts.Overwritten = map[string]uint64{}, map[string]string{}
+	s.facts.Versions, s.facts.Overwritten, s.facts.StopRecords = map[string]uint64{}, map[string]string{}, map[string]string{}
 	for i := range rows.Rows {
 		r := rows.Row(i)
 		version, _, err := r.Uint("version")
 		if server, ok := strings.CutPrefix(r.String("name"), commandRow); ok {
 			s.facts.Overwritten[server] = r.String("value")
+		}
+		if server, ok := strings.CutPrefix(r.String("name"), stopRow); ok {
+			s.facts.StopRecords[server] = r.String("value")
 		}
 		if r.String("name") == statetable.StandbyName {
 			s.facts.Standby = statetable.Row{Value: r.String("value"), Version: version}

@@ -14,7 +14,7 @@ func (p *planner) spareRelayLog(c channel, r *topology.Replication) []Action {
 	if !c.replica.Acknowledges || !c.source.waitsForReplicas() {
 		return nil
 	}
-	actions := statements(c.replica.dialect().StopReceiving(r.Name))
+	actions := []Action{ownStop(c.replica.dialect().StopReceiving(r.Name))}
 	if r.UsesGTID && r.Delay == 0 {
 		actions = append(actions, awaitApplied())
 	} else {

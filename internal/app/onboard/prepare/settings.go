@@ -72,20 +72,14 @@ func (p *planner) setWhileNotApplying(s *Facts, list []setting) {
 	if len(list) == 0 {
 		return
 	}
-	var names, stop, set []string
-	var start []Action
+	var names, set []string
 	for _, v := range list {
 		if v.name == parallelMode {
 			set = append(set, s.setChannelModes(v.value)...)
 		}
 		names, set = append(names, v.name), append(set, s.set(v.name, v.value))
 	}
-	for _, r := range s.Replication {
-		if r.SQL == "Yes" {
-			stop, start = append(stop, s.dialect().StopApplying(r.Name)), append(start, restartApplier(s, r.Name))
-		}
-	}
-	p.stoppingStep(s, "set "+strings.Join(names, ", "), statements(slices.Concat(stop, set)...), start)
+	p.stoppingStep(s, "set "+strings.Join(names, ", "), statements(set...))
 }
 
 // errant names a transaction in a replica's binary log that the primary lacks, or nothing.
