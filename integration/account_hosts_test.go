@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"fmt"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -64,7 +66,12 @@ func TestReplicationAccountForOtherHosts(t *testing.T) {
 		m := start(t, configOf(c, slower, func(cfg *monitor.Config) {
 			cfg.Policy.ReplicationUser, cfg.Policy.ReplicationPassword = "limited", "right"
 		}))
-		v := until(t, m, time.Minute, "the host is named", allOf(settled, hasRemedy("replication_host", "s1", "'limited'@'127.0.0.1'")))
+		// The answer of s1 is enough for the fault. The switchover and the failover need the checks of the replicas too.
+		checked := func(v monitor.View) bool {
+			return !strings.Contains(fmt.Sprint(v.Readiness.Blockers), readiness.CodeNotChecked)
+		}
+		isNamed := hasRemedy("replication_host", "s1", "'limited'@'127.0.0.1'")
+		v := until(t, m, time.Minute, "the host is named", allOf(settled, checked, isNamed))
 		require.Contains(t, fmt.Sprint(v.Readiness.Blockers), "replication_host")
 		refusedAs(t, m, to("s2"), "replication_host")
 
