@@ -312,6 +312,13 @@ func (s *Server) SetStatus(name, text string) {
 	s.status[name] = text
 }
 
+// SetUptime makes the server seem to have started so long ago.
+func (s *Server) SetUptime(d time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.started = time.Now().Add(-d)
+}
+
 // SetReplication replaces the replication connections.
 func (s *Server) SetReplication(r ...Replication) {
 	s.mu.Lock()

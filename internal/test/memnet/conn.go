@@ -18,11 +18,14 @@ const window = 256
 type Conn struct {
 	// The embedded pipe carries what has arrived.
 	net.Conn
+	arrived net.Conn
+	peer    *Conn
 	address net.Addr
 	oneWay  time.Duration
 	sent    chan segment
 	// peerOpen ends when the peer's close has arrived.
 	peerOpen context.Context
+	hangUp   context.CancelFunc
 	open     context.Context
 	close    context.CancelFunc
 }
@@ -36,30 +39,44 @@ type segment struct {
 func pair(address net.Addr, oneWay time.Duration) (client, server *Conn) {
 	end := func() *Conn {
 		c := &Conn{address: address, oneWay: oneWay, sent: make(chan segment, window)}
+		c.Conn, c.arrived = net.Pipe()
 		c.open, c.close = context.WithCancel(context.Background())
+		c.peerOpen, c.hangUp = context.WithCancel(context.Background())
 		return c
 	}
 	client, server = end(), end()
-	client.receive(server.sent)
-	server.receive(client.sent)
+	client.peer, server.peer = server, client
 	return client, server
 }
 
-func (c *Conn) receive(segments <-chan segment) {
-	reader, writer := net.Pipe()
-	peerOpen, hangUp := context.WithCancel(context.Background())
-	c.Conn, c.peerOpen = reader, peerOpen
-	go func() {
-		defer hangUp()
-		defer writer.Close()
-		for s := range segments {
+// receive delivers what the peer sends, until the stream ends.
+func (c *Conn) receive() {
+	defer c.sever()
+	for {
+		select {
+		case <-c.peerOpen.Done():
+			return
+		case s := <-c.peer.sent:
 			time.Sleep(time.Until(s.due))
 			if s.data == nil {
 				return
 			}
-			_, _ = writer.Write(s.data) // a closed end discards it
+			_, _ = c.arrived.Write(s.data) // a closed end discards it
 		}
-	}()
+	}
+}
+
+// sever ends the stream from the peer.
+func (c *Conn) sever() {
+	_ = c.arrived.Close()
+	c.hangUp()
+}
+
+func (c *Conn) send(data []byte) {
+	select {
+	case c.sent <- segment{data, time.Now().Add(c.oneWay)}:
+	case <-c.peer.peerOpen.Done(): // nothing is delivered any more
+	}
 }
 
 // Write does not wait for the peer.
@@ -68,7 +85,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 		return 0, net.ErrClosed
 	}
 	if len(p) > 0 {
-		c.sent <- segment{bytes.Clone(p), time.Now().Add(c.oneWay)}
+		c.send(bytes.Clone(p))
 	}
 	return len(p), nil
 }
@@ -76,7 +93,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 // CloseWrite ends the stream to the peer.
 func (c *Conn) CloseWrite() error {
 	c.close()
-	c.sent <- segment{due: time.Now().Add(c.oneWay)}
+	c.send(nil)
 	return nil
 }
 

@@ -14,6 +14,9 @@ import (
 type Network struct {
 	mu        sync.Mutex
 	listeners map[int]*listener
+	// conns are the ends that still receive.
+	conns   map[*Conn]bool
+	running sync.WaitGroup
 }
 
 const firstPort = 3301
@@ -52,7 +55,10 @@ func (n *Network) Dial(ctx context.Context, to netip.AddrPort, roundTrip time.Du
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	}
 	client, server := pair(net.TCPAddrFromAddrPort(to), roundTrip/2)
-	time.AfterFunc(roundTrip/2, func() {
+	n.carry(client)
+	n.carry(server)
+	n.running.Go(func() {
+		time.Sleep(roundTrip / 2)
 		select {
 		case l.accepted <- server:
 		case <-l.open.Done():
@@ -60,6 +66,33 @@ func (n *Network) Dial(ctx context.Context, to netip.AddrPort, roundTrip time.Du
 		}
 	})
 	return client, nil
+}
+
+// carry delivers what is sent to one end. n.mu is held.
+func (n *Network) carry(to *Conn) {
+	if n.conns == nil {
+		n.conns = map[*Conn]bool{}
+	}
+	n.conns[to] = true
+	n.running.Go(func() {
+		to.receive()
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		delete(n.conns, to)
+	})
+}
+
+// Close closes all listeners and connections, and returns when the network has no goroutine left.
+func (n *Network) Close() {
+	n.mu.Lock()
+	for _, l := range n.listeners {
+		l.close()
+	}
+	for c := range n.conns {
+		c.sever()
+	}
+	n.mu.Unlock()
+	n.running.Wait()
 }
 
 type listener struct {

@@ -37,10 +37,11 @@ func (s *server) reportRuns(sql string) []sqlrows.Table {
 		}
 		return []sqlrows.Table{newTable([]string{"Log_name", "File_size"}, files...), newTable([]string{"algorithm"}, []string{"CRC32"})}
 	}
-	if !strings.Contains(sql, "'run.") {
+	file := runFileRE.FindStringSubmatch(sql)
+	if file == nil {
 		return nil
 	}
-	run, _ := strconv.Atoi(runFileRE.FindStringSubmatch(sql)[1])
+	run, _ := strconv.Atoi(file[1])
 	if !strings.Contains(sql, " FROM ") {
 		start := s.runStarts[run]
 		return []sqlrows.Table{newTable([]string{"pos", "Event_type", "Info"}, []string{start, "Previous_gtids", start})}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -72,13 +73,10 @@ func (e *engine) Exec(st fakedb.Statement) ([]string, [][]string, error) {
 	e.l.do(func() {
 		ses = e.session(st.Session)
 		ses.got = st.Local("@lockstep_got") == "1"
-		switch {
-		case strings.HasPrefix(st.SQL, "INSERT INTO app."):
-			ended = e.write()
+		switch ended = e.application(ses, st.SQL); {
+		case ended != nil:
 		case strings.Contains(st.SQL, "INSERT INTO `lockstep`.`heartbeat`"): // the write probe is not logged
 			ended = func() (answer, bool) { return answer{}, true }
-		case strings.Contains(st.SQL, "ENGINE IN ('MyISAM'"):
-			ended = func() (answer, bool) { return answer{tables: e.s.report(st.SQL)}, true }
 		default:
 			ended = e.run(ses, e.l.names.Replace(st.SQL))
 		}
@@ -116,27 +114,13 @@ func (e *engine) session(id uint32) *session {
 // run begins a statement. A process that has ended or stands still answers nothing: its
 // connections may be there for a moment longer.
 func (e *engine) run(ses *session, sql string) (ended func() (answer, bool)) {
+	if tables := e.s.report(sql); tables != nil {
+		return func() (answer, bool) { return answer{tables: tables}, true }
+	}
 	var out answer
 	over := false
 	e.s.awake(func() { e.s.run(ses, sql, func(a answer) { out, over = a, true }) })
 	return func() (answer, bool) { return out, over }
-}
-
-// write begins a transaction of an application.
-func (e *engine) write() (ended func() (answer, bool)) {
-	var refused error
-	w := &write{c: e.l.c, sent: e.l.c.w.now}
-	e.s.awake(func() {
-		switch {
-		case !e.s.up:
-		case e.s.readOnly:
-			refused = sqlError(1290, "The MariaDB server is running with the --read-only option so it cannot execute this statement")
-		default:
-			e.l.writes = append(e.l.writes, w)
-			e.s.commit(w)
-		}
-	})
-	return func() (answer, bool) { return answer{err: refused}, refused != nil || w.acked }
 }
 
 // texts is the result of one statement.
@@ -147,7 +131,7 @@ func texts(a answer) (columns []string, rows [][]string, err error) {
 	for _, r := range a.tables[0].Rows {
 		var row []string
 		for _, cell := range r {
-			row = append(row, *cell)
+			row = append(row, *cmp.Or(cell, new(string))) // an Engine cannot return NULL
 		}
 		rows = append(rows, row)
 	}

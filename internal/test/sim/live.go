@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
+	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
@@ -21,8 +22,9 @@ type Live struct {
 	// Servers are what clients connect to.
 	Servers []*fakedb.Server
 
-	t     testing.TB
-	began time.Time
+	// violated is told of each broken invariant, and of each statement that the servers do not know.
+	violated func(*Violation)
+	began    time.Time
 	// names turns the addresses in statements into the names of the simulated servers.
 	names *strings.Replacer
 
@@ -52,32 +54,78 @@ func NewDistant(t testing.TB, servers int, roundTrip time.Duration, listen faked
 	t.Helper()
 	l := newLive(t, servers, true, listen)
 	l.do(func() { l.c.net.oneWay = roundTrip / 2 })
-	for _, f := range l.Servers { // as after prepare; otherwise the monitors would keep logging in
-		f.SetGrants(append(fakedb.DefaultGrants(), "ALL PRIVILEGES")...)
-		f.SetVariable("max_connections", "151")
-	}
+	l.prepare()
 	return l
+}
+
+// StartLive starts servers for package monitortest, which listen on the ports from 1. A user's test may do what breaks an
+// invariant, so none is reported.
+func StartLive(servers int, listen fakedb.ListenFunc) (*Live, error) {
+	l := liveWorld(servers, true, false, func(*Violation) {})
+	l.c.net.oneWay = 50 * time.Microsecond
+	if err := l.serve(listen, func(s *server) string { return fmt.Sprint("127.0.0.1:", s.id) }); err != nil {
+		return nil, err
+	}
+	l.prepare()
+	for _, f := range l.Servers {
+		f.SetUptime(time.Hour) // a monitor distrusts a primary that has just started
+		f.SetVariable("innodb_flush_log_at_trx_commit", string(topology.FlushAtCommit))
+	}
+	return l, nil
 }
 
 func newLive(t testing.TB, servers int, cuts bool, listen fakedb.ListenFunc) *Live {
 	t.Helper()
-	l := &Live{t: t, began: time.Now(), under: map[*session]func() (answer, bool){}, c: newCluster(1, Options{
+	l := liveWorld(servers, cuts, true, func(v *Violation) { t.Error(v) })
+	if err := l.serve(listen, func(*server) string { return "" }); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(l.Close)
+	return l
+}
+
+func liveWorld(servers int, cuts, trace bool, violated func(*Violation)) *Live {
+	return &Live{violated: violated, began: time.Now(), under: map[*session]func() (answer, bool){}, c: newCluster(1, Options{
 		Servers: servers, Mode: election.MajorityOfAll,
-		Interval: time.Second, Timeout: time.Second, Floor: time.Second, SemiSync: true, ReadOnly: true,
-		Lag: 2 * time.Millisecond, NetTimeout: 8 * time.Second, Cuts: cuts}, true)}
+		Interval: time.Second, Timeout: time.Second, Floor: time.Second, SemiSync: servers > 1, ReadOnly: true,
+		Lag: 2 * time.Millisecond, NetTimeout: 8 * time.Second, Cuts: cuts}, trace)}
+}
+
+// serve puts a server of package fakedb in front of each simulated server.
+func (l *Live) serve(listen fakedb.ListenFunc, address func(*server) string) error {
 	grants := []string{accounts.ListTables.Privilege}
 	for _, g := range append(mariadb.Grants(simVersion), mariadb.OperateGrants(simVersion, true)...) {
 		grants = append(grants, g.Privilege)
 	}
 	var names []string
 	for _, s := range l.c.servers {
-		f := fakedb.New(t, fakedb.Options{ServerID: s.id, Version: simVersion.Text, Grants: grants, Listen: listen,
+		f, err := fakedb.Start(fakedb.Options{ServerID: s.id, Addr: address(s), Version: simVersion.Text, Grants: grants, Listen: listen,
 			Engine: &engine{l: l, s: s, sessions: map[uint32]*session{}}})
+		if err != nil {
+			l.Close()
+			return err
+		}
 		l.Servers = append(l.Servers, f)
-		names = append(names, fmt.Sprintf("MASTER_HOST='127.0.0.1', MASTER_PORT=%d,", f.Port()), fmt.Sprintf("MASTER_HOST='%s', MASTER_PORT=3306,", s.name))
+		names = append(names,
+			fmt.Sprintf("MASTER_HOST='127.0.0.1', MASTER_PORT=%d,", f.Port()), fmt.Sprintf("MASTER_HOST='%s', MASTER_PORT=3306,", s.name))
 	}
 	l.names = strings.NewReplacer(names...)
-	return l
+	return nil
+}
+
+// prepare does what lockstepctl prepare does; otherwise the monitors would keep logging in.
+func (l *Live) prepare() {
+	for _, f := range l.Servers {
+		f.SetGrants(append(fakedb.DefaultGrants(), "ALL PRIVILEGES")...)
+		f.SetVariable("max_connections", "151")
+	}
+}
+
+// Close stops all servers, and returns when their sessions have ended.
+func (l *Live) Close() {
+	for _, f := range l.Servers {
+		f.Stop()
+	}
 }
 
 // do lets the world go on until now, and then f act on it. What happens is worked out
@@ -89,7 +137,7 @@ func (l *Live) do(f func()) {
 	w.run(time.Since(l.began) + l.skipped)
 	f()
 	if w.failed != nil {
-		l.t.Error(w.failed)
+		l.violated(w.failed)
 		w.failed = nil
 	}
 }

@@ -59,8 +59,8 @@ var (
 	changeRE   = regexp.MustCompile(`^(?:SET STATEMENT lock_wait_timeout=0 FOR )?CHANGE MASTER '([^']*)' TO MASTER_HOST='([^']*)', MASTER_PORT=(\d+), .*MASTER_USE_GTID=(.*)$`)
 	positionRE = regexp.MustCompile(`^SET GLOBAL gtid_(binlog_state|slave_pos)='([^']*)'$`)
 	semiRE     = regexp.MustCompile(`^SET GLOBAL rpl_semi_sync_(master|slave)_enabled=([01])$`)
-	stampRE    = regexp.MustCompile(`^INSERT INTO [^ ]+ \([a-z, ]+\) VALUES \('sim', 'stamp', '([^']*)', 0, '\w+', NULL\)`)
-	stateRE    = regexp.MustCompile(`^INSERT INTO [^ ]+ \([a-z, ]+\) VALUES \('sim', '([^']*)', '((?:[^']|'')*)', (\d+), '\w+', UTC_TIMESTAMP\(6\) - INTERVAL (\d+) MICROSECOND\)`)
+	stampRE    = regexp.MustCompile(`^INSERT INTO [^ ]+ \([a-z, ]+\) VALUES \('[^']*', 'stamp', '([^']*)', 0, '\w+', NULL\)`)
+	stateRE    = regexp.MustCompile(`^INSERT INTO [^ ]+ \([a-z, ]+\) VALUES \('[^']*', '([^']*)', '((?:[^']|'')*)', (\d+), '\w+', UTC_TIMESTAMP\(6\) - INTERVAL (\d+) MICROSECOND\)`)
 	writesRE   = regexp.MustCompile(`^(SET STATEMENT .* FOR )?((STOP|START|RESET) SLAVE|CHANGE MASTER|INSERT|CREATE) `)
 	ignoredRE  = regexp.MustCompile(`^(SET @lockstep_sql=.*|START TRANSACTION|COMMIT|SET GLOBAL rpl_semi_sync_master_(timeout|wait_point|wait_no_slave)=\w+|SET SESSION sql_log_bin=0|CREATE DATABASE IF NOT EXISTS .*|SET SESSION lock_wait_timeout=\w+(, innodb_lock_wait_timeout=\d+)?|SHOW GLOBAL VARIABLES .*|SHOW MASTER STATUS|SHOW GLOBAL STATUS .*|SELECT TIMESTAMPDIFF.*)$`)
 )
@@ -490,6 +490,7 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 	case ignoredRE.MatchString(sql):
 	default:
 		s.c.w.fail("SIM", "the simulated server does not know the statement %q", sql)
+		out.err = sqlError(1064, "The in-memory server does not run this statement: %s", sql)
 	}
 	return 0, nil
 }
