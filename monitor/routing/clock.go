@@ -13,6 +13,9 @@ import (
 // system call, so it is only asked when the wall clock has moved against Go's
 // monotonic one: a suspend moves it, and so does whoever sets it.
 func Now() time.Duration {
+	if now, ok := boottime.Virtual(); ok {
+		return now
+	}
 	t := time.Now()
 	mono := t.Sub(started)
 	drift := time.Duration(t.UnixNano()) - mono

@@ -10,6 +10,9 @@ import (
 
 // Now returns the time since the machine was started.
 func Now() time.Duration {
+	if now, ok := Virtual(); ok {
+		return now
+	}
 	var ts unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
 		return fallback()

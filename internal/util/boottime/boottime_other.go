@@ -7,4 +7,9 @@ package boottime
 import "time"
 
 // Now returns the time since the process was started.
-func Now() time.Duration { return fallback() }
+func Now() time.Duration {
+	if now, ok := Virtual(); ok {
+		return now
+	}
+	return fallback()
+}
