@@ -24,6 +24,10 @@
 //   - [github.com/lockstep-ha/lockstep/election/leader] elects a leader among your own processes with the same kind of locks.
 //   - [github.com/lockstep-ha/lockstep/topology/gtid] parses and compares GTIDs.
 //
+// # Testing
+//
+//   - [github.com/lockstep-ha/lockstep/monitor/monitortest] is a cluster in memory, whose servers crash, freeze and return.
+//
 // The other packages are parts of these. You need them only for the types that these refer to.
 // The directory examples has complete programs, and docs/connect/go.md is the guide.
 package lockstep

@@ -3,6 +3,7 @@ package lockstep_test
 import (
 	"context"
 	"log"
+	"log/slog"
 	"os"
 	"os/signal"
 
@@ -24,9 +25,9 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m, err := monitor.New(file.Clusters[0])
+	m, err := monitor.New(file.Clusters[0], monitor.WithSlog(slog.Default()))
 	if err != nil {
 		return err
 	}
-	return m.Run(ctx) // meanwhile, m.Primary() names the server to write to
+	return m.Run(ctx) // meanwhile, m.WaitPrimary(ctx) returns the server to write to
 }

@@ -8,22 +8,17 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/monitortest"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // Embed a monitor and wait until it publishes a primary.
 func ExampleMonitor_Watch() {
-	db, err := fakedb.Start(fakedb.Options{}) // stands in for your servers
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer db.Stop()
+	cluster := monitortest.NewCluster(3) // stands in for your servers
+	defer cluster.Close()
 
-	m, err := monitor.New(monitor.Config{
-		User: "lockstep", Password: "secret", Servers: []monitor.ServerConfig{{Name: "db1", Address: db.Addr()}},
-	})
+	m, err := monitor.New(cluster.MonitorConfig(), monitor.WithDialer(cluster.Dial))
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -41,41 +36,38 @@ func ExampleMonitor_Watch() {
 	// Output: write to db1
 }
 
-// Ask for a switchover. This cluster has no replica, so the monitor refuses it.
+// Move the primary to another server.
 func ExampleMonitor_Command() {
-	db, err := fakedb.Start(fakedb.Options{}) // stands in for your servers
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer db.Stop()
+	cluster := monitortest.NewCluster(3) // stands in for your servers
+	defer cluster.Close()
 
-	m, err := monitor.New(monitor.Config{
-		User: "lockstep", Password: "secret", Servers: []monitor.ServerConfig{{Name: "db1", Address: db.Addr()}},
-		Quorum: election.None, Interval: 100 * time.Millisecond, // the only monitor, which need not wait for others
-		Policy: operation.Policy{ReplicationUser: "lockstep_repl", ReplicationPassword: "secret", StateSchema: "-"},
-	})
+	cfg := cluster.MonitorConfig()
+	cfg.Quorum, cfg.Timeout = election.None, monitor.DefaultTimeout // the only monitor, which need not wait for others
+	m, err := monitor.New(cfg, monitor.WithDialer(cluster.Dial))
 	if err != nil {
 		log.Fatal(err)
 	}
 	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
 	defer stop()
-	go m.Watch(ctx, func(v monitor.View) {
-		if v.Monitor.Role != election.Primary || v.Primary == nil || ctx.Err() != nil {
-			return // only the primary monitor accepts commands
-		}
-		defer stop()
-		reply, err := m.Command(ctx, monitor.Command{Action: monitor.ActSwitchover})
-		switch refused, isRefusal := errors.AsType[*operation.RefusedError](err); {
-		case isRefusal:
-			fmt.Println("refused:", refused.Refusals[0].Code)
-		case err != nil:
-			fmt.Println(err)
-		default:
-			fmt.Println("started", reply.ID) // m.Operation(reply.ID) has the outcome once EndedAt is set
-		}
-	})
-	if err := m.Run(ctx); err != nil {
+	go func() { _ = m.Run(ctx) }()
+	if _, err := m.WaitPrimary(ctx); err != nil {
 		log.Fatal(err)
 	}
-	// Output: refused: no_candidate
+
+	for _, server := range []string{"db1", "db3"} {
+		// Among several monitors, only the primary monitor accepts commands.
+		reply, err := m.Command(ctx, monitor.Command{Action: monitor.ActSwitchover, Server: server})
+		switch refused, isRefusal := errors.AsType[*operation.RefusedError](err); {
+		case isRefusal:
+			fmt.Println(server, "is refused:", refused.Refusals[0].Code)
+		case err != nil:
+			log.Fatal(err)
+		default:
+			record, _ := m.WaitOperation(ctx, reply.ID)
+			fmt.Println("the switchover to", server, "is", record.Outcome)
+		}
+	}
+	// Output:
+	// db1 is refused: is_primary
+	// the switchover to db3 is done
 }

@@ -8,22 +8,17 @@ import (
 	"net/http/httptest"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/api"
+	"github.com/lockstep-ha/lockstep/monitor/monitortest"
 )
 
 // Serve the HTTP API of an embedded monitor, for lockstepctl, load balancers and the status page.
 func ExampleHandler() {
-	db, err := fakedb.Start(fakedb.Options{}) // stands in for your servers
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer db.Stop()
+	cluster := monitortest.NewCluster(3) // stands in for your servers
+	defer cluster.Close()
 
-	m, err := monitor.New(monitor.Config{
-		User: "lockstep", Password: "secret", Servers: []monitor.ServerConfig{{Name: "db1", Address: db.Addr()}},
-	})
+	m, err := monitor.New(cluster.MonitorConfig(), monitor.WithDialer(cluster.Dial))
 	if err != nil {
 		log.Fatal(err)
 	}

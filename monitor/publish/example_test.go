@@ -8,22 +8,17 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/monitortest"
 	"github.com/lockstep-ha/lockstep/monitor/publish"
 )
 
 // React to the events that lockstepd passes to its hooks.
 func ExampleFollow() {
-	db, err := fakedb.Start(fakedb.Options{}) // stands in for your servers
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer db.Stop()
+	cluster := monitortest.NewCluster(3) // stands in for your servers
+	defer cluster.Close()
 
-	m, err := monitor.New(monitor.Config{
-		User: "lockstep", Password: "secret", Servers: []monitor.ServerConfig{{Name: "db1", Address: db.Addr()}},
-	})
+	m, err := monitor.New(cluster.MonitorConfig(), monitor.WithDialer(cluster.Dial))
 	if err != nil {
 		log.Fatal(err)
 	}

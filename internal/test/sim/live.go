@@ -58,8 +58,8 @@ func NewDistant(t testing.TB, servers int, roundTrip time.Duration, listen faked
 	return l
 }
 
-// StartLive starts servers for package monitortest, which listen on the ports from 1. A user's test may do what breaks an
-// invariant, so none is reported.
+// StartLive starts servers for package monitortest, which listen on the ports from 1 and have one transaction. A user's test
+// may do what breaks an invariant, so none is reported.
 func StartLive(servers int, listen fakedb.ListenFunc) (*Live, error) {
 	l := liveWorld(servers, true, false, func(*Violation) {})
 	l.c.net.oneWay = 50 * time.Microsecond
@@ -71,6 +71,9 @@ func StartLive(servers int, listen fakedb.ListenFunc) (*Live, error) {
 		f.SetUptime(time.Hour) // a monitor distrusts a primary that has just started
 		f.SetVariable("innodb_flush_log_at_trx_commit", string(topology.FlushAtCommit))
 	}
+	// A monitor does not rejoin a server that has no transaction at all.
+	l.do(func() { l.c.servers[0].commit(&write{c: l.c}) })
+	l.Skip(time.Second)
 	return l, nil
 }
 

@@ -5,19 +5,19 @@ import (
 	"database/sql"
 	"fmt"
 	"log"
-	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/monitortest"
 	_ "github.com/lockstep-ha/lockstep/monitor/routing/sqldriver"
 )
 
 // List all servers in the DSN, in any order. Statements go to the primary.
 func Example() {
-	primary, replica, stop := startCluster()
-	defer stop()
+	cluster := monitortest.NewCluster(3) // stands in for your servers
+	defer cluster.Close()
+	cluster.StartMonitor() // stands in for lockstepd
 
-	db, err := sql.Open("lockstep", "lockstep:secret@tcp("+replica+","+primary+")/?lockstepHold=0")
+	// In production: "app:secret@tcp(db1:3306,db2:3306,db3:3306)/shop"
+	db, err := sql.Open("lockstep", cluster.DSN())
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -27,27 +27,4 @@ func Example() {
 	err = db.QueryRowContext(context.Background(), "SELECT @@server_id").Scan(&id)
 	fmt.Println(id, err)
 	// Output: 1 <nil>
-}
-
-// startCluster stands in for your servers and lockstepd.
-func startCluster() (primary, replica string, stop func()) {
-	db1, err := fakedb.Start(fakedb.Options{ServerID: 1})
-	if err != nil {
-		log.Fatal(err)
-	}
-	db2, err := fakedb.Start(fakedb.Options{ServerID: 2, ReadOnly: true})
-	if err != nil {
-		log.Fatal(err)
-	}
-	m, err := monitor.New(monitor.Config{User: "lockstep", Password: "secret", Interval: time.Second,
-		Servers: []monitor.ServerConfig{{Name: "db1", Address: db1.Addr()}, {Name: "db2", Address: db2.Addr()}}})
-	if err != nil {
-		log.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	go func() { _ = m.Run(ctx) }()
-	for m.View().Primary == nil && ctx.Err() == nil {
-		time.Sleep(10 * time.Millisecond)
-	}
-	return db1.Addr(), db2.Addr(), func() { cancel(); db1.Stop(); db2.Stop() }
 }

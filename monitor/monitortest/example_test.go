@@ -1,0 +1,77 @@
+package monitortest_test
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"log"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/monitortest"
+	_ "github.com/lockstep-ha/lockstep/monitor/routing/sqldriver"
+)
+
+// Crash the primary, and see the monitor replace it and rejoin it.
+func Example() {
+	c := monitortest.NewCluster(3)
+	defer c.Close()
+	m := c.StartMonitor()
+	await := func(wanted func(monitor.View) bool) (v monitor.View) {
+		ctx, stop := context.WithTimeout(context.Background(), time.Minute)
+		defer stop()
+		m.Watch(ctx, func(latest monitor.View) {
+			if wanted(latest) {
+				v = latest
+				stop()
+			}
+		})
+		return v
+	}
+
+	c.Crash("db1")
+	v := await(func(v monitor.View) bool { return v.Primary != nil && v.Primary.Name != "db1" })
+	fmt.Println("the primary is", v.Primary.Name)
+
+	c.Resume("db1")
+	v = await(func(v monitor.View) bool { return v.Servers[0].Source != "" })
+	fmt.Println("db1 replicates from", v.Servers[0].Source)
+	// Output:
+	// the primary is db2
+	// db1 replicates from db2
+}
+
+// Give the configuration and the dialer to a program that runs its own monitor.
+func ExampleCluster_MonitorConfig() {
+	c := monitortest.NewCluster(3)
+	defer c.Close()
+
+	m, err := monitor.New(c.MonitorConfig(), monitor.WithDialer(c.Dial))
+	if err != nil {
+		log.Fatal(err)
+	}
+	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
+	defer stop()
+	go func() { _ = m.Run(ctx) }()
+
+	primary, err := m.WaitPrimary(ctx)
+	fmt.Println(primary.Name, err)
+	// Output: db1 <nil>
+}
+
+// Write through the driver. The servers store no rows, but they count the transactions.
+func ExampleCluster_DSN() {
+	c := monitortest.NewCluster(3)
+	defer c.Close()
+	c.StartMonitor()
+
+	db, err := sql.Open("lockstep", c.DSN())
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer func() { _ = db.Close() }()
+
+	_, err = db.ExecContext(context.Background(), "INSERT INTO orders (item) VALUES (?)", "anvil")
+	fmt.Println(c.Transactions("db1"), err)
+	// Output: 1 <nil>
+}
