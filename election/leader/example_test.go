@@ -4,24 +4,18 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"time"
 
 	"github.com/lockstep-ha/lockstep/election/leader"
-	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
+	"github.com/lockstep-ha/lockstep/monitor/monitortest"
 )
 
 // Run a job on one instance at a time. Run returns when the job does.
 func Example() {
-	db, err := fakedb.Start(fakedb.Options{}) // stands in for your servers
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer db.Stop()
+	cluster := monitortest.NewCluster(3) // stands in for your servers
+	defer cluster.Close()
 
-	e, err := leader.New(leader.Config{
-		Name: "invoices", User: "app", Password: "secret", Servers: []leader.Server{{Address: db.Addr()}},
-		Interval: 100 * time.Millisecond, Timeout: 500 * time.Millisecond,
-	})
+	// In production: leader.Config{Name: "invoices", User: "app", Password: password, Servers: servers}
+	e, err := leader.New(cluster.LeaderConfig("invoices"))
 	if err != nil {
 		log.Fatal(err)
 	}

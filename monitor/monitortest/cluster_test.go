@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/election/leader"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/monitortest"
 )
@@ -185,6 +187,36 @@ func TestWriteToAFrozenPrimaryIsDiscardedByACrash(t *testing.T) {
 		c.Resume("db1")
 		awaitHealth(t, m)
 		require.Zero(t, c.Transactions("db1"))
+	})
+}
+
+func TestLeadership(t *testing.T) {
+	virtual(t, 3, func(t *testing.T, c *monitortest.Cluster) {
+		var leaders, terms atomic.Int32
+		var running sync.WaitGroup
+		t.Cleanup(running.Wait)
+		for range 2 {
+			e, err := leader.New(c.LeaderConfig("jobs"))
+			require.NoError(t, err)
+			running.Go(func() {
+				_ = e.Run(t.Context(), func(ctx context.Context) error {
+					terms.Add(1)
+					leaders.Add(1)
+					<-ctx.Done()
+					leaders.Add(-1)
+					return nil
+				})
+			})
+		}
+		after := func(change func(string), server string, wantLeaders, wantTerms int32) {
+			change(server)
+			time.Sleep(4 * time.Second)
+			require.Equal(t, []int32{wantLeaders, wantTerms}, []int32{leaders.Load(), terms.Load()})
+		}
+		until(t, "an election", func() bool { return leaders.Load() == 1 })
+		after(c.Crash, "db1", 1, 1)
+		after(c.Freeze, "db2", 0, 1)
+		after(c.Resume, "db2", 1, 2)
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/election/leader"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -30,6 +31,16 @@ func (c *Cluster) MonitorConfig() monitor.Config {
 	}
 	for i, address := range c.addresses() {
 		cfg.Servers = append(cfg.Servers, monitor.ServerConfig{Name: c.names[i], Address: address})
+	}
+	return cfg
+}
+
+// LeaderConfig returns the configuration of a candidate in the named election. It includes the dialer, and its timing is far
+// shorter than in production.
+func (c *Cluster) LeaderConfig(election string) leader.Config {
+	cfg := leader.Config{Name: election, User: "app", Interval: interval, Timeout: timeout, Dial: c.Dial}
+	for i, address := range c.addresses() {
+		cfg.Servers = append(cfg.Servers, leader.Server{Name: c.names[i], Address: address})
 	}
 	return cfg
 }

@@ -7,6 +7,7 @@ import (
 	"log"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/election/leader"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/monitortest"
 	_ "github.com/lockstep-ha/lockstep/monitor/routing/sqldriver"
@@ -57,6 +58,31 @@ func ExampleCluster_MonitorConfig() {
 	primary, err := m.WaitPrimary(ctx)
 	fmt.Println(primary.Name, err)
 	// Output: db1 <nil>
+}
+
+// A leader must stop its work when it loses most of the servers.
+func ExampleCluster_LeaderConfig() {
+	c := monitortest.NewCluster(3)
+	defer c.Close()
+
+	e, err := leader.New(c.LeaderConfig("invoices"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
+	defer stop()
+	err = e.Run(ctx, func(leading context.Context) error {
+		defer stop()
+		c.Freeze("db1")
+		c.Freeze("db2")
+		<-leading.Done()
+		fmt.Println(context.Cause(leading))
+		return nil
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	// Output: leadership was lost
 }
 
 // Write through the driver. The servers store no rows, but they count the transactions.
