@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,19 +24,20 @@ const (
 // campaign is the state of one call of Run.
 type campaign struct {
 	*Elector
-	lead     func(context.Context) error
-	fleet    fleet
-	woken    chan struct{}
-	rng      *rand.Rand
-	state    election.State
-	problems string
+	lead       func(context.Context) error
+	fleet      fleet
+	woken      chan struct{}
+	rng        *rand.Rand
+	state      election.State
+	succession succession
+	problems   string
 }
 
 func newCampaign(e *Elector, lead func(context.Context) error) (c *campaign, err error) {
 	c = &campaign{Elector: e, lead: lead, woken: make(chan struct{}, 1), rng: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
 	cfg := e.backend
 	cfg.Now, cfg.Wake = e.now, c.wake
-	c.fleet, err = e.connect(cfg)
+	c.fleet, err = e.connect(cfg, e.identity)
 	return c, err
 }
 
@@ -56,6 +58,7 @@ func (c *campaign) run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, c.wake)()
 	for {
 		if over, err := c.over(ctx); over {
+			c.depart(context.WithoutCancel(ctx))
 			return err
 		}
 		next := c.now() + c.backend.Timing.Interval
@@ -79,7 +82,7 @@ func (c *campaign) over(ctx context.Context) (bool, error) {
 	select {
 	case err := <-t.result:
 		c.term.Store(nil)
-		if errors.Is(context.Cause(t.ctx), ErrLost) {
+		if t.lost() {
 			c.log.Warn().Str("event", "leadership_lost").Err(err).Msg("leadership was lost; campaigning again")
 			return ctx.Err() != nil, nil
 		}
@@ -95,22 +98,44 @@ func (c *campaign) over(ctx context.Context) (bool, error) {
 // tick counts the votes and takes or releases locks. It returns how soon the next tick is needed, or zero for an interval.
 func (c *campaign) tick(ctx context.Context) time.Duration {
 	renewing := context.WithoutCancel(ctx) // the locks are kept while the leader shuts down
+	timing := c.backend.Timing
 	servers, rows := c.fleet.Observe(renewing)
+	shown := c.signals()
+	boards := c.fleet.signal(renewing, shown)
+	eligible := c.state.Role != election.Primary && c.term.Load() == nil && ctx.Err() == nil
+	c.succession = c.succession.step(timing, boards, c.now(), eligible, nonce(rand.Uint64()|1))
+	yields := c.state.Role == election.Secondary && c.succession.yields(c.now())
 	var d election.Decision
 	for range maxRounds {
 		// A deposed leader whose function has not returned must not keep others from leading.
 		t := c.term.Load()
-		deposed := t != nil && errors.Is(context.Cause(t.ctx), ErrLost)
-		cfg := election.Config{Mode: c.quorum, Timing: c.backend.Timing, Passive: deposed}
-		c.state, d = election.Step(cfg, c.state, observation(c.now(), servers, rows), c.rng)
-		c.report(d, servers, rows)
-		c.updateTerm(ctx, d)
+		cfg := election.Config{Mode: c.quorum, Timing: timing, Passive: t != nil && t.lost()}
+		o := observation(c.now(), servers, rows)
+		o.Yield = yields
+		c.state, d = election.Step(cfg, c.succession.claim.inherit(timing, c.state, o), o, c.rng)
+		if yields {
+			d.Reason = "the leader is handing over"
+		}
+		c.updateTerm(ctx, d) // first, because a line of the log can take a moment
+		c.report(d, servers, rows, boards)
 		if !c.moveLocks(renewing, d) {
 			break
 		}
 		rows = c.fleet.Rows()
 	}
+	switch {
+	case c.signals() != shown || slices.ContainsFunc(boards, board.unread):
+		return minPause
+	case shown.claim != 0:
+		return handoverPoll(timing)
+	}
 	return d.Again
+}
+
+// signals are those of a candidate that is not leaving.
+func (c *campaign) signals() signals {
+	t := c.term.Load()
+	return signals{leads: t != nil && !t.lost(), claim: c.succession.claim.nonce}
 }
 
 func observation(now time.Duration, servers []topology.Server, rows []locks.Row) election.Observation {
@@ -139,15 +164,9 @@ func (c *campaign) updateTerm(ctx context.Context, d election.Decision) {
 		t.ctx, t.cancel = context.WithCancelCause(ctx)
 		t.deadline.Store(int64(deadline))
 		c.term.Store(t)
-		c.log.Info().Str("event", "leadership_gained").Msg(d.Reason)
 		go t.watch(poll)
-		go func() {
-			err := c.lead(t.ctx)
-			t.live() // a result from after the deadline belongs to a lost term
-			t.cancel(nil)
-			t.result <- err
-			c.wake()
-		}()
+		c.log.Info().Str("event", "leadership_gained").Msg(d.Reason)
+		go t.run(c.lead, c.wake)
 	}
 }
 
@@ -173,8 +192,8 @@ func (c *campaign) moveLocks(ctx context.Context, d election.Decision) bool {
 	return true
 }
 
-// report publishes the reason for Status and logs problems when they change.
-func (c *campaign) report(d election.Decision, servers []topology.Server, rows []locks.Row) {
+// report publishes the Status and logs problems when they change.
+func (c *campaign) report(d election.Decision, servers []topology.Server, rows []locks.Row, boards []board) {
 	parts := []string{d.Reason}
 	for i, row := range rows {
 		if !row.Answered && servers[i].Detail != "" {
@@ -185,7 +204,7 @@ func (c *campaign) report(d election.Decision, servers []topology.Server, rows [
 				"so two candidates could lead at once: configure all alike")
 		}
 	}
-	c.reason.Store(new(strings.Join(parts, "; ")))
+	c.status.Store(&Status{Leader: otherLeader(boards, d.Tally.Needed), Reason: strings.Join(parts, "; ")})
 	problems := strings.Join(parts[1:], "; ")
 	if problems != "" && problems != c.problems {
 		c.log.Warn().Str("event", "election_problem").Msg(problems)

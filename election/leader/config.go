@@ -28,6 +28,10 @@ type Config struct {
 	// Name identifies the election: 1 to 48 lower-case letters, digits and the characters _ . - /.
 	// The lock on each server is "lockstep_leader:" followed by Name.
 	Name string
+	// Identity names this candidate in the [Status] of the others, for example by an address at which they can reach it.
+	// It is at most 80 bytes of UTF-8 without control characters. The default is the host name, a colon and the process ID.
+	// The election does not depend on it, but every account on the servers can read it.
+	Identity string
 	// Servers have one vote each. They need not replicate or be writable.
 	Servers []Server
 	// User and Password are an account on every server. It needs no privilege.
@@ -35,7 +39,8 @@ type Config struct {
 	// TLS is nil for unencrypted connections.
 	TLS *tls.Config
 	// Dial opens the connections, for example through a tunnel. It gets "tcp" or "unix" and a server's unresolved address,
-	// and must return when ctx ends. Each connection must lead to that very server. The default is the system's dialer.
+	// is called concurrently, and must return when ctx ends. Its connections must support deadlines and outlive ctx, and
+	// one address must lead to one server. The default is the system's dialer.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Quorum is election.MajorityOfAll, the default, or election.MajorityOfRunning.
 	Quorum election.Mode

@@ -2,9 +2,13 @@ package leader
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 )
+
+// errGoexit is the result of a function that has ended its goroutine.
+var errGoexit = errors.New("the leader's function called runtime.Goexit, as t.Fatal does, instead of returning")
 
 // term is one call of the leader's function.
 type term struct {
@@ -15,6 +19,23 @@ type term struct {
 	// result receives the function's result after ctx has ended.
 	result chan error
 }
+
+// run calls lead, and then done.
+func (t *term) run(lead func(context.Context) error, done func()) {
+	err := errGoexit
+	defer func() {
+		if v := recover(); v != nil {
+			panic(v) // a crash must not pass for a clean exit
+		}
+		t.live() // a result from after the deadline belongs to a lost term
+		t.cancel(nil)
+		t.result <- err
+		done()
+	}()
+	err = lead(t.ctx)
+}
+
+func (t *term) lost() bool { return errors.Is(context.Cause(t.ctx), ErrLost) }
 
 // live ends the term if its deadline has passed, and reports whether it continues.
 func (t *term) live() bool {

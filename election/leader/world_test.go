@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -18,23 +19,33 @@ import (
 
 var serverNames = []string{"s1:1", "s2:1", "s3:1"}
 
-// world is three servers with one lock each, in virtual time.
+// world is three servers with one vote each, in virtual time.
 type world struct {
 	t      *testing.T
 	began  time.Time
 	mu     sync.Mutex
 	owners [3]*candidate
+	// offers and claims are the holders of those locks.
+	offers, claims [3]*candidate
+	candidates     []*candidate
+	roundTrip      time.Duration
+	// configure, if set, changes the configuration of each new candidate.
+	configure func(*Config)
 }
 
 // candidate is an Elector and its fleet.
 type candidate struct {
 	*Elector
-	w      *world
-	stop   context.CancelFunc
-	result chan error
-	cut    [3]bool
-	hang   time.Duration
-	rows   [3]locks.Row
+	w       *world
+	stop    context.CancelFunc
+	result  chan error
+	cut     [3]bool
+	hang    time.Duration
+	rows    [3]locks.Row
+	session uint64
+	// old is true for a candidate of 0.6.0. shown is nil for a server on which it has no signals.
+	old   bool
+	shown [3]*signals
 }
 
 func virtual(t *testing.T, test func(*testing.T, *world)) {
@@ -50,25 +61,58 @@ func (w *world) locked(f func()) {
 }
 
 func (w *world) start(mode election.Mode, lead func(context.Context) error) *candidate {
+	return w.startAs(mode, false, lead)
+}
+
+func (w *world) startAs(mode election.Mode, old bool, lead func(context.Context) error) *candidate {
 	cfg := Config{Name: "jobs", User: "app", Quorum: mode}
 	for _, name := range serverNames {
 		cfg.Servers = append(cfg.Servers, Server{Address: name})
 	}
+	if w.configure != nil {
+		w.configure(&cfg)
+	}
 	e, err := New(cfg)
 	require.NoError(w.t, err)
 	ctx, stop := context.WithCancel(w.t.Context())
-	c := &candidate{Elector: e, w: w, stop: stop, result: make(chan error, 1)}
-	e.now, e.connect = w.now, func(backend.Config) (fleet, error) { return c, nil }
+	c := &candidate{Elector: e, w: w, stop: stop, result: make(chan error, 1), old: old}
+	w.locked(func() {
+		w.candidates = append(w.candidates, c)
+		c.session = uint64(len(w.candidates))
+	})
+	e.identity = fmt.Sprint("candidate ", c.session)
+	e.now, e.connect = w.now, func(backend.Config, string) (fleet, error) { return c, nil }
 	var running sync.WaitGroup
 	running.Go(func() { c.result <- e.Run(ctx, lead) })
 	w.t.Cleanup(running.Wait)
 	return c
 }
 
+// disconnect releases all of the candidate's locks on a server.
+func (c *candidate) disconnect(i int) {
+	for _, holder := range []**candidate{&c.w.owners[i], &c.w.offers[i], &c.w.claims[i]} {
+		if *holder == c {
+			*holder = nil
+		}
+	}
+	c.shown[i] = nil
+}
+
+// send runs f on the servers, with the delays of the network and of a hanging candidate.
+func (c *candidate) send(f func()) {
+	var hang, way time.Duration
+	c.w.locked(func() { hang, way = c.hang, c.w.roundTrip/2 })
+	time.Sleep(hang + way)
+	c.w.locked(f)
+	time.Sleep(way)
+}
+
 func (c *candidate) probe(i int) {
 	w := c.w
-	if o := w.owners[i]; o != nil && w.now() >= o.rows[i].SentAt+o.backend.Timing.WaitTimeout {
-		w.owners[i] = nil
+	for _, o := range []*candidate{w.owners[i], w.offers[i], w.claims[i]} {
+		if o != nil && w.now() >= o.rows[i].SentAt+o.backend.Timing.WaitTimeout {
+			o.disconnect(i)
+		}
 	}
 	if c.cut[i] {
 		c.rows[i] = locks.Row{Server: serverNames[i], SentAt: c.rows[i].SentAt}
@@ -85,10 +129,7 @@ func (c *candidate) probe(i int) {
 }
 
 func (c *candidate) Observe(context.Context) ([]topology.Server, []locks.Row) {
-	var hang time.Duration
-	c.w.locked(func() { hang = c.hang })
-	time.Sleep(hang)
-	c.w.locked(func() {
+	c.send(func() {
 		for i := range c.rows {
 			c.probe(i)
 		}
@@ -100,7 +141,7 @@ func (c *candidate) Rows() []locks.Row { return slices.Clone(c.rows[:]) }
 
 func (c *candidate) Do(_ context.Context, actions []backend.Action) []backend.Outcome {
 	out := make([]backend.Outcome, len(actions))
-	c.w.locked(func() {
+	c.send(func() {
 		for n, a := range actions {
 			i := slices.Index(serverNames, a.Server)
 			switch owner := &c.w.owners[i]; {
@@ -116,9 +157,74 @@ func (c *candidate) Do(_ context.Context, actions []backend.Action) []backend.Ou
 	return out
 }
 
-func (c *candidate) Close(ctx context.Context) error {
-	for _, name := range serverNames {
-		c.Do(ctx, []backend.Action{{Server: name, Kind: backend.ReleaseAll}})
+func (c *candidate) signal(_ context.Context, own signals) []board {
+	boards := make([]board, len(c.rows))
+	if c.old {
+		return boards
 	}
+	c.send(func() {
+		for i := range boards {
+			if !c.cut[i] {
+				c.show(i, own)
+				boards[i] = c.board(i, own)
+			}
+		}
+	})
+	return boards
+}
+
+func (c *candidate) show(i int, own signals) {
+	w := c.w
+	if own.leaves && w.offers[i] == nil {
+		w.offers[i] = c
+	}
+	switch {
+	case own.claim != 0 && w.claims[i] == nil:
+		w.claims[i] = c
+	case own.claim == 0 && w.claims[i] == c:
+		w.claims[i] = nil
+	}
+	c.shown[i] = &own
+}
+
+func (c *candidate) board(i int, own signals) board {
+	w := c.w
+	b := board{session: c.session, claimLock: locks.Free}
+	if o := w.owners[i]; o != nil {
+		b.holder, b.identity = o.session, o.identity
+		b.holderSignals, b.holderLeads = !o.old, o.shown[i] != nil && o.shown[i].leads
+	}
+	if o := w.offers[i]; o != nil && o != c {
+		b.offer = o.session
+	}
+	if o := w.claims[i]; o == c {
+		b.claimLock = locks.Self
+	} else if o != nil {
+		b.claimLock, b.claim = locks.Other, o.shown[i].claim
+	}
+	for _, o := range w.candidates {
+		if shown := o.shown[i]; o != c && shown != nil {
+			if b.others = true; shown.grant == own.claim {
+				b.granted = max(b.granted, own.claim)
+			}
+		}
+	}
+	return b
+}
+
+func (c *candidate) Close(context.Context) error {
+	c.send(func() {
+		for i, cut := range c.cut {
+			if !cut {
+				c.disconnect(i)
+			}
+		}
+	})
 	return nil
+}
+
+func (c *candidate) disconnectAll() {
+	for i := range c.rows {
+		c.disconnect(i)
+	}
 }
