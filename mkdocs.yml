@@ -73,6 +73,7 @@ nav:
       - design/architecture.md
       - design/guarantees.md
       - design/election.md
+      - design/leader.md
       - design/promotion.md
       - design/healing.md
       - design/semi-sync.md

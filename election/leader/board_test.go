@@ -65,8 +65,9 @@ func TestSignalsOnARealServer(t *testing.T) {
 
 	const first, second = nonce(0xf0e1d2c3b4a59687), nonce(0x0f00000000000001)
 	leaving := show(a, signals{leaves: true})
-	require.Equal(t, board{session: leaving.session, holder: leaving.session, holderSignals: true, others: true, claimLock: locks.Free}, leaving)
-	require.Equal(t, leaving.session, show(b, signals{}).offer)
+	id := leaving.session
+	require.Equal(t, board{session: id, holder: id, holderSignals: true, others: true, claimLock: locks.Free}, leaving)
+	require.Equal(t, id, show(b, signals{}).offer)
 	require.Zero(t, show(b, signals{claim: first}).granted)
 	require.Equal(t, locks.Other, show(c, signals{claim: second}).claimLock)
 	require.Equal(t, first, show(a, signals{leaves: true, grant: first}).claim)

@@ -23,7 +23,8 @@ func (c Config) identity() (string, error) {
 		host, _ := os.Hostname() // the process ID is better than nothing
 		return defaultIdentity(host, os.Getpid()), nil
 	case len(c.Identity) > maxIdentity || printable(c.Identity) != c.Identity || c.Identity == Unnamed:
-		return "", fmt.Errorf("invalid Identity: use at most %d bytes of UTF-8 without control characters, and not %q", maxIdentity, Unnamed)
+		return "", fmt.Errorf("invalid Identity: use at most %d bytes of UTF-8 without control characters, and not %q",
+			maxIdentity, Unnamed)
 	}
 	return c.Identity, nil
 }

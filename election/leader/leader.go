@@ -75,8 +75,8 @@ func New(cfg Config) (*Elector, error) {
 	}
 	sink := cfg.sink()
 	return &Elector{
-		backend: derived, quorum: cfg.Quorum, log: sink.Logger.With().Str("election", cfg.Name).Logger(), flush: sink.Flush, now: boottime.Now,
-		identity: identity, connect: connect,
+		backend: derived, quorum: cfg.Quorum, identity: identity, now: boottime.Now, connect: connect,
+		log: sink.Logger.With().Str("election", cfg.Name).Logger(), flush: sink.Flush,
 	}, nil
 }
 
