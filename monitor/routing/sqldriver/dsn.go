@@ -180,6 +180,9 @@ func (s *settings) addServers(cfg *mysql.Config) error {
 			return errors.New("the list of servers has an empty address")
 		}
 		address := net.JoinHostPort(host, port)
+		if slices.ContainsFunc(s.monitor.Servers, func(o monitor.ServerConfig) bool { return o.Address == address }) {
+			return errors.New("two servers in the list have the same address: remove one")
+		}
 		if cfg.Net != "tcp" { // go-sql-driver adds a port only for tcp
 			written[address] = strings.TrimSpace(entry)
 		}
