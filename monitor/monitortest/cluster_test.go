@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election/leader"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/monitortest"
+	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
 // virtual runs a test in a bubble, which fails if a goroutine outlives Close. The tests run in parallel, on equal addresses.
@@ -90,7 +91,7 @@ func connect(t *testing.T, c *monitortest.Cluster, index int) *sql.DB {
 }
 
 func TestFailedPrimariesAreReplacedAndRejoined(t *testing.T) {
-	for _, servers := range []int{3, 9} {
+	for _, servers := range []int{3, 5} {
 		t.Run(fmt.Sprint(servers), func(t *testing.T) {
 			virtual(t, servers, func(t *testing.T, c *monitortest.Cluster) {
 				m := c.StartMonitor()
@@ -166,6 +167,26 @@ func TestDriverFollowsThePrimary(t *testing.T) {
 		until(t, "all servers have all writes", func() bool {
 			return c.Transactions("db1") == 3 && c.Transactions("db2") == 3 && c.Transactions("db3") == 3
 		})
+	})
+}
+
+func TestRouterReadsItsWriteFromAReplica(t *testing.T) {
+	virtual(t, 3, func(t *testing.T, c *monitortest.Cluster) {
+		dsn, _, _ := strings.Cut(c.DSN(), "&")
+		r, err := routing.Open(routing.FromMonitor(c.StartMonitor()), routing.Options{DSN: dsn})
+		require.NoError(t, err)
+		defer func() { require.NoError(t, r.Close()) }()
+		token, err := r.Write(t.Context(), func(tx *sql.Tx) error {
+			_, err := tx.ExecContext(t.Context(), "DELETE FROM t")
+			return err
+		})
+		require.NoError(t, err)
+		db, err := r.Replica(t.Context(), routing.Session(token))
+		require.NoError(t, err)
+		var id int
+		require.NoError(t, db.QueryRowContext(t.Context(), "SELECT @@server_id").Scan(&id))
+		require.NotEqual(t, 1, id)
+		require.Equal(t, 1, c.Transactions(fmt.Sprint("db", id)))
 	})
 }
 

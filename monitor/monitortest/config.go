@@ -47,6 +47,8 @@ func (c *Cluster) LeaderConfig(election string) leader.Config {
 
 // DSN returns a data source name for the driver "lockstep" of package sqldriver. Among several servers, the driver finds the
 // primary only while a monitor runs: see [Cluster.StartMonitor]. Append further parameters with "&".
+//
+// For routing.Options, which takes no parameters of that driver, cut the name at the first "&".
 func (c *Cluster) DSN() string {
 	dsn := fmt.Sprintf("app@%s(%s)/app?interpolateParams=true", c.driverNetwork, strings.Join(c.addresses(), ","))
 	if len(c.names) == 1 {

@@ -27,7 +27,8 @@
 //     explicit transaction that has such a statement, is one transaction in the binary log. The primary confirms the
 //     transaction when a replica has received it, and a read-only server refuses it with error 1290.
 //     [Cluster.Transactions] counts those transactions.
-//   - BEGIN, START TRANSACTION, COMMIT and ROLLBACK work, as do SET, the lock functions, and a SELECT of constants and variables.
+//   - BEGIN, START TRANSACTION, COMMIT and ROLLBACK work, but the isolation level and the access mode have no effect.
+//   - The lock functions, the tokens of package routing, and a SELECT of constants and common variables work.
 //     SELECT @@server_id returns 1 on db1, 2 on db2, and so on.
 //   - Other statements, such as a SELECT from a table or DDL, fail with error 1064 unless they resemble a statement of the monitor.
 //   - Prepared statements fail with error 1047. Placeholders work with interpolateParams=true, which [Cluster.DSN] sets.

@@ -15,16 +15,19 @@ import (
 
 // session is one connection on a server.
 type session struct {
+	// transaction and lastWrite are those of an application on a live server.
 	transaction transaction
-	id          uint64
-	owner       string // "m1", or a person
-	user        string
-	alive       bool
-	last        time.Duration // of the last statement
-	idle        time.Duration // wait_timeout
-	expiry      *alarm
-	got         bool // @lockstep_got
-	kill        int  // @lockstep_kill
+	lastWrite   *write
+
+	id     uint64
+	owner  string // "m1", or a person
+	user   string
+	alive  bool
+	last   time.Duration // of the last statement
+	idle   time.Duration // wait_timeout
+	expiry *alarm
+	got    bool // @lockstep_got
+	kill   int  // @lockstep_kill
 	// waitingQuery is @lockstep_waiting.
 	waitingQuery int
 	onEnd        func(why string)
