@@ -55,7 +55,7 @@ func TestLinksNothingBeyondTheMonitor(t *testing.T) {
 	require.ElementsMatch(t, append(linked(".."), own+"events", own+"internal/viewloop"), linked("."))
 }
 
-// This test binary links the monitor too.
+// This test binary links monitor and monitortest too.
 func TestDefaultMuxStaysEmpty(t *testing.T) {
 	require.Equal(t, http.NewServeMux(), http.DefaultServeMux)
 }
