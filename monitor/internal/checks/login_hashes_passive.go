@@ -1,0 +1,8 @@
+//go:build lockstep_passive
+
+package checks
+
+import "github.com/lockstep-ha/lockstep/topology"
+
+// hasPassword leaves the hashing libraries out of a program that can only watch.
+func hasPassword(_, _, _ string) topology.Tri { return topology.Unknown }
