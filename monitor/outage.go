@@ -214,8 +214,10 @@ func (v *View) blockedBy(f FaultView) (Diagnosis, []FaultView) {
 		return d, []FaultView{f}
 	}
 	means := "Each commit on " + f.Server + " waits for a replica to acknowledge it, and no replica is connected."
+	oneIsDown := slices.ContainsFunc(v.Servers, ServerView.silent)
 	for _, s := range v.Servers {
-		if s.Source != f.Server || (s.SemiSync != nil && !s.SemiSync.Replica) {
+		unusable := oneIsDown && v.hasFault(s.Name, needRebuild...) // its rebuild may need the vote of the server that is down
+		if s.Source != f.Server || (s.SemiSync != nil && !s.SemiSync.Replica) || unusable {
 			continue
 		}
 		receives := slices.ContainsFunc(s.Replication, func(r ReplicationView) bool { return r.IO == "Yes" })

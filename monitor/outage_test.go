@@ -15,6 +15,22 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
+func TestHungCommitsAreNotBlamedOnAnErrantReplica(t *testing.T) {
+	t.Parallel()
+	hang := FaultView{Code: topology.CodeCommitsWait, Server: "s2", Remedy: "start s1"}
+	stopped := FaultView{Code: topology.CodeNotReplicating, Server: "s3", Remedy: "rebuild s3"}
+	up, down := topology.Answered.String(), topology.Refused.String()
+	v := View{
+		Servers: []ServerView{{Name: "s1", Evidence: down}, {Name: "s2", Evidence: up}, {Name: "s3", Evidence: up, Source: "s2"}},
+		Faults:  []FaultView{hang, {Code: codeErrant, Server: "s3"}, stopped},
+	}
+	d, _ := v.blockedBy(hang)
+	require.Equal(t, "Start s1", d.Action)
+	v.Servers[0].Evidence = up
+	d, _ = v.blockedBy(hang)
+	require.Equal(t, "Rebuild s3", d.Action)
+}
+
 func TestOutageText(t *testing.T) {
 	t.Parallel()
 	failed := func(v *View, gate failover.Gate) {
