@@ -16,9 +16,18 @@ type remedy struct {
 	commands, sql string
 	// followedBy is a test that runs those statements on a real server.
 	followedBy string
+	// notRun says instead why no test does.
+	notRun string
 }
 
-const printedSQL = "TestPrintedSQLWorks"
+const (
+	printedSQL  = "TestPrintedSQLWorks"
+	accountsSQL = "TestRemediesForAccountsAndSettings"
+	cloneSQL    = "TestRemediesBeforeACloneOnMySQL"
+
+	namesCause     = "the capitals name a cause"
+	namesPrivilege = "the capitals name a privilege"
+)
 
 // inWords are the codes whose remedy has neither, or is that of another code.
 const inWords = `
@@ -40,7 +49,7 @@ const inWords = `
 	unknown_acknowledger unknown_to_monitor unsupported vote_needed wait_timeout witness writes_locked`
 
 var remedies = map[string]remedy{
-	"access_denied":            {sql: "ALTER FLUSH TRUNCATE"},
+	"access_denied":            {sql: "ALTER FLUSH TRUNCATE", followedBy: accountsSQL},
 	"acknowledger_down":        {commands: "failover"},
 	"acknowledges_in_vain":     {sql: "SET START STOP", followedBy: printedSQL},
 	"behind":                   {commands: "failover"},
@@ -54,34 +63,34 @@ var remedies = map[string]remedy{
 	"diverged":                 {commands: "failover"},
 	"elsewhere_ahead":          {commands: "failover"},
 	"empty":                    {commands: "rebuild"},
-	"errant":                   {commands: "flashback rebuild", sql: "FLUSH"},
-	"events_stopped":           {sql: "SET"},
+	"errant":                   {commands: "flashback rebuild", sql: "FLUSH", notRun: namesCause},
+	"events_stopped":           {sql: "SET", followedBy: accountsSQL},
 	"external_source":          {sql: "RESET STOP", followedBy: printedSQL},
 	"fence_failed":             {sql: "SET", followedBy: printedSQL},
 	"filtered":                 {commands: "rebuild"},
 	"flashback_lost":           {commands: "rebuild"},
 	"gtid":                     {commands: "rebuild rejoin"},
 	"has_replicas":             {commands: "rejoin"},
-	"is_replica":               {commands: "rebuild", sql: "ALTER"},
+	"is_replica":               {commands: "rebuild", sql: "ALTER", followedBy: cloneSQL},
 	"lacks_own":                {commands: "rebuild"},
 	"no_acknowledger":          {commands: "failover", sql: "SET", followedBy: printedSQL},
-	"no_clone_plugin":          {sql: "INSTALL"},
+	"no_clone_plugin":          {sql: "INSTALL SET", followedBy: cloneSQL},
 	"no_history":               {commands: "rebuild"},
 	"no_rebuild_method":        {commands: "rebuild"},
 	"not_a_replica":            {commands: "rejoin"},
 	"not_durable":              {sql: "SET", followedBy: printedSQL},
 	"not_healed":               {commands: "rebuild"},
-	"not_innodb":               {sql: "ALTER"},
+	"not_innodb":               {sql: "ALTER", followedBy: cloneSQL},
 	"not_read_only":            {commands: "flashback", sql: "SET", followedBy: printedSQL},
 	"not_replicating":          {commands: "rebuild rejoin", sql: "ALTER RESET SET START STOP", followedBy: printedSQL},
-	"not_reversible":           {commands: "rebuild", sql: "ALTER"},
+	"not_reversible":           {commands: "rebuild", sql: "ALTER", followedBy: cloneSQL},
 	"offline_mode":             {sql: "SET", followedBy: printedSQL},
 	"old_replication_password": {commands: "rejoin"},
-	"position_unsure":          {commands: "rebuild", sql: "STOP"},
-	"probe_failed":             {sql: "STOP"},
-	"proxy_protocol":           {sql: "SET"},
+	"position_unsure":          {commands: "rebuild", sql: "SET STOP", followedBy: accountsSQL},
+	"probe_failed":             {sql: "STOP", notRun: namesCause},
+	"proxy_protocol":           {sql: "SET", followedBy: accountsSQL},
 	"purged":                   {commands: "failover rebuild"},
-	"read_only_no_admin":       {sql: "SET"},
+	"read_only_no_admin":       {sql: "SET", notRun: "only MariaDB 12 has that value, and the tests have no such server"},
 	"read_only_primary":        {commands: "switchover", sql: "SET START", followedBy: printedSQL},
 	"rebuild_unfinished":       {commands: "flashback rebuild rejoin"},
 	"rebuilding":               {commands: "rebuild"},
@@ -89,23 +98,23 @@ var remedies = map[string]remedy{
 	"replica_ahead":            {commands: "failover"},
 	"replica_ahead_down":       {commands: "failover"},
 	"replica_may_be_ahead":     {sql: "SET", followedBy: printedSQL},
-	"replication_password":     {sql: "ALTER"},
-	"replication_user":         {sql: "ALTER CREATE"},
+	"replication_password":     {sql: "ALTER", followedBy: accountsSQL},
+	"replication_user":         {sql: "ALTER CREATE GRANT SET", followedBy: accountsSQL},
 	"reused_gtids":             {commands: "rebuild rejoin"},
 	"semi_sync_off":            {sql: "SET", followedBy: printedSQL},
-	"semi_sync_plugin":         {sql: "SET"},
+	"semi_sync_plugin":         {sql: "SET", notRun: "AcknowledgeRemedy has that statement only for a server with the plugin"},
 	"stale":                    {commands: "failover"},
 	"starts_writable":          {sql: "RESET", followedBy: "TestMySQLPersistedWritable"},
-	"state_not_kept":           {sql: "CREATE"},
+	"state_not_kept":           {sql: "CREATE", notRun: namesPrivilege},
 	"thrown_away":              {commands: "failover"},
-	"too_many_connections":     {sql: "ALTER GRANT"},
+	"too_many_connections":     {sql: "ALTER GRANT", followedBy: accountsSQL},
 	"unacknowledged":           {sql: "SET", followedBy: "TestRebuildOfTheOnlyReplica"},
 	"unacknowledged_commits":   {commands: "failover"},
-	"unlike_primary":           {sql: "SET"},
-	"unlogged_rows":            {commands: "rebuild rejoin", sql: "ALTER SET"},
+	"unlike_primary":           {sql: "SET", followedBy: accountsSQL},
+	"unlogged_rows":            {commands: "rebuild rejoin", sql: "ALTER SET", followedBy: cloneSQL},
 	"until":                    {sql: "START STOP", followedBy: printedSQL},
 	"writable_beside_primary":  {sql: "SET", followedBy: printedSQL},
-	"write_probe":              {sql: "CREATE SET"},
+	"write_probe":              {sql: "CREATE GRANT SET", followedBy: accountsSQL},
 }
 
 var (
@@ -148,6 +157,8 @@ func TestEveryRemedyIsReviewed(t *testing.T) {
 				exists := strings.Contains(tests.String(), "func "+row.followedBy+"(") // require.Contains would print every test
 				require.True(t, exists, "there is no %s", row.followedBy)
 			}
+			require.Equal(t, row.sql != "", row.followedBy+row.notRun != "", "statements need a test, or the reason why there is none")
+			require.False(t, row.followedBy != "" && row.notRun != "", "it has both a test and a reason")
 			if strings.Contains(row.sql, "RESET") || strings.Contains(row.sql, "CHANGE") {
 				require.NotEmpty(t, row.followedBy, "such a statement must be tried on a real server")
 			}

@@ -84,7 +84,7 @@ func TestWriteProbeWithoutTable(t *testing.T) {
 	m := start(t, configOf(c, asInit(t)))
 	v := until(t, m, 10*time.Second, "it says so", hasFault("write_probe", "s1"))
 	f, _ := faultOf(v, "write_probe", "s1")
-	require.Contains(t, f.Remedy, "CREATE TABLE lockstep.heartbeat")
+	require.Contains(t, f.Remedy, "CREATE TABLE IF NOT EXISTS `lockstep`.`heartbeat`")
 	until(t, m, 10*time.Second, "s1 is offered", offers("s1"))
 	never(t, m, 4*m.Timing().Interval, "a failure", func(v monitor.View) bool {
 		require.False(suite.Safety(t), otherThan("s1")(v))

@@ -33,5 +33,6 @@ func UnusablePassword(f Flavor, password string) Fault {
 		return Fault{}
 	}
 	return Fault{"replication_password", "replication_password " + cause + ": no replica could follow a new primary",
-		fmt.Sprintf("ALTER USER … IDENTIFIED BY a one-line ASCII password of at most %d bytes, give it to all monitors, and %s", limit, ReloadPassword)}
+		fmt.Sprintf("on the primary: ALTER USER … IDENTIFIED BY 'a new password', one line of ASCII and at most %d bytes; "+
+			"give it to all monitors, and %s", limit, ReloadPassword)}
 }

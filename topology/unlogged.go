@@ -15,7 +15,7 @@ func (s *Server) beforeRebuild(rows string) string {
 	if s.Flavor != MySQL || !nonTransactional(rows) {
 		return ""
 	}
-	return "convert those tables on the primary with ALTER TABLE ... ENGINE=InnoDB unless rebuild_command is set, then "
+	return "convert those tables on the primary with ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DEFAULT unless rebuild_command is set, then "
 }
 
 func runbookFor(rows string) string {

@@ -38,14 +38,11 @@ func faultsOf(srv Server, s topology.Server, err error) []topology.Fault {
 		return fault("access_denied", deniedRemedy(srv.User, s.Flavor, err))
 	case topology.TooManyConnections:
 		if Code(err) == mariadb.ErrTooManyForAccount {
-			return fault("too_many_connections", "the account has a resource limit: "+topology.MendLimits)
-		}
-		privilege := "CONNECTION ADMIN"
-		if s.Flavor == topology.MySQL {
-			privilege = "CONNECTION_ADMIN"
+			return fault("too_many_connections", "the account has a resource limit; on the primary: "+topology.MendLimits)
 		}
 		return fault("too_many_connections",
-			"raise max_connections, end connections, or GRANT "+privilege+" to the monitor's account, which lets it use the extra one")
+			"raise max_connections, end connections, or let the monitor's account use the extra one, on the primary: "+
+				byFlavor(s.Flavor, "GRANT CONNECTION ADMIN ON *.* TO …", "GRANT CONNECTION_ADMIN ON *.* TO …"))
 	case topology.NameResolution:
 		return fault("name_resolution", "check the address in the configuration and the name service of this host")
 	case topology.TLSFailed:
@@ -97,8 +94,12 @@ func deniedRemedy(user string, flavor topology.Flavor, err error) string {
 		"configuration, where $$ means one $ (docs/runbooks/README.md#access-denied)", user)
 }
 
+// unblockHost says LOCAL because MariaDB logs a plain FLUSH, which is an errant transaction on a replica.
 func unblockHost(flavor topology.Flavor) string {
-	const onMariaDB, onMySQL = "FLUSH HOSTS", "TRUNCATE TABLE performance_schema.host_cache"
+	return byFlavor(flavor, "FLUSH LOCAL HOSTS", "TRUNCATE TABLE performance_schema.host_cache")
+}
+
+func byFlavor(flavor topology.Flavor, onMariaDB, onMySQL string) string {
 	switch flavor {
 	case topology.MariaDB:
 		return onMariaDB

@@ -17,7 +17,7 @@ func TestBlockedHost(t *testing.T) {
 	faults := faultsOf(Server{User: "lockstep"}, topology.Server{Evidence: classify(err, false), Detail: err.Error()}, err)
 	require.Len(t, faults, 1)
 	require.Equal(t, "access_denied", faults[0].Code)
-	require.Contains(t, faults[0].Remedy, "FLUSH HOSTS")
+	require.Contains(t, faults[0].Remedy, "FLUSH LOCAL HOSTS")
 	require.NotContains(t, faults[0].Remedy, "password")
 }
 
@@ -38,6 +38,6 @@ func TestDeniedLogin(t *testing.T) {
 		require.Less(t, len(strings.Fields(remedy)), 25)
 	}
 	blocked := &mysql.MySQLError{Number: 1129}
-	require.NotContains(t, deniedRemedy("lockstep", topology.MySQL, blocked), "FLUSH HOSTS")
+	require.NotContains(t, deniedRemedy("lockstep", topology.MySQL, blocked), "FLUSH")
 	require.NotContains(t, deniedRemedy("lockstep", topology.MariaDB, blocked), "performance_schema")
 }

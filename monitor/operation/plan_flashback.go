@@ -145,7 +145,7 @@ func (x *flashbackPlanner) describe(found Findings, primary string) string {
 func (x *flashbackPlanner) rebuildInstead() string {
 	first := "save what is needed (docs/runbooks/errant.md), "
 	if x.t.Flavor == topology.MySQL && len(x.p.RebuildCommand) == 0 { // see the refusal not_innodb
-		first += "convert any MyISAM tables on the primary with ALTER TABLE ... ENGINE=InnoDB, "
+		first += "convert any MyISAM tables on the primary with ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DEFAULT, "
 	}
 	return first + "then lockstepctl rebuild " + x.t.Name + " --force"
 }

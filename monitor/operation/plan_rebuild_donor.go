@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
@@ -187,21 +188,22 @@ func (x *rebuildPlanner) checkMethod(donor int) {
 	default:
 		for _, s := range []topology.Server{t, c.Servers[donor]} {
 			if why := f.NoClone[s.Name]; why != "" && x.login == nil { // an administrator installs it
-				k.refuse("no_clone_plugin", f.cloneRemedy(s.Name), "the clone plugin cannot be used on %s: %s", s.Name, why)
+				k.refuse("no_clone_plugin", f.cloneRemedy(&s), "the clone plugin cannot be used on %s: %s", s.Name, why)
 			}
 		}
 		if name := c.Servers[donor].Name; len(f.Unclonable[name]) > 0 {
-			k.refuse("not_innodb", "convert them on the primary with ALTER TABLE ... ENGINE=InnoDB, or set rebuild_command",
+			k.refuse("not_innodb",
+				"convert them on the primary with ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DEFAULT, or set rebuild_command",
 				"the clone plugin copies only InnoDB tables, so these tables of %s would be empty on %s: %s", name, t.Name, some(f.Unclonable[name], ", "))
 		}
 	}
 }
 
-func (f RebuildFacts) cloneRemedy(server string) string {
-	if f.Unasked[server] {
+func (f RebuildFacts) cloneRemedy(s *topology.Server) string {
+	if f.Unasked[s.Name] {
 		return "repeat the command"
 	}
-	return "INSTALL PLUGIN clone SONAME 'mysql_clone.so' on " + server + ", or plugin-load-add in its my.cnf"
+	return accounts.Unlogged("INSTALL PLUGIN clone SONAME 'mysql_clone.so'", s) + ", or plugin-load-add in its my.cnf"
 }
 
 // hasClonePlugin reports whether the clone plugin exists for a version of MySQL.

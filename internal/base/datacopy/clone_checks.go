@@ -59,7 +59,7 @@ func CheckEngines(ctx context.Context, donor string, scan Query) error {
 		return fmt.Errorf("cannot check whether %s has only InnoDB tables: %w; repeat the command", donor, err)
 	case len(found) > 0:
 		return fmt.Errorf("the clone plugin copies only InnoDB tables, so these tables of %s would be empty: %s; convert them on the "+
-			"primary with ALTER TABLE ... ENGINE=InnoDB, or set rebuild_command", donor, some(found))
+			"primary with ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DEFAULT, or set rebuild_command", donor, some(found))
 	}
 	return nil
 }

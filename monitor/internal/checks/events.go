@@ -15,6 +15,8 @@ const (
 	scheduler = "event_scheduler"
 	// idleEvent finds an enabled event that no scheduler runs.
 	idleEvent = "SELECT 1 FROM information_schema.EVENTS WHERE STATUS='ENABLED' AND @@global.event_scheduler<>'ON' LIMIT 1"
+	// replicaScheduler is not a SET GLOBAL, because a replica that was restored from a backup has the primary's enabled events.
+	replicaScheduler = "on a replica, leave event_scheduler to lockstepctl prepare, which checks that no event would run there"
 	// eventsInterval applies while there is a fault, and after a promotion, which enables the events a little later.
 	eventsInterval = 3 * time.Second
 )
@@ -75,7 +77,8 @@ func (c *events) report(_ *env.Env, _ *snapshot.Snapshot, r *Report) {
 	if !c.idle {
 		return
 	}
-	state, remedy := c.settings.known[c.primary][scheduler], "SET GLOBAL event_scheduler=ON on every server, and the same in my.cnf"
+	state := c.settings.known[c.primary][scheduler]
+	remedy := "SET GLOBAL event_scheduler=ON on " + c.primary + ", and the same in its my.cnf; " + replicaScheduler
 	if state == "DISABLED" {
 		remedy = "set event_scheduler=ON in the my.cnf of " + c.primary + ", and restart it"
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -227,7 +228,7 @@ func connected(servers []topology.Server, source topology.Server) bool {
 }
 
 // findings reports a fault for each server in refusing. Other refusals give a note.
-func (l *Logins) findings(user string) (faults []snapshot.Fault, notes []string) {
+func (l *Logins) findings(user string, servers []topology.Server) (faults []snapshot.Fault, notes []string) {
 	refusing := l.refusing()
 	for _, name := range slices.Sorted(maps.Keys(l.refused)) {
 		r := l.refused[name]
@@ -242,7 +243,7 @@ func (l *Logins) findings(user string) (faults []snapshot.Fault, notes []string)
 			continue
 		}
 		which := "which other servers accept"
-		remedy := "create the account on " + name + " as it is on the others, then reload this monitor (SIGHUP)"
+		remedy := copyAccount(name, servers)
 		code := backend.Code(r.err)
 		fix := topology.MendAccount(uint64(code))
 		switch {
@@ -279,7 +280,19 @@ func (l *Logins) findings(user string) (faults []snapshot.Fault, notes []string)
 	return faults, notes
 }
 
-func (l *Logins) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
+// copyAccount keeps its statements out of the binary log: on a replica they would be errant transactions, and from the primary
+// they would stop the replicas, which have the account.
+func copyAccount(name string, servers []topology.Server) string {
+	s := new(topology.Server)
+	s.Name = name
+	if i := snapshot.Index(servers, name); i >= 0 {
+		s = &servers[i]
+	}
+	return "create the account as it is on the others (ALTER USER if it exists), then reload this monitor (SIGHUP): " +
+		accounts.Unlogged("CREATE USER … IDENTIFIED BY 'the same password'; GRANT REPLICATION SLAVE ON *.* TO …", s)
+}
+
+func (l *Logins) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 	r.Pending = r.Pending || l.queries.waiting()
 	if len(l.unprivileged) > 0 {
 		r.Notes = append(r.Notes, fmt.Sprintf("replication_user %q lacks REPLICATION SLAVE on %s when it logs in from this host",
@@ -289,7 +302,7 @@ func (l *Logins) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
 		r.Notes = append(r.Notes, fmt.Sprintf("replication_user %q cannot connect to %s: %v", e.Policy.ReplicationUser, name, l.health[name].err))
 	}
 	if len(l.refused) > 0 {
-		faults, notes := l.findings(e.Policy.ReplicationUser)
+		faults, notes := l.findings(e.Policy.ReplicationUser, s.Servers)
 		r.Faults, r.Notes = append(r.Faults, faults...), append(r.Notes, notes...)
 	}
 }

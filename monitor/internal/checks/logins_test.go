@@ -56,7 +56,7 @@ func TestChangedReplicationPassword(t *testing.T) {
 	require.Empty(t, l.refused, "they were asked a moment ago")
 	e.Clock = snapshottest.Clock(e.Clock.Now() + time.Minute)
 	look()
-	faults, notes := l.findings("repl")
+	faults, notes := l.findings("repl", nil)
 	require.Empty(t, notes)
 	require.Len(t, faults, 2)
 	require.Contains(t, faults[0].Text, `s1 refuses replication_user "repl", which it accepted before`)
@@ -77,7 +77,7 @@ func TestChangedReplicationPassword(t *testing.T) {
 	l.Reset() // as after a reload
 	servers[1].Replication = nil
 	look()
-	faults, notes = l.findings("repl")
+	faults, notes = l.findings("repl", nil)
 	require.Empty(t, faults)
 	require.Len(t, notes, 1, "it may be limited to the hosts of the servers")
 	require.Empty(t, l.refusing())
@@ -99,7 +99,7 @@ func TestEveryRefusalOfALoginCounts(t *testing.T) {
 		for range 2 {
 			l.record(e, answer[refusal]{"s2", refusal{err: err}, err}, 0)
 		}
-		faults, _ := l.findings("repl")
+		faults, _ := l.findings("repl", nil)
 		require.Equal(t, refuses, len(faults) == 1, code)
 		if code == noPlugin || code == unheardOf {
 			require.NotContains(t, faults[0].Remedy, "replication_password")

@@ -190,9 +190,23 @@ func (c *Settings) reportDrift(e *env.Env, s *snapshot.Snapshot, primary int, r 
 		if list := topology.Unlike(c.known[p.Name], c.known[sv.Name], exempt); len(list) > 0 {
 			r.fault("unlike_primary", sv.Name,
 				fmt.Sprintf("the settings of %s differ from those of the primary %s: %s", sv.Name, p.Name, strings.Join(list, "; ")),
-				"set the same values on "+sv.Name+", in my.cnf and with SET GLOBAL; or list the variables in may_differ, or set promotion = \"must_not\"")
+				unlikeRemedy(sv.Name, list))
 		}
 	}
+}
+
+// unlikeRemedy takes the result of topology.Unlike. It warns of the settings that are harmful to copy.
+func unlikeRemedy(server string, unlike []string) string {
+	remedy := "set the same values on " + server + ", in my.cnf and with SET GLOBAL"
+	for _, difference := range unlike {
+		switch name, _, _ := strings.Cut(difference, " "); name {
+		case scheduler:
+			remedy += " (" + replicaScheduler + ")"
+		case "lower_case_table_names":
+			remedy += " (change lower_case_table_names only with an empty data directory, and add the server again)"
+		}
+	}
+	return remedy + `; or list the variables in may_differ, or set promotion = "must_not"`
 }
 
 // reportIgnoredErrors names the MySQL servers that would go on without a binary log, as MariaDB always does.

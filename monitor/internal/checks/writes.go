@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -279,7 +280,13 @@ func (w *Writes) report(e *env.Env, r *Report) {
 		w.lock.report(w.server, r)
 	}
 	if w.problem != "" {
-		r.fault("write_probe", w.server, w.problem, "on "+w.server+", the primary: CREATE TABLE "+e.Policy.WriteProbe+
-			" (id INT PRIMARY KEY, at DATETIME(6)), and grant the monitor INSERT and UPDATE on it")
+		r.fault("write_probe", w.server, w.problem, "on "+w.server+", the primary: "+probeSetup(e.Policy.WriteProbe))
 	}
+}
+
+// probeSetup says IF NOT EXISTS because the replicas may have the table: prepare creates it on each server.
+func probeSetup(probe string) string {
+	schema, name, _ := strings.Cut(probe, ".")
+	return fmt.Sprintf("CREATE DATABASE IF NOT EXISTS %s; CREATE TABLE IF NOT EXISTS %[1]s.%s (id INT PRIMARY KEY, at DATETIME(6)); "+
+		"GRANT SELECT, INSERT, UPDATE ON %[1]s.%[2]s TO … (the monitor's account)", sqlquote.Identifier(schema), sqlquote.Identifier(name))
 }
