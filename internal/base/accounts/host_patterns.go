@@ -74,24 +74,24 @@ func (h HostPatterns) Matching(patterns []string, p Peer) []string {
 	return slices.DeleteFunc(slices.Clone(patterns), func(pattern string) bool { return h.match(pattern, p) != topology.Yes })
 }
 
-// specificity orders hosts as far as all servers agree.
+// specificity orders hosts as far as all servers agree. They rank a netmask like a single host, or near it.
 type specificity int
 
 const (
 	noMatch specificity = iota
 	everyHost
-	someHosts
-	oneHost
+	wildcard
+	literal
 )
 
 func specificityOf(pattern string) specificity {
 	switch {
 	case strings.Trim(pattern, "%") == "":
 		return everyHost
-	case strings.ContainsAny(pattern, "%_/"):
-		return someHosts
+	case strings.ContainsAny(pattern, "%_"):
+		return wildcard
 	}
-	return oneHost
+	return literal
 }
 
 // bestMatch returns the highest specificity of the patterns that match a peer, and of those that may match it.

@@ -15,18 +15,23 @@ import (
 // login is the configured replication account.
 type login struct{ user, password string }
 
-// accountsStatement selects the accounts of some users, and the anonymous accounts.
-func accountsStatement(flavor topology.Flavor, users []string) string {
+// accountsStatement selects the accounts of some users, and the anonymous accounts, with further columns.
+func accountsStatement(users []string, columns string) string {
 	names := []string{"''"}
 	for _, user := range users {
 		names = append(names, fmt.Sprintf("'%X'", user))
 	}
-	hash := "HEX(authentication_string)"
-	if flavor == topology.MySQL {
-		hash = "IF(User_attributes LIKE '%additional_password%', 'several', " + hash + ")"
-	}
-	return "SELECT User, Host, plugin, " + hash + " AS hash, @@global.skip_name_resolve+0 AS skips_names FROM mysql.user " +
+	return "SELECT User, Host, " + columns + "@@global.skip_name_resolve+0 AS skips_names FROM mysql.user u " +
 		"WHERE HEX(User) IN (" + strings.Join(names, ",") + ") ORDER BY Host"
+}
+
+// hashColumns are for accountsStatement. They give no hash for an account that has a second way to log in.
+func hashColumns(flavor topology.Flavor) string {
+	second := "EXISTS (SELECT 1 FROM mysql.global_priv p WHERE p.User=u.User AND p.Host=u.Host AND JSON_EXISTS(Priv,'$.auth_or'))"
+	if flavor == topology.MySQL {
+		second = "User_attributes LIKE '%additional_password%'"
+	}
+	return "plugin, IF(" + second + ", 'several', HEX(authentication_string)) AS hash, "
 }
 
 func parseHostPatterns(t *sqlrows.Table, s *topology.Server, users []string, configured login) map[string]accounts.HostPatterns {

@@ -29,7 +29,7 @@ type hostsRig struct {
 	hosts, hostsOnS3, dumps string
 	// otherPassword and anonymous are the hosts of further accounts.
 	otherPassword, anonymous string
-	oldDropped               bool
+	oldDropped, hashesDenied bool
 	err                      error
 	processLists             atomic.Int32
 }
@@ -54,6 +54,9 @@ func dumpsOf(user, hosts string) sqlrows.Table {
 }
 
 func (r *hostsRig) Look(_ context.Context, server, sql string) ([]sqlrows.Table, error) {
+	if r.hashesDenied && strings.Contains(sql, "authentication_string") {
+		return nil, &mysql.MySQLError{Number: 1143}
+	}
 	users, hosts := sqlrows.Table{Columns: []string{"User", "Host", "plugin", "hash", "skips_names"}}, r.hosts
 	if server == "s3" && r.hostsOnS3 != "" {
 		hosts = r.hostsOnS3
@@ -134,6 +137,10 @@ func TestHostsOfTheReplicationAccount(t *testing.T) {
 		"all accounts have": {dumps: own, change: func(r *hostsRig) { r.otherPassword = "% 10.0.0.3" }},
 		"an anonymous account hides it": {hosts: "%", dumps: own, change: func(r *hostsRig) { r.anonymous = "localhost 10.0.0.2" },
 			on: "s1", refused: "s2 (10.0.0.2)"},
+		"a netmask may come first": {hosts: "10.0.0.0/255.255.255.0", dumps: own, change: func(r *hostsRig) { r.anonymous = "10.0.0.2" },
+			undecided: "s2"},
+		"unreadable hashes": {hosts: "10.0.0.1 10.0.0.2", dumps: own, change: func(r *hostsRig) { r.hashesDenied = true },
+			on: "s1", refused: "s3 (10.0.0.3)"},
 		"a local anonymous account": {hosts: "%", dumps: own, change: func(r *hostsRig) { r.anonymous = "localhost" }},
 		"unreadable accounts":       {hosts: "10.9.9.9", dumps: own, change: func(r *hostsRig) { r.err = &mysql.MySQLError{Number: 1142} }},
 	} {

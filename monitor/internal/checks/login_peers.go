@@ -136,11 +136,17 @@ type hostsQuestion struct {
 
 func askHosts(ctx context.Context, side executor.SideReader, q *hostsQuestion) (hostsAnswer, error) {
 	s, replicas := &q.server, q.replicas
-	sql := "SET SESSION lock_wait_timeout=1;" + accountsStatement(s.Flavor, q.users)
-	if len(replicas) > 0 {
-		sql += ";" + dumpHostsStatement
+	ask := func(columns string) ([]sqlrows.Table, error) {
+		sql := "SET SESSION lock_wait_timeout=1;" + accountsStatement(q.users, columns)
+		if len(replicas) > 0 {
+			sql += ";" + dumpHostsStatement
+		}
+		return side.Look(ctx, s.Name, sql)
 	}
-	tables, err := side.Look(ctx, s.Name, sql)
+	tables, err := ask(hashColumns(s.Flavor))
+	if unavailable(err) {
+		tables, err = ask("") // the monitor may be allowed the names, but not the hashes
+	}
 	if unavailable(err) || err == nil && len(tables) == 0 {
 		return hostsAnswer{}, nil
 	} else if err != nil {
