@@ -3,8 +3,9 @@
 // alone, and tells at any time which server is the primary.
 //
 // The package is meant for use: [New] with a [Config] that starts from [RecommendedConfig], then [Monitor.Run], [Monitor.View],
-// [Monitor.Primary], [Monitor.Watch] and [Monitor.Command]; see docs/connect/go.md#using-lockstep-from-go. [Clock], [Fleet],
-// [WithClock], [WithFleet] and [WithRand] exist for the simulation.
+// [Monitor.WaitPrimary], [Monitor.Watch], [Monitor.Command] and [Monitor.WaitOperation]; see
+// docs/connect/go.md#using-lockstep-from-go. Pass [WithSlog] or [WithLogger], or the monitor logs nothing, not even a wrong
+// password. [Clock], [Fleet], [WithClock], [WithFleet] and [WithRand] exist for the simulation.
 //
 // What it promises: with majority_of_all at most one monitor has the role
 // primary at any time; a view is never believed for longer than the locks behind

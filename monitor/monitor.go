@@ -79,11 +79,14 @@ func WithLogger(l zerolog.Logger) Option { return func(m *Monitor) { m.sink = lo
 // applies too.
 func WithSlog(l *slog.Logger) Option { return func(m *Monitor) { m.sink = logsink.Slog(l) } }
 
-// WithDialer makes the monitor open all its connections to the servers with dial, for example through a tunnel.
-// dial gets "tcp" and the unresolved address of a server, or "unix" and a path. It is called concurrently, and must
-// return when ctx ends. Its connections must support deadlines and outlive ctx, and one address must lead to one
-// server. If a connection is no *net.TCPConn, the monitor notices its end only at the next probe. A failure
-// of a tunnel does not prove that a server is dead, so a failover then waits until the primary's locks have expired.
+// WithDialer makes the monitor open all its connections to the servers with dial. dial gets "tcp" and the unresolved
+// address of a server, or "unix" and a path. It is called concurrently, and must return when ctx ends. Its connections
+// must support deadlines and outlive ctx, and one address must lead to one server. If a connection is no
+// *net.TCPConn, the monitor notices its end only at the next probe.
+//
+// Prefer a direct path: the timing of the locks assumes that nothing delivers data after the monitor has closed a
+// connection, and a tunnel may. A tunnel's error does not prove that a server is dead, so a crashed primary is then
+// replaced only as fast as a silent primary.
 //
 // Other programs cannot use dial: neither the commands of the Policy, nor the servers, which replicate and clone from
 // each other at PrivateAddress or Address. ReadHistory takes no options, and connects directly.
