@@ -36,7 +36,8 @@ func filled[T any](t *testing.T) (value T) {
 				fill(field)
 			}
 		default:
-			require.NotContains(t, []reflect.Kind{reflect.Array, reflect.Chan, reflect.Func, reflect.Interface}, kind, "teach the test %s", v.Type())
+			require.NotContains(t, []reflect.Kind{reflect.Array, reflect.Chan, reflect.Func, reflect.Interface}, kind,
+				"teach the test %s", v.Type())
 		}
 	}
 	fill(reflect.ValueOf(&value).Elem())
@@ -114,7 +115,8 @@ func BenchmarkView(b *testing.B) {
 	for i := range v.Servers {
 		s := &v.Servers[i]
 		s.Evidence, s.everSeen, s.State = topology.Answered.String(), true, []string{"Primary", "Running"}
-		s.LockHeld, s.PrimaryLockHeld, s.ReadOnly, s.LockOwner, s.SemiSync = new(true), new(i == 0), new(i > 0), &OwnerView{}, &SemiSyncView{}
+		s.LockHeld, s.PrimaryLockHeld, s.ReadOnly = new(true), new(i == 0), new(i > 0)
+		s.LockOwner, s.SemiSync = &OwnerView{}, &SemiSyncView{}
 		if i > 0 {
 			s.State, s.Source, s.LagMS = []string{"Replica", "Running"}, "s1", new(int64(0))
 			s.Replication = []ReplicationView{{IO: "Yes", SQL: "Yes", SecondsBehind: new(int64(0))}}

@@ -173,7 +173,8 @@ func derive(c Config, rules func(validate.Cluster) []validate.Finding) (derived,
 		d.servers = append(d.servers, b)
 	}
 	if !act.Linked && !c.Passive {
-		problems = append(problems, errors.New("this program was built with the tag lockstep_passive: set Passive, or build it without the tag"))
+		problems = append(problems,
+			errors.New("this program was built with the tag lockstep_passive: set Passive, or build it without the tag"))
 	}
 	slices.SortFunc(d.servers, func(a, b backend.Server) int { return cmp.Compare(a.Name, b.Name) })
 	d.names, err = locks.NewNames(c.ServerLock, c.PrimaryLock, locks.Agreement{Mode: c.Quorum.String(), Voters: voters, Timing: d.timing})

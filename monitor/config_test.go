@@ -42,7 +42,7 @@ func TestConfigThatCannotWork(t *testing.T) {
 		"Servers[1].Address (s2): this is also the address of server s1": func(c *Config) { c.Servers[1].Address = "a:1" },
 		"Servers[1].Address (s2): this is not host:port":                 func(c *Config) { c.Servers[1].Address = "b" },
 		"from this address: set PrivateAddress":                          func(c *Config) { c.Servers[1].Address = "unix:/b" },
-		"Quorum: no server of this cluster has a vote":                   func(c *Config) { c.Servers[0].NoVote, c.Servers[1].NoVote = true, true },
+		"Quorum: no server of this cluster has a vote":                   func(c *Config) { c.Servers[0].NoVote, c.Servers = true, c.Servers[:1] },
 		`Servers[1].Promotion (s2): invalid value "must-not"`:            func(c *Config) { c.Servers[1].Promotion = "must-not" },
 		"replication account: set Policy.ReplicationUser":                func(c *Config) { c.Policy.ReplicationUser = "" },
 		"set Quorum = election.MajorityOfAll, or remove this setting":    func(c *Config) { c.Quorum = election.MajorityOfRunning },

@@ -79,7 +79,8 @@ func (k *checker) healing() {
 	need(Unusable, "auto_rejoin", p.AutoRejoin, "healing is part of the automatic rejoin, which is off", "set auto_rejoin = true")
 	need(Unusable, "salvage_dir", p.SalvageDir != "", "the transactions that this discards must be saved first",
 		`set salvage_dir, for example to "/var/lib/lockstep/salvage"`)
-	need(Unusable, "state_schema", k.hasState(), "without the state table, monitors cannot share the progress of healing", "set state_schema")
+	need(Unusable, "state_schema", k.hasState(), "without the state table, monitors cannot share the progress of healing",
+		"set state_schema")
 	need(Doubtful, "rebuild_command", !p.AutoRebuild || len(p.RebuildCommand) > 0 || p.RebuildUser != "" || k.OwnRebuilder,
 		"no way to copy the data is configured", "set rebuild_user or rebuild_command")
 }
@@ -95,7 +96,8 @@ func (k *checker) crossSite() {
 	case unplaced >= 0:
 		k.add(k.unusableToActIf(oneSite), key, "the server "+k.called(unplaced)+" has no site", "set site on every server")
 	case oneSite:
-		k.add(Doubtful, key, "all servers are in one site, so no replica could acknowledge", "remove this key, or add a server in another site")
+		k.add(Doubtful, key, "all servers are in one site, so no replica could acknowledge",
+			"remove this key, or add a server in another site")
 	case k.Policy.LeaveSemiSync:
 		k.add(Doubtful, key, "the monitor may not change semi-sync", "set move_semi_sync = true")
 	case !k.hasState():

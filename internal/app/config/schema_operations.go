@@ -121,8 +121,8 @@ func operationKeysOf(o *Operations) []key {
 		{name: "keep_connections", store: toList(&o.KeepConnections), kind: kindStrings, def: []string{}, check: checkNotEmpty,
 			doc: "Accounts whose connections are not killed, except by a flashback or by `switchover --from`. " +
 				"If one can write to a read-only server, a switchover waits for it, and rolls back if it keeps writing."},
-		{name: "min_free_disk", store: toNumber(&o.MinFreeDisk), kind: kindInt, def: int64(0), min: int64(0), max: int64(validate.MaxFreeDisk),
-			unit: "percent",
+		{name: "min_free_disk", store: toNumber(&o.MinFreeDisk), kind: kindInt, def: int64(0),
+			min: int64(0), max: int64(validate.MaxFreeDisk), unit: "percent",
 			doc: "Minimum free space on the data and binary log disks. A server below it is promoted only if no other is as up to " +
 				"date; 0 disables the check. Requires INSTALL SONAME 'disks' and the FILE privilege."},
 		{name: "drain_on_low_disk", store: toFlag(&o.DrainOnLowDisk), kind: kindBool, def: false,

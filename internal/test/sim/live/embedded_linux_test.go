@@ -186,7 +186,8 @@ func TestWaitPrimarySaysThatThePasswordIsWrong(t *testing.T) {
 		}
 		var log strings.Builder
 		c.cfg.Password = "not-the-password"
-		c.run(c.cfg, monitor.WithClock(newVirtualClock()), monitor.WithDialer(deny), monitor.WithSlog(slog.New(slog.NewTextHandler(&log, nil))))
+		c.run(c.cfg, monitor.WithClock(newVirtualClock()), monitor.WithDialer(deny),
+			monitor.WithSlog(slog.New(slog.NewTextHandler(&log, nil))))
 		m := c.monitors[0]
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
