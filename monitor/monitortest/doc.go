@@ -14,10 +14,11 @@
 //
 // With the timing of [Cluster.MonitorConfig] and [Cluster.LeaderConfig], the first election takes half a second. A crashed
 // primary is then replaced within about 50 ms, and a frozen primary within about 2 s. On a machine that is too busy to answer
-// within 200 ms, a monitor or a leader can lose its majority for a moment, as it would in production.
+// within 200 ms, a monitor or a leader can lose its majority for a moment, and the driver's first connection can fail.
 //
 // In a bubble of [testing/synctest], those waits take no real time, a busy machine has no effect, and a test can use
-// the timing of production. Create and close the cluster, and everything that uses it, inside the bubble.
+// the timing of production. Prefer a bubble for tests that run in CI.
+// Create and close the cluster, and everything that uses it, inside the bubble.
 //
 // # SQL
 //

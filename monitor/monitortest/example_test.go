@@ -32,14 +32,12 @@ func Example() {
 
 	c.Crash("db1")
 	v := await(func(v monitor.View) bool { return v.Primary != nil && v.Primary.Name != "db1" })
-	fmt.Println("the primary is", v.Primary.Name)
+	successor := v.Primary.Name // db2 or db3
 
 	c.Resume("db1")
 	v = await(func(v monitor.View) bool { return v.Servers[0].Source != "" })
-	fmt.Println("db1 replicates from", v.Servers[0].Source)
-	// Output:
-	// the primary is db2
-	// db1 replicates from db2
+	fmt.Println("db1 replicates from its successor:", v.Servers[0].Source == successor)
+	// Output: db1 replicates from its successor: true
 }
 
 // Give the configuration and the dialer to a program that runs its own monitor.
@@ -96,8 +94,13 @@ func ExampleCluster_DSN() {
 		log.Fatal(err)
 	}
 	defer func() { _ = db.Close() }()
+	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
+	defer stop()
+	for db.PingContext(ctx) != nil && ctx.Err() == nil { // a busy machine can miss the cluster's short timeout
+		time.Sleep(50 * time.Millisecond)
+	}
 
-	_, err = db.ExecContext(context.Background(), "INSERT INTO orders (item) VALUES (?)", "anvil")
+	_, err = db.ExecContext(ctx, "INSERT INTO orders (item) VALUES (?)", "anvil")
 	fmt.Println(c.Transactions("db1"), err)
 	// Output: 1 <nil>
 }

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 	"log"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/monitortest"
 	_ "github.com/lockstep-ha/lockstep/monitor/routing/sqldriver"
@@ -22,9 +23,14 @@ func Example() {
 		log.Fatal(err)
 	}
 	defer func() { _ = db.Close() }()
+	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
+	defer stop()
+	for db.PingContext(ctx) != nil && ctx.Err() == nil { // a busy machine can miss the cluster's short timeout
+		time.Sleep(50 * time.Millisecond)
+	}
 
 	var id int
-	err = db.QueryRowContext(context.Background(), "SELECT @@server_id").Scan(&id)
+	err = db.QueryRowContext(ctx, "SELECT @@server_id").Scan(&id)
 	fmt.Println(id, err)
 	// Output: 1 <nil>
 }
