@@ -114,6 +114,9 @@ func (p *planner) resumeChannel(s *Facts, r StopRecord) (step Step, needed bool)
 			c.standIns = append(c.standIns, other)
 		}
 	}
+	if len(c.standIns) < len(r.StandIns) && attach.StartDiscards(&s.Server.Server, link) {
+		return step, false // the relay log may be the only second copy now
+	}
 	step.Actions = append([]Action{c.verify()}, c.verifyRefetch()...)
 	step.stops, step.checks = &c, len(step.Actions)
 	if onTrial { // which the receiver forgets when it stops
