@@ -44,6 +44,7 @@ linters:
             - "!**/monitor/backend/**"
             - "!**/monitor/routing/**"
             - "!**/monitor/publish/**"
+            - "!**/monitor/monitortest/**"
             - "!**/internal/app/onboard/inspect/**"
             - "!**/internal/base/processlist/**"
             - "!**/internal/base/datacopy/**"
