@@ -28,6 +28,8 @@ import (
 const (
 	slotCount = 8
 	nonceBits = 64
+	// identityPart is how many bytes one exchange reads, so that it stays small. It divides maxIdentity.
+	identityPart = 8
 )
 
 // signals are what a candidate shows on every server.
@@ -38,12 +40,12 @@ type signals struct {
 
 // board is what one server has shown of the candidates' signals. The zero value is no answer.
 type board struct {
-	// session is the connection that asked, and holder the one that had the vote at the probe before.
+	// session is the connection that asked, and holder the one that has had the vote since the probe before.
 	session, holder uint64
 	// holderSignals is false if the holder cannot say whether it leads, or who it is.
 	holderSignals, holderLeads bool
-	// identity is that of another holder, once it has been read.
-	identity string
+	// identity is that of another holder, once it has been read. spelled is the part that has been read so far.
+	identity, spelled string
 	// others is true if another candidate could take part in a handover.
 	others bool
 	// offer is the connection of another candidate that is leaving.
@@ -115,10 +117,11 @@ func (x exchange) reads() []string {
 	columns := []string{
 		x.byHolder("p", "") + " AS signals", x.byHolder("l", "") + " AS leads", slots + " AS slots",
 		"IS_USED_LOCK(" + x.shared("o") + ") AS offer", "IS_USED_LOCK(" + x.shared("c") + ") AS claimant",
+		"IS_USED_LOCK('" + x.names.Server + "') AS holder",
 	}
 	if x.last.unread() {
 		// The last column shows that the holder was still there after its bits had been read.
-		bits := digits(8*maxIdentity, func(n int) string { return x.byHolder("i", "_"+strconv.Itoa(n)) })
+		bits := digits(8*identityPart, func(n int) string { return x.byHolder("i", "_"+strconv.Itoa(8*len(x.last.spelled)+n)) })
 		columns = append(columns, bits+" AS spelled", x.byHolder("l", "")+" AS whole")
 	}
 	if x.own.leaves {
@@ -133,8 +136,11 @@ func (x exchange) reads() []string {
 // read parses the answer to statements, which the connection session has sent.
 func (x exchange) read(session uint64, row sqlrows.Row) board {
 	b := board{
-		session: session, holder: x.last.holder, identity: x.last.identity, claimLock: locks.Other,
+		session: session, holder: x.last.holder, identity: x.last.identity, spelled: x.last.spelled, claimLock: locks.Other,
 		holderSignals: row.String("signals") == "1", holderLeads: row.String("leads") == "1",
+	}
+	if row.String("holder") != strconv.FormatUint(b.holder, 10) {
+		b.holder, b.holderLeads = 0, false // it has gone since the probe, and must not pass for a holder without signals
 	}
 	self := strconv.FormatUint(session, 10)
 	b.others = slices.ContainsFunc(strings.Fields(row.String("slots")), func(id string) bool { return id != self })
@@ -148,7 +154,10 @@ func (x exchange) read(session uint64, row sqlrows.Row) board {
 		b.claimLock = locks.Self
 	}
 	if row.String("whole") == "1" {
-		b.identity = printable(string(unspell(row.String("spelled"), maxIdentity)))
+		b.spelled += string(unspell(row.String("spelled"), identityPart))
+		if strings.HasSuffix(b.spelled, "\x00") || len(b.spelled) >= maxIdentity {
+			b.identity = printable(b.spelled)
+		}
 	}
 	if n := nonce(binary.LittleEndian.Uint64(unspell(row.String("nonce"), nonceBits/8))); n&1 == 1 && b.claimLock == locks.Other {
 		b.claim = n

@@ -41,7 +41,9 @@ func TestSignalsOnARealServer(t *testing.T) {
 		return b
 	}
 	leaderOf := func(f fleet) string {
-		show(f, signals{})
+		for range maxIdentity / identityPart {
+			show(f, signals{})
+		}
 		return otherLeader([]board{show(f, signals{})}, 1)
 	}
 	const hostile = "it's \\ zürich\x1b\xff"
@@ -77,4 +79,8 @@ func TestSignalsOnARealServer(t *testing.T) {
 	require.Equal(t, locks.Free, show(b, signals{}).claimLock, "a claim that was repeated is withdrawn at once")
 	require.Equal(t, locks.Self, show(c, signals{claim: second}).claimLock)
 	require.Equal(t, second, show(a, signals{leaves: true}).claim)
+
+	show(b, signals{})
+	a.Do(t.Context(), []backend.Action{{Server: server.Addr(), Kind: backend.ReleaseAll}})
+	require.Zero(t, b.signal(t.Context(), signals{})[0].holder, "a holder that has gone since the probe is not unnamed")
 }

@@ -2,7 +2,6 @@ package leader
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/locks"
@@ -25,7 +24,9 @@ type sqlFleet struct {
 	*backend.Fleet
 	cfg      backend.Config
 	identity string
-	boards   []board
+	// known are the last boards that were read, and late is true where a later exchange has failed.
+	known []board
+	late  []bool
 	// signaledAt is when signal last returned.
 	signaledAt time.Duration
 }
@@ -35,28 +36,33 @@ func connect(cfg backend.Config, identity string) (fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &sqlFleet{Fleet: f, cfg: cfg, identity: identity, boards: make([]board, len(cfg.Servers))}, nil
+	n := len(cfg.Servers)
+	return &sqlFleet{Fleet: f, cfg: cfg, identity: identity, known: make([]board, n), late: make([]bool, n)}, nil
 }
 
 func (f *sqlFleet) signal(ctx context.Context, own signals) []board {
 	var actions []backend.Action
 	var asked []int
-	exchanges := make([]exchange, len(f.boards))
+	exchanges, boards := make([]exchange, len(f.known)), make([]board, len(f.known))
 	for i, row := range f.Rows() {
-		// A server that hangs delays one tick. It is not asked again before it has answered a probe.
-		if row.Answered && (f.boards[i].session != 0 || row.DoneAt >= f.signaledAt) {
-			exchanges[i], asked = newExchange(f.cfg.Names, f.identity, own, row, f.boards[i]), append(asked, i)
+		switch {
+		case !row.Answered:
+			f.known[i] = board{} // after a restart, the connection IDs belong to others
+		case f.late[i] && row.DoneAt < f.signaledAt: // a server that hangs delays only one tick
+		default:
+			exchanges[i], asked = newExchange(f.cfg.Names, f.identity, own, row, f.known[i]), append(asked, i)
 			actions = append(actions, backend.Action{
 				Server: row.Server, Kind: backend.Ask, SQL: exchanges[i].statements(), Patience: f.cfg.Timing.Timeout / 4,
 			})
 		}
 	}
-	clear(f.boards)
 	for n, o := range f.Do(ctx, actions) {
-		if i := asked[n]; o.Result == backend.Done && len(o.Tables) > 0 && o.Session == exchanges[i].last.session {
-			f.boards[i] = exchanges[i].read(o.Session, o.Tables[len(o.Tables)-1].Row(0))
+		i := asked[n]
+		if f.late[i] = o.Result != backend.Done || len(o.Tables) == 0 || o.Session != exchanges[i].last.session; !f.late[i] {
+			boards[i] = exchanges[i].read(o.Session, o.Tables[len(o.Tables)-1].Row(0))
+			f.known[i] = boards[i]
 		}
 	}
 	f.signaledAt = f.cfg.Now()
-	return slices.Clone(f.boards)
+	return boards
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -21,7 +22,11 @@ func TestABlockedLogStopsNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			virtual(t, func(t *testing.T, w *world) {
 				unread, out := io.Pipe()
-				defer unread.Close()
+				defer func() {
+					go func() { _, _ = io.Copy(io.Discard, unread) }()
+					synctest.Wait()
+					require.NoError(t, out.Close())
+				}()
 				w.configure = func(c *Config) { use(c, out) }
 				cause := make(chan error, 1)
 				a := w.start(election.MajorityOfAll, func(ctx context.Context) error {
