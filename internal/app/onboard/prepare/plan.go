@@ -301,8 +301,7 @@ func (p *planner) checkReplication() error {
 			continue
 		}
 		if _, r := p.link(s); s != p.primary && (!slices.Contains(p.members, s) || !r.Running()) {
-			return fmt.Errorf("%s is not replicating from the primary; start or repair its replication (SHOW REPLICA STATUS), "+
-				"or set maintenance = true for it", s.Name)
+			return fmt.Errorf("%s is not replicating from the primary; %s, or set maintenance = true for it", s.Name, startRemedy(s))
 		}
 		for _, r := range serversql.UnconfiguredReplicas(s.Replicas, p.servers) {
 			p.note("%s has a replica that is not in the configuration: %s. It will not follow a failover.", s.Name, r)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -65,4 +66,14 @@ func verifyDraining() Action {
 // restartDiscards reports whether a replica would lose transactions if it started after both threads had stopped.
 func (f *Facts) restartDiscards() bool {
 	return !f.mySQL() && len(f.Replication) == 1 && f.Replication[0].UsesGTID && f.Unapplied(&f.Replication[0]) > 0
+}
+
+// startRemedy tells an operator how to start a replica without discarding its relay log.
+func startRemedy(s *Facts) string {
+	for i := range s.Replication {
+		if attach.StartDiscards(&s.Server.Server, &s.Replication[i]) {
+			return "starting it would discard its relay log, so follow docs/runbooks/no-failover.md#applying-a-relay-log"
+		}
+	}
+	return "start or repair its replication (SHOW REPLICA STATUS)"
 }

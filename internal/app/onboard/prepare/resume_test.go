@@ -34,7 +34,7 @@ func TestResume(t *testing.T) {
 			"s1 has all transactions.*still has the binary log.*received everything from s1 .on s3.*" + starts, "CHANGE"},
 		"relay log, and the stand-in is down": {func(c *scene, s *Facts, _ *StopRecord) {
 			s.Replication[0].SQL, s.Replication[0].Received, c.s[2].Evidence = "No", received, topology.Refused
-		}, "s3", starts},
+		}, refused + ".*would discard its relay log", starts},
 		"only the applier": {func(_ *scene, s *Facts, r *StopRecord) {
 			s.Replication[0].SQL, r.Source, r.Appliers = "No", "", []string{""}
 		},
