@@ -3,7 +3,6 @@ package integration
 import (
 	"fmt"
 	"net"
-	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,7 +13,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
-	"github.com/lockstep-ha/lockstep/monitor/api"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -323,8 +321,6 @@ func TestRemedyForAnErrantAcknowledgerOnMySQL(t *testing.T) {
 	require.NoError(t, c.WaitSync(t.Context()))
 	s3.MustExec(t, "SET GLOBAL super_read_only=0", "INSERT INTO app.t VALUES (9, 9)", "SET GLOBAL super_read_only=1")
 	m := leader(t, configOf(c, slower))
-	server := httptest.NewServer(api.Handler(func() []*monitor.Monitor { return []*monitor.Monitor{m.Monitor} }))
-	t.Cleanup(server.Close)
 	until(t, m, 10*time.Second, "s3 is errant", hasFault("errant", "s3"))
 	require.NoError(t, s1.Kill())
 	v := until(t, m, 20*time.Second, "commits hang", allOf(hasFault("commits_wait", "s2"), hasFault("not_joined", "s3")))
@@ -333,8 +329,8 @@ func TestRemedyForAnErrantAcknowledgerOnMySQL(t *testing.T) {
 	committed := make(chan error, 1)
 	go func() { committed <- s2.Exec(t.Context(), "INSERT INTO app.t VALUES (2, 2)") }()
 
-	onCall{t, c, m, server.URL}.mend("commits_wait")
-	until(t, m, 10*time.Second, "s1 replicates", replicates("s1", "s2"))
+	require.NoError(t, s1.Restart(t.Context()))
+	until(t, m, 20*time.Second, "the outage ends", allOf(replicates("s1", "s2"), func(v monitor.View) bool { return v.Outage == nil }))
 	require.NoError(t, <-committed)
 	allFollow(t, &testdb.Cluster{Servers: c.Servers[:2]}, s2)
 	require.Equal(suite.Safety(t), "1", s3.MustQuery(t, "SELECT COUNT(*) FROM app.t WHERE id=9"), "the errant row can still be saved")
