@@ -24,6 +24,20 @@ func TestReadmeShowsCodeThatCompiles(t *testing.T) {
 	}
 }
 
+func TestGuideShowsTheService(t *testing.T) {
+	guide, err := os.ReadFile("../docs/connect/go.md")
+	require.NoError(t, err)
+	for heading, source := range map[string]string{
+		"A complete service": "service/serve.go", "Test without servers": "service/serve_test.go", "Embed a monitor": "embed/main.go",
+	} {
+		block := regexp.MustCompile("(?s)### " + heading + "\n.*?```go(\n.*?)```").FindStringSubmatch(string(guide))
+		require.NotNil(t, block, heading)
+		program, err := os.ReadFile(source)
+		require.NoError(t, err)
+		require.Contains(t, strings.ReplaceAll(string(program), "\n\t", "\n"), block[1], source)
+	}
+}
+
 func TestReadmeIsShort(t *testing.T) {
 	readme, err := os.ReadFile("../README.md")
 	require.NoError(t, err)
