@@ -85,8 +85,10 @@ func WithSlog(l *slog.Logger) Option { return func(m *Monitor) { m.sink = logsin
 // *net.TCPConn, the monitor notices its end only at the next probe.
 //
 // Prefer a direct path: the timing of the locks assumes that nothing delivers data after the monitor has closed a
-// connection, and a tunnel may. A tunnel's error does not prove that a server is dead, so a crashed primary is then
-// replaced only as fast as a silent primary.
+// connection, and a tunnel may. So may a wrapper of a *net.TCPConn, unless it has the method SetLinger or NetConn.
+//
+// Only a refusal by the configured IP address proves that a server is dead. Behind a tunnel or a host name, a crashed
+// primary is therefore replaced only as fast as a silent primary.
 //
 // Other programs cannot use dial: neither the commands of the Policy, nor the servers, which replicate and clone from
 // each other at PrivateAddress or Address. ReadHistory takes no options, and connects directly.

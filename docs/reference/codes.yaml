@@ -647,5 +647,5 @@
           meaning: Proxies
         - names: [operation_traced, traces_failed, traces_back]
           meaning: Traces
-        - names: [leadership_gained, leadership_lost, election_problem]
+        - names: [leadership_gained, leadership_lost, leadership_handed_over, election_problem]
           meaning: From the package [`leader`](../connect/go.md#leader-election)

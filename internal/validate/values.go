@@ -21,23 +21,21 @@ type Range struct {
 	Key      string
 	Min, Max time.Duration
 	value    func(*Cluster) time.Duration
-	// deadline is true for a time limit, which nothing can meet below a millisecond.
-	deadline bool
 }
 
 // Ranges are those of all durations that have one.
 var Ranges = []Range{
-	{"interval", 100 * time.Millisecond, 10 * time.Minute, func(c *Cluster) time.Duration { return c.Interval }, false},
-	{"timeout", 100 * time.Millisecond, 5 * time.Minute, func(c *Cluster) time.Duration { return c.Timeout }, false},
-	{"wait_timeout_floor", time.Second, 8 * time.Hour, func(c *Cluster) time.Duration { return c.WaitTimeoutFloor }, false},
-	{"dead_primary_delay", 0, 5 * time.Minute, func(c *Cluster) time.Duration { return c.Policy.DeadPrimaryDelay }, false},
-	{"silent_primary_delay", 0, 5 * time.Minute, func(c *Cluster) time.Duration { return c.Policy.SilentPrimaryDelay }, false},
-	{"failover_timeout", time.Second, 0, func(c *Cluster) time.Duration { return c.Policy.FailoverTimeout }, true},
-	{"switchover_timeout", time.Second, 0, func(c *Cluster) time.Duration { return c.Policy.SwitchoverTimeout }, true},
-	{"rebuild_timeout", time.Minute, 0, func(c *Cluster) time.Duration { return c.Policy.RebuildTimeout }, true},
-	{"auto_ack_after", 0, 0, func(c *Cluster) time.Duration { return c.Policy.AutoAckAfter }, false},
-	{"max_catch_up", 0, 0, func(c *Cluster) time.Duration { return c.Policy.MaxCatchUp }, false},
-	{"heal_interval", 10 * time.Minute, 0, func(c *Cluster) time.Duration { return c.Policy.HealInterval }, false},
+	{"interval", 100 * time.Millisecond, 10 * time.Minute, func(c *Cluster) time.Duration { return c.Interval }},
+	{"timeout", 100 * time.Millisecond, 5 * time.Minute, func(c *Cluster) time.Duration { return c.Timeout }},
+	{"wait_timeout_floor", time.Second, 8 * time.Hour, func(c *Cluster) time.Duration { return c.WaitTimeoutFloor }},
+	{"dead_primary_delay", 0, 5 * time.Minute, func(c *Cluster) time.Duration { return c.Policy.DeadPrimaryDelay }},
+	{"silent_primary_delay", 0, 5 * time.Minute, func(c *Cluster) time.Duration { return c.Policy.SilentPrimaryDelay }},
+	{"failover_timeout", time.Second, 0, func(c *Cluster) time.Duration { return c.Policy.FailoverTimeout }},
+	{"switchover_timeout", time.Second, 0, func(c *Cluster) time.Duration { return c.Policy.SwitchoverTimeout }},
+	{"rebuild_timeout", time.Minute, 0, func(c *Cluster) time.Duration { return c.Policy.RebuildTimeout }},
+	{"auto_ack_after", 0, 0, func(c *Cluster) time.Duration { return c.Policy.AutoAckAfter }},
+	{"max_catch_up", 0, 0, func(c *Cluster) time.Duration { return c.Policy.MaxCatchUp }},
+	{"heal_interval", 10 * time.Minute, 0, func(c *Cluster) time.Duration { return c.Policy.HealInterval }},
 }
 
 // The values of keys that have a fixed set. The first is the default.
@@ -111,7 +109,7 @@ func (k *checker) values() {
 	k.choice("relay_log", string(p.RelayLog), RelayLogs)
 	k.choice("no_acknowledger", string(p.NoAcknowledger), NoAcknowledgers)
 	schema, table, _ := strings.Cut(p.WriteProbe, ".")
-	k.text(NoServer, k.unusableToActIf(schema == "" || table == ""), "write_probe", p.WriteProbe, Table)
+	k.text(NoServer, k.unusableToFailOverIf(schema == "" || table == ""), "write_probe", p.WriteProbe, Table)
 	if k.hasState() {
 		k.text(NoServer, Doubtful, "state_schema", p.StateSchema, Schema)
 	}
@@ -128,6 +126,11 @@ func (k *checker) values() {
 // unusableToActIf is for a setting of operations, which does a passive monitor no harm.
 func (k *checker) unusableToActIf(cannotWork bool) Severity {
 	return unusableIf(cannotWork && !k.Passive)
+}
+
+// unusableToFailOverIf is for a setting of the automatic failover. A monitor without that has worked with any value.
+func (k *checker) unusableToFailOverIf(cannotWork bool) Severity {
+	return k.unusableToActIf(cannotWork && k.Policy.AutoFailover)
 }
 
 func (k *checker) identity() {
@@ -163,13 +166,18 @@ func (k *checker) duration(r Range) {
 	if d > 0 && d < time.Millisecond {
 		remedy += "; a number without a unit counts nanoseconds"
 	}
-	k.add(k.unusableToActIf(r.deadline && d < time.Millisecond), r.Key, d.String()+" is out of range", remedy)
+	// No operation meets such a time limit, which matters at once only if the monitor starts that operation by itself.
+	p := &k.Policy
+	automatic := map[string]bool{
+		"failover_timeout": p.AutoFailover, "switchover_timeout": p.SwitchoverOnLowDisk, "rebuild_timeout": p.AutoRebuild,
+	}
+	k.add(k.unusableToActIf(automatic[r.Key] && d < time.Millisecond), r.Key, d.String()+" is out of range", remedy)
 }
 
-// choice tolerates another spelling of the default, because an unknown value has been treated as the default.
+// choice tolerates another spelling of a value, because an unknown value has been treated as the default.
 func (k *checker) choice(key, value string, choices []string) {
 	if value != "" && !slices.Contains(choices, value) {
-		k.add(k.unusableToActIf(!strings.EqualFold(value, choices[0])), key, fmt.Sprintf("invalid value %q", value),
+		k.add(k.unusableToFailOverIf(!slices.Contains(choices, strings.ToLower(value))), key, fmt.Sprintf("invalid value %q", value),
 			"the values are "+strings.Join(choices, ", "))
 	}
 }

@@ -18,3 +18,14 @@ func (stream) File() (*os.File, error) { return nil, errors.ErrUnsupported }
 
 // SyscallConn implements Socket.
 func (stream) SyscallConn() (syscall.RawConn, error) { return nil, errors.ErrUnsupported }
+
+// SetLinger reaches the socket below the wrappers, so that a close can discard a statement that has not been delivered.
+func (s stream) SetLinger(seconds int) error {
+	switch c := s.Conn.(type) {
+	case interface{ SetLinger(seconds int) error }:
+		return c.SetLinger(seconds)
+	case interface{ NetConn() net.Conn }:
+		return stream{c.NetConn()}.SetLinger(seconds)
+	}
+	return errors.ErrUnsupported
+}

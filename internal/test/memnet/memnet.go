@@ -52,7 +52,7 @@ func (n *Network) Dial(ctx context.Context, to netip.AddrPort, roundTrip time.Du
 	defer n.mu.Unlock()
 	l := n.listeners[int(to.Port())]
 	if l == nil || l.open.Err() != nil {
-		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: net.TCPAddrFromAddrPort(to), Err: syscall.ECONNREFUSED}
 	}
 	client, server := pair(net.TCPAddrFromAddrPort(to), roundTrip/2)
 	n.carry(client)

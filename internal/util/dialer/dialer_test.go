@@ -22,8 +22,9 @@ func TestOnlyTheServersOwnRefusalCounts(t *testing.T) {
 		given, want error
 	}{
 		"the server":         {"192.0.2.1:3306", refusal("192.0.2.1:3306"), syscall.ECONNREFUSED},
-		"the server by name": {"db1:3306", refusal("192.0.2.1:3306"), syscall.ECONNREFUSED},
-		"no address":         {"db1:3306", syscall.ECONNREFUSED, syscall.ECONNREFUSED},
+		"perhaps a gateway":  {"db1:3306", refusal("192.0.2.1:3306"), syscall.EHOSTUNREACH},
+		"no address":         {"db1:3306", syscall.ECONNREFUSED, syscall.EHOSTUNREACH},
+		"a missing key file": {"db1:3306", syscall.ENOENT, syscall.EHOSTUNREACH},
 		"another host":       {"192.0.2.1:3306", refusal("192.0.2.9:3306"), syscall.EHOSTUNREACH},
 		"another port":       {"db1:3306", refusal("192.0.2.9:22"), syscall.EHOSTUNREACH},
 		"a local tunnel":     {"db1:3306", refusal("127.0.0.1:3306"), syscall.EHOSTUNREACH},

@@ -30,7 +30,7 @@ func checked(dial Func) Func {
 func meansTheUsual(err error, address string) bool {
 	if errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT) {
 		at := dialed(err)
-		return at == nil || mayBe(at, address)
+		return at != nil && at.String() == address // a host name may have led to a gateway
 	}
 	_, system := errors.AsType[syscall.Errno](err)
 	_, name := errors.AsType[*net.DNSError](err)
@@ -46,16 +46,6 @@ func dialed(err error) (at net.Addr) {
 		}
 		at, err = op.Addr, op.Err
 	}
-}
-
-// mayBe reports whether at can be where address leads. A host name that ends on this host has probably met a tunnel.
-func mayBe(at net.Addr, address string) bool {
-	atHost, atPort, _ := net.SplitHostPort(at.String())
-	host, port, err := net.SplitHostPort(address)
-	if err != nil || net.ParseIP(host) != nil {
-		return at.String() == address
-	}
-	return atPort == port && net.ParseIP(atHost).IsLoopback() == (host == "localhost")
 }
 
 // unreachableError says that the server was not reached, and nothing about why.
