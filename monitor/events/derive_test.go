@@ -169,9 +169,11 @@ func TestSwitchoverLosesNoPrimary(t *testing.T) {
 		then func(*monitor.View)
 		want []string
 	}{
-		"done":              {func(v *monitor.View) { v.Drain, v.Primary = nil, &monitor.Endpoint{Name: "s2"} }, []string{"primary_changed s2 s1>s2"}},
-		"undone":            {func(v *monitor.View) { v.Drain, v.Primary = nil, calm().Primary }, []string{}},
-		"abandoned":         {func(v *monitor.View) { v.Drain, v.TakenAt = nil, v.TakenAt.Add(time.Second) }, []string{"primary_lost s1 s1>"}},
+		"done": {func(v *monitor.View) { v.Drain, v.Primary = nil, &monitor.Endpoint{Name: "s2"} },
+			[]string{"primary_changed s2 s1>s2"}},
+		"undone": {func(v *monitor.View) { v.Drain, v.Primary = nil, calm().Primary }, []string{}},
+		"abandoned": {func(v *monitor.View) { v.Drain, v.TakenAt = nil, v.TakenAt.Add(time.Second) },
+			[]string{"primary_lost s1 s1>"}},
 		"the server fails":  {func(v *monitor.View) { v.Servers[0].ReadOnly = nil }, []string{"primary_lost s1 s1>"}},
 		"the monitor hangs": {func(v *monitor.View) { v.Servers[0].ProbeAgeMS = 9000 }, []string{"primary_lost s1 s1>", "outage s1"}},
 	} {

@@ -37,6 +37,7 @@ type stopping struct {
 	stop func()
 }
 
+// Watch implements Source.
 func (s stopping) Watch(ctx context.Context, fn func(monitor.View)) {
 	defer s.stop()
 	s.Source.Watch(ctx, fn)

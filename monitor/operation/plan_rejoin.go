@@ -207,7 +207,8 @@ func (j *rejoinPlanner) checkMySQLHistory() {
 func (j *rejoinPlanner) checkPosition() {
 	s, primary := j.s, j.primary.Name
 	if id := attach.Uncounted(&s); id != "" && j.standalone() {
-		// A stopped replica whose binary log is ahead looks as if a crash had taken its tables back, and the rejoin would keep its position.
+		// A stopped replica whose binary log is ahead looks as if a crash had taken its tables back,
+		// and the rejoin would keep its position.
 		j.k.doubt("position_unsure", "run STOP ALL SLAVES on it; then with SET GLOBAL, advance gtid_slave_pos to gtid_binlog_pos in each "+
 			"domain where it is behind; start those channels again after the rejoin",
 			"%s has logged %s under another server_id, and would apply it twice", s.Name, id)

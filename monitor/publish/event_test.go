@@ -2,7 +2,6 @@ package publish
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"os"
 	"regexp"
@@ -22,23 +21,15 @@ import (
 
 // calm is a cluster in which all is well.
 func calm() monitor.View {
-	v := monitor.View{Cluster: "shop", Tick: 1, Primary: &monitor.Endpoint{Name: "s1", Address: "10.0.0.1:3306"}, Reason: "why", ValidForMS: 4000,
-		Monitor: monitor.MonitorView{Name: "m1", Primary: true, Role: election.Primary, Reason: "3 of 3", Timing: monitor.TimingView{IntervalMS: 10, LeaseMS: 6000}}}
+	v := monitor.View{Cluster: "shop", Tick: 1, Primary: &monitor.Endpoint{Name: "s1", Address: "10.0.0.1:3306"},
+		Reason: "why", ValidForMS: 4000,
+		Monitor: monitor.MonitorView{Name: "m1", Primary: true, Role: election.Primary, Reason: "3 of 3",
+			Timing: monitor.TimingView{IntervalMS: 10, LeaseMS: 6000}}}
 	for i, state := range [][]string{{"Primary", "Running"}, {"Replica", "Read-only", "Running"}, {"Replica", "Read-only", "Running"}} {
 		n := string(rune('1' + i))
 		v.Servers = append(v.Servers, monitor.ServerView{Name: "s" + n, Address: "10.0.0." + n + ":3306", State: state})
 	}
 	return v
-}
-
-// copyOf returns a copy that shares nothing with v.
-func copyOf(t *testing.T, v monitor.View) monitor.View {
-	t.Helper()
-	raw, err := json.Marshal(v)
-	require.NoError(t, err)
-	var out monitor.View
-	require.NoError(t, json.Unmarshal(raw, &out))
-	return out
 }
 
 // The page describes every event and no other.

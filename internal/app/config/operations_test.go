@@ -224,7 +224,9 @@ func TestOperationProblems(t *testing.T) {
 		"fence is not there":     {[]string{`fence_command = ["D/none"]`}, []string{`F:5: cluster.main.fence_command = ["D/none"]: the program cannot be run: no such file or directory: give the path of an existing program`}},
 		"fence is a directory":   {[]string{`fence_command = ["/", "hunter2"]`}, []string{`F:5: cluster.main.fence_command = ["/", …]: the program cannot be run: is a directory: give the path of an existing program`}},
 		"fence in one string":    {[]string{`fence_command = ["D/fence -p hunter2"]`}, []string{`F:5: cluster.main.fence_command = ["D/fence", …]: the program cannot be run: no such file or directory: write the program and each argument as a separate string`}},
-		"fence is no program":    {[]string{`fence_command = ["D/not-fence", "hunter2"]`}, []string{`F:5: cluster.main.fence_command = ["D/not-fence", …]: the program cannot be run: permission denied: let the user that runs the monitor execute it`}},
+		"fence is no program": {[]string{`fence_command = ["D/not-fence", "hunter2"]`}, []string{
+			`F:5: cluster.main.fence_command = ["D/not-fence", …]: the program cannot be run: permission denied: ` +
+				`let the user that runs the monitor execute it`}},
 		"fence without majority": {[]string{`quorum = "majority_of_running"`, `fence_on_lost_majority = true`}, []string{`F:6: cluster.main.fence_on_lost_majority = true: with quorum = "majority_of_running" a lost majority does not mean that another monitor may act: set quorum = "majority_of_all", or remove this key`}},
 		"fence without quorum":   {[]string{`quorum = "none"`, `fence_on_lost_majority = true`}, []string{`F:6: cluster.main.fence_on_lost_majority = true: with quorum = "none" a lost majority does not mean that another monitor may act: set quorum = "majority_of_all", or remove this key`}},
 		"quorum unknown":         {[]string{`quorum = "all"`, `fence_on_lost_majority = true`}, []string{`F:5: cluster.main.quorum = "all": invalid value: the values are none, majority_of_running, majority_of_all`}},

@@ -60,9 +60,10 @@ var (
 	positionRE = regexp.MustCompile(`^SET GLOBAL gtid_(binlog_state|slave_pos)='([^']*)'$`)
 	semiRE     = regexp.MustCompile(`^SET GLOBAL rpl_semi_sync_(master|slave)_enabled=([01])$`)
 	stampRE    = regexp.MustCompile(`^INSERT INTO [^ ]+ \([a-z, ]+\) VALUES \('[^']*', 'stamp', '([^']*)', 0, '\w+', NULL\)`)
-	stateRE    = regexp.MustCompile(`^INSERT INTO [^ ]+ \([a-z, ]+\) VALUES \('[^']*', '([^']*)', '((?:[^']|'')*)', (\d+), '\w+', UTC_TIMESTAMP\(6\) - INTERVAL (\d+) MICROSECOND\)`)
-	writesRE   = regexp.MustCompile(`^(SET STATEMENT .* FOR )?((STOP|START|RESET) SLAVE|CHANGE MASTER|INSERT|CREATE) `)
-	ignoredRE  = regexp.MustCompile(`^(SET @lockstep_sql=.*|START TRANSACTION|COMMIT|SET GLOBAL rpl_semi_sync_master_(timeout|wait_point|wait_no_slave)=\w+|SET SESSION sql_log_bin=0|CREATE DATABASE IF NOT EXISTS .*|SET SESSION lock_wait_timeout=\w+(, innodb_lock_wait_timeout=\d+)?|SHOW GLOBAL VARIABLES .*|SHOW MASTER STATUS|SHOW GLOBAL STATUS .*|SELECT TIMESTAMPDIFF.*)$`)
+	stateRE    = regexp.MustCompile(`^INSERT INTO [^ ]+ \([a-z, ]+\) VALUES \('[^']*', '([^']*)', '((?:[^']|'')*)', (\d+), '\w+', ` +
+		`UTC_TIMESTAMP\(6\) - INTERVAL (\d+) MICROSECOND\)`)
+	writesRE  = regexp.MustCompile(`^(SET STATEMENT .* FOR )?((STOP|START|RESET) SLAVE|CHANGE MASTER|INSERT|CREATE) `)
+	ignoredRE = regexp.MustCompile(`^(SET @lockstep_sql=.*|START TRANSACTION|COMMIT|SET GLOBAL rpl_semi_sync_master_(timeout|wait_point|wait_no_slave)=\w+|SET SESSION sql_log_bin=0|CREATE DATABASE IF NOT EXISTS .*|SET SESSION lock_wait_timeout=\w+(, innodb_lock_wait_timeout=\d+)?|SHOW GLOBAL VARIABLES .*|SHOW MASTER STATUS|SHOW GLOBAL STATUS .*|SELECT TIMESTAMPDIFF.*)$`)
 )
 
 var unescape = strings.NewReplacer(`\\`, `\`, `''`, `'`)

@@ -17,7 +17,9 @@ import (
 func TestCopyUsesTheDialer(t *testing.T) {
 	var login backend.Server
 	login.Address = "unix:/no/such/socket"
-	dialer.Set(&login, func(_ context.Context, _, address string) (net.Conn, error) { return nil, errors.New("dialed " + address) })
+	dialer.Set(&login, func(_ context.Context, _, address string) (net.Conn, error) {
+		return nil, errors.New("dialed " + address)
+	})
 	c := Copier{Env: snapshottest.Env(), Login: func(string) backend.Server { return login }}
 	_, err := c.server(operation.CopyOrder{}, "s1").Query(t.Context(), "SELECT 1")
 	require.ErrorContains(t, err, "dialed /no/such/socket")

@@ -63,7 +63,8 @@ func TestMaxIdleConnsMayExceedTheRoutersDefault(t *testing.T) {
 		}
 		return ids
 	}
-	require.ElementsMatch(t, burst(), burst())
+	first := burst()
+	require.ElementsMatch(t, first, burst())
 	db.SetMaxIdleConns(2)
 	awaitSessions(t, server, 2)
 }
