@@ -35,7 +35,9 @@ const (
 // signals are what a candidate shows on every server.
 type signals struct {
 	leads, leaves bool
-	claim, grant  nonce
+	// slow gives up the slot, so that a leader does not wait for this candidate.
+	slow         bool
+	claim, grant nonce
 }
 
 // board is what one server has shown of the candidates' signals. The zero value is no answer.
@@ -53,6 +55,13 @@ type board struct {
 	claimLock locks.State
 	// claim is read only by a candidate that is leaving, and granted only by one that has a claim.
 	claim, granted nonce
+}
+
+func (b board) answered() bool { return b.session != 0 }
+
+// showsLeading reports whether the connection holds the vote, and has the signals of a leader and no claim.
+func (b board) showsLeading(session uint64) bool {
+	return b.session == session && b.holder == session && b.holderLeads && b.claimLock != locks.Self
 }
 
 // unread reports whether another candidate leads whose identity has yet to be read.
@@ -80,12 +89,7 @@ func (x exchange) statements() string {
 }
 
 func (x exchange) writes() []string {
-	var mine, free []string
-	for n := range slotCount {
-		mine = append(mine, " WHEN IS_USED_LOCK("+x.slot(n)+")<=>CONNECTION_ID() THEN 1")
-		free = append(free, " WHEN GET_LOCK("+x.slot(n)+",0) THEN 1")
-	}
-	calls := []string{takeOnce(x.ofSelf("p", "")), "CASE" + strings.Join(slices.Concat(mine, free), "") + " END"}
+	calls := []string{takeOnce(x.ofSelf("p", "")), x.slotWrite()}
 	switch leading := x.ofSelf("l", ""); {
 	case !x.own.leads:
 		calls = append(calls, "RELEASE_LOCK("+leading+")")
@@ -110,6 +114,19 @@ func (x exchange) writes() []string {
 		calls = append(calls, takeOnce(x.grant(x.own.grant)))
 	}
 	return calls
+}
+
+func (x exchange) slotWrite() string {
+	var mine, free, release []string
+	for n := range slotCount {
+		mine = append(mine, " WHEN IS_USED_LOCK("+x.slot(n)+")<=>CONNECTION_ID() THEN 1")
+		free = append(free, " WHEN GET_LOCK("+x.slot(n)+",0) THEN 1")
+		release = append(release, "RELEASE_LOCK("+x.slot(n)+")")
+	}
+	if x.own.slow {
+		return strings.Join(release, ",")
+	}
+	return "CASE" + strings.Join(slices.Concat(mine, free), "") + " END"
 }
 
 func (x exchange) reads() []string {

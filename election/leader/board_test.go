@@ -56,9 +56,10 @@ func TestSignalsOnARealServer(t *testing.T) {
 	require.Equal(t, Unnamed, leaderOf(b), "a candidate of 0.6.0 does no more than that")
 	require.False(t, show(b, signals{}).others)
 	require.True(t, show(a, signals{}).others)
+	show(b, signals{slow: true})
+	require.False(t, show(a, signals{}).others)
 	require.Empty(t, leaderOf(b))
 	for range 2 {
-		show(a, signals{leads: true})
 		show(a, signals{leads: true})
 		require.Equal(t, "it's \\ zürich??"+padding, leaderOf(b))
 		show(a, signals{})

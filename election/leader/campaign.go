@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -31,6 +32,8 @@ type campaign struct {
 	state      election.State
 	succession succession
 	problems   string
+	// needed is the majority at the last count, and slowTicks how many ticks in a row have not found it prompt.
+	needed, slowTicks int
 }
 
 func newCampaign(e *Elector, lead func(context.Context) error) (c *campaign, err error) {
@@ -99,10 +102,19 @@ func (c *campaign) over(ctx context.Context) (bool, error) {
 func (c *campaign) tick(ctx context.Context) time.Duration {
 	renewing := context.WithoutCancel(ctx) // the locks are kept while the leader shuts down
 	timing := c.backend.Timing
+	underWay := c.succession.underWay(c.now())
+	c.fleet.pace(c.needed, underWay)
 	servers, rows := c.fleet.Observe(renewing)
+	if c.signals().leads { // the renewal must not wait for the signals
+		_, d := election.Step(election.Config{Mode: c.quorum, Timing: timing}, c.state, observation(c.now(), servers, rows), c.rng)
+		c.updateTerm(ctx, d)
+	}
+	if c.slowTicks++; prompt(timing, rows, c.needed) {
+		c.slowTicks = 0
+	}
 	shown := c.signals()
 	boards := c.fleet.signal(renewing, shown)
-	eligible := c.state.Role != election.Primary && c.term.Load() == nil && ctx.Err() == nil
+	eligible := c.state.Role != election.Primary && c.term.Load() == nil && ctx.Err() == nil && !shown.slow
 	c.succession = c.succession.step(timing, boards, c.now(), eligible, nonce(rand.Uint64()|1))
 	yields := c.state.Role == election.Secondary && c.succession.yields(c.now())
 	var d election.Decision
@@ -113,6 +125,8 @@ func (c *campaign) tick(ctx context.Context) time.Duration {
 		o := observation(c.now(), servers, rows)
 		o.Yield = yields
 		c.state, d = election.Step(cfg, c.succession.claim.inherit(timing, c.state, o), o, c.rng)
+		c.needed = d.Tally.Needed
+		d.FirstDecides = d.FirstDecides && !c.succession.claim.granted // the others yield, and the first server may be distant
 		if yields {
 			d.Reason = "the leader is handing over"
 		}
@@ -128,6 +142,8 @@ func (c *campaign) tick(ctx context.Context) time.Duration {
 		return minPause
 	case shown.claim != 0:
 		return handoverPoll(timing)
+	case underWay || yields: // if the handover fails, the settling time begins soon
+		return min(timing.Interval/8, cmp.Or(d.Again, timing.Interval))
 	}
 	return d.Again
 }
@@ -135,8 +151,11 @@ func (c *campaign) tick(ctx context.Context) time.Duration {
 // signals are those of a candidate that is not leaving.
 func (c *campaign) signals() signals {
 	t := c.term.Load()
-	return signals{leads: t != nil && !t.lost(), claim: c.succession.claim.nonce}
+	return signals{leads: t != nil && !t.lost(), slow: c.slow(), claim: c.succession.claim.nonce}
 }
+
+// slow reports whether this candidate stays out of handovers. One slow probe is not enough, and a claim runs its course.
+func (c *campaign) slow() bool { return c.slowTicks > 1 && c.succession.claim.nonce == 0 }
 
 func observation(now time.Duration, servers []topology.Server, rows []locks.Row) election.Observation {
 	o := election.Observation{Now: now}

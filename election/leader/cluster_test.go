@@ -25,7 +25,6 @@ func (c distant) Write(b []byte) (int, error) {
 // This has the real connections and statements, with the default timing.
 func TestRollingRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const interval = 2 * time.Second
 		cluster := monitortest.NewCluster(3)
 		defer cluster.Close()
 		began, electors, stop := make(chan string, 10), map[string]*leader.Elector{}, map[string]func(){}

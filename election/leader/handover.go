@@ -17,12 +17,27 @@ type nonce uint64
 // handoverLimit is how long a leader offers its role. Every follower looks once in an interval.
 func handoverLimit(t locks.Timing) time.Duration { return 2 * t.Interval }
 
+// claimLimit is how long a leader waits for a claim.
+func claimLimit(t locks.Timing) time.Duration { return t.Interval * 3 / 2 }
+
 // handoverPoll is the pause between the ticks of the two parties.
 func handoverPoll(t locks.Timing) time.Duration { return t.Interval / 32 }
 
 // claimLife is how soon after its claim a successor must gain a vote to inherit it. Whoever held the vote in between
 // loses its lease before it can have settled. Two percent are left for the clocks' rates.
 func claimLife(t locks.Timing) time.Duration { return (t.Settle - t.Lease) / 50 * 49 }
+
+// prompt reports whether the needed servers answer soon enough for a handover to succeed within the claim's life.
+func prompt(t locks.Timing, rows []locks.Row, needed int) bool {
+	const handoverRoundTrips = 9
+	return needed <= count(rows, func(r locks.Row) bool {
+		limit := claimLife(t) / handoverRoundTrips
+		if r.ServerLock.State == locks.Other { // the probe has also asked about the holder
+			limit *= 2
+		}
+		return r.Answered && r.DoneAt-r.SentAt <= limit
+	})
+}
 
 // departure is the handover as seen by a leader whose function has returned, and will not be called again.
 type departure struct {
@@ -48,9 +63,11 @@ func (d departure) grant(t locks.Timing, votes election.Decision) nonce {
 	return d.heir
 }
 
-// awaited reports whether a follower may still make a claim, or the heir has yet to take over.
-func (d departure) awaited(boards []board) bool {
-	return slices.ContainsFunc(boards, func(b board) bool { return d.heir == 0 && b.others || d.heir != 0 && b.claim == d.heir })
+// awaited reports whether a follower may still make a claim, or the heir has yet to take over. Fewer boards than needed
+// cannot show that nobody is there.
+func (d departure) awaited(boards []board, needed int) bool {
+	return count(boards, board.answered) < needed ||
+		slices.ContainsFunc(boards, func(b board) bool { return d.heir == 0 && b.others || d.heir != 0 && b.claim == d.heir })
 }
 
 // claim is a follower's request to succeed the leader. The zero value is none.
@@ -86,27 +103,52 @@ func (c claim) inherit(t locks.Timing, s election.State, o election.Observation)
 // succession is the handover as seen by a follower. Only its claim matters for safety.
 type succession struct {
 	claim claim
-	// offer is the connection of a departing leader, and offerEnds the instant from which its offer is ignored.
-	offer     uint64
+	// offers has the last offer that each server has shown. Connection IDs differ between servers.
+	offers []offer
+	// offerEnds is the instant from which the offers on the last boards are ignored.
 	offerEnds time.Duration
+}
+
+// offer is the connection of a departing leader, and the instant from which it is ignored.
+type offer struct {
+	session uint64
+	ends    time.Duration
+}
+
+// watch takes in the offers. An offer that appears beside an earlier one ends with it.
+func (s succession) watch(t locks.Timing, boards []board, now time.Duration) succession {
+	if !slices.ContainsFunc(boards, board.answered) {
+		return s
+	}
+	offers, ends := make([]offer, len(boards)), now+handoverLimit(t)
+	copy(offers, s.offers)
+	for i, b := range boards {
+		if b.offer != 0 && b.offer == offers[i].session {
+			ends = min(ends, offers[i].ends)
+		}
+	}
+	s.offers, s.offerEnds = offers, 0
+	for i, b := range boards {
+		if b.answered() {
+			offers[i] = offer{session: b.offer, ends: ends}
+		}
+		if b.offer != 0 {
+			s.offerEnds = ends
+		}
+	}
+	return s
 }
 
 // step makes, keeps or withdraws the claim. eligible is true for a follower that is ready to lead. fresh is a new nonce.
 func (s succession) step(t locks.Timing, boards []board, now time.Duration, eligible bool, fresh nonce) succession {
-	var offer uint64
-	if i := slices.IndexFunc(boards, func(b board) bool { return b.offer != 0 }); i >= 0 {
-		offer = boards[i].offer
-	}
-	if offer != s.offer {
-		s.offer, s.offerEnds = offer, now+handoverLimit(t)
-	}
+	s = s.watch(t, boards, now)
 	shown := func(state locks.State) bool {
 		return slices.ContainsFunc(boards, func(b board) bool { return b.claimLock == state })
 	}
 	switch s.claim = s.claim.read(boards); {
 	case !eligible || s.claim.nonce != 0 && now > s.claim.at+claimLife(t):
 		s.claim = claim{}
-	case s.claim.granted:
+	case s.claim.granted || !slices.ContainsFunc(boards, board.answered):
 	case !s.offered(now) || s.claim.nonce != 0 && !shown(locks.Self):
 		s.claim = claim{}
 	case s.claim.nonce == 0 && !shown(locks.Self) && !shown(locks.Other):
@@ -115,7 +157,10 @@ func (s succession) step(t locks.Timing, boards []board, now time.Duration, elig
 	return s
 }
 
-func (s succession) offered(now time.Duration) bool { return s.offer != 0 && now < s.offerEnds }
+func (s succession) offered(now time.Duration) bool { return now < s.offerEnds }
 
 // yields reports whether free votes are meant for another follower.
 func (s succession) yields(now time.Duration) bool { return s.offered(now) && !s.claim.granted }
+
+// underWay reports whether this candidate takes part in a handover, or waits for its end.
+func (s succession) underWay(now time.Duration) bool { return s.offered(now) || s.claim.nonce != 0 }

@@ -123,6 +123,20 @@ func TestAnOfferThatStaysDoesNotStopTheElection(t *testing.T) {
 	})
 }
 
+func TestYieldingEndsWhileBoardsComeAndGo(t *testing.T) {
+	first, second := board{session: 1, offer: 7}, board{session: 1, offer: 9}
+	for _, rounds := range [][][]board{{{first, second}, {{}, second}}, {{{}, second}, {first, second}, {first, {}}, {{}, {}}}} {
+		var s succession
+		for n := range 20 {
+			now := time.Duration(n) * modelTiming.Interval / 4
+			s = s.step(modelTiming, rounds[n%len(rounds)], now, false, 1)
+			require.Equal(t, now < 2*modelTiming.Interval, s.yields(now), "at %v", now)
+		}
+		s = s.step(modelTiming, []board{{}, {session: 1, offer: 10}}, time.Minute, false, 1)
+		require.True(t, s.yields(time.Minute), "the next leader's offer counts")
+	}
+}
+
 func TestFollowersKnowTheLeader(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
 		a, b := w.pair(true, false)
@@ -137,7 +151,7 @@ func TestFollowersKnowTheLeader(t *testing.T) {
 		time.Sleep(defaultInterval + defaultInterval/4)
 		require.Equal(t, []string{b.identity, b.identity}, []string{b.Status().Leader, c.Status().Leader})
 		w.locked(func() { c.cut = [3]bool{true, true} })
-		time.Sleep(defaultInterval)
+		time.Sleep(defaultInterval + minPause)
 		require.Empty(t, c.Status().Leader, "one vote shows no leader")
 	})
 }

@@ -18,7 +18,8 @@
 //
 // Otherwise a new leader first waits until its predecessor's lease must have ended. With the defaults, the first leader
 // starts after 10 s, and a takeover needs up to about 12 s after a crash and 20 s after a freeze. The same wait applies
-// if the old or the new leader is of release 0.6.0 or earlier. A leader that loses its majority has at least 1.5 s to stop.
+// if the old or the new leader is of release 0.6.0 or earlier, or is more than about 200 ms from a majority of the servers.
+// A leader that loses its majority has at least 1.5 s to stop.
 //
 // # Limits
 //
@@ -90,8 +91,8 @@ func New(cfg Config) (*Elector, error) {
 //     and returns nil, or lead's error if that is not the context's.
 //   - If lead calls runtime.Goexit, as t.Fatal does, Run treats that as a return with an error.
 //
-// Before a leader releases its locks, it hands over to another candidate. That delays Run's return by about an Interval
-// at most, or by two if that candidate hangs. Without another candidate Run does not wait.
+// Before a leader releases its locks, it hands over to another candidate. That delays Run's return by about an Interval,
+// and by two at most if that candidate or the servers are slow. Without another candidate Run does not wait.
 //
 // Run retries unreachable servers and refused logins indefinitely; [Elector.Status] reports them.
 func (e *Elector) Run(ctx context.Context, lead func(context.Context) error) error {

@@ -18,7 +18,7 @@ import (
 
 var exhaustive = flag.Bool("exhaustive", false, "go through the large models too (minutes)")
 
-// The model has every behaviour of a few candidates that election.Step and the functions of handover.go allow, in whole
+// The model has every behaviour of a few candidates that election.Step and the guards of handover.go allow, in whole
 // units of time. Time passes whether or not a candidate acts, so any candidate can freeze anywhere.
 //
 // A candidate can take a vote at any instant. The holder loses it, as when its connection is killed or the server
@@ -42,6 +42,9 @@ const (
 
 // modelTiming has a lease a little below whole units, so that claimLife's allowance for clock rates does not cost a unit.
 var modelTiming = locks.Timing{Interval: unit, Timeout: unit, Lease: leaseUnits*unit - unit/20, Settle: settleUnits * unit}
+
+// newClaim is what a follower makes of an offer.
+var newClaim = succession{}.step(modelTiming, []board{{session: 1, offer: 2, claimLock: locks.Free}}, modelNow, true, 1).claim
 
 // flaw removes one guard, by what the model passes to the real functions.
 type flaw string
@@ -333,7 +336,7 @@ func (m *model) signaling(p position, a int, f func(position, move)) {
 		if q = p; m.flaw != reusedNonce {
 			q.withdraw(a)
 		}
-		q[a].claims, q[a].granted, q[a].claimAge = true, false, 0
+		q[a].claims, q[a].granted, q[a].claimAge = newClaim.nonce != 0, newClaim.granted, age(newClaim.at)
 		f(q, move{a, "claims", 0})
 	}
 	q = p

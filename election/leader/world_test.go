@@ -137,6 +137,8 @@ func (c *candidate) Observe(context.Context) ([]topology.Server, []locks.Row) {
 	return make([]topology.Server, len(c.rows)), c.Rows()
 }
 
+func (c *candidate) pace(int, bool) {}
+
 func (c *candidate) Rows() []locks.Row { return slices.Clone(c.rows[:]) }
 
 func (c *candidate) Do(_ context.Context, actions []backend.Action) []backend.Outcome {
