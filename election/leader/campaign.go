@@ -115,7 +115,7 @@ func (c *campaign) tick(ctx context.Context) time.Duration {
 	shown := c.signals()
 	boards := c.fleet.signal(renewing, shown)
 	eligible := c.state.Role != election.Primary && c.term.Load() == nil && ctx.Err() == nil && !shown.slow
-	c.succession = c.succession.step(timing, boards, c.now(), eligible, nonce(rand.Uint64()|1))
+	c.succession = c.succession.step(timing, boards, c.now(), eligible, nonce(c.rng.Uint64()|1))
 	yields := c.state.Role == election.Secondary && c.succession.yields(c.now())
 	var d election.Decision
 	for range maxRounds {

@@ -57,6 +57,7 @@ func (f *sqlFleet) pace(needed int, hurry bool) { f.needed, f.hurry = needed, hu
 // grace is how long a handover waits for the servers beyond a majority.
 func (f *sqlFleet) grace() time.Duration { return handoverPoll(f.cfg.Timing) / 2 }
 
+// Observe probes the servers. In a hurry it returns soon after a majority has answered.
 func (f *sqlFleet) Observe(ctx context.Context) ([]topology.Server, []locks.Row) {
 	f.observedAt = f.cfg.Now()
 	if !f.hurry {
@@ -83,6 +84,7 @@ func (f *sqlFleet) Observe(ctx context.Context) ([]topology.Server, []locks.Row)
 // fresh reports whether a row answers the last Observe.
 func (f *sqlFleet) fresh(row locks.Row) bool { return row.Answered && row.SentAt >= f.observedAt }
 
+// Do carries out actions. In a hurry it returns soon after a majority has succeeded.
 func (f *sqlFleet) Do(ctx context.Context, actions []backend.Action) []backend.Outcome {
 	out := f.gather(ctx, actions, func(int, backend.Outcome) bool { return f.hurry })
 	for n, a := range actions {
@@ -93,6 +95,7 @@ func (f *sqlFleet) Do(ctx context.Context, actions []backend.Action) []backend.O
 	return out
 }
 
+// Close releases the locks and ends the connections.
 func (f *sqlFleet) Close(ctx context.Context) error {
 	if !f.hurry {
 		return f.Fleet.Close(ctx)

@@ -94,7 +94,7 @@ func TestRunLingersOnlyForASuccessor(t *testing.T) {
 		old      bool
 		limit    time.Duration
 	}{
-		"has left":    {follower: func(f *candidate) { f.stop(); <-f.result }, limit: 2 * minPause},
+		"has left":    {follower: func(f *candidate) { f.stop(); require.NoError(t, <-f.result) }, limit: 2 * minPause},
 		"is of 0.6.0": {follower: func(*candidate) {}, old: true, limit: 2 * minPause},
 		"hangs": {
 			follower: func(f *candidate) { f.w.locked(func() { f.hang = time.Minute }) }, limit: 2*defaultInterval + defaultInterval/16,

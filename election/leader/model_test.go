@@ -104,7 +104,7 @@ type stepped struct {
 
 func ago(age int8) time.Duration { return modelNow - time.Duration(age)*unit }
 
-func age(at time.Duration) int8 { return int8((modelNow - at) / unit) } //nolint:gosec // ages are capped
+func age(at time.Duration) int8 { return int8((modelNow - at) / unit) }
 
 func (v vote) capped() vote {
 	if v.sent = min(v.sent, oldest); v.sent == oldest && !v.mine {
@@ -156,7 +156,7 @@ func (m *model) step(n node) stepped {
 	if d.Role == election.Primary && (!n.leaves || m.flaw == leadsAgain) {
 		out.lease = max(n.lease, -age(d.Lease+unit-1)) // a deposed function may run until its last lease ends
 	}
-	leaving := departure{heir: nonce(n.heir), seenAt: ago(n.seenAge)} //nolint:gosec // not negative
+	leaving := departure{heir: nonce(n.heir), seenAt: ago(n.seenAge)}
 	if m.flaw == oldProof {
 		leaving.seenAt = 0
 	}
@@ -244,7 +244,7 @@ func (m *model) count(p position, a int) position {
 	done := m.step(p[a])
 	p[a] = done.node
 	for b := range m.nodes {
-		if done.grant != 0 && p[b].claims && (done.grant == nonce(1+b) || m.flaw == anyGrant) { //nolint:gosec // not negative
+		if done.grant != 0 && p[b].claims && (done.grant == nonce(1+b) || m.flaw == anyGrant) {
 			p[b].answered = true
 		}
 	}
@@ -306,19 +306,19 @@ func (m *model) voting(p position, a int, f func(position, move)) {
 func (m *model) signaling(p position, a int, f func(position, move)) {
 	if p[a].leaves {
 		for b := range m.nodes {
-			d := departure{heir: nonce(p[a].heir), seenAt: ago(p[a].seenAge)} //nolint:gosec // not negative
+			d := departure{heir: nonce(p[a].heir), seenAt: ago(p[a].seenAge)}
 			if m.flaw == twoHeirs {
 				d = departure{}
 			}
 			seen := board{claim: pastNonce}
 			if p[b].claims {
-				seen.claim = nonce(1 + b) //nolint:gosec // not negative
+				seen.claim = nonce(1 + b)
 			} else if m.eager {
 				continue
 			}
 			q := p
 			d = d.notice([]board{seen}, modelNow)
-			q[a].heir, q[a].seenAge = int8(d.heir), age(d.seenAt) //nolint:gosec // at most pastNonce
+			q[a].heir, q[a].seenAge = int8(d.heir), age(d.seenAt)
 			f(q, move{a, "looks for the claim of candidate", b + 1})
 		}
 		return
@@ -366,7 +366,6 @@ func flags(bits ...bool) (packed byte) {
 	return packed
 }
 
-//nolint:gosec // every field is small and not negative
 func (m *model) key(p position) (k key) {
 	order := []int{0, 1, 2, 3}[:m.nodes]
 	for a, n := range p[:m.nodes] {
