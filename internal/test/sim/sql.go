@@ -63,7 +63,11 @@ var (
 	stateRE    = regexp.MustCompile(`^INSERT INTO [^ ]+ \([a-z, ]+\) VALUES \('[^']*', '([^']*)', '((?:[^']|'')*)', (\d+), '\w+', ` +
 		`UTC_TIMESTAMP\(6\) - INTERVAL (\d+) MICROSECOND\)`)
 	writesRE  = regexp.MustCompile(`^(SET STATEMENT .* FOR )?((STOP|START|RESET) SLAVE|CHANGE MASTER|INSERT|CREATE) `)
-	ignoredRE = regexp.MustCompile(`^(SET @lockstep_sql=.*|START TRANSACTION|COMMIT|SET GLOBAL rpl_semi_sync_master_(timeout|wait_point|wait_no_slave)=\w+|SET SESSION sql_log_bin=0|CREATE DATABASE IF NOT EXISTS .*|SET SESSION lock_wait_timeout=\w+(, innodb_lock_wait_timeout=\d+)?|SHOW GLOBAL VARIABLES .*|SHOW MASTER STATUS|SHOW GLOBAL STATUS .*|SELECT TIMESTAMPDIFF.*)$`)
+	ignoredRE = regexp.MustCompile(`^(SET @lockstep_sql=.*|START TRANSACTION|COMMIT|` +
+		`SET GLOBAL rpl_semi_sync_master_(timeout|wait_point|wait_no_slave)=\w+|SET SESSION sql_log_bin=0|` +
+		`CREATE DATABASE IF NOT EXISTS .*|` +
+		`SET SESSION lock_wait_timeout=\w+(, innodb_lock_wait_timeout=\d+)?|SHOW GLOBAL VARIABLES .*|SHOW MASTER STATUS|SHOW GLOBAL STATUS .*|` +
+		`SELECT TIMESTAMPDIFF.*)$`)
 )
 
 var unescape = strings.NewReplacer(`\\`, `\`, `''`, `'`)
