@@ -80,7 +80,7 @@ func TestAnonymousAccount(t *testing.T) {
 	require.Contains(t, f.Remedy, "docs/runbooks/README.md#access-denied")
 	runbook, err := os.ReadFile("../docs/runbooks/README.md")
 	require.NoError(t, err)
-	drop := regexp.MustCompile(`DROP USER ''@'HOST'`).Find(runbook)
+	drop := regexp.MustCompile(`DROP USER IF EXISTS ''@'HOST'`).Find(runbook)
 	require.NotEmpty(t, drop)
 	s.MustExec(t, strings.Replace(string(drop), "HOST", "127.0.0.1", 1))
 	until(t, m, 10*time.Second, "it is let in", func(v monitor.View) bool { return len(v.Faults) == 0 && offers("s1")(v) })

@@ -66,8 +66,8 @@ var (
 	ignoredRE = regexp.MustCompile(`^(SET @lockstep_sql=.*|START TRANSACTION|COMMIT|` +
 		`SET GLOBAL rpl_semi_sync_master_(timeout|wait_point|wait_no_slave)=\w+|SET SESSION sql_log_bin=0|` +
 		`CREATE DATABASE IF NOT EXISTS .*|` +
-		`SET SESSION lock_wait_timeout=\w+(, innodb_lock_wait_timeout=\d+)?|SHOW GLOBAL VARIABLES .*|SHOW MASTER STATUS|SHOW GLOBAL STATUS .*|` +
-		`SELECT TIMESTAMPDIFF.*)$`)
+		`SET SESSION lock_wait_timeout=\w+(, innodb_lock_wait_timeout=\d+)?|SHOW GLOBAL VARIABLES .*|SHOW MASTER STATUS|` +
+		`SHOW GLOBAL STATUS .*|SELECT TIMESTAMPDIFF.*)$`)
 )
 
 var unescape = strings.NewReplacer(`\\`, `\`, `''`, `'`)
