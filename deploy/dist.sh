@@ -38,13 +38,7 @@ out=$(cd "$out" && pwd)
 common=$out/stage/common
 mkdir -p "$common/completions"
 build "$common/bin/"
-# Modes are those of git, not those of whoever has checked it out.
-mkdir -p "$common/doc"
-cp -R docs/. "$common/doc/"
-deploy/site/redirects.sh "$common/doc"
-cp -R examples/config "$common/doc/examples"
-find "$common/doc" -type d -exec chmod 0755 {} + -o -type f -exec chmod 0644 {} +
-find "$common/doc" -name '*.go' -delete
+deploy/package/manual.sh "$common/doc"
 "$common/bin/lockstepctl" man "$common/man"
 "$common/bin/lockstepd" man "$common/man"
 gzip -9n "$common"/man/*

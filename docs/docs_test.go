@@ -66,7 +66,12 @@ func requireTarget(t *testing.T, page, target string) {
 // eachFile visits the repository's files that have one of the extensions.
 func eachFile(t *testing.T, extensions []string, visit func(path, text string)) {
 	t.Helper()
-	require.NoError(t, filepath.WalkDir("..", func(path string, e fs.DirEntry, err error) error {
+	eachFileBelow(t, "..", extensions, visit)
+}
+
+func eachFileBelow(t *testing.T, root string, extensions []string, visit func(path, text string)) {
+	t.Helper()
+	require.NoError(t, filepath.WalkDir(root, func(path string, e fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -84,10 +89,11 @@ func eachFile(t *testing.T, extensions []string, visit func(path, text string)) 
 	}))
 }
 
-func TestLinksLeadSomewhere(t *testing.T) {
-	t.Parallel()
+// requireLinks checks the links and images of all pages below root.
+func requireLinks(t *testing.T, root string) {
+	t.Helper()
 	links := 0
-	eachFile(t, []string{".md"}, func(path, text string) {
+	eachFileBelow(t, root, []string{".md"}, func(path, text string) {
 		prose := code.ReplaceAllString(fence.ReplaceAllString(text, ""), "")
 		for _, m := range slices.Concat(link.FindAllStringSubmatch(prose, -1), image.FindAllStringSubmatch(prose, -1)) {
 			requireTarget(t, path, m[1])
@@ -95,6 +101,25 @@ func TestLinksLeadSomewhere(t *testing.T) {
 		}
 	})
 	require.Greater(t, links, 200)
+}
+
+func TestLinksLeadSomewhere(t *testing.T) {
+	t.Parallel()
+	requireLinks(t, "..")
+}
+
+// packagedManual returns a directory with the manual as the packages install it.
+func packagedManual(t *testing.T) string {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "lockstep")
+	out, err := exec.CommandContext(t.Context(), "../deploy/package/manual.sh", dir).CombinedOutput()
+	require.NoError(t, err, string(out))
+	return dir
+}
+
+func TestPackagedLinksLeadSomewhere(t *testing.T) {
+	t.Parallel()
+	requireLinks(t, packagedManual(t))
 }
 
 // Messages, help texts, comments, alerts and deployment files name pages from the root of the repository.
@@ -142,10 +167,7 @@ func redirects(t *testing.T) map[string]string {
 // In the manual that the packages install, every old path exists and links to its new place.
 func TestPackagedRedirects(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS(".")))
-	out, err := exec.CommandContext(t.Context(), "../deploy/site/redirects.sh", dir).CombinedOutput()
-	require.NoError(t, err, string(out))
+	dir := packagedManual(t)
 	for old, target := range redirects(t) {
 		requireTarget(t, "README.md", target)
 		requireTarget(t, filepath.Join(dir, "README.md"), old)

@@ -24,7 +24,6 @@ contents:
   - {dst: /etc/lockstep, type: dir, file_info: {mode: 0750, group: lockstep}}
   - {src: "${STAGE}/doc/", expand: true, dst: /usr/share/doc/lockstep/, type: tree}
   - {src: LICENSE, dst: /usr/share/doc/lockstep/LICENSE, file_info: {mode: 0644}}
-  - {src: CHANGELOG.md, dst: /usr/share/doc/lockstep/CHANGELOG.md, file_info: {mode: 0644}}
   - {src: deploy/prometheus/lockstep.rules.yml, dst: /usr/share/doc/lockstep/prometheus/lockstep.rules.yml, file_info: {mode: 0644}}
   - {src: deploy/grafana/lockstep.json, dst: /usr/share/doc/lockstep/grafana/lockstep.json, file_info: {mode: 0644}}
   - {src: "${STAGE}/man/*.1.gz", expand: true, dst: /usr/share/man/man1/}

@@ -5,8 +5,9 @@ set -eu
 cd "$1"
 grep -v '^#' redirects.txt | while read -r old new; do
 	page=${old%#*}
-	mkdir -p "$(dirname "$page")"
-	root=$(echo "$page" | sed 's|[^/]*$||; s|[^/]*/|../|g')
+	root='' rest=$page
+	while [ "$rest" != "${rest#*/}" ]; do root=../$root rest=${rest#*/}; done
+	[ -z "$root" ] || [ -d "${page%/*}" ] || mkdir -p "${page%/*}"
 	if [ "$page" != "$old" ]; then
 		printf '\n## %s\n\n' "${old#*#}" >>"$page"
 	fi
