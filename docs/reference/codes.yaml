@@ -58,7 +58,7 @@
           meaning: The cluster has more monitors than [one of them can see](../start/how-it-works.md#several-monitors)
         - names: [report_unreadable]
           meaning: >-
-            A secondary cannot read [what the primary monitor reports](../design/report.md), so its readiness is unknown. Run
+            A secondary cannot read [what the primary monitor reports](../start/how-it-works.md#roles), so its readiness is unknown. Run
             `lockstepctl explain` on the primary monitor
         - names: [lost_server]
           meaning: >-
@@ -85,7 +85,7 @@
           meaning: A server is configured twice. It votes once
         - names: [state_not_kept]
           meaning: >-
-            The [state table](../design/election.md#the-state-table) cannot be read or written. Pauses and blocks apply to this monitor
+            The [state table](../start/how-it-works.md#glossary) cannot be read or written. Pauses and blocks apply to this monitor
             only, and rebuilds and rejoins can be refused. Check the monitor's privileges
         - names: [state_not_read]
           meaning: A new primary monitor has not read the state table yet. Until then, it only keeps replicas read-only
@@ -152,7 +152,7 @@
             The server's binary log is ahead of `gtid_slave_pos`, so it could apply transactions twice. `rejoin --force` trusts its position
         - names: [reused_gtids]
           meaning: >-
-            The server has other transactions than the primary [under the same GTIDs](../design/healing.md#reused-gtids), or it [had a
+            The server has other transactions than the primary under the same GTIDs, or it [had a
             filter](../operate/failover.md#ineligible-servers). It is drained, and is not promoted or copied. Rebuild it, or compare its
             tables and use `rejoin --force`
         - names: [unlogged_rows]
@@ -254,7 +254,7 @@
           meaning: A primary in maintenance is not replaced. End the maintenance
         - names: [replica_may_be_ahead]
           meaning: >-
-            A replica may get the last transaction and cannot [pass it on](../design/promotion.md#two-step-promotion). Fix it, move it below
+            A replica may get the last transaction and cannot [pass it on](../operate/failover.md#ineligible-servers). Fix it, move it below
             another, or keep it from acknowledging
         - names: [replica_may_not_follow]
           meaning: >-
@@ -316,7 +316,7 @@
             The primary answers. Use `switchover`, or `--force` if it
             [does not serve](../operate/failover.md#a-primary-that-answers-but-does-not-serve)
         - names: [rolling_in_progress]
-          meaning: Another run of `lockstepctl rolling` [holds the cluster](../design/election.md#one-run-at-a-time)
+          meaning: Another run of `lockstepctl rolling` [holds the cluster](../operate/maintenance.md#if-a-run-stops)
         - names: [too_early]
           meaning: The monitor needs newer probes. Repeat the command
         - names: [statement_pending]
@@ -347,7 +347,9 @@
         - names: [must_not]
           meaning: The server has `promotion = "must_not"`
         - names: [detached]
-          meaning: The server had stopped replicating, and was writable or had written, while the primary still served
+          meaning: >-
+            The server had [stopped replicating](../operate/topology.md#detaching-a-replica), and was writable or had written, while the
+            primary still served
         - names: [other_site]
           meaning: The server is in another site, and `same_site_only` is set
         - names: [other_flavor]
@@ -379,7 +381,7 @@
           meaning: The old primary may still run. Wait, or force if you know that it is down
         - names: [cannot_revoke]
           meaning: >-
-            `silent_primary_delay` [does not apply](../design/promotion.md#when-lockstep-waits-for-the-locks-instead). The failover starts
+            `silent_primary_delay` [does not apply](../operate/failover.md#when-the-delay-does-not-apply). The failover starts
             when the primary's locks have expired
         - names: [promoted_already]
           meaning: Another server is writable and complete. Name it, or set it read-only
@@ -474,8 +476,8 @@
         - names: [binlogs_unread]
           forcible: true
           meaning: >-
-            The source's binary logs could not all be searched for [gaps](../design/promotion.md#gaps-in-a-binary-log). Repeat the command;
-            purge a damaged file
+            The source's binary logs could not all be searched for [gaps](../runbooks/replication.md#a-gap-in-a-binary-log). Repeat
+            the command; purge a damaged file
         - names: [cycle]
           meaning: The new source is below the replica
         - names: [newer_version]
@@ -599,14 +601,14 @@
           meaning: A replica without a GTID index was told to start a new binary log, because the current one exceeded 64 MiB
         - names: [net_timeout_lowered]
           meaning: >-
-            `slave_net_timeout` was [lowered](../design/promotion.md#a-connection-attempt-cannot-be-interrupted) on a connected replica
+            `slave_net_timeout` was [lowered](../setup/servers.md#variables-that-the-monitor-changes) on a connected replica
         - names: [replica_detached]
           meaning: >-
             A replica that cannot rejoin was disconnected from a former primary, so that the former primary can be
             [healed](../runbooks/rejoin-refused.md#healing)
         - names: [reconnected, leftover_removed, commits_released]
           meaning: >-
-            An IO thread was restarted, an unused channel removed, or a [lost acknowledgement](../design/promotion.md#lost-acknowledgements)
+            An IO thread was restarted, an unused channel removed, or a [lost acknowledgement](../runbooks/no-failover.md#all-commits-hang)
             made up for
         - names: [rebuild_command_started, rebuild_command_ended]
           meaning: The copy program ran
