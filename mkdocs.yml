@@ -21,6 +21,7 @@ markdown_extensions:
       # The same anchors as on GitHub.
       slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
 
+# The pages in docs/contributing are built, so that links to them work, but CONTRIBUTING.md lists them.
 nav:
   - Home:
       - README.md
@@ -73,14 +74,8 @@ nav:
       - design/architecture.md
       - design/guarantees.md
       - design/election.md
-      - design/leader.md
       - design/promotion.md
       - design/healing.md
-      - design/semi-sync.md
+      - design/killed-commits.md
       - design/ports.md
-      - design/connections.md
-      - design/report.md
-      - design/testing.md
-      - design/ci.md
-      - design/simulation.md
-      - design/lab.md
+      - design/leader.md

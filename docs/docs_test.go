@@ -183,6 +183,10 @@ func TestIndexIsComplete(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, pages)
 	for _, page := range pages {
+		if filepath.Dir(page) == "contributing" {
+			require.Contains(t, read(t, "../CONTRIBUTING.md"), "(docs/"+filepath.ToSlash(page))
+			continue
+		}
 		require.Contains(t, read(t, "README.md"), "("+filepath.ToSlash(page))
 		if name, ok := strings.CutPrefix(page, "runbooks/"); ok && name != "README.md" {
 			require.Contains(t, read(t, "runbooks/README.md"), "("+name)
