@@ -43,7 +43,7 @@ func preparedMySQL(t testing.TB, n int) *testdb.Cluster {
 // preparedWith is prepared for servers with further options. The functions change the options of single servers.
 func preparedWith(t testing.TB, n int, options testdb.Options, each ...func(i int, o *testdb.Options)) *testdb.Cluster {
 	t.Helper()
-	t.Log("starting a prepared cluster") // docs/design/testing.md counts these lines
+	t.Log("starting a prepared cluster")
 	const admin, password = "preparer", "preparer-secret"
 	if options.Version == testdb.MySQL {
 		options.ExtraArgs = slices.Concat(smallPerformanceSchema, options.ExtraArgs)

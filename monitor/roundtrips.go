@@ -7,7 +7,12 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
-// These rules say when the fleet saves round trips. docs/design/connections.md explains why that is safe.
+// Between sites, a failover takes as long as its sequential round trips. These rules say when the fleet saves some:
+//
+//   - A recent answer verifies the lock. The lease counts from when that query was sent, and the statement's guard from the server's
+//     time in its answer. The result equals a verification followed by a pause, which the timing allows for.
+//   - Spare connections log in ahead. A batch on a spare has the same guard as on a new connection, and spares end with the lock
+//     connection. If the server has closed a spare unnoticed, the batch counts as a lost answer.
 
 // mayReuseCheck reports whether a very recent answer of a server may verify its lock. A promotion relies on a commit block
 // as it is now, so the server with the block is always asked.

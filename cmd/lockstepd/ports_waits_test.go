@@ -37,7 +37,8 @@ func awaitWaiting(t *testing.T, s *testdb.Server, count string) {
 	suite.Eventually(t, func(t testing.TB) bool { return s.MustQuery(t, waiting) == count }, time.Minute, 10*time.Millisecond)
 }
 
-// TestWhatEndsASemiSyncWait checks the list in docs/design/semi-sync.md, and that the port's query shows each way.
+// TestWhatEndsASemiSyncWait checks the list in docs/design/killed-commits.md#every-way-to-end-the-wait, and that the port's query
+// shows each way.
 func TestWhatEndsASemiSyncWait(t *testing.T) {
 	suite.Extended(t)
 	t.Parallel()

@@ -1,7 +1,7 @@
 // Command lab runs chaos scenarios on real servers and measures them: three
 // MariaDB or MySQL servers with semi-synchronous replication, two or three lockstepd, a
 // client beside each that uses its write port, and a client that tries to
-// write to every server all the time. See docs/design/lab.md.
+// write to every server all the time. See docs/contributing/lab.md.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Package life takes one cluster through its whole life with the real programs; see docs/design/testing.md.
+// Package life takes one cluster through its whole life with the real programs; see docs/contributing/testing.md.
 package life
 
 import (

@@ -20,7 +20,8 @@ const briefLeases = 3
 const unusualThreads = "(SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER='system user' OR STATE='" + mariadb.WaitsForSpace + "') AS unusual"
 
 // brief reports whether the next probe is shortened, because lost packets have recently made one slow. It then exchanges
-// no announcements, which take several packets.
+// no announcements, which take several packets. A secondary can thus miss the announcement of a switchover, and its clients
+// then get read-only errors instead of a pause.
 func (p *prober) brief() bool {
 	p.mu.Lock()
 	draining := p.status.Phase != presence.NoDrain

@@ -85,7 +85,8 @@ func (h *heartbeat) read(answer sqlrows.Row, row *locks.Row) {
 }
 
 // heartbeatColumns are this probe's part of the heartbeat. Without one, followers read the process list, and so see
-// a wait for disk space themselves. They also do after an absence, when they must know whether the holder is in a statement.
+// a wait for disk space themselves. They also do after an absence, when they must know whether the holder is in a statement:
+// a heartbeat does not show that, and a statement from before a freeze would pass for new activity.
 func (p *prober) heartbeatColumns(last locks.Row, brief, waitsForSpace bool) []string {
 	columns := p.heartbeat.write(p.sess.id, last.ServerLock.State == locks.Self && !waitsForSpace)
 	established := p.f.cfg.Now()-p.sess.openedAt >= p.f.cfg.Timing.WaitTimeout

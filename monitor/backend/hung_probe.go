@@ -64,7 +64,8 @@ func (p *prober) awaitEarlierProbe(ctx context.Context) error {
 	}
 	hung, err := p.searchHungProbe(ctx)
 	for hung != nil {
-		// A short stall must not cost a whole timeout, and a long one must not cost many queries.
+		// A short stall must not cost a whole timeout, and a long one must not cost many queries. Monitors that probe within the same
+		// timeout can still each leave one query.
 		select {
 		case <-ctx.Done():
 			return hung

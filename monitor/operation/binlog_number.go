@@ -9,6 +9,11 @@ import (
 )
 
 // Archives of binary logs go by file name, so a server whose logs were deleted must not begin at 000001 again.
+// MySQL takes the number in the statement that resets its GTIDs. On MariaDB, the monitor rotates and purges empty logs up to the old
+// number. It does the same after a clone, where an interrupted reset would lose the only record of the copy's position.
+//
+// RESET MASTER TO, followed by a harmless statement under each GTID of the state, would take constant time. But until that file is
+// purged, a reader that connects would receive those statements in place of the real transactions, without an error.
 
 // renumberLimit is short because the cluster may be unable to fail over meanwhile, which is worse than a reused name.
 const renumberLimit = 15 * time.Second

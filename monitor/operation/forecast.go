@@ -24,6 +24,9 @@ type Forecast struct {
 	// Obstacles are why it might not end with a writable and complete primary.
 	Obstacles []Obstacle
 	// Crash and Hang are the expected write outages if the primary's process ends, and if it freezes or its host vanishes.
+	// Each adds up the delay of the detection, the successor's backlog at the measured apply rate, the time to free blocked appliers,
+	// the search of the successor's current binary log, and what depends on the Leader. lockstepctl usually finishes before it knows
+	// the Leader, if it queries the servers directly.
 	Crash, Hang time.Duration
 	// CrashIsProven is false if a crash has to be treated like a hang.
 	CrashIsProven bool

@@ -67,7 +67,8 @@ func (f *failoverPlanner) looksUpPrimary(link *topology.Replication) bool {
 }
 
 // stopAllIO stops the IO threads of the primary's replicas in one round trip, including those in maintenance, which
-// acknowledge too. Only that of the required replica has to stop.
+// acknowledge too. Only that of the required replica has to stop. The order does not matter, because only a later probe
+// compares the replicas.
 func (f *failoverPlanner) stopAllIO(required string) []Step {
 	return f.stopIOThreads(f.c.Graph.Replicas(f.c.Primary, false), required)
 }

@@ -10,6 +10,19 @@ import (
 
 // A replica needs many round trips to connect, and a semi-sync primary confirms nothing until one has. Between sites, such
 // replicas get a head start: they are repointed in the tick of the promotion, and connect while the primary is published.
+//
+// That is safe for these reasons:
+//
+//   - The successor has answered the promotion, so the operation is no longer undone, even if the old primary returns.
+//   - A failover first tries to store the new primary, and continues if that write fails, as it does without a head start.
+//   - The probe from before the promotion is still valid. The replica had applied its whole relay log, and can have received nothing
+//     that the successor lacks: its IO thread is stopped, or a switchover has blocked all commits. A restart ends the server lock that
+//     the statement needs. So the repointing discards no transaction, and the replica keeps its copy if the successor dies next.
+//   - The repointing is the ordinary duty of the stored intent. A monitor that takes over finds a writable successor, and confirms or
+//     repeats the duty.
+//
+// Repointing before the promotion would save two more round trips. But a successor whose answer is lost could then confirm commits
+// while the operation can still be undone, and one that dies would leave the old primary without replicas.
 
 // distant is the round trip from which that pays. Nearby, the repointing would only hold up the publication.
 const distant = 10 * time.Millisecond

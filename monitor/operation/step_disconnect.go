@@ -11,6 +11,8 @@ const stopRoundTrips = 8
 
 // disconnect is the kind of step that stops the IO thread of a distant replica together with the promotion of a switchover.
 // Each of the two servers logs in to the old primary when it stops, which would otherwise happen in sequence.
+// Commits are blocked by then, and the replica has applied them all, so none waits for it. The stop is recorded with the intent:
+// if the promotion fails, the rollback or the next monitor starts the thread again.
 type disconnect struct{ statement }
 
 // disconnectReplicas are those steps.

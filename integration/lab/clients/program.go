@@ -19,7 +19,7 @@ import (
 
 var programSyntax = regexp.MustCompile(`^([^=/]+)(?:/(\d{1,6}))?=\s*(\S.*)$`)
 
-// Program parses NAME=COMMAND, or NAME/N=COMMAND for an unchecked pool of N connections. docs/design/lab.md says what the
+// Program parses NAME=COMMAND, or NAME/N=COMMAND for an unchecked pool of N connections. docs/contributing/lab.md says what the
 // command must do.
 func Program(text string) (Kind, error) {
 	m := programSyntax.FindStringSubmatch(text)

@@ -22,7 +22,7 @@ func Overview(pages []Page, names []string) string {
 	})
 	var b strings.Builder
 	b.WriteString("# Lab results by server\n\n")
-	b.WriteString("docs/design/lab.md describes the scenarios, how to read " +
+	b.WriteString("docs/contributing/lab.md describes the scenarios, how to read " +
 		"the figures, and why some differ by server.\n\n")
 	line := func(cells ...string) { b.WriteString("| " + strings.Join(cells, " | ") + " |\n") }
 	line("server", "version", "date", "Lockstep", "scenarios passed", "rows acknowledged", "lost", "two writers", "load average")

@@ -1,5 +1,3 @@
-// Package allowance limits the connections of one daemon to one server. A Limit counts connections until the server has
-// ended them, and a Queue decides whose turn it is. docs/design/connections.md has the rules.
 package allowance
 
 import (

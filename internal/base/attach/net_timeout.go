@@ -11,7 +11,16 @@ import (
 // On MariaDB 11.4 and later, a failover cannot interrupt a replica's connection attempt. slave_net_timeout decides both
 // when a silent connection ends and how long the next attempt lasts, but a connection keeps the value with which it was
 // made. So a replica connects with LongNetTimeout, and then gets ShortNetTimeout.
-// See docs/design/promotion.md#a-connection-attempt-cannot-be-interrupted.
+//
+// A replica whose source has closed the connection reconnects at once, before any monitor can act. STOP SLAVE and KILL only shut
+// down an established connection, and in 11.8 they send the thread no signal (try_to_reconnect, connect_to_master and
+// terminate_slave_thread in sql/slave.cc; THD::awake_no_mutex in sql/sql_class.cc). So only a short timeout ends an attempt early.
+// But a silent connection must outlast the time until a failover stops the IO thread, and that includes a takeover if the primary
+// monitor is lost too.
+//
+// A connection that the replica makes by itself, as after a network failure, has the short value until the replica is restarted or
+// repointed. Losing the primary together with the primary monitor then takes three seconds longer than the forecast. A replica that
+// starts while its source is silent keeps the long value, so a failover or a rejoin can wait that long for it.
 
 // LongNetTimeout keeps a replica connected to a silent primary until another monitor has taken over. Monitors lower no other value.
 const LongNetTimeout = 12 * time.Second

@@ -9,7 +9,9 @@ import (
 )
 
 // Partials is the stored list of the stopped MariaDB replicas whose relay logs hold nothing unapplied but a part of a transaction.
-// A part is never acknowledged, so a failover loses nothing by discarding such a log.
+// A part is never acknowledged, so a failover loses nothing by discarding such a log. Without this record, the empty relay log
+// would look like a loss of acknowledged commits. If the failover is rolled back, the IO thread runs again: a monitor that starts
+// only then cannot rule out that the replica has connected, and refuses with relay_log_lost.
 type Partials struct {
 	Primary string `json:"primary,omitempty"`
 	// Applied is the GTID position of each replica.

@@ -1,7 +1,17 @@
 // Package report carries what only the primary monitor knows to the other monitors, which display it and never act on it.
 //
 // The primary monitor spells the report out in advisory locks. Unlike a table, they need no privilege, work on a locked or
-// read-only server, and end with the session that holds the server lock. See docs/design/report.md.
+// read-only server, and end with the session that holds the server lock. A row in the state table would not do: a backup's lock
+// blocks the write, and on a MySQL replica the write must turn super_read_only off and on, which can stall the applier or undo
+// a promotion.
+//
+// The report is compressed JSON with a checksum. A change shares the round trip of the next probe. One column in a secondary's
+// probe shows whether the report has changed, and the secondary then reads it from one server, in the background. The report is not
+// encrypted. An account that knows the lock names can read it or make it unreadable, but cannot forge it, because only the locks
+// of the session that holds the server lock count.
+//
+// The pause of a switchover is no outage, so the report has none then. A secondary learns of the switchover from the primary
+// monitor's announcement, which is faster than the report, and applies its own switchover_timeout.
 //
 // Monitors of different versions read the JSON and the lock names, so both must stay compatible. The package does no I/O.
 package report

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOpenFailures keeps the runs that still break an invariant; docs/design/simulation.md explains each. When one
+// TestOpenFailures keeps the runs that still break an invariant; docs/design/guarantees.md explains each. When one
 // no longer does, move its script up into testdata.
 func TestOpenFailures(t *testing.T) {
 	t.Parallel()

@@ -10,7 +10,16 @@ import (
 )
 
 // This file alone decides whether a primary whose commits do not end is making progress. It does no I/O.
-// docs/design/promotion.md#large-commits says what the servers show.
+//
+// While a commit holds the mutex of the binary log, SHOW MASTER STATUS and SHOW BINARY LOGS block, and no status variable follows
+// the log's size. What counts as progress depends on the stage of the commit:
+//
+//   - While it is written: the bytes of wait/io/file/sql/binlog in the Performance Schema. InnoDB's counters do not count, because
+//     the write probe itself moves them.
+//   - While it is synced: nothing, because a slow fsync looks like a hung one.
+//   - While it waits for acknowledgements: the read positions of the semi-sync replicas that lack it. They move once for each event.
+//
+// Progress cancels the failed probes so far, and earns no extra time.
 
 // work is what a primary is visibly doing for a commit that has not ended.
 type work uint8

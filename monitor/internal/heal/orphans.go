@@ -13,6 +13,9 @@ import (
 
 // orphansNote is written before a release ends any wait, so that another monitor can tell those commits from confirmed ones.
 // It is kept on the primary, because the former primary takes no write at that time. It stays valid if that server crashes.
+// It identifies the stuck commits: on MySQL by their GTIDs, and on MariaDB by their number and the position of the last commit. If
+// the server has committed only those since, no client was told. If the note could not be stored, or the primary is replaced too,
+// the next monitor has no proof, and leaves the server to an operator.
 type orphansNote struct {
 	release.Orphans
 	// Primary is the primary's history.

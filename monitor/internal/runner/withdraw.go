@@ -16,6 +16,14 @@ import (
 // without which the batch's guard fails.
 const killAttempts = 3
 
+// A batch can wait for a connection for longer than the decision behind it holds: a rejoin could point a replica to a primary that
+// has been replaced meanwhile. An operation therefore withdraws its own unsent batches when it promotes a server, begins a rollback
+// or ends. Those of all operations and repairs are withdrawn when the primary moves or the monitor loses its role.
+//
+// Before a failover starts, the monitor also kills its unanswered replication batches on the replicas. If such a batch may have run
+// since the last probes, the failover is planned again from newer ones. The batches of other monitors fail on their lock guard, or
+// are found in the process list.
+
 // Withdrawable returns a context whose statements are withdrawn when the primary moves or the term ends.
 func (r *Runner) Withdrawable(ctx context.Context) context.Context {
 	return allowance.WithOutbox(ctx, &r.outbox)

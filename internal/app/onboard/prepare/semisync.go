@@ -143,6 +143,7 @@ func (p *planner) lacksHistory(s *Facts) bool {
 }
 
 // enableSemiSync raises the timeout only after a commit has been acknowledged, so that a mistake cannot block the primary.
+// Without an acknowledgement, commits wait once, for the short first timeout.
 func (p *planner) enableSemiSync() {
 	s := p.primary
 	set := func(name, value string) string { return "SET GLOBAL " + s.semiSync(name) + "=" + value }

@@ -1,4 +1,4 @@
-// Command runner runs the tests of the repository in whose root it is started; see docs/design/testing.md.
+// Command runner runs the tests of the repository in whose root it is started; see docs/contributing/testing.md.
 //
 //	runner [flags] [directory | directory/...]...
 //
