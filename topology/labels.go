@@ -388,7 +388,8 @@ func unreachable(s *Server, r *Replication) string {
 			"then lockstepctl rejoin %s", ReloadPassword, s.Name)
 	}
 	// Both can come from an address that only the monitor can use. The fatal error is that of a replica that has reached itself.
-	if r.IOErrno != sqlcode.UnknownHost && (r.IOErrno != sqlcode.SlaveFatalError || !Loopback(r.Host)) {
+	fatal := r.IOErrno == sqlcode.SlaveFatalError || r.IOErrno == sqlcode.ReplicaFatalError
+	if r.IOErrno != sqlcode.UnknownHost && (!fatal || !Loopback(r.Host)) {
 		return ""
 	}
 	return fmt.Sprintf("give the monitors the address by which the other servers reach that one (private_address), "+

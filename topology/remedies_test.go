@@ -92,3 +92,12 @@ func TestChannelToTheOwnAddress(t *testing.T) {
 			ClusterFaults(servers, NewGraph(servers), 0)[1])
 	}
 }
+
+func TestReplicaThatReachesItselfAtALoopbackAddress(t *testing.T) {
+	t.Parallel()
+	for flavor, errno := range map[Flavor]uint64{MariaDB: 1593, MySQL: 13117} {
+		s := &replicaWith(flavor, func(_, _ *Server, _ *Replication) {})[1]
+		require.Contains(t, unreachable(s, &Replication{Host: "127.0.0.1", IO: "No", IOErrno: errno}), "private_address")
+		require.Empty(t, unreachable(s, &Replication{Host: "10.0.0.1", IO: "No", IOErrno: errno}))
+	}
+}

@@ -209,3 +209,13 @@ func TestParseReplication(t *testing.T) {
 	require.ErrorContains(t, ParseReplication(&s, result(row(map[string]string{"Connection_name": "bad", "Master_Port": "x"}))), `"bad"`)
 	require.ErrorContains(t, ParseReplication(&s, result(row(map[string]string{"Gtid_IO_Pos": "x"}))), "Gtid_IO_Pos")
 }
+
+func TestSemiSyncOffLingers(t *testing.T) {
+	for version, want := range map[string]bool{
+		"10.5.23": true, "10.6.16": true, "10.6.17": false, "10.10.7": true, "10.11.6": true, "10.11.7": false,
+		"11.1.3": true, "11.1.4": false, "11.4.2": false, "11.8.9": false,
+	} {
+		v, _ := topology.ParseVersion(version + "-MariaDB")
+		require.Equal(t, want, SemiSyncOffLingers(v), version)
+	}
+}

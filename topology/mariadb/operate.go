@@ -192,7 +192,14 @@ const SemiSyncOffForReplication = "SELECT IF(EXISTS(SELECT * FROM information_sc
 // SemiSyncOffLingers reports whether SemiSyncPrimaryOff may take seconds on a server
 // that had replicas a moment ago: it waits for the thread that receives their
 // acknowledgements. Measured: 1 to 3 s on 10.5.23, a millisecond on 10.11.18.
-func SemiSyncOffLingers(v topology.Version) bool { return !v.AtLeast(10, 11, 0) }
+func SemiSyncOffLingers(v topology.Version) bool {
+	// The first release of each series that wakes the thread (MDEV-32551).
+	fixed := map[[2]int]int{{10, 6}: 17, {10, 11}: 7, {11, 0}: 5, {11, 1}: 4, {11, 2}: 3, {11, 3}: 2}
+	if patch, listed := fixed[[2]int{v.Major, v.Minor}]; listed {
+		return v.Patch < patch
+	}
+	return !v.AtLeast(11, 4, 1)
+}
 
 // HurryStop makes a semi-sync replica spend no more than a second on ending its
 // own connection at a source that does not answer, when its IO thread is stopped;

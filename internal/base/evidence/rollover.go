@@ -73,7 +73,8 @@ func ComingRollover(number uint64) uint64 {
 // SurvivesRollover reports whether a server is known to compare the names correctly.
 func SurvivesRollover(s *topology.Server) bool {
 	v := s.Version
-	return s.Flavor == topology.MySQL && (v.AtLeast(9, 7, 0) || v.AtLeast(8, 0, 45) && !v.AtLeast(8, 1, 0))
+	backported := v.Major == 8 && (v.Minor == 0 && v.Patch >= 45 || v.Minor == 4 && v.Patch >= 8)
+	return s.Flavor == topology.MySQL && (v.AtLeast(9, 7, 0) || backported)
 }
 
 func lastRollover(number uint64) (last uint64) {

@@ -125,7 +125,7 @@ func (p *planner) announceStatements(primary *Facts) {
 			text += ", and CREATE TABLE ... SELECT fails (error 1786)"
 		}
 		if primary.BinlogFormat == "STATEMENT" {
-			text += ", and a transaction cannot create or drop a temporary table (error 1787)"
+			text += ", and a transaction cannot create or drop a temporary table (error 3748)"
 		}
 		p.announce("%s.", text)
 	}

@@ -31,10 +31,12 @@ func TestImpact(t *testing.T) {
 			"MEMORY.*20.0 GiB.*mariadb-backup.sh.*1.0 GiB of tables that are not InnoDB", "GTID"},
 		"command": {func(c *scene) { c.cfg.Operations.RebuildCommand, c.s[0].Volume.Bytes = []string{"copy"}, 20<<30 },
 			"with rebuild_command", "dump|scan"},
-		"MySQL":     {func(c *scene) { c.mySQL("8.4.0") }, "clone plugin.*can wait.*1785", "1786|1787|TRIGGER"},
-		"old MySQL": {func(c *scene) { c.mySQL("8.0.20") }, "until the copy ends.*1786", "1787"},
-		"resumed":   {func(c *scene) { c.following(1) }, "from s2 to s3.*locks nothing on the primary", "from s1|restarts once"},
-		"existing":  {func(c *scene) { c.following(1).following(2) }, "directly to s2 or s3 fail", "copied"},
+		"MySQL":     {func(c *scene) { c.mySQL("8.4.0") }, "clone plugin.*can wait.*1785", "1786|3748|TRIGGER"},
+		"old MySQL": {func(c *scene) { c.mySQL("8.0.20") }, "until the copy ends.*1786", "3748"},
+		"statements": {func(c *scene) { c.mySQL("8.4.0").s[0].BinlogFormat = "STATEMENT" },
+			`temporary table \(error 3748\)`, "1786"},
+		"resumed":  {func(c *scene) { c.following(1) }, "from s2 to s3.*locks nothing on the primary", "from s1|restarts once"},
+		"existing": {func(c *scene) { c.following(1).following(2) }, "directly to s2 or s3 fail", "copied"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := apart().data(0)
