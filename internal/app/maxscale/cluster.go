@@ -89,24 +89,44 @@ func timeoutKeys(m *section) []string {
 	return append(separate, "backend_timeout")
 }
 
+// MaxScale's default failcount, and the longest dead_primary_delay that Lockstep allows.
+const (
+	defaultFailcount = 5
+	longestDelay     = 5 * time.Minute
+)
+
+// timing keeps the wait before a failover. MaxScale waits failcount intervals for any failed primary, and Lockstep only for a silent one.
 func (c *converter) timing(t *draft.Table, m *section) {
-	interval := c.duration(t, "interval", m, "ms", "monitor_interval")
-	timeout := c.duration(t, "timeout", m, "s", timeoutKeys(m)...)
-	if !m.has("failcount") {
-		return
+	interval := cmp.Or(c.duration(t, "interval", m, "ms", "monitor_interval"), monitor.DefaultInterval)
+	timeout := cmp.Or(c.duration(t, "timeout", m, "s", timeoutKeys(m)...), monitor.DefaultTimeout)
+	given := defaultFailcount
+	if m.has("failcount") {
+		n, err := strconv.ParseUint(m.line("failcount"), 10, 31)
+		if err != nil {
+			m.fail("failcount", "a whole number is expected")
+		}
+		given = max(int(n), 1) // to MaxScale, 0 means the same as 1
 	}
-	n, err := strconv.Atoi(m.line("failcount"))
-	if err != nil {
-		m.fail("failcount", "a whole number is expected")
+	count := min(given, config.MaxFailcount)
+	if timing, err := locks.Derive(locks.Settings{Interval: interval, Timeout: timeout}); err == nil && count < timing.SafeFailcount {
+		c.note("[%s] failcount %d is unsafe with this interval and timeout, so the smallest safe value applies: "+
+			"a primary that does not answer gets %d intervals.", m.name, given, timing.SafeFailcount)
+	} else {
+		t.Add("failcount", draft.Int(count), "")
 	}
-	_, err = locks.Derive(locks.Settings{
-		Interval: cmp.Or(interval, monitor.DefaultInterval), Timeout: cmp.Or(timeout, monitor.DefaultTimeout), Failcount: max(n, 1),
-	})
-	if err != nil || n > config.MaxFailcount {
-		c.dropped(m, "failcount", "it is unsafe or out of range with this interval and timeout; the smallest safe value applies")
-		return
+	if count < given {
+		c.note("[%s] failcount %d was lowered to %d, which is the most that Lockstep allows.", m.name, given, count)
 	}
-	t.Add("failcount", draft.Int(n), "")
+	delay := longestDelay
+	if given <= int(longestDelay/interval) {
+		delay = time.Duration(given) * interval
+	} else {
+		c.note("[%s] A primary that has stopped or crashed is replaced sooner than by MaxScale: dead_primary_delay is at most %v.",
+			m.name, config.Duration(delay))
+	}
+	t.Add("dead_primary_delay", draft.String(config.Duration(delay).String()),
+		"MaxScale's failcount times its interval: how long a primary that has stopped or crashed has to come back. "+
+			"Remove it to fail over sooner.")
 }
 
 // automation reports whether the monitor changes servers by itself.
@@ -130,6 +150,8 @@ func (c *converter) automation(t *draft.Table, m *section) (automatic bool) {
 		t.Add(k.name, draft.Bool(k.on), "")
 		automatic = automatic || k.on
 	}
+	t.Add("auto_ack_after", draft.String("2m"), "Unlike MaxScale, Lockstep blocks a second automatic failover for an hour (failover_block). "+
+		"This ends the block once all servers have been healthy for this long.")
 	return automatic
 }
 

@@ -64,7 +64,8 @@ func TestConvert(t *testing.T) {
 	require.Equal(t, config.PromotionMustNot, s[2].Promotion)
 	require.Equal(t, topology.ReplicationTLS{Cert: "/etc/mysql/it's, a.pem", Key: "/etc/mysql/a.key"}, s[0].ReplicationTLS)
 	require.Equal(t, topology.ReplicationTLS{Verify: topology.VerifyOff}, s[2].ReplicationTLS)
-	dropped := []string{"failcount", "script", "verify_master_failure", "rank", "MASTER_DELAY in replication_custom_options"}
+	require.Contains(t, notes, "failcount 2 is unsafe")
+	dropped := []string{"script", "verify_master_failure", "rank", "MASTER_DELAY in replication_custom_options"}
 	for _, key := range dropped {
 		require.Contains(t, notes, "] "+key+" was not carried over")
 	}
@@ -118,6 +119,32 @@ func TestSettingsKeepTheirMeaning(t *testing.T) {
 	}
 }
 
+func TestFailoverWaitsAsLongAsUnderMaxScale(t *testing.T) {
+	for text, want := range map[string]struct {
+		failcount int
+		delay     time.Duration
+		note      string
+	}{
+		"":                                      {5, 10 * time.Second, ""},
+		"monitor_interval=10s":                  {5, 50 * time.Second, ""},
+		"monitor_interval=1500ms\nfailcount=20": {20, 30 * time.Second, ""},
+		"monitor_interval=1500ms":               {0, 7500 * time.Millisecond, "a primary that does not answer gets 6 intervals"},
+		"failcount=0":                           {0, 2 * time.Second, "is unsafe"},
+		"failcount=150":                         {150, 5 * time.Minute, ""},
+		"failcount=151":                         {151, 5 * time.Minute, "replaced sooner than by MaxScale"},
+		"failcount=2000000000":                  {1000, 5 * time.Minute, "lowered to 1000"},
+	} {
+		c, notes := load(t, minimal+text, "")
+		require.Equal(t, want.failcount, c.Failcount, text)
+		require.Equal(t, want.delay, c.Operations.DeadPrimaryDelay, text)
+		require.Equal(t, 2*time.Minute, c.Operations.AutoAckAfter, text)
+		if want.note == "" {
+			require.NotRegexp(t, "failcount|dead_primary_delay", notes, text)
+		}
+		require.Contains(t, notes, want.note, text)
+	}
+}
+
 func BenchmarkLongList(b *testing.B) {
 	for _, n := range []int{13_000, 130_000} {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {
@@ -153,6 +180,7 @@ func TestRefusals(t *testing.T) {
 		minimal + "password hunter2":        "line 10 is neither",
 		minimal + "password=hunter3":        "[m] sets password twice",
 		minimal + "auto_rejoin=maybe":       "[m] auto_rejoin: \"maybe\" is not a boolean",
+		minimal + "failcount=-1":            "[m] failcount: a whole number is expected",
 		minimal + "@include=a":              "no section [a] with type=include",
 		oneServer + "port=x\n" + oneMonitor: "[a] address: the port must be a number",
 		strings.Repeat("\n", maxLines):      "more than 20000 lines",
