@@ -141,7 +141,9 @@ func TestPointInTimeRecovery(t *testing.T) {
 	u.follow(page, "## Taking a backup", "\n## ")
 	u.run(app + "'INSERT INTO app.t VALUES (3); SELECT @@last_gtid' >last-good")
 
+	u.run("chmod 751 s3/data")
 	u.follow(page, "## Restoring a server", "\n### ")
+	require.Equal(t, "751\n", u.run("stat -c %a s3/data"), "clients may need to reach a socket in the data directory")
 	u.awaitRows(3)
 
 	u.run(app + "'DELETE FROM app.t'")
