@@ -65,7 +65,7 @@ func server(n int, changes ...change) topology.Server {
 		LogBin: topology.Yes, LogReplicaWrites: topology.Yes, BinlogFormat: "ROW",
 		BinlogPos: position("0-1-100"), BinlogState: state("0-1-100"), CurrentPos: position("0-1-100"), SemiSync: topology.SemiSync{Known: true},
 	}
-	s.Version, _ = topology.ParseVersion("10.11.6-MariaDB")
+	s.Version, _ = topology.ParseVersion("10.11.7-MariaDB")
 	for _, f := range changes {
 		f(&s)
 	}

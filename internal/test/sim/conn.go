@@ -493,6 +493,6 @@ func (s *server) fill(sv *topology.Server, local func(time.Duration) time.Durati
 }
 
 var (
-	simVersion, _   = topology.ParseVersion("10.11.6-MariaDB-log")
+	simVersion, _   = topology.ParseVersion("10.11.7-MariaDB-log")
 	newerVersion, _ = topology.ParseVersion("11.8.9-MariaDB-log")
 )
