@@ -52,6 +52,7 @@ var remedies = map[string]remedy{
 	"access_denied":            {sql: "ALTER FLUSH TRUNCATE", followedBy: accountsSQL},
 	"acknowledger_down":        {commands: "failover"},
 	"acknowledges_in_vain":     {sql: "SET START STOP", followedBy: printedSQL},
+	"applier_waits":            {sql: "SET", followedBy: "TestTakeoverByAnotherTool"},
 	"behind":                   {commands: "failover"},
 	"binlog_format":            {sql: "SET", followedBy: printedSQL},
 	"binlog_unsynced":          {commands: "rebuild"},

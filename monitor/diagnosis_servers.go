@@ -14,7 +14,9 @@ import (
 )
 
 // keepOut are the faults that keep a server from being a usable replica.
-var keepOut = []string{topology.CodeNotReplicating, codeErrant, snapshot.CodeNotJoined, codeNotReadOnly, codeNotHealed, codeRebuildUnfinished}
+var keepOut = []string{
+	topology.CodeNotReplicating, codeErrant, snapshot.CodeNotJoined, codeNotReadOnly, codeNotHealed, codeRebuildUnfinished, "applier_waits",
+}
 
 // diagnoseServers covers the states of servers that are no faults.
 func (v *View) diagnoseServers() (out []Diagnosis) {

@@ -102,7 +102,9 @@
             [interrupted reset](../runbooks/replication.md#if-the-reset-is-interrupted) finish. During a pause, run `lockstepctl resume`.
             Otherwise `SET GLOBAL read_only=0`, or set `enforce_writable`
         - names: [semi_sync_lost]
-          meaning: The primary has restarted with semi-sync off. The monitor turns it on again
+          meaning: >-
+            The primary has restarted, or another tool has promoted it, with semi-sync off. Run the fault's statements. With `auto_rejoin`,
+            `enforce_read_only` or `enforce_writable`, the monitor does that itself
         - names: [semi_sync_suspended]
           meaning: A failover or `recover` [turned semi-sync off](../operate/failover.md#acknowledgements). Bring a replica back
         - names: [semi_sync_off]
@@ -169,6 +171,10 @@
           meaning: A [second server is writable](../runbooks/split.md)
         - names: [fence_failed]
           meaning: A former primary has come back writable, and could not be set read-only. [Keep clients off it](../runbooks/split.md)
+        - names: [applier_waits]
+          meaning: >-
+            A replica has the primary side of semi-sync on, so its applier waits for an acknowledgement. The primary monitor turns that side
+            off unless `move_semi_sync` is off. If the fault stays, run its statement
         - names: [acknowledges_in_vain]
           meaning: A delayed or filtered replica acknowledges, and could block a failover. Turn its semi-sync off
         - names: [replication_tls]

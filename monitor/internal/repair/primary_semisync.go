@@ -91,6 +91,7 @@ func semiSyncFaults(in *Input) []snapshot.Fault {
 		return nil
 	}
 	return []snapshot.Fault{{Code: "semi_sync_lost", Server: p.Name,
-		Text:   p.Name + " has restarted with the primary side of semi-sync off: it acknowledges commits that no replica has",
+		Text: "the primary side of semi-sync is off on " + p.Name + ", as after a restart or a promotion by another tool: " +
+			"it confirms commits that no replica has",
 		Remedy: strings.Join(statements, "; ") + "; -- on " + p.Name}}
 }
