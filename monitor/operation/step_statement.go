@@ -95,6 +95,9 @@ func (st statement) poll(x *execution) result {
 		return waitFor("the other monitors are moving to the new primary")
 	case st.repoints || st.stopsReplica:
 		if why := x.behindPending(); why != "" {
+			if x.late { // the step fails with this text
+				why = x.withBlockers(why)
+			}
 			return st.awaitApplier(x, why)
 		}
 		x.declareStop(st.receiveOnly)
@@ -269,11 +272,16 @@ func (st statement) diagnose(x *execution) string {
 	if a.timedOut && st.serverWait > 0 && st.commits != nil {
 		problem = st.heldUpBy(x) + ": " + problem
 	}
-	if a.timedOut && st.stopsReplica { // STOP REPLICA waits for the SQL thread
-		clients, _ := blockers(x.ctx, x.s, x.server())
-		problem = also(problem, clients)
+	if a.timedOut && st.stopsReplica {
+		problem = x.withBlockers(problem)
 	}
 	return problem
+}
+
+// withBlockers adds to a problem the clients that hold up the SQL thread, for which STOP REPLICA waits.
+func (x *execution) withBlockers(problem string) string {
+	clients, _ := blockers(x.ctx, x.s, x.server())
+	return also(problem, clients)
 }
 
 func (st statement) heldUpBy(x *execution) string {
