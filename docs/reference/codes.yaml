@@ -174,7 +174,7 @@
         - names: [applier_waits]
           meaning: >-
             A replica has the primary side of semi-sync on, so its applier waits for an acknowledgement. The primary monitor turns that side
-            off unless `move_semi_sync` is off. If the fault stays, run its statement
+            off if it has a `replication_user` and `move_semi_sync` is on. If the fault stays, run its statement
         - names: [acknowledges_in_vain]
           meaning: A delayed or filtered replica acknowledges, and could block a failover. Turn its semi-sync off
         - names: [replication_tls]

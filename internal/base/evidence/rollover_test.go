@@ -47,7 +47,8 @@ func TestRecordedSettingsDoNotHideARollover(t *testing.T) {
 
 func TestVersionsThatSurviveARollover(t *testing.T) {
 	for version, want := range map[string]bool{
-		"8.0.44": false, "8.0.45": true, "8.3.0": false, "8.4.7": false, "8.4.8": true, "9.0.1": false, "9.7.0": true, "11.8.9-MariaDB": false,
+		"8.0.44": false, "8.0.45": true, "8.3.0": false, "8.4.7": false, "8.4.8": true, "9.0.1": false, "9.7.0": true,
+		"11.8.9-MariaDB": false,
 	} {
 		var s topology.Server
 		s.Version, s.Flavor = topology.ParseVersion(version)

@@ -18,12 +18,17 @@ var disableReplicaSemiSync = &Rule{
 	Resolved: func(_ *Input, sv *topology.Server) bool { return sv.Up() && !sv.SemiSync.PrimaryOn },
 }
 
+// freesAppliers is false for the zero policy, which lets a monitor change nothing.
+func freesAppliers(in *Input) bool {
+	return !in.Policy.LeaveSemiSync && (in.guardsReplicas() || in.Policy.ReplicationUser != "")
+}
+
 func planReplicaSemiSync(in *Input) (fixes []Fix) {
-	if in.Policy.LeaveSemiSync {
+	if !freesAppliers(in) {
 		return nil
 	}
 	for _, i := range in.needlessPrimarySides(in.Primary.Current) {
-		// A monitor that only watches leaves a harmless setting alone: the tool in charge may rely on it in a promotion.
+		// Beside another tool, a harmless setting stays: that tool may rely on it in a promotion.
 		sv := &in.Servers[i]
 		if !in.guardsReplicas() && !applierWaits(sv) {
 			continue
@@ -47,7 +52,7 @@ func waitingAppliers(in *Input) (out []snapshot.Fault) {
 	}
 	for _, i := range in.needlessPrimarySides(primary) {
 		sv := &in.Servers[i]
-		handled := in.Attempts != nil && !in.Policy.LeaveSemiSync && in.Attempts.of(replicaSemiSyncRule, sv.Name).Err == nil
+		handled := in.Attempts != nil && freesAppliers(in) && in.Attempts.of(replicaSemiSyncRule, sv.Name).Err == nil
 		if applierWaits(sv) && !handled {
 			out = append(out, snapshot.Fault{Code: "applier_waits", Server: sv.Name,
 				Text: sv.Name + " is a replica with the primary side of semi-sync on: " +

@@ -25,14 +25,16 @@ func TestDemotedPrimaryWhileTheMonitorOnlyWatches(t *testing.T) {
 		"clients may wait":    {func(_ *Input, s *topology.Server) { s.ReadOnly = topology.No }, false, false},
 		"move_semi_sync off":  {func(in *Input, _ *topology.Server) { in.Policy.LeaveSemiSync = true }, false, true},
 		"another one leads":   {func(in *Input, _ *topology.Server) { in.Attempts = nil }, false, true},
+		"the zero policy":     {func(in *Input, _ *topology.Server) { in.Policy = &operation.Policy{} }, false, true},
 		"nobody leads":        {func(in *Input, _ *topology.Server) { in.Attempts, in.Primary.Current = nil, "" }, false, true},
 		"the statement failed": {func(in *Input, _ *topology.Server) {
-			in.Attempts.Record(disableReplicaSemiSync, planReplicaSemiSync(in)[0], in.Now, operation.Answer{Err: errors.New("denied")}, sqlrows.Row{})
+			denied := operation.Answer{Err: errors.New("denied")}
+			in.Attempts.Record(disableReplicaSemiSync, planReplicaSemiSync(in)[0], in.Now, denied, sqlrows.Row{})
 		}, false, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := healthy()
-			in.Policy = &operation.Policy{}
+			in.Policy = &operation.Policy{ReplicationUser: "repl"}
 			in.Servers[1].SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1 << 60, WaitNoReplica: true}
 			x.change(in, &in.Servers[1])
 			require.Equal(t, x.fixed, in.Attempts != nil && len(due(in)) > 0)
