@@ -53,6 +53,9 @@ func showNext(p *page, r prepareAnswer, in invocation) {
 			what = "With the drop-ins installed, restart the servers one at a time"
 		}
 		p.line("3. %s. On Debian and Ubuntu:\n    %s", what, clean(rollingCommandLine(r.Plan, in)))
+		if r.Flavor == topology.MySQL {
+			p.line("4. Run this command again with --apply. It removes the persisted values and plugin entries that the drop-ins replace.")
+		}
 	}
 }
 

@@ -105,3 +105,15 @@ func TestSeedByClone(t *testing.T) {
 	require.NotRegexp(t, `it[\\']+s`, logs(), "the password")
 	require.Empty(t, answer(t, p.Target, "SELECT * FROM performance_schema.persisted_variables"))
 }
+
+func TestCloneKeepsThePluginOfATargetWithoutTheOption(t *testing.T) {
+	t.Parallel()
+	suite.Extended(t)
+	testdb.NeedVersion(t, testdb.MySQL)
+	p := newPair(t, testdb.MySQL, "--performance-schema=ON")
+	require.NoError(t, p.donor.Restart(t.Context(), "--plugin-load-add=mysql_clone.so"))
+	for range 2 {
+		require.NoError(t, PrepareClone(t.Context(), p.Donor, p.Target))
+		require.Equal(t, [][]string{{"clone", "mysql_clone.so"}}, answer(t, p.Donor, "SELECT name, dl FROM mysql.plugin"))
+	}
+}

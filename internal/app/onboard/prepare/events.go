@@ -22,7 +22,8 @@ func (p *planner) needsScheduler(s *Facts) bool {
 // scheduler turns the event scheduler on where that starts no event.
 func (p *planner) scheduler(s *Facts) []setting {
 	state := s.Variables[eventScheduler]
-	keep := state == "ON" && !s.mySQL() // MySQL has it on by default, and persists a change
+	chosen := s.Persisted[eventScheduler] != "" || slices.Contains(s.FromStartup, eventScheduler)
+	keep := state == "ON" && (chosen || !s.mySQL()) // MySQL has it on by default
 	if p.needsScheduler(s) && (keep || state == "OFF" && len(s.IdleEvents) == 0) {
 		return []setting{{eventScheduler, "ON"}}
 	}

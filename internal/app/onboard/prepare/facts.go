@@ -34,7 +34,12 @@ type Facts struct {
 	// AnonymousPending is true for a delayed MySQL replica that may still have to apply transactions without GTIDs.
 	AnonymousPending bool
 	// Persisted are the variables that SET PERSIST has stored on a MySQL server.
-	Persisted map[string]string
+	Persisted  map[string]string
+	Persisters map[string]Persister
+	// ReadDropIn is true if a MySQL server has started with an option file of Lockstep, which may be an earlier one.
+	ReadDropIn bool
+	// TablesCreated is the Unix time of the oldest table in a MySQL server's state schema; zero for none.
+	TablesCreated int64
 	// FromStartup names the variables whose values come from its startup options.
 	FromStartup []string
 	// Recorded is its copy of the state table's semi-sync row, and Standby is that of the standby row.
@@ -59,8 +64,11 @@ type Facts struct {
 	Volume Volume
 	// IdleEvents are enabled, and would run if event_scheduler were turned on.
 	IdleEvents []string
-	// Registered are the semi-sync plugins in a MySQL server's table mysql.plugin.
-	Registered []string
+	// Registered are the semi-sync plugins in a MySQL server's table mysql.plugin, and CloneRegistered is true for that plugin.
+	Registered      []string
+	CloneRegistered bool
+	// LoadedTwice are the plugins that both that table and an option named at the server's last start.
+	LoadedTwice []string
 	// amongOldNames is true if the cluster has the semi-sync plugins under their names from before MySQL 8.0.26.
 	amongOldNames bool
 }
@@ -104,11 +112,3 @@ func (f *Facts) term(old string) string {
 func (f *Facts) waitsForReplicas() bool { return f.Variables[f.semiSync("master_enabled")] == "ON" }
 
 func (f *Facts) acksNeeded() int { return max(f.number(f.semiSync("master_wait_for_slave_count")), 1) }
-
-// set changes a variable that does not depend on the server's role, for good where the server can.
-func (f *Facts) set(variable, value string) string {
-	if f.mySQL() {
-		return "SET PERSIST " + variable + "=" + value
-	}
-	return "SET GLOBAL " + variable + "=" + value
-}

@@ -111,7 +111,7 @@ func (s *session) gather(ctx context.Context) error {
 		}
 		f.LacksSchema = len(found) == 0
 	}
-	if f.Persisted, err = s.persisted(ctx); err != nil {
+	if err := s.readPersisted(ctx); err != nil {
 		return err
 	}
 	if f.mySQL() && f.delay() > 0 && f.GTIDMode == "ON_PERMISSIVE" {

@@ -64,7 +64,7 @@ func (p *planner) applierCount(s *Facts) []setting {
 		return []setting{{count, "1"}}
 	case s.parallelByDefault() && (n == appliers || s.hasDefaultAppliers() && p.notParallel(s) == ""):
 		return []setting{{count, wanted}}
-	case n > 1 && s.mySQL(): // it persists its settings
+	case n > 1 && s.mySQL() && (s.Persisted[count] != "" || !slices.Contains(s.FromStartup, count)): // no option file has chosen it
 		return nil
 	case n > 1:
 		return []setting{{count, strconv.Itoa(n)}}
@@ -131,7 +131,7 @@ func (p *planner) explainParallel() {
 	for _, s := range p.members {
 		if p.needsOneApplier(s) {
 			p.note("%s has one applier while the primary has non-transactional tables. A failover waits for its backlog. After converting "+
-				"the tables, set %s = %d in zz-lockstep.cnf and with SET PERSIST.", s.Name, s.appliersVariable(), appliers)
+				"the tables, set %s = %d in zz-lockstep.cnf, and restart the server.", s.Name, s.appliersVariable(), appliers)
 			continue
 		}
 		if slices.ContainsFunc(p.parallel(s), s.lacks) {

@@ -200,6 +200,7 @@ func (p *planner) plan() error {
 	}
 	p.settings()
 	p.resetPersisted()
+	p.unregisterPlugins()
 	p.explainFlushing()
 	p.explainCrossSite()
 	p.explainParallel()

@@ -325,7 +325,8 @@ func TestPlans(t *testing.T) {
 				c.s[0].Persisted = map[string]string{"replica_parallel_workers": "4"}
 				c.s[2].FromStartup = []string{"replica_parallel_workers"}
 			},
-			`s2> STOP REPLICA SQL_THREAD FOR CHANNEL .*s2> SET PERSIST replica_parallel_workers=16;\ns2> START REPLICA SQL_THREAD`, "s[13]> SET PERSIST replica_parallel"},
+			`s2> STOP REPLICA SQL_THREAD FOR CHANNEL .*s2> SET GLOBAL replica_parallel_workers=16;\ns2> START REPLICA SQL_THREAD`,
+			"s[13]> SET \\w+ replica_parallel"},
 		"MySQL with a MyISAM table gets one applier": {
 			func(c *scene) {
 				for i := range c.mySQL("8.4.0").s {
@@ -341,7 +342,7 @@ func TestPlans(t *testing.T) {
 					c.s[i].Variables = map[string]string{"replica_parallel_workers": "4", "replica_preserve_commit_order": "OFF"}
 				}
 			},
-			"s2 keeps 4 appliers: replica_preserve_commit_order is off", "keep the commit order|PERSIST replica_parallel"},
+			"s2 keeps 4 appliers: replica_preserve_commit_order is off", "keep the commit order|(GLOBAL|PERSIST) replica_parallel"},
 		"MariaDB 10.5 keeps waiting commits": {func(c *scene) { c.s[1].Version.Minor = 5 }, `MariaDB 10.5 \(s2\) keeps`, "leave out init_rpl_role"},
 		"tables are replicated before they exist": {
 			func(c *scene) { c.s[0].LacksSchema, c.cfg.Operations.WriteProbe = true, "lockstep.heartbeat" },

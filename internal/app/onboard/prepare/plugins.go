@@ -5,9 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
-	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
 // MySQL 8 has each semi-sync plugin under an old and a new name, and loads neither if it is told to load both.
@@ -77,7 +74,7 @@ func (p *planner) installPlugins() {
 		}
 		for _, name := range s.Registered { // UNINSTALL PLUGIN refuses one that is not loaded
 			if len(install) > 0 && !s.runsPlugin(strings.TrimPrefix(name, semiSyncPrefix)) {
-				forget = append(forget, statement("DELETE FROM mysql.plugin WHERE name="+sqlquote.OneLine(name)))
+				forget = append(forget, unregister(name))
 			}
 		}
 		p.localStep(s, "install the semi-sync plugins", append(forget, install...))
@@ -98,16 +95,4 @@ func installPlugin(f *Facts, side string) Action {
 		}
 		return nil
 	}}
-}
-
-// readRegistered sets Facts.Registered.
-func (s *session) readRegistered(ctx context.Context) (err error) {
-	if !s.facts.mySQL() {
-		return nil
-	}
-	s.facts.Registered, err = s.Column(ctx, "SELECT LOWER(name) AS name FROM mysql.plugin WHERE name LIKE 'rpl_semi_sync_%' ORDER BY 1")
-	if inspect.Forbidden(err) { // such an account may not apply a plan either
-		return nil
-	}
-	return err
 }
