@@ -389,12 +389,16 @@ const WaitingCommits = "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_master_wait_sessi
 // no such event. It needs EVENT.
 const WriteLock = "SET STATEMENT lock_wait_timeout=0 FOR ALTER EVENT mysql.lockstep_no_such_event ENABLE"
 
-// WriteProbe writes the one row of a heartbeat table, on this server alone: a row
+// WriteProbe writes one row of a heartbeat table, on this server alone: a row
 // that a stalled server commits after it was replaced must not keep it from
 // joining again. The server itself ends it after limit.
 func WriteProbe(schema, table string, limit time.Duration) string {
-	return "SET SESSION sql_log_bin=0;" + bounded(limit, "INSERT INTO "+sqlquote.Identifier(schema)+"."+sqlquote.Identifier(table)+
-		" (id, at) VALUES (1, UTC_TIMESTAMP(6)) ON DUPLICATE KEY UPDATE at=VALUES(at)")
+	name := sqlquote.Identifier(schema) + "." + sqlquote.Identifier(table)
+	update := "UPDATE " + name + " SET at=UTC_TIMESTAMP(6) WHERE id>0 ORDER BY id LIMIT 1"
+	// An empty table may be about to get the rows of a dump, so the new row has a key that no dump has.
+	insert := "INSERT INTO " + name + " (id, at) SELECT UNIX_TIMESTAMP() % 2147483647 + 1, UTC_TIMESTAMP(6) FROM DUAL WHERE ROW_COUNT()=0" +
+		" ON DUPLICATE KEY UPDATE at=UTC_TIMESTAMP(6)"
+	return "SET SESSION sql_log_bin=0;" + bounded(limit, update) + ";" + bounded(limit, insert)
 }
 
 // BinlogProbe asks where the binary log ends. The server answers when nobody is

@@ -317,12 +317,16 @@ func (d Dialect) WaitingCommits() string {
 	return "SHOW GLOBAL STATUS LIKE 'R" + strings.TrimPrefix(d.side(true), "r") + "wait_sessions'"
 }
 
-// WriteProbe writes the one row of a heartbeat table, on this server alone. The
+// WriteProbe writes one row of a heartbeat table, on this server alone. The
 // server ends it after limit where it waits for a lock.
 func (Dialect) WriteProbe(schema, table string, limit time.Duration) string {
+	name := sqlquote.Identifier(schema) + "." + sqlquote.Identifier(table)
+	update := "UPDATE " + name + " SET at=UTC_TIMESTAMP(6) WHERE id>0 ORDER BY id LIMIT 1"
+	// An empty table may be about to get the rows of a dump, so the new row has a key that no dump has.
+	insert := "INSERT INTO " + name + " (id, at) SELECT UNIX_TIMESTAMP() % 2147483647 + 1, UTC_TIMESTAMP(6) FROM DUAL WHERE ROW_COUNT()=0" +
+		" ON DUPLICATE KEY UPDATE at=UTC_TIMESTAMP(6)"
 	return "SET SESSION sql_log_bin=0;" + fmt.Sprintf("SET SESSION innodb_lock_wait_timeout=%d;", max(int(limit/time.Second), 1)) +
-		bounded(limit, "INSERT INTO "+sqlquote.Identifier(schema)+"."+sqlquote.Identifier(table)+
-			" (id, at) VALUES (1, UTC_TIMESTAMP(6)) ON DUPLICATE KEY UPDATE at=VALUES(at)")
+		bounded(limit, update+";"+insert)
 }
 
 // BinlogProbe asks where the binary log ends. The server answers when nobody is

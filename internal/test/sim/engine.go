@@ -75,7 +75,7 @@ func (e *engine) Exec(st fakedb.Statement) ([]string, [][]string, error) {
 		ses.got = st.Local("@lockstep_got") == "1"
 		switch ended = e.application(ses, st.SQL); {
 		case ended != nil:
-		case strings.Contains(st.SQL, "INSERT INTO `lockstep`.`heartbeat`"): // the write probe is not logged
+		case strings.Contains(st.SQL, "`lockstep`.`heartbeat`"): // the write probe is not logged
 			ended = func() (answer, bool) { return answer{}, true }
 		default:
 			ended = e.run(ses, e.l.names.Replace(st.SQL))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -182,6 +183,9 @@ func (h *History) collect() {
 		}
 		c.visit, c.current, c.unsealed = nil, v.err == nil, v.unsealed
 		if v.err == nil {
+			if v.emptied() {
+				c.retryAt = h.env.Clock.Now() + statetable.RestoreGrace
+			}
 			c.slots, c.failing = v.found.slots, false
 		} else {
 			h.failed(c, v)

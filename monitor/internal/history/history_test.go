@@ -145,3 +145,19 @@ func TestCloseSavesOnThePrimary(t *testing.T) {
 		require.Empty(t, r.writes["r"])
 	})
 }
+
+func TestEmptiedTableIsLeftToTheDumpThatFillsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig()
+		r.h.Add(ended(1))
+		r.tick(t, 3)
+		require.Len(t, r.writes["p"], 1)
+		for r.h.copies[0].complete { // until the copy has been read again, as empty
+			r.tick(t, 1)
+		}
+		r.tick(t, 4)
+		require.Len(t, r.writes["p"], 1)
+		r.tick(t, 2)
+		require.Len(t, r.writes["p"], 2)
+	})
+}

@@ -53,7 +53,7 @@ func (v *visit) run(ctx context.Context) {
 
 func (v *visit) synchronize(ctx context.Context) (err error) {
 	v.found, err = v.table.read(ctx, v.fleet, v.server, func(d digest) bool { return v.seen.has(d) || contains(v.known, d) })
-	if err != nil || !v.access.write {
+	if err != nil || !v.access.write || v.emptied() {
 		return err
 	}
 	batch := v.found.slots.place(merge(v.known, v.found.entries))
@@ -84,6 +84,9 @@ func (v *visit) synchronize(ctx context.Context) (err error) {
 	}
 	return nil
 }
+
+// emptied reports whether the copy has lost all rows since the last visit.
+func (v *visit) emptied() bool { return v.seen != slots{} && v.found.slots == slots{} }
 
 func (v *visit) checkQuiet(ctx context.Context) error {
 	tables, err := v.fleet.Look(ctx, v.server, longStatements)

@@ -164,12 +164,16 @@ func (k *Keeper) read(ctx context.Context, fleet *executor.Fleet, rows []locks.R
 	}
 	for i, o := range fleet.Do(ctx, asks) {
 		c := k.copies[o.Action.Server]
+		used := c.lockedBy != 0 && c.found.Used()
 		if err := c.take(k.table(), o, k.list.Version > 0); err != nil {
 			if c.problem = err.Error(); holders[i] != 0 {
 				c.retryAt = k.env.Clock.Now() + k.env.Timing.Interval/2
 			}
 		} else if c.problem = ""; o.Session == holders[i] {
 			c.lockedBy = holders[i]
+		}
+		if used && !c.found.Used() {
+			c.nextWrite = k.env.Clock.Now() + statetable.RestoreGrace
 		}
 		k.copies[o.Action.Server] = c
 	}

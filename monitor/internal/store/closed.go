@@ -88,7 +88,7 @@ func (r *ServiceRow) Observe(s *snapshot.Snapshot) {
 // A server that was last read with a donor's stamp counts as stamped only after a read has shown its own: until then
 // it would look restored.
 func (r *ServiceRow) Record(s *snapshot.Snapshot) {
-	if !s.Serving() || !r.st.Persistent() {
+	if !s.Serving() || !r.st.Persistent() || len(r.st.restores.emptiedAt) > 0 { // a dump changes the stamps, and a write would disturb it
 		return
 	}
 	next := evidence.Service{Primary: s.Primary.Current, Traces: map[string]evidence.Trace{}, Operations: r.operations()}

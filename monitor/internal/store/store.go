@@ -81,6 +81,7 @@ type Store struct {
 	marking string
 	// stale are the servers that lack one of them; noTable are those that lack the table.
 	stale, noTable map[string]bool
+	restores       restores
 	// readAt is the last attempt to read, and fresh is true if it succeeded anywhere. loadedAt is when
 	// enough servers last answered to rule out a newer row.
 	readAt, loadedAt time.Duration
@@ -102,6 +103,7 @@ func New(e *env.Env) *Store {
 func (st *Store) Reset() {
 	*st = Store{
 		env: st.env, rows: map[string]row{}, stale: map[string]bool{}, writeProblems: map[string]string{},
+		restores: restores{filled: map[string]evidence.Boot{}, emptiedAt: map[string]time.Duration{}},
 		state: State{
 			Replaced: map[string]bool{}, Overrides: map[string]Override{}, Rebuilds: map[string]Rebuild{},
 			Deposed: map[string]Deposed{}, Confirmations: map[string]Confirmation{}, UnloggedCauses: evidence.UnloggedCauses{},
@@ -173,6 +175,7 @@ func (st *Store) set(name string, value any) {
 		st.stale[server] = true
 	}
 	st.nextWrite = 0
+	clear(st.restores.emptiedAt) // a change does not wait
 }
 
 // ForgetUnshared drops what a monitor without the majority cannot keep up to date if it writes no table.

@@ -98,6 +98,7 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 	if st.fresh = len(found) > 0; st.fresh && (unanswered == 0 || 2*len(found) > len(s.Servers)) {
 		st.loadedAt = max(now, 1)
 	}
+	st.restores.read(s, found, now)
 	st.merge(found, operating)
 	st.Service.read(found, st.stamps)
 	for _, server := range st.env.Servers {
@@ -177,7 +178,7 @@ func (st *Store) Write(ctx context.Context, x *executor.Executor, wait time.Dura
 	}
 	var targets []*topology.Server
 	for i := range s.Servers {
-		if st.stale[s.Servers[i].Name] && st.canWrite(s, i) {
+		if name := s.Servers[i].Name; st.stale[name] && st.canWrite(s, i) && !st.restores.loading(name) {
 			targets = append(targets, &s.Servers[i])
 		}
 	}

@@ -1,0 +1,41 @@
+package membership
+
+import (
+	"context"
+	"testing"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+)
+
+// tableless is a fleet on whose servers the table has been dropped.
+type tableless struct{ executor.Core }
+
+func (tableless) Do(_ context.Context, actions []backend.Action) (out []backend.Outcome) {
+	for _, a := range actions {
+		out = append(out, backend.Outcome{Action: a, Result: backend.NotDone, Err: &mysql.MySQLError{Number: sqlcode.NoSuchTable}})
+	}
+	return out
+}
+
+func TestEmptiedTableIsLeftToTheDumpThatFillsIt(t *testing.T) {
+	k, s := New(snapshottest.Env(), members.Reader{}, 1, true, members.List{}), snapshottest.New(election.Primary)
+	for i := range s.Rows {
+		s.Rows[i].Session = 7
+	}
+	var stored members.Found
+	stored.List.Version = 1
+	k.copies["s1"], k.copies["s2"] = reading{found: stored, lockedBy: 7}, reading{found: stored, lockedBy: 6}
+	k.Poll(t.Context(), executor.NewFleet(tableless{}), s.Rows, 0)
+	require.Equal(t, snapshottest.Now+statetable.RestoreGrace, k.copies["s1"].nextWrite)
+	require.Zero(t, k.copies["s2"].nextWrite, "a server that may have restarted")
+	require.Zero(t, k.copies["s3"].nextWrite, "a server that had no list")
+}
