@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/forward"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -74,7 +75,8 @@ func (r *commitReader) Read(ctx context.Context) (forward.Commits, error) {
 
 // read takes one round trip. If the server needs another statement for its settings, it notes that and returns errOtherSettings.
 func (r *commitReader) read(ctx context.Context) (c forward.Commits, err error) {
-	rows, err := r.QueryContext(ctx, "SELECT @@version;"+fmt.Sprintf(commitCounters, oldStatusPrefix, newStatusPrefix)+";"+r.settings)
+	counters := fmt.Sprintf(commitCounters, oldStatusPrefix, newStatusPrefix)
+	rows, err := r.QueryContext(ctx, serversql.SkipSlowLog+";SELECT @@version;"+counters+";"+r.settings) // the pool may have reconnected
 	if err != nil {
 		return c, err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/forward"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
@@ -34,7 +35,8 @@ func portLogin(c config.Cluster) func(context.Context, string) (forward.Handshak
 }
 
 func readLimits(ctx context.Context, db *sql.DB) (limits forward.HandshakeLimits, err error) {
-	rows, err := db.QueryContext(ctx, "SELECT @@max_connect_errors, @@connect_timeout, @@skip_name_resolve, @@max_connections;"+
+	rows, err := db.QueryContext(ctx, serversql.SkipSlowLog+
+		";SELECT @@max_connect_errors, @@connect_timeout, @@skip_name_resolve, @@max_connections;"+
 		"SHOW GLOBAL STATUS LIKE 'Threads_connected'")
 	if err != nil {
 		return limits, err

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -58,7 +59,7 @@ func (f *Fleet) LogInAsReplica(ctx context.Context, server, user, password strin
 	if err != nil {
 		return err
 	}
-	grants, err := s.Query(ctx, "SHOW GRANTS")
+	grants, err := s.Query(ctx, serversql.SkipSlowLog+";SHOW GRANTS")
 	if err != nil {
 		s.close()
 		return err

@@ -157,7 +157,7 @@ func logInWith(ctx context.Context, srv Server, password string) (*session, erro
 }
 
 func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flavor) error {
-	tables, err := s.Query(ctx, locks.SetWaitTimeout(w)+";SET SESSION sql_mode='';SET SESSION autocommit=1;"+serversql.SkipSlowLog+
+	tables, err := s.Query(ctx, serversql.SkipSlowLog+";"+locks.SetWaitTimeout(w)+";SET SESSION sql_mode='';SET SESSION autocommit=1"+
 		";SELECT CONNECTION_ID() AS id, VERSION() AS version, @@session.wait_timeout AS wait_timeout, @@general_log AS general_log"+
 		// SHOW GRANTS can wait for a GRANT: the clock is asked after it, at once before the uptime.
 		";SHOW GLOBAL VARIABLES LIKE 'wsrep_on';SHOW GRANTS;SELECT UNIX_TIMESTAMP() AS clock;SHOW GLOBAL STATUS LIKE 'Uptime';"+
@@ -236,8 +236,8 @@ func (s *session) speak(ctx context.Context) error {
 	if err := mysqldialect.CheckVersion(s.version); err != nil {
 		return fmt.Errorf("%w: %w", errUnsupported, err)
 	}
-	tables, err := s.Query(ctx, mysqldialect.PluginStatement+";"+mysqldialect.GroupStatement)
-	if err != nil {
+	tables, err := s.Query(ctx, mysqldialect.PluginStatement+";"+mysqldialect.GroupStatement+";"+serversql.SkipUnindexed)
+	if denied := len(tables) == 2 && Code(err) == sqlcode.SpecificAccessDenied; err != nil && !denied {
 		return fmt.Errorf("start session: %w", err)
 	}
 	d := mysqldialect.Dialect{Version: s.version}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -18,7 +19,7 @@ func (f *Fleet) Visit(ctx context.Context, srv Server, sql string) ([]sqlrows.Ta
 	if err != nil {
 		return nil, err
 	}
-	tables, err := s.Query(ctx, "SET SESSION sql_mode='', autocommit=1")
+	tables, err := s.Query(ctx, serversql.SkipSlowLog+";SET SESSION sql_mode='', autocommit=1")
 	if err == nil {
 		tables, err = s.Query(ctx, sql)
 	}

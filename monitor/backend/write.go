@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 )
 
 // ErrWriteStalled reports a write that was not done within the timeout although
@@ -46,7 +47,12 @@ func LogIn(ctx context.Context, srv Server, limit time.Duration) error {
 	if err != nil {
 		return err
 	}
-	s.goodbye()
+	// Even the end of a session counts as a slow query. The login has worked, whatever the answer is.
+	if _, err := s.Query(ctx, serversql.SkipSlowLog); survives(err) {
+		s.goodbye()
+	} else {
+		s.close()
+	}
 	return nil
 }
 
@@ -59,7 +65,7 @@ func ServerID(ctx context.Context, srv Server, limit time.Duration) (uint64, err
 		return 0, err
 	}
 	defer s.goodbye()
-	tables, err := s.Query(ctx, "SELECT @@server_id AS server_id")
+	tables, err := s.Query(ctx, serversql.SkipSlowLog+";SELECT @@server_id AS server_id")
 	if err != nil {
 		return 0, err
 	}

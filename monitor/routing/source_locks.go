@@ -17,6 +17,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -126,7 +127,7 @@ func (s *locksSource) connector(srv LockServer) (driver.Connector, error) {
 	if c.TLS = s.cfg.TLS; c.TLS != nil {
 		c.TLS = c.TLS.Clone()
 	}
-	c.Logger = &mysql.NopLogger{}
+	c.Logger, c.Params = &mysql.NopLogger{}, serversql.SkipSlowLogParams()
 	c.ConnectionAttributes = "program_name:lockstep-routing"
 	return mysql.NewConnector(c)
 }

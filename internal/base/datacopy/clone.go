@@ -65,6 +65,15 @@ func (c *Clone) Replace(ctx context.Context, prepare func(context.Context) error
 	if err := prepare(ctx); err != nil {
 		return intactError{err}
 	}
+	suspended, err := c.hidePassword(ctx, send)
+	if err != nil {
+		return intactError{err}
+	}
+	defer func() {
+		if suspended && err != nil {
+			c.restoreSlowLog(ctx)
+		}
+	}()
 	done := make(chan error, 1)
 	go func() {
 		_, err := send(ctx, c.Statements)

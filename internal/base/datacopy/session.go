@@ -69,7 +69,7 @@ func (s Server) Query(ctx context.Context, statements string) ([]sqlrows.Table, 
 		return nil, err
 	}
 	defer c.close()
-	if err := c.exec(ctx, "SET SESSION sql_mode='', autocommit=1", serversql.SkipSlowLog); err != nil {
+	if err := c.exec(ctx, serversql.SkipSlowLog, "SET SESSION sql_mode='', autocommit=1"); err != nil {
 		return nil, err
 	}
 	return c.query(ctx, statements)

@@ -38,6 +38,10 @@ func split(text string) []part {
 		switch {
 		case c == ' ' || c == '\t' || c == '\n' || c == '\r':
 			i++
+		case strings.HasPrefix(text[i:], "/*M! "): // MariaDB executes such a comment
+			i += len("/*M! ")
+		case strings.HasPrefix(text[i:], "*/"):
+			i += len("*/")
 		case c == ';':
 			end(i)
 			i++

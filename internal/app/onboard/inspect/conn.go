@@ -64,9 +64,9 @@ func Open(ctx context.Context, l Login) (*Conn, error) {
 	}
 	c := &Conn{db: sql.OpenDB(connector)}
 	if c.conn, err = c.db.Conn(ctx); err == nil {
-		err = c.Exec(ctx, session)
+		err = c.Exec(ctx, serversql.SkipSlowLog, session, serversql.SkipUnindexed)
 	}
-	if err != nil {
+	if err != nil && (c.conn == nil || backend.Code(err) != sqlcode.SpecificAccessDenied) {
 		c.Close()
 		return nil, err
 	}
@@ -87,9 +87,9 @@ func (c *Conn) Exec(ctx context.Context, statements ...string) error {
 	return err
 }
 
-// HideFromLogs comes before a statement with a password. It keeps the session out of the query logs, as far as the account may.
+// HideFromLogs comes before a statement with a password. It keeps the session out of the general log, if the account may.
 func (c *Conn) HideFromLogs(ctx context.Context) error {
-	if err := c.Exec(ctx, serversql.SkipSlowLog, serversql.SkipQueryLogs); !Forbidden(err) {
+	if err := c.Exec(ctx, serversql.SkipQueryLogs); !Forbidden(err) {
 		return err
 	}
 	return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 )
@@ -76,9 +77,9 @@ func (c *Conn) logIn(ctx context.Context, network string, srv backend.Server) (e
 }
 
 func (c *Conn) setUp(setup []string) error {
-	results, err := c.Batch(append(slices.Clone(setup), "SELECT CONNECTION_ID() LIMIT 1")...)
+	results, err := c.Batch(slices.Concat([]string{serversql.SkipSlowLog}, setup, []string{"SELECT CONNECTION_ID() LIMIT 1"})...)
 	if err == nil {
-		c.ID, err = results[len(setup)].GetUint(0, 0)
+		c.ID, err = results[len(results)-1].GetUint(0, 0)
 	}
 	return err
 }
