@@ -90,6 +90,7 @@ var remedies = map[string]remedy{
 	"position_unsure":          {commands: "rebuild", sql: "SET STOP", followedBy: accountsSQL},
 	"probe_failed":             {sql: "STOP", notRun: namesCause},
 	"proxy_protocol":           {sql: "SET", followedBy: accountsSQL},
+	"proxysql_unsafe":          {sql: "SET", followedBy: "TestRealProxySQL"},
 	"purged":                   {commands: "failover rebuild"},
 	"read_only_no_admin":       {sql: "SET", notRun: "only MariaDB 12 has that value, and the tests have no such server"},
 	"read_only_primary":        {commands: "switchover", sql: "SET START", followedBy: printedSQL},

@@ -118,6 +118,7 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	v.Faults = append(v.Faults, slices.Concat(passwordFaults(s.Servers, b.env.Policy.ReplicationPassword), b.tooFew(s))...)
 	v.Faults = append(v.Faults, tooManyMonitors(s.Rows, b.rosters)...)
 	v.Faults = append(v.Faults, pairQuorum(b.cfg.Quorum, b.given.list(), b.list)...)
+	v.Faults = append(v.Faults, b.drains.traffic.Faults...)
 	v.Notes = append(v.Notes, b.cautions(s)...)
 	b.addStandby(v, s)
 	v.vetRemedies(adviser)

@@ -40,6 +40,8 @@ type Traffic struct {
 	Ports   []PortView
 	// Connections counts its connections by the name of the server.
 	Connections map[string]int
+	// Faults are added to those of the view.
+	Faults []FaultView
 }
 
 // Attach makes the switchovers of all monitors wait for something that follows this monitor's view, and adds its
@@ -70,6 +72,7 @@ func (c *carriers) total() Traffic {
 	sum := Traffic{Unused: true, Ports: []PortView{}, Connections: map[string]int{}}
 	for _, traffic := range list {
 		t := (*traffic)()
+		sum.Faults = append(sum.Faults, t.Faults...)
 		switch {
 		case t.Unused:
 			continue

@@ -37,6 +37,8 @@ type group struct {
 	tell func(publish.Event)
 	// publish publishes the primary of a monitor until the context ends.
 	publish func(context.Context, *monitor.Monitor)
+	// drive drives the proxies of a monitor until the context ends, which is before the monitor stops.
+	drive func(context.Context, *monitor.Monitor)
 	// descriptors keeps clients from taking the file descriptors of the monitors.
 	descriptors *fdbudget.Budget
 	ports       *ports
@@ -53,12 +55,15 @@ type member struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 	told   chan struct{} // closed when its last event was told
+	// release drains its proxies and takes them offline. That needs the monitor, which alone knows that the primary still is one.
+	release func()
 }
 
 func newGroup(ctx context.Context, log zerolog.Logger) *group {
 	descriptors := fdbudget.New(fdbudget.ProcessLimit())
 	return &group{ctx: ctx, log: log, fail: make(chan error, 1), descriptors: descriptors, ports: newPorts(descriptors, log),
-		tell: func(publish.Event) {}, publish: func(context.Context, *monitor.Monitor) {}}
+		tell: func(publish.Event) {}, publish: func(context.Context, *monitor.Monitor) {},
+		drive: func(context.Context, *monitor.Monitor) {}}
 }
 
 // monitors lists the monitors that run.
@@ -193,8 +198,16 @@ func (g *group) start(c config.Cluster, m *monitor.Monitor, at time.Time) *membe
 	ctx, cancel := context.WithCancel(g.ctx)
 	out := &member{cfg: c, mon: m, cancel: cancel, done: make(chan struct{}), told: make(chan struct{})}
 	following, ended := context.WithCancel(context.WithoutCancel(g.ctx))
+	driving, endDriving := context.WithCancel(following)
+	var driven sync.WaitGroup
+	driven.Go(func() { g.drive(driving, m) })
+	out.release = func() {
+		endDriving()
+		driven.Wait()
+	}
 	go func() {
 		defer close(out.told)
+		defer out.release()
 		var wg sync.WaitGroup
 		wg.Go(func() { g.publish(following, m) })
 		wg.Go(func() { g.ports.follow(following, m) })
@@ -218,7 +231,20 @@ func (g *group) start(c config.Cluster, m *monitor.Monitor, at time.Time) *membe
 	return out
 }
 
+// drain moves the clients off the ports and the proxies, while the monitors still run.
+func (g *group) drain() {
+	var draining sync.WaitGroup
+	g.mu.Lock()
+	for _, m := range g.run {
+		draining.Go(m.release)
+	}
+	g.mu.Unlock()
+	g.ports.drain()
+	draining.Wait()
+}
+
 func (m *member) stop() {
+	m.release()
 	m.cancel()
 	<-m.done
 	<-m.told

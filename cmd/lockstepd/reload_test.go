@@ -134,6 +134,32 @@ func TestReloadOfSeveral(t *testing.T) {
 	require.NotSame(t, before[0], g.monitors()[0])
 }
 
+// TestProxiesAreReleasedBeforeTheMonitorStops: without a primary, a proxy is cut instead of drained.
+func TestProxiesAreReleasedBeforeTheMonitorStops(t *testing.T) {
+	t.Parallel()
+	c := testdb.NewCluster(t, 1, testdb.ClusterOptions{})
+	ctx, cancel := context.WithCancel(t.Context())
+	g := newGroup(ctx, zerolog.Nop())
+	t.Cleanup(func() { cancel(); g.wait() })
+	ticked := make(chan bool, 2)
+	g.drive = func(ctx context.Context, m *monitor.Monitor) {
+		<-ctx.Done()
+		tick := m.View().Tick
+		for m.View().Tick == tick && tick != 0 {
+			time.Sleep(10 * time.Millisecond)
+		}
+		ticked <- m.View().Tick > tick // a monitor that stops is back at 0
+	}
+	for _, extra := range []string{"", "failcount = 99"} {
+		require.NoError(t, g.apply(parse(t, configText(c, extra))))
+		require.Eventually(t, func() bool { return g.monitors()[0].View().Tick > 0 }, time.Minute, 10*time.Millisecond)
+	}
+	g.drain()
+	require.Len(t, ticked, 2)
+	require.True(t, <-ticked, "at a reload")
+	require.True(t, <-ticked, "at the end")
+}
+
 func TestExitCodes(t *testing.T) {
 	dir := t.TempDir()
 	bad := filepath.Join(dir, "bad.toml")

@@ -91,7 +91,7 @@ func serve(ctx context.Context, path string, stderr *logsink.Writer) error {
 	if restarts || os.Getenv("NOTIFY_SOCKET") != "" { // systemd does not say whether it will start the next process
 		announceRestart(context.WithoutCancel(ctx), g.monitors())
 	}
-	g.ports.drain()
+	g.drain()
 	stopMonitors()
 	g.wait()
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)

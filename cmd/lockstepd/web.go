@@ -55,10 +55,14 @@ func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
 		if service != nil {
 			wg.Go(func() { publish.Enlist(ctx, m, service, log, counters) })
 		}
+		wg.Go(func() { w.tracer.Follow(ctx, m) })
+		wg.Wait()
+	}
+	g.drive = func(ctx context.Context, m *monitor.Monitor) {
+		var wg sync.WaitGroup
 		for _, p := range outputs.Proxies(f, m.Cluster()) {
 			wg.Go(func() { publish.Drive(ctx, m, p, log, counters) })
 		}
-		wg.Go(func() { w.tracer.Follow(ctx, m) })
 		wg.Wait()
 	}
 	w.server = api.NewServer(api.Handler(g.monitors, w.metrics, api.WithAuth(w.auth), api.WithLogger(log), api.WithLookup(g.named)))

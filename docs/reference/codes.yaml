@@ -79,6 +79,8 @@
           meaning: Another monitor has different servers, votes, quorum or timing
         - names: [pair_quorum]
           meaning: A pair has grown, and still has `majority_of_running`. [Remove `quorum`, or confirm it](../operate/topology.md#add-a-server)
+        - names: [proxysql_unsafe]
+          meaning: A ProxySQL that the daemon drives can [repeat a write or kill a commit](../connect/proxies.md#safe-settings)
         - names: [displaced_monitor]
           meaning: This monitor [took the locks from MaxScale](../setup/migrating.md#from-maxscale). Set `auto_failover` or `passive`
         - names: [same_server]

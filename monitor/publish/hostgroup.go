@@ -3,9 +3,11 @@ package publish
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // Statuses of a server in ProxySQL.
@@ -49,7 +51,32 @@ func readersOf(v monitor.View) hostgroup {
 	return out
 }
 
-// sameServers ignores a status that is not from a switchover, so that an operator can hold writes with OFFLINE_SOFT on the primary.
+// departures are the times at which planned work took servers out of the reader hostgroup.
+type departures map[backend]time.Time
+
+// soften adds the readers that planned work has just removed, as OFFLINE_SOFT: a server in maintenance, and one that
+// a switchover demotes or repoints. before is the last result.
+func (d *departures) soften(want, before hostgroup, v monitor.View, now time.Time) hostgroup {
+	next := departures{}
+	for _, s := range v.Servers {
+		b, err := backendOf(s.Address)
+		if err != nil || want[b] != "" || before[b] == "" ||
+			slices.Contains(s.State, topology.LabelDown) || problemsOf(v, s).Has(replica.Rebuilding) {
+			continue
+		}
+		since, leaving := (*d)[b]
+		if !leaving && (v.Drain != nil || problemsOf(v, s).Has(replica.Maintenance)) {
+			since, leaving = now, true
+		}
+		if leaving && now.Sub(since) < leaveTime {
+			want[b], next[b] = offlineSoft, since
+		}
+	}
+	*d = next
+	return want
+}
+
+// sameServers ignores a status that is not from a drain, so that an operator can hold writes with OFFLINE_SOFT on the primary.
 func sameServers(a, b hostgroup) bool {
 	return maps.EqualFunc(a, b, func(x, y string) bool { return (x == drained) == (y == drained) })
 }

@@ -43,18 +43,34 @@ const (
 // Drive makes a proxy lead to the primary of a cluster until ctx ends: while no
 // primary is offered, and at the end, it leads nowhere. Every monitor drives the
 // proxies of its own site. HAProxy and ProxySQL are drained before a switchover.
+//
+// ProxySQL is also drained at the end, for up to 3 s, but only while the monitor still offers the primary. So end ctx,
+// and let Drive return, before you stop the monitor.
 func Drive(ctx context.Context, src Source, p Proxy, log zerolog.Logger, counters *Counters) {
 	address, what := p.Place()
 	d := driver{p: p, log: log.With().Str("store", p.Name()).Str("socket", address).Str("server", what).Logger(), counters: counters}
 	if m, ok := src.(attacher); ok {
 		defer m.Attach(d.traffic)()
 	}
+	unended := context.WithoutCancel(ctx)
+	d.release(unended, src) // a daemon that was killed has left its servers online
 	viewloop.Run(ctx, src, func(v monitor.View) {
-		if ctx.Err() != nil {
-			v.Primary, v.Servers = nil, nil // nobody will say when they change
+		if ctx.Err() == nil {
+			d.look(unended, v)
 		}
-		d.look(context.WithoutCancel(ctx), v)
 	})
+	d.release(unended, src)
+	// Nobody will say when the primary changes, and a session that a drain has left would stay with a deposed one.
+	last := src.View()
+	last.Primary, last.Servers = nil, nil
+	d.look(unended, last)
+}
+
+func primaryAddress(v monitor.View) string {
+	if v.Primary == nil {
+		return ""
+	}
+	return v.Primary.Address
 }
 
 type driver struct {
@@ -69,6 +85,8 @@ type driver struct {
 	// drainBegan is zero unless a switchover holds the primary. drained is that server once it need not wait for the proxy.
 	drainBegan time.Time
 	drained    atomic.Pointer[string]
+	departures departures
+	audit      audit
 }
 
 func (d *driver) traffic() monitor.Traffic {
@@ -77,47 +95,21 @@ func (d *driver) traffic() monitor.Traffic {
 	if server := d.drained.Load(); server != nil {
 		t.Drained = *server
 	}
+	if fault := d.audit.fault.Load(); fault != nil {
+		t.Faults = []monitor.FaultView{*fault}
+	}
 	return t
-}
-
-// drain follows the hold of a switchover, and reports whether there is one. A proxy that fails delays nothing.
-func (d *driver) drain(ctx context.Context, v monitor.View) bool {
-	p, drains := d.p.(drainer)
-	if !drains || v.Primary == nil || !v.Drain.Holds(v.Primary.Name) || d.wanted != v.Primary.Address {
-		d.drainBegan = time.Time{}
-		d.drained.Store(nil)
-		return false
-	}
-	if d.drainBegan.IsZero() {
-		d.drainBegan, d.at = time.Now(), time.Time{} // whatever comes next, the state must be set again
-	}
-	if d.drained.Load() != nil {
-		return true
-	}
-	ctx, cancel := context.WithTimeout(ctx, proxyTime)
-	defer cancel()
-	done, err := p.drain(ctx, time.Since(d.drainBegan))
-	if err != nil {
-		d.log.Warn().Str("event", d.p.Name()+"_failed").Str("cluster", v.Cluster).AnErr("error", redact.Error(err)).Msg("cannot drain the proxy")
-	}
-	if done || err != nil {
-		d.drained.Store(&v.Primary.Name)
-	}
-	return true
 }
 
 func (d *driver) look(ctx context.Context, v monitor.View) {
 	if d.drain(ctx, v) {
 		return
 	}
-	want := ""
-	if v.Primary != nil {
-		want = v.Primary.Address
-	}
+	want := primaryAddress(v)
 	var readers hostgroup
 	r, routesReads := d.p.(readProxy)
 	if routesReads {
-		readers = r.readers(v)
+		readers = d.departures.soften(r.readers(v), d.readers, v, time.Now())
 	}
 	unchanged := d.wanted == want && maps.Equal(d.readers, readers)
 	if d.failing == "" && unchanged && !d.at.IsZero() && time.Since(d.at) < proxyRecheck {
@@ -147,4 +139,5 @@ func (d *driver) look(ctx context.Context, v monitor.View) {
 		d.log.Info().Str("event", d.p.Name()+"_set").Str("cluster", v.Cluster).Str("primary", want).
 			Msg("the routing of the proxy was updated")
 	}
+	d.checkSettings(ctx, v)
 }

@@ -5,11 +5,13 @@ import (
 	"encoding/csv"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/jmoiron/sqlx"
 
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -21,6 +23,12 @@ type drainer interface {
 	drain(ctx context.Context, waited time.Duration) (done bool, err error)
 }
 
+// releaser is a Proxy that holds new work while it leads nowhere, so that a drain spares its clients every error.
+type releaser interface {
+	// release is drain for all servers, with the patience that is possible when no switchover waits.
+	release(ctx context.Context, waited time.Duration) (done bool, err error)
+}
+
 // attacher is a Source whose switchovers can wait for a proxy.
 type attacher interface {
 	Attach(traffic func() monitor.Traffic) (detach func())
@@ -29,6 +37,58 @@ type attacher interface {
 // sessionDrainTime is the wait for sessions that may never end, such as those of a pool. It is short because HAProxy
 // refuses new clients meanwhile, and ProxySQL holds them.
 const sessionDrainTime = 250 * time.Millisecond
+
+const (
+	// leaveTime is how long work may continue on a reader that planned work removes, and when the daemon starts or stops.
+	leaveTime   = 3 * time.Second
+	releasePoll = 50 * time.Millisecond
+)
+
+// drain follows the hold of a switchover, and reports whether there is one. A proxy that fails delays nothing.
+func (d *driver) drain(ctx context.Context, v monitor.View) bool {
+	p, drains := d.p.(drainer)
+	if !drains || v.Primary == nil || !v.Drain.Holds(v.Primary.Name) || d.wanted != v.Primary.Address {
+		d.drainBegan = time.Time{}
+		d.drained.Store(nil)
+		return false
+	}
+	if d.drainBegan.IsZero() {
+		d.drainBegan, d.at = time.Now(), time.Time{} // whatever comes next, the state must be set again
+	}
+	if d.drained.Load() == nil && d.step(ctx, v, p.drain, d.drainBegan) {
+		d.drained.Store(&v.Primary.Name)
+	}
+	return true
+}
+
+// release drains all servers before the start or the end of the daemon takes them offline. It returns as soon as
+// the monitor changes its mind about the primary, so that it never delays a fence.
+func (d *driver) release(ctx context.Context, src Source) {
+	p, releases := d.p.(releaser)
+	if !releases {
+		return
+	}
+	d.at = time.Time{}
+	for began := time.Now(); ; time.Sleep(releasePoll) {
+		if v := src.View(); primaryAddress(v) != d.wanted || d.step(ctx, v, p.release, began) {
+			return
+		}
+	}
+}
+
+type drainAttempt func(ctx context.Context, waited time.Duration) (done bool, err error)
+
+// step makes one attempt of a drain, and reports whether the drain is over.
+func (d *driver) step(ctx context.Context, v monitor.View, attempt drainAttempt, began time.Time) bool {
+	ctx, cancel := context.WithTimeout(ctx, proxyTime)
+	defer cancel()
+	done, err := attempt(ctx, time.Since(began))
+	if err != nil {
+		d.log.Warn().Str("event", d.p.Name()+"_failed").Str("cluster", v.Cluster).AnErr("error", redact.Error(err)).
+			Msg("cannot drain the proxy")
+	}
+	return done || err != nil
+}
 
 func (h *HAProxy) drain(ctx context.Context, waited time.Duration) (done bool, err error) {
 	cli := haproxyCLI{socket: h.Socket}
@@ -53,10 +113,25 @@ func hasSessions(stat, server string) bool {
 }
 
 // drainMark in a server's comment tells Lockstep's OFFLINE_SOFT from an operator's, also after a restart of the daemon.
+// Every drain uses these words, because older releases know no others.
 const drainMark = " [lockstep switchover]"
 
-// drain sets the writer OFFLINE_SOFT: ProxySQL then holds new statements, and lets transactions finish.
 func (p ProxySQL) drain(ctx context.Context, waited time.Duration) (done bool, err error) {
+	return p.empty(ctx, []int{p.Writer}, waited >= sessionDrainTime, waited >= monitor.DrainTime)
+}
+
+// release gives every session a second, after which ProxySQL has counted its transactions anew.
+func (p ProxySQL) release(ctx context.Context, waited time.Duration) (done bool, err error) {
+	groups := []int{p.Writer}
+	if p.Reader != nil {
+		groups = append(groups, *p.Reader)
+	}
+	return p.empty(ctx, groups, waited >= monitor.DrainTime, waited >= leaveTime)
+}
+
+// empty sets the online servers of hostgroups OFFLINE_SOFT: ProxySQL then holds new statements, and lets transactions finish.
+// It waits for all sessions, then only for those that work, and once it is overdue for none.
+func (p ProxySQL) empty(ctx context.Context, groups []int, onlyWork, overdue bool) (done bool, err error) {
 	db, err := p.open()
 	if err != nil {
 		return true, err
@@ -65,41 +140,47 @@ func (p ProxySQL) drain(ctx context.Context, waited time.Duration) (done bool, e
 	if err := checkNotSynchronized(ctx, db); err != nil {
 		return true, err
 	}
-	if err := checkNotManaged(ctx, db, p.Writer); err != nil {
-		return true, err
-	}
-	now, err := readHostgroup(ctx, db, p.Writer)
-	if err != nil {
-		return true, err
-	}
-	if now.has(online) {
-		soften := fmt.Sprintf("UPDATE mysql_servers SET status='%s', comment=comment||%s WHERE hostgroup_id=%d AND status='%s'",
-			offlineSoft, sqlquote.SQLite(drainMark), p.Writer, online)
-		if err := execAll(ctx, db, soften, loadServers); err != nil {
+	var ids []string
+	for _, id := range groups {
+		if err := soften(ctx, db, id); err != nil {
 			return true, err
 		}
+		ids = append(ids, strconv.Itoa(id))
 	}
+	inGroups := "hostgroup IN (" + strings.Join(ids, ",") + ")"
 	var used int
-	err = db.GetContext(ctx, &used, fmt.Sprintf("SELECT COALESCE(SUM(ConnUsed),0) FROM stats_mysql_connection_pool WHERE hostgroup=%d", p.Writer))
-	if err != nil || used == 0 || waited < sessionDrainTime {
+	err = db.GetContext(ctx, &used, "SELECT COALESCE(SUM(ConnUsed),0) FROM stats_mysql_connection_pool WHERE "+inGroups)
+	if err != nil || used == 0 || !onlyWork {
 		return used == 0, err
 	}
-	if works, err := p.works(ctx, db); err != nil || (works && waited < monitor.DrainTime) {
+	if working, err := works(ctx, db, inGroups); err != nil || (working && !overdue) {
 		return false, err
 	}
-	return true, fmt.Errorf("ProxySQL keeps %d sessions on the primary, and their next write can fail. Unless they are in long transactions, "+
-		"it does not multiplex them, by default after each INSERT with AUTO_INCREMENT: see mysql-auto_increment_delay_multiplex", used)
+	return true, fmt.Errorf("ProxySQL keeps %d sessions on the servers, and their next statement can fail. Unless they are in long "+
+		"transactions, it does not multiplex them, by default after each INSERT with AUTO_INCREMENT: "+
+		"see mysql-auto_increment_delay_multiplex", used)
+}
+
+func soften(ctx context.Context, db *sqlx.DB, id int) error {
+	if err := checkNotManaged(ctx, db, id); err != nil {
+		return err
+	}
+	if now, err := readHostgroup(ctx, db, id); err != nil || !now.has(online) {
+		return err
+	}
+	return execAll(ctx, db, fmt.Sprintf("UPDATE mysql_servers SET status='%s', comment=comment||%s WHERE hostgroup_id=%d AND status='%s'",
+		offlineSoft, sqlquote.SQLite(drainMark), id, online), loadServers)
 }
 
 // works reports whether waiting can still help. ConnUsed also counts sessions that keep their connection between
 // transactions, which OFFLINE_SOFT never takes from them. ProxySQL counts the transactions only once a second.
-func (p ProxySQL) works(ctx context.Context, db *sqlx.DB) (bool, error) {
+func works(ctx context.Context, db *sqlx.DB, inGroups string) (bool, error) {
 	var n int
 	err := db.GetContext(ctx, &n, "SELECT Variable_Value FROM stats_mysql_global WHERE Variable_Name='Active_Transactions'")
 	if err != nil || n > 0 {
 		return n > 0, err
 	}
 	err = db.GetContext(ctx, &n, fmt.Sprintf("SELECT COUNT(*) FROM stats_mysql_processlist "+
-		"WHERE hostgroup=%d AND command IN ('Query','Execute') AND time_ms>=%d", p.Writer, sessionDrainTime.Milliseconds()))
+		"WHERE %s AND command IN ('Query','Execute') AND time_ms>=%d", inGroups, sessionDrainTime.Milliseconds()))
 	return n > 0, err
 }

@@ -1,8 +1,11 @@
 package publish
 
 import (
+	"context"
+	"fmt"
 	"io"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +14,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // draining returns a driver that leads to an address, and the views without and with a hold.
@@ -70,6 +74,102 @@ func TestProxySQLKeepsSessionsThatInserted(t *testing.T) {
 			require.ErrorContains(t, err, "mysql-auto_increment_delay_multiplex")
 		} else {
 			require.NoError(t, err)
+		}
+	}
+}
+
+// statusOf is the status of each server in the hostgroup, in the order of their names.
+func (p *proxySQL) statusOf(group int) string {
+	return p.sql(fmt.Sprintf("SELECT COALESCE(GROUP_CONCAT(status,' '),'none') FROM "+
+		"(SELECT status FROM mysql_servers WHERE hostgroup_id=%d ORDER BY hostname)", group))[1][0]
+}
+
+// scripted is a monitor whose view a test chooses each time that it is read.
+type scripted func() monitor.View
+
+func (s scripted) View() monitor.View                      { return s() }
+func (scripted) Watch(context.Context, func(monitor.View)) {}
+func (scripted) Operations() []operation.Record            { return nil }
+
+func TestProxySQLIsDrainedAtTheStartAndTheEnd(t *testing.T) {
+	known := calm()
+	other := calm()
+	other.Primary = &monitor.Endpoint{Name: "s2", Address: "10.0.0.2:3306"}
+	for name, tc := range map[string]struct {
+		// first is the view until the primary is OFFLINE_SOFT, and then the one after that.
+		first, then monitor.View
+		// finishes is true if the statement then ends.
+		finishes bool
+	}{
+		"the end waits for a statement":       {known, known, true},
+		"the start waits for a statement":     {monitor.View{}, monitor.View{}, true},
+		"a failover ends the wait":            {known, other, false},
+		"the loss of a primary ends the wait": {known, monitor.View{}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newProxySQL(t, "(10,'10.0.0.1',3306,'ONLINE',77), (20,'10.0.0.2',3306,'ONLINE',77), (30,'10.0.0.2',3306,'ONLINE',77)")
+			p.sql("INSERT INTO sessions VALUES (10,'Query',300,0,0)")
+			admin := ProxySQL{Address: p.server.Addr(), User: "admin", Writer: 10, Reader: new(20)}
+			d := &driver{p: admin, log: zerolog.Nop(), counters: NewCounters(), wanted: primaryAddress(tc.first)}
+			softViews := 0
+			d.release(t.Context(), scripted(func() monitor.View {
+				if p.statusOf(10) == online {
+					return tc.first
+				}
+				if softViews++; tc.finishes {
+					p.sql("DELETE FROM sessions")
+				}
+				return tc.then
+			}))
+			require.Equal(t, 1, softViews)
+			require.Equal(t, []string{offlineSoft, offlineSoft, online}, []string{p.statusOf(10), p.statusOf(20), p.statusOf(30)})
+		})
+	}
+}
+
+func TestProxySQLIsOfflineAtTheEndThoughSessionsRemain(t *testing.T) {
+	p := newProxySQL(t, "(10,'10.0.0.1',3306,'ONLINE',77)")
+	p.sql("INSERT INTO sessions VALUES (10,'Sleep',0,1,0)")
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	views, began := 0, time.Now()
+	Drive(ctx, scripted(func() monitor.View {
+		if views++; views == 3 {
+			cancel()
+		}
+		return calm()
+	}), ProxySQL{Address: p.server.Addr(), User: "admin", Writer: 10}, zerolog.Nop(), NewCounters())
+	require.GreaterOrEqual(t, time.Since(began), leaveTime, "it waits for the transaction")
+	require.Equal(suite.Safety(t), "OFFLINE_HARD", p.statusOf(10))
+}
+
+func TestReadersAreDrainedForPlannedWork(t *testing.T) {
+	s2, began := backend{"10.0.0.2", 3306}, time.Now()
+	for _, tc := range []struct {
+		state      string
+		switchover bool
+		want       string
+	}{
+		{"Replica Maintenance", false, offlineSoft},
+		{"Read-only Running", true, offlineSoft},
+		{"Read-only Running", false, ""},
+		{"Down", true, ""},
+		{"Maintenance Rebuilding", false, ""},
+	} {
+		var d departures
+		v := calm()
+		readers := readersOf(v)
+		if v.Servers[1].State = strings.Fields(tc.state); tc.switchover {
+			v.Drain = &monitor.DrainView{Server: "s1"}
+		}
+		readers = d.soften(readersOf(v), readers, v, began)
+		require.Equal(t, tc.want, readers[s2], tc)
+		v.Drain = nil
+		readers = d.soften(readersOf(v), readers, v, began.Add(leaveTime-1))
+		require.Equal(t, tc.want, readers[s2], tc)
+		for range 2 {
+			readers = d.soften(readersOf(v), readers, v, began.Add(leaveTime))
+			require.NotContains(t, readers, s2, tc)
 		}
 	}
 }

@@ -23,7 +23,8 @@ import (
 
 // proxySQL imitates the admin interface of ProxySQL, of which there is no package:
 // the protocol, and the tables in memory, at run time and on disk, in SQLite, which is
-// what ProxySQL keeps them in. It carries no client connections.
+// what ProxySQL keeps them in. It carries no client connections, and has the defaults of ProxySQL 2.7.1.
+// TestRealProxySQL in package integration runs the program itself.
 type proxySQL struct {
 	t      *testing.T
 	binary string
@@ -54,6 +55,11 @@ func newProxySQL(t *testing.T, disk string) *proxySQL {
  CREATE VIEW stats_mysql_global AS SELECT 'Active_Transactions' Variable_Name, TOTAL(in_transaction)|0 Variable_Value FROM sessions`)
 	p.sql("CREATE TABLE runtime_proxysql_servers (hostname VARCHAR)")
 	p.sql("CREATE TABLE runtime_global_variables AS SELECT 'admin-cluster_mysql_servers_diffs_before_sync' variable_name, '3' variable_value")
+	p.sql(`INSERT INTO runtime_global_variables VALUES ('mysql-query_retries_on_failure','1'),
+ ('mysql-kill_backend_connection_when_disconnect','true'), ('mysql-default_query_timeout','86400000'),
+ ('mysql-max_transaction_time','14400000');
+ CREATE TABLE runtime_mysql_query_rules (rule_id INTEGER PRIMARY KEY, active INT DEFAULT 1, match_digest VARCHAR, match_pattern VARCHAR,
+ negate_match_pattern INT DEFAULT 0, destination_hostgroup INT, timeout INT, retries INT, apply INT DEFAULT 0)`)
 	if disk != "" {
 		p.sql("INSERT INTO disk_mysql_servers (hostgroup_id, hostname, port, status, max_connections) VALUES " + disk)
 	}
@@ -65,9 +71,13 @@ func newProxySQL(t *testing.T, disk string) *proxySQL {
 	return p
 }
 
+// loadRuntime leaves out the OFFLINE_HARD servers, as ProxySQL does.
+const loadRuntime = "BEGIN; DELETE FROM runtime_mysql_servers; " +
+	"INSERT INTO runtime_mysql_servers SELECT * FROM mysql_servers WHERE status<>'OFFLINE_HARD'; COMMIT"
+
 // restart does what ProxySQL does when it starts: what is on its disk is what there is.
 func (p *proxySQL) restart() {
-	p.sql("DELETE FROM mysql_servers; INSERT INTO mysql_servers SELECT * FROM disk_mysql_servers; DELETE FROM runtime_mysql_servers; INSERT INTO runtime_mysql_servers SELECT * FROM mysql_servers")
+	p.sql("DELETE FROM mysql_servers; INSERT INTO mysql_servers SELECT * FROM disk_mysql_servers; " + loadRuntime)
 }
 
 func (p *proxySQL) sql(statement string) [][]string {
@@ -94,13 +104,16 @@ func (p *proxySQL) answer(statement string) ([]string, [][]string, error) {
 	p.log = append(p.log, statement)
 	p.mu.Unlock()
 	if statement == "LOAD MYSQL SERVERS TO RUNTIME" {
-		statement = "BEGIN; DELETE FROM runtime_mysql_servers; INSERT INTO runtime_mysql_servers SELECT * FROM mysql_servers; COMMIT"
+		statement = loadRuntime
 	}
 	rows, err := p.run(statement)
 	if err != nil || len(rows) == 0 {
 		// The program prints no header where there are no rows.
 		if err == nil && strings.HasPrefix(statement, "SELECT hostname, port") {
 			return []string{"hostname", "port", "status", "comment"}, nil, nil
+		}
+		if err == nil && strings.HasPrefix(statement, "SELECT ") {
+			return []string{"id"}, nil, nil
 		}
 		return nil, nil, err
 	}
@@ -151,7 +164,7 @@ func TestProxySQL(t *testing.T) {
 	p.restart()
 	becomes("fd00::3:3307")
 	// So does somebody who loads it.
-	p.sql("UPDATE runtime_mysql_servers SET status='ONLINE' WHERE hostgroup_id=10")
+	p.sql("UPDATE mysql_servers SET status='ONLINE' WHERE hostgroup_id=10; " + loadRuntime)
 	becomes("fd00::3:3307")
 	require.Equal(t, "3", p.sql("SELECT COUNT(*) FROM disk_mysql_servers")[1][0])
 	cancel()
@@ -195,7 +208,7 @@ func TestProxySQLCluster(t *testing.T) {
 	_, err := at.Lead(t.Context(), "")
 	require.ErrorContains(t, err, "SET admin-cluster_mysql_servers_diffs_before_sync=0")
 	require.Equal(suite.Safety(t), "db1:3306", p.leadsTo(t, 10), "a stopping daemon must not take every site offline")
-	p.sql("UPDATE runtime_global_variables SET variable_value='0'")
+	p.sql("UPDATE runtime_global_variables SET variable_value='0' WHERE variable_name LIKE 'admin-%'")
 	_, err = at.Lead(t.Context(), "db2:3306")
 	require.NoError(t, err)
 	require.Equal(suite.Safety(t), "db2:3306", p.leadsTo(t, 10))
@@ -222,13 +235,14 @@ func TestProxySQLReaders(t *testing.T) {
 			}
 		})
 		suite.Eventually(t, func(t testing.TB) bool {
-			rows, err := p.run("SELECT status FROM runtime_mysql_servers WHERE hostgroup_id=0 ORDER BY hostname")
+			rows, err := p.run("SELECT COALESCE(r.status,'OFFLINE_HARD') FROM mysql_servers LEFT JOIN runtime_mysql_servers r " +
+				"USING (hostgroup_id, hostname) WHERE hostgroup_id=0 ORDER BY hostname")
 			require.NoError(t, err)
 			return fmt.Sprint(rows[1:]) == c.want
 		}, time.Minute, 50*time.Millisecond, "%+v", c)
 		require.Equal(suite.Safety(t), "db1:3306", p.leadsTo(t, 10))
 	}
-	require.Equal(t, "77", p.sql("SELECT max_connections FROM runtime_mysql_servers WHERE hostname='db2'")[1][0])
+	require.Equal(t, "77", p.sql("SELECT max_connections FROM mysql_servers WHERE hostname='db2'")[1][0])
 	cancel()
 	running.Wait()
 	require.Empty(t, p.leadsTo(t, 0))

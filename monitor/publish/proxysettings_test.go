@@ -1,0 +1,49 @@
+package publish
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+)
+
+func TestProxySQLDefaultsAreReported(t *testing.T) {
+	p := newProxySQL(t, "(10,'db1',3306,'ONLINE',77)")
+	d, v, _ := draining(t, ProxySQL{Address: p.server.Addr(), User: "admin", Writer: 10}, "db1:3306")
+	require.Equal(t, []monitor.FaultView{{Code: "proxysql_unsafe",
+		Text: "ProxySQL at " + p.server.Addr() + " of monitor m1 can apply a write twice (mysql-query_retries_on_failure=1) and kill a " +
+			"waiting commit, which confirms writes that no replica has (mysql-kill_backend_connection_when_disconnect=true)",
+		Remedy: "in ProxySQL's admin interface: SET mysql-query_retries_on_failure=0; " +
+			"SET mysql-kill_backend_connection_when_disconnect='false'; LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL VARIABLES TO DISK",
+	}}, d.traffic().Faults)
+
+	p.sql("UPDATE runtime_global_variables SET variable_value='0' WHERE variable_name LIKE '%retries%'")
+	v.Servers[0].Flavor = "mysql"
+	d.at, d.audit.at = time.Time{}, time.Now()
+	d.look(t.Context(), v)
+	require.NotEmpty(t, d.traffic().Faults, "the settings are not read at every look")
+	d.at, d.audit.at = time.Time{}, time.Now().Add(-auditEvery)
+	d.look(t.Context(), v)
+	require.Empty(t, d.traffic().Faults, "MySQL ignores a KILL of a waiting commit")
+}
+
+func TestProxySQLQueryRules(t *testing.T) {
+	p := newProxySQL(t, "")
+	p.sql(`UPDATE runtime_global_variables SET variable_value='0' WHERE variable_name LIKE '%retries%';
+ UPDATE runtime_global_variables SET variable_value='false' WHERE variable_name LIKE '%kill%';
+ UPDATE runtime_global_variables SET variable_value='60000' WHERE variable_name='mysql-max_transaction_time';
+ INSERT INTO runtime_mysql_query_rules (rule_id, match_digest, negate_match_pattern, destination_hostgroup, apply, retries, timeout) VALUES
+ (1, '^SELECT', 0, 20, 1, 1, 500), (2, '^select', 0, 10, 1, 1, 500), (3, '^SELECT', 1, NULL, 1, NULL, 500), (4, '.', 0, 20, 0, 1, NULL),
+ (5, '^SELECT|^UPDATE', 0, NULL, 0, 0, 500), (6, NULL, 0, NULL, 0, NULL, 3600000), (7, NULL, 0, 0, 1, 1, 500)`)
+	settings, err := ProxySQL{Address: p.server.Addr(), User: "admin"}.settings(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, []string{
+		"SET mysql-max_transaction_time=14400000", "LOAD MYSQL VARIABLES TO RUNTIME", "SAVE MYSQL VARIABLES TO DISK",
+		"UPDATE mysql_query_rules SET retries=NULL WHERE rule_id IN (2,4)",
+		"UPDATE mysql_query_rules SET timeout=NULL WHERE rule_id IN (3,5)",
+		"LOAD MYSQL QUERY RULES TO RUNTIME", "SAVE MYSQL QUERY RULES TO DISK",
+	}, strings.Split(fixes(settings.hazards(10, true)), "; "))
+}
