@@ -60,6 +60,9 @@ func (s *setUp) checkDonorsPlugins(ctx context.Context, v *survey) error {
 			return err
 		}
 		if registered, err := server.RegistersClone(ctx); err == nil && !registered { // the account may be unknown there
+			if err := s.saveDropIn(v.plan); err != nil {
+				return err
+			}
 			s.Report.DropIn(v.plan.DropIns[0].Text)
 			return cmderr.Refusef("%s would have no plugins after a clone of %s, which loads them from its my.cnf: "+
 				"add the lines above to the my.cnf of %[1]s, restart it and repeat the command", v.server.Name, donor.Name)

@@ -157,10 +157,8 @@ func (s *setUp) surveyServer(ctx context.Context) (*survey, error) {
 
 // checkStartup refuses a server that cannot join as it runs, unless the operator's program restarts it.
 func (s *setUp) checkStartup(plan prepare.Plan) error {
-	if !s.DryRun {
-		if err := s.installer.SaveDropIns(plan); err != nil {
-			return err
-		}
+	if err := s.saveDropIn(plan); err != nil {
+		return err
 	}
 	switch {
 	case len(plan.Restarts) > 0:
@@ -170,6 +168,13 @@ func (s *setUp) checkStartup(plan prepare.Plan) error {
 		return cmderr.Refusef("%s No server was changed", strings.Join(plan.Manual, " "))
 	}
 	return nil
+}
+
+func (s *setUp) saveDropIn(plan prepare.Plan) error {
+	if s.DryRun {
+		return nil
+	}
+	return s.installer.SaveDropIns(plan)
 }
 
 // restart runs the operator's program. That is all that is due in such a plan, so the other changes need a new survey.
