@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
@@ -49,4 +50,11 @@ func TestTakeoverByAnotherTool(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestStillReadOnlyFailsOnAPrimary(t *testing.T) {
+	onBothFlavors(t, func(t *testing.T, c *testdb.Cluster) {
+		require.EqualValues(t, 1242, mustConnect(t, c.Primary(), testdb.AppUser).code(serversql.StillReadOnly))
+		require.Zero(t, mustConnect(t, c.Replicas()[0], testdb.AppUser).code(serversql.StillReadOnly))
+	})
 }

@@ -12,6 +12,9 @@ const SemiSyncOffForReplication = "SELECT IF(EXISTS(SELECT * FROM information_sc
 	" OR (INFO REGEXP '^[[:space:]]*SET[[:space:]]+STATEMENT' AND USER<>SUBSTRING_INDEX(USER(),'@',1)))), (SELECT 1 UNION SELECT 2), 1);" +
 	mariadb.SemiSyncPrimaryOff
 
+// StillReadOnly guards a statement for a replica: it fails with code 1242 if another tool has promoted the server since the probe.
+const StillReadOnly = "SELECT IF(CONCAT(@@global.read_only) IN ('0','OFF'), (SELECT 1 UNION SELECT 2), 1) AS read_only"
+
 // KillIOThread precedes STOP SLAVE on a MariaDB 10 replica whose only source is silent. A semi-sync IO thread that ends logs in
 // to its source to kill its dump thread, and waits at least a second for that. If the login has begun by then, the signal that
 // STOP SLAVE sends interrupts it. Errors are ignored, because STOP SLAVE works without this.

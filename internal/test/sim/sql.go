@@ -286,6 +286,11 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		}
 		table([]string{"name", "value", "version", "age"}, rows...)
 		return 0, nil
+	case sql == serversql.StillReadOnly:
+		if !s.readOnly {
+			out.err = sqlError(1242, "Subquery returns more than 1 row")
+		}
+		return 0, nil
 	case strings.HasPrefix(sql, "SELECT IF(EXISTS(SELECT * FROM information_schema.PROCESSLIST"):
 		if len(s.waiting) > 0 {
 			out.err = sqlError(1242, "Subquery returns more than 1 row")

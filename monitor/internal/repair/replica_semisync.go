@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -33,7 +34,7 @@ func planReplicaSemiSync(in *Input) (fixes []Fix) {
 		if !in.guardsReplicas() && !applierWaits(sv) {
 			continue
 		}
-		call := in.call(sv, dialect.Of(*sv).SemiSyncPrimaryOff())
+		call := in.call(sv, serversql.StillReadOnly+";"+dialect.Of(*sv).SemiSyncPrimaryOff())
 		call.Patience = in.Timing.Interval / 4
 		fixes = append(fixes, Fix{Call: call, Retry: in.Timing.Settle,
 			Log: Log{Event: "semi_sync_enforced", Message: "the primary side of semi-sync was turned off on a replica"}})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -38,6 +39,9 @@ func TestDemotedPrimaryWhileTheMonitorOnlyWatches(t *testing.T) {
 			in.Servers[1].SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1 << 60, WaitNoReplica: true}
 			x.change(in, &in.Servers[1])
 			require.Equal(t, x.fixed, in.Attempts != nil && len(due(in)) > 0)
+			for _, fix := range planReplicaSemiSync(in) {
+				require.Equal(t, serversql.StillReadOnly+";SET GLOBAL rpl_semi_sync_master_enabled=0", fix.Call.SQL)
+			}
 			faults := waitingAppliers(in)
 			require.Equal(t, x.reported, len(faults) > 0)
 			if x.reported {
