@@ -37,7 +37,7 @@ type group struct {
 	tell func(publish.Event)
 	// publish publishes the primary of a monitor until the context ends.
 	publish func(context.Context, *monitor.Monitor)
-	// drive drives the proxies of a monitor until the context ends, which is before the monitor stops.
+	// drive drives the proxies that are drained at the end. Its context ends before the monitor stops.
 	drive func(context.Context, *monitor.Monitor)
 	// descriptors keeps clients from taking the file descriptors of the monitors.
 	descriptors *fdbudget.Budget

@@ -47,6 +47,13 @@ func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
 	if w.tracer, err = outputs.Tracer(context.Background(), f, version, log); err != nil {
 		return nil, err
 	}
+	drive := func(ctx context.Context, m *monitor.Monitor, proxies []publish.Proxy) {
+		var wg sync.WaitGroup
+		for _, p := range proxies {
+			wg.Go(func() { publish.Drive(ctx, m, p, log, counters) })
+		}
+		wg.Wait()
+	}
 	g.publish = func(ctx context.Context, m *monitor.Monitor) {
 		var wg sync.WaitGroup
 		for _, s := range stores {
@@ -55,16 +62,11 @@ func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
 		if service != nil {
 			wg.Go(func() { publish.Enlist(ctx, m, service, log, counters) })
 		}
+		wg.Go(func() { drive(ctx, m, outputs.HAProxies(f, m.Cluster())) })
 		wg.Go(func() { w.tracer.Follow(ctx, m) })
 		wg.Wait()
 	}
-	g.drive = func(ctx context.Context, m *monitor.Monitor) {
-		var wg sync.WaitGroup
-		for _, p := range outputs.Proxies(f, m.Cluster()) {
-			wg.Go(func() { publish.Drive(ctx, m, p, log, counters) })
-		}
-		wg.Wait()
-	}
+	g.drive = func(ctx context.Context, m *monitor.Monitor) { drive(ctx, m, outputs.ProxySQLs(f, m.Cluster())) }
 	w.server = api.NewServer(api.Handler(g.monitors, w.metrics, api.WithAuth(w.auth), api.WithLogger(log), api.WithLookup(g.named)))
 	httplimit.Apply(w.server, func() int { return g.descriptors.Shares().HTTP })
 	if f.HTTP.Cert == "" {

@@ -120,7 +120,7 @@ func (s proxySettings) hazards(writer int, killConfirms bool) []hazard {
 	rules := func(column string, kills bool, unsafe func(queryRule) bool) {
 		var ids []string
 		for _, r := range s.rules {
-			if unsafe(r) && !r.leadsAwayFrom(writer) {
+			if unsafe(r) {
 				ids = append(ids, strconv.Itoa(r.ID))
 			}
 		}
@@ -132,8 +132,9 @@ func (s proxySettings) hazards(writer int, killConfirms bool) []hazard {
 	if n, _ := strconv.Atoi(s.variables[retriesVariable]); n > 0 {
 		variable(retriesVariable, "0", false)
 	}
-	// A rule for SELECT counts too: a prepared write inherits the retries of the session's last query in that hostgroup.
-	rules("retries", false, func(r queryRule) bool { return r.Retries > 0 })
+	// A prepared write inherits the retries of the session's last query in that hostgroup. And a rule's destination alone
+	// proves nothing, because the statements of a transaction stay on the writer, COMMIT too.
+	rules("retries", false, func(r queryRule) bool { return r.Retries > 0 && (!r.onlySelects() || !r.leadsAwayFrom(writer)) })
 	if !killConfirms {
 		return out
 	}

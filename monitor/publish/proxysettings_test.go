@@ -42,8 +42,8 @@ func TestProxySQLQueryRules(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{
 		"SET mysql-max_transaction_time=14400000", "LOAD MYSQL VARIABLES TO RUNTIME", "SAVE MYSQL VARIABLES TO DISK",
-		"UPDATE mysql_query_rules SET retries=NULL WHERE rule_id IN (2,4)",
-		"UPDATE mysql_query_rules SET timeout=NULL WHERE rule_id IN (3,5)",
+		"UPDATE mysql_query_rules SET retries=NULL WHERE rule_id IN (2,4,7)",
+		"UPDATE mysql_query_rules SET timeout=NULL WHERE rule_id IN (3,5,7)",
 		"LOAD MYSQL QUERY RULES TO RUNTIME", "SAVE MYSQL QUERY RULES TO DISK",
 	}, strings.Split(fixes(settings.hazards(10, true)), "; "))
 }

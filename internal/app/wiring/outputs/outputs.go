@@ -77,15 +77,20 @@ func etcd(c config.Etcd) (publish.Store, func() error, error) {
 	return s, closeStore, nil
 }
 
-// Proxies are the servers of HAProxy and the hostgroups of ProxySQL that follow a
-// cluster.
-func Proxies(f *config.File, cluster string) []publish.Proxy {
+// HAProxies are the servers of HAProxy that follow a cluster.
+func HAProxies(f *config.File, cluster string) []publish.Proxy {
 	var out []publish.Proxy
 	for _, h := range f.HAProxy {
 		if h.Cluster == cluster {
 			out = append(out, &publish.HAProxy{Socket: h.Socket, Server: h.Server, MasterSocket: h.MasterSocket})
 		}
 	}
+	return out
+}
+
+// ProxySQLs are the hostgroups of ProxySQL that follow a cluster.
+func ProxySQLs(f *config.File, cluster string) []publish.Proxy {
+	var out []publish.Proxy
 	for _, p := range f.ProxySQL {
 		if p.Cluster == cluster {
 			out = append(out, publish.ProxySQL{Address: p.Address, User: p.User, Password: p.Password.Reveal(), Writer: p.Writer, Reader: p.Reader})

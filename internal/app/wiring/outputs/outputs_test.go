@@ -101,8 +101,9 @@ writer_hostgroup = 10
 	require.Equal(t, 12*time.Second, f.Etcd.TTL)
 	require.Equal(t, config.ZooKeeper{Servers: []string{"h:2181"}, Prefix: "/lockstep", TTL: 30 * time.Second}, f.ZooKeeper)
 	require.Equal(t, []publish.Proxy{&publish.HAProxy{Socket: "unix:/run/haproxy.sock", Server: "writer/primary"},
-		publish.ProxySQL{Address: "127.0.0.1:6032", User: "admin", Password: "p", Writer: 10}}, Proxies(f, "main"))
-	require.Empty(t, Proxies(f, "other"))
+		publish.ProxySQL{Address: "127.0.0.1:6032", User: "admin", Password: "p", Writer: 10}},
+		append(HAProxies(f, "main"), ProxySQLs(f, "main")...))
+	require.Empty(t, append(HAProxies(f, "other"), ProxySQLs(f, "other")...))
 	stores, closeAll, err := Stores(f)
 	require.NoError(t, err)
 	require.Len(t, stores, 3)
@@ -177,7 +178,7 @@ proxysql = [{cluster = "main", address = "unix:/p", writer_hostgroup = 10, reade
 	require.Equal(t, []publish.Proxy{
 		&publish.HAProxy{Socket: "unix:/s", MasterSocket: "unix:/m", Server: "w/p"},
 		publish.ProxySQL{Address: "unix:/p", User: "admin", Writer: 10, Reader: new(0)},
-	}, Proxies(f, "main"))
+	}, append(HAProxies(f, "main"), ProxySQLs(f, "main")...))
 
 	_, err = config.Parse("x.toml", []byte(strings.NewReplacer("= 0", "= 10", "mysql/master", "a//b").Replace(text)), nil)
 	require.ErrorContains(t, err, "reader_hostgroup = 10: this hostgroup is given twice")
