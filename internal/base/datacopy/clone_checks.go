@@ -149,20 +149,15 @@ func PrepareClone(ctx context.Context, donor, target Server) error {
 	if err := inOrder(ctx, donor.installClone, target.installClone); err != nil {
 		return err
 	}
-	// A target that no option gives the plugin restarts with the donor's mysql.plugin, and must report the result of the clone.
-	if needed, err := target.RegistersClone(ctx); err != nil || !needed {
+	needed, err := target.Query(ctx, "SELECT name FROM mysql.plugin")
+	if err != nil {
 		return err
 	}
-	if registered, err := donor.RegistersClone(ctx); err != nil || registered {
+	missing, err := donor.Unregistered(ctx, names(needed))
+	if err != nil {
 		return err
 	}
-	return donor.addClone(ctx, "INSERT INTO mysql.plugin (name, dl) VALUES ('clone', 'mysql_clone.so')")
-}
-
-// RegistersClone reports whether a MySQL server has the clone plugin in its table mysql.plugin.
-func (s Server) RegistersClone(ctx context.Context) (bool, error) {
-	found, err := s.Query(ctx, "SELECT name FROM mysql.plugin WHERE name='clone'")
-	return len(names(found)) > 0, err
+	return donor.Register(ctx, missing)
 }
 
 func (s Server) installClone(ctx context.Context) error {
@@ -170,18 +165,7 @@ func (s Server) installClone(ctx context.Context) error {
 	if err != nil || len(names(present)) > 0 {
 		return err
 	}
-	return s.addClone(ctx, "INSTALL PLUGIN clone SONAME 'mysql_clone.so'")
-}
-
-func (s Server) addClone(ctx context.Context, statement string) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connectLimit) // super_read_only must be restored
-	defer cancel()
-	var d mysql.Dialect
-	if _, err := s.Query(ctx, d.Unlogged("SET lock_wait_timeout=10", statement)); err != nil {
-		_, _ = s.Query(ctx, d.Reseal()) // a monitor does this too
-		return fmt.Errorf("cannot install the clone plugin %w; use an account with ALL PRIVILEGES ON *.*", err)
-	}
-	return nil
+	return s.changePlugins(ctx, "install the clone plugin", "INSTALL PLUGIN clone SONAME 'mysql_clone.so'")
 }
 
 // checkLimit is how long checkComplete waits for an answer.

@@ -29,6 +29,7 @@ func (p *planner) installClone() {
 	for _, s := range p.members {
 		if clones(p.cfg.Operations, s) && s.Variables["clone_buffer_size"] == "" {
 			p.localStep(s, "install the clone plugin", statements("INSTALL PLUGIN clone SONAME "+sqlquote.OneLine(cloneLibrary)))
+			p.installed = append(p.installed, installation{s.Name, clonePlugin})
 		}
 	}
 }

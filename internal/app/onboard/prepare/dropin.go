@@ -43,7 +43,7 @@ func (p *planner) dropInText(s *Facts) string {
 	for _, library := range p.plugins(s) {
 		text.WriteString("plugin_load_add = " + library + "\n")
 	}
-	for _, v := range slices.Concat(p.rivalPlugins(s), p.dropIn(s), p.commitProgress(s), afterUpgrade(s)) {
+	for _, v := range slices.Concat(p.rivalPlugins(s), p.dropIn(s), p.commitProgress(s), afterUpgrade(s), p.digest(s)) {
 		text.WriteString(optionName(s, v.name) + " = " + v.value + "\n")
 	}
 	return text.String()

@@ -86,6 +86,11 @@ func NewJoinPlan(cfg config.Cluster, n Newcomer, primary inspect.Server, others 
 		p.acknowledgers = []*Facts{s, p.primary}
 		p.installPlugins()
 	}
+	for _, name := range ownPlugins {
+		if p.needsRow(s, name(s)) {
+			p.neededRows = append(p.neededRows, name(s))
+		}
+	}
 	p.members = append(p.members, p.primary)
 	p.settings()
 	p.Steps = slices.DeleteFunc(p.Steps, func(step Step) bool { return step.Server != s.Name })

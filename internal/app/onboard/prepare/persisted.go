@@ -2,6 +2,8 @@ package prepare
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"path"
 	"slices"
 	"strconv"
@@ -27,11 +29,40 @@ type Persister struct {
 
 // set changes a variable that does not depend on the server's role.
 func (f *Facts) set(variable, value string) string {
-	onlySpeed := variable == "max_binlog_size" || variable == f.appliersVariable() && value != "1"
-	if _, persisted := f.Persisted[variable]; f.mySQL() && (persisted || !onlySpeed) {
+	if _, persisted := f.Persisted[variable]; f.mySQL() && (persisted || !f.onlySpeed(setting{variable, value})) {
 		return "SET PERSIST " + variable + "=" + value
 	}
 	return "SET GLOBAL " + variable + "=" + value
+}
+
+func (f *Facts) onlySpeed(v setting) bool {
+	return v.name == "max_binlog_size" || v.name == f.appliersVariable() && v.value != "1"
+}
+
+// persistable lists the settings that prepare makes on a running server.
+func (p *planner) persistable(s *Facts) []setting {
+	return slices.Concat(p.dynamic(s), gtidSettings, s.assignedID())
+}
+
+// MySQL does not show a line of my.cnf that a persisted value hides, so the drop-in has a digest of such lines. report_user holds
+// the digest because it cannot change while the server runs, and has no effect beyond a column of SHOW REPLICAS.
+const (
+	digestVariable = "report_user"
+	digestPrefix   = "lockstep-"
+)
+
+// digest is the drop-in's line that identifies its safety values. An operator's own use of the variable takes precedence.
+func (p *planner) digest(s *Facts) []setting {
+	if now := s.Variables[digestVariable]; !s.mySQL() || now != "" && !strings.HasPrefix(now, digestPrefix) {
+		return nil
+	}
+	sum, persistable := sha256.New(), p.persistable(s)
+	for _, v := range p.dropIn(s) {
+		if slices.Contains(persistable, v) && !s.onlySpeed(v) {
+			sum.Write([]byte(v.name + "=" + v.value + "\n"))
+		}
+	}
+	return []setting{{digestVariable, digestPrefix + hex.EncodeToString(sum.Sum(nil)[:8])}}
 }
 
 // resetPersisted removes the values that contradict the drop-in, and prepare's own values where the drop-in has taken over.
@@ -39,7 +70,7 @@ func (p *planner) resetPersisted() {
 	for _, s := range p.members {
 		// Other steps persist these, if the running server lacks them.
 		rest := slices.DeleteFunc(p.dropIn(s), func(v setting) bool {
-			return s.lacks(v) && slices.Contains(slices.Concat(p.dynamic(s), gtidSettings, s.assignedID()), v)
+			return s.lacks(v) && slices.Contains(p.persistable(s), v)
 		})
 		p.step(s, "remove persisted values that would override the drop-in", append(s.resets(rest), p.handOver(s)...))
 	}
@@ -62,15 +93,23 @@ func (p *planner) handOver(s *Facts) (actions []Action) {
 	if !s.ReadDropIn || !p.loaded(s) {
 		return nil
 	}
-	var kept []string
+	current := slices.Contains(p.digest(s), setting{digestVariable, s.Variables[digestVariable]})
+	var kept, unproven []string
 	for _, v := range p.dropIn(s) {
 		switch {
 		case !strings.EqualFold(s.Persisted[v.name], v.value):
-		case p.ownsPersisted(s, v):
+		case !p.ownsPersisted(s, v):
+			kept = append(kept, v.name)
+		case current, s.onlySpeed(v), slices.Contains(gtidSettings, v): // every drop-in has the last
 			actions = append(actions, resetPersist(v.name))
 		default:
-			kept = append(kept, v.name)
+			unproven = append(unproven, v.name)
 		}
+	}
+	if len(unproven) > 0 {
+		p.note("%s keeps the persisted values of %s, because the drop-in with which it has started may lack them. They override "+
+			"my.cnf until you install the new drop-in (--drop-ins DIR), restart the server and run prepare again.",
+			s.Name, strings.Join(unproven, ", "))
 	}
 	if len(kept) > 0 {
 		p.note("%s keeps the persisted values of %s, which may be yours. An edit of such a line in the drop-in takes effect only "+
@@ -83,7 +122,7 @@ func (p *planner) handOver(s *Facts) (actions []Action) {
 func (p *planner) ownsPersisted(s *Facts, v setting) bool {
 	by := s.Persisters[v.name]
 	switch {
-	case !slices.Contains(slices.Concat(p.dynamic(s), gtidSettings, s.assignedID()), v):
+	case !slices.Contains(p.persistable(s), v):
 		return false
 	case v.name == s.term("slave_net_timeout") && v.value != strconv.Itoa(usualNetTimeout): // prepare only keeps other values
 		return false

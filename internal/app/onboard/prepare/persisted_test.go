@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -33,6 +34,87 @@ func restartedWithDropIns(version string, side *strings.Replacer) *scene {
 		s.Registered, s.LoadedTwice = []string{source, replica}, []string{source, replica}
 	}
 	return c
+}
+
+// withDigests lets the servers run with the digests of the drop-ins that prepare writes now.
+func (c *scene) withDigests(t *testing.T) *scene {
+	t.Helper()
+	plan, err := NewPlan(c.cfg, c.s, c.options)
+	require.NoError(t, err)
+	for _, d := range plan.DropIns {
+		_, digest, found := strings.Cut(d.Text, "\nreport_user = ")
+		require.True(t, found, d.Text)
+		c.s[slices.IndexFunc(c.s, func(f Facts) bool { return f.Name == d.Server })].Variables["report_user"] = strings.TrimSpace(digest)
+	}
+	return c
+}
+
+func TestOutdatedDropInKeepsSafetyValues(t *testing.T) {
+	for name, start := range map[string]func(*scene){
+		"of an earlier release": func(*scene) {},
+		"with --keep-flushing": func(c *scene) {
+			c.options.KeepFlushing = true
+			c.withDigests(t).options.KeepFlushing = false
+		},
+		"of a server that did not acknowledge": func(c *scene) {
+			c.options.Async = true
+			c.withDigests(t).options.Async = false
+		},
+		"and the operator's report_user": func(c *scene) { c.s[1].Variables["report_user"] = "mine" },
+	} {
+		c := restartedWithDropIns("9.7.0", strings.NewReplacer())
+		c.s[1].Persisted["gtid_mode"], c.s[1].Persisters["gtid_mode"] = "ON", Persister{Admin: true, At: preparedAt}
+		start(c)
+		require.ElementsMatch(t, []string{"gtid_mode", "replica_parallel_workers"}, planned(t, c, "RESET PERSIST IF EXISTS "), name)
+		plan, err := NewPlan(c.cfg, c.s, c.options)
+		require.NoError(t, err)
+		require.Regexp(t, "s2 keeps the persisted values of [^.]*sync_binlog, because the drop-in", fmt.Sprint(plan.Notes), name)
+		require.Empty(t, plan.Restarts, name)
+		s2 := plan.DropIns[slices.IndexFunc(plan.DropIns, func(d DropIn) bool { return d.Server == "s2" })]
+		require.True(t, s2.Loaded, name)
+		require.Equal(t, c.s[1].Variables["report_user"] != "mine", strings.Contains(s2.Text, "report_user"), name)
+	}
+}
+
+func TestEveryServerGetsTheRowsThatOneNeeds(t *testing.T) {
+	const insert = "INSERT IGNORE INTO mysql.plugin (name, dl) VALUES "
+	source, replica := "('rpl_semi_sync_source', 'semisync_source.so')", "('rpl_semi_sync_replica', 'semisync_replica.so')"
+	for name, test := range map[string]struct {
+		change func(s3 *Facts)
+		rows   []string
+	}{
+		"all have their drop-ins": {func(*Facts) {}, nil},
+		"s3 has installed one":    {func(s3 *Facts) { s3.Registered = []string{"rpl_semi_sync_replica"} }, []string{replica}},
+		"s3 is about to install both": {func(s3 *Facts) {
+			maps.DeleteFunc(s3.Variables, func(name, _ string) bool { return strings.HasPrefix(name, semiSyncPrefix) })
+		}, []string{source, replica}},
+	} {
+		c := restartedWithDropIns("9.7.0", strings.NewReplacer())
+		for i := range c.s {
+			c.s[i].Registered, c.s[i].LoadedTwice = nil, nil
+		}
+		test.change(&c.s[2])
+		require.Equal(t, test.rows, planned(t, c, insert), name)
+	}
+}
+
+func TestNewcomerNeedsTheRowOfEachPlugin(t *testing.T) {
+	c := restartedWithDropIns("9.7.0", strings.NewReplacer())
+	c.s[0].Variables["rpl_semi_sync_source_enabled"] = "ON"
+	needed := func() []string {
+		n := Newcomer{Facts: c.s[2]}
+		n.ReplicaStatus = &sqlrows.Table{}
+		plan, err := NewJoinPlan(c.cfg, n, c.s[0].Server, serversOf(c.s[:2]), c.options)
+		require.NoError(t, err)
+		return plan.NeededRows()
+	}
+	c.s[2].Variables["clone_buffer_size"] = "4194304" // from my.cnf
+	require.Empty(t, needed())
+	c.s[2].LoadedTwice = nil
+	require.Equal(t, []string{"rpl_semi_sync_source", "rpl_semi_sync_replica"}, needed())
+	c.s[2].Registered, c.s[2].CloneRegistered = nil, true
+	delete(c.s[2].Variables, "rpl_semi_sync_source_enabled")
+	require.Equal(t, []string{"rpl_semi_sync_source", "clone"}, needed())
 }
 
 func TestDropInTakesOver(t *testing.T) {
@@ -63,14 +145,14 @@ func TestDropInTakesOver(t *testing.T) {
 	} {
 		c := restartedWithDropIns("9.7.0", strings.NewReplacer())
 		test.change(&c.s[1], &c.s[2])
-		require.ElementsMatch(t, test.reset, planned(t, c, "RESET PERSIST IF EXISTS "), name)
+		require.ElementsMatch(t, test.reset, planned(t, c.withDigests(t), "RESET PERSIST IF EXISTS "), name)
 		require.Len(t, planned(t, c, "DELETE FROM mysql.plugin WHERE name="), test.plugins, name)
 	}
 }
 
 func TestDropInTakesOverTheOldPlugins(t *testing.T) {
 	for _, version := range []string{"8.0.40", "8.4.0"} {
-		c := restartedWithDropIns(version, strings.NewReplacer("source", "master", "replica", "slave"))
+		c := restartedWithDropIns(version, strings.NewReplacer("source", "master", "replica", "slave")).withDigests(t)
 		require.Contains(t, planned(t, c, "RESET PERSIST IF EXISTS "), "rpl_semi_sync_slave_enabled")
 		require.Equal(t, []string{"'rpl_semi_sync_master'", "'rpl_semi_sync_slave'"}, planned(t, c, "DELETE FROM mysql.plugin WHERE name="))
 	}

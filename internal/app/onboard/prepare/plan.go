@@ -59,6 +59,8 @@ type Plan struct {
 	roles  roles
 	copies []seeding
 	trials []trial
+	// neededRows is set only in a join plan.
+	neededRows []string
 }
 
 // Due are the steps that Apply carries out. The others need a new plan, after these steps or after the restarts.
@@ -112,6 +114,8 @@ type planner struct {
 	newReplicas bool
 	// Settings that are safe for this cluster.
 	strictGTID, rowFormat bool
+	// installed are the plugins that the plan installs.
+	installed []installation
 }
 
 // NewPlan decides what to change. The facts are in the order of cfg.Servers. An error means that
@@ -200,6 +204,7 @@ func (p *planner) plan() error {
 	}
 	p.settings()
 	p.resetPersisted()
+	p.registerPlugins()
 	p.unregisterPlugins()
 	p.explainFlushing()
 	p.explainCrossSite()

@@ -70,6 +70,7 @@ func (p *planner) installPlugins() {
 		for _, side := range pluginSides {
 			if !s.runsPlugin(s.pluginTerm(side)) {
 				install = append(install, installPlugin(s, side))
+				p.installed = append(p.installed, installation{s.Name, s.semiSync(side)})
 			}
 		}
 		for _, name := range s.Registered { // UNINSTALL PLUGIN refuses one that is not loaded

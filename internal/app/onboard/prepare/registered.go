@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
+	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -27,14 +28,39 @@ func (f *Facts) registers(plugin string) bool {
 	return slices.Contains(f.Registered, plugin) || plugin == clonePlugin && f.CloneRegistered
 }
 
-// loadsByOption reports whether a server has started with a plugin, and would have done so without a row in mysql.plugin.
-func (f *Facts) loadsByOption(plugin string) bool {
-	runs := f.Variables[plugin+"_enabled"] != "" || plugin == clonePlugin && f.Variables["clone_buffer_size"] != ""
-	return runs && (!f.registers(plugin) || slices.Contains(f.LoadedTwice, plugin))
+func (f *Facts) runs(plugin string) bool {
+	return f.Variables[plugin+"_enabled"] != "" || plugin == clonePlugin && f.Variables["clone_buffer_size"] != ""
 }
 
-// NeedsDonorsPlugins reports whether a MySQL server would lose a plugin with a clone, unless the donor has registered it.
-func (f *Facts) NeedsDonorsPlugins() bool { return f.mySQL() && !f.loadsByOption(clonePlugin) }
+// loadsByOption reports whether a server has started with a plugin, and would have done so without a row in mysql.plugin.
+func (f *Facts) loadsByOption(plugin string) bool {
+	return f.runs(plugin) && (!f.registers(plugin) || slices.Contains(f.LoadedTwice, plugin))
+}
+
+// needsRow reports whether a server will owe a plugin to its row when the plan has been carried out.
+func (p *planner) needsRow(s *Facts, plugin string) bool {
+	return s.mySQL() && s.runs(plugin) && !s.loadsByOption(plugin) || slices.Contains(p.installed, installation{s.Name, plugin})
+}
+
+// installation is an INSTALL PLUGIN of the plan.
+type installation struct{ server, plugin string }
+
+// NeededRows names the plugins that the server of a join plan would lose with a copy, unless the donor has registered them.
+func (p *Plan) NeededRows() []string { return p.neededRows }
+
+// registerPlugins gives every server the rows that any server needs, because a copy replaces a server's rows with the donor's.
+func (p *planner) registerPlugins() {
+	for _, s := range p.members {
+		var rows []Action
+		for _, name := range ownPlugins {
+			needed := slices.ContainsFunc(p.facts, func(f Facts) bool { return p.needsRow(&f, name(&f)) })
+			if plugin := name(s); needed && s.mySQL() && s.runs(plugin) && !s.registers(plugin) {
+				rows = append(rows, statement(datacopy.Registration(plugin)))
+			}
+		}
+		p.localStep(s, "register the plugins, for a copy to a server without its drop-in", rows)
+	}
+}
 
 // unregisterPlugins waits until no server needs a plugin's row, because a clone replaces a server's rows with those of any other.
 func (p *planner) unregisterPlugins() {

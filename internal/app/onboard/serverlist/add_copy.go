@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/prepare"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
@@ -37,11 +36,6 @@ func (s *setUp) checkCopy(ctx context.Context, v *survey) (err error) {
 	}
 	method := copymethod.Choose(n.Flavor, v.cfg.Operations.RebuildCommand)
 	restarts := len(v.plan.Restarts) > 0 || v.needsRestart()
-	if method == copymethod.Clone && monitorCopies(v.cfg.Operations) && !restarts && n.NeedsDonorsPlugins() {
-		if err := s.checkDonorsPlugins(ctx, v); err != nil {
-			return err
-		}
-	}
 	for _, donor := range s.donors(n.Name) {
 		if err = s.checkDonor(ctx, v.cfg, donor, n.Server.Server, restarts && !s.DryRun); err == nil {
 			s.copy.description = "copy the data to it with " + method.Tool() + ", from a healthy replica if there is one"
@@ -50,25 +44,6 @@ func (s *setUp) checkCopy(ctx context.Context, v *survey) (err error) {
 		}
 	}
 	return err
-}
-
-// checkDonorsPlugins refuses a server without its drop-in if a clone could restart it without the plugins.
-func (s *setUp) checkDonorsPlugins(ctx context.Context, v *survey) error {
-	for _, donor := range s.donors(v.server.Name) {
-		server, err := asCopied(s.Cluster(), donor.Name, s.access)
-		if err != nil {
-			return err
-		}
-		if registered, err := server.RegistersClone(ctx); err == nil && !registered { // the account may be unknown there
-			if err := s.saveDropIn(v.plan); err != nil {
-				return err
-			}
-			s.Report.DropIn(v.plan.DropIns[0].Text)
-			return cmderr.Refusef("%s would have no plugins after a clone of %s, which loads them from its my.cnf: "+
-				"add the lines above to the my.cnf of %[1]s, restart it and repeat the command", v.server.Name, donor.Name)
-		}
-	}
-	return nil
 }
 
 func (s *setUp) checkDonor(ctx context.Context, cfg config.Cluster, donor, n topology.Server, try bool) error {

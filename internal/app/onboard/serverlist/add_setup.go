@@ -42,6 +42,7 @@ var setUpSteps = []struct {
 	do  func(*setUp, context.Context) error
 }{
 	{(*survey).needsRestart, (*setUp).restart},
+	{(*survey).needsPluginRows, (*setUp).registerPlugins},
 	{(*survey).needsRemoval, (*setUp).removeReinstalled},
 	{(*survey).needsSettings, (*setUp).applyPlan},
 	{(*survey).needsOwnCopy, (*setUp).copyData},
@@ -73,6 +74,9 @@ func (v *survey) attachAction() members.Action {
 
 // describe lists what the set-up changes.
 func (v *survey) describe() (steps []string) {
+	if v.needsPluginRows() && !v.needsRestart() {
+		steps = append(steps, "register the plugins on the members that load them only from my.cnf")
+	}
 	if v.reinstalled {
 		steps = append(steps, "remove "+v.server.Name+", because it is empty")
 	}
