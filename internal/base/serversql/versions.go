@@ -8,9 +8,9 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// tested lists the release series. A test compares it with the Makefile and the manual.
+// tested lists the release series. A test compares it with the Makefile and the manual. Of MySQL 8.4, only a fork was tested.
 var tested = map[topology.Flavor][]string{
-	topology.MariaDB: {"10.5", "10.11", "11.8"},
+	topology.MariaDB: {"10.5", "10.11", "11.4", "11.8"},
 	topology.MySQL:   {"8.0", "9.7"},
 }
 

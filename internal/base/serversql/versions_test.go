@@ -2,6 +2,7 @@ package serversql
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,11 +12,11 @@ import (
 )
 
 func TestUntested(t *testing.T) {
-	require.Empty(t, UntestedVersions("10.11.9-MariaDB-log", "8.0.45", "9.7.1", ""))
-	notes := UntestedVersions("8.4.3-3", "8.4.6", "11.4.5-MariaDB")
+	require.Empty(t, UntestedVersions("10.11.9-MariaDB-log", "11.4.5-MariaDB", "8.0.45", "9.7.1", ""))
+	notes := UntestedVersions("8.4.3-3", "8.4.6", "10.6.18-MariaDB")
 	require.Len(t, notes, 2)
 	require.Contains(t, notes[0], "not been tested on MySQL 8.4, only on 8.0, 9.7")
-	require.Contains(t, notes[1], "not been tested on MariaDB 11.4")
+	require.Contains(t, notes[1], "not been tested on MariaDB 10.6")
 }
 
 func TestTestedVersionsAreThoseOfTheSuite(t *testing.T) {
@@ -25,10 +26,14 @@ func TestTestedVersionsAreThoseOfTheSuite(t *testing.T) {
 		return string(text)
 	}
 	mariaDB, mySQL := tested[topology.MariaDB], tested[topology.MySQL]
-	fromSource, packaged := mySQL[0], mySQL[1:] // Debian has no package of the oldest series
-	require.Contains(t, read("../../../docs/reference/versions.md"), "MySQL "+fromSource+" was built from source")
+	manual := read("../../../docs/reference/versions.md")
+	packaged := func(product string, series []string) []string { // Debian has no package of the others
+		return slices.DeleteFunc(slices.Clone(series), func(s string) bool {
+			return strings.Contains(manual, product+" "+s+" was built from source")
+		})
+	}
 	require.Contains(t, read("../../../Makefile"),
-		"\nVERSIONS ?= "+strings.Join(mariaDB, " ")+" mysql-"+strings.Join(packaged, " mysql-")+"\n")
+		"\nVERSIONS ?= "+strings.Join(packaged("MariaDB", mariaDB), " ")+" mysql-"+strings.Join(packaged("MySQL", mySQL), " mysql-")+"\n")
 	require.Contains(t, read("../../../README.md"), "MariaDB "+strings.Join(mariaDB, ", ")+" and MySQL "+strings.Join(mySQL, ", "))
 }
 
