@@ -40,7 +40,6 @@ func startProxySQL(t *testing.T) *proxySQL {
 mysql_variables={ interfaces=%q connect_timeout_server_max=120000 }
 `, p.adminAddr, p.addr), 0o600))
 	var log strings.Builder
-	//nolint:gosec // whoever runs the tests names the program
 	cmd := exec.CommandContext(context.Background(), os.Getenv(proxySQLEnv), "--foreground", "--no-version-check", "-c", config, "-D", dir)
 	cmd.Stdout, cmd.Stderr = &log, &log
 	require.NoError(t, testdb.StartTied(cmd))

@@ -150,8 +150,9 @@ func (c *converter) automation(t *draft.Table, m *section) (automatic bool) {
 		t.Add(k.name, draft.Bool(k.on), "")
 		automatic = automatic || k.on
 	}
-	t.Add("auto_ack_after", draft.String("2m"), "Unlike MaxScale, Lockstep blocks a second automatic failover for an hour (failover_block). "+
-		"This ends the block once all servers have been healthy for this long.")
+	t.Add("auto_ack_after", draft.String("2m"),
+		"Unlike MaxScale, Lockstep blocks a second automatic failover for an hour (failover_block). "+
+			"This ends the block once all servers have been healthy for this long.")
 	return automatic
 }
 
