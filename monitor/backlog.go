@@ -3,6 +3,7 @@ package monitor
 import (
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -27,8 +28,8 @@ const noteThrottling = "writes are slowed, because the replicas' backlog has exc
 
 // addBacklog needs the forecast in v.Operations.
 func (b *viewBuilder) addBacklog(v *View, s *snapshot.Snapshot, primary int) {
-	saved := b.store.State().GroupCommit
-	v.Notes = append(v.Notes, delayNotes(s.Servers, saved)...)
+	state := b.store.State()
+	v.Notes = append(v.Notes, throttleNotes(s.Servers, state)...)
 	limit, meter := b.env.Policy.MaxCatchUp, &b.planner.Backlog
 	if limit <= 0 {
 		*meter = throttle.Meter{}
@@ -36,18 +37,22 @@ func (b *viewBuilder) addBacklog(v *View, s *snapshot.Snapshot, primary int) {
 	}
 	*meter = meter.Next(throttle.Input{
 		Now: s.Now, Interval: s.Timing.Interval, Limit: limit, Replicas: applyingSuccessors(s.Servers, s.Graph, primary, v.Operations),
-		Delayed: primary >= 0 && throttle.CommitDelayOf(&s.Servers[primary], saved).Added() > 0,
+		Delayed: primary >= 0 && throttle.CommitDelayOf(&s.Servers[primary], state.GroupCommit).Added() > 0,
 	})
 	if v.Backlog = BacklogView(meter.Signal); v.Backlog.Throttling {
 		v.Notes = append(v.Notes, noteThrottling)
 	}
 }
 
-// delayNotes names the servers that show a monitor's commit delay.
-func delayNotes(servers []topology.Server, saved map[string]topology.GroupCommit) (notes []string) {
+// throttleNotes names the servers that show a monitor's commit delay or speed limit.
+func throttleNotes(servers []topology.Server, state *store.State) (notes []string) {
 	for i := range servers {
-		if s := throttle.CommitDelayOf(&servers[i], saved); servers[i].Up() && s.Changed() {
-			notes = append(notes, servers[i].Name+" delays its commits for max_catch_up; its own settings are "+s.OwnText())
+		sv := &servers[i]
+		if s := throttle.CommitDelayOf(sv, state.GroupCommit); sv.Up() && s.Changed() {
+			notes = append(notes, sv.Name+" delays its commits for max_catch_up; its own settings are "+s.OwnText())
+		}
+		if s := throttle.SpeedLimitOf(sv, state.SpeedLimits); sv.Up() && s.Changed() {
+			notes = append(notes, sv.Name+" reads the binary log slowly for max_catch_up; its own setting is "+s.OwnText())
 		}
 	}
 	return notes
@@ -64,7 +69,7 @@ func applyingSuccessors(servers []topology.Server, g topology.Graph, primary int
 			continue
 		}
 		out = append(out, throttle.Replica{Name: s.Name, At: s.SentAt, Applied: s.SlavePos, Backlog: s.Unapplied(link),
-			Excused: s.Locked || s.Activity.Backup || s.Activity.Blocked})
+			Read: topology.LogPosition{File: link.ReadFile, Offset: link.ReadPos}, Excused: s.Locked || s.Activity.Backup || s.Activity.Blocked})
 	}
 	return out
 }

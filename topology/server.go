@@ -211,6 +211,9 @@ type Replication struct {
 	ReadAhead bool
 	// RelayLogEmpty is set if a MariaDB replica has received nothing since it discarded its relay log.
 	RelayLogEmpty bool
+	// Queueing is set while a MariaDB replica has received an event and not written it to its relay log. It waits in that
+	// state for as long as read_binlog_speed_limit requires.
+	Queueing bool
 	// ReadFile and ReadPos are how far it has read its source's binary log.
 	ReadFile string
 	ReadPos  uint64
@@ -391,6 +394,8 @@ type Server struct {
 	SemiSync         SemiSync
 	Durability       Durability
 	GroupCommit      GroupCommit
+	// ReadSpeedLimit is MariaDB's read_binlog_speed_limit in KiB a second; zero for none.
+	ReadSpeedLimit uint64
 	// StopTakes is how long it may take to stop receiving from a source whose host has
 	// gone away; zero where the version does it at once.
 	StopTakes   time.Duration

@@ -94,7 +94,7 @@ func variableRow() map[string]string {
 		"gtid_binlog_state": "0-2-3,0-1-7", "gtid_domain_id": "3", "gtid_strict_mode": "1", "log_bin": "1", "log_slave_updates": "OFF",
 		"binlog_format": "ROW", "semi_sync_primary": "ON", "semi_sync_timeout": "10000", "semi_sync_wait_point": "AFTER_SYNC",
 		"semi_sync_wait_no_slave": "0", "semi_sync_replica": "0", "net_timeout": "60", "instance": "db1:3306 /var/lib/mysql/",
-		"sync_binlog": "1", "flush_log": "3", "group_count": "0", "group_micros": "100000",
+		"sync_binlog": "1", "flush_log": "3", "group_count": "0", "group_micros": "100000", "speed_limit": "507",
 	}
 }
 
@@ -113,6 +113,7 @@ func TestParseVariables(t *testing.T) {
 	require.Equal(t, topology.No, s.LogReplicaWrites)
 	require.Equal(t, topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 10 * time.Second, WaitPoint: "AFTER_SYNC"}, s.SemiSync)
 	require.Equal(t, "db1:3306 /var/lib/mysql/", s.Instance)
+	require.Equal(t, uint64(507), s.ReadSpeedLimit)
 	require.Zero(t, s.StopTakes)
 	s.Version, _ = topology.ParseVersion("11.8.9-MariaDB")
 	require.NoError(t, ParseVariables(&s, result(variableRow()).Row(0)))

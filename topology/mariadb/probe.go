@@ -48,6 +48,7 @@ var variables = []struct{ column, expression string }{
 	{"flush_log", "@@global.innodb_flush_log_at_trx_commit"},
 	{"group_count", "@@global.binlog_commit_wait_count"},
 	{"group_micros", "@@global.binlog_commit_wait_usec"},
+	{"speed_limit", "@@global.read_binlog_speed_limit"},
 	{"net_timeout", "@@global.slave_net_timeout"},
 	{"instance", "CONCAT(@@hostname,':',@@port,' ',@@datadir)"},
 }
@@ -109,6 +110,7 @@ func ParseVariables(s *topology.Server, row sqlrows.Row) error {
 		WaitNoReplica: p.Flag("semi_sync_wait_no_slave") == topology.Yes,
 	}
 	s.GroupCommit = topology.GroupCommit{Count: p.Number("group_count"), Micros: p.Number("group_micros")}
+	s.ReadSpeedLimit = p.Number("speed_limit")
 	s.Durability = ParseDurability(row, Truncates(*s, ""))
 	if StopAwaitsConnect(s.Version) {
 		s.StopTakes = time.Duration(min(p.Number("net_timeout"), 1<<30)) * time.Second
@@ -143,6 +145,7 @@ func ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 			TLSOptions:     sourcetls.Parse(row.String, "Master"),
 			ReadAhead:      ReadAhead(row, "Master"),
 			RelayLogEmpty:  relayLogEmpty(row),
+			Queueing:       strings.HasPrefix(row.String("Slave_IO_State"), "Queueing"),
 			ReadFile:       row.String("Master_Log_File"),
 			ReadPos:        p.Number("Read_Master_Log_Pos"),
 			Applied:        Applied(row, "Master"),

@@ -3,6 +3,7 @@ package throttle
 import (
 	"time"
 
+	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
@@ -46,6 +47,8 @@ type Replica struct {
 	Applied gtid.Position
 	// Backlog counts the transactions that it has received and not applied.
 	Backlog uint64
+	// Read is how far it has read its source's binary log.
+	Read topology.LogPosition
 	// Excused is true if other work, such as a backup, slows it down. Writes are not slowed for its sake.
 	Excused bool
 }
@@ -75,6 +78,8 @@ type progress struct {
 	length time.Duration
 	// applies and receives are transactions per second. applies is zero until it is known.
 	applies, receives float64
+	// size is the mean size in bytes of the transactions that it has received; zero until it is known.
+	size float64
 	// busy is true if the replica had work throughout, and so showed its speed. Otherwise it may have shown only how
 	// fast its source wrote, or how long one statement took.
 	busy bool
@@ -115,9 +120,12 @@ func (p progress) after(r Replica) progress {
 		p.stalled = true
 		return p
 	}
-	next := progress{Replica: r, length: length, applies: applied / length.Seconds()}
+	next := progress{Replica: r, length: length, applies: applied / length.Seconds(), size: p.size}
 	next.busy = !p.stalled && float64(p.Backlog) >= max(applied/4, inFlight)
 	next.receives = max(applied+float64(r.Backlog)-float64(p.Backlog), 0) / length.Seconds()
+	if r.Read.File == p.Read.File && r.Read.Offset > p.Read.Offset && next.receives > 0 {
+		next.size = float64(r.Read.Offset-p.Read.Offset) / (next.receives * length.Seconds())
+	}
 	if p.busy || next.applies < p.applies { // else the higher rate is the better estimate
 		next.applies = p.applies + smoothing*(next.applies-p.applies)
 	}

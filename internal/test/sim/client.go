@@ -10,6 +10,7 @@ import (
 // where to.
 type write struct {
 	bulk  bulk
+	size  uint64 // of its only event, in bytes; zero except in tests of the speed limit
 	c     *cluster
 	from  *instance
 	sent  time.Duration

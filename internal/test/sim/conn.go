@@ -476,7 +476,7 @@ func (s *server) fill(sv *topology.Server, local func(time.Duration) time.Durati
 	sv.StrictMode, sv.LogBin, sv.LogReplicaWrites, sv.BinlogFormat = topology.TriOf(s.strict), topology.Yes, topology.Yes, "ROW"
 	sv.SemiSync = topology.SemiSync{Known: true, PrimaryOn: s.semi.primary, ReplicaOn: s.semi.replica, Timeout: 365 * 24 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}
 	sv.Durability, sv.ReplicationKnown = s.durability(), true
-	sv.GroupCommit = s.groupCommit()
+	sv.GroupCommit, sv.ReadSpeedLimit = s.groupCommit(), s.speedLimit()
 	sv.Replication = make([]topology.Replication, len(s.links))
 	for i, l := range s.links {
 		sv.Replication[i] = l.status()

@@ -27,7 +27,7 @@ func (s *server) exit(why string, settleData func()) {
 		s.end(ses, why)
 	}
 	settleData()
-	s.groupCommitSet = nil
+	s.throttleSet = nil
 	for _, l := range s.links {
 		l.disconnect()
 		l.orders = nil

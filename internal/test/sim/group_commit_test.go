@@ -29,7 +29,7 @@ func delayedCluster(t *testing.T, flavor string) *overload {
 		return nil
 	}
 	p, own := o.servers[0], operatorsGroupCommit
-	p.groupCommitSet = map[string]uint64{
+	p.throttleSet = map[string]uint64{
 		"binlog_commit_wait_count": own.Count, "binlog_group_commit_sync_no_delay_count": own.Count,
 		"binlog_commit_wait_usec": own.Micros, "binlog_group_commit_sync_delay": own.Micros,
 	}
@@ -115,7 +115,7 @@ func TestValueSetDuringACommitDelayIsKept(t *testing.T) {
 	} {
 		o := delayedCluster(t, "MariaDB")
 		p := o.servers[0]
-		p.groupCommitSet[variable] = 20
+		p.throttleSet[variable] = 20
 		o.pass(6 * time.Second)
 		require.NotEqual(t, want, p.groupCommit(), "the delay begins again")
 		o.writing = false

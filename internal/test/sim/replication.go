@@ -55,6 +55,9 @@ type source struct {
 	killedUntil time.Duration
 	// chunks counts the events that it has of a large commit.
 	chunks uint32
+	// read sums the sizes of the writes that it has received.
+	read   uint64
+	budget readBudget
 }
 
 // reconnect is MASTER_CONNECT_RETRY, unless a test sets another one.
@@ -62,7 +65,7 @@ const reconnect = time.Second
 
 func (l *source) disconnect() {
 	l.connected, l.flying, l.trying, l.ending = false, false, 0, false
-	l.searching = false
+	l.searching, l.budget = false, readBudget{}
 	l.epoch++
 }
 
@@ -155,7 +158,8 @@ func (l *source) beat(epoch int) {
 		if l.epoch != epoch || !l.connected {
 			return
 		}
-		if l.s.running() && l.from.running() && l.from.boots == l.boots && l.s.c.net.open(&l.from.node, &l.s.node) {
+		reads := l.s.running() && !l.budget.queueing
+		if reads && l.from.running() && l.from.boots == l.boots && l.s.c.net.open(&l.from.node, &l.s.node) {
 			l.beats++
 		}
 		l.beat(epoch)
@@ -223,13 +227,17 @@ func (l *source) pump() {
 			s.c.w.after(chunk, arrive)
 			return
 		}
+		if wait := l.waitForBudget(); wait > 0 {
+			s.c.w.after(wait, arrive)
+			return
+		}
 		l.flying = false
 		if l.cursor >= len(l.from.log) {
 			return
 		}
 		g, w := l.from.log[l.cursor], l.from.data.rows[l.cursor]
 		l.cursor++
-		l.received = g
+		l.received, l.read = g, l.read+w.size
 		switch {
 		case l.ring && g.Server == s.id:
 			if len(l.relay) == 0 {
@@ -396,14 +404,15 @@ func (l *source) dropRelay() {
 
 func (l *source) status() topology.Replication {
 	r := topology.Replication{Name: l.name, Host: l.host, Port: 3306, SourceServerID: l.sourceID, IO: "No", SQL: "No",
-		Received: position(l.received), UsesGTID: true, IOErrno: l.errno, IOError: l.errtext, Heartbeats: l.beats}
+		Received: position(l.received), UsesGTID: true, IOErrno: l.errno, IOError: l.errtext, Heartbeats: l.beats,
+		Queueing: l.budget.queueing}
 	if l.s.filtered() {
 		r.Filtered, r.Filters = true, []string{filterRule}
 	}
 	if l.searching {
 		r.ReadPos = 4
 	} else if l.sourceID != 0 {
-		r.ReadFile, r.ReadPos = binlogName(l.boots), uint64(l.chunks)*chunkSent
+		r.ReadFile, r.ReadPos = binlogName(l.boots), l.read+uint64(l.chunks)*chunkSent
 	}
 	if r.SQLErrno, r.RelayLogEmpty = l.failed, l.emptied; l.s.c.opt.MySQL {
 		r.Received, r.RelayLogEmpty = gtid.PositionOfSet(l.retrieved), false

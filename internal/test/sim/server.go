@@ -186,8 +186,8 @@ type server struct {
 	rotations uint64
 	closedLog closedLog
 	sync      binlogSync
-	// groupCommitSet are the group commit variables that have been set since the start.
-	groupCommitSet map[string]uint64
+	// throttleSet are the variables of the commit delay and the speed limit that have been set since the start.
+	throttleSet map[string]uint64
 	search         gtidSearch
 	large          largeCommit
 	duties         duties

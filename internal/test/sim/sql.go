@@ -332,7 +332,7 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 	if !ses.repeats {
 		s.logf("%s: %s", ses.owner, sql)
 	}
-	if s.setGroupCommit(sql) {
+	if s.setThrottle(sql) {
 		return 0, nil
 	}
 	if took, known := s.syncStatement(ses, sql, out); known {

@@ -131,7 +131,11 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	if s.Election.Quick || l.store.Unknown(s) {
 		// An unsettled majority only replaces a dead or fenced primary. Without the state, only an operator's commands run.
 		l.startFailover(ctx, x)
-		return l.advance(ctx, x)
+		again = l.advance(ctx, x)
+		if s.Election.Quick {
+			l.repair(ctx, x, l.repairInput(x.Snapshot), repair.RemoveSpeedLimit) // it would slow the successor's commits
+		}
+		return again
 	}
 	rebuild.ReviewOrphans(l.env, l.store, s, l.runner.On)
 	l.startFailover(ctx, x)
@@ -143,7 +147,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 		l.runner.Persist(ctx, x)
 	}
 	again = l.advance(ctx, x)
-	l.repair(ctx, x, l.repairInput(x.Snapshot), repair.RemoveCommitDelay, repair.DelayCommits)
+	l.repair(ctx, x, l.repairInput(x.Snapshot), repair.RemoveSpeedLimit, repair.RemoveCommitDelay, repair.DelayCommits, repair.LimitSpeed)
 	if l.runner.Moving() || x.Snapshot.Primary.Current != s.Primary.Current {
 		return again // the probes are older than the new primary
 	}
@@ -196,7 +200,7 @@ func (l *Leader) Stop(ctx context.Context) {
 	x := l.term.x
 	in := l.repairInput(x.Snapshot)
 	in.Stopping = true
-	l.repair(ctx, x, in, repair.RestoreMaxConnections, repair.RemoveCommitDelay)
+	l.repair(ctx, x, in, repair.RestoreMaxConnections, repair.RemoveSpeedLimit, repair.RemoveCommitDelay)
 	l.term.healer.Stop()
 	if s := x.Snapshot; s.Election.Role == election.Primary && s.Serving() && !s.Lockless() && l.runner.Current() == nil {
 		l.store.Handoff.Record(s.Primary.Current)

@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/repair"
@@ -22,6 +23,11 @@ func (l *Leader) repairInput(s *snapshot.Snapshot) *repair.Input {
 		Operating: l.runner.Current() != nil, Joining: l.runner.Joining(), CommitsWaiting: l.planner.Checks.CommitsWaiting(),
 		HarmlessErrant: l.planner.Checks.HarmlessErrant(), EpochLags: l.store.Epoch.Lags(s), StalePositions: l.planner.Checks.StalePositions(),
 		Moving: l.runner.Moving(), Backlog: l.planner.Backlog, GroupCommitShared: l.store.GroupCommit.Shared(s),
+		SpeedLimitsShared: l.store.SpeedLimits.Shared(s), AcknowledgersKnown: l.planner.Checks.Acks.CountedAt() != 0,
+	}
+	if in.Moving {
+		phase, _ := l.runner.Current().Draining()
+		in.Holding = phase == presence.Hold
 	}
 	if l.term != nil {
 		in.Attempts, in.ReadOnly = l.term.attempts, l.term.readOnly

@@ -93,7 +93,7 @@ type replicaReception struct {
 }
 
 // receptionOf reports as lacking that server i is a lossless semi-sync primary, and that each of its replicas
-// answers, tries to receive, and lacks a commit.
+// answers, tries to receive, and lacks a commit. A replica that holds an event back for its speed limit is not cut off.
 func receptionOf(s *snapshot.Snapshot, i int) (r replicaReception, lacking bool) {
 	p, replicas := &s.Servers[i], s.Graph.Replicas(i, false)
 	if !s.Rows[i].Answered || p.ReadOnly != topology.No || p.SemiSync.Weakness() != "" {
@@ -102,7 +102,7 @@ func receptionOf(s *snapshot.Snapshot, i int) (r replicaReception, lacking bool)
 	r = replicaReception{connected: true, probedAt: p.SentAt}
 	for _, j := range replicas {
 		replica, link := &s.Servers[j], topology.LinkTo(s.Servers, s.Graph, i, j)
-		if !replica.Up() || link.IO == "No" || !lacksCommit(link, p) {
+		if !replica.Up() || link.IO == "No" || link.Queueing || !lacksCommit(link, p) {
 			return r, false
 		}
 		r.received += fmt.Sprintln(p.StartedAt, replica.StartedAt, link.ReadFile, link.ReadPos, link.Received, link.Heartbeats)

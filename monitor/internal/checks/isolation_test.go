@@ -50,6 +50,7 @@ func TestWhenAPrimaryIsIsolated(t *testing.T) {
 		"cut off in a search":     {func(m *moment) { m.wait = during(m, 0, 5*time.Second, waitsForSearch) }, 8500 * time.Millisecond},
 		"heartbeats arrive":       {func(m *moment) { m.link.Heartbeats = uint64(m.passed / time.Second) }, never},
 		"a backlog arrives":       {func(m *moment) { m.link.ReadPos = uint64(m.passed / time.Second) }, never},
+		"a speed limit":           {func(m *moment) { m.link.Queueing = true }, never},
 		"a replica has all":       {func(m *moment) { m.link.Received = position("0-1-9") }, never},
 		"a replica is stopped":    {func(m *moment) { m.link.IO = map[bool]string{true: "Yes", false: "No"}[m.passed < time.Second] }, never},
 		"a replica is starting":   {func(m *moment) { m.link.IO = "Connecting" }, never},

@@ -18,6 +18,7 @@ import (
 //     the write probe itself moves them.
 //   - While it is synced: nothing, because a slow fsync looks like a hung one.
 //   - While it waits for acknowledgements: the read positions of the semi-sync replicas that lack it. They move once for each event.
+//     A MariaDB replica with read_binlog_speed_limit waits out a large event before its position moves, and shows that it does.
 //
 // Progress cancels the failed probes so far, and earns no extra time.
 
@@ -156,7 +157,7 @@ func (g *progress) receiving(s *snapshot.Snapshot, i int, logged bool) bool {
 		case link.IO != "Yes":
 		case !lacksCommit(link, p):
 			complete++
-		case r.advancedAt != 0 && s.Now-r.advancedAt < s.Timing.Interval:
+		case link.Queueing, r.advancedAt != 0 && s.Now-r.advancedAt < s.Timing.Interval:
 			advancing++
 		}
 	}

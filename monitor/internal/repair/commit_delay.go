@@ -23,16 +23,28 @@ func (in *Input) mayDelay(sv *topology.Server) bool {
 	return enabled && sv.Name == in.Primary.Current && in.Serving() && in.available(sv)
 }
 
-// wantedDelay stays far below the timeout, so that no write of a monitor is taken for a stall.
+// delayCeiling is far below the timeout, so that no write of a monitor is taken for a stall.
+func (in *Input) delayCeiling(s throttle.CommitDelay) time.Duration {
+	return max(min(throttle.MaxDelay, in.Timing.Timeout/10)-s.Base(), 0)
+}
+
+// delaySpent reports whether the delay of a server is at its ceiling, apart from the rounding for the mark.
+func (in *Input) delaySpent(sv *topology.Server) bool {
+	s := throttle.CommitDelayOf(sv, in.State.GroupCommit)
+	return s.Added() > 0 && s.Add(in.delayCeiling(s)) == ""
+}
+
 func (in *Input) wantedDelay(s throttle.CommitDelay) time.Duration {
 	if s.Changed() && s.Added() == 0 {
 		return 0 // an operator has set one variable; the other is restored first
 	}
-	ceiling := max(min(throttle.MaxDelay, in.Timing.Timeout/10)-s.Base(), 0)
-	if in.Moving {
-		return in.Backlog.DrainingDelay(s.Added(), ceiling)
+	switch {
+	case in.speedIsLimited(): // only one of the two is steered at a time
+		return s.Added()
+	case in.Moving:
+		return in.Backlog.DrainingDelay(s.Added(), in.delayCeiling(s))
 	}
-	return in.Backlog.CommitDelay(s.Added(), ceiling)
+	return in.Backlog.CommitDelay(s.Added(), in.delayCeiling(s))
 }
 
 func planDelay(in *Input) []Fix {
@@ -84,8 +96,11 @@ func (in *Input) delayEnds(sv *topology.Server, s throttle.CommitDelay) bool {
 }
 
 func (in *Input) delayFix(sv *topology.Server, sql string) Fix {
+	return in.throttleFix(sv, sql, Log{Event: "commit_delay_failed", Message: "the group commit delay could not be changed"})
+}
+
+func (in *Input) throttleFix(sv *topology.Server, sql string, failed Log) Fix {
 	call := in.call(sv, sql)
-	call.Patience = in.Timing.Interval / 4 // a primary that freezes just now must not hold up the tick
-	return Fix{Call: call, RetryFailed: 2 * in.Timing.Interval,
-		LogFailed: Log{Event: "commit_delay_failed", Message: "the group commit delay could not be changed"}}
+	call.Patience = in.Timing.Interval / 4 // a server that freezes just now must not hold up the tick
+	return Fix{Call: call, RetryFailed: 2 * in.Timing.Interval, LogFailed: failed}
 }

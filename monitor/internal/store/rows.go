@@ -31,7 +31,8 @@ type Rows struct {
 	Stops  StopsRow
 	Raised RaisedRow
 
-	GroupCommit GroupCommitRow
+	GroupCommit OwnValuesRow[topology.GroupCommit]
+	SpeedLimits OwnValuesRow[uint64]
 
 	Intact   IntactRow
 	Partials PartialsRow
@@ -82,6 +83,7 @@ func (r *Rows) register(st *Store) {
 	r.Raised.register(st, "connections", work, r.Raised.apply)
 
 	r.GroupCommit.register(st, "group commit", 0, into(&s.GroupCommit))
+	r.SpeedLimits.register(st, "speed limits", 0, into(&s.SpeedLimits))
 
 	r.Intact.register(st, "intact", earliest, r.Intact.apply)
 	r.Partials.register(st, "partials", earliest|premise, r.Partials.apply)

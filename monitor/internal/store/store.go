@@ -60,6 +60,8 @@ type State struct {
 	UnloggedCauses evidence.UnloggedCauses
 	// GroupCommit has the operator's own values of each server whose commits a monitor may have delayed.
 	GroupCommit map[string]topology.GroupCommit
+	// SpeedLimits has the operator's own read_binlog_speed_limit of each server that a monitor may have limited.
+	SpeedLimits map[string]uint64
 	// WroteAt is when the table was last written; zero for never.
 	WroteAt time.Duration
 }

@@ -3,7 +3,16 @@ package main
 // catchUpMutants break the rules that take back the settings with which a catch-up is shortened.
 var catchUpMutants = []mutant{
 	{"any monitor restores the operator's group commit settings", test{sim, "TestMonitorIsKilledWhileCommitsAreDelayed"}, []edit{
-		{"monitor/internal/store/group_commit.go", "r.set(next)", "r.take(next, 0)"},
+		{"monitor/internal/store/own_values.go", "r.set(next)", "r.take(next, 0)"},
+	}},
+	{"any monitor restores the operator's speed limit", test{sim, "TestMonitorStopsWhileTheSpeedIsLimited"}, []edit{
+		{"monitor/internal/store/own_values.go", "r.set(next)", "r.take(next, 0)"},
+	}},
+	{"a replica that waits out a large event is not cut off", test{sim, "TestLargeEventUnderASpeedLimitIsNoFailure"}, []edit{
+		{"monitor/internal/checks/isolation.go", " || link.Queueing", ""},
+	}},
+	{"a replica that waits out a large event makes progress", test{sim, "TestLargeEventUnderASpeedLimitIsNoFailure"}, []edit{
+		{"monitor/internal/checks/progress.go", "case link.Queueing, ", "case "},
 	}},
 	{"a relaxed server restores sync_binlog by itself", test{sim, "TestServerRestoresSyncBinlogWithoutAMonitor"}, []edit{
 		{"internal/base/serversql/sync_binlog.go", `wait + ";" + restore +`, "wait +"},

@@ -4,17 +4,17 @@ import (
 	"maps"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// GroupCommitRow stores State.GroupCommit. An entry outlasts the delay, so an overload causes no writes.
-type GroupCommitRow struct {
-	single[map[string]topology.GroupCommit]
+// OwnValuesRow stores, by server, the operator's values of variables that a monitor changes for max_catch_up. An entry
+// outlasts the change, so a further overload causes no writes.
+type OwnValuesRow[T comparable] struct {
+	single[map[string]T]
 }
 
 // Record saves the operator's values of a server.
-func (r *GroupCommitRow) Record(server string, own topology.GroupCommit) {
-	next := map[string]topology.GroupCommit{}
+func (r *OwnValuesRow[T]) Record(server string, own T) {
+	next := map[string]T{}
 	maps.Copy(next, r.value)
 	next[server] = own
 	r.set(next)
@@ -22,7 +22,7 @@ func (r *GroupCommitRow) Record(server string, own topology.GroupCommit) {
 
 // Shared reports whether a monitor that takes over would read the row: the primary has it, and so have most of the
 // servers that are up.
-func (r *GroupCommitRow) Shared(s *snapshot.Snapshot) bool {
+func (r *OwnValuesRow[T]) Shared(s *snapshot.Snapshot) bool {
 	up, current := 0, 0
 	for i := range s.Servers {
 		if sv := &s.Servers[i]; sv.Up() {
