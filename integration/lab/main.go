@@ -75,9 +75,10 @@ func command(ctx context.Context, args []string) (err error) {
 	flags := flag.NewFlagSet("lab", flag.ExitOnError)
 	names := flags.String("scenario", "", "comma-separated scenarios to run (default all); 'list' prints them; "+
 		productionName+" takes one large cluster through three faults; "+
+		crowdName+" starts many daemons at once; "+
 		powerName+" cuts the power of whole clusters; "+
 		"switchover, reboot and daemon-restart count what clients notice of -repeat events")
-	scale := flags.Int("scale", 100, "size of the scenario "+productionName+", in percent")
+	scale := flags.Int("scale", 100, "size of the scenarios "+productionName+" and "+crowdName+", in percent")
 	var b batch
 	flags.IntVar(&b.repeat, "repeat", 1, "number of runs per scenario")
 	flags.IntVar(&b.parallel, "parallel", 6, "number of clusters to run concurrently")
@@ -135,11 +136,13 @@ func command(ctx context.Context, args []string) (err error) {
 	if err := l.build(ctx, dir); err != nil {
 		return err
 	}
-	if *names == powerName {
+	switch *names {
+	case powerName:
 		return l.measurePower(ctx, b, *results)
-	}
-	if *names == productionName {
+	case productionName:
 		return l.measureProduction(ctx, productionAt(*scale), b, *results)
+	case crowdName:
+		return l.measureCrowd(ctx, max(crowdDaemons**scale/100, 1), b.repeat)
 	}
 	if isPlanned(*names) {
 		return l.measurePlanned(ctx, *names, b, *results)

@@ -23,11 +23,8 @@ const runLimit = 8 * time.Minute
 // run runs a scenario once. An error is that the lab itself did not work; what did
 // not hold is in the result.
 func (l *lab) run(ctx context.Context, spec scenario, seed uint64) (_ report.Run, err error) {
-	w := &world{installation: installation{bin: l.bin}, lab: l, spec: spec, seed: seed}
-	if spec.baseline {
-		w.bin = l.baseline
-	}
-	if w.dir, err = os.MkdirTemp("", "lockstep-lab-"); err != nil {
+	w, err := l.newWorld(spec, seed)
+	if err != nil {
 		return report.Run{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(spec.limit, runLimit))
@@ -50,15 +47,31 @@ func (l *lab) run(ctx context.Context, spec scenario, seed uint64) (_ report.Run
 		w.healed()
 	}
 	w.finish(ctx, &r)
-	if l.keepLogs != "" {
-		if err := os.WriteFile(fmt.Sprintf("%s/%s-%d.log", l.keepLogs, spec.name, seed), []byte(w.logs()), 0o600); err != nil {
-			return r, err
-		}
+	if err := w.keepLogs(); err != nil {
+		return r, err
 	}
 	if len(r.Problems) > 0 {
 		w.say("FAILED: %s", strings.Join(r.Problems, "; "))
 	}
 	return r, ctx.Err()
+}
+
+// newWorld makes the directory of a run. The caller closes the world.
+func (l *lab) newWorld(spec scenario, seed uint64) (w *world, err error) {
+	w = &world{installation: installation{bin: l.bin}, lab: l, spec: spec, seed: seed}
+	if spec.baseline {
+		w.bin = l.baseline
+	}
+	w.dir, err = os.MkdirTemp("", "lockstep-lab-")
+	return w, err
+}
+
+// keepLogs saves the logs if -logs asks for them.
+func (w *world) keepLogs() error {
+	if w.lab.keepLogs == "" {
+		return nil
+	}
+	return os.WriteFile(fmt.Sprintf("%s/%s-%d.log", w.lab.keepLogs, w.spec.name, w.seed), []byte(w.logs()), 0o600)
 }
 
 // healed notes that the fault has ended.
