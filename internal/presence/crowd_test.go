@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/jmoiron/sqlx"
 	"github.com/stretchr/testify/require"
@@ -85,6 +86,8 @@ func testManyMonitors(t *testing.T, version string) {
 	require.Less(t, lookups[1], 2*lookups[0])
 
 	c.checkReconnect(t)
+	c.checkSharedReading(t)
+	c.checkSlowServer(t)
 	c.checkLegacySlots(t)
 
 	leader := c.members[0]
@@ -109,15 +112,67 @@ func testManyMonitors(t *testing.T, version string) {
 func (c *crowd) checkReconnect(t *testing.T) {
 	t.Helper()
 	m := join(t, c.db, Announcement{})
+	m.trusts = func(connection uint64) bool { return connection != c.members[0].Connection }
 	peers := m.discover(t)
-	before, probes := m.directory, m.probes
-	for _, p := range peers[1:] {
-		before.Remember(p.Connection)
-	}
-	m.directory, m.probes = NewDirectory("lockstep", m.Connection, 0), 0
-	m.directory.Inherit(before)
+	probes := m.probes
+	m.directory, m.probes = NewDirectory("lockstep", m.Connection, 0, m.directory.memory), 0
 	require.Equal(t, peers, m.discover(t))
 	require.Less(t, m.probes, probes/4)
+}
+
+// checkSharedReading requires that a monitor's connections to three servers divide the records among them.
+func (c *crowd) checkSharedReading(t *testing.T) {
+	t.Helper()
+	alone := join(t, c.db, Announcement{})
+	want := alone.discover(t)
+	memory := new(Memory)
+	var connections []*member
+	for range 3 {
+		m := join(t, c.db, Announcement{})
+		m.directory, m.probes = NewDirectory("lockstep", m.Connection, 0, memory), 0
+		connections = append(connections, m)
+	}
+	for incomplete := true; incomplete; {
+		incomplete = false
+		for _, m := range connections {
+			incomplete = m.probe(t).Incomplete || incomplete
+		}
+		for _, m := range connections { // the probes of a tick run at the same time
+			m.directory.Remember(func(uint64) bool { return true })
+		}
+		require.Less(t, connections[0].probes, alone.probes/2)
+	}
+	for _, m := range connections {
+		require.Equal(t, want, m.directory.Roster().Peers)
+	}
+}
+
+// checkSlowServer requires that a new secondary reads only the leader between its rests, and never takes that for all peers.
+func (c *crowd) checkSlowServer(t *testing.T) {
+	t.Helper()
+	leader, m := c.members[0], join(t, c.db, Announcement{Instance: 1000, Name: "new"})
+	leader.probe(t)
+	m.took = time.Second
+	m.directory.SetLeader(leader.Connection)
+	m.probe(t) // finds the slots
+	for range 5 {
+		r := m.probe(t)
+		require.Equal(t, Roster{Peers: []Peer{leader.Peer}, Unread: len(c.members) - 1, Incomplete: true}, r)
+	}
+	require.Less(t, m.lookups, 300)
+
+	rested := func() Roster {
+		m.now += restProbes * m.took
+		return m.probe(t)
+	}
+	for len(rested().Peers) == 1 {
+		require.Less(t, m.probes, 30, "a slow server must not stop the reading")
+	}
+
+	m.directory.SetLeader(m.Connection)
+	require.Len(t, m.discover(t), len(c.members), "a leader does not rest")
+	m.Announcement = Announcement{}
+	m.probe(t)
 }
 
 // checkLegacySlots requires that an older version finds a slot, and sees a leader that was the last to start.

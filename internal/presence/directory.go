@@ -16,20 +16,22 @@ type Directory struct {
 	marker  string
 	session uint64
 	period  time.Duration
+	memory  *Memory
+	// shuffle gives each directory of a monitor its own order for new records, so that they share the work.
+	shuffle uint32
 
-	// own is what this connection has written, and latest what any connection of this monitor has.
-	own, latest record
-	status      statusWord
-	list        string
-	fullList    string
-	follows     bool
-	timing      Timing
+	// own is what this connection has written.
+	own      record
+	status   statusWord
+	list     string
+	fullList string
+	follows  bool
+	timing   Timing
 
 	slots slots
 	// moreSlots is true if the last statement may have read too few of them.
-	moreSlots  bool
-	entries    []*entry
-	remembered map[header]record
+	moreSlots bool
+	entries   []*entry
 	// leader is the connection that holds the server lock.
 	leader uint64
 	// expected is the last status that was given. A passive monitor has one too, and does not announce it.
@@ -37,6 +39,8 @@ type Directory struct {
 	// round counts the statements.
 	round          uint64
 	nextAt, turnAt time.Duration
+	// restedAt is when the last rest ended, and took is how long the last statement took: see rests.
+	restedAt, took time.Duration
 }
 
 // entry is another connection that holds a slot.
@@ -44,6 +48,8 @@ type entry struct {
 	connection uint64
 	record     record
 	status     statusWord
+	// header is set while only that much of the record is known.
+	header header
 	// wanted is how many bytes have to be read; zero while record is current.
 	wanted int
 	// asked is how many bytes the last statement read; zero if it left this peer out.
@@ -57,8 +63,11 @@ type entry struct {
 
 // NewDirectory returns the directory of a new connection. marker is the name of the cluster's marker lock,
 // and period is how often the slots are read while nothing changes.
-func NewDirectory(marker string, session uint64, period time.Duration) *Directory {
-	return &Directory{marker: marker, session: session, period: period, slots: slots{marker: marker, session: session, pages: 1}}
+func NewDirectory(marker string, session uint64, period time.Duration, memory *Memory) *Directory {
+	return &Directory{
+		marker: marker, session: session, period: period, memory: memory, shuffle: memory.nextShuffle(),
+		slots: slots{marker: marker, session: session, pages: 1},
+	}
 }
 
 // Refresh makes the next call of Statements look for new monitors.
@@ -73,8 +82,7 @@ func (d *Directory) SetLeader(connection uint64) { d.leader = connection }
 // Statements returns SQL that ends with the columns of its only SELECT, so that more can be added, or "" if nothing is due.
 func (d *Directory) Statements(a Announcement, now time.Duration) string {
 	d.expire(a)
-	own := encode(a, d.latest)
-	d.latest = own
+	own := d.memory.encode(a)
 	if a.Instance == 0 {
 		a.Status = Status{}
 	}
@@ -91,6 +99,7 @@ func (d *Directory) Statements(a Announcement, now time.Duration) string {
 	d.nextAt = now + d.period
 	var columns []string
 	add := func(value string) { columns = append(columns, value+" AS p"+strconv.Itoa(len(columns))) }
+	d.recognize()
 	d.schedule(d.expected, now)
 	for _, e := range d.asked() {
 		add(d.bitsOf(e))
@@ -112,19 +121,22 @@ func (d *Directory) incomplete() bool {
 
 // bitsOf is an expression that yields a digit for each bit. A lock counts only if the peer itself holds it.
 func (d *Directory) bitsOf(e *entry) string {
-	bits, id := make([]string, e.digits()), strconv.FormatUint(e.connection, 10)
-	for i := range bits {
+	id := strconv.FormatUint(e.connection, 10)
+	before, after := "IS_USED_LOCK("+d.bitLockPrefix(e.connection), "')<=>"+id+","
+	sql := append(make([]byte, 0, (e.digits()+listBits)*(len(before)+len(after)+4)), "CONCAT("...)
+	for i := range e.digits() {
 		n := i
 		if i >= 8*e.asked {
 			n += statusStart - 8*e.asked
 		}
-		bits[i] = "IS_USED_LOCK(" + d.bitLock(e.connection, n) + ")<=>" + id
+		sql = append(strconv.AppendInt(append(sql, before...), int64(n), 10), after...)
 	}
 	list := d.listLocks(e.connection, d.list, "")
 	for _, lock := range list[:d.listDigits()] {
-		bits = append(bits, "IS_USED_LOCK("+lock+")<=>"+id)
+		sql = append(sql, "IS_USED_LOCK("+lock+")<=>"+id+","...)
 	}
-	return "CONCAT(" + strings.Join(bits, ",") + ")"
+	sql[len(sql)-1] = ')' // in place of the last comma
+	return string(sql)
 }
 
 // digits is how many bits the last statement read: those of the record, then those of the status.
@@ -160,8 +172,9 @@ func (d *Directory) write(own record, status statusWord, calls []string) string 
 	return "DO " + strings.Join(calls, ",") + ";"
 }
 
-// Read takes in the result of the last Statements.
-func (d *Directory) Read(t *sqlrows.Table) error {
+// Read takes in the result of the last Statements, and how long the server took to answer.
+func (d *Directory) Read(t *sqlrows.Table, took time.Duration) error {
+	d.took = took
 	asked := d.asked()
 	want := len(asked) + 1 + d.slots.pages
 	if len(t.Rows) != 1 || len(t.Rows[0]) < want {
@@ -173,7 +186,7 @@ func (d *Directory) Read(t *sqlrows.Table) error {
 		if cells[i] == nil || len(*cells[i]) != own+d.listDigits() {
 			return fmt.Errorf("list monitors: the server did not send %d digits for connection %d", own+d.listDigits(), e.connection)
 		}
-		e.read((*cells[i])[:own], d.remembered)
+		e.read((*cells[i])[:own])
 		e.readList((*cells[i])[own:])
 	}
 	d.moreSlots = d.slots.read(cells[len(asked):])
@@ -192,11 +205,12 @@ func (d *Directory) Read(t *sqlrows.Table) error {
 			d.entries, added = append(d.entries, e), append(added, e)
 		}
 	}
-	d.expectReturns(added)
+	askHeaders(added)
+	d.recognize()
 	return nil
 }
 
-func (e *entry) read(digits string, remembered map[header]record) {
+func (e *entry) read(digits string) {
 	e.status, e.outdated = parseStatus(digits[8*e.asked:]), false
 	var r record
 	for n := range 8 * e.asked {
@@ -206,12 +220,9 @@ func (e *entry) read(digits string, remembered map[header]record) {
 	}
 	switch {
 	case r.endsWithin(e.asked):
-		e.record, e.wanted = r, 0
+		e.complete(r)
 	case e.asked == textStart:
-		e.wanted = shortRead
-		if whole, ok := remembered[r.header()]; ok {
-			e.record, e.wanted = whole, 0
-		}
+		e.header, e.wanted = r.header(), shortRead
 	case e.asked == shortRead:
 		e.wanted = len(r)
 	case e.wanted == 0 && r.revision() != e.record.revision():
@@ -219,6 +230,11 @@ func (e *entry) read(digits string, remembered map[header]record) {
 	}
 	e.record[0] = r[0]
 }
+
+func (e *entry) complete(r record) { e.record, e.header, e.wanted = r, header{}, 0 }
+
+// unread reports whether no record of this peer has been read yet.
+func (e *entry) unread() bool { return e.wanted > 0 && e.record.header().instance() == 0 }
 
 // Roster lists the peers that have been read. The caller checks their accounts and fills in Host.
 func (d *Directory) Roster() Roster {
@@ -229,6 +245,8 @@ func (d *Directory) Roster() Roster {
 			r.Peers = append(r.Peers, Peer{
 				Announcement: a, Connection: e.connection, OtherList: e.otherList, Legacy: d.slots.onlyLegacy(e.connection),
 			})
+		} else if e.unread() {
+			r.Unread++
 		}
 	}
 	return r
@@ -244,5 +262,9 @@ func (d *Directory) Connections() []uint64 {
 }
 
 func (d *Directory) bitLock(connection uint64, n int) string {
-	return "'" + d.marker + "_c" + strconv.FormatUint(connection, 10) + "_" + strconv.Itoa(n) + "'"
+	return d.bitLockPrefix(connection) + strconv.Itoa(n) + "'"
+}
+
+func (d *Directory) bitLockPrefix(connection uint64) string {
+	return "'" + d.marker + "_c" + strconv.FormatUint(connection, 10) + "_"
 }

@@ -21,6 +21,10 @@ type member struct {
 	directory *Directory
 	// probes counts its round trips, and lookups is the cost of the last one.
 	probes, lookups int
+	// trusts is nil for a monitor that remembers no record.
+	trusts func(connection uint64) bool
+	// now is the time of its next probe, and took how long the server seems to need for it.
+	now, took time.Duration
 }
 
 func join(t *testing.T, db *sqlx.DB, a Announcement) *member {
@@ -30,14 +34,14 @@ func join(t *testing.T, db *sqlx.DB, a Announcement) *member {
 	t.Cleanup(func() { _ = conn.Close() })
 	m := &member{Peer: Peer{Announcement: a}, conn: conn}
 	require.NoError(t, conn.GetContext(t.Context(), &m.Connection, "SELECT CONNECTION_ID()"))
-	m.directory = NewDirectory("lockstep", m.Connection, 0)
+	m.directory = NewDirectory("lockstep", m.Connection, 0, new(Memory))
 	m.probe(t)
 	return m
 }
 
 func (m *member) probe(t *testing.T) Roster {
 	t.Helper()
-	statements := m.directory.Statements(m.Announcement, 0)
+	statements := m.directory.Statements(m.Announcement, m.now)
 	m.probes++
 	m.lookups = strings.Count(statements, "IS_USED_LOCK")
 	require.Less(t, m.lookups, m.lookupLimit(), "a long probe can time out and lose the locks")
@@ -54,7 +58,10 @@ func (m *member) probe(t *testing.T) Roster {
 		targets[i] = &cells[i]
 	}
 	require.NoError(t, row.Scan(targets...))
-	require.NoError(t, m.directory.Read(&sqlrows.Table{Columns: columns, Rows: [][]*string{cells}}))
+	require.NoError(t, m.directory.Read(&sqlrows.Table{Columns: columns, Rows: [][]*string{cells}}, m.took))
+	if m.trusts != nil {
+		m.directory.Remember(m.trusts)
+	}
 	return m.directory.Roster()
 }
 

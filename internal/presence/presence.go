@@ -65,11 +65,16 @@ type Peer struct {
 // Roster lists the trusted peers on one server.
 type Roster struct {
 	Peers []Peer
+	// Unread counts the further connections that hold a slot. Their accounts have not been checked.
+	Unread int
 	// Incomplete is true while a peer has yet to be read: it is new, or this monitor has just announced a change.
 	Incomplete bool
 	// Full is true if more than MaxMonitors slots are taken, so that a monitor may have found none.
 	Full bool
 }
+
+// Size is the number of peers, read or not.
+func (r Roster) Size() int { return len(r.Peers) + r.Unread }
 
 // On returns the peer that uses a connection.
 func (r Roster) On(connection uint64) (Peer, bool) {

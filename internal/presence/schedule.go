@@ -18,6 +18,8 @@ const (
 	// awaitedPeers is how many awaited peers a probe reads. Clients wait for the leader's switchover, so it reads more.
 	awaitedPeers    = 16
 	awaitedByLeader = 64
+	// restProbes is how long a secondary in a crowd waits between two reads of other secondaries, measured in probes.
+	restProbes = 8
 )
 
 // schedule decides how much of each peer the next statement reads. own is what this monitor announces.
@@ -26,23 +28,30 @@ func (d *Directory) schedule(own Status, now time.Duration) {
 	if d.moreSlots {
 		bytes = 0
 	}
+	rests := d.rests(now)
+	if !rests {
+		d.restedAt = now
+	}
 	if d.leads() {
 		awaited = awaitedByLeader
 	}
-	if len(d.entries) <= turnPeers || now >= d.turnAt { // early probes take no turn
+	if len(d.entries) <= turnPeers || now >= d.turnAt && !rests { // early probes take no turn
 		turns, d.turnAt = turnPeers, now+d.period/4
 	}
 	d.round++
 	for _, e := range d.byPriority() {
-		e.asked = 1
+		leader := e.connection == d.leader
+		if e.asked = 1; leader && e.wanted == textStart {
+			e.wanted = shortRead // its record is needed at once
+		}
 		switch {
-		case e.wanted > 0 && e.wanted <= bytes:
+		case e.wanted > 0 && e.wanted <= bytes && (leader || !rests):
 			e.asked = e.wanted
 			bytes -= e.wanted
-		case e.connection == d.leader:
+		case leader:
 		case awaited > 0 && d.awaits(e, own):
 			awaited--
-		case turns > 0:
+		case turns > 0 && !e.unread():
 			turns--
 		default:
 			e.asked = 0
@@ -52,11 +61,21 @@ func (d *Directory) schedule(own Status, now time.Duration) {
 	}
 }
 
-// byPriority returns the leader, then the peers that have not been read for the longest.
+// rests reports whether new records and turns have to wait, because many secondaries may have slowed the server by reading each
+// other. A secondary needs only the leader to serve its clients. A passive monitor may be that of lockstepctl, which is awaited.
+func (d *Directory) rests(now time.Duration) bool {
+	return len(d.entries) > turnPeers && !d.leads() && d.own != record{} && now < d.restedAt+restProbes*d.took
+}
+
+// byPriority returns the leader, then the peers that have not been read for the longest, and last those of which only the
+// header is known.
 func (d *Directory) byPriority() []*entry {
 	rank := func(e *entry) uint64 {
-		if e.connection == d.leader {
+		switch {
+		case e.connection == d.leader:
 			return 0
+		case e.header != header{}:
+			return d.round + 1 + uint64(e.header.instance()*d.shuffle)
 		}
 		return e.round + 1
 	}

@@ -175,6 +175,8 @@ type Fleet struct {
 	trusted atomic.Pointer[[]string]
 	// announcement is nil until Announce is called.
 	announcement atomic.Pointer[presence.Announcement]
+	// announcements are those that the probers have written and read.
+	announcements presence.Memory
 	// exchange is nil until SetReport is called.
 	exchange atomic.Pointer[report.Exchange]
 	// pulse is nil while no server is pinged.

@@ -2,6 +2,7 @@ package backend
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -61,11 +62,12 @@ func (p *prober) queryWithPeers(ctx context.Context, probe string, announce bool
 	if statements != "" {
 		probe = statements + "," + strings.TrimPrefix(probe, "SELECT ")
 	}
+	sent := p.f.cfg.Now()
 	tables, err := p.queryWithReport(ctx, probe, announce)
 	if statements == "" || len(tables) == 0 {
 		return tables, err
 	}
-	if err := p.peers.directory.Read(&tables[0]); err != nil {
+	if err := p.peers.directory.Read(&tables[0], p.f.cfg.Now()-sent); err != nil {
 		return nil, err
 	}
 	if err := p.updateRoster(ctx); err != nil {
@@ -77,14 +79,18 @@ func (p *prober) queryWithPeers(ctx context.Context, probe string, announce bool
 // updateRoster keeps the peers of trusted accounts: any account can take a lock.
 func (p *prober) updateRoster(ctx context.Context) error {
 	found := p.peers.directory.Roster()
-	if err := p.identifyPeers(ctx, p.peers.directory.Connections()); err != nil {
-		return err
+	unchecked := func(peer presence.Peer) bool { _, known := p.peers.accounts[peer.Connection]; return !known }
+	if slices.ContainsFunc(found.Peers, unchecked) {
+		if err := p.identifyPeers(ctx, p.peers.directory.Connections()); err != nil {
+			return err
+		}
 	}
-	roster := presence.Roster{Incomplete: found.Incomplete, Full: found.Full}
+	trusted := func(connection uint64) bool { return p.trusts(p.sess.id, p.peers.accounts[connection]) }
+	p.peers.directory.Remember(trusted)
+	roster := presence.Roster{Unread: found.Unread, Incomplete: found.Incomplete, Full: found.Full}
 	for _, peer := range found.Peers {
-		if account := p.peers.accounts[peer.Connection]; p.trusts(p.sess.id, account) {
-			p.peers.directory.Remember(peer.Connection)
-			peer.Host = account.Host
+		if trusted(peer.Connection) {
+			peer.Host = p.peers.accounts[peer.Connection].Host
 			roster.Peers = append(roster.Peers, peer)
 		}
 	}

@@ -377,9 +377,7 @@ func (p *prober) use(s *session, began time.Duration) {
 	p.reporting = reporting{writer: report.Writer{Session: s.id}}
 	p.shut.Store(nil)
 	p.backoff.reset()
-	directory := presence.NewDirectory(p.names.Marker, s.id, rosterIntervals*p.f.cfg.Timing.Interval)
-	directory.Inherit(p.peers.directory)
-	p.peers = peers{directory: directory}
+	p.peers = peers{directory: presence.NewDirectory(p.names.Marker, s.id, rosterIntervals*p.f.cfg.Timing.Interval, &p.f.announcements)}
 	p.holders, p.missing = map[uint64]locks.Holder{}, map[uint64]bool{}
 	s.openedAt = p.f.cfg.Now()
 	s.startedAt = s.openedAt - s.uptime
