@@ -187,7 +187,7 @@ func (d *drains) follow(
 		again = follower.DrainPoll
 	}
 	if s.Election.Role == election.Secondary {
-		again *= time.Duration(1 + len(v.Monitors)/fastPollers)
+		again *= time.Duration(1 + (1+peerCount(d.rosters))/fastPollers)
 	}
 	for i, next := range d.statuses() {
 		leader := d.leaderStatus(s, i)

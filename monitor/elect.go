@@ -27,12 +27,15 @@ type elector struct {
 	state    election.State
 	holders  holders
 	handover handover.State
+	// peers is the number of other monitors when a server last answered.
+	peers int
 	// refuseUntil is the instant that ReleaseLocks has set, from any goroutine.
 	refuseUntil atomic.Int64
 }
 
 // elect decides the role and returns the first snapshot of the tick.
 func (el *elector) elect(ctx context.Context, fleet *executor.Fleet, servers []topology.Server, rows []locks.Row) *snapshot.Snapshot {
+	el.countPeers(rows)
 	rows, d := el.settleLocks(ctx, fleet, servers, rows)
 	return &snapshot.Snapshot{
 		Now: el.env.Clock.Now(), Timing: el.env.Timing, Servers: servers, Previous: el.previous, Graph: topology.NewGraph(servers),

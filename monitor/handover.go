@@ -35,18 +35,6 @@ func discovering(rosters []presence.Roster) bool {
 	return slices.ContainsFunc(rosters, func(r presence.Roster) bool { return r.Incomplete })
 }
 
-// fewPeers is how many peers a secondary reads without a pause.
-const fewPeers = 4
-
-// discoveryPause is the time until the next peers are read. It grows with their number, because they all read each other
-// at the same time. Operations wait for the roster of the primary monitor, and lockstepctl for that of its passive monitor.
-func (el *elector) discoveryPause(peers int) time.Duration {
-	if awaited := el.leads() || el.cfg.Passive && !el.routingOnly; awaited || peers <= fewPeers {
-		return env.MinGap
-	}
-	return el.env.Jitter(min(time.Duration(2*peers)*env.MinGap, el.env.Timing.Interval/2))
-}
-
 // handOver takes this monitor's part in moving the majority to a monitor with auto_failover.
 func (el *elector) handOver(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot, began time.Duration) (again time.Duration) {
 	refuses := s.Now < el.refusesLocksUntil()
@@ -58,7 +46,7 @@ func (el *elector) handOver(ctx context.Context, fleet *executor.Fleet, s *snaps
 	if !d.Release {
 		for i, r := range el.rosters {
 			if r.Incomplete && s.Rows[i].SentAt >= began { // do not spin on a server that hangs
-				return env.Soonest(d.Again, el.discoveryPause(len(r.Peers)))
+				return env.Soonest(d.Again, el.discoveryPause(s))
 			}
 		}
 		return d.Again

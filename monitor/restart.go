@@ -53,8 +53,11 @@ func (r *restarts) follow(rosters []presence.Roster, hasPrimary bool, now time.D
 	if hasPrimary {
 		r.startUntil = min(r.startUntil, now)
 	}
-	if now < r.watchUntil || (now < r.startUntil && (known || unread)) {
+	switch starting := now < r.startUntil && (known || unread); {
+	case now < r.watchUntil, starting && peerCount(rosters) <= fewPeers:
 		return follower.DrainPoll
+	case starting: // the others may be starting too, so the pauses double
+		return max(follower.DrainPoll, watchTime-(r.startUntil-now))
 	}
 	return 0
 }

@@ -30,3 +30,15 @@ func TestMonitorsProbeOftenAroundARestart(t *testing.T) {
 	require.Zero(t, alone.follow(nil, false, time.Second))
 	require.False(t, alone.hasPeers.Load())
 }
+
+func TestAMonitorThatStartsInACrowdProbesAFewTimes(t *testing.T) {
+	var r restarts
+	crowd := []presence.Roster{{Unread: 59, Incomplete: true}}
+	var pauses []time.Duration
+	for now := time.Second; now < time.Second+watchTime; now += pauses[len(pauses)-1] {
+		pauses = append(pauses, r.follow(crowd, false, now))
+		require.Positive(t, pauses[len(pauses)-1])
+	}
+	require.Len(t, pauses, 8)
+	require.Equal(t, follower.DrainPoll, pauses[1], "a single restart finds the primary as soon as in a small cluster")
+}

@@ -36,7 +36,7 @@ func (m *Monitor) tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 	acted := m.act(ctx, fleet, s)
 	handedOver := m.elector.handOver(ctx, fleet, s, began)
 	m.runner.Shared.Poll(ctx, fleet, s.WithPrimary(m.publisher.Primary()), m.runner.Involves)
-	return env.Soonest(s.Election.Again, offer.Again, drained, acted, handedOver, m.inbox.due(), m.checks.NextCheck())
+	return env.Soonest(s.Election.Again, m.elector.offerPause(s, offer), drained, acted, handedOver, m.inbox.due(), m.checks.NextCheck())
 }
 
 // observe probes all servers. A monitor that was frozen for longer than a lease starts from what it sees now.
