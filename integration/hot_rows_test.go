@@ -12,16 +12,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
-func mariaDBOnly(t *testing.T, c *testdb.Cluster) {
+func needSpeedLimit(t *testing.T, c *testdb.Cluster) {
 	t.Helper()
-	if c.Primary().MySQL() {
-		t.Skip("only MariaDB has read_binlog_speed_limit")
+	version, flavor := topology.ParseVersion(c.Primary().MustQuery(t, "SELECT VERSION()"))
+	if flavor != topology.MariaDB || !acks.CountsKills(version) {
+		t.Skip("the monitor sets no speed limit on " + version.Text)
 	}
 }
 
@@ -53,7 +56,7 @@ func updateHotRow(t *testing.T, s *testdb.Server) (stop func() int64) {
 func TestHotRowsAreSlowedUntilASwitchover(t *testing.T) {
 	t.Parallel()
 	c := prepared(t, 3)
-	mariaDBOnly(t, c)
+	needSpeedLimit(t, c)
 	own := []string{"0", "50000", "0"}
 	c.Servers[1].MustExec(t, "SET GLOBAL read_binlog_speed_limit="+own[1])
 	m := leader(t, configOf(c, at(500*time.Millisecond, 2*time.Second), policy(func(p *operation.Policy) {
@@ -76,7 +79,7 @@ func TestHotRowsAreSlowedUntilASwitchover(t *testing.T) {
 func TestLargeEventUnderASpeedLimit(t *testing.T) {
 	t.Parallel()
 	c := prepared(t, 3)
-	mariaDBOnly(t, c)
+	needSpeedLimit(t, c)
 	c.Primary().MustExec(t, "CREATE TABLE app.blobs (b LONGBLOB)")
 	m := leader(t, configOf(c, slower))
 	until(t, m, 10*time.Second, "a primary that is cut off would be replaced", revocable)

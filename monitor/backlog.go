@@ -1,6 +1,8 @@
 package monitor
 
 import (
+	"slices"
+
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
@@ -26,7 +28,7 @@ type BacklogView struct {
 // noteThrottling has no figures, because each new text is logged.
 const noteThrottling = "writes are slowed, because the replicas' backlog has exceeded max_catch_up"
 
-// addBacklog needs the forecast in v.Operations.
+// addBacklog needs the forecast in v.Operations, and v.Monitors.
 func (b *viewBuilder) addBacklog(v *View, s *snapshot.Snapshot, primary int) {
 	state := b.store.State()
 	v.Notes = append(v.Notes, throttleNotes(s.Servers, state)...)
@@ -35,6 +37,7 @@ func (b *viewBuilder) addBacklog(v *View, s *snapshot.Snapshot, primary int) {
 		*meter = throttle.Meter{}
 		return
 	}
+	b.planner.MixedVersions = slices.ContainsFunc(v.Monitors, func(p PeerView) bool { return p.Announced && p.Version != v.Monitors[0].Version })
 	*meter = meter.Next(throttle.Input{
 		Now: s.Now, Interval: s.Timing.Interval, Limit: limit, Replicas: applyingSuccessors(s.Servers, s.Graph, primary, v.Operations),
 		Delayed: primary >= 0 && throttle.CommitDelayOf(&s.Servers[primary], state.GroupCommit).Added() > 0,

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/forward"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -131,8 +132,7 @@ func (r *commitReader) read(ctx context.Context) (c forward.Commits, err error) 
 		c.CountsKills, c.Logged = true, gtid.PositionOfSet(executed.Union(committing))
 		return c, errors.Join(ownedErr, executedErr)
 	}
-	// The counters were corrected some releases before this change of recovery. Distrusting too many only delays replies.
-	c.CountsKills = mariadb.TruncatesByRole(version)
+	c.CountsKills = acks.CountsKills(version)
 	c.Logged, err = gtid.ParsePosition(logged)
 	return c, err
 }

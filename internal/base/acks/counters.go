@@ -5,6 +5,8 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // ReplicaStatusStatement returns a row if the server's IO thread acknowledges what it receives.
@@ -13,6 +15,10 @@ const ReplicaStatusStatement = "SHOW GLOBAL STATUS WHERE Variable_name REGEXP '^
 // CountersStatement is answered by MariaDB even while commits wait and hold the lock on the binary log.
 const CountersStatement = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_master_yes_tx', 'Rpl_semi_sync_master_no_tx', " +
 	"'Binlog_snapshot_file', 'Binlog_snapshot_position')"
+
+// CountsKills reports whether a MariaDB release counts a killed wait as unacknowledged. The counters were corrected some
+// releases before the change of recovery that stands in for that here. Distrusting too many releases loses nothing.
+func CountsKills(v topology.Version) bool { return mariadb.TruncatesByRole(v) }
 
 // Counters are the answer to CountersStatement.
 type Counters = evidence.Counters

@@ -61,7 +61,7 @@ func (m Meter) SpeedLimits(r Readers) []float64 {
 		allowed := max(m.allowedBySpeed(r.Draining), float64(least)/ackWait.Seconds())
 		for i, reader := range r.All {
 			if behind := float64(reader.Lacks-least) / allowed; behind < farBehind.Seconds() {
-				limits[i] = p.speedFor(allowed, current) * (1 + behind) // it reaches the leading replica within a second
+				limits[i] = m.speedFor(allowed, current) * (1 + behind) // it reaches the leading replica within a second
 			}
 		}
 	}
@@ -83,9 +83,15 @@ func (m Meter) needsSpeedLimit(r Readers) bool {
 
 // speedFor converts transactions into bytes a second. A replica can read more than its limit: it starts with an allowance of
 // two seconds, and it counts compressed bytes. The limit then falls in steps until it has the effect.
-func (p progress) speedFor(allowed, current float64) float64 {
+func (m Meter) speedFor(allowed, current float64) float64 {
 	if current == 0 {
-		return allowed * p.size
+		return allowed * m.best.size
 	}
-	return min(allowed*p.size, current*max(allowed/p.receives, speedDescent))
+	receives := m.best.receives
+	for _, p := range m.replicas { // a replica that is catching up receives more than the primary writes
+		if p.receives > 0 {
+			receives = min(receives, p.receives)
+		}
+	}
+	return min(allowed*m.best.size, current*max(allowed/receives, speedDescent))
 }

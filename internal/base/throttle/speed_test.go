@@ -141,3 +141,11 @@ func TestWhenASpeedLimitBeginsAndEnds(t *testing.T) {
 		require.InDelta(t, c.want, p.SpeedLimits(c.readers)[0], 1, name)
 	}
 }
+
+func TestReplicaThatCatchesUpDoesNotLowerTheSpeedLimit(t *testing.T) {
+	var p probes
+	p.tick(Replica{Name: "a", Backlog: 40}, Replica{Name: "b", Backlog: 900})
+	p.Signal.Throttling = true
+	p.tick(Replica{Name: "a", Backlog: 240, Read: topology.LogPosition{Offset: 300_000}}, Replica{Name: "b", Backlog: 900})
+	require.InDelta(t, 100_000, p.SpeedLimits(Readers{All: []Reader{{Limit: 100_000}}})[0], 1)
+}

@@ -188,9 +188,9 @@ type server struct {
 	sync      binlogSync
 	// throttleSet are the variables of the commit delay and the speed limit that have been set since the start.
 	throttleSet map[string]uint64
-	search         gtidSearch
-	large          largeCommit
-	duties         duties
+	search      gtidSearch
+	large       largeCommit
+	duties      duties
 
 	conditions conditions
 	rng        *rand.Rand

@@ -25,6 +25,8 @@ type hotRows struct {
 	*cluster
 	limit   time.Duration
 	writing bool
+	// version is that of the monitors that start from now on.
+	version string
 	// slowest is the longest time that a client has waited.
 	slowest time.Duration
 }
@@ -32,8 +34,9 @@ type hotRows struct {
 func overloadedByHotRows(t *testing.T, prepare func(*hotRows)) *hotRows {
 	t.Helper()
 	h := &hotRows{cluster: installedCluster(t, "MariaDB"), limit: 3 * time.Second, writing: true}
+	h.opt.Newer = true
 	h.configure = func(_ *instance, cfg *monitor.Config) []monitor.Option {
-		cfg.Policy.MaxCatchUp = h.limit
+		cfg.Policy.MaxCatchUp, cfg.Version = h.limit, h.version
 		return nil
 	}
 	h.servers[1].throttleSet = map[string]uint64{"read_binlog_speed_limit": operatorsSpeedLimit}
@@ -141,6 +144,13 @@ func TestSpeedLimitEndsDespiteTheOverload(t *testing.T) {
 			for _, m := range h.monitors {
 				h.halt(m)
 			}
+		},
+		"a monitor of another version starts": func(h *hotRows) {
+			secondary := h.monitors[1-h.leader().index]
+			h.version = "0.6.0"
+			h.halt(secondary)
+			h.pass(time.Second)
+			h.start(secondary.index)
 		},
 		"the appliers hang": func(h *hotRows) { h.servers[1].held, h.servers[2].held = true, true },
 		"a replica in maintenance acknowledges": func(h *hotRows) {

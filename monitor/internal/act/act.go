@@ -132,9 +132,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 		// An unsettled majority only replaces a dead or fenced primary. Without the state, only an operator's commands run.
 		l.startFailover(ctx, x)
 		again = l.advance(ctx, x)
-		if s.Election.Quick {
-			l.repair(ctx, x, l.repairInput(x.Snapshot), repair.RemoveSpeedLimit) // it would slow the successor's commits
-		}
+		l.repair(ctx, x, l.repairInput(x.Snapshot), repair.RemoveSpeedLimit) // it would slow the successor's commits
 		return again
 	}
 	rebuild.ReviewOrphans(l.env, l.store, s, l.runner.On)

@@ -3,6 +3,7 @@ package repair
 import (
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -21,17 +22,25 @@ func (in *Input) speedLimit(sv *topology.Server) throttle.SpeedLimit {
 	return throttle.SpeedLimitOf(sv, in.State.SpeedLimits)
 }
 
-// mayLimit reports whether a speed limit may add to the commit delay of the primary. Once a switchover holds the clients,
-// a limit would only keep them waiting: read_only waits for every commit that has begun.
+// mayLimit reports whether a speed limit may add to the commit delay of the primary.
 func (in *Input) mayLimit(p *topology.Server) bool {
-	return p.Flavor == topology.MariaDB && in.mayDelay(p) && !in.Holding && throttle.CommitDelayOf(p, in.State.GroupCommit).Changed()
+	switch {
+	case p.Flavor != topology.MariaDB, !in.mayDelay(p), !throttle.CommitDelayOf(p, in.State.GroupCommit).Changed():
+	case p.SemiSync.Weakness() != "": // commits might stop waiting, and be on no replica
+	case !acks.CountsKills(p.Version): // the write ports would take the end of each long wait for a KILL
+	case in.Holding: // read_only waits for every commit that has begun
+	case in.MixedVersions: // an older monitor that takes over would never remove the limit
+	default:
+		return true
+	}
+	return false
 }
 
 // limitedReaders returns the replicas that acknowledge, if a limit on each of them would slow the primary's commits.
 // Otherwise it returns none: a limit would only keep confirmed transactions from a replica.
 func (in *Input) limitedReaders() []int {
 	p, primary := in.livePrimary()
-	if p == nil || !in.mayLimit(p) || p.SemiSync.Weakness() != "" || !in.AcknowledgersKnown {
+	if p == nil || !in.mayLimit(p) || !in.AcknowledgersKnown {
 		return nil
 	}
 	readers := topology.Acknowledgers(in.Servers, in.Graph, primary)

@@ -21,6 +21,7 @@ func hotRows(t *testing.T, shown uint64) *Input {
 	in.State.SpeedLimits, in.SpeedLimitsShared, in.AcknowledgersKnown = map[string]uint64{"s2": 0, "s3": 0}, true, true
 	p := &in.Servers[0]
 	p.Flavor, p.GroupCommit = topology.MariaDB, topology.GroupCommit{Count: 99973, Micros: 199973}
+	p.Version, _ = topology.ParseVersion("10.11.9-MariaDB")
 	p.SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, WaitNoReplica: true, Timeout: 9000 * time.Hour, WaitPoint: "AFTER_SYNC"}
 	for i := 1; i <= 2; i++ {
 		in.Servers[i].SemiSync, in.Servers[i].ReadSpeedLimit = topology.SemiSync{Known: true, ReplicaOn: true}, shown
@@ -44,6 +45,8 @@ func TestWhichReplicasHaveASpeedLimit(t *testing.T) {
 		"a switchover holds clients":  {func(in *Input) { in.Moving, in.Holding = true, true }, 0},
 		"a stranger acknowledges":     {func(in *Input) { in.AcknowledgersKnown = false }, 0},
 		"semi-sync can fall back":     {func(in *Input) { in.Servers[0].SemiSync.Timeout = 10 * time.Second }, 0},
+		"kills are not counted":       {func(in *Input) { in.Servers[0].Version.Patch = 8 }, 0},
+		"monitors are being upgraded": {func(in *Input) { in.MixedVersions = true }, 0},
 		"one is in maintenance":       {func(in *Input) { in.Servers[2].Maintenance = true }, 0},
 		"the primary is down":         {func(in *Input) { in.Servers[0].Evidence = topology.Refused }, 0},
 		"a new primary without delay": {func(in *Input) { in.Servers[0].GroupCommit = in.State.GroupCommit["s1"] }, 0},
