@@ -15,6 +15,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 const (
@@ -105,6 +106,7 @@ func (w *world) killUnder(ctx context.Context, l writeLoad) error {
 	}
 	db.SetMaxIdleConns(l.clients)
 	length := cmp.Or(w.lab.loadFor, l.length)
+	before := w.positions(ctx)
 	writing, stop := context.WithCancel(ctx)
 	var clients sync.WaitGroup
 	var commits atomic.Int64
@@ -118,12 +120,12 @@ func (w *world) killUnder(ctx context.Context, l writeLoad) error {
 		})
 	}
 	pause(ctx, length)
-	lag := w.lags(ctx)
+	lag, rates := w.lags(ctx), w.loggedPerSecond(before, w.positions(ctx), length)
 	w.begins()
 	stop()
 	err = w.kill(0)(ctx)
 	clients.Wait()
-	w.say("%.0f transactions per second; lag at the crash: %s", float64(commits.Load())/length.Seconds(), lag)
+	w.say("%.0f transactions per second; logged per second: %s; lag at the crash: %s", float64(commits.Load())/length.Seconds(), rates, lag)
 	if commits.Load() == 0 {
 		err = errors.Join(err, errors.New("the load committed nothing"))
 	}
@@ -154,4 +156,28 @@ func (w *world) lags(ctx context.Context) string {
 		}
 	}
 	return strings.Join(lags, ", ")
+}
+
+// positions returns what each server has logged. That is empty for a server that does not answer.
+func (w *world) positions(ctx context.Context) []gtid.Position {
+	positions := make([]gtid.Position, len(w.servers))
+	for i, s := range w.servers {
+		text, _ := s.GTID(ctx)
+		if s.MySQL() {
+			set, _ := gtid.ParseSet(text)
+			positions[i] = gtid.PositionOfSet(set)
+		} else {
+			positions[i], _ = gtid.ParsePosition(text)
+		}
+	}
+	return positions
+}
+
+// loggedPerSecond includes the lab's other writers. For a replica that has had a backlog throughout, it is the apply rate.
+func (w *world) loggedPerSecond(before, after []gtid.Position, length time.Duration) string {
+	rates := make([]string, len(w.servers))
+	for i, s := range w.servers {
+		rates[i] = fmt.Sprintf("%s %.0f", s.Name(), float64(gtid.Backlog(after[i], before[i]))/length.Seconds())
+	}
+	return strings.Join(rates, ", ")
 }
