@@ -31,6 +31,9 @@ func (f fragments) add(secret string) {
 
 // mark hides the fragments in text. A short secret counts only as a whole word, or after the option -p.
 func (f fragments) mark(text string, hidden []bool) {
+	if len(f.set) == 0 {
+		return
+	}
 	for i := range len(text) {
 		if end := i + f.length; end <= len(text) && f.set[text[i:end]] {
 			hide(hidden[i:end])
@@ -46,9 +49,9 @@ func (f fragments) mark(text string, hidden []bool) {
 	}
 }
 
-// insideWord reports whether position i lies between two letters or digits.
+// insideWord reports whether position i lies between two ASCII letters or digits.
 func insideWord(text string, i int) bool {
-	word := func(b byte) bool { return b <= unicode.MaxASCII && unicode.In(rune(b), unicode.Letter, unicode.Digit) }
+	word := func(b byte) bool { return 'a' <= b && b <= 'z' || 'A' <= b && b <= 'Z' || '0' <= b && b <= '9' }
 	return i > 0 && i < len(text) && word(text[i-1]) && word(text[i])
 }
 

@@ -7,6 +7,7 @@
 package redact
 
 import (
+	"slices"
 	"strings"
 	"sync"
 )
@@ -90,6 +91,9 @@ func hide(span []bool) {
 
 // render replaces each run of hidden bytes by one Mask.
 func render(text string, hidden []bool) string {
+	if !slices.Contains(hidden, true) {
+		return text
+	}
 	var b strings.Builder
 	for i := range len(text) {
 		switch {
