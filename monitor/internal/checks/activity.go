@@ -107,7 +107,7 @@ func (a *activity) poll(ctx context.Context, e *env.Env, in Input) {
 	if in.Moving {
 		return // a switchover takes a backup lock itself
 	}
-	for _, s := range a.queries.due(in.Servers, in.Now) {
+	for s := range a.queries.due(in.Servers, in.Now) {
 		stalled, keep := a.applied[s.Name].lasted() >= stalledAfter, e.Policy.KeepConnections
 		if !stalled && a.found[s.Name].empty() && a.queries.rests(in, s.Name, activityInterval) {
 			continue

@@ -58,7 +58,7 @@ func (b *Binlogs) poll(ctx context.Context, e *env.Env, in Input) {
 		}
 	}
 	now := in.Now
-	for _, s := range b.queries.due(in.Servers, now) {
+	for s := range b.queries.due(in.Servers, now) {
 		if s.Flavor == topology.MariaDB && !mayBlockBinlog(s, in.Primary) && !b.acks.blocked(s.Name) {
 			files := b.filesOf(&s)
 			b.queries.start(ctx, s.Name, now+binlogsInterval, func() (reading, error) {

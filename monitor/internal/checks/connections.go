@@ -30,12 +30,13 @@ func (c *connections) poll(ctx context.Context, _ *env.Env, in Input) {
 			c.full[a.server] = a.value
 		}
 	}
-	for _, s := range c.queries.due(in.Servers, in.Now) {
+	for s := range c.queries.due(in.Servers, in.Now) {
 		if !c.full[s.Name] && c.queries.rests(in, s.Name, connectionsInterval) {
 			continue
 		}
-		c.queries.start(ctx, s.Name, in.Now+connectionsInterval, func() (bool, error) {
-			tables, err := in.Fleet.Look(ctx, s.Name, connectionsStatement)
+		fleet, name := in.Fleet, s.Name
+		c.queries.start(ctx, name, in.Now+connectionsInterval, func() (bool, error) {
+			tables, err := fleet.Look(ctx, name, connectionsStatement)
 			if isFull(tables, err) {
 				return true, nil
 			}

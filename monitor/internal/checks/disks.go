@@ -39,7 +39,7 @@ func (d *Disks) poll(ctx context.Context, e *env.Env, in Input) {
 		d.record(e, a)
 	}
 	now := in.Now
-	for _, s := range d.queries.due(in.Servers, now) {
+	for s := range d.queries.due(in.Servers, now) {
 		statement := dialect.Of(s).DisksStatement()
 		if statement == "" {
 			d.setUnknown(s.Name, s.Flavor.String()+" does not report it", "set min_free_disk = 0")

@@ -142,7 +142,7 @@ func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {
 		usedUp := h.err != nil && mariadb.Classify(backend.Code(h.err)) == topology.TooManyConnections
 		return !s.Up() || (usedUp && connected(in.Servers, *s)) // its replicas may use all that the account is allowed
 	})
-	for _, s := range l.queries.due(in.Servers, now) {
+	for s := range l.queries.due(in.Servers, now) {
 		if !l.unprivileged[s.Name] && l.queries.rests(in, s.Name, loginInterval) {
 			continue
 		}

@@ -43,7 +43,7 @@ func (p *proxyLogins) poll(ctx context.Context, e *env.Env, in Input) {
 			delete(p.queries.next, s.Name) // it may return with another my.cnf
 		}
 	}
-	for _, s := range p.queries.due(in.Servers, in.Now) {
+	for s := range p.queries.due(in.Servers, in.Now) {
 		if p.queries.rests(in, s.Name, loginInterval) {
 			continue
 		}

@@ -2,6 +2,7 @@ package checks
 
 import (
 	"context"
+	"iter"
 	"sync"
 	"time"
 
@@ -69,12 +70,13 @@ func (q *queries[T]) answers() []answer[T] {
 	return done
 }
 
-// due returns copies of the servers that should be asked, which a background query may keep.
-func (q *queries[T]) due(servers []topology.Server, now time.Duration) (out []topology.Server) {
-	for i := range servers {
-		if q.isDue(&servers[i], now) {
-			out = append(out, servers[i])
+// due yields copies of the servers that should be asked, which a background query may keep.
+func (q *queries[T]) due(servers []topology.Server, now time.Duration) iter.Seq[topology.Server] {
+	return func(yield func(topology.Server) bool) {
+		for i := range servers {
+			if q.isDue(&servers[i], now) && !yield(servers[i]) {
+				return
+			}
 		}
 	}
-	return out
 }

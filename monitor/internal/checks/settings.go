@@ -64,7 +64,7 @@ func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
 		}
 	}
 	now := in.Now
-	for _, s := range c.queries.due(in.Servers, now) {
+	for s := range c.queries.due(in.Servers, now) {
 		if !mayBlockBinlog(s, in.Primary) {
 			c.boots[s.Name] = evidence.BootOf(&s)
 			c.queries.start(ctx, s.Name, now+settingsInterval, func() ([]sqlrows.Table, error) { return readSettings(ctx, in.Fleet, s) })

@@ -40,7 +40,7 @@ func (u *unconfigured) poll(ctx context.Context, e *env.Env, in Input) {
 			u.record(a.server, in.Primary, a.value, now)
 		}
 	}
-	for _, s := range u.queries.due(in.Servers, now) {
+	for s := range u.queries.due(in.Servers, now) {
 		u.queries.start(ctx, s.Name, now+unconfiguredInterval, func() ([]serversql.ReplicaHost, error) {
 			tables, err := in.Fleet.Look(ctx, s.Name, serversql.ShowReplicaHosts(s))
 			if err != nil || len(tables) == 0 {
