@@ -575,7 +575,7 @@ func (p *prober) parseReplication(server *topology.Server, tables []sqlrows.Tabl
 		default:
 			server.SemiSync.ReplicaOn = mysqldialect.ReplicaSideOn(t)
 			if plugin := mysqldialect.ParsePlugin(t); plugin != mysqldialect.NoPlugin {
-				p.sess.dialect, p.sess.extra = mysqldialect.Dialect{Version: p.sess.version, Plugin: plugin}, false
+				p.sess.usePlugin(plugin)
 			}
 		}
 	}

@@ -1,16 +1,16 @@
 package backend
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"net"
 	"strings"
 	"time"
+	"unique"
 
 	"github.com/go-sql-driver/mysql"
-	"github.com/jmoiron/sqlx"
 
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
@@ -27,8 +27,7 @@ import (
 // session is the dedicated connection to one server. It is never pooled and
 // never reconnects: when it is broken a new one starts from nothing.
 type session struct {
-	db      *sqlx.DB
-	conn    *sqlx.Conn
+	client  *client
 	net     *lockConn
 	id      uint64
 	peerIP  string
@@ -38,9 +37,8 @@ type session struct {
 	// heartbeats is true where the probe asks a MySQL server for them too; extra is
 	// true where it also asks whether there is a semi-sync plugin by now.
 	heartbeats, extra bool
-	// raw are the cells that rows are read into.
-	raw   []any
-	cells []*sql.RawBytes // the same as raw
+	// status is statusSQL from the first probe on. The sessions of like servers share the text.
+	status unique.Handle[string]
 	// uptime is that of the server when the session began, in whole seconds; it is
 	// known if aged is true.
 	uptime time.Duration
@@ -147,10 +145,7 @@ func logInWith(ctx context.Context, srv Server, password string) (*session, erro
 	if err != nil {
 		return nil, fmt.Errorf("connect: %w", err)
 	}
-	s.db = sqlx.NewDb(sql.OpenDB(connector), "mysql")
-	s.db.SetMaxOpenConns(1)
-	if s.conn, err = s.db.Connx(ctx); err != nil {
-		_ = s.db.Close()
+	if s.client, err = newClient(ctx, connector); err != nil {
 		return nil, fmt.Errorf("connect: %w", err)
 	}
 	return s, nil
@@ -240,14 +235,14 @@ func (s *session) speak(ctx context.Context) error {
 	if denied := len(tables) == 2 && Code(err) == sqlcode.SpecificAccessDenied; err != nil && !denied {
 		return fmt.Errorf("start session: %w", err)
 	}
-	d := mysqldialect.Dialect{Version: s.version}
+	plugin := mysqldialect.NoPlugin
 	if len(tables) > 0 {
-		d.Plugin = mysqldialect.ParsePlugin(&tables[0])
+		plugin = mysqldialect.ParsePlugin(&tables[0])
 	}
 	if len(tables) > 1 && tables[1].Row(0).String("Value") != "" {
 		return fmt.Errorf("%w: group_replication_group_name is set: a member of Group Replication chooses its primary itself", errUnsupported)
 	}
-	s.dialect, s.extra = d, d.Plugin == mysqldialect.NoPlugin
+	s.usePlugin(plugin)
 	return nil
 }
 
@@ -278,7 +273,14 @@ func lockStatement(names locks.Names, columns ...string) string {
 
 // withStatus extends SQL that ends in a lockStatement to all that a probe shows.
 func (s *session) withStatus(sql string) string {
-	text := sql + "," + strings.Join(s.dialect.ProbeColumns(), ",") + ";" + s.dialect.ReplicationStatement()
+	if s.status == (unique.Handle[string]{}) {
+		s.status = unique.Make(s.statusSQL())
+	}
+	return sql + s.status.Value()
+}
+
+func (s *session) statusSQL() string {
+	text := "," + strings.Join(s.dialect.ProbeColumns(), ",") + ";" + s.dialect.ReplicationStatement()
 	if s.heartbeats {
 		text += ";" + mysqldialect.HeartbeatStatement
 	}
@@ -286,6 +288,12 @@ func (s *session) withStatus(sql string) string {
 		text += ";" + mysqldialect.PluginStatement
 	}
 	return text
+}
+
+// usePlugin takes in the semi-sync plugin that a MySQL server has.
+func (s *session) usePlugin(plugin mysqldialect.Plugin) {
+	s.dialect, s.extra = mysqldialect.Dialect{Version: s.version, Plugin: plugin}, plugin == mysqldialect.NoPlugin
+	s.status = unique.Handle[string]{}
 }
 
 // Query implements locks.Querier.
@@ -301,73 +309,13 @@ func (s *session) send(ctx context.Context, query string) (_ []sqlrows.Table, er
 		}
 		err = redactError(query, err)
 	}()
-	rows, err := s.conn.QueryxContext(ctx, query)
-	if err != nil {
+	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	// If ctx ends while no read is pending, the driver may wait for the rest of the answer without
-	// a deadline, and database/sql may pass off the results so far as all of them.
 	stop := context.AfterFunc(ctx, func() { _ = s.net.Close() })
-	defer func() {
-		_ = rows.Close()
-		stop()
-		if ctx.Err() != nil {
-			err = ctx.Err()
-		}
-	}()
-	var out []sqlrows.Table
-	for {
-		t, err := s.readTable(rows)
-		if err != nil {
-			return out, err
-		}
-		if len(t.Columns) > 0 {
-			out = append(out, t)
-		}
-		if !rows.NextResultSet() {
-			return out, rows.Err()
-		}
-	}
-}
-
-func (s *session) readTable(rows *sqlx.Rows) (sqlrows.Table, error) {
-	columns, err := rows.Columns()
-	if err != nil {
-		return sqlrows.Table{}, err
-	}
-	t := sqlrows.Table{Columns: columns}
-	for len(s.raw) < len(columns) {
-		cell := new(sql.RawBytes)
-		s.raw, s.cells = append(s.raw, cell), append(s.cells, cell)
-	}
-	dest := s.raw[:len(columns)]
-	for rows.Next() {
-		if err := rows.Scan(dest...); err != nil {
-			return t, err
-		}
-		t.Rows = append(t.Rows, copyRow(columns, s.cells[:len(columns)]))
-	}
-	return t, rows.Err()
-}
-
-// copyRow copies a row out of the driver's buffer. Its cells share one string, because a probe has over a
-// hundred of them.
-func copyRow(columns []string, cells []*sql.RawBytes) []*string {
-	size := 0
-	for _, cell := range cells {
-		size += len(*cell)
-	}
-	var all strings.Builder
-	all.Grow(size)
-	texts, row := make([]string, len(cells)), make([]*string, len(cells))
-	for i, cell := range cells {
-		if *cell != nil {
-			start := all.Len()
-			all.Write(*cell)
-			texts[i], row[i] = redactCell(columns[i], all.String()[start:]), &texts[i]
-		}
-	}
-	return row
+	tables, err := s.client.query(query)
+	stop()
+	return tables, cmp.Or(ctx.Err(), err)
 }
 
 // close resets the connection; the server releases what it held.
@@ -378,10 +326,7 @@ func (s *session) close() {
 	if s.net != nil {
 		_ = s.net.Close()
 	}
-	if s.conn != nil {
-		_ = s.conn.Close()
-	}
-	_ = s.db.Close()
+	s.client.quit()
 }
 
 // goodbye ends the session in an orderly way after its locks were released.
@@ -392,6 +337,5 @@ func (s *session) goodbye() {
 	if s.stop != nil {
 		s.stop()
 	}
-	_ = s.conn.Close()
-	_ = s.db.Close()
+	s.client.quit()
 }

@@ -29,7 +29,6 @@ func TestShareable(t *testing.T) {
 func TestSideConnection(t *testing.T) {
 	t.Parallel()
 	s := fakedb.New(t, fakedb.Options{})
-	s.SetVariable("max_connections", "10")
 	f, _ := fleetOf(t, s)
 	connection := func() uint64 {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -19,7 +19,7 @@ func modules(t *testing.T, tags string) []string {
 
 func TestLinkedModules(t *testing.T) {
 	require.Subset(t, []string{
-		"filippo.io/edwards25519", "github.com/go-sql-driver/mysql", "github.com/jmoiron/sqlx", "github.com/lockstep-ha/lockstep",
+		"filippo.io/edwards25519", "github.com/go-sql-driver/mysql", "github.com/lockstep-ha/lockstep",
 		"github.com/mattn/go-colorable", "github.com/mattn/go-isatty", "github.com/rs/zerolog", "golang.org/x/sync", "golang.org/x/sys",
 	}, modules(t, "lockstep_passive"))
 	require.LessOrEqual(t, len(modules(t, "")), 23, "the others are go-mysql and its dependencies, which only healing needs")
