@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/logsink"
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/internal/validate"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -183,7 +184,8 @@ func (m *Monitor) Run(ctx context.Context) error {
 	m.warnOfConfig()
 	for ctx.Err() == nil {
 		began := m.clock.Now()
-		again := m.tick(ctx, fleet)
+		var again time.Duration
+		task.OnOwnStack(ctx, func() { again = m.tick(ctx, fleet) })
 		wait := max(m.timing.Interval-(m.clock.Now()-began), env.MinGap)
 		if again > 0 {
 			wait = min(wait, max(again, env.MinGap))

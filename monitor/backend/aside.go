@@ -100,7 +100,7 @@ func (f *Fleet) lengthy(ctx context.Context, a Action, batch *allowance.Batch) O
 // stillHolds reports whether the lock connection is the given one, if any, and s has reached the same run of the server. A
 // restarted server gives the ID to another session.
 func (p *prober) stillHolds(lockSession uint64, s *session) bool {
-	_, row := p.snapshot()
+	row := p.lockRow()
 	return lockSession == 0 || row.Session == lockSession && max(s.boot-p.boot.Load(), p.boot.Load()-s.boot) <= 1
 }
 

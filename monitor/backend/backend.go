@@ -292,7 +292,7 @@ func (f *Fleet) Do(ctx context.Context, actions []Action) []Outcome {
 func (f *Fleet) Rows() []locks.Row {
 	rows := make([]locks.Row, len(f.probers))
 	for i, p := range f.probers {
-		_, rows[i] = p.snapshot()
+		rows[i] = p.lockRow()
 	}
 	return rows
 }

@@ -40,6 +40,8 @@ type lockConn struct {
 	closed bool
 	// repeated counts the retransmissions before the last data arrived.
 	repeated uint32
+	// answered is true if data has arrived since the last write. The server has then received all, so nothing is repeated.
+	answered bool
 }
 
 // maxGreeting bounds what is kept of the first packet while looking for the id.
@@ -110,13 +112,22 @@ func (c *lockConn) Read(p []byte) (int, error) {
 		c.head = append(c.head, p[:n]...)
 		c.parseGreeting()
 	}
-	if n > 0 && c.recovered != nil {
+	if n > 0 && c.recovered != nil && !c.answered {
+		c.answered = true
 		if repeated := retransmissions(c.socket); repeated > c.repeated {
 			c.repeated = repeated
 			(*c.recovered)()
 		}
 	}
 	return n, err
+}
+
+// Write passes on what the client sends.
+func (c *lockConn) Write(p []byte) (int, error) {
+	c.mu.Lock()
+	c.answered = false
+	c.mu.Unlock()
+	return c.socket.Write(p)
 }
 
 // parseGreeting reads protocol version 10: four bytes of packet header, the

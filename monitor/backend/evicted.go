@@ -13,7 +13,7 @@ const evictionPause = time.Second
 // noteEviction is called when a running server has closed the connection. The prober pauses only if another program
 // held the server lock: then this monitor has no vote there to regain.
 func (p *prober) noteEviction() {
-	_, row := p.snapshot()
+	row := p.lockRow()
 	if holder := row.ServerLock.Holder; row.Peer == locks.PeerNoLockstep && holder.Trusted && !holder.Former {
 		p.awayUntil = p.f.cfg.Now() + evictionPause
 	}

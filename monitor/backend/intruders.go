@@ -83,7 +83,7 @@ func (f *Fleet) InspectLocks(ctx context.Context, server string, e Eviction) (en
 	side.keepNew = false // a monitor that only routes has no other use for it
 	ctx, cancel := context.WithTimeout(ctx, f.cfg.Timing.Timeout)
 	defer cancel()
-	_, row := p.snapshot()
+	row := p.lockRow()
 	defer func() {
 		side.end(err)
 		if len(ended) > 0 {
@@ -139,17 +139,17 @@ func (p *prober) lockUsers(ctx context.Context, s *session) ([]lockUser, error) 
 	if err != nil || len(tables) == 0 {
 		return nil, err
 	}
-	return parseLockUsers(&tables[0], waitsFor(names, s.flavor)), nil
+	return parseLockUsers(&tables[0], names, s.flavor), nil
 }
 
-func parseLockUsers(t *sqlrows.Table, waits *regexp.Regexp) (users []lockUser) {
+func parseLockUsers(t *sqlrows.Table, names locks.Names, flavor topology.Flavor) (users []lockUser) {
 	for i, cells := range t.Rows {
 		r := t.Row(i)
 		h, ok := parseAccount(cells)
 		state := r.String("STATE")
 		u := lockUser{
 			Holder: h, holds: r.String("holds") == "1", marked: r.String("marked") == "1",
-			waits:      state == "User lock" && waits.MatchString(r.String("INFO")),
+			waits:      state == "User lock" && waitsFor(names, flavor).MatchString(r.String("INFO")),
 			committing: strings.Contains(state, "semi-sync") || state == mariadb.WaitsForSpace,
 		}
 		if ok && (u.holds || u.waits || state != "User lock") {

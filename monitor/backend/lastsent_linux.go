@@ -20,15 +20,18 @@ func sentAgo(s socket) time.Duration {
 // retransmissions is how many packets the kernel has had to repeat on the connection.
 func retransmissions(s socket) uint32 { return tcpInfo(s).Total_retrans }
 
+var noTCPInfo unix.TCPInfo
+
 // tcpInfo is the zero value where the kernel does not answer, as for a unix socket.
-func tcpInfo(s socket) (info unix.TCPInfo) {
+func tcpInfo(s socket) *unix.TCPInfo {
+	info := &noTCPInfo
 	raw, err := s.SyscallConn()
 	if err != nil {
 		return info
 	}
 	_ = raw.Control(func(fd uintptr) { // it fails only on a closed socket
 		if got, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
-			info = *got
+			info = got
 		}
 	})
 	return info

@@ -2,7 +2,6 @@ package backend
 
 import (
 	"context"
-	"regexp"
 	"strings"
 	"time"
 
@@ -18,11 +17,19 @@ const scanLimit = 10 * time.Minute
 // shortLockWait may stay in effect on the shared connection.
 const shortLockWait = "SET SESSION lock_wait_timeout=1"
 
-var onlyReads = regexp.MustCompile(`^(((SELECT|SHOW) [^;]*|` + shortLockWait + `)(;|$))+$`)
+// onlyReads reports whether each statement is a SELECT, a SHOW or shortLockWait.
+func onlyReads(sql string) bool {
+	for statement := range strings.SplitSeq(strings.TrimSuffix(sql, ";"), ";") {
+		if !strings.HasPrefix(statement, "SELECT ") && !strings.HasPrefix(statement, "SHOW ") && statement != shortLockWait {
+			return false
+		}
+	}
+	return true
+}
 
 // shareable reports whether statements may be repeated, and leave nothing on their connection.
 func shareable(sql string) bool {
-	return sql == mariadb.WriteLock || sql == serversql.ConfirmWriteLock || onlyReads.MatchString(sql) && !strings.Contains(sql, "GET_LOCK")
+	return sql == mariadb.WriteLock || sql == serversql.ConfirmWriteLock || onlyReads(sql) && !strings.Contains(sql, "GET_LOCK")
 }
 
 // listsTables reports whether statements silently omit the tables that the account may not see. Only a new login has the
@@ -38,9 +45,9 @@ func (f *Fleet) Look(ctx context.Context, server, sql string) ([]sqlrows.Table, 
 // Scan is Look for a query that may take minutes. It gives up when the lock connection ends. It is for package monitor.
 func (f *Fleet) Scan(ctx context.Context, server, sql string) ([]sqlrows.Table, error) {
 	p := f.prober(server)
-	_, before := p.snapshot()
+	before := p.lockRow()
 	ctx, stop := watch(ctx, f.cfg.Timing.Timeout, f.cfg.Timing.Interval, func() bool {
-		_, row := p.snapshot()
+		row := p.lockRow()
 		return !row.Answered || row.Session != before.Session
 	})
 	defer stop()

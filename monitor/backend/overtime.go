@@ -48,13 +48,13 @@ func (p *prober) silent(began time.Duration) bool {
 
 // inDoubt applies lockconn.MustMute or lockconn.MustCut, if this connection holds the primary lock.
 func (p *prober) inDoubt(rule func([]lockconn.Vote, int, locks.Timing) bool) bool {
-	if _, row := p.snapshot(); row.PrimaryLock.State != locks.Self {
+	if row := p.lockRow(); row.PrimaryLock.State != locks.Self {
 		return false
 	}
 	voters, now := *p.f.voters.Load(), p.f.cfg.Now()
 	votes := make([]lockconn.Vote, len(voters))
 	for i, v := range voters {
-		_, row := v.snapshot()
+		row := v.lockRow()
 		votes[i] = v.link.Vote(v.votes, row, now, p.f.cfg.Timing)
 	}
 	return rule(votes, slices.IndexFunc(voters, func(v voter) bool { return v.prober == p }), p.f.cfg.Timing)

@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -191,6 +192,13 @@ func (p *prober) snapshot() (topology.Server, locks.Row) {
 	return server, nameHolders(p.row, p.roster)
 }
 
+// lockRow is the second result of snapshot.
+func (p *prober) lockRow() locks.Row {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return nameHolders(p.row, p.roster)
+}
+
 // refreshAfter is when a connection is refreshed although no tick asked.
 func (p *prober) refreshAfter() time.Duration {
 	return min(p.f.cfg.Timing.Interval+p.f.cfg.Timing.Timeout/2, p.f.cfg.Timing.Lease*3/4)
@@ -219,7 +227,7 @@ func (p *prober) run(ctx context.Context) {
 				p.f.cfg.Wake()
 			}
 		case j := <-p.jobs:
-			p.perform(j)
+			task.OnOwnStack(ctx, func() { p.perform(j) })
 		case s := <-p.hungup:
 			if s == p.sess {
 				p.cut.note(sentAgo(s.net.socket))
@@ -264,7 +272,12 @@ func (p *prober) begin(parent context.Context, limit time.Duration) (context.Con
 
 // probe looks at the server once and reports whether something changed that a
 // tick should know of at once.
-func (p *prober) probe(parent context.Context) (changed bool) {
+func (p *prober) probe(ctx context.Context) (changed bool) {
+	task.OnOwnStack(ctx, func() { changed = p.probeHere(ctx) })
+	return changed
+}
+
+func (p *prober) probeHere(parent context.Context) (changed bool) {
 	if p.f.cfg.Now() < p.awayUntil || p.inDoubt(lockconn.MustMute) {
 		return false
 	}
@@ -554,7 +567,7 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 
 // statement is the part of an ordinary probe that concerns locks.
 func (p *prober) statement(brief bool) string {
-	_, last := p.snapshot()
+	last := p.lockRow()
 	heartbeat := p.heartbeatColumns(last, brief, p.sess.space.waits)
 	return lockStatement(p.names, slices.Concat(heartbeat, p.allClearColumns(last), p.reportColumns(last), clockColumns(last))...)
 }

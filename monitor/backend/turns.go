@@ -16,7 +16,7 @@ func (f *Fleet) Lead(leads bool, primary string) {
 	f.secondary = !leads
 	for _, p := range f.probers {
 		p.turns.SetPlan(allowance.PlanOf(leads, p.srv.Name == primary))
-		if _, row := p.snapshot(); row.Answered {
+		if row := p.lockRow(); row.Answered {
 			p.turns.MarkOverdue(f.cfg.Now() - row.SentAt + slowAfter(f.cfg.Timing.Timeout))
 		}
 		if leads && p.srv.Name == primary {
@@ -32,7 +32,7 @@ func slowAfter(timeout time.Duration) time.Duration { return timeout / 4 }
 // one. That ends when the server closes the side connection, which shows that only the probe hangs. A connection that may
 // hold a vote is always cut.
 func (p *prober) lookCounted(ctx context.Context) (topology.Server, locks.Row, error) {
-	if _, last := p.snapshot(); last.ServerLock.State != locks.Other || last.PrimaryLock.State == locks.Self {
+	if last := p.lockRow(); last.ServerLock.State != locks.Other || last.PrimaryLock.State == locks.Self {
 		return p.look(ctx)
 	}
 	conn := p.sess.net

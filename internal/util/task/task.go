@@ -41,6 +41,16 @@ func Go(ctx context.Context, f func()) Task {
 	return done
 }
 
+// OnOwnStack calls f on a new goroutine and waits for it. It is for a loop that sleeps between calls that need a deep
+// stack: a goroutine keeps its stack while it sleeps, but one that ends leaves it to the next. Under a Scheduler it only calls f.
+func OnOwnStack(ctx context.Context, f func()) {
+	if _, ok := ctx.Value(schedulerKey{}).(Scheduler); ok {
+		f()
+		return
+	}
+	Go(ctx, f).Wait()
+}
+
 // Each runs f(0) to f(n-1) concurrently and waits for all of them.
 func Each(ctx context.Context, n int, f func(i int)) {
 	tasks := make([]Task, n)

@@ -1,6 +1,8 @@
 package task
 
 import (
+	"runtime"
+	"runtime/debug"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,4 +28,32 @@ func TestTaskOutlivesAWait(t *testing.T) {
 		require.False(t, slow.WaitFor(40*time.Second))
 		require.True(t, slow.WaitFor(40*time.Second))
 	})
+}
+
+// descend uses a kilobyte of stack for each level.
+func descend(levels int) byte {
+	var frame [1 << 10]byte
+	if levels > 0 {
+		frame[levels] = descend(levels - 1)
+	}
+	return frame[len(frame)-1-levels]
+}
+
+func TestSleeperKeepsNoDeepStack(t *testing.T) {
+	const sleepers, kilobytes = 100, 200
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // the collector shrinks stacks
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range sleepers {
+		returned := make(chan bool)
+		go func() {
+			called := false
+			OnOwnStack(t.Context(), func() { called = descend(kilobytes) == 0 })
+			returned <- called
+			<-t.Context().Done()
+		}()
+		require.True(t, <-returned)
+	}
+	runtime.ReadMemStats(&after)
+	require.Less(t, after.StackInuse, before.StackInuse+sleepers*kilobytes<<10/4)
 }
