@@ -66,7 +66,7 @@ func fakeCluster(t testing.TB) []*fakedb.Server {
 }
 
 // fakes starts clusters of fake servers in a child process.
-func fakes(b *testing.B, n int) [][]string {
+func fakes(b testing.TB, n int) [][]string {
 	b.Helper()
 	exe, err := os.Executable()
 	require.NoError(b, err)
@@ -154,18 +154,25 @@ func status(name string) (value float64, ok bool) {
 	return 0, false
 }
 
-// benchTicks measures the ticks of a settled monitor, one after the other.
-func benchTicks(b *testing.B, addrs []string) {
+// settled returns a monitor that leads, and the function that runs its next tick.
+func settled(b testing.TB, cfg monitor.Config) (*monitor.Monitor, func(context.Context)) {
 	b.Helper()
-	m, err := monitor.New(configOf("bench", addrs, 200*time.Millisecond, 100*time.Millisecond))
+	m, err := monitor.New(cfg)
 	require.NoError(b, err)
 	tick, stop, err := m.Ticks()
 	require.NoError(b, err)
-	defer func() { require.NoError(b, stop(context.Background())) }()
+	b.Cleanup(func() { require.NoError(b, stop(context.Background())) })
 	for start := time.Now(); !leads(m); time.Sleep(20 * time.Millisecond) {
 		require.Less(b, time.Since(start), 20*time.Second, "%+v", m.View())
 		tick(b.Context())
 	}
+	return m, tick
+}
+
+// benchTicks measures the ticks of a settled monitor, one after the other.
+func benchTicks(b *testing.B, addrs []string) {
+	b.Helper()
+	m, tick := settled(b, configOf("bench", addrs, 200*time.Millisecond, 100*time.Millisecond))
 	b.ReportAllocs()
 	cpu := usedCPU(b)
 	for b.Loop() {
@@ -185,7 +192,7 @@ func BenchmarkTickRealServer(b *testing.B) {
 		b.Skip(err)
 	}
 	require.NoError(b, err)
-	defer func() { require.NoError(b, c.Close()) }()
+	b.Cleanup(func() { require.NoError(b, c.Close()) })
 	var addrs []string
 	for _, s := range c.Servers {
 		addrs = append(addrs, s.Addr())
