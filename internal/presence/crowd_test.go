@@ -152,7 +152,7 @@ func (c *crowd) checkSlowServer(t *testing.T) {
 	t.Helper()
 	leader, m := c.members[0], join(t, c.db, Announcement{Instance: 1000, Name: "new"})
 	leader.probe(t)
-	m.took = time.Second
+	m.took, m.directory.period = time.Second, 2*time.Second
 	m.directory.SetLeader(leader.Connection)
 	m.probe(t) // finds the slots
 	for range 5 {
@@ -162,13 +162,18 @@ func (c *crowd) checkSlowServer(t *testing.T) {
 	require.Less(t, m.lookups, 300)
 
 	rested := func() Roster {
-		m.now += restProbes * m.took
+		m.now += maxRestPeriods * m.directory.period
 		return m.probe(t)
 	}
 	for len(rested().Peers) == 1 {
 		require.Less(t, m.probes, 30, "a slow server must not stop the reading")
 	}
 
+	m.took = 40 * time.Millisecond
+	known := len(rested().Peers)
+	require.Greater(t, len(m.probe(t).Peers), known, "a distant server causes no rest")
+
+	m.took = time.Second
 	m.directory.SetLeader(m.Connection)
 	require.Len(t, m.discover(t), len(c.members), "a leader does not rest")
 	m.Announcement = Announcement{}

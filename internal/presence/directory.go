@@ -39,8 +39,8 @@ type Directory struct {
 	// round counts the statements.
 	round          uint64
 	nextAt, turnAt time.Duration
-	// restedAt is when the last rest ended, and took is how long the last statement took: see rests.
-	restedAt, took time.Duration
+	// restedAt is when the last rest ended, and slowest is the longest time that a statement has taken since: see rests.
+	restedAt, slowest time.Duration
 }
 
 // entry is another connection that holds a slot.
@@ -174,7 +174,7 @@ func (d *Directory) write(own record, status statusWord, calls []string) string 
 
 // Read takes in the result of the last Statements, and how long the server took to answer.
 func (d *Directory) Read(t *sqlrows.Table, took time.Duration) error {
-	d.took = took
+	d.slowest = max(d.slowest, took)
 	asked := d.asked()
 	want := len(asked) + 1 + d.slots.pages
 	if len(t.Rows) != 1 || len(t.Rows[0]) < want {

@@ -18,8 +18,9 @@ const (
 	// awaitedPeers is how many awaited peers a probe reads. Clients wait for the leader's switchover, so it reads more.
 	awaitedPeers    = 16
 	awaitedByLeader = 64
-	// restProbes is how long a secondary in a crowd waits between two reads of other secondaries, measured in probes.
-	restProbes = 8
+	// restFactor and maxRestPeriods are for restAfter.
+	restFactor     = 32
+	maxRestPeriods = 2
 )
 
 // schedule decides how much of each peer the next statement reads. own is what this monitor announces.
@@ -30,7 +31,7 @@ func (d *Directory) schedule(own Status, now time.Duration) {
 	}
 	rests := d.rests(now)
 	if !rests {
-		d.restedAt = now
+		d.restedAt, d.slowest = now, 0
 	}
 	if d.leads() {
 		awaited = awaitedByLeader
@@ -64,7 +65,12 @@ func (d *Directory) schedule(own Status, now time.Duration) {
 // rests reports whether new records and turns have to wait, because many secondaries may have slowed the server by reading each
 // other. A secondary needs only the leader to serve its clients. A passive monitor may be that of lockstepctl, which is awaited.
 func (d *Directory) rests(now time.Duration) bool {
-	return len(d.entries) > turnPeers && !d.leads() && d.own != record{} && now < d.restedAt+restProbes*d.took
+	return len(d.entries) > turnPeers && !d.leads() && d.own != record{} && now < d.restedAt+d.restAfter(d.slowest)
+}
+
+// restAfter is zero for a probe that distance can explain, and grows steeply beyond that.
+func (d *Directory) restAfter(probe time.Duration) time.Duration {
+	return min(max(restFactor*probe-d.period, 0), maxRestPeriods*d.period)
 }
 
 // byPriority returns the leader, then the peers that have not been read for the longest, and last those of which only the
