@@ -4,6 +4,9 @@ package task
 
 import (
 	"context"
+	"fmt"
+	"runtime"
+	"runtime/debug"
 	"time"
 )
 
@@ -43,12 +46,29 @@ func Go(ctx context.Context, f func()) Task {
 
 // OnOwnStack calls f on a new goroutine and waits for it. It is for a loop that sleeps between calls that need a deep
 // stack: a goroutine keeps its stack while it sleeps, but one that ends leaves it to the next. Under a Scheduler it only calls f.
+// If f panics or ends its goroutine, so does the caller.
 func OnOwnStack(ctx context.Context, f func()) {
 	if _, ok := ctx.Value(schedulerKey{}).(Scheduler); ok {
 		f()
 		return
 	}
-	Go(ctx, f).Wait()
+	var returned bool
+	var panicked error
+	Go(ctx, func() {
+		defer func() {
+			if value := recover(); value != nil {
+				panicked = fmt.Errorf("%v\n\n%s", value, debug.Stack())
+			}
+		}()
+		f()
+		returned = true
+	}).Wait()
+	if panicked != nil {
+		panic(panicked)
+	}
+	if !returned {
+		runtime.Goexit()
+	}
 }
 
 // Each runs f(0) to f(n-1) concurrently and waits for all of them.

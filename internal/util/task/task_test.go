@@ -1,6 +1,7 @@
 package task
 
 import (
+	"fmt"
 	"runtime"
 	"runtime/debug"
 	"testing"
@@ -56,4 +57,22 @@ func TestSleeperKeepsNoDeepStack(t *testing.T) {
 	}
 	runtime.ReadMemStats(&after)
 	require.Less(t, after.StackInuse, before.StackInuse+sleepers*kilobytes<<10/4)
+}
+
+func TestCallerEndsAsItsFunctionDoes(t *testing.T) {
+	end := func(f func()) (continued bool, panicked string) {
+		Go(t.Context(), func() {
+			defer func() { panicked = fmt.Sprint(recover()) }()
+			OnOwnStack(t.Context(), f)
+			continued = true
+		}).Wait()
+		return continued, panicked
+	}
+	continued, panicked := end(func() { descend(1 << 10) })
+	require.False(t, continued)
+	require.Regexp(t, `(?s)index out of range.*task\.descend`, panicked)
+
+	continued, panicked = end(runtime.Goexit)
+	require.False(t, continued)
+	require.Equal(t, "<nil>", panicked)
 }
