@@ -42,6 +42,8 @@ type lockConn struct {
 	repeated uint32
 	// answered is true if data has arrived since the last write. The server has then received all, so nothing is repeated.
 	answered bool
+	// writing is true during a write, which can still send something after Close has asked the kernel.
+	writing bool
 }
 
 // maxGreeting bounds what is kept of the first packet while looking for the id.
@@ -85,9 +87,10 @@ func (c *lockConn) linger(seconds int) {
 // Close ends the connection and notes when it last sent something.
 func (c *lockConn) Close() error {
 	c.mu.Lock()
-	if !c.closed {
-		c.closed, c.quiet = true, sentAgo(c.socket)
+	if !c.closed && !c.writing {
+		c.quiet = sentAgo(c.socket)
 	}
+	c.closed = true
 	c.mu.Unlock()
 	if c.cuts.Load() {
 		return c.counted.Cut()
@@ -122,12 +125,20 @@ func (c *lockConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Write passes on what the client sends.
+// Write passes on what the client sends, unless Close has already noted when the connection last did so.
 func (c *lockConn) Write(p []byte) (int, error) {
-	c.mu.Lock()
-	c.answered = false
-	c.mu.Unlock()
+	if closed := c.setWriting(true); closed {
+		return 0, net.ErrClosed
+	}
+	defer c.setWriting(false)
 	return c.socket.Write(p)
+}
+
+func (c *lockConn) setWriting(writing bool) (closed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.writing, c.answered = writing, false
+	return c.closed
 }
 
 // parseGreeting reads protocol version 10: four bytes of packet header, the

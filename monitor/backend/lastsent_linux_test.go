@@ -4,8 +4,12 @@ import (
 	"net"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // talkative always has data, and counts how often the kernel would be asked about it.
@@ -35,4 +39,35 @@ func TestRetransmissionsAreReadOnceForEachAnswer(t *testing.T) {
 		_, err := c.Write(data)
 		require.NoError(t, err)
 	}
+}
+
+// interruptedSocket calls a function before each write.
+type interruptedSocket struct {
+	socket
+	before func()
+}
+
+func (s interruptedSocket) Write(p []byte) (int, error) {
+	s.before()
+	return s.socket.Write(p)
+}
+
+// The expiry of the server's locks counts from the last byte, so a close must not date that before a write that it races with.
+func TestCloseBesideAWriteClaimsNoSilence(t *testing.T) {
+	t.Parallel()
+	s, err := logIn(t.Context(), Server{Settings: topology.Settings{Address: fakedb.New(t, fakedb.Options{}).Addr()}, User: "m"})
+	require.NoError(t, err)
+	t.Cleanup(s.close)
+	require.Eventually(t, func() bool { return sentAgo(s.net.socket) > 0 }, time.Minute, time.Millisecond)
+	writes := 0
+	s.net.socket = interruptedSocket{s.net.socket, func() {
+		writes++
+		require.NoError(t, s.net.Close())
+	}}
+	for range 2 {
+		_, err = s.net.Write([]byte{0})
+		require.ErrorIs(t, err, net.ErrClosed)
+	}
+	require.Zero(t, s.net.quietFor())
+	require.Equal(t, 1, writes, "no write begins after the close")
 }
