@@ -184,8 +184,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	m.warnOfConfig()
 	for ctx.Err() == nil {
 		began := m.clock.Now()
-		var again time.Duration
-		task.OnOwnStack(ctx, func() { again = m.tick(ctx, fleet) })
+		again := task.ResultOnOwnStack(ctx, func() time.Duration { return m.tick(ctx, fleet) })
 		wait := max(m.timing.Interval-(m.clock.Now()-began), env.MinGap)
 		if again > 0 {
 			wait = min(wait, max(again, env.MinGap))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -16,14 +17,15 @@ import (
 func (m *Monitor) Watch(ctx context.Context, fn func(View)) {
 	changed, stop := m.view.subscribe()
 	defer stop()
-	fn(m.View())
+	deliver := func() { fn(task.ResultOnOwnStack(ctx, m.View)) }
+	deliver()
 	for ended := ctx.Done(); ; {
 		select {
 		case <-changed:
-			fn(m.View())
+			deliver()
 		case <-m.stopped:
 			if len(changed) > 0 {
-				fn(m.View())
+				deliver()
 			}
 			return
 		case <-ended:

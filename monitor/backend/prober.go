@@ -273,8 +273,7 @@ func (p *prober) begin(parent context.Context, limit time.Duration) (context.Con
 // probe looks at the server once and reports whether something changed that a
 // tick should know of at once.
 func (p *prober) probe(ctx context.Context) (changed bool) {
-	task.OnOwnStack(ctx, func() { changed = p.probeHere(ctx) })
-	return changed
+	return task.ResultOnOwnStack(ctx, func() bool { return p.probeHere(ctx) })
 }
 
 func (p *prober) probeHere(parent context.Context) (changed bool) {

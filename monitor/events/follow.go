@@ -3,6 +3,7 @@ package events
 import (
 	"context"
 
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/viewloop"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -25,7 +26,7 @@ func Follow(ctx context.Context, src Source, fn func(Event)) {
 	defer stop()
 	var d Deriver
 	viewloop.Run(ctx, stopping{src, stop}, func(v monitor.View) {
-		for _, e := range d.Next(v, src.Operations()) {
+		for _, e := range task.ResultOnOwnStack(ctx, func() []Event { return d.Next(v, src.Operations()) }) {
 			fn(e)
 		}
 	})

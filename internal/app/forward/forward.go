@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/util/boottime"
 	"github.com/lockstep-ha/lockstep/internal/util/proxyproto"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -106,7 +107,7 @@ func (f *Forwarder) Configure(s Settings) { f.settings.Store(&s) }
 // Follow takes the routes from a monitor until ctx ends, which should be after the monitor has stopped.
 func (f *Forwarder) Follow(ctx context.Context, m *monitor.Monitor) {
 	defer m.Attach(f.traffic)()
-	m.Watch(ctx, func(monitor.View) { f.update(m.View) })
+	m.Watch(ctx, func(monitor.View) { task.OnOwnStack(ctx, func() { f.update(m.View) }) })
 	f.update(m.View) // Watch can miss the last view, which withdraws the primary
 }
 

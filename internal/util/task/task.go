@@ -71,6 +71,12 @@ func OnOwnStack(ctx context.Context, f func()) {
 	}
 }
 
+// ResultOnOwnStack is OnOwnStack for a function with a result.
+func ResultOnOwnStack[T any](ctx context.Context, f func() T) (result T) {
+	OnOwnStack(ctx, func() { result = f() })
+	return result
+}
+
 // Each runs f(0) to f(n-1) concurrently and waits for all of them.
 func Each(ctx context.Context, n int, f func(i int)) {
 	tasks := make([]Task, n)

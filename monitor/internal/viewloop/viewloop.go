@@ -6,6 +6,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -30,7 +31,7 @@ func Run(ctx context.Context, src Source, fn func(monitor.View)) {
 		})
 	}()
 	for ctx.Err() == nil {
-		v := src.View()
+		v := task.ResultOnOwnStack(ctx, src.View)
 		fn(v)
 		wait := max(time.Duration(v.Monitor.Timing.IntervalMS)*time.Millisecond, 10*time.Millisecond)
 		if v.Primary != nil {
