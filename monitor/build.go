@@ -25,7 +25,7 @@ type viewBuilder struct {
 	*parts
 	drains  *drains
 	ticks   uint64
-	checked bool // the background checks have answered once
+	checked bool // the background checks have answered, and all peers have been read, once
 	lag     topology.LagTracker
 	place   placement
 	// movedAt is when the current primary last changed; zero for never.
@@ -175,7 +175,12 @@ func (b *viewBuilder) addFindings(v *View, s *snapshot.Snapshot, primary int) {
 		v.Notes = append(v.Notes, topology.UnprovenNames(s.Servers, s.Graph, primary)...)
 	}
 	v.asking = report.Pending || discovering(b.rosters)
-	b.checked = b.checked || !v.asking
+	b.checked = b.checked || !v.asking && anyUp(s.Servers)
+}
+
+// anyUp is false in a tick that can ask nothing, and so has no outstanding answers either.
+func anyUp(servers []topology.Server) bool {
+	return slices.ContainsFunc(servers, func(sv topology.Server) bool { return sv.Up() })
 }
 
 // assess adds the verdict on what would happen if the primary died now.
@@ -186,7 +191,7 @@ func (b *viewBuilder) assess(v *View, s *snapshot.Snapshot) {
 	v.leader = b.place.leader(s, sight.Primary, b.cfg.Site, b.view.Load().received.report)
 	sight.Leader = v.leader
 	unchecked := b.checks.Failed(s.Servers)
-	if !b.checked {
+	if !b.checked && anyUp(s.Servers) {
 		unchecked = "the monitor has not finished its first checks of the servers"
 	}
 	if b.routingOnly {
