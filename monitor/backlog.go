@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -37,7 +38,9 @@ func (b *viewBuilder) addBacklog(v *View, s *snapshot.Snapshot, primary int) {
 		*meter = throttle.Meter{}
 		return
 	}
-	b.planner.MixedVersions = slices.ContainsFunc(v.Monitors, func(p PeerView) bool { return p.Announced && p.Version != v.Monitors[0].Version })
+	otherVersion := func(p PeerView) bool { return p.Announced && p.Version != v.Monitors[0].Version }
+	b.planner.MixedVersions = slices.ContainsFunc(v.Monitors, otherVersion)
+	b.planner.PeersUnread = slices.ContainsFunc(b.rosters, func(r presence.Roster) bool { return r.Unread > 0 })
 	*meter = meter.Next(throttle.Input{
 		Now: s.Now, Interval: s.Timing.Interval, Limit: limit, Replicas: applyingSuccessors(s.Servers, s.Graph, primary, v.Operations),
 		Delayed: primary >= 0 && throttle.CommitDelayOf(&s.Servers[primary], state.GroupCommit).Added() > 0,

@@ -24,7 +24,7 @@ func (l *Leader) repairInput(s *snapshot.Snapshot) *repair.Input {
 		HarmlessErrant: l.planner.Checks.HarmlessErrant(), EpochLags: l.store.Epoch.Lags(s), StalePositions: l.planner.Checks.StalePositions(),
 		Moving: l.runner.Moving(), Backlog: l.planner.Backlog, GroupCommitShared: l.store.GroupCommit.Shared(s),
 		SpeedLimitsShared: l.store.SpeedLimits.Shared(s), AcknowledgersKnown: l.planner.Checks.Acks.CountedAt() != 0,
-		MixedVersions: l.planner.MixedVersions,
+		MixedVersions: l.planner.MixedVersions, PeersUnread: l.planner.PeersUnread,
 	}
 	if in.Moving {
 		phase, _ := l.runner.Current().Draining()

@@ -93,8 +93,8 @@ type Input struct {
 	Backlog throttle.Meter
 	// GroupCommitShared and SpeedLimitsShared are true if another monitor would read those fields of State.
 	GroupCommitShared, SpeedLimitsShared bool
-	// MixedVersions is true if another monitor announces a different version.
-	MixedVersions bool
+	// MixedVersions is true if another monitor announces a different version, and PeersUnread while that is not known of each.
+	MixedVersions, PeersUnread bool
 	// AcknowledgersKnown is true if every semi-sync client of the primary is a replica that answers.
 	AcknowledgersKnown bool
 	// CommitsWaiting is true if commits on the primary may be waiting for an acknowledgement.

@@ -81,6 +81,9 @@ func planSpeedLimits(in *Input) (fixes []Fix) {
 	if saves := in.saveSpeedLimits(readers); len(saves) > 0 || !in.SpeedLimitsShared {
 		return saves
 	}
+	if in.PeersUnread && !in.speedIsLimited() {
+		return nil
+	}
 	wanted := in.wantedSpeedLimits(readers)
 	for _, i := range readers {
 		sv := &in.Servers[i]

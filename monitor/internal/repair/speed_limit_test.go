@@ -67,6 +67,10 @@ func TestNoSpeedLimitThatAnotherMonitorCouldNotTakeBack(t *testing.T) {
 	in.SpeedLimitsShared = false
 	require.Empty(t, planSpeedLimits(in))
 
+	in = hotRows(t, 0)
+	in.PeersUnread = true
+	require.Empty(t, planSpeedLimits(in), "a peer may be older")
+
 	in = hotRows(t, 9000)
 	fixes := planSpeedLimits(in)
 	require.Len(t, fixes, 2)
