@@ -17,8 +17,10 @@ import (
 const (
 	// fewPeers is how many peers a secondary can have without holding back.
 	fewPeers = 4
-	// A probe is slow if it takes this fraction of the timeout. A pause then lasts for probesPerPause such probes.
+	// A probe is slow if it takes this fraction of the timeout, and longer than a distant server needs. A pause then lasts for
+	// probesPerPause such probes.
 	slowProbeDivisor = 16
+	distantProbe     = 125 * time.Millisecond
 	probesPerPause   = 4
 )
 
@@ -45,7 +47,7 @@ func shortestPause(s *snapshot.Snapshot, peers int) time.Duration {
 			quickest = env.Soonest(quickest, max(sv.DoneAt-sv.SentAt, 1))
 		}
 	}
-	if peers <= fewPeers || quickest < s.Timing.Timeout/slowProbeDivisor {
+	if peers <= fewPeers || quickest < max(s.Timing.Timeout/slowProbeDivisor, distantProbe) {
 		return 0
 	}
 	return probesPerPause * quickest
@@ -64,10 +66,17 @@ func (el *elector) offerPause(s *snapshot.Snapshot, o advertise.Offer) time.Dura
 }
 
 // discoveryPause is the time until the next peers are read. It grows with their number, because they all read each other
-// at the same time. Operations wait for the roster of the primary monitor, and lockstepctl for that of its passive monitor.
+// at the same time.
 func (el *elector) discoveryPause(s *snapshot.Snapshot) time.Duration {
-	if awaited := el.leads() || el.cfg.Passive && !el.routingOnly; awaited || el.peers <= fewPeers {
+	if el.peers <= fewPeers || el.rosterAwaited() {
 		return env.MinGap
 	}
 	return el.env.Jitter(max(min(time.Duration(2*el.peers)*env.MinGap, s.Timing.Interval/2), shortestPause(s, el.peers)))
+}
+
+// rosterAwaited reports whether something waits for the next peers. Operations wait for the roster of the primary monitor, and
+// lockstepctl for that of its passive monitor. A secondary's clients need the primary monitor's announcement of a switchover.
+func (el *elector) rosterAwaited() bool {
+	leaderUnread := slices.ContainsFunc(el.rosters, func(r presence.Roster) bool { return r.LeaderUnread })
+	return el.leads() || el.cfg.Passive && !el.routingOnly || leaderUnread
 }

@@ -44,6 +44,9 @@ func TestSecondariesOfACrowdHoldBackWhileAllServersAreSlow(t *testing.T) {
 	require.Equal(t, 300*ms, el.offerPause(slow, advertise.Offer{Name: "s1", Deadline: slow.Now + 600*ms, Again: 20 * ms}), "it renews in time")
 	require.Equal(t, missing.Again, el.offerPause(probed(2*time.Second, 0, 300*ms), missing), "one server is quick")
 	require.Equal(t, missing.Again, el.offerPause(probed(80*ms, 80*ms, 80*ms), missing), "two round trips to distant servers")
+	hasty := probed(80*ms, 80*ms, 80*ms)
+	hasty.Timing.Timeout = 500 * ms
+	require.Equal(t, missing.Again, el.offerPause(hasty, missing), "the same with a short timeout")
 	require.Equal(t, missing.Again, electorAmong(2).offerPause(slow, missing))
 
 	el.rosters = make([]presence.Roster, 2)
@@ -61,6 +64,8 @@ func TestDiscoveryPauseCountsUnreadPeers(t *testing.T) {
 	require.Greater(t, el.discoveryPause(quick), quick.Timing.Interval/4)
 	require.LessOrEqual(t, el.discoveryPause(quick), quick.Timing.Interval/2)
 	require.Greater(t, el.discoveryPause(slow), slow.Timing.Interval)
-	el.state.Role = election.Primary
+	el.rosters[1].LeaderUnread = true
+	require.Equal(t, env.MinGap, el.discoveryPause(slow))
+	el.rosters[1].LeaderUnread, el.state.Role = false, election.Primary
 	require.Equal(t, env.MinGap, el.discoveryPause(slow))
 }

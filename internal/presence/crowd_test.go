@@ -86,6 +86,7 @@ func testManyMonitors(t *testing.T, version string) {
 	require.Less(t, lookups[1], 2*lookups[0])
 
 	c.checkReconnect(t)
+	c.checkLeaderFirst(t)
 	c.checkSharedReading(t)
 	c.checkSlowServer(t)
 	c.checkLegacySlots(t)
@@ -115,9 +116,25 @@ func (c *crowd) checkReconnect(t *testing.T) {
 	m.trusts = func(connection uint64) bool { return connection != c.members[0].Connection }
 	peers := m.discover(t)
 	probes := m.probes
+	require.NotContains(t, m.directory.memory.peers, c.members[0].Instance, "its account is not trusted")
+	require.Contains(t, m.directory.memory.peers, c.members[1].Instance)
 	m.directory, m.probes = NewDirectory("lockstep", m.Connection, 0, m.directory.memory), 0
 	require.Equal(t, peers, m.discover(t))
 	require.Less(t, m.probes, probes/4)
+}
+
+// checkLeaderFirst requires that a new monitor says so until it has read the leader, and that this takes few probes.
+func (c *crowd) checkLeaderFirst(t *testing.T) {
+	t.Helper()
+	m, leader := join(t, c.db, Announcement{}), c.members[len(c.members)-1].Connection
+	m.directory, m.probes = NewDirectory("lockstep", m.Connection, 0, new(Memory)), 0
+	m.directory.SetLeader(leader)
+	for read := false; !read; {
+		r := m.probe(t)
+		_, read = r.On(leader)
+		require.Equal(t, !read, r.LeaderUnread)
+		require.LessOrEqual(t, m.probes, 3)
+	}
 }
 
 // checkSharedReading requires that a monitor's connections to three servers divide the records among them.

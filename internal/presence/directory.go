@@ -236,9 +236,16 @@ func (e *entry) complete(r record) { e.record, e.header, e.wanted = r, header{},
 // unread reports whether no record of this peer has been read yet.
 func (e *entry) unread() bool { return e.wanted > 0 && e.record.header().instance() == 0 }
 
+func (d *Directory) leaderUnread() bool {
+	if i := slices.IndexFunc(d.entries, func(e *entry) bool { return e.connection == d.leader }); i >= 0 {
+		return d.entries[i].unread()
+	}
+	return d.moreSlots && d.leader != 0 && !d.leads()
+}
+
 // Roster lists the peers that have been read. The caller checks their accounts and fills in Host.
 func (d *Directory) Roster() Roster {
-	r := Roster{Incomplete: d.incomplete(), Full: len(d.slots.current) > MaxMonitors}
+	r := Roster{LeaderUnread: d.leaderUnread(), Incomplete: d.incomplete(), Full: len(d.slots.current) > MaxMonitors}
 	for _, e := range d.entries {
 		if a := e.record.decode(); a.Instance != 0 {
 			a.Status, a.Follows = e.status.decode(), e.follows

@@ -67,6 +67,8 @@ type Roster struct {
 	Peers []Peer
 	// Unread counts the further connections that hold a slot. Their accounts have not been checked.
 	Unread int
+	// LeaderUnread is true while the holder of the server lock may be one of those. A drain that it announces is not seen yet.
+	LeaderUnread bool
 	// Incomplete is true while a peer has yet to be read: it is new, or this monitor has just announced a change.
 	Incomplete bool
 	// Full is true if more than MaxMonitors slots are taken, so that a monitor may have found none.

@@ -87,7 +87,7 @@ func (p *prober) updateRoster(ctx context.Context) error {
 	}
 	trusted := func(connection uint64) bool { return p.trusts(p.sess.id, p.peers.accounts[connection]) }
 	p.peers.directory.Remember(trusted)
-	roster := presence.Roster{Unread: found.Unread, Incomplete: found.Incomplete, Full: found.Full}
+	roster := presence.Roster{Unread: found.Unread, LeaderUnread: found.LeaderUnread, Incomplete: found.Incomplete, Full: found.Full}
 	for _, peer := range found.Peers {
 		if trusted(peer.Connection) {
 			peer.Host = p.peers.accounts[peer.Connection].Host
