@@ -32,7 +32,8 @@ func needSpeedLimit(t *testing.T, c *testdb.Cluster) {
 // The statement sleeps on read-only servers, so the replicas fall behind on any machine.
 func updateHotRow(t *testing.T, s *testdb.Server) (stop func() int64) {
 	t.Helper()
-	s.MustExec(t, "CREATE TABLE app.hot (id INT PRIMARY KEY, n INT)", "INSERT INTO app.hot VALUES (1, 0)", "SET GLOBAL binlog_format=STATEMENT")
+	s.MustExec(t, "CREATE TABLE app.hot (id INT PRIMARY KEY, n INT)", "INSERT INTO app.hot VALUES (1, 0)",
+		"SET GLOBAL binlog_format=STATEMENT")
 	db, err := sql.Open("mysql", s.DSN(testdb.AppUser))
 	require.NoError(t, err)
 	update := "UPDATE hot SET n = n + 1 + SLEEP(@@global.read_only / 20) /* " + strings.Repeat("x", 20<<10) + " */ WHERE id = 1"

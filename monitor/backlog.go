@@ -75,7 +75,8 @@ func applyingSuccessors(servers []topology.Server, g topology.Graph, primary int
 			continue
 		}
 		out = append(out, throttle.Replica{Name: s.Name, At: s.SentAt, Applied: s.SlavePos, Backlog: s.Unapplied(link),
-			Read: topology.LogPosition{File: link.ReadFile, Offset: link.ReadPos}, Excused: s.Locked || s.Activity.Backup || s.Activity.Blocked})
+			Read:    topology.LogPosition{File: link.ReadFile, Offset: link.ReadPos},
+			Excused: s.Locked || s.Activity.Backup || s.Activity.Blocked})
 	}
 	return out
 }

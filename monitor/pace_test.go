@@ -41,7 +41,8 @@ func TestSecondariesOfACrowdHoldBackWhileAllServersAreSlow(t *testing.T) {
 	el := electorAmong(59)
 	require.Equal(t, 800*ms, el.offerPause(slow, missing))
 	require.Zero(t, el.offerPause(slow, advertise.Offer{}))
-	require.Equal(t, 300*ms, el.offerPause(slow, advertise.Offer{Name: "s1", Deadline: slow.Now + 600*ms, Again: 20 * ms}), "it renews in time")
+	expiring := advertise.Offer{Name: "s1", Deadline: slow.Now + 600*ms, Again: 20 * ms}
+	require.Equal(t, 300*ms, el.offerPause(slow, expiring), "it renews in time")
 	require.Equal(t, missing.Again, el.offerPause(probed(2*time.Second, 0, 300*ms), missing), "one server is quick")
 	require.Equal(t, missing.Again, el.offerPause(probed(80*ms, 80*ms, 80*ms), missing), "two round trips to distant servers")
 	hasty := probed(80*ms, 80*ms, 80*ms)

@@ -34,7 +34,8 @@ func (l *lab) measureCrowd(ctx context.Context, daemons, repeat int) error {
 		specs, _ = withBaseline(specs)
 	}
 	rows := []string{
-		"| Run | Daemons | All have confirmed a row | All are ready and list all | Sent to the servers until then | Most connections after a stall |",
+		"| Run | Daemons | All have confirmed a row | All are ready and list all | Sent to the servers until then " +
+			"| Most connections after a stall |",
 		"|---|---|---|---|---|---|",
 	}
 	var problems []error

@@ -62,7 +62,8 @@ func (h hotRows) run(length time.Duration) (out hotOutcome) {
 		applied = min(applied+speed*h.applies*step.Seconds(), first)
 		if now%interval == 0 {
 			meter = meter.Next(Input{Now: now, Interval: interval, Limit: limit, Replicas: []Replica{{Name: "s2", At: now,
-				Applied: position(int64(applied)), Backlog: uint64(first - applied), Read: topology.LogPosition{Offset: uint64(first * h.size)}}}})
+				Applied: position(int64(applied)), Backlog: uint64(first - applied),
+				Read: topology.LogPosition{Offset: uint64(first * h.size)}}}})
 			readers := Readers{DelaySpent: delay == MaxDelay}
 			for _, io := range connected {
 				readers.All = append(readers.All, Reader{Limit: io.limit, Lacks: uint64(logged - io.received)})
@@ -88,7 +89,8 @@ func TestSpeedLimitBoundsHotRows(t *testing.T) {
 	for _, h := range []hotRows{
 		{clients: 256, applies: 2000, overload: 1.25, size: 650}, {clients: 256, applies: 2000, overload: 1.25, size: 650, noise: 0.3},
 		{clients: 200, applies: 1000, overload: 3, size: 300}, {clients: 16, applies: 100, overload: 2, size: 50_000},
-		{clients: 256, applies: 2000, overload: 2, size: 2000, compression: 5}, {clients: 256, applies: 2000, overload: 1.5, size: 650, interval: 2 * second},
+		{clients: 256, applies: 2000, overload: 2, size: 2000, compression: 5},
+		{clients: 256, applies: 2000, overload: 1.5, size: 650, interval: 2 * second},
 	} {
 		t.Run(fmt.Sprintf("%+v", h), func(t *testing.T) {
 			out := h.run(180 * second)
@@ -137,7 +139,8 @@ func TestWhenASpeedLimitBeginsAndEnds(t *testing.T) {
 	} {
 		var p probes
 		p.tick(Replica{Name: "a", Backlog: c.before})
-		p.tick(Replica{Name: "a", Backlog: c.backlog, Excused: c.excused, Read: topology.LogPosition{Offset: (100 + c.backlog - c.before) * size}})
+		read := topology.LogPosition{Offset: (100 + c.backlog - c.before) * size}
+		p.tick(Replica{Name: "a", Backlog: c.backlog, Excused: c.excused, Read: read})
 		require.InDelta(t, c.want, p.SpeedLimits(c.readers)[0], 1, name)
 	}
 }

@@ -62,7 +62,8 @@ func (in *Input) wantedSpeedLimits(readers []int) map[string]float64 {
 	r := throttle.Readers{DelaySpent: in.delaySpent(p), Draining: in.Moving}
 	for _, i := range readers {
 		sv := &in.Servers[i]
-		r.All = append(r.All, throttle.Reader{Limit: in.speedLimit(sv).Added(), Lacks: gtid.Backlog(p.BinlogPos, sv.Replication[0].Received)})
+		lacks := gtid.Backlog(p.BinlogPos, sv.Replication[0].Received)
+		r.All = append(r.All, throttle.Reader{Limit: in.speedLimit(sv).Added(), Lacks: lacks})
 	}
 	wanted := map[string]float64{}
 	for n, limit := range in.Backlog.SpeedLimits(r) {
@@ -94,7 +95,7 @@ func planSpeedLimits(in *Input) (fixes []Fix) {
 		}
 		fix := in.speedFix(sv, s.Set(value))
 		if !s.Changed() {
-			fix.Log = Log{Event: "speed_limit_set", Message: "it reads the binary log more slowly, because the commit delay does not hold max_catch_up"}
+			fix.Log = Log{Event: "speed_limit_set", Message: "replication is slowed, because the commit delay does not hold max_catch_up"}
 		}
 		fixes = append(fixes, fix)
 	}
@@ -123,7 +124,7 @@ func planRemoveSpeedLimits(in *Input) (fixes []Fix) {
 		unseen := in.Stopping && in.Attempts.of(speedRule, sv.Name).Count > 0 // the last tick may have begun a limit after its probe
 		if sv.Up() && sv.SameAs == "" && (s.Changed() || unseen) && s.For(wanted[sv.Name]) == s.Own {
 			fix := in.speedFix(sv, s.Restore())
-			fix.Log = Log{Event: "speed_limit_removed", Message: "it reads the binary log at its own speed again", Routine: true}
+			fix.Log = Log{Event: "speed_limit_removed", Message: "replication is no longer slowed", Routine: true}
 			fixes = append(fixes, fix)
 		}
 	}
