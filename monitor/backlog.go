@@ -75,7 +75,7 @@ func applyingSuccessors(servers []topology.Server, g topology.Graph, primary int
 			continue
 		}
 		out = append(out, throttle.Replica{Name: s.Name, At: s.SentAt, Applied: s.SlavePos, Backlog: s.Unapplied(link),
-			Read:    topology.LogPosition{File: link.ReadFile, Offset: link.ReadPos},
+			Read: topology.LogPosition{File: link.ReadFile, Offset: link.ReadPos}, Queueing: link.Queueing,
 			Excused: s.Locked || s.Activity.Backup || s.Activity.Blocked})
 	}
 	return out

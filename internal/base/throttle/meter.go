@@ -49,6 +49,8 @@ type Replica struct {
 	Backlog uint64
 	// Read is how far it has read its source's binary log.
 	Read topology.LogPosition
+	// Queueing is true while it waits with an event for its speed limit.
+	Queueing bool
 	// Excused is true if other work, such as a backup, slows it down. Writes are not slowed for its sake.
 	Excused bool
 }
@@ -69,6 +71,7 @@ type Meter struct {
 	// best is the replica that the Signal describes, and fresh is true if its window has just ended.
 	best  progress
 	fresh bool
+	waits eventWaits
 }
 
 // progress is a replica's last window.
@@ -90,6 +93,7 @@ type progress struct {
 // Next takes in a tick.
 func (m Meter) Next(in Input) Meter {
 	next := Meter{Signal: Signal{LimitMS: in.Limit.Milliseconds()}, limit: in.Limit, replicas: make(map[string]progress, len(in.Replicas))}
+	next.waits = m.waits.after(in)
 	stands := time.Duration(patience * float64(max(in.Interval, time.Second)))
 	var best progress
 	for _, r := range in.Replicas {

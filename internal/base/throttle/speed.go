@@ -78,7 +78,7 @@ func (m Meter) allowedBySpeed(draining bool) float64 {
 
 func (m Meter) needsSpeedLimit(r Readers) bool {
 	p := m.best
-	return r.DelaySpent && p.receives > p.applies && p.catchUp() > time.Duration(speedStart*float64(m.limit))
+	return r.DelaySpent && !m.waits.recent && p.receives > p.applies && p.catchUp() > time.Duration(speedStart*float64(m.limit))
 }
 
 // speedFor converts transactions into bytes a second. A replica can read more than its limit: it starts with an allowance of

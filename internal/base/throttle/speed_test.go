@@ -43,7 +43,7 @@ func (io *ioThread) read(logged, bytesEach float64) {
 }
 
 func (h hotRows) run(length time.Duration) (out hotOutcome) {
-	random, interval := rand.New(rand.NewPCG(1, 1)), max(h.interval, second) //nolint:gosec // repeatable by its seed
+	random, interval := rand.New(rand.NewPCG(1, 1)), max(h.interval, second)
 	var meter Meter
 	var threads [2]ioThread
 	var delay time.Duration
@@ -151,4 +151,28 @@ func TestReplicaThatCatchesUpDoesNotLowerTheSpeedLimit(t *testing.T) {
 	p.Signal.Throttling = true
 	p.tick(Replica{Name: "a", Backlog: 240, Read: topology.LogPosition{Offset: 300_000}}, Replica{Name: "b", Backlog: 900})
 	require.InDelta(t, 100_000, p.SpeedLimits(Readers{All: []Reader{{Limit: 100_000}}})[0], 1)
+}
+
+func TestNoSpeedLimitSoonAfterALongWaitForAnEvent(t *testing.T) {
+	for name, c := range map[string]struct {
+		waits, passes time.Duration
+		// reads is how far the replica gets between two probes that show it waiting.
+		reads  uint64
+		begins bool
+	}{
+		"a long wait":      {waits: 4 * second, passes: 50 * time.Minute},
+		"an hour later":    {waits: 4 * second, passes: time.Hour, begins: true},
+		"a short wait":     {waits: 2 * second, begins: true},
+		"many short waits": {waits: 9 * second, reads: 1, begins: true},
+	} {
+		var p probes
+		for read := uint64(0); p.now < c.waits; read += c.reads {
+			p.tick(Replica{Name: "a", Queueing: true, Read: topology.LogPosition{Offset: read}})
+		}
+		p.now += c.passes
+		for _, backlog := range []uint64{340, 390, 440} {
+			p.tick(Replica{Name: "a", Backlog: backlog, Read: topology.LogPosition{Offset: 1000 * backlog}})
+		}
+		require.Equal(t, c.begins, p.SpeedLimits(Readers{All: []Reader{{}}, DelaySpent: true})[0] > 0, name)
+	}
 }

@@ -231,13 +231,14 @@ func TestLargeEventUnderASpeedLimitIsNoFailure(t *testing.T) {
 		}
 		h.pass(35 * time.Second)
 		require.False(t, large.acked)
-		require.Contains(t, fmt.Sprint(h.leader().View().Faults), "is sending a large commit")
+		require.Contains(t, fmt.Sprint(h.leader().View().Faults), "under read_binlog_speed_limit")
 		for _, m := range h.monitors {
 			require.NotContains(t, fmt.Sprint(m.View().Faults), "kill -9")
 		}
 		h.pass(90 * time.Second)
 		require.True(t, large.safe)
 		require.False(t, h.ran(operation.Failover))
-		h.requireBounded(t)
+		require.Greater(t, h.backlog(), 200)
+		require.Empty(t, h.limited(), "the next large event would stop all commits again")
 	}
 }

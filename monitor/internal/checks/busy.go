@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
@@ -147,8 +148,12 @@ func (b *busy) report(s *snapshot.Snapshot, r *Report) {
 		return
 	}
 	doing := " is writing a large commit to its binary log"
+	queueing := func(j int) bool { return topology.LinkTo(s.Servers, s.Graph, s.Index(b.server), j).Queueing }
 	if b.last == sendingLog {
 		doing = " is sending a large commit or a backlog to its replicas"
+		if i := s.Index(b.server); i >= 0 && slices.ContainsFunc(listeners(s, i), queueing) {
+			doing = " is sending a large event to replicas that read it under read_binlog_speed_limit"
+		}
 	}
 	r.fault(CodePrimaryBusy, b.server, b.server+doing+", and other commits wait. It is not replaced while it makes progress",
 		"wait, and do not kill the commit; split such jobs into smaller transactions")
