@@ -97,11 +97,7 @@ func statusOf(v monitor.View) statusLine {
 	}
 	l := statusLine{Cluster: v.Cluster, Primary: v.Primary, Faults: len(v.Faults)}
 	up := serversRunning(v.Servers)
-	slowed := ""
-	if b := v.Backlog; b.Throttling {
-		slowed = fmt.Sprintf("; writes are slowed to %.0f per second: the replicas need %s to catch up (max_catch_up is %s)",
-			b.AllowedPerSecond, about(b.CatchUpMS), ms(b.LimitMS))
-	}
+	slowed := throttlingSummary(v.Backlog)
 	switch level := cmp.Or(v.Health, monitor.HealthOf(v)); {
 	case v.Primary == nil && level == monitor.HealthWarning:
 		l.health, l.Text = warnHealth, "the primary is changing, "+up+". "+firstDiagnosis(v)
@@ -182,4 +178,16 @@ func troubles(v monitor.View) []string {
 		}
 	}
 	return out
+}
+
+// throttlingSummary does not give the allowed rate as a fact while the clients write far more.
+func throttlingSummary(b monitor.BacklogView) string {
+	if !b.Throttling {
+		return ""
+	}
+	rate := fmt.Sprintf("are slowed to %.0f per second", b.AllowedPerSecond)
+	if b.WrittenPerSecond > 1.5*b.AllowedPerSecond {
+		rate = fmt.Sprintf("should be slowed to %.0f per second, but are at %.0f", b.AllowedPerSecond, b.WrittenPerSecond)
+	}
+	return fmt.Sprintf("; writes %s: the replicas need %s to catch up (max_catch_up is %s)", rate, about(b.CatchUpMS), ms(b.LimitMS))
 }

@@ -30,6 +30,8 @@ func TestStatus(t *testing.T) {
 	paused, full := well(t), well(t)
 	slowed := well(t)
 	slowed.Backlog = monitor.BacklogView{LimitMS: 3000, Server: "s2", CatchUpMS: 2400, Throttling: true, AllowedPerSecond: 612.4}
+	escaping := slowed
+	escaping.Backlog.WrittenPerSecond = 2000
 	paused.Operations.Paused = "a person has paused it"
 	full.Faults = []monitor.FaultView{{Code: "disk_full", Server: "s1", Text: "its disk is full", Remedy: "free space"}}
 	for name, c := range map[string]struct {
@@ -40,6 +42,8 @@ func TestStatus(t *testing.T) {
 		"well": {[]monitor.View{well(t)}, 0, "OK shop: the primary is s1, 1 of 1 servers run\n"},
 		"slowed": {[]monitor.View{slowed}, 0,
 			"OK shop: the primary is s1, 1 of 1 servers run; writes are slowed to 612 per second: the replicas need 2.4s"},
+		"not slowed enough": {[]monitor.View{escaping}, 0,
+			"OK shop: the primary is s1, 1 of 1 servers run; writes should be slowed to 612 per second, but are at 2000: "},
 		"faults":     {[]monitor.View{shop(t)}, 1, "WARNING shop: the primary is s1, 4 of 5 servers run. s3 is 43s behind the primary. "},
 		"paused":     {[]monitor.View{paused}, 1, "WARNING shop: the primary is s1, 1 of 1 servers run. Automatic operations are paused. "},
 		"disk full":  {[]monitor.View{full}, 2, "CRITICAL shop: writes are blocked on the primary s1, 1 of 1 servers run. Its disk is full. Writes are blocked. Free space\n"},
