@@ -29,7 +29,8 @@ func TestFailoverStalledWrites(t *testing.T) {
 	until(t, m, 10*time.Second, "settles without a fault", healthy)
 
 	probes := func(t testing.TB) int {
-		n, err := strconv.Atoi(c.Primary().MustQuery(t, "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='Com_insert'"))
+		const count = "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='Com_insert_select'"
+		n, err := strconv.Atoi(c.Primary().MustQuery(t, count))
 		require.NoError(t, err)
 		return n
 	}
