@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -73,9 +72,6 @@ func (e endPending) poll(x *execution) result {
 		if killer.kill(x.ctx, x.s, s.Name, dialect.Of(s), e.toKill(x, found)); killer.lost != nil {
 			return abandon(killer.lost)
 		}
-		if restore := dialect.Of(s).Hurried(); a.rounds == 0 && len(restore) > 0 { // a killed batch skips its last statement
-			x.s.Execute(x.ctx, []Call{{Server: s.Name, SQL: strings.Join(restore, ";"), Limit: statementLimit, Aside: true, Patience: asyncPatience}})
-		}
 		a.rounds, a.killedAt = a.rounds+1, x.s.Now()
 	}
 	return waitFor("a replication statement is still running on " + s.Name)
@@ -127,7 +123,7 @@ func onlyKilledStops(found []workload.Pending) bool {
 // spared, because stopping it would discard the relay log. So are the clients of a former primary, whose commits may be waiting.
 func (e endPending) toKill(x *execution, found []workload.Pending) (list []clientSession) {
 	for _, p := range found {
-		list = append(list, clientSession{p.ID, p.String()})
+		list = append(list, clientSession{id: p.ID, who: p.String(), runsBatch: true})
 	}
 	s, round, keep := x.server(), x.lane.attempt.rounds, x.run.sessions.keep
 	if round == 0 || s.Writable() || len(s.Replication) == 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // hanging is a process list with a statement of the monitors' account.
@@ -50,7 +51,7 @@ func TestPendingStatementThatStays(t *testing.T) {
 		run := failOverBeside(f, tc.server, tc.statement)
 		require.Equal(t, tc.continues, !run.Ended(), "%s: %+v", name, run.Record)
 		killed := func(id string) bool {
-			return slices.ContainsFunc(f.log, func(l string) bool { return strings.Contains(l, "KILL") && strings.HasSuffix(l, " "+id) })
+			return slices.ContainsFunc(f.log, func(l string) bool { return strings.Contains(l+";", "KILL SOFT CONNECTION "+id+";") })
 		}
 		require.True(t, killed("7"), name)
 		require.Equal(t, tc.killsClients, killed("8"), name)
@@ -65,4 +66,13 @@ func TestPendingStatementsAreReadWithoutATemporaryTable(t *testing.T) {
 	f.rule(rule{sql: workload.AllStatements, answer: hanging("Killed", "STOP SLAVE ''")})
 	require.False(t, failOverBeside(f, "s3", "").Ended())
 	require.Contains(t, strings.Join(f.log, "\n"), "s3: KILL")
+}
+
+// Without a state table, the next monitor does not know of a batch that this one has killed.
+func TestKillOfABatchRestoresTheStopTimeout(t *testing.T) {
+	t.Parallel()
+	f := newFake(t, silentCluster()...)
+	f.frozen, f.server("s3").Replication[0].IO = true, "No"
+	failOverBeside(f, "s3", "STOP SLAVE ''")
+	require.Contains(t, f.log, "s3: "+brief("KILL SOFT CONNECTION 7;"+mariadb.HurryStop+";"+mariadb.StopHurry))
 }

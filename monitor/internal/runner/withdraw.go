@@ -57,7 +57,8 @@ func (r *Runner) MakeWayForFailover(ctx context.Context, x *executor.Executor, f
 		sv := x.Snapshot.Server(d.Server)
 		if d.Stage == allowance.Unanswered {
 			t := x.Snapshot.Timing
-			kill := operation.Call{Server: sv.Name, SQL: dialect.Of(*sv).Kill(d.Connection), Limit: t.Timeout, Reads: true}
+			// No lease is needed: the call only ends this monitor's own batch, and restores what that batch would have restored.
+			kill := operation.Call{Server: sv.Name, SQL: workload.KillBatch(dialect.Of(*sv), d.Connection), Limit: t.Timeout, Reads: true}
 			kills, unanswered = append(kills, kill), append(unanswered, batch)
 		}
 		planHolds = planHolds && d.Stage == allowance.Finished && d.FinishedAt <= sv.SentAt

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
 const ownAccount = "SUBSTRING_INDEX(USER(),'@',1)"
@@ -45,6 +46,12 @@ var (
 // ChangesReplication reports whether a batch has a statement that would queue behind a pending one, or deadlock with it.
 func ChangesReplication(sql string) bool {
 	return slices.ContainsFunc(strings.Split(sql, ";"), func(statement string) bool { return beforeStart.MatchString(fromVerb(statement)) })
+}
+
+// KillBatch returns the statements that kill a monitor's replication batch. A killed batch does not restore the timeout of a
+// hurried stop, so these statements do: the monitor may stop before it can send any more.
+func KillBatch(d dialect.Dialect, connection uint64) string {
+	return strings.Join(append([]string{d.Kill(connection)}, d.Hurried()...), ";")
 }
 
 // StillExecuting describes the first of a server's pending statements.
