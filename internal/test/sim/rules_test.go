@@ -537,6 +537,16 @@ func TestReplicasConnectAtOnce(t *testing.T) {
 func TestWhatWasSentEndsWithItsOperation(t *testing.T) {
 	suite.Extended(t)
 	t.Parallel()
+	t.Run("the lock is kept", func(t *testing.T) { replaceSourceOfSlowReplica(t, func(*server) {}) })
+	// A batch that has passed its lock guard goes on, although the lock has another connection by the time of the failover.
+	t.Run("the lock is taken again", func(t *testing.T) {
+		replaceSourceOfSlowReplica(t, func(s *server) { s.kill(s.locks[serverLock], "killed") })
+	})
+}
+
+// replaceSourceOfSlowReplica calls meanwhile with the replica, when that has begun to stop.
+func replaceSourceOfSlowReplica(t *testing.T, meanwhile func(*server)) {
+	t.Helper()
 	for seed := range uint64(steadyRuns) {
 		c := calm(seed+1, func(o *Options) {
 			o.Servers, o.Chain, o.Cuts, o.WriteEvery, o.Block = 4, false, false, time.Hour, 0
@@ -555,6 +565,7 @@ func TestWhatWasSentEndsWithItsOperation(t *testing.T) {
 		lost := c.check.published
 		require.NotSame(t, old, lost, "seed %d", seed+1)
 		require.NotSame(t, slow.s, lost, "seed %d", seed+1)
+		meanwhile(slow.s)
 		lost.freeze(c.w.now + time.Hour)
 		until(t, c, slow.part, 100*time.Millisecond, func() bool { return c.check.published != lost })
 		require.NotSame(t, lost, c.check.published, "seed %d: %s", seed+1, leader.View().Operations.Pending)

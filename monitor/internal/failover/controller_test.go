@@ -35,3 +35,35 @@ func TestOnlyAFailedFailoverPostponesAFailover(t *testing.T) {
 		require.True(t, c.LowDiskDue(s, until), failed)
 	}
 }
+
+func TestFailoverBlocksTheNextFailover(t *testing.T) {
+	t.Parallel()
+	const at, block = time.Minute, time.Hour
+	for name, tc := range map[string]struct {
+		ago, block        time.Duration
+		acknowledged, due bool
+	}{
+		"within the block":             {ago: block - time.Second, block: block},
+		"at the end of the block":      {ago: block, block: block, due: true},
+		"an operator has acknowledged": {ago: time.Second, block: block, acknowledged: true, due: true},
+		"the block is turned off":      {ago: time.Second, block: -1, due: true},
+	} {
+		e := snapshottest.Env()
+		e.Policy.AutoFailover, e.Policy.FailoverBlock = true, tc.block
+		now := at + tc.ago
+		s := &snapshot.Snapshot{Now: now, Primary: snapshot.Primary{Current: "s2"},
+			Servers: []topology.Server{{Settings: topology.Settings{Name: "s2"}}}}
+		st := store.New(e)
+		state := st.State()
+		state.FailoverAt = at
+		state.Failover.From, state.Failover.To, state.Failover.Acknowledged = "s1", "s2", tc.acknowledged
+		c := New(e, st, nil, nil)
+		c.verdict = operation.Verdict{Failed: true, Dead: true, At: now}
+
+		due, reason := c.Due(s, now)
+		require.Equal(t, tc.due, due, "%s: %s", name, reason)
+		if !tc.due {
+			require.Contains(t, reason, "automatic failover is blocked for another 1s", name)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 func TestJoiningSuspectNeedsAnOperator(t *testing.T) {
@@ -23,4 +24,21 @@ func TestJoiningSuspectNeedsAnOperator(t *testing.T) {
 	s.list.Servers[2].State = members.Leaving
 	require.Empty(t, s.needsOperator("s3", idle))
 	require.Empty(t, s.needsOperator("s9", idle))
+}
+
+func TestMarkedServerIsNoAcknowledger(t *testing.T) {
+	t.Parallel()
+	for name, mark := range map[string]func(*topology.Server){
+		"its rebuild is unfinished": func(s *topology.Server) { s.Rebuilding = "the copy was interrupted" },
+		"its data may differ":       func(s *topology.Server) { s.Suspect = true },
+	} {
+		s, _ := moving()
+		s.Servers[0].SemiSync = topology.SemiSync{PrimaryOn: true}
+		for i := 1; i < len(s.Servers); i++ {
+			s.Servers[i].SemiSync = topology.SemiSync{ReplicaOn: true}
+		}
+		require.Empty(t, s.needed("s3"), name)
+		mark(&s.Servers[1])
+		require.Contains(t, s.needed("s3"), "without s3 too few replicas would acknowledge", name)
+	}
 }

@@ -195,7 +195,7 @@ var coreMutants = []mutant{
 	{"what another server's replica has received counts", test{sim, "TestForcedFailoverGivesAPrimary"}, []edit{
 		{"internal/base/evidence/lead.go", "f.MissingReplicated(i, j); id", "f.Lacking(i, s.SlavePos); id"},
 	}},
-	{"a failover blocks the next one", test{sim, "TestScripts/replica_of_a_former_primary_acknowledges"}, []edit{
+	{"a failover blocks the next one", test{failover, "TestFailoverBlocksTheNextFailover"}, []edit{
 		{"monitor/internal/failover/controller.go", "f.Acknowledged || block < 0 ||", "f.Acknowledged || block != 0 ||"},
 	}},
 	{"a server that has no connection left has not failed", test{sim, "TestFullPrimaryIsKept"}, []edit{
