@@ -2,6 +2,7 @@ package runner
 
 import (
 	"context"
+	"errors"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
@@ -46,7 +47,7 @@ func (r *Runner) makeWay(x *executor.Executor, kind operation.Kind) {
 // run since the plan's probes, the failover must be planned again from newer ones.
 func (r *Runner) MakeWayForFailover(ctx context.Context, x *executor.Executor, failed string) (planHolds bool) {
 	r.makeWay(x, operation.Failover)
-	var kills []operation.Call
+	var kills []allowance.Delivery
 	var unanswered []*allowance.Batch
 	planHolds = true
 	for _, batch := range r.outbox.Departed() {
@@ -56,16 +57,13 @@ func (r *Runner) MakeWayForFailover(ctx context.Context, x *executor.Executor, f
 		}
 		sv := x.Snapshot.Server(d.Server)
 		if d.Stage == allowance.Unanswered {
-			t := x.Snapshot.Timing
-			// No lease is needed: the call only ends this monitor's own batch, and restores what that batch would have restored.
-			kill := operation.Call{Server: sv.Name, SQL: workload.KillBatch(dialect.Of(*sv), d.Connection), Limit: t.Timeout, Reads: true}
-			kills, unanswered = append(kills, kill), append(unanswered, batch)
+			kills, unanswered = append(kills, d), append(unanswered, batch)
 		}
 		planHolds = planHolds && d.Stage == allowance.Finished && d.FinishedAt <= sv.SentAt
 	}
 	lost := r.lostKills + 1
 	r.lostKills = 0
-	for i, a := range x.Execute(ctx, kills) {
+	for i, a := range killBatches(ctx, x, kills) {
 		if a.Known || lost >= killAttempts {
 			unanswered[i].Finish(x.Now())
 		} else {
@@ -73,6 +71,29 @@ func (r *Runner) MakeWayForFailover(ctx context.Context, x *executor.Executor, f
 		}
 	}
 	return planHolds
+}
+
+// killBatches kills this monitor's own batches. Restoring the timeout of a hurried stop needs the lease and the server's lock.
+// The KILL needs neither, so it is sent alone where they are missing.
+func killBatches(ctx context.Context, x *executor.Executor, batches []allowance.Delivery) []operation.Answer {
+	verified := len(batches) > 0 && x.Verify(ctx) == nil
+	calls := make([]operation.Call, len(batches))
+	for i, b := range batches {
+		if calls[i] = bareKill(x.Snapshot, b); verified {
+			calls[i].SQL, calls[i].Reads = workload.KillBatch(dialect.Of(*x.Snapshot.Server(b.Server)), b.Connection), false
+		}
+	}
+	answers := x.Execute(ctx, calls)
+	for i, a := range answers {
+		if errors.Is(a.Err, operation.ErrNotSent) {
+			answers[i] = x.Execute(ctx, []operation.Call{bareKill(x.Snapshot, batches[i])})[0]
+		}
+	}
+	return answers
+}
+
+func bareKill(s *snapshot.Snapshot, b allowance.Delivery) operation.Call {
+	return operation.Call{Server: b.Server, SQL: dialect.Of(*s.Server(b.Server)).Kill(b.Connection), Limit: s.Timing.Timeout, Reads: true}
 }
 
 // mayRepoint reports whether a batch changes the replication of a server that answers, and could still begin there. A restarted
