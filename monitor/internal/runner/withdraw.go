@@ -84,9 +84,9 @@ func killBatches(ctx context.Context, x *executor.Executor, batches []allowance.
 		}
 	}
 	answers := x.Execute(ctx, calls)
-	for i, a := range answers {
-		if errors.Is(a.Err, operation.ErrNotSent) {
-			answers[i] = x.Execute(ctx, []operation.Call{bareKill(x.Snapshot, batches[i])})[0]
+	for i, b := range batches {
+		if errors.Is(answers[i].Err, operation.ErrNotSent) {
+			answers[i] = x.Execute(ctx, []operation.Call{bareKill(x.Snapshot, b)})[0]
 		}
 	}
 	return answers

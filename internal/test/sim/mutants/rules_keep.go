@@ -125,7 +125,8 @@ var keepMutants = []mutant{
 	{"a marked server does not stop changes of the list", test{sim, "TestMarkedServerCanBeReplaced"}, []edit{
 		{"monitor/internal/membership/change.go", " && e.Operating(name) {", " {"},
 	}},
-	{"a marked server does not stand in for a removed acknowledger", test{"monitor/internal/membership", "TestMarkedServerIsNoAcknowledger"}, []edit{
-		{"monitor/internal/membership/decide.go", "Has(evidence.Unusable)", "Has(evidence.Duplicate)"},
-	}},
+	{"a marked server does not stand in for a removed acknowledger",
+		test{"monitor/internal/membership", "TestMarkedServerIsNoAcknowledger"}, []edit{
+			{"monitor/internal/membership/decide.go", "Has(evidence.Unusable)", "Has(evidence.Duplicate)"},
+		}},
 }
