@@ -30,9 +30,9 @@ type received struct {
 	until  time.Duration
 }
 
-// ownBlockers are those that every monitor derives for itself, from the locks and the state table.
-var ownBlockers = []string{readiness.CodeNotChecked, readiness.CodeNoPrimary, readiness.CodeAutoFailoverOff, readiness.CodePaused,
-	readiness.CodeCooldown}
+// ownBlockers are those that every monitor derives for itself in each tick. The blockers from the state table are reported,
+// because a secondary reads that table less often.
+var ownBlockers = []string{readiness.CodeNotChecked, readiness.CodeNoPrimary, readiness.CodeAutoFailoverOff}
 
 // ownReport is what a primary monitor with this view tells the others.
 func (v *View) ownReport() report.Report {

@@ -59,6 +59,24 @@ func TestOperationsReachTheSecondary(t *testing.T) {
 	require.False(t, v.Operations.Rebuilding[0].Running, "the monitor's own view is unchanged")
 }
 
+// A secondary reads the state table only every ten seconds, and would report "Ready" until then.
+func TestPauseAndFailoverBlockReachTheSecondary(t *testing.T) {
+	t.Parallel()
+	for _, b := range []readiness.Blocker{
+		{Code: readiness.CodePaused, Text: "automatic operations are paused", Remedy: "lockstepctl resume"},
+		{Code: readiness.CodeCooldown, Text: "there was a failover from s2 to s1 1s ago", Remedy: "lockstepctl ack"},
+	} {
+		leader := secondaryWith(nil, nil)
+		leader.Readiness = readiness.Blocked(b)
+		r, err := report.Unpack(report.Pack(leader.ownReport()))
+		require.NoError(t, err)
+		v := secondaryWith(&r, nil)
+		require.Equal(t, leader.Readiness, v.at(0).WithReport().Readiness, "before the secondary has read the table")
+		v.Readiness = leader.Readiness
+		require.Equal(t, leader.Readiness, v.at(0).WithReport().Readiness, "afterwards, the blocker is listed once")
+	}
+}
+
 func TestUninformedSecondaryDoesNotGuess(t *testing.T) {
 	t.Parallel()
 	v := secondaryWith(nil, report.ErrAbsent)

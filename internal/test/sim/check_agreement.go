@@ -94,7 +94,7 @@ func statements(v monitor.View) (out []string) {
 		out = append(out, "the fault "+f.Code+" "+f.Server)
 	}
 	for _, b := range v.Readiness.Without(readiness.CodeNotChecked, readiness.CodeNoPrimary, readiness.CodeOutage,
-		readiness.CodeAutoFailoverOff, readiness.CodePaused, readiness.CodeCooldown).Blockers {
+		readiness.CodeAutoFailoverOff).Blockers {
 		out = append(out, "the blocker "+b.Code+" "+b.Server)
 	}
 	for _, name := range v.Operations.Joining {
