@@ -41,7 +41,7 @@ func Query(sql string, send func(sql string) ([]sqlrows.Table, error)) ([]sqlrow
 	if !Unconvertible(err) || !repeatable(sql) {
 		return tables, err
 	}
-	replaced := sql
+	replaced := strings.ReplaceAll(sql, transactionAge, ageColumn)
 	for _, s := range substitutes {
 		if !strings.Contains(sql, s.table()) {
 			continue
@@ -88,7 +88,7 @@ const (
 var substitutes = []substitute{
 	{"PROCESSLIST", Show, []string{"ID" + number, "USER" + text, "HOST" + text, "COMMAND" + text, "TIME" + number, "STATE" + text, "INFO" + text}, connections},
 	{"INNODB_TRX", "SHOW ENGINE INNODB STATUS", []string{"trx_tables_in_use" + number, "trx_rows_locked" + number,
-		"trx_rows_modified" + number, "trx_mysql_thread_id" + number}, transactions},
+		"trx_rows_modified" + number, "trx_mysql_thread_id" + number, ageColumn + number}, transactions},
 }
 
 func (s substitute) table() string { return "information_schema." + s.name }

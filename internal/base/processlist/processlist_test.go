@@ -2,6 +2,7 @@ package processlist_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	mysqldialect "github.com/lockstep-ha/lockstep/topology/mysql"
 )
@@ -65,6 +67,11 @@ func TestQueriesGiveTheSameAnswersBesideUnconvertibleStatements(t *testing.T) {
 			require.NoError(t, err, "%q: %s", text, query)
 			require.Equal(t, rows, got, "%q: %s", text, query)
 		}
+		suite.Eventually(t, func(t testing.TB) bool {
+			got, err := reader.Column(t.Context(), processlist.OnlyLasting(mysqldialect.Dialect{}.OpenTransactions(nil))+ours)
+			require.NoError(t, err, "%q", text)
+			return slices.Equal(got, []string{writer, locker})
+		}, time.Minute, 200*time.Millisecond)
 		s.MustExec(t, "KILL QUERY "+sleeping)
 		running.Wait()
 	}
@@ -107,7 +114,7 @@ func TestQuotedStatementsHideNoTransaction(t *testing.T) {
 	var sent []string
 	_, err := processlist.Query(query, failing(status, &sent))
 	require.NoError(t, err)
-	require.Contains(t, sent[2], fmt.Sprintf("x'%x'", `[["1","0","0","9"],["0","0","2","0"]]`))
+	require.Contains(t, sent[2], fmt.Sprintf("x'%x'", `[["1","0","0","9","3"],["0","0","2","0","9"]]`))
 
 	_, err = processlist.Query(query, failing(status+strings.Repeat(" ", 1<<20), &sent))
 	require.ErrorIs(t, err, errUnconvertible, "InnoDB leaves transactions out of such a long status")

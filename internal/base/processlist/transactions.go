@@ -3,6 +3,7 @@ package processlist
 import (
 	"cmp"
 	"regexp"
+	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 )
@@ -10,7 +11,20 @@ import (
 // maxStatus is a little less than the size at which InnoDB leaves transactions out of its status.
 const maxStatus = 1_000_000
 
-var transaction = regexp.MustCompile(`(?m)^---TRANSACTION \d+, (?:ACTIVE( \(PREPARED\))?|COMMITTED).*\n` +
+// transactionAge is the age in seconds of a row of INNODB_TRX, which can be up to a second too high. The server gives
+// trx_started in the time zone of its host, whatever the session's zone is.
+const transactionAge = "TIMESTAMPDIFF(SECOND,trx_started,CONVERT_TZ(UTC_TIMESTAMP(),'+00:00','SYSTEM'))"
+
+// ageColumn replaces transactionAge in the substitute, because the status has no start time.
+const ageColumn = "trx_age"
+
+// OnlyLasting restricts a query of INNODB_TRX to the transactions that began more than a second ago.
+func OnlyLasting(sql string) string {
+	const table = "information_schema.INNODB_TRX"
+	return strings.ReplaceAll(sql, table, "(SELECT * FROM "+table+" WHERE "+transactionAge+">=2) AS lasting")
+}
+
+var transaction = regexp.MustCompile(`(?m)^---TRANSACTION \d+, (?:ACTIVE( \(PREPARED\))?(?: (\d+) sec)?|COMMITTED).*\n` +
 	`(?:mysql tables in use (\d+).*\n)?` +
 	`(?:(?:[A-Z ]*\d+ lock struct\(s\), heap size \d+, (\d+) row lock\(s\))?(?:, undo log entries (\d+))?\n)?` +
 	`(?:MySQL thread id (\d+),)?`)
@@ -20,12 +34,12 @@ var transaction = regexp.MustCompile(`(?m)^---TRANSACTION \d+, (?:ACTIVE( \(PREP
 func transactions(shown *sqlrows.Table, _ string) (rows [][]*string, complete bool) {
 	status := shown.Row(0).String("Status")
 	for _, m := range transaction.FindAllStringSubmatch(status, -1) {
-		prepared, tables, locked, modified, connection := m[1] != "", m[2], m[3], m[4], m[5]
+		prepared, age, tables, locked, modified, connection := m[1] != "", m[2], m[3], m[4], m[5], m[6]
 		if connection == "" && !prepared {
 			continue
 		}
 		var row []*string
-		for _, n := range []string{tables, locked, modified, connection} {
+		for _, n := range []string{tables, locked, modified, connection, age} {
 			row = append(row, new(cmp.Or(n, "0")))
 		}
 		rows = append(rows, row)

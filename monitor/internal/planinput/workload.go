@@ -3,6 +3,7 @@ package planinput
 import (
 	"context"
 
+	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
@@ -40,7 +41,7 @@ func (p *Planner) inspectWorkload(ctx context.Context, x *executor.Executor, c *
 		}
 	}
 	if _, dumps := workload.Longest(w.Running, workload.Dump); dumps && automatic {
-		p.ListAffected(ctx, x, c)
+		listAffected(ctx, x, c, p.blockedSessions(c))
 	}
 }
 
@@ -57,14 +58,23 @@ func inspectBackupLocks(ctx context.Context, x *executor.Executor, c *operation.
 	w.Running = workload.WithDumps(w.Running, holders)
 }
 
-// ListAffected adds the connections that a switchover would kill, and those that bypass read_only. A switchover
-// that is about to run does without: reading INNODB_TRX freezes it for 100 ms, and its own steps need it fresh.
+// ListAffected adds the connections that a dry run names. Short transactions are left out: a busy primary always has
+// some, and most end before the switchover looks for connections to kill.
 func (p *Planner) ListAffected(ctx context.Context, x *executor.Executor, c *operation.Cluster) {
 	if c.Primary < 0 || !c.Servers[c.Primary].Up() {
 		return
 	}
+	listAffected(ctx, x, c, processlist.OnlyLasting(p.blockedSessions(c)))
+}
+
+func (p *Planner) blockedSessions(c *operation.Cluster) string {
+	return dialect.Of(c.Servers[c.Primary]).BlockedSessions(p.Env.Policy.KeepConnections)
+}
+
+// listAffected adds the connections that a switchover would kill, and those that bypass read_only. A switchover
+// that is about to run does without: reading INNODB_TRX freezes it for 100 ms, and its own steps need it fresh.
+func listAffected(ctx context.Context, x *executor.Executor, c *operation.Cluster, killed string) {
 	sv := &c.Servers[c.Primary]
-	d := dialect.Of(*sv)
-	c.Workload.Ended = workload.Clients(ask(ctx, x, sv, d.BlockedSessions(p.Env.Policy.KeepConnections)).Tables)
-	c.Workload.Privileged = workload.Clients(ask(ctx, x, sv, d.PrivilegedSessions(nil)).Tables)
+	c.Workload.Ended = workload.Clients(ask(ctx, x, sv, killed).Tables)
+	c.Workload.Privileged = workload.Clients(ask(ctx, x, sv, dialect.Of(*sv).PrivilegedSessions(nil)).Tables)
 }

@@ -47,7 +47,7 @@ type Workload struct {
 	// Copies are the tables that an online schema change is filling.
 	Copies []string
 	// Ended are the connections that the switchover would kill, and Privileged those that bypass read_only.
-	// They are asked for only in a dry run, or if a dump is running before an automatic switchover.
+	// They are asked for only in a dry run, which leaves out short transactions, or if a dump is running before an automatic switchover.
 	Ended, Privileged []Client
 	// UnknownAcknowledgers counts the semi-sync clients that are not configured servers. It is known for every plan.
 	UnknownAcknowledgers int
