@@ -34,7 +34,8 @@ func TestOnlyLastingLeavesOutShortTransactions(t *testing.T) {
 			writer, reader := open("writer"), open("reader")
 			require.NoError(t, writer.Exec(t.Context(), "BEGIN", "INSERT INTO d.t VALUES (1)"))
 			id := column(writer, "SELECT CONNECTION_ID()")
-			began := column(reader, "SELECT UNIX_TIMESTAMP(trx_started) FROM information_schema.INNODB_TRX WHERE trx_mysql_thread_id="+id[0])
+			began := column(reader,
+				"SELECT UNIX_TIMESTAMP(trx_started) FROM information_schema.INNODB_TRX WHERE trx_mysql_thread_id="+id[0])
 			require.Len(t, began, 1)
 
 			server := topology.Server{Flavor: topology.MariaDB}
