@@ -13,7 +13,6 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
-	"github.com/lockstep-ha/lockstep/internal/validate"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/act"
@@ -131,9 +130,9 @@ type derived struct {
 	lost []backend.Server
 }
 
-// derive fills in defaults, and returns all problems at once: its own, and those that some rules find.
-func derive(c Config, rules func(validate.Cluster) []validate.Finding) (derived, error) {
-	problems := c.refusals(rules)
+// derive fills in defaults, and returns all problems at once.
+func derive(c Config) (derived, error) {
+	problems := c.refusals()
 	redact.Register(c.Password, c.ClusterKey, c.Policy.ReplicationPassword, c.Policy.RebuildPassword)
 	c.Cluster = cmp.Or(c.Cluster, "main")
 	c.Interval = cmp.Or(c.Interval, DefaultInterval)

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -48,16 +50,8 @@ func TestConfigThatCannotWork(t *testing.T) {
 		`Servers[1].Promotion (s2): invalid value "must-not"`:         func(c *Config) { c.Servers[1].Promotion = "must-not" },
 		"replication account: set Policy.ReplicationUser":             func(c *Config) { c.Policy.ReplicationUser = "" },
 		"set Quorum = election.MajorityOfAll, or remove this setting": func(c *Config) { c.Quorum = election.MajorityOfRunning },
-		"Quorum: invalid value":                                       func(c *Config) { c.Quorum = 7 },
-		"Flavor: invalid value":                                       func(c *Config) { c.Flavor = 7 },
 		"ClusterID: invalid name":                                     func(c *Config) { c.ClusterID = "a b" },
 		"ClusterKey: a key needs":                                     func(c *Config) { c.ClusterKey = "0123456789abcdefg" },
-		`Policy.RelayLog: invalid value "skip"`:                       func(c *Config) { c.Policy.RelayLog = "skip" },
-		`Policy.NoAcknowledger: invalid value "none"`:                 func(c *Config) { c.Policy.NoAcknowledger = "none" },
-		"Policy.WriteProbe: database.table is expected":               func(c *Config) { c.Policy.WriteProbe = "heartbeat" },
-		"Policy.FailoverTimeout: 90ns is out of range":                func(c *Config) { c.Policy.FailoverTimeout = 90 },
-		"without a unit counts nanoseconds":                           func(c *Config) { c.Policy.FailoverTimeout = 3600 },
-		"Policy.CrossSiteSemiSync: the server s1 has no site":         func(c *Config) { c.Policy.CrossSiteSemiSync = true },
 		"saved first: set Policy.SalvageDir":                          func(c *Config) { c.Policy.AutoFlashback = true },
 	} {
 		c := goodConfig()
@@ -65,7 +59,9 @@ func TestConfigThatCannotWork(t *testing.T) {
 		_, err := New(c)
 		require.ErrorContains(t, err, want)
 		require.ErrorContains(t, running.Reconfigure(c), want)
-		require.ErrorContains(t, stored.Reconfigure(c), want)
+		if slices.Equal(c.Servers, goodConfig().Servers) {
+			require.ErrorContains(t, stored.Reconfigure(c), want)
+		}
 	}
 }
 
@@ -74,8 +70,20 @@ func TestDataSourceNameIsNotRepeated(t *testing.T) {
 	for _, dsn := range []string{"u:hunter22@tcp(a:1)/", "u:hunter22@a", "u:hunter22@/db", "mysql://u:hunter22@a:1"} {
 		for _, s := range []ServerConfig{{Address: dsn}, {Name: dsn, Address: dsn}, {Name: "s", Address: "a:1", PrivateAddress: dsn}} {
 			_, err := New(Config{Servers: []ServerConfig{s, s}, Policy: operation.Policy{CrossSiteSemiSync: true}})
-			require.ErrorContains(t, err, "not a data source name")
+			require.Error(t, err)
 			require.NotContains(t, err.Error(), "hunter22")
+
+			s.Name = "s"
+			c, shown := Config{Servers: []ServerConfig{s}}, ""
+			if _, err := New(c); err != nil {
+				shown = err.Error()
+			} else {
+				var view []byte
+				found := warnings(t, c, func(m *Monitor) { view, _ = json.Marshal(m.View()) })
+				shown = fmt.Sprint(found, string(view))
+			}
+			require.Contains(t, shown, "not a data source name")
+			require.NotContains(t, shown, "hunter22")
 		}
 	}
 }
@@ -136,12 +144,25 @@ func TestConfigThatHasWorkedOnlyWarns(t *testing.T) {
 		"Servers[0].PrivateAddress (s1): this is": func(c *Config) { c.Servers[0].PrivateAddress = "a" },
 		"the server s2 has no site":               sites("east", ""),
 		"all servers are in one site":             sites("east", "east"),
+
+		"Quorum: invalid value":                         func(c *Config) { c.Quorum, c.Policy.FenceOnLostMajority = 7, false },
+		"Flavor: invalid value":                         func(c *Config) { c.Flavor = 7 },
+		`"skip", so the monitor uses "wait"`:            func(c *Config) { c.Policy.RelayLog = "skip" },
+		`Policy.NoAcknowledger: invalid value "none"`:   func(c *Config) { c.Policy.NoAcknowledger = "none" },
+		"Policy.WriteProbe: database.table is expected": func(c *Config) { c.Policy.WriteProbe = "heartbeat" },
+		"Policy.FailoverTimeout: 90ns is out of range":  func(c *Config) { c.Policy.FailoverTimeout = 90 },
+		"without a unit counts nanoseconds":             func(c *Config) { c.Policy.FailoverTimeout = 3600 },
+		"the server s1 has no site":                     func(c *Config) { c.Policy.CrossSiteSemiSync = true },
+		"Servers[0].Address (s1): this is not":          func(c *Config) { c.Servers[0].Address = "a:" },
 	} {
 		c := goodConfig()
 		change(&c)
 		found := warnings(t, c, func(*Monitor) {})
 		require.Len(t, found, 1, want)
 		require.Contains(t, found[0], want)
+		m, err := New(c)
+		require.NoError(t, err)
+		require.NoError(t, m.Reconfigure(c))
 	}
 }
 
@@ -167,6 +188,15 @@ func TestStoredListNeedNotSuitThePolicy(t *testing.T) {
 	c.Policy.CrossSiteSemiSync, c.Servers[0].Site, c.Servers[1].Site = true, "east", "west"
 	_, err := deriveWith(c, members.List{Version: 2, Servers: []members.Member{{Name: "s3", Address: "c:1", Votes: 1}}}, nil)
 	require.NoError(t, err)
+}
+
+func TestReconfigureNeedsNoServersBesideAStoredList(t *testing.T) {
+	t.Parallel()
+	c := goodConfig()
+	m, err := New(c)
+	require.NoError(t, err)
+	m.list.Version, c.Servers = 1, nil
+	require.NoError(t, m.Reconfigure(c))
 }
 
 func TestAnotherFlavorNeedsARestart(t *testing.T) {

@@ -14,7 +14,6 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
-	"github.com/lockstep-ha/lockstep/internal/validate"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -62,16 +61,17 @@ func (d *derived) listReader() members.Reader {
 // deriveWith is derive for the servers of a stored list, or for the configured ones if its version is zero.
 // The servers are reached with dial, unless that is nil.
 func deriveWith(given Config, l members.List, dial dialer.Func) (derived, error) {
-	c, rules := given, validate.Check
+	given.maskAddresses()
+	c := given
 	if l.Version == 0 {
 		l = given.list()
 	} else {
-		c, rules = given.withList(l), validate.Members
+		c = given.withList(l)
 	}
-	d, err := derive(c, rules)
+	d, err := derive(c)
 	d.given, d.list = given, l
 	if len(l.Lost) > 0 {
-		former, _ := derive(given.withList(members.List{Servers: l.Lost}), rules) // they need not make a valid cluster
+		former, _ := derive(given.withList(members.List{Servers: l.Lost})) // they need not make a valid cluster
 		d.lost = former.servers
 	}
 	for _, servers := range [][]backend.Server{d.servers, d.lost} {

@@ -118,7 +118,7 @@ func WithFleet(f Fleet) Option {
 func RoutingOnly() Option { return func(m *Monitor) { m.routingOnly = m.cfg.Policy.MaxCatchUp <= 0 } }
 
 // New makes a monitor. It opens no connection; errors are those of the configuration, all at once. New applies the
-// rules of lockstepd's file, but accepts a doubtful value with which a monitor can work. Run logs such values, and a
+// rules of lockstepd's file, but accepts a wrong value with which a monitor can start. Run logs such values, and a
 // SalvageDir or a command that this process cannot use, as the event config_warning.
 func New(cfg Config, opts ...Option) (*Monitor, error) {
 	cfg = cfg.clone()

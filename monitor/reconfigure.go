@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -23,15 +22,13 @@ var ErrNeedsRestart = errors.New("the change needs a new monitor")
 // touching its locks: lag limit, passive, trusted lock users, name, passwords, the policy
 // of operations, the promotion rule, maintenance, drain, site and vote of servers, and servers that are added or
 // removed. Any other change gives
-// ErrNeedsRestart and has no effect. TLS settings are not compared. cfg is checked as by New.
+// ErrNeedsRestart and has no effect. TLS settings are not compared. cfg is checked as by New, with the servers of the
+// stored list if the monitor follows one.
 func (m *Monitor) Reconfigure(cfg Config) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	cfg = cfg.clone()
-	d, err := deriveWith(cfg, members.List{}, m.dial) // the rules of New
-	if err == nil && m.list.Version > 0 {
-		d, err = deriveWith(cfg, m.list, m.dial)
-	}
+	d, err := deriveWith(cfg, m.list, m.dial)
 	if err != nil {
 		return err
 	}

@@ -3,9 +3,12 @@ package monitor
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/rs/zerolog"
 
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/internal/validate"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -21,15 +24,27 @@ func (c *Config) forRules() validate.Cluster {
 	return in
 }
 
-// refusals returns an error for each finding of some rules that makes the configuration unusable.
-func (c *Config) refusals(rules func(validate.Cluster) []validate.Finding) (problems []error) {
+// refusals returns an error for each finding that makes the configuration unusable.
+func (c *Config) refusals() (problems []error) {
 	in := c.forRules()
-	for _, f := range rules(in) {
+	for _, f := range validate.Check(in) {
 		if f.Severity == validate.Unusable {
 			problems = append(problems, errors.New(f.ForGo(in)))
 		}
 	}
 	return problems
+}
+
+// maskAddresses hides the password of a data source name that was given as an address, which views and logs would show.
+func (c *Config) maskAddresses() {
+	c.Servers = slices.Clone(c.Servers)
+	for i := range c.Servers {
+		for _, address := range []*string{&c.Servers[i].Address, &c.Servers[i].PrivateAddress} {
+			if strings.Contains(*address, "@") && !strings.HasPrefix(*address, "unix:/") {
+				*address = redact.Arguments(*address, []string{*address})
+			}
+		}
+	}
 }
 
 // doubts logs what the configuration file would refuse, and what this host lacks for the policy.
@@ -49,7 +64,7 @@ func (m *Monitor) warnOfConfig() {
 	in.OwnRebuilder = m.rebuilder != nil
 	warn := func(findings []validate.Finding) {
 		for _, f := range findings {
-			if f.Severity == validate.Doubtful {
+			if f.Severity != validate.Advice { // a stored list may have replaced unusable servers
 				m.log.Warn().Str("event", "config_warning").Msg(f.ForGo(in))
 			}
 		}

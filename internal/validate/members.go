@@ -13,24 +13,21 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// Members applies the rules for the servers. A stored server list gets only these, because the policy must not keep a
-// monitor from following the list that the other monitors follow.
-func Members(c Cluster) []Finding {
-	k := checker{Cluster: c}
-	if len(c.Servers) == 0 {
+// members applies the rules for the servers.
+func (k *checker) members() {
+	if len(k.Servers) == 0 {
 		k.add(Unusable, "", "the cluster has no server", "add at least one", "server")
-		return k.found
+		return
 	}
-	for i := range c.Servers {
+	for i := range k.Servers {
 		k.server(i)
 	}
 	k.duplicates()
 	k.reachable()
-	if c.Quorum != election.None && !slices.ContainsFunc(c.Servers, func(s topology.Settings) bool { return s.Votes > 0 }) {
+	if k.Quorum != election.None && !slices.ContainsFunc(k.Servers, func(s topology.Settings) bool { return s.Votes > 0 }) {
 		k.add(Unusable, "quorum", "no server of this cluster has a vote, so no monitor could ever act",
 			`give a server votes = 1, or set quorum = "none" if this is the only monitor`, "votes", "server")
 	}
-	return k.found
 }
 
 func (k *checker) server(i int) {
@@ -41,13 +38,13 @@ func (k *checker) server(i int) {
 	k.text(i, Doubtful, "name", s.Name, syntax.Name)
 	k.text(i, Doubtful, "site", s.Site, syntax.Label)
 	if !strings.HasPrefix(s.Address, "unix:/") && !dialable(s.Address) {
-		k.addAt(i, Unusable, "address", "this is not host:port or unix:/path", addressRemedy(s.Address))
+		_, _, err := net.SplitHostPort(s.Address)
+		k.addAt(i, unusableIf(err != nil), "address", "this is not host:port or unix:/path", addressRemedy(s.Address))
 	} else {
 		k.text(i, Doubtful, "address", s.Address, syntax.Address)
 	}
 	if _, _, err := syntax.HostPort(s.PrivateAddress); s.PrivateAddress != "" && (err != nil || isDSN(s.PrivateAddress)) {
-		// The monitor works until replicas need the address, but it would show the password of a data source name.
-		k.addAt(i, unusableIf(isDSN(s.PrivateAddress)), "private_address", "this is not host:port", addressRemedy(s.PrivateAddress))
+		k.addAt(i, Doubtful, "private_address", "this is not host:port", addressRemedy(s.PrivateAddress))
 	} else {
 		k.text(i, Doubtful, "private_address", s.PrivateAddress, syntax.TCPAddress)
 	}

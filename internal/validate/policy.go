@@ -85,8 +85,7 @@ func (k *checker) healing() {
 		"no way to copy the data is configured", "set rebuild_user or rebuild_command")
 }
 
-// crossSite checks that cross_site_semi_sync has what it needs. Servers without a site count as one site, and a
-// recovery can leave a single site, so only a cluster without any site is unusable.
+// crossSite checks that cross_site_semi_sync has what it needs.
 func (k *checker) crossSite() {
 	const key = "cross_site_semi_sync"
 	unplaced := slices.IndexFunc(k.Servers, func(s topology.Settings) bool { return s.Site == "" })
@@ -94,7 +93,7 @@ func (k *checker) crossSite() {
 	switch {
 	case !k.Policy.CrossSiteSemiSync || len(k.Servers) == 0:
 	case unplaced >= 0:
-		k.add(k.unusableToActIf(oneSite), key, "the server "+k.called(unplaced)+" has no site", "set site on every server")
+		k.add(Doubtful, key, "the server "+k.called(unplaced)+" has no site", "set site on every server")
 	case oneSite:
 		k.add(Doubtful, key, "all servers are in one site, so no replica could acknowledge",
 			"remove this key, or add a server in another site")

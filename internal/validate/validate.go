@@ -3,7 +3,6 @@
 package validate
 
 import (
-	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
@@ -29,7 +28,8 @@ type Severity uint8
 
 // Severities.
 const (
-	// Unusable cannot work. The file and the library refuse it.
+	// Unusable is refused by the file and the library. A new rule for a released field is never Unusable, because a program that
+	// has started with a value must still start with it.
 	Unusable Severity = iota
 	// Doubtful is refused in the file. The library only warns, because programs have run with it.
 	Doubtful
@@ -55,9 +55,10 @@ type Finding struct {
 // Check applies all rules that need no I/O.
 func Check(c Cluster) []Finding {
 	k := checker{Cluster: c}
+	k.members()
 	k.values()
 	k.policy()
-	return slices.Concat(Members(c), k.found)
+	return k.found
 }
 
 // checker collects findings.

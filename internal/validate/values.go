@@ -95,10 +95,10 @@ func (k *checker) text(server int, severity Severity, key, value string, check f
 // values checks the settings one by one.
 func (k *checker) values() {
 	if k.Quorum != election.MajorityOfAll && k.Quorum != election.MajorityOfRunning && k.Quorum != election.None {
-		k.add(Unusable, "quorum", "invalid value", "use election.MajorityOfAll, election.MajorityOfRunning or election.None")
+		k.add(Doubtful, "quorum", "invalid value", "use election.MajorityOfAll, election.MajorityOfRunning or election.None")
 	}
 	if k.Flavor != topology.FlavorUnknown && k.Flavor != topology.MariaDB && k.Flavor != topology.MySQL {
-		k.add(Unusable, "flavor", "invalid value", "use topology.MariaDB, topology.MySQL or the zero value")
+		k.add(Doubtful, "flavor", "invalid value, which no server matches", "use topology.MariaDB, topology.MySQL or the zero value")
 	}
 	k.identity()
 	k.text(NoServer, Doubtful, "monitor_name", k.MonitorName, syntax.Label)
@@ -108,8 +108,7 @@ func (k *checker) values() {
 	p := &k.Policy
 	k.choice("relay_log", string(p.RelayLog), RelayLogs)
 	k.choice("no_acknowledger", string(p.NoAcknowledger), NoAcknowledgers)
-	schema, table, _ := strings.Cut(p.WriteProbe, ".")
-	k.text(NoServer, k.unusableToFailOverIf(schema == "" || table == ""), "write_probe", p.WriteProbe, Table)
+	k.text(NoServer, Doubtful, "write_probe", p.WriteProbe, Table)
 	if k.hasState() {
 		k.text(NoServer, Doubtful, "state_schema", p.StateSchema, Schema)
 	}
@@ -121,16 +120,6 @@ func (k *checker) values() {
 			k.add(Doubtful, "may_differ", fmt.Sprintf("the setting %q is not compared", name), "see docs/reference/configuration.md")
 		}
 	}
-}
-
-// unusableToActIf is for a setting of operations, which does a passive monitor no harm.
-func (k *checker) unusableToActIf(cannotWork bool) Severity {
-	return unusableIf(cannotWork && !k.Passive)
-}
-
-// unusableToFailOverIf is for a setting of the automatic failover. A monitor without that has worked with any value.
-func (k *checker) unusableToFailOverIf(cannotWork bool) Severity {
-	return k.unusableToActIf(cannotWork && k.Policy.AutoFailover)
 }
 
 func (k *checker) identity() {
@@ -166,18 +155,12 @@ func (k *checker) duration(r Range) {
 	if d > 0 && d < time.Millisecond {
 		remedy += "; a number without a unit counts nanoseconds"
 	}
-	// No operation meets such a time limit, which matters at once only if the monitor starts that operation by itself.
-	p := &k.Policy
-	automatic := map[string]bool{
-		"failover_timeout": p.AutoFailover, "switchover_timeout": p.SwitchoverOnLowDisk, "rebuild_timeout": p.AutoRebuild,
-	}
-	k.add(k.unusableToActIf(automatic[r.Key] && d < time.Millisecond), r.Key, d.String()+" is out of range", remedy)
+	k.add(Doubtful, r.Key, d.String()+" is out of range", remedy)
 }
 
-// choice tolerates another spelling of a value, because an unknown value has been treated as the default.
 func (k *checker) choice(key, value string, choices []string) {
 	if value != "" && !slices.Contains(choices, value) {
-		k.add(k.unusableToFailOverIf(!slices.Contains(choices, strings.ToLower(value))), key, fmt.Sprintf("invalid value %q", value),
+		k.add(Doubtful, key, fmt.Sprintf("invalid value %q, so the monitor uses %q", value, choices[0]),
 			"the values are "+strings.Join(choices, ", "))
 	}
 }
