@@ -100,6 +100,16 @@ func eachRelease(t *testing.T, compare func(*testing.T, pair)) {
 	compareWith(t, buildinfo.Releases(), compare)
 }
 
+// eachSince is eachRelease from the release first on.
+func eachSince(t *testing.T, first string, compare func(*testing.T, pair)) {
+	t.Helper()
+	compareWith(t, releasesSince(first), compare)
+}
+
+func releasesSince(first string) []buildinfo.Release {
+	return slices.DeleteFunc(buildinfo.Releases(), func(r buildinfo.Release) bool { return !release{r}.since(first) })
+}
+
 // skipMiddleEnv is set by the gate, whose time must not grow with the number of releases.
 const skipMiddleEnv = "LOCKSTEP_SKIP_MIDDLE_RELEASES"
 
@@ -107,7 +117,7 @@ const skipMiddleEnv = "LOCKSTEP_SKIP_MIDDLE_RELEASES"
 // The gate runs it only for that release and the latest.
 func mixedSince(t *testing.T, first string, compare func(*testing.T, pair)) {
 	t.Helper()
-	releases := slices.DeleteFunc(buildinfo.Releases(), func(r buildinfo.Release) bool { return !release{r}.since(first) })
+	releases := releasesSince(first)
 	if os.Getenv(skipMiddleEnv) != "" && len(releases) > 2 {
 		releases = slices.Delete(releases, 1, len(releases)-1)
 	}
@@ -168,7 +178,7 @@ func output(t testing.TB, program string, args ...string) string {
 	return r.Stdout
 }
 
-func readFile(t *testing.T, path ...string) string {
+func readFile(t testing.TB, path ...string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(path...))
 	require.NoError(t, err)
