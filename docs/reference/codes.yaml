@@ -435,7 +435,7 @@
     - title: Switchover
       entries:
         - names: [not_receiving]
-          meaning: The target does not replicate. Start its replication
+          meaning: The target does not replicate. [Start its replication](../runbooks/replication.md#lag-or-stopped-replication)
         - names: [lagging]
           meaning: The server lags. The target of a switchover may be at most `switchover_timeout` behind
         - names: [cannot_commit]
