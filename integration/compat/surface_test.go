@@ -153,7 +153,7 @@ func compareHookEvents(t *testing.T, p pair) {
 	for line := range strings.Lines(events) {
 		if row := cells(line); row != nil && !strings.HasPrefix(row[0], "LOCKSTEP_") {
 			for name := range strings.SplitSeq(row[0], ", ") {
-				before.add(name)
+				before.add(strings.Fields(name)[0]) // words may follow, as in "fault_raised for one server"
 			}
 		}
 	}
