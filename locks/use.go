@@ -36,6 +36,8 @@ type answer struct {
 	sentAt, doneAt time.Duration
 	statement      uint64
 	heartbeat      bool
+	// holder is the connection that had the server lock.
+	holder uint64
 }
 
 // UsedAt is when the connection of the other holder of the server lock was used last, or
@@ -64,7 +66,8 @@ func (u *Uses) Note(r Row) {
 	u.statement = r.Statement
 	u.last.At = max(u.last.At, at)
 	for _, a := range u.answers[:u.known] {
-		if a.heartbeat && !r.Heartbeat {
+		tookOver := r.Published() && a.holder != r.ServerLock.Holder.ConnectionID // it has published in a later round trip
+		if a.heartbeat && !r.Heartbeat && !tookOver {
 			continue // the holder may have been in the same batch of statements then
 		}
 		if a.doneAt+IdleResolution < at && (r.Statement == 0 || a.statement != r.Statement) {
@@ -86,5 +89,5 @@ func (u *Uses) Answered(r Row) {
 		copy(u.answers[1:], u.answers[:])
 		u.known = min(u.known+1, len(u.answers))
 	}
-	u.answers[0] = answer{r.SentAt, max(r.SentAt, r.DoneAt), r.Statement, r.Heartbeat}
+	u.answers[0] = answer{r.SentAt, max(r.SentAt, r.DoneAt), r.Statement, r.Heartbeat, r.ServerLock.Holder.ConnectionID}
 }
