@@ -38,7 +38,7 @@ const inWords = `
 	joining lagging last_candidate leaving lock_kept locked login_refused login_unverified long_statement lost_server low_disk
 	maintenance max_connections max_failovers missing_privilege modified must_not name_resolution newer_version no_binlog
 	no_candidate no_donor no_gtid no_new_connections no_primary no_primary_monitor no_quorum no_replication_user no_salvage_dir
-	no_such_server not_all_logged not_applying not_checked not_deposed not_inspected not_joined not_receiving not_safe_yet only_there
+	no_such_server not_all_logged not_applying not_checked not_deposed not_inspected not_joined not_safe_yet only_there
 	other_cluster other_configuration other_flavor other_site outage pair_quorum paused placeholder_password prepared
 	primary_busy primary_down
 	primary_in_maintenance primary_locked primary_up promoted_already proxy rejoin_failed relay_log relay_log_discarded
@@ -83,6 +83,7 @@ var remedies = map[string]remedy{
 	"not_healed":               {commands: "rebuild"},
 	"not_innodb":               {sql: "ALTER", followedBy: cloneSQL},
 	"not_read_only":            {commands: "flashback", sql: "SET", followedBy: printedSQL},
+	"not_receiving":            {commands: "rejoin"},
 	"not_replicating":          {commands: "rebuild rejoin", sql: "ALTER RESET SET START STOP", followedBy: printedSQL},
 	"not_reversible":           {commands: "rebuild", sql: "ALTER", followedBy: cloneSQL},
 	"offline_mode":             {sql: "SET", followedBy: printedSQL},
@@ -115,6 +116,7 @@ var remedies = map[string]remedy{
 	"unlike_primary":           {sql: "SET", followedBy: accountsSQL},
 	"unlogged_rows":            {commands: "rebuild rejoin", sql: "ALTER SET", followedBy: cloneSQL},
 	"until":                    {sql: "START STOP", followedBy: printedSQL},
+	"unused_channel":           {sql: "RESET", followedBy: "TestChangesByHandStay"},
 	"writable_beside_primary":  {sql: "SET", followedBy: printedSQL},
 	"write_probe":              {sql: "CREATE GRANT SET", followedBy: accountsSQL},
 }

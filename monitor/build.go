@@ -212,7 +212,7 @@ func (b *viewBuilder) cautions(s *snapshot.Snapshot) (notes []string) {
 			"not replaced; set write_probe")
 	}
 	if p.AutoFailover && !p.EnforceWritable && !p.FenceOnLostMajority {
-		notes = append(notes, "a primary that restarts read-only stays read-only; set enforce_writable = true")
+		notes = append(notes, `a primary that restarts read-only stays read-only; set enforce_writable = "after_restart"`)
 	}
 	if t := s.Election.Tally; s.Election.Role == election.Primary && t.Mode == election.MajorityOfAll && t.Held == t.Needed && t.Running < t.Total {
 		notes = append(notes, fmt.Sprintf("%d of %d votes are held, and %d are needed: if one more server fails no monitor "+

@@ -82,6 +82,9 @@ type Config struct {
 	// Policy is what the monitor may change on the servers; its zero value lets it
 	// change nothing on its own.
 	Policy operation.Policy
+	// KeepManualReadOnly limits Policy.EnforceWritable to a primary that a restart or Lockstep has left read-only. The
+	// read_only of an operator or another tool then stays until [ActResume], so that they can stop writes or move the primary.
+	KeepManualReadOnly bool
 }
 
 // ServerConfig is one server of a cluster.
@@ -188,6 +191,6 @@ func derive(c Config) (derived, error) {
 func (c *Config) settings() env.Settings {
 	return env.Settings{
 		Monitor: c.Name, Policy: c.Policy, Passive: c.Passive, LagLimit: c.LagLimit,
-		TrustedUsers: c.TrustedLockUsers, ProxyProtocol: c.ProxyProtocol,
+		TrustedUsers: c.TrustedLockUsers, ProxyProtocol: c.ProxyProtocol, KeepManualReadOnly: c.KeepManualReadOnly,
 	}
 }

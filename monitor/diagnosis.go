@@ -167,7 +167,8 @@ func (v *View) followsFromFault(f FaultView) bool {
 
 // faultCommands introduces the remedy of a fault in the cases where that is a single command.
 var faultCommands = map[string]string{
-	evidence.CodeReadOnlyPrimary: commandFor[readiness.CodePaused],
+	evidence.CodeReadOnlyPrimary: "when the primary is to take writes again, resume automatic operations",
+	snapshot.CodeNotJoined:       "when the server is to apply all changes of the primary, rejoin it",
 	topology.CodeNotReplicating:  "start its replication again",
 }
 

@@ -113,6 +113,9 @@ func (in *inbox) try(ctx context.Context, s *snapshot.Snapshot, a *attempt) (ans
 
 // lacksFacts reports whether a plan could miss what happened just before the command, or needs a check that is still running.
 func (in *inbox) lacksFacts(s *snapshot.Snapshot, a asked) bool {
+	if p, _ := s.Current(); a.cmd.Action == ActResume && s.Election.Role == election.Primary {
+		return p != nil && p.Up() && p.SentAt < a.at // it hands back only a read_only that the monitor has seen
+	}
 	// A repeated command must be refused now, not run after the first one has ended.
 	busy := in.runner.Moving() || in.runner.On(a.cmd.Server) != nil
 	if busy || s.Election.Role != election.Primary || !a.cmd.Action.isOperation() {

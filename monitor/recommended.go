@@ -28,5 +28,6 @@ func RecommendedConfig(salvageDir string) Config {
 			EnforceWritable:    true,
 			WriteProbe:         "lockstep.heartbeat",
 		},
+		KeepManualReadOnly: true,
 	}
 }

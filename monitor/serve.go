@@ -71,10 +71,8 @@ func (in *inbox) command(ctx context.Context, s *snapshot.Snapshot, c Command) (
 		return in.acknowledge(c.DryRun), nil
 	case is(ActPause):
 		return in.pause(ctx, c, terms)
-	case is(ActResume) && c.DryRun:
-		return preview("automatic operations would be resumed"), nil
 	case is(ActResume):
-		return in.resume(operation.Record{RequestedBy: requester(ctx)}), nil
+		return in.resumeOnRequest(ctx, s, c.DryRun), nil
 	}
 	return in.setServer(ctx, s, c, terms)
 }

@@ -96,6 +96,23 @@ func (in *inbox) pause(ctx context.Context, c Command, t store.Terms) (Reply, er
 		failover.PausedText, was, state.PauseTerms), nil
 }
 
+// resumeOnRequest also hands back a primary that an operator has set read-only. The time limit of a pause does not.
+func (in *inbox) resumeOnRequest(ctx context.Context, s *snapshot.Snapshot, dryRun bool) Reply {
+	stopped, reopened, effect := in.store.State().ByHand.StoppedPrimary(s), in.leader.ReopenedByResume(s), ""
+	if reopened != "" {
+		effect = ", which lets the monitor make " + reopened + " writable"
+	}
+	if dryRun {
+		return preview("automatic operations would be resumed%s", effect)
+	}
+	if reopened != "" {
+		in.store.ByHand.HandBack(stopped.Name)
+	}
+	reply := in.resume(operation.Record{RequestedBy: requester(ctx)})
+	reply.Text += effect
+	return reply
+}
+
 // resume ends a pause. rec says who ends it.
 func (in *inbox) resume(rec operation.Record) Reply {
 	was := in.store.State().PauseTerms

@@ -71,12 +71,20 @@ func (c chooser) competingSource(best int) int {
 		if i == best || len(c.graph.Sources(i)) > 0 || c.replicas(i) < max(c.replicas(best), 1) {
 			continue
 		}
-		switchedOver := c.servers[i].Up() && c.servers[i].ReadOnly == Yes && c.successorByData() == best
-		if !switchedOver {
+		if !c.switchedOver(i, best) {
 			return i
 		}
 	}
 	return -1
+}
+
+// switchedOver reports whether best has taken the place of a read-only server. A promotion by hand may leave a stopped channel.
+func (c chooser) switchedOver(from, best int) bool {
+	if !c.servers[from].Up() || c.servers[from].ReadOnly != Yes {
+		return false
+	}
+	tookReplicas := c.runningReplicas(from) == 0 && c.runningReplicas(best) > 0 && HasAll(c.servers, best, from)
+	return tookReplicas || c.successorByData() == best
 }
 
 // besideCompetingSource chooses a read-only server instead of best if the data shows that it was the primary.

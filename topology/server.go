@@ -470,6 +470,8 @@ type Server struct {
 	Overruled bool
 	// Detached is true if it went its own way while a primary served. It is no successor, and what it wrote itself is errant.
 	Detached bool
+	// StoppedByHand is true if an operator or another tool has stopped or removed its channel. It is not rejoined automatically.
+	StoppedByHand bool
 	// Drained is true if an operation of any monitor has stopped both replication threads of the server
 	// with nothing left to apply.
 	Drained bool

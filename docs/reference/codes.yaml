@@ -101,7 +101,8 @@
         - names: [read_only_primary]
           meaning: >-
             Start the server that it [waits for](../runbooks/no-failover.md#after-a-restart-of-all-servers), if it names one. Let an
-            [interrupted reset](../runbooks/replication.md#if-the-reset-is-interrupted) finish. During a pause, run `lockstepctl resume`.
+            [interrupted reset](../runbooks/replication.md#if-the-reset-is-interrupted) finish. During a pause, or if an operator has
+            [stopped the writes](../operate/maintenance.md#making-the-cluster-read-only), run `lockstepctl resume`.
             Otherwise `SET GLOBAL read_only=0`, or set `enforce_writable`
         - names: [semi_sync_lost]
           meaning: >-
@@ -137,7 +138,11 @@
         - names: [not_replicating]
           meaning: A channel has [stopped or failed](../runbooks/replication.md), or points to the server's own address
         - names: [not_joined]
-          meaning: The server does not replicate, and [cannot rejoin](../runbooks/rejoin-refused.md#rejoin-refused)
+          meaning: >-
+            The server does not replicate. It [cannot rejoin](../runbooks/rejoin-refused.md#rejoin-refused), or an operator has
+            [stopped or detached it](../runbooks/replication.md#replication-that-you-have-stopped)
+        - names: [unused_channel]
+          meaning: An operator has left a stopped channel to another member on the primary. Remove it with the fault's statement, or start it
         - names: [not_read_only]
           meaning: A statement or a waiting commit [keeps the server writable](../runbooks/rejoin-refused.md#rejoin-refused)
         - names: [lacks_own]

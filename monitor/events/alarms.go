@@ -221,8 +221,8 @@ func hasFault(list []monitor.FaultView, f monitor.FaultView) bool {
 
 // faults raises each fault once for its code and server, and clears only those that it has raised.
 func (b *batch) faults() {
-	tell := func(name string, f monitor.FaultView) {
-		b.add(name, func(e *Event) { e.Code, e.Server, e.Reason = f.Code, f.Server, f.Text })
+	tell := func(name string, f monitor.FaultView, reason string) {
+		b.add(name, func(e *Event) { e.Code, e.Server, e.Reason = f.Code, f.Server, reason })
 	}
 	var raised []monitor.FaultView
 	for _, f := range b.v.Faults {
@@ -232,12 +232,12 @@ func (b *batch) faults() {
 			raised = append(raised, f)
 		case !b.excused(f.Server, f.Code):
 			raised = append(raised, f)
-			tell(FaultRaised, f)
+			tell(FaultRaised, f, topology.Fault{Text: f.Text, Remedy: f.Remedy}.String())
 		}
 	}
 	for _, f := range b.d.faults {
 		if !hasFault(raised, f) {
-			tell(FaultCleared, f)
+			tell(FaultCleared, f, f.Text)
 		}
 	}
 	b.d.faults = raised

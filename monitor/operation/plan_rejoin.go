@@ -48,6 +48,9 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 	}
 
 	j.checkUnlogged()
+	if r.Automatic {
+		j.checkOperator()
+	}
 	if j.renewsLogin(r.Automatic) {
 		return j.planLogin(h, r.Automatic)
 	}
@@ -122,6 +125,22 @@ func (j *rejoinPlanner) checkState() {
 	if j.link != nil && slices.Equal(j.c.Graph.Sources(j.i), []int{j.c.Primary}) && j.link.Running() && j.link.SQLErrno == 0 {
 		k.doubt("already_joined", "", "%s replicates from %s already", s.Name, j.primary.Name)
 	}
+}
+
+// checkOperator refuses to undo what an operator has done. The server may have the last copy of data that the primary has deleted.
+func (j *rejoinPlanner) checkOperator() {
+	change := ""
+	switch {
+	case j.link != nil && j.link.Until:
+		change = "started the replication of " + j.s.Name + " with UNTIL"
+	case !j.s.StoppedByHand:
+		return
+	case j.link == nil:
+		change = "removed the replication source of " + j.s.Name
+	default:
+		change = "stopped the replication of " + j.s.Name
+	}
+	j.k.refuse("not_receiving", "lockstepctl rejoin "+j.s.Name, "an operator or another tool has %s, and Lockstep leaves it so", change)
 }
 
 // checkHistory refuses a server that has transactions which the primary lacks, or needs some that it cannot get.

@@ -57,7 +57,7 @@ type Policy struct {
 	AutoRejoin bool
 	// EnforceReadOnly sets servers other than the primary read-only.
 	EnforceReadOnly bool
-	// EnforceWritable sets the primary writable.
+	// EnforceWritable sets the primary writable. monitor.Config.KeepManualReadOnly narrows it.
 	EnforceWritable bool
 
 	// DeadPrimaryDelay is for how long the evidence that the primary is dead must

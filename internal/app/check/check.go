@@ -22,7 +22,7 @@ func Advise(ctx context.Context, c config.Cluster, v monitor.View, timeout time.
 		return nil, nil, err
 	}
 	warnings = slices.Concat(lockoutWarnings(ctx, cfg, timeout), connectionWarnings(ctx, cfg, v.Monitors, timeout))
-	notes = slices.Concat(healingAdvice(ctx, cfg, timeout), trustAdvice(ctx, c, cfg, timeout),
+	notes = slices.Concat(writableAdvice(cfg), healingAdvice(ctx, cfg, timeout), trustAdvice(ctx, c, cfg, timeout),
 		bypassAdvice(ctx, cfg, timeout), retentionAdvice(ctx, cfg, timeout), untestedVersions(v.Servers))
 	return warnings, notes, nil
 }

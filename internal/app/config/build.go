@@ -89,6 +89,7 @@ func (r *reader) cluster(v *values) Cluster {
 	r.siteSpellings(v)
 	r.tlsUse(v, c)
 	c.Operations = r.operations(v)
+	c.KeepManualReadOnly = v.str("enforce_writable") == WritableAfterRestart
 	r.applyRules(v, c)
 	r.replicationTLS(v, &c)
 	c.Ports = r.ports(v, c)

@@ -12,3 +12,15 @@ func choose(choices []string, s string) (string, bool) {
 	}
 	return "", false
 }
+
+// flagChoice reads a word that a boolean key accepts besides true and false.
+func (r *reader) flagChoice(k *key, s string) (string, *fault) {
+	s, f := r.expand(s)
+	if f != nil {
+		return "", f
+	}
+	if choice, ok := choose(k.choices, s); ok {
+		return choice, nil
+	}
+	return "", &fault{text: "unknown value", remedy: `write "` + strings.Join(k.choices, `", "`) + `", or true or false without quotes`}
+}

@@ -114,7 +114,9 @@ type Cluster struct {
 	MonitorName string
 	TLS         TLS
 	Operations  Operations
-	Ports       Ports
+	// KeepManualReadOnly is true if enforce_writable is WritableAfterRestart.
+	KeepManualReadOnly bool
+	Ports              Ports
 	// Servers has at least one element and is in the order of the file.
 	Servers []Server
 	// ReplicationTLS is that of servers which set none of their own.

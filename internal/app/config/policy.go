@@ -15,6 +15,9 @@ type Operations operation.Policy
 // NoStateSchema is the StateSchema of state_schema = "".
 const NoStateSchema = "-"
 
+// WritableAfterRestart is the value of enforce_writable that leaves an operator's read_only alone.
+const WritableAfterRestart = "after_restart"
+
 // Schema returns the database of the state table, or "" if there is none.
 func (o Operations) Schema() string {
 	if o.StateSchema == NoStateSchema {
@@ -38,6 +41,11 @@ func toText[T ~string](field *T) store {
 
 func toFlag(field *bool) store {
 	return func(_ *reader, v *values, name string) { *field = v.flag(name) }
+}
+
+// toFlagOrChoice is toFlag for a key whose choices all mean a kind of true.
+func toFlagOrChoice(field *bool) store {
+	return func(_ *reader, v *values, name string) { *field = v.flag(name) || v.str(name) != "" }
 }
 
 func toNegated(field *bool) store {

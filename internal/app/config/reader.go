@@ -217,6 +217,9 @@ func (r *reader) convert(k *key, raw any) (any, *fault) {
 		if b, ok := raw.(bool); ok {
 			return b, nil
 		}
+		if s, isText := raw.(string); isText && len(k.choices) > 0 {
+			return r.flagChoice(k, s)
+		}
 		return nil, &fault{text: "true or false is expected, not " + typeName(raw)}
 
 	case kindInt:

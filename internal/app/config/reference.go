@@ -46,6 +46,10 @@ func describe(at string, keys []key) []KeyDoc {
 			d.Default = printDefault(k.def)
 		}
 		switch k.kind {
+		case kindBool:
+			if d.Allowed != "" {
+				d.Type, d.Allowed = "boolean or string", "false, true, "+d.Allowed
+			}
 		case kindInt:
 			d.Allowed = k.bounds()
 		case kindDuration:

@@ -39,7 +39,7 @@ var writtenByInit = map[string]string{
 	"interval":             "`\"1s\"`",
 	"timeout":              "`\"2s\"`",
 	"enforce_read_only":    "`true`",
-	"enforce_writable":     "`true`",
+	"enforce_writable":     "`\"after_restart\"`",
 	"write_probe":          "`\"lockstep.heartbeat\"`",
 	"write_listen":         "`\"127.0.0.1:4006\"`",
 	"read_listen":          "`\"127.0.0.1:4008\"`",

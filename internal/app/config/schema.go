@@ -37,7 +37,7 @@ type key struct {
 	doc  string
 	// min and max bound integers (int64) and durations, if not nil.
 	min, max any
-	// choices are the values of an enum.
+	// choices are the values of an enum, or the words that a boolean also accepts.
 	choices []string
 	// check looks at a string, or each of an array of strings, and returns what
 	// stands for it in the result. Not asked about an empty value that is the

@@ -29,8 +29,10 @@ func operationKeysOf(o *Operations) []key {
 				"replication_user. Also keeps servers other than the primary read-only, even without enforce_read_only."},
 		{name: "enforce_read_only", store: toFlag(&o.EnforceReadOnly), kind: kindBool, def: false,
 			doc: "Set servers other than the primary read-only."},
-		{name: "enforce_writable", store: toFlag(&o.EnforceWritable), kind: kindBool, def: false,
-			doc: "Make the primary writable if it is read-only, for example after a restart."},
+		{name: "enforce_writable", store: toFlagOrChoice(&o.EnforceWritable), kind: kindBool, def: false,
+			choices: []string{WritableAfterRestart},
+			doc: "With after_restart, make the primary writable if a restart or Lockstep has left it read-only. " +
+				"With true, also undo the read_only of an operator, who then has to pause Lockstep before moving the primary by hand."},
 
 		{name: "dead_primary_delay", store: toDuration(&o.DeadPrimaryDelay),
 			kind: kindDuration, defDoc: "half of interval, at most 1s",

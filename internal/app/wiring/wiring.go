@@ -31,7 +31,7 @@ func Config(c config.Cluster, version string) (monitor.Config, error) {
 		ClusterID: c.ID, ClusterKey: c.Key.Reveal(), Site: c.Ports.Site,
 		Quorum: mode, Interval: c.Interval, Timeout: c.Timeout, Failcount: c.Failcount, AllowUnsafeFailcount: c.AllowUnsafeFailcount,
 		WaitTimeoutFloor: c.WaitTimeoutFloor, ServerLock: c.ServerLock, PrimaryLock: c.PrimaryLock,
-		TrustedLockUsers: c.TrustedLockUsers, Passive: c.Passive, LagLimit: c.LagLimit,
+		TrustedLockUsers: c.TrustedLockUsers, Passive: c.Passive, LagLimit: c.LagLimit, KeepManualReadOnly: c.KeepManualReadOnly,
 		Policy: operation.Policy(c.Operations), ProxyProtocol: c.Ports.ProxyProtocol && (c.Ports.Write != "" || c.Ports.Read != ""),
 	}
 	cfg.Policy.ReplicationTLSOptions = replicationTLS(c.Servers)

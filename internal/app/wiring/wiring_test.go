@@ -66,3 +66,16 @@ func TestPolicyOfNone(t *testing.T) {
 	require.Zero(t, got.DeadPrimaryDelay)
 	require.Equal(t, operation.RelayLogProceed, got.RelayLog)
 }
+
+func TestEnforceWritable(t *testing.T) {
+	for value, want := range map[string][2]bool{
+		"false": {}, "true": {true}, `"after_restart"`: {true, true}, `"After-Restart"`: {true, true},
+	} {
+		cfg := wire(t, "", "enforce_writable = "+value)
+		require.Equal(t, want, [2]bool{cfg.Policy.EnforceWritable, cfg.KeepManualReadOnly}, value)
+	}
+	for _, value := range []string{`"false"`, `""`, `"restart"`} {
+		_, err := config.Parse("x.toml", []byte("[cluster.main]\nenforce_writable = "+value), nil)
+		require.ErrorContains(t, err, `write "after_restart", or true or false without quotes`, value)
+	}
+}

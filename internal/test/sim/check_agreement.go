@@ -25,7 +25,11 @@ func (k *checker) agrees(m *instance) {
 		return
 	}
 	m.agreement = agreement{checkedAt: c.w.now, since: map[string]time.Duration{}}
-	if _, leads := m.Role(); leads > 0 || c.opt.Strangers {
+	_, leads := m.Role()
+	if leads > 0 {
+		k.attributes(m)
+	}
+	if leads > 0 || c.opt.Strangers {
 		return
 	}
 	own := m.View()

@@ -52,6 +52,8 @@ type Options struct {
 	DefaultFlush bool `json:"default_flush,omitempty"`
 	// Heal turns on auto_rebuild, and restart_command where my.cnf has read_only.
 	Heal bool `json:"heal,omitempty"`
+	// KeepsReadOnly is enforce_writable = "after_restart" instead of true.
+	KeepsReadOnly bool `json:"keeps_read_only,omitempty"`
 	// Flashback turns on auto_flashback.
 	Flashback bool `json:"flashback,omitempty"`
 	// MySQL servers have the settings of prepare.
@@ -373,6 +375,7 @@ func (c *cluster) start(i int) {
 		cfg.Policy.RestartCommand = []string{"restart"}
 	}
 	cfg.Policy.FenceOnLostMajority = o.FenceMinority && o.Mode == election.MajorityOfAll
+	cfg.KeepManualReadOnly = o.KeepsReadOnly
 	cfg.Policy.RebuildTimeout = 2 * time.Minute
 	options := []monitor.Option{monitor.WithFleet(m), monitor.WithClock(m), monitor.WithRand(m.rng),
 		monitor.WithLogger(logsink.Direct(c.log))}

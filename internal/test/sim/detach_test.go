@@ -50,7 +50,7 @@ func TestDetachedReplicaIsNoSuccessor(t *testing.T) {
 			crash(c)
 		}, "s2"},
 		{"the primary restarts", true, func(c *cluster) { c.crash(c.servers[0], false, 0) }, "s1"},
-		{"the primary is set read-only", false, func(c *cluster) { c.servers[0].readOnly = true }, ""},
+		{"the primary is set read-only", false, func(c *cluster) { c.servers[0].stopWrites(time.Hour) }, ""},
 	} {
 		for _, mysql := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/mysql=%t", x.name, mysql), func(t *testing.T) {

@@ -136,6 +136,13 @@ var faults = append([]fault{
 				s.logf("a person gives up setting read_only, which waits for commits")
 				return
 			}
+			if !was && f.B%2 == 0 {
+				s.stopWrites(f.For)
+				return
+			}
+			if f.B%2 != 0 {
+				s.endBrake()
+			}
 			s.readOnly, s.sealedAt = f.B%2 == 0, c.w.now
 			s.opened = !s.readOnly && (was || s.opened)
 			s.logf("a person sets read_only to %v", s.readOnly)
@@ -391,6 +398,7 @@ var faults = append([]fault{
 		if s == p || !s.running() || s.locks[primaryLock] != nil {
 			return
 		}
+		s.endBrake()
 		s.readOnly, s.opened = false, true
 		ses := s.connect("person", "app")
 		s.take(ses, primaryLock)
@@ -563,4 +571,4 @@ var faults = append([]fault{
 		}
 	}},
 }, slices.Concat(shutdownFaults, durabilityFaults, failoverFaults, backupFaults, memberFaults,
-	binlogFaults, detachFaults, largeCommitFaults, lateFaults)...)
+	binlogFaults, detachFaults, largeCommitFaults, lateFaults, brakeFaults)...)

@@ -23,6 +23,8 @@ func TestRejoinGivesWayToAFlashback(t *testing.T) {
 		case s != old:
 		case strings.Contains(sql, "read_only=IF("): // the fence of a new connection does nothing while the old one has the lock
 			c.w.after(0, func() { old.readOnly = false })
+		case strings.Contains(sql, "read_only=1") && m.Operations()[0].Kind != operation.Rejoin: // the write has to follow the plan
+			c.w.after(0, func() { old.readOnly = false })
 		case strings.Contains(sql, "read_only=1"):
 			c.onStatement = nil
 			old.commit(&write{c: c, from: m, sent: c.w.now})

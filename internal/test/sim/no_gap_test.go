@@ -48,8 +48,15 @@ func TestNoGapInTheOffer(t *testing.T) {
 	for _, apart := range []bool{false, true} {
 		t.Run(fmt.Sprint("leftover connection, kept: ", apart), func(t *testing.T) {
 			c := scripted(t, func(o *Options) { o.Apart = apart })
-			p := c.servers[0]
-			p.links = append(p.links, &source{s: p, host: "s2", from: c.servers[1]})
+			p := c.servers[1]
+			c.mustAccept(t, monitor.Command{Action: monitor.ActPause, For: "20s"})
+			c.command(c.leader(), switchoverTo("s2"))
+			for end := c.w.now + 5*time.Second; p.readOnly && c.w.now < end; {
+				c.pass(10 * time.Microsecond)
+			}
+			p.links = append(p.links, &source{s: p, host: "s1", from: c.servers[0]})
+			c.pass(5 * time.Second)
+			require.Len(t, p.links, 1)
 			c.forbidGaps(t, p, 3)
 			c.rest()
 			require.Equal(t, apart, len(p.links) == 1)

@@ -60,6 +60,7 @@ func TestPauseOutlivesItsMonitor(t *testing.T) {
 
 	s3 := c.servers[2]
 	s3.forget(s3.links[0])
+	c.crash(s3, false, time.Second) // it returns without a source, as after a restore
 	c.rest()
 	require.Empty(t, s3.links)
 	c.crash(c.servers[0], false, time.Hour)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 // scripted starts three semi-sync servers with the recommended settings, and waits until s1 is offered.
@@ -250,6 +251,8 @@ func TestRecordedPrimaryWithAStoppedReplica(t *testing.T) {
 	c.replaceMonitors()
 	c.rest()
 	c.offered(t, primary, "new monitors")
+	require.False(t, replica.follows(primary), "a person has stopped it")
+	c.mustFinish(t, monitor.Command{Action: monitor.ActRejoin, Server: replica.name})
 	require.True(t, replica.follows(primary))
 }
 

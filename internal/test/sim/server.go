@@ -113,8 +113,11 @@ type server struct {
 
 	readOnly bool
 	sealedAt time.Duration // when read_only was set last
-	openedAt time.Duration // when a monitor took it away last
-	state    map[string]stateRow
+	// brake is nil unless a person has set it. releasedAt is when the last one ended.
+	brake      *brake
+	releasedAt time.Duration
+	openedAt   time.Duration // when a monitor took it away last
+	state      map[string]stateRow
 	// nonTransactional are the rows with which it lists its MyISAM tables, and emptyTables those without rows.
 	nonTransactional, emptyTables [][]string
 	operations                    map[string]historyRow
@@ -375,6 +378,7 @@ func (s *server) boot() {
 		s.sealedAt = s.c.w.now
 	}
 	s.timeout = 0
+	s.endBrake()
 	s.readOnly, s.semi, s.killConn, s.strict = s.cnf.readOnly, s.cnf.semi, 5, !s.c.opt.Lax
 	s.acked, s.noTx, s.data.flushed, s.semiChanged = len(s.log), 0, len(s.log), false
 	s.opened, s.wrote, s.met = !s.readOnly, s.wrote && !s.met, false

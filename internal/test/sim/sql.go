@@ -201,6 +201,9 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		return 0, nil
 	case s.dutyStatement(ses, sql, out):
 		return 0, nil
+	case sql == "SELECT @@global.read_only AS read_only":
+		table([]string{"read_only"}, []string{map[bool]string{false: "0", true: "1"}[s.readOnly]})
+		return 0, nil
 	case strings.HasPrefix(sql, "SELECT ID AS Id, "):
 		table([]string{"Id", "User", "Host", "Command", "Info"}, s.pendingStatements(ses)...)
 		return 0, nil
@@ -466,6 +469,7 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		ses.resetting = !s.bare
 		s.forgetHistory()
 	case sql == "SET GLOBAL read_only=0":
+		s.checkBrake(ses)
 		s.readOnly, s.opened, s.openedAt = false, false, s.c.w.now
 		s.c.check.synced(s, ses)
 		s.c.check.opens(s, ses)

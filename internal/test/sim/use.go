@@ -32,6 +32,7 @@ func (o Options) withUse(seed uint64) Options {
 	// A server that misses a reset while it is removed can only be rebuilt.
 	o.Members = o.State && o.Mode == election.MajorityOfAll && !o.Strangers && !o.FenceMinority && !o.Resets && r.IntN(4) == 0
 	o.ClosesLogs = o.State && generator(seed, "closed logs").IntN(8) == 0
+	o.KeepsReadOnly = o.KeepsReadOnly || generator(seed, "keeps read_only").IntN(2) == 0
 	o.Spares = generator(seed, "spares").IntN(4) == 0
 	return o
 }
@@ -40,6 +41,7 @@ func (o Options) withUse(seed uint64) Options {
 func (o Options) installed() Options {
 	o.Interval, o.Timeout, o.Floor = time.Second, 2*time.Second, locks.DefaultWaitTimeoutFloor
 	o.Block, o.AutoAck = operation.DefaultFailoverBlock, 2*time.Minute
+	o.KeepsReadOnly = true
 	o.Flashback, o.WriteProbe, o.Layout = true, true, Layout{SilentDelay: 3 * time.Second}
 	o.Heal, o.Checks, o.Strangers, o.Apart, o.FenceMinority, o.FenceOften = false, false, false, false, false, 0
 	if o.Servers > 2 {

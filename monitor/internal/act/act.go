@@ -44,9 +44,10 @@ type term struct {
 	attempts repair.Attempts
 	rejoins  repair.Rejoins
 	renewals renewals
-	readOnly repair.ReadOnlyWatch
 	healer   healer
 	quieting evidence.Quieting
+	// busyAt is when Lockstep last worked on each server. An earlier probe proves nothing about an operator.
+	busyAt map[string]time.Duration
 	// pending is why no failover has started although the primary has failed.
 	pending string
 	// ousting is the last failover that an operator has started from a running primary, or nil.
@@ -90,11 +91,12 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	if l.term == nil {
 		l.term = &term{attempts: repair.Attempts{}, rejoins: repair.Rejoins{}, healer: newHealer(l.planner), unlogged: map[string][]string{}}
 		l.term.renewals = renewals{endedAt: x.Now(), retryAt: map[string]time.Duration{}}
+		l.term.busyAt = map[string]time.Duration{}
 		l.store.Invalidate()
+		l.store.ByHand.Interrupt()
 	}
 	l.term.x = x
 	s := x.Snapshot
-	l.term.readOnly.Observe(s)
 	standby, revision := l.store.Standby.Get(), l.store.Revision()
 	l.store.Read(ctx, x, l.runner.Current() != nil)
 	if l.store.Standby.Get() != standby || l.store.Revision() != revision {
@@ -108,6 +110,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	l.noteReplaced(x)
 	l.store.Epoch.Admit(s)
 	if !l.store.Unknown(s) {
+		l.watchOperators(x)
 		l.store.Suspects.ObserveFilters(s)
 		if l.store.Doubt.Record() { // even before the majority has settled: no other monitor may have seen it
 			l.runner.Persist(ctx, x)
@@ -159,6 +162,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	l.heal(ctx, x)
 	again = env.Soonest(again, l.startRejoins(ctx, x))
 	l.renewLogin(ctx, x)
+	l.beginPrimaryBaseline(ctx, x)
 	l.store.Service.Record(x.Snapshot)
 	l.runner.Persist(ctx, x)
 	return again
@@ -221,6 +225,7 @@ func (l *Leader) promoted(server string) {
 func (l *Leader) ended(run *operation.Run) {
 	now, t := l.env.Clock.Now(), l.env.Timing
 	l.term.renewals.endedAt = now
+	l.noteEnd(run, now)
 	// Nobody vouches for a server that is no suspect yet: it keeps its filter notes.
 	if settlesSuspicion(run) && (run.Restored() || l.store.Suspects.Has(run.Plan.To)) {
 		l.store.Suspects.Set(run.Plan.To, false)

@@ -50,7 +50,7 @@ func (l *Leader) SwitchoverEndsWait(s *snapshot.Snapshot) bool {
 // commit. The wait comes first because a replica that has more, though unconfirmed, needs a rebuild afterwards.
 func (l *Leader) startRecoverySwitchover(ctx context.Context, x *executor.Executor, awaited string) {
 	now := x.Now()
-	if l.runner.Busy() || !l.failover.RecoveryDue(x.Snapshot, now) {
+	if l.runner.Busy() || !l.failover.RecoveryDue(x.Snapshot, now) || l.repairInput(x.Snapshot).WritesStoppedByHand() {
 		return
 	}
 	r := operation.Request{Kind: operation.Switchover, Automatic: true}

@@ -24,14 +24,14 @@ func (l *Leader) repairInput(s *snapshot.Snapshot) *repair.Input {
 		HarmlessErrant: l.planner.Checks.HarmlessErrant(), EpochLags: l.store.Epoch.Lags(s), StalePositions: l.planner.Checks.StalePositions(),
 		Moving: l.runner.Moving(), Backlog: l.planner.Backlog, GroupCommitShared: l.store.GroupCommit.Shared(s),
 		SpeedLimitsShared: l.store.SpeedLimits.Shared(s), AcknowledgersKnown: l.planner.Checks.Acks.CountedAt() != 0,
-		MixedVersions: l.planner.MixedVersions, PeersUnread: l.planner.PeersUnread,
+		MixedVersions: l.planner.MixedVersions, PeersUnread: l.planner.PeersUnread, KeepManualReadOnly: l.env.KeepManualReadOnly,
 	}
 	if in.Moving {
 		phase, _ := l.runner.Current().Draining()
 		in.Holding = phase == presence.Hold
 	}
 	if l.term != nil {
-		in.Attempts, in.ReadOnly = l.term.attempts, l.term.readOnly
+		in.Attempts = l.term.attempts
 	}
 	return in
 }

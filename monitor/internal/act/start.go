@@ -29,9 +29,11 @@ func (l *Leader) start(ctx context.Context, x *executor.Executor, plan operation
 		l.store.Relocated.Record(operation.Placement{Replica: plan.To, Source: plan.From})
 	}
 	if joins(plan.Kind) {
+		l.store.ByHand.HandBack(plan.To)
 		l.expectUnlogged(x.Snapshot, &plan, r)
 		return l.runner.Join(x, plan, r)
 	}
+	l.store.ByHand.ExpectMove()
 	return l.runner.Move(ctx, x, l.planner.Cluster(x.Snapshot), plan, r)
 }
 
@@ -80,7 +82,7 @@ func (l *Leader) revocationReason(p *topology.Server) string {
 
 func (l *Leader) startLowDiskSwitchover(ctx context.Context, x *executor.Executor) {
 	now := x.Now()
-	if l.runner.Current() != nil || !l.failover.LowDiskDue(x.Snapshot, now) {
+	if l.runner.Current() != nil || !l.failover.LowDiskDue(x.Snapshot, now) || l.repairInput(x.Snapshot).WritesStoppedByHand() {
 		return
 	}
 	r := operation.Request{Kind: operation.Switchover, Automatic: true}

@@ -42,6 +42,19 @@ func (m *memory) adopt(s Input, c topology.Choice) (_ topology.Choice, adopted b
 	return topology.Choice{Name: name, Usable: true, Reason: reason}, true
 }
 
+// keepCommits keeps a primary that an operator has set read-only against a successor that lacks some of its transactions.
+func keepCommits(s Input, c topology.Choice) topology.Choice {
+	old, successor := s.Index(s.Watched), s.Index(c.Name)
+	if old < 0 || successor < 0 || !s.Servers[old].Up() || s.Servers[old].ReadOnly != topology.Yes {
+		return c
+	}
+	if old == successor || c.Name == s.Successor || topology.HasAll(s.Servers, successor, old) {
+		return c
+	}
+	return topology.Choice{Name: s.Watched,
+		Reason: fmt.Sprintf("the primary %s is read-only; %s is not adopted, because it lacks transactions of %[1]s", s.Watched, c.Name)}
+}
+
 // unreachable excludes a server that runs and merely rejects the monitor.
 func unreachable(sv *topology.Server) bool { return sv.Evidence.Down() && !sv.Evidence.Reachable() }
 

@@ -46,6 +46,8 @@ type Settings struct {
 	TrustedUsers []string
 	// ProxyProtocol is true if clients reach the servers from this host with a PROXY header.
 	ProxyProtocol bool
+	// KeepManualReadOnly is that of monitor.Config.
+	KeepManualReadOnly bool
 }
 
 // Jitter shortens a pause by up to a quarter, so that monitors do not retry together. The result depends only on the

@@ -72,7 +72,7 @@ func (p *Planner) Cluster(s *snapshot.Snapshot) operation.Cluster {
 		c.Lease = s.Timing.Lease
 		c.NeedsVote = func(i int) string { return NeedsVote(s, i) }
 	}
-	c.Servers = withMeasuredLag(c.Servers, p.LagBound)
+	c.Servers = withMeasuredLag(p.Store.State().ByHand.Amend(c.Servers), p.LagBound)
 	if p.Drain != nil {
 		c.Drain = p.Drain()
 	}
@@ -116,6 +116,7 @@ func withPreviousProbe(c operation.Cluster, previous []topology.Server, i int) o
 	}
 	if was := previous[i]; was.Up() && c.Servers[i].Up() && slices.Equal(stoppedChannels(&was), stoppedChannels(&c.Servers[i])) {
 		was.Settings, was.Unlogged, was.Unexamined = c.Servers[i].Settings, c.Servers[i].Unlogged, c.Servers[i].Unexamined
+		was.StoppedByHand = c.Servers[i].StoppedByHand
 		c.Servers = snapshot.Amend(c.Servers, i, func(sv *topology.Server) { *sv = was })
 		c.Graph = topology.NewGraph(c.Servers)
 	}

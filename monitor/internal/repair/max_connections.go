@@ -46,7 +46,7 @@ func lockedOut(in *Input) (reconnects []Fix, connecting bool) {
 		case !sv.Up() || sv.Maintenance || link == nil:
 		case link.IO == "No" || link.IO == "Yes":
 		case link.NoConnectionLeft():
-			reconnects, connecting = append(reconnects, Fix{Call: restartIOThread(in, sv, link)}), true
+			reconnects, connecting = append(reconnects, restartIOThread(in, sv, link)), true
 		case link.IOErrno == 0:
 			connecting = true
 		}

@@ -59,7 +59,9 @@ func needsReadOnly(in *Input, primary, i int) bool {
 	case !in.available(sv) || sv.ReadOnly == topology.Unknown || sv.Sealed():
 		return false
 	case !sv.Writable(): // only super_read_only is off, which a clone and a write of the state table need
-		return sv.Rebuilding == "" && in.Now >= in.State.WroteAt+in.Timing.Settle
+		return sv.Rebuilding == "" && in.Now >= in.State.WroteAt+in.Timing.Settle && !in.WritesStoppedByHand()
+	case promotedByHand(in, i):
+		return false
 	}
 	// Otherwise an operator has to choose which of the two is the primary.
 	return in.Serving() || abandoned(in, primary, i) || slices.Contains(in.Graph.Below(primary, false), i) || topology.HasAll(in.Servers, primary, i)

@@ -1,7 +1,7 @@
 package repair
 
 import (
-	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -18,16 +18,21 @@ var reconnect = &Rule{Name: "reconnect", Plan: func(in *Input) (fixes []Fix) {
 		sv, was, link := &in.Servers[i], &in.Previous[i], topology.LinkTo(in.Servers, in.Graph, primary, i)
 		waited := in.Previous[primary].Up() && was.Up() && len(was.Replication) == 1 && awaitsRetry(&was.Replication[0])
 		if waited && link != nil && awaitsRetry(link) && in.available(sv) {
-			fixes = append(fixes, Fix{Call: restartIOThread(in, sv, link), Retry: in.Timing.Settle,
-				Log: Log{Event: "reconnected", Routine: true, Message: "the IO thread was restarted to connect to the primary at once"}})
+			fix := restartIOThread(in, sv, link)
+			fix.Retry = in.Timing.Settle
+			fix.Log = Log{Event: "reconnected", Routine: true, Message: "the IO thread was restarted to connect to the primary at once"}
+			fixes = append(fixes, fix)
 		}
 	}
 	return fixes
 }}
 
-func restartIOThread(in *Input, sv *topology.Server, link *topology.Replication) operation.Call {
+func restartIOThread(in *Input, sv *topology.Server, link *topology.Replication) Fix {
 	d := dialect.Of(*sv)
-	return in.afterStop(sv, d.StopReceiving(link.Name), d.StartReceiving(link.Name))
+	return Fix{
+		Call: in.afterStop(sv, d.StopReceiving(link.Name), d.StartReceiving(link.Name)),
+		Save: func(st *store.Store) { st.ByHand.ExpectStop(sv.Name) },
+	}
 }
 
 // awaitsRetry reports whether a connection attempt has failed. The first attempt can take long and shows no error.

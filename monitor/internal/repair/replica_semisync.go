@@ -34,6 +34,9 @@ func planReplicaSemiSync(in *Input) (fixes []Fix) {
 		if !in.guardsReplicas() && !applierWaits(sv) {
 			continue
 		}
+		if readiedByHand(in, sv) {
+			continue
+		}
 		call := in.call(sv, serversql.StillReadOnly+";"+dialect.Of(*sv).SemiSyncPrimaryOff())
 		call.Patience = in.Timing.Interval / 4
 		fixes = append(fixes, Fix{Call: call, Retry: in.Timing.Settle,

@@ -107,7 +107,8 @@ type Input struct {
 	EpochLags bool
 	// Stopping is true while the monitor shuts down.
 	Stopping bool
-	ReadOnly ReadOnlyWatch
+	// KeepManualReadOnly is that of monitor.Config.
+	KeepManualReadOnly bool
 	// Attempts is nil unless this monitor leads.
 	Attempts Attempts
 }

@@ -17,10 +17,10 @@ var makeWritable = &Rule{Name: "make_writable", Plan: planWritable, Faults: read
 
 func planWritable(in *Input) []Fix {
 	p, i := readOnlyPrimary(in)
-	if p == nil || p.BinlogClosed || unloggedOnlyOn(in, p) != "" {
+	if p == nil || p.BinlogClosed || unloggedOnlyOn(in, p) != "" || in.WritesStoppedByHand() {
 		return nil
 	}
-	enforced := keptWritable(in, p) && !in.State.Paused
+	enforced := keptWritable(in) && !in.State.Paused
 	interrupted := in.State.Move.Unfinished() && in.State.Move.From == p.Name || in.State.Intent.MayHaveSealed(p.Name)
 	if (!enforced && !interrupted) || !mayResume(in, i).OK() {
 		return nil
@@ -31,9 +31,7 @@ func planWritable(in *Input) []Fix {
 }
 
 // keptWritable reports whether the policy has the primary made writable outside a pause.
-func keptWritable(in *Input, p *topology.Server) bool {
-	return in.Policy.EnforceWritable || in.Policy.FenceOnLostMajority && in.ReadOnly.mayBeFenced(p.Name)
-}
+func keptWritable(in *Input) bool { return in.Policy.EnforceWritable || in.Policy.FenceOnLostMajority }
 
 // readOnlyPrimary returns the primary if it is read-only, is not a replica, and no other server can commit.
 func readOnlyPrimary(in *Input) (*topology.Server, int) {
@@ -71,7 +69,7 @@ func Awaited(in *Input) (awaited []*topology.Server) {
 // SwitchoverEndsWait reports whether the read-only primary waits for an absent replica that a switchover could do without.
 func SwitchoverEndsWait(in *Input) bool {
 	p, i := readOnlyPrimary(in)
-	if p == nil || unloggedOnlyOn(in, p) != "" {
+	if p == nil || unloggedOnlyOn(in, p) != "" || in.WritesStoppedByHand() {
 		return false
 	}
 	v := mayResume(in, i)
@@ -83,6 +81,9 @@ func readOnlyPrimaryFaults(in *Input) []snapshot.Fault {
 	if in.Election.Role != election.Primary || in.Primary.Advertised != "" || in.busy() || in.Previous == nil {
 		return nil
 	}
+	if faults := unfinishedMoveFaults(in); faults != nil {
+		return faults
+	}
 	p, i := readOnlyPrimary(in)
 	if p == nil || !in.Previous[i].Up() || in.Previous[i].ReadOnly != topology.Yes {
 		return nil
@@ -93,7 +94,14 @@ func readOnlyPrimaryFaults(in *Input) []snapshot.Fault {
 	}
 	f := snapshot.Fault{Code: evidence.CodeReadOnlyPrimary, Server: p.Name, Text: "the primary " + p.Name + " is read-only",
 		Remedy: statements + "; -- on " + p.Name + "; enforce_writable does this automatically, except during a pause"}
-	if in.State.Paused && keptWritable(in, p) {
+	switch {
+	case in.WritesStoppedByHand():
+		f.Text = "an operator or another tool has set the primary " + in.State.ByHand.StoppedPrimary(in.Snapshot).Name +
+			" read-only, and Lockstep leaves it so"
+		if f.Remedy = "lockstepctl resume"; !keptWritable(in) {
+			f.Remedy = statements + "; -- on " + p.Name
+		}
+	case in.State.Paused && keptWritable(in):
 		f.Text = "the primary " + p.Name + " is read-only, and automatic operations are paused"
 		f.Remedy = "lockstepctl resume"
 	}

@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
@@ -10,6 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
@@ -71,6 +73,14 @@ func (r *Runner) MakeWayForFailover(ctx context.Context, x *executor.Executor, f
 		}
 	}
 	return planHolds
+}
+
+// ChangesAfterProbe reports whether a batch of this monitor may change the replication of a server later than its probe.
+func (r *Runner) ChangesAfterProbe(s *snapshot.Snapshot, sv *topology.Server) bool {
+	return slices.ContainsFunc(r.outbox.Departed(), func(batch *allowance.Batch) bool {
+		d := batch.Delivery()
+		return d.Server == sv.Name && (d.Stage == allowance.Unanswered || d.FinishedAt > sv.SentAt) && mayRepoint(s, d)
+	})
 }
 
 // killBatches kills this monitor's own batches. Restoring the timeout of a hurried stop needs the lease and the server's lock.

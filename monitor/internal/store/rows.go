@@ -25,6 +25,7 @@ type Rows struct {
 	Pause     PauseRow
 	Overrides OverrideRows
 	Rolling   RollingRow
+	ByHand    ByHandRow
 
 	Move   Row[Move]
 	Intent IntentRow
@@ -76,6 +77,7 @@ func (r *Rows) register(st *Store) {
 	r.Pause.register(st, statetable.PauseName, 0, r.Pause.apply)
 	r.Overrides.register(st, statetable.OverridePrefix, premise, r.Overrides.apply)
 	r.Rolling.register(st, "rolling", 0, nil)
+	r.ByHand.register(st, "by hand", earliest, r.ByHand.apply)
 
 	r.Move.register(st, statetable.MoveName, work|progress, into(&s.Move))
 	r.Intent.register(st, statetable.IntentName, work|progress, r.Intent.apply)

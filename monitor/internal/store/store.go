@@ -62,6 +62,8 @@ type State struct {
 	GroupCommit map[string]topology.GroupCommit
 	// SpeedLimits has the operator's own read_binlog_speed_limit of each server that a monitor may have limited.
 	SpeedLimits map[string]uint64
+	// ByHand tells the changes of operators from those of Lockstep and of restarts.
+	ByHand Watches
 	// WroteAt is when the table was last written; zero for never.
 	WroteAt time.Duration
 }
@@ -109,7 +111,7 @@ func (st *Store) Reset() {
 		state: State{
 			Replaced: map[string]bool{}, Overrides: map[string]Override{}, Rebuilds: map[string]Rebuild{},
 			Deposed: map[string]Deposed{}, Confirmations: map[string]Confirmation{}, UnloggedCauses: evidence.UnloggedCauses{},
-			failed: map[string]Deposed{},
+			failed: map[string]Deposed{}, ByHand: Watches{},
 		},
 	}
 	st.register(st)

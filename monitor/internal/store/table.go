@@ -99,7 +99,9 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 		st.loadedAt = max(now, 1)
 	}
 	st.restores.read(s, found, now)
+	operations := st.Service.operations()
 	st.merge(found, operating)
+	st.ByHand.review(operations)
 	st.Service.read(found, st.stamps)
 	for _, server := range st.env.Servers {
 		if stamp, read := st.stamps[server]; read && s.Election.Role == election.Primary && !st.Unknown(s) {
@@ -161,7 +163,14 @@ func (st *Store) stamping(server string) []string {
 // canWrite reports whether the table of server i may be written. During a rebuild it would be lost or in the way.
 func (st *Store) canWrite(s *snapshot.Snapshot, i int) bool {
 	sv, locked := &s.Servers[i], s.Lockless() || s.Rows[i].ServerLock.State == locks.Self
+	if sv.SuperReadOnly == topology.Yes && sv == st.state.ByHand.StoppedPrimary(s) && othersAnswer(s, sv) {
+		return false // the write would let in the privileged clients that an operator has stopped, and other servers keep the state
+	}
 	return locked && sv.Up() && sv.SameAs == "" && (sv.Rebuilding == "" || sv.Name == st.marking)
+}
+
+func othersAnswer(s *snapshot.Snapshot, sv *topology.Server) bool {
+	return slices.ContainsFunc(s.Servers, func(other topology.Server) bool { return other.Name != sv.Name && other.Up() })
 }
 
 // RetryWrite ends the pause that follows a failed write.
@@ -169,11 +178,13 @@ func (st *Store) RetryWrite() { st.nextWrite = 0 }
 
 // Write brings stale copies up to date. It waits at most wait for each of up to three answers.
 func (st *Store) Write(ctx context.Context, x *executor.Executor, wait time.Duration) {
-	if !st.Persistent() || len(st.stale) == 0 {
+	s := x.Snapshot
+	if !st.Persistent() || st.Unknown(s) {
 		return
 	}
-	s, now := x.Snapshot, x.Now()
-	if now < st.nextWrite || st.Unknown(s) {
+	st.ByHand.save()
+	now := x.Now()
+	if len(st.stale) == 0 || now < st.nextWrite {
 		return
 	}
 	var targets []*topology.Server

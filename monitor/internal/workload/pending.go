@@ -40,12 +40,31 @@ type Pending struct {
 var (
 	stopReplica  = regexp.MustCompile(`(?i)^STOP (SLAVE|REPLICA)`)
 	beforeStart  = regexp.MustCompile(`(?i)^((START|STOP|RESET) (SLAVE|REPLICA)|CHANGE (MASTER|REPLICATION)|SET GLOBAL (rpl_semi_sync|gtid_))`)
+	setReadOnly  = regexp.MustCompile(`(?i)^SET .*GLOBAL (super_)?read_only=(1|IF)`)
 	singleThread = regexp.MustCompile(`^[^;]*\b(IO|SQL)_THREAD\b`)
 )
 
 // ChangesReplication reports whether a batch has a statement that would queue behind a pending one, or deadlock with it.
 func ChangesReplication(sql string) bool {
 	return slices.ContainsFunc(strings.Split(sql, ";"), func(statement string) bool { return beforeStart.MatchString(fromVerb(statement)) })
+}
+
+// WritableQuery reads read_only after the monitors' statements, so that a SET shows in one of the two results.
+func WritableQuery(trusted []string) string {
+	return MonitorStatements(trusted) + ";SELECT @@global.read_only AS read_only"
+}
+
+// StaysWritable reports whether the answer to WritableQuery shows a writable server that no monitor is setting read-only.
+func StaysWritable(tables []sqlrows.Table) bool {
+	if len(tables) != 2 {
+		return false
+	}
+	for i := range tables[0].Rows {
+		if setReadOnly.MatchString(tables[0].Row(i).String("Info")) {
+			return false
+		}
+	}
+	return slices.Contains([]string{"0", "OFF"}, tables[1].Row(0).String("read_only"))
 }
 
 // KillBatch returns the statements that kill a monitor's replication batch. A killed batch does not restore the timeout of a

@@ -110,7 +110,7 @@ func (c Cluster) settings(o Options) draft.Table {
 		"Raise them if a server can take 2s to answer, or one commit 10s to reach the binary log.")
 	t.Add("timeout", draft.String("2s"), "")
 	t.Add("enforce_read_only", on, "Keep replicas read-only, and make a restarted primary writable.")
-	t.Add("enforce_writable", on, "")
+	t.Add("enforce_writable", draft.String(config.WritableAfterRestart), "")
 	t.Add("write_probe", draft.String("lockstep.heartbeat"), "Detect a primary that answers but cannot write.")
 	t.Add("write_listen", draft.String("127.0.0.1:4006"), "Applications connect here. To serve other hosts, see allow_remote.")
 	t.Add("read_listen", draft.String("127.0.0.1:4008"), "")

@@ -33,7 +33,8 @@ func (p *planner) dropIns() {
 	}
 	p.explainRetention()
 	if !p.cfg.Operations.EnforceWritable && p.StandbyOf == "" {
-		p.note("The drop-in starts every server read-only. Set enforce_writable = true so that lockstepd makes a restarted primary writable.")
+		p.note(`The drop-in starts every server read-only. Set enforce_writable = "after_restart" so that lockstepd makes ` +
+			"a restarted primary writable.")
 	}
 }
 

@@ -101,7 +101,7 @@ func (p *planner) primaryWrites() {
 		p.manual("%s is read-only, and its replication from %s is stopped. If the cluster is a standby, start that replication. "+
 			"To promote the cluster, run lockstepctl recover.", s.Name, s.Replication[0].Address())
 	case !s.Writable():
-		p.manual("The primary %s is read-only. Start lockstepd with enforce_writable = true, or run SET GLOBAL read_only=0 there.", s.Name)
+		p.manual("The primary %s is read-only. Start lockstepd with enforce_writable set, or run SET GLOBAL read_only=0 there.", s.Name)
 	case source == nil && len(s.Replication) > 0:
 		if weak { // if its source is the real primary, a transaction here would be errant
 			p.manual("%s replicates from %s. If that is the primary, add it to the configuration. "+

@@ -40,4 +40,4 @@ var mutants = slices.Concat(coreMutants, reconcileMutants, rollingMutants, revoc
 	unseenMutants,
 	healingMutants, flashbackMutants, undoMutants, maxLossMutants, powerFailureMutants, settlingMutants, siteMutants, crossSiteMutants, busyMutants, memberMutants, recoverMutants,
 	reportMutants,
-	overtimeMutants, portMutants, catchUpMutants, epochMutants, keepMutants, staleMutants, leaderMutants)
+	overtimeMutants, portMutants, catchUpMutants, epochMutants, keepMutants, staleMutants, leaderMutants, byHandMutants)

@@ -44,7 +44,7 @@ lockstep_recommended_settings:
   interval: 1s
   timeout: 2s
   enforce_read_only: true
-  enforce_writable: true
+  enforce_writable: after_restart
   write_probe: lockstep.heartbeat
   write_listen: ":4006"
   read_listen: ":4008"

@@ -1,0 +1,31 @@
+package main
+
+const (
+	watchFile   = "internal/base/evidence/by_hand.go"
+	ownReadOnly = "TestOwnLateReadOnlyIsUndone"
+)
+
+// byHandMutants break the rule that a monitor undoes only what a restart or Lockstep did.
+var byHandMutants = []mutant{
+	{"an operator's read_only stays", test{sim, "TestManualReadOnlyStaysUntilResume"}, []edit{
+		{watchFile, "return WritesStopped", "return Unchanged"},
+	}},
+	{"a restart ends an operator's read_only", test{sim, "TestWhatEndsAManualReadOnly"}, []edit{
+		{watchFile, "case !boot.RanAtRecord(w.SeenAt):", "case false:"},
+	}},
+	{"a pending read_only is no operator's", test{sim, ownReadOnly}, []edit{
+		{"monitor/internal/workload/pending.go", "if setReadOnly.MatchString(", "if false && setReadOnly.MatchString("},
+	}},
+	{"an earlier release's read_only is no operator's", test{sim, ownReadOnly}, []edit{
+		{"monitor/internal/store/by_hand.go", "&& now != r.value.Operations {", "&& false {"},
+	}},
+	{"a replica that an operator has detached is not rejoined", test{sim, "TestDetachedReplicaKeepsItsData"}, []edit{
+		{"monitor/operation/plan_rejoin.go", "case !j.s.StoppedByHand:", "case true:"},
+	}},
+	{"an operator's new primary stays writable", test{sim, "TestSwitchoverByHandIsAdopted"}, []edit{
+		{"monitor/internal/repair/read_only.go", "case promotedByHand(in, i):", "case false:"},
+	}},
+	{"a successor that lacks commits is not adopted", test{sim, "TestIncompleteSuccessorIsNotAdopted"}, []edit{
+		{"monitor/internal/advertise/choose.go", "c = keepCommits(s, c)", "_ = keepCommits(s, c)"},
+	}},
+}

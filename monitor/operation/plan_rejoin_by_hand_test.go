@@ -1,0 +1,29 @@
+package operation
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func TestOnlyACommandRejoinsWhatAnOperatorHasStopped(t *testing.T) {
+	t.Parallel()
+	byHand := func(s *topology.Server) { s.StoppedByHand = true }
+	until := func(s *topology.Server) { s.Replication[0].Until = true }
+	for text, s := range map[string]topology.Server{
+		"removed the replication source of s2": replica(2, 1, alone, byHand),
+		"stopped the replication of s2":        replica(2, 1, threads("No", "Yes"), byHand),
+		"with UNTIL":                           replica(2, 1, threads("No", "Yes"), until),
+	} {
+		servers := list(server(1), s)
+		servers[0].SentAt = s.DoneAt + time.Second
+		c, policy := Cluster{Servers: servers, Graph: topology.NewGraph(servers)}, Policy{ReplicationUser: "repl"}
+		_, err := PlanRejoin(c, policy, Request{Kind: Rejoin, To: "s2", Automatic: true}, History{Known: true})
+		require.ErrorContains(t, err, text)
+		_, err = PlanRejoin(c, policy, Request{Kind: Rejoin, To: "s2"}, History{Known: true})
+		require.NoError(t, err, text)
+	}
+}
