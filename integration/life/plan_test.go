@@ -35,6 +35,7 @@ var round = []event{
 	{name: "reinstall", run: (*life).reinstall},
 	{name: "replace", run: (*life).replace},
 	{name: "switchover", run: (*life).switchOverSlowly, quiet: true, myISAM: true},
+	{name: "by-hand", run: (*life).switchOverByHand},
 	{name: "rolling", run: (*life).roll, quiet: true, myISAM: true},
 	{name: "maintenance", run: (*life).maintain, quiet: true, myISAM: true},
 	{name: "rebuild", run: (*life).rebuild, quiet: true},

@@ -1,0 +1,32 @@
+// The event in which an operator does without Lockstep.
+
+package life
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
+)
+
+// switchOverByHand promotes a replica in SQL, without a pause. The monitor has to adopt it, and to repoint the other servers.
+func (l *life) switchOverByHand() {
+	old, target := l.primary, l.pick(l.replicas())
+	readOnly, position := "read_only", "SELECT @@gtid_binlog_pos"
+	if old.MySQL() {
+		readOnly, position = "super_read_only", "SELECT @@gtid_executed"
+	}
+	old.MustExec(l.t, "SET GLOBAL "+readOnly+"=1")
+	l.awaitAgreement(outage(evidence.CodeReadOnlyPrimary))
+	l.awaitAgreement(remediedBy("lockstepctl resume"))
+	suite.Eventually(l.t, func(t testing.TB) bool { return target.MustQuery(t, position) == old.MustQuery(t, position) },
+		patience, poll, "the target has caught up")
+	target.MustExec(l.t, "STOP REPLICA", "RESET REPLICA ALL", "SET GLOBAL read_only=0")
+	l.primary = target
+	l.ctl("wait", "primary", target.Name())
+	require.Contains(suite.Safety(l.t), []string{"1", "ON"}, old.MustQuery(l.t, "SELECT @@read_only"), "the former primary")
+	l.awaitHealth()
+	target.MustExec(l.t, "ALTER DEFINER = app EVENT app.bookkeeping ENABLE")
+}
