@@ -11,8 +11,8 @@ import (
 
 var (
 	// discards matches what can delete a relay log. On MariaDB, so can the start of one thread, if the other is stopped.
-	discards = regexp.MustCompile(`\b(RESET\s+(SLAVE|REPLICA)|CHANGE\s+(MASTER|REPLICATION\s+SOURCE)\s+TO|START\s+(ALL\s+)?(SLAVE|REPLICA))` +
-		`|systemctl (stop|restart) (mariadb|mysql)`)
+	discards = regexp.MustCompile(`\b(RESET\s+(SLAVE|REPLICA)|CHANGE\s+(MASTER|REPLICATION\s+SOURCE)\s+TO)` +
+		`|\bSTART\s+(ALL\s+)?(SLAVE|REPLICA)|systemctl (stop|restart) (mariadb|mysql)`)
 	precaution = regexp.MustCompile(`#(before-you-change-a-replica|applying-a-relay-log)\)`)
 	// These describe or test Lockstep itself, and have no recipes.
 	noRecipes = regexp.MustCompile(`^(CHANGELOG|docs/(design|contributing)/|deploy/install/|internal/)`)
