@@ -252,7 +252,7 @@ func (k checkup) unsurePosition(t *testing.T) {
 	rejoin := monitor.Command{Action: monitor.ActRejoin, Server: "s3"}
 	replay := func(setUp ...string) operation.Refusal {
 		require.NoError(t, k.c.WaitSync(t.Context()))
-		s3.MustExec(t, append([]string{"STOP SLAVE", "RESET SLAVE ALL"}, setUp...)...)
+		s3.MustExec(t, setUp...)
 		const write = "UPDATE app.t SET v=v+1"
 		s1.MustExec(t, write)
 		id := strings.Split(s1.MustQuery(t, "SELECT @@gtid_binlog_pos"), "-")
@@ -268,10 +268,13 @@ func (k checkup) unsurePosition(t *testing.T) {
 		require.Equal(t, operation.Done, rec.Outcome, rec.Detail)
 	}
 
-	follow(t, s3, replay().Text)
-	rejoins()
+	for _, setUp := range [][]string{{"STOP SLAVE"}, {"STOP SLAVE IO_THREAD"}, {"STOP SLAVE", "RESET SLAVE ALL"}} {
+		follow(t, s3, replay(setUp...).Text)
+		rejoins()
+	}
 
-	remedy := replay(namedChannel(s3, testdb.FreePort(t))+", MASTER_USER='nobody', MASTER_USE_GTID=slave_pos", "START SLAVE 'other'").Remedy
+	remedy := replay("STOP SLAVE", "RESET SLAVE ALL",
+		namedChannel(s3, testdb.FreePort(t))+", MASTER_USER='nobody', MASTER_USE_GTID=slave_pos", "START SLAVE 'other'").Remedy
 	follow(t, s3, remedy)
 	require.Contains(t, remedy, "with SET GLOBAL, advance gtid_slave_pos to gtid_binlog_pos")
 	s3.MustExec(t, "SET GLOBAL gtid_slave_pos=@@gtid_binlog_pos")

@@ -222,12 +222,17 @@ func (j *rejoinPlanner) checkMySQLHistory() {
 	}
 }
 
-// checkPosition refuses a standalone server whose GTID position may not match its data.
+// checkPosition refuses a server whose GTID position may not match its data.
 func (j *rejoinPlanner) checkPosition() {
 	s, primary := j.s, j.primary.Name
-	if id := attach.Uncounted(&s); id != "" && j.standalone() {
-		// A stopped replica whose binary log is ahead looks as if a crash had taken its tables back,
-		// and the rejoin would keep its position.
+	switch id := attach.Uncounted(&s); {
+	case id == "":
+	case j.link != nil && !attach.RolledBack(&s, j.link):
+		j.k.doubt("position_unsure", "otherwise "+j.reseed("")+"; override only if its tables lack those changes, as after a restore",
+			"%s has logged %s beyond its gtid_slave_pos, and may apply it twice; if its tables have all that it has logged, as after "+
+				"a replay, run STOP ALL SLAVES; SET GLOBAL gtid_slave_pos='%s' on it",
+			s.Name, id, gtid.Progress{Received: s.BinlogPos, Applied: s.CurrentPos}.Have())
+	case j.standalone():
 		j.k.doubt("position_unsure", "run STOP ALL SLAVES on it; then with SET GLOBAL, advance gtid_slave_pos to gtid_binlog_pos in each "+
 			"domain where it is behind; start those channels again after the rejoin",
 			"%s has logged %s under another server_id, and would apply it twice", s.Name, id)

@@ -177,7 +177,8 @@ func currentPosition(s *topology.Server) gtid.Position {
 }
 
 // lostApplied reports whether a replica has logged more from its last writer than gtid_slave_pos says. That position is
-// stored with the rows, so a crash or a restore has taken the tables back and left the binary log.
+// stored with the rows, so a crash or a restore may have taken the tables back and left the binary log. A replay looks the
+// same, so the replica is not credited with those transactions, and a rejoin asks attach.Uncounted.
 func lostApplied(s *topology.Server) bool {
 	for applied := range s.SlavePos.All() {
 		if logged, _ := s.BinlogState.Get(applied.Domain, applied.Server); logged.Seq > applied.Seq {

@@ -55,15 +55,15 @@ func Unproven(s *topology.Server, members []topology.Server) string {
 	return ""
 }
 
-// Uncounted names a transaction that the position of a server lacks although the server has logged it, and not from a
-// relay log; "" for none. MariaDB does not let SetPosition correct that while a channel runs.
+// Uncounted names a transaction that the position of a server lacks although the server has logged it, and is not applying
+// it; "" for none. The server would fetch it again. MariaDB does not let SetPosition correct that while a channel runs.
 func Uncounted(s *topology.Server) string {
-	if !applies(s) {
+	if len(s.Replication) == 0 {
 		return ""
 	}
 	for logged := range s.BinlogPos.All() {
 		current, _ := s.CurrentPos.Get(logged.Domain)
-		mayBeApplying := slices.ContainsFunc(s.Replication, func(link topology.Replication) bool {
+		mayBeApplying := applies(s) && slices.ContainsFunc(s.Replication, func(link topology.Replication) bool {
 			received, _ := link.Received.Get(logged.Domain)
 			return !link.UsesGTID || received.Seq >= logged.Seq
 		})
@@ -72,6 +72,13 @@ func Uncounted(s *topology.Server) string {
 		}
 	}
 	return ""
+}
+
+// RolledBack reports whether a crash explains a binary log that is ahead of a replica's position: the replica does not flush
+// its tables at each commit, and has not connected since its start. The position is stored with the rows, and is then right.
+func RolledBack(s *topology.Server, link *topology.Replication) bool {
+	flushes := slices.Contains([]topology.FlushLevel{"", topology.FlushAtPrepare, topology.FlushAtCommit}, s.Durability.FlushLog)
+	return !flushes && link.SourceServerID == 0
 }
 
 func applies(s *topology.Server) bool {
