@@ -123,7 +123,8 @@
             Replicas lack what `binlog_do_db` or `binlog_ignore_db` leaves out. Remove it and rebuild them, or name it in `may_differ`
         - names: [unacknowledged_commits]
           meaning: >-
-            A server has confirmed commits that no other has, as after a [`KILL` or a shutdown](guarantees.md#killed-commits). Bring that server
+            A server has confirmed commits that no other has, as after a [`KILL` or a shutdown](guarantees.md#killed-commits), or
+            [while semi-sync was off](guarantees.md#after-semi-sync-was-off). Bring that server
             back so that a replica fetches them; on a former primary, [save them](../runbooks/errant.md)
         - names: [binlog_closed]
           meaning: The server has [turned its binary log off](../runbooks/replication.md#a-closed-binary-log) after an error
@@ -158,7 +159,8 @@
           meaning: The server was [restored](../operate/backups.md#after-restoring-a-backup) without `gtid_binlog_state`
         - names: [position_unsure]
           meaning: >-
-            The server's binary log is ahead of `gtid_slave_pos`, so it could apply transactions twice. `rejoin --force` trusts its position
+            The server's binary log is ahead of `gtid_slave_pos`, so it could apply transactions twice. After a replay of binary
+            logs, set the position as the refusal says; after a restore, rebuild it. `rejoin --force` trusts its position
         - names: [reused_gtids]
           meaning: >-
             The server has other transactions than the primary under the same GTIDs, or it [had a

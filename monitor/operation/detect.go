@@ -128,7 +128,7 @@ func (d *Detector) Look(s Sight) Verdict {
 	d.locked = s.Locked
 	switch {
 	case p.Up():
-		if !p.SemiSync.Waits() || s.fullyReplicated(s.Primary) { // else a commit may wait that nobody was told of
+		if !p.SemiSync.Waits() || p.SemiSync.FellBack || s.fullyReplicated(s.Primary) { // else a commit may wait that nobody was told of
 			d.past.note(p, s.Policy.MaxLoss)
 		}
 		d.downSince, d.deadSince = 0, 0

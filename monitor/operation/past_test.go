@@ -69,7 +69,8 @@ func TestStale(t *testing.T) {
 // replica has it, and nobody is told of it.
 func TestUnacknowledgedCommitIsNoLoss(t *testing.T) {
 	t.Parallel()
-	for _, waits := range []change{strong, func(*topology.Server) {}} {
+	fellBack := func(s *topology.Server) { strong(s); s.SemiSync.FellBack = true }
+	for _, waits := range []change{strong, fellBack, func(*topology.Server) {}} {
 		w := newWatch(t, election.MajorityOfAll)
 		w.policy.MaxLoss = 40 * second
 		primary := server(1, applied("0-1-101"), waits)
@@ -79,7 +80,7 @@ func TestUnacknowledgedCommitIsNoLoss(t *testing.T) {
 		}
 		c := cluster(server(1, down), replica(2, 1, lost))
 		c.Past = w.d.Past("s1", w.policy.MaxLoss)
-		require.Equal(t, !primary.SemiSync.Waits(), c.Stale(1) != "")
+		require.Equal(t, primary.SemiSync.Weakness() != "", c.Stale(1) != "")
 	}
 }
 

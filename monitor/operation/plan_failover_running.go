@@ -64,7 +64,7 @@ func (f *failoverPlanner) stopInTurn(donor topology.Server) []Step {
 	i, from := f.c.Index(donor.Name), f.from.Name
 	others := slices.DeleteFunc(slices.Clone(f.c.Graph.Replicas(f.c.Primary, false)), func(j int) bool { return j == i })
 	what, until := "no other replica has received more", mostAdvanced(donor.Name, from, f.abandoned...)
-	if f.semiSync.Weakness() != "" { // confirmed commits may be on no replica yet
+	if f.exposure() != "" {
 		what, until = "it has received what "+from+" has logged", all(until, receivedLog(donor.Name, from))
 	}
 	catchUp := waitStep("receive last commits", donor.Name, what, statementLimit, donor.Name+" is the most advanced replica", until)
@@ -103,11 +103,26 @@ func (f *failoverPlanner) lossNotes(successor int, early earlyRepointing) []stri
 	return []string{promise}
 }
 
-// lossRisk says why the successor may lack a commit that the old primary has confirmed or will confirm; "" if it cannot.
-func (f *failoverPlanner) lossRisk(successor int, early earlyRepointing) string {
-	switch weak := f.semiSync.Weakness(); {
+// exposure says why the old primary may have the only copy of a confirmed commit; "" if it cannot.
+func (f *failoverPlanner) exposure() string {
+	settings := f.semiSync
+	if f.from.ReadOnly == topology.No { // the recorded settings may not be in force, as after a restart or a promotion by hand
+		settings = f.from.SemiSync
+	}
+	switch weak := settings.Weakness(); {
 	case weak != "":
 		return f.from.Name + " can confirm commits that no replica has: " + weak
+	case f.c.Workload.Exposed:
+		return f.from.Name + " may have confirmed commits that no replica has yet, as while semi-sync was off"
+	}
+	return ""
+}
+
+// lossRisk says why the successor may lack a commit that the old primary has confirmed or will confirm; "" if it cannot.
+func (f *failoverPlanner) lossRisk(successor int, early earlyRepointing) string {
+	switch exposure := f.exposure(); {
+	case exposure != "":
+		return exposure
 	case f.r.Force:
 		return "checks that protect them are overridden"
 	case f.pl.p.RelayLog == RelayLogProceed:

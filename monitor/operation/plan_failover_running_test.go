@@ -23,6 +23,7 @@ func TestFailoverSaysWhatItCanLose(t *testing.T) {
 	for name, x := range map[string]struct {
 		servers []topology.Server
 		unknown bool
+		exposed bool
 		policy  func(*Policy)
 		request Request
 		want    string
@@ -31,6 +32,7 @@ func TestFailoverSaysWhatItCanLose(t *testing.T) {
 		"refuses monitor":   {servers: runningPrimary(probedAs(topology.TooManyConnections)), want: lossless},
 		"asynchronous":      {servers: runningPrimary(func(s *topology.Server) { s.SemiSync.PrimaryOn = false }), want: "enabled is OFF"},
 		"semi-sync timeout": {servers: runningPrimary(func(s *topology.Server) { s.SemiSync.Timeout = second }), want: "timeout is 1s"},
+		"was asynchronous":  {servers: runningPrimary(), exposed: true, want: "no replica has yet"},
 		"unknown client":    {servers: runningPrimary(), unknown: true, want: "not all semi-sync clients"},
 		"replica is down":   {servers: append(runningPrimary(), replica(4, 1, acknowledges, down)), want: "s4 does not answer"},
 		"four servers":      {servers: append(runningPrimary(), replica(4, 1, acknowledges)), want: lossless},
@@ -39,6 +41,7 @@ func TestFailoverSaysWhatItCanLose(t *testing.T) {
 		"overridden":        {servers: runningPrimary(), request: Request{Force: true}, want: "overridden"},
 	} {
 		c, p := cluster(x.servers...), policy()
+		c.SemiSync, c.Workload.Exposed = runningPrimary()[0].SemiSync, x.exposed // the record proves nothing
 		if c.Revocation.AcknowledgersKnown = !x.unknown; x.policy != nil {
 			p = policy(x.policy)
 		}

@@ -149,7 +149,11 @@ func loss(in *Input) (Loss, string) {
 	if rules := slices.Concat(p.Apply.Filters, p.Apply.Omissions); len(rules) > 0 && !slices.ContainsFunc(s.Graph.Replicas(s.Primary, false), complete) {
 		filtered = "what the replication filters leave out (" + strings.Join(rules, ", ") + ")"
 	}
-	if weak := p.SemiSync.Weakness(); weak != "" {
+	weak := p.SemiSync.Weakness()
+	if weak == "" && s.Workload.Exposed {
+		weak = "some may have been confirmed without an acknowledgement, as while semi-sync was off"
+	}
+	if weak != "" {
 		text := "commits that no replica has received (on " + p.Name + " " + weak + ")"
 		if filtered != "" {
 			text += ", and " + filtered

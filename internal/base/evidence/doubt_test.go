@@ -42,7 +42,7 @@ func TestRecalledDoubtEnds(t *testing.T) {
 			servers[0].BinlogState, _ = upTo(x.primary)
 			servers[1].BinlogState, _ = upTo(x.replica)
 			_, missing := upTo("7")
-			r := Recall(Doubt{missing, mysql}, readAt)
+			r := Recall(Doubt{Missing: missing, ShutDown: mysql}, readAt)
 			r.Observe(servers, 0)
 			left := r.With(&Kills{}, &Shutdowns{})
 			require.Equal(t, x.stays, !left.Missing.IsEmpty(), name)

@@ -22,7 +22,7 @@ type Facts struct {
 	Had map[string]gtid.Position
 	// AsynchronousSince is the result of Clients.AsynchronousSince.
 	AsynchronousSince map[string]gtid.Position
-	// Unacknowledged is how far the primary has confirmed commits that no replica was seen to have; see Kills.
+	// Unacknowledged is how far the primary has confirmed commits that no replica was seen to have; see Doubt.
 	Unacknowledged gtid.Position
 	// Recorded is the primary side of semi-sync as it was last seen on a writable primary; zero if unknown.
 	Recorded topology.SemiSync

@@ -82,14 +82,15 @@ func (k *Kills) Observe(servers []topology.Server, i int) {
 // onlyWaitingAreMissing reports whether a replica has read all that s has committed. upTo can include later commits
 // that still wait, as when the replicas are cut off just after the monitor has released a commit that they have.
 func (k *Kills) onlyWaitingAreMissing(servers []topology.Server, s *topology.Server) bool {
-	if !k.settled || k.last.Committed == 0 || k.last.File == "" {
-		return false
-	}
-	hasRead := func(r topology.Replication) bool {
-		return r.SourceServerID == s.ServerID && !r.RelayLogEmpty && r.ReadFile == k.last.File && r.ReadPos >= k.last.Committed
-	}
-	return slices.ContainsFunc(servers, func(o topology.Server) bool {
-		return o.Up() && o.SameAs == "" && slices.ContainsFunc(o.Replication, hasRead)
+	return k.settled && k.last.readByReplica(servers, s)
+}
+
+func (c Counters) hasOffset() bool { return c.Committed != 0 && c.File != "" }
+
+// readByReplica reports whether a replica has read all that s had committed.
+func (c Counters) readByReplica(servers []topology.Server, s *topology.Server) bool {
+	return c.hasOffset() && anyChannelFrom(servers, s, func(_ *topology.Server, r *topology.Replication) bool {
+		return !r.RelayLogEmpty && r.ReadFile == c.File && r.ReadPos >= c.Committed
 	})
 }
 

@@ -182,8 +182,8 @@ func (f Facts) hadMore(j, i int) Reason {
 	if j == f.Primary {
 		if id := f.Lacking(i, f.Unacknowledged); id != "" {
 			return f.risk(CodeUnacknowledged, j, "let a replica fetch them from "+primary+", "+AcceptLoss,
-				"%s has confirmed unacknowledged commits, as after a KILL or a shutdown, and no replica has its transactions up to %s",
-				primary, id)
+				"%s has confirmed unacknowledged commits, as while semi-sync was off or after a KILL or a shutdown, "+
+					"and no replica has its transactions up to %s", primary, id)
 		}
 	}
 	if id := f.Lacking(i, f.Had[s.Name]); id != "" && s.Up() && f.discarded(j) != "" && !f.confirmedNothing(j) {

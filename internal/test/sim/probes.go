@@ -124,6 +124,7 @@ func (s *server) report(sql string) []sqlrows.Table {
 		}
 	case strings.HasPrefix(sql, "SHOW GLOBAL STATUS") && strings.Contains(sql, "yes_tx"):
 		return []sqlrows.Table{newTable(variables,
+			[]string{"Binlog_snapshot_file", binlogName(s.boots)},
 			[]string{"Binlog_snapshot_position", strconv.FormatUint(logOffset(s.committed()), 10)},
 			[]string{"Rpl_semi_sync_master_clients", strconv.Itoa(s.semiSyncClients())},
 			[]string{"Rpl_semi_sync_master_no_tx", strconv.Itoa(s.noTx)},

@@ -412,7 +412,7 @@ func (l *source) status() topology.Replication {
 	if l.searching {
 		r.ReadPos = 4
 	} else if l.sourceID != 0 {
-		r.ReadFile, r.ReadPos = binlogName(l.boots), l.read+uint64(l.chunks)*chunkSent
+		r.ReadFile, r.ReadPos = binlogName(l.boots), logOffset(l.cursor)+l.read+uint64(l.chunks)*chunkSent
 	}
 	if r.SQLErrno, r.RelayLogEmpty = l.failed, l.emptied; l.s.c.opt.MySQL {
 		r.Received, r.RelayLogEmpty = gtid.PositionOfSet(l.retrieved), false

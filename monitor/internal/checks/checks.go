@@ -105,13 +105,13 @@ type Checks struct {
 
 // New returns checks that have found nothing yet.
 func New(e *env.Env) *Checks {
-	c := &Checks{env: e, kills: newKills(), connections: newConnections(), activity: newActivity(), closedBinlogs: newClosedBinlogs()}
+	c := &Checks{env: e, connections: newConnections(), activity: newActivity(), closedBinlogs: newClosedBinlogs()}
 	c.Binlogs, c.oldLogins = newBinlogs(&c.Acks), newOldLogins(&c.Logins)
 	c.oldLogins.mayAdmit, c.oldLogins.accountsChanged = c.hosts.mayAdmit, c.hosts.forget
 	c.crashedTables, c.harmless = newCrashedTables(), &harmless{&c.Errant, c.closedBinlogs, newQueries[errantVerdict](), map[string]errantVerdict{}}
 	c.binlogSizes, c.rollovers = newBinlogSizes(&c.Settings), newRollovers(&c.Settings, &c.Acks)
 	c.reuse = reuse{acks: &c.Acks, queries: newQueries[binlogStart]()}
-	c.allClear = newAllClear()
+	c.kills, c.allClear = newKills(&c.Acks.tracker), newAllClear()
 	c.periodic = c.schedule()
 	return c
 }
@@ -131,7 +131,7 @@ func (c *Checks) Poll(ctx context.Context, in Input) {
 // needs returns the ability of the fleet without which a check does not run.
 func needs(check periodic) ability.Set {
 	switch check.(type) {
-	case *Acks, *activity, *rollovers: // they also learn from the probes
+	case *Acks, *activity, *rollovers, *kills: // they also learn from the probes
 		return 0
 	case *Logins:
 		return ability.Login
@@ -185,7 +185,8 @@ func (c *Checks) OldLogins() map[string]operation.OldLogin { return c.oldLogins.
 // Describe adds the findings to a planner's input.
 func (c *Checks) Describe(cluster *operation.Cluster, primary string) {
 	cluster.Histories, cluster.AsynchronousSince = c.Binlogs.known, c.Acks.tracker.AsynchronousSince()
-	cluster.Unacknowledged = c.kills.unreplicated(primary)
+	doubt := c.kills.doubt(primary)
+	cluster.Unacknowledged, cluster.Workload.Exposed = doubt.Missing, doubt.Exposed() || !doubt.Missing.IsEmpty()
 	cluster.LoginWorks, cluster.NoLogin = c.Logins.Works(primary), c.Logins.refusing()
 	cluster.OldLogins, cluster.NextBinlogs = c.OldLogins(), c.Settings.nextBinlogs
 	cluster.Revocation.AcknowledgersKnown = c.Acks.tracker.AllKnown()

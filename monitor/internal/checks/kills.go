@@ -2,7 +2,9 @@ package checks
 
 import (
 	"context"
+	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/ability"
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -13,6 +15,7 @@ import (
 
 // kills finds commits that a primary, present or former, has confirmed although no replica has them.
 type kills struct {
+	clients *evidence.Clients
 	queries *queries[acks.Counters]
 	servers map[string]*unacknowledged
 	// reported are the servers with such commits. A flashback raises the same counter, after it has disconnected the clients.
@@ -24,20 +27,27 @@ type unacknowledged struct {
 	kills     evidence.Kills
 	shutdowns evidence.Shutdowns
 	recalled  evidence.Recalled
+	exposure  evidence.Exposure
+	// askedAt is when the last query for the counters began.
+	askedAt time.Duration
+	primary bool
 }
 
-func (u *unacknowledged) doubt() evidence.Doubt { return u.recalled.With(&u.kills, &u.shutdowns) }
+func (u *unacknowledged) doubt() evidence.Doubt {
+	return u.exposure.AddTo(u.recalled.With(&u.kills, &u.shutdowns), u.primary)
+}
 
 func (u *unacknowledged) missing() gtid.Position { return u.doubt().Missing }
 
-func newKills() *kills {
-	return &kills{newQueries[acks.Counters](), map[string]*unacknowledged{}, map[string]bool{}}
+func newKills(clients *evidence.Clients) *kills {
+	return &kills{clients, newQueries[acks.Counters](), map[string]*unacknowledged{}, map[string]bool{}}
 }
 
 func (k *kills) poll(ctx context.Context, e *env.Env, in Input) {
 	for _, a := range k.queries.answers() {
-		if a.err == nil {
-			k.servers[a.server].kills.Count(a.value, in.Now)
+		if tracked := k.servers[a.server]; a.err == nil {
+			tracked.kills.Count(a.value, in.Now)
+			tracked.exposure.Count(a.value, tracked.askedAt, in.Now)
 		}
 	}
 	for i := range in.Servers {
@@ -49,6 +59,13 @@ func (k *kills) poll(ctx context.Context, e *env.Env, in Input) {
 		tracked, servers := k.servers[name], withoutNeighbors(e, in.Servers, i)
 		if in.Doubts != nil {
 			tracked.recalled = evidence.Recall(in.Doubts[name], in.Now)
+			tracked.exposure.Recall(in.Doubts[name], in.Now)
+		}
+		tracked.primary = name == in.Primary || name == in.Recorded
+		if in.Primary != "" && name != in.Primary && len(s.Replication) > 0 {
+			tracked.exposure.ObserveReplica()
+		} else {
+			tracked.exposure.Observe(servers, i, k.clients.FellBack(name))
 		}
 		tracked.recalled.Observe(servers, i)
 		tracked.kills.Observe(servers, i)
@@ -59,9 +76,10 @@ func (k *kills) poll(ctx context.Context, e *env.Env, in Input) {
 			e.Log.Warn().Str("event", "unacknowledged_commits").Str("server", name).Stringer("gtid", tracked.missing()).
 				Msg("commits were confirmed without a semi-sync acknowledgement, and no other server is known to have them")
 		}
-		if !evidence.Killable(s) || name != in.Primary && len(s.Replication) > 0 {
+		if in.Fleet.Lacks(ability.Side) || !evidence.Killable(s) || name != in.Primary && len(s.Replication) > 0 {
 			delete(k.queries.health, name)
 		} else if k.queries.isDue(s, in.Now) {
+			tracked.askedAt = in.Now
 			k.queries.start(ctx, name, in.Now+acksInterval, func() (acks.Counters, error) {
 				return acks.ParseCounters(in.Fleet.Look(ctx, name, acks.CountersStatement))
 			})
@@ -80,12 +98,12 @@ func withoutNeighbors(e *env.Env, servers []topology.Server, i int) []topology.S
 	return servers
 }
 
-// unreplicated is the position up to which a server has confirmed such commits; empty for none.
-func (k *kills) unreplicated(server string) (upTo gtid.Position) {
+// doubt is what is known of one server.
+func (k *kills) doubt(server string) (d evidence.Doubt) {
 	if tracked := k.servers[server]; tracked != nil {
-		upTo = tracked.missing()
+		d = tracked.doubt()
 	}
-	return upTo
+	return d
 }
 
 // Doubts returns what is known of each server's commits without an acknowledgement.
@@ -102,10 +120,14 @@ func (k *kills) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 		if !k.reported[name] {
 			continue
 		}
-		tracked, cause := k.servers[name], "as after a KILL (Rpl_semi_sync_master_no_tx)"
-		remedy := "start or reconnect a replica before " + name + " fails, and stop whatever sends KILL to waiting commits"
-		if tracked.doubt().ShutDown {
-			cause, remedy = "because it was shut down while they waited", "start "+name+" if it is down, and let a replica fetch them"
+		tracked, cause := k.servers[name], "as while semi-sync was off or after a KILL"
+		remedy := "start " + name + " if it is down, and let a replica fetch them"
+		switch {
+		case tracked.kills.Missing() != "":
+			cause = "as after a KILL (Rpl_semi_sync_master_no_tx)"
+			remedy = "start or reconnect a replica before " + name + " fails, and stop whatever sends KILL to waiting commits"
+		case tracked.doubt().ShutDown:
+			cause = "because it was shut down while they waited"
 		}
 		if name != s.Primary.Current {
 			remedy = "save them and apply them to the primary before you restart or rebuild " + name + " (docs/runbooks/errant.md)"

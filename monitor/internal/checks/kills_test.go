@@ -20,7 +20,7 @@ func TestFlashbackIsNotReportedAsAKill(t *testing.T) {
 	servers := []topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, ServerID: 1,
 		SentAt: time.Second, BinlogState: state, BinlogPos: state.Position()}}
 	for _, released := range []bool{false, true} {
-		e, k, r := snapshottest.Env(), newKills(), &Report{}
+		e, k, r := snapshottest.Env(), newKills(&new(Acks).tracker), &Report{}
 		k.servers["s1"] = &unacknowledged{}
 		k.servers["s1"].kills.Count(acks.Counters{Unacknowledged: 1}, 0)
 		for range 2 {

@@ -26,7 +26,7 @@ func (c *Checks) schedule() []scheduled {
 		{&c.proxy, ordinary},
 		{&c.Settings, guard},   // a successor filters what it applies or logs
 		{&c.Acks, guard},       // semi-sync has fallen back, or an unknown client acknowledges
-		{c.kills, guard},       // MariaDB has confirmed a commit without an acknowledgement
+		{c.kills, guard},       // the primary has confirmed a commit without an acknowledgement
 		{&c.Binlogs, ordinary}, // the planners ask again
 		{&c.unconfigured, ordinary},
 		{c.connections, guard}, // a successor refuses clients

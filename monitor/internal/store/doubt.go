@@ -16,8 +16,10 @@ type DoubtRow struct {
 }
 
 type storedDoubt struct {
-	Server   string `json:"server,omitempty"`
-	ShutDown bool   `json:"shut_down,omitempty"`
+	Server       string `json:"server,omitempty"`
+	ShutDown     bool   `json:"shut_down,omitempty"`
+	Asynchronous bool   `json:"asynchronous,omitempty"`
+	Unverified   bool   `json:"unverified,omitempty"`
 	// Missing holds only at this count of operations. An older release leaves the row behind when it removes the
 	// transactions or resets the GTIDs.
 	Missing    string `json:"missing,omitempty"`
@@ -35,7 +37,7 @@ func (r *DoubtRow) News() map[string]evidence.Doubt {
 	if r.value.Server != r.st.state.Primary {
 		return map[string]evidence.Doubt{}
 	}
-	d := evidence.Doubt{ShutDown: r.value.ShutDown}
+	d := evidence.Doubt{ShutDown: r.value.ShutDown, Asynchronous: r.value.Asynchronous, Unverified: r.value.Unverified}
 	if r.value.Operations >= r.st.Service.operations() {
 		if set, err := gtid.ParseSet(r.value.Missing); err == nil {
 			d.Missing = gtid.PositionOfSet(set)
@@ -52,7 +54,7 @@ func (r *DoubtRow) Note(known map[string]evidence.Doubt) { r.noted = known }
 // Record records what has been noted, and reports whether the row has changed. The table must have been read.
 func (r *DoubtRow) Record() bool {
 	d, known := r.noted[r.st.state.Primary]
-	next := storedDoubt{ShutDown: d.ShutDown}
+	next := storedDoubt{ShutDown: d.ShutDown, Asynchronous: d.Asynchronous, Unverified: d.Unverified}
 	if !d.Missing.IsEmpty() {
 		next.Missing, next.Operations = d.Missing.String(), r.st.Service.operations()
 	}

@@ -130,6 +130,9 @@ func (r *ConfirmationRows) Set(server string, c Confirmation) {
 
 // lossless reports whether the successor of a failover has every commit that the former primary confirmed.
 func (r *DeposedRows) lossless(from *topology.Server, p operation.Plan) bool {
+	if r.st.Doubt.noted[from.Name].Exposed() {
+		return false
+	}
 	policy, semiSync := &r.st.env.Policy, from.SemiSync
 	if !semiSync.Known && policy.NoAcknowledger != operation.NoAcknowledgerAsync {
 		semiSync = r.st.state.SemiSync.Observed()

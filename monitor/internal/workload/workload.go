@@ -51,6 +51,8 @@ type Workload struct {
 	Ended, Privileged []Client
 	// UnknownAcknowledgers counts the semi-sync clients that are not configured servers. It is known for every plan.
 	UnknownAcknowledgers int
+	// Exposed is true if the primary may have the only copy of a confirmed commit, whatever its settings are now.
+	Exposed bool
 }
 
 // BackupProbe gives up at once if a backup is running on a MariaDB server. Nothing else shows its first stage, which

@@ -38,6 +38,7 @@ const (
 
 var mutants = slices.Concat(coreMutants, reconcileMutants, rollingMutants, revocationMutants,
 	unseenMutants,
+	exposureMutants,
 	healingMutants, flashbackMutants, undoMutants, maxLossMutants, powerFailureMutants, settlingMutants, siteMutants, crossSiteMutants, busyMutants, memberMutants, recoverMutants,
 	reportMutants,
 	overtimeMutants, portMutants, catchUpMutants, epochMutants, keepMutants, staleMutants, leaderMutants, byHandMutants)

@@ -104,10 +104,10 @@ var healingMutants = []mutant{
 		{"internal/base/evidence/kills.go", "got.Server == id.Server && ", ""},
 	}},
 	{"the committed offset counts only from the reading after a kill", test{evidence, "TestWaitingCommitAfterAKill"}, []edit{
-		{"internal/base/evidence/kills.go", "!k.settled || ", ""},
+		{"internal/base/evidence/kills.go", "k.settled && ", ""},
 	}},
 	{"a replica must have read up to the committed offset", test{evidence, "TestWaitingCommitAfterAKill"}, []edit{
-		{"internal/base/evidence/kills.go", " && r.ReadPos >= k.last.Committed", ""},
+		{"internal/base/evidence/kills.go", " && r.ReadPos >= c.Committed", ""},
 	}},
 	{"a failover that would lose a killed commit is refused", test{operation, "TestRefusals"}, []edit{
 		{"internal/base/evidence/lead.go", `f.Lacking(i, f.Unacknowledged); id != ""`, "f.Lacking(i, f.Unacknowledged); false"},

@@ -15,7 +15,7 @@ var maxLossMutants = []mutant{
 		{"monitor/operation/past.go", "(n > 0 && (primary", "(false && n > 0 && (primary"},
 	}},
 	{"a commit that still waits does not count for max_loss", test{operation, "TestUnacknowledgedCommitIsNoLoss"}, []edit{
-		{"monitor/operation/detect.go", "if !p.SemiSync.Waits() || s.fullyReplicated(s.Primary) {", "if true {"},
+		{"monitor/operation/detect.go", "if !p.SemiSync.Waits() || p.SemiSync.FellBack || s.fullyReplicated(s.Primary) {", "if true {"},
 	}},
 	{"an unknown loss exceeds max_loss", test{operation, "TestFailoverNeedsProofOfEveryAcknowledgedCommit"}, []edit{
 		{"internal/base/evidence/lead.go", "return v.with(f.unknownLoss(i))", "return nil"},
