@@ -27,9 +27,7 @@ func (m *Monitor) advertise(
 			in.Predecessor = intent.From
 		}
 	}
-	if state := m.store.State(); m.env.KeepManualReadOnly && state.ByHand[state.Primary].OfPrimary() {
-		in.Watched = state.Primary
-	}
+	in.StoppedByHand = m.stoppedByHand(elected.Servers)
 	m.store.Standby.Observe(elected)
 	in.Standby = m.store.Standby.Get().Server != ""
 	before, s := m.publisher.Primary(), *elected

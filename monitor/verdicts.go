@@ -69,7 +69,7 @@ func (m *Monitor) judge(observed []topology.Server, now time.Duration) []topolog
 		judged = withEvidence(observed, i, topology.WriteFailed, detail)
 	}
 	switching := m.runner.Moving() && m.runner.Current().Plan.Kind != operation.Failover
-	if i, detail = m.publisher.Outdated(judged, now, m.timing, switching); i >= 0 {
+	if i, detail = m.publisher.Outdated(judged, now, m.timing, switching); i >= 0 && judged[i].Name != m.stoppedByHand(judged) {
 		return withEvidence(judged, i, topology.Outdated, detail)
 	}
 	if i, detail = m.failover.CrashLooping(judged, m.publisher.Primary().Current, now, m.runner.Moving()); i >= 0 {
@@ -79,6 +79,17 @@ func (m *Monitor) judge(observed []topology.Server, now time.Duration) []topolog
 		return withEvidence(judged, i, topology.WriteFailed, detail)
 	}
 	return judged
+}
+
+// stoppedByHand names the primary if an operator has set it read-only, and the policy respects that. Such a server has lost
+// nothing: what the others have beyond it comes from the operator's new primary.
+func (m *Monitor) stoppedByHand(servers []topology.Server) string {
+	state := m.store.State()
+	i := snapshot.Index(servers, state.Primary)
+	if m.env.KeepManualReadOnly && i >= 0 && state.ByHand[state.Primary].StopsWrites(&servers[i]) {
+		return state.Primary
+	}
+	return ""
 }
 
 func withEvidence(servers []topology.Server, i int, e topology.Evidence, detail string) []topology.Server {

@@ -106,8 +106,13 @@ func (w Watch) withoutOwnWork(l Look) Watch {
 	return w
 }
 
-// OfPrimary reports whether read_only on the server is an operator's, unless the server has restarted.
-func (w Watch) OfPrimary() bool { return w.Primary || w.Change == WritesStopped }
+func (w Watch) ofPrimary() bool { return w.Primary || w.Change == WritesStopped }
+
+// StopsWrites reports whether a probe that Next has not taken in yet shows an operator's read_only on the primary.
+func (w Watch) StopsWrites(s *topology.Server) bool {
+	sameRun := BootOf(s) == w.boot || BootOf(s).RanAtRecord(w.SeenAt)
+	return w.ofPrimary() && s.Up() && s.ReadOnly == topology.Yes && sameRun
+}
 
 // Lasting returns what holds even if the server has restarted, or an operation has gone unseen.
 func (w Watch) Lasting() Watch {
@@ -126,7 +131,7 @@ func (w Watch) Interrupted() Watch {
 // changeOf compares a server that answers with the baseline. An earlier change stands until the server no longer shows it.
 func (w Watch) changeOf(s *topology.Server) ManualChange {
 	switch {
-	case w.OfPrimary():
+	case w.ofPrimary():
 		if s.ReadOnly == topology.Unknown {
 			return w.Change
 		}

@@ -196,6 +196,20 @@ func TestSwitchoverByHandIsAdopted(t *testing.T) {
 	}
 }
 
+// promoteTooEarly has a person promote s2 before any replica has applied the last writes.
+func promoteTooEarly(t *testing.T, c *cluster) {
+	t.Helper()
+	p, s := c.servers[0], c.servers[1]
+	for _, replica := range c.servers[1:] {
+		replica.types(t, stopByHand+" SQL_THREAD")
+	}
+	c.rest()
+	p.stopWrites(time.Hour)
+	s.types(t, detachByHand)
+	s.readOnly, s.opened = false, true
+	c.servers[2].pointByHand(t, "s2")
+}
+
 func TestIncompleteSuccessorIsNotAdopted(t *testing.T) {
 	t.Parallel()
 	for name, decide := range map[string]func(*testing.T, *cluster){
@@ -218,21 +232,26 @@ func TestIncompleteSuccessorIsNotAdopted(t *testing.T) {
 		},
 	} {
 		onBothFlavors(t, name, func(t *testing.T, c *cluster) {
-			p, s := c.servers[0], c.servers[1]
-			for _, replica := range c.servers[1:] {
-				replica.types(t, stopByHand+" SQL_THREAD")
-			}
+			promoteTooEarly(t, c)
 			c.rest()
-			p.stopWrites(time.Hour)
-			s.types(t, detachByHand)
-			s.readOnly, s.opened = false, true
-			c.servers[2].pointByHand(t, "s2")
-			c.rest()
-			require.True(t, p.readOnly && s.readOnly)
+			require.True(t, c.servers[0].readOnly && c.servers[1].readOnly)
 			require.Contains(t, c.leader().View().Diagnoses[0].Happened, "s2, which lacks transactions of s1")
 			decide(t, c)
 		})
 	}
+}
+
+func TestDivergedSuccessorIsReported(t *testing.T) {
+	t.Parallel()
+	onBothFlavors(t, "it takes a write at once", func(t *testing.T, c *cluster) {
+		promoteTooEarly(t, c)
+		c.commitOn(c.servers[1])
+		c.rest()
+		v := c.leader().View()
+		require.Nil(t, v.Primary)
+		require.False(t, v.Operations.Failed)
+		require.Contains(t, v.Diagnoses[0].Happened, "s2, which lacks transactions of s1 and has taken writes")
+	})
 }
 
 func TestOpenedReplicaIsClosedWhileItReplicates(t *testing.T) {

@@ -44,15 +44,12 @@ func (m *memory) adopt(s Input, c topology.Choice) (_ topology.Choice, adopted b
 
 // keepCommits keeps a primary that an operator has set read-only against a successor that lacks some of its transactions.
 func keepCommits(s Input, c topology.Choice) topology.Choice {
-	old, successor := s.Index(s.Watched), s.Index(c.Name)
-	if old < 0 || successor < 0 || !s.Servers[old].Up() || s.Servers[old].ReadOnly != topology.Yes {
+	old, successor := s.Index(s.StoppedByHand), s.Index(c.Name)
+	if old < 0 || successor < 0 || old == successor || c.Name == s.Successor || topology.HasAll(s.Servers, successor, old) {
 		return c
 	}
-	if old == successor || c.Name == s.Successor || topology.HasAll(s.Servers, successor, old) {
-		return c
-	}
-	return topology.Choice{Name: s.Watched,
-		Reason: fmt.Sprintf("the primary %s is read-only; %s is not adopted, because it lacks transactions of %[1]s", s.Watched, c.Name)}
+	return topology.Choice{Name: s.StoppedByHand,
+		Reason: fmt.Sprintf("the primary %s is read-only; %s is not adopted: it lacks transactions of %[1]s", s.StoppedByHand, c.Name)}
 }
 
 // unreachable excludes a server that runs and merely rejects the monitor.

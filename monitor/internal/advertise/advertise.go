@@ -32,8 +32,8 @@ type Input struct {
 	Successor string
 	// Predecessor is the primary that this operation has replaced; "" until its promotion is recorded.
 	Predecessor string
-	// Watched is the primary for as long as only an operator can have set it read-only, if the policy respects that.
-	Watched string
+	// StoppedByHand is the primary if an operator has set it read-only, and the policy respects that.
+	StoppedByHand string
 	// Unread is true if the table has not been read since the majority was gained.
 	Unread  bool
 	Handoff Handoff

@@ -62,11 +62,14 @@ func unfinishedMoveFaults(in *Input) []snapshot.Fault {
 	from, to := in.State.ByHand.StoppedPrimary(in.Snapshot).Name, &in.Servers[i]
 	f := snapshot.Fault{Code: evidence.CodeReadOnlyPrimary, Server: from,
 		Text: "an operator or another tool has set the primary " + from + " read-only, and has begun to promote " + to.Name}
-	switch {
-	case !topology.HasAll(in.Servers, i, in.Index(from)):
+	giveUp := "shut down " + from + ", run SET GLOBAL read_only=0 on " + to.Name + ", and follow lockstepctl explain"
+	switch complete := topology.HasAll(in.Servers, i, in.Index(from)); {
+	case !complete && !topology.HasAll(in.Servers, in.Index(from), i):
+		f.Text += ", which lacks transactions of " + from + " and has taken writes"
+		f.Remedy = "save the transactions that only " + from + " has (docs/runbooks/errant.md); then " + giveUp
+	case !complete:
 		f.Text += ", which lacks transactions of " + from
-		f.Remedy = "make " + to.Name + " replicate them first; to give them up instead, shut down " + from +
-			" and run SET GLOBAL read_only=0 on " + to.Name
+		f.Remedy = "make " + to.Name + " replicate them first; to give them up instead, " + giveUp
 	case !to.Writable():
 		f.Remedy = "to complete that, run SET GLOBAL read_only=0 on " + to.Name
 	default:
