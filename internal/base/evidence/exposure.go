@@ -25,6 +25,8 @@ const (
 // The zero value is ready.
 type Exposure struct {
 	watched bool
+	// opened is the last run in which the server took writes.
+	opened Boot
 	// asynchronous is true from when the server takes writes without lossless semi-sync until upTo includes them all.
 	asynchronous bool
 	// recalled is what another monitor has stored, until the server answers a probe that was sent after recalledAt.
@@ -79,6 +81,9 @@ func (x *Exposure) sample(servers []topology.Server, s *topology.Server, lossles
 	if x.upTo.IsEmpty() {
 		x.certainty, x.compared = presumedWaiting, false
 	}
+	if s.Writable() {
+		x.opened = BootOf(s)
+	}
 	take := func(c certainty) {
 		x.compared = x.compared && x.certainty == confirmed
 		x.upTo, x.takenAt, x.certainty = ownSurplus(servers, s), s.DoneAt, max(x.certainty, c)
@@ -93,7 +98,7 @@ func (x *Exposure) sample(servers []topology.Server, s *topology.Server, lossles
 		x.asynchronous = !ownSurplus(servers, s).IsEmpty()
 	case unwatched:
 		take(maybeConfirmed)
-	case x.upTo.IsEmpty() && s.Writable(): // before that, no client has seen what its crash recovery has committed
+	case x.upTo.IsEmpty() && x.opened.Same(BootOf(s)): // before that, no client has seen what its crash recovery has committed
 		take(presumedWaiting)
 	}
 }

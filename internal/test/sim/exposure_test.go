@@ -110,3 +110,22 @@ func TestWaitingCommitLeavesTheClaim(t *testing.T) {
 		require.Contains(t, c.servers[1].state["deposed s1"].value, `"lossless":true`)
 	})
 }
+
+func TestCommitsBeforeReadOnlyAreFound(t *testing.T) {
+	t.Parallel()
+	onBothFlavors(t, "semi-sync was off between two probes", func(t *testing.T, c *cluster) {
+		p := c.servers[0]
+		c.pass(300 * time.Millisecond)
+		c.net.part("s1", "s2", time.Hour)
+		c.net.part("s1", "s3", time.Hour)
+		w := c.loadAsynchronously(p, 0)
+		p.stopWrites(time.Hour)
+		c.pass(30 * time.Second)
+		c.crash(p, false, time.Minute)
+		c.pass(time.Minute)
+		require.False(t, c.rowHas("deposed s1", `"lossless":true`))
+		c.net.heal()
+		c.pass(2 * time.Minute)
+		require.True(t, w.acked && p.keeps(w))
+	})
+}
