@@ -109,9 +109,11 @@ const (
 
 // causes lists, for a fault, the faults of the same server from which it follows.
 var causes = map[string][]string{
-	"writable_beside_primary": {codeNotReadOnly, codeFenceFailed},
-	codeFenceFailed:           {codeNotReadOnly},
-	snapshot.CodeNotJoined:    {codeNotReadOnly, codeRebuildUnfinished, codeUnloggedRows},
+	"writable_beside_primary":   {codeNotReadOnly, codeFenceFailed, evidence.CodeReadOnlyPrimary},
+	codeErrant:                  {evidence.CodeReadOnlyPrimary},
+	topology.CodeNotReplicating: {evidence.CodeReadOnlyPrimary},
+	codeFenceFailed:             {codeNotReadOnly},
+	snapshot.CodeNotJoined:      {codeNotReadOnly, codeRebuildUnfinished, codeUnloggedRows},
 }
 
 // followOutage are the faults that say nothing new during an outage.
@@ -168,7 +170,7 @@ func (v *View) followsFromFault(f FaultView) bool {
 // faultCommands introduces the remedy of a fault in the cases where that is a single command.
 var faultCommands = map[string]string{
 	evidence.CodeReadOnlyPrimary: "when the primary is to take writes again, resume automatic operations",
-	snapshot.CodeNotJoined:       "when the server is to apply all changes of the primary, rejoin it",
+	snapshot.CodeNotJoined:       "when its present data is no longer needed, rejoin the server",
 	topology.CodeNotReplicating:  "start its replication again",
 }
 

@@ -129,7 +129,7 @@ func (j *rejoinPlanner) checkState() {
 
 // checkOperator refuses to undo what an operator has done. The server may have the last copy of data that the primary has deleted.
 func (j *rejoinPlanner) checkOperator() {
-	change := ""
+	change, lasts := "stopped the replication of "+j.s.Name, ""
 	switch {
 	case j.link != nil && j.link.Until:
 		change = "started the replication of " + j.s.Name + " with UNTIL"
@@ -137,10 +137,12 @@ func (j *rejoinPlanner) checkOperator() {
 		return
 	case j.link == nil:
 		change = "removed the replication source of " + j.s.Name
-	default:
-		change = "stopped the replication of " + j.s.Name
 	}
-	j.k.refuse("not_receiving", "lockstepctl rejoin "+j.s.Name, "an operator or another tool has %s, and Lockstep leaves it so", change)
+	if j.link != nil && j.link.SQL == "Yes" {
+		lasts = " until the primary moves (to keep its data beyond that, stop its SQL thread)"
+	}
+	j.k.refuse("not_receiving", "lockstepctl rejoin "+j.s.Name,
+		"an operator or another tool has %s, and Lockstep leaves it so%s; a rejoin applies all that the server has missed", change, lasts)
 }
 
 // checkHistory refuses a server that has transactions which the primary lacks, or needs some that it cannot get.

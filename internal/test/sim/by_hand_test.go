@@ -171,6 +171,7 @@ func TestSwitchoverByHandIsAdopted(t *testing.T) {
 	for name, steps := range map[string][]step{
 		"the textbook":        {detach, open, follow},
 		"only the promotion":  {detach, open},
+		"writable first":      {open, follow, detach},
 		"the replica first":   {follow, detach, open},
 		"its channel is kept": {stop, open, follow},
 	} {
@@ -250,18 +251,28 @@ func TestDivergedSuccessorIsReported(t *testing.T) {
 		v := c.leader().View()
 		require.Nil(t, v.Primary)
 		require.False(t, v.Operations.Failed)
+		require.True(t, c.servers[1].readOnly)
 		require.Contains(t, v.Diagnoses[0].Happened, "s2, which lacks transactions of s1 and has taken writes")
 	})
 }
 
-func TestOpenedReplicaIsClosedWhileItReplicates(t *testing.T) {
+func TestPrimaryFailsInASwitchoverByHand(t *testing.T) {
 	t.Parallel()
-	onBothFlavors(t, "beside a stopped primary", func(t *testing.T, c *cluster) {
+	onBothFlavors(t, "the successor has written, and still has its channel", func(t *testing.T, c *cluster) {
+		s := c.servers[1]
 		c.servers[0].stopWrites(time.Hour)
 		c.rest()
-		c.servers[1].readOnly, c.servers[1].opened = false, true
+		s.readOnly, s.opened = false, true
+		w := c.commitOn(s)
 		c.rest()
-		require.True(t, c.servers[0].readOnly && c.servers[1].readOnly)
+		require.Len(t, c.leader().View().Diagnoses, 1, "the write is not called errant")
+		c.crash(c.servers[0], false, time.Hour)
+		c.rest()
+		require.Contains(t, c.leader().View().Operations.Pending, "has begun to promote s2")
+		s.types(t, detachByHand)
+		c.rest()
+		c.offered(t, s, "after the last step")
+		require.True(t, c.servers[2].keeps(w))
 	})
 }
 

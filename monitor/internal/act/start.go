@@ -61,6 +61,9 @@ func (l *Leader) startFailover(ctx context.Context, x *executor.Executor) {
 		l.term.pending = err.Error()
 		return
 	}
+	if l.term.pending = l.repairInput(x.Snapshot).PassedOver(plan.From, plan.To); l.term.pending != "" {
+		return
+	}
 	if !l.runner.MakeWayForFailover(ctx, x, plan.From) {
 		l.term.pending = statementsInTheWay
 		l.env.Clock.Wake()

@@ -60,8 +60,8 @@ func needsReadOnly(in *Input, primary, i int) bool {
 		return false
 	case !sv.Writable(): // only super_read_only is off, which a clone and a write of the state table need
 		return sv.Rebuilding == "" && in.Now >= in.State.WroteAt+in.Timing.Settle && !in.WritesStoppedByHand()
-	case promotedByHand(in, i):
-		return false
+	case promotedByHand(in, sv):
+		return !caughtUp(in, i) // each further write would widen a split
 	}
 	// Otherwise an operator has to choose which of the two is the primary.
 	return in.Serving() || abandoned(in, primary, i) || slices.Contains(in.Graph.Below(primary, false), i) || topology.HasAll(in.Servers, primary, i)

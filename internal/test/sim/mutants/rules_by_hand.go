@@ -23,7 +23,10 @@ var byHandMutants = []mutant{
 		{"monitor/operation/plan_rejoin.go", "case !j.s.StoppedByHand:", "case true:"},
 	}},
 	{"an operator's new primary stays writable", test{sim, "TestSwitchoverByHandIsAdopted"}, []edit{
-		{"monitor/internal/repair/read_only.go", "case promotedByHand(in, i):", "case false:"},
+		{"monitor/internal/repair/read_only.go", "case promotedByHand(in, sv):", "case false:"},
+	}},
+	{"a failover does not pass over an operator's new primary", test{sim, "TestPrimaryFailsInASwitchoverByHand"}, []edit{
+		{"monitor/internal/repair/by_hand.go", "&& sv.Name != successor &&", "&& false &&"},
 	}},
 	{"a successor that lacks commits is not adopted", test{sim, "TestIncompleteSuccessorIsNotAdopted"}, []edit{
 		{"monitor/internal/advertise/choose.go", "c = keepCommits(s, c)", "_ = keepCommits(s, c)"},
