@@ -48,10 +48,8 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 	}
 
 	j.checkUnlogged()
-	if r.Automatic {
-		j.checkOperator()
-	}
 	if j.renewsLogin(r.Automatic) {
+		j.checkOperator(r)
 		return j.planLogin(h, r.Automatic)
 	}
 
@@ -60,6 +58,7 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 	j.checkHistory(h)
 	j.checkPosition()
 	j.checkLogging()
+	j.checkOperator(r) // last, because its remedy helps only if nothing else is wrong
 	if j.link != nil && !r.Automatic { // a failover has already judged the relay logs of the replicas that it leaves behind
 		c.checkRelayLogs(k, j.i, *j.link)
 	}
@@ -128,9 +127,11 @@ func (j *rejoinPlanner) checkState() {
 }
 
 // checkOperator refuses to undo what an operator has done. The server may have the last copy of data that the primary has deleted.
-func (j *rejoinPlanner) checkOperator() {
+func (j *rejoinPlanner) checkOperator(r Request) {
 	change, lasts := "stopped the replication of "+j.s.Name, ""
 	switch {
+	case !r.Automatic:
+		return
 	case j.link != nil && j.link.Until:
 		change = "started the replication of " + j.s.Name + " with UNTIL"
 	case !j.s.StoppedByHand:
