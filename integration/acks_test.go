@@ -82,7 +82,7 @@ func TestMySQLRejoinWhileCommitsWait(t *testing.T) {
 		return r.MustQuery(t, "SELECT COUNT(*) FROM app.t") == "1"
 	}, time.Minute, 10*time.Millisecond)
 	require.Equal(suite.Safety(t), "0", p.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
-	r.MustExec(t, "STOP REPLICA", "RESET REPLICA ALL", "SET GLOBAL rpl_semi_sync_replica_enabled=1")
+	duringMaintenance(t, m, c, "s2", "STOP REPLICA", "RESET REPLICA ALL", "SET GLOBAL rpl_semi_sync_replica_enabled=1")
 	until(t, m, 20*time.Second, "it is joined", replicates("s2", "s1"))
 	p.MustExec(t, "INSERT INTO app.t VALUES (2)") // what the replica has is not sent again, and so not acknowledged
 	require.NoError(t, <-written)

@@ -116,7 +116,7 @@ func TestLateLoggerMakesNobodyErrant(t *testing.T) {
 	m = leader(t, configOf(c, operating, slower))
 	moveTo(t, m, "s3")
 	oneTopology(t, m, c, "s3")
-	s2.MustExec(t, "STOP SLAVE", "RESET SLAVE ALL")
+	duringMaintenance(t, m, c, "s2", "STOP SLAVE", "RESET SLAVE ALL")
 	insertRows(t, s3, 1)
 	inSync(t, c, "s3") // after a rejoin
 	oneTopology(t, m, c, "s3")

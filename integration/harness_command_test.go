@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -117,4 +118,12 @@ func switchTo(t testing.TB, m running, to string) {
 	require.NoError(t, err)
 	until(t, m, 10*time.Second, to+" is offered", offers(to))
 	until(t, m, 10*time.Second, "it ends", func(v monitor.View) bool { return v.Operations.Running == nil })
+}
+
+// duringMaintenance runs statements on a server, and hands it back, so that the monitor repairs what they have changed.
+func duringMaintenance(t testing.TB, m running, c *testdb.Cluster, server string, statements ...string) {
+	t.Helper()
+	accepted(t, m, monitor.Command{Action: monitor.ActMaintenance, Server: server, Value: "on"})
+	byName(t, c, server).MustExec(t, statements...)
+	accepted(t, m, monitor.Command{Action: monitor.ActMaintenance, Server: server, Value: "off"})
 }

@@ -469,7 +469,7 @@ func TestReplicationStaysOverTLS(t *testing.T) {
 	receives := func(t testing.TB) bool { return mustStatus(t, c.Servers[1])["Slave_IO_Running"] == "Yes" }
 	joined()
 	// One whose replication was taken away altogether.
-	c.Servers[1].MustExec(t, "STOP SLAVE", "RESET SLAVE ALL")
+	duringMaintenance(t, m, c, "s2", "STOP SLAVE", "RESET SLAVE ALL")
 	suite.Eventually(t, receives, time.Minute, poll, "it is joined again")
 	oneTopology(t, m, c, next)
 	overTLS(t, c, next)

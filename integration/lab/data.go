@@ -160,10 +160,10 @@ func dataScenarios() []scenario {
 		{
 			name: "by-hand", title: "An operator reconfigures the servers", monitors: 2, moves: never,
 			fault: "SET GLOBAL read_only=1 on the primary; STOP REPLICA on s2 and, 10 s later, START REPLICA; s3 is made a replica of s2 for 10 s; RESET REPLICA ALL on s3",
-			must:  "no failover; the primary is made writable again; s3 keeps the source that the operator set, and is rejoined once it has no source",
+			must:  "no failover; each change stays, and is reported, until the operator hands the server back",
 			do: func(ctx context.Context, w *world) error {
 				if err := sequence(ctx, w,
-					sql(w.servers[0], "SET GLOBAL read_only=1"), w.writesGoOn,
+					sql(w.servers[0], "SET GLOBAL read_only=1"), w.handBack("read_only_primary", "s1", "resume"), w.writesGoOn,
 					sql(w.servers[1], "STOP REPLICA"), waiting(10*time.Second),
 					sql(w.servers[1], "START REPLICA"), w.catchUp(1),
 					sql(w.servers[2], "STOP REPLICA"), w.catchUp(1),
@@ -174,7 +174,8 @@ func dataScenarios() []scenario {
 				if err == nil && (status["Slave_IO_Running"] != "Yes" || status["Master_Server_Id"] != "2") {
 					err = fmt.Errorf("s3 is not replicating from its configured source s2: %v", status)
 				}
-				return errors.Join(err, sequence(ctx, w, w.healing(sql(w.servers[2], "STOP REPLICA", "RESET REPLICA ALL"))))
+				return errors.Join(err, sequence(ctx, w, sql(w.servers[2], "STOP REPLICA", "RESET REPLICA ALL"),
+					w.healing(w.handBack("not_joined", "s3", "rejoin", "s3"))))
 			},
 		},
 	}

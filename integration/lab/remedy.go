@@ -106,3 +106,19 @@ func joined(v monitor.View, server string) bool {
 		return s.Name == server && s.Source == v.Primary.Name && len(s.Replication) == 1 && s.Replication[0].IO == "Yes" && s.Replication[0].SQL == "Yes"
 	})
 }
+
+// handBack waits for the fault that reports an operator's change, and gives the command that ends it.
+func (w *world) handBack(code, server string, command ...string) step {
+	return func(ctx context.Context) error {
+		if err := w.leaderUntil(ctx, "reports "+code, func(v monitor.View) bool { return faultOf(v, code, server) != nil }); err != nil {
+			return err
+		}
+		var urls []string
+		for _, d := range w.monitors {
+			urls = append(urls, d.url)
+		}
+		w.person("lockstepctl " + strings.Join(command, " "))
+		_, err := w.ctl(ctx, append(command, "--server", strings.Join(urls, ","))...)
+		return err
+	}
+}
