@@ -26,6 +26,9 @@ func (c *cluster) interruptReset(to string, n int, do func(*cluster, *instance))
 	}
 	c.burst(0)
 	c.command(leader, monitor.Command{Action: monitor.ActResetReplication, Server: to})
+	if c.pass(100 * time.Millisecond); batches == 0 && len(leader.Operations()) == 0 { // the target was a write behind
+		c.command(leader, monitor.Command{Action: monitor.ActResetReplication, Server: to})
+	}
 	c.pass(2 * time.Second)
 	c.onStatement = nil
 	return batches >= n

@@ -170,8 +170,14 @@ func TestPromotedServerIsComparedAgain(t *testing.T) {
 		for _, s := range []string{next.name, promoted.name} {
 			c.net.join(s, other.name)
 		}
-		until(t, c, 3*time.Minute, time.Millisecond, func() bool { return c.check.published != old })
-		if !next.conns[other.index].server.Up() {
+		asked := false // in a tick before that of the publication, which follows the decision
+		until(t, c, 3*time.Minute, time.Millisecond, func() bool {
+			if c.check.published == old && !asked && next.conns[other.index].server.Up() {
+				asked = next.View().Servers[other.index].Evidence == "answered"
+			}
+			return c.check.published != old
+		})
+		if !asked {
 			c.end()
 			continue // it has come back too late to be asked
 		}
