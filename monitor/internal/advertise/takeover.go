@@ -1,6 +1,10 @@
 package advertise
 
-import "github.com/lockstep-ha/lockstep/topology"
+import (
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
 
 // reviewMemory stops relying on the remembered primary if another monitor may have replaced it. A whole failover
 // can fall between two ticks, and a primary that was replaced because it cannot commit still looks writable.
@@ -31,10 +35,22 @@ func (m *memory) replacedOnRecord(s Input) bool {
 // newlyContested reports whether the probes show a possible successor of a server that those of the last tick did not.
 func newlyContested(s Input, name string) bool {
 	i := s.Index(name)
+	if i >= 0 && lostReplicaToUnprobed(s, i) {
+		return true
+	}
 	if i < 0 || !contested(s.Servers, s.Graph, i) {
 		return false
 	}
 	return s.previous == nil || !contested(s.previous, topology.NewGraph(s.previous), i)
+}
+
+// lostReplicaToUnprobed reports whether a replica has left the primary for a server that has not answered since the last tick.
+// The old probe shows that server as a relay, although it may have been promoted and have failed meanwhile.
+func lostReplicaToUnprobed(s Input, primary int) bool {
+	return s.previous != nil && slices.ContainsFunc(s.Graph.Links, func(l topology.Link) bool {
+		unprobed := l.Source != primary && s.Servers[l.Source].SentAt == s.previous[l.Source].SentAt
+		return unprobed && slices.Equal(topology.NewGraph(s.previous).Sources(l.Replica), []int{primary})
+	})
 }
 
 func contested(servers []topology.Server, g topology.Graph, primary int) bool {
