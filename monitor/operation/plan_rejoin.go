@@ -58,7 +58,7 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 	j.checkHistory(h)
 	j.checkPosition()
 	j.checkLogging()
-	j.checkOperator(r) // last, because its remedy helps only if nothing else is wrong
+	j.checkOperator(r)                 // last, because its remedy helps only if nothing else is wrong
 	if j.link != nil && !r.Automatic { // a failover has already judged the relay logs of the replicas that it leaves behind
 		c.checkRelayLogs(k, j.i, *j.link)
 	}
