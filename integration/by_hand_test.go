@@ -17,7 +17,8 @@ func TestChangesByHandStay(t *testing.T) {
 		m, primary, replica := leader(t, configOf(c)), c.Servers[0], c.Servers[2]
 		watched := func() {
 			untilServers(t, m, 5*time.Second, "all servers have a baseline", func(t testing.TB) bool {
-				return strings.Count(keptRow(t, primary, "by hand"), `"settled":true`) == 3 && keptRow(t, primary, "intact") == `["s1","s2","s3"]`
+				return strings.Count(keptRow(t, primary, "by hand"), `"settled":true`) == 3 &&
+					keptRow(t, primary, "intact") == `["s1","s2","s3"]`
 			})
 		}
 		rejoin := func() {

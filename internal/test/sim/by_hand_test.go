@@ -107,7 +107,9 @@ func TestWhatEndsAManualReadOnly(t *testing.T) {
 			c.opt.KeepsReadOnly, c.servers[0].brake = false, nil
 			c.replaceMonitors()
 		}, true},
-		"not the end of a pause":    {func(c *cluster) { c.command(c.leader(), monitor.Command{Action: monitor.ActPause, For: "5s"}) }, false},
+		"not the end of a pause": {func(c *cluster) {
+			c.command(c.leader(), monitor.Command{Action: monitor.ActPause, For: "5s"})
+		}, false},
 		"not a lost connection":     {func(c *cluster) { c.endSessions(c.leader(), nil) }, false},
 		"not the loss of a replica": {func(c *cluster) { c.crash(c.servers[1], false, time.Hour) }, false},
 		"not a replica that starts writable": {func(c *cluster) {
@@ -132,7 +134,8 @@ func TestOwnLateReadOnlyIsUndone(t *testing.T) {
 	onBothFlavors(t, "a SET that waits beyond the promotion", func(t *testing.T, c *cluster) {
 		s := c.servers[1]
 		late := s.connect("an earlier monitor", "monitor")
-		late.running, late.writing, late.current = true, true, "SET GLOBAL super_read_only=IF(@@global.read_only=1,1,@@global.super_read_only)"
+		late.running, late.writing = true, true
+		late.current = "SET GLOBAL super_read_only=IF(@@global.read_only=1,1,@@global.super_read_only)"
 		c.mustFinish(t, switchoverTo("s2"))
 		s.readOnly, s.sealedAt = true, c.w.now
 		s.end(late, "its statement has ended")
