@@ -110,9 +110,10 @@ func TestMySQLLostAcknowledgements(t *testing.T) {
 		require.NoError(t, r.Thaw())
 	}
 	m := leader(t, configOf(c, slower))
+	suite.Eventually(t, func(testing.TB) bool { return len(done) == 2 }, time.Minute, 50*time.Millisecond) // no client commits meanwhile
+	require.NoError(t, <-done)
+	require.NoError(t, <-done)
 	commitsOn(t, p, 4)
-	require.NoError(t, <-done)
-	require.NoError(t, <-done)
 	require.NoError(t, c.WaitSync(t.Context()))
 	until(t, m, time.Minute, "s1 is ready", func(v monitor.View) bool { return offers("s1")(v) && v.Readiness.Ready && len(v.Faults) == 0 })
 	require.Empty(t, m.Operations())

@@ -98,9 +98,9 @@
       entries:
         - names: [commits_wait]
           meaning: >-
-            Too few semi-sync replicas are connected: start one. If replicas are connected but have acknowledged nothing for 5 s, read the
-            fault's text. If it says that the primary "is searching its binary log", wait. Otherwise end the primary with `kill -9`, so that
-            a replica is promoted. Do not shut it down cleanly: that commits the waiting transactions on this server alone
+            Too few semi-sync replicas are connected: start one. If replicas are connected but have acknowledged nothing for 5 s, the
+            monitor [releases the commits or replaces the primary](../runbooks/no-failover.md#all-commits-hang). Do not shut the primary down
+            cleanly: that commits the waiting transactions on this server alone
         - names: [read_only_primary]
           meaning: >-
             Start the server that it [waits for](../runbooks/no-failover.md#after-a-restart-of-all-servers), if it names one. Let an

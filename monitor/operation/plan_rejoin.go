@@ -212,8 +212,12 @@ func (j *rejoinPlanner) checkMySQLHistory() {
 			return
 		}
 	}
-	if j.standalone() && s.Writable() { // commits that wait for an acknowledgement cannot be rolled back any more
-		s.BinlogState = gtid.StateOfSet(s.BinlogState.Set().Union(s.Committing))
+	if j.standalone() { // commits that wait for an acknowledgement cannot be rolled back any more
+		waiting := s.Committing
+		if !s.Writable() { // read_only does not wait for an empty transaction
+			waiting = waiting.ForUUID(s.UUID)
+		}
+		s.BinlogState = gtid.StateOfSet(s.BinlogState.Set().Union(waiting))
 	}
 	if errant := j.c.errantSet(s, primary); !errant.IsEmpty() {
 		k.refuse("errant", j.salvage("mysqlbinlog"), "%s has transactions that %s never had, %s: it cannot rejoin", s.Name, primary.Name, errant)

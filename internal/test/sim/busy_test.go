@@ -79,8 +79,8 @@ func TestCrashLoopLosesNothingThatThePrimaryStillHas(t *testing.T) {
 
 // loseAcknowledgements has a commit wait, and then ends the replicas' connections before they can acknowledge it.
 func loseAcknowledgements(t *testing.T, received bool) (c *cluster, p *server) {
-	c = scripted(t, func(o *Options) { o.WriteEvery = 24 * time.Hour })
-	p, c.forgetsAcks = c.servers[0], true
+	c = scripted(t, func(o *Options) { o.WriteEvery, o.Pool = 24*time.Hour, 1 })
+	p = c.servers[0]
 	for _, r := range c.servers[1:] {
 		if c.net.cut(r.name, p.name, c.w.now+time.Second); !received {
 			c.net.part(r.name, p.name, c.w.now+time.Hour)

@@ -37,6 +37,8 @@ type write struct {
 	stranded bool
 	// direct is set where the client has a connection of before, and asks no view.
 	direct bool
+	// empty is set for the transaction with which a monitor releases commits. The checker treats it like any other.
+	empty bool
 	// excuse is the last exemption that was granted for it.
 	excuse string
 }
@@ -69,7 +71,7 @@ func (c *cluster) write(i int) {
 		return
 	}
 	p, _, ok := m.Primary()
-	if !ok {
+	if !ok || c.poolIsFull(i, c.byName(p.Name)) {
 		return
 	}
 	c.send(&write{c: c, from: m, sent: c.w.now}, c.byName(p.Name))

@@ -35,6 +35,9 @@ type Options struct {
 	Lag        time.Duration `json:"lag"` // longest time to apply a transaction
 	NetTimeout time.Duration `json:"net_timeout"`
 	WriteEvery time.Duration `json:"write_every"`
+	// Pool is how many commits of a client can wait at once; zero for any number. With a pool, a replica that reconnects
+	// repeats no acknowledgement, as on real servers. Without one it does, which stands in for the next commit.
+	Pool int `json:"pool,omitempty"`
 	// Faults happen until Length; then everything heals.
 	Length     time.Duration `json:"length"`
 	FaultEvery time.Duration `json:"fault_every"`
@@ -210,23 +213,21 @@ type cluster struct {
 	tasks     []*background
 	slowApply map[string]time.Duration
 	retry     time.Duration // see reconnect
-	// forgetsAcks keeps a replica that reconnects from acknowledging what it has already, as on a real MariaDB.
-	forgetsAcks bool
-	writes      *rand.Rand
-	checksums   *rand.Rand
-	skews       *rand.Rand
-	started     []*instance // every monitor of the run, including those that were replaced
-	stats       Stats
-	log         zerolog.Logger
-	thaw        *server // goes on when another is published
-	jammed      *server // its storage goes on when another is published
-	fences      *rand.Rand
-	busy        []func() // end what commands are waiting
-	told        []*told
-	copies      map[*server]*copyJob
-	reads       map[string]time.Duration // when a monitor read last what all have to know
-	copying     *rand.Rand
-	meddled     bool // a person has changed settings
+	writes    *rand.Rand
+	checksums *rand.Rand
+	skews     *rand.Rand
+	started   []*instance // every monitor of the run, including those that were replaced
+	stats     Stats
+	log       zerolog.Logger
+	thaw      *server // goes on when another is published
+	jammed    *server // its storage goes on when another is published
+	fences    *rand.Rand
+	busy      []func() // end what commands are waiting
+	told      []*told
+	copies    map[*server]*copyJob
+	reads     map[string]time.Duration // when a monitor read last what all have to know
+	copying   *rand.Rand
+	meddled   bool // a person has changed settings
 	// acknowledged is when a person has acknowledged a failover last.
 	acknowledged time.Duration
 	// lists are the stored server lists by version; nil in a run that does not change the list.

@@ -45,6 +45,7 @@ func (k *checker) converged() {
 		return
 	}
 	primary := c.byName(p.Name)
+	k.commitsEnd(primary)
 	for _, s := range c.servers {
 		if s != primary && (!s.follows(primary) || !s.readOnly) {
 			k.notJoined(s, primary)

@@ -3,6 +3,8 @@ package sim
 import (
 	"slices"
 	"strconv"
+	"strings"
+	"time"
 )
 
 // waitingQuery is the query ID of the oldest commit that waits; zero for none. No two commits share one.
@@ -27,4 +29,20 @@ func (s *server) killQuery(ses *session, id string, out *answer) {
 	}
 	s.waiting, s.noTx, s.data.loggedAt = s.waiting[1:], s.noTx+1, s.c.w.now
 	c.w.done(s.c.servers[by])
+}
+
+// commitEmpty is a monitor's empty transaction on MySQL, which is skipped if its GTID is taken.
+func (s *server) commitEmpty(ses *session, sql string, out *answer) (time.Duration, func()) {
+	if !ses.repeats {
+		s.c.check.statement(s, ses, sql)
+		s.logf("%s: %s", ses.owner, sql)
+		if !s.readOnly && strings.HasSuffix(sql, "'"+setOf(s.nextGTID()).String()+"')") {
+			ses.lastWrite = &write{c: s.c, from: ses.of, sent: s.c.w.now, empty: true}
+			s.commit(ses.lastWrite)
+		}
+	}
+	if slices.ContainsFunc(s.waiting, func(c *commit) bool { return c.w == ses.lastWrite }) {
+		return 100 * time.Millisecond, func() { out.again = true }
+	}
+	return 0, nil
 }

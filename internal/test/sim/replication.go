@@ -120,7 +120,7 @@ func (l *source) try(epoch int) {
 	l.afterSearch(func() {
 		l.pump()
 		l.beat(l.epoch)
-		if l.semi && cursor > 0 && !s.c.forgetsAcks {
+		if l.semi && cursor > 0 && s.c.opt.Pool == 0 {
 			l.acknowledge(cursor - 1) // what it asks to go on from is what it has
 		}
 	})

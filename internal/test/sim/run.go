@@ -43,8 +43,9 @@ type Result struct {
 
 // Expand makes the script of a seed.
 func Expand(seed uint64) Script {
-	o := expand(seed).withDurability(seed).withUse(seed).withSites(seed).withFilter(seed)
-	drawn := slices.Concat(draw(seed, o), trials(seed, o), largeCommits(seed, o), lateStatements(seed, o), brakes(seed, o))
+	o := expand(seed).withDurability(seed).withUse(seed).withSites(seed).withFilter(seed).withPools(seed)
+	drawn := slices.Concat(draw(seed, o), trials(seed, o), largeCommits(seed, o), lateStatements(seed, o), brakes(seed, o),
+		lostAcknowledgements(seed, o))
 	return Script{Seed: seed, Options: o, Faults: drawn}
 }
 

@@ -170,6 +170,8 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 	switch {
 	case s.backup != nil && needsWriteLock(sql):
 		return s.awaitWriteLock(sql, out)
+	case strings.HasPrefix(sql, "SET GTID_NEXT=IF("):
+		return s.commitEmpty(ses, sql, out)
 	case s.c.opt.MySQL && s.mysqlStatement(ses, sql, out):
 		return 0, nil
 	case sql == readLock:

@@ -130,7 +130,8 @@ func (a *Acks) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
 		return
 	}
 	text := "receive none, although semi-sync replicas are connected to it"
-	remedy := "kill the server (kill -9) so that a replica with all acknowledged writes is promoted"
+	remedy := "check the network from the replicas to " + a.server + "; the monitor releases the commits that a replica has received. " +
+		"If they still wait after two minutes, see docs/runbooks/no-failover.md#all-commits-hang"
 	switch {
 	case a.searching:
 		text = "it is searching its binary log for the position of a replica"

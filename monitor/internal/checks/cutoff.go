@@ -20,7 +20,7 @@ func (g *progress) cutOff(s *snapshot.Snapshot, i int) bool {
 	complete, lacking := 0, 0
 	for _, j := range listeners(s, i) {
 		if link := topology.LinkTo(s.Servers, s.Graph, i, j); link.IO == "Yes" && !lacksCommit(link, p) {
-			complete++ // only its acknowledgement was lost, and the next commit ends the wait
+			complete++ // only its acknowledgement was lost, which a repair requests again
 		} else {
 			lacking++
 		}

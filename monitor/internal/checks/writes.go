@@ -50,8 +50,9 @@ type Writes struct {
 	// excused is set if progress explained why the last probe timed out.
 	excused bool
 	// next spaces out the probes, because the end of one triggers a tick.
-	next      time.Duration
-	isolation isolation
+	next       time.Duration
+	isolation  isolation
+	unreleased unreleased
 }
 
 // probeResult is the outcome of a write probe. examined is set once the server has been asked for the cause.
@@ -81,6 +82,7 @@ func (c *Checks) ProbeWrites(ctx context.Context, fleet *executor.Fleet, s *snap
 		*w = Writes{server: p.Name}
 	}
 	c.watchReplicas(ctx, fleet, s, moving)
+	w.unreleased.observe(s, i, c.Acks.Stuck(p.Name))
 	if w.failures > 0 && c.busy.work.excuses(w.storage) {
 		w.excuse()
 	}
@@ -116,8 +118,13 @@ func (c *Checks) finishProbe(ctx context.Context, fleet *executor.Fleet, s *snap
 	p, i := s.Current()
 	select {
 	case result := <-w.done:
-		if result.err == nil && c.busy.cutOff(s, i) && c.Acks.Stuck(p.Name) {
+		switch {
+		case result.err == nil && c.busy.cutOff(s, i) && c.Acks.Stuck(p.Name):
 			result.err = errCutOff
+		case result.err == nil && w.unreleased.overdue(s):
+			result.err = errUnreleased
+		case errors.Is(result.err, errUnreleased) && result.wait != waitsForReplicas:
+			result.err = nil // the process list is newer than the counters
 		}
 		if !result.examined && !fleet.Lacks(ability.Side) && mayBeHarmless(p, result.err) {
 			w.examine(ctx, c.env, fleet, s, result.err)

@@ -3,6 +3,7 @@ package repair
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -16,6 +17,8 @@ const (
 	// maxReleases is more than the commit groups that can wait at once. If commits still wait after that, replicas
 	// acknowledge nothing at all, and the write probe must be able to find that out.
 	maxReleases = 4
+	// releasePause then leaves time for a failover. It doubles, because each futile attempt leaves a session on MySQL.
+	releasePause = time.Minute
 )
 
 // waitingCommit finds a client that waits for an acknowledgement, and only then reads the position, which therefore
@@ -24,29 +27,51 @@ const waitingCommit = "SET @lockstep_waiting=(SELECT MIN(QUERY_ID) FROM informat
 	" WHERE USER<>'system user' AND STATE LIKE 'Waiting for semi-sync ACK%');" +
 	"SELECT @lockstep_waiting AS query_id, @@global.gtid_binlog_pos AS position"
 
-// releaseCommits ends the wait of commits whose acknowledgements were lost with a connection. A MariaDB replica that
-// reconnects does not repeat them, and the waiting commits keep later ones out of the binary log. KILL QUERY confirms
-// the waiting group to its clients, so it is sent only if a semi-sync replica has received all that is logged.
+// releaseCommits ends the wait of commits whose acknowledgements were lost with a connection. A replica that reconnects
+// does not repeat them. A later commit would get a new one, but all clients may be waiting, and on MariaDB two waiting
+// groups keep later ones out of the binary log.
 var releaseCommits = &Rule{
-	Name:     releaseCommitsName,
-	Resolved: func(in *Input, _ *topology.Server) bool { return !in.CommitsWaiting },
+	Name: releaseCommitsName, Resolved: releasesStartAnew,
 	Plan: func(in *Input) []Fix {
 		p, primary := in.Current()
 		switch {
 		case p == nil || !in.CommitsWaiting || in.Operating || in.Previous == nil:
 			return nil
-		case p.Flavor != topology.MariaDB || !p.SemiSync.Blocks() || (!p.Up() && p.Evidence != topology.WriteFailed):
+		case !p.SemiSync.Blocks() || (!p.Up() && p.Evidence != topology.WriteFailed):
 			return nil
-		case !p.BinlogPos.Equal(in.Previous[primary].BinlogPos) || in.Attempts.of(releaseCommitsName, p.Name).Count >= maxReleases:
+		case !p.BinlogPos.Equal(in.Previous[primary].BinlogPos) || releasesPause(in.Attempts.of(releaseCommitsName, p.Name), in.Now):
 			return nil
 		case in.Primary.Unverified && !p.Durability.KeepsBinlogEnd():
 			return nil // a replica may show a lost transaction whose GTID the waiting commit has reused
-		case acknowledgerWith(in, primary, p.BinlogPos) == "":
-			return nil
+		case p.Flavor == topology.MySQL:
+			return releaseByCommit(in, primary)
 		}
-		return []Fix{{Call: in.call(p, waitingCommit), Retry: in.Timing.Interval / 2,
-			Then: func(row sqlrows.Row) []Fix { return release(in, primary, row) }}}
+		return releaseByKill(in, primary)
 	},
+}
+
+func releasesPause(past Attempt, now time.Duration) bool {
+	return past.Count >= maxReleases && now < past.retryAt+releasePause<<min(past.Count-maxReleases, 10)
+}
+
+// releasesStartAnew reports whether the wait has ended, or the connections over which the attempts have failed. A busy
+// primary always has a commit that waits, so it is enough that it commits well after the last attempt.
+func releasesStartAnew(in *Input, sv *topology.Server) bool {
+	i := in.Index(sv.Name)
+	unaided := in.Now > in.Attempts.of(releaseCommitsName, sv.Name).retryAt+in.Timing.Settle
+	commits := unaided && in.Previous != nil && !sv.BinlogPos.Equal(in.Previous[i].BinlogPos)
+	return !in.CommitsWaiting || commits || len(topology.Acknowledgers(in.Servers, in.Graph, i)) < sv.SemiSync.Acknowledgements()
+}
+
+// releaseByKill is for MariaDB. KILL QUERY confirms the waiting group to its clients, so it is sent only if a semi-sync
+// replica has received all that is logged.
+func releaseByKill(in *Input, primary int) []Fix {
+	p := &in.Servers[primary]
+	if acknowledgerWith(in, primary, p.BinlogPos) == "" {
+		return nil
+	}
+	return []Fix{{Call: in.call(p, waitingCommit), Retry: in.Timing.Interval / 2,
+		Then: func(row sqlrows.Row) []Fix { return release(in, primary, row) }}}
 }
 
 // release follows the answer to waitingCommit. The query ID keeps the KILL from reaching a later commit.

@@ -3,6 +3,7 @@ package repair
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -70,14 +71,78 @@ func TestCommitsAreReleasedOnlyIfAReplicaHasThem(t *testing.T) {
 }
 
 func TestReleasesDoNotHideAPrimaryThatGetsNoAcknowledgements(t *testing.T) {
-	in := healthy()
-	acknowledgementLost(in)
-	for range maxReleases {
-		in.Attempts.Record(releaseCommits, releaseCommits.Plan(in)[0], 0, operation.Answer{}, sqlrows.Row{})
+	logs := func(in *Input) { in.Previous[0].BinlogPos = at("0-1-8,1-1-4") }
+	for name, x := range map[string]struct {
+		attempts  int
+		after     time.Duration
+		meanwhile func(*Input)
+		resumes   bool
+	}{
+		"nothing has changed":      {maxReleases, releasePause, func(*Input) {}, false},
+		"the pause has passed":     {maxReleases, 2 * releasePause, func(*Input) {}, true},
+		"the pause has doubled":    {maxReleases + 1, 2 * releasePause, func(*Input) {}, false},
+		"the wait has ended":       {maxReleases, 2 * time.Second, func(in *Input) { in.CommitsWaiting = false }, true},
+		"the replica reconnects":   {maxReleases, 2 * time.Second, func(in *Input) { connecting(in, 0) }, true},
+		"a release lets it log":    {maxReleases, 2 * time.Second, logs, false},
+		"it logs without any help": {maxReleases, releasePause / 2, logs, true},
+	} {
+		in := healthy()
+		acknowledgementLost(in)
+		fix := releaseCommits.Plan(in)[0]
+		for range x.attempts {
+			in.Attempts.Record(releaseCommits, fix, in.Now, operation.Answer{}, sqlrows.Row{})
+		}
+		in.Now += x.after
+		x.meanwhile(in)
+		due(in)
+		in.Servers[1].Replication[0].IO = "Yes"
+		acknowledgementLost(in)
+		require.Equal(t, x.resumes, slices.Contains(due(in), "release_commits s1"), name)
 	}
-	require.Empty(t, due(in))
-	in.CommitsWaiting = false
-	require.Empty(t, due(in))
-	in.CommitsWaiting = true
-	require.Equal(t, []string{"release_commits s1"}, due(in))
+}
+
+func TestWhenAnEmptyTransactionIsCommitted(t *testing.T) {
+	const uuid = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
+	set := func(numbers string) gtid.Set {
+		s, err := gtid.ParseSet(uuid + ":" + numbers)
+		require.NoError(t, err)
+		return s
+	}
+	for name, x := range map[string]struct {
+		change  func(*Input)
+		waiting string
+		sent    bool
+	}{
+		"a replica has all":   {func(*Input) {}, "1", true},
+		"the wait has ended":  {func(*Input) {}, "0", false},
+		"it lacks a commit":   {func(in *Input) { in.Servers[1].Replication[0].Received = gtid.PositionOfSet(set("1-8")) }, "1", false},
+		"it is disconnected":  {func(in *Input) { connecting(in, 2003) }, "1", false},
+		"two are needed":      {func(in *Input) { in.Servers[0].SemiSync.WaitCount = 2 }, "1", false},
+		"clients are logging": {func(in *Input) { in.Previous[0].Committing = set("8") }, "1", false},
+		"it is read-only":     {func(in *Input) { in.Servers[0].ReadOnly = topology.Yes }, "1", false},
+		"the monitor watches": {func(in *Input) { in.Policy = &operation.Policy{} }, "1", false},
+		"it has restarted": {func(in *Input) {
+			in.Servers[1].Replication[0].Received, in.Servers[1].BinlogState = gtid.Position{}, gtid.StateOfSet(set("1-9"))
+		}, "1", true},
+	} {
+		in := healthy()
+		acknowledgementLost(in)
+		p := &in.Servers[0]
+		p.UUID, _ = gtid.ParseUUID(uuid)
+		p.Flavor, p.BinlogState, p.Committing = topology.MySQL, gtid.StateOfSet(set("1-7")), set("8-9")
+		in.Servers[1].Replication[0].Received = gtid.PositionOfSet(set("1-9"))
+		in.Previous = slices.Clone(in.Servers)
+		x.change(in)
+		answer := sqlrows.Table{Columns: []string{"Value"}, Rows: [][]*string{{&x.waiting}}}
+		var sent, want []string
+		for _, f := range releaseCommits.Plan(in) {
+			for _, commit := range f.Then(answer.Row(0)) {
+				sent = append(sent, commit.Call.SQL)
+			}
+		}
+		if x.sent {
+			want = []string{"SET GTID_NEXT=IF(@@global.read_only,'AUTOMATIC','" + uuid + ":10');COMMIT"}
+		}
+		require.Equal(t, want, sent, name)
+	}
 }

@@ -19,10 +19,7 @@ var disableReplicaSemiSync = &Rule{
 	Resolved: func(_ *Input, sv *topology.Server) bool { return sv.Up() && !sv.SemiSync.PrimaryOn },
 }
 
-// freesAppliers is false for the zero policy, which lets a monitor change nothing.
-func freesAppliers(in *Input) bool {
-	return !in.Policy.LeaveSemiSync && (in.guardsReplicas() || in.Policy.ReplicationUser != "")
-}
+func freesAppliers(in *Input) bool { return !in.Policy.LeaveSemiSync && in.changesServers() }
 
 func planReplicaSemiSync(in *Input) (fixes []Fix) {
 	if !freesAppliers(in) {

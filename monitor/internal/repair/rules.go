@@ -130,6 +130,9 @@ func (in *Input) rejoinsServer(name string) bool {
 // guardsReplicas reports whether servers other than the primary are kept read-only. A pause does not suspend that.
 func (in *Input) guardsReplicas() bool { return in.Policy.AutoRejoin || in.Policy.EnforceReadOnly }
 
+// changesServers is false for the zero policy, which lets a monitor change nothing.
+func (in *Input) changesServers() bool { return in.guardsReplicas() || in.Policy.ReplicationUser != "" }
+
 // available reports whether a server answers and neither an operator nor an operation is working on it.
 func (in *Input) available(sv *topology.Server) bool {
 	return sv.Up() && !sv.Maintenance && sv.SameAs == "" && !slices.Contains(in.Joining, sv.Name)

@@ -37,6 +37,12 @@ var busyMutants = []mutant{
 	{"only a connected semi-sync replica justifies a release", test{repair, "TestCommitsAreReleasedOnlyIfAReplicaHasThem"}, []edit{
 		{lostAcks, "topology.Acknowledgers(in.Servers, in.Graph, primary)", "in.Graph.Replicas(primary, false)"},
 	}},
+	{"a full pool on MySQL is released", test{sim, "TestFullPoolsAreReleased"}, []edit{
+		{lostAcks, "return releaseByCommit(in, primary)", "return nil"},
+	}},
+	{"a primary whose commits cannot be released is replaced", test{sim, "TestPrimaryWhoseCommitsCannotBeReleasedIsReplaced"}, []edit{
+		{"monitor/internal/checks/unreleased.go", "return u.since != 0 &&", "return false &&"},
+	}},
 	{"no promotion while a replica can acknowledge", test{operation, "TestNoPromotionBesideAnAcknowledger"}, []edit{
 		{"monitor/operation/plan_failover_relaylog.go", ", f.noAcknowledger)", ")"},
 	}},

@@ -127,7 +127,6 @@ func (r *releaser) round() error {
 	if err != nil || !r.blocked(parseSessions(results[1])) {
 		return err
 	}
-	enabled := "GLOBAL " + r.Server.SemiSync.Prefix() + "enabled"
 	for list := parseSessions(results[2]); r.blocked(list) && !killWouldConfirm(&r.Server, list); {
 		if err := r.disconnect(list); err != nil || !slices.ContainsFunc(list, session.waitsForAcknowledgement) {
 			return err
@@ -135,12 +134,17 @@ func (r *releaser) round() error {
 		if err := r.open(list); err != nil {
 			return err
 		}
-		// A session that wakes up too late waits again.
-		if list, err = sessionsAfter(r.control, r.Guard, "SET "+enabled+"=0, "+enabled+"=1", pause); err != nil {
+		if list, err = r.endWaits(r.control); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// endWaits returns the sessions afterwards. One that wakes up too late waits again.
+func (r *releaser) endWaits(c *wire.Conn) ([]session, error) {
+	enabled := "GLOBAL " + r.Server.SemiSync.Prefix() + "enabled"
+	return sessionsAfter(c, r.Guard, "SET "+enabled+"=0, "+enabled+"=1", pause)
 }
 
 // killWouldConfirm reports whether commits are on their way to the binary log of a MariaDB server, and no waiting commit holds them
@@ -195,6 +199,13 @@ func (r *releaser) seal() error {
 	}
 	if err := r.disconnect(list); err != nil {
 		return err
+	}
+	// On MySQL the lock does not wait for an empty transaction. The barrier's own connection proves that the lock is still held.
+	emptyCommit := func(s session) bool { return r.Server.Flavor == topology.MySQL && r.closed[s.ID] && s.commits() }
+	for slices.ContainsFunc(list, emptyCommit) {
+		if list, err = r.endWaits(r.barrier); err != nil {
+			return err
+		}
 	}
 	// A killed session that still queues would get its lock, and a privileged one would commit.
 	queues := func(s session) bool { return r.closed[s.ID] && s.queuesForReadLock() }

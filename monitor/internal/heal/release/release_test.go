@@ -190,6 +190,26 @@ func TestNoClientIsToldOfSuccess(t *testing.T) {
 	}
 }
 
+// Neither the read lock nor read_only waits for an empty transaction.
+func TestEmptyCommitsAreEnded(t *testing.T) {
+	t.Parallel()
+	s := newLonely(t, testdb.MySQL)
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
+	defer cancel()
+	t.Cleanup(func() { _ = s.Kill() })
+	for n := range 3 {
+		id := fmt.Sprintf("%s:%d", s.MustQuery(t, "SELECT @@server_uuid"), 1000+n)
+		go func() { _ = s.Exec(ctx, "SET GTID_NEXT='"+id+"'", "COMMIT") }()
+	}
+	suite.Eventually(t, func(t testing.TB) bool {
+		return s.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO='COMMIT'") == "3" && s.waiter(t) != "0"
+	}, limit, 10*time.Millisecond)
+	sealed, err := Run(ctx, s.order)
+	require.NoError(t, err)
+	require.Contains(t, sealed, "1000-1002")
+	require.Equal(suite.Safety(t), "1 1", s.MustQuery(t, "SELECT CONCAT(@@read_only+0, ' ', @@rpl_semi_sync_source_enabled+0)"))
+}
+
 // The obvious way confirms commits, so the test above can fail. Afterwards a checked release refuses.
 func TestEndingTheWaitFirstConfirms(t *testing.T) {
 	t.Parallel()

@@ -1,0 +1,45 @@
+package repair
+
+import (
+	"fmt"
+
+	"github.com/rs/zerolog"
+
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// releaseByCommit logs an empty transaction on a MySQL primary. Its acknowledgement covers all earlier commits, so the
+// server itself decides what is confirmed.
+func releaseByCommit(in *Input, primary int) []Fix {
+	p := &in.Servers[primary]
+	standsStill := p.Committing.Equal(in.Previous[primary].Committing)
+	if !in.changesServers() || p.ReadOnly != topology.No || !standsStill || !acks.Owed(in.Servers, in.Graph, primary) {
+		return nil
+	}
+	return []Fix{{Call: in.call(p, dialect.Of(*p).WaitingCommits()), Retry: in.Timing.Timeout, Then: func(row sqlrows.Row) []Fix {
+		if waiting, _, _ := row.Uint("Value"); waiting == 0 {
+			return nil
+		}
+		return []Fix{commitEmpty(in, p)}
+	}}}
+}
+
+// commitEmpty uses the GTID that the next commit would get, so the server skips the transaction if a client has committed
+// since the probe. read_only does not stop an empty transaction, and without a GTID nothing is logged.
+func commitEmpty(in *Input, p *topology.Server) Fix {
+	next := uint64(1)
+	if used := acks.OwnLogged(p).Intervals(gtid.TSID{UUID: p.UUID}); len(used) > 0 {
+		next = used[len(used)-1].Last + 1
+	}
+	id := fmt.Sprintf("%s:%d", p.UUID, next)
+	call := in.call(p, "SET GTID_NEXT=IF(@@global.read_only,'AUTOMATIC','"+id+"')", "COMMIT")
+	call.Aside, call.Patience = true, in.Timing.Interval/4 // it may have to wait like the others
+	return Fix{Call: call, Log: Log{
+		Event: "commits_released", Message: "commits waited for a lost acknowledgement, and an empty transaction has requested a new one",
+		Fields: func(e *zerolog.Event) { e.Str("gtid", id) },
+	}}
+}
