@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // loseAcknowledgements disconnects the replicas after two commits were sent to them and before they could reply.
@@ -55,4 +56,24 @@ func TestPrimaryThatLostAcknowledgementsIsKept(t *testing.T) {
 	for _, s := range c.Servers {
 		require.Equal(suite.Safety(t), "3", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	}
+}
+
+// The empty transaction of a release can be the only commit that waits on a former primary. read_only does not wait for it.
+func TestEmptyTransactionOnAFormerPrimaryIsFlashedBack(t *testing.T) {
+	suite.Extended(t) // slow
+	t.Parallel()
+	h := newFlashback(t, testdb.MySQL, true)
+	p := h.Primary()
+	id := p.MustQuery(t, "SELECT @@server_uuid") + ":1000"
+	client := mustConnect(t, p, testdb.RootUser)
+	client.exec("SET GTID_NEXT='" + id + "'")
+	require.NoError(t, p.Freeze())
+	until(t, h.m, healLimit, "both replicas have left s1", func(v monitor.View) bool {
+		return replicates("s3", "s2")(v) || replicates("s2", "s3")(v)
+	})
+	go func() { _, _ = client.conn.ExecContext(t.Context(), "COMMIT") }()
+	require.NoError(t, p.Thaw())
+	h.finished(t, operation.Flashback)
+	until(t, h.m, healLimit, "s1 has rejoined", func(v monitor.View) bool { return replicates("s1", "s2")(v) || replicates("s1", "s3")(v) })
+	require.Equal(suite.Safety(t), "0", p.MustQuery(t, "SELECT GTID_SUBSET('"+id+"', @@global.gtid_executed)"))
 }

@@ -35,7 +35,7 @@ var releaseCommits = &Rule{
 	Plan: func(in *Input) []Fix {
 		p, primary := in.Current()
 		switch {
-		case p == nil || !in.CommitsWaiting || in.Operating || in.Previous == nil:
+		case p == nil || !commitsMayWait(in, p) || in.Operating || in.Previous == nil:
 			return nil
 		case !p.SemiSync.Blocks() || (!p.Up() && p.Evidence != topology.WriteFailed):
 			return nil
@@ -54,13 +54,18 @@ func releasesPause(past Attempt, now time.Duration) bool {
 	return past.Count >= maxReleases && now < past.retryAt+releasePause<<min(past.Count-maxReleases, 10)
 }
 
-// releasesStartAnew reports whether the wait has ended, or the connections over which the attempts have failed. A busy
-// primary always has a commit that waits, so it is enough that it commits well after the last attempt.
+func commitsMayWait(in *Input, p *topology.Server) bool {
+	return in.CommitsWaiting || !p.Committing.ForUUID(p.UUID).IsEmpty()
+}
+
+// releasesStartAnew reports whether the wait has ended. A busy primary always has a commit that waits, so it is enough that
+// it commits well after the last attempt. On MariaDB, where an attempt leaves nothing behind, new connections count too.
 func releasesStartAnew(in *Input, sv *topology.Server) bool {
 	i := in.Index(sv.Name)
 	unaided := in.Now > in.Attempts.of(releaseCommitsName, sv.Name).retryAt+in.Timing.Settle
 	commits := unaided && in.Previous != nil && !sv.BinlogPos.Equal(in.Previous[i].BinlogPos)
-	return !in.CommitsWaiting || commits || len(topology.Acknowledgers(in.Servers, in.Graph, i)) < sv.SemiSync.Acknowledgements()
+	disconnected := sv.Flavor == topology.MariaDB && len(topology.Acknowledgers(in.Servers, in.Graph, i)) == 0
+	return !commitsMayWait(in, sv) || commits || disconnected
 }
 
 // releaseByKill is for MariaDB. KILL QUERY confirms the waiting group to its clients, so it is sent only if a semi-sync

@@ -2,6 +2,7 @@ package repair
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/rs/zerolog"
 
@@ -20,12 +21,27 @@ func releaseByCommit(in *Input, primary int) []Fix {
 	if !in.changesServers() || p.ReadOnly != topology.No || !standsStill || !acks.Owed(in.Servers, in.Graph, primary) {
 		return nil
 	}
+	// Over a dead link the transaction would stay on the primary alone. Heartbeats can be rare, so a primary that is about to be
+	// replaced gets an attempt without one.
+	if p.Up() && !heardFrom(in, primary) {
+		return nil
+	}
 	return []Fix{{Call: in.call(p, dialect.Of(*p).WaitingCommits()), Retry: in.Timing.Timeout, Then: func(row sqlrows.Row) []Fix {
 		if waiting, _, _ := row.Uint("Value"); waiting == 0 {
 			return nil
 		}
 		return []Fix{commitEmpty(in, p)}
 	}}}
+}
+
+// heardFrom reports whether a semi-sync replica has got a heartbeat since the last tick, or shows no heartbeats at all. The
+// primary sends one as soon as a replica has reconnected.
+func heardFrom(in *Input, primary int) bool {
+	return slices.ContainsFunc(topology.Acknowledgers(in.Servers, in.Graph, primary), func(i int) bool {
+		link := topology.LinkTo(in.Servers, in.Graph, primary, i)
+		unchanged := func(was topology.Replication) bool { return was.Name == link.Name && was.Heartbeats == link.Heartbeats }
+		return link.Heartbeats == 0 || !slices.ContainsFunc(in.Previous[i].Replication, unchanged)
+	})
 }
 
 // commitEmpty uses the GTID that the next commit would get, so the server skips the transaction if a client has committed

@@ -108,6 +108,12 @@ func TestWhenAnEmptyTransactionIsCommitted(t *testing.T) {
 		require.NoError(t, err)
 		return s
 	}
+	heartbeats := func(before, now uint64) func(*Input) {
+		return func(in *Input) {
+			in.Previous[1].Replication = slices.Clone(in.Servers[1].Replication)
+			in.Previous[1].Replication[0].Heartbeats, in.Servers[1].Replication[0].Heartbeats = before, now
+		}
+	}
 	for name, x := range map[string]struct {
 		change  func(*Input)
 		waiting string
@@ -121,6 +127,10 @@ func TestWhenAnEmptyTransactionIsCommitted(t *testing.T) {
 		"clients are logging": {func(in *Input) { in.Previous[0].Committing = set("8") }, "1", false},
 		"it is read-only":     {func(in *Input) { in.Servers[0].ReadOnly = topology.Yes }, "1", false},
 		"the monitor watches": {func(in *Input) { in.Policy = &operation.Policy{} }, "1", false},
+		"the link is silent":  {heartbeats(5, 5), "1", false},
+		"a heartbeat arrives": {heartbeats(5, 6), "1", true},
+		"the last chance":     {func(in *Input) { heartbeats(5, 5)(in); in.Servers[0].Evidence = topology.WriteFailed }, "1", true},
+		"no counter is read":  {func(in *Input) { in.CommitsWaiting = false }, "1", true},
 		"it has restarted": {func(in *Input) {
 			in.Servers[1].Replication[0].Received, in.Servers[1].BinlogState = gtid.Position{}, gtid.StateOfSet(set("1-9"))
 		}, "1", true},

@@ -88,6 +88,7 @@ func (r *releaser) run(ctx context.Context) (err error) {
 	if err := <-granted; err != nil {
 		return fmt.Errorf("new writes could not be blocked: %w", err)
 	}
+	r.locked = true
 	if err = r.seal(); err == nil {
 		r.control.Keep()
 	}
@@ -116,7 +117,9 @@ type releaser struct {
 	// closed are the sessions that were killed here. The process list shows a KILL QUERY in the same way.
 	closed map[uint64]bool
 	// opened is true once a wait has been ended.
-	opened   bool
+	opened bool
+	// locked is true once the read lock has been granted.
+	locked   bool
 	sealedAt string
 }
 
@@ -160,7 +163,7 @@ func (r *releaser) blocked(list []session) bool {
 }
 
 func (r *releaser) checkBlocked(list []session) error {
-	if !r.blocked(list) {
+	if !r.locked && !r.blocked(list) {
 		return errors.New("new writes are no longer blocked")
 	}
 	return nil
@@ -200,12 +203,8 @@ func (r *releaser) seal() error {
 	if err := r.disconnect(list); err != nil {
 		return err
 	}
-	// On MySQL the lock does not wait for an empty transaction. The barrier's own connection proves that the lock is still held.
-	emptyCommit := func(s session) bool { return r.Server.Flavor == topology.MySQL && r.closed[s.ID] && s.commits() }
-	for slices.ContainsFunc(list, emptyCommit) {
-		if list, err = r.endWaits(r.barrier); err != nil {
-			return err
-		}
+	if list, err = r.endEmptyCommits(list); err != nil {
+		return err
 	}
 	// A killed session that still queues would get its lock, and a privileged one would commit.
 	queues := func(s session) bool { return r.closed[s.ID] && s.queuesForReadLock() }
@@ -219,6 +218,20 @@ func (r *releaser) seal() error {
 		r.sealedAt, err = results[0].GetString(0, 0)
 	}
 	return err
+}
+
+// endEmptyCommits ends the empty transactions of a MySQL server, for which neither the lock nor read_only has waited.
+func (r *releaser) endEmptyCommits(list []session) (_ []session, err error) {
+	commits := func(s session) bool { return r.closed[s.ID] && s.commits() }
+	for r.Server.Flavor == topology.MySQL && slices.ContainsFunc(list, commits) {
+		if err := r.open(list); err != nil {
+			return nil, err
+		}
+		if list, err = r.endWaits(r.barrier); err != nil { // that connection fails if the lock is lost
+			return nil, err
+		}
+	}
+	return list, nil
 }
 
 // check fails unless the guard and Order.Committed hold.

@@ -204,9 +204,14 @@ func TestEmptyCommitsAreEnded(t *testing.T) {
 	suite.Eventually(t, func(t testing.TB) bool {
 		return s.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO='COMMIT'") == "3" && s.waiter(t) != "0"
 	}, limit, 10*time.Millisecond)
+	var recorded Orphans
+	committed, err := Committed(ctx, s.order.Login)
+	require.NoError(t, err)
+	s.order.Committed, s.order.Record = committed, func(o Orphans) { recorded = o }
 	sealed, err := Run(ctx, s.order)
 	require.NoError(t, err)
 	require.Contains(t, sealed, "1000-1002")
+	require.Contains(t, recorded.Committed, "1000-1002")
 	require.Equal(suite.Safety(t), "1 1", s.MustQuery(t, "SELECT CONCAT(@@read_only+0, ' ', @@rpl_semi_sync_source_enabled+0)"))
 }
 
