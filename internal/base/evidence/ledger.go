@@ -191,7 +191,9 @@ func (s *entry) emptied(sv *topology.Server, channel, link *topology.Replication
 		// A server that has been watched all along has merely been repointed.
 		return channel.RelayLogEmpty && (!s.last.EverSeen || s.away != nil)
 	}
-	return link.RelayLogEmpty && !s.link.RelayLogEmpty || gtid.Backlog(s.link.Received, progress(sv, link)) > 0
+	// A relay log that was empty in the last answer too can have been filled in between.
+	mayHaveHeld := !s.link.RelayLogEmpty || s.away != nil || gtid.Backlog(link.Received, s.link.Received) > 0
+	return link.RelayLogEmpty && mayHaveHeld || gtid.Backlog(s.link.Received, progress(sv, link)) > 0
 }
 
 // accountedFor reports whether all that the server had received before this tick is known.

@@ -2,6 +2,7 @@ package evidence
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -224,5 +225,28 @@ func TestReplicaMayReturnBesideAnUnreadablePrimary(t *testing.T) {
 			e(w)
 		}
 		require.Equal(t, bounded, w.Gaps(w.servers, "s1", Epoch{})["s3"].Cause == Bounded, later)
+	}
+}
+
+func TestRelayLogThatIsFoundEmptyTwice(t *testing.T) {
+	dies, vanishes, returns := primaryIs(topology.Refused), replicaIs(topology.TimedOut), replicaIs(topology.Answered)
+	appliesSome := func(w *world) {
+		w.servers[2].CurrentPos = at(12)
+		w.change(2, func(r *topology.Replication) { r.Received = at(12) })
+	}
+	for name, x := range map[string]struct {
+		events []event
+		cause  Cause
+	}{
+		"watched all along":             {[]event{dies}, Bounded},
+		"unseen while the primary ran":  {[]event{vanishes, tick, logs(20), tick, dies, tick, returns}, Discarded},
+		"unseen after the primary died": {[]event{dies, tick, vanishes, tick, returns}, Bounded},
+		"connected between two probes":  {[]event{appliesSome, dies}, Discarded},
+	} {
+		w := newWorld()
+		for _, e := range slices.Concat([]event{tick, stopsAndStarts, tick, tick}, x.events, []event{tick}) {
+			e(w)
+		}
+		require.Equal(t, x.cause, w.Gaps(w.servers, "s1", Epoch{})["s3"].Cause, name)
 	}
 }

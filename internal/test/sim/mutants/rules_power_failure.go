@@ -11,6 +11,9 @@ var powerFailureMutants = []mutant{
 	{"restarted replication threads lose the relay log", test{evidence, "TestGaps"}, []edit{
 		{"internal/base/evidence/ledger.go", "case s.emptied(sv, channel, link):", "case false:"},
 	}},
+	{"an empty relay log may have been filled unseen", test{evidence, "TestRelayLogThatIsFoundEmptyTwice"}, []edit{
+		{"internal/base/evidence/ledger.go", "!s.link.RelayLogEmpty || s.away != nil", "!s.link.RelayLogEmpty"},
+	}},
 	{"a new monitor needs proof that a replica caught up", test{evidence, "TestGaps"}, []edit{
 		{"internal/base/evidence/ledger.go", "return Unproven, started", "return Bounded, started"},
 	}},
