@@ -2,6 +2,7 @@ package runner
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
@@ -14,14 +15,40 @@ import (
 // Intend stores the intent of a plan that moves the primary.
 func (s servers) Intend(ctx context.Context, plan operation.Plan, in reconcile.Intent, stops reconcile.Stops) {
 	s.runner.recordReplaced(in)
-	s.Store.Intent.Declare(in, plan, s.Snapshot.Servers)
-	s.Store.Stops.Set(s.Store.State().Stops.With(stops))
 	wait := s.Env.Timing.Interval / 4
-	if move, ok := moveOf(plan); ok {
-		s.Store.Move.Set(move)
-		wait = s.patientWait()
-	}
+	s.runner.declared.retract = s.Store.Tentatively(func() {
+		s.Store.Intent.Declare(in, plan, s.Snapshot.Servers)
+		s.Store.Stops.Set(s.Store.State().Stops.With(stops))
+		if move, ok := moveOf(plan); ok {
+			s.Store.Move.Set(move)
+			wait = s.patientWait()
+		}
+	})
 	s.Store.Write(ctx, s.Executor, wait)
+}
+
+// declaration is what the last move of the primary has announced in the state table.
+type declaration struct {
+	retract func()
+	// acted is true once a statement may have changed a server.
+	acted bool
+}
+
+// Execute notes whether an operation may have changed a server.
+func (s servers) Execute(ctx context.Context, calls []operation.Call) []operation.Answer {
+	if slices.ContainsFunc(calls, func(c operation.Call) bool { return !c.Reads }) {
+		s.runner.declared.acted = true
+	}
+	return s.Executor.Execute(ctx, calls)
+}
+
+// retractUnused follows the end of a term. No other monitor can clear rows that were never written, so in a later term
+// they would make an operator's stop pass for that of a move which has sent nothing.
+func (r *Runner) retractUnused() {
+	if d := r.declared; d.retract != nil && !d.acted {
+		d.retract()
+	}
+	r.declared = declaration{}
 }
 
 // patientWait is how long a write may take while clients can still write.

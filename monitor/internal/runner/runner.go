@@ -53,6 +53,7 @@ type Runner struct {
 	}
 	// preempted is why the current operation has to give way to a failover; "" if it need not.
 	preempted string
+	declared  declaration
 	// restoreAt is when restoreTimeouts next visits a server in State.Stops.
 	restoreAt map[string]time.Duration
 	// idleAt is when a server in State.Stops was found without a pending replication statement.
@@ -174,7 +175,7 @@ func (r *Runner) Move(
 	if plan.Kind == operation.Failover { // otherwise the former primary takes no writes that could be acknowledged
 		r.killLingering(ctx, x, c)
 	}
-	r.current, r.preempted = r.start(x, plan, req), ""
+	r.current, r.preempted, r.declared = r.start(x, plan, req), "", declaration{}
 	if !r.outageSince.IsZero() {
 		r.current.WritesStopped(r.outageSince)
 	}
@@ -223,6 +224,7 @@ func (r *Runner) Abandon(x *executor.Executor, why string) {
 		}
 	}
 	r.collect()
+	r.retractUnused()
 }
 
 // AbandonSuperseded ends an operation whose promoted server is no longer the primary. If the primary has changed without an

@@ -13,6 +13,9 @@ var reconcileMutants = []mutant{
 	{"a server that is ahead of the new primary is not repointed", test{reconcile, "TestNext"}, []edit{
 		{reconcile + "/duty.go", "if !c.lossy && uint64(id.Server) == writer", "if false && uint64(id.Server) == writer"},
 	}},
+	{"a stop that may have been sent outlives the term", test{runner, "TestStopsOutliveATermOnlyIfSomethingWasSent"}, []edit{
+		{runner + "/intent.go", " && !d.acted", ""},
+	}},
 	{"a stopped replica with a backlog is no candidate", test{reconcile, "TestDrained"}, []edit{
 		{reconcile + "/stops.go", " && sv.Unapplied(&r) == 0", ""},
 	}},
