@@ -118,3 +118,14 @@ func TestBinaryLogNumbersContinue(t *testing.T) {
 		}
 	}
 }
+
+func TestFlashbackFollowsTheEndOfALongObstacle(t *testing.T) {
+	t.Parallel()
+	const obstacle = 150 * time.Second // the pause has grown to over five minutes by then
+	c, old, w := returningPrimary(t, func(*server) {})
+	require.True(t, c.watchUnverified(t, old, time.Minute, func() bool { return c.leader().View().Servers[0].Evidence == "answered" }))
+	c.servers[2].full = c.w.now + obstacle // the state cannot be written there
+	c.w.run(c.w.now + obstacle)
+	require.True(t, old.keeps(w))
+	require.True(t, c.watchUnverified(t, old, time.Minute, c.allHealthy))
+}

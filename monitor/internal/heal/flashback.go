@@ -41,7 +41,9 @@ type flashback struct {
 	full bool
 	// replicas is how many servers pointed to it in the last tick.
 	replicas int
-	preview  preview
+	// barred is true if the probes and the records alone were enough to refuse the last attempt.
+	barred  bool
+	preview preview
 }
 
 // noteFull ends the pause when the server is found to be full: a repair has just made room for the next attempt.
@@ -60,10 +62,25 @@ func (f *flashback) noteReplicas(n int) {
 	f.replicas = n
 }
 
+// watchBar ends the pause when an obstacle has gone that takes no query to see, such as a state table that cannot be written.
+func (h *Healer) watchBar(s *snapshot.Snapshot, name string) {
+	f := h.flashbacks[name]
+	if f == nil || s.Now >= f.retryAt || !f.barred || h.isBarred(s, name) {
+		return
+	}
+	f.retryAt, f.barred = 0, false
+}
+
+func (h *Healer) isBarred(s *snapshot.Snapshot, name string) bool {
+	r := operation.Request{Kind: operation.Flashback, To: name, Automatic: true}
+	_, err := operation.PlanFlashback(h.Cluster(s), h.Env.Policy, r, h.flashbackFacts(s, name))
+	return err != nil
+}
+
 func (f *flashback) failed(now time.Duration, problem string, final bool) {
 	f.retryAt = now + flashbackRetry<<(2*min(f.failures, 5))
 	f.failures++
-	f.problem, f.final = problem, final || f.failures > 1
+	f.problem, f.final, f.barred = problem, final || f.failures > 1, false
 }
 
 func (f *flashback) dropInspection() {
@@ -233,7 +250,7 @@ func (h *Healer) startFlashback(ctx context.Context, x *executor.Executor, name 
 		})
 	default:
 		h.flashbackFailed(name, s.Now, err.Error(), !mayPass(code))
-		f.refusal = firstRefusal(err)
+		f.refusal, f.barred = firstRefusal(err), h.isBarred(s, name)
 	}
 }
 

@@ -50,6 +50,7 @@ func (h *Healer) Act(ctx context.Context, x *executor.Executor, symptoms func(se
 	h.Store.Deposed.Review(s)
 	for i, name := range h.Env.Servers {
 		h.watchGrants(ctx, x, name)
+		h.watchBar(s, name)
 		h.continueFlashback(ctx, x, i)
 		h.recordFlashback(s, name)
 		if _, deposed := h.Store.State().Deposed[name]; !deposed {
