@@ -50,3 +50,13 @@ func (b Boot) RanAtRecord(at time.Duration) bool { return b.RanAt(at - recordErr
 func (b Boot) StartedAfterRecord(at time.Duration) bool {
 	return b.known && b.started-startError > at+recordError
 }
+
+// RecordableBefore returns the instant to store for a run that was seen at seenAt. It is early enough for StartedAfterRecord to
+// show a restart just after seenAt, unless the run is so young that its own start could then pass for one.
+func (b Boot) RecordableBefore(seenAt time.Duration) time.Duration {
+	const margin = 2*(startError+recordError) + time.Second
+	if b.RanAt(seenAt - 2*margin) {
+		return seenAt - margin
+	}
+	return seenAt
+}

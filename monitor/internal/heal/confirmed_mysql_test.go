@@ -2,6 +2,7 @@ package heal
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -81,4 +82,23 @@ func TestRestartOfMySQLProvesWhatWaited(t *testing.T) {
 
 	former.StartedAt, c.healer.patients["s3"].save = snapshottest.Now, c.saved
 	require.NoError(t, c.healer.checkDiscard(t.Context(), c.x, "s3", operation.Rebuild))
+}
+
+func TestRestartJustAfterTheLastAnswer(t *testing.T) {
+	const seenAt = snapshottest.Now - 4*time.Second
+	for name, tc := range map[string]struct {
+		started, startedNow time.Duration
+		mayConfirm          bool
+	}{
+		"it restarts at once":    {seenAt - time.Minute, seenAt - time.Second, false}, // an uptime can be a second off
+		"it keeps running":       {seenAt - time.Minute, seenAt - time.Minute + time.Second, true},
+		"it had only just begun": {seenAt - 2*time.Second, seenAt - time.Second, true},
+		"it had begun a bit ago": {seenAt - 11*time.Second, seenAt - 9*time.Second, true},
+	} {
+		c, former := stuckMySQL(t, "1-6")
+		former.Evidence, former.EverSeen, former.SeenAt, former.StartedAt = topology.TimedOut, true, seenAt, tc.started
+		c.healer.Store.Primary.RecordPromotion(c.x.Snapshot.Servers, operation.Plan{Kind: operation.Failover, From: "s3", To: "s1"})
+		former.Evidence, former.ReadOnly, former.StartedAt = topology.Answered, topology.Yes, tc.startedNow
+		require.Equal(t, tc.mayConfirm, mayConfirmUnseen(former, c.healer.Store.State()), name)
+	}
 }

@@ -44,7 +44,8 @@ type Deposed struct {
 	Lossless bool
 	// Replicated is a place in its binary log shortly before the transactions that its successor lacks; zero if unknown.
 	Replicated topology.LogPosition
-	// Silence is for how long a MySQL server had not answered before the failover; zero if unknown.
+	// Silence reaches back from the failover to the last answer of a MySQL server, or a little further into the same run.
+	// It is zero if unknown.
 	Silence time.Duration
 	// ShutDown is true if Lossless holds only until a shutdown, which may have confirmed more.
 	ShutDown bool
@@ -90,7 +91,7 @@ func (r *DeposedRows) deposal(servers []topology.Server, plan operation.Plan) st
 	if i := snapshot.Index(servers, plan.From); i >= 0 {
 		row.Outdated, row.Lossless = servers[i].Evidence == topology.Outdated, r.lossless(&servers[i], plan)
 		if from := &servers[i]; from.Flavor == topology.MySQL && from.EverSeen && !from.Evidence.Reachable() {
-			row.SilenceMS = (r.st.env.Clock.Now() - from.SeenAt).Milliseconds()
+			row.SilenceMS = (r.st.env.Clock.Now() - evidence.BootOf(from).RecordableBefore(from.SeenAt)).Milliseconds()
 		}
 	}
 	if row.Lossless && r.st.Doubt.noted[plan.From].ShutDown {

@@ -2,6 +2,9 @@ package main
 
 // healingMutants break the rules of docs/runbooks/rejoin-refused.md#healing, and those about commits whose wait was killed.
 var healingMutants = []mutant{
+	{"the start of a young run is no restart", test{heal, "TestRestartJustAfterTheLastAnswer"}, []edit{
+		{"internal/base/evidence/boot.go", "if b.RanAt(seenAt - 2*margin) {", "if true {"},
+	}},
 	{"only a deposed primary is healed", test{heal, "TestDecide"}, []edit{
 		{"monitor/internal/heal/decide.go", "case !deposed ||", "case !deposed && false ||"},
 	}},
