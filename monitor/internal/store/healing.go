@@ -110,21 +110,24 @@ func (r *DeposedRows) Depose(servers []topology.Server, name string) {
 	}
 }
 
-// noteDisplaced deposes the recorded primary if its predecessor serves instead. A new monitor returns to the predecessor
-// if it cannot reach a successor that has no replica yet. The row is not Lossless, so a flashback undoes only waiting
-// commits. An automatic rebuild would also delete confirmed ones once semi-sync is off, so that policy gets no row.
+// noteDisplaced deposes the recorded primary if its predecessor serves instead.
 func (r *DeposedRows) noteDisplaced(s *snapshot.Snapshot, serving *topology.Server) {
 	state := &r.st.state
-	recorded := s.Server(state.Primary)
-	if recorded == nil || recorded.Name == serving.Name || !state.Replaced[serving.Name] {
-		return
+	if recorded := s.Server(state.Primary); recorded != nil && recorded.Name != serving.Name && state.Replaced[serving.Name] {
+		r.displace(recorded, serving)
 	}
+}
+
+// displace deposes a successor whose predecessor serves instead. A new monitor returns to the predecessor
+// if it cannot reach a successor that has no replica yet. The row is not Lossless, so a flashback undoes only waiting
+// commits. An automatic rebuild would also delete confirmed ones once semi-sync is off, so that policy gets no row.
+func (r *DeposedRows) displace(successor, serving *topology.Server) {
 	onlyFlashback := r.st.env.Policy.AutoFlashback && !r.st.env.Policy.AutoRebuild
-	if _, deposed := state.Deposed[recorded.Name]; deposed || !onlyFlashback || serving.SemiSync.Weakness() != "" {
+	if _, deposed := r.st.state.Deposed[successor.Name]; deposed || !onlyFlashback || serving.SemiSync.Weakness() != "" {
 		return
 	}
-	if !recorded.Up() || recorded.Writable() && len(recorded.Replication) == 0 {
-		r.set(recorded.Name, storedDeposed{Deposed: true})
+	if !successor.Up() || successor.Writable() && len(successor.Replication) == 0 {
+		r.set(successor.Name, storedDeposed{Deposed: true})
 	}
 }
 

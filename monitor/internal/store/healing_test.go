@@ -114,3 +114,29 @@ func TestPrimaryWhoseGTIDIsReusedIsSuspect(t *testing.T) {
 		require.Equal(t, want, servers[0].Suspect, "s2 has %s", applied)
 	}
 }
+
+// TestUnrecordedSuccessorIsDeposed: only an intent tells that s2 may have been promoted, and s1 serves.
+func TestUnrecordedSuccessorIsDeposed(t *testing.T) {
+	hidden := func(sv *topology.Server) { sv.Evidence = topology.Refused }
+	for name, tc := range map[string]struct {
+		kind    operation.Kind
+		change  func(*topology.Server)
+		deposed bool
+	}{
+		"it does not answer":  {operation.Failover, hidden, true},
+		"it is writable":      {operation.Failover, func(sv *topology.Server) { sv.ReadOnly, sv.Replication = topology.No, nil }, true},
+		"it was not promoted": {operation.Failover, func(*topology.Server) {}, false},
+		"a switchover":        {operation.Switchover, hidden, false},
+	} {
+		st, s := healingStore(), snapshottest.New(election.Primary)
+		s.Servers[0].SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC",
+			WaitNoReplica: true}
+		in := reconcile.Intent{Origin: reconcile.Origin{Kind: string(tc.kind)}, Stage: reconcile.Planned, From: "s1", To: "s2"}
+		st.Intent.Declare(in, planOf(in), s.Servers)
+		tc.change(s.Server("s2"))
+		st.Intent.NoteLostSuccessor(s)
+		row, deposed := st.State().Deposed["s2"]
+		require.Equal(t, tc.deposed, deposed, name)
+		require.False(t, row.Lossless, name)
+	}
+}

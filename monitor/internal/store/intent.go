@@ -111,6 +111,7 @@ func (r *IntentRow) RecordPromotion(servers []topology.Server) {
 
 // NoteLostSuccessor counts a successor as replaced if it has restarted after an unrecorded promotion, and the old primary
 // serves again. The replicas that the failover had repointed would otherwise stay below it.
+// A successor that may still be writable is deposed, because the intent is the only trace of its promotion.
 func (r *IntentRow) NoteLostSuccessor(s *snapshot.Snapshot) {
 	in := &r.st.state.Intent
 	to := s.Server(in.To)
@@ -119,6 +120,9 @@ func (r *IntentRow) NoteLostSuccessor(s *snapshot.Snapshot) {
 	}
 	if to.Up() && to.ReadOnly == topology.Yes && to.ReplicationKnown && len(to.Replication) == 0 {
 		r.st.Primary.MarkReplaced(in.To, in.From)
+	}
+	if operation.Kind(in.Kind) == operation.Failover {
+		r.st.Deposed.displace(to, s.Server(in.From))
 	}
 }
 
