@@ -7,7 +7,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
-	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // planner answers the questions that all operations have about a cluster under a policy.
@@ -55,17 +54,27 @@ func (p preamble) then(next preamble) preamble {
 	}
 }
 
-// unblockApplier keeps STOP SLAVE from hanging on a MariaDB replica that has the primary side of semi-sync on and no
+// unblockApplier keeps STOP SLAVE from hanging on a replica that has the primary side of semi-sync on and no
 // replica of its own: its SQL thread waits for an acknowledgement that never comes.
 func (pl planner) unblockApplier(i int) preamble {
 	s := pl.c.Servers[i]
 	switch {
-	case s.Flavor != topology.MariaDB || pl.p.LeaveSemiSync || !s.SemiSync.PrimaryOn || len(pl.c.Graph.Replicas(i, true)) > 0:
+	case pl.p.LeaveSemiSync || !pl.c.applierMayWait(i) || !mayUnblockApplier(&s):
 		return preamble{}
 	case s.ReadOnly == topology.Yes:
-		return preamble{sql: []string{mariadb.SemiSyncPrimaryOff}, disablesSemiSync: true}
+		return preamble{sql: []string{dialect.Of(s).SemiSyncPrimaryOff()}, disablesSemiSync: true}
 	}
 	return preamble{sql: []string{serversql.SemiSyncOffForReplication}, disablesSemiSync: true}
+}
+
+func (c Cluster) applierMayWait(i int) bool {
+	return c.Servers[i].SemiSync.PrimaryOn && len(c.Graph.Replicas(i, true)) == 0
+}
+
+// mayUnblockApplier is false for a writable MySQL server. It could then confirm a client's commit that no other server has,
+// and it can follow a new primary without stopping its applier.
+func mayUnblockApplier(s *topology.Server) bool {
+	return s.ReadOnly == topology.Yes || s.Flavor == topology.MariaDB
 }
 
 // demoteSemiSync moves a former primary to the replica side of semi-sync.

@@ -99,6 +99,8 @@ func (pl planner) cannotRevoke(s succession) string {
 			return "the SQL thread of " + r.Name + " is stopped"
 		case i != s.to && occupied(r):
 			return "a lock or a long statement keeps the SQL thread of " + r.Name + " from stopping"
+		case i != s.to && c.applierMayWait(i) && r.SemiSync.Blocks() && !mayUnblockApplier(r):
+			return r.Name + " is writable, and its SQL thread may be waiting for a semi-sync acknowledgement"
 		case i != s.to && (!pl.willFollow(i, s.to) || pl.facts().Behind(s.to, i)):
 			return r.Name + " cannot follow " + c.Servers[s.to].Name + " at once"
 		}

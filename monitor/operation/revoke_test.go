@@ -152,3 +152,20 @@ func TestNothingIsQueuedBehindARepointingThatHangs(t *testing.T) {
 	require.Contains(t, toS3[len(toS3)-1], "CHANGE MASTER 10.0.0.2")
 	require.Equal(t, "Yes", f.server("s2").Replication[0].IO, "the other replicas are restored")
 }
+
+// STOP REPLICA never returns while the applier waits for an acknowledgement, and every later repointing would queue behind it.
+func TestRevocationBesideAWaitingMySQLApplier(t *testing.T) {
+	t.Parallel()
+	const all = oneUUID + ":1-9"
+	servers := list(server(1, executed(oneUUID, all), semiSyncOn, silent), myReplica(2, twoUUID, all, all, acknowledges),
+		myReplica(3, threeUUID, all, oneUUID+":1-8", semiSyncOn))
+	request := Request{Kind: Failover, Revoke: true}
+	plan, err := PlanFailover(cluster(servers...), policy(), request)
+	require.NoError(t, err)
+	require.Regexp(t, `rpl_semi_sync_source_enabled=0;?\s*STOP REPLICA FOR`, plan.String())
+
+	servers[2].ReadOnly, servers[2].SuperReadOnly = topology.No, topology.No
+	require.Empty(t, newPlanner(cluster(servers...), policy()).unblockApplier(2).sql)
+	_, err = PlanFailover(cluster(servers...), policy(), request)
+	require.ErrorContains(t, err, "s3 is writable, and its SQL thread may be waiting")
+}

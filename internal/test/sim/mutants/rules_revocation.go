@@ -2,6 +2,9 @@ package main
 
 // revocationMutants break the rules of docs/design/promotion.md#revoking-acknowledgements.
 var revocationMutants = []mutant{
+	{"semi-sync stays on where a MySQL client could commit", test{operation, "TestRevocationBesideAWaitingMySQLApplier"}, []edit{
+		{"monitor/operation/planner.go", " || !mayUnblockApplier(&s):", ":"},
+	}},
 	{"the only other acknowledger is repointed before the promotion", test{operation, "TestFailoverRuns"}, []edit{
 		{"monitor/operation/plan_failover_repoint.go", "if f.r.Force {", "if true {"},
 	}},
