@@ -213,7 +213,7 @@ func hasClonePlugin(v topology.Version) bool { return v.AtLeast(8, 0, 17) }
 func (x *rebuildPlanner) checkAcknowledged(donor int) {
 	c, k := x.c, x.k
 	d := c.Servers[donor]
-	if d.Flavor != topology.MariaDB || !d.SemiSync.Waits() || len(topology.Acknowledgers(c.Servers, c.Graph, donor)) > 0 {
+	if !d.SemiSync.Waits() || len(topology.Acknowledgers(c.Servers, c.Graph, donor)) > 0 || !x.copyAwaitsCommits(&d) {
 		return
 	}
 	remedy := fmt.Sprintf("SET GLOBAL %senabled=0 on %s, and 1 again when a replica replicates: until then what is written is on %s alone",
@@ -222,6 +222,12 @@ func (x *rebuildPlanner) checkAcknowledged(donor int) {
 		remedy = "bring a replica back first"
 	}
 	k.refuse("unacknowledged", remedy, "no replica acknowledges commits on %s: they wait indefinitely and would block the copy", d.Name)
+}
+
+// copyAwaitsCommits reports whether unacknowledged commits would block the copy. A MySQL donor shows whether it has any, and a
+// clone waits for them after it has deleted the target's data. A rebuild_command may do without them.
+func (x *rebuildPlanner) copyAwaitsCommits(donor *topology.Server) bool {
+	return donor.Flavor == topology.MariaDB || x.method == ByClone && !donor.Committing.ForUUID(donor.UUID).IsEmpty()
 }
 
 // donorLoad estimates for how long the donor is under extra load.

@@ -475,3 +475,17 @@ func TestRejectedHistoryFailsAtOnce(t *testing.T) {
 	require.Contains(t, r.Record.Detail, errTest.Error())
 	require.Less(t, c.at-start, resetLimit/2)
 }
+
+func TestCloneOfADonorWhoseCommitsWait(t *testing.T) {
+	t.Parallel()
+	donor := server(1, executed(oneUUID, oneUUID+":1-9"), semiSyncOn)
+	plan := func(method func(*Policy)) error {
+		c := cluster(donor, server(2, executed(twoUUID, oneUUID+":1-9"), readOnly, looked))
+		_, err := PlanRebuild(c, policy(method), Request{Kind: Rebuild, To: "s2", Force: true}, facts())
+		return err
+	}
+	require.NoError(t, plan(cloned), "no commit waits")
+	donor.Committing, _ = gtid.ParseSet(oneUUID + ":10")
+	require.ErrorContains(t, plan(cloned), "would block the copy")
+	require.NoError(t, plan(copied))
+}

@@ -24,7 +24,7 @@ func ReviewOrphans(e *env.Env, st *store.Store, s *snapshot.Snapshot, running fu
 			e.Log.Warn().Str("event", event).Str("server", target.Name).Str("id", row.Operation).Msg(message)
 		}
 		switch rebuilding := run != nil && run.Plan.Kind == operation.Rebuild; {
-		case row.Phase == operation.Copied && run == nil && aheadOfPrimary(s, row):
+		case row.Phase == operation.Copied && run == nil && aheadOfPrimary(s, target, row):
 			warn("rebuild_spoilt", "the primary lacks the last transactions of an unfinished rebuild: the data must be copied again")
 			row.Phase, row.Position = operation.Replacing, ""
 			st.Rebuilds.Set(target.Name, row)
@@ -43,10 +43,17 @@ func ReviewOrphans(e *env.Env, st *store.Store, s *snapshot.Snapshot, running fu
 
 // aheadOfPrimary reports whether the primary has lost the end of a copy, as in a crash with sync_binlog=0.
 // It is about to reuse those GTIDs, and the transactions could then not be told apart.
-func aheadOfPrimary(s *snapshot.Snapshot, row store.Rebuild) bool {
+func aheadOfPrimary(s *snapshot.Snapshot, target *topology.Server, row store.Rebuild) bool {
 	p, _ := s.Current()
-	if p == nil || s.Primary.Unverified || !p.Up() || p.Flavor == topology.MySQL {
+	if p == nil || s.Primary.Unverified || !p.Up() {
 		return false
+	}
+	if p.Flavor == topology.MySQL {
+		copied := row.Begun().Position.Set()
+		if row.Method == operation.ByClone && target.Up() { // only the clone itself knows its position
+			copied = target.BinlogState.Set()
+		}
+		return !p.Durability.KeepsBinlogEnd() && !p.BinlogState.Set().Union(p.Committing).Contains(copied.ForUUID(p.UUID))
 	}
 	return !gtid.CanReplicate(gtid.Upstream{State: p.BinlogState, SlavePos: p.SlavePos}, row.Begun().Position).OK
 }

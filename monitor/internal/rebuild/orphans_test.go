@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
@@ -42,5 +43,28 @@ func TestCopyThatThePrimaryHasLeftBehind(t *testing.T) {
 
 		s.Primary.Unverified = true // a replica may have more, and take its place
 		require.Equal(t, operation.Copied, reviewed(s, row), has)
+	}
+}
+
+func TestCopyThatAMySQLPrimaryHasLeftBehind(t *testing.T) {
+	const uuid = "11111111-1111-1111-1111-111111111111"
+	set := func(numbers string) gtid.Set {
+		parsed, err := gtid.ParseSet(uuid + ":" + numbers)
+		require.NoError(t, err)
+		return parsed
+	}
+	for shown, row := range map[string]store.Rebuild{
+		"1-10": {Phase: operation.Copied, Method: operation.ByClone},
+		"1-99": {Phase: operation.Copied, Method: operation.ByCommand, Position: uuid + ":1-10"},
+	} {
+		s := snapshottest.New(election.Primary)
+		p := &s.Servers[0]
+		p.Flavor, p.Durability.SyncBinlog = topology.MySQL, topology.No
+		p.UUID, _ = gtid.ParseUUID(uuid)
+		p.BinlogState, s.Servers[1].BinlogState = gtid.StateOfSet(set("1-9")), gtid.StateOfSet(set(shown))
+		require.Equal(t, operation.Replacing, reviewed(s, row), row.Method)
+
+		p.Committing = set("10")
+		require.Equal(t, operation.Copied, reviewed(s, row), row.Method)
 	}
 }

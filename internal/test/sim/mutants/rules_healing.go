@@ -5,6 +5,11 @@ var healingMutants = []mutant{
 	{"the start of a young run is no restart", test{heal, "TestRestartJustAfterTheLastAnswer"}, []edit{
 		{"internal/base/evidence/boot.go", "if b.RanAt(seenAt - 2*margin) {", "if true {"},
 	}},
+	{"a clone that would hang deletes nothing", test{operation, "TestCloneOfADonorWhoseCommitsWait"}, []edit{
+		{"monitor/operation/plan_rebuild_donor.go", "x.method == ByClone && !donor", "false && !donor"},
+	}},
+	{"a copy with GTIDs that MySQL will reuse is not resumed", test{"monitor/internal/rebuild", "TestCopyThatAMySQLPrimaryHasLeftBehind"},
+		[]edit{{"monitor/internal/rebuild/orphans.go", "return !p.Durability.KeepsBinlogEnd() &&", "return false &&"}}},
 	{"only a deposed primary is healed", test{heal, "TestDecide"}, []edit{
 		{"monitor/internal/heal/decide.go", "case !deposed ||", "case !deposed && false ||"},
 	}},
