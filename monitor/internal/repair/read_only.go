@@ -75,11 +75,16 @@ func abandoned(in *Input, primary, i int) bool {
 }
 
 // applierMayBeStuck reports whether the last attempt may have failed because the server's own applier waits for
-// a semi-sync acknowledgement. SET read_only waits for that, and so would STOP SLAVE.
+// a semi-sync acknowledgement. SET read_only waits for that, and so would STOP SLAVE. MySQL hangs in the same way, but is left to
+// an operator: a client's commit just after the release would be confirmed on that server alone.
 func applierMayBeStuck(in *Input, sv *topology.Server) bool {
 	if sv.Flavor != topology.MariaDB || in.Policy.LeaveSemiSync || in.Attempts.of(readOnlyRule, sv.Name).Err == nil {
 		return false
 	}
+	return appliesWithPrimarySide(sv)
+}
+
+func appliesWithPrimarySide(sv *topology.Server) bool {
 	return sv.SemiSync.PrimaryOn && slices.ContainsFunc(sv.Replication, func(l topology.Replication) bool { return l.SQL == "Yes" })
 }
 
@@ -166,6 +171,9 @@ func notReadOnlyRemedy(sv *topology.Server, a Attempt) string {
 	}
 	waiting, counted, _ := a.Diagnosis.Uint("Value")
 	switch {
+	case waiting > 0 && onlyReplicatedCommitsWait(sv):
+		return "its SQL thread waits: keep all clients away from it, check in SHOW PROCESSLIST that none is writing, and run " +
+			dialect.Of(*sv).SemiSyncPrimaryOff() + " there; remove the setting from its my.cnf"
 	case waiting > 0:
 		return kill
 	case sv.NoSpace:
@@ -178,4 +186,9 @@ func notReadOnlyRemedy(sv *topology.Server, a Attempt) string {
 		return remedyBlocked
 	}
 	return remedyBlocked + ifCommitsWait + kill
+}
+
+// onlyReplicatedCommitsWait reports whether a MySQL server is committing only what it has received. MariaDB does not show that.
+func onlyReplicatedCommitsWait(sv *topology.Server) bool {
+	return appliesWithPrimarySide(sv) && !sv.Committing.IsEmpty() && sv.Committing.ForUUID(sv.UUID).IsEmpty()
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // A server is killed only if that helps.
@@ -38,5 +39,20 @@ func TestRemedyOfNotReadOnly(t *testing.T) {
 		answer := operation.Answer{Err: errors.New("failed"), Code: x.code}
 		in.Attempts.Record(SetReadOnly, Fix{Call: operation.Call{Server: "s2"}}, in.Now, answer, status.Row(0))
 		require.Equal(t, x.want, notReadOnlyFaults(in)[0].Remedy, "%+v", x)
+	}
+}
+
+// Turning semi-sync off would confirm a client's commit, so it is advised only if none waits.
+func TestRemedyForTheApplierOfAWritableMySQLReplica(t *testing.T) {
+	const source, own = "11111111-1111-1111-1111-111111111111", "22222222-2222-2222-2222-222222222222"
+	sv := &healthy().Servers[1]
+	sv.Flavor, sv.ReadOnly, sv.SemiSync = topology.MySQL, topology.No, topology.SemiSync{Known: true, PrimaryOn: true, NewNames: true}
+	sv.UUID, _ = gtid.ParseUUID(own)
+	status := sqlrows.Table{Columns: []string{"Value"}, Rows: [][]*string{{new("1")}}}
+	for committing, want := range map[string]string{
+		source + ":7": "SET GLOBAL rpl_semi_sync_source_enabled=0", source + ":7," + own + ":1": remedyMySQL, "": remedyMySQL,
+	} {
+		sv.Committing, _ = gtid.ParseSet(committing)
+		require.Contains(t, notReadOnlyRemedy(sv, Attempt{Diagnosis: status.Row(0)}), want, committing)
 	}
 }
