@@ -146,6 +146,12 @@ var SessionSemantics = []SessionSemantic{
 		return append(out, r.State(0, "io Yes sql Yes errors 0 0 received 0+1 applied 0+1 owned 0+0"), fmt.Sprint(r.Rows(0), r.Rows(1)))
 	}, []string{"0 0", "io Yes sql Yes errors 0 0 received 1+0 applied 1+0 owned 0+0", "0 0 0", "0 0 0",
 		"io Yes sql Yes errors 0 0 received 0+1 applied 0+1 owned 0+0", "1 2"}},
+	{"a MySQL replica is repointed and acknowledges under a global read lock", topology.MySQL, func(r SessionRig) []string {
+		d := r.Dialect()
+		r.Begin(1, "backup", readLock)
+		out := []string{fmt.Sprint(r.Write(0)), r.Doing(1, Applier, "Locked")}
+		return append(out, fmt.Sprint(r.Exec(1, d.StopReceiving("")), r.Redirect(1, 0), r.Exec(1, d.StartReceiving("")), r.Write(0)))
+	}, []string{"0", "Locked", "0 0 0 0"}},
 	{"a MySQL worker commits its transaction before STOP REPLICA returns", topology.MySQL, func(r SessionRig) []string {
 		r.Begin(1, "backup", readLock)
 		out := []string{fmt.Sprint(r.Write(0)), r.Doing(1, Applier, "Locked")}
