@@ -54,8 +54,9 @@ func commitEmpty(in *Input, p *topology.Server) Fix {
 	id := fmt.Sprintf("%s:%d", p.UUID, next)
 	call := in.call(p, "SET GTID_NEXT=IF(@@global.read_only,'AUTOMATIC','"+id+"')", "COMMIT")
 	call.Aside, call.Patience = true, in.Timing.Interval/4 // it may have to wait like the others
-	return Fix{Call: call, Log: Log{
-		Event: "commits_released", Message: "commits waited for a lost acknowledgement, and an empty transaction has requested a new one",
-		Fields: func(e *zerolog.Event) { e.Str("gtid", id) },
-	}}
+	entry := func(outcome string) Log {
+		return Log{Event: "commits_released", Fields: func(e *zerolog.Event) { e.Str("gtid", id) },
+			Message: "commits waited for a lost acknowledgement; the empty transaction that requests a new one " + outcome}
+	}
+	return Fix{Call: call, Log: entry("has completed"), LogFailed: entry("has not completed yet")}
 }
