@@ -51,6 +51,9 @@ type Tick struct {
 	// CountedAt is the time of the primary's probe with which all its semi-sync clients were last found among the
 	// replicas that answer; zero if the last count does not show that.
 	CountedAt time.Duration
+	// OthersMayAct is true unless this is the primary monitor. Attaching are the servers whose channel an operation may have changed.
+	OthersMayAct bool
+	Attaching    []string
 }
 
 // Ledger tracks what each replica may have received from the primary and does not show, because the replica has
@@ -133,6 +136,7 @@ func (l *Ledger) Observe(in Tick) {
 		case sv.Up() && sv.ReplicationKnown:
 			s.answered(in, i)
 		default:
+			s.doubtChannel(in, i)
 			s.missed(in, sv)
 		}
 		s.settle(in, sv)
@@ -198,6 +202,15 @@ func (s *entry) emptied(sv *topology.Server, channel, link *topology.Replication
 
 // accountedFor reports whether all that the server had received before this tick is known.
 func (s *entry) accountedFor() bool { return s.idle || s.away != nil && s.away.disconnected }
+
+// doubtChannel counts absent server i as an acknowledger if a monitor may have rejoined it since its last answer.
+func (s *entry) doubtChannel(in Tick, i int) {
+	sv := &in.Servers[i]
+	attachable := !sv.Witness && (in.OthersMayAct || slices.Contains(in.Attaching, sv.Name))
+	if attachable && !slices.Contains(in.Graph.Below(in.Primary, false), i) {
+		s.replicates, s.acknowledges = true, true
+	}
+}
 
 // missed takes in a failed probe.
 func (s *entry) missed(in Tick, sv *topology.Server) {

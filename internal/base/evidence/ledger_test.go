@@ -20,6 +20,8 @@ type world struct {
 	countedAt time.Duration
 	recorded  Intact
 	partials  Partials
+	secondary bool
+	attaching []string
 }
 
 type event func(*world)
@@ -63,7 +65,7 @@ func tick(w *world) {
 		sv.SentAt, sv.DoneAt, sv.EverSeen = w.now, w.now+time.Millisecond, sv.EverSeen || sv.Up()
 	}
 	w.Observe(Tick{Servers: w.servers, Graph: topology.NewGraph(w.servers), CountedAt: w.countedAt,
-		Intact: w.recorded, Partials: w.partials})
+		Intact: w.recorded, Partials: w.partials, OthersMayAct: w.secondary, Attaching: w.attaching})
 }
 
 func logs(seq int) event {
@@ -175,6 +177,39 @@ func TestGaps(t *testing.T) {
 				require.Equal(t, at(x.upTo).String(), gap.UpTo.String())
 			}
 		})
+	}
+}
+
+func TestAbsentServerMayHaveBeenRejoined(t *testing.T) {
+	vanishes, dies := replicaIs(topology.TimedOut), primaryIs(topology.Refused)
+	alone := func(w *world) { w.servers[2].Replication = nil }
+	secondary := func(w *world) { w.secondary = true }
+	rejoins := func(w *world) { w.attaching = []string{"s3"} }
+	witness := func(w *world) { w.servers[2].Witness = true }
+	follows := func(id uint64) event {
+		return func(w *world) {
+			w.change(2, func(r *topology.Replication) { r.Host, r.SourceServerID = fmt.Sprint("10.0.0.", id), id })
+		}
+	}
+	for name, x := range map[string]struct {
+		events  []event
+		awaited bool
+	}{
+		"by another monitor":          {[]event{secondary, alone, tick, vanishes}, true},
+		"by this monitor":             {[]event{alone, tick, rejoins, vanishes}, true},
+		"from another source":         {[]event{secondary, follows(9), tick, vanishes}, true},
+		"no rejoin has begun":         {[]event{alone, tick, vanishes}, false},
+		"a witness":                   {[]event{secondary, alone, witness, tick, vanishes}, false},
+		"below a relay":               {[]event{secondary, follows(2), tick, vanishes}, false},
+		"the primary was dead before": {[]event{secondary, tick, dies, alone, tick, vanishes}, false},
+		"the primary counts it out":   {[]event{secondary, alone, tick, vanishes, tick, counted}, false},
+	} {
+		w := newWorld()
+		for _, e := range append(x.events, tick) {
+			e(w)
+		}
+		gap := w.Gaps(w.servers, "s1", Epoch{})["s3"]
+		require.Equal(t, x.awaited, gap.Cause == Unreachable && gap.Acknowledges, name)
 	}
 }
 

@@ -94,6 +94,39 @@ func TestFormerPrimaryCountsAgainAfterAnUnseenRejoin(t *testing.T) {
 	}
 }
 
+// TestServerCountsBeforeItsRejoinIsSeen: the last probe of the only acknowledger shows it without a channel.
+func TestServerCountsBeforeItsRejoinIsSeen(t *testing.T) {
+	t.Parallel()
+	for name, takeover := range map[string]bool{"by the monitor that rejoins it": false, "by the next monitor": true} {
+		t.Run(name, func(t *testing.T) {
+			c := withoutFormerPrimary(t, 5)
+			former, p, leader := c.servers[0], c.servers[1], c.leader()
+			c.command(leader, monitor.Command{Action: monitor.ActPause})
+			c.rest()
+			former.boot()
+			c.rest()
+			require.Empty(t, former.links)
+			c.command(leader, monitor.Command{Action: monitor.ActResume})
+			for limit := c.w.now + time.Minute; len(former.links) == 0 && c.w.now < limit; {
+				c.pass(100 * time.Microsecond)
+			}
+			for _, m := range c.monitors {
+				c.net.part(m.name, former.name, c.w.now+time.Hour)
+			}
+			c.pass(2 * time.Second)
+			for _, s := range c.servers[2:] {
+				c.net.cut(p.name, s.name, c.w.now+time.Second)
+			}
+			require.True(t, c.commitOn(p).acked)
+			if c.crash(p, false, time.Hour); takeover {
+				c.kill(leader, false)
+			}
+			c.rest()
+			c.waits(t)
+		})
+	}
+}
+
 func TestSemiSyncIsKeptWithoutARecord(t *testing.T) {
 	t.Parallel()
 	for _, down := range []time.Duration{0, time.Hour} {

@@ -4,7 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -13,9 +15,14 @@ import (
 
 // Track notes what the replicas may have received. countedAt is evidence.Tick.CountedAt.
 func (c *Controller) Track(s *snapshot.Snapshot, countedAt time.Duration) {
+	var attaching []string
+	for key := range c.store.State().Stops {
+		attaching = append(attaching, statetable.StoppedServer(key))
+	}
 	c.ledger.Observe(evidence.Tick{
 		Servers: s.Servers, Graph: s.Graph, Primary: snapshot.LikelyPrimary(s.Servers, s.Primary.Current),
 		Intact: c.store.State().Intact, Partials: c.store.Partials.Get(), CountedAt: countedAt,
+		OthersMayAct: s.Election.Role != election.Primary, Attaching: attaching,
 	})
 }
 

@@ -8,6 +8,9 @@ var powerFailureMutants = []mutant{
 	{"a new monitor notices a restarted replica", test{evidence, "TestReplicaThatNeverConnectedSinceItsStartHasAGap"}, []edit{
 		{"internal/base/evidence/ledger.go", "case !s.last.EverSeen && !connectedSince,", "case"},
 	}},
+	{"an absent server may have been rejoined", test{evidence, "TestAbsentServerMayHaveBeenRejoined"}, []edit{
+		{"internal/base/evidence/ledger.go", "s.doubtChannel(in, i)", ""},
+	}},
 	{"restarted replication threads lose the relay log", test{evidence, "TestGaps"}, []edit{
 		{"internal/base/evidence/ledger.go", "case s.emptied(sv, channel, link):", "case false:"},
 	}},
