@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
+	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -140,9 +141,11 @@ func (r *Runner) closeIntent(run *operation.Run) {
 	r.saveProgress()
 }
 
-// joinEnded follows the end of an operation on one replica.
+// joinEnded follows the end of an operation on one replica. One that found the replica running, as a continued flashback can,
+// leaves its entry to forgetStops: an earlier STOP may still be waiting there.
 func (r *Runner) joinEnded(run *operation.Run) {
-	if run.Record.Outcome == operation.Done {
+	restarts := func(st operation.Step) bool { return workload.ChangesReplication(st.Statement) }
+	if run.Record.Outcome == operation.Done && slices.ContainsFunc(run.Plan.Steps, restarts) {
 		r.store.Stops.Set(r.store.State().Stops.Without(run.Plan.To))
 	}
 }
