@@ -41,6 +41,8 @@ type change struct {
 	// detaching is the leaving server that no repair may touch; it has received nothing since stoppedAt.
 	detaching string
 	stoppedAt time.Duration
+	// sendingUntil is when the last statement that detaches it runs out of time.
+	sendingUntil time.Duration
 }
 
 // Engine is what a change needs from the rest of the monitor.
@@ -167,7 +169,7 @@ func (k *Keeper) serve(in situation, r members.Request, e Engine) (members.List,
 	if next, ok := forgets(k.list, r); ok {
 		return next, members.Status{}
 	}
-	if why := k.unfenced(r.Server); why != "" && r.Action == members.Add {
+	if why := cmp.Or(k.unfenced(r.Server), k.change.stillDetaching(in, r.Server.Name)); why != "" && r.Action == members.Add {
 		status := k.change.status.Value
 		status.Waiting = why
 		return members.List{}, status
@@ -202,6 +204,14 @@ func (k *Keeper) serve(in situation, r members.Request, e Engine) (members.List,
 		return next, members.Status{}
 	}
 	return members.List{}, k.answered(r, refusal, started)
+}
+
+// stillDetaching says why a removal cannot be taken back yet: its last statement would pass for an operator's if it ran afterwards.
+func (c *change) stillDetaching(in situation, name string) string {
+	if sv := in.Server(name); sv != nil && c.detaching == name && sv.Up() && sv.SentAt < c.sendingUntil {
+		return name + " is being disconnected"
+	}
+	return ""
 }
 
 func (k *Keeper) chooseDonor(r members.Request, e Engine) members.Status {
@@ -304,6 +314,7 @@ func (k *Keeper) detach(ctx context.Context, x *executor.Executor, in situation,
 			sql = append(sql, statements(l.Name)...)
 		}
 		if x.Verify(ctx) == nil {
+			c.sendingUntil = x.Now() + in.Timing.Timeout
 			x.Execute(ctx, []operation.Call{{Server: name, SQL: strings.Join(sql, ";"), Limit: in.Timing.Timeout, Aside: true, Patience: in.Timing.Interval / 4}})
 		}
 	}

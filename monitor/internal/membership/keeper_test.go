@@ -39,3 +39,17 @@ func TestEmptiedTableIsLeftToTheDumpThatFillsIt(t *testing.T) {
 	require.Zero(t, k.copies["s2"].nextWrite, "a server that may have restarted")
 	require.Zero(t, k.copies["s3"].nextWrite, "a server that had no list")
 }
+
+func TestRemovalIsTakenBackOnlyAfterItsLastStatement(t *testing.T) {
+	in, r := moving()
+	r.Action, in.list.Servers[2].Votes, in.list.Servers[2].State = members.Add, 0, members.Leaving
+	k, e := New(snapshottest.Env(), members.Reader{}, 1, true, in.list), Engine{Check: func(members.List) error { return nil }}
+	k.change.detaching, k.change.sendingUntil = "s3", in.Now+in.Timing.Timeout
+	next, status := k.serve(in, r, e)
+	require.Zero(t, next.Version)
+	require.Equal(t, "s3 is being disconnected", status.Waiting)
+
+	in.Server("s3").SentAt = k.change.sendingUntil
+	next, _ = k.serve(in, r, e)
+	require.NotZero(t, next.Version)
+}
