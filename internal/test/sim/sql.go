@@ -32,6 +32,8 @@ type answer struct {
 	// stopping is set while a STOP SLAVE waits for the SQL thread, which had been started so many times before.
 	stopping bool
 	starts   int
+	// endsIO is set while the STOP SLAVE IO_THREAD waits that has told a connecting thread to end.
+	endsIO bool
 }
 
 func newTable(columns []string, rows ...[]string) sqlrows.Table {
@@ -526,6 +528,9 @@ func (s *server) threads(start bool, name, which string, out *answer) (time.Dura
 		return 0, nil
 	}
 	io, sql := which != "SQL_THREAD", which != "IO_THREAD"
+	if out.endsIO {
+		return l.awaitEnd(out)
+	}
 	repeated := out.stopping
 	if out.stopping = false; repeated && (out.starts != l.starts || !l.sql) {
 		return 0, nil // the threads have ended, and a START SLAVE that waited behind this statement may have run since
@@ -533,7 +538,7 @@ func (s *server) threads(start bool, name, which string, out *answer) (time.Dura
 	starts := l.starts
 	stopping := func() { out.again, out.stopping, out.starts = true, !start, starts }
 	if !start && io && l.io && l.trying > s.c.w.now {
-		l.ending = true
+		out.endsIO, l.ending = !sql && !l.ending, true
 	}
 	if l.ending {
 		return 200 * time.Millisecond, func() { out.again = true }
@@ -591,6 +596,14 @@ func (s *server) threads(start bool, name, which string, out *answer) (time.Dura
 	}
 	stop()
 	return 0, nil
+}
+
+// awaitEnd continues a STOP with endsIO. It ends with its thread, and spares the one of a START that has waited behind it.
+func (l *source) awaitEnd(out *answer) (time.Duration, func()) {
+	if out.endsIO = l.ending; !l.ending {
+		return 0, nil
+	}
+	return 200 * time.Millisecond, func() { out.again = true }
 }
 
 // lastLoginHangs reports whether the IO thread would wait for its source before it ends.
