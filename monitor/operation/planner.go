@@ -61,6 +61,8 @@ func (pl planner) unblockApplier(i int) preamble {
 	switch {
 	case pl.p.LeaveSemiSync || !pl.c.applierMayWait(i) || !mayUnblockApplier(&s):
 		return preamble{}
+	case s.Flavor == topology.MySQL:
+		return preamble{sql: []string{serversql.StillReadOnly, dialect.Of(s).SemiSyncPrimaryOff()}, disablesSemiSync: true}
 	case s.ReadOnly == topology.Yes:
 		return preamble{sql: []string{dialect.Of(s).SemiSyncPrimaryOff()}, disablesSemiSync: true}
 	}
@@ -71,10 +73,10 @@ func (c Cluster) applierMayWait(i int) bool {
 	return c.Servers[i].SemiSync.PrimaryOn && len(c.Graph.Replicas(i, true)) == 0
 }
 
-// mayUnblockApplier is false for a writable MySQL server. It could then confirm a client's commit that no other server has,
+// mayUnblockApplier is false for a MySQL server on which a client may be committing. No other server would have that commit,
 // and it can follow a new primary without stopping its applier.
 func mayUnblockApplier(s *topology.Server) bool {
-	return s.ReadOnly == topology.Yes || s.Flavor == topology.MariaDB
+	return s.Flavor == topology.MariaDB || s.ReadOnly == topology.Yes && s.Committing.ForUUID(s.UUID).IsEmpty()
 }
 
 // demoteSemiSync moves a former primary to the replica side of semi-sync.

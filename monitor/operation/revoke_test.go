@@ -164,6 +164,8 @@ func TestRevocationBesideAWaitingMySQLApplier(t *testing.T) {
 	require.NoError(t, err)
 	require.Regexp(t, `rpl_semi_sync_source_enabled=0;?\s*STOP REPLICA FOR`, plan.String())
 
+	require.Contains(t, newPlanner(cluster(servers...), policy()).unblockApplier(2).sql[0], "@@global.read_only", "the probe may be old")
+
 	servers[2].ReadOnly, servers[2].SuperReadOnly = topology.No, topology.No
 	require.Empty(t, newPlanner(cluster(servers...), policy()).unblockApplier(2).sql)
 	_, err = PlanFailover(cluster(servers...), policy(), request)

@@ -25,6 +25,7 @@ func (r *Runner) Resume(x *executor.Executor) {
 	if r.store.Unknown(s) {
 		return
 	}
+	r.store.ConfirmRetraction()
 	if r.inherited == nil {
 		r.inherited = map[string]time.Duration{}
 		r.store.Stops.Set(state.Stops.Inheriting(state.Intent))

@@ -49,6 +49,8 @@ type Deposed struct {
 	Silence time.Duration
 	// ShutDown is true if Lossless holds only until a shutdown, which may have confirmed more.
 	ShutDown bool
+	// Displaced is true for a successor that gave way to its predecessor, and may never have been promoted.
+	Displaced bool
 }
 
 // DeposedRows store State.Deposed.
@@ -69,6 +71,7 @@ type storedDeposed struct {
 	Lossless bool `json:"lossless,omitempty"`
 	// UntilShutdown replaces Lossless, so that an older release undoes nothing either.
 	UntilShutdown bool `json:"lossless_until_shutdown,omitempty"`
+	Displaced     bool `json:"displaced,omitempty"`
 
 	Replicated topology.LogPosition `json:"replicated,omitzero"`
 	SilenceMS  int64                `json:"silence_ms,omitempty"`
@@ -78,7 +81,7 @@ func (r *DeposedRows) apply(server string, v storedDeposed, at time.Duration) {
 	if delete(r.st.state.Deposed, server); v.Deposed {
 		lossless := v.Lossless || v.UntilShutdown
 		silence := time.Duration(v.SilenceMS) * time.Millisecond
-		r.st.state.Deposed[server] = Deposed{at, v.Modified, v.Outdated, lossless, v.Replicated, silence, v.UntilShutdown}
+		r.st.state.Deposed[server] = Deposed{at, v.Modified, v.Outdated, lossless, v.Replicated, silence, v.UntilShutdown, v.Displaced}
 	}
 }
 
@@ -127,7 +130,7 @@ func (r *DeposedRows) displace(successor, serving *topology.Server) {
 		return
 	}
 	if !successor.Up() || successor.Writable() && len(successor.Replication) == 0 {
-		r.set(successor.Name, storedDeposed{Deposed: true})
+		r.set(successor.Name, storedDeposed{Deposed: true, Displaced: true})
 	}
 }
 
@@ -139,7 +142,10 @@ func (r *DeposedRows) Review(s *snapshot.Snapshot) {
 	}
 	replicas := s.Graph.Below(primary, true)
 	for i, name := range r.st.env.Servers {
-		if _, deposed := r.st.state.Deposed[name]; deposed && ((i == primary && s.Serving()) || slices.Contains(replicas, i)) {
+		row, deposed := r.st.state.Deposed[name]
+		sv := &s.Servers[i]
+		neverPromoted := row.Displaced && sv.Up() && sv.ReadOnly == topology.Yes && len(s.Graph.Sources(i)) > 0
+		if deposed && ((i == primary && s.Serving()) || slices.Contains(replicas, i) || neverPromoted) {
 			r.set(name, storedDeposed{})
 		}
 	}

@@ -138,5 +138,11 @@ func TestUnrecordedSuccessorIsDeposed(t *testing.T) {
 		row, deposed := st.State().Deposed["s2"]
 		require.Equal(t, tc.deposed, deposed, name)
 		require.False(t, row.Lossless, name)
+
+		s = snapshottest.New(election.Primary)
+		s.Servers[1].Replication[0].IO, s.Servers[1].Replication[0].SQL = "No", "No"
+		s.Graph = topology.NewGraph(s.Servers)
+		st.Deposed.Review(s)
+		require.Empty(t, st.State().Deposed, "%s, and then shows its stopped channel", name)
 	}
 }

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 )
 
@@ -22,12 +23,27 @@ func (st *Store) Tentatively(declare func()) (retract func()) {
 		if !slices.EqualFunc(current(), declared, func(a, b row) bool { return a.version == b.version && a.value == b.value }) {
 			return
 		}
+		st.retracted = map[string]row{}
 		for i, name := range names {
 			earlier := row{cmp.Or(before[i].value, "{}"), declared[i].version, before[i].at, ownRow}
 			if declared[i] != before[i] && st.apply(name, earlier, false) == nil {
-				st.rows[name] = earlier
+				st.rows[name], st.retracted[name] = earlier, earlier
 			}
 		}
 		st.Invalidate()
 	}
+}
+
+// ConfirmRetraction follows the first read of a term. It gives new versions to the retracted rows that nothing has superseded,
+// because another monitor may have read the declaration from a server that is now unreachable.
+func (st *Store) ConfirmRetraction() {
+	for name, r := range st.retracted {
+		if st.rows[name] != r {
+			continue
+		}
+		st.set(name, json.RawMessage(r.value))
+		r.version = st.rows[name].version
+		st.rows[name] = r // it keeps its time
+	}
+	st.retracted = nil
 }

@@ -25,3 +25,16 @@ func TestRetractionHidesNoOtherValue(t *testing.T) {
 	retract()
 	require.True(t, st.State().Stops.Has("s3"), "a later change")
 }
+
+func TestConfirmedRetractionSupersedesTheDeclaration(t *testing.T) {
+	t.Parallel()
+	st, secondary := New(snapshottest.Env()), New(snapshottest.Env())
+	retract := st.Tentatively(func() { st.Stops.Set(reconcile.Stops{"s2": nil}) })
+	secondary.merge(map[string]map[string]row{"s1": maps.Clone(st.rows)}, false)
+	retract()
+	secondary.merge(map[string]map[string]row{"s2": maps.Clone(st.rows)}, false)
+	require.True(t, secondary.State().Stops.Has("s2"))
+	st.ConfirmRetraction()
+	secondary.merge(map[string]map[string]row{"s2": maps.Clone(st.rows)}, false)
+	require.Empty(t, secondary.State().Stops)
+}

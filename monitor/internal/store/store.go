@@ -102,6 +102,8 @@ type Store struct {
 	// readProblem is from the last read. writeProblems are by server, and last while its write is retried.
 	readProblem   string
 	writeProblems map[string]string
+	// retracted are the rows that were taken back at the end of the last term.
+	retracted map[string]row
 }
 
 // New returns an empty store.
