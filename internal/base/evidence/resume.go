@@ -70,7 +70,9 @@ func (f Facts) MaySupersede(i int, recorded string) Verdict {
 		return nil
 	}
 	last := index(f.Servers, recorded)
-	if last == i || !f.Servers[last].Up() || len(f.Graph.Sources(last)) > 0 {
+	// Its last answer holds unless the primary has answered since: a silent relay can pass for the primary.
+	known := f.Servers[last].Up() || f.Servers[last].SeenAt > f.Servers[f.Primary].SeenAt
+	if last == i || !known || len(f.Graph.Sources(last)) > 0 {
 		return nil // the record may be older than its demotion
 	}
 	return Verdict{f.risk(CodeElsewhereAhead, last, chooseSide(f.name(f.Primary), recorded),

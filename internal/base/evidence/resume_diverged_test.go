@@ -62,3 +62,17 @@ func TestOnlyTheWriterOfThePrimarysHistoryIsAcquitted(t *testing.T) {
 		require.Equal(t, tc.want, Facts{Servers: []topology.Server{*primary, *former}}.Acquitted(), name)
 	}
 }
+
+func TestWritesOfTheRecordedPrimaryCountAfterItsCrash(t *testing.T) {
+	t.Parallel()
+	recorded, replica := servingPair(t)
+	setPositions(t, recorded, "0-1-12", "0-1-12", "")
+	setPositions(t, replica, "0-1-9", "0-1-9", "0-1-9")
+	recorded.Evidence, recorded.SeenAt, replica.Replication = topology.Refused, 100, nil
+	relay := topology.Server{Settings: topology.Settings{Name: "s3"}, Evidence: topology.TimedOut}
+	servers := []topology.Server{*recorded, *replica, relay}
+	f := Facts{Servers: servers, Graph: topology.NewGraph(servers), Primary: 2}
+	require.False(t, f.MaySupersede(1, "s1").OK())
+	servers[2].SeenAt = 101
+	require.True(t, f.MaySupersede(1, "s1").OK(), "s3 was seen as the primary since")
+}

@@ -110,3 +110,23 @@ func TestOperatorKeepsTheFormerPrimary(t *testing.T) {
 		c.starAround(t, s1)
 	})
 }
+
+// New monitors see only the replicas below the relay, and take the relay for the primary.
+func TestRelayThatDiesWithItsPrimaryIsNotReplaced(t *testing.T) {
+	t.Parallel()
+	c := scripted(t, func(o *Options) {
+		asPrepared(o)
+		*o = o.installed()
+		o.Servers, o.Chain = 5, true
+	})
+	c.servers[1].held = true
+	c.pass(5 * time.Second)
+	for i := range c.monitors {
+		c.restart(i, time.Second, func(m *instance) { c.kill(m, false) })
+	}
+	c.crash(c.servers[0], false, time.Hour)
+	c.crash(c.servers[1], false, time.Hour)
+	c.pass(2 * time.Minute)
+	require.Nil(t, c.w.failed)
+	require.Empty(t, c.leader().Operations())
+}
