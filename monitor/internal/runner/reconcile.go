@@ -39,6 +39,9 @@ func (r *Runner) Resume(x *executor.Executor) {
 	}
 	p, _ := s.Current()
 	r.store.Intent.NoteLostSuccessor(s)
+	if servers := misdirectedBy(state.Intent, p.Name); servers != nil {
+		r.misdirected = servers
+	}
 	in, unrecorded := reconcile.Review(state.Intent, p)
 	if unrecorded || in.Stage == reconcile.Promoted && state.Primary != in.To { // the rows are not written atomically
 		r.store.Intent.RecordPromotion(s.Servers)
@@ -81,6 +84,7 @@ func (r *Runner) Reconcile(ctx context.Context, x *executor.Executor, cluster fu
 	if r.current != nil {
 		return 0
 	}
+	r.killMisdirected(ctx, x)
 	return env.Soonest(r.advanceRest(ctx, x, cluster), r.forgetStops(ctx, x))
 }
 

@@ -54,6 +54,8 @@ type Runner struct {
 	// preempted is why the current operation has to give way to a failover; "" if it need not.
 	preempted string
 	declared  declaration
+	// misdirected are the servers that have yet to be searched for the statements of a withdrawn intent.
+	misdirected []string
 	// restoreAt is when restoreTimeouts next visits a server in State.Stops.
 	restoreAt map[string]time.Duration
 	// idleAt is when a server in State.Stops was found without a pending replication statement.
@@ -176,6 +178,7 @@ func (r *Runner) Move(
 		r.killLingering(ctx, x, c)
 	}
 	r.current, r.preempted, r.declared = r.start(x, plan, req), "", declaration{}
+	r.misdirected = nil // the plan has taken pending statements into account
 	if !r.outageSince.IsZero() {
 		r.current.WritesStopped(r.outageSince)
 	}
@@ -225,6 +228,7 @@ func (r *Runner) Abandon(x *executor.Executor, why string) {
 	}
 	r.collect()
 	r.retractUnused()
+	r.misdirected = nil
 }
 
 // AbandonSuperseded ends an operation whose promoted server is no longer the primary. If the primary has changed without an
