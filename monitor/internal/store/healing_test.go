@@ -126,7 +126,7 @@ func TestUnrecordedSuccessorIsDeposed(t *testing.T) {
 		"it does not answer":  {operation.Failover, hidden, true},
 		"it is writable":      {operation.Failover, func(sv *topology.Server) { sv.ReadOnly, sv.Replication = topology.No, nil }, true},
 		"it was not promoted": {operation.Failover, func(*topology.Server) {}, false},
-		"a switchover":        {operation.Switchover, hidden, false},
+		"a switchover":        {operation.Switchover, hidden, true},
 	} {
 		st, s := healingStore(), snapshottest.New(election.Primary)
 		s.Servers[0].SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC",

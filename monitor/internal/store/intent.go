@@ -121,7 +121,7 @@ func (r *IntentRow) NoteLostSuccessor(s *snapshot.Snapshot) {
 	if to.Up() && to.ReadOnly == topology.Yes && to.ReplicationKnown && len(to.Replication) == 0 {
 		r.st.Primary.MarkReplaced(in.To, in.From)
 	}
-	if operation.Kind(in.Kind) == operation.Failover {
+	if kind := operation.Kind(in.Kind); kind == operation.Failover || kind == operation.Switchover {
 		r.st.Deposed.displace(to, s.Server(in.From))
 	}
 }
