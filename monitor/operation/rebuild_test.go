@@ -466,14 +466,16 @@ func TestStepShowsNoPassword(t *testing.T) {
 
 func TestRejectedHistoryFailsAtOnce(t *testing.T) {
 	t.Parallel()
-	c, r := copyingTo(t, nil)
-	c.rule(rule{server: "s3", sql: "RESET MASTER", times: 1, answer: Answer{Known: true, Code: 1227, Err: errTest}})
-	c.p.Asks = true
-	c.finishes("0-1-90")
-	c.driven(r, nil)
-	require.Equal(t, Failed, r.Record.Outcome)
-	require.Contains(t, r.Record.Detail, errTest.Error())
-	require.Less(t, c.at-start, resetLimit/2)
+	for _, answer := range []Answer{{Known: true, Code: 1227, Err: errTest}, {Known: true, Err: ErrNotSent}} {
+		c, r := copyingTo(t, nil)
+		c.rule(rule{server: "s3", sql: "RESET MASTER", times: 1, answer: answer})
+		c.p.Asks = true
+		c.finishes("0-1-90")
+		c.driven(r, nil)
+		require.Equal(t, Failed, r.Record.Outcome)
+		require.Contains(t, r.Record.Detail, answer.Err.Error())
+		require.Less(t, c.at-start, resetLimit/2)
+	}
 }
 
 func TestCloneOfADonorWhoseCommitsWait(t *testing.T) {

@@ -68,7 +68,7 @@ type attempt struct {
 	// killedAt is when that connection was last sent a KILL; killed is set if that succeeded.
 	killedAt time.Duration
 	killed   bool
-	// final is set after an error of the server that rules out a late effect.
+	// final is set after an error that rules out a late effect.
 	final bool
 	// behind describes the pending statement that the step waits for, as of askedAt.
 	behind  string

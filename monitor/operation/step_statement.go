@@ -191,7 +191,8 @@ func (st statement) awaitEvidence(x *execution, a Answer) result {
 	}
 	at := &x.lane.attempt
 	at.unsure, at.problem, at.rejected, at.timedOut = true, a.Err.Error(), a.Known, errors.Is(a.Err, context.DeadlineExceeded)
-	at.final = a.Known && (mariadb.MissingPrivilege(a.Code) || st.setsHistory && a.Code != 0)
+	refused := a.Code != 0 || errors.Is(a.Err, ErrNotSent)
+	at.final = a.Known && (mariadb.MissingPrivilege(a.Code) || st.setsHistory && refused)
 	at.dropped = a.Unsent
 	if at.connection = 0; !a.Known {
 		at.connection = a.Connection
