@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/binlog"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/salvage"
@@ -249,6 +250,16 @@ func TestFlashbackCostsTheSameAtTenTimesTheSize(t *testing.T) {
 		// On a busy machine, a few questions are repeated and idle connections expire.
 		require.LessOrEqual(t, large.trips.Load(), small.trips.Load()+20)
 		require.LessOrEqual(t, large.logins.Load(), small.logins.Load()+4)
+	})
+}
+
+func TestTaskNamesALostLock(t *testing.T) {
+	withDeposed(t, func(t *testing.T, d *deposed) {
+		d.failOver(t)
+		w := worker{FlashbackOrder: d.order, data: d.monitor(t, d.Addr()), guard: locks.Names{Server: "free"}.GuardStatement(1)}
+		w.Task = operation.TaskDisconnect
+		_, err := w.do(t.Context())
+		require.ErrorContains(t, err, "this monitor has lost its lock on the server")
 	})
 }
 

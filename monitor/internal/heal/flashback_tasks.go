@@ -10,11 +10,13 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/internal/binlog"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/release"
 	"github.com/lockstep-ha/lockstep/monitor/internal/heal/salvage"
+	"github.com/lockstep-ha/lockstep/monitor/internal/heal/wire"
 	"github.com/lockstep-ha/lockstep/monitor/internal/planinput"
 	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -98,12 +100,20 @@ func (w worker) do(ctx context.Context) (found operation.Findings, err error) {
 		found.Obstacle, err = w.undo(ctx)
 	case operation.TaskRenumber:
 		if err := w.data.Renumber(ctx, w.FlashbackOrder, w.guard); err != nil { // the server is usable nevertheless
-			found.Obstacle = err.Error()
+			found.Obstacle = nameLostLock(err).Error()
 		}
 	case operation.TaskCompare:
 		found.Obstacle, err = w.compare(ctx)
 	}
-	return found, err
+	return found, nameLostLock(err)
+}
+
+// nameLostLock explains the error with which the guard fails.
+func nameLostLock(err error) error {
+	if wire.HasCode(err, sqlcode.SubqueryNo1Row) {
+		return fmt.Errorf("this monitor has lost its lock on the server (%w)", err)
+	}
+	return err
 }
 
 // examine saves the transactions and checks that they can be undone. An inspection thus also tests salvage_dir.
