@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -142,4 +143,18 @@ func TestAdvisedFlashbackIsForcedWithoutAFailover(t *testing.T) {
 	c.Deposed = []string{"s2"}
 	_, err = PlanRejoin(c, p, Request{Kind: Rejoin, To: "s2"}, History{})
 	require.ErrorContains(t, err, "lockstepctl flashback s2 saves")
+}
+
+// The first attempt ends with a warning if the server is cut off just then, and the flashback goes on when it returns.
+func TestFlashbackDisablesEventsAgainWhenItRejoins(t *testing.T) {
+	t.Parallel()
+	for _, leave := range []bool{false, true} {
+		p := policy()
+		salvaging(&p)
+		p.LeaveEvents = leave
+		plan, err := planFlashback(cluster(formerPrimary()...), p, Request{Kind: Flashback, To: "s2"}, nil)
+		require.NoError(t, err)
+		rejoin := plan.Steps[slices.IndexFunc(plan.Steps, func(st Step) bool { return st.Name == "plan the rejoin" }):]
+		require.Equal(t, !leave, slices.ContainsFunc(rejoin, func(st Step) bool { return st.Name == "disable events" }))
+	}
 }

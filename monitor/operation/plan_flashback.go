@@ -309,18 +309,16 @@ func (x *flashbackPlanner) rejoin(last []Step) Step {
 // lasts is false for a refusal that ends when a check of the monitor has answered.
 func lasts(r Refusal) bool { return r.Code != "not_checked" && r.Code != "binlogs_unread" }
 
-// join plans the rejoin of t as of an ordinary server.
+// join plans the rejoin of t as of an ordinary server. That disables its events again, since the first attempt may have been skipped.
 func (x *flashbackPlanner) join(c Cluster, t topology.Server) ([]Step, error) {
 	t.Rebuilding, t.Maintenance, t.DoneAt = "", false, 0 // it receives nothing from the primary, so the order of probes does not matter
 	c.Servers, c.Blank = slices.Clone(c.Servers), append(slices.Clone(c.Blank), t.Name)
 	c.Servers[c.Index(t.Name)] = t
-	p := x.p
-	p.LeaveEvents = true // they are disabled already
 	history := x.f.History
 	if newer, ok := c.Histories[c.Servers[c.Primary].Name]; ok && history.Unread {
 		history = newer
 	}
-	plan, err := PlanRejoin(c, p, Request{Kind: Rejoin, To: t.Name}, history)
+	plan, err := PlanRejoin(c, x.p, Request{Kind: Rejoin, To: t.Name}, history)
 	return plan.Steps, err
 }
 
