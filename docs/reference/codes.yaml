@@ -98,7 +98,7 @@
       entries:
         - names: [commits_wait]
           meaning: >-
-            Too few semi-sync replicas are connected: start one. If replicas are connected but have acknowledged nothing for 5 s, the
+            Too few semi-sync replicas are connected: start one. If replicas are connected but have acknowledged nothing for 10 s, the
             monitor [releases the commits or replaces the primary](../runbooks/no-failover.md#all-commits-hang). Do not shut the primary down
             cleanly: that commits the waiting transactions on this server alone
         - names: [read_only_primary]

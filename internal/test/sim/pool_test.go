@@ -38,9 +38,9 @@ func (c *cluster) requireCommits(t *testing.T) {
 func TestFullPoolsAreReleased(t *testing.T) {
 	t.Parallel()
 	withFullPools(t, 3, func(t *testing.T, c *cluster, p *server) {
-		for range 6 {
-			c.loseAcks(p, 3*time.Second)
-			c.pass(13 * time.Second)
+		for _, seconds := range []time.Duration{3, 3, 6, 9, 12, 3} {
+			c.loseAcks(p, seconds*time.Second)
+			c.pass((seconds + 10) * time.Second)
 			c.requireCommits(t)
 		}
 		c.kept(t, p)
@@ -65,8 +65,21 @@ func TestReleasesResumeIfThePrimaryStays(t *testing.T) {
 	t.Parallel()
 	withFullPools(t, 2, func(t *testing.T, c *cluster, p *server) {
 		c.loseAcks(p, 40*time.Second)
-		c.pass(100 * time.Second)
+		c.pass(50 * time.Second)
 		c.requireCommits(t)
 		c.kept(t, p)
+	})
+}
+
+func TestPrimaryThatMayNotBeReplacedKeepsItsReaders(t *testing.T) {
+	t.Parallel()
+	withFullPools(t, 3, func(t *testing.T, c *cluster, p *server) {
+		c.ask(monitor.Command{Action: monitor.ActPause})
+		c.loseAcks(p, 50*time.Second)
+		c.pass(45 * time.Second)
+		c.kept(t, p)
+		require.Contains(t, fmt.Sprint(c.leader().View().Faults), "commits_wait")
+		c.pass(15 * time.Second)
+		c.requireCommits(t)
 	})
 }

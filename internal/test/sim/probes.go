@@ -131,8 +131,8 @@ func (s *server) report(sql string) []sqlrows.Table {
 			[]string{"Rpl_semi_sync_master_wait_sessions", strconv.Itoa(s.unacknowledged())},
 			[]string{"Rpl_semi_sync_master_yes_tx", strconv.Itoa(s.acked)})}
 	case strings.Contains(sql, " AS sending FROM information_schema.PROCESSLIST"):
-		return []sqlrows.Table{newTable([]string{"waiting", "searching", "sending"},
-			[]string{strconv.Itoa(s.unacknowledged()), during(s.search.until, "1", "0"), "0"})}
+		return []sqlrows.Table{newTable([]string{"waiting", "searching", "sending", "newest_dump"},
+			[]string{strconv.Itoa(s.unacknowledged()), during(s.search.until, "1", "0"), "0", uintText(s.newestDump)})}
 	case strings.Contains(sql, "SUM_NUMBER_OF_BYTES_WRITE"):
 		return []sqlrows.Table{newTable([]string{"written"}, s.binlogBytes()...)}
 	case sql == "SHOW GRANTS":

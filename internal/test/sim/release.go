@@ -15,20 +15,22 @@ func (s *server) waitingQuery() int {
 	return s.boots<<24 + s.waiting[0].place + 1
 }
 
-// killQuery is a monitor's KILL QUERY ID. It confirms the commit, which a semi-sync replica must have received (P1).
+// killQuery is a monitor's KILL QUERY ID. It confirms the commit group, which a semi-sync replica must have received (P1).
 func (s *server) killQuery(ses *session, id string, out *answer) {
 	if id != strconv.Itoa(s.waitingQuery()) {
 		out.err = sqlError(1957, "Unknown query id: %s", id)
 		return
 	}
-	c := s.waiting[0]
-	by := slices.IndexFunc(s.c.servers, func(r *server) bool { return r.semi.replica && r.arrived[s.log[c.place]] == c.w })
-	if by < 0 {
-		s.c.w.fail("P1", "%s confirms %s on %s, which no semi-sync replica has received", ses.owner, s.log[c.place], s.name)
-		return
+	s.noTx++
+	for _, c := range s.waiting[:ses.waitingGroup] {
+		by := slices.IndexFunc(s.c.servers, func(r *server) bool { return r.semi.replica && r.arrived[s.log[c.place]] == c.w })
+		if by < 0 {
+			s.c.w.fail("P1", "%s confirms %s on %s, which no semi-sync replica has received", ses.owner, s.log[c.place], s.name)
+			return
+		}
+		s.waiting, s.data.loggedAt = s.waiting[1:], s.c.w.now
+		c.w.done(s.c.servers[by])
 	}
-	s.waiting, s.noTx, s.data.loggedAt = s.waiting[1:], s.noTx+1, s.c.w.now
-	c.w.done(s.c.servers[by])
 }
 
 // commitEmpty is a monitor's empty transaction on MySQL, which is skipped if its GTID is taken.

@@ -116,6 +116,7 @@ func (l *source) try(epoch int) {
 	l.emptied, l.since, l.timeout = false, s.c.w.now, s.netTimeout()
 	l.part, l.chunks = 0, 0 // the rest comes, or all of it anew
 	l.boots = l.from.boots
+	l.from.newestDump++
 	s.logf("replicates from %s", l.host)
 	l.afterSearch(func() {
 		l.pump()

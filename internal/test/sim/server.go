@@ -28,10 +28,10 @@ type session struct {
 	expiry *alarm
 	got    bool // @lockstep_got
 	kill   int  // @lockstep_kill
-	// waitingQuery is @lockstep_waiting.
-	waitingQuery int
-	onEnd        func(why string)
-	locked       map[string]bool
+	// waitingQuery is @lockstep_waiting, and waitingGroup the size of its commit group.
+	waitingQuery, waitingGroup int
+	onEnd                      func(why string)
+	locked                     map[string]bool
 	// working is set while a statement of its monitor is carried out.
 	working   bool
 	statement uint64
@@ -185,6 +185,8 @@ type server struct {
 	sets           gtidSets
 
 	undoing undoing
+	// newestDump counts the connections that replicas have made.
+	newestDump uint64
 	// rotations is one less than the number of the binary log.
 	rotations uint64
 	closedLog closedLog

@@ -225,7 +225,7 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		}
 		return s.stage(ses, "BACKUP STAGE START", out)
 	case strings.HasPrefix(sql, "SET @lockstep_waiting="):
-		ses.waitingQuery = s.waitingQuery()
+		ses.waitingQuery, ses.waitingGroup = s.waitingQuery(), max(len(s.waiting)-1, 1) // MariaDB logs at most two groups
 		return time.Millisecond, nil
 	case strings.HasPrefix(sql, "SELECT @lockstep_waiting "):
 		last, _ := s.last()

@@ -22,7 +22,7 @@ func (l *Leader) repairInput(s *snapshot.Snapshot) *repair.Input {
 		Operating: l.runner.Current() != nil, Joining: l.runner.Joining(), CommitsWaiting: l.planner.Checks.CommitsWaiting(),
 		HarmlessErrant: l.planner.Checks.HarmlessErrant(), EpochLags: l.store.Epoch.Lags(s), StalePositions: l.planner.Checks.StalePositions(),
 		Moving: l.runner.Moving(), Backlog: l.planner.Backlog, GroupCommitShared: l.store.GroupCommit.Shared(s),
-		KeepManualReadOnly: l.env.KeepManualReadOnly,
+		KeepManualReadOnly: l.env.KeepManualReadOnly, ReconnectedAt: l.planner.Checks.Acks.ReconnectedAt(),
 	}
 	if l.term != nil {
 		in.Attempts = l.term.attempts

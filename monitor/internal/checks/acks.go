@@ -49,6 +49,9 @@ type Acks struct {
 	tracker evidence.Clients
 	// unexplained counts the answers in a row in which the process list did not show why commits are stuck.
 	unexplained int
+	// newestDump is the last dump thread that was seen beside stuck commits, and reconnectedAt when it was first seen.
+	newestDump    uint64
+	reconnectedAt time.Duration
 }
 
 func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
@@ -73,6 +76,9 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 		if a.unexplained++; !a.stuck || got.value.wait != waitUnknown {
 			a.unexplained = 0
 		}
+		if id := got.value.newestDump; id != 0 && id != a.newestDump {
+			a.newestDump, a.reconnectedAt = id, now
+		}
 		a.searching = got.value.wait == waitsForSearch && a.search.excuses(now, now)
 		if clients, err := strconv.Atoi(a.clients); err == nil {
 			report = &evidence.ClientReport{Clients: clients, Acknowledges: got.value.acknowledges, Registered: got.value.registered, FellBack: a.fellBack}
@@ -92,7 +98,7 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 				return status, err
 			}
 			if ahead.record(&status.primary[0]); ahead.stuck && explain { // the process list is too costly for every time
-				status.wait = readCommitWait(ctx, in.Fleet, name, waits)
+				status.wait, status.newestDump = readDumpThreads(ctx, in.Fleet, name, waits)
 			}
 			return status, nil
 		})
@@ -106,6 +112,9 @@ func (a *Acks) outdated(s topology.Server) bool {
 
 // CountedAt is when all semi-sync clients of the primary were last found among the replicas that answer; zero if not.
 func (a *Acks) CountedAt() time.Duration { return a.tracker.CountedAt() }
+
+// ReconnectedAt is when stuck commits were last found beside a new connection of a replica. The probes miss a quick reconnection.
+func (a *Acks) ReconnectedAt() time.Duration { return a.reconnectedAt }
 
 // UnknownClients counts the primary's semi-sync clients that are not configured servers.
 func (a *Acks) UnknownClients() int { return a.tracker.UnknownClients() }
@@ -131,7 +140,7 @@ func (a *Acks) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
 	}
 	text := "receive none, although semi-sync replicas are connected to it"
 	remedy := "check the network from the replicas to " + a.server + "; the monitor releases the commits that a replica has received. " +
-		"If they still wait after two minutes, see docs/runbooks/no-failover.md#all-commits-hang"
+		"If they still wait after two minutes, the last resort is kill -9 (docs/runbooks/no-failover.md#all-commits-hang)"
 	switch {
 	case a.searching:
 		text = "it is searching its binary log for the position of a replica"
@@ -149,8 +158,9 @@ type ackStatus struct {
 	primary      []sqlrows.Table
 	acknowledges map[string]bool
 	registered   []uint64
-	// wait is read only if the commits are stuck.
-	wait commitWait
+	// wait and newestDump are read only if the commits are stuck.
+	wait       commitWait
+	newestDump uint64
 }
 
 func readAckStatus(ctx context.Context, f executor.SideReader, primary topology.Server, replicas []string, list bool) (status ackStatus, err error) {

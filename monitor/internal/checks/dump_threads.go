@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -22,7 +23,7 @@ func commitWaitStatement(replicationUser string, servers []topology.Server) stri
 		}
 	}
 	dumps := "COMMAND LIKE 'Binlog Dump%' AND HEX(USER) IN (" + strings.Join(accounts, ",") + ")"
-	return "SELECT SUM(STATE LIKE 'Waiting for semi-sync ACK%') AS waiting, " +
+	return "SELECT SUM(STATE LIKE 'Waiting for semi-sync ACK%') AS waiting, MAX(IF(" + dumps + ",ID,0)) AS newest_dump, " +
 		"SUM(" + dumps + " AND STATE LIKE 'Sending binlog event%') AS searching, " +
 		"SUM(" + dumps + " AND STATE IN ('Writing to net','Sending to client')) AS sending FROM information_schema.PROCESSLIST"
 }
@@ -56,11 +57,23 @@ const (
 )
 
 func readCommitWait(ctx context.Context, side executor.SideReader, server, statement string) commitWait {
+	wait, _ := readDumpThreads(ctx, side, server, statement)
+	return wait
+}
+
+// readDumpThreads also returns the connection ID of the newest dump thread; zero if unknown.
+func readDumpThreads(ctx context.Context, side executor.SideReader, server, statement string) (wait commitWait, newest uint64) {
 	tables, err := side.Look(ctx, server, statement)
 	if err != nil || len(tables) != 1 || len(tables[0].Rows) == 0 {
-		return waitUnknown
+		return waitUnknown, 0
 	}
-	switch row := tables[0].Row(0); {
+	row := tables[0].Row(0)
+	newest, _, _ = row.Uint("newest_dump")
+	return commitWaitOf(row), newest
+}
+
+func commitWaitOf(row sqlrows.Row) commitWait {
+	switch {
 	case row.String("waiting") == "0":
 		return waitUnknown
 	case row.String("searching") != "0":

@@ -267,7 +267,7 @@ func (r *rig) tick() {
 	}
 	c.periodic = all
 	c.Writes.excused = true // so that progress is sampled
-	c.ProbeWrites(as(progressGuard), fleet, s, false)
+	c.ProbeWrites(as(progressGuard), fleet, s, false, true)
 }
 
 // awaitGuards waits for a new answer to each guard but the hung one. After its answer the write probe hangs, so that no

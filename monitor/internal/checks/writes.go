@@ -69,8 +69,8 @@ type probeResult struct {
 
 // ProbeWrites probes the primary if it has logged nothing since the last tick. With silent_primary_delay it does not wait
 // for such a tick, which would add an interval to the outage. Only the primary monitor probes.
-// moving is true while an operation moves the primary.
-func (c *Checks) ProbeWrites(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot, moving bool) {
+// moving is true while an operation moves the primary, and replaceable if an automatic failover may start.
+func (c *Checks) ProbeWrites(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot, moving, replaceable bool) {
 	w, e := &c.Writes, c.env
 	p, i := s.Current()
 	c.watchProgress(ctx, fleet, s)
@@ -82,7 +82,7 @@ func (c *Checks) ProbeWrites(ctx context.Context, fleet *executor.Fleet, s *snap
 		*w = Writes{server: p.Name}
 	}
 	c.watchReplicas(ctx, fleet, s, moving)
-	w.unreleased.observe(s, i, c.Acks.Stuck(p.Name))
+	w.unreleased.observe(s, i, c.Acks.Stuck(p.Name) && (moving || replaceable)) // otherwise a failure would only cut off the readers
 	if w.failures > 0 && c.busy.work.excuses(w.storage) {
 		w.excuse()
 	}

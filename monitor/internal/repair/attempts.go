@@ -13,10 +13,10 @@ import (
 type Attempt struct {
 	Count int
 	// Err is the last error, Code its number if it is the server's, and Diagnosis the first row of Fix.Diagnose after it.
-	Err       error
-	Code      uint16
-	Diagnosis sqlrows.Row
-	retryAt   time.Duration
+	Err         error
+	Code        uint16
+	Diagnosis   sqlrows.Row
+	at, retryAt time.Duration
 }
 
 type attemptKey struct{ rule, server string }
@@ -45,5 +45,5 @@ func (a Attempts) Record(rule *Rule, f Fix, now time.Duration, answer operation.
 	if answer.Err != nil {
 		delay = cmp.Or(f.RetryFailed, delay)
 	}
-	a[key] = Attempt{Count: a[key].Count + 1, Err: answer.Err, Code: answer.Code, Diagnosis: diagnosis, retryAt: now + delay}
+	a[key] = Attempt{Count: a[key].Count + 1, Err: answer.Err, Code: answer.Code, Diagnosis: diagnosis, at: now, retryAt: now + delay}
 }

@@ -17,8 +17,10 @@ const (
 	// maxReleases is more than the commit groups that can wait at once. If commits still wait after that, replicas
 	// acknowledge nothing at all, and the write probe must be able to find that out.
 	maxReleases = 4
-	// releasePause then leaves time for a failover. It doubles, because each futile attempt leaves a session on MySQL.
+	// releasePause then leaves time for a failover.
 	releasePause = time.Minute
+	// manyReleases is the attempt from which on that pause doubles, because each futile one leaves a session on MySQL.
+	manyReleases = 16
 )
 
 // waitingCommit finds a client that waits for an acknowledgement, and only then reads the position, which therefore
@@ -39,7 +41,7 @@ var releaseCommits = &Rule{
 			return nil
 		case !p.SemiSync.Blocks() || (!p.Up() && p.Evidence != topology.WriteFailed):
 			return nil
-		case !p.BinlogPos.Equal(in.Previous[primary].BinlogPos) || releasesPause(in.Attempts.of(releaseCommitsName, p.Name), in.Now):
+		case !p.BinlogPos.Equal(in.Previous[primary].BinlogPos) || releasesPause(in, p):
 			return nil
 		case in.Primary.Unverified && !p.Durability.KeepsBinlogEnd():
 			return nil // a replica may show a lost transaction whose GTID the waiting commit has reused
@@ -50,8 +52,13 @@ var releaseCommits = &Rule{
 	},
 }
 
-func releasesPause(past Attempt, now time.Duration) bool {
-	return past.Count >= maxReleases && now < past.retryAt+releasePause<<min(past.Count-maxReleases, 10)
+// releasesPause reports whether the next attempt has to wait. A new connection is worth one at once.
+func releasesPause(in *Input, p *topology.Server) bool {
+	past := in.Attempts.of(releaseCommitsName, p.Name)
+	if past.Count >= manyReleases {
+		return in.Now < past.retryAt+releasePause<<min(past.Count-manyReleases, 10)
+	}
+	return past.Count >= maxReleases && in.Now < past.retryAt+releasePause && in.ReconnectedAt <= past.at
 }
 
 func commitsMayWait(in *Input, p *topology.Server) bool {
@@ -61,11 +68,10 @@ func commitsMayWait(in *Input, p *topology.Server) bool {
 // releasesStartAnew reports whether the wait has ended. A busy primary always has a commit that waits, so it is enough that
 // it commits well after the last attempt. On MariaDB, where an attempt leaves nothing behind, new connections count too.
 func releasesStartAnew(in *Input, sv *topology.Server) bool {
-	i := in.Index(sv.Name)
-	unaided := in.Now > in.Attempts.of(releaseCommitsName, sv.Name).retryAt+in.Timing.Settle
-	commits := unaided && in.Previous != nil && !sv.BinlogPos.Equal(in.Previous[i].BinlogPos)
-	disconnected := sv.Flavor == topology.MariaDB && len(topology.Acknowledgers(in.Servers, in.Graph, i)) == 0
-	return !commitsMayWait(in, sv) || commits || disconnected
+	past := in.Attempts.of(releaseCommitsName, sv.Name)
+	unaided := in.Now > past.retryAt+in.Timing.Settle
+	commits := unaided && in.Previous != nil && !sv.BinlogPos.Equal(in.Previous[in.Index(sv.Name)].BinlogPos)
+	return !commitsMayWait(in, sv) || commits || sv.Flavor == topology.MariaDB && in.ReconnectedAt > past.at
 }
 
 // releaseByKill is for MariaDB. KILL QUERY confirms the waiting group to its clients, so it is sent only if a semi-sync

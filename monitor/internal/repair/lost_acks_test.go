@@ -80,9 +80,9 @@ func TestReleasesDoNotHideAPrimaryThatGetsNoAcknowledgements(t *testing.T) {
 	}{
 		"nothing has changed":      {maxReleases, releasePause, func(*Input) {}, false},
 		"the pause has passed":     {maxReleases, 2 * releasePause, func(*Input) {}, true},
-		"the pause has doubled":    {maxReleases + 1, 2 * releasePause, func(*Input) {}, false},
+		"the pause has doubled":    {manyReleases + 1, 2 * releasePause, func(*Input) {}, false},
 		"the wait has ended":       {maxReleases, 2 * time.Second, func(in *Input) { in.CommitsWaiting = false }, true},
-		"the replica reconnects":   {maxReleases, 2 * time.Second, func(in *Input) { connecting(in, 0) }, true},
+		"the replica reconnects":   {maxReleases, 2 * time.Second, func(in *Input) { in.ReconnectedAt = in.Now }, true},
 		"a release lets it log":    {maxReleases, 2 * time.Second, logs, false},
 		"it logs without any help": {maxReleases, releasePause / 2, logs, true},
 	} {
@@ -95,7 +95,6 @@ func TestReleasesDoNotHideAPrimaryThatGetsNoAcknowledgements(t *testing.T) {
 		in.Now += x.after
 		x.meanwhile(in)
 		due(in)
-		in.Servers[1].Replication[0].IO = "Yes"
 		acknowledgementLost(in)
 		require.Equal(t, x.resumes, slices.Contains(due(in), "release_commits s1"), name)
 	}

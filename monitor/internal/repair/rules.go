@@ -95,6 +95,8 @@ type Input struct {
 	GroupCommitShared bool
 	// CommitsWaiting is true if commits on the primary may be waiting for an acknowledgement.
 	CommitsWaiting bool
+	// ReconnectedAt is when a new connection of a replica was last found beside such commits.
+	ReconnectedAt time.Duration
 	// StalePositions is the result of evidence.Reuse.Stale.
 	StalePositions []string
 	// HarmlessErrant are errant transactions of MySQL replicas that are known to have changed no data.
