@@ -112,3 +112,20 @@ func (s *server) pause(d time.Duration) {
 	})
 	s.freeze(s.c.w.now + d)
 }
+
+// Without a flashback, commits still wait on the abandoned successor when the backup ends.
+func TestWithdrawnIntentRepointsNoReplica(t *testing.T) {
+	t.Parallel()
+	s := read(t, "testdata/repointing_outlives_a_withdrawn_switchover.json")
+	c := newCluster(s.Seed, s.Options, false)
+	defer c.end()
+	for _, f := range s.Faults {
+		c.w.at(f.At, func() { c.inject(f) })
+	}
+	c.w.run(s.Faults[len(s.Faults)-1].At)
+	for _, sv := range c.servers {
+		sv.undoing.obstacle = "a table has no primary key"
+	}
+	c.pass(time.Minute)
+	require.Nil(t, c.w.failed)
+}

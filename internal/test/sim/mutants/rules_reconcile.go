@@ -13,7 +13,7 @@ var reconcileMutants = []mutant{
 	{"a server that is ahead of the new primary is not repointed", test{reconcile, "TestNext"}, []edit{
 		{reconcile + "/duty.go", "if !c.lossy && uint64(id.Server) == writer", "if false && uint64(id.Server) == writer"},
 	}},
-	{"a withdrawn intent repoints no replica later", test{sim, "TestScripts/repointing_outlives_a_withdrawn_switchover"}, []edit{
+	{"a withdrawn intent repoints no replica later", test{sim, "TestWithdrawnIntentRepointsNoReplica"}, []edit{
 		{runner + "/reconcile.go", "r.killMisdirected(ctx, x)", ""},
 	}},
 	{"a stop that may have been sent outlives the term", test{runner, "TestStopsOutliveATermOnlyIfSomethingWasSent"}, []edit{
