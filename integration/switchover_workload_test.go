@@ -3,6 +3,7 @@ package integration
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -67,4 +69,38 @@ func TestSwitchoverLooksFirst(t *testing.T) {
 	}
 	mustConnect(t, p, testdb.RootUser).run(hotLock)
 	refusedAs(t, m, to("s2"), "primary_locked")
+}
+
+func TestSwitchoverWaitsForOpenWork(t *testing.T) {
+	t.Parallel()
+	c := prepared(t, 2)
+	p := c.Primary()
+	p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
+	if !p.MySQL() {
+		p.MustExec(t, "INSTALL SONAME 'metadata_lock_info'")
+	}
+	require.NoError(t, c.WaitSync(t.Context()))
+	m := leader(t, configOf(c, byHand, slower, policy(func(p *operation.Policy) { p.SwitchoverTimeout = 3 * time.Second })))
+	m.Attach(func() monitor.Traffic { return monitor.Traffic{} }) // a port that never finishes its drain
+	prompt, stuck := mustConnect(t, p, testdb.AppUser), mustConnect(t, p, testdb.AppUser)
+	holder, router := mustConnect(t, p, testdb.AppUser), mustConnect(t, p, testdb.AppUser)
+	prompt.run("BEGIN", "INSERT INTO app.t VALUES (1)")
+	stuck.run("BEGIN", "INSERT INTO app.t VALUES (2)")
+	holder.run("DO GET_LOCK('migration', 0)")
+	router.run("DO GET_LOCK('lockstep_leader:job', 0)")
+	id := accepted(t, m, to("s2")).ID
+	prompt.run("COMMIT")
+
+	rec := endOf(t, m, id, time.Minute)
+	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
+	wait := rec.Steps[slices.IndexFunc(rec.Steps, func(s operation.StepRecord) bool { return s.Name == "wait for transactions" })]
+	for _, names := range []string{wait.Detail, strings.Join(rec.Warnings, "\n")} {
+		require.Contains(t, names, fmt.Sprintf("connection %d (in a transaction for ", stuck.id))
+		if !p.MySQL() || p.MustQuery(t, "SELECT @@performance_schema") == "1" {
+			require.Contains(t, names, fmt.Sprintf("connection %d (holds a lock)", holder.id))
+		}
+		require.NotContains(t, names, fmt.Sprintf("connection %d (", router.id))
+		require.NotContains(t, names, fmt.Sprintf("connection %d (", prompt.id))
+	}
+	require.Equal(suite.Safety(t), "1", c.Servers[1].MustQuery(t, "SELECT GROUP_CONCAT(id) FROM app.t"))
 }

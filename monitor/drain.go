@@ -41,6 +41,8 @@ type drains struct {
 	progress *operation.Drain
 	// noticedAt is when every router has looked since this monitor announced its switchover.
 	noticedAt time.Duration
+	// routers is true if the primary had a router's connection when it last answered during that switchover.
+	routers bool
 	// leaders is what the holder of each server lock announced in the last tick.
 	leaders map[int]presence.Status
 	replies []heldReply
@@ -108,6 +110,17 @@ func (d *drains) ownDrain(v *View) *DrainView {
 	}
 	phase, _ := run.Draining()
 	return v.drainOf(run.Plan.From, phase)
+}
+
+// disturbsWrites reports whether an operation of this monitor may stop the primary's writes at any moment. A switchover that has
+// announced nothing, as during a long wait for its target, does not.
+func (d *drains) disturbsWrites() bool {
+	if !d.runner.Moving() {
+		return false
+	}
+	run := d.runner.Current()
+	phase, _ := run.Draining()
+	return run.Plan.Kind != operation.Switchover || d.progress == nil || phase != presence.NoDrain
 }
 
 // drainOf is nil once the view names another primary.
@@ -206,8 +219,10 @@ func (d *drains) follow(
 // progressOf finds out who has yet to follow this monitor's switchover.
 func (d *drains) progressOf(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot, began time.Duration) *operation.Drain {
 	run, notice := d.runner.Current(), min(s.Timing.Interval, maxNotice)
-	out := &operation.Drain{NoticeLimit: notice + 2*drainSlack, HoldLimit: DrainTime + drainSlack}
+	patience := max(min(d.env.Policy.SwitchoverTimeout, presence.MaxHold), DrainTime)
+	out := &operation.Drain{NoticeLimit: notice + 2*drainSlack, HoldLimit: patience + drainSlack}
 	if run == nil {
+		d.routers = false
 		return out
 	}
 	from := s.Index(run.Plan.From)
@@ -224,8 +239,12 @@ func (d *drains) progressOf(ctx context.Context, fleet *executor.Fleet, s *snaps
 	}
 	// Routers cannot answer. They look once an interval, and close their connections when they hold.
 	if len(out.Awaited) == 0 && (out.Announced == presence.Hold || s.Now < d.noticedAt) {
-		list := operation.Call{Server: run.Plan.From, SQL: presence.ListRouters(d.names.Marker), Reads: true, Limit: s.Timing.Timeout, Patience: drainSlack}
-		if a := d.executor(fleet, s).Execute(ctx, []operation.Call{list})[0]; len(a.Tables) > 0 && len(a.Tables[0].Rows) > 0 {
+		list := operation.Call{Server: run.Plan.From, SQL: presence.ListRouters(d.names.Marker, patience), Reads: true,
+			Limit: s.Timing.Timeout, Patience: drainSlack}
+		if a := d.executor(fleet, s).Execute(ctx, []operation.Call{list})[0]; len(a.Tables) > 0 {
+			d.routers = len(a.Tables[0].Rows) > 0
+		}
+		if d.routers {
 			out.Awaited = append(out.Awaited, "a Go router")
 		}
 	}

@@ -74,7 +74,7 @@ func (m *Monitor) refreshState(ctx context.Context, fleet *executor.Fleet, probe
 // detect decides whether the primary has failed, and returns the snapshot with the role that follows from that.
 func (m *Monitor) detect(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot) *snapshot.Snapshot {
 	fleet.Lead(m.elector.leads(), s.Primary.Current)
-	m.checks.ProbeWrites(ctx, fleet, s, m.runner.Moving(), m.failover.Gate(s, s.Now).Open())
+	m.checks.ProbeWrites(ctx, fleet, s, m.drains.disturbsWrites(), m.failover.Gate(s, s.Now).Open())
 	fleet.Pulse(m.failover.Pulse(s))
 	m.failover.Track(s, m.checks.Acks.CountedAt())
 	cluster := m.planner.Cluster(s)

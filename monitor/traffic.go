@@ -8,7 +8,8 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
 )
 
-// DrainTime is how long open transactions may continue once a switchover holds new work.
+// DrainTime is how long a session may begin new work once a switchover holds new clients. Transactions and statements that are
+// running then may finish, within Policy.SwitchoverTimeout and at most 10 s.
 const DrainTime = time.Second
 
 // DrainView announces a switchover away from a server. It lasts until the next primary is published or the

@@ -77,7 +77,7 @@ func (p *ports) apply(clusters []config.Cluster) error {
 	}
 	for _, c := range clusters {
 		forwarders[c.Name].Configure(forward.Settings{
-			Site: c.Ports.Site, Hold: c.Ports.HoldTimeout, Timeout: c.Timeout,
+			Site: c.Ports.Site, Hold: c.Ports.HoldTimeout, Timeout: c.Timeout, SwitchoverTimeout: c.Operations.SwitchoverTimeout,
 			MaxConnections: c.Ports.MaxConnections, ProxyProtocol: c.Ports.ProxyProtocol, LogIn: portLogin(c), ReadCommits: portCommits(c),
 			ReadActivities: portActivities(c), Listen: addressesOf(c),
 		})

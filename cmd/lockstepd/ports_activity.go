@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -18,6 +19,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/forward"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/topology"
 	mysqldialect "github.com/lockstep-ha/lockstep/topology/mysql"
@@ -30,22 +32,30 @@ type activityReader struct {
 	// unavailable are the queries for which the server lacks a table or the account a privilege.
 	unavailable []string
 	// readOnly are the connections that readOnlyTransactions listed at readOnlyAt.
-	readOnly   []uint64
+	readOnly   ages
 	readOnlyAt time.Time
 	cache      cacheUse
 }
 
-// Each query lists connections that would lose something if they were closed.
+// ages has the age of each listed connection's transaction, or zero if the list does not tell.
+type ages map[uint64]time.Duration
+
+// Each query lists connections that would lose something if they were closed, and the age in seconds of what they hold.
 const (
 	// mariadbLocks needs the plugin metadata_lock_info. MariaDB does not show who has a temporary table.
-	mariadbLocks = "SELECT THREAD_ID FROM information_schema.METADATA_LOCK_INFO"
-	// mysqlLocks takes the IDs as a JSON array, because the account may not read the table that maps threads to connections.
-	mysqlLocks = "SELECT id FROM JSON_TABLE('%s', '$[*]' COLUMNS(id BIGINT UNSIGNED PATH '$')) AS idle" +
-		" WHERE PS_THREAD_ID(id) IN (SELECT OWNER_THREAD_ID FROM " + mysqldialect.LockTable + ")"
-	mysqlTemporaryTables = "SELECT ID FROM information_schema.INNODB_SESSION_TEMP_TABLESPACES WHERE PURPOSE='USER'"
+	mariadbLocks = "SELECT THREAD_ID, 0 FROM information_schema.METADATA_LOCK_INFO"
+	// mysqlLocks takes the IDs as a JSON array, because the account may not read the table that maps threads to connections,
+	// and a condition for the locks.
+	mysqlLocks = "SELECT id, 0 FROM JSON_TABLE('%s', '$[*]' COLUMNS(id BIGINT UNSIGNED PATH '$')) AS idle" +
+		" WHERE PS_THREAD_ID(id) IN (SELECT OWNER_THREAD_ID FROM " + mysqldialect.LockTable + " WHERE %s)"
+	mysqlTemporaryTables = "SELECT ID, 0 FROM information_schema.INNODB_SESSION_TEMP_TABLESPACES WHERE PURPOSE='USER'"
 	// MySQL's status omits transactions that have only read, which have IDs above 48 bits.
-	readOnlyTransactions = "SELECT trx_mysql_thread_id FROM information_schema.INNODB_TRX WHERE trx_id >= 1<<48"
+	readOnlyTransactions = "SELECT trx_mysql_thread_id, " + serversql.TransactionAge +
+		" FROM information_schema.INNODB_TRX WHERE trx_id >= 1<<48"
 )
+
+// transactionLock is true for the lock that a transaction keeps on each table that it has used.
+const transactionLock = "LOCK_DURATION='TRANSACTION' AND LOCK_TYPE IN ('SHARED_READ','SHARED_WRITE')"
 
 // INNODB_TRX is a cache that stays unchanged for as long as anybody reads it every 100 ms. All readers
 // therefore use the same instants.
@@ -64,31 +74,37 @@ func portActivities(c config.Cluster) func(string) (forward.ActivityReader, erro
 	}
 }
 
+// sessionStates are by the bits of the connection ID that a greeting has.
+type sessionStates map[uint32]forward.SessionState
+
+func (s sessionStates) add(listed ages, a forward.Activity) {
+	for id, age := range listed {
+		state := s[uint32(id)]
+		state.Activity, state.Age = max(state.Activity, a), max(state.Age, age)
+		s[uint32(id)] = state
+	}
+}
+
 // Read asks what the connections hold last: one that was asleep before cannot take anything without a request.
-func (r *activityReader) Read(ctx context.Context) (map[uint32]forward.Activity, error) {
-	idle, err := r.sleeping(ctx)
+func (r *activityReader) Read(ctx context.Context) (map[uint32]forward.SessionState, error) {
+	found := sessionStates{}
+	idle, err := r.addConnections(ctx, found)
 	if err != nil {
 		return nil, err
 	}
-	holders, err := r.holders(ctx, idle)
-	if err != nil {
+	if err := r.addHolders(ctx, found, idle); err != nil {
 		return nil, err
 	}
 	open, err := r.transactions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	found := map[uint32]forward.Activity{}
-	for _, id := range idle {
-		found[uint32(id)] = forward.Idle // the greeting has only these bits
-	}
-	for _, id := range append(open, holders...) {
-		found[uint32(id)] = forward.InTransaction
-	}
+	found.add(open, forward.InTransaction)
 	return found, nil
 }
 
-func (r *activityReader) sleeping(ctx context.Context) (ids []uint64, err error) {
+// addConnections reads the process list, and returns the connections that are asleep.
+func (r *activityReader) addConnections(ctx context.Context, found sessionStates) (ids []uint64, err error) {
 	rows, err := r.QueryContext(ctx, processlist.Show)
 	if err != nil {
 		return nil, err
@@ -99,7 +115,7 @@ func (r *activityReader) sleeping(ctx context.Context) (ids []uint64, err error)
 		return nil, err
 	}
 	var id uint64
-	var command sql.NullString
+	var command, state sql.NullString
 	cells := make([]any, len(columns))
 	for i, column := range columns {
 		switch column {
@@ -107,6 +123,8 @@ func (r *activityReader) sleeping(ctx context.Context) (ids []uint64, err error)
 			cells[i] = &id
 		case "Command":
 			cells[i] = &command
+		case "State":
+			cells[i] = &state
 		default:
 			cells[i] = new(sql.RawBytes)
 		}
@@ -115,96 +133,133 @@ func (r *activityReader) sleeping(ctx context.Context) (ids []uint64, err error)
 		if err := rows.Scan(cells...); err != nil {
 			return nil, err
 		}
-		if command.String == "Sleep" {
-			ids = append(ids, id)
+		switch {
+		case command.String == "Sleep":
+			found[uint32(id)], ids = forward.SessionState{Activity: forward.Idle}, append(ids, id)
+		case state.String == "User lock":
+			found[uint32(id)] = forward.SessionState{Activity: forward.Queued, Running: true}
+		default:
+			found[uint32(id)] = forward.SessionState{Activity: forward.Busy, Running: true}
 		}
 	}
 	return ids, rows.Err()
 }
 
-// holders lists the connections with a lock, a temporary table or a transaction that the InnoDB status omits.
-func (r *activityReader) holders(ctx context.Context, idle []uint64) ([]uint64, error) {
+// addHolders adds the connections with a lock, a temporary table or a transaction that the InnoDB status omits.
+func (r *activityReader) addHolders(ctx context.Context, found sessionStates, idle []uint64) error {
 	if r.version == "" {
 		if err := r.QueryRowContext(ctx, "SELECT VERSION()").Scan(&r.version); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if _, flavor := topology.ParseVersion(r.version); flavor == topology.MariaDB {
-		return r.optional(ctx, mariadbLocks)
+		locks, err := r.optional(ctx, mariadbLocks)
+		found.add(locks, forward.Holding)
+		return err
 	}
-	list, _ := json.Marshal(append([]uint64{}, idle...)) // numbers always encode
-	locks, err := r.optional(ctx, mysqlLocks, list)
+	locks, err := r.mysqlLockHolders(ctx, idle, "TRUE")
 	if err != nil {
-		return nil, err
+		return err
+	}
+	open, err := r.mysqlLockHolders(ctx, slices.Collect(maps.Keys(locks)), transactionLock)
+	if err != nil {
+		return err
 	}
 	tables, err := r.optional(ctx, mysqlTemporaryTables)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if slot := time.Now().Truncate(readOnlyEvery); !slot.Equal(r.readOnlyAt) {
 		switch ids, err := r.ids(ctx, readOnlyTransactions); {
 		case err == nil:
 			r.readOnly = ids
 		case !processlist.Unconvertible(err): // else the locks on the tables that they have read still show them
-			return nil, err
+			return err
 		}
 		r.readOnlyAt = slot
 	}
-	return slices.Concat(locks, tables, r.readOnly), nil
+	found.add(r.readOnly, forward.WasReading)
+	found.add(locks, forward.Holding)
+	found.add(tables, forward.Holding)
+	found.add(open, forward.InTransaction)
+	return nil
+}
+
+func (r *activityReader) mysqlLockHolders(ctx context.Context, among []uint64, condition string) (ages, error) {
+	if len(among) == 0 {
+		return ages{}, nil
+	}
+	list, _ := json.Marshal(among) // numbers always encode
+	return r.optional(ctx, mysqlLocks, list, condition)
 }
 
 // optional is ids for a query that not every server allows.
-func (r *activityReader) optional(ctx context.Context, format string, args ...any) ([]uint64, error) {
+func (r *activityReader) optional(ctx context.Context, format string, args ...any) (ages, error) {
 	if slices.Contains(r.unavailable, format) {
-		return nil, nil
+		return ages{}, nil
 	}
 	ids, err := r.ids(ctx, fmt.Sprintf(format, args...))
 	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
 		switch e.Number {
 		case sqlcode.UnknownTable, sqlcode.TableAccessDenied, sqlcode.NoSuchTable, sqlcode.SPDoesNotExist,
-			sqlcode.ProcAccessDenied, sqlcode.NoDB, sqlcode.MasterKeyRotationSEUnavailable:
+			sqlcode.ProcAccessDenied, sqlcode.NoDB, sqlcode.WrongPerfSchemaUsage:
 			r.unavailable = append(r.unavailable, format)
-			return nil, nil
+			return ages{}, nil
 		}
 	}
 	return ids, err
 }
 
-func (r *activityReader) ids(ctx context.Context, query string) (ids []uint64, err error) {
+func (r *activityReader) ids(ctx context.Context, query string) (ages, error) {
 	rows, err := r.QueryContext(ctx, query)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
+	ids := ages{}
 	for rows.Next() {
 		var id uint64
-		if err := rows.Scan(&id); err != nil {
+		var seconds sql.NullInt32
+		if err := rows.Scan(&id, &seconds); err != nil {
 			return nil, err
 		}
-		ids = append(ids, id)
+		ids[id] = leastAge(int(seconds.Int32))
 	}
 	return ids, rows.Err()
 }
 
+// leastAge converts an age that the server has computed from whole seconds, which can be up to a second too high.
+func leastAge(seconds int) time.Duration { return time.Duration(max(seconds-1, 0)) * time.Second }
+
 // maxStatus is a little less than the size at which InnoDB leaves transactions out of its status.
 const maxStatus = 1_000_000
 
-var threadLine = regexp.MustCompile(`(?m)^(?:MariaDB|MySQL) thread id (\d+),`)
+var (
+	threadLine = regexp.MustCompile(`(?m)^(?:MariaDB|MySQL) thread id (\d+),`)
+	activeFor  = regexp.MustCompile(`ACTIVE (?:\(PREPARED\) )?(\d{1,9}) sec`)
+)
 
 // inTransaction lists the connections with an open transaction in the output of SHOW ENGINE INNODB STATUS.
 //
 // The status quotes users' statements and rows, and does not mark where a quotation ends. So no marker may end the
 // search, and the size tells whether the list is complete. An imitation of the list can only make a connection stay longer.
-func inTransaction(status string) (ids []uint64, err error) {
+func inTransaction(status string) (ages, error) {
 	_, list, ok := strings.Cut(status, "\nLIST OF TRANSACTIONS FOR EACH SESSION:")
 	if !ok || len(status) >= maxStatus {
 		return nil, errors.New("the server has truncated its list of transactions")
 	}
+	ids := ages{}
 	for _, entry := range strings.Split(list, "\n---TRANSACTION ")[1:] {
 		head, _, _ := strings.Cut(entry, "\n")
 		if m := threadLine.FindStringSubmatch(entry); m != nil && !strings.Contains(head, "not started") {
 			id, _ := strconv.ParseUint(m[1], 10, 64)
-			ids = append(ids, id)
+			var seconds int
+			if active := activeFor.FindStringSubmatch(head); active != nil {
+				seconds, _ = strconv.Atoi(active[1])
+			}
+			if age, twice := ids[id]; !twice || leastAge(seconds) < age {
+				ids[id] = leastAge(seconds)
+			}
 		}
 	}
 	return ids, nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -34,7 +35,7 @@ func testActivities(t *testing.T, version string) {
 		t.Helper()
 		eventually(t, fmt.Sprintf("%q", what), func() bool {
 			found, err := reader.Read(context.Background())
-			return err == nil && found[id] == want
+			return err == nil && found[id].Activity == want
 		})
 	}
 	after := func(want forward.Activity, statements ...string) {
@@ -44,8 +45,6 @@ func testActivities(t *testing.T, version string) {
 	}
 	after(forward.InTransaction, "BEGIN", "INSERT INTO app.t VALUES (1)")
 	after(forward.Idle, "COMMIT")
-	after(forward.InTransaction, "SET autocommit=0", "SELECT * FROM app.t")
-	after(forward.Idle, "ROLLBACK", "SET autocommit=1")
 
 	if server.MySQL() {
 		server.MustExec(t, "GRANT SELECT ON performance_schema.metadata_locks TO "+testdb.MonitorUser)
@@ -53,9 +52,11 @@ func testActivities(t *testing.T, version string) {
 		server.MustExec(t, "INSTALL SONAME 'metadata_lock_info'")
 	}
 	reader = open()
-	after(forward.InTransaction, "LOCK TABLES app.t READ")
+	after(forward.InTransaction, "SET autocommit=0", "SELECT * FROM app.t")
+	after(forward.Idle, "ROLLBACK", "SET autocommit=1")
+	after(forward.Holding, "LOCK TABLES app.t READ")
 	after(forward.Idle, "UNLOCK TABLES")
-	after(forward.InTransaction, "DO GET_LOCK('job', 0)")
+	after(forward.Holding, "DO GET_LOCK('job', 0)")
 	after(forward.Idle, "DO RELEASE_LOCK('job')")
 
 	// Each text is in the row of a failed INSERT, and in a statement that runs in a transaction.
@@ -81,15 +82,36 @@ func testActivities(t *testing.T, version string) {
 	after(forward.Idle)
 
 	if server.MySQL() {
-		after(forward.InTransaction, "CREATE TEMPORARY TABLE app.work (id INT)")
+		after(forward.Holding, "CREATE TEMPORARY TABLE app.work (id INT)")
+	}
+}
+
+func TestActivitiesWithoutPerformanceSchema(t *testing.T) {
+	t.Parallel()
+	options := testdb.Options{Version: testdb.MySQL, ExtraArgs: []string{"--performance-schema=OFF"}}
+	c := testdb.NewCluster(t, 1, testdb.ClusterOptions{Server: options})
+	server := c.Primary()
+	server.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)", "GRANT SELECT ON performance_schema.metadata_locks TO "+testdb.MonitorUser)
+	reader, err := portActivities(parse(t, configText(c, ""))[0])(server.Addr())
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = reader.Close() })
+	conn, id := identified(t, server.Addr())
+	for statement, want := range map[string]forward.Activity{
+		"DO 1": forward.Idle, "SELECT * FROM app.t": forward.WasReading, "INSERT INTO app.t VALUES (1)": forward.InTransaction,
+	} {
+		execute(t, conn, "BEGIN", statement)
+		eventually(t, statement, func() bool {
+			found, err := reader.Read(t.Context())
+			return err == nil && found[id].Activity == want
+		})
 	}
 }
 
 func TestTruncatedStatusIsRefused(t *testing.T) {
-	const list = "\nLIST OF TRANSACTIONS FOR EACH SESSION:\n---TRANSACTION 5, ACTIVE 1 sec\nMySQL thread id 7, query\n"
+	const list = "\nLIST OF TRANSACTIONS FOR EACH SESSION:\n---TRANSACTION 5, ACTIVE 4 sec\nMySQL thread id 7, query\n"
 	ids, err := inTransaction(list)
 	require.NoError(t, err)
-	require.Equal(t, []uint64{7}, ids)
+	require.Equal(t, ages{7: 3 * time.Second}, ids)
 	_, err = inTransaction(list + strings.Repeat("x", 1<<20-len(list)-1))
 	require.ErrorContains(t, err, "truncated")
 }

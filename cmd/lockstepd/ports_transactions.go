@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -24,7 +24,7 @@ const (
 
 	// currentTransactions takes a mark, and lists it if the table shows this very query, which proves that the cache was renewed.
 	currentTransactions = "START TRANSACTION WITH CONSISTENT SNAPSHOT;" +
-		"SELECT IF(trx_mysql_thread_id=CONNECTION_ID() AND LOCATE('%[1]d',trx_query),%[1]d,trx_mysql_thread_id)" +
+		"SELECT IF(trx_mysql_thread_id=CONNECTION_ID() AND LOCATE('%[1]d',trx_query),%[1]d,trx_mysql_thread_id), " + serversql.TransactionAge +
 		" FROM information_schema.INNODB_TRX;COMMIT AND NO CHAIN NO RELEASE"
 	// cacheRest is a little more than the time for which nobody may read the table before the server renews it.
 	cacheRest = 105 * time.Millisecond
@@ -41,7 +41,7 @@ type cacheUse struct {
 }
 
 // transactions lists the connections that have an open transaction now.
-func (r *activityReader) transactions(ctx context.Context) ([]uint64, error) {
+func (r *activityReader) transactions(ctx context.Context) (ages, error) {
 	if _, flavor := topology.ParseVersion(r.version); flavor == topology.MariaDB && r.cache.staleReads < maxStaleReads {
 		status, err := r.status(ctx, statusIfCheap)
 		switch _, refused := errors.AsType[*mysql.MySQLError](err); {
@@ -69,7 +69,7 @@ func (r *activityReader) status(ctx context.Context, query string) (status strin
 	return status, err
 }
 
-func (r *activityReader) cachedTransactions(ctx context.Context) (ids []uint64, current bool, err error) {
+func (r *activityReader) cachedTransactions(ctx context.Context) (ids ages, current bool, err error) {
 	select {
 	case <-time.After(cacheRest - time.Since(r.cache.readAt)):
 	case <-ctx.Done():
@@ -82,11 +82,11 @@ func (r *activityReader) cachedTransactions(ctx context.Context) (ids []uint64, 
 		ids = nil
 		_, err = r.ExecContext(ctx, "ROLLBACK AND NO CHAIN NO RELEASE")
 	}
-	own := slices.Index(ids, mark)
-	if err != nil || own < 0 || len(ids) > cacheRows {
+	if _, own := ids[mark]; err != nil || !own || len(ids) > cacheRows {
 		r.cache.staleReads++
 		return nil, false, err
 	}
 	r.cache.staleReads = 0
-	return slices.Delete(ids, own, own+1), true, nil
+	delete(ids, mark)
+	return ids, true, nil
 }

@@ -29,12 +29,12 @@ func TestDrainAvoidsTheStatusBesideALargeStatement(t *testing.T) {
 	after := func(want forward.Activity, statements ...string) {
 		t.Helper()
 		execute(t, conn, statements...)
-		var found map[uint32]forward.Activity
+		var found map[uint32]forward.SessionState
 		eventually(t, "the connection sleeps", func() bool {
 			found, err = reader.Read(t.Context())
-			return err == nil && found[id] != forward.Busy
+			return err == nil && !found[id].Running
 		})
-		require.Equal(suite.Safety(t), want, found[id], statements)
+		require.Equal(suite.Safety(t), want, found[id].Activity, statements)
 	}
 	const statuses = "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='COM_SHOW_ENGINE_STATUS'"
 	after(forward.Idle)

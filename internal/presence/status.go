@@ -1,6 +1,9 @@
 package presence
 
-import "strconv"
+import (
+	"strconv"
+	"time"
+)
 
 // Phase is how far the drain before a switchover has got. The holder of the server lock announces a phase, and the
 // other monitors repeat it once they have done their part.
@@ -12,6 +15,10 @@ const (
 	Soon          // the monitors probe often, so that they see Hold at once
 	Hold          // the server gets no new work
 )
+
+// MaxHold bounds the phase Hold whatever switchover_timeout is, because the clients that wait meanwhile have timeouts too.
+// A transaction of that age has had its wait before the phase, and does not prolong it.
+const MaxHold = 10 * time.Second
 
 // Status is what a monitor says about its clients on one server. Its bits follow those of the record, where
 // versions that predate it do not look.
@@ -108,7 +115,8 @@ func MarkRouter(marker string) string {
 	return "GET_LOCK(CONCAT('" + marker + "_r',CONNECTION_ID()),0)"
 }
 
-// ListRouters yields a row for each connection that MarkRouter has marked.
-func ListRouters(marker string) string {
-	return "SELECT ID FROM information_schema.PROCESSLIST WHERE IS_USED_LOCK(CONCAT('" + marker + "_r',ID))=ID"
+// ListRouters yields a row for each connection that MarkRouter has marked, unless it has been idle, or in one statement, for limit.
+func ListRouters(marker string, limit time.Duration) string {
+	return "SELECT ID FROM information_schema.PROCESSLIST WHERE IS_USED_LOCK(CONCAT('" + marker + "_r',ID))=ID" +
+		" AND TIME<=" + strconv.Itoa(int(limit/time.Second))
 }

@@ -192,7 +192,7 @@ func (f *fake) run(c Call) Answer {
 		return Answer{Known: true, Tables: text(rows...)}
 	case c.SQL == binlog.Statement(*s) && s.BinlogClosed:
 		return Answer{Known: true, Code: 1381, Err: errors.New("you are not using binary logging")}
-	case c.SQL == binlog.Statement(*s), c.SQL == mariadb.Kill(formerConnection):
+	case c.SQL == workload.BackupProbe, c.SQL == binlog.Statement(*s), c.SQL == mariadb.Kill(formerConnection):
 		return Answer{Known: true}
 	}
 	require.False(f.t, c.Reads && c.SQL != mariadb.UnblockCommits, "a change that says it reads: %s", c.SQL)
@@ -304,6 +304,8 @@ func brief(sql string) string {
 	switch {
 	case sql == mariadb.EventsStatement:
 		return "events?"
+	case sql == workload.BackupProbe:
+		return "backup?"
 	case sql == binlog.Statement(topology.Server{}):
 		return "logging?"
 	case strings.Contains(sql, "COMMAND='Killed'"):

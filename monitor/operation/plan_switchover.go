@@ -204,6 +204,7 @@ func (w *switchoverPlanner) checkReplication() {
 		k.refuse("not_a_replica", "", "%s does not replicate from %s", to, from)
 	case link.IO != "Yes":
 		k.refuse("not_receiving", "fix its replication first", "%s receives nothing from %s: IO thread %s %q", to, from, link.IO, link.IOError)
+	case w.pursues():
 	case link.SecondsBehind == topology.Yes && time.Duration(link.Seconds)*time.Second > timeout:
 		k.refuse("lagging", "wait until it has caught up, or raise switchover_timeout",
 			"%s is %d s behind, and switchover_timeout is %v", to, link.Seconds, timeout)
@@ -246,6 +247,7 @@ func (w *switchoverPlanner) stopWrites(killBackups []Step) (steps []Step) {
 	if d.PreparedTransactions() != "" && !w.r.Force {
 		steps = append(steps, newStep("check for prepared transactions", from.Name, statementLimit, "none can commit on "+from.Name, nonePrepared{d}))
 	}
+	steps = append(steps, w.nameInterrupted()...)
 	if w.hasPrivilegedWriters() {
 		kill := killSessions{d, "of an account that may write to a read-only server", d.PrivilegedSessions}
 		after := "no account writes to " + from.Name

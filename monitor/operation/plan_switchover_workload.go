@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -97,13 +98,44 @@ func (w *switchoverPlanner) checkSchemaChanges() {
 	}
 }
 
-// awaitReadiness is the wait during which clients still write. A primary that takes no writes needs none, and force skips it.
+// waitsFirst reports whether the switchover waits while clients still write. A primary that takes no writes needs no such wait,
+// and force skips it.
+func (w *switchoverPlanner) waitsFirst() bool { return w.from.ReadOnly != topology.Yes && !w.r.Force }
+
+// urgent is true if the primary is about to stop or to fail.
+func (w *switchoverPlanner) urgent() bool { return w.r.From != "" || w.r.Automatic }
+
+// pursues reports whether the switchover waits for its target for as long as that gains. An urgent one is refused instead, so that
+// the next attempt can choose another replica.
+func (w *switchoverPlanner) pursues() bool { return w.waitsFirst() && !w.urgent() }
+
+// awaitReadiness are the waits during which clients still write.
 func (w *switchoverPlanner) awaitReadiness() []Step {
-	if w.from.ReadOnly == topology.Yes || w.r.Force {
+	if !w.waitsFirst() {
 		return nil
 	}
-	st := newStep("wait until ready", w.to.Name, w.b.p.SwitchoverTimeout, "writes will stop only briefly", readiness{w.from.Name, w.to.Name})
-	return []Step{st}
+	limit := w.b.p.SwitchoverTimeout
+	if w.urgent() {
+		limit = min(limit, presence.MaxHold)
+	}
+	clients := newStep("wait for transactions", w.from.Name, limit, "no slow session holds up the other clients", openWork{}).asOptional()
+	ready := readiness{from: w.from.Name, to: w.to.Name}
+	if w.pursues() {
+		again := append(announceDrain(w.c, w.from.Name), clients, ready.step(w.b.p))
+		ready.pursuit = &pursuitPlan{roles: rolesOf(w.c), workload: w.c.Workload, again: again}
+	}
+	if !w.c.Workload.Connected {
+		return []Step{ready.step(w.b.p)}
+	}
+	return []Step{clients, ready.step(w.b.p)}
+}
+
+// nameInterrupted follows the step that sets the primary read-only. Any earlier, it would leave the later steps an outdated INNODB_TRX.
+func (w *switchoverPlanner) nameInterrupted() []Step {
+	if !w.c.Workload.Connected || w.c.Drain == nil {
+		return nil
+	}
+	return []Step{newStep("list unfinished work", w.from.Name, statementLimit, "the warnings name those clients", interruptedWork{})}
 }
 
 // notes say what the switchover would wait for, and what it would do to clients.
@@ -116,7 +148,7 @@ func (w *switchoverPlanner) notes() (notes []string) {
 		notes = append(notes, fmt.Sprintf("%s is %d s behind", w.to.Name, w.link.Seconds))
 	}
 	for _, c := range work.Ended[:min(len(work.Ended), mostNoted)] {
-		notes = append(notes, fmt.Sprintf("would be killed on %s: %s", from, c))
+		notes = append(notes, fmt.Sprintf("would be killed on %s: %s, unless it finishes first", from, c))
 	}
 	if more := len(work.Ended) - mostNoted; more > 0 {
 		notes = append(notes, fmt.Sprintf("would be killed on %s: %d more connections", from, more))

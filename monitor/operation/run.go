@@ -45,6 +45,8 @@ type Run struct {
 	// block is nil unless commits may be blocked.
 	block *commitBlock
 	drain presence.Phase
+	// heldFor is how long the drain has held new clients.
+	heldFor time.Duration
 
 	// outbox has the statements of the steps. Those of a rollback come after it is closed.
 	outbox *allowance.Outbox
@@ -217,7 +219,7 @@ func (r *Run) state() string {
 	var parts []string
 	for _, st := range r.main.steps[:r.main.next] {
 		switch st.action.(type) {
-		case wait, drain, readiness, nonePrepared: // they change nothing
+		case wait, drain, readiness, openWork, interruptedWork, nonePrepared: // they change nothing
 		default:
 			parts = append(parts, st.Name+" on "+st.Server)
 		}

@@ -54,8 +54,10 @@ type attempt struct {
 	failures int
 	// rounds counts how often a kill step has killed.
 	rounds int
-	// round is how far a readiness step has got.
-	round round
+	// round and pursuit are how far a readiness step has got.
+	round    round
+	pursuit  pursuit
+	openWork openWorkState
 	// unsure is set while only an observation can tell whether the statement took effect.
 	unsure bool
 	// unsent is set if the last statement is known not to have reached the server.
@@ -294,7 +296,7 @@ func (r *Run) settle(p pending) bool {
 	case deposed:
 		r.abandonAt(x, "at", p.result)
 	case busy:
-		r.journal.wait(st, "")
+		r.journal.wait(st, p.detail)
 	case due, dueWhenIdle, requested:
 	}
 	return false

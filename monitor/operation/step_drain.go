@@ -45,7 +45,9 @@ func drainClients(c Cluster, server string) []Step {
 func (d drain) describe() (text, undo string) { return "wait: " + d.what, "" }
 
 func (d drain) poll(x *execution) result {
-	x.run.drain = d.phase
+	if x.run.drain = d.phase; d.phase == presence.Hold {
+		x.run.heldFor = x.s.Now() - x.lane.attempt.began
+	}
 	switch progress := x.c.Drain; {
 	case progress == nil || progress.Announced != d.phase:
 		return waitFor("it could not be announced")

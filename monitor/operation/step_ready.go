@@ -15,12 +15,22 @@ const levelWithin = 250 * time.Millisecond
 
 // readiness is the kind of step that waits, while the primary takes writes, until stopping them would be brief. It works
 // in rounds: the primary runs no long write, and the target then applies what the primary has at that point.
-type readiness struct{ from, to string }
+type readiness struct {
+	from, to string
+	// pursuit is nil if the step ends at its limit even though the target gains.
+	pursuit *pursuitPlan
+}
+
+func (r readiness) step(p Policy) Step {
+	return newStep("wait until ready", r.to, p.SwitchoverTimeout, "writes will stop only briefly", r)
+}
 
 // round is the state of that step.
 type round struct {
 	// quietAt is when the primary was found without a long write; zero before that.
 	quietAt time.Duration
+	// longWrite is true while the round waits for that.
+	longWrite bool
 	// goal is the primary's position in the next probe, at goalAt. behindAt is the target's last probe without it.
 	goal             gtid.Position
 	goalAt, behindAt time.Duration
@@ -31,6 +41,14 @@ func (r readiness) describe() (text, undo string) {
 }
 
 func (r readiness) poll(x *execution) result {
+	res := r.pollRound(x)
+	if r.pursuit != nil {
+		return r.pursue(x, res)
+	}
+	return res
+}
+
+func (r readiness) pollRound(x *execution) result {
 	primary, _ := x.c.server(r.from)
 	target, at := x.server(), &x.lane.attempt
 	if !primary.Up() {
@@ -38,11 +56,13 @@ func (r readiness) poll(x *execution) result {
 	}
 	if at.round.quietAt == 0 {
 		clients, _ := runningClients(x.ctx, x.s, primary) // without a list, setting read_only finds out
-		if c, found := workload.LongWrite(clients); found {
+		c, found := workload.LongWrite(clients)
+		if at.round.longWrite = found; found {
 			return waitFor(longWrite(r.from, c))
 		}
 		at.round.quietAt = x.s.Now()
 	}
+	waited := min(x.s.Now()-at.began, x.step.limit())
 	applied, lag := at.round.observe(primary, target)
 	switch {
 	case !applied:
@@ -51,7 +71,7 @@ func (r readiness) poll(x *execution) result {
 			return waitFor(r.to + " has stopped answering: " + target.Why())
 		}
 		return waitFor(also(why, x.run.applier.free(x.ctx, x.s, x.step, target, at.began)))
-	case lag > max(levelWithin, (x.s.Now()-at.began)/4): // under steady load a replica may get no closer until writes stop
+	case lag > max(levelWithin, waited/4): // under steady load a replica may get no closer until writes stop
 		at.round = round{}
 		return waitFor(fmt.Sprintf("%s stays %v behind", r.to, human.Duration(lag)))
 	}

@@ -106,7 +106,7 @@ func TestNotesOfASwitchover(t *testing.T) {
 	require.Contains(t, plan.String(), `
   a write has been running on s1 for 2s, by app@h, connection 8: wait, or KILL 8
   s2 is 3 s behind
-  would be killed on s1: dba@h, connection 7
+  would be killed on s1: dba@h, connection 7, unless it finishes first
   connected accounts that bypass read_only: dba, kept. Stop `)
 }
 

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -19,27 +18,13 @@ const (
 	reportEvery = time.Second
 )
 
-// Activity is what a connection is doing, as the server sees it.
-type Activity uint8
-
-// The activities. A connection that the server does not list counts as Busy.
-const (
-	Busy Activity = iota
-	// InTransaction also stands for a lock or a temporary table, which a close would lose in the same way.
-	InTransaction
-	Idle
-)
-
-// ActivityReader queries one server on a connection that it keeps open.
-type ActivityReader interface {
-	// Read returns the activities by connection ID.
-	Read(ctx context.Context) (map[uint32]Activity, error)
-	Close() error
-}
-
 // drainer closes the connections of one link between transactions, for as long as it has an order.
 type drainer struct {
 	order atomic.Pointer[order]
+	// finished is the order for which no connection needs any more time.
+	finished atomic.Pointer[order]
+	// surveyAt is when the server is next asked about all connections. Only the drain's goroutine uses it.
+	surveyAt time.Duration
 	// caught wakes run for a reply that waits.
 	caught  chan struct{}
 	running bool // guarded by Forwarder.mu
@@ -70,7 +55,7 @@ func (d *drainer) list() []*session {
 func (f *Forwarder) review() {
 	now, current := f.now(), f.current.Load()
 	for t, l := range f.links {
-		o := order{reason: current.targets[t].leaving, since: now}
+		o := order{reason: current.targets[t].leaving, since: now, patience: current.targets[t].patience}
 		if f.stopping {
 			o.reason = shutdown
 		}
@@ -78,10 +63,9 @@ func (f *Forwarder) review() {
 			l.drainer.order.Store(nil)
 			continue
 		}
-		if before := l.drainer.order.Load(); before != nil && before.reason == o.reason {
-			o.since = before.since
+		if before := l.drainer.order.Load(); before == nil || before.reason != o.reason {
+			l.drainer.order.Store(&o)
 		}
-		l.drainer.order.Store(&o)
 		if !l.drainer.running && l.sessions.Load() > 0 && f.ctx.Err() == nil {
 			l.drainer.running = true
 			f.wg.Go(func() { f.drain(l) })
@@ -147,12 +131,16 @@ func (f *Forwarder) closeIdle(l *link, o *order, server *activities) (closed int
 			asked[s] = mark
 		}
 	}
-	if len(asked) == 0 {
+	if len(asked) == 0 && (!o.overtime(now) || now < l.drainer.surveyAt) {
 		return 0
 	}
+	survey := l.drainer.beginSurvey(o, now)
 	found := server.read()
 	if l.drainer.order.Load() == nil { // withdrawn meanwhile
 		found = nil
+	}
+	if o.overtime(now) && (found != nil || server.failures >= maxFailures) {
+		l.drainer.endSurvey(o, f.now(), survey, found)
 	}
 	for s, mark := range asked {
 		if s.retire(mark, found[s.id]) {
@@ -161,48 +149,6 @@ func (f *Forwarder) closeIdle(l *link, o *order, server *activities) (closed int
 		}
 	}
 	return closed
-}
-
-// activities is one drain's connection to its server.
-type activities struct {
-	f       *Forwarder
-	link    *link
-	reader  ActivityReader
-	retryAt time.Duration
-}
-
-// read returns nil if the server does not tell.
-func (a *activities) read() (found map[uint32]Activity) {
-	if a.f.now() < a.retryAt {
-		return nil
-	}
-	settings := a.f.settings.Load()
-	ctx, cancel := context.WithTimeout(a.link.ctx, settings.Timeout)
-	defer cancel()
-	var err error
-	if a.reader == nil {
-		a.reader, err = settings.ReadActivities(a.link.address)
-	}
-	if err == nil {
-		found, err = a.reader.Read(ctx)
-	}
-	if err == nil {
-		return found
-	}
-	if a.retryAt == 0 && a.link.ctx.Err() == nil {
-		a.f.log.Warn().Str("event", "port_drain_failed").Str("address", a.link.address).Err(err).
-			Msg("cannot ask the server which connections are idle; they stay open meanwhile")
-	}
-	a.retryAt = a.f.now() + askAgain
-	a.disconnect()
-	return nil
-}
-
-func (a *activities) disconnect() {
-	if a.reader != nil {
-		_ = a.reader.Close()
-		a.reader = nil
-	}
 }
 
 // Drain closes all connections between transactions, and returns when none is left or after LeaveTime.

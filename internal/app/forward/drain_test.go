@@ -21,13 +21,16 @@ import (
 // sameActivity answers for all connections of the rig, whose ID is zero.
 type sameActivity func() Activity
 
-func (a sameActivity) Read(context.Context) (map[uint32]Activity, error) {
-	return map[uint32]Activity{0: a()}, nil
+func (a sameActivity) Read(context.Context) (map[uint32]SessionState, error) {
+	activity := a()
+	return map[uint32]SessionState{0: {Activity: activity, Running: activity == Busy}}, nil
 }
 
 func (sameActivity) Close() error { return nil }
 
-func (r *rig) activity(a sameActivity) {
+func (r *rig) activity(a sameActivity) { r.answerWith(a) }
+
+func (r *rig) answerWith(a ActivityReader) {
 	s := *r.settings.Load()
 	s.ReadActivities = func(string) (ActivityReader, error) { return a, nil }
 	r.Configure(s)
@@ -61,6 +64,7 @@ func TestUndoneSwitchoverKeepsALongTransaction(t *testing.T) {
 		r.send(c, "INSERT")
 		require.Equal(t, "INSERT", r.read(c))
 		time.Sleep(monitor.DrainTime)
+		synctest.Wait()
 		require.Equal(t, "s1", r.traffic().Drained)
 		r.send(c, "COMMIT")
 		synctest.Wait()

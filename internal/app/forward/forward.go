@@ -30,6 +30,8 @@ type Settings struct {
 	Hold time.Duration
 	// Timeout bounds one attempt to connect to a server.
 	Timeout time.Duration
+	// SwitchoverTimeout bounds a switchover's wait for transactions.
+	SwitchoverTimeout time.Duration
 	// MaxConnections applies to each port.
 	MaxConnections int
 	ProxyProtocol  bool
@@ -121,6 +123,9 @@ func (f *Forwarder) update(view func() monitor.View) {
 		t := target{Write, s.Address}
 		if to, ok := next.targets[t]; ok {
 			to.replication = replicationOf(v, s, wall, old.targets[t].replication)
+			if to.leaving == switchover {
+				to.patience = f.settings.Load().patience()
+			}
 			next.targets[t] = to
 		}
 	}
@@ -242,7 +247,7 @@ func (f *Forwarder) avoided(now time.Duration) (out []target) {
 func (f *Forwarder) traffic() monitor.Traffic {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	now, current := f.now(), f.current.Load()
+	current := f.current.Load()
 	out := monitor.Traffic{Unused: true, Drained: current.held, Connections: map[string]int{}}
 	for _, port := range []Port{Write, Read} {
 		address, s := f.settings.Load().Listen[port], f.stats[port]
@@ -255,7 +260,7 @@ func (f *Forwarder) traffic() monitor.Traffic {
 	}
 	for t, l := range f.links {
 		out.Connections[l.name] += f.load(t)
-		if to := current.targets[t]; to.leaving == switchover && f.load(t) > 0 && !to.frozen(now) {
+		if current.targets[t].leaving == switchover && f.load(t) > 0 && l.drainer.finished.Load() != l.drainer.order.Load() {
 			out.Drained = ""
 		}
 	}

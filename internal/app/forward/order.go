@@ -4,13 +4,14 @@ import (
 	"math"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 const (
 	// LeaveTime is how long statements and transactions may continue after SIGTERM, or on a server in maintenance.
 	LeaveTime = 3 * time.Second
-	// lastReplies is the end of that time at a shutdown, in which requests are held, so that none is cut off from its reply.
+	// lastReplies is the end of a shutdown's or a switchover's wait, in which requests are held, so that none is cut off from its reply.
 	lastReplies = 500 * time.Millisecond
 	// gentleTime takes the place of a deadline on a drained server, which keeps the connections that remain.
 	gentleTime = 10 * time.Second
@@ -39,12 +40,29 @@ const (
 type order struct {
 	reason reason
 	since  time.Duration
+	// patience is how long a switchover waits for transactions and statements.
+	patience time.Duration
 }
 
-// urgent reports whether the connections that outlast the grace are cut.
+// patience leaves the new connections, which wait meanwhile, half of their time for the promotion.
+func (s *Settings) patience() time.Duration {
+	return max(min(s.SwitchoverTimeout, presence.MaxHold, s.Hold/2), monitor.DrainTime)
+}
+
+// lastRequest is for how long a switchover passes requests on.
+func lastRequest(patience time.Duration) time.Duration {
+	return max(patience-lastReplies, monitor.DrainTime)
+}
+
+// overtime reports whether a switchover's grace has ended, so that it waits only for transactions and statements.
+func (o order) overtime(now time.Duration) bool {
+	return o.reason == switchover && now >= o.since+o.grace()
+}
+
+// urgent reports whether the connections that outlast the drain are cut.
 func (o order) urgent() bool { return o.reason != drained }
 
-// grace is for how long the clients are still served.
+// grace is the time within which the connections are to be closed.
 func (o order) grace() time.Duration {
 	switch o.reason {
 	case switchover:
@@ -58,22 +76,34 @@ func (o order) grace() time.Duration {
 	}
 }
 
+// habits are what a connection's past says about the best moment to close it.
+type habits struct {
+	// spared is true if a better moment is likely to come: its client may close it, or its pool may ping it.
+	spared bool
+	// slow is true if it has had a transaction that would not fit into the last call.
+	slow bool
+}
+
 // due is from when a connection is closed at the first opportunity. A spared one is left alone until then.
-func (o order) due(spared bool) time.Duration {
-	if spared {
-		return o.since + o.grace() - lastCall
+func (o order) due(h habits) time.Duration {
+	grace := o.grace()
+	if h.slow && o.urgent() { // its last transaction needs the rest
+		grace = monitor.DrainTime
 	}
-	return o.since + o.grace()/2
+	if h.spared {
+		return o.since + grace - lastCall
+	}
+	return o.since + grace/2
 }
 
 // quiet is for how long a connection must have been silent. It shrinks, so that each is closed in one of its
 // longest pauses, which are the most likely to lie between two units of work.
-func (o order) quiet(now time.Duration, spared bool) time.Duration {
-	due := o.due(spared)
+func (o order) quiet(now time.Duration, h habits) time.Duration {
+	due := o.due(h)
 	switch {
 	case now >= due:
 		return shortPause
-	case spared:
+	case h.spared:
 		return math.MaxInt64
 	}
 	left := float64(due-now) / float64(due-o.since)
@@ -98,5 +128,5 @@ func (r routes) passes(t target, now time.Duration, request bool) bool {
 // frozen reports whether a switchover has waited for long enough. Requests are then held back, so that none meets
 // a read-only server, and they continue if the switchover is undone.
 func (to route) frozen(now time.Duration) bool {
-	return to.leaving == switchover && now >= to.heldSince+monitor.DrainTime
+	return to.leaving == switchover && now >= to.heldSince+lastRequest(to.patience)
 }

@@ -141,19 +141,19 @@ func (s *session) awaitTurn(ctx context.Context, wait time.Duration) bool {
 // admitReply must not block, nor keep the chunk.
 func (s *session) admitReply(chunk []byte) hold {
 	g, now := s.link.gate, s.f.now()
-	first := s.flow.reply(now, chunk)
+	mayEnd := s.flow.reply(now, chunk)
 	needs := noCheck
 	if g != nil {
 		needs = g.checkFor(&s.timer, now, len(chunk))
 	}
-	if needs == noCheck && (!first || !s.hurried(now)) && s.leased(s.f.current.Load(), now, false) {
+	if needs == noCheck && (!mayEnd || !s.hurried(now)) && s.leased(s.f.current.Load(), now, false) {
 		return nil
 	}
 	return func(ctx context.Context) bool {
 		if needs != noCheck && !s.awaitGate(ctx, needs) {
 			return false
 		}
-		if now := s.f.now(); first && s.hurried(now) {
+		if now := s.f.now(); mayEnd && s.hurried(now) {
 			s.catch(ctx, now, false)
 		}
 		return s.awaitLease(ctx, false)
@@ -177,7 +177,10 @@ func (s *session) leased(current *snapshot, now time.Duration, request bool) boo
 	if s.port == Read {
 		return true
 	}
-	return current.passes(s.link.target, now, request) && (!request || !s.link.drainer.order.Load().closing(now))
+	if o := s.link.drainer.order.Load(); request && (o.closing(now) || s.sidelined(o)) {
+		return false
+	}
+	return current.passes(s.link.target, now, request)
 }
 
 func (s *session) awaitLease(ctx context.Context, request bool) bool {

@@ -9,6 +9,8 @@ import (
 const (
 	// catchTime bounds how long a reply waits for the server to say whether it ends a unit of work.
 	catchTime = 100 * time.Millisecond
+	// overtimeCatch replaces it after a switchover's grace. Otherwise no busy connection to a slow or distant server would ever end.
+	overtimeCatch = time.Second
 	// catchTries is how often the server is asked about it: it shows a connection as busy for a moment after a reply.
 	catchTries = 3
 	// catchBudget is the delay after which only the replies that may end a transaction are held in it.
@@ -36,6 +38,8 @@ type flow struct {
 	// catch is closed to release a reply, or a ping, that waits for the server's answer.
 	catch chan struct{}
 	tries int
+	// unfinished is true if the server was still running the statement at the last catch.
+	unfinished bool
 	// pinging is true while a ping has not been passed on.
 	pinging bool
 	// caught is for how long replies have been held in all.
@@ -81,19 +85,25 @@ func (w *flow) takesTurn(chunk []byte) bool {
 	return len(chunk) > headerSize && chunk[headerSize-1] == 0 && w.turns.plain(chunk)
 }
 
-// reply notes bytes from the server, and reports whether they are the first since a request.
-func (w *flow) reply(now time.Duration, chunk []byte) (first bool) {
+// reply notes bytes from the server, and reports whether they may end a unit of work: they are the first since a request,
+// or a short sequel to a reply that was caught too early.
+func (w *flow) reply(now time.Duration, chunk []byte) (mayEnd bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if first = w.asking; first {
+	mayEnd = w.asking || w.unfinished && len(chunk)-w.overhead <= maxBareOK
+	w.work.took = now - w.requestedAt
+	if w.asking {
+		w.unfinished = false
 		w.work.reply(len(chunk) - w.overhead)
 		if status, ok := packet(chunk).status(); ok {
-			w.open = status&statusInTransaction != 0
 			w.turns.replied(status)
+			if w.open = w.turns.inside; !w.open {
+				w.work.bracket.refute()
+			}
 		}
 	}
 	w.chunks, w.lastData, w.asking, w.replying = w.chunks+1, now, false, true
-	return first
+	return mayEnd
 }
 
 // delivered notes that they have been passed on.
@@ -103,10 +113,14 @@ func (w *flow) delivered(now time.Duration) {
 	w.chunks, w.lastData, w.replying = w.chunks+1, now, false
 }
 
-// spared reports whether a drain leaves the connection until its last call, because a better moment is likely to come:
-// its client may close it, or its pool may ping it. The caller holds the lock.
-func (s *session) spared(o *order, now time.Duration) bool {
-	return o.since-s.connected < youth || s.flow.work.validated(now)
+// inTransaction reports whether the traffic shows a transaction. The caller holds the lock.
+func (w *flow) inTransaction(now time.Duration) bool {
+	return w.open || (w.overhead > 0 || w.asking) && w.work.bracket.open(now)
+}
+
+// habits needs the lock.
+func (s *session) habits(o *order, now time.Duration) habits {
+	return habits{spared: o.since-s.connected < youth || s.flow.work.validated(now), slow: s.flow.work.bracket.slow}
 }
 
 // activeOrder returns nil unless a drain is in progress and requests still pass.
@@ -125,7 +139,7 @@ func (s *session) hurried(now time.Duration) bool {
 	}
 	s.flow.mu.Lock()
 	defer s.flow.mu.Unlock()
-	return now >= o.due(s.spared(o, now))
+	return now >= o.due(s.habits(o, now))
 }
 
 // catch holds a reply or a pool's ping until the server has said whether the connection can end there.
@@ -148,11 +162,7 @@ func (s *session) catch(ctx context.Context, now time.Duration, pinging bool) bo
 	case s.link.drainer.caught <- struct{}{}:
 	default:
 	}
-	select {
-	case <-catch:
-	case <-time.After(catchTime):
-	case <-ctx.Done():
-	}
+	s.awaitRelease(ctx, now, catch)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.caught += s.f.now() - now; w.catch == catch {
@@ -162,18 +172,37 @@ func (s *session) catch(ctx context.Context, now time.Duration, pinging bool) bo
 	return !w.retired
 }
 
+// awaitRelease gives up early if the primary is withdrawn, because the connection is then about to be cut.
+func (s *session) awaitRelease(ctx context.Context, began time.Duration, catch <-chan struct{}) {
+	for {
+		select {
+		case <-catch:
+			return
+		case <-ctx.Done():
+			return
+		case <-time.After(catchTime):
+		}
+		now, o := s.f.now(), s.link.drainer.order.Load()
+		if o == nil || !o.overtime(now) || now-began >= overtimeCatch || !s.f.current.Load().passes(s.link.target, now, true) {
+			return
+		}
+	}
+}
+
 // candidate reports whether to ask the server about the connection, and returns the mark for retire.
 func (s *session) candidate(now time.Duration, o *order) (mark uint64, ok bool) {
 	w := &s.flow
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	silence, quiet := now-w.lastData, o.quiet(now, s.spared(o, now) || w.work.begins())
+	h := s.habits(o, now)
+	h.spared = h.spared || w.work.begins()
+	silence, quiet := now-w.lastData, o.quiet(now, h)
 	switch {
 	case w.retired, w.parked:
 		return 0, false
 	case w.catch != nil:
 		return w.chunks, true
-	case w.replying, w.open, silence < quiet, (w.asking || w.work.continues()) && silence < noAnswer,
+	case w.replying, w.inTransaction(now), silence < quiet, (w.asking || w.work.continues()) && silence < noAnswer,
 		w.asked == w.chunks && now-w.askedAt < askAgain:
 		return 0, false
 	}
@@ -183,16 +212,20 @@ func (s *session) candidate(now time.Duration, o *order) (mark uint64, ok bool) 
 
 // retire ends the connection if the server's answer allows it, and reports whether it did. The lock keeps the
 // client's bytes back meanwhile: a request has either changed the mark, or never reaches the server.
-func (s *session) retire(mark uint64, a Activity) bool {
-	w := &s.flow
+func (s *session) retire(mark uint64, state SessionState) bool {
+	w, a := &s.flow, state.Activity
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if a == WasReading && !w.asking && w.work.last.endsTransaction() {
+		a = Idle
+	}
 	switch {
 	case w.chunks != mark:
 		return false
-	case w.catch != nil && a == Busy && w.tries > 1:
+	case w.catch != nil && state.Running && w.tries > 1:
 		w.tries--
 	case w.catch != nil:
+		w.unfinished = state.Running
 		s.release(a)
 	case a != Idle, w.replying, unread(s.server), unread(s.client):
 	case w.asking:
@@ -207,10 +240,10 @@ func (s *session) retire(mark uint64, a Activity) bool {
 // release ends a catch, and the connection too if its client has finished. The caller holds the lock.
 func (s *session) release(a Activity) {
 	w := &s.flow
-	switch {
-	case w.pinging && a == Idle && !w.open:
+	switch open := w.inTransaction(s.f.now()); {
+	case w.pinging && a == Idle && !open:
 		s.hangUp()
-	case !w.pinging && w.work.ends(a) && !w.asking && !w.open:
+	case !w.pinging && w.work.ends(a) && !w.asking && !open:
 		w.retired = true
 		cork(s.client) // a pool that gets the end together with the reply does not use the connection again
 		closeWrite(s.server)

@@ -43,7 +43,8 @@ type route struct {
 	// leaving is why the view wants the connections closed. A switchover has wanted that since heldSince.
 	leaving   reason
 	heldSince time.Duration
-	// replication is set on the write port.
+	// patience and replication are set on the write port.
+	patience    time.Duration
 	replication *replication
 }
 

@@ -48,6 +48,8 @@ type session struct {
 	timer      replyTimer
 	flow       flow
 	leaveLobby func()
+	// stragglesIn is the order that has found the connection to be a straggler.
+	stragglesIn atomic.Pointer[order]
 	// id is the server's connection ID, and connected is when the client answered the greeting.
 	id        uint32
 	connected time.Duration

@@ -8,6 +8,8 @@ import (
 const (
 	// idleReplies is how many replies in a row must leave a busy connection outside a transaction if it uses none.
 	idleReplies = 4
+	// slowStatement is the duration of a statement after which the other clients do not wait for more of them.
+	slowStatement = 400 * time.Millisecond
 	// maxBareOK is more than an OK packet with the state of the transaction, and less than any result set.
 	maxBareOK = 40
 	// maxShort is more than a COMMIT or ROLLBACK.
@@ -58,6 +60,8 @@ const (
 	closeStatement // gets no reply
 )
 
+func (c command) endsTransaction() bool { return c == commit || c == cleanUp }
+
 // firstCommand guesses what a chunk from the client starts with, and returns what follows it.
 func firstCommand(chunk []byte, overhead int) (c command, rest []byte) {
 	if len(chunk) < recordHeader {
@@ -94,15 +98,18 @@ type work struct {
 	// prepares is true once any statement has been closed.
 	prepares bool
 	// begun counts down the requests from a BEGIN to the first statement, which the server shows as a transaction.
-	begun int
+	begun   int
+	bracket bracket
+	// took is the time from the last request to the newest part of its reply.
+	took time.Duration
 	// validUntil is for how long the connection counts as one of a pool that pings on every borrow.
 	pingedAt, validUntil time.Duration
 
 	// The rest follows the server's answers about consecutive replies.
 	inTransaction, committed bool
-	// endsWithCommit is false for clients that restore autocommit or roll back after each COMMIT.
-	endsWithCommit bool
-	idle           int
+	// cleansUp is true for clients that restore autocommit or roll back after each COMMIT, and endsWithCommit for those known not to.
+	cleansUp, endsWithCommit bool
+	idle                     int
 }
 
 // request notes a chunk that starts with a command, and reports whether a reply will follow.
@@ -114,13 +121,14 @@ func (w *work) request(now time.Duration, chunk []byte, overhead int) (asks bool
 		}
 	}
 	if w.last == commit {
-		w.endsWithCommit = c != cleanUp
+		w.endsWithCommit, w.cleansUp = c != cleanUp, c == cleanUp
 	}
+	w.bracket.request(now, c)
 	repeated := c == w.last
 	w.short = len(chunk)-overhead <= maxShort
 	w.last, w.afterClose, w.closed, w.begun = c, w.closed, false, max(w.begun-1, 0)
 	switch {
-	case c == begin && !repeated:
+	case c == begin && !repeated && w.bracket.credible():
 		if w.begun = 2; w.prepares {
 			w.begun++
 		}
@@ -137,6 +145,7 @@ func (w *work) request(now time.Duration, chunk []byte, overhead int) (asks bool
 func (w *work) reply(size int) {
 	if w.last == begin && size > maxBareOK { // it was a query of the same length
 		w.begun = 0
+		w.bracket.retract()
 	}
 }
 
@@ -152,14 +161,14 @@ func (w *work) validated(now time.Duration) bool { return now < w.validUntil }
 // ends takes in what the server said after a reply, and reports whether that is likely the last that the client waits for.
 func (w *work) ends(a Activity) bool {
 	switch {
-	case a == Busy:
+	case a == Busy, a == Unknown:
 		w.lostTrack()
-	case a == InTransaction:
+	case a != Idle:
 		w.endsWithCommit = w.endsWithCommit || w.begun > 0 || w.committed
 		w.inTransaction, w.committed, w.idle = true, false, 0
-	case w.inTransaction:
+	case w.inTransaction, w.bracket.closed, w.last == commit:
 		w.inTransaction, w.committed, w.begun = false, true, 0
-		return w.endsWithCommit
+		return w.endsWithCommit || w.bracket.closed && !w.cleansUp
 	case w.continues():
 		w.lostTrack()
 	case w.committed:
@@ -167,7 +176,10 @@ func (w *work) ends(a Activity) bool {
 		return true
 	default:
 		w.idle++
-		return w.idle >= idleReplies && !w.afterClose // that request has probably prepared the next statement
+		if w.afterClose { // that request has probably prepared the next statement
+			return false
+		}
+		return w.idle >= idleReplies || w.took >= slowStatement
 	}
 	return false
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
@@ -41,7 +42,7 @@ func Query(sql string, send func(sql string) ([]sqlrows.Table, error)) ([]sqlrow
 	if !Unconvertible(err) || !repeatable(sql) {
 		return tables, err
 	}
-	replaced := strings.ReplaceAll(sql, transactionAge, ageColumn)
+	replaced := strings.ReplaceAll(sql, serversql.TransactionAge, ageColumn)
 	for _, s := range substitutes {
 		if !strings.Contains(sql, s.table()) {
 			continue

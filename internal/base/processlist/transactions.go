@@ -5,23 +5,20 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 )
 
 // maxStatus is a little less than the size at which InnoDB leaves transactions out of its status.
 const maxStatus = 1_000_000
 
-// transactionAge is the age in seconds of a row of INNODB_TRX, which can be up to a second too high. The server gives
-// trx_started in the time zone of its host, whatever the session's zone is.
-const transactionAge = "TIMESTAMPDIFF(SECOND,trx_started,CONVERT_TZ(UTC_TIMESTAMP(),'+00:00','SYSTEM'))"
-
-// ageColumn replaces transactionAge in the substitute, because the status has no start time.
+// ageColumn replaces serversql.TransactionAge in the substitute, because the status has no start time.
 const ageColumn = "trx_age"
 
 // OnlyLasting restricts a query of INNODB_TRX to the transactions that began more than a second ago.
 func OnlyLasting(sql string) string {
 	const table = "information_schema.INNODB_TRX"
-	return strings.ReplaceAll(sql, table, "(SELECT * FROM "+table+" WHERE "+transactionAge+">=2) AS lasting")
+	return strings.ReplaceAll(sql, table, "(SELECT * FROM "+table+" WHERE "+serversql.TransactionAge+">=2) AS lasting")
 }
 
 var transaction = regexp.MustCompile(`(?m)^---TRANSACTION \d+, (?:ACTIVE( \(PREPARED\))?(?: (\d+) sec)?|COMMITTED).*\n` +

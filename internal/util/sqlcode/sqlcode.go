@@ -64,6 +64,7 @@ const (
 	SlaveFatalError               = 1593 // ER_BINLOG_FATAL_ERROR in MySQL
 	SlaveRelayLogReadFailure      = 1594 // MySQL uses ReplicaRelayLogReadFailure
 	SlaveRelayLogWriteFailure     = 1595 // MySQL uses ReplicaRelayLogWriteFailure
+	WrongPerfSchemaUsage          = 1683 // MySQL's PS_THREAD_ID without performance_schema
 	AccessDeniedNoPassword        = 1698 // for example, the account logs in only through the socket
 	NotValidPassword              = 1819
 	MustChangePassword            = 1820
@@ -87,7 +88,6 @@ const (
 	AccountHasBeenLockedMySQL           = 3118
 	SecureTransportRequired             = 3159 // of MariaDB too
 	SessionWasKilled                    = 3169
-	MasterKeyRotationSEUnavailable      = 3182 // expected of PS_THREAD_ID without performance_schema, but 9.7 sends 1683
 	RestartServerFailed                 = 3707
 	CannotConvertString                 = 3854
 	ClientInteractionTimeout            = 4031 // in MariaDB, this number is ER_REFERENCED_TRG_DOES_NOT_EXIST

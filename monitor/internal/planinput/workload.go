@@ -24,7 +24,11 @@ func ask(ctx context.Context, x *executor.Executor, sv *topology.Server, sql str
 // once, or not to this account, counts as absent.
 func (p *Planner) inspectWorkload(ctx context.Context, x *executor.Executor, c *operation.Cluster, automatic bool) {
 	sv, w := &c.Servers[c.Primary], &c.Workload
-	w.Running = workload.Clients(ask(ctx, x, sv, workload.RunningStatement(sv.Flavor)).Tables)
+	if lists := ask(ctx, x, sv, workload.RunningStatement(sv.Flavor)+";"+workload.AnyClient).Tables; len(lists) > 1 {
+		w.Running, w.Connected = workload.Clients(lists[:1]), len(lists[1].Rows) > 0
+	} else {
+		w.Running, w.Connected = workload.Clients(lists), true
+	}
 	seen := p.Checks.Dumps(sv.Name)
 	w.Running = workload.WithDumps(w.Running, seen.Open(ask(ctx, x, sv, seen.Statement()).Tables))
 	if !automatic {

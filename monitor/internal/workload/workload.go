@@ -42,6 +42,8 @@ func (c Client) String() string { return fmt.Sprintf("%s@%s, connection %d", c.U
 type Workload struct {
 	// Running are the connections with a statement, and the dumps that are between two statements.
 	Running []Client
+	// Connected is true if the server has a client, whether or not it runs a statement.
+	Connected bool
 	// Backup is true if a session is between BACKUP STAGE START and END.
 	Backup bool
 	// Copies are the tables that an online schema change is filling.

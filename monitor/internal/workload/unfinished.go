@@ -1,0 +1,108 @@
+package workload
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mysql"
+)
+
+// AnyClient yields a row if a client is connected.
+const AnyClient = "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND NOT LIKE 'Binlog Dump%'" +
+	" AND USER NOT IN ('system user','event_scheduler'," + ownAccount + ") LIMIT 1"
+
+// CacheRest is a little more than the time for which nobody may read INNODB_TRX before the server renews it.
+const CacheRest = 110 * time.Millisecond
+
+// old is the age from which a switchover also waits for work that has begun during its wait.
+const old = 3 * time.Second
+
+const (
+	openTransactions = "SELECT trx_mysql_thread_id AS ID, " + serversql.TransactionAge + " AS age FROM information_schema.INNODB_TRX"
+	openStatements   = "SELECT ID, TIME AS age FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Query','Execute')" +
+		" AND COALESCE(STATE,'')<>'User lock'"
+
+	// The holders of GET_LOCK and LOCK TABLES. Routers, monitors and package leader never release their locks.
+	foreignName        = " NOT REGEXP '^(lockstep|maxscale)_'"
+	mariadbLockHolders = "SELECT DISTINCT THREAD_ID AS ID FROM information_schema.METADATA_LOCK_INFO" +
+		" WHERE LOCK_TYPE='User lock' AND TABLE_SCHEMA" + foreignName +
+		" OR LOCK_MODE IN ('MDL_SHARED_READ_ONLY','MDL_SHARED_NO_READ_WRITE')"
+	mysqlLockHolders = "SELECT ID FROM information_schema.PROCESSLIST WHERE PS_THREAD_ID(ID) IN (SELECT OWNER_THREAD_ID FROM " +
+		mysql.LockTable + " WHERE LOCK_STATUS='GRANTED' AND (OBJECT_TYPE='USER LEVEL LOCK' AND OBJECT_NAME" + foreignName +
+		" OR LOCK_TYPE IN ('SHARED_READ_ONLY','SHARED_NO_READ_WRITE')))"
+)
+
+// Unfinished is a client with work that a switchover would interrupt. Running is the age of that work in whole seconds.
+type Unfinished struct {
+	Client
+	Transaction, Statement, Lock bool
+}
+
+func (u Unfinished) String() string {
+	switch {
+	case u.Transaction:
+		return fmt.Sprintf("%s (in a transaction for %v)", u.Client, u.Running)
+	case u.Lock:
+		return fmt.Sprintf("%s (holds a lock)", u.Client)
+	}
+	return fmt.Sprintf("%s (in a statement for %v)", u.Client, u.Running)
+}
+
+// UnfinishedQuery lists such clients, except those of some accounts. Its last statement fails on a server that shows no locks.
+func UnfinishedQuery(s *topology.Server, except []string) string {
+	holders := mariadbLockHolders
+	if s.Flavor == topology.MySQL {
+		holders = mysqlLockHolders
+	}
+	return strings.Join([]string{dialect.Of(*s).ClientSessions(except), openStatements, openTransactions, holders}, ";")
+}
+
+// UnfinishedIn reads as much of the answer as there is. The oldest work comes first.
+func UnfinishedIn(tables []sqlrows.Table) (out []Unfinished) {
+	statements, transactions, holders := agesIn(tables, 1), agesIn(tables, 2), agesIn(tables, 3)
+	for _, c := range Clients(tables[:min(len(tables), 1)]) {
+		u := Unfinished{Client: c}
+		_, u.Statement = statements[c.ID]
+		_, u.Transaction = transactions[c.ID]
+		_, u.Lock = holders[c.ID]
+		if u.Running = max(statements[c.ID], transactions[c.ID]); u.Statement || u.Transaction || u.Lock {
+			out = append(out, u)
+		}
+	}
+	slices.SortStableFunc(out, func(a, b Unfinished) int { return cmp.Compare(b.Running, a.Running) })
+	return out
+}
+
+func agesIn(tables []sqlrows.Table, n int) map[uint64]time.Duration {
+	if n >= len(tables) {
+		return nil
+	}
+	ages := map[uint64]time.Duration{}
+	for i := range tables[n].Rows {
+		row := tables[n].Row(i)
+		id, _, _ := row.Uint("ID")
+		seconds, _, _ := row.Uint("age") // zero if the clock has been set back
+		ages[id] = time.Duration(min(seconds, 1<<30)) * time.Second
+	}
+	return ages
+}
+
+// StillAwaited returns the work that has been open throughout a wait, or has become old. A busy primary always has newer work.
+func StillAwaited(before, now []Unfinished, waited time.Duration) []Unfinished {
+	earlier := map[uint64]Unfinished{}
+	for _, u := range before {
+		earlier[u.ID] = u
+	}
+	return slices.DeleteFunc(slices.Clone(now), func(u Unfinished) bool {
+		was, seen := earlier[u.ID]
+		same := seen && (was.Lock && u.Lock || u.Running >= waited.Truncate(time.Second))
+		return !same && u.Running < old
+	})
+}

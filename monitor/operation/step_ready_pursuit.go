@@ -1,0 +1,139 @@
+package operation
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// A readiness step outlasts its limit for as long as the target gains on the primary. The monitor repairs nothing meanwhile, and the
+// plan ages. So the wait ends as soon as the cluster needs attention, and the switchover is checked again before it goes on.
+
+// attendEvery is how often such a wait asks whether the cluster needs attention.
+const attendEvery = 2 * time.Second
+
+// pursuitPlan is what the planner has assumed, and the steps to repeat after a long wait.
+type pursuitPlan struct {
+	roles    []serverRole
+	workload workload.Workload
+	again    []Step
+}
+
+// pursuit is the state of the wait.
+type pursuit struct {
+	// gaps are the last three samples, half a limit apart.
+	gaps                  []replicationGap
+	sampledAt, attendedAt time.Duration
+	// extended is true once the step has outlasted its limit.
+	extended bool
+}
+
+// replicationGap is how far the target is behind. Either measure can grow while it gains, because transactions differ in size.
+type replicationGap struct{ transactions, seconds uint64 }
+
+func (g replicationGap) below(earlier replicationGap) bool {
+	return g.transactions < earlier.transactions || g.seconds > 0 && g.seconds < earlier.seconds
+}
+
+// gains takes in the current gap, and compares the newest sample with the two before it.
+func (p *pursuit) gains(gap replicationGap, now, limit time.Duration, late bool) bool {
+	if len(p.gaps) == 0 || now-p.sampledAt >= limit/2 || late && len(p.gaps) < 3 {
+		p.gaps, p.sampledAt = append(p.gaps[max(len(p.gaps)-2, 0):], gap), now
+	}
+	return slices.ContainsFunc(p.gaps, p.gaps[len(p.gaps)-1].below)
+}
+
+func (r readiness) gap(c Cluster) replicationGap {
+	from, to := c.Index(r.from), c.Index(r.to)
+	gap := replicationGap{transactions: gtid.Backlog(c.Servers[from].BinlogPos, c.Servers[to].CurrentPos)}
+	if link := c.linkFrom(to, from); link != nil && link.SecondsBehind == topology.Yes {
+		gap.seconds = link.Seconds
+	}
+	return gap
+}
+
+// pursue amends the result of a round.
+func (r readiness) pursue(x *execution, res result) result {
+	p, now := &x.lane.attempt.pursuit, x.s.Now()
+	switch {
+	case res.status == completed && p.extended:
+		return r.resume(x)
+	case res.status != waiting:
+		return res
+	}
+	gap := r.gap(x.c)
+	switch gains := p.gains(gap, now, x.step.limit(), x.late); {
+	case !x.late, !gains && x.lane.attempt.round.longWrite:
+		return res
+	case !gains:
+		return waitFor(r.to + " is not catching up: " + res.detail)
+	case now-p.attendedAt >= attendEvery:
+		p.attendedAt = now
+		if _, why := r.attend(x); why != "" {
+			return abort(why)
+		}
+	}
+	p.extended, x.run.drain = true, presence.NoDrain // the announcement has all monitors poll fast, and silences their alarms
+	return result{status: busy, detail: fmt.Sprintf("%s is catching up, and has %d transactions left", r.to, gap.transactions)}
+}
+
+// attend returns the primary's running statements, and why the wait must end; "" if it may go on.
+func (r readiness) attend(x *execution) (running []workload.Client, why string) {
+	for _, role := range rolesOf(x.c) {
+		if !slices.Contains(r.pursuit.roles, role) {
+			return nil, "the state of " + role.name + " has changed while " + r.to + " was catching up, so repeat the switchover"
+		}
+	}
+	primary, _ := x.c.server(r.from)
+	running, _ = runningClients(x.ctx, x.s, primary)
+	if c, _ := workload.Longest(running, workload.Unconfirmed); c.Running >= attendEvery {
+		return nil, "commits on " + r.from + " wait for a semi-sync acknowledgement"
+	}
+	return running, ""
+}
+
+// resume goes on after a long wait, unless a switchover would now be refused.
+func (r readiness) resume(x *execution) result {
+	running, why := r.attend(x)
+	if why != "" {
+		return abort(why)
+	}
+	c := x.c
+	c.Workload = r.pursuit.workload
+	c.Workload.Running = running
+	if primary, _ := c.server(r.from); primary.Flavor == topology.MariaDB {
+		probe := Call{Server: r.from, SQL: workload.BackupProbe, Limit: statementLimit, Reads: true}
+		c.Workload.Backup = mariadb.GaveUpWaiting(x.s.Execute(x.ctx, []Call{probe})[0].Code)
+	}
+	if _, err := PlanSwitchover(c, x.run.p, Request{Kind: Switchover, To: r.to}); err != nil {
+		return abort(r.to + " has caught up, but the cluster has changed meanwhile: " + err.Error())
+	}
+	x.run.replaceRest(slices.Concat(r.pursuit.again, x.lane.steps[x.lane.next+1:]))
+	return done("")
+}
+
+// serverRole is the part of a server's state on which a plan and the repairs depend.
+type serverRole struct {
+	name                           string
+	up, writable, receives, broken bool
+	awaitsAcks, acknowledges       bool
+}
+
+func rolesOf(c Cluster) (roles []serverRole) {
+	for i := range c.Servers {
+		s := &c.Servers[i]
+		role := serverRole{name: s.Name, up: s.Up(), writable: s.Writable()}
+		role.awaitsAcks, role.acknowledges = s.SemiSync.PrimaryOn, s.SemiSync.ReplicaOn
+		if link := c.linkFrom(i, c.Primary); link != nil {
+			role.receives, role.broken = link.IO == "Yes", link.SQLError != ""
+		}
+		roles = append(roles, role)
+	}
+	return roles
+}

@@ -1,0 +1,84 @@
+package operation
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
+)
+
+// lookPause separates two looks at the clients' work. It lets the server renew INNODB_TRX.
+const lookPause = 2 * workload.CacheRest
+
+// openWork is the kind of step that waits for the transactions, statements and locks that are open at its start, while all clients
+// still write. The drain waits only for younger work, because every other client waits with it.
+type openWork struct{}
+
+// openWorkState is the state of that step.
+type openWorkState struct {
+	awaited         []workload.Unfinished
+	firstAt, lastAt time.Duration
+	// over is true after the last look.
+	over bool
+}
+
+func (openWork) describe() (text, undo string) {
+	return "wait: the transactions, statements and locks that are open now have ended", ""
+}
+
+func (openWork) poll(x *execution) result {
+	w, primary := &x.lane.attempt.openWork, x.server()
+	switch rested := x.s.Now() - w.lastAt; {
+	case w.over && rested >= workload.CacheRest: // the steps that follow need a current list of transactions
+		return done(w.remaining())
+	case w.over:
+	case !primary.Up(): // the next step decides what that means
+		w.over = true
+	case w.firstAt == 0:
+		w.awaited = unfinishedWork(x)
+		w.firstAt, w.lastAt, w.over = x.s.Now(), x.s.Now(), len(w.awaited) == 0
+	case rested >= lookPause:
+		waited := x.s.Now() - w.firstAt
+		w.awaited = workload.StillAwaited(w.awaited, unfinishedWork(x), waited)
+		w.lastAt, w.over = x.s.Now(), len(w.awaited) == 0 || x.late
+	}
+	return result{status: busy, detail: w.remaining()}
+}
+
+func (w *openWorkState) remaining() string {
+	if len(w.awaited) == 0 {
+		return ""
+	}
+	return "still open: " + some(describeWork(w.awaited), "; ")
+}
+
+// unfinishedWork is empty if the server does not tell.
+func unfinishedWork(x *execution) []workload.Unfinished {
+	s := x.server()
+	sql := workload.UnfinishedQuery(&s, x.c.TrustedUsers)
+	return workload.UnfinishedIn(x.s.Execute(x.ctx, []Call{{Server: s.Name, SQL: sql, Limit: statementLimit, Reads: true}})[0].Tables)
+}
+
+func describeWork(work []workload.Unfinished) (names []string) {
+	for _, u := range work {
+		names = append(names, u.String())
+	}
+	return names
+}
+
+// interruptedWork is the kind of step that names the work which has outlasted the drain. The ports cut those connections at the
+// promotion, before a step could find and kill them.
+type interruptedWork struct{}
+
+func (interruptedWork) describe() (text, undo string) {
+	return "list the transactions, statements and locks that have outlasted the drain", ""
+}
+
+func (interruptedWork) poll(x *execution) result {
+	if x.run.heldFor < time.Second { // no port or router gives up on a session sooner
+		return done("")
+	}
+	lasting := slices.DeleteFunc(unfinishedWork(x), func(u workload.Unfinished) bool { return !u.Lock && u.Running == 0 })
+	x.run.journal.warnSome(x.step.Server+": not finished when writes stopped: ", describeWork(lasting))
+	return done("")
+}
