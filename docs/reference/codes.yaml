@@ -447,7 +447,7 @@
         - names: [not_receiving]
           meaning: The target does not replicate. [Start its replication](../runbooks/replication.md#lag-or-stopped-replication)
         - names: [lagging]
-          meaning: The server lags. The target of a switchover may be at most `switchover_timeout` behind
+          meaning: The server lags. A switchover that cannot wait for its target accepts a lag of at most `switchover_timeout`
         - names: [cannot_commit]
           forcible: true
           meaning: The target's disk is full, it is in `offline_mode`, or too few replicas could acknowledge its commits

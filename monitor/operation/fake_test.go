@@ -173,7 +173,7 @@ func (f *fake) run(c Call) Answer {
 			rows = append(rows, []string{e.Schema, e.Name, "root@localhost", e.Status, "utf8mb4", "utf8mb4_general_ci", overdue})
 		}
 		return Answer{Known: true, Tables: text(rows...)}
-	case c.SQL == workload.RunningStatement(s.Flavor):
+	case strings.HasPrefix(c.SQL, workload.RunningStatement(s.Flavor)):
 		return Answer{Known: true, Tables: text(append([][]string{{"ID", "USER", "HOST", "STATE", "ms", "head"}}, f.running...)...)}
 	case strings.Contains(c.SQL, "PROCESSLIST"):
 		rows := [][]string{{"ID", "USER", "HOST"}}
@@ -192,7 +192,8 @@ func (f *fake) run(c Call) Answer {
 		return Answer{Known: true, Tables: text(rows...)}
 	case c.SQL == binlog.Statement(*s) && s.BinlogClosed:
 		return Answer{Known: true, Code: 1381, Err: errors.New("you are not using binary logging")}
-	case c.SQL == workload.BackupProbe, c.SQL == binlog.Statement(*s), c.SQL == mariadb.Kill(formerConnection):
+	case c.SQL == workload.BackupProbe, c.SQL == workload.CopiesStatement,
+		c.SQL == binlog.Statement(*s), c.SQL == mariadb.Kill(formerConnection):
 		return Answer{Known: true}
 	}
 	require.False(f.t, c.Reads && c.SQL != mariadb.UnblockCommits, "a change that says it reads: %s", c.SQL)
@@ -304,8 +305,8 @@ func brief(sql string) string {
 	switch {
 	case sql == mariadb.EventsStatement:
 		return "events?"
-	case sql == workload.BackupProbe:
-		return "backup?"
+	case sql == workload.BackupProbe, sql == workload.CopiesStatement:
+		return "workload?"
 	case sql == binlog.Statement(topology.Server{}):
 		return "logging?"
 	case strings.Contains(sql, "COMMAND='Killed'"):

@@ -71,8 +71,8 @@ type Policy struct {
 	TrustEvidence bool
 	// RelayLog is RelayLogWait when empty.
 	RelayLog RelayLog
-	// FailoverTimeout bounds the wait for relay log, SwitchoverTimeout the time
-	// for which a switchover may refuse writes; defaults when zero.
+	// FailoverTimeout bounds the wait for relay log, SwitchoverTimeout each wait of a
+	// switchover for transactions or for its target; defaults when zero.
 	FailoverTimeout, SwitchoverTimeout time.Duration
 	// FailoverBlock is how long automatic failover stays off after one; the
 	// default when zero, negative for never.

@@ -127,7 +127,6 @@ func refusals() map[string]refused {
 			servers: list(server(1, silent, strong), replica(2, 1, acknowledges), replica(3, 1, acknowledges, down)),
 			text:    "s3 cannot follow s2 now"},
 		"switchover to one without IO":          {kind: Switchover, code: "not_receiving", servers: list(server(1), replica(2, 1, lost)), text: "s2 receives nothing from s1: IO thread Connecting"},
-		"switchover to one that lags":           {kind: Switchover, code: "lagging", servers: list(server(1), replica(2, 1, link(func(r *topology.Replication) { r.Seconds = 11 }))), text: "s2 is 11 s behind, and switchover_timeout is 10s"},
 		"switchover to one with a full disk":    {kind: Switchover, code: "low_disk", servers: list(server(1), replica(2, 1, func(s *topology.Server) { s.LowDisk = "little is free" })), text: "s2: little is free", forced: true, plan: true},
 		"switchover beside XA":                  {kind: Switchover, code: "prepared", servers: list(server(1, func(s *topology.Server) { s.Prepared = 2 }), replica(2, 1)), text: "transactions are prepared on s1 (XA; 2 of them)", forced: true, plan: true},
 		"switchover of one with a full disk":    {kind: Switchover, code: "disk_full", servers: list(server(1, func(s *topology.Server) { s.NoSpace = true }), replica(2, 1)), text: "the disk of the primary s1 is full"},
@@ -210,6 +209,11 @@ func refusals() map[string]refused {
 			servers: list(dead, two, replica(3, 1, lost, func(s *topology.Server) { s.Witness = true }))},
 		"switchover to a witness": {kind: Switchover, code: "witness", to: "s2", text: "it is a witness",
 			servers: list(server(1), replica(2, 1, func(s *topology.Server) { s.Witness = true }))},
+
+		"switchover from a read-only primary to one that lags": {kind: Switchover, code: "lagging",
+			servers: list(server(1, func(s *topology.Server) { s.ReadOnly = topology.Yes }),
+				replica(2, 1, link(func(r *topology.Replication) { r.Seconds = 11 }))),
+			text: "s2 is 11 s behind, and switchover_timeout is 10s"},
 	}
 	maps.Copy(out, rebuildRefusals())
 	maps.Copy(out, keepRefusals())

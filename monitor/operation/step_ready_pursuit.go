@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
-	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // A readiness step outlasts its limit for as long as the target gains on the primary. The monitor repairs nothing meanwhile, and the
@@ -75,7 +75,7 @@ func (r readiness) pursue(x *execution, res result) result {
 		return waitFor(r.to + " is not catching up: " + res.detail)
 	case now-p.attendedAt >= attendEvery:
 		p.attendedAt = now
-		if _, why := r.attend(x); why != "" {
+		if why := r.attend(x); why != "" {
 			return abort(why)
 		}
 	}
@@ -83,33 +83,37 @@ func (r readiness) pursue(x *execution, res result) result {
 	return result{status: busy, detail: fmt.Sprintf("%s is catching up, and has %d transactions left", r.to, gap.transactions)}
 }
 
-// attend returns the primary's running statements, and why the wait must end; "" if it may go on.
-func (r readiness) attend(x *execution) (running []workload.Client, why string) {
+// attend says why the wait must end; "" if it may go on.
+func (r readiness) attend(x *execution) string {
 	for _, role := range rolesOf(x.c) {
 		if !slices.Contains(r.pursuit.roles, role) {
-			return nil, "the state of " + role.name + " has changed while " + r.to + " was catching up, so repeat the switchover"
+			return "the state of " + role.name + " has changed while " + r.to + " was catching up, so repeat the switchover"
 		}
 	}
 	primary, _ := x.c.server(r.from)
-	running, _ = runningClients(x.ctx, x.s, primary)
+	running, _ := runningClients(x.ctx, x.s, primary)
 	if c, _ := workload.Longest(running, workload.Unconfirmed); c.Running >= attendEvery {
-		return nil, "commits on " + r.from + " wait for a semi-sync acknowledgement"
+		return "commits on " + r.from + " wait for a semi-sync acknowledgement"
 	}
-	return running, ""
+	return ""
 }
 
 // resume goes on after a long wait, unless a switchover would now be refused.
 func (r readiness) resume(x *execution) result {
-	running, why := r.attend(x)
-	if why != "" {
+	if why := r.attend(x); why != "" {
 		return abort(why)
 	}
+	ask := func(sql string) workload.Reply {
+		a := x.s.Execute(x.ctx, []Call{{Server: r.from, SQL: sql, Limit: statementLimit, Reads: true}})[0]
+		return workload.Reply{Tables: a.Tables, Err: a.Err, Code: a.Code}
+	}
 	c := x.c
-	c.Workload = r.pursuit.workload
-	c.Workload.Running = running
-	if primary, _ := c.server(r.from); primary.Flavor == topology.MariaDB {
-		probe := Call{Server: r.from, SQL: workload.BackupProbe, Limit: statementLimit, Reads: true}
-		c.Workload.Backup = mariadb.GaveUpWaiting(x.s.Execute(x.ctx, []Call{probe})[0].Code)
+	c.Servers, c.Workload = slices.Clone(c.Servers), r.pursuit.workload
+	primary := &c.Servers[c.Index(r.from)]
+	c.Workload.Inspect(primary.Flavor, false, ask)
+	if primary.Flavor == topology.MySQL {
+		holders := ask(dialect.Of(*primary).WriteLock()).Tables
+		primary.Locked = len(holders) > 0 && len(holders[0].Rows) > 0
 	}
 	if _, err := PlanSwitchover(c, x.run.p, Request{Kind: Switchover, To: r.to}); err != nil {
 		return abort(r.to + " has caught up, but the cluster has changed meanwhile: " + err.Error())
@@ -120,15 +124,15 @@ func (r readiness) resume(x *execution) result {
 
 // serverRole is the part of a server's state on which a plan and the repairs depend.
 type serverRole struct {
-	name                           string
-	up, writable, receives, broken bool
-	awaitsAcks, acknowledges       bool
+	name                              string
+	up, writable, receives, broken    bool
+	awaitsAcks, acknowledges, lowDisk bool
 }
 
 func rolesOf(c Cluster) (roles []serverRole) {
 	for i := range c.Servers {
 		s := &c.Servers[i]
-		role := serverRole{name: s.Name, up: s.Up(), writable: s.Writable()}
+		role := serverRole{name: s.Name, up: s.Up(), writable: s.Writable(), lowDisk: s.LowDisk != ""}
 		role.awaitsAcks, role.acknowledges = s.SemiSync.PrimaryOn, s.SemiSync.ReplicaOn
 		if link := c.linkFrom(i, c.Primary); link != nil {
 			role.receives, role.broken = link.IO == "Yes", link.SQLError != ""

@@ -54,7 +54,7 @@ func operationKeysOf(o *Operations) []key {
 			doc: "How long a failover waits until the relay log is applied."},
 		{name: "switchover_timeout", store: toDuration(&o.SwitchoverTimeout),
 			kind: kindDuration, def: operation.DefaultSwitchoverTimeout,
-			doc: "Maximum time for which a switchover blocks writes."},
+			doc: "Maximum time of each wait in a switchover: for transactions, and for a new primary that is behind."},
 		{name: "failover_block", store: toLimit(&o.FailoverBlock), kind: kindDuration, def: operation.DefaultFailoverBlock,
 			doc: "Cooldown after a failover, during which no automatic failover starts; 0s for none."},
 		{name: "auto_ack_after", store: toDuration(&o.AutoAckAfter), kind: kindDuration, defDoc: "off",

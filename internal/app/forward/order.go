@@ -17,6 +17,9 @@ const (
 	gentleTime = 10 * time.Second
 	// lastCall is the end of a drain's grace, in which it also closes the connections that it has spared.
 	lastCall = 200 * time.Millisecond
+	// headStart is how much sooner a connection with repeatedUnits of work is closed together with a reply.
+	headStart     = 200 * time.Millisecond
+	repeatedUnits = 3
 	// youth is the age below which a connection may serve a single web request, and then close by itself.
 	youth = 3 * time.Second
 	// Within one unit of work, such as a ping and the statement after it, a client rarely pauses for shortPause.
@@ -82,6 +85,8 @@ type habits struct {
 	spared bool
 	// slow is true if it has had a transaction that would not fit into the last call.
 	slow bool
+	// repeats is true if it has done several units of work, whose ends the port can recognize.
+	repeats bool
 }
 
 // due is from when a connection is closed at the first opportunity. A spared one is left alone until then.
@@ -94,6 +99,15 @@ func (o order) due(h habits) time.Duration {
 		return o.since + grace - lastCall
 	}
 	return o.since + grace/2
+}
+
+// hurriedFrom is from when a connection is closed together with a reply. That cannot collide with its next request, as a close
+// in a short pause can.
+func (o order) hurriedFrom(h habits) time.Duration {
+	if h.repeats {
+		return o.due(h) - headStart
+	}
+	return o.due(h)
 }
 
 // quiet is for how long a connection must have been silent. It shrinks, so that each is closed in one of its

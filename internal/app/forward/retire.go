@@ -40,6 +40,8 @@ type flow struct {
 	tries int
 	// unfinished is true if the server was still running the statement at the last catch.
 	unfinished bool
+	// holding is true if the last survey has found a lock outside a transaction.
+	holding bool
 	// pinging is true while a ping has not been passed on.
 	pinging bool
 	// caught is for how long replies have been held in all.
@@ -120,7 +122,8 @@ func (w *flow) inTransaction(now time.Duration) bool {
 
 // habits needs the lock.
 func (s *session) habits(o *order, now time.Duration) habits {
-	return habits{spared: o.since-s.connected < youth || s.flow.work.validated(now), slow: s.flow.work.bracket.slow}
+	w := &s.flow.work
+	return habits{spared: o.since-s.connected < youth || w.validated(now), slow: w.bracket.slow, repeats: w.units >= repeatedUnits}
 }
 
 // activeOrder returns nil unless a drain is in progress and requests still pass.
@@ -134,12 +137,12 @@ func (s *session) activeOrder(now time.Duration) *order {
 // hurried reports whether a drain closes the connection even if it does not fall silent.
 func (s *session) hurried(now time.Duration) bool {
 	o := s.activeOrder(now)
-	if o == nil || !o.urgent() {
+	if o == nil || !o.urgent() || s.stragglesIn.Load() == o { // the switchover may be about to cut a straggler
 		return false
 	}
 	s.flow.mu.Lock()
 	defer s.flow.mu.Unlock()
-	return now >= o.due(s.habits(o, now))
+	return now >= o.hurriedFrom(s.habits(o, now))
 }
 
 // catch holds a reply or a pool's ping until the server has said whether the connection can end there.
@@ -147,12 +150,12 @@ func (s *session) hurried(now time.Duration) bool {
 func (s *session) catch(ctx context.Context, now time.Duration, pinging bool) bool {
 	w, catch := &s.flow, make(chan struct{})
 	w.mu.Lock()
-	if w.retired || w.catch != nil || (!pinging && w.work.validated(now)) {
+	if w.retired || w.catch != nil || (!pinging && !w.holding && w.work.validated(now)) {
 		defer w.mu.Unlock()
 		w.work.lostTrack()
 		return !w.retired
 	}
-	if !pinging && w.caught >= catchBudget && w.work.inTransaction && !w.work.short {
+	if !pinging && !w.holding && w.caught >= catchBudget && w.work.inTransaction && !w.work.short {
 		w.mu.Unlock()
 		return true
 	}
@@ -175,16 +178,20 @@ func (s *session) catch(ctx context.Context, now time.Duration, pinging bool) bo
 // awaitRelease gives up early if the primary is withdrawn, because the connection is then about to be cut.
 func (s *session) awaitRelease(ctx context.Context, began time.Duration, catch <-chan struct{}) {
 	for {
+		limit, now, current := catchTime, s.f.now(), s.f.current.Load()
+		if o := s.link.drainer.order.Load(); o != nil && o.overtime(now) {
+			limit = overtimeCatch
+		}
+		if now-began >= limit || s.port == Write && !current.passes(s.link.target, now, true) {
+			return
+		}
 		select {
 		case <-catch:
 			return
 		case <-ctx.Done():
 			return
-		case <-time.After(catchTime):
-		}
-		now, o := s.f.now(), s.link.drainer.order.Load()
-		if o == nil || !o.overtime(now) || now-began >= overtimeCatch || !s.f.current.Load().passes(s.link.target, now, true) {
-			return
+		case <-current.replaced:
+		case <-time.After(min(began+limit-now, catchTime)):
 		}
 	}
 }
@@ -216,7 +223,7 @@ func (s *session) retire(mark uint64, state SessionState) bool {
 	w, a := &s.flow, state.Activity
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if a == WasReading && !w.asking && w.work.last.endsTransaction() {
+	if a == WasReading && w.work.ended && (!w.asking || w.work.last == ping) {
 		a = Idle
 	}
 	switch {

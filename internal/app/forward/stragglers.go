@@ -80,9 +80,11 @@ func (s *session) needsTime(o *order, now time.Duration, mark uint64, state Sess
 		SessionState: state, sinceRequest: now - w.requestedAt, unanswered: w.asking && !w.parked,
 		begun: w.inTransaction(now), stirred: w.chunks != mark,
 	}
+	w.holding = state.Activity == Holding
 	if r.straggles(o.patience) || now >= o.since+lastRequest(o.patience) {
 		s.stragglesIn.Store(o)
 	}
+	r.Running = r.Running && !w.parked // the server may be waiting for the rest of a held request
 	r.unanswered = r.unanswered || w.replying
 	return s.stragglesIn.Load() != o || r.awaitsReply(o.patience)
 }

@@ -74,9 +74,9 @@ func TestSwitchoverEndsWithTheLastTransaction(t *testing.T) {
 				r.see(holding, lasting)
 				time.Sleep(4 * time.Second)
 				require.Empty(t, r.traffic().Drained)
-				r.send(c, "?COMMIT")
+				synctest.Wait()
 				server.Store(&SessionState{Activity: afterCommit})
-				require.Equal(t, "?COMMIT", r.read(c))
+				r.exchange(c, "?COMMIT")
 				answeredAt := r.now()
 				r.requireClosed(c)
 				require.Equal(t, answeredAt, r.drainedAt(), "the pool must not begin another transaction")
@@ -160,6 +160,7 @@ func TestRestartLeavesSlowTransactionsMostOfItsTime(t *testing.T) {
 		r.exchange(c, "?BEGIN")
 		r.wg.Go(r.Drain)
 		time.Sleep(1500 * time.Millisecond)
+		synctest.Wait()
 		server.Store(&SessionState{Activity: Idle})
 		r.exchange(c, "?COMMIT")
 		r.requireClosed(c)
@@ -170,4 +171,34 @@ func TestRestartLeavesSlowTransactionsMostOfItsTime(t *testing.T) {
 func TestWaitingClientsOutlastTheDrain(t *testing.T) {
 	require.Equal(t, 10*time.Second, (&Settings{SwitchoverTimeout: time.Hour, Hold: time.Hour}).patience())
 	require.Equal(t, 2*time.Second, (&Settings{SwitchoverTimeout: time.Hour, Hold: 4 * time.Second}).patience())
+}
+
+// Each client repeats its requests every 2 ms, faster than the server answers the port.
+func TestBusyClientDoesNotProlongASwitchover(t *testing.T) {
+	for name, c := range map[string]struct {
+		activity Activity
+		requests []string
+		within   time.Duration
+	}{
+		"a lock holder":           {Holding, []string{insert}, monitor.DrainTime + 2*surveyEvery},
+		"a reader that is pinged": {WasReading, []string{"?", insert, "?COMMIT"}, catchTime},
+		"query attributes":        {WasReading, []string{insert, "???ROLLBACK"}, monitor.DrainTime},
+		"a pool":                  {Idle, []string{"?BEGIN", insert, "?COMMIT"}, monitor.DrainTime - lastCall},
+	} {
+		virtual(t, func(t *testing.T, r *rig) {
+			client, server := r.patientClient(&SessionState{Activity: c.activity})
+			server.delay = 5 * time.Millisecond
+			r.see(holding, lasting)
+			r.wg.Go(func() {
+				for i := 0; ; i++ {
+					time.Sleep(2 * time.Millisecond)
+					_, _ = client.Write(frame(1, c.requests[i%len(c.requests)]))
+					if _, err := readPacket(client); err != nil {
+						return
+					}
+				}
+			})
+			require.Less(t, r.drainedAt(), c.within, name)
+		})
+	}
 }

@@ -79,7 +79,7 @@ func firstCommand(chunk []byte, overhead int) (c command, rest []byte) {
 		c = closeStatement
 	case query + len("COMMIT"):
 		c = commit
-	case query + len("ROLLBACK"), query + len("SET autocommit=1"):
+	case query + len("ROLLBACK"), query + len("SET autocommit=1"), query + attributes + len("ROLLBACK"):
 		c = cleanUp
 	case query + len("BEGIN"), query + len("START TRANSACTION"), query + attributes + len("BEGIN"), query + attributes + len("START TRANSACTION"):
 		c = begin
@@ -95,6 +95,10 @@ type work struct {
 	closed, afterClose bool
 	// short is true if it could end a transaction.
 	short bool
+	// ended is true if the last request other than a ping has ended a transaction.
+	ended bool
+	// units counts the transactions and prepared statements that have ended.
+	units int
 	// prepares is true once any statement has been closed.
 	prepares bool
 	// begun counts down the requests from a BEGIN to the first statement, which the server shows as a transaction.
@@ -116,6 +120,7 @@ type work struct {
 func (w *work) request(now time.Duration, chunk []byte, overhead int) (asks bool) {
 	c, rest := firstCommand(chunk, overhead)
 	for ; c == closeStatement; c, rest = firstCommand(chunk, overhead) {
+		w.units++
 		if w.closed, w.prepares, chunk = true, true, rest; len(rest) == 0 {
 			return false
 		}
@@ -124,6 +129,10 @@ func (w *work) request(now time.Duration, chunk []byte, overhead int) (asks bool
 		w.endsWithCommit, w.cleansUp = c != cleanUp, c == cleanUp
 	}
 	w.bracket.request(now, c)
+	w.ended = c.endsTransaction() || c == ping && w.ended
+	if c == commit || w.bracket.closed {
+		w.units++
+	}
 	repeated := c == w.last
 	w.short = len(chunk)-overhead <= maxShort
 	w.last, w.afterClose, w.closed, w.begun = c, w.closed, false, max(w.begun-1, 0)

@@ -120,7 +120,7 @@ func needsNoSwitchover(v *monitor.View, server string) (why string, err error) {
 		return "automatic operations are paused" + v.Operations.Pause.Suffix(), nil
 	case has(s, topology.LabelMaintenance):
 		return server + " is in maintenance", nil
-	case run != nil && (run.To == server || run.Kind == operation.Switchover && run.From == server):
+	case changesRole(v, server):
 		return "", cmderr.Mark(errUnderWay, fmt.Sprintf("the %s to %s is in progress", run.Kind, run.To))
 	case v.Primary != nil && v.Primary.Name != server, v.Primary == nil && (follows || v.Standby != nil):
 		return server + " is not the primary", nil
@@ -132,6 +132,17 @@ func needsNoSwitchover(v *monitor.View, server string) (why string, err error) {
 		return "", cmderr.Refusef("too few servers run for a switchover: they have %d of %d needed votes", votes.Running, votes.Needed)
 	}
 	return "", nil
+}
+
+// changesRole reports whether an operation is about to give or take a server's role as primary. A switchover that has announced
+// nothing may wait long for its target, and gives way to the next request.
+func changesRole(v *monitor.View, server string) bool {
+	run := v.Operations.Running
+	if run == nil {
+		return false
+	}
+	undisturbed := v.Drain == nil && v.Primary != nil && v.Primary.Name == server
+	return run.To == server || run.Kind == operation.Switchover && run.From == server && !undisturbed
 }
 
 // passes reports whether an attempt may succeed a little later.

@@ -63,6 +63,9 @@ func TestWhichStopNeedsASwitchover(t *testing.T) {
 		"a moving primary": {server: "s1", change: running(operation.Switchover), err: errUnderWay},
 		"its target":       {server: "s2", change: running(operation.Switchover), err: errUnderWay},
 		"a bystander":      {server: "s3", change: running(operation.Switchover), needless: "s3 is not the primary"},
+		"a wait for a lagging target": {server: "s1", change: func(v *monitor.View) {
+			v.Operations.Running = &monitor.RunningView{Kind: operation.Switchover, From: "s1", To: "s2"}
+		}},
 		"maintenance": {server: "s1", needless: "s1 is in maintenance",
 			change: func(v *monitor.View) { v.Servers[0].State = []string{topology.LabelMaintenance} }},
 		"a standby": {server: "s1", needless: "s1 is not the primary",

@@ -10,7 +10,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
-	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 func ask(ctx context.Context, x *executor.Executor, sv *topology.Server, sql string) operation.Answer {
@@ -20,29 +19,17 @@ func ask(ctx context.Context, x *executor.Executor, sv *topology.Server, sql str
 	return x.Execute(ctx, []operation.Call{quickRead(x, sv.Name, sql)})[0]
 }
 
-// inspectWorkload looks for backups, schema changes and long writes on the primary. What the server does not show at
-// once, or not to this account, counts as absent.
+// inspectWorkload finds out what the clients of the primary are doing.
 func (p *Planner) inspectWorkload(ctx context.Context, x *executor.Executor, c *operation.Cluster, automatic bool) {
 	sv, w := &c.Servers[c.Primary], &c.Workload
-	if lists := ask(ctx, x, sv, workload.RunningStatement(sv.Flavor)+";"+workload.AnyClient).Tables; len(lists) > 1 {
-		w.Running, w.Connected = workload.Clients(lists[:1]), len(lists[1].Rows) > 0
-	} else {
-		w.Running, w.Connected = workload.Clients(lists), true
-	}
+	w.Inspect(sv.Flavor, automatic, func(sql string) workload.Reply {
+		a := ask(ctx, x, sv, sql)
+		return workload.Reply{Tables: a.Tables, Err: a.Err, Code: a.Code}
+	})
 	seen := p.Checks.Dumps(sv.Name)
 	w.Running = workload.WithDumps(w.Running, seen.Open(ask(ctx, x, sv, seen.Statement()).Tables))
-	if !automatic {
-		w.Running = workload.WithDumps(w.Running, workload.Clients(ask(ctx, x, sv, workload.NamedDumps).Tables))
-	}
 	if sv.Flavor == topology.MySQL {
 		sv.Locked = isLocked(ctx, x, sv, ask(ctx, x, sv, dialect.Of(*sv).WriteLock()))
-	} else {
-		w.Backup = mariadb.GaveUpWaiting(ask(ctx, x, sv, workload.BackupProbe).Code)
-	}
-	for _, t := range ask(ctx, x, sv, workload.CopiesStatement).Tables {
-		for i := range t.Rows {
-			w.Copies = append(w.Copies, t.Row(i).String("name"))
-		}
 	}
 	if _, dumps := workload.Longest(w.Running, workload.Dump); dumps && automatic {
 		listAffected(ctx, x, c, p.blockedSessions(c))

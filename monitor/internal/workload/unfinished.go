@@ -14,10 +14,6 @@ import (
 	"github.com/lockstep-ha/lockstep/topology/mysql"
 )
 
-// AnyClient yields a row if a client is connected.
-const AnyClient = "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND NOT LIKE 'Binlog Dump%'" +
-	" AND USER NOT IN ('system user','event_scheduler'," + ownAccount + ") LIMIT 1"
-
 // CacheRest is a little more than the time for which nobody may read INNODB_TRX before the server renews it.
 const CacheRest = 110 * time.Millisecond
 
