@@ -115,6 +115,11 @@ func MarkRouter(marker string) string {
 	return "GET_LOCK(CONCAT('" + marker + "_r',CONNECTION_ID()),0)"
 }
 
+// UnmarkRouter undoes MarkRouter, for a connection that stays open but sends nothing during the switchover.
+func UnmarkRouter(marker string) string {
+	return "RELEASE_LOCK(CONCAT('" + marker + "_r',CONNECTION_ID()))"
+}
+
 // ListRouters yields a row for each connection that MarkRouter has marked, unless it has been idle, or in one statement, for limit.
 func ListRouters(marker string, limit time.Duration) string {
 	return "SELECT ID FROM information_schema.PROCESSLIST WHERE IS_USED_LOCK(CONCAT('" + marker + "_r',ID))=ID" +

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/go-sql-driver/mysql"
 
@@ -31,8 +32,10 @@ func (k *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err := k.level.check(); err != nil {
 		return nil, err
 	}
-	c := &conn{connector: k, serial: k.r.serials.Add(1)}
+	c := &conn{connector: k, serial: k.r.serials.Add(1), busy: make(chan struct{}, 1)}
 	if k.r.checker.Load() == nil {
+		c.enter()
+		defer c.leave()
 		// Arguments are converted before it is known where they go.
 		_, err := c.ensure(ctx, statement.Replica)
 		if errors.Is(err, ErrNoReplica) {
@@ -65,16 +68,21 @@ type conn struct {
 	*connector
 	serial uint64
 	closed atomic.Bool
-	real   *realConn
+	// busy guards the fields below against the sweep. A mutex would stop the virtual time of an application's test.
+	busy      chan struct{}
+	idleSince time.Duration
+	real      *realConn
+	// reading is the result that is open on the primary.
+	reading *primaryRows
 	// parked is the replica connection from which the conn moved to the primary.
 	parked *realConn
 	// last is the pool of the connection that ran the previous statement.
 	last *pool
 	// used counts statements on real.
 	used int
-	// left is the primary that the conn has left in a switchover, and forgotten what its new session does not know.
-	left      *Node
-	forgotten statement.Memory
+	// forgottenOn is the primary on which a switchover interrupted the conn, and forgotten what its session no longer knows.
+	forgottenOn *Node
+	forgotten   statement.Memory
 	// attempts counts failed attempts at the first statement, hold how long it may wait.
 	attempts int
 	// repeated is set once that statement has lost its connection after it was sent.
@@ -107,7 +115,7 @@ func (c *conn) release() {
 	if c.real != nil {
 		c.real.pool.give(c.real)
 	}
-	c.real, c.used, c.tx, c.left, c.forgotten = nil, 0, false, nil, 0
+	c.real, c.used, c.tx, c.reading, c.forgottenOn, c.forgotten = nil, 0, false, nil, nil, 0
 	c.resetAttempts()
 }
 
@@ -125,6 +133,8 @@ func (c *conn) discard() {
 
 // ResetSession implements driver.SessionResetter.
 func (c *conn) ResetSession(context.Context) error {
+	c.enter()
+	defer c.leave()
 	c.release()
 	if c.r.closed.Load() {
 		return driver.ErrBadConn
@@ -135,6 +145,8 @@ func (c *conn) ResetSession(context.Context) error {
 // IsValid implements driver.Validator. database/sql asks when it puts the
 // connection back.
 func (c *conn) IsValid() bool {
+	c.enter()
+	defer c.leave()
 	c.release()
 	return !c.r.closed.Load()
 }
@@ -142,6 +154,8 @@ func (c *conn) IsValid() bool {
 // Close implements driver.Conn. The caller relies on it to roll back, to release locks and to
 // keep its limits, so all sessions of the conn end.
 func (c *conn) Close() error {
+	c.enter()
+	defer c.leave()
 	c.closed.Store(true)
 	c.discard()
 	c.release()
@@ -152,7 +166,7 @@ func (c *conn) Close() error {
 // ensure returns the server connection for the next statement. Outside a transaction a conn moves
 // from a replica to the primary when it has to; it does not move back before it is released.
 func (c *conn) ensure(ctx context.Context, target statement.Target) (*realConn, error) {
-	if c.writes() || c.parked != nil || c.left != nil {
+	if c.writes() || c.parked != nil || c.forgottenOn != nil {
 		target = statement.Primary
 	}
 	onReplica, movable := c.real != nil && !c.real.pool.write, c.pin == nil && !c.tx
@@ -165,11 +179,11 @@ func (c *conn) ensure(ctx context.Context, target statement.Target) (*realConn, 
 		}
 		if c.used > 0 || c.tx {
 			if why := c.r.readmit(ctx, c.real); why != "" {
-				return nil, &changedError{server: c.real.node().name, why: "nothing was sent: " + why}
+				return nil, unsent(c.real.node(), why)
 			}
 			return c.real, nil
 		}
-		if c.r.admits(c.real) == "" {
+		if c.r.admits(c.real) == "" && !c.real.unmarked && !c.r.state.Load().draining {
 			return c.real, nil
 		}
 		// It was chosen, and perhaps a statement prepared on it, but nothing was done.
@@ -302,7 +316,7 @@ func (c *conn) judged(err error, query string) (again bool, _ error) {
 	if f != failUnsent {
 		c.r.suspectPrimary(rc.node())
 	}
-	if first && (f == failUnsent || f == failReadOnly && !c.r.readsFile(query) && c.hold.start(c.r, c.r.state.Load())) {
+	if first && (f == failUnsent || f == failReadOnly && !c.r.readsFile(query) && c.hold.start(c.r, false)) {
 		c.discard()
 		if f == failUnsent {
 			c.attempts++
@@ -384,6 +398,8 @@ func (c *conn) CheckNamedValue(nv *driver.NamedValue) error {
 
 // Ping implements driver.Pinger.
 func (c *conn) Ping(ctx context.Context) error {
+	c.enter()
+	defer c.leave()
 	for {
 		rc, err := c.route(ctx, statement.Replica, statement.Info{})
 		if err != nil {
@@ -400,6 +416,8 @@ func (c *conn) Ping(ctx context.Context) error {
 
 // QueryContext implements driver.QueryerContext.
 func (c *conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
+	c.enter()
+	defer c.leave()
 	info := statement.Classify(query)
 	for {
 		rc, err := c.route(ctx, queryTarget(info), info)
@@ -419,6 +437,8 @@ func (c *conn) QueryContext(ctx context.Context, query string, args []driver.Nam
 
 // ExecContext implements driver.ExecerContext.
 func (c *conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
+	c.enter()
+	defer c.leave()
 	info := statement.Classify(query)
 	for {
 		rc, err := c.route(ctx, execTarget(info), info)
@@ -440,6 +460,8 @@ func (c *conn) ExecContext(ctx context.Context, query string, args []driver.Name
 
 // BeginTx implements driver.ConnBeginTx.
 func (c *conn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver.Tx, error) {
+	c.enter()
+	defer c.leave()
 	target := statement.Primary
 	if opts.ReadOnly {
 		target = statement.Replica

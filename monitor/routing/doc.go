@@ -59,7 +59,7 @@
 // timeout (1205), a snapshot conflict (1020) or one of RetryCodes. They repeat an unanswered commit
 // only with RetryUnknown. They do not detect implicit commits by DDL.
 //
-// During a switchover open transactions get 1 s to finish, and new writes wait for up to 15 s, even
+// A switchover waits for open transactions, up to its time limit. New writes wait for up to 15 s, even
 // without HoldWrites.
 //
 // LOAD DATA is not resent, because its reader may be consumed: it is rolled back and returns
@@ -76,10 +76,10 @@
 //     primary when a statement needs the primary, and stays there. A later token or hint does not
 //     move it to a replica. After a failover it returns ErrPrimaryChanged, because its session does
 //     not exist on the new primary.
-//   - In a switchover, a *sql.Conn outside a transaction waits and continues on the new primary. It
-//     returns ErrPrimaryChanged instead if its session may hold state: after SET, GET_LOCK, CALL,
-//     DDL or the like. So does a statement that asks the new session about the old one, such as
-//     with LAST_INSERT_ID() or FOUND_ROWS().
+//   - In a switchover, a *sql.Conn outside a transaction waits and continues on the new primary. If
+//     its session may hold state (after SET, GET_LOCK, CALL, DDL or the like), it continues for 1 s,
+//     then waits, and returns ErrPrimaryChanged unless the switchover is undone. A statement also gets
+//     that error if it asks the new session about the old one, such as with LAST_INSERT_ID() or FOUND_ROWS().
 //   - Returning driver.ErrBadConn from Conn.Raw ends the session, which rolls back and releases its
 //     locks.
 //   - Give a migration tool its own r.DB(routing.Strong): it must not read its version table from a
@@ -125,8 +125,8 @@
 //   - MaxIdle, MaxIdleTime and MaxLifetime limit the sessions of all handles on each server, in
 //     addition to the pool settings of each sql.DB.
 //
-// Also, an SQL error in Prepare on a splitting handle appears at the first execution, and a write
-// with a tracker resets ROW_COUNT(): use Result.RowsAffected.
+// Also, an SQL error in Prepare may appear only at the first execution on a splitting handle and while
+// writes are held. A write with a tracker resets ROW_COUNT(): use Result.RowsAffected.
 //
 // # Not in here
 //

@@ -42,6 +42,7 @@ var (
 	// errNetwork leaves out the name, which is a part of the password if an @ is missing.
 	errNetwork = errors.New("the network in the DSN is not tcp, unix or one of mysql.RegisterDialContext: check the @ before it")
 	errRevoked = errors.New("it lost the primary role meanwhile")
+	errHeld    = errors.New("a switchover is in progress")
 )
 
 // changedError is an error of a connection to a server that was the primary.
@@ -50,6 +51,11 @@ type changedError struct {
 	why     string
 	unknown bool
 	err     error
+}
+
+// unsent is the error of a statement that the router has kept from a former primary.
+func unsent(n *Node, why string) error {
+	return &changedError{server: n.name, why: "nothing was sent: " + why}
 }
 
 func (e *changedError) Error() string {

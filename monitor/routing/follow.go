@@ -49,6 +49,9 @@ func (r *Router) apply(v View) {
 	case next.reason == v.Reason:
 		next.reason = fmt.Sprintf("the view names %s as the primary, but does not list it", v.Primary)
 	}
+	if next.heldSince = now; old.draining && old.last == next.last {
+		next.heldSince = old.heldSince
+	}
 	gone := r.nodes
 	r.nodes = kept
 	r.swap(old, next, now)
@@ -65,6 +68,9 @@ func (r *Router) apply(v View) {
 	}
 	if next.last != nil && (next.draining || next.primaryAt >= 0) {
 		next.last.writes.markDrained(next.draining)
+	}
+	if next.awaitsMarks() && !old.awaitsMarks() {
+		r.sweeper.Reset(0)
 	}
 	for i, n := range next.nodes {
 		if n != next.last && next.servers[i].silent {

@@ -8,10 +8,13 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -44,6 +47,10 @@ type realConn struct {
 	log      timeoutLog
 	// drained is set by markDrained.
 	drained atomic.Bool
+	// unmarked is set while a switchover does not wait for the session.
+	unmarked bool
+	// borrower is user, for other goroutines.
+	borrower atomic.Pointer[conn]
 
 	closed atomic.Bool
 
@@ -114,8 +121,21 @@ func (p *pool) lend(c *realConn, user *conn) {
 	if user != nil && c.user != user {
 		user.adopt(c)
 	}
+	c.borrower.Store(user)
 	p.handed.Add(1)
 	p.node.out.Add(1)
+}
+
+// borrowers returns the conn that borrowed each connection last.
+func (p *pool) borrowers() (users []*conn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for c := range p.all {
+		if user := c.borrower.Load(); user != nil {
+			users = append(users, user)
+		}
+	}
+	return users
 }
 
 func (p *pool) pop(user *conn) *realConn {
@@ -149,7 +169,7 @@ func (p *pool) aged(c *realConn) bool {
 func (p *pool) give(c *realConn) {
 	p.node.out.Add(-1)
 	o := &p.node.r.opts
-	if !c.IsValid() || (o.MaxLifetime > 0 && Now()-c.made > o.MaxLifetime) {
+	if !c.IsValid() || c.unmarked || (o.MaxLifetime > 0 && Now()-c.made > o.MaxLifetime) {
 		c.close()
 		return
 	}
@@ -331,6 +351,9 @@ func (c *realConn) checkPrimary(ctx context.Context) error {
 	}
 	_, flavor := topology.ParseVersion(row[1])
 	c.node().flavor.Store(uint32(flavor))
+	if len(row) > phaseColumn && row[phaseColumn] == strconv.Itoa(int(presence.Hold)) {
+		return errHeld
+	}
 	why := ""
 	switch {
 	case mariadb.ReadOnly(row[0]) != topology.No:
@@ -350,13 +373,19 @@ func (c *realConn) checkPrimary(ctx context.Context) error {
 	return nil
 }
 
-// checkStatement is what checkPrimary asks.
-func checkStatement(server, primary string, locks bool) string {
-	s := "SELECT @@global.read_only,VERSION()"
-	if locks {
-		s += ",IS_USED_LOCK('" + primary + "'),IS_USED_LOCK('" + server + "')"
+// phaseColumn is where checkStatement yields the phase of a switchover.
+const phaseColumn = 5
+
+// checkStatement is what checkPrimary asks. It reads the phase after it has taken the mark, so that however late the view
+// is, either the switchover sees the session or the session sees the hold.
+func checkStatement(names locks.Names, lockCheck bool) string {
+	const facts = "SELECT @@global.read_only,VERSION(),"
+	mark := presence.MarkRouter(names.Marker)
+	if !lockCheck {
+		return facts + mark
 	}
-	return s
+	return facts + "IS_USED_LOCK('" + names.Primary + "'),IS_USED_LOCK('" + names.Server + "')," + mark + "," +
+		presence.PhaseExpression(names.Marker, names.Server)
 }
 
 // queryRow returns the first row of a result as text; NULL is "".

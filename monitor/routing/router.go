@@ -38,6 +38,9 @@ type Router struct {
 	cancel  context.CancelFunc
 	done    sync.WaitGroup
 	scratch sync.Pool
+	sweeper *time.Timer
+
+	markSQL, unmarkSQL string
 
 	// mu is held while the state is changed.
 	mu      sync.Mutex
@@ -59,8 +62,9 @@ type state struct {
 	primaryAt int
 	until     time.Duration
 	reason    string
-	// draining is true while a switchover holds new writes.
-	draining bool
+	// draining is true while a switchover holds new writes, which it has done since heldSince.
+	draining  bool
+	heldSince time.Duration
 	// last is the primary that was known last; there may be none now.
 	last     *Node
 	readable uint64
@@ -94,12 +98,14 @@ func Open(source Source, o Options) (*Router, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &Router{opts: opts, base: base, source: source, cancel: cancel, nodes: map[string]*Node{}, changes: make(chan struct{}, 1), first: make(chan struct{})}
 	r.connect = func(_ string, cfg *mysql.Config) (driver.Connector, error) { return mysql.NewConnector(cfg) }
-	r.checkSQL = checkStatement(names.Server, names.Primary, !opts.NoLockCheck)
-	r.checkSQL += "," + presence.MarkRouter(names.Marker)
+	r.checkSQL = checkStatement(names, !opts.NoLockCheck)
+	r.markSQL, r.unmarkSQL = "DO "+presence.MarkRouter(names.Marker), "DO "+presence.UnmarkRouter(names.Marker)
 	r.scratch.New = func() any { s := make([]*Node, 0, maxServers); return &s }
 	r.state.Store(&state{primaryAt: -1, reason: "the source has not reported the cluster state yet; its OnError callback gives the cause"})
 	r.expiry = time.AfterFunc(time.Hour, r.expire)
 	r.expiry.Stop()
+	r.sweeper = time.AfterFunc(time.Hour, r.sweep)
+	r.sweeper.Stop()
 	r.primary = r.sharedHandle(connector{r: r, level: Strong, fixed: true})
 	r.primary() // opened now, so that Close always closes it
 	r.done.Go(func() { source.Watch(ctx, r.apply) })
@@ -119,6 +125,7 @@ func (r *Router) Close() error {
 	r.pacer.Lift()
 	r.mu.Lock()
 	r.expiry.Stop()
+	r.sweeper.Stop()
 	handles, nodes := r.handles, r.nodes
 	r.handles = nil
 	r.mu.Unlock()

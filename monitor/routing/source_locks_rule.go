@@ -30,6 +30,27 @@ type lockMemory struct {
 	tracker     follower.Tracker
 	// again is how soon the rule wants to look again; zero for an interval.
 	again time.Duration
+	// announcedAt is since when a switchover has been announced without holding writes; zero otherwise.
+	announcedAt time.Duration
+}
+
+// A switchover can wait for minutes before it holds writes, and each look reads the process list of every server.
+const (
+	longNotice     = 6 * time.Second
+	longNoticePoll = 250 * time.Millisecond
+)
+
+// followDrain looks more often during a switchover.
+func (m *lockMemory) followDrain(v View, now time.Duration) {
+	pause := follower.DrainPoll
+	if v.Drain == nil || v.Drain.Hold || v.Primary == "" {
+		m.announcedAt = 0
+	} else if m.announcedAt = cmp.Or(m.announcedAt, now); now-m.announcedAt > longNotice {
+		pause = longNoticePoll
+	}
+	if v.Drain != nil {
+		m.again = pause
+	}
 }
 
 // next is after what time to look again.
@@ -56,7 +77,6 @@ func (m *lockMemory) decide(seen []sighting, now time.Duration) View {
 		candidates[i] = s.asCandidate(m.lag.Measure(s.server, now))
 		if s.drain != presence.NoDrain && (at < 0 || at == i) {
 			v.Drain = &monitor.DrainView{Server: s.server.Name, Hold: s.drain == presence.Hold}
-			m.again = follower.DrainPoll
 		}
 		r := Server{Name: s.server.Name, Address: s.server.Address, Site: s.server.Site, ServerID: uint32(s.server.ServerID), Flavor: s.server.Flavor}
 		if r.silent = !s.server.Up(); !r.silent {
@@ -68,6 +88,7 @@ func (m *lockMemory) decide(seen []sighting, now time.Duration) View {
 		}
 		v.Servers = append(v.Servers, r)
 	}
+	m.followDrain(v, now)
 	if at < 0 && v.Drain == nil {
 		for i, chosen := range replica.LastResort(candidates) {
 			v.Servers[i].Readable = readable(candidates[i].Problems.ForReaders(chosen))

@@ -19,14 +19,17 @@ func plainRead(query string) bool { return statement.Classify(query).Needs != st
 
 // route returns the server connection on which a statement is about to run.
 func (c *conn) route(ctx context.Context, target statement.Target, info statement.Info) (*realConn, error) {
-	if err := c.checkRecall(info); err != nil {
-		return nil, err
-	}
 	if err := c.awaitTurn(ctx, target); err != nil {
 		return nil, err
 	}
 	if c.followsSwitchover(info) {
 		c.leaveSession()
+	}
+	if err := c.sitOut(ctx); err != nil {
+		return nil, err
+	}
+	if err := c.checkRecall(info); err != nil {
+		return nil, err
 	}
 	rc, err := c.ensure(ctx, target)
 	if err == nil && info.Stateful {

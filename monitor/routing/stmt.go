@@ -12,20 +12,32 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/routing/internal/statement"
 )
 
-// PrepareContext implements driver.ConnPrepareContext. Where the session has been used
-// already, or only the primary can be chosen, the statement is prepared there at once; else
-// on each server when it first gets there, since it may be a read or a write. So it is for an
-// Exec with arguments, too, which the driver leaves to a prepared statement: the primary that
-// was chosen for it may have gone, and a replica would refuse to prepare it.
+// PrepareContext implements driver.ConnPrepareContext. The statement is prepared again on each session that it later runs on.
 func (c *conn) PrepareContext(ctx context.Context, query string) (driver.Stmt, error) {
+	c.enter()
+	defer c.leave()
 	s := &stmt{c: c, query: query, info: statement.Classify(query), params: -1}
-	if (c.real == nil || (c.used == 0 && !c.tx)) && !c.writes() && c.pin == nil {
+	if !c.preparesAtOnce(ctx) {
 		return s, nil
 	}
-	if _, err := s.ready(ctx, queryTarget(s.info)); err != nil {
+	// Only running the statement leaves state in the session.
+	if _, err := s.ready(ctx, queryTarget(s.info), statement.Info{Recalls: s.info.Recalls}); err != nil {
 		return nil, err
 	}
 	return s, nil
+}
+
+// preparesAtOnce reports whether the server of a statement is known before it runs. With read splitting it is not: the
+// statement may be given to Query or to Exec, and a replica would refuse to prepare a write.
+func (c *conn) preparesAtOnce(ctx context.Context) bool {
+	if c.writes() || c.pin != nil || (c.real != nil && (c.used > 0 || c.tx)) {
+		return true
+	}
+	what := callOf(ctx)
+	splits := c.level.kind != kindStrong || (what.leveled && what.level.kind != kindStrong)
+	// The caller may have a transaction on another conn, for which a switchover waits, so Prepare must not wait in turn.
+	st := c.r.state.Load()
+	return (!splits || c.r.opts.PrimaryOnly) && st.primaryAt >= 0 && !st.draining
 }
 
 // stmt is a prepared statement as database/sql knows it.
@@ -62,6 +74,8 @@ func (s *stmt) CheckNamedValue(nv *driver.NamedValue) error { return s.c.CheckNa
 
 // Close implements driver.Stmt.
 func (s *stmt) Close() error {
+	s.c.enter()
+	defer s.c.leave()
 	var err error
 	for _, p := range s.made {
 		p.release()
@@ -74,9 +88,9 @@ func (s *stmt) Close() error {
 }
 
 // ready returns the statement as prepared on a connection to the right server.
-func (s *stmt) ready(ctx context.Context, target statement.Target) (*prepared, error) {
+func (s *stmt) ready(ctx context.Context, target statement.Target, info statement.Info) (*prepared, error) {
 	for {
-		rc, err := s.c.route(ctx, target, s.info)
+		rc, err := s.c.route(ctx, target, info)
 		if err != nil {
 			return nil, err
 		}
@@ -92,8 +106,10 @@ func (s *stmt) ready(ctx context.Context, target statement.Target) (*prepared, e
 
 // ExecContext implements driver.StmtExecContext.
 func (s *stmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
+	s.c.enter()
+	defer s.c.leave()
 	for {
-		p, err := s.ready(ctx, execTarget(s.info))
+		p, err := s.ready(ctx, execTarget(s.info), s.info)
 		if err != nil {
 			return nil, err
 		}
@@ -112,8 +128,10 @@ func (s *stmt) ExecContext(ctx context.Context, args []driver.NamedValue) (drive
 
 // QueryContext implements driver.StmtQueryContext.
 func (s *stmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
+	s.c.enter()
+	defer s.c.leave()
 	for {
-		p, err := s.ready(ctx, queryTarget(s.info))
+		p, err := s.ready(ctx, queryTarget(s.info), s.info)
 		if err != nil {
 			return nil, err
 		}
@@ -139,6 +157,8 @@ type tx struct {
 // Commit implements driver.Tx. Nothing is committed on a server that is not known to
 // be the primary any more.
 func (t *tx) Commit() error {
+	t.c.enter()
+	defer t.c.leave()
 	c := t.c
 	if !c.real.pool.write {
 		_, err := t.end(t.real.Commit)
@@ -218,6 +238,8 @@ func (t *tx) end(call func() error) (late bool, err error) {
 
 // Rollback implements driver.Tx.
 func (t *tx) Rollback() error {
+	t.c.enter()
+	defer t.c.leave()
 	t.c.tx = false
 	if rc := t.c.real; rc.pool.write && t.c.r.admits(rc) != "" {
 		rc.cut() // it may hang, and rolls back when the connection ends
@@ -247,6 +269,7 @@ func (c *conn) wrap(ctx context.Context, rows driver.Rows, info statement.Info) 
 		if c.writes() || c.tx || info.Needs == statement.Primary {
 			w.ctx = ctx
 		}
+		c.reading = w
 		return w
 	}
 	return rows
@@ -264,6 +287,11 @@ type primaryRows struct {
 
 // Close implements driver.Rows.
 func (r *primaryRows) Close() error {
+	r.c.enter()
+	defer r.c.leave()
+	if r.c.reading == r {
+		r.c.reading = nil
+	}
 	err := r.judge(r.fullRows.Close())
 	if ctx := r.ctx; ctx != nil && err == nil && r.c.real != nil {
 		r.ctx = nil

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,6 +32,7 @@ type stub struct {
 	sessions int   // opened so far
 	ended    int
 	socket   net.Conn
+	marks    atomic.Int32 // sessions that have the router's mark
 }
 
 func (s *stub) Connect(context.Context) (driver.Conn, error) {
@@ -80,12 +82,31 @@ type stubConn struct {
 	dead bool
 	// rawConn has the name that socketOf looks for.
 	rawConn net.Conn
+	// status has the name that inTransaction looks for.
+	status uint16
+	mark   int32
+}
+
+func (c *stubConn) setMark(mark int32) {
+	c.s.marks.Add(mark - c.mark)
+	c.mark = mark
 }
 
 func (c *stubConn) do(query string) error {
 	err := c.s.run(query)
 	if f := classify(err); f == failLost || f == failUnsent {
 		c.dead = true
+	}
+	switch {
+	case err != nil:
+	case query == "BEGIN":
+		c.status = 1
+	case query == "COMMIT", query == "ROLLBACK":
+		c.status = 0
+	case strings.HasPrefix(query, "DO GET_LOCK(CONCAT("):
+		c.setMark(1)
+	case strings.HasPrefix(query, "DO RELEASE_LOCK(CONCAT("):
+		c.setMark(0)
 	}
 	return err
 }
@@ -94,6 +115,7 @@ func (c *stubConn) Close() error {
 	c.s.mu.Lock()
 	defer c.s.mu.Unlock()
 	c.s.ended++
+	c.setMark(0)
 	return nil
 }
 
@@ -108,7 +130,19 @@ func (c *stubConn) BeginTx(_ context.Context, o driver.TxOptions) (driver.Tx, er
 }
 
 func (c *stubConn) PrepareContext(_ context.Context, query string) (driver.Stmt, error) {
-	return nil, c.do("PREPARE " + query)
+	return stubStmt{c: c, query: query}, c.do("PREPARE " + query)
+}
+
+type stubStmt struct {
+	driverStmt
+	c     *stubConn
+	query string
+}
+
+func (stubStmt) Close() error  { return nil }
+func (stubStmt) NumInput() int { return 0 }
+func (s stubStmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
+	return s.c.ExecContext(ctx, s.query, args)
 }
 
 func (c *stubConn) ExecContext(_ context.Context, query string, _ []driver.NamedValue) (driver.Result, error) {
@@ -130,6 +164,7 @@ func (c *stubConn) QueryContext(_ context.Context, query string, _ []driver.Name
 	c.s.mu.Unlock()
 	switch {
 	case strings.HasPrefix(query, "SELECT @@global.read_only,VERSION()"):
+		c.setMark(1)
 		return &stubRows{values: check}, nil
 	case query == "SELECT @@last_gtid":
 		return &stubRows{values: []driver.Value{"0-1-42"}}, c.do(query)
@@ -158,7 +193,7 @@ type stubRows struct {
 	done   bool
 }
 
-var stubColumns = []string{"a", "b", "c", "d"}
+var stubColumns = []string{"a", "b", "c", "d", "e", "f"}
 
 func (r *stubRows) Columns() []string { return stubColumns[:len(r.values)] }
 func (r *stubRows) Close() error      { return nil }

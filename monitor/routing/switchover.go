@@ -22,12 +22,12 @@ func (p *pool) markDrained(drained bool) {
 // before a statement and wait for the new primary. The session must hold nothing that the application relies on.
 func (c *conn) followsSwitchover(next statement.Info) bool {
 	rc := c.real
-	return rc != nil && c.used > 0 && !c.tx && rc.drained.Load() && !rc.private && next.Recalls == 0
+	return rc != nil && c.used > 0 && rc.drained.Load() && !rc.private && next.Recalls == 0 && c.betweenWork()
 }
 
 // leaveSession ends the session on the former primary.
 func (c *conn) leaveSession() {
-	c.left, c.used, c.forgotten = c.real.node(), 0, statement.InsertID|statement.Diagnostics|statement.Positions
+	c.forgottenOn, c.used, c.forgotten = c.real.node(), 0, statement.InsertID|statement.Diagnostics|statement.Positions
 	c.discard()
 }
 
@@ -41,10 +41,10 @@ func (c *conn) inserted(res driver.Result) {
 	}
 }
 
-// checkRecall refuses a statement that would read from a new session what only the former one knew.
+// checkRecall refuses a statement that would read what the session has forgotten in a switchover.
 func (c *conn) checkRecall(next statement.Info) error {
 	if next.Recalls&c.forgotten == 0 {
 		return nil
 	}
-	return &changedError{server: c.left.name, why: "nothing was sent: the statement asks about an earlier one, which ran before a switchover"}
+	return unsent(c.forgottenOn, "the statement asks about an earlier one, which ran before a switchover")
 }

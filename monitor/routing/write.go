@@ -46,11 +46,11 @@ type patience struct {
 	began time.Duration
 }
 
-// start begins to wait and reports whether there is time to. seen is the state in which the statement found no primary:
-// a switchover that has ended since then still counts.
-func (p *patience) start(r *Router, seen *state) bool {
+// start begins to wait and reports whether there is time to. held is set if a switchover stopped the statement:
+// one that has ended since then still counts.
+func (p *patience) start(r *Router, held bool) bool {
 	limit := r.opts.HoldWrites
-	if seen.draining || r.state.Load().draining {
+	if held || r.state.Load().draining {
 		limit = max(limit, switchoverHold)
 	}
 	if limit == 0 && p.began == 0 {
@@ -92,7 +92,7 @@ func (r *Router) bindWrite(ctx context.Context, user *conn) (*realConn, error) {
 		st := r.state.Load()
 		n, reason := st.writable(Now())
 		if st.draining {
-			n, reason = nil, "a switchover is in progress"
+			n, reason = nil, errHeld.Error()
 		}
 		var err error
 		wait, tried := lookAgain, false
@@ -119,7 +119,7 @@ func (r *Router) bindWrite(ctx context.Context, user *conn) (*realConn, error) {
 				reason = err.Error()
 			}
 		}
-		if !p.start(r, st) {
+		if !p.start(r, st.draining || errors.Is(err, errHeld)) {
 			if p.began != 0 {
 				r.stats.holdTimeouts.Add(1)
 				return nil, &unavailable{reason, err, p.until - p.began}
@@ -189,6 +189,10 @@ func (r *Router) dialWrite(ctx context.Context, n *Node, user *conn) (*realConn,
 		n.writes.discard(c)
 		return nil, &unavailable{reason: why}
 	}
+	if r.state.Load().draining {
+		n.writes.discard(c)
+		return nil, errHeld
+	}
 	return c, nil
 }
 
@@ -231,7 +235,7 @@ func (r *Router) readmit(ctx context.Context, c *realConn) string {
 		if n, _ := st.writable(Now()); n != nil {
 			return r.admits(c) // the primary may have returned just now
 		}
-		if !p.start(r, st) || pauseFor(ctx, moved, min(lookAgain, p.until-Now())) != nil {
+		if !p.start(r, st.draining) || pauseFor(ctx, moved, min(lookAgain, p.until-Now())) != nil {
 			return why
 		}
 	}

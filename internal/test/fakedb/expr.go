@@ -180,6 +180,7 @@ var functions = map[string]struct {
 	"connection_id": {0, func(ss *session, _ []value) (value, *sqlError) { return connection(int64(ss.id)), nil }},
 	"version":       {0, func(ss *session, _ []value) (value, *sqlError) { return str(ss.srv.version), nil }},
 	"current_user":  {0, func(ss *session, _ []value) (value, *sqlError) { return str(ss.user + "@%"), nil }},
+	"coalesce":      {-1, coalesce},
 	"concat_ws":     {-1, concatWS},
 	"concat": {-1, func(_ *session, args []value) (value, *sqlError) {
 		var b strings.Builder

@@ -45,6 +45,15 @@ func (p *parser) branches() (expr, *sqlError) {
 	}, nil
 }
 
+func coalesce(_ *session, args []value) (value, *sqlError) {
+	for _, a := range args {
+		if !a.null {
+			return a, nil
+		}
+	}
+	return null(kindString), nil
+}
+
 func concatWS(_ *session, args []value) (value, *sqlError) {
 	var parts []string
 	for _, a := range args[1:] {
