@@ -98,6 +98,7 @@ func (c *Cluster) Dial(ctx context.Context, _, address string) (net.Conn, error)
 func (c *Cluster) Crash(server string) {
 	c.change(server, func(i int) {
 		c.live.Crash(i)
+		c.network.Sever(c.live.Servers[i].Addr()) // or the test's next write could be sent before the close has arrived
 		c.crashed[i] = true
 	})
 }

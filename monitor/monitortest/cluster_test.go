@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"log/slog"
 	"os/exec"
 	"strings"
 	"sync"
@@ -136,14 +137,28 @@ func TestRecommendedConfig(t *testing.T) {
 	virtual(t, 3, func(t *testing.T, c *monitortest.Cluster) {
 		cfg := monitor.RecommendedConfig(t.TempDir())
 		cfg.Cluster, cfg.Servers, cfg.User, cfg.Policy.ReplicationUser = "shop", c.MonitorConfig().Servers, "mine", "repl"
+		cfg.ClusterID, cfg.ClusterKey = "shop-1", strings.Repeat("k", 32)
 		m, err := monitor.New(cfg, monitor.WithDialer(c.Dial))
 		require.NoError(t, err)
 		var running sync.WaitGroup
 		running.Go(func() { _ = m.Run(t.Context()) })
 		t.Cleanup(running.Wait)
+		time.Sleep(time.Minute)
+		require.Empty(t, m.View().Faults)
 		awaitHealth(t, m)
 		c.Resume(failOver(t, m, c.Freeze))
 		until(t, "db1 rejoins", func() bool { return m.View().Servers[0].Source != "" })
+	})
+}
+
+func TestMonitorConfigCausesNoWarning(t *testing.T) {
+	virtual(t, 3, func(t *testing.T, c *monitortest.Cluster) {
+		var log strings.Builder
+		c.StartMonitor(monitor.WithSlog(slog.New(slog.NewTextHandler(&log, nil))))
+		c.Close()
+		synctest.Wait()
+		require.NotEmpty(t, log.String())
+		require.NotContains(t, log.String(), "config_warning")
 	})
 }
 
@@ -159,7 +174,6 @@ func TestDriverFollowsThePrimary(t *testing.T) {
 		}
 		write()
 		c.Crash("db1")
-		time.Sleep(time.Millisecond) // a write on a connection whose end has not arrived has an unknown outcome
 		write()
 		switchOver(t, m, "db3")
 		write()
@@ -167,6 +181,22 @@ func TestDriverFollowsThePrimary(t *testing.T) {
 		until(t, "all servers have all writes", func() bool {
 			return c.Transactions("db1") == 3 && c.Transactions("db2") == 3 && c.Transactions("db3") == 3
 		})
+	})
+}
+
+func TestKeptConnFollowsASwitchover(t *testing.T) {
+	virtual(t, 3, func(t *testing.T, c *monitortest.Cluster) {
+		m := c.StartMonitor()
+		conn, err := open(t, "lockstep", c.DSN()).Conn(t.Context())
+		require.NoError(t, err)
+		defer func() { require.NoError(t, conn.Close()) }()
+		for _, to := range []string{"db2", "db3"} {
+			_, err = conn.ExecContext(t.Context(), "DELETE FROM t")
+			require.NoError(t, err)
+			began := time.Now()
+			switchOver(t, m, to)
+			require.Less(t, time.Since(began), monitor.DrainTime, "the switchover has waited for an idle session")
+		}
 	})
 }
 

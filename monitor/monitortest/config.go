@@ -13,7 +13,7 @@ import (
 
 // The first election takes about two timeouts. A shorter timeout would be missed more often on a busy machine.
 const (
-	interval = 50 * time.Millisecond
+	interval = 100 * time.Millisecond
 	timeout  = 200 * time.Millisecond
 )
 

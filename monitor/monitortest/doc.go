@@ -12,8 +12,8 @@
 //
 // # Time
 //
-// With the timing of [Cluster.MonitorConfig] and [Cluster.LeaderConfig], the first election takes half a second. A crashed
-// primary is then replaced within about 50 ms, and a frozen primary within about 2 s. On a machine that is too busy to answer
+// With the timing of [Cluster.MonitorConfig] and [Cluster.LeaderConfig], the first election takes about 0.6 s. A crashed
+// primary is then replaced within about 100 ms, and a frozen primary within about 2 s. On a machine that is too busy to answer
 // within 200 ms, a monitor or a leader can lose its majority for a moment, and the driver's first connection can fail.
 //
 // In a bubble of [testing/synctest], those waits take no real time, a busy machine has no effect, and a test can use

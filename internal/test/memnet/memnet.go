@@ -82,6 +82,17 @@ func (n *Network) carry(to *Conn) {
 	})
 }
 
+// Sever ends the connections to an address at once, without the latency of a close.
+func (n *Network) Sever(address string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for c := range n.conns {
+		if c.address.String() == address {
+			c.sever()
+		}
+	}
+}
+
 // Close closes all listeners and connections, and returns when the network has no goroutine left.
 func (n *Network) Close() {
 	n.mu.Lock()

@@ -61,8 +61,8 @@ var (
 	changeRE   = regexp.MustCompile(`^(?:SET STATEMENT lock_wait_timeout=0 FOR )?CHANGE MASTER '([^']*)' TO MASTER_HOST='([^']*)', MASTER_PORT=(\d+), .*MASTER_USE_GTID=(.*)$`)
 	positionRE = regexp.MustCompile(`^SET GLOBAL gtid_(binlog_state|slave_pos)='([^']*)'$`)
 	semiRE     = regexp.MustCompile(`^SET GLOBAL rpl_semi_sync_(master|slave)_enabled=([01])$`)
-	stampRE    = regexp.MustCompile(`^INSERT INTO [^ ]+ \([a-z, ]+\) VALUES \('[^']*', 'stamp', '([^']*)', 0, '\w+', NULL\)`)
-	stateRE    = regexp.MustCompile(`\('[^']*', '([^']*)', '((?:[^']|'')*)', (\d+), '\w+', ` +
+	stampRE    = regexp.MustCompile(`^INSERT INTO [^ ]+ \([a-z, ]+\) VALUES \('[^']*', 'stamp', '([^']*)', 0, '[^']+', NULL\)`)
+	stateRE    = regexp.MustCompile(`\('[^']*', '([^']*)', '((?:[^']|'')*)', (\d+), '[^']+', ` +
 		`UTC_TIMESTAMP\(6\) - INTERVAL (\d+) MICROSECOND\)`)
 	writesRE  = regexp.MustCompile(`^(SET STATEMENT .* FOR )?((STOP|START|RESET) SLAVE|CHANGE MASTER|INSERT|CREATE) `)
 	ignoredRE = regexp.MustCompile(`^(SET @lockstep_sql=.*|START TRANSACTION|COMMIT|` +
