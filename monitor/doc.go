@@ -7,6 +7,9 @@
 // docs/connect/go.md#using-lockstep-from-go. Pass [WithSlog] or [WithLogger], or the monitor logs nothing, not even a wrong
 // password. [Clock], [Fleet], [WithClock], [WithFleet] and [WithRand] exist for the simulation.
 //
+// The configuration's [operation.Policy] says what the monitor may change, such as whether it fails over.
+// [github.com/lockstep-ha/lockstep/monitor/configfile.Load] reads the configuration from lockstepd's file.
+//
 // What it promises: with majority_of_all at most one monitor has the role
 // primary at any time; a view is never believed for longer than the locks behind
 // it can last; a process that was stopped and goes on offers no primary before

@@ -14,6 +14,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	db.SetMaxIdleConns(20) // your usual concurrency; with the default of 2, each burst logs in again
 	var host string
 	err = db.QueryRowContext(context.Background(), "SELECT @@hostname").Scan(&host)
 	log.Println(host, err)

@@ -24,6 +24,7 @@ func serve(ctx context.Context, m *monitor.Monitor, election leader.Config, dsn 
 		return err
 	}
 	defer func() { _ = db.Close() }()
+	db.SetMaxIdleConns(20) // your usual concurrency; with the default of 2, each burst logs in again
 
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return m.Run(ctx) })

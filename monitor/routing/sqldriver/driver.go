@@ -4,6 +4,7 @@
 //	import _ "github.com/lockstep-ha/lockstep/monitor/routing/sqldriver"
 //
 //	db, err := sql.Open("lockstep", "app:secret@tcp(db1:3306,db2:3306,db3:3306)/shop")
+//	db.SetMaxIdleConns(20) // your usual concurrency; with the default of 2, each burst logs in again
 //
 // The DSN is that of go-sql-driver/mysql with a list of servers. docs/connect/go.md describes its
 // additional parameters, such as lockstepSingle=true for a server without Lockstep, and

@@ -23,6 +23,7 @@ func Example() {
 		log.Fatal(err)
 	}
 	defer func() { _ = db.Close() }()
+	db.SetMaxIdleConns(20) // your usual concurrency; with the default of 2, each burst logs in again
 	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
 	defer stop()
 	for db.PingContext(ctx) != nil && ctx.Err() == nil { // a busy machine can miss the cluster's short timeout
