@@ -88,7 +88,7 @@ func (p *parser) selectStmt() (statement, *sqlError) {
 	where := expr(func(*session, map[string]value) (value, *sqlError) { return integer(1), nil })
 	if processes && p.words("WHERE") {
 		var err *sqlError
-		if where, err = p.expr(); err != nil {
+		if where, err = p.processFilter(); err != nil {
 			return nil, err
 		}
 	}
@@ -123,6 +123,21 @@ func (p *parser) selectStmt() (statement, *sqlError) {
 	}, nil
 }
 
+// processFilter reads a condition, which may end with AND TIME<=seconds.
+func (p *parser) processFilter() (expr, *sqlError) {
+	condition, err := p.expr()
+	if err != nil || !p.words("AND", "TIME", "<", "=") {
+		return condition, err
+	}
+	limit := str(p.next().text)
+	return func(ss *session, row map[string]value) (value, *sqlError) {
+		if row["time"].n > limit.num() {
+			return integer(0), nil
+		}
+		return condition(ss, row)
+	}, nil
+}
+
 // processes are the rows of the process list that a session may see, in the order
 // of their ids.
 func (s *Server) processes(viewer *session) []map[string]value {
@@ -137,6 +152,7 @@ func (s *Server) processes(viewer *session) []map[string]value {
 			"id": {kind: kindBig, n: int64(ss.id)}, "user": str(ss.user), "host": str(ss.conn.RemoteAddr().String()),
 			"db": null(kindString), "command": str("Sleep"), "state": str(""),
 			"query_id": {kind: kindBig, n: ss.last.Load()}, // another one after each statement
+			"time":     integer(int64(time.Since(time.Unix(0, ss.last.Load())).Seconds())),
 			"time_ms":  {kind: kindDouble, s: strconv.FormatFloat(float64(time.Since(time.Unix(0, ss.last.Load())).Microseconds())/1000, 'f', 3, 64)},
 		})
 	}
