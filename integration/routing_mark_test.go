@@ -41,7 +41,7 @@ func TestRoutingMarks(t *testing.T) {
 			return conn
 		}
 		marks := func(want int) {
-			serverSays(t, c.Primary(), "SELECT COUNT(*) FROM ("+presence.ListRouters(names.Marker, time.Hour)+") m", fmt.Sprint(want))
+			serverSays(t, c.Primary(), "SELECT COUNT(*) FROM ("+presence.ListActiveRouters(names.Marker, time.Hour)+") m", fmt.Sprint(want))
 		}
 		plain, locker := session("INSERT INTO items VALUES (1)"), session("DO GET_LOCK('job', 0)")
 		begun, implicit := session("BEGIN"), session("SET autocommit=0", "INSERT INTO items VALUES (2)")

@@ -41,6 +41,9 @@ type drains struct {
 	progress *operation.Drain
 	// noticedAt is when every router has looked since this monitor announced its switchover.
 	noticedAt time.Duration
+	// heldAt is when it announced the hold.
+	heldAt time.Duration
+	pace   follower.DrainPace
 	// routers is true if the primary had a router's connection when it last answered during that switchover.
 	routers bool
 	// leaders is what the holder of each server lock announced in the last tick.
@@ -199,6 +202,9 @@ func (d *drains) follow(
 	if again = d.restarts.follow(d.rosters, v.Primary != nil, s.Now); v.Drain != nil || len(d.replies) > 0 {
 		again = follower.DrainPoll
 	}
+	if pause := d.pace.Next(v.Drain != nil && !v.Drain.Hold && v.Primary != nil, s.Now); v.Drain != nil && d.cfg.Passive {
+		again = pause
+	}
 	if s.Election.Role == election.Secondary {
 		again *= time.Duration(1 + (1+peerCount(d.rosters))/fastPollers)
 	}
@@ -237,10 +243,16 @@ func (d *drains) progressOf(ctx context.Context, fleet *executor.Fleet, s *snaps
 	if d.progress.Announced == presence.NoDrain {
 		d.noticedAt = s.Now + notice + drainSlack/2
 	}
-	// Routers cannot answer. They look once an interval, and close their connections when they hold.
+	if d.progress.Announced != presence.Hold {
+		d.heldAt = s.Now
+	}
+	// Routers cannot answer. They look once an interval, and close or unmark their connections when they hold.
 	if len(out.Awaited) == 0 && (out.Announced == presence.Hold || s.Now < d.noticedAt) {
-		list := operation.Call{Server: run.Plan.From, SQL: presence.ListRouters(d.names.Marker, patience), Reads: true,
+		list := operation.Call{Server: run.Plan.From, SQL: presence.ListRouters(d.names.Marker), Reads: true,
 			Limit: s.Timing.Timeout, Patience: drainSlack}
+		if out.Announced == presence.Hold && s.Now >= d.heldAt+DrainTime {
+			list.SQL = presence.ListActiveRouters(d.names.Marker, patience)
+		}
 		if a := d.executor(fleet, s).Execute(ctx, []operation.Call{list})[0]; len(a.Tables) > 0 {
 			d.routers = len(a.Tables[0].Rows) > 0
 		}

@@ -126,7 +126,7 @@ func testDirectory(t *testing.T, version string) {
 	_, err = last.conn.ExecContext(t.Context(), "DO "+MarkRouter("lockstep"))
 	require.NoError(t, err)
 	var routers []uint64
-	require.NoError(t, reader.conn.SelectContext(t.Context(), &routers, ListRouters("lockstep", time.Hour)))
+	require.NoError(t, reader.conn.SelectContext(t.Context(), &routers, ListActiveRouters("lockstep", time.Hour)))
 	require.Equal(t, []uint64{last.Connection}, routers)
 
 	names := locks.Names{Marker: "lockstep", Server: "lockstep_n15"}

@@ -120,8 +120,12 @@ func UnmarkRouter(marker string) string {
 	return "RELEASE_LOCK(CONCAT('" + marker + "_r',CONNECTION_ID()))"
 }
 
-// ListRouters yields a row for each connection that MarkRouter has marked, unless it has been idle, or in one statement, for limit.
-func ListRouters(marker string, limit time.Duration) string {
-	return "SELECT ID FROM information_schema.PROCESSLIST WHERE IS_USED_LOCK(CONCAT('" + marker + "_r',ID))=ID" +
-		" AND TIME<=" + strconv.Itoa(int(limit/time.Second))
+// ListRouters yields a row for each connection that MarkRouter has marked.
+func ListRouters(marker string) string {
+	return "SELECT ID FROM information_schema.PROCESSLIST WHERE IS_USED_LOCK(CONCAT('" + marker + "_r',ID))=ID"
+}
+
+// ListActiveRouters leaves out the connections that have been idle, or in one statement, for longer than limit.
+func ListActiveRouters(marker string, limit time.Duration) string {
+	return ListRouters(marker) + " AND TIME<=" + strconv.Itoa(int(limit/time.Second))
 }

@@ -197,6 +197,12 @@ func TestKeptConnFollowsASwitchover(t *testing.T) {
 			switchOver(t, m, to)
 			require.Less(t, time.Since(began), monitor.DrainTime, "the switchover has waited for an idle session")
 		}
+		for _, to := range []string{"db1", "db2", "db3"} {
+			_, err = conn.ExecContext(t.Context(), "DELETE FROM t")
+			require.NoError(t, err, "a router that has long been idle must notice the switchover too")
+			time.Sleep(15 * time.Second)
+			switchOver(t, m, to)
+		}
 	})
 }
 

@@ -91,6 +91,7 @@ type conn struct {
 	// hadTurn is set once the statement has passed the throttle.
 	hadTurn bool
 	tx      bool
+	begunAt time.Duration
 	// wrote are the trackers of statements in the transaction.
 	wrote []*Tracker
 }
@@ -474,7 +475,7 @@ func (c *conn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver.Tx, e
 		t, err := rc.BeginTx(ctx, opts)
 		if err == nil {
 			c.settled()
-			c.tx, c.wrote = true, nil
+			c.tx, c.wrote, c.begunAt = true, nil, Now()
 			return &tx{c: c, ctx: ctx, real: t, reads: opts.ReadOnly}, nil
 		}
 		if again, err := c.failed(ctx, err, harmless); !again {

@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/routing/internal/statement"
 )
 
 // A switchover holds all clients until no session has the mark of presence.MarkRouter. The pool closes its idle sessions.
 // One that the application keeps, as in a sql.Conn, only drops its mark, so that it can continue if the switchover is undone.
-// No statement of the application is sent on a session without the mark.
+// No statement of the application is sent on a session without the mark, except the end of a transaction.
 
 const (
 	// sweepEvery is how often a hold looks for kept sessions that are idle.
@@ -67,10 +68,16 @@ func (r *Router) sweep() {
 
 // delays reports whether an idle conn holds up a switchover for nothing.
 func (c *conn) delays(st *state) bool {
-	if !c.betweenWork() || c.real.unmarked {
+	if c.real == nil || c.real.unmarked {
 		return false
 	}
-	return c.used == 0 || st.graceOver() || (!c.real.private && Now()-c.idleSince >= recallTime)
+	return c.straggles(st) || c.betweenWork() && (c.used == 0 || !c.real.private && Now()-c.idleSince >= recallTime)
+}
+
+// straggles reports whether the other clients have waited long enough for the conn's session.
+func (c *conn) straggles(st *state) bool {
+	oldTransaction := c.tx && c.real.pool.write && c.reading == nil && st.heldSince-c.begunAt >= presence.MaxHold
+	return st.graceOver() && (oldTransaction || c.betweenWork())
 }
 
 // setMark takes or drops the session's mark. If that fails, it ends the session, whose mark is then in doubt.
@@ -96,7 +103,7 @@ func (c *conn) sitOut(ctx context.Context) error {
 	if rc == nil || c.used == 0 {
 		return nil
 	}
-	if !rc.unmarked && c.r.state.Load().graceOver() && c.betweenWork() {
+	if !rc.unmarked && c.straggles(c.r.state.Load()) {
 		_ = c.setMark(false) // taking the mark again fails too
 	}
 	if !rc.unmarked {

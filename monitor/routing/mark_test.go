@@ -198,7 +198,29 @@ func TestLocksAreReadLessOftenInALongNotice(t *testing.T) {
 		return m.again
 	}
 	require.Equal(t, follower.DrainPoll, pause(false, time.Minute))
-	require.Equal(t, longNoticePoll, pause(false, 2*time.Minute))
+	require.Equal(t, follower.NoticePoll, pause(false, 2*time.Minute))
 	require.Equal(t, follower.DrainPoll, pause(true, 3*time.Minute))
 	require.Equal(t, follower.DrainPoll, pause(false, 4*time.Minute))
+}
+
+func TestTransactionThatHasHadItsWaitDoesNotProlongAHold(t *testing.T) {
+	for _, next := range []string{"s1", "s2"} {
+		inVirtualTime(t, func(t *testing.T) {
+			b := newBed(t, 2)
+			tx, err := b.Primary().BeginTx(t.Context(), nil)
+			require.NoError(t, err)
+			defer func() { _ = tx.Rollback() }()
+			time.Sleep(presence.MaxHold)
+			b.hold()
+			require.Equal(t, 1, b.marksAfter(promptly))
+			require.Zero(t, b.marksAfter(monitor.DrainTime))
+			time.AfterFunc(time.Second, func() { b.endHold(next) })
+			if _, err = tx.ExecContext(t.Context(), insert); next == "s2" {
+				require.ErrorContains(t, err, "nothing was sent")
+				return
+			}
+			require.NoError(t, err)
+			require.NoError(t, tx.Commit())
+		})
+	}
 }

@@ -30,25 +30,12 @@ type lockMemory struct {
 	tracker     follower.Tracker
 	// again is how soon the rule wants to look again; zero for an interval.
 	again time.Duration
-	// announcedAt is since when a switchover has been announced without holding writes; zero otherwise.
-	announcedAt time.Duration
+	pace  follower.DrainPace
 }
-
-// A switchover can wait for minutes before it holds writes, and each look reads the process list of every server.
-const (
-	longNotice     = 6 * time.Second
-	longNoticePoll = 250 * time.Millisecond
-)
 
 // followDrain looks more often during a switchover.
 func (m *lockMemory) followDrain(v View, now time.Duration) {
-	pause := follower.DrainPoll
-	if v.Drain == nil || v.Drain.Hold || v.Primary == "" {
-		m.announcedAt = 0
-	} else if m.announcedAt = cmp.Or(m.announcedAt, now); now-m.announcedAt > longNotice {
-		pause = longNoticePoll
-	}
-	if v.Drain != nil {
+	if pause := m.pace.Next(v.Drain != nil && !v.Drain.Hold && v.Primary != "", now); v.Drain != nil {
 		m.again = pause
 	}
 }

@@ -14,9 +14,6 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// DrainPoll is how often a follower looks while a switchover is announced.
-const DrainPoll = 25 * time.Millisecond
-
 // Input is one observation of all servers.
 type Input struct {
 	Now      time.Duration
