@@ -310,7 +310,7 @@ func (x resetPlanner) acknowledgers() (n int) {
 func (x resetPlanner) open(semiSync []string) Step {
 	d := dialect.Of(x.to)
 	writable := func(s topology.Server) bool { return s.ReadOnly == topology.No }
-	p := promotion{statement{sql: slices.Concat(semiSync, []string{d.SetWritable()}), tookEffect: writable, commits: d}, d}
+	p := promotion{statement{sql: slices.Concat(semiSync, []string{d.SetWritable()}), tookEffect: writable, commits: d}, d, nil}
 	return newStep("set writable", x.to.Name, statementLimit, x.to.Name+" accepts writes", p).reaching(promotes)
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -17,7 +18,12 @@ import (
 type promotion struct {
 	statement
 	dialect dialect.Dialect
+	// placeholders is nil without shared filters.
+	placeholders *placeholderPlan
 }
+
+// afterStop is the place of the placeholders among the statements: the position is final, and semi-sync is still off.
+const afterStop = 1
 
 // promotion turns a replica into the primary, with the given semi-sync settings. The server becomes writable
 // before its channel is removed, so that a promotion that stops half-way leaves a primary and not an orphan.
@@ -37,9 +43,13 @@ func (pl planner) promotion(to topology.Server, semiSync topology.SemiSync, chan
 			return r.Name == channel && (r.IO != "No" || r.SQL != "No")
 		})
 	}
+	shown, placeholders := slices.Concat(prepare, open), pl.planPlaceholders(to)
+	if placeholders != nil {
+		shown = slices.Insert(shown, afterStop, "/* log a placeholder if its last transaction was filtered out */")
+	}
 	return promotion{statement{
-		sql: slices.Concat(prepare, guard, open), shown: slices.Concat(prepare, open), tookEffect: promoted, stopsReplica: true, commits: d,
-	}, d}
+		sql: slices.Concat(prepare, guard, open), shown: shown, tookEffect: promoted, stopsReplica: true, commits: d,
+	}, d, placeholders}
 }
 
 func (p promotion) step(server string) Step {
@@ -92,7 +102,13 @@ func (p promotion) send(x *execution) result {
 	if res, holds := x.run.block.holds(x); !holds {
 		return res
 	}
+	for _, h := range p.placeholders.due(x.c) {
+		p.sql = slices.Insert(slices.Clone(p.sql), afterStop, h.Statement())
+	}
 	return p.request(x, func(x *execution, a Answer) result {
+		for _, failure := range attach.PlaceholderFailures(a.Tables) {
+			x.run.warn(x.step, x.run.Plan.From+" will look errant, because nothing was logged for the filtered transaction "+failure)
+		}
 		if a.Err != nil && a.Code == mariadb.ErrSeveralRows { // the error of locks.FreshStatement
 			a.Err = fmt.Errorf("stopping replication took so long that the locks may have been lost: %w", a.Err)
 		}

@@ -18,8 +18,7 @@ func NeedsRewind(s, source *topology.Server, link, theirs *topology.Replication)
 // MayRewind reports whether s applies nothing twice after a rewind. proven, if not nil, adds the domains for which
 // earlier probes have shown that.
 func MayRewind(s, source, primary *topology.Server, proven func(domain uint32) bool) bool {
-	logsAll := s.LogReplicaWrites == topology.Yes && s.Apply.Known && !s.Apply.BinlogFiltered && !s.Apply.BinlogFilterUnknown
-	if len(s.Replication) > 1 || !logsAll || topology.OwnErrant(*s, *primary) != "" {
+	if len(s.Replication) > 1 || !logsAll(s) || topology.OwnErrant(*s, *primary) != "" {
 		return false
 	}
 	for applied := range s.SlavePos.All() {
@@ -30,6 +29,10 @@ func MayRewind(s, source, primary *topology.Server, proven func(domain uint32) b
 		}
 	}
 	return true
+}
+
+func logsAll(s *topology.Server) bool {
+	return s.LogReplicaWrites == topology.Yes && s.Apply.Known && !s.Apply.BinlogFiltered && !s.Apply.BinlogFilterUnknown
 }
 
 // FilteredGap reports whether a server has applied up to one transaction and logged nothing after another.

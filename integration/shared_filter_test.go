@@ -1,0 +1,139 @@
+package integration
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// cacheCluster is a cluster in which no server replicates the table app.cache.
+type cacheCluster struct {
+	*testdb.Cluster
+	m running
+}
+
+func newCacheCluster(t *testing.T, version string) cacheCluster {
+	t.Helper()
+	c := cacheCluster{Cluster: preparedWith(t, 3, testdb.Options{Version: version, ExtraArgs: []string{"--replicate-ignore-table=app.cache"}})}
+	c.Primary().MustExec(t, "CREATE TABLE app.kept (id SERIAL PRIMARY KEY)")
+	c.write(t, "s1", "kept")
+	c.m = start(t, configOf(c.Cluster))
+	until(t, c.m, time.Minute, "it is ready", readyToFailOver)
+	return c
+}
+
+// write inserts two rows, on MariaDB in different GTID domains, and waits for the replicas.
+func (c cacheCluster) write(t *testing.T, primary, table string) {
+	t.Helper()
+	s := byName(t, c.Cluster, primary)
+	if table == "cache" {
+		s.MustExec(t, "CREATE TABLE IF NOT EXISTS app.cache (id SERIAL PRIMARY KEY)")
+	}
+	for _, domain := range []int{7, 0} {
+		s.MustExec(t, fmt.Sprintf("SET @any=0 /*M! , gtid_domain_id=%d */", domain), "INSERT INTO app."+table+" VALUES ()")
+	}
+	inSync(t, c.Cluster, primary)
+}
+
+// whole requires that all servers follow the primary and have logged the same GTIDs.
+func (c cacheCluster) whole(t *testing.T, primary string) {
+	t.Helper()
+	oneTopology(t, c.m, c.Cluster, primary)
+	until(t, c.m, time.Minute, "it is healthy", noFaults)
+	if c.Primary().MySQL() {
+		return
+	}
+	state := func(s *testdb.Server) []string {
+		return strings.Split(s.MustQuery(t, "SELECT @@gtid_binlog_state"), ",")
+	}
+	for _, s := range c.Replicas() {
+		require.ElementsMatch(t, state(c.Primary()), state(s))
+	}
+}
+
+func TestSharedFilterSparesTheFormerPrimary(t *testing.T) {
+	t.Parallel()
+	for name, version := range map[string]string{"default": "", "MySQL": "mysql-9.7"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, primary := newCacheCluster(t, version), "s1"
+			for _, next := range []string{"s2", "s1", "s3"} {
+				c.write(t, primary, "cache")
+				moveTo(t, c.m, next)
+				c.whole(t, next)
+				primary = next
+			}
+
+			c.write(t, "s3", "cache")
+			until(t, c.m, time.Minute, "it is ready", readyToFailOver)
+			require.NoError(t, c.Servers[2].Kill())
+			until(t, c.m, time.Minute, "it has failed over", otherThan("s3"))
+			primary = endOfLast(t, c.m, operation.Failover).To
+			byName(t, c.Cluster, primary).MustExec(t, "INSERT INTO app.kept VALUES ()")
+			require.NoError(t, c.Servers[2].Restart(t.Context()))
+			c.whole(t, primary)
+			for i, cached := range []string{"4", "2", "2"} {
+				require.Equal(suite.Safety(t), cached, c.Servers[i].MustQuery(t, "SELECT COUNT(*) FROM app.cache"))
+				require.Equal(suite.Safety(t), "3", c.Servers[i].MustQuery(t, "SELECT COUNT(*) FROM app.kept"))
+			}
+
+			errantOn(t, c.Servers[2])
+			until(t, c.m, time.Minute, "a real errant transaction shows", hasFault("errant", "s3"))
+		})
+	}
+}
+
+func mariaDBCacheCluster(t *testing.T) cacheCluster {
+	t.Helper()
+	c := newCacheCluster(t, "")
+	if c.Primary().MySQL() {
+		t.Skip("MySQL needs no placeholders")
+	}
+	c.write(t, "s1", "cache")
+	return c
+}
+
+// A promotion that is undone, or whose monitor dies, can leave its placeholders on a replica.
+func TestSharedFilterAfterAnUndonePromotion(t *testing.T) {
+	t.Parallel()
+	c := mariaDBCacheCluster(t)
+	s2 := c.Servers[1]
+	position := func(variable string) gtid.Position {
+		pos, err := gtid.ParsePosition(s2.MustQuery(t, "SELECT @@"+variable))
+		require.NoError(t, err)
+		return pos
+	}
+	for _, p := range attach.Placeholders(&topology.Server{SlavePos: position("gtid_slave_pos"), BinlogPos: position("gtid_binlog_pos")}) {
+		s2.MustExec(t, p.Statement())
+	}
+	require.Equal(t, position("gtid_slave_pos"), position("gtid_binlog_pos"))
+	c.write(t, "s1", "cache")
+	ticksLater(t, c.m, 3, func(v monitor.View) { require.Empty(t, v.Faults) })
+	moveTo(t, c.m, "s2")
+	c.whole(t, "s2")
+}
+
+func TestSharedFilterWithoutThePrivilege(t *testing.T) {
+	t.Parallel()
+	c := mariaDBCacheCluster(t)
+	s2 := c.Servers[1]
+	s2.MustExec(t, "SET STATEMENT sql_log_bin=0 FOR REVOKE BINLOG REPLAY ON *.* FROM "+testdb.MonitorUser, "KILL USER "+testdb.MonitorUser)
+	ticksLater(t, c.m, 3, func(monitor.View) {})
+	until(t, c.m, time.Minute, "it has reconnected", allOf(holdsVotes(3), readyToFailOver))
+	moveTo(t, c.m, "s2")
+	warnings := lastOf(t, c.m, operation.Switchover).Warnings
+	require.True(t, slices.ContainsFunc(warnings, func(w string) bool { return contains(w, "look errant", "BINLOG REPLAY") }), warnings)
+	c.write(t, "s2", "kept")
+}
