@@ -26,7 +26,8 @@ type cacheCluster struct {
 
 func newCacheCluster(t *testing.T, version string) cacheCluster {
 	t.Helper()
-	c := cacheCluster{Cluster: preparedWith(t, 3, testdb.Options{Version: version, ExtraArgs: []string{"--replicate-ignore-table=app.cache"}})}
+	options := testdb.Options{Version: version, ExtraArgs: []string{"--replicate-ignore-table=app.cache"}}
+	c := cacheCluster{Cluster: preparedWith(t, 3, options)}
 	c.Primary().MustExec(t, "CREATE TABLE app.kept (id SERIAL PRIMARY KEY)")
 	c.write(t, "s1", "kept")
 	c.m = start(t, configOf(c.Cluster))
@@ -50,17 +51,14 @@ func (c cacheCluster) write(t *testing.T, primary, table string) {
 // whole requires that all servers follow the primary and have logged the same GTIDs.
 func (c cacheCluster) whole(t *testing.T, primary string) {
 	t.Helper()
+	state := func(i int) []string {
+		return slices.Sorted(strings.SplitSeq(c.Servers[i].MustQuery(t, "SELECT @@gtid_binlog_state"), ","))
+	}
+	until(t, c.m, time.Minute, "the binary logs agree", func(monitor.View) bool {
+		return c.Primary().MySQL() || slices.Equal(state(0), state(1)) && slices.Equal(state(0), state(2))
+	})
 	oneTopology(t, c.m, c.Cluster, primary)
 	until(t, c.m, time.Minute, "it is healthy", noFaults)
-	if c.Primary().MySQL() {
-		return
-	}
-	state := func(s *testdb.Server) []string {
-		return strings.Split(s.MustQuery(t, "SELECT @@gtid_binlog_state"), ",")
-	}
-	for _, s := range c.Replicas() {
-		require.ElementsMatch(t, state(c.Primary()), state(s))
-	}
 }
 
 func TestSharedFilterSparesTheFormerPrimary(t *testing.T) {

@@ -17,9 +17,11 @@ import (
 
 // hasApplied reports whether a server has logged or applied every transaction of a position.
 func hasApplied(s topology.Server, pos gtid.Position) bool {
+	filters := slices.ContainsFunc(s.Replication, func(link topology.Replication) bool { return s.Omits(&link) })
 	return pos.Except(func(id gtid.GTID) bool {
 		cur, ok := s.CurrentPos.Get(id.Domain)
-		return s.BinlogState.Contains(id) || (ok && cur == id)
+		passed := filters && cur.Server == id.Server && cur.Seq > id.Seq // MariaDB does not log what it filters out
+		return s.BinlogState.Contains(id) || (ok && cur == id) || passed
 	}, s.BinlogState.Set()).IsEmpty()
 }
 
