@@ -29,9 +29,10 @@ func newCacheCluster(t *testing.T, version string) cacheCluster {
 	options := testdb.Options{Version: version, ExtraArgs: []string{"--replicate-ignore-table=app.cache"}}
 	c := cacheCluster{Cluster: preparedWith(t, 3, options)}
 	c.Primary().MustExec(t, "CREATE TABLE app.kept (id SERIAL PRIMARY KEY)")
-	c.write(t, "s1", "kept")
+	inSync(t, c.Cluster, "s1") // a write in another domain could overtake it
 	c.m = start(t, configOf(c.Cluster))
-	until(t, c.m, time.Minute, "it is ready", readyToFailOver)
+	c.write(t, "s1", "kept")
+	until(t, c.m, 10*time.Second, "it is ready", readyToFailOver)
 	return c
 }
 
@@ -45,7 +46,14 @@ func (c cacheCluster) write(t *testing.T, primary, table string) {
 	for _, domain := range []int{7, 0} {
 		s.MustExec(t, fmt.Sprintf("SET @any=0 /*M! , gtid_domain_id=%d */", domain), "INSERT INTO app."+table+" VALUES ()")
 	}
-	inSync(t, c.Cluster, primary)
+	pos, err := s.GTID(t.Context())
+	require.NoError(t, err)
+	until(t, c.m, 10*time.Second, "the replicas have applied "+pos, func(monitor.View) bool {
+		return !slices.ContainsFunc(c.Servers, func(replica *testdb.Server) bool {
+			has, _ := replica.HasGTID(t.Context(), pos)
+			return replica != s && !has
+		})
+	})
 }
 
 // whole requires that all servers follow the primary and have logged the same GTIDs.
@@ -54,11 +62,11 @@ func (c cacheCluster) whole(t *testing.T, primary string) {
 	state := func(i int) []string {
 		return slices.Sorted(strings.SplitSeq(c.Servers[i].MustQuery(t, "SELECT @@gtid_binlog_state"), ","))
 	}
-	until(t, c.m, time.Minute, "the binary logs agree", func(monitor.View) bool {
+	until(t, c.m, 10*time.Second, "the binary logs agree", func(monitor.View) bool {
 		return c.Primary().MySQL() || slices.Equal(state(0), state(1)) && slices.Equal(state(0), state(2))
 	})
 	oneTopology(t, c.m, c.Cluster, primary)
-	until(t, c.m, time.Minute, "it is healthy", noFaults)
+	until(t, c.m, 10*time.Second, "it is healthy", noFaults)
 }
 
 func TestSharedFilterSparesTheFormerPrimary(t *testing.T) {
@@ -75,9 +83,9 @@ func TestSharedFilterSparesTheFormerPrimary(t *testing.T) {
 			}
 
 			c.write(t, "s3", "cache")
-			until(t, c.m, time.Minute, "it is ready", readyToFailOver)
+			until(t, c.m, 10*time.Second, "it is ready", readyToFailOver)
 			require.NoError(t, c.Servers[2].Kill())
-			until(t, c.m, time.Minute, "it has failed over", otherThan("s3"))
+			until(t, c.m, 10*time.Second, "it has failed over", otherThan("s3"))
 			primary = endOfLast(t, c.m, operation.Failover).To
 			byName(t, c.Cluster, primary).MustExec(t, "INSERT INTO app.kept VALUES ()")
 			require.NoError(t, c.Servers[2].Restart(t.Context()))
@@ -88,7 +96,7 @@ func TestSharedFilterSparesTheFormerPrimary(t *testing.T) {
 			}
 
 			errantOn(t, c.Servers[2])
-			until(t, c.m, time.Minute, "a real errant transaction shows", hasFault("errant", "s3"))
+			until(t, c.m, 10*time.Second, "a real errant transaction shows", hasFault("errant", "s3"))
 		})
 	}
 }
@@ -129,7 +137,7 @@ func TestSharedFilterWithoutThePrivilege(t *testing.T) {
 	s2 := c.Servers[1]
 	s2.MustExec(t, "SET STATEMENT sql_log_bin=0 FOR REVOKE BINLOG REPLAY ON *.* FROM "+testdb.MonitorUser, "KILL USER "+testdb.MonitorUser)
 	ticksLater(t, c.m, 3, func(monitor.View) {})
-	until(t, c.m, time.Minute, "it has reconnected", allOf(holdsVotes(3), readyToFailOver))
+	until(t, c.m, 10*time.Second, "it has reconnected", allOf(holdsVotes(3), readyToFailOver))
 	moveTo(t, c.m, "s2")
 	warnings := lastOf(t, c.m, operation.Switchover).Warnings
 	require.True(t, slices.ContainsFunc(warnings, func(w string) bool { return contains(w, "look errant", "BINLOG REPLAY") }), warnings)
