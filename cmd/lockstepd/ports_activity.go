@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -74,14 +75,17 @@ func portActivities(c config.Cluster) func(string) (forward.ActivityReader, erro
 	}
 }
 
-// sessionStates are by the bits of the connection ID that a greeting has.
+// greetingID returns the bits of a connection ID that a greeting has.
+func greetingID(id uint64) uint32 { return uint32(id & math.MaxUint32) }
+
+// sessionStates are by greetingID.
 type sessionStates map[uint32]forward.SessionState
 
 func (s sessionStates) add(listed ages, a forward.Activity) {
 	for id, age := range listed {
-		state := s[uint32(id)]
+		state := s[greetingID(id)]
 		state.Activity, state.Age = max(state.Activity, a), max(state.Age, age)
-		s[uint32(id)] = state
+		s[greetingID(id)] = state
 	}
 }
 
@@ -135,11 +139,11 @@ func (r *activityReader) addConnections(ctx context.Context, found sessionStates
 		}
 		switch {
 		case command.String == "Sleep":
-			found[uint32(id)], ids = forward.SessionState{Activity: forward.Idle}, append(ids, id)
+			found[greetingID(id)], ids = forward.SessionState{Activity: forward.Idle}, append(ids, id)
 		case state.String == "User lock":
-			found[uint32(id)] = forward.SessionState{Activity: forward.Queued, Running: true}
+			found[greetingID(id)] = forward.SessionState{Activity: forward.Queued, Running: true}
 		default:
-			found[uint32(id)] = forward.SessionState{Activity: forward.Busy, Running: true}
+			found[greetingID(id)] = forward.SessionState{Activity: forward.Busy, Running: true}
 		}
 	}
 	return ids, rows.Err()

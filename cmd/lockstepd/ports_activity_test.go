@@ -91,7 +91,8 @@ func TestActivitiesWithoutPerformanceSchema(t *testing.T) {
 	options := testdb.Options{Version: testdb.MySQL, ExtraArgs: []string{"--performance-schema=OFF"}}
 	c := testdb.NewCluster(t, 1, testdb.ClusterOptions{Server: options})
 	server := c.Primary()
-	server.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)", "GRANT SELECT ON performance_schema.metadata_locks TO "+testdb.MonitorUser)
+	server.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)",
+		"GRANT SELECT ON performance_schema.metadata_locks TO "+testdb.MonitorUser)
 	reader, err := portActivities(parse(t, configText(c, ""))[0])(server.Addr())
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = reader.Close() })

@@ -24,8 +24,8 @@ const (
 
 	// currentTransactions takes a mark, and lists it if the table shows this very query, which proves that the cache was renewed.
 	currentTransactions = "START TRANSACTION WITH CONSISTENT SNAPSHOT;" +
-		"SELECT IF(trx_mysql_thread_id=CONNECTION_ID() AND LOCATE('%[1]d',trx_query),%[1]d,trx_mysql_thread_id), " + serversql.TransactionAge +
-		" FROM information_schema.INNODB_TRX;COMMIT AND NO CHAIN NO RELEASE"
+		"SELECT IF(trx_mysql_thread_id=CONNECTION_ID() AND LOCATE('%[1]d',trx_query),%[1]d,trx_mysql_thread_id), " +
+		serversql.TransactionAge + " FROM information_schema.INNODB_TRX;COMMIT AND NO CHAIN NO RELEASE"
 	// cacheRest is a little more than the time for which nobody may read the table before the server renews it.
 	cacheRest = 105 * time.Millisecond
 	// cacheRows fit into the cache, which silently leaves out what exceeds 16 MB.

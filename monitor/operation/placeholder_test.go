@@ -74,7 +74,8 @@ func TestFilteredTransactionsCountAsApplied(t *testing.T) {
 	t.Parallel()
 	s := filtering(2, "0-1-90", "0-1-100")
 	s.BinlogState, _ = gtid.ParseState("0-1-90")
-	require.True(t, hasApplied(s, position("0-1-95")))
-	require.False(t, hasApplied(s, position("0-1-101")))
-	require.False(t, hasApplied(s, position("0-3-95")))
+	require.False(t, hasApplied(s, position("0-1-95")))
+	require.True(t, hasPassed(s, position("0-1-95")))
+	require.False(t, hasPassed(s, position("0-1-101")))
+	require.False(t, hasPassed(s, position("0-3-95")))
 }

@@ -17,12 +17,20 @@ import (
 
 // hasApplied reports whether a server has logged or applied every transaction of a position.
 func hasApplied(s topology.Server, pos gtid.Position) bool {
-	filters := slices.ContainsFunc(s.Replication, func(link topology.Replication) bool { return s.Omits(&link) })
 	return pos.Except(func(id gtid.GTID) bool {
 		cur, ok := s.CurrentPos.Get(id.Domain)
-		passed := filters && cur.Server == id.Server && cur.Seq > id.Seq // MariaDB does not log what it filters out
-		return s.BinlogState.Contains(id) || (ok && cur == id) || passed
+		return s.BinlogState.Contains(id) || (ok && cur == id)
 	}, s.BinlogState.Set()).IsEmpty()
+}
+
+// hasPassed is hasApplied, but also counts what a MariaDB replica has filtered out, and so has not logged. It measures progress,
+// and does not show that the server has the rows.
+func hasPassed(s topology.Server, pos gtid.Position) bool {
+	filters := slices.ContainsFunc(s.Replication, func(link topology.Replication) bool { return s.Omits(&link) })
+	return hasApplied(s, pos.Except(func(id gtid.GTID) bool {
+		cur, _ := s.CurrentPos.Get(id.Domain)
+		return filters && cur.Server == id.Server && cur.Seq > id.Seq
+	}, s.BinlogState.Set()))
 }
 
 // reaches reports whether a received and an applied position together reach pos, in the domains that they know.

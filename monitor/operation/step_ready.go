@@ -86,7 +86,7 @@ func (r *round) observe(primary, target topology.Server) (applied bool, lag time
 	if r.goalAt == 0 || !target.Up() {
 		return false, 0
 	}
-	if !hasApplied(target, r.goal) {
+	if !hasPassed(target, r.goal) {
 		r.behindAt = target.SentAt
 		return false, 0
 	}

@@ -12,7 +12,7 @@ import (
 
 // A switchover holds all clients until no session has the mark of presence.MarkRouter. The pool closes its idle sessions.
 // One that the application keeps, as in a sql.Conn, only drops its mark, so that it can continue if the switchover is undone.
-// No statement of the application is sent on a session without the mark, except the end of a transaction.
+// During a hold, a session without the mark may only roll back and release its locks.
 
 const (
 	// sweepEvery is how often a hold looks for kept sessions that are idle.
@@ -98,9 +98,9 @@ func (c *conn) setMark(marked bool) error {
 }
 
 // sitOut makes a session that cannot move wait for the end of a switchover. It returns nil if the next statement may be sent.
-func (c *conn) sitOut(ctx context.Context) error {
+func (c *conn) sitOut(ctx context.Context, next statement.Info) error {
 	rc := c.real
-	if rc == nil || c.used == 0 {
+	if rc == nil || c.used == 0 || next.Unlocks { // the switchover may be waiting for that lock
 		return nil
 	}
 	if !rc.unmarked && c.straggles(c.r.state.Load()) {

@@ -224,3 +224,19 @@ func TestTransactionThatHasHadItsWaitDoesNotProlongAHold(t *testing.T) {
 		})
 	}
 }
+
+func TestUnmarkedSessionUnlocksButDoesNotCommit(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		b := newBed(t, 2)
+		holder := kept(t, b, takeLock)
+		tx, err := b.Primary().BeginTx(t.Context(), nil)
+		require.NoError(t, err)
+		time.Sleep(presence.MaxHold)
+		b.hold()
+		require.Zero(t, b.marksAfter(2*monitor.DrainTime))
+		time.AfterFunc(time.Second, func() { b.endHold("s2") })
+		require.NoError(t, execOn(t, holder, "UNLOCK TABLES"))
+		require.NoError(t, execOn(t, holder, "SELECT RELEASE_LOCK('migration')"))
+		require.ErrorContains(t, tx.Commit(), "was not committed")
+	})
+}

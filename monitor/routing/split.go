@@ -25,7 +25,7 @@ func (c *conn) route(ctx context.Context, target statement.Target, info statemen
 	if c.followsSwitchover(info) {
 		c.leaveSession()
 	}
-	if err := c.sitOut(ctx); err != nil {
+	if err := c.sitOut(ctx, info); err != nil {
 		return nil, err
 	}
 	if err := c.checkRecall(info); err != nil {

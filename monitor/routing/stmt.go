@@ -21,7 +21,7 @@ func (c *conn) PrepareContext(ctx context.Context, query string) (driver.Stmt, e
 		return s, nil
 	}
 	// Only running the statement leaves state in the session.
-	if _, err := s.ready(ctx, queryTarget(s.info), statement.Info{Recalls: s.info.Recalls}); err != nil {
+	if _, err := s.ready(ctx, queryTarget(s.info), statement.Info{Recalls: s.info.Recalls, Unlocks: s.info.Unlocks}); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -154,6 +154,17 @@ type tx struct {
 	reads bool
 }
 
+// obstacle says why the transaction must not be committed; "" if it may. A COMMIT for which a switchover no longer waits could
+// lose its answer.
+func (t *tx) obstacle() string {
+	if t.c.real.unmarked {
+		if err := t.c.r.awaitSwitchover(t.ctx); err != nil {
+			return err.Error()
+		}
+	}
+	return t.c.r.readmit(t.ctx, t.c.real)
+}
+
 // Commit implements driver.Tx. Nothing is committed on a server that is not known to
 // be the primary any more.
 func (t *tx) Commit() error {
@@ -165,7 +176,7 @@ func (t *tx) Commit() error {
 		c.tx = false
 		return err
 	}
-	if why := c.r.readmit(t.ctx, c.real); why != "" {
+	if why := t.obstacle(); why != "" {
 		// The transaction ends with its connection: the server may hang.
 		c.real.cut()
 		_ = t.real.Rollback()

@@ -89,12 +89,12 @@ func (s *session) needsTime(o *order, now time.Duration, mark uint64, state Sess
 	return s.stragglesIn.Load() != o || r.awaitsReply(o.patience)
 }
 
-// sidelined reports whether a request is held because its connection straggles. The end of a transaction still passes.
+// sidelined reports whether a request is held because its connection straggles. It may still end a transaction or a table lock.
 func (s *session) sidelined(o *order) bool {
 	if o == nil || s.stragglesIn.Load() != o {
 		return false
 	}
 	s.flow.mu.Lock()
 	defer s.flow.mu.Unlock()
-	return s.flow.asking && !s.flow.work.last.endsTransaction()
+	return s.flow.asking && !s.flow.work.last.endsTransaction() && s.flow.work.last != unlockTables
 }

@@ -119,6 +119,7 @@ func TestStragglerMayStillCommit(t *testing.T) {
 		c, _ := r.patientClient(&SessionState{Activity: InTransaction, Age: time.Hour})
 		r.see(holding, lasting)
 		at := r.drainedAt()
+		r.exchange(c, "?UNLOCK TABLES")
 		r.exchange(c, "?COMMIT")
 		require.Equal(t, at, r.now())
 	})

@@ -56,7 +56,8 @@ const (
 	ping
 	begin
 	commit
-	cleanUp        // ROLLBACK or SET autocommit
+	cleanUp // ROLLBACK or SET autocommit
+	unlockTables
 	closeStatement // gets no reply
 )
 
@@ -81,6 +82,8 @@ func firstCommand(chunk []byte, overhead int) (c command, rest []byte) {
 		c = commit
 	case query + len("ROLLBACK"), query + len("SET autocommit=1"), query + attributes + len("ROLLBACK"):
 		c = cleanUp
+	case query + len("UNLOCK TABLES"), query + attributes + len("UNLOCK TABLES"):
+		c = unlockTables
 	case query + len("BEGIN"), query + len("START TRANSACTION"), query + attributes + len("BEGIN"), query + attributes + len("START TRANSACTION"):
 		c = begin
 	}

@@ -144,6 +144,8 @@ func hazard(f facts, action operation.Kind) string {
 		return "a replica is connected to it"
 	case action == operation.Rebuild && (len(sv.Replication) > 0 || !sv.ReplicationKnown):
 		return "it has a replication channel, so it may have been written to as a replica"
+	case action == operation.Rebuild && len(sv.Apply.Filters)+len(sv.Apply.Omissions) > 0:
+		return "it has replication filters, so it may have the only copy of the filtered rows"
 	case action == operation.Flashback: // the server keeps running
 		return ""
 	}

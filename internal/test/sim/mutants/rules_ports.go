@@ -14,6 +14,21 @@ var portMutants = []mutant{
 	{"a drain spares young connections", test{forward, "TestYoungConnectionFinishesItsRequest"}, []edit{
 		{"internal/app/forward/retire.go", "o.since-s.connected < youth || ", ""},
 	}},
+	{"a drain waits for a transaction", test{forward, "TestSwitchoverEndsWithTheLastTransaction"}, []edit{
+		{"internal/app/forward/order.go", "max(patience-lastReplies, monitor.DrainTime)", "monitor.DrainTime"},
+	}},
+	{"a drain waits for the reply to a straggler", test{forward, "TestHowLongASwitchoverWaits"}, []edit{
+		{"internal/app/forward/stragglers.go", " || r.awaitsReply(o.patience)", ""},
+	}},
+	{"a drain waits for an encrypted BEGIN", test{forward, "TestEncryptedTransactionWithoutATableIsAwaited"}, []edit{
+		{"internal/app/forward/bracket.go", "return b.begins > 0 &&", "return false &&"},
+	}},
+	{"a drain closes slow connections early", test{forward, "TestRestartLeavesSlowTransactionsMostOfItsTime"}, []edit{
+		{"internal/app/forward/order.go", "if h.slow &&", "if false &&"},
+	}},
+	{"a drain does not wait for a busy lock holder", test{forward, "TestBusyClientDoesNotProlongASwitchover"}, []edit{
+		{"internal/app/forward/stragglers.go", "w.holding = state.Activity == Holding", "w.holding = false"},
+	}},
 	{"a cancel goes to the server of the running statement", test{forward, "TestCancelFollowsTheRunningStatement"}, []edit{
 		{"internal/app/forward/affinity.go", "age >= longest {", "age >= longest && false {"},
 	}},

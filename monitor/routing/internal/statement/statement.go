@@ -28,6 +28,8 @@ type Info struct {
 	Stateful bool
 	// Recalls is what the statement reads about earlier statements of its session.
 	Recalls Memory
+	// Unlocks is set for a single UNLOCK TABLES or RELEASE_LOCK.
+	Unlocks bool
 }
 
 // Memory is a set of things that every session remembers.
@@ -52,10 +54,13 @@ func Classify(query string) Info {
 	if !reads {
 		info = Info{Needs: Primary, Stateful: !writeVerbs.has(verb.text)}
 	}
-	for w := (window{verb, l.next(), l.next()}); w.this.kind != end; w = (window{w.this, w.next, l.next()}) {
+	w := window{verb, l.next(), l.next()}
+	info.Unlocks = verb.is("UNLOCK") || (reads || verb.is("DO")) && w.this.is("RELEASE_LOCK")
+	for ; w.this.kind != end; w = (window{w.this, w.next, l.next()}) {
 		// In a write, "t (a, b)" is a column list, so only reads are searched for stored functions.
 		if w.leavesState() || (reads && w.callsUnknownFunction()) {
 			info.Needs, info.Stateful = Primary, true
+			info.Unlocks = info.Unlocks && !w.leavesState()
 		}
 		if info.Needs != Primary {
 			info.Needs = max(info.Needs, w.needs(verb))

@@ -21,7 +21,7 @@ var examples = map[Info][]string{
 		"SELECT a FROM t FOR SHARE", "SELECT a FROM t LOCK IN SHARE MODE", "SELECT 1--1 FOR UPDATE", "SELECT 1 INTO OUTFILE 'f'",
 		"WITH c AS (SELECT 1) UPDATE t SET a = 1", "EXPLAIN ANALYZE DELETE FROM t",
 		"SELECT NEXT VALUE FOR s", "SELECT NEXTVAL(s)", "SELECT s.nextval",
-		"SELECT RELEASE_LOCK('a')", "SELECT IS_USED_LOCK('a')", "SHOW MASTER STATUS",
+		"SELECT IS_USED_LOCK('a')", "SHOW MASTER STATUS",
 	},
 	{Needs: Primary, Recalls: InsertID}:               {"SELECT @@SESSION.last_insert_id", "INSERT INTO t VALUES (last_insert_id())"},
 	{Needs: Primary, Recalls: InsertID | Diagnostics}: {"SELECT LAST_INSERT_ID(), ROW_COUNT()"},
@@ -31,13 +31,15 @@ var examples = map[Info][]string{
 		"SELECT get_lock ('a', 0)", "SELECT @a := 1", "UPDATE t SET a = (@a := a)", "SELECT 1; SELECT 2", "DELETE FROM t; BEGIN",
 		"SELECT charge(1)", "SELECT shop.concat(1)", "SELECT `charge`(1)", "WITH c AS (SELECT 1) UPDATE (t) SET a = 1",
 		"SELECT 1 /*!50000 FOR UPDATE */", "SELECT 1 /*M! FOR UPDATE */", "SELECT 'a", "SELECT 1 /* a",
-		`SELECT 'a\' FOR UPDATE -- '`, `SELECT 'a\' /*ms=slave*/ '`,
+		`SELECT 'a\' FOR UPDATE -- '`, `SELECT 'a\' /*ms=slave*/ '`, "UNLOCK TABLES; DELETE FROM t",
 	},
 	{Needs: Replica, Hint: Primary}: {
 		"/*ms=master*/SELECT 1", "SELECT 1 /* Lockstep = Primary */", "/*lockstep=replika*/ SELECT 1", "/*ms=master*/ /*ms=slave*/ SELECT 1",
 	},
 	{Needs: Replica, Hint: LastUsed}:                {"/*ms=last_used*/ SELECT 1"},
 	{Needs: Primary, Hint: Replica, Stateful: true}: {"/*ms=slave*/ CALL report()", "SELECT /*lockstep=replica*/ price(1)"},
+	{Needs: Primary, Unlocks: true}:                 {"SELECT RELEASE_LOCK('a')"},
+	{Needs: Primary, Unlocks: true, Stateful: true}: {"UNLOCK TABLES", "DO RELEASE_LOCK('a')"},
 }
 
 func TestClassify(t *testing.T) {
