@@ -104,3 +104,30 @@ func TestSwitchoverWaitsForOpenWork(t *testing.T) {
 	}
 	require.Equal(suite.Safety(t), "1", c.Servers[1].MustQuery(t, "SELECT GROUP_CONCAT(id) FROM app.t"))
 }
+
+func TestStopHookEndsTheWaitForALaggingTarget(t *testing.T) {
+	t.Parallel()
+	c := prepared(t, 3)
+	p, s2 := c.Primary(), c.Servers[1]
+	p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY, v INT)", "INSERT INTO app.t VALUES (1, 0)")
+	require.NoError(t, c.WaitSync(t.Context()))
+	m := leader(t, configOf(c, byHand, slower, policy(func(p *operation.Policy) { p.SwitchoverTimeout = 3 * time.Second })))
+	s2.MustExec(t, "SET GLOBAL long_query_time=77") // which makes these statements slow there
+	writer := mustConnect(t, p, testdb.RootUser)
+	writer.run("SET SESSION binlog_format=STATEMENT")
+	for range 300 {
+		writer.run("UPDATE app.t SET v=v+1+SLEEP((@@global.long_query_time=77)/5)")
+	}
+	waiting := accepted(t, m, to("s2")).ID
+	var hook monitor.Reply
+	suite.Eventually(t, func(testing.TB) bool {
+		var err error
+		hook, err = m.Command(t.Context(), monitor.Command{Action: monitor.ActSwitchover, From: "s1"})
+		return err == nil
+	}, 30*time.Second, 200*time.Millisecond)
+	s2.MustExec(t, "SET GLOBAL long_query_time=10")
+	require.Equal(t, operation.Cancelled, endOf(t, m, waiting, time.Minute).Outcome)
+	rec := endOf(t, m, hook.ID, time.Minute)
+	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
+	require.Equal(t, "s3", rec.To)
+}

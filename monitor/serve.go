@@ -115,11 +115,19 @@ func (in *inbox) switchFrom(ctx context.Context, s *snapshot.Snapshot, c Command
 	case in.store.State().Paused:
 		return preview("%s", failover.PausedText), nil
 	case run != nil && (run.Plan.From == c.From || run.Plan.To == c.From):
+		if !c.DryRun && in.waitsForTarget(run) { // the stop hook repeats its request, which can choose another replica
+			run.Cancel()
+		}
 		return Reply{}, fmt.Errorf("%w: %s %s", ErrBusy, run.Plan.Kind, run.Record.ID)
 	case s.Primary.Current != c.From && s.Primary.Current != "":
 		return preview("%s is not the primary", c.From), nil
 	}
 	return startOperation(ctx, in.leader, c)
+}
+
+// waitsForTarget reports whether a switchover is waiting for a lagging replica beyond switchover_timeout.
+func (in *inbox) waitsForTarget(run *operation.Run) bool {
+	return !in.drains.disturbsWrites() && in.env.Clock.Wall().Sub(run.Record.StartedAt) > in.env.Policy.SwitchoverTimeout
 }
 
 func startOperation(ctx context.Context, l *act.Leader, c Command) (Reply, error) {

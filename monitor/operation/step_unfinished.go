@@ -18,8 +18,8 @@ type openWork struct{}
 type openWorkState struct {
 	awaited         []workload.Unfinished
 	firstAt, lastAt time.Duration
-	// over is true after the last look.
-	over bool
+	// repeated is true once the step waits for the work that has begun during its first wait, and over after the last look.
+	repeated, over bool
 }
 
 func (openWork) describe() (text, undo string) {
@@ -39,7 +39,11 @@ func (openWork) poll(x *execution) result {
 		w.firstAt, w.lastAt, w.over = x.s.Now(), x.s.Now(), len(w.awaited) == 0
 	case rested >= lookPause:
 		waited := x.s.Now() - w.firstAt
-		w.awaited = workload.StillAwaited(w.awaited, unfinishedWork(x), waited)
+		open := unfinishedWork(x)
+		w.awaited = workload.StillAwaited(w.awaited, open, waited)
+		if len(w.awaited) == 0 && waited > time.Second && !w.repeated && !x.late {
+			w.awaited, w.firstAt, w.repeated = open, x.s.Now(), true
+		}
 		w.lastAt, w.over = x.s.Now(), len(w.awaited) == 0 || x.late
 	}
 	return result{status: busy, detail: w.remaining()}

@@ -55,7 +55,7 @@ func (d *drainer) list() []*session {
 func (f *Forwarder) review() {
 	now, current := f.now(), f.current.Load()
 	for t, l := range f.links {
-		o := order{reason: current.targets[t].leaving, since: now, patience: current.targets[t].patience}
+		o := order{reason: current.targets[t].leaving, port: t.port, since: now, patience: current.targets[t].patience}
 		if f.stopping {
 			o.reason = shutdown
 		}

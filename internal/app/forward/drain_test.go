@@ -206,6 +206,7 @@ var drains = []struct {
 }{
 	{order{reason: switchover}, Write, "s1", func(r *rig) { r.see(holding) }},
 	{order{reason: shutdown}, Write, "s1", func(r *rig) { r.wg.Go(r.Drain) }},
+	{order{reason: maintenance, port: Write}, Write, "s1", func(r *rig) { r.see(label(1, topology.LabelMaintenance)) }},
 	{order{reason: maintenance}, Read, "s2", func(r *rig) { r.see(label(2, topology.LabelMaintenance)) }},
 	{order{reason: drained}, Read, "s2", func(r *rig) { r.see(label(2, topology.LabelDrained), longLease) }},
 }

@@ -11,7 +11,7 @@ import (
 const (
 	// LeaveTime is how long statements and transactions may continue after SIGTERM, or on a server in maintenance.
 	LeaveTime = 3 * time.Second
-	// lastReplies is the end of a shutdown's or a switchover's wait, in which requests are held, so that none is cut off from its reply.
+	// lastReplies is the end of a drain of the write port, in which requests are held, so that none is cut off from its reply.
 	lastReplies = 500 * time.Millisecond
 	// gentleTime takes the place of a deadline on a drained server, which keeps the connections that remain.
 	gentleTime = 10 * time.Second
@@ -42,6 +42,7 @@ const (
 // order tells a link to close its connections between transactions.
 type order struct {
 	reason reason
+	port   Port
 	since  time.Duration
 	// patience is how long a switchover waits for transactions and statements.
 	patience time.Duration
@@ -73,6 +74,9 @@ func (o order) grace() time.Duration {
 	case shutdown:
 		return LeaveTime - lastReplies
 	case maintenance:
+		if o.port == Write {
+			return LeaveTime - lastReplies
+		}
 		return LeaveTime
 	default:
 		return gentleTime
@@ -124,9 +128,9 @@ func (o order) quiet(now time.Duration, h habits) time.Duration {
 	return max(time.Duration(left*float64(longPause)), shortPause)
 }
 
-// closing reports whether a shutdown is about to cut the connections. The order may be nil.
+// closing reports whether a shutdown or maintenance is about to cut the connections. The order may be nil.
 func (o *order) closing(now time.Duration) bool {
-	return o != nil && o.reason == shutdown && now-o.since >= o.grace()
+	return o != nil && (o.reason == shutdown || o.reason == maintenance) && now-o.since >= o.grace()
 }
 
 // passes reports whether a request or a reply may pass on the write port. A switchover withdraws its primary as soon as

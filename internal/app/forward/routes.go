@@ -80,7 +80,9 @@ func (r routes) next(v monitor.View, now time.Duration) routes {
 		case problems.Has(replica.Rebuilding):
 			continue
 		case problems.Has(replica.Maintenance):
-			write, read = route{}, route{leaving: maintenance, keepUntil: min(r.targets[target{Read, s.Address}].keepUntil, now+LeaveTime)}
+			end := min(r.targets[target{Write, s.Address}].keepUntil, write.keepUntil, now+LeaveTime)
+			write = route{leaving: maintenance, openUntil: min(write.openUntil, end), keepUntil: end}
+			read = route{leaving: maintenance, keepUntil: min(r.targets[target{Read, s.Address}].keepUntil, now+LeaveTime)}
 		case problems.Has(replica.Drained):
 			read.leaving = drained
 		}

@@ -150,6 +150,9 @@ func TestWhenConnectionsAreCut(t *testing.T) {
 		"replica in restart":  {read, view(restarting), never},
 		"maintenance":         {read, view(label(2, topology.LabelMaintenance)), atOnce + LeaveTime},
 		"replication stopped": {read, view(stopped), lease},
+
+		"a primary in maintenance": {write, view(label(1, topology.LabelMaintenance)), atOnce + LeaveTime},
+		"which is replaced":        {write, view(promoted, label(1, topology.LabelMaintenance)), atOnce},
 	} {
 		r, now := routes{}.next(view(), 0), time.Duration(0)
 		for now < never && now < r.targets[tc.target].keepUntil {

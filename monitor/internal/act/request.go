@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -25,9 +24,6 @@ func refusedFor(kind operation.Kind, f snapshot.Fault) error {
 func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) (plan operation.Plan, id string, err error) {
 	x := l.term.x
 	defer func() { l.vetRefusals(x.Snapshot, err) }()
-	if !dryRun {
-		l.makeWayForStop(x, r)
-	}
 	if err = l.admit(x, r, dryRun); err != nil {
 		return plan, "", err
 	}
@@ -81,19 +77,6 @@ func (l *Leader) vouch(c *operation.Cluster, r operation.Request) bool {
 		c.Servers = snapshot.Amend(c.Servers, c.Index(r.To), func(sv *topology.Server) { sv.Rebuilding = "" })
 	}
 	return vouched
-}
-
-// makeWayForStop cancels a switchover that is in a long wait for its target, if the primary is about to stop. The stop hook
-// repeats its request, which can choose another replica.
-func (l *Leader) makeWayForStop(x *executor.Executor, r operation.Request) {
-	run := l.runner.Current()
-	if r.Kind != operation.Switchover || run == nil || run.Plan.Kind != operation.Switchover || run.Plan.From != r.From {
-		return
-	}
-	phase, _ := run.Draining()
-	if phase == presence.NoDrain && x.Wall().Sub(run.Record.StartedAt) > l.env.Policy.SwitchoverTimeout {
-		run.Cancel()
-	}
 }
 
 // admit returns why a request is not even planned now.
