@@ -100,7 +100,7 @@ func (c *conn) setMark(marked bool) error {
 // sitOut makes a session that cannot move wait for the end of a switchover. It returns nil if the next statement may be sent.
 func (c *conn) sitOut(ctx context.Context, next statement.Info) error {
 	rc := c.real
-	if rc == nil || c.used == 0 || next.Unlocks { // the switchover may be waiting for that lock
+	if rc == nil || c.used == 0 || next.Unlocks && c.r.state.Load().draining { // the switchover may be waiting for that lock
 		return nil
 	}
 	if !rc.unmarked && c.straggles(c.r.state.Load()) {
