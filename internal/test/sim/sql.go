@@ -214,6 +214,9 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 	case strings.Contains(sql, "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST"), strings.HasPrefix(sql, "SELECT ID, USER, HOST, TIME "):
 		table([]string{"ID", "USER", "HOST"}, s.processes(sql)...)
 		return 0, nil
+	case strings.Contains(sql, " AS age FROM information_schema."), strings.Contains(sql, "information_schema.METADATA_LOCK_INFO"):
+		table([]string{"ID", "age"}) // simulated clients keep no transaction or lock for which a switchover waits
+		return 0, nil
 	case strings.Contains(sql, " AS head FROM information_schema.PROCESSLIST"), strings.HasPrefix(sql, "SELECT ID FROM information_schema.PROCESSLIST"),
 		strings.Contains(sql, "mysql.innodb_table_stats"):
 		table([]string{"ID"}) // simulated clients run no long statements, and change no schema
