@@ -48,7 +48,7 @@ func (pl planner) candidate(i, to int) acks.Candidate {
 
 // candidatesFor lists the servers that will follow server to, the best acknowledger first.
 func (pl planner) candidatesFor(to int) []acks.Candidate {
-	var ready, slow, spare, doubtful []acks.Candidate
+	var ready, slow, spare, leaving, doubtful []acks.Candidate
 	for i := range pl.c.Servers {
 		if !pl.willFollow(i, to) {
 			continue
@@ -56,6 +56,8 @@ func (pl planner) candidatesFor(to int) []acks.Candidate {
 		switch c := pl.candidate(i, to); {
 		case pl.mayBeStranded(i, &pl.c.Servers[to]) || pl.cannotBeFreed(i, to).Code != "":
 			doubtful = append(doubtful, c) // the last resort
+		case i == pl.c.Primary && pl.primaryStops:
+			leaving = append(leaving, c)
 		case c.Acknowledges && pl.mustBeFreed(i, to):
 			slow = append(slow, c)
 		case c.Acknowledges || (i == pl.c.Primary && pl.demoteSemiSync(pl.c.Servers[i]).acknowledges):
@@ -70,7 +72,7 @@ func (pl planner) candidatesFor(to int) []acks.Candidate {
 		return cmp.Or(topology.CompareBool(pl.deadEnd(x.Index), pl.deadEnd(y.Index)),
 			topology.CompareBool(pl.mustBeFreed(x.Index, to), pl.mustBeFreed(y.Index, to)))
 	})
-	return slices.Concat(ready, slow, spare, doubtful)
+	return slices.Concat(ready, slow, spare, leaving, doubtful)
 }
 
 // acknowledgers finds enough servers that will follow server to and acknowledge its commits.

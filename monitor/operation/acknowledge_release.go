@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/topology"
@@ -27,13 +28,13 @@ func (a *acknowledgerRelease) free(x *execution, early bool) error {
 	r, s, now := x.run, x.server(), x.s.Now()
 	primary := "" // for planned work, which kills no client of a replica
 	switch {
-	case r.Plan.Kind == Failover && (r.promoted || early):
+	case r.Plan.freesReplicas() && (r.promoted || early):
 		primary = r.Plan.To
 	case r.Plan.Kind == Rejoin && x.c.Primary >= 0:
 		primary = x.c.Servers[x.c.Primary].Name
 	}
 	switch {
-	case !s.Up() || (!early && x.c.commitsHang(primary) == ""):
+	case !s.Up() || (!early && r.Plan.remaining(x.c).commitsHang(primary) == ""):
 		return nil
 	case now < x.lane.attempt.began+stuckAfter || now < max(a.freedAt, a.askedAt[s.Name])+reconnectsIn:
 		return nil
@@ -52,6 +53,16 @@ func (a *acknowledgerRelease) free(x *execution, early bool) error {
 	r.sessions.kill(x.ctx, x.s, s.Name, dialect.Of(s), found)
 	a.freedAt = x.s.Now()
 	return r.sessions.lost
+}
+
+// remaining is the cluster in which a server that is about to stop no longer replicates, and so acknowledges nothing.
+func (p Plan) remaining(c Cluster) Cluster {
+	if i := c.Index(p.From); p.vacates && i >= 0 {
+		c.Servers = slices.Clone(c.Servers)
+		c.Servers[i].Replication = nil
+		c.Graph = topology.NewGraph(c.Servers)
+	}
+	return c
 }
 
 // obstructions lists the connections to kill so that the SQL thread of a replica stops, and describes them. It prefers

@@ -55,6 +55,9 @@ func (p Plan) waitsForApplier(server string) bool {
 	return (p.Kind == Failover || p.Kind == Switchover) && (server == p.To || server == p.donor)
 }
 
+// freesReplicas reports whether the clients that hold up a needed replica are killed, because the old primary cannot go on serving.
+func (p Plan) freesReplicas() bool { return p.Kind == Failover || p.vacates }
+
 // free looks, while a step waits for the next primary, for clients whose locks keep its SQL thread from
 // going on. A failover ends their connections, which cost less than an outage. Those that are left it names.
 func (a *applier) free(ctx context.Context, s Servers, st Step, to topology.Server, began time.Duration) string {

@@ -7,7 +7,7 @@ func (r *Run) WritesStopped(at time.Time) { r.Record.WritesStoppedAt = &at }
 
 // noteStop dates the outage that a switchover begins by setting the primary read-only.
 func (r *Run) noteStop(s Servers, st Step) {
-	if _, stops := st.action.(setReadOnly); stops && st.Server == r.Plan.From && r.Record.WritesStoppedAt == nil {
+	if st.setsReadOnly() && st.Server == r.Plan.From && r.Record.WritesStoppedAt == nil {
 		r.WritesStopped(r.journal.date(s))
 		r.stoppedWrites = true
 	}

@@ -34,7 +34,7 @@ type Request struct {
 	// Force overrides refusals that allow it.
 	Force bool `json:"force,omitempty"`
 	// From is the server whose data a rebuild copies; "" lets the planner choose. A switchover with From is for a
-	// primary that is about to stop, and kills a backup there.
+	// primary that is about to stop, and kills the backups, long writes and schema changes that are in its way.
 	From string `json:"from,omitempty"`
 	// Login replaces the policy's RebuildUser in a rebuild.
 	Login *Login `json:"-"`
@@ -82,6 +82,8 @@ type Plan struct {
 	intent reconcile.Intent
 	// forced is what the Request said.
 	forced bool
+	// vacates is true for a switchover from a primary that is about to stop.
+	vacates bool
 	// begun is how far an earlier rebuild of the target got.
 	begun Phase
 	// marked is how far an earlier flashback of the target got.

@@ -28,6 +28,7 @@ type switchoverPlanner struct {
 // first, and the target is promoted when it has applied everything. The error is a *RefusedError.
 func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	pl, k := newPlanner(c, p), &checks{kind: Switchover, force: r.Force}
+	pl.primaryStops = r.From != ""
 	pl.needAccount(k)
 	if c.Primary < 0 {
 		k.refuse("no_primary", "", "there is no primary to switch over from")
@@ -45,6 +46,7 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	acknowledgers := w.planAcknowledgers(i)
 	w.to, w.link, w.b.enlist = c.Servers[i], c.linkFrom(i, c.Primary), acknowledgers.enlist
 	w.checkCommits(i, acknowledgers.shortage)
+	w.checkDeparture(i)
 	w.checkLocks()
 	w.checkWorkload()
 	w.checkReplication()
@@ -65,7 +67,10 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	// Demote the old primary, and repoint the other replicas.
 	plan := Plan{
 		Kind: Switchover, From: w.from.Name, To: w.to.Name, Reason: reason + w.detachment() + w.b.lateFollowers(w.to),
-		Overrides: k.overrides, Notes: w.notes(), Lossy: k.mayLose, Steps: steps, pending: c.Pending,
+		Overrides: k.overrides, Notes: w.notes(), Lossy: k.mayLose, Steps: steps, pending: c.Pending, vacates: w.stopping(),
+	}
+	if w.stopping() {
+		plan.Reason = w.from.Name + " is about to stop; " + plan.Reason
 	}
 	return w.b.withDuties(plan, w.b.primaryDuties(w.to, pl.primarySemiSync().PrimaryOn), w.b.feedDuties(w.to, w.link),
 		w.demote(), w.b.replicaDuties(Switchover, w.to, false))
@@ -180,8 +185,24 @@ func (w *switchoverPlanner) checkCommits(i int, shortage topology.Fault) {
 	}
 }
 
+// checkDeparture leaves a primary that is about to stop to the failover, if only that would let target i commit without it.
+func (w *switchoverPlanner) checkDeparture(i int) {
+	if !w.stopping() || !w.b.p.AutoFailover {
+		return
+	}
+	without := w.b.planner
+	without.detachesPrimary = true
+	if a := without.acknowledgers(i); without.goesAsynchronous(a, i) {
+		w.k.doubt("cannot_commit", "stop the server: unlike a switchover, the failover turns semi-sync off until it is back",
+			"once %s has stopped, %s", w.from.Name, a.shortage.Text)
+	}
+}
+
 // checkLocks refuses while a lock or a filling disk would hold up the target.
 func (w *switchoverPlanner) checkLocks() {
+	if w.stopping() && w.r.To == "" { // a failover would take the best candidate too, and free it
+		return
+	}
 	k, to := w.k, w.to
 	if to.LowDisk != "" {
 		k.doubt("low_disk", "free disk space there, name another server, or override", "%s: %s", to.Name, to.LowDisk)
@@ -241,8 +262,8 @@ func (w *switchoverPlanner) stopWrites(killBackups []Step) (steps []Step) {
 	if !w.b.p.LeaveEvents {
 		steps = append(steps, disableEvents(from, true)) // first: there can be many, and writes continue meanwhile
 	}
-	steps = append(steps, drainClients(w.c, from.Name)...)
-	steps = append(steps, newSetReadOnly(w.c, from).reversibleIf(from.ReadOnly != topology.Yes).step(from.Name))
+	steps = append(steps, drainClients(w.c, from.Name, w.stopping())...)
+	steps = append(steps, w.setReadOnly())
 	steps = append(steps, killBackups...)
 	if d.PreparedTransactions() != "" && !w.r.Force {
 		steps = append(steps, newStep("check for prepared transactions", from.Name, statementLimit, "none can commit on "+from.Name, nonePrepared{d}))
@@ -262,6 +283,14 @@ func (w *switchoverPlanner) stopWrites(killBackups []Step) (steps []Step) {
 		steps = append(steps, block)
 	}
 	return steps
+}
+
+func (w *switchoverPlanner) setReadOnly() Step {
+	ro := newSetReadOnly(w.c, w.from).reversibleIf(w.from.ReadOnly != topology.Yes)
+	if w.stopping() {
+		return forceReadOnly{ro}.step(w.from.Name)
+	}
+	return ro.step(w.from.Name)
 }
 
 // hasPrivilegedWriters reports whether the primary's flavor lets some accounts write despite read-only.

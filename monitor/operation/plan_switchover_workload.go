@@ -21,7 +21,9 @@ func (w *switchoverPlanner) checkWorkload() {
 	if len(w.doomedBackups()) == 0 {
 		w.checkBackups()
 	}
-	w.checkSchemaChanges()
+	if !w.stopping() {
+		w.checkSchemaChanges()
+	}
 }
 
 // checkBackups refuses for every dump, because the server does not show whether a port or a proxy will cut its connection.
@@ -51,7 +53,7 @@ func (w *switchoverPlanner) checkBackups() {
 // doomedBackups are the connections of backups on a primary that is about to stop, which would end them anyway.
 func (w *switchoverPlanner) doomedBackups() []workload.Client {
 	return slices.DeleteFunc(slices.Clone(w.c.Workload.Running), func(c workload.Client) bool {
-		return w.r.From == "" || c.Kind != workload.Dump
+		return !w.stopping() || c.Kind != workload.Dump
 	})
 }
 
@@ -102,8 +104,12 @@ func (w *switchoverPlanner) checkSchemaChanges() {
 // and force skips it.
 func (w *switchoverPlanner) waitsFirst() bool { return w.from.ReadOnly != topology.Yes && !w.r.Force }
 
+// stopping is true if the primary is about to stop. The alternative to the switchover is then a shutdown, which ends all work
+// there, and a failover, which ends the work that is in its way on the replicas.
+func (w *switchoverPlanner) stopping() bool { return w.b.primaryStops }
+
 // urgent is true if the primary is about to stop or to fail.
-func (w *switchoverPlanner) urgent() bool { return w.r.From != "" || w.r.Automatic }
+func (w *switchoverPlanner) urgent() bool { return w.stopping() || w.r.Automatic }
 
 // pursues reports whether the switchover waits for its target for as long as that gains. An urgent one is refused instead, so that
 // the next attempt can choose another replica.
@@ -119,7 +125,7 @@ func (w *switchoverPlanner) awaitReadiness() []Step {
 		limit = min(limit, presence.MaxHold)
 	}
 	clients := newStep("wait for transactions", w.from.Name, limit, "no slow session holds up the other clients", openWork{}).asOptional()
-	ready := readiness{from: w.from.Name, to: w.to.Name}
+	ready := readiness{from: w.from.Name, to: w.to.Name, kills: w.stopping()}
 	if w.pursues() {
 		again := append(announceDrain(w.c, w.from.Name), clients, ready.step(w.b.p))
 		ready.pursuit = &pursuitPlan{roles: rolesOf(w.c), workload: w.c.Workload, again: again}
@@ -141,8 +147,13 @@ func (w *switchoverPlanner) nameInterrupted() []Step {
 // notes say what the switchover would wait for, and what it would do to clients.
 func (w *switchoverPlanner) notes() (notes []string) {
 	from, work := w.from.Name, &w.c.Workload
-	if c, found := workload.LongWrite(work.Running); found {
+	if c, found := workload.LongWrite(work.Running); found && w.stopping() {
+		notes = append(notes, fmt.Sprintf("would be killed on %s: the long write of %s, unless it finishes first", from, c))
+	} else if found {
 		notes = append(notes, longWrite(from, c))
+	}
+	if len(work.Copies) > 0 && w.stopping() {
+		notes = append(notes, "an online schema change would fail, and leave its triggers and "+strings.Join(work.Copies, ", "))
 	}
 	if w.link.SecondsBehind == topology.Yes && w.link.Seconds > 0 {
 		notes = append(notes, fmt.Sprintf("%s is %d s behind", w.to.Name, w.link.Seconds))

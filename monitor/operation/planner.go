@@ -17,6 +17,8 @@ type planner struct {
 	forced bool
 	// detachesPrimary is set if a switchover leaves the old primary without a source.
 	detachesPrimary bool
+	// primaryStops is set if the old primary stops after the switchover.
+	primaryStops bool
 	// crash is nil unless this is a forecast.
 	crash *evidence.Crash
 }

@@ -73,7 +73,7 @@ func Start(id string, plan Plan, p Policy, r Request, s Servers) *Run {
 	run.journal = newJournal(&run.Record, s)
 	run.sessions = sessionKiller{journal: run.journal, keep: p.KeepConnections}
 	run.events = eventMover{journal: run.journal}
-	run.applier = applier{journal: run.journal, sessions: &run.sessions, mayKill: plan.Kind == Failover, remedies: map[int]string{}}
+	run.applier = applier{journal: run.journal, sessions: &run.sessions, mayKill: plan.freesReplicas(), remedies: map[int]string{}}
 	run.release = acknowledgerRelease{askedAt: map[string]time.Duration{}}
 	run.copy = copyJob{journal: run.journal, target: plan.To, forced: plan.forced, order: CopyOrder{Phase: plan.begun}}
 	run.flashback.mark = plan.marked

@@ -50,10 +50,12 @@ type attempt struct {
 	began time.Duration
 	// retryAt suspends the step, and its time limit, until then.
 	retryAt time.Duration
-	// failures counts how often a follow-up statement had no effect.
+	// failures counts how often a statement that may be repeated had no effect.
 	failures int
 	// rounds counts how often a kill step has killed.
 	rounds int
+	// doomed are the connections to kill with the next statement.
+	doomed []clientSession
 	// round and pursuit are how far a readiness step has got.
 	round    round
 	pursuit  pursuit

@@ -200,6 +200,14 @@ func culprit(x *execution, d dialect.Dialect) string {
 	return "a statement or a table lock" + longest(x.ctx, x.s, server.Name, d)
 }
 
+// asker queries a server for package workload.
+func (x *execution) asker(server string) func(sql string) workload.Reply {
+	return func(sql string) workload.Reply {
+		a := x.s.Execute(x.ctx, []Call{{Server: server, SQL: sql, Limit: statementLimit, Reads: true}})[0]
+		return workload.Reply{Tables: a.Tables, Err: a.Err, Code: a.Code}
+	}
+}
+
 func runningClients(ctx context.Context, s Servers, server topology.Server) ([]workload.Client, error) {
 	a := s.Execute(ctx, []Call{{Server: server.Name, SQL: workload.RunningStatement(server.Flavor), Limit: statementLimit, Reads: true}})[0]
 	return workload.Clients(a.Tables), a.Err

@@ -33,13 +33,17 @@ func announceDrain(c Cluster, server string) []Step {
 	return []Step{newStep("announce", server, c.Drain.NoticeLimit, "they follow each further step at once", a).asOptional()}
 }
 
-// drainClients holds new clients and lets open transactions finish.
-func drainClients(c Cluster, server string) []Step {
+// drainClients holds new clients and lets open transactions finish. stopping is true if the server is about to stop.
+func drainClients(c Cluster, server string, stopping bool) []Step {
 	if c.Drain == nil {
 		return nil
 	}
+	limit := c.Drain.HoldLimit
+	if stopping {
+		limit = min(limit, doomedAfter)
+	}
 	a := drain{presence.Hold, "ports, proxies and routers hold new work, and their transactions have ended"}
-	return []Step{newStep("drain clients", server, c.Drain.HoldLimit, "their clients wait for the next primary", a).asOptional()}
+	return []Step{newStep("drain clients", server, limit, "their clients wait for the next primary", a).asOptional()}
 }
 
 func (d drain) describe() (text, undo string) { return "wait: " + d.what, "" }

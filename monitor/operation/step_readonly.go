@@ -24,6 +24,14 @@ func newSetReadOnly(c Cluster, s topology.Server) setReadOnly {
 	return setReadOnly{statement{sql: []string{d.SetReadOnly(wait)}, serverWait: wait, commits: d, tookEffect: topology.Server.Sealed}}
 }
 
+func (s Step) setsReadOnly() bool {
+	switch s.action.(type) {
+	case setReadOnly, forceReadOnly:
+		return true
+	}
+	return false
+}
+
 // reversibleIf lets a rollback make the server writable again.
 func (ro setReadOnly) reversibleIf(ok bool) setReadOnly {
 	if ok {

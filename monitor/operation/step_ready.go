@@ -17,6 +17,8 @@ const levelWithin = 250 * time.Millisecond
 // in rounds: the primary runs no long write, and the target then applies what the primary has at that point.
 type readiness struct {
 	from, to string
+	// kills is true if the primary is about to stop, so that its long writes are killed.
+	kills bool
 	// pursuit is nil if the step ends at its limit even though the target gains.
 	pursuit *pursuitPlan
 }
@@ -37,7 +39,10 @@ type round struct {
 }
 
 func (r readiness) describe() (text, undo string) {
-	return "wait: " + r.from + " runs no long write, and " + r.to + " is applying and nearly level", ""
+	if r.kills {
+		text = "KILL each write or schema change that has run on " + r.from + " for " + doomedAfter.String() + ";\n"
+	}
+	return text + "wait: " + r.from + " runs no long write, and " + r.to + " is applying and nearly level", ""
 }
 
 func (r readiness) poll(x *execution) result {
@@ -57,7 +62,12 @@ func (r readiness) pollRound(x *execution) result {
 	if at.round.quietAt == 0 {
 		clients, _ := runningClients(x.ctx, x.s, primary) // without a list, setting read_only finds out
 		c, found := workload.LongWrite(clients)
-		if at.round.longWrite = found; found {
+		switch at.round.longWrite = found; {
+		case !found:
+		case r.kills && c.Running >= doomedAfter:
+			return killLongWrites(x, &primary, c)
+		case r.kills && x.s.Now()-at.began >= doomedAfter: // jobs that overlap never leave a quiet moment
+		default:
 			return waitFor(longWrite(r.from, c))
 		}
 		at.round.quietAt = x.s.Now()

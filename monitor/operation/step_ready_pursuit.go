@@ -103,11 +103,7 @@ func (r readiness) resume(x *execution) result {
 	if why := r.attend(x); why != "" {
 		return abort(why)
 	}
-	ask := func(sql string) workload.Reply {
-		a := x.s.Execute(x.ctx, []Call{{Server: r.from, SQL: sql, Limit: statementLimit, Reads: true}})[0]
-		return workload.Reply{Tables: a.Tables, Err: a.Err, Code: a.Code}
-	}
-	c := x.c
+	c, ask := x.c, x.asker(r.from)
 	c.Servers, c.Workload = slices.Clone(c.Servers), r.pursuit.workload
 	primary := &c.Servers[c.Index(r.from)]
 	c.Workload.Inspect(primary.Flavor, false, ask)

@@ -152,7 +152,7 @@ func TestSwitchoverKillsTheBackupsOfAPrimaryThatIsAboutToStop(t *testing.T) {
 	plan, err := PlanSwitchover(c, policy(), Request{From: "s1"})
 	require.NoError(t, err)
 	require.Contains(t, plan.Steps[0].Statement, "may belong to a backup (7,9)")
-	ordinary, err := PlanSwitchover(cluster(server(1), replica(2, 1)), policy(), Request{})
+	ordinary, err := PlanSwitchover(cluster(server(1), replica(2, 1)), policy(), Request{From: "s1"})
 	require.NoError(t, err)
 	plan.Steps = plan.Steps[1:]
 	require.Equal(t, ordinary.String(), plan.String(), "no check is overridden, and no step becomes optional")

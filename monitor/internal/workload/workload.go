@@ -28,6 +28,9 @@ const (
 	Unconfirmed       // waits for a semi-sync acknowledgement
 )
 
+// writes are the kinds that hold up SET GLOBAL read_only.
+var writes = []Kind{Write, SchemaChange, OnlineCopy}
+
 // Client is a connection. The text of its statement is not kept, because it can hold secrets.
 type Client struct {
 	ID         uint64
@@ -153,7 +156,7 @@ func Longest(clients []Client, kinds ...Kind) (longest Client, found bool) {
 // LongWrite returns the long write that holds up SET GLOBAL read_only. There is none if a commit has waited longer
 // for its acknowledgement: writes then queue behind that.
 func LongWrite(clients []Client) (Client, bool) {
-	c, found := Longest(clients, Write, SchemaChange, OnlineCopy)
+	c, found := Longest(clients, writes...)
 	commit, _ := Longest(clients, Unconfirmed)
 	return c, found && c.Running >= max(Long, commit.Running)
 }

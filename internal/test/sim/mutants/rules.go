@@ -126,7 +126,7 @@ var coreMutants = []mutant{
 		{"monitor/operation/conditions.go", "if !hasApplied(t, p.BinlogPos) {", "if false {"},
 	}},
 	{"a switchover sets the primary read-only first", test{sim, "TestSwitchoverBesideADivergedServer"}, []edit{
-		{"monitor/operation/plan_switchover.go", "steps = append(steps, newSetReadOnly(", "_ = append(steps, newSetReadOnly("},
+		{"monitor/operation/plan_switchover.go", "steps = append(steps, w.setReadOnly(", "_ = append(steps, w.setReadOnly("},
 	}},
 	{"a monitor without a majority changes nothing", test{sim, "TestSettlingMonitorChangesNothing"}, []edit{
 		{"monitor/internal/act/act.go",
