@@ -281,7 +281,7 @@ func (b *viewBuilder) serverView(s *snapshot.Snapshot, i, primary int, lag topol
 	if src := s.Graph.Sources(i); len(src) > 0 {
 		v.Source = s.Servers[src[0]].Name
 	}
-	v.barred = sv.Barred
+	v.barred, v.Restarting = sv.Barred, b.store.Restarts.Announced(s, sv.Name)
 	if !sv.EverSeen {
 		return v
 	}

@@ -48,6 +48,9 @@ const (
 	// ActReleaseRolling, or a minute after it was last requested. Both are for the primary monitor.
 	ActHoldRolling    Action = "hold-rolling"
 	ActReleaseRolling Action = "release-rolling"
+	// ActAnnounceRestart tells the primary monitor that Server is about to restart, as a switchover with From does too.
+	// It holds back the alarms about that server for up to ten minutes, and changes no decision.
+	ActAnnounceRestart Action = "announce-restart"
 	// ActReleaseLocks is for any monitor and not for Command: see ReleaseLocks.
 	ActReleaseLocks Action = "release-locks"
 )

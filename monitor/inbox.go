@@ -62,6 +62,7 @@ func (in *inbox) due() time.Duration {
 // serve answers the next waiting command, if there is one, or postpones it for newer probes.
 func (in *inbox) serve(ctx context.Context, x *executor.Executor) {
 	s := x.Snapshot
+	in.store.Restarts.Review(s)
 	a := in.postponed
 	if in.postponed = nil; a == nil {
 		select {
@@ -92,7 +93,7 @@ func (in *inbox) serve(ctx context.Context, x *executor.Executor) {
 		a.taken.Store(false)
 		return
 	}
-	if a.cmd.Action.isSetting() && answer.err == nil {
+	if (a.cmd.Action.isSetting() || a.cmd.Action == ActAnnounceRestart && s.Election.Role == election.Primary) && answer.err == nil {
 		in.runner.Persist(ctx, x) // the operator may stop the servers or this monitor as soon as it has answered
 		answer.reply.Text += in.store.Caveat(s)
 	}
@@ -104,10 +105,15 @@ func (in *inbox) serve(ctx context.Context, x *executor.Executor) {
 
 // try answers a command unless it should wait. A slow server must not delay the commands behind it.
 func (in *inbox) try(ctx context.Context, s *snapshot.Snapshot, a *attempt) (answer answered, postpone bool) {
+	if a.cmd.Action == ActAnnounceRestart {
+		reply, err := in.announceRestart(s, a.cmd)
+		return answered{reply, err}, false
+	}
 	inTime, alone := s.Now < a.until, len(in.waiting) == 0
 	if inTime && (alone || a.tries < quickTries) && in.lacksFacts(s, a.asked) {
 		return answered{}, true
 	}
+	in.noteStopHook(s, a.cmd)
 	reply, err := in.command(ContextWithRequester(ctx, a.by), s, a.cmd)
 	return answered{reply, err}, inTime && alone && needsNewerProbe(err)
 }

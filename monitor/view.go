@@ -161,6 +161,8 @@ type ServerView struct {
 	Replication []ReplicationView `json:"replication"`
 	// Maintenance is nil unless the server is in a maintenance that has a reason or a time limit.
 	Maintenance *TermsView `json:"maintenance,omitempty"`
+	// Restarting is true from the announcement of a restart until the server has run for two minutes, and for at most ten.
+	Restarting bool `json:"restarting,omitempty"`
 	// Source is the member that the server replicates from, "" for none.
 	Source string `json:"source"`
 	// SemiSync is nil if the server does not respond or its settings are unknown.

@@ -33,6 +33,8 @@ func (a *app) switchFrom(ctx context.Context, c *apiclient.Client, command monit
 		err = run.checkAccess(ctx)
 	case !f.dryRun && f.wait && run.started && err == nil:
 		vacating.AwaitReplica(ctx, time.Until(deadline))
+	case needless != "":
+		a.announceRestart(ctx, c, cluster, command.From)
 	}
 	_, refused := errors.AsType[*apiclient.Problem](err)
 	switch {

@@ -33,7 +33,18 @@ func TestSwitchoverFromFindsTheServersCluster(t *testing.T) {
 	other := depot(t)
 	other.Servers = nil
 	r := ctl(t, "switchover", "--from", "s2", "--server", daemon(t, other, shop(t)))
-	require.Equal(t, result{exitOK, "s2 is not the primary; nothing was changed\n", ""}, r)
+	require.Equal(t, exitOK, r.code)
+	require.Equal(t, "s2 is not the primary; nothing was changed\n", r.stdout)
+	require.Contains(t, r.stderr, "the restart could not be announced", "this daemon takes no commands")
+}
+
+func TestSwitchoverFromAnnouncesTheRestartOfAReplica(t *testing.T) {
+	s := newStub(t, http.StatusOK, monitor.Reply{})
+	require.Equal(t, result{exitOK, "s2 is not the primary; nothing was changed\n", ""}, s.ctl(t, "switchover --from s2"))
+	require.Equal(t, exitOK, s.ctl(t, "switchover --from s2 --dry-run").code)
+	require.Equal(t, []monitor.Command{
+		{Action: monitor.ActAnnounceRestart, Server: "s2"}, {Action: monitor.ActSwitchover, From: "s2", DryRun: true},
+	}, s.sent())
 }
 
 func TestSwitchoverFromDryRunOnAReplicaChecksTheToken(t *testing.T) {

@@ -97,19 +97,19 @@ tests:
   - name: LockstepMonitorMissing
     interval: 15s
     input_series:
-      - {series: 'up{job="lockstep",instance="a"}', values: "0x12 1x20"}
-      - {series: 'up{job="lockstep",instance="b"}', values: "1x32"}
+      - {series: 'up{job="lockstep",instance="a"}', values: "0x44 1x20"}
+      - {series: 'up{job="lockstep",instance="b"}', values: "1x64"}
       - {series: 'up{job="other",instance="b"}', values: "0x32"}
     alert_rule_test:
-      - {alertname: LockstepMonitorMissing, eval_time: 1m45s, exp_alerts: []}
+      - {alertname: LockstepMonitorMissing, eval_time: 9m45s, exp_alerts: []}
       - alertname: LockstepMonitorMissing
-        eval_time: 2m
+        eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, instance: a}
             exp_annotations:
               summary: "lockstepd on a does not answer"
               runbook: "docs/runbooks/majority-lost.md"
-      - {alertname: LockstepMonitorMissing, eval_time: 4m, exp_alerts: []}
+      - {alertname: LockstepMonitorMissing, eval_time: 12m, exp_alerts: []}
   - name: LockstepPrimaryFailed
     interval: 15s
     input_series:
@@ -364,3 +364,16 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 30m, exp_samples: []}
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 45m, exp_samples: [{labels: "{}", value: 6}]}
+  - name: an announced reboot is quiet until it is overdue
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_server_restarting{cluster="shop",server="s2",instance="a"}', values: "1x9 0x20"}
+      - {series: 'lockstep_server_up{cluster="shop",server="s2",instance="a"}', values: "0x30"}
+      - {series: 'lockstep_server_replication_running{cluster="shop",server="s2",instance="a",thread="io"}', values: "0x30"}
+      - {series: 'lockstep_failover_ready{cluster="shop",instance="a"}', values: "0x30"}
+      - {series: 'lockstep_auto_failover_enabled{cluster="shop",instance="a"}', values: "1x30"}
+      - {series: 'up{job="lockstep",instance="a"}', values: "1x30"}
+      - {series: 'up{job="lockstep",instance="b"}', values: "0x30"}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 9m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 16m, exp_samples: [{labels: "{}", value: 4}]}

@@ -1,6 +1,7 @@
 # Alerts on the metrics of lockstepd. Every monitor of a cluster is to be scraped,
 # by a job named lockstep. See docs/reference/metrics.md.
-# Planned work is a server in the state Maintenance or Rebuilding. A rebuild that has failed raises LockstepFault.
+# Planned work is a server in the state Maintenance or Rebuilding, or in a restart that its stop hook has announced.
+# A rebuild that has failed raises LockstepFault.
 groups:
   - name: lockstep
     rules:
@@ -54,7 +55,7 @@ groups:
           description: "A failed primary is not replaced, and load balancers that ask lockstepd send no writes."
       - alert: LockstepMonitorMissing
         expr: up{job="lockstep"} == 0
-        for: 2m
+        for: 10m # its host may be rebooting
         labels: {severity: warning}
         annotations:
           summary: "lockstepd on {{ $labels.instance }} does not answer"
@@ -71,6 +72,7 @@ groups:
         expr: >-
           min by (cluster) (lockstep_failover_ready and lockstep_auto_failover_enabled == 1) == 0 unless on (cluster) lockstep_standby == 1
           unless on (cluster) lockstep_server_state{state=~"Maintenance|Rebuilding"} == 1
+          unless on (cluster) lockstep_server_restarting == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -80,6 +82,7 @@ groups:
         expr: >-
           max by (cluster) (lockstep_failover_candidate_known) == 0 unless on (cluster) lockstep_standby == 1
           unless on (cluster) lockstep_server_state{state=~"Maintenance|Rebuilding"} == 1
+          unless on (cluster) lockstep_server_restarting == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -89,6 +92,7 @@ groups:
         expr: >-
           min by (cluster) ((lockstep_votes_running - lockstep_votes_needed) and on (cluster, instance) lockstep_cluster_info{quorum="majority_of_all"}) < 1
           unless on (cluster) lockstep_server_state{state=~"Maintenance|Rebuilding"} == 1
+          unless on (cluster) lockstep_server_restarting == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -122,6 +126,7 @@ groups:
         expr: >-
           max by (cluster, server) (lockstep_server_up) == 0
           unless on (cluster, server) lockstep_server_state{state=~"Maintenance|Rebuilding"} == 1
+          unless on (cluster, server) lockstep_server_restarting == 1
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -131,6 +136,7 @@ groups:
         expr: >-
           min by (cluster, server, connection, thread) (lockstep_server_replication_running) == 0
           unless on (cluster, server) lockstep_server_state{state=~"Maintenance|Rebuilding"} == 1
+          unless on (cluster, server) lockstep_server_restarting == 1
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -140,6 +146,7 @@ groups:
         expr: >-
           max by (cluster, server) (lockstep_server_state{state="Lagging"}) == 1
           unless on (cluster, server) lockstep_server_state{state=~"Maintenance|Rebuilding"} == 1
+          unless on (cluster, server) lockstep_server_restarting == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -53,16 +53,13 @@ func (m mail) String() string {
 	return fact(m.Time.Local().Format("15:04:05.000"), m.Monitor, m.Event, m.Server, m.Code, "("+m.Reason+")")
 }
 
+// allClears can end the alarm of an earlier event.
+var allClears = []string{"replica_returned", "fault_cleared", "outage_ended"}
+
 // period is the time from the beginning of an event to that of the next.
 type period struct {
 	event
 	began time.Time
-	// rebooted is a server that has stopped without maintenance, and may therefore be reported as down.
-	rebooted string
-}
-
-func (p period) permits(m mail) bool {
-	return !p.quiet || m.Server == p.rebooted && (m.Event == "server_down" || m.Event == "replica_down")
 }
 
 func (l *life) now() *period { return &l.periods[len(l.periods)-1] }
@@ -92,7 +89,7 @@ func (l *life) requireQuiet() {
 			if m.Time.Before(p.began) {
 				continue
 			}
-			if !p.permits(m) {
+			if p.quiet && !slices.Contains(allClears, m.Event) {
 				needless = append(needless, p.name+": "+m.String())
 			}
 			break

@@ -51,7 +51,6 @@ func (l *life) halt(hosts ...host) (hooksSucceeded bool) {
 
 // reboot restarts one host, without maintenance. The primary must move if and only if it is on that host.
 func (l *life) reboot(h host) {
-	l.now().rebooted = h.server.Name()
 	require.True(l.t, l.halt(h), "the hook has failed")
 	if h.server == l.primary {
 		_, v := l.leader("another primary", func(v monitor.View) bool { return v.Primary != nil && v.Primary.Name != h.server.Name() })

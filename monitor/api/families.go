@@ -157,6 +157,8 @@ var serverFamilies = []family{
 		server: func(v *monitor.View, s *monitor.ServerView) []sample {
 			return yesNo(slices.Contains(s.State, topology.LabelRunning) && !problemsOf(*v, s).Has(replica.Stale))
 		}},
+	{name: "lockstep_server_restarting", help: "1 during a restart that the stop hook has announced.", kind: gauge,
+		server: func(_ *monitor.View, s *monitor.ServerView) []sample { return yesNo(s.Restarting) }},
 	{name: "lockstep_server_primary", help: "1 for the advertised primary, 0 for the others.", kind: gauge,
 		server: func(v *monitor.View, s *monitor.ServerView) []sample {
 			return yesNo(v.Primary != nil && v.Primary.Name == s.Name)

@@ -36,7 +36,7 @@ func (s *scene) expect(d time.Duration, want ...string) (events []Event) {
 		events = append(events, s.d.Next(copyOf(s.t, s.v), slices.Clone(s.ops))...)
 	}
 	alarms := []string{Outage, ServerDown, ServerUp, ReplicaDown, ReplicationStopped, ReplicationRuns, FaultRaised, FaultCleared,
-		"failover_done", "switchover_failed"}
+		OutageEnded, ReplicaReturned, "failover_done", "switchover_failed"}
 	events = slices.DeleteFunc(events, func(e Event) bool { return !slices.Contains(alarms, e.Name) })
 	require.Equal(s.t, append([]string{}, want...), short(events))
 	return events
@@ -75,7 +75,8 @@ func TestWorkOnAServerOnlyDelaysAlarms(t *testing.T) {
 			s.d = Deriver{} // the daemon has restarted meanwhile
 			s.expect(time.Minute)
 			end(s, "Down")
-			s.expect(afterWork+time.Second, "server_down s3", "replica_down s3")
+			s.expect(afterWork+time.Second, "server_down s3")
+			s.expect(absenceGrace, "replica_down s3")
 			end(s, "Replica", "Running")
 			s.expect(time.Second, "server_up s3")
 		})
@@ -135,19 +136,8 @@ func TestFailedRebuildIsAnAlarm(t *testing.T) {
 	s.state(3, "Rebuilding", "Down")
 	s.expect(time.Minute)
 	s.fault("rebuild_unfinished", "s3")
-	s.expect(time.Second, "server_down s3", "replica_down s3", "fault_raised s3 rebuild_unfinished")
-}
-
-// A hook with only_primary_monitor would otherwise miss the failure of a host with a replica and the primary monitor.
-func TestReplicaDownIsRepeatedAfterATakeover(t *testing.T) {
-	for wait, want := range map[time.Duration][]string{5 * time.Second: {"replica_down s3"}, time.Minute: nil} {
-		s := newScene(t)
-		s.v.Monitor.Primary = false
-		s.state(3, "Down")
-		s.expect(wait, "server_down s3", "replica_down s3")
-		s.v.Monitor.Primary = true
-		s.expect(time.Minute, want...)
-	}
+	s.expect(time.Second, "server_down s3", "fault_raised s3 rebuild_unfinished")
+	s.expect(absenceGrace, "replica_down s3")
 }
 
 func TestAlarmsOfASwitchover(t *testing.T) {
@@ -172,7 +162,8 @@ func TestAlarmsOfASwitchover(t *testing.T) {
 
 	s = begin()
 	s.state(3, "Down")
-	s.expect(time.Second, "server_down s3", "replica_down s3")
+	s.expect(time.Second, "server_down s3")
+	s.expect(absenceGrace, "replica_down s3")
 }
 
 func TestFailoverIsOneAlarm(t *testing.T) {
@@ -195,7 +186,8 @@ func TestFailoverIsOneAlarm(t *testing.T) {
 		mail := s.expect(time.Second, "failover_done s2 s1>s2 done")[0]
 		require.Equal(t, "s2 has replaced s1 as the primary. Writes stopped for 10s. Reason: s1 is dead. Warning: s3 is late.", mail.Reason)
 		s.state(1, "Down")
-		s.expect(time.Minute, after...)
+		s.expect(absenceGrace/2, after...)
+		s.expect(3*time.Minute, "replica_down s1")
 	}
 }
 
@@ -218,6 +210,8 @@ func TestOutage(t *testing.T) {
 		s.fault("too_few_servers", "")
 		s.expect(20 * time.Second)
 		require.Equal(t, "the cause", s.expect(time.Minute, "outage s1", "fault_raised too_few_servers")[0].Reason)
+		s.v.Primary = calm().Primary
+		s.expect(3*time.Minute, "outage_ended s1")
 	})
 	t.Run("no failover may start", func(t *testing.T) {
 		s := newScene(t)
@@ -231,7 +225,17 @@ func TestOutage(t *testing.T) {
 		s.expect(3*time.Second, "server_down s1")
 		s.v.Primary = calm().Primary
 		s.state(1, "Primary", "Running")
-		s.expect(time.Minute, "outage s1", "server_up s1")
+		require.Equal(t, "s1 took no writes, and has returned as the primary. The outage is over, and lasted at least 3s.",
+			s.expect(time.Minute, "outage s1", "server_up s1")[0].Reason)
+	})
+	t.Run("the daemon starts", func(t *testing.T) {
+		for allRebooted, want := range map[bool][]string{true: {"outage s1"}, false: nil} {
+			s := newScene(t)
+			s.d, s.v.Primary, s.v.Servers[0].ReadOnly = Deriver{}, nil, &allRebooted
+			s.expect(7 * time.Second)
+			s.v.Primary, s.v.Servers[0].ReadOnly = calm().Primary, new(false)
+			s.expect(time.Minute, want...)
+		}
 	})
 	t.Run("the monitor stands still", func(t *testing.T) {
 		s := newScene(t)
@@ -245,4 +249,49 @@ func TestOutage(t *testing.T) {
 		s.v.Primary, s.v.Standby = nil, &monitor.StandbyView{}
 		s.expect(time.Minute)
 	})
+}
+
+func TestRepairOnlyDelaysAlarms(t *testing.T) {
+	s := newScene(t)
+	stop := func() {
+		s.fault("errant", "s3")
+		s.expect(2 * time.Second)
+		s.state(3, "Running")
+		s.fault("not_joined", "s3")
+		s.v.Servers[2].Replication = []monitor.ReplicationView{{SQLError: "out-of-order sequence number"}}
+		s.expect(15 * time.Second)
+	}
+	stop()
+	s.v.Servers, s.v.Faults = calm().Servers, nil
+	s.expect(time.Minute)
+	stop()
+	s.expect(15*time.Second, "replication_stopped s3", "fault_raised s3 not_joined")
+}
+
+func TestStoppedThreadIsOneFault(t *testing.T) {
+	s := newScene(t)
+	s.state(3, "Running")
+	s.fault("not_replicating", "s3")
+	s.expect(5*time.Second, "replication_stopped s3")
+	s.v.Faults = append(s.v.Faults, monitor.FaultView{Code: "not_joined", Server: "s3"})
+	s.expect(3*time.Minute, "fault_raised s3 not_joined")
+	s.state(3, "Down")
+	s.v.Faults = nil
+	s.expect(5*time.Second, "server_down s3")
+	s.state(3, "Replica", "Running")
+	s.expect(3*time.Minute, "server_up s3", "replication_runs s3", "fault_cleared s3 not_joined")
+}
+
+func TestOnlyTheLastSwitchoverOfAStopHookIsAnAlarm(t *testing.T) {
+	for last, want := range map[string][]string{operation.Done: nil, operation.Undone: {"switchover_failed s2 s1>s2 undone"}} {
+		s := newScene(t)
+		s.v.Servers[0].Restarting = true
+		for _, outcome := range []string{operation.Undone, last} {
+			now := s.v.TakenAt
+			s.ops = slices.Insert(s.ops, 0, operation.Record{ID: now.String(), Kind: operation.Switchover, From: "s1", To: "s2",
+				Outcome: outcome, StartedAt: now, EndedAt: &now})
+			s.expect(5 * time.Second)
+		}
+		s.expect(time.Minute, want...)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -29,11 +30,16 @@ type Deriver struct {
 	excusedUntil time.Time
 	outage       outageAlarm
 	servers      map[string]*serverAlarms
+	// leader is the other monitor that has had the majority since leaderSince; "" for none.
+	leader      string
+	leaderSince time.Time
 	// faults have been raised and not cleared.
 	faults []monitor.FaultView
-	ops    map[string]string // outcome by id
-	seq    int
-	run    string
+	// faultSince is when each fault of the last view appeared.
+	faultSince map[report.Subject]time.Time
+	ops        map[string]string // outcome by id
+	seq        int
+	run        string
 }
 
 // Next returns what has happened since the view before. Views before the first tick
@@ -55,6 +61,7 @@ func (d *Deriver) Next(v monitor.View, ops []operation.Record) []Event {
 	if v.Tick > 0 { // the view of a monitor that stops says nothing of servers
 		b.outage()
 		b.noteExcuses()
+		b.noteLeader()
 		b.servers()
 		b.automatic()
 		b.faults()
@@ -181,8 +188,13 @@ func (b *batch) operations(beginnings bool) {
 			b.d.ops[r.ID] = operation.Running
 			tell("_started", r.Reason)
 		case !beginnings && before == operation.Running && r.Outcome != operation.Running:
+			retried, mayRetry := b.retriedByStopHook(r)
+			if mayRetry {
+				continue
+			}
 			b.d.ops[r.ID] = r.Outcome
 			switch {
+			case retried: // the last attempt tells the outcome
 			case r.Outcome == operation.Done:
 				tell("_done", story(r))
 			case r.Kind == operation.Rejoin && r.Outcome == operation.Cancelled: // it has given way to healing, whose events follow
@@ -218,6 +230,7 @@ func (b *batch) servers() {
 			}
 		}
 		b.reachability(s, tell)
+		b.absence(s, tell)
 		lag := ""
 		if s.LagMS != nil {
 			lag = fmt.Sprintf("%v behind", time.Duration(*s.LagMS)*time.Millisecond)

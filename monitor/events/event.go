@@ -20,12 +20,14 @@ const (
 	PrimaryFailed      = "primary_failed"    // the primary takes no writes, and that counts towards a failover
 	PrimaryRecovered   = "primary_recovered" // it takes writes again, or another one does
 	Outage             = "outage"            // there is no working primary, and no switchover or failover has ended that in time
+	OutageEnded        = "outage_ended"      // there is a working primary again
 	MajorityGained     = "majority_gained"
 	MajorityLost       = "majority_lost"
 	MonitorSettled     = "monitor_settled" // the primary monitor may operate
 	ServerUp           = "server_up"
 	ServerDown         = "server_down"
-	ReplicaDown        = "replica_down" // ServerDown of any server but the primary
+	ReplicaDown        = "replica_down"     // any server but the current primary has stayed down beyond its grace
+	ReplicaReturned    = "replica_returned" // that server runs again
 	ReplicaLagging     = "replica_lagging"
 	ReplicaCaughtUp    = "replica_caught_up"
 	ReplicationStopped = "replication_stopped"
@@ -47,7 +49,7 @@ func Names() []string {
 	out := []string{PrimaryFound, PrimaryChanged, PrimaryLost, PrimaryFailed, PrimaryRecovered, MajorityGained, MajorityLost,
 		MonitorSettled, ServerUp, ServerDown, ReplicaLagging, ReplicaCaughtUp, ReplicationStopped, ReplicationRuns, MaintenanceSet,
 		MaintenanceCleared, DrainSet, DrainCleared, FaultRaised, FaultCleared, Paused, Resumed, FailoverBlocked, FailoverUnblocked,
-		Outage, ReplicaDown}
+		Outage, OutageEnded, ReplicaDown, ReplicaReturned}
 	for _, kind := range []string{"failover", "switchover", "rejoin", "reset_replication", "rebuild", "flashback", "relocate", "restart"} {
 		out = append(out, kind+"_started", kind+"_done", kind+"_failed")
 	}

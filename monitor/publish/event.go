@@ -40,12 +40,14 @@ const (
 	PrimaryFailed      = events.PrimaryFailed
 	PrimaryRecovered   = events.PrimaryRecovered
 	Outage             = events.Outage
+	OutageEnded        = events.OutageEnded
 	MajorityGained     = events.MajorityGained
 	MajorityLost       = events.MajorityLost
 	MonitorSettled     = events.MonitorSettled
 	ServerUp           = events.ServerUp
 	ServerDown         = events.ServerDown
 	ReplicaDown        = events.ReplicaDown
+	ReplicaReturned    = events.ReplicaReturned
 	ReplicaLagging     = events.ReplicaLagging
 	ReplicaCaughtUp    = events.ReplicaCaughtUp
 	ReplicationStopped = events.ReplicationStopped

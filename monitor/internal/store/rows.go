@@ -26,6 +26,7 @@ type Rows struct {
 	Overrides OverrideRows
 	Rolling   RollingRow
 	ByHand    ByHandRow
+	Restarts  RestartRows
 
 	Move   Row[Move]
 	Intent IntentRow
@@ -78,6 +79,7 @@ func (r *Rows) register(st *Store) {
 	r.Overrides.register(st, statetable.OverridePrefix, premise|routine, r.Overrides.apply)
 	r.Rolling.register(st, "rolling", routine, nil)
 	r.ByHand.register(st, "by hand", earliest|routine, r.ByHand.apply)
+	r.Restarts.register(st)
 
 	r.Move.register(st, statetable.MoveName, work|progress|urgent, into(&s.Move))
 	r.Intent.register(st, statetable.IntentName, work|progress|urgent, r.Intent.apply)

@@ -1,0 +1,96 @@
+package events
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
+)
+
+// restart takes s3 down for a time, and lets it run for a moment.
+func (s *scene) restart(d time.Duration, want ...string) {
+	s.t.Helper()
+	s.state(3, "Down")
+	s.expect(d, append([]string{"server_down s3"}, want...)...)
+	s.state(3, "Replica", "Running")
+	s.expect(5*time.Second, "server_up s3")
+}
+
+func TestAbsenceAndReturnAreReportedOnce(t *testing.T) {
+	s := newScene(t)
+	s.restart(50 * time.Second)
+	s.expect(3 * time.Minute)
+	s.state(3, "Down")
+	s.v.Readiness = readiness.Blocked(readiness.Blocker{Text: "too few votes"})
+	s.expect(time.Minute, "server_down s3")
+	require.Contains(t, s.expect(3*time.Minute, "replica_down s3")[0].Reason, "not ready for an automatic failover: too few votes.")
+	s.state(3, "Replica", "Running")
+	s.v.Readiness = readiness.Verdict{Ready: true, State: readiness.Ready}
+	mail := s.expect(3*time.Minute, "server_up s3", "replica_returned s3")[1]
+	require.Equal(t, "s3 is running again. An automatic failover is possible.", mail.Reason)
+}
+
+func TestCrashLoopIsOneAbsence(t *testing.T) {
+	s := newScene(t)
+	s.restart(40 * time.Second)
+	s.restart(40*time.Second, "replica_down s3")
+	s.restart(2 * time.Minute)
+	s.expect(3*time.Minute, "replica_returned s3")
+}
+
+func TestAnnouncedRestart(t *testing.T) {
+	begin := func(t *testing.T) *scene {
+		s := newScene(t)
+		s.v.Servers[2].Restarting = true
+		s.restart(5 * time.Minute)
+		return s
+	}
+	t.Run("starts twice", func(t *testing.T) {
+		s := begin(t)
+		s.fault("state_not_kept", "")
+		s.restart(10 * time.Second)
+		s.v.Faults, s.v.Servers[2].Restarting = nil, false
+		s.expect(3 * time.Minute)
+	})
+	t.Run("is announced again and again", func(t *testing.T) { begin(t).restart(5*time.Minute, "replica_down s3") })
+	t.Run("leaves it stopped", func(t *testing.T) {
+		s := begin(t)
+		s.state(3, "Running")
+		s.fault("not_replicating", "s3")
+		s.expect(2 * time.Minute)
+		s.v.Servers[2].Restarting = false
+		s.expect(time.Second, "replication_stopped s3", "fault_raised s3 not_replicating")
+	})
+	t.Run("excuses no outage", func(t *testing.T) {
+		s := newScene(t)
+		s.v.Primary, s.v.Servers[0].Restarting = nil, true
+		s.state(1, "Down")
+		s.expect(21*time.Second, "server_down s1", "outage s1")
+	})
+}
+
+// A hook with only_primary_monitor would otherwise miss an absence that no primary monitor has reported.
+func TestReplicaDownIsRepeatedAfterATakeover(t *testing.T) {
+	other := []monitor.PeerView{{Name: "m2", Primary: true}}
+	for _, tc := range []struct {
+		monitors []monitor.PeerView
+		wait     time.Duration
+		want     []string
+	}{
+		{other, absenceGrace + 5*time.Second, []string{"replica_down s3"}},
+		{other, 3 * time.Minute, nil},
+		{nil, 3 * time.Minute, []string{"replica_down s3"}},
+	} {
+		s := newScene(t)
+		s.v.Monitor.Primary, s.v.Monitors = false, tc.monitors
+		s.state(3, "Down")
+		s.expect(tc.wait, "server_down s3", "replica_down s3")
+		s.v.Monitor.Primary = true
+		s.expect(3*time.Minute, tc.want...)
+		s.state(3, "Replica", "Running")
+		s.expect(3*time.Minute, "server_up s3", "replica_returned s3")
+	}
+}

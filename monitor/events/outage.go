@@ -1,0 +1,92 @@
+package events
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+// outageAlarm is what is remembered of a time without a working primary.
+type outageAlarm struct {
+	since time.Time
+	// failed are the servers that have had an outage if they turn out to be the primary.
+	failed []string
+	raised bool
+}
+
+// outage raises its event if neither a switchover, a failover nor a change of the primary monitor explains the lack of a primary.
+func (b *batch) outage() {
+	v, o := &b.v, &b.d.outage
+	switch lacks := v.Primary == nil && v.Standby == nil || v.Operations.Failed || isDown(v, b.d.primary); {
+	case !lacks:
+		b.endOutage()
+		*o = outageAlarm{}
+	case v.Primary == nil && v.Health == monitor.HealthWarning: // a switchover that goes to plan
+	default:
+		o.since = cmp.Or(o.since, b.now)
+		for _, s := range v.Servers {
+			if b.mayBeFailedPrimary(s) && !slices.Contains(o.failed, s.Name) {
+				o.failed = append(o.failed, s.Name)
+			}
+		}
+		if !o.raised && b.now.Sub(o.since) >= patience(v) {
+			o.raised = true
+			b.add(Outage, func(e *Event) { e.Server, e.Reason = b.formerPrimary, outageText(v) })
+		}
+	}
+}
+
+// mayBeFailedPrimary reports whether a server is the primary and is down. After a reboot of all hosts, no monitor has seen
+// that. The first to gain the majority then finds a read-only server without a source, which no operation is promoting.
+func (b *batch) mayBeFailedPrimary(s monitor.ServerView) bool {
+	if b.d.primary != "" {
+		return s.Name == b.d.primary && isDown(&b.v, s.Name)
+	}
+	return b.v.Monitor.Primary && s.ReadOnly != nil && *s.ReadOnly && s.Source == "" &&
+		!slices.ContainsFunc(b.ops, func(r operation.Record) bool { return r.To == s.Name })
+}
+
+// endOutage reports the end of a reported outage, or else a short outage of which no failover tells.
+func (b *batch) endOutage() {
+	o, primary := &b.d.outage, b.v.Primary
+	tell := func(name, happened string) {
+		lasted := human.Duration(b.now.Sub(o.since).Truncate(100 * time.Millisecond))
+		b.add(name, func(e *Event) {
+			e.Server, e.Reason = primary.Name, primary.Name+happened+" The outage is over, and lasted at least "+lasted+"."
+		})
+	}
+	switch {
+	case o.raised && primary == nil:
+		b.reason(OutageEnded, "The cluster is a standby, and needs no primary.")
+	case o.raised:
+		tell(OutageEnded, " is the primary.")
+	case primary != nil && slices.Contains(o.failed, primary.Name):
+		tell(Outage, " took no writes, and has returned as the primary.")
+	}
+}
+
+func outageText(v *monitor.View) string {
+	if v.Outage != nil {
+		return v.Outage.Text
+	}
+	return v.Reason
+}
+
+// patience is how long an outage may last before it is an alarm of its own. There is nothing to wait for if a
+// switchover is critical, or if no failover may start.
+func patience(v *monitor.View) time.Duration {
+	t, o := v.Monitor.Timing, &v.Operations
+	if v.Drain != nil || o.Failed && o.Running == nil && (o.Paused != "" || o.Blocked != "" || v.Holder == monitor.HolderCannotFailOver) {
+		return time.Duration(t.IntervalMS) * time.Millisecond
+	}
+	return takeoverTime(t)
+}
+
+// takeoverTime is how long another monitor needs to take over and replace a silent primary.
+func takeoverTime(t monitor.TimingView) time.Duration {
+	return time.Duration(max(t.FailoverWorstMS, t.SilentAfterMS)+t.SettleMS)*time.Millisecond + afterWork
+}
