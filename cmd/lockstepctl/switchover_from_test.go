@@ -120,6 +120,39 @@ func TestSwitchoverFromEndsABackup(t *testing.T) {
 	}
 }
 
+func TestSwitchoverFromEndsABatchJob(t *testing.T) {
+	suite.Extended(t)
+	for name, version := range map[string]string{"MariaDB": "", "MySQL": testdb.MySQL} {
+		t.Run(name, func(t *testing.T) {
+			c := newRolled(t, version)
+			command := func(args ...string) result { return ctl(t, append(args, "--server", c.url)...) }
+			c.Primary().MustExec(t, "CREATE USER job IDENTIFIED BY 'Job-pw'", "CREATE DATABASE night", "GRANT ALL ON night.* TO job",
+				"CREATE TABLE night.t (id INT PRIMARY KEY, v INT)", "INSERT INTO night.t VALUES (1,0),(2,0)",
+				"CREATE TABLE night.m (v INT) ENGINE=MyISAM")
+			require.Equal(t, exitOK, command("wait", "healthy").code)
+			job, holder := sessionAs(t, c.Primary(), "job", "Job-pw"), sessionAs(t, c.Primary(), "job", "Job-pw")
+			_, err := holder.ExecContext(t.Context(), "LOCK TABLES night.m WRITE")
+			require.NoError(t, err)
+			ended := make(chan error, 1)
+			go func() {
+				_, err := job.ExecContext(t.Context(), "UPDATE night.t SET v=1+SLEEP(600)")
+				ended <- err
+			}()
+			require.Equal(t, exitOK, command("switchover", "--from", "s1", "--dry-run").code)
+			require.Contains(t, command("switchover", "--from", "s1", "--wait-timeout", "40s").stdout, "night.m is in use")
+			require.Empty(t, ended)
+
+			_, err = holder.ExecContext(t.Context(), "UNLOCK TABLES")
+			require.NoError(t, err)
+			r := command("switchover", "s2", "--from", "s1")
+			require.Equal(t, exitOK, r.code, r.stdout+r.stderr)
+			require.Error(t, <-ended)
+			require.Equal(t, exitOK, command("wait", "healthy").code)
+			c.requireWhole(t, "s2")
+		})
+	}
+}
+
 // sessionAs opens one connection, which is not replaced if it is killed.
 func sessionAs(t *testing.T, s *testdb.Server, user, password string) *sql.Conn {
 	t.Helper()

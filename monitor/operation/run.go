@@ -47,6 +47,8 @@ type Run struct {
 	drain presence.Phase
 	// heldFor is how long the drain has held new clients.
 	heldFor time.Duration
+	// killedWrites is true once long writes have been killed on a primary that is about to stop.
+	killedWrites bool
 
 	// outbox has the statements of the steps. Those of a rollback come after it is closed.
 	outbox *allowance.Outbox
@@ -217,6 +219,9 @@ func (r *Run) state() string {
 		return r.flashback.state(r.Plan.To)
 	}
 	var parts []string
+	if r.killedWrites {
+		parts = append(parts, "kill long writes on "+r.Plan.From)
+	}
 	for _, st := range r.main.steps[:r.main.next] {
 		switch st.action.(type) {
 		case wait, drain, readiness, openWork, interruptedWork, nonePrepared: // they change nothing

@@ -54,8 +54,9 @@ type attempt struct {
 	failures int
 	// rounds counts how often a kill step has killed.
 	rounds int
-	// doomed are the connections to kill with the next statement.
-	doomed []clientSession
+	// doomed are the connections to kill with the next statement. doomedAt is when a waiting step last looked for some.
+	doomed   []clientSession
+	doomedAt time.Duration
 	// round and pursuit are how far a readiness step has got.
 	round    round
 	pursuit  pursuit

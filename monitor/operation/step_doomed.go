@@ -17,8 +17,11 @@ import (
 // No connection is killed that is seen to commit. If one begins its commit just before the KILL, MariaDB can confirm its group
 // unacknowledged. Nothing is therefore killed unless the replicas are acknowledging, and the target applies the whole binary log.
 
-// doomedAfter is how long new work may hold up such a switchover. Other clients would lose about as much time in a failover.
+// doomedAfter is how long new work may hold up such a switchover. During the drain, all other clients wait for it.
 const doomedAfter = 3 * time.Second
+
+// rollbackLimit is how long it waits for killed writes at least. With the other steps, that fits the 45 s of the systemd unit.
+const rollbackLimit = 25 * time.Second
 
 // readOnlyAttempts bounds how often it tries to stop writes. The other clients wait meanwhile.
 const readOnlyAttempts = 3
@@ -36,23 +39,24 @@ func doomedSessions(x *execution, primary *topology.Server, which workload.Doome
 	return list, err
 }
 
-// killLongWrites is one look of a readiness step that has found a long write. The step goes on waiting, for the rollback.
-func killLongWrites(x *execution, primary *topology.Server, longest workload.Client) result {
-	killer, why := &x.run.sessions, longWrite(primary.Name, longest)
-	if x.late {
-		return waitFor(also(why, x.lane.attempt.problem))
+// killWrites kills the writes of a certain age for a step that waits because of them. The step goes on waiting, for their rollback.
+func killWrites(x *execution, primary *topology.Server, age time.Duration, why string) result {
+	a, killer := &x.lane.attempt, &x.run.sessions
+	if x.s.Now() < a.doomedAt+lookPause {
+		return waitFor(also(why, a.problem))
 	}
-	found, err := doomedSessions(x, primary, workload.Doomed{Age: doomedAfter})
-	if x.lane.attempt.problem = ""; err != nil {
-		x.lane.attempt.problem = "it is not killed: " + err.Error()
+	found, err := doomedSessions(x, primary, workload.Doomed{Age: age})
+	if a.problem = ""; err != nil {
+		a.problem = "nothing is killed: " + err.Error()
 	}
 	if len(found) > 0 {
+		x.run.killedWrites = true
 		if killer.kill(x.ctx, x.s, primary.Name, dialect.Of(*primary), found); killer.lost != nil {
 			return abandon(killer.lost)
 		}
 	}
-	x.lane.attempt.retryAt = x.s.Now() + lookPause
-	return waitFor(also(why, x.lane.attempt.problem))
+	a.doomedAt = x.s.Now()
+	return waitFor(also(why, a.problem))
 }
 
 // forceReadOnly is the kind of step that sets the primary read-only, and kills the connections that prevent it. Both go in one round

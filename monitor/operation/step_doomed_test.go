@@ -19,11 +19,11 @@ var stopHook = Request{Kind: Switchover, From: "s1"}
 func besideBatch(t *testing.T) *fake {
 	t.Helper()
 	f := newFake(t, server(1), replica(2, 1))
-	f.running = longUpdate
+	f.running = [][]string{{"9", "app", "h", "Updating", "60000", "UPDATE t SET v=1"}}
 	f.rule(rule{sql: "SHOW OPEN TABLES", answer: Answer{Known: true}})
 	f.rule(rule{sql: "LOCK WAIT", answer: Answer{Known: true}})
 	f.rule(rule{sql: "AND TIME>=1", answer: Answer{Known: true, Tables: slices.Concat(
-		text([]string{"ID", "USER", "HOST", "STATE", "ms", "head"}, longUpdate[0]), text([]string{"ID"}, []string{"9"}))}})
+		text([]string{"ID", "USER", "HOST", "STATE", "ms", "head"}, f.running[0]), text([]string{"ID"}, []string{"9"}))}})
 	return f
 }
 
@@ -33,7 +33,7 @@ func TestStopHookAwaitsARollbackWhileClientsWrite(t *testing.T) {
 	plan, err := planned(f.look(), policy(), stopHook)
 	require.NoError(t, err)
 	run := Start("op-1", plan, policy(), stopHook, f)
-	f.drive(run, func() bool { return f.at > start+DefaultSwitchoverTimeout/2 })
+	f.drive(run, func() bool { return f.at > start+2*DefaultSwitchoverTimeout })
 	require.Contains(t, f.log, "s1: KILL SOFT CONNECTION 9")
 	require.True(t, f.server("s1").Writable())
 
@@ -74,7 +74,8 @@ func TestStopHookFreesTheRemainingAcknowledger(t *testing.T) {
 		f := newFake(t, server(1, strong), replica(2, 1, acknowledges), replica(3, 1, acknowledges))
 		f.sessions["s3"] = []uint64{7}
 		f.rule(rule{server: "s3", sql: "CHANGE MASTER", answer: Answer{Err: context.DeadlineExceeded}})
-		f.rule(rule{sql: "rpl_semi_sync_master_enabled=1", effect: true, answer: Answer{Known: true}, before: func() { strong(f.server("s2")) }})
+		f.rule(rule{sql: "rpl_semi_sync_master_enabled=1", effect: true, answer: Answer{Known: true},
+			before: func() { strong(f.server("s2")) }})
 		f.drive(f.start(policy(), Request{Kind: Switchover, From: from}), nil)
 		require.Equal(t, left, f.sessions["s3"], from)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 )
 
 // Drain is how far ports, proxies and routers have followed the announcement of a switchover.
@@ -56,7 +57,11 @@ func (d drain) poll(x *execution) result {
 	case progress == nil || progress.Announced != d.phase:
 		return waitFor("it could not be announced")
 	case len(progress.Awaited) > 0:
-		return waitFor("no confirmation has come from " + strings.Join(progress.Awaited, ", "))
+		why := "no confirmation has come from " + strings.Join(progress.Awaited, ", ")
+		if x.run.killedWrites { // a long write is now most likely the retry of a killed job
+			return killWrites(x, new(x.server()), workload.Long, why)
+		}
+		return waitFor(why)
 	}
 	return done("")
 }

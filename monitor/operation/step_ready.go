@@ -50,6 +50,9 @@ func (r readiness) poll(x *execution) result {
 	if r.pursuit != nil {
 		return r.pursue(x, res)
 	}
+	if res.status == waiting && x.run.killedWrites && x.s.Now()-x.lane.attempt.began < rollbackLimit {
+		res.status = busy
+	}
 	return res
 }
 
@@ -64,8 +67,8 @@ func (r readiness) pollRound(x *execution) result {
 		c, found := workload.LongWrite(clients)
 		switch at.round.longWrite = found; {
 		case !found:
-		case r.kills && c.Running >= doomedAfter:
-			return killLongWrites(x, &primary, c)
+		case r.kills && c.Running > doomedAfter:
+			return killWrites(x, &primary, doomedAfter, longWrite(r.from, c))
 		case r.kills && x.s.Now()-at.began >= doomedAfter: // jobs that overlap never leave a quiet moment
 		default:
 			return waitFor(longWrite(r.from, c))

@@ -45,32 +45,40 @@ type Doomed struct {
 // Find lists those connections of a server, which ask queries. The error says why none may be killed now.
 func (d Doomed) Find(s *topology.Server, ask func(sql string) Reply) ([]Client, error) {
 	killable := dialect.Of(*s).ClientSessions(d.Except)
-	list := RunningStatement(s.Flavor) + ";" + killable + " AND TIME>=1"
-	if found, err := d.choose(ask(list), nil); len(found) == 0 {
+	list := fmt.Sprintf("%s;%s AND TIME>=%.0f", RunningStatement(s.Flavor), killable, (Long + rounding(s.Flavor)).Seconds())
+	if found, err := d.choose(s.Flavor, ask(list), nil); len(found) == 0 {
 		return nil, err
 	}
 	if err := onlyTransactional(ask); err != nil {
 		return nil, err
 	}
 	waiters := Clients(ask(rowLockWaiters).Tables)
-	return d.choose(ask(list), waiters) // asked last, so that a statement has little time to reach its commit
+	return d.choose(s.Flavor, ask(list), waiters) // asked last, so that a statement has little time to reach its commit
+}
+
+// rounding is by how much a server can overstate an age. MySQL subtracts whole seconds, so a new statement can look a second old.
+func rounding(f topology.Flavor) time.Duration {
+	if f == topology.MySQL {
+		return time.Second
+	}
+	return 0
 }
 
 // choose takes the statements that are at work. Those that wait for a lock may be short ones behind them, so their turn comes only
 // when the others have gone. The youngest come first: killing an older one could let them commit just as their own KILL arrives.
-func (d Doomed) choose(lists Reply, rowWaiters []Client) ([]Client, error) {
+func (d Doomed) choose(f topology.Flavor, lists Reply, rowWaiters []Client) ([]Client, error) {
 	if len(lists.Tables) < 2 {
 		return nil, lists.Err
 	}
 	running, killable, phases := Clients(lists.Tables[:1]), Clients(lists.Tables[1:]), phasesIn(&lists.Tables[0])
-	if commit, _ := Longest(running, Unconfirmed); commit.Running >= Long {
+	if commit, _ := Longest(running, Unconfirmed); commit.Running >= Long+rounding(f) {
 		return nil, errStalled
 	}
 	var working, waiting []Client
 	blocked := idsOf(rowWaiters)
 	for _, c := range running {
 		switch {
-		case c.Running < d.Age, !d.Unknown && !slices.Contains(writes, c.Kind):
+		case c.Running < d.Age+rounding(f), !d.Unknown && !slices.Contains(writes, c.Kind):
 		case blocked[c.ID] || phases[c.ID].awaitsLock:
 			waiting = append(waiting, c)
 		default:

@@ -29,6 +29,7 @@ func TestDoomed(t *testing.T) {
 	const behindTable, behindRow = "2,Waiting for table metadata lock,5000,INSERT t", "3,Updating,2000,UPDATE t"
 	for name, tc := range map[string]struct {
 		running []string
+		flavor  topology.Flavor
 		unknown bool
 		engines Reply
 		want    []uint64
@@ -36,6 +37,7 @@ func TestDoomed(t *testing.T) {
 	}{
 		"a long write only":      {running: []string{batch, read}, want: []uint64{1}},
 		"a short write":          {running: []string{"1,Updating,500,UPDATE t"}},
+		"MySQL's next second":    {running: []string{"1,updating,1000,UPDATE t"}, flavor: topology.MySQL},
 		"writes behind it":       {running: []string{batch, behindTable, behindRow}, want: []uint64{1}},
 		"behind a rollback":      {running: []string{"9,Rollback,9000,UPDATE t", behindRow}, unknown: true},
 		"behind an idle session": {running: []string{behindTable, behindRow}, want: []uint64{3, 2}},
@@ -47,7 +49,7 @@ func TestDoomed(t *testing.T) {
 		"unknown engines":  {running: []string{batch}, engines: Reply{Err: errors.New("timeout")}, refusal: "timeout"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			found, err := Doomed{Age: Long, Unknown: tc.unknown}.Find(&topology.Server{}, func(sql string) Reply {
+			found, err := Doomed{Age: Long, Unknown: tc.unknown}.Find(&topology.Server{Flavor: tc.flavor}, func(sql string) Reply {
 				switch {
 				case sql == tablesInUse:
 					return Reply{Tables: []sqlrows.Table{csvTable("Database,Table", "db,t")}}
