@@ -100,7 +100,8 @@ func TestDerive(t *testing.T) {
 		v.Operations.Failed, v.Operations.Blocked = false, "for 1h"
 		v.Primary = &monitor.Endpoint{Name: "s2", Address: "10.0.0.2:3306"}
 		state(1, "Primary", "Running")
-	}, "primary_changed s2 s1>s2", "failover_done s2 s1>s2 done", "outage_ended s2", "replica_down s1", "primary_recovered", "failover_blocked")
+	}, "primary_changed s2 s1>s2", "failover_done s2 s1>s2 done", "outage_ended s2", "replica_down s1",
+		"primary_recovered", "failover_blocked")
 	step("comes back", func() {
 		state(0, "Running")
 		v.Faults = []monitor.FaultView{{Code: "not_joined", Server: "s1", Text: "errant"}, {Code: "not_joined", Server: "s1", Text: "another"}}

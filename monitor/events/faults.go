@@ -42,7 +42,7 @@ func (b *batch) faults() {
 		case isDown(&b.v, f.Server), isRestarting(&b.v, f.Server): // the fault may only be out of sight
 			raised = append(raised, f)
 		default:
-			tell(FaultCleared, f, f.Text)
+			tell(FaultCleared, f, "This fault has ended: "+f.Text)
 		}
 	}
 	b.d.faults, b.d.faultSince = raised, since
@@ -53,7 +53,8 @@ func (b *batch) mayPass(f monitor.FaultView) bool {
 	if b.d.outage.raised || slices.Contains(neverPlanned, f.Code) {
 		return false
 	}
-	return f.Code == topology.CodeNotReplicating || slices.ContainsFunc(b.v.Servers, func(s monitor.ServerView) bool { return s.Restarting })
+	restarting := slices.ContainsFunc(b.v.Servers, func(s monitor.ServerView) bool { return s.Restarting })
+	return restarting || f.Code == topology.CodeNotReplicating
 }
 
 // restatesNotJoined reports whether a fault says only that threads are stopped, while another says why they stay so.
