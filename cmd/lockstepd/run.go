@@ -23,6 +23,9 @@ const (
 	exitConfig = 3 // the configuration has errors
 )
 
+// fatalPrefix begins the message with which the program exits.
+const fatalPrefix = "lockstepd: "
+
 // errConfig marks errors of the configuration.
 var errConfig = errors.New("configuration")
 
@@ -30,7 +33,7 @@ var errConfig = errors.New("configuration")
 var errUsage = errors.New("usage")
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	log := logsink.NewWriter(stderr)
+	log := logsink.NewWriter(withPriorities(stderr, os.Getenv("JOURNAL_STREAM")))
 	defer log.Flush()
 	root := newRoot(stdout, log)
 	root.SetArgs(args)
@@ -45,7 +48,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintf(log, "lockstepd: %s\n", redact.Arguments(err.Error(), args))
+	fmt.Fprintf(log, fatalPrefix+"%s\n", redact.Arguments(err.Error(), args))
 	switch {
 	case errors.Is(err, errConfig):
 		return exitConfig
