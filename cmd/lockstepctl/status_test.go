@@ -135,7 +135,9 @@ func TestSeveralDaemons(t *testing.T) {
 	require.Zero(t, declined.Load(), "it goes to the primary monitor at once")
 	r = ctl(t, "call", "pause", "--server", decline+", "+nobody)
 	require.Equal(t, exitRefused, r.code)
-	require.Equal(t, "lockstepctl: none of the 2 lockstepd instances accepted the command: this is not the primary monitor\n", r.stderr)
+	require.Equal(t, "lockstepctl: none of the 2 lockstepd instances accepted the command: this is not the primary monitor. "+
+		"Make sure that --server lists every lockstepd, and that each answers there (docs/reference/commands.md#choosing-the-daemon)\n",
+		r.stderr)
 	require.Equal(t, exitUsage, ctl(t, "primary", "--server", take+",").code)
 }
 

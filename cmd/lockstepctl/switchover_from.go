@@ -26,6 +26,9 @@ func (a *app) switchFrom(ctx context.Context, c *apiclient.Client, command monit
 		Server: command.From, Limit: f.limit, View: rollingCluster{a, c, cluster}.View, Switchover: run.switchover,
 		Report: func(line string) { _, _ = fmt.Fprintln(a.stderr, clean(line)) },
 	}
+	if f.dryRun {
+		run.checkReach(ctx)
+	}
 	deadline := time.Now().Add(f.limit)
 	needless, err := vacating.Run(ctx)
 	switch {
@@ -78,6 +81,15 @@ func (s *stoppingServer) switchover(ctx context.Context, limit time.Duration) er
 		return cmderr.Mark(rolling.ErrFailed, err.Error())
 	}
 	return err
+}
+
+// checkReach warns of a stop hook that works only as long as certain monitors do not lead.
+func (s *stoppingServer) checkReach(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, s.a.timeout)
+	defer cancel()
+	if warning := s.c.OutOfReach(ctx, s.cluster); warning != "" {
+		_, _ = fmt.Fprintln(s.a.stderr, "lockstepctl: warning:", clean(warning))
+	}
 }
 
 // checkAccess lets a dry run on a replica's host show whether the primary monitor would take the command.

@@ -33,6 +33,10 @@ type Client struct {
 	only *config.File
 	// others are the lockstepd of other sites, which are asked too: see daemons.go.
 	others []*Client
+	// listedIn is the flag, variable or file in which the user changes the list of daemons.
+	listedIn string
+	// fromFile is true if lockstepctl.toml has given the address.
+	fromFile bool
 	// leads are, by cluster, those whose monitor is the primary one, as far as was seen.
 	leads map[string]*Client
 }
@@ -68,7 +72,7 @@ func newDaemon(server string, with Access) (*Client, error) {
 	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return nil, cmderr.Usagef("server %q is not a URL like %s", server, DefaultServer)
 	}
-	c := &Client{base: text}
+	c := &Client{base: text, listedIn: serverFlag}
 	if c.token, err = with.token(); err != nil {
 		return nil, err
 	}
@@ -242,7 +246,10 @@ func (c *Client) refused(resp *http.Response, body []byte) error {
 
 // unreachable says why there is no answer.
 func (c *Client) unreachable(err error) error {
-	const hint = "is it running? give --server or " + ServerEnv
+	hint := "is it running? give --server or " + ServerEnv
+	if c.fromFile {
+		hint = "is it running? the daemons are listed in " + c.listedIn
+	}
 	var netErr net.Error
 	var urlErr *url.Error
 	var text string

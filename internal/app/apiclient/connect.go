@@ -18,11 +18,14 @@ const (
 	ServerEnv = "LOCKSTEP_SERVER"
 	// DefaultServer is asked if nothing names a daemon.
 	DefaultServer = "http://127.0.0.1:8990"
+
+	serverFlag = "--server"
 )
 
 // Connect returns a client of the daemons that --server, the environment, --config or lockstepctl.toml names.
 // With --config, the client sees only the clusters of that file. Nothing is sent yet.
 func Connect(servers, configPath string, with Access, f clientfile.File) (*Client, error) {
+	listedIn := placeOfList(servers, f)
 	servers = cmp.Or(servers, os.Getenv(ServerEnv))
 	var only *config.File
 	if configPath != "" {
@@ -39,9 +42,20 @@ func Connect(servers, configPath string, with Access, f clientfile.File) (*Clien
 		return nil, err
 	}
 	for _, d := range c.daemons() {
-		d.only = only
+		d.only, d.listedIn, d.fromFile = only, listedIn, servers == "" && len(f.Servers) > 0
 	}
 	return c, nil
+}
+
+// placeOfList names what lists the daemons. If nothing does, it names the file that should.
+func placeOfList(flag string, f clientfile.File) string {
+	switch {
+	case flag != "":
+		return serverFlag
+	case os.Getenv(ServerEnv) != "":
+		return ServerEnv
+	}
+	return cmp.Or(f.Path, clientfile.System)
 }
 
 // clientOf sends the credentials of lockstepctl.toml only to the daemons that it lists.

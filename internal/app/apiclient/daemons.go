@@ -101,16 +101,16 @@ func (c *Client) Clusters(ctx context.Context) ([]monitor.View, error) {
 
 // Cluster returns the view of one cluster.
 func (c *Client) Cluster(ctx context.Context, name string) (monitor.View, error) {
-	views, err := ask(c, func(d *Client) (monitor.View, error) { return d.cluster(ctx, name) })
+	views, err := c.views(ctx, name)
 	if err != nil {
 		return monitor.View{}, err
 	}
 	return c.best(views), nil
 }
 
-const runElsewhere = "Run the command on that monitor's host. To make commands work from every host, give each lockstepd " +
-	"an [http] listen address with allow_remote, TLS and tokens, and list all of them in /etc/lockstep/lockstepctl.toml or --server " +
-	"(docs/reference/commands.md#choosing-the-daemon)"
+func (c *Client) views(ctx context.Context, cluster string) ([]said[monitor.View], error) {
+	return ask(c, func(d *Client) (monitor.View, error) { return d.cluster(ctx, cluster) })
+}
 
 // Command gives a command to the monitor of a cluster: to the first daemon that can be reached
 // and does not say that it is not the primary monitor.
@@ -136,20 +136,11 @@ func (c *Client) Command(ctx context.Context, cluster string, cmd monitor.Comman
 			declined, elsewhere = err, no
 		}
 	}
-	switch {
-	case len(order) > 1:
-		return monitor.Reply{}, fmt.Errorf("none of the %d lockstepd instances accepted the command: %w", len(order), declined)
-	case elsewhere:
-		v, err := order[0].cluster(ctx, cluster)
-		led := slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool { return s.LockOwner != nil || s.PrimaryLockOwner != nil })
-		switch {
-		case err == nil && v.Monitor.Role == election.Settling:
-			return monitor.Reply{}, fmt.Errorf("%w; repeat the command in %s, or after lockstepctl wait primary-monitor", declined,
-				time.Duration(v.Monitor.SettlesInMS/1000+1)*time.Second)
-		case err == nil && v.Monitor.Role == election.Secondary && !led:
-			return monitor.Reply{}, fmt.Errorf("%w; no monitor has a majority: lockstepctl explain says why", declined)
-		}
-		return monitor.Reply{}, fmt.Errorf("%w. %s", declined, runElsewhere)
+	if len(order) > 1 {
+		declined = fmt.Errorf("none of the %d lockstepd instances accepted the command: %w", len(order), declined)
+	}
+	if elsewhere {
+		declined = c.withRemedy(ctx, cluster, declined)
 	}
 	return monitor.Reply{}, declined
 }
