@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -73,12 +74,19 @@ func (v *View) dateOutage(previous *View, now, failedAt time.Duration) {
 	}
 }
 
-// outageSince is when the outage began; zero for none.
-func (v *View) outageSince() time.Time {
+// presentOutage describes the outage of a view for the history.
+func (b *viewBuilder) presentOutage(v *View, s *snapshot.Snapshot) runner.Outage {
 	if !v.outage.ongoing {
-		return time.Time{}
+		return runner.Outage{}
 	}
-	return v.outage.since
+	o := runner.Outage{Since: v.outage.since, Undated: v.outage.fromStart}
+	i := s.Index(b.lastPrimary(s))
+	serversAtFault := v.Primary != nil || v.hasFault("", codeTooFewServers) || i >= 0 && !s.Servers[i].Writable()
+	if hasServed := b.store.State().Primary != ""; hasServed && serversAtFault {
+		cause, _ := v.outageCause()
+		o.Cause = cause.Happened
+	}
+	return o
 }
 
 func (v *View) critical() bool {

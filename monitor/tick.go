@@ -97,7 +97,7 @@ func (m *Monitor) show(
 	m.view.publish(v)
 	m.changes.record(v)
 	m.failover.ObserveHealth(s, v.recovered())
-	m.runner.ObserveOutage(v.outageSince())
+	m.runner.ObserveOutage(s, m.builder.presentOutage(v, s))
 	m.ticked.Store(int64(m.clock.Now()))
 }
 

@@ -11,6 +11,9 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
+// kindOutage is the record of a time without writes that no operation accounts for.
+const kindOutage operation.Kind = "outage"
+
 func historyCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "history [ID]", Short: "List the operations of the cluster, or show one with its steps",
@@ -93,21 +96,26 @@ func automatic(r operation.Record) string {
 
 // duration is how long an operation took, "-" while it runs.
 func duration(r operation.Record) string {
-	if r.EndedAt == nil {
+	switch {
+	case r.EndedAt == nil:
 		return "-"
+	case r.Kind == kindOutage:
+		return outage(r)
 	}
 	return span(r.EndedAt.Sub(r.StartedAt))
 }
 
-// outage is how long writes were stopped, "-" if that is not recorded.
+// outage is how long writes were stopped, "-" if the operation has not stopped them.
 func outage(r operation.Record) string {
 	switch {
+	case r.WritesStoppedAt == nil && (r.Kind == operation.Failover || r.Kind == kindOutage):
+		return "unknown"
 	case r.WritesStoppedAt == nil:
 		return "-"
 	case r.WritesResumedAt != nil:
 		return span(r.WritesResumedAt.Sub(*r.WritesStoppedAt))
 	case r.EndedAt != nil:
-		return "over " + span(r.EndedAt.Sub(*r.WritesStoppedAt))
+		return "unknown"
 	}
 	return "ongoing"
 }
@@ -116,7 +124,7 @@ func outage(r operation.Record) string {
 func writes(r operation.Record) string {
 	switch {
 	case r.WritesStoppedAt == nil:
-		return "-"
+		return outage(r)
 	case r.WritesResumedAt == nil:
 		return "stopped " + date(*r.WritesStoppedAt) + ", not resumed by this operation"
 	}

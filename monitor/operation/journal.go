@@ -38,7 +38,7 @@ type Record struct {
 	EndedAt   *time.Time `json:"ended_at,omitempty"`
 	Outcome   string     `json:"outcome"`
 	// WritesStoppedAt and WritesResumedAt bound the outage that the operation ended or caused. The latter is nil
-	// if writes had not been seen to resume when the operation ended.
+	// if writes had not been seen to resume when the operation ended. Both end as nil if the outage began before the monitor started.
 	WritesStoppedAt *time.Time `json:"writes_stopped_at,omitempty"`
 	WritesResumedAt *time.Time `json:"writes_resumed_at,omitempty"`
 	// Detail says what went wrong and what state each server was left in.

@@ -79,3 +79,40 @@ func TestHistoryListsAnInterruptedSwitchoverOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestHistoryHasTheWholeOutage(t *testing.T) {
+	t.Parallel()
+	const away = 40 * time.Second
+	for name, tc := range map[string]struct {
+		down        []int
+		newMonitors bool
+		// want says for each kind of record whether it has the length of the outage.
+		want map[operation.Kind]bool
+	}{
+		"both replicas reboot":     {[]int{1, 2}, false, map[operation.Kind]bool{"outage": true}},
+		"all hosts reboot":         {[]int{0, 1, 2}, true, map[operation.Kind]bool{"outage": false}},
+		"a failover":               {[]int{0}, false, map[operation.Kind]bool{operation.Failover: true}},
+		"a new monitor's failover": {[]int{0}, true, map[operation.Kind]bool{operation.Failover: false}},
+		"only the monitors":        {nil, true, map[operation.Kind]bool{}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := installedCluster(t, "MariaDB")
+			for _, i := range tc.down {
+				c.crash(c.servers[i], false, away)
+			}
+			if tc.newMonitors {
+				c.replaceMonitors()
+			}
+			c.pass(3 * away)
+			got := map[operation.Kind]bool{}
+			for _, r := range slices.Concat(recordsOf(c.leader(), "outage"), recordsOf(c.leader(), operation.Failover)) {
+				require.NotContains(t, got, r.Kind)
+				if got[r.Kind] = r.WritesStoppedAt != nil; got[r.Kind] && r.Kind == "outage" {
+					require.WithinRange(t, *r.WritesResumedAt, r.WritesStoppedAt.Add(away-2*time.Second), r.WritesStoppedAt.Add(2*away))
+				}
+			}
+			require.Equal(t, tc.want, got)
+		})
+	}
+}

@@ -14,13 +14,16 @@ import (
 const (
 	// maxEntries is the number of rows that a cluster has in the table.
 	maxEntries = 100
-	// maxRetries keeps an automatic operation that fails repeatedly from displacing all others.
+	// maxRetries keeps an automatic operation that fails repeatedly, or a recurring outage, from displacing all others.
 	maxRetries = 10
 	// maxEntryBytes is the size of a BLOB.
 	maxEntryBytes = 1<<16 - 1
 	// maxBatchBytes keeps a statement short, and well below max_allowed_packet.
 	maxBatchBytes = 256 << 10
 )
+
+// Outage is the kind of a record for a time without writes that no operation accounts for.
+const Outage operation.Kind = "outage"
 
 // digest identifies an entry by its content.
 type digest uint64
@@ -89,7 +92,7 @@ func merge(lists ...[]entry) (kept []entry) {
 			continue
 		}
 		seen[e.record.ID] = true
-		if r := e.record; r.Automatic && r.Outcome != operation.Done {
+		if r := e.record; r.Automatic && r.Outcome != operation.Done || r.Kind == Outage {
 			a := attempt{r.Kind, r.From, r.To}
 			if retries[a]++; retries[a] > maxRetries {
 				continue

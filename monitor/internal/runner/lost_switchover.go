@@ -34,8 +34,8 @@ func (r *Runner) recordWithdrawn(primary string) {
 	if !lost {
 		return
 	}
-	if o := r.lastOutage; o.ended.After(rec.StartedAt) {
-		rec.WritesStoppedAt, rec.WritesResumedAt = &o.began, &o.ended
+	if o := r.outages.last; o.until.After(rec.StartedAt) {
+		rec.WritesStoppedAt, rec.WritesResumedAt = &o.Since, &o.until
 	}
 	r.history.add(r.env, rec)
 	move := r.store.State().Move

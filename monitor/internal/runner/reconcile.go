@@ -74,9 +74,7 @@ func (r *Runner) Resume(x *executor.Executor) {
 	plan := operation.Plan{Kind: operation.Kind(in.Kind), From: in.From, To: in.To, Overrides: in.Overrides,
 		Reason: fmt.Sprintf("this completes %s, which monitor %s left after its promotion; %s", in.ID, in.Monitor, in.Reason)}
 	r.current = r.start(x, plan, operation.Request{Automatic: in.Automatic, RequestedBy: in.RequestedBy})
-	if !r.outageSince.IsZero() {
-		r.current.WritesStopped(r.outageSince)
-	}
+	r.outages.begin(r.current)
 }
 
 // Reconcile does what operations have left, and returns how soon it wants to be called again.

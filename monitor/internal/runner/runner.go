@@ -74,11 +74,7 @@ type Runner struct {
 	marks   map[string]marks
 	history ownHistory
 	lost    []lostRebuild
-	// outageSince is when the present outage began; zero for none.
-	outageSince time.Time
-	// served is set once this monitor has seen a primary serve, and lastOutage is the latest outage that has come and gone since.
-	served     bool
-	lastOutage struct{ began, ended time.Time }
+	outages outages
 }
 
 // New returns an idle runner. custom may be nil.
@@ -87,14 +83,6 @@ func New(e *env.Env, st *store.Store, custom rebuild.Custom) *Runner {
 		env: e, store: st, custom: custom, joins: map[string]*operation.Run{}, marks: map[string]marks{}, idleAt: map[string]time.Duration{},
 		history: ownHistory{logged: map[string]stepLog{}}, Shared: history.New(e),
 	}
-}
-
-// ObserveOutage takes in when the present outage began; zero for none.
-func (r *Runner) ObserveOutage(since time.Time) {
-	if since.IsZero() && r.served && !r.outageSince.IsZero() {
-		r.lastOutage.began, r.lastOutage.ended = r.outageSince, r.env.Clock.Wall()
-	}
-	r.outageSince, r.served = since, r.served || since.IsZero()
 }
 
 // Current returns the operation that moves the primary, or nil.
@@ -179,9 +167,7 @@ func (r *Runner) Move(
 	}
 	r.current, r.preempted, r.declared = r.start(x, plan, req), "", declaration{}
 	r.misdirected = nil // the plan has taken pending statements into account
-	if !r.outageSince.IsZero() {
-		r.current.WritesStopped(r.outageSince)
-	}
+	r.outages.begin(r.current)
 	return r.current
 }
 
@@ -266,6 +252,7 @@ func (r *Runner) collect() {
 			continue
 		}
 		r.lingering = append(r.lingering, run)
+		r.outages.end(&run.Record)
 		r.history.close(r.env, run)
 		r.Shared.Add(run.Record)
 		if run == r.current {

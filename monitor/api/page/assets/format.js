@@ -29,7 +29,7 @@ export function lag(server) {
 export function movement({ kind, from, to }) {
   const name = kind.charAt(0).toUpperCase() + kind.slice(1);
   const origin = from ? ` from ${from}` : "";
-  if (["pause", "resume", "maintenance"].includes(kind)) return to ? `${name} of ${to}` : name;
+  if (["pause", "resume", "maintenance", "outage"].includes(kind)) return to ? `${name} of ${to}` : name;
   if (kind === "relocate") return `Relocation of ${to} below ${from}`;
   return ["rejoin", "rebuild", "flashback", "restart"].includes(kind) ? `${name} of ${to}${origin}` : `${name}${origin} to ${to}`;
 }
