@@ -58,6 +58,7 @@ var remedies = map[string]remedy{
 	"binlog_unsynced":          {commands: "rebuild"},
 	"cannot_operate":           {commands: "rebuild rejoin", sql: "SET", followedBy: "TestFlashbackWaitsForThePrivilegeOfTagsOnMySQL"},
 	"commits_wait":             {sql: "SET START STOP", followedBy: printedSQL},
+	"damaged_table":            {sql: "SET", followedBy: "TestDamagedTableIsFoundAndRepaired"},
 	"delayed":                  {sql: "CHANGE START STOP", followedBy: printedSQL},
 	"detached":                 {commands: "rejoin"},
 	"disk_full":                {commands: "failover"},

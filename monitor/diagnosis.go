@@ -113,7 +113,7 @@ var causes = map[string][]string{
 	codeErrant:                  {evidence.CodeReadOnlyPrimary},
 	topology.CodeNotReplicating: {evidence.CodeReadOnlyPrimary},
 	codeFenceFailed:             {codeNotReadOnly},
-	snapshot.CodeNotJoined:      {codeNotReadOnly, codeRebuildUnfinished, codeUnloggedRows},
+	snapshot.CodeNotJoined:      {codeNotReadOnly, codeRebuildUnfinished, codeUnloggedRows, "damaged_table"},
 }
 
 // followOutage are the faults that say nothing new during an outage.

@@ -40,7 +40,7 @@ func (m *Monitor) check(ctx context.Context, fleet *executor.Fleet, probes []top
 		Now: now, Fleet: fleet, Servers: servers, Rows: rows, Lockless: m.cfg.Quorum == election.None,
 		Leads: m.elector.leads(), Primary: primary, TLS: m.store.Primary.ReplicationTLS(), Moving: m.runner.Moving(),
 		Released: m.runner.Released, Crashed: m.store.State().Crashed, Rollovers: m.store.Rollovers.Get(), Doubts: m.store.Doubt.News(),
-		Recorded: m.store.State().Primary,
+		Recorded: m.store.State().Primary, Reported: m.view.Load().received.report,
 	})
 	for i := range servers {
 		m.checks.Annotate(&servers[i], primary)

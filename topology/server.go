@@ -467,7 +467,7 @@ type Server struct {
 	Unlogged []string
 	// Unexamined is true if it has restarted after failing as the primary, and the search for such rows has not ended.
 	Unexamined bool
-	// Barred is why the server list, an unanswered check or an earlier filter rules out its promotion; otherwise the zero Fault.
+	// Barred is why the server list, a check or an earlier filter rules out its promotion; otherwise the zero Fault.
 	Barred Fault
 	// Overruled is true where a person has chosen the primary though this server had more, and
 	// it does not replicate from that yet: what it has does not count.

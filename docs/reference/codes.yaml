@@ -175,6 +175,9 @@
             closed](../runbooks/replication.md#a-closed-binary-log), or that a crash or a killed statement left in [non-transactional
             tables](../runbooks/rejoin-refused.md#non-transactional-tables). The replica is drained. Rebuild it, or make its tables equal
             and `rejoin --force`
+        - names: [damaged_table]
+          meaning: >-
+            A table is [marked as crashed](../runbooks/rejoin-refused.md#damaged-tables). The server is not promoted until the table is repaired
         - names: [tables_unchecked]
           meaning: >-
             The monitor's account could not see the [non-transactional tables](../runbooks/rejoin-refused.md#non-transactional-tables) of a

@@ -58,6 +58,7 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 	j.checkHistory(h)
 	j.checkPosition()
 	j.checkLogging()
+	j.checkTables()
 	j.checkOperator(r)                 // last, because its remedy helps only if nothing else is wrong
 	if j.link != nil && !r.Automatic { // a failover has already judged the relay logs of the replicas that it leaves behind
 		c.checkRelayLogs(k, j.i, *j.link)
@@ -105,6 +106,13 @@ func newRejoin(pl planner, k *checks, name string) (j *rejoinPlanner, ok bool) {
 
 // standalone reports whether the server is no replica yet, like a former primary or a new server.
 func (j *rejoinPlanner) standalone() bool { return j.link == nil && len(j.s.Replication) < 2 }
+
+// checkTables keeps out a former primary on which a table would fail its readers and its applier, unless commits wait for it.
+func (j *rejoinPlanner) checkTables() {
+	if f := j.s.Barred; f.Code == "damaged_table" && j.standalone() && j.c.commitsHang(j.primary.Name) == "" {
+		j.k.doubt("damaged_table", f.Remedy, "%s", f.Text)
+	}
+}
 
 func (j *rejoinPlanner) checkState() {
 	k, s := j.k, j.s

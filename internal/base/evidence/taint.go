@@ -15,7 +15,7 @@ const (
 	Differs
 	// Errant means that the GTIDs show a history other than the primary's.
 	Errant
-	// Barred servers are joining or leaving, unknown to another monitor, not checked yet, or detached after a filter.
+	// Barred servers are joining or leaving, unknown to another monitor, not checked yet, damaged, or detached after a filter.
 	Barred
 	// Overruled servers had more when an operator forced the choice of the primary. What they have does not count.
 	Overruled

@@ -76,6 +76,19 @@ func (m *instance) visit(ctx context.Context, name string, serve func(s *server,
 	return got
 }
 
+// reportFragile answers the search for damaged tables.
+func (s *server) reportFragile(sql string) []sqlrows.Table {
+	columns := []string{"fragile_db", "fragile_table"}
+	if s.tableWarning == 0 {
+		return []sqlrows.Table{newTable(columns)}
+	}
+	results := []sqlrows.Table{newTable(columns, []string{"app", "search"})}
+	if strings.HasSuffix(sql, "SHOW WARNINGS") {
+		results = append(results, newTable([]string{"Code"}, []string{strconv.Itoa(s.tableWarning)}))
+	}
+	return results
+}
+
 var settingsStatements = []string{dialect.SettingsStatement(topology.MariaDB), dialect.SettingsStatement(topology.MySQL)}
 
 // report answers the queries that only background checks send; it returns nil for any other.
@@ -106,6 +119,8 @@ func (s *server) report(sql string) []sqlrows.Table {
 		connected := during(s.conditions.crowded, "151", "1")
 		return []sqlrows.Table{newTable(variables, []string{"Threads_connected", connected}),
 			newTable([]string{"max_connections"}, []string{"151"})}
+	case strings.Contains(sql, " AS fragile_table"):
+		return s.reportFragile(sql)
 	case strings.Contains(sql, " AS tab FROM information_schema.TABLES"):
 		return []sqlrows.Table{newTable([]string{"name"}, s.emptyTables...)}
 	case strings.Contains(sql, "ENGINE IN ('MyISAM'"):

@@ -120,19 +120,21 @@ type server struct {
 	state      map[string]stateRow
 	// nonTransactional are the rows with which it lists its MyISAM tables, and emptyTables those without rows.
 	nonTransactional, emptyTables [][]string
-	operations                    map[string]historyRow
-	opened                        bool          // by its my.cnf, or by a person
-	revoked                       bool          // replaced under silent_primary_delay, and not promoted since
-	failedOver                    bool          // replaced by a failover, and not promoted since
-	lastProbed                    time.Duration // by the primary monitor, while it was published
-	strayed                       bool          // a client has written to it while it was
-	wrote                         bool          // a client has written to it since a monitor had its lock before it was started
-	met                           bool          // a monitor has had its lock since it was started
-	semi                          semiSync
-	leadsTo                       string // the server at which a visitor of its address arrives instead
-	semiChanged                   bool   // a SET GLOBAL hides with which replica side it started
-	semiPersisted                 bool   // SET PERSIST has turned the replica side on
-	cnf                           struct {
+	// tableWarning is the warning with which it fails to open a MyISAM table; zero for none.
+	tableWarning  int
+	operations    map[string]historyRow
+	opened        bool          // by its my.cnf, or by a person
+	revoked       bool          // replaced under silent_primary_delay, and not promoted since
+	failedOver    bool          // replaced by a failover, and not promoted since
+	lastProbed    time.Duration // by the primary monitor, while it was published
+	strayed       bool          // a client has written to it while it was
+	wrote         bool          // a client has written to it since a monitor had its lock before it was started
+	met           bool          // a monitor has had its lock since it was started
+	semi          semiSync
+	leadsTo       string // the server at which a visitor of its address arrives instead
+	semiChanged   bool   // a SET GLOBAL hides with which replica side it started
+	semiPersisted bool   // SET PERSIST has turned the replica side on
+	cnf           struct {
 		readOnly bool
 		semi     semiSync
 	}

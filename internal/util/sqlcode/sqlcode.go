@@ -13,6 +13,7 @@ const (
 	GetErrno                      = 1030 // the storage engine reports an error
 	IllegalHA                     = 1031 // the storage engine lacks the feature
 	KeyNotFound                   = 1032
+	NotKeyFile                    = 1034
 	OpenAsReadOnly                = 1036
 	OutOfMemory                   = 1037
 	OutOfSortMemory               = 1038
@@ -42,6 +43,8 @@ const (
 	NoSuchTable                   = 1146
 	AbortingConnection            = 1152 // the first of the errors of the network
 	NetWriteInterrupted           = 1161 // and the last
+	CrashedOnUsage                = 1194
+	CrashedOnRepair               = 1195
 	TooManyUserConnections        = 1203
 	LockWaitTimeout               = 1205
 	LockDeadlock                  = 1213
@@ -65,11 +68,20 @@ const (
 	SlaveRelayLogReadFailure      = 1594 // MySQL uses ReplicaRelayLogReadFailure
 	SlaveRelayLogWriteFailure     = 1595 // MySQL uses ReplicaRelayLogWriteFailure
 	WrongPerfSchemaUsage          = 1683 // MySQL's PS_THREAD_ID without performance_schema
+	WarnISSkippedTable            = 1684
 	AccessDeniedNoPassword        = 1698 // for example, the account logs in only through the socket
 	NotValidPassword              = 1819
 	MustChangePassword            = 1820
 	ReadOnlyMode                  = 1836
 	MustChangePasswordLogin       = 1862
+)
+
+// Errors of the storage engines (HA_ERR_), which both flavours pass on.
+const (
+	HACrashed         = 126
+	HANotATable       = 130
+	HACrashedOnRepair = 144
+	HACrashedOnUsage  = 145
 )
 
 // Errors of MariaDB. From 4000 on, MySQL uses the same numbers for other errors.

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -45,6 +46,8 @@ type Input struct {
 	Rollovers map[string]evidence.Rollover
 	// Doubts, unless nil, are results of Checks.Doubts that another monitor has stored. They replace the earlier ones.
 	Doubts map[string]evidence.Doubt
+	// Reported is the primary monitor's report in a secondary that has it; otherwise nil.
+	Reported *report.Report
 
 	// clearSince is allClear.since.
 	clearSince map[string]time.Duration
@@ -94,6 +97,7 @@ type Checks struct {
 	oldLogins     *oldLogins
 	closedBinlogs *closedBinlogs
 	binlogSizes   *binlogSizes
+	damagedTables *damagedTables
 	crashedTables *crashedTables
 	harmless      *harmless
 	rollovers     *rollovers
@@ -112,6 +116,7 @@ func New(e *env.Env) *Checks {
 	c.binlogSizes, c.rollovers = newBinlogSizes(&c.Settings), newRollovers(&c.Settings, &c.Acks)
 	c.reuse = reuse{acks: &c.Acks, queries: newQueries[binlogStart]()}
 	c.kills, c.allClear = newKills(&c.Acks.tracker), newAllClear()
+	c.damagedTables = newDamagedTables()
 	c.periodic = c.schedule()
 	return c
 }
@@ -176,7 +181,8 @@ func (c *Checks) Annotate(sv *topology.Server, primary string) {
 	sv.UnindexedBinlog = c.binlogSizes.sizes[sv.Name]
 	sv.LowDisk = c.Disks.low[sv.Name]
 	_, sv.Unexamined = c.crashedTables.waiting[sv.Name]
-	sv.Barred = cmp.Or(sv.Barred, c.unchecked(sv))
+	sv.Unexamined = sv.Unexamined || c.leads && c.damagedTables.holdsUpRejoin(sv)
+	sv.Barred = cmp.Or(sv.Barred, c.unchecked(sv), c.damagedTables.objection(sv.Name))
 }
 
 // OldLogins returns the replicas that are connected with a password from before a change.

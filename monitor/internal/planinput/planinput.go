@@ -113,7 +113,7 @@ func withPreviousProbe(c operation.Cluster, previous []topology.Server, i int) o
 	}
 	if was := previous[i]; was.Up() && c.Servers[i].Up() && slices.Equal(stoppedChannels(&was), stoppedChannels(&c.Servers[i])) {
 		was.Settings, was.Unlogged, was.Unexamined = c.Servers[i].Settings, c.Servers[i].Unlogged, c.Servers[i].Unexamined
-		was.StoppedByHand = c.Servers[i].StoppedByHand
+		was.StoppedByHand, was.Barred = c.Servers[i].StoppedByHand, c.Servers[i].Barred
 		c.Servers = snapshot.Amend(c.Servers, i, func(sv *topology.Server) { *sv = was })
 		c.Graph = topology.NewGraph(c.Servers)
 	}
