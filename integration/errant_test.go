@@ -99,7 +99,7 @@ func TestErrantWithoutData(t *testing.T) {
 			require.NoError(t, c.WaitSync(t.Context()))
 			m := leader(t, configOf(c, slower))
 			before := s3.MustQuery(t, "SELECT @@"+x.state)
-			accepted(t, m, monitor.Command{Action: monitor.ActPause}) // otherwise the monitor repairs MySQL itself
+			accepted(t, m, monitor.Command{Action: monitor.ActPause}) // otherwise the monitor repairs it
 			s3.MustExec(t, append(x.open, "ANALYZE TABLE app.rows", "FLUSH TABLES")...)
 			until(t, m, 10*time.Second, "it is named", hasFault("errant", "s3"))
 			x.forget(t, s1, s3, before)

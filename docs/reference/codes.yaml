@@ -647,6 +647,10 @@
           meaning: >-
             Errant transactions that [changed no data](../runbooks/errant.md#if-no-data-was-changed) were recorded on the primary as empty
             ones
+        - names: [collision_passed]
+          meaning: >-
+            A MariaDB replica that a [harmless statement](../runbooks/errant.md#if-no-data-was-changed) had stopped with error 1950 was
+            started again
         - names: [not_healed, flashback_detached]
           meaning: Healing failed; a server that needs a rebuild stopped receiving
     - title: Daemon

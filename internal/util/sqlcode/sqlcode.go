@@ -87,6 +87,7 @@ const (
 // Errors of MariaDB. From 4000 on, MySQL uses the same numbers for other errors.
 const (
 	ConnectionKilled            = 1927
+	GTIDOutOfOrder              = 1950 // gtid_strict_mode
 	StatementTimeout            = 1969 // max_statement_time
 	BackupNotRunning            = 4146
 	BackupWrongStage            = 4147

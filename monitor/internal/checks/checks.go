@@ -100,6 +100,7 @@ type Checks struct {
 	damagedTables *damagedTables
 	crashedTables *crashedTables
 	harmless      *harmless
+	harmlessLogs  *harmlessLogs
 	rollovers     *rollovers
 	reuse         reuse
 	periodic      []scheduled
@@ -117,6 +118,7 @@ func New(e *env.Env) *Checks {
 	c.reuse = reuse{acks: &c.Acks, queries: newQueries[binlogStart]()}
 	c.kills, c.allClear = newKills(&c.Acks.tracker), newAllClear()
 	c.damagedTables = newDamagedTables()
+	c.harmlessLogs = newHarmlessLogs()
 	c.periodic = c.schedule()
 	return c
 }

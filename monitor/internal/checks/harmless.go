@@ -2,35 +2,32 @@ package checks
 
 import (
 	"context"
-	"fmt"
-	"regexp"
+	"errors"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
-	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // Limits of the search for errant transactions that changed no data.
 const (
-	maxHarmless   = 1000 // transactions
-	eventsPerPage = 2000
-	maxPages      = 250
-	maxBookmarks  = 8
+	maxHarmless = 50000 // transactions
+	maxPages    = 250
+	// maxDetachedPages suffice for a package upgrade, and spare a failed primary that has real errant transactions.
+	maxDetachedPages = 5
+	maxBookmarks     = 8
 	// harmlessRetry is the pause after a failed search.
 	harmlessRetry = 30 * time.Second
 )
 
-// changesNoData matches a statement as SHOW BINLOG EVENTS prints it. A leading comment could be executable.
-var changesNoData = regexp.MustCompile("(?i)^(use `([^`]|``)*`; )?\\s*(FLUSH|ANALYZE|OPTIMIZE)\\s")
-
-// harmless finds the errant transactions of MySQL replicas that changed no data. MySQL logs FLUSH, ANALYZE TABLE and
+// harmless finds the errant transactions of MySQL servers that changed no data. MySQL logs FLUSH, ANALYZE TABLE and
 // OPTIMIZE TABLE even under super_read_only, so a job that runs on every server would rule out every successor.
 type harmless struct {
 	errant  *Errant
@@ -78,11 +75,12 @@ func (c *harmless) poll(ctx context.Context, e *env.Env, in Input) {
 	}
 	for i := range in.Servers {
 		s := &in.Servers[i]
-		if s.Flavor != topology.MySQL || !in.Leads || !e.Policy.AutoRejoin || c.errant.gtids[s.Name] == "" {
+		errant := c.errantOf(s, in)
+		if errant == "" || !e.Policy.AutoRejoin {
 			delete(c.known, s.Name)
 			continue
 		}
-		set, err := gtid.ParseSet(c.errant.gtids[s.Name])
+		set, err := gtid.ParseSet(errant)
 		if err != nil || set.Count() > maxHarmless || set.Equal(c.known[s.Name].set) || !c.queries.isDue(s, in.Now) || s.NoSpace {
 			continue
 		}
@@ -94,45 +92,79 @@ func (c *harmless) poll(ctx context.Context, e *env.Env, in Input) {
 				}
 			}
 		}
-		server := *s
+		log := &binlogPages{in.Fleet.Scans(), *s}
 		c.queries.start(ctx, s.Name, in.Now+harmlessRetry, func() (errantVerdict, error) {
-			defer e.Clock.Wake()
-			scan, err := scanFor(ctx, in.Fleet.Scans(), server, set, from)
+			scan, err := scanFor(ctx, log, set, from)
 			if err == nil && scan.undecided() && from.File != "" { // a transaction is logged a moment before it counts as executed
-				scan, err = scanFor(ctx, in.Fleet.Scans(), server, set, topology.LogPosition{})
+				scan, err = scanFor(ctx, log, set, topology.LogPosition{})
 			}
-			return errantVerdict{set, err == nil && scan.harmless()}, err
+			if err != nil || !scan.harmless() {
+				return errantVerdict{set: set}, err
+			}
+			defer e.Clock.Wake()
+			return errantVerdict{set, true}, requireNoPasswords(ctx, log.side, in.Primary, scan.accounts)
 		})
 	}
 }
 
-// scanFor looks for a set of transactions in the binary log. It reads from a place on, or else the newest files.
-func scanFor(ctx context.Context, side executor.SideReader, s topology.Server, set gtid.Set, from topology.LogPosition) (eventScan, error) {
-	d, scan := dialect.Of(s), eventScan{left: set}
-	tables, err := side.Look(ctx, s.Name, d.OldestBinlog())
-	if err != nil || len(tables) == 0 {
-		return scan, err
+// errantOf returns the errant transactions of a MySQL server that this monitor may adopt. A server without a source is
+// a former primary whose package was upgraded before it could rejoin.
+func (c *harmless) errantOf(s *topology.Server, in Input) string {
+	if s.Flavor != topology.MySQL || !in.Leads || s.Rebuilding != "" || s.Name == in.Primary {
+		return ""
 	}
-	var files []topology.LogPosition
-	for k := range tables[0].Rows {
-		files = append(files, topology.LogPosition{File: tables[0].Row(k).String("Log_name"), Offset: 4})
+	if len(s.Replication) > 0 {
+		return c.errant.gtids[s.Name]
 	}
-	first := slices.IndexFunc(files, func(p topology.LogPosition) bool { return p.File == from.File })
-	if first >= 0 {
-		files[first] = from
-	} else {
-		first = max(len(files)-maxFiles, 0)
+	primary := slices.IndexFunc(in.Servers, func(p topology.Server) bool { return p.Name == in.Primary && p.Writable() })
+	if primary < 0 || !s.Up() || s.Writable() || s.Witness || s.SameAs != "" {
+		return ""
 	}
-	for files, pages := files[first:], 0; len(files) > 0 && pages < maxPages && scan.undecided(); pages++ {
-		page, err := side.Look(ctx, s.Name, fmt.Sprintf("%s FROM %d LIMIT %d", d.BinlogEvents(files[0].File), files[0].Offset, eventsPerPage))
-		if err != nil || len(page) == 0 {
-			return scan, err
+	return topology.OwnErrant(*s, in.Servers[primary])
+}
+
+var errPasswordRemoved = errors.New("the account has a password on the primary")
+
+// requireNoPasswords fails if one of some local accounts has a password on the primary.
+func requireNoPasswords(ctx context.Context, side executor.SideReader, primary string, accounts []string) error {
+	for _, account := range accounts {
+		found, err := lookTable(ctx, side, primary, "SELECT 1 FROM mysql.user WHERE Host='localhost' AND User="+sqlquote.String(account)+
+			" AND plugin<>'auth_socket' AND (authentication_string<>'' OR plugin NOT LIKE '%password')")
+		if err != nil {
+			return err
 		}
-		if files[0].Offset = scan.read(&page[0]); len(page[0].Rows) < eventsPerPage {
-			files = files[1:]
+		if len(found.Rows) > 0 {
+			return errPasswordRemoved
 		}
 	}
-	return scan, nil
+	return nil
+}
+
+// scanFor looks for a set of transactions in the binary logs, back to a place if one is given. It reads the newest file
+// first: a package upgrade leaves its statement in a small file that follows a large one.
+func scanFor(ctx context.Context, log *binlogPages, set gtid.Set, from topology.LogPosition) (eventScan, error) {
+	scan, pages := eventScan{left: set}, maxPages
+	if len(log.server.Replication) == 0 {
+		pages = maxDetachedPages
+	}
+	files, err := log.starts(ctx)
+	if first := slices.IndexFunc(files, func(p topology.LogPosition) bool { return p.File == from.File }); first >= 0 {
+		files = files[first:]
+		files[0] = from
+	}
+	for _, at := range slices.Backward(files[max(len(files)-maxFilesBack, 0):]) {
+		scan.begun = gtid.Set{}
+		for ; pages > 0 && scan.undecided(); pages-- {
+			page, err := log.events(ctx, at, eventsPerPage)
+			if err != nil {
+				return scan, err
+			}
+			if at.Offset = scan.read(&page); len(page.Rows) < eventsPerPage {
+				break
+			}
+		}
+	}
+	return scan, err
 }
 
 // eventScan looks for a set of transactions in consecutive pages of SHOW BINLOG EVENTS.
@@ -141,6 +173,8 @@ type eventScan struct {
 	left, begun gtid.Set
 	// changed is true once one of them may have changed data.
 	changed bool
+	// accounts are those that judgeStatement has returned.
+	accounts []string
 }
 
 func (x *eventScan) harmless() bool  { return !x.changed && x.left.IsEmpty() }
@@ -154,7 +188,11 @@ func (x *eventScan) read(page *sqlrows.Table) (next uint64) {
 		kind, info := row.String("Event_type"), row.String("Info")
 		next, _, _ = row.Uint("End_log_pos") // the server refuses a wrong offset
 		if !x.begun.IsEmpty() {
-			x.changed = x.changed || kind != "Query" || !changesNoData.MatchString(info)
+			account, harmless := judgeStatement(info)
+			if account != "" {
+				x.accounts = append(x.accounts, account)
+			}
+			x.changed = x.changed || kind != "Query" || !harmless
 			x.left, x.begun = x.left.Subtract(x.begun), gtid.Set{}
 		}
 		if kind == "Gtid" || kind == "Gtid_tagged" {

@@ -21,7 +21,15 @@ func TestOnlyMaintenanceStatementsAreHarmless(t *testing.T) {
 	for statement, want := range map[string]bool{
 		"FLUSH SLOW LOGS": true, "use `app`; analyze table t": true, "use `a``b`; OPTIMIZE\nTABLE t": true,
 		"BEGIN": false, "use `app`; DROP TABLE flush ": false, "use `a``; FLUSH `; DROP TABLE t": false,
-		"/*!DROP TABLE t, */ FLUSH ": false, "REPAIR TABLE t": false,
+		"/*!DROP TABLE t, */ FLUSH ": false, "REPAIR TABLE t": false, "ANALYZE UPDATE t SET v=1": false,
+		"flush /*!110500 global */ status": true, "FLUSH  ERROR LOGS, SLOW LOGS": true,
+
+		"use `mysql`; ALTER USER 'debian-sys-maint'@'localhost' IDENTIFIED WITH 'auth_socket' AS '***' /* xid=3 */": true,
+
+		"ALTER USER 'root'@'localhost' IDENTIFIED WITH 'auth_socket'":                        true,
+		"ALTER USER 'app'@'localhost' IDENTIFIED WITH 'auth_socket'":                         false,
+		"ALTER USER 'root'@'localhost' IDENTIFIED WITH 'caching_sha2_password' AS '***'":     false,
+		"ALTER USER 'root'@'localhost' IDENTIFIED WITH 'auth_socket','app'@'%' ACCOUNT LOCK": false,
 	} {
 		scan := eventScan{left: set}
 		scan.read(page("Gtid", "SET @@SESSION.GTID_NEXT= '"+replicaUUID+":6'"))

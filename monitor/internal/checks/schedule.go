@@ -37,6 +37,7 @@ func (c *Checks) schedule() []scheduled {
 		{c.closedBinlogs, guard},    // the primary confirms commits that no replica receives
 		{c.crashedTables, ordinary}, // the server is not used until the search has ended
 		{c.harmless, ordinary},      // an errant transaction counts as harmful until then
+		{c.harmlessLogs, ordinary},
 		{c.binlogSizes, ordinary},
 		{c.damagedTables, ordinary}, // it can take minutes, and a damaged table can still be repaired after a promotion
 		{&events{settings: &c.Settings}, ordinary},

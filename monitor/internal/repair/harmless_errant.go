@@ -1,23 +1,29 @@
 package repair
 
 import (
+	"strings"
+
 	"github.com/rs/zerolog"
 
+	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
+
+// maxAdopted bounds the commits of one call.
+const maxAdopted = 1000
 
 // adoptHarmlessErrant commits an empty transaction on a MySQL primary for each errant transaction that changed no data.
 // The replica that wrote it can then be promoted again, and no other replica will ask for it after it has been purged.
 var adoptHarmlessErrant = &Rule{Name: "adopt_harmless_errant", Plan: func(in *Input) []Fix {
 	p, _ := in.livePrimary()
-	if in.HarmlessErrant.IsEmpty() || !in.Serving() || !in.rejoins() || in.busy() || in.CommitsWaiting || p.Maintenance {
+	if in.HarmlessErrant.IsEmpty() || !in.Serving() && !awaitsReopening(in) || !in.adoptsErrant(p) {
 		return nil
 	}
 	missing := in.HarmlessErrant.Subtract(p.BinlogState.Set()).Subtract(p.Committing)
 	var statements []string
 	for _, source := range missing.Sources() {
 		for _, interval := range missing.Intervals(source) {
-			for n := interval.First; n <= interval.Last; n++ {
+			for n := interval.First; n <= interval.Last && len(statements) < 2*maxAdopted; n++ {
 				one, _ := gtid.NewSet(source, gtid.Interval{First: n, Last: n}) // it is part of a valid set
 				statements = append(statements, "SET GTID_NEXT='"+one.String()+"'", "COMMIT")
 			}
@@ -28,8 +34,23 @@ var adoptHarmlessErrant = &Rule{Name: "adopt_harmless_errant", Plan: func(in *In
 	}
 	call := in.call(p, append(statements, "SET GTID_NEXT='AUTOMATIC'")...)
 	call.Aside, call.Patience = true, in.Timing.Interval/4 // each commit waits for an acknowledgement
-	return []Fix{{Call: call, Retry: in.Timing.Timeout, RetryFailed: in.Timing.Settle, Log: Log{
-		Event: "errant_adopted", Message: "errant transactions that changed no data were recorded on the primary as empty ones",
-		Fields: func(e *zerolog.Event) { e.Str("gtids", missing.String()) },
-	}}}
+	return []Fix{{Call: call, Retry: in.Timing.Timeout, RetryFailed: in.Timing.Settle, Log: adoptedLog(missing.String())}}
 }}
+
+// awaitsReopening reports whether the recorded primary is read-only after a restart. It stays so while a replica has a
+// transaction that it lacks, as when all hosts were upgraded at once. MySQL commits empty transactions even then.
+func awaitsReopening(in *Input) bool {
+	p, _ := readOnlyPrimary(in)
+	return p != nil && p.Name == in.State.Primary && keptWritable(in) && !in.WritesStoppedByHand()
+}
+
+func (in *Input) adoptsErrant(primary *topology.Server) bool {
+	return in.rejoins() && !in.busy() && !in.CommitsWaiting && !primary.Maintenance
+}
+
+func adoptedLog(gtids ...string) Log {
+	return Log{
+		Event: "errant_adopted", Message: "errant transactions that changed no data were recorded on the primary as empty ones",
+		Fields: func(e *zerolog.Event) { e.Str("gtids", strings.Join(gtids, ",")) },
+	}
+}

@@ -38,6 +38,9 @@ var Rules = []*Rule{
 	stopUnfinishedCopy,
 	detachOverruled,
 	adoptHarmlessErrant,
+	restoreStrictMode,
+	passCollision,
+	coverHarmlessErrant,
 	rotateBinlog,
 	lowerNetTimeout,
 }
@@ -101,6 +104,10 @@ type Input struct {
 	StalePositions []string
 	// HarmlessErrant are errant transactions of MySQL replicas that are known to have changed no data.
 	HarmlessErrant gtid.Set
+	// HarmlessReplicas is the result of checks.Checks.HarmlessReplicas.
+	HarmlessReplicas []string
+	// StrictModeShared is true if another monitor would read State.StrictModeOff.
+	StrictModeShared bool
 	// EpochLags is true while too few servers have stored that a replica may acknowledge again.
 	EpochLags bool
 	// Stopping is true while the monitor shuts down.

@@ -33,6 +33,8 @@ type Rows struct {
 	Stops  StopsRow
 	Raised RaisedRow
 
+	StrictMode StrictModeRow
+
 	GroupCommit OwnValuesRow[topology.GroupCommit]
 	SpeedLimits OwnValuesRow[uint64]
 
@@ -85,6 +87,7 @@ func (r *Rows) register(st *Store) {
 	r.Intent.register(st, statetable.IntentName, work|progress|urgent, r.Intent.apply)
 	r.Stops.register(st, statetable.StopsName, work|urgent, into(&s.Stops))
 	r.Raised.register(st, "connections", work|urgent, r.Raised.apply)
+	r.StrictMode.register(st, "strict mode off", 0, withTime(&s.StrictModeOff, &s.StrictModeOffAt))
 
 	r.GroupCommit.register(st, "group commit", 0, into(&s.GroupCommit))
 	r.SpeedLimits.register(st, "speed limits", 0, into(&s.SpeedLimits))

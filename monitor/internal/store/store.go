@@ -63,6 +63,9 @@ type State struct {
 	GroupCommit map[string]topology.GroupCommit
 	// SpeedLimits has the operator's own read_binlog_speed_limit of each server that a monitor may have limited.
 	SpeedLimits map[string]uint64
+	// StrictModeOff has the replicas on which a monitor has turned gtid_strict_mode off, with their gtid_slave_pos at that time.
+	StrictModeOff   map[string]string
+	StrictModeOffAt time.Duration
 	// ByHand tells the changes of operators from those of Lockstep and of restarts.
 	ByHand Watches
 	// WroteAt is when the table was last written; zero for never.

@@ -114,7 +114,7 @@ var keepMutants = []mutant{
 		{"monitor/internal/advertise/choose.go", "c = keepUnlogged(s, c)", ""},
 	}},
 	{"errant transactions that changed data are not adopted", test{"monitor/internal/checks", "TestOnlyMaintenanceStatementsAreHarmless"}, []edit{
-		{"monitor/internal/checks/harmless.go", " || !changesNoData.MatchString(info)", ""},
+		{"monitor/internal/checks/harmless.go", " || !harmless", " || !harmless && false"},
 	}},
 	{"a mark follows the address", test{store, "TestMarksFollowTheAddress"}, []edit{
 		{"monitor/internal/store/removed.go", "next.Marks = with(next.Marks, key, m)\n\t\t\tr.set(next)", "next.Marks = with(next.Marks, key, m)\n\t\t\tr.take(next, 0)"},

@@ -1,0 +1,173 @@
+package checks
+
+import (
+	"context"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// maxFilesBack bounds the search for the file in which the errant transactions begin.
+const maxFilesBack = 50
+
+var (
+	errLogGone = errors.New("the newest binary logs do not reach back to the first errant transaction")
+	// gtidEvent matches the event that begins a MariaDB transaction. BEGIN or XA START precedes all but a lone statement.
+	gtidEvent = regexp.MustCompile(`^(.* )?GTID (\d+-\d+-\d+)`)
+)
+
+// sequences are two sequence numbers in one domain of a MariaDB server: of any writer, and of the server itself.
+type sequences struct{ all, own uint64 }
+
+func (a sequences) within(limit sequences) bool { return a.all <= limit.all && a.own <= limit.own }
+
+// logCursor reads one domain of a MariaDB server's binary log. A GTID state names only the last transaction of each writer, so
+// the cursor has to begin before the first errant one and see everything since.
+type logCursor struct {
+	topology.LogPosition
+	domain, serverID uint64
+	// unread are the highest numbers from before the cursor began, and changed the highest since then that may have changed data.
+	unread, changed sequences
+	// last and lastOwn have been judged. begun is a lone statement of which only the GTID has been read.
+	last, lastOwn, begun gtid.GTID
+	// regular is the last transaction that is not errant.
+	regular gtid.GTID
+}
+
+// newLogCursor begins at a position. The state may be from a later moment, but from no earlier one.
+func newLogCursor(s *topology.Server, at topology.LogPosition, state gtid.State) logCursor {
+	c := logCursor{LogPosition: at, domain: s.DomainID, serverID: s.ServerID}
+	for id := range state.All() {
+		if uint64(id.Domain) == c.domain {
+			c.unread, c.last, c.regular = c.raised(c.unread, id), id, id
+		}
+	}
+	return c
+}
+
+func (c *logCursor) raised(s sequences, id gtid.GTID) sequences {
+	if uint64(id.Server) == c.serverID {
+		s.own = max(s.own, id.Seq)
+	}
+	s.all = max(s.all, id.Seq)
+	return s
+}
+
+// precedes reports whether the cursor began before all transactions beyond a limit.
+func (c *logCursor) precedes(limit sequences) bool { return c.File != "" && c.unread.within(limit) }
+
+// read takes in a page. known is the number of the server's last own transaction that the primary has.
+func (c *logCursor) read(page *sqlrows.Table, known uint64) error {
+	for k := range page.Rows {
+		row := page.Row(k)
+		kind, info := row.String("Event_type"), row.String("Info")
+		c.Offset, _, _ = row.Uint("End_log_pos") // the server refuses a wrong offset
+		if c.begun.Seq != 0 {
+			c.judge(c.begun, known, (kind == "Query" || kind == "Query_compressed") && changesNothing(info))
+			c.begun = gtid.GTID{}
+		}
+		if kind != "Gtid" {
+			continue
+		}
+		match := gtidEvent.FindStringSubmatch(info)
+		if match == nil {
+			return gtid.ErrMalformed
+		}
+		switch id, err := gtid.ParseGTID(match[2]); {
+		case err != nil:
+			return err
+		case uint64(id.Domain) != c.domain:
+		case match[1] == "":
+			c.begun = id
+		default:
+			c.judge(id, known, false)
+		}
+	}
+	return nil
+}
+
+func (c *logCursor) judge(id gtid.GTID, known uint64, harmless bool) {
+	own := uint64(id.Server) == c.serverID
+	if own {
+		c.lastOwn = id
+	}
+	if !own || id.Seq <= known {
+		// A parallel applier can commit the rest of a group whose first transaction has collided with an errant one.
+		// After a restart, the replica goes on without that transaction.
+		if c.last != c.regular && id.Seq > c.regular.Seq+1 {
+			c.changed = c.raised(c.changed, c.last)
+		}
+		c.regular = id
+	}
+	c.last = id
+	if !harmless {
+		c.changed = c.raised(c.changed, id)
+	}
+}
+
+// advance reads on until a question is answered, or for maxPages. It goes back to the start of a file if it began too late.
+func (c *logCursor) advance(ctx context.Context, log *binlogPages, q logQuestion) error {
+	files, err := log.starts(ctx)
+	if err == nil && !c.precedes(q.limit) {
+		*c, err = cursorBefore(ctx, log, files, q.limit)
+	}
+	if err != nil {
+		return err
+	}
+	for pages := 0; pages < maxPages && q.answer(c) == topology.Unknown; pages++ {
+		page, err := log.events(ctx, c.LogPosition, eventsPerPage)
+		if err = errors.Join(err, c.read(&page, q.limit.own)); err != nil {
+			return err
+		}
+		if len(page.Rows) == eventsPerPage {
+			continue
+		}
+		i := slices.IndexFunc(files, func(p topology.LogPosition) bool { return p.File == c.File })
+		if i < 0 || i+1 == len(files) {
+			break
+		}
+		c.LogPosition = files[i+1]
+	}
+	return nil
+}
+
+// cursorBefore returns a cursor at the start of the newest file that precedes a limit.
+func cursorBefore(ctx context.Context, log *binlogPages, files []topology.LogPosition, limit sequences) (logCursor, error) {
+	const headEvents = 3 // the format, the start of the encryption, and the state
+	for _, file := range slices.Backward(files[max(len(files)-maxFilesBack, 0):]) {
+		head, err := log.events(ctx, file, headEvents)
+		if err != nil {
+			return logCursor{}, err
+		}
+		for k := range head.Rows {
+			if row := head.Row(k); row.String("Event_type") == "Gtid_list" {
+				state, err := gtid.ParseState(strings.Trim(row.String("Info"), "[]"))
+				if c := newLogCursor(&log.server, file, state); err != nil || c.precedes(limit) {
+					return c, err
+				}
+			}
+		}
+	}
+	return logCursor{}, errLogGone
+}
+
+// cursorAtEnd returns a cursor at the end of a server's binary log.
+func cursorAtEnd(ctx context.Context, log *binlogPages) (logCursor, error) {
+	status, err := lookTable(ctx, log.side, log.server.Name, "SHOW MASTER STATUS")
+	if err != nil || len(status.Rows) == 0 {
+		return logCursor{}, err
+	}
+	later, err := lookTable(ctx, log.side, log.server.Name, "SELECT @@global.gtid_binlog_state AS state")
+	if err != nil || len(later.Rows) == 0 {
+		return logCursor{}, err
+	}
+	offset, _, badOffset := status.Row(0).Uint("Position")
+	state, badState := gtid.ParseState(later.Row(0).String("state"))
+	end := topology.LogPosition{File: status.Row(0).String("File"), Offset: offset}
+	return newLogCursor(&log.server, end, state), errors.Join(badOffset, badState)
+}
