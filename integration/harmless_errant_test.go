@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
-	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 func TestMySQLFlushOnAReplicaIsAdopted(t *testing.T) {
@@ -43,7 +42,9 @@ func TestMySQLPackageUpgradeIsAdoptedUnlessItRemovesAPassword(t *testing.T) {
 		return c.Servers[i].MustQuery(t, "SELECT @@server_uuid") + ":1"
 	}
 	adopted := func(id string) func(testing.TB) bool {
-		return func(t testing.TB) bool { return s1.MustQuery(t, "SELECT GTID_SUBSET('"+id+"', @@gtid_executed)") == "1" }
+		return func(t testing.TB) bool {
+			return s1.MustQuery(t, "SELECT GTID_SUBSET('"+id+"', @@gtid_executed)") == "1"
+		}
 	}
 	s1.MustExec(t, "CREATE USER "+account)
 	require.NoError(t, c.WaitSync(t.Context()))
@@ -85,12 +86,10 @@ func TestMariaDBFlushOnAReplicaIsAdopted(t *testing.T) {
 	s2.MustExec(t, "FLUSH PRIVILEGES", "FLUSH LOCAL BINARY LOGS", "ANALYZE TABLE app.rows")
 	untilServers(t, m, 30*time.Second, "s2 is repaired beside an idle primary", agrees)
 
-	accepted(t, m, monitor.Command{Action: monitor.ActPause})
+	m.stop()
 	s2.MustExec(t, "FLUSH PRIVILEGES")
 	s1.MustExec(t, "INSERT INTO app.rows VALUES (1)", "INSERT INTO app.rows VALUES (2)")
-	m.stop()
 	m = leader(t, configOf(c, slower))
-	accepted(t, m, monitor.Command{Action: monitor.ActResume})
 	untilServers(t, m, 30*time.Second, "a new monitor repairs s2", agrees)
 
 	require.Equal(suite.Safety(t), "1,2", s2.MustQuery(t, "SELECT GROUP_CONCAT(id ORDER BY id) FROM app.rows"))

@@ -28,12 +28,13 @@ import (
 // maxFillers bounds the commits of one call, each of which waits for an acknowledgement.
 const maxFillers = 20
 
-// passCollision is step 2.
+// passCollision is step 2. A monitor that has just started may advertise the primary only once a replica follows it again.
 var passCollision = &Rule{Name: "pass_collision", Plan: func(in *Input) (fixes []Fix) {
-	if !in.Serving() || !in.rejoins() || in.Operating {
+	p, _ := in.livePrimary()
+	recorded := p != nil && p.Writable() && p.Name == in.State.Primary
+	if !in.Serving() && !recorded || !in.rejoins() || in.Operating {
 		return nil
 	}
-	p, _ := in.livePrimary()
 	for _, sv := range in.harmlessReplicas() {
 		link := &sv.Replication[0]
 		collision, stopped := attach.CollisionOf(link)
