@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 func TestMySQLFlushOnAReplicaIsAdopted(t *testing.T) {
@@ -63,26 +66,35 @@ func TestMySQLPackageUpgradeIsAdoptedUnlessItRemovesAPassword(t *testing.T) {
 	require.False(suite.Safety(t), adopted(id)(t))
 }
 
-func TestMariaDBFlushOnAReplicaIsAdopted(t *testing.T) {
-	t.Parallel()
+const binlogState = "SELECT @@gtid_binlog_state"
+
+// repairable returns a MariaDB cluster with the table app.rows.
+func repairable(t *testing.T) *testdb.Cluster {
+	t.Helper()
 	c := prepared(t, 3)
-	s1, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
+	s1 := c.Servers[0]
 	if s1.MySQL() || strings.HasPrefix(s1.MustQuery(t, "SELECT VERSION()"), "10.5.") {
 		t.Skip("the repair needs MariaDB 10.6")
 	}
 	// The high number makes the monitor move its cursors, as on a busy server.
 	s1.MustExec(t, "SET STATEMENT gtid_seq_no=9000 FOR EXECUTE IMMEDIATE 'CREATE TABLE app.rows (id INT PRIMARY KEY)'")
 	require.NoError(t, c.WaitSync(t.Context()))
+	return c
+}
+
+func TestMariaDBFlushOnAReplicaIsAdopted(t *testing.T) {
+	t.Parallel()
+	c := repairable(t)
+	s1, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
 	m := leader(t, configOf(c, slower))
 	until(t, m, 20*time.Second, "settles", settled)
-	const state = "SELECT @@gtid_binlog_state"
 	agrees := func(t testing.TB) bool {
 		v := m.View()
-		return s2.MustQuery(t, state) == s1.MustQuery(t, state) && replicates("s2", "s1")(v) && !hasFault("errant", "s2")(v)
+		return s2.MustQuery(t, binlogState) == s1.MustQuery(t, binlogState) && replicates("s2", "s1")(v) && !hasFault("errant", "s2")(v)
 	}
 
 	s3.MustExec(t, "INSERT INTO app.rows VALUES (3)", "FLUSH LOCAL BINARY LOGS", "FLUSH PRIVILEGES")
-	diverged := s3.MustQuery(t, state)
+	diverged := s3.MustQuery(t, binlogState)
 	s2.MustExec(t, "FLUSH PRIVILEGES", "FLUSH LOCAL BINARY LOGS", "ANALYZE TABLE app.rows")
 	untilServers(t, m, 30*time.Second, "s2 is repaired beside an idle primary", agrees)
 
@@ -94,6 +106,31 @@ func TestMariaDBFlushOnAReplicaIsAdopted(t *testing.T) {
 
 	require.Equal(suite.Safety(t), "1,2", s2.MustQuery(t, "SELECT GROUP_CONCAT(id ORDER BY id) FROM app.rows"))
 	require.Equal(t, "1", s2.MustQuery(t, "SELECT @@gtid_strict_mode"))
-	require.Equal(suite.Safety(t), diverged, s3.MustQuery(t, state))
+	require.Equal(suite.Safety(t), diverged, s3.MustQuery(t, binlogState))
 	until(t, m, 10*time.Second, "s3 stays errant", hasFault("errant", "s3"))
+}
+
+// TestLogOfARepairedReplicaLosesNoRow has a parallel applier read the repeated sequence numbers after a switchover.
+func TestLogOfARepairedReplicaLosesNoRow(t *testing.T) {
+	t.Parallel()
+	c := repairable(t)
+	s1, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
+	m := leader(t, configOf(c, slower))
+	require.NoError(t, s3.Stop(t.Context()))
+	s2.MustExec(t, "FLUSH PRIVILEGES")
+	for id := range 20 {
+		s1.MustExec(t, fmt.Sprintf("INSERT INTO app.rows VALUES (%d)", id))
+	}
+	untilServers(t, m, 30*time.Second, "s2 is repaired", func(t testing.TB) bool {
+		return s2.MustQuery(t, binlogState) == s1.MustQuery(t, binlogState) && m.View().Operations.Rejected["s2"] == ""
+	})
+	accepted(t, m, monitor.Command{Action: monitor.ActSwitchover, Server: "s2"})
+	until(t, m, 30*time.Second, "s2 is the primary", allOf(offers("s2"), replicates("s1", "s2")))
+
+	require.NoError(t, s3.Restart(t.Context(), "--skip-slave-start", "--read-only"))
+	require.NotEqual(t, "0", s3.MustQuery(t, "SELECT @@slave_parallel_threads"))
+	untilServers(t, m, time.Minute, "s3 has caught up", func(t testing.TB) bool {
+		return s3.MustQuery(t, binlogState) == s2.MustQuery(t, binlogState) && s3.MustQuery(t, "SELECT @@gtid_strict_mode") == "1"
+	})
+	require.Equal(suite.Safety(t), "20", s3.MustQuery(t, "SELECT COUNT(*) FROM app.rows"))
 }

@@ -41,26 +41,31 @@ func CollisionOf(link *topology.Replication) (Collision, bool) {
 	return Collision{}, false
 }
 
+// Filler is a statement without effect. Through EXECUTE IMMEDIATE it is logged as DDL, which a parallel applier runs alone.
+const Filler = "FLUSH /* Lockstep: for a harmless errant transaction */ QUERY CACHE"
+
 // PassCollision returns the statements that turn gtid_strict_mode off and start the applier. They fail at once if the server has
-// logged or applied anything since its probe, or if its IO thread has stopped, since the start would then discard the relay log.
+// logged anything since its probe, or if its IO thread has stopped, since the start would then discard the relay log.
+//
+// A Filler follows the server's own statements. A parallel applier that reads this log later then stops before the repeated
+// number. After a plain FLUSH, it would skip that transaction and commit the next ones.
 func PassCollision(s *topology.Server, link *topology.Replication, last gtid.GTID) []string {
-	unchanged := fmt.Sprintf("FIND_IN_SET('%s',@@global.gtid_binlog_pos) AND "+
+	unchanged := fmt.Sprintf("FIND_IN_SET('%s',@@global.gtid_binlog_pos) AND NOT @@global.rpl_semi_sync_master_enabled AND "+
 		"EXISTS(SELECT 1 FROM information_schema.PROCESSLIST WHERE COMMAND='Slave_IO')", last)
-	return []string{
-		failUnless(unchanged, "the replica has changed since it was checked"),
-		"SET GLOBAL gtid_strict_mode=0",
-		dialect.Of(*s).StartApplying(link.Name),
+	statements := []string{failUnless(unchanged, "the replica has changed since it was checked"), "SET GLOBAL gtid_strict_mode=0"}
+	if applied, _ := s.SlavePos.Get(last.Domain); applied != last {
+		statements = append(statements, "SET STATEMENT lock_wait_timeout=0 FOR EXECUTE IMMEDIATE "+sqlquote.String(Filler))
 	}
+	return append(statements, dialect.Of(*s).StartApplying(link.Name))
 }
 
-// LogFillers returns the statements with which a MariaDB primary logs a transaction without effect under each of some server IDs.
+// LogFillers returns the statements with which a MariaDB primary logs a Filler under each of some server IDs.
 // They log nothing without the privilege BINLOG REPLAY, and stop when the server becomes read-only.
 func LogFillers(serverIDs []uint64) []string {
-	const filler = "FLUSH /* Lockstep: in place of a harmless errant transaction */ QUERY CACHE"
 	var statements []string
 	for _, id := range serverIDs {
 		statements = append(statements, failUnless("CONCAT(@@global.read_only) IN ('0','OFF')", "the server is read-only"),
-			fmt.Sprintf("SET STATEMENT lock_wait_timeout=0, server_id=%d FOR EXECUTE IMMEDIATE %s", id, sqlquote.String(filler)))
+			fmt.Sprintf("SET STATEMENT lock_wait_timeout=0, server_id=%d FOR EXECUTE IMMEDIATE %s", id, sqlquote.String(Filler)))
 	}
 	return statements
 }

@@ -37,6 +37,8 @@ type logCursor struct {
 	last, lastOwn, begun gtid.GTID
 	// regular is the last transaction that is not errant.
 	regular gtid.GTID
+	// ownStatement is that of lastOwn.
+	ownStatement string
 }
 
 // newLogCursor begins at a position. The state may be from a later moment, but from no earlier one.
@@ -68,7 +70,11 @@ func (c *logCursor) read(page *sqlrows.Table, known uint64) error {
 		kind, info := row.String("Event_type"), row.String("Info")
 		c.Offset, _, _ = row.Uint("End_log_pos") // the server refuses a wrong offset
 		if c.begun.Seq != 0 {
-			c.judge(c.begun, known, (kind == "Query" || kind == "Query_compressed") && changesNothing(info))
+			statement := ""
+			if kind == "Query" || kind == "Query_compressed" {
+				statement = info
+			}
+			c.judge(c.begun, known, statement)
 			c.begun = gtid.GTID{}
 		}
 		if kind != "Gtid" {
@@ -85,29 +91,34 @@ func (c *logCursor) read(page *sqlrows.Table, known uint64) error {
 		case match[1] == "":
 			c.begun = id
 		default:
-			c.judge(id, known, false)
+			c.judge(id, known, "")
 		}
 	}
 	return nil
 }
 
-func (c *logCursor) judge(id gtid.GTID, known uint64, harmless bool) {
+// judge takes in a transaction. Its statement is "" unless that is all of it.
+func (c *logCursor) judge(id gtid.GTID, known uint64, statement string) {
 	own := uint64(id.Server) == c.serverID
-	if own {
-		c.lastOwn = id
-	}
 	if !own || id.Seq <= known {
-		// A parallel applier can commit the rest of a group whose first transaction has collided with an errant one.
-		// After a restart, the replica goes on without that transaction.
-		if c.last != c.regular && id.Seq > c.regular.Seq+1 {
+		if c.last != c.regular && !c.resumesSafely(id) {
 			c.changed = c.raised(c.changed, c.last)
 		}
 		c.regular = id
 	}
-	c.last = id
-	if !harmless {
+	if own {
+		c.lastOwn, c.ownStatement = id, statement
+	}
+	if !changesNothing(statement) {
 		c.changed = c.raised(c.changed, id)
 	}
+	c.last = id
+}
+
+// resumesSafely judges the first transaction after errant ones. A parallel applier skips a transaction that collides at its commit,
+// and commits the rest of its group. That may have happened here, or could happen to a replica that reads this log.
+func (c *logCursor) resumesSafely(id gtid.GTID) bool {
+	return id.Seq <= c.regular.Seq+1 && runsAlone(c.ownStatement)
 }
 
 // advance reads on until a question is answered, or for maxPages. It goes back to the start of a file if it began too late.

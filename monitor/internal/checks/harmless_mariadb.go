@@ -8,8 +8,6 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/serversql"
-	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -140,7 +138,8 @@ func (c *harmlessLogs) pollReplica(ctx context.Context, e *env.Env, in Input, s,
 	case !open:
 		c.skipToEnd(ctx, in, s, run)
 	case answer == topology.Yes && (q.refused.Seq == 0 || run.retry.isFor(q)):
-		if in.Now >= run.writtenAt+quietFor && (q.refused.Seq == 0 || run.retry.allowed) {
+		quiet := in.Now >= run.writtenAt+quietFor || run.cursor.ownStatement == attach.Filler
+		if quiet && (q.refused.Seq == 0 || run.retry.allowed) {
 			c.found = append(c.found, s.Name)
 		}
 	case answer != topology.No && c.queries.isDue(s, in.Now):

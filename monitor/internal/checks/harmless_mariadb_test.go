@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -26,6 +27,7 @@ func loggedUpTo(t *testing.T, state string) *topology.Server {
 func TestWhichMariaDBLogsAreHarmless(t *testing.T) {
 	t.Parallel()
 	const yes, no, unknown = topology.Yes, topology.No, topology.Unknown
+	const filler = "|" + attach.Filler + "|"
 	const flush, row = "|FLUSH PRIVILEGES|", "|INSERT INTO t VALUES (1)|"
 	for name, x := range map[string]struct {
 		before, events, state, primary string
@@ -42,8 +44,9 @@ func TestWhichMariaDBLogsAreHarmless(t *testing.T) {
 		"a row under a filler":   {"0-1-10", "BEGIN GTID 0-2-11" + row, "0-1-10,0-2-11", "0-2-12,0-1-13", true, no},
 		"the source's flush":     {"0-1-10", "GTID 0-3-11" + flush, "0-1-10,0-3-11", "0-1-20,0-3-30", true, yes},
 		"the source's row":       {"0-1-10", "BEGIN GTID 0-3-11" + row, "0-1-10,0-3-11", "0-1-20,0-3-30", true, no},
-		"passed":                 {"0-1-10", "GTID 0-2-11" + flush + "BEGIN GTID 0-1-11", "0-2-11,0-1-11", "0-1-20", false, yes},
-		"displaced a row":        {"0-1-10", "GTID 0-2-11" + flush + "BEGIN GTID 0-1-12", "0-2-11,0-1-12", "0-1-20", false, no},
+		"passed":                 {"0-1-10", "GTID 0-2-11" + filler + "BEGIN GTID 0-1-11", "0-2-11,0-1-11", "0-1-20", false, yes},
+		"a trap for readers":     {"0-1-10", "GTID 0-2-11" + flush + "BEGIN GTID 0-1-11", "0-2-11,0-1-11", "0-1-20", false, no},
+		"displaced a row":        {"0-1-10", "GTID 0-2-11" + filler + "BEGIN GTID 0-1-12", "0-2-11,0-1-12", "0-1-20", false, no},
 		"may have displaced":     {"0-1-10", "GTID 0-2-11" + flush, "0-2-11,0-1-12", "0-1-20", false, unknown},
 		"applied already":        {"0-1-10", "BEGIN GTID 0-1-11" + row + "GTID 0-2-12" + flush, "0-1-11,0-2-12", "0-1-20", true, no},
 	} {

@@ -38,7 +38,8 @@ var passCollision = &Rule{Name: "pass_collision", Plan: func(in *Input) (fixes [
 	for _, sv := range in.harmlessReplicas() {
 		link := &sv.Replication[0]
 		collision, stopped := attach.CollisionOf(link)
-		if !stopped || sv.StrictMode != topology.Yes || awaitsOwn(sv, p) {
+		relays := len(in.Graph.Replicas(in.Index(sv.Name), false)) > 0 // its replicas would get the repeated numbers unchecked
+		if !stopped || relays || sv.StrictMode != topology.Yes || awaitsOwn(sv, p) {
 			continue
 		}
 		record := func(st *store.Store) { st.StrictMode.Record(sv.Name, sv.SlavePos.String()) }
@@ -168,11 +169,10 @@ var coverHarmlessErrant = &Rule{Name: "cover_harmless_errant", Plan: func(in *In
 // hidesOthers reports whether a filler under a replica's server_id could make further transactions look like the primary's: those
 // that the replica logs before it applies the filler, or those of its time as the primary that only a third server has.
 func hidesOthers(in *Input, sv, p *topology.Server) bool {
-	below := in.Graph.Below(in.Index(sv.Name), false)
 	for i := range in.Servers {
 		other := &in.Servers[i]
 		hasMore := attach.LastWritten(sv, other).Seq > attach.LastWritten(sv, p).Seq
-		if other.Name != sv.Name && !slices.Contains(below, i) && (hasMore || other.Overruled && !other.Up()) {
+		if other.Name != sv.Name && (hasMore || other.Overruled && !other.Up()) {
 			return true
 		}
 	}
@@ -184,7 +184,7 @@ func caughtUpAfter(sv *topology.Server, errant gtid.GTID) bool {
 	const maxLag = 2 // seconds
 	link := &sv.Replication[0]
 	last, _ := sv.BinlogState.Last(errant.Domain)
-	return last != errant && link.Running() && link.Seconds <= link.Delay+maxLag
+	return (last != errant || errant.Seq == 0) && link.Running() && link.Seconds <= link.Delay+maxLag
 }
 
 // acceptsOwn reports whether a replica will log a filler that bears its own server_id: see attach.AcceptOwn.
