@@ -30,6 +30,8 @@ func (a sequences) within(limit sequences) bool { return a.all <= limit.all && a
 // the cursor has to begin before the first errant one and see everything since.
 type logCursor struct {
 	topology.LogPosition
+	// overlaps is set if the event at that position has been read. Since 11.4, the events within a transaction do not show their ends.
+	overlaps         bool
 	domain, serverID uint64
 	// unread are the highest numbers from before the cursor began, and changed the highest since then that may have changed data.
 	unread, changed sequences
@@ -68,7 +70,14 @@ func (c *logCursor) read(page *sqlrows.Table, known uint64) error {
 	for k := range page.Rows {
 		row := page.Row(k)
 		kind, info := row.String("Event_type"), row.String("Info")
-		c.Offset, _, _ = row.Uint("End_log_pos") // the server refuses a wrong offset
+		offset, _, err := row.Uint("Pos")
+		if err != nil {
+			return err
+		}
+		if c.overlaps && offset == c.Offset {
+			continue
+		}
+		c.Offset, c.overlaps = offset, true
 		if c.begun.Seq != 0 {
 			statement := ""
 			if kind == "Query" || kind == "Query_compressed" {
@@ -142,7 +151,7 @@ func (c *logCursor) advance(ctx context.Context, log *binlogPages, q logQuestion
 		if i < 0 || i+1 == len(files) {
 			break
 		}
-		c.LogPosition = files[i+1]
+		c.LogPosition, c.overlaps = files[i+1], false
 	}
 	return nil
 }

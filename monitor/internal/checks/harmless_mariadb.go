@@ -102,9 +102,12 @@ func (q logQuestion) answer(c *logCursor) topology.Tri {
 
 func (c *harmlessLogs) poll(ctx context.Context, e *env.Env, in Input) {
 	for _, a := range c.queries.answers() {
-		if run := a.value.run; a.err != nil {
+		switch run := a.value.run; {
+		case a.err != nil:
 			run.cursor = logCursor{}
-		} else if run.cursor != a.value.cursor || run.retry != a.value.retry {
+		case run.cursor == a.value.cursor && run.retry == a.value.retry: // the state can be a moment ahead of the file
+			c.queries.next[a.server] = in.Now + e.Timing.Interval
+		default:
 			run.cursor, run.retry = a.value.cursor, a.value.retry
 			delete(c.queries.next, a.server)
 		}

@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -57,13 +58,15 @@ func TestWhichMariaDBLogsAreHarmless(t *testing.T) {
 		q, open := questionFor(s, loggedUpTo(t, x.primary))
 		require.True(t, open, name)
 		cursor := newLogCursor(s, topology.LogPosition{File: "bin.1"}, loggedUpTo(t, x.before).BinlogState)
-		for info := range strings.SplitSeq(x.events, "|") { // each event is a page
+		page := sqlrows.Table{Columns: []string{"Pos", "Event_type", "Info"}}
+		for offset, info := range strings.Split(x.events, "|") { // each page repeats one event, and adds one
 			kind := "Query"
 			if strings.Contains(info, "GTID") {
 				kind = "Gtid"
 			}
-			page := sqlrows.Table{Columns: []string{"Event_type", "Info"}, Rows: [][]*string{{&kind, &info}}}
+			page.Rows = append(page.Rows[max(len(page.Rows)-1, 0):], []*string{new(strconv.Itoa(offset)), &kind, &info})
 			require.NoError(t, cursor.read(&page, q.limit.own))
+			require.EqualValues(t, offset, cursor.Offset)
 		}
 		require.Equal(t, x.want, q.answer(&cursor), name)
 	}

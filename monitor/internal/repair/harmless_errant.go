@@ -45,7 +45,9 @@ func awaitsReopening(in *Input) bool {
 }
 
 func (in *Input) adoptsErrant(primary *topology.Server) bool {
-	return in.rejoins() && !in.busy() && !in.CommitsWaiting && !primary.Maintenance
+	// Some commit of a busy primary is always waiting.
+	advances := in.Previous != nil && !in.Previous[in.Index(primary.Name)].BinlogPos.Equal(primary.BinlogPos)
+	return in.rejoins() && !in.busy() && (advances || !in.CommitsWaiting) && !primary.Maintenance
 }
 
 func adoptedLog(gtids ...string) Log {

@@ -2,6 +2,7 @@ package repair
 
 import (
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -68,11 +69,16 @@ func TestWhichFillersThePrimaryLogs(t *testing.T) {
 		change    func(*Input)
 		serverIDs string
 	}{
-		"passed":            {func(*Input) {}, "121"},
-		"an idle primary":   {func(in *Input) { in.Servers[1].BinlogState, _ = gtid.ParseState("0-1-20,0-2-22") }, "11"},
-		"covered":           {func(in *Input) { in.Servers[0].BinlogState, _ = gtid.ParseState("0-2-22,0-1-23") }, ""},
-		"delayed":           {func(in *Input) { in.Servers[1].Replication[0].Delay = 60 }, ""},
-		"s3 has lost rows":  {func(in *Input) { in.Servers[2].BinlogState, _ = gtid.ParseState("0-2-5") }, ""},
+		"passed":           {func(*Input) {}, "121"},
+		"an idle primary":  {func(in *Input) { in.Servers[1].BinlogState, _ = gtid.ParseState("0-1-20,0-2-22") }, "11"},
+		"covered":          {func(in *Input) { in.Servers[0].BinlogState, _ = gtid.ParseState("0-2-22,0-1-23") }, ""},
+		"delayed":          {func(in *Input) { in.Servers[1].Replication[0].Delay = 60 }, ""},
+		"s3 has lost rows": {func(in *Input) { in.Servers[2].BinlogState, _ = gtid.ParseState("0-2-5") }, ""},
+		"commits hang":     {func(in *Input) { in.CommitsWaiting = true }, ""},
+		"a busy primary": {func(in *Input) {
+			in.CommitsWaiting, in.Previous = true, slices.Clone(in.Servers)
+			in.Servers[0].BinlogPos, _ = gtid.ParsePosition("0-1-9000")
+		}, "121"},
 		"stopped":           {stoppedByFlush, ""},
 		"no strict mode":    {func(in *Input) { in.Servers[1].StrictMode = topology.No }, ""},
 		"no semi-sync":      {func(in *Input) { in.Servers[1].SemiSync.ReplicaOn = false }, ""},
