@@ -151,5 +151,5 @@ test-install: ## install, run, upgrade and remove the packages in a container wi
 	GO='$(GO)' deploy/install/test.sh
 
 .PHONY: test-deploy
-test-deploy: ## run the production tutorial, the Ansible role and the Compose trial in containers; ONLY=tutorial, ansible or compose
+test-deploy: ## run the production tutorial, the Ansible role and the Compose trial in containers; ONLY=tutorial, ansible or compose; FLAVOR=mysql
 	GO='$(GO)' deploy/install/deployments.sh $(ONLY)

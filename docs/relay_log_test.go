@@ -33,6 +33,7 @@ var needNoPrecaution = map[string]string{
 	"docs/operate/maintenance.md: All servers":                     byLockstep,
 	"docs/operate/rebuild.md: The mariadb-backup script":           byLockstep,
 	"docs/operate/topology.md: Add a server":                       byLockstep,
+	"docs/operate/topology.md: Replace a host":                     byLockstep,
 	"docs/reference/commands.md: rolling":                          byLockstep,
 	"docs/runbooks/rejoin-refused.md: restart_command":             byLockstep,
 	"docs/setup/servers.md: Restarts by prepare":                   byLockstep,

@@ -1,17 +1,21 @@
 #!/bin/bash
-# Tests the documented deployments in containers. Each has a failover.
+# Tests the documented deployments in containers.
 #
 #   deploy/install/deployments.sh [tutorial] [ansible] [compose]     all three by default
 #
 # tutorial runs the commands of docs/start/production.md on hosts with systemd, and ansible runs the role. Each does so on empty
 # servers (NAME-new), and on servers that replicate (NAME-existing). compose runs the trial of docs/setup/containers.md.
-# tutorial-restarts restarts the tutorial's servers and reboots its hosts: see restarts.sh.
+# tutorial-restarts restarts the tutorial's servers and reboots its hosts: see restarts.sh. tutorial-hook and tutorial-replacement
+# follow the manual's other procedures for hosts: see hosts.sh. tutorial-patching is a night of package upgrades: see patching.sh.
+# FLAVOR=mysql runs that night, and no other test, with Debian's MySQL package.
 # Needs root on Debian and a Docker engine, but no registry.
 # DIST names a directory that 'make dist' has filled, to save the build. KEEP=1 leaves the containers of the last test.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . deploy/install/debian.sh
 . deploy/install/restarts.sh
+. deploy/install/hosts.sh
+. deploy/install/patching.sh
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/lockstep-deploy.XXXXXX")
 run=lockstep-deploy-$$
@@ -21,7 +25,7 @@ export COMPOSE_PROJECT_NAME=$run COMPOSE_FILE=$PWD/deploy/compose/compose.yaml C
 export SERVER_IMAGE=$image MONITOR_IMAGE=$run:trial WRITE_PORT=0 READ_PORT=0 HTTP_PORT=0 # any free ports
 
 remove_hosts() {
-	for host in $hosts db4; do docker rm --force --volumes "$run-$host" || true; done
+	for host in $hosts db4 mail; do docker rm --force --volumes "$run-$host" || true; done
 	docker network rm "$run" || true
 } >/dev/null 2>&1
 clean_up() {
@@ -45,7 +49,19 @@ eventually() {
 	done
 }
 
-app() { on "$1" mariadb -h "$1" -P 4006 -uapp -papp-secret -NBe "$2"; }
+app() { on "$1" env MYSQL_PWD=app-secret "$flavor" -h "$1" -P 4006 -uapp -NBe "$2"; }
+as_operator() { docker exec -e HOME=/root -w /root/setup "$run-db1" bash -ec "$1"; }
+
+# kill_connections HOST CONDITION ignores a connection that ends by itself meanwhile.
+kill_connections() {
+	on "$1" "$flavor" -NBe "SELECT CONCAT('KILL ', id, ';') FROM information_schema.processlist WHERE $2" | on "$1" "$flavor" --force || true
+}
+
+# install_server HOST OPTION... installs the server's package from apt's cache.
+install_server() {
+	on "$1" env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "${@:2}" "$flavor-server" \
+		</dev/null >"$work/log" 2>&1 || fail "apt-get on $1: $(tail -n 30 "$work/log")"
+}
 
 # new_network makes a closed network. Its name server is an unused address, so that a killed host is not looked up elsewhere.
 new_network() {
@@ -60,17 +76,18 @@ empty_hosts() {
 	printf '[mysqld]\nbind_address = 0.0.0.0\n' >"$work/listen.cnf"
 	for host; do
 		boot --name "$run-$host" --hostname "$host" --network "$run" --network-alias "$host" --dns "$name_server" \
-			-v /var/lib/mysql -v "$work/listen.cnf:/etc/mysql/mariadb.conf.d/60-listen.cnf:ro"
+			-v /var/lib/mysql -v "$work/listen.cnf:/etc/mysql/$flavor.conf.d/z-listen.cnf:ro"
 		on "$host" sh -c 'mkdir -p /root/.ssh && cat >/root/.ssh/authorized_keys' <"$work/id.pub"
 	done
 	for host; do
-		eventually on "$host" sh -c 'systemctl is-active ssh && systemctl is-active mariadb'
-		on "$host" mariadb <<<"CREATE USER admin IDENTIFIED BY '$admin_password'; GRANT ALL ON *.* TO admin WITH GRANT OPTION"
+		eventually on "$host" systemctl is-active ssh
+		if [ "$flavor" = mysql ]; then install_server "$host"; else use_socket "$host"; fi
+		on "$host" "$flavor" <<<"CREATE USER admin IDENTIFIED BY '$admin_password'; GRANT ALL ON *.* TO admin WITH GRANT OPTION"
 	done
 }
 
 create_application() {
-	on db1 mariadb <<-SQL
+	on db1 "$flavor" <<-SQL
 		CREATE USER app IDENTIFIED BY 'app-secret'; GRANT ALL ON app.* TO app;
 		CREATE DATABASE app; CREATE TABLE app.t (id INT PRIMARY KEY); INSERT INTO app.t VALUES (1);
 	SQL
@@ -137,14 +154,26 @@ follow() {
 	[ -z "$wrong" ] || fail "$1 shows lines that were not printed:$wrong"
 }
 
+# trust_hosts HOST OTHER... lets the host log in to the others by SSH.
+trust_hosts() {
+	on "$1" sh -ec "umask 077; cat >/root/.ssh/id_ed25519; ssh-keyscan ${*:2} >>/root/.ssh/known_hosts 2>/dev/null" <"$work/id"
+}
+
 # follow_tutorial RANGE... follows parts of the tutorial, which are addresses for sed.
 follow_tutorial() {
 	local range
-	on db1 sh -ec 'umask 077; mkdir /root/setup; cat >/root/.ssh/id_ed25519; ssh-keyscan db1 db2 db3 >/root/.ssh/known_hosts 2>/dev/null
-		echo "$0" >/root/setup/admin.password' "$admin_password" <"$work/id"
+	trust_hosts db1 db1 db2 db3
+	on db1 sh -ec 'umask 077; mkdir -p /root/setup; cat >/root/setup/admin.password' <<<"$admin_password"
 	on db1 sh -c 'cat >/root/setup/lockstep_1.deb' <"$package"
-	for range; do sed -n "${range}p" docs/start/production.md; done >"$work/production.md"
-	follow "$work/production.md" docker exec -e HOME=/root -w /root/setup "$run-db1" bash -ec
+	for range; do sed -n "/zz-lockstep.cnf/s/mariadb/$flavor/g; ${range}p" docs/start/production.md; done >"$work/production.md"
+	follow "$work/production.md" as_operator
+}
+
+tutorial_cluster() {
+	empty_hosts db1 db2 db3
+	follow_tutorial '1,/^## 6/'
+	create_application
+	settle
 }
 
 test_tutorial_new() {
@@ -167,7 +196,8 @@ silence_name_servers() {
 test_tutorial_existing() {
 	empty_hosts db1 db2 db3
 	replicate_from db1
-	follow_tutorial '1,/^## 4/' '/^## If the servers already/,/^After step 5/' '/^## 5/,/^## 6/' '/^After step 5/,/^## /'
+	prepares_hosts follow_tutorial '1,/^## 4/' '/^## If the servers already/,/^After step 5/' '/^## 5/,/^## 6/'
+	follow_tutorial '/^After step 5/,/^## /'
 	lose_primary db1 db3 35 silence_name_servers # two lookups take 10 s each
 }
 
@@ -216,9 +246,9 @@ members_are() {
 }
 
 test_ansible_new() {
-	local fourth
+	local fourth began
 	empty_hosts db1 db2 db3 db4
-	fourth=$(address db4)
+	fourth=$(address db4) began=$(date +%s.%6N)
 	copy_role
 	inventory db1 db2 db3
 	say "one run creates the cluster"
@@ -241,7 +271,7 @@ test_ansible_new() {
 	must_change_nothing
 	for host in $hosts db4; do
 		on "$host" journalctl --no-pager >>"$work/logged"
-		[ "$(on "$host" journalctl -u mariadb | grep -c 'Started mariadb')" = 2 ] || fail "$host was not restarted exactly once"
+		[ "$(on "$host" journalctl -u mariadb --since "@$began" | grep -c 'Started mariadb')" = 1 ] || fail "$host was not restarted exactly once"
 		[ "$host" = db1 ] || on "$host" grep -q ^server_id /etc/mysql/mariadb.conf.d/zz-lockstep.cnf || fail "$host would lose its server_id"
 	done
 
@@ -263,8 +293,12 @@ test_ansible_existing() {
 	replicate_from "$(address db1)"
 	copy_role
 	inventory "$(address db1)" "$(address db2)" "$(address db3)"
+	say "a server that only its socket unit makes reachable is refused"
+	on db3 sh -c 'printf "[mysqld]\nbind-address = 127.0.0.1\n" >/etc/mysql/mariadb.conf.d/zz-local.cnf'
+	must_refuse 'listens on the network only through mariadb.socket'
+	on db3 rm /etc/mysql/mariadb.conf.d/zz-local.cnf
 	say "the first run restarts no server"
-	must_play
+	prepares_hosts must_play
 	grep -q 'The servers have not loaded their drop-ins' "$work/play" || fail "the role does not say what remains"
 	say "the run that restarts the servers also reloads a changed setting"
 	must_play -e lockstep_restart_servers=true -e '{"lockstep_settings": {"lag_limit": "45s"}}'
@@ -306,6 +340,7 @@ if [ -z "${DIST:-}" ]; then
 	ARCHES=$arch PACKAGERS=deb OUT=$dist IMAGE_NAME=$run deploy/dist.sh >"$work/log" 2>&1 || { tail -n 20 "$work/log" >&2; die "the build failed"; }
 fi
 package=$(echo "$dist"/*_"$arch".deb)
+[ "$flavor" = mariadb ] || set -- tutorial-patching
 [ $# -gt 0 ] || set -- tutorial ansible compose
 for name; do
 	tests=$(compgen -A function "test_${name//-/_}") || die "there is no test $name"

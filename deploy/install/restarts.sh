@@ -16,7 +16,7 @@ moves() { on db3 lockstepctl history --tsv | awk -F '\t' '/\t(switchover|failove
 # settle waits until all servers replicate, the cluster could fail over, and each host has an active switchover unit.
 settle() {
 	local host
-	for host in $hosts; do eventually on "$host" systemctl is-active --quiet mariadb; done
+	for host in $hosts; do eventually on "$host" systemctl is-active --quiet "$flavor" mariadb@shop; done
 	eventually on db3 lockstepctl wait primary-monitor
 	eventually on db3 lockstepctl wait healthy
 	eventually on db3 lockstepctl wait ready
@@ -31,9 +31,9 @@ start_writer() {
 	on "$1" sh -c 'touch /run/write
 		while [ -e /run/write ]; do
 			id=$(date +%s%3N)
-			mariadb -h "$0" -P 4006 -uapp -papp-secret -e "INSERT INTO app.written VALUES ($id)" && echo "$id $(date +%s%3N)"
+			MYSQL_PWD=app-secret "$1" -h "$0" -P 4006 -uapp -e "INSERT INTO app.written VALUES ($id)" && echo "$id $(date +%s%3N)"
 			sleep 0.02
-		done' "$1" </dev/null >>"$work/confirmed" 2>"$work/errors" &
+		done' "$1" "$flavor" </dev/null >>"$work/confirmed" 2>"$work/errors" &
 	writer=$!
 	eventually test -s "$work/confirmed"
 }
@@ -74,13 +74,14 @@ keeps_primary() {
 	[[ $(moves) = "$before" && $(primary_host) = "$was" ]] || fail "the primary has moved: $(moves)"
 }
 
-# reboot_hosts HOST... lets systemd shut the hosts down, at the same moment. Their containers then exit, and are started again.
+# reboot_hosts HOST... lets systemd shut the hosts down, at the same moment. Their containers then exit, and start after $away seconds.
 reboot_hosts() {
 	local host at=$(($(date +%s) + 3))
 	# systemctl complains that logind is masked, and then asks systemd itself.
 	for host; do on "$host" sh -c "while [ \$(date +%s) -lt $at ]; do sleep 0.05; done; systemctl reboot 2>/dev/null" & done
 	for host; do timeout 300 docker wait "$run-$host" >/dev/null || fail "$host has not shut down"; done
 	say "the shutdown took $(($(date +%s) - at)) s"
+	sleep "${away:-0}"
 	for host; do docker start "$run-$host" >/dev/null; done
 }
 
@@ -93,8 +94,7 @@ held_at_most() {
 	((held > 0 && held <= $2 * 1000)) || fail "the limit is $2 s: $(on "$1" journalctl -n 20 -u "lockstep-switchover@$1")"
 }
 
-# The socket would start the server again.
-stop_and_start() { on "$1" sh -c 'systemctl stop mariadb.socket mariadb && systemctl start mariadb'; }
+stop_and_start() { on "$1" sh -c 'systemctl stop mariadb && systemctl start mariadb'; }
 
 restart_in_pause() {
 	eventually on "$1" lockstepctl pause
@@ -124,10 +124,7 @@ crash() {
 
 test_tutorial_restarts() {
 	local host name
-	empty_hosts db1 db2 db3
-	follow_tutorial '1,/^## 6/'
-	create_application
-	settle
+	tutorial_cluster
 
 	say "the primary's server restarts"
 	moves_primary db1 on db1 systemctl restart mariadb

@@ -23,6 +23,10 @@ lockstep_drop_in: /etc/mysql/mariadb.conf.d/zz-lockstep.cnf
 # Options of resolv.conf for the database server alone; "" for none. A failover waits for the replicas' name lookups.
 lockstep_resolver_options: timeout:1
 
+# When this host runs its automatic upgrades and their reboot, if you have turned those on: a value for systemd's OnCalendar.
+# No two hosts may have the same time. With "", the role leaves the schedule to you.
+lockstep_upgrade_time: "{{ '%02d:00 UTC' | format((4 + lockstep_hosts.index(inventory_hostname)) % 24) }}"
+
 # Keys of [cluster.main] that add to or replace the recommended ones. See docs/reference/configuration.md.
 lockstep_settings: {}
 

@@ -17,6 +17,12 @@
 - name: Generate the secrets
   ansible.builtin.import_tasks: secrets.yml
 
+- name: Turn the server's socket unit off
+  ansible.builtin.import_tasks: socket.yml
+
+- name: Stagger the automatic upgrades
+  ansible.builtin.import_tasks: upgrades.yml
+
 - name: Install the package
   ansible.builtin.import_tasks: install.yml
 

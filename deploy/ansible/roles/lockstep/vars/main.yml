@@ -14,6 +14,7 @@ lockstep_servers: >-
   {{ servers }}
 lockstep_server: "{{ lockstep_servers[inventory_hostname] }}"
 lockstep_names: "{{ lockstep_servers.values() | map(attribute='name') | list }}"
+lockstep_socket_unit: "{{ lockstep_database_service | regex_replace('[.]service$', '') }}.socket"
 lockstep_switchover_unit: lockstep-switchover@{{ lockstep_server.name }}.service
 
 # The options with which lockstepctl reads the administrator's password from standard input.
