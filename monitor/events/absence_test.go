@@ -72,25 +72,31 @@ func TestAnnouncedRestart(t *testing.T) {
 	})
 }
 
-// A hook with only_primary_monitor would otherwise miss an absence that no primary monitor has reported.
-func TestReplicaDownIsRepeatedAfterATakeover(t *testing.T) {
-	other := []monitor.PeerView{{Name: "m2", Primary: true}}
-	for _, tc := range []struct {
-		monitors []monitor.PeerView
-		wait     time.Duration
-		want     []string
-	}{
-		{other, absenceGrace + 5*time.Second, []string{"replica_down s3"}},
-		{other, 3 * time.Minute, nil},
-		{nil, 3 * time.Minute, []string{"replica_down s3"}},
-	} {
+// A hook with only_primary_monitor would otherwise miss what only this monitor sees, however long another one has led.
+func TestAlarmsAreRepeatedOnceAfterATakeover(t *testing.T) {
+	s := newScene(t)
+	s.v.Monitor.Primary, s.v.Monitors = false, []monitor.PeerView{{Name: "m2", Primary: true}}
+	s.state(3, "Down")
+	s.fault("access_denied", "s2")
+	s.expect(5*time.Minute, "server_down s3", "fault_raised s2 access_denied", "replica_down s3")
+	s.v.Monitor.Primary = true
+	s.expect(time.Minute, "replica_down s3", "fault_raised s2 access_denied")
+	for _, leads := range []bool{false, true} {
+		s.v.Monitor.Primary = leads
+		s.expect(time.Minute)
+	}
+	s.state(3, "Replica", "Running")
+	s.v.Faults = nil
+	s.expect(time.Minute, "server_up s3", "fault_cleared s2 access_denied", "replica_returned s3")
+}
+
+func TestFaultThatEndsWithATakeoverIsClearedForTheHooksThatGotIt(t *testing.T) {
+	for code, mailed := range map[string]bool{"too_few_servers": false, "state_not_kept": true} {
 		s := newScene(t)
-		s.v.Monitor.Primary, s.v.Monitors = false, tc.monitors
-		s.state(3, "Down")
-		s.expect(tc.wait, "server_down s3", "replica_down s3")
-		s.v.Monitor.Primary = true
-		s.expect(3*time.Minute, tc.want...)
-		s.state(3, "Replica", "Running")
-		s.expect(3*time.Minute, "server_up s3", "replica_returned s3")
+		s.v.Monitor.Primary = false
+		s.fault(code, "")
+		s.expect(time.Minute, "fault_raised "+code)
+		s.v.Monitor.Primary, s.v.Faults = true, nil
+		require.Equal(t, mailed, s.expect(time.Minute, "fault_cleared "+code)[0].PrimaryMonitor, code)
 	}
 }

@@ -32,6 +32,16 @@ const (
 var neverPlanned = []string{codeRebuildUnfinished, "not_healed", "writable_beside_primary", "fence_failed",
 	"forged_server_lock", "forged_primary_lock"}
 
+// alarm is how far a lasting condition has been reported. Most hooks listen only to the primary monitor, and the last one may
+// have seen the cluster differently, or stopped while it held the alarm back. A monitor that takes over therefore repeats its alarms once.
+type alarm struct{ raised, raisedAsPrimary bool }
+
+func (a *alarm) due(v *monitor.View) bool {
+	return !a.raised || v.Monitor.Primary && !a.raisedAsPrimary
+}
+
+func (a *alarm) raise(v *monitor.View) { a.raised, a.raisedAsPrimary = true, v.Monitor.Primary }
+
 // serverAlarms is what is remembered of one server.
 type serverAlarms struct {
 	// down and stopped are true from the event until its opposite.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -30,16 +29,11 @@ type Deriver struct {
 	excusedUntil time.Time
 	outage       outageAlarm
 	servers      map[string]*serverAlarms
-	// leader is the other monitor that has had the majority since leaderSince; "" for none.
-	leader      string
-	leaderSince time.Time
-	// faults have been raised and not cleared.
-	faults []monitor.FaultView
-	// faultSince is when each fault of the last view appeared.
-	faultSince map[report.Subject]time.Time
-	ops        map[string]string // outcome by id
-	seq        int
-	run        string
+	// faults are those of the last view, and those that have been raised and not cleared.
+	faults []faultAlarm
+	ops    map[string]string // outcome by id
+	seq    int
+	run    string
 }
 
 // Next returns what has happened since the view before. Views before the first tick
@@ -61,7 +55,6 @@ func (d *Deriver) Next(v monitor.View, ops []operation.Record) []Event {
 	if v.Tick > 0 { // the view of a monitor that stops says nothing of servers
 		b.outage()
 		b.noteExcuses()
-		b.noteLeader()
 		b.servers()
 		b.automatic()
 		b.faults()

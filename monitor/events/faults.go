@@ -1,11 +1,9 @@
 package events
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -15,37 +13,61 @@ func hasFault(list []monitor.FaultView, f monitor.FaultView) bool {
 	return slices.ContainsFunc(list, func(o monitor.FaultView) bool { return o.Code == f.Code && o.Server == f.Server })
 }
 
-// faults raises each fault once for its code and server, and clears only those that it has raised.
+// codeTooFewServers is the fault of a monitor that cannot be the primary monitor.
+const codeTooFewServers = "too_few_servers"
+
+// faultAlarm is what is remembered of a fault with one code and server.
+type faultAlarm struct {
+	alarm
+	fault monitor.FaultView
+	since time.Time
+}
+
+func indexOfFault(list []faultAlarm, f monitor.FaultView) int {
+	return slices.IndexFunc(list, func(a faultAlarm) bool { return a.fault.Code == f.Code && a.fault.Server == f.Server })
+}
+
+// faults raises the faults that nothing holds back, and clears only those that it has raised.
 func (b *batch) faults() {
-	tell := func(name string, f monitor.FaultView, reason string) {
-		b.add(name, func(e *Event) { e.Code, e.Server, e.Reason = f.Code, f.Server, reason })
-	}
-	var raised []monitor.FaultView
-	since := map[report.Subject]time.Time{}
+	var kept []faultAlarm
 	for _, f := range b.v.Faults {
-		subject := report.Subject{Code: f.Code, Server: f.Server}
-		since[subject] = cmp.Or(b.d.faultSince[subject], b.now)
-		switch {
-		case hasFault(raised, f):
-		case hasFault(b.d.faults, f):
-			raised = append(raised, f)
-		case b.excused(f.Server, f.Code), restatesNotJoined(&b.v, f):
-		case b.mayPass(f) && b.now.Sub(since[subject]) < repairTime:
-		default:
-			raised = append(raised, f)
-			tell(FaultRaised, f, topology.Fault{Text: f.Text, Remedy: f.Remedy}.String())
+		if indexOfFault(kept, f) < 0 {
+			kept = append(kept, b.raiseFault(f))
 		}
 	}
-	for _, f := range b.d.faults {
-		switch {
-		case hasFault(raised, f):
+	for _, a := range b.d.faults {
+		switch f := a.fault; {
+		case !a.raised, hasFault(b.v.Faults, f):
 		case isDown(&b.v, f.Server), isRestarting(&b.v, f.Server): // the fault may only be out of sight
-			raised = append(raised, f)
+			kept = append(kept, a)
 		default:
-			tell(FaultCleared, f, "This fault has ended: "+f.Text)
+			b.add(FaultCleared, func(e *Event) {
+				e.Code, e.Server, e.Reason = f.Code, f.Server, "This fault has ended: "+f.Text
+				if f.Code == codeTooFewServers { // it has ended before the takeover, even if one view shows both
+					e.PrimaryMonitor = a.raisedAsPrimary
+				}
+			})
 		}
 	}
-	b.d.faults, b.d.faultSince = raised, since
+	b.d.faults = kept
+}
+
+func (b *batch) raiseFault(f monitor.FaultView) faultAlarm {
+	a := faultAlarm{since: b.now}
+	if i := indexOfFault(b.d.faults, f); i >= 0 {
+		a = b.d.faults[i]
+	}
+	a.fault = f
+	switch {
+	case !a.due(&b.v), b.excused(f.Server, f.Code), restatesNotJoined(&b.v, f):
+	case b.mayPass(f) && b.now.Sub(a.since) < repairTime:
+	default:
+		a.raise(&b.v)
+		b.add(FaultRaised, func(e *Event) {
+			e.Code, e.Server, e.Reason = f.Code, f.Server, topology.Fault{Text: f.Text, Remedy: f.Remedy}.String()
+		})
+	}
+	return a
 }
 
 // mayPass reports whether a fault is likely to end by itself: a rejoin may start a channel, and a restart disturbs other servers too.
