@@ -20,6 +20,7 @@ func besideBatch(t *testing.T) *fake {
 	t.Helper()
 	f := newFake(t, server(1), replica(2, 1))
 	f.running = [][]string{{"9", "app", "h", "Updating", "60000", "UPDATE t SET v=1"}}
+	f.rule(rule{sql: "SHOW GRANTS", answer: Answer{Known: true, Tables: text([]string{"Grants"}, []string{"GRANT SELECT ON *.* TO m"})}})
 	f.rule(rule{sql: "SHOW OPEN TABLES", answer: Answer{Known: true}})
 	f.rule(rule{sql: "LOCK WAIT", answer: Answer{Known: true}})
 	f.rule(rule{sql: "AND TIME>=1", answer: Answer{Known: true, Tables: slices.Concat(

@@ -12,9 +12,14 @@ var ListTables = dialect.Grant{Privilege: "SHOW VIEW", For: "which MyISAM and ot
 // SeesAllTables reports whether the result of SHOW GRANTS proves that information_schema.TABLES is complete. The server
 // leaves out, without an error, the tables on which an account has no privilege.
 func SeesAllTables(shown [][]*string) bool {
+	return holdsOnAllTables(shown, ListTables.Privilege) || holdsOnAllTables(shown, "SELECT")
+}
+
+// SeesOpenTables is the same for SHOW OPEN TABLES, for which only SELECT counts.
+func SeesOpenTables(shown [][]*string) bool { return holdsOnAllTables(shown, "SELECT") }
+
+func holdsOnAllTables(shown [][]*string, privilege string) bool {
 	entries := parseGrants(shown)
-	return slices.ContainsFunc([]string{ListTables.Privilege, "SELECT"}, func(privilege string) bool {
-		hidden := func(e entry) bool { return e.revoked && e.on.schema != "mysql" && !holds(entries, privilege, e.on) }
-		return holds(entries, privilege, scope{}) && !slices.ContainsFunc(entries, hidden)
-	})
+	hidden := func(e entry) bool { return e.revoked && e.on.schema != "mysql" && !holds(entries, privilege, e.on) }
+	return holds(entries, privilege, scope{}) && !slices.ContainsFunc(entries, hidden)
 }

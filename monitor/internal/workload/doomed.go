@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
@@ -29,6 +30,10 @@ var (
 	commitVerb = regexp.MustCompile(`(?i)^(COMMIT|XA|BEGIN$|START\s+TRANSACTION)\b`)
 
 	errStalled = errors.New("commits wait for a semi-sync acknowledgement, and a KILL could confirm them on this server only")
+	// A killed statement that has changed a non-transactional table is logged with its error, on which every replica stops.
+	// A temporary MEMORY table is enough, and no other session can see that.
+	errLogsStatements = errors.New("binlog_format is not ROW, so a killed statement could stop all replicas")
+	errTablesUnseen   = errors.New("the monitor's account needs SELECT ON *.* to see whether a KILL could damage a non-transactional table")
 )
 
 // Doomed selects the connections that a switchover may kill, because their server is about to stop.
@@ -48,6 +53,9 @@ func (d Doomed) Find(s *topology.Server, ask func(sql string) Reply) ([]Client, 
 	list := fmt.Sprintf("%s;%s AND TIME>=%.0f", RunningStatement(s.Flavor), killable, (Long + rounding(s.Flavor)).Seconds())
 	if found, err := d.choose(s.Flavor, ask(list), nil); len(found) == 0 {
 		return nil, err
+	}
+	if s.BinlogFormat != "ROW" {
+		return nil, errLogsStatements
 	}
 	if err := onlyTransactional(ask); err != nil {
 		return nil, err
@@ -121,6 +129,9 @@ func phasesIn(t *sqlrows.Table) map[uint64]phase {
 // onlyTransactional fails if a non-transactional table is in use; the server does not say by whom. A KILL can leave such a table
 // damaged, or different from the binary log. So can the shutdown, but the monitors examine the tables after a failover.
 func onlyTransactional(ask func(sql string) Reply) error {
+	if grants := ask(accounts.ShowGrants); len(grants.Tables) == 0 || !accounts.SeesOpenTables(grants.Tables[0].Rows) {
+		return cmp.Or(grants.Err, errTablesUnseen)
+	}
 	open := ask(tablesInUse)
 	var lookups []string // with both names given, the server opens no other table
 	for _, t := range open.Tables {

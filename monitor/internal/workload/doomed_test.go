@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"testing"
@@ -30,6 +31,8 @@ func TestDoomed(t *testing.T) {
 	for name, tc := range map[string]struct {
 		running []string
 		flavor  topology.Flavor
+		format  string
+		granted string
 		unknown bool
 		engines Reply
 		want    []uint64
@@ -44,13 +47,18 @@ func TestDoomed(t *testing.T) {
 		"an unknown obstacle":    {running: []string{read, "3,Updating,1,UPDATE t"}, unknown: true, want: []uint64{2, 1}},
 		"commits": {running: []string{"1,Commit,9000,UPDATE t", "2,starting,9000,COMMIT", "3,Waiting for semi-sync ACK,5,UPDATE t"},
 			unknown: true},
-		"a stalled commit": {running: []string{batch, "9,Waiting for semi-sync ACK,1000,COMMIT"}, refusal: "semi-sync"},
-		"MyISAM":           {running: []string{batch}, engines: Reply{Tables: []sqlrows.Table{csvTable("name", "db.t")}}, refusal: "db.t"},
-		"unknown engines":  {running: []string{batch}, engines: Reply{Err: errors.New("timeout")}, refusal: "timeout"},
+		"a stalled commit":  {running: []string{batch, "9,Waiting for semi-sync ACK,1000,COMMIT"}, refusal: "semi-sync"},
+		"MyISAM":            {running: []string{batch}, engines: Reply{Tables: []sqlrows.Table{csvTable("name", "db.t")}}, refusal: "db.t"},
+		"hidden tables":     {running: []string{batch}, granted: "SHOW VIEW", refusal: "SELECT ON *.*"},
+		"logged statements": {running: []string{batch}, format: "MIXED", refusal: "binlog_format"},
+		"unknown engines":   {running: []string{batch}, engines: Reply{Err: errors.New("timeout")}, refusal: "timeout"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			found, err := Doomed{Age: Long, Unknown: tc.unknown}.Find(&topology.Server{Flavor: tc.flavor}, func(sql string) Reply {
+			server := &topology.Server{Flavor: tc.flavor, BinlogFormat: cmp.Or(tc.format, "ROW")}
+			found, err := Doomed{Age: Long, Unknown: tc.unknown}.Find(server, func(sql string) Reply {
 				switch {
+				case sql == "SHOW GRANTS":
+					return Reply{Tables: []sqlrows.Table{csvTable("Grants", "GRANT "+cmp.Or(tc.granted, "SELECT")+" ON *.* TO `m`@`%`")}}
 				case sql == tablesInUse:
 					return Reply{Tables: []sqlrows.Table{csvTable("Database,Table", "db,t")}}
 				case sql == rowLockWaiters:
