@@ -58,6 +58,18 @@ func TestStopHookKillsARetriedWriteAsItStopsWrites(t *testing.T) {
 	}
 }
 
+func TestStopHookKillsNoWriteWithoutAnAcknowledger(t *testing.T) {
+	t.Parallel()
+	f := besideBatch(t)
+	plan, err := planned(f.look(), policy(), stopHook)
+	require.NoError(t, err)
+	strong(f.server("s1"))
+	run := Start("op-1", plan, policy(), stopHook, f)
+	f.drive(run, nil)
+	require.NotContains(t, strings.Join(f.log, "\n"), "KILL")
+	require.Contains(t, run.Record.Detail, "too few replicas acknowledge commits")
+}
+
 func TestStopHookIsNotRefusedForWorkThatWouldEndAnyway(t *testing.T) {
 	t.Parallel()
 	c := cluster(server(1), replica(2, 1, func(s *topology.Server) { s.Locked = true }))
