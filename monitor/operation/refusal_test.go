@@ -121,6 +121,10 @@ func refusals() map[string]refused {
 		"switchover to the primary":           {kind: Switchover, code: "is_primary", servers: list(server(1), replica(2, 1)), to: "s1", text: "s1 is the primary already"},
 		"switchover without a candidate":      {kind: Switchover, code: "no_candidate", servers: list(server(1), replica(2, 1, maintenance)), text: "s2: it is in maintenance"},
 		"switchover to one of another source": {kind: Switchover, code: "not_a_replica", servers: list(server(1), replica(2, 1), replica(3, 2)), to: "s3", text: "s3 does not replicate from s1"},
+		"rejoin with a damaged table": {kind: Rejoin, code: "damaged_table", to: "s2", text: "crashed", forced: true, plan: true,
+			servers: list(server(1), replica(2, 1, before, alone, func(s *topology.Server) {
+				s.Barred = topology.Fault{Code: "damaged_table", Text: "a table is marked as crashed", Remedy: "repair it"}
+			}))},
 		"new password for the last acknowledger": {kind: Rejoin, code: "no_acknowledger", to: "s2", servers: list(server(1, func(s *topology.Server) { s.SemiSync.PrimaryOn = true }), replica(2, 1, func(s *topology.Server) { s.SemiSync.ReplicaOn = true })),
 			logins: map[string]OldLogin{"s2": {Source: "s1", Replaceable: true}}, text: "s1 needs the acknowledgements of s2", forced: true, plan: true},
 		"the only acknowledger could return to a silent primary": {kind: Failover, code: "no_acknowledger", forced: true, plan: true,
