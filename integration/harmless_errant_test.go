@@ -127,7 +127,9 @@ func TestLogOfARepairedReplicaLosesNoRow(t *testing.T) {
 	accepted(t, m, monitor.Command{Action: monitor.ActSwitchover, Server: "s2"})
 	until(t, m, 30*time.Second, "s2 is the primary", allOf(offers("s2"), replicates("s1", "s2")))
 
-	require.NoError(t, s3.Restart(t.Context(), "--skip-slave-start", "--read-only"))
+	// The delay makes the workers commit in groups, as they do on a real disk.
+	require.NoError(t, s3.Restart(t.Context(), "--skip-slave-start", "--read-only", "--slave-parallel-mode=optimistic",
+		"--binlog-commit-wait-count=8", "--binlog-commit-wait-usec=200000"))
 	require.NotEqual(t, "0", s3.MustQuery(t, "SELECT @@slave_parallel_threads"))
 	untilServers(t, m, time.Minute, "s3 has caught up", func(t testing.TB) bool {
 		return s3.MustQuery(t, binlogState) == s2.MustQuery(t, binlogState) && s3.MustQuery(t, "SELECT @@gtid_strict_mode") == "1"

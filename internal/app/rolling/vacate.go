@@ -45,7 +45,7 @@ func (r Vacating) Run(ctx context.Context) (needless string, err error) {
 	start, reported := time.Now(), ""
 	for {
 		needless, err = r.try(ctx, r.Limit-time.Since(start))
-		if err == nil || !passes(err) || time.Since(start) >= r.Limit/2 {
+		if err == nil || !passes(err) && !r.awaitsRepair(ctx, err) || time.Since(start) >= r.Limit/2 {
 			return needless, err
 		}
 		if why := obstacle(err); why != reported {
@@ -104,6 +104,18 @@ func (r Vacating) try(ctx context.Context, limit time.Duration) (needless string
 		err = cmderr.Mark(ErrFailed, err.Error())
 	}
 	return "", err
+}
+
+// awaitsRepair reports whether a refusal may end with the monitor's repair of a replica, as after FLUSH PRIVILEGES on all servers.
+// Without a candidate there would be no failover either, so the wait only postpones an outage.
+func (r Vacating) awaitsRepair(ctx context.Context, refusal error) bool {
+	p, answered := errors.AsType[*apiclient.Problem](refusal)
+	if !answered || len(p.Refusals) == 0 || p.Refusals[0].Code != "no_candidate" {
+		return false
+	}
+	v, err := r.View(ctx)
+	replicaRuns := func(s monitor.ServerView) bool { return s.Source == r.Server && s.Evidence == topology.Answered.String() }
+	return err == nil && v.Operations.AutoRejoin && slices.ContainsFunc(v.Servers, replicaRuns)
 }
 
 // needsNoSwitchover says why a server may stop as it is, or why it cannot be helped. With neither, a switchover is due.

@@ -183,3 +183,14 @@ func TestMySQLIsNotStoppedWhileItStartsReplication(t *testing.T) {
 		})
 	}
 }
+
+func TestVacatingAwaitsTheRepairOfARunningReplica(t *testing.T) {
+	t.Parallel()
+	v := beforeStop()
+	v.Operations.AutoRejoin = true
+	r := Vacating{Server: "s1", View: func(context.Context) (monitor.View, error) { return v, nil }}
+	refusal := &apiclient.Problem{Problem: api.Problem{Refusals: []operation.Refusal{{Code: "no_candidate"}}}}
+	require.True(t, r.awaitsRepair(t.Context(), refusal))
+	v.Servers = v.Servers[:1]
+	require.False(t, r.awaitsRepair(t.Context(), refusal))
+}

@@ -81,6 +81,24 @@ func (in *Input) harmlessReplicas() (replicas []*topology.Server) {
 	return replicas
 }
 
+// withoutHarmless returns the servers with the positions that they had before their harmless errant transactions. Those do not
+// show that a replica has replaced a restarted primary, which must take writes before they can be repaired.
+func (in *Input) withoutHarmless(primary *topology.Server) []topology.Server {
+	servers := slices.Clone(in.Servers)
+	for i := range servers {
+		sv := &servers[i]
+		own := attach.LastWritten(sv, sv)
+		if !slices.Contains(in.HarmlessReplicas, sv.Name) || primary.BinlogState.Contains(own) {
+			continue
+		}
+		for _, position := range []*gtid.Position{&sv.CurrentPos, &sv.BinlogPos} {
+			others := position.Except(func(id gtid.GTID) bool { return id == own }, gtid.Set{})
+			*position = gtid.Progress{Received: others, Applied: sv.SlavePos}.Have()
+		}
+	}
+	return servers
+}
+
 // awaitsOwn reports whether a replica has yet to receive a transaction with its own server_id, as after a restore. Without
 // gtid_strict_mode, its IO thread would drop that transaction.
 func awaitsOwn(sv, primary *topology.Server) bool {
@@ -146,8 +164,8 @@ var coverHarmlessErrant = &Rule{Name: "cover_harmless_errant", Plan: func(in *In
 		}
 	}
 	own := []uint64{p.ServerID}
-	fix := Fix{Retry: in.Timing.Interval / 2, RetryFailed: 30 * time.Second, LogFailed: Log{
-		Event: "errant_adopted", Message: "harmless errant transactions could not be recorded on the primary; the monitor tries again",
+	fix := Fix{Retry: in.Timing.Interval / 2, RetryFailed: in.Timing.Settle, LogFailed: Log{
+		Event: "errant_adopted", Message: "harmless errant transactions may not have been recorded on the primary",
 	}}
 	switch {
 	case len(writers) > 0:

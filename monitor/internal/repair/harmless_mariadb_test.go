@@ -109,3 +109,25 @@ func TestStrictModeStaysOffForAWhileBesideAJob(t *testing.T) {
 	sv.SentAt += time.Hour
 	require.False(t, keepsStrictModeOff(in, sv))
 }
+
+func TestHarmlessStatementDoesNotKeepARestartedPrimaryReadOnly(t *testing.T) {
+	in := healthy()
+	flushedOnReplica(in)
+	p, sv := &in.Servers[0], &in.Servers[1]
+	p.ReadOnly = topology.Yes
+	sv.BinlogState, _ = gtid.ParseState("0-1-20,0-2-21")
+	for i := range in.Servers {
+		s := &in.Servers[i]
+		s.CurrentPos, s.BinlogPos, s.SlavePos = s.BinlogState.Position(), s.BinlogState.Position(), p.BinlogState.Position()
+	}
+	require.True(t, mayResume(in, 0).OK())
+
+	in.HarmlessReplicas = nil
+	require.False(t, mayResume(in, 0).OK(), "the transaction may have changed data")
+
+	in.HarmlessReplicas = []string{"s2"}
+	p.BinlogState, _ = gtid.ParseState("0-1-19")
+	p.CurrentPos, p.BinlogPos, p.SlavePos = p.BinlogState.Position(), p.BinlogState.Position(), gtid.Position{}
+	in.Servers[2].Overruled, in.Servers[2].Evidence = true, topology.TimedOut
+	require.Contains(t, mayResume(in, 0)[0].Text, "s2 has", "the primary has lost a transaction")
+}

@@ -49,7 +49,8 @@ func readOnlyPrimary(in *Input) (*topology.Server, int) {
 }
 
 func mayResume(in *Input, primary int) evidence.Verdict {
-	f := evidence.Facts{Servers: in.Servers, Graph: in.Graph, Primary: primary, Recorded: in.State.SemiSync.Settings}
+	servers := in.withoutHarmless(&in.Servers[primary])
+	f := evidence.Facts{Servers: servers, Graph: in.Graph, Primary: primary, Recorded: in.State.SemiSync.Settings}
 	f.Gaps = receipts.ToEvidence(in.Cluster(in.Snapshot).Gaps)
 	return f.MayResume(evidence.Tenure{Led: in.Primary.Led, Last: in.State.Primary, Intact: in.State.Intact})
 }
