@@ -27,12 +27,13 @@ image_apt() { DEBIAN_FRONTEND=noninteractive chroot "$work/root" apt-get -y --no
 cache_mariadb() { image_apt update && image_apt install --download-only --reinstall mariadb-server; }
 
 # Only Debian unstable has MySQL, but its systemd does not run under cgroup v1. Each host installs mysql-server itself, so that its
-# server gets a UUID of its own.
+# server gets a UUID of its own. SSH comes from unstable too, or apt would remove it.
 cache_mysql() {
-	debootstrap --download-only --variant=minbase --include=mysql-server sid "$work/sid" "$mirror" &&
+	debootstrap --download-only --variant=minbase --include=mysql-server,ssh sid "$work/sid" "$mirror" &&
 		mv "$work/sid/var/cache/apt/archives" "$work/root/sid" &&
 		find "$work/root/sid" -name '*.deb' -printf 'APT::Sources::With:: "/sid/%f";\n' >"$work/root/etc/apt/apt.conf.d/sid" &&
-		image_apt update && image_apt install mysql-server-core mysql-client && image_apt install --download-only mysql-server
+		image_apt update && image_apt install --no-remove mysql-server-core mysql-client ssh &&
+		image_apt install --download-only mysql-server
 }
 
 # debian_image builds $image without a registry, unless an earlier run has left it.
