@@ -117,8 +117,11 @@ func TestLogOfARepairedReplicaLosesNoRow(t *testing.T) {
 	s1, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
 	m := leader(t, configOf(c, slower))
 	require.NoError(t, s3.Stop(t.Context()))
-	s2.MustExec(t, "FLUSH PRIVILEGES")
 	for id := range 20 {
+		if id == 3 { // on s3, the later rows begin while the statement waits for these
+			require.NoError(t, s2.WaitGTID(t.Context(), s1.MustQuery(t, "SELECT @@gtid_binlog_pos")))
+			s2.MustExec(t, "FLUSH PRIVILEGES")
+		}
 		s1.MustExec(t, fmt.Sprintf("INSERT INTO app.rows VALUES (%d)", id))
 	}
 	untilServers(t, m, 30*time.Second, "s2 is repaired", func(t testing.TB) bool {
