@@ -3,6 +3,7 @@ package events
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,12 +20,18 @@ const (
 	// steadyAfter is how long a server must run to have returned. A crash loop is therefore one absence, and the report of
 	// the return describes the cluster after the rejoin.
 	steadyAfter = 30 * time.Second
+	// probeSkew is how much earlier another monitor may have seen a server go down.
+	probeSkew = 5 * time.Second
 )
 
 // absence is what is remembered of a server from when it goes down until it has returned.
 type absence struct {
 	alarm
 	since, downAt time.Time
+	// seenBefore is false if the server has been away since the monitor started, and so for an unknown time.
+	seenBefore bool
+	// inherited is true if another primary monitor may have reported the absence, and may stop before it reports the return.
+	inherited bool
 }
 
 // overdue reports whether a server's grace has ended. Repeated announcements do not prolong it.
@@ -43,21 +50,29 @@ func (b *batch) absence(s monitor.ServerView, tell func(name, reason string)) {
 		if b.now.Sub(a.downAt) < steadyAfter {
 			return
 		}
-		if a.raised {
+		if a.raised || a.inherited && v.Monitor.Primary && !s.Restarting {
 			tell(ReplicaReturned, s.Name+" is running again. "+failoverOutlook(v))
 		}
-		*a = absence{}
+		mayTakeOver := !v.Monitor.Primary && b.now.Sub(a.downAt) < steadyAfter+takeoverTime(v.Monitor.Timing)
+		*a = absence{seenBefore: true, downAt: a.downAt, inherited: mayTakeOver && (a.raised || a.inherited)}
 	case !has(s, topology.LabelDown): // it refuses the monitor's login, which is a fault
 	case workedOn(v, s):
-		a.since, a.downAt = b.now, b.now
+		a.since, a.downAt, a.seenBefore = b.now, b.now, true
 	default:
 		a.since, a.downAt = cmp.Or(a.since, b.now), b.now
+		if ledByAnother(v) && (!a.seenBefore || a.overdue(s, b.now.Add(probeSkew))) {
+			a.inherited = true
+		}
 		if a.due(v) && a.overdue(s, b.now) && s.Name != b.d.primary {
 			a.raise(v)
 			tell(ReplicaDown, fmt.Sprintf("%s has been down for at least %s: %s. %s",
 				s.Name, human.Duration(b.now.Sub(a.since).Truncate(time.Second)), cmp.Or(s.Detail, s.Evidence), failoverOutlook(v)))
 		}
 	}
+}
+
+func ledByAnother(v *monitor.View) bool {
+	return !v.Monitor.Primary && slices.ContainsFunc(v.Monitors, func(peer monitor.PeerView) bool { return peer.Primary })
 }
 
 // failoverOutlook says whether the cluster would survive the failure of its primary.

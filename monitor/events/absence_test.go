@@ -100,3 +100,37 @@ func TestFaultThatEndsWithATakeoverIsClearedForTheHooksThatGotIt(t *testing.T) {
 		require.Equal(t, mailed, s.expect(time.Minute, "fault_cleared "+code)[0].PrimaryMonitor, code)
 	}
 }
+
+func TestReturnAroundATakeover(t *testing.T) {
+	down, reported := []string{"server_down s3"}, []string{"server_down s3", "replica_down s3"}
+	returned := []string{"replica_returned s3"}
+	for name, tc := range map[string]struct {
+		startsLate, announced             bool
+		away, untilTakeover               time.Duration
+		whileAway, asSecondary, asPrimary []string
+	}{
+		"the monitor missed the start": {startsLate: true, away: 25 * time.Second, asPrimary: returned},
+		"it rebooted with the server":  {startsLate: true, announced: true, away: 25 * time.Second},
+		"its grace had almost ended":   {away: 59 * time.Second, whileAway: down, asPrimary: returned},
+		"a short absence":              {away: 25 * time.Second, whileAway: down},
+		"no monitor led at the return": {away: 2 * time.Minute, untilTakeover: steadyAfter,
+			whileAway: reported, asSecondary: returned, asPrimary: returned},
+		"a later takeover": {away: 2 * time.Minute, untilTakeover: time.Minute, whileAway: reported, asSecondary: returned},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScene(t)
+			if tc.startsLate {
+				s.d = Deriver{}
+			}
+			s.v.Monitor.Primary, s.v.Monitors = false, []monitor.PeerView{{Name: "m2", Primary: true}}
+			s.v.Servers[2].Restarting = tc.announced
+			s.state(3, "Down")
+			s.expect(tc.away, tc.whileAway...)
+			s.state(3, "Replica", "Running")
+			s.expect(time.Second, "server_up s3")
+			s.expect(tc.untilTakeover, tc.asSecondary...)
+			s.v.Monitor.Primary, s.v.Monitors = true, nil
+			s.expect(3*time.Minute, tc.asPrimary...)
+		})
+	}
+}
