@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"encoding/json"
 	"net/http"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -105,7 +106,12 @@ func TestSwitchoverFromEndsABackup(t *testing.T) {
 				require.Contains(t, command("switchover", "--from", from.Name(), "--dry-run").stdout, "kill backups")
 				require.NoError(t, backup.PingContext(t.Context()))
 
+				var script sync.WaitGroup
+				if i == 0 { // the holder of the other lock stays idle
+					script.Go(func() { _, _ = backup.ExecContext(t.Context(), "DO SLEEP(60)") })
+				}
 				r := command("switchover", to.Name(), "--from", from.Name())
+				script.Wait()
 				require.Equal(t, exitOK, r.code, r.stdout+r.stderr)
 				require.NotContains(t, r.stdout, "overridden")
 				require.Error(t, backup.PingContext(t.Context()), lock)

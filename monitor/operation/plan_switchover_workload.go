@@ -57,10 +57,10 @@ func (w *switchoverPlanner) doomedBackups() []workload.Client {
 	})
 }
 
-// notCommitting is true for a connection that is idle or runs a backup's statement. A KILL of a connection that waits for its
+// notCommitting is true for a connection that is idle, sleeps or runs a backup's statement. A KILL of a connection that waits for its
 // acknowledgement would complete the commits of its whole group on this server only.
-const notCommitting = "(INFO IS NULL OR INFO LIKE 'SELECT %' OR INFO LIKE 'SHOW %' OR INFO LIKE 'BACKUP %' OR INFO LIKE 'FLUSH %')" +
-	" AND COALESCE(STATE,'') NOT LIKE '%semi-sync%'"
+const notCommitting = "(INFO IS NULL OR INFO LIKE 'SELECT %' OR INFO LIKE 'SHOW %' OR INFO LIKE 'BACKUP %' OR INFO LIKE 'FLUSH %'" +
+	" OR INFO LIKE 'DO SLEEP%') AND COALESCE(STATE,'') NOT LIKE '%semi-sync%'"
 
 // killBackups ends the doomed backups, so that no step has to be skipped as with force. A backup that may be blocking writes
 // goes first. MariaDB's BACKUP STAGE is in the way only later, and its holder is a guess, so it goes when writes have stopped.
