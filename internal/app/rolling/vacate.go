@@ -114,7 +114,9 @@ func (r Vacating) awaitsRepair(ctx context.Context, refusal error) bool {
 		return false
 	}
 	v, err := r.View(ctx)
-	replicaRuns := func(s monitor.ServerView) bool { return s.Source == r.Server && s.Evidence == topology.Answered.String() }
+	replicaRuns := func(s monitor.ServerView) bool {
+		return s.Source == r.Server && s.Evidence == topology.Answered.String()
+	}
 	return err == nil && v.Operations.AutoRejoin && slices.ContainsFunc(v.Servers, replicaRuns)
 }
 

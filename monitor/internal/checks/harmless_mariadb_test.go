@@ -99,7 +99,8 @@ func TestOnlyRowsAndHarmlessStatementsAreRetriedUnseen(t *testing.T) {
 		{"GTID 0-1-11", "RENAME TABLE a TO c, b TO a, c TO b"}: false,
 		{"BEGIN GTID 0-1-110", "INSERT INTO t VALUES ()"}:      false,
 	} {
-		page := sqlrows.Table{Columns: []string{"Event_type", "Info"}, Rows: [][]*string{{new("Gtid"), &events[0]}, {new("Query"), &events[1]}}}
+		rows := [][]*string{{new("Gtid"), &events[0]}, {new("Query"), &events[1]}}
+		page := sqlrows.Table{Columns: []string{"Event_type", "Info"}, Rows: rows}
 		require.Equal(t, want, isNoDDL(&page, gtid.GTID{Server: 1, Seq: 11}), events)
 	}
 }

@@ -335,8 +335,8 @@ func (k *Keeper) detach(ctx context.Context, x *executor.Executor, in situation,
 		return name + " is being disconnected"
 	case !sv.Up() && primary.SemiSync.PrimaryOn && e.CountedAt <= sv.SeenAt+in.Timing.Notice:
 		c.stoppedAt = 0
-		return name + " does not answer, but may still be acknowledging commits; stop it, or give lockstepctl server add its new address; " +
-			"if its host is dead, KILL its Binlog Dump connection on " + primary.Name
+		return name + " does not answer, but may still be acknowledging commits; stop it, or give lockstepctl server add " +
+			"its new address; if its host is dead, KILL its Binlog Dump connection on " + primary.Name
 	case sv.Up() && slices.ContainsFunc(links, func(l topology.Replication) bool { return l.IO != "No" }):
 		c.stoppedAt = 0
 		send(func(channel string) []string { return []string{d.StopReceiving(channel)} })

@@ -217,7 +217,8 @@ func fillersReachAll(in *Input, p *topology.Server) bool {
 	drops := func(sv topology.Server) bool { return sv.Up() && !sv.Witness && !attach.PassesPlaceholders(&sv) }
 	sharesDomain := func(link topology.Replication) bool {
 		last, _ := link.Received.Get(attach.LastWritten(p, p).Domain)
-		return last.Seq != 0 && !slices.ContainsFunc(in.Servers, func(sv topology.Server) bool { return sv.ServerID == uint64(last.Server) })
+		wrote := func(sv topology.Server) bool { return sv.ServerID == uint64(last.Server) }
+		return last.Seq != 0 && !slices.ContainsFunc(in.Servers, wrote)
 	}
 	return !slices.ContainsFunc(in.Servers, drops) && !slices.ContainsFunc(p.Replication, sharesDomain)
 }
