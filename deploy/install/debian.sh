@@ -1,4 +1,4 @@
-# shellcheck shell=sh
+# shellcheck shell=bash
 # Sourced by the tests that need a Debian host in a container, with systemd as process 1 and a database server.
 # The caller sets $work to a temporary directory. SUITE is the Debian release, and DEBIAN_MIRROR its source.
 # FLAVOR is mariadb or mysql, which is also the name of the server's unit and of its client.
