@@ -1,5 +1,16 @@
-// Package dialer carries a program's own way of connecting to the code that connects, without an exported name in
-// the packages between them.
+// Package dialer opens connections, so that a slow or silent name server does not keep anyone from a running server.
+//
+// [System] runs at most one lookup for each name, and that lookup outlives its caller. A connection goes to the first of these:
+//
+//   - the address that a monitor of this process has pinned ([Pin]), with no lookup;
+//   - the answer of a lookup that ends promptly;
+//   - the previous answer.
+//
+// A monitor looks the name up again for each new lock connection, so it follows a server that moves. Monitors and routers also
+// refresh the names in the background. That keeps the previous answer recent, and finds failing lookups before one is needed.
+//
+// A [Slot] carries a program's own dialer to the code that connects, without an exported name in the packages between them.
+// Such a dialer gets the name.
 package dialer
 
 import (

@@ -1,0 +1,134 @@
+package dialer
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// Pin is the IP address at which a monitor has last reached a server. Until its release, all connections of the process to that
+// host:port go there, so that clients reach the server that the monitor has judged. The methods of a nil Pin do nothing.
+type Pin struct {
+	resolver            *Resolver
+	address, host, port string
+
+	// Guarded by resolver.mu.
+	ip     netip.Addr
+	seenAt time.Time
+}
+
+// NewPin returns a pin that is not set yet; nil if the address has no host name.
+func (r *Resolver) NewPin(address string) *Pin {
+	host, port, named := splitName(address)
+	if !named {
+		return nil
+	}
+	return &Pin{resolver: r, address: address, host: host, port: port}
+}
+
+// Targets returns the pinned ip:port for an address; nil if the pin is not set, or is for another address.
+func (p *Pin) Targets(address string) []string {
+	if p == nil || address != p.address {
+		return nil
+	}
+	if ip, _ := p.read(); ip.IsValid() {
+		return joinPort([]netip.Addr{ip}, p.port)
+	}
+	return nil
+}
+
+// Locate returns the ip:port pairs at which to look for a server that may have moved. The pinned one, if still among them, is first.
+func (p *Pin) Locate(ctx context.Context) ([]string, error) {
+	if p == nil {
+		return nil, nil
+	}
+	pinned, _ := p.read()
+	if !pinned.IsValid() {
+		ips, err := p.resolver.Resolve(ctx, p.host)
+		return joinPort(ips, p.port), err
+	}
+	n, fallback := p.resolver.startLookup(p.host), []netip.Addr{pinned}
+	if n.answered != nil {
+		fallback = n.answered.ips
+	}
+	ips, err := n.awaitBriefly(ctx, p.host, fallback)
+	if i := slices.Index(ips, pinned); i > 0 {
+		ips = slices.Concat(ips[i:], ips[:i])
+	}
+	return joinPort(ips, p.port), err
+}
+
+// Set pins the address to which a connection has led.
+func (p *Pin) Set(remote net.Addr) {
+	if p == nil {
+		return
+	}
+	at, err := netip.ParseAddrPort(remote.String())
+	if err != nil {
+		return
+	}
+	r := p.resolver
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.pins == nil {
+		r.pins = map[string][]*Pin{}
+	}
+	p.ip, r.pins[p.address] = at.Addr().Unmap(), append(p.otherPins(), p)
+}
+
+// NoteAnswer records that the expected server has answered at the pinned address, and keeps its name up to date.
+func (p *Pin) NoteAnswer() {
+	if p == nil {
+		return
+	}
+	p.resolver.Refresh(p.address)
+	p.resolver.mu.Lock()
+	defer p.resolver.mu.Unlock()
+	p.seenAt = time.Now()
+}
+
+// IsGuess reports whether no lookup has confirmed the pinned address since the server last answered. Another server may have it now.
+func (p *Pin) IsGuess() bool {
+	if p == nil {
+		return false
+	}
+	ip, seenAt := p.read()
+	l := p.resolver.historyOf(p.host).latest
+	return l == nil || !l.began.After(seenAt) || !slices.Contains(l.ips, ip)
+}
+
+// Release lets the other connections of the process follow the name again.
+func (p *Pin) Release() {
+	if p == nil {
+		return
+	}
+	r := p.resolver
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if others := p.otherPins(); len(others) > 0 {
+		r.pins[p.address] = others
+	} else {
+		delete(r.pins, p.address)
+	}
+}
+
+func (p *Pin) read() (ip netip.Addr, seenAt time.Time) {
+	p.resolver.mu.Lock()
+	defer p.resolver.mu.Unlock()
+	return p.ip, p.seenAt
+}
+
+func (p *Pin) otherPins() []*Pin {
+	return slices.DeleteFunc(slices.Clone(p.resolver.pins[p.address]), func(other *Pin) bool { return other == p })
+}
+
+func (r *Resolver) pinOf(address string) *Pin {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if pins := r.pins[address]; len(pins) > 0 {
+		return pins[len(pins)-1]
+	}
+	return nil
+}
