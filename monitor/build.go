@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/advertise"
 	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
@@ -116,6 +117,7 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	b.assess(v, s)
 	b.addBacklog(v, s, primary)
 	v.Faults = append(v.Faults, slices.Concat(passwordFaults(s.Servers, b.env.Policy.ReplicationPassword), b.tooFew(s))...)
+	v.Faults = append(v.Faults, lookupFaults(dialer.System, b.cfg.Name, s.Servers)...)
 	v.Faults = append(v.Faults, tooManyMonitors(s.Rows, b.rosters)...)
 	v.Faults = append(v.Faults, pairQuorum(b.cfg.Quorum, b.given.list(), b.list)...)
 	v.Faults = append(v.Faults, b.drains.traffic.Faults...)

@@ -23,17 +23,23 @@ func (p *parts) tooFew(s *snapshot.Snapshot) []FaultView {
 		return nil
 	}
 	var silent []string
+	unresolved := false
 	for i := range s.Servers {
 		switch sv := &s.Servers[i]; {
 		case sv.Votes == 0, s.Rows[i].Answered:
 		case sv.Evidence == topology.NotAsked:
 			return nil
+		case sv.Evidence == topology.NameResolution:
+			unresolved = true
 		case sv.Evidence != topology.AccessDenied:
 			silent = append(silent, sv.Name)
 		}
 	}
 	remedy := "let the monitor log in to the servers that deny it access"
-	if len(silent) > 0 {
+	switch {
+	case unresolved:
+		remedy = unresolvedRemedy
+	case len(silent) > 0:
 		remedy = "start " + toStart(silent, p.lastPrimary(s), t.Needed-t.Running) + ", or repair the network; " + recoverRemedy
 	}
 	return []FaultView{{Code: codeTooFewServers, Remedy: remedy,
@@ -98,6 +104,9 @@ func (v *View) silenceOf(servers []string) string {
 		return ""
 	case 1:
 		return v.server(servers[0]).silence() + "."
+	}
+	if !slices.ContainsFunc(servers, func(name string) bool { return !v.server(name).unresolved() }) {
+		return "The names of " + human.List(servers, "and") + " do not resolve on this monitor's host."
 	}
 	return human.List(servers, "and") + " do not answer."
 }

@@ -182,6 +182,9 @@ func (m *Monitor) Run(ctx context.Context) error {
 	fleet.Lead(false, "")
 	logStart(m.log, &m.derived)
 	m.warnOfConfig()
+	if _, dials := core.(*backend.Fleet); dials {
+		awaitFirstLookups(ctx, m.servers)
+	}
 	for ctx.Err() == nil {
 		began := m.clock.Now()
 		again := task.ResultOnOwnStack(ctx, func() time.Duration { return m.tick(ctx, fleet) })

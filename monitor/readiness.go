@@ -105,6 +105,8 @@ func (v *View) noHolderRemedy() string {
 	switch t := v.Monitor.Majority; {
 	case v.deniedEverywhere():
 		return "let the monitor log in to the servers"
+	case t.Running < t.Needed && slices.ContainsFunc(v.Servers, ServerView.unresolved):
+		return unresolvedRemedy
 	case t.Running < t.Needed:
 		return "start the servers that do not answer, or repair the network to them; " + recoverRemedy
 	case v.Monitor.Passive:

@@ -161,3 +161,11 @@ func TestServerThatDeniesTheLoginRuns(t *testing.T) {
 	v := monitor.View{Servers: []monitor.ServerView{denies, denies, {State: []string{"Down"}}}}
 	require.Contains(t, statusOf(v).Text, "no primary, 2 of 3 servers run, but the monitor cannot log in to 2. ")
 }
+
+func TestServerWithoutAnAddressIsNotCountedAsDown(t *testing.T) {
+	unresolved := monitor.ServerView{Evidence: "name does not resolve"}
+	v := monitor.View{Servers: []monitor.ServerView{unresolved, unresolved, unresolved}}
+	require.Contains(t, statusOf(v).Text, "no primary, name lookups fail for 3 of 3 servers. ")
+	v.Servers = []monitor.ServerView{{Evidence: "not asked yet"}}
+	require.Contains(t, statusOf(v).Text, "no primary, no server has been probed yet. ")
+}

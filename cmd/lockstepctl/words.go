@@ -80,13 +80,26 @@ func countUp(servers []monitor.ServerView) int {
 	return n
 }
 
-// serversRunning counts a server that refuses the monitor's login as running: it has answered.
+// serversRunning counts a server that refuses the monitor's login as running: it has answered. A server whose name does
+// not resolve may be running too.
 func serversRunning(servers []monitor.ServerView) string {
-	denying := 0
+	denying, unresolved, unasked := 0, 0, 0
 	for _, s := range servers {
 		if slices.Contains(s.State, topology.LabelAuthError) {
 			denying++
 		}
+		switch s.Evidence {
+		case topology.NameResolution.String():
+			unresolved++
+		case topology.NotAsked.String():
+			unasked++
+		}
+	}
+	if unasked > 0 && unasked == len(servers) {
+		return "no server has been probed yet"
+	}
+	if unresolved > 0 {
+		return fmt.Sprintf("name lookups fail for %d of %d servers", unresolved, len(servers))
 	}
 	text := fmt.Sprintf("%d of %d servers run", countUp(servers)+denying, len(servers))
 	if denying > 0 {

@@ -10,7 +10,9 @@
             The server runs, but the monitor gets error 1045, 1129, 1130 or 1698. On a new cluster, let `prepare` finish. Otherwise see
             [Access denied](../runbooks/README.md#access-denied)
         - names: [name_resolution]
-          meaning: The server's name does not resolve on the monitor's host
+          meaning: >-
+            [Name lookups](../setup/layouts.md#host-names) fail or are slow on the monitor's host. If the fault belongs to one server, the
+            monitor cannot reach that server
         - names: [tls]
           meaning: The TLS handshake fails. Check the [certificates and keys](../setup/security.md#tls-to-the-servers)
         - names: [too_many_connections]

@@ -37,7 +37,7 @@ type Server struct {
 	// is accepted where the server has no TLS.
 	TLS         *tls.Config
 	TLSOptional bool
-	last        *lastAddress
+	pin         *dialer.Pin
 	// current replaces Password, if set.
 	current *atomic.Pointer[passwords]
 	// anew is true where the name may lead to another address by now. A connection beside one that

@@ -50,7 +50,7 @@ type lockConn struct {
 const maxGreeting = 512
 
 func dialLock(ctx context.Context, srv Server, network, addr string) (*lockConn, error) {
-	c, err := srv.limit.DialWith(ctx, dialer.Of(&srv), network, addr)
+	c, err := dialPinned(ctx, srv, network, addr)
 	if err != nil {
 		return nil, err
 	}

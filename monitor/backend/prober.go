@@ -133,7 +133,7 @@ type job struct {
 }
 
 func newProber(f *Fleet, srv Server) *prober {
-	srv.last, srv.limit = &lastAddress{}, allowance.NewLimit(allowance.Briefly, nil)
+	srv.pin, srv.limit = newPin(srv), allowance.NewLimit(allowance.Briefly, nil)
 	p := &prober{
 		f: f, srv: srv, names: f.cfg.Names,
 		rounds: make(chan *round, 1),
@@ -208,6 +208,7 @@ func (p *prober) refreshAfter() time.Duration {
 func (p *prober) run(ctx context.Context) {
 	timer := time.NewTimer(p.refreshAfter())
 	defer timer.Stop()
+	defer p.srv.pin.Release()
 	defer p.srv.limit.Forget()
 	defer p.sideLimit.Forget()
 	defer func() { _ = p.drop() }()
@@ -327,7 +328,7 @@ func (p *prober) probeHere(parent context.Context) (changed bool) {
 	p.mu.Lock()
 	before := p.server
 	p.mu.Unlock()
-	if (err == nil || isUnparsed(err)) && p.srv.last.mistaken(before.Instance, server.Instance) {
+	if !established && (err == nil || isUnparsed(err)) && p.isAnother(before.Instance, server.Instance) {
 		err = errAnother
 	}
 	switch {
@@ -351,6 +352,7 @@ func (p *prober) probeHere(parent context.Context) (changed bool) {
 		if server.ReadOnly != before.ReadOnly || server.StartedAt > before.SeenAt {
 			p.cut = cut{} // a restart closes connections, and so does a switchover, to wake secondaries
 		}
+		p.srv.pin.NoteAnswer()
 		p.distance.Add(done - sent)
 		p.distant.Store(p.distance.RoundTrip() > 0)
 		server.Faults = append(server.Faults, p.cutFaults()...)
@@ -368,6 +370,7 @@ func (p *prober) probeHere(parent context.Context) (changed bool) {
 // afterFailure ends the session of a failed probe, and returns what is known of the server.
 func (p *prober) afterFailure(parent context.Context, before topology.Server, established bool, err error) topology.Server {
 	last := p.drop()
+	p.srv.pin.Release()
 	server := before
 	server.StillWritable = false
 	if established {

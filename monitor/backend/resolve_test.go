@@ -2,67 +2,67 @@ package backend
 
 import (
 	"context"
+	"fmt"
 	"net"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
+// namedProber has reached its server by a name. lookUp gives the error of each lookup.
+func namedProber(t *testing.T, lookUp func() error) *prober {
+	t.Helper()
+	s := fakedb.New(t, fakedb.Options{})
+	f, _ := fleetOf(t, s)
+	p := newProber(f, Server{User: "monitor", Settings: topology.Settings{Name: "s1", Address: fmt.Sprint("localhost:", s.Port())}})
+	t.Cleanup(func() { p.drop() })
+	names := &dialer.Resolver{LookupHost: func(context.Context, string) ([]string, error) { return []string{"127.0.0.1"}, lookUp() }}
+	p.srv.pin = names.NewPin(p.srv.Address)
+	p.probe(t.Context())
+	require.NotNil(t, p.sess)
+	return p
+}
+
 func TestNameThatNobodyResolves(t *testing.T) {
 	t.Parallel()
-	s := fakedb.New(t, fakedb.Options{})
-	_, port, err := net.SplitHostPort(s.Addr())
-	require.NoError(t, err)
-	name := "localhost:" + port
-	l := &lastAddress{}
-	answer := func(e error) {
-		l.lookup = func(context.Context, string) ([]string, error) { return nil, e }
+	var failure error
+	p := namedProber(t, func() error { return failure })
+	reconnect := func(err error) topology.Evidence {
+		failure = err
+		p.drop()
+		p.probe(t.Context())
+		return p.server.Evidence
 	}
 	silent := &net.DNSError{Err: "i/o timeout", IsTimeout: true}
-	answer(silent)
-	require.Equal(t, name, l.target(t.Context(), "tcp", name, true), "it was never reached")
+	require.Equal(t, topology.Answered, reconnect(silent))
+	require.Equal(t, topology.NameResolution, reconnect(&net.DNSError{Err: "no such host", IsNotFound: true}))
 
-	session, err := logIn(t.Context(), Server{User: "monitor", last: l, Settings: topology.Settings{Address: name}})
-	require.NoError(t, err)
-	session.goodbye()
-	require.Equal(t, "127.0.0.1:"+port, l.target(t.Context(), "tcp", name, true))
-	require.True(t, l.mistaken("db1", "db2"))
-	require.False(t, l.mistaken("db1", "db1"))
-	require.Equal(t, "10.0.0.1:3306", l.target(t.Context(), "tcp", "10.0.0.1:3306", true))
-	answer(&net.DNSError{Err: "no such host", IsNotFound: true})
-	require.Equal(t, name, l.target(t.Context(), "tcp", name, true))
-	answer(nil)
-	require.Equal(t, name, l.target(t.Context(), "tcp", name, true))
-	require.False(t, l.mistaken("db1", "db2"), "the name led there")
+	p.server.Instance = "the former owner of the address"
+	require.Equal(t, topology.NameResolution, reconnect(silent))
+	require.Contains(t, p.server.Detail, "another server")
+	require.Equal(t, topology.Answered, reconnect(nil), "the name leads there")
 }
 
 // TestNameIsLookedUpForNewSessionsOnly: an operation that connects to a server which answers does not
 // wait for a name server.
 func TestNameIsLookedUpForNewSessionsOnly(t *testing.T) {
 	t.Parallel()
-	s := fakedb.New(t, fakedb.Options{})
-	f, _ := fleetOf(t, s)
-	_, port, err := net.SplitHostPort(s.Addr())
-	require.NoError(t, err)
-	p := newProber(f, Server{User: "monitor", Settings: topology.Settings{Name: "s1", Address: "localhost:" + port}})
-	defer func() { p.drop() }()
-	lookups := 0
-	p.srv.last.lookup = func(context.Context, string) ([]string, error) {
-		lookups++
-		return nil, nil
-	}
-	p.probe(t.Context())
-	require.NotNil(t, p.sess)
-
+	var lookups atomic.Int32
+	p := namedProber(t, func() error {
+		lookups.Add(1)
+		return nil
+	})
 	beside, err := (&turn{p: p}).connect(t.Context())
 	require.NoError(t, err)
 	beside.goodbye()
-	require.Zero(t, lookups)
+	require.EqualValues(t, 1, lookups.Load())
 	p.drop()
 	p.probe(t.Context())
 	require.NotNil(t, p.sess)
-	require.Equal(t, 1, lookups, "the name may lead to another address by now")
+	require.EqualValues(t, 2, lookups.Load(), "the name may lead to another address by now")
 }

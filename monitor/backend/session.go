@@ -15,7 +15,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
-	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -126,18 +125,14 @@ func logInWith(ctx context.Context, srv Server, password string) (*session, erro
 	cfg.AllowFallbackToPlaintext = srv.TLSOptional
 	cfg.Logger = &mysql.NopLogger{}
 	cfg.ConnectionAttributes = "program_name:lockstep"
-	if dialer.Of(&srv) != nil {
-		srv.last = nil // the dialer resolves names
-	}
 	cfg.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		c, err := dialLock(ctx, srv, network, srv.last.target(ctx, network, addr, srv.anew))
+		c, err := dialLock(ctx, srv, network, addr)
 		if err == nil && srv.proxied {
 			err = sendProxyHeader(c)
 		}
 		if err != nil {
 			return nil, err
 		}
-		srv.last.reached(c)
 		c.recovered, s.net, s.peerIP = srv.recovered, c, peerIP(srv, c)
 		return c, nil
 	}

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 )
 
@@ -26,7 +26,7 @@ type HAProxy struct {
 	// host is that of the primary, ip where its name led when it was looked up; "" for
 	// none.
 	host, ip string
-	names    resolver
+	names    *dialer.Resolver
 }
 
 const maxHAProxy = 1 << 20
@@ -112,10 +112,10 @@ func (h *HAProxy) resolve(ctx context.Context, address string) (ip, port string,
 	if host != h.host {
 		h.host, h.ip = host, ""
 	}
-	addrs, err := h.names.lookUp(ctx, host)
+	addrs, err := lookUpHost(ctx, h.names, host)
 	switch {
 	case err != nil && h.ip == "":
-		return "", "", fmt.Errorf("look up %s: %w", host, err)
+		return "", "", err
 	case err == nil && !slices.Contains(addrs, h.ip):
 		h.ip = addrs[0]
 	}
@@ -170,8 +170,7 @@ func (c haproxyCLI) ask(ctx context.Context, line string) (string, error) {
 	if path, ok := strings.CutPrefix(c.socket, "unix:"); ok {
 		network, address = "unix", path
 	}
-	var dialer net.Dialer
-	conn, err := dialer.DialContext(ctx, network, address)
+	conn, err := dialer.Dial(ctx, network, address)
 	if err != nil {
 		return "", err
 	}

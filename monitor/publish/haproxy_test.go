@@ -21,6 +21,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -148,17 +149,22 @@ func TestHAProxyNames(t *testing.T) {
 	require.NoError(t, err)
 	_, two, err := net.SplitHostPort(hello(t, "two"))
 	require.NoError(t, err)
+	type lookup struct {
+		addrs []string
+		err   error
+	}
 	var dns atomic.Pointer[lookup]
 	dns.Store(&lookup{addrs: []string{"127.0.0.1"}})
 	hang := make(chan struct{})
-	h := &HAProxy{Socket: "unix:" + socket, Server: "writer/primary", names: resolver{find: func(_ context.Context, host string) ([]string, error) {
+	names := &dialer.Resolver{LookupHost: func(_ context.Context, host string) ([]string, error) {
 		if host == "db2" {
 			<-hang
 			return []string{"127.0.0.1"}, nil
 		}
 		l := dns.Load()
 		return l.addrs, l.err
-	}}}
+	}}
+	h := &HAProxy{Socket: "unix:" + socket, Server: "writer/primary", names: names}
 	require.Eventually(t, func() bool { _, err := h.Lead(t.Context(), "db1:"+one); return err == nil }, time.Minute, 20*time.Millisecond)
 	got, session := greeting(t, port)
 	require.Equal(t, "one\n", got)
@@ -176,7 +182,7 @@ func TestHAProxyNames(t *testing.T) {
 	stays()
 
 	_, err = h.Lead(t.Context(), "db2:"+two)
-	require.ErrorContains(t, err, "look up db2: there is no answer yet")
+	require.ErrorContains(t, err, "lookup db2: no name server has answered yet")
 	got, _ = greeting(t, port)
 	require.Empty(suite.Safety(t), got, "nobody is led to the former primary")
 	close(hang)

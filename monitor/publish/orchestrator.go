@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 )
 
 // masterEntry is a primary as orchestrator publishes it. The zero value stands for none.
@@ -26,7 +28,7 @@ type orchestratorKeys struct {
 // masterState is what a store knows about the keys of one cluster.
 type masterState struct {
 	mu    sync.Mutex
-	names resolver
+	names *dialer.Resolver
 	// resolved is the newest entry, written the one in the store.
 	resolved, written masterEntry
 }
@@ -86,7 +88,7 @@ func (s *masterState) resolve(ctx context.Context, address string) {
 	if e.address != address {
 		*e = masterEntry{address: address, hostname: b.Host, port: strconv.Itoa(b.Port)}
 	}
-	if ips, err := s.names.lookUp(ctx, b.Host); err == nil {
+	if ips, err := lookUpHost(ctx, s.names, b.Host); err == nil {
 		e.ipv4, e.ipv6 = pickIP(ips, e.ipv4, netip.Addr.Is4), pickIP(ips, e.ipv6, netip.Addr.Is6)
 	}
 }

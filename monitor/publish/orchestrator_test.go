@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 )
 
 // orchestratorContract checks a store with the prefix mysql/master; get reads a key below that.
@@ -39,8 +40,8 @@ func (p place) orchestratorContract(t *testing.T, store Store, get func(key stri
 
 func TestOrchestratorKeysFollowTheDNS(t *testing.T) {
 	ips := []string{"10.0.0.1"}
-	o := orchestratorKeys{prefix: "p", clusters: map[string]*masterState{"c": {names: resolver{
-		find: func(context.Context, string) ([]string, error) {
+	o := orchestratorKeys{prefix: "p", clusters: map[string]*masterState{"c": {names: &dialer.Resolver{
+		LookupHost: func(context.Context, string) ([]string, error) {
 			if ips == nil {
 				return nil, errors.New("server misbehaving")
 			}

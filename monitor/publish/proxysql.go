@@ -2,6 +2,7 @@ package publish
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +13,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/jmoiron/sqlx"
 
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/util/syntax"
@@ -195,10 +197,11 @@ func (p ProxySQL) open() (*sqlx.DB, error) {
 		c.Net, c.Addr = "unix", path
 	}
 	c.Timeout, c.ReadTimeout, c.WriteTimeout = proxyTime, proxyTime, proxyTime
-	db, err := sqlx.Open("mysql", c.FormatDSN())
+	connector, err := dialer.NewConnector(c)
 	if err != nil {
 		return nil, err
 	}
+	db := sqlx.NewDb(sql.OpenDB(connector), "mysql")
 	db.SetMaxOpenConns(1)
 	return db, nil
 }

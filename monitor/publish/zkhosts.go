@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"sync"
+
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 )
 
 // zkHosts hands out the configured names in turn, unresolved. The library's own provider resolves them once, and
@@ -49,10 +51,10 @@ func dialAny(ctx context.Context, network, address string) (conn net.Conn, err e
 	if err != nil {
 		return nil, err
 	}
-	ips, err := net.DefaultResolver.LookupHost(ctx, host)
+	ips, err := dialer.System.Resolve(ctx, host)
 	var d net.Dialer
 	for _, i := range rand.Perm(len(ips)) {
-		if conn, err = d.DialContext(ctx, network, net.JoinHostPort(ips[i], port)); err == nil {
+		if conn, err = d.DialContext(ctx, network, net.JoinHostPort(ips[i].String(), port)); err == nil {
 			break
 		}
 	}

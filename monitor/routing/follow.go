@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
@@ -38,6 +39,9 @@ func (r *Router) apply(v View) {
 			n = made
 		}
 		kept[s.Name] = n
+		if dialer.UsesSystem(n.config) {
+			dialer.System.Refresh(n.address) // any server can become the primary while the name servers are down
+		}
 		r.note(n, s, old, next, now)
 	}
 	switch i := slices.IndexFunc(next.servers, func(s Server) bool { return s.Name == v.Primary }); {

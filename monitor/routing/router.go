@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
 	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 )
 
 // Router sends statements to the servers of one cluster. Its methods may be called
@@ -97,7 +98,7 @@ func Open(source Source, o Options) (*Router, error) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &Router{opts: opts, base: base, source: source, cancel: cancel, nodes: map[string]*Node{}, changes: make(chan struct{}, 1), first: make(chan struct{})}
-	r.connect = func(_ string, cfg *mysql.Config) (driver.Connector, error) { return mysql.NewConnector(cfg) }
+	r.connect = func(_ string, cfg *mysql.Config) (driver.Connector, error) { return dialer.NewConnector(cfg) }
 	r.checkSQL = checkStatement(names, !opts.NoLockCheck)
 	r.markSQL, r.unmarkSQL = "DO "+presence.MarkRouter(names.Marker), "DO "+presence.UnmarkRouter(names.Marker)
 	r.scratch.New = func() any { s := make([]*Node, 0, maxServers); return &s }

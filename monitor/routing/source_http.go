@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -88,7 +89,7 @@ func FromURL(cfg URLConfig) (Source, error) {
 		return nil, fmt.Errorf("routing: Timeout is %v: it must be greater than zero", cfg.Timeout)
 	}
 	if cfg.Client == nil {
-		cfg.Client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2, IdleConnTimeout: time.Minute}}
+		cfg.Client = &http.Client{Transport: &http.Transport{DialContext: dialer.Dial, MaxIdleConnsPerHost: 2, IdleConnTimeout: time.Minute}}
 	}
 	if cfg.OnError == nil {
 		cfg.OnError = func(error) {}

@@ -20,6 +20,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -129,7 +130,7 @@ func (s *locksSource) connector(srv LockServer) (driver.Connector, error) {
 	}
 	c.Logger, c.Params = &mysql.NopLogger{}, serversql.SkipSlowLogParams()
 	c.ConnectionAttributes = "program_name:lockstep-routing"
-	return mysql.NewConnector(c)
+	return dialer.NewConnector(c)
 }
 
 // lookStatement shows the locks of a server, whose they are, and its positions, in

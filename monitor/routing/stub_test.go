@@ -263,6 +263,7 @@ func newBed(t testing.TB, n int, change ...func(*Options)) *bed {
 	t.Cleanup(func() { require.NoError(t, r.Close()) })
 	b := &bed{Router: r, t: t, stubs: map[string]*stub{}, give: <-m.publish}
 	r.connect = func(name string, _ *mysql.Config) (driver.Connector, error) { return b.stubs[name], nil }
+	r.base.DialFunc = new(net.Dialer).DialContext // never called; the router then looks up no names
 	for i := range n {
 		name := "s" + string(rune('1'+i))
 		b.stubs[name] = &stub{name: name, check: primarySays}

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/fdbudget"
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
 	"github.com/lockstep-ha/lockstep/internal/util/boottime"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/proxyproto"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/task"
@@ -92,7 +93,7 @@ type link struct {
 func New(cluster string, budget *fdbudget.Budget, log zerolog.Logger) *Forwarder {
 	log = log.With().Str("cluster", cluster).Logger()
 	f := &Forwarder{
-		cluster: cluster, budget: budget, now: cheapClock(boottime.Now), dial: new(net.Dialer).DialContext,
+		cluster: cluster, budget: budget, now: cheapClock(boottime.Now), dial: dialer.Dial,
 		// Clients cause these messages, and must not be able to flood the log.
 		log: log.Sample(&zerolog.BurstSampler{Burst: 10, Period: 10 * time.Second}), fullLog: log,
 		stats: map[Port]*stats{Write: {}, Read: {}}, links: map[target]*link{}, upstreams: map[string]*upstream{},

@@ -22,8 +22,6 @@ const (
 // pollEvery is how often a wait looks for what sends no signal.
 const pollEvery = 100 * time.Millisecond
 
-const resolveLimit = 250 * time.Millisecond
-
 // DialContext opens a connection without counting it. Only tests in virtual time replace it.
 var DialContext = new(net.Dialer).DialContext
 
@@ -32,7 +30,11 @@ func Open(ctx context.Context, own dialer.Func, network, address string) (net.Co
 	if own != nil {
 		return own(ctx, network, address)
 	}
-	return DialContext(ctx, network, address)
+	targets, err := dialer.System.Targets(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return dialer.DialFirst(ctx, DialContext, network, targets)
 }
 
 // Limit bounds the connections to each server that it dials. A nil Limit only dials.
@@ -42,7 +44,7 @@ type Limit struct {
 
 	mu   sync.Mutex
 	size int
-	// conns holds the IP address and port of each connection; "" until it is open.
+	// conns holds the IP address and port of each open connection to a host name, and otherwise "".
 	conns map[*Conn]string
 	// freed is closed and replaced when a connection ends.
 	freed chan struct{}
@@ -89,12 +91,33 @@ func (l *Limit) Dial(ctx context.Context, network, address string) (*Conn, error
 // DialWith is Dial with a program's own dialer, unless that is nil. Such a dialer resolves names itself, and its
 // connections may end at a tunnel, so they are counted by address.
 func (l *Limit) DialWith(ctx context.Context, own dialer.Func, network, address string) (*Conn, error) {
-	c := &Conn{limit: l, address: address}
-	c.ended, c.markEnded = context.WithCancel(context.Background())
-	if err := l.await(ctx, c, own == nil); err != nil {
+	if own != nil {
+		return l.openCounted(ctx, address, nil, func() (net.Conn, error) { return own(ctx, network, address) })
+	}
+	targets, err := dialer.System.Targets(ctx, network, address)
+	if err != nil {
 		return nil, err
 	}
-	conn, err := Open(ctx, own, network, address)
+	return l.DialAt(ctx, network, address, targets)
+}
+
+// DialAt is Dial for an address that leads to targets. Only connections to those count, because a name can move away from a
+// server that hangs.
+func (l *Limit) DialAt(ctx context.Context, network, address string, targets []string) (*Conn, error) {
+	open := func() (net.Conn, error) { return dialer.DialFirst(ctx, DialContext, network, targets) }
+	if targets[0] == address { // an IP address or a socket cannot move
+		return l.openCounted(ctx, address, nil, open)
+	}
+	return l.openCounted(ctx, address, targets, open)
+}
+
+func (l *Limit) openCounted(ctx context.Context, address string, targets []string, open func() (net.Conn, error)) (*Conn, error) {
+	c := &Conn{limit: l, address: address}
+	c.ended, c.markEnded = context.WithCancel(context.Background())
+	if err := l.await(ctx, c, targets); err != nil {
+		return nil, err
+	}
+	conn, err := open()
 	if err != nil {
 		c.end()
 		return nil, err
@@ -103,7 +126,7 @@ func (l *Limit) DialWith(ctx context.Context, own dialer.Func, network, address 
 	if c.Socket, ok = conn.(Socket); !ok {
 		c.Socket = stream{conn}
 	}
-	if l != nil && own == nil && network == "tcp" {
+	if l != nil && targets != nil {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.conns[c] = conn.RemoteAddr().String()
@@ -111,14 +134,9 @@ func (l *Limit) DialWith(ctx context.Context, own dialer.Func, network, address 
 	return c, nil
 }
 
-func (l *Limit) await(ctx context.Context, c *Conn, resolves bool) error {
+func (l *Limit) await(ctx context.Context, c *Conn, targets []string) error {
 	if l == nil {
 		return nil
-	}
-	// A name can move away from a server that hangs.
-	var targets []string
-	if resolves && l.Room() == 0 {
-		targets = resolve(ctx, c.address)
 	}
 	for {
 		added, freed := l.add(c, targets)
@@ -142,21 +160,6 @@ func (l *Limit) Room() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return max(l.size-len(l.conns), 0)
-}
-
-// resolve returns the IP addresses of a host, each with the port; nil if they are not known promptly.
-func resolve(ctx context.Context, address string) (targets []string) {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, resolveLimit)
-	defer cancel()
-	ips, _ := net.DefaultResolver.LookupIPAddr(ctx, host) // the dial reports a failure
-	for _, ip := range ips {
-		targets = append(targets, net.JoinHostPort(ip.String(), port))
-	}
-	return targets
 }
 
 func (l *Limit) add(c *Conn, targets []string) (added bool, freed <-chan struct{}) {

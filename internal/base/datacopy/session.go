@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
 
@@ -47,7 +48,7 @@ type session struct {
 func (s Server) open(ctx context.Context) (*session, error) {
 	cfg := s.Config.Clone()
 	cfg.MultiStatements, cfg.MaxAllowedPacket, cfg.Logger = true, maxPacket, &mysql.NopLogger{}
-	connector, err := mysql.NewConnector(cfg)
+	connector, err := dialer.NewConnector(cfg)
 	if err != nil {
 		return nil, err
 	}

@@ -25,11 +25,11 @@ type health struct {
 func (h health) after(l *lookup) health {
 	switch dns, isDNS := errors.AsType[*net.DNSError](l.err); {
 	case isDNS && dns.IsNotFound:
-		return health{bad: h.bad + 1, problem: "the name does not exist"}
+		return health{bad: h.bad + 1, problem: "name lookups find no such host"}
 	case l.err != nil:
-		return health{bad: h.bad + 1, problem: "no name server gives an answer"}
+		return health{bad: h.bad + 1, problem: "name lookups fail"}
 	case l.wasSlow():
-		return health{bad: h.bad + 1, problem: fmt.Sprintf("a lookup takes %v", l.ended.Sub(l.began).Round(time.Second))}
+		return health{bad: h.bad + 1, problem: fmt.Sprintf("name lookups take %v", l.ended.Sub(l.began).Round(time.Second))}
 	}
 	if h.good++; h.good >= goodToClear {
 		return health{}

@@ -9,7 +9,7 @@ import (
 )
 
 // Pin is the IP address at which a monitor has last reached a server. Until its release, all connections of the process to that
-// host:port go there, so that clients reach the server that the monitor has judged. The methods of a nil Pin do nothing.
+// host:port go there, so that clients reach the server that the monitor has judged. Only Locate and Set need a Pin that is not nil.
 type Pin struct {
 	resolver            *Resolver
 	address, host, port string
@@ -41,9 +41,6 @@ func (p *Pin) Targets(address string) []string {
 
 // Locate returns the ip:port pairs at which to look for a server that may have moved. The pinned one, if still among them, is first.
 func (p *Pin) Locate(ctx context.Context) ([]string, error) {
-	if p == nil {
-		return nil, nil
-	}
 	pinned, _ := p.read()
 	if !pinned.IsValid() {
 		ips, err := p.resolver.Resolve(ctx, p.host)
@@ -62,9 +59,6 @@ func (p *Pin) Locate(ctx context.Context) ([]string, error) {
 
 // Set pins the address to which a connection has led.
 func (p *Pin) Set(remote net.Addr) {
-	if p == nil {
-		return
-	}
 	at, err := netip.ParseAddrPort(remote.String())
 	if err != nil {
 		return

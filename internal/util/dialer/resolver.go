@@ -71,6 +71,25 @@ func (r *Resolver) Resolve(ctx context.Context, host string) ([]netip.Addr, erro
 	return n.awaitBriefly(ctx, host, n.answered.ips)
 }
 
+// AwaitMajority waits until the first lookups for most of the host:port addresses have ended, or ctx has.
+func (r *Resolver) AwaitMajority(ctx context.Context, addresses []string) {
+	ended := make(chan struct{}, len(addresses))
+	for _, address := range addresses {
+		host, _, named := splitName(address)
+		if !named || r.historyOf(host).latest != nil {
+			ended <- struct{}{}
+			continue
+		}
+		go func() {
+			_, _ = r.Resolve(ctx, host) // the connection reports a failure
+			ended <- struct{}{}
+		}()
+	}
+	for range min(len(addresses)/2+1, len(addresses)) {
+		<-ended
+	}
+}
+
 // awaitBriefly returns the result of the pending lookup if that comes soon, and otherwise the fallback.
 func (n name) awaitBriefly(ctx context.Context, host string, fallback []netip.Addr) ([]netip.Addr, error) {
 	if n.latest.wasSlow() {

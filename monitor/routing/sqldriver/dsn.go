@@ -14,6 +14,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 	"github.com/lockstep-ha/lockstep/monitor/routing/internal/dsn"
@@ -150,7 +151,7 @@ func (s *settings) settle(cfg *mysql.Config) error {
 		return nil
 	case s.daemon.Cluster != "" || s.token != "":
 		return errors.New("lockstepCluster and lockstepToken need lockstepURL")
-	case cfg.Net != "tcp" && cfg.Net != "unix" && registeredDialer(cfg.Net) == nil:
+	case cfg.Net != "tcp" && cfg.Net != "unix" && dialer.Registered(cfg.Net) == nil:
 		return errNetwork
 	case s.single && strings.Contains(cfg.Addr, ","):
 		return errors.New("lockstepSingle does not follow a failover, but the DSN lists several servers: remove lockstepSingle")
@@ -188,7 +189,7 @@ func (s *settings) addServers(cfg *mysql.Config) error {
 		}
 		s.monitor.Servers = append(s.monitor.Servers, monitor.ServerConfig{Name: address, Address: address})
 	}
-	if registeredDialer(cfg.Net) != nil {
+	if dialer.Registered(cfg.Net) != nil {
 		s.network = &network{name: cfg.Net, written: written}
 		cfg.DialFunc = s.network.dial
 	}

@@ -9,13 +9,14 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
 // logIn opens a session and closes it again. Its errors are those of go-sql-driver.
 func logIn(ctx context.Context, cfg *mysql.Config) error {
-	connector, err := mysql.NewConnector(cfg)
+	connector, err := dialer.NewConnector(cfg)
 	if err != nil {
 		return err
 	}

@@ -5,27 +5,9 @@ import (
 	"context"
 	"errors"
 	"net"
-	"sync"
-	_ "unsafe" // for go:linkname
 
-	"github.com/go-sql-driver/mysql"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 )
-
-// The monitor needs a dial function, and go-sql-driver has no call that returns a registered one. If a new version
-// renames its table, this one stays empty: registered networks are then refused, and TestRegisteredNetwork fails.
-
-//go:linkname dials github.com/go-sql-driver/mysql.dials
-var dials map[string]mysql.DialContextFunc
-
-//go:linkname dialsLock github.com/go-sql-driver/mysql.dialsLock
-var dialsLock sync.RWMutex
-
-// registeredDialer returns what mysql.RegisterDialContext was given for a network, or nil.
-func registeredDialer(name string) mysql.DialContextFunc {
-	dialsLock.RLock()
-	defer dialsLock.RUnlock()
-	return dials[name]
-}
 
 // errNetwork leaves out the name, which is a part of the password if an @ is missing.
 var errNetwork = errors.New("the network in the DSN is not tcp, unix or a registered one: " +
@@ -39,7 +21,7 @@ type network struct {
 }
 
 func (n *network) dial(ctx context.Context, _, address string) (net.Conn, error) {
-	dial := registeredDialer(n.name)
+	dial := dialer.Registered(n.name)
 	if dial == nil {
 		return nil, errNetwork
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -96,6 +97,10 @@ func (s serverSource) follow(ctx context.Context, m *monitor.Monitor, publish fu
 		}
 		publish(v)
 		s.start.observe(v)
+		if full.Tick == 0 || s.awaitsLookup(full) {
+			began = routing.Now() // the verification of a lock begins only when its server is reached
+			return
+		}
 		if v.Primary != "" || slices.ContainsFunc(full.Servers, notAsked) {
 			return
 		}
@@ -109,6 +114,13 @@ func (s serverSource) follow(ctx context.Context, m *monitor.Monitor, publish fu
 		}
 	})
 	return next
+}
+
+// awaitsLookup reports whether a lookup has outlasted the probe of a server, and the next probe may get its answer.
+func (s serverSource) awaitsLookup(v monitor.View) bool {
+	return !s.registered && slices.ContainsFunc(v.Servers, func(server monitor.ServerView) bool {
+		return server.Evidence == topology.NameResolution.String() && dialer.System.MayResolve(server.Address)
+	})
 }
 
 // verifying reports whether a monitor that has run for some time may still be about to trust a primary lock. It cannot
@@ -166,7 +178,7 @@ type daemonSource struct {
 func newDaemonSource(cfg routing.URLConfig, token string, start *startup) (routing.Source, error) {
 	s := &daemonSource{start: start, urls: len(cfg.URLs)}
 	s.client = &http.Client{
-		Transport: bearer{&http.Transport{IdleConnTimeout: time.Minute}, token},
+		Transport: bearer{&http.Transport{DialContext: dialer.Dial, IdleConnTimeout: time.Minute}, token},
 		// The token must not follow a redirect.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}

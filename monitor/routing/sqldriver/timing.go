@@ -8,6 +8,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
@@ -52,7 +53,7 @@ func askServers(base *mysql.Config) askTiming {
 		}
 		cfg := base.Clone()
 		cfg.Addr, cfg.DBName, cfg.Params = address, "", nil
-		connector, err := mysql.NewConnector(cfg)
+		connector, err := dialer.NewConnector(cfg)
 		if err != nil {
 			return "", err
 		}

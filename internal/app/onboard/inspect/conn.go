@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -58,7 +59,7 @@ func Open(ctx context.Context, l Login) (*Conn, error) {
 		cfg.Net, cfg.Addr = "unix", path
 	}
 	cfg.TLS, cfg.AllowFallbackToPlaintext, cfg.MultiStatements, cfg.Logger = l.TLS, l.TLSOptional, true, &mysql.NopLogger{}
-	connector, err := mysql.NewConnector(cfg)
+	connector, err := dialer.NewConnector(cfg)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,59 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+const (
+	codeNameResolution = "name_resolution"
+	lookupRemedy       = "repair the name servers in /etc/resolv.conf, or list the servers in /etc/hosts"
+	// Container platforms withdraw the name of a server that has stopped.
+	unresolvedRemedy = lookupRemedy + "; start any server that has stopped"
+)
+
+// firstLookupWait covers one dead name server.
+const firstLookupWait = 6 * time.Second
+
+// awaitFirstLookups keeps the first tick from reporting servers as down because a lookup takes longer than a probe.
+func awaitFirstLookups(ctx context.Context, servers []backend.Server) {
+	var addresses []string
+	for i := range servers {
+		if dialer.Of(&servers[i]) == nil {
+			addresses = append(addresses, servers[i].Address)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, firstLookupWait)
+	defer cancel()
+	dialer.System.AwaitMajority(ctx, addresses)
+}
+
+// lookupFaults reports failing lookups once for all servers that the monitor still reaches. The others have their own fault.
+func lookupFaults(names *dialer.Resolver, monitor string, servers []topology.Server) []FaultView {
+	var hosts []string
+	var first string
+	for i := range servers {
+		if !servers[i].Up() {
+			continue
+		}
+		if host, problem := names.Problem(servers[i].Address); problem != "" && !slices.Contains(hosts, host) {
+			hosts, first = append(hosts, host), cmp.Or(first, problem)
+		}
+	}
+	if hosts == nil {
+		return nil
+	}
+	return []FaultView{{Code: codeNameResolution, Remedy: lookupRemedy,
+		Text: fmt.Sprintf("the monitor %s uses the last known addresses of %s, because %s", monitor, human.List(hosts, "and"), first)}}
+}
+
+// unresolved reports whether the monitor has no address for a server, and so cannot tell whether the server runs.
+func (s ServerView) unresolved() bool { return s.Evidence == topology.NameResolution.String() }
