@@ -38,7 +38,7 @@ func (p *parts) tooFew(s *snapshot.Snapshot) []FaultView {
 	remedy := "let the monitor log in to the servers that deny it access"
 	switch {
 	case unresolved:
-		remedy = unresolvedRemedy
+		remedy = unresolvedRemedy + "; see docs/runbooks/majority-lost.md"
 	case len(silent) > 0:
 		remedy = "start " + toStart(silent, p.lastPrimary(s), t.Needed-t.Running) + ", or repair the network; " + recoverRemedy
 	}

@@ -98,12 +98,15 @@ func serversRunning(servers []monitor.ServerView) string {
 	if unasked > 0 && unasked == len(servers) {
 		return "no server has been probed yet"
 	}
-	if unresolved > 0 {
+	if unresolved > 0 && countUp(servers)+denying == 0 {
 		return fmt.Sprintf("name lookups fail for %d of %d servers", unresolved, len(servers))
 	}
 	text := fmt.Sprintf("%d of %d servers run", countUp(servers)+denying, len(servers))
 	if denying > 0 {
 		text += fmt.Sprintf(", but the monitor cannot log in to %d", denying)
+	}
+	if unresolved > 0 {
+		text += fmt.Sprintf(", and name lookups fail for %d", unresolved)
 	}
 	return text
 }

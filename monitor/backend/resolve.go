@@ -40,5 +40,5 @@ func dialPinned(ctx context.Context, srv Server, network, address string) (*allo
 
 // isAnother reports whether a different server has answered at an address that no name server has confirmed.
 func (p *prober) isAnother(instanceBefore, instanceNow string) bool {
-	return instanceBefore != "" && instanceBefore != instanceNow && p.srv.pin.IsGuess()
+	return instanceBefore != "" && instanceBefore != instanceNow && !p.srv.pin.AdmitNewcomer(instanceNow)
 }

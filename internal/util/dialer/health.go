@@ -1,7 +1,6 @@
 package dialer
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -23,8 +22,8 @@ type health struct {
 }
 
 func (h health) after(l *lookup) health {
-	switch dns, isDNS := errors.AsType[*net.DNSError](l.err); {
-	case isDNS && dns.IsNotFound:
+	switch {
+	case isNotFound(l.err):
 		return health{bad: h.bad + 1, problem: "name lookups find no such host"}
 	case l.err != nil:
 		return health{bad: h.bad + 1, problem: "name lookups fail"}

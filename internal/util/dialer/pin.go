@@ -14,9 +14,14 @@ type Pin struct {
 	resolver            *Resolver
 	address, host, port string
 
-	// Guarded by resolver.mu.
-	ip     netip.Addr
-	seenAt time.Time
+	// ip is guarded by resolver.mu.
+	ip netip.Addr
+
+	// The rest belongs to the goroutine that probes the server.
+	locatedAt time.Time
+	// newcomer is the unexpected instance that has been answering since newcomerAt.
+	newcomer   string
+	newcomerAt time.Time
 }
 
 // NewPin returns a pin that is not set yet; nil if the address has no host name.
@@ -33,7 +38,7 @@ func (p *Pin) Targets(address string) []string {
 	if p == nil || address != p.address {
 		return nil
 	}
-	if ip, _ := p.read(); ip.IsValid() {
+	if ip := p.pinnedIP(); ip.IsValid() {
 		return joinPort([]netip.Addr{ip}, p.port)
 	}
 	return nil
@@ -41,7 +46,8 @@ func (p *Pin) Targets(address string) []string {
 
 // Locate returns the ip:port pairs at which to look for a server that may have moved. The pinned one, if still among them, is first.
 func (p *Pin) Locate(ctx context.Context) ([]string, error) {
-	pinned, _ := p.read()
+	p.locatedAt = time.Now()
+	pinned := p.pinnedIP()
 	if !pinned.IsValid() {
 		ips, err := p.resolver.Resolve(ctx, p.host)
 		return joinPort(ips, p.port), err
@@ -78,19 +84,37 @@ func (p *Pin) NoteAnswer() {
 		return
 	}
 	p.resolver.Refresh(p.address)
-	p.resolver.mu.Lock()
-	defer p.resolver.mu.Unlock()
-	p.seenAt = time.Now()
+	p.newcomerAt = time.Time{}
 }
 
-// IsGuess reports whether no lookup has confirmed the pinned address since the server last answered. Another server may have it now.
-func (p *Pin) IsGuess() bool {
+// AdmitNewcomer reports whether an unexpected instance at the pinned address is the server's replacement. Addresses are reused, so
+// only a current lookup can tell. Without one, the process forgets the address, and connections wait for a name server.
+func (p *Pin) AdmitNewcomer(instance string) bool {
 	if p == nil {
+		return true
+	}
+	if p.newcomerAt.IsZero() || p.newcomer != instance {
+		p.newcomer, p.newcomerAt = instance, time.Now()
+	}
+	r := p.resolver
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if n := r.names[p.host]; n != nil {
+		if p.isConfirmedBy(n.latest) {
+			return true
+		}
+		n.answered = nil
+	}
+	p.ip = netip.Addr{}
+	return false
+}
+
+func (p *Pin) isConfirmedBy(l *lookup) bool {
+	if l == nil || !slices.Contains(l.ips, p.ip) {
 		return false
 	}
-	ip, seenAt := p.read()
-	l := p.resolver.historyOf(p.host).latest
-	return l == nil || !l.began.After(seenAt) || !slices.Contains(l.ips, ip)
+	ledHere := !l.wasSlow() && !l.ended.Before(p.locatedAt)
+	return ledHere || l.began.After(p.newcomerAt)
 }
 
 // Release lets the other connections of the process follow the name again.
@@ -108,10 +132,10 @@ func (p *Pin) Release() {
 	}
 }
 
-func (p *Pin) read() (ip netip.Addr, seenAt time.Time) {
+func (p *Pin) pinnedIP() netip.Addr {
 	p.resolver.mu.Lock()
 	defer p.resolver.mu.Unlock()
-	return p.ip, p.seenAt
+	return p.ip
 }
 
 func (p *Pin) otherPins() []*Pin {

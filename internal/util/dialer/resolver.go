@@ -92,7 +92,7 @@ func (r *Resolver) AwaitMajority(ctx context.Context, addresses []string) {
 
 // awaitBriefly returns the result of the pending lookup if that comes soon, and otherwise the fallback.
 func (n name) awaitBriefly(ctx context.Context, host string, fallback []netip.Addr) ([]netip.Addr, error) {
-	if n.latest.wasSlow() {
+	if n.latest.wasSlow() && n.pending.began.Sub(n.latest.ended) < refreshEvery {
 		return fallback, nil
 	}
 	wait := slowLookup - time.Since(n.pending.began)
@@ -102,7 +102,7 @@ func (n name) awaitBriefly(ctx context.Context, host string, fallback []netip.Ad
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	ips, err := n.pending.awaitResult(ctx, host)
-	if dns, ok := errors.AsType[*net.DNSError](err); err == nil || ok && dns.IsNotFound {
+	if err == nil || isNotFound(err) {
 		return ips, err
 	}
 	return fallback, nil
@@ -146,8 +146,11 @@ func (r *Resolver) runLookup(host string, n *name) {
 	l := n.pending
 	l.ips, l.err, l.ended = ips, err, time.Now()
 	n.pending, n.latest, n.health = nil, l, n.health.after(l)
-	if err == nil {
+	switch {
+	case err == nil:
 		n.answered = l
+	case isNotFound(err) && !l.wasSlow(): // a slow denial may come from a second name server that lacks the private zone
+		n.answered = nil
 	}
 	close(l.done)
 }
@@ -183,4 +186,9 @@ func (r *Resolver) historyOf(host string) name {
 		return *n
 	}
 	return name{}
+}
+
+func isNotFound(err error) bool {
+	dns, ok := errors.AsType[*net.DNSError](err)
+	return ok && dns.IsNotFound
 }

@@ -106,6 +106,10 @@ func TestConnectionsWithoutAPinFollowTheName(t *testing.T) {
 		_, err := r.Targets(probeContext(t), "tcp", db1)
 		require.ErrorIs(t, err, errNotFound)
 		require.False(t, r.MayResolve(db1))
+
+		dns.answerWith(0, errSilent)
+		_, err = r.Targets(probeContext(t), "tcp", db1)
+		require.ErrorIs(t, err, errSilent, "a withdrawn name has no address to fall back on")
 	})
 }
 
@@ -155,10 +159,8 @@ func TestPinFollowsAServerThatMoves(t *testing.T) {
 		time.Sleep(time.Second)
 		dns.answerWith(5*time.Second, nil, "10.0.0.2")
 		require.Equal(t, "10.0.0.1:3306", reconnect(t, p))
-		require.True(t, p.IsGuess())
 		time.Sleep(5 * time.Second)
 		require.Equal(t, "10.0.0.2:3306", reconnect(t, p))
-		require.False(t, p.IsGuess())
 		requireTarget(t, r, "10.0.0.2", 0)
 	})
 }
@@ -231,5 +233,28 @@ func TestStartWaitsOnlyForTheFirstLookupsOfAMajority(t *testing.T) {
 		require.Zero(t, waitFor())
 		require.Equal(t, 5*time.Second, waitFor(db1, "db2:3306", "10.0.0.3:3306"))
 		require.Zero(t, waitFor(db1, "db4:3306", "10.0.0.3:3306"))
+	})
+}
+
+func TestNewcomerNeedsACurrentLookup(t *testing.T) {
+	withResolver(t, func(t *testing.T, r *Resolver, dns *nameServer) {
+		p := r.NewPin(db1)
+		reconnect(t, p)
+		require.True(t, p.AdmitNewcomer("a replacement"))
+		p.NoteAnswer()
+		time.Sleep(time.Second)
+		reconnect(t, p) // the server is down, and still has its name
+
+		time.Sleep(time.Second)
+		dns.answerWith(5*time.Second, nil, "10.0.0.1")
+		for range 2 {
+			reconnect(t, p)
+			require.False(t, p.AdmitNewcomer("a stranger"))
+			_, err := r.Targets(probeContext(t), "tcp", db1)
+			require.Error(t, err, "no client goes there")
+			time.Sleep(4 * time.Second)
+		}
+		reconnect(t, p)
+		require.True(t, p.AdmitNewcomer("a stranger"), "the name still leads there")
 	})
 }
