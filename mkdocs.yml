@@ -51,6 +51,7 @@ nav:
       - operate/backups.md
       - operate/rebuild.md
       - operate/throttling.md
+      - operate/certificates.md
       - operate/upgrading.md
   - Runbooks:
       - runbooks/README.md

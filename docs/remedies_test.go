@@ -33,6 +33,7 @@ const (
 const inWords = `
 	already_below already_joined auto_failover_off awaits_recover backup binlog_closed binlog_rollover binlog_storage_engine
 	binlogs_unread cannot_commit cannot_revoke confirmed cycle data_differ data_may_differ data_unknown disk_low disk_unknown
+	certificate_expiry
 	displaced_monitor donor_lags down drained duplicate_server_id duplicate_server_uuid external_default failover_block
 	forged_primary_lock forged_server_lock gtid_mode has_clients holder_cannot_fail_over holder_unknown idle_closed is_primary
 	joining lagging last_candidate leaving lock_kept locked login_refused login_unverified long_statement lost_server low_disk

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/internal/util/certs"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
@@ -57,7 +58,20 @@ func DiagnosesOf(v View) []Diagnosis {
 			out = append(out, v.diagnoseBlocker(b))
 		}
 	}
-	return v.withPause(out)
+	return v.noticesLast(v.withPause(out))
+}
+
+// noticesLast keeps a certificate that has yet to be renewed from hiding a present problem for two weeks.
+func (v *View) noticesLast(all []Diagnosis) []Diagnosis {
+	var problems, notices []Diagnosis
+	for _, d := range all {
+		if d.Code == certs.CodeExpiry && !slices.ContainsFunc(v.Readiness.Blockers, FaultView{Code: d.Code, Server: d.Server}.restatedBy) {
+			notices = append(notices, d)
+		} else {
+			problems = append(problems, d)
+		}
+	}
+	return append(problems, notices...)
 }
 
 // obstaclesFirst moves what keeps clients from the primary to the front, because status shows only the first diagnosis.

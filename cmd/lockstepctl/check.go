@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/check"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/app/config/clientfile"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
@@ -42,6 +43,8 @@ func checkCommand(a *app) *cobra.Command {
 			for _, w := range d.file.CheckWarnings() {
 				result.Warnings = append(result.Warnings, w.String())
 			}
+			own, _ := clientfile.Find(clientFiles) // check works without that file
+			result.Warnings = append(result.Warnings, check.ClientWarnings(own)...)
 			if result.Clusters, err = d.Clusters(cmd.Context()); err != nil {
 				return err
 			}

@@ -115,9 +115,9 @@ func (d *direct) look(ctx context.Context, c config.Cluster) (monitor.View, erro
 	if err != nil {
 		return monitor.View{}, err
 	}
-	var placeholders []monitor.FaultView
+	var further []monitor.FaultView
 	if d.thorough {
-		placeholders = check.PlaceholderFaults(ctx, cfg)
+		further = slices.Concat(check.PlaceholderFaults(ctx, cfg), check.CertificateFaults(d.file, c))
 	}
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
@@ -137,7 +137,7 @@ func (d *direct) look(ctx context.Context, c config.Cluster) (monitor.View, erro
 	stop()
 	cancel()
 	err = <-done
-	view.Faults = append(slices.Clip(view.Faults), placeholders...)
+	view.Faults = append(slices.Clip(view.Faults), further...)
 	view.Monitor.Name, view.Monitor.Reason = "lockstepctl", "queries the servers directly and takes no lock"
 	return view, err
 }

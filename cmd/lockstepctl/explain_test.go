@@ -49,6 +49,15 @@ func TestWaitForMonitorRole(t *testing.T) {
 	require.Equal(t, exitError, ctl(t, "wait", "secondary-monitor", "--wait-timeout", "100ms", "--server", address).code)
 }
 
+func TestExpiringCertificateHoldsUpNoWait(t *testing.T) {
+	v := well(t)
+	v.Servers = shop(t).Servers[:2]
+	v.Faults = []monitor.FaultView{{Code: "certificate_expiry", Server: "s2", Text: "it expires"}}
+	url := daemon(t, v)
+	require.Equal(t, exitOK, ctl(t, "wait", "healthy", "--server", url).code)
+	require.Equal(t, exitOK, ctl(t, "wait", "replica", "s2", "--server", url).code)
+}
+
 func TestHealthyExplainHasThreeLines(t *testing.T) {
 	v := well(t)
 	v.Notes = []string{"a note"}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
+	"github.com/lockstep-ha/lockstep/internal/util/certs"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -40,7 +41,7 @@ func waitCommand(a *app) *cobra.Command {
 			}),
 		a.waitFor("replica SERVER", "Wait until SERVER replicates and has no fault", 1, func(v monitor.View, server string) string {
 			i := slices.IndexFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == server })
-			for _, f := range v.Faults {
+			for _, f := range withoutExpiries(v).Faults {
 				if f.Server == server {
 					return f.Text
 				}
@@ -53,6 +54,7 @@ func waitCommand(a *app) *cobra.Command {
 		a.waitFor("drained SERVER", "Wait until no daemon's port has a connection to a drained SERVER", 1, a.notDrained),
 		a.waitFor("healthy", "Wait until there is a primary, all servers are healthy, and no operation is in progress", 0,
 			func(v monitor.View, _ string) string {
+				v = withoutExpiries(v)
 				if v.Standby != nil && v.Health == monitor.HealthOK {
 					return ""
 				}
@@ -152,4 +154,14 @@ func (a *app) waitFor(use, short string, least int, missing func(v monitor.View,
 		return nil
 	})
 	return cmd
+}
+
+// withoutExpiries keeps a certificate that is due from holding up scripts. One that stands in the way of a failover is also a blocker.
+func withoutExpiries(v monitor.View) monitor.View {
+	others := slices.DeleteFunc(slices.Clone(v.Faults), func(f monitor.FaultView) bool { return f.Code == certs.CodeExpiry })
+	if len(others) < len(v.Faults) {
+		v.Faults = others
+		v.Health = monitor.HealthOf(v)
+	}
+	return v
 }

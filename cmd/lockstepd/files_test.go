@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -113,8 +114,15 @@ func TestFiles(t *testing.T) {
 		}, time.Minute, 50*time.Millisecond, log.String())
 	}
 	shows(2)
-	testcert.Write(t, dir, 3)
+	logs := func(pattern string) {
+		t.Helper()
+		require.Eventually(t, func() bool { return regexp.MustCompile(pattern).MatchString(log.String()) },
+			time.Minute, 50*time.Millisecond, pattern)
+	}
+	require.NotContains(t, log.String(), "certificate_expiry")
+	testcert.WriteUntil(t, dir, 3, time.Now().Add(time.Hour))
 	shows(3)
+	logs(`fault_raised.*certificate_expiry.*http.tls_cert of monitor \S+ expires on`)
 	write(cert, "half a certificate")
 	suite.Eventually(t, func(t testing.TB) bool {
 		ask(t, tokenB)
@@ -127,5 +135,6 @@ func TestFiles(t *testing.T) {
 	answers(tokenA, http.StatusOK)
 	testcert.Write(t, dir, 4)
 	shows(4)
+	logs(`fault_cleared.*http.tls_cert`)
 	require.Equal(t, first, holder(t), "no lock was given up")
 }

@@ -24,8 +24,9 @@ type web struct {
 	auth    *api.Auth
 	metrics api.Option
 	// closeStores ends the connections to service discovery.
-	closeStores func() error
-	tracer      *tracing.Tracer
+	closeStores  func() error
+	tracer       *tracing.Tracer
+	certificates *ownCertificates
 }
 
 func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
@@ -55,6 +56,7 @@ func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
 		wg.Wait()
 	}
 	g.publish = func(ctx context.Context, m *monitor.Monitor) {
+		w.certificates.reportTo(m)
 		var wg sync.WaitGroup
 		for _, s := range stores {
 			wg.Go(func() { publish.Register(ctx, m, s, log, counters) })
@@ -69,10 +71,10 @@ func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
 	g.drive = func(ctx context.Context, m *monitor.Monitor) { drive(ctx, m, outputs.ProxySQLs(f, m.Cluster())) }
 	w.server = api.NewServer(api.Handler(g.monitors, w.metrics, api.WithAuth(w.auth), api.WithLogger(log), api.WithLookup(g.named)))
 	httplimit.Apply(w.server, func() int { return g.descriptors.Shares().HTTP })
-	if f.HTTP.Cert == "" {
-		return w, nil
+	if f.HTTP.Cert != "" {
+		w.server.TLSConfig, err = api.TLSConfig(api.TLSFiles{Cert: f.HTTP.Cert, Key: f.HTTP.Key, ClientCA: f.HTTP.ClientCA}, log)
 	}
-	w.server.TLSConfig, err = api.TLSConfig(api.TLSFiles{Cert: f.HTTP.Cert, Key: f.HTTP.Key, ClientCA: f.HTTP.ClientCA}, log)
+	w.certificates = watchCertificates(g.ctx, f, w.server.TLSConfig)
 	return w, err
 }
 

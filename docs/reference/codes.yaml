@@ -15,6 +15,10 @@
             monitor cannot reach that server
         - names: [tls]
           meaning: The TLS handshake fails. Check the [certificates and keys](../setup/security.md#tls-to-the-servers)
+        - names: [certificate_expiry]
+          meaning: >-
+            A certificate expires soon, or has expired. [Renew it](../operate/certificates.md). It is also a blocker if it has expired and a
+            failover needs it
         - names: [too_many_connections]
           meaning: The server has no connection left for the monitor
         - names: [probe_failed]

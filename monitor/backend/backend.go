@@ -21,6 +21,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/certs"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -183,7 +184,11 @@ type Fleet struct {
 	pulse *pulse
 	// secondary is set by Lead.
 	secondary bool
+	handshakes
 }
+
+// handshakes are read with certs.Last.
+type handshakes = certs.Handshakes
 
 // New starts the goroutines of a fleet; they connect on their own.
 func New(cfg Config) (*Fleet, error) {

@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"net"
 	"sync/atomic"
-	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/util/certs"
 	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -80,13 +80,12 @@ func TLS(t config.TLS) (*tls.Config, error) {
 		return nil, nil //nolint:nilnil // nil is what the driver takes for "in the clear"
 	}
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName}
-	roots := func() *x509.CertPool { return nil }
 	if t.CA != "" {
-		var err error
-		if roots, err = authorities(t.CA); err != nil {
+		roots, err := authorities(t.CA)
+		if err != nil {
 			return nil, err
 		}
-		cfg.RootCAs = roots()
+		cfg.RootCAs = certs.Rereadable(roots)
 	}
 	if t.Cert != "" {
 		pair, err := textfile.KeyPair(t.Cert, t.Key)
@@ -95,17 +94,13 @@ func TLS(t config.TLS) (*tls.Config, error) {
 		}
 		cfg.GetClientCertificate = clientCertificate(t.Cert, t.Key, pair)
 	}
-	verify := func(name string) {
-		cfg.InsecureSkipVerify = true // the package would go by the authorities of now
-		cfg.VerifyConnection = func(s tls.ConnectionState) error { return verifyChain(s, roots(), name) }
-	}
 	switch {
 	case t.Mode == config.TLSPreferred, t.Mode == config.TLSRequired:
 		cfg.InsecureSkipVerify = true
 	case t.Mode == config.TLSVerifyCA:
-		verify("")
+		certs.Verify(cfg, "")
 	case t.ServerName != "": // else who connects says which name it must be
-		verify(t.ServerName)
+		certs.Verify(cfg, t.ServerName)
 	}
 	return cfg, nil
 }
@@ -143,17 +138,4 @@ func clientCertificate(cert, key string, pair tls.Certificate) func(*tls.Certifi
 		}
 		return last.Load(), nil
 	}
-}
-
-// verifyChain checks the certificate chain, and the host name unless that is "".
-func verifyChain(s tls.ConnectionState, roots *x509.CertPool, name string) error {
-	if len(s.PeerCertificates) == 0 {
-		return errors.New("the server sent no certificate")
-	}
-	opts := x509.VerifyOptions{Roots: roots, DNSName: name, Intermediates: x509.NewCertPool(), CurrentTime: time.Now()}
-	for _, c := range s.PeerCertificates[1:] {
-		opts.Intermediates.AddCert(c)
-	}
-	_, err := s.PeerCertificates[0].Verify(opts)
-	return err
 }

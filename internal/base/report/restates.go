@@ -1,6 +1,9 @@
 package report
 
-import "github.com/lockstep-ha/lockstep/topology"
+import (
+	"github.com/lockstep-ha/lockstep/internal/util/certs"
+	"github.com/lockstep-ha/lockstep/topology"
+)
 
 // Subject is what identifies a fault or a blocker, however it is worded. Server is "" for the whole cluster.
 type Subject struct{ Code, Server string }
@@ -12,6 +15,8 @@ func Restates(blocker, fault Subject) bool {
 		return false
 	case topology.CodeForgedServerLock, topology.CodeForgedPrimaryLock: // one blocker can sum up those of all servers
 		return blocker.Code == fault.Code && (blocker.Server == "" || blocker.Server == fault.Server)
+	case certs.CodeExpiry: // a fault without a server is about another certificate
+		return blocker == fault
 	}
 	return blocker.Code == fault.Code && (fault.Server == "" || fault.Server == blocker.Server)
 }

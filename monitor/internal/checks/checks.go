@@ -102,6 +102,7 @@ type Checks struct {
 	harmless      *harmless
 	harmlessLogs  *harmlessLogs
 	rollovers     *rollovers
+	certificates  *certificates
 	reuse         reuse
 	periodic      []scheduled
 	allClear      allClear
@@ -119,6 +120,7 @@ func New(e *env.Env) *Checks {
 	c.kills, c.allClear = newKills(&c.Acks.tracker), newAllClear()
 	c.damagedTables = newDamagedTables()
 	c.harmlessLogs = newHarmlessLogs()
+	c.certificates = newCertificates(&c.Logins)
 	c.periodic = c.schedule()
 	return c
 }
@@ -171,6 +173,7 @@ func (c *Checks) CommitsWaiting() bool { return c.Acks.count != "" || c.Writes.f
 // Annotate adds the findings about a server to the caller's copy of it.
 func (c *Checks) Annotate(sv *topology.Server, primary string) {
 	c.proxy.annotate(sv)
+	c.certificates.annotate(c.env, sv)
 	c.oldLogins.annotate(sv)
 	c.hosts.annotate(sv)
 	sv.PreferOwnLogin = c.preferOwnLogin(sv)

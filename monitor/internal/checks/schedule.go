@@ -42,5 +42,6 @@ func (c *Checks) schedule() []scheduled {
 		{c.damagedTables, ordinary}, // it can take minutes, and a damaged table can still be repaired after a promotion
 		{&events{settings: &c.Settings}, ordinary},
 		{c.rollovers, ordinary}, // its query only ends a fault that the probes or Settings have found
+		{c.certificates, ordinary},
 	}
 }

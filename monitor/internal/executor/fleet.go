@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/certs"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -60,6 +61,8 @@ type Fleet struct {
 	Binlogs   BinlogReader
 	// Visitor is nil for a fleet that reaches only its own servers.
 	Visitor Visitor
+	// Handshakes is nil for a fleet that does not record them.
+	Handshakes certs.Recorder
 }
 
 // NewFleet completes a monitor.Fleet.
@@ -75,6 +78,7 @@ func NewFleet(core Core) *Fleet {
 	f.Flashback, _ = core.(Flashbacker)
 	f.Binlogs, _ = core.(BinlogReader)
 	f.Visitor, _ = core.(Visitor)
+	f.Handshakes, _ = core.(certs.Recorder)
 	return f
 }
 

@@ -1,0 +1,77 @@
+package checks
+
+import (
+	"crypto/x509"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/util/certs"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// tlsNeeds lists the certificates that new connections to one server needed at the time of a handshake.
+type tlsNeeds struct {
+	at   time.Time
+	uses []certificateUse
+}
+
+type certificateUse struct {
+	certs.Use
+	// server is "" for a client certificate on this host.
+	server string
+}
+
+// outdated reports whether only a new handshake can tell if a certificate has been renewed.
+func (s tlsNeeds) outdated(now time.Time) bool {
+	return slices.ContainsFunc(s.uses, func(u certificateUse) bool {
+		return u.Due(now) && (!u.Due(s.at) || now.Sub(s.at) >= loginInterval)
+	})
+}
+
+// replicaTLS is how a replica would connect to a new source. Its files are those of the configuration: a server does
+// not choose what the monitor reads.
+type replicaTLS struct {
+	verifies bool
+	ca, cert string
+}
+
+// replicasOf returns the distinct ways in which the other servers would connect to a source over TLS.
+func replicasOf(source string, in Input, configured map[string]topology.ReplicationTLS) (out []replicaTLS) {
+	for i := range in.Servers {
+		s := &in.Servers[i]
+		if !in.TLS || s.Name == source {
+			continue
+		}
+		o := configured[s.Name]
+		already := slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return r.TLS && verifiesSource(r.TLSOptions) })
+		if r := (replicaTLS{already || verifiesSource(o), o.CA, o.Cert}); !slices.Contains(out, r) {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+func verifiesSource(o topology.ReplicationTLS) bool {
+	return o.Verify == topology.VerifyOn || o.CA != "" || o.CAPath != ""
+}
+
+// readNeeds leaves out a server's certificate that nobody verifies, because its expiry changes nothing.
+func readNeeds(server, monitor string, h certs.Handshake, replicas []replicaTLS) tlsNeeds {
+	s := tlsNeeds{at: h.At}
+	add := func(server, role string, chain []*x509.Certificate) {
+		for _, u := range certs.Uses(role, chain) {
+			s.uses = append(s.uses, certificateUse{u, server})
+		}
+	}
+	if certs.Verifies(h.Config) {
+		add(server, "the certificate of "+server, certs.Chain(h.Server, certs.Roots(h.Config), h.At))
+	}
+	add("", "the client certificate (tls_cert) of monitor "+monitor, certs.Presented(h.Client))
+	for _, r := range replicas {
+		if r.verifies {
+			add(server, "the certificate of "+server, certs.Chain(h.Server, certs.ReadPool(r.ca), h.At))
+		}
+		add("", "the replication certificate "+r.cert+" on the host of monitor "+monitor, certs.Read(r.cert))
+	}
+	return s
+}
