@@ -12,7 +12,8 @@
         - names: [name_resolution]
           meaning: >-
             [Name lookups](../setup/layouts.md#host-names) fail or are slow on the monitor's host. If the fault belongs to one server, the
-            monitor cannot reach that server
+            monitor cannot reach that server. A switchover [is refused](../operate/maintenance.md#while-a-name-server-is-down)
+            unless it is forced
         - names: [tls]
           meaning: The TLS handshake fails. Check the [certificates and keys](../setup/security.md#tls-to-the-servers)
         - names: [certificate_expiry]

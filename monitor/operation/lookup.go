@@ -9,7 +9,8 @@ import (
 )
 
 // An IO thread looks up its source's name when it reconnects, and with semi-sync on MariaDB once more when it stops. No
-// statement interrupts that, and a rollback would only begin further lookups, so a failover waits for them.
+// statement interrupts that, and a rollback would only begin further lookups, so a failover waits for them. So does a
+// switchover that cannot turn back.
 
 // lookupLimit covers both lookups with glibc's defaults: three name servers, two attempts of 5 s, with and without a search domain.
 const lookupLimit = 2 * time.Minute

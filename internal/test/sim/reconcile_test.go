@@ -61,7 +61,7 @@ func TestOwnStopIsUndoneWithoutAutoRejoin(t *testing.T) {
 	c := underPolicy(t, asPrepared, manualOnly)
 	target := c.servers[1]
 	c.onStatement = func(m *instance, s *server, sql string) {
-		if s == target && strings.HasPrefix(sql, "STOP SLAVE") {
+		if s == target && sql == "STOP SLAVE ''" {
 			c.onStatement = nil
 			for _, ses := range s.sorted() {
 				ses.killed = ses.killed || ses.running && ses.of == m

@@ -159,7 +159,7 @@ func (p *Planner) Plan(ctx context.Context, x *executor.Executor, c operation.Cl
 	case operation.Failover:
 		return operation.PlanFailover(c, p.Env.Policy, r)
 	case operation.Switchover:
-		return operation.PlanSwitchover(c, p.Env.Policy, r)
+		return p.planSwitchover(ctx, x, c, r)
 	case operation.Relocate:
 		return operation.PlanRelocate(c, p.Env.Policy, r)
 	case operation.Rebuild:
