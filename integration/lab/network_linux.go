@@ -179,26 +179,32 @@ func (h *host) prefix() []string {
 	return []string{"ip", "netns", "exec", h.ns}
 }
 
-// dial connects from the host. A socket belongs to the namespace of the thread that
-// makes it; the thread is used for nothing else and ends with the goroutine.
+// dial connects from the host.
 func (h *host) dial(ctx context.Context, proto, addr string) (net.Conn, error) {
-	type result struct {
-		conn net.Conn
-		err  error
-	}
-	done := make(chan result, 1)
+	return openAt(h, func() (net.Conn, error) { return new(net.Dialer).DialContext(ctx, proto, addr) })
+}
+
+func (h *host) listenUDP(ctx context.Context, port string) (net.PacketConn, error) {
+	return openAt(h, func() (net.PacketConn, error) {
+		return new(net.ListenConfig).ListenPacket(ctx, "udp", net.JoinHostPort(h.address, port))
+	})
+}
+
+// openAt opens a socket at a host. A socket belongs to the namespace of the thread that
+// makes it; the thread is used for nothing else and ends with the goroutine.
+func openAt[T any](h *host, open func() (T, error)) (socket T, err error) {
+	done := make(chan struct{})
 	go func() {
+		defer close(done)
 		runtime.LockOSThread() // and never unlocked
-		if err := unix.Setns(int(h.file.Fd()), unix.CLONE_NEWNET); err != nil {
-			done <- result{nil, fmt.Errorf("enter %s: %w", h.ns, err)}
+		if err = unix.Setns(int(h.file.Fd()), unix.CLONE_NEWNET); err != nil {
+			err = fmt.Errorf("enter %s: %w", h.ns, err)
 			return
 		}
-		var d net.Dialer
-		conn, err := d.DialContext(ctx, proto, addr)
-		done <- result{conn, err}
+		socket, err = open()
 	}()
-	r := <-done
-	return r.conn, r.err
+	<-done
+	return socket, err
 }
 
 // names gives the programs that are started at the hosts an /etc/hosts of their own.

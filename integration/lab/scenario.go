@@ -17,6 +17,8 @@ type scenario struct {
 	// network puts every server and monitor into a network namespace; with wires
 	// their packets can be delayed and lost, with names servers are known by names.
 	network, wires, names bool
+	// nameServers is how many of them resolve those names; with none, each host has them in /etc/hosts.
+	nameServers int
 	// jumboFrames makes large transfers through the wires cheaper.
 	jumboFrames bool
 	// sharedHosts spreads the monitors over the hosts of the servers.
@@ -89,7 +91,7 @@ func (s scenario) moved(path []string) error {
 // scenarios returns all, in the order of the reports.
 func scenarios() []scenario {
 	return slices.Concat(serverScenarios(), loadScenarios(), partitionScenarios(), siteScenarios(), recoverScenarios(), lossScenarios(),
-		linkScenarios(), dataScenarios(), stallScenarios(), setupScenarios())
+		linkScenarios(), nameServerScenarios(), dataScenarios(), stallScenarios(), setupScenarios())
 }
 
 func find(name string) (scenario, bool) {

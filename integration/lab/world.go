@@ -43,6 +43,7 @@ type world struct {
 	serving   sync.WaitGroup
 	// stopServing ends serveRequests; nil without -heal.
 	stopServing context.CancelFunc
+	nameServers []*nameServer
 
 	began  time.Time // of the fault
 	ended  time.Time // of the fault
@@ -127,6 +128,9 @@ func (w *world) connectHosts(ctx context.Context) (err error) {
 		} else if w.monitorAt[i], err = w.net.host(ctx, "m"+strconv.Itoa(i+1), w.spec.wires); err != nil {
 			return err
 		}
+	}
+	if w.spec.nameServers > 0 {
+		return w.startNameServers(ctx)
 	}
 	if w.spec.names {
 		return w.net.names(w.hostNames())
@@ -286,6 +290,9 @@ func (w *world) close() error {
 	}
 	if w.stopServing != nil {
 		w.stopServing()
+	}
+	for _, s := range w.nameServers {
+		problems = append(problems, s.conn.Close())
 	}
 	w.serving.Wait()
 	for _, s := range w.servers {
