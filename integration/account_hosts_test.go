@@ -11,6 +11,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
+	onboard "github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
@@ -32,23 +33,43 @@ func TestHostPatternsAsTheServerMatchesThem(t *testing.T) {
 			s := testdb.New(t, options)
 			var server topology.Server
 			server.Version, server.Flavor = topology.ParseVersion(s.MustQuery(t, "SELECT VERSION()"))
-			hosts := accounts.HostPatterns{Resolves: s.MustQuery(t, "SELECT @@skip_name_resolve+0") == "0",
-				CIDR: accounts.UnderstandsCIDR(&server)}
+			s.MustExec(t, "CREATE USER reader", "GRANT SELECT ON mysql.* TO reader")
+			conn, err := onboard.Open(t.Context(), onboard.Login{Address: s.Addr(), User: "reader"})
+			require.NoError(t, err)
+			defer conn.Close()
+			read := func(user string) accounts.User {
+				query, _ := accounts.UserQueries(server.Flavor, user)
+				rows, err := conn.Query(t.Context(), query)
+				require.NoError(t, err)
+				return accounts.ParseUser(rows, &server, user, "secret")
+			}
+			for clause, want := range map[string]accounts.Flaw{
+				"ACCOUNT LOCK": accounts.Locked, "IDENTIFIED BY 'other'": accounts.OtherPassword, "REQUIRE NONE": 0,
+				"REQUIRE SSL": accounts.NeedsTLS, "REQUIRE X509": accounts.NeedsTLS | accounts.NeedsCertificate,
+				"PASSWORD EXPIRE": accounts.Expired, "PASSWORD EXPIRE INTERVAL 9 DAY": 0, "PASSWORD EXPIRE NEVER": 0,
+				"WITH MAX_USER_CONNECTIONS 2": accounts.ConnectionLimit,
+			} {
+				s.MustExec(t, "CREATE USER flawed IDENTIFIED BY 'secret'", "ALTER USER flawed "+clause)
+				require.Equal(t, want|accounts.NoPrivilege, read("flawed").Flaws["%"], clause)
+				s.MustExec(t, "DROP USER flawed")
+			}
 			for i, pattern := range []string{
 				"127.0.0.1", "127.0.0.2", "127.%", "127.0.0._", "127.0.0.__", "localhost", "local%", "%.example.com", "::1",
 				"127.0.0.0/255.255.255.0", "127.0.1.0/255.255.255.0", "127.0.0.1/255.255.255.0", "127.0.0.0/8", "10.0.0.0/8",
+				"127.0.0.5/24", "0.0.0.0/0", "0.0.0.0/0.0.0.0",
 			} {
 				cfg := mysql.NewConfig()
 				cfg.User, cfg.Passwd, cfg.Net, cfg.Addr = fmt.Sprint("u", i), "secret", "tcp", s.Addr()
-				s.MustExec(t, fmt.Sprintf("CREATE USER %s@'%s' IDENTIFIED BY 'secret'", cfg.User, pattern))
+				s.MustExec(t, fmt.Sprintf("CREATE USER %s@'%s' IDENTIFIED BY 'secret'", cfg.User, pattern),
+					fmt.Sprintf("GRANT REPLICATION SLAVE ON *.* TO %s@'%s'", cfg.User, pattern))
 				connector, err := mysql.NewConnector(cfg)
 				require.NoError(t, err)
 				db := sql.OpenDB(connector)
 				err = db.PingContext(t.Context())
 				require.NoError(t, db.Close())
-				hosts.Patterns = []string{pattern}
 				from, _, _ := net.SplitHostPort(s.Addr())
-				require.Equal(t, topology.TriOf(err == nil), hosts.Admit(accounts.Peer{IPs: []string{from}}), "%s: %v", pattern, err)
+				v := read(cfg.User).Judge(accounts.Peer{IPs: []string{from}}, false)
+				require.Equal(t, topology.TriOf(err == nil), v.Works, "%s: %v", pattern, err)
 			}
 		})
 	}

@@ -100,3 +100,37 @@ func TestExpiredClientCertificateIsNotReady(t *testing.T) {
 	require.NoError(t, m.Reconfigure(withS3(topology.ReplicationTLS{Cert: cert, Key: key})))
 	until(t, m, time.Minute, "the renewed certificate works", func(v monitor.View) bool { return readyToFailOver(v) && !v.Asking() })
 }
+
+// A failover keeps the TLS options with which a replica was connected. If they no longer work, it gets the configured ones.
+func TestFailoverAfterTheCAWasReplaced(t *testing.T) {
+	t.Parallel()
+	cert, key := testcert.Write(t, t.TempDir(), 1)
+	other, _ := testcert.Write(t, t.TempDir(), 2)
+	kept := filepath.Join(t.TempDir(), "ca.pem")
+	require.NoError(t, os.Link(cert, kept))
+	c := preparedWith(t, 3, testdb.Options{ExtraArgs: []string{"--ssl-cert=" + cert, "--ssl-key=" + key}})
+	for _, s := range c.Replicas() {
+		s.MustExec(t, "STOP SLAVE",
+			fmt.Sprintf("CHANGE MASTER TO MASTER_SSL=1, MASTER_SSL_VERIFY_SERVER_CERT=1, MASTER_SSL_CA=%q", kept), "START SLAVE")
+		require.NoError(t, s.WaitReplicating(t.Context()))
+	}
+	m := leader(t, configOf(c, func(cfg *monitor.Config) {
+		cfg.Policy.ReplicationTLS = true
+		cfg.Policy.ReplicationTLSOptions = map[string]topology.ReplicationTLS{"s1": {CA: cert}, "s2": {CA: cert}, "s3": {CA: cert}}
+	}))
+	until(t, m, time.Minute, "the servers are checked", func(v monitor.View) bool { return settled(v) && !v.Asking() })
+	require.NoError(t, os.Rename(other, kept))
+
+	require.NoError(t, c.Primary().Kill())
+	v := until(t, m, 2*time.Minute, "the other replica follows", func(v monitor.View) bool {
+		return replicates("s2", "s3")(v) || replicates("s3", "s2")(v)
+	})
+	follower := c.Servers[2]
+	if replicates("s2", "s3")(v) {
+		follower = c.Servers[1]
+	}
+	status, err := follower.ReplicaStatus(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, []string{"Yes", cert, "Yes"},
+		[]string{status["Master_SSL_Allowed"], status["Master_SSL_CA_File"], status["Master_SSL_Verify_Server_Cert"]})
+}

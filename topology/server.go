@@ -422,6 +422,8 @@ type Server struct {
 	// PreferOwnLogin is Yes if the account of the server's channel is more likely to work on another source than the
 	// configured one, and No if that account or its password is out of date.
 	PreferOwnLogin Tri
+	// NeedsLogin is true if its channel cannot log in, and the configured account or TLS options may let it log in to the primary.
+	NeedsLogin bool
 	// Locked is true where a session, like that of a backup, is known to keep all others from
 	// writing, or from promoting the server.
 	Locked bool

@@ -90,14 +90,23 @@ func testAccount(t *testing.T, version string) {
 
 	const account = "lockstep_repl@'127.0.0.2'"
 	primary.MustExec(t, "CREATE USER "+account+" IDENTIFIED BY 'other'", "GRANT REPLICATION SLAVE ON *.* TO "+account)
-	require.Regexp(t, "does not have the configured password|keeps its former account", u.prepare(t, "--apply").stderr)
+	require.Regexp(t, "has another password", u.prepare(t, "--apply").stderr)
 	requireUser(testdb.ReplUser)
 
 	password, err := config.ReadPassword(filepath.Join(u.dir, "lockstep_repl.password"))
 	require.NoError(t, err)
 	primary.MustExec(t, "DROP USER "+account, "CREATE USER "+account+" IDENTIFIED BY '"+password.Reveal()+"'")
 	r = u.prepare(t, "--apply")
-	require.Regexp(t, "lacks REPLICATION SLAVE|keeps its former account", r.stdout+r.stderr)
+	require.Regexp(t, "lacks REPLICATION SLAVE", r.stdout+r.stderr)
+	requireUser(testdb.ReplUser)
+
+	// With a role the verdict is open, so only MySQL, which can undo it, tries the login.
+	primary.MustExec(t, "CREATE ROLE idle", "GRANT idle TO "+account)
+	if !primary.MySQL() {
+		primary.MustExec(t, "SET DEFAULT ROLE idle FOR "+account)
+	}
+	r = u.prepare(t, "--apply")
+	require.Regexp(t, `unless\s+a\s+role|keeps its former account`, r.stdout+r.stderr)
 	requireUser(testdb.ReplUser)
 
 	primary.MustExec(t, "DROP USER "+account)

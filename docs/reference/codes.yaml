@@ -50,7 +50,7 @@
         - names: [replication_host]
           meaning: >-
             The replication account [does not cover the host](../setup/security.md#the-hosts-of-the-replication-account) of a server, or
-            has another password for that host. Follow the remedy. Until then, the cluster is not ready and a switchover is refused
+            cannot replicate from that host. Follow the remedy. Until then, the cluster is not ready and a switchover is refused
         - names: [login_refused]
           meaning: The source has not accepted the replication account. Correct what the error names, or check `replication_password`
         - names: [replication_password]

@@ -70,7 +70,7 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 	// Stop writes on it, and make it replicate.
 	// If it has the right source already, an operator's command can only mean to start it.
 	j.b.startsApplier = !r.Automatic && c.linkFrom(j.i, c.Primary) != nil
-	follow, err := j.follow()
+	follow, err := j.follow(r.Automatic)
 	if err != nil {
 		return Plan{}, err
 	}
@@ -327,7 +327,7 @@ func (j *rejoinPlanner) stopWrites() (steps []Step) {
 	return steps
 }
 
-func (j *rejoinPlanner) follow() ([]Step, error) {
+func (j *rejoinPlanner) follow(automatic bool) ([]Step, error) {
 	b, s := j.b, j.s
 	b.enlist = b.joining(j.i).Enlist
 	first := b.demoteSemiSync(s)
@@ -335,5 +335,9 @@ func (j *rejoinPlanner) follow() ([]Step, error) {
 	onlyApplies := j.link != nil && j.link.IO == "No" && j.link.SQL == "Yes"
 	first.restoresTimeout = onlyApplies || slices.Contains(j.c.Stopped, s.Name)
 	sql, enlists := attach.AcceptOwn(&s, &j.primary, first.acknowledges)
-	return b.follow(j.i, j.link, j.primary, attach.Demotes(&s), first.then(preamble{sql: sql, acknowledges: enlists}))
+	first = first.then(preamble{sql: sql, acknowledges: enlists})
+	if automatic && j.lacksOnlyLogin() {
+		return j.replaceLogin(b, first)
+	}
+	return b.follow(j.i, j.link, j.primary, attach.Demotes(&s), first)
 }

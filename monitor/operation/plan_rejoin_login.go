@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -47,8 +48,8 @@ func (j *rejoinPlanner) planLogin(h History, automatic bool) (Plan, error) {
 		return Plan{}, k.err()
 	}
 	if !old.Replaceable {
-		k.doubt("login_refused", "check replication_password; override if the account is limited to the servers' hosts",
-			"%s has not accepted the configured replication password from this host", old.Source)
+		k.doubt("login_refused", "check replication_password; override if that login works from the replica's host",
+			"it is not certain that %s accepts the configured replication login from %s", old.Source, s.Name)
 	}
 	if acknowledgers := topology.Acknowledgers(c.Servers, c.Graph, c.Primary); slices.Contains(acknowledgers, j.i) &&
 		len(acknowledgers) <= j.primary.SemiSync.Acknowledgements() {
@@ -80,23 +81,58 @@ func (j *rejoinPlanner) checkRelayLog(link *topology.Replication, h History, aut
 	}
 }
 
+// keepsRelayLog reports whether a channel can be repointed while it applies its relay log.
+func keepsRelayLog(s topology.Server, link *topology.Replication) bool {
+	return s.Flavor == topology.MySQL && link.UsesGTID
+}
+
+// lacksOnlyLogin reports whether the server has the right source and a running applier, but cannot log in.
+func (j *rejoinPlanner) lacksOnlyLogin() bool {
+	link := j.c.linkFrom(j.i, j.c.Primary)
+	return link != nil && link.SQL == "Yes" && (LoginOutdated(j.c, j.i) || attach.RefusedWithoutTLS(*link))
+}
+
+// replaceLogin gives the configured login to a replica that cannot connect. It may have connected and acknowledged commits
+// since the probe, so its relay log is spared all the same.
+func (j *rejoinPlanner) replaceLogin(b builder, first preamble) ([]Step, error) {
+	r := repointing{server: j.i, channel: j.link.Name, source: j.primary, demote: attach.Demotes(&j.s),
+		rewind: b.rewinds(j.i, j.primary), first: first}
+	r.kept.Account = j.s.PreferOwnLogin == topology.Yes && !attach.AccountFails(j.link)
+	if keepsRelayLog(j.s, j.link) {
+		return b.redirect(r, j.link)
+	}
+	steps, err := b.repoint(r)
+	if err != nil {
+		return nil, err
+	}
+	steps[0].milestone = irreversible // a later rollback could only undo an operator's stop
+	return append(j.stopReceiving(j.link, j.primary.Name), steps...), nil
+}
+
+// stopReceiving stops the IO thread. On MariaDB it then waits until the relay log can be discarded.
+func (j *rejoinPlanner) stopReceiving(link *topology.Replication, source string) []Step {
+	s, stop := j.s, stopIO(j.s, link.Name)
+	stop.undo = []string{dialect.Of(s).StartReplica(link.Name)}
+	steps := []Step{stopIOStep(s.Name, asyncLimit, s.Name+" receives nothing", stop)}
+	if s.Flavor == topology.MySQL {
+		return steps
+	}
+	what, dispensable := "it has applied all that it has received", relayLogApplied(s.Name, source, true)
+	if link.Delay > 0 {
+		what, dispensable = "another replica has applied all that it has received", appliedElsewhere(s.Name, source)
+	}
+	return append(steps, waitStep("wait for the relay log", s.Name, what, drainLimit,
+		"no acknowledged transaction depends on its relay log", all(ioStaysStopped(s.Name, link.Name), dispensable)))
+}
+
 // changeLogin stops the IO thread, and starts it with the configured login. On MySQL the applier keeps running, so that
 // the relay log stays.
 func (j *rejoinPlanner) changeLogin(link *topology.Replication, source string) []Step {
 	s, d, p := j.s, dialect.Of(j.s), j.b.p
-	stop := stopIO(s, link.Name)
-	stop.undo = []string{d.StartReplica(link.Name)}
-	steps := []Step{stopIOStep(s.Name, asyncLimit, s.Name+" receives nothing", stop)}
 	change := func(password string) []string {
 		return []string{mysql.Of(s).ChangeLogin(link.Name, p.ReplicationUser, password), d.StartReceiving(link.Name)}
 	}
 	if s.Flavor != topology.MySQL {
-		what, dispensable := "it has applied all that it has received", relayLogApplied(s.Name, source, true)
-		if link.Delay > 0 {
-			what, dispensable = "another replica has applied all that it has received", appliedElsewhere(s.Name, source)
-		}
-		steps = append(steps, waitStep("wait for the relay log", s.Name, what, drainLimit, "no acknowledged transaction depends on its relay log",
-			all(ioStaysStopped(s.Name, link.Name), dispensable)))
 		change = func(password string) []string {
 			login := mariadb.ChangeLogin(link.Name, p.ReplicationUser, password)
 			if link.HeartbeatPeriod > 0 { // CHANGE MASTER would set it to half of slave_net_timeout
@@ -105,6 +141,7 @@ func (j *rejoinPlanner) changeLogin(link *topology.Replication, source string) [
 			return []string{d.StopReplica(link.Name), login, d.StartReplica(link.Name)}
 		}
 	}
+	steps := j.stopReceiving(link, source)
 	return append(steps, newStep("change replication password", s.Name, asyncLimit, s.Name+" logs in as configured", statement{
 		sql: change(p.ReplicationPassword), shown: change(mariadb.Masked), async: true, stopsReplica: s.Flavor != topology.MySQL,
 		tookEffect: func(s topology.Server) bool { return !ioStopped(link.Name)(s) },

@@ -62,3 +62,29 @@ func TestNewPasswordKeepsTheHeartbeatPeriod(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, plan.String(), "MASTER_HEARTBEAT_PERIOD=0.25")
 }
+
+func TestReplaceLogin(t *testing.T) {
+	t.Parallel()
+	failing := func(changes ...change) Cluster {
+		deadCA := func(s *topology.Server) { s.NeedsLogin, s.Replication[0].IOErrno = true, 2026 }
+		return cluster(server(1), replica(2, 1, append([]change{lost, overTLS, deadCA}, changes...)...))
+	}
+	plan := func(c Cluster) string {
+		c.Servers[0].SentAt = c.Servers[1].DoneAt
+		plan, err := PlanRejoin(c, policy(), Request{Kind: Rejoin, To: "s2", Automatic: true}, History{Known: true})
+		if err != nil {
+			return err.Error()
+		}
+		return plan.String()
+	}
+	require.Regexp(t, "(?s)IO_THREAD.*it has applied all.*MASTER_USER.*MASTER_SSL=1", plan(failing()))
+	require.Regexp(t, "MASTER_PORT=3306, MASTER_SSL=1", plan(failing(func(s *topology.Server) { s.PreferOwnLogin = topology.Yes })))
+	require.Contains(t, plan(failing(threads("No", "Yes"), func(s *topology.Server) { s.StoppedByHand = true })), "an operator")
+	require.False(t, LoginOutdated(failing(threads("Connecting", "No")), 1))
+	require.False(t, LoginOutdated(failing(link(func(r *topology.Replication) { r.Received = position("0-1-101") })), 1))
+
+	c := failing(executed(twoUUID, oneUUID+":1-100"))
+	executed(oneUUID, oneUUID+":1-100")(&c.Servers[0])
+	require.Regexp(t, "(?s)STOP REPLICA IO_THREAD.*SOURCE_SSL=1", plan(c))
+	require.NotContains(t, plan(c), "STOP REPLICA FOR", "the applier keeps the relay log")
+}

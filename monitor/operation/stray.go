@@ -81,6 +81,8 @@ func (c Cluster) disconnected(i int) string {
 		return fmt.Sprintf("%s receives nothing: %s did not have what it needs (error %d)", s.Name, primary, l.IOErrno)
 	case c.TLS && l.IO != "No" && attach.RefusedWithoutTLS(*l):
 		return fmt.Sprintf("%s logs in to %s without TLS, which is refused (error %d)", s.Name, primary, l.IOErrno)
+	case LoginOutdated(c, i) && (!c.LoginWorks || !l.LoginRefused()):
+		return fmt.Sprintf("%s cannot log in to %s (error %d), and gets the configured login", s.Name, primary, l.IOErrno)
 	case LoginOutdated(c, i):
 		return fmt.Sprintf("%s logs in to %s with credentials that are refused (error %d), while replication_user is accepted", s.Name, primary, l.IOErrno)
 	}
@@ -141,14 +143,15 @@ func Halted(c Cluster, i int) bool {
 	return l.IO == "No" && l.SQL == "Yes" && mariadb.SourceRefused(l.IOErrno)
 }
 
-// LoginOutdated reports whether the primary refuses the login of its replica, and accepts the account
-// as it is configured, as after a change of its password. To give the replica that one costs it what it
-// has received: that has to be applied before, since the primary may refuse it from there all the same.
+// LoginOutdated reports whether a replica cannot log in to the primary, and is to get the configured login, as after a change
+// of the password or the CA. On MariaDB that costs it its relay log, which it has to apply first.
 func LoginOutdated(c Cluster, i int) bool {
 	s, sources := c.Servers[i], c.Graph.Sources(i)
-	if !c.LoginWorks || len(s.Replication) != 1 || len(sources) != 1 || sources[0] != c.Primary {
+	if len(s.Replication) != 1 || len(sources) != 1 || sources[0] != c.Primary {
 		return false
 	}
 	l := &s.Replication[0]
-	return l.LoginRefused() && l.SQL == "Yes" && s.Unapplied(l) == 0 && (!c.TLS || !attach.RefusedWithoutTLS(*l))
+	refused := s.NeedsLogin || c.LoginWorks && l.LoginRefused()
+	losesNothing := keepsRelayLog(s, l) || s.Unapplied(l) == 0
+	return refused && l.SQL == "Yes" && losesNothing && (!c.TLS || !attach.RefusedWithoutTLS(*l))
 }

@@ -150,7 +150,8 @@ func policyBlockers(in *Input, f *operation.Forecast) (out []Blocker) {
 			Text: fmt.Sprintf("from this host, replication_user %q cannot log in or lacks REPLICATION SLAVE; if that holds for "+
 				"replicas too, writes can be blocked after a failover", p.ReplicationUser),
 			Remedy: "check replication_password and SHOW GRANTS; if the account is limited to the servers' hosts, " +
-				"create it alike for this host; if it needs replication_tls_cert and replication_tls_key, make them readable here"})
+				"create it alike for this host; if it needs replication_tls_cert and replication_tls_key, make them readable here; " +
+				"the monitor does not support PARSEC, PAM or LDAP"})
 	}
 	return out
 }

@@ -25,68 +25,56 @@ func (p Peer) String() string {
 	return p.Name
 }
 
-// HostPatterns are the hosts of all accounts with one user name on a server, and the rules by which it matches them.
-type HostPatterns struct {
-	Patterns []string
-	// OtherPassword are the hosts of the user's accounts that refuse its password, and Anonymous those of the accounts
-	// without a user name. A server tries only the account with the most specific host, so they can hide one of Patterns.
-	OtherPassword, Anonymous []string
+// Via leaves out the addresses from which a peer cannot reach the host that it has dialed.
+func (p Peer) Via(dialed string) Peer {
+	if to, err := netip.ParseAddr(dialed); err == nil && p.Name != "" {
+		p.IPs = slices.DeleteFunc(slices.Clone(p.IPs), func(ip string) bool { return strings.Contains(ip, ":") == to.Is4() })
+	}
+	return p
+}
+
+// HostRules are the rules by which a server matches the hosts of accounts.
+type HostRules struct {
 	// Resolves is false with skip_name_resolve.
 	Resolves bool
-	// CIDR is true if the server may understand 10.0.0.0/8.
+	// CIDR is true if the server understands 10.0.0.0/8. MariaDB takes that for a name that no host has.
 	CIDR bool
 }
 
-// UnderstandsCIDR is HostPatterns.CIDR. MariaDB up to 11 takes such a pattern for a name that no host has.
-func UnderstandsCIDR(s *topology.Server) bool {
-	if s.Flavor == topology.MySQL {
-		return s.Version.AtLeast(8, 0, 23)
+// Covers reports whether one of some patterns matches a peer. A server compares each with both the address and the name,
+// so the answer is No only if every comparison that could succeed has been made.
+func (h HostRules) Covers(patterns []string, p Peer) topology.Tri {
+	answer := topology.No
+	for _, pattern := range patterns {
+		if one := h.match(pattern, p); one != topology.No && answer != topology.Yes {
+			answer = one
+		}
 	}
-	return s.Version.AtLeast(12, 0, 0)
+	return answer
 }
 
-// Limited reports whether there are accounts, and whether a login succeeds may depend on the host.
-func (h HostPatterns) Limited() bool {
-	return len(h.Patterns) > 0 && (!h.Everywhere() || len(h.OtherPassword)+len(h.Anonymous) > 0)
-}
-
-// Everywhere reports whether one of Patterns is for every host.
-func (h HostPatterns) Everywhere() bool {
-	return slices.ContainsFunc(h.Patterns, func(p string) bool { return specificityOf(p) == everyHost })
-}
-
-// Admit reports whether the account that a server would choose for a peer is one of Patterns. A server compares each
-// pattern with both the address and the name, so the answer is No only if every comparison that could succeed has been made.
-func (h HostPatterns) Admit(p Peer) topology.Tri {
-	surely, perhaps := h.bestMatch(h.Patterns, p)
-	surelyHidden, perhapsHidden := h.bestMatch(slices.Concat(h.OtherPassword, h.Anonymous), p)
-	switch {
-	case perhaps == noMatch, surelyHidden > perhaps:
-		return topology.No
-	case surely > perhapsHidden:
-		return topology.Yes
+// mayChoose reports whether a pattern may match a peer, and none of the same or of another user name certainly comes first.
+// Between different user names, MySQL can rank a netmask below a wildcard.
+func (h HostRules) mayChoose(pattern string, same, other []string, p Peer) bool {
+	wins := func(rival string) bool {
+		return specificityOf(rival) > specificityOf(pattern) && h.match(rival, p) == topology.Yes
 	}
-	return topology.Unknown
-}
-
-// Matching returns those of some patterns that certainly match a peer.
-func (h HostPatterns) Matching(patterns []string, p Peer) []string {
-	return slices.DeleteFunc(slices.Clone(patterns), func(pattern string) bool { return h.match(pattern, p) != topology.Yes })
+	return h.match(pattern, p) != topology.No && !slices.ContainsFunc(same, wins) &&
+		!slices.ContainsFunc(other, func(rival string) bool { return wins(rival) && !strings.Contains(rival, "/") })
 }
 
 // specificity orders hosts as far as all servers agree. They rank a netmask like a single host, or near it.
 type specificity int
 
 const (
-	noMatch specificity = iota
-	everyHost
+	everyHost specificity = iota
 	wildcard
 	literal
 )
 
 func specificityOf(pattern string) specificity {
 	switch {
-	case strings.Trim(pattern, "%") == "":
+	case isForEveryHost(pattern):
 		return everyHost
 	case strings.ContainsAny(pattern, "%_"):
 		return wildcard
@@ -94,21 +82,9 @@ func specificityOf(pattern string) specificity {
 	return literal
 }
 
-// bestMatch returns the highest specificity of the patterns that match a peer, and of those that may match it.
-func (h HostPatterns) bestMatch(patterns []string, p Peer) (surely, perhaps specificity) {
-	for _, pattern := range patterns {
-		verdict := h.match(pattern, p)
-		if verdict == topology.Yes {
-			surely = max(surely, specificityOf(pattern))
-		}
-		if verdict != topology.No {
-			perhaps = max(perhaps, specificityOf(pattern))
-		}
-	}
-	return surely, perhaps
-}
+func isForEveryHost(pattern string) bool { return strings.Trim(pattern, "%") == "" }
 
-func (h HostPatterns) match(pattern string, p Peer) topology.Tri {
+func (h HostRules) match(pattern string, p Peer) topology.Tri {
 	switch {
 	case !h.Resolves:
 		p.Name = ""
@@ -116,8 +92,9 @@ func (h HostPatterns) match(pattern string, p Peer) topology.Tri {
 		p.Name = "localhost"
 	}
 	switch byAddress, byName := h.matchAddress(pattern, p.IPs), h.matchName(pattern, p); {
-	case specificityOf(pattern) == everyHost, byAddress == topology.Yes, byName == topology.Yes:
+	case isForEveryHost(pattern), byAddress == topology.Yes, byName == topology.Yes:
 		return topology.Yes
+	case p.Name != "" && len(p.IPs) == 0 && (pattern == "127.0.0.1" || pattern == "::1"): // it would be named localhost
 	case byAddress == topology.Unknown, byName == topology.Unknown:
 		return topology.Unknown
 	}
@@ -130,26 +107,30 @@ var (
 	neverAName = regexp.MustCompile(`^[0-9]+\.|[:/]`)
 )
 
-func (h HostPatterns) matchAddress(pattern string, ips []string) topology.Tri {
-	if len(ips) == 0 && mayBeAddress.MatchString(pattern) {
+func (h HostRules) matchAddress(pattern string, ips []string) topology.Tri {
+	missed := slices.DeleteFunc(slices.Clone(ips), func(ip string) bool { return like(pattern, ip) || h.masks(pattern, ip) })
+	switch {
+	case len(ips) == 0 && mayBeAddress.MatchString(pattern), len(missed) > 0 && len(missed) < len(ips):
 		return topology.Unknown
+	case len(missed) == len(ips):
+		return topology.No
 	}
-	return topology.TriOf(slices.ContainsFunc(ips, func(ip string) bool { return like(pattern, ip) || h.masks(pattern, ip) }))
+	return topology.Yes
 }
 
-// masks compares as the servers do: the network of a netmask must have no host bits, and the mask may have gaps.
-func (h HostPatterns) masks(pattern, ip string) bool {
+// masks compares as the servers do: the network must have no host bits, and the mask may have gaps, but must not be zero.
+func (h HostRules) masks(pattern, ip string) bool {
 	address, err := netip.ParseAddr(ip)
 	if err != nil || !address.Is4() {
 		return false
 	}
 	if prefix, err := netip.ParsePrefix(pattern); err == nil {
-		return h.CIDR && prefix.Contains(address)
+		return h.CIDR && prefix.Bits() > 0 && prefix == prefix.Masked() && prefix.Contains(address)
 	}
 	before, after, _ := strings.Cut(pattern, "/")
 	network, _ := netip.ParseAddr(before) // the zero value is no IPv4 address
 	mask, _ := netip.ParseAddr(after)
-	if !network.Is4() || !mask.Is4() {
+	if !network.Is4() || !mask.Is4() || mask.IsUnspecified() {
 		return false
 	}
 	masked := address.As4()
@@ -159,7 +140,7 @@ func (h HostPatterns) masks(pattern, ip string) bool {
 	return masked == network.As4()
 }
 
-func (h HostPatterns) matchName(pattern string, p Peer) topology.Tri {
+func (h HostRules) matchName(pattern string, p Peer) topology.Tri {
 	switch {
 	case !h.Resolves || neverAName.MatchString(pattern):
 		return topology.No

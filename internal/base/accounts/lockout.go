@@ -3,7 +3,6 @@ package accounts
 import (
 	"fmt"
 	"net"
-	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -46,7 +45,7 @@ func (m Lockout) Warning() string {
 			patterns = hosts[""] // PAM and LDAP users log in through an anonymous account
 		}
 		from := m.origin(c.host)
-		if len(hosts) > 0 && len(from) > 0 && !slices.ContainsFunc(patterns, from.mayMatch) {
+		if len(hosts) > 0 && len(from) > 0 && !from.mayMatch(patterns) {
 			refused = append(refused, c.describe(from[0]))
 		}
 	}
@@ -116,30 +115,15 @@ func publicHosts(s *topology.Server) (hosts origin) {
 	return hosts
 }
 
-var (
-	addressPattern  = regexp.MustCompile(`^[0-9][0-9.%_/]*$|:`)
-	loopbackPattern = regexp.MustCompile(`(?i)^(localhost|127\.|::1$)`)
-)
-
-// mayMatch reports whether the host of an account may admit the origin. A server matches both the name and the
-// address of a client, so a pattern of a kind that is not known about the origin may match.
-func (o origin) mayMatch(pattern string) bool {
-	decided := loopbackPattern.MatchString(pattern) || slices.Contains(o, "localhost")
-	for _, host := range o {
-		address, err := netip.ParseAddr(host)
-		isName := err != nil
-		if pattern == "" || like(pattern, host) || inNetwork(pattern, address) {
-			return true
-		}
-		if isName == addressPattern.MatchString(pattern) {
-			continue
-		}
-		// One of the two names may lack its domain.
-		if decided = true; isName && like(firstLabel(pattern), firstLabel(host)) {
-			return true
-		}
+// mayMatch reports whether one of some patterns may admit the origin, on a server with any HostRules.
+func (o origin) mayMatch(patterns []string) bool {
+	isName := func(host string) bool { return net.ParseIP(host) == nil }
+	rules, ips := HostRules{Resolves: true, CIDR: true}, slices.DeleteFunc(slices.Clone(o), isName)
+	covered := func(name string) bool { return rules.Covers(patterns, Peer{name, ips}) != topology.No }
+	if !slices.ContainsFunc(o, isName) {
+		return covered("")
 	}
-	return !decided
+	return slices.ContainsFunc(o, func(host string) bool { return isName(host) && covered(host) })
 }
 
 func firstLabel(name string) string {
@@ -152,15 +136,4 @@ var hostWildcards = strings.NewReplacer(`\\%`, "%", `\\_`, "_", "%", ".*", "_", 
 func like(pattern, host string) bool {
 	matches, err := regexp.MatchString("(?i)^"+hostWildcards.Replace(regexp.QuoteMeta(pattern))+"$", host)
 	return matches || err != nil
-}
-
-// inNetwork understands 10.0.0.0/8 and 10.0.0.0/255.0.0.0.
-func inNetwork(pattern string, address netip.Addr) bool {
-	base, mask, _ := strings.Cut(pattern, "/")
-	if ip := net.ParseIP(mask).To4(); ip != nil {
-		ones, _ := net.IPMask(ip).Size()
-		pattern = fmt.Sprintf("%s/%d", base, ones)
-	}
-	network, err := netip.ParsePrefix(pattern)
-	return err == nil && network.Contains(address)
 }

@@ -36,6 +36,12 @@ func RefusesLogin(code uint64) bool {
 	return !mariadb.GaveUpWaiting(number) && !mariadb.StorageFailed(number)
 }
 
+// AccountFails reports whether a channel is down because of its account, its password or their plugin.
+func AccountFails(link *topology.Replication) bool {
+	plugin := link.IOErrno == sqlcode.AuthPluginCannotLoad || link.IOErrno == sqlcode.AuthPluginError
+	return link.LoginRefused() || link.IO == "Connecting" && (plugin || RefusesLogin(link.IOErrno))
+}
+
 // Kept is stored with a duty, so a pure package has to define it.
 type Kept = statetable.Kept
 

@@ -194,8 +194,9 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 	case sql == "SHOW PROCESSLIST", sql == "SELECT User, Host FROM mysql.user":
 		table([]string{"User", "Host"}) // simulated clients have no accounts
 		return 0, nil
-	case strings.Contains(sql, " AS skips_names FROM mysql.user"):
-		table([]string{"User", "Host", "skips_names"}, []string{"repl", "%", "1"})
+	case strings.Contains(sql, " AS skips_names"):
+		hash := fmt.Sprintf("%X", "*14E65567ABDB5135D0CFD9A70B3032C179A49EE7") // of "secret"
+		table([]string{"User", "Host", "skips_names", "plugin", "hash"}, []string{"repl", "%", "1", "mysql_native_password", hash})
 		return 0, nil
 	case sql == "SHOW SLAVE HOSTS":
 		table([]string{"Server_id", "Host", "Port"}, s.registered()...)

@@ -61,6 +61,7 @@ const (
 	ProcAccessDenied              = 1370
 	NoBinaryLogging               = 1381
 	XARBRollback                  = 1402
+	NoSuchUser                    = 1449 // the definer of a view
 	PluginIsNotLoaded             = 1524
 	EventDoesNotExist             = 1539
 	EventsDBError                 = 1577 // obsolete in MySQL
@@ -118,5 +119,6 @@ const (
 	UnknownHost          = 2005
 	SSLConnectionError   = 2026
 	AuthPluginCannotLoad = 2059
+	AuthPluginError      = 2061
 	MaxClientError       = 2999
 )

@@ -108,8 +108,10 @@ func (l *Leader) startRejoins(ctx context.Context, x *executor.Executor) (again 
 	}
 	c := l.planner.Cluster(x.Snapshot)
 	for i, name := range l.env.Servers {
-		// A failover repoints the replicas itself, but may need the former primary to acknowledge commits.
-		if (move != nil && name != move.Plan.From) || !rejoins.Due(in, &c, i, x.Now()) {
+		// A failover repoints the replicas itself, but may need the former primary to acknowledge commits,
+		// or a replica whose kept login fails.
+		leftToFailover := move != nil && name != move.Plan.From && !operation.LoginOutdated(c, i)
+		if leftToFailover || !rejoins.Due(in, &c, i, x.Now()) {
 			continue
 		}
 		r := operation.Request{Kind: operation.Rejoin, To: name, Automatic: true}

@@ -113,7 +113,7 @@ type Checks struct {
 func New(e *env.Env) *Checks {
 	c := &Checks{env: e, connections: newConnections(), activity: newActivity(), closedBinlogs: newClosedBinlogs()}
 	c.Binlogs, c.oldLogins = newBinlogs(&c.Acks), newOldLogins(&c.Logins)
-	c.oldLogins.mayAdmit, c.oldLogins.accountsChanged = c.hosts.mayAdmit, c.hosts.forget
+	c.oldLogins.judgeLogin, c.oldLogins.accountsChanged = c.judgeLogin, c.hosts.forget
 	c.crashedTables, c.harmless = newCrashedTables(), &harmless{&c.Errant, c.closedBinlogs, newQueries[errantVerdict](), map[string]errantVerdict{}}
 	c.binlogSizes, c.rollovers = newBinlogSizes(&c.Settings), newRollovers(&c.Settings, &c.Acks)
 	c.reuse = reuse{acks: &c.Acks, queries: newQueries[binlogStart]()}
@@ -176,7 +176,7 @@ func (c *Checks) Annotate(sv *topology.Server, primary string) {
 	c.certificates.annotate(c.env, sv)
 	c.oldLogins.annotate(sv)
 	c.hosts.annotate(sv)
-	sv.PreferOwnLogin = c.preferOwnLogin(sv)
+	sv.PreferOwnLogin, sv.NeedsLogin = c.preferOwnLogin(sv), c.needsLogin(sv, primary)
 	c.activity.annotate(sv, primary)
 	c.Errant.annotate(sv, primary)
 	sv.Apply, sv.LogFilter = c.Settings.apply[sv.Name], c.Settings.logFilter(c.env, sv.Name, primary)

@@ -3,6 +3,9 @@ package checks
 import (
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -31,4 +34,38 @@ func (c *Checks) preferOwnLogin(sv *topology.Server) topology.Tri {
 		return topology.Yes
 	}
 	return topology.Unknown
+}
+
+// judgeLogin says whether the source of a channel would accept the configured account on it.
+func (c *Checks) judgeLogin(source, replica string, link *topology.Replication) accounts.Verdict {
+	a, answered := c.hosts.answers[source]
+	user := a.accounts[c.hosts.setup.user]
+	tried := c.Logins.Works(source) && !c.Logins.unprivileged[source]
+	switch {
+	case c.hosts.queries != nil && (!answered || user.Limited() && c.hosts.queries.pending[source]):
+		return accounts.Verdict{}
+	case len(user.Hosts) == 0 && tried: // the accounts cannot be read, so nothing speaks against the monitor's own login
+		return accounts.Verdict{Works: topology.Yes}
+	case len(user.Hosts) == 0:
+		return accounts.Verdict{}
+	case len(user.Hosts) == 1 && tried && link.User == user.Name: // both have logged in to this very account
+		user = user.Without(accounts.Doubts | accounts.OtherPassword)
+	}
+	v, _ := c.hosts.seen[replica].JudgeAtSource(user, link.TLS)
+	return v
+}
+
+// needsLogin is topology.Server.NeedsLogin. A network error is no reason, because the channel's login may be the one that works.
+func (c *Checks) needsLogin(sv *topology.Server, primary string) bool {
+	if len(sv.Replication) != 1 || sv.Replication[0].IO == "Yes" {
+		return false
+	}
+	link, p := &sv.Replication[0], &c.env.Policy
+	otherTLS := len(attach.CompareTLS(link, p.ReplicationTLS, p.ReplicationTLSOptions[sv.Name])) > 0
+	if !attach.AccountFails(link) {
+		return otherTLS && link.IOErrno == sqlcode.SSLConnectionError
+	}
+	works := c.judgeLogin(primary, sv.Name, link).Works
+	untried := works == topology.Unknown && (otherTLS || link.User != p.ReplicationUser)
+	return (works == topology.Yes || untried) && c.Logins.refusing()[primary] == ""
 }

@@ -23,10 +23,10 @@ type loginHosts struct {
 	queries *queries[hostsAnswer]
 	// setup is the configuration to which the findings belong.
 	setup hostsSetup
-	// accounts are by server, then by user. A server whose accounts the monitor may not read has nil.
-	accounts map[string]map[string]accounts.HostPatterns
+	// answers are by server.
+	answers map[string]hostsAnswer
 	// asked are the replicas that were connected to each server at its last query.
-	asked map[string][]follower
+	asked map[string][]accounts.Follower
 	// seen is from where each server has last connected to another. It outlasts the connection, because a failover needs it.
 	seen map[string]sighting
 
@@ -37,6 +37,9 @@ type loginHosts struct {
 	// unplaced is the primary, if its host matters and nothing shows from which address it would connect.
 	unplaced string
 }
+
+// login is the configured replication account.
+type login struct{ user, password string }
 
 type hostsSetup struct {
 	login
@@ -54,7 +57,7 @@ func (c *loginHosts) poll(ctx context.Context, e *env.Env, in Input) {
 		c.record(a, in.Now)
 	}
 	if c.forgetAbsent(in.Servers) || len(answers) > 0 {
-		c.judge(in.Servers, in.Primary)
+		c.judge(in.Servers, in.Primary, in.TLS)
 	}
 	var graph topology.Graph
 	limited := c.limited()
@@ -64,7 +67,7 @@ func (c *loginHosts) poll(ctx context.Context, e *env.Env, in Input) {
 	for i := range in.Servers {
 		s, connected := &in.Servers[i], followers(in.Servers, graph, i)
 		switch {
-		case len(connected) > 0 && !slices.EqualFunc(connected, c.asked[s.Name], follower.same):
+		case len(connected) > 0 && !slices.EqualFunc(connected, c.asked[s.Name], sameFollower):
 			delete(c.queries.next, s.Name)
 		case len(c.refused) > 0:
 			c.queries.next[s.Name] = min(c.queries.next[s.Name], in.Now+hostsRetry)
@@ -73,7 +76,7 @@ func (c *loginHosts) poll(ctx context.Context, e *env.Env, in Input) {
 		}
 		if c.queries.isDue(s, in.Now) {
 			c.asked[s.Name] = connected
-			q := &hostsQuestion{*s, c.setup.login, channelUsers(user, in.Servers), connected}
+			q := &hostsQuestion{*s, c.setup.login, channelUsers(user, in.Servers), connected, c.answers[s.Name]}
 			c.queries.start(ctx, s.Name, in.Now+loginInterval, func() (hostsAnswer, error) { return askHosts(ctx, in.Fleet, q) })
 		}
 	}
@@ -87,7 +90,7 @@ func (c *loginHosts) adopt(configured login, servers []topology.Server) {
 	}
 	if c.setup.login != configured || !slices.Equal(c.setup.addresses, addresses) {
 		*c = loginHosts{queries: newQueries[hostsAnswer](), setup: hostsSetup{configured, addresses},
-			accounts: map[string]map[string]accounts.HostPatterns{}, asked: map[string][]follower{}, seen: map[string]sighting{}}
+			answers: map[string]hostsAnswer{}, asked: map[string][]accounts.Follower{}, seen: map[string]sighting{}}
 	}
 }
 
@@ -96,14 +99,14 @@ func (c *loginHosts) record(a answer[hostsAnswer], now time.Duration) {
 		c.queries.next[a.server] = now + c.queries.health[a.server].retry(loginInterval)
 		return
 	}
-	c.accounts[a.server] = a.value.accounts
+	c.answers[a.server] = a.value
 	maps.Copy(c.seen, a.value.seen)
 }
 
 // forgetAbsent drops the accounts of the servers that do not answer, which no remedy would reach. It reports whether there were any.
 func (c *loginHosts) forgetAbsent(servers []topology.Server) (forgot bool) {
 	for i := range servers {
-		if _, known := c.accounts[servers[i].Name]; known && !servers[i].Up() {
+		if _, known := c.answers[servers[i].Name]; known && !servers[i].Up() {
 			c.forget(servers[i].Name)
 			forgot = true
 		}
@@ -114,15 +117,15 @@ func (c *loginHosts) forgetAbsent(servers []topology.Server) (forgot bool) {
 // forget has the accounts of a server read again.
 func (c *loginHosts) forget(server string) {
 	if c.queries != nil {
-		delete(c.accounts, server)
+		delete(c.answers, server)
 		delete(c.queries.next, server)
 	}
 }
 
 // limited reports whether hosts matter. With an account for every host, no process list is read.
 func (c *loginHosts) limited() bool {
-	for _, users := range c.accounts {
-		if users[c.setup.user].Limited() {
+	for _, a := range c.answers {
+		if a.accounts[c.setup.user].Limited() {
 			return true
 		}
 	}
@@ -138,15 +141,16 @@ func (c *loginHosts) problem(server string) error {
 }
 
 // judge compares the accounts of every server that can be the primary with the hosts of the others.
-func (c *loginHosts) judge(servers []topology.Server, primary string) {
+func (c *loginHosts) judge(servers []topology.Server, primary string, tls bool) {
 	c.refused, c.undecided, c.unplaced = map[string]topology.Fault{}, nil, ""
-	refused := map[string][]sighting{}
+	refused := map[string][]hostRefusal{}
 	for i := range servers {
 		target := &servers[i]
-		hosts := c.accounts[target.Name][c.setup.user]
+		hosts := c.answers[target.Name].accounts[c.setup.user]
 		if !hosts.Limited() || target.Name != primary && (target.Promotion == topology.MustNot || target.Maintenance) {
 			continue
 		}
+		hosts = hosts.Without(hosts.CommonFlaws()) // the configuration is as likely to be wrong, and Logins reports that
 		blamed := c.blamed(target.Name, primary)
 		for k := range servers {
 			s := &servers[k]
@@ -154,18 +158,22 @@ func (c *loginHosts) judge(servers []topology.Server, primary string) {
 				continue
 			}
 			from := c.sightingOf(s, servers, primary)
-			switch verdict := from.admitted(hosts, target); {
-			case verdict == topology.No:
-				refused[blamed] = append(refused[blamed], from)
-			case verdict == topology.Unknown && s.Name != primary && !c.proven(s, servers, hosts):
+			v, peers := from.Judge(hosts, tls || len(s.Replication) > 0 && s.Replication[0].TLS)
+			if !from.appliesTo(target) {
+				v.Works = topology.Unknown
+			}
+			switch {
+			case v.Works == topology.No:
+				refused[blamed] = append(refused[blamed], hostRefusal{from.Sighting, v, peers})
+			case v.Works == topology.Unknown && s.Name != primary && !c.proven(s, servers, hosts):
 				c.undecided = append(c.undecided, s.Name)
-			case s.Name == primary && len(from.servers) == 0 && !hosts.Everywhere():
+			case s.Name == primary && (len(from.Servers) == 0 || from.astray) && !hosts.Everywhere():
 				c.unplaced = primary
 			}
 		}
 	}
-	for name, sightings := range refused {
-		c.refused[name] = hostFault(name, c.setup.user, c.accounts[name][c.setup.user], sightings)
+	for name, refusals := range refused {
+		c.refused[name] = hostFault(name, c.setup.user, refusals)
 	}
 	slices.Sort(c.undecided)
 	c.undecided = slices.Compact(c.undecided)
@@ -173,7 +181,7 @@ func (c *loginHosts) judge(servers []topology.Server, primary string) {
 
 // blamed is the server that gets the fault of a target: the primary, if the target only has a copy of its accounts.
 func (c *loginHosts) blamed(target, primary string) string {
-	if reflect.DeepEqual(c.accounts[target][c.setup.user], c.accounts[primary][c.setup.user]) {
+	if reflect.DeepEqual(c.answers[target].accounts[c.setup.user], c.answers[primary].accounts[c.setup.user]) {
 		return primary
 	}
 	return target
@@ -185,8 +193,11 @@ func (c *loginHosts) sightingOf(s *topology.Server, servers []topology.Server, p
 	if from, seen := c.seen[s.Name]; seen || s.Name != primary {
 		return from
 	}
-	others := slices.Collect(maps.Values(c.seen))
-	if len(others) == 0 || peerIP(s) == "" || slices.ContainsFunc(others, func(o sighting) bool { return !o.usual }) {
+	elsewhere := func(o topology.Server) bool {
+		from, seen := c.seen[o.Name]
+		return seen && (from.astray || len(from.Servers) > 1 || !slices.Contains(from.Peers[0].IPs, peerIP(&o)))
+	}
+	if len(c.seen) == 0 || peerIP(s) == "" || slices.ContainsFunc(servers, elsewhere) {
 		return sighting{}
 	}
 	ips := ownIPs(s)
@@ -197,35 +208,25 @@ func (c *loginHosts) sightingOf(s *topology.Server, servers []topology.Server, p
 			}
 		}
 	}
-	return sighting{servers: []string{s.Name}, peers: []accounts.Peer{{IPs: ips}}, loopback: topology.Loopback(peerIP(s))}
+	return sighting{Sighting: accounts.Sighting{Servers: []string{s.Name}, Peers: []accounts.Peer{{IPs: ips}}}}
 }
 
 // proven reports whether s is connected with the configured account, to a server that has it for no other hosts.
-func (c *loginHosts) proven(s *topology.Server, servers []topology.Server, hosts accounts.HostPatterns) bool {
+func (c *loginHosts) proven(s *topology.Server, servers []topology.Server, hosts accounts.User) bool {
 	return slices.ContainsFunc(s.Replication, func(link topology.Replication) bool {
 		i := slices.IndexFunc(servers, func(source topology.Server) bool { return source.ServerID == link.SourceServerID })
 		if i < 0 || link.IO != "Yes" || link.User != c.setup.user {
 			return false
 		}
-		there := c.accounts[servers[i].Name][link.User].Patterns
-		return !slices.ContainsFunc(there, func(pattern string) bool { return !slices.Contains(hosts.Patterns, pattern) })
+		there := c.answers[servers[i].Name].accounts[link.User].Hosts
+		return !slices.ContainsFunc(there, func(pattern string) bool { return !slices.Contains(hosts.Hosts, pattern) })
 	})
-}
-
-// mayAdmit reports whether a source has been asked, and may have the account for the host of a replica.
-func (c *loginHosts) mayAdmit(source *topology.Server, replica string) bool {
-	if c.queries == nil {
-		return true // the fleet cannot ask
-	}
-	users, answered := c.accounts[source.Name]
-	hosts := users[c.setup.user]
-	return answered && (!hosts.Limited() || !c.queries.pending[source.Name] && c.seen[replica].admitted(hosts, source) != topology.No)
 }
 
 // dropped reports whether a server is known to have no account with a user name.
 func (c *loginHosts) dropped(user string) bool {
-	for _, users := range c.accounts {
-		if hosts, asked := users[user]; asked && len(hosts.Patterns) == 0 {
+	for _, a := range c.answers {
+		if hosts, asked := a.accounts[user]; asked && len(hosts.Hosts) == 0 {
 			return true
 		}
 	}

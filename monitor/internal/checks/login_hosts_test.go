@@ -29,6 +29,7 @@ type hostsRig struct {
 	hosts, hostsOnS3, dumps string
 	// otherPassword and anonymous are the hosts of further accounts.
 	otherPassword, anonymous string
+	unprivileged             string
 	oldDropped, hashesDenied bool
 	err                      error
 	processLists             atomic.Int32
@@ -57,14 +58,18 @@ func (r *hostsRig) Look(_ context.Context, server, sql string) ([]sqlrows.Table,
 	if r.hashesDenied && strings.Contains(sql, "authentication_string") {
 		return nil, &mysql.MySQLError{Number: 1143}
 	}
-	users, hosts := sqlrows.Table{Columns: []string{"User", "Host", "plugin", "hash", "skips_names"}}, r.hosts
+	users, hosts := sqlrows.Table{Columns: []string{"User", "Host", "plugin", "hash", "skips_names", "unprivileged"}}, r.hosts
 	if server == "s3" && r.hostsOnS3 != "" {
 		hosts = r.hostsOnS3
 	}
 	add := func(user, hosts, password string) {
 		hash := fmt.Sprintf("%X", auth.EncodePassword(password))
 		for host := range strings.FieldsSeq(hosts) {
-			users.Rows = append(users.Rows, []*string{&user, &host, new("mysql_native_password"), &hash, new("0")})
+			unprivileged := "0"
+			if host == r.unprivileged {
+				unprivileged = "1"
+			}
+			users.Rows = append(users.Rows, []*string{&user, &host, new("mysql_native_password"), &hash, new("0"), &unprivileged})
 		}
 	}
 	add("repl", hosts, "right")
@@ -134,6 +139,8 @@ func TestHostsOfTheReplicationAccount(t *testing.T) {
 		"a less specific account has": {hosts: "10.0.0.%", dumps: own, change: func(r *hostsRig) { r.otherPassword = "%" }},
 		"an equally specific account has": {hosts: "10.0.0.%", dumps: own, change: func(r *hostsRig) { r.otherPassword = "10.0.%" },
 			undecided: "s2 s3"},
+		"a replica's account lacks its grant": {hosts: "% 10.0.0.3", dumps: own, change: func(r *hostsRig) { r.unprivileged = "10.0.0.3" },
+			on: "s1", refused: "s3 (10.0.0.3)"},
 		"all accounts have": {dumps: own, change: func(r *hostsRig) { r.otherPassword = "% 10.0.0.3" }},
 		"an anonymous account hides it": {hosts: "%", dumps: own, change: func(r *hostsRig) { r.anonymous = "localhost 10.0.0.2" },
 			on: "s1", refused: "s2 (10.0.0.2)"},
@@ -181,17 +188,17 @@ func TestPrimaryBehindAGateway(t *testing.T) {
 func TestNewAccountIsReadBeforeAReplicaReconnects(t *testing.T) {
 	t.Parallel()
 	r := newHostsRig("%", "10.0.0.2 10.0.0.3")
-	c, s1 := r.checks.oldLogins, &r.in.Servers[0]
+	c := r.checks.oldLogins
 	c.user = "repl"
 	c.record("s1", changed(time.Second), r.in.Now)
 	require.Empty(t, r.look(t))
 
 	r.otherPassword = "10.0.0.3"
 	c.record("s1", changed(time.Minute), r.in.Now)
-	require.False(t, c.mayAdmit(s1, "s3"))
+	require.False(t, r.admits("s3"))
 	require.Contains(t, r.look(t)["s1"], "'repl'@'10.0.0.3' has another password")
-	require.True(t, c.mayAdmit(s1, "s2"))
-	require.False(t, c.mayAdmit(s1, "s3"))
+	require.True(t, r.admits("s2"))
+	require.False(t, r.admits("s3"))
 }
 
 func TestUncoveredHostOutlastsThePrimary(t *testing.T) {
@@ -199,8 +206,8 @@ func TestUncoveredHostOutlastsThePrimary(t *testing.T) {
 	r := newHostsRig("10.0.0.1 10.0.0.2", "10.0.0.2 10.0.0.3")
 	c, s1, s3 := r.checks, &r.in.Servers[0], &r.in.Servers[2]
 	require.Contains(t, r.look(t), "s1")
-	require.True(t, c.oldLogins.mayAdmit(s1, "s2"))
-	require.False(t, c.oldLogins.mayAdmit(s1, "s3"), "a reload must not cut it off")
+	require.True(t, r.admits("s2"))
+	require.False(t, r.admits("s3"), "a reload must not cut it off")
 
 	s1.Evidence, s3.Replication[0].IO = topology.Refused, "Connecting"
 	r.in.Now += hostsRetry
@@ -232,18 +239,53 @@ func TestUnansweredHostsAreNoProof(t *testing.T) {
 	r.err = context.DeadlineExceeded
 	r.look(t)
 	require.Error(t, r.checks.hosts.problem("s2"))
-	require.False(t, r.checks.hosts.mayAdmit(&r.in.Servers[0], "s2"))
+	require.False(t, r.admits("s2"))
 }
 
-func TestNamesInTheProcessList(t *testing.T) {
+// admits reports whether a connected replica of s1 may be given the configured login.
+func (r *hostsRig) admits(replica string) bool {
+	return r.checks.judgeLogin("s1", replica, &topology.Replication{User: "repl"}).Works == topology.Yes
+}
+
+func TestDoubtLeavesAWorkingLoginAlone(t *testing.T) {
 	t.Parallel()
-	dumps := dumpsOf("old", "db2 db3")
-	replicas := []follower{{name: "s2", user: "old", ips: []string{"10.0.0.2"}}, {name: "s3", user: "old", ips: []string{"10.0.0.3"}}}
-	seen := sight(&dumps, replicas, func(name string) []string {
-		return map[string][]string{"db2": {"10.0.0.2"}, "db3": {"203.0.113.3"}}[name]
-	})
-	require.Equal(t, []accounts.Peer{{Name: "db2", IPs: []string{"10.0.0.2"}}}, seen["s2"].peers)
-	require.Equal(t, []accounts.Peer{{Name: "db3"}}, seen["s3"].peers, "the monitor has another view of that name")
+	r := newHostsRig("10.0.0.%", "")
+	r.checks.Logins.accepted = map[string]bool{"s1": true}
+	require.Empty(t, r.look(t))
+	require.False(t, r.admits("s2"), "its host is unknown")
+
+	user := accounts.User{Name: "repl", Hosts: []string{"%"}, Flaws: map[string]accounts.Flaw{"%": accounts.UnknownPassword}}
+	r.checks.hosts.answers["s1"].accounts["repl"] = user
+	require.True(t, r.admits("s2"), "the monitor has tried the only account")
+	user.Hosts = []string{"%", "10.9.9.9"}
+	r.checks.hosts.answers["s1"].accounts["repl"] = user
+	require.False(t, r.admits("s2"))
+}
+
+func TestNeedsLogin(t *testing.T) {
+	t.Parallel()
+	for name, x := range map[string]struct {
+		hosts, io, ca string
+		errno         uint64
+		want          bool
+	}{
+		"a dead CA":           {"%", "Connecting", "old", 2026, true},
+		"the configured CA":   {"%", "Connecting", "new", 2026, false},
+		"connected":           {"%", "Yes", "old", 2026, false},
+		"a network error":     {"%", "Connecting", "old", 2003, false},
+		"a full source":       {"%", "Connecting", "old", 1040, false},
+		"a refused account":   {"%", "Connecting", "new", 1045, true},
+		"a missing plugin":    {"%", "Connecting", "new", 2059, true},
+		"no better account":   {"10.9.9.9", "Connecting", "new", 1045, false},
+		"a purged binary log": {"%", "No", "old", 1236, false},
+	} {
+		r := newHostsRig(x.hosts, "10.0.0.2 10.0.0.3")
+		r.look(t)
+		r.checks.env.Policy.ReplicationTLSOptions = map[string]topology.ReplicationTLS{"s2": {CA: "new"}}
+		link := &r.in.Servers[1].Replication[0]
+		link.IO, link.IOErrno, link.TLS, link.TLSOptions.CA = x.io, x.errno, true, x.ca
+		require.Equal(t, x.want, r.checks.needsLogin(&r.in.Servers[1], "s1"), name)
+	}
 }
 
 func TestReloadDoesNotOutdateAWorkingLogin(t *testing.T) {

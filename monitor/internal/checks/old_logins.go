@@ -1,11 +1,13 @@
 package checks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -40,8 +42,9 @@ type oldLogins struct {
 	found map[string]operation.OldLogin
 	// worked is the login with which each replica was last seen connected.
 	worked map[string]workedLogin
-	// mayAdmit is false if the configured account would cut a replica off, because it does not cover its host.
-	mayAdmit func(source *topology.Server, replica string) bool
+	// judgeLogin says whether the configured account would work, and verdicts are its last answers.
+	judgeLogin func(source, replica string, link *topology.Replication) accounts.Verdict
+	verdicts   map[string]accounts.Verdict
 	// accountsChanged is told of a server on which an account of replication_user was created or got a password.
 	accountsChanged func(server string)
 }
@@ -60,7 +63,7 @@ type askedAges struct {
 func newOldLogins(l *Logins) *oldLogins {
 	return &oldLogins{logins: l, queries: newQueries[askedAges](), ages: map[string]askedAges{}, changedAt: map[string]time.Duration{},
 		reloaded: map[string]uint64{}, worked: map[string]workedLogin{},
-		mayAdmit: func(*topology.Server, string) bool { return true }, accountsChanged: func(string) {}}
+		verdicts: map[string]accounts.Verdict{}, accountsChanged: func(string) {}}
 }
 
 func (c *oldLogins) poll(ctx context.Context, e *env.Env, in Input) {
@@ -159,7 +162,9 @@ func (c *oldLogins) find(in Input, graph topology.Graph) {
 		}
 		proof, works := c.logins.hurry(source, in.Now+oldLoginInterval)
 		_, asked := c.ages[source]
-		works = works && c.mayAdmit(&in.Servers[l.Source], replica.Name)
+		v := c.judgeLogin(source, replica.Name, link)
+		works = works && v.Works == topology.Yes
+		c.verdicts[replica.Name] = cmp.Or(v, c.verdicts[replica.Name]) // there is none while the accounts are being read
 		c.found[replica.Name] = operation.OldLogin{
 			Source: source, SeenAt: ages.askedAt, Reloaded: reloaded,
 			Replaceable: works && asked && proof >= c.changedAt[source] && in.Now-proof < proofLasts && (!reloaded || thread != 0),
@@ -196,7 +201,14 @@ func (c *oldLogins) annotate(sv *topology.Server) {
 	if old.Reloaded && !c.worked[sv.Name].outdated {
 		change, remedy = "this monitor was reloaded with another replication login", "check replication_password in every monitor, and "
 	}
-	sv.Faults = append(slices.Clip(sv.Faults), topology.Fault{Code: topology.CodeOldPassword,
-		Text:   fmt.Sprintf("%s connected to %s before %s, and may be refused at its next connection", sv.Name, old.Source, change),
-		Remedy: remedy + topology.ReloadPassword + "; if the replica does not get it within a minute, lockstepctl rejoin " + sv.Name})
+	remedy += topology.ReloadPassword + "; if the replica does not get it within a minute, lockstepctl rejoin " + sv.Name
+	if v := c.verdicts[sv.Name]; v.Reason != "" && c.logins.Works(old.Source) {
+		change = "the replication account was changed (" + v.Reason + ")"
+		remedy = "if the configured login works from that host, lockstepctl rejoin " + sv.Name + " --force"
+		if v.Works == topology.No {
+			remedy = "on the primary, " + v.Remedy
+		}
+	}
+	sv.Faults = append(slices.Clip(sv.Faults), topology.Fault{Code: topology.CodeOldPassword, Remedy: remedy,
+		Text: fmt.Sprintf("%s connected to %s before %s, and may be refused at its next connection", sv.Name, old.Source, change)})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -20,6 +21,9 @@ func oldLoginsRig() (*oldLogins, Input, topology.Graph) {
 	}}
 	c := newOldLogins(&Logins{queries: newQueries[refusal](), accepted: map[string]bool{"s1": true}, refusals: map[string]int{},
 		acceptedAt: map[string]time.Duration{"s1": 199 * time.Second}})
+	c.judgeLogin = func(string, string, *topology.Replication) accounts.Verdict {
+		return accounts.Verdict{Works: topology.Yes}
+	}
 	c.user, c.password = "repl", "old"
 	c.record("s1", changed(50*time.Second), 150*time.Second)
 	c.record("s2", thread(7, 100*time.Second, 150*time.Second), 150*time.Second)

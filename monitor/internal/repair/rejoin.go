@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -24,10 +25,15 @@ type rejoin struct {
 	refusal operation.Refusal
 }
 
-type startingPoint struct{ primary, position string }
+type startingPoint struct {
+	primary, position string
+	// otherTLS allows one more attempt if the configured TLS options only reveal that a kept account is refused too.
+	otherTLS bool
+}
 
 func startingPointOf(c *operation.Cluster, i int) startingPoint {
-	return startingPoint{c.Servers[c.Primary].Name, c.Servers[i].CurrentPos.String()}
+	s := &c.Servers[i]
+	return startingPoint{c.Servers[c.Primary].Name, s.CurrentPos.String(), s.NeedsLogin && !attach.AccountFails(&s.Replication[0])}
 }
 
 // Active reports whether any rejoin may start. It forgets the past attempts on servers that are not rejoined now, so
@@ -99,7 +105,7 @@ func (r Rejoins) Ended(rec *operation.Record, retryAt time.Duration) {
 		return
 	}
 	j := r[rec.To]
-	if rec.Outcome != operation.Failed {
+	if rec.Outcome != operation.Failed && rec.Outcome != operation.Undone {
 		j.tried = startingPoint{} // it may not have sent anything
 	}
 	switch {

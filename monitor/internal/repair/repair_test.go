@@ -140,6 +140,18 @@ func TestLoginThatStaysRefused(t *testing.T) {
 	require.True(t, r.Due(in, &c, 1, in.Now), "it is tried and reported again after a pause")
 }
 
+func TestTLSOptionsAndAccountAreTriedOnceEach(t *testing.T) {
+	in, c := refusedLogin()
+	r := Rejoins{"s2": {since: 1}}
+	for _, errno := range []uint64{2026, 1045} {
+		c.Servers[1].NeedsLogin, c.Servers[1].Replication[0].IOErrno = true, errno
+		require.True(t, r.Due(in, &c, 1, in.Now), errno)
+		r.Planned(&c, 1, nil, 0)
+		r.Ended(&operation.Record{Kind: operation.Rejoin, To: "s2", Outcome: operation.Undone}, 0)
+		require.False(t, r.Due(in, &c, 1, in.Now), errno)
+	}
+}
+
 func TestCommitsThatWaitForALogin(t *testing.T) {
 	in := healthy()
 	require.False(t, Rejoins{}.AwaitsReplica(operation.Cluster{Servers: in.Servers, Graph: in.Graph, LoginWorks: true}, true))

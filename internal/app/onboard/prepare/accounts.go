@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -93,15 +95,17 @@ func (p *planner) replicationAccount(s *Facts) wantedAccount {
 func (p *planner) account(s *Facts, w wantedAccount) error {
 	has, added := s.Accounts[w.user], p.newHosts(s, w)
 	all := slices.Concat(has.Hosts, added)
+	has.Resolves = s.Here.Name != ""
 	switch {
 	case len(added) > 0 && w.password == "":
 		return fmt.Errorf("the account %q would have no password; set one in the configuration", w.user)
 	case has.Refusal == nil:
-		grants := mariadb.Statements(lacking(has.Grants, w.grants), accountName(w.user, has.Host))
+		grants := mariadb.Statements(lacking(has.Grants, w.grants), accounts.Name(w.user, has.Host))
 		p.localStep(s, "grant "+w.user+" the missing privileges", statements(grants...))
-	case !w.replicasOnly && s.Here.matchesAny(all) == topology.No:
-		return fmt.Errorf("a monitor on this host could not log in: %s", notCovered(s, w.user, all, s.Here.Host))
-	case len(has.Hosts) == 0, len(added) > 0 && s.Here.matchesAny(has.Hosts) != topology.Yes:
+	case !w.replicasOnly && has.Covers(all, s.Here) == topology.No:
+		return fmt.Errorf("a monitor on this host could not log in: %s sees the connection come from %s, "+
+			"and the account %q is only for %s; %s", s.Name, s.Here, w.user, human.List(all, "and"), coverAll)
+	case len(has.Hosts) == 0, len(added) > 0 && has.Covers(has.Hosts, s.Here) != topology.Yes:
 	case w.replicasOnly && !slices.Contains(has.Hosts, "%"):
 		p.note("%s exists on %s only for %s, so its password and privileges were not verified.", w.user, s.Name, strings.Join(has.Hosts, ", "))
 	default:
@@ -123,11 +127,11 @@ func (p *planner) newHosts(s *Facts, w wantedAccount) []string {
 	}
 	hosts := slices.Clone(p.options.AccountHosts)
 	if slices.Contains(hosts, "%") {
-		hosts = append(hosts, s.AnonymousHosts...)
+		hosts = append(hosts, has.Anonymous...)
 	}
 	slices.Sort(hosts)
 	return slices.DeleteFunc(slices.Compact(hosts), func(host string) bool {
-		return slices.ContainsFunc(has.Hosts, func(wider string) bool { return within(host, wider) })
+		return accounts.HostRules{}.Covers(has.Hosts, accounts.Peer{IPs: []string{host}}) == topology.Yes
 	})
 }
 
@@ -149,23 +153,23 @@ func (p *planner) admitsAll(has Account, w wantedAccount) bool {
 		return true
 	}
 	// The primary becomes a replica after a failover. A doubt about its host does not outweigh that about the password.
-	if admitted := p.primary.ownOrigin().matchesAny(has.Hosts); admitted == topology.No || admitted != topology.Yes && has.Refusal == nil {
+	if admitted := has.Covers(has.Hosts, p.primary.Own); admitted == topology.No || admitted != topology.Yes && has.Refusal == nil {
 		return false
 	}
-	var users []Origin
 	if p.newReplicas {
-		users = append(users, Origin{})
+		return has.Everywhere()
 	}
-	for _, s := range p.otherLogins() {
-		users = append(users, p.origins(s)...)
-	}
-	return !slices.ContainsFunc(users, func(from Origin) bool { return from.matchesAny(has.Hosts) != topology.Yes })
+	return !slices.ContainsFunc(p.attachedReplicas(), func(s *Facts) bool {
+		_, r := p.link(s)
+		v, _ := p.locate(s).JudgeAtSource(accounts.User{HostRules: has.HostRules, Hosts: has.Hosts}, false)
+		return v.Works == topology.No || v.Works == topology.Unknown && r.User != p.cfg.Operations.ReplicationUser
+	})
 }
 
 func (p *planner) create(s *Facts, w wantedAccount, hosts []string) {
 	var names []string
 	for _, host := range hosts {
-		names = append(names, accountName(w.user, host))
+		names = append(names, accounts.Name(w.user, host))
 	}
 	// One action, so that an interrupt cannot leave an account without its privileges.
 	sql := func(password string) string {
@@ -176,6 +180,4 @@ func (p *planner) create(s *Facts, w wantedAccount, hosts []string) {
 	p.localStep(s, "create the account "+w.user, []Action{secret(sql(w.password.Reveal()), sql(mariadb.Masked))})
 }
 
-func accountName(user, host string) string {
-	return sqlquote.OneLine(user) + "@" + sqlquote.OneLine(host)
-}
+const coverAll = "repeat the command with --account-host patterns that cover all monitors and servers"

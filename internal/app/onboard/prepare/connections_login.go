@@ -1,43 +1,62 @@
 package prepare
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
 )
 
-// otherLogins are the replicas that use another account than the one that a failover would give them.
-func (p *planner) otherLogins() (list []*Facts) {
-	for _, s := range p.replicas() {
+// attachedReplicas are the replicas that log in to a member.
+func (p *planner) attachedReplicas() []*Facts {
+	return slices.DeleteFunc(slices.Clone(p.replicas()), func(s *Facts) bool {
 		source, r := p.link(s)
-		if slices.Contains(p.members, source) && r.User != "" && r.User != p.cfg.Operations.ReplicationUser {
-			list = append(list, s)
-		}
-	}
-	return list
+		return !slices.Contains(p.members, source) || r.User == ""
+	})
 }
 
 // checkLogins refuses an account that would leave a new primary without replicas.
 func (p *planner) checkLogins() error {
-	for _, s := range p.otherLogins() {
-		if works, why := p.judgeLogin(s); works == topology.No {
-			return fmt.Errorf("%s could not log in as replication_user: %s", s.Name, why)
+	for _, s := range p.attachedReplicas() {
+		if v := p.judgeLogin(s); v.Works == topology.No {
+			return fmt.Errorf("%s could not log in as replication_user: %s; correct the configuration, or on the primary, %s "+
+				"(--account-host adds missing hosts)", cmp.Or(human.List(p.locate(s).Servers, "or"), s.Name), v.Reason, v.Remedy)
 		}
 	}
 	return nil
 }
 
+// judgeLogin says whether its source will accept the configured account from a replica, once the plan has added its hosts.
+func (p *planner) judgeLogin(s *Facts) accounts.Verdict {
+	source, r := p.link(s)
+	user := source.Accounts[p.cfg.Operations.ReplicationUser].User
+	user.Hosts = slices.Concat(user.Hosts, p.newHosts(source, p.replicationAccount(source)))
+	if len(user.Hosts) == 0 { // it has logged in from here, and the administrator will see the rest
+		return accounts.Verdict{Works: topology.Yes}
+	}
+	v, refused := p.locate(s).JudgeAtSource(user, r.TLS || p.cfg.Operations.ReplicationTLS)
+	if len(refused) > 0 {
+		v.Reason = fmt.Sprintf("%s sees the connection come from %s, and %s", source.Name, refused[len(refused)-1], v.Reason)
+	}
+	return v
+}
+
 // logins follows connections, so that the TLS options have been tried with an account that is known to work.
 func (p *planner) logins() {
 	user := p.cfg.Operations.ReplicationUser
-	for _, s := range p.otherLogins() {
+	for _, s := range p.attachedReplicas() {
 		_, r := p.link(s)
+		if r.User == user {
+			continue
+		}
 		c, link, then := p.channel(s), *r, *s
 		link.UsesGTID, then.Acknowledges, c.replica = true, s.Acknowledges || p.acknowledgesNow(s), &then
 		if obstacle := p.loginObstacle(s, c); obstacle != "" {
@@ -66,8 +85,8 @@ func (p *planner) loginObstacle(s *Facts, c channel) string {
 	if c.replica.Acknowledges && c.source.waitsForReplicas() && len(c.standIns) < c.source.acksNeeded() {
 		return onlyAcknowledger
 	}
-	if works, why := p.judgeLogin(s); works != topology.Yes && !s.mySQL() {
-		return "a refused login could not be undone, and " + why
+	if v := p.judgeLogin(s); v.Works != topology.Yes && !s.mySQL() { // MySQL can try it
+		return "a refused login could not be undone, and " + v.Reason
 	}
 	return ""
 }

@@ -6,17 +6,20 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 )
 
 // adopted has replicas at 10.0.0.2 and 10.0.0.3 that log in as "old", and prepare runs at 10.1.0.1.
 func adopted() *scene {
 	c := stock()
+	c.s[0].Readers = map[string][]accounts.Peer{}
 	for i := range c.s {
 		s, host := &c.s[i], fmt.Sprint("10.0.0.", i+1)
-		s.Here.Host, s.PrivateAddress = "10.1.0.1", host+":3306"
+		s.Here.IPs, s.Own.IPs, s.PrivateAddress = []string{"10.1.0.1"}, []string{host}, host+":3306"
 		if i > 0 {
 			s.Replication[0].User, s.Replication[0].UsesGTID = "old", true
-			c.s[0].Readers = append(c.s[0].Readers, Reader{"old", Origin{Host: host}})
+			c.s[0].Readers["old"] = append(c.s[0].Readers["old"], s.Own)
 		}
 	}
 	return c
@@ -34,8 +37,22 @@ func (c *scene) existing(user string, a Account) *scene {
 	return c
 }
 
-func (c *scene) limited(terms Terms) *scene {
-	return c.existing("repl", Account{Hosts: []string{"10.0.%"}, Refusal: errDenied, Terms: map[string]Terms{"10.0.%": terms}})
+func userAt(hosts ...string) accounts.User { return accounts.User{Hosts: hosts} }
+
+func (c *scene) limited(flaws accounts.Flaw) *scene {
+	user := accounts.User{Hosts: []string{"10.0.%"}, Flaws: map[string]accounts.Flaw{"10.0.%": flaws}}
+	return c.existing("repl", Account{User: user, Refusal: errDenied})
+}
+
+func (c *scene) anonymous(host string) {
+	for user, a := range c.s[0].Accounts {
+		a.Anonymous = []string{host}
+		c.s[0].Accounts[user] = a
+	}
+}
+
+func (c *scene) configureS3At(host string) {
+	c.s[2].PrivateAddress, c.s[2].Own.IPs = host+":3307", []string{host}
 }
 
 func TestLogins(t *testing.T) {
@@ -59,51 +76,58 @@ func TestLogins(t *testing.T) {
 
 		"misses the monitor": {func(c *scene) { c.accountHosts("10.0.%") }, "^a monitor.*10.1.0.1.*--account-host", ">"},
 		"misses a replica":   {func(c *scene) { c.accountHosts("10.1.%", "10.0.0.2") }, "^s3 could not.*10.0.0.3.*--account-host", ">"},
-		"behind NAT": {func(c *scene) { c.accountHosts("10.1.%", "10.0.0.2").s[2].PrivateAddress = "" },
+		"behind NAT": {func(c *scene) { c.accountHosts("10.1.%", "10.0.0.2").configureS3At("10.5.0.3") },
+			"^s3 could not.*10.0.0.3", ">"},
+		"behind NAT, beside another reader": {
+			func(c *scene) {
+				c.accountHosts("10.1.%", "10.0.0.2").configureS3At("10.5.0.3")
+				c.s[0].Readers["old"] = append(c.s[0].Readers["old"], c.s[0].Here)
+			},
 			"s3 keeps replicating.*s2> [^\n]*" + changed, "s3> [^\n]*" + changed},
-		"one address, two origins": {func(c *scene) { c.accountHosts("10.1.%", "10.0.0.2").s[2].PrivateAddress = "10.0.0.2:3307" },
-			"s2 keeps replicating", changed},
-		"anonymous account": {func(c *scene) { c.accountHosts("10.%").s[0].AnonymousHosts = []string{"10.0.0.3"} },
-			"s3 keeps replicating.*anonymous", "s3> [^\n]*" + changed},
-		"limited to the servers": {func(c *scene) { c.limited(Terms{}) }, changed, "CREATE USER 'repl'"},
-		"defect":                 {func(c *scene) { c.limited(Terms{Defect: "is locked"}) }, "^s2 could not.*is locked", ">"},
-		"doubt":                  {func(c *scene) { c.limited(Terms{Doubt: "expires"}) }, "could not be undone.*expires", changed},
-		"requires TLS":           {func(c *scene) { c.limited(Terms{Requires: "ANY"}) }, "^s2 could not.*requires TLS", ">"},
-		"gets TLS":               {func(c *scene) { c.limited(Terms{Requires: "ANY"}).needsTLS() }, changed, "untried"},
+		"one address, two origins": {func(c *scene) { c.accountHosts("10.1.%", "10.0.0.2").configureS3At("10.0.0.2") },
+			"^s2 or s3 could not", ">"},
+		"anonymous account": {func(c *scene) { c.accountHosts("10.%").anonymous("10.0.0.3") }, "^s3 could not.*anonymous", ">"},
+		"in use without its grant": {func(c *scene) { c.limited(accounts.NoPrivilege).s[1].Replication[0].User = "repl" },
+			"^s2 could not.*GRANT REPLICATION SLAVE", ">"},
+		"limited to the servers": {func(c *scene) { c.limited(0) }, changed, "CREATE USER 'repl'"},
+		"defect":                 {func(c *scene) { c.limited(accounts.Locked) }, "^s2 could not.*is locked", ">"},
+		"doubt":                  {func(c *scene) { c.limited(accounts.Expired) }, "could not be undone.*expired", changed},
+		"requires TLS":           {func(c *scene) { c.limited(accounts.NeedsTLS) }, "^s2 could not.*requires TLS", ">"},
+		"gets TLS":               {func(c *scene) { c.limited(accounts.NeedsTLS).needsTLS() }, changed, "untried"},
 
 		"corrected": {
 			func(c *scene) {
-				wrong := Account{Hosts: []string{"10.9.%"}, Refusal: errDenied}
+				wrong := Account{User: userAt("10.9.%"), Refusal: errDenied}
 				c.existing("mon", wrong).existing("repl", wrong).accountHosts("10.%", "10.9.%", "10.9.1.%")
 			},
 			"s1> CREATE USER 'mon'@'10.%'.*s1> CREATE USER 'repl'@'10.%'.*" + changed, `'10\.9\.|DROP`},
 		"corrected for the replicas": {
 			func(c *scene) {
-				c.existing("repl", Account{Hosts: []string{"10.1.%"}, Host: "10.1.%"}).accountHosts("10.1.%", "10.0.%")
+				c.existing("repl", Account{User: userAt("10.1.%"), Host: "10.1.%"}).accountHosts("10.1.%", "10.0.%")
 			},
 			"s2> CREATE USER 'repl'@'10.0.%' .*" + changed, "CREATE USER [^;]*'repl'@'10.1"},
 		"copied before the correction": {
 			func(c *scene) {
-				c.limited(Terms{}).accountHosts("10.%").s[0].Accounts["repl"] = Account{Hosts: []string{"10.%", "10.0.%"}, Host: "10.%"}
+				c.limited(0).accountHosts("10.%").s[0].Accounts["repl"] = Account{User: userAt("10.%", "10.0.%"), Host: "10.%"}
 				c.s[1].Replication[0].User, c.s[2].Replication[0].User = "repl", "repl"
 			},
 			"s2> CREATE USER 'repl'@'10.%'", "s1> CREATE USER 'repl'"},
 		"corrected for the primary": {
 			func(c *scene) {
-				c.existing("repl", Account{Hosts: []string{"10.0.0.2", "10.0.0.3", "10.1.%"}, Host: "10.1.%"}).accountHosts("10.%")
+				c.existing("repl", Account{User: userAt("10.0.0.2", "10.0.0.3", "10.1.%"), Host: "10.1.%"}).accountHosts("10.%")
 			},
 			"s2> CREATE USER 'repl'@'10.%'.*s3> CREATE USER 'repl'@'10.%'", "DROP"},
 		"corrected for the primary, while in use": {
 			func(c *scene) {
-				c.existing("repl", Account{Hosts: []string{"10.0.0.2", "10.0.0.3"}, Refusal: errDenied}).accountHosts("10.1.%", "10.0.0.1")
+				c.existing("repl", Account{User: userAt("10.0.0.2", "10.0.0.3"), Refusal: errDenied}).accountHosts("10.1.%", "10.0.0.1")
 				c.s[1].Replication[0].User, c.s[2].Replication[0].User = "repl", "repl"
 			},
 			"s2> CREATE USER 'repl'@'10.0.0.1'", changed},
-		"the default widens nothing": {func(c *scene) { c.existing("repl", Account{Hosts: []string{"10.1.%"}, Host: "10.1.%"}) },
+		"the default widens nothing": {func(c *scene) { c.existing("repl", Account{User: userAt("10.1.%"), Host: "10.1.%"}) },
 			"^s2 could not.*--account-host", ">"},
 		"an account in use is not widened": {
 			func(c *scene) {
-				c.limited(Terms{}).accountHosts("10.%")
+				c.limited(0).accountHosts("10.%")
 				c.s[1].Replication[0].User, c.s[2].Replication[0].User = "repl", "repl"
 			},
 			"not verified", "CREATE USER 'repl'"},

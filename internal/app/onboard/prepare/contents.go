@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
@@ -130,14 +131,14 @@ func (s *session) addAccounts(ctx context.Context, c *Contents) error {
 	for _, w := range wantedAccounts(s.cluster.cfg, s.facts) {
 		own = append(own, sqlquote.OneLine(w.user))
 	}
-	accounts, err := s.Query(ctx,
+	found, err := s.Query(ctx,
 		"SELECT User, Host FROM mysql.user WHERE NOT ("+stockAccounts+") AND User NOT IN ("+strings.Join(own, ",")+")")
 	if err != nil {
 		return err
 	}
-	for i := range accounts.Rows {
-		user, host := accounts.Row(i).String("User"), accounts.Row(i).String("Host")
-		name := accountName(user, host)
+	for i := range found.Rows {
+		user, host := found.Row(i).String("User"), found.Row(i).String("Host")
+		name := accounts.Name(user, host)
 		if host == "" && !s.facts.mySQL() { // a role
 			name = sqlquote.OneLine(user)
 		}

@@ -1,11 +1,11 @@
 package prepare
 
 import (
-	"net/netip"
 	"strconv"
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -17,13 +17,10 @@ type Facts struct {
 	inspect.Server
 	// Accounts are those of the configuration, by user name.
 	Accounts map[string]Account
-	// AnonymousHosts have an account without a name, which takes precedence over 'user'@'%'.
-	AnonymousHosts []string
-	// Here is the host of prepare, as the server sees it.
-	Here    Origin
-	Readers []Reader
-	// Addresses are those that the name of the server's own host stands for.
-	Addresses []netip.Addr
+	// Here is the host of prepare, as the server sees it. Own is the one from which the server is expected to connect to others.
+	Here, Own accounts.Peer
+	// Readers are the hosts that read its binary log, by user name.
+	Readers map[string][]accounts.Peer
 	// AdminGrants is SHOW GRANTS for the account that prepares.
 	AdminGrants  [][]*string
 	HasHeartbeat bool
@@ -75,15 +72,12 @@ type Facts struct {
 
 // Account is the state of a configured account on one server.
 type Account struct {
-	// Hosts are those for which the user exists.
-	Hosts []string
+	accounts.User
 	// Refusal is the server's answer if the configured password did not work from here.
 	Refusal error
 	// Host and Grants are those of the account that logged in.
 	Host   string
 	Grants [][]*string
-	// Terms are by host. They are read only for the replication account, on MariaDB.
-	Terms map[string]Terms
 }
 
 func (f *Facts) dialect() dialect.Dialect { return dialect.Of(f.Server.Server) }

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -99,11 +100,10 @@ func (s *session) gather(ctx context.Context) error {
 		" AND TABLE_NAME="+sqlquote.OneLine(table))
 	acknowledges, statusErr := s.status(ctx, f.semiSync("slave_status"))
 	grants, grantsErr := s.Query(ctx, "SHOW GRANTS")
-	anonymous, hostsErr := s.hosts(ctx, "")
-	if err := errors.Join(tablesErr, statusErr, grantsErr, hostsErr); err != nil {
+	if err := errors.Join(tablesErr, statusErr, grantsErr); err != nil {
 		return err
 	}
-	f.HasHeartbeat, f.Acknowledges, f.AdminGrants, f.AnonymousHosts = len(tables) > 0, acknowledges == "ON", grants.Rows, anonymous
+	f.HasHeartbeat, f.Acknowledges, f.AdminGrants = len(tables) > 0, acknowledges == "ON", grants.Rows
 	if own := s.cluster.cfg.Operations.Schema(); own != "" {
 		found, err := s.Column(ctx, "SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME="+sqlquote.OneLine(own))
 		if err != nil {
@@ -150,29 +150,26 @@ func (s *session) gather(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.readTerms(ctx)
+	return nil
 }
 
-// hosts returns none if the account may not look. Such an account may not apply a plan either.
-func (s *session) hosts(ctx context.Context, user string) ([]string, error) {
-	hosts, err := s.Column(ctx, "SELECT Host FROM mysql.user WHERE User="+sqlquote.OneLine(user)+" ORDER BY Host")
-	if inspect.Forbidden(err) {
-		return nil, nil
-	}
-	return hosts, err
-}
-
-// account tests a password by logging in, which works for every authentication plugin.
+// account tests a password by logging in. It finds no hosts if the session may not look, which then may not apply a plan either.
 func (s *session) account(ctx context.Context, w wantedAccount) (a Account, err error) {
-	if a.Hosts, err = s.hosts(ctx, w.user); err != nil {
+	full, hostsOnly := accounts.UserQueries(s.facts.Flavor, w.user)
+	rows, err := s.Query(ctx, full)
+	if inspect.Forbidden(err) {
+		rows, err = s.Query(ctx, hostsOnly)
+	}
+	if err != nil && !inspect.Forbidden(err) {
 		return a, err
 	}
+	a.User = accounts.ParseUser(rows, &s.facts.Server.Server, w.user, w.password.Reveal())
 	conn, err := inspect.Open(ctx, s.cluster.logins[s.facts.Name].As(w.user, w.password))
 	if err != nil {
 		if a.Refusal = err; len(a.Hosts) == 0 || inspect.LoginRefused(err) {
 			return a, nil
 		}
-		return a, err
+		return a, fmt.Errorf("logging in as %q: %w", w.user, err)
 	}
 	defer conn.Close()
 	who, whoErr := conn.Query(ctx, "SELECT CURRENT_USER() AS account")
@@ -182,5 +179,7 @@ func (s *session) account(ctx context.Context, w wantedAccount) (a Account, err 
 		a.Refusal = errors.New("an anonymous account takes precedence")
 	}
 	a.Host, a.Grants = host, grants.Rows
+	// This account has just logged in, and the plan grants it what it lacks.
+	a.Flaws[host] &^= accounts.OtherPassword | accounts.Expired | accounts.NoPrivilege | accounts.UnknownPrivilege
 	return a, errors.Join(whoErr, err)
 }

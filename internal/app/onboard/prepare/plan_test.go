@@ -136,7 +136,7 @@ func TestRefusals(t *testing.T) {
 		"no replication_user":      func(c *scene) { c.cfg.Operations.ReplicationUser = "" },
 		"different passwords":      func(c *scene) { c.cfg.Operations.ReplicationUser = "mon" },
 		"would have no password":   func(c *scene) { c.cfg.Operations.ReplicationPassword = "" },
-		"never changes a password": func(c *scene) { c.s[1].Accounts["repl"] = Account{Hosts: []string{"%"}, Refusal: errDenied} },
+		"never changes a password": func(c *scene) { c.s[1].Accounts["repl"] = Account{User: userAt("%"), Refusal: errDenied} },
 		"server add s2 --address ": func(c *scene) { c.s[1].Replication = nil },
 		"32": func(c *scene) {
 			c.mySQL("8.4.0").cfg.Operations.ReplicationPassword = strings.Repeat("x", 33)
@@ -237,7 +237,7 @@ func TestPlans(t *testing.T) {
 				c.s[1].ReplicaStatus = &sqlrows.Table{Columns: []string{"Slave_heartbeat_period"}, Rows: [][]*string{{new("7.500")}}}
 			},
 			"s2> SET GLOBAL slave_net_timeout=15", "s2> SET GLOBAL slave_net_timeout=12"},
-		"anonymous account": {func(c *scene) { c.s[0].AnonymousHosts = []string{"localhost"} }, "'mon'@'localhost' IDENTIFIED", "DROP"},
+		"anonymous account": {func(c *scene) { c.anonymous("localhost") }, "'mon'@'localhost' IDENTIFIED", "DROP"},
 		"second run keeps log_bin": {
 			func(c *scene) { c.s[1].Variables["log_bin_basename"] = "/data/lockstep-bin" }, "log_bin = lockstep-bin", `"log_bin"`},
 		"idle since the restart": {

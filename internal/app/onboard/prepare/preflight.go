@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/copycommand"
 	"github.com/lockstep-ha/lockstep/internal/base/copymethod"
@@ -25,7 +26,7 @@ func (c *Cluster) Check(ctx context.Context, plan *Plan) error {
 			return err
 		}
 	}
-	if err := c.checkMayReplicate(ctx, plan.roles.primary); err != nil {
+	if err := c.checkMayReplicate(plan.roles.primary); err != nil {
 		return err
 	}
 	for _, k := range plan.copies {
@@ -50,23 +51,12 @@ func (c *Cluster) Check(ctx context.Context, plan *Plan) error {
 
 // checkMayReplicate is for an existing account that cannot log in from here, so that the plan grants it nothing.
 // The account passes if a role might give it the privilege.
-func (c *Cluster) checkMayReplicate(ctx context.Context, primary *Facts) error {
-	user := c.cfg.Operations.ReplicationUser
-	has := primary.Accounts[user]
-	if has.Refusal == nil || len(has.Hosts) == 0 {
-		return nil
-	}
-	byRole := "is_role=BINARY 'Y'"
-	if primary.mySQL() {
-		byRole = "@@mandatory_roles<>'' OR User IN (SELECT FROM_USER FROM mysql.role_edges)"
-	}
-	row, err := c.ask(ctx, primary,
-		"SELECT COUNT(*) AS n FROM mysql.user WHERE Repl_slave_priv=BINARY 'Y' AND (User="+sqlquote.OneLine(user)+" OR "+byRole+")")
-	if err == nil && row.String("n") == "0" {
+func (c *Cluster) checkMayReplicate(primary *Facts) error {
+	if has := primary.Accounts[c.cfg.Operations.ReplicationUser]; len(has.Hosts) > 0 && has.CommonFlaws()&accounts.NoPrivilege != 0 {
 		return fmt.Errorf("%q exists on %s (for %s) but lacks REPLICATION SLAVE; grant that privilege, or configure another user",
-			user, primary.Name, strings.Join(has.Hosts, ", "))
+			has.Name, primary.Name, strings.Join(has.Hosts, ", "))
 	}
-	return err
+	return nil
 }
 
 func (c *Cluster) planPluginTrial(ctx context.Context, plan *Plan, k seeding) error {
@@ -171,7 +161,7 @@ func tryPasswords(ctx context.Context, s *session) error {
 		if len(s.facts.Accounts[w.user].Hosts) > 0 {
 			continue
 		}
-		name := accountName(trialUser(), "localhost")
+		name := accounts.Name(trialUser(), "localhost")
 		err := s.Exec(ctx, "SET SESSION sql_log_bin=0",
 			"CREATE USER "+name+" IDENTIFIED BY "+sqlquote.OneLine(w.password.Reveal())+" ACCOUNT LOCK", "DROP USER "+name)
 		if backend.Code(err) == sqlcode.NotValidPassword { // other errors, such as that of super_read_only, say nothing about the policy

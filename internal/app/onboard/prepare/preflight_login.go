@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
@@ -64,7 +65,7 @@ func (t loginTrial) tryHosts(ctx context.Context, s *session, hosts []string) (a
 	user, password := trialUser(), "aZ9-"+rand.Text() // meets the usual policies
 	var names []string
 	for _, host := range hosts {
-		names = append(names, accountName(user, host))
+		names = append(names, accounts.Name(user, host))
 	}
 	identified, local := " IDENTIFIED BY "+sqlquote.OneLine(password), "SET SESSION sql_log_bin=0; "
 	create := secret(local+"CREATE USER "+strings.Join(names, identified+", ")+identified+" ACCOUNT LOCK", "")

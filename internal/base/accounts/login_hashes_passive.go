@@ -1,6 +1,6 @@
 //go:build lockstep_passive
 
-package checks
+package accounts
 
 import "github.com/lockstep-ha/lockstep/topology"
 
