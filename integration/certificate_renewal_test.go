@@ -167,6 +167,7 @@ func TestExpiredServerCertificateIsNotReady(t *testing.T) {
 	})
 	require.Equal(t, readiness.NotReady, v.Readiness.State)
 	require.Contains(t, v.Diagnoses[0].Happened, "of s3 expired on", "status shows that first")
+	refusedAs(t, m, to("s3"), "cannot_commit", "of s3 expired on")
 	load("s3", ca.NotAfter)
 	until(t, m, time.Minute, "it is renewed", readyToFailOver)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/util/certs"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -233,7 +234,7 @@ func (w *switchoverPlanner) checkReplication() {
 }
 
 // checkAttachment refuses to start an SQL thread unasked, to give a replica an account that does not cover its host,
-// and to let the commits of target i depend on untried TLS options.
+// and to let the commits of target i depend on an expired certificate or untried TLS options.
 func (w *switchoverPlanner) checkAttachment(i int) {
 	c, p := w.c, w.b.p
 	if w.r.To == "" && c.receiveOnly(i, w.link) {
@@ -243,6 +244,9 @@ func (w *switchoverPlanner) checkAttachment(i int) {
 	faults := slices.Concat(w.to.Faults, w.from.Faults)
 	if k := slices.IndexFunc(faults, func(f topology.Fault) bool { return f.Code == attach.CodeHostRefused }); k >= 0 {
 		w.k.doubt("replication_host", faults[k].Remedy, "%s", faults[k].Text)
+	}
+	if k := slices.IndexFunc(w.to.Faults, func(f topology.Fault) bool { return f.Code == certs.CodeExpiry }); k >= 0 && c.TLS {
+		w.k.doubt("cannot_commit", certs.Remedy, "replicas may be unable to connect to %s: %s", w.to.Name, w.to.Faults[k].Text)
 	}
 	untried := attach.UntriedTLS(c.Servers, c.Graph, c.Primary, p.ReplicationTLS, p.ReplicationTLSOptions)
 	if len(untried) > 0 && w.b.semiSyncAfter(i).Blocks() {
