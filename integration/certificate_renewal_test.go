@@ -12,10 +12,10 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testcert"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -148,7 +148,7 @@ func TestExpiredServerCertificateIsNotReady(t *testing.T) {
 	require.NoError(t, c.WaitSync(t.Context()))
 	c.cfg.TLS = nil
 	m := leader(t, c.cfg)
-	until(t, m, time.Minute, "it is due", allOf(readyToFailOver, hasFault(certs.CodeExpiry, "s2")))
+	until(t, m, time.Minute, "it is due", allOf(readyToFailOver, hasFault(report.CodeCertificateExpiry, "s2")))
 	moveTo(t, m, "s2")
 	until(t, m, time.Minute, "all follow", allOf(replicates("s1", "s2"), replicates("s3", "s2")))
 
@@ -163,7 +163,7 @@ func TestExpiredServerCertificateIsNotReady(t *testing.T) {
 	})
 	load("s3", time.Now().Add(-time.Hour))
 	v := until(t, m, time.Minute, "it needs a replica's", func(v monitor.View) bool {
-		return slices.ContainsFunc(v.Readiness.Blockers, func(b readiness.Blocker) bool { return b.Code == certs.CodeExpiry })
+		return slices.ContainsFunc(v.Readiness.Blockers, func(b readiness.Blocker) bool { return b.Code == report.CodeCertificateExpiry })
 	})
 	require.Equal(t, readiness.NotReady, v.Readiness.State)
 	require.Contains(t, v.Diagnoses[0].Happened, "of s3 expired on", "status shows that first")

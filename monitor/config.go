@@ -12,7 +12,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -169,7 +169,7 @@ func derive(c Config) (derived, error) {
 		if b.TLS != nil {
 			b.TLS = b.TLS.Clone()
 			if host, _, err := net.SplitHostPort(s.Address); err == nil && b.TLS.ServerName == "" {
-				certs.SetHost(b.TLS, host)
+				dialer.SetServerName(b.TLS, host)
 			}
 		}
 		voters[s.Name] = b.Votes

@@ -8,7 +8,6 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
@@ -65,7 +64,7 @@ func DiagnosesOf(v View) []Diagnosis {
 func (v *View) noticesLast(all []Diagnosis) []Diagnosis {
 	var problems, notices []Diagnosis
 	for _, d := range all {
-		if d.Code == certs.CodeExpiry && !slices.ContainsFunc(v.Readiness.Blockers, FaultView{Code: d.Code, Server: d.Server}.restatedBy) {
+		if d.Code == report.CodeCertificateExpiry && !slices.ContainsFunc(v.Readiness.Blockers, FaultView{Code: d.Code, Server: d.Server}.restatedBy) {
 			notices = append(notices, d)
 		} else {
 			problems = append(problems, d)

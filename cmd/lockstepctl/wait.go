@@ -13,7 +13,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
+	monitorreport "github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -158,7 +158,7 @@ func (a *app) waitFor(use, short string, least int, missing func(v monitor.View,
 
 // withoutExpiries keeps a certificate that is due from holding up scripts. One that stands in the way of a failover is also a blocker.
 func withoutExpiries(v monitor.View) monitor.View {
-	others := slices.DeleteFunc(slices.Clone(v.Faults), func(f monitor.FaultView) bool { return f.Code == certs.CodeExpiry })
+	others := slices.DeleteFunc(slices.Clone(v.Faults), func(f monitor.FaultView) bool { return f.Code == monitorreport.CodeCertificateExpiry })
 	if len(others) < len(v.Faults) {
 		v.Faults = others
 		v.Health = monitor.HealthOf(v)

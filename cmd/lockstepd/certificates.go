@@ -10,14 +10,16 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 const certificateInterval = 5 * time.Second
 
 // ownCertificates are those of the daemon that belong to no cluster. Every cluster shows their faults.
-type ownCertificates struct{ uses atomic.Pointer[[]certs.Use] }
+type ownCertificates struct {
+	uses atomic.Pointer[[]dialer.Certificate]
+}
 
 // watchCertificates rereads them until the context ends, so that no tick waits for a file. https is nil without TLS.
 func watchCertificates(ctx context.Context, f *config.File, https *tls.Config) *ownCertificates {
@@ -46,7 +48,7 @@ func servedChain(https *tls.Config) []*x509.Certificate {
 	if err != nil {
 		return nil
 	}
-	return certs.Presented(&current.Certificates[0])
+	return dialer.PresentedChain(&current.Certificates[0])
 }
 
 // reportTo adds the faults to the views of a monitor.

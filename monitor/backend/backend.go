@@ -21,7 +21,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -187,8 +186,8 @@ type Fleet struct {
 	handshakes
 }
 
-// handshakes are read with certs.Last.
-type handshakes = certs.Handshakes
+// handshakes are read with dialer.LastHandshake.
+type handshakes = dialer.Handshakes
 
 // New starts the goroutines of a fleet; they connect on their own.
 func New(cfg Config) (*Fleet, error) {

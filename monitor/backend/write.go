@@ -10,7 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 )
 
 // ErrWriteStalled reports a write that was not done within the timeout although
@@ -36,7 +36,7 @@ func (f *Fleet) as(server, user, password string, overTLS bool) Server {
 		srv.TLS = nil
 	case srv.TLS == nil:
 		srv.TLS, srv.TLSOptional = &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}, true
-		srv.TLS = certs.Record(f, server, srv.TLS)
+		srv.TLS = dialer.RecordHandshakes(f, server, srv.TLS)
 	}
 	return srv
 }

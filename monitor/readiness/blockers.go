@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -40,7 +40,7 @@ var unverifiable = []string{
 // blockingFaults are the faults of any server with which a step of a failover can fail, or clients cannot follow it.
 var blockingFaults = []string{
 	topology.CodeCannotOperate, topology.CodeMissingPrivilege, topology.CodeForgedServerLock, "binlog_storage_engine", "read_only_no_admin",
-	"proxy_protocol", topology.CodeOldPassword, certs.CodeExpiry,
+	"proxy_protocol", topology.CodeOldPassword, report.CodeCertificateExpiry,
 }
 
 func blocker(server string, f topology.Fault) Blocker {

@@ -6,32 +6,33 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 // FixedCertificates reads the certificates outside the clusters that a daemon loads only when it starts.
-func FixedCertificates(f *config.File) []certs.Use {
+func FixedCertificates(f *config.File) []dialer.Certificate {
 	return slices.Concat(
-		certs.ReadAuthority("the certificate in consul.ca", f.Consul.CA),
-		certs.ReadAuthority("the certificate in etcd.ca", f.Etcd.CA),
-		certs.ReadAuthority("the certificate in tracing.ca", f.Tracing.CA))
+		dialer.ReadAuthority("the certificate in consul.ca", f.Consul.CA),
+		dialer.ReadAuthority("the certificate in etcd.ca", f.Etcd.CA),
+		dialer.ReadAuthority("the certificate in tracing.ca", f.Tracing.CA))
 }
 
 // ReloadedCertificates reads those that a daemon loads again when they change. served is the chain of its HTTP port.
-func ReloadedCertificates(f *config.File, served []*x509.Certificate) []certs.Use {
+func ReloadedCertificates(f *config.File, served []*x509.Certificate) []dialer.Certificate {
 	return slices.Concat(
-		certs.Uses("the certificate in http.tls_cert", served),
-		certs.ReadAuthority("the certificate in http.client_ca", f.HTTP.ClientCA),
-		certs.Uses("the certificate in etcd.cert", certs.Read(f.Etcd.Cert)))
+		dialer.DescribeChain("the certificate in http.tls_cert", served),
+		dialer.ReadAuthority("the certificate in http.client_ca", f.HTTP.ClientCA),
+		dialer.DescribeChain("the certificate in etcd.cert", dialer.ReadCertificates(f.Etcd.Cert)))
 }
 
 // CertificateFaults reports those of a daemon's certificates that are due. It names the monitor, because other monitors repeat its faults.
-func CertificateFaults(uses []certs.Use, monitorName string, now time.Time) (faults []monitor.FaultView) {
+func CertificateFaults(uses []dialer.Certificate, monitorName string, now time.Time) (faults []monitor.FaultView) {
 	for _, u := range uses {
 		if u.Due(now) {
 			u.Role += " of monitor " + monitorName
-			faults = append(faults, monitor.FaultView{Code: certs.CodeExpiry, Text: u.Describe(now), Remedy: certs.Remedy})
+			faults = append(faults, monitor.FaultView{Code: report.CodeCertificateExpiry, Text: u.Describe(now), Remedy: dialer.RenewalRemedy})
 		}
 	}
 	return faults

@@ -11,7 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -85,7 +85,7 @@ func TLS(t config.TLS) (*tls.Config, error) {
 		if err != nil {
 			return nil, err
 		}
-		cfg.RootCAs = certs.Rereadable(roots)
+		cfg.RootCAs = dialer.RereadableRoots(roots)
 	}
 	if t.Cert != "" {
 		pair, err := textfile.KeyPair(t.Cert, t.Key)
@@ -98,9 +98,9 @@ func TLS(t config.TLS) (*tls.Config, error) {
 	case t.Mode == config.TLSPreferred, t.Mode == config.TLSRequired:
 		cfg.InsecureSkipVerify = true
 	case t.Mode == config.TLSVerifyCA:
-		certs.Verify(cfg, "")
+		dialer.VerifyPeer(cfg, "")
 	case t.ServerName != "": // else who connects says which name it must be
-		certs.Verify(cfg, t.ServerName)
+		dialer.VerifyPeer(cfg, t.ServerName)
 	}
 	return cfg, nil
 }

@@ -1,9 +1,11 @@
 package report
 
 import (
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
 	"github.com/lockstep-ha/lockstep/topology"
 )
+
+// CodeCertificateExpiry is the code of a fault and of a blocker.
+const CodeCertificateExpiry = "certificate_expiry"
 
 // Subject is what identifies a fault or a blocker, however it is worded. Server is "" for the whole cluster.
 type Subject struct{ Code, Server string }
@@ -15,7 +17,7 @@ func Restates(blocker, fault Subject) bool {
 		return false
 	case topology.CodeForgedServerLock, topology.CodeForgedPrimaryLock: // one blocker can sum up those of all servers
 		return blocker.Code == fault.Code && (blocker.Server == "" || blocker.Server == fault.Server)
-	case certs.CodeExpiry: // a fault without a server is about another certificate
+	case CodeCertificateExpiry: // a fault without a server is about another certificate
 		return blocker == fault
 	}
 	return blocker.Code == fault.Code && (fault.Server == "" || fault.Server == blocker.Server)

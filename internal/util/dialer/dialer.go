@@ -9,6 +9,8 @@
 // A monitor looks the name up again for each new lock connection, so it follows a server that moves. Monitors and routers also
 // refresh the names in the background. That keeps the previous answer recent, and finds failing lookups before one is needed.
 //
+// The files tls_*.go verify the peer of a connection, and decide when a [Certificate] is reported as expiring.
+//
 // A [Slot] carries a program's own dialer to the code that connects, without an exported name in the packages between them.
 // Such a dialer gets the name.
 package dialer

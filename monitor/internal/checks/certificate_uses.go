@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -16,7 +16,7 @@ type tlsNeeds struct {
 }
 
 type certificateUse struct {
-	certs.Use
+	dialer.Certificate
 	// server is "" for a client certificate on this host.
 	server string
 }
@@ -56,22 +56,22 @@ func verifiesSource(o topology.ReplicationTLS) bool {
 }
 
 // readNeeds leaves out a server's certificate that nobody verifies, because its expiry changes nothing.
-func readNeeds(server, monitor string, h certs.Handshake, replicas []replicaTLS) tlsNeeds {
+func readNeeds(server, monitor string, h dialer.Handshake, replicas []replicaTLS) tlsNeeds {
 	s := tlsNeeds{at: h.At}
 	add := func(server, role string, chain []*x509.Certificate) {
-		for _, u := range certs.Uses(role, chain) {
+		for _, u := range dialer.DescribeChain(role, chain) {
 			s.uses = append(s.uses, certificateUse{u, server})
 		}
 	}
-	if certs.Verifies(h.Config) {
-		add(server, "the certificate of "+server, certs.Chain(h.Server, certs.Roots(h.Config), h.At))
+	if dialer.VerifiesPeer(h.Config) {
+		add(server, "the certificate of "+server, dialer.VerifiedChain(h.Server, dialer.CurrentRoots(h.Config), h.At))
 	}
-	add("", "the client certificate (tls_cert) of monitor "+monitor, certs.Presented(h.Client))
+	add("", "the client certificate (tls_cert) of monitor "+monitor, dialer.PresentedChain(h.Client))
 	for _, r := range replicas {
 		if r.verifies {
-			add(server, "the certificate of "+server, certs.Chain(h.Server, certs.ReadPool(r.ca), h.At))
+			add(server, "the certificate of "+server, dialer.VerifiedChain(h.Server, dialer.ReadCertPool(r.ca), h.At))
 		}
-		add("", "the replication certificate "+r.cert+" on the host of monitor "+monitor, certs.Read(r.cert))
+		add("", "the replication certificate "+r.cert+" on the host of monitor "+monitor, dialer.ReadCertificates(r.cert))
 	}
 	return s
 }

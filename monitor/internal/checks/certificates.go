@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -35,7 +36,7 @@ func (c *certificates) poll(ctx context.Context, e *env.Env, in Input) {
 	}
 	for i := range in.Servers {
 		s := &in.Servers[i]
-		switch h := certs.Last(in.Fleet.Handshakes, s.Name); {
+		switch h := dialer.LastHandshake(in.Fleet.Handshakes, s.Name); {
 		case len(h.Server) == 0:
 			delete(c.seen, s.Name)
 		case !h.At.Equal(c.seen[s.Name].at) && c.readings.isDue(s, in.Now):
@@ -57,7 +58,7 @@ func (c *certificates) refresh(ctx context.Context, in Input, server string) {
 		began := time.Now()
 		_, err := in.Fleet.Look(ctx, server, "DO 0") // such a statement gets a new connection
 		if err == nil && !asReplica {
-			certs.Forget(in.Fleet.Handshakes, server, began) // TLS has been turned off
+			dialer.ForgetHandshake(in.Fleet.Handshakes, server, began) // TLS has been turned off
 		}
 		return struct{}{}, err
 	})
@@ -69,7 +70,7 @@ func (c *certificates) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 	}
 	for i := range s.Servers {
 		for _, u := range c.due(&s.Servers[i]) {
-			f := snapshot.Fault{Code: certs.CodeExpiry, Server: u.server, Text: u.Describe(e.Clock.Wall()), Remedy: certs.Remedy}
+			f := snapshot.Fault{Code: report.CodeCertificateExpiry, Server: u.server, Text: u.Describe(e.Clock.Wall()), Remedy: dialer.RenewalRemedy}
 			if !slices.Contains(r.Faults, f) {
 				r.Faults = append(r.Faults, f)
 			}
@@ -81,7 +82,7 @@ func (c *certificates) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 func (c *certificates) annotate(e *env.Env, sv *topology.Server) {
 	for _, u := range c.due(sv) {
 		now := e.Clock.Wall()
-		f := topology.Fault{Code: certs.CodeExpiry, Text: u.Describe(now), Remedy: certs.Remedy}
+		f := topology.Fault{Code: report.CodeCertificateExpiry, Text: u.Describe(now), Remedy: dialer.RenewalRemedy}
 		if u.Expired(now) && !slices.Contains(sv.Faults, f) {
 			sv.Faults = append(slices.Clip(sv.Faults), f)
 		}

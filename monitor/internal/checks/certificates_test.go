@@ -9,14 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/testcert"
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 func TestOnlyVerifiedCertificatesCount(t *testing.T) {
 	t.Parallel()
 	path, _ := testcert.Write(t, t.TempDir(), 1)
-	h := certs.Handshake{At: time.Now(), Config: &tls.Config{InsecureSkipVerify: true}, Server: certs.Read(path)}
+	h := dialer.Handshake{At: time.Now(), Config: &tls.Config{InsecureSkipVerify: true}, Server: dialer.ReadCertificates(path)}
 	uses := func(channel, configured topology.ReplicationTLS) []certificateUse {
 		in := Input{TLS: true, Servers: []topology.Server{
 			{Settings: topology.Settings{Name: "s2"}, Replication: []topology.Replication{{TLS: true, TLSOptions: channel}}},
@@ -27,7 +27,7 @@ func TestOnlyVerifiedCertificatesCount(t *testing.T) {
 	require.Empty(t, uses(none, none))
 	require.Len(t, uses(verifying, none), 1)
 	require.Len(t, uses(none, verifying), 1)
-	certs.Verify(h.Config, "")
+	dialer.VerifyPeer(h.Config, "")
 	require.Len(t, uses(none, none), 1)
 }
 
@@ -36,7 +36,7 @@ func TestCertificateIsSeenAgainBeforeItIsReported(t *testing.T) {
 	t.Parallel()
 	start := time.Now()
 	minute := func(n time.Duration) time.Time { return start.Add(n * time.Minute) }
-	uses := []certificateUse{{certs.Use{Cert: &x509.Certificate{NotBefore: start, NotAfter: minute(60)}}, "s1"}}
+	uses := []certificateUse{{dialer.Certificate{Cert: &x509.Certificate{NotBefore: start, NotAfter: minute(60)}}, "s1"}}
 	server := &topology.Server{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered}
 	for _, x := range []struct {
 		seen, now time.Duration

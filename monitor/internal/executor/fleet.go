@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
-	"github.com/lockstep-ha/lockstep/internal/util/certs"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -62,7 +62,7 @@ type Fleet struct {
 	// Visitor is nil for a fleet that reaches only its own servers.
 	Visitor Visitor
 	// Handshakes is nil for a fleet that does not record them.
-	Handshakes certs.Recorder
+	Handshakes dialer.HandshakeRecorder
 }
 
 // NewFleet completes a monitor.Fleet.
@@ -78,7 +78,7 @@ func NewFleet(core Core) *Fleet {
 	f.Flashback, _ = core.(Flashbacker)
 	f.Binlogs, _ = core.(BinlogReader)
 	f.Visitor, _ = core.(Visitor)
-	f.Handshakes, _ = core.(certs.Recorder)
+	f.Handshakes, _ = core.(dialer.HandshakeRecorder)
 	return f
 }
 

@@ -1,4 +1,4 @@
-package certs
+package dialer
 
 import (
 	"crypto/tls"
@@ -18,14 +18,14 @@ type Handshake struct {
 }
 
 // Handshakes keeps the last one with each server, so that certificates are known without connections of their own.
-// A struct that embeds it under an unexported alias is a Recorder, and gains no exported name.
+// A struct that embeds it under an unexported alias is a HandshakeRecorder, and gains no exported name.
 type Handshakes struct {
 	mu   sync.Mutex
 	last map[string]Handshake
 }
 
-// Recorder is a pointer to a struct that embeds Handshakes, such as *backend.Fleet.
-type Recorder interface {
+// HandshakeRecorder is a pointer to a struct that embeds Handshakes, such as *backend.Fleet.
+type HandshakeRecorder interface {
 	update(server string, change func(*Handshake))
 	get(server string) Handshake
 }
@@ -47,11 +47,11 @@ func (h *Handshakes) get(server string) Handshake {
 	return h.last[server]
 }
 
-// Last returns the last handshake with a server; the zero value for none.
-func Last(r Recorder, server string) Handshake { return r.get(server) }
+// LastHandshake returns the last handshake with a server; the zero value for none.
+func LastHandshake(r HandshakeRecorder, server string) Handshake { return r.get(server) }
 
-// Forget drops the last handshake with a server, if it took place before an instant.
-func Forget(r Recorder, server string, before time.Time) {
+// ForgetHandshake drops the last handshake with a server, if it took place before an instant.
+func ForgetHandshake(r HandshakeRecorder, server string, before time.Time) {
 	r.update(server, func(h *Handshake) {
 		if h.At.Before(before) {
 			*h = Handshake{}
@@ -59,8 +59,8 @@ func Forget(r Recorder, server string, before time.Time) {
 	})
 }
 
-// Record returns a configuration that works like cfg, which may be nil, and tells r of its handshakes.
-func Record(r Recorder, server string, cfg *tls.Config) *tls.Config {
+// RecordHandshakes returns a configuration that works like cfg, which may be nil, and tells r of its handshakes.
+func RecordHandshakes(r HandshakeRecorder, server string, cfg *tls.Config) *tls.Config {
 	if cfg == nil {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package certs
+package dialer
 
 import (
 	"crypto/x509"
@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 )
 
-// Read returns the certificates of a PEM file; none if that is unreadable, or a pipe whose content belongs to another reader.
-func Read(path string) (all []*x509.Certificate) {
+// ReadCertificates returns the certificates of a PEM file; none if that is unreadable, or a pipe whose content belongs to another reader.
+func ReadCertificates(path string) (all []*x509.Certificate) {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return nil
 	}
@@ -23,10 +23,10 @@ func Read(path string) (all []*x509.Certificate) {
 	return all
 }
 
-// ReadPool is Read for a file of authorities. The pool may be empty.
-func ReadPool(path string) *x509.CertPool {
+// ReadCertPool is ReadCertificates for a file of authorities. The pool may be empty.
+func ReadCertPool(path string) *x509.CertPool {
 	pool := x509.NewCertPool()
-	for _, c := range Read(path) {
+	for _, c := range ReadCertificates(path) {
 		pool.AddCert(c)
 	}
 	return pool
@@ -34,9 +34,9 @@ func ReadPool(path string) *x509.CertPool {
 
 // ReadAuthority describes a file of authorities whose peers are unknown. Only the last to expire counts, because
 // bundles keep authorities that nobody uses any more.
-func ReadAuthority(role, path string) []Use {
-	if all := Read(path); len(all) > 0 {
-		return []Use{{role, slices.MaxFunc(all, byExpiry)}}
+func ReadAuthority(role, path string) []Certificate {
+	if all := ReadCertificates(path); len(all) > 0 {
+		return []Certificate{{role, slices.MaxFunc(all, byExpiry)}}
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package certs
+package dialer
 
 import (
 	"crypto/tls"
@@ -12,8 +12,8 @@ import (
 // and is all that the public API passes on.
 var rereads sync.Map
 
-// Rereadable returns a value for RootCAs that Roots keeps up to date with read.
-func Rereadable(read func() *x509.CertPool) *x509.CertPool {
+// RereadableRoots returns a value for RootCAs that CurrentRoots keeps up to date with read.
+func RereadableRoots(read func() *x509.CertPool) *x509.CertPool {
 	pool := read().Clone() // read must not keep it alive
 	key := weak.Make(pool)
 	rereads.Store(key, read)
@@ -27,33 +27,33 @@ func rereadOf(cfg *tls.Config) func() *x509.CertPool {
 	return read
 }
 
-// Roots returns the authorities that a client trusts now; nil for the system's.
-func Roots(cfg *tls.Config) *x509.CertPool {
+// CurrentRoots returns the authorities that a client trusts now; nil for the system's.
+func CurrentRoots(cfg *tls.Config) *x509.CertPool {
 	if read := rereadOf(cfg); read != nil {
 		return read()
 	}
 	return cfg.RootCAs
 }
 
-// Verify makes a client check its peer against Roots, and the host name unless that is "".
-func Verify(cfg *tls.Config, host string) {
+// VerifyPeer makes a client check its peer against CurrentRoots, and the host name unless that is "".
+func VerifyPeer(cfg *tls.Config, host string) {
 	cfg.InsecureSkipVerify = true // package tls would keep to the first authorities
 	cfg.VerifyConnection = func(s tls.ConnectionState) error {
-		_, err := buildChains(s.PeerCertificates, x509.VerifyOptions{Roots: Roots(cfg), DNSName: host})
+		_, err := buildChains(s.PeerCertificates, x509.VerifyOptions{Roots: CurrentRoots(cfg), DNSName: host})
 		return err
 	}
 }
 
-// SetHost completes a client's configuration that was made before the server's name was known.
-func SetHost(cfg *tls.Config, host string) {
+// SetServerName completes a client's configuration that was made before the server's name was known.
+func SetServerName(cfg *tls.Config, host string) {
 	cfg.ServerName = host
 	if host != "" && rereadOf(cfg) != nil && !cfg.InsecureSkipVerify && !hasOwnCheck(cfg) {
-		Verify(cfg, host)
+		VerifyPeer(cfg, host)
 	}
 }
 
-// Verifies reports whether a client checks its peer's certificate.
-func Verifies(cfg *tls.Config) bool {
+// VerifiesPeer reports whether a client checks its peer's certificate.
+func VerifiesPeer(cfg *tls.Config) bool {
 	return !cfg.InsecureSkipVerify || hasOwnCheck(cfg)
 }
 

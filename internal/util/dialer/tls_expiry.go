@@ -1,5 +1,4 @@
-// Package certs decides when a certificate is reported as expiring, and finds the certificates on which a connection depends.
-package certs
+package dialer
 
 import (
 	"cmp"
@@ -8,11 +7,8 @@ import (
 	"time"
 )
 
-// CodeExpiry is the code of the fault and of the blocker.
-const CodeExpiry = "certificate_expiry"
-
-// Remedy is the same for all certificates.
-const Remedy = "renew it; see docs/operate/certificates.md"
+// RenewalRemedy is the same for all certificates.
+const RenewalRemedy = "renew it; see docs/operate/certificates.md"
 
 const (
 	longestNotice = 14 * 24 * time.Hour
@@ -20,17 +16,17 @@ const (
 	shortestNotice = time.Minute
 )
 
-// Use is a certificate, and what it is for.
-type Use struct {
+// Certificate is a certificate, and what it is for.
+type Certificate struct {
 	// Role begins a sentence, as in "the certificate of db1".
 	Role string
 	Cert *x509.Certificate
 }
 
-// Uses describes a chain that begins with the certificate in that role.
-func Uses(role string, chain []*x509.Certificate) (uses []Use) {
+// DescribeChain describes a chain that begins with the certificate in that role.
+func DescribeChain(role string, chain []*x509.Certificate) (uses []Certificate) {
 	for i, c := range chain {
-		if uses = append(uses, Use{role, c}); i > 0 {
+		if uses = append(uses, Certificate{role, c}); i > 0 {
 			uses[i].Role = "an issuer of " + role
 		}
 	}
@@ -39,16 +35,16 @@ func Uses(role string, chain []*x509.Certificate) (uses []Use) {
 
 // Due reports whether the certificate should have been renewed. A short-lived one is due in the last quarter of its life,
 // because automatic renewal usually comes at two thirds.
-func (u Use) Due(now time.Time) bool {
+func (u Certificate) Due(now time.Time) bool {
 	notice := min(longestNotice, max(u.Cert.NotAfter.Sub(u.Cert.NotBefore)/4, shortestNotice))
 	return u.Expired(now.Add(notice))
 }
 
 // Expired reports whether new connections fail.
-func (u Use) Expired(now time.Time) bool { return now.After(u.Cert.NotAfter) }
+func (u Certificate) Expired(now time.Time) bool { return now.After(u.Cert.NotAfter) }
 
 // Describe gives a date and not the time left, because every change of a fault's text is logged.
-func (u Use) Describe(now time.Time) string {
+func (u Certificate) Describe(now time.Time) string {
 	verb := "expires"
 	if u.Expired(now) {
 		verb = "expired"

@@ -1,4 +1,4 @@
-package certs
+package dialer
 
 import (
 	"crypto/tls"
@@ -21,7 +21,7 @@ func TestDue(t *testing.T) {
 	for life, notice := range map[time.Duration]time.Duration{
 		3650 * day: 14 * day, 90 * day: 14 * day, 40 * day: 10 * day, day: 6 * time.Hour, 2 * time.Minute: time.Minute,
 	} {
-		u := Use{Cert: &x509.Certificate{NotBefore: end.Add(-life), NotAfter: end}}
+		u := Certificate{Cert: &x509.Certificate{NotBefore: end.Add(-life), NotAfter: end}}
 		require.False(t, u.Due(end.Add(-notice)), life)
 		require.True(t, u.Due(end.Add(-notice+time.Second)), life)
 		require.True(t, u.Due(end.Add(day)), life)
@@ -38,7 +38,7 @@ func TestOnlyTheAuthorityInUseCounts(t *testing.T) {
 	leaf := testcert.Issue(t, middle, "leaf", 4, now.Add(100*day))
 	testcert.WriteBundle(t, path, unused, ca)
 	names := func(path string, at time.Time) (out []string) {
-		for _, c := range Chain([]*x509.Certificate{leaf.Certificate, middle.Certificate}, ReadPool(path), at) {
+		for _, c := range VerifiedChain([]*x509.Certificate{leaf.Certificate, middle.Certificate}, ReadCertPool(path), at) {
 			out = append(out, c.Subject.CommonName)
 		}
 		return out
@@ -46,7 +46,7 @@ func TestOnlyTheAuthorityInUseCounts(t *testing.T) {
 	require.Equal(t, []string{"leaf", "middle", "ca"}, names(path, now))
 	require.Equal(t, []string{"leaf", "middle", "ca"}, names(path, now.Add(2*day)), "it has expired")
 	require.Equal(t, []string{"leaf", "middle"}, names("", now), "it is on another host")
-	require.Equal(t, []Use{{"role", ca.Certificate}}, ReadAuthority("role", path))
+	require.Equal(t, []Certificate{{"role", ca.Certificate}}, ReadAuthority("role", path))
 	testcert.WriteBundle(t, path, ca, middle)
 	require.Equal(t, []string{"leaf", "middle"}, names(path, now), "another path lasts longer")
 }
@@ -56,18 +56,18 @@ func TestLateHostFollowsTheAuthorities(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	path, _ := testcert.Write(t, dir, 1)
-	shared := &tls.Config{RootCAs: Rereadable(func() *x509.CertPool { return ReadPool(path) })}
+	shared := &tls.Config{RootCAs: RereadableRoots(func() *x509.CertPool { return ReadCertPool(path) })}
 	var recorder Handshakes
 	verify := func(host string, presented []*x509.Certificate) error {
 		cfg := shared.Clone()
-		SetHost(cfg, host)
-		return Record(&recorder, "db1", cfg).VerifyConnection(tls.ConnectionState{PeerCertificates: presented})
+		SetServerName(cfg, host)
+		return RecordHandshakes(&recorder, "db1", cfg).VerifyConnection(tls.ConnectionState{PeerCertificates: presented})
 	}
-	old := Read(path)
+	old := ReadCertificates(path)
 	testcert.Write(t, dir, 2)
 	runtime.GC()
-	require.NoError(t, verify("127.0.0.1", Read(path)))
-	require.ErrorAs(t, verify("127.0.0.2", Read(path)), &x509.HostnameError{})
+	require.NoError(t, verify("127.0.0.1", ReadCertificates(path)))
+	require.ErrorAs(t, verify("127.0.0.2", ReadCertificates(path)), &x509.HostnameError{})
 	require.ErrorAs(t, verify("127.0.0.1", old), &x509.UnknownAuthorityError{})
-	require.Equal(t, old, Last(&recorder, "db1").Server, "a refused certificate is recorded too")
+	require.Equal(t, old, LastHandshake(&recorder, "db1").Server, "a refused certificate is recorded too")
 }

@@ -1,4 +1,4 @@
-package certs
+package dialer
 
 import (
 	"crypto/tls"
@@ -19,9 +19,9 @@ func buildChains(presented []*x509.Certificate, opts x509.VerifyOptions) ([][]*x
 	return presented[0].Verify(opts)
 }
 
-// Chain returns the certificates on which the verification of a server depends: of its paths to an authority, the one that
+// VerifiedChain returns the certificates on which the verification of a server depends: of its paths to an authority, the one that
 // lasts longest. An authority that has been replaced therefore does not count. Without a path, it is what the server presented.
-func Chain(presented []*x509.Certificate, roots *x509.CertPool, now time.Time) []*x509.Certificate {
+func VerifiedChain(presented []*x509.Certificate, roots *x509.CertPool, now time.Time) []*x509.Certificate {
 	chains, err := buildChains(presented, x509.VerifyOptions{Roots: roots, CurrentTime: now})
 	if err == nil {
 		return slices.MaxFunc(chains, func(a, b []*x509.Certificate) int {
@@ -36,8 +36,8 @@ func Chain(presented []*x509.Certificate, roots *x509.CertPool, now time.Time) [
 
 func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 
-// Presented returns the chain of a key pair, which may be nil.
-func Presented(pair *tls.Certificate) []*x509.Certificate {
+// PresentedChain returns the chain of a key pair, which may be nil.
+func PresentedChain(pair *tls.Certificate) []*x509.Certificate {
 	if pair == nil {
 		return nil
 	}
