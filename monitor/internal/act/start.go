@@ -108,9 +108,7 @@ func (l *Leader) startRejoins(ctx context.Context, x *executor.Executor) (again 
 	}
 	c := l.planner.Cluster(x.Snapshot)
 	for i, name := range l.env.Servers {
-		// A failover repoints the replicas itself, but may need the former primary to acknowledge commits,
-		// or a replica whose kept login fails.
-		leftToFailover := move != nil && name != move.Plan.From && !operation.LoginOutdated(c, i)
+		leftToFailover := move != nil && !mayRejoinDuring(&move.Plan, c, i)
 		if leftToFailover || !rejoins.Due(in, &c, i, x.Now()) {
 			continue
 		}
@@ -124,6 +122,13 @@ func (l *Leader) startRejoins(ctx context.Context, x *executor.Executor) (again 
 		}
 	}
 	return again
+}
+
+// mayRejoinDuring reports whether server i may be rejoined while a failover runs. The failover repoints the replicas itself,
+// but commits may need the former primary, or a replica whose kept login fails. Until the promotion the old primary can
+// return, and must not get back a replica that the failover has stopped.
+func mayRejoinDuring(failover *operation.Plan, c operation.Cluster, i int) bool {
+	return c.Servers[i].Name == failover.From || c.Primary == c.Index(failover.To) && operation.LoginOutdated(c, i)
 }
 
 // AwaitsReplica reports whether a primary whose writes hang merely waits for a replica, and has not failed.
