@@ -32,7 +32,9 @@ type PasswordChange struct {
 
 // LoginAges asks a server on a side connection. The instants are on the monitor's clock. It is for package monitor.
 func (f *Fleet) LoginAges(ctx context.Context, server string, flavor topology.Flavor, users []string) (LoginAges, error) {
-	thread, stamp, table := "COMMAND='Slave_IO'", "CAST(JSON_VALUE(Priv,'$.password_last_changed') AS SIGNED)", "mysql.global_priv"
+	const applies = "COMMAND IN ('Slave_SQL','Slave_worker')"
+	thread := "COMMAND='Slave_IO' OR " + applies
+	stamp, table := "CAST(JSON_VALUE(Priv,'$.password_last_changed') AS SIGNED)", "mysql.global_priv"
 	if flavor == topology.MySQL {
 		thread = "USER='system user' AND STATE REGEXP 'to send event|^Queueing|relay log space'"
 		stamp, table = "UNIX_TIMESTAMP(password_last_changed)", "mysql.user"
@@ -43,7 +45,7 @@ func (f *Fleet) LoginAges(ctx context.Context, server string, flavor topology.Fl
 	for i, user := range users {
 		names[i] = sqlquote.String(user)
 	}
-	threads := "SELECT ID, TIME FROM information_schema.PROCESSLIST WHERE " + thread + " ORDER BY ID DESC LIMIT 1"
+	threads := "SELECT ID, TIME, " + applies + " AS applies FROM information_schema.PROCESSLIST WHERE " + thread + " ORDER BY ID DESC"
 	sent := f.cfg.Now()
 	tables, err := f.Look(ctx, server, threads+";"+shortLockWait+";SELECT User, MAX("+stamp+") AS stamp, UNIX_TIMESTAMP() AS clock FROM "+
 		table+" WHERE User IN ("+strings.Join(names, ",")+") GROUP BY User")
@@ -68,9 +70,15 @@ func parseLoginAges(tables []sqlrows.Table, sent, done time.Duration) LoginAges 
 		n, _ := strconv.ParseInt(r.String(column), 10, 64) // NULL counts as zero
 		return n
 	}
-	if len(tables) > 0 && len(tables[0].Rows) > 0 {
-		r := tables[0].Row(0)
-		ages.Thread, ages.StartedBy = uint64(number(r, "ID")), done-time.Duration(number(r, "TIME")-1)*time.Second
+	// MariaDB 11.8 resets the TIME of an IO thread at every event, but the thread is older than any with a higher id.
+	var age int64
+	for i := 0; len(tables) > 0 && i < len(tables[0].Rows); i++ {
+		r := tables[0].Row(i)
+		age = max(age, number(r, "TIME"))
+		if number(r, "applies") == 0 {
+			ages.Thread, ages.StartedBy = uint64(number(r, "ID")), done-time.Duration(age-1)*time.Second
+			break
+		}
 	}
 	for i := 0; len(tables) > 1 && i < len(tables[1].Rows); i++ {
 		r := tables[1].Row(i)

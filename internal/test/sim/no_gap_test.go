@@ -195,10 +195,10 @@ func (f withLoginAges) Lacks() ability.Set { return f.instance.Lacks() &^ abilit
 
 func (f withLoginAges) LoginAges(_ context.Context, name string, _ topology.Flavor, _ []string) (ages backend.LoginAges, _ error) {
 	for _, l := range f.c.byName(name).links {
-		ages.Thread, ages.StartedBy = uint64(l.since)+1, l.since
+		ages.Thread, ages.StartedBy = uint64(l.since)+1, f.local(l.since)
 	}
 	if f.c.w.now >= f.changed {
-		ages.Changes = map[string]backend.PasswordChange{"": {After: f.changed}} // simulated replicas name no user
+		ages.Changes = map[string]backend.PasswordChange{"": {After: f.local(f.changed)}} // simulated replicas name no user
 	}
 	return ages, nil
 }

@@ -124,6 +124,9 @@ func (c *oldLogins) record(server string, a askedAges, now time.Duration) {
 			c.accountsChanged(server)
 		}
 	}
+	if before := c.ages[server]; a.Thread == before.Thread { // the age that a server shows can start again
+		a.StartedBy = min(a.StartedBy, before.StartedBy)
+	}
 	c.ages[server] = a
 	switch thread, marked := c.reloaded[server]; {
 	case !marked || a.Thread == 0 || a.askedAt < c.reloadedAt:
@@ -150,7 +153,8 @@ func (c *oldLogins) find(in Input, graph topology.Graph) {
 		reloaded = reloaded && in.Leads
 		// A thread of MySQL is not recognized in every state.
 		_, wasOld := before[replica.Name]
-		older := (ages.Thread == 0 && wasOld) || (ages.Thread != 0 && ages.StartedBy < change.After)
+		started := max(ages.StartedBy, replica.StartedAt) // a restarted server uses the same ids again
+		older := (ages.Thread == 0 && wasOld) || (ages.Thread != 0 && started < change.After)
 		if ages.Thread != 0 || c.worked[replica.Name].user != link.User {
 			c.worked[replica.Name] = workedLogin{link.User, changed && ages.Thread != 0 && older}
 		}

@@ -84,3 +84,16 @@ func TestPasswordChangedInTheConfiguration(t *testing.T) {
 	c.find(in, graph)
 	require.Empty(t, c.found)
 }
+
+func TestThreadWhoseAgeStartsAgain(t *testing.T) {
+	t.Parallel()
+	c, in, graph := oldLoginsRig()
+	c.record("s1", changed(190*time.Second), in.Now)
+	c.record("s2", thread(7, in.Now, in.Now), in.Now)
+	c.find(in, graph)
+	require.Contains(t, c.found, "s2")
+
+	in.Servers[1].StartedAt = 195 * time.Second
+	c.find(in, graph)
+	require.Empty(t, c.found, "a restarted server uses the id again")
+}
