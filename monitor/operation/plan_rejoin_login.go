@@ -101,6 +101,11 @@ func (j *rejoinPlanner) replaceLogin(b builder, first preamble) ([]Step, error) 
 	if keepsRelayLog(j.s, j.link) {
 		return b.redirect(r, j.link)
 	}
+	// The rollback of a long wait would start an applier that an operator has stopped meanwhile.
+	if j.link.Delay == 0 && j.s.Unapplied(j.link) > 0 {
+		j.k.refuse("lagging", "wait", "%s has to apply its relay log before it gets the configured login", j.s.Name)
+		return nil, j.k.err()
+	}
 	steps, err := b.repoint(r)
 	if err != nil {
 		return nil, err

@@ -83,6 +83,10 @@ func TestReplaceLogin(t *testing.T) {
 	require.False(t, LoginOutdated(failing(threads("Connecting", "No")), 1))
 	require.False(t, LoginOutdated(failing(link(func(r *topology.Replication) { r.Received = position("0-1-101") })), 1))
 
+	clearText := failing(link(func(r *topology.Replication) { r.TLS, r.IOErrno, r.Received = false, 1045, position("0-1-101") }))
+	clearText.TLS = true
+	require.Contains(t, plan(clearText), "has to apply its relay log")
+
 	c := failing(executed(twoUUID, oneUUID+":1-100"))
 	executed(oneUUID, oneUUID+":1-100")(&c.Servers[0])
 	require.Regexp(t, "(?s)STOP REPLICA IO_THREAD.*SOURCE_SSL=1", plan(c))
