@@ -117,7 +117,6 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	b.assess(v, s)
 	b.addBacklog(v, s, primary)
 	v.Faults = append(v.Faults, slices.Concat(passwordFaults(s.Servers, b.env.Policy.ReplicationPassword), b.tooFew(s))...)
-	v.Faults = append(v.Faults, lookupFaults(dialer.System, b.cfg.Name, s.Servers)...)
 	v.Faults = append(v.Faults, tooManyMonitors(s.Rows, b.rosters)...)
 	v.Faults = append(v.Faults, pairQuorum(b.cfg.Quorum, b.given.list(), b.list)...)
 	v.Faults = append(v.Faults, b.drains.traffic.Faults...)
@@ -199,12 +198,14 @@ func (b *viewBuilder) assess(v *View, s *snapshot.Snapshot) {
 	if b.routingOnly {
 		unchecked = "this monitor only routes, and does not check the servers"
 	}
-	var stalePause []readiness.Blocker
+	lookups := lookupFaults(dialer.System, b.cfg.Name, s.Servers)
+	v.Faults = append(v.Faults, lookups...)
+	blockers := lookupBlockers(lookups, s.Servers)
 	if f, lingers := b.store.Pause.Lingering(s); lingers {
-		stalePause = []readiness.Blocker{{Code: f.Code, Server: f.Server, Text: f.Text, Remedy: f.Remedy}}
+		blockers = append(blockers, readiness.Blocker{Code: f.Code, Server: f.Server, Text: f.Text, Remedy: f.Remedy})
 	}
 	v.addReadiness(readiness.Input{
-		Sight: sight, Voters: voters(s.Servers, s.Rows), ListStored: b.list.Version > 0, Monitors: stalePause,
+		Sight: sight, Voters: voters(s.Servers, s.Rows), ListStored: b.list.Version > 0, Monitors: blockers,
 		UnknownAcknowledgers: b.checks.Acks.UnknownClients(), LoginUnverified: b.checks.Logins.Unverified(),
 		Startups: b.store.Startups.Get(), EpochKept: sight.Primary >= 0 && b.store.Epoch.Kept(s.Servers, s.Servers[sight.Primary].Site),
 	}, b.failover.Gate(s, s.Now), unchecked)

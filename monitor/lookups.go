@@ -4,18 +4,20 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 const (
-	codeNameResolution = "name_resolution"
-	lookupRemedy       = "repair the name servers in /etc/resolv.conf, or list the servers in /etc/hosts"
+	lookupRemedy = "repair the name servers in /etc/resolv.conf, or list the servers in /etc/hosts"
 	// Container platforms withdraw the name of a server that has stopped.
 	unresolvedRemedy = lookupRemedy + "; start any server that has stopped"
 )
@@ -51,8 +53,23 @@ func lookupFaults(names *dialer.Resolver, monitor string, servers []topology.Ser
 	if hosts == nil {
 		return nil
 	}
-	return []FaultView{{Code: codeNameResolution, Remedy: lookupRemedy,
+	return []FaultView{{Code: report.CodeNameResolution, Remedy: lookupRemedy,
 		Text: fmt.Sprintf("the monitor %s uses the last known addresses of %s, because %s", monitor, human.List(hosts, "and"), first)}}
+}
+
+// lookupBlockers restates the faults of lookupFaults if replicas would have to look up a new primary. Their hosts probably have the
+// same name servers.
+func lookupBlockers(faults []FaultView, servers []topology.Server) (blockers []readiness.Blocker) {
+	knownByName := func(s topology.Server) bool {
+		host, _, _ := net.SplitHostPort(cmp.Or(s.PrivateAddress, s.Address))
+		return net.ParseIP(host) == nil
+	}
+	for _, f := range faults {
+		if slices.ContainsFunc(servers, knownByName) {
+			blockers = append(blockers, readiness.Blocker{Code: f.Code, Text: f.Text, Remedy: f.Remedy})
+		}
+	}
+	return blockers
 }
 
 // unresolved reports whether the monitor has no address for a server, and so cannot tell whether the server runs.

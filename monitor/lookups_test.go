@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -29,4 +30,12 @@ func TestFailingLookupsAreOneWarning(t *testing.T) {
 	faults := lookupFaults(names, "m1", servers)
 	require.Len(t, faults, 1)
 	require.Contains(t, faults[0].Text, "m1 uses the last known addresses of db1 and db2, because name lookups fail")
+
+	blockers := lookupBlockers(faults, servers)
+	require.Len(t, blockers, 1)
+	require.Equal(t, readiness.Unknown, readiness.Blocked(blockers...).State)
+	for i := range servers {
+		servers[i].PrivateAddress = "10.0.0.1:3306"
+	}
+	require.Empty(t, lookupBlockers(faults, servers), "replicas need no name server")
 }

@@ -392,8 +392,11 @@ func unreachable(s *Server, r *Replication) string {
 	if r.IOErrno != sqlcode.UnknownHost && (!fatal || !Loopback(r.Host)) {
 		return ""
 	}
-	return fmt.Sprintf("give the monitors the address by which the other servers reach that one (private_address), "+
-		"then lockstepctl rejoin %s", s.Name)
+	remedy := "give the monitors the address by which the other servers reach that one (private_address), then lockstepctl rejoin " + s.Name
+	if r.IOErrno == sqlcode.UnknownHost {
+		return "check the name servers of the host of " + s.Name + "; if they work, " + remedy
+	}
+	return remedy
 }
 
 // MarkDuplicates sets SameAs on every server that is the same process as an

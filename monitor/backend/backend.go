@@ -182,12 +182,12 @@ type Fleet struct {
 	// pulse is nil while no server is pinged.
 	pulse *pulse
 	// secondary is set by Lead.
-	secondary bool
-	handshakes
+	secondary  bool
+	handshakes //nolint:unused // package dialer reaches it through its methods
 }
 
 // handshakes are read with dialer.LastHandshake.
-type handshakes = dialer.Handshakes
+type handshakes = dialer.Handshakes //nolint:unused // see Fleet
 
 // New starts the goroutines of a fleet; they connect on their own.
 func New(cfg Config) (*Fleet, error) {

@@ -35,6 +35,7 @@ const (
 // unverifiable are the blockers that alone make the state Unknown.
 var unverifiable = []string{
 	CodeHolderUnknown, CodeNotChecked, codeLoginUnverified, codeProbeFailed, codeReplicaUnobserved, codeReplicationTLS, "report_unreadable",
+	report.CodeNameResolution,
 }
 
 // blockingFaults are the faults of any server with which a step of a failover can fail, or clients cannot follow it.

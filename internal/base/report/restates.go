@@ -4,8 +4,11 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// CodeCertificateExpiry is the code of a fault and of a blocker.
-const CodeCertificateExpiry = "certificate_expiry"
+// Each of these is the code of a fault and of a blocker.
+const (
+	CodeCertificateExpiry = "certificate_expiry"
+	CodeNameResolution    = "name_resolution"
+)
 
 // Subject is what identifies a fault or a blocker, however it is worded. Server is "" for the whole cluster.
 type Subject struct{ Code, Server string }

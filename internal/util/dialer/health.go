@@ -1,6 +1,7 @@
 package dialer
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"time"
@@ -13,7 +14,11 @@ const (
 	// One bad lookup can be a lost packet, and one good lookup can be the turn of the name server that still runs.
 	badToReport = 2
 	goodToClear = 4
+	// stalledLookup is more than one lost packet costs.
+	stalledLookup = 7 * time.Second
 )
+
+const lookupsFail = "name lookups fail"
 
 // health counts the slow or failed lookups of a name, and the good lookups since the last of them.
 type health struct {
@@ -21,14 +26,27 @@ type health struct {
 	problem   string
 }
 
+// countDelay is how many bad lookups a duration amounts to.
+func countDelay(took time.Duration) int {
+	switch {
+	case took > stalledLookup:
+		return badToReport
+	case took > slowLookup:
+		return 1
+	}
+	return 0
+}
+
 func (h health) after(l *lookup) health {
+	took := l.ended.Sub(l.began)
+	bad := h.bad + max(countDelay(took), 1)
 	switch {
 	case isNotFound(l.err):
-		return health{bad: h.bad + 1, problem: "name lookups find no such host"}
+		return health{bad: bad, problem: "name lookups find no such host"}
 	case l.err != nil:
-		return health{bad: h.bad + 1, problem: "name lookups fail"}
+		return health{bad: bad, problem: lookupsFail}
 	case l.wasSlow():
-		return health{bad: h.bad + 1, problem: fmt.Sprintf("name lookups take %v", l.ended.Sub(l.began).Round(time.Second))}
+		return health{bad: bad, problem: fmt.Sprintf("name lookups take %v", took.Round(time.Second))}
 	}
 	if h.good++; h.good >= goodToClear {
 		return health{}
@@ -56,13 +74,13 @@ func (r *Resolver) Problem(address string) (host, description string) {
 	host, _, _ = net.SplitHostPort(address)
 	n := r.historyOf(host)
 	bad := n.health.bad
-	if n.pending != nil && time.Since(n.pending.began) > slowLookup {
-		bad++
+	if n.pending != nil {
+		bad += countDelay(time.Since(n.pending.began))
 	}
 	if bad < badToReport {
 		return host, ""
 	}
-	return host, n.health.problem
+	return host, cmp.Or(n.health.problem, lookupsFail)
 }
 
 // MayResolve reports whether the first lookup for a host:port is still running, or the latest has succeeded.

@@ -185,6 +185,9 @@ func TestOnlyLastingProblemsAreReported(t *testing.T) {
 		require.Equal(t, []string{"", "name lookups take 5s"}, problemsFor(25))
 		dns.answerWith(0, nil, "10.0.0.1")
 		require.Equal(t, []string{"name lookups take 5s", ""}, problemsFor(25))
+		dns.answerWith(20*time.Second, errSilent)
+		require.Equal(t, []string{"", lookupsFail}, problemsFor(18))
+		require.Equal(t, []string{lookupsFail}, problemsFor(60))
 	})
 }
 

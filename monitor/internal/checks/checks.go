@@ -198,7 +198,7 @@ func (c *Checks) Describe(cluster *operation.Cluster, primary string) {
 	cluster.Histories, cluster.AsynchronousSince = c.Binlogs.known, c.Acks.tracker.AsynchronousSince()
 	doubt := c.kills.doubt(primary)
 	cluster.Unacknowledged, cluster.Workload.Exposed = doubt.Missing, doubt.Exposed() || !doubt.Missing.IsEmpty()
-	cluster.LoginWorks, cluster.NoLogin = c.Logins.Works(primary), c.Logins.refusing()
+	cluster.LoginWorks, cluster.NoLogin = c.Logins.Works(primary), c.findUnusableSources()
 	cluster.OldLogins, cluster.NextBinlogs = c.OldLogins(), c.Settings.nextBinlogs
 	cluster.Revocation.AcknowledgersKnown = c.Acks.tracker.AllKnown()
 	cluster.Workload.UnknownAcknowledgers = c.Acks.UnknownClients()

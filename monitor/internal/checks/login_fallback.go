@@ -69,3 +69,15 @@ func (c *Checks) needsLogin(sv *topology.Server, primary string) bool {
 	untried := works == topology.Unknown && (otherTLS || link.User != p.ReplicationUser)
 	return (works == topology.Yes || untried) && c.Logins.refusing()[primary] == ""
 }
+
+// findUnusableSources says, by server, why no replica could use the configured account there. A missing privilege counts only if
+// both the monitor's own login and all accounts of that name show it.
+func (c *Checks) findUnusableSources() map[string]string {
+	reasons := c.Logins.refusing()
+	for server := range c.Logins.unprivileged {
+		if user := c.hosts.answers[server].accounts[c.hosts.setup.user]; len(user.Hosts) > 0 && user.CommonFlaws()&accounts.NoPrivilege != 0 {
+			reasons[server] = "the account lacks REPLICATION SLAVE"
+		}
+	}
+	return reasons
+}

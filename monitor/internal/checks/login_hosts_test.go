@@ -303,3 +303,16 @@ func TestReloadDoesNotOutdateAWorkingLogin(t *testing.T) {
 	c.find(in, graph)
 	require.Equal(t, workedLogin{user: "repl", outdated: true}, c.worked["s2"])
 }
+
+func TestSourceIsUnusableIfNoAccountHasThePrivilege(t *testing.T) {
+	t.Parallel()
+	withHosts := func(hosts ...string) hostsAnswer {
+		flaws := map[string]accounts.Flaw{"%": accounts.NoPrivilege}
+		return hostsAnswer{accounts: map[string]accounts.User{"repl": {Name: "repl", Hosts: hosts, Flaws: flaws}}}
+	}
+	var c Checks
+	c.hosts.setup.user = "repl"
+	c.hosts.answers = map[string]hostsAnswer{"lacks": withHosts("%"), "other host": withHosts("%", "10.%"), "granted since": withHosts("%")}
+	c.Logins.unprivileged = map[string]bool{"lacks": true, "other host": true, "unreadable": true}
+	require.Equal(t, map[string]string{"lacks": "the account lacks REPLICATION SLAVE"}, c.findUnusableSources())
+}
