@@ -131,7 +131,8 @@ func abortedConnects(t *testing.T, c *testdb.Cluster) []int {
 	t.Helper()
 	counts := make([]int, len(c.Servers))
 	for i, s := range c.Servers {
-		require.NoError(t, s.Root().QueryRowContext(t.Context(), "SHOW GLOBAL STATUS LIKE 'Aborted_connects'").Scan(new(string), &counts[i]))
+		row := s.Root().QueryRowContext(t.Context(), "SHOW GLOBAL STATUS LIKE 'Aborted_connects'")
+		require.NoError(t, row.Scan(new(string), &counts[i]))
 	}
 	return counts
 }

@@ -64,7 +64,8 @@ func DiagnosesOf(v View) []Diagnosis {
 func (v *View) noticesLast(all []Diagnosis) []Diagnosis {
 	var problems, notices []Diagnosis
 	for _, d := range all {
-		if d.Code == report.CodeCertificateExpiry && !slices.ContainsFunc(v.Readiness.Blockers, FaultView{Code: d.Code, Server: d.Server}.restatedBy) {
+		blocks := slices.ContainsFunc(v.Readiness.Blockers, FaultView{Code: d.Code, Server: d.Server}.restatedBy)
+		if d.Code == report.CodeCertificateExpiry && !blocks {
 			notices = append(notices, d)
 		} else {
 			problems = append(problems, d)

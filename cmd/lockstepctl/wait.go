@@ -158,7 +158,9 @@ func (a *app) waitFor(use, short string, least int, missing func(v monitor.View,
 
 // withoutExpiries keeps a certificate that is due from holding up scripts. One that stands in the way of a failover is also a blocker.
 func withoutExpiries(v monitor.View) monitor.View {
-	others := slices.DeleteFunc(slices.Clone(v.Faults), func(f monitor.FaultView) bool { return f.Code == monitorreport.CodeCertificateExpiry })
+	others := slices.DeleteFunc(slices.Clone(v.Faults), func(f monitor.FaultView) bool {
+		return f.Code == monitorreport.CodeCertificateExpiry
+	})
 	if len(others) < len(v.Faults) {
 		v.Faults = others
 		v.Health = monitor.HealthOf(v)

@@ -76,7 +76,8 @@ func parseLoginAges(tables []sqlrows.Table, sent, done time.Duration) LoginAges 
 		r := tables[0].Row(i)
 		age = max(age, number(r, "TIME"))
 		if number(r, "applies") == 0 {
-			ages.Thread, ages.StartedBy = uint64(number(r, "ID")), done-time.Duration(age-1)*time.Second
+			ages.Thread, _, _ = r.Uint("ID")
+			ages.StartedBy = done - time.Duration(age-1)*time.Second
 			break
 		}
 	}

@@ -319,7 +319,8 @@ func (w *switchoverPlanner) promote() ([]Step, error) {
 	back, shown, err := w.b.pointBack(repointing{server: w.b.c.Index(w.to.Name), channel: w.link.Name, source: w.from})
 	p := w.b.promotion(w.to, w.b.primarySemiSync(), w.link.Name)
 	p.undo, p.undoShown = slices.Insert(back, 0, dialect.Of(w.to).SetReadOnly(w.c.readOnlyWait())), shown
-	return slices.Concat(w.b.holdFeeds(w.to, w.link, asyncLimit), w.disconnectTarget(), w.disconnectReplicas(), []Step{p.step(w.to.Name)}), err
+	return slices.Concat(w.b.holdFeeds(w.to, w.link, asyncLimit), w.disconnectTarget(), w.disconnectReplicas(),
+		[]Step{p.step(w.to.Name)}), err
 }
 
 // demote is the duty that makes the old primary a replica.

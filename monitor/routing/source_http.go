@@ -89,7 +89,8 @@ func FromURL(cfg URLConfig) (Source, error) {
 		return nil, fmt.Errorf("routing: Timeout is %v: it must be greater than zero", cfg.Timeout)
 	}
 	if cfg.Client == nil {
-		cfg.Client = &http.Client{Transport: &http.Transport{DialContext: dialer.Dial, MaxIdleConnsPerHost: 2, IdleConnTimeout: time.Minute}}
+		transport := &http.Transport{DialContext: dialer.Dial, MaxIdleConnsPerHost: 2, IdleConnTimeout: time.Minute}
+		cfg.Client = &http.Client{Transport: transport}
 	}
 	if cfg.OnError == nil {
 		cfg.OnError = func(error) {}

@@ -32,7 +32,8 @@ func CertificateFaults(uses []dialer.Certificate, monitorName string, now time.T
 	for _, u := range uses {
 		if u.Due(now) {
 			u.Role += " of monitor " + monitorName
-			faults = append(faults, monitor.FaultView{Code: report.CodeCertificateExpiry, Text: u.Describe(now), Remedy: dialer.RenewalRemedy})
+			faults = append(faults, monitor.FaultView{Code: report.CodeCertificateExpiry,
+				Text: u.Describe(now), Remedy: dialer.RenewalRemedy})
 		}
 	}
 	return faults

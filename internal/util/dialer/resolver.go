@@ -113,7 +113,8 @@ func (l *lookup) awaitResult(ctx context.Context, host string) ([]netip.Addr, er
 	case <-l.done:
 		return l.ips, l.err
 	case <-ctx.Done():
-		return nil, &net.DNSError{Name: host, Err: "no name server has answered yet", UnwrapErr: ctx.Err(), IsTimeout: true, IsTemporary: true}
+		return nil, &net.DNSError{Name: host, Err: "no name server has answered yet",
+			UnwrapErr: ctx.Err(), IsTimeout: true, IsTemporary: true}
 	}
 }
 

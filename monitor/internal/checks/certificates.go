@@ -70,7 +70,8 @@ func (c *certificates) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 	}
 	for i := range s.Servers {
 		for _, u := range c.due(&s.Servers[i]) {
-			f := snapshot.Fault{Code: report.CodeCertificateExpiry, Server: u.server, Text: u.Describe(e.Clock.Wall()), Remedy: dialer.RenewalRemedy}
+			f := snapshot.Fault{Code: report.CodeCertificateExpiry, Server: u.server,
+				Text: u.Describe(e.Clock.Wall()), Remedy: dialer.RenewalRemedy}
 			if !slices.Contains(r.Faults, f) {
 				r.Faults = append(r.Faults, f)
 			}

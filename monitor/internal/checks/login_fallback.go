@@ -75,7 +75,8 @@ func (c *Checks) needsLogin(sv *topology.Server, primary string) bool {
 func (c *Checks) findUnusableSources() map[string]string {
 	reasons := c.Logins.refusing()
 	for server := range c.Logins.unprivileged {
-		if user := c.hosts.answers[server].accounts[c.hosts.setup.user]; len(user.Hosts) > 0 && user.CommonFlaws()&accounts.NoPrivilege != 0 {
+		user := c.hosts.answers[server].accounts[c.hosts.setup.user]
+		if len(user.Hosts) > 0 && user.CommonFlaws()&accounts.NoPrivilege != 0 {
 			reasons[server] = "the account lacks REPLICATION SLAVE"
 		}
 	}
