@@ -34,6 +34,14 @@ func TestMySQLStateWritesSpareTheReplica(t *testing.T) {
 		has := replica.MustQuery(t, versions)
 		return has != "0" && has == primary.MustQuery(t, versions) && replica.MustQuery(t, "SELECT @@super_read_only") == "1"
 	}
+	// A new primary monitor stores its evidence in several writes, which wait for no transaction. A command must not join them.
+	untilServers(t, m, 20*time.Second, "the replica has the last evidence", func(t testing.TB) bool {
+		return replica.MustQuery(t, "SELECT COUNT(*) FROM lockstep.state WHERE name='unacknowledged'") == "1"
+	})
+	until(t, m, 20*time.Second, "the monitor knows that the replica has it", func(monitor.View) bool {
+		accepted(t, m, monitor.Command{Action: monitor.ActPause})
+		return !strings.Contains(accepted(t, m, monitor.Command{Action: monitor.ActResume}).Text, "not stored on s2 yet")
+	})
 	for _, hindrance := range []struct {
 		lock    []string
 		change  string
