@@ -69,7 +69,7 @@ linters:
           allow: [github.com/lockstep-ha/lockstep/internal/util]
           deny:
             - {pkg: github.com/lockstep-ha/lockstep, desc: internal/util knows no server; move the code to the package of its subject}
-        # The engine's layers (docs/design/architecture.md). Each rule keeps one layer out of all layers before it.
+        # The engine's layers (docs/contributing/architecture.md). Each rule keeps one layer out of all layers before it.
         engine-access:
           list-mode: lax
           files: ["**/monitor/internal/**", "!**/monitor/internal/{executor,advertise,store,checks,history,membership,rebuild,failover,repair,runner,planinput,heal,act}/**"]

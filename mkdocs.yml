@@ -46,6 +46,7 @@ nav:
       - connect/go-driver.md
   - Operate:
       - operate/failover.md
+      - operate/healing.md
       - operate/maintenance.md
       - operate/topology.md
       - operate/backups.md
@@ -72,7 +73,6 @@ nav:
       - reference/versions.md
       - reference/performance.md
   - Design:
-      - design/architecture.md
       - design/guarantees.md
       - design/election.md
       - design/promotion.md

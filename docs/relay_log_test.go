@@ -35,7 +35,7 @@ var needNoPrecaution = map[string]string{
 	"docs/operate/topology.md: Add a server":                       byLockstep,
 	"docs/operate/topology.md: Replace a host":                     byLockstep,
 	"docs/reference/commands.md: rolling":                          byLockstep,
-	"docs/runbooks/rejoin-refused.md: restart_command":             byLockstep,
+	"docs/operate/healing.md: restart_command":                     byLockstep,
 	"docs/setup/servers.md: Restarts by prepare":                   byLockstep,
 	"docs/start/production.md: 4. Create the cluster":              byLockstep,
 	"docs/start/production.md: If the servers already replicate":   byLockstep,

@@ -23,7 +23,7 @@ import (
 )
 
 // parts are what the phases of a tick share: the configuration, the view, and the packages of the engine.
-// See docs/design/architecture.md.
+// See docs/contributing/architecture.md.
 type parts struct {
 	derived
 	instance uint32 // see presence.Announcement

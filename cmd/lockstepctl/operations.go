@@ -52,7 +52,7 @@ func (a *app) flashbackCommand() *cobra.Command {
 		limit: rebuildWaitTimeout,
 		long: "Disconnect the clients of SERVER, save the transactions that the primary lacks to salvage_dir,\n" +
 			"undo them, and make SERVER replicate. It is refused if they cannot be undone exactly.\n" +
-			"See docs/runbooks/rejoin-refused.md#healing.",
+			"See docs/operate/healing.md.",
 		risk: "The transactions that only the server has are undone, and its binary logs are deleted.",
 	})
 }

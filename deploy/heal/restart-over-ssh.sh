@@ -1,5 +1,5 @@
 #!/bin/sh
-# A restart_command: kills a database server and starts it again, with systemd over SSH. See docs/runbooks/rejoin-refused.md#healing.
+# A restart_command: kills a database server and starts it again, with systemd over SSH. See docs/operate/healing.md.
 #
 #     restart_command = ["/usr/share/lockstep/heal/restart-over-ssh.sh", "mariadb", "-F", "/etc/lockstep/ssh_config"]
 set -eu

@@ -160,7 +160,7 @@
           meaning: A former primary has lost its own last transactions, and would skip them. Rebuild it
         - names: [not_healed]
           meaning: >-
-            [Healing](../runbooks/rejoin-refused.md#healing) is blocked or has failed. The message names the obstacle
+            [Healing](../operate/healing.md) is blocked or has failed. The message names the obstacle
         - names: [rejoin_failed]
           meaning: The last rejoin has failed, and will be repeated. See `lockstepctl history`
         - names: [errant]
@@ -218,7 +218,7 @@
           meaning: The server replicates from [outside the cluster](../operate/topology.md#external-replication)
         - names: [undone_elsewhere]
           meaning: >-
-            [Readers outside the configuration](../runbooks/rejoin-refused.md#other-readers-of-the-binary-log) may keep transactions that a
+            [Readers outside the configuration](../operate/healing.md#other-readers-of-the-binary-log) may keep transactions that a
             flashback has undone. Check them, then run `lockstepctl ack`
         - names: [rebuild_unfinished]
           meaning: A rebuild or flashback was [interrupted](../operate/rebuild.md#interruptions) or has failed
@@ -572,7 +572,7 @@
             crash and then took writes, rebuild it. Otherwise use `--force`
         - names: [confirmed]
           meaning: >-
-            A client [may have seen a transaction commit](../runbooks/rejoin-refused.md#confirmed-commits), so healing leaves the server to
+            A client [may have seen a transaction commit](../operate/healing.md#confirmed-commits), so healing leaves the server to
             you
         - names: [modified]
           meaning: The server has transactions that it did not write as the primary, so healing leaves it to you
@@ -637,7 +637,7 @@
         - names: [replica_detached]
           meaning: >-
             A replica that cannot rejoin was disconnected from a former primary, so that the former primary can be
-            [healed](../runbooks/rejoin-refused.md#healing)
+            [healed](../operate/healing.md)
         - names: [reconnected, leftover_removed, commits_released]
           meaning: >-
             An IO thread was restarted, an unused channel removed, or a [lost acknowledgement](../runbooks/no-failover.md#all-commits-hang)

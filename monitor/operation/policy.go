@@ -112,7 +112,7 @@ type Policy struct {
 	RebuildUser, RebuildPassword string
 	RebuildTimeout               time.Duration
 	// RestartCommand kills and starts a former primary whose commits are stuck, and AutoRebuild rebuilds one that
-	// cannot rejoin. Both need AutoRejoin, a state table and SalvageDir: see docs/runbooks/rejoin-refused.md#healing.
+	// cannot rejoin. Both need AutoRejoin, a state table and SalvageDir: see docs/operate/healing.md.
 	RestartCommand []string
 	AutoRebuild    bool
 	// AutoFlashback undoes the unconfirmed transactions of such a server over SQL, and needs the same.

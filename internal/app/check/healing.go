@@ -74,7 +74,7 @@ func adviseCrash(p operation.Policy, servers []healingFacts) (notes []string) {
 	}
 	for _, why := range causes {
 		notes = append(notes, "if "+strings.Join(names[why], " or ")+" crashes as the primary with commits that no replica has, "+
-			"an operator has to flash it back or rebuild it: "+why+" (docs/runbooks/rejoin-refused.md#confirmed-commits)")
+			"an operator has to flash it back or rebuild it: "+why+" (docs/operate/healing.md#confirmed-commits)")
 	}
 	return notes
 }
@@ -129,7 +129,7 @@ func adviseHealing(p operation.Policy, servers []healingFacts) []string {
 		return nil
 	}
 	return []string{"after a partition or freeze of the primary, an operator has to " + need + ": " + strings.Join(reasons, "; ") +
-		" (docs/runbooks/rejoin-refused.md#healing)"}
+		" (docs/operate/healing.md)"}
 }
 
 // againstFlashback names what would have every flashback of the server refused; "" for nothing.

@@ -56,7 +56,7 @@ func adviseTables(p operation.Policy, t tables.Obstacles) (notes []string) {
 	} {
 		if p.AutoFlashback && len(limit.tables) > 0 {
 			notes = append(notes,
-				fmt.Sprintf("a flashback %s: %s; if it is refused after a failover, %s (docs/runbooks/rejoin-refused.md#flashback)",
+				fmt.Sprintf("a flashback %s: %s; if it is refused after a failover, %s (docs/operate/healing.md#flashback)",
 					limit.what, firstTables(limit.tables), then))
 		}
 	}

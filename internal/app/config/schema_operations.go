@@ -102,10 +102,10 @@ func operationKeysOf(o *Operations) []key {
 			doc: "Time limit for the copy in a rebuild."},
 		{name: "auto_flashback", store: toFlag(&o.AutoFlashback), kind: kindBool, def: false,
 			doc: "Undo the unconfirmed transactions of a former primary, so that it can rejoin; " +
-				"see docs/runbooks/rejoin-refused.md#healing. Needs auto_rejoin and salvage_dir."},
+				"see docs/operate/healing.md. Needs auto_rejoin and salvage_dir."},
 		{name: "restart_command", store: toCommand(&o.RestartCommand), kind: kindStrings, def: []string{}, hide: true,
 			doc: "Absolute path and arguments of a program that kills and starts a former primary whose commits are stuck; " +
-				"see docs/runbooks/rejoin-refused.md#healing. Needs auto_rejoin and salvage_dir."},
+				"see docs/operate/healing.md. Needs auto_rejoin and salvage_dir."},
 		{name: "auto_rebuild", store: toFlag(&o.AutoRebuild), kind: kindBool, def: false,
 			doc: "Rebuild a former primary that cannot rejoin. Needs auto_rejoin, salvage_dir, and rebuild_command or rebuild_user."},
 		{name: "salvage_dir", store: toPath(&o.SalvageDir), check: checkNotEmpty,

@@ -105,7 +105,7 @@ func refuse(code, text, remedy string) error {
 
 func notInspected(server string, err error) error {
 	return refuse("not_inspected",
-		server+" could not be inspected: "+err.Error(), "remove the cause; see docs/runbooks/rejoin-refused.md#healing")
+		server+" could not be inspected: "+err.Error(), "remove the cause; see docs/operate/healing.md")
 }
 
 func firstRefusal(err error) operation.Refusal {

@@ -1,5 +1,5 @@
 // Package reconcile decides what is left to do after a promotion. It compares the stored intent with the probes, and
-// knows nothing of the monitor that made the promotion. All its functions are pure. See docs/design/architecture.md#reconciliation.
+// knows nothing of the monitor that made the promotion. All its functions are pure. See docs/contributing/architecture.md#reconciliation.
 package reconcile
 
 import (

@@ -38,7 +38,7 @@ func (r *ExposedRow) faults() (out []snapshot.Fault) {
 	for _, e := range r.value {
 		out = append(out, snapshot.Fault{Code: "undone_elsewhere", Server: e.Server, Text: e.Text,
 			Remedy: "check whether they have these GTIDs and repair them " +
-				"(docs/runbooks/rejoin-refused.md#other-readers-of-the-binary-log), " +
+				"(docs/operate/healing.md#other-readers-of-the-binary-log), " +
 				"then run lockstepctl ack"})
 	}
 	return out

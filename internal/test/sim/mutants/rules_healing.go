@@ -1,6 +1,6 @@
 package main
 
-// healingMutants break the rules of docs/runbooks/rejoin-refused.md#healing, and those about commits whose wait was killed.
+// healingMutants break the rules of docs/operate/healing.md, and those about commits whose wait was killed.
 var healingMutants = []mutant{
 	{"the start of a young run is no restart", test{heal, "TestRestartJustAfterTheLastAnswer"}, []edit{
 		{"internal/base/evidence/boot.go", "if b.RanAt(seenAt - 2*margin) {", "if true {"},
