@@ -64,6 +64,7 @@ nav:
       - runbooks/replication.md
   - Reference:
       - reference/guarantees.md
+      - reference/known-issues.md
       - reference/configuration.md
       - reference/commands.md
       - reference/codes.md

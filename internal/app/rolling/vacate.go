@@ -16,6 +16,11 @@ import (
 
 // Vacating moves the primary off one server that is about to stop. The server's host waits meanwhile, so Run gives up as
 // soon as waiting cannot help.
+//
+// The alternative is a shutdown and a failover, so the monitor ends whatever those would end. It kills a write that outlasts the
+// wait for open transactions, and waits up to 25 s for the rollback while other clients write; work that begins later gets 1 to 3 s.
+// If something else blocks read_only, it kills the connections that have been idle or in one statement for a second, but none
+// that it sees committing. It cancels another switchover that has waited beyond switchover_timeout for a lagging replica.
 type Vacating struct {
 	Server string
 	// Limit bounds Run. Switchovers begin only in its first half, so that the last one has time to end.
