@@ -328,6 +328,11 @@ func (l *source) commit() bool {
 	if !s.running() || !l.sql || len(l.relay) == 0 || s.jams() || s.blocker != nil {
 		return false
 	}
+	if s.duplicateKey {
+		l.sql, l.failed = false, 1062
+		l.dropRelay()
+		return false
+	}
 	g := l.relay[0]
 	if last, ok := s.last(); ok && last.Seq >= g.Seq && !s.c.opt.MySQL {
 		l.sql, l.failed = false, 1950

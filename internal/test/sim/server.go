@@ -203,6 +203,8 @@ type server struct {
 	rng        *rand.Rand
 	// maxConnections is "" until a monitor sets it.
 	maxConnections string
+	// duplicateKey stops its SQL thread at the next transaction. Only a Drill sets it.
+	duplicateKey bool
 }
 
 // positions are the GTID variables, computed when they are asked for.
