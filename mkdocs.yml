@@ -77,7 +77,4 @@ nav:
       - design/guarantees.md
       - design/election.md
       - design/promotion.md
-      - design/healing.md
       - design/killed-commits.md
-      - design/ports.md
-      - design/leader.md

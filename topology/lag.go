@@ -40,6 +40,11 @@ type beat struct {
 // table, and works where Seconds_Behind_Master is NULL or says zero because the
 // replica hears nothing.
 //
+// If a replica lacks even the oldest remembered position, as after a daemon's start, that age is only a lower bound, and
+// Seconds_Behind_Master counts if it is higher. If that is NULL, or more than a second below the bound, the replica counts
+// as lagging until it has reached the position. The router's Eventual level accepts no lower bound. Without GTIDs, the lag
+// is Seconds_Behind_Master.
+//
 // The zero value is ready. It is not safe for concurrent use.
 type LagTracker struct {
 	primary string

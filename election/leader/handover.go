@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/locks"
 )
 
-// This file has the decisions of a handover, as pure functions. docs/design/leader.md has the argument for their safety.
+// This file has the decisions of a handover, as pure functions. doc.go has the argument for their safety.
 
 // nonce names one claim, and is never used again. Zero is no claim.
 type nonce uint64

@@ -1,37 +1,3 @@
-// Package leader elects one leader among the instances of a program, using advisory locks on MariaDB or
-// MySQL servers. It needs no table, privilege or replication, and does not interfere with Lockstep's monitors.
-//
-// The package is meant for use: [New] makes an [Elector] from a [Config], and [Elector.Run] takes part
-// in the election. [Elector.Status] tells every candidate who leads.
-//
-// With election.MajorityOfAll, the leases of two leaders never overlap. With election.MajorityOfRunning,
-// each side of a network partition can elect a leader. The package does not fence: work that ignores
-// its context, or a process that was frozen, can still act after its lease has ended.
-//
-// All candidates need the same Name, server names, Quorum, Interval and Timeout. To change them,
-// stop all candidates first. Connect to the servers themselves, not through a proxy or a port.
-//
-// # Timing
-//
-// When the leader's Run returns, the next leader starts within two intervals, which is 4 s by default. So cancel
-// Run's context on SIGTERM, and wait for Run before the process exits.
-//
-// Otherwise a new leader first waits until its predecessor's lease must have ended. With the defaults, the first leader
-// starts after 10 s, and a takeover needs up to about 12 s after a crash and 20 s after a freeze. The same wait applies
-// if the old or the new leader is of release 0.6.0 or earlier, or is more than about 200 ms from a majority of the servers.
-// A leader that loses its majority has at least 1.5 s to stop.
-//
-// # Limits
-//
-//   - The lock is named lockstep_leader:NAME, so it does not compete with the monitors.
-//     SELECT IS_USED_LOCK('lockstep_leader:invoices') shows the holder's connection.
-//   - Locks need no privilege, so the election trusts every account on the servers. Any account can prevent an
-//     election, or imitate a candidate's identity and handover.
-//   - Each candidate keeps one connection to each server. With an account that lacks the monitor's
-//     privileges, it also logs in briefly every 5 s.
-//   - A switchover can kill the candidates' connections to the old primary. With fewer than three
-//     servers, list their account in keep_connections so that the leader keeps its majority.
-//   - Server requirements are the monitor's: Galera and Group Replication members are refused.
 package leader
 
 import (

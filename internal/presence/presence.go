@@ -11,6 +11,16 @@
 //	then       the bits of a Status
 //
 // Monitors of different versions read this layout, so it must stay compatible. The package does no I/O.
+//
+// # Many monitors
+//
+// Every monitor reads every other, so the work grows with the square of their number. A monitor that starts therefore reads
+// the primary monitor first, and serves clients before it knows the others. Those follow a few in each probe (schedule.go),
+// and each whole record is read on one server only (remember.go). A secondary with many peers also pauses between these
+// probes (monitor/pace.go); the primary monitor and lockstepctl do not.
+//
+// Until a monitor has read all its peers, it does not report "Ready" for the first time, count a drain as followed, or
+// change the server list, and a switchover waits as it does for a daemon that has not answered.
 package presence
 
 import (

@@ -10,7 +10,16 @@ import (
 )
 
 // This file has what a failover needs if the old primary is still running.
-// docs/design/promotion.md#a-primary-that-answers has the argument.
+//
+// While an operator's failover replaces a primary that answers, the monitor counts that server as failing the write probe,
+// even if it recovers. The next tick releases the primary lock. The usual steps follow, with these differences:
+//
+//   - The plan is made without --force, so it omits no check. Only if that plan is refused can --force override the
+//     refusal.
+//   - All replicas are repointed before the promotion, so that none can acknowledge for the old primary after a restart.
+//   - The primary may be confirming commits all the while, so the replicas stop receiving in turn. Without lossless
+//     semi-sync, the successor also gets statementLimit to receive what the primary has logged.
+//   - The promotion waits until the other monitors have noticed the released lock, and not for failcount.
 
 // fenceOldPrimary stops writes on a failed primary that still answers.
 func (f *failoverPlanner) fenceOldPrimary() []Step {

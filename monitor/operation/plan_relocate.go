@@ -19,6 +19,10 @@ type relocation struct{ replica, from, below int }
 
 // PlanRelocate plans to make the replica r.To replicate from r.From, which is the primary or another replica.
 // Its own replicas move with it. The error is a *RefusedError.
+//
+// The replica stops receiving, and is repointed once it has applied its relay log and the new source has those
+// transactions. If that takes more than 30 s, it returns to its previous source. A failover, a switchover or a change of
+// primary monitor abandons the move.
 func PlanRelocate(c Cluster, p Policy, r Request) (Plan, error) {
 	b, k := builder{planner: newPlanner(c, p)}, &checks{kind: Relocate, force: r.Force}
 	b.needAccount(k)

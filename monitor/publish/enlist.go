@@ -36,6 +36,10 @@ const (
 // A monitor that is not the primary monitor removes what it has entered itself, as soon
 // as another one has entered something or it offers another primary or none. Entries
 // become critical TTL after the monitor ends.
+//
+// The servers are registered with the agent because catalog entries would never expire. An agent can restore a dead
+// monitor's entry, and a frozen monitor can write late, so the primary monitor keeps checking the catalog and removes such
+// entries. It leaves those of other clients alone, and logs an error.
 func Enlist(ctx context.Context, src Source, service *ConsulService, log zerolog.Logger, counters *Counters) {
 	e := newEnlister(src, service, log, counters)
 	viewloop.Run(ctx, src, func(v monitor.View) {

@@ -63,6 +63,9 @@ func (d *driver) drain(ctx context.Context, v monitor.View) bool {
 
 // release drains all servers before the start or the end of the daemon takes them offline. It returns as soon as
 // the monitor changes its mind about the primary. At the start, that is when the monitor first offers one.
+//
+// A stopped daemon cannot leave the primary OFFLINE_SOFT: a session that ProxySQL does not multiplex would keep writing to
+// that server after a failover.
 func (d *driver) release(ctx context.Context, src Source) {
 	p, releases := d.p.(releaser)
 	if !releases {

@@ -40,7 +40,10 @@
 // primary lock and server lock are held by one connection and whether it is
 // writable; else it is closed again ([ErrNotPrimary]). When the primary changes, the
 // idle connections to the old one are closed, and those in use are not used again;
-// with Options.HardCut they are cut.
+// with Options.HardCut they are cut. Otherwise they are cut when the source reports that
+// the server does not answer, or if it has not become a replica after Options.DialTimeout.
+// A commit that may not be sent becomes a rollback. If a context ends during a commit or a
+// rollback, the router waits DialTimeout for the answer, and then closes the connection.
 //
 // What fails because of that matches [ErrPrimaryChanged]. Where it is not known
 // whether the server has carried it out, it matches [ErrOutcomeUnknown] too, and

@@ -13,6 +13,9 @@ import (
 // A switchover holds all clients until no session has the mark of presence.MarkRouter. The pool closes its idle sessions.
 // One that the application keeps, as in a sql.Conn, only drops its mark, so that it can continue if the switchover is undone.
 // During a hold, a session without the mark may only roll back and release its locks.
+//
+// A new session reads the switchover's phase after taking its mark, and closes if writes are held. A router with a late
+// view therefore begins no work unnoticed.
 
 const (
 	// sweepEvery is how often a hold looks for kept sessions that are idle.

@@ -1,5 +1,3 @@
-// Package forward implements the daemon's write and read ports. It forwards TCP connections to the servers
-// that a monitor's view allows. It parses no SQL, so authentication and TLS stay end to end.
 package forward
 
 import (

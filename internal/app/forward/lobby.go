@@ -13,6 +13,7 @@ var errLobbyFull = errors.New("too many other clients have connected and not log
 
 // lobby limits the connections to one server whose clients have not logged in, because each counts towards
 // max_connections. The latest arrival is admitted first, so that it need not wait for a backlog of silent clients.
+// With TLS, a client keeps its place only until the end of the TLS handshake.
 type lobby struct {
 	mu      sync.Mutex
 	inside  int

@@ -1,4 +1,28 @@
 // Package attach owns a replica's channel. It decides from which position a server replicates, so that it neither skips
 // nor repeats a transaction, and with which threads, TLS settings and network timeout. The monitor's operations, recover
 // and prepare share it. Whether the server may replicate at all is decided by operation.PlanRejoin.
+//
+// # The login of a repointed replica
+//
+// A replica normally gets replication_user and the replication_tls keys. But commits may wait for it, so a failover does
+// not try a doubtful login on a channel that works (Fallback):
+//
+//   - A channel that has never connected with the configured TLS options keeps its own, and its own account if that is
+//     another one. A channel in clear text then stays so.
+//   - A channel keeps its account and password if a server refuses replication_user, if that account does not cover a host,
+//     or if the monitor cannot verify it and has seen the channel connected.
+//   - A channel does not keep an account that has been dropped or whose password has changed. Where the monitor cannot see
+//     that, a reload with a new password counts as such a change.
+//   - A channel whose own login is being refused keeps nothing, and a former primary has nothing to keep.
+//
+// If the primary then refuses the kept account, or TLS fails with the kept options, auto_rejoin tries the configured ones
+// once, also outside a failover. A MariaDB replica first applies its relay log. A network error changes no login, and an
+// encrypted channel always stays encrypted.
+//
+// # Gaps in a binary log
+//
+// A gap always ends at a restart, so Binlogs reads the header of each file and the first GTID after each restart. It stops
+// before the first statement, because commits wait while SHOW BINLOG EVENTS runs. In a file with several GTID domains, it
+// looks for the first GTID of each among the first 100 events. It then fetches one event at a time, and skips the
+// statements that accompany row events.
 package attach

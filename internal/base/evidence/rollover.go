@@ -5,6 +5,14 @@ import "github.com/lockstep-ha/lockstep/topology"
 // Semi-sync compares the names of binary logs as text, so binlog.1000000 comes before binlog.999999. While the primary
 // remembers an acknowledgement with the shorter name, no commit waits. Turning semi-sync off makes it forget, but a
 // replica that connects with a position in such a file reminds it.
+//
+// The monitor therefore does not turn semi-sync off and on as a cure. Only purging the old files keeps the defect away,
+// even on a server that has restarted or that passed the number as a replica, and the monitor cannot know whether a backup
+// or an absent replica needs them. Commits would also have to be blocked meanwhile, but a lock ends with the session of a
+// monitor that dies, and MariaDB's read_only does not stop privileged accounts.
+//
+// Instead, every monitor reads the number from the server and from its replicas, and SemiSync.Weakness passes the result
+// on. The state table keeps it for monitors that start later.
 
 const (
 	firstRollover = 1_000_000

@@ -8,7 +8,6 @@ import (
 )
 
 // A monitor makes a server's group commits wait, with values that it can tell from the operator's.
-// See docs/design/ports.md#the-commit-delay.
 
 // Each variable carries its own mark, because an operator may set only one of them. A mark ends with the change itself,
 // also at a restart. Other releases read the marks, so they must not change.

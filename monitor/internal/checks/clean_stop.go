@@ -14,6 +14,14 @@ import (
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
+// Only a server's own binary log proves a clean stop, so a monitor that has just started reaches the same result. A
+// shutdown writes a Stop event after its last statement has ended; a shutdown that is killed before then writes none. Each
+// examined file must end with a Stop or a Rotate event, and at least one with a Stop event.
+//
+// The offset of the last event is computed from the file's size. A change of binlog_checksum therefore looks like a crash,
+// and the server may log an error about a wrong offset for a file that has no Stop event. For the crashes that pass as
+// clean, see docs/runbooks/rejoin-refused.md#non-transactional-tables.
+
 const (
 	listBinlogs = "SHOW BINARY LOGS;SELECT @@GLOBAL.binlog_checksum AS algorithm"
 	// maxClosedBinlogs bounds the files that are searched for the last replicated transaction.

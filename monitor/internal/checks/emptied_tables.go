@@ -19,6 +19,9 @@ const comparedTables = 100
 // emptiedByShutdown names the tables in which a clean shutdown may have left a difference. A killed statement logs the rows that
 // it has changed, with one exception: if it was filling an empty MyISAM or Aria table, the server logs the rows and then empties
 // the table, because its indexes have not been built. That also happens to a single partition.
+//
+// Such a table cannot be told from one that got its first rows after the failover. In statement format, a killed statement
+// is logged with its error, which stops the replicas.
 func emptiedByShutdown(
 	ctx context.Context, side executor.SideReader, s, successor *topology.Server, within time.Duration,
 ) ([]string, error) {

@@ -4,6 +4,8 @@
 // primary, and polls the locks from then on. The holder releases them when it sees the acceptance, so the
 // primary is published again within the grace period of its followers. The election itself is unchanged:
 // a handover only chooses when locks are released. The package does no I/O.
+//
+// The successor needs about five round trips to publish the primary, so over a long distance clients can see a short gap.
 package handover
 
 import (

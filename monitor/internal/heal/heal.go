@@ -1,5 +1,3 @@
-// Package heal repairs a former primary that cannot rejoin, with a flashback, a restart or a rebuild, after saving the
-// transactions that only it has. The decisions are in decide.go and flashback_decide.go. See docs/operate/healing.md.
 package heal
 
 import (

@@ -1,5 +1,3 @@
-// Package rebuild copies one server's data to another, with a dump, the clone plugin, an operator's command or a function
-// of the embedding program, and cleans up after rebuilds that their monitor did not finish.
 package rebuild
 
 import (

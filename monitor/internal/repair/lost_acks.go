@@ -76,6 +76,9 @@ func releasesStartAnew(in *Input, sv *topology.Server) bool {
 
 // releaseByKill is for MariaDB. KILL QUERY confirms the waiting group to its clients, so it is sent only if a semi-sync
 // replica has received all that is logged.
+//
+// If the primary has restarted, and a crash can remove the end of its binary log, equal GTIDs are not enough: the replica
+// must also have received a transaction since the restart.
 func releaseByKill(in *Input, primary int) []Fix {
 	p := &in.Servers[primary]
 	if acknowledgerWith(in, primary, p.BinlogPos) == "" {

@@ -15,6 +15,9 @@ import (
 
 // releaseByCommit logs an empty transaction on a MySQL primary. Its acknowledgement covers all earlier commits, so the
 // server itself decides what is confirmed.
+//
+// It waits for a heartbeat first, because a transaction that reaches no replica counts like a client's: after a failover it
+// needs a flashback.
 func releaseByCommit(in *Input, primary int) []Fix {
 	p := &in.Servers[primary]
 	standsStill := p.Committing.Equal(in.Previous[primary].Committing)

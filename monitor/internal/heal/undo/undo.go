@@ -2,6 +2,12 @@
 //
 // It replays their row images backwards with the BINLOG statement. Unlike generated SQL, that converts no value,
 // fires no trigger and leaves ON UPDATE columns alone. Only key values are ever written as SQL, to find the rows.
+//
+// Without a usable unique key, a row is found by all its values, which may take a scan of the table. That is why many
+// changes in such a table are refused.
+//
+// Only MySQL 9.6 and later log the rows that a foreign key deletes or changes. For the delete of a row that refers to
+// itself with ON DELETE SET NULL, they log contradictory images, and the undo fails without changing anything.
 package undo
 
 import (
