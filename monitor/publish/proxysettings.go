@@ -2,12 +2,15 @@ package publish
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/jmoiron/sqlx"
 
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -54,6 +57,8 @@ func (d *driver) checkSettings(ctx context.Context, v monitor.View) {
 type proxySettings struct {
 	variables map[string]string
 	rules     []queryRule
+	// writerTimeout is the default_query_timeout of the writer's hostgroup; zero if it has none.
+	writerTimeout int64
 }
 
 // queryRule is an active row of mysql_query_rules that sets retries or timeout.
@@ -71,9 +76,11 @@ const (
 	killVariable    = "mysql-kill_backend_connection_when_disconnect"
 )
 
+const defaultQueryTimeout = "86400000"
+
 // timeoutDefaults are the variables after whose time ProxySQL sends KILL QUERY, also to a commit.
 var timeoutDefaults = []struct{ name, value string }{
-	{"mysql-default_query_timeout", "86400000"},
+	{"mysql-default_query_timeout", defaultQueryTimeout},
 	{"mysql-max_transaction_time", "14400000"},
 }
 
@@ -96,17 +103,49 @@ func (p ProxySQL) settings(ctx context.Context) (proxySettings, error) {
 	for _, v := range variables {
 		out.variables[v.Name] = v.Value
 	}
+	if out.writerTimeout, err = hostgroupTimeout(ctx, db, p.Writer); err != nil {
+		return out, err
+	}
 	err = db.SelectContext(ctx, &out.rules, "SELECT rule_id id, COALESCE(retries,0) retries, COALESCE(timeout,0) timeout, "+
 		"COALESCE(destination_hostgroup,-1) destination, COALESCE(match_digest,'') digest, COALESCE(match_pattern,'') pattern, "+
 		"negate_match_pattern negated, apply final FROM runtime_mysql_query_rules WHERE active=1 AND (retries>0 OR timeout>0) ORDER BY 1")
 	return out, err
 }
 
+// hostgroupTimeout reads the setting with which ProxySQL 3 overrides mysql-default_query_timeout. It checks the schema first,
+// because earlier releases lack the table or the column.
+func hostgroupTimeout(ctx context.Context, db *sqlx.DB, id int) (ms int64, err error) {
+	const table = "runtime_mysql_hostgroup_attributes"
+	var found int
+	err = db.GetContext(ctx, &found, "SELECT COUNT(*) FROM sqlite_master WHERE name='"+table+"' AND sql LIKE '%hostgroup_settings%'")
+	if err != nil || found == 0 {
+		return 0, err
+	}
+	var rows []string
+	err = db.SelectContext(ctx, &rows, fmt.Sprintf("SELECT hostgroup_settings FROM %s WHERE hostgroup_id=%d", table, id))
+	if err != nil || len(rows) == 0 {
+		return 0, err
+	}
+	var settings struct {
+		Timeout float64 `json:"default_query_timeout"`
+	}
+	_ = json.Unmarshal([]byte(rows[0]), &settings) // the column may be empty, and ProxySQL ignores an invalid value too
+	return int64(settings.Timeout), nil
+}
+
+// scope is where ProxySQL keeps a setting.
+type scope int
+
+const (
+	inVariable scope = iota
+	inQueryRule
+	inHostgroup
+)
+
 // hazard is an unsafe setting, and the assignment that makes it safe.
 type hazard struct {
 	setting, fix string
-	// rule is true if fix belongs in an UPDATE of mysql_query_rules, and false for a variable.
-	rule bool
+	scope        scope
 	// kills is true if the setting kills statements, and false if it repeats them.
 	kills bool
 }
@@ -126,7 +165,7 @@ func (s proxySettings) hazards(writer int, killConfirms bool) []hazard {
 		}
 		if list := strings.Join(ids, ","); list != "" {
 			out = append(out, hazard{setting: column + " in query rule " + list,
-				fix: column + "=NULL WHERE rule_id IN (" + list + ")", rule: true, kills: kills})
+				fix: column + "=NULL WHERE rule_id IN (" + list + ")", scope: inQueryRule, kills: kills})
 		}
 	}
 	if n, _ := strconv.Atoi(s.variables[retriesVariable]); n > 0 {
@@ -145,6 +184,11 @@ func (s proxySettings) hazards(writer int, killConfirms bool) []hazard {
 		if ms, err := strconv.ParseInt(s.variables[t.name], 10, 64); err == nil && ms < safeTimeoutMS {
 			variable(t.name, t.value, true)
 		}
+	}
+	if ms := s.writerTimeout; ms > 0 && ms < safeTimeoutMS {
+		out = append(out, hazard{setting: fmt.Sprintf("default_query_timeout=%d in hostgroup %d", ms, writer), scope: inHostgroup, kills: true,
+			fix: fmt.Sprintf("hostgroup_settings=JSON_REPLACE(hostgroup_settings,'$.default_query_timeout',%s) "+
+				"WHERE hostgroup_id=%d AND hostgroup_settings<>''", defaultQueryTimeout, writer)})
 	}
 	rules("timeout", true, func(r queryRule) bool { return r.Timeout > 0 && r.Timeout < safeTimeoutMS && !r.onlySelects() })
 	return out
@@ -187,11 +231,15 @@ func dangers(hazards []hazard) string {
 }
 
 func fixes(hazards []hazard) string {
-	var variables, rules []string
+	var variables, rules, hostgroups []string
 	for _, h := range hazards {
-		if h.rule {
+		switch h.scope {
+		case inQueryRule:
 			rules = append(rules, "UPDATE mysql_query_rules SET "+h.fix)
-		} else {
+		case inHostgroup: // SAVE MYSQL SERVERS would also store the current primary, which is stale after a restart
+			update := "mysql_hostgroup_attributes SET " + h.fix
+			hostgroups = append(hostgroups, "UPDATE "+update, "LOAD MYSQL SERVERS TO RUNTIME", "UPDATE disk."+update)
+		case inVariable:
 			variables = append(variables, "SET "+h.fix)
 		}
 	}
@@ -201,5 +249,5 @@ func fixes(hazards []hazard) string {
 	if len(rules) > 0 {
 		rules = append(rules, "LOAD MYSQL QUERY RULES TO RUNTIME", "SAVE MYSQL QUERY RULES TO DISK")
 	}
-	return strings.Join(slices.Concat(variables, rules), "; ")
+	return strings.Join(slices.Concat(variables, rules, hostgroups), "; ")
 }

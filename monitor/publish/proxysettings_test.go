@@ -47,3 +47,32 @@ func TestProxySQLQueryRules(t *testing.T) {
 		"LOAD MYSQL QUERY RULES TO RUNTIME", "SAVE MYSQL QUERY RULES TO DISK",
 	}, strings.Split(fixes(settings.hazards(10, true)), "; "))
 }
+
+func TestProxySQLHostgroupTimeout(t *testing.T) {
+	p := newProxySQL(t, "")
+	p.sql("DELETE FROM runtime_global_variables WHERE variable_name NOT LIKE '%time%'")
+	hazards := func(writer int, killConfirms bool) []hazard {
+		settings, err := ProxySQL{Address: p.server.Addr(), User: "admin", Writer: writer}.settings(t.Context())
+		require.NoError(t, err)
+		return settings.hazards(writer, killConfirms)
+	}
+	require.Empty(t, hazards(10, true), "a release without the table")
+	p.sql("CREATE TABLE runtime_mysql_hostgroup_attributes (hostgroup_id INT)")
+	require.Empty(t, hazards(10, true), "a release without the column")
+
+	p.sql(`ALTER TABLE runtime_mysql_hostgroup_attributes ADD hostgroup_settings VARCHAR;
+ INSERT INTO runtime_mysql_hostgroup_attributes VALUES (10, '{"default_query_timeout": 8000}'), (11, ''), (12, '{"handle_warnings": 1}'),
+ (13, '{"default_query_timeout": 3600000}'), (14, '{"default_query_timeout": -1}'), (15, '{"default_query_timeout": "soon"}')`)
+	for writer := 11; writer <= 16; writer++ {
+		require.Empty(t, hazards(writer, true), writer)
+	}
+	require.Empty(t, hazards(10, false), "MySQL ignores a KILL of a waiting commit")
+	found := hazards(10, true)
+	require.Contains(t, dangers(found), "(default_query_timeout=8000 in hostgroup 10)")
+	const update = "mysql_hostgroup_attributes SET " +
+		"hostgroup_settings=JSON_REPLACE(hostgroup_settings,'$.default_query_timeout',86400000) " +
+		"WHERE hostgroup_id=10 AND hostgroup_settings<>''"
+	require.Equal(t, "UPDATE "+update+"; LOAD MYSQL SERVERS TO RUNTIME; UPDATE disk."+update, fixes(found))
+	p.sql("UPDATE runtime_" + update)
+	require.Empty(t, hazards(10, true))
+}
