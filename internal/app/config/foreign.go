@@ -50,6 +50,7 @@ var foreignKeys = []struct{ program, names, counterpart string }{
 	{"MaxScale", "enforce_simple_topology", "auto_failover and auto_rejoin"},
 	{"MaxScale", "servers_no_promotion", `promotion = "must_not" on each of these servers`},
 	{"MaxScale", "servers_no_cooperative_monitoring_locks", "votes = 0 on each of these servers"},
+	{"MaxScale", "cooperative_monitoring_arbitrator_nodes", "witness = true on each of these servers"},
 	{"MaxScale", "handle_events", "move_events"},
 	{"MaxScale", "replication_master_ssl", "replication_tls"},
 	{"MaxScale", "replication_custom_options", "replication_tls_cert, replication_tls_key and the other replication_tls_* keys"},

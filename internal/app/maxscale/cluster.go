@@ -32,6 +32,7 @@ func (c *converter) cluster(m *section) {
 	automatic := c.automation(&t, m)
 	c.quorum(&t, m, len(servers), automatic)
 	c.operations(&t, m)
+	c.replicationTLS(&t, m, servers)
 	c.tlsFiles(&t, servers)
 	c.proxyProtocol(&t, servers)
 	shared := c.customOptions(m)
@@ -41,10 +42,13 @@ func (c *converter) cluster(m *section) {
 	c.file.Tables = append(c.file.Tables, t)
 
 	noPromotion, noVote := c.servers(m, "servers_no_promotion"), c.servers(m, "servers_no_cooperative_monitoring_locks")
+	arbitrators := c.arbitrators(m, noVote)
 	c.listUnused(m)
 	for _, s := range servers {
 		t := c.server(s, name, shared)
-		if slices.Contains(noPromotion, s) {
+		if slices.Contains(arbitrators, s) {
+			t.Add("witness", draft.Bool(true), "")
+		} else if slices.Contains(noPromotion, s) {
 			t.Add("promotion", draft.String(config.PromotionMustNot), "")
 		}
 		if slices.Contains(noVote, s) {
@@ -193,9 +197,6 @@ func (c *converter) operations(t *draft.Table, m *section) {
 		if path := c.path(m, key); path != "" {
 			t.Add(key, draft.Template(path), copyFile)
 		}
-	}
-	if m.flag("replication_master_ssl") {
-		t.Add("replication_tls", draft.Bool(true), "")
 	}
 }
 

@@ -44,6 +44,8 @@ type converter struct {
 	Options
 	byName  map[string]*section
 	passive bool
+	// secureTransport is require_secure_transport.
+	secureTransport bool
 	// moduleDir is where MaxScale looks for a relative path.
 	moduleDir string
 	// monitored has the monitor of each server.
@@ -97,7 +99,7 @@ func (c *converter) index(sections []*section) error {
 		}
 	}
 	c.moduleDir = cmp.Or(global.template("module_configdir"), "/etc/maxscale.modules.d")
-	c.passive = global.flag("passive")
+	c.passive, c.secureTransport = global.flag("passive"), global.flag("require_secure_transport")
 	return nil
 }
 

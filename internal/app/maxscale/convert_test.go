@@ -230,3 +230,42 @@ func FuzzConvert(f *testing.F) {
 		}
 	})
 }
+
+func TestTLSIsNeverWeakened(t *testing.T) {
+	const secure = "[maxscale]\nrequire_secure_transport=true\n"
+	for server, want := range map[string]struct{ mode, note string }{
+		oneServer:                 {config.TLSPreferred, ""},
+		oneServer + "ssl=Allow":   {config.TLSPreferred, ""},
+		oneServer + "ssl=disable": {config.TLSDisabled, ""},
+		oneServer + "ssl=false":   {config.TLSDisabled, ""},
+		oneServer + "ssl=require": {config.TLSRequired, "set replication_tls = true"},
+
+		oneServer + "ssl=require\nssl_verify_peer_host=1":      {config.TLSVerifyIdentity, ""},
+		oneServer + "ssl=allow\nssl_verify_peer_certificate=1": {config.TLSVerifyCA, "[a] must now offer TLS"},
+		secure + oneServer:                          {config.TLSRequired, ""},
+		secure + oneServer + "ssl=disable":          {config.TLSRequired, ""},
+		secure + "[a]\ntype=server\nsocket=/a.sock": {config.TLSDisabled, ""},
+	} {
+		c, notes := load(t, server+"\n"+oneMonitor+"replication_master_ssl=auto", "")
+		require.Equal(t, want.mode, c.Servers[0].TLS.Mode, server)
+		require.Contains(t, notes, want.note, server)
+		require.False(t, c.Operations.ReplicationTLS, server)
+	}
+	_, err := convertText(t, oneServer+"ssl=verify\n"+oneMonitor, "")
+	require.ErrorContains(t, err, "write require, allow or disable")
+	_, err = convertText(t, minimal+"replication_master_ssl=allow", "")
+	require.ErrorContains(t, err, "write on, off or auto")
+}
+
+func TestArbitratorBecomesAWitness(t *testing.T) {
+	const b, arbitrator = "[b]\ntype=server\naddress=b\n", "cooperative_monitoring_arbitrator_nodes=b\n"
+	text := b + strings.Replace(minimal, "servers=a", "servers=a,b", 1) + arbitrator
+	c, notes := load(t, text+"servers_no_promotion=b", "")
+	require.Equal(t, []bool{false, true}, []bool{c.Servers[0].Witness, c.Servers[1].Witness})
+	require.Contains(t, notes, "[b] is an arbitrator")
+
+	_, err := convertText(t, b+minimal+arbitrator, "")
+	require.ErrorContains(t, err, "[b] is not in servers")
+	_, err = convertText(t, text+"servers_no_cooperative_monitoring_locks=b", "")
+	require.ErrorContains(t, err, "[b] is also in")
+}

@@ -132,15 +132,23 @@ func (s *section) list(key string) []string {
 // flag reports whether any of the keys is true.
 func (s *section) flag(keys ...string) (on bool) {
 	for _, key := range keys {
-		switch value := s.word(key); value {
-		case "true", "yes", "on", "1", "required":
-			on = true
-		case "false", "no", "off", "0", "disabled", "":
-		default:
-			s.fail(key, "%q is not a boolean: write true or false", value)
+		value, valid := boolean(s.word(key))
+		if !valid {
+			s.fail(key, "%q is not a boolean: write true or false", s.word(key))
 		}
+		on = on || value
 	}
 	return on
+}
+
+func boolean(word string) (value, valid bool) {
+	switch word {
+	case "true", "yes", "on", "1", "required":
+		return true, true
+	case "false", "no", "off", "0", "disabled", "":
+		return false, true
+	}
+	return false, false
 }
 
 // duration is zero for a missing key. A bare number has the unit that older releases give this key.

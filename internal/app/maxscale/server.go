@@ -27,6 +27,23 @@ func (c *converter) servers(m *section, key string) []*section {
 	return out
 }
 
+// arbitrators returns the servers that only vote. It refuses the same lists as MaxScale does.
+func (c *converter) arbitrators(m *section, noVote []*section) []*section {
+	const key = "cooperative_monitoring_arbitrator_nodes"
+	servers := c.servers(m, key)
+	for _, s := range servers {
+		switch {
+		case c.monitored[s] != m:
+			m.fail(key, "[%s] is not in servers: add it there, or remove it here", s.name)
+		case slices.Contains(noVote, s):
+			m.fail(key, "[%s] is also in servers_no_cooperative_monitoring_locks: remove it from one of the lists", s.name)
+		}
+		c.note("[%s] is an arbitrator and became a witness, which must be empty. "+
+			`If it replicates the cluster's data, replace witness = true with promotion = "must_not".`, s.name)
+	}
+	return servers
+}
+
 // claim reports whether no other monitor has one of the servers, which MaxScale requires too.
 func (c *converter) claim(m *section, servers []*section) bool {
 	for _, s := range servers {
@@ -51,7 +68,7 @@ func (c *converter) server(s *section, cluster string, replicationOptions []draf
 	}
 	port := cmp.Or(s.template("port"), "3306")
 	add("name", objectName(s.name))
-	if host := s.template(s.either("address", "socket")); strings.HasPrefix(host, "/") || !s.has("address") && host != "" {
+	if host, socket := endpoint(s); socket {
 		add("address", "unix:"+host)
 	} else {
 		add("address", net.JoinHostPort(strings.Trim(host, "[]"), port))
@@ -63,8 +80,11 @@ func (c *converter) server(s *section, cluster string, replicationOptions []draf
 		add("user", user)
 		t.Keys = append(t.Keys, c.password(s, "monitorpw", cluster+"-"+objectName(s.name)))
 	}
-	if mode := tlsMode(s); mode != config.TLSDisabled {
+	if mode := c.tlsMode(s); mode != config.TLSDisabled {
 		add("tls", mode)
+		if mode != config.TLSPreferred && c.encryption(s) == config.TLSPreferred {
+			c.note("[%s] must now offer TLS: its certificate is to be verified, and tls = %q allows no unencrypted connection.", s.name, mode)
+		}
 	}
 	if s.has(customOptionsKey) {
 		replicationOptions = c.customOptions(s)
@@ -74,36 +94,10 @@ func (c *converter) server(s *section, cluster string, replicationOptions []draf
 	return t
 }
 
-func tlsMode(s *section) string {
-	certificate, host := s.flag("ssl_verify_peer_certificate"), s.flag("ssl_verify_peer_host")
-	switch {
-	case !s.flag("ssl"):
-		return config.TLSDisabled
-	case host:
-		return config.TLSVerifyIdentity
-	case certificate:
-		return config.TLSVerifyCA
-	}
-	return config.TLSRequired
-}
-
-// tlsFiles moves the servers' TLS files to the cluster, where Lockstep keeps them.
-func (c *converter) tlsFiles(t *draft.Table, servers []*section) {
-	for _, file := range []string{"ca", "cert", "key"} {
-		chosen := ""
-		for _, s := range servers {
-			key := s.either("ssl_"+file, "ssl_"+file+"_cert")
-			if !s.has(key) || tlsMode(s) == config.TLSDisabled {
-				continue
-			}
-			if chosen = cmp.Or(chosen, c.path(s, key)); chosen != c.path(s, key) {
-				c.dropped(s, key, "all servers of a cluster share one tls_"+file)
-			}
-		}
-		if chosen != "" {
-			t.Add("tls_"+file, draft.Template(chosen), copyFile)
-		}
-	}
+// endpoint returns a server's host, or the path of its socket.
+func endpoint(s *section) (host string, socket bool) {
+	host = s.template(s.either("address", "socket"))
+	return host, strings.HasPrefix(host, "/") || !s.has("address") && host != ""
 }
 
 // proxyProtocol moves the servers' setting to the cluster.
