@@ -46,6 +46,7 @@ nav:
       - connect/go-driver.md
   - Operate:
       - operate/failover.md
+      - operate/tuning.md
       - operate/healing.md
       - operate/maintenance.md
       - operate/topology.md

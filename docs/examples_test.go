@@ -52,17 +52,15 @@ func goldenOutput(t *testing.T) string {
 	return all.String()
 }
 
-// The output that these pages show is a part of a golden file, or of the quick start, which runs against real servers.
+// The output that this page shows is a part of a golden file, or of the quick start, which runs against real servers.
 func TestShownOutputIsTested(t *testing.T) {
 	t.Parallel()
+	const page = "start/how-it-works.md"
 	tested := read(t, "start/quickstart.md") + goldenOutput(t)
-	output := regexp.MustCompile("(?s)```text\n(.*?)```")
-	for page := range strings.FieldsSeq("start/how-it-works.md setup/monitoring.md") {
-		blocks := output.FindAllStringSubmatch(read(t, page), -1)
-		require.NotEmpty(t, blocks, page)
-		for _, block := range blocks {
-			require.Contains(t, tested, strings.TrimSuffix(block[1], "...\n"), "%s shows output that no test has", page)
-		}
+	blocks := regexp.MustCompile("(?s)```text\n(.*?)```").FindAllStringSubmatch(read(t, page), -1)
+	require.NotEmpty(t, blocks, page)
+	for _, block := range blocks {
+		require.Contains(t, tested, strings.TrimSuffix(block[1], "...\n"), "%s shows output that no test has", page)
 	}
 }
 
@@ -77,7 +75,7 @@ func TestRecipesAreValid(t *testing.T) {
 	script := regexp.MustCompile(`/usr/(local|share)/[\w/.-]+`)
 	secret := regexp.MustCompile(`(?m)^password_file = .*`)
 	for _, page := range []string{
-		"setup/layouts.md", "setup/monitoring.md", "operate/failover.md",
+		"setup/layouts.md", "setup/monitoring.md", "operate/failover.md", "operate/tuning.md",
 		"operate/throttling.md", "connect/proxies.md", "reference/metrics.md",
 	} {
 		blocks := regexp.MustCompile("(?s)```toml\n(.*?)```").FindAllStringSubmatch(read(t, page), -1)

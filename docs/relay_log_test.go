@@ -36,10 +36,8 @@ var needNoPrecaution = map[string]string{
 	"docs/operate/topology.md: Replace a host":                     byLockstep,
 	"docs/reference/commands.md: rolling":                          byLockstep,
 	"docs/operate/healing.md: restart_command":                     byLockstep,
-	"docs/setup/servers.md: Restarts by prepare":                   byLockstep,
 	"docs/start/production.md: 4. Create the cluster":              byLockstep,
 	"docs/start/production.md: If the servers already replicate":   byLockstep,
-	"docs/setup/servers.md: The replication account":               onlyNamed,
 	"docs/start/quickstart.md: Three servers to try it on":         onlyNamed,
 }
 

@@ -137,7 +137,7 @@ var monitorKeys = withRanges([]key{
 	{name: "failcount", kind: kindInt, def: int64(0), min: int64(0), max: int64(MaxFailcount), unit: "intervals",
 		doc: "Probes that a silent primary must miss before it is replaced; 0 for the smallest safe number. This is no grace period: " +
 			"dead_primary_delay and silent_primary_delay can replace the primary sooner. " +
-			"See docs/operate/failover.md#tuning-failure-detection."},
+			"See docs/operate/tuning.md."},
 	{name: "allow_unsafe_failcount", kind: kindBool, def: false,
 		doc: "Accept a failcount so low that two monitors could act at once."},
 	{name: "wait_timeout_floor", kind: kindDuration, def: 5 * time.Second,

@@ -1,5 +1,3 @@
-// Package prepare makes a new or an existing cluster ready for failover. Cluster.Gather reads the servers,
-// NewPlan decides without side effects, and Cluster.Apply carries the plan out.
 package prepare
 
 import (
