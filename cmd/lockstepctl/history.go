@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -131,6 +132,20 @@ func writes(r operation.Record) string {
 	return fmt.Sprintf("stopped %s, resumed %s, after %s", date(*r.WritesStoppedAt), date(*r.WritesResumedAt), outage(r))
 }
 
+// dataLoss says whether a failover can have lost a confirmed commit. Only the monitor that promoted the successor can rule that out.
+func dataLoss(r operation.Record) string {
+	i := slices.IndexFunc(r.Steps, func(s operation.StepRecord) bool { return s.Name == evidence.LossStep })
+	switch {
+	case i >= 0:
+		return clean(r.Steps[i].Detail)
+	case r.EndedAt == nil:
+		return "unknown until the failover has ended"
+	case r.TurnedAt == nil:
+		return "unknown: the record shows no promotion; if another failover followed, see that one"
+	}
+	return "unknown: the record has no check for it, as when the failover was interrupted or an earlier release ran it"
+}
+
 func showOperation(p *page, r operation.Record) {
 	turned, ended := "-", "-"
 	if r.TurnedAt != nil {
@@ -140,7 +155,7 @@ func showOperation(p *page, r operation.Record) {
 		ended = fmt.Sprintf("%s, after %s", date(*r.EndedAt), duration(r))
 	}
 	from, to := direction(r)
-	p.table(nil, [][]string{
+	summary := [][]string{
 		{"Operation", clean(r.ID)},
 		{"Kind", clean(string(r.Kind))},
 		{"From", from},
@@ -155,7 +170,11 @@ func showOperation(p *page, r operation.Record) {
 		{"Writes", writes(r)},
 		{"Outcome", p.outcome(r.Outcome)},
 		{"Detail", or(r.Detail, "-")},
-	})
+	}
+	if r.Kind == operation.Failover {
+		summary = append(summary, []string{"Data loss", dataLoss(r)})
+	}
+	p.table(nil, summary)
 	for _, o := range r.Overrides {
 		p.line("Overridden: %s", clean(o))
 	}
@@ -168,7 +187,9 @@ func showOperation(p *page, r operation.Record) {
 	p.line("")
 	var rows [][]string
 	for _, s := range r.Steps {
-		rows = append(rows, stepCells(p, s))
+		if s.Name != evidence.LossStep { // the summary has it
+			rows = append(rows, stepCells(p, s))
+		}
 	}
 	p.table([]string{"Time", "Server", "Step", "Took", "Outcome", "Detail"}, rows)
 }

@@ -480,7 +480,7 @@ func TestSoftStepOfALane(t *testing.T) {
 	f.rule(rule{server: "s3", sql: "STOP SLAVE 'feed'", answer: Answer{Known: true, Err: errTest}})
 	f.drive(run, nil)
 	require.Equal(t, []string{"restart external channels on s3: no luck"}, run.Record.Warnings)
-	last := run.Record.Steps[len(run.Record.Steps)-1]
+	last := run.Record.Steps[len(run.Record.Steps)-2] // before the check for data loss
 	require.Equal(t, []string{"s3", "confirm replication", Done}, []string{last.Server, last.Name, last.Outcome})
 }
 

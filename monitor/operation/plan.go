@@ -94,6 +94,8 @@ type Plan struct {
 	pending []string
 	// warning goes into the record once To is promoted, "" for none.
 	warning string
+	// loss is the zero value unless this is a failover.
+	loss lossAccount
 }
 
 // Movement says what an operation does to which servers, as in "switchover from s1 to

@@ -155,6 +155,7 @@ func (f *failoverPlanner) followUp(plan Plan, i int, semiSync bool, first []reco
 		replicas, plan.Reason = b.replicaDuties(Failover, to, !f.from.Up() || f.k.lossy), plan.Reason+b.lateFollowers(to)
 	}
 	plan.Notes, plan.intent.Seals = f.lossNotes(i, early), f.interruptsWrites()
+	plan.loss = f.openAccount(plan)
 	plan.intent.Required = f.required(cmp.Or(plan.donor, to.Name))
 	return b.withDuties(plan, first, b.primaryDuties(to, semiSync), b.feedDuties(to, f.c.linkFrom(i, source)), early.remaining(replicas))
 }

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -127,17 +128,23 @@ func (f *failoverPlanner) exposure() string {
 	return ""
 }
 
-// lossRisk says why the successor may lack a commit that the old primary has confirmed or will confirm; "" if it cannot.
-func (f *failoverPlanner) lossRisk(successor int, early earlyRepointing) string {
-	switch exposure := f.exposure(); {
-	case exposure != "":
-		return exposure
+// waivedSafeguard says why the plan may miss a commit although a replica has acknowledged it; "" if it cannot.
+func (f *failoverPlanner) waivedSafeguard() string {
+	switch {
 	case f.r.Force:
-		return "checks that protect them are overridden"
+		return "checks that protect confirmed commits are overridden"
 	case f.pl.p.RelayLog == RelayLogProceed:
 		return "relay_log is proceed"
 	case !f.c.Revocation.AcknowledgersKnown:
 		return "not all semi-sync clients of " + f.from.Name + " are known, and another one could acknowledge its commits"
+	}
+	return ""
+}
+
+// lossRisk says why the successor may lack a commit that the old primary has confirmed or will confirm; "" if it cannot.
+func (f *failoverPlanner) lossRisk(successor int, early earlyRepointing) string {
+	if why := cmp.Or(f.exposure(), f.waivedSafeguard()); why != "" {
+		return why
 	}
 	for _, i := range f.couldReconnect(successor) {
 		switch s := &f.c.Servers[i]; {

@@ -61,6 +61,7 @@ type Run struct {
 	applier  applier
 	release  acknowledgerRelease
 	copy     copyJob
+	loss     lossAccount
 
 	flashback flashbackJob
 	// restored is set once a step has reached restoresData.
@@ -78,7 +79,7 @@ func Start(id string, plan Plan, p Policy, r Request, s Servers) *Run {
 	run.applier = applier{journal: run.journal, sessions: &run.sessions, mayKill: plan.freesReplicas(), remedies: map[int]string{}}
 	run.release = acknowledgerRelease{askedAt: map[string]time.Duration{}}
 	run.copy = copyJob{journal: run.journal, target: plan.To, forced: plan.forced, order: CopyOrder{Phase: plan.begun}}
-	run.flashback.mark = plan.marked
+	run.flashback.mark, run.loss = plan.marked, plan.loss
 	if _, keeps := s.(keeper); !keeps {
 		run.followUps = followUpLanes(plan.Then)
 	} else if len(plan.Steps) == 0 { // it completes the stored intent
@@ -97,6 +98,7 @@ func (r *Run) Advance(ctx context.Context, c Cluster, s Servers) time.Duration {
 	ctx = allowance.WithOutbox(ctx, r.outbox)
 	wasPromoted := r.promoted
 	r.newest = c
+	r.loss.observe(c, r.Plan.From, r.Plan.To)
 	r.noteResumption(c, s)
 	if to, ok := c.server(r.Plan.To); ok && !r.boot.Known() && to.Up() {
 		r.boot = evidence.BootOf(&to)
@@ -245,6 +247,7 @@ func (r *Run) end(s Servers, outcome, detail string) {
 	if r.servesAtEnd(outcome) {
 		r.writesResumed(at)
 	}
+	r.recordLoss(at)
 	r.Record.EndedAt, r.Record.Outcome, r.Record.Detail = &at, outcome, detail
 }
 

@@ -8,7 +8,6 @@ package readiness
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
@@ -143,25 +142,12 @@ func (v Verdict) with(blockers []Blocker) Verdict {
 func (in *Input) primary() *topology.Server { return &in.Sight.Servers[in.Sight.Primary] }
 
 func loss(in *Input) (Loss, string) {
-	p, s := in.primary(), &in.Sight
-	complete := func(i int) bool { return !s.Servers[i].Omits(topology.LinkTo(s.Servers, s.Graph, s.Primary, i)) }
-	filtered := ""
-	if rules := slices.Concat(p.Apply.Filters, p.Apply.Omissions); len(rules) > 0 && !slices.ContainsFunc(s.Graph.Replicas(s.Primary, false), complete) {
-		filtered = "what the replication filters leave out (" + strings.Join(rules, ", ") + ")"
-	}
-	weak := p.SemiSync.Weakness()
-	if weak == "" && s.Workload.Exposed {
-		weak = "some may have been confirmed without an acknowledgement, as while semi-sync was off"
-	}
-	if weak != "" {
-		text := "commits that no replica has received (on " + p.Name + " " + weak + ")"
-		if filtered != "" {
-			text += ", and " + filtered
-		}
-		return LossUnreplicated, text
-	}
-	if filtered != "" {
-		return LossFiltered, filtered
+	s := &in.Sight
+	switch l := evidence.LossOf(s.Servers, s.Graph, s.Primary, s.Workload.Exposed); {
+	case l.Unreplicated != "":
+		return LossUnreplicated, l.String()
+	case l.Filtered != "":
+		return LossFiltered, l.String()
 	}
 	return LossNone, "no acknowledged commit"
 }
