@@ -186,7 +186,8 @@ func (s proxySettings) hazards(writer int, killConfirms bool) []hazard {
 		}
 	}
 	if ms := s.writerTimeout; ms > 0 && ms < safeTimeoutMS {
-		out = append(out, hazard{setting: fmt.Sprintf("default_query_timeout=%d in hostgroup %d", ms, writer), scope: inHostgroup, kills: true,
+		out = append(out, hazard{setting: fmt.Sprintf("default_query_timeout=%d in hostgroup %d", ms, writer),
+			scope: inHostgroup, kills: true,
 			fix: fmt.Sprintf("hostgroup_settings=JSON_REPLACE(hostgroup_settings,'$.default_query_timeout',%s) "+
 				"WHERE hostgroup_id=%d AND hostgroup_settings<>''", defaultQueryTimeout, writer)})
 	}

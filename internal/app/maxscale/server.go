@@ -83,7 +83,8 @@ func (c *converter) server(s *section, cluster string, replicationOptions []draf
 	if mode := c.tlsMode(s); mode != config.TLSDisabled {
 		add("tls", mode)
 		if mode != config.TLSPreferred && c.encryption(s) == config.TLSPreferred {
-			c.note("[%s] must now offer TLS: its certificate is to be verified, and tls = %q allows no unencrypted connection.", s.name, mode)
+			c.note("[%s] must now offer TLS: its certificate is to be verified, and tls = %q allows no unencrypted connection.",
+				s.name, mode)
 		}
 	}
 	if s.has(customOptionsKey) {
