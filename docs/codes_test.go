@@ -53,14 +53,14 @@ func requireSame(t *testing.T, source, page map[string]bool) {
 		return slices.DeleteFunc(slices.Sorted(maps.Keys(a)), func(name string) bool { return b[name] })
 	}
 	missing, stale := without(source, page), without(page, source)
-	require.Empty(t, slices.Concat(missing, stale), "reference/codes.yaml lacks %v, and the source lacks %v", missing, stale)
+	require.Empty(t, slices.Concat(missing, stale), "the catalog or log-events.yaml lacks %v, and the source lacks %v", missing, stale)
 }
 
-// productPackages parses the source without tests and their tools, by directory.
+// productPackages parses the source without tests, their tools and the rows of the catalog, by directory.
 func productPackages(t *testing.T) map[string][]*ast.File {
 	t.Helper()
 	out := map[string][]*ast.File{}
-	notProduct := regexp.MustCompile(`^(integration|examples|deploy|internal/test)\b|_test\.go$`)
+	notProduct := regexp.MustCompile(`^(integration|examples|deploy|internal/test)\b|_test\.go$|/report/catalog_`)
 	eachFile(t, []string{".go"}, func(path, text string) {
 		path = strings.TrimPrefix(filepath.ToSlash(path), "../")
 		if notProduct.MatchString(path) {

@@ -2,11 +2,9 @@ package monitor
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -65,7 +63,7 @@ func (v *View) noticesLast(all []Diagnosis) []Diagnosis {
 	var problems, notices []Diagnosis
 	for _, d := range all {
 		blocks := slices.ContainsFunc(v.Readiness.Blockers, FaultView{Code: d.Code, Server: d.Server}.restatedBy)
-		if d.Code == report.CodeCertificateExpiry && !blocks {
+		if report.Is(d.Code, report.Notice) && !blocks {
 			notices = append(notices, d)
 		} else {
 			problems = append(problems, d)
@@ -94,7 +92,7 @@ func (f FaultView) restatedBy(b readiness.Blocker) bool {
 // withPause adds the pause, unless a diagnosis mentions it.
 func (v *View) withPause(all []Diagnosis) []Diagnosis {
 	mentions := func(d Diagnosis) bool {
-		listsGates := v.Operations.Failed && slices.Contains(gateCodes, d.Code)
+		listsGates := v.Operations.Failed && report.IsGate(d.Code)
 		// A diagnosis that only leads to the command lacks the reason and the time limit.
 		return listsGates || d.Code == readiness.CodePaused && d.Server == "" || d.Command == resumeCommand && v.Operations.Pause == nil
 	}
@@ -102,7 +100,7 @@ func (v *View) withPause(all []Diagnosis) []Diagnosis {
 		return all
 	}
 	d := Diagnosis{Code: readiness.CodePaused, Happened: v.sentence(v.pauseText()), Means: "Lockstep makes no server writable meanwhile."}
-	v.command(&d, commandFor[readiness.CodePaused], resumeCommand)
+	v.command(&d, report.Lookup(d.Code).Purpose, resumeCommand)
 	return append(all, d)
 }
 
@@ -121,30 +119,6 @@ const (
 	codePrimaryMaintained = "primary_in_maintenance"
 )
 
-// causes lists, for a fault, the faults of the same server from which it follows.
-var causes = map[string][]string{
-	"writable_beside_primary":   {codeNotReadOnly, codeFenceFailed, evidence.CodeReadOnlyPrimary},
-	codeErrant:                  {evidence.CodeReadOnlyPrimary},
-	topology.CodeNotReplicating: {evidence.CodeReadOnlyPrimary},
-	codeFenceFailed:             {codeNotReadOnly},
-	snapshot.CodeNotJoined:      {codeNotReadOnly, codeRebuildUnfinished, codeUnloggedRows, "damaged_table"},
-}
-
-// followOutage are the faults that say nothing new during an outage.
-var followOutage = []string{codeTooFewServers, topology.CodeCommitsWait, "write_probe", "disk_unknown"}
-
-// needRebuild are the faults whose remedy is a rebuild.
-var needRebuild = []string{codeErrant, codeRebuildUnfinished, "lacks_own", "no_history", "reused_gtids", codeUnloggedRows}
-
-// meanings say what a fault means for its server, where the fault's text does not.
-var meanings = map[string]string{
-	topology.CodeNotReplicating: "The server falls behind.",
-	codeErrant:                  "Its data may differ from the primary's.",
-	snapshot.CodeNotJoined:      "The server is not used until it has rejoined.",
-	codeNotReadOnly:             "The server cannot rejoin until it is read-only.",
-	"writable_beside_primary":   "What clients write directly to that server does not reach the others.",
-}
-
 // diagnoseFaults leaves out repetitions, consequences, and the faults that the outage's diagnosis has explained.
 func (v *View) diagnoseFaults(explained []FaultView) (out []Diagnosis) {
 	for _, f := range v.Faults {
@@ -153,9 +127,9 @@ func (v *View) diagnoseFaults(explained []FaultView) (out []Diagnosis) {
 		}
 		blocks := slices.ContainsFunc(v.Readiness.Blockers, f.restatedBy)
 		d := Diagnosis{Code: f.Code, Server: f.Server, Happened: v.sentence(f.Text),
-			Means: sentences(meanings[f.Code], v.consequence(blocks || v.blocksFailover(f.Server)))}
+			Means: sentences(report.Lookup(f.Code).Means, v.consequence(blocks || v.blocksFailover(f.Server)))}
 		v.remedy(&d, f)
-		if v.lacksRebuildMethod && slices.Contains(needRebuild, f.Code) {
+		if v.lacksRebuildMethod && report.Is(f.Code, report.NeedsRebuild) {
 			d.Means += " A rebuild asks for an administrator's login, or takes it as -u USER -p."
 		}
 		if !slices.ContainsFunc(out, d.readsLike) {
@@ -178,32 +152,16 @@ func (v *View) followsFromFault(f FaultView) bool {
 		s := v.server(f.Server)
 		return s != nil && !slices.ContainsFunc(s.Replication, func(r ReplicationView) bool { return r.IOError+r.SQLError != "" })
 	}
-	return v.hasFault(f.Server, causes[f.Code]...) || (v.critical() && slices.Contains(followOutage, f.Code))
+	return v.hasFault(f.Server, report.Lookup(f.Code).Causes...) || (v.critical() && report.Is(f.Code, report.FollowsOutage))
 }
-
-// faultCommands introduces the remedy of a fault in the cases where that is a single command.
-var faultCommands = map[string]string{
-	evidence.CodeReadOnlyPrimary: "when the primary is to take writes again, resume automatic operations",
-	snapshot.CodeNotJoined:       "when its present data is no longer needed, rejoin the server",
-	topology.CodeNotReplicating:  "start its replication again",
-}
-
-var singleCommand = regexp.MustCompile(`^lockstepctl (resume|rejoin \S+)$`)
 
 // remedy gives a diagnosis the remedy of a fault.
 func (v *View) remedy(d *Diagnosis, f FaultView) {
-	if purpose := faultCommands[f.Code]; purpose != "" && singleCommand.MatchString(f.Remedy) {
-		v.command(d, purpose, f.Remedy)
+	if row := report.Lookup(f.Code); row.IsCommand(f.Remedy, f.Server) {
+		v.command(d, row.Purpose, f.Remedy)
 		return
 	}
 	d.Action = v.action(f.Code, f.Remedy)
-}
-
-// commandFor introduces the remedies that are a single command.
-var commandFor = map[string]string{
-	readiness.CodePaused:   "when the reason for the pause is over, resume automatic operations",
-	readiness.CodeCooldown: "when you know why the last primary failed, acknowledge that failover",
-	codePrimaryMaintained:  "end the maintenance",
 }
 
 func (v *View) diagnoseBlocker(b readiness.Blocker) Diagnosis {
@@ -211,11 +169,9 @@ func (v *View) diagnoseBlocker(b readiness.Blocker) Diagnosis {
 	if readiness.Blocked(b).State == readiness.Unknown {
 		d.Means = "Writes continue, but this monitor cannot verify that a failover would work."
 	}
-	if purpose := commandFor[b.Code]; purpose != "" || b.Code == readiness.CodeAutoFailoverOff {
+	if row := report.Lookup(b.Code); row.IsCommand(b.Remedy, b.Server) || b.Code == readiness.CodeAutoFailoverOff {
 		d.Means = "Writes continue, but if " + v.Primary.Name + " fails, Lockstep does not replace it."
-		if purpose != "" {
-			v.command(&d, purpose, b.Remedy)
-		}
+		v.remedy(&d, FaultView(b))
 	}
 	return d
 }
@@ -239,6 +195,15 @@ func (v *View) consequence(blocks bool) string {
 
 func (v *View) hasFault(server string, codes ...string) bool {
 	return slices.ContainsFunc(v.Faults, func(f FaultView) bool { return f.Server == server && slices.Contains(codes, f.Code) })
+}
+
+// keptOut reports whether a fault keeps a server from being a usable replica.
+func (v *View) keptOut(server string) bool {
+	return slices.ContainsFunc(v.Faults, func(f FaultView) bool { return f.Server == server && f.effect() == report.KeepsOut })
+}
+
+func (v *View) needsRebuild(server string) bool {
+	return slices.ContainsFunc(v.Faults, func(f FaultView) bool { return f.Server == server && report.Is(f.Code, report.NeedsRebuild) })
 }
 
 // command makes a lockstepctl command the remedy.

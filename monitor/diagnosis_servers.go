@@ -7,16 +7,12 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
-
-// keepOut are the faults that keep a server from being a usable replica.
-var keepOut = []string{
-	topology.CodeNotReplicating, codeErrant, snapshot.CodeNotJoined, codeNotReadOnly, codeNotHealed, codeRebuildUnfinished, "applier_waits",
-}
 
 // diagnoseServers covers the states of servers that are no faults.
 func (v *View) diagnoseServers() (out []Diagnosis) {
@@ -53,7 +49,7 @@ func (v *View) diagnoseServer(s *ServerView) (d Diagnosis) {
 		if _, explained := v.faultOf(s.Name); !explained {
 			d = Diagnosis{Code: "down", Happened: s.silence() + ".", Action: "Start " + s.Name + ", or repair the network to it."}
 		}
-	case v.hasFault(s.Name, keepOut...):
+	case v.keptOut(s.Name):
 	case v.Standby != nil && s.detached():
 		d = Diagnosis{Code: topology.CodeNotReplicating, Happened: s.Name + " does not replicate.", Action: "Start or repair its replication."}
 	case !v.isPrimary(s) && s.detached():
@@ -113,11 +109,11 @@ func (v *View) diagnoseDetached(s *ServerView) Diagnosis {
 	if source := v.server(s.Source); o.Running != nil || v.Drain != nil || (source != nil && source.silent()) {
 		return Diagnosis{}
 	}
-	d := Diagnosis{Code: snapshot.CodeNotJoined, Happened: s.Name + " does not replicate.", Means: meanings[snapshot.CodeNotJoined]}
+	d := Diagnosis{Code: snapshot.CodeNotJoined, Happened: s.Name + " does not replicate.", Means: report.Lookup(snapshot.CodeNotJoined).Means}
 	switch {
 	case o.AutoRejoin && o.Paused != "":
 		d.Code, d.Means = readiness.CodePaused, "The server does not rejoin while automatic operations are paused."
-		v.command(&d, commandFor[readiness.CodePaused], resumeCommand)
+		v.command(&d, report.Lookup(d.Code).Purpose, resumeCommand)
 	case o.AutoRejoin || slices.Contains(o.Joining, s.Name):
 		d.Action = "Wait. Lockstep rejoins the server, or reports why it cannot."
 		v.referToPrimaryMonitor(&d)
@@ -144,12 +140,12 @@ func (v *View) leadsTo(s *ServerView, b readiness.Blocker) bool {
 	if v.Primary == nil || s.Name == v.Primary.Name {
 		return false
 	}
-	out := s.silent() || s.detached() || replica.FromLabels(s.State).Has(replica.Maintenance|replica.Rebuilding) || v.hasFault(s.Name, keepOut...)
+	out := s.silent() || s.detached() || replica.FromLabels(s.State).Has(replica.Maintenance|replica.Rebuilding) || v.keptOut(s.Name)
 	out = out && !slices.Contains(s.State, topology.LabelWitness) // it takes only its vote with it
-	switch b.Code {
-	case "no_quorum":
+	switch {
+	case b.Code == "no_quorum":
 		return s.silent() && s.Votes > 0
-	case "no_acknowledger", "no_candidate", topology.CodeNotReplicating:
+	case report.Is(b.Code, report.FollowsLostReplica):
 		return out
 	}
 	return out && b.Server == s.Name

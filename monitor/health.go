@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
-	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -54,19 +54,15 @@ func (v *View) recovered() bool {
 	return ready && !v.outage.ongoing && v.Operations.Running == nil && !v.hasTroubledServer()
 }
 
-const codeOffline = "offline_mode"
+func (f FaultView) effect() report.Effect { return report.Lookup(f.Code).Effect }
 
 func (f FaultView) blocksWritesOn(server string) bool {
-	blocking := []string{topology.CodeCommitsWait, topology.CodeDiskFull, checks.CodeWritesLocked, checks.CodePrimaryBusy, codeOffline}
-	return f.Server == server && slices.Contains(blocking, f.Code)
+	return f.Server == server && f.effect() == report.StopsWrites
 }
-
-// admissionCodes are the faults of a server that admits no new client. Clients that are connected already may still write.
-var admissionCodes = []string{"max_connections", "too_many_connections", codeNoNewConnections}
 
 // obstructs reports whether a fault keeps a primary from serving clients, so that an operator may replace it while it answers.
 func (f FaultView) obstructs(primary string) bool {
-	return f.blocksWritesOn(primary) || f.Server == primary && slices.Contains(admissionCodes, f.Code)
+	return f.blocksWritesOn(primary) || f.Server == primary && f.effect() == report.BarsClients
 }
 
 // obstacle returns the first such fault; the zero value for none.

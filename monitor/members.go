@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -282,8 +283,7 @@ func (sl *serverList) attach(ctx context.Context, s *snapshot.Snapshot, asked me
 	}
 	_, id, err = sl.leader.Request(ctx, r, false)
 	refused, _ := errors.AsType[*operation.RefusedError](err)
-	harmless := []string{"only_there", "has_clients", "unlogged_rows"}
-	serious := func(r operation.Refusal) bool { return !slices.Contains(harmless, r.Code) }
+	serious := func(r operation.Refusal) bool { return !report.Is(r.Code, report.SeedOverrides) }
 	if r.Force = refused != nil && seeds && !slices.ContainsFunc(refused.Refusals, serious); r.Force {
 		_, id, err = sl.leader.Request(ctx, r, false)
 	}

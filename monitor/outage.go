@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -224,7 +225,7 @@ func (v *View) blockedBy(f FaultView) (Diagnosis, []FaultView) {
 	means := "Each commit on " + f.Server + " waits for a replica to acknowledge it, and no replica is connected."
 	oneIsDown := slices.ContainsFunc(v.Servers, ServerView.silent)
 	for _, s := range v.Servers {
-		unusable := oneIsDown && v.hasFault(s.Name, needRebuild...) // its rebuild may need the vote of the server that is down
+		unusable := oneIsDown && v.needsRebuild(s.Name) // its rebuild may need the vote of the server that is down
 		if s.Source != f.Server || (s.SemiSync != nil && !s.SemiSync.Replica) || unusable {
 			continue
 		}
@@ -273,7 +274,7 @@ func (v *View) awaitFailover(d *Diagnosis) {
 			d.Code, d.Means, d.Action = b.Code, v.sentence("a failover is refused: "+b.Text), v.action(b.Code, b.Remedy)+v.where()
 			return
 		}
-		if slices.Contains(gateCodes, b.Code) {
+		if report.IsGate(b.Code) {
 			gates, texts = append(gates, b), append(texts, b.Text)
 		}
 	}
@@ -292,7 +293,7 @@ func (v *View) awaitFailover(d *Diagnosis) {
 	switch {
 	case v.outdated() != "":
 		d.Action = v.capital(v.unlessRestored("lockstepctl failover")) + v.where()
-	case len(gates) == 1 && commandFor[d.Code] != "":
+	case len(gates) == 1 && report.Lookup(d.Code).Command != "":
 		v.command(d, "let the failover start", gates[0].Remedy)
 	case v.outage.tooEarly:
 		v.command(d, "in a moment, when the failure is confirmed, start the failover yourself", "lockstepctl failover")
@@ -319,15 +320,12 @@ func (v *View) unlessRestored(remedy string) string {
 		"because a failover brings the later transactions back; only otherwise, %s", primary, remedy)
 }
 
-// gateCodes are the blockers that stop only an automatic failover.
-var gateCodes = []string{readiness.CodeAutoFailoverOff, readiness.CodeHolderUnable, readiness.CodePaused, readiness.CodeCooldown, readiness.CodeRateLimit}
-
 // awaitPrimary covers a cluster without a primary in which no primary is known to have failed.
 func (v *View) awaitPrimary(d *Diagnosis) {
 	for _, b := range v.Readiness.Blockers {
 		if b.Code == codePrimaryMaintained {
 			d.Code, d.Server, d.Happened = b.Code, b.Server, v.sentence(b.Text)
-			v.command(d, commandFor[b.Code], b.Remedy)
+			v.command(d, report.Lookup(b.Code).Purpose, b.Remedy)
 			return
 		}
 	}

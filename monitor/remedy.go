@@ -56,7 +56,7 @@ func preferRejoin(v *View, s *snapshot.Snapshot, primary int) {
 		return
 	}
 	for k, f := range v.Faults {
-		if f.Code != topology.CodeNotReplicating || v.hasFault(f.Server, needRebuild...) {
+		if f.Code != topology.CodeNotReplicating || v.needsRebuild(f.Server) {
 			continue
 		}
 		if i := s.Index(f.Server); i >= 0 && slices.Equal(s.Graph.Sources(i), []int{primary}) && merelyStopped(&s.Servers[i]) {

@@ -30,10 +30,6 @@ type received struct {
 	until  time.Duration
 }
 
-// ownBlockers are those that every monitor derives for itself in each tick. The blockers from the state table are reported,
-// because a secondary reads that table less often.
-var ownBlockers = []string{readiness.CodeNotChecked, readiness.CodeNoPrimary, readiness.CodeAutoFailoverOff}
-
 // ownReport is what a primary monitor with this view tells the others.
 func (v *View) ownReport() report.Report {
 	o := &v.Operations
@@ -54,13 +50,16 @@ func (v *View) ownReport() report.Report {
 	}
 	rank := func(f FaultView) int {
 		return slices.Index([]bool{slices.Contains(explained, f), f.blocksWritesOn(r.Primary),
-			slices.Contains(keepOut, f.Code), true}, true)
+			f.effect() == report.KeepsOut, true}, true)
 	}
 	for _, f := range slices.SortedStableFunc(slices.Values(v.Faults), func(a, b FaultView) int { return cmp.Compare(rank(a), rank(b)) }) {
 		r.Faults = append(r.Faults,
 			report.Problem{Code: f.Code, Server: f.Server, Text: f.Text, Remedy: f.Remedy, Explained: slices.Contains(explained, f)})
 	}
-	for _, b := range v.Readiness.Without(ownBlockers...).Blockers {
+	for _, b := range v.Readiness.Blockers {
+		if report.Is(b.Code, report.Local) {
+			continue
+		}
 		r.Blockers = append(r.Blockers, report.Problem{Code: b.Code, Server: b.Server, Text: b.Text, Remedy: b.Remedy})
 	}
 	for _, b := range o.Rebuilding {

@@ -128,8 +128,8 @@ func inBlockers(r readiness.Verdict, parts ...string) bool {
 	})
 }
 
-// blockerTexts says why automatic failover, if it is on, is not ready.
-func blockerTexts(v monitor.View, except ...string) (out []string) {
+// unhealthyBlockers says why automatic failover, if it is on, is not ready. Scripts do not wait for routine blockers.
+func unhealthyBlockers(v monitor.View) (out []string) {
 	if !v.Operations.AutoFailover {
 		return nil
 	}
@@ -137,8 +137,10 @@ func blockerTexts(v monitor.View, except ...string) (out []string) {
 	if v.Readiness.State == readiness.Unknown {
 		prefix = "failover readiness is unknown: "
 	}
-	for _, b := range v.Readiness.Without(except...).Blockers {
-		out = append(out, prefix+b.Text)
+	for _, b := range v.Readiness.Blockers {
+		if !problems.Is(b.Code, problems.Routine) {
+			out = append(out, prefix+b.Text)
+		}
 	}
 	return out
 }
@@ -165,12 +167,6 @@ func failoverSummary(r readiness.Verdict) string {
 		return "; " + r.Blockers[0].Text
 	}
 	return ""
-}
-
-// unhealthyBlockers leaves out the blockers that are normal while scripts wait for a healthy cluster:
-// during maintenance, after a failover, and while the monitors are upgraded.
-func unhealthyBlockers(v monitor.View) []string {
-	return blockerTexts(v, readiness.CodePaused, readiness.CodeCooldown, readiness.CodeRateLimit, readiness.CodeHolderUnknown)
 }
 
 // notReady is the condition of wait ready.

@@ -41,7 +41,7 @@ func waitCommand(a *app) *cobra.Command {
 			}),
 		a.waitFor("replica SERVER", "Wait until SERVER replicates and has no fault", 1, func(v monitor.View, server string) string {
 			i := slices.IndexFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == server })
-			for _, f := range withoutExpiries(v).Faults {
+			for _, f := range withoutNotices(v).Faults {
 				if f.Server == server {
 					return f.Text
 				}
@@ -54,7 +54,7 @@ func waitCommand(a *app) *cobra.Command {
 		a.waitFor("drained SERVER", "Wait until no daemon's port has a connection to a drained SERVER", 1, a.notDrained),
 		a.waitFor("healthy", "Wait until there is a primary, all servers are healthy, and no operation is in progress", 0,
 			func(v monitor.View, _ string) string {
-				v = withoutExpiries(v)
+				v = withoutNotices(v)
 				if v.Standby != nil && v.Health == monitor.HealthOK {
 					return ""
 				}
@@ -156,10 +156,10 @@ func (a *app) waitFor(use, short string, least int, missing func(v monitor.View,
 	return cmd
 }
 
-// withoutExpiries keeps a certificate that is due from holding up scripts. One that stands in the way of a failover is also a blocker.
-func withoutExpiries(v monitor.View) monitor.View {
+// withoutNotices keeps advance warnings from holding up scripts. A notice that stands in the way of a failover is also a blocker.
+func withoutNotices(v monitor.View) monitor.View {
 	others := slices.DeleteFunc(slices.Clone(v.Faults), func(f monitor.FaultView) bool {
-		return f.Code == monitorreport.CodeCertificateExpiry
+		return monitorreport.Is(f.Code, monitorreport.Notice)
 	})
 	if len(others) < len(v.Faults) {
 		v.Faults = others

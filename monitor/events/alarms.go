@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -27,10 +28,6 @@ const (
 	codeErrant            = "errant"
 	codeRebuildUnfinished = "rebuild_unfinished"
 )
-
-// neverPlanned are the faults that work on a server does not excuse: that work has failed, or the server endangers the cluster.
-var neverPlanned = []string{codeRebuildUnfinished, "not_healed", "writable_beside_primary", "fence_failed",
-	"forged_server_lock", "forged_primary_lock"}
 
 // alarm is how far a lasting condition has been reported. Most hooks listen only to the primary monitor, and the last one may
 // have seen the cluster differently, or stopped while it held the alarm back. A monitor that takes over therefore repeats its alarms once.
@@ -136,7 +133,7 @@ func (b *batch) excused(server, fault string) bool {
 	switch a := b.d.servers[server]; {
 	case b.now.Before(b.d.excusedUntil):
 		return true
-	case a == nil || slices.Contains(neverPlanned, fault):
+	case a == nil || report.Is(fault, report.NeverPlanned):
 		return false
 	case isRestarting(&b.v, server) && server != b.d.primary && !b.d.outage.raised:
 		return true

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -72,11 +73,11 @@ func (b *batch) raiseFault(f monitor.FaultView) faultAlarm {
 
 // mayPass reports whether a fault is likely to end by itself: a rejoin may start a channel, and a restart disturbs other servers too.
 func (b *batch) mayPass(f monitor.FaultView) bool {
-	if b.d.outage.raised || slices.Contains(neverPlanned, f.Code) {
+	if b.d.outage.raised || report.Is(f.Code, report.NeverPlanned) {
 		return false
 	}
 	restarting := slices.ContainsFunc(b.v.Servers, func(s monitor.ServerView) bool { return s.Restarting })
-	return restarting || f.Code == topology.CodeNotReplicating
+	return restarting || report.Is(f.Code, report.MayPass)
 }
 
 // restatesNotJoined reports whether a fault says only that threads are stopped, while another says why they stay so.

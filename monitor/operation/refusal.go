@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -57,9 +58,8 @@ func (k *checks) doubt(code, remedy, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if k.force {
 		k.overrides = append(k.overrides, text)
-		k.lossy = k.lossy || slices.Contains([]string{"behind", "diverged", "replica_ahead", "replica_ahead_down", "thrown_away"}, code)
-		unproven := []string{"elsewhere_ahead", evidence.CodeAcknowledgerDown, evidence.CodeRelayLogLost, evidence.CodeUnacknowledged, "purged"}
-		k.mayLose = k.mayLose || k.lossy || slices.Contains(unproven, code)
+		k.lossy = k.lossy || report.Is(code, report.ForceLoses)
+		k.mayLose = k.mayLose || k.lossy || report.Is(code, report.ForceMayLose)
 		return
 	}
 	k.refusals = append(k.refusals, Refusal{Code: code, Text: text, Remedy: remedy, Force: true})

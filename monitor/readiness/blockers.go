@@ -32,18 +32,6 @@ const (
 	codeReplicationTLS    = "replication_tls"
 )
 
-// unverifiable are the blockers that alone make the state Unknown.
-var unverifiable = []string{
-	CodeHolderUnknown, CodeNotChecked, codeLoginUnverified, codeProbeFailed, codeReplicaUnobserved, codeReplicationTLS, "report_unreadable",
-	report.CodeNameResolution,
-}
-
-// blockingFaults are the faults of any server with which a step of a failover can fail, or clients cannot follow it.
-var blockingFaults = []string{
-	topology.CodeCannotOperate, topology.CodeMissingPrivilege, topology.CodeForgedServerLock, "binlog_storage_engine", "read_only_no_admin",
-	"proxy_protocol", topology.CodeOldPassword, report.CodeCertificateExpiry,
-}
-
 func blocker(server string, f topology.Fault) Blocker {
 	return Blocker{Code: f.Code, Server: server, Text: f.Text, Remedy: f.Remedy}
 }
@@ -132,7 +120,7 @@ func serverBlockers(in *Input) (out []Blocker) {
 				s.Name + " may be receiving transactions that the monitor cannot see: " + s.Why(), "let the monitor log in to " + s.Name})
 		}
 		for _, f := range s.Faults {
-			if s.Up() && slices.Contains(blockingFaults, f.Code) {
+			if s.Up() && report.Lookup(f.Code).Verdict == report.BlocksOnReplica {
 				out = append(out, blocker(s.Name, f))
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -133,7 +134,7 @@ func (v Verdict) with(blockers []Blocker) Verdict {
 	switch {
 	case v.Ready:
 		v.Blockers, v.State = []Blocker{}, Ready
-	case slices.ContainsFunc(blockers, func(b Blocker) bool { return !slices.Contains(unverifiable, b.Code) }):
+	case slices.ContainsFunc(blockers, func(b Blocker) bool { return !report.IsUnverifiable(b.Code) }):
 		v.State = NotReady
 	}
 	return v

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -103,7 +104,7 @@ func lossOfPrimarySite(in *Input, blockers []Blocker) SiteLoss {
 	for _, o := range f.Obstacles {
 		blockers = append(slices.Clip(blockers), blocker(o.Server, o.Fault))
 	}
-	if i := slices.IndexFunc(blockers, func(b Blocker) bool { return !slices.Contains(unverifiable, b.Code) }); i >= 0 {
+	if i := slices.IndexFunc(blockers, func(b Blocker) bool { return !report.IsUnverifiable(b.Code) }); i >= 0 {
 		return SiteLoss{Outcome: OutcomeWait, Text: "writes may wait for an operator: " + blockers[i].Text, Remedy: blockers[i].Remedy}
 	}
 	if len(blockers) > 0 {

@@ -1,12 +1,11 @@
 package forward
 
 import (
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
-	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
 
 const (
@@ -29,9 +28,6 @@ func fitted(d monitor.Diagnosis) string {
 	return d.String()
 }
 
-// publicCodes are the diagnoses whose command names no server, account or address.
-var publicCodes = []string{readiness.CodePaused, readiness.CodeCooldown, readiness.CodeRateLimit, readiness.CodeAutoFailoverOff, readiness.CodeHolderUnable}
-
 // publicDiagnosis describes an outage to a remote client, which has not authenticated.
 func publicDiagnosis(v monitor.View) monitor.Diagnosis {
 	reason := publicReason(v)
@@ -39,7 +35,7 @@ func publicDiagnosis(v monitor.View) monitor.Diagnosis {
 	if o := v.Outage; o != nil && !o.Since.IsZero() {
 		d.Means = "Writes have not been possible since " + o.Since.UTC().Format(time.DateTime+" MST") + "."
 	}
-	if cause := v.Diagnoses[0]; cause.Command != "" && slices.Contains(publicCodes, cause.Code) {
+	if cause := v.Diagnoses[0]; cause.Command != "" && report.IsGate(cause.Code) { // it names no server, account or address
 		d.Action, d.Command = "An operator can end this:", cause.Command
 	}
 	return d

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -262,14 +263,13 @@ func (v view) unrecorded() bool {
 	return next.Flavor == topology.MariaDB.String() && next.BinlogPos == "" && v.server(v.Primary.Name).BinlogPos != ""
 }
 
-// operatorsChoices are the blockers of a failover that say nothing about the servers.
-var operatorsChoices = []string{readiness.CodeAutoFailoverOff, readiness.CodePaused, readiness.CodeCooldown, readiness.CodeRateLimit}
-
 // notReady is what about the servers would block a failover.
 func (v view) notReady() string {
 	var texts []string
-	for _, b := range v.Readiness.Without(operatorsChoices...).Blockers {
-		texts = append(texts, b.Text)
+	for _, b := range v.Readiness.Blockers {
+		if !report.IsGate(b.Code) {
+			texts = append(texts, b.Text)
+		}
 	}
 	return strings.Join(texts, "; ")
 }

@@ -5,15 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 const codeNotAllLogged = "not_all_logged"
-
-// lastingRefusals are about the primary or the monitor's configuration, so no restart of a replica removes them.
-var lastingRefusals = []string{codeNotAllLogged, "no_binlog", "no_replication_user", "external_default", "external_source"}
 
 // checkSwitchover refuses a run that would restart all replicas, and then wait in vain for its switchover.
 func (r *Run) checkSwitchover(ctx context.Context, v view) error {
@@ -37,7 +35,7 @@ func (v view) neverSwitches(refusals []operation.Refusal) string {
 		}
 	}
 	for _, r := range refusals {
-		if slices.Contains(lastingRefusals, r.Code) {
+		if report.Is(r.Code, report.Lasting) {
 			return strings.TrimSuffix(r.Text+"; "+r.Remedy, "; ")
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -41,9 +42,6 @@ var errUnderWay = errors.New("an operation is in progress")
 
 // retryPause spares the servers the queries of a plan, and lets held clients write between two switchovers.
 const retryPause = 500 * time.Millisecond
-
-// passingRefusals end by themselves, or with the choice of another replica.
-var passingRefusals = []string{"too_early", "lagging", "locked", "not_receiving", "primary_down"}
 
 // Run returns why the server needs no switchover, or "" after a successful Switchover.
 func (r Vacating) Run(ctx context.Context) (needless string, err error) {
@@ -171,7 +169,7 @@ func passes(err error) bool {
 		return errors.Is(err, ErrFailed) || errors.Is(err, errUnderWay)
 	}
 	if len(p.Refusals) > 0 {
-		return !slices.ContainsFunc(p.Refusals, func(r operation.Refusal) bool { return !slices.Contains(passingRefusals, r.Code) })
+		return !slices.ContainsFunc(p.Refusals, func(r operation.Refusal) bool { return !report.Is(r.Code, report.Retryable) })
 	}
 	return slices.Contains([]string{"busy", "not_primary_monitor", "stopped"}, p.Code)
 }

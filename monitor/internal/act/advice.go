@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -30,9 +31,6 @@ type command struct {
 }
 
 var commandLine = regexp.MustCompile(`lockstepctl (flashback|rejoin|rebuild|switchover|failover)(?: (\w(?:[\w.-]*\w)?))?( --force)?`)
-
-// passing are the refusals that an operator who types the command does not meet, or that leave nothing to do.
-var passing = []string{"too_early", "not_checked", "binlogs_unread", "already_joined"}
 
 // Adviser returns the adviser for a snapshot.
 func (l *Leader) Adviser(s *snapshot.Snapshot) Adviser {
@@ -95,7 +93,7 @@ func (a Adviser) refusal(c command) operation.Refusal {
 		return r
 	}
 	if refused, ok := errors.AsType[*operation.RefusedError](a.foresee(c)); ok {
-		if i := slices.IndexFunc(refused.Refusals, func(r operation.Refusal) bool { return !slices.Contains(passing, r.Code) }); i >= 0 {
+		if i := slices.IndexFunc(refused.Refusals, func(r operation.Refusal) bool { return !report.Is(r.Code, report.Inconclusive) }); i >= 0 {
 			r = refused.Refusals[i]
 		}
 	}

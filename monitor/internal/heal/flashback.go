@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
@@ -163,7 +164,8 @@ func (h *Healer) planFlashback(ctx context.Context, x *executor.Executor, r oper
 		}
 	}
 	facts.RebuildFollows = false
-	if plan, err = operation.PlanFlashback(c, h.Env.Policy, r, facts); err == nil || !orRebuild || mayPass(firstRefusal(err).Code) {
+	plan, err = operation.PlanFlashback(c, h.Env.Policy, r, facts)
+	if err == nil || !orRebuild || report.Is(firstRefusal(err).Code, report.Unread) {
 		return plan, err
 	}
 	if _, refusal := h.planCopy(ctx, x, r.To); firstRefusal(refusal).Code == "too_early" {
@@ -249,13 +251,10 @@ func (h *Healer) startFlashback(ctx context.Context, x *executor.Executor, name 
 			Stage: operation.StageFailed, File: row.Flashback.File, Problem: firstRefusal(err).Text,
 		})
 	default:
-		h.flashbackFailed(name, s.Now, err.Error(), !mayPass(code))
+		h.flashbackFailed(name, s.Now, err.Error(), !report.Is(code, report.Unread))
 		f.refusal, f.barred = firstRefusal(err), h.isBarred(s, name)
 	}
 }
-
-// mayPass reports whether a refusal only says that something could not be read.
-func mayPass(code string) bool { return code == "not_inspected" || code == "binlogs_unread" }
 
 func (h *Healer) flashbackFailed(name string, now time.Duration, problem string, final bool) {
 	f := h.flashback(name)

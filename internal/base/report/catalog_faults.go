@@ -1,0 +1,256 @@
+package report
+
+// Faults are the rows of the catalog for the problems that an operator has to fix.
+var Faults = []Group{
+	{"Access", []Entry{
+		{Code: "access_denied", Verdict: MayBlock,
+			Doc: "The server runs, but the monitor gets error 1045, 1129, 1130 or 1698. On a new cluster, let `prepare` finish. " +
+				"Otherwise see [Access denied](../runbooks/README.md#access-denied)"},
+		{Code: "name_resolution", Verdict: MayBeUnverifiable,
+			Doc: "[Name lookups](../setup/layouts.md#host-names) fail or are slow on the monitor's host. If the fault belongs to " +
+				"one server, the monitor cannot reach that server. A switchover [is " +
+				"refused](../operate/maintenance.md#while-a-name-server-is-down) unless it is forced"},
+		{Code: "tls", Verdict: MayBlock,
+			Doc: "The TLS handshake fails. Check the [certificates and keys](../setup/security.md#tls-to-the-servers)"},
+		{Code: "certificate_expiry", Verdict: BlocksOnReplica, Traits: Notice,
+			Doc: "A certificate expires soon, or has expired. [Renew it](../operate/certificates.md). It is also a blocker if it " +
+				"has expired and a failover needs it"},
+		{Code: "too_many_connections", Verdict: MayBlock, Effect: BarsClients,
+			Doc: "The server has no connection left for the monitor"},
+		{Code: "probe_failed", Verdict: MayBeUnverifiable,
+			Doc: "The monitor's query fails with the error that the message quotes, hangs in the state that the message quotes, or " +
+				"returns a value that [cannot be parsed](../runbooks/no-failover.md#unreadable-status)"},
+		{Code: "missing_privilege", Verdict: BlocksOnReplica,
+			Doc: "The monitor lacks a privilege for monitoring. Run the printed `GRANT`"},
+		{Code: "cannot_operate", Verdict: BlocksOnReplica,
+			Doc: "The monitor lacks a privilege for operations, or for this flashback or rebuild. Run the printed `GRANT`"},
+		{Code: "replication_unknown", Verdict: MayBlock,
+			Doc: "The monitor may not read the replication status. Grant the privilege that the message names"},
+		{Code: "placeholder_password", Verdict: Harmless,
+			Doc: "An account still has the password `...` from `lockstepctl grants`"},
+		{Code: "no_new_connections", Verdict: MayBlock, Effect: BarsClients,
+			Doc: "The server answers on existing connections, but a new one timed out within the last 10 s. Look for a binary log " +
+				"reader with a replica's `server_id`, slow name resolution, a full thread pool or a firewall"},
+		{Code: "proxy", Verdict: MayBlock,
+			Doc: "A proxy or pooler answers. Configure the server's own address"},
+		{Code: "wait_timeout", Verdict: MayBlock,
+			Doc: "A proxy or `init_connect` changes the timeout of the monitor's connection"},
+		{Code: "idle_closed", Verdict: MayBlock,
+			Doc: "Something closes the monitor's connection while it is idle, which frees its locks"},
+		{Code: "replication_user", Verdict: MayBlock,
+			Doc: "The server refuses the replication account. Correct the account and reload the daemon, which stops testing after " +
+				"two refusals"},
+		{Code: "replication_host", Verdict: Blocks,
+			Doc: "The replication account [does not cover the host](../setup/security.md#the-hosts-of-the-replication-account) of " +
+				"a server, or cannot replicate from that host. Follow the remedy. Until then, the cluster is not ready and a " +
+				"switchover is refused"},
+		{Code: "login_refused", Verdict: MayBlock,
+			Doc: "The source has not accepted the replication account. Correct what the error names, or check " +
+				"`replication_password`"},
+		{Code: "replication_password", Verdict: MayBlock,
+			Doc: "Use at most 32 bytes on MySQL and 96 on MariaDB, without 4-byte characters"},
+		{Code: "old_replication_password", Verdict: BlocksOnReplica,
+			Doc: "The replica connected before the [password changed](../setup/security.md#change-a-password)"},
+		{Code: "proxy_protocol", Verdict: BlocksOnReplica,
+			Doc: "The server refuses the [PROXY header](../connect/ports.md#client-addresses)"},
+	}},
+	{"Monitors", []Entry{
+		{Code: "too_few_servers", Verdict: MayBlock, Traits: FollowsOutage,
+			Doc: "Too few servers answer for a [majority](../runbooks/majority-lost.md)"},
+		{Code: "too_many_monitors", Verdict: Harmless,
+			Doc: "The cluster has more monitors than [one of them can see](../start/how-it-works.md#several-monitors)"},
+		{Code: "report_unreadable", Verdict: Unverifiable,
+			Doc: "A secondary cannot read [what the primary monitor reports](../start/how-it-works.md#roles), so its readiness is " +
+				"unknown. Run `lockstepctl explain` on the primary monitor"},
+		{Code: "lost_server", Verdict: Harmless,
+			Doc: "A server that `recover` has left out [is back](../runbooks/majority-lost.md#when-the-site-returns). Add it " +
+				"again, or remove it"},
+		{Code: "awaits_recover", Verdict: MayBlock,
+			Doc: "The servers were [restored from a backup](../operate/backups.md#point-in-time-recovery), or `recover` was " +
+				"interrupted. Run `lockstepctl recover`"},
+		{Code: "forged_server_lock", Verdict: BlocksOnReplica, Traits: NeverPlanned,
+			Doc: "An [untrusted account](../runbooks/majority-lost.md#lock-held-by-another-client) holds the server lock"},
+		{Code: "forged_primary_lock", Verdict: MayBlock, Traits: NeverPlanned,
+			Doc: "An [untrusted account](../runbooks/majority-lost.md#lock-held-by-another-client) holds the primary lock"},
+		{Code: "other_cluster", Verdict: MayBlock,
+			Doc: "A server [belongs to another cluster](../setup/security.md#the-clusters-identity-and-key), or has a server list " +
+				"that is a copy, is invalid or is not signed"},
+		{Code: "other_configuration", Verdict: Harmless,
+			Doc: "Another monitor has different servers, votes, quorum or timing"},
+		{Code: "pair_quorum", Verdict: Harmless,
+			Doc: "A pair has grown, and still has `majority_of_running`. [Remove `quorum`, or confirm " +
+				"it](../operate/topology.md#add-a-server)"},
+		{Code: "proxysql_unsafe", Verdict: MayBlock,
+			Doc: "A ProxySQL that the daemon drives can [repeat a write or kill a commit](../connect/proxies.md#safe-settings)"},
+		{Code: "displaced_monitor", Verdict: MayBlock,
+			Doc: "This monitor [took the locks from MaxScale](../setup/migrating.md#from-maxscale). Set `auto_failover` or " +
+				"`passive`"},
+		{Code: "same_server", Verdict: MayBlock,
+			Doc: "A server is configured twice. It votes once"},
+		{Code: "state_not_kept", Verdict: MayBlock,
+			Doc: "The [state table](../start/how-it-works.md#glossary) cannot be read or written. Pauses and blocks apply to this " +
+				"monitor only, and rebuilds and rejoins can be refused. Check the monitor's privileges. On a MySQL replica, the " +
+				"write also waits for locks, long transactions and writes to [non-transactional " +
+				"tables](../runbooks/rejoin-refused.md#converting-the-tables)"},
+		{Code: "state_not_read", Verdict: MayBlock,
+			Doc: "A new primary monitor has not read the state table yet. Until then, it only keeps replicas read-only"},
+	}},
+	{"The primary", []Entry{
+		{Code: "commits_wait", Verdict: MayBlock, Effect: StopsWrites, Traits: FollowsOutage,
+			Doc: "Too few semi-sync replicas are connected: start one. If replicas are connected but have acknowledged nothing for " +
+				"10 s, the monitor [releases the commits or replaces the primary](../runbooks/no-failover.md#all-commits-hang). " +
+				"Do not shut the primary down cleanly: that commits the waiting transactions on this server alone"},
+		{Code: "read_only_primary", Verdict: MayBlock,
+			Command: "resume", Purpose: "when the primary is to take writes again, resume automatic operations",
+			Doc: "Start the server that it [waits for](../runbooks/no-failover.md#after-a-restart-of-all-servers), if it names " +
+				"one. Let an [interrupted reset](../runbooks/replication.md#if-the-reset-is-interrupted) finish. During a pause, " +
+				"or if an operator has [stopped the writes](../operate/maintenance.md#making-the-cluster-read-only), run " +
+				"`lockstepctl resume`. Otherwise `SET GLOBAL read_only=0`, or set `enforce_writable`"},
+		{Code: "semi_sync_lost", Verdict: MayBlock,
+			Doc: "The primary has restarted, or another tool has promoted it, with semi-sync off. Run the fault's statements. With " +
+				"`auto_rejoin`, `enforce_read_only` or `enforce_writable`, the monitor does that itself"},
+		{Code: "semi_sync_suspended", Verdict: MayBlock,
+			Doc: "A failover or `recover` [turned semi-sync off](../operate/failover.md#acknowledgements). Bring a replica back"},
+		{Code: "semi_sync_off", Verdict: MayBlock,
+			Doc: "Semi-sync is set up, but is off on the primary: turn it on, or set `move_semi_sync = false`. Or a pair has grown " +
+				"enough for semi-sync, and `silent_primary_delay` needs it: run `prepare` again, or remove that key"},
+		{Code: "events_stopped", Verdict: Harmless,
+			Doc: "The primary has [scheduled events](../operate/failover.md#scheduled-events), and `event_scheduler` is not `ON`"},
+		{Code: "binlog_rollover", Verdict: MayBlock,
+			Doc: "The primary is near or past its [millionth binary log](../runbooks/replication.md#the-millionth-binary-log), " +
+				"where semi-sync stops waiting"},
+		{Code: "not_all_logged", Verdict: MayBlock, Traits: Lasting,
+			Doc: "Replicas lack what `binlog_do_db` or `binlog_ignore_db` leaves out. Remove it and rebuild them, or name it in " +
+				"`may_differ`"},
+		{Code: "unacknowledged_commits", Verdict: MayBlock, Traits: ForceMayLose,
+			Doc: "A server has confirmed commits that no other has, as after a [`KILL` or a " +
+				"shutdown](guarantees.md#killed-commits), or [while semi-sync was off](guarantees.md#after-semi-sync-was-off). " +
+				"Bring that server back so that a replica fetches them; on a former primary, [save them](../runbooks/errant.md)"},
+		{Code: "binlog_closed", Verdict: MayBlock,
+			Doc: "The server has [turned its binary log off](../runbooks/replication.md#a-closed-binary-log) after an error"},
+		{Code: "write_probe", Verdict: Harmless, Traits: FollowsOutage,
+			Doc: "The probe itself fails, for example because its table is missing"},
+		{Code: "primary_busy", Verdict: MayBlock, Effect: StopsWrites,
+			Doc: "Commits wait behind a [large commit](../operate/failover.md#large-commits), or for a slow `fsync` of MySQL's " +
+				"binary log"},
+		{Code: "writes_locked", Verdict: MayBlock, Effect: StopsWrites,
+			Doc: "A session holds a [global read lock](../operate/backups.md). Wait, or kill it"},
+	}},
+	{"Replicas", []Entry{
+		{Code: "not_replicating", Verdict: MayBlock, Effect: KeepsOut, Traits: FollowsLostReplica | MayPass,
+			Causes:  []string{"read_only_primary"},
+			Means:   "The server falls behind.",
+			Command: "rejoin", Purpose: "start its replication again",
+			Doc: "A channel has [stopped or failed](../runbooks/replication.md), or points to the server's own address"},
+		{Code: "not_joined", Verdict: MayBlock, Effect: KeepsOut,
+			Causes:  []string{"not_read_only", "rebuild_unfinished", "unlogged_rows", "damaged_table"},
+			Means:   "The server is not used until it has rejoined.",
+			Command: "rejoin", Purpose: "when its present data is no longer needed, rejoin the server",
+			Doc: "The server does not replicate. It [cannot rejoin](../runbooks/rejoin-refused.md#rejoin-refused), or an operator " +
+				"has [stopped or detached it](../runbooks/replication.md#replication-that-you-have-stopped)"},
+		{Code: "unused_channel", Verdict: Harmless,
+			Doc: "An operator has left a stopped channel to another member on the primary. Remove it with the fault's statement, " +
+				"or start it"},
+		{Code: "not_read_only", Verdict: MayBlock, Effect: KeepsOut,
+			Means: "The server cannot rejoin until it is read-only.",
+			Doc:   "A statement or a waiting commit [keeps the server writable](../runbooks/rejoin-refused.md#rejoin-refused)"},
+		{Code: "lacks_own", Verdict: MayBlock, Traits: NeedsRebuild,
+			Doc: "A former primary has lost its own last transactions, and would skip them. Rebuild it"},
+		{Code: "not_healed", Verdict: MayBlock, Effect: KeepsOut, Traits: NeverPlanned,
+			Doc: "[Healing](../operate/healing.md) is blocked or has failed. The message names the obstacle"},
+		{Code: "rejoin_failed", Verdict: Harmless,
+			Doc: "The last rejoin has failed, and will be repeated. See `lockstepctl history`"},
+		{Code: "errant", Verdict: MayBlock, Effect: KeepsOut, Traits: NeedsRebuild,
+			Causes: []string{"read_only_primary"},
+			Means:  "Its data may differ from the primary's.",
+			Doc:    "The server has [transactions that the primary never had](../runbooks/errant.md)"},
+		{Code: "no_history", Verdict: Harmless, Traits: NeedsRebuild,
+			Doc: "The server was [restored](../operate/backups.md#after-restoring-a-backup) without `gtid_binlog_state`"},
+		{Code: "position_unsure", Verdict: MayBlock,
+			Doc: "The server's binary log is ahead of `gtid_slave_pos`, so it could apply transactions twice. After a replay of " +
+				"binary logs, set the position as the refusal says; after a restore, rebuild it. `rejoin --force` trusts its " +
+				"position"},
+		{Code: "reused_gtids", Verdict: MayBlock, Traits: NeedsRebuild,
+			Doc: "The server has other transactions than the primary under the same GTIDs, or it [had a " +
+				"filter](../operate/failover.md#ineligible-servers). It is drained, and is not promoted or copied. Rebuild it, or " +
+				"compare its tables and use `rejoin --force`"},
+		{Code: "unlogged_rows", Verdict: MayBlock, Traits: NeedsRebuild | SeedOverrides,
+			Doc: "The server may differ from the primary by rows that were committed while a [binary log was " +
+				"closed](../runbooks/replication.md#a-closed-binary-log), or that a crash or a killed statement left in " +
+				"[non-transactional tables](../runbooks/rejoin-refused.md#non-transactional-tables). The replica is drained. " +
+				"Rebuild it, or make its tables equal and `rejoin --force`"},
+		{Code: "damaged_table", Verdict: MayBlock,
+			Doc: "A table is [marked as crashed](../runbooks/rejoin-refused.md#damaged-tables). The server is not promoted until " +
+				"the table is repaired"},
+		{Code: "tables_unchecked", Verdict: Harmless,
+			Doc: "The monitor's account could not see the [non-transactional " +
+				"tables](../runbooks/rejoin-refused.md#non-transactional-tables) of a restarted former primary. Compare them and " +
+				"run `ack`, or rebuild the server"},
+		{Code: "writable_beside_primary", Verdict: MayBlock, Traits: NeverPlanned,
+			Causes: []string{"not_read_only", "fence_failed", "read_only_primary"},
+			Means:  "What clients write directly to that server does not reach the others.",
+			Doc:    "A [second server is writable](../runbooks/split.md)"},
+		{Code: "fence_failed", Verdict: MayBlock, Traits: NeverPlanned,
+			Causes: []string{"not_read_only"},
+			Doc: "A former primary has come back writable, and could not be set read-only. [Keep clients off " +
+				"it](../runbooks/split.md)"},
+		{Code: "applier_waits", Verdict: MayBlock, Effect: KeepsOut,
+			Doc: "A replica has the primary side of semi-sync on, so its applier waits for an acknowledgement. The primary monitor " +
+				"turns that side off if it has a `replication_user` and `move_semi_sync` is on. If the fault stays, run its " +
+				"statement"},
+		{Code: "acknowledges_in_vain", Verdict: MayBlock,
+			Doc: "A delayed or filtered replica acknowledges, and could block a failover. Turn its semi-sync off"},
+		{Code: "replication_tls", Verdict: MayBeUnverifiable,
+			Doc: "A `replication_tls` key is [not in effect](../setup/servers.md#after-changing-the-configuration), which can " +
+				"leave the readiness unknown. Run `prepare` again"},
+		{Code: "semi_sync_plugin", Verdict: MayBlock,
+			Doc: "A MySQL replica lacks one of the two semi-sync plugins, and is not promoted. Run `prepare` again"},
+		{Code: "unlike_primary", Verdict: MayBlock,
+			Doc: "Applications would notice its settings. Match the primary's, or name them in `may_differ`"},
+		{Code: "slow_to_stop", Verdict: Harmless,
+			Doc: "`slave_net_timeout` is over 15 s, which [slows a failover](../operate/failover.md#what-slows-a-failover-down). " +
+				"Run `prepare`"},
+		{Code: "drained", Verdict: MayBlock,
+			Doc: "An operator has [drained](../operate/maintenance.md#pauses-and-run-time-settings) the server, or it has a " +
+				"[filter](../operate/failover.md#ineligible-servers). Only `explain` uses this code"},
+		{Code: "external_source", Verdict: MayBlock, Traits: Lasting,
+			Doc: "The server replicates from [outside the cluster](../operate/topology.md#external-replication)"},
+		{Code: "undone_elsewhere", Verdict: Harmless,
+			Doc: "[Readers outside the configuration](../operate/healing.md#other-readers-of-the-binary-log) may keep transactions " +
+				"that a flashback has undone. Check them, then run `lockstepctl ack`"},
+		{Code: "rebuild_unfinished", Verdict: MayBlock, Effect: KeepsOut, Traits: NeedsRebuild | NeverPlanned,
+			Doc: "A rebuild or flashback was [interrupted](../operate/rebuild.md#interruptions) or has failed"},
+	}},
+	{"Any server", []Entry{
+		{Code: "binlog_format", Verdict: MayBlock,
+			Doc: "The server logs statements. Set `binlog_format=ROW`"},
+		{Code: "not_durable", Verdict: Harmless,
+			Doc: "The server lacks the [flush settings](../setup/servers.md#power-failure)"},
+		{Code: "duplicate_server_id", Verdict: MayBlock,
+			Doc: "Two servers have the same `server_id`"},
+		{Code: "duplicate_server_uuid", Verdict: MayBlock,
+			Doc: "Two MySQL servers have the same `server_uuid`"},
+		{Code: "gtid_mode", Verdict: MayBlock,
+			Doc: "MySQL's GTIDs are off. Run `prepare`"},
+		{Code: "offline_mode", Verdict: MayBlock, Effect: StopsWrites,
+			Doc: "MySQL's `offline_mode` keeps clients and replicas from logging in. The server gets no readers; on the primary, " +
+				"writes stop without an automatic failover"},
+		{Code: "starts_writable", Verdict: MayBlock,
+			Doc: "On MySQL, a persisted value overrides my.cnf. Run `RESET PERSIST read_only`"},
+		{Code: "max_connections", Verdict: MayBlock, Effect: BarsClients,
+			Doc: "The server refuses new clients"},
+		{Code: "disk_low", Verdict: MayBlock,
+			Doc: "The [free space](../runbooks/replication.md#disk-low) is below `min_free_disk`"},
+		{Code: "disk_full", Verdict: MayBlock, Effect: StopsWrites,
+			Doc: "The server [waits for disk space](../runbooks/replication.md#disk-low). This is not detected on MariaDB 10.5 or " +
+				"before MySQL 8.0.22"},
+		{Code: "disk_unknown", Verdict: Harmless, Traits: FollowsOutage,
+			Doc: "The free space [cannot be measured](../runbooks/replication.md#disk-low)"},
+		{Code: "unsupported", Verdict: MayBlock,
+			Doc: "The server runs Galera, Group Replication or an [unsupported version](versions.md)"},
+		{Code: "read_only_no_admin", Verdict: BlocksOnReplica,
+			Doc: "`read_only=NO_LOCK_NO_ADMIN` blocks the state table. Use `ON`"},
+		{Code: "binlog_storage_engine", Verdict: BlocksOnReplica,
+			Doc: "`binlog_storage_engine=innodb` is [not supported](versions.md#differences-between-versions)"},
+	}},
+}
