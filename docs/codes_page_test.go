@@ -95,7 +95,7 @@ var (
 	bearingWords = map[report.Bearing]string{
 		report.Harmless: "Still ready", report.MayBlock: "May block", report.MayBeUnverifiable: "Readiness may be unknown",
 		report.Unverifiable: "Readiness unknown", report.Blocks: "Not ready", report.BlocksOnReplica: "Not ready, if on a replica",
-		report.Gate: "Not ready",
+		report.Gate: "Not ready", report.LosesCommits: "A failover can lose commits",
 	}
 )
 

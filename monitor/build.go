@@ -106,23 +106,18 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	b.drains.addTraffic(v, s)
 	placeGrants(v.Faults, s.Servers, primary)
 	adviseOnDenials(v, s.Servers)
-	b.addFindings(v, s, primary)
-	preferRejoin(v, s, primary)
-	adviser := b.leader.Adviser(s)
-	if v.obstacle(s.Primary.Current).Code != "" && adviser.OffersFailover() {
-		offerFailover(v, s.Primary.Current)
-	}
+	findings := b.addFindings(v, s, primary)
 	v.Operations = b.operationsView(s)
 	v.Operations.Pending = v.pendingReason()
-	b.assess(v, s)
-	b.addBacklog(v, s, primary)
 	v.Faults = append(v.Faults, slices.Concat(passwordFaults(s.Servers, b.env.Policy.ReplicationPassword), b.tooFew(s))...)
 	v.Faults = append(v.Faults, tooManyMonitors(s.Rows, b.rosters)...)
 	v.Faults = append(v.Faults, pairQuorum(b.cfg.Quorum, b.given.list(), b.list)...)
 	v.Faults = append(v.Faults, b.drains.traffic.Faults...)
+	b.assess(v, s)
+	b.addBacklog(v, s, primary)
 	v.Notes = append(v.Notes, b.cautions(s)...)
 	b.addStandby(v, s)
-	v.vetRemedies(adviser)
+	v.completeRemedies(b.leader.Adviser(s), findings)
 	b.trackOutage(v, s)
 	v.lacksRebuildMethod = len(b.env.Policy.RebuildCommand) == 0 && b.env.Policy.RebuildUser == "" && !b.planner.CustomRebuild
 	return v
@@ -157,10 +152,10 @@ func (b *viewBuilder) addServers(v *View, s *snapshot.Snapshot, primary int, too
 }
 
 // addFindings adds the faults and notes of the other parts. The checks come last, because they refute some faults.
-func (b *viewBuilder) addFindings(v *View, s *snapshot.Snapshot, primary int) {
+func (b *viewBuilder) addFindings(v *View, s *snapshot.Snapshot, primary int) []snapshot.Fault {
 	report := checks.Report{Notes: v.Notes, Transient: b.disrupted(s), Members: b.list.Servers}
 	for _, f := range v.Faults {
-		report.Faults = append(report.Faults, snapshot.Fault(f))
+		report.Faults = append(report.Faults, f.finding())
 	}
 	report.Faults = slices.Concat(report.Faults, b.leader.Faults(s), b.members.Faults(s))
 	report.Notes = append(report.Notes, b.listNotes()...)
@@ -170,13 +165,14 @@ func (b *viewBuilder) addFindings(v *View, s *snapshot.Snapshot, primary int) {
 	b.checks.Report(s, &report)
 	v.Faults, v.Notes = v.Faults[:0], report.Notes
 	for _, f := range report.Faults {
-		v.Faults = append(v.Faults, FaultView(f))
+		v.Faults = append(v.Faults, faultView(f))
 	}
 	if primary >= 0 && b.env.Policy.ReplicationUser != "" {
 		v.Notes = append(v.Notes, topology.UnprovenNames(s.Servers, s.Graph, primary)...)
 	}
 	v.asking = report.Pending || discovering(b.rosters)
 	b.checked = b.checked || !v.asking && anyUp(s.Servers)
+	return report.Faults
 }
 
 // anyUp is false in a tick that can ask nothing, and so has no outstanding answers either.
@@ -184,7 +180,7 @@ func anyUp(servers []topology.Server) bool {
 	return slices.ContainsFunc(servers, func(sv topology.Server) bool { return sv.Up() })
 }
 
-// assess adds the verdict on what would happen if the primary died now.
+// assess adds the verdict on what would happen if the primary died now. The view must have its faults.
 func (b *viewBuilder) assess(v *View, s *snapshot.Snapshot) {
 	sight := b.failover.Sight(s, b.planner.Cluster(s))
 	sight.Primary = snapshot.LikelyPrimary(s.Servers, s.Primary.Current)

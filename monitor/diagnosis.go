@@ -109,13 +109,8 @@ const resumeCommand = "lockstepctl resume"
 func (v *View) pauseText() string { return failover.PausedText + v.Operations.Pause.Suffix() }
 
 const (
-	codeErrant            = "errant"
-	codeNotReadOnly       = "not_read_only"
-	codeFenceFailed       = "fence_failed"
-	codeNoNewConnections  = "no_new_connections"
-	codeNotHealed         = "not_healed"
+	codeNoQuorum          = "no_quorum"
 	codeRebuildUnfinished = "rebuild_unfinished"
-	codeUnloggedRows      = "unlogged_rows"
 	codePrimaryMaintained = "primary_in_maintenance"
 )
 
@@ -125,9 +120,9 @@ func (v *View) diagnoseFaults(explained []FaultView) (out []Diagnosis) {
 		if v.followsFromFault(f) || slices.Contains(explained, f) {
 			continue
 		}
-		blocks := slices.ContainsFunc(v.Readiness.Blockers, f.restatedBy)
+		blockers := v.blockersWhere(func(b readiness.Blocker) bool { return f.restatedBy(b) || v.leadsTo(v.server(f.Server), b) })
 		d := Diagnosis{Code: f.Code, Server: f.Server, Happened: v.sentence(f.Text),
-			Means: sentences(report.Lookup(f.Code).Means, v.consequence(blocks || v.blocksFailover(f.Server)))}
+			Means: sentences(report.Lookup(f.Code).Means, v.consequence(blockers...))}
 		v.remedy(&d, f)
 		if v.lacksRebuildMethod && report.Is(f.Code, report.NeedsRebuild) {
 			d.Means += " A rebuild asks for an administrator's login, or takes it as -u USER -p."
@@ -165,32 +160,53 @@ func (v *View) remedy(d *Diagnosis, f FaultView) {
 }
 
 func (v *View) diagnoseBlocker(b readiness.Blocker) Diagnosis {
-	d := Diagnosis{Code: b.Code, Server: b.Server, Happened: v.sentence(b.Text), Means: v.consequence(true), Action: v.action(b.Code, b.Remedy)}
-	if readiness.Blocked(b).State == readiness.Unknown {
-		d.Means = "Writes continue, but this monitor cannot verify that a failover would work."
+	d := Diagnosis{Code: b.Code, Server: b.Server, Happened: v.sentence(b.Text), Means: v.consequence(b)}
+	if report.IsGate(b.Code) { // any other row describes the fault with that code
+		d.Means = sentences(d.Means, report.Lookup(b.Code).Means)
 	}
-	if row := report.Lookup(b.Code); row.IsCommand(b.Remedy, b.Server) || b.Code == readiness.CodeAutoFailoverOff {
-		d.Means = "Writes continue, but if " + v.Primary.Name + " fails, Lockstep does not replace it."
-		v.remedy(&d, FaultView(b))
-	}
+	v.remedy(&d, FaultView(b))
 	return d
 }
 
-// consequence says what a problem means for the cluster. blocks is true if it stands in the way of a failover.
-func (v *View) consequence(blocks bool) string {
+// consequence says whether writes work, and whether a failover would. blockers are those that the problem causes.
+func (v *View) consequence(blockers ...readiness.Blocker) string {
 	switch {
 	case v.critical():
 		return "This needs a repair too."
 	case v.Standby != nil:
 		return "The standby may not be fit for a promotion."
-	case v.hasFault(v.Primary.Name, codeNoNewConnections):
-		return "Only clients that are already connected can write."
-	case blocks:
-		return "Writes continue, but the cluster may not survive a failure of " + v.Primary.Name + "."
-	case v.Readiness.Ready:
-		return "Writes continue, and a failover would still work."
 	}
-	return "Writes continue."
+	writes, but, and := "Writes continue", ", but ", ", and "
+	if v.obstacle(v.Primary.Name).Code != "" {
+		writes, but, and = "Only clients that are already connected can write", and, but
+	}
+	switch {
+	case v.Readiness.Ready:
+		return writes + and + "a failover would still work."
+	case len(v.Readiness.Blockers) == 0: // a daemon from before the verdict
+		return writes + "."
+	}
+	return writes + but + v.failoverOutlook(blockers) + "."
+}
+
+// failoverOutlook describes a cluster that is not ready, as far as some blockers are to blame.
+func (v *View) failoverOutlook(blockers []readiness.Blocker) string {
+	primary := v.Primary.Name
+	switch {
+	case v.Readiness.State == readiness.Unknown, readiness.Blocked(blockers...).State == readiness.Unknown:
+		return "this monitor cannot verify that a failover would work"
+	case len(blockers) == 0:
+		return "a failover is not ready for another reason"
+	case report.IsGate(blockers[0].Code), blockers[0].Code == codePrimaryMaintained:
+		return "if " + primary + " fails, Lockstep does not replace it"
+	case blockers[0].Code == codeNoQuorum:
+		return "if " + primary + " fails, too few votes are left for a failover"
+	}
+	return "the cluster may not survive a failure of " + primary
+}
+
+func (v *View) blockersWhere(matches func(readiness.Blocker) bool) []readiness.Blocker {
+	return slices.DeleteFunc(slices.Clone(v.Readiness.Blockers), func(b readiness.Blocker) bool { return !matches(b) })
 }
 
 func (v *View) hasFault(server string, codes ...string) bool {

@@ -22,7 +22,8 @@ func (v *View) diagnoseServers() (out []Diagnosis) {
 			continue
 		}
 		if d := v.diagnoseServer(s); d.Code != "" {
-			d.Server, d.Means = s.Name, sentences(d.Means, v.consequence(v.blocksFailover(s.Name)))
+			blockers := v.blockersWhere(func(b readiness.Blocker) bool { return v.leadsTo(s, b) })
+			d.Server, d.Means = s.Name, sentences(d.Means, v.consequence(blockers...))
 			out = append(out, d)
 		}
 	}
@@ -57,13 +58,17 @@ func (v *View) diagnoseServer(s *ServerView) (d Diagnosis) {
 	case problems.Has(replica.Lagging):
 		d = Diagnosis{Code: "lagging", Happened: s.lagSentence(),
 			Means: "It gets no new readers until it has caught up.", Action: "If the lag does not shrink, see docs/runbooks/replication.md"}
-		if v.Backlog.LimitMS == 0 {
+		if v.Backlog.LimitMS == 0 && !slices.ContainsFunc(v.Servers, ServerView.keepsUp) {
 			d.Action = "If the writes are too fast for every replica, set max_catch_up. " + d.Action
 		}
 	case problems.Has(replica.Drained) && s.Unfit == "":
 		d = v.diagnoseDrained(s)
 	}
 	return d
+}
+
+func (s ServerView) keepsUp() bool {
+	return slices.Contains(s.State, topology.LabelReplica) && !slices.Contains(s.State, topology.LabelLagging)
 }
 
 func (s *ServerView) lagSentence() string {
@@ -120,7 +125,7 @@ func (v *View) diagnoseDetached(s *ServerView) Diagnosis {
 	case s.insteadOfRejoin != "":
 		d.Action = v.capital(s.insteadOfRejoin)
 	default:
-		v.command(&d, "rejoin the server", rejoinCommand(s.Name))
+		v.command(&d, "rejoin the server", report.CommandLine("rejoin", s.Name))
 	}
 	return d
 }
@@ -131,19 +136,14 @@ func (v *View) followsFromServer(b readiness.Blocker) bool {
 	return slices.ContainsFunc(v.Servers, func(s ServerView) bool { return v.leadsTo(&s, b) })
 }
 
-func (v *View) blocksFailover(server string) bool {
-	s := v.server(server)
-	return s != nil && slices.ContainsFunc(v.Readiness.Blockers, func(b readiness.Blocker) bool { return v.leadsTo(s, b) })
-}
-
 func (v *View) leadsTo(s *ServerView, b readiness.Blocker) bool {
-	if v.Primary == nil || s.Name == v.Primary.Name {
+	if s == nil || v.Primary == nil || s.Name == v.Primary.Name {
 		return false
 	}
 	out := s.silent() || s.detached() || replica.FromLabels(s.State).Has(replica.Maintenance|replica.Rebuilding) || v.keptOut(s.Name)
 	out = out && !slices.Contains(s.State, topology.LabelWitness) // it takes only its vote with it
 	switch {
-	case b.Code == "no_quorum":
+	case b.Code == codeNoQuorum:
 		return s.silent() && s.Votes > 0
 	case report.Is(b.Code, report.FollowsLostReplica):
 		return out

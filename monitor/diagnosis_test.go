@@ -69,15 +69,15 @@ func TestDiagnosesNameOnlyRootCauses(t *testing.T) {
 			v.Faults = []FaultView{{Code: topology.CodeNotReplicating, Server: "s3", Text: "s3 has stopped", Remedy: "START SLAVE on s3"}}
 		}, []string{"s3 has stopped. The server falls behind." + ready + "START SLAVE on s3"}},
 		"errant, without a way to rebuild": {func(v *View) {
-			v.Faults, v.lacksRebuildMethod = []FaultView{{Code: codeErrant, Server: "s3", Text: "s3 is errant",
+			v.Faults, v.lacksRebuildMethod = []FaultView{{Code: "errant", Server: "s3", Text: "s3 is errant",
 				Remedy: "lockstepctl rebuild s3"}}, true
 			block(v, "no_acknowledger")
 		}, []string{"s3 is errant. Its data may differ from the primary's." + atRisk +
 			"A rebuild asks for an administrator's login, or takes it as -u USER -p. lockstepctl rebuild s3"}},
 		"a former primary": {func(v *View) {
 			v.Servers[2].State = nil
-			v.Faults = []FaultView{{Code: "writable_beside_primary", Server: "s3", Text: "a"}, {Code: codeFenceFailed, Server: "s3", Text: "b"},
-				{Code: codeNotReadOnly, Server: "s3", Text: "s3 is stuck", Remedy: "wait"}}
+			v.Faults = []FaultView{{Code: "writable_beside_primary", Server: "s3", Text: "a"}, {Code: "fence_failed", Server: "s3", Text: "b"},
+				{Code: "not_read_only", Server: "s3", Text: "s3 is stuck", Remedy: "wait"}}
 		}, []string{"s3 is stuck. The server cannot rejoin until it is read-only." + ready + "Wait"}},
 		"without auto_rejoin": {func(v *View) { v.Servers[2].State, v.Operations.AutoRejoin = nil, false },
 			[]string{"s3 does not replicate. The server is not used until it has rejoined." + ready + "Rejoin the server: " +
@@ -149,7 +149,7 @@ func TestPrimaryWithoutNewConnectionsDoesNotPromiseWrites(t *testing.T) {
 	t.Parallel()
 	for server, means := range map[string]string{"s1": "already connected", "s2": "Writes continue"} {
 		v := workingView()
-		v.Faults = []FaultView{{Code: codeNoNewConnections, Server: server, Text: "clients cannot connect"}}
+		v.Faults = []FaultView{{Code: "no_new_connections", Server: server, Text: "clients cannot connect"}}
 		require.Contains(t, DiagnosesOf(v)[0].Means, means)
 	}
 }

@@ -48,7 +48,7 @@ func TestHealth(t *testing.T) {
 			"older daemon without a successor": func(v *View) { v.Readiness = readiness.Verdict{} },
 		},
 		HealthCritical: {
-			"offline_mode":    fault(codeOffline, "s1"),
+			"offline_mode":    fault("offline_mode", "s1"),
 			"waiting commits": fault(topology.CodeCommitsWait, "s1"),
 			"full disk":       fault(topology.CodeDiskFull, "s1"),
 			"failed":          func(v *View) { v.Operations.Failed = true },

@@ -216,13 +216,14 @@ func (v *View) blockingFault() (FaultView, bool) {
 
 // blockedBy describes a blocking fault. If commits wait because no replica is connected, the root cause is on a replica.
 func (v *View) blockedBy(f FaultView) (Diagnosis, []FaultView) {
-	d := Diagnosis{Code: f.Code, Server: f.Server, Happened: v.sentence(f.Text)}
+	d := Diagnosis{Code: f.Code, Server: f.Server, Happened: v.sentence(f.Text), Means: report.Lookup(f.Code).Means}
 	v.remedy(&d, f)
 	acknowledges := func(s ServerView) bool { return s.SemiSync != nil && s.SemiSync.Acknowledges }
 	if f.Code != topology.CodeCommitsWait || slices.ContainsFunc(v.Servers, acknowledges) {
 		return d, []FaultView{f}
 	}
-	means := "Each commit on " + f.Server + " waits for a replica to acknowledge it, and no replica is connected."
+	means := "Each commit on " + f.Server + " waits for a replica to acknowledge it, and no replica is connected. " +
+		"A failover would not help."
 	oneIsDown := slices.ContainsFunc(v.Servers, ServerView.silent)
 	for _, s := range v.Servers {
 		unusable := oneIsDown && v.needsRebuild(s.Name) // its rebuild may need the vote of the server that is down
@@ -369,14 +370,17 @@ func (v *View) sourceOfPrimary() string {
 }
 
 // where names the monitor that accepts commands, if that is another one.
-func (v *View) where() string {
+func (v *View) where() string { return v.referToHolder("on") }
+
+// referToHolder is a remark that ends with the primary monitor; "" if that is this monitor, or unknown.
+func (v *View) referToHolder(lead string) string {
 	i := slices.IndexFunc(v.Monitors, func(p PeerView) bool { return p.Primary })
 	if i < 0 || v.Monitors[i].Name == "" || v.Monitor.Primary {
 		return ""
 	}
 	holder := v.Monitors[i]
 	if holder.Host == "" || holder.Host == holder.Name {
-		return " (on the primary monitor " + holder.Name + ")"
+		return " (" + lead + " the primary monitor " + holder.Name + ")"
 	}
-	return " (on the primary monitor " + holder.Name + ", host " + holder.Host + ")"
+	return " (" + lead + " the primary monitor " + holder.Name + ", host " + holder.Host + ")"
 }

@@ -22,7 +22,7 @@ func TestHungCommitsAreNotBlamedOnAnErrantReplica(t *testing.T) {
 	up, down := topology.Answered.String(), topology.Refused.String()
 	v := View{
 		Servers: []ServerView{{Name: "s1", Evidence: down}, {Name: "s2", Evidence: up}, {Name: "s3", Evidence: up, Source: "s2"}},
-		Faults:  []FaultView{hang, {Code: codeErrant, Server: "s3"}, stopped},
+		Faults:  []FaultView{hang, {Code: "errant", Server: "s3"}, stopped},
 	}
 	d, _ := v.blockedBy(hang)
 	require.Equal(t, "Start s1", d.Action)

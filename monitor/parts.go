@@ -66,7 +66,7 @@ func (m *Monitor) assemble() {
 	p.runner.Login = p.planner.Login
 	p.members = membership.New(e, m.listReader(), m.instance, m.resizable, m.list)
 	p.leader = act.New(p.planner, p.publisher)
-	p.leader.Obstacle = func() snapshot.Fault { return snapshot.Fault(m.view.Load().obstacle(p.publisher.Primary().Current)) }
+	p.leader.Obstacle = func() snapshot.Fault { return m.view.Load().obstacle(p.publisher.Primary().Current).finding() }
 
 	m.elector.parts, m.elector.rng = p, m.rng
 	m.drains.parts, m.drains.leaders = p, map[int]presence.Status{}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -36,7 +37,9 @@ func (v *View) addReadiness(in readiness.Input, gate failover.Gate, unchecked st
 	if unchecked != "" {
 		in.Monitors = append(in.Monitors, notChecked(unchecked))
 	}
-	in.Sight.NoMajority = v.Holder == HolderNone
+	for _, f := range v.Faults {
+		in.Faults = append(in.Faults, readiness.Blocker(f))
+	}
 	verdict, forecast := readiness.Assess(in)
 	if gate.Disabled && v.Holder == HolderCanFailOver {
 		// The holder decides with its own policy and account, which this monitor does not know.
@@ -45,6 +48,23 @@ func (v *View) addReadiness(in readiness.Input, gate failover.Gate, unchecked st
 	v.Readiness = verdict
 	v.Operations.Next, v.Operations.Why, v.Operations.Rejected = forecast.Successor, forecast.Reason, forecast.Rejected
 	v.refusal = refusalCode(&forecast)
+}
+
+// weighLosses withdraws the promise that no acknowledged commit is lost if a fault speaks against it. That fault may be another monitor's.
+func (v *View) weighLosses() {
+	r := &v.Readiness
+	i := slices.IndexFunc(v.Faults, func(f FaultView) bool { return report.Lookup(f.Code).Verdict == report.LosesCommits })
+	if i < 0 || r.Loss == "" || r.Loss == readiness.LossUnreplicated {
+		return
+	}
+	detail := "commits that no replica has received (see the fault " + v.Faults[i].Code + ")"
+	if r.Loss != readiness.LossNone {
+		detail += ", and " + r.LossDetail
+	}
+	r.Loss, r.LossDetail = readiness.LossUnreplicated, detail
+	if r.PowerLoss != "" && r.PowerLoss != readiness.LossUnflushed { // a failover can follow a power failure
+		r.PowerLoss, r.PowerLossDetail = r.Loss, detail
+	}
 }
 
 // refusalCode is the code of the first reason why a forecast has no successor; "" for none.

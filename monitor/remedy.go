@@ -5,10 +5,8 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
-	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -50,48 +48,9 @@ func placeGrants(faults []FaultView, servers []topology.Server, primary int) {
 	}
 }
 
-// preferRejoin replaces START REPLICA by the command that checks the server's data first, if a monitor can run it.
-func preferRejoin(v *View, s *snapshot.Snapshot, primary int) {
-	if primary < 0 || !v.takesCommands() {
-		return
-	}
-	for k, f := range v.Faults {
-		if f.Code != topology.CodeNotReplicating || v.needsRebuild(f.Server) {
-			continue
-		}
-		if i := s.Index(f.Server); i >= 0 && slices.Equal(s.Graph.Sources(i), []int{primary}) && merelyStopped(&s.Servers[i]) {
-			v.Faults[k].Remedy = "lockstepctl rejoin " + human.ShellWord(f.Server)
-		}
-	}
-}
-
 // takesCommands reports whether there is a primary monitor that can run operations.
 func (v *View) takesCommands() bool {
 	return slices.ContainsFunc(v.Monitors, func(p PeerView) bool { return p.Primary && p.Operates })
-}
-
-// offerFailover adds the forced failover to the remedies of a primary that does not serve. It leaves out a client's lock, which is
-// simpler to end, and a lack of acknowledgements, which a successor would have too.
-func offerFailover(v *View, primary string) {
-	if primary == "" || !v.takesCommands() {
-		return
-	}
-	for i, f := range v.Faults {
-		if f.obstructs(primary) && f.Code != checks.CodeWritesLocked && f.Code != topology.CodeCommitsWait {
-			v.Faults[i].Remedy += evidence.OfferFailover + v.where()
-		}
-	}
-}
-
-// merelyStopped reports whether a replica has one ordinary channel that was stopped without an error. Its relay log
-// must be applied, because a rejoin discards it, and with it the second copy of acknowledged commits.
-func merelyStopped(sv *topology.Server) bool {
-	if len(sv.Replication) != 1 {
-		return false
-	}
-	c := &sv.Replication[0]
-	ordinary := c.UsesGTID && !c.Filtered && c.Delay == 0
-	return ordinary && c.IO == "No" && c.IOErrno == 0 && c.SQLErrno == 0 && sv.Unapplied(c) == 0
 }
 
 // enough says how many of some servers are needed.

@@ -156,10 +156,10 @@ func (v *View) reportedCause() (d Diagnosis, explained []FaultView) {
 	o := v.reported.Outage
 	d = Diagnosis{Code: o.Code, Server: o.Server, Happened: o.Text, Means: o.Means, Action: o.Remedy, Command: o.Command, passes: o.Passes}
 	switch {
-	case strings.HasPrefix(o.Command, "lockstepctl "):
+	case o.Command != "":
 		v.command(&d, strings.TrimSuffix(o.Remedy, ":"), o.Command)
-	case strings.Contains(o.Remedy, "lockstepctl "):
-		d.Action += v.where()
+	case !o.Passes && (o.Failed || len(report.Lookup(o.Code).Offers) > 0):
+		d.Action += v.referToHolder("run any lockstepctl command on")
 	}
 	for _, f := range v.Faults {
 		covers := func(p report.Problem) bool { return p.Explained && p.Code == f.Code && p.Server == f.Server }

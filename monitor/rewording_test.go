@@ -38,8 +38,8 @@ func TestRewordingChangesNoDiagnosis(t *testing.T) {
 			want:     []problem{{topology.CodeNotReplicating, "s1"}, {topology.CodeNotReplicating, "s1"}},
 		},
 		"a refused rejoin and its cause": {
-			faults: []problem{{snapshot.CodeNotJoined, "s3"}, {codeUnloggedRows, "s3"}, {snapshot.CodeNotJoined, "s2"}},
-			want:   []problem{{codeUnloggedRows, "s3"}, {snapshot.CodeNotJoined, "s2"}},
+			faults: []problem{{snapshot.CodeNotJoined, "s3"}, {"unlogged_rows", "s3"}, {snapshot.CodeNotJoined, "s2"}},
+			want:   []problem{{"unlogged_rows", "s3"}, {snapshot.CodeNotJoined, "s2"}},
 		},
 		"a refused failover": {
 			blockers: []problem{{readiness.CodeCooldown, ""}, {"max_connections", "s2"}, {evidence.CodeRelayLogLost, ""}},

@@ -352,6 +352,7 @@ func (v View) at(now time.Duration) View {
 
 // conclude derives the health, the diagnoses and the outage from the rest of the view.
 func (v *View) conclude() {
+	v.weighLosses()
 	v.Health, v.Outage = HealthOf(*v), nil
 	if v.Diagnoses = DiagnosesOf(*v); v.Health == HealthCritical {
 		v.Outage = v.outageView(v.Diagnoses[0])

@@ -81,7 +81,7 @@ func checkRelayComplete(r nominee) Fault {
 func checkChannel(r nominee) Fault {
 	switch {
 	case r.link == nil:
-		return Fault{"not_a_replica", "it does not replicate from " + r.replaced.Name, "lockstepctl rejoin " + r.Name}
+		return Fault{"not_a_replica", "it does not replicate from " + r.replaced.Name, "rejoin " + r.Name}
 	case !r.link.UsesGTID:
 		return Fault{"no_gtid", "it does not replicate by GTID", "run lockstepctl prepare while the primary runs, because changing " +
 			"the channel by hand discards its relay log; if the primary is lost, see docs/runbooks/no-failover.md#a-replica-without-gtids"}

@@ -42,7 +42,7 @@ func checkDetached(r nominee) Fault {
 	if !r.Detached {
 		return Fault{}
 	}
-	return cmp.Or(r.errant(r.replaced), Fault{"detached", "it was " + detachedEarly, "lockstepctl rejoin " + r.Name})
+	return cmp.Or(r.errant(r.replaced), Fault{"detached", "it was " + detachedEarly, "rejoin " + r.Name})
 }
 
 const detachedEarly = "detached while the primary still served"

@@ -158,8 +158,7 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 			out[i] = append(out[i], Fault{"no_history", fmt.Sprintf("the binary log of %s has no record of %s, which its data "+
 				"includes, as after manual seeding: once %s is the primary, the server that wrote them may appear to have errant "+
 				"transactions", s.Name, id, s.Name),
-				fmt.Sprintf("set gtid_binlog_state on %s (docs/operate/backups.md#after-restoring-a-backup), "+
-					"or lockstepctl rebuild %s", s.Name, s.Name)})
+				"set gtid_binlog_state on " + s.Name + " (docs/operate/backups.md#after-restoring-a-backup), or rebuild it"})
 		}
 		if s.Up() && !s.Witness && s.BinlogFormat == "MIXED" {
 			set := "SET GLOBAL binlog_format=ROW"
@@ -298,8 +297,7 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 		case r.SQL != "Yes" && r.SQLErrno != 0:
 			remedy := "compare its data with the primary's, or rebuild it; then " + stopped
 			if r.RelayLogDamaged() && len(s.Replication) == 1 && source == primary {
-				remedy = "lockstepctl rejoin " + s.Name + " fetches its relay log again; if the error returns, " +
-					"check its disk and the binary log of the primary"
+				remedy = "check its disk and the binary log of the primary"
 			} else if source >= 0 && !s.Version.AtLeast(servers[source].Version.Major, servers[source].Version.Minor, 0) {
 				remedy = fmt.Sprintf("it is older (%d.%d) than %s (%d.%d), and may not understand its events: upgrade it; then %s", s.Version.Major, s.Version.Minor, servers[source].Name, servers[source].Version.Major, servers[source].Version.Minor, stopped)
 			}
@@ -374,7 +372,7 @@ func unreachable(s *Server, r *Replication) string {
 	case sqlcode.UserLimitReached:
 		return "on the primary: SET SESSION sql_log_bin=0; " + MendLimits + "; once replicas are connected ALTER USER again, with sql_log_bin=1"
 	case sqlcode.SSLConnectionError:
-		return "correct the certificates or the replication_tls keys, and reload the monitors; then lockstepctl rejoin " + s.Name
+		return "correct the certificates or the replication_tls keys, and reload the monitors"
 	case sqlcode.AuthPluginCannotLoad:
 		how := "IDENTIFIED BY"
 		if s.Flavor == MySQL {
@@ -383,16 +381,15 @@ func unreachable(s *Server, r *Replication) string {
 		return fmt.Sprintf("install the client plugin that the error names in the plugin_dir of %s; or on the primary: SET SESSION sql_log_bin=0; ALTER USER … %s 'the same password'; once replicas are connected ALTER USER again, with sql_log_bin=1", s.Name, how)
 	}
 	if r.LoginRefused() {
-		return fmt.Sprintf("make sure that the source has the account for the host that the error names; "+
-			"if the password of its account was changed: give every monitor the new replication_password, %s, "+
-			"then lockstepctl rejoin %s", ReloadPassword, s.Name)
+		return "make sure that the source has the account for the host that the error names; " +
+			"if the password of its account was changed: give every monitor the new replication_password, and " + ReloadPassword
 	}
 	// Both can come from an address that only the monitor can use. The fatal error is that of a replica that has reached itself.
 	fatal := r.IOErrno == sqlcode.SlaveFatalError || r.IOErrno == sqlcode.ReplicaFatalError
 	if r.IOErrno != sqlcode.UnknownHost && (!fatal || !Loopback(r.Host)) {
 		return ""
 	}
-	remedy := "give the monitors the address by which the other servers reach that one (private_address), then lockstepctl rejoin " + s.Name
+	remedy := "give the monitors the address by which the other servers reach that one (private_address)"
 	if r.IOErrno == sqlcode.UnknownHost {
 		return "check the name servers of the host of " + s.Name + "; if they work, " + remedy
 	}

@@ -136,7 +136,7 @@ func followsItself(servers []Server, i int, r *Replication) bool {
 }
 
 func (s *Server) ownAddressFault(r *Replication, primary bool) Fault {
-	f := Fault{CodeNotReplicating, s.Name + " is set to replicate from itself (" + r.Address() + ")", "lockstepctl rejoin " + s.Name}
+	f := Fault{CodeNotReplicating, s.Name + " is set to replicate from itself (" + r.Address() + ")", "rejoin " + s.Name}
 	if primary || r.Name != "" || len(s.Replication) > 1 { // a rejoin would leave that channel
 		f.Remedy = s.removeChannel(r)
 	}

@@ -19,7 +19,7 @@ func (s *Server) Taints(primary *Server) (found []Fault) {
 	return found
 }
 
-func (s *Server) rebuild() string { return "lockstepctl rebuild " + s.Name }
+func (s *Server) rebuild() string { return "rebuild " + s.Name }
 
 func (s *Server) duplicate() Fault {
 	if s.SameAs == "" {
@@ -32,7 +32,7 @@ func (s *Server) incomplete() Fault {
 	if s.Rebuilding == "" {
 		return Fault{}
 	}
-	return Fault{"rebuilding", s.Rebuilding, "wait for the rebuild to end, or restart it: " + s.rebuild()}
+	return Fault{"rebuilding", s.Rebuilding, "wait for the rebuild to end, or restart it"}
 }
 
 // ReusedGTIDs is the fault of a Suspect server; otherwise the zero Fault.
@@ -43,7 +43,7 @@ func (s *Server) ReusedGTIDs() Fault {
 	return Fault{"reused_gtids",
 		"the data of " + s.Name + " may differ: it had a replication filter, or " +
 			"the primary may have reused its GTIDs, after a restart or after a reset-replication that left it out",
-		s.rebuild() + "; or compare its tables with the primary's, and run lockstepctl rejoin " + s.Name + " --force"}
+		s.rebuild()}
 }
 
 func (s *Server) errant(primary *Server) Fault {

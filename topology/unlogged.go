@@ -47,16 +47,13 @@ func (s *Server) UnloggedBeyond(other *Server) string {
 // UnloggedDifference is the fault of a server that has other unlogged rows than the primary; otherwise the zero Fault.
 // Their GTIDs do not show the difference.
 func (s *Server) UnloggedDifference(primary *Server) Fault {
-	const orCompare = "; or make its tables equal to the primary's, and run lockstepctl rejoin "
 	if rows := s.UnloggedBeyond(primary); rows != "" {
 		return Fault{"unlogged_rows", s.Name + " may have rows that the primary " + primary.Name + " lacks: " + rows,
-			"save the rows that you need, then " + s.beforeRebuild(rows) + "lockstepctl rebuild " + s.Name + " --force" +
-				orCompare + s.Name + " --force" + runbookFor(rows)}
+			"save the rows that you need, then " + s.beforeRebuild(rows) + "rebuild " + s.Name + runbookFor(rows)}
 	}
 	if rows := primary.UnloggedBeyond(s); rows != "" {
 		return Fault{"unlogged_rows", s.Name + " may lack rows that the primary " + primary.Name + " has: " + rows,
-			"when " + primary.Name + " takes writes, " + s.beforeRebuild(rows) + "lockstepctl rebuild " + s.Name +
-				orCompare + s.Name + " --force" + runbookFor(rows)}
+			"when " + primary.Name + " takes writes, " + s.beforeRebuild(rows) + "rebuild " + s.Name + runbookFor(rows)}
 	}
 	return Fault{}
 }

@@ -235,9 +235,7 @@ func writeExplanation(p *page, e explanation) {
 
 func writeNotes(p *page, e explanation) {
 	for _, n := range e.Notes {
-		if !inBlockers(e.Readiness, n) {
-			p.prose(sentence("Note: %s", n))
-		}
+		p.prose(sentence("Note: %s", n))
 	}
 }
 

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
 
 // explainOperations says what is under way, and what would happen if the primary
@@ -23,15 +23,16 @@ func explainOperations(v monitor.View) []string {
 	if o.Failed {
 		out = append(out, sentence("The primary has failed, and is not replaced yet: %s", or(o.Pending, "the monitor gives no reason")))
 	}
-	if o.Next != "" || !inBlockers(v.Readiness, o.Why) {
+	if o.Next != "" || v.Readiness.State != readiness.NotReady { // otherwise a blocker says why there is no successor
 		out = append(out, explainNext(v))
 	}
 	for _, name := range rejectedOrder(v) {
 		// explainServer already says why a server is down.
-		down := slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool {
-			return s.Name == name && s.Detail != "" && strings.Contains(o.Rejected[name], s.Detail)
-		})
-		if !down && !inBlockers(v.Readiness, name, o.Rejected[name]) {
+		down := slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == name && s.Detail != "" && !up(s) })
+		explains := func(b readiness.Blocker) bool {
+			return b.Code == "no_candidate" || b.Code == "replica_may_be_ahead" && b.Server == name || b.Text == o.Rejected[name]
+		}
+		if !down && !slices.ContainsFunc(v.Readiness.Blockers, explains) {
 			out = append(out, sentence("Server %s cannot be promoted: %s", name, o.Rejected[name]))
 		}
 	}

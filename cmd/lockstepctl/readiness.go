@@ -121,13 +121,6 @@ func restates(b readiness.Blocker, f monitor.FaultView) bool {
 	return problems.Restates(problems.Subject{Code: b.Code, Server: b.Server}, problems.Subject{Code: f.Code, Server: f.Server})
 }
 
-// inBlockers reports whether one blocker of the verdict already says all the given parts.
-func inBlockers(r readiness.Verdict, parts ...string) bool {
-	return slices.ContainsFunc(r.Blockers, func(b readiness.Blocker) bool {
-		return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(b.Text, part) })
-	})
-}
-
 // unhealthyBlockers says why automatic failover, if it is on, is not ready. Scripts do not wait for routine blockers.
 func unhealthyBlockers(v monitor.View) (out []string) {
 	if !v.Operations.AutoFailover {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	problems "github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
@@ -96,9 +96,10 @@ func statusOf(v monitor.View) statusLine {
 		return standbyStatus(v)
 	}
 	l := statusLine{Cluster: v.Cluster, Primary: v.Primary, Faults: len(v.Faults)}
-	up := serversRunning(v.Servers)
+	level := cmp.Or(v.Health, monitor.HealthOf(v))
+	up := serversRunning(v.Servers) + omittedFacts(v, level)
 	slowed := throttlingSummary(v.Backlog)
-	switch level := cmp.Or(v.Health, monitor.HealthOf(v)); {
+	switch {
 	case v.Primary == nil && level == monitor.HealthWarning:
 		l.health, l.Text = warnHealth, "the primary is changing, "+up+". "+firstDiagnosis(v)
 	case v.Primary == nil:
@@ -110,9 +111,6 @@ func statusOf(v monitor.View) statusLine {
 	default:
 		l.health, l.Text = warnHealth, "the primary is "+v.Primary.Name+", "+up+slowed+". "+firstDiagnosis(v)
 	}
-	if v.Operations.Paused != "" && !showsPause(v, l.health) {
-		l.Text = strings.Replace(l.Text, up, up+", automatic operations are paused", 1)
-	}
 	if l.health == wellHealth && v.Report != nil && !v.Report.Known {
 		l.Text += "; no report from the primary monitor"
 	}
@@ -120,10 +118,38 @@ func statusOf(v monitor.View) statusLine {
 	return l
 }
 
-// showsPause reports whether the diagnosis in a status line is that of the pause. In an outage, brief may leave that part out.
-func showsPause(v monitor.View, h health) bool {
-	all := diagnoses(v)
-	return h == warnHealth && len(all) > 0 && all[0].Code == readiness.CodePaused && all[0].Server == ""
+// omittedFacts are what a status line has to say because its one, shortened diagnosis does not.
+func omittedFacts(v monitor.View, level monitor.Health) (text string) {
+	var shown monitor.Diagnosis
+	if all := diagnoses(v); level == monitor.HealthWarning && len(all) > 0 {
+		shown = all[0]
+	}
+	if v.Operations.Paused != "" && (shown.Code != readiness.CodePaused || shown.Server != "") {
+		text += ", automatic operations are paused"
+	}
+	if shown.Code == "" || v.Primary == nil {
+		return text
+	}
+	if v.Operations.Blocked != "" && shown.Code != readiness.CodeCooldown {
+		text += ", there was a failover recently"
+	}
+	if shorten(shown).Means == "" {
+		text += serviceSummary(v)
+	}
+	return text
+}
+
+// serviceSummary says whether writes work, and whether a failover would, in a cluster without an outage.
+func serviceSummary(v monitor.View) string {
+	writes := ", writes continue"
+	for _, f := range v.Faults {
+		if f.Server == v.Primary.Name && problems.Lookup(f.Code).Effect == problems.BarsClients {
+			writes = ", only connected clients can write"
+		}
+	}
+	return writes + map[readiness.State]string{
+		readiness.Ready: ", a failover would work", readiness.NotReady: ", not ready for a failover", readiness.Unknown: ", readiness unknown",
+	}[v.Readiness.State]
 }
 
 // firstDiagnosis ends a status line that is not OK.
@@ -141,13 +167,11 @@ func firstDiagnosis(v monitor.View) string {
 // maxBrief bounds the prose of a diagnosis in a status line, in bytes.
 const maxBrief = 220
 
-// brief leaves out whole parts of a long diagnosis, because half a remedy could do harm.
-func brief(d monitor.Diagnosis) string {
+func brief(d monitor.Diagnosis) string { return shorten(d).String() }
+
+// shorten leaves out whole parts of a long diagnosis, because half a remedy could do harm.
+func shorten(d monitor.Diagnosis) monitor.Diagnosis {
 	const seeExplain, ellipsis = "See lockstepctl explain", "..."
-	if remedy, where, offered := strings.Cut(d.Action, evidence.OfferFailover); offered { // a remedy of its own, which is never left out
-		d.Action = remedy
-		return brief(d) + evidence.OfferFailover + where
-	}
 	for _, short := range []monitor.Diagnosis{
 		d,
 		{Happened: d.Happened, Action: d.Action, Command: d.Command},
@@ -155,14 +179,14 @@ func brief(d monitor.Diagnosis) string {
 		{Happened: d.Happened, Action: seeExplain},
 	} {
 		if len(short.Happened+short.Means+short.Action) <= maxBrief {
-			return short.String()
+			return short
 		}
 	}
 	start := d.Happened[:maxBrief-len(seeExplain+ellipsis)]
 	if space := strings.LastIndexByte(start, ' '); space > 0 {
 		start = start[:space]
 	}
-	return strings.ToValidUTF8(start, "") + ellipsis + " " + seeExplain
+	return monitor.Diagnosis{Happened: strings.ToValidUTF8(start, "") + ellipsis, Action: seeExplain}
 }
 
 // troubles are the faults of a cluster and what is not well with its servers.

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -145,11 +144,9 @@ func TestStatusIsShort(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("word ", 100)
 	for want, d := range map[string]monitor.Diagnosis{
-		"Cause. Effect. Do: this":                {Happened: "Cause.", Means: "Effect.", Action: "Do:", Command: "this"},
-		"Cause. Do: this":                        {Happened: "Cause.", Means: long, Action: "Do:", Command: "this"},
-		"Cause. Effect. See lockstepctl explain": {Happened: "Cause.", Means: "Effect.", Action: long, Command: "this"},
-		"Cause. See lockstepctl explain" + evidence.OfferFailover + " (there)": {
-			Happened: "Cause.", Action: long + evidence.OfferFailover + " (there)"},
+		"Cause. Effect. Do: this":                  {Happened: "Cause.", Means: "Effect.", Action: "Do:", Command: "this"},
+		"Cause. Do: this":                          {Happened: "Cause.", Means: long, Action: "Do:", Command: "this"},
+		"Cause. Effect. See lockstepctl explain":   {Happened: "Cause.", Means: "Effect.", Action: long, Command: "this"},
 		long[:189] + "... See lockstepctl explain": {Happened: long, Action: "Wait."},
 	} {
 		require.Equal(t, want, brief(d))

@@ -553,10 +553,10 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 	}
 	p.deprived = err != nil || !p.sess.seesProcesses || (p.f.cfg.Operates && len(p.sess.lacks) > 0)
 	if server.NoSpace = waits; waits {
-		server.Faults = append(server.Faults, topology.Fault{Code: topology.CodeDiskFull, Text: p.srv.Name + ": its disk is full: writes " +
-			"are waiting for space", Remedy: "free space on its data and " +
-			"binary log disk; writes resume within a minute. If that is impossible on a primary, kill the server (kill -9) " +
-			"so that a replica is promoted. Do not KILL its connections: partial transactions would stay in the binary log"})
+		server.Faults = append(server.Faults, topology.Fault{Code: topology.CodeDiskFull,
+			Text: p.srv.Name + ": its disk is full, and its writes wait for space",
+			Remedy: "free space on its data and binary log disk. " +
+				"Do not KILL its connections: partial transactions would stay in the binary log"})
 	}
 	server.Faults = slices.Concat(server.Faults, p.lockFaults(row), p.shutFaults(server.Flavor), p.unansweredFaults(),
 		p.fenceFaults(server, row), p.mariadb12Faults(server))

@@ -53,11 +53,10 @@ func TestForecastForAStoppedApplier(t *testing.T) {
 func TestRemedyBeforeTheFailure(t *testing.T) {
 	t.Parallel()
 	for code, x := range map[string]struct{ refused, want string }{
-		evidence.CodeAcknowledgerDown: {"bring s1 or s3 back, ", "bring s3 back"},
 		evidence.CodeRelayLogLost:     {"bring s1 back, which has them, ", "wait until the replicas have caught up with s1, and start their replication if it is stopped"},
-		evidence.CodeReplicaAheadDown: {"bring s3 back, ", "bring s3 back"},
+		evidence.CodeReplicaAheadDown: {"bring s3 back", "bring s3 back"},
 	} {
-		require.Equal(t, x.want, beforeTheFailure(Refusal{Code: code, Remedy: x.refused + evidence.AcceptLoss}, "s1"), code)
+		require.Equal(t, x.want, beforeTheFailure(Refusal{Code: code, Remedy: x.refused}, "s1"), code)
 	}
 }
 

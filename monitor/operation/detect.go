@@ -59,7 +59,7 @@ type Sight struct {
 	// byte: monitors of another program may follow the primary lock until they see that it is
 	// gone, or a fence command may still turn the primary off.
 	Patient bool
-	// NoMajority is true if no monitor holds the majority, so that none could carry out a forced failover.
+	// NoMajority has no effect: the remedies of a Forecast name no operation.
 	NoMajority bool
 	// Leader matters only to the expected outage of a Forecast.
 	Leader Leader

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
@@ -100,27 +99,19 @@ func forecastWithout(s Sight, lost []int) Forecast {
 	for _, r := range k.refusals {
 		if assumed != nil {
 			r.Remedy = beforeTheFailure(r, s.Servers[s.Primary].Name)
-		} else if s.NoMajority {
-			r.Remedy = withoutForce(r.Remedy)
 		}
 		f.add("", topology.Fault{Code: r.Code, Text: r.Text, Remedy: r.Remedy})
 	}
 	return f
 }
 
-func withoutForce(remedy string) string {
-	return strings.TrimRight(strings.TrimSuffix(remedy, evidence.AcceptLoss), ",; ")
-}
-
 // beforeTheFailure is the remedy of a refusal while the primary still runs, so that the replicas can get what they lack.
 func beforeTheFailure(r Refusal, primary string) string {
 	switch r.Code {
-	case evidence.CodeAcknowledgerDown:
-		return strings.Replace(withoutForce(r.Remedy), primary+" or ", "", 1)
 	case evidence.CodeRelayLogLost, evidence.CodeThrownAway, "stale":
 		return "wait until the replicas have caught up with " + primary + ", and start their replication if it is stopped"
 	}
-	return withoutForce(r.Remedy)
+	return r.Remedy
 }
 
 // ForecastSiteLoss is ForecastFailover for a primary that fails together with all servers of its site.

@@ -33,7 +33,7 @@ func (f *failoverPlanner) chooseSuccessor(candidates []candidate) succession {
 	k.object(f.pl.facts().MaySupersede(s.donor, c.RecordedPrimary)...)
 	f.checkPurged(s.donor)
 	if why := c.Stale(s.donor); why != "" {
-		k.doubt("stale", "start "+f.from.Name+" again, "+evidence.AcceptLoss, "%s", why)
+		k.doubt("stale", "start "+f.from.Name+" again", "%s", why)
 	}
 	switch name := c.Servers[s.donor].Name; {
 	case c.linkFrom(s.donor, c.Primary) == nil:

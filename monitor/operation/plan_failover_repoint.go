@@ -64,7 +64,7 @@ func (f *failoverPlanner) replicasToRepointEarly(to int) []int {
 		case !slices.Contains(a.chosen, i) && a.missing <= f.pl.rejoining(to):
 			return nil // others acknowledge, and waiting for this one would prolong the outage
 		case !f.canRepoint(i, to):
-			f.k.doubt("no_acknowledger", "bring "+f.from.Name+" back, or start or repair "+name+", "+evidence.AcceptLoss,
+			f.k.doubt("no_acknowledger", "bring "+f.from.Name+" back, or start or repair "+name,
 				"%s cannot follow %s now, and could acknowledge commits of %s, which may still be running: %s",
 				name, f.c.Servers[to].Name, f.from.Name, a.shortage.Text)
 			return nil

@@ -147,7 +147,7 @@ func (x *flashbackPlanner) rebuildInstead() string {
 	if x.t.Flavor == topology.MySQL && len(x.p.RebuildCommand) == 0 { // see the refusal not_innodb
 		first += "convert any MyISAM tables on the primary with ALTER TABLE ... ENGINE=InnoDB ROW_FORMAT=DEFAULT, "
 	}
-	return first + "then lockstepctl rebuild " + x.t.Name + " --force"
+	return first + "then rebuild " + x.t.Name
 }
 
 func (x *flashbackPlanner) checkTarget(c Cluster, k *checks) {
@@ -168,15 +168,15 @@ func (x *flashbackPlanner) checkTarget(c Cluster, k *checks) {
 	case !t.ReplicationKnown:
 		k.refuse("replication_unknown", runGrants, "the replication state of %s cannot be read", t.Name)
 	case f.Lost != "":
-		k.refuse("flashback_lost", "lockstepctl rebuild "+t.Name, "the flashback of %s cannot be continued: %s", t.Name, f.Lost)
+		k.refuse("flashback_lost", "rebuild "+t.Name, "the flashback of %s cannot be continued: %s", t.Name, f.Lost)
 	case f.Begun.Stage == StageUndoing && f.Begun.History != Fingerprint(t.BinlogState) && x.afterUndo() == nil:
-		k.refuse("flashback_lost", "lockstepctl rebuild "+t.Name,
+		k.refuse("flashback_lost", "rebuild "+t.Name,
 			"the flashback of %s cannot be continued: its GTIDs have changed, and that is not on record", t.Name)
 	case f.Begun.Stage == StageComparing:
 	case len(t.Replication) > 0:
 		k.refuse("is_replica", x.rebuildInstead(), "%s has a replication channel: a flashback is for a former primary that has not rejoined", t.Name)
 	case len(c.dependents(c.Index(t.Name))) > 0:
-		k.refuse("has_replicas", "make them replicate from the primary first: lockstepctl rejoin", "a replica still points to %s", t.Name)
+		k.refuse("has_replicas", "rejoin that replica first", "a replica still points to %s", t.Name)
 	case !f.Deposed && f.Begun.Stage == StageNone:
 		k.doubt("not_deposed", "override if it has not lost transactions in a crash and been written to afterwards",
 			"no failover that replaced %s is on record", t.Name)

@@ -157,8 +157,11 @@ func (x *rebuildPlanner) checkTarget() {
 	case f.Unkept != "":
 		k.refuse("state_not_kept", unkeptRemedy, "the rebuild of %s cannot begin until it is recorded for the other monitors: %s", t.Name, f.Unkept)
 	case f.NeedsVote != "" && x.stake().vote:
-		k.refuse("vote_needed", `bring other servers back first; with two servers, use quorum = "majority_of_running", or a witness`,
-			"%s", f.NeedsVote)
+		remedy := "bring other servers back first"
+		if len(x.c.Servers) == 2 {
+			remedy = `add a witness, or use quorum = "majority_of_running"`
+		}
+		k.refuse("vote_needed", remedy, "%s", f.NeedsVote)
 	case t.Up() && t.DoneAt > primary.SentAt:
 		k.refuse("too_early", "repeat the command", "%s has to be probed again after %s", primary.Name, t.Name)
 	}
@@ -180,7 +183,7 @@ func (x *rebuildPlanner) checkUnused() {
 		replicas = append(replicas, x.c.Servers[j].Name)
 	}
 	if len(replicas) > 0 {
-		k.refuse("has_replicas", "make them replicate from "+x.primary.Name+" first: lockstepctl rejoin",
+		k.refuse("has_replicas", "rejoin them to "+x.primary.Name+" first",
 			"%s replicates from %s", strings.Join(replicas, ", "), t.Name)
 	}
 	if why := x.c.needsAcknowledger(x.i); why != "" && x.stake().replica {

@@ -176,7 +176,7 @@ func (x *rebuildPlanner) checkMethod(donor int) {
 	switch {
 	case m != ByClone && m != ByDump:
 	case x.login == nil && x.p.RebuildUser == "":
-		k.refuse("no_rebuild_method", "give an administrator's login: lockstepctl rebuild "+t.Name+" -u admin -p",
+		k.refuse("no_rebuild_method", "give an administrator's login: repeat the command with -u admin -p",
 			"no method is configured to copy the data of a server without a login")
 	case !t.Up():
 		k.refuse("target_down", "start it, with an empty data directory if need be (docs/operate/rebuild.md)",

@@ -150,7 +150,7 @@ func (j *rejoinPlanner) checkOperator(r Request) {
 	if j.link != nil && j.link.SQL == "Yes" {
 		lasts = " until the primary moves (to keep its data beyond that, stop its SQL thread)"
 	}
-	j.k.refuse("not_receiving", "lockstepctl rejoin "+j.s.Name,
+	j.k.refuse("not_receiving", "rejoin "+j.s.Name,
 		"an operator or another tool has %s, and Lockstep leaves it so%s; a rejoin applies all that the server has missed", change, lasts)
 }
 
@@ -174,7 +174,7 @@ func (j *rejoinPlanner) checkMariaDBHistory(h History) {
 		return
 	}
 	if v := canServe(primary, h, s.CurrentPos); !v.OK {
-		remedy := j.reseed("")
+		remedy := j.reseed()
 		applying := func(r topology.Replication) bool { return r.SQL == "Yes" && gtid.Backlog(r.Received, s.SlavePos) > 0 }
 		if slices.ContainsFunc(s.Replication, applying) {
 			remedy = "wait: it can rejoin once it has applied enough of its relay log; if that is not enough, " + remedy
@@ -196,14 +196,14 @@ func (j *rejoinPlanner) checkOwnLost() {
 	for _, lost := range evidence.OwnLost(&s, &j.primary) {
 		switch last, _ := s.BinlogState.Get(lost.Domain, lost.Server); {
 		case s.SlavePos.IsEmpty() && last.Seq < max(lost.Seq/2, 1):
-			k.refuse("gtid", j.reseed(""), "%s had written up to %s, and has %d transactions of its own now: it seems to "+
+			k.refuse("gtid", j.reseed(), "%s had written up to %s, and has %d transactions of its own now: it seems to "+
 				"have been reinstalled", s.Name, lost, last.Seq)
 			return
 		case !s.Version.AtLeast(10, 6, 0):
-			k.refuse("gtid", j.reseed(""), "%s has written %s itself and lacks it: before MariaDB 10.6 a replica skips that", s.Name, lost)
+			k.refuse("gtid", j.reseed(), "%s has written %s itself and lacks it: before MariaDB 10.6 a replica skips that", s.Name, lost)
 			return
 		case s.Durability.SyncBinlog == topology.No:
-			k.doubt("binlog_unsynced", j.reseed("")+"; override only if its host did not crash or lose power; sync_binlog=1 prevents this",
+			k.doubt("binlog_unsynced", j.reseed()+"; override only if its host did not crash or lose power; sync_binlog=1 prevents this",
 				"the binary log of %s lacks %s, which it wrote itself; without sync_binlog=1 its tables may still have those changes, "+
 					"and they would be applied twice", s.Name, lost)
 			return
@@ -230,10 +230,10 @@ func (j *rejoinPlanner) checkMySQLHistory() {
 	if errant := j.c.errantSet(s, primary); !errant.IsEmpty() {
 		k.refuse("errant", j.salvage("mysqlbinlog"), "%s has transactions that %s never had, %s: it cannot rejoin", s.Name, primary.Name, errant)
 	} else if v := canServeSet(primary, s); !v.OK {
-		k.refuse("gtid", j.reseed(""), "%s cannot replicate from %s: %s", s.Name, primary.Name, v)
+		k.refuse("gtid", j.reseed(), "%s cannot replicate from %s: %s", s.Name, primary.Name, v)
 	}
 	if own := ownLostSet(s, primary); !own.IsEmpty() {
-		k.refuse("gtid", j.reseed(""), "%s has written %s itself and lacks it: a replica skips events with its own server_id", s.Name, own)
+		k.refuse("gtid", j.reseed(), "%s has written %s itself and lacks it: a replica skips events with its own server_id", s.Name, own)
 	}
 }
 
@@ -243,7 +243,7 @@ func (j *rejoinPlanner) checkPosition() {
 	switch id := attach.Uncounted(&s); {
 	case id == "":
 	case j.link != nil && !attach.RolledBack(&s, j.link):
-		j.k.doubt("position_unsure", "otherwise "+j.reseed("")+"; override only if its tables lack those changes, as after a restore",
+		j.k.doubt("position_unsure", "otherwise "+j.reseed()+"; override only if its tables lack those changes, as after a restore",
 			"%s has logged %s beyond its gtid_slave_pos, and may apply it twice; if its tables have all that it has logged, as after "+
 				"a replay, run STOP ALL SLAVES; SET GLOBAL gtid_slave_pos='%s' on it",
 			s.Name, id, gtid.Progress{Received: s.BinlogPos, Applied: s.CurrentPos}.Have())
@@ -253,7 +253,7 @@ func (j *rejoinPlanner) checkPosition() {
 			"%s has logged %s under another server_id, and would apply it twice", s.Name, id)
 	}
 	if id := attach.Unproven(&s, j.c.Servers); id != "" {
-		j.k.doubt("position_unsure", j.reseed(""),
+		j.k.doubt("position_unsure", j.reseed(),
 			"%s has logged %s beyond its gtid_slave_pos, so its tables may be older than its binary log; if they are not, as after "+
 				"a replay or a cold copy, run SET GLOBAL gtid_slave_pos='%s' on it", s.Name, id, s.CurrentPos)
 	}
@@ -261,12 +261,12 @@ func (j *rejoinPlanner) checkPosition() {
 		return
 	}
 	if s.CurrentPos.IsEmpty() && !slices.Contains(j.c.Blank, s.Name) {
-		j.k.doubt("empty", j.reseed("")+"; override only if the binary logs of "+primary+" begin with its first write",
+		j.k.doubt("empty", j.reseed()+"; override only if the binary logs of "+primary+" begin with its first write",
 			"%s has no transactions at all: data that predates the binary logs of %s would be silently missing", s.Name, primary)
 	}
 	if s.Flavor == topology.MariaDB && s.LogReplicaWrites == topology.Yes && !s.SlavePos.IsEmpty() {
 		j.k.doubt("position_unsure", "set gtid_binlog_state and gtid_slave_pos on it to what the backup says "+
-			"(docs/operate/backups.md#after-restoring-a-backup), or lockstepctl rebuild "+s.Name+"; override if gtid_slave_pos is right",
+			"(docs/operate/backups.md#after-restoring-a-backup), or rebuild it; override if gtid_slave_pos is right",
 			"%s is at %s, but its binary log has none of that, as after a restore from a backup: the position may be outdated, "+
 				"and transactions would be applied twice", s.Name, s.SlavePos)
 	}
@@ -287,25 +287,16 @@ func (j *rejoinPlanner) unblocksCommits() bool {
 }
 
 // reseed is the remedy that gives the server the primary's data.
-func (j *rejoinPlanner) reseed(flag string) string {
-	return fmt.Sprintf("rebuild it (lockstepctl rebuild %s%s) or seed it from a backup of %s", j.s.Name, flag, j.primary.Name)
+func (j *rejoinPlanner) reseed() string {
+	return "rebuild it, or seed it from a backup of " + j.primary.Name
 }
 
-// salvage is the remedy for errant transactions.
+// salvage is the first step of the remedy for errant transactions.
 func (j *rejoinPlanner) salvage(tool string) string {
 	if j.s.Suspect {
-		return "its GTIDs do not show which rows differ: save what is needed, then " + j.reseed(" --force")
+		return "its GTIDs do not show which rows differ: compare its tables with those of " + j.primary.Name
 	}
-	remedy := fmt.Sprintf("compare them with %s (%s on %s shows them), save what is needed, then %s",
-		j.primary.Name, tool, j.s.Name, j.reseed(" --force"))
-	if j.b.p.SalvageDir == "" || len(j.s.Replication) > 0 {
-		return remedy
-	}
-	flashback := "lockstepctl flashback " + j.s.Name
-	if !slices.Contains(j.c.Deposed, j.s.Name) { // see the refusal not_deposed
-		flashback = "unless " + j.s.Name + " lost transactions in a crash and was written to afterwards, " + flashback + " --force"
-	}
-	return flashback + " saves and undoes them (see --dry-run first)" + evidence.IfRefused + remedy
+	return fmt.Sprintf("compare them with %s (%s on %s shows them)", j.primary.Name, tool, j.s.Name)
 }
 
 func (j *rejoinPlanner) stopWrites() (steps []Step) {

@@ -72,7 +72,7 @@ func (j *rejoinPlanner) checkRelayLog(link *topology.Replication, h History, aut
 	case link.Delay == 0 && automatic && (link.SecondsBehind != topology.Yes || link.Seconds > drainableLag):
 		j.k.refuse("lagging", "wait", "%s is %d s behind", s.Name, link.Seconds)
 	case link.Delay > 0 && j.c.OldLogins[s.Name].Source != j.primary.Name:
-		j.k.refuse("gtid", "lockstepctl rejoin "+s.Name+" moves it to the primary",
+		j.k.refuse("gtid", "rejoin "+s.Name+", which moves it to the primary",
 			"%s is delayed, and its source may have purged what it has not applied", s.Name)
 	case link.Delay > 0:
 		if v := canServe(j.primary, h, s.CurrentPos); !v.OK {

@@ -112,7 +112,7 @@ func (c Cluster) relocation(k *checks, r Request) (m relocation, ok bool) {
 	case !c.Servers[m.replica].Up():
 		k.refuse("target_down", "start it, or make it reachable", "%s does not answer: %s", r.To, c.Servers[m.replica].Why())
 	case len(sources) == 0:
-		k.refuse("not_a_replica", "lockstepctl rejoin "+r.To, "%s replicates from no server of the cluster", r.To)
+		k.refuse("not_a_replica", "rejoin "+r.To, "%s replicates from no server of the cluster", r.To)
 	case len(c.Servers[m.replica].Replication) > 1:
 		k.refuse("several_sources", "remove all but one", "%s has several replication connections", r.To)
 	case sources[0] == m.below:

@@ -84,8 +84,7 @@ func (w *switchoverPlanner) checkPrimary() {
 	case !from.Up():
 		k.refuse("primary_down", "use failover", "the primary %s does not answer: %s", from.Name, from.Why())
 	case from.NoSpace:
-		k.refuse("disk_full", "free disk space there; if that is impossible, kill the server (kill -9) and wait for the "+
-			"failover, or run lockstepctl failover",
+		k.refuse("disk_full", "free disk space there; if that is impossible, use failover --force",
 			"the disk of the primary %s is full: read_only cannot be set while writes are waiting for space", from.Name)
 	case from.LogBin != topology.Yes:
 		k.refuse("no_binlog", "", "the primary %s has no binary log", from.Name)

@@ -104,7 +104,7 @@ func (k *checks) maintenance(s topology.Settings) {
 
 // rebuilding refuses to use a server whose data is being replaced.
 func (k *checks) rebuilding(s topology.Server) {
-	k.refuse("rebuilding", "wait until it has finished, or restart it: lockstepctl rebuild "+s.Name, "%s: %s", s.Name, s.Rebuilding)
+	k.refuse("rebuilding", "wait until it has finished, or restart it", "%s: %s", s.Name, s.Rebuilding)
 }
 
 // noCandidate refuses with the reason against each server, and what would make one eligible.

@@ -209,13 +209,13 @@ func (r *Run) Abandon(s Servers, why string) {
 	if st := r.main.current(); !r.main.finished() {
 		at = "at the step " + st.Name + " on " + st.Server
 	}
-	r.end(s, Abandoned, fmt.Sprintf("aborted %s: %s; nothing is rolled back: %s", at, why, r.state()))
+	r.end(s, Abandoned, fmt.Sprintf("aborted %s: %s; nothing is rolled back: %s", at, why, r.describeData()))
 }
 
 // state says what has been done so far.
-func (r *Run) state() string {
+func (r *Run) describeData() string {
 	if r.Plan.Kind == Rebuild {
-		return r.copy.state()
+		return r.copy.describeData()
 	}
 	if r.Plan.Kind == Flashback {
 		return r.flashback.state(r.Plan.To)

@@ -97,7 +97,7 @@ func (sel selector) grade(i int) (grade, topology.Fault) {
 		return unusable, f
 	}
 	if v := sel.facts().WouldReuse(i, sel.c.Graph.Below(sel.c.Primary, false)...); !v.OK() {
-		return unusable, topology.Fault{Code: v[0].Code, Text: v[0].Text, Remedy: withoutForce(v[0].Remedy)}
+		return unusable, topology.Fault{Code: v[0].Code, Text: v[0].Text, Remedy: v[0].Remedy}
 	}
 	if f := sel.lacksPlugin(i); f.Code != "" {
 		return lessDurable, f
@@ -149,7 +149,7 @@ func (sel selector) reusedOn(i int) topology.Fault {
 			continue
 		}
 		if s.Flavor == topology.MySQL && !ownLostSet(*s, *o).IsEmpty() || s.Flavor != topology.MySQL && len(evidence.OwnLost(s, o)) > 0 {
-			return topology.Fault{Code: "reused_gtids", Remedy: "lockstepctl rebuild " + o.Name,
+			return topology.Fault{Code: "reused_gtids", Remedy: "rebuild " + o.Name,
 				Text: fmt.Sprintf("%s would reuse the GTIDs of transactions that a failover gave up and that %s still has", s.Name, o.Name)}
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/binlog"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -46,7 +45,7 @@ func (c Cluster) purgedFault(i int) topology.Fault {
 	if missing == "" {
 		return topology.Fault{}
 	}
-	return topology.Fault{Code: "purged", Remedy: "lockstepctl rebuild " + name,
+	return topology.Fault{Code: "purged", Remedy: "rebuild " + name,
 		Text: fmt.Sprintf("%s lacks %s, which %s has and cannot send: it was loaded from a dump, or its binary log was purged", name, missing, primary)}
 }
 
@@ -62,7 +61,7 @@ func (f *Forecast) addPurged(c Cluster) {
 // checkPurged refuses a failover whose donor lacks transactions that the primary had purged. A forecast names each such replica instead.
 func (f *failoverPlanner) checkPurged(donor int) {
 	if fault := f.c.purgedFault(donor); fault.Code != "" && f.pl.crash == nil {
-		f.k.doubt("purged", "bring "+f.from.Name+" back and rebuild the replicas, "+evidence.AcceptLoss, "%s", fault.Text)
+		f.k.doubt("purged", "bring "+f.from.Name+" back and rebuild the replicas", "%s", fault.Text)
 	}
 }
 

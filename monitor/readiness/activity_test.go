@@ -64,16 +64,15 @@ func TestBackupsAndLongStatements(t *testing.T) {
 	require.Contains(t, v.Advice[0], "s2 is applying a long statement")
 }
 
-func TestForceIsAdvisedOnlyWithAMajority(t *testing.T) {
+func TestRemedyAwaitsThePrimaryOnlyAfterItsFailure(t *testing.T) {
 	t.Parallel()
-	for _, noMajority := range []bool{false, true} {
+	for primary, want := range map[topology.Evidence]string{topology.Refused: "bring s1 or s3 back", topology.Answered: "bring s3 back"} {
 		in := input(t, 3, func(in *Input, s servers) {
-			s[0].Evidence, s[2].Evidence, in.Sight.NoMajority = topology.Refused, topology.Refused, noMajority
+			s[0].Evidence, s[2].Evidence = primary, topology.Refused
 			in.Sight.Gaps = map[string]receipts.Gap{"s3": {Cause: evidence.Unreachable, Acknowledges: true}}
 		})
 		obstacles := operation.ForecastFailover(in.Sight).Obstacles
 		require.Len(t, obstacles, 1)
-		require.Contains(t, obstacles[0].Remedy, "bring s1 or s3 back")
-		require.Equal(t, !noMajority, strings.Contains(obstacles[0].Remedy, "--force"))
+		require.Equal(t, want, obstacles[0].Remedy)
 	}
 }

@@ -119,13 +119,40 @@ func serverBlockers(in *Input) (out []Blocker) {
 			out = append(out, Blocker{codeReplicaUnobserved, s.Name,
 				s.Name + " may be receiving transactions that the monitor cannot see: " + s.Why(), "let the monitor log in to " + s.Name})
 		}
-		for _, f := range s.Faults {
-			if s.Up() && report.Lookup(f.Code).Verdict == report.BlocksOnReplica {
-				out = append(out, blocker(s.Name, f))
-			}
-		}
 	}
 	return out
+}
+
+// addFaultBlockers adds the faults that bear on the verdict whatever the forecast says. A notice does so only when a server's probe has it.
+func addFaultBlockers(in *Input, blockers []Blocker) []Blocker {
+	var faults []Blocker
+	for i := range in.Sight.Servers {
+		s := &in.Sight.Servers[i]
+		for _, f := range s.Faults {
+			faults = append(faults, blocker(s.Name, f))
+		}
+	}
+	for _, f := range in.Faults {
+		probed := slices.ContainsFunc(faults, func(b Blocker) bool { return b.Code == f.Code && b.Server == f.Server })
+		if !probed && !report.Is(f.Code, report.Notice) {
+			faults = append(faults, f)
+		}
+	}
+	for _, f := range faults {
+		if in.withholdsReady(f) && !slices.Contains(blockers, f) {
+			blockers = append(blockers, f)
+		}
+	}
+	return blockers
+}
+
+func (in *Input) withholdsReady(f Blocker) bool {
+	bearing := report.Lookup(f.Code).Verdict
+	if bearing == report.BlocksOnReplica {
+		i := in.Sight.Index(f.Server)
+		return i >= 0 && i != in.Sight.Primary && in.Sight.Servers[i].Up() && in.Sight.Servers[i].SameAs == ""
+	}
+	return bearing == report.Blocks || bearing == report.Unverifiable
 }
 
 func policyBlockers(in *Input, f *operation.Forecast) (out []Blocker) {

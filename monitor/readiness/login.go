@@ -6,19 +6,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 )
 
-// hostBlockers names the servers whose replication account does not cover the host of another server.
-func hostBlockers(in *Input) (out []Blocker) {
-	for i := range in.Sight.Servers {
-		s := &in.Sight.Servers[i]
-		for _, f := range s.Faults {
-			if f.Code == attach.CodeHostRefused {
-				out = append(out, blocker(s.Name, f))
-			}
-		}
-	}
-	return out
-}
-
 // tlsBlockers names the replicas that have never connected with the configured TLS options.
 func tlsBlockers(in *Input) []Blocker {
 	s := &in.Sight

@@ -84,6 +84,8 @@ type Input struct {
 	ListStored bool
 	// Monitors are the blockers that concern the monitors and not the servers, such as a pause.
 	Monitors []Blocker
+	// Faults are those of the view. The verdict weighs them together with those in Sight.Servers.
+	Faults []Blocker
 	// UnknownAcknowledgers counts the primary's semi-sync clients beyond the configured semi-sync replicas.
 	UnknownAcknowledgers int
 	// LoginUnverified is set if the replication account could not be shown to work from the monitor's host.
@@ -105,7 +107,8 @@ func Assess(in Input) (Verdict, operation.Forecast) {
 	for _, o := range f.Obstacles {
 		blockers = append(blockers, blocker(o.Server, o.Fault))
 	}
-	v := Blocked(slices.Concat(blockers, serverBlockers(&in), hostBlockers(&in), tlsBlockers(&in), policyBlockers(&in, &f))...)
+	blockers = addFaultBlockers(&in, append(blockers, serverBlockers(&in)...))
+	v := Blocked(slices.Concat(blockers, tlsBlockers(&in), policyBlockers(&in, &f))...)
 	v.Successor, v.CrashOutageMS, v.HangOutageMS = f.Successor, f.Crash.Milliseconds(), f.Hang.Milliseconds()
 	v.Loss, v.LossDetail = loss(&in)
 	v.PowerLoss, v.PowerLossDetail = powerLoss(&in, v.Loss, v.LossDetail)

@@ -50,7 +50,7 @@ func DetachedFilter(suspects []string, s *topology.Server) topology.Fault {
 		return topology.Fault{}
 	}
 	return topology.Fault{Code: "filtered", Text: "it has replicated with filters: it lacks data until it is rebuilt",
-		Remedy: "lockstepctl rebuild " + s.Name}
+		Remedy: "rebuild " + s.Name}
 }
 
 // FilterSuspects returns the list of suspects after a tick. A replica becomes one when its filters no longer make it

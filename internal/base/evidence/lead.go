@@ -22,17 +22,8 @@ const (
 	CodeRelayLogLost     = "relay_log_lost"
 )
 
-// AcceptLoss ends the remedy of a reason that a forced failover overrides.
-const AcceptLoss = "or accept the possible loss: lockstepctl failover --force"
-
-// OfferFailover follows the remedy for a primary that answers but does not serve.
-const OfferFailover = ". Or replace the primary: lockstepctl failover --force"
-
 // AcceptsNote begins the value of a failover command that may start only a plan with the note that follows.
 const AcceptsNote = "accept: "
-
-// IfRefused separates a command from the remedy that replaces it. If a refusal is known in advance, only the second is shown.
-const IfRefused = "; if it refuses, "
 
 // MayLead says whether server i may replace the failed primary. It may not if another server is known to have had a
 // transaction that i lacks and that a client may have seen committed, or if too many acknowledgers may have had one.
@@ -87,7 +78,7 @@ func (f Facts) replicaHasMore(j, i int) Reason {
 		origin += " through " + strings.Join(relays, ", ")
 	}
 	if !s.Up() {
-		return f.risk(CodeReplicaAheadDown, j, "bring "+s.Name+" back, "+AcceptLoss,
+		return f.risk(CodeReplicaAheadDown, j, "bring "+s.Name+" back",
 			"%s, which does not answer (%s), has received more %s than %s has", s.Name, s.Evidence, origin, f.name(i))
 	}
 	remedy := "fix that (see docs/runbooks/no-failover.md)"
@@ -95,7 +86,7 @@ func (f Facts) replicaHasMore(j, i int) Reason {
 		remedy = fmt.Sprintf("wait until it has applied its relay log (%s, now at %s), which it would otherwise "+
 			"discard, then fix that", link.Received, s.SlavePos)
 	}
-	return f.risk(CodeReplicaAhead, j, remedy+", and the failover continues; "+AcceptLoss,
+	return f.risk(CodeReplicaAhead, j, remedy+", and the failover continues",
 		"%s has received more %s than %s has, and cannot be promoted itself", s.Name, origin, f.name(i))
 }
 
@@ -106,7 +97,7 @@ func (f Facts) outsiderHasMore(j, i int) Reason {
 		return Reason{}
 	}
 	if id := f.missingShared(j, i); id != "" {
-		return f.risk(CodeElsewhereAhead, j, "bring "+primary+" back, "+AcceptLoss,
+		return f.risk(CodeElsewhereAhead, j, "bring "+primary+" back",
 			"%s, which does not replicate from %s, has %s, which %s had too and %s lacks", s.Name, primary, id, primary, f.name(i))
 	}
 	if id := f.MissingReplicated(i, j); id != "" {
@@ -129,7 +120,7 @@ func (f Facts) absentHaveMore(i int, below []int) (v Verdict) {
 			continue
 		}
 		if id := f.missingShared(j, i); id != "" {
-			v = append(v, f.risk(CodeElsewhereAhead, j, "bring "+primary+" back, "+AcceptLoss,
+			v = append(v, f.risk(CodeElsewhereAhead, j, "bring "+primary+" back",
 				"%s, which does not answer (%s), has %s, which %s had too and %s lacks", s.Name, s.Evidence, id, primary, f.name(i)))
 		}
 	}
@@ -147,7 +138,7 @@ func (f Facts) primaryHasMore(i int) Reason {
 		}
 	}
 	if id := f.Lacking(i, p.BinlogPos); p.Evidence == topology.CrashLoop && id != "" {
-		return f.risk(CodeBehind, f.Primary, "let "+f.name(i)+" reconnect to "+p.Name+", "+AcceptLoss,
+		return f.risk(CodeBehind, f.Primary, "let "+f.name(i)+" reconnect to "+p.Name,
 			"%s answers again and has %s, which %s has not received yet", p.Name, id, f.name(i))
 	}
 	return Reason{}
@@ -169,7 +160,7 @@ func (f Facts) earlierPrimary(i int) Reason {
 		return applied.Seq >= id.Seq || s.BinlogState.Contains(id) || !p.BinlogState.Contains(id)
 	}
 	if id := p.SlavePos.Except(has, f.GTIDSet(i)).First(); id != "" {
-		return f.risk(CodeDiverged, f.Primary, "bring "+p.Name+" back, "+AcceptLoss,
+		return f.risk(CodeDiverged, f.Primary, "bring "+p.Name+" back",
 			"%s is writable, but lacks %s, which %s had replicated", s.Name, id, p.Name)
 	}
 	return Reason{}
@@ -181,13 +172,13 @@ func (f Facts) hadMore(j, i int) Reason {
 	s, primary := &f.Servers[j], f.name(f.Primary)
 	if j == f.Primary {
 		if id := f.Lacking(i, f.Unacknowledged); id != "" {
-			return f.risk(CodeUnacknowledged, j, "let a replica fetch them from "+primary+", "+AcceptLoss,
+			return f.risk(CodeUnacknowledged, j, "let a replica fetch them from "+primary,
 				"%s has confirmed unacknowledged commits, as while semi-sync was off or after a KILL or a shutdown, "+
 					"and no replica has its transactions up to %s", primary, id)
 		}
 	}
 	if id := f.Lacking(i, f.Had[s.Name]); id != "" && s.Up() && f.discarded(j) != "" && !f.confirmedNothing(j) {
-		return f.risk(CodeThrownAway, j, "start "+primary+" again, which has it, "+AcceptLoss,
+		return f.risk(CodeThrownAway, j, "start "+primary+" again, which has it",
 			"%s had received %s from %s and has discarded it, and %s does not have it", s.Name, id, primary, f.name(i))
 	}
 	return Reason{}
@@ -225,17 +216,17 @@ func (f Facts) mayHaveHadMore(j, i int) Reason {
 	}
 	if !s.Up() {
 		awaited := primary + " or " + s.Name
-		if f.Servers[f.Primary].Evidence.Reachable() {
+		if f.Crash != nil || f.Servers[f.Primary].Evidence.Reachable() {
 			awaited = s.Name
 		}
-		return f.risk(CodeAcknowledgerDown, j, "bring "+awaited+" back, "+AcceptLoss,
+		return f.risk(CodeAcknowledgerDown, j, "bring "+awaited+" back",
 			"%s does not answer (%s) and may be the only replica that received the last commits of %s", s.Name, s.Evidence, primary)
 	}
 	why := s.Name + " has restarted or discarded its relay log"
 	if gap.Cause == Unproven {
 		why = "no monitor has seen " + s.Name + " catch up since it started"
 	}
-	return f.risk(CodeRelayLogLost, j, "bring "+primary+" back, which has them, "+AcceptLoss,
+	return f.risk(CodeRelayLogLost, j, "bring "+primary+" back, which has them",
 		"%s: it may have acknowledged commits of %s that no replica has now", why, primary)
 }
 
@@ -247,7 +238,7 @@ func (f Facts) unknownLoss(i int) Reason {
 	if p.EverSeen || !f.LimitsLoss || kept(i) || slices.ContainsFunc(f.Graph.Replicas(f.Primary, false), kept) {
 		return Reason{}
 	}
-	return f.risk(CodeRelayLogLost, i, "bring "+p.Name+" back, "+AcceptLoss,
+	return f.risk(CodeRelayLogLost, i, "bring "+p.Name+" back",
 		"every replica has restarted or discarded its relay log, and this monitor has never seen %s: more than max_loss may be missing", p.Name)
 }
 

@@ -99,20 +99,19 @@ func (f Facts) mayHaveLostEnd(j int) bool {
 // awaiting is the wait for replica j. A switchover can end it: the successor has another server_id, so it reuses no GTID.
 func (f Facts) awaiting(j int) Reason {
 	primary, replica := f.name(f.Primary), f.name(j)
-	instead := "lockstepctl switchover"
-	bySwitchover := false
+	r := Reason{Code: CodeReadOnlyPrimary, Server: replica, Remedy: "bring " + replica + " back",
+		Text: "the primary " + primary + " has restarted and stays read-only until " + replica + " answers, which may have " +
+			"transactions that the restart removed from the binary log"}
 	switch {
 	case len(f.Graph.Replicas(f.Primary, true)) == 0:
-		instead = "SET GLOBAL read_only=0 on " + primary + ", and rebuild " + replica + " before it replicates again"
+		r.Remedy += "; or go on without what only it has: SET GLOBAL read_only=0 on " + primary +
+			", and rebuild " + replica + " before it replicates again"
 	case !f.lostCommits().OK():
-		instead += " --force"
+		r.EndsByForcedSwitchover = true
 	default:
-		bySwitchover = true
+		r.EndsBySwitchover = true
 	}
-	return Reason{Code: CodeReadOnlyPrimary, Server: replica, EndsBySwitchover: bySwitchover,
-		Text: "the primary " + primary + " has restarted and stays read-only until " + replica + " answers, which may have " +
-			"transactions that the restart removed from the binary log",
-		Remedy: "bring " + replica + " back; or go on without what only it has: " + instead}
+	return r
 }
 
 // mayBeReplaced says why the primary's data may not be the data to keep; "" if nothing suggests that.

@@ -165,6 +165,6 @@ func (f Facts) WouldReuse(i int, donors ...int) Verdict {
 	if !found || fetches(i) || slices.ContainsFunc(donors, fetches) {
 		return nil
 	}
-	return Verdict{f.risk(CodeBehind, f.Primary, "let "+s.Name+" catch up with "+p.Name+", "+AcceptLoss,
+	return Verdict{f.risk(CodeBehind, f.Primary, "let "+s.Name+" catch up with "+p.Name,
 		"%s has lost its own transaction %s, which %s has, and would give that GTID to another write", s.Name, id, p.Name)}
 }

@@ -15,6 +15,8 @@ type Reason struct {
 	Overridable bool
 	// EndsBySwitchover is true for a wait that a switchover would end without --force.
 	EndsBySwitchover bool
+	// EndsByForcedSwitchover is true if that switchover needs --force.
+	EndsByForcedSwitchover bool
 }
 
 // Verdict is the answer to one question. It lists the objections, the most serious first.

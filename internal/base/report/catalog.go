@@ -18,6 +18,8 @@ type Entry struct {
 	Means string
 	// Command is the subcommand of lockstepctl that can be the whole remedy, and Purpose introduces it in a diagnosis.
 	Command, Purpose string
+	// Offers are the operations that can complete the remedy, the best first.
+	Offers []Offer
 	// Doc is the Markdown for docs/reference/codes.md.
 	Doc string
 }
@@ -44,6 +46,8 @@ const (
 	Blocks
 	// BlocksOnReplica does so on any running server but the primary: a step of a failover can fail there, or clients cannot follow.
 	BlocksOnReplica
+	// LosesCommits lets a failover succeed, but without commits that clients have seen confirmed.
+	LosesCommits
 	// Gate stops only an automatic failover. It says nothing about the servers, and its remedy names none.
 	Gate
 )

@@ -12,6 +12,7 @@ var Blockers = []Group{
 			Doc: "An operator has paused automatic operations. Run `lockstepctl resume`"},
 		{Code: "failover_block", Verdict: Gate, Traits: Routine,
 			Command: "ack", Purpose: "when you know why the last primary failed, acknowledge that failover",
+			Means: "lockstepctl history ID says whether that failover can have lost a confirmed commit.",
 			Doc: "A recent failover [blocks the next one](../operate/failover.md#flapping-and-the-second-failover). Run " +
 				"`lockstepctl ack`"},
 		{Code: "max_failovers", Verdict: Gate, Traits: Routine,
@@ -30,7 +31,8 @@ var Blockers = []Group{
 			Doc: "With [shared filters](../operate/failover.md#ineligible-servers), the successor could refuse a replica that has " +
 				"to acknowledge. Complete its binary log, and replicate an unfiltered write in each GTID domain"},
 		{Code: "no_acknowledger", Verdict: Blocks, Traits: FollowsLostReplica,
-			Doc: "Too few [semi-sync replicas](../operate/failover.md#acknowledgements) would remain"},
+			Offers: []Offer{acceptLoss},
+			Doc:    "Too few [semi-sync replicas](../operate/failover.md#acknowledgements) would remain"},
 		{Code: "unknown_acknowledger", Verdict: Blocks,
 			Doc: "A semi-sync client is not a configured replica. Configure it, or turn its semi-sync off"},
 		{Code: "lock_kept", Verdict: Blocks,

@@ -16,7 +16,8 @@ var Faults = []Group{
 			Doc: "A certificate expires soon, or has expired. [Renew it](../operate/certificates.md). It is also a blocker if it " +
 				"has expired and a failover needs it"},
 		{Code: "too_many_connections", Verdict: MayBlock, Effect: BarsClients,
-			Doc: "The server has no connection left for the monitor"},
+			Offers: []Offer{replacePrimary},
+			Doc:    "The server has no connection left for the monitor"},
 		{Code: "probe_failed", Verdict: MayBeUnverifiable,
 			Doc: "The monitor's query fails with the error that the message quotes, hangs in the state that the message quotes, or " +
 				"returns a value that [cannot be parsed](../runbooks/no-failover.md#unreadable-status)"},
@@ -29,13 +30,14 @@ var Faults = []Group{
 		{Code: "placeholder_password", Verdict: Harmless,
 			Doc: "An account still has the password `...` from `lockstepctl grants`"},
 		{Code: "no_new_connections", Verdict: MayBlock, Effect: BarsClients,
+			Offers: []Offer{replacePrimary},
 			Doc: "The server answers on existing connections, but a new one timed out within the last 10 s. Look for a binary log " +
 				"reader with a replica's `server_id`, slow name resolution, a full thread pool or a firewall"},
 		{Code: "proxy", Verdict: MayBlock,
 			Doc: "A proxy or pooler answers. Configure the server's own address"},
 		{Code: "wait_timeout", Verdict: MayBlock,
 			Doc: "A proxy or `init_connect` changes the timeout of the monitor's connection"},
-		{Code: "idle_closed", Verdict: MayBlock,
+		{Code: "idle_closed", Verdict: Unverifiable,
 			Doc: "Something closes the monitor's connection while it is idle, which frees its locks"},
 		{Code: "replication_user", Verdict: MayBlock,
 			Doc: "The server refuses the replication account. Correct the account and reload the daemon, which stops testing after " +
@@ -47,9 +49,13 @@ var Faults = []Group{
 		{Code: "login_refused", Verdict: MayBlock,
 			Doc: "The source has not accepted the replication account. Correct what the error names, or check " +
 				"`replication_password`"},
-		{Code: "replication_password", Verdict: MayBlock,
+		{Code: "replication_password", Verdict: Blocks,
 			Doc: "Use at most 32 bytes on MySQL and 96 on MariaDB, without 4-byte characters"},
 		{Code: "old_replication_password", Verdict: BlocksOnReplica,
+			Offers: []Offer{
+				{Operation: "rejoin", Unless: LoginInDoubt, Text: "%[1]s; if the replica does not get it within a minute, %[2]s"},
+				{Operation: "rejoin", Force: true, If: LoginInDoubt, Unless: LoginFails, Text: "%[1]s, then %[2]s"},
+			},
 			Doc: "The replica connected before the [password changed](../setup/security.md#change-a-password)"},
 		{Code: "proxy_protocol", Verdict: BlocksOnReplica,
 			Doc: "The server refuses the [PROXY header](../connect/ports.md#client-addresses)"},
@@ -80,7 +86,7 @@ var Faults = []Group{
 		{Code: "pair_quorum", Verdict: Harmless,
 			Doc: "A pair has grown, and still has `majority_of_running`. [Remove `quorum`, or confirm " +
 				"it](../operate/topology.md#add-a-server)"},
-		{Code: "proxysql_unsafe", Verdict: MayBlock,
+		{Code: "proxysql_unsafe", Verdict: LosesCommits,
 			Doc: "A ProxySQL that the daemon drives can [repeat a write or kill a commit](../connect/proxies.md#safe-settings)"},
 		{Code: "displaced_monitor", Verdict: MayBlock,
 			Doc: "This monitor [took the locks from MaxScale](../setup/migrating.md#from-maxscale). Set `auto_failover` or " +
@@ -102,16 +108,22 @@ var Faults = []Group{
 				"Do not shut the primary down cleanly: that commits the waiting transactions on this server alone"},
 		{Code: "read_only_primary", Verdict: MayBlock,
 			Command: "resume", Purpose: "when the primary is to take writes again, resume automatic operations",
+			Offers: []Offer{
+				{Operation: "switchover", If: AwaitsReplica, Unless: MayHaveLostCommits,
+					Text: "%[1]s; or go on without what only it has: %[2]s"},
+				{Operation: "switchover", Force: true, If: AwaitsReplica | MayHaveLostCommits,
+					Text: "%[1]s; or go on without what only it has: %[2]s"},
+			},
 			Doc: "Start the server that it [waits for](../runbooks/no-failover.md#after-a-restart-of-all-servers), if it names " +
 				"one. Let an [interrupted reset](../runbooks/replication.md#if-the-reset-is-interrupted) finish. During a pause, " +
 				"or if an operator has [stopped the writes](../operate/maintenance.md#making-the-cluster-read-only), run " +
 				"`lockstepctl resume`. Otherwise `SET GLOBAL read_only=0`, or set `enforce_writable`"},
-		{Code: "semi_sync_lost", Verdict: MayBlock,
+		{Code: "semi_sync_lost", Verdict: LosesCommits,
 			Doc: "The primary has restarted, or another tool has promoted it, with semi-sync off. Run the fault's statements. With " +
 				"`auto_rejoin`, `enforce_read_only` or `enforce_writable`, the monitor does that itself"},
-		{Code: "semi_sync_suspended", Verdict: MayBlock,
+		{Code: "semi_sync_suspended", Verdict: LosesCommits,
 			Doc: "A failover or `recover` [turned semi-sync off](../operate/failover.md#acknowledgements). Bring a replica back"},
-		{Code: "semi_sync_off", Verdict: MayBlock,
+		{Code: "semi_sync_off", Verdict: LosesCommits,
 			Doc: "Semi-sync is set up, but is off on the primary: turn it on, or set `move_semi_sync = false`. Or a pair has grown " +
 				"enough for semi-sync, and `silent_primary_delay` needs it: run `prepare` again, or remove that key"},
 		{Code: "events_stopped", Verdict: Harmless,
@@ -123,6 +135,7 @@ var Faults = []Group{
 			Doc: "Replicas lack what `binlog_do_db` or `binlog_ignore_db` leaves out. Remove it and rebuild them, or name it in " +
 				"`may_differ`"},
 		{Code: "unacknowledged_commits", Verdict: MayBlock, Traits: ForceMayLose,
+			Offers: []Offer{acceptLoss},
 			Doc: "A server has confirmed commits that no other has, as after a [`KILL` or a " +
 				"shutdown](guarantees.md#killed-commits), or [while semi-sync was off](guarantees.md#after-semi-sync-was-off). " +
 				"Bring that server back so that a replica fetches them; on a former primary, [save them](../runbooks/errant.md)"},
@@ -131,21 +144,31 @@ var Faults = []Group{
 		{Code: "write_probe", Verdict: Harmless, Traits: FollowsOutage,
 			Doc: "The probe itself fails, for example because its table is missing"},
 		{Code: "primary_busy", Verdict: MayBlock, Effect: StopsWrites,
+			Offers: []Offer{replacePrimary},
 			Doc: "Commits wait behind a [large commit](../operate/failover.md#large-commits), or for a slow `fsync` of MySQL's " +
 				"binary log"},
 		{Code: "writes_locked", Verdict: MayBlock, Effect: StopsWrites,
-			Doc: "A session holds a [global read lock](../operate/backups.md). Wait, or kill it"},
+			Means: "The primary has not failed, and is not replaced.",
+			Doc:   "A session holds a [global read lock](../operate/backups.md). Wait, or kill it"},
 	}},
 	{"Replicas", []Entry{
 		{Code: "not_replicating", Verdict: MayBlock, Effect: KeepsOut, Traits: FollowsLostReplica | MayPass,
-			Causes:  []string{"read_only_primary"},
+			Causes:  []string{"read_only_primary", "errant"},
 			Means:   "The server falls behind.",
 			Command: "rejoin", Purpose: "start its replication again",
+			Offers: []Offer{
+				{Operation: "rejoin", If: OwnAddress, Text: commandAlone},
+				// Unlike START REPLICA, a rejoin checks the data first.
+				{Operation: "rejoin", If: MerelyStopped | Commandable, Unless: DataFault, Text: commandAlone},
+				{Operation: "rejoin", If: DamagedRelayLog, Text: "%[2]s fetches its relay log again; if the error returns, %[1]s"},
+				{Operation: "rejoin", If: OutdatedChannel, Text: "%[1]s; then %[2]s"},
+			},
 			Doc: "A channel has [stopped or failed](../runbooks/replication.md), or points to the server's own address"},
 		{Code: "not_joined", Verdict: MayBlock, Effect: KeepsOut,
 			Causes:  []string{"not_read_only", "rebuild_unfinished", "unlogged_rows", "damaged_table"},
 			Means:   "The server is not used until it has rejoined.",
 			Command: "rejoin", Purpose: "when its present data is no longer needed, rejoin the server",
+			Offers: []Offer{rejoin},
 			Doc: "The server does not replicate. It [cannot rejoin](../runbooks/rejoin-refused.md#rejoin-refused), or an operator " +
 				"has [stopped or detached it](../runbooks/replication.md#replication-that-you-have-stopped)"},
 		{Code: "unused_channel", Verdict: Harmless,
@@ -153,28 +176,60 @@ var Faults = []Group{
 				"or start it"},
 		{Code: "not_read_only", Verdict: MayBlock, Effect: KeepsOut,
 			Means: "The server cannot rejoin until it is read-only.",
-			Doc:   "A statement or a waiting commit [keeps the server writable](../runbooks/rejoin-refused.md#rejoin-refused)"},
+			Offers: []Offer{
+				{Operation: "flashback", If: StuckCommits, Optional: true, Text: "%[2]s saves and undoes them; if it refuses, %[1]s"},
+			},
+			Causes: []string{"disk_full", "not_healed"},
+			Doc:    "A statement or a waiting commit [keeps the server writable](../runbooks/rejoin-refused.md#rejoin-refused)"},
 		{Code: "lacks_own", Verdict: MayBlock, Traits: NeedsRebuild,
-			Doc: "A former primary has lost its own last transactions, and would skip them. Rebuild it"},
+			Offers: []Offer{howToRebuild},
+			Doc:    "A former primary has lost its own last transactions, and would skip them. Rebuild it"},
 		{Code: "not_healed", Verdict: MayBlock, Effect: KeepsOut, Traits: NeverPlanned,
+			Offers: []Offer{
+				{Operation: "rebuild", Force: true, Text: "%[1]s; or save what is needed (docs/runbooks/errant.md), then %[2]s"},
+			},
 			Doc: "[Healing](../operate/healing.md) is blocked or has failed. The message names the obstacle"},
 		{Code: "rejoin_failed", Verdict: Harmless,
+			Offers: []Offer{
+				{Operation: "rejoin", Optional: true, Text: "%[1]s; to try again, %[2]s"},
+			},
 			Doc: "The last rejoin has failed, and will be repeated. See `lockstepctl history`"},
 		{Code: "errant", Verdict: MayBlock, Effect: KeepsOut, Traits: NeedsRebuild,
 			Causes: []string{"read_only_primary"},
-			Means:  "Its data may differ from the primary's.",
-			Doc:    "The server has [transactions that the primary never had](../runbooks/errant.md)"},
+			Means:  "Its data may differ from the primary's, and it is not promoted.",
+			Offers: []Offer{
+				{Operation: "flashback", If: Standalone | Deposed, Unless: Suspect, Optional: true,
+					Text: "%[2]s saves and undoes them (see --dry-run first)"},
+				{Operation: "rebuild", Force: true, Text: "%[1]s, save what is needed, then %[2]s"},
+				{Operation: "flashback", Force: true, If: Standalone, Unless: Deposed | Suspect, Optional: true, Alternative: true,
+					Text: "unless it lost transactions in a crash and was written to afterwards, %[2]s saves and undoes them " +
+						"(see --dry-run first); otherwise %[1]s"},
+			},
+			Doc: "The server has [transactions that the primary never had](../runbooks/errant.md)"},
 		{Code: "no_history", Verdict: Harmless, Traits: NeedsRebuild,
-			Doc: "The server was [restored](../operate/backups.md#after-restoring-a-backup) without `gtid_binlog_state`"},
+			Offers: []Offer{howToRebuild},
+			Doc:    "The server was [restored](../operate/backups.md#after-restoring-a-backup) without `gtid_binlog_state`"},
 		{Code: "position_unsure", Verdict: MayBlock,
+			Offers: []Offer{howToRebuild},
 			Doc: "The server's binary log is ahead of `gtid_slave_pos`, so it could apply transactions twice. After a replay of " +
 				"binary logs, set the position as the refusal says; after a restore, rebuild it. `rejoin --force` trusts its " +
 				"position"},
 		{Code: "reused_gtids", Verdict: MayBlock, Traits: NeedsRebuild,
+			Offers: []Offer{
+				{Operation: "rebuild", If: Suspect, Text: commandAlone},
+				{Operation: "rejoin", Force: true, If: Suspect, Optional: true, Alternative: true,
+					Text: "%[1]s; or compare its tables with the primary's, and run %[2]s"},
+			},
 			Doc: "The server has other transactions than the primary under the same GTIDs, or it [had a " +
 				"filter](../operate/failover.md#ineligible-servers). It is drained, and is not promoted or copied. Rebuild it, or " +
 				"compare its tables and use `rejoin --force`"},
 		{Code: "unlogged_rows", Verdict: MayBlock, Traits: NeedsRebuild | SeedOverrides,
+			Offers: []Offer{
+				{Operation: "rebuild", Force: true, If: ExtraRows, Text: spelledOut},
+				{Operation: "rebuild", Unless: ExtraRows, Text: spelledOut},
+				{Operation: "rejoin", Force: true, Optional: true, Alternative: true,
+					Text: "%[1]s; or make its tables equal to the primary's, and run %[2]s"},
+			},
 			Doc: "The server may differ from the primary by rows that were committed while a [binary log was " +
 				"closed](../runbooks/replication.md#a-closed-binary-log), or that a crash or a killed statement left in " +
 				"[non-transactional tables](../runbooks/rejoin-refused.md#non-transactional-tables). The replica is drained. " +
@@ -194,7 +249,7 @@ var Faults = []Group{
 			Causes: []string{"not_read_only"},
 			Doc: "A former primary has come back writable, and could not be set read-only. [Keep clients off " +
 				"it](../runbooks/split.md)"},
-		{Code: "applier_waits", Verdict: MayBlock, Effect: KeepsOut,
+		{Code: "applier_waits", Verdict: Unverifiable, Effect: KeepsOut,
 			Doc: "A replica has the primary side of semi-sync on, so its applier waits for an acknowledgement. The primary monitor " +
 				"turns that side off if it has a `replication_user` and `move_semi_sync` is on. If the fault stays, run its " +
 				"statement"},
@@ -219,6 +274,13 @@ var Faults = []Group{
 			Doc: "[Readers outside the configuration](../operate/healing.md#other-readers-of-the-binary-log) may keep transactions " +
 				"that a flashback has undone. Check them, then run `lockstepctl ack`"},
 		{Code: "rebuild_unfinished", Verdict: MayBlock, Effect: KeepsOut, Traits: NeedsRebuild | NeverPlanned,
+			Command: "rebuild", Purpose: "copy its data again",
+			Offers: []Offer{
+				{Operation: "flashback", If: Resumable, Text: "%[1]s; otherwise %[2]s"},
+				{Operation: "rebuild", Text: "%[1]s; otherwise %[2]s"},
+				{Operation: "rejoin", Force: true, If: Readded, Optional: true, Alternative: true,
+					Text: "%[1]s; or, if you have replaced its data since it was removed, %[2]s"},
+			},
 			Doc: "A rebuild or flashback was [interrupted](../operate/rebuild.md#interruptions) or has failed"},
 	}},
 	{"Any server", []Entry{
@@ -228,20 +290,23 @@ var Faults = []Group{
 			Doc: "The server lacks the [flush settings](../setup/servers.md#power-failure)"},
 		{Code: "duplicate_server_id", Verdict: MayBlock,
 			Doc: "Two servers have the same `server_id`"},
-		{Code: "duplicate_server_uuid", Verdict: MayBlock,
+		{Code: "duplicate_server_uuid", Verdict: Blocks,
 			Doc: "Two MySQL servers have the same `server_uuid`"},
 		{Code: "gtid_mode", Verdict: MayBlock,
 			Doc: "MySQL's GTIDs are off. Run `prepare`"},
 		{Code: "offline_mode", Verdict: MayBlock, Effect: StopsWrites,
+			Offers: []Offer{replacePrimary},
 			Doc: "MySQL's `offline_mode` keeps clients and replicas from logging in. The server gets no readers; on the primary, " +
 				"writes stop without an automatic failover"},
 		{Code: "starts_writable", Verdict: MayBlock,
 			Doc: "On MySQL, a persisted value overrides my.cnf. Run `RESET PERSIST read_only`"},
 		{Code: "max_connections", Verdict: MayBlock, Effect: BarsClients,
-			Doc: "The server refuses new clients"},
+			Offers: []Offer{replacePrimary},
+			Doc:    "The server refuses new clients"},
 		{Code: "disk_low", Verdict: MayBlock,
 			Doc: "The [free space](../runbooks/replication.md#disk-low) is below `min_free_disk`"},
 		{Code: "disk_full", Verdict: MayBlock, Effect: StopsWrites,
+			Offers: []Offer{replacePrimary},
 			Doc: "The server [waits for disk space](../runbooks/replication.md#disk-low). This is not detected on MariaDB 10.5 or " +
 				"before MySQL 8.0.22"},
 		{Code: "disk_unknown", Verdict: Harmless, Traits: FollowsOutage,

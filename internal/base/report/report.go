@@ -1,4 +1,13 @@
-// Package report carries what only the primary monitor knows to the other monitors, which display it and never act on it.
+// Package report owns what monitors tell about problems.
+//
+// # The catalog
+//
+// Each code of a fault, blocker or refusal has one [Entry], which says what the code means for clients, the verdict, alarms and
+// remedies. Other packages ask [Lookup] and keep no lists of codes.
+//
+// # The primary monitor's report
+//
+// A [Report] carries what only the primary monitor knows to the other monitors, which display it and never act on it.
 //
 // The primary monitor spells the report out in advisory locks. Unlike a table, they need no privilege, work on a locked or
 // read-only server, and end with the session that holds the server lock. A row in the state table would not do: a backup's lock

@@ -150,9 +150,8 @@ func (f drillFleet) Observe(ctx context.Context) ([]topology.Server, []locks.Row
 
 // diskFullFault repeats the fault of package backend, which does not run in the simulation.
 func diskFullFault(server string) topology.Fault {
-	return topology.Fault{Code: topology.CodeDiskFull, Text: server + ": its disk is full: writes are waiting for space",
-		Remedy: "free space on its data and binary log disk; writes resume within a minute. If that is impossible on a primary, " +
-			"kill the server (kill -9) so that a replica is promoted. " +
+	return topology.Fault{Code: topology.CodeDiskFull, Text: server + ": its disk is full, and its writes wait for space",
+		Remedy: "free space on its data and binary log disk. " +
 			"Do not KILL its connections: partial transactions would stay in the binary log"}
 }
 

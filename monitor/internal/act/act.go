@@ -272,5 +272,9 @@ func (l *Leader) Faults(s *snapshot.Snapshot) (out []snapshot.Fault) {
 		out = append(out, l.term.healer.Faults()...)
 		out = slices.DeleteFunc(out, func(f snapshot.Fault) bool { return f.Server != "" && s.Index(f.Server) < 0 }) // it was removed
 	}
-	return slices.Concat(out, repair.Faults(l.repairInput(s)), l.store.Faults(s, l.term != nil), l.failover.Displaced(s))
+	out = append(out, repair.Faults(l.repairInput(s))...)
+	if l.term != nil {
+		l.term.healer.AlignRemedies(out)
+	}
+	return slices.Concat(out, l.store.Faults(s, l.term != nil), l.failover.Displaced(s))
 }

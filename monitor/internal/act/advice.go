@@ -1,23 +1,20 @@
 package act
 
 import (
+	"cmp"
 	"errors"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// Adviser owns the rule that a remedy names a command only if the planner accepts it. It is valid for one snapshot.
-// It sends no query, and plans only the commands that a remedy names, so a healthy cluster costs nothing.
+// Adviser owns the rule that a remedy names an operation only if the planner accepts it. It is valid for one snapshot.
+// It sends no query, and plans only what the catalog offers for a problem, so a healthy cluster costs nothing.
 type Adviser struct {
-	servers []topology.Server
+	observe func(server string) report.Case
 	// foresee returns the planner's refusals, and nil if it has none or cannot be asked.
 	foresee func(command) error
 	answers map[command]operation.Refusal
@@ -30,61 +27,76 @@ type command struct {
 	force  bool
 }
 
-var commandLine = regexp.MustCompile(`lockstepctl (flashback|rejoin|rebuild|switchover|failover)(?: (\w(?:[\w.-]*\w)?))?( --force)?`)
-
 // Adviser returns the adviser for a snapshot.
 func (l *Leader) Adviser(s *snapshot.Snapshot) Adviser {
-	return Adviser{servers: s.Servers, answers: map[command]operation.Refusal{}, foresee: func(c command) error { return l.foresee(s, c) }}
+	return Adviser{
+		observe: func(server string) report.Case { return l.observeCases(s, server) },
+		foresee: func(c command) error { return l.foresee(s, c) },
+		answers: map[command]operation.Refusal{},
+	}
 }
 
-// OffersFailover reports whether failover --force would replace a primary that answers.
-func (a Adviser) OffersFailover() bool {
-	return a.refusal(command{kind: operation.Failover, force: true}).Code == ""
+// Advise completes the manual steps of a problem with the first offer that the planner accepts. If there is none, it says why.
+func (a Adviser) Advise(f snapshot.Fault) (remedy string, offered bool) {
+	return a.advise(f, a.offersFor(f))
 }
 
-// Vet returns a remedy without the commands that would be refused. Each gives way to the reason and its remedy,
-// and the other steps stay, because they may remove that reason. The commands of the kinds in except are left alone.
-func (a Adviser) Vet(remedy string, except ...operation.Kind) string {
-	return a.vet(remedy, except, true)
+// offer is an offer of the catalog for one server.
+type offer struct {
+	report.Offer
+	command
 }
 
-func (a Adviser) vet(remedy string, except []operation.Kind, withRemedies bool) string {
-	if !strings.Contains(remedy, "lockstepctl ") {
-		return remedy
+func (a Adviser) offersFor(f snapshot.Fault) (out []offer) {
+	all := report.Lookup(cmp.Or(f.Cause, f.Code)).Offers
+	if len(all) == 0 {
+		return nil
 	}
-	if first, second, found := strings.Cut(remedy, evidence.IfRefused); found {
-		if _, r := a.judge(commandLine.FindString(first), except); r.Code != "" {
-			remedy = second
+	cases := f.Case | a.observe(f.Server)
+	isReplica := f.Server != "" && cases&report.OnPrimary == 0
+	for _, o := range all {
+		switch kind := operation.Kind(o.Operation); {
+		case !o.Applies(cases):
+		case !joins(kind):
+			out = append(out, offer{o, command{kind, "", o.Force}})
+		case isReplica:
+			out = append(out, offer{o, command{kind, f.Server, o.Force}})
 		}
 	}
-	return commandLine.ReplaceAllStringFunc(remedy, func(line string) string {
-		c, r := a.judge(line, except)
-		if r.Code == "" {
-			return line
-		}
-		why := r.Text
-		if withRemedies && r.Remedy != "" {
-			why += "; " + a.vet(r.Remedy, except, false)
-		}
-		if line == remedy {
-			return c.noun() + " is refused at present: " + why
-		}
-		return c.noun() + " (refused at present: " + why + ")"
-	})
+	return out
 }
 
-// judge returns no refusal for a command that is incomplete, or that has a placeholder for the server.
-func (a Adviser) judge(line string, except []operation.Kind) (command, operation.Refusal) {
-	m := commandLine.FindStringSubmatch(line)
-	if m == nil {
-		return command{}, operation.Refusal{}
+func (a Adviser) advise(f snapshot.Fault, offers []offer) (remedy string, offered bool) {
+	remedy = f.Remedy
+	if i := slices.IndexFunc(offers, a.acceptsAsMain); i >= 0 {
+		remedy, offered = offers[i].Complete(remedy, offers[i].server), true
+	} else if i := slices.IndexFunc(offers, func(o offer) bool { return !o.Optional }); i >= 0 {
+		remedy = offers[i].Refuse(remedy, a.explainRefusal(offers[i].command))
 	}
-	c := command{kind: operation.Kind(m[1]), server: m[2], force: m[3] != ""}
-	complete := snapshot.Index(a.servers, c.server) >= 0 || c.server == "" && !joins(c.kind)
-	if !complete || slices.Contains(except, c.kind) {
-		return c, operation.Refusal{}
+	for _, o := range offers {
+		if o.Alternative && remedy != "" && a.refusal(o.command).Code == "" {
+			remedy, offered = o.Complete(remedy, o.server), true
+		}
 	}
-	return c, a.refusal(c)
+	return remedy, offered
+}
+
+func (a Adviser) acceptsAsMain(o offer) bool {
+	return !o.Alternative && a.refusal(o.command).Code == ""
+}
+
+// explainRefusal gives the reason against a command, and what removes that reason.
+func (a Adviser) explainRefusal(c command) string {
+	r := a.refusal(c)
+	offers := a.offersFor(snapshot.Fault{Code: r.Code, Server: c.server})
+	if i := slices.IndexFunc(offers, a.acceptsAsMain); i >= 0 {
+		r.Remedy = offers[i].Complete(r.Remedy, offers[i].server)
+	}
+	text := c.noun() + " is refused at present: " + r.Text
+	if r.Remedy != "" {
+		text += "; " + r.Remedy
+	}
+	return text
 }
 
 func (a Adviser) refusal(c command) operation.Refusal {
@@ -135,12 +147,31 @@ func (l *Leader) foresee(s *snapshot.Snapshot, c command) error {
 	return l.planner.Foresee(s, cluster, r)
 }
 
-// vetRefusals applies the adviser's rule to the answer to a request. Its own planner has just said whether force would help.
-func (l *Leader) vetRefusals(s *snapshot.Snapshot, err error) {
-	if refused, ok := errors.AsType[*operation.RefusedError](err); ok {
-		a := l.Adviser(s)
-		for i := range refused.Refusals {
-			refused.Refusals[i].Remedy = a.Vet(refused.Refusals[i].Remedy, refused.Kind)
+// adviseOnRefusals completes the remedies in the answer to a request.
+func (a Adviser) adviseOnRefusals(request operation.Request, err error) {
+	refused, ok := errors.AsType[*operation.RefusedError](err)
+	if !ok {
+		return
+	}
+	cases := caseIf(report.FailoverRefused, request.Kind == operation.Failover)
+	cases |= caseIf(report.Relocation, request.Kind == operation.Relocate)
+	forcible := !slices.ContainsFunc(refused.Refusals, func(r operation.Refusal) bool { return !r.Force })
+	for i, r := range refused.Refusals {
+		f := snapshot.Fault{Code: r.Code, Remedy: r.Remedy, Case: cases}
+		if joins(request.Kind) {
+			f.Server = request.To
 		}
+		var offers []offer
+		for _, o := range a.offersFor(f) {
+			if o.kind == request.Kind { // its own planner has just said whether force would help
+				if !o.force || !forcible {
+					continue
+				}
+				o.server = request.To
+				a.answers[o.command] = operation.Refusal{}
+			}
+			offers = append(offers, o)
+		}
+		refused.Refusals[i].Remedy, _ = a.advise(f, offers)
 	}
 }

@@ -23,7 +23,7 @@ func refusedFor(kind operation.Kind, f snapshot.Fault) error {
 // the serve function of Act, in the role of the primary monitor.
 func (l *Leader) Request(ctx context.Context, r operation.Request, dryRun bool) (plan operation.Plan, id string, err error) {
 	x := l.term.x
-	defer func() { l.vetRefusals(x.Snapshot, err) }()
+	defer func() { l.Adviser(x.Snapshot).adviseOnRefusals(r, err) }()
 	if err = l.admit(x, r, dryRun); err != nil {
 		return plan, "", err
 	}

@@ -58,6 +58,7 @@ func (l *Leader) startFailover(ctx context.Context, x *executor.Executor) {
 	}
 	plan, err := l.plan(ctx, x, r)
 	if err != nil {
+		l.Adviser(x.Snapshot).adviseOnRefusals(r, err)
 		l.term.pending = err.Error()
 		return
 	}

@@ -98,10 +98,11 @@ func (c *Errant) report(s *snapshot.Snapshot, r *Report) {
 		if c.gtids[name] == "" || slices.ContainsFunc(r.Faults, refused) {
 			continue
 		}
-		r.fault("errant", name,
-			name+" replicates but has errant transactions, which the primary never had, "+c.gtids[name]+": it is not promoted",
-			"compare its data with the primary's, save what is needed, then lockstepctl rebuild "+name+" --force; if it was only "+
-				"ANALYZE, OPTIMIZE or FLUSH, docs/runbooks/errant.md has a quicker way")
+		text := name + " has errant transactions, which the primary never had, " + c.gtids[name]
+		if slices.ContainsFunc(s.Servers[i].Replication, func(r topology.Replication) bool { return !r.Running() }) {
+			text += ", and its replication has stopped"
+		}
+		r.fault("errant", name, text, "see what they changed (docs/runbooks/errant.md)")
 	}
 }
 

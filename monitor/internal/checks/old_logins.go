@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -193,6 +194,19 @@ func (c *oldLogins) report(_ *env.Env, _ *snapshot.Snapshot, r *Report) {
 		_, answered := c.ages[name]
 		r.Pending = r.Pending || !answered
 	}
+	for i := range r.Faults {
+		if f := &r.Faults[i]; f.Code == topology.CodeOldPassword && c.accountInDoubt(f.Server) {
+			f.Case = report.LoginInDoubt
+			if c.verdicts[f.Server].Works == topology.No {
+				f.Case |= report.LoginFails
+			}
+		}
+	}
+}
+
+// accountInDoubt reports whether the configured login works from the monitor's host, but perhaps not from that of a replica.
+func (c *oldLogins) accountInDoubt(replica string) bool {
+	return c.verdicts[replica].Reason != "" && c.logins.Works(c.found[replica].Source)
 }
 
 // annotate puts the fault on the server, where readiness finds it.
@@ -205,10 +219,10 @@ func (c *oldLogins) annotate(sv *topology.Server) {
 	if old.Reloaded && !c.worked[sv.Name].outdated {
 		change, remedy = "this monitor was reloaded with another replication login", "check replication_password in every monitor, and "
 	}
-	remedy += topology.ReloadPassword + "; if the replica does not get it within a minute, lockstepctl rejoin " + sv.Name
-	if v := c.verdicts[sv.Name]; v.Reason != "" && c.logins.Works(old.Source) {
+	remedy += topology.ReloadPassword
+	if v := c.verdicts[sv.Name]; c.accountInDoubt(sv.Name) {
 		change = "the replication account was changed (" + v.Reason + ")"
-		remedy = "if the configured login works from that host, lockstepctl rejoin " + sv.Name + " --force"
+		remedy = "make sure that the configured login works from that host"
 		if v.Works == topology.No {
 			remedy = "on the primary, " + v.Remedy
 		}

@@ -75,6 +75,6 @@ func connectionsOf(tables []sqlrows.Table, err error) []topology.Session {
 func (l *readLock) report(server string, r *Report) {
 	holder := (&topology.Activity{Holders: l.holders}).Holder()
 	r.fault(CodeWritesLocked, server, "a backup or another session holds a global read lock on "+server+" "+
-		"(FLUSH TABLES WITH READ LOCK or BACKUP STAGE). The primary has not failed, and is not replaced",
+		"(FLUSH TABLES WITH READ LOCK or BACKUP STAGE)",
 		"wait for the backup, or kill "+holder)
 }

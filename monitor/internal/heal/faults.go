@@ -5,14 +5,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
+const codeNotHealed = "not_healed"
+
 // Faults reports the servers whose healing is blocked or has failed.
-func (h *Healer) Faults() (out []snapshot.Fault) {
+func (h *Healer) Faults() (faults []snapshot.Fault) {
 	for _, name := range h.Env.Servers {
 		// A server that replicates is no patient, although its flashback may have steps left.
 		if h.patients[name] == nil && !h.Store.State().Rebuilds[name].Resumable() {
@@ -20,27 +22,53 @@ func (h *Healer) Faults() (out []snapshot.Fault) {
 		}
 		p, f := cmp.Or(h.patients[name], &patient{}), cmp.Or(h.flashbacks[name], &flashback{})
 		reasons := slices.DeleteFunc([]string{f.problem, p.failure, p.obstacle}, func(s string) bool { return s == "" })
-		if len(reasons) == 0 {
-			continue
+		if len(reasons) > 0 {
+			steps, cause := remedy(name, p.obstacle, cmp.Or(f.refusal, p.refusal))
+			faults = append(faults, snapshot.Fault{Code: codeNotHealed, Server: name, Remedy: steps, Cause: cause,
+				Text: name + " is not healed automatically: " + strings.Join(reasons, "; ")})
 		}
-		action := remedy(name, p.obstacle, cmp.Or(f.refusal, p.refusal))
-		text := strings.Replace(strings.Join(reasons, "; "), " ("+action+")", "", 1)
-		out = append(out, snapshot.Fault{Code: "not_healed", Server: name, Remedy: action,
-			Text: name + " is not healed automatically: " + text})
 	}
-	return out
+	return faults
 }
 
-// remedy always names a command.
-func remedy(server, obstacle string, r operation.Refusal) string {
+// AlignRemedies keeps the faults of a former primary from advising different repairs, or a repair that the monitor is about to make.
+func (h *Healer) AlignRemedies(faults []snapshot.Fault) {
+	for i := range faults {
+		f := &faults[i]
+		blocked := slices.IndexFunc(faults, func(o snapshot.Fault) bool { return o.Code == codeNotHealed && o.Server == f.Server })
+		stuck := f.Case&report.StuckCommits != 0
+		switch p := h.patients[f.Server]; {
+		case stuck && blocked >= 0 && faults[blocked].Cause == "not_reversible": // the commits have to end before any rebuild
+			faults[blocked].Remedy, faults[blocked].Cause = f.Remedy, f.Code
+			f.Case = 0
+		case stuck && h.Env.Policy.AutoFlashback:
+			f.Remedy, f.Case = "wait for auto_flashback. Only if not_healed says that it cannot undo them, "+f.Remedy, 0
+		case f.Code == snapshot.CodeNotJoined && blocked < 0 && p != nil && p.due:
+			f.Remedy, f.Cause = "wait: Lockstep repairs the server, or reports why it cannot", "too_early"
+		}
+	}
+}
+
+// remedy returns the manual steps, and the code whose offers complete them.
+func remedy(server, obstacle string, r operation.Refusal) (steps, cause string) {
 	switch {
 	case obstacle == whilePaused:
-		return "when the reason for the pause is over, lockstepctl resume"
+		return "when the reason for the pause is over, lockstepctl resume", "paused"
 	case obstacle == inMaintenance:
-		return "when the work is done, lockstepctl maintenance clear " + human.ShellWord(server)
-	case r.Code == topology.CodeCannotOperate, strings.Contains(r.Remedy, "lockstepctl "):
-		return r.Remedy
+		return "when the work is done, " + report.CommandLine("maintenance clear", server), "maintenance"
+	case r.Code == topology.CodeCannotOperate, len(report.Lookup(r.Code).Offers) > 0:
+		return r.Remedy, r.Code
 	}
-	return "remove the cause, and the monitor tries again; or save what is needed (docs/runbooks/errant.md), then lockstepctl rebuild " +
-		human.ShellWord(server) + " --force"
+	return cmp.Or(r.Remedy, "remove the cause") + ", and the monitor tries again", ""
+}
+
+// describeFailure leaves out the remedy of the first refusal, which the fault gives separately.
+func describeFailure(err error) string {
+	refused, ok := err.(*operation.RefusedError) //nolint:errorlint // a wrapping error has more to say
+	if !ok {
+		return err.Error()
+	}
+	bare := operation.RefusedError{Kind: refused.Kind, Refusals: slices.Clone(refused.Refusals)}
+	bare.Refusals[0].Remedy = ""
+	return bare.Error()
 }

@@ -229,7 +229,7 @@ func (h *Healer) checkAutomatic(s *snapshot.Snapshot, name string, found operati
 	if v[0].Code == evidence.CodeConfirmed && !found.Restarted {
 		h.Store.Confirmations.Set(name, store.Confirmation{Confirmed: true})
 	}
-	return refuse(v[0].Code, v[0].Text, "review them (docs/runbooks/errant.md), then lockstepctl flashback "+name)
+	return refuse(v[0].Code, v[0].Text, "review them (docs/runbooks/errant.md)")
 }
 
 // startFlashback starts or continues a flashback without an operator, once the server has been inspected.
@@ -251,7 +251,7 @@ func (h *Healer) startFlashback(ctx context.Context, x *executor.Executor, name 
 			Stage: operation.StageFailed, File: row.Flashback.File, Problem: firstRefusal(err).Text,
 		})
 	default:
-		h.flashbackFailed(name, s.Now, err.Error(), !report.Is(code, report.Unread))
+		h.flashbackFailed(name, s.Now, describeFailure(err), !report.Is(code, report.Unread))
 		f.refusal, f.barred = firstRefusal(err), h.isBarred(s, name)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -42,7 +43,7 @@ func TestUnreadLogsAreNoFinalRefusal(t *testing.T) {
 	t.Parallel()
 	for code, final := range map[string]bool{"not_inspected": false, "binlogs_unread": false, "gtid": true} {
 		var f flashback
-		f.failed(0, code, !mayPass(code))
+		f.failed(0, code, !report.Is(code, report.Unread))
 		require.Equal(t, final, f.final, code)
 	}
 }

@@ -31,6 +31,8 @@ type patient struct {
 	// outdatedSaves makes the pauses longer for a server that keeps changing.
 	outdatedSaves int
 	retryAt       time.Duration
+	// due is true if the policy has a repair for the server.
+	due bool
 	// obstacle is from the last decision, failure from the last attempt.
 	obstacle, failure string
 	// refusal is the first one of that failure, if it was refused.
@@ -74,6 +76,7 @@ func (h *Healer) Act(ctx context.Context, x *executor.Executor, symptoms func(se
 			irreversible: last.final && s.Now < last.retryAt, rebuilds: h.Store.Rebuilds.OfMembers(),
 			crashRemains: crashRemains(s, h.Store.State(), name),
 		}
+		p.due = needed(f) != ""
 		if action, p.obstacle = decide(f); action == operation.Flashback {
 			h.startFlashback(ctx, x, name, rebuildFollows(f))
 			continue
@@ -82,7 +85,7 @@ func (h *Healer) Act(ctx context.Context, x *executor.Executor, symptoms func(se
 			continue
 		}
 		if err := h.treat(ctx, x, name, action); err != nil && firstRefusal(err).Code != "too_early" {
-			h.fail(name, err.Error())
+			h.fail(name, describeFailure(err))
 			p.refusal, p.retryAt = firstRefusal(err), max(p.retryAt, x.Now()+s.Timing.Settle)
 		}
 	}

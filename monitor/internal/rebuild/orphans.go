@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
@@ -64,17 +65,17 @@ func OrphanFaults(rows map[string]store.Rebuild, running func(server string) *op
 		if row.Phase == operation.Over || row.Phase == operation.Copying || running(target) != nil {
 			continue
 		}
-		f := snapshot.Fault{Code: "rebuild_unfinished", Server: target, Remedy: "lockstepctl rebuild " + target,
+		f := snapshot.Fault{Code: "rebuild_unfinished", Server: target,
 			Text: fmt.Sprintf("the rebuild of %s from %s is unfinished: the server is not used", target, row.Donor)}
 		switch mark := row.Flashback; {
 		case row.Resumable():
 			f.Text = "the flashback of " + target + " is unfinished: the server is not used"
-			f.Remedy = "the monitor continues it unless it is paused; otherwise lockstepctl flashback " + target + ", or " + f.Remedy
+			f.Remedy, f.Case = "the monitor continues it unless it is paused", report.Resumable
 		case mark.Stage == operation.StageFailed:
 			f.Text = fmt.Sprintf("%s is not used, because its flashback has failed: %s; its transactions are in %s", target, mark.Problem, mark.File)
 		}
 		if row.Readded {
-			f.Remedy += "; or, if you have replaced its data since it was removed, lockstepctl rejoin " + target + " --force"
+			f.Case |= report.Readded
 		}
 		out = append(out, f)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -148,19 +148,11 @@ func notReadOnlyFaults(in *Input) (out []snapshot.Fault) {
 		}
 		f.Remedy = notReadOnlyRemedy(sv, in.Attempts.of(readOnlyRule, sv.Name))
 		if _, deposed := in.State.Deposed[sv.Name]; deposed && waiting > 0 {
-			f.Remedy = flashbackFirst(in.Policy, sv.Name) + f.Remedy
+			f.Case = report.StuckCommits
 		}
 		out = append(out, f)
 	}
 	return out
-}
-
-// flashbackFirst begins the remedy for a former primary whose commits are stuck.
-func flashbackFirst(p *operation.Policy, server string) string {
-	if p.AutoFlashback {
-		return "wait for auto_flashback. Only if not_healed says that it cannot undo them, "
-	}
-	return "lockstepctl flashback " + server + " saves and undoes them" + evidence.IfRefused
 }
 
 // notReadOnlyRemedy advises a kill only where commits wait, or may wait, for an acknowledgement.

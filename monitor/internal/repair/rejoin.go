@@ -72,7 +72,9 @@ func (r Rejoins) Due(in *Input, c *operation.Cluster, i int, now time.Duration) 
 	}
 	damaged := slices.ContainsFunc(c.Servers[i].Replication, func(l topology.Replication) bool { return l.RelayLogDamaged() })
 	if (damaged || operation.Halted(*c, i) || operation.LoginOutdated(*c, i)) && j.tried == startingPointOf(c, i) {
-		j.refusal.Remedy = "fix that, then lockstepctl rejoin " + name
+		if j.refusal.Code == "rejoin_failed" {
+			j.refusal.Remedy = "fix that" // the monitor does not retry
+		}
 		return false
 	}
 	return true
@@ -133,7 +135,8 @@ func (r Rejoins) Reconfigured() {
 func (r Rejoins) Faults(servers []string) (out []snapshot.Fault) {
 	for _, name := range servers {
 		if refusal := r[name].refusal; refusal.Code != "" {
-			out = append(out, snapshot.Fault{Code: snapshot.CodeNotJoined, Server: name, Text: refusal.Text, Remedy: refusal.Remedy})
+			out = append(out, snapshot.Fault{Code: snapshot.CodeNotJoined, Server: name, Text: refusal.Text, Remedy: refusal.Remedy,
+				Cause: refusal.Code})
 		}
 	}
 	return out

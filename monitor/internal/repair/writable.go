@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/receipts"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -108,6 +109,11 @@ func readOnlyPrimaryFaults(in *Input) []snapshot.Fault {
 	}
 	if v := mayResume(in, i); !v.OK() && (v[0].Server == "" || !in.Server(v[0].Server).Up()) {
 		f.Text, f.Remedy = v[0].Text, v[0].Remedy
+		if v[0].EndsBySwitchover {
+			f.Case = report.AwaitsReplica
+		} else if v[0].EndsByForcedSwitchover {
+			f.Case = report.AwaitsReplica | report.MayHaveLostCommits
+		}
 	}
 	return []snapshot.Fault{f}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -36,8 +37,14 @@ type Primary struct {
 	Unverified bool
 }
 
-// Fault is a problem that an operator can fix. It converts to monitor.FaultView.
-type Fault struct{ Code, Server, Text, Remedy string }
+// Fault is a problem that an operator can fix. Remedy has only the manual steps: the catalog offers the operations.
+type Fault struct {
+	Code, Server, Text, Remedy string
+	// Cause is the code whose offers apply instead of those of Code, such as that of the refusal behind the fault.
+	Cause string
+	// Case has the circumstances that the probes do not show.
+	Case report.Case
+}
 
 // CodeNotJoined is the fault of a server whose rejoin was refused or has failed.
 const CodeNotJoined = "not_joined"

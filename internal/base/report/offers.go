@@ -1,0 +1,115 @@
+package report
+
+import "fmt"
+
+// Offer is an operation that completes the manual steps of a remedy, if the planner accepts it.
+type Offer struct {
+	// Operation is an operation.Kind, which is also its subcommand.
+	Operation string
+	Force     bool
+	// The offer applies if all cases in If hold, and none in Unless.
+	If, Unless Case
+	// Text is the whole remedy, in which %[1]s stands for the manual steps and %[2]s for the command.
+	Text string
+	// Optional is set if the manual steps suffice, so that a refusal is not worth mentioning.
+	Optional bool
+	// Alternative is offered even after an earlier offer was accepted.
+	Alternative bool
+}
+
+// Case is a set of circumstances of a problem.
+type Case uint32
+
+// These cases follow from the probes, the view or the request.
+const (
+	// OnPrimary is a problem of the primary.
+	OnPrimary Case = 1 << iota
+	// Commandable holds if there is a primary monitor that can run operations.
+	Commandable
+	// FailoverRefused is an obstacle to a failover that is needed now, rather than forecast.
+	FailoverRefused
+	// Relocation is the answer to a request to move a replica, which can stay where it is.
+	Relocation
+	// Rival holds if a second primary may be taking writes.
+	Rival
+	// Standalone is a server without a replication channel.
+	Standalone
+	// Deposed is a former primary that a failover has replaced.
+	Deposed
+	// Suspect is a server whose GTIDs do not show how its data differs.
+	Suspect
+	// DataFault is a server that has a fault with the trait NeedsRebuild.
+	DataFault
+	// ExtraRows is a server that may have rows which are in no binary log, and which the primary lacks.
+	ExtraRows
+	// MerelyStopped is a replica of the primary that was stopped without an error, and has applied its relay log.
+	MerelyStopped
+	// DamagedRelayLog is a replica of the primary that cannot read its relay log.
+	DamagedRelayLog
+	// OutdatedChannel is a replica that cannot connect with the address, login or TLS options of its channel.
+	OutdatedChannel
+	// OwnAddress is a server that is set to replicate from itself.
+	OwnAddress
+
+	// Only the check that finds a fault knows the remaining cases.
+
+	// StuckCommits is a deposed primary with waiting commits that no monitor undoes automatically.
+	StuckCommits
+	// AwaitsReplica is a restarted primary whose wait for a replica a switchover can end.
+	AwaitsReplica
+	// MayHaveLostCommits is such a primary if that switchover needs force.
+	MayHaveLostCommits
+	// Resumable is a flashback that can be continued.
+	Resumable
+	// Readded is a server that needed a rebuild when it was removed.
+	Readded
+	// LoginInDoubt is a replica for whose host the configured login is not known to work.
+	LoginInDoubt
+	// LoginFails is a replica for whose host that login is known not to work.
+	LoginFails
+)
+
+// Applies reports whether the offer suits the circumstances.
+func (o Offer) Applies(c Case) bool { return c&o.If == o.If && c&o.Unless == 0 }
+
+// Complete returns the remedy that consists of the manual steps and the command. server is "" if the planner chooses it.
+func (o Offer) Complete(steps, server string) string {
+	command := CommandLine(o.Operation, server)
+	if o.Force {
+		command += " --force"
+	}
+	if steps == "" {
+		return command
+	}
+	return fmt.Sprintf(o.Text, steps, command)
+}
+
+// Refuse returns the remedy if the planner refuses the operation. The manual steps stay, because they may remove the reason,
+// unless they are only another way to do what the planner refuses.
+func (o Offer) Refuse(steps, reason string) string {
+	if steps == "" || o.Text == commandAlone {
+		return reason
+	}
+	return steps + ". However, " + reason
+}
+
+const (
+	commandAlone = "%[2]s"
+	// spelledOut follows steps that end by naming the operation in words.
+	spelledOut = "%[1]s: %[2]s"
+)
+
+// These offers are shared by several rows.
+var (
+	rejoin             = Offer{Operation: "rejoin", Text: commandAlone}
+	rebuild            = Offer{Operation: "rebuild", Text: commandAlone}
+	howToRebuild       = Offer{Operation: "rebuild", Unless: Relocation, Text: "%[1]s. To rebuild it: %[2]s"}
+	rebuildAfterSaving = Offer{Operation: "rebuild", Force: true, Text: spelledOut}
+	flashbackByHand    = Offer{Operation: "flashback", Text: "%[1]s, then %[2]s"}
+
+	acceptLoss = Offer{Operation: "failover", Force: true, If: FailoverRefused, Unless: Rival, Optional: true,
+		Text: "%[1]s, or accept the possible loss: %[2]s"}
+	// replacePrimary does not suit a client's lock, which is simpler to end, or a lack of acknowledgements, which a successor would have too.
+	replacePrimary = Offer{Operation: "failover", Force: true, If: OnPrimary | Commandable, Optional: true,
+		Text: "%[1]s. Or replace the primary: %[2]s"}
+)
