@@ -39,6 +39,7 @@ var remedies = map[string]remedy{
 	"commits_wait":            {sql: "SET START STOP", followedBy: printedSQL},
 	"damaged_table":           {sql: "SET", followedBy: "TestDamagedTableIsFoundAndRepaired"},
 	"delayed":                 {sql: "CHANGE START STOP", followedBy: printedSQL},
+	"errant":                  {sql: "FLUSH", notRun: namesCause},
 	"events_stopped":          {sql: "SET", followedBy: accountsSQL},
 	"external_source":         {sql: "RESET STOP", followedBy: printedSQL},
 	"fence_failed":            {sql: "SET", followedBy: printedSQL},

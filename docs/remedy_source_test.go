@@ -10,6 +10,9 @@ import (
 // definitions are the expressions and function bodies that can give a text to a name.
 type definitions map[string][]ast.Node
 
+// methodMark keeps a field from passing for a method of the same name.
+const methodMark = "()"
+
 // remedyTexts returns the string literals from which the source may put together the remedy of each code.
 // It follows names rather than types, so it can find too many.
 func remedyTexts(t *testing.T) map[string][]string {
@@ -52,12 +55,16 @@ func topLevel(files []*ast.File) definitions {
 					out[name] = append(out[name], values...)
 				}
 			} else if f.Type.Results.NumFields() == 1 && lastName(f.Type.Results.List[0].Type) == "string" && f.Body != nil {
-				out[f.Name.Name] = append(out[f.Name.Name], f.Body)
+				name := f.Name.Name
+				if f.Recv != nil {
+					name += methodMark
+				}
+				out[name] = append(out[name], f.Body)
 			}
 		}
 	}
-	delete(out, "String") // too many types have these two
-	delete(out, "Error")
+	delete(out, "String"+methodMark) // too many types have these two
+	delete(out, "Error"+methodMark)
 	return out
 }
 
@@ -122,15 +129,20 @@ func fields(lit *ast.CompositeLit) (names []string, values []ast.Expr) {
 // reachable returns the string literals in some nodes, and in the definitions of the names that they use.
 func reachable(nodes []ast.Node, scopes []definitions) (texts []string) {
 	nodes, seen := slices.Clone(nodes), map[string]bool{}
+	follow := func(name string) {
+		if at := slices.IndexFunc(scopes, func(d definitions) bool { return d[name] != nil }); at >= 0 && !seen[name] {
+			nodes, seen[name] = append(nodes, scopes[at][name]...), true
+		}
+	}
 	for i := 0; i < len(nodes); i++ {
 		for n := range ast.Preorder(nodes[i]) {
 			switch n := n.(type) {
 			case *ast.BasicLit:
 				texts = append(texts, literal(n))
 			case *ast.Ident:
-				if at := slices.IndexFunc(scopes, func(d definitions) bool { return d[n.Name] != nil }); at >= 0 && !seen[n.Name] {
-					nodes, seen[n.Name] = append(nodes, scopes[at][n.Name]...), true
-				}
+				follow(n.Name)
+			case *ast.CallExpr:
+				follow(lastName(n.Fun) + methodMark)
 			}
 		}
 	}

@@ -142,10 +142,15 @@ func (d Diagnosis) readsLike(other Diagnosis) bool {
 
 // followsFromFault reports whether a fault is only a consequence of another one, or of the outage.
 func (v *View) followsFromFault(f FaultView) bool {
-	if f.Code == topology.CodeNotReplicating && v.hasFault(f.Server, snapshot.CodeNotJoined) {
-		// Starting the threads would not help a server that cannot rejoin, but their errors are worth showing.
-		s := v.server(f.Server)
-		return s != nil && !slices.ContainsFunc(s.Replication, func(r ReplicationView) bool { return r.IOError+r.SQLError != "" })
+	if s := v.server(f.Server); s != nil && f.Code == topology.CodeNotReplicating {
+		cannotReceive := slices.ContainsFunc(s.Replication, func(r ReplicationView) bool { return r.IOError != "" })
+		cannotApply := slices.ContainsFunc(s.Replication, func(r ReplicationView) bool { return r.SQLError != "" })
+		switch {
+		case v.hasFault(f.Server, snapshot.CodeNotJoined): // starting the threads would not help, but their errors are worth showing
+			return !cannotReceive && !cannotApply
+		case cannotReceive && v.needsRebuild(f.Server): // wrong data explains only an error of the applier
+			return false
+		}
 	}
 	return v.hasFault(f.Server, report.Lookup(f.Code).Causes...) || (v.critical() && report.Is(f.Code, report.FollowsOutage))
 }

@@ -46,14 +46,16 @@ func TestDiagnosesNameOnlyRootCauses(t *testing.T) {
 		"down": {func(v *View) {
 			v.Servers[2].Evidence, v.Servers[2].State = topology.Refused.String(), []string{topology.LabelDown}
 			block(v, "no_quorum", "no_acknowledger")
-		}, []string{"s3 is down (connection refused)." + atRisk + "Start s3, or repair the network to it."}},
+		}, []string{"s3 is down (connection refused). Writes continue, but if s1 fails, too few votes are left for a failover. " +
+			"Start s3, or repair the network to it."}},
 		"a lagging replica explains no blocker": {func(v *View) {
 			label(v, topology.LabelLagging)
 			v.Servers[2].LagMS = new(int64(42_400))
 			block(v, "no_acknowledger")
 		}, []string{
-			"s3 is 42s behind the primary. It gets no new readers until it has caught up. Writes continue. If the writes are too " +
-				"fast for every replica, set max_catch_up. If the lag does not shrink, see docs/runbooks/replication.md",
+			"s3 is 42s behind the primary. It gets no new readers until it has caught up. " +
+				"Writes continue, but a failover is not ready for another reason. " +
+				"If the lag does not shrink, see docs/runbooks/replication.md",
 			"There is no_acknowledger." + atRisk + "Mend it",
 		}},
 		"an unknown lag": {func(v *View) {
@@ -72,7 +74,7 @@ func TestDiagnosesNameOnlyRootCauses(t *testing.T) {
 			v.Faults, v.lacksRebuildMethod = []FaultView{{Code: "errant", Server: "s3", Text: "s3 is errant",
 				Remedy: "lockstepctl rebuild s3"}}, true
 			block(v, "no_acknowledger")
-		}, []string{"s3 is errant. Its data may differ from the primary's." + atRisk +
+		}, []string{"s3 is errant. Its data may differ from the primary's, and it is not promoted." + atRisk +
 			"A rebuild asks for an administrator's login, or takes it as -u USER -p. lockstepctl rebuild s3"}},
 		"a former primary": {func(v *View) {
 			v.Servers[2].State = nil
@@ -152,4 +154,23 @@ func TestPrimaryWithoutNewConnectionsDoesNotPromiseWrites(t *testing.T) {
 		v.Faults = []FaultView{{Code: "no_new_connections", Server: server, Text: "clients cannot connect"}}
 		require.Contains(t, DiagnosesOf(v)[0].Means, means)
 	}
+}
+
+func TestThrottlingIsAdvisedOnlyIfNoReplicaKeepsUp(t *testing.T) {
+	t.Parallel()
+	v := workingView()
+	v.Servers[2].State = append(v.Servers[2].State, topology.LabelLagging)
+	require.NotContains(t, DiagnosesOf(v)[0].Action, "max_catch_up")
+	v.Servers[1].State = v.Servers[2].State
+	require.Contains(t, DiagnosesOf(v)[0].Action, "max_catch_up")
+}
+
+func TestErrantTransactionsDoNotExplainAFailedConnection(t *testing.T) {
+	t.Parallel()
+	v := workingView()
+	v.Faults = []FaultView{{Code: topology.CodeNotReplicating, Server: "s3"}, {Code: "errant", Server: "s3"}}
+	v.Servers[2].Replication = []ReplicationView{{SQLError: "out of order"}}
+	require.Len(t, DiagnosesOf(v), 1)
+	v.Servers[2].Replication = []ReplicationView{{IOError: "access denied"}}
+	require.Len(t, DiagnosesOf(v), 2)
 }

@@ -46,7 +46,8 @@ func TestOutageText(t *testing.T) {
 	const down, none, blocked = "The primary s1 is down (connection refused). ", "Applications have no primary. ", "Writes are blocked. "
 	alive := func(v *View) { v.Primary, v.Servers[0].Evidence = &Endpoint{Name: "s1"}, topology.Answered.String() }
 	commitsWait := FaultView{Code: topology.CodeCommitsWait, Server: "s1", Text: "commits wait", Remedy: "turn semi-sync off"}
-	const unacknowledged = "Each commit on s1 waits for a replica to acknowledge it, and no replica is connected. "
+	const unacknowledged = "Each commit on s1 waits for a replica to acknowledge it, and no replica is connected. " +
+		"A failover would not help. "
 	for want, change := range map[string]func(*View){
 		down + none + "A failover is pending: countdown. Wait. If no failover starts, see docs/runbooks/no-failover.md": func(v *View) { failed(v, failover.Gate{}) },
 		down + none + "No failover starts, because it is blocked. Let the failover start: lockstepctl ack": func(v *View) {
@@ -104,7 +105,7 @@ func TestOutageText(t *testing.T) {
 			alive(v)
 			v.Primary, v.Holder, v.Monitor = nil, HolderNone, MonitorView{Passive: true}
 		},
-		"Locked. " + blocked + "KILL 7": func(v *View) {
+		"Locked. " + blocked + "The primary has not failed, and is not replaced. KILL 7": func(v *View) {
 			alive(v)
 			v.Faults = []FaultView{{Code: "writes_locked", Server: "s1", Text: "locked", Remedy: "KILL 7"}}
 		},

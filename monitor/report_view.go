@@ -159,7 +159,7 @@ func (v *View) reportedCause() (d Diagnosis, explained []FaultView) {
 	case o.Command != "":
 		v.command(&d, strings.TrimSuffix(o.Remedy, ":"), o.Command)
 	case !o.Passes && (o.Failed || len(report.Lookup(o.Code).Offers) > 0):
-		d.Action += v.referToHolder("run any lockstepctl command on")
+		d.Action += v.referToHolder("if you need lockstepctl, run it on")
 	}
 	for _, f := range v.Faults {
 		covers := func(p report.Problem) bool { return p.Explained && p.Code == f.Code && p.Server == f.Server }

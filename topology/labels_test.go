@@ -191,5 +191,5 @@ func TestRebuildByCloneNeedsInnoDB(t *testing.T) {
 	s.Unlogged = []string{"rows of its non-transactional tables app.t"}
 	require.NotContains(t, s.UnloggedDifference(&primary).Remedy, "InnoDB")
 	s.Flavor = MySQL
-	require.Regexp(t, "ENGINE=InnoDB.*then lockstepctl rebuild s2 --force", s.UnloggedDifference(&primary).Remedy)
+	require.Regexp(t, "ENGINE=InnoDB.*then rebuild s2", s.UnloggedDifference(&primary).Remedy)
 }

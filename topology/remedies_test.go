@@ -82,7 +82,7 @@ func TestStoppedApplierDelaysAReconnection(t *testing.T) {
 func TestChannelToTheOwnAddress(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
-		"":  "lockstepctl rejoin s2",
+		"":  "rejoin s2",
 		"a": "when s2 has applied its relay log, run STOP REPLICA FOR CHANNEL 'a'; RESET REPLICA ALL FOR CHANNEL 'a' there",
 	} {
 		servers := replicaWith(MySQL, func(_, _ *Server, r *Replication) {

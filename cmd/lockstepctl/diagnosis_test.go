@@ -50,7 +50,7 @@ func TestPrintedCommandsExist(t *testing.T) {
 	t.Parallel()
 	// These words follow the program's name in a sentence about it.
 	prose := regexp.MustCompile(`^(sets|can|cannot|does|has|is|and|or|the|of|to|with|on|in|as|needs|read)\b`)
-	mention := regexp.MustCompile(`\blockstepctl ([a-z-][^,;:()\n]*)`)
+	mention := regexp.MustCompile(`\blockstepctl ([a-z-][^,;:()\x60\n]*)`)
 	wordEnd := regexp.MustCompile(`([a-z])[.X]`)
 	found, wrong := 0, []string{}
 	eachString(t, func(place, text string) {

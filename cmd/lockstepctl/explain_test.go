@@ -22,10 +22,11 @@ func TestProseWraps(t *testing.T) {
 
 func TestExplainSaysEachProblemOnce(t *testing.T) {
 	v := monitor.View{Primary: &monitor.Endpoint{Name: "s1"}}
-	v.Readiness = readiness.Blocked(readiness.Blocker{Text: "auto_failover is off"}, readiness.Blocker{Text: "no candidate: s2 is delayed"})
+	v.Readiness = readiness.Blocked(readiness.Blocker{Text: "auto_failover is off"},
+		readiness.Blocker{Code: "no_candidate", Text: "no candidate: s2 is delayed"})
 	v.Operations = monitor.OperationsView{Why: "no candidate", Rejected: map[string]string{"s2": "is delayed", "s3": "is down"}}
 	v.Servers = []monitor.ServerView{{Name: "s3", Detail: "is down"}}
-	for _, faults := range [][]monitor.FaultView{nil, {{Text: "no candidate: s2 is delayed"}}} {
+	for _, faults := range [][]monitor.FaultView{nil, {{Code: "no_candidate", Text: "no candidate: s2 is delayed"}}} {
 		v.Faults = faults
 		var out strings.Builder
 		writeExplanation(&page{out: &out}, explain(v))

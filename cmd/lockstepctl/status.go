@@ -165,7 +165,7 @@ func firstDiagnosis(v monitor.View) string {
 }
 
 // maxBrief bounds the prose of a diagnosis in a status line, in bytes.
-const maxBrief = 220
+const maxBrief = 275
 
 func brief(d monitor.Diagnosis) string { return shorten(d).String() }
 

@@ -147,7 +147,7 @@ func TestStatusIsShort(t *testing.T) {
 		"Cause. Effect. Do: this":                  {Happened: "Cause.", Means: "Effect.", Action: "Do:", Command: "this"},
 		"Cause. Do: this":                          {Happened: "Cause.", Means: long, Action: "Do:", Command: "this"},
 		"Cause. Effect. See lockstepctl explain":   {Happened: "Cause.", Means: "Effect.", Action: long, Command: "this"},
-		long[:189] + "... See lockstepctl explain": {Happened: long, Action: "Wait."},
+		long[:244] + "... See lockstepctl explain": {Happened: long, Action: "Wait."},
 	} {
 		require.Equal(t, want, brief(d))
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/receipts"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -57,7 +58,8 @@ func TestFailoverNeedsProofOfEveryAcknowledgedCommit(t *testing.T) {
 			require.ErrorAs(t, err, &refused)
 			require.Equal(t, x.refusal, refused.Refusals[0].Code)
 			require.Contains(t, refused.Refusals[0].Remedy, "s1")
-			require.Contains(t, refused.Refusals[0].Remedy, "lockstepctl failover --force")
+			require.True(t, refused.Refusals[0].Force)
+			require.Equal(t, x.refusal != "elsewhere_ahead", len(report.Lookup(x.refusal).Offers) > 0)
 		})
 	}
 }

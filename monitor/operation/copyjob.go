@@ -52,8 +52,8 @@ func (k *copyJob) damaged() bool {
 	return !k.over && (k.allowed || (k.order.Phase != Copying && k.order.Phase != Over))
 }
 
-// describeData says what became of the target's data.
-func (k *copyJob) describeData() string {
+// state says what became of the target's data.
+func (k *copyJob) state() string {
 	switch {
 	case k.over:
 		return fmt.Sprintf("%s has complete data and its position: lockstepctl rejoin %s", k.target, k.target)

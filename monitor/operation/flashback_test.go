@@ -133,18 +133,6 @@ func TestFlashbackWaitsForTheSearchForUnloggedRows(t *testing.T) {
 	}
 }
 
-func TestAdvisedFlashbackIsForcedWithoutAFailover(t *testing.T) {
-	t.Parallel()
-	c := cluster(server(1, executed(oneUUID, oneUUID+":1-9")), server(2, executed(twoUUID, twoUUID+":1"), probedEarlier))
-	p := policy()
-	p.SalvageDir = "/salvage"
-	_, err := PlanRejoin(c, p, Request{Kind: Rejoin, To: "s2"}, History{})
-	require.ErrorContains(t, err, "lockstepctl flashback s2 --force saves")
-	c.Deposed = []string{"s2"}
-	_, err = PlanRejoin(c, p, Request{Kind: Rejoin, To: "s2"}, History{})
-	require.ErrorContains(t, err, "lockstepctl flashback s2 saves")
-}
-
 // The first attempt ends with a warning if the server is cut off just then, and the flashback goes on when it returns.
 func TestFlashbackDisablesEventsAgainWhenItRejoins(t *testing.T) {
 	t.Parallel()

@@ -209,13 +209,13 @@ func (r *Run) Abandon(s Servers, why string) {
 	if st := r.main.current(); !r.main.finished() {
 		at = "at the step " + st.Name + " on " + st.Server
 	}
-	r.end(s, Abandoned, fmt.Sprintf("aborted %s: %s; nothing is rolled back: %s", at, why, r.describeData()))
+	r.end(s, Abandoned, fmt.Sprintf("aborted %s: %s; nothing is rolled back: %s", at, why, r.state()))
 }
 
 // state says what has been done so far.
-func (r *Run) describeData() string {
+func (r *Run) state() string {
 	if r.Plan.Kind == Rebuild {
-		return r.copy.describeData()
+		return r.copy.state()
 	}
 	if r.Plan.Kind == Flashback {
 		return r.flashback.state(r.Plan.To)

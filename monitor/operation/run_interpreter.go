@@ -377,7 +377,7 @@ func (r *Run) abandonAt(x *execution, when string, res result) {
 	}
 	r.journal.finish(x.s, x.step, Failed, res.detail)
 	r.end(x.s, Abandoned, cmp.Or(res.summary, fmt.Sprintf("aborted %s the step %s on %s: %s; nothing is rolled back: %s",
-		when, x.step.Name, x.step.Server, res.detail, r.describeData())))
+		when, x.step.Name, x.step.Server, res.detail, r.state())))
 }
 
 func (r *Run) warn(st Step, why string) {

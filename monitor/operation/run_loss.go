@@ -50,6 +50,7 @@ func (c Cluster) primaryRisk() string {
 func (f *failoverPlanner) planRisk(plan Plan) string {
 	from := &f.from
 	heardLater := func(i int) bool { return f.c.Servers[i].ReceivedAt > from.SeenAt+unobservedLimit }
+	skipsErrors := func(i int) bool { return len(f.c.Servers[i].Apply.Tolerances) > 0 }
 	switch {
 	case plan.intent.Adopts:
 		return plan.To + " was already writable, and may have been promoted before it had applied all commits"
@@ -57,6 +58,8 @@ func (f *failoverPlanner) planRisk(plan Plan) string {
 		return "the filters of " + from.Name + " are not known"
 	case slices.ContainsFunc(f.c.Graph.Replicas(f.c.Primary, false), heardLater):
 		return from.Name + " may have kept running after the monitor last read its semi-sync settings"
+	case slices.ContainsFunc(f.c.Graph.Below(f.c.Primary, false), skipsErrors): // any of them can be the successor or its donor
+		return "a replica ignores replication errors, and may have skipped commits"
 	case f.c.Revocation.StartsWritable:
 		return from.Name + " starts writable, so clients can write to it directly after its restart"
 	}

@@ -45,6 +45,7 @@ func TestRecordRulesOutALossOnlyWithProof(t *testing.T) {
 		"filters of s1 are not":      {planned: on(1, func(s *topology.Server) { s.Apply.Known = false })},
 		"was shut down":              {planned: on(1, func(s *topology.Server) { s.ShutDown = true })},
 		"not in its binary log":      {planned: on(1, func(s *topology.Server) { s.LogBin = topology.No })},
+		"may have skipped":           {planned: on(2, func(s *topology.Server) { s.Apply.Tolerances = []string{"ALL"} })},
 		"overridden":                 {force: true},
 		"relay_log is proceed":       {relayLog: RelayLogProceed},
 		"not all semi-sync clients":  {planned: func(c *Cluster) { c.Revocation.AcknowledgersKnown = false }},

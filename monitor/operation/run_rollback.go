@@ -44,7 +44,7 @@ func (r *Run) rollBack(ctx context.Context, s Servers, outcome, detail string) {
 	}
 	steps = append(steps, r.undo.resent...)
 	if r.promoted || r.undo.ruledOut || len(steps) == 0 {
-		r.end(s, outcome, detail+"; "+r.describeData())
+		r.end(s, outcome, detail+"; "+r.state())
 		return
 	}
 	undone, failures := r.undoSteps(ctx, s, steps)

@@ -11,7 +11,6 @@ func TestVerdictWeighsTheFaults(t *testing.T) {
 	for fault, want := range map[Blocker]State{
 		{Code: "duplicate_server_uuid", Server: "s2"}: NotReady,
 		{Code: "replication_password"}:                NotReady,
-		{Code: "idle_closed", Server: "s1"}:           Unknown,
 		{Code: "applier_waits", Server: "s2"}:         Unknown,
 		{Code: "proxy_protocol", Server: "s2"}:        NotReady,
 		{Code: "proxy_protocol", Server: "s1"}:        Ready,

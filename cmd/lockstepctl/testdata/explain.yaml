@@ -4,7 +4,7 @@ diagnoses:
     server: s3
     happened: s3 is 43s behind the primary.
     means: It gets no new readers until it has caught up. Writes continue.
-    action: If the writes are too fast for every replica, set max_catch_up. If the lag does not shrink, see docs/runbooks/replication.md
+    action: If the lag does not shrink, see docs/runbooks/replication.md
   - code: down
     server: s4
     happened: s4 is down (connection refused).
@@ -30,7 +30,6 @@ primary: 'The primary of cluster shop is s1 (10.1.0.1:3306): s1 is the only writ
 monitor: 'Monitor m1 is the primary monitor, which acts: has the majority. Its lease lasts another 6.2s.'
 operations:
   - 'If s1 failed now, s2 would be promoted: s2 is the most advanced of 2 servers that can be promoted.'
-  - 'Server s4 cannot be promoted: it does not answer: connection refused.'
   - 'Server s5 cannot be promoted: its replication has stopped with error 1062: Duplicate entry.'
   - Automatic failover is on.
 servers:

@@ -1,7 +1,6 @@
 package evidence
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -43,7 +42,7 @@ func TestHandOverWhileAReplicaWithMoreIsDown(t *testing.T) {
 		require.Equal(t, tc.want, reason.Code, name)
 		require.Equal(t, tc.want != "", reason.Overridable, name)
 		if primary.ReadOnly == topology.Yes {
-			require.Equal(t, tc.want != "", strings.HasSuffix(f.awaiting(2).Remedy, "--force"), name)
+			require.Equal(t, tc.want != "", f.awaiting(2).EndsByForcedSwitchover, name)
 		}
 	}
 }
@@ -72,6 +71,6 @@ func TestHandOverWhileAnAwaitedAcknowledgerIsDown(t *testing.T) {
 		reason := append(f.MayHandOver(), Reason{})[0]
 		require.Equal(t, tc.want, reason.Code, name)
 		require.Equal(t, tc.want != "", reason.Overridable, name)
-		require.Equal(t, tc.want != "", strings.HasSuffix(f.awaiting(2).Remedy, "--force"), name)
+		require.Equal(t, tc.want != "", f.awaiting(2).EndsByForcedSwitchover, name)
 	}
 }

@@ -97,7 +97,7 @@ func (f Facts) outsiderHasMore(j, i int) Reason {
 		return Reason{}
 	}
 	if id := f.missingShared(j, i); id != "" {
-		return f.risk(CodeElsewhereAhead, j, "bring "+primary+" back",
+		return f.risk(CodeElsewhereAhead, j, "bring "+primary+" back; a failover with --force would lose that transaction",
 			"%s, which does not replicate from %s, has %s, which %s had too and %s lacks", s.Name, primary, id, primary, f.name(i))
 	}
 	if id := f.MissingReplicated(i, j); id != "" {
@@ -120,7 +120,7 @@ func (f Facts) absentHaveMore(i int, below []int) (v Verdict) {
 			continue
 		}
 		if id := f.missingShared(j, i); id != "" {
-			v = append(v, f.risk(CodeElsewhereAhead, j, "bring "+primary+" back",
+			v = append(v, f.risk(CodeElsewhereAhead, j, "bring "+primary+" back; a failover with --force would lose that transaction",
 				"%s, which does not answer (%s), has %s, which %s had too and %s lacks", s.Name, s.Evidence, id, primary, f.name(i)))
 		}
 	}
@@ -133,7 +133,7 @@ func (f Facts) primaryHasMore(i int) Reason {
 	if p.Evidence == topology.Outdated {
 		if id := f.MissingReplicated(i, f.Primary); id != "" {
 			return f.risk(CodeDiverged, f.Primary,
-				"compare the two, promote the one whose data you want to keep, or override and lose what only "+p.Name+" has",
+				"compare the two and promote the one whose data you want to keep",
 				"%s has replicated %s, which %s lacks, but lacks transactions that others have", p.Name, id, f.name(i))
 		}
 	}

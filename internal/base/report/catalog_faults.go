@@ -37,7 +37,7 @@ var Faults = []Group{
 			Doc: "A proxy or pooler answers. Configure the server's own address"},
 		{Code: "wait_timeout", Verdict: MayBlock,
 			Doc: "A proxy or `init_connect` changes the timeout of the monitor's connection"},
-		{Code: "idle_closed", Verdict: Unverifiable,
+		{Code: "idle_closed", Verdict: MayBlock,
 			Doc: "Something closes the monitor's connection while it is idle, which frees its locks"},
 		{Code: "replication_user", Verdict: MayBlock,
 			Doc: "The server refuses the replication account. Correct the account and reload the daemon, which stops testing after " +
@@ -179,8 +179,7 @@ var Faults = []Group{
 			Offers: []Offer{
 				{Operation: "flashback", If: StuckCommits, Optional: true, Text: "%[2]s saves and undoes them; if it refuses, %[1]s"},
 			},
-			Causes: []string{"disk_full", "not_healed"},
-			Doc:    "A statement or a waiting commit [keeps the server writable](../runbooks/rejoin-refused.md#rejoin-refused)"},
+			Doc: "A statement or a waiting commit [keeps the server writable](../runbooks/rejoin-refused.md#rejoin-refused)"},
 		{Code: "lacks_own", Verdict: MayBlock, Traits: NeedsRebuild,
 			Offers: []Offer{howToRebuild},
 			Doc:    "A former primary has lost its own last transactions, and would skip them. Rebuild it"},
@@ -200,7 +199,7 @@ var Faults = []Group{
 			Offers: []Offer{
 				{Operation: "flashback", If: Standalone | Deposed, Unless: Suspect, Optional: true,
 					Text: "%[2]s saves and undoes them (see --dry-run first)"},
-				{Operation: "rebuild", Force: true, Text: "%[1]s, save what is needed, then %[2]s"},
+				{Operation: "rebuild", Force: true, Unless: Relocation, Text: "%[1]s, save what is needed, then %[2]s"},
 				{Operation: "flashback", Force: true, If: Standalone, Unless: Deposed | Suspect, Optional: true, Alternative: true,
 					Text: "unless it lost transactions in a crash and was written to afterwards, %[2]s saves and undoes them " +
 						"(see --dry-run first); otherwise %[1]s"},

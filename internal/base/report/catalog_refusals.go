@@ -102,7 +102,7 @@ var Refusals = []Group{
 			Offers: []Offer{acceptLoss},
 			Doc:    "A replica that has more transactions is down. Start it; a restarted MariaDB keeps only what it had applied"},
 		{Code: "elsewhere_ahead", Verdict: MayBlock, Traits: Forcible | ForceMayLose,
-			Offers: []Offer{acceptLoss},
+			// It has no offer, because the other server may be the real primary.
 			Doc: "A server that is no replica has more transactions, and [may be the real " +
 				"primary](../runbooks/split.md#choosing-between-two-primaries)"},
 		{Code: "diverged", Verdict: MayBlock, Traits: Forcible | ForceLoses,

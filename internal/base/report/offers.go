@@ -30,8 +30,8 @@ const (
 	FailoverRefused
 	// Relocation is the answer to a request to move a replica, which can stay where it is.
 	Relocation
-	// Rival holds if a second primary may be taking writes.
-	Rival
+	// Delayed is a delayed replica. A rebuild would destroy the earlier state that it exists to keep.
+	Delayed
 	// Standalone is a server without a replication channel.
 	Standalone
 	// Deposed is a former primary that a failover has replaced.
@@ -103,11 +103,11 @@ const (
 var (
 	rejoin             = Offer{Operation: "rejoin", Text: commandAlone}
 	rebuild            = Offer{Operation: "rebuild", Text: commandAlone}
-	howToRebuild       = Offer{Operation: "rebuild", Unless: Relocation, Text: "%[1]s. To rebuild it: %[2]s"}
+	howToRebuild       = Offer{Operation: "rebuild", Unless: Relocation | Delayed, Text: "%[1]s. To rebuild it: %[2]s"}
 	rebuildAfterSaving = Offer{Operation: "rebuild", Force: true, Text: spelledOut}
 	flashbackByHand    = Offer{Operation: "flashback", Text: "%[1]s, then %[2]s"}
 
-	acceptLoss = Offer{Operation: "failover", Force: true, If: FailoverRefused, Unless: Rival, Optional: true,
+	acceptLoss = Offer{Operation: "failover", Force: true, If: FailoverRefused, Optional: true,
 		Text: "%[1]s, or accept the possible loss: %[2]s"}
 	// replacePrimary does not suit a client's lock, which is simpler to end, or a lack of acknowledgements, which a successor would have too.
 	replacePrimary = Offer{Operation: "failover", Force: true, If: OnPrimary | Commandable, Optional: true,

@@ -129,14 +129,15 @@ func (c command) noun() string {
 
 // foresee plans a command from what is known already.
 func (l *Leader) foresee(s *snapshot.Snapshot, c command) error {
+	if c.kind == operation.Flashback && l.term == nil {
+		return refusedFor(c.kind, snapshot.Fault{Code: "not_inspected", Text: "only the primary monitor inspects a former primary"})
+	}
 	p, _ := s.Current()
 	if !Linked || l.env.Policy.ReplicationUser == "" || p == nil && s.Election.Role != election.Primary {
 		return nil // the monitor that would run it has another configuration, or knows more
 	}
 	r := operation.Request{Kind: c.kind, To: c.server, Force: c.force}
 	switch {
-	case c.kind == operation.Flashback && l.term == nil:
-		return nil // only the primary monitor advises one
 	case c.kind == operation.Flashback:
 		return l.term.healer.ForeseeFlashback(s, r)
 	case c.kind == operation.Failover && p != nil && p.Up():

@@ -9,16 +9,16 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// observeCases returns the circumstances that the probes show for a server, or for the cluster if server is "".
+// observeCases returns the circumstances that the probes show for a server.
 func (l *Leader) observeCases(s *snapshot.Snapshot, server string) report.Case {
 	p, primary := s.Current()
-	cases, i := caseIf(report.Rival, hasRival(s, primary)), s.Index(server)
+	i := s.Index(server)
 	if i < 0 {
-		return cases
+		return 0
 	}
 	sv := &s.Servers[i]
 	_, deposed := l.store.State().Deposed[server]
-	cases |= caseIf(report.OnPrimary, i == primary)
+	cases := caseIf(report.OnPrimary, i == primary)
 	cases |= caseIf(report.Deposed, deposed)
 	cases |= caseIf(report.Suspect, sv.Suspect)
 	cases |= caseIf(report.Standalone, len(sv.Replication) == 0)
@@ -32,6 +32,7 @@ func (l *Leader) observeCases(s *snapshot.Snapshot, server string) report.Case {
 		cases |= caseIf(report.MerelyStopped, s.Primary.Advertised != "" && merelyStopped(sv, c))
 		cases |= caseIf(report.DamagedRelayLog, c.RelayLogDamaged())
 	}
+	cases |= caseIf(report.Delayed, c.Delay > 0)
 	own := c.Address() == sv.Address || c.Address() == sv.PrivateAddress
 	return cases | caseIf(report.OwnAddress, own && c.Name == "")
 }
@@ -41,24 +42,6 @@ func caseIf(c report.Case, holds bool) report.Case {
 		return c
 	}
 	return 0
-}
-
-// hasRival reports whether a server that is not below the primary takes writes, or replicates from outside the cluster.
-func hasRival(s *snapshot.Snapshot, primary int) bool {
-	if primary < 0 {
-		return false
-	}
-	below := s.Graph.Below(primary, false)
-	for i := range s.Servers {
-		sv := &s.Servers[i]
-		if i == primary || !sv.Up() || sv.Witness || slices.Contains(below, i) {
-			continue
-		}
-		if sv.Writable() || len(s.Graph.External[i]) > 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // merelyStopped reports whether an ordinary channel was stopped without an error. Its relay log must be applied,

@@ -53,6 +53,15 @@ func TestRemedyNamesOnlyAcceptedCommands(t *testing.T) {
 		{"errant", "s2", former | report.Suspect, "look, save what is needed, then lockstepctl rebuild s2 --force"},
 		{"errant", "db.1", former, "look, save what is needed, then lockstepctl rebuild db.1 --force"},
 		{"errant", "s3", 0, "look. However, a forced rebuild of s3 is refused at present: it votes; start s2"},
+		{"errant", "s2", report.Standalone, "unless it lost transactions in a crash and was written to afterwards, " +
+			"lockstepctl flashback s2 --force saves and undoes them (see --dry-run first); " +
+			"otherwise look, save what is needed, then lockstepctl rebuild s2 --force"},
+		{"unlogged_rows", "s2", report.ExtraRows, "look: lockstepctl rebuild s2 --force; " +
+			"or make its tables equal to the primary's, and run lockstepctl rejoin s2 --force"},
+		{"rejoin_failed", "s2", 0, "look; to try again, lockstepctl rejoin s2"},
+		{"read_only_primary", "s1", report.AwaitsReplica, "look; or go on without what only it has: lockstepctl switchover"},
+		{"read_only_primary", "s1", report.AwaitsReplica | report.MayHaveLostCommits,
+			"look; or go on without what only it has: lockstepctl switchover --force"},
 		{"errant", "s1", 0, "look"},
 		{"reused_gtids", "s2", report.Suspect,
 			"lockstepctl rebuild s2; or compare its tables with the primary's, and run lockstepctl rejoin s2 --force"},
@@ -74,7 +83,8 @@ func TestNothingIsPlannedWithoutAnOffer(t *testing.T) {
 		{Code: "of_a_later_release", Remedy: "wait"},
 		{Code: "not_joined", Server: "s2", Cause: "several_sources", Remedy: "remove one"},
 		{Code: "stale", Remedy: "a forecast"},
-		{Code: "elsewhere_ahead", Remedy: "choose", Case: report.FailoverRefused | report.Rival},
+		{Code: "elsewhere_ahead", Remedy: "choose", Case: report.FailoverRefused},
+		{Code: "gtid", Server: "s2", Remedy: "wait", Case: report.Delayed},
 	} {
 		got, offered := a.Advise(f)
 		require.Equal(t, f.Remedy, got)

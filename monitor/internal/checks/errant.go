@@ -102,7 +102,7 @@ func (c *Errant) report(s *snapshot.Snapshot, r *Report) {
 		if slices.ContainsFunc(s.Servers[i].Replication, func(r topology.Replication) bool { return !r.Running() }) {
 			text += ", and its replication has stopped"
 		}
-		r.fault("errant", name, text, "see what they changed (docs/runbooks/errant.md)")
+		r.fault("errant", name, text, "unless they are only ANALYZE, OPTIMIZE or FLUSH (docs/runbooks/errant.md), compare the data")
 	}
 }
 

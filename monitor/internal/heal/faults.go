@@ -39,7 +39,7 @@ func (h *Healer) AlignRemedies(faults []snapshot.Fault) {
 		stuck := f.Case&report.StuckCommits != 0
 		switch p := h.patients[f.Server]; {
 		case stuck && blocked >= 0 && faults[blocked].Cause == "not_reversible": // the commits have to end before any rebuild
-			faults[blocked].Remedy, faults[blocked].Cause = f.Remedy, f.Code
+			faults[blocked].Remedy, faults[blocked].Cause = "first end its waiting commits: follow the remedy of not_read_only", f.Code
 			f.Case = 0
 		case stuck && h.Env.Policy.AutoFlashback:
 			f.Remedy, f.Case = "wait for auto_flashback. Only if not_healed says that it cannot undo them, "+f.Remedy, 0

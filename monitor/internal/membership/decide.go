@@ -123,7 +123,7 @@ func (s situation) unfit(name string) string {
 	sv := &s.Servers[i]
 	switch unfit := evidence.MayServe(sv, nil, evidence.Reads); {
 	case !unfit.OK():
-		return name + " is not usable: " + unfit[0].Text + "; " + unfit[0].Remedy
+		return name + " is not usable: " + unfit[0].Text + "; " + unfit[0].Remedy + " (see lockstepctl explain)"
 	case !sv.Up():
 		return name + " does not answer the primary monitor"
 	case i != p && s.stopped(i) != "":

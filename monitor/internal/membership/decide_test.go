@@ -19,7 +19,7 @@ func TestJoiningSuspectNeedsAnOperator(t *testing.T) {
 	s.Servers[2].Suspect = true
 	require.Empty(t, s.needsOperator("s3", idle), "its stamp may yet end the mark")
 	s.Previous[2].Suspect = true
-	require.Contains(t, s.needsOperator("s3", idle), "lockstepctl rebuild s3")
+	require.Contains(t, s.needsOperator("s3", idle), "rebuild s3 (see lockstepctl explain)")
 	require.Empty(t, s.needsOperator("s3", func(string) bool { return true }), "it is being rebuilt")
 	s.list.Servers[2].State = members.Leaving
 	require.Empty(t, s.needsOperator("s3", idle))

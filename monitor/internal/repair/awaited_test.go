@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/receipts"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -59,7 +60,7 @@ func TestRestartedPrimaryWaitsForAReplicaThatMayHaveMore(t *testing.T) {
 			if x.waits {
 				fault := readOnlyPrimaryFaults(in)[0]
 				require.Contains(t, fault.Text, "until s3 answers")
-				require.Contains(t, fault.Remedy, "lockstepctl switchover")
+				require.NotZero(t, fault.Case&report.AwaitsReplica, "a switchover is offered")
 			}
 		})
 	}

@@ -127,7 +127,9 @@ func TestLoginThatStaysRefused(t *testing.T) {
 		r.Planned(&c, 1, nil, 0)
 		r.Ended(&operation.Record{Kind: operation.Rejoin, To: "s2", Outcome: operation.Failed}, 0)
 		require.False(t, r.Due(in, &c, 1, in.Now))
-		require.Contains(t, r.Faults([]string{"s2"})[0].Remedy, "then lockstepctl rejoin s2")
+		fault := r.Faults([]string{"s2"})[0]
+		require.Equal(t, "fix that", fault.Remedy)
+		require.Equal(t, "rejoin_failed", fault.Cause, "its row offers a rejoin")
 		return r
 	}
 	r := failed()
