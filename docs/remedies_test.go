@@ -77,7 +77,8 @@ var remedies = map[string]remedy{
 
 var (
 	statementWord = regexp.MustCompile(`\b(SET|START|STOP|RESET|CHANGE|INSTALL|ALTER|GRANT|FLUSH|DROP|CREATE|TRUNCATE)\b`)
-	plannedWord   = regexp.MustCompile(`lockstepctl (flashback|rejoin|rebuild|switchover|failover)\b(?:[^ ]|$| [^S])`) // no planner can try a SERVER placeholder
+	// No planner can try a command with the placeholder SERVER.
+	plannedWord = regexp.MustCompile(`lockstepctl (flashback|rejoin|rebuild|switchover|failover)\b(?:[^ ]|$| [^S])`)
 	// These delete a relay log, or keep a replica from connecting to a source without GTIDs.
 	harmful = regexp.MustCompile(`CHANGE MASTER|MASTER_(USE_GTID|DELAY)|AUTO_POSITION|RESET (MASTER|BINARY)|gtid_mode ?= ?ON`)
 )

@@ -114,7 +114,8 @@ func (v *View) diagnoseDetached(s *ServerView) Diagnosis {
 	if source := v.server(s.Source); o.Running != nil || v.Drain != nil || (source != nil && source.silent()) {
 		return Diagnosis{}
 	}
-	d := Diagnosis{Code: snapshot.CodeNotJoined, Happened: s.Name + " does not replicate.", Means: report.Lookup(snapshot.CodeNotJoined).Means}
+	d := Diagnosis{Code: snapshot.CodeNotJoined, Happened: s.Name + " does not replicate.",
+		Means: report.Lookup(snapshot.CodeNotJoined).Means}
 	switch {
 	case o.AutoRejoin && o.Paused != "":
 		d.Code, d.Means = readiness.CodePaused, "The server does not rejoin while automatic operations are paused."

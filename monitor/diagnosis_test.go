@@ -78,7 +78,8 @@ func TestDiagnosesNameOnlyRootCauses(t *testing.T) {
 			"A rebuild asks for an administrator's login, or takes it as -u USER -p. lockstepctl rebuild s3"}},
 		"a former primary": {func(v *View) {
 			v.Servers[2].State = nil
-			v.Faults = []FaultView{{Code: "writable_beside_primary", Server: "s3", Text: "a"}, {Code: "fence_failed", Server: "s3", Text: "b"},
+			v.Faults = []FaultView{{Code: "writable_beside_primary", Server: "s3", Text: "a"},
+				{Code: "fence_failed", Server: "s3", Text: "b"},
 				{Code: "not_read_only", Server: "s3", Text: "s3 is stuck", Remedy: "wait"}}
 		}, []string{"s3 is stuck. The server cannot rejoin until it is read-only." + ready + "Wait"}},
 		"without auto_rejoin": {func(v *View) { v.Servers[2].State, v.Operations.AutoRejoin = nil, false },

@@ -148,7 +148,9 @@ func serviceSummary(v monitor.View) string {
 		}
 	}
 	return writes + map[readiness.State]string{
-		readiness.Ready: ", a failover would work", readiness.NotReady: ", not ready for a failover", readiness.Unknown: ", readiness unknown",
+		readiness.Ready:    ", a failover would work",
+		readiness.NotReady: ", not ready for a failover",
+		readiness.Unknown:  ", readiness unknown",
 	}[v.Readiness.State]
 }
 

@@ -73,7 +73,8 @@ func (f *failoverPlanner) checkNamed(ranking topology.Ranking, name string) {
 			k.doubt("behind", "name "+ranking.Best,
 				"%s has received less than %s: promoting it loses transactions", name, ranking.Best)
 		case cand.Rejected == "" && ranking.Best == "":
-			k.doubt("diverged", "compare the servers and save what only the others have", "%s: promoting %s loses transactions", ranking.Reason, name)
+			k.doubt("diverged", "compare the servers and save what only the others have",
+				"%s: promoting %s loses transactions", ranking.Reason, name)
 		case c.Servers[i].Rebuilding != "":
 			k.rebuilding(c.Servers[i])
 		case cand.Rejected != "" && !c.Servers[i].Up():

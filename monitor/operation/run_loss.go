@@ -77,6 +77,8 @@ func (a *lossAccount) observe(c Cluster, from, to string) {
 	for i := range c.Servers {
 		switch s := &c.Servers[i]; {
 		case a.risk != "" || s.Name == from || s.SameAs != "" || s.Witness:
+		case s.Name == to && !s.Up():
+			a.risk = to + " did not answer during the failover, and may have restarted"
 		case !s.Up() || !s.ReplicationKnown: // beyond a partition, another monitor can even have promoted it
 			a.risk = s.Name + " did not answer, and may have acknowledged commits that the new primary lacks"
 		case !evidence.BootOf(s).Same(a.boots[s.Name]):
@@ -114,7 +116,8 @@ func (r *Run) recordLoss(at time.Time) {
 		unseen = "a shutdown"
 	}
 	step := StepRecord{Name: evidence.LossStep, Server: to, StartedAt: at, Outcome: Done,
-		Detail: "none, unless " + unseen + " released commits that were waiting for a replica on " + from + "; " +
+		Detail: "none, unless " + unseen + " released commits that were waiting for a replica on " + from +
+			", or semi-sync was turned off just before the failure; " +
 			from + " used lossless semi-sync when it last answered, and " + to + " has every commit that a replica acknowledged"}
 	if risk := cmp.Or(r.loss.risk, r.loss.lastingRisk(r.newest, from)); risk != "" {
 		step.Outcome, step.Detail = Warned, "possible: "+risk

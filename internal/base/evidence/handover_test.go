@@ -74,3 +74,15 @@ func TestHandOverWhileAnAwaitedAcknowledgerIsDown(t *testing.T) {
 		require.Equal(t, tc.want != "", f.awaiting(2).EndsByForcedSwitchover, name)
 	}
 }
+
+func TestRemedyForUnreplicatedCommitsNamesEachStep(t *testing.T) {
+	t.Parallel()
+	primary, replica := servingPair(t)
+	servers := []topology.Server{*primary, *replica}
+	f := Facts{Servers: servers, Graph: topology.NewGraph(servers)}
+	require.Regexp(t, "^let s2 fetch", f.fetchRemedy(1))
+	servers[1].Replication[0].IO = "No"
+	require.Regexp(t, "^start the replication IO thread of s2", f.fetchRemedy(1))
+	servers[0].Evidence = topology.Refused
+	require.Regexp(t, "^bring s1 back, then start", f.fetchRemedy(1))
+}

@@ -166,19 +166,32 @@ func (f Facts) earlierPrimary(i int) Reason {
 	return Reason{}
 }
 
+// fetchRemedy says how replica i gets the commits that only the primary has. A monitor starts no thread that an operator has stopped.
+func (f Facts) fetchRemedy(i int) string {
+	primary, replica := f.name(f.Primary), f.name(i)
+	remedy := "let " + replica + " fetch the confirmed commits that only " + primary + " has"
+	if link := f.link(i, f.Primary); link != nil && link.IO == "No" {
+		remedy = "start the replication IO thread of " + replica + " to fetch the confirmed commits that only " + primary + " has"
+	}
+	if p := &f.Servers[f.Primary]; f.Crash == nil && !p.Up() && !p.Evidence.Reachable() {
+		remedy = "bring " + primary + " back, then " + remedy
+	}
+	return remedy
+}
+
 // hadMore concerns what server j no longer shows: a relay log that it has discarded or, for the primary, commits that
 // it confirmed without an acknowledgement.
 func (f Facts) hadMore(j, i int) Reason {
 	s, primary := &f.Servers[j], f.name(f.Primary)
 	if j == f.Primary {
 		if id := f.Lacking(i, f.Unacknowledged); id != "" {
-			return f.risk(CodeUnacknowledged, j, "let a replica fetch them from "+primary,
+			return f.risk(CodeUnacknowledged, j, f.fetchRemedy(i),
 				"%s has confirmed unacknowledged commits, as while semi-sync was off or after a KILL or a shutdown, "+
 					"and no replica has its transactions up to %s", primary, id)
 		}
 	}
 	if id := f.Lacking(i, f.Had[s.Name]); id != "" && s.Up() && f.discarded(j) != "" && !f.confirmedNothing(j) {
-		return f.risk(CodeThrownAway, j, "start "+primary+" again, which has it",
+		return f.risk(CodeThrownAway, j, "start "+primary+" again, which has the last commits",
 			"%s had received %s from %s and has discarded it, and %s does not have it", s.Name, id, primary, f.name(i))
 	}
 	return Reason{}
@@ -226,7 +239,7 @@ func (f Facts) mayHaveHadMore(j, i int) Reason {
 	if gap.Cause == Unproven {
 		why = "no monitor has seen " + s.Name + " catch up since it started"
 	}
-	return f.risk(CodeRelayLogLost, j, "bring "+primary+" back, which has them",
+	return f.risk(CodeRelayLogLost, j, "bring "+primary+" back, which has the last commits",
 		"%s: it may have acknowledged commits of %s that no replica has now", why, primary)
 }
 

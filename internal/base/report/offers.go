@@ -109,7 +109,8 @@ var (
 
 	acceptLoss = Offer{Operation: "failover", Force: true, If: FailoverRefused, Optional: true,
 		Text: "%[1]s, or accept the possible loss: %[2]s"}
-	// replacePrimary does not suit a client's lock, which is simpler to end, or a lack of acknowledgements, which a successor would have too.
+	// replacePrimary does not suit a client's lock, which is simpler to end, or a lack of acknowledgements,
+	// which a successor would have too.
 	replacePrimary = Offer{Operation: "failover", Force: true, If: OnPrimary | Commandable, Optional: true,
 		Text: "%[1]s. Or replace the primary: %[2]s"}
 )

@@ -105,7 +105,8 @@ func (a Adviser) refusal(c command) operation.Refusal {
 		return r
 	}
 	if refused, ok := errors.AsType[*operation.RefusedError](a.foresee(c)); ok {
-		if i := slices.IndexFunc(refused.Refusals, func(r operation.Refusal) bool { return !report.Is(r.Code, report.Inconclusive) }); i >= 0 {
+		conclusive := func(r operation.Refusal) bool { return !report.Is(r.Code, report.Inconclusive) }
+		if i := slices.IndexFunc(refused.Refusals, conclusive); i >= 0 {
 			r = refused.Refusals[i]
 		}
 	}
