@@ -206,6 +206,7 @@ func TestAwkwardText(t *testing.T) {
 		c.Primary().MustExec(t, insert)
 		for _, d := range daemons {
 			says(d, "1062", "explain")
+			says(d, "1062", "explain", "--verbose")
 			for _, args := range [][]string{{"status"}, {"list", "servers"}, {"show", "servers"}, {"show", "servers", "-o", "yaml"},
 				{"show", "monitor", "-o", "json"}, {"history"}, {"history", "-o", "json"}} {
 				r := run(append(args, "--server", d.URL)...)

@@ -175,7 +175,7 @@ func TestMySQLAccounts(t *testing.T) {
 	t.Parallel()
 	needMySQL(t)
 	ca := newAuthority(t)
-	args := append(testdb.SemiSyncArgs(testdb.MySQL), ca.issue(t, "127.0.0.1", time.Now().Add(time.Hour))...)
+	args := append(testdb.SemiSyncArgs(testdb.MySQL), ca.issue(t, "127.0.0.1", time.Now().AddDate(1, 0, 0))...)
 	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{Version: testdb.MySQL, ExtraArgs: append(args, "--performance-schema=ON")}})
 	require.NoError(t, c.EnableSemiSync(t.Context()))
 	version := c.Primary().MustQuery(t, "SELECT VERSION()")

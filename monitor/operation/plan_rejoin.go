@@ -296,7 +296,8 @@ func (j *rejoinPlanner) salvage(tool string) string {
 	if j.s.Suspect {
 		return "its GTIDs do not show which rows differ: compare its tables with those of " + j.primary.Name
 	}
-	return fmt.Sprintf("compare them with %s (%s on %s shows them)", j.primary.Name, tool, j.s.Name)
+	return fmt.Sprintf("before you rebuild it or seed it from a backup of %s, review them (%s on %s shows them)",
+		j.primary.Name, tool, j.s.Name)
 }
 
 func (j *rejoinPlanner) stopWrites() (steps []Step) {

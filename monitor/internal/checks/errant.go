@@ -99,11 +99,20 @@ func (c *Errant) report(s *snapshot.Snapshot, r *Report) {
 			continue
 		}
 		text := name + " has errant transactions, which the primary never had, " + c.gtids[name]
-		if slices.ContainsFunc(s.Servers[i].Replication, func(r topology.Replication) bool { return !r.Running() }) {
-			text += ", and its replication has stopped"
-		}
+		text += describeStop(s.Servers[i].Replication)
 		r.fault("errant", name, text, "unless they are only ANALYZE, OPTIMIZE or FLUSH (docs/runbooks/errant.md), compare the data")
 	}
+}
+
+// describeStop says whether replication has stopped, because a diagnosis shows errant transactions instead of that consequence.
+func describeStop(channels []topology.Replication) string {
+	switch i := slices.IndexFunc(channels, func(r topology.Replication) bool { return !r.Running() }); {
+	case i < 0:
+		return ""
+	case channels[i].SQLErrno != 0:
+		return fmt.Sprintf(", and cannot apply (error %d)", channels[i].SQLErrno)
+	}
+	return ", and its replication has stopped"
 }
 
 // Explain says what the errant transactions of a server did. It returns "" if the search takes long; a later
