@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -86,10 +87,12 @@ func salvage(t *testing.T, p pair, tree binaries.Tree, dir string) string {
 	strandRow(t, c, tree, d)
 	require.NoError(t, c.Primary().Restart(t.Context(), "--read-only"))
 	var saved []string
-	await(suite.Safety(t), d, "it saves the row", func(monitor.View) bool {
+	await(suite.Safety(t), d, "it saves the row", func(v monitor.View) bool {
+		// A file that the monitor has not named yet may belong to an inspection, which removes it again.
+		named := fmt.Sprint(v.Faults) + output(t, tree.Ctl(), "history", "-o", "json", "--server", d.URL)
 		saved, err = filepath.Glob(filepath.Join(dir, "*.binlog"))
 		require.NoError(t, err)
-		saved = slices.DeleteFunc(saved, func(file string) bool { return slices.Contains(earlier, file) })
+		saved = slices.DeleteFunc(saved, func(file string) bool { return slices.Contains(earlier, file) || !strings.Contains(named, file) })
 		return len(saved) > 0
 	})
 	return saved[0]
