@@ -128,6 +128,8 @@ func (s *server) report(sql string) []sqlrows.Table {
 	case sql == s.c.dialect().BinlogProbe():
 		return []sqlrows.Table{newTable([]string{"File", "Position", "Binlog_Do_DB", "Binlog_Ignore_DB"},
 			[]string{fmt.Sprintf("bin.%06d", s.rotations+1), strconv.Itoa(s.search.megabytes * 1e6), "", ""})}
+	case sql == "SELECT @@global.gtid_binlog_state AS state":
+		return []sqlrows.Table{newTable([]string{"state"}, []string{s.positions().state.String()})}
 	case sql == "SHOW BINLOG EVENTS LIMIT 1":
 		return []sqlrows.Table{newTable([]string{"Log_name"}, []string{binlogName(0)})}
 	case strings.Contains(sql, "_tx_waits$"):
