@@ -4,6 +4,23 @@
 // When the view stops allowing a server, a port closes the connections to it: between two transactions in planned work, and
 // at once after a failure. docs/connect/ports.md#established-connections lists the cases.
 //
+// # Readers
+//
+// A replica that is behind by an unknown time, as it can be after a daemon's restart, counts as lagging. While there is no
+// primary and no healthy replica, replica.LastResort chooses the least lagging ones, even if a failover has stopped their IO threads.
+//
+// A primary that has lost the majority remains readable only under lossless semi-sync, because it then cannot confirm a write
+// that arrives on the read port. The daemon cannot tell dead replicas from a partition, so that primary may have been replaced.
+//
+// # Logins
+//
+// Each daemon lets at most a quarter of a server's max_connections log in at the same time. Further clients wait.
+//
+// # Requests that max_catch_up delays
+//
+// The write port delays only requests outside a transaction, so that a waiting client holds no row locks. With TLS it recognizes
+// BEGIN, COMMIT and ROLLBACK by their size. That guess can be wrong, so it expires after longTransaction requests.
+//
 // # Closing between transactions
 //
 // A drain asks the server, with the monitor's account, which connections are idle and hold nothing. It closes a connection

@@ -15,10 +15,14 @@
 // binary log, so the monitor's own writes do not wait. The delay precedes the wait for an acknowledgement, and the replicas
 // keep receiving, so it is not taken for a stall. The write port checks a reply that the delay makes slow, and passes it.
 //
+// The primary monitor restores the operator's values when the overload ends, when the primary moves, during a pause and when it stops.
+//
 // # The pacers
 //
 // All pacers apply about the same ratio, so the total reaches the allowed rate in one step, however many there are. The
 // ratio alone would freeze the shares that they had when the throttling began; fairness and leastShare prevent that.
+//
+// A router takes the limit from its source. A switchover and the shutdown of a daemon end all waits at once.
 //
 // # Why acknowledgements are not slowed
 //
