@@ -13,6 +13,20 @@
 // Nothing here holds up a monitor: views are read when they are wanted, queues are
 // bounded, and what cannot be delivered is counted and logged. What is published is
 // what the view says; where it offers no primary, none is published.
+//
+// # ProxySQL
+//
+// [Drive] gives each server a status in both hostgroups:
+//
+//   - In the writer hostgroup, the primary is ONLINE. Just before a switchover it is OFFLINE_SOFT, so that new statements wait
+//     while transactions finish.
+//   - In the reader hostgroup, a healthy replica is ONLINE, and a lagging or drained one is OFFLINE_SOFT. The primary is ONLINE
+//     if no replica is, and otherwise OFFLINE_SOFT.
+//   - A reader that enters maintenance, or that a switchover demotes or repoints, is OFFLINE_SOFT for 3 s. Each server that is
+//     online when Drive starts or ends is OFFLINE_SOFT for up to that time.
+//   - Every other server is OFFLINE_HARD, and all servers are once Drive has returned.
+//
+// Drive also checks every 10 s for settings with which ProxySQL would repeat a write or kill a commit.
 package publish
 
 import (
