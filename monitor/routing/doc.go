@@ -62,8 +62,8 @@
 // timeout (1205), a snapshot conflict (1020) or one of RetryCodes. They repeat an unanswered commit
 // only with RetryUnknown. They do not detect implicit commits by DDL.
 //
-// A switchover waits for open transactions, up to its time limit. New writes wait for up to 15 s, even
-// without HoldWrites.
+// A switchover waits for open transactions, running statements and unread rows, up to its time limit.
+// New writes wait for up to 15 s, even without HoldWrites.
 //
 // LOAD DATA is not resent, because its reader may be consumed: it is rolled back and returns
 // ErrPrimaryChanged.
@@ -81,7 +81,8 @@
 //     not exist on the new primary.
 //   - In a switchover, a *sql.Conn outside a transaction waits and continues on the new primary. If
 //     its session may hold state (after SET, GET_LOCK, CALL, DDL or the like), it continues for 1 s,
-//     then waits, and returns ErrPrimaryChanged unless the switchover is undone. A statement also gets
+//     and its next statement waits. That statement runs if the switchover is undone and the session
+//     still exists, and otherwise fails unsent with ErrPrimaryChanged. A statement also gets
 //     that error if it asks the new session about the old one, such as with LAST_INSERT_ID() or FOUND_ROWS().
 //   - Returning driver.ErrBadConn from Conn.Raw ends the session, which rolls back and releases its
 //     locks.
@@ -118,18 +119,8 @@
 //
 // # Differences from go-sql-driver/mysql
 //
-// These differences are deliberate:
-//
-//   - Connection errors are wrapped in ErrNoPrimary, and the context error or timeout of an
-//     interrupted write in ErrOutcomeUnknown. Use errors.Is. A refused login is a *mysql.MySQLError.
-//   - Conn.Raw passes the router's connection, which keeps the failover checks. The
-//     database/sql/driver interfaces and mysql.Result work.
-//   - rejectReadOnly is refused, because it can repeat a partly executed procedure. Use HoldWrites.
-//   - MaxIdle, MaxIdleTime and MaxLifetime limit the sessions of all handles on each server, in
-//     addition to the pool settings of each sql.DB.
-//
-// Also, an SQL error in Prepare may appear only at the first execution on a splitting handle and while
-// writes are held. A write with a tracker resets ROW_COUNT(): use Result.RowsAffected.
+// docs/connect/go-driver.md#differences-from-go-sql-drivermysql lists the differences, and that page also has the limits of
+// the pools. In addition, a write with a tracker resets ROW_COUNT(), so use Result.RowsAffected.
 //
 // # Not in here
 //
