@@ -62,7 +62,7 @@ func (p *patience) start(r *Router, held bool) bool {
 	return now < p.until
 }
 
-// switchoverHold is the least time for which writes wait during a switchover.
+// switchoverHold is the least time for which writes wait during a switchover, as on the write port by default.
 const switchoverHold = 15 * time.Second
 
 // Pauses of those who wait for a primary.
