@@ -71,6 +71,20 @@ func (c *Conn) Read(ctx context.Context, settings topology.Settings) (Server, er
 	return s, c.readReplicas(ctx, &s)
 }
 
+// GlobalFilters returns the replication filters that a server has even without a channel. It returns none if the account
+// may not read them.
+func (c *Conn) GlobalFilters(ctx context.Context, flavor topology.Flavor) ([]string, error) {
+	query := dialect.SettingsStatement(flavor)
+	if flavor == topology.MySQL {
+		query += ";" + dialect.GlobalFiltersStatement
+	}
+	tables, err := c.Batch(ctx, query)
+	if err != nil && !Forbidden(err) {
+		return nil, err
+	}
+	return topology.ParseApplySettings(dialect.ParseSettings(tables)).Filters, nil
+}
+
 func (c *Conn) readReplicas(ctx context.Context, s *Server) error {
 	hosts, err := c.Query(ctx, serversql.ShowReplicaHosts(s.Server))
 	if err != nil && !Forbidden(err) {

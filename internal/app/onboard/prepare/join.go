@@ -81,7 +81,7 @@ func NewJoinPlan(cfg config.Cluster, n Newcomer, primary inspect.Server, others 
 		return Plan{}, err
 	}
 	p.installClone()
-	partial := slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return r.Delay > 0 || r.Filtered && !sameFilters(s, p.primary) })
+	partial := slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return r.Delay > 0 || p.hasOwnFilter(r) })
 	if p.primary.waitsForReplicas() && !partial && (s.Promotion != topology.MustNot || cfg.Operations.CrossSiteSemiSync) {
 		p.acknowledgers = []*Facts{s, p.primary}
 		p.installPlugins()

@@ -34,7 +34,7 @@ func (p *planner) chooseAcknowledgers() {
 	}
 	complete := slices.DeleteFunc(slices.Clone(p.replicas()), func(s *Facts) bool {
 		_, r := p.link(s)
-		return r.Delay > 0 || len(s.Replication) > 1 || !sameFilters(s, p.primary)
+		return r.Delay > 0 || len(s.Replication) > 1 || p.hasOwnFilter(*r)
 	})
 	promotable := slices.DeleteFunc(slices.Clone(complete), func(s *Facts) bool { return s.Promotion == topology.MustNot })
 	if p.cfg.Operations.CrossSiteSemiSync {
@@ -56,17 +56,12 @@ func (p *planner) wanted() int {
 	return len(slices.DeleteFunc(p.below(p.primary, p.acknowledgers), func(s *Facts) bool { return !p.acknowledgesNow(s) }))
 }
 
-// sameFilters reports whether a replica has no filters, or those of the primary's own my.cnf.
-func sameFilters(s, primary *Facts) bool {
-	shared := false
-	for _, filter := range []string{"do_db", "ignore_db", "do_table", "ignore_table", "wild_do_table", "wild_ignore_table"} {
-		own := s.Variables["replicate_"+filter]
-		if own != "" && own != primary.Variables["replicate_"+filter] {
-			return false
-		}
-		shared = shared || own != ""
+// hasOwnFilter reports whether a channel has a filter that the primary's my.cnf lacks.
+func (p *planner) hasOwnFilter(r topology.Replication) bool {
+	if len(r.Filters) == 0 {
+		return r.Filtered
 	}
-	return shared || !s.Replication[0].Filtered
+	return slices.ContainsFunc(r.Filters, func(rule string) bool { return !slices.Contains(p.primary.Apply.Filters, rule) })
 }
 
 // below returns those of a group that replicate directly from source.

@@ -198,6 +198,9 @@ func (c *Client) Inspect(ctx context.Context, name string) (s inspect.Server, er
 	own := c.server(name)
 	err = c.with(ctx, own, func(ctx context.Context, conn *inspect.Conn) (err error) {
 		s, err = conn.Read(ctx, topology.Settings{Name: name, Address: own.Address, PrivateAddress: own.PrivateAddress})
+		if err == nil {
+			s.Apply.Filters, err = conn.GlobalFilters(ctx, s.Flavor)
+		}
 		return err
 	})
 	return s, err
