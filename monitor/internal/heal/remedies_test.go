@@ -1,0 +1,34 @@
+package heal
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+)
+
+func TestOperatorWaitsOnlyForARepairThatIsDue(t *testing.T) {
+	t.Parallel()
+	const manual, wait = "rebuild s1", "wait:"
+	for name, test := range map[string]struct {
+		patient   *patient
+		notHealed string
+		want      string
+	}{
+		"due":                     {patient: &patient{due: true}, want: wait},
+		"not due":                 {patient: &patient{}, want: manual},
+		"no former primary":       {want: manual},
+		"blocked":                 {patient: &patient{due: true}, notHealed: "s1", want: manual},
+		"another server's repair": {patient: &patient{due: true}, notHealed: "s2", want: wait},
+	} {
+		faults := make([]snapshot.Fault, 2)
+		faults[0].Code, faults[0].Server, faults[0].Remedy = snapshot.CodeNotJoined, "s1", manual
+		if test.notHealed != "" {
+			faults[1].Code, faults[1].Server = codeNotHealed, test.notHealed
+		}
+		h := Healer{patients: map[string]*patient{"s1": test.patient}}
+		h.AlignRemedies(faults)
+		require.Contains(t, faults[0].Remedy, test.want, name)
+	}
+}
