@@ -69,16 +69,25 @@ func (a Adviser) offersFor(f snapshot.Fault) (out []offer) {
 func (a Adviser) advise(f snapshot.Fault, offers []offer) (remedy string, offered bool) {
 	remedy = f.Remedy
 	if i := slices.IndexFunc(offers, a.acceptsAsMain); i >= 0 {
-		remedy, offered = offers[i].Complete(remedy, offers[i].server), true
+		remedy, offered = a.complete(offers[i], remedy), true
 	} else if i := slices.IndexFunc(offers, func(o offer) bool { return !o.Optional }); i >= 0 {
 		remedy = offers[i].Refuse(remedy, a.explainRefusal(offers[i].command))
 	}
 	for _, o := range offers {
 		if o.Alternative && remedy != "" && a.refusal(o.command).Code == "" {
-			remedy, offered = o.Complete(remedy, o.server), true
+			remedy, offered = a.complete(o, remedy), true
 		}
 	}
 	return remedy, offered
+}
+
+// complete adds the command to the manual steps. It warns of filtered rows, which the planner cannot see because the GTIDs match.
+func (a Adviser) complete(o offer, steps string) string {
+	remedy := o.Complete(steps, o.server)
+	if o.kind == operation.Rebuild && a.observe(o.server)&report.FilteredRows != 0 {
+		return "save its filtered tables, of which it may have the only copy; then " + remedy
+	}
+	return remedy
 }
 
 func (a Adviser) acceptsAsMain(o offer) bool {
@@ -90,7 +99,7 @@ func (a Adviser) explainRefusal(c command) string {
 	r := a.refusal(c)
 	offers := a.offersFor(snapshot.Fault{Code: r.Code, Server: c.server})
 	if i := slices.IndexFunc(offers, a.acceptsAsMain); i >= 0 {
-		r.Remedy = offers[i].Complete(r.Remedy, offers[i].server)
+		r.Remedy = a.complete(offers[i], r.Remedy)
 	}
 	text := c.noun() + " is refused at present: " + r.Text
 	if r.Remedy != "" {

@@ -124,3 +124,13 @@ func TestAnswerOffersForceOnlyIfForceHelps(t *testing.T) {
 	require.Equal(t, "look. To rebuild it: lockstepctl rebuild s2", advise(operation.Request{Kind: operation.Rejoin, To: "s2"}, gtid))
 	require.Equal(t, "look", advise(operation.Request{Kind: operation.Relocate, To: "s2"}, gtid))
 }
+
+func TestFilteredRowsAreSavedBeforeARebuild(t *testing.T) {
+	t.Parallel()
+	a := newAdviser(t, nil)
+	a.observe = func(string) report.Case { return report.FilteredRows }
+	remedy, _ := a.Advise(snapshot.Fault{Code: "rebuild_unfinished", Server: "s2"})
+	require.Regexp(t, "^save its filtered tables.* lockstepctl rebuild s2$", remedy)
+	remedy, _ = a.Advise(snapshot.Fault{Code: "not_joined", Server: "s2"})
+	require.Equal(t, "lockstepctl rejoin s2", remedy)
+}

@@ -25,12 +25,9 @@ func (p *planner) blockers() {
 		s := &prepared[i]
 		s.LogBin, s.LogReplicaWrites, s.GTIDMode, s.ReplicationKnown = topology.Yes, topology.Yes, "", true
 	}
-	index := func(s *Facts) int {
-		return slices.IndexFunc(prepared, func(o topology.Server) bool { return o.Name == s.Name })
-	}
 	var reasons []string
 	for _, s := range p.below(p.primary, p.replicas()) {
-		switch defects := topology.Unfit(prepared, p.graph, index(p.primary), index(s)); {
+		switch defects := topology.Unfit(prepared, p.graph, p.index(p.primary), p.index(s)); {
 		case len(defects) > 0:
 			reasons = append(reasons, fmt.Sprintf("%s: %s; %s.", s.Name, defects[0].Text, defects[0].Remedy))
 		case s.delay() > 0:

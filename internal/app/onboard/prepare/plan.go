@@ -320,11 +320,15 @@ func (p *planner) checkReplication() error {
 
 // link returns a server's source within the cluster and its connection to it, or nil twice.
 func (p *planner) link(s *Facts) (*Facts, *topology.Replication) {
-	i := slices.IndexFunc(p.servers, func(o topology.Server) bool { return o.Name == s.Name })
+	i := p.index(s)
 	if sources := p.graph.Sources(i); len(sources) > 0 {
 		return &p.facts[sources[0]], topology.LinkTo(p.servers, p.graph, sources[0], i)
 	}
 	return nil, nil
+}
+
+func (p *planner) index(s *Facts) int {
+	return slices.IndexFunc(p.servers, func(o topology.Server) bool { return o.Name == s.Name })
 }
 
 func (p *planner) replicas() []*Facts { return p.members[:len(p.members)-1] }

@@ -32,10 +32,7 @@ func (p *planner) chooseAcknowledgers() {
 		}
 		return
 	}
-	complete := slices.DeleteFunc(slices.Clone(p.replicas()), func(s *Facts) bool {
-		_, r := p.link(s)
-		return r.Delay > 0 || len(s.Replication) > 1 || p.hasOwnFilter(*r)
-	})
+	complete := slices.DeleteFunc(slices.Clone(p.replicas()), p.isPartial)
 	promotable := slices.DeleteFunc(slices.Clone(complete), func(s *Facts) bool { return s.Promotion == topology.MustNot })
 	if p.cfg.Operations.CrossSiteSemiSync {
 		promotable = complete // the loss of a site may leave only a must_not server to acknowledge
@@ -54,6 +51,18 @@ func (p *planner) chooseAcknowledgers() {
 // wanted counts the direct replicas that should acknowledge for the present primary.
 func (p *planner) wanted() int {
 	return len(slices.DeleteFunc(p.below(p.primary, p.acknowledgers), func(s *Facts) bool { return !p.acknowledgesNow(s) }))
+}
+
+// isPartial reports whether a replica should not acknowledge commits, because a failover could not get them from it.
+func (p *planner) isPartial(s *Facts) bool {
+	switch _, r := p.link(s); {
+	case r.Delay > 0 || len(s.Replication) > 1 || p.hasOwnFilter(*r):
+		return true
+	case !r.Filtered || s.Acknowledges: // a cluster keeps the semi-sync that it has
+		return false
+	}
+	defects := topology.Unfit(p.servers, p.graph, p.index(p.primary), p.index(s))
+	return slices.ContainsFunc(defects, func(f topology.Fault) bool { return f.Code == "filtered" })
 }
 
 // hasOwnFilter reports whether a channel has a filter that the primary's my.cnf lacks.

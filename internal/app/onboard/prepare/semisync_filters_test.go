@@ -9,6 +9,28 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 )
 
+func (c *scene) setFilters(byServer ...[]string) {
+	for i, filters := range byServer {
+		s := &c.s[i]
+		s.Apply.Known, s.Apply.Filters = true, filters
+		for j := range s.Replication {
+			s.Replication[j].Filters, s.Replication[j].Filtered = filters, len(filters) > 0
+		}
+	}
+}
+
+func TestFilteredReplicaBesideACompleteOneDoesNotBeginToAcknowledge(t *testing.T) {
+	filters := []string{"replicate_ignore_db=cache"}
+	for _, already := range []bool{false, true} {
+		c := stock()
+		c.setFilters(filters, filters, nil)
+		c.s[1].Acknowledges = already
+		plan, err := NewPlan(c.cfg, c.s, c.options)
+		require.NoError(t, err)
+		require.Equal(t, already, strings.Contains(plan.DropIns[0].Text, "AFTER_SYNC"))
+	}
+}
+
 func TestOnlyThePrimarysFiltersLetAReplicaAcknowledge(t *testing.T) {
 	const cache, logs = "replicate_ignore_db=cache", "replicate_ignore_table=app.logs"
 	for name, test := range map[string]struct {
@@ -21,9 +43,7 @@ func TestOnlyThePrimarysFiltersLetAReplicaAcknowledge(t *testing.T) {
 		"an additional one":   {[]string{cache}, []string{cache, logs}, false},
 	} {
 		for _, c := range []*scene{stock(), stock().mySQL("9.7.0")} {
-			c.s[0].Apply.Filters = test.primary
-			link := &c.s[2].Replication[0]
-			link.Filters, link.Filtered = test.replica, len(test.replica) > 0
+			c.setFilters(test.primary, test.replica, test.replica)
 			plan, err := NewPlan(c.cfg, c.s, c.options)
 			require.NoError(t, err, name)
 			require.Equal(t, test.acknowledges, strings.Contains(plan.DropIns[0].Text, "AFTER_SYNC"), name)
