@@ -2,6 +2,7 @@ package serversql
 
 import (
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -29,7 +30,7 @@ func TestTestedVersionsAreThoseOfTheSuite(t *testing.T) {
 	manual := read("../../../docs/reference/versions.md")
 	packaged := func(product string, series []string) []string { // Debian has no package of the others
 		return slices.DeleteFunc(slices.Clone(series), func(s string) bool {
-			return strings.Contains(manual, product+" "+s+" was built from source")
+			return regexp.MustCompile(regexp.QuoteMeta(product+" "+s) + `\.\d+ \| From \S+ source`).MatchString(manual)
 		})
 	}
 	require.Contains(t, read("../../../Makefile"),
