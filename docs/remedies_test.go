@@ -18,12 +18,15 @@ type remedy struct {
 	followedBy string
 	// notRun says instead why no test does.
 	notRun string
+	// deletes is a harmful statement that the remedy needs, and of which it warns.
+	deletes string
 }
 
 const (
-	printedSQL  = "TestPrintedSQLWorks"
-	accountsSQL = "TestRemediesForAccountsAndSettings"
-	cloneSQL    = "TestRemediesBeforeACloneOnMySQL"
+	printedSQL    = "TestPrintedSQLWorks"
+	accountsSQL   = "TestRemediesForAccountsAndSettings"
+	correctionSQL = "TestPrintedCorrectionEndsAStrayFlush"
+	cloneSQL      = "TestRemediesBeforeACloneOnMySQL"
 
 	namesCause     = "the capitals name a cause"
 	namesPrivilege = "the capitals name a privilege"
@@ -39,7 +42,7 @@ var remedies = map[string]remedy{
 	"commits_wait":            {sql: "SET START STOP", followedBy: printedSQL},
 	"damaged_table":           {sql: "SET", followedBy: "TestDamagedTableIsFoundAndRepaired"},
 	"delayed":                 {sql: "CHANGE START STOP", followedBy: printedSQL},
-	"errant":                  {sql: "FLUSH", notRun: namesCause},
+	"errant":                  {sql: "FLUSH RESET SET START STOP", followedBy: correctionSQL, deletes: "RESET MASTER"},
 	"events_stopped":          {sql: "SET", followedBy: accountsSQL},
 	"external_source":         {sql: "RESET STOP", followedBy: printedSQL},
 	"fence_failed":            {sql: "SET", followedBy: printedSQL},
@@ -100,7 +103,7 @@ func TestEveryRemedyIsReviewed(t *testing.T) {
 	for code := range codes {
 		t.Run(code, func(t *testing.T) {
 			row, text := remedies[code], strings.Join(texts[code], "\n")
-			require.Empty(t, harmful.FindString(text))
+			require.Equal(t, row.deletes, strings.Join(harmful.FindAllString(text, -1), " "))
 			require.Empty(t, words(plannedWord, text), "operations belong in the offers of the catalog")
 			require.Equal(t, row.sql, words(statementWord, text), "its statements")
 			if row.followedBy != "" {

@@ -1,7 +1,7 @@
 package integration
 
 import (
-	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -66,76 +66,56 @@ func TestMySQLPackageUpgradeIsAdoptedUnlessItRemovesAPassword(t *testing.T) {
 	require.False(suite.Safety(t), adopted(id)(t))
 }
 
-const binlogState = "SELECT @@gtid_binlog_state"
+var printedCorrection = regexp.MustCompile(`EXECUTE IMMEDIATE .*;$`)
 
-// repairable returns a MariaDB cluster with the table app.rows.
-func repairable(t *testing.T) *testdb.Cluster {
-	t.Helper()
+func TestPrintedCorrectionEndsAStrayFlush(t *testing.T) {
+	t.Parallel()
 	c := prepared(t, 3)
-	s1 := c.Servers[0]
-	if s1.MySQL() || strings.HasPrefix(s1.MustQuery(t, "SELECT VERSION()"), "10.5.") {
-		t.Skip("the repair needs MariaDB 10.6")
+	s1, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
+	if s1.MySQL() {
+		t.Skip("the monitor repairs a MySQL replica")
 	}
 	// The high number makes the monitor move its cursors, as on a busy server.
-	s1.MustExec(t, "SET STATEMENT gtid_seq_no=9000 FOR EXECUTE IMMEDIATE 'CREATE TABLE app.rows (id INT PRIMARY KEY)'")
-	require.NoError(t, c.WaitSync(t.Context()))
-	return c
-}
-
-func TestMariaDBFlushOnAReplicaIsAdopted(t *testing.T) {
-	t.Parallel()
-	c := repairable(t)
-	s1, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
+	s1.MustExec(t, "SET STATEMENT gtid_seq_no=9000 FOR EXECUTE IMMEDIATE 'CREATE TABLE app.rows (id SERIAL)'")
 	m := leader(t, configOf(c, slower))
 	until(t, m, 20*time.Second, "settles", settled)
-	agrees := func(t testing.TB) bool {
-		v := m.View()
-		return s2.MustQuery(t, binlogState) == s1.MustQuery(t, binlogState) && replicates("s2", "s1")(v) && !hasFault("errant", "s2")(v)
+	accepted(t, m, monitor.Command{Action: monitor.ActSwitchover, Server: "s2"}) // s1 has a GTID of its own to keep
+	until(t, m, 30*time.Second, "s2 is the primary", allOf(offers("s2"), replicates("s1", "s2"), replicates("s3", "s2")))
+	const write, state = "INSERT INTO app.rows VALUES ()", "SELECT @@gtid_binlog_state"
+	replicas := map[string]*testdb.Server{"s1": s1, "s3": s3}
+	catchUp := func(s *testdb.Server) {
+		require.NoError(t, s.WaitGTID(t.Context(), s2.MustQuery(t, "SELECT @@gtid_binlog_pos")))
+	}
+	s2.MustExec(t, write)
+	for _, s := range replicas {
+		catchUp(s)
+		s.MustExec(t, "FLUSH PRIVILEGES", "FLUSH LOCAL BINARY LOGS", "ANALYZE TABLE app.rows")
 	}
 
-	s3.MustExec(t, "INSERT INTO app.rows VALUES (3)", "FLUSH LOCAL BINARY LOGS", "FLUSH PRIVILEGES")
-	diverged := s3.MustQuery(t, binlogState)
-	s2.MustExec(t, "FLUSH PRIVILEGES", "FLUSH LOCAL BINARY LOGS", "ANALYZE TABLE app.rows")
-	untilServers(t, m, 30*time.Second, "s2 is repaired beside an idle primary", agrees)
-
-	m.stop()
-	s2.MustExec(t, "FLUSH PRIVILEGES")
-	s1.MustExec(t, "INSERT INTO app.rows VALUES (1)", "INSERT INTO app.rows VALUES (2)")
-	m = leader(t, configOf(c, slower))
-	untilServers(t, m, 30*time.Second, "a new monitor repairs s2", agrees)
-
-	require.Equal(suite.Safety(t), "1,2", s2.MustQuery(t, "SELECT GROUP_CONCAT(id ORDER BY id) FROM app.rows"))
-	require.Equal(t, "1", s2.MustQuery(t, "SELECT @@gtid_strict_mode"))
-	require.Equal(suite.Safety(t), diverged, s3.MustQuery(t, binlogState))
-	until(t, m, 10*time.Second, "s3 stays errant", hasFault("errant", "s3"))
-}
-
-// TestLogOfARepairedReplicaLosesNoRow has a parallel applier read the repeated sequence numbers after a switchover.
-func TestLogOfARepairedReplicaLosesNoRow(t *testing.T) {
-	t.Parallel()
-	c := repairable(t)
-	s1, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
-	m := leader(t, configOf(c, slower))
-	require.NoError(t, s3.Stop(t.Context()))
-	for id := range 20 {
-		if id == 3 { // on s3, the later rows begin while the statement waits for these
-			require.NoError(t, s2.WaitGTID(t.Context(), s1.MustQuery(t, "SELECT @@gtid_binlog_pos")))
-			s2.MustExec(t, "FLUSH PRIVILEGES")
+	for name, s := range replicas {
+		s2.MustExec(t, write)
+		var statements []string
+		until(t, m, 30*time.Second, "explain corrects "+name, func(v monitor.View) bool {
+			for _, d := range v.Diagnoses {
+				if sql := printedCorrection.FindString(d.Action); d.Server == name && sql != "" {
+					statements = strings.Split(sql, "; ")
+				}
+			}
+			return statements != nil
+		})
+		require.Equal(t, "1", s.MustQuery(t, "SELECT @@gtid_strict_mode"))
+		s2.MustExec(t, write)
+		s.MustExec(t, statements...)
+		catchUp(s)
+		for _, again := range []*testdb.Server{s, s2} {
+			require.ErrorContains(suite.Safety(t), again.Exec(t.Context(), statements[0]), "outdated")
+			require.Error(suite.Safety(t), again.Exec(t.Context(), statements[1]))
 		}
-		s1.MustExec(t, fmt.Sprintf("INSERT INTO app.rows VALUES (%d)", id))
+		require.Equal(t, s2.MustQuery(t, state), s.MustQuery(t, state))
 	}
-	untilServers(t, m, 30*time.Second, "s2 is repaired", func(t testing.TB) bool {
-		return s2.MustQuery(t, binlogState) == s1.MustQuery(t, binlogState) && m.View().Operations.Rejected["s2"] == ""
-	})
-	accepted(t, m, monitor.Command{Action: monitor.ActSwitchover, Server: "s2"})
-	until(t, m, 30*time.Second, "s2 is the primary", allOf(offers("s2"), replicates("s1", "s2")))
-
-	// The delay makes the workers commit in groups, as they do on a real disk.
-	require.NoError(t, s3.Restart(t.Context(), "--skip-slave-start", "--read-only", "--slave-parallel-mode=optimistic",
-		"--binlog-commit-wait-count=8", "--binlog-commit-wait-usec=200000"))
-	require.NotEqual(t, "0", s3.MustQuery(t, "SELECT @@slave_parallel_threads"))
-	untilServers(t, m, time.Minute, "s3 has caught up", func(t testing.TB) bool {
-		return s3.MustQuery(t, binlogState) == s2.MustQuery(t, binlogState) && s3.MustQuery(t, "SELECT @@gtid_strict_mode") == "1"
-	})
-	require.Equal(suite.Safety(t), "20", s3.MustQuery(t, "SELECT COUNT(*) FROM app.rows"))
+	for _, s := range replicas {
+		catchUp(s)
+		require.Equal(suite.Safety(t), "5", s.MustQuery(t, "SELECT COUNT(*) FROM app.rows"))
+	}
+	until(t, m, 30*time.Second, "is ready", func(v monitor.View) bool { return v.Readiness.Ready })
 }

@@ -74,8 +74,7 @@
         ones
     - names: [collision_passed]
       meaning: >-
-        A MariaDB replica that a [harmless statement](../runbooks/errant.md#if-no-data-was-changed) had stopped with error 1950 was
-        started again
+        `gtid_strict_mode`, which a monitor of an earlier release had turned off on a MariaDB replica, could not be turned on again
     - names: [not_healed, flashback_detached]
       meaning: Healing failed; a server that needs a rebuild stopped receiving
 - title: Daemon

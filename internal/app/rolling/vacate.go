@@ -109,7 +109,7 @@ func (r Vacating) try(ctx context.Context, limit time.Duration) (needless string
 	return "", err
 }
 
-// awaitsRepair reports whether a refusal may end with the monitor's repair of a replica, as after FLUSH PRIVILEGES on all servers.
+// awaitsRepair reports whether a refusal may end with the monitor's repair of a replica, as after FLUSH PRIVILEGES on all MySQL servers.
 // Without a candidate there would be no failover either, so the wait only postpones an outage.
 func (r Vacating) awaitsRepair(ctx context.Context, refusal error) bool {
 	p, answered := errors.AsType[*apiclient.Problem](refusal)

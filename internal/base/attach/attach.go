@@ -1,6 +1,7 @@
 package attach
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
@@ -99,4 +100,26 @@ func AcceptOwn(s, source *topology.Server, enlisted bool) (statements []string, 
 		return statements, false
 	}
 	return append(statements, mariadb.SemiSyncReplicaOn), true
+}
+
+// LastWritten returns the last transaction of a writer, in the writer's domain, that a server has logged; zero for none.
+func LastWritten(writer, on *topology.Server) gtid.GTID {
+	for id := range on.BinlogState.All() {
+		if uint64(id.Domain) == writer.DomainID && uint64(id.Server) == writer.ServerID {
+			return id
+		}
+	}
+	return gtid.GTID{}
+}
+
+// WithoutErrant returns the GTID state that a MariaDB replica would have without the errant transactions in its own domain.
+func WithoutErrant(s, primary *topology.Server) gtid.State {
+	own := LastWritten(s, s)
+	ids := slices.DeleteFunc(slices.Collect(s.BinlogState.All()), func(id gtid.GTID) bool { return id == own })
+	if asPrimary := LastWritten(s, primary); asPrimary.Seq != 0 {
+		ids = append(ids, asPrimary)
+	}
+	slices.SortStableFunc(ids, func(a, b gtid.GTID) int { return cmp.Compare(a.Seq, b.Seq) })
+	state, _ := gtid.NewState(ids...) // each writer still occurs once
+	return state
 }

@@ -199,7 +199,7 @@ var Faults = []Group{
 			Offers: []Offer{
 				{Operation: "flashback", If: Standalone | Deposed, Unless: Suspect, Optional: true,
 					Text: "%[2]s saves and undoes them (see --dry-run first)"},
-				{Operation: "rebuild", Force: true, Unless: Relocation, Text: "%[1]s, save what is needed, then %[2]s"},
+				{Operation: "rebuild", Force: true, Unless: Relocation | Correctable, Text: "%[1]s, save what is needed, then %[2]s"},
 				{Operation: "flashback", Force: true, If: Standalone, Unless: Deposed | Suspect, Optional: true, Alternative: true,
 					Text: "unless it lost transactions in a crash and was written to afterwards, %[2]s saves and undoes them " +
 						"(see --dry-run first); otherwise %[1]s"},

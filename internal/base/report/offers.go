@@ -69,6 +69,8 @@ const (
 	LoginInDoubt
 	// LoginFails is a replica for whose host that login is known not to work.
 	LoginFails
+	// Correctable is an errant replica whose GTIDs an operator can correct without a rebuild.
+	Correctable
 )
 
 // Applies reports whether the offer suits the circumstances.

@@ -84,7 +84,7 @@ func TestErrantFault(t *testing.T) {
 			c.Observe(s)
 			require.Equal(t, x.want, c.gtids["s2"])
 			var r Report
-			c.report(s, &r)
+			c.report(s, nil, &r)
 			faults := r.Faults
 			if x.want == "" {
 				require.Empty(t, faults)

@@ -21,11 +21,6 @@ var (
 	gtidEvent = regexp.MustCompile(`^(.* )?GTID (\d+-\d+-\d+)`)
 )
 
-// sequences are two sequence numbers in one domain of a MariaDB server: of any writer, and of the server itself.
-type sequences struct{ all, own uint64 }
-
-func (a sequences) within(limit sequences) bool { return a.all <= limit.all && a.own <= limit.own }
-
 // logCursor reads one domain of a MariaDB server's binary log. A GTID state names only the last transaction of each writer, so
 // the cursor has to begin before the first errant one and see everything since.
 type logCursor struct {
@@ -33,14 +28,13 @@ type logCursor struct {
 	// overlaps is set if the event at that position has been read. Since 11.4, the events within a transaction do not show their ends.
 	overlaps         bool
 	domain, serverID uint64
-	// unread are the highest numbers from before the cursor began, and changed the highest since then that may have changed data.
-	unread, changed sequences
+	// unread is the highest number of the server's own transactions from before the cursor began, and changed the highest since
+	// then that may have changed data.
+	unread, changed uint64
 	// last and lastOwn have been judged. begun is a lone statement of which only the GTID has been read.
 	last, lastOwn, begun gtid.GTID
 	// regular is the last transaction that is not errant.
 	regular gtid.GTID
-	// ownStatement is that of lastOwn.
-	ownStatement string
 }
 
 // newLogCursor begins at a position. The state may be from a later moment, but from no earlier one.
@@ -48,22 +42,17 @@ func newLogCursor(s *topology.Server, at topology.LogPosition, state gtid.State)
 	c := logCursor{LogPosition: at, domain: s.DomainID, serverID: s.ServerID}
 	for id := range state.All() {
 		if uint64(id.Domain) == c.domain {
-			c.unread, c.last, c.regular = c.raised(c.unread, id), id, id
+			c.last, c.regular = id, id
+			if uint64(id.Server) == c.serverID {
+				c.unread = id.Seq
+			}
 		}
 	}
 	return c
 }
 
-func (c *logCursor) raised(s sequences, id gtid.GTID) sequences {
-	if uint64(id.Server) == c.serverID {
-		s.own = max(s.own, id.Seq)
-	}
-	s.all = max(s.all, id.Seq)
-	return s
-}
-
-// precedes reports whether the cursor began before all transactions beyond a limit.
-func (c *logCursor) precedes(limit sequences) bool { return c.File != "" && c.unread.within(limit) }
+// precedes reports whether the cursor began before all of the server's own transactions beyond a number.
+func (c *logCursor) precedes(known uint64) bool { return c.File != "" && c.unread <= known }
 
 // read takes in a page. known is the number of the server's last own transaction that the primary has.
 func (c *logCursor) read(page *sqlrows.Table, known uint64) error {
@@ -110,38 +99,33 @@ func (c *logCursor) read(page *sqlrows.Table, known uint64) error {
 func (c *logCursor) judge(id gtid.GTID, known uint64, statement string) {
 	own := uint64(id.Server) == c.serverID
 	if !own || id.Seq <= known {
-		if c.last != c.regular && !c.resumesSafely(id) {
-			c.changed = c.raised(c.changed, c.last)
+		// A parallel applier skips a transaction that collides with an errant one at its commit, and commits the rest of its group.
+		if c.last != c.regular && id.Seq > c.regular.Seq+1 {
+			c.changed = max(c.changed, c.last.Seq)
 		}
 		c.regular = id
 	}
 	if own {
-		c.lastOwn, c.ownStatement = id, statement
-	}
-	if !changesNothing(statement) {
-		c.changed = c.raised(c.changed, id)
+		c.lastOwn = id
+		if !changesNothing(statement) {
+			c.changed = max(c.changed, id.Seq)
+		}
 	}
 	c.last = id
-}
-
-// resumesSafely judges the first transaction after errant ones. A parallel applier skips a transaction that collides at its commit,
-// and commits the rest of its group. That may have happened here, or could happen to a replica that reads this log.
-func (c *logCursor) resumesSafely(id gtid.GTID) bool {
-	return id.Seq <= c.regular.Seq+1 && runsAlone(c.ownStatement)
 }
 
 // advance reads on until a question is answered, or for maxPages. It goes back to the start of a file if it began too late.
 func (c *logCursor) advance(ctx context.Context, log *binlogPages, q logQuestion) error {
 	files, err := log.starts(ctx)
-	if err == nil && !c.precedes(q.limit) {
-		*c, err = cursorBefore(ctx, log, files, q.limit)
+	if err == nil && !c.precedes(q.known) {
+		*c, err = cursorBefore(ctx, log, files, q.known)
 	}
 	if err != nil {
 		return err
 	}
 	for pages := 0; pages < maxPages && q.answer(c) == topology.Unknown; pages++ {
 		page, err := log.events(ctx, c.LogPosition, eventsPerPage)
-		if err = errors.Join(err, c.read(&page, q.limit.own)); err != nil {
+		if err = errors.Join(err, c.read(&page, q.known)); err != nil {
 			return err
 		}
 		if len(page.Rows) == eventsPerPage {
@@ -156,8 +140,8 @@ func (c *logCursor) advance(ctx context.Context, log *binlogPages, q logQuestion
 	return nil
 }
 
-// cursorBefore returns a cursor at the start of the newest file that precedes a limit.
-func cursorBefore(ctx context.Context, log *binlogPages, files []topology.LogPosition, limit sequences) (logCursor, error) {
+// cursorBefore returns a cursor at the start of the newest file that precedes the errant transactions.
+func cursorBefore(ctx context.Context, log *binlogPages, files []topology.LogPosition, known uint64) (logCursor, error) {
 	const headEvents = 3 // the format, the start of the encryption, and the state
 	for _, file := range slices.Backward(files[max(len(files)-maxFilesBack, 0):]) {
 		head, err := log.events(ctx, file, headEvents)
@@ -167,7 +151,7 @@ func cursorBefore(ctx context.Context, log *binlogPages, files []topology.LogPos
 		for k := range head.Rows {
 			if row := head.Row(k); row.String("Event_type") == "Gtid_list" {
 				state, err := gtid.ParseState(strings.Trim(row.String("Info"), "[]"))
-				if c := newLogCursor(&log.server, file, state); err != nil || c.precedes(limit) {
+				if c := newLogCursor(&log.server, file, state); err != nil || c.precedes(known) {
 					return c, err
 				}
 			}

@@ -1,10 +1,6 @@
 package checks
 
-import (
-	"regexp"
-
-	"github.com/lockstep-ha/lockstep/internal/base/attach"
-)
+import "regexp"
 
 // This file has the one rule for which errant statements are harmless. A statement counts only if it is a whole transaction.
 
@@ -12,7 +8,7 @@ import (
 const defaultDatabase = "^(?:use `(?:[^`]|``)*`; )?"
 
 // housekeeping matches the statements that change no data. ANALYZE needs its TABLE: MariaDB's ANALYZE UPDATE runs the update.
-var housekeeping = regexp.MustCompile("(?i)" + defaultDatabase + `\s*(?:FLUSH\s|(ANALYZE|OPTIMIZE)\s+TABLES?\b)`)
+var housekeeping = regexp.MustCompile("(?i)" + defaultDatabase + `\s*(?:FLUSH\s|(?:ANALYZE|OPTIMIZE)\s+TABLES?\b)`)
 
 // socketLogin matches what the MySQL packages of Debian and Ubuntu run at each upgrade, as the server rewrites it for its log.
 // The name after AS is that of a system user, and arrives masked like a password.
@@ -32,10 +28,4 @@ func judgeStatement(text string) (account string, harmless bool) {
 func changesNothing(text string) bool {
 	account, harmless := judgeStatement(text)
 	return harmless && account == ""
-}
-
-// runsAlone reports whether MariaDB logs a harmless statement as DDL, so that a parallel applier begins nothing beside it.
-func runsAlone(text string) bool {
-	match := housekeeping.FindStringSubmatch(text)
-	return text == attach.Filler || match != nil && match[1] != ""
 }

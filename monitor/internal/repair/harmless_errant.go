@@ -1,8 +1,6 @@
 package repair
 
 import (
-	"strings"
-
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/topology"
@@ -14,6 +12,7 @@ const maxAdopted = 1000
 
 // adoptHarmlessErrant commits an empty transaction on a MySQL primary for each errant transaction that changed no data.
 // The replica that wrote it can then be promoted again, and no other replica will ask for it after it has been purged.
+// MariaDB has no such repair: its primary uses the same sequence numbers, so equal GTIDs would stand for different histories.
 var adoptHarmlessErrant = &Rule{Name: "adopt_harmless_errant", Plan: func(in *Input) []Fix {
 	p, _ := in.livePrimary()
 	if in.HarmlessErrant.IsEmpty() || !in.Serving() && !awaitsReopening(in) || !in.adoptsErrant(p) {
@@ -34,7 +33,10 @@ var adoptHarmlessErrant = &Rule{Name: "adopt_harmless_errant", Plan: func(in *In
 	}
 	call := in.call(p, append(statements, "SET GTID_NEXT='AUTOMATIC'")...)
 	call.Aside, call.Patience = true, in.Timing.Interval/4 // each commit waits for an acknowledgement
-	return []Fix{{Call: call, Retry: in.Timing.Timeout, RetryFailed: in.Timing.Settle, Log: adoptedLog(missing.String())}}
+	return []Fix{{Call: call, Retry: in.Timing.Timeout, RetryFailed: in.Timing.Settle, Log: Log{
+		Event: "errant_adopted", Message: "errant transactions that changed no data were recorded on the primary as empty ones",
+		Fields: func(e *zerolog.Event) { e.Stringer("gtids", missing) },
+	}}}
 }}
 
 // awaitsReopening reports whether the recorded primary is read-only after a restart. It stays so while a replica has a
@@ -48,11 +50,4 @@ func (in *Input) adoptsErrant(primary *topology.Server) bool {
 	// Some commit of a busy primary is always waiting.
 	advances := in.Previous != nil && !in.Previous[in.Index(primary.Name)].BinlogPos.Equal(primary.BinlogPos)
 	return in.rejoins() && !in.busy() && (advances || !in.CommitsWaiting) && !primary.Maintenance
-}
-
-func adoptedLog(gtids ...string) Log {
-	return Log{
-		Event: "errant_adopted", Message: "errant transactions that changed no data were recorded on the primary as empty ones",
-		Fields: func(e *zerolog.Event) { e.Str("gtids", strings.Join(gtids, ",")) },
-	}
 }

@@ -71,9 +71,7 @@ func TestRulesAndWhatAPauseSuspends(t *testing.T) {
 		"adopt_harmless_errant s1": {func(in *Input) {
 			in.HarmlessErrant, _ = gtid.ParseSet("22222222-2222-2222-2222-222222222222:1-2")
 		}, false},
-		"pass_collision s2":        {stoppedByFlush, false},
-		"cover_harmless_errant s1": {flushedOnReplica, false},
-		"restore_strict_mode s2":   {func(in *Input) { in.State.StrictModeOff = map[string]string{"s2": "0-1-1"} }, true},
+		"restore_strict_mode s2": {func(in *Input) { in.State.StrictModeOff = map[string]string{"s2": "0-1-1"} }, true},
 		"stop_unfinished_copy s2": {func(in *Input) {
 			in.State.Rebuilds = map[string]store.Rebuild{"s2": {Flashback: operation.FlashbackMark{Stage: operation.StageFailed}}}
 		}, false},

@@ -39,8 +39,6 @@ var Rules = []*Rule{
 	detachOverruled,
 	adoptHarmlessErrant,
 	restoreStrictMode,
-	passCollision,
-	coverHarmlessErrant,
 	rotateBinlog,
 	lowerNetTimeout,
 }
@@ -106,8 +104,6 @@ type Input struct {
 	HarmlessErrant gtid.Set
 	// HarmlessReplicas is the result of checks.Checks.HarmlessReplicas.
 	HarmlessReplicas []string
-	// StrictModeShared is true if another monitor would read State.StrictModeOff.
-	StrictModeShared bool
 	// EpochLags is true while too few servers have stored that a replica may acknowledge again.
 	EpochLags bool
 	// Stopping is true while the monitor shuts down.

@@ -1,15 +1,18 @@
 package repair
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/receipts"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // makeWritable makes a read-only primary writable, if the policy says so or an interrupted operation left it
@@ -54,6 +57,22 @@ func mayResume(in *Input, primary int) evidence.Verdict {
 	f := evidence.Facts{Servers: servers, Graph: in.Graph, Primary: primary, Recorded: in.State.SemiSync.Settings}
 	f.Gaps = receipts.ToEvidence(in.Cluster(in.Snapshot).Gaps)
 	return f.MayResume(evidence.Tenure{Led: in.Primary.Led, Last: in.State.Primary, Intact: in.State.Intact})
+}
+
+// withoutHarmless returns the servers with the positions that they had before their harmless errant transactions. Those do not
+// show that a replica has replaced a restarted primary.
+func (in *Input) withoutHarmless(primary *topology.Server) []topology.Server {
+	servers := slices.Clone(in.Servers)
+	for i := range servers {
+		sv := &servers[i]
+		own := attach.LastWritten(sv, sv)
+		if !slices.Contains(in.HarmlessReplicas, sv.Name) || primary.BinlogState.Contains(own) {
+			continue
+		}
+		had := gtid.Progress{Received: attach.WithoutErrant(sv, primary).Position(), Applied: sv.SlavePos}.Have()
+		sv.CurrentPos, sv.BinlogPos = had, had
+	}
+	return servers
 }
 
 // Awaited returns the replicas that must answer before the read-only primary may take writes again.

@@ -211,6 +211,7 @@ func (p *planner) plan() error {
 	p.explainFlashback()
 	p.explainNonTransactional()
 	p.explainScheduler()
+	p.explainLocalJobs()
 	p.recordStartups()
 	p.connections()
 	p.logins()

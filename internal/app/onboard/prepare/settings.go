@@ -82,6 +82,14 @@ func (p *planner) setWhileNotApplying(s *Facts, list []setting) {
 	p.stoppingStep(s, "set "+strings.Join(names, ", "), statements(set...))
 }
 
+// explainLocalJobs is for MariaDB, where no monitor repairs the errant transactions of such jobs.
+func (p *planner) explainLocalJobs() {
+	if !p.primary.mySQL() {
+		p.note("Jobs on replicas need LOCAL, as in FLUSH LOCAL PRIVILEGES, ANALYZE LOCAL TABLE and OPTIMIZE LOCAL TABLE. " +
+			"Without it, the replica logs an errant transaction, which can stop its replication and prevents its promotion.")
+	}
+}
+
 // errant names a transaction in a replica's binary log that the primary lacks, or nothing.
 func (p *planner) errant(s *Facts) string {
 	// Without log_slave_updates all of that log is local, under whatever server_id the replica had then.

@@ -1,0 +1,83 @@
+package checks
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
+)
+
+// adviseOnErrant returns the fault of errant replica i, without its text. harmless is true if it is among Checks.HarmlessReplicas.
+// No monitor runs the correction, because that deletes binary logs, and only the error log shows every interrupted transaction.
+func adviseOnErrant(s *snapshot.Snapshot, i int, harmless bool) snapshot.Fault {
+	const unless = "unless they are only ANALYZE, OPTIMIZE or FLUSH "
+	sv := &s.Servers[i]
+	f := snapshot.Fault{Code: "errant", Server: sv.Name}
+	switch p, _ := s.Current(); {
+	case sv.Flavor == topology.MariaDB && s.Election.Role == election.Secondary:
+		f.Remedy = unless + "(lockstepctl explain on the primary monitor then gives the correction), compare the data"
+	case !harmless || p == nil || sv.Suspect || len(s.Graph.Replicas(i, false)) > 0:
+		f.Remedy = unless + "(docs/runbooks/errant.md), compare the data"
+	case needsComparison(sv, p):
+		f.Remedy = "they changed no data themselves, but may have interrupted a transaction of the primary; compare the data"
+	default:
+		f.Remedy, f.Case = "they changed no data; "+describeCorrection(sv, p, lackingReplicas(s, i)), report.Correctable
+	}
+	return f
+}
+
+// describeCorrection gives the statements, or the step that has to precede them.
+func describeCorrection(sv, primary *topology.Server, lacking string) string {
+	const again = "; then lockstepctl explain gives the correction"
+	switch link := &sv.Replication[0]; {
+	case link.IO == "No":
+		return "see docs/runbooks/errant.md#correcting-the-gtids-manually, which keeps the relay log"
+	case link.SQL != "No": // the values could change before the operator has typed them
+		return "run " + dialect.Of(*sv).StopApplying(link.Name) + " on " + sv.Name + again
+	case lacking != "":
+		return "let " + lacking + " receive all that " + sv.Name + " has applied" + again
+	}
+	return fmt.Sprintf(`rebuild %[1]s if its error log has "errno: 1950", or an error 1950 with "on query". `+
+		"Otherwise check that no backup, stopped server or outside reader needs the binary logs of %[1]s, which this deletes. "+
+		"Leave the IO thread running, and run on %[1]s: %[2]s", sv.Name, correctGTIDs(sv, attach.WithoutErrant(sv, primary)))
+}
+
+// needsComparison reports whether a stopped applier has another problem, or would repeat a transaction that has taken effect. DDL and
+// rows of non-transactional tables take effect before they are logged, and MariaDB does not translate that part of the error.
+func needsComparison(sv, primary *topology.Server) bool {
+	link, logged := &sv.Replication[0], attach.WithoutErrant(sv, primary)
+	if link.SQL != "No" {
+		return false
+	}
+	otherErrant := primary.Up() && len(gtid.Errant(logged, primary.BinlogState)) > 0
+	otherError := link.SQLErrno != 0 && link.SQLErrno != sqlcode.GTIDOutOfOrder
+	uncounted := gtid.Backlog(logged.Position().Restrict(sv.SlavePos.Domains()...), sv.SlavePos) > 0
+	return otherErrant || otherError || uncounted || strings.Contains(link.SQLError, "on query")
+}
+
+// lackingReplicas names the running replicas that could not follow replica i once it has deleted its binary logs.
+func lackingReplicas(s *snapshot.Snapshot, i int) string {
+	var names []string
+	_, primary := s.Current()
+	for _, j := range s.Graph.Replicas(primary, false) {
+		other, link := &s.Servers[j], topology.LinkTo(s.Servers, s.Graph, primary, j)
+		if j != i && other.Up() && link != nil && gtid.Backlog(s.Servers[i].SlavePos, link.Received) > 0 {
+			names = append(names, other.Name)
+		}
+	}
+	return strings.Join(names, " and ")
+}
+
+// correctGTIDs returns statements that delete nothing if they are run late, twice or on another server: the first then fails, and
+// MariaDB refuses the second while there is a binary log.
+func correctGTIDs(sv *topology.Server, state gtid.State) string {
+	return fmt.Sprintf("EXECUTE IMMEDIATE IF(@@server_id=%d AND @@gtid_binlog_pos='%s', 'RESET MASTER', 'outdated: run explain again'); "+
+		"SET GLOBAL gtid_binlog_state='%s'; %s;", sv.ServerID, sv.BinlogPos, state, dialect.Of(*sv).StartApplying(sv.Replication[0].Name))
+}
