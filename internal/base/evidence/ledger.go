@@ -196,8 +196,15 @@ func (s *entry) emptied(sv *topology.Server, channel, link *topology.Replication
 		return channel.RelayLogEmpty && (!s.last.EverSeen || s.away != nil)
 	}
 	// A relay log that was empty in the last answer too can have been filled in between.
-	mayHaveHeld := !s.link.RelayLogEmpty || s.away != nil || gtid.Backlog(link.Received, s.link.Received) > 0
+	mayHaveHeld := !s.link.RelayLogEmpty || s.away != nil && !s.neverConnected(sv, link) || gtid.Backlog(link.Received, s.link.Received) > 0
 	return link.RelayLogEmpty && mayHaveHeld || gtid.Backlog(s.link.Received, progress(sv, link)) > 0
+}
+
+// neverConnected reports whether the channel of the last answer has still not reached its source. MariaDB shows the source's ID
+// until it restarts or the channel is removed, and a new channel has no position in the source's log.
+func (s *entry) neverConnected(sv *topology.Server, link *topology.Replication) bool {
+	sameChannel := link.Name == s.link.Name && link.ReadFile == s.link.ReadFile && link.ReadPos == s.link.ReadPos
+	return sameChannel && link.SourceServerID == 0 && BootOf(sv).RanAt(s.last.SentAt)
 }
 
 // accountedFor reports whether all that the server had received before this tick is known.

@@ -118,6 +118,11 @@ func primaryRestarted(w *world) {
 func TestGaps(t *testing.T) {
 	dies, freezes := primaryIs(topology.Refused), primaryIs(topology.TimedOut)
 	ends, vanishes := replicaIs(topology.Refused), replicaIs(topology.TimedOut)
+	stalls := func(meanwhile ...event) []event {
+		before := []event{tick, ends, tick, logs(20), tick, freezes, tick, restarts, tick, vanishes, tick}
+		return slices.Concat(before, meanwhile, []event{replicaIs(topology.Answered)})
+	}
+	newChannel := func(w *world) { w.change(2, func(r *topology.Replication) { r.SourceServerID, r.ReadPos = 0, 4 }) }
 	for name, x := range map[string]struct {
 		events []event
 		cause  Cause
@@ -132,6 +137,11 @@ func TestGaps(t *testing.T) {
 		"it is cut off and returns unchanged": {events: []event{tick, dies, vanishes, tick, replicaIs(topology.Answered)}},
 		"it vanishes after a dead primary":    {events: []event{tick, dies, tick, vanishes}},
 		"it vanishes after a silent primary":  {events: []event{tick, freezes, tick, vanishes}, cause: Unreachable},
+
+		"it stalls, and has never connected": {events: stalls(), upTo: 20},
+		"it connects during a stall":         {events: stalls(receives(30), stopsAndStarts), cause: Discarded, upTo: 20},
+		"it restarts during a stall":         {events: stalls(receives(30), restarts), cause: Discarded, upTo: 20},
+		"its channel is new after a stall":   {events: stalls(receives(30), stopsAndStarts, newChannel), cause: Discarded, upTo: 20},
 
 		"it was stopped, and both crash":       {events: []event{tick, stops, tick, dies, ends}, cause: Unreachable},
 		"it was stopped, and returns alone":    {events: []event{tick, stops, tick, dies, ends, tick, restarts}, cause: Discarded},
