@@ -360,6 +360,9 @@ type Server struct {
 	ServerID uint64
 	// StartedAt is the instant at which the server was started, known to a second.
 	StartedAt time.Duration
+	// StartTime is the Unix time that the server's clock showed at its start, known to a second; zero if unknown.
+	// Unlike the uptime, it stays the same when that clock is set.
+	StartTime int64
 	// NoSpace is true while something waits there until a disk has space again: who asks for
 	// the binary logs then waits too, and cannot be killed.
 	NoSpace bool

@@ -490,6 +490,9 @@ func (p *prober) explainClose(parent context.Context, server *topology.Server) {
 // holders that were not there before.
 func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 	server := topology.Server{Flavor: p.sess.flavor, Version: p.sess.version, PeerIP: p.sess.peerIP, StartedAt: p.sess.startedAt}
+	if p.sess.bootExact {
+		server.StartTime = p.sess.boot
+	}
 	if err := p.renameConfigLock(ctx); err != nil {
 		return server, locks.Row{}, err
 	}

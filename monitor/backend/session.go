@@ -43,8 +43,9 @@ type session struct {
 	uptime time.Duration
 	aged   bool
 	// boot is the time of day at which the server was started, as its clock said then: it
-	// stays the same when that clock is set. It is known to a second.
-	boot int64
+	// stays the same when that clock is set. It is known to a second if bootExact is true.
+	boot      int64
+	bootExact bool
 	// openedAt is the instant at which the session had been opened.
 	openedAt time.Duration
 	// startedAt is the instant that follows from it.
@@ -151,7 +152,7 @@ func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flav
 		";SELECT CONNECTION_ID() AS id, VERSION() AS version, @@session.wait_timeout AS wait_timeout, @@general_log AS general_log"+
 		// SHOW GRANTS can wait for a GRANT: the clock is asked after it, at once before the uptime.
 		";SHOW GLOBAL VARIABLES LIKE 'wsrep_on';SHOW GRANTS;SELECT UNIX_TIMESTAMP() AS clock;SHOW GLOBAL STATUS LIKE 'Uptime';"+
-		mariadb.RoleStatement+";SHOW GLOBAL VARIABLES LIKE 'wsrep_provider'")
+		mariadb.RoleStatement+";SHOW GLOBAL VARIABLES LIKE 'wsrep_provider';SELECT UNIX_TIMESTAMP() AS clock")
 	if err != nil {
 		return fmt.Errorf("start session: %w", err)
 	}
@@ -184,6 +185,8 @@ func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flav
 		}
 		clock, _, _ := tables[3].Row(0).Uint("clock")
 		s.boot = int64(clock - up) // up is below zero where the clock was set back
+		later, _, _ := tables[len(tables)-1].Row(0).Uint("clock")
+		s.bootExact = later-clock <= 1 // the server has not stalled between the two readings
 		s.uptime, s.aged = time.Duration(min(up, 1<<31))*time.Second, true
 	}
 	if len(tables) > 5 {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -331,5 +332,34 @@ func (j *rejoinPlanner) follow(automatic bool) ([]Step, error) {
 	if automatic && j.lacksOnlyLogin() {
 		return j.replaceLogin(b, first)
 	}
+	if j.keepsBacklog(automatic) {
+		return j.restartReceiver(b, first)
+	}
 	return b.follow(j.i, j.link, j.primary, attach.Demotes(&s), first)
+}
+
+// keepsBacklog reports whether an error has stopped only the IO thread of a replica of the primary, whose relay log may have the
+// last copy of confirmed commits. An operator's rejoin still replaces a channel whose login or position the primary refuses.
+func (j *rejoinPlanner) keepsBacklog(automatic bool) bool {
+	link := j.c.linkFrom(j.i, j.c.Primary)
+	if link == nil || link.IO != "No" || link.IOErrno == 0 || link.SQL != "Yes" {
+		return false
+	}
+	unreached := slices.Contains([]uint64{sqlcode.ConnectionError, sqlcode.ConnHostError, sqlcode.ServerLost}, link.IOErrno)
+	return hasBacklog(j.s, *link) && (automatic || unreached)
+}
+
+// restartReceiver leaves the SQL thread running, so that the relay log stays.
+func (j *rejoinPlanner) restartReceiver(b builder, first preamble) ([]Step, error) {
+	r := repointing{server: j.i, channel: j.link.Name, source: j.primary}
+	if keepsRelayLog(j.s, j.link) {
+		return b.redirect(r, j.link) // this also raises the retry count
+	}
+	d := dialect.Of(j.s)
+	start := statement{
+		sql:   slices.Concat(first.sql, b.acknowledging(r), d.Hurried(d.StartReceiving(r.channel))),
+		async: true, disablesSemiSync: first.disablesSemiSync,
+		tookEffect: func(s topology.Server) bool { return !ioStopped(r.channel)(s) },
+	}
+	return []Step{replicateFrom(j.s.Name, j.primary.Name, start), r.confirm(j.s.Name)}, nil
 }

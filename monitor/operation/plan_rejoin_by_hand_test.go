@@ -27,3 +27,18 @@ func TestOnlyACommandRejoinsWhatAnOperatorHasStopped(t *testing.T) {
 		require.NoError(t, err, text)
 	}
 }
+
+func TestRejoinKeepsTheBacklogOfAReceiverThatGaveUp(t *testing.T) {
+	t.Parallel()
+	for _, automatic := range []bool{true, false} {
+		s := replica(2, 1, threads("No", "Yes"), logged("0-1-50"), applied("0-1-50"))
+		s.Replication[0].IOErrno, s.Replication[0].Received = 2003, server(1).BinlogPos
+		servers := list(server(1), s)
+		servers[0].SentAt = s.DoneAt + time.Second
+		c := Cluster{Servers: servers, Graph: topology.NewGraph(servers)}
+		plan, err := PlanRejoin(c, Policy{ReplicationUser: "repl"}, Request{Kind: Rejoin, To: "s2", Automatic: automatic}, History{Known: true})
+		require.NoError(t, err)
+		require.Contains(t, plan.String(), "START SLAVE '' IO_THREAD")
+		require.NotRegexp(t, "STOP SLAVE|CHANGE MASTER", plan.String())
+	}
+}

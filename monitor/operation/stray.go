@@ -74,7 +74,7 @@ func (c Cluster) disconnected(i int) string {
 	s, primary := &c.Servers[i], c.Servers[c.Primary].Name
 	switch l := &s.Replication[0]; {
 	case l.IO == "No" && l.SQL == "Yes" && !mariadb.StoppedReplication(l.IOErrno):
-		return s.Name + " receives nothing: its IO thread was stopped, possibly by an interrupted failover"
+		return s.Name + " receives nothing: its IO thread has given up, or was stopped, possibly by an interrupted failover"
 	case l.RelayLogDamaged():
 		return fmt.Sprintf("%s cannot read its relay log (error %d), and fetches it again from %s", s.Name, l.SQLErrno, primary)
 	case Halted(c, i):

@@ -45,7 +45,7 @@ func RefusedStatement(code uint16) bool {
 
 // StoppedReplication reports whether the code, of an IO thread that does not run, is
 // one that has stopped it. After errors of the connection it tries again by itself:
-// with such a code, which is kept, it was stopped by a statement.
+// with such a code, which is kept, it was stopped by a statement or has used up its attempts.
 func StoppedReplication(code uint64) bool {
 	return code != 0 && (code < sqlcode.MinClientError || code > sqlcode.MaxClientError) &&
 		(code > 1<<16-1 || Classify(uint16(code)) == topology.OtherFailure)

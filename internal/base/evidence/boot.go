@@ -60,3 +60,33 @@ func (b Boot) RecordableBefore(seenAt time.Duration) time.Duration {
 	}
 	return seenAt
 }
+
+// Run identifies a run by the server's own start time. A server derives its uptime from its clock, so after a step of that clock
+// a new run can seem to have begun before the previous run was last seen, which would hide the restart from every Boot.
+type Run struct {
+	StartTime int64
+	SeenAt    time.Duration
+	// Stepped is true if the uptime is known to be too long. StartedAt, when the run was first seen, then replaces it.
+	Stepped   bool
+	StartedAt time.Duration
+}
+
+// Same reports whether two readings show the same start time.
+func (r Run) Same(other Run) bool {
+	return max(r.StartTime-other.StartTime, other.StartTime-r.StartTime) <= 1
+}
+
+// RunOf returns the run of a server that answers, given earlier readings. Of those that have corrected its start, the first counts.
+func RunOf(s *topology.Server, earlier ...Run) Run {
+	run := Run{StartTime: s.StartTime, SeenAt: s.SentAt}
+	for _, e := range earlier {
+		switch {
+		case e.Same(run) && e.Stepped:
+			run.Stepped, run.StartedAt = true, e.StartedAt
+			return run
+		case e.StartTime != 0 && !e.Same(run) && BootOf(s).RanAtRecord(e.SeenAt):
+			run.Stepped, run.StartedAt = true, s.DoneAt
+		}
+	}
+	return run
+}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/topology"
-	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // This file owns the rule that a monitor undoes what a restart or Lockstep did, and reports what a person did.
@@ -150,8 +149,9 @@ func (w Watch) changeOf(s *topology.Server) ManualChange {
 	return Unchanged
 }
 
+// stoppedByStatement is false after any error, because an IO thread also stops when it has used up its attempts to connect.
 func stoppedByStatement(link *topology.Replication) bool {
-	return link.IO == "No" && !mariadb.StoppedReplication(link.IOErrno)
+	return link.IO == "No" && link.IOErrno == 0
 }
 
 // renewed adds what a probe shows.

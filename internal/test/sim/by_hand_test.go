@@ -129,6 +129,44 @@ func TestWhatEndsAManualReadOnly(t *testing.T) {
 	}
 }
 
+func TestClockStepHidesNoRestart(t *testing.T) {
+	t.Parallel()
+	for name, meet := range takeovers {
+		onBothFlavors(t, name, func(t *testing.T, c *cluster) {
+			p := c.servers[0]
+			for range 2 {
+				meet(c, func() {
+					for _, s := range c.servers {
+						c.crash(s, true, time.Second)
+					}
+					p.clockStep += time.Hour
+				})
+				c.pass(3 * time.Minute)
+				c.starAround(t, p)
+				require.True(t, p.semi.primary)
+			}
+			meet(c, func() { p.stopWrites(time.Hour) })
+			c.pass(3 * time.Minute)
+			require.True(t, reportsBrake(c.leader().View(), p), "the restart is not found a second time")
+		})
+	}
+}
+
+func TestReceiverThatGaveUpIsStarted(t *testing.T) {
+	t.Parallel()
+	for name, meet := range takeovers {
+		onBothFlavors(t, name, func(t *testing.T, c *cluster) {
+			s := c.servers[2]
+			meet(c, func() {
+				s.types(t, stopByHand+" IO_THREAD")
+				s.links[0].errno = 2003
+			})
+			c.pass(time.Minute)
+			require.True(t, s.follows(c.servers[0]))
+		})
+	}
+}
+
 func TestOwnLateReadOnlyIsUndone(t *testing.T) {
 	t.Parallel()
 	onBothFlavors(t, "a SET that waits beyond the promotion", func(t *testing.T, c *cluster) {

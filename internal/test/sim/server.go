@@ -146,6 +146,7 @@ type server struct {
 	slowLogs  time.Duration      // see awaitLogs
 	timeout   time.Duration      // slave_net_timeout, if it was set since the start
 	killConn  int                // rpl_semi_sync_slave_kill_conn_timeout
+	clockStep time.Duration      // by which its clock was set forward just after its start
 	strict    bool               // gtid_strict_mode
 	blank     map[gtid.GTID]bool // what it has skipped of its own while its binary log had nothing of that
 	held      bool               // a session keeps the SQL thread from ending what it applies

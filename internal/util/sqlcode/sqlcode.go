@@ -117,6 +117,7 @@ const (
 	ConnectionError      = 2002
 	ConnHostError        = 2003
 	UnknownHost          = 2005
+	ServerLost           = 2013
 	SSLConnectionError   = 2026
 	AuthPluginCannotLoad = 2059
 	AuthPluginError      = 2061

@@ -27,6 +27,7 @@ type Rows struct {
 	Rolling   RollingRow
 	ByHand    ByHandRow
 	Restarts  RestartRows
+	runs      runsRow
 
 	Move   Row[Move]
 	Intent IntentRow
@@ -82,6 +83,7 @@ func (r *Rows) register(st *Store) {
 	r.Rolling.register(st, "rolling", routine, nil)
 	r.ByHand.register(st, "by hand", earliest|routine, r.ByHand.apply)
 	r.Restarts.register(st)
+	r.runs.register(st, "runs", earliest|premise|routine, r.runs.apply)
 
 	r.Move.register(st, statetable.MoveName, work|progress|urgent, into(&s.Move))
 	r.Intent.register(st, statetable.IntentName, work|progress|urgent, r.Intent.apply)
@@ -141,6 +143,7 @@ func (r *Rows) Annotate(sv *topology.Server) {
 	sv.Rebuilding = state.Rebuilds[sv.Name].reason()
 	sv.Comparing = state.Rebuilds[sv.Name].Flashback.Stage == operation.StageComparing
 	r.Suspects.annotate(sv)
+	r.runs.annotate(sv)
 	sv.Overruled = sv.Name != state.Primary && slices.Contains(state.Overruled, sv.Name)
 	sv.WroteAs, sv.Durability = r.writers.value.FormerUUIDs(sv), r.flushing.durability(sv)
 }

@@ -129,6 +129,7 @@ func (st *Store) Reset() {
 			failed: map[string]Deposed{}, ByHand: Watches{},
 		},
 	}
+	st.runs.seen = map[string]evidence.Run{}
 	st.register(st)
 }
 
@@ -197,7 +198,7 @@ func (st *Store) set(name string, value any) {
 	for _, server := range st.env.Servers {
 		st.markStale(server, name, earlier.value)
 	}
-	st.nextWrite = 0
+	st.nextWrite, st.runs.outdated = 0, true
 	clear(st.restores.emptiedAt) // a change does not wait
 }
 

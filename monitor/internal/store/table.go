@@ -184,6 +184,7 @@ func (st *Store) Write(ctx context.Context, x *executor.Executor, wait time.Dura
 		return
 	}
 	st.ByHand.save()
+	st.runs.save()
 	st.notePostponed(s)
 	now := x.Now()
 	if len(st.stale) == 0 || now < st.nextWrite {

@@ -1,6 +1,7 @@
 package prepare
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -156,7 +157,16 @@ func (p *planner) reconnectsQuickly(s *Facts) bool {
 	if _, short := p.shortNetTimeout(); short {
 		often = heartbeat > 0 && heartbeat <= s.heartbeat()
 	}
-	return row.String("Connect_Retry") == "1" && often
+	return row.String("Connect_Retry") == "1" && often && !s.givesUpReconnecting()
+}
+
+// givesUpReconnecting reports whether the IO thread of a MySQL replica would stop within a day, at an attempt a second.
+// Zero is no exception: see mysql.RetryCount.
+func (f *Facts) givesUpReconnecting() bool {
+	const day = 86400
+	row := f.ReplicaStatus.Row(0)
+	count, err := strconv.ParseUint(cmp.Or(row.String("Source_Retry_Count"), row.String("Master_Retry_Count")), 10, 64)
+	return f.mySQL() && err == nil && count < day
 }
 
 // heartbeat is the period, in seconds, that prepare and the monitors give a connection.

@@ -394,3 +394,14 @@ func TestStandbyStaysReadOnlyAndAcknowledgesNothing(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, plan.Manual, "after RESET SLAVE ALL")
 }
+
+func TestLowRetryCountNeedsAChange(t *testing.T) {
+	t.Parallel()
+	for count, want := range map[string]bool{"0": false, "10": false, "86400": true, "2147483647": true} {
+		for _, column := range []string{"Source_Retry_Count", "Master_Retry_Count"} {
+			s := &stock().mySQL("8.4.0").s[1]
+			s.ReplicaStatus = &sqlrows.Table{Columns: []string{"Connect_Retry", column}, Rows: [][]*string{{new("1"), &count}}}
+			require.Equal(t, want, new(planner).reconnectsQuickly(s), count)
+		}
+	}
+}
