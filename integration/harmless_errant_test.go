@@ -2,7 +2,6 @@ package integration
 
 import (
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -94,22 +93,29 @@ func TestPrintedCorrectionEndsAStrayFlush(t *testing.T) {
 
 	for name, s := range replicas {
 		s2.MustExec(t, write)
-		var statements []string
+		var statement string
 		until(t, m, 30*time.Second, "explain corrects "+name, func(v monitor.View) bool {
 			for _, d := range v.Diagnoses {
 				if sql := printedCorrection.FindString(d.Action); d.Server == name && sql != "" {
-					statements = strings.Split(sql, "; ")
+					statement = sql
 				}
 			}
-			return statements != nil
+			return statement != ""
 		})
 		require.Equal(t, "1", s.MustQuery(t, "SELECT @@gtid_strict_mode"))
 		s2.MustExec(t, write)
-		s.MustExec(t, statements...)
+		if name == "s3" {
+			s.MustExec(t, "STOP SLAVE")
+			require.ErrorContains(suite.Safety(t), s.Exec(t.Context(), statement), "outdated", "it would discard the relay log")
+			s.MustExec(t, "START SLAVE IO_THREAD")
+			untilServers(t, m, 30*time.Second, "s3 receives", func(t testing.TB) bool {
+				return s.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND='Slave_IO'") == "1"
+			})
+		}
+		s.MustExec(t, statement)
 		catchUp(s)
 		for _, again := range []*testdb.Server{s, s2} {
-			require.ErrorContains(suite.Safety(t), again.Exec(t.Context(), statements[0]), "outdated")
-			require.Error(suite.Safety(t), again.Exec(t.Context(), statements[1]))
+			require.ErrorContains(suite.Safety(t), again.Exec(t.Context(), statement), "outdated")
 		}
 		require.Equal(t, s2.MustQuery(t, state), s.MustQuery(t, state))
 	}

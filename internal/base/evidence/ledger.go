@@ -203,7 +203,7 @@ func (s *entry) emptied(sv *topology.Server, channel, link *topology.Replication
 // neverConnected reports whether the channel of the last answer has still not reached its source. MariaDB shows the source's ID
 // until it restarts or the channel is removed, and a new channel has no position in the source's log.
 func (s *entry) neverConnected(sv *topology.Server, link *topology.Replication) bool {
-	sameChannel := link.Name == s.link.Name && link.ReadFile == s.link.ReadFile && link.ReadPos == s.link.ReadPos
+	sameChannel := link.ReadFile != "" && link.ReadFile == s.link.ReadFile && link.ReadPos == s.link.ReadPos
 	return sameChannel && link.SourceServerID == 0 && BootOf(sv).RanAt(s.last.SentAt)
 }
 

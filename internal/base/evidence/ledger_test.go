@@ -42,7 +42,7 @@ func newWorld() *world {
 			ReplicationKnown: true, CurrentPos: at(10)}
 		if sv.SemiSync.ReplicaOn = n > 1; n > 1 {
 			sv.Replication = []topology.Replication{
-				{Host: "10.0.0.1", Port: 3306, SourceServerID: 1, IO: "Yes", SQL: "Yes", Received: at(10), Heartbeats: 1},
+				{Host: "10.0.0.1", Port: 3306, SourceServerID: 1, IO: "Yes", SQL: "Yes", Received: at(10), Heartbeats: 1, ReadFile: "bin.1"},
 			}
 		}
 		w.servers = append(w.servers, sv)
@@ -122,7 +122,7 @@ func TestGaps(t *testing.T) {
 		before := []event{tick, ends, tick, logs(20), tick, freezes, tick, restarts, tick, vanishes, tick}
 		return slices.Concat(before, meanwhile, []event{replicaIs(topology.Answered)})
 	}
-	newChannel := func(w *world) { w.change(2, func(r *topology.Replication) { r.SourceServerID, r.ReadPos = 0, 4 }) }
+	newChannel := func(w *world) { w.change(2, func(r *topology.Replication) { r.SourceServerID, r.ReadFile = 0, "" }) }
 	for name, x := range map[string]struct {
 		events []event
 		cause  Cause

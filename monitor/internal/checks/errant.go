@@ -3,6 +3,7 @@ package checks
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -52,7 +53,14 @@ type search struct {
 // logged in between does not look errant. Findings stay while the primary is down, which is when they matter.
 func (c *Errant) Observe(s *snapshot.Snapshot) {
 	p, primary := s.Current()
-	if p == nil || !p.Up() {
+	if p == nil {
+		return
+	}
+	if !p.Up() {
+		maps.DeleteFunc(c.gtids, func(name, _ string) bool { // an operator has corrected its GTIDs
+			sv := s.Server(name)
+			return sv != nil && sv.Up() && sv.Flavor == topology.MariaDB && topology.OwnErrant(*sv, *p) == ""
+		})
 		return
 	}
 	if c.gtids == nil {

@@ -2,12 +2,14 @@ package checks
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -35,18 +37,19 @@ func adviseOnErrant(s *snapshot.Snapshot, i int, harmless bool) snapshot.Fault {
 
 // describeCorrection gives the statements, or the step that has to precede them.
 func describeCorrection(sv, primary *topology.Server, lacking string) string {
-	const again = "; then lockstepctl explain gives the correction"
 	switch link := &sv.Replication[0]; {
 	case link.IO == "No":
 		return "see docs/runbooks/errant.md#correcting-the-gtids-manually, which keeps the relay log"
 	case link.SQL != "No": // the values could change before the operator has typed them
-		return "run " + dialect.Of(*sv).StopApplying(link.Name) + " on " + sv.Name + again
-	case lacking != "":
-		return "let " + lacking + " receive all that " + sv.Name + " has applied" + again
+		return "run " + dialect.Of(*sv).StopApplying(link.Name) + " on " + sv.Name + "; then lockstepctl explain gives the correction"
 	}
-	return fmt.Sprintf(`rebuild %[1]s if its error log has "errno: 1950", or an error 1950 with "on query". `+
-		"Otherwise check that no backup, stopped server or outside reader needs the binary logs of %[1]s, which this deletes. "+
-		"Leave the IO thread running, and run on %[1]s: %[2]s", sv.Name, correctGTIDs(sv, attach.WithoutErrant(sv, primary)))
+	conditions := fmt.Sprintf(`rebuild %[1]s if its error log has "errno: 1950", or an error 1950 with "on query". `+
+		"Otherwise check that no backup or outside reader needs the binary logs of %[1]s, which the correction deletes. ", sv.Name)
+	if lacking != "" {
+		conditions += fmt.Sprintf("First let %[1]s apply %[2]s: until then, %[1]s could not follow %[3]s after a failover, "+
+			"and commits could hang. ", lacking, sv.SlavePos, sv.Name)
+	}
+	return conditions + "Leave the IO thread running, and run on " + sv.Name + ": " + correctGTIDs(sv, attach.WithoutErrant(sv, primary))
 }
 
 // needsComparison reports whether a stopped applier has another problem, or would repeat a transaction that has taken effect. DDL and
@@ -56,28 +59,32 @@ func needsComparison(sv, primary *topology.Server) bool {
 	if link.SQL != "No" {
 		return false
 	}
-	otherErrant := primary.Up() && len(gtid.Errant(logged, primary.BinlogState)) > 0
+	otherErrant := slices.ContainsFunc(gtid.Errant(logged, primary.BinlogState), func(id gtid.GTID) bool {
+		return uint64(id.Server) != primary.ServerID // the primary can have written more since it last answered
+	})
 	otherError := link.SQLErrno != 0 && link.SQLErrno != sqlcode.GTIDOutOfOrder
 	uncounted := gtid.Backlog(logged.Position().Restrict(sv.SlavePos.Domains()...), sv.SlavePos) > 0
 	return otherErrant || otherError || uncounted || strings.Contains(link.SQLError, "on query")
 }
 
-// lackingReplicas names the running replicas that could not follow replica i once it has deleted its binary logs.
+// lackingReplicas names the replicas that could not follow replica i once it has deleted its binary logs.
 func lackingReplicas(s *snapshot.Snapshot, i int) string {
 	var names []string
 	_, primary := s.Current()
-	for _, j := range s.Graph.Replicas(primary, false) {
-		other, link := &s.Servers[j], topology.LinkTo(s.Servers, s.Graph, primary, j)
-		if j != i && other.Up() && link != nil && gtid.Backlog(s.Servers[i].SlavePos, link.Received) > 0 {
+	for _, j := range s.Graph.Below(primary, false) {
+		if other := &s.Servers[j]; gtid.Backlog(s.Servers[i].SlavePos, other.SlavePos) > 0 {
 			names = append(names, other.Name)
 		}
 	}
 	return strings.Join(names, " and ")
 }
 
-// correctGTIDs returns statements that delete nothing if they are run late, twice or on another server: the first then fails, and
-// MariaDB refuses the second while there is a binary log.
+// correctGTIDs returns one statement, which does nothing if it is run late, twice or on another server. It also needs the IO thread,
+// without which the start would discard the relay log. EXECUTE IMMEDIATE spares the operator a change of the delimiter.
 func correctGTIDs(sv *topology.Server, state gtid.State) string {
-	return fmt.Sprintf("EXECUTE IMMEDIATE IF(@@server_id=%d AND @@gtid_binlog_pos='%s', 'RESET MASTER', 'outdated: run explain again'); "+
-		"SET GLOBAL gtid_binlog_state='%s'; %s;", sv.ServerID, sv.BinlogPos, state, dialect.Of(*sv).StartApplying(sv.Replication[0].Name))
+	const receives = "EXISTS(SELECT 1 FROM information_schema.PROCESSLIST WHERE COMMAND='Slave_IO' OR STATE='Connecting to master')"
+	return "EXECUTE IMMEDIATE " + sqlquote.OneLine(fmt.Sprintf("IF @@server_id=%d AND @@gtid_binlog_pos='%s' AND %s "+
+		"THEN RESET MASTER; SET GLOBAL gtid_binlog_state='%s'; %s; "+
+		"ELSE SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT='outdated: run lockstepctl explain again'; END IF",
+		sv.ServerID, sv.BinlogPos, receives, state, dialect.Of(*sv).StartApplying(sv.Replication[0].Name))) + ";"
 }

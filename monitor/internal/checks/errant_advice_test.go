@@ -40,7 +40,8 @@ func writtenByS1(seq int) gtid.Position {
 func TestWhenTheCorrectionIsPrinted(t *testing.T) {
 	t.Parallel()
 	type servers = []topology.Server
-	const correction, interrupted = "gtid_binlog_state='0-2-5,0-1-10'", "may have interrupted"
+	const correction, interrupted = "gtid_binlog_state=''0-2-5,0-1-10''", "may have interrupted"
+	const condition = "First let s3 apply 0-1-10"
 	for name, x := range map[string]struct {
 		change func(servers)
 		want   string
@@ -51,7 +52,7 @@ func TestWhenTheCorrectionIsPrinted(t *testing.T) {
 		"DDL took effect":     {func(s servers) { s[1].Replication[0].SQLError = "Error '" + refuses11 + "' on query." }, interrupted},
 		"logged, not counted": {func(s servers) { s[1].SlavePos = writtenByS1(9) }, interrupted},
 		"no IO thread":        {func(s servers) { s[1].Replication[0].IO = "No" }, "keeps the relay log"},
-		"s3 needs its logs":   {func(s servers) { s[2].Replication[0].Received = writtenByS1(9) }, "let s3 receive"},
+		"s3 needs its logs":   {func(s servers) { s[2].SlavePos = writtenByS1(9) }, condition},
 		"reused GTIDs":        {func(s servers) { s[1].Suspect = true }, "compare the data"},
 		"a relay":             {func(s servers) { s[2].Replication[0].Host, s[2].Replication[0].SourceServerID = "s2", 2 }, "compare the data"},
 	} {
@@ -60,7 +61,7 @@ func TestWhenTheCorrectionIsPrinted(t *testing.T) {
 		s.Graph = topology.NewGraph(s.Servers)
 		remedy := adviseOnErrant(s, 1, true).Remedy
 		require.Contains(t, remedy, x.want, name)
-		require.Equal(t, x.want == correction, strings.Contains(remedy, "RESET"), name)
+		require.Equal(t, x.want == correction || x.want == condition, strings.Contains(remedy, "RESET"), name)
 		remedy = adviseOnErrant(s, 1, false).Remedy
 		require.NotContains(t, remedy, "RESET", name)
 	}

@@ -15,8 +15,8 @@ type storedRun struct {
 	StartedMS *int64 `json:"started_ms,omitempty"`
 }
 
-// runsRow stores the run in which each server was last seen. The row accompanies every other change of the table, so that no
-// record of an earlier run can pass for a record of the present one.
+// runsRow stores the run in which each server was last seen. The row accompanies every other change of the table, so that it is
+// as new as any record that a clock step could attribute to the next run.
 type runsRow struct {
 	single[map[string]storedRun]
 	stored, seen map[string]evidence.Run
