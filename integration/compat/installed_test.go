@@ -63,8 +63,9 @@ func inheritCluster(t *testing.T, p pair) {
 		awaitValue(t, c.Servers[1], "SELECT COUNT(*) FROM lockstep.state WHERE name IN ('epoch', 'events', 'stamp')", "3")
 		first.Stop()
 
-		// The manual's step before a downgrade. No release up to 0.7.0 writes or knows this value.
-		config = strings.Replace(config, `enforce_writable = "after_restart"`, "enforce_writable = true", 1)
+		if !p.since("0.8.0") { // the manual's step before a downgrade to a release that does not know this value
+			config = strings.Replace(config, `enforce_writable = "after_restart"`, "enforce_writable = true", 1)
+		}
 		second := order[1].Start(t, config)
 		after := await(t, second, "the other version leads", leads)
 		require.Equal(suite.Safety(t), before.Primary, after.Primary)

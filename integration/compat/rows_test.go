@@ -35,7 +35,8 @@ func compareStoredNames(t *testing.T, p pair) {
 		}
 		return s
 	}
-	requireKept(t, rows(released), rows(current), "switchover")
+	releasedRows := rows(released)
+	requireKept(t, releasedRows, rows(current), "switchover")
 
 	// A type may get another name or package, so any struct with all the fields will do.
 	documents := func(source string) (fields [][]string) {
@@ -46,6 +47,12 @@ func compareStoredNames(t *testing.T, p pair) {
 	}
 	before, now := documents(released), documents(current)
 	require.Contains(t, slices.Concat(before...), "receive_only")
+	if p.since("0.8.0") {
+		for _, name := range []string{"by hand", "restarting ", "strict mode off"} {
+			require.Contains(t, releasedRows, name)
+		}
+		require.Subset(t, slices.Concat(before...), []string{"settled", "change", "age_ms", "unverified", "displaced"})
+	}
 	for _, fields := range before {
 		hasAll := func(other []string) bool {
 			return !slices.ContainsFunc(fields, func(field string) bool { return !slices.Contains(other, field) })
