@@ -65,7 +65,7 @@ func (b *batch) absence(s monitor.ServerView, tell func(name, reason string)) {
 		}
 		if a.due(v) && a.overdue(s, b.now) && s.Name != b.d.primary {
 			a.raise(v)
-			tell(ReplicaDown, fmt.Sprintf("%s has been down for at least %s: %s. %s",
+			tell(replicaOverdue, fmt.Sprintf("%s has been down for at least %s: %s. %s",
 				s.Name, human.Duration(b.now.Sub(a.since).Truncate(time.Second)), cmp.Or(s.Detail, s.Evidence), failoverOutlook(v)))
 		}
 	}

@@ -14,7 +14,7 @@ import (
 func (s *scene) restart(d time.Duration, want ...string) {
 	s.t.Helper()
 	s.state(3, "Down")
-	s.expect(d, append([]string{"server_down s3"}, want...)...)
+	s.expect(d, append([]string{"server_down s3", "replica_down s3"}, want...)...)
 	s.state(3, "Replica", "Running")
 	s.expect(5*time.Second, "server_up s3")
 }
@@ -25,8 +25,8 @@ func TestAbsenceAndReturnAreReportedOnce(t *testing.T) {
 	s.expect(3 * time.Minute)
 	s.state(3, "Down")
 	s.v.Readiness = readiness.Blocked(readiness.Blocker{Text: "too few votes"})
-	s.expect(time.Minute, "server_down s3")
-	require.Contains(t, s.expect(3*time.Minute, "replica_down s3")[0].Reason, "not ready for an automatic failover: too few votes.")
+	s.expect(time.Minute, "server_down s3", "replica_down s3")
+	require.Contains(t, s.expect(3*time.Minute, "replica_overdue s3")[0].Reason, "not ready for an automatic failover: too few votes.")
 	s.state(3, "Replica", "Running")
 	s.v.Readiness = readiness.Verdict{Ready: true, State: readiness.Ready}
 	mail := s.expect(3*time.Minute, "server_up s3", "replica_returned s3")[1]
@@ -36,7 +36,7 @@ func TestAbsenceAndReturnAreReportedOnce(t *testing.T) {
 func TestCrashLoopIsOneAbsence(t *testing.T) {
 	s := newScene(t)
 	s.restart(40 * time.Second)
-	s.restart(40*time.Second, "replica_down s3")
+	s.restart(40*time.Second, "replica_overdue s3")
 	s.restart(2 * time.Minute)
 	s.expect(3*time.Minute, "replica_returned s3")
 }
@@ -55,7 +55,7 @@ func TestAnnouncedRestart(t *testing.T) {
 		s.v.Faults, s.v.Servers[2].Restarting = nil, false
 		s.expect(3 * time.Minute)
 	})
-	t.Run("is announced again and again", func(t *testing.T) { begin(t).restart(5*time.Minute, "replica_down s3") })
+	t.Run("is announced again and again", func(t *testing.T) { begin(t).restart(5*time.Minute, "replica_overdue s3") })
 	t.Run("leaves it stopped", func(t *testing.T) {
 		s := begin(t)
 		s.state(3, "Running")
@@ -78,9 +78,9 @@ func TestAlarmsAreRepeatedOnceAfterATakeover(t *testing.T) {
 	s.v.Monitor.Primary, s.v.Monitors = false, []monitor.PeerView{{Name: "m2", Primary: true}}
 	s.state(3, "Down")
 	s.fault("access_denied", "s2")
-	s.expect(5*time.Minute, "server_down s3", "fault_raised s2 access_denied", "replica_down s3")
+	s.expect(5*time.Minute, "server_down s3", "replica_down s3", "fault_raised s2 access_denied", "replica_overdue s3")
 	s.v.Monitor.Primary = true
-	s.expect(time.Minute, "replica_down s3", "fault_raised s2 access_denied")
+	s.expect(time.Minute, "replica_overdue s3", "fault_raised s2 access_denied")
 	for _, leads := range []bool{false, true} {
 		s.v.Monitor.Primary = leads
 		s.expect(time.Minute)
@@ -102,7 +102,7 @@ func TestFaultThatEndsWithATakeoverIsClearedForTheHooksThatGotIt(t *testing.T) {
 }
 
 func TestReturnAroundATakeover(t *testing.T) {
-	down, reported := []string{"server_down s3"}, []string{"server_down s3", "replica_down s3"}
+	down, reported := []string{"server_down s3", "replica_down s3"}, []string{"server_down s3", "replica_down s3", "replica_overdue s3"}
 	returned := []string{"replica_returned s3"}
 	for name, tc := range map[string]struct {
 		startsLate, announced             bool

@@ -46,6 +46,10 @@ type serverAlarms struct {
 	// replicated is true for a server that is expected to replicate, because it did.
 	replicated bool
 	absence    absence
+	// unheardUntil is set after a replica_down in a secondary. Until then the primary monitor may have died with that server.
+	unheardUntil time.Time
+	// foundDownAt is set while a server has been down since this monitor first saw it. No monitor may have told of that.
+	foundDownAt time.Time
 	// brokenSince and brokenAt are the first and the last sign of damage that the monitor may repair by itself.
 	brokenSince, brokenAt time.Time
 	// unseenUntil follows maintenance, which an operator can end before a probe has seen the server start.
@@ -85,7 +89,9 @@ func (b *batch) noteExcuses() {
 	for _, s := range v.Servers {
 		a := known[s.Name]
 		if a == nil { // a server that is down when it is first seen has not gone down, unless its maintenance ends that way
-			a = &serverAlarms{down: has(s, topology.LabelDown) && !workedOn(v, s)}
+			if a = (&serverAlarms{}); has(s, topology.LabelDown) && !workedOn(v, s) {
+				a.down, a.foundDownAt = true, b.now
+			}
 		}
 		if has(s, topology.LabelMaintenance) {
 			a.unseenUntil = b.now.Add(afterWork)
@@ -144,14 +150,40 @@ func (b *batch) excused(server, fault string) bool {
 
 // reachability tells when a server stops responding, and when it responds again.
 func (b *batch) reachability(s monitor.ServerView, tell func(name, reason string)) {
-	switch a := b.d.servers[s.Name]; {
+	a := b.d.servers[s.Name]
+	replicaDown := func() {
+		tell(ReplicaDown, s.Name+" does not answer: "+cmp.Or(s.Detail, s.Evidence))
+		if a.unheardUntil, a.foundDownAt = (time.Time{}), (time.Time{}); !b.v.Monitor.Primary {
+			a.unheardUntil = b.now.Add(takeoverTime(b.v.Monitor.Timing))
+		}
+	}
+	switch {
 	case has(s, topology.LabelDown) && !a.down && !workedOn(&b.v, s) && !b.now.Before(a.unseenUntil):
-		a.down, a.replicated = true, false
 		tell(ServerDown, s.Detail)
+		if s.Name != b.formerPrimary && (a.replicated || !b.justReplaced(s.Name)) {
+			replicaDown()
+		}
+		a.down, a.replicated = true, false
+	case has(s, topology.LabelDown) && b.v.Monitor.Primary && b.now.Before(a.unheardUntil):
+		replicaDown()
+	case has(s, topology.LabelDown) && b.v.Monitor.Primary && !workedOn(&b.v, s) && b.failedToStart(a):
+		replicaDown()
 	case has(s, topology.LabelRunning) && a.down:
-		a.down = false
+		a.down, a.unheardUntil, a.foundDownAt = false, time.Time{}, time.Time{}
 		tell(ServerUp, "")
 	}
+}
+
+// failedToStart reports whether a server that was down when this monitor started has had time to start too.
+func (b *batch) failedToStart(a *serverAlarms) bool {
+	return !a.foundDownAt.IsZero() && b.now.Sub(a.foundDownAt) >= takeoverTime(b.v.Monitor.Timing)
+}
+
+// justReplaced reports whether a failover tells of a server. A silent primary can be replaced before its probe times out.
+func (b *batch) justReplaced(server string) bool {
+	return slices.ContainsFunc(b.ops, func(r operation.Record) bool {
+		return r.Kind == operation.Failover && r.From == server && (r.EndedAt == nil || b.now.Sub(*r.EndedAt) < afterWork)
+	})
 }
 
 // replication tells when a server that answers stops to replicate, and when it replicates again.

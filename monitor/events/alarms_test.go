@@ -36,7 +36,7 @@ func (s *scene) expect(d time.Duration, want ...string) (events []Event) {
 		events = append(events, s.d.Next(copyOf(s.t, s.v), slices.Clone(s.ops))...)
 	}
 	alarms := []string{Outage, ServerDown, ServerUp, ReplicaDown, ReplicationStopped, ReplicationRuns, FaultRaised, FaultCleared,
-		OutageEnded, ReplicaReturned, "failover_done", "switchover_failed"}
+		OutageEnded, replicaOverdue, ReplicaReturned, "failover_done", "switchover_failed"}
 	events = slices.DeleteFunc(events, func(e Event) bool { return !slices.Contains(alarms, e.Name) })
 	require.Equal(s.t, append([]string{}, want...), short(events))
 	return events
@@ -75,8 +75,8 @@ func TestWorkOnAServerOnlyDelaysAlarms(t *testing.T) {
 			s.d = Deriver{} // the daemon has restarted meanwhile
 			s.expect(time.Minute)
 			end(s, "Down")
-			s.expect(afterWork+time.Second, "server_down s3")
-			s.expect(absenceGrace, "replica_down s3")
+			s.expect(afterWork+time.Second, "server_down s3", "replica_down s3")
+			s.expect(absenceGrace, "replica_overdue s3")
 			end(s, "Replica", "Running")
 			s.expect(time.Second, "server_up s3")
 		})
@@ -105,7 +105,7 @@ func TestServerThatIsDownFromTheStartIsAnAlarm(t *testing.T) {
 	s.state(3, "Down")
 	s.expect(10 * time.Second)
 	s.state(2, "Replica", "Running")
-	s.expect(time.Hour, "server_up s2", "replica_down s3")
+	s.expect(time.Hour, "server_up s2", "replica_down s3", "replica_overdue s3")
 }
 
 func TestRejoinThatKeepsFailingIsAnAlarm(t *testing.T) {
@@ -136,8 +136,20 @@ func TestFailedRebuildIsAnAlarm(t *testing.T) {
 	s.state(3, "Rebuilding", "Down")
 	s.expect(time.Minute)
 	s.fault("rebuild_unfinished", "s3")
-	s.expect(time.Second, "server_down s3", "fault_raised s3 rebuild_unfinished")
-	s.expect(absenceGrace, "replica_down s3")
+	s.expect(time.Second, "server_down s3", "replica_down s3", "fault_raised s3 rebuild_unfinished")
+	s.expect(absenceGrace, "replica_overdue s3")
+}
+
+// A hook with only_primary_monitor would otherwise miss the failure of a host with a replica and the primary monitor.
+func TestReplicaDownIsRepeatedAfterATakeover(t *testing.T) {
+	for wait, want := range map[time.Duration][]string{5 * time.Second: {"replica_down s3"}, time.Minute: nil} {
+		s := newScene(t)
+		s.v.Monitor.Primary = false
+		s.state(3, "Down")
+		s.expect(wait, "server_down s3", "replica_down s3")
+		s.v.Monitor.Primary = true
+		s.expect(time.Minute, append(want, "replica_overdue s3")...)
+	}
 }
 
 func TestAlarmsOfASwitchover(t *testing.T) {
@@ -162,8 +174,8 @@ func TestAlarmsOfASwitchover(t *testing.T) {
 
 	s = begin()
 	s.state(3, "Down")
-	s.expect(time.Second, "server_down s3")
-	s.expect(absenceGrace, "replica_down s3")
+	s.expect(time.Second, "server_down s3", "replica_down s3")
+	s.expect(absenceGrace, "replica_overdue s3")
 }
 
 func TestFailoverIsOneAlarm(t *testing.T) {
@@ -187,7 +199,7 @@ func TestFailoverIsOneAlarm(t *testing.T) {
 		require.Equal(t, "s2 has replaced s1 as the primary. Writes stopped for 10s. Reason: s1 is dead. Warning: s3 is late.", mail.Reason)
 		s.state(1, "Down")
 		s.expect(absenceGrace/2, after...)
-		s.expect(3*time.Minute, "replica_down s1")
+		s.expect(3*time.Minute, "replica_overdue s1")
 	}
 }
 
@@ -277,7 +289,7 @@ func TestStoppedThreadIsOneFault(t *testing.T) {
 	s.expect(3*time.Minute, "fault_raised s3 not_joined")
 	s.state(3, "Down")
 	s.v.Faults = nil
-	s.expect(5*time.Second, "server_down s3")
+	s.expect(5*time.Second, "server_down s3", "replica_down s3")
 	s.state(3, "Replica", "Running")
 	s.expect(3*time.Minute, "server_up s3", "replication_runs s3", "fault_cleared s3 not_joined")
 }

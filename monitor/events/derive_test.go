@@ -100,7 +100,7 @@ func TestDerive(t *testing.T) {
 		v.Operations.Failed, v.Operations.Blocked = false, "for 1h"
 		v.Primary = &monitor.Endpoint{Name: "s2", Address: "10.0.0.2:3306"}
 		state(1, "Primary", "Running")
-	}, "primary_changed s2 s1>s2", "failover_done s2 s1>s2 done", "outage_ended s2", "replica_down s1",
+	}, "primary_changed s2 s1>s2", "failover_done s2 s1>s2 done", "outage_ended s2", "replica_overdue s1",
 		"primary_recovered", "failover_blocked")
 	step("comes back", func() {
 		state(0, "Running")
@@ -128,7 +128,7 @@ func TestDerive(t *testing.T) {
 		v.Operations.Paused = ""
 	}, "maintenance_cleared s3", "drain_cleared s3", "replication_stopped s3", "resumed")
 	step("replicates", func() { state(2, "Replica", "Running") }, "replication_runs s3")
-	step("down", func() { state(2, "Down") }, "server_down s3")
+	step("down", func() { state(2, "Down") }, "server_down s3", "replica_down s3")
 	step("up", func() { state(2, "Replica", "Running") }, "server_up s3")
 	step("expired", func() { v.Primary, v.Monitor.Primary, v.Monitor.Role = nil, false, election.Secondary }, "majority_lost", "primary_lost s2 s2>")
 	step("the same again", func() { v.Primary = &monitor.Endpoint{Name: "s2"} }, "primary_found s2 >s2")

@@ -26,8 +26,8 @@ const (
 	MonitorSettled     = "monitor_settled" // the primary monitor may operate
 	ServerUp           = "server_up"
 	ServerDown         = "server_down"
-	ReplicaDown        = "replica_down"     // any server but the current primary has stayed down beyond its grace
-	ReplicaReturned    = "replica_returned" // that server runs again
+	ReplicaDown        = "replica_down"     // ServerDown of any server but the primary
+	ReplicaReturned    = "replica_returned" // a server runs again after the event "replica_overdue"
 	ReplicaLagging     = "replica_lagging"
 	ReplicaCaughtUp    = "replica_caught_up"
 	ReplicationStopped = "replication_stopped"
@@ -44,12 +44,15 @@ const (
 	FailoverUnblocked  = "failover_unblocked"
 )
 
+// replicaOverdue says that any server but the current primary has stayed down beyond its grace.
+const replicaOverdue = "replica_overdue"
+
 // Names returns all names of events, sorted.
 func Names() []string {
 	out := []string{PrimaryFound, PrimaryChanged, PrimaryLost, PrimaryFailed, PrimaryRecovered, MajorityGained, MajorityLost,
 		MonitorSettled, ServerUp, ServerDown, ReplicaLagging, ReplicaCaughtUp, ReplicationStopped, ReplicationRuns, MaintenanceSet,
 		MaintenanceCleared, DrainSet, DrainCleared, FaultRaised, FaultCleared, Paused, Resumed, FailoverBlocked, FailoverUnblocked,
-		Outage, OutageEnded, ReplicaDown, ReplicaReturned}
+		Outage, OutageEnded, ReplicaDown, replicaOverdue, ReplicaReturned}
 	for _, kind := range []string{"failover", "switchover", "rejoin", "reset_replication", "rebuild", "flashback", "relocate", "restart"} {
 		out = append(out, kind+"_started", kind+"_done", kind+"_failed")
 	}

@@ -78,6 +78,8 @@ const (
 	FailoverUnblocked  = events.FailoverUnblocked
 )
 
+const replicaOverdue = "replica_overdue"
+
 // Names returns all names of events, sorted.
 func Names() []string { return events.Names() }
 

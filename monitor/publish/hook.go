@@ -22,7 +22,8 @@ type Hook struct {
 	URL     string
 	// Secret signs what is posted; "" for no signature.
 	Secret string
-	// Events and Clusters say which events; all where empty.
+	// Events and Clusters say which events; all where empty. If Events has [ReplicaReturned] and lacks
+	// "replica_overdue", the hook gets that delayed alarm as [ReplicaDown], instead of the immediate event.
 	Events, Clusters []string
 	// OnlyPrimaryMonitor leaves events out that another monitor tells too.
 	OnlyPrimaryMonitor bool
@@ -35,6 +36,20 @@ type Hook struct {
 func (h Hook) wants(e Event) bool {
 	return (len(h.Events) == 0 || slices.Contains(h.Events, e.Name)) && (len(h.Clusters) == 0 || slices.Contains(h.Clusters, e.Cluster)) &&
 		(e.PrimaryMonitor || !h.OnlyPrimaryMonitor)
+}
+
+// adapt returns an event as the hook knows it, and whether the hook wants it.
+func (h Hook) adapt(e Event) (Event, bool) {
+	// Release 0.8.0 introduced ReplicaReturned, and called the delayed alarm ReplicaDown.
+	if slices.Contains(h.Events, ReplicaReturned) && !slices.Contains(h.Events, replicaOverdue) {
+		switch e.Name {
+		case ReplicaDown:
+			return e, false
+		case replicaOverdue:
+			e.Name = ReplicaDown
+		}
+	}
+	return e, h.wants(e)
 }
 
 const (
@@ -108,8 +123,8 @@ func (h *Hooks) Offer(e Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, w := range h.workers {
-		if w.current().wants(e) {
-			w.put(e)
+		if adapted, wanted := w.current().adapt(e); wanted {
+			w.put(adapted)
 		}
 	}
 }

@@ -29,7 +29,7 @@ var EventNames = []string{
 	"maintenance_cleared", "maintenance_set", "majority_gained", "majority_lost", "monitor_settled", "outage", "outage_ended",
 	"paused", "primary_changed", "primary_failed", "primary_found", "primary_lost", "primary_recovered", "rebuild_done", "rebuild_failed",
 	"rebuild_started", "rejoin_done", "rejoin_failed", "rejoin_started", "relocate_done", "relocate_failed", "relocate_started",
-	"replica_caught_up", "replica_down", "replica_lagging", "replica_returned", "replication_runs",
+	"replica_caught_up", "replica_down", "replica_lagging", "replica_overdue", "replica_returned", "replication_runs",
 	"replication_stopped", "reset_replication_done", "reset_replication_failed", "reset_replication_started",
 	"restart_done", "restart_failed", "restart_started", "resumed", "server_down", "server_up", "switchover_done", "switchover_failed",
 	"switchover_started",
