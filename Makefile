@@ -29,17 +29,23 @@ setup: ## install a MariaDB server for the tests if none is found; LOCKSTEP_DB=1
 	@internal/test/setup/setup.sh
 
 .PHONY: programs
-programs: ## install the other programs that the tests use: MySQL, MariaDB 10.5 and 11.8, mariadb-backup, HAProxy, etcd, ZooKeeper, Consul, Chromium
+programs: setup ## install the other programs that the tests use: MySQL, MariaDB 10.5 and 11.8, mariadb-backup, HAProxy, etcd, ZooKeeper, Consul, Chromium
 	@internal/test/setup/programs.sh
 
 # Nothing here reads DWARF, which takes an eighth of the compiler's time.
-test test-selected test-all demo: export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
+test test-checks test-selected test-all demo: export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 
 RUNNER = $(GO) run ./internal/test/suite/runner -go '$(GO)' $(if $(PARALLEL),-parallel $(PARALLEL)) $(if $(TESTTIMEOUT),-timeout $(TESTTIMEOUT))
+RUNNER += $(if $(FAILFAST),-failfast) $(if $(EXCEPT),-except $(EXCEPT))
 
 .PHONY: test
 test: setup ## run the core tests, including real failovers; needs only MariaDB; RACE=1 adds the race detector
 	$(RUNNER) -core $(if $(RACE),-race)
+
+# With -race, as in the gate's later stages, so that those find the packages compiled.
+.PHONY: test-checks
+test-checks: ## run the quick tests of the manual, the exported names and the simulation's scripts; needs no server
+	$(RUNNER) -race -list internal/test/suite/checks.txt
 
 .PHONY: test-selected
 test-selected: setup programs ## run the extended tests that CI requires of every change

@@ -13,7 +13,16 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
-func TestGoAPI(t *testing.T) { eachRelease(t, compareGoAPI) }
+// TestGoAPI is among the gate's first checks, so it builds only the latest release.
+func TestGoAPI(t *testing.T) {
+	all := buildinfo.Releases()
+	compareWith(t, all[len(all)-1:], compareGoAPI)
+}
+
+func TestGoAPIOfEarlierReleases(t *testing.T) {
+	all := buildinfo.Releases()
+	compareWith(t, all[:len(all)-1], compareGoAPI)
+}
 
 func compareGoAPI(t *testing.T, p pair) {
 	const module = "github.com/lockstep-ha/lockstep"

@@ -37,10 +37,12 @@ func run() error {
 	flag.StringVar(&r.goTool, "go", "go", "the go command")
 	flag.BoolVar(&r.core, "core", false, "run only the core suite")
 	flag.BoolVar(&r.race, "race", false, "use the race detector")
+	flag.BoolVar(&r.failFast, "failfast", false, "start no server if a test without servers has failed")
 	flag.IntVar(&r.parallel, "parallel", 6, "how many tests on real servers run at once")
 	flag.DurationVar(&r.timeout, "timeout", 30*time.Minute, "the time limit of one test process")
 	modules := flag.String("modules", "", "the directories of further modules, separated by spaces")
 	flag.Func("list", "run only the tests that this file lists", chosen.readList)
+	flag.Func("except", "leave out the tests that this file lists", chosen.readDone)
 	flag.Func("shard", "run only one part of the tests, such as 1/4", chosen.parseShard)
 	flag.Func("run", "run only the top-level tests that match this regular expression", func(text string) (err error) {
 		chosen.pattern, err = regexp.Compile(text)

@@ -15,6 +15,7 @@ import (
 type runner struct {
 	goTool     string
 	core, race bool
+	failFast   bool
 	parallel   int
 	timeout    time.Duration
 	root, work string
@@ -42,6 +43,10 @@ func (r *runner) runAll(ctx context.Context, packages []job) error {
 	}
 	var deferred []job
 	for _, res := range results {
+		if r.failFast && res.failed > 0 {
+			r.printf("--- a package has failed, so no test runs on real servers\n")
+			return r.report(results, nil)
+		}
 		deferred = append(deferred, res.deferred...)
 	}
 	onServers, err := r.runJobs(ctx, "tests on real servers", deferred, r.parallel)

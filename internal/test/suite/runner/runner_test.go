@@ -166,3 +166,33 @@ func TestListMustNameWhatExists(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, all[:2], packages)
 }
+
+func TestFailFastStartsNoServer(t *testing.T) {
+	for failFast, want := range map[bool][]string{true: {"unit"}, false: {"unit", "slow-server"}} {
+		runs, output, err := runFixture(t, &runner{failFast: failFast}, "slow-server", "unit")
+		require.ErrorIs(t, err, errFailed, output)
+		require.Equal(t, want, runs)
+	}
+	runs, output, err := runFixture(t, &runner{failFast: true}, "slow-server", "slow")
+	require.NoError(t, err, output)
+	require.Equal(t, []string{"slow", "slow-server"}, runs)
+}
+
+func TestListAndItsExceptionCoverEveryTestOnce(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "list")
+	require.NoError(t, os.WriteFile(file, []byte("some TestA\nwhole *"), 0o600))
+	var first, later selection
+	require.NoError(t, first.readList(file))
+	require.NoError(t, later.readDone(file))
+	all := []string{"TestA", "TestAB"}
+	names := func(s selection, dir string) []string {
+		chosen, err := s.names(dir, all)
+		require.NoError(t, err)
+		return chosen
+	}
+	for _, dir := range []string{"some", "whole"} {
+		require.Equal(t, all, append(names(first, dir), names(later, dir)...), dir)
+	}
+	require.Equal(t, all, names(later, "unlisted"))
+	require.Empty(t, later.dirs)
+}

@@ -25,9 +25,13 @@ var coreIntegration = []string{
 type selection struct {
 	dirs          []string            // directories, which may end in /...
 	tests         map[string][]string // by directory, the only tests or subtests that run there
+	done          map[string][]string // by directory, the tests that an earlier stage has run
 	pattern       *regexp.Regexp
 	shard, shards uint32
 }
+
+// everyTest stands for all tests of a directory in a list.
+const everyTest = "*"
 
 // readList selects the tests of a file, in which a line has a directory and the names of tests.
 func (s *selection) readList(file string) error {
@@ -48,6 +52,14 @@ func (s *selection) readList(file string) error {
 		s.dirs, s.tests[dir] = append(s.dirs, dir), append(s.tests[dir], names...)
 	}
 	return nil
+}
+
+// readDone leaves out the tests of a file like that of readList.
+func (s *selection) readDone(file string) error {
+	var done selection
+	err := done.readList(file)
+	s.done = done.tests
+	return err
 }
 
 func (s *selection) parseShard(text string) error {
@@ -77,7 +89,7 @@ func (p testPackage) matches(dir string) bool {
 // names returns the selected tests of a directory that has the given top-level tests.
 func (s *selection) names(dir string, all []string) ([]string, error) {
 	candidates, listed := s.tests[dir]
-	if !listed {
+	if !listed || slices.Contains(candidates, everyTest) {
 		candidates = all
 	}
 	var names []string
@@ -86,7 +98,8 @@ func (s *selection) names(dir string, all []string) ([]string, error) {
 			return nil, fmt.Errorf("%s has no %s: update the list in internal/test/suite that names it", dir, top)
 		}
 		inShard := s.shards == 0 || crc32.ChecksumIEEE([]byte(name))%s.shards == s.shard-1
-		if inShard && (s.pattern == nil || s.pattern.MatchString(name)) {
+		done := slices.Contains(s.done[dir], name) || slices.Contains(s.done[dir], everyTest)
+		if inShard && !done && (s.pattern == nil || s.pattern.MatchString(name)) {
 			names = append(names, name)
 		}
 	}
