@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,7 +29,7 @@ func compareStoredNames(t *testing.T, p pair) {
 		s := surface{}
 		names := captures(`\.register\(st, "([^"]+)"`, source)
 		for _, constant := range captures(`\.register\(st, (?:\w+\.)?(\w+),`, source) {
-			names = append(names, captures(`\b`+constant+` += "([^"]+)"`, source)...)
+			names = append(names, captures(`\b`+constant+` += "([^"]+)"`, linesWith(constant, source))...)
 		}
 		for _, name := range names {
 			s.add(name)
@@ -40,7 +41,7 @@ func compareStoredNames(t *testing.T, p pair) {
 
 	// A type may get another name or package, so any struct with all the fields will do.
 	documents := func(source string) (fields [][]string) {
-		for _, body := range captures(`(?ms)^type [^\n]* struct \{\n(.*?)^\}`, source) {
+		for _, body := range captures(`(?ms)\ntype [^\n]* struct \{\n(.*?)^\}`, source) {
 			fields = append(fields, captures("`json:\"(\\w+)", body))
 		}
 		return fields
@@ -61,6 +62,17 @@ func compareStoredNames(t *testing.T, p pair) {
 			t.Errorf("no document has these released fields any more: %s", fields)
 		}
 	}
+}
+
+// linesWith narrows a search. Under the race detector, a pattern without a literal prefix needs about a second for the whole source.
+func linesWith(word, text string) string {
+	var found strings.Builder
+	for line := range strings.Lines(text) {
+		if strings.Contains(line, word) {
+			found.WriteString(line)
+		}
+	}
+	return found.String()
 }
 
 // TestRowsOfAKilledMonitor starts each version on the rows that 0.7.0 leaves if it dies at the worst moment. The test writes

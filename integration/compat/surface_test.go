@@ -1,11 +1,13 @@
 package compat
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -29,7 +31,7 @@ func compareCommandsAndFlags(t *testing.T, p pair) {
 	before, now := surface{}, surface{}
 	var walk func(program string, path []string)
 	walk = func(program string, path []string) {
-		now.addHelp(t, filepath.Join(p.current.Dir(), program), path)
+		maps.Copy(now, currentFlags(t, filepath.Join(p.current.Dir(), program), path))
 		help := before.addHelp(t, filepath.Join(p.released.Dir(), program), path)
 		for _, name := range subcommands(help) {
 			walk(program, append(slices.Clone(path), name))
@@ -43,6 +45,25 @@ func compareCommandsAndFlags(t *testing.T, p pair) {
 		}
 	}
 	requireKept(t, before, now, "lockstepctl call switchover --cluster")
+}
+
+var (
+	flagsMu        sync.Mutex
+	flagsByCommand = map[string]surface{}
+)
+
+// currentFlags reads the help of a command once for all releases, because each reading starts two processes.
+func currentFlags(t *testing.T, program string, path []string) surface {
+	t.Helper()
+	flagsMu.Lock()
+	defer flagsMu.Unlock()
+	command := program + " " + strings.Join(path, " ")
+	if flagsByCommand[command] == nil {
+		flags := surface{}
+		flags.addHelp(t, program, path)
+		flagsByCommand[command] = flags
+	}
+	return flagsByCommand[command]
 }
 
 // subcommands returns the commands that a help text lists, under whatever headings.
