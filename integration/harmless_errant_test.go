@@ -67,6 +67,19 @@ func TestMySQLPackageUpgradeIsAdoptedUnlessItRemovesAPassword(t *testing.T) {
 
 var printedCorrection = regexp.MustCompile(`EXECUTE IMMEDIATE .*;$`)
 
+func awaitCorrection(t *testing.T, m running, server string) (statement string) {
+	t.Helper()
+	until(t, m, 30*time.Second, "explain corrects "+server, func(v monitor.View) bool {
+		for _, d := range v.Diagnoses {
+			if sql := printedCorrection.FindString(d.Action); d.Server == server && sql != "" {
+				statement = sql
+			}
+		}
+		return statement != ""
+	})
+	return statement
+}
+
 func TestPrintedCorrectionEndsAStrayFlush(t *testing.T) {
 	t.Parallel()
 	c := prepared(t, 3)
@@ -93,15 +106,7 @@ func TestPrintedCorrectionEndsAStrayFlush(t *testing.T) {
 
 	for name, s := range replicas {
 		s2.MustExec(t, write)
-		var statement string
-		until(t, m, 30*time.Second, "explain corrects "+name, func(v monitor.View) bool {
-			for _, d := range v.Diagnoses {
-				if sql := printedCorrection.FindString(d.Action); d.Server == name && sql != "" {
-					statement = sql
-				}
-			}
-			return statement != ""
-		})
+		statement := awaitCorrection(t, m, name)
 		require.Equal(t, "1", s.MustQuery(t, "SELECT @@gtid_strict_mode"))
 		s2.MustExec(t, write)
 		if name == "s3" {
@@ -124,4 +129,9 @@ func TestPrintedCorrectionEndsAStrayFlush(t *testing.T) {
 		require.Equal(suite.Safety(t), "5", s.MustQuery(t, "SELECT COUNT(*) FROM app.rows"))
 	}
 	until(t, m, 30*time.Second, "is ready", func(v monitor.View) bool { return v.Readiness.Ready })
+
+	s3.MustExec(t, "STOP SLAVE SQL_THREAD", "FLUSH PRIVILEGES")
+	statement := awaitCorrection(t, m, "s3")
+	s3.MustExec(t, statement, write)
+	require.ErrorContains(suite.Safety(t), s3.Exec(t.Context(), statement), "outdated", "a real write has got the same GTID")
 }

@@ -107,6 +107,8 @@ var Faults = []Group{
 				"10 s, the monitor [releases the commits or replaces the primary](../runbooks/no-failover.md#all-commits-hang). " +
 				"Do not shut the primary down cleanly: that commits the waiting transactions on this server alone"},
 		{Code: "read_only_primary", Verdict: MayBlock,
+			Means: "A replica that you detach and make writable now can become the primary. For a trial, load a dump into a server " +
+				"outside the cluster (docs/operate/maintenance.md#trying-a-change-on-a-copy).",
 			Command: "resume", Purpose: "when the primary is to take writes again, resume automatic operations",
 			Offers: []Offer{
 				{Operation: "switchover", If: AwaitsReplica, Unless: MayHaveLostCommits,

@@ -80,6 +80,7 @@ func TestManualReadOnlyStaysUntilResume(t *testing.T) {
 				}
 				require.True(t, reportsBrake(c.leader().View(), p))
 				require.Equal(t, "lockstepctl resume", c.leader().View().Diagnoses[0].Command)
+				require.Contains(t, c.leader().View().Diagnoses[0].Means, "#trying-a-change-on-a-copy")
 				c.command(c.leader(), monitor.Command{Action: monitor.ActResume})
 				c.pass(3 * time.Second)
 				c.starAround(t, p)

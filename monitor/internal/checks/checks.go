@@ -158,7 +158,7 @@ func needs(check periodic) ability.Set {
 func (c *Checks) Report(s *snapshot.Snapshot, r *Report) {
 	c.Writes.report(c.env, r)
 	c.busy.report(s, r)
-	c.Errant.report(s, c.HarmlessReplicas(), r)
+	c.Errant.report(s, c.harmlessLogs.found, r)
 	for _, check := range c.periodic {
 		check.report(c.env, s, r)
 	}

@@ -59,10 +59,10 @@ func TestWhenTheCorrectionIsPrinted(t *testing.T) {
 		s := stoppedByFlush(t)
 		x.change(s.Servers)
 		s.Graph = topology.NewGraph(s.Servers)
-		remedy := adviseOnErrant(s, 1, true).Remedy
+		remedy := adviseOnErrant(s, 1, topology.LogPosition{File: "bin.1", Offset: 400}).Remedy
 		require.Contains(t, remedy, x.want, name)
 		require.Equal(t, x.want == correction || x.want == condition, strings.Contains(remedy, "RESET"), name)
-		remedy = adviseOnErrant(s, 1, false).Remedy
+		remedy = adviseOnErrant(s, 1, topology.LogPosition{}).Remedy
 		require.NotContains(t, remedy, "RESET", name)
 	}
 }

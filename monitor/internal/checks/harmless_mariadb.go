@@ -2,6 +2,7 @@ package checks
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -26,7 +27,8 @@ const quietFor = 2 * time.Second
 type harmlessLogs struct {
 	queries *queries[logReading]
 	runs    map[string]*replicaLog
-	found   []string
+	// found has, for each such replica, the last event that was read.
+	found map[string]topology.LogPosition
 }
 
 // replicaLog is what is known about the binary log of one run of a replica.
@@ -47,7 +49,7 @@ type logReading struct {
 }
 
 func newHarmlessLogs() *harmlessLogs {
-	return &harmlessLogs{queries: newQueries[logReading](), runs: map[string]*replicaLog{}}
+	return &harmlessLogs{queries: newQueries[logReading](), runs: map[string]*replicaLog{}, found: map[string]topology.LogPosition{}}
 }
 
 // logQuestion asks whether all errant transactions of a replica are harmless.
@@ -90,7 +92,7 @@ func (c *harmlessLogs) poll(ctx context.Context, e *env.Env, in Input) {
 			delete(c.queries.next, a.server)
 		}
 	}
-	c.found = nil
+	clear(c.found)
 	primary := slices.IndexFunc(in.Servers, func(s topology.Server) bool { return s.Name == in.Primary && s.EverSeen })
 	for i := range in.Servers {
 		s := &in.Servers[i]
@@ -119,7 +121,7 @@ func (c *harmlessLogs) pollReplica(ctx context.Context, e *env.Env, in Input, s,
 		c.skipToEnd(ctx, in, s, run)
 	case answer == topology.Yes:
 		if in.Now >= run.writtenAt+quietFor {
-			c.found = append(c.found, s.Name)
+			c.found[s.Name] = run.cursor.LogPosition
 		}
 	case answer != topology.No && c.queries.isDue(s, in.Now):
 		reading, log := logReading{run: run, cursor: run.cursor}, &binlogPages{in.Fleet.Scans(), *s}
@@ -149,4 +151,4 @@ func (c *harmlessLogs) skipToEnd(ctx context.Context, in Input, s *topology.Serv
 func (*harmlessLogs) report(*env.Env, *snapshot.Snapshot, *Report) {}
 
 // HarmlessReplicas names the MariaDB replicas whose errant transactions are all harmless, as of this tick's probes.
-func (c *Checks) HarmlessReplicas() []string { return c.harmlessLogs.found }
+func (c *Checks) HarmlessReplicas() []string { return slices.Sorted(maps.Keys(c.harmlessLogs.found)) }

@@ -118,8 +118,7 @@ func readOnlyPrimaryFaults(in *Input) []snapshot.Fault {
 	switch {
 	case in.WritesStoppedByHand():
 		f.Text = "an operator or another tool has set the primary " + in.State.ByHand.StoppedPrimary(in.Snapshot).Name +
-			" read-only, and Lockstep leaves it so; a replica that is detached and made writable now becomes the primary, " +
-			"so for a trial, load a dump into a server outside the cluster (docs/operate/maintenance.md#trying-a-change-on-a-copy)"
+			" read-only, and Lockstep leaves it so"
 		if f.Remedy = "lockstepctl resume"; !keptWritable(in) {
 			f.Remedy = statements + "; -- on " + p.Name
 		}
