@@ -36,7 +36,8 @@ func TestRejoinKeepsTheBacklogOfAReceiverThatGaveUp(t *testing.T) {
 		servers := list(server(1), s)
 		servers[0].SentAt = s.DoneAt + time.Second
 		c := Cluster{Servers: servers, Graph: topology.NewGraph(servers)}
-		plan, err := PlanRejoin(c, Policy{ReplicationUser: "repl"}, Request{Kind: Rejoin, To: "s2", Automatic: automatic}, History{Known: true})
+		request := Request{Kind: Rejoin, To: "s2", Automatic: automatic}
+		plan, err := PlanRejoin(c, Policy{ReplicationUser: "repl"}, request, History{Known: true})
 		require.NoError(t, err)
 		require.Contains(t, plan.String(), "START SLAVE '' IO_THREAD")
 		require.NotRegexp(t, "STOP SLAVE|CHANGE MASTER", plan.String())

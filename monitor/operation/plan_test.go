@@ -258,8 +258,9 @@ func TestStray(t *testing.T) {
 		"stopped by an operator":   {servers: list(server(1), replica(2, 3, threads("No", "No")), server(3))},
 		"stopped by an operation":  {servers: list(server(1), replica(2, 1, threads("No", "No"))), stopped: []string{"s2"}, want: "s2 does not replicate: a failed operation stopped its replication", lasting: true},
 		"stopped by an error":      {servers: list(server(1), replica(2, 3, threads("No", "Yes"), func(s *topology.Server) { s.Replication[0].IOErrno = 1236 }), replica(3, 1)), want: "s2 cannot replicate from s3, which is not the primary: error 1236", lasting: true},
-		"stopped while it tried": {servers: list(server(1), replica(2, 1, threads("No", "Yes"), func(s *topology.Server) { s.Replication[0].IOErrno = 2003 })), want: "s2 receives nothing: its IO thread has given up, or was stopped, " +
-			"possibly by an interrupted failover", lasting: true},
+		"stopped while it tried": {
+			servers: list(server(1), replica(2, 1, threads("No", "Yes"), func(s *topology.Server) { s.Replication[0].IOErrno = 2003 })),
+			want:    "s2 receives nothing: its IO thread has given up, or was stopped, possibly by an interrupted failover", lasting: true},
 		"stopped there, cut short": {servers: list(server(1), replica(2, 3, threads("No", "Yes"), func(s *topology.Server) { s.Replication[0].IOErrno = 1045 }), replica(3, 1)), want: "s2 receives nothing from s3, which is not the primary: its IO thread was stopped, possibly by an interrupted failover", lasting: true},
 		"refused by the primary":   {servers: list(server(1), replica(2, 1, threads("No", "Yes"), func(s *topology.Server) { s.Replication[0].IOErrno = 1236 })), want: "s2 receives nothing: s1 did not have what it needs (error 1236)", lasting: true},
 		"refused, then stopped":    {servers: list(server(1), replica(2, 1, threads("No", "No"), func(s *topology.Server) { s.Replication[0].IOErrno = 1236 }))},

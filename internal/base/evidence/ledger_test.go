@@ -42,7 +42,7 @@ func newWorld() *world {
 			ReplicationKnown: true, CurrentPos: at(10)}
 		if sv.SemiSync.ReplicaOn = n > 1; n > 1 {
 			sv.Replication = []topology.Replication{
-				{Host: "10.0.0.1", Port: 3306, SourceServerID: 1, IO: "Yes", SQL: "Yes", Received: at(10), Heartbeats: 1, ReadFile: "bin.1"},
+				{Host: "10.0.0.1", Port: 3306, SourceServerID: 1, IO: "Yes", SQL: "Yes", Received: at(10), Heartbeats: 1, ReadFile: "b.1"},
 			}
 		}
 		w.servers = append(w.servers, sv)

@@ -23,7 +23,7 @@ func stoppedByFlush(t *testing.T) *snapshot.Snapshot {
 		sv.Name, sv.Address, sv.ServerID = fmt.Sprint("s", i+1), fmt.Sprintf("s%d:3306", i+1), uint64(i+1)
 		sv.Evidence, sv.EverSeen, sv.ReplicationKnown, sv.Flavor = topology.Answered, true, true, topology.MariaDB
 		sv.BinlogPos, sv.SlavePos = sv.BinlogState.Position(), writtenByS1(10)
-		sv.Replication[0] = topology.Replication{Host: "s1", Port: 3306, SourceServerID: 1, IO: "Yes", SQL: "Yes", Received: writtenByS1(20)}
+		sv.Replication[0] = topology.Replication{Host: "s1", Port: 3306, SourceServerID: 1, IO: "Yes", SQL: "Yes"}
 		s.Servers = append(s.Servers, *sv)
 	}
 	s.Servers[0].Replication = nil
@@ -54,7 +54,9 @@ func TestWhenTheCorrectionIsPrinted(t *testing.T) {
 		"no IO thread":        {func(s servers) { s[1].Replication[0].IO = "No" }, "keeps the relay log"},
 		"s3 needs its logs":   {func(s servers) { s[2].SlavePos = writtenByS1(9) }, condition},
 		"reused GTIDs":        {func(s servers) { s[1].Suspect = true }, "compare the data"},
-		"a relay":             {func(s servers) { s[2].Replication[0].Host, s[2].Replication[0].SourceServerID = "s2", 2 }, "compare the data"},
+		"a relay": {func(s servers) {
+			s[2].Replication[0].Host, s[2].Replication[0].SourceServerID = "s2", 2
+		}, "compare the data"},
 	} {
 		s := stoppedByFlush(t)
 		x.change(s.Servers)
