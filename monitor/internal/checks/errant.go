@@ -3,7 +3,6 @@ package checks
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -57,10 +56,11 @@ func (c *Errant) Observe(s *snapshot.Snapshot) {
 		return
 	}
 	if !p.Up() {
-		maps.DeleteFunc(c.gtids, func(name, _ string) bool { // an operator has corrected its GTIDs
-			sv := s.Server(name)
-			return sv != nil && sv.Up() && sv.Flavor == topology.MariaDB && topology.OwnErrant(*sv, *p) == ""
-		})
+		for i := range s.Previous {
+			if was := &s.Previous[i]; was.Up() && was.Flavor == topology.MariaDB && topology.OwnErrant(*was, *p) == "" {
+				delete(c.gtids, was.Name) // an operator has corrected its GTIDs
+			}
+		}
 		return
 	}
 	if c.gtids == nil {

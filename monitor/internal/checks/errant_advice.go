@@ -24,7 +24,7 @@ func adviseOnErrant(s *snapshot.Snapshot, i int, checked topology.LogPosition) s
 	f := snapshot.Fault{Code: "errant", Server: sv.Name}
 	switch p, _ := s.Current(); {
 	case sv.Flavor == topology.MariaDB && s.Election.Role == election.Secondary:
-		f.Remedy = unless + "(lockstepctl explain on the primary monitor then gives the correction), compare the data"
+		f.Remedy = unless + "(ask the primary monitor), compare the data"
 	case checked.File == "" || p == nil || sv.Suspect || len(s.Graph.Replicas(i, false)) > 0:
 		f.Remedy = unless + "(docs/runbooks/errant.md), compare the data"
 	case needsComparison(sv, p):

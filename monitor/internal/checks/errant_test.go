@@ -48,6 +48,7 @@ func TestErrantFault(t *testing.T) {
 		"the primary was read first":     {before: func(servers []topology.Server) { own(servers); servers[1].DoneAt = 12 * second }},
 		"primary down":                   {before: own, now: func(servers []topology.Server) { servers[0].Evidence = topology.Refused }, was: "0-2-77", want: "0-2-77"},
 		"down":                           {before: own, now: func(servers []topology.Server) { servers[1].Evidence = topology.Refused }, was: "0-2-77", want: "0-2-77"},
+		"corrected without a primary":    {now: func(s []topology.Server) { s[0].Evidence = topology.Refused }, was: "0-2-77"},
 		"not up before":                  {before: func(servers []topology.Server) { own(servers); servers[1].Evidence = topology.Refused }},
 		"replicates no more":             {before: own, now: func(servers []topology.Server) { servers[1].Replication = nil }, was: "0-2-101"},
 		"rebuilt":                        {before: own, now: func(servers []topology.Server) { servers[1].Rebuilding = "x" }, was: "0-2-101"},
