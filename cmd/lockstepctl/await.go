@@ -191,11 +191,19 @@ func stepCells(p *page, s operation.StepRecord) []string {
 
 // outcomeLine says how an operation ended and how long it took.
 func outcomeLine(p *page, rec *operation.Record) string {
-	text := p.outcome(rec.Outcome) + " after " + span(rec.EndedAt.Sub(rec.StartedAt))
+	text := p.operationOutcome(rec) + " after " + span(rec.EndedAt.Sub(rec.StartedAt))
 	if rec.TurnedAt != nil {
 		text += fmt.Sprintf("; %s was the primary after %s", clean(rec.To), span(rec.TurnedAt.Sub(rec.StartedAt)))
 	}
 	return text
+}
+
+// operationOutcome does not let a promotion whose commits hang pass for a success.
+func (p *page) operationOutcome(rec *operation.Record) string {
+	if rec.CommitsHang {
+		return p.paint(red, clean(rec.Outcome)+", but commits hung")
+	}
+	return p.outcome(rec.Outcome)
 }
 
 // outcome writes how a step or an operation ended.

@@ -78,7 +78,7 @@ func listOperations(p *page, list []operation.Record) {
 	for _, r := range list {
 		from, to := direction(r)
 		rows = append(rows, []string{clean(r.ID), clean(string(r.Kind)), from, to, date(r.StartedAt), duration(r),
-			automatic(r), p.outcome(r.Outcome), outage(r)})
+			automatic(r), p.operationOutcome(&r), outage(r)})
 	}
 	p.table([]string{"ID", "Kind", "From", "To", "Started", "Took", "Automatic", "Outcome", "Outage"}, rows)
 }
@@ -168,7 +168,7 @@ func showOperation(p *page, r operation.Record) {
 		{"Turned", turned},
 		{"Ended", ended},
 		{"Writes", writes(r)},
-		{"Outcome", p.outcome(r.Outcome)},
+		{"Outcome", p.operationOutcome(&r)},
 		{"Detail", or(r.Detail, "-")},
 	}
 	if r.Kind == operation.Failover {

@@ -116,6 +116,21 @@ func caughtUp(target, primary string) condition {
 	}
 }
 
+// stillCaughtUp compares the two servers again after another wait, because commits are not always blocked.
+func stillCaughtUp(to, from string) condition {
+	return func(c Cluster, since time.Duration) (bool, string) {
+		primary, _ := c.server(from)
+		target, _ := c.server(to)
+		switch {
+		case !primary.Up() || !target.Up() || min(primary.SentAt, target.SentAt) < since:
+			return false, from + " or " + to + " has not answered since"
+		case primary.ReadOnly != topology.Yes:
+			return false, from + " is writable again"
+		}
+		return hasApplied(target, primary.BinlogPos), from + " has logged more since " + to + " caught up"
+	}
+}
+
 // caughtUpWithDonor holds when a server replicates from a donor and has applied all that the donor has.
 func caughtUpWithDonor(server, donor string) condition {
 	return func(c Cluster, since time.Duration) (bool, string) {
@@ -167,7 +182,7 @@ func replicatesFrom(server, source string) condition {
 			}
 			return false, fmt.Sprintf("%s runs, and has yet to apply something", server)
 		case link.IOErrno != 0:
-			return false, fmt.Sprintf("%s cannot replicate from %s: error %d: %s", server, source, link.IOErrno, link.IOError)
+			return false, notConnected(server, source, link)
 		case link.SQLErrno != 0:
 			return false, fmt.Sprintf("%s cannot apply what %s sends: error %d: %s",
 				server, source, link.SQLErrno, human.ErrorHead(link.SQLError))

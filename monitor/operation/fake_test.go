@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/binlog"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
@@ -266,6 +267,8 @@ func (f *fake) statement(s *topology.Server, sql string) {
 		s.SemiSync.PrimaryOn = true
 	case sql == mariadb.SemiSyncReplicaOn:
 		s.SemiSync.ReplicaOn = true
+	case sql == serversql.StillReadOnly:
+		require.Equal(f.t, topology.Yes, s.ReadOnly)
 	case sql == "RESET MASTER":
 		s.BinlogState, s.BinlogPos, s.CurrentPos = gtid.State{}, gtid.Position{}, s.SlavePos
 	case sql == "SET GLOBAL gtid_slave_pos=''":

@@ -76,6 +76,9 @@ func PlanRejoin(c Cluster, p Policy, r Request, h History) (Plan, error) {
 		return Plan{}, err
 	}
 	reason, _ := Stray(c, j.i)
+	if r.Automatic && reason == "" {
+		reason = "an interrupted operation has left " + j.s.Name + " with another source"
+	}
 	return Plan{Kind: Rejoin, To: j.s.Name, Reason: reason, Overrides: k.overrides, Steps: append(j.stopWrites(), follow...)}, nil
 }
 

@@ -53,6 +53,7 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	w.checkWorkload()
 	w.checkReplication()
 	w.checkAttachment(i)
+	w.checkEarlierFollowers(i)
 	if err := k.err(); err != nil {
 		return Plan{}, err
 	}
@@ -315,10 +316,14 @@ func (w *switchoverPlanner) catchUp() []Step {
 }
 
 func (w *switchoverPlanner) promote() ([]Step, error) {
+	followers, err := w.connectFirstFollowers()
+	if err != nil {
+		return nil, err
+	}
 	back, shown, err := w.b.pointBack(repointing{server: w.b.c.Index(w.to.Name), channel: w.link.Name, source: w.from})
 	p := w.b.promotion(w.to, w.b.primarySemiSync(), w.link.Name)
 	p.undo, p.undoShown = slices.Insert(back, 0, dialect.Of(w.to).SetReadOnly(w.c.readOnlyWait())), shown
-	return slices.Concat(w.b.holdFeeds(w.to, w.link, asyncLimit), w.disconnectTarget(), w.disconnectReplicas(),
+	return slices.Concat(w.b.holdFeeds(w.to, w.link, asyncLimit), followers, w.disconnectTarget(), w.disconnectReplicas(),
 		[]Step{p.step(w.to.Name)}), err
 }
 

@@ -45,9 +45,14 @@ func (t targetStop) send(x *execution) result {
 	})
 }
 
+// wantsRollback reports whether the primary should rather keep its role than hand it to a doubtful target.
+func (w *switchoverPlanner) wantsRollback() bool {
+	return !w.r.Force && !w.stopping() && w.from.Writable()
+}
+
 // canTurnBack reports whether a rollback is wanted, and would let the primary commit while the target is disconnected.
 func (w *switchoverPlanner) canTurnBack() bool {
-	if w.r.Force || w.stopping() || !w.from.Writable() {
+	if !w.wantsRollback() {
 		return false
 	}
 	isTarget := func(i int) bool { return w.c.Servers[i].Name == w.to.Name }
@@ -55,20 +60,12 @@ func (w *switchoverPlanner) canTurnBack() bool {
 	return !w.from.SemiSync.Blocks() || len(others) >= w.from.SemiSync.Acknowledgements()
 }
 
-// targetDisconnected compares the two servers again, because the wait can be long, and commits are not always blocked.
+// targetDisconnected holds when the target's IO thread has stopped, and the target still has everything.
 func (w *switchoverPlanner) targetDisconnected() condition {
-	from, to, link := w.from.Name, w.to.Name, *w.link
-	return func(c Cluster, since time.Duration) (bool, string) {
-		primary, _ := c.server(from)
+	to, link := w.to.Name, *w.link
+	stopped := func(c Cluster, _ time.Duration) (bool, string) {
 		target, _ := c.server(to)
-		switch {
-		case !primary.Up() || !target.Up() || min(primary.SentAt, target.SentAt) < since:
-			return false, from + " or " + to + " has not answered since"
-		case !ioStopped(link.Name)(target):
-			return false, to + " is probably waiting for a name server to resolve " + link.Host
-		case primary.ReadOnly != topology.Yes:
-			return false, from + " is writable again"
-		}
-		return hasApplied(target, primary.BinlogPos), from + " has logged more since " + to + " caught up"
+		return ioStopped(link.Name)(target), to + " is probably waiting for a name server to resolve " + link.Host
 	}
+	return all(stillCaughtUp(to, w.from.Name), stopped)
 }

@@ -2,7 +2,6 @@ package operation
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"time"
 
@@ -26,7 +25,8 @@ func TestSwitchoverTurnsBackFromSlowLookup(t *testing.T) {
 	require.Less(t, f.at-start, statementLimit)
 	require.True(t, f.server("s1").Writable())
 	require.Contains(t, f.sent(0), "s2: START SLAVE '' IO_THREAD")
-	require.NotContains(t, strings.Join(f.sent(0), "\n"), "s3: ", "it has to acknowledge")
+	link := f.server("s3").Replication[0]
+	require.True(t, link.Host == "db1" && link.IO != "No" && f.server("s3").SemiSync.ReplicaOn, "it has to acknowledge")
 }
 
 func TestSwitchoverOutwaitsLookupIfItCannotTurnBack(t *testing.T) {

@@ -30,6 +30,8 @@ type Run struct {
 	newest   Cluster
 	// noticedAt is when the other monitors should have seen a promotion that had a head start.
 	noticedAt time.Duration
+	// firstFollowers are the replicas that a switchover has repointed before its promotion.
+	firstFollowers []firstFollower
 	// boot is the run of To, as first seen.
 	boot     evidence.Boot
 	promoted bool
@@ -226,7 +228,7 @@ func (r *Run) state() string {
 	}
 	for _, st := range r.main.steps[:r.main.next] {
 		switch st.action.(type) {
-		case wait, drain, readiness, openWork, interruptedWork, nonePrepared: // they change nothing
+		case wait, drain, readiness, openWork, interruptedWork, nonePrepared, followerLevel, followerConnected: // they change nothing
 		default:
 			parts = append(parts, st.Name+" on "+st.Server)
 		}

@@ -22,7 +22,8 @@ import (
 //     repeats the duty.
 //
 // Repointing before the promotion would save two more round trips. But a successor whose answer is lost could then confirm commits
-// while the operation can still be undone, and one that dies would leave the old primary without replicas.
+// while the operation can still be undone, and one that dies would leave the old primary without replicas. Only a switchover's first
+// followers pay that price, to test the connection.
 
 // distant is the round trip from which that pays. Nearby, the repointing would only hold up the publication.
 const distant = 10 * time.Millisecond
@@ -71,14 +72,15 @@ func (r *Run) giveHeadStart(ctx context.Context, c Cluster, s Servers, k keeper)
 		link := idleChannel(&c.Servers[c.Index(d.Server)])
 		return link != nil && (link.IO == "No" || r.hasStoppedCommits(c)) && pl.needsHeadStart(d, to)
 	})
-	if len(r.followUps) == 0 {
-		return
-	}
-	if r.Plan.Kind == Failover { // before its replicas let the new primary confirm commits
+	if r.Plan.Kind == Failover && len(r.followUps) > 0 { // before its replicas let the new primary confirm commits
 		k.StorePromotion(ctx)
 	}
 	r.advanceFollowUps(ctx, c, s)
-	if len(r.followUps) >= pl.semiSyncAfter(to).WaitCount { // otherwise commits may wait for the old primary
+	acknowledgers := len(r.followUps)
+	if len(r.firstFollowers) > 0 {
+		acknowledgers += len(topology.Acknowledgers(c.Servers, c.Graph, to))
+	}
+	if acknowledgers >= pl.semiSyncAfter(to).Acknowledgements() { // otherwise commits may wait for the old primary
 		r.noticedAt = s.Now() + min(noticeRoundTrips*longestProbe(&c.Servers[c.Primary], &c.Servers[to]), time.Second)
 	}
 }

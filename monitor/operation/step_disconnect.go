@@ -17,6 +17,9 @@ type disconnect struct{ statement }
 
 // disconnectReplicas are those steps.
 func (w *switchoverPlanner) disconnectReplicas() (steps []Step) {
+	if len(w.firstFollowers()) > 0 { // commits wait for no further replica
+		return nil
+	}
 	for _, duty := range w.b.replicaDuties(Switchover, w.to, false) {
 		s, _ := w.c.server(duty.Server)
 		receives := len(s.Replication) == 1 && s.Replication[0].Running()
@@ -37,9 +40,7 @@ const disconnectName = "stop IO thread"
 
 // poll leaves out a replica that is behind: with half a transaction, its SQL thread would be slow to stop.
 func (disconnect) poll(x *execution) result {
-	s := x.server()
-	from, _ := x.c.server(x.run.Plan.From)
-	if link := idleChannel(&s); link != nil && link.Running() && hasApplied(s, from.BinlogPos) && x.run.hasStoppedCommits(x.c) {
+	if x.isLevel(x.step.Server) && x.run.hasStoppedCommits(x.c) {
 		return result{status: due}
 	}
 	x.step.Undo = ""

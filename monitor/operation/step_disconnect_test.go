@@ -15,7 +15,7 @@ const stopsReceiving = "STOP SLAVE '' IO_THREAD"
 func distantSwitchover(t *testing.T) (*fake, *Run) {
 	t.Helper()
 	f := newFake(t, server(1, strong), replica(2, 1, acknowledges), replica(3, 1, acknowledges))
-	c, r := f.look(), Request{Kind: Switchover, To: "s2"}
+	c, r := f.look(), Request{Kind: Switchover, From: "s1", To: "s2"} // which has no first followers
 	c.Servers[2].SentAt -= distant
 	plan, err := planned(c, policy(), r)
 	require.NoError(t, err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -114,4 +115,17 @@ func (p promotion) send(x *execution) result {
 		}
 		return p.answered(x, a)
 	})
+}
+
+// rollBack refuses if a first follower may have let the server confirm a commit, which the old primary would lack.
+func (p promotion) rollBack(x *execution) error {
+	if len(x.run.firstFollowers) == 0 {
+		return p.statement.rollBack(x)
+	}
+	wroteNothing := topology.HasAll(x.c.Servers, x.c.Index(x.run.Plan.From), x.c.Index(x.step.Server))
+	if !p.observe(x).fresh || x.run.targetRestarted(x.c) || !wroteNothing {
+		return errors.New("it has a replica, and may have confirmed commits")
+	}
+	p.undo = slices.Concat([]string{serversql.StillReadOnly}, p.undo)
+	return p.statement.rollBack(x)
 }

@@ -19,6 +19,8 @@ type Tenure struct {
 	// Last is the recorded primary.
 	Last   string
 	Intact Intact
+	// Followed is the silent target of an open switchover, if replicas have been pointed to it.
+	Followed string
 }
 
 // MayResume says whether the read-only primary may take writes again. A reason without a server means that the
@@ -123,6 +125,9 @@ func (f Facts) mayBeReplaced(t Tenure) string {
 		if rows := f.Servers[last].UnloggedBeyond(&f.Servers[f.Primary]); rows != "" {
 			return t.Last + ", which was the primary last, may have rows that it lacks (" + rows + ")"
 		}
+	}
+	if t.Followed != "" {
+		return t.Followed + ", which a switchover may have promoted, has a replica and does not answer"
 	}
 	ahead := cmp.Or(topology.Overtaken(f.Servers, f.Primary), topology.Ahead(f.Servers, f.Primary, false))
 	if ahead != "" || t.Led {

@@ -56,10 +56,15 @@ func TestHeadStartFollowsTheStoredPromotion(t *testing.T) {
 
 func TestHeadStartOnlyBetweenSites(t *testing.T) {
 	t.Parallel()
+	vacate := func(c *cluster) { // such a switchover has no first followers
+		cmd := switchoverTo("s2")
+		cmd.From = "s1"
+		c.command(c.leader(), cmd)
+	}
 	for _, flavor := range []string{"MariaDB", "MySQL"} {
-		early, _ := getsHeadStart(t, installedCluster(t, flavor), switchBetweenSites)
+		early, _ := getsHeadStart(t, installedCluster(t, flavor), func(c *cluster) { c.spreadOverSites(); vacate(c) })
 		require.True(t, early, flavor)
-		early, _ = getsHeadStart(t, installedCluster(t, flavor), func(c *cluster) { c.command(c.leader(), switchoverTo("s2")) })
+		early, _ = getsHeadStart(t, installedCluster(t, flavor), vacate)
 		require.False(t, early, flavor)
 	}
 }

@@ -17,6 +17,8 @@ type network struct {
 	// reject is until when new connections are refused by a firewall, which is silent
 	// on those that exist: they are to be cut too.
 	reject map[[2]string]time.Duration
+	// firewall has the rules against new replication connections, by replica and source.
+	firewall map[[2]string]firewallRule
 	// slow is until when answers to and from a host take long, and how long.
 	slow map[string]slowness
 	rng  *rand.Rand
@@ -31,7 +33,8 @@ type slowness struct {
 
 func newNetwork(c *cluster, rng *rand.Rand) *network {
 	return &network{c: c, drop: map[[2]string]time.Duration{}, refuse: map[[2]string]time.Duration{},
-		forgedAt: map[string]time.Duration{}, reject: map[[2]string]time.Duration{}, slow: map[string]slowness{}, rng: rng}
+		forgedAt: map[string]time.Duration{}, reject: map[[2]string]time.Duration{}, slow: map[string]slowness{}, rng: rng,
+		firewall: map[[2]string]firewallRule{}}
 }
 
 // open reports whether what a sends arrives at b.
@@ -100,5 +103,6 @@ func (n *network) heal() {
 	clear(n.drop)
 	clear(n.refuse)
 	clear(n.reject)
+	clear(n.firewall)
 	clear(n.slow)
 }

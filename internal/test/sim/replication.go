@@ -86,6 +86,10 @@ func (l *source) try(epoch int) {
 		return
 	}
 	again := func() { s.c.w.after(cmp.Or(s.c.retry, reconnect), func() { l.try(epoch) }) }
+	if l.meetsFirewall() {
+		again()
+		return
+	}
 	if l.from == nil || !s.running() || !l.from.running() || l.from.full > s.c.w.now || !s.c.net.open(&s.node, &l.from.node) || !s.c.net.open(&l.from.node, &s.node) {
 		l.errno, l.errtext = 2003, "cannot connect to "+l.host
 		over := s.c.w.now >= l.trying

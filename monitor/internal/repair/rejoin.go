@@ -60,7 +60,8 @@ func (r Rejoins) Due(in *Input, c *operation.Cluster, i int, now time.Duration) 
 	j, joining := r[name], slices.Contains(in.Joining, name)
 	defer func() { r[name] = j }()
 	reason, mustLast := operation.Stray(*c, i)
-	if reason == "" || !in.Policy.AutoRejoin && !in.State.Stops.Has(name) {
+	stray := reason != "" || in.State.LeftBelowTarget(in.Snapshot, i)
+	if !stray || !in.Policy.AutoRejoin && !in.State.Stops.Has(name) {
 		if j.since = 0; !joining || c.Servers[i].Rebuilding != "" {
 			j.refusal = operation.Refusal{}
 		}

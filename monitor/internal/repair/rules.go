@@ -29,6 +29,7 @@ var Rules = []*Rule{
 	disableReplicaSemiSync,
 	moveAcknowledgers,
 	restoreSemiSync,
+	recallFollowers,
 	makeWritable,
 	removeUnusedChannel,
 	SetReadOnly,
@@ -148,9 +149,9 @@ func (in *Input) call(sv *topology.Server, statements ...string) operation.Call 
 	return operation.Call{Server: sv.Name, SQL: strings.Join(statements, ";"), Limit: in.Timing.Timeout}
 }
 
-// afterStop stops a replication thread and runs a statement. Stopping can take long, so it uses a side connection.
-func (in *Input) afterStop(sv *topology.Server, stop, statement string) operation.Call {
-	c := in.call(sv, append(dialect.Of(*sv).Hurried(stop), statement)...)
+// afterStop stops a replication thread and runs further statements. Stopping can take long, so it uses a side connection.
+func (in *Input) afterStop(sv *topology.Server, stop string, statements ...string) operation.Call {
+	c := in.call(sv, append(dialect.Of(*sv).Hurried(stop), statements...)...)
 	c.Limit, c.Aside, c.Patience = c.Limit+sv.StopTakes, true, in.Timing.Interval/4
 	return c
 }

@@ -53,10 +53,18 @@ func readOnlyPrimary(in *Input) (*topology.Server, int) {
 }
 
 func mayResume(in *Input, primary int) evidence.Verdict {
+	t := evidence.Tenure{Led: in.Primary.Led, Last: in.State.Primary, Intact: in.State.Intact}
+	if len(followersOfSilentTarget(in)) > 0 {
+		t.Followed = in.State.Intent.To
+	}
+	return resumeFacts(in, primary).MayResume(t)
+}
+
+func resumeFacts(in *Input, primary int) evidence.Facts {
 	servers := in.withoutHarmless(&in.Servers[primary])
 	f := evidence.Facts{Servers: servers, Graph: in.Graph, Primary: primary, Recorded: in.State.SemiSync.Settings}
 	f.Gaps = receipts.ToEvidence(in.Cluster(in.Snapshot).Gaps)
-	return f.MayResume(evidence.Tenure{Led: in.Primary.Led, Last: in.State.Primary, Intact: in.State.Intact})
+	return f
 }
 
 // withoutHarmless returns the servers with the positions that they had before their harmless errant transactions. Those do not

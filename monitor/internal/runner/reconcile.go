@@ -138,6 +138,9 @@ func (r *Runner) forgetStops(ctx context.Context, x *executor.Executor) (again t
 		if !stops.Has(sv.Name) || x.Now() < r.inherited[sv.Name] || r.mayBeStopping(sv.Name, x.Now()) {
 			continue
 		}
+		if r.store.State().LeftBelowTarget(s, i) { // its rejoin needs the entry
+			continue
+		}
 		switch next, changed := stops.Reviewed(s.Servers, s.Graph, primary, i); {
 		case primary < 0 || r.Involves(sv.Name) || heldByFormerSession(&s.Rows[i]) || !changed:
 			delete(r.idleAt, sv.Name)
