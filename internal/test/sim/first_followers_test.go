@@ -116,6 +116,7 @@ func TestTargetWhosePromotionIsUnanswered(t *testing.T) {
 			c.pass(silence)
 			require.True(t, w.acked)
 			require.True(t, c.servers[0].readOnly)
+			require.Equal(t, "s2", c.servers[2].links[0].host)
 			c.net.heal()
 			c.pass(time.Minute)
 			c.whole(t, w)

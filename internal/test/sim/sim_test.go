@@ -159,7 +159,11 @@ func runSeed(s Script) (r Result) {
 // statements that were to promote it a minute later.
 func TestSwitchoverTargetIsStartedAgain(t *testing.T) {
 	t.Parallel()
-	r := Run(read(t, "testdata/switchover_target_is_left_stopped.json"), true)
+	script := read(t, "testdata/switchover_target_is_left_stopped.json")
+	// As a first follower, s3 would be slow to stop too, and the switchover would not reach its promotion.
+	maintenance := Fault{At: 30100 * time.Millisecond, Kind: "person changes settings", A: 2, B: 1, For: time.Minute}
+	script.Faults = append(script.Faults, maintenance)
+	r := Run(script, true)
 	require.Nil(t, r.Violation)
 	trace := strings.Join(r.Trace, "\n")
 	require.Contains(t, trace, "s2: m2: KILL SOFT CONNECTION", "the promotion is ended before it is taken back")

@@ -42,7 +42,8 @@ func TestReplicaThatWasSlowToStopFollowsTheNextPrimary(t *testing.T) {
 		slow.held = true
 		c.pass(time.Second)
 		c.command(c.leader(), monitor.Command{Action: monitor.ActSwitchover, Server: "s2"})
-		c.pass(200 * time.Millisecond)
+		until(t, c, time.Second, time.Millisecond, c.servers[1].writes)
+		c.pass(150 * time.Millisecond)
 		require.True(t, slow.links[0].leaving)
 		c.crash(c.servers[1], false, 10*time.Second)
 		c.pass(3*time.Second + offset*time.Millisecond)

@@ -86,6 +86,13 @@ var coreMutants = []mutant{
 		test{repair, "TestServerThatASilentOneMayHaveReplacedStaysReadOnly"}, []edit{
 			{"internal/base/evidence/resume.go", "return topology.BehindSilent(f.Servers, f.Graph, f.Primary)", `return ""`},
 		}},
+	{"the old primary stays read-only beside a silent target with a follower",
+		test{sim, "TestTargetWhosePromotionIsUnanswered"}, []edit{
+			{"internal/base/evidence/resume.go", `if t.Followed != "" {`, `if false {`},
+		}},
+	{"a follower that has a commit of the silent target is not recalled", test{sim, "TestTargetWhosePromotionIsUnanswered"}, []edit{
+		{"internal/base/evidence/recall.go", "!topology.HasAll(f.Servers, f.Primary, i)", "!topology.HasAll(f.Servers, i, i)"},
+	}},
 	{"a monitor that was cut off chooses the primary again", test{publication, "TestOldMemoryYields"}, []edit{
 		{"monitor/internal/advertise/choose.go", "expired := !m.led &&", "expired := false && !m.led &&"},
 	}},
