@@ -28,7 +28,6 @@ type viewBuilder struct {
 	ticks   uint64
 	checked bool // the background checks have answered, and all peers have been read, once
 	lag     topology.LagTracker
-	place   placement
 	// movedAt is when the current primary last changed; zero for never.
 	movedAt time.Duration
 }
@@ -113,6 +112,7 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	v.Faults = append(v.Faults, tooManyMonitors(s.Rows, b.rosters)...)
 	v.Faults = append(v.Faults, pairQuorum(b.cfg.Quorum, b.given.list(), b.list)...)
 	v.Faults = append(v.Faults, b.drains.traffic.Faults...)
+	v.addBrokenPaths(b.reach.daemons, s.Servers)
 	b.assess(v, s)
 	b.addBacklog(v, s, primary)
 	v.Notes = append(v.Notes, b.cautions(s)...)
@@ -196,7 +196,7 @@ func (b *viewBuilder) assess(v *View, s *snapshot.Snapshot) {
 	}
 	lookups := lookupFaults(dialer.System, b.cfg.Name, s.Servers)
 	v.Faults = append(v.Faults, lookups...)
-	blockers := lookupBlockers(lookups, s.Servers)
+	blockers := append(lookupBlockers(lookups, s.Servers), takeoverBlockers(b.reach.daemons, s, sight.Primary)...)
 	if f, lingers := b.store.Pause.Lingering(s); lingers {
 		blockers = append(blockers, readiness.Blocker{Code: f.Code, Server: f.Server, Text: f.Text, Remedy: f.Remedy})
 	}

@@ -24,7 +24,7 @@ func (el *elector) announce(fleet *executor.Fleet) {
 	if !el.cfg.Passive {
 		a = el.cfg.announcement(el.instance)
 		a.Flags |= el.handover.Flags()
-		a.Timing = presence.TimingOf(el.env.Timing)
+		a.Timing, a.Reach = presence.TimingOf(el.env.Timing), el.reach.own
 	}
 	a.List, a.FullList, a.Follows = el.list.Digest(), el.list.FullDigest(), el.members.Follows()
 	fleet.Announce(a)

@@ -66,3 +66,9 @@ func TestHealth(t *testing.T) {
 		}
 	}
 }
+
+func TestBrokenPathDoesNotProlongTheFailoverBlock(t *testing.T) {
+	t.Parallel()
+	v := View{Readiness: readiness.Blocked(readiness.Blocker{Code: readiness.CodeCooldown}, readiness.Blocker{Code: "no_path"})}
+	require.True(t, v.recovered())
+}

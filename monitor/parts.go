@@ -33,6 +33,8 @@ type parts struct {
 	// previous are the servers of the last tick, and rosters the other monitors on each server.
 	previous []topology.Server
 	rosters  []presence.Roster
+	place    placement
+	reach    reach
 
 	env       *env.Env
 	store     *store.Store

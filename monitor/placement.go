@@ -17,7 +17,7 @@ import (
 // otherSite is the round trip from which a server cannot be taken for a nearby one that is a little busier.
 const otherSite = 10 * time.Millisecond
 
-// placement is where this monitor runs, relative to the servers. Only the forecast of an outage depends on it.
+// placement is where this monitor runs, relative to the servers.
 type placement struct {
 	host   string
 	meters map[string]lockconn.RoundTripMeter
@@ -46,6 +46,21 @@ func (p *placement) roundTripTo(s *topology.Server) time.Duration {
 
 func (p *placement) onHostOf(s *topology.Server) bool {
 	return strings.HasPrefix(s.Instance, p.host+":")
+}
+
+// localServers names the servers on this host. A host name that servers at different addresses share, such as localhost, says nothing.
+func (p *placement) localServers(servers []topology.Server) (names []string) {
+	var ip string
+	for i := range servers {
+		switch s := &servers[i]; {
+		case !p.onHostOf(s):
+		case names != nil && s.PeerIP != ip:
+			return nil
+		default:
+			names, ip = append(names, s.Name), s.PeerIP
+		}
+	}
+	return names
 }
 
 // leader describes the monitor that would replace a primary. site is this monitor's, if that is configured. A secondary

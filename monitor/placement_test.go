@@ -48,3 +48,16 @@ func TestPlacement(t *testing.T) {
 		require.Equal(t, x.want, p.leader(s, 0, x.site, nil), name)
 	}
 }
+
+func TestLocalServers(t *testing.T) {
+	t.Parallel()
+	// Each server has a letter for its host name, and a digit for its address.
+	for layout, want := range map[string][]string{"a1b2c3": nil, "a1m2c3": {"s2"}, "m1m1c3": {"s1", "s2"}, "m1m2m3": nil} {
+		servers, p := make([]topology.Server, 3), placement{host: "m"}
+		for i := range servers {
+			s := &servers[i]
+			s.Name, s.Instance, s.PeerIP = fmt.Sprint("s", i+1), fmt.Sprintf("%c:3306", layout[2*i]), fmt.Sprintf("10.0.0.%c", layout[2*i+1])
+		}
+		require.Equal(t, want, p.localServers(servers), layout)
+	}
+}

@@ -36,12 +36,18 @@ func (m *Monitor) check(ctx context.Context, fleet *executor.Fleet, probes []top
 	topology.MarkDuplicates(servers)
 	m.store.Detached.Annotate(servers)
 	m.store.Primary.ObserveTLS(servers)
+	var local []string
+	if !m.cfg.Passive { // it announces nothing
+		local = m.place.localServers(servers)
+	}
 	m.checks.Poll(ctx, checks.Input{
 		Now: now, Fleet: fleet, Servers: servers, Rows: rows, Lockless: m.cfg.Quorum == election.None,
 		Leads: m.elector.leads(), Primary: primary, TLS: m.store.Primary.ReplicationTLS(), Moving: m.runner.Moving(),
 		Released: m.runner.Released, Crashed: m.store.State().Crashed, Rollovers: m.store.Rollovers.Get(), Doubts: m.store.Doubt.News(),
-		Recorded: m.store.State().Primary, Reported: m.view.Load().received.report,
+		Recorded: m.store.State().Primary, Reported: m.view.Load().received.report, Local: local,
 	})
+	m.trackReach(servers, local, now)
+	m.reach.annotate(servers)
 	for i := range servers {
 		m.checks.Annotate(&servers[i], primary)
 		if rows, cause := m.checks.UnloggedRows(servers[i].Name); rows != "" {

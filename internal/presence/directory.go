@@ -27,6 +27,9 @@ type Directory struct {
 	fullList string
 	follows  bool
 	timing   Timing
+	reach    Reach
+	// reachDigits is how many digits the last statement read about each peer's Reach.
+	reachDigits int
 
 	slots slots
 	// moreSlots is true if the last statement may have read too few of them.
@@ -59,6 +62,9 @@ type entry struct {
 	outdated bool
 	// otherList and follows are read each time.
 	otherList, follows bool
+	// broken is true if it announces a broken path. reach follows with the next reading.
+	broken bool
+	reach  Reach
 }
 
 // NewDirectory returns the directory of a new connection. marker is the name of the cluster's marker lock,
@@ -92,7 +98,7 @@ func (d *Directory) Statements(a Announcement, now time.Duration) string {
 	urgent := a.Status.Phase != NoDrain || d.incomplete() || slices.ContainsFunc(d.entries, func(e *entry) bool {
 		return e.otherList || e.status.decode().Known || a.Instance != 0 && (e.record.flags()^a.Flags).Has(AutoFailover)
 	})
-	calls := append(d.writeList(a), d.writeTiming(a.Timing)...)
+	calls := slices.Concat(d.writeList(a), d.writeTiming(a.Timing), d.writeReach(a.Reach))
 	if own == d.own && status == d.status && len(calls) == 0 && now < d.nextAt && !urgent {
 		return ""
 	}
@@ -101,6 +107,7 @@ func (d *Directory) Statements(a Announcement, now time.Duration) string {
 	add := func(value string) { columns = append(columns, value+" AS p"+strconv.Itoa(len(columns))) }
 	d.recognize()
 	d.schedule(d.expected, now)
+	d.reachDigits = d.wantedReachDigits()
 	for _, e := range d.asked() {
 		add(d.bitsOf(e))
 	}
@@ -123,7 +130,7 @@ func (d *Directory) incomplete() bool {
 func (d *Directory) bitsOf(e *entry) string {
 	id := strconv.FormatUint(e.connection, 10)
 	before, after := "IS_USED_LOCK("+d.bitLockPrefix(e.connection), "')<=>"+id+","
-	sql := append(make([]byte, 0, (e.digits()+listBits)*(len(before)+len(after)+4)), "CONCAT("...)
+	sql := append(make([]byte, 0, (e.digits()+listBits+d.reachDigits)*(len(before)+len(after)+4)), "CONCAT("...)
 	for i := range e.digits() {
 		n := i
 		if i >= 8*e.asked {
@@ -134,6 +141,9 @@ func (d *Directory) bitsOf(e *entry) string {
 	list := d.listLocks(e.connection, d.list, "")
 	for _, lock := range list[:d.listDigits()] {
 		sql = append(sql, "IS_USED_LOCK("+lock+")<=>"+id+","...)
+	}
+	for n := range d.reachDigits {
+		sql = append(sql, "IS_USED_LOCK("+d.reachLock(e.connection, n)+")<=>"+id+","...)
 	}
 	sql[len(sql)-1] = ')' // in place of the last comma
 	return string(sql)
@@ -183,11 +193,13 @@ func (d *Directory) Read(t *sqlrows.Table, took time.Duration) error {
 	cells := t.Rows[0][:want]
 	for i, e := range asked {
 		own := e.digits()
-		if cells[i] == nil || len(*cells[i]) != own+d.listDigits() {
-			return fmt.Errorf("list monitors: the server did not send %d digits for connection %d", own+d.listDigits(), e.connection)
+		listed := own + d.listDigits()
+		if cells[i] == nil || len(*cells[i]) != listed+d.reachDigits {
+			return fmt.Errorf("list monitors: the server did not send %d digits for connection %d", listed+d.reachDigits, e.connection)
 		}
 		e.read((*cells[i])[:own])
-		e.readList((*cells[i])[own:])
+		e.readList((*cells[i])[own:listed])
+		e.readReach((*cells[i])[listed:])
 	}
 	d.moreSlots = d.slots.read(cells[len(asked):])
 	known := make(map[uint64]*entry, len(d.entries))
@@ -248,7 +260,7 @@ func (d *Directory) Roster() Roster {
 	r := Roster{LeaderUnread: d.leaderUnread(), Incomplete: d.incomplete(), Full: len(d.slots.current) > MaxMonitors}
 	for _, e := range d.entries {
 		if a := e.record.decode(); a.Instance != 0 {
-			a.Status, a.Follows = e.status.decode(), e.follows
+			a.Status, a.Follows, a.Reach = e.status.decode(), e.follows, e.reach
 			r.Peers = append(r.Peers, Peer{
 				Announcement: a, Connection: e.connection, OtherList: e.otherList, Legacy: d.slots.onlyLegacy(e.connection),
 			})

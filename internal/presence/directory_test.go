@@ -140,10 +140,34 @@ func testDirectory(t *testing.T, version string) {
 		require.Equal(t, timing != Timing{}, known)
 	}
 
+	testReach(t, reader, last)
+
 	const operatesBit = 2
 	last.Flags = 0
 	last.probe(t)
 	_, err = reader.conn.ExecContext(t.Context(), "DO GET_LOCK("+reader.directory.bitLock(last.Connection, operatesBit)+",0)")
 	require.NoError(t, err)
 	require.Contains(t, reader.discover(t), last.Peer, "a lock of another connection must not count")
+}
+
+func testReach(t *testing.T, reader, writer *member) {
+	t.Helper()
+	plain, sound := writer.Peer, Reach([]Path{SameHost, 0, 0})
+	read := func(announced Reach) Peer {
+		writer.Reach = announced
+		writer.probe(t)
+		reader.probe(t)
+		p, _ := reader.probe(t).On(writer.Connection)
+		return p
+	}
+	broken := Reach([]Path{SameHost, MonitorFails, ReplicaFails | BadCertificate})
+	require.Equal(t, plain, read(broken), "what an older version reads is unchanged")
+	reader.Reach = sound
+	require.Equal(t, broken, read(broken).Reach)
+	require.Empty(t, read(sound).Reach, "sound paths are not read")
+	reader.Reach = broken
+	require.Equal(t, sound, read(sound).Reach, "where a monitor runs matters once any has a broken path")
+	reader.List, writer.List = "a", "b"
+	require.Empty(t, read(broken).Reach, "its positions are those of another list")
+	reader.List, writer.List, reader.Reach, writer.Reach = "", "", "", ""
 }

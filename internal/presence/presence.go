@@ -59,6 +59,8 @@ type Announcement struct {
 	Follows bool
 	// Timing is only written: a reader asks for it with TimingQuery.
 	Timing Timing
+	// Reach is read only while some monitor has a broken path, and only by one that announces its own: see reach.go.
+	Reach Reach
 }
 
 // Peer is another monitor's connection to one server.

@@ -145,6 +145,8 @@ func (f *Forecast) addOutcome(sel selector, candidates []candidate, chosen succe
 	to := &sel.c.Servers[chosen.to]
 	f.add(to.Name, fault)
 	f.add(to.Name, to.RefusesClients())
+	f.add(to.Name, sel.outOfReach(chosen.to))
+	f.add(sel.c.Servers[chosen.donor].Name, sel.donorOutOfReach(chosen))
 	f.addActivity(sel, chosen)
 }
 
@@ -181,6 +183,7 @@ func (f *Forecast) addStranded(sel selector, candidates []candidate, successor i
 	for i := range candidates {
 		if candidates[i].grade <= max(candidates[successor].grade, delayed) {
 			f.add(sel.c.Servers[i].Name, sel.strandedAcknowledger(i))
+			f.add(sel.c.Servers[i].Name, sel.outOfReach(i))
 			f.add(sel.c.Servers[i].Name, sel.c.Servers[i].RefusesClients())
 		}
 	}

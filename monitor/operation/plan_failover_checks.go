@@ -11,7 +11,7 @@ import (
 // chooseSuccessor chooses the successor and its donor, and collects the refusals against them.
 func (f *failoverPlanner) chooseSuccessor(candidates []candidate) succession {
 	c, k, r := f.c, f.k, f.r
-	s := selector{f.pl}.successor(candidates)
+	s := f.reachableSuccessor(selector{f.pl}.successor(candidates), candidates)
 	// An operator who names a server gets no other one, and by force no catch-up either.
 	overruled := r.To != "" && (c.Index(r.To) != s.to || (r.Force && s.to != s.donor))
 	if s.to < 0 || overruled {

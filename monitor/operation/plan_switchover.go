@@ -123,7 +123,7 @@ func (w *switchoverPlanner) chooseTarget() (i int, reason string) {
 	if name == "" {
 		w.k.noCandidate(ranking, candidates)
 	}
-	return w.c.Index(name), reason
+	return sel.reachableTarget(w.c.Index(name), reason, candidates)
 }
 
 // switchoverTarget chooses among the servers of the best grade, "" for none. The target catches up from

@@ -33,6 +33,9 @@ var Faults = []Group{
 			Offers: []Offer{replacePrimary},
 			Doc: "The server answers on existing connections, but a new one timed out within the last 10 s. Look for a binary log " +
 				"reader with a replica's `server_id`, slow name resolution, a full thread pool or a firewall"},
+		{Code: "no_path", Verdict: MayBlock,
+			Doc: "The daemon on a database host [cannot connect](../start/how-it-works.md#paths-between-the-hosts) to this running " +
+				"server, or cannot verify its certificate. Check the firewall and the CA files of that host"},
 		{Code: "proxy", Verdict: MayBlock,
 			Doc: "A proxy or pooler answers. Configure the server's own address"},
 		{Code: "wait_timeout", Verdict: MayBlock,

@@ -8,6 +8,7 @@ import (
 const (
 	CodeCertificateExpiry = "certificate_expiry"
 	CodeNameResolution    = "name_resolution"
+	CodeNoPath            = "no_path"
 )
 
 // Subject is what identifies a fault or a blocker, however it is worded. Server is "" for the whole cluster.

@@ -28,6 +28,8 @@ type Input struct {
 	// Rows are the locks of the Servers. Lockless is true if the monitors use none.
 	Rows     []locks.Row
 	Lockless bool
+	// Local names the servers on this monitor's host.
+	Local []string
 	// Leads is true in the monitor that has the majority.
 	Leads bool
 	// Primary is the current primary; "" for none.
@@ -103,6 +105,7 @@ type Checks struct {
 	harmlessLogs  *harmlessLogs
 	rollovers     *rollovers
 	certificates  *certificates
+	trust         *trust
 	reuse         reuse
 	periodic      []scheduled
 	allClear      allClear
@@ -120,7 +123,7 @@ func New(e *env.Env) *Checks {
 	c.kills, c.allClear = newKills(&c.Acks.tracker), newAllClear()
 	c.damagedTables = newDamagedTables()
 	c.harmlessLogs = newHarmlessLogs()
-	c.certificates = newCertificates(&c.Logins)
+	c.certificates, c.trust = newCertificates(&c.Logins), newTrust(&c.Logins)
 	c.periodic = c.schedule()
 	return c
 }

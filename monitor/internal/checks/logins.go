@@ -143,7 +143,7 @@ func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {
 		return !s.Up() || (usedUp && connected(in.Servers, *s)) // its replicas may use all that the account is allowed
 	})
 	for s := range l.queries.due(in.Servers, now) {
-		if !l.unprivileged[s.Name] && l.queries.rests(in, s.Name, loginInterval) {
+		if !l.unprivileged[s.Name] && !in.crossesHosts(s.Name) && l.queries.rests(in, s.Name, loginInterval) {
 			continue
 		}
 		if before := l.refusals[s.Name]; before < 2 {

@@ -43,5 +43,6 @@ func (c *Checks) schedule() []scheduled {
 		{&events{settings: &c.Settings}, ordinary},
 		{c.rollovers, ordinary}, // its query only ends a fault that the probes or Settings have found
 		{c.certificates, ordinary},
+		{c.trust, ordinary},
 	}
 }
