@@ -427,7 +427,8 @@ type Server struct {
 	PreferOwnLogin Tri
 	// NeedsLogin is true if its channel cannot log in, and the configured account or TLS options may let it log in to the primary.
 	NeedsLogin bool
-	// CannotReach names the running servers to which it could not connect as a replica, according to a monitor on its host.
+	// CannotReach names the running servers to which it could not connect as a replica, according to a monitor on its host
+	// or to a recent switchover.
 	CannotReach []string
 	// Locked is true where a session, like that of a backup, is known to keep all others from
 	// writing, or from promoting the server.

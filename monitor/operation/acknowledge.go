@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
@@ -252,14 +253,14 @@ func (c Cluster) commitsHang(server string) string {
 	if !settings.Blocks() || have >= settings.Acknowledgements() {
 		return ""
 	}
-	causes := ""
+	var causes []string
 	for _, j := range c.Graph.Replicas(i, false) {
 		if link := c.linkFrom(j, i); c.Servers[j].Up() && link != nil && (link.IO == "Connecting" || link.IOErrno != 0) {
-			causes = also(causes, notConnected(c.Servers[j].Name, server, link))
+			causes = append(causes, notConnected(c.Servers[j].Name, server, link))
 		}
 	}
 	return fmt.Sprintf("%s is the primary, but its commits hang: %d of %d needed semi-sync replicas are connected; %s",
-		server, have, settings.Acknowledgements(), cmp.Or(causes, "start or repair a replica"))
+		server, have, settings.Acknowledgements(), cmp.Or(strings.Join(causes, "; "), "start or repair a replica"))
 }
 
 // CanResumeSemiSync reports whether as many semi-sync replicas as c.SemiSync requires have received

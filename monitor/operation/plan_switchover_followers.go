@@ -87,7 +87,6 @@ func (w *switchoverPlanner) acknowledgesTarget(d reconcile.Duty) bool {
 func (w *switchoverPlanner) connectFirstFollowers() ([]Step, error) {
 	var repoints []Step
 	var names []string
-	roundTrip := longestProbe(&w.from, &w.to)
 	for _, d := range w.firstFollowers() {
 		change, err := w.repointFirstFollower(d)
 		if err != nil {
@@ -95,15 +94,13 @@ func (w *switchoverPlanner) connectFirstFollowers() ([]Step, error) {
 		}
 		step := newStep("connect to "+w.to.Name, d.Server, asyncLimit, d.Server+" is set to replicate from "+w.to.Name, followFirst{change})
 		repoints, names = append(repoints, step.sentWithNext()), append(names, d.Server)
-		roundTrip = max(roundTrip, longestProbe(&w.c.Servers[w.c.Index(d.Server)]))
 	}
 	if len(repoints) == 0 {
 		return nil, nil
 	}
 	repoints[len(repoints)-1].withNext = false
 	level := newStep("wait for another replica", w.from.Name, levelLimit, "a replica can leave "+w.from.Name, followerLevel{names})
-	limit := connectLimit + min(connectRoundTrips*roundTrip, asyncLimit)
-	connected := newStep("confirm connection", w.to.Name, limit, "a replica can reach "+w.to.Name, followerConnected{})
+	connected := newStep("confirm connection", w.to.Name, asyncLimit, "a replica can reach "+w.to.Name, followerConnected{})
 	return slices.Concat([]Step{level}, repoints, []Step{connected}), nil
 }
 

@@ -27,6 +27,8 @@ type keeper interface {
 	StorePromotion(ctx context.Context)
 	// Fulfil removes a duty from the intent.
 	Fulfil(d reconcile.Duty)
+	// NoteNoPath remembers that a replica could not connect to a source.
+	NoteNoPath(replica, source string)
 	// Preempted says why a switchover has to give way to a failover; "" if it need not.
 	Preempted() string
 }

@@ -61,6 +61,8 @@ type attempt struct {
 	round    round
 	pursuit  pursuit
 	openWork openWorkState
+	// roundTrip is the shortest that a wait for a connection has seen.
+	roundTrip time.Duration
 	// unsure is set while only an observation can tell whether the statement took effect.
 	unsure bool
 	// unsent is set if the last statement is known not to have reached the server.

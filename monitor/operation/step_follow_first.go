@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -47,7 +48,7 @@ func (x *execution) isLevel(replica string) bool {
 	return link != nil && link.Running() && x.c.linkFrom(i, from) != nil && hasApplied(x.c.Servers[i], x.c.Servers[from].BinlogPos)
 }
 
-// followerLevel is the kind of step that waits briefly until a first follower can be repointed. It never fails.
+// followerLevel is the kind of step that waits briefly until a first follower can be repointed.
 type followerLevel struct{ replicas []string }
 
 func (l followerLevel) describe() (text, undo string) {
@@ -64,10 +65,14 @@ func (l followerLevel) poll(x *execution) result {
 	switch {
 	case slices.ContainsFunc(l.replicas, x.isLevel):
 		return done("")
-	case x.late || !slices.ContainsFunc(l.replicas, isClose):
-		return done("no replica is level, so the connection to " + x.run.Plan.To + " is not tested")
+	case !x.late && slices.ContainsFunc(l.replicas, isClose):
+		return waitFor("no other replica has applied its relay log")
 	}
-	return waitFor("no other replica has applied its relay log")
+	to := x.run.Plan.To
+	if known := newPlanner(x.c.withPrimary(x.run.Plan.From), x.run.p).outOfReach(x.c.Index(to)); known.Code != "" {
+		return abort(known.Text + ", and no replica is level to test that again (" + connectionRemedy + ")")
+	}
+	return done("no replica is level, so the connection to " + to + " is not tested")
 }
 
 // followFirst is the kind of step that repoints a first follower.
@@ -125,16 +130,18 @@ func (followerConnected) describe() (text, undo string) {
 func (followerConnected) poll(x *execution) result {
 	plan := &x.run.Plan
 	var problems []string
+	var unconnected []string
 	undecided := false
 	for _, f := range x.run.firstFollowers {
 		s, _ := x.c.server(f.server)
 		switch link := f.channelTo(x.c, plan.To); {
-		case link == nil && (f.answer.Code != 0 || occupied(&s)): // that says nothing about the target
+		case link == nil && (f.answer.Code != 0 || occupied(&s) || s.Evidence == topology.Refused): // that says nothing about the target
 		case link == nil:
 			problems, undecided = append(problems, f.server+" has not finished the change of its source"), true
 		case link.IO == "Yes" && link.SourceServerID == x.server().ServerID:
 			return x.compareAgain()
 		default:
+			unconnected = append(unconnected, f.server)
 			problems, undecided = append(problems, notConnected(f.server, plan.To, link)), undecided || link.IOErrno == 0
 		}
 	}
@@ -142,18 +149,37 @@ func (followerConnected) poll(x *execution) result {
 	switch {
 	case why == "":
 		return x.compareAgain()
-	case undecided && !x.late:
+	case undecided && !x.connectionOverdue():
 		return waitFor(why)
+	}
+	if k, keeps := x.s.(keeper); keeps {
+		for _, replica := range unconnected {
+			k.NoteNoPath(replica, plan.To)
+		}
 	}
 	return abort("commits on " + plan.To + " could hang, because " + why + " (" + connectionRemedy + ")")
 }
 
+// connectionOverdue goes by the quickest probes so far, because a single slow one must not prolong the pause of the writes.
+func (x *execution) connectionOverdue() bool {
+	a, roundTrip := &x.lane.attempt, longestProbe(new(x.server()))
+	for _, f := range x.run.firstFollowers {
+		roundTrip = max(roundTrip, longestProbe(&x.c.Servers[x.c.Index(f.server)]))
+	}
+	a.roundTrip = min(cmp.Or(a.roundTrip, roundTrip), roundTrip)
+	return x.late || x.s.Now()-a.began > connectLimit+connectRoundTrips*a.roundTrip
+}
+
 // compareAgain ends a wait that has followed the target's catch-up.
 func (x *execution) compareAgain() result {
-	if ok, why := stillCaughtUp(x.run.Plan.To, x.run.Plan.From)(x.c, x.lane.sent); !ok {
-		return waitFor(why)
+	ok, why := stillCaughtUp(x.run.Plan.To, x.run.Plan.From)(x.c, x.lane.sent)
+	switch {
+	case ok:
+		return done("")
+	case x.connectionOverdue():
+		return fail(errors.New(why))
 	}
-	return done("")
+	return waitFor(why)
 }
 
 // notConnected describes a channel that does not receive.

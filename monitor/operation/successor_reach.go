@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// Server.CannotReach is a daemon's prediction, and can be wrong. It therefore decides only between servers that could both be
-// promoted, and is never the reason for a refusal or a catch-up.
+// Server.CannotReach is a prediction, and can be wrong. It therefore decides only between servers that could both be
+// promoted, and is never the reason for a catch-up or a refused failover.
 
 // lacksPath reports whether server i would need a new connection to a source, and is known not to get one.
 func (pl planner) lacksPath(i, source int) bool {

@@ -8,8 +8,8 @@ import (
 
 // MayRecall reports whether the silent target of a switchover, which was stored at plannedAt, has confirmed no commit so far.
 // Its replicas may then return to the read-only primary. The answer lasts only once their IO threads are stopped.
-func (f Facts) MayRecall(target int, plannedAt time.Duration) bool {
-	if !f.SemiSync().Blocks() || f.rivals(f.SemiSync()) != "" {
+func (f Facts) MayRecall(target int, plannedAt time.Duration, t Tenure) bool {
+	if !f.SemiSync().Blocks() || !t.Led && f.rivals(f.SemiSync()) != "" {
 		return false
 	}
 	for _, i := range f.Graph.Replicas(target, false) {

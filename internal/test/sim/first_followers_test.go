@@ -62,6 +62,38 @@ func TestSwitchoverToAnUnreachableServerIsUndone(t *testing.T) {
 	}
 }
 
+func TestFailedConnectionIsRemembered(t *testing.T) {
+	t.Parallel()
+	c := scripted(t, asPrepared)
+	attempt := func() string {
+		c.command(c.leader(), switchoverTo("s2"))
+		c.pass(5 * time.Second)
+		return c.newestRecord(t, operation.Switchover).Outcome
+	}
+	c.wallOff(c.servers[1], false)
+	require.Equal(t, operation.Undone, attempt())
+	require.False(t, c.leader().View().Readiness.Ready)
+
+	c.servers[2].held = true
+	c.commitOn(c.servers[0])
+	require.Equal(t, operation.Undone, attempt(), "s3 cannot test the connection again")
+
+	c.servers[2].held = false
+	c.net.heal()
+	c.pass(10 * time.Second)
+	require.Equal(t, operation.Done, attempt())
+	require.Nil(t, c.w.failed)
+}
+
+func TestLowDiskSwitchoverTriesAnotherTarget(t *testing.T) {
+	t.Parallel()
+	c := scripted(t, func(o *Options) { asPrepared(o); o.Checks, o.Block = true, time.Hour })
+	c.wallOff(c.servers[1], false)
+	c.servers[0].conditions.lowDisk = time.Hour
+	c.pass(2 * time.Minute)
+	c.starAround(t, c.servers[2])
+}
+
 func TestOneFirstFollowerIsEnough(t *testing.T) {
 	t.Parallel()
 	c := scripted(t, func(o *Options) { asPrepared(o); o.Servers = 5 })

@@ -235,6 +235,9 @@ func (l *Leader) ended(run *operation.Run) {
 		l.term.rejoins.Ended(&run.Record, now+t.Settle)
 		return
 	}
+	if run.Record.Automatic && run.Record.Outcome == operation.Undone && l.runner.FailedToReach(run.Plan.To) {
+		l.failover.RetryLowDisk()
+	}
 	if run.Record.Outcome != operation.Done {
 		l.term.resetAt = now + t.Settle
 	}

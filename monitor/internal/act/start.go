@@ -91,6 +91,9 @@ func (l *Leader) startLowDiskSwitchover(ctx context.Context, x *executor.Executo
 	}
 	r := operation.Request{Kind: operation.Switchover, Automatic: true}
 	plan, err := l.plan(ctx, x, r)
+	if err == nil && l.runner.FailedToReach(plan.To) { // each attempt pauses the writes
+		err = fmt.Errorf("a replica could not connect to %s, the best candidate, in a recent switchover", plan.To)
+	}
 	if err != nil {
 		l.failover.BackOff(r.Kind, now+l.env.Timing.Settle)
 		l.env.Log.Warn().Str("event", "low_disk_switchover_refused").AnErr("error", err).

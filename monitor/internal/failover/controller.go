@@ -212,3 +212,6 @@ func (c *Controller) RecoveryDue(s *snapshot.Snapshot, now time.Duration) bool {
 
 // LowDiskStarted notes that such a switchover has begun.
 func (c *Controller) LowDiskStarted(now time.Duration) { c.lowDiskAt = now }
+
+// RetryLowDisk allows another such switchover, which may find a better target.
+func (c *Controller) RetryLowDisk() { c.lowDiskAt = 0 }

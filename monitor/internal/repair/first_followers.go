@@ -22,7 +22,7 @@ func planRecall(in *Input) (fixes []Fix) {
 	if len(followers) == 0 || p == nil || in.Operating {
 		return nil
 	}
-	if !resumeFacts(in, primary).MayRecall(in.Index(in.State.Intent.To), in.State.IntentAt) {
+	if !resumeFacts(in, primary).MayRecall(in.Index(in.State.Intent.To), in.State.IntentAt, tenure(in)) {
 		return nil
 	}
 	for _, i := range followers {

@@ -53,11 +53,15 @@ func readOnlyPrimary(in *Input) (*topology.Server, int) {
 }
 
 func mayResume(in *Input, primary int) evidence.Verdict {
+	return resumeFacts(in, primary).MayResume(tenure(in))
+}
+
+func tenure(in *Input) evidence.Tenure {
 	t := evidence.Tenure{Led: in.Primary.Led, Last: in.State.Primary, Intact: in.State.Intact}
 	if len(followersOfSilentTarget(in)) > 0 {
 		t.Followed = in.State.Intent.To
 	}
-	return resumeFacts(in, primary).MayResume(t)
+	return t
 }
 
 func resumeFacts(in *Input, primary int) evidence.Facts {

@@ -32,6 +32,7 @@ func (r *Runner) mark(server string, change func(*marks)) {
 // Observe updates the marks, and forgets old statements. It is called in every role.
 func (r *Runner) Observe(s *snapshot.Snapshot) {
 	r.outbox.Forget(s.Now - operation.StopTakes)
+	r.forgetFailedPaths(s)
 	for i := range s.Servers {
 		name := s.Servers[i].Name
 		r.mark(name, func(m *marks) { m.blank = isBlank(s, i, m.blank) && !r.store.State().Intent.Replaced(name) })
@@ -60,6 +61,7 @@ func heldByFormerSession(r *locks.Row) bool {
 
 // Annotate adds the marks to the caller's copy of a server.
 func (r *Runner) Annotate(sv *topology.Server, now time.Duration) {
+	r.annotateFailedPaths(sv)
 	m := r.marks[sv.Name]
 	sv.Drained, sv.Powerless = r.store.State().Stops.Drained(sv), sv.Powerless || now < m.deniedUntil
 }

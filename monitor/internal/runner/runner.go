@@ -54,6 +54,8 @@ type Runner struct {
 	// preempted is why the current operation has to give way to a failover; "" if it need not.
 	preempted string
 	declared  declaration
+	// failedPaths rank a successor last, and withdraw readiness.
+	failedPaths []failedPath
 	// misdirected are the servers that have yet to be searched for the statements of a withdrawn intent.
 	misdirected []string
 	// restoreAt is when restoreTimeouts next visits a server in State.Stops.
