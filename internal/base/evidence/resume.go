@@ -19,6 +19,8 @@ type Tenure struct {
 	// Last is the recorded primary.
 	Last   string
 	Intact Intact
+	// Planned is the successor of an open failover, which may have been promoted without a record.
+	Planned string
 	// Followed is the silent target of an open switchover, if replicas have been pointed to it.
 	Followed string
 }
@@ -34,6 +36,9 @@ func (f Facts) MayResume(t Tenure) (v Verdict) {
 			Remedy: "start any server that is down, because it may have confirmed commits; if writes stay blocked, " +
 				"choose the server whose data is to be kept (docs/runbooks/errant.md says how to compare them), " +
 				"and SET GLOBAL read_only=0 there"}}
+	}
+	if i := index(f.Servers, t.Planned); f.lacksWritesOf(f.Primary, t.Planned) && len(f.Graph.Sources(i)) == 0 {
+		t.Last = t.Planned
 	}
 	if f.lacksWritesOf(f.Primary, t.Last) {
 		return Verdict{{Code: CodeReadOnlyPrimary,

@@ -9,7 +9,9 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/receipts"
+	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -58,6 +60,9 @@ func mayResume(in *Input, primary int) evidence.Verdict {
 
 func tenure(in *Input) evidence.Tenure {
 	t := evidence.Tenure{Led: in.Primary.Led, Last: in.State.Primary, Intact: in.State.Intact}
+	if intent := &in.State.Intent; intent.Stage == reconcile.Planned && intent.Kind == string(operation.Failover) {
+		t.Planned = intent.To
+	}
 	if len(followersOfSilentTarget(in)) > 0 {
 		t.Followed = in.State.Intent.To
 	}
