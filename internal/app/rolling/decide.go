@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
@@ -214,20 +215,16 @@ func (v view) indispensable(name string) string {
 // One in maintenance may be stopped at any moment.
 func (v view) majorityWithout(name string) string {
 	t := v.Monitor.Majority
-	held, voters := 0, t.Total
+	t.Held = 0
 	for _, s := range v.Servers {
 		if s.Name != name && locked(s) && !has(s, topology.LabelMaintenance) {
-			held += s.Votes
+			t.Held += s.Votes
 		}
 	}
-	if t.Mode == election.MajorityOfRunning {
-		if voters = t.Running + t.Full; answers(v.server(name)) {
-			voters -= v.server(name).Votes
-		}
-	}
-	if needed := voters/2 + 1; t.Mode != election.None && held < needed {
+	s := v.server(name)
+	if left := members.MajorityWithout(t, members.Vote{Weight: s.Votes, Running: answers(s)}); !left.Kept() {
 		return fmt.Sprintf("without %s the monitor would have %d of the %d votes that it needs, and writes would stop; start or add a voting server",
-			name, held, needed)
+			name, left.Held, left.Needed)
 	}
 	return ""
 }

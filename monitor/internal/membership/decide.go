@@ -103,15 +103,20 @@ func (s situation) acknowledgers(except string) []int {
 
 // lacksMajority says why this monitor would have no majority under another list.
 func (s situation) lacksMajority(next members.List) string {
-	voters, held := next.Voters(), 0
-	for _, name := range voters {
-		if i := s.Index(name); i >= 0 && holder(s.Rows[i]) != 0 || s.Lockless() {
-			held++
+	t := election.Tally{Mode: s.Election.Tally.Mode}
+	for _, name := range next.Voters() {
+		t.Total++
+		switch i := s.Index(name); {
+		case s.Lockless() || i >= 0 && holder(s.Rows[i]) != 0:
+			t.Held++
+			t.Running++
+		case i >= 0 && s.Servers[i].Evidence == topology.TooManyConnections:
+			t.Full++
 		}
 	}
-	if held == 0 || s.Election.Tally.Mode == election.MajorityOfAll && 2*held <= len(voters) {
+	if t.Total == 0 || !members.MajorityOf(t).Kept() {
 		return fmt.Sprintf("the majority would be lost: only %d of the %d votes could be held; bring the other servers back, "+
-			"or remove those first", held, len(voters))
+			"or remove those first", t.Held, t.Total)
 	}
 	return ""
 }

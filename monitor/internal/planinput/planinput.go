@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -230,14 +230,11 @@ func (p *Planner) Donor(s *snapshot.Snapshot, site string) (string, error) {
 
 // NeedsVote says why the majority would not survive a restart of server i; "" if it would.
 func NeedsVote(s *snapshot.Snapshot, i int) string {
-	t, sv := s.Election.Tally, &s.Servers[i]
-	left, needed := t.Held-sv.Votes, t.Needed
-	if t.Mode == election.MajorityOfRunning {
-		needed = (t.Running-sv.Votes)/2 + 1
-	}
-	if s.Lockless() || s.Rows[i].ServerLock.State != locks.Self || left >= needed {
+	sv := &s.Servers[i]
+	left := members.MajorityWithout(s.Election.Tally, members.Vote{Weight: sv.Votes, Running: true, Held: true})
+	if s.Lockless() || s.Rows[i].ServerLock.State != locks.Self || left.Kept() {
 		return ""
 	}
 	return fmt.Sprintf("without the vote of %s, which will be offline for a while, there is no majority: %d of %d needed votes "+
-		"would be left", sv.Name, left, needed)
+		"would be left", sv.Name, left.Held, left.Needed)
 }

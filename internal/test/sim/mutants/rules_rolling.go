@@ -11,7 +11,7 @@ var rollingMutants = []mutant{
 		{"monitor/serve.go", "case terms.Limited() && !o.Terms.Limited() &&", "case false &&"},
 	}},
 	{"rolling leaves the monitor a majority", test{rolling, "TestRefusals"}, []edit{
-		{rollingDecide, "&& held < needed {", "&& held < needed && false {"},
+		{rollingDecide, "!left.Kept() {", "!left.Kept() && false {"},
 	}},
 	{"rolling leaves enough replicas to acknowledge", test{rolling, "TestRefusals"}, []edit{
 		{rollingDecide, "if others < needed {", "if others < needed && false {"},
