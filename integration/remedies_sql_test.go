@@ -111,7 +111,8 @@ func TestPrintedSQLWorks(t *testing.T) {
 				}
 				mender{m, s2}.mend(t, "commits_wait")
 				s1.MustExec(t, "INSERT INTO app.t VALUES (4, 0)")
-				s3.MustExec(t, "SET GLOBAL rpl_semi_sync_"+follower+"_enabled=1", "STOP REPLICA IO_THREAD", "START REPLICA IO_THREAD")
+				until(t, m, 30*time.Second, "s3 is missed", hasFault("not_acknowledging", "s3"))
+				replica.mend(t, "not_acknowledging")
 			}},
 			{"semi_sync_off", false, after(primary, "semi_sync_off", "SET GLOBAL rpl_semi_sync_"+source+"_enabled=0")},
 		} {

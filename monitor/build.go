@@ -163,7 +163,7 @@ func (b *viewBuilder) addFindings(v *View, s *snapshot.Snapshot, primary int) []
 		report.Faults = append(report.Faults, b.store.WatcherFaults()...)
 	}
 	b.checks.Report(s, &report)
-	v.Faults, v.Notes = v.Faults[:0], report.Notes
+	v.Faults, v.Notes, v.supply = v.Faults[:0], report.Notes, report.Supply
 	for _, f := range report.Faults {
 		v.Faults = append(v.Faults, faultView(f))
 	}

@@ -47,6 +47,7 @@ func DiagnosesOf(v View) []Diagnosis {
 		return v.withPause(append([]Diagnosis{first}, v.diagnoseFaults(explained)...))
 	}
 	out := v.obstaclesFirst(append(v.diagnoseServers(), v.diagnoseFaults(nil)...))
+	v.warnOfLastAcknowledger(out)
 	if v.Standby != nil { // it is not meant to be ready for a failover
 		return v.withPause(out)
 	}

@@ -165,15 +165,19 @@ func (v *View) outageCause() (d Diagnosis, explained []FaultView) {
 	f, faulty := v.blockingFault()
 	if faulty {
 		d, explained = v.blockedBy(f)
+	} else if v.Operations.awaitsAcknowledger() {
+		explained = v.whyCommitsWait(&d)
 	}
+	onReplica := slices.ContainsFunc(explained, func(f FaultView) bool { return f.Code == topology.CodeNotReplicating })
 	switch minority := v.faultsWith(codeTooFewServers); {
+	case onReplica && v.awaitsConnection(explained[len(explained)-1].Server): // waiting for the operation would not help
 	case v.Operations.Running != nil:
 		r := v.Operations.Running
 		d.Means, d.Command = v.sentence(r.progress()), ""
 		d.Action, d.passes = v.capital(cmp.Or(r.Remedy, "wait until the "+string(r.Kind)+" has ended.")), r.Remedy == ""
 	case len(minority) > 0:
 		return v.lostMajority(minority[0])
-	case len(explained) > 1: // a replica's fault blocks the commits, and a failover would not help
+	case onReplica: // a replica's fault blocks the commits, and a failover would not help
 	case v.Operations.Failed:
 		v.awaitFailover(&d)
 	case f.Code == evidence.CodeReadOnlyPrimary && v.outage.switchoverIn > 0:
@@ -214,35 +218,15 @@ func (v *View) blockingFault() (FaultView, bool) {
 	return FaultView{}, false
 }
 
-// blockedBy describes a blocking fault. If commits wait because no replica is connected, the root cause is on a replica.
+// blockedBy describes a blocking fault. It returns that fault, and the fault of a replica that causes it.
 func (v *View) blockedBy(f FaultView) (Diagnosis, []FaultView) {
 	d := Diagnosis{Code: f.Code, Server: f.Server, Happened: v.sentence(f.Text), Means: report.Lookup(f.Code).Means}
 	v.remedy(&d, f)
-	acknowledges := func(s ServerView) bool { return s.SemiSync != nil && s.SemiSync.Acknowledges }
-	if f.Code != topology.CodeCommitsWait || slices.ContainsFunc(v.Servers, acknowledges) {
-		return d, []FaultView{f}
+	explained := []FaultView{f}
+	if f.Code == topology.CodeCommitsWait {
+		explained = append(explained, v.whyCommitsWait(&d)...)
 	}
-	means := "Each commit on " + f.Server + " waits for a replica to acknowledge it, and no replica is connected. " +
-		"A failover would not help."
-	oneIsDown := slices.ContainsFunc(v.Servers, ServerView.silent)
-	for _, s := range v.Servers {
-		unusable := oneIsDown && v.needsRebuild(s.Name) // its rebuild may need the vote of the server that is down
-		if s.Source != f.Server || (s.SemiSync != nil && !s.SemiSync.Replica) || unusable {
-			continue
-		}
-		receives := slices.ContainsFunc(s.Replication, func(r ReplicationView) bool { return r.IO == "Yes" })
-		for _, cause := range v.faultsWith(topology.CodeNotReplicating) {
-			if cause.Server == s.Name && cause.Remedy != "" && !receives {
-				d.Happened, d.Means = v.sentence(cause.Text), means
-				v.remedy(&d, cause)
-				return d, []FaultView{f, cause}
-			}
-		}
-		if s.silent() {
-			d.Happened, d.Means, d.Action = s.silence()+".", means, "Start "+s.Name+", or repair the network to it."
-		}
-	}
-	return d, []FaultView{f}
+	return d, explained
 }
 
 func (v *View) faultsWith(code string) []FaultView {

@@ -31,6 +31,29 @@ func TestHungCommitsAreNotBlamedOnAnErrantReplica(t *testing.T) {
 	require.Equal(t, "Rebuild s3", d.Action)
 }
 
+func TestHungCommitsNameTheFailingConnection(t *testing.T) {
+	t.Parallel()
+	hang := FaultView{Code: topology.CodeCommitsWait, Server: "s2", Remedy: "start s1"}
+	cause := FaultView{Code: topology.CodeNotReplicating, Server: "s3"}
+	for name, x := range map[string]struct {
+		running *RunningView
+		faults  []FaultView
+	}{
+		"after the operation": {nil, []FaultView{hang, cause}},
+		"in a switchover":     {&RunningView{Kind: operation.Switchover, To: "s2"}, []FaultView{hang, cause}},
+		"in a failover":       {&RunningView{Kind: operation.Failover, To: "s2", commitsWait: true}, []FaultView{cause}},
+	} {
+		up := topology.Answered.String()
+		links := []ReplicationView{{Source: "db2:3306", IO: "Connecting", SQL: "Yes", IOError: "no route"}}
+		v := View{Primary: &Endpoint{Name: "s2"}, Operations: OperationsView{Running: x.running}, Faults: x.faults,
+			Servers: []ServerView{{Name: "s2", Evidence: up}, {Name: "s3", Evidence: up, Source: "s2", Replication: links}}}
+		d, explained := v.outageCause()
+		require.Equal(t, "s3 cannot connect to the primary s2: no route.", d.Happened, name)
+		require.Contains(t, v.outageView(d).Remedy, "s3 connect to db2:3306", name)
+		require.Equal(t, x.faults, explained, name)
+	}
+}
+
 func TestOutageText(t *testing.T) {
 	t.Parallel()
 	failed := func(v *View, gate failover.Gate) {

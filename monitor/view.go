@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
@@ -68,6 +69,7 @@ type View struct {
 	asking          bool
 	outage          outageFacts
 	gap             plannedGap
+	supply          acks.Supply
 	// lacksRebuildMethod is set if a rebuild needs an administrator's login.
 	lacksRebuildMethod bool
 	// refusal is the code of the blocker for which Operations.Next is empty.

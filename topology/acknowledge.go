@@ -2,10 +2,7 @@ package topology
 
 import (
 	"fmt"
-	"slices"
 	"time"
-
-	"github.com/lockstep-ha/lockstep/internal/util/human"
 )
 
 // longestCommitWait is the longest semi-sync timeout that counts as a delay. Beyond it applications
@@ -46,45 +43,12 @@ func acknowledged(servers []Server, g Graph, i int) bool {
 	return len(Acknowledgers(servers, g, i)) >= servers[i].SemiSync.Acknowledgements()
 }
 
-// commitsWaitRemedy never offers to turn semi-sync off, which would confirm commits that no replica has and leave the cause.
-func commitsWaitRemedy(servers []Server, g Graph, primary int) string {
-	p := &servers[primary]
-	if p.Offline == Yes {
-		return "SET GLOBAL offline_mode=0 on " + p.Name
+// commitsWaitRemedy names no replica: which ones may acknowledge depends on the monitor's policy.
+func (s *Server) commitsWaitRemedy() string {
+	if s.Offline == Yes {
+		return "SET GLOBAL offline_mode=0 on " + s.Name
 	}
-	for _, j := range g.Replicas(primary, false) {
-		s, link := &servers[j], LinkTo(servers, g, primary, j)
-		onPurpose := link.Delay > 0 || link.Filtered || s.Maintenance || s.Site != "" && s.Site == p.Site
-		if s.Up() && link.Running() && !s.SemiSync.acknowledges() && !onPurpose {
-			return "make " + s.Name + " acknowledge: " + s.AcknowledgeRemedy(true)
-		}
-	}
-	const runbook = " (docs/runbooks/no-failover.md#all-commits-hang)"
-	if down := absentAcknowledgers(servers, primary); len(down) > 0 {
-		return "start " + human.List(down, "or") + ", or repair the network to it: commits continue when it replicates from " + p.Name +
-			"; if it is lost, add a server that is restored from a backup" + runbook // a clone would wait for the commits
-	}
-	return "start or repair a replica" + runbook
-}
-
-// absentAcknowledgers names the servers that are down and could acknowledge after their return, as a former primary can.
-// It prefers those of other sites, which may be the only ones that are allowed to.
-func absentAcknowledgers(servers []Server, primary int) []string {
-	var near, far []string
-	for i := range servers {
-		s := &servers[i]
-		switch partial := func(r Replication) bool { return r.Delay > 0 || r.Filtered }; {
-		case !s.Evidence.Down() || s.Evidence.Reachable() || s.Maintenance || slices.ContainsFunc(s.Replication, partial):
-		case s.Site == servers[primary].Site:
-			near = append(near, s.Name)
-		default:
-			far = append(far, s.Name)
-		}
-	}
-	if len(far) > 0 {
-		return far
-	}
-	return near
+	return "start or repair a replica (docs/runbooks/no-failover.md#all-commits-hang)"
 }
 
 // AcknowledgeRemedy tells an operator how to make a replica start or stop acknowledging.

@@ -132,7 +132,7 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 		if i == primary && s.Writable() && s.SemiSync.Waits() && !acknowledged(servers, g, i) {
 			out[i] = append(out[i], Fault{CodeCommitsWait, fmt.Sprintf("commits on %s wait for an acknowledgement without a "+
 				"timeout, and no semi-sync replica is connected to it", s.Name),
-				commitsWaitRemedy(servers, g, i)})
+				s.commitsWaitRemedy()})
 		}
 		if primary >= 0 && i != primary && s.Writable() {
 			remedy := "SET GLOBAL read_only=1 on " + s.Name

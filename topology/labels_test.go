@@ -156,33 +156,12 @@ func TestMarkDuplicates(t *testing.T) {
 	}
 }
 
-func TestCommitsWaitRemedyNamesTheCause(t *testing.T) {
+func TestCommitsWaitRemedyNamesOfflineMode(t *testing.T) {
 	t.Parallel()
-	servers := []Server{server(1), replica(2, 1)}
-	servers[1].SemiSync = SemiSync{Known: true}
-	remedy := func() string { return commitsWaitRemedy(servers, NewGraph(servers), 0) }
-	require.Contains(t, remedy(), "SET GLOBAL rpl_semi_sync_slave_enabled=1 on s2")
-	servers[1].Replication[0].Delay = 60
-	require.NotContains(t, remedy(), "SET GLOBAL")
-	servers[0].Offline = Yes
-	require.Equal(t, "SET GLOBAL offline_mode=0 on s1", remedy())
-}
-
-func TestCommitsWaitRemedyNamesTheServerThatIsDown(t *testing.T) {
-	t.Parallel()
-	servers := []Server{server(1), server(2), replica(3, 1), replica(4, 1)}
-	for _, i := range []int{0, 2, 3} {
-		servers[i].Evidence = Refused
-	}
-	remedy := func() string { return commitsWaitRemedy(servers, NewGraph(servers), 1) }
-	servers[3].Replication[0].Delay = 60
-	require.Regexp(t, "^start s1 or s3, .* replicates from s2; ", remedy())
-	servers[2].Site = "far"
-	require.Regexp(t, "^start s3, ", remedy())
-	servers[2].Maintenance = true
-	require.Regexp(t, "^start s1, ", remedy())
-	servers[0].Evidence = AccessDenied
-	require.Regexp(t, "^start or repair a replica", remedy())
+	s := server(1)
+	require.Regexp(t, "^start or repair a replica", s.commitsWaitRemedy())
+	s.Offline = Yes
+	require.Equal(t, "SET GLOBAL offline_mode=0 on s1", s.commitsWaitRemedy())
 }
 
 func TestRebuildByCloneNeedsInnoDB(t *testing.T) {

@@ -83,6 +83,21 @@ func TestPlanOfLastSurvivor(t *testing.T) {
 		statetable.Row{Name: statetable.SuspectsName, Value: "null", Version: p.list.Version, Writer: "lockstepctl"})
 }
 
+func TestFilteredReplicaIsNotEnlistedWithoutNeed(t *testing.T) {
+	t.Parallel()
+	c, v := lastSurvivor(t)
+	c.Policy.CrossSiteSemiSync = true
+	for i := range v {
+		up(t, &v[i], "0-9-10", "lost")
+		v[i].SemiSync = topology.SemiSync{Known: true, PrimaryOn: true}
+	}
+	v[0].Replication[0].Filtered = true
+	p, err := NewPlan(c, v, Request{Server: "s3", Force: true})
+	require.NoError(t, err)
+	require.Equal(t, []string{"s1", "s2"}, p.Replicas)
+	require.Equal(t, []string{"s2"}, p.enlisted)
+}
+
 func TestStandbyIsPromotedBesideItsMajority(t *testing.T) {
 	t.Parallel()
 	c, v := lastSurvivor(t)

@@ -56,22 +56,23 @@ func (p *planner) enlist() {
 		return
 	}
 	var servers []topology.Server
-	var prompt, delayed []acks.Candidate
+	var complete, partial []acks.Candidate
 	for i, s := range p.sight.servers(append([]string{p.Server}, p.Replicas...)) {
 		member, _ := p.list.Find(s.Name)
 		servers = append(servers, s.Server)
 		servers[i].Site = member.Site
 		c := acks.Candidate{Index: i, Acknowledges: s.SemiSync.ReplicaOn, Fixed: !s.SemiSync.Known,
-			Reserve: slices.ContainsFunc(s.Replication, func(link topology.Replication) bool { return link.Delay > 0 })}
+			Reserve: acks.Partial(&p.target.Server, &s.Server)}
 		switch {
 		case i == 0:
 		case c.Reserve:
-			delayed = append(delayed, c)
+			partial = append(partial, c)
 		default:
-			prompt = append(prompt, c)
+			complete = append(complete, c)
 		}
 	}
-	for _, i := range policy.Acknowledgers(servers).Choose(servers, 0, max(p.semiSync.Acknowledgements(), 1), append(prompt, delayed...)).Enlist {
+	need := max(p.semiSync.Acknowledgements(), 1)
+	for _, i := range policy.Acknowledgers(servers).Choose(servers, 0, need, append(complete, partial...)).Enlist {
 		p.enlisted = append(p.enlisted, servers[i].Name)
 	}
 }

@@ -97,12 +97,6 @@ func (r Rule) Current(servers []topology.Server, g topology.Graph, primary, need
 	return r.Choose(servers, primary, need, append(sound, reserves...))
 }
 
-// IsReserve reports whether replica i could not pass on what it acknowledges, so that a failover would be refused if
-// it alone had the last commit.
-func IsReserve(servers []topology.Server, g topology.Graph, primary, i int) bool {
-	return topology.CannotRelay(servers, g, primary, i).Code != ""
-}
-
 // Excluded names the direct replicas on which no monitor turns acknowledging on while the wish holds.
 func (r Rule) Excluded(servers []topology.Server, g topology.Graph, primary int, w Wish) (names []string) {
 	for _, i := range g.Replicas(primary, false) {

@@ -257,6 +257,9 @@ var Faults = []Group{
 			Doc: "A replica has the primary side of semi-sync on, so its applier waits for an acknowledgement. The primary monitor " +
 				"turns that side off if it has a `replication_user` and `move_semi_sync` is on. If the fault stays, run its " +
 				"statement"},
+		{Code: "not_acknowledging", Verdict: Harmless, Traits: MayPass | FollowsOutage,
+			Doc: "A replica has semi-sync off, so [one more stop would halt writes](../setup/servers.md#the-last-acknowledger). " +
+				"Run the fault's statements"},
 		{Code: "acknowledges_in_vain", Verdict: MayBlock,
 			Doc: "A delayed or filtered replica acknowledges, and could block a failover. Turn its semi-sync off"},
 		{Code: "replication_tls", Verdict: MayBeUnverifiable,

@@ -150,6 +150,7 @@ func (a *Acks) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
 	case e.Policy.WriteProbe == "":
 		remedy += "; with write_probe the monitor replaces such a primary automatically"
 	}
+	r.Supply = acks.Supply{}
 	r.fault(topology.CodeCommitsWait, a.server, "commits on "+a.server+" wait for an acknowledgement and "+text, remedy)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -223,6 +224,7 @@ func (a *activity) report(_ *env.Env, s *snapshot.Snapshot, r *Report) {
 		if sv := &s.Servers[i]; sv.Name != f.Server && sv.Activity.Blocked && !sv.Maintenance && evidence.MayAcknowledge(sv) {
 			f.Text = "a backup or another session holds a lock on " + sv.Name + ", so " + f.Text
 			f.Remedy = "wait for it, or on " + sv.Name + " kill " + sv.Activity.Holder()
+			r.Supply = acks.Supply{}
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
@@ -59,6 +60,8 @@ type Input struct {
 type Report struct {
 	Faults []snapshot.Fault
 	Notes  []string
+	// Supply is set if the primary has no acknowledger to spare. A check that finds another cause of waiting commits clears it.
+	Supply acks.Supply
 	// Pending is true while an answer is outstanding that could add a fault.
 	Pending bool
 	// Transient is set by the caller while an operation may have disconnected replicas.
@@ -107,6 +110,7 @@ type Checks struct {
 	certificates  *certificates
 	trust         *trust
 	reuse         reuse
+	supply        supply
 	periodic      []scheduled
 	allClear      allClear
 	leads         bool
@@ -159,13 +163,14 @@ func needs(check periodic) ability.Set {
 
 // Report adds the findings to r. It also removes faults that the findings refute.
 func (c *Checks) Report(s *snapshot.Snapshot, r *Report) {
+	primary := snapshot.LikelyPrimary(s.Servers, s.Primary.Advertised)
+	c.supply.report(c.env, s, primary, r) // later checks may know a better remedy for waiting commits
 	c.Writes.report(c.env, r)
 	c.busy.report(s, r)
 	c.Errant.report(s, c.harmlessLogs.found, r)
 	for _, check := range c.periodic {
 		check.report(c.env, s, r)
 	}
-	primary := snapshot.LikelyPrimary(s.Servers, s.Primary.Advertised)
 	c.Settings.reportChannels(c.env, s, primary, r)
 	reportSemiSync(c.env, s, primary, r)
 }

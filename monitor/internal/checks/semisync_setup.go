@@ -24,7 +24,7 @@ func reportSemiSync(e *env.Env, s *snapshot.Snapshot, primary int, r *Report) {
 		return
 	}
 	for i := range s.Servers {
-		if sv := &s.Servers[i]; sv.SemiSync.NoPlugin && sv.Promotion != topology.MustNot && fitToAcknowledge(s, primary, i) {
+		if sv := &s.Servers[i]; sv.SemiSync.NoPlugin && sv.Promotion != topology.MustNot && acks.Fit(s.Servers, s.Graph, primary, i) {
 			text := sv.Name + " lacks a semi-sync plugin, so it cannot be promoted"
 			if !sv.SemiSync.ReplicaOn {
 				text += " and acknowledges no commit"
@@ -48,18 +48,12 @@ func pluginRemedy(e *env.Env, s *snapshot.Snapshot, primary int, sv *topology.Se
 		sv.Name + ", in its my.cnf too, and restart its IO thread"
 }
 
-func fitToAcknowledge(s *snapshot.Snapshot, primary, i int) bool {
-	sv, link := &s.Servers[i], topology.LinkTo(s.Servers, s.Graph, primary, i)
-	return link != nil && link.Running() && link.Delay == 0 && inService(sv) && len(sv.Replication) == 1 &&
-		!acks.IsReserve(s.Servers, s.Graph, primary, i)
-}
-
 // semiSyncReplicas reports whether there are enough replicas for lossless semi-sync, and whether their side of it is on.
 func semiSyncReplicas(e *env.Env, s *snapshot.Snapshot, primary int) (enough, on bool) {
 	p, rule := &s.Servers[primary], e.Policy.Acknowledgers(s.Servers)
 	fit, allowed, setUp := 0, 0, 0
 	for i := range s.Servers {
-		if !fitToAcknowledge(s, primary, i) {
+		if !acks.Fit(s.Servers, s.Graph, primary, i) {
 			continue
 		}
 		fit++

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -81,7 +82,7 @@ func NewJoinPlan(cfg config.Cluster, n Newcomer, primary inspect.Server, others 
 		return Plan{}, err
 	}
 	p.installClone()
-	partial := slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return r.Delay > 0 || p.hasOwnFilter(r) })
+	partial := acks.Partial(&primary.Server, &s.Server.Server)
 	if p.primary.waitsForReplicas() && !partial && (s.Promotion != topology.MustNot || cfg.Operations.CrossSiteSemiSync) {
 		p.acknowledgers = []*Facts{s, p.primary}
 		p.installPlugins()

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -56,21 +57,13 @@ func (p *planner) wanted() int {
 // isPartial reports whether a replica should not acknowledge commits, because a failover could not get them from it.
 func (p *planner) isPartial(s *Facts) bool {
 	switch _, r := p.link(s); {
-	case r.Delay > 0 || len(s.Replication) > 1 || p.hasOwnFilter(*r):
+	case len(s.Replication) > 1 || acks.Partial(&p.primary.Server.Server, &s.Server.Server):
 		return true
 	case !r.Filtered || s.Acknowledges: // a cluster keeps the semi-sync that it has
 		return false
 	}
 	defects := topology.Unfit(p.servers, p.graph, p.index(p.primary), p.index(s))
 	return slices.ContainsFunc(defects, func(f topology.Fault) bool { return f.Code == "filtered" })
-}
-
-// hasOwnFilter reports whether a channel has a filter that the primary's my.cnf lacks.
-func (p *planner) hasOwnFilter(r topology.Replication) bool {
-	if len(r.Filters) == 0 {
-		return r.Filtered
-	}
-	return slices.ContainsFunc(r.Filters, func(rule string) bool { return !slices.Contains(p.primary.Apply.Filters, rule) })
 }
 
 // below returns those of a group that replicate directly from source.
