@@ -138,7 +138,7 @@ func (followerConnected) poll(x *execution) result {
 		case link == nil && (f.answer.Code != 0 || occupied(&s) || s.Evidence == topology.Refused): // that says nothing about the target
 		case link == nil:
 			problems, undecided = append(problems, f.server+" has not finished the change of its source"), true
-		case link.IO == "Yes" && link.SourceServerID == x.server().ServerID:
+		case hasConnected(&s, new(x.server()), link):
 			return x.compareAgain()
 		default:
 			unconnected = append(unconnected, f.server)
@@ -158,6 +158,13 @@ func (followerConnected) poll(x *execution) result {
 		}
 	}
 	return abort("commits on " + plan.To + " could hang, because " + why + " (" + connectionRemedy + ")")
+}
+
+// hasConnected reports whether a replica has logged in to a source. A distant MariaDB replica then prepares for many more round
+// trips, which may overlap with the promotion.
+func hasConnected(replica, source *topology.Server, link *topology.Replication) bool {
+	prepares := link.IO == "Preparing" && link.IOErrno == 0 && longestProbe(replica, source) >= distant
+	return link.SourceServerID == source.ServerID && (link.IO == "Yes" || prepares)
 }
 
 // connectionOverdue goes by the quickest probes so far, because a single slow one must not prolong the pause of the writes.

@@ -1,0 +1,58 @@
+package operation
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func TestWhichSwitchoversTestTheConnection(t *testing.T) {
+	t.Parallel()
+	primary, target, third := server(1, strong), replica(2, 1, acknowledges), replica(3, 1, acknowledges)
+	closed := server(1, strong, func(s *topology.Server) { s.ReadOnly = topology.Yes })
+	for name, x := range map[string]struct {
+		f     *fake
+		r     Request
+		tests bool
+	}{
+		"three servers":     {f: newFake(t, primary, target, third), tests: true},
+		"pair":              {f: newFake(t, primary, target)},
+		"asynchronous":      {f: newFake(t, server(1), replica(2, 1), replica(3, 1))},
+		"stop hook":         {f: newFake(t, primary, target, third), r: Request{From: "s1"}},
+		"force":             {f: newFake(t, primary, target, third), r: Request{Force: true}},
+		"read-only primary": {f: newFake(t, closed, target, third)},
+		"only acknowledger": {f: newFake(t, primary, replica(2, 1), third)},
+	} {
+		x.r.Kind, x.r.To = Switchover, "s2"
+		plan, err := planned(x.f.look(), policy(), x.r)
+		require.NoError(t, err, name)
+		require.Equal(t, x.tests, strings.Contains(plan.String(), "confirm connection"), name)
+	}
+}
+
+func TestUnansweredFirstFollowerGetsNoSecondStatement(t *testing.T) {
+	t.Parallel()
+	f := newFake(t, server(1, strong), replica(2, 1, acknowledges), replica(3, 1, acknowledges))
+	run := f.start(policy(), Request{Kind: Switchover, To: "s2"})
+	f.rule(rule{server: "s3", sql: "CHANGE", answer: Answer{Err: context.DeadlineExceeded}})
+	f.drive(run, nil)
+	require.Equal(t, Undone, run.Record.Outcome)
+	require.True(t, f.server("s1").Writable())
+	require.Equal(t, 1, strings.Count(strings.Join(f.sent(0), "\n"), "CHANGE"))
+}
+
+func TestOnlyADistantReplicaCountsWhileItPrepares(t *testing.T) {
+	t.Parallel()
+	source, s := server(2), replica(3, 2)
+	link := &s.Replication[0]
+	link.IO = "Preparing"
+	require.False(t, hasConnected(&s, &source, link))
+	s.SentAt -= distant
+	require.True(t, hasConnected(&s, &source, link))
+	link.SourceServerID = 1
+	require.False(t, hasConnected(&s, &source, link))
+}
