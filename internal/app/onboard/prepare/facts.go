@@ -66,6 +66,8 @@ type Facts struct {
 	CloneRegistered bool
 	// LoadedTwice are the plugins that both that table and an option named at the server's last start.
 	LoadedTwice []string
+	// LacksLockInfo is true for a MariaDB server without the plugin metadata_lock_info.
+	LacksLockInfo bool
 	// amongOldNames is true if the cluster has the semi-sync plugins under their names from before MySQL 8.0.26.
 	amongOldNames bool
 }

@@ -137,7 +137,7 @@ func (s *session) gather(ctx context.Context) error {
 	if f.Monitored, err = s.monitored(ctx); err != nil {
 		return err
 	}
-	if err := errors.Join(s.readFilters(ctx), s.readIdleEvents(ctx), s.readRegistered(ctx), s.readOrigins(ctx)); err != nil {
+	if err := errors.Join(s.readFilters(ctx), s.readIdleEvents(ctx), s.readRegistered(ctx), s.readOrigins(ctx), s.readLockInfo(ctx)); err != nil {
 		return err
 	}
 	if len(f.Replication) == 0 {

@@ -212,6 +212,7 @@ func (p *planner) plan() error {
 	p.explainNonTransactional()
 	p.explainScheduler()
 	p.explainLocalJobs()
+	p.offerLockInfo()
 	p.recordStartups()
 	p.connections()
 	p.logins()
