@@ -23,6 +23,7 @@ const (
 	transactionTime = 50 * time.Millisecond
 	// thinkTime is the pause after each query of a request.
 	thinkTime = 100 * time.Millisecond
+	readQuery = "SELECT seq FROM requests LIMIT 1"
 )
 
 // style is how a Go client uses its pool.
@@ -35,6 +36,8 @@ type style struct {
 	reads int
 	// reconnects gives each request a connection of its own, as PHP does.
 	reconnects bool
+	// nested keeps a transaction open around each request, on another connection, as a session handler does.
+	nested bool
 }
 
 func goKinds() []Kind {
@@ -46,6 +49,12 @@ func goKinds() []Kind {
 		{Name: "Pages", run: style{rest: rest, reads: 3, reconnects: true}.run},
 		{Name: "Pooled pages", Unchecked: workers, run: style{rest: rest, reads: 3}.run},
 	}
+}
+
+// TwoConnections is a client whose open transaction waits for a second connection, which a switchover holds. The switchover has to
+// give up on it, so each worker may lose one request.
+func TwoConnections() Kind {
+	return Kind{Name: "Two connections", Unchecked: workers, run: style{rest: thinkTime, reconnects: true, nested: true}.run}
 }
 
 // run uses database/sql.
@@ -96,7 +105,7 @@ type executor interface {
 
 func (s style) statements(ctx context.Context, c *client, on executor, seq int) error {
 	for range s.reads {
-		if _, err := on.ExecContext(ctx, "SELECT seq FROM requests LIMIT 1"); err != nil {
+		if _, err := on.ExecContext(ctx, readQuery); err != nil {
 			return err
 		}
 		sleep(ctx, thinkTime)
@@ -107,6 +116,8 @@ func (s style) statements(ctx context.Context, c *client, on executor, seq int) 
 
 func (s style) request(ctx context.Context, c *client, db *sql.DB, seq int) error {
 	switch {
+	case s.nested:
+		return s.inSession(ctx, c, db, seq)
 	case c.transactions:
 		return s.transaction(ctx, c, db, seq)
 	case s.reads == 0:
@@ -120,11 +131,31 @@ func (s style) request(ctx context.Context, c *client, db *sql.DB, seq int) erro
 	return s.statements(ctx, c, conn, seq)
 }
 
+// inSession reads on a second connection, and then writes in the transaction of the first.
+func (s style) inSession(ctx context.Context, c *client, db *sql.DB, seq int) error {
+	session, err := db.BeginTx(ctx, nil)
+	if err != nil {
+		return fmt.Errorf("BEGIN: %w", err)
+	}
+	defer func() { _ = session.Rollback() }() // the first error counts
+	for _, on := range []executor{session, db} {
+		if _, err := on.ExecContext(ctx, readQuery); err != nil {
+			return err
+		}
+		sleep(ctx, thinkTime)
+	}
+	return s.writeAndCommit(ctx, c, session, seq)
+}
+
 func (s style) transaction(ctx context.Context, c *client, db *sql.DB, seq int) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		return fmt.Errorf("BEGIN: %w", err)
 	}
+	return s.writeAndCommit(ctx, c, tx, seq)
+}
+
+func (s style) writeAndCommit(ctx context.Context, c *client, tx *sql.Tx, seq int) error {
 	if err := s.statements(ctx, c, tx, seq); err != nil {
 		_ = tx.Rollback() // the first error counts
 		return err
