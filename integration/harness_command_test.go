@@ -96,11 +96,11 @@ func endOfLast(t testing.TB, m running, kind operation.Kind) operation.Record {
 
 // unwarned requires an operation without warnings, but for the connections of root, which
 // belong to the test and may write to a read-only server. Whether the drain is announced within its bound depends
-// only on the speed of the machine.
+// only on the speed of the machine, and whether the server shows locks only on its plugins.
 func unwarned(t testing.TB, rec operation.Record) {
 	t.Helper()
 	for _, w := range rec.Warnings {
-		require.Regexp(t, "ended root@|^(announce|drain clients) on .*could not be announced", w, "%+v", rec)
+		require.Regexp(t, "ended root@|^(announce|drain clients) on .*could not be announced|^s. does not show who holds locks", w, "%+v", rec)
 	}
 }
 

@@ -102,7 +102,49 @@ func TestSwitchoverWaitsForOpenWork(t *testing.T) {
 		require.NotContains(t, names, fmt.Sprintf("connection %d (", router.id))
 		require.NotContains(t, names, fmt.Sprintf("connection %d (", prompt.id))
 	}
+	if !p.MySQL() {
+		require.NotContains(t, fmt.Sprint(rec.Warnings), "does not show who holds locks")
+	}
 	require.Equal(suite.Safety(t), "1", c.Servers[1].MustQuery(t, "SELECT GROUP_CONCAT(id) FROM app.t"))
+}
+
+func TestSwitchoverSkipsADormantSession(t *testing.T) {
+	t.Parallel()
+	c := prepared(t, 2)
+	p := c.Primary()
+	p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
+	if !p.MySQL() {
+		p.MustExec(t, "INSTALL SONAME 'metadata_lock_info'")
+	}
+	writer, holder, reader := mustConnect(t, p, testdb.AppUser), mustConnect(t, p, testdb.AppUser), mustConnect(t, p, testdb.AppUser)
+	writer.run("BEGIN", "INSERT INTO app.t VALUES (1)")
+	holder.run("DO GET_LOCK('migration', 0)", "BEGIN", "SELECT * FROM app.t")
+	reader.run("BEGIN", "SELECT * FROM app.t")
+	m := leader(t, configOf(c, byHand, slower, policy(func(p *operation.Policy) { p.SwitchoverTimeout = 3 * time.Second })))
+	suite.Eventually(t, func(t testing.TB) bool {
+		return p.MustQuery(t, fmt.Sprint("SELECT TIME>=10 FROM information_schema.PROCESSLIST WHERE ID=", reader.id)) == "1"
+	}, time.Minute, 200*time.Millisecond)
+
+	rec := endOf(t, m, accepted(t, m, to("s2")).ID, time.Minute)
+	wait := rec.Steps[slices.IndexFunc(rec.Steps, func(s operation.StepRecord) bool { return s.Name == "wait for transactions" })]
+	require.NotContains(t, wait.Detail, fmt.Sprintf("connection %d (", reader.id))
+	require.Contains(t, wait.Detail, fmt.Sprintf("connection %d (", writer.id))
+	if !p.MySQL() || p.MustQuery(t, "SELECT @@performance_schema") == "1" {
+		require.Contains(t, wait.Detail, fmt.Sprintf("connection %d (", holder.id))
+	}
+}
+
+func TestSwitchoverThatSeesNoLocksNamesTheAccounts(t *testing.T) {
+	t.Parallel()
+	c := prepared(t, 2)
+	p := c.Primary()
+	if p.MySQL() {
+		p.MustExec(t, "UPDATE performance_schema.setup_instruments SET ENABLED='NO' WHERE NAME='wait/lock/metadata/sql/mdl'")
+	}
+	m := leader(t, configOf(c, byHand, slower))
+	mustConnect(t, p, testdb.AppUser).run("DO GET_LOCK('migration', 0)")
+	rec := endOf(t, m, accepted(t, m, to("s2")).ID, time.Minute)
+	require.Regexp(t, "s1 does not show who holds locks, .* if it ran as "+testdb.AppUser+"@", fmt.Sprint(rec.Warnings))
 }
 
 func TestStopHookEndsTheWaitForALaggingTarget(t *testing.T) {

@@ -22,8 +22,6 @@ import (
 const (
 	// maxNotice bounds the wait for others to notice a switchover if the interval is long.
 	maxNotice = 5 * time.Second
-	// drainSlack is for an announcement and its answer to travel.
-	drainSlack = 250 * time.Millisecond
 	// fastPollers is how many monitors may poll at the full rate. More of them share that load on the servers.
 	fastPollers = 50
 )
@@ -226,7 +224,7 @@ func (d *drains) follow(
 func (d *drains) progressOf(ctx context.Context, fleet *executor.Fleet, s *snapshot.Snapshot, began time.Duration) *operation.Drain {
 	run, notice := d.runner.Current(), min(s.Timing.Interval, maxNotice)
 	patience := max(min(d.env.Policy.SwitchoverTimeout, presence.MaxHold), DrainTime)
-	out := &operation.Drain{NoticeLimit: notice + 2*drainSlack, HoldLimit: patience + drainSlack}
+	out := &operation.Drain{NoticeLimit: notice + 2*presence.Slack, HoldLimit: patience + presence.Slack}
 	if run == nil {
 		d.routers = false
 		return out
@@ -241,7 +239,7 @@ func (d *drains) progressOf(ctx context.Context, fleet *executor.Fleet, s *snaps
 		out.Awaited = append(out.Awaited, d.cfg.Name)
 	}
 	if d.progress.Announced == presence.NoDrain {
-		d.noticedAt = s.Now + notice + drainSlack/2
+		d.noticedAt = s.Now + notice + presence.Slack/2
 	}
 	if d.progress.Announced != presence.Hold {
 		d.heldAt = s.Now
@@ -249,7 +247,7 @@ func (d *drains) progressOf(ctx context.Context, fleet *executor.Fleet, s *snaps
 	// Routers cannot answer. They look once an interval, and close or unmark their connections when they hold.
 	if len(out.Awaited) == 0 && (out.Announced == presence.Hold || s.Now < d.noticedAt) {
 		list := operation.Call{Server: run.Plan.From, SQL: presence.ListRouters(d.names.Marker), Reads: true,
-			Limit: s.Timing.Timeout, Patience: drainSlack}
+			Limit: s.Timing.Timeout, Patience: presence.Slack}
 		if out.Announced == presence.Hold && s.Now >= d.heldAt+DrainTime {
 			list.SQL = presence.ListActiveRouters(d.names.Marker, patience)
 		}

@@ -29,7 +29,7 @@ func (m *Monitor) AnnounceRestart(ctx context.Context) {
 	m.drains.restarts.leaving.Store(true)
 	m.clock.Wake()
 	select {
-	case <-time.After(min(m.Timing().Interval, maxNotice) + drainSlack/2):
+	case <-time.After(min(m.Timing().Interval, maxNotice) + presence.Slack/2):
 	case <-m.stopped:
 	case <-ctx.Done():
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // DrainTime is how long a session may begin new work once a switchover holds new clients. Transactions and statements that are
-// running then may finish, within Policy.SwitchoverTimeout and at most 10 s.
+// running then may finish, within Policy.SwitchoverTimeout and at most 3 s. A write or a commit that is executing gets at most 10 s.
 const DrainTime = time.Second
 
 // DrainView announces a switchover away from a server. It lasts until the next primary is published or the

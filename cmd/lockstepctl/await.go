@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
+	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
+	problems "github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -60,6 +63,12 @@ type outcomeError struct{ *operation.Record }
 
 func (e *outcomeError) Error() string {
 	return fmt.Sprintf("%s %s: %s: %s", e.Kind, e.ID, e.Outcome, or(e.Detail, "no reason is given"))
+}
+
+// Is makes a step's refusal count as one of the planner.
+func (e *outcomeError) Is(target error) bool {
+	refused := func(s operation.StepRecord) bool { return s.Outcome == problems.StepRefused }
+	return target == cmderr.ErrRefused && slices.ContainsFunc(e.Steps, refused)
 }
 
 // afterInterruption says what becomes of an operation whose monitor has stopped. The record is nil if none was seen.
@@ -214,7 +223,7 @@ func (p *page) outcome(s string) string {
 		code = green
 	case operation.Warned, operation.Running:
 		code = yellow
-	case operation.Failed, operation.Undone, operation.Cancelled, operation.Abandoned:
+	case operation.Failed, operation.Undone, operation.Cancelled, operation.Abandoned, problems.StepRefused:
 		code = red
 	}
 	return p.paint(code, clean(s))

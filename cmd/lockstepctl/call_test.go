@@ -138,6 +138,15 @@ func TestWait(t *testing.T) {
 	require.Equal(t, monitor.Command{Action: monitor.ActSwitchover, Server: "s2", Force: true}, s.sent()[2])
 }
 
+func TestRefusalAfterAWaitHasItsExitCode(t *testing.T) {
+	rec := moved(3, operation.Failed)
+	rec.Steps[0].Outcome = "refused"
+	s := newStub(t, http.StatusAccepted, started(), rec)
+	for _, format := range []string{"table", "json"} {
+		require.Equal(t, exitRefused, s.ctl(t, "switchover -o "+format).code)
+	}
+}
+
 // Any outcome but done is an error.
 func TestWaitFails(t *testing.T) {
 	for _, outcome := range []string{operation.Failed, operation.Undone, operation.Cancelled, operation.Abandoned, "strange"} {

@@ -16,9 +16,17 @@ const (
 	Hold          // the server gets no new work
 )
 
-// MaxHold bounds the phase Hold whatever switchover_timeout is, because the clients that wait meanwhile have timeouts too.
-// A transaction of that age has had its wait before the phase, and does not prolong it.
-const MaxHold = 10 * time.Second
+// The limits of the phase Hold. They apply whatever switchover_timeout is, because the clients that wait meanwhile have timeouts too.
+const (
+	// MaxDrain is how long open work may hold up the other clients. That work may itself be waiting for a connection that is held.
+	// It fits a transaction of 2 s that begins at the end of monitor.DrainTime.
+	MaxDrain = 3 * time.Second
+	// MaxHold applies instead while a write or a commit is executing, because the server cannot become read-only before its end.
+	// A transaction of that age has had its wait before the phase, and does not prolong it.
+	MaxHold = 10 * time.Second
+	// Slack is for an announcement and its answer to travel.
+	Slack = 250 * time.Millisecond
+)
 
 // Status is what a monitor says about its clients on one server. Its bits follow those of the record, where
 // versions that predate it do not look.

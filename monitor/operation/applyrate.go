@@ -25,6 +25,7 @@ type applyRate struct {
 	perSecond float64
 	// stalled is set in the second case.
 	stalled bool
+	trend   lagTrend
 }
 
 // after takes in an observation. Only a replica with a backlog is measured: any other shows how fast its source writes.
@@ -45,7 +46,8 @@ func (old ApplyRates) after(servers []topology.Server) ApplyRates {
 			rates[s.Name] = applyRate{applied: s.SlavePos, at: s.SentAt, perSecond: r.perSecond}
 		case s.SentAt-r.at >= rateWindow:
 			done := gtid.Backlog(s.SlavePos, r.applied)
-			rates[s.Name] = applyRate{s.SlavePos, s.SentAt, float64(done) / (s.SentAt - r.at).Seconds(), done == 0}
+			trend := r.trend.after(relayGap(s), s.SentAt)
+			rates[s.Name] = applyRate{s.SlavePos, s.SentAt, float64(done) / (s.SentAt - r.at).Seconds(), done == 0, trend}
 		}
 	}
 	return rates

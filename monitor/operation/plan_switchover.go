@@ -64,8 +64,8 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 		return Plan{}, err
 	}
 	killFirst, killLater := w.killBackups()
-	steps := slices.Concat(killFirst, w.awaitComparison(), announceDrain(c, w.from.Name), w.prepareTarget(), w.awaitReadiness(),
-		w.stopWrites(killLater), w.catchUp(), promote)
+	steps := slices.Concat(killFirst, w.awaitComparison(), w.awaitSchemaChanges(), announceDrain(c, w.from.Name), w.prepareTarget(),
+		w.awaitReadiness(), w.stopWrites(killLater), w.catchUp(), promote)
 
 	// Demote the old primary, and repoint the other replicas.
 	plan := Plan{
@@ -227,7 +227,7 @@ func (w *switchoverPlanner) checkReplication() {
 		k.refuse("not_a_replica", "", "%s does not replicate from %s", to, from)
 	case link.IO != "Yes":
 		k.refuse("not_receiving", "fix its replication first", "%s receives nothing from %s: IO thread %s %q", to, from, link.IO, link.IOError)
-	case w.pursues():
+	case w.pursues() && !w.c.ApplyRates[to].trend.stagnates():
 	case link.SecondsBehind == topology.Yes && time.Duration(link.Seconds)*time.Second > timeout:
 		k.refuse("lagging", "wait until it has caught up, or raise switchover_timeout",
 			"%s is %d s behind, and switchover_timeout is %v", to, link.Seconds, timeout)

@@ -34,7 +34,7 @@ func (w *switchoverPlanner) checkBackups() {
 		k.doubt("primary_locked", "wait until the dump or backup there has ended, or override: commits may have to wait for it "+
 			"if no other replica acknowledges them",
 			"a dump or another session has locked %s, which could replicate from %s only after that", from, w.to.Name)
-	} else if work.Backup {
+	} else if work.Backup && !work.BackupUncertain {
 		k.doubt("backup", "wait until it has ended, or override: a privileged account's backup is then killed, and any other "+
 			"leaves privileged accounts free to commit", "a backup is running on %s (BACKUP STAGE), so commits cannot be blocked there", from)
 	}
@@ -111,9 +111,17 @@ func (w *switchoverPlanner) stopping() bool { return w.b.primaryStops }
 // urgent is true if the primary is about to stop or to fail.
 func (w *switchoverPlanner) urgent() bool { return w.stopping() || w.r.Automatic }
 
-// pursues reports whether the switchover waits for its target for as long as that gains. An urgent one is refused instead, so that
+// pursues reports whether the switchover waits for a lagging target that gains. An urgent one is refused instead, so that
 // the next attempt can choose another replica.
 func (w *switchoverPlanner) pursues() bool { return w.waitsFirst() && !w.urgent() }
+
+// awaitSchemaChanges completes checkBackups.
+func (w *switchoverPlanner) awaitSchemaChanges() []Step {
+	if w.r.Force || len(w.doomedBackups()) > 0 {
+		return nil
+	}
+	return ruleOutBackup(&w.c.Workload, w.from.Name, w.b.p)
+}
 
 // awaitReadiness are the waits during which clients still write.
 func (w *switchoverPlanner) awaitReadiness() []Step {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
@@ -61,6 +62,7 @@ type attempt struct {
 	round    round
 	pursuit  pursuit
 	openWork openWorkState
+	overtime overtime
 	// roundTrip is the shortest that a wait for a connection has seen.
 	roundTrip time.Duration
 	// unsure is set while only an observation can tell whether the statement took effect.
@@ -130,6 +132,7 @@ const (
 	skipped                   // it has failed, and the lane continues with a warning
 	replaced                  // it has replaced the plan, which continues in the next tick
 	failed                    // it has failed
+	declined                  // it has found a reason for which the planner would have refused
 	deposed                   // the majority is lost: the run is abandoned
 )
 
@@ -151,6 +154,9 @@ func abandon(err error) result  { return result{status: deposed, detail: err.Err
 
 // abort fails a step for a reason that explains the end of the run by itself.
 func abort(why string) result { return result{status: failed, detail: why, summary: why} }
+
+// decline ends a run before it has disturbed a client, with a refusal that took a wait to establish.
+func decline(why string) result { return result{status: declined, detail: why} }
 
 // pending is a step and what its action has reported last.
 type pending struct {
@@ -298,6 +304,9 @@ func (r *Run) settle(p pending) bool {
 		return x.late && r.timeOut(x, p.detail)
 	case failed:
 		r.failStep(x, p.detail, cmp.Or(p.summary, fmt.Sprintf("step %s on %s: %s", st.Name, st.Server, p.detail)))
+	case declined:
+		r.journal.finish(x.s, st, report.StepRefused, p.detail)
+		r.rollBack(x.ctx, x.s, Failed, p.detail)
 	case deposed:
 		r.abandonAt(x, "at", p.result)
 	case busy:

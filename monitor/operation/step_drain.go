@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -23,6 +24,8 @@ type Drain struct {
 type drain struct {
 	phase presence.Phase
 	what  string
+	// interrupts is true if the phase can end the sessions of clients.
+	interrupts bool
 }
 
 // announceDrain gives the other monitors time to notice the switchover. No client waits meanwhile.
@@ -30,7 +33,7 @@ func announceDrain(c Cluster, server string) []Step {
 	if c.Drain == nil {
 		return nil
 	}
-	a := drain{presence.Soon, "other daemons and routers have noticed the switchover"}
+	a := drain{phase: presence.Soon, what: "other daemons and routers have noticed the switchover"}
 	return []Step{newStep("announce", server, c.Drain.NoticeLimit, "they follow each further step at once", a).asOptional()}
 }
 
@@ -43,16 +46,28 @@ func drainClients(c Cluster, server string, stopping bool) []Step {
 	if stopping {
 		limit = min(limit, doomedAfter)
 	}
-	a := drain{presence.Hold, "ports, proxies and routers hold new work, and their transactions have ended"}
+	a := drain{presence.Hold, "ports, proxies and routers hold new work, and their transactions have ended", c.Workload.Connected}
 	return []Step{newStep("drain clients", server, limit, "their clients wait for the next primary", a).asOptional()}
 }
 
 func (d drain) describe() (text, undo string) { return "wait: " + d.what, "" }
 
 func (d drain) poll(x *execution) result {
-	if x.run.drain = d.phase; d.phase == presence.Hold {
-		x.run.heldFor = x.s.Now() - x.lane.attempt.began
+	if d.interrupts && x.run.drain != d.phase {
+		warnOfUnseenLocks(x)
+		x.lane.attempt.began = x.s.Now() // the clients get their whole time
 	}
+	x.run.drain = d.phase
+	res := d.confirmation(x)
+	if d.phase != presence.Hold {
+		return res
+	}
+	x.run.heldFor = x.s.Now() - x.lane.attempt.began
+	return x.lane.attempt.overtime.limit(x, res)
+}
+
+// confirmation waits until all have followed the phase.
+func (d drain) confirmation(x *execution) result {
 	switch progress := x.c.Drain; {
 	case progress == nil || progress.Announced != d.phase:
 		return waitFor("it could not be announced")
@@ -64,6 +79,35 @@ func (d drain) poll(x *execution) result {
 		return waitFor(why)
 	}
 	return done("")
+}
+
+// overtime is the state of a hold after presence.MaxDrain. It then goes by the server, and no longer by ports and routers, which
+// can be of any release.
+type overtime struct {
+	writes   workload.Writes
+	lookedAt time.Duration
+}
+
+// limit amends the result of the wait for confirmations.
+func (o *overtime) limit(x *execution, res result) result {
+	over := x.run.heldFor - presence.MaxDrain - presence.Slack
+	if over < 0 || res.status == deposed {
+		return res
+	}
+	waits := res.status == waiting && !x.late
+	if waits && (o.lookedAt == 0 || len(o.writes.Executing) > 0 && x.s.Now()-o.lookedAt >= lookPause) {
+		o.writes = workload.FindWrites(x.server().Flavor, over, x.asker(x.step.Server))
+		o.lookedAt = x.s.Now()
+	}
+	switch {
+	case o.writes.FrozeCache && x.s.Now()-o.lookedAt < workload.CacheRest: // the steps that follow need a current list of transactions
+		return result{status: busy, detail: res.detail}
+	case res.status != waiting:
+		return res
+	case len(o.writes.Executing) > 0:
+		return waitFor(fmt.Sprintf("a write or a commit is still executing (%s)", o.writes.Executing[0]))
+	}
+	return skip(fmt.Errorf("clients are held no longer, although %s", res.detail))
 }
 
 // Draining returns the phase to announce on Plan.From, and whether the current step waits for it to be followed.

@@ -12,11 +12,17 @@ import (
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
-// A readiness step outlasts its limit for as long as the target gains on the primary. The monitor repairs nothing meanwhile, and the
-// plan ages. So the wait ends as soon as the cluster needs attention, and the switchover is checked again before it goes on.
+// A readiness step outlasts its limit while the target gains on the primary, up to a deadline. The monitor repairs nothing meanwhile,
+// and the plan ages. So the wait ends as soon as the cluster needs attention, and the switchover is checked again before it goes on.
 
-// attendEvery is how often such a wait asks whether the cluster needs attention.
-const attendEvery = 2 * time.Second
+const (
+	// attendEvery is how often such a wait asks whether the cluster needs attention.
+	attendEvery = 2 * time.Second
+	// pursuitDeadline counts from the start of the switchover. It leaves the other steps a minute of lockstepctl's default --wait-timeout.
+	pursuitDeadline = 4 * time.Minute
+	// forecastAfter is for how long the target's pace is measured before it is held against the deadline.
+	forecastAfter = 20 * time.Second
+)
 
 // pursuitPlan is what the planner has assumed, and the steps to repeat after a long wait.
 type pursuitPlan struct {
@@ -30,15 +36,15 @@ type pursuit struct {
 	// gaps are the last three samples, half a limit apart.
 	gaps                  []replicationGap
 	sampledAt, attendedAt time.Duration
-	// extended is true once the step has outlasted its limit.
-	extended bool
+	// extendedAt is when the step outlasted its limit, with the gap extendedWith; zero before that.
+	extendedAt   time.Duration
+	extendedWith replicationGap
 }
 
-// replicationGap is how far the target is behind. Either measure can grow while it gains, because transactions differ in size.
-type replicationGap struct{ transactions, seconds uint64 }
-
-func (g replicationGap) below(earlier replicationGap) bool {
-	return g.transactions < earlier.transactions || g.seconds > 0 && g.seconds < earlier.seconds
+// inTime reports whether the target may still catch up in the time that is left.
+func (p *pursuit) inTime(gap replicationGap, now, left time.Duration) bool {
+	measured := now - p.extendedAt
+	return left > 0 && (p.extendedAt == 0 || measured < forecastAfter || gap.closesWithin(left, p.extendedWith, measured))
 }
 
 // gains takes in the current gap, and compares the newest sample with the two before it.
@@ -62,24 +68,30 @@ func (r readiness) gap(c Cluster) replicationGap {
 func (r readiness) pursue(x *execution, res result) result {
 	p, now := &x.lane.attempt.pursuit, x.s.Now()
 	switch {
-	case res.status == completed && p.extended:
+	case res.status == completed && p.extendedAt != 0:
 		return r.resume(x)
 	case res.status != waiting:
 		return res
 	}
 	gap := r.gap(x.c)
-	switch gains := p.gains(gap, now, x.step.limit(), x.late); {
-	case !x.late, !gains && x.lane.attempt.round.longWrite:
+	gains, inTime := p.gains(gap, now, x.step.limit(), x.late), p.inTime(gap, now, x.run.journal.startedAt+pursuitDeadline-now)
+	switch {
+	case !x.late, (!gains || !inTime) && x.lane.attempt.round.longWrite:
 		return res
 	case !gains:
-		return waitFor(r.to + " is not catching up: " + res.detail)
+		return decline(r.to + " is not catching up: " + res.detail)
+	case !inTime:
+		return decline(fmt.Sprintf("%s cannot catch up within %.0f minutes: %s", r.to, pursuitDeadline.Minutes(), res.detail))
 	case now-p.attendedAt >= attendEvery:
 		p.attendedAt = now
 		if why := r.attend(x); why != "" {
 			return abort(why)
 		}
 	}
-	p.extended, x.run.drain = true, presence.NoDrain // the announcement has all monitors poll fast, and silences their alarms
+	if p.extendedAt == 0 {
+		p.extendedAt, p.extendedWith = now, gap
+	}
+	x.run.drain = presence.NoDrain // the announcement has all monitors poll fast, and silences their alarms
 	return result{status: busy, detail: fmt.Sprintf("%s is catching up, and has %d transactions left", r.to, gap.transactions)}
 }
 
@@ -114,7 +126,7 @@ func (r readiness) resume(x *execution) result {
 	if _, err := PlanSwitchover(c, x.run.p, Request{Kind: Switchover, To: r.to}); err != nil {
 		return abort(r.to + " has caught up, but the cluster has changed meanwhile: " + err.Error())
 	}
-	x.run.replaceRest(slices.Concat(r.pursuit.again, x.lane.steps[x.lane.next+1:]))
+	x.run.replaceRest(slices.Concat(ruleOutBackup(&c.Workload, r.from, x.run.p), r.pursuit.again, x.lane.steps[x.lane.next+1:]))
 	return done("")
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -57,5 +58,46 @@ func TestSwitchoverThatCannotWaitRefusesALaggingTarget(t *testing.T) {
 	for _, r := range []Request{{Force: true}, {From: "s1"}, {Automatic: true}} {
 		_, err := PlanSwitchover(c, policy(), r)
 		require.ErrorContains(t, err, "s2 is 11 s behind", r)
+	}
+}
+
+// The target begins 100,000 transactions behind an idle primary.
+func TestWaitForALaggingTargetHasADeadline(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		progress func(ms int64) int64
+		want     time.Duration
+	}{
+		"no gain":    {func(int64) int64 { return 0 }, DefaultSwitchoverTimeout},
+		"too slow":   {func(ms int64) int64 { return ms / 3 }, DefaultSwitchoverTimeout + forecastAfter},
+		"slows down": {func(ms int64) int64 { return min(ms, 99_750+ms/1000) }, pursuitDeadline},
+	} {
+		f, run := unready(t, false)
+		f.frozen = true
+		applied("0-1-100100")(f.server("s1"))
+		for !run.Ended() {
+			applied(fmt.Sprint("0-1-", 100+tc.progress((f.at-start).Milliseconds())))(f.server("s2"))
+			f.at += run.Advance(t.Context(), f.look(), f)
+		}
+		require.InDelta(t, tc.want, f.at-start, float64(time.Second), name)
+		require.Equal(t, report.StepRefused, run.Record.Steps[len(run.Record.Steps)-1].Outcome, name)
+		require.Empty(t, f.sent(0), name)
+	}
+}
+
+func TestTargetThatWasSeenNotToGainIsRefusedAtOnce(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		watched, gain uint64
+		refused       bool
+	}{{5, 0, false}, {12, 0, true}, {12, 1, false}} {
+		var trend lagTrend
+		for s := range tc.watched {
+			trend = trend.after(replicationGap{transactions: 1000 - s*tc.gain, seconds: 60 + s}, time.Duration(s)*time.Second)
+		}
+		c := cluster(server(1), replica(2, 1, link(func(r *topology.Replication) { r.Seconds = 60 })))
+		c.ApplyRates = ApplyRates{"s2": {trend: trend}}
+		_, err := PlanSwitchover(c, policy(), Request{To: "s2"})
+		require.Equal(t, tc.refused, err != nil, "%+v: %v", tc, err)
 	}
 }

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -35,11 +36,11 @@ func (openWork) poll(x *execution) result {
 	case !primary.Up(): // the next step decides what that means
 		w.over = true
 	case w.firstAt == 0:
-		w.awaited = unfinishedWork(x)
+		w.awaited = activeWork(x)
 		w.firstAt, w.lastAt, w.over = x.s.Now(), x.s.Now(), len(w.awaited) == 0
 	case rested >= lookPause:
 		waited := x.s.Now() - w.firstAt
-		open := unfinishedWork(x)
+		open := activeWork(x)
 		w.awaited = workload.StillAwaited(w.awaited, open, waited)
 		if len(w.awaited) == 0 && waited > time.Second && !w.repeated && !x.late {
 			w.awaited, w.firstAt, w.repeated = open, x.s.Now(), true
@@ -61,6 +62,11 @@ func unfinishedWork(x *execution) []workload.Unfinished {
 	s := x.server()
 	sql := workload.UnfinishedQuery(&s, x.c.TrustedUsers)
 	return workload.UnfinishedIn(x.s.Execute(x.ctx, []Call{{Server: s.Name, SQL: sql, Limit: statementLimit, Reads: true}})[0].Tables)
+}
+
+// activeWork is the unfinished work that a wait may save.
+func activeWork(x *execution) []workload.Unfinished {
+	return slices.DeleteFunc(unfinishedWork(x), func(u workload.Unfinished) bool { return u.Dormant })
 }
 
 func describeWork(work []workload.Unfinished) (names []string) {
@@ -85,4 +91,13 @@ func (interruptedWork) poll(x *execution) result {
 	lasting := slices.DeleteFunc(unfinishedWork(x), func(u workload.Unfinished) bool { return !u.Lock && u.Running == 0 })
 	x.run.journal.warnSome(x.step.Server+": not finished when writes stopped: ", describeWork(lasting))
 	return done("")
+}
+
+// warnOfUnseenLocks precedes the hold, in which the ports take a job between two steps for an idle client, and close it.
+func warnOfUnseenLocks(x *execution) {
+	s := x.server()
+	if accounts, remedy := workload.PossibleLockHolders(&s, x.c.TrustedUsers, x.asker(s.Name)); len(accounts) > 0 {
+		x.run.journal.warn(fmt.Sprintf("%s does not show who holds locks, so a schema migration or another job may have been interrupted "+
+			"if it ran as %s; to let switchovers wait for such jobs, %s", s.Name, some(accounts, ", "), remedy))
+	}
 }

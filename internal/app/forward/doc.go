@@ -37,8 +37,8 @@
 //
 // A switchover announces itself through the servers (monitor/drain.go), and waits about one interval, but at most 5.5 s,
 // for the other daemons and the routers to notice. Clients are served meanwhile. Then all daemons hold new connections and
-// drain. The switchover goes on when the last has finished, or just after its grace. It does not wait for a daemon that has
-// missed the announcement.
+// drain. The switchover goes on when the last has finished, or just after presence.MaxDrain unless a write is executing. It
+// does not wait for a daemon that has missed the announcement.
 //
 // # Which replies are checked
 //

@@ -44,7 +44,7 @@ type order struct {
 	reason reason
 	port   Port
 	since  time.Duration
-	// patience is how long a switchover waits for transactions and statements.
+	// patience is the longest that a switchover waits for a statement.
 	patience time.Duration
 }
 

@@ -1,10 +1,17 @@
 package forward
 
-import "time"
+import (
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/presence"
+)
 
 // After monitor.DrainTime, a switchover waits only for transactions and statements. A straggler is a connection that cannot be
 // closed, and for which the other clients must wait no longer. The port holds its next request instead of closing it, so that it
 // continues if the switchover is undone, and otherwise ends between two statements.
+//
+// After presence.MaxDrain every connection straggles. The port cannot tell a write from a read, so it still reports a running
+// statement as unfinished, and the primary monitor decides whether to wait for it.
 
 const (
 	// surveyEvery is how often the server is asked about all remaining connections.
@@ -81,7 +88,7 @@ func (s *session) needsTime(o *order, now time.Duration, mark uint64, state Sess
 		begun: w.inTransaction(now), stirred: w.chunks != mark,
 	}
 	w.holding = state.Activity == Holding
-	if r.straggles(o.patience) || now >= o.since+lastRequest(o.patience) {
+	if r.straggles(o.patience) || now >= o.since+min(lastRequest(o.patience), presence.MaxDrain) {
 		s.stragglesIn.Store(o)
 	}
 	r.Running = r.Running && !w.parked // the server may be waiting for the rest of a held request

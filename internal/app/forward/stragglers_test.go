@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -72,7 +73,7 @@ func TestSwitchoverEndsWithTheLastTransaction(t *testing.T) {
 				r.exchange(c, "?BEGIN")
 				r.exchange(c, insert)
 				r.see(holding, lasting)
-				time.Sleep(4 * time.Second)
+				time.Sleep(2 * time.Second)
 				require.Empty(t, r.traffic().Drained)
 				synctest.Wait()
 				server.Store(&SessionState{Activity: afterCommit})
@@ -90,7 +91,7 @@ func TestHowLongASwitchoverWaits(t *testing.T) {
 		state *SessionState
 		want  time.Duration
 	}{
-		"a young transaction":          {&SessionState{Activity: InTransaction}, testPatience - lastReplies},
+		"a young transaction":          {&SessionState{Activity: InTransaction}, presence.MaxDrain},
 		"a statement":                  {&SessionState{Activity: Busy, Running: true}, testPatience},
 		"a lock holder's statement":    {&SessionState{Activity: Holding, Running: true}, testPatience},
 		"a transaction after its wait": {&SessionState{Activity: InTransaction, Age: testPatience}, monitor.DrainTime},

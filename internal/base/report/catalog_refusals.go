@@ -132,7 +132,7 @@ var Refusals = []Group{
 			Offers: []Offer{rejoin},
 			Doc:    "The target does not replicate. [Start its replication](../runbooks/replication.md#lag-or-stopped-replication)"},
 		{Code: "lagging", Verdict: MayBlock, Traits: Retryable,
-			Doc: "The server lags. A switchover that cannot wait for its target accepts a lag of at most `switchover_timeout`"},
+			Doc: "The server lags. A switchover accepts a lag above `switchover_timeout` only if it can wait, and its target is catching up"},
 		{Code: "cannot_commit", Verdict: MayBlock, Traits: Forcible,
 			Doc: "The target's disk is full, it is in `offline_mode`, or too few replicas could acknowledge its commits"},
 		{Code: "low_disk", Verdict: MayBlock, Traits: Forcible,
@@ -236,3 +236,6 @@ var Refusals = []Group{
 			Doc:    "The server has transactions that it did not write as the primary, so healing leaves it to you"},
 	}},
 }
+
+// StepRefused is the outcome of a step that has ended its operation with a refusal, which only a wait could establish.
+const StepRefused = "refused"

@@ -1,9 +1,6 @@
 package workload
 
-import (
-	"github.com/lockstep-ha/lockstep/topology"
-	"github.com/lockstep-ha/lockstep/topology/mariadb"
-)
+import "github.com/lockstep-ha/lockstep/topology"
 
 // anyClient yields a row if a client is connected.
 const anyClient = "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND NOT LIKE 'Binlog Dump%'" +
@@ -17,7 +14,9 @@ func (w *Workload) Inspect(f topology.Flavor, automatic bool, ask func(sql strin
 	if !automatic {
 		w.Running = WithDumps(w.Running, Clients(ask(NamedDumps).Tables))
 	}
-	w.Backup = f != topology.MySQL && mariadb.GaveUpWaiting(ask(BackupProbe).Code)
+	if f != topology.MySQL {
+		w.Backup, w.BackupUncertain = FindBackup(ask)
+	}
 	w.Copies = nil
 	for _, t := range ask(CopiesStatement).Tables {
 		for i := range t.Rows {

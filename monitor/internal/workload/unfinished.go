@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -24,6 +25,8 @@ const (
 	openTransactions = "SELECT trx_mysql_thread_id AS ID, " + serversql.TransactionAge + " AS age FROM information_schema.INNODB_TRX"
 	openStatements   = "SELECT ID, TIME AS age FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Query','Execute')" +
 		" AND COALESCE(STATE,'')<>'User lock'"
+	idleReaders = "SELECT ID, TIME AS age FROM information_schema.PROCESSLIST WHERE COMMAND='Sleep' AND TIME>0" +
+		" AND ID IN (SELECT trx_mysql_thread_id FROM information_schema.INNODB_TRX WHERE trx_rows_modified=0)"
 
 	// The holders of GET_LOCK and LOCK TABLES. Routers, monitors and package leader never release their locks.
 	foreignName        = " NOT REGEXP '^(lockstep|maxscale)_'"
@@ -39,6 +42,9 @@ const (
 type Unfinished struct {
 	Client
 	Transaction, Statement, Lock bool
+	// Dormant is true if it has long been idle, has changed no row and shows no named lock or table lock. A driver without
+	// autocommit leaves such a transaction after any SELECT. The ports and routers do not wait for it either.
+	Dormant bool
 }
 
 func (u Unfinished) String() string {
@@ -57,17 +63,18 @@ func UnfinishedQuery(s *topology.Server, except []string) string {
 	if s.Flavor == topology.MySQL {
 		holders = mysqlLockHolders
 	}
-	return strings.Join([]string{dialect.Of(*s).ClientSessions(except), openStatements, openTransactions, holders}, ";")
+	return strings.Join([]string{dialect.Of(*s).ClientSessions(except), openStatements, openTransactions, idleReaders, holders}, ";")
 }
 
 // UnfinishedIn reads as much of the answer as there is. The oldest work comes first.
 func UnfinishedIn(tables []sqlrows.Table) (out []Unfinished) {
-	statements, transactions, holders := agesIn(tables, 1), agesIn(tables, 2), agesIn(tables, 3)
+	statements, transactions, idle, holders := agesIn(tables, 1), agesIn(tables, 2), agesIn(tables, 3), agesIn(tables, 4)
 	for _, c := range Clients(tables[:min(len(tables), 1)]) {
 		u := Unfinished{Client: c}
 		_, u.Statement = statements[c.ID]
 		_, u.Transaction = transactions[c.ID]
 		_, u.Lock = holders[c.ID]
+		u.Dormant = idle[c.ID] >= presence.MaxHold && !u.Lock
 		if u.Running = max(statements[c.ID], transactions[c.ID]); u.Statement || u.Transaction || u.Lock {
 			out = append(out, u)
 		}

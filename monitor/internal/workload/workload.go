@@ -47,8 +47,10 @@ type Workload struct {
 	Running []Client
 	// Connected is true if the server has a client, whether or not it runs a statement.
 	Connected bool
-	// Backup is true if a session is between BACKUP STAGE START and END.
+	// Backup is true if a session is between BACKUP STAGE START and END, or may be.
 	Backup bool
+	// BackupUncertain is true if DDL was running, which looks the same and can hide a backup.
+	BackupUncertain bool
 	// Copies are the tables that an online schema change is filling.
 	Copies []string
 	// Ended are the connections that the switchover would kill, and Privileged those that bypass read_only.
@@ -59,10 +61,6 @@ type Workload struct {
 	// Exposed is true if the primary may have the only copy of a confirmed commit, whatever its settings are now.
 	Exposed bool
 }
-
-// BackupProbe gives up at once if a backup is running on a MariaDB server. Nothing else shows its first stage, which
-// blocks only other backups.
-const BackupProbe = "SET STATEMENT lock_wait_timeout=0 FOR BACKUP STAGE START;BACKUP STAGE END"
 
 // CopiesStatement lists the tables of online schema changes, which run no statement between two chunks or while they
 // are throttled. The statistics of a table that is being filled are recent; those of a leftover are not.

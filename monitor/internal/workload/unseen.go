@@ -1,0 +1,49 @@
+package workload
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+	"github.com/lockstep-ha/lockstep/topology/mysql"
+)
+
+// Each of these yields a row if the server shows locks. MySQL then shows at least the lock of that query.
+const (
+	mariadbShowsLocks = "SELECT COUNT(*) FROM information_schema.METADATA_LOCK_INFO"
+	mysqlShowsLocks   = "SELECT 1 FROM " + mysql.LockTable + " LIMIT 1"
+)
+
+var clientPort = regexp.MustCompile(`:\d+$`)
+
+// PossibleLockHolders names the connected accounts of a server that does not show who holds GET_LOCK or LOCK TABLES, and says
+// what makes it show them. It names none on any other server.
+func PossibleLockHolders(s *topology.Server, except []string, ask func(sql string) Reply) (accounts []string, remedy string) {
+	probe, remedy := mariadbShowsLocks, "install the plugin metadata_lock_info, as lockstepctl prepare explains"
+	if s.Flavor == topology.MySQL {
+		probe, remedy = mysqlShowsLocks, "turn performance_schema on, and let the monitor read "+mysql.LockTable
+	}
+	tables := ask(dialect.Of(*s).ClientSessions(except) + ";" + probe).Tables
+	if len(tables) == 0 || len(tables) > 1 && len(tables[1].Rows) > 0 {
+		return nil, ""
+	}
+	return accountsOf(Clients(tables[:1])), remedy
+}
+
+// accountsOf names each user once, so that an application with many hosts does not crowd out the others.
+func accountsOf(clients []Client) (names []string) {
+	hosts := map[string]string{}
+	for _, c := range clients {
+		host := clientPort.ReplaceAllString(c.Host, "")
+		if other, seen := hosts[c.User]; seen && other != host {
+			host = "(several hosts)"
+		}
+		hosts[c.User] = host
+	}
+	for _, user := range slices.Sorted(maps.Keys(hosts)) {
+		names = append(names, user+"@"+hosts[user])
+	}
+	return names
+}
