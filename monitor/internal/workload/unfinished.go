@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
-	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
 )
 
@@ -57,13 +57,25 @@ func (u Unfinished) String() string {
 	return fmt.Sprintf("%s (in a statement for %v)", u.Client, u.Running)
 }
 
+// allClients lists the connections of all but some accounts. A dialect's lists are for killing, and leave out a connection that
+// waits for its acknowledgement, as a job with a lock does after each of its steps.
+func allClients(except []string) string {
+	users := []string{"'system user'", "'event_scheduler'", "'unauthenticated user'", ownAccount}
+	for _, user := range except {
+		users = append(users, sqlquote.String(user))
+	}
+	return "SELECT ID, USER, HOST, STATE, '' AS head FROM information_schema.PROCESSLIST" +
+		" WHERE USER NOT IN (" + strings.Join(users, ",") + ")" +
+		" AND COMMAND NOT LIKE 'Binlog Dump%' AND COMMAND NOT IN ('Slave_IO','Slave_SQL','Slave_worker','Daemon','Killed')"
+}
+
 // UnfinishedQuery lists such clients, except those of some accounts. Its last statement fails on a server that shows no locks.
 func UnfinishedQuery(s *topology.Server, except []string) string {
 	holders := mariadbLockHolders
 	if s.Flavor == topology.MySQL {
 		holders = mysqlLockHolders
 	}
-	return strings.Join([]string{dialect.Of(*s).ClientSessions(except), openStatements, openTransactions, idleReaders, holders}, ";")
+	return strings.Join([]string{allClients(except), openStatements, openTransactions, idleReaders, holders}, ";")
 }
 
 // UnfinishedIn reads as much of the answer as there is. The oldest work comes first.
@@ -75,7 +87,8 @@ func UnfinishedIn(tables []sqlrows.Table) (out []Unfinished) {
 		_, u.Transaction = transactions[c.ID]
 		_, u.Lock = holders[c.ID]
 		u.Dormant = idle[c.ID] >= presence.MaxHold && !u.Lock
-		if u.Running = max(statements[c.ID], transactions[c.ID]); u.Statement || u.Transaction || u.Lock {
+		u.Running = max(statements[c.ID], transactions[c.ID])
+		if u.Lock || c.Kind != Unconfirmed && (u.Statement || u.Transaction) {
 			out = append(out, u)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/topology"
-	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
 )
 
@@ -25,7 +24,7 @@ func PossibleLockHolders(s *topology.Server, except []string, ask func(sql strin
 	if s.Flavor == topology.MySQL {
 		probe, remedy = mysqlShowsLocks, "turn performance_schema on, and let the monitor read "+mysql.LockTable
 	}
-	tables := ask(dialect.Of(*s).ClientSessions(except) + ";" + probe).Tables
+	tables := ask(allClients(except) + ";" + probe).Tables
 	if len(tables) == 0 || len(tables) > 1 && len(tables[1].Rows) > 0 {
 		return nil, ""
 	}
