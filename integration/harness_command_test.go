@@ -99,8 +99,9 @@ func endOfLast(t testing.TB, m running, kind operation.Kind) operation.Record {
 // only on the speed of the machine, and whether the server shows locks only on its plugins.
 func unwarned(t testing.TB, rec operation.Record) {
 	t.Helper()
+	const expected = "ended root@|^(announce|drain clients) on .*could not be announced|^s. does not show who holds locks"
 	for _, w := range rec.Warnings {
-		require.Regexp(t, "ended root@|^(announce|drain clients) on .*could not be announced|^s. does not show who holds locks", w, "%+v", rec)
+		require.Regexp(t, expected, w, "%+v", rec)
 	}
 }
 

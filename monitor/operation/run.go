@@ -228,7 +228,8 @@ func (r *Run) state() string {
 	}
 	for _, st := range r.main.steps[:r.main.next] {
 		switch st.action.(type) {
-		case wait, drain, readiness, openWork, interruptedWork, noBackup, nonePrepared, followerLevel, followerConnected: // they change nothing
+		case wait, drain, readiness, openWork, interruptedWork, noBackup, nonePrepared,
+			followerLevel, followerConnected: // they change nothing
 		default:
 			parts = append(parts, st.Name+" on "+st.Server)
 		}

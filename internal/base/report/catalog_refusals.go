@@ -132,7 +132,8 @@ var Refusals = []Group{
 			Offers: []Offer{rejoin},
 			Doc:    "The target does not replicate. [Start its replication](../runbooks/replication.md#lag-or-stopped-replication)"},
 		{Code: "lagging", Verdict: MayBlock, Traits: Retryable,
-			Doc: "The server lags. A switchover accepts a lag above `switchover_timeout` only if it can wait, and its target is catching up"},
+			Doc: "The server lags. A switchover accepts a lag above `switchover_timeout` only if it can wait, " +
+				"and its target is catching up"},
 		{Code: "cannot_commit", Verdict: MayBlock, Traits: Forcible,
 			Doc: "The target's disk is full, it is in `offline_mode`, or too few replicas could acknowledge its commits"},
 		{Code: "low_disk", Verdict: MayBlock, Traits: Forcible,

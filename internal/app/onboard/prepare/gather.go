@@ -137,7 +137,8 @@ func (s *session) gather(ctx context.Context) error {
 	if f.Monitored, err = s.monitored(ctx); err != nil {
 		return err
 	}
-	if err := errors.Join(s.readFilters(ctx), s.readIdleEvents(ctx), s.readRegistered(ctx), s.readOrigins(ctx), s.readLockInfo(ctx)); err != nil {
+	err = errors.Join(s.readFilters(ctx), s.readIdleEvents(ctx), s.readRegistered(ctx), s.readOrigins(ctx), s.readLockInfo(ctx))
+	if err != nil {
 		return err
 	}
 	if len(f.Replication) == 0 {

@@ -10,7 +10,8 @@ func (s *session) readLockInfo(ctx context.Context) error {
 	if s.facts.mySQL() {
 		return nil
 	}
-	found, err := s.Column(ctx, "SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_NAME='METADATA_LOCK_INFO' AND PLUGIN_STATUS='ACTIVE'")
+	found, err := s.Column(ctx, "SELECT 1 FROM information_schema.PLUGINS"+
+		" WHERE PLUGIN_NAME='METADATA_LOCK_INFO' AND PLUGIN_STATUS='ACTIVE'")
 	s.facts.LacksLockInfo = len(found) == 0
 	return err
 }
