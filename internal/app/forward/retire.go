@@ -10,6 +10,7 @@ const (
 	// catchTime bounds how long a reply waits for the server to say whether it ends a unit of work.
 	catchTime = 100 * time.Millisecond
 	// overtimeCatch replaces it after a switchover's grace. Otherwise no busy connection to a slow or distant server would ever end.
+	// It also applies at the end of a slow transaction, because the next one might not fit into the drain.
 	overtimeCatch = time.Second
 	// catchTries is how often the server is asked about it: it shows a connection as busy for a moment after a reply.
 	catchTries = 3
@@ -160,12 +161,13 @@ func (s *session) catch(ctx context.Context, now time.Duration, pinging bool) bo
 		return true
 	}
 	w.catch, w.tries, w.pinging = catch, catchTries, pinging
+	endsSlowWork := w.work.bracket.slow && w.work.last.endsTransaction()
 	w.mu.Unlock()
 	select {
 	case s.link.drainer.caught <- struct{}{}:
 	default:
 	}
-	s.awaitRelease(ctx, now, catch)
+	s.awaitRelease(ctx, now, catch, endsSlowWork)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.caught += s.f.now() - now; w.catch == catch {
@@ -176,10 +178,10 @@ func (s *session) catch(ctx context.Context, now time.Duration, pinging bool) bo
 }
 
 // awaitRelease gives up early if the primary is withdrawn, because the connection is then about to be cut.
-func (s *session) awaitRelease(ctx context.Context, began time.Duration, catch <-chan struct{}) {
+func (s *session) awaitRelease(ctx context.Context, began time.Duration, catch <-chan struct{}, endsSlowWork bool) {
 	for {
 		limit, now, current := catchTime, s.f.now(), s.f.current.Load()
-		if o := s.link.drainer.order.Load(); o != nil && o.overtime(now) {
+		if o := s.link.drainer.order.Load(); o != nil && (o.overtime(now) || o.reason == switchover && endsSlowWork) {
 			limit = overtimeCatch
 		}
 		if now-began >= limit || s.port == Write && !current.passes(s.link.target, now, true) {

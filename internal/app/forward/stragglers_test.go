@@ -86,6 +86,21 @@ func TestSwitchoverEndsWithTheLastTransaction(t *testing.T) {
 	}
 }
 
+func TestSlowServerLetsNoFurtherSlowTransactionBegin(t *testing.T) {
+	virtual(t, func(t *testing.T, r *rig) {
+		c, server := r.patientClient(&SessionState{Activity: Idle})
+		server.delay = 3 * catchTime
+		r.exchange(c, "?BEGIN")
+		r.exchange(c, insert)
+		r.see(holding, lasting)
+		time.Sleep(monitor.DrainTime - lastCall)
+		r.exchange(c, "?COMMIT")
+		answeredAt := r.now()
+		r.requireClosed(c)
+		require.Equal(t, answeredAt, r.now())
+	})
+}
+
 func TestHowLongASwitchoverWaits(t *testing.T) {
 	for name, c := range map[string]struct {
 		state *SessionState
