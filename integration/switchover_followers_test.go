@@ -39,6 +39,7 @@ func switchoverNeedsAFollower(t *testing.T, c *testdb.Cluster) {
 	firewall.set(linkPass)
 	until(t, m, time.Minute, "s3 has returned", func(v monitor.View) bool { return v.Servers[2].Source == "s1" && offers("s1")(v) })
 	require.NoError(t, third.WaitReplicating(t.Context()))
+	require.NoError(t, c.WaitSync(t.Context()))
 	done(t, m, to("s2"))
 
 	// s3 has connected before s2 turned semi-sync on, and must acknowledge all the same.

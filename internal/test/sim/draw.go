@@ -44,6 +44,7 @@ func draw(seed uint64, o Options) []Fault {
 		at += time.Duration(r.Int64N(int64(2 * o.FaultEvery)))
 		if at > o.Length {
 			out = append(out, shutdowns(seed, o)...)
+			out = append(out, firewalls(seed, o)...)
 			return append(out, acknowledgements(seed, o)...)
 		}
 		f := Fault{At: at, Kind: pick(), A: r.IntN(1 << 20), B: r.IntN(1 << 20), For: length(r)}

@@ -30,9 +30,23 @@ func (l *source) meetsFirewall() bool {
 	return blocked
 }
 
+const firewallFault = "aimed: a replica cannot connect to the successor"
+
+// firewalls draws that fault in one of eight runs. It has its own generator, so the other faults of a seed do not depend on it.
+func firewalls(seed uint64, o Options) (out []Fault) {
+	r := generator(seed, "firewalls")
+	if o.Calm || r.IntN(8) != 0 {
+		return nil
+	}
+	for at := 25*time.Second + length(r); at < o.Length; at += 20*time.Second + length(r) {
+		out = append(out, Fault{At: at, Kind: firewallFault, A: r.IntN(1 << 20), B: r.IntN(1 << 20), For: length(r)})
+	}
+	return out
+}
+
 var firewallFaults = []fault{
 	// "A switchover that no replica can follow is undone."
-	{kind: "aimed: a replica cannot connect to the successor", weight: 4, split: true, do: func(c *cluster, f Fault) {
+	{kind: firewallFault, do: func(c *cluster, f Fault) {
 		successor := c.replica(f.A)
 		c.net.block(c.replica(f.A+1), successor, firewallRule{until: c.w.now + f.For, drops: f.B%2 == 0})
 		switch f.B % 3 {
