@@ -136,7 +136,8 @@ func (followerConnected) poll(x *execution) result {
 		s, _ := x.c.server(f.server)
 		switch link := f.channelTo(x.c, plan.To); {
 		case link == nil && (f.answer.Code != 0 || occupied(&s) || s.Evidence == topology.Refused): // that says nothing about the target
-		case link == nil:
+		case link == nil: // a firewall between the two hosts can also stop this monitor's statement
+			unconnected = append(unconnected, f.server)
 			problems, undecided = append(problems, f.server+" has not finished the change of its source"), true
 		case hasConnected(&s, new(x.server()), link):
 			return x.compareAgain()

@@ -13,11 +13,10 @@ import (
 
 // lacksPath reports whether server i would need a new connection to a source, and is known not to get one.
 func (pl planner) lacksPath(i, source int) bool {
-	if !slices.Contains(pl.c.Servers[i].CannotReach, pl.c.Servers[source].Name) {
-		return false
+	if link := pl.c.linkFrom(i, source); link != nil && link.IO != "No" {
+		return link.IO == "Connecting"
 	}
-	link := pl.c.linkFrom(i, source)
-	return link == nil || link.IO != "Yes"
+	return slices.Contains(pl.c.Servers[i].CannotReach, pl.c.Servers[source].Name)
 }
 
 // outOfReach says that the commits of server to would hang, because replicas that they need cannot connect to it.
@@ -56,7 +55,8 @@ func (pl planner) donorOutOfReach(s succession) topology.Fault {
 
 func noPath(consequence, from, to string) topology.Fault {
 	return topology.Fault{Code: report.CodeNoPath, Text: consequence + ", because " + from + " cannot connect to " + to,
-		Remedy: "repair the network or the certificate files between their hosts"}
+		Remedy: "repair the network or the certificate files between their hosts; if a switchover has found this, " +
+			"the warning stays for ten minutes, or until you repeat the switchover"}
 }
 
 // withinReach replaces a successor that is out of reach with the best other one that is of no worse grade and that fits.

@@ -85,6 +85,23 @@ func TestFailedConnectionIsRemembered(t *testing.T) {
 	require.Nil(t, c.w.failed)
 }
 
+func TestStrandedFirstFollowerWithdrawsReadiness(t *testing.T) {
+	t.Parallel()
+	onBothFlavors(t, "takeover", func(t *testing.T, c *cluster) {
+		stranded := func() bool { return c.servers[2].links[0].host == "s2" }
+		c.wallOff(c.servers[1], true)
+		c.command(c.leader(), switchoverTo("s2"))
+		until(t, c, 5*time.Second, time.Millisecond, stranded)
+		c.kill(c.leader(), false)
+		until(t, c, 30*time.Second, time.Millisecond, c.servers[0].writes)
+		c.pass(3 * time.Second)
+		require.True(t, stranded())
+		require.False(t, c.leader().View().Readiness.Ready)
+		c.pass(20 * time.Second)
+		c.starAround(t, c.servers[0])
+	})
+}
+
 func TestLowDiskSwitchoverTriesAnotherTarget(t *testing.T) {
 	t.Parallel()
 	c := scripted(t, func(o *Options) { asPrepared(o); o.Checks, o.Block = true, time.Hour })
