@@ -56,7 +56,8 @@ func TestLocalServers(t *testing.T) {
 		servers, p := make([]topology.Server, 3), placement{host: "m"}
 		for i := range servers {
 			s := &servers[i]
-			s.Name, s.Instance, s.PeerIP = fmt.Sprint("s", i+1), fmt.Sprintf("%c:3306", layout[2*i]), fmt.Sprintf("10.0.0.%c", layout[2*i+1])
+			s.Name = fmt.Sprint("s", i+1)
+			s.Instance, s.PeerIP = fmt.Sprintf("%c:3306", layout[2*i]), fmt.Sprintf("10.0.0.%c", layout[2*i+1])
 		}
 		require.Equal(t, want, p.localServers(servers), layout)
 	}

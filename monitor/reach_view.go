@@ -75,7 +75,8 @@ func (v *View) addBrokenPaths(daemons []daemon, servers []topology.Server) {
 			}
 		}
 		if fault.texts != nil {
-			v.Faults = append(v.Faults, FaultView{Code: report.CodeNoPath, Server: servers[to].Name, Text: fault.text(), Remedy: fault.remedy()})
+			v.Faults = append(v.Faults,
+				FaultView{Code: report.CodeNoPath, Server: servers[to].Name, Text: fault.text(), Remedy: fault.remedy()})
 		}
 		if note.texts != nil {
 			v.Notes = append(v.Notes, note.text())

@@ -73,7 +73,8 @@ func TestCertificateAsTheLocalReplicaSeesIt(t *testing.T) {
 	in := Input{Fleet: &executor.Fleet{Handshakes: new(dialer.Handshakes)}, Servers: twoHosts(), Local: []string{"s1"}, TLS: true}
 	refused := func() bool {
 		in.Now += trustInterval
-		require.Eventually(t, func() bool { c.trust.poll(t.Context(), e, in); return !c.trust.readings.waiting() }, time.Minute, time.Millisecond)
+		polled := func() bool { c.trust.poll(t.Context(), e, in); return !c.trust.readings.waiting() }
+		require.Eventually(t, polled, time.Minute, time.Millisecond)
 		return c.PathTo(&in.Servers[1], false) == presence.ReplicaFails|presence.BadCertificate
 	}
 	refuses := func(ca *testcert.Pair, name string) (result bool) {

@@ -73,7 +73,8 @@ func (*trust) report(*env.Env, *snapshot.Snapshot, *Report) {}
 type verifier struct{ caFile, host string }
 
 func (v verifier) refuses(chain []*x509.Certificate) bool {
-	return dialer.NoneIssued(dialer.ReadCertificates(v.caFile), chain) || v.host != "" && len(chain) > 0 && dialer.LacksName(chain[0], v.host)
+	lacksName := v.host != "" && len(chain) > 0 && dialer.LacksName(chain[0], v.host)
+	return lacksName || dialer.NoneIssued(dialer.ReadCertificates(v.caFile), chain)
 }
 
 // localVerifiers describes the servers on this host as replicas of a source. Only a configured file is read, as for replicaTLS.
