@@ -70,6 +70,9 @@ func (n *network) delay(host string) time.Duration {
 // replicaHandshake is how many round trips a real replica needs from START SLAVE to its first acknowledgement.
 const replicaHandshake = 18
 
+// replicaLogin is how many of them pass until it knows the server_id of its source: the connection, the login and three queries.
+const replicaLogin = 6
+
 // handshake is how long a replica takes until its source gets the request for the binary log.
 func (n *network) handshake(host string) time.Duration {
 	if n.oneWay > 0 {

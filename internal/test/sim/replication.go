@@ -33,6 +33,7 @@ type source struct {
 	epoch     int  // of the connection
 	boots     int  // of the source when it began: one that was started again knows nothing of it
 	flying    bool
+	preparing bool          // it has logged in, and has not asked for the binary log yet
 	searching bool          // the source has yet to find its position
 	starts    int           // of the threads, by a statement
 	ring      bool          // leads to a replica of this server: its own events are left out
@@ -65,7 +66,7 @@ const reconnect = time.Second
 
 func (l *source) disconnect() {
 	l.connected, l.flying, l.trying, l.ending = false, false, 0, false
-	l.searching, l.budget = false, readBudget{}
+	l.preparing, l.searching, l.budget = false, false, readBudget{}
 	l.epoch++
 }
 
@@ -78,6 +79,19 @@ func (l *source) begin() {
 	}
 	epoch := l.epoch
 	l.s.c.w.after(l.s.c.net.handshake(l.s.name), func() { l.try(epoch) })
+	if c := l.s.c; c.net.oneWay > 0 && !c.opt.MySQL {
+		c.w.after(replicaLogin*2*c.net.oneWay, func() { l.prepare(epoch) })
+	}
+}
+
+// prepare shows the part of a distant MariaDB replica's handshake that follows its login.
+func (l *source) prepare(epoch int) {
+	if l.epoch != epoch || l.from == nil || !l.from.running() {
+		return
+	}
+	if l.s.c.net.open(&l.s.node, &l.from.node) && !l.meetsFirewall() {
+		l.preparing, l.sourceID = true, uint64(l.from.id)
+	}
 }
 
 func (l *source) try(epoch int) {
@@ -85,6 +99,7 @@ func (l *source) try(epoch int) {
 	if l.epoch != epoch || !l.io || !s.up {
 		return
 	}
+	l.preparing = false
 	again := func() { s.c.w.after(cmp.Or(s.c.retry, reconnect), func() { l.try(epoch) }) }
 	if l.meetsFirewall() {
 		again()
@@ -430,6 +445,8 @@ func (l *source) status() topology.Replication {
 	switch {
 	case l.io && l.connected:
 		r.IO = "Yes"
+	case l.io && l.preparing:
+		r.IO = "Preparing"
 	case l.io:
 		r.IO = "Connecting"
 	}
