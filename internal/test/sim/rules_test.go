@@ -567,7 +567,7 @@ func replaceSourceOfSlowReplica(t *testing.T, meanwhile func(*server)) {
 		}
 		slow.part = operation.StopTakes - time.Second
 		c.command(leader, monitor.Command{Action: monitor.ActSwitchover})
-		until(t, c, time.Minute, time.Millisecond, func() bool { return slow.leaves != 0 })
+		until(t, c, time.Minute, time.Millisecond, func() bool { return slow.leaves != 0 && c.check.published != old })
 		lost := c.check.published
 		require.NotSame(t, old, lost, "seed %d", seed+1)
 		require.NotSame(t, slow.s, lost, "seed %d", seed+1)
