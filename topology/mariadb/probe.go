@@ -206,5 +206,17 @@ func ReadAhead(row sqlrows.Row, source string) bool {
 // relayLogEmpty recognizes a relay log that was discarded: it starts again at the first file, and the first event
 // from the source opens the second.
 func relayLogEmpty(row sqlrows.Row) bool {
-	return strings.HasSuffix(row.String("Relay_Log_File"), ".000001") && row.String("Relay_Log_Pos") == "4" && !ReadAhead(row, "Master")
+	atStart := strings.HasSuffix(row.String("Relay_Log_File"), ".000001") && row.String("Relay_Log_Pos") == "4"
+	return atStart && !ReadAhead(row, "Master") && !receivedBeforeFirstEvent(row)
+}
+
+// emptyRelayLog exceeds the size of a relay log that has only its header: 256 bytes, or 296 with encryption.
+const emptyRelayLog = 512
+
+// receivedBeforeFirstEvent recognizes a relay log that grows while the SQL thread of a new channel has not begun to read it.
+// At its start, that thread waits for every session that is changing a table of the schema mysql.
+func receivedBeforeFirstEvent(row sqlrows.Row) bool {
+	size, _, _ := row.Uint("Relay_Log_Space")
+	newChannel := row.String("Relay_Master_Log_File") == "" && row.String("Master_Log_File") != ""
+	return newChannel && row.String("Slave_SQL_Running") == "Yes" && size > emptyRelayLog
 }

@@ -1,0 +1,26 @@
+package mariadb
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestRelayLogOfANewChannel(t *testing.T) {
+	for name, x := range map[string]struct {
+		read, size, sql string
+		empty           bool
+	}{
+		"not started":                     {"", "256", "No", true},
+		"not connected":                   {"", "256", "Yes", true},
+		"the SQL thread waits for a lock": {"binlog.000002", "12840", "Yes", false},
+		"discarded meanwhile":             {"binlog.000002", "256", "Yes", true},
+		"discarded at the next start":     {"binlog.000002", "12840", "No", true},
+	} {
+		row := result(map[string]string{
+			"Relay_Log_File": "relay-bin.000001", "Relay_Log_Pos": "4", "Relay_Master_Log_File": "",
+			"Master_Log_File": x.read, "Relay_Log_Space": x.size, "Slave_SQL_Running": x.sql,
+		})
+		require.Equal(t, x.empty, relayLogEmpty(row.Row(0)), name)
+	}
+}
