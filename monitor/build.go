@@ -98,7 +98,7 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	if primary >= 0 {
 		sv := &s.Servers[primary]
 		v.Primary = &Endpoint{Name: sv.Name, Address: sv.Address}
-		b.lag.Note(sv.Name, sv.BinlogPos, sv.SentAt)
+		b.lag.Observe(sv, s.Timing.Interval)
 		v.Notes = append(v.Notes, guarantees(sv, b.cfg.Quorum)...)
 	}
 	b.addServers(v, s, primary, took)

@@ -12,26 +12,37 @@ type Lag struct {
 	Known  bool
 	Behind time.Duration
 	// Least is set if the replica lacks transactions that were written at an unknown time, such as before
-	// the first position that is remembered. It may then be further behind than Behind.
+	// the first position that is remembered or during a gap in the probes. It may then be further behind than Behind.
 	Least bool
 	// Source is "gtid" where it was measured from positions, else
 	// "seconds_behind".
 	Source string
 	// unbounded is set if the replica is behind, and nothing suggests by how much at most.
 	unbounded bool
+	// atMost is set if the replica lacks what was written during a gap in the probes, and only the gap's start limits its lag.
+	atMost time.Duration
 }
 
 // exceeds reports whether a replica cannot be taken to be within a limit.
-func (l Lag) exceeds(limit time.Duration) bool { return l.unbounded || l.Known && l.Behind > limit }
+func (l Lag) exceeds(limit time.Duration) bool {
+	return l.unbounded || l.Known && max(l.Behind, l.atMost) > limit
+}
 
-// beats is how many positions of the primary are remembered.
-const beats = 128
+const (
+	// beats is how many positions of the primary are remembered. The oldest sparseBeats of them are thinned out.
+	beats       = 160
+	sparseBeats = 48
+	// gapIntervals is how many intervals without a probe of the primary make a gap.
+	gapIntervals = 2
+)
 
 type beat struct {
 	at  time.Duration
 	pos gtid.Position
-	// late is set for the first position after a promotion or a crash, which may include writes from before the outage.
+	// late is set if the position may include writes from long before: after a promotion, a crash or a gap in the probes.
 	late bool
+	// unseen is the length of that gap, if the primary has run throughout.
+	unseen time.Duration
 }
 
 // LagTracker measures lag from GTID heartbeats: it remembers which position the
@@ -45,43 +56,89 @@ type beat struct {
 // as lagging until it has reached the position. The router's Eventual level accepts no lower bound. Without GTIDs, the lag
 // is Seconds_Behind_Master.
 //
+// What the primary wrote during a gap in the probes also gives only a lower bound. Seconds_Behind_Master then tells a replica that
+// has kept up from one that has not. Without a credible report, the replica counts as lagging if the gap began more than the limit ago.
+//
 // The zero value is ready. It is not safe for concurrent use.
 type LagTracker struct {
 	primary string
 	ring    []beat // each position has all of the one before
+	// seenAt is when the primary was last sampled. interval is zero unless Observe is in use.
+	seenAt, interval time.Duration
+}
+
+// Observe is Note for a primary that is probed at an interval. It also accounts for probes that are late or missing.
+func (t *LagTracker) Observe(primary *Server, interval time.Duration) {
+	next := beat{at: primary.SentAt, pos: primary.BinlogPos}
+	switch t.interval = interval; {
+	case primary.Name != t.primary:
+	case !t.inGap(next.at):
+		next.at = min(next.at, t.seenAt+interval) // routers rely on no write being more than an interval older than its beat
+	case primary.StartedAt > t.seenAt:
+		next.late = true
+	default:
+		next.late, next.unseen = true, next.at-t.seenAt
+	}
+	t.seenAt = primary.SentAt
+	t.addBeat(primary.Name, next)
+}
+
+func (t *LagTracker) inGap(now time.Duration) bool {
+	return t.interval > 0 && now-t.seenAt > gapIntervals*t.interval
 }
 
 // Note records the position of the primary, which was sampled at an instant. The positions of
 // earlier primaries stay valid, as far as this one has them. An empty name forgets all.
 func (t *LagTracker) Note(primary string, pos gtid.Position, at time.Duration) {
-	late := primary != t.primary
-	if t.primary = primary; primary == "" || late && pos.IsEmpty() {
+	t.addBeat(primary, beat{at: at, pos: pos})
+}
+
+func (t *LagTracker) addBeat(primary string, next beat) {
+	promoted := primary != t.primary
+	if t.primary = primary; primary == "" || promoted && next.pos.IsEmpty() {
 		t.ring = nil
 	}
-	if primary == "" || pos.IsEmpty() {
+	if primary == "" || next.pos.IsEmpty() {
 		return
 	}
-	for n := len(t.ring); n > 0 && !reached(pos, t.ring[n-1].pos); n-- {
-		t.ring, late = t.ring[:n-1], true // lost in a crash or a failover: nobody lags for want of that
+	next.late = next.late || promoted
+	for n := len(t.ring); n > 0 && !reached(next.pos, t.ring[n-1].pos); n-- {
+		t.ring, next.late, next.unseen = t.ring[:n-1], true, 0 // lost in a crash or a failover: nobody lags for want of that
 	}
-	if n := len(t.ring); n > 0 && t.ring[n-1].pos.Equal(pos) {
+	if n := len(t.ring); n > 0 && t.ring[n-1].pos.Equal(next.pos) {
 		return // nothing new: the beat that first showed it stands
 	}
 	if len(t.ring) == beats {
-		t.ring = append(t.ring[:0], t.ring[beats/2:]...)
+		t.dropBeat(next.at)
 	}
-	t.ring = append(t.ring, beat{at, pos, late})
+	t.ring = append(t.ring, next)
+}
+
+// dropBeat forgets the old position that says the least for its age, so that the lag of a stuck replica keeps growing.
+func (t *LagTracker) dropBeat(now time.Duration) {
+	blur := func(i int) float64 {
+		return float64(t.ring[i+1].at-t.ring[i-1].at) / float64(max(now-t.ring[i+1].at, 1))
+	}
+	least := 1
+	for i := 2; i < sparseBeats; i++ {
+		if blur(i) < blur(least) {
+			least = i
+		}
+	}
+	t.ring = slices.Delete(t.ring, least, least+1)
+	merged := &t.ring[least]
+	merged.late, merged.unseen = true, merged.at-t.ring[least-1].at
 }
 
 // Measure returns the lag of a replica at an instant. A replica that has all of
-// the newest position known lags by nothing. The lag of one that does not answer is unknown.
+// the newest position known lags by nothing, unless it has a backlog during a gap. The lag of one that does not answer is unknown.
 func (t *LagTracker) Measure(s Server, now time.Duration) Lag {
 	if !s.Up() {
 		return Lag{}
 	}
 	reported := reportedLag(&s)
 	if len(t.ring) == 0 || s.CurrentPos.IsEmpty() {
-		reported.unbounded = !reported.Known && slices.ContainsFunc(s.Replication, func(r Replication) bool { return s.Unapplied(&r) > 0 })
+		reported.unbounded = !reported.Known && hasBacklog(&s)
 		return reported
 	}
 	oldest := len(t.ring) // of those that it lacks
@@ -89,6 +146,10 @@ func (t *LagTracker) Measure(s Server, now time.Duration) Lag {
 		oldest--
 	}
 	if oldest == len(t.ring) {
+		if t.inGap(now) && reported.Known && hasBacklog(&s) {
+			reported.Behind = min(reported.Behind, now-t.seenAt)
+			return reported
+		}
 		return Lag{Known: true, Source: "gtid"}
 	}
 	lacked := t.ring[oldest]
@@ -97,11 +158,20 @@ func (t *LagTracker) Measure(s Server, now time.Duration) Lag {
 	case !lag.Least:
 	// The server counts whole seconds. It reports too little if it has not even received what it lacks.
 	case reported.Known && s.SentAt-lacked.at <= reported.Behind+time.Second:
+		if lacked.unseen > 0 && oldest > 0 { // a replica's clock can be wrong
+			reported.Behind = min(reported.Behind, lag.Behind+lacked.unseen)
+		}
 		lag.Behind, lag.Source = max(lag.Behind, reported.Behind), reported.Source
-	default:
-		lag.unbounded = oldest == 0
+	case oldest == 0:
+		lag.unbounded = true
+	case lacked.unseen > 0:
+		lag.atMost = lag.Behind + lacked.unseen
 	}
 	return lag
+}
+
+func hasBacklog(s *Server) bool {
+	return slices.ContainsFunc(s.Replication, func(r Replication) bool { return s.Unapplied(&r) > 0 })
 }
 
 // reportedLag is the lag of a server's worst channel, by its own account.

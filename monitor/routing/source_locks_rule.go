@@ -57,7 +57,7 @@ func (m *lockMemory) decide(seen []sighting, now time.Duration) View {
 		v.Primary, v.Until = s.server.Name, c.Until
 		m.offered, m.offeredAt = s.server.Name, now
 		m.primarySeen, m.everSeen = s.server.SentAt, true
-		m.lag.Note(s.server.Name, s.server.BinlogPos, s.server.SentAt)
+		m.lag.Observe(&s.server, m.timing.Interval)
 	}
 	candidates := make([]replica.Candidate, len(seen))
 	for i, s := range seen {
