@@ -290,9 +290,8 @@ func (p *prober) probeHere(parent context.Context) (changed bool) {
 	sent := p.f.cfg.Now()
 	var err error
 	if p.sess == nil {
-		srv := p.srv
-		srv.anew, p.names = true, *p.f.names.Load()
-		p.sess, err = openSession(ctx, srv, p.f.cfg.Timing.WaitTimeout, p.fence())
+		p.names = *p.f.names.Load()
+		p.sess, err = p.openLockSession(ctx)
 		if err == nil {
 			err = p.admit(ctx)
 		}

@@ -5,7 +5,9 @@ import (
 	"net"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // errAnother is the error of a server that was sought at its last known address, where another server answers.
@@ -36,6 +38,53 @@ func dialPinned(ctx context.Context, srv Server, network, address string) (*allo
 		return srv.limit.DialAt(ctx, network, address, targets)
 	}
 	return srv.limit.DialWith(ctx, dialer.Of(&srv), network, address)
+}
+
+// openLockSession connects to the server by its name. If the name servers deny the name, the server is sought at its last address.
+func (p *prober) openLockSession(ctx context.Context) (*session, error) {
+	srv := p.srv
+	srv.anew = true
+	s, err := openSession(ctx, srv, p.f.cfg.Timing.WaitTimeout, p.fence())
+	if !srv.pin.Outlasts(err) {
+		return s, err
+	}
+	if err = p.identifyAtPin(ctx, err); err != nil {
+		return nil, err
+	}
+	srv.pin.Restore()
+	return openSession(ctx, p.srv, p.f.cfg.Timing.WaitTimeout, p.fence())
+}
+
+// identifyAtPin returns nil if the server still answers at its pinned address. It takes no lock and changes nothing, because the
+// address may be another server's by now. For the same reason, an error there says no more than the denial of the name.
+func (p *prober) identifyAtPin(ctx context.Context, denial error) error {
+	p.mu.Lock()
+	expected := p.server.Instance
+	p.mu.Unlock()
+	instance, err := readInstance(ctx, p.srv)
+	switch evidence := classify(err, false); {
+	case err == nil && instance == expected:
+		return nil
+	case evidence == topology.TimedOut:
+		return err // so that the ticks do not wait for the next attempts
+	case err == nil, evidence == topology.AccessDenied, evidence == topology.TLSFailed:
+		p.srv.pin.Doubt()
+	}
+	return denial
+}
+
+// readInstance returns topology.Server.Instance.
+func readInstance(ctx context.Context, srv Server) (string, error) {
+	s, err := logIn(ctx, srv)
+	if err != nil {
+		return "", err
+	}
+	defer s.goodbye()
+	tables, err := s.Query(ctx, serversql.Instance)
+	if err != nil || len(tables) == 0 {
+		return "", err
+	}
+	return tables[0].Row(0).String("instance"), nil
 }
 
 // isAnother reports whether a different server has answered at an address that no name server has confirmed.

@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -14,10 +15,16 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
+var errNoSuchHost = &net.DNSError{Err: "no such host", IsNotFound: true}
+
 // namedProber has reached its server by a name. lookUp gives the error of each lookup.
 func namedProber(t *testing.T, lookUp func() error) *prober {
 	t.Helper()
-	s := fakedb.New(t, fakedb.Options{})
+	return namedProberOf(t, fakedb.New(t, fakedb.Options{}), lookUp)
+}
+
+func namedProberOf(t *testing.T, s *fakedb.Server, lookUp func() error) *prober {
+	t.Helper()
 	f, _ := fleetOf(t, s)
 	p := newProber(f, Server{User: "monitor", Settings: topology.Settings{Name: "s1", Address: fmt.Sprint("localhost:", s.Port())}})
 	t.Cleanup(func() { p.drop() })
@@ -40,7 +47,7 @@ func TestNameThatNobodyResolves(t *testing.T) {
 	}
 	silent := &net.DNSError{Err: "i/o timeout", IsTimeout: true}
 	require.Equal(t, topology.Answered, reconnect(silent))
-	require.Equal(t, topology.NameResolution, reconnect(&net.DNSError{Err: "no such host", IsNotFound: true}))
+	require.Equal(t, topology.Answered, reconnect(errNoSuchHost))
 
 	p.server.Instance = "the former owner of the address"
 	require.Equal(t, topology.NameResolution, reconnect(silent))
@@ -65,4 +72,39 @@ func TestNameIsLookedUpForNewSessionsOnly(t *testing.T) {
 	p.probe(t.Context())
 	require.NotNil(t, p.sess)
 	require.EqualValues(t, 2, lookups.Load(), "the name may lead to another address by now")
+}
+
+func TestDeniedNameLeadsOnlyToTheSameServer(t *testing.T) {
+	t.Parallel()
+	var denied atomic.Bool
+	s := fakedb.New(t, fakedb.Options{})
+	p := namedProberOf(t, s, func() error {
+		if denied.Load() {
+			return errNoSuchHost
+		}
+		return nil
+	})
+	reconnect := func() topology.Evidence {
+		if p.sess != nil {
+			p.drop()
+		}
+		p.probe(t.Context())
+		return p.server.Evidence
+	}
+	denied.Store(true)
+	s.Stop()
+	require.Equal(t, topology.NameResolution, reconnect(), "the server may run elsewhere")
+	require.NoError(t, s.Start())
+	require.Equal(t, topology.Answered, reconnect())
+
+	s.SetVariable("hostname", "stranger")
+	s.SetReadOnly(false)
+	p.fenceUntil.Store(int64(p.f.cfg.Now() + time.Hour))
+	require.Equal(t, topology.NameResolution, reconnect())
+	require.False(t, p.srv.pin.Outlasts(errNoSuchHost), "the stranger is not visited again")
+
+	p.fenceUntil.Store(0)
+	denied.Store(false)
+	require.Equal(t, topology.Answered, reconnect())
+	require.Equal(t, topology.No, p.server.ReadOnly, "the stranger was not fenced")
 }

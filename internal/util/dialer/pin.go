@@ -9,7 +9,8 @@ import (
 )
 
 // Pin is the IP address at which a monitor has last reached a server. Until its release, all connections of the process to that
-// host:port go there, so that clients reach the server that the monitor has judged. Only Locate and Set need a Pin that is not nil.
+// host:port go there, so that clients reach the server that the monitor has judged.
+// Only Locate, Set, Doubt and Restore need a Pin that is not nil.
 type Pin struct {
 	resolver            *Resolver
 	address, host, port string
@@ -19,6 +20,8 @@ type Pin struct {
 
 	// The rest belongs to the goroutine that probes the server.
 	locatedAt time.Time
+	// verified is the address at which the expected server has last answered, until something suggests that it has left.
+	verified netip.Addr
 	// newcomer is the unexpected instance that has been answering since newcomerAt.
 	newcomer   string
 	newcomerAt time.Time
@@ -57,25 +60,43 @@ func (p *Pin) Locate(ctx context.Context) ([]string, error) {
 		fallback = n.answered.ips
 	}
 	ips, err := n.awaitBriefly(ctx, p.host, fallback)
+	if err == nil && !slices.Contains(ips, p.verified) {
+		p.Doubt()
+	}
 	if i := slices.Index(ips, pinned); i > 0 {
 		ips = slices.Concat(ips[i:], ips[:i])
 	}
 	return joinPort(ips, p.port), err
 }
 
+// Outlasts reports whether an error of Locate is a denial of the name, after which the pinned address is still worth a try.
+// Go's resolver also reports a denial if the zone of a search domain fails. But container platforms withdraw the name of a stopped
+// server and reuse its address, so the caller must identify the server before it changes anything there.
+func (p *Pin) Outlasts(err error) bool {
+	return p != nil && isNotFound(err) && p.verified.IsValid() && p.verified == p.pinnedIP()
+}
+
+// Doubt ends the effect of Outlasts until the server has answered again.
+func (p *Pin) Doubt() { p.verified = netip.Addr{} }
+
 // Set pins the address to which a connection has led.
 func (p *Pin) Set(remote net.Addr) {
-	at, err := netip.ParseAddrPort(remote.String())
-	if err != nil {
-		return
+	if at, err := netip.ParseAddrPort(remote.String()); err == nil {
+		p.setIP(at.Addr().Unmap())
 	}
+}
+
+// Restore undoes Release.
+func (p *Pin) Restore() { p.setIP(p.pinnedIP()) }
+
+func (p *Pin) setIP(ip netip.Addr) {
 	r := p.resolver
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.pins == nil {
 		r.pins = map[string][]*Pin{}
 	}
-	p.ip, r.pins[p.address] = at.Addr().Unmap(), append(p.otherPins(), p)
+	p.ip, r.pins[p.address] = ip, append(p.otherPins(), p)
 }
 
 // NoteAnswer records that the expected server has answered at the pinned address, and keeps its name up to date.
@@ -84,7 +105,7 @@ func (p *Pin) NoteAnswer() {
 		return
 	}
 	p.resolver.Refresh(p.address)
-	p.newcomerAt = time.Time{}
+	p.newcomerAt, p.verified = time.Time{}, p.pinnedIP()
 }
 
 // AdmitNewcomer reports whether an unexpected instance at the pinned address is the server's replacement. Addresses are reused, so

@@ -261,3 +261,25 @@ func TestNewcomerNeedsACurrentLookup(t *testing.T) {
 		require.True(t, p.AdmitNewcomer("a stranger"), "the name still leads there")
 	})
 }
+
+func TestOnlyAVerifiedAddressOutlastsADenial(t *testing.T) {
+	withResolver(t, func(t *testing.T, r *Resolver, dns *nameServer) {
+		p := r.NewPin(db1)
+		reconnect(t, p)
+		require.False(t, p.Outlasts(errNotFound), "the server has not answered")
+		p.NoteAnswer()
+		p.Release()
+
+		dns.answerWith(0, errNotFound)
+		_, err := p.Locate(probeContext(t))
+		require.True(t, p.Outlasts(err))
+		p.Restore()
+		requireTarget(t, r, "10.0.0.1", 0)
+
+		dns.answerWith(0, nil, "10.0.0.2")
+		targets, err := p.Locate(probeContext(t))
+		require.NoError(t, err)
+		require.Equal(t, []string{"10.0.0.2:3306"}, targets)
+		require.False(t, p.Outlasts(errNotFound), "the name has moved")
+	})
+}
