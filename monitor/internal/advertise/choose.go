@@ -23,6 +23,7 @@ func (m *memory) identifyPrimary(s Input) topology.Choice {
 // choose applies the rules in order. Each can overrule those before it.
 func (m *memory) choose(s Input) topology.Choice {
 	c := m.chooseByTopology(s)
+	c = m.refuseLeftOver(s, c)
 	c = m.preferRecorded(s, c)
 	c = keepUnlogged(s, c)
 	c = keepWrites(s, c, m.current)

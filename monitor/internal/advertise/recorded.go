@@ -64,6 +64,21 @@ func keepWrites(s Input, c topology.Choice, current string) topology.Choice {
 		"which lacks %[3]s: remove that channel from %[1]s", s.Recorded, c.Name, own)}
 }
 
+// refuseLeftOver rejects a former primary that is writable, has no replica, and lacks writes of another former primary. The topology
+// ignores the writes of a detached server, but they were found dispensable only beside the recorded primary.
+func (m *memory) refuseLeftOver(s Input, c topology.Choice) topology.Choice {
+	i := s.Index(c.Name)
+	if m.led || !c.Usable || !s.Replaced[c.Name] || c.Name == s.Successor || len(s.Graph.Replicas(i, true)) > 0 {
+		return c
+	}
+	for j := range s.Servers {
+		if o := &s.Servers[j]; o.Up() && o.Detached && s.Replaced[o.Name] && !o.Overruled && !topology.HasAll(s.Servers, i, j) {
+			return topology.Choice{Reason: c.Name + " is writable, but has been replaced and lacks transactions of " + o.Name}
+		}
+	}
+	return c
+}
+
 // unlessSilentConfirms returns the recorded primary, unless that has no replica and a silent server has one that acknowledges.
 // Its promotion may be on record nowhere else. It then counts as the failed primary, so that a failover fences it.
 func unlessSilentConfirms(s Input, recorded topology.Choice) topology.Choice {
