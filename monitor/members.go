@@ -177,9 +177,6 @@ func (m *Monitor) resize(fleet *executor.Fleet, before *derived) {
 	m.publisher.Resize(previous, kept)
 	m.runner.Shared.Resize(before.list, kept)
 	m.store.Invalidate()
-	if before.dropsServer(&m.derived) {
-		m.checks.Logins.Reset()
-	}
 	m.elector.resize(before.list, kept)
 	if before.list.Term() != m.list.Term() { // nothing that was decided in an earlier term still holds
 		m.store.Reset()

@@ -105,6 +105,14 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 	}
 }
 
+// forgetWaits keeps the answer in flight, which may show a fallback. One answer alone does not make commits count as stuck.
+func (a *Acks) forgetWaits(server string) {
+	if a.server == server {
+		a.count, a.stuck = "", false
+		a.queries.renew(server)
+	}
+}
+
 // outdated reports whether a replica's variable contradicts its last status, as after a monitor has changed the replica.
 func (a *Acks) outdated(s topology.Server) bool {
 	return a.tracker.Status(s.Name) == topology.TriOf(!s.SemiSync.ReplicaOn)

@@ -119,6 +119,13 @@ func (a *activity) poll(ctx context.Context, e *env.Env, in Input) {
 	}
 }
 
+func (a *activity) forget(server string) {
+	a.queries.outdate(server)
+	delete(a.found, server)
+	delete(a.applied, server)
+	delete(a.dumps, server)
+}
+
 func (p applied) after(s *topology.Server) applied {
 	working := func(r topology.Replication) bool { return r.SQL == "Yes" && r.Delay == 0 && s.Unapplied(&r) > 0 }
 	switch {

@@ -6,25 +6,26 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// binlogFiles reads the binary logs of one run of a MariaDB server, each closed file once. Background queries share it.
+// binlogFiles reads the binary logs of a MariaDB server, each closed file once. Background queries share it.
 type binlogFiles struct {
-	boot evidence.Boot
-	// retryAt and backoff space the queries of a primary whose commits wait. Only the tick uses them.
-	retryAt, backoff time.Duration
+	// refresh spaces the queries of a candidate, and blocked those of a primary whose commits wait. Only the tick uses them.
+	refresh, blocked backoff
 
 	reader attach.Binlogs
 }
 
-// outdated reports whether the server has restarted since.
-func (f *binlogFiles) outdated(s *topology.Server) bool {
-	return f != nil && evidence.BootOf(s).RestartedSince(f.boot)
+// backoff is a pause that doubles without a limit, because each query that hangs keeps its connection on the server.
+type backoff struct{ length, until time.Duration }
+
+func (b *backoff) extend(now time.Duration) {
+	b.length = max(2*b.length, time.Second)
+	b.until = now + b.length
 }
 
 func (f *binlogFiles) look(ctx context.Context, x *executor.Executor, s topology.Server) operation.History {

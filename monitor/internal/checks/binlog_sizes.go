@@ -66,3 +66,9 @@ func readBinlogSize(ctx context.Context, side executor.SideReader, server, sql s
 
 // report adds nothing: the forecast includes the search.
 func (*binlogSizes) report(*env.Env, *snapshot.Snapshot, *Report) {}
+
+func (b *binlogSizes) forget(server string) {
+	b.queries.outdate(server)
+	delete(b.sizes, server)
+	delete(b.logged, server)
+}

@@ -24,10 +24,9 @@ const (
 // Binlogs checks from where on the binary logs of MariaDB servers are complete. During a failover there is no time to ask.
 type Binlogs struct {
 	acks    *Acks
-	queries *queries[reading]
+	queries *queries[operation.History]
 	known   map[string]operation.History
-	// files belong to one run of a server: it may have been restored since, or have applied what it did not log.
-	files map[string]*binlogFiles
+	files   map[string]*binlogFiles
 	// primary is the answer of OfPrimary in the tick that began at primaryAt.
 	primary   operation.History
 	primaryAt time.Duration
@@ -37,33 +36,26 @@ func newBinlogs(acks *Acks) Binlogs {
 	return Binlogs{acks: acks, known: map[string]operation.History{}, files: map[string]*binlogFiles{}}
 }
 
-// reading is a history, and the run of the server that it describes.
-type reading struct {
-	files   *binlogFiles
-	history operation.History
-}
-
 func (b *Binlogs) poll(ctx context.Context, e *env.Env, in Input) {
 	if e.Policy.ReplicationUser == "" {
 		return
 	}
 	if b.queries == nil {
-		b.queries = newQueries[reading]()
+		b.queries = newQueries[operation.History]()
 	}
 	for _, a := range b.queries.answers() {
-		if a.value.files == b.files[a.server] {
-			b.learn(a.server, a.value.history)
-		} else {
-			delete(b.queries.next, a.server)
-		}
+		b.learn(a.server, a.value)
 	}
 	now := in.Now
 	for s := range b.queries.due(in.Servers, now) {
 		if s.Flavor == topology.MariaDB && !mayBlockBinlog(s, in.Primary) && !b.acks.blocked(s.Name) {
 			files := b.filesOf(&s)
-			b.queries.start(ctx, s.Name, now+binlogsInterval, func() (reading, error) {
+			b.queries.start(ctx, s.Name, now+binlogsInterval, func() (operation.History, error) {
 				scan := func(sql string) ([]sqlrows.Table, error) { return in.Fleet.Scans().Look(ctx, s.Name, sql) }
-				return reading{files, files.history(s, scan)}, nil
+				if h := files.history(s, scan); h.Known {
+					return h, nil
+				}
+				return operation.History{}, errNoBinlogStart
 			})
 		}
 	}
@@ -71,6 +63,9 @@ func (b *Binlogs) poll(ctx context.Context, e *env.Env, in Input) {
 
 // learn keeps a gap that is known when the files could not all be read this time.
 func (b *Binlogs) learn(server string, h operation.History) {
+	if f := b.files[server]; f != nil && h.Known {
+		f.refresh, f.blocked = backoff{}, backoff{}
+	}
 	if old := b.known[server]; h.Known && (!h.Unread || !old.Known || old.Unread) {
 		h.Start = old.Start
 		b.known[server] = h
@@ -80,13 +75,10 @@ func (b *Binlogs) learn(server string, h operation.History) {
 // report adds nothing: the planners judge what has been purged.
 func (*Binlogs) report(*env.Env, *snapshot.Snapshot, *Report) {}
 
-// Annotate notes restarts, and sets Inherited and, on MariaDB, ForeignErrant in the caller's copy of the servers.
+// Annotate sets Inherited and, on MariaDB, ForeignErrant in the caller's copy of the servers.
 func (b *Binlogs) Annotate(servers []topology.Server) {
 	g := topology.NewGraph(servers)
 	for i := range servers {
-		if s := &servers[i]; s.Up() && s.Flavor == topology.MariaDB {
-			b.filesOf(s)
-		}
 		servers[i].Inherited = topology.Inherited(servers, g, i, b.known[servers[i].Name].Oldest)
 		if servers[i].Flavor != topology.MySQL {
 			servers[i].ForeignErrant = evidence.Facts{Servers: servers, Graph: g}.UnderFormerIDs(i, b.completeAfter)
@@ -99,8 +91,8 @@ func (b *Binlogs) completeAfter(server string) (oldest gtid.Position, known bool
 	return h.Oldest, h.Known && !h.Unread
 }
 
-// RefreshCandidates asks the primary's replicas again if one of them is far behind, or has not been read since it
-// started. It waits for the answers.
+// RefreshCandidates asks the primary's replicas again if one of them is far behind, has not been read, or is
+// remembered to have purged what another server needs. It waits for the answers.
 func (b *Binlogs) RefreshCandidates(ctx context.Context, x *executor.Executor) {
 	s := x.Snapshot
 	_, primary := s.Current()
@@ -109,7 +101,8 @@ func (b *Binlogs) RefreshCandidates(ctx context.Context, x *executor.Executor) {
 	for _, i := range s.Graph.Replicas(primary, false) {
 		sv, link := &s.Servers[i], topology.LinkTo(s.Servers, s.Graph, primary, i)
 		if sv.Up() && sv.Flavor == topology.MariaDB && link != nil {
-			due = due || link.Delay > 0 || sv.Unapplied(link) > farBehind || b.files[sv.Name].outdated(sv) || !b.known[sv.Name].Searched()
+			due = due || link.Delay > 0 || sv.Unapplied(link) > farBehind || !b.known[sv.Name].Searched()
+			due = due || b.refusesAny(sv.Name, s.Servers) && s.Now >= b.filesOf(sv).refresh.until
 			replicas = append(replicas, sv)
 		}
 	}
@@ -125,7 +118,9 @@ func (b *Binlogs) RefreshCandidates(ctx context.Context, x *executor.Executor) {
 	}
 	task.Each(ctx, len(replicas), func(k int) { found[k] = files[k].look(ctx, x, *replicas[k]) })
 	for k, sv := range replicas {
-		b.learn(sv.Name, found[k])
+		if b.learn(sv.Name, found[k]); !found[k].Known {
+			files[k].refresh.extend(s.Now)
+		}
 	}
 }
 
@@ -141,8 +136,9 @@ func (b *Binlogs) OfPrimary(ctx context.Context, x *executor.Executor, c operati
 	files := b.filesOf(&p)
 	blocked := p.SemiSync.Waits() && len(c.Graph.Replicas(c.Primary, true)) == 0
 	if blocked {
-		// The query may wait for commits, which wait for the replica to be rejoined. Nothing is purged meanwhile.
-		if known := b.known[p.Name]; known.Searched() || c.Now < files.retryAt {
+		// The query may wait for commits, which wait for the replica to be rejoined. Nothing is purged meanwhile,
+		// so only a refusal is worth that risk.
+		if known := b.known[p.Name]; known.Searched() && !b.refusesAny(p.Name, c.Servers) || c.Now < files.blocked.until {
 			return known
 		}
 		limit = x.Snapshot.Timing.Interval / 4
@@ -150,11 +146,8 @@ func (b *Binlogs) OfPrimary(ctx context.Context, x *executor.Executor, c operati
 	ctx, cancel := task.WithTimeout(ctx, limit)
 	defer cancel()
 	found := files.history(p, func(sql string) ([]sqlrows.Table, error) { return x.Query(ctx, p.Name, sql, limit) })
-	if found.Known {
-		files.backoff = 0
-	} else if blocked { // each query that hangs uses up a connection
-		files.backoff = max(2*files.backoff, time.Second)
-		files.retryAt = c.Now + files.backoff
+	if blocked && !found.Known {
+		files.blocked.extend(c.Now)
 	}
 	b.learn(p.Name, found)
 	b.primary, b.primaryAt = b.known[p.Name], c.Now
@@ -167,14 +160,39 @@ func (b *Binlogs) History(ctx context.Context, x *executor.Executor, s topology.
 	return b.known[s.Name]
 }
 
-// filesOf returns the files of the current run of a server. What was read in an earlier run no longer counts as known.
-func (b *Binlogs) filesOf(s *topology.Server) *binlogFiles {
-	if f := b.files[s.Name]; f == nil || f.outdated(s) {
-		b.files[s.Name] = &binlogFiles{boot: evidence.BootOf(s)}
-		b.known[s.Name] = operation.History{Oldest: b.known[s.Name].Oldest, Start: s.SlavePos}
-		if b.queries != nil {
-			delete(b.queries.next, s.Name)
+// refusesAny reports whether the remembered history of a source begins too late for another running server.
+func (b *Binlogs) refusesAny(source string, servers []topology.Server) bool {
+	for i := range servers {
+		s, has := &servers[i], servers[i].CurrentPos
+		if len(s.Replication) > 0 {
+			has = s.SlavePos
+		}
+		if s.Name != source && s.Up() && !s.Witness && gtid.Backlog(b.known[source].Oldest, has) > 0 {
+			return true
 		}
 	}
+	return false
+}
+
+func (b *Binlogs) filesOf(s *topology.Server) *binlogFiles {
+	if b.files[s.Name] == nil {
+		b.files[s.Name] = &binlogFiles{}
+	}
 	return b.files[s.Name]
+}
+
+// forget makes a history unknown. Until it has been read, Start keeps replicas from skipping a gap. The part of Oldest that the
+// server still has refuses nothing then, and keeps the transactions that it has inherited from looking errant elsewhere.
+func (b *Binlogs) forget(s *topology.Server) {
+	oldest := b.known[s.Name].Oldest.Except(func(id gtid.GTID) bool {
+		logged, _ := s.BinlogState.Last(id.Domain)
+		applied, _ := s.SlavePos.Get(id.Domain)
+		return id.Seq > max(logged.Seq, applied.Seq)
+	}, gtid.Set{})
+	b.queries.outdate(s.Name)
+	delete(b.files, s.Name)
+	delete(b.known, s.Name)
+	if s.Up() && s.Flavor == topology.MariaDB {
+		b.known[s.Name] = operation.History{Oldest: oldest, Start: s.SlavePos}
+	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -13,11 +14,12 @@ import (
 
 func TestHistoryEndsWithARestart(t *testing.T) {
 	t.Parallel()
-	b := newBinlogs(&Acks{})
+	c := New(snapshottest.Env())
+	b := &c.Binlogs
 	see := func(startedAt time.Duration, applied string) operation.History {
 		pos, err := gtid.ParsePosition(applied)
 		require.NoError(t, err)
-		b.Annotate([]topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, Flavor: topology.MariaDB,
+		c.see([]topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, Flavor: topology.MariaDB,
 			StartedAt: startedAt, SlavePos: pos}})
 		return b.known["s1"]
 	}

@@ -1,5 +1,3 @@
-// Package checks runs the probes that are too slow or too risky for the lock connection, and keeps their
-// findings. A tick never waits for a periodic check. The package never modifies the servers that it is given.
 package checks
 
 import (
@@ -109,10 +107,13 @@ type Checks struct {
 	rollovers     *rollovers
 	certificates  *certificates
 	trust         *trust
+	intruders     *intruders
+	events        events
 	reuse         reuse
 	supply        supply
 	periodic      []scheduled
 	allClear      allClear
+	changes       changes
 	leads         bool
 }
 
@@ -128,12 +129,14 @@ func New(e *env.Env) *Checks {
 	c.damagedTables = newDamagedTables()
 	c.harmlessLogs = newHarmlessLogs()
 	c.certificates, c.trust = newCertificates(&c.Logins), newTrust(&c.Logins)
+	c.intruders, c.events = newIntruders(), events{settings: &c.Settings}
 	c.periodic = c.schedule()
 	return c
 }
 
 // Poll advances the periodic checks.
 func (c *Checks) Poll(ctx context.Context, in Input) {
+	c.changes.observe(&in, 2*c.env.Timing.Interval+c.env.Timing.Timeout, c.forget)
 	c.allClear.observe(in)
 	c.leads, in.clearSince = in.Leads, c.allClear.since
 	for _, check := range c.periodic {

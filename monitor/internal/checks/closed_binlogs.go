@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/binlog"
@@ -30,7 +29,6 @@ type closedBinlogs struct {
 
 // logRun is what is known about the binary log of one run of a server. Only a restart opens a closed log.
 type logRun struct {
-	boot   evidence.Boot
 	closed bool
 	health health
 	// logged is what the server had logged at probedAt.
@@ -105,8 +103,8 @@ func (c *closedBinlogs) runOf(s *topology.Server) *logRun {
 		return nil
 	case !s.Up():
 		return nil
-	case run == nil || evidence.BootOf(s).RestartedSince(run.boot):
-		run = &logRun{boot: evidence.BootOf(s)}
+	case run == nil:
+		run = &logRun{}
 		c.runs[s.Name] = run
 		delete(c.queries.next, s.Name)
 	}
@@ -166,5 +164,17 @@ func (c *closedBinlogs) report(_ *env.Env, s *snapshot.Snapshot, r *Report) {
 		if f := sv.ClosedBinlog(); f.Code != "" && sv.Up() {
 			r.fault(f.Code, sv.Name, f.Text, f.Remedy)
 		}
+	}
+}
+
+func (c *closedBinlogs) forget(server string) {
+	c.queries.outdate(server)
+	delete(c.runs, server)
+}
+
+func (c *closedBinlogs) forgetBookmarks(server string) {
+	c.queries.outdate(server)
+	if run := c.runs[server]; run != nil {
+		run.bookmarks = nil
 	}
 }

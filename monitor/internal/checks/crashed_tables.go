@@ -33,9 +33,9 @@ const (
 // every statement log its rows.
 type crashedTables struct {
 	queries *queries[tableSearch]
-	// examined is the last run of each server that has been dealt with. waiting are the servers that have yet to answer,
+	// examined are the servers whose present run has been dealt with. waiting are the servers that have yet to answer,
 	// with the time of the failover that replaced each.
-	examined map[string]evidence.Boot
+	examined map[string]bool
 	waiting  map[string]time.Duration
 	// found are the answers of this tick.
 	found map[string]tableSearch
@@ -45,27 +45,25 @@ type crashedTables struct {
 type tableSearch struct {
 	names   []string
 	partial bool
-	// boot is the run of the server for which the search began. The answer says nothing about the end of that run.
-	boot evidence.Boot
 }
 
 func newCrashedTables() *crashedTables {
-	return &crashedTables{newQueries[tableSearch](), map[string]evidence.Boot{}, map[string]time.Duration{}, map[string]tableSearch{}}
+	return &crashedTables{newQueries[tableSearch](), map[string]bool{}, map[string]time.Duration{}, map[string]tableSearch{}}
 }
 
 func (c *crashedTables) poll(ctx context.Context, e *env.Env, in Input) {
 	clear(c.found)
 	for _, a := range c.queries.answers() {
-		if _, wanted := c.waiting[a.server]; wanted && a.err == nil && a.value.boot == c.examined[a.server] {
+		if _, wanted := c.waiting[a.server]; wanted && a.err == nil {
 			c.found[a.server] = a.value
 			delete(c.waiting, a.server)
 		}
 	}
 	for i := range in.Servers {
-		s, boot := &in.Servers[i], evidence.BootOf(&in.Servers[i])
-		if in.Leads && in.Crashed != nil && s.Up() && !boot.Same(c.examined[s.Name]) {
+		s := &in.Servers[i]
+		if in.Leads && in.Crashed != nil && s.Up() && !c.examined[s.Name] {
 			if at, crashed := in.Crashed(s); crashed {
-				c.examined[s.Name], c.waiting[s.Name] = boot, at
+				c.examined[s.Name], c.waiting[s.Name] = true, at
 				delete(c.queries.next, s.Name)
 			}
 		}
@@ -81,16 +79,19 @@ func (c *crashedTables) poll(ctx context.Context, e *env.Env, in Input) {
 }
 
 func (c *crashedTables) search(ctx context.Context, e *env.Env, in Input, s topology.Server, within time.Duration) {
-	boot, successor := c.examined[s.Name], topology.Server{}
+	var successor topology.Server
 	if i := snapshot.Index(in.Servers, in.Recorded); i >= 0 {
 		successor = in.Servers[i]
 	}
 	c.queries.start(ctx, s.Name, in.Now+crashedTablesRetry, func() (tableSearch, error) {
 		defer e.Clock.Wake() // its rejoin waits
-		found, err := searchTables(ctx, in.Fleet.Scans(), &s, &successor, within)
-		found.boot = boot
-		return found, err
+		return searchTables(ctx, in.Fleet.Scans(), &s, &successor, within)
 	})
+}
+
+func (c *crashedTables) searchAgain(server string) {
+	c.queries.outdate(server)
+	delete(c.examined, server)
 }
 
 var errSuccessorUnseen = errors.New("the primary has not answered this monitor yet")

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -24,7 +23,7 @@ const (
 // server is not promoted, and a former primary stays out. A shutdown or a switchover kills such statements, so the primary
 // monitor searches a server after each start and each demotion. A search that has not ended holds up no failover.
 type damagedTables struct {
-	queries *queries[damageSearch]
+	queries *queries[tableConditions]
 	servers map[string]tableDamage
 	// primary is the primary of the last tick.
 	primary string
@@ -36,21 +35,25 @@ type damagedTables struct {
 
 // tableDamage is what is known about one server.
 type tableDamage struct {
-	boot evidence.Boot
-	// occasions counts the reasons for a search, and searched is that count at the start of the last one that has succeeded.
-	occasions, searched int
-	tables              tableConditions
-	// deposed is true if the last occasion was its return after a failover.
+	stage searchStage
+	// searched is true once any search has succeeded.
+	searched bool
+	tables   tableConditions
+	// deposed is true if the reason for the last search was its return after a failover.
 	deposed bool
 }
 
-type damageSearch struct {
-	occasions int
-	tables    tableConditions
-}
+// searchStage is how far the search of all tables of a server has got.
+type searchStage uint8
+
+const (
+	searchNeeded searchStage = iota
+	searchBegun
+	searchEnded
+)
 
 func newDamagedTables() *damagedTables {
-	return &damagedTables{queries: newQueries[damageSearch](), servers: map[string]tableDamage{}, inherited: map[string]bool{},
+	return &damagedTables{queries: newQueries[tableConditions](), servers: map[string]tableDamage{}, inherited: map[string]bool{},
 		faults: map[string]topology.Fault{}}
 }
 
@@ -59,7 +62,7 @@ func (c *damagedTables) poll(ctx context.Context, e *env.Env, in Input) {
 		if d, wanted := c.servers[a.server]; a.err != nil {
 			c.queries.next[a.server] = in.Now + c.queries.health[a.server].retry(longestRest)
 		} else if wanted {
-			d.searched, d.tables = a.value.occasions, a.value.tables
+			d.stage, d.searched, d.tables = searchEnded, true, a.value
 			c.servers[a.server], c.inherited[a.server] = d, c.inherited[a.server] && len(d.tables) > 0
 		}
 	}
@@ -70,7 +73,7 @@ func (c *damagedTables) poll(ctx context.Context, e *env.Env, in Input) {
 	for i := range in.Servers {
 		s := &in.Servers[i]
 		if in.Leads {
-			c.search(ctx, e, in, s, s.Name == c.primary && s.Name != primary)
+			c.search(ctx, e, in, s)
 		}
 		c.faults[s.Name] = damageFault(s, c.ownDamage(in.Servers, s.Name, primary))
 	}
@@ -88,35 +91,42 @@ func (c *damagedTables) follow(r *report.Report) {
 	}
 }
 
-func (c *damagedTables) search(ctx context.Context, e *env.Env, in Input, s *topology.Server, demoted bool) {
+func (c *damagedTables) search(ctx context.Context, e *env.Env, in Input, s *topology.Server) {
 	d := c.servers[s.Name]
-	if boot := evidence.BootOf(s); demoted || s.Up() && !boot.Same(d.boot) {
-		d.boot, d.occasions = boot, d.occasions+1
+	if d.stage == searchNeeded && s.Up() {
+		d.stage = searchBegun
 		if in.Crashed != nil {
 			_, d.deposed = in.Crashed(s)
 		}
 		c.servers[s.Name] = d
-		delete(c.queries.next, s.Name)
+		c.queries.outdate(s.Name)
 	}
-	all := d.searched != d.occasions
+	all := d.stage == searchBegun
 	if !all && len(d.tables) == 0 || in.Moving || s.Rebuilding != "" || !c.queries.isDue(s, in.Now) {
 		return
 	}
-	side, server, before, occasions := in.Fleet.Scans(), *s, d.tables, d.occasions
+	side, server, before := in.Fleet.Scans(), *s, d.tables
 	awaited := c.holdsUpRejoin(s)
-	c.queries.start(ctx, s.Name, in.Now+damagedInterval, func() (damageSearch, error) {
+	c.queries.start(ctx, s.Name, in.Now+damagedInterval, func() (tableConditions, error) {
 		if awaited {
 			defer e.Clock.Wake()
 		}
-		found, err := examineTables(ctx, side, &server, before, all)
-		return damageSearch{occasions, found}, err
+		return examineTables(ctx, side, &server, before, all)
 	})
+}
+
+func (c *damagedTables) searchAgain(server string) {
+	c.queries.outdate(server)
+	if d, known := c.servers[server]; known {
+		d.stage = searchNeeded
+		c.servers[server] = d
+	}
 }
 
 // holdsUpRejoin reports whether a deposed server waits for its search. A search that fails keeps no server out.
 func (c *damagedTables) holdsUpRejoin(s *topology.Server) bool {
 	d := c.servers[s.Name]
-	return d.deposed && d.searched != d.occasions && s.Rebuilding == "" && c.queries.health[s.Name].failures == 0
+	return d.deposed && d.stage == searchBegun && s.Rebuilding == "" && c.queries.health[s.Name].failures == 0
 }
 
 // ownDamage names the damaged tables of a server, except those that its promotion would not make worse: the primary has the
@@ -124,10 +134,10 @@ func (c *damagedTables) holdsUpRejoin(s *topology.Server) bool {
 func (c *damagedTables) ownDamage(servers []topology.Server, server, primary string) (names []string) {
 	for table, condition := range c.servers[server].tables {
 		intactOn := func(name string) bool {
-			return c.servers[name].searched > 0 && c.servers[name].tables[table] != tableDamaged
+			return c.servers[name].searched && c.servers[name].tables[table] != tableDamaged
 		}
 		own := intactOn(primary)
-		if server == primary || c.servers[primary].searched == 0 {
+		if server == primary || !c.servers[primary].searched {
 			own = c.inherited[server] ||
 				slices.ContainsFunc(servers, func(s topology.Server) bool { return !s.Witness && intactOn(s.Name) })
 		}
@@ -160,7 +170,7 @@ func (c *damagedTables) objection(server string) topology.Fault {
 	switch {
 	case server == c.primary:
 		return topology.Fault{}
-	case c.inherited[server] && c.servers[server].searched == 0:
+	case c.inherited[server] && !c.servers[server].searched:
 		return topology.Fault{Code: codeDamagedTable, Text: "the primary monitor has found a table on it that is marked as crashed",
 			Remedy: "see docs/runbooks/rejoin-refused.md#damaged-tables"}
 	}
@@ -173,7 +183,7 @@ func (c *damagedTables) report(_ *env.Env, s *snapshot.Snapshot, r *Report) {
 		if f := c.faults[name]; f.Code != "" {
 			r.fault(f.Code, name, f.Text, f.Remedy)
 		}
-		if h := c.queries.health[name]; h.failures > toleratedFailures && c.servers[name].occasions > 0 {
+		if h := c.queries.health[name]; h.failures > toleratedFailures && c.servers[name].stage != searchNeeded {
 			r.Notes = append(r.Notes, name+" could not be searched for damaged tables: "+h.err.Error())
 		}
 	}

@@ -32,6 +32,8 @@ type Errant struct {
 	gtids    map[string]string
 	searches map[string]*search
 	foreign  map[string]foreignErrant
+	// outdated are the servers whose probes of the previous tick show a history that they no longer have.
+	outdated []string
 }
 
 // foreignErrant is what a MySQL replica had of other members while a primary served without it.
@@ -51,6 +53,8 @@ type search struct {
 // Observe compares each replica of the previous tick with the primary of this one, so that what the primary
 // logged in between does not look errant. Findings stay while the primary is down, which is when they matter.
 func (c *Errant) Observe(s *snapshot.Snapshot) {
+	outdated := c.outdated
+	c.outdated = nil
 	p, primary := s.Current()
 	if p == nil {
 		return
@@ -77,12 +81,21 @@ func (c *Errant) Observe(s *snapshot.Snapshot) {
 		case !replica || was.Flavor != p.Flavor || slices.Contains(s.Graph.Follows(primary), i):
 			delete(c.gtids, sv.Name)
 			delete(c.foreign, sv.Name)
+		case slices.Contains(outdated, sv.Name):
 		case was.Up() && was.DoneAt <= p.SentAt && logsAll:
 			c.gtids[sv.Name] = topology.OwnErrant(*was, *p)
 			c.observeForeign(s, i)
 		}
 	}
 }
+
+// forget keeps the foreign GTIDs, which bar a promotion and cannot be found again without the primary.
+func (c *Errant) forget(server string) {
+	delete(c.gtids, server)
+	c.outdated = append(c.outdated, server)
+}
+
+func (c *Errant) forgetSearch(server string) { delete(c.searches, server) }
 
 // observeForeign trusts only an advertised primary: any other may itself lack confirmed commits.
 func (c *Errant) observeForeign(s *snapshot.Snapshot, i int) {

@@ -215,3 +215,8 @@ func (c *Checks) HarmlessErrant() (all gtid.Set) {
 	}
 	return all
 }
+
+func (c *harmless) forget(server string) {
+	c.queries.outdate(server)
+	delete(c.known, server)
+}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -33,7 +32,6 @@ type harmlessLogs struct {
 
 // replicaLog is what is known about the binary log of one run of a replica.
 type replicaLog struct {
-	boot   evidence.Boot
 	cursor logCursor
 	// written is the replica's last own transaction, which was first seen at writtenAt.
 	written   gtid.GTID
@@ -107,8 +105,8 @@ func (c *harmlessLogs) poll(ctx context.Context, e *env.Env, in Input) {
 
 func (c *harmlessLogs) pollReplica(ctx context.Context, e *env.Env, in Input, s, primary *topology.Server) {
 	run, written := c.runs[s.Name], attach.LastWritten(s, s)
-	if run == nil || evidence.BootOf(s).RestartedSince(run.boot) || written.Seq < run.written.Seq {
-		run = &replicaLog{boot: evidence.BootOf(s)}
+	if run == nil || written.Seq < run.written.Seq { // as after a change of its server_id or domain
+		run = &replicaLog{}
 		c.runs[s.Name] = run
 		delete(c.queries.next, s.Name)
 	}
@@ -152,3 +150,8 @@ func (*harmlessLogs) report(*env.Env, *snapshot.Snapshot, *Report) {}
 
 // HarmlessReplicas names the MariaDB replicas whose errant transactions are all harmless, as of this tick's probes.
 func (c *Checks) HarmlessReplicas() []string { return slices.Sorted(maps.Keys(c.harmlessLogs.found)) }
+
+func (c *harmlessLogs) forget(server string) {
+	c.queries.outdate(server)
+	delete(c.runs, server)
+}

@@ -113,6 +113,14 @@ func (l *Logins) passwordChanged(server string) {
 	}
 }
 
+// testAgain is passwordChanged for a server that may have other accounts, or has forgotten the failed logins.
+func (l *Logins) testAgain(server string) {
+	l.queries.outdate(server)
+	if l.refusals[server] > 0 {
+		l.passwordChanged(server)
+	}
+}
+
 // poll stops testing a server that has refused the password twice, until the configuration is reloaded: servers
 // may lock an account after failed logins. A connected replica proves that the account works.
 func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {

@@ -38,11 +38,6 @@ func (p *proxyLogins) poll(ctx context.Context, e *env.Env, in Input) {
 			p.queries.next[a.server] = in.Now + proxyRetry
 		}
 	}
-	for _, s := range in.Servers {
-		if !s.Up() {
-			delete(p.queries.next, s.Name) // it may return with another my.cnf
-		}
-	}
 	for s := range p.queries.due(in.Servers, in.Now) {
 		if p.queries.rests(in, s.Name, loginInterval) {
 			continue

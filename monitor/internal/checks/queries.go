@@ -15,8 +15,10 @@ type queries[T any] struct {
 	next    map[string]time.Duration // when a server is asked again, by its name
 	pending map[string]bool
 	health  map[string]health
-	mu      sync.Mutex
-	done    []answer[T]
+	// outdated are the pending queries whose answers will be discarded.
+	outdated map[string]bool
+	mu       sync.Mutex
+	done     []answer[T]
 }
 
 // answer is the result of a query.
@@ -27,7 +29,9 @@ type answer[T any] struct {
 }
 
 func newQueries[T any]() *queries[T] {
-	return &queries[T]{next: map[string]time.Duration{}, pending: map[string]bool{}, health: map[string]health{}}
+	return &queries[T]{
+		next: map[string]time.Duration{}, pending: map[string]bool{}, health: map[string]health{}, outdated: map[string]bool{},
+	}
 }
 
 // isDue reports whether a server should be asked.
@@ -57,16 +61,35 @@ func (q *queries[T]) start(ctx context.Context, server string, again time.Durati
 	})
 }
 
-// answers returns the results that have arrived since the last call.
+// outdate has a server asked again, and discards the answer that is in flight. The next query waits for that one to end.
+func (q *queries[T]) outdate(server string) {
+	if q != nil {
+		delete(q.next, server)
+		q.outdated[server] = q.pending[server]
+	}
+}
+
+// renew has a server asked again although its answers may still be true. It keeps the pause after a query that may be hanging.
+func (q *queries[T]) renew(server string) {
+	if q != nil && q.health[server].failures == 0 {
+		delete(q.next, server)
+	}
+}
+
+// answers returns the results that have arrived since the last call, except the outdated ones.
 func (q *queries[T]) answers() []answer[T] {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	done := q.done
-	q.done = nil
-	for _, a := range done {
+	done := q.done[:0]
+	for _, a := range q.done {
+		if !q.outdated[a.server] {
+			q.health[a.server] = q.health[a.server].after(a.err)
+			done = append(done, a)
+		}
 		delete(q.pending, a.server)
-		q.health[a.server] = q.health[a.server].after(a.err)
+		delete(q.outdated, a.server)
 	}
+	q.done = nil
 	return done
 }
 

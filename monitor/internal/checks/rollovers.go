@@ -162,3 +162,10 @@ func (c *Checks) Rollovers() map[string]evidence.Rollover {
 	}
 	return all
 }
+
+func (c *rollovers) forgetSample(server string) {
+	c.queries.outdate(server)
+	r := c.servers[server]
+	r.sample = evidence.RolloverSample{}
+	c.servers[server] = r
+}

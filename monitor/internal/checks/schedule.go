@@ -31,7 +31,7 @@ func (c *Checks) schedule() []scheduled {
 		{&c.unconfigured, ordinary},
 		{c.connections, guard}, // a successor refuses clients
 		{c.activity, ordinary},
-		{newIntruders(), guard}, // an untrusted session holds the monitors' locks
+		{c.intruders, guard}, // an untrusted session holds the monitors' locks
 		{c.oldLogins, ordinary},
 		{&c.reuse, guard},           // a restarted primary has reused GTIDs that a replica has
 		{c.closedBinlogs, guard},    // the primary confirms commits that no replica receives
@@ -40,7 +40,7 @@ func (c *Checks) schedule() []scheduled {
 		{c.harmlessLogs, ordinary},
 		{c.binlogSizes, ordinary},
 		{c.damagedTables, ordinary}, // it can take minutes, and a damaged table can still be repaired after a promotion
-		{&events{settings: &c.Settings}, ordinary},
+		{&c.events, ordinary},
 		{c.rollovers, ordinary}, // its query only ends a fault that the probes or Settings have found
 		{c.certificates, ordinary},
 		{c.trust, ordinary},

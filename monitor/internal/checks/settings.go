@@ -35,9 +35,7 @@ type Settings struct {
 	queries *queries[[]sqlrows.Table]
 	known   map[string]map[string]string // by server, then by variable
 	apply   map[string]topology.ApplySettings
-	// boots is the run of each server at its last query.
-	boots  map[string]evidence.Boot
-	health map[string]health
+	health  map[string]health
 	// nextBinlogs is operation.Cluster.NextBinlogs. A rebuild does not lower it.
 	nextBinlogs map[string]uint64
 	// freshBinlogs are the numbers of the current binary logs that have arrived in this tick.
@@ -46,7 +44,7 @@ type Settings struct {
 
 func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
 	if c.queries == nil {
-		c.queries, c.boots = newQueries[[]sqlrows.Table](), map[string]evidence.Boot{}
+		c.queries = newQueries[[]sqlrows.Table]()
 		c.known, c.apply = map[string]map[string]string{}, map[string]topology.ApplySettings{}
 		c.health, c.nextBinlogs = map[string]health{}, map[string]uint64{}
 	}
@@ -57,20 +55,16 @@ func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
 	if slices.Contains(e.Policy.MayDiffer, operation.AllMayDiffer) {
 		clear(c.known)
 	}
-	for i := range in.Servers {
-		s := &in.Servers[i]
-		if s.Up() && evidence.BootOf(s).RestartedSince(c.boots[s.Name]) {
-			c.queries.next[s.Name] = 0 // it has read my.cnf again
-		}
-	}
 	now := in.Now
 	for s := range c.queries.due(in.Servers, now) {
 		if !mayBlockBinlog(s, in.Primary) {
-			c.boots[s.Name] = evidence.BootOf(&s)
 			c.queries.start(ctx, s.Name, now+settingsInterval, func() ([]sqlrows.Table, error) { return readSettings(ctx, in.Fleet, s) })
 		}
 	}
 }
+
+// markUnread keeps a server from being promoted before its next answer.
+func (c *Settings) markUnread(server string) { delete(c.health, server) }
 
 // mayBlockBinlog reports whether a query about the binary log may hang. Its session would outlast the query's timeout.
 func mayBlockBinlog(s topology.Server, primary string) bool {

@@ -77,3 +77,8 @@ func (u *unconfigured) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 		}
 	}
 }
+
+func (u *unconfigured) forget(server string) {
+	u.queries.outdate(server)
+	delete(u.connected, server)
+}

@@ -10,7 +10,6 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/util/task"
@@ -40,8 +39,6 @@ type Writes struct {
 	storage bool
 	// revocable is set once the storage has failed for silent_primary_delay.
 	revocable bool
-	// boot is the run of the server whose writes failed.
-	boot evidence.Boot
 	// problem is why the probe itself cannot work.
 	problem string
 	// lock is what kept the last probe from writing; nil unless that was a global read lock.
@@ -157,7 +154,6 @@ func (c *Checks) watchReplicas(ctx context.Context, fleet *executor.Fleet, s *sn
 		w.isolation.ask(ctx, e, fleet, p.Name, commitWaitStatement(e.Policy.ReplicationUser, s.Servers))
 	}
 	if w.isolation.certain && !known {
-		w.boot = evidence.BootOf(p)
 		e.Log.Warn().Str("event", "write_probe_failed").Str("server", p.Name).AnErr("error", errCutOff).Msg("the primary cannot commit writes")
 		e.Clock.Wake() // this tick has judged the primary already
 	}
@@ -224,7 +220,7 @@ func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 		if w.revocable = w.storage && delay > 0 && e.Clock.Now()-w.failingSince >= delay; w.revocable {
 			e.Clock.Wake() // this tick has judged the primary already
 		}
-		w.detail, w.boot = err.Error(), evidence.BootOf(p)
+		w.detail = err.Error()
 		if !w.storage && code == 0 {
 			w.detail += result.blindSpot
 		}
@@ -248,6 +244,13 @@ func (w *Writes) noteWrittenRow(p *topology.Server, err error) {
 	}
 }
 
+// forget does not wait for the next probe, because a server that comes back read-only gets none.
+func (w *Writes) forget(server string) {
+	if w.server == server {
+		*w = Writes{server: server}
+	}
+}
+
 func (w *Writes) forgetFailures() {
 	w.failures, w.detail, w.storage, w.revocable = 0, "", false, false
 	w.search = searchGrace{}
@@ -263,14 +266,9 @@ func (w *Writes) Revocable(server string) bool {
 	return w.server == server && (w.revocable || w.isolation.certain)
 }
 
-// Stalled returns the position of a server that answers but does not write, or -1. A restart clears the finding:
-// if the server came back read-only, no probe could ever clear it.
+// Stalled returns the position of a server that answers but does not write, or -1.
 func (w *Writes) Stalled(servers []topology.Server) (i int, detail string) {
 	if i = snapshot.Index(servers, w.server); !w.failed() || i < 0 || !servers[i].Up() {
-		return -1, ""
-	}
-	if evidence.BootOf(&servers[i]).RestartedSince(w.boot) {
-		*w = Writes{server: w.server}
 		return -1, ""
 	}
 	if w.isolation.certain {

@@ -8,7 +8,6 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -19,10 +18,13 @@ import (
 // Hung storage says nothing about a server that has restarted since.
 func TestWriteProbeOfTheProcessBefore(t *testing.T) {
 	for started, want := range map[time.Duration]int{100 * time.Second: 0, 101 * time.Second: 0, 110 * time.Second: -1} {
-		w := Writes{server: "s1", failures: writeFailures, boot: evidence.BootOf(&topology.Server{EverSeen: true, StartedAt: 100 * time.Second})}
-		servers := []topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, StartedAt: started}}
+		c := New(snapshottest.Env())
+		servers := []topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered, StartedAt: 100 * time.Second}}
+		c.see(servers)
+		c.Writes, servers[0].StartedAt = Writes{server: "s1", failures: writeFailures}, started
 		for range 2 {
-			i, _ := w.Stalled(servers)
+			c.see(servers)
+			i, _ := c.Writes.Stalled(servers)
 			require.Equal(t, want, i, "%v", started)
 		}
 	}

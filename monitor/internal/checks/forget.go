@@ -1,0 +1,52 @@
+package checks
+
+import "github.com/lockstep-ha/lockstep/topology"
+
+// forget ends the facts about a server that a change may have made false. The package comment lists them.
+func (c *Checks) forget(s *topology.Server, what change) {
+	const (
+		process = restarted | replaced
+		data    = restored | replaced
+		history = rewound | data
+	)
+	for _, fact := range []struct {
+		endedBy change
+		end     func(server string)
+	}{
+		{process | history, func(string) { c.Binlogs.forget(s) }},
+		{resumed, c.Binlogs.queries.renew},
+		{process | history, c.binlogSizes.forget},
+		{process, c.closedBinlogs.forget},
+		{history, c.closedBinlogs.forgetBookmarks},
+		{process | history, c.rollovers.forgetSample},
+
+		{history, c.Errant.forget},
+		{process | history | newPrimary, c.Errant.forgetSearch},
+		{process | history, c.harmless.forget},
+		{process | history, c.harmlessLogs.forget},
+		{process, c.crashedTables.searchAgain},
+		{process | demoted, c.damagedTables.searchAgain},
+
+		{process | data, c.Settings.queries.outdate},
+		{replaced, c.Settings.markUnread},
+		{process | data, c.Disks.queries.outdate},
+		{process, c.events.queries.outdate},
+		{process, c.connections.queries.outdate},
+		{process, c.activity.forget},
+		{process, c.intruders.queries.renew},
+		{replaced, c.unconfigured.forget},
+		{process, c.Acks.forgetWaits},
+		{process, c.Writes.forget},
+
+		{restarted | restored, c.Logins.testAgain},
+		{replaced, func(string) { c.Logins.Reset() }},
+		{process | data, c.hosts.queries.outdate},
+		{process | data, c.oldLogins.queries.outdate},
+		{process, c.proxy.queries.outdate},
+		{resumed, c.proxy.queries.renew},
+	} {
+		if what&fact.endedBy != 0 {
+			fact.end(s.Name)
+		}
+	}
+}
