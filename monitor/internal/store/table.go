@@ -51,6 +51,7 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 		return
 	}
 	s, now := x.Snapshot, x.Now()
+	defer st.forgetWriteProblems(s)
 	if upToDate := st.fresh && now-st.readAt < readInterval && !st.Unknown(s) && !st.identifies(s); upToDate {
 		return
 	}
@@ -114,6 +115,10 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 			delete(st.stamps, server) // a stamp is not overwritten before it has been taken in
 		}
 	}
+}
+
+// forgetWriteProblems drops the failures of the writes that will not be repeated.
+func (st *Store) forgetWriteProblems(s *snapshot.Snapshot) {
 	maps.DeleteFunc(st.writeProblems, func(name, _ string) bool {
 		i := s.Index(name) // the server may have been removed
 		return i < 0 || !st.stale[name] || !st.canWrite(s, i)
@@ -212,7 +217,7 @@ func (st *Store) Write(ctx context.Context, x *executor.Executor, wait time.Dura
 			delete(st.noTable, name)
 		case mariadb.GaveUpWaiting(a.Code):
 			st.writeProblems[name] = fmt.Sprintf("the shared state could not be written to %s on %s in time; a backup or another client may hold a lock there", st.table(), name)
-		case a.Code != 0:
+		case a.Code != 0 && a.Code != sqlcode.ServerShutdown:
 			st.writeProblems[name] = fmt.Sprintf("the shared state could not be written to %s on %s: %v", st.table(), name, a.Err)
 		default:
 			// Read before writing again. On MySQL the rows are often there already: restoring super_read_only can

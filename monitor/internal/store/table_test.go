@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 const codeNoTable, codeDeniedTable = 1146, 1142
@@ -164,4 +165,24 @@ func TestWriteProblemLastsUntilAWriteSucceeds(t *testing.T) {
 	}
 	read()
 	require.Empty(t, st.Problem(), "no write is attempted there any more")
+}
+
+func TestStoppedServerHasNoWriteProblem(t *testing.T) {
+	e, s := snapshottest.Env(), snapshottest.New(election.Primary)
+	s.Election.Tally.Mode = election.None
+	e.Policy.ReplicationUser = "repl"
+	st, code := New(e), uint16(sqlcode.ServerShutdown)
+	x := executor.New(executor.NewFleet(refusingWrites{code: &code}), s, e.Clock, nil)
+	write := func() { st.Read(t.Context(), x, false); st.RetryWrite(); st.Write(t.Context(), x, time.Second) }
+	st.Read(t.Context(), x, false)
+	st.Overrides.Set("s2", Override{Drain: new(true)})
+	write()
+	require.Empty(t, st.Problem())
+
+	code = codeDeniedTable
+	write()
+	require.Contains(t, st.Problem(), " on s1")
+	s.Servers[0].Evidence = topology.Refused
+	st.Read(t.Context(), x, false)
+	require.Contains(t, st.Problem(), " on s2", "although no read is due")
 }
