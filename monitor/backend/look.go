@@ -8,7 +8,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
-	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // scanLimit bounds a query whose time grows with the server's tables or binary logs.
@@ -29,7 +28,7 @@ func onlyReads(sql string) bool {
 
 // shareable reports whether statements may be repeated, and leave nothing on their connection.
 func shareable(sql string) bool {
-	return sql == mariadb.WriteLock || sql == serversql.ConfirmWriteLock || onlyReads(sql) && !strings.Contains(sql, "GET_LOCK")
+	return sql == serversql.WriteLock || sql == serversql.ConfirmWriteLock || onlyReads(sql) && !strings.Contains(sql, "GET_LOCK")
 }
 
 // listsTables reports whether statements silently omit the tables that the account may not see. Only a new login has the
@@ -57,12 +56,17 @@ func (f *Fleet) Scan(ctx context.Context, server, sql string) ([]sqlrows.Table, 
 	return p.askAside(ctx, sql, scanLimit)
 }
 
+// boundReads bounds a query here and its reads on the server, where a wait for a table lock would outlive the connection.
+func boundReads(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(serversql.WithProbeLimit(ctx, limit), limit)
+}
+
 func (p *prober) askAside(ctx context.Context, sql string, limit time.Duration) ([]sqlrows.Table, error) {
 	l, err := p.borrowFor(ctx, allowance.PurposeOf(ctx), sql, shareable(sql) && !listsTables(sql))
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := boundReads(ctx, limit)
 	defer cancel()
 	tables, err := l.start(ctx, sql)
 	l.end(err)

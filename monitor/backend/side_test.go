@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
-	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 func TestShareable(t *testing.T) {
@@ -17,7 +17,7 @@ func TestShareable(t *testing.T) {
 	for sql, want := range map[string]bool{
 		"SELECT 1;SHOW BINARY LOGS":          true,
 		shortLockWait + ";SELECT 1":          true,
-		mariadb.WriteLock:                    true,
+		serversql.WriteLock:                  true,
 		"SELECT 1;FLUSH BINARY LOGS":         false,
 		"SET SESSION sql_log_bin=0;SELECT 1": false,
 		"SELECT GET_LOCK('a',0)":             false,

@@ -13,7 +13,7 @@ import (
 
 // Visit runs statements on a server that is no member, on a connection of its own and without a lock.
 func (f *Fleet) Visit(ctx context.Context, srv Server, sql string) ([]sqlrows.Table, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*f.cfg.Timing.Timeout)
+	ctx, cancel := boundReads(ctx, 2*f.cfg.Timing.Timeout)
 	defer cancel()
 	s, err := logIn(ctx, srv)
 	if err != nil {

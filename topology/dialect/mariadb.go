@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -152,7 +153,7 @@ func (maria) UnblockCommits() string { return mariadb.UnblockCommits }
 func (maria) Kill(id uint64) string { return mariadb.Kill(id) }
 
 // WriteLock implements Dialect.
-func (maria) WriteLock() string { return mariadb.WriteLock }
+func (maria) WriteLock() string { return serversql.WriteLock }
 
 // PreparedTransactions implements Dialect.
 func (maria) PreparedTransactions() string { return "" }

@@ -387,6 +387,8 @@ const WaitingCommits = "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_master_wait_sessi
 // WriteLock asks for what no session may do while another one holds a global read lock
 // (FLUSH TABLES WITH READ LOCK) or blocks commits (BACKUP STAGE), and does nothing: there is
 // no such event. It needs EVENT.
+//
+// Deprecated: It can deadlock with ALTER TABLE mysql.event, which mariadb-upgrade runs. Use the WriteLock method of the dialect.
 const WriteLock = "SET STATEMENT lock_wait_timeout=0 FOR ALTER EVENT mysql.lockstep_no_such_event ENABLE"
 
 // WriteProbe writes one row of a heartbeat table, on this server alone: a row

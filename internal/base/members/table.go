@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
@@ -178,8 +179,7 @@ func (t Table) where() string { return " WHERE marker='" + t.Marker + "'" }
 
 // SelectStamp reads only the stamp. It gives up soon on a locked table, because it precedes a monitor's first probe.
 func (t Table) SelectStamp() string {
-	return "/*M! SET STATEMENT max_statement_time=0.2 FOR */ SELECT /*+ MAX_EXECUTION_TIME(200) */ value FROM " +
-		t.String() + t.where() + " AND name='" + rowStamp + "'"
+	return serversql.LimitReads("SELECT value FROM "+t.String()+t.where()+" AND name='"+rowStamp+"'", 200*time.Millisecond)
 }
 
 // ParseStamp reads the rows of SelectStamp; the zero Stamp if there is none.

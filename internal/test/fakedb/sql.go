@@ -2,6 +2,7 @@ package fakedb
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 
@@ -58,7 +59,7 @@ func prepare(text string) ([]prepared, *sqlError) {
 	if out != nil {
 		return out, nil
 	}
-	for _, part := range split(text) {
+	for _, part := range split(readLimit.ReplaceAllString(text, "")) {
 		st, err := compile(part.toks)
 		if err != nil {
 			st = func(*session) (*table, *sqlError) { return nil, err }
@@ -85,6 +86,9 @@ func prepare(text string) ([]prepared, *sqlError) {
 	compiled.m[text] = out
 	return out, nil
 }
+
+// readLimit is what serversql.LimitReads adds. A fake server has no table locks to wait for.
+var readLimit = regexp.MustCompile(`/\*M! SET STATEMENT \S+ FOR \*/ |/\*\+ MAX_EXECUTION_TIME\S+ \*/ `)
 
 // parser reads the tokens of one statement.
 type parser struct {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/monitor"
-	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 const readLock = "FLUSH TABLES WITH READ LOCK"
@@ -79,7 +78,7 @@ func (c *cluster) dump(s *server, d time.Duration, locks bool) {
 }
 
 func probesWriteLock(sql string) bool {
-	return sql == mariadb.WriteLock || sql == serversql.ConfirmWriteLock
+	return sql == serversql.WriteLock || sql == serversql.ConfirmWriteLock
 }
 
 // needsWriteLock reports whether a global read lock holds a statement up.

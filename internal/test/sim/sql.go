@@ -238,7 +238,7 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		}
 		return 0, nil
 	case probesWriteLock(sql):
-		out.err = sqlError(1539, "Unknown event 'lockstep_no_such_event'")
+		out.err = sqlError(1551, "Same old and new event name")
 		return 0, nil
 	case strings.Contains(sql, ") AS at_startup, "):
 		digit := map[bool]string{false: "0", true: "1"}

@@ -57,7 +57,7 @@ func findReadLock(ctx context.Context, side executor.SideReader, server string, 
 
 // writesLocked asks a MariaDB server whether a session holds or awaits a lock on all writes.
 func writesLocked(ctx context.Context, side executor.SideReader, server string) (bool, error) {
-	for _, probe := range []string{mariadb.WriteLock, serversql.ConfirmWriteLock} {
+	for _, probe := range []string{serversql.WriteLock, serversql.ConfirmWriteLock} {
 		if _, err := side.Look(ctx, server, probe); !mariadb.GaveUpWaiting(backend.Code(err)) {
 			return false, unanswered(err)
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/topology"
-	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // lockedServer gives up on WriteLock, answers its confirmation with an error code, and the listed queries with one session.
@@ -22,7 +21,7 @@ type lockedServer struct {
 }
 
 func (s lockedServer) Look(_ context.Context, _, sql string) ([]sqlrows.Table, error) {
-	if sql == mariadb.WriteLock {
+	if sql == serversql.WriteLock {
 		return nil, &mysql.MySQLError{Number: 1205}
 	}
 	if sql == serversql.ConfirmWriteLock {
@@ -37,7 +36,7 @@ func (s lockedServer) Look(_ context.Context, _, sql string) ([]sqlrows.Table, e
 
 func TestOnlyAGrantedReadLockCounts(t *testing.T) {
 	t.Parallel()
-	const lockWait, noSuchEvent = 1205, 1539
+	const lockWait, sameName = 1205, 1551
 	named := &readLock{[]topology.Session{{ID: 7, User: "dump", Host: "localhost"}}}
 	for name, x := range map[string]struct {
 		flavor topology.Flavor
@@ -48,7 +47,7 @@ func TestOnlyAGrantedReadLockCounts(t *testing.T) {
 		"held":           {topology.MariaDB, lockWait, mariadbLockSuspects, named},
 		"holder unknown": {topology.MariaDB, lockWait, "", &readLock{}},
 		"requested":      {topology.MariaDB, lockWait, mariadbLockRequests, nil},
-		"another probe":  {topology.MariaDB, noSuchEvent, mariadbLockSuspects, nil},
+		"another probe":  {topology.MariaDB, sameName, mariadbLockSuspects, nil},
 		"held, MySQL":    {topology.MySQL, 0, mysqlLockHolders, named},
 		"none, MySQL":    {topology.MySQL, 0, "", nil},
 	} {

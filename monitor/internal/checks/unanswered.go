@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -16,8 +16,7 @@ const codeNotChecked = "not_checked"
 // unanswered returns the error of a query unless that is the server's refusal of the statement.
 func unanswered(err error) error {
 	code := backend.Code(err)
-	switch code {
-	case 0, sqlcode.QueryInterrupted, sqlcode.StatementTimeout, sqlcode.QueryTimeout:
+	if code == 0 || serversql.Interrupted(code) {
 		return err
 	}
 	if mariadb.RefusedStatement(code) && !errors.Is(err, backend.ErrShut) {

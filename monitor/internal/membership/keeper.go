@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
@@ -164,7 +165,7 @@ func (k *Keeper) read(ctx context.Context, fleet *executor.Fleet, rows []locks.R
 	if len(asks) == 0 {
 		return
 	}
-	for i, o := range fleet.Do(ctx, asks) {
+	for i, o := range fleet.Do(serversql.OnLockConnection(ctx, k.env.Timing.Timeout), asks) {
 		c := k.copies[o.Action.Server]
 		used := c.lockedBy != 0 && c.found.Used()
 		if err := c.take(k.table(), o, k.list.Version > 0); err != nil {

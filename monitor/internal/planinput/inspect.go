@@ -20,6 +20,11 @@ func quickRead(x *executor.Executor, server, sql string) operation.Call {
 	return operation.Call{Server: server, SQL: sql, Limit: x.Snapshot.Timing.Timeout, Reads: true, Patience: patience(x)}
 }
 
+// probe sends such queries in parallel.
+func probe(ctx context.Context, x *executor.Executor, calls ...operation.Call) []operation.Answer {
+	return x.Execute(serversql.OnLockConnection(ctx, x.Snapshot.Timing.Timeout), calls)
+}
+
 func patience(x *executor.Executor) time.Duration {
 	return max(x.Snapshot.Timing.Interval, x.Snapshot.Timing.Timeout) / 4
 }
@@ -45,13 +50,13 @@ func inspectCandidates(ctx context.Context, x *executor.Executor, c *operation.C
 			calls = append(calls, quickRead(x, sv.Name, statements))
 		}
 	}
-	for k, a := range x.Execute(ctx, calls) {
+	for k, a := range probe(ctx, x, calls...) {
 		i := c.Index(calls[k].Server)
 		sv, pending := &c.Servers[i], a.Err != nil
 		if len(a.Tables) > 0 {
 			pending, a.Tables = len(workload.PendingIn(a.Tables[:1])) > 0, a.Tables[1:]
 		} else if a.Code != 0 && slices.Contains(below, i) { // the process list needs space for a temporary table
-			a = x.Execute(ctx, []operation.Call{quickRead(x, sv.Name, dialect.Of(*sv).WriteLock())})[0]
+			a = ask(ctx, x, sv, dialect.Of(*sv).WriteLock())
 		}
 		if sv.Locked = isLocked(ctx, x, sv, a); pending {
 			c.Pending = append(c.Pending, sv.Name)
@@ -75,7 +80,7 @@ func isLocked(ctx context.Context, x *executor.Executor, sv *topology.Server, a 
 // afterwards, or a session that has locked the server.
 func inspectPrimary(ctx context.Context, x *executor.Executor, sv *topology.Server) {
 	d := dialect.Of(*sv)
-	a := x.Execute(ctx, []operation.Call{quickRead(x, sv.Name, cmp.Or(d.PreparedTransactions(), d.WriteLock()))})[0]
+	a := ask(ctx, x, sv, cmp.Or(d.PreparedTransactions(), d.WriteLock()))
 	if d.PreparedTransactions() == "" {
 		sv.Locked = isLocked(ctx, x, sv, a)
 	} else {

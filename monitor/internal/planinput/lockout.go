@@ -11,8 +11,7 @@ import (
 // NoteLockouts adds the connected accounts that the target would refuse to the notes of a switchover's plan.
 func (p *Planner) NoteLockouts(ctx context.Context, x *executor.Executor, plan *operation.Plan) {
 	s := x.Snapshot
-	answers := x.Execute(ctx, []operation.Call{quickRead(x, plan.From, accounts.ClientsStatement),
-		quickRead(x, plan.To, accounts.AccountsStatement)})
+	answers := probe(ctx, x, quickRead(x, plan.From, accounts.ClientsStatement), quickRead(x, plan.To, accounts.AccountsStatement))
 	if len(answers[0].Tables) == 0 || len(answers[1].Tables) == 0 {
 		return
 	}

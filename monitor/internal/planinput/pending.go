@@ -26,7 +26,7 @@ func refuseWhilePending(ctx context.Context, x *executor.Executor, c operation.C
 	refusal := operation.Refusal{Code: "statement_pending", Text: workload.StillExecuting(server, found),
 		Remedy: "wait: the statement ends when the SQL thread has finished its transaction, and the server is rejoined then"}
 	blockers := dialect.Of(c.Servers[c.Index(server)]).ApplierBlockers(nil)
-	if clients := workload.Clients(x.Execute(ctx, []operation.Call{quickRead(x, server, blockers)})[0].Tables); len(clients) > 0 {
+	if clients := workload.Clients(probe(ctx, x, quickRead(x, server, blockers))[0].Tables); len(clients) > 0 {
 		const most = 3
 		var kills []string
 		for _, client := range clients[:min(len(clients), most)] {

@@ -16,7 +16,7 @@ func ask(ctx context.Context, x *executor.Executor, sv *topology.Server, sql str
 	if sql == "" {
 		return operation.Answer{}
 	}
-	return x.Execute(ctx, []operation.Call{quickRead(x, sv.Name, sql)})[0]
+	return probe(ctx, x, quickRead(x, sv.Name, sql))[0]
 }
 
 // inspectWorkload finds out what the clients of the primary are doing.

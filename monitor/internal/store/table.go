@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
@@ -29,7 +30,7 @@ const readInterval = 10 * time.Second
 
 // lastingError reports whether a server would refuse the same query again.
 func lastingError(code uint16) bool {
-	return code != 0 && code != sqlcode.QueryInterrupted && mariadb.RefusedStatement(code) && !mariadb.GaveUpWaiting(code)
+	return code != 0 && mariadb.RefusedStatement(code) && !serversql.Interrupted(code)
 }
 
 func (st *Store) table() statetable.Table {
@@ -77,7 +78,7 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 	found, unanswered := make(map[string]map[string]row, len(calls)), 0
 	st.noTable, st.readProblem = map[string]bool{}, ""
 	st.stamps = map[string]string{}
-	for i, a := range x.Execute(ctx, calls) {
+	for i, a := range x.Execute(serversql.OnLockConnection(ctx, s.Timing.Timeout), calls) {
 		switch server := calls[i].Server; {
 		case statetable.Missing(a.Code):
 			found[server], st.stamps[server], st.noTable[server] = nil, "", true
