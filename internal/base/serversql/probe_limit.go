@@ -49,7 +49,8 @@ func limitRead(statement string, limit time.Duration) string {
 		return statement
 	}
 	ms := max(limit.Milliseconds(), 1)
-	return fmt.Sprintf("/*M! SET STATEMENT max_statement_time=%g FOR */ SELECT /*+ MAX_EXECUTION_TIME(%d) */ %s", float64(ms)/1000, ms, rest)
+	return fmt.Sprintf("/*M! SET STATEMENT max_statement_time=%g FOR */ SELECT /*+ MAX_EXECUTION_TIME(%d) */ %s",
+		float64(ms)/1000, ms, rest)
 }
 
 // opensTable reports whether SQL reads from anything but the process list, which no client can lock.
