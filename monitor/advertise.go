@@ -22,6 +22,7 @@ func (m *Monitor) advertise(
 	if m.store.Persistent() { // otherwise other monitors may have moved it since
 		in.Recorded, in.RecordedAt = m.store.State().Primary, m.store.State().PrimaryAt
 		in.Replaced, in.Successor = m.store.State().Replaced, m.store.State().Intent.To
+		in.FailedOver = m.store.State().FailedOver()
 		in.Unread, in.Handoff = m.store.Unknown(elected), advertise.Handoff(m.store.State().Handoff)
 		if intent := &m.store.State().Intent; intent.Stage == reconcile.Promoted {
 			in.Predecessor = intent.From

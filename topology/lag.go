@@ -19,14 +19,10 @@ type Lag struct {
 	Source string
 	// unbounded is set if the replica is behind, and nothing suggests by how much at most.
 	unbounded bool
-	// atMost is set if the replica lacks what was written during a gap in the probes, and only the gap's start limits its lag.
-	atMost time.Duration
 }
 
 // exceeds reports whether a replica cannot be taken to be within a limit.
-func (l Lag) exceeds(limit time.Duration) bool {
-	return l.unbounded || l.Known && max(l.Behind, l.atMost) > limit
-}
+func (l Lag) exceeds(limit time.Duration) bool { return l.unbounded || l.Known && l.Behind > limit }
 
 const (
 	// beats is how many positions of the primary are remembered. The oldest sparseBeats of them are thinned out.
@@ -34,6 +30,8 @@ const (
 	sparseBeats = 48
 	// gapIntervals is how many intervals without a probe of the primary make a gap.
 	gapIntervals = 2
+	// reconnectsWithin is how long after the start of a primary its replicas may report no lag although they keep up.
+	reconnectsWithin = 30 * time.Second
 )
 
 type beat struct {
@@ -41,7 +39,7 @@ type beat struct {
 	pos gtid.Position
 	// late is set if the position may include writes from long before: after a promotion, a crash or a gap in the probes.
 	late bool
-	// unseen is the length of that gap, if the primary has run throughout.
+	// unseen is the length of that gap, unless the primary has changed or has just restarted.
 	unseen time.Duration
 }
 
@@ -57,7 +55,7 @@ type beat struct {
 // is Seconds_Behind_Master.
 //
 // What the primary wrote during a gap in the probes also gives only a lower bound. Seconds_Behind_Master then tells a replica that
-// has kept up from one that has not. Without a credible report, the replica counts as lagging if the gap began more than the limit ago.
+// has kept up from one that has not. Without a credible report, the lag counts from the start of the gap.
 //
 // The zero value is ready. It is not safe for concurrent use.
 type LagTracker struct {
@@ -74,7 +72,7 @@ func (t *LagTracker) Observe(primary *Server, interval time.Duration) {
 	case primary.Name != t.primary:
 	case !t.inGap(next.at):
 		next.at = min(next.at, t.seenAt+interval) // routers rely on no write being more than an interval older than its beat
-	case primary.StartedAt > t.seenAt:
+	case primary.StartedAt > max(t.seenAt, next.at-reconnectsWithin):
 		next.late = true
 	default:
 		next.late, next.unseen = true, next.at-t.seenAt
@@ -126,8 +124,7 @@ func (t *LagTracker) dropBeat(now time.Duration) {
 		}
 	}
 	t.ring = slices.Delete(t.ring, least, least+1)
-	merged := &t.ring[least]
-	merged.late, merged.unseen = true, merged.at-t.ring[least-1].at
+	t.ring[least].late, t.ring[least].unseen = true, 0
 }
 
 // Measure returns the lag of a replica at an instant. A replica that has all of
@@ -165,7 +162,7 @@ func (t *LagTracker) Measure(s Server, now time.Duration) Lag {
 	case oldest == 0:
 		lag.unbounded = true
 	case lacked.unseen > 0:
-		lag.atMost = lag.Behind + lacked.unseen
+		lag.Behind, lag.Least = lag.Behind+lacked.unseen, false
 	}
 	return lag
 }

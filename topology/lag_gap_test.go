@@ -26,9 +26,10 @@ func TestLagAfterAGapInTheProbes(t *testing.T) {
 		"a commit is on its way":         {35 * s, 0, probed("0-1-89", end, 0), 0, false},
 		"within the limit":               {35 * s, 0, probed("0-1-80", end+s, 3), 3 * s, false},
 		"far behind":                     {35 * s, 0, probed("0-1-11", end, 34), 34 * s, true},
-		"still connecting":               {35 * s, 0, probed("0-1-11", end, -1), 0, true},
-		"it has not received the rest":   {35 * s, 0, probed("0-1-11", end+2*s, 0), 2 * s, true},
-		"connecting after a short gap":   {4 * s, 0, probed("0-1-11", end, -1), 0, false},
+		"still connecting":               {35 * s, 0, probed("0-1-11", end, -1), 35 * s, true},
+		"it has not received the rest":   {35 * s, 0, probed("0-1-11", end+2*s, 0), 37 * s, true},
+		"connecting after a short gap":   {4 * s, 0, probed("0-1-11", end, -1), 4 * s, false},
+		"it restarted long ago":          {80 * s, end - 70*s, probed("0-1-11", end, -1), 80 * s, true},
 		"a wrong clock, and a short gap": {4 * s, 0, probed("0-1-89", end, 3600), 4 * s, false},
 		"the primary has restarted":      {35 * s, end - 3*s, probed("0-1-89", end, -1), 0, false},
 	} {
@@ -37,7 +38,7 @@ func TestLagAfterAGapInTheProbes(t *testing.T) {
 		observeAt(&k, 10, end-x.gap, 0)
 		observeAt(&k, 90, end, x.startedAt)
 		lag := k.Measure(x.replica, x.replica.SentAt)
-		require.True(t, lag.Least, name)
+		require.True(t, lag.Least || lag.Behind >= x.gap, "%s: a router must not take it for fresh", name)
 		require.Equal(t, x.behind, lag.Behind, name)
 		require.Equal(t, x.lagging, lagging(x.replica, lag), name)
 		require.Equal(t, Lag{Known: true, Source: "gtid"}, k.Measure(probed("0-1-90", end, 3600), end), name)

@@ -154,10 +154,10 @@ func newProber(f *Fleet, srv Server) *prober {
 }
 
 // ask requests a probe. A server that is busy since before, or that timed out
-// last time, is asked but not waited for.
+// last time, is asked but not waited for. Nor is one without a name, whose last address may be silent.
 func (p *prober) ask(r *round) {
 	p.mu.Lock()
-	wait := !p.busy && p.server.Evidence != topology.TimedOut
+	wait := !p.busy && p.server.Evidence != topology.TimedOut && p.server.Evidence != topology.NameResolution
 	p.mu.Unlock()
 	if wait {
 		r.left.Add(1)

@@ -45,46 +45,47 @@ func (p *prober) openLockSession(ctx context.Context) (*session, error) {
 	srv := p.srv
 	srv.anew = true
 	s, err := openSession(ctx, srv, p.f.cfg.Timing.WaitTimeout, p.fence())
-	if !srv.pin.Outlasts(err) {
+	if !srv.pin.Outlasts(err) || !p.answersAtPin(ctx) {
 		return s, err
-	}
-	if err = p.identifyAtPin(ctx, err); err != nil {
-		return nil, err
 	}
 	srv.pin.Restore()
 	return openSession(ctx, p.srv, p.f.cfg.Timing.WaitTimeout, p.fence())
 }
 
-// identifyAtPin returns nil if the server still answers at its pinned address. It takes no lock and changes nothing, because the
-// address may be another server's by now. For the same reason, an error there says no more than the denial of the name.
-func (p *prober) identifyAtPin(ctx context.Context, denial error) error {
+// answersAtPin reports whether the server is still at its pinned address. It takes no lock and changes nothing, because the
+// address may be another server's by now. For the same reason, an error there is no evidence about the server.
+func (p *prober) answersAtPin(ctx context.Context) bool {
 	p.mu.Lock()
-	expected := p.server.Instance
+	expected := identity{p.server.Instance, p.server.ServerID}
 	p.mu.Unlock()
-	instance, err := readInstance(ctx, p.srv)
-	switch evidence := classify(err, false); {
-	case err == nil && instance == expected:
-		return nil
-	case evidence == topology.TimedOut:
-		return err // so that the ticks do not wait for the next attempts
-	case err == nil, evidence == topology.AccessDenied, evidence == topology.TLSFailed:
+	found, err := readIdentity(ctx, p.srv)
+	if err == nil && found == expected {
+		return true
+	}
+	if evidence := classify(err, false); err == nil || evidence == topology.AccessDenied || evidence == topology.TLSFailed {
 		p.srv.pin.Doubt()
 	}
-	return denial
+	return false
 }
 
-// readInstance returns topology.Server.Instance.
-func readInstance(ctx context.Context, srv Server) (string, error) {
+type identity struct {
+	instance string
+	serverID uint64
+}
+
+func readIdentity(ctx context.Context, srv Server) (identity, error) {
 	s, err := logIn(ctx, srv)
 	if err != nil {
-		return "", err
+		return identity{}, err
 	}
 	defer s.goodbye()
 	tables, err := s.Query(ctx, serversql.Instance)
 	if err != nil || len(tables) == 0 {
-		return "", err
+		return identity{}, err
 	}
-	return tables[0].Row(0).String("instance"), nil
+	row := tables[0].Row(0)
+	id, _, _ := row.Uint("server_id")
+	return identity{row.String("instance"), id}, nil
 }
 
 // isAnother reports whether a different server has answered at an address that no name server has confirmed.

@@ -98,13 +98,10 @@ func TestDeniedNameLeadsOnlyToTheSameServer(t *testing.T) {
 	require.Equal(t, topology.Answered, reconnect())
 
 	s.SetVariable("hostname", "stranger")
-	s.SetReadOnly(false)
+	release := s.Stall("GET_LOCK")
+	defer release()
 	p.fenceUntil.Store(int64(p.f.cfg.Now() + time.Hour))
 	require.Equal(t, topology.NameResolution, reconnect())
 	require.False(t, p.srv.pin.Outlasts(errNoSuchHost), "the stranger is not visited again")
-
-	p.fenceUntil.Store(0)
-	denied.Store(false)
-	require.Equal(t, topology.Answered, reconnect())
-	require.Equal(t, topology.No, p.server.ReadOnly, "the stranger was not fenced")
+	require.Zero(t, s.Stalled(), "the stranger gets no fence, which begins with a lock")
 }

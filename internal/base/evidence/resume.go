@@ -23,8 +23,8 @@ type Tenure struct {
 	Planned string
 	// Followed is the silent target of an open switchover, if replicas have been pointed to it.
 	Followed string
-	// Opened are the servers that a record shows as promoted or made writable. Their own writes may be those of applications.
-	Opened []string
+	// Errant is the stored result of Facts.ErrantWrites.
+	Errant ErrantWrites
 }
 
 // MayResume says whether the read-only primary may take writes again. A reason without a server means that the
@@ -147,23 +147,6 @@ func (f Facts) mayBeReplaced(t Tenure) string {
 		return rivals + " do not answer, and one of them may have been promoted (start one to find out)"
 	}
 	return topology.BehindSilent(f.Servers, f.Graph, f.Primary)
-}
-
-// overtaken is topology.Overtaken without the errant writes of the recorded primary's ordinary replicas.
-func (f Facts) overtaken(t Tenure) string {
-	servers := slices.Clone(f.Servers)
-	for j := range servers {
-		if t.Last == f.name(f.Primary) && f.followsReadOnly(j) && !slices.Contains(t.Opened, f.name(j)) {
-			servers[j].Detached = true // Overtaken leaves out the own writes of such a server
-		}
-	}
-	return topology.Overtaken(servers, f.Primary)
-}
-
-// followsReadOnly reports whether server j is read-only, and receives from the primary or is connecting to it.
-func (f Facts) followsReadOnly(j int) bool {
-	link := f.link(j, f.Primary)
-	return f.Servers[j].ReadOnly == topology.Yes && link != nil && link.IO != "No"
 }
 
 // MayHandOver says whether the primary, which answers, can vouch for a replica that catches up with it.

@@ -112,8 +112,8 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	if !l.store.Unknown(s) {
 		l.watchOperators(x)
 		l.store.Suspects.ObserveFilters(s)
-		// These are stored even before the majority has settled: no other monitor may have seen them.
-		if doubt, opened := l.store.Doubt.Record(), l.store.Opened.Record(s); doubt || opened {
+		l.store.Errant.Record(s)
+		if l.store.Doubt.Record() { // even before the majority has settled: no other monitor may have seen it
 			l.runner.Persist(ctx, x)
 		}
 	}

@@ -34,6 +34,8 @@ type Input struct {
 	// Replaced are the former primaries, and Successor is the server that an unfinished operation promotes.
 	Replaced  map[string]bool
 	Successor string
+	// FailedOver are the servers that a failover has replaced and that have not rejoined.
+	FailedOver []string
 	// Predecessor is the primary that this operation has replaced; "" until its promotion is recorded.
 	Predecessor string
 	// StoppedByHand is the primary if an operator has set it read-only, and the policy respects that.

@@ -64,11 +64,11 @@ func keepWrites(s Input, c topology.Choice, current string) topology.Choice {
 		"which lacks %[3]s: remove that channel from %[1]s", s.Recorded, c.Name, own)}
 }
 
-// refuseLeftOver rejects a former primary that is writable, has no replica, and lacks writes of another former primary. The topology
+// refuseLeftOver rejects a failed primary that is writable, has no replica, and lacks writes of another former primary. The topology
 // ignores the writes of a detached server, but they were found dispensable only beside the recorded primary.
 func (m *memory) refuseLeftOver(s Input, c topology.Choice) topology.Choice {
 	i := s.Index(c.Name)
-	if m.led || !c.Usable || !s.Replaced[c.Name] || c.Name == s.Successor || len(s.Graph.Replicas(i, true)) > 0 {
+	if m.led || !c.Usable || !slices.Contains(s.FailedOver, c.Name) || c.Name == s.Successor || len(s.Graph.Replicas(i, true)) > 0 {
 		return c
 	}
 	for j := range s.Servers {

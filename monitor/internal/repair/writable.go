@@ -59,7 +59,7 @@ func mayResume(in *Input, primary int) evidence.Verdict {
 }
 
 func tenure(in *Input) evidence.Tenure {
-	t := evidence.Tenure{Led: in.Primary.Led, Last: in.State.Primary, Intact: in.State.Intact, Opened: in.State.OpenedOrPromoted()}
+	t := evidence.Tenure{Led: in.Primary.Led, Last: in.State.Primary, Intact: in.State.Intact, Errant: in.State.Errant}
 	if intent := &in.State.Intent; intent.Stage == reconcile.Planned && intent.Kind == string(operation.Failover) {
 		t.Planned = intent.To
 	}

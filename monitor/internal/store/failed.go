@@ -1,6 +1,7 @@
 package store
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -36,4 +37,9 @@ func (r *failedRows) review(s *snapshot.Snapshot, primary int) {
 			r.set(name, storedFailure{})
 		}
 	}
+}
+
+// FailedOver names the servers that a failover has replaced and that have not rejoined, in no order.
+func (s *State) FailedOver() []string {
+	return slices.AppendSeq(slices.Collect(maps.Keys(s.Deposed)), maps.Keys(s.failed))
 }

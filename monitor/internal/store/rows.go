@@ -55,7 +55,7 @@ type Rows struct {
 	Purged   PurgedRow
 	Removed  RemovedRow
 	Detached DetachedRow
-	Opened   OpenedRow
+	Errant   ErrantRow
 
 	Rebuilds      RebuildRows
 	Healing       Row[Healing]
@@ -111,7 +111,7 @@ func (r *Rows) register(st *Store) {
 	r.causes.register(st, "unlogged causes", 0, r.causes.apply)
 	r.Removed.register(st, "removed", 0, nil)
 	r.Detached.register(st, statetable.DetachedName, premise, nil)
-	r.Opened.register(st, "opened", 0, into(&s.Opened))
+	r.Errant.register(st, "errant", routine, into(&s.Errant))
 
 	r.Rebuilds.register(st, statetable.RebuildPrefix, earliest|premise, r.Rebuilds.apply)
 	r.Healing.register(st, "healing", 0, withTime(&s.Healing, &s.HealingAt))

@@ -27,8 +27,8 @@ type State struct {
 	PrimaryAt time.Duration
 	// Replaced are former primaries. A replica still attached to one could acknowledge writes that nobody else has.
 	Replaced map[string]bool
-	// Opened are the replicas that have been writable since a primary last served.
-	Opened []string
+	// Errant has the replicas' own writes that a primary has served without.
+	Errant evidence.ErrantWrites
 	// Overruled are servers that were ahead or unreachable when an operator forced the choice of the primary.
 	Overruled []string
 	// Relocated are the replicas that an operator has moved below another replica.

@@ -6,7 +6,7 @@ var keepMutants = []mutant{
 		{"internal/base/evidence/shutdowns.go", "if s.ShutDown &&", "if false &&"},
 	}},
 	{"the next monitor knows what a shutdown has confirmed", test{sim, "TestNewMonitorWaitsForWhatAShutdownConfirmed"}, []edit{
-		{"monitor/internal/act/act.go", "l.store.Doubt.Record(),", "false,"},
+		{"monitor/internal/act/act.go", "if l.store.Doubt.Record()", "if false"},
 	}},
 	{"a killed shutdown before the failover is no crash", test{sim, "TestFlashbackSparesWhatAKilledShutdownConfirmed"}, []edit{
 		{"monitor/internal/heal/confirmed.go", " || deposed.ShutDown", ""},

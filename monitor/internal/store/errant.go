@@ -1,0 +1,30 @@
+package store
+
+import (
+	"maps"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+)
+
+// errantPause spares the table while a job keeps writing on a replica.
+const errantPause = 5 * time.Second
+
+// ErrantRow stores State.Errant.
+type ErrantRow struct {
+	single[evidence.ErrantWrites]
+	nextAt time.Duration
+}
+
+// Record compares the replicas with a primary that serves.
+func (r *ErrantRow) Record(s *snapshot.Snapshot) {
+	if !s.Serving() || s.Now < r.nextAt {
+		return
+	}
+	facts := evidence.Facts{Servers: s.Servers, Graph: s.Graph, Primary: s.Index(s.Primary.Current)}
+	if next := facts.ErrantWrites(r.value); !maps.Equal(next, r.value) {
+		r.set(next)
+		r.nextAt = s.Now + errantPause
+	}
+}
