@@ -49,7 +49,7 @@ func (p *prober) openLockSession(ctx context.Context) (*session, error) {
 		return s, err
 	}
 	srv.pin.Restore()
-	return openSession(ctx, p.srv, p.f.cfg.Timing.WaitTimeout, p.fence())
+	return openSession(ctx, p.srv, p.f.cfg.Timing.WaitTimeout, "") // a fence would precede the check of the server's stamp
 }
 
 // answersAtPin reports whether the server is still at its pinned address. It takes no lock and changes nothing, because the

@@ -103,5 +103,5 @@ func TestDeniedNameLeadsOnlyToTheSameServer(t *testing.T) {
 	p.fenceUntil.Store(int64(p.f.cfg.Now() + time.Hour))
 	require.Equal(t, topology.NameResolution, reconnect())
 	require.False(t, p.srv.pin.Outlasts(errNoSuchHost), "the stranger is not visited again")
-	require.Zero(t, s.Stalled(), "the stranger gets no fence, which begins with a lock")
+	require.Zero(t, s.Stalled(), "no lock is taken on the stranger")
 }

@@ -311,7 +311,7 @@ func (s *session) send(ctx context.Context, query string) (_ []sqlrows.Table, er
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = s.net.Close() })
-	tables, err := s.client.query(serversql.LimitReads(query, serversql.ProbeLimit(ctx)))
+	tables, err := s.client.query(serversql.LimitReads(query, serversql.ProbeLimit(ctx), s.flavor))
 	stop()
 	return tables, cmp.Or(ctx.Err(), err)
 }

@@ -14,13 +14,15 @@ func TestErrantReplicaBesideARestartedPrimary(t *testing.T) {
 		change   func(*topology.Server, *Tenure)
 		replaced bool
 	}{
-		"connected":                          {func(*topology.Server, *Tenure) {}, false},
-		"connecting":                         {func(s *topology.Server, _ *Tenure) { s.Replication[0].IO = "Connecting" }, false},
-		"stopped":                            {func(s *topology.Server, _ *Tenure) { s.Replication[0].IO = "No" }, true},
-		"without a channel":                  {func(s *topology.Server, _ *Tenure) { s.Replication = nil }, true},
-		"writable":                           {func(s *topology.Server, _ *Tenure) { s.ReadOnly = topology.No }, true},
-		"an unrecorded write":                {func(_ *topology.Server, past *Tenure) { past.Errant = nil }, true},
-		"a later write":                      {func(s *topology.Server, _ *Tenure) { setPositions(t, s, "0-1-90,0-2-93", "0-2-93", "0-1-90") }, true},
+		"connected":           {func(*topology.Server, *Tenure) {}, false},
+		"connecting":          {func(s *topology.Server, _ *Tenure) { s.Replication[0].IO = "Connecting" }, false},
+		"stopped":             {func(s *topology.Server, _ *Tenure) { s.Replication[0].IO = "No" }, true},
+		"without a channel":   {func(s *topology.Server, _ *Tenure) { s.Replication = nil }, true},
+		"writable":            {func(s *topology.Server, _ *Tenure) { s.ReadOnly = topology.No }, true},
+		"an unrecorded write": {func(_ *topology.Server, past *Tenure) { past.Errant = nil }, true},
+		"a later write": {
+			func(s *topology.Server, _ *Tenure) { setPositions(t, s, "0-1-90,0-2-93", "0-2-93", "0-1-90") }, true,
+		},
 		"the primary had more of its writes": {func(_ *topology.Server, past *Tenure) { past.Errant["s2"] = "0-2-92/0-2-91" }, true},
 		"the recorded one":                   {func(_ *topology.Server, past *Tenure) { past.Last = "s2" }, true},
 		"nothing is recorded":                {func(_ *topology.Server, past *Tenure) { past.Last = "" }, true},

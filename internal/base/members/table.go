@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // Row names.
@@ -179,7 +180,8 @@ func (t Table) where() string { return " WHERE marker='" + t.Marker + "'" }
 
 // SelectStamp reads only the stamp. It gives up soon on a locked table, because it precedes a monitor's first probe.
 func (t Table) SelectStamp() string {
-	return serversql.LimitReads("SELECT value FROM "+t.String()+t.where()+" AND name='"+rowStamp+"'", 200*time.Millisecond)
+	return serversql.LimitReads("SELECT value FROM "+t.String()+t.where()+" AND name='"+rowStamp+"'",
+		200*time.Millisecond, topology.FlavorUnknown)
 }
 
 // ParseStamp reads the rows of SelectStamp; the zero Stamp if there is none.

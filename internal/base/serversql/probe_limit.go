@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 type probeLimitKey struct{}
@@ -16,10 +17,10 @@ func WithProbeLimit(ctx context.Context, limit time.Duration) context.Context {
 	return context.WithValue(ctx, probeLimitKey{}, limit)
 }
 
-// OnLockConnection is WithProbeLimit for the connection that holds a monitor's locks. The server must give up well before the
+// OnLockConnection is WithProbeLimit for the connection that holds a monitor's locks. The server must give up before the
 // monitor's timeout, which would end that connection.
 func OnLockConnection(ctx context.Context, timeout time.Duration) context.Context {
-	return WithProbeLimit(ctx, timeout/2)
+	return WithProbeLimit(ctx, timeout*3/4)
 }
 
 // ProbeLimit returns the limit of a context; zero for none.
@@ -28,27 +29,30 @@ func ProbeLimit(ctx context.Context) time.Duration {
 	return limit
 }
 
-// LimitReads adds a limit that either flavor enforces to each SELECT of a batch that opens a table, unless limit is zero. It
-// changes no other statement, and no setting of the session.
-func LimitReads(batch string, limit time.Duration) string {
+// LimitReads adds a limit that the server enforces to each SELECT of a batch that opens a table, unless limit is zero. It
+// changes no other statement, and no setting of the session. The flavor may be unknown.
+func LimitReads(batch string, limit time.Duration, flavor topology.Flavor) string {
 	if limit <= 0 || !opensTable(batch) {
 		return batch
 	}
 	var out strings.Builder
 	for batch != "" {
 		statement := firstStatement(batch)
-		out.WriteString(limitRead(statement, limit))
+		out.WriteString(limitRead(statement, limit, flavor))
 		batch = batch[len(statement):]
 	}
 	return out.String()
 }
 
-func limitRead(statement string, limit time.Duration) string {
+func limitRead(statement string, limit time.Duration, flavor topology.Flavor) string {
 	rest, selects := strings.CutPrefix(statement, "SELECT ")
 	if !selects || !opensTable(rest) {
 		return statement
 	}
 	ms := max(limit.Milliseconds(), 1)
+	if flavor == topology.MariaDB { // SemiSyncOffForReplication takes a statement that begins with a comment for a write
+		return fmt.Sprintf("SET STATEMENT max_statement_time=%g FOR %s", float64(ms)/1000, statement)
+	}
 	return fmt.Sprintf("/*M! SET STATEMENT max_statement_time=%g FOR */ SELECT /*+ MAX_EXECUTION_TIME(%d) */ %s",
 		float64(ms)/1000, ms, rest)
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 func TestLimitReads(t *testing.T) {
@@ -23,7 +25,9 @@ func TestLimitReads(t *testing.T) {
 		WriteLock,
 	} {
 		batch := strings.ReplaceAll(pattern, "LIMITED", "SELECT")
-		require.Equal(t, strings.ReplaceAll(pattern, "LIMITED", limited), LimitReads(batch, 1500*time.Millisecond))
-		require.Equal(t, batch, LimitReads(batch, ProbeLimit(t.Context())))
+		require.Equal(t, strings.ReplaceAll(pattern, "LIMITED", limited), LimitReads(batch, 1500*time.Millisecond, topology.FlavorUnknown))
+		require.Equal(t, strings.ReplaceAll(pattern, "LIMITED", "SET STATEMENT max_statement_time=1 FOR SELECT"),
+			LimitReads(batch, time.Second, topology.MariaDB))
+		require.Equal(t, batch, LimitReads(batch, ProbeLimit(t.Context()), topology.MySQL))
 	}
 }

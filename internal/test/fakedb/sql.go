@@ -59,7 +59,7 @@ func prepare(text string) ([]prepared, *sqlError) {
 	if out != nil {
 		return out, nil
 	}
-	for _, part := range split(readLimit.ReplaceAllString(text, "")) {
+	for _, part := range split(readLimit.ReplaceAllString(text, "$1")) {
 		st, err := compile(part.toks)
 		if err != nil {
 			st = func(*session) (*table, *sqlError) { return nil, err }
@@ -88,7 +88,8 @@ func prepare(text string) ([]prepared, *sqlError) {
 }
 
 // readLimit is what serversql.LimitReads adds. A fake server has no table locks to wait for.
-var readLimit = regexp.MustCompile(`/\*M! SET STATEMENT \S+ FOR \*/ |/\*\+ MAX_EXECUTION_TIME\S+ \*/ `)
+var readLimit = regexp.MustCompile(`SET STATEMENT max_statement_time=\S+ FOR (SELECT)|` +
+	`/\*M! SET STATEMENT \S+ FOR \*/ |/\*\+ MAX_EXECUTION_TIME\S+ \*/ `)
 
 // parser reads the tokens of one statement.
 type parser struct {

@@ -167,7 +167,8 @@ func (b *Binlogs) refusesAny(source string, servers []topology.Server) bool {
 		if len(s.Replication) > 0 {
 			has = s.SlavePos
 		}
-		if s.Name != source && s.Up() && !s.Witness && gtid.Backlog(b.known[source].Oldest, has) > 0 {
+		mayFollow := s.Up() && !s.Witness && !s.Detached && s.Rebuilding == ""
+		if s.Name != source && mayFollow && gtid.Backlog(b.known[source].Oldest, has) > 0 {
 			return true
 		}
 	}
