@@ -4,7 +4,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -152,8 +151,10 @@ func (maria) UnblockCommits() string { return mariadb.UnblockCommits }
 // Kill implements Dialect.
 func (maria) Kill(id uint64) string { return mariadb.Kill(id) }
 
-// WriteLock implements Dialect.
-func (maria) WriteLock() string { return serversql.WriteLock }
+// WriteLock implements Dialect. It is serversql.WriteLock, which this layer may not import.
+func (maria) WriteLock() string {
+	return "SET STATEMENT lock_wait_timeout=0, max_statement_time=1 FOR ALTER EVENT mysql.lockstep_probe RENAME TO mysql.lockstep_probe"
+}
 
 // PreparedTransactions implements Dialect.
 func (maria) PreparedTransactions() string { return "" }
