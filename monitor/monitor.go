@@ -63,6 +63,7 @@ type Monitor struct {
 	inbox      inbox
 	builder    viewBuilder
 	reports    reports
+	alarms     alarms
 	changes    changeLog
 	doubts     doubts
 	lastTick   time.Duration

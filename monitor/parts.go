@@ -76,6 +76,7 @@ func (m *Monitor) assemble() {
 	m.inbox = inbox{parts: p, drains: &m.drains, waiting: make(chan asked, maxWaiting)}
 	m.builder = viewBuilder{parts: p, drains: &m.drains}
 	m.reports = reports{parts: p}
+	m.alarms = alarms{parts: p}
 	m.changes.log = m.log
 }
 

@@ -94,6 +94,7 @@ func (m *Monitor) show(
 	m.lastTick = m.clock.Now()
 	v := m.builder.build(s, offer, began, observed)
 	m.reports.exchange(ctx, fleet, s, v)
+	m.alarms.review(v, s)
 	m.view.publish(v)
 	m.changes.record(v)
 	m.failover.ObserveHealth(s, v.recovered())

@@ -43,6 +43,8 @@ type View struct {
 	Outage *OutageView `json:"outage,omitempty"`
 	// Diagnoses explain the root causes of what is wrong, and leave out their consequences. In an outage the first is its cause.
 	Diagnoses []Diagnosis `json:"diagnoses,omitempty"`
+	// Alarm is for package events, which delivers it as the events alarm and all_clear. Programs follow those events.
+	Alarm report.Message `json:"-"`
 	// Readiness says what would happen if the primary died now.
 	Readiness readiness.Verdict `json:"readiness"`
 	// Faults are what a person can mend, by server.

@@ -4,7 +4,7 @@
 # blocks PAGE HEADING LANGUAGE prints the code in a section of a page, without its subsections.
 blocks() { sed -n "/^## $2\$/,/^##/p" "$1" | sed -n "/^\`\`\`$3\$/,/^\`\`\`/{/^\`\`\`/!p}"; }
 
-# install_mail gives all daemons the manual's mail hooks, and starts a host that keeps their mails.
+# install_mail gives all daemons the manual's mail hook, and starts a host that keeps their mails.
 install_mail() {
 	local host
 	docker run -d --name "$run-mail" --network "$run" -v "$PWD/deploy/install/mail-server.sh:/mail-server:ro" "$image" \
@@ -95,10 +95,13 @@ reports_a_fault() {
 	local replica since
 	replica=$(other_than "$(primary_host)") since=@$(date +%s)
 	on "$replica" "$flavor" -e 'STOP REPLICA SQL_THREAD'
-	eventually on mail grep "^Subject: .* $replica" /var/mail/all
+	eventually on mail grep "^Subject: .* alarm $replica" /var/mail/all
 	eventually on db1 sh -c "journalctl -u lockstepd -p warning --since $since | grep '\"level\":\"warn\".*$replica'"
 	! on db1 sh -c "journalctl -u lockstepd -p warning | grep '\"level\":\"info\"'" || fail "the journal takes these lines for warnings"
 	on "$replica" "$flavor" -e 'START REPLICA SQL_THREAD'
+	eventually on mail grep "^Subject: .* all_clear $replica" /var/mail/all
+	sleep 30 # for the mails of other daemons
+	[ "$(on mail grep -c ^Subject: /var/mail/all)" = 2 ] || fail "not just one alarm and one all-clear: $(on mail cat /var/mail/all)"
 }
 
 test_tutorial_patching() {

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
+	"github.com/lockstep-ha/lockstep/monitor/events"
 )
 
 const (
@@ -27,7 +28,7 @@ var (
 	mailCommand = regexp.MustCompile(`(?m)^command = \["[^"]*/lockstep-mail".*$`)
 )
 
-// mailHooks returns the manual's mail hooks as TOML. Only their command differs: it appends the event to a file.
+// mailHooks returns the manual's mail hook as TOML. Only its command differs: it appends the event to a file.
 func mailHooks(t *testing.T, file string) string {
 	t.Helper()
 	page, err := os.ReadFile(monitoringPage)
@@ -39,22 +40,20 @@ func mailHooks(t *testing.T, file string) string {
 			hooks = append(hooks, mailCommand.ReplaceAllLiteralString(example[1], command))
 		}
 	}
-	require.NotEmpty(t, hooks, "%s has no hook that runs lockstep-mail", monitoringPage)
-	return strings.Join(hooks, "\n")
+	require.Len(t, hooks, 1, "the hooks of %s that run lockstep-mail", monitoringPage)
+	return hooks[0]
 }
 
-// mail is an alarm: an event that a mail hook has received.
+// mail is an event that a mail hook has received.
 type mail struct {
 	Time                                 time.Time
 	Monitor, Event, Server, Code, Reason string
+	PrimaryMonitor                       bool `json:"primary_monitor"`
 }
 
 func (m mail) String() string {
 	return fact(m.Time.Local().Format("15:04:05.000"), m.Monitor, m.Event, m.Server, m.Code, "("+m.Reason+")")
 }
-
-// allClears can end the alarm of an earlier event.
-var allClears = []string{"replica_returned", "fault_cleared", "outage_ended"}
 
 // period is the time from the beginning of an event to that of the next.
 type period struct {
@@ -64,7 +63,7 @@ type period struct {
 
 func (l *life) now() *period { return &l.periods[len(l.periods)-1] }
 
-// mailsSince returns the alarms about what the daemons have seen since a time.
+// mailsSince returns the mails about what the daemons have seen since a time.
 func (l *life) mailsSince(t testing.TB, since time.Time) (mails []mail) {
 	t.Helper()
 	for line := range strings.Lines(l.read(mailbox)) {
@@ -80,28 +79,58 @@ func (l *life) mailsSince(t testing.TB, since time.Time) (mails []mail) {
 	return mails
 }
 
-// requireQuiet checks the alarms of all events so far, because a hook may run after its event has ended.
-func (l *life) requireQuiet() {
+// countMails checks the mails of all events so far, because a hook may run after its event has ended.
+func (l *life) countMails() {
 	l.t.Helper()
 	var needless []string
-	for _, m := range l.mailsSince(l.t, time.Time{}) {
-		for _, p := range slices.Backward(l.periods) {
-			if m.Time.Before(p.began) {
+	mails := l.mailsSince(l.t, time.Time{})
+	for _, p := range slices.Backward(l.periods) {
+		within := func(m mail) bool { return !m.Time.Before(p.began) }
+		counts := map[string]int{}
+		for _, m := range mails {
+			if !within(m) {
 				continue
 			}
-			if p.quiet && !slices.Contains(allClears, m.Event) {
+			kind := m.Event
+			if p.leaderless { // each daemon speaks for itself
+				kind += m.Monitor
+			}
+			// A freeze is repeated, with its failover, until it leads to a flashback.
+			if counts[kind]++; p.quiet || counts[kind] > 1 && m.Event != "failover_done" {
 				needless = append(needless, p.name+": "+m.String())
 			}
-			break
 		}
+		mails = slices.DeleteFunc(mails, within)
 	}
-	require.Empty(l.t, strings.Join(needless, "\n"), "planned work has sent %d alarms", len(needless))
+	require.Empty(l.t, strings.Join(needless, "\n"), "%d needless mails", len(needless))
 }
 
-// awaitMail shows that the hooks work, so that silence during planned work means something.
-func (l *life) awaitMail(event string) {
+// awaitAllClear keeps the incident of this event apart from that of the next. A daemon that was killed owes nothing.
+func (l *life) awaitAllClear() {
+	l.t.Helper()
+	owed := func(m mail) bool { return m.Event == events.Alarm && (m.PrimaryMonitor || !l.now().leaderless) }
+	if slices.ContainsFunc(l.mailsSince(l.t, l.now().began), owed) {
+		l.awaitMail(events.AllClear)
+		l.awaitStoredIncident(false)
+	}
+}
+
+// awaitStoredIncident waits until a successor of the primary monitor would not repeat the last mail.
+func (l *life) awaitStoredIncident(open bool) {
 	l.t.Helper()
 	suite.Eventually(l.t, func(t testing.TB) bool {
-		return slices.ContainsFunc(l.mailsSince(t, l.now().began), func(m mail) bool { return m.Event == event })
+		return open == (l.primary.MustQuery(t, "SELECT COUNT(*) FROM lockstep.state WHERE name = 'incident' AND value <> '{}'") == "1")
+	}, patience, poll, "the row of the incident")
+}
+
+// awaitMail returns the first such mail of the current event.
+func (l *life) awaitMail(event string) (found mail) {
+	l.t.Helper()
+	suite.Eventually(l.t, func(t testing.TB) bool {
+		return slices.ContainsFunc(l.mailsSince(t, l.now().began), func(m mail) bool {
+			found = m
+			return m.Event == event
+		})
 	}, patience, poll, "the mail %s", event)
+	return found
 }

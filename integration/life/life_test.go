@@ -77,7 +77,7 @@ type life struct {
 func live(t *testing.T, version string, events []event) {
 	t.Helper()
 	l := newLife(t, version)
-	l.undergo(0, event{name: "create", run: (*life).create, calm: true})
+	l.undergo(0, event{name: "create", run: (*life).create, calm: true, leaderless: true})
 	t.Logf("seed %d on %s", *seedFlag, l.primary.MustQuery(t, "SELECT CONCAT(@@version, ', ', @@version_comment)"))
 	for i, e := range events {
 		l.undergo(i+1, e)
@@ -85,7 +85,7 @@ func live(t *testing.T, version string, events []event) {
 	for _, d := range l.daemons {
 		l.stop(d) // it runs its remaining hooks first
 	}
-	l.requireQuiet()
+	l.countMails()
 }
 
 func newLife(t *testing.T, version string) *life {
@@ -127,10 +127,14 @@ func (l *life) undergo(number int, e event) {
 			require.NotContains(l.t, operation, "failed")
 		}
 	}
-	l.requireQuiet()
+	l.awaitAllClear()
+	l.countMails()
+	for _, m := range l.mailsSince(l.t, began) {
+		l.t.Logf("  mail: %.300q", m)
+	}
 	l.convertIndex()
 	l.awaitReplicas()
-	l.t.Logf("  ready after %v with the primary %s and %d confirmed rows; %d alarms; operations: %s", time.Since(began).Round(time.Second),
+	l.t.Logf("  ready after %v with the primary %s and %d confirmed rows; %d mails; operations: %s", time.Since(began).Round(time.Second),
 		l.primary.Name(), l.confirmed(), len(l.mailsSince(l.t, began)), strings.Join(operations, ", "))
 }
 

@@ -17,8 +17,10 @@ type event struct {
 	run  func(*life)
 	// calm events have no incident during which the daemons could be compared.
 	calm bool
-	// quiet events must send no alarm.
+	// quiet events must send no mail. Others may send one alarm and one all-clear.
 	quiet bool
+	// leaderless events have a time without a primary monitor.
+	leaderless bool
 	// myISAM gives the shop a MyISAM table, with a writer, for the time of the event.
 	myISAM bool
 	// long events are left out of the short lives of CI.
@@ -31,7 +33,7 @@ var round = []event{
 	{name: "freeze", run: (*life).freeze},
 	{name: "shutdown", run: (*life).shutDown, myISAM: true},
 	{name: "host-loss", run: (*life).loseHost},
-	{name: "power-failure", run: (*life).losePower},
+	{name: "power-failure", run: (*life).losePower, leaderless: true},
 	{name: "reinstall", run: (*life).reinstall},
 	{name: "replace", run: (*life).replace},
 	{name: "switchover", run: (*life).switchOverSlowly, quiet: true, myISAM: true},
@@ -39,16 +41,18 @@ var round = []event{
 	{name: "rolling", run: (*life).roll, quiet: true, myISAM: true},
 	{name: "maintenance", run: (*life).maintain, quiet: true, myISAM: true},
 	{name: "rebuild", run: (*life).rebuild, quiet: true},
-	{name: "grow", run: (*life).grow, calm: true},
-	{name: "shrink", run: (*life).shrink, calm: true},
-	{name: "password", run: (*life).changePasswords, calm: true},
-	{name: "restart", run: (*life).restartAll, myISAM: true},
+	{name: "grow", run: (*life).grow, calm: true, quiet: true},
+	{name: "shrink", run: (*life).shrink, calm: true, quiet: true},
+	{name: "password", run: (*life).changePasswords, calm: true, quiet: true},
+	{name: "restart", run: (*life).restartAll, leaderless: true, myISAM: true},
 	{name: "backup", run: (*life).backUp},
 	{name: "reboot", run: (*life).rebootPrimary, quiet: true, myISAM: true},
 	{name: "daemon-restart", run: (*life).restartDaemons, calm: true, quiet: true},
 	{name: "reboot-replica", run: (*life).rebootReplica, quiet: true, myISAM: true, long: true},
-	{name: "reboot-all", run: (*life).rebootAll, calm: true, myISAM: true, long: true},
+	{name: "reboot-all", run: (*life).rebootAll, leaderless: true, calm: true, myISAM: true, long: true},
 	{name: "crash-myisam", run: (*life).crashWithIndex, myISAM: true, long: true},
+	{name: "frozen-replica", run: (*life).neglectReplica, long: true},
+	{name: "forgotten-lock", run: (*life).neglectLock, long: true},
 }
 
 func namesOf(events []event) (names []string) {

@@ -36,7 +36,7 @@ func (s *scene) expect(d time.Duration, want ...string) (events []Event) {
 		events = append(events, s.d.Next(copyOf(s.t, s.v), slices.Clone(s.ops))...)
 	}
 	alarms := []string{Outage, ServerDown, ServerUp, ReplicaDown, ReplicationStopped, ReplicationRuns, FaultRaised, FaultCleared,
-		OutageEnded, replicaOverdue, ReplicaReturned, "failover_done", "switchover_failed"}
+		Alarm, AllClear, OutageEnded, replicaOverdue, ReplicaReturned, "failover_done", "switchover_failed"}
 	events = slices.DeleteFunc(events, func(e Event) bool { return !slices.Contains(alarms, e.Name) })
 	require.Equal(s.t, append([]string{}, want...), short(events))
 	return events
@@ -237,6 +237,7 @@ func TestOutage(t *testing.T) {
 		s.expect(3*time.Second, "server_down s1")
 		s.v.Primary = calm().Primary
 		s.state(1, "Primary", "Running")
+		s.v.Servers[0].UptimeMS = new(int64(2000))
 		require.Equal(t, "s1 took no writes, and has returned as the primary. The outage is over, and lasted at least 3s.",
 			s.expect(time.Minute, "outage s1", "server_up s1")[0].Reason)
 	})
@@ -254,7 +255,9 @@ func TestOutage(t *testing.T) {
 		s.v.Primary = nil
 		require.Equal(t, []string{"primary_lost s1 s1>"}, short(s.d.Next(s.v, nil)))
 		s.v.Servers[0].ProbeAgeMS = 20_000
-		require.Equal(t, []string{"outage s1"}, short(s.d.Next(s.v, nil)))
+		require.Equal(t, []string{"outage s1", "alarm"}, short(s.d.Next(s.v, nil)))
+		s.v.Primary, s.v.Health = calm().Primary, monitor.HealthOK
+		s.expect(time.Minute, "outage_ended s1", "all_clear")
 	})
 	t.Run("a standby", func(t *testing.T) {
 		s := newScene(t)

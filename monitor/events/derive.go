@@ -29,6 +29,8 @@ type Deriver struct {
 	excusedUntil time.Time
 	outage       outageAlarm
 	servers      map[string]*serverAlarms
+	// pastOutage describes an outage that the next all-clear is to report.
+	pastOutage string
 	// faults are those of the last view, and those that have been raised and not cleared.
 	faults []faultAlarm
 	ops    map[string]string // outcome by id
@@ -46,6 +48,9 @@ func (d *Deriver) Next(v monitor.View, ops []operation.Record) []Event {
 		d.begun, d.ops = true, map[string]string{}
 		d.run = time.Now().UTC().Format("20060102T150405.000")
 		d.last = monitor.View{Servers: v.Servers} // as found: no news
+		if !v.Alarm.Open {
+			d.last.Alarm = v.Alarm
+		}
 	}
 	b := batch{d: d, v: v, ops: ops, now: d.timeOf(v), formerPrimary: d.primary}
 	b.monitor()
@@ -58,6 +63,7 @@ func (d *Deriver) Next(v monitor.View, ops []operation.Record) []Event {
 		b.servers()
 		b.automatic()
 		b.faults()
+		b.incident()
 		d.last = v
 	} else {
 		d.last.Primary, d.last.Monitor = v.Primary, v.Monitor

@@ -29,7 +29,7 @@ func copyOf(t *testing.T, v monitor.View) monitor.View {
 	t.Helper()
 	raw, err := json.Marshal(v)
 	require.NoError(t, err)
-	var out monitor.View
+	out := monitor.View{Alarm: v.Alarm}
 	require.NoError(t, json.Unmarshal(raw, &out))
 	return out
 }
@@ -146,6 +146,8 @@ func TestDerive(t *testing.T) {
 			}, kind+"_started s2 >s2", kind+"_"+outcome+" s2 >s2 "+outcome)
 		}
 	}
+	step("needs an operator", func() { v.Alarm.Number, v.Alarm.Code, v.Alarm.Server = 1, "down", "s1" }, "alarm s1 down")
+	step("needs none", func() { v.Alarm.Number, v.Alarm.AllClear = 2, true }, "all_clear s1 down")
 	step("stops", func() {
 		v.Tick, v.Primary = 0, nil
 		for i := range v.Servers {
@@ -176,7 +178,7 @@ func TestSwitchoverLosesNoPrimary(t *testing.T) {
 		"abandoned": {func(v *monitor.View) { v.Drain, v.TakenAt = nil, v.TakenAt.Add(time.Second) },
 			[]string{"primary_lost s1 s1>"}},
 		"the server fails":  {func(v *monitor.View) { v.Servers[0].ReadOnly = nil }, []string{"primary_lost s1 s1>"}},
-		"the monitor hangs": {func(v *monitor.View) { v.Servers[0].ProbeAgeMS = 9000 }, []string{"primary_lost s1 s1>", "outage s1"}},
+		"the monitor hangs": {func(v *monitor.View) { v.Servers[0].ProbeAgeMS = 9000 }, []string{"primary_lost s1 s1>", "outage s1", "alarm"}},
 	} {
 		var d Deriver
 		v := calm()

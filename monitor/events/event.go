@@ -14,6 +14,8 @@ import (
 
 // Names of events. Those of operations are the kind, with _started, _done or _failed.
 const (
+	Alarm              = "alarm"             // the cluster needs an operator; repeated if it gets worse, and daily
+	AllClear           = "all_clear"         // the cluster is healthy again
 	PrimaryFound       = "primary_found"     // a primary is offered where none was, the same as before or the first
 	PrimaryChanged     = "primary_changed"   // another server than before is offered
 	PrimaryLost        = "primary_lost"      // no primary is offered any more
@@ -52,7 +54,7 @@ func Names() []string {
 	out := []string{PrimaryFound, PrimaryChanged, PrimaryLost, PrimaryFailed, PrimaryRecovered, MajorityGained, MajorityLost,
 		MonitorSettled, ServerUp, ServerDown, ReplicaLagging, ReplicaCaughtUp, ReplicationStopped, ReplicationRuns, MaintenanceSet,
 		MaintenanceCleared, DrainSet, DrainCleared, FaultRaised, FaultCleared, Paused, Resumed, FailoverBlocked, FailoverUnblocked,
-		Outage, OutageEnded, ReplicaDown, replicaOverdue, ReplicaReturned}
+		Outage, OutageEnded, ReplicaDown, replicaOverdue, ReplicaReturned, Alarm, AllClear}
 	for _, kind := range []string{"failover", "switchover", "rejoin", "reset_replication", "rebuild", "flashback", "relocate", "restart"} {
 		out = append(out, kind+"_started", kind+"_done", kind+"_failed")
 	}
@@ -84,7 +86,7 @@ type Event struct {
 	// Operation is the id of an operation, Outcome how it ended.
 	Operation string `json:"operation,omitempty"`
 	Outcome   string `json:"outcome,omitempty"`
-	// Code is that of a fault.
+	// Code is that of a fault, or of the cause of an alarm.
 	Code   string `json:"code,omitempty"`
 	Reason string `json:"reason"`
 	// Primary is the primary that is offered after the event, nil for none.

@@ -2,9 +2,11 @@ package events
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -16,6 +18,8 @@ type outageAlarm struct {
 	// failed are the servers that have had an outage if they turn out to be the primary.
 	failed []string
 	raised bool
+	// fromStart is set if this monitor had never seen a primary, and paused if an operator had paused automatic operations.
+	fromStart, paused bool
 }
 
 // outage raises its event if neither a switchover, a failover nor a change of the primary monitor explains the lack of a primary.
@@ -28,6 +32,7 @@ func (b *batch) outage() {
 	case v.Primary == nil && v.Health == monitor.HealthWarning: // a switchover that goes to plan
 	default:
 		o.since = cmp.Or(o.since, b.now)
+		o.fromStart, o.paused = b.d.primary == "", o.paused || v.Operations.Paused != ""
 		for _, s := range v.Servers {
 			if b.mayBeFailedPrimary(s) && !slices.Contains(o.failed, s.Name) {
 				o.failed = append(o.failed, s.Name)
@@ -36,6 +41,7 @@ func (b *batch) outage() {
 		if !o.raised && b.now.Sub(o.since) >= patience(v) {
 			o.raised = true
 			b.add(Outage, func(e *Event) { e.Server, e.Reason = b.formerPrimary, outageText(v) })
+			b.alarmIfStandingStill()
 		}
 	}
 }
@@ -53,20 +59,30 @@ func (b *batch) mayBeFailedPrimary(s monitor.ServerView) bool {
 // endOutage reports the end of a reported outage, or else a short outage of which no failover tells.
 func (b *batch) endOutage() {
 	o, primary := &b.d.outage, b.v.Primary
-	tell := func(name, happened string) {
-		lasted := human.Duration(b.now.Sub(o.since).Truncate(100 * time.Millisecond))
-		b.add(name, func(e *Event) {
-			e.Server, e.Reason = primary.Name, primary.Name+happened+" The outage is over, and lasted at least "+lasted+"."
-		})
+	tell := func(name, format string) string {
+		text := fmt.Sprintf(format, primary.Name, human.Duration(b.now.Sub(o.since).Truncate(100*time.Millisecond)))
+		b.add(name, func(e *Event) { e.Server, e.Reason = primary.Name, text })
+		return text
 	}
 	switch {
 	case o.raised && primary == nil:
 		b.reason(OutageEnded, "The cluster is a standby, and needs no primary.")
 	case o.raised:
-		tell(OutageEnded, " is the primary.")
-	case primary != nil && slices.Contains(o.failed, primary.Name):
-		tell(Outage, " took no writes, and has returned as the primary.")
+		tell(OutageEnded, "%s is the primary. This monitor had no working primary for at least %s.")
+	case primary != nil && slices.Contains(o.failed, primary.Name) && (o.fromStart || b.restartedSince(primary.Name, o.since)):
+		text := tell(Outage, "%s took no writes, and has returned as the primary. The outage is over, and lasted at least %s.")
+		if b.v.Monitor.Primary && !o.paused {
+			b.d.pastOutage = text
+		}
 	}
+}
+
+// restartedSince tells a server that was down from one that this monitor could not reach. noticedAt can be a probe late.
+func (b *batch) restartedSince(server string, noticedAt time.Time) bool {
+	t := b.v.Monitor.Timing
+	return slices.ContainsFunc(b.v.Servers, func(s monitor.ServerView) bool {
+		return s.Name == server && s.UptimeMS != nil && *s.UptimeMS <= b.now.Sub(noticedAt).Milliseconds()+t.IntervalMS+t.TimeoutMS
+	})
 }
 
 func outageText(v *monitor.View) string {
@@ -88,5 +104,5 @@ func patience(v *monitor.View) time.Duration {
 
 // takeoverTime is how long another monitor needs to take over and replace a silent primary.
 func takeoverTime(t monitor.TimingView) time.Duration {
-	return time.Duration(max(t.FailoverWorstMS, t.SilentAfterMS)+t.SettleMS)*time.Millisecond + afterWork
+	return report.TakeoverTime(t.FailoverWorstMS, t.SilentAfterMS, t.SettleMS)
 }

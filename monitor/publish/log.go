@@ -7,6 +7,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/monitor/events"
 )
 
 // logEntry is how an event is logged.
@@ -20,6 +21,8 @@ type logEntry struct {
 
 // logEntries has the events by name, and those of operations by their last word.
 var logEntries = map[string]logEntry{
+	events.Alarm:       {sentence: "the cluster needs an operator", warn: true},
+	events.AllClear:    {sentence: "the cluster no longer needs an operator"},
 	PrimaryFound:       {sentence: "writes go to $server now", repeats: "primary"},
 	PrimaryChanged:     {sentence: "writes go to $server now, instead of $from", repeats: "primary"},
 	PrimaryLost:        {sentence: "this monitor no longer sends writes to $server", warn: true},

@@ -24,6 +24,7 @@ type Hook struct {
 
 // EventNames are the names of the events that hooks may ask for, sorted.
 var EventNames = []string{
+	"alarm", "all_clear",
 	"drain_cleared", "drain_set", "failover_blocked", "failover_done", "failover_failed", "failover_started", "failover_unblocked",
 	"fault_cleared", "fault_raised", "flashback_done", "flashback_failed", "flashback_started",
 	"maintenance_cleared", "maintenance_set", "majority_gained", "majority_lost", "monitor_settled", "outage", "outage_ended",

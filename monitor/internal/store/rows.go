@@ -27,6 +27,7 @@ type Rows struct {
 	Rolling   RollingRow
 	ByHand    ByHandRow
 	Restarts  RestartRows
+	Incident  IncidentRow
 	runs      runsRow
 
 	Move   Row[Move]
@@ -84,6 +85,7 @@ func (r *Rows) register(st *Store) {
 	r.Rolling.register(st, "rolling", routine, nil)
 	r.ByHand.register(st, "by hand", earliest|routine, r.ByHand.apply)
 	r.Restarts.register(st)
+	r.Incident.register(st, "incident", routine, nil)
 	r.runs.register(st, "runs", earliest|premise|routine, r.runs.apply)
 
 	r.Move.register(st, statetable.MoveName, work|progress|urgent, into(&s.Move))

@@ -31,7 +31,14 @@ lockstep_upgrade_time: "{{ '%02d:00 UTC' | format((4 + lockstep_hosts.index(inve
 lockstep_settings: {}
 
 # Further tables for lockstep.toml, such as [[hook]]. The role reloads the monitors; docs/operate/upgrading.md lists
-# the keys that need a restart instead.
+# the keys that need a restart instead. For mail, install the script from docs/setup/monitoring.md on each host, and set:
+#
+# lockstep_extra_config: |
+#   [[hook]]
+#   name = "mail"
+#   command = ["/usr/local/bin/lockstep-mail", "smtp://mail.example.com", "lockstep@example.com", "dba@example.com"]
+#   events = ["alarm", "all_clear", "failover_done", "failover_failed"]
+#   retries = 5
 lockstep_extra_config: ""
 
 # What lockstepctl init recommends for three or more servers, with the ports open to other hosts.

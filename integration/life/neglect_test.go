@@ -1,0 +1,33 @@
+// The incidents that last until an alarm has called an operator.
+
+package life
+
+import (
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor/events"
+)
+
+// neglectReplica leaves a replica frozen. Another daemon than that of the alarm has to send the all-clear.
+func (l *life) neglectReplica() {
+	s := l.pick(l.replicas())
+	require.NoError(l.t, s.Freeze())
+	require.Equal(l.t, s.Name(), l.awaitMail(events.Alarm).Server)
+	l.awaitStoredIncident(true)
+	leader, _ := l.anyLeader()
+	leader.kill()
+	l.anyLeader()
+	l.start(leader)
+	l.awaitAgreement(down(s))
+	require.NoError(l.t, s.Thaw())
+}
+
+// neglectLock leaves a global read lock on the primary.
+func (l *life) neglectLock() {
+	backup := l.connectAs("admin", adminPassword, l.primary.Addr())
+	defer backup.Close()
+	_, err := backup.ExecContext(l.t.Context(), "FLUSH TABLES WITH READ LOCK")
+	require.NoError(l.t, err)
+	require.Equal(l.t, "writes_locked", l.awaitMail(events.Alarm).Code)
+	l.awaitAgreement(outage("writes_locked"))
+}

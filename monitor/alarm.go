@@ -1,0 +1,100 @@
+package monitor
+
+import (
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+)
+
+// deliveryTime is how long hooks get to send a message before it is stored as sent. If the monitor dies sooner, its successor repeats it.
+const deliveryTime = 2 * time.Second
+
+// alarms decides the events alarm and all_clear, from what lockstepctl status shows.
+type alarms struct {
+	*parts
+	// shared is the cluster's incident. Only the primary monitor reports it, but every monitor runs its timers, so that a
+	// takeover does not restart a grace. own is for what a secondary sees and no primary monitor will report.
+	shared, own report.Alarm
+	// stored is the row as it was last read or set.
+	stored report.Incident
+	leads  bool
+
+	last               report.Message
+	sentAt, observedAt time.Duration
+}
+
+// review completes a view that has its report.
+func (a *alarms) review(v *View, s *snapshot.Snapshot) {
+	if a.routingOnly {
+		return
+	}
+	elapsed := min(s.Now-a.observedAt, s.Timing.Lease) // a frozen monitor has seen nothing
+	a.observedAt = s.Now
+	a.followRole(v.Monitor.Primary)
+
+	status := v.WithReport()
+	if status.Health == "" {
+		status.conclude()
+	}
+	alarm, concerns := &a.shared, status.listConcerns()
+	a.shared.Observe(status.situationOf(concerns), elapsed)
+	if !a.leads {
+		alarm, concerns = &a.own, status.ownConcerns(concerns, a.shared.News() >= 0)
+		a.own.Observe(status.situationOf(concerns), elapsed)
+	}
+	if message, due := status.nextMessage(alarm, concerns); due {
+		message.Number = a.last.Number + 1
+		a.last, a.sentAt = message, s.Now
+	}
+	v.Alarm = a.last
+	v.Alarm.Open = alarm.Incident.Open()
+	a.saveIncident(s)
+}
+
+// followRole takes in what other primary monitors have stored, and moves the duty of the all-clear with the role.
+func (a *alarms) followRole(leads bool) {
+	if row := a.store.Incident.Get(); !row.Equal(a.stored) {
+		sentUnstored := a.leads && a.shared.Incident.At.After(row.At) && !a.shared.Incident.At.Equal(a.stored.At)
+		if a.stored = row; !sentUnstored {
+			a.shared.Adopt(row)
+		}
+	}
+	switch {
+	case leads && !a.leads:
+		a.shared.Adopt(a.stored)
+		a.shared.TakeOver(&a.own)
+		a.own = report.Alarm{}
+	case !leads && a.leads && !a.shared.Incident.At.Equal(a.stored.At): // no successor knows of the last alarm
+		a.own.TakeOver(&a.shared)
+	}
+	a.leads = leads
+}
+
+// saveIncident adds no write to a failover or a switchover.
+func (a *alarms) saveIncident(s *snapshot.Snapshot) {
+	mayWrite := s.Election.Role == election.Primary && a.store.Persistent() && !a.store.Unknown(s) && !a.runner.Moving()
+	if mayWrite && s.Now-a.sentAt >= deliveryTime && !a.shared.Incident.Equal(a.stored) {
+		a.stored = a.shared.Incident
+		a.store.Incident.Set(a.stored)
+	}
+}
+
+// nextMessage returns the message that is due, and notes it in the alarm.
+func (v *View) nextMessage(alarm *report.Alarm, concerns []concern) (m report.Message, due bool) {
+	i, reminds := alarm.News(), false
+	if i < 0 {
+		i, reminds = alarm.Reminder(v.TakenAt), true
+	}
+	switch in := alarm.Incident; {
+	case i >= 0:
+		cause := concerns[i].cause
+		alarm.Raise(v.TakenAt, report.Problem{Code: cause.Code, Server: cause.Server, Text: cause.Happened})
+		return report.Message{Code: cause.Code, Server: cause.Server, Text: v.alarmText(cause, reminds)}, true
+	case alarm.Over() && v.Health == HealthOK && !v.inTransition():
+		alarm.Incident = report.Incident{}
+		return report.Message{AllClear: true, Code: in.Code, Server: in.Server, Text: v.allClearText(in)}, true
+	}
+	return m, false
+}

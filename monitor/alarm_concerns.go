@@ -1,0 +1,220 @@
+package monitor
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/base/replica"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// A concern's key is report.OutageKey, keyNotReady, keyBlocked, or a code and a server. All that keeps one server out of service
+// has the code keyOut, because such a server passes through several faults on its way back.
+const (
+	keyNotReady = "not ready"
+	keyBlocked  = "blocked" // worse than a verdict that is only unknown
+	keyOut      = "out"
+)
+
+// stallGrace lets a backup release its lock, or another replica begin to acknowledge.
+const stallGrace = 5 * time.Second
+
+func concernKey(code, server string) string { return code + ":" + server }
+
+// concern has the diagnosis with which its alarm begins.
+type concern struct {
+	report.Concern
+	cause Diagnosis
+}
+
+// listConcerns returns what keeps a concluded view from being OK.
+func (v *View) listConcerns() (out []concern) {
+	if v.lacksWriter() {
+		return []concern{{report.Concern{Key: report.OutageKey, Grace: v.outageGrace()}, v.firstDiagnosis()}}
+	}
+	if v.Health == HealthOK || v.inTransition() {
+		return nil
+	}
+	for _, d := range v.Diagnoses {
+		if !v.isOnlyBlocker(d) {
+			out = append(out, concern{v.concernOf(d), d})
+		}
+	}
+	if v.unprotected() {
+		if certain := v.blockersWhere(func(b readiness.Blocker) bool { return !report.IsUnverifiable(b.Code) }); len(certain) > 0 {
+			out = append(out, v.readinessConcern(keyBlocked, certain))
+		}
+		out = append(out, v.readinessConcern(keyNotReady, v.Readiness.Blockers))
+	}
+	if len(out) == 0 { // no warning may stay unheard
+		out = append(out, concern{report.Concern{Key: string(HealthWarning), Grace: report.WorkGrace}, v.firstDiagnosis()})
+	}
+	return out
+}
+
+func (v *View) firstDiagnosis() Diagnosis {
+	if len(v.Diagnoses) == 0 {
+		return Diagnosis{Happened: "The cluster is not healthy.", Action: "Run lockstepctl explain --verbose"}
+	}
+	return v.Diagnoses[0]
+}
+
+// lacksWriter also covers a primary that is down and does not count as failed yet.
+func (v *View) lacksWriter() bool {
+	downPrimary := func(s ServerView) bool { return v.isPrimary(&s) && slices.Contains(s.State, topology.LabelDown) }
+	return v.Health == HealthCritical || slices.ContainsFunc(v.Servers, downPrimary)
+}
+
+func (v *View) unprotected() bool { return v.Standby == nil && v.failoverBlocked() }
+
+// inTransition reports whether the primary or the primary monitor is changing, so that the diagnoses are incomplete.
+func (v *View) inTransition() bool { return v.switchingOver() || v.Monitor.Role == election.Settling }
+
+func (v *View) isOnlyBlocker(d Diagnosis) bool {
+	if s := v.server(d.Server); v.hasFault(d.Server, d.Code) || s != nil && v.diagnoseServer(s).Code == d.Code {
+		return false
+	}
+	return slices.ContainsFunc(v.Readiness.Blockers, func(b readiness.Blocker) bool { return b.Code == d.Code && b.Server == d.Server })
+}
+
+func (v *View) concernOf(d Diagnosis) report.Concern {
+	c := report.Concern{Key: concernKey(d.Code, d.Server), Grace: report.FaultGrace, Recurs: true}
+	switch s := v.server(d.Server); {
+	case report.Is(d.Code, report.NeverPlanned):
+	case s == nil:
+		if d.Code == readiness.CodePaused {
+			c.Grace = report.WorkGrace
+		}
+	case v.isOut(s):
+		c.Key, c.Grace = concernKey(keyOut, s.Name), v.graceOf(s)
+	case !v.hasFault(d.Server, d.Code): // it lags or is drained
+		c.Follows, c.Grace, c.Recurs = concernKey(keyOut, s.Name), report.WorkGrace, false
+		if d.Code == "drained" && s.filter == "" {
+			c.Grace = report.HarmlessWorkGrace
+		}
+	}
+	return c
+}
+
+// isOut reports whether a server other than the primary does not work as a replica.
+func (v *View) isOut(s *ServerView) bool {
+	if v.isPrimary(s) {
+		return false
+	}
+	return s.silent() || s.detached() || v.keptOut(s.Name) || v.isTakenOut(s)
+}
+
+// isTakenOut reports whether an operator or an operation has taken a server out of service until further notice.
+func (v *View) isTakenOut(s *ServerView) bool {
+	rebuilding := replica.FromLabels(s.State).Has(replica.Rebuilding) && !v.hasFault(s.Name, codeRebuildUnfinished)
+	return rebuilding || slices.Contains(s.State, topology.LabelMaintenance)
+}
+
+// graceOf is how long a server may be out of service, if a failover does not need it.
+func (v *View) graceOf(s *ServerView) time.Duration {
+	switch {
+	case v.isTakenOut(s):
+		return report.HarmlessWorkGrace
+	case s.Restarting, s.isBeingAdded(), v.Operations.Paused != "", slices.Contains(s.State, topology.LabelBackup):
+		return report.WorkGrace
+	}
+	return report.FaultGrace
+}
+
+func (s *ServerView) isBeingAdded() bool { return s.barred.Code == string(members.Joining) }
+
+// readinessConcern has the longer grace if planned work explains every blocker.
+func (v *View) readinessConcern(key string, blockers []readiness.Blocker) concern {
+	blocker, grace := blockers[0], report.WorkGrace
+	if i := slices.IndexFunc(blockers, v.isUnplanned); i >= 0 {
+		blocker, grace = blockers[i], report.FaultGrace
+	}
+	cause := v.diagnoseBlocker(blocker)
+	if i := slices.IndexFunc(v.Diagnoses, func(d Diagnosis) bool {
+		return FaultView{Code: d.Code, Server: d.Server}.restatedBy(blocker) || v.leadsTo(v.server(d.Server), blocker)
+	}); i >= 0 {
+		cause = v.Diagnoses[i]
+	}
+	return concern{report.Concern{Key: key, Grace: grace}, cause}
+}
+
+func (v *View) isUnplanned(b readiness.Blocker) bool {
+	if v.Operations.Paused != "" || report.Is(b.Code, report.Routine) || b.Code == readiness.CodeNotChecked {
+		return false
+	}
+	return !slices.ContainsFunc(v.Servers, func(s ServerView) bool {
+		return v.graceOf(&s) > report.FaultGrace && (b.Server == s.Name || v.leadsTo(&s, b))
+	})
+}
+
+// outageGrace is that of the event outage, or less if no failover will help a primary that blocks writes.
+func (v *View) outageGrace() time.Duration {
+	o := &v.Operations
+	gated := o.Paused != "" || o.Blocked != "" || v.Holder == HolderCannotFailOver
+	stalls := v.Health == HealthCritical && v.Primary != nil && !o.Failed
+	switch {
+	case v.Drain != nil, o.Failed && o.Running == nil && gated:
+		return time.Duration(v.Monitor.Timing.IntervalMS) * time.Millisecond
+	case stalls && o.Running == nil && !slices.ContainsFunc(v.Servers, func(s ServerView) bool { return s.Restarting }):
+		return stallGrace
+	}
+	return v.takeoverTime()
+}
+
+func (v *View) takeoverTime() time.Duration {
+	t := v.Monitor.Timing
+	return report.TakeoverTime(t.FailoverWorstMS, t.SilentAfterMS, t.SettleMS)
+}
+
+// ownConcerns selects what a secondary has to report itself. overdue is set if the primary monitor's alarm is due and not stored.
+func (v *View) ownConcerns(all []concern, overdue bool) (own []concern) {
+	leaderless := v.Holder == HolderNone || v.Holder == HolderUnknown
+	for _, c := range all {
+		if c.Key == report.OutageKey {
+			if c.Grace = v.takeoverTime(); leaderless && overdue {
+				c.Grace = time.Duration(v.Monitor.Timing.IntervalMS) * time.Millisecond
+			}
+		}
+		if leaderless || v.escapesPrimaryMonitor(c) {
+			own = append(own, c)
+		}
+	}
+	return own
+}
+
+// escapesPrimaryMonitor reports whether only this monitor has a concern, such as the expiry of its own certificate.
+func (v *View) escapesPrimaryMonitor(c concern) bool {
+	d, r := c.cause, v.reported
+	switch {
+	case c.Key == report.OutageKey:
+		return !v.outageReported()
+	case r == nil, r.Shortened, c.Key == keyNotReady, c.Key == keyBlocked, !v.hasFault(d.Server, d.Code):
+		return false
+	}
+	return !slices.ContainsFunc(slices.Concat(r.Faults, r.Blockers), func(p report.Problem) bool {
+		return p.Code == d.Code || d.Server != "" && p.Server == d.Server
+	})
+}
+
+func (v *View) situationOf(concerns []concern) report.Situation {
+	s := report.Situation{Hides: v.hidesConcern}
+	for _, c := range concerns {
+		s.Concerns = append(s.Concerns, c.Concern)
+	}
+	return s
+}
+
+// hidesConcern reports whether the view would not list a concern even if it lasted.
+func (v *View) hidesConcern(key string) bool {
+	if key == report.OutageKey {
+		return false
+	}
+	_, server, _ := strings.Cut(key, ":")
+	s := v.server(server)
+	return v.lacksWriter() || v.inTransition() || s != nil && v.isOut(s)
+}

@@ -1,0 +1,165 @@
+package monitor
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// alarmScene gives an alarm the views of a cluster that is ready unless a test says otherwise.
+type alarmScene struct {
+	View
+	t     *testing.T
+	alarm report.Alarm
+}
+
+func newAlarmScene(t *testing.T) *alarmScene {
+	t.Helper()
+	s := &alarmScene{t: t, View: View{Primary: &Endpoint{Name: "s1"}, Readiness: readiness.Blocked(), Holder: HolderCanFailOver,
+		TakenAt: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), Servers: []ServerView{{Name: "s1"}, {Name: "s2"}, {Name: "s3"}}}}
+	s.Monitor.Primary, s.Operations.AutoFailover = true, true
+	s.run("s1", topology.LabelPrimary)
+	s.run("s2", topology.LabelReplica)
+	s.run("s3", topology.LabelReplica)
+	return s
+}
+
+func (s *alarmScene) run(name string, labels ...string) {
+	*s.server(name) = ServerView{Name: name, Evidence: topology.Answered.String(), State: append(labels, topology.LabelRunning)}
+}
+
+func (s *alarmScene) stop(name string) {
+	*s.server(name) = ServerView{Name: name, Evidence: topology.Refused.String(), State: []string{topology.LabelDown}}
+}
+
+func (s *alarmScene) addFault(code, server string) {
+	s.Faults = append(s.Faults, FaultView{Code: code, Server: server, Text: server + " has " + code, Remedy: "repair " + server})
+}
+
+// expect lets time pass, requires messages with exactly these causes, and returns the last text.
+func (s *alarmScene) expect(d time.Duration, want ...string) (text string) {
+	s.t.Helper()
+	const step = 5 * time.Second
+	s.conclude()
+	concerns := s.listConcerns()
+	if !s.Monitor.Primary {
+		concerns = s.ownConcerns(concerns, false)
+	}
+	var got []string
+	for range d / step {
+		s.TakenAt = s.TakenAt.Add(step)
+		s.alarm.Observe(s.situationOf(concerns), step)
+		if m, due := s.nextMessage(&s.alarm, concerns); due && m.AllClear {
+			got = append(got, "all-clear")
+		} else if due {
+			got, text = append(got, strings.TrimSpace(m.Code+" "+m.Server)), m.Text
+		}
+	}
+	require.Equal(s.t, want, got)
+	return text
+}
+
+func TestAlarmIsRepeatedIfWorseAndDaily(t *testing.T) {
+	s := newAlarmScene(t)
+	s.addFault("disk_low", "s2")
+	s.expect(30 * time.Second)
+	s.addFault("disk_low", "s3")
+	require.Contains(t, s.expect(23*time.Hour, "disk_low s2"), "Repair s3")
+	require.Contains(t, s.expect(2*time.Hour, "disk_low s2"), "reminder")
+	s.Readiness = readiness.Blocked(readiness.Blocker{Code: "login_unverified"})
+	s.expect(time.Hour, "login_unverified")
+	s.Readiness = s.Readiness.With(readiness.Blocker{Code: "long_statement", Server: "s2"})
+	s.expect(time.Hour, "long_statement s2")
+	s.Readiness = readiness.Blocked()
+	for range 2 { // a lasting warning hides no later incident
+		s.stop("s3")
+		s.Faults = s.Faults[:1]
+		s.expect(time.Hour, "down s3")
+		s.run("s3", topology.LabelReplica)
+		s.addFault("disk_low", "s3")
+		s.expect(time.Hour)
+	}
+	s.Faults = nil
+	s.expect(48*time.Hour, "all-clear")
+}
+
+func TestAlarmCoversAServersWayBack(t *testing.T) {
+	s := newAlarmScene(t)
+	s.stop("s3")
+	s.expect(time.Hour, "down s3")
+	s.run("s3")
+	s.addFault("not_joined", "s3")
+	s.expect(time.Hour)
+	s.Faults = nil
+	s.run("s3", topology.LabelRebuilding)
+	s.expect(time.Hour)
+	s.run("s3", topology.LabelReplica, topology.LabelLagging)
+	s.expect(time.Hour)
+	s.run("s3", topology.LabelReplica)
+	s.expect(time.Hour, "all-clear")
+}
+
+func TestAlarmForACrashLoop(t *testing.T) {
+	s := newAlarmScene(t)
+	for _, want := range [][]string{nil, nil, {"down s3"}, nil, nil, nil} {
+		s.stop("s3")
+		s.expect(25*time.Second, want...)
+		s.run("s3", topology.LabelReplica)
+		s.expect(20 * time.Second)
+	}
+	s.expect(time.Minute, "all-clear")
+}
+
+func TestAlarmGraces(t *testing.T) {
+	for cause, c := range map[string]struct {
+		begin func(*alarmScene)
+		grace time.Duration
+	}{
+		"maintenance s3": {func(s *alarmScene) { s.run("s3", topology.LabelMaintenance) }, 12 * time.Hour},
+		"drained s3":     {func(s *alarmScene) { s.run("s3", topology.LabelReplica, topology.LabelDrained) }, 12 * time.Hour},
+		"lagging s3":     {func(s *alarmScene) { s.run("s3", topology.LabelReplica, topology.LabelLagging) }, 10 * time.Minute},
+		"down s3":        {func(s *alarmScene) { s.stop("s3"); s.server("s3").Restarting = true }, 10 * time.Minute},
+		"failover_block": {func(s *alarmScene) {
+			s.Readiness = readiness.Blocked(readiness.Blocker{Code: "failover_block"})
+		}, 10 * time.Minute},
+		"rebuild_unfinished s3": {func(s *alarmScene) {
+			s.run("s3", topology.LabelRebuilding)
+			s.addFault("rebuild_unfinished", "s3")
+		}, time.Minute},
+		"writes_locked s1": {func(s *alarmScene) { s.addFault("writes_locked", "s1") }, 5 * time.Second},
+	} {
+		t.Run(cause, func(t *testing.T) {
+			s := newAlarmScene(t)
+			c.begin(s)
+			s.expect(c.grace)
+			s.expect(5*time.Second, cause)
+		})
+	}
+}
+
+func TestAlarmSaysWhatRemainsAfterAnOutage(t *testing.T) {
+	s := newAlarmScene(t)
+	s.addFault("disk_low", "s1")
+	s.expect(time.Hour, "disk_low s1")
+	s.addFault("disk_full", "s1")
+	s.expect(time.Hour, "disk_full s1")
+	s.Faults = s.Faults[:1]
+	s.expect(9 * time.Minute)
+	require.Contains(t, s.expect(time.Hour, "disk_low s1"), "Writes continue")
+}
+
+func TestAlarmOfASecondaryHasOnlyItsOwnFaults(t *testing.T) {
+	s := newAlarmScene(t)
+	s.Monitor.Primary, s.reported = false, &report.Report{Faults: []report.Problem{{Code: "disk_low", Server: "s2"}}}
+	s.addFault("disk_low", "s2")
+	s.stop("s3")
+	s.expect(time.Hour)
+	s.addFault("certificate_expiry", "")
+	s.expect(time.Hour, "certificate_expiry")
+}

@@ -1,0 +1,40 @@
+package events
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+)
+
+func TestShortOutageGetsOnlyAnAllClear(t *testing.T) {
+	for name, c := range map[string]struct {
+		uptimeMS int64
+		paused   string
+		want     []string
+	}{
+		"the primary has crashed": {2000, "", []string{"outage s1", "server_up s1", "all_clear"}},
+		"its restart was planned": {2000, "by an operator", []string{"outage s1", "server_up s1"}},
+		"the monitor was cut off": {60_000, "", []string{"server_up s1"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScene(t)
+			s.v.Primary, s.v.Operations.Paused = nil, c.paused
+			s.state(1, "Down")
+			s.expect(8*time.Second, "server_down s1")
+			s.v.Primary, s.v.Operations.Paused, s.v.Health, s.v.Servers[0].UptimeMS = calm().Primary, "", monitor.HealthOK, &c.uptimeMS
+			s.state(1, "Primary", "Running")
+			s.expect(time.Minute, c.want...)
+		})
+	}
+}
+
+func TestLateFollowerGetsOnlyAnOpenAlarm(t *testing.T) {
+	v := calm()
+	v.Alarm.Number, v.Alarm.Open = 1, true
+	require.Contains(t, short(new(Deriver).Next(v, nil)), Alarm)
+	v.Alarm.Number, v.Alarm.Open, v.Alarm.AllClear = 2, false, true
+	require.NotContains(t, short(new(Deriver).Next(v, nil)), AllClear)
+}
