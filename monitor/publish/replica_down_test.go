@@ -7,7 +7,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -73,14 +72,12 @@ func TestReplicaDownWaitsOnlyForHooksThatNameTheReturn(t *testing.T) {
 	requireDelivered(t, all)
 }
 
-func TestMailAndChatHooksIgnoreAShortAbsence(t *testing.T) {
-	page, err := os.ReadFile("../../docs/setup/monitoring.md")
-	require.NoError(t, err)
-	lists := regexp.MustCompile(`\[[^\[\]]*"replica_down"[^\]]*]`).FindAll(page, -1)
-	require.Len(t, lists, 2)
-	for _, list := range lists {
-		var events []string
-		require.NoError(t, json.Unmarshal(list, &events))
-		requireDelivered(t, "replica_down@160 replica_returned@229", events...)
+// These are the lists in the manual of 0.8.0.
+func TestReleasedMailAndChatHooksIgnoreAShortAbsence(t *testing.T) {
+	for _, list := range []string{
+		"failover_done failover_failed switchover_failed replica_down replica_returned fault_raised fault_cleared",
+		"failover_done failover_failed switchover_done switchover_failed outage outage_ended replica_down replica_returned",
+	} {
+		requireDelivered(t, "replica_down@160 replica_returned@229", strings.Fields(list)...)
 	}
 }
