@@ -41,7 +41,7 @@ func (a *alarms) review(v *View, s *snapshot.Snapshot) {
 	alarm, concerns := &a.shared, status.listConcerns()
 	a.shared.Observe(status.situationOf(concerns), elapsed)
 	if !a.leads {
-		alarm, concerns = &a.own, status.ownConcerns(concerns, a.shared.News() >= 0)
+		alarm, concerns = &a.own, status.ownConcerns(concerns, a.shared.News() >= 0, a.own.Incident.Outage)
 		a.own.Observe(status.situationOf(concerns), elapsed)
 	}
 	if message, due := status.nextMessage(alarm, concerns); due {

@@ -13,13 +13,21 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// A concern's key is report.OutageKey, keyNotReady, keyBlocked, or a code and a server. All that keeps one server out of service
-// has the code keyOut, because such a server passes through several faults on its way back.
+// The keys of the concerns about the whole cluster.
 const (
-	keyNotReady = "not ready"
-	keyBlocked  = "blocked" // worse than a verdict that is only unknown
-	keyOut      = "out"
+	keyNotReady  = "not ready"
+	keyBlocked   = "blocked"    // worse than a verdict that is only unknown
+	keyNoPrimary = "no primary" // worse than a primary that stalls
 )
+
+// Other keys are a code and a server. A server that is out of service has one of these instead of a code, because it passes
+// through several faults on its way back.
+const (
+	keyOut      = "out"
+	keyTakenOut = "taken out"
+)
+
+func isOutageKey(key string) bool { return key == report.OutageKey || key == keyNoPrimary }
 
 // stallGrace lets a backup release its lock, or another replica begin to acknowledge.
 const stallGrace = 5 * time.Second
@@ -35,7 +43,7 @@ type concern struct {
 // listConcerns returns what keeps a concluded view from being OK.
 func (v *View) listConcerns() (out []concern) {
 	if v.lacksWriter() {
-		return []concern{{report.Concern{Key: report.OutageKey, Grace: v.outageGrace()}, v.firstDiagnosis()}}
+		return v.outageConcerns()
 	}
 	if v.Health == HealthOK || v.inTransition() {
 		return nil
@@ -55,6 +63,23 @@ func (v *View) listConcerns() (out []concern) {
 		out = append(out, concern{report.Concern{Key: string(HealthWarning), Grace: report.WorkGrace}, v.firstDiagnosis()})
 	}
 	return out
+}
+
+func (v *View) outageConcerns() []concern {
+	c := concern{report.Concern{Key: report.OutageKey, Grace: v.outageGrace()}, v.firstDiagnosis()}
+	if v.primaryStalls() {
+		return []concern{c}
+	}
+	return []concern{c, {report.Concern{Key: keyNoPrimary, Grace: c.Grace}, c.cause}}
+}
+
+func (v *View) primaryStalls() bool {
+	return v.Health == HealthCritical && v.Primary != nil && !v.Operations.Failed
+}
+
+// mayBeCutOff reports whether other monitors may have the primary that this monitor lacks.
+func (v *View) mayBeCutOff() bool {
+	return !v.Monitor.Primary || v.outage.primaryAlive || v.outageUnconfirmed()
 }
 
 func (v *View) firstDiagnosis() Diagnosis {
@@ -90,11 +115,14 @@ func (v *View) concernOf(d Diagnosis) report.Concern {
 		if d.Code == readiness.CodePaused {
 			c.Grace = report.WorkGrace
 		}
+	case v.isOut(s) && v.isTakenOut(s):
+		c.Key, c.Follows, c.Grace = concernKey(keyTakenOut, s.Name), []string{concernKey(keyOut, s.Name)}, v.graceOf(s)
 	case v.isOut(s):
 		c.Key, c.Grace = concernKey(keyOut, s.Name), v.graceOf(s)
 	case !v.hasFault(d.Server, d.Code): // it lags or is drained
-		c.Follows, c.Grace, c.Recurs = concernKey(keyOut, s.Name), report.WorkGrace, false
-		if d.Code == "drained" && s.filter == "" {
+		c.Follows = []string{concernKey(keyOut, s.Name), concernKey(keyTakenOut, s.Name)}
+		c.Grace, c.Recurs = report.WorkGrace, false
+		if slices.Contains(s.State, topology.LabelDrained) && s.filter == "" {
 			c.Grace = report.HarmlessWorkGrace
 		}
 	}
@@ -156,11 +184,11 @@ func (v *View) isUnplanned(b readiness.Blocker) bool {
 func (v *View) outageGrace() time.Duration {
 	o := &v.Operations
 	gated := o.Paused != "" || o.Blocked != "" || v.Holder == HolderCannotFailOver
-	stalls := v.Health == HealthCritical && v.Primary != nil && !o.Failed
 	switch {
+	case v.mayBeCutOff():
 	case v.Drain != nil, o.Failed && o.Running == nil && gated:
 		return time.Duration(v.Monitor.Timing.IntervalMS) * time.Millisecond
-	case stalls && o.Running == nil && !slices.ContainsFunc(v.Servers, func(s ServerView) bool { return s.Restarting }):
+	case v.primaryStalls() && o.Running == nil && !slices.ContainsFunc(v.Servers, func(s ServerView) bool { return s.Restarting }):
 		return stallGrace
 	}
 	return v.takeoverTime()
@@ -171,16 +199,15 @@ func (v *View) takeoverTime() time.Duration {
 	return report.TakeoverTime(t.FailoverWorstMS, t.SilentAfterMS, t.SettleMS)
 }
 
-// ownConcerns selects what a secondary has to report itself. overdue is set if the primary monitor's alarm is due and not stored.
-func (v *View) ownConcerns(all []concern, overdue bool) (own []concern) {
+// ownConcerns selects what a secondary has to report itself. overdue is set if the primary monitor's alarm is due and not stored,
+// and afterOutage if this monitor has yet to say what has become of an outage.
+func (v *View) ownConcerns(all []concern, overdue, afterOutage bool) (own []concern) {
 	leaderless := v.Holder == HolderNone || v.Holder == HolderUnknown
 	for _, c := range all {
-		if c.Key == report.OutageKey {
-			if c.Grace = v.takeoverTime(); leaderless && overdue {
-				c.Grace = time.Duration(v.Monitor.Timing.IntervalMS) * time.Millisecond
-			}
+		if isOutageKey(c.Key) && leaderless && overdue {
+			c.Grace = time.Duration(v.Monitor.Timing.IntervalMS) * time.Millisecond
 		}
-		if leaderless || v.escapesPrimaryMonitor(c) {
+		if leaderless || afterOutage && !isOutageKey(c.Key) || v.escapesPrimaryMonitor(c) {
 			own = append(own, c)
 		}
 	}
@@ -191,7 +218,7 @@ func (v *View) ownConcerns(all []concern, overdue bool) (own []concern) {
 func (v *View) escapesPrimaryMonitor(c concern) bool {
 	d, r := c.cause, v.reported
 	switch {
-	case c.Key == report.OutageKey:
+	case isOutageKey(c.Key):
 		return !v.outageReported()
 	case r == nil, r.Shortened, c.Key == keyNotReady, c.Key == keyBlocked, !v.hasFault(d.Server, d.Code):
 		return false
@@ -211,10 +238,10 @@ func (v *View) situationOf(concerns []concern) report.Situation {
 
 // hidesConcern reports whether the view would not list a concern even if it lasted.
 func (v *View) hidesConcern(key string) bool {
-	if key == report.OutageKey {
+	if isOutageKey(key) {
 		return false
 	}
-	_, server, _ := strings.Cut(key, ":")
+	code, server, _ := strings.Cut(key, ":")
 	s := v.server(server)
-	return v.lacksWriter() || v.inTransition() || s != nil && v.isOut(s)
+	return v.lacksWriter() || v.inTransition() || s != nil && code != keyOut && v.isOut(s)
 }

@@ -49,7 +49,7 @@ func (s *alarmScene) expect(d time.Duration, want ...string) (text string) {
 	s.conclude()
 	concerns := s.listConcerns()
 	if !s.Monitor.Primary {
-		concerns = s.ownConcerns(concerns, false)
+		concerns = s.ownConcerns(concerns, false, s.alarm.Incident.Outage)
 	}
 	var got []string
 	for range d / step {
@@ -162,4 +162,33 @@ func TestAlarmOfASecondaryHasOnlyItsOwnFaults(t *testing.T) {
 	s.expect(time.Hour)
 	s.addFault("certificate_expiry", "")
 	s.expect(time.Hour, "certificate_expiry")
+}
+
+func TestAlarmHidesNoLaterFailure(t *testing.T) {
+	t.Run("after an outage", func(t *testing.T) {
+		s := newAlarmScene(t)
+		s.run("s3", topology.LabelMaintenance)
+		s.addFault("writes_locked", "s1")
+		s.expect(time.Minute, "writes_locked s1")
+		s.Faults = nil
+		s.expect(time.Minute)
+		s.stop("s2")
+		s.expect(70*time.Second, "down s2")
+	})
+	t.Run("of a primary that has stalled", func(t *testing.T) {
+		s := newAlarmScene(t)
+		s.addFault("writes_locked", "s1")
+		s.expect(time.Minute, "writes_locked s1")
+		s.Faults, s.Operations.Failed = nil, true
+		s.stop("s1")
+		s.expect(time.Minute, "primary_down s1")
+	})
+	t.Run("of a server whose maintenance it has named", func(t *testing.T) {
+		s := newAlarmScene(t)
+		s.run("s3", topology.LabelMaintenance)
+		s.stop("s2")
+		s.expect(time.Hour, "down s2")
+		s.stop("s3")
+		s.expect(70*time.Second, "down s3")
+	})
 }

@@ -52,7 +52,7 @@ func (v *View) mayUndoWork(d Diagnosis) bool {
 
 func (v *View) alarmHeadline() string {
 	switch {
-	case v.lacksWriter() && !v.Monitor.Primary, v.Outage != nil && v.Outage.Unconfirmed:
+	case v.lacksWriter() && v.mayBeCutOff():
 		return "The monitor " + v.Monitor.Name + " sees no working primary."
 	case v.lacksWriter():
 		return "The cluster takes no writes."

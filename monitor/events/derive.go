@@ -29,8 +29,7 @@ type Deriver struct {
 	excusedUntil time.Time
 	outage       outageAlarm
 	servers      map[string]*serverAlarms
-	// pastOutage describes an outage that the next all-clear is to report.
-	pastOutage string
+	pastOutage   pastOutage
 	// faults are those of the last view, and those that have been raised and not cleared.
 	faults []faultAlarm
 	ops    map[string]string // outcome by id

@@ -1,32 +1,51 @@
 package events
 
-import "github.com/lockstep-ha/lockstep/monitor"
+import (
+	"strings"
+	"time"
 
-// incident passes on the monitor's alarms and all-clears. An outage that has ended too soon for an alarm, and without a
-// failover, gets only an all-clear.
+	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/monitor"
+)
+
+// pastOutageWait leaves time for the alarm of a problem that an outage has left behind.
+const pastOutageWait = 2 * report.FaultGrace
+
+// pastOutage is an outage for which the monitor has raised no alarm, and of which no failover tells.
+type pastOutage struct {
+	text    string
+	endedAt time.Time
+	raised  bool
+}
+
+// incident passes on the monitor's alarms and all-clears. A past outage joins the next of those, or else gets its own event.
 func (b *batch) incident() {
-	m, d := b.v.Alarm, b.d
-	if m.Number != d.last.Alarm.Number && m.Number > 0 {
+	switch m, past := b.v.Alarm, &b.d.pastOutage; {
+	case m.Number != b.d.last.Alarm.Number && m.Number > 0:
 		name := Alarm
 		if m.AllClear {
 			name = AllClear
 		}
-		b.add(name, func(e *Event) { e.Code, e.Server, e.Reason = m.Code, m.Server, m.Text })
-	}
-	switch {
-	case m.Open:
-		d.pastOutage = ""
-	case d.pastOutage != "" && b.v.Health == monitor.HealthOK:
-		b.reason(AllClear, "The cluster is healthy again.\n\n"+d.pastOutage)
-		d.pastOutage = ""
+		b.add(name, func(e *Event) {
+			e.Code, e.Server, e.Reason = m.Code, m.Server, strings.TrimSpace(m.Text+"\n\n"+past.text)
+		})
+		*past = pastOutage{}
+	case past.text == "":
+	case b.v.Health == monitor.HealthOK && !m.Open:
+		b.reason(AllClear, "The cluster is healthy again.\n\n"+past.text)
+		*past = pastOutage{}
+	case b.v.Health == monitor.HealthWarning && !past.raised && b.now.Sub(past.endedAt) >= pastOutageWait:
+		b.reason(Alarm, "The cluster has had an outage, and is not healthy.\n\n"+past.text+" Run lockstepctl explain")
+		past.raised = true
 	}
 }
 
-// alarmIfStandingStill speaks for a monitor that has not finished a tick since its outage began, and so cannot raise the alarm.
-func (b *batch) alarmIfStandingStill() {
+// alarmIfFrozen speaks for a monitor that finishes no tick, and so cannot raise the alarm.
+func (b *batch) alarmIfFrozen() {
 	if b.now.Sub(b.v.TakenAt) < takeoverTime(b.v.Monitor.Timing) {
 		return
 	}
-	b.reason(Alarm, "The monitor "+b.v.Monitor.Name+" is frozen.\n\n"+outageText(&b.v))
-	b.d.pastOutage = "The monitor " + b.v.Monitor.Name + " was frozen, and probes the servers again."
+	who := "The monitor " + b.v.Monitor.Name
+	b.reason(Alarm, who+" is frozen, and offers no primary.\n\nSee whether its host is overloaded. Otherwise restart the monitor.")
+	b.d.pastOutage = pastOutage{text: who + " was frozen, and probes the servers again.", raised: true}
 }

@@ -38,3 +38,24 @@ func TestLateFollowerGetsOnlyAnOpenAlarm(t *testing.T) {
 	v.Alarm.Number, v.Alarm.Open, v.Alarm.AllClear = 2, false, true
 	require.NotContains(t, short(new(Deriver).Next(v, nil)), AllClear)
 }
+
+func TestWarningDoesNotHideAShortOutage(t *testing.T) {
+	begin := func() *scene {
+		s := newScene(t)
+		s.v.Primary = nil
+		s.state(1, "Down")
+		s.expect(8*time.Second, "server_down s1")
+		s.v.Primary, s.v.Health, s.v.Servers[0].UptimeMS = calm().Primary, monitor.HealthWarning, new(int64(2000))
+		s.state(1, "Primary", "Running")
+		s.expect(time.Minute, "outage s1", "server_up s1")
+		return s
+	}
+	s := begin()
+	require.Contains(t, s.expect(5*time.Minute, "alarm")[0].Reason, "s1 took no writes")
+	s.v.Health = monitor.HealthOK
+	s.expect(time.Minute, "all_clear")
+
+	s = begin()
+	s.v.Alarm.Number, s.v.Alarm.Open = 1, true
+	require.Contains(t, s.expect(5*time.Minute, "alarm")[0].Reason, "s1 took no writes", "the warning's alarm tells of both")
+}

@@ -41,7 +41,7 @@ func (b *batch) outage() {
 		if !o.raised && b.now.Sub(o.since) >= patience(v) {
 			o.raised = true
 			b.add(Outage, func(e *Event) { e.Server, e.Reason = b.formerPrimary, outageText(v) })
-			b.alarmIfStandingStill()
+			b.alarmIfFrozen()
 		}
 	}
 }
@@ -72,7 +72,7 @@ func (b *batch) endOutage() {
 	case primary != nil && slices.Contains(o.failed, primary.Name) && (o.fromStart || b.restartedSince(primary.Name, o.since)):
 		text := tell(Outage, "%s took no writes, and has returned as the primary. The outage is over, and lasted at least %s.")
 		if b.v.Monitor.Primary && !o.paused {
-			b.d.pastOutage = text
+			b.d.pastOutage = pastOutage{text: text, endedAt: b.now}
 		}
 	}
 }

@@ -29,7 +29,7 @@ func TakeoverTime(failoverWorstMS, silentAfterMS, settleMS int64) time.Duration 
 	return time.Duration(max(failoverWorstMS, silentAfterMS)+settleMS)*time.Millisecond + 5*time.Second
 }
 
-// OutageKey is the key of the concern that no server takes writes.
+// OutageKey is the key of the concern that no server takes writes. It comes first, and only with other concerns about that outage.
 const OutageKey = "outage"
 
 // Concern is something that needs an operator if it outlasts its grace.
@@ -37,8 +37,8 @@ type Concern struct {
 	// Key identifies the concern while its text and its grace change. Keys are stored.
 	Key   string
 	Grace time.Duration
-	// Follows is the key of a concern whose alarm covers this concern too; "" for none.
-	Follows string
+	// Follows are the keys of the concerns whose alarm covers this concern too.
+	Follows []string
 	// Recurs is set if short absences give none of the grace back.
 	Recurs bool
 }
@@ -76,6 +76,8 @@ type timer struct {
 	spent  map[time.Duration]time.Duration
 	absent time.Duration
 	recurs bool
+	// remains is set for what a reported outage has left behind.
+	remains bool
 }
 
 func (t *timer) advance(grace, elapsed time.Duration) {
@@ -137,14 +139,15 @@ func (a *Alarm) hasTold(key string) bool { return slices.Contains(a.Incident.Tol
 func (a *Alarm) Observe(s Situation, elapsed time.Duration) {
 	a.present = a.present[:0]
 	for _, c := range s.Concerns {
-		if a.hasTold(c.Follows) && !a.hasTold(c.Key) {
-			c.Key = c.Follows
-		}
-		if a.Incident.Outage && c.Key != OutageKey { // an operator has been called, and learns later what remains
-			c.Grace = WorkGrace
+		if i := slices.IndexFunc(c.Follows, a.hasTold); i >= 0 && !a.hasTold(c.Key) {
+			c.Key = c.Follows[i]
 		}
 		if !slices.Contains(a.present, c.Key) {
 			t := a.timerOf(c.Key)
+			t.remains = t.remains || a.hasTold(OutageKey) && s.Concerns[0].Key != OutageKey
+			if t.remains && a.Incident.Outage { // an operator has been called, and learns later what remains
+				c.Grace = WorkGrace
+			}
 			t.advance(c.Grace, elapsed)
 			t.recurs = c.Recurs
 		}
@@ -179,7 +182,7 @@ func (a *Alarm) Raise(now time.Time, cause Problem) {
 	outage := slices.Contains(a.present, OutageKey)
 	told := union(a.Incident.Told, a.present)
 	if outage { // otherwise nothing would follow this alarm if an earlier problem outlasts the outage
-		told = []string{OutageKey}
+		told = union(a.present, nil)
 		maps.DeleteFunc(a.timers, func(key string, _ *timer) bool { return !slices.Contains(a.present, key) })
 	}
 	a.Incident = Incident{Told: told, At: now, Outage: outage, Code: cause.Code, Server: cause.Server, Happened: cause.Text}
