@@ -26,6 +26,7 @@ const (
 )
 
 const (
+	codeIdleClosed        = "idle_closed"
 	codeLoginUnverified   = "login_unverified"
 	codeProbeFailed       = "probe_failed"
 	codeReplicaUnobserved = "replica_unobserved"
@@ -40,7 +41,7 @@ func quorumBlockers(in *Input) []Blocker {
 	name := in.primary().Name
 	t := election.TallyWithout(in.Sight.Mode, in.Voters, name)
 	if t.Free >= t.Needed {
-		return nil
+		return unsteadyVoteBlockers(in, t)
 	}
 	remedy := `add a voting server (a small one with promotion = "must_not" will do), or set quorum = "majority_of_running"`
 	if len(in.Voters) == 1 {
@@ -62,6 +63,23 @@ func quorumBlockers(in *Input) []Blocker {
 	}
 	return []Blocker{{Code: "no_quorum", Remedy: remedy,
 		Text: fmt.Sprintf("without %s no monitor has a majority: %d of %d votes are left, and %s needs %d", name, t.Free, t.Total, t.Mode, t.Needed)}}
+}
+
+// unsteadyVoteBlockers names the servers that lose their locks again and again, if the majority needs them: it would never settle.
+func unsteadyVoteBlockers(in *Input, left election.Tally) (out []Blocker) {
+	steady := left.Free
+	for i := range in.Sight.Servers {
+		s := &in.Sight.Servers[i]
+		k := slices.IndexFunc(s.Faults, func(f topology.Fault) bool { return f.Code == codeIdleClosed })
+		if k >= 0 && i != in.Sight.Primary && s.Up() && s.Votes > 0 {
+			steady -= s.Votes
+			out = append(out, blocker(s.Name, s.Faults[k]))
+		}
+	}
+	if left.Mode == election.None || steady >= left.Needed {
+		return nil
+	}
+	return out
 }
 
 func voteRemedy(in *Input, name string) string {

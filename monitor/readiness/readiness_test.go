@@ -88,11 +88,17 @@ func TestBlockers(t *testing.T) {
 		in.Sight.AsynchronousSince = map[string]gtid.Position{s[len(s)-1].Name: s[0].BinlogPos}
 	}
 	unverified := func(in *Input, _ servers) { in.LoginUnverified = true }
+	idleClosed := func(_ *Input, s servers) {
+		s[1].Faults = []topology.Fault{{Code: "idle_closed", Text: "closed", Remedy: "keep it"}}
+	}
 	for name, x := range map[string]struct {
 		in    Input
 		codes string
 	}{
 		"three servers":           {input(t, 3), ""},
+		"an unsteady vote":        {input(t, 3, idleClosed), "idle_closed"},
+		"a spare unsteady vote":   {input(t, 5, idleClosed), ""},
+		"no vote is needed":       {input(t, 3, idleClosed, func(in *Input, _ servers) { in.Sight.Mode = election.None }), ""},
 		"a witness":               {input(t, 3, witness), ""},
 		"an asynchronous witness": {input(t, 3, witness, lastIsAsynchronous), ""},
 		"a chain whose leaf was read last": {input(t, 3, func(_ *Input, s servers) {

@@ -37,6 +37,7 @@ const (
 	// Harmless leaves the verdict as it is.
 	Harmless Bearing = iota + 1
 	// MayBlock leaves the decision to the forecast, which plans a failover from the facts behind the code.
+	// The code itself withdraws nothing, so a fault needs a case for TestVerdictHasACaseForEachFault.
 	MayBlock
 	// MayBeUnverifiable is like MayBlock, but the blocker only makes the verdict unknown.
 	MayBeUnverifiable

@@ -25,11 +25,9 @@ var Faults = []Group{
 			Doc: "The monitor lacks a privilege for monitoring. Run the printed `GRANT`"},
 		{Code: "cannot_operate", Verdict: BlocksOnReplica,
 			Doc: "The monitor lacks a privilege for operations, or for this flashback or rebuild. Run the printed `GRANT`"},
-		{Code: "replication_unknown", Verdict: MayBlock,
-			Doc: "The monitor may not read the replication status. Grant the privilege that the message names"},
 		{Code: "placeholder_password", Verdict: Harmless,
 			Doc: "An account still has the password `...` from `lockstepctl grants`"},
-		{Code: "no_new_connections", Verdict: MayBlock, Effect: BarsClients,
+		{Code: "no_new_connections", Verdict: BlocksOnReplica, Effect: BarsClients,
 			Offers: []Offer{replacePrimary},
 			Doc: "The server answers on existing connections, but a new one timed out within the last 10 s. Look for a binary log " +
 				"reader with a replica's `server_id`, slow name resolution, a full thread pool or a firewall"},
@@ -41,7 +39,8 @@ var Faults = []Group{
 		{Code: "wait_timeout", Verdict: MayBlock,
 			Doc: "A proxy or `init_connect` changes the timeout of the monitor's connection"},
 		{Code: "idle_closed", Verdict: MayBlock,
-			Doc: "Something closes the monitor's connection while it is idle, which frees its locks"},
+			Doc: "Something closes the monitor's connection while it is idle, which frees its locks. The cluster is not ready " +
+				"if a failover needs that server's vote"},
 		{Code: "replication_user", Verdict: MayBlock,
 			Doc: "The server refuses the replication account. Correct the account and reload the daemon, which stops testing after " +
 				"two refusals"},
@@ -49,9 +48,6 @@ var Faults = []Group{
 			Doc: "The replication account [does not cover the host](../setup/security.md#the-hosts-of-the-replication-account) of " +
 				"a server, or cannot replicate from that host. Follow the remedy. Until then, the cluster is not ready and a " +
 				"switchover is refused"},
-		{Code: "login_refused", Verdict: MayBlock,
-			Doc: "The source has not accepted the replication account. Correct what the error names, or check " +
-				"`replication_password`"},
 		{Code: "replication_password", Verdict: Blocks,
 			Doc: "Use at most 32 bytes on MySQL and 96 on MariaDB, without 4-byte characters"},
 		{Code: "old_replication_password", Verdict: BlocksOnReplica,
@@ -213,11 +209,6 @@ var Faults = []Group{
 		{Code: "no_history", Verdict: Harmless, Traits: NeedsRebuild,
 			Offers: []Offer{howToRebuild},
 			Doc:    "The server was [restored](../operate/backups.md#after-restoring-a-backup) without `gtid_binlog_state`"},
-		{Code: "position_unsure", Verdict: MayBlock,
-			Offers: []Offer{howToRebuild},
-			Doc: "The server's binary log is ahead of `gtid_slave_pos`, so it could apply transactions twice. After a replay of " +
-				"binary logs, set the position as the refusal says; after a restore, rebuild it. `rejoin --force` trusts its " +
-				"position"},
 		{Code: "reused_gtids", Verdict: MayBlock, Traits: NeedsRebuild,
 			Offers: []Offer{
 				{Operation: "rebuild", If: Suspect, Text: commandAlone},
@@ -291,8 +282,9 @@ var Faults = []Group{
 			Doc: "A rebuild or flashback was [interrupted](../operate/rebuild.md#interruptions) or has failed"},
 	}},
 	{"Any server", []Entry{
-		{Code: "binlog_format", Verdict: MayBlock,
-			Doc: "The server logs statements. Set `binlog_format=ROW`"},
+		{Code: "binlog_format", Verdict: Harmless,
+			Doc: "The server has `binlog_format=MIXED`. Set it to `ROW`. A replica with `STATEMENT` is not promoted, unless the " +
+				"primary has that format too"},
 		{Code: "not_durable", Verdict: Harmless,
 			Doc: "The server lacks the [flush settings](../setup/servers.md#power-failure)"},
 		{Code: "duplicate_server_id", Verdict: MayBlock,
@@ -305,12 +297,12 @@ var Faults = []Group{
 			Offers: []Offer{replacePrimary},
 			Doc: "MySQL's `offline_mode` keeps clients and replicas from logging in. The server gets no readers; on the primary, " +
 				"writes stop without an automatic failover"},
-		{Code: "starts_writable", Verdict: MayBlock,
+		{Code: "starts_writable", Verdict: Harmless,
 			Doc: "On MySQL, a persisted value overrides my.cnf. Run `RESET PERSIST read_only`"},
 		{Code: "max_connections", Verdict: MayBlock, Effect: BarsClients,
 			Offers: []Offer{replacePrimary},
 			Doc:    "The server refuses new clients"},
-		{Code: "disk_low", Verdict: MayBlock,
+		{Code: "disk_low", Verdict: Harmless,
 			Doc: "The [free space](../runbooks/replication.md#disk-low) is below `min_free_disk`"},
 		{Code: "disk_full", Verdict: MayBlock, Effect: StopsWrites,
 			Offers: []Offer{replacePrimary},

@@ -48,6 +48,9 @@ var Refusals = []Group{
 			Doc: "[No server is eligible](../runbooks/no-failover.md#no_candidate)"},
 		{Code: "unfit", Verdict: MayBlock, Traits: Forcible,
 			Doc: "The named server is [ineligible](../operate/failover.md#ineligible-servers)"},
+		{Code: "login_refused", Verdict: MayBlock,
+			Doc: "The source has not accepted the replication account. Correct what the error names, or check " +
+				"`replication_password`"},
 		{Code: "down", Verdict: MayBlock,
 			Doc: "The server does not answer"},
 		{Code: "must_not", Verdict: MayBlock,
@@ -156,6 +159,13 @@ var Refusals = []Group{
 			Doc: "The server replicates from the primary already"},
 		{Code: "already_below", Verdict: MayBlock,
 			Doc: "The replica has that source already"},
+		{Code: "replication_unknown", Verdict: MayBlock,
+			Doc: "The monitor may not read the replication status. Grant the privilege that the message names"},
+		{Code: "position_unsure", Verdict: MayBlock,
+			Offers: []Offer{howToRebuild},
+			Doc: "The server's binary log is ahead of `gtid_slave_pos`, so it could apply transactions twice. After a replay of " +
+				"binary logs, set the position as the refusal says; after a restore, rebuild it. `rejoin --force` trusts its " +
+				"position"},
 		{Code: "gtid", Verdict: MayBlock,
 			Offers: []Offer{howToRebuild},
 			Doc:    "The source has purged what the server needs, or their positions are incompatible. Rebuild the server"},

@@ -83,7 +83,7 @@ func (s *server) mysqlStatement(ses *session, sql string, out *answer) bool {
 	case strings.Contains(sql, "information_schema.PLUGINS"), sql == dialect.GlobalFiltersStatement:
 		table("name")
 	case sql == mysql.StartupStatement:
-		table("read_only_source", []string{"DYNAMIC"})
+		out.tables = append(out.tables, newTable([]string{"read_only_source", "persisted"}, []string{"DYNAMIC", ""}))
 	case sql == d.DataSize():
 		table("bytes", []string{"1048576"})
 	default:
