@@ -139,6 +139,7 @@ func (b *viewBuilder) addServers(v *View, s *snapshot.Snapshot, primary int, too
 			lag = b.lag.Measure(*sv, took)
 		}
 		v.Servers[i] = b.serverView(s, i, primary, lag)
+		b.addExpected(&v.Servers[i], s, i, primary, took)
 		for _, list := range [...][]topology.Fault{sv.Faults, faults[i]} {
 			for _, f := range list {
 				v.Faults = append(v.Faults, FaultView{Code: f.Code, Server: sv.Name, Text: f.Text, Remedy: f.Remedy})
@@ -271,7 +272,7 @@ func (b *viewBuilder) serverView(s *snapshot.Snapshot, i, primary int, lag topol
 		LockHeld: held(r.ServerLock), LockOwner: owner(r.ServerLock, r.Peer),
 		PrimaryLockHeld: held(r.PrimaryLock), PrimaryLockOwner: owner(r.PrimaryLock, locks.PeerUnknown),
 		Votes: sv.Votes, Promotion: string(sv.Promotion), Site: sv.Site, Replication: []ReplicationView{},
-		startedAt: sv.StartedAt, seenAt: sv.SeenAt, everSeen: sv.EverSeen,
+		startedAt: sv.StartedAt, seenAt: sv.SeenAt, everSeen: sv.EverSeen, stalled: sv.Activity.Applying >= topology.LongStatement,
 	}
 	b.addMaintenance(&v, sv, b.servers[i].Settings)
 	if b.rosters != nil {

@@ -30,6 +30,7 @@ func (v View) clone() View {
 
 func (s *ServerView) unshare() {
 	s.State, s.Uncounted, s.NotFollowing = slices.Clone(s.State), slices.Clone(s.Uncounted), slices.Clone(s.NotFollowing)
+	s.Expected = slices.Clone(s.Expected)
 	s.LockHeld, s.LockOwner = clonePointer(s.LockHeld), clonePointer(s.LockOwner)
 	s.PrimaryLockHeld, s.PrimaryLockOwner = clonePointer(s.PrimaryLockHeld), clonePointer(s.PrimaryLockOwner)
 	s.ReadOnly, s.LagMS, s.UptimeMS = clonePointer(s.ReadOnly), clonePointer(s.LagMS), clonePointer(s.UptimeMS)

@@ -47,6 +47,9 @@ func DiagnosesOf(v View) []Diagnosis {
 		return v.withPause(append([]Diagnosis{first}, v.diagnoseFaults(explained)...))
 	}
 	out := v.obstaclesFirst(append(v.diagnoseServers(), v.diagnoseFaults(nil)...))
+	if len(out) == 0 {
+		out = v.diagnoseSymptoms()
+	}
 	v.warnOfLastAcknowledger(out)
 	if v.Standby != nil { // it is not meant to be ready for a failover
 		return v.withPause(out)
@@ -111,6 +114,7 @@ func (v *View) pauseText() string { return failover.PausedText + v.Operations.Pa
 
 const (
 	codeNoQuorum          = "no_quorum"
+	codeLongStatement     = "long_statement"
 	codeRebuildUnfinished = "rebuild_unfinished"
 	codePrimaryMaintained = "primary_in_maintenance"
 )

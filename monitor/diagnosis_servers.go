@@ -22,17 +22,22 @@ func (v *View) diagnoseServers() (out []Diagnosis) {
 			continue
 		}
 		if d := v.diagnoseServer(s); d.Code != "" {
-			blockers := v.blockersWhere(func(b readiness.Blocker) bool { return v.leadsTo(s, b) })
-			d.Server, d.Means = s.Name, sentences(d.Means, v.consequence(blockers...))
-			out = append(out, d)
+			out = append(out, v.completeDiagnosis(d, s))
 		}
 	}
 	return out
 }
 
+// completeDiagnosis adds the server, and what its trouble means for the cluster.
+func (v *View) completeDiagnosis(d Diagnosis, s *ServerView) Diagnosis {
+	blockers := v.blockersWhere(func(b readiness.Blocker) bool { return v.leadsTo(s, b) })
+	d.Server, d.Means = s.Name, sentences(d.Means, v.consequence(blockers...))
+	return d
+}
+
 // diagnoseServer returns no code if a fault explains the server's state, or an operation does.
 func (v *View) diagnoseServer(s *ServerView) (d Diagnosis) {
-	switch problems := replica.FromLabels(s.State); {
+	switch problems := s.troubles(); {
 	case s.falseWitness:
 		d = diagnoseFalseWitness(s.Name)
 	case slices.Contains(s.State, topology.LabelMaintenance):
@@ -56,13 +61,24 @@ func (v *View) diagnoseServer(s *ServerView) (d Diagnosis) {
 	case !v.isPrimary(s) && s.detached():
 		d = v.diagnoseDetached(s)
 	case problems.Has(replica.Lagging):
-		d = Diagnosis{Code: "lagging", Happened: s.lagSentence(),
-			Means: "It gets no new readers until it has caught up.", Action: "If the lag does not shrink, see docs/runbooks/replication.md"}
-		if v.Backlog.LimitMS == 0 && !slices.ContainsFunc(v.Servers, ServerView.keepsUp) {
-			d.Action = "If the writes are too fast for every replica, set max_catch_up. " + d.Action
-		}
+		d = v.diagnoseLag(s)
 	case problems.Has(replica.Drained) && s.Unfit == "":
 		d = v.diagnoseDrained(s)
+	}
+	return d
+}
+
+func (v *View) diagnoseLag(s *ServerView) Diagnosis {
+	d := Diagnosis{Code: "lagging", Happened: s.lagSentence(),
+		Means: "It gets no new readers until it has caught up.", Action: "If the lag does not shrink, see docs/runbooks/replication.md"}
+	switch {
+	case s.stalled:
+		d.Happened += " It has been applying one transaction for over " + human.Duration(topology.LongStatement) + "."
+		d.Action = "Wait until it has applied it. The process list of " + s.Name + " shows whether it waits for a lock."
+	case s.DelayMS > 0:
+		d.Means = "Its replication delay explains only " + human.Duration(time.Duration(s.DelayMS)*time.Millisecond) + " of that."
+	case v.Backlog.LimitMS == 0 && !slices.ContainsFunc(v.Servers, ServerView.keepsUp):
+		d.Action = "If the writes are too fast for every replica, set max_catch_up. " + d.Action
 	}
 	return d
 }
@@ -146,10 +162,17 @@ func (v *View) leadsTo(s *ServerView, b readiness.Blocker) bool {
 	switch {
 	case b.Code == codeNoQuorum:
 		return s.silent() && s.Votes > 0
+	case b.Code == codeLongStatement && v.lagsInOneTransaction(s.Name): // the forecast names only one of them
+		return v.lagsInOneTransaction(b.Server)
 	case report.Is(b.Code, report.FollowsLostReplica):
 		return out
 	}
 	return out && b.Server == s.Name
+}
+
+func (v *View) lagsInOneTransaction(server string) bool {
+	s := v.server(server)
+	return s != nil && s.stalled && s.troubles().Has(replica.Lagging)
 }
 
 func (v *View) isPrimary(s *ServerView) bool { return v.Primary != nil && s.Name == v.Primary.Name }

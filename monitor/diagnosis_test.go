@@ -85,7 +85,8 @@ func TestDiagnosesNameOnlyRootCauses(t *testing.T) {
 		"without auto_rejoin": {func(v *View) { v.Servers[2].State, v.Operations.AutoRejoin = nil, false },
 			[]string{"s3 does not replicate. The server is not used until it has rejoined." + ready + "Rejoin the server: " +
 				"lockstepctl rejoin s3"}},
-		"during an operation": {func(v *View) { v.Servers[2].State, v.Operations.Running = nil, &RunningView{} }, nil},
+		"during an operation": {func(v *View) { v.Servers[2].State, v.Operations.Running = nil, &RunningView{} },
+			[]string{"s3 does not replicate." + ready + "Wait for the operation that is in progress."}},
 		"one fault on two servers, and as a blocker": {func(v *View) {
 			v.Faults = []FaultView{{Code: "x", Server: "s2", Text: "there is x"}, {Code: "x", Server: "s3", Text: "there is x"}}
 			for _, f := range v.Faults {

@@ -84,8 +84,10 @@ func (s ServerView) needsAttention(primary bool) bool {
 	if !slices.Contains(s.State, topology.LabelMaintenance) {
 		tolerated |= replica.Maintenance // that of a witness
 	}
-	return s.Evidence != topology.Answered.String() || s.interrupted() || !replica.FromLabels(s.State).HealthyExcept(tolerated)
+	return s.Evidence != topology.Answered.String() || s.interrupted() || !s.troubles().HealthyExcept(tolerated)
 }
+
+func (s ServerView) troubles() replica.Problems { return replica.FromLabels(s.StateWithoutExpected()) }
 
 func (s ServerView) interrupted() bool {
 	return slices.ContainsFunc(s.Replication, func(r ReplicationView) bool { return r.IO != "Yes" || r.SQL != "Yes" })

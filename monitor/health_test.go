@@ -42,6 +42,10 @@ func TestHealth(t *testing.T) {
 			"detached":                         detach,
 			"witness in maintenance":           func(v *View) { witness(v); label(topology.LabelMaintenance)(v) },
 			"witness down":                     func(v *View) { witness(v); v.Servers[1].Evidence = topology.Refused.String() },
+			"offline":                          label(topology.LabelOffline),
+			"unfit":                            func(v *View) { label(topology.LabelDrained)(v); v.Servers[1].Unfit = "it lacks rows" },
+			"not probed":                       func(v *View) { v.Servers[1].Evidence = topology.NotAsked.String() },
+			"channel of the primary":           func(v *View) { v.Servers[0].Replication = []ReplicationView{{IO: "No", SQL: "No"}} },
 			"blocker":                          block,
 			"connecting":                       func(v *View) { v.Servers[1].Replication[0].IO = "Connecting" },
 			"down":                             func(v *View) { v.Servers[1].Evidence = topology.Refused.String() },
@@ -63,6 +67,9 @@ func TestHealth(t *testing.T) {
 			}, Operations: OperationsView{AutoFailover: true}}
 			change(&v)
 			require.Equal(t, want, v.at(time.Second).Health, name)
+			if want != HealthOK && v.Readiness.State != "" { // an older daemon's view lacks the blockers
+				require.NotEmpty(t, v.at(time.Second).Diagnoses, name)
+			}
 		}
 	}
 }

@@ -138,6 +138,11 @@ type ServerView struct {
 	Address string `json:"address"`
 	// State are the labels.
 	State []string `json:"state"`
+	// Expected are the labels of State that need no attention: Lagging while the lag is within DelayMS plus the lag limit,
+	// and Drained if the configuration drains the replica.
+	Expected []string `json:"expected,omitempty"`
+	// DelayMS is the sum of the replication delays between the primary and the server.
+	DelayMS int64 `json:"delay_ms,omitempty"`
 	// Evidence is the class of the last probe's outcome, Detail its error text.
 	Evidence string `json:"evidence"`
 	Detail   string `json:"detail,omitempty"`
@@ -188,6 +193,8 @@ type ServerView struct {
 	insteadOfRejoin string
 	// falseWitness is true for a server that is configured as a witness and has data.
 	falseWitness bool
+	// stalled is true if the SQL thread has been in one transaction for topology.LongStatement.
+	stalled bool
 	// filter is the replication filter for which it is drained.
 	filter string
 	// Unfit says why the server's data must not be read, however healthy the server looks.

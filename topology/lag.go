@@ -138,10 +138,7 @@ func (t *LagTracker) Measure(s Server, now time.Duration) Lag {
 		reported.unbounded = !reported.Known && hasBacklog(&s)
 		return reported
 	}
-	oldest := len(t.ring) // of those that it lacks
-	for oldest > 0 && !reached(s.CurrentPos, t.ring[oldest-1].pos) {
-		oldest--
-	}
+	oldest := t.findOldestLacked(s.CurrentPos)
 	if oldest == len(t.ring) {
 		if t.inGap(now) && reported.Known && hasBacklog(&s) {
 			reported.Behind = min(reported.Behind, now-t.seenAt)
@@ -165,6 +162,28 @@ func (t *LagTracker) Measure(s Server, now time.Duration) Lag {
 		lag.Behind, lag.Least = lag.Behind+lacked.unseen, false
 	}
 	return lag
+}
+
+// Overdue reports whether a delayed replica is known to be behind by more than a limit, which includes its delay.
+//
+// Measure errs on the high side, to protect readers, and for a delayed replica such an error can last as long as the delay. So
+// only the age of a position counts here, and the replica's own report unless it is waiting out the delay: meanwhile, a
+// parallel replica can count from the last transaction that it applied, however long the primary was idle after that.
+func (t *LagTracker) Overdue(s *Server, limit, now time.Duration) bool {
+	if i := t.findOldestLacked(s.CurrentPos); i < len(t.ring) && !s.CurrentPos.IsEmpty() && now-t.ring[i].at > limit {
+		return true
+	}
+	waits := slices.ContainsFunc(s.Replication, func(r Replication) bool { return r.Delaying })
+	return !waits && reportedLag(s).exceeds(limit)
+}
+
+// findOldestLacked returns the index of the oldest beat that a position lacks, or the length of the ring if it has all.
+func (t *LagTracker) findOldestLacked(pos gtid.Position) int {
+	oldest := len(t.ring)
+	for oldest > 0 && !reached(pos, t.ring[oldest-1].pos) {
+		oldest--
+	}
+	return oldest
 }
 
 func hasBacklog(s *Server) bool {

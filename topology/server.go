@@ -215,6 +215,8 @@ type Replication struct {
 	// Queueing is set while a MariaDB replica has received an event and not written it to its relay log. It waits in that
 	// state for as long as read_binlog_speed_limit requires.
 	Queueing bool
+	// Delaying is set while the SQL thread waits because its next transaction is younger than Delay.
+	Delaying bool
 	// ReadFile and ReadPos are how far it has read its source's binary log.
 	ReadFile string
 	ReadPos  uint64

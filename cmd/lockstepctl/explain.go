@@ -139,7 +139,7 @@ func explainServer(s monitor.ServerView) string {
 		}
 		why = append(why, text)
 	}
-	if slices.Contains(s.State, topology.LabelLagging) {
+	if slices.Contains(s.StateWithoutExpected(), topology.LabelLagging) {
 		why = append(why, "its lag is "+lagText(s))
 	}
 	if slices.Contains(s.State, topology.LabelMaintenance) {
@@ -148,7 +148,7 @@ func explainServer(s monitor.ServerView) string {
 	if slices.Contains(s.State, topology.LabelRebuilding) {
 		why = append(why, "it is being rebuilt")
 	}
-	if slices.Contains(s.State, topology.LabelDrained) {
+	if slices.Contains(s.StateWithoutExpected(), topology.LabelDrained) {
 		why = append(why, "it is being drained")
 	}
 	if up(s) {

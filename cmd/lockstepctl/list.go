@@ -59,7 +59,7 @@ func listServers(p *page, v monitor.View) {
 	var rows [][]string
 	for _, s := range v.Servers {
 		rows = append(rows, []string{
-			clean(s.Name), clean(s.Address), p.state(s.State),
+			clean(s.Name), clean(s.Address), p.state(s),
 			holder(s.LockHeld, s.LockOwner), holder(s.PrimaryLockHeld, s.PrimaryLockOwner),
 			yesNo(s.ReadOnly), lagText(s), or(s.CurrentPos, "-"), p.paint(red, faultCodes(v, s.Name)),
 		})

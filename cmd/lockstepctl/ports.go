@@ -50,7 +50,7 @@ func listPorts(p *page, v monitor.View) {
 		ports = append(ports, []string{clean(port.Port), clean(port.Address), fmt.Sprint(port.Connections), fmt.Sprint(port.Waiting)})
 	}
 	for _, s := range v.Servers {
-		servers = append(servers, []string{clean(s.Name), p.state(s.State), fmt.Sprint(s.Connections), or(strings.Join(s.Uncounted, ", "), "-")})
+		servers = append(servers, []string{clean(s.Name), p.state(s), fmt.Sprint(s.Connections), or(strings.Join(s.Uncounted, ", "), "-")})
 	}
 	p.table([]string{"Port", "Address", "Connections", "Waiting"}, ports)
 	p.line("")

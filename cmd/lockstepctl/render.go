@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
+	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -134,12 +135,12 @@ func (p *page) paint(code, s string) string {
 }
 
 // state writes the labels of a server.
-func (p *page) state(labels []string) string {
-	if len(labels) == 0 {
+func (p *page) state(s monitor.ServerView) string {
+	if len(s.State) == 0 {
 		return "unknown"
 	}
 	has := func(names ...string) bool {
-		return slices.ContainsFunc(names, func(n string) bool { return slices.Contains(labels, n) })
+		return slices.ContainsFunc(names, func(n string) bool { return slices.Contains(s.StateWithoutExpected(), n) })
 	}
 	code := ""
 	switch {
@@ -150,7 +151,7 @@ func (p *page) state(labels []string) string {
 	case has(topology.LabelRunning):
 		code = green
 	}
-	return p.paint(code, clean(strings.Join(labels, ", ")))
+	return p.paint(code, clean(strings.Join(s.State, ", ")))
 }
 
 // clean takes control characters out of text that others have written: it must

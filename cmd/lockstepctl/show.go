@@ -189,7 +189,7 @@ func showServer(p *page, s serverAnswer) {
 		{"Cluster", clean(s.Cluster)},
 		{"Server", clean(s.Name)},
 		{"Address", clean(s.Address)},
-		{"State", p.state(s.State)},
+		{"State", p.state(s.ServerView)},
 		{"Last probe", or(s.Evidence, "-")},
 		{"Detail", or(s.Detail, "-")},
 		{"Last answer", age},

@@ -18,7 +18,8 @@ type node struct {
 	External string  `json:"external_source,omitempty"`
 	Replicas []*node `json:"replicas"`
 
-	lag string
+	lag    string
+	server monitor.ServerView
 }
 
 // treeAnswer is the JSON form of topology.
@@ -59,7 +60,7 @@ func tree(v monitor.View) []*node {
 	var grow func(s monitor.ServerView) *node
 	grow = func(s monitor.ServerView) *node {
 		seen[s.Name] = true
-		n := &node{Name: s.Name, Address: s.Address, State: s.State, LagMS: s.LagMS, Replicas: []*node{}, lag: lagText(s)}
+		n := &node{Name: s.Name, Address: s.Address, State: s.State, LagMS: s.LagMS, Replicas: []*node{}, lag: lagText(s), server: s}
 		if s.Source == "" && len(s.Replication) > 0 {
 			n.External = s.Replication[0].Source
 		}
@@ -86,7 +87,7 @@ func tree(v monitor.View) []*node {
 
 // draw writes a server after a branch, and its replicas below it.
 func draw(p *page, n *node, branch, indent string) {
-	line := branch + clean(n.Name) + " " + clean(n.Address) + " [" + p.state(n.State) + "]"
+	line := branch + clean(n.Name) + " " + clean(n.Address) + " [" + p.state(n.server) + "]"
 	if n.lag != "-" {
 		line += " lag " + n.lag
 	}

@@ -269,6 +269,9 @@ tests:
     interval: 15s
     input_series:
       - {series: 'lockstep_server_state{cluster="shop",server="s2",state="Lagging",instance="a"}', values: "1x24 0x20"}
+      - {series: 'lockstep_server_state_expected{cluster="shop",server="s2",state="Drained",instance="a"}', values: "1x44"}
+      - {series: 'lockstep_server_state{cluster="shop",server="s4",state="Lagging",instance="a"}', values: "1x44"}
+      - {series: 'lockstep_server_state_expected{cluster="shop",server="s4",state="Lagging",instance="a"}', values: "1x44"}
       - {series: 'lockstep_server_state{cluster="shop",server="s3",state="Lagging",instance="a"}', values: "0x44"}
       - {series: 'lockstep_server_state{cluster="shop",server="s3",state="Running",instance="a"}', values: "1x44"}
     alert_rule_test:

@@ -144,7 +144,7 @@ groups:
           runbook: "docs/runbooks/replication.md"
       - alert: LockstepReplicaLagging
         expr: >-
-          max by (cluster, server) (lockstep_server_state{state="Lagging"}) == 1
+          max by (cluster, server) (lockstep_server_state{state="Lagging"} unless lockstep_server_state_expected) == 1
           unless on (cluster, server) lockstep_server_state{state=~"Maintenance|Rebuilding"} == 1
           unless on (cluster, server) lockstep_server_restarting == 1
         for: 5m

@@ -170,6 +170,14 @@ var serverFamilies = []family{
 			}
 			return out
 		}},
+	{name: "lockstep_server_state_expected", help: "1 for each label that needs no attention, such as Lagging within a replication delay.",
+		kind: gauge, labels: []string{"state"},
+		server: func(_ *monitor.View, s *monitor.ServerView) (out []sample) {
+			for _, l := range s.Expected {
+				out = append(out, one(1, l)...)
+			}
+			return out
+		}},
 	{name: "lockstep_server_probe_age_seconds", help: "Age of the last response; absent if there was none.", kind: gauge,
 		server: func(_ *monitor.View, s *monitor.ServerView) []sample {
 			if s.ProbeAgeMS < 0 {

@@ -37,6 +37,7 @@ func busy() *fake {
 	f.view.Faults = []monitor.FaultView{{Code: "not_joined", Server: "s6"}, {Code: "not_joined", Server: "s3"}, {Code: "proxy", Server: "s3"}}
 	f.view.Servers[1].Replication = []monitor.ReplicationView{{IO: "Yes", SQL: "No"}, {Name: "other", IO: "Connecting", SQL: "Yes"}, {IO: "Yes", SQL: "Yes"}}
 	f.view.Servers[1].ReadOnly, f.view.Servers[1].LockHeld, f.view.Servers[1].PrimaryLockHeld = ptr(true), ptr(true), ptr(false)
+	f.view.Servers[2].Expected = []string{"Lagging"}
 	f.view.Servers[2].Version = "10.11\xff"
 	return f
 }

@@ -138,6 +138,7 @@ func ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 			Received:       p.Position("Gtid_IO_Pos"),
 			UsesGTID:       p.Word("Using_Gtid", "No", "Slave_Pos", "Current_Pos") != "No",
 			Delay:          p.Number("SQL_Delay"),
+			Delaying:       row.String("SQL_Remaining_Delay") != "",
 			IOErrno:        p.Number("Last_IO_Errno"),
 			SQLErrno:       p.Number("Last_SQL_Errno"),
 			IOError:        row.String("Last_IO_Error"),

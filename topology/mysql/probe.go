@@ -218,6 +218,7 @@ func (d Dialect) ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 			Received:       gtid.PositionOfSet(p.Set("Retrieved_Gtid_Set")),
 			UsesGTID:       p.Word("Auto_Position", "0", "1") == "1",
 			Delay:          p.Number("SQL_Delay"),
+			Delaying:       row.String("SQL_Remaining_Delay") != "",
 			IOErrno:        p.Number("Last_IO_Errno"),
 			SQLErrno:       p.Number("Last_SQL_Errno"),
 			IOError:        row.String("Last_IO_Error"),

@@ -196,7 +196,9 @@ func (v view) behind(s monitor.ServerView) string {
 		return ""
 	case s.ReadOnly == nil || !*s.ReadOnly:
 		return s.Name + " is writable; set read_only on it and in its my.cnf"
-	case link.DelaySeconds > 0:
+	case s.DelayMS > 0 && !slices.Contains(s.StateWithoutExpected(), topology.LabelLagging):
+		return ""
+	case s.DelayMS == 0 && link.DelaySeconds > 0: // a daemon of an earlier release does not say whether the delay explains the lag
 		return ""
 	case s.LagMS == nil:
 		return "the lag of " + s.Name + " is unknown"

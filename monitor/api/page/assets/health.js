@@ -8,12 +8,17 @@ export const is = (server, label) => labels(server).includes(label);
 export const disconnected = (server) =>
   is(server, "Replica") && server.replication.some((c) => c.sql_running === "Yes" && c.io_running !== "Yes");
 
-export const shownLabels = (server) => labels(server).map((l) => (l === "Replica" && disconnected(server) ? "Disconnected" : l));
+function shownLabel(server, label) {
+  if (label === "Replica" && disconnected(server)) return "Disconnected";
+  return label === "Lagging" && server.expected?.includes(label) ? "Delayed" : label;
+}
+
+export const shownLabels = (server) => labels(server).map((label) => shownLabel(server, label));
 
 const LABEL_TONES = new Map([
   ["Down", "bad"], ["Auth Error", "bad"], ["Disconnected", "warn"], ["Lagging", "warn"], ["Low Disk", "warn"], ["Rebuilding", "warn"],
   ["Offline", "bad"], ["Backup", "warn"], ["Long Statement", "warn"],
-  ["Primary", "accent"], ["Maintenance", "idle"], ["Drained", "idle"], ["Replica", "good"], ["Witness", "good"],
+  ["Primary", "accent"], ["Maintenance", "idle"], ["Drained", "idle"], ["Delayed", "good"], ["Replica", "good"], ["Witness", "good"],
 ]);
 
 export const labelTone = (label) => LABEL_TONES.get(label) ?? "idle";

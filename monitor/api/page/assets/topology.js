@@ -2,7 +2,7 @@
 
 import { el, keyed } from "./dom.js";
 import { lag } from "./format.js";
-import { is, labelTone, mainLabel, successor } from "./health.js";
+import { is, labelTone, mainLabel, shownLabels, successor } from "./health.js";
 
 // link returns the classes and the label of the edge from a source to its replica.
 function link(source, replica) {
@@ -20,7 +20,7 @@ function link(source, replica) {
 function edge(source, replica) {
   const [style, label] = link(source, replica);
   const behind = lag(replica) && `lag ${lag(replica)}`;
-  return el(`span.edge.${style}`, el(is(replica, "Lagging") ? "span.late" : "span", behind), el("span", label));
+  return el(`span.edge.${style}`, el(shownLabels(replica).includes("Lagging") ? "span.late" : "span", behind), el("span", label));
 }
 
 function node(view, server) {
