@@ -33,11 +33,18 @@ func (m *memory) preferRecorded(s Input, c topology.Choice) topology.Choice {
 		}
 		return c
 	}
-	if recorded.Usable && isFormerPrimary(s, c, i) {
+	if recorded.Usable && isFormerPrimary(s, c, i) && !missedPromotion(s, c, i) {
 		recorded.Reason = s.Recorded + " is writable and was promoted most recently"
 		return recorded
 	}
 	return c
+}
+
+// missedPromotion reports whether the topology's choice has replaced the recorded primary i, and the monitor died before it could
+// record that. The replicas have then left i and moved on, and what only i has was never confirmed.
+func missedPromotion(s Input, c topology.Choice, i int) bool {
+	leftBehind := len(s.Graph.Replicas(i, false)) == 0 && topology.Ahead(s.Servers, i, false) != ""
+	return c.Usable && leftBehind && hasConfirmedCommits(s, s.Index(c.Name), i)
 }
 
 // demoted reports whether the recorded primary i has become a replica. Dead channels to former primaries do not show that,
@@ -108,9 +115,11 @@ func isFormerPrimary(s Input, c topology.Choice, i int) bool {
 // justReplaced reports whether an unfinished operation has promoted the recorded primary i in place of a rival, which
 // cannot have confirmed a commit since. The successor may have neither replicas nor writes yet.
 func justReplaced(s Input, rival, i int) bool {
-	if s.Predecessor != s.Servers[rival].Name || s.Successor != s.Recorded {
-		return false
-	}
+	return s.Predecessor == s.Servers[rival].Name && s.Successor == s.Recorded && hasConfirmedCommits(s, i, rival)
+}
+
+// hasConfirmedCommits reports whether server i has every commit that a rival can have confirmed to a client.
+func hasConfirmedCommits(s Input, i, rival int) bool {
 	if topology.HasAll(s.Servers, i, rival) {
 		return true
 	}

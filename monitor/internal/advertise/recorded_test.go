@@ -1,6 +1,8 @@
 package advertise
 
 import (
+	"math"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -99,5 +101,37 @@ func TestRecordedPrimaryWithAChannelToAFormerOne(t *testing.T) {
 		got := m.choose(s)
 		require.Equal(t, c.want, got.Name, "%s: %s", name, got.Reason)
 		require.Equal(t, c.usable, got.Usable, name)
+	}
+}
+
+func TestRecordThatMissedAPromotion(t *testing.T) {
+	t.Parallel()
+	logged := func(sv *topology.Server, state string) {
+		var err error
+		sv.CurrentPos, err = gtid.ParsePosition(state[strings.LastIndex(state, ",")+1:])
+		require.NoError(t, err)
+		sv.BinlogState, err = gtid.ParseState(state)
+		require.NoError(t, err)
+	}
+	for name, c := range map[string]struct {
+		change func(*Input)
+		want   string
+	}{
+		"its last commit still waits": {func(*Input) {}, "s1"},
+		"it confirms alone":           {func(s *Input) { s.Servers[2].SemiSync.PrimaryOn = false }, "s3"},
+		"a replica has its commit":    {func(s *Input) { s.Servers[1].Replication[0].Received = s.Servers[2].CurrentPos }, "s3"},
+		"no replica is ahead of it":   {func(s *Input) { logged(&s.Servers[1], "0-1-997") }, "s3"},
+	} {
+		s, m := newStage(election.Primary).Input, memory{}
+		s.Recorded, s.Servers[2].Replication, s.Servers[2].ReadOnly = "s3", nil, topology.No
+		s.Servers[2].SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: math.MaxInt64, WaitNoReplica: true,
+			WaitPoint: "AFTER_SYNC"}
+		logged(&s.Servers[0], "0-1-999")
+		logged(&s.Servers[1], "0-1-999")
+		logged(&s.Servers[2], "0-1-997,0-3-998")
+		c.change(&s)
+		s.Graph = topology.NewGraph(s.Servers)
+		got := m.choose(s)
+		require.Equal(t, c.want, got.Name, "%s: %s", name, got.Reason)
 	}
 }
