@@ -70,14 +70,19 @@ func (k *Keeper) Observe(rows []locks.Row, rosters []presence.Roster) {
 
 func disagrees(r locks.Row) bool { return r.Peer == locks.PeerDisagrees }
 
-// MayLag reports whether the holder of the locks has begun to differ so recently that it may have a newer list,
-// which this monitor is about to read.
+// MayLag reports whether the holder of the locks has begun to differ so recently that it may have a newer list, which this monitor
+// is about to read. A single probe can also miss the configuration lock, because a session gains and loses its locks one by one.
 func (k *Keeper) MayLag() bool {
-	used := false
-	for _, c := range k.copies {
-		used = used || c.Used()
+	patience := time.Duration(0)
+	if k.agreedAt != 0 {
+		patience = k.env.Timing.Interval + k.env.Timing.Timeout
 	}
-	return used && k.agreedAt < k.observedAt && k.observedAt-k.agreedAt < k.period()
+	for _, c := range k.copies {
+		if c.Used() {
+			patience = max(patience, k.period())
+		}
+	}
+	return k.agreedAt < k.observedAt && k.observedAt-k.agreedAt < patience
 }
 
 // unable names a live monitor that would not follow a change, and behind one that has another list.
