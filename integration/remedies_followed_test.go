@@ -122,7 +122,7 @@ func TestRemediesForAccountsAndSettings(t *testing.T) {
 		after := func(code, user, password, cause string) func(*testing.T) {
 			return func(t *testing.T) {
 				onlyOn(t, s3, fmt.Sprintf(cause, user))
-				k.mend(t, code, s3, "…", user, "the same password", password)
+				k.mend(t, code, s3, "…", user, "the same password", password, "QUOTED_PASSWORD", "'"+password+"'")
 			}
 		}
 		const locked, expired = "ALTER USER %s ACCOUNT LOCK", "ALTER USER %s PASSWORD EXPIRE"

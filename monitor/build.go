@@ -104,7 +104,7 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	b.addServers(v, s, primary, took)
 	b.drains.addTraffic(v, s)
 	placeGrants(v.Faults, s.Servers, primary)
-	adviseOnDenials(v, s.Servers)
+	adviseOnDenials(v, s.Servers, b.servers)
 	findings := b.addFindings(v, s, primary)
 	v.Operations = b.operationsView(s)
 	v.Operations.Pending = v.pendingReason()

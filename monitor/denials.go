@@ -1,37 +1,123 @@
 package monitor
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 const (
-	codeDenied = "access_denied"
-	sameAs     = "the same as for "
+	codeDenied    = "access_denied"
+	sameAs        = "the same as for "
+	deniedRunbook = "docs/runbooks/README.md#access-denied"
 )
 
-// adviseOnDenials gives the remedy once if several servers deny the monitor's login and none accepts it.
-// They have hardly all been reinstalled, as a single server may have been.
-func adviseOnDenials(v *View, servers []topology.Server) {
-	accepts := func(s topology.Server) bool { return s.Up() && !v.hasFault(s.Name, codeDenied) }
-	if slices.ContainsFunc(servers, accepts) || len(v.faultsWith(codeDenied)) < 2 {
-		offerReinstall(v, servers)
+// adviseOnDenials tells from the other servers whether a denied password is wrong in the monitor or on the server.
+// logins are in the order of servers.
+func adviseOnDenials(v *View, servers []topology.Server, logins []backend.Server) {
+	denials := len(v.faultsWith(codeDenied))
+	if denials == 0 {
 		return
 	}
-	var first *FaultView
+	accepting := slices.DeleteFunc(slices.Clone(servers), func(s topology.Server) bool { return !s.Up() || v.hasFault(s.Name, codeDenied) })
+	everAdmitted := slices.ContainsFunc(servers, func(s topology.Server) bool { return s.EverSeen })
 	for i := range v.Faults {
 		f := &v.Faults[i]
-		if f.Code != codeDenied {
+		at := snapshot.Index(servers, f.Server)
+		if f.Code != codeDenied || !servers[at].AccountUnknown {
 			continue
 		}
+		s, user := &servers[at], logins[at].User
+		var steps []string
+		if !s.Up() && (len(accepting) > 0 || denials == 1) { // no connection outlives a reinstallation, and hardly all have had one
+			steps = []string{members.IfReinstalled(s.Name, s.Address)}
+		}
 		switch {
+		case len(accepting) > 0:
+			steps = append(steps, "if it has never accepted this monitor, see "+deniedRunbook,
+				adviseOnServerPassword(s.Name, user, accepting[0].Flavor))
+			// Replicas may not have applied a new password yet, and a connection that has survived was tested up to a minute ago.
+			if s.Up() || !slices.ContainsFunc(accepting, func(s topology.Server) bool { return s.Writable() }) {
+				steps = slices.Insert(steps, 0, adviseOnMonitorPassword(user))
+			}
+		case everAdmitted:
+			steps = slices.Concat([]string{adviseOnMonitorPassword(user)}, steps, []string{"otherwise see " + deniedRunbook})
+		default:
+			steps = slices.Insert(steps, 0, f.Remedy+", and reload lockstepd (SIGHUP)")
+		}
+		f.Remedy = strings.Join(steps, "; ")
+	}
+	if len(accepting) == 0 {
+		shareRemedy(v.Faults)
+	}
+}
+
+func adviseOnMonitorPassword(user string) string {
+	return fmt.Sprintf("if the password of %q was changed for the cluster, give every monitor the new one, and %s",
+		user, topology.ReloadPassword)
+}
+
+// adviseOnServerPassword ends with statements, so it must end the remedy.
+func adviseOnServerPassword(server, user string, flavor topology.Flavor) string {
+	alter := "ALTER USER " + sqlquote.OneLine(user) + "@'HOST' IDENTIFIED BY " + accounts.PasswordBlank
+	unprobed := topology.Server{Settings: topology.Settings{Name: server}, Flavor: flavor}
+	return fmt.Sprintf("if %s has another password than the other servers, as when it is restored from a backup, "+
+		"run this for each host of %q in mysql.user: %s", server, user, accounts.Unlogged(alter, &unprobed))
+}
+
+// shareRemedy lets the denials that have the remedy of the first one refer to it.
+func shareRemedy(faults []FaultView) {
+	var first *FaultView
+	for i := range faults {
+		switch f := &faults[i]; {
+		case f.Code != codeDenied:
 		case first == nil:
 			first = f
 		case f.Remedy == first.Remedy:
 			f.Remedy = sameAs + first.Server
 		}
 	}
+}
+
+// denialOf returns a server's denial, or the one that has its remedy; the zero FaultView for none.
+func (v *View) denialOf(server string) FaultView {
+	denials := map[string]FaultView{}
+	for _, f := range v.faultsWith(codeDenied) {
+		denials[f.Server] = f
+	}
+	if first, shared := strings.CutPrefix(denials[server].Remedy, sameAs); shared && denials[first].Code != "" {
+		return denials[first]
+	}
+	return denials[server]
+}
+
+// followsFromDenial reports whether a fault repeats a denial, or comes from the lack of a second connection.
+func (v *View) followsFromDenial(f FaultView) bool {
+	switch f.Code {
+	case codeDenied:
+		return v.denialOf(f.Server).Server != f.Server
+	case "state_not_kept", "state_not_read", codeReportUnreadable:
+		return strings.Contains(f.Text, backend.ErrShut.Error()) && len(v.faultsWith(codeDenied)) > 0
+	}
+	return false
+}
+
+// denialByPrimary returns the denial that hides the last primary, or the source of a replica; the zero FaultView for none.
+func (v *View) denialByPrimary() FaultView {
+	for _, s := range v.Servers {
+		isSource := slices.ContainsFunc(v.Servers, func(r ServerView) bool { return r.Source == s.Name })
+		if s.Evidence == topology.AccessDenied.String() && (s.Name == v.outage.primary || v.outage.primary == "" && isSource) {
+			return v.denialOf(s.Name)
+		}
+	}
+	return FaultView{}
 }
 
 func (v *View) deniedEverywhere() bool {

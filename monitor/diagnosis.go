@@ -122,7 +122,7 @@ const (
 // diagnoseFaults leaves out repetitions, consequences, and the faults that the outage's diagnosis has explained.
 func (v *View) diagnoseFaults(explained []FaultView) (out []Diagnosis) {
 	for _, f := range v.Faults {
-		if v.followsFromFault(f) || slices.Contains(explained, f) {
+		if v.followsFromFault(f) || v.followsFromDenial(f) || slices.Contains(explained, f) {
 			continue
 		}
 		blockers := v.blockersWhere(func(b readiness.Blocker) bool { return f.restatedBy(b) || v.leadsTo(v.server(f.Server), b) })

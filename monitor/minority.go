@@ -86,8 +86,9 @@ func (v *View) lostMajority(tooFew FaultView) (Diagnosis, []FaultView) {
 		}
 	}
 	if primary == "" && len(lockouts) > 0 {
-		d.Happened, d.Action = sentences(v.sentence(lockouts[0].Text), v.silenceOf(others)), v.capital(lockouts[0].Remedy)
-		return d, lockouts[:1]
+		cause := cmp.Or(v.denialOf(lockouts[0].Server), lockouts[0])
+		d.Happened, d.Action = sentences(v.sentence(cause.Text), v.silenceOf(others)), v.capital(cause.Remedy)
+		return d, []FaultView{cause}
 	}
 	d.Happened = sentences(primary, v.silenceOf(others))
 	for _, f := range lockouts {

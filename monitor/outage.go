@@ -200,6 +200,8 @@ func (v *View) primaryTrouble() Diagnosis {
 		d.Code, d.Happened = topology.CodeCommitsWait, "The new primary "+name+" waits for a replica to connect."
 	case p != nil && v.outage.primaryAlive:
 		d.Happened = "This monitor cannot reach the primary " + name + ", but its replicas can."
+	case p != nil && p.unresolved() && v.Operations.Failed:
+		d.Code, d.Happened = "primary_down", "The primary "+name+" has failed: its replicas have lost it too."
 	case p != nil && p.silent():
 		d.Code, d.Happened = "primary_down", "The primary "+p.silence()+"."
 	case v.Primary != nil:
@@ -215,7 +217,8 @@ func (v *View) blockingFault() (FaultView, bool) {
 			return f, true
 		}
 	}
-	return FaultView{}, false
+	denial := v.denialByPrimary()
+	return denial, denial.Code != ""
 }
 
 // blockedBy describes a blocking fault. It returns that fault, and the fault of a replica that causes it.

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
-	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -62,24 +61,4 @@ func enough(servers []string, n int) string {
 		return fmt.Sprintf("%d of %s", n, human.List(servers, "and"))
 	}
 	return human.List(servers, "and")
-}
-
-// offerReinstall adds the remedy for a reinstalled server. It comes first while another server accepts the monitor's login.
-// If none does, the configuration is the likelier cause.
-func offerReinstall(v *View, servers []topology.Server) {
-	const denied = "access_denied"
-	accepts := func(s topology.Server) bool { return s.Up() && !v.hasFault(s.Name, denied) }
-	for i, f := range v.Faults {
-		if f.Code != denied {
-			continue
-		}
-		s := &servers[snapshot.Index(servers, f.Server)]
-		switch add := members.IfReinstalled(s.Name, s.Address); {
-		case s.Up() || !s.AccountUnknown: // no connection outlives a reinstallation
-		case slices.ContainsFunc(servers, accepts):
-			v.Faults[i].Remedy = add + "; otherwise " + f.Remedy
-		default:
-			v.Faults[i].Remedy += "; " + add
-		}
-	}
 }

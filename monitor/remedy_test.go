@@ -5,10 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 func TestOutageHasTheRemedyOfThePrimarysObstacle(t *testing.T) {
@@ -41,32 +39,5 @@ func TestVerdictAdmitsTheLossThatAFaultAllows(t *testing.T) {
 		require.Equal(t, want, verdict.Loss, code)
 		require.Equal(t, want, verdict.PowerLoss, code)
 		require.True(t, verdict.Ready)
-	}
-}
-
-func TestRemedyForAReinstalledServerComesFirst(t *testing.T) {
-	const up, denied = topology.Answered, topology.AccessDenied
-	add := members.IfReinstalled("s2", "db2:3306")
-	last := "check user; " + add
-	for name, x := range map[string]struct {
-		s1, s2       topology.Evidence
-		s1Refuses    bool
-		remedy, want string
-	}{
-		"only it refuses":            {up, denied, false, "check user", add + "; otherwise check user"},
-		"all refuse":                 {denied, denied, true, "check user", last},
-		"the password has changed":   {up, denied, true, "check user", last},
-		"an old connection survives": {up, up, false, "check user", "check user"},
-		"the account is locked":      {up, denied, false, "unlock it", "unlock it"},
-	} {
-		v := View{Faults: []FaultView{{Code: "access_denied", Server: "s2", Remedy: x.remedy}}}
-		if x.s1Refuses {
-			v.Faults = append(v.Faults, FaultView{Code: "access_denied", Server: "s1"})
-		}
-		offerReinstall(&v, []topology.Server{
-			{Settings: topology.Settings{Name: "s1"}, Evidence: x.s1},
-			{Settings: topology.Settings{Name: "s2", Address: "db2:3306"}, Evidence: x.s2, AccountUnknown: x.remedy == "check user"},
-		})
-		require.Equal(t, x.want, v.Faults[0].Remedy, name)
 	}
 }

@@ -333,7 +333,7 @@ type Server struct {
 	Evidence Evidence
 	// Detail is the text of the failure.
 	Detail string
-	// AccountUnknown is set if the probe was refused in the way of a server that lacks the monitor's account.
+	// AccountUnknown is set if the last login was refused in the way of a server that lacks the monitor's account.
 	AccountUnknown bool
 	// StillWritable is set if Evidence is Unparsed, and every answer since the last complete one has shown that the server
 	// takes writes as it did then. That is enough for a primary to keep its clients, and for nothing else.

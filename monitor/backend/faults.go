@@ -44,6 +44,9 @@ func faultsOf(srv Server, s topology.Server, err error) []topology.Fault {
 			"raise max_connections, end connections, or let the monitor's account use the extra one, on the primary: "+
 				byFlavor(s.Flavor, "GRANT CONNECTION ADMIN ON *.* TO …", "GRANT CONNECTION_ADMIN ON *.* TO …"))
 	case topology.NameResolution:
+		if s.EverSeen { // it is not at its last address either
+			return fault("name_resolution", "start "+srv.Name+" if it has stopped, and check the name service of this host")
+		}
 		return fault("name_resolution", "check the address in the configuration and the name service of this host")
 	case topology.TLSFailed:
 		return fault("tls", "check tls, tls_ca and tls_server_name in the configuration and the server's certificate")

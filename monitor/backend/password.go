@@ -3,6 +3,7 @@ package backend
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"sync/atomic"
 
 	"github.com/lockstep-ha/lockstep/topology"
@@ -10,14 +11,18 @@ import (
 
 // passwords are those of the monitor on one server. former is kept until the server has accepted the configured one:
 // a replica that lags has not applied the ALTER USER, and without its vote there may be no majority.
-type passwords struct{ configured, former string }
+type passwords struct {
+	configured, former string
+	// fellBack is set once only former has let the monitor in.
+	fellBack bool
+}
 
 // SetPassword changes the monitor's password for the next logins to a server. Existing connections, and their locks,
 // stay. It is for package monitor.
 func (f *Fleet) SetPassword(server, password string) {
 	p := f.prober(server)
 	if was := p.srv.current.Load(); was.configured != password {
-		p.srv.current.Store(&passwords{password, cmp.Or(was.former, was.configured)})
+		p.srv.current.Store(&passwords{configured: password, former: cmp.Or(was.former, was.configured)})
 		p.shut.Store(nil)
 		p.backoff.reset()
 		p.side.expire(f.cfg.Now())
@@ -42,7 +47,19 @@ func logIn(ctx context.Context, srv Server) (*session, error) {
 	case err == nil:
 		srv.current.CompareAndSwap(p, &passwords{configured: p.configured})
 	case topology.PasswordRefused(uint64(Code(err))):
-		return logInWith(ctx, srv, p.former)
+		if s, err = logInWith(ctx, srv, p.former); err == nil && !p.fellBack {
+			srv.current.CompareAndSwap(p, &passwords{configured: p.configured, former: p.former, fellBack: true})
+		}
 	}
 	return s, err
+}
+
+// formerPasswordFaults reports a wrong password that would show only at the monitor's next start. A read-only server may merely lag.
+func (p *prober) formerPasswordFaults(s topology.Server) []topology.Fault {
+	if p.srv.current == nil || !p.srv.current.Load().fellBack || s.ReadOnly != topology.No || p.shutOut() {
+		return nil
+	}
+	return []topology.Fault{{Code: "access_denied",
+		Text:   p.srv.Name + " denies the password with which this monitor was reloaded; the monitor uses the former one until it restarts",
+		Remedy: fmt.Sprintf("give every monitor the current password of %q, and %s", p.srv.User, topology.ReloadPassword)}}
 }

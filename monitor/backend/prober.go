@@ -561,7 +561,9 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 				"Do not KILL its connections: partial transactions would stay in the binary log"})
 	}
 	server.Faults = slices.Concat(server.Faults, p.lockFaults(row), p.shutFaults(server.Flavor), p.unansweredFaults(),
-		p.fenceFaults(server, row), p.mariadb12Faults(server))
+		p.fenceFaults(server, row), p.mariadb12Faults(server), p.formerPasswordFaults(server))
+	shut := p.shut.Load()
+	server.AccountUnknown = shut != nil && accountUnknown(*shut)
 	return server, row, nil
 }
 

@@ -94,6 +94,7 @@ func TestDeniedNameLeadsOnlyToTheSameServer(t *testing.T) {
 	denied.Store(true)
 	s.Stop()
 	require.Equal(t, topology.NameResolution, reconnect(), "the server may run elsewhere")
+	require.Regexp(t, "^start .* if it has stopped", p.server.Faults[0].Remedy)
 	require.NoError(t, s.Start())
 	require.Equal(t, topology.Answered, reconnect())
 

@@ -40,8 +40,16 @@ func TagGrants(d dialect.Dialect) []dialect.Grant {
 	return []dialect.Grant{{Privilege: "TRANSACTION_GTID_TAG", For: "flashback and rebuild_command: set a history that has tagged GTIDs"}}
 }
 
+// PasswordBlank stands for a password in a remedy. It has no quotes, so that a statement which is pasted unchanged fails instead of
+// setting a password that everyone knows, and so that reports and logs do not mask it.
+const PasswordBlank = "QUOTED_PASSWORD"
+
 // Unlogged makes statements that an operator can paste on one server without giving it errant transactions.
 func Unlogged(statements string, s *topology.Server) string {
+	if s.Flavor == topology.MySQL && !s.Up() { // it may or may not be read-only by now
+		return fmt.Sprintf("SET @was=@@super_read_only; SET GLOBAL super_read_only=0; SET SESSION sql_log_bin=0; %s; "+
+			"SET GLOBAL super_read_only=@was; -- on %s", statements, s.Name)
+	}
 	if s.SuperReadOnly == topology.Yes {
 		return fmt.Sprintf("SET GLOBAL super_read_only=0; SET SESSION sql_log_bin=0; %s; SET GLOBAL super_read_only=1; -- on %s",
 			statements, s.Name)

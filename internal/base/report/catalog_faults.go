@@ -51,6 +51,7 @@ var Faults = []Group{
 		{Code: "replication_password", Verdict: Blocks,
 			Doc: "Use at most 32 bytes on MySQL and 96 on MariaDB, without 4-byte characters"},
 		{Code: "old_replication_password", Verdict: BlocksOnReplica,
+			Causes: []string{"replication_user"},
 			Offers: []Offer{
 				{Operation: "rejoin", Unless: LoginInDoubt, Text: "%[1]s; if the replica does not get it within a minute, %[2]s"},
 				{Operation: "rejoin", Force: true, If: LoginInDoubt, Unless: LoginFails, Text: "%[1]s, then %[2]s"},

@@ -21,6 +21,8 @@ func Restates(blocker, fault Subject) bool {
 		return false
 	case topology.CodeForgedServerLock, topology.CodeForgedPrimaryLock: // one blocker can sum up those of all servers
 		return blocker.Code == fault.Code && (blocker.Server == "" || blocker.Server == fault.Server)
+	case "login_refused":
+		return fault.Code == "replication_user" && blocker.Server == fault.Server
 	case CodeCertificateExpiry: // a fault without a server is about another certificate
 		return blocker == fault
 	}

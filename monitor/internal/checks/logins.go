@@ -251,7 +251,7 @@ func (l *Logins) findings(user string, servers []topology.Server) (faults []snap
 			continue
 		}
 		which := "which other servers accept"
-		remedy := copyAccount(name, servers)
+		remedy, onServer := "", false
 		code := backend.Code(r.err)
 		fix := topology.MendAccount(uint64(code))
 		switch {
@@ -270,16 +270,22 @@ func (l *Logins) findings(user string, servers []topology.Server) (faults []snap
 			remedy = "correct what the error names; the error log of " + name + " may say more"
 		case l.accepted[name]:
 			which = "which it accepted before"
-			remedy = "if its password was changed, give every monitor the new one (replication_password) and " +
+			remedy = "if its password was changed for the cluster, give every monitor the new one (replication_password) and " +
 				topology.ReloadPassword + "; the primary monitor then gives it to the replicas"
+			onServer = slices.ContainsFunc(servers, func(s topology.Server) bool { return l.Works(s.Name) })
 		case len(l.accepted) == 0:
 			which = "from any host"
 			remedy = "check replication_password (in the configuration file $$ means one $), and the account with SHOW CREATE USER: " +
 				"replicas log in with a password, not by unix_socket; REQUIRE X509 needs " +
 				"replication_tls_cert and replication_tls_key; then " + topology.ReloadPassword
+		default:
+			remedy, onServer = "check replication_password", true
 		}
 		if !l.tls && !r.needsTLS && mayLockOut(code) {
 			remedy += "; if the account is to log in over TLS only, set replication_tls = true"
+		}
+		if onServer {
+			remedy += "; " + copyAccount(name, servers)
 		}
 		faults = append(faults, snapshot.Fault{Code: "replication_user", Server: name, Remedy: remedy,
 			Text: fmt.Sprintf("%s refuses replication_user %q, %s: if it is promoted nothing can replicate from it (%v)",
@@ -296,8 +302,9 @@ func copyAccount(name string, servers []topology.Server) string {
 	if i := snapshot.Index(servers, name); i >= 0 {
 		s = &servers[i]
 	}
-	return "create the account as it is on the others (ALTER USER if it exists), then reload this monitor (SIGHUP): " +
-		accounts.Unlogged("CREATE USER … IDENTIFIED BY 'the same password'; GRANT REPLICATION SLAVE ON *.* TO …", s)
+	const login = " … IDENTIFIED BY " + accounts.PasswordBlank
+	return "if " + name + " lacks the account or has another password than the other servers, run this, and reload the monitors (SIGHUP): " +
+		accounts.Unlogged("CREATE USER IF NOT EXISTS"+login+"; ALTER USER"+login+"; GRANT REPLICATION SLAVE ON *.* TO …", s)
 }
 
 func (l *Logins) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
