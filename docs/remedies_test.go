@@ -34,7 +34,7 @@ const (
 
 // remedies has the codes whose remedy contains SQL.
 var remedies = map[string]remedy{
-	"access_denied":           {sql: "ALTER FLUSH TRUNCATE", followedBy: accountsSQL},
+	"access_denied":           {sql: "ALTER FLUSH SET TRUNCATE", followedBy: accountsSQL},
 	"acknowledges_in_vain":    {sql: "SET START STOP", followedBy: printedSQL},
 	"applier_waits":           {sql: "SET", followedBy: "TestTakeoverByAnotherTool"},
 	"binlog_format":           {sql: "SET", followedBy: printedSQL},
