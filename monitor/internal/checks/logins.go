@@ -303,7 +303,7 @@ func copyAccount(name string, servers []topology.Server) string {
 		s = &servers[i]
 	}
 	const login = " … IDENTIFIED BY " + accounts.PasswordBlank
-	return "if " + name + " lacks the account or has another password than the other servers, run this, and reload the monitors (SIGHUP): " +
+	return "if " + name + " lacks the account or has another password than the others, run this, and reload the monitors (SIGHUP): " +
 		accounts.Unlogged("CREATE USER IF NOT EXISTS"+login+"; ALTER USER"+login+"; GRANT REPLICATION SLAVE ON *.* TO …", s)
 }
 
