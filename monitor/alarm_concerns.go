@@ -122,7 +122,7 @@ func (v *View) concernOf(d Diagnosis) report.Concern {
 	case !v.hasFault(d.Server, d.Code): // it lags or is drained
 		c.Follows = []string{concernKey(keyOut, s.Name), concernKey(keyTakenOut, s.Name)}
 		c.Grace, c.Recurs = report.WorkGrace, false
-		if slices.Contains(s.State, topology.LabelDrained) && s.filter == "" {
+		if s.troubles().Has(replica.Drained) && s.filter == "" && s.Unfit == "" {
 			c.Grace = report.HarmlessWorkGrace
 		}
 	}
