@@ -177,8 +177,9 @@ func TestSwitchoverLosesNoPrimary(t *testing.T) {
 		"undone": {func(v *monitor.View) { v.Drain, v.Primary = nil, calm().Primary }, []string{}},
 		"abandoned": {func(v *monitor.View) { v.Drain, v.TakenAt = nil, v.TakenAt.Add(time.Second) },
 			[]string{"primary_lost s1 s1>"}},
-		"the server fails":  {func(v *monitor.View) { v.Servers[0].ReadOnly = nil }, []string{"primary_lost s1 s1>"}},
-		"the monitor hangs": {func(v *monitor.View) { v.Servers[0].ProbeAgeMS = 9000 }, []string{"primary_lost s1 s1>", "outage s1", "alarm"}},
+		"the server fails": {func(v *monitor.View) { v.Servers[0].ReadOnly = nil }, []string{"primary_lost s1 s1>"}},
+		"the monitor hangs": {func(v *monitor.View) { v.Servers[0].ProbeAgeMS = 9000 },
+			[]string{"primary_lost s1 s1>", "outage s1", "alarm"}},
 	} {
 		var d Deriver
 		v := calm()
