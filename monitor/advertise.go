@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // advertise decides which primary the view names and moves the primary lock there. It returns the snapshot that
@@ -24,7 +25,9 @@ func (m *Monitor) advertise(
 		in.Replaced, in.Successor = m.store.State().Replaced, m.store.State().Intent.To
 		in.FailedOver = m.store.State().FailedOver()
 		in.Unread, in.Handoff = m.store.Unknown(elected), advertise.Handoff(m.store.State().Handoff)
-		if intent := &m.store.State().Intent; intent.Stage == reconcile.Promoted {
+		intent := &m.store.State().Intent
+		in.ReplacesFailed = intent.Kind == string(operation.Failover) && intent.From == in.Recorded
+		if intent.Stage == reconcile.Promoted {
 			in.Predecessor = intent.From
 		}
 	}

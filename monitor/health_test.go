@@ -76,6 +76,8 @@ func TestHealth(t *testing.T) {
 
 func TestBrokenPathDoesNotProlongTheFailoverBlock(t *testing.T) {
 	t.Parallel()
-	v := View{Readiness: readiness.Blocked(readiness.Blocker{Code: readiness.CodeCooldown}, readiness.Blocker{Code: "no_path"})}
-	require.True(t, v.recovered())
+	for _, code := range []string{"no_path", "no_new_connections", "idle_closed"} {
+		v := View{Readiness: readiness.Blocked(readiness.Blocker{Code: readiness.CodeCooldown}, readiness.Blocker{Code: code})}
+		require.True(t, v.recovered(), code)
+	}
 }

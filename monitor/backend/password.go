@@ -56,7 +56,14 @@ func logIn(ctx context.Context, srv Server) (*session, error) {
 
 // formerPasswordFaults reports a wrong password that would show only at the monitor's next start. A read-only server may merely lag.
 func (p *prober) formerPasswordFaults(s topology.Server) []topology.Fault {
-	if p.srv.current == nil || !p.srv.current.Load().fellBack || s.ReadOnly != topology.No || p.shutOut() {
+	if p.srv.current == nil {
+		return nil
+	}
+	known := p.srv.current.Load()
+	if known.fellBack && s.ReadOnly == topology.Yes { // it will have caught up by its promotion
+		p.srv.current.CompareAndSwap(known, &passwords{configured: known.configured, former: known.former})
+	}
+	if !known.fellBack || s.ReadOnly != topology.No || p.shutOut() {
 		return nil
 	}
 	return []topology.Fault{{Code: "access_denied",

@@ -47,8 +47,8 @@ const PasswordBlank = "QUOTED_PASSWORD"
 // Unlogged makes statements that an operator can paste on one server without giving it errant transactions.
 func Unlogged(statements string, s *topology.Server) string {
 	if s.Flavor == topology.MySQL && !s.Up() { // it may or may not be read-only by now
-		return fmt.Sprintf("SET @was=@@super_read_only; SET GLOBAL super_read_only=0; SET SESSION sql_log_bin=0; %s; "+
-			"SET GLOBAL super_read_only=@was; -- on %s", statements, s.Name)
+		return fmt.Sprintf("SET GLOBAL super_read_only=0; SET SESSION sql_log_bin=0; %s; "+
+			"SET GLOBAL super_read_only=@@read_only; -- on %s", statements, s.Name)
 	}
 	if s.SuperReadOnly == topology.Yes {
 		return fmt.Sprintf("SET GLOBAL super_read_only=0; SET SESSION sql_log_bin=0; %s; SET GLOBAL super_read_only=1; -- on %s",

@@ -34,6 +34,8 @@ type Input struct {
 	// Replaced are the former primaries, and Successor is the server that an unfinished operation promotes.
 	Replaced  map[string]bool
 	Successor string
+	// ReplacesFailed is set if that operation is a failover from the recorded primary.
+	ReplacesFailed bool
 	// FailedOver are the servers that a failover has replaced and that have not rejoined.
 	FailedOver []string
 	// Predecessor is the primary that this operation has replaced; "" until its promotion is recorded.

@@ -40,9 +40,13 @@ func (m *memory) preferRecorded(s Input, c topology.Choice) topology.Choice {
 	return c
 }
 
-// missedPromotion reports whether the topology's choice has replaced the recorded primary i, and the monitor died before it could
-// record that. The replicas have then left i and moved on, and what only i has was never confirmed.
+// missedPromotion reports whether a failover has promoted the topology's choice in place of the recorded primary i, and the monitor
+// died before it could record that. The probes alone cannot show this: after a move by hand, they look the same even if i has
+// confirmed commits that no other server has.
 func missedPromotion(s Input, c topology.Choice, i int) bool {
+	if !s.ReplacesFailed || s.Successor != c.Name || s.Server(c.Name).Overruled {
+		return false
+	}
 	leftBehind := len(s.Graph.Replicas(i, false)) == 0 && topology.Ahead(s.Servers, i, false) != ""
 	return c.Usable && leftBehind && hasConfirmedCommits(s, s.Index(c.Name), i)
 }

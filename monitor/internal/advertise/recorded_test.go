@@ -118,6 +118,9 @@ func TestRecordThatMissedAPromotion(t *testing.T) {
 		want   string
 	}{
 		"its last commit still waits": {func(*Input) {}, "s1"},
+		"no failover was planned":     {func(s *Input) { s.ReplacesFailed = false }, "s3"},
+		"another server was chosen":   {func(s *Input) { s.Successor = "s2" }, "s3"},
+		"s1 was overruled":            {func(s *Input) { s.Servers[0].Overruled = true }, "s3"},
 		"it confirms alone":           {func(s *Input) { s.Servers[2].SemiSync.PrimaryOn = false }, "s3"},
 		"a replica has its commit":    {func(s *Input) { s.Servers[1].Replication[0].Received = s.Servers[2].CurrentPos }, "s3"},
 		"no replica is ahead of it":   {func(s *Input) { logged(&s.Servers[1], "0-1-997") }, "s3"},
@@ -126,6 +129,7 @@ func TestRecordThatMissedAPromotion(t *testing.T) {
 		s.Recorded, s.Servers[2].Replication, s.Servers[2].ReadOnly = "s3", nil, topology.No
 		s.Servers[2].SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: math.MaxInt64, WaitNoReplica: true,
 			WaitPoint: "AFTER_SYNC"}
+		s.Successor, s.ReplacesFailed = "s1", true
 		logged(&s.Servers[0], "0-1-999")
 		logged(&s.Servers[1], "0-1-999")
 		logged(&s.Servers[2], "0-1-997,0-3-998")
