@@ -55,7 +55,7 @@ func (a *alarms) review(v *View, s *snapshot.Snapshot) {
 
 // followRole takes in what other primary monitors have stored, and moves the duty of the all-clear with the role.
 func (a *alarms) followRole(leads bool) {
-	if row := a.store.Incident.Get(); !row.Equal(a.stored) {
+	if row := a.store.Incident.Get(); a.store.Incident.Known() && !row.Equal(a.stored) {
 		sentUnstored := a.leads && a.shared.Incident.At.After(row.At) && !a.shared.Incident.At.Equal(a.stored.At)
 		if a.stored = row; !sentUnstored {
 			a.shared.Adopt(row)
@@ -90,8 +90,12 @@ func (v *View) nextMessage(alarm *report.Alarm, concerns []concern) (m report.Me
 	switch in := alarm.Incident; {
 	case i >= 0:
 		cause := concerns[i].cause
+		text := v.alarmText(cause, reminds)
+		if in.Outage && !v.lacksWriter() && v.Primary != nil {
+			text = "There is a working primary again. " + text
+		}
 		alarm.Raise(v.TakenAt, report.Problem{Code: cause.Code, Server: cause.Server, Text: cause.Happened})
-		return report.Message{Code: cause.Code, Server: cause.Server, Text: v.alarmText(cause, reminds)}, true
+		return report.Message{Code: cause.Code, Server: cause.Server, Text: text}, true
 	case alarm.Over() && v.Health == HealthOK && !v.inTransition():
 		alarm.Incident = report.Incident{}
 		return report.Message{AllClear: true, Code: in.Code, Server: in.Server, Text: v.allClearText(in)}, true

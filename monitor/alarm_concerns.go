@@ -207,7 +207,7 @@ func (v *View) ownConcerns(all []concern, overdue, afterOutage bool) (own []conc
 		if isOutageKey(c.Key) && leaderless && overdue {
 			c.Grace = time.Duration(v.Monitor.Timing.IntervalMS) * time.Millisecond
 		}
-		if leaderless || afterOutage && !isOutageKey(c.Key) || v.escapesPrimaryMonitor(c) {
+		if leaderless || afterOutage || v.escapesPrimaryMonitor(c) {
 			own = append(own, c)
 		}
 	}

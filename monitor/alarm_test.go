@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/monitor/internal/env"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -150,8 +152,8 @@ func TestAlarmSaysWhatRemainsAfterAnOutage(t *testing.T) {
 	s.addFault("disk_full", "s1")
 	s.expect(time.Hour, "disk_full s1")
 	s.Faults = s.Faults[:1]
-	s.expect(9 * time.Minute)
-	require.Contains(t, s.expect(time.Hour, "disk_low s1"), "Writes continue")
+	s.expect(2 * time.Minute)
+	require.Contains(t, s.expect(5*time.Second, "disk_low s1"), "working primary again")
 }
 
 func TestAlarmOfASecondaryHasOnlyItsOwnFaults(t *testing.T) {
@@ -191,4 +193,15 @@ func TestAlarmHidesNoLaterFailure(t *testing.T) {
 		s.stop("s3")
 		s.expect(70*time.Second, "down s3")
 	})
+}
+
+func TestAlarmOutlivesARecoveryThatDropsTheState(t *testing.T) {
+	a := alarms{parts: &parts{store: store.New(&env.Env{Clock: newRealClock()})}}
+	told := report.Incident{Told: []string{report.OutageKey}, At: time.Unix(1e9, 0)}
+	a.store.Incident.Set(told)
+	a.followRole(true)
+	a.store.Reset()
+	a.followRole(false)
+	a.followRole(true)
+	require.Equal(t, told, a.shared.Incident)
 }

@@ -18,6 +18,9 @@ const workAdvice = "If this work is still going on, let it finish. Otherwise run
 // alarmText has a headline, and a paragraph for each diagnosis, beginning with the cause.
 func (v *View) alarmText(cause Diagnosis, reminds bool) string {
 	paragraphs := []string{v.alarmHeadline()}
+	if v.hasFault("", codeTooFewServers) && v.Operations.Paused == "" { // it may have missed a pause just before the servers stopped
+		paragraphs = append(paragraphs, "If an operator has stopped the servers on purpose, as for a restore, do not start them.")
+	}
 	if reminds {
 		paragraphs[0] += " This is the daily reminder."
 	}

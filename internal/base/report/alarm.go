@@ -146,7 +146,7 @@ func (a *Alarm) Observe(s Situation, elapsed time.Duration) {
 			t := a.timerOf(c.Key)
 			t.remains = t.remains || a.hasTold(OutageKey) && s.Concerns[0].Key != OutageKey
 			if t.remains && a.Incident.Outage { // an operator has been called, and learns later what remains
-				c.Grace = WorkGrace
+				c.Grace = min(2*c.Grace, WorkGrace)
 			}
 			t.advance(c.Grace, elapsed)
 			t.recurs = c.Recurs

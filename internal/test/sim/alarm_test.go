@@ -129,7 +129,7 @@ func TestAlarmForFailures(t *testing.T) {
 		c.crash(c.byName("s1"), false, 2*time.Minute)
 		c.crash(c.byName("s2"), false, 2*time.Minute)
 		c.crash(c.byName("s3"), false, 2*time.Minute)
-		box.expect(2*time.Minute, "alarm", "alarm")
+		require.Contains(t, box.expect(2*time.Minute, "alarm", "alarm"), "on purpose")
 		require.LessOrEqual(t, box.firstAt[events.Alarm], box.firstAt[events.Outage]+c.opt.Interval)
 		box.expect(2*time.Minute, "all_clear", "all_clear")
 	})

@@ -16,3 +16,9 @@ func (r *IncidentRow) Set(in report.Incident) {
 	r.set(in)
 	r.st.restores.emptiedAt = loading
 }
+
+// Known reports whether the row has been read or set since the store was last reset.
+func (r *IncidentRow) Known() bool {
+	_, known := r.st.rows[r.name]
+	return known
+}
