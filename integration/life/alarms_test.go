@@ -105,12 +105,18 @@ func (l *life) countMails() {
 	require.Empty(l.t, strings.Join(needless, "\n"), "%d needless mails", len(needless))
 }
 
-// awaitAllClear keeps the incident of this event apart from that of the next. A daemon that was killed owes nothing.
+// awaitAllClear keeps the incident of this event apart from that of the next. A secondary that was killed owes nothing.
 func (l *life) awaitAllClear() {
 	l.t.Helper()
-	owed := func(m mail) bool { return m.Event == events.Alarm && (m.PrimaryMonitor || !l.now().leaderless) }
-	if slices.ContainsFunc(l.mailsSince(l.t, l.now().began), owed) {
-		l.awaitMail(events.AllClear)
+	for _, alarm := range l.mailsSince(l.t, l.now().began) {
+		if alarm.Event != events.Alarm || !alarm.PrimaryMonitor && alarm.Time.Before(l.allStartedAt) {
+			continue
+		}
+		suite.Eventually(l.t, func(t testing.TB) bool {
+			return slices.ContainsFunc(l.mailsSince(t, alarm.Time), func(m mail) bool {
+				return m.Event == events.AllClear && (m.PrimaryMonitor && alarm.PrimaryMonitor || m.Monitor == alarm.Monitor)
+			})
+		}, patience, poll, "the all-clear for %s", alarm)
 		l.awaitStoredIncident(false)
 	}
 }

@@ -116,6 +116,7 @@ func (l *life) losePower() {
 
 // startAll starts the servers and daemons in any order.
 func (l *life) startAll() {
+	l.allStartedAt = time.Now()
 	var starts []func()
 	for _, s := range l.servers {
 		starts = append(starts, func() { l.restart(s) })

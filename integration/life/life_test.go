@@ -63,6 +63,8 @@ type life struct {
 	index   *searchIndex // nil while all tables are InnoDB
 	systemd binaries.NotifySocket
 	periods []period // of the events so far
+	// allStartedAt is when all servers and daemons last began to start anew.
+	allStartedAt time.Time
 
 	// What the current event permits: a failover, and the remedy for a primary that has kept unconfirmed commits.
 	mayFailOver, mayNeedRemedy bool

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/report"
@@ -84,9 +83,9 @@ func TestVerdictHasACaseForEachFault(t *testing.T) {
 				shown = shown || withdrawsReady(layout.cases, e.Code)
 			}
 			if e.Verdict == report.MayBlock || e.Verdict == report.MayBeUnverifiable {
-				assert.True(t, shown, "add a case in which %s withdraws the readiness, or give it another Verdict", e.Code)
+				require.True(t, shown, "add a case in which %s withdraws the readiness, or give it another Verdict", e.Code)
 			}
-			assert.False(t, shown && e.Verdict == report.Harmless, "%s is not harmless", e.Code)
+			require.False(t, shown && e.Verdict == report.Harmless, "%s is not harmless", e.Code)
 		}
 	}
 }
