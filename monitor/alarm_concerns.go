@@ -32,6 +32,9 @@ func isOutageKey(key string) bool { return key == report.OutageKey || key == key
 // stallGrace lets a backup release its lock, or another replica begin to acknowledge.
 const stallGrace = 5 * time.Second
 
+// restartStallGrace applies instead during an announced restart, which disturbs the other servers too.
+const restartStallGrace = 30 * time.Second
+
 func concernKey(code, server string) string { return code + ":" + server }
 
 // concern has the diagnosis with which its alarm begins.
@@ -188,7 +191,10 @@ func (v *View) outageGrace() time.Duration {
 	case v.mayBeCutOff():
 	case v.Drain != nil, o.Failed && o.Running == nil && gated:
 		return time.Duration(v.Monitor.Timing.IntervalMS) * time.Millisecond
-	case v.primaryStalls() && o.Running == nil && !slices.ContainsFunc(v.Servers, func(s ServerView) bool { return s.Restarting }):
+	case v.primaryStalls() && o.Running == nil:
+		if slices.ContainsFunc(v.Servers, func(s ServerView) bool { return s.Restarting }) {
+			return restartStallGrace
+		}
 		return stallGrace
 	}
 	return v.takeoverTime()

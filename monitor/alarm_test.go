@@ -134,6 +134,7 @@ func TestAlarmGraces(t *testing.T) {
 			s.run("s3", topology.LabelRebuilding)
 			s.addFault("rebuild_unfinished", "s3")
 		}, time.Minute},
+		"commits_wait s1":  {func(s *alarmScene) { s.addFault("commits_wait", "s1"); s.server("s3").Restarting = true }, 30 * time.Second},
 		"writes_locked s1": {func(s *alarmScene) { s.addFault("writes_locked", "s1") }, 5 * time.Second},
 	} {
 		t.Run(cause, func(t *testing.T) {

@@ -51,7 +51,8 @@ func (v *View) hasTroubledServer() bool {
 // recovered reports whether all servers are healthy, and only the last failover keeps the cluster from being ready for the next.
 // A broken path or connection does not count, because it must not keep a failover from being tried.
 func (v *View) recovered() bool {
-	ready := v.Readiness.Without(readiness.CodeCooldown, readiness.CodeRateLimit, report.CodeNoPath, "no_new_connections", "idle_closed").Ready
+	ready := v.Readiness.Without(readiness.CodeCooldown, readiness.CodeRateLimit,
+		report.CodeNoPath, "no_new_connections", "idle_closed").Ready
 	return ready && !v.outage.ongoing && v.Operations.Running == nil && !v.hasTroubledServer()
 }
 
