@@ -48,7 +48,9 @@ var serverCases = map[string]struct {
 		{"writable_beside_primary", "no_acknowledger", strandFormerPrimary},
 		{"errant", "no_candidate", onReplicas(func(s *server) { (&Drill{c: s.c}).WriteAsRoot(s.name) })},
 		{"drained", stillReady, func(c *simScene) {
-			c.reconfigure(func(cfg *monitor.Config) { cfg.Servers[1].Drain, cfg.Servers[2].Drain = true, true })
+			for _, name := range []string{"s2", "s3"} {
+				c.order(monitor.Command{Action: monitor.ActDrain, Server: name, Value: "on"})
+			}
 		}},
 		{"drained", "replica_may_be_ahead", func(c *simScene) { c.opt.Layout.Filtered = []int{2} }},
 		{"reused_gtids", "replica_may_be_ahead", func(c *simScene) {
