@@ -30,10 +30,16 @@ func ChooseDonor(c Cluster, site string, f RebuildFacts) (string, error) {
 		x.checkAcknowledged(donor)
 	}
 	if refused, ok := errors.AsType[*RefusedError](x.k.err()); ok {
-		return "", errors.New(refused.Refusals[0].Text) // the remedies name the flags of a rebuild
+		return "", noDonorError{refused}
 	}
 	return c.Servers[donor].Name, nil
 }
+
+// noDonorError leaves out the remedies, which name the flags of a rebuild.
+type noDonorError struct{ refused *RefusedError }
+
+func (e noDonorError) Error() string { return e.refused.Refusals[0].Text }
+func (e noDonorError) Unwrap() error { return e.refused }
 
 // chooseSource chooses the donor, and checks that it can be copied. It returns its name and the plan's reason.
 func (x *rebuildPlanner) chooseSource(named string) (name, reason string) {

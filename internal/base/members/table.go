@@ -82,6 +82,8 @@ const signedAction = "signed "
 type Status struct {
 	Request string `json:"request"`
 	Refusal string `json:"refusal,omitempty"`
+	// PatienceSeconds is for how long the request is worth repeating, if its refusal can end by itself.
+	PatienceSeconds int `json:"patience_seconds,omitempty"`
 	// Operation is the ID of the rejoin or rebuild that the request has started, while that runs.
 	// Failure is why it has failed, or why the server cannot join without an operator.
 	Operation string `json:"operation,omitempty"`

@@ -104,6 +104,10 @@ const (
 	Retryable
 	// Lasting is a refusal of a switchover that concerns the primary or the configuration, so no restart of a replica removes it.
 	Lasting
+	// Temporary is a refusal of a rejoin or a copy that ends with work that is under way.
+	Temporary
+	// Unanswered is a refusal that one missed probe can cause.
+	Unanswered
 )
 
 var catalog = indexEntries(slices.Concat(Faults, Blockers, Refusals))

@@ -55,7 +55,7 @@ var Blockers = []Group{
 			Doc: "A server may be running, and the monitor cannot log in"},
 		{Code: "outage", Verdict: Blocks,
 			Doc: "Nothing else blocks, but no primary accepts writes"},
-		{Code: "not_checked", Verdict: Unverifiable, Traits: Local | Inconclusive,
+		{Code: "not_checked", Verdict: Unverifiable, Traits: Local | Inconclusive | Temporary,
 			Doc: "The monitor has just started, or a check has not answered yet. The check of a former primary's tables can take " +
 				"10 minutes"},
 	}},

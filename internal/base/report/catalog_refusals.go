@@ -14,9 +14,9 @@ var Refusals = []Group{
 		{Code: "not_a_replica", Verdict: MayBlock,
 			Offers: []Offer{rejoin},
 			Doc:    "The named server does not replicate from the primary"},
-		{Code: "target_down", Verdict: MayBlock,
+		{Code: "target_down", Verdict: MayBlock, Traits: Unanswered,
 			Doc: "The named server does not answer"},
-		{Code: "primary_down", Verdict: MayBlock, Traits: Retryable,
+		{Code: "primary_down", Verdict: MayBlock, Traits: Retryable | Unanswered,
 			Doc: "The primary does not answer. Use `failover`"},
 		{Code: "primary_up", Verdict: MayBlock,
 			Doc: "The primary answers. Use `switchover`, or `--force` if it [does not " +
@@ -25,7 +25,7 @@ var Refusals = []Group{
 			Doc: "Another run of `lockstepctl rolling` [holds the cluster](../operate/maintenance.md#if-a-run-stops)"},
 		{Code: "too_early", Verdict: MayBlock, Traits: Inconclusive | Retryable,
 			Doc: "The monitor needs newer probes. Repeat the command"},
-		{Code: "statement_pending", Verdict: MayBlock,
+		{Code: "statement_pending", Verdict: MayBlock, Traits: Temporary,
 			Doc: "The server is still executing a replication statement of an earlier operation, usually because a client's lock " +
 				"blocks its SQL thread. The rejoin follows when that statement has ended"},
 		{Code: "maintenance", Verdict: MayBlock, Traits: Forcible,
@@ -177,7 +177,7 @@ var Refusals = []Group{
 			Offers: []Offer{howToRebuild},
 			Doc: "Without `sync_binlog=1`, its tables may have changes that its binary log has lost. Rebuild it; force if its host " +
 				"did not crash"},
-		{Code: "binlogs_unread", Verdict: MayBlock, Traits: Forcible | Inconclusive | Unread,
+		{Code: "binlogs_unread", Verdict: MayBlock, Traits: Forcible | Inconclusive | Unread | Temporary,
 			Doc: "The source's binary logs could not all be searched for [gaps](../runbooks/replication.md#a-gap-in-a-binary-log). " +
 				"Repeat the command; purge a damaged file"},
 		{Code: "cycle", Verdict: MayBlock,
@@ -209,14 +209,14 @@ var Refusals = []Group{
 				"InnoDB, or set `rebuild_command`"},
 		{Code: "no_donor", Verdict: MayBlock,
 			Doc: "No replica can be copied. Name the primary with `--from`"},
-		{Code: "donor_lags", Verdict: MayBlock, Traits: Forcible,
+		{Code: "donor_lags", Verdict: MayBlock, Traits: Forcible | Temporary,
 			Doc: "The donor lags by more than `lag_limit`. Name another with `--from`, which forcing needs too"},
 		{Code: "unacknowledged", Verdict: MayBlock,
 			Doc: "The donor's commits hang, or the primary's would without the server. Turn semi-sync off there until the rebuilt " +
 				"server replicates. `--force` overrides only the second case"},
 		{Code: "only_there", Verdict: MayBlock, Traits: Forcible | SeedOverrides,
 			Doc: "The server has transactions that the primary lacks. [Save them](../runbooks/errant.md) first"},
-		{Code: "data_unknown", Verdict: MayBlock, Traits: Forcible,
+		{Code: "data_unknown", Verdict: MayBlock, Traits: Forcible | Unanswered,
 			Doc: "The server does not answer, so it may have transactions that the primary lacks"},
 		{Code: "has_clients", Verdict: MayBlock, Traits: Forcible | SeedOverrides,
 			Doc: "The server has clients. Drain it"},

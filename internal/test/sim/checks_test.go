@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
@@ -155,4 +156,43 @@ func TestStoppedPrimaryStaysOutUntilItsBinaryLogAnswers(t *testing.T) {
 	slow = false
 	c.rest()
 	require.True(t, old.follows(c.primary()))
+}
+
+// slowSearch makes the search of crashed tables time out, in a fleet whose servers can change.
+type slowSearch struct {
+	*resizable
+	slow *bool
+}
+
+func (f slowSearch) Look(ctx context.Context, server, sql string) ([]sqlrows.Table, error) {
+	if *f.slow && strings.Contains(sql, "'MyISAM'") {
+		return nil, context.DeadlineExceeded
+	}
+	return f.resizable.Look(ctx, server, sql)
+}
+
+func TestAdditionMayWaitForTheSearchOfCrashedTables(t *testing.T) {
+	t.Parallel()
+	slow := true
+	c := scripted(t, func(o *Options) { o.Members, o.Flashback, o.WriteEvery = true, true, time.Hour })
+	c.configure = func(m *instance, _ *monitor.Config) []monitor.Option {
+		return []monitor.Option{monitor.WithFleet(slowSearch{&resizable{m, c.names()}, &slow})}
+	}
+	c.replaceMonitors()
+	c.rest()
+	old := c.servers[0]
+	c.commitOn(old)
+	c.crash(old, false, time.Hour)
+	c.rest()
+	old.boot()
+	c.rest()
+	c.remove(t, "s1")
+	require.Empty(t, c.answerTo(t, members.Add, "s1").Refusal)
+	status := c.answerTo(t, members.Attach, "s1")
+	require.Contains(t, status.Refusal, "s1 is being searched")
+	require.Equal(t, 600, status.PatienceSeconds)
+
+	slow = false
+	c.runUntil(t, "the request is accepted", func() bool { return c.answerTo(t, members.Attach, "s1").Refusal == "" })
+	c.runUntil(t, "s1 votes", c.votes("s1"))
 }

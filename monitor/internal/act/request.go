@@ -2,7 +2,6 @@ package act
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -13,7 +12,7 @@ import (
 )
 
 // ErrBusy is monitor.ErrBusy.
-var ErrBusy = errors.New("another operation is in progress")
+var ErrBusy = executor.ErrBusy
 
 func refusedFor(kind operation.Kind, f snapshot.Fault) error {
 	return &operation.RefusedError{Kind: kind, Refusals: []operation.Refusal{{Code: f.Code, Text: f.Text, Remedy: f.Remedy}}}

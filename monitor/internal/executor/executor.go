@@ -171,3 +171,6 @@ func (x *Executor) Reseal(ctx context.Context, calls []operation.Call, answers [
 	}
 	x.Execute(ctx, reseal)
 }
+
+// ErrBusy refuses a request for which a running operation has to end first.
+var ErrBusy = errors.New("another operation is in progress")

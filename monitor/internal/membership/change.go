@@ -198,7 +198,7 @@ func (k *Keeper) serve(in situation, r members.Request, e Engine) (members.List,
 		refusal = "the primary monitor does not know the action " + string(r.Action)
 	}
 	if err != nil {
-		refusal = err.Error()
+		return members.List{}, k.refuse(r, err)
 	}
 	if refusal == "" && next.Version != 0 {
 		return next, members.Status{}
@@ -217,10 +217,16 @@ func (c *change) stillDetaching(in situation, name string) string {
 func (k *Keeper) chooseDonor(r members.Request, e Engine) members.Status {
 	donor, err := e.Donor(r.Server.Site)
 	if err != nil {
-		return k.answered(r, err.Error(), "")
+		return k.refuse(r, err)
 	}
 	status := k.answered(r, "", "")
 	status.Donor = donor
+	return status
+}
+
+func (k *Keeper) refuse(r members.Request, err error) members.Status {
+	status := k.answered(r, err.Error(), "")
+	status.PatienceSeconds = int(patienceFor(r.Action, err).Seconds())
 	return status
 }
 

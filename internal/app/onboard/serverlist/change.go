@@ -107,8 +107,39 @@ func (c *change) answered(server string) bool {
 	})
 }
 
-// request returns when the primary monitor has accepted or refused a request. One that gets no answer is withdrawn.
+// request returns when the primary monitor has accepted a request, or has refused it for a reason that waiting does not remove.
 func (c *change) request(ctx context.Context, r members.Request) error {
+	c.Report.Progress("waiting for the primary monitor")
+	return c.repeatWhileRefused(ctx, func(ctx context.Context) (members.Status, error) {
+		err := c.awaitAnswer(ctx, r)
+		return c.Status.Value, err
+	})
+}
+
+// repeatPause spares the servers the queries of a plan.
+const repeatPause = 2 * time.Second
+
+// repeatWhileRefused asks again for as long as the primary monitor expects its refusal to end.
+func (o Options) repeatWhileRefused(ctx context.Context, ask func(context.Context) (members.Status, error)) error {
+	for began := time.Now(); ; {
+		status, err := ask(ctx)
+		if err != nil || status.Refusal == "" {
+			return err
+		}
+		if time.Since(began) >= min(o.Limit, time.Duration(status.PatienceSeconds)*time.Second) {
+			return cmderr.Refusef("%s", status.Refusal)
+		}
+		o.Report.Progress("waiting for this to end: " + status.Refusal)
+		select {
+		case <-ctx.Done():
+			return errors.New("interrupted")
+		case <-time.After(repeatPause):
+		}
+	}
+}
+
+// awaitAnswer sends a request, and returns when Status has the answer. A request that gets no answer is withdrawn.
+func (c *change) awaitAnswer(ctx context.Context, r members.Request) error {
 	if err := c.Read(ctx); err != nil {
 		return err
 	}
@@ -121,16 +152,12 @@ func (c *change) request(ctx context.Context, r members.Request) error {
 	if err := c.Send(ctx, c.view.Primary.Name, r); err != nil {
 		return err
 	}
-	c.Report.Progress("waiting for the primary monitor")
 	err := c.poll(ctx, min(c.Limit, members.RequestLifetime), func() bool { return c.Status.Value.Request == r.ID })
-	switch {
-	case err != nil:
+	if err != nil {
 		if c.Request.Value.ID == r.ID {
 			err = errors.Join(err, c.Send(context.WithoutCancel(ctx), c.view.Primary.Name, members.Request{}))
 		}
 		return fmt.Errorf("the primary monitor has not answered: %w; see lockstepctl explain, and repeat the command", err)
-	case c.Status.Value.Refusal != "":
-		return cmderr.Refusef("%s", c.Status.Value.Refusal)
 	}
 	return nil
 }
