@@ -45,9 +45,10 @@ const retryPause = 500 * time.Millisecond
 
 // Run returns why the server needs no switchover, or "" after a successful Switchover.
 func (r Vacating) Run(ctx context.Context) (needless string, err error) {
-	start, reported := time.Now(), ""
+	start, reported, failed := time.Now(), "", false
 	for {
-		needless, err = r.try(ctx, r.Limit-time.Since(start))
+		needless, err = r.try(ctx, r.Limit-time.Since(start), failed)
+		failed = failed || errors.Is(err, ErrFailed)
 		if err == nil || !passes(err) && !r.awaitsRepair(ctx, err) || time.Since(start) >= r.Limit/2 {
 			return needless, err
 		}
@@ -94,12 +95,16 @@ func startsReplication(v *monitor.View, server string) bool {
 		s.Evidence == topology.Answered.String() && !has(s, topology.LabelReplica) && v.Operations.AutoRejoin && !refused
 }
 
-func (r Vacating) try(ctx context.Context, limit time.Duration) (needless string, err error) {
+func (r Vacating) try(ctx context.Context, limit time.Duration, afterFailure bool) (needless string, err error) {
 	v, err := r.View(ctx)
 	if err != nil {
 		return "", err
 	}
-	if needless, err = needsNoSwitchover(&v, r.Server); needless != "" || err != nil {
+	needless, err = needsNoSwitchover(&v, r.Server)
+	if needless != "" && afterFailure && !hasFollowedPrimary(&v) {
+		return "", cmderr.Mark(ErrFailed, "the switchover is unfinished: no replica receives from a primary; see lockstepctl explain")
+	}
+	if needless != "" || err != nil {
 		return needless, err
 	}
 	err = r.Switchover(ctx, limit)
@@ -107,6 +112,14 @@ func (r Vacating) try(ctx context.Context, limit time.Duration) (needless string
 		err = cmderr.Mark(ErrFailed, err.Error())
 	}
 	return "", err
+}
+
+// hasFollowedPrimary reports whether a replica is connected to the primary. A switchover that was abandoned can leave neither.
+func hasFollowedPrimary(v *monitor.View) bool {
+	receives := func(r monitor.ReplicationView) bool { return r.IO == "Yes" }
+	return v.Primary != nil && slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool {
+		return s.Source == v.Primary.Name && slices.ContainsFunc(s.Replication, receives)
+	})
 }
 
 // awaitsRepair reports whether a refusal may end with the monitor's repair of a replica, as after FLUSH PRIVILEGES on all MySQL servers.

@@ -194,3 +194,27 @@ func TestVacatingAwaitsTheRepairOfARunningReplica(t *testing.T) {
 	v.Servers = v.Servers[:1]
 	require.False(t, r.awaitsRepair(t.Context(), refusal))
 }
+
+func TestAbandonedSwitchoverSucceedsOnlyOnceItIsCompleted(t *testing.T) {
+	t.Parallel()
+	for completedAfter, want := range map[time.Duration]error{5 * time.Second: nil, time.Hour: ErrFailed} {
+		synctest.Test(t, func(t *testing.T) {
+			start, v := time.Now(), beforeStop()
+			_, err := Vacating{
+				Server: "s1", Limit: 40 * time.Second, Report: func(string) {},
+				View: func(context.Context) (monitor.View, error) {
+					if time.Since(start) >= completedAfter {
+						v.Servers[2].Source, v.Servers[2].Replication = "s2", []monitor.ReplicationView{{IO: "Yes"}}
+					}
+					return v, nil
+				},
+				Switchover: func(context.Context, time.Duration) error {
+					v.Primary = &monitor.Endpoint{Name: "s2"}
+					return ErrFailed
+				},
+			}.Run(t.Context())
+			require.ErrorIs(t, err, want)
+			require.Equal(t, min(completedAfter, 20*time.Second), time.Since(start))
+		})
+	}
+}
