@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
-	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -246,8 +245,8 @@ func (w *switchoverPlanner) checkAttachment(i int) {
 	if k := slices.IndexFunc(faults, func(f topology.Fault) bool { return f.Code == attach.CodeHostRefused }); k >= 0 {
 		w.k.doubt("replication_host", faults[k].Remedy, "%s", faults[k].Text)
 	}
-	if k := slices.IndexFunc(w.to.Faults, func(f topology.Fault) bool { return f.Code == report.CodeCertificateExpiry }); k >= 0 && c.TLS {
-		w.k.doubt("cannot_commit", dialer.RenewalRemedy, "replicas may be unable to connect to %s: %s", w.to.Name, w.to.Faults[k].Text)
+	if f := w.b.expiredCertificate(i); f.Code != "" {
+		w.k.doubt("cannot_commit", dialer.RenewalRemedy, "replicas may be unable to connect to %s: %s", w.to.Name, f.Text)
 	}
 	untried := attach.UntriedTLS(c.Servers, c.Graph, c.Primary, p.ReplicationTLS, p.ReplicationTLSOptions)
 	if len(untried) > 0 && w.b.semiSyncAfter(i).Blocks() {

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/report"
@@ -44,6 +45,16 @@ func (pl planner) outOfReach(to int) topology.Fault {
 	return noPath("commits on "+c.Servers[to].Name+" would hang if it were promoted", human.List(cut, "and"), c.Servers[to].Name)
 }
 
+// expiredCertificate names an expired certificate that replicas may need to connect to server i.
+func (pl planner) expiredCertificate(i int) topology.Fault {
+	for _, f := range pl.c.Servers[i].Faults {
+		if f.Code == report.CodeCertificateExpiry && pl.c.TLS {
+			return f
+		}
+	}
+	return topology.Fault{}
+}
+
 // donorOutOfReach says that a successor could not fetch the transactions that it must have.
 func (pl planner) donorOutOfReach(s succession) topology.Fault {
 	if s.optional || !pl.lacksPath(s.to, s.donor) {
@@ -64,13 +75,17 @@ func (sel selector) withinReach(s succession, candidates []candidate, fits func(
 	if s.to < 0 {
 		return s
 	}
-	fault := sel.outOfReach(s.to)
+	obstacle := sel.outOfReach
+	if obstacle(s.to).Code == "" {
+		obstacle = func(i int) topology.Fault { return cmp.Or(sel.outOfReach(i), sel.expiredCertificate(i)) }
+	}
+	fault := obstacle(s.to)
 	if fault.Code == "" {
 		return s
 	}
 	others, worst := slices.Clone(candidates), candidates[s.to].grade
 	for i, o := range others {
-		if o.grade > worst || o.relay >= 0 || sel.outOfReach(i).Code != "" || !fits(i) {
+		if o.grade > worst || o.relay >= 0 || obstacle(i).Code != "" || !fits(i) {
 			others[i].grade = ineligible
 		}
 	}

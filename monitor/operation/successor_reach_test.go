@@ -64,3 +64,26 @@ func TestForecastNeedsThePathToADonor(t *testing.T) {
 	require.Len(t, f.Obstacles, 1)
 	require.Equal(t, "s3 could not catch up in a failover, because s3 cannot connect to s2", f.Obstacles[0].Text)
 }
+
+func TestServerWithAnExpiredCertificateComesLast(t *testing.T) {
+	t.Parallel()
+	expired := func(s *topology.Server) { s.Faults = []topology.Fault{{Code: "certificate_expiry", Text: "it has expired"}} }
+	for name, x := range map[string]struct {
+		s2, s3 []change
+		tls    bool
+		want   string
+	}{
+		"equal":             {tls: true, want: "s3"},
+		"preferred":         {s2: []change{prefer}, tls: true, want: "s3"},
+		"has received more": {s2: []change{oneAhead}, tls: true, want: "s2"},
+		"both have expired": {s3: []change{expired}, tls: true, want: "s2"},
+		"no TLS":            {want: "s2"},
+	} {
+		c := cluster(server(1, down, strong), replica(2, 1, append(x.s2, lost, acknowledges, expired)...),
+			replica(3, 1, append(x.s3, lost, acknowledges)...))
+		c.PrimaryDead, c.TLS = true, x.tls
+		plan, err := PlanFailover(c, policy(), Request{})
+		require.NoError(t, err, name)
+		require.Equal(t, x.want, plan.To, name)
+	}
+}
