@@ -33,6 +33,8 @@ type repointing struct {
 	receiveOnly bool
 	// kept is what the channel keeps of its login: see fallback.
 	kept attach.Kept
+	// givesUp ends the confirmation at a replication error. A server's stop hook may be waiting for the operation.
+	givesUp bool
 }
 
 // ownStop is what Lockstep may have stopped on a server.
@@ -73,7 +75,12 @@ func (b builder) change(r repointing) attach.Change {
 // confirm is the step that waits until the started threads are seen to run.
 func (r repointing) confirm(server string) Step {
 	if !r.receiveOnly {
-		return confirm(server, r.source.Name)
+		step := confirm(server, r.source.Name)
+		if w, ok := step.action.(wait); ok && r.givesUp {
+			w.hopeless = staysBroken(server, r.source.Name)
+			step.action = w
+		}
+		return step
 	}
 	receives := func(c Cluster, _ time.Duration) (bool, string) {
 		link := c.linkFrom(c.Index(server), c.Index(r.source.Name))

@@ -191,6 +191,29 @@ func replicatesFrom(server, source string) condition {
 	}
 }
 
+// staysBroken reports whether an error has kept a thread of a server's channel to a source stopped for settlesIn.
+// An IO thread that is still connecting is waited for, because the source may need its acknowledgements.
+func staysBroken(server, source string) func(Cluster, time.Duration) bool {
+	var began time.Duration
+	return func(c Cluster, since time.Duration) bool {
+		i := c.Index(server)
+		s, link := &c.Servers[i], c.linkFrom(i, c.Index(source))
+		if !s.Up() || s.SentAt < since || link == nil || !stoppedByError(link) {
+			began = 0
+			return false
+		}
+		began = cmp.Or(began, s.SentAt)
+		return s.SentAt-began >= settlesIn
+	}
+}
+
+func stoppedByError(link *topology.Replication) bool {
+	if link.IO == "Yes" {
+		return link.SQL == "No" && link.SQLErrno != 0
+	}
+	return link.IO == "No" && link.IOErrno != 0
+}
+
 // hasReplica holds when a replica is connected to a server.
 func hasReplica(server string) condition {
 	return func(c Cluster, _ time.Duration) (bool, string) {

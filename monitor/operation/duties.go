@@ -101,6 +101,7 @@ func (b builder) dutySteps(in reconcile.Intent, d reconcile.Duty) (steps []Step,
 	i := b.c.Index(d.Server)
 	s, to := b.c.Servers[i], b.c.Servers[b.c.Index(in.To)]
 	r := repointing{server: i, channel: d.Channel, source: to, rewind: d.Rewind, retire: d.Retire, receiveOnly: d.ReceiveOnly, kept: d.Kept}
+	r.givesUp = in.Kind == string(Switchover) && d.Server != in.From
 	link := reconcile.Channel(&s, d.Channel)
 	if b.enlist = nil; d.SemiSync {
 		b.enlist = []int{i}

@@ -23,6 +23,8 @@ type wait struct {
 	what   string
 	until  condition
 	nudges []nudge
+	// hopeless ends the wait with a failure before its limit; nil for never.
+	hopeless func(c Cluster, since time.Duration) bool
 	// alreadySent is set if the nudges were steps of their own. One is then repeated only if it failed, or after half the limit.
 	alreadySent bool
 	// keepFenced is a read-only server whose privileged connections are killed again before the wait ends; nil for none.
@@ -71,6 +73,8 @@ func (w wait) poll(x *execution) result {
 	case ok:
 		r.applier.endReport(x.step)
 		return done("")
+	case w.hopeless != nil && w.hopeless(x.c, x.lane.sent):
+		return fail(errors.New(why))
 	case x.lane.followUp:
 		return waitFor(why)
 	}
