@@ -3,6 +3,7 @@ package operation
 import (
 	"fmt"
 
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
@@ -14,8 +15,11 @@ type nonePrepared struct{ dialect dialect.Dialect }
 func (n nonePrepared) describe() (text, undo string) { return n.dialect.PreparedTransactions(), "" }
 
 func (n nonePrepared) poll(x *execution) result {
-	a := x.s.Execute(x.ctx, []Call{{Server: x.step.Server, SQL: n.dialect.PreparedTransactions(), Limit: statementLimit, Reads: true}})[0]
-	switch count := workload.Prepared(a.Tables); {
+	ask := func(sql string) Answer {
+		return x.s.Execute(x.ctx, []Call{{Server: x.step.Server, SQL: sql, Limit: statementLimit, Reads: true}})[0]
+	}
+	a := ask(n.dialect.PreparedTransactions())
+	switch count := workload.Prepared(a.Tables, func(sql string) []sqlrows.Table { return ask(sql).Tables }); {
 	case count > 0:
 		return fail(fmt.Errorf("%d XA transactions are prepared, which no other server would receive: commit them or roll them back", count))
 	case len(a.Tables) == 0 && a.Err != nil:

@@ -135,6 +135,8 @@ func TestTransactionPreparedSinceThePlan(t *testing.T) {
 	f.frozen = true
 	run := f.start(policy(func(p *Policy) { p.LeaveEvents = true }), Request{Kind: Switchover})
 	f.rule(rule{sql: "XA RECOVER", answer: Answer{Known: true, Tables: text([]string{"prepared"}, []string{"1"})}})
+	status := text([]string{"Status"}, []string{"---TRANSACTION 8, ACTIVE (PREPARED) 3 sec recovered trx\n"})
+	f.rule(rule{sql: "INNODB STATUS", answer: Answer{Known: true, Tables: status}})
 	f.rule(rule{sql: "read_only", answer: Answer{Known: true}})
 	f.drive(run, nil)
 	require.Equal(t, Undone, run.Record.Outcome)

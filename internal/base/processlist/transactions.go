@@ -9,6 +9,9 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 )
 
+// ShowStatus lists the open transactions, among much else.
+const ShowStatus = "SHOW ENGINE INNODB STATUS"
+
 // maxStatus is a little less than the size at which InnoDB leaves transactions out of its status.
 const maxStatus = 1_000_000
 
@@ -42,4 +45,17 @@ func transactions(shown *sqlrows.Table, _ string) (rows [][]*string, complete bo
 		rows = append(rows, row)
 	}
 	return rows, status != "" && len(status) < maxStatus
+}
+
+// CountPrepared counts the prepared transactions without a session in the answer to ShowStatus. INNODB_TRX cannot tell them from
+// the server's own transactions, such as those that update statistics after DDL.
+func CountPrepared(shown *sqlrows.Table) (n uint64, complete bool) {
+	const connection = 3
+	rows, complete := transactions(shown, "")
+	for _, row := range rows {
+		if *row[connection] == "0" {
+			n++
+		}
+	}
+	return n, complete
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -84,6 +85,6 @@ func inspectPrimary(ctx context.Context, x *executor.Executor, sv *topology.Serv
 	if d.PreparedTransactions() == "" {
 		sv.Locked = isLocked(ctx, x, sv, a)
 	} else {
-		sv.Prepared = workload.Prepared(a.Tables)
+		sv.Prepared = workload.Prepared(a.Tables, func(sql string) []sqlrows.Table { return ask(ctx, x, sv, sql).Tables })
 	}
 }

@@ -96,17 +96,6 @@ func Clients(tables []sqlrows.Table) (out []Client) {
 	return out
 }
 
-// Prepared reads the answer to a dialect's PreparedTransactions.
-func Prepared(tables []sqlrows.Table) (n uint64) {
-	switch {
-	case len(tables) > 1:
-		n = uint64(len(tables[1].Rows))
-	case len(tables) > 0 && len(tables[0].Rows) > 0: // the account may count them but not list them
-		n, _, _ = tables[0].Row(0).Uint("prepared")
-	}
-	return n
-}
-
 var preamble = regexp.MustCompile(`(?is)^(?:\s|/\*.*?\*/|(?:--\s|#)[^\n]*\n|SET\s+STATEMENT\s.*?\sFOR\s)*`)
 
 // fromVerb removes the comments and SET STATEMENT before a statement. As part of a longer expression, preamble
