@@ -3,6 +3,7 @@ package monitor
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
@@ -13,6 +14,7 @@ import (
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
 
 var errNoLeader = errors.New("no monitor is seen to hold the majority of the locks")
@@ -25,6 +27,24 @@ type reports struct {
 	// reading is nil unless a read is in progress; reads counts them.
 	reading chan report.Delivery
 	reads   int
+	// gates are those of the last report.
+	gates storedGates
+}
+
+// storedGates are the blockers that an operator's command sets or clears in the state table.
+type storedGates struct{ paused, cooldown bool }
+
+// expectState has the state table read early if a new report contradicts this monitor's copy.
+func (r *reports) expectState(reported *report.Report, own *OperationsView) {
+	r.store.Pause.Expect(reported.Pause)
+	has := func(code string) bool {
+		return slices.ContainsFunc(reported.Blockers, func(p report.Problem) bool { return p.Code == code })
+	}
+	gates := storedGates{has(readiness.CodePaused), has(readiness.CodeCooldown)}
+	if gates != r.gates && gates != (storedGates{own.Paused != "", own.Blocked != ""}) {
+		r.store.Invalidate()
+	}
+	r.gates = gates
 }
 
 // exchange takes the report from a view that has just been built, or attaches the primary monitor's report to that view.
@@ -43,7 +63,7 @@ func (r *reports) exchange(ctx context.Context, fleet *executor.Fleet, s *snapsh
 		v.received.report, v.received.err = r.receive(ctx, fleet, s, x.Channel, v.holderName())
 		v.received.until, x.Known = s.Now+s.Timing.WaitTimeout, r.inbox.Known()
 		if v.received.report != nil {
-			r.store.Pause.Expect(v.received.report.Pause)
+			r.expectState(v.received.report, &v.Operations)
 		}
 	}
 	fleet.SetReport(x)

@@ -60,15 +60,21 @@ func (m *Monitor) rediscover() {
 }
 
 // refreshState reads the state table early if it may say that a server which looks healthy must not be used,
-// or why the primary has become read-only.
+// why the primary has become read-only, or whether a lost primary will be replaced.
 func (m *Monitor) refreshState(ctx context.Context, fleet *executor.Fleet, probes []topology.Server, rows []locks.Row) {
-	moved := m.drains.needsState(fleet, probes, rows)
+	moved := m.drains.needsState(fleet, probes, rows) || m.justLostPrimary(probes)
 	if role, _ := m.Role(); role != election.Primary && (moved || m.store.Rebuilds.Outdated(m.previous, probes)) {
 		s := &snapshot.Snapshot{Now: m.clock.Now(), Timing: m.timing, Servers: probes, Rows: rows}
 		s.Election.Role = election.Secondary
 		m.store.Invalidate()
 		m.store.Read(ctx, m.executor(fleet, s), false)
 	}
+}
+
+func (m *Monitor) justLostPrimary(probes []topology.Server) bool {
+	name := m.publisher.Primary().Current
+	now, before := snapshot.Index(probes, name), snapshot.Index(m.previous, name)
+	return now >= 0 && before >= 0 && m.previous[before].Up() && !probes[now].Up()
 }
 
 // detect decides whether the primary has failed, and returns the snapshot with the role that follows from that.
