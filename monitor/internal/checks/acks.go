@@ -44,6 +44,7 @@ type Acks struct {
 	transferring bool
 	// clients is the number of connected semi-sync replicas; "" if unknown.
 	clients  string
+	recount  recount
 	fellBack bool
 	// tracker outlives the primary: a failover needs it.
 	tracker evidence.Clients
@@ -85,6 +86,7 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 		}
 	}
 	a.tracker.Observe(in.Servers, i, report)
+	a.recount.poll(ctx, in, i, a.hasClients(), now)
 	if e.Policy.CrossSiteSemiSync && slices.ContainsFunc(in.Servers, a.outdated) {
 		a.queries.next[name] = 0
 	}
@@ -131,6 +133,8 @@ func (a *Acks) UnknownClients() int { return a.tracker.UnknownClients() }
 // would hang there and use up a connection.
 func (a *Acks) blocked(server string) bool { return a.server == server && a.clients == "0" }
 
+func (a *Acks) hasClients() bool { return a.clients != "" && a.clients != "0" }
+
 // Stuck reports whether no waiting commit of a server was acknowledged between its last two answers.
 func (a *Acks) Stuck(server string) bool { return a.server == server && a.stuck }
 
@@ -140,7 +144,7 @@ func (a *Acks) Stuck(server string) bool { return a.server == server && a.stuck 
 func (a *Acks) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
 	r.Pending = r.Pending || (a.queries.waiting() && !a.answered)
 	noReplica := func(f snapshot.Fault) bool { return f.Code == topology.CodeCommitsWait }
-	if a.clients != "" && a.clients != "0" {
+	if a.hasClients() && !a.recount.none {
 		r.Faults = slices.DeleteFunc(r.Faults, noReplica)
 	}
 	if !a.stuck || a.transferring || r.Transient || slices.ContainsFunc(r.Faults, noReplica) {
