@@ -105,19 +105,25 @@ func (p *Planner) Prepare(ctx context.Context, x *executor.Executor, r operation
 }
 
 // withPreviousProbe uses the previous tick's probe of server i, so that nothing that the primary logged
-// between the two probes looks errant. If an operator has stopped, started or removed a channel since, a plan from that probe
-// would start the wrong threads. The latest probe then stays, and the planner refuses it if it is too early.
+// between the two probes looks errant. If that probe misleads, the latest stays, and the planner refuses it if it is too early.
 func withPreviousProbe(c operation.Cluster, previous []topology.Server, i int) operation.Cluster {
 	if i < 0 || c.Primary < 0 || i == c.Primary || previous == nil {
 		return c
 	}
-	if was := previous[i]; was.Up() && c.Servers[i].Up() && slices.Equal(stoppedChannels(&was), stoppedChannels(&c.Servers[i])) {
+	if was := previous[i]; was.Up() && c.Servers[i].Up() && !misleads(&was, &c.Servers[i]) {
 		was.Settings, was.Unlogged, was.Unexamined = c.Servers[i].Settings, c.Servers[i].Unlogged, c.Servers[i].Unexamined
 		was.StoppedByHand, was.Barred = c.Servers[i].StoppedByHand, c.Servers[i].Barred
 		c.Servers = snapshot.Amend(c.Servers, i, func(sv *topology.Server) { *sv = was })
 		c.Graph = topology.NewGraph(c.Servers)
 	}
 	return c
+}
+
+// misleads reports whether an operator has outdated a probe. After a change to a channel, a plan would start the wrong threads.
+// After a demotion, the server would seem to have lost its last writes.
+func misleads(was, now *topology.Server) bool {
+	demotedAfterWrites := was.Writable() && !now.Writable() && !was.BinlogState.Equal(now.BinlogState)
+	return demotedAfterWrites || !slices.Equal(stoppedChannels(was), stoppedChannels(now))
 }
 
 // stoppedChannels names the channels whose SQL thread an operator may have stopped.
