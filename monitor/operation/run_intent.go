@@ -130,7 +130,8 @@ func (r *Run) beginDuties(c Cluster, k keeper, wanted func(reconcile.Duty) bool)
 			due = append(due, d)
 		}
 	}
-	lanes, err := builder{planner: newPlanner(c.withPrimary(in.To), r.p), resumes: in.ID != r.Record.ID}.lanes(in, due)
+	resumes := in.ID != r.Record.ID || len(r.Plan.Steps) == 0
+	lanes, err := builder{planner: newPlanner(c.withPrimary(in.To), r.p), resumes: resumes}.lanes(in, due)
 	if err != nil {
 		r.journal.warn(err.Error())
 	}

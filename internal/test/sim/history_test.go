@@ -116,3 +116,26 @@ func TestHistoryHasTheWholeOutage(t *testing.T) {
 		})
 	}
 }
+
+func TestCompletedSwitchoverKeepsItsID(t *testing.T) {
+	t.Parallel()
+	for name, interrupt := range map[string]func(*cluster, *instance){
+		"its monitor dies":    (*cluster).killForGood,
+		"its monitor returns": func(c *cluster, m *instance) { c.cutOff(m, time.Minute, "s1", "s2", "s3") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := installedCluster(t, "MariaDB")
+			c.afterStatement(c.servers[1], promotionSQL, func(m *instance) { interrupt(c, m) })
+			id := c.mustAccept(t, switchoverTo("s2")).ID
+			c.pass(3 * time.Minute)
+			c.starAround(t, c.servers[1])
+			for _, m := range append(c.secondaries(), c.leader()) {
+				listed := recordsOf(m, operation.Switchover)
+				require.Len(t, listed, 1)
+				require.Contains(t, listed[0].Reason, "this completes")
+				require.Equal(t, []string{id, operation.Done}, []string{listed[0].ID, listed[0].Outcome})
+			}
+		})
+	}
+}

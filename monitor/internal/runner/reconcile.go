@@ -73,8 +73,17 @@ func (r *Runner) Resume(x *executor.Executor) {
 	r.promoted(in)
 	plan := operation.Plan{Kind: operation.Kind(in.Kind), From: in.From, To: in.To, Overrides: in.Overrides,
 		Reason: fmt.Sprintf("this completes %s, which monitor %s left after its promotion; %s", in.ID, in.Monitor, in.Reason)}
-	r.current = r.start(x, plan, operation.Request{Automatic: in.Automatic, RequestedBy: in.RequestedBy})
+	r.current = r.startAs(r.completionID(in), x, plan, operation.Request{Automatic: in.Automatic, RequestedBy: in.RequestedBy})
 	r.outages.begin(r.current)
+}
+
+// completionID keeps the ID that the requester of a switchover knows, unless a record has it already. The completion replaces
+// a record that turns up later, so a failover gets a new ID: its first record can name lost commits.
+func (r *Runner) completionID(in reconcile.Intent) string {
+	if in.Kind == string(operation.Switchover) && in.ID != "" && !r.Shared.Has(in.ID) {
+		return in.ID
+	}
+	return r.history.nextID(r.env)
 }
 
 // Reconcile does what operations have left, and returns how soon it wants to be called again.

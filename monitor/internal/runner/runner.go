@@ -179,7 +179,12 @@ func moveOf(p operation.Plan) (store.Move, bool) {
 }
 
 func (r *Runner) start(x *executor.Executor, plan operation.Plan, req operation.Request) *operation.Run {
-	run := operation.Start(r.history.open(r.env, plan, req), plan, r.env.Policy, req, r.copier(x))
+	return r.startAs(r.history.nextID(r.env), x, plan, req)
+}
+
+func (r *Runner) startAs(id string, x *executor.Executor, plan operation.Plan, req operation.Request) *operation.Run {
+	logStart(r.env.Log, id, plan, req)
+	run := operation.Start(id, plan, r.env.Policy, req, r.copier(x))
 	run.Record.Monitor = r.env.Monitor
 	clear(r.idleAt)
 	return run
