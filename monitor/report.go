@@ -28,7 +28,8 @@ type reports struct {
 	reading chan report.Delivery
 	reads   int
 	// gates are those of the last report.
-	gates storedGates
+	gates  storedGates
+	tenure tenure
 }
 
 // storedGates are the blockers that an operator's command sets or clears in the state table.
@@ -53,6 +54,8 @@ func (r *reports) exchange(ctx context.Context, fleet *executor.Fleet, s *snapsh
 		return
 	}
 	x := report.Exchange{Channel: report.NewChannel(r.names.Marker, r.cfg.ClusterKey), Leads: s.Election.Role != election.Secondary}
+	at, leader := majorityHolder(s, r.rosters)
+	r.tenure = r.tenure.after(at >= 0, leader, s.Now)
 	if x.Leads {
 		r.inbox.Forget()
 		own := v.ownReport()
@@ -62,6 +65,7 @@ func (r *reports) exchange(ctx context.Context, fleet *executor.Fleet, s *snapsh
 		r.outbox = report.Outbox{}
 		v.received.report, v.received.err = r.receive(ctx, fleet, s, x.Channel, v.holderName())
 		v.received.until, x.Known = s.Now+s.Timing.WaitTimeout, r.inbox.Known()
+		v.received.recent = r.tenure.recent(s.Now, s.Timing)
 		if v.received.report != nil {
 			r.expectState(v.received.report, &v.Operations)
 		}
@@ -78,11 +82,11 @@ func (r *reports) receive(
 		r.inbox.Receive(d, r.env.Servers, s.Now)
 	default:
 	}
-	at, leader := majorityHolder(s, r.rosters)
+	leader := r.tenure.instance
 	if leader == 0 {
 		r.inbox.Forget()
 		switch {
-		case at < 0:
+		case !r.tenure.held:
 			return nil, errNoLeader
 		case discovering(r.rosters):
 			return nil, report.ErrUnread

@@ -19,6 +19,8 @@ type ReportView struct {
 	// Monitor is the name of the primary monitor; "" if that is unknown.
 	Monitor string `json:"monitor"`
 	Known   bool   `json:"known"`
+	// Recent is true if this monitor has seen the primary monitor lead so briefly that it may still refuse operations.
+	Recent bool `json:"recent,omitempty"`
 	// Reason says what is missing, and why; "" if nothing is.
 	Reason string `json:"reason,omitempty"`
 }
@@ -28,6 +30,7 @@ type received struct {
 	report *report.Report
 	err    error
 	until  time.Duration
+	recent bool
 }
 
 // ownReport is what a primary monitor with this view tells the others.
@@ -81,7 +84,7 @@ func (v View) WithReport() View {
 	if r != nil && r.HasFindings() && v.Primary != nil && r.Primary != v.Primary.Name { // the primary lock travels faster
 		err = report.ErrUnread
 	}
-	v.received, v.Report = received{}, &ReportView{Monitor: v.holderName(), Known: err == nil}
+	v.received, v.Report = received{}, &ReportView{Monitor: v.holderName(), Known: err == nil, Recent: v.received.recent}
 	if err != nil {
 		v.lackReport(err)
 	} else {

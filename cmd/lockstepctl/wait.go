@@ -94,6 +94,9 @@ func lacksRole(want election.Role) func(monitor.View, string) string {
 
 // settling says why a monitor that has just won the majority still refuses operations.
 func settling(v monitor.View) string {
+	if v.Report != nil && v.Report.Recent {
+		return "the primary monitor is new to this monitor, and may not accept operations yet"
+	}
 	if v.Monitor.Role != election.Settling {
 		return ""
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 func (c *cluster) secondaries() []*instance {
-	return slices.DeleteFunc(slices.Clone(c.monitors), func(m *instance) bool { return m.gone || m == c.leader() })
+	return slices.DeleteFunc(slices.Clone(c.monitors), func(m *instance) bool { return m == nil || m.gone || m == c.leader() })
 }
 
 // atEachPhase begins a test at several points between two periodic queries.

@@ -46,3 +46,26 @@ func TestUnreadableReportIsAFault(t *testing.T) {
 	c.pass(time.Minute)
 	require.True(t, m.View().WithReport().Report.Known)
 }
+
+func TestSecondaryKnowsThatANewPrimaryMonitorMaySettle(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*cluster){
+		"a takeover":       func(c *cluster) { c.killForGood(c.leader()) },
+		"all monitors new": (*cluster).replaceMonitors,
+	} {
+		c, settling := scripted(t, func(o *Options) { o.Monitors = 3 }), 0
+		change(c)
+		c.pass(c.opt.Interval) // until its next probe, a secondary cannot know
+		for range 200 {
+			c.pass(100 * time.Millisecond)
+			for _, m := range c.secondaries() {
+				if v := m.View().WithReport(); c.leader() == nil && v.Report != nil && v.Holder != monitor.HolderNone {
+					settling++
+					require.True(t, v.Report.Recent, name)
+				}
+			}
+		}
+		require.NotZero(t, settling, name)
+		require.False(t, c.secondaries()[0].View().WithReport().Report.Recent, name)
+	}
+}
