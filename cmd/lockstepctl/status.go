@@ -173,7 +173,11 @@ func brief(d monitor.Diagnosis) string { return shorten(d).String() }
 
 // shorten leaves out whole parts of a long diagnosis, because half a remedy could do harm.
 func shorten(d monitor.Diagnosis) monitor.Diagnosis {
-	const seeExplain, ellipsis = "See lockstepctl explain", "..."
+	const ellipsis = "..."
+	seeExplain := "See lockstepctl explain"
+	if strings.Contains(d.Action, "lockstepctl failover --force") { // not the command itself, which needs its conditions
+		seeExplain += ", also about a forced failover"
+	}
 	for _, short := range []monitor.Diagnosis{
 		d,
 		{Happened: d.Happened, Action: d.Action, Command: d.Command},

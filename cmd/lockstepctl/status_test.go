@@ -153,6 +153,16 @@ func TestStatusIsShort(t *testing.T) {
 	}
 }
 
+func TestShortStatusMentionsAForcedFailover(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("word ", 100)
+	for _, happened := range []string{"Cause.", long} {
+		text := brief(monitor.Diagnosis{Happened: happened, Action: long + "Or replace the primary: lockstepctl failover --force"})
+		require.Contains(t, text, "See lockstepctl explain, also about a forced failover")
+		require.LessOrEqual(t, len(text), maxBrief+1)
+	}
+}
+
 func TestServerThatDeniesTheLoginRuns(t *testing.T) {
 	denies := monitor.ServerView{State: []string{"Auth Error"}}
 	v := monitor.View{Servers: []monitor.ServerView{denies, denies, {State: []string{"Down"}}}}
