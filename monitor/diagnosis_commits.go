@@ -36,10 +36,19 @@ func (v *View) whyCommitsWait(d *Diagnosis) []FaultView {
 	}
 	for _, s := range replicas {
 		if s.silent() && (len(v.supply.Down) == 0 || slices.Contains(v.supply.Down, s.Name)) {
-			d.Happened, d.Means, d.Action = s.silence()+".", means, "Start "+s.Name+", or repair the network to it."
+			d.Happened, d.Means, d.Action = s.silence()+".", means, s.howToReconnect()
 		}
 	}
 	return nil
+}
+
+// howToReconnect advises on a silent replica. One that turns the monitor away is running.
+func (s ServerView) howToReconnect() string {
+	switch s.Evidence {
+	case topology.AccessDenied.String(), topology.TooManyConnections.String(), topology.Unparsed.String():
+		return "Check the replication on " + s.Name + " with SHOW REPLICA STATUS: it runs, but the monitor cannot read its status."
+	}
+	return "Start " + s.Name + ", or repair the network to it."
 }
 
 // awaitedReplicas are the replicas of the primary that would acknowledge if they were connected.

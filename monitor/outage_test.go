@@ -31,6 +31,20 @@ func TestHungCommitsAreNotBlamedOnAnErrantReplica(t *testing.T) {
 	require.Equal(t, "Rebuild s3", d.Action)
 }
 
+func TestHungCommitsDoNotAdviseStartingAReplicaThatRuns(t *testing.T) {
+	t.Parallel()
+	for e, want := range map[topology.Evidence]string{
+		topology.Refused:            "Start s2",
+		topology.TimedOut:           "Start s2",
+		topology.AccessDenied:       "Check the replication on s2",
+		topology.TooManyConnections: "Check the replication on s2",
+	} {
+		v := View{Servers: []ServerView{{Name: "s2", Evidence: e.String(), Source: "s1"}}}
+		d, _ := v.blockedBy(FaultView{Code: topology.CodeCommitsWait, Server: "s1"})
+		require.Contains(t, d.Action, want, e)
+	}
+}
+
 func TestHungCommitsNameTheFailingConnection(t *testing.T) {
 	t.Parallel()
 	hang := FaultView{Code: topology.CodeCommitsWait, Server: "s2", Remedy: "start s1"}
