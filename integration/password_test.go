@@ -38,6 +38,7 @@ func newReplicationPassword(t *testing.T, c *testdb.Cluster, change ...func(*mon
 	next := v.Primary.Name
 	other := map[string]string{"s2": "s3", "s3": "s2"}[next]
 	until(t, m, 20*time.Second, other+" is refused", hasFault("not_replicating", other))
+	require.Regexp(t, "^If the replication password was changed", firstAction(t, m, "commits_wait", "replication_password"))
 	require.NoError(t, m.Reconfigure(configOf(c, append(change, third)...)))
 	until(t, m, 20*time.Second, other+" logs in with the new password", replicates(other, next))
 	require.NoError(t, w.WaitAcked(t.Context(), 50))

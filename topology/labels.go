@@ -381,8 +381,8 @@ func unreachable(s *Server, r *Replication) string {
 		return fmt.Sprintf("install the client plugin that the error names in the plugin_dir of %s; or on the primary: SET SESSION sql_log_bin=0; ALTER USER … %s 'the same password'; once replicas are connected ALTER USER again, with sql_log_bin=1", s.Name, how)
 	}
 	if r.LoginRefused() {
-		return "make sure that the source has the account for the host that the error names; " +
-			"if the password of its account was changed: give every monitor the new replication_password, and " + ReloadPassword
+		return "if the replication password was changed, give every monitor the new replication_password, and " + ReloadPassword +
+			"; otherwise make sure that the source has the account for the host that the error names"
 	}
 	// Both can come from an address that only the monitor can use. The fatal error is that of a replica that has reached itself.
 	fatal := r.IOErrno == sqlcode.SlaveFatalError || r.IOErrno == sqlcode.ReplicaFatalError
