@@ -32,6 +32,8 @@ const (
 	gapIntervals = 2
 	// reconnectsWithin is how long after the start of a primary its replicas may report no lag although they keep up.
 	reconnectsWithin = 30 * time.Second
+	// promotionIntervals is how many intervals can pass between the last probe of a read-only successor and its first as the primary.
+	promotionIntervals = 10
 )
 
 type beat struct {
@@ -39,7 +41,7 @@ type beat struct {
 	pos gtid.Position
 	// late is set if the position may include writes from long before: after a promotion, a crash or a gap in the probes.
 	late bool
-	// unseen is the length of that gap, unless the primary has changed or has just restarted.
+	// unseen is the length of that gap, unless the primary has just been promoted or restarted.
 	unseen time.Duration
 }
 
@@ -63,13 +65,15 @@ type LagTracker struct {
 	ring    []beat // each position has all of the one before
 	// seenAt is when the primary was last sampled. interval is zero unless Observe is in use.
 	seenAt, interval time.Duration
+	// readOnlyAt is when Measure last saw each server read-only. Its writes as a primary are younger than that.
+	readOnlyAt map[string]time.Duration
 }
 
 // Observe is Note for a primary that is probed at an interval. It also accounts for probes that are late or missing.
 func (t *LagTracker) Observe(primary *Server, interval time.Duration) {
 	next := beat{at: primary.SentAt, pos: primary.BinlogPos}
 	switch t.interval = interval; {
-	case primary.Name != t.primary:
+	case primary.Name != t.primary && !t.missedPromotion(primary):
 	case !t.inGap(next.at):
 		next.at = min(next.at, t.seenAt+interval) // routers rely on no write being more than an interval older than its beat
 	case primary.StartedAt > max(t.seenAt, next.at-reconnectsWithin):
@@ -79,6 +83,22 @@ func (t *LagTracker) Observe(primary *Server, interval time.Duration) {
 	}
 	t.seenAt = primary.SentAt
 	t.addBeat(primary.Name, next)
+}
+
+// missedPromotion reports whether a new primary may have taken writes for long. After a mere outage, no replica is far behind.
+func (t *LagTracker) missedPromotion(primary *Server) bool {
+	at, seen := t.readOnlyAt[primary.Name]
+	return seen && t.primary != "" && primary.SentAt-at > promotionIntervals*t.interval
+}
+
+func (t *LagTracker) noteReadOnly(s *Server) {
+	if t.interval == 0 || s.ReadOnly != Yes {
+		return
+	}
+	if t.readOnlyAt == nil {
+		t.readOnlyAt = map[string]time.Duration{}
+	}
+	t.readOnlyAt[s.Name] = s.SentAt
 }
 
 func (t *LagTracker) inGap(now time.Duration) bool {
@@ -133,6 +153,7 @@ func (t *LagTracker) Measure(s Server, now time.Duration) Lag {
 	if !s.Up() {
 		return Lag{}
 	}
+	t.noteReadOnly(&s)
 	reported := reportedLag(&s)
 	if len(t.ring) == 0 || s.CurrentPos.IsEmpty() {
 		reported.unbounded = !reported.Known && hasBacklog(&s)

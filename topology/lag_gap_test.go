@@ -45,6 +45,29 @@ func TestLagAfterAGapInTheProbes(t *testing.T) {
 	}
 }
 
+func TestLagAfterAMissedPromotion(t *testing.T) {
+	const s, end = time.Second, 100 * time.Second
+	for name, x := range map[string]struct {
+		successorSeenAt time.Duration
+		replica         Server
+		lagging         bool
+	}{
+		"both were cut off":       {40 * s, probed("0-1-10", end, -1), true},
+		"the replica has kept up": {40 * s, probed("0-1-89", end, 0), false},
+		"the outage was long":     {end - 2*s, probed("0-1-10", end, -1), false},
+	} {
+		var k LagTracker
+		observeAt(&k, 10, 40*s, 0)
+		successor := probed("0-1-10", x.successorSeenAt, 0)
+		successor.Name, successor.ReadOnly = "successor", Yes
+		k.Measure(successor, successor.SentAt)
+		successor.BinlogPos, successor.SentAt, successor.ReadOnly = position("0-1-90"), end, No
+		k.Measure(successor, end) // before its primary lock is trusted
+		k.Observe(&successor, s)
+		require.Equal(t, x.lagging, lagging(x.replica, k.Measure(x.replica, end)), name)
+	}
+}
+
 func TestLagDuringAGapInTheProbes(t *testing.T) {
 	const now = 50 * time.Second
 	var k LagTracker
