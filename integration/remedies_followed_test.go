@@ -20,7 +20,7 @@ import (
 // statementIn matches a statement in a remedy. It ends where the words in lower case go on.
 var statementIn = regexp.MustCompile(`\b(?:SET|STOP|ALTER|CREATE|GRANT|INSTALL|FLUSH|TRUNCATE) ` +
 	`(?:(?:GLOBAL|SESSION) \w+=(?:\w+|'[^']*')|HOSTS|TABLE performance_schema\.\w+|PLUGIN \w+ SONAME '[^']+'|` +
-	`(?:USER …|TABLE \.\.\.|[A-Z_]+\b,?)(?: (?:[A-Z_]+\b(?:=\w+)?,?|\d+|'[^']*'|` + "`[^ ;]+`" + `|\(id [^;]+\)|\*\.\*|…))+)`)
+	`(?:USER …|TABLE \.\.\.|[A-Z_]+\b,?)(?: (?:[A-Z_]+\b(?:=\w+)?,?|\d+|'[^']*'(?:@'HOST')?|` + "`[^ ;]+`" + `|\(id [^;]+\)|\*\.\*|…))+)`)
 
 // follow runs the statements of a remedy in one session. blanks are pairs of a placeholder and its value.
 func follow(t *testing.T, s *testdb.Server, remedy string, blanks ...string) {
@@ -122,7 +122,7 @@ func TestRemediesForAccountsAndSettings(t *testing.T) {
 		after := func(code, user, password, cause string) func(*testing.T) {
 			return func(t *testing.T) {
 				onlyOn(t, s3, fmt.Sprintf(cause, user))
-				k.mend(t, code, s3, "…", user, "the same password", password, "QUOTED_PASSWORD", "'"+password+"'")
+				k.mend(t, code, s3, "…", user, "'HOST'", "'%'", "the same password", password, "QUOTED_PASSWORD", "'"+password+"'")
 			}
 		}
 		const locked, expired = "ALTER USER %s ACCOUNT LOCK", "ALTER USER %s PASSWORD EXPIRE"

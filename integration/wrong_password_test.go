@@ -38,7 +38,7 @@ func pastePassword(t *testing.T, s *testdb.Server, action, user, password string
 	before, host := s.MustQuery(t, state), s.MustQuery(t, "SELECT host FROM mysql.user WHERE user='"+user+"'")
 	session := mustConnect(t, s, testdb.RootUser)
 	defer session.close()
-	session.run(strings.Split(strings.NewReplacer("HOST", host, "…", user, "QUOTED_PASSWORD", "'"+password+"'").Replace(found[1]), "; ")...)
+	session.run(strings.Split(strings.NewReplacer("HOST", host, "QUOTED_PASSWORD", "'"+password+"'").Replace(found[1]), "; ")...)
 	require.Equal(t, before, s.MustQuery(t, state))
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -285,7 +286,7 @@ func (l *Logins) findings(user string, servers []topology.Server) (faults []snap
 			remedy += "; if the account is to log in over TLS only, set replication_tls = true"
 		}
 		if onServer {
-			remedy += "; " + copyAccount(name, servers)
+			remedy += "; " + copyAccount(name, user, servers)
 		}
 		faults = append(faults, snapshot.Fault{Code: "replication_user", Server: name, Remedy: remedy,
 			Text: fmt.Sprintf("%s refuses replication_user %q, %s: if it is promoted nothing can replicate from it (%v)",
@@ -296,15 +297,17 @@ func (l *Logins) findings(user string, servers []topology.Server) (faults []snap
 
 // copyAccount keeps its statements out of the binary log: on a replica they would be errant transactions, and from the primary
 // they would stop the replicas, which have the account.
-func copyAccount(name string, servers []topology.Server) string {
+func copyAccount(name, user string, servers []topology.Server) string {
 	s := new(topology.Server)
 	s.Name = name
 	if i := snapshot.Index(servers, name); i >= 0 {
 		s = &servers[i]
 	}
-	const login = " … IDENTIFIED BY " + accounts.PasswordBlank
-	return "if " + name + " lacks the account or has another password than the others, run this, and reload the monitors (SIGHUP): " +
-		accounts.Unlogged("CREATE USER IF NOT EXISTS"+login+"; ALTER USER"+login+"; GRANT REPLICATION SLAVE ON *.* TO …", s)
+	account := sqlquote.OneLine(user) + "@'HOST'"
+	login := " " + account + " IDENTIFIED BY " + accounts.PasswordBlank
+	return "if " + name + " lacks the account or has another password than the others, run this for each host that the account has " +
+		"in their mysql.user, and reload the monitors (SIGHUP): " +
+		accounts.Unlogged("CREATE USER IF NOT EXISTS"+login+"; ALTER USER"+login+"; GRANT REPLICATION SLAVE ON *.* TO "+account, s)
 }
 
 func (l *Logins) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
