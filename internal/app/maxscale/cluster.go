@@ -32,8 +32,10 @@ func (c *converter) cluster(m *section) {
 	automatic := c.automation(&t, m)
 	c.quorum(&t, m, len(servers), automatic)
 	c.operations(&t, m)
+	c.recommend(&t, m)
 	c.replicationTLS(&t, m, servers)
 	c.tlsFiles(&t, servers)
+	c.noteAuthorities(t, servers)
 	c.proxyProtocol(&t, servers)
 	shared := c.customOptions(m)
 	if !slices.ContainsFunc(servers, func(s *section) bool { return s.has(customOptionsKey) }) {

@@ -269,3 +269,14 @@ func TestArbitratorBecomesAWitness(t *testing.T) {
 	_, err = convertText(t, text+"servers_no_cooperative_monitoring_locks=b", "")
 	require.ErrorContains(t, err, "[b] is also in")
 }
+
+func TestVerificationWithoutACAHasANote(t *testing.T) {
+	for settings, want := range map[string]bool{
+		"ssl=1\nssl_verify_peer_certificate=1": true, "ssl=1\nssl_verify_peer_host=1": true,
+		"ssl=1": false, "ssl=0\nssl_verify_peer_host=1": false, "ssl=1\nssl_verify_peer_host=1\nssl_ca_cert=/ca.pem": false,
+	} {
+		file, err := convertText(t, oneServer+settings+"\n"+oneMonitor, "")
+		require.NoError(t, err)
+		require.Equal(t, want, strings.Contains(file.String(), "[a] has no ssl_ca"), settings)
+	}
+}

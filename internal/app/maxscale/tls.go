@@ -71,3 +71,19 @@ func (c *converter) tlsFiles(t *draft.Table, servers []*section) {
 		}
 	}
 }
+
+// noteAuthorities names the servers that are verified without a CA of their own. Unlike Lockstep's driver, MaxScale 25.10 can
+// verify the certificate that MariaDB generates for itself.
+func (c *converter) noteAuthorities(t draft.Table, servers []*section) {
+	trusted := "the system's CAs"
+	if slices.ContainsFunc(t.Keys, func(k draft.Key) bool { return k.Name == "tls_ca" }) {
+		trusted = "tls_ca"
+	}
+	for _, s := range servers {
+		mode := c.tlsMode(s)
+		if (mode == config.TLSVerifyCA || mode == config.TLSVerifyIdentity) && !s.has(s.either("ssl_ca", "ssl_ca_cert")) {
+			c.note("[%s] has no ssl_ca, so its certificate is verified against %s. Lockstep CANNOT connect if MariaDB has generated it. "+
+				`Then install a certificate whose CA is in tls_ca, or set tls = "required", which does not verify.`, s.name, trusted)
+		}
+	}
+}

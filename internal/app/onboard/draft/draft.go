@@ -43,6 +43,8 @@ type Key struct {
 // Value is a value in TOML syntax.
 type Value struct{ toml string }
 
+func (v Value) String() string { return v.toml }
+
 // String is text that the loader reads back unchanged, dollar signs included.
 func String(s string) Value { return Value{quote(strings.ReplaceAll(s, "$", "$$"))} }
 
