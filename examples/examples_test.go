@@ -29,6 +29,7 @@ func TestGuideShowsTheService(t *testing.T) {
 	require.NoError(t, err)
 	for heading, source := range map[string]string{
 		"A complete service": "service/serve.go", "Test without servers": "service/serve_test.go", "Embed a monitor": "embed/main.go",
+		"Repeat a write safely": "sqlx/once.go",
 	} {
 		block := regexp.MustCompile("(?s)### " + heading + "\n.*?```go(\n.*?)```").FindStringSubmatch(string(guide))
 		require.NotNil(t, block, heading)

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"flag"
 	"fmt"
@@ -35,7 +36,7 @@ func run(ctx context.Context, url, dsn string) error {
 		return err
 	}
 	defer func() { _ = r.Close() }()
-	total, err := transfer(ctx, r, "alice", "bob", 10)
+	total, err := transfer(ctx, r, rand.Text(), "alice", "bob", 10)
 	if err != nil {
 		return err
 	}
@@ -44,9 +45,9 @@ func run(ctx context.Context, url, dsn string) error {
 }
 
 // transfer moves money and returns the sum over all accounts, as read from a replica
-// that has the transfer.
-func transfer(ctx context.Context, r *routing.Router, from, to string, amount int) (total int, err error) {
-	token, err := r.Write(ctx, func(tx *sql.Tx) error {
+// that has the transfer. After an error, it is safe to repeat with the same id.
+func transfer(ctx context.Context, r *routing.Router, id, from, to string, amount int) (total int, err error) {
+	token, err := once(ctx, r, id, func(tx *sql.Tx) error {
 		if _, err := tx.ExecContext(ctx, "UPDATE accounts SET money = money - ? WHERE name = ?", amount, from); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -13,7 +14,8 @@ import (
 )
 
 func TestTransfer(t *testing.T) {
-	c, m := trial.Start(t, "CREATE TABLE app.accounts (name VARCHAR(20) PRIMARY KEY, money INT)", "INSERT INTO app.accounts VALUES ('alice', 100), ('bob', 0)")
+	c, m := trial.Start(t, createRequests,
+		"CREATE TABLE app.accounts (name VARCHAR(20) PRIMARY KEY, money INT)", "INSERT INTO app.accounts VALUES ('alice', 100), ('bob', 0)")
 	r, err := routing.Open(routing.FromMonitor(m), routing.Options{DSN: trial.DSN, HoldWrites: 2 * time.Minute})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, r.Close()) }()
@@ -21,7 +23,7 @@ func TestTransfer(t *testing.T) {
 		if i == 2 {
 			trial.Switchover(t, m, "s3")
 		}
-		total, err := transfer(t.Context(), r, "alice", "bob", 10)
+		total, err := transfer(t.Context(), r, strconv.Itoa(i), "alice", "bob", 10)
 		require.NoError(t, err)
 		require.Equal(suite.Safety(t), 100, total)
 	}

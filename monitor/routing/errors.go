@@ -25,8 +25,10 @@ var (
 	// again on a new connection, unless the error is ErrOutcomeUnknown too.
 	ErrPrimaryChanged = errors.New("the primary has changed or was lost")
 	// ErrOutcomeUnknown reports that a commit, or a statement outside a transaction,
-	// was sent and not answered: it may have been carried out or not.
-	ErrOutcomeUnknown = errors.New("the outcome is unknown; check whether the write was applied before you repeat it")
+	// was sent and not answered: it may have been carried out or not, and may still commit.
+	// A read that does not find the write proves nothing; see RetryUnknown for how to repeat it.
+	ErrOutcomeUnknown = errors.New("the outcome is unknown, and the write may still commit; " +
+		"repeat it only under a unique key that was chosen before the first attempt")
 	// ErrNotPrimary reports that a server which the view names as the primary does
 	// not hold its primary lock, or is read-only.
 	ErrNotPrimary = errors.New("the server is not the primary")

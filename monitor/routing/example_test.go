@@ -30,7 +30,7 @@ func Example() {
 	})
 	switch {
 	case errors.Is(err, routing.ErrOutcomeUnknown):
-		log.Fatal("look whether it was done before you do it again")
+		log.Fatal("it may still commit, so do not repeat it") // RetryUnknown says how to make that safe
 	case err != nil:
 		log.Fatal(err)
 	}

@@ -22,7 +22,10 @@ type retrying struct {
 
 // RetryUnknown makes Retry and Write begin again even where the commit may have been
 // carried out: for transactions that do no harm when done twice, such as those that
-// first look whether they were done.
+// first insert a unique key that was chosen before the first attempt. Looking whether the
+// write was done is not enough: a commit that waits for its acknowledgement is invisible.
+// With this option, an earlier attempt may have committed whatever the error is.
+// examples/sqlx/once.go shows the method.
 func RetryUnknown() RetryOption { return func(o *retrying) { o.unknown = true } }
 
 // WithTxOptions sets the options of the transaction.

@@ -18,7 +18,13 @@ const DSN = testdb.AppUser + ":" + testdb.AppPassword + "@/" + testdb.AppDatabas
 // statements are run on the primary.
 func Start(t testing.TB, statements ...string) (*testdb.Cluster, *monitor.Monitor) {
 	t.Helper()
-	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{Operate: true}})
+	return StartWith(t, nil, statements...)
+}
+
+// StartWith is Start with further arguments for the servers.
+func StartWith(t testing.TB, args []string, statements ...string) (*testdb.Cluster, *monitor.Monitor) {
+	t.Helper()
+	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{Operate: true, ExtraArgs: args}})
 	cfg := monitor.Config{User: testdb.MonitorUser, Password: testdb.MonitorPassword, Interval: 200 * time.Millisecond, Timeout: 3 * time.Second,
 		WaitTimeoutFloor: time.Second, Policy: operation.Policy{ReplicationUser: testdb.ReplUser, ReplicationPassword: testdb.ReplPassword, StateSchema: "-"}}
 	for _, s := range c.Servers {
