@@ -52,8 +52,16 @@ func Unclonable(ctx context.Context, scan Query) ([]string, error) {
 	return names(tables), err
 }
 
-// CheckEngines fails unless the donor shows that a clone would copy all of its tables.
-func CheckEngines(ctx context.Context, donor string, scan Query) error {
+// CheckDonor fails if a clone of the donor would be incomplete, or would not finish.
+func CheckDonor(ctx context.Context, donor string, scan Query) error {
+	if err := checkCommits(ctx, donor, scan); err != nil {
+		return err
+	}
+	return checkEngines(ctx, donor, scan)
+}
+
+// checkEngines fails unless the donor shows that a clone would copy all of its tables.
+func checkEngines(ctx context.Context, donor string, scan Query) error {
 	switch found, err := Unclonable(ctx, scan); {
 	case err != nil:
 		return fmt.Errorf("cannot check whether %s has only InnoDB tables: %w; repeat the command", donor, err)
@@ -84,7 +92,7 @@ func CheckClone(ctx context.Context, job Job) error {
 }
 
 func checkClonable(ctx context.Context, donor, target Server) error {
-	if err := CheckEngines(ctx, donor.Name, donor.Query); err != nil {
+	if err := CheckDonor(ctx, donor.Name, donor.Query); err != nil {
 		return err
 	}
 	var kinds, files []string

@@ -29,10 +29,10 @@ func answering(query, name string) Query {
 
 func TestUnclonableTables(t *testing.T) {
 	t.Parallel()
-	require.NoError(t, CheckEngines(t.Context(), "s1", answering("", "")))
+	require.NoError(t, checkEngines(t.Context(), "s1", answering("", "")))
 	for _, query := range []string{otherEngines, openedMyISAM} {
-		require.ErrorContains(t, CheckEngines(t.Context(), "s1", answering(query, "app.search")), "app.search")
-		require.ErrorContains(t, CheckEngines(t.Context(), "s1", answering(query, "")), "cannot check", "no answer does not mean no table")
+		require.ErrorContains(t, checkEngines(t.Context(), "s1", answering(query, "app.search")), "app.search")
+		require.ErrorContains(t, checkEngines(t.Context(), "s1", answering(query, "")), "cannot check", "no answer does not mean no table")
 	}
 }
 

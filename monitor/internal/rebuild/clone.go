@@ -71,7 +71,7 @@ func (c Copier) beginClone(o operation.CopyOrder, donor, target topology.Server)
 // asMonitor uses the plugin and the privileges that prepare has set up for rebuild_user.
 func (m *memberClone) asMonitor(donor string, scan datacopy.Query) {
 	m.Ask = queryOn(m.fleet, m.Target)
-	m.check = func(ctx context.Context) error { return datacopy.CheckEngines(ctx, donor, scan) }
+	m.check = func(ctx context.Context) error { return datacopy.CheckDonor(ctx, donor, scan) }
 	m.send = func(ctx context.Context, sql string) ([]sqlrows.Table, error) { return nil, m.change(ctx, sql) }
 }
 
