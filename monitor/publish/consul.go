@@ -28,7 +28,7 @@ type ConsulConfig struct {
 	OrchestratorPrefix string
 }
 
-func (c ConsulConfig) client() (*api.Client, error) {
+func (c ConsulConfig) client() (*api.Client, endpoints, error) {
 	redact.Register(c.Token)
 	cfg := api.DefaultNonPooledConfig()
 	cfg.Address, cfg.Token = c.Address, c.Token
@@ -39,19 +39,23 @@ func (c ConsulConfig) client() (*api.Client, error) {
 			cfg.Transport.TLSClientConfig, err = api.SetupTLSConfig(&cfg.TLSConfig)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("consul: %w", err)
+			return nil, nil, fmt.Errorf("consul: %w", err)
 		}
 		cfg.Transport.TLSClientConfig.RootCAs = roots
 	}
 	client, err := api.NewClient(cfg)
 	if err != nil {
-		return nil, fmt.Errorf("consul: %w", err)
+		return nil, nil, fmt.Errorf("consul: %w", err)
 	}
-	return client, nil
+	// NewClient has completed cfg from the address and the environment.
+	verified := verifiedEndpoint(cfg.Scheme+"://"+cfg.Address, cfg.Transport.TLSClientConfig, cfg.Transport.Proxy)
+	cfg.Transport.DialContext = verified.through(cfg.Transport.DialContext)
+	return client, verified, nil
 }
 
 // consul is the key-value store of Consul. Entries hang on sessions, one a cluster.
 type consul struct {
+	endpoints
 	client *api.Client
 	prefix string
 	ttl    time.Duration
@@ -63,11 +67,11 @@ type consul struct {
 
 // NewConsul returns the key-value store of Consul. It does not connect yet.
 func NewConsul(c ConsulConfig) (Store, error) {
-	client, err := c.client()
+	client, verified, err := c.client()
 	if err != nil {
 		return nil, err
 	}
-	return &consul{client: client, prefix: c.Prefix, ttl: c.TTL, sessions: map[string]string{},
+	return &consul{endpoints: verified, client: client, prefix: c.Prefix, ttl: c.TTL, sessions: map[string]string{},
 		master: orchestratorKeys{prefix: c.OrchestratorPrefix}}, nil
 }
 

@@ -37,20 +37,21 @@ const forgotten = "1m"
 // An agent puts back what is removed from the catalog behind its back, so the entries
 // themselves cannot be fenced. The key PREFIX/CLUSTER/service says whose turn it is.
 type ConsulService struct {
-	client *api.Client
-	name   func(cluster string) string
-	prefix string
-	ttl    time.Duration
+	verified endpoints
+	client   *api.Client
+	name     func(cluster string) string
+	prefix   string
+	ttl      time.Duration
 }
 
 // NewConsulService returns services of which name says how they are called. It does not
 // connect yet.
 func NewConsulService(c ConsulConfig, name func(cluster string) string) (*ConsulService, error) {
-	client, err := c.client()
+	client, verified, err := c.client()
 	if err != nil {
 		return nil, err
 	}
-	return &ConsulService{client: client, name: name, prefix: c.Prefix, ttl: c.TTL}, nil
+	return &ConsulService{verified: verified, client: client, name: name, prefix: c.Prefix, ttl: c.TTL}, nil
 }
 
 // turn says which run of which monitor may register servers: the value of the key

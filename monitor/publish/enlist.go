@@ -44,6 +44,7 @@ func Enlist(ctx context.Context, src Source, service *ConsulService, log zerolog
 	e := newEnlister(src, service, log, counters)
 	viewloop.Run(ctx, src, func(v monitor.View) {
 		if ctx.Err() == nil {
+			service.verified.refresh()
 			e.look(ctx, v)
 		}
 	})

@@ -5,12 +5,15 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
+	"net/http"
 	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
@@ -27,9 +30,22 @@ type EtcdConfig struct {
 	TTL time.Duration
 }
 
+// verified is empty unless all endpoints qualify: the client has one dialer, and takes its encryption from the first.
+func (c EtcdConfig) verified() (all endpoints) {
+	for _, address := range c.Endpoints {
+		one := verifiedEndpoint(address, c.TLS, http.ProxyFromEnvironment)
+		if len(one) == 0 {
+			return nil
+		}
+		all = append(all, one...)
+	}
+	return all
+}
+
 // etcd is a store in etcd, by its API of version 3. Entries hang on leases, one a
 // cluster.
 type etcd struct {
+	endpoints
 	config EtcdConfig
 
 	mu     sync.Mutex
@@ -40,7 +56,7 @@ type etcd struct {
 // NewEtcd returns a store in etcd. It connects when it is needed; close ends that.
 func NewEtcd(c EtcdConfig) (store Store, closeStore func() error) {
 	redact.Register(c.Password)
-	s := &etcd{config: c, leases: map[string]clientv3.LeaseID{}}
+	s := &etcd{endpoints: c.verified(), config: c, leases: map[string]clientv3.LeaseID{}}
 	return s, func() error { return s.drop(nil) }
 }
 
@@ -67,8 +83,14 @@ func (s *etcd) connected() (*clientv3.Client, error) {
 	if c != nil {
 		return c, nil
 	}
+	var options []grpc.DialOption
+	if len(s.endpoints) > 0 {
+		options = append(options, grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+			return s.through(nil)(ctx, "tcp", address)
+		}))
+	}
 	c, err := clientv3.New(clientv3.Config{Endpoints: s.config.Endpoints, Username: s.config.User, Password: s.config.Password, TLS: s.config.TLS,
-		DialTimeout: storeTime, DialKeepAliveTime: recheck, DialKeepAliveTimeout: storeTime, Logger: zap.NewNop()})
+		DialTimeout: storeTime, DialKeepAliveTime: recheck, DialKeepAliveTimeout: storeTime, Logger: zap.NewNop(), DialOptions: options})
 	if err != nil {
 		return nil, fmt.Errorf("log in to etcd: %w", err)
 	}

@@ -244,8 +244,11 @@ func (w *worker) run() {
 			w.hooks.counters.queue.DeleteLabelValues(w.name)
 			return
 		}
+		verified, _ := w.current().verified()
+		verified.refresh()
 		select {
 		case <-w.more:
+		case <-time.After(refreshNames):
 		case <-w.hooks.ctx.Done():
 			return
 		}

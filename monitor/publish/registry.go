@@ -80,6 +80,9 @@ const (
 func Register(ctx context.Context, src Source, store Store, log zerolog.Logger, counters *Counters) {
 	r := registrar{instance: rand.Text(), src: src, store: store, teller: tellerOf(store.Name(), log, counters)}
 	viewloop.Run(ctx, src, func(v monitor.View) {
+		if named, ok := store.(interface{ refresh() }); ok {
+			named.refresh()
+		}
 		if ctx.Err() == nil {
 			r.look(ctx, v)
 		}

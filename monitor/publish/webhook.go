@@ -17,6 +17,16 @@ import (
 // says.
 var web = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
+// verified returns the hook's endpoint, and the transport for which that holds. A program may have replaced the default one.
+func (h Hook) verified() (endpoints, *http.Transport) {
+	t, known := http.DefaultTransport.(*http.Transport)
+	if !known {
+		return nil, nil
+	}
+	t = t.Clone() // its first request changes TLSClientConfig
+	return verifiedEndpoint(h.URL, t.TLSClientConfig, t.Proxy), t
+}
+
 // post sends an event to a webhook.
 func post(ctx context.Context, h Hook, e Event, body []byte) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, h.URL, bytes.NewReader(body))
@@ -32,7 +42,11 @@ func post(ctx context.Context, h Hook, e Event, body []byte) error {
 		mac.Write(body)
 		req.Header.Set("Lockstep-Signature", "sha256="+hex.EncodeToString(mac.Sum(nil)))
 	}
-	resp, err := web.Do(req)
+	client := *web
+	if verified, t := h.verified(); len(verified) > 0 {
+		t.DialContext, t.DisableKeepAlives, client.Transport = verified.through(t.DialContext), true, t
+	}
+	resp, err := client.Do(req)
 	if err != nil {
 		return withoutURL(err)
 	}
