@@ -15,8 +15,8 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// hostsRetry replaces loginInterval while a host is refused, so that the fault ends soon after its remedy.
-const hostsRetry = 5 * time.Second
+// remedyRetry replaces loginInterval while a host is refused or a privilege is missing, so that the fault ends soon after its remedy.
+const remedyRetry = 5 * time.Second
 
 // loginHosts checks that the replication account covers the hosts of the servers. Logins shows only that it covers the monitor's.
 type loginHosts struct {
@@ -70,7 +70,7 @@ func (c *loginHosts) poll(ctx context.Context, e *env.Env, in Input) {
 		case len(connected) > 0 && !slices.EqualFunc(connected, c.asked[s.Name], sameFollower):
 			delete(c.queries.next, s.Name)
 		case len(c.refused) > 0:
-			c.queries.next[s.Name] = min(c.queries.next[s.Name], in.Now+hostsRetry)
+			c.queries.next[s.Name] = min(c.queries.next[s.Name], in.Now+remedyRetry)
 		case c.queries.rests(in, s.Name, loginInterval):
 			continue
 		}

@@ -210,7 +210,7 @@ func TestUncoveredHostOutlastsThePrimary(t *testing.T) {
 	require.False(t, r.admits("s3"), "a reload must not cut it off")
 
 	s1.Evidence, s3.Replication[0].IO = topology.Refused, "Connecting"
-	r.in.Now += hostsRetry
+	r.in.Now += remedyRetry
 	require.Contains(t, r.look(t), "s2")
 	require.Equal(t, topology.Yes, c.preferOwnLogin(s3))
 
@@ -224,11 +224,11 @@ func TestUncoveredHostOutlastsThePrimary(t *testing.T) {
 	require.Equal(t, topology.Yes, c.preferOwnLogin(s3))
 	s3.Replication[0].User = "old"
 
-	r.oldDropped, r.in.Now = true, r.in.Now+hostsRetry
+	r.oldDropped, r.in.Now = true, r.in.Now+remedyRetry
 	r.look(t)
 	require.Equal(t, topology.No, c.preferOwnLogin(s3))
 
-	r.oldDropped, r.hosts, r.in.Now = false, "10.0.0.%", r.in.Now+hostsRetry
+	r.oldDropped, r.hosts, r.in.Now = false, "10.0.0.%", r.in.Now+remedyRetry
 	require.Empty(t, r.look(t))
 	require.Equal(t, topology.Unknown, c.preferOwnLogin(s3))
 }

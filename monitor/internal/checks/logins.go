@@ -170,7 +170,9 @@ func (l *Logins) record(e *env.Env, a answer[refusal], now time.Duration) {
 	switch {
 	case a.err == nil:
 		l.accepted[a.server], l.acceptedAt[a.server] = true, l.startedAt[a.server]
-		l.unprivileged[a.server] = a.value.unprivileged
+		if l.unprivileged[a.server] = a.value.unprivileged; a.value.unprivileged { // a login that succeeds locks no account
+			l.queries.next[a.server] = now + remedyRetry
+		}
 		delete(l.refused, a.server)
 		delete(l.refusals, a.server)
 	case backend.Code(a.err) == sqlcode.ServerOfflineMode: // says nothing about the account, and has a fault of its own

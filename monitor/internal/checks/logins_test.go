@@ -107,3 +107,16 @@ func TestEveryRefusalOfALoginCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestGrantIsNoticedSoon(t *testing.T) {
+	t.Parallel()
+	e, fleet, l := snapshottest.Env(), &loginFleet{err: backend.ErrNoReplicationPrivilege}, Logins{}
+	e.Policy.ReplicationUser = "repl"
+	servers := []topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered}}
+	in := Input{Fleet: executor.NewFleet(fleet), Servers: servers}
+	for _, unverified := range []bool{true, false} {
+		require.Eventually(t, func() bool { l.poll(t.Context(), e, in); return !l.queries.waiting() }, time.Minute, time.Millisecond)
+		require.Equal(t, unverified, l.Unverified())
+		fleet.err, e.Clock = nil, snapshottest.Clock(e.Clock.Now()+5*time.Second)
+	}
+}
