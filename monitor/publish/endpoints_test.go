@@ -29,7 +29,8 @@ func failingNames(t *testing.T) (down *atomic.Bool) {
 	t.Helper()
 	system, standard, down, silent := dialer.System, net.DefaultResolver, new(atomic.Bool), errors.New("no name server answers")
 	t.Cleanup(func() { dialer.System, net.DefaultResolver = system, standard })
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, silent }}
+	refuse := func(context.Context, string, string) (net.Conn, error) { return nil, silent }
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: refuse}
 	dialer.System = &dialer.Resolver{LookupHost: func(context.Context, string) ([]string, error) {
 		if down.Load() {
 			return nil, silent

@@ -91,6 +91,16 @@ type Status struct {
 	Waiting   string `json:"waiting,omitempty"`
 	// Donor answers ChooseDonor.
 	Donor string `json:"donor,omitempty"`
+	// Lingering is set while a removal waits for the connection of a server that does not answer.
+	Lingering Lingering `json:"lingering,omitzero"`
+}
+
+// Lingering is the last that the primary monitor has seen of a replica's connection.
+type Lingering struct {
+	Server   string `json:"server"`
+	ServerID uint64 `json:"server_id"`
+	Primary  string `json:"primary"`
+	User     string `json:"user"`
 }
 
 // Rank orders the contents of one row. A write never lowers it, so one that arrives late does no harm.

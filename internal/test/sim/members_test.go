@@ -177,3 +177,26 @@ func TestUnreachableAcknowledgerStays(t *testing.T) {
 	c.change(t, members.Remove, "s3")
 	require.Empty(t, c.servers[2].links)
 }
+
+// TestAcknowledgerThatReconnectsStays kills the connection of such a replica, as lockstepctl does for a dead host.
+func TestAcknowledgerThatReconnectsStays(t *testing.T) {
+	t.Parallel()
+	c := changingCluster(1)
+	defer c.end()
+	c.w.run(10 * time.Second)
+	c.change(t, members.Add, "s4")
+	c.change(t, members.Add, "s5")
+	for _, m := range c.monitors {
+		c.cutOff(m, time.Hour, "s3")
+	}
+	c.request(t, members.Remove, "s3")
+	for range 5 { // at different moments between two counts
+		c.w.run(c.w.now + 41*time.Second)
+		m, _ := c.list().Find("s3")
+		require.Equal(t, members.Leaving, m.State)
+		require.Contains(t, c.servers[0].members["status"].value, `"lingering":{"server":"s3","server_id":3,"primary":"s1"`)
+		link := c.servers[2].links[0]
+		link.disconnect()
+		c.w.after(5*time.Second, link.begin) // slowed by a name server
+	}
+}

@@ -24,6 +24,8 @@ const (
 	catchUpTime = 10 * time.Second
 	// drainTime is how long the clients of the ports may stay on a leaving server.
 	drainTime = 30 * time.Second
+	// reconnectTime is how long a replica whose connection was killed has to show that it is alive. It tries at once.
+	reconnectTime = 8 * time.Second
 )
 
 // ErrTooEarly is returned by Engine.Attach if it should be called again after newer probes.
@@ -43,6 +45,9 @@ type change struct {
 	stoppedAt time.Duration
 	// sendingUntil is when the last statement that detaches it runs out of time.
 	sendingUntil time.Duration
+	// lingering is its connection if it does not answer and the primary may still count it. It may return until reconnectsBy.
+	lingering    members.Lingering
+	reconnectsBy time.Duration
 }
 
 // Engine is what a change needs from the rest of the monitor.
@@ -95,6 +100,7 @@ func (k *Keeper) Lead(ctx context.Context, x *executor.Executor, e Engine) (agai
 	}
 	status, want := k.change.status.Value, members.List{}
 	in := situation{s, k.list, &k.peers}
+	k.change.lingering = members.Lingering{}
 	if r := newest.Request.Value; r.ID != "" && r.ID != status.Request {
 		if want, status = k.serve(in, r, e); want.Version != 0 {
 			status = k.change.status.Value // it is answered once the list has changed
@@ -107,7 +113,7 @@ func (k *Keeper) Lead(ctx context.Context, x *executor.Executor, e Engine) (agai
 	if wait := cmp.Or(k.cannotSign(s), k.hindrance(in, cs, e)); wait != "" && (want.Version != 0 || k.list.Changing() || !cs.Stored(k.list)) {
 		want, status.Waiting = members.List{}, wait
 	}
-	if status != k.change.status.Value {
+	if status.Lingering = k.change.lingering; status != k.change.status.Value {
 		k.change.status = members.Ranked[members.Status]{Rank: members.Rank{Version: k.list.Version, Ballot: k.change.status.Ballot + 1}, Value: status}
 	}
 	write, chosen := k.change.proposer.Step(k.list, cs, want)
@@ -339,10 +345,16 @@ func (k *Keeper) detach(ctx context.Context, x *executor.Executor, in situation,
 	case c.detaching == "":
 		c.detaching, c.stoppedAt = name, 0
 		return name + " is being disconnected"
-	case !sv.Up() && primary.SemiSync.PrimaryOn && e.CountedAt <= sv.SeenAt+in.Timing.Notice:
-		c.stoppedAt = 0
+	// Nobody counts the clients of a primary that can fall back: it confirms commits that no member has in any case.
+	case !sv.Up() && primary.SemiSync.Waits() && e.CountedAt <= sv.SeenAt+in.Timing.Notice:
+		c.stoppedAt, c.reconnectsBy = 0, in.Now+reconnectTime
+		if len(links) == 1 && in.Now > sv.SeenAt+in.Timing.Notice {
+			c.lingering = members.Lingering{Server: name, ServerID: sv.ServerID, Primary: primary.Name, User: links[0].User}
+		}
 		return name + " does not answer, but may still be acknowledging commits; stop it, or give lockstepctl server add " +
-			"its new address; if its host is dead, KILL its Binlog Dump connection on " + primary.Name
+			"its new address; if its host is dead and this lasts, KILL its Binlog Dump connection on " + primary.Name
+	case primary.SemiSync.Waits() && !sv.Up() && e.CountedAt < c.reconnectsBy:
+		return "checking that " + name + " does not connect again"
 	case sv.Up() && slices.ContainsFunc(links, func(l topology.Replication) bool { return l.IO != "No" }):
 		c.stoppedAt = 0
 		send(func(channel string) []string { return []string{d.StopReceiving(channel)} })

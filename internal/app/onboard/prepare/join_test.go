@@ -1,6 +1,7 @@
 package prepare
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -66,5 +67,25 @@ func TestOnlyAReturningServerMayHaveDiverged(t *testing.T) {
 		plan, err := NewJoinPlan(scene.cfg, n, scene.s[0].Server, []topology.Server{scene.s[0].Server.Server, scene.s[1].Server.Server}, scene.options)
 		require.NoError(t, err)
 		require.Equal(t, c.refused, len(plan.Manual) > 0, "%+v: %v", c, plan.Manual)
+	}
+}
+
+func TestNewMemberReconnectsOnlyIfThatIsSafe(t *testing.T) {
+	for name, change := range map[string]func(primary *Facts, link *topology.Replication){
+		"":                            func(*Facts, *topology.Replication) {},
+		"it would lose its relay log": func(_ *Facts, l *topology.Replication) { l.SQL = "No" },
+		"it is fenced":                func(_ *Facts, l *topology.Replication) { l.IO = "No" },
+		"it is delayed":               func(_ *Facts, l *topology.Replication) { l.Delay = 3600 },
+		"it is below a relay":         func(_ *Facts, l *topology.Replication) { l.SourceServerID = 2 },
+		"its source is demoted":       func(p *Facts, _ *topology.Replication) { p.ReadOnly = topology.Yes },
+	} {
+		s := stock().s
+		s[0].Variables["rpl_semi_sync_master_enabled"] = "ON"
+		change(&s[0], &s[2].Replication[0])
+		step, due := acknowledgeStep(&s[2], []*Facts{&s[0], &s[1]})
+		require.Equal(t, name == "", due, name)
+		if due {
+			require.Regexp(t, `STOP [^;]*IO_THREAD; [^;]*START [^;]*IO_THREAD;`, fmt.Sprint(step.Actions))
+		}
 	}
 }

@@ -49,6 +49,7 @@ var (
 		(*addition).previewReplica,
 		(*addition).listReplica,
 		(*addition).join,
+		(*addition).startAcknowledging,
 		finish(func(m members.Member) string { return m.Name + " was added" }),
 	}
 	witnessSteps = []addStep{

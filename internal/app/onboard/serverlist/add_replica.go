@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/internal/app/onboard/prepare"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -15,6 +16,7 @@ func (a *addition) endIfReplicating(ctx context.Context) error {
 	}
 	if s, err := a.Inspect(ctx, a.member.Name); err == nil && len(s.Replication)+len(s.Replicas) > 0 {
 		a.endAsMember()
+		return a.startAcknowledging(ctx) // an interrupted command may not have come to it
 	}
 	return nil
 }
@@ -57,6 +59,9 @@ func (a *addition) previewReplica(context.Context) error {
 	if a.member.Votes > 0 {
 		steps = append(steps, "give it a vote when it has caught up")
 	}
+	if a.attach == "" {
+		steps = append(steps, "restart its IO thread, if semi-sync needs that")
+	}
 	a.outcome = preview(a.setUpPlan, steps...)
 	return nil
 }
@@ -73,6 +78,23 @@ func (a *addition) listReplica(ctx context.Context) error {
 			a.Report.Warn("%s does not replicate; lockstepctl explain says whether it needs a rejoin or a rebuild", name)
 		}
 		a.endAsMember()
+		return a.startAcknowledging(ctx)
+	}
+	return nil
+}
+
+// startAcknowledging is for a server that came with a connection, on which semi-sync has no effect yet.
+func (a *addition) startAcknowledging(ctx context.Context) error {
+	if a.DryRun || a.attach != "" {
+		return nil
+	}
+	cluster, err := prepare.NewCluster(a.Cluster(), prepare.Access{Timeout: a.Timeout, Patience: a.Limit})
+	if err != nil {
+		return err
+	}
+	name := a.member.Name
+	if err := cluster.StartAcknowledging(ctx, name, func(s prepare.Step) { a.Report.Progress(name + ": " + s.Purpose) }); err != nil {
+		a.Report.Warn("%s may not acknowledge commits yet: %v%s", name, err, thenRepeat)
 	}
 	return nil
 }

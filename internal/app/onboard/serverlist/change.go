@@ -167,7 +167,17 @@ func (c *change) remove(ctx context.Context, name string) error {
 	if err := c.request(ctx, members.Request{Action: members.Remove, Server: members.Member{Name: name}}); err != nil {
 		return err
 	}
-	return c.await(ctx, func() bool { _, listed := c.List.Value.Find(name); return !listed })
+	tried := false
+	return c.await(ctx, func() bool {
+		_, listed := c.List.Value.Find(name)
+		if l := c.Status.Value.Lingering; listed && l.Server == name && !tried {
+			tried = true // a server that connects again is not dead
+			if err := c.closeLingering(ctx, l); err != nil {
+				c.Report.Warn("cannot close the replication connection of %s: %v", name, err)
+			}
+		}
+		return !listed
+	})
 }
 
 // await waits for the primary monitor to complete a change.
