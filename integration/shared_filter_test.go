@@ -143,3 +143,37 @@ func TestSharedFilterWithoutThePrivilege(t *testing.T) {
 	require.True(t, slices.ContainsFunc(warnings, func(w string) bool { return contains(w, "look errant", "BINLOG REPLAY") }), warnings)
 	c.write(t, "s2", "kept")
 }
+
+func TestWiderFilterAffectsOnlyItsReplica(t *testing.T) {
+	t.Parallel()
+	c := newCacheCluster(t, "")
+	widen := "SET GLOBAL replicate_ignore_table='app.cache,app.log'"
+	stop, resume := "STOP SLAVE SQL_THREAD", "START SLAVE SQL_THREAD"
+	if c.Primary().MySQL() {
+		widen = "CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE=(app.cache,app.log)"
+		stop, resume = "STOP REPLICA SQL_THREAD", "START REPLICA SQL_THREAD"
+	}
+	c.Servers[1].MustExec(t, stop, widen, resume)
+	c.Primary().MustExec(t, "CREATE TABLE app.log (id SERIAL PRIMARY KEY)")
+	for _, table := range []string{"kept", "log", "cache"} {
+		c.write(t, "s1", table)
+	}
+	ticksLater(t, c.m, 3, func(monitor.View) {})
+	v := c.m.View()
+	require.Contains(t, v.Servers[1].State, topology.LabelDrained)
+	require.NotContains(t, v.Servers[2].State, topology.LabelDrained)
+
+	require.NoError(t, c.Servers[0].Kill())
+	until(t, c.m, 20*time.Second, "it has failed over", otherThan("s1"))
+	require.Equal(suite.Safety(t), "s3", endOfLast(t, c.m, operation.Failover).To)
+	require.Equal(suite.Safety(t), "2", c.Servers[2].MustQuery(t, "SELECT COUNT(*) FROM app.log"))
+	require.NoError(t, c.Servers[0].Restart(t.Context()))
+	until(t, c.m, 20*time.Second, "both follow s3", allOf(replicates("s1", "s3"), replicates("s2", "s3")))
+	c.write(t, "s3", "kept")
+
+	refusedAs(t, c.m, monitor.Command{Action: monitor.ActRebuild, Server: "s1"}, "filtered_rows", "app.cache")
+	errantOn(t, c.Servers[0])
+	until(t, c.m, 10*time.Second, "the advice names the filtered rows", func(v monitor.View) bool {
+		return contains(fmt.Sprint(v.Faults), "save its filtered tables", "rebuild s1 --force")
+	})
+}

@@ -21,6 +21,8 @@ type ApplySettings struct {
 	BinlogFiltered bool
 	// BinlogFilterUnknown is set if those two could not be read.
 	BinlogFilterUnknown bool
+	// FiltersUnknown is set if Filters could not be read, although the rest is known.
+	FiltersUnknown bool
 }
 
 // filterColumns are the columns of the replica status that make a channel skip or redirect changes.
@@ -125,22 +127,3 @@ func filterRules(value func(column string) string) (rules []string) {
 
 // Omits reports whether the server leaves out changes that it receives over a channel.
 func (s *Server) Omits(link *Replication) bool { return link.Filtered || len(s.Apply.Omissions) > 0 }
-
-// sharedFilters reports whether the primary has exactly the filters of a replica, and no other replica
-// has fewer. Then no server has a more complete copy, and the filters are the cluster's design.
-func sharedFilters(servers []Server, g Graph, primary int, s *Server, link *Replication) bool {
-	p := &servers[primary].Apply
-	if !p.Known || !slices.Equal(p.Filters, link.Filters) || !slices.Equal(p.Omissions, s.Apply.Omissions) {
-		return false
-	}
-	for _, j := range g.Replicas(primary, false) {
-		if !includes(LinkTo(servers, g, primary, j).Filters, p.Filters) || !includes(servers[j].Apply.Omissions, p.Omissions) {
-			return false
-		}
-	}
-	return true
-}
-
-func includes(all, some []string) bool {
-	return !slices.ContainsFunc(some, func(rule string) bool { return !slices.Contains(all, rule) })
-}

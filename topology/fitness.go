@@ -111,7 +111,7 @@ func checkFilters(r nominee) Fault {
 	if link == nil { // a promotion removes the channel, and leaves the global filters
 		link = &Replication{Filters: r.Apply.Filters, Filtered: len(r.Apply.Filters) > 0}
 	}
-	if !r.Omits(link) || r.primary >= 0 && sharedFilters(r.servers, r.graph, r.primary, r.Server, link) {
+	if !r.Omits(link) || r.sharesFilters(link) {
 		return Fault{}
 	}
 	return r.filtered(link)

@@ -63,6 +63,8 @@ func (c Cluster) wasFiltered(i int, h attach.Placeholder) (proven bool) {
 	name, domain := c.Servers[i].Name, h.ID.Domain
 	complete, _ := c.Histories[name].Oldest.Get(domain)
 	mayBeRestored := !c.Histories[name].Searched() || complete.Seq > h.After.Seq
+	own := c.Servers[i].Replication[0].Filters
+	wider := func(link topology.Replication) bool { return topology.FilterBeyond(link.Filters, own) != "" }
 	for j := range c.Servers {
 		s := &c.Servers[j]
 		if j == i || !holdsData(s) {
@@ -77,7 +79,9 @@ func (c Cluster) wasFiltered(i int, h attach.Placeholder) (proven bool) {
 		case mayBeRestored && current.Seq < h.ID.Seq:
 			return false // it could take the placeholder for a real transaction
 		}
-		proven = proven || attach.FilteredGap(s, h.After, h.ID) || c.Logging.safe[rewind{name, s.Name, domain}]
+		if !slices.ContainsFunc(s.Replication, wider) { // or else its gap may have another cause
+			proven = proven || attach.FilteredGap(s, h.After, h.ID) || c.Logging.safe[rewind{name, s.Name, domain}]
+		}
 	}
 	return proven
 }

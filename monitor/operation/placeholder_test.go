@@ -44,6 +44,8 @@ func TestPlaceholderHidesNothing(t *testing.T) {
 		"the primary has no filter":      {s1: []change{unfiltered}},
 		"s3 has no filter":               {s3: []change{unfiltered}, watched: true},
 		"s2 had another filter":          {s2: []change{func(s *topology.Server) { s.Suspect = true }}},
+		"only a wider s3 has the gap":    {s3: []change{onlyApp}},
+		"s3 is wider":                    {s3: []change{onlyApp}, watched: true, want: true},
 		"s3 has just failed":             {s3: []change{down}, watched: true},
 		"s3 is in maintenance":           {s3: []change{func(s *topology.Server) { s.Maintenance = true }}},
 		"s3 cannot be rewound":           {s2: []change{newDomain}, s3: []change{newDomain}},
@@ -56,7 +58,7 @@ func TestPlaceholderHidesNothing(t *testing.T) {
 				replica(2, 1, append(tail, tc.s2...)...), replica(3, 1, append(tail, tc.s3...)...))
 			c.Histories = map[string]History{"s2": {Known: true, Oldest: position(tc.gap)}}
 			if tc.watched {
-				c.Logging = c.Logging.after(list(filtering(2, "0-1-90", "0-1-90"), filtering(3, "0-1-90", "0-1-90")))
+				c.Logging = c.Logging.after(list(server(1), filtering(2, "0-1-90", "0-1-90"), filtering(3, "0-1-90", "0-1-90")))
 			}
 			c.Logging = c.Logging.after(c.Servers)
 			due := newPlanner(c, policy()).planPlaceholders(c.Servers[1]).due(c)

@@ -165,10 +165,20 @@ func (x *rebuildPlanner) checkTarget() {
 	case t.Up() && t.DoneAt > primary.SentAt:
 		k.refuse("too_early", "repeat the command", "%s has to be probed again after %s", primary.Name, t.Name)
 	}
+	x.checkFilteredRows() // first of the doubts, because advice quotes only one before an operator overrides them all
 	x.checkUnused()
 	if !f.Begun.replacedData() {
 		x.checkData()
 		x.c.checkRelayLogs(k, x.i, t.Replication...)
+	}
+}
+
+// checkFilteredRows refuses a target that may have the only copy of filtered rows. The phase Replacing does not show that they
+// are gone: an unfinished flashback has it too.
+func (x *rebuildPlanner) checkFilteredRows() {
+	if why := x.c.facts().FilteredRows(x.i); why != "" && x.f.Begun.Phase != Copied {
+		x.k.doubt("filtered_rows", "save the filtered tables that you need, then override (docs/operate/rebuild.md#filtered-rows)",
+			"%s: they are deleted", why)
 	}
 }
 

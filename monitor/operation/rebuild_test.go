@@ -90,6 +90,8 @@ func rebuildRefusals() map[string]refused {
 		"dump onto one that is down": {kind: Rebuild, code: "target_down", to: "s3", policy: cloned, text: "s3 does not answer",
 			servers: list(server(1), replica(2, 1), replica(3, 1, looked, func(s *topology.Server) { s.Evidence = topology.Refused }))},
 
+		"rebuild of one with filtered rows": {kind: Rebuild, code: "filtered_rows", to: "s3", forced: true, plan: true,
+			servers: list(server(1, own, ignoring("a")), replica(2, 1), target), text: "s3 may have the only copy"},
 		"rebuild without a way": {kind: Rebuild, code: "no_rebuild_method", servers: three, to: "s3",
 			policy: func(*Policy) {}, text: "no method is configured"},
 		"rebuild without a way, MySQL": {kind: Rebuild, code: "no_rebuild_method", servers: mysql(), to: "s2",

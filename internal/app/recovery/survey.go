@@ -2,14 +2,14 @@ package recovery
 
 import (
 	"context"
-	"slices"
-	"strings"
 	"sync"
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -55,23 +55,11 @@ func (c *Connection) survey(ctx context.Context, login monitor.ServerConfig, s *
 
 // readFilters reads the filters that no variable shows, and whether the binary log is open.
 func (s *Server) readFilters(query attach.Query, mayDiffer []string) {
-	tables, err := query(dialect.SettingsStatement(s.Flavor) + ";" + dialect.Of(s.Server).BinlogProbe())
-	if err != nil {
-		return
+	settings, _ := serversql.ReadSettings(s.Flavor, query, backend.Code, dialect.Of(s.Server).BinlogProbe())
+	if values := settings.Values(); values != nil {
+		s.Apply, s.LogFilter = settings.Apply(), serversql.LogFilter(values, mayDiffer)
 	}
-	s.BinlogClosed = s.LogBin == topology.Yes && len(tables[len(tables)-1].Rows) == 0
-	if s.Flavor == topology.MySQL {
-		global, _ := query(dialect.GlobalFiltersStatement) // the privilege is optional
-		tables = append(tables, global...)
+	if file, known := settings.Binlog(); known {
+		s.BinlogClosed = s.LogBin == topology.Yes && file == ""
 	}
-	settings := dialect.ParseSettings(tables)
-	s.Apply = topology.ParseApplySettings(settings)
-	var filters []string
-	for _, name := range []string{topology.BinlogDoDB, topology.BinlogIgnoreDB} {
-		accepted := slices.Contains(mayDiffer, name) || slices.Contains(mayDiffer, operation.AllMayDiffer)
-		if settings[name] != "" && !accepted {
-			filters = append(filters, name+" = "+settings[name])
-		}
-	}
-	s.LogFilter = strings.Join(filters, ", ")
 }

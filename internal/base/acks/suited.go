@@ -6,13 +6,12 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// Partial reports whether a server is meant to have less than the primary: it is delayed, or has a filter that the
-// primary lacks. Nobody sets it up to acknowledge, or advises that. It need not answer, nor follow that primary yet.
+// Partial reports whether a server is meant to have less than the primary: it is delayed, or has a wider filter than
+// the primary. Nobody sets it up to acknowledge, or advises that. It need not answer, nor follow that primary yet.
 func Partial(primary, s *topology.Server) bool {
-	own := func(filter string) bool { return !slices.Contains(primary.Apply.Filters, filter) }
 	return slices.ContainsFunc(s.Replication, func(link topology.Replication) bool {
 		unnamed := link.Filtered && len(link.Filters) == 0
-		return link.Delay > 0 || unnamed || slices.ContainsFunc(link.Filters, own)
+		return link.Delay > 0 || unnamed || topology.FilterBeyond(link.Filters, primary.Apply.Filters) != ""
 	})
 }
 

@@ -14,8 +14,9 @@ const FiltersMayDiffer = "replication_filters"
 // Such a replica gets no readers. Its data is as the operator intended, so it keeps its vote, unlike one that MayServe refuses.
 func (f Facts) Omitted(i int) string {
 	for _, j := range f.filtering(i) {
-		for _, rule := range f.rules(j) {
-			if !f.sharesRule(j, rule) {
+		for _, source := range f.Graph.Sources(j) {
+			// A monitor that has not read the settings yet must not take the readers from all replicas.
+			if rule, certain := topology.UnsharedFilter(f.Servers, f.Graph, source, f.applying(j), f.applying(source)); certain {
 				return rule + " on " + f.name(j)
 			}
 		}
@@ -42,13 +43,11 @@ func omits(s *topology.Server) bool {
 	return slices.ContainsFunc(s.Replication, func(link topology.Replication) bool { return s.Omits(&link) })
 }
 
-// sharesRule reports whether the source of replica i and its other replicas may all have a rule. A monitor that has
-// just started must not take the readers from all replicas, so settings that it has not read count as equal.
-func (f Facts) sharesRule(i int, rule string) bool {
-	lacks := func(j int) bool { return f.Servers[j].Apply.Known && !slices.Contains(f.rules(j), rule) }
-	return !slices.ContainsFunc(f.Graph.Sources(i), func(source int) bool {
-		return lacks(source) || slices.ContainsFunc(f.Graph.Replicas(source, false), lacks)
-	})
+// applying returns the settings of server i with the filters of its channel.
+func (f Facts) applying(i int) topology.ApplySettings {
+	a := f.Servers[i].Apply
+	a.Filters = f.channelRules(i)
+	return a
 }
 
 func (f Facts) rules(i int) []string {

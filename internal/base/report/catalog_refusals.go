@@ -216,6 +216,8 @@ var Refusals = []Group{
 				"server replicates. `--force` overrides only the second case"},
 		{Code: "only_there", Verdict: MayBlock, Traits: Forcible | SeedOverrides,
 			Doc: "The server has transactions that the primary lacks. [Save them](../runbooks/errant.md) first"},
+		{Code: "filtered_rows", Verdict: MayBlock, Traits: Forcible | SeedOverrides,
+			Doc: "The server may have the only copy of filtered rows. [Save them](../operate/rebuild.md#filtered-rows) first"},
 		{Code: "data_unknown", Verdict: MayBlock, Traits: Forcible | Unanswered,
 			Doc: "The server does not answer, so it may have transactions that the primary lacks"},
 		{Code: "has_clients", Verdict: MayBlock, Traits: Forcible | SeedOverrides,

@@ -81,7 +81,7 @@ func (a Adviser) advise(f snapshot.Fault, offers []offer) (remedy string, offere
 	return remedy, offered
 }
 
-// complete adds the command to the manual steps. It warns of filtered rows, which the planner cannot see because the GTIDs match.
+// complete adds the command to the manual steps. It warns of filtered rows, because force silences the planner's refusal.
 func (a Adviser) complete(o offer, steps string) string {
 	remedy := o.Complete(steps, o.server)
 	if o.kind == operation.Rebuild && a.observe(o.server)&report.FilteredRows != 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
@@ -90,10 +91,10 @@ func TestARaisedSettingIsNotComparedWithOldValues(t *testing.T) {
 	c.poll(t.Context(), e, Input{})
 	asksOthers := func(value string) bool {
 		c.queries.next["s2"] = time.Hour
-		c.record(e, answer[[]sqlrows.Table]{server: "s1", value: []sqlrows.Table{
+		c.record(e, answer[serversql.Settings]{server: "s1", value: serversql.Settings{Tables: []sqlrows.Table{
 			{Columns: []string{"Variable_name", "Value"}, Rows: [][]*string{{new(scheduler), &value}}},
 			{Columns: []string{topology.UTCOffset}, Rows: [][]*string{{new("0")}}},
-		}}, 0)
+		}}}, 0)
 		return c.queries.next["s2"] == 0
 	}
 	require.False(t, asksOthers("OFF"))

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
-	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/binlog"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -28,11 +28,9 @@ const settingsInterval = time.Minute
 // unseenRotations is more than a server rotates its binary log within settingsInterval, at serversql.MaxUnindexedBinlog.
 const unseenRotations = 100
 
-var binlogFilters = [...]string{topology.BinlogDoDB, topology.BinlogIgnoreDB}
-
 // Settings checks for configuration drift: variables whose difference would matter after a promotion.
 type Settings struct {
-	queries *queries[[]sqlrows.Table]
+	queries *queries[serversql.Settings]
 	known   map[string]map[string]string // by server, then by variable
 	apply   map[string]topology.ApplySettings
 	health  map[string]health
@@ -44,7 +42,7 @@ type Settings struct {
 
 func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
 	if c.queries == nil {
-		c.queries = newQueries[[]sqlrows.Table]()
+		c.queries = newQueries[serversql.Settings]()
 		c.known, c.apply = map[string]map[string]string{}, map[string]topology.ApplySettings{}
 		c.health, c.nextBinlogs = map[string]health{}, map[string]uint64{}
 	}
@@ -58,7 +56,7 @@ func (c *Settings) poll(ctx context.Context, e *env.Env, in Input) {
 	now := in.Now
 	for s := range c.queries.due(in.Servers, now) {
 		if !mayBlockBinlog(s, in.Primary) {
-			c.queries.start(ctx, s.Name, now+settingsInterval, func() ([]sqlrows.Table, error) { return readSettings(ctx, in.Fleet, s) })
+			c.queries.start(ctx, s.Name, now+settingsInterval, func() (serversql.Settings, error) { return readSettings(ctx, in.Fleet, s) })
 		}
 	}
 }
@@ -73,27 +71,25 @@ func mayBlockBinlog(s topology.Server, primary string) bool {
 }
 
 // record takes in an answer. A partial one is better than nothing, but does not replace a complete one.
-func (c *Settings) record(e *env.Env, a answer[[]sqlrows.Table], now time.Duration) {
+func (c *Settings) record(e *env.Env, a answer[serversql.Settings], now time.Duration) {
 	h := c.health[a.server].after(a.err)
 	if a.err != nil {
 		e.Log.Debug().Str("event", "settings_unknown").Str("server", a.server).Err(a.err).Msg("the settings could not be read")
 		c.queries.next[a.server] = now + e.Jitter(h.retry(settingsInterval))
 	}
 	c.health[a.server] = h
-	for i := range a.value {
-		if t := &a.value[i]; len(t.Rows) > 0 && slices.Contains(t.Columns, "File") {
-			c.freshBinlogs[a.server] = binlog.Number(t.Row(0).String("File"))
-			c.nextBinlogs[a.server] = max(c.nextBinlogs[a.server], c.freshBinlogs[a.server]+unseenRotations)
-		}
+	if file, _ := a.value.Binlog(); file != "" {
+		c.freshBinlogs[a.server] = binlog.Number(file)
+		c.nextBinlogs[a.server] = max(c.nextBinlogs[a.server], c.freshBinlogs[a.server]+unseenRotations)
 	}
-	if a.err == nil || (!h.answered && len(a.value) > 0) {
+	if a.err == nil || (!h.answered && len(a.value.Tables) > 0) {
 		before := c.known[a.server]
-		c.known[a.server] = dialect.ParseSettings(a.value)
+		c.known[a.server] = a.value.Values()
 		if len(topology.Unlike(c.known[a.server], before, nil)) > 0 {
 			// The others may have got the new value too, and would seem to differ.
 			maps.DeleteFunc(c.queries.next, func(server string, _ time.Duration) bool { return server != a.server })
 		}
-		c.apply[a.server] = topology.ParseApplySettings(c.known[a.server])
+		c.apply[a.server] = a.value.Apply()
 	}
 }
 
@@ -108,46 +104,27 @@ func (c *Settings) unread(servers []topology.Server) string {
 }
 
 // readSettings returns what it could read, even with an error.
-func readSettings(ctx context.Context, side executor.SideReader, s topology.Server) ([]sqlrows.Table, error) {
-	tables, err := side.Look(ctx, s.Name, dialect.SettingsStatement(s.Flavor))
-	if err != nil {
-		return nil, err
+func readSettings(ctx context.Context, side executor.SideReader, s topology.Server) (serversql.Settings, error) {
+	look := func(sql string) ([]sqlrows.Table, error) { return side.Look(ctx, s.Name, sql) }
+	if s.Flavor != topology.MariaDB { // super_read_only stops events too
+		return serversql.ReadSettings(s.Flavor, look, backend.Code, dialect.Of(s).BinlogProbe(), mysql.StartupStatement)
 	}
-	further := []string{dialect.Of(s).BinlogProbe()}
-	if s.Flavor == topology.MariaDB { // on MySQL, super_read_only stops events too
-		events, _ := side.Look(ctx, s.Name, mariadb.PrivilegedEvents) // only for a note
-		tables = append(tables, events...)
-	} else {
-		further = append(further, dialect.GlobalFiltersStatement, mysql.StartupStatement)
+	settings, err := serversql.ReadSettings(s.Flavor, look, backend.Code, dialect.Of(s).BinlogProbe())
+	if len(settings.Tables) > 0 {
+		events, _ := look(mariadb.PrivilegedEvents) // only for a note
+		settings.Tables = append(settings.Tables, events...)
 	}
-	for _, sql := range further {
-		more, failure := side.Look(ctx, s.Name, sql)
-		if tables = append(tables, more...); failure != nil && !unavailable(failure) {
-			err = failure
-		}
-	}
-	return tables, err
+	return settings, err
 }
 
-// unavailable reports whether a query lacks an optional privilege or table, so that asking again would not help.
-func unavailable(err error) bool {
-	return slices.Contains([]uint16{
-		sqlcode.DBAccessDenied, sqlcode.TableAccessDenied, sqlcode.ColumnAccessDenied, sqlcode.NoSuchTable, sqlcode.SpecificAccessDenied,
-	}, backend.Code(err))
-}
+func unavailable(err error) bool { return serversql.Unavailable(backend.Code(err)) }
 
 // logFilter lists the binary log filters of a server that may_differ does not allow.
 func (c *Settings) logFilter(e *env.Env, server, primary string) string {
 	if _, known := c.known[primary][topology.BinlogDoDB]; !known {
 		return "" // the primary may have the same
 	}
-	var out []string
-	for _, filter := range binlogFilters {
-		if list := c.known[server][filter]; list != "" && !slices.Contains(e.Policy.MayDiffer, filter) {
-			out = append(out, filter+" = "+list)
-		}
-	}
-	return strings.Join(out, ", ")
+	return serversql.LogFilter(c.known[server], e.Policy.MayDiffer)
 }
 
 func (c *Settings) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
@@ -166,14 +143,12 @@ func (c *Settings) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 func (c *Settings) reportDrift(e *env.Env, s *snapshot.Snapshot, primary int, r *Report) {
 	p := &s.Servers[primary]
 	exempt := slices.Clone(e.Policy.MayDiffer)
-	for _, filter := range binlogFilters {
-		if list := c.known[p.Name][filter]; list != "" && !slices.Contains(e.Policy.MayDiffer, filter) {
-			exempt = append(exempt, filter) // the replicas should not copy a fault
-			r.fault("not_all_logged", p.Name,
-				fmt.Sprintf("the primary %s does not log all databases (%s = %s): what is not logged is on no replica, "+
-					"and a failover loses it", p.Name, filter, list),
-				"remove the filter from my.cnf, restart the server and rebuild the replicas; or accept it: may_differ = [\""+filter+`"]`)
-		}
+	for _, filter := range serversql.LogFilterOptions(c.known[p.Name], e.Policy.MayDiffer) {
+		exempt = append(exempt, filter) // the replicas should not copy a fault
+		r.fault("not_all_logged", p.Name,
+			fmt.Sprintf("the primary %s does not log all databases (%s = %s): what is not logged is on no replica, "+
+				"and a failover loses it", p.Name, filter, c.known[p.Name][filter]),
+			"remove the filter from my.cnf, restart the server and rebuild the replicas; or accept it: may_differ = [\""+filter+`"]`)
 	}
 	for _, i := range s.Graph.Below(primary, false) {
 		sv := &s.Servers[i]

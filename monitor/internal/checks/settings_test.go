@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
@@ -30,6 +31,8 @@ func TestFilterOfTheBinaryLog(t *testing.T) {
 	require.Equal(t, "binlog_ignore_db = scratch", c.logFilter(e, "s2", "s1"))
 	require.Empty(t, c.logFilter(e, "s1", "s1"))
 	e.Policy.MayDiffer = []string{topology.BinlogIgnoreDB}
+	require.Empty(t, c.logFilter(e, "s2", "s1"))
+	e.Policy.MayDiffer = []string{operation.AllMayDiffer}
 	require.Empty(t, c.logFilter(e, "s2", "s1"))
 }
 

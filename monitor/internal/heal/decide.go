@@ -35,6 +35,8 @@ type facts struct {
 	idle        bool
 	hasReplicas bool
 	needsVote   string
+	// filteredRows is known without a plan, which would scan the tables of the other servers at each attempt.
+	filteredRows string
 	// claimed is true if this monitor has recorded the last attempt and has not begun it yet.
 	claimed bool
 	// irreversible is true while the last flashback counts as refused.
@@ -144,8 +146,8 @@ func hazard(f facts, action operation.Kind) string {
 		return "a replica is connected to it"
 	case action == operation.Rebuild && (len(sv.Replication) > 0 || !sv.ReplicationKnown):
 		return "it has a replication channel, so it may have been written to as a replica"
-	case action == operation.Rebuild && len(sv.Apply.Filters)+len(sv.Apply.Omissions) > 0:
-		return "it has replication filters, so it may have the only copy of the filtered rows"
+	case action == operation.Rebuild && f.filteredRows != "":
+		return f.filteredRows
 	case action == operation.Flashback: // the server keeps running
 		return ""
 	}

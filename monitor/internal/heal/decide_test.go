@@ -56,7 +56,7 @@ func TestDecide(t *testing.T) {
 		"has replicas":       {func(f *facts) { f.hasReplicas = true }, "", "", "replica"},
 		"vote needed":        {func(f *facts) { f.needsVote = "vote" }, "", "", "vote"},
 		"has a channel":      {func(f *facts) { f.server.Replication = []topology.Replication{{}} }, restart, "", "channel"},
-		"has filters":        {func(f *facts) { f.server.Apply.Filters = []string{"replicate_ignore_db=a"} }, restart, "", "only copy"},
+		"has filters":        {func(f *facts) { f.filteredRows = "the only copy" }, restart, "", "only copy"},
 		"other rebuild":      {func(f *facts) { f.rebuilds["s3"] = store.Rebuild{Phase: operation.Copied} }, "", "", "another"},
 		"just restarted":     {after(restart, "s1", 0), "", rebuild, "heal_interval"},
 		"just rebuilt":       {after(rebuild, "s1", time.Hour-1), "", "", "heal_interval"},

@@ -138,7 +138,8 @@ func TestProveUnconfirmed(t *testing.T) {
 }
 
 func TestOverridable(t *testing.T) {
-	for code, want := range map[string]bool{"only_there": true, "has_clients": true, "has_replicas": false, "errant": false} {
+	for code, want := range map[string]bool{"only_there": true, "has_clients": true, "has_replicas": false, "errant": false,
+		"filtered_rows": false} {
 		require.Equal(t, want, overridable(operation.Refusal{Code: code, Force: true}), code)
 	}
 }

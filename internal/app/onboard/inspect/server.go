@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
@@ -71,18 +72,9 @@ func (c *Conn) Read(ctx context.Context, settings topology.Settings) (Server, er
 	return s, c.readReplicas(ctx, &s)
 }
 
-// GlobalFilters returns the replication filters that a server has even without a channel. It returns none if the account
-// may not read them.
-func (c *Conn) GlobalFilters(ctx context.Context, flavor topology.Flavor) ([]string, error) {
-	query := dialect.SettingsStatement(flavor)
-	if flavor == topology.MySQL {
-		query += ";" + dialect.GlobalFiltersStatement
-	}
-	tables, err := c.Batch(ctx, query)
-	if err != nil && !Forbidden(err) {
-		return nil, err
-	}
-	return topology.ParseApplySettings(dialect.ParseSettings(tables)).Filters, nil
+// Settings is serversql.ReadSettings on this connection.
+func (c *Conn) Settings(ctx context.Context, flavor topology.Flavor, further ...string) (serversql.Settings, error) {
+	return serversql.ReadSettings(flavor, func(sql string) ([]sqlrows.Table, error) { return c.Batch(ctx, sql) }, backend.Code, further...)
 }
 
 func (c *Conn) readReplicas(ctx context.Context, s *Server) error {

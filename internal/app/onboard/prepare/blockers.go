@@ -6,10 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
-	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/topology"
-	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
 // blockers names what will still prevent a failover after the steps and the restarts.
@@ -50,21 +48,7 @@ func filteredLog(primary *Facts, then string) string {
 // readFilters notes the server's filters as a monitor would.
 func (s *session) readFilters(ctx context.Context) error {
 	f, mayDiffer := s.facts, s.cluster.cfg.Operations.MayDiffer
-	query := dialect.SettingsStatement(f.Flavor) + ";" + f.dialect().BinlogProbe()
-	if f.mySQL() {
-		query += ";" + dialect.GlobalFiltersStatement
-	}
-	tables, err := s.Batch(ctx, query)
-	if err != nil && !inspect.Forbidden(err) { // such an account may not apply a plan either
-		return err
-	}
-	settings := dialect.ParseSettings(tables)
-	var filters []string
-	for _, name := range []string{topology.BinlogDoDB, topology.BinlogIgnoreDB} {
-		if settings[name] != "" && !slices.Contains(mayDiffer, name) && !slices.Contains(mayDiffer, operation.AllMayDiffer) {
-			filters = append(filters, name+" = "+settings[name])
-		}
-	}
-	f.Apply, f.LogFilter = topology.ParseApplySettings(settings), strings.Join(filters, ", ")
-	return nil
+	settings, err := s.Settings(ctx, f.Flavor, f.dialect().BinlogProbe())
+	f.Apply, f.LogFilter = settings.Apply(), serversql.LogFilter(settings.Values(), mayDiffer)
+	return err
 }

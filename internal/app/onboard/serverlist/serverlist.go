@@ -198,9 +198,11 @@ func (c *Client) Inspect(ctx context.Context, name string) (s inspect.Server, er
 	own := c.server(name)
 	err = c.with(ctx, own, func(ctx context.Context, conn *inspect.Conn) (err error) {
 		s, err = conn.Read(ctx, topology.Settings{Name: name, Address: own.Address, PrivateAddress: own.PrivateAddress})
-		if err == nil {
-			s.Apply.Filters, err = conn.GlobalFilters(ctx, s.Flavor)
+		if err != nil {
+			return err
 		}
+		settings, err := conn.Settings(ctx, s.Flavor)
+		s.Apply = settings.Apply()
 		return err
 	})
 	return s, err

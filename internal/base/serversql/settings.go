@@ -1,0 +1,92 @@
+package serversql
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
+)
+
+// allMayDiffer is operation.AllMayDiffer.
+const allMayDiffer = "all"
+
+// Settings are a server's answers about its variables and filters. The zero value is a server that has not answered.
+type Settings struct {
+	Tables        []sqlrows.Table
+	filtersUnread bool
+}
+
+// ReadSettings is the only reader of the filters that a probe does not show. It returns what it could read, even with an error.
+//
+// further are more statements that dialect.ParseSettings understands. The filters of the binary log need the dialect's
+// BinlogProbe among them, which can queue behind waiting commits. A missing privilege is an error only for the variables.
+// code returns the server's number for an error.
+func ReadSettings(
+	flavor topology.Flavor, query func(sql string) ([]sqlrows.Table, error), code func(error) uint16, further ...string,
+) (Settings, error) {
+	tables, err := query(dialect.SettingsStatement(flavor))
+	if err != nil {
+		return Settings{}, err
+	}
+	s := Settings{Tables: tables}
+	read := func(sql string) bool {
+		more, failure := query(sql)
+		if s.Tables = append(s.Tables, more...); failure != nil && !Unavailable(code(failure)) {
+			err = failure
+		}
+		return failure == nil
+	}
+	s.filtersUnread = flavor == topology.MySQL && !read(dialect.GlobalFiltersStatement)
+	for _, sql := range further {
+		read(sql)
+	}
+	return s, err
+}
+
+// Unavailable reports whether a query lacks an optional privilege or table, so that asking again would not help.
+func Unavailable(code uint16) bool {
+	return slices.Contains([]uint16{
+		sqlcode.DBAccessDenied, sqlcode.TableAccessDenied, sqlcode.ColumnAccessDenied, sqlcode.NoSuchTable, sqlcode.SpecificAccessDenied,
+	}, code)
+}
+
+// Values returns the settings by name; nil if they are unknown.
+func (s Settings) Values() map[string]string { return dialect.ParseSettings(s.Tables) }
+
+// Apply is the value for topology.Server.Apply.
+func (s Settings) Apply() topology.ApplySettings {
+	a := topology.ParseApplySettings(s.Values())
+	a.FiltersUnknown = s.filtersUnread
+	return a
+}
+
+// Binlog returns the name of the current binary log, or "" if none is open. known is false without an answer to BinlogProbe.
+func (s Settings) Binlog() (file string, known bool) {
+	i := slices.IndexFunc(s.Tables, func(t sqlrows.Table) bool { return slices.Contains(t.Columns, "File") })
+	if i < 0 || len(s.Tables[i].Rows) == 0 {
+		return "", i >= 0
+	}
+	return s.Tables[i].Row(0).String("File"), true
+}
+
+// LogFilterOptions names the binary log filters among a server's values that may_differ does not accept.
+func LogFilterOptions(values map[string]string, mayDiffer []string) (options []string) {
+	for _, name := range []string{topology.BinlogDoDB, topology.BinlogIgnoreDB} {
+		if values[name] != "" && !slices.Contains(mayDiffer, name) && !slices.Contains(mayDiffer, allMayDiffer) {
+			options = append(options, name)
+		}
+	}
+	return options
+}
+
+// LogFilter is the value for topology.Server.LogFilter.
+func LogFilter(values map[string]string, mayDiffer []string) string {
+	filters := LogFilterOptions(values, mayDiffer)
+	for i, name := range filters {
+		filters[i] += " = " + values[name]
+	}
+	return strings.Join(filters, ", ")
+}
