@@ -79,7 +79,9 @@ func ParseSettings(tables []sqlrows.Table) map[string]string {
 			values[topology.PrivilegedEvents] = events
 			continue
 		}
-		values[topology.BinlogDoDB], values[topology.BinlogIgnoreDB] = row.String("Binlog_Do_DB"), row.String("Binlog_Ignore_DB")
+		if slices.ContainsFunc(tables[2+i].Columns, func(name string) bool { return strings.HasPrefix(name, "Binlog_") }) {
+			values[topology.BinlogDoDB], values[topology.BinlogIgnoreDB] = row.String("Binlog_Do_DB"), row.String("Binlog_Ignore_DB")
+		}
 	}
 	return values
 }
