@@ -1,4 +1,4 @@
-package dialect
+package dialect_test
 
 import (
 	"strings"
@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
@@ -45,7 +46,7 @@ func FuzzServerReply(f *testing.F) {
 		}
 		v, flavor := topology.ParseVersion(version)
 		var columns []string
-		for _, c := range Of(topology.Server{Version: v, Flavor: flavor}).ProbeColumns() {
+		for _, c := range dialect.Of(topology.Server{Version: v, Flavor: flavor}).ProbeColumns() {
 			columns = append(columns, c[strings.LastIndexByte(c, ' ')+1:])
 		}
 		f.Add(version, strings.Join(columns, "|")+"\n1|0")
@@ -53,13 +54,13 @@ func FuzzServerReply(f *testing.F) {
 	f.Fuzz(func(t *testing.T, version, text string) {
 		var s topology.Server
 		s.Version, s.Flavor = topology.ParseVersion(version)
-		d, table := Of(s), resultSet(text)
+		d, table := dialect.Of(s), resultSet(text)
 		_ = d.ParseVariables(&s, table.Row(0))
 		_ = d.ParseReplication(&s, table)
 		_ = mysql.ParseHeartbeats(&s, table)
 		_, _ = locks.ParseRow("s", 1, table.Row(0))
 		_, _, _ = mariadb.ParseDisks([]sqlrows.Table{*table, *table})
-		topology.ParseApplySettings(ParseSettings([]sqlrows.Table{*table, *table}))
+		topology.ParseApplySettings(dialect.ParseSettings([]sqlrows.Table{*table, *table}))
 		mysql.ParsePlugin(table)
 		serversql.ParseReplicaHosts(table)
 		events, _ := mariadb.ParseEvents(table)

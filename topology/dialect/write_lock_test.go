@@ -1,4 +1,4 @@
-package dialect
+package dialect_test
 
 import (
 	"testing"
@@ -6,9 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
+	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/dialect"
 )
 
 func TestPlannersAndChecksSendTheSameLockProbe(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, serversql.WriteLock, maria{}.WriteLock())
+	require.Equal(t, serversql.WriteLock, dialect.MariaDB(topology.Version{}).WriteLock())
 }
