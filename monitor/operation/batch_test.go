@@ -232,7 +232,7 @@ func TestEnablingIsTriedAgain(t *testing.T) {
 	f := newFake(t, server(1), replica(2, 1))
 	f.events["s1"] = manyEvents(10, "SLAVESIDE_DISABLED")
 	f.slow = func(Call) time.Duration { return time.Second }
-	f.rule(rule{server: "s1", sql: "ALTER", answer: notSent})
+	f.rule(rule{server: "s1", sql: "ALTER ", answer: notSent})
 	require.ErrorIs(t, enable(t, f, EnableEvents(f, *f.server("s1"), nil)), ErrNotSent)
 }
 
@@ -247,7 +247,7 @@ func TestRollbackLeavesEventsThatCannotBeSent(t *testing.T) {
 			far(f, "ALTER DEFINER", 2*time.Millisecond)
 			watched(f, run, func() bool { return f.events["s1"][0].Status != "ENABLED" })
 			f.slow = nil
-			f.rule(rule{server: "s1", sql: "ALTER", times: refusals, answer: notSent})
+			f.rule(rule{server: "s1", sql: "ALTER ", times: refusals, answer: notSent})
 			require.True(t, run.Cancel())
 			watched(f, run, nil)
 			require.Equal(t, left, run.Left())
@@ -276,13 +276,13 @@ func TestEventsOnAConnectionOfTheirOwn(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, server(1, func(s *topology.Server) { s.Flavor = topology.MySQL }), replica(2, 1))
 	f.events["s1"] = manyEvents(1, "SLAVESIDE_DISABLED")
-	f.rule(rule{server: "s1", sql: "ALTER", times: 2, answer: Answer{Known: true, Shut: true, Err: errTest}})
-	f.rule(rule{server: "s1", sql: "ALTER", answer: Answer{Known: true}})
+	f.rule(rule{server: "s1", sql: "ALTER ", times: 2, answer: Answer{Known: true, Shut: true, Err: errTest}})
+	f.rule(rule{server: "s1", sql: "ALTER ", answer: Answer{Known: true}})
 	f.rule(rule{server: "s1", sql: "super_read_only", answer: Answer{Known: true}})
 	require.NoError(t, enable(t, f, EnableEvents(f, *f.server("s1"), nil)))
 	altered := 0
 	for _, b := range f.batches {
-		if strings.Contains(b[0].SQL, "ALTER") {
+		if strings.Contains(b[0].SQL, "ALTER ") {
 			altered++
 			require.True(t, b[0].Aside)
 		}

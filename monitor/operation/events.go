@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
@@ -16,10 +16,7 @@ import (
 // eventMover disables scheduled events on a former primary and enables them on the new one.
 type eventMover struct {
 	journal *journal
-	// enabled are the events that were enabled on the former primary; nil if unknown.
-	enabled []dialect.Event
-	// wanted is what a stored intent says about that; nil if nothing.
-	wanted *reconcile.Events
+	eventKnowledge
 	// altering is nil unless a step is under way.
 	altering *altering
 	// lost is set if the majority was lost between two batches.
@@ -35,6 +32,7 @@ type altering struct {
 	why      error         // of that
 	events   []dialect.Event
 	names    []string
+	left     []string // stay disabled, as on the former primary
 	problems []error
 	lost     int // answers, one after the other
 	refused  int // events, one after the other
@@ -46,20 +44,19 @@ type altering struct {
 func (m *eventMover) move(ctx context.Context, s Servers, st Step, kind alterEvents) (a Answer, again bool) {
 	al := m.altering
 	if al == nil {
-		list := kind.dialect.EventsStatement()
-		a := s.Execute(ctx, []Call{{Server: st.Server, SQL: list, Limit: st.limit(), Reads: true}})[0]
+		a := s.Execute(ctx, []Call{{Server: st.Server, SQL: reconcile.ListEvents, Limit: st.limit(), Reads: true}})[0]
 		if mariadb.EventsUnavailable(a.Code) {
 			return Answer{Known: true}, false
 		}
 		if a.Err != nil || len(a.Tables) == 0 {
 			return a, false
 		}
-		events, err := mariadb.ParseEvents(&a.Tables[0])
+		events, err := reconcile.ParseEvents(&a.Tables[0])
 		if err != nil {
 			return Answer{Known: true, Err: err}, false
 		}
 		if k, keeps := s.(keeper); keeps && kind.undoable && len(events) > 0 {
-			k.IntendEvents(ctx, wantedOf(events))
+			k.IntendEvents(ctx, events)
 		}
 		al = m.toAlter(st, kind, events)
 		al.until = s.Now() + st.limit()
@@ -69,51 +66,34 @@ func (m *eventMover) move(ctx context.Context, s Servers, st Step, kind alterEve
 		return Answer{}, true
 	}
 	m.altering = nil
-	if len(al.names) > 0 {
-		m.journal.detail(st, some(al.names, ", "))
+	detail := some(al.names, ", ")
+	if len(al.left) > 0 {
+		detail = strings.TrimPrefix(detail+"; left disabled, as on the former primary: "+some(al.left, ", "), "; ")
+	}
+	if detail != "" {
+		m.journal.detail(st, detail)
 	}
 	return Answer{Known: true, Err: errors.Join(al.problems...)}, false
 }
 
-func (m *eventMover) toAlter(st Step, kind alterEvents, events []dialect.Event) *altering {
+func (m *eventMover) toAlter(st Step, kind alterEvents, events []reconcile.Event) *altering {
 	al := newAltering(st, kind)
 	if !al.kind.enable {
-		m.enabled = append([]dialect.Event{}, mariadb.ToDisable(events)...)
+		m.enabled = append([]dialect.Event{}, mariadb.ToDisable(plainEvents(events))...)
 		for _, e := range m.enabled {
 			al.add(e, al.kind.dialect.DisableEvent(e))
 		}
 		return al
 	}
-	if m.enabled == nil && m.wanted != nil {
-		m.enabled = []dialect.Event{}
-		for _, e := range events {
-			if e.Status = eventEnabled; !slices.Contains(m.wanted.Disabled, [2]string{e.Schema, e.Name}) {
-				m.enabled = append(m.enabled, e)
-			}
-		}
-	}
-	for _, e := range mariadb.ToEnable(events, m.enabled) {
-		if e.Overdue && m.enabled == nil {
-			m.journal.warn(fmt.Sprintf("%s: the event %s.%s is overdue and may have run on the former primary: it is left disabled",
-				st.Server, e.Schema, e.Name))
-			continue
-		}
+	choice := m.choose(events)
+	for _, e := range choice.enable {
 		al.add(e, al.kind.dialect.EnableEvent(e))
 	}
-	return al
-}
-
-// eventEnabled is the status of an event that runs.
-const eventEnabled = "ENABLED"
-
-// wantedOf describes the events of a primary that is about to be replaced.
-func wantedOf(events []dialect.Event) (wanted reconcile.Events) {
-	for _, e := range events {
-		if e.Status != eventEnabled {
-			wanted.Disabled = append(wanted.Disabled, [2]string{e.Schema, e.Name})
-		}
+	for _, warning := range choice.warnings {
+		m.journal.warn(st.Server + ": " + warning)
 	}
-	return wanted
+	al.left = choice.left
+	return al
 }
 
 func newAltering(st Step, kind alterEvents) *altering {

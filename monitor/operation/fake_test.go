@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/internal/binlog"
+	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -164,7 +165,7 @@ func (f *fake) run(c Call) Answer {
 		return Answer{Known: true, Err: errors.New("server " + c.Server + " does not answer")}
 	}
 	switch {
-	case c.SQL == mariadb.EventsStatement:
+	case c.SQL == reconcile.ListEvents:
 		rows := [][]string{{"EVENT_SCHEMA", "EVENT_NAME", "DEFINER", "STATUS", "CHARACTER_SET_CLIENT", "COLLATION_CONNECTION", "OVERDUE"}}
 		for _, e := range f.events[c.Server] {
 			overdue := "0"
@@ -306,7 +307,7 @@ func brief(sql string) string {
 		return "event " + event + " " + status
 	}
 	switch {
-	case sql == mariadb.EventsStatement:
+	case sql == reconcile.ListEvents:
 		return "events?"
 	case sql == workload.BackupProbe, sql == workload.CopiesStatement:
 		return "workload?"

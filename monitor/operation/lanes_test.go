@@ -163,7 +163,10 @@ func TestEventsOfADeadPrimary(t *testing.T) {
 	f.events["s2"] = []mariadb.Event{event("a", "SLAVESIDE_DISABLED"), event("b", "DISABLED"), late, event("c", "ENABLED")}
 	f.drive(run, nil)
 	require.Equal(t, Done, run.Record.Outcome)
-	require.Equal(t, []string{"s2: the event db.late is overdue and may have run on the former primary: it is left disabled"}, run.Record.Warnings)
+	require.Equal(t, []string{
+		"s2: the event db.late is overdue and may have run on the former primary: it is left disabled",
+		"s2: these events are enabled, although their status on the former primary is unknown: db.a; disable those that must not run",
+	}, run.Record.Warnings)
 	require.Equal(t, []mariadb.Event{event("a", "ENABLED"), event("b", "DISABLED"), late, event("c", "ENABLED")}, f.events["s2"])
 }
 

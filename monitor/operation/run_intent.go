@@ -16,8 +16,9 @@ type keeper interface {
 	Intend(ctx context.Context, plan Plan, in reconcile.Intent, stops reconcile.Stops)
 	// IntendStop stores that the replication of a server is about to be stopped, under its statetable.StopKey.
 	IntendStop(ctx context.Context, key string)
-	// IntendEvents adds to the intent which scheduled events are meant to run.
-	IntendEvents(ctx context.Context, events reconcile.Events)
+	// IntendEvents stores which scheduled events of the old primary are meant to run. RecordedEvents returns the last such record.
+	IntendEvents(ctx context.Context, events []reconcile.Event)
+	RecordedEvents() reconcile.EventRecord
 	// IntendReset adds to the intent which histories are left to delete.
 	IntendReset(ctx context.Context, left reconcile.Histories)
 	// Intent returns the stored intent, and when it was first stored.
@@ -135,7 +136,8 @@ func (r *Run) beginDuties(c Cluster, k keeper, wanted func(reconcile.Duty) bool)
 	if err != nil {
 		r.journal.warn(err.Error())
 	}
-	r.begun, r.followUps, r.events.wanted = append(r.begun, due...), append(r.followUps, followUpLanes(lanes)...), in.Events
+	r.begun, r.followUps = append(r.begun, due...), append(r.followUps, followUpLanes(lanes)...)
+	r.events.wanted, r.events.recorded, r.events.former = in.Events, k.RecordedEvents(), in.From
 }
 
 // fulfil reports the duty of a step that has passed. A duty whose statement did not reach the server stays in the intent.

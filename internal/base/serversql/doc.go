@@ -12,7 +12,7 @@
 // On a side connection, every SELECT of a table is limited to the time for which the monitor waits, so a slow server loses
 // no answer. That is the timeout, or ten minutes for a scan. These reads take metadata or table locks:
 //
-//   - information_schema.EVENTS, for idle and privileged events.
+//   - information_schema.EVENTS, for idle, disabled and privileged events.
 //   - The grant tables, for logins, passwords and the holders of advisory locks. The periodic reads wait only 1 s for a lock.
 //   - information_schema.TABLES and the tablespaces, after a crash and before a rebuild. A scan locks one table at a time.
 //   - The history table, and the state table and server list of a lost server.

@@ -1,16 +1,20 @@
 package sim
 
 import (
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/topology/dialect"
-	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // duties are what moves with the primary besides replication: a scheduled event, and the operator's statements.
 type duties struct {
 	// event is the status of the server's only scheduled event; "" in a run without events.
 	event string
+	// alteredOn is the index of the server on which the event was last altered.
+	alteredOn int
+	alteredAt time.Duration
 	// promotions counts the executions of promotionSQL.
 	promotions int
 }
@@ -37,17 +41,19 @@ func (s *server) withPlainEvents(sql string) string {
 // dutyStatement carries out a statement that concerns the duties, and reports whether it was one.
 func (s *server) dutyStatement(ses *session, sql string, out *answer) bool {
 	switch {
-	case sql == mariadb.EventsStatement:
+	case strings.HasPrefix(sql, "SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER, STATUS,"):
 		var rows [][]string
 		if e := nightly; s.duties.event != "" {
-			rows = append(rows, []string{e.Schema, e.Name, e.Definer, s.duties.event, e.Charset, e.Collation})
+			rows = append(rows, []string{e.Schema, e.Name, e.Definer, s.duties.event, e.Charset, e.Collation,
+				strconv.Itoa(s.duties.alteredOn + 1), strconv.Itoa(s.index + 1), strconv.Itoa(int(s.duties.alteredAt.Seconds())), "1"})
 		}
-		out.tables = append(out.tables, newTable([]string{"EVENT_SCHEMA", "EVENT_NAME", "DEFINER", "STATUS", "CHARACTER_SET_CLIENT", "COLLATION_CONNECTION"}, rows...))
+		out.tables = append(out.tables, newTable([]string{"EVENT_SCHEMA", "EVENT_NAME", "DEFINER", "STATUS", "CHARACTER_SET_CLIENT",
+			"COLLATION_CONNECTION", "ORIGINATOR", "OWN_ID", "CHANGED_AT", "ALTERED"}, rows...))
 		return true
 	case sql == promotionSQL:
 		s.duties.promotions++
 	case strings.HasPrefix(sql, alterEvent):
-		s.duties.event = strings.TrimPrefix(sql, alterEvent)
+		s.duties.event, s.duties.alteredOn, s.duties.alteredAt = strings.TrimPrefix(sql, alterEvent), s.index, s.c.w.now
 	default:
 		return false
 	}

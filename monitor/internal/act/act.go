@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/advertise"
+	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
@@ -46,6 +47,7 @@ type term struct {
 	renewals renewals
 	healer   healer
 	quieting evidence.Quieting
+	events   checks.EventList
 	// busyAt is when Lockstep last worked on each server. An earlier probe proves nothing about an operator.
 	busyAt map[string]time.Duration
 	// pending is why no failover has started although the primary has failed.
@@ -113,6 +115,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 		l.watchOperators(x)
 		l.store.Suspects.ObserveFilters(s)
 		l.store.Errant.Record(s)
+		l.recordEvents(ctx, x)
 		if l.store.Doubt.Record() { // even before the majority has settled: no other monitor may have seen it
 			l.runner.Persist(ctx, x)
 		}

@@ -58,11 +58,13 @@ func (s servers) patientWait() time.Duration {
 }
 
 // IntendEvents stores which scheduled events are meant to run, before a switchover disables them all.
-func (s servers) IntendEvents(ctx context.Context, events reconcile.Events) {
-	if s.Store.Intent.DeclareEvents(events) {
-		s.Store.Write(ctx, s.Executor, s.patientWait())
-	}
+func (s servers) IntendEvents(ctx context.Context, events []reconcile.Event) {
+	s.Store.Intent.DeclareEvents(events)
+	s.Store.Write(ctx, s.Executor, s.patientWait())
 }
+
+// RecordedEvents returns which scheduled events did not run when a primary was last asked.
+func (s servers) RecordedEvents() reconcile.EventRecord { return s.Store.DisabledEvents.Get() }
 
 // IntendReset stores the histories that a reset-replication has yet to delete.
 func (s servers) IntendReset(ctx context.Context, left reconcile.Histories) {

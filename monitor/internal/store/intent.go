@@ -91,14 +91,20 @@ func (r *IntentRow) keepDeposal(servers []topology.Server, plan operation.Plan) 
 	}
 }
 
-// DeclareEvents adds which scheduled events are meant to run, and reports whether their names fit into the row.
-func (r *IntentRow) DeclareEvents(events reconcile.Events) bool {
+// DeclareEvents stores which scheduled events are meant to run. If their names do not fit into the intent, where earlier
+// releases look for them, only DisabledEventsRow has them.
+func (r *IntentRow) DeclareEvents(events []reconcile.Event) {
 	in := r.st.state.Intent
-	if in.Events = &events; len(fmt.Sprint(events.Disabled)) > maxEventBytes {
-		return false
+	r.st.DisabledEvents.Record(in.From, events)
+	in.Events = &reconcile.Events{}
+	for _, e := range events {
+		if e.Status != "ENABLED" {
+			in.Events.Disabled = append(in.Events.Disabled, [2]string{e.Schema, e.Name})
+		}
 	}
-	r.Set(in)
-	return true
+	if len(fmt.Sprint(in.Events.Disabled)) <= maxEventBytes {
+		r.Set(in)
+	}
 }
 
 // Fulfil removes a duty. Only the next Set changes the row: a write would delay the other duties, and most are harmless to repeat.

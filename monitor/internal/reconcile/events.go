@@ -1,0 +1,116 @@
+package reconcile
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+// ListEvents is mariadb.EventsStatement with the last change of each event. Replication gives every event the same status,
+// but it keeps the time and the server of that change.
+var ListEvents = strings.Replace(mariadb.EventsStatement, " FROM ", ", ORIGINATOR, @@server_id AS OWN_ID,"+
+	" FLOOR(UNIX_TIMESTAMP(LAST_ALTERED)) AS CHANGED_AT, LAST_ALTERED<>CREATED AS ALTERED FROM ", 1)
+
+// maxDisabledEvents is how many digests fit into a row of the state table.
+const maxDisabledEvents = 5000
+
+// Event is a scheduled event with its last change.
+type Event struct {
+	mariadb.Event
+	// changedAt is a Unix time on the clock of the server changedBy. listedBy is the ID of the server that was asked.
+	changedAt, changedBy, listedBy uint64
+	// altered is false if that change has created the event.
+	altered bool
+}
+
+// ParseEvents reads the result of ListEvents.
+func ParseEvents(t *sqlrows.Table) ([]Event, error) {
+	plain, err := mariadb.ParseEvents(t)
+	events := make([]Event, len(plain))
+	for i := range plain {
+		e, row := &events[i], t.Row(i)
+		e.Event, e.altered = plain[i], row.String("ALTERED") == "1"
+		e.changedAt, _, _ = row.Uint("CHANGED_AT")
+		e.changedBy, _, _ = row.Uint("ORIGINATOR")
+		e.listedBy, _, _ = row.Uint("OWN_ID")
+	}
+	return events, err
+}
+
+func (e Event) changedLocally() bool { return e.changedBy == e.listedBy }
+
+func (e Event) digest() string {
+	sum := sha256.Sum256([]byte(e.Schema + "\x00" + e.Name))
+	return base64.RawURLEncoding.EncodeToString(sum[:6])
+}
+
+// EventRecord says which scheduled events did not run on a primary, for when it cannot be asked. The zero value knows nothing.
+type EventRecord struct {
+	Primary  string `json:"primary,omitempty"`
+	ServerID uint64 `json:"server_id,omitempty"`
+	// Newest is the time of the last change on that server which the record includes.
+	Newest uint64 `json:"newest,omitempty"`
+	// Disabled has the sorted digests of the events' names.
+	Disabled []string `json:"disabled,omitempty"`
+}
+
+// Next returns the record of a primary on which no events are left to enable.
+func (r EventRecord) Next(primary string, events []Event) (next EventRecord) {
+	for _, e := range events {
+		next.Primary, next.ServerID = primary, e.listedBy
+		if e.changedLocally() {
+			next.Newest = max(next.Newest, e.changedAt)
+		}
+		// A replica's status that was set on the server itself is Lockstep's work, and says nothing new.
+		if e.Status == "DISABLED" || e.Status != "ENABLED" && (!e.changedLocally() || r.lists(e)) {
+			next.Disabled = append(next.Disabled, e.digest())
+		}
+	}
+	if len(next.Disabled) > maxDisabledEvents {
+		return EventRecord{}
+	}
+	slices.Sort(next.Disabled)
+	return next
+}
+
+func (r EventRecord) lists(e Event) bool {
+	_, found := slices.BinarySearch(r.Disabled, e.digest())
+	return found
+}
+
+// EventPast is what is known about an event's status on the former primary.
+type EventPast uint8
+
+const (
+	// EventUnknown means that no monitor has seen the event there.
+	EventUnknown EventPast = iota
+	// EventRan means that it was enabled.
+	EventRan
+	// EventDisabled means that it was not.
+	EventDisabled
+	// EventAltered means that a statement after the record may have enabled or disabled it.
+	EventAltered
+)
+
+// Past judges an event of a new primary. former is the primary that it has replaced.
+func (r EventRecord) Past(e Event, former string) EventPast {
+	later := !e.changedLocally() && e.changedAt > r.Newest
+	newer := later && e.changedBy == r.ServerID
+	// A change from another server is a later primary's, or Lockstep's own on the donor of a copy.
+	doubtful := newer || later && r.Primary != former
+	switch listed := r.lists(e); {
+	case r.Primary == "":
+		return EventUnknown
+	case newer && e.altered, doubtful && listed:
+		return EventAltered
+	case listed:
+		return EventDisabled
+	case doubtful:
+		return EventUnknown
+	}
+	return EventRan
+}

@@ -1,0 +1,63 @@
+package reconcile
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
+)
+
+const replicaSide = "SLAVESIDE_DISABLED"
+
+func alteredEvent(name, status string, at, by, listedBy uint64) Event {
+	return Event{mariadb.Event{Schema: "app", Name: name, Status: status}, at, by, listedBy, true}
+}
+
+func TestPastOfAnEvent(t *testing.T) {
+	record := EventRecord{}.Next("s1", []Event{
+		alteredEvent("on", "ENABLED", 10, 1, 1), alteredEvent("off", "DISABLED", 20, 1, 1),
+		alteredEvent("left", replicaSide, 99, 3, 1), alteredEvent("moved", replicaSide, 10, 1, 1),
+	})
+	onSuccessor := func(name string, at, by uint64) Event { return alteredEvent(name, replicaSide, at, by, 2) }
+	created := onSuccessor("new", 21, 1)
+	created.altered = false
+	for name, tc := range map[string]struct {
+		event  Event
+		former string
+		want   EventPast
+	}{
+		"enabled":                      {onSuccessor("on", 10, 1), "s1", EventRan},
+		"disabled":                     {onSuccessor("off", 20, 1), "s1", EventDisabled},
+		"left by an earlier promotion": {onSuccessor("left", 99, 3), "s1", EventDisabled},
+		"disabled by a switchover":     {onSuccessor("moved", 5, 1), "s1", EventRan},
+		"disabled by a later rejoin":   {onSuccessor("on", 30, 2), "s1", EventRan},
+		"perhaps disabled since":       {onSuccessor("on", 21, 1), "s1", EventAltered},
+		"perhaps enabled since":        {onSuccessor("off", 21, 1), "s1", EventAltered},
+		"created since":                {created, "s1", EventUnknown},
+		"enabled two primaries ago":    {onSuccessor("on", 10, 1), "s3", EventRan},
+		"enabled, and altered there":   {onSuccessor("on", 30, 3), "s3", EventUnknown},
+		"disabled two primaries ago":   {onSuccessor("off", 20, 1), "s3", EventDisabled},
+		"altered on the next primary":  {onSuccessor("off", 30, 3), "s3", EventAltered},
+	} {
+		require.Equal(t, tc.want, record.Past(tc.event, tc.former), name)
+		require.Equal(t, EventUnknown, EventRecord{}.Past(tc.event, tc.former), name)
+	}
+}
+
+func TestEventRecordFitsIntoItsRow(t *testing.T) {
+	var events []Event
+	for i := range maxDisabledEvents + 1 {
+		events = append(events, alteredEvent(fmt.Sprintf("%064d", i), "DISABLED", 1, 1, 1))
+	}
+	require.Zero(t, EventRecord{}.Next("s1", events))
+	record := EventRecord{}.Next("s1", events[1:])
+	stored, err := json.Marshal(record)
+	require.NoError(t, err)
+	require.Less(t, len(stored), 60<<10)
+	for _, e := range events[1:] {
+		require.Equal(t, EventDisabled, record.Past(e, "s1"))
+	}
+}
