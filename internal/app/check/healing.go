@@ -38,6 +38,7 @@ func healingAdvice(ctx context.Context, cfg monitor.Config, timeout time.Duratio
 	// All servers have the same tables, so only one is burdened: a replica, if there is one.
 	s := servers[max(slices.IndexFunc(servers, func(s healingFacts) bool { return len(s.Replication) > 0 }), 0)]
 	notes = append(notes, nonTransactionalAdvice(ctx, cfg.Policy, s.login, s.Flavor, timeout)...)
+	notes = append(notes, restartAdvice(ctx, s.login, s.Flavor, timeout)...)
 	if cfg.Policy.AutoFlashback || s.Flavor == topology.MySQL && cfg.Policy.RebuildUser != "" {
 		notes = append(notes, tableAdvice(ctx, cfg.Policy, s.login, s.Server, timeout)...)
 	}

@@ -3,7 +3,6 @@ package check
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
@@ -21,6 +20,13 @@ func nonTransactionalAdvice(
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return inspect.FindNonTransactional(ctx, inspect.LoginOf(login)).Advice(flavor, p.AutoRebuild)
+}
+
+// restartAdvice names the objects of one server that would make a restarted server errant.
+func restartAdvice(ctx context.Context, login monitor.ServerConfig, flavor topology.Flavor, timeout time.Duration) []string {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return inspect.FindRestartWrites(ctx, inspect.LoginOf(login)).Advice(flavor)
 }
 
 // tableAdvice names the tables of one server that would defeat a flashback or a clone.
@@ -57,20 +63,13 @@ func adviseTables(p operation.Policy, t tables.Obstacles) (notes []string) {
 		if p.AutoFlashback && len(limit.tables) > 0 {
 			notes = append(notes,
 				fmt.Sprintf("a flashback %s: %s; if it is refused after a failover, %s (docs/operate/healing.md#flashback)",
-					limit.what, firstTables(limit.tables), then))
+					limit.what, inspect.FirstNames(limit.tables), then))
 		}
 	}
 	if clones && len(t.Unclonable) > 0 {
-		notes = append(notes, "a rebuild with the clone plugin is refused, because it would leave these tables empty: "+firstTables(t.Unclonable)+
+		notes = append(notes, "a rebuild with the clone plugin is refused, because it would leave these tables empty: "+
+			inspect.FirstNames(t.Unclonable)+
 			"; convert them to InnoDB, or set rebuild_command (docs/operate/rebuild.md#mysql-the-clone-plugin)")
 	}
 	return notes
-}
-
-func firstTables(names []string) string {
-	const most = 20
-	if len(names) > most {
-		return fmt.Sprintf("%s, and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
 }

@@ -10,6 +10,8 @@ var (
 	errorHead     = regexp.MustCompile(`^(?:(?i:table|column|database|type|transaction|collation:) '[\w.$:()-]+'|n't\b|[^'"])*`)
 	statementHead = regexp.MustCompile("^(?:`[^`]*`|[\\pL_][\\pL\\d_$]*|[ .;,]|/\\*.*?\\*/)*")
 	comment       = regexp.MustCompile(`/\*.*?\*/ *`)
+	// sessionFlags is what MariaDB shows before a logged statement whose session had unusual settings.
+	sessionFlags = regexp.MustCompile("^(use `(?:[^`]|``)*`; )?set (?:[@.\\w]+=[01](?:, ?)?)+; ")
 )
 
 // ErrorHead cuts the error of a replica's SQL thread before the first value or statement that it quotes.
@@ -20,6 +22,7 @@ func ErrorHead(message string) string {
 
 // StatementHead keeps the keywords and names before the first value of a statement.
 func StatementHead(statement string) string {
+	statement = sessionFlags.ReplaceAllString(statement, "$1")
 	return comment.ReplaceAllString(head(statementHead, statement), "")
 }
 

@@ -27,6 +27,8 @@ func TestStatementHead(t *testing.T) {
 	for _, x := range [][2]string{
 		{"rows of app.t2", "rows of app.t2"},
 		{"use `a b`; /* user 7 */ INSERT INTO t VALUES (1,'x')", "use `a b`; INSERT INTO t VALUES [...]"},
+		{"use `app`; set sql_auto_is_null=1; DROP EVENT `app`.`once`", "use `app`; DROP EVENT `app`.`once`"},
+		{"set foreign_key_checks=1, unique_checks=1; UPDATE t SET pin=1", "UPDATE t SET pin [...]"},
 		{"UPDATE t SET pin=1234", "UPDATE t SET pin [...]"},
 		{`DELETE FROM t WHERE a LIKE "x"`, "DELETE FROM t WHERE a LIKE [...]"},
 		{"INSERT t SELECT 0xAB", "INSERT t SELECT [...]"},

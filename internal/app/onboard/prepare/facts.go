@@ -55,8 +55,9 @@ type Facts struct {
 	Monitored bool
 	// Contents is nil for a replica, and if the account cannot see them.
 	Contents *Contents
-	// NonTransactional is read only on a server without a source.
+	// NonTransactional and RestartWrites are read only on a server without a source.
 	NonTransactional inspect.NonTransactional
+	RestartWrites    inspect.RestartWrites
 	// Volume is set by Cluster.Measure.
 	Volume Volume
 	// IdleEvents are enabled, and would run if event_scheduler were turned on.

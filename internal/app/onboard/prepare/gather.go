@@ -59,6 +59,7 @@ func (c *Cluster) Gather(ctx context.Context) ([]Facts, error) {
 	facts, err := c.gather(ctx)
 	if err == nil {
 		c.findNonTransactional(ctx, facts)
+		c.findRestartWrites(ctx, facts)
 	}
 	return facts, err
 }

@@ -210,6 +210,7 @@ func (p *planner) plan() error {
 	p.explainParallel()
 	p.explainFlashback()
 	p.explainNonTransactional()
+	p.explainRestartWrites()
 	p.explainScheduler()
 	p.explainLocalJobs()
 	p.offerLockInfo()

@@ -4,10 +4,12 @@ package tables
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -36,12 +38,19 @@ const (
 
 // Find reads the definitions of all tables, which takes long on a server that has very many.
 func Find(query Query, flavor topology.Flavor) (found Obstacles, err error) {
-	all, err := query("SELECT " + qualifiedName + ", TABLE_TYPE AS kind, ENGINE AS engine, TABLE_ROWS AS size FROM information_schema.TABLES" +
-		applicationTables + " AND ENGINE IS NOT NULL AND TABLE_TYPE<>'TEMPORARY' ORDER BY 1")
+	memory, where, err := withoutMemory(query, flavor)
 	if err != nil {
 		return found, err
 	}
-	reasons, keyless, err := definitions(query)
+	for _, name := range memory {
+		found.Irreversible = append(found.Irreversible, name+" (MEMORY)")
+	}
+	all, err := query("SELECT " + qualifiedName + ", TABLE_TYPE AS kind, ENGINE AS engine, TABLE_ROWS AS size FROM information_schema.TABLES" +
+		where + " AND ENGINE IS NOT NULL AND TABLE_TYPE<>'TEMPORARY' ORDER BY 1")
+	if err != nil {
+		return found, err
+	}
+	reasons, keyless, err := definitions(query, where)
 	if err != nil {
 		return found, err
 	}
@@ -69,14 +78,29 @@ func Find(query Query, flavor topology.Flavor) (found Obstacles, err error) {
 	return found, err
 }
 
+// withoutMemory selects the tables that may be opened. A MEMORY table would make a restarted replica errant, and MariaDB
+// opens every table that is not excluded by its name.
+func withoutMemory(query Query, flavor topology.Flavor) (memory []string, where string, err error) {
+	if flavor == topology.MySQL {
+		return nil, applicationTables, nil
+	}
+	list, err := query(serversql.MemoryTables)
+	excluded := []string{"''"}
+	for i := range list.Rows {
+		name := list.Row(i).String("name")
+		memory, excluded = append(memory, name), append(excluded, fmt.Sprintf("'%X'", name))
+	}
+	return memory, applicationTables + " AND HEX(CONCAT(TABLE_SCHEMA,'.',TABLE_NAME)) NOT IN (" + strings.Join(excluded, ",") + ")", err
+}
+
 // definitions returns what a flashback refuses in the columns and indexes of each table, and the tables without a key.
-func definitions(query Query) (reasons map[string]string, keyless map[string]bool, err error) {
+func definitions(query Query, where string) (reasons map[string]string, keyless map[string]bool, err error) {
 	// MariaDB ends the type of a compressed column, or of a temporal one in an old format, with a comment.
 	columns, err := query("SELECT " + qualifiedName + ", MAX(COLUMN_KEY='PRI') AS keyed, MAX(CASE WHEN COLUMN_NAME='FTS_DOC_ID' THEN 'column FTS_DOC_ID'" +
 		" WHEN COLUMN_TYPE LIKE '%COMPRESSED*/' THEN 'compressed column' WHEN COLUMN_TYPE LIKE '%*/' THEN 'old temporal format' END) AS why" +
-		" FROM information_schema.COLUMNS" + applicationTables + " GROUP BY TABLE_SCHEMA, TABLE_NAME" +
+		" FROM information_schema.COLUMNS" + where + " GROUP BY TABLE_SCHEMA, TABLE_NAME" +
 		" UNION ALL SELECT " + qualifiedName + ", 1, IF(COLUMN_NAME IS NULL,'functional index','UNIQUE key USING HASH')" +
-		" FROM information_schema.STATISTICS" + applicationTables + " AND (COLUMN_NAME IS NULL OR INDEX_TYPE='HASH')")
+		" FROM information_schema.STATISTICS" + where + " AND (COLUMN_NAME IS NULL OR INDEX_TYPE='HASH')")
 	reasons, keyless = map[string]string{}, map[string]bool{}
 	for i := range columns.Rows {
 		row := columns.Row(i)
