@@ -60,6 +60,9 @@ type EventRecord struct {
 
 // Next returns the record of a primary on which no events are left to enable.
 func (r EventRecord) Next(primary string, events []Event) (next EventRecord) {
+	if len(events) == 0 {
+		return r // an account that has lost the privilege EVENT sees none either
+	}
 	for _, e := range events {
 		next.Primary, next.ServerID = primary, e.listedBy
 		if e.changedLocally() {

@@ -21,6 +21,7 @@ func TestPastOfAnEvent(t *testing.T) {
 		alteredEvent("on", "ENABLED", 10, 1, 1), alteredEvent("off", "DISABLED", 20, 1, 1),
 		alteredEvent("left", replicaSide, 99, 3, 1), alteredEvent("moved", replicaSide, 10, 1, 1),
 	})
+	require.Equal(t, record, record.Next("s1", nil))
 	onSuccessor := func(name string, at, by uint64) Event { return alteredEvent(name, replicaSide, at, by, 2) }
 	created := onSuccessor("new", 21, 1)
 	created.altered = false
