@@ -146,7 +146,16 @@ func TestSharedFilterWithoutThePrivilege(t *testing.T) {
 
 func TestWiderFilterAffectsOnlyItsReplica(t *testing.T) {
 	t.Parallel()
-	c := newCacheCluster(t, "")
+	for name, version := range map[string]string{"default": "", "MySQL": testdb.MySQL} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			newCacheCluster(t, version).failOverBesideWiderFilter(t)
+		})
+	}
+}
+
+func (c cacheCluster) failOverBesideWiderFilter(t *testing.T) {
+	t.Helper()
 	widen := "SET GLOBAL replicate_ignore_table='app.cache,app.log'"
 	stop, resume := "STOP SLAVE SQL_THREAD", "START SLAVE SQL_THREAD"
 	if c.Primary().MySQL() {

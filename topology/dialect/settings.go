@@ -28,7 +28,7 @@ func SingleApplier(settings map[string]string) string {
 // topology.OpenFromStart and topology.ParseApplySettings need.
 func SettingsStatement(f topology.Flavor) string {
 	names := slices.Concat(topology.UnlikeNames(), topology.ApplyVariables(), applierCounts,
-		[]string{"binlog_error_action", "binlog_gtid_index"})
+		[]string{"binlog_error_action", "binlog_gtid_index", "performance_schema"})
 	text := "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('tx_isolation','" + strings.Join(names, "','") + "');" +
 		// NOW() has the time zone that the server had when the session began.
 		"SELECT TIMESTAMPDIFF(MINUTE, UTC_TIMESTAMP(), CONVERT_TZ(UTC_TIMESTAMP(),'+00:00',@@global.time_zone)) AS " + topology.UTCOffset

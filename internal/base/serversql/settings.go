@@ -39,7 +39,9 @@ func ReadSettings(
 		}
 		return failure == nil
 	}
-	s.filtersUnread = flavor == topology.MySQL && !read(dialect.GlobalFiltersStatement)
+	if flavor == topology.MySQL { // without performance_schema, the table of filters is empty
+		s.filtersUnread = !read(dialect.GlobalFiltersStatement) || s.Values()["performance_schema"] == "OFF"
+	}
 	for _, sql := range further {
 		read(sql)
 	}

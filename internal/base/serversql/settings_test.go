@@ -33,3 +33,18 @@ func TestUnreadFiltersAreNotTakenForNone(t *testing.T) {
 		require.Equal(t, "binlog_do_db = app", LogFilter(s.Values(), nil))
 	}
 }
+
+func TestFiltersAreUnknownWithoutPerformanceSchema(t *testing.T) {
+	t.Parallel()
+	for flavor, unknown := range map[topology.Flavor]bool{topology.MySQL: true, topology.MariaDB: false} {
+		require.Contains(t, dialect.SettingsStatement(flavor), "'performance_schema'")
+		s, err := ReadSettings(flavor, func(string) ([]sqlrows.Table, error) {
+			return []sqlrows.Table{
+				{Columns: []string{"Variable_name", "Value"}, Rows: [][]*string{{new("performance_schema"), new("OFF")}}},
+				{Columns: []string{topology.UTCOffset}, Rows: [][]*string{{new("0")}}},
+			}, nil
+		}, nil)
+		require.NoError(t, err)
+		require.Equal(t, unknown, s.Apply().FiltersUnknown)
+	}
+}
