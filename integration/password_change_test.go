@@ -39,6 +39,9 @@ func changePasswords(t *testing.T, c *testdb.Cluster) {
 	time.Sleep(4 * time.Second) // servers count the age of a thread and of a password in whole seconds
 
 	newPassword := changedPassword(t, c.Primary(), "it's new")
+	for _, s := range c.Replicas() { // on MariaDB 11.8, only an idle applier shows how old the IO thread is
+		s.MustExec(t, "STOP REPLICA SQL_THREAD", "START REPLICA SQL_THREAD")
+	}
 	late := start(t, configOf(c, slower, named("late")))
 	until(t, late, 10*time.Second, "a monitor that has just started names the replicas", bothOld)
 	late.stop()

@@ -31,6 +31,8 @@ type oldLogins struct {
 	logins  *Logins
 	queries *queries[askedAges]
 	ages    map[string]askedAges
+	// dated is the IO thread of each replica whose age its source has shown.
+	dated map[string]uint64
 	// changedAt is when each server was first seen with its current password of replication_user.
 	changedAt map[string]time.Duration
 
@@ -59,11 +61,13 @@ type workedLogin struct {
 type askedAges struct {
 	backend.LoginAges
 	askedAt time.Duration
+	// replicas is what the server shows as a source.
+	replicas dating
 }
 
 func newOldLogins(l *Logins) *oldLogins {
 	return &oldLogins{logins: l, queries: newQueries[askedAges](), ages: map[string]askedAges{}, changedAt: map[string]time.Duration{},
-		reloaded: map[string]uint64{}, worked: map[string]workedLogin{},
+		reloaded: map[string]uint64{}, worked: map[string]workedLogin{}, dated: map[string]uint64{},
 		verdicts: map[string]accounts.Verdict{}, accountsChanged: func(string) {}}
 }
 
@@ -76,6 +80,7 @@ func (c *oldLogins) poll(ctx context.Context, e *env.Env, in Input) {
 	for _, a := range c.queries.answers() {
 		if a.err == nil {
 			c.record(a.server, a.value, in.Now)
+			c.date(a.value.replicas, e.Clock.Now())
 		}
 	}
 	c.find(in, graph)
@@ -93,12 +98,13 @@ func (c *oldLogins) poll(ctx context.Context, e *env.Env, in Input) {
 			continue
 		}
 		if c.queries.isDue(&in.Servers[i], in.Now) {
+			undated := c.undated(in.Servers, graph, i)
 			c.queries.start(ctx, name, in.Now+passwordInterval, func() (askedAges, error) {
 				ages, err := in.Fleet.LoginAges(ctx, name, flavor, users)
 				if unavailable(err) {
 					err = nil
 				}
-				return askedAges{ages, in.Now}, err
+				return askedAges{ages, in.Now, askDating(ctx, in.Fleet, name, users, undated)}, err
 			})
 		}
 	}
@@ -127,6 +133,9 @@ func (c *oldLogins) record(server string, a askedAges, now time.Duration) {
 	}
 	if before := c.ages[server]; a.Thread == before.Thread { // the age that a server shows can start again
 		a.StartedBy = min(a.StartedBy, before.StartedBy)
+	}
+	if _, known := c.ages[server]; !known && a.Thread != 0 {
+		clear(c.queries.next) // its source can date it now
 	}
 	c.ages[server] = a
 	switch thread, marked := c.reloaded[server]; {

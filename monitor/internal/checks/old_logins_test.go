@@ -35,7 +35,7 @@ func changed(after time.Duration) askedAges {
 }
 
 func thread(id uint64, startedBy, askedAt time.Duration) askedAges {
-	return askedAges{backend.LoginAges{Thread: id, StartedBy: startedBy}, askedAt}
+	return askedAges{LoginAges: backend.LoginAges{Thread: id, StartedBy: startedBy}, askedAt: askedAt}
 }
 
 func TestPasswordChangedOnTheSource(t *testing.T) {
@@ -96,4 +96,22 @@ func TestThreadWhoseAgeStartsAgain(t *testing.T) {
 	in.Servers[1].StartedAt = 195 * time.Second
 	c.find(in, graph)
 	require.Empty(t, c.found, "a restarted server uses the id again")
+}
+
+func TestSourceDatesAThread(t *testing.T) {
+	t.Parallel()
+	c, in, graph := oldLoginsRig()
+	in.Servers[1].Flavor = topology.MariaDB
+	require.Empty(t, c.undated(in.Servers, graph, 0), "the probe may show an earlier thread")
+	in.Servers[1].SentAt = in.Now
+	old := dating{c.undated(in.Servers, graph, 0), in.Now - 10*time.Second}
+	c.date(old, in.Now)
+	c.find(in, graph)
+	require.Contains(t, c.found, "s2")
+	require.Empty(t, c.undated(in.Servers, graph, 0), "it is asked once")
+
+	c.record("s2", thread(8, in.Now, in.Now), in.Now)
+	c.date(old, in.Now)
+	c.find(in, graph)
+	require.Empty(t, c.found, "a late answer says nothing about the next thread")
 }
