@@ -13,7 +13,8 @@ import (
 )
 
 // For the InnoDB status, MariaDB copies every running statement in full, and commits nothing meanwhile. While large statements run,
-// a drain therefore reads INNODB_TRX, although that table gives at most ten current answers in a second.
+// a drain therefore reads INNODB_TRX, although that table gives at most ten current answers in a second. On both flavours,
+// it also does so if the status is truncated.
 
 const (
 	innodbStatus = "SHOW ENGINE INNODB STATUS"
@@ -22,8 +23,9 @@ const (
 	statusIfCheap = "IF (SELECT SUM(MEMORY_USED) FROM information_schema.PROCESSLIST WHERE LENGTH(INFO_BINARY)>=65535)>=64000000" +
 		" THEN SELECT '','',''; ELSE " + innodbStatus + "; END IF"
 
-	// currentTransactions takes a mark, and lists it if the table shows this very query, which proves that the cache was renewed.
-	currentTransactions = "START TRANSACTION WITH CONSISTENT SNAPSHOT;" +
+	// currentTransactions takes a mark and a wait in seconds. It lists the mark if the table shows one of these very statements, which
+	// proves that the cache was renewed since the batch began, possibly by another reader.
+	currentTransactions = "START TRANSACTION WITH CONSISTENT SNAPSHOT;DO %[1]d, SLEEP(%.3[2]f);" +
 		"SELECT IF(trx_mysql_thread_id=CONNECTION_ID() AND LOCATE('%[1]d',trx_query),%[1]d,trx_mysql_thread_id), " +
 		serversql.TransactionAge + " FROM information_schema.INNODB_TRX;COMMIT AND NO CHAIN NO RELEASE"
 	// cacheRest is a little more than the time for which nobody may read the table before the server renews it.
@@ -49,7 +51,7 @@ func (r *activityReader) transactions(ctx context.Context) (ages, error) {
 		case err != nil:
 			return nil, err
 		case status != "":
-			return inTransaction(status)
+			return r.listedIn(ctx, status)
 		default:
 			if ids, current, err := r.cachedTransactions(ctx); current || err != nil {
 				return ids, err
@@ -60,7 +62,19 @@ func (r *activityReader) transactions(ctx context.Context) (ages, error) {
 	if err != nil {
 		return nil, err
 	}
-	return inTransaction(status)
+	return r.listedIn(ctx, status)
+}
+
+// listedIn reads the transactions from a status, or from INNODB_TRX if the status is truncated.
+func (r *activityReader) listedIn(ctx context.Context, status string) (ages, error) {
+	ids, truncated := inTransaction(status)
+	for truncated != nil && r.cache.staleReads < maxStaleReads {
+		shared := time.Now().Truncate(readOnlyEvery).Add(readOnlyEvery) // every drain of the server needs the table now
+		if listed, current, err := r.readCache(ctx, max(time.Until(shared), 0)); current || err != nil {
+			return listed, err
+		}
+	}
+	return ids, truncated
 }
 
 func (r *activityReader) status(ctx context.Context, query string) (status string, err error) {
@@ -75,8 +89,12 @@ func (r *activityReader) cachedTransactions(ctx context.Context) (ids ages, curr
 	case <-ctx.Done():
 		return nil, false, ctx.Err()
 	}
+	return r.readCache(ctx, 0)
+}
+
+func (r *activityReader) readCache(ctx context.Context, wait time.Duration) (ids ages, current bool, err error) {
 	mark := uint64(time.Now().UnixNano()) // far above any connection's ID
-	ids, err = r.ids(ctx, fmt.Sprintf(currentTransactions, mark))
+	ids, err = r.ids(ctx, fmt.Sprintf(currentTransactions, mark, wait.Seconds()))
 	r.cache.readAt = time.Now()
 	if _, refused := errors.AsType[*mysql.MySQLError](err); refused { // the batch has ended before its COMMIT
 		ids = nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-ha/lockstep/internal/app/forward"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
@@ -57,4 +58,49 @@ func TestDrainAvoidsTheStatusBesideALargeStatement(t *testing.T) {
 	require.True(t, ok)
 	concrete.cache.readAt = time.Time{} // as if somebody else had just read the table
 	after(forward.InTransaction, "BEGIN", "INSERT INTO app.t VALUES (2)")
+}
+
+func TestDrainsListTransactionsBesideATruncatedStatus(t *testing.T) {
+	suite.Extended(t)
+	for name, version := range map[string]string{"MariaDB": "", "MySQL": testdb.MySQL} {
+		t.Run(name, func(t *testing.T) {
+			c := testdb.NewCluster(t, 1, testdb.ClusterOptions{Server: testdb.Options{Version: version}})
+			server := c.Primary()
+			server.MustExec(t, "SET GLOBAL innodb_status_output_locks=ON", "CREATE TABLE app.t (id INT AUTO_INCREMENT PRIMARY KEY)",
+				"INSERT INTO app.t VALUES ()"+strings.Repeat(",()", 3000), "CREATE TABLE app.own (v INT)")
+			_, idle := identified(t, server.Addr())
+			want := map[uint32]forward.Activity{idle: forward.Idle}
+			for range 4 {
+				conn, id := identified(t, server.Addr())
+				execute(t, conn, "BEGIN", "INSERT INTO app.own VALUES (1)", "SELECT SUM(id) FROM app.t LOCK IN SHARE MODE")
+				want[id] = forward.InTransaction
+			}
+			status, err := (&activityReader{DB: server.Root().DB}).status(t.Context(), innodbStatus)
+			require.NoError(t, err)
+			require.GreaterOrEqual(t, len(status), maxStatus)
+
+			readers := make([]forward.ActivityReader, 3) // of three daemons
+			for i := range readers {
+				readers[i], err = portActivities(parse(t, configText(c, ""))[0])(server.Addr())
+				require.NoError(t, err)
+				t.Cleanup(func() { _ = readers[i].Close() })
+			}
+			found := make([]map[uint32]forward.SessionState, len(readers))
+			eventually(t, "all drains get an answer at the same time", func() bool {
+				var reads errgroup.Group
+				for i, reader := range readers {
+					reads.Go(func() (err error) {
+						found[i], err = reader.Read(t.Context())
+						return err
+					})
+				}
+				return reads.Wait() == nil
+			})
+			for _, states := range found {
+				for id, activity := range want {
+					require.Equal(suite.Safety(t), activity, states[id].Activity)
+				}
+			}
+		})
+	}
 }

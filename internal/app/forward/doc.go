@@ -27,7 +27,7 @@
 // only if no byte has passed since before the question, which works with TLS too. No server shows a transaction that has
 // not used a table, so the port reads that state from the replies, or with TLS guesses it from the sizes of the requests.
 //
-// If the server does not answer, or its InnoDB status has reached the limit of 1 MB, the drain logs port_drain_failed and
+// If the server does not answer, or cannot list all of its open transactions, the drain logs port_drain_failed and
 // closes no connection. A switchover then waits only for the statements and transactions that the traffic shows.
 //
 // The drain first closes connections that have long been idle or that a pool checks with a ping, and then accepts shorter
