@@ -2,14 +2,17 @@ package integration
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // TestMySQLBusyReplica is TestBusyReplicaHoldsNobody for MySQL. What waits on a replica for a report to
@@ -96,4 +99,29 @@ func transactionOfTheServerItself(t *testing.T, s1 *testdb.Server, m running) {
 	accepted(t, m, plan)
 	holds.run("ROLLBACK")
 	holds.close()
+}
+
+// An emoji makes INNODB_TRX unreadable, and a truncated InnoDB status cannot replace it.
+func TestMySQLPreparedTransactionWithoutAList(t *testing.T) {
+	t.Parallel()
+	suite.Extended(t)
+	c := preparedMySQL(t, 2)
+	s1 := c.Servers[0]
+	s1.MustExec(t, "SET GLOBAL innodb_status_output_locks=ON", "GRANT XA_RECOVER_ADMIN ON *.* TO "+testdb.MonitorUser,
+		"CREATE TABLE app.t (id INT AUTO_INCREMENT PRIMARY KEY)", "INSERT INTO app.t VALUES ()"+strings.Repeat(",()", 12000))
+	m := leader(t, configOf(c, slower))
+	client, busy := mustConnect(t, s1, testdb.AppUser), mustConnect(t, s1, testdb.AppUser)
+	client.run("XA START 'a'", "INSERT INTO app.t VALUES ()", "XA END 'a'", "XA PREPARE 'a'")
+	busy.run("BEGIN", "SELECT SUM(id) FROM app.t WHERE id<12000 FOR UPDATE")
+	go func() { _, _ = busy.conn.ExecContext(t.Context(), "SELECT SLEEP(600), '😀' AS e") }()
+	suite.Eventually(t, func(t testing.TB) bool {
+		return processlist.Unconvertible(s1.Exec(t.Context(), "SELECT COUNT(*) FROM information_schema.INNODB_TRX"))
+	}, time.Minute, 250*time.Millisecond)
+
+	plan := to("s2")
+	plan.DryRun = true
+	refusedAs(t, m, plan, "prepared", "(XA; 1 of them)")
+	client.run("XA COMMIT 'a'")
+	rec := endOf(t, m, accepted(t, m, to("s2")).ID, time.Minute)
+	require.Equal(t, operation.Done, rec.Outcome, rec.Detail)
 }

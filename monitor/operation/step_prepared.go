@@ -19,11 +19,12 @@ func (n nonePrepared) poll(x *execution) result {
 		return x.s.Execute(x.ctx, []Call{{Server: x.step.Server, SQL: sql, Limit: statementLimit, Reads: true}})[0]
 	}
 	a := ask(n.dialect.PreparedTransactions())
-	switch count := workload.Prepared(a.Tables, func(sql string) []sqlrows.Table { return ask(sql).Tables }); {
+	reply := workload.Reply{Tables: a.Tables, Err: a.Err, Code: a.Code}
+	switch count, err := workload.Prepared(reply, func(sql string) []sqlrows.Table { return ask(sql).Tables }); {
 	case count > 0:
 		return fail(fmt.Errorf("%d XA transactions are prepared, which no other server would receive: commit them or roll them back", count))
-	case len(a.Tables) == 0 && a.Err != nil:
-		return fail(a.Err)
+	case err != nil:
+		return fail(err)
 	}
 	return done("")
 }

@@ -85,6 +85,7 @@ func inspectPrimary(ctx context.Context, x *executor.Executor, sv *topology.Serv
 	if d.PreparedTransactions() == "" {
 		sv.Locked = isLocked(ctx, x, sv, a)
 	} else {
-		sv.Prepared = workload.Prepared(a.Tables, func(sql string) []sqlrows.Table { return ask(ctx, x, sv, sql).Tables })
+		reply := workload.Reply{Tables: a.Tables, Err: a.Err, Code: a.Code} // after an error, the switchover's own step decides
+		sv.Prepared, _ = workload.Prepared(reply, func(sql string) []sqlrows.Table { return ask(ctx, x, sv, sql).Tables })
 	}
 }

@@ -1,12 +1,14 @@
 package workload
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
 func TestServersOwnTransactionIsNotPrepared(t *testing.T) {
@@ -27,6 +29,16 @@ func TestServersOwnTransactionIsNotPrepared(t *testing.T) {
 		"a cut status":     {answer("Status", own+strings.Repeat(" ", 1<<20)), 2},
 		"no answer":        {nil, 2},
 	} {
-		require.Equal(t, c.want, Prepared(answer("prepared", "2"), func(string) []sqlrows.Table { return c.status }), name)
+		n, err := Prepared(Reply{Tables: answer("prepared", "2")}, func(string) []sqlrows.Table { return c.status })
+		require.NoError(t, err, name)
+		require.Equal(t, c.want, n, name)
+	}
+}
+
+func TestPreparedIsUnknownWithoutAnyList(t *testing.T) {
+	for _, code := range []uint16{0, sqlcode.CannotConvertString} {
+		reply := Reply{Err: errors.New("no list"), Code: code}
+		_, err := Prepared(reply, func(string) []sqlrows.Table { return nil })
+		require.ErrorIs(t, err, reply.Err)
 	}
 }
