@@ -43,8 +43,11 @@ func inspectBackupLocks(ctx context.Context, x *executor.Executor, c *operation.
 		return
 	}
 	holders := workload.Clients(ask(ctx, x, sv, checks.BackupLockHolders(sv.Flavor)).Tables)
-	if len(holders) == 0 && sv.Flavor == topology.MariaDB { // the privilege may come from a role
-		holders = workload.Clients(ask(ctx, x, sv, dialect.Of(*sv).ClientSessions(nil)).Tables)
+	if sv.Flavor == topology.MariaDB {
+		if len(holders) == 0 { // the privilege may come from a role
+			holders = workload.Clients(ask(ctx, x, sv, dialect.Of(*sv).ClientSessions(nil)).Tables)
+		}
+		holders = workload.NarrowBackups(holders, ask(ctx, x, sv, workload.BackupLocks).Tables)
 	}
 	w.Running = workload.WithDumps(w.Running, holders)
 }

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"regexp"
+	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -29,6 +30,25 @@ func FindBackup(ask func(sql string) Reply) (possible, uncertain bool) {
 		}
 	}
 	return true, false
+}
+
+// BackupLocks lists the connections that hold a backup lock on MariaDB, and then those that may be waiting for one.
+// It fails without the plugin metadata_lock_info.
+const BackupLocks = "SELECT THREAD_ID AS ID FROM information_schema.METADATA_LOCK_INFO" +
+	" WHERE LOCK_MODE REGEXP '^MDL_BACKUP_(START|FLUSH|WAIT_|FTWRL)';" +
+	"SELECT ID FROM information_schema.PROCESSLIST WHERE ID<>CONNECTION_ID() AND LEFT(INFO,500) REGEXP 'BACKUP.+STAGE|FLUSH.+LOCK'"
+
+// NarrowBackups keeps the suspects that the answer to BackupLocks lists, or all of them if it shows no holder among them.
+func NarrowBackups(suspects []Client, locks []sqlrows.Table) []Client {
+	among := func(shown []Client) []Client {
+		return slices.DeleteFunc(slices.Clone(suspects), func(s Client) bool {
+			return !slices.ContainsFunc(shown, func(c Client) bool { return c.ID == s.ID })
+		})
+	}
+	if len(locks) < 2 || len(among(Clients(locks[:1]))) == 0 {
+		return suspects
+	}
+	return among(Clients(locks))
 }
 
 // runsDDL ignores the statements that a backup holds up.
