@@ -67,7 +67,9 @@ func TestForecastNeedsThePathToADonor(t *testing.T) {
 
 func TestServerWithAnExpiredCertificateComesLast(t *testing.T) {
 	t.Parallel()
-	expired := func(s *topology.Server) { s.Faults = []topology.Fault{{Code: "certificate_expiry", Text: "it has expired"}} }
+	expired := func(s *topology.Server) {
+		s.Faults = []topology.Fault{{Code: "certificate_expiry", Text: "it has expired"}}
+	}
 	for name, x := range map[string]struct {
 		s2, s3 []change
 		tls    bool
