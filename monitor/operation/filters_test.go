@@ -11,10 +11,14 @@ import (
 
 // ignoring gives a server replicate_ignore_db, or known settings without a filter.
 func ignoring(databases string) change {
+	return withFilters(map[string]string{"replicate_ignore_db": databases})
+}
+
+func withFilters(options map[string]string) change {
 	return func(s *topology.Server) {
-		s.Apply = topology.ParseApplySettings(map[string]string{"replicate_ignore_db": databases})
+		s.Apply = topology.ParseApplySettings(options)
 		for i := range s.Replication {
-			s.Replication[i].Filters, s.Replication[i].Filtered = s.Apply.Filters, databases != ""
+			s.Replication[i].Filters, s.Replication[i].Filtered = s.Apply.Filters, len(s.Apply.Filters) > 0
 		}
 	}
 }
@@ -28,6 +32,9 @@ func filtersHidden(s *topology.Server) {
 func TestWhichFilteredReplicasAreFit(t *testing.T) {
 	t.Parallel()
 	a, ab, ac := ignoring("a"), ignoring("a,b"), ignoring("a,c")
+	leftover := withFilters(map[string]string{"replicate_do_db": "legacy"})
+	tmp := withFilters(map[string]string{"replicate_wild_ignore_table": "%.tmp"})
+	reports := withFilters(map[string]string{"replicate_wild_ignore_table": "%.tmp", "replicate_wild_do_table": "app.%"})
 	for name, tc := range map[string]struct {
 		s1, s2, s3 change
 		fit        [2]bool
@@ -38,6 +45,8 @@ func TestWhichFilteredReplicasAreFit(t *testing.T) {
 		"a wider primary":        {ab, a, a, [2]bool{true, true}},
 		"a narrower primary":     {a, ab, ab, [2]bool{}},
 		"each has other rows":    {ignoring("a,b,c"), ab, ac, [2]bool{}},
+		"a primary's leftover":   {leftover, a, a, [2]bool{}},
+		"an added do list":       {tmp, tmp, reports, [2]bool{true, false}},
 		"an unread primary":      {settingsUnread, a, ab, [2]bool{}},
 		"its filters are hidden": {filtersHidden, a, ab, [2]bool{}},
 	} {
@@ -76,6 +85,9 @@ func TestRebuildKeepsFilteredRows(t *testing.T) {
 		"always a replica":              {earlier: "0-2-50,"},
 		"a copy of a lost primary":      {earlier: "0-2-50,", s2: []change{down}, refused: true},
 		"a copy of a removed primary":   {earlier: "0-9-50,", refused: true},
+		"a copy of a wiped primary":     {earlier: "0-2-50,", s2: []change{empty}, refused: true},
+		"copied from a lost donor":      {earlier: "0-2-50,", s2: []change{down}, phase: Copied, refused: true},
+		"the primary filters its log":   {earlier: "0-3-50,", s1: []change{none, logFilter}, s3: []change{none}, refused: true},
 		"a filter of its own":           {earlier: "0-9-50,", s1: []change{none}},
 		"a new server":                  {earlier: "0-9-50,", s3: []change{empty}},
 		"narrower than the primary":     {earlier: "0-2-50,", s3: []change{none}, refused: true},

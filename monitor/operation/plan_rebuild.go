@@ -87,9 +87,9 @@ func PlanRebuild(c Cluster, p Policy, r Request, f RebuildFacts) (Plan, error) {
 	}
 
 	// Check that the target's data may be deleted. Choose a donor, unless an earlier attempt has left a usable copy.
-	x.checkTarget()
-	plan := Plan{Kind: Rebuild, To: x.t.Name, forced: r.Force, begun: f.Begun.Phase}
 	resumed := r.From == "" && x.canResume()
+	x.checkTarget(resumed)
+	plan := Plan{Kind: Rebuild, To: x.t.Name, forced: r.Force, begun: f.Begun.Phase}
 	if resumed {
 		plan.From = f.Begun.Donor
 		plan.Reason = fmt.Sprintf("%s already has the data of %s as of %s from an earlier attempt", x.t.Name, f.Begun.Donor, f.Begun.Position)
@@ -149,7 +149,7 @@ func newRebuild(c Cluster, p Policy, k *checks, r Request, f RebuildFacts) (x *r
 }
 
 // checkTarget checks the server whose data is to be deleted.
-func (x *rebuildPlanner) checkTarget() {
+func (x *rebuildPlanner) checkTarget(resumed bool) {
 	k, f, t, primary := x.k, x.f, x.t, x.primary
 	switch {
 	case t.SameAs != "":
@@ -165,7 +165,7 @@ func (x *rebuildPlanner) checkTarget() {
 	case t.Up() && t.DoneAt > primary.SentAt:
 		k.refuse("too_early", "repeat the command", "%s has to be probed again after %s", primary.Name, t.Name)
 	}
-	x.checkFilteredRows() // first of the doubts, because advice quotes only one before an operator overrides them all
+	x.checkFilteredRows(resumed) // first of the doubts, because advice quotes only one before an operator overrides them all
 	x.checkUnused()
 	if !f.Begun.replacedData() {
 		x.checkData()
@@ -175,8 +175,11 @@ func (x *rebuildPlanner) checkTarget() {
 
 // checkFilteredRows refuses a target that may have the only copy of filtered rows. The phase Replacing does not show that they
 // are gone: an unfinished flashback has it too.
-func (x *rebuildPlanner) checkFilteredRows() {
-	if why := x.c.facts().FilteredRows(x.i); why != "" && x.f.Begun.Phase != Copied {
+func (x *rebuildPlanner) checkFilteredRows(resumed bool) {
+	if donor, _ := x.c.server(x.f.Begun.Donor); resumed || x.f.Begun.Phase == Copied && donor.Up() {
+		return
+	}
+	if why := x.c.facts().FilteredRows(x.i); why != "" {
 		x.k.doubt("filtered_rows", "save the filtered tables that you need, then override (docs/operate/rebuild.md#filtered-rows)",
 			"%s: they are deleted", why)
 	}

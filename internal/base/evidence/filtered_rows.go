@@ -14,6 +14,9 @@ func (f Facts) FilteredRows(i int) string {
 	if rules == "" || !f.mayHoldWithheld(i) {
 		return ""
 	}
+	if f.Primary >= 0 && f.Servers[f.Primary].Apply.FiltersUnknown {
+		rules += "; the primary may share them, because the monitor cannot read its filters from performance_schema"
+	}
 	return f.name(i) + " may have the only copy of the rows that filters leave out (" + rules + ")"
 }
 
@@ -25,8 +28,10 @@ func (f Facts) Withholding(i int) string {
 	}
 	rules := slices.Concat(f.rules(i), f.primaryRules())
 	slices.Sort(rules)
-	if f.Servers[i].Apply.BinlogFiltered {
-		rules = append(rules, "the binary log filter of "+f.name(i))
+	for _, j := range []int{i, f.Primary} {
+		if j >= 0 && f.Servers[j].Apply.BinlogFiltered {
+			rules = append(rules, "the binary log filter of "+f.name(j))
+		}
 	}
 	return strings.Join(slices.Compact(rules), ", ")
 }
@@ -57,7 +62,7 @@ func (f Facts) mayHoldWithheld(i int) bool {
 		return !writtenOnlyBy(s, f.Servers[f.Primary:f.Primary+1])
 	}
 	// It may be a copy of a former primary. That matters only when the original is gone.
-	gone := func(o topology.Server) bool { return !o.Up() || o.Rebuilding != "" }
+	gone := func(o topology.Server) bool { return !o.Up() || o.Rebuilding != "" || !wroteIn(&o, &o) }
 	return !writtenOnlyBy(s, slices.DeleteFunc(slices.Clone(f.Servers), gone))
 }
 
