@@ -87,7 +87,6 @@ test_tutorial_replacement() {
 	empty_hosts db4
 	trust_hosts db1 db4
 	docker kill "$run-db3" >/dev/null
-	kill_connections db1 "command = 'Binlog Dump' AND host LIKE '%db3%'" # the procedure's one step without a command
 	follow_section docs/operate/topology.md 'Replace a host'
 	members_are db1 db2 db4
 	upgrades_at db4 06:00
