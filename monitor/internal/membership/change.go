@@ -345,15 +345,14 @@ func (k *Keeper) detach(ctx context.Context, x *executor.Executor, in situation,
 	case c.detaching == "":
 		c.detaching, c.stoppedAt = name, 0
 		return name + " is being disconnected"
-	// Nobody counts the clients of a primary that can fall back: it confirms commits that no member has in any case.
-	case !sv.Up() && primary.SemiSync.Waits() && e.CountedAt <= sv.SeenAt+in.Timing.Notice:
+	case mayAcknowledgeUnseen(sv, primary) && e.CountedAt <= sv.SeenAt+in.Timing.Notice:
 		c.stoppedAt, c.reconnectsBy = 0, in.Now+reconnectTime
 		if len(links) == 1 && in.Now > sv.SeenAt+in.Timing.Notice {
 			c.lingering = members.Lingering{Server: name, ServerID: sv.ServerID, Primary: primary.Name, User: links[0].User}
 		}
 		return name + " does not answer, but may still be acknowledging commits; stop it, or give lockstepctl server add " +
 			"its new address; if its host is dead and this lasts, KILL its Binlog Dump connection on " + primary.Name
-	case primary.SemiSync.Waits() && !sv.Up() && e.CountedAt < c.reconnectsBy:
+	case mayAcknowledgeUnseen(sv, primary) && e.CountedAt < c.reconnectsBy:
 		return "checking that " + name + " does not connect again"
 	case sv.Up() && slices.ContainsFunc(links, func(l topology.Replication) bool { return l.IO != "No" }):
 		c.stoppedAt = 0

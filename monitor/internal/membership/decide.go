@@ -72,6 +72,13 @@ func (s situation) needed(name string) string {
 	return ""
 }
 
+// mayAcknowledgeUnseen reports whether only a count of the primary's clients can show that a server has gone. Nobody counts those of
+// a primary that can fall back. If it does so quickly, it promises no commit, and a closed port is proof enough.
+func mayAcknowledgeUnseen(sv, primary *topology.Server) bool {
+	stopped := sv.Evidence == topology.Refused && !primary.SemiSync.Blocks()
+	return !sv.Up() && primary.SemiSync.PrimaryOn && !stopped
+}
+
 // isSource says that a server is the primary or has replicas; "" if neither is the case.
 func (s situation) isSource(name string) string {
 	_, p := s.Current()

@@ -3,6 +3,7 @@ package membership
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -40,5 +41,21 @@ func TestMarkedServerIsNoAcknowledger(t *testing.T) {
 		require.Empty(t, s.needed("s3"), name)
 		mark(&s.Servers[1])
 		require.Contains(t, s.needed("s3"), "without s3 too few replicas would acknowledge", name)
+	}
+}
+
+func TestWhichSilentServerMayAcknowledge(t *testing.T) {
+	for _, c := range []struct {
+		evidence topology.Evidence
+		timeout  time.Duration
+		want     bool
+	}{
+		{topology.Refused, 10 * time.Second, false},
+		{topology.Refused, 24 * time.Hour, true},
+		{topology.AccessDenied, 10 * time.Second, true},
+		{topology.TimedOut, 10 * time.Second, true},
+	} {
+		primary := topology.Server{SemiSync: topology.SemiSync{Known: true, PrimaryOn: true, WaitNoReplica: true, Timeout: c.timeout}}
+		require.Equal(t, c.want, mayAcknowledgeUnseen(&topology.Server{Evidence: c.evidence}, &primary), c)
 	}
 }

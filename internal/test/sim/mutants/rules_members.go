@@ -54,6 +54,6 @@ var memberMutants = []mutant{
 		{"monitor/internal/membership/move.go", "case member.Up() &&", "case false &&"},
 	}},
 	{"a server that may acknowledge is not removed", test{sim, "TestUnreachableAcknowledgerStays"}, []edit{
-		{"monitor/internal/membership/change.go", "case !sv.Up() && primary.SemiSync.Waits() &&", "case false &&"},
+		{"monitor/internal/membership/change.go", "case mayAcknowledgeUnseen(sv, primary) && e.CountedAt <=", "case false && e.CountedAt <="},
 	}},
 }
