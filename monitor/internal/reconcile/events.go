@@ -68,8 +68,7 @@ func (r EventRecord) Next(primary string, events []Event) (next EventRecord) {
 		if e.changedLocally() {
 			next.Newest = max(next.Newest, e.changedAt)
 		}
-		// A replica's status that was set on the server itself is Lockstep's work, and says nothing new.
-		if e.Status == "DISABLED" || e.Status != "ENABLED" && (!e.changedLocally() || r.lists(e)) {
+		if e.Status != "ENABLED" {
 			next.Disabled = append(next.Disabled, e.digest())
 		}
 	}
@@ -78,6 +77,14 @@ func (r EventRecord) Next(primary string, events []Event) (next EventRecord) {
 	}
 	slices.Sort(next.Disabled)
 	return next
+}
+
+// Suffices reports whether a record lacks at most the creation of enabled events, which a failover enables in any case.
+func (r EventRecord) Suffices(primary string, events []Event) bool {
+	next := r.Next(primary, events)
+	alteredSince := func(e Event) bool { return e.altered && e.changedLocally() && e.changedAt > r.Newest }
+	sameServer := next.Primary == r.Primary && next.ServerID == r.ServerID
+	return sameServer && slices.Equal(next.Disabled, r.Disabled) && !slices.ContainsFunc(events, alteredSince)
 }
 
 func (r EventRecord) lists(e Event) bool {

@@ -33,7 +33,7 @@ func TestPastOfAnEvent(t *testing.T) {
 		"enabled":                      {onSuccessor("on", 10, 1), "s1", EventRan},
 		"disabled":                     {onSuccessor("off", 20, 1), "s1", EventDisabled},
 		"left by an earlier promotion": {onSuccessor("left", 99, 3), "s1", EventDisabled},
-		"disabled by a switchover":     {onSuccessor("moved", 5, 1), "s1", EventRan},
+		"DISABLE ON SLAVE, or renamed": {onSuccessor("moved", 10, 1), "s1", EventDisabled},
 		"disabled by a later rejoin":   {onSuccessor("on", 30, 2), "s1", EventRan},
 		"perhaps disabled since":       {onSuccessor("on", 21, 1), "s1", EventAltered},
 		"perhaps enabled since":        {onSuccessor("off", 21, 1), "s1", EventAltered},
@@ -60,5 +60,17 @@ func TestEventRecordFitsIntoItsRow(t *testing.T) {
 	require.Less(t, len(stored), 60<<10)
 	for _, e := range events[1:] {
 		require.Equal(t, EventDisabled, record.Past(e, "s1"))
+	}
+}
+
+func TestOnlyANewEnabledEventCanWaitForItsRecord(t *testing.T) {
+	old := alteredEvent("old", "ENABLED", 10, 1, 1)
+	record := EventRecord{}.Next("s1", []Event{old})
+	require.False(t, record.Suffices("s2", []Event{old}))
+	for _, status := range []string{"ENABLED", "DISABLED"} {
+		e := alteredEvent("new", status, 20, 1, 1)
+		require.False(t, record.Suffices("s1", []Event{old, e}), status)
+		e.altered = false
+		require.Equal(t, status == "ENABLED", record.Suffices("s1", []Event{old, e}), status)
 	}
 }

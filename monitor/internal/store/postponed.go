@@ -36,7 +36,9 @@ func (st *Store) markStale(server, row, held string) {
 	st.stale[server] = true
 	k, _ := st.kindOf(row)
 	switch {
+	case k.traits&dispensable != 0:
 	case k.traits&routine != 0:
+		st.lacks[server] = max(st.lacks[server], allowance.Routine)
 	case k.traits&urgent != 0, k.suffices != nil && k.suffices(held):
 		st.lacks[server] = max(st.lacks[server], allowance.Urgent)
 	default:
@@ -87,7 +89,8 @@ func (st *Store) notePostponed(s *snapshot.Snapshot) {
 	}
 	maps.DeleteFunc(st.postponedAt, func(server string, _ time.Duration) bool { return !waits(server) })
 	for server := range st.stale {
-		if _, noted := st.postponedAt[server]; !noted && waits(server) {
+		_, matters := st.lacks[server]
+		if _, noted := st.postponedAt[server]; !noted && matters && waits(server) {
 			st.postponedAt[server] = s.Now
 		}
 		if waits(server) && st.urgency(s, server) > st.tried[server] {

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -45,6 +46,11 @@ func TestPostponedWrite(t *testing.T) {
 	x := executor.New(executor.NewFleet(busyReplicas{}), s, e.Clock, nil)
 	write := func() { st.Write(t.Context(), x, time.Second) }
 	st.Read(t.Context(), x, false)
+	st.DisabledEvents.Record("s1", []reconcile.Event{{}})
+	write()
+	write()
+	s.Now += postponedGrace
+	require.Empty(t, st.Faults(s, true), "a failover itself warns of unrecorded events")
 	st.Overrides.Set("s2", Override{Drain: new(true)})
 	write()
 	write()

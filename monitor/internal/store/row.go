@@ -22,6 +22,8 @@ const (
 	// routine and urgent give a row that allowance.Urgency. All other rows are critical.
 	routine
 	urgent
+	// dispensable marks a row whose postponed write is no fault, because its reader warns of an outdated value.
+	dispensable
 )
 
 // kind is a registered row, or a family of rows whose names are a prefix and a server's name.

@@ -94,7 +94,7 @@ func (r *Rows) register(st *Store) {
 	r.Stops.register(st, statetable.StopsName, work|urgent, into(&s.Stops))
 	r.Raised.register(st, "connections", work|urgent, r.Raised.apply)
 	r.StrictMode.register(st, "strict mode off", 0, withTime(&s.StrictModeOff, &s.StrictModeOffAt))
-	r.DisabledEvents.register(st, "disabled events", routine, nil)
+	r.DisabledEvents.register(st, "disabled events", routine|dispensable, nil)
 
 	r.GroupCommit.register(st, "group commit", 0, into(&s.GroupCommit))
 	r.SpeedLimits.register(st, "speed limits", 0, into(&s.SpeedLimits))
