@@ -137,6 +137,10 @@ func (l *Logins) poll(ctx context.Context, e *env.Env, in Input) {
 	now := e.Clock.Now()
 	for _, a := range l.queries.answers() {
 		l.record(e, a, now)
+		// A login that succeeds locks no account. Only the monitors that an operator asks hurry: there can be hundreds of others.
+		if a.err == nil && a.value.unprivileged && (in.Leads || len(in.Local) > 0) {
+			l.queries.next[a.server] = now + remedyRetry
+		}
 	}
 	for name := range l.refused {
 		if connected(in.Servers, in.Servers[snapshot.Index(in.Servers, name)]) {
@@ -170,9 +174,7 @@ func (l *Logins) record(e *env.Env, a answer[refusal], now time.Duration) {
 	switch {
 	case a.err == nil:
 		l.accepted[a.server], l.acceptedAt[a.server] = true, l.startedAt[a.server]
-		if l.unprivileged[a.server] = a.value.unprivileged; a.value.unprivileged { // a login that succeeds locks no account
-			l.queries.next[a.server] = now + remedyRetry
-		}
+		l.unprivileged[a.server] = a.value.unprivileged
 		delete(l.refused, a.server)
 		delete(l.refusals, a.server)
 	case backend.Code(a.err) == sqlcode.ServerOfflineMode: // says nothing about the account, and has a fault of its own

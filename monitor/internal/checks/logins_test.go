@@ -113,7 +113,7 @@ func TestGrantIsNoticedSoon(t *testing.T) {
 	e, fleet, l := snapshottest.Env(), &loginFleet{err: backend.ErrNoReplicationPrivilege}, Logins{}
 	e.Policy.ReplicationUser = "repl"
 	servers := []topology.Server{{Settings: topology.Settings{Name: "s1"}, Evidence: topology.Answered}}
-	in := Input{Fleet: executor.NewFleet(fleet), Servers: servers}
+	in := Input{Fleet: executor.NewFleet(fleet), Servers: servers, Leads: true}
 	for _, unverified := range []bool{true, false} {
 		require.Eventually(t, func() bool { l.poll(t.Context(), e, in); return !l.queries.waiting() }, time.Minute, time.Millisecond)
 		require.Equal(t, unverified, l.Unverified())

@@ -2,9 +2,11 @@ package prepare
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -17,6 +19,9 @@ func (c *Cluster) StartAcknowledging(ctx context.Context, name string, begin fun
 	s, err := c.readMember(ctx, name, true)
 	if err != nil || !s.SemiSync.ReplicaOn {
 		return err
+	}
+	if len(s.Replication) == 1 && s.Replication[0].IO == "No" { // as after an interrupted command
+		return errors.New("its IO thread is stopped; unless you intend that, run " + report.CommandLine("rejoin", name))
 	}
 	return c.with(ctx, s, func(on *session) error {
 		if status, err := on.status(ctx, s.semiSync("slave_status")); err != nil || status != "OFF" {
