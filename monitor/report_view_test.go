@@ -13,7 +13,8 @@ import (
 
 func secondaryWith(r *report.Report, err error) View {
 	return View{Primary: &Endpoint{Name: "s1"}, Tick: 1, deadline: time.Hour, Readiness: readiness.Blocked(), Holder: HolderCanFailOver,
-		Monitors: []PeerView{{Name: "m2", Self: true}, {Name: "m1", Primary: true}}, received: received{report: r, err: err, until: time.Minute}}
+		Monitors: []PeerView{{Name: "m2", Self: true}, {Name: "m1", Primary: true}},
+		received: received{report: r, err: err, until: time.Minute}}
 }
 
 func TestWithReport(t *testing.T) {

@@ -53,7 +53,8 @@ func TestWhichFilteredReplicasAreFit(t *testing.T) {
 		for _, s3 := range []topology.Server{replica(3, 1, tc.s3), replica(3, 1, tc.s3, down)} {
 			c := cluster(server(1, tc.s1), replica(2, 1, tc.s2), s3)
 			fit := func(i int) bool { return len(topology.Unfit(c.Servers, c.Graph, 0, i)) == 0 }
-			require.Equal(t, tc.fit, [2]bool{fit(1), fit(2)}, name)
+			got := [2]bool{fit(1), fit(2)}
+			require.Equal(t, tc.fit, got, name)
 			require.Equal(t, tc.fit[0], topology.CannotRelay(c.Servers, c.Graph, 0, 1).Code == "", name)
 		}
 	}

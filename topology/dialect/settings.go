@@ -59,14 +59,14 @@ func ParseSettings(tables []sqlrows.Table) map[string]string {
 		values[topology.UTCOffset] = time.Unix(0, 0).In(time.FixedZone("", minutes*60)).Format("-07:00")
 	}
 	values[topology.ReadOnlyOrigin] = tables[1].Row(0).String(topology.ReadOnlyOrigin)
-	for i := range tables[2:] {
-		if len(tables[2+i].Rows) == 0 {
+	for _, table := range tables[2:] {
+		if len(table.Rows) == 0 {
 			continue
 		}
-		row := tables[2+i].Row(0)
+		row := table.Row(0)
 		if _, ok := row.Value("FILTER_NAME"); ok {
-			for k := range tables[2+i].Rows {
-				filter := tables[2+i].Row(k)
+			for k := range table.Rows {
+				filter := table.Row(k)
 				values[strings.ToLower(filter.String("FILTER_NAME"))] = filter.String("FILTER_RULE")
 			}
 			continue
@@ -79,7 +79,7 @@ func ParseSettings(tables []sqlrows.Table) map[string]string {
 			values[topology.PrivilegedEvents] = events
 			continue
 		}
-		if slices.ContainsFunc(tables[2+i].Columns, func(name string) bool { return strings.HasPrefix(name, "Binlog_") }) {
+		if slices.ContainsFunc(table.Columns, func(name string) bool { return strings.HasPrefix(name, "Binlog_") }) {
 			values[topology.BinlogDoDB], values[topology.BinlogIgnoreDB] = row.String("Binlog_Do_DB"), row.String("Binlog_Ignore_DB")
 		}
 	}

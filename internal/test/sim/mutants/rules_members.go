@@ -54,6 +54,7 @@ var memberMutants = []mutant{
 		{"monitor/internal/membership/move.go", "case member.Up() &&", "case false &&"},
 	}},
 	{"a server that may acknowledge is not removed", test{sim, "TestUnreachableAcknowledgerStays"}, []edit{
-		{"monitor/internal/membership/change.go", "case mayAcknowledgeUnseen(sv, primary) && e.CountedAt <=", "case false && e.CountedAt <="},
+		{"monitor/internal/membership/change.go", "case mayAcknowledgeUnseen(sv, primary) && e.CountedAt <=",
+			"case false && e.CountedAt <="},
 	}},
 }
