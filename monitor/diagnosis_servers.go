@@ -115,7 +115,8 @@ func (v *View) diagnoseDrained(s *ServerView) (d Diagnosis) {
 			Action: "Wait until it has caught up."}
 	case s.filter != "":
 		d = Diagnosis{Code: "drained", Happened: s.Name + " lacks rows because of " + s.filter + ".", Means: "It gets no readers.",
-			Action: "Remove the filter and rebuild " + s.Name + `. If no reader needs those rows, add "` +
+			Action: "Give all servers the same filters, or none, and rebuild " + s.Name + " if it then filters less" +
+				`. If no reader needs those rows, add "` +
 				evidence.FiltersMayDiffer + `" to may_differ instead.`}
 	default:
 		d = Diagnosis{Code: "drained", Happened: s.Name + " is drained.", Means: "It gets no new readers."}

@@ -134,7 +134,7 @@ const GlobalFilterTable = "performance_schema.replication_applier_global_filters
 func (r nominee) filtered(link *Replication) Fault {
 	rules := strings.Join(slices.Concat(link.Filters, r.Apply.Omissions), ", ")
 	f := Fault{"filtered", "replication filters are set (" + rules + "): it lacks data until it is rebuilt, even if they are removed",
-		"remove the filters from " + r.Name + ", then " + r.rebuild()}
+		"remove the filters that the other servers lack from " + r.Name + ", then " + r.rebuild()}
 	if r.Flavor == MySQL && len(r.replaced.Apply.Filters) == 0 {
 		f.Remedy += "; if all servers have these filters in my.cnf, grant the monitor's account SELECT ON " + GlobalFilterTable
 	}

@@ -115,7 +115,8 @@ func (r EventRecord) Past(e Event, former string) EventPast {
 	switch listed := r.lists(e); {
 	case r.Primary == "":
 		return EventUnknown
-	case newer && e.altered, doubtful && listed:
+	// An earlier release keeps no record, so the event may have been enabled before the primary moved.
+	case newer && e.altered, listed && (newer || r.Primary != former):
 		return EventAltered
 	case listed:
 		return EventDisabled

@@ -40,7 +40,7 @@ func TestPastOfAnEvent(t *testing.T) {
 		"created since":                {created, "s1", EventUnknown},
 		"enabled two primaries ago":    {onSuccessor("on", 10, 1), "s3", EventRan},
 		"enabled, and altered there":   {onSuccessor("on", 30, 3), "s3", EventUnknown},
-		"disabled two primaries ago":   {onSuccessor("off", 20, 1), "s3", EventDisabled},
+		"disabled two primaries ago":   {onSuccessor("off", 20, 1), "s3", EventAltered},
 		"altered on the next primary":  {onSuccessor("off", 30, 3), "s3", EventAltered},
 	} {
 		require.Equal(t, tc.want, record.Past(tc.event, tc.former), name)

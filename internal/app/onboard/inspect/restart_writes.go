@@ -48,7 +48,7 @@ func (w RestartWrites) Advice(flavor topology.Flavor) (notes []string) {
 			restarts += " without super_read_only"
 		}
 		notes = append(notes, "a former primary that "+restarts+" can become errant, because it drops these events after their last run: "+
-			FirstNames(w.expiringEvents)+"; define them with ON COMPLETION PRESERVE"+runbook)
+			FirstNames(w.expiringEvents)+"; give them ON COMPLETION PRESERVE, and keep their DEFINER"+runbook)
 	}
 	if w.err != nil {
 		notes = append(notes, fmt.Sprintf("the search for MEMORY tables and one-time events failed: %v; "+
