@@ -63,7 +63,8 @@ func threadOf(own place, others []place, threads []dumpThread) (id uint64, certa
 func (c *change) closeLingering(ctx context.Context, l members.Lingering) error {
 	primary, err := c.Inspect(ctx, l.Primary)
 	isOwn := func(r serversql.ReplicaHost) bool { return r.ServerID == l.ServerID }
-	if err != nil || !slices.ContainsFunc(primary.Replicas, isOwn) {
+	registered := slices.IndexFunc(primary.Replicas, isOwn)
+	if err != nil || registered < 0 {
 		return err
 	}
 	var before []string
@@ -78,11 +79,11 @@ func (c *change) closeLingering(ctx context.Context, l members.Lingering) error 
 	for _, line := range before {
 		threads = append(threads, parseDumpThread(ctx, line))
 	}
-	var own place
+	own := place{resolve(ctx, primary.Replicas[registered].Host)} // the primary may know the host under another name
 	var others []place
 	for _, m := range c.Members().Servers {
 		if m.Name == l.Server {
-			own = placeOf(ctx, m)
+			own = append(own, placeOf(ctx, m)...)
 		} else if m.Name != l.Primary && !m.Witness {
 			others = append(others, placeOf(ctx, m))
 		}
