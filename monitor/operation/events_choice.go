@@ -52,7 +52,7 @@ func (k eventKnowledge) choose(events []reconcile.Event) (c eventChoice) {
 		}
 	}
 	if len(altered) > 0 {
-		c.warnings = append(c.warnings, "these events are left disabled, because their status may have changed since it was last recorded: "+
+		c.warnings = append(c.warnings, "these events are left disabled, because they may have changed since they were last recorded: "+
 			some(altered, ", ")+"; enable those that should run")
 	}
 	if len(unknown) > 0 {
