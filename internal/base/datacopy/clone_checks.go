@@ -54,10 +54,10 @@ func Unclonable(ctx context.Context, scan Query) ([]string, error) {
 
 // CheckDonor fails if a clone of the donor would be incomplete, or would not finish.
 func CheckDonor(ctx context.Context, donor string, scan Query) error {
-	if err := checkCommits(ctx, donor, scan); err != nil {
+	if err := checkEngines(ctx, donor, scan); err != nil {
 		return err
 	}
-	return checkEngines(ctx, donor, scan)
+	return checkCommits(ctx, donor, scan) // last, because the scan can take minutes
 }
 
 // checkEngines fails unless the donor shows that a clone would copy all of its tables.
