@@ -91,6 +91,7 @@ func (v View) WithReport() View {
 		v.reported = r
 		v.addReportedProblems(r)
 		v.addReportedOperations(r)
+		v.Report.Recent = v.Report.Recent && v.Operations.Running == nil // only a settled monitor operates
 	}
 	if v.Report.Reason != "" {
 		v.Notes = append(slices.Clip(v.Notes), v.Report.Reason)
