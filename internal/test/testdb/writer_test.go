@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -223,6 +224,8 @@ func TestWriterCheck(t *testing.T) {
 	w := StartWriter(ctx, always(s.Addr()), WriterOptions{Clients: 3, Every: -1})
 	t.Cleanup(func() { w.Stop() })
 	waitAcked(t, w, 10)
+	// One client can be overtaken by the others, and the checks below name the first five ids.
+	require.Eventually(t, func() bool { return !slices.Contains(w.copyStates()[:5], writePending) }, patience, time.Millisecond)
 
 	// While the writer runs, its new rows are not taken for strange ones.
 	for range 10 {
