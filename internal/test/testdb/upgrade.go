@@ -27,16 +27,21 @@ func (s *Server) Upgrade(ctx context.Context, version string, args ...string) er
 	if err := s.Restart(ctx, args...); err != nil {
 		return err
 	}
+	dir, err := os.MkdirTemp("", "lockstep-upgrade-") // the server's directory may be noexec
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
 	// It looks for its helpers beside argv[0]. Each gets a copy of the wrapper that setup has written for mbstream.
 	wrapper, err := os.ReadFile(filepath.Join(filepath.Dir(programs.install), "mbstream"))
 	for _, name := range []string{"mariadb-upgrade", "mariadb-check", "mariadb"} {
 		text := strings.NewReplacer("/mbstream", "/"+name, " --library-path", ` --argv0 "$0" --library-path`).Replace(string(wrapper))
-		err = errors.Join(err, os.WriteFile(p.path(name), []byte(text), 0o700))
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700))
 	}
 	if err != nil {
 		return err
 	}
-	upgrade := p.path("mariadb-upgrade")
+	upgrade := filepath.Join(dir, "mariadb-upgrade")
 	if out, err := exec.CommandContext(ctx, upgrade, "--no-defaults", "--user="+RootUser, "--socket="+s.Socket()).CombinedOutput(); err != nil {
 		return fmt.Errorf("mariadb-upgrade on %s: %w: %s", s.Name(), err, out)
 	}

@@ -27,6 +27,7 @@ type workDir struct {
 
 // tempRoot is where servers keep their data: in memory if there is room and TMPDIR is not set.
 // On a busy disk, one fsync can take longer than the timeout of a test's monitor.
+// Put no program there: Docker mounts /dev/shm with noexec.
 var tempRoot = sync.OnceValue(func() string {
 	const memory, room = "/dev/shm", 6 << 30
 	sweep(os.TempDir(), time.Minute)
