@@ -7,6 +7,8 @@
 # programs are put into the cache directory, ~/.cache/lockstep/programs or below
 # XDG_CACHE_HOME. Nothing else of them is installed.
 set -eu
+# shellcheck source=mirror.sh
+. "$(dirname "$0")/mirror.sh"
 
 say() { printf 'setup: %s\n' "$*"; }
 
@@ -43,33 +45,33 @@ want default-jre-headless java
 missing=${missing# }
 
 cache=${XDG_CACHE_HOME:-${HOME:?HOME is not set}/.cache}/lockstep/programs
+
+download_consul() { # see from_debian
+	mkdir -p lists/partial archives/partial
+	: >status
+	echo "deb [signed-by=$2 check-valid-until=$3] $1 bullseye main" >sources
+	set -- -q -o Dir::Etc::SourceList="$PWD/sources" -o Dir::Etc::SourceParts=/dev/null -o Dir::State="$PWD" \
+		-o Dir::State::status="$PWD/status" -o Dir::Cache="$PWD" -o APT::Sandbox::User=
+	apt-get "$@" update && apt-get "$@" download consul && dpkg-deb -x consul_*.deb root
+}
+
 get_consul() {
 	if command -v consul >/dev/null 2>&1 || [ -x "$cache/consul" ]; then
 		return 0
 	fi
-	keys=/usr/share/keyrings/debian-archive-keyring.gpg
-	if ! command -v apt-get >/dev/null 2>&1 || [ ! -e "$keys" ]; then
+	if ! command -v apt-get >/dev/null 2>&1 || [ ! -e "$debian_keys" ]; then
 		say "there is no consul: the tests that need it are skipped"
 		return 0
 	fi
 	say "fetching Consul out of Debian bullseye to $cache (30 MB)"
 	mkdir -p "$cache"
 	work=$(mktemp -d "$cache/.new.XXXXXX")
-	mkdir -p "$work/lists/partial" "$work/archives/partial" "$work/root"
-	: >"$work/status"
-	echo "deb [signed-by=$keys] ${MIRROR:-http://deb.debian.org/debian} bullseye main" >"$work/sources"
-	apt() {
-		apt-get -q -o Dir::Etc::SourceList="$work/sources" -o Dir::Etc::SourceParts=/dev/null -o Dir::State="$work" \
-			-o Dir::State::status="$work/status" -o Dir::Cache="$work" -o APT::Sandbox::User= "$@"
-	}
-	if (cd "$work" && apt update && apt download consul && dpkg-deb -x consul_*.deb root) >"$work/log" 2>&1; then
-		mv "$work/root/usr/bin/consul" "$cache/consul"
-	else
-		tail -n 10 "$work/log" >&2
+	if from_debian bullseye "$work" download_consul; then
+		mv "$work/packages/root/usr/bin/consul" "$cache/consul"
 	fi
 	rm -rf "$work"
 	[ -x "$cache/consul" ] || {
-		say "Consul could not be had; put a program of that name into $cache or the PATH" >&2
+		say "Consul could not be had; set MIRROR or ARCHIVE_MIRROR, or put a program of that name into $cache or the PATH" >&2
 		return 1
 	}
 }

@@ -19,15 +19,16 @@
 # is complete, so that one that is there can be used.
 #
 # Needs Linux, root and debootstrap. Environment:
-#   XDG_CACHE_HOME  where the cache is (default: ~/.cache)
-#   MIRROR          Debian mirror (default: http://deb.debian.org/debian)
+#   XDG_CACHE_HOME          where the cache is (default: ~/.cache)
+#   MIRROR, ARCHIVE_MIRROR  see mirror.sh
 set -eu
+# shellcheck source=mirror.sh
+. "$(dirname "$0")/mirror.sh"
 
 say() { printf 'setup: %s\n' "$*" >&2; }
 die() { say "$*"; exit 1; }
 
 cache=${XDG_CACHE_HOME:-${HOME:?HOME is not set}/.cache}/lockstep/servers
-mirror=${MIRROR:-http://deb.debian.org/debian}
 
 # describe sets the Debian suite and the packages of a version.
 describe() {
@@ -96,13 +97,14 @@ wrap_all() {
 	done
 }
 
+# download is called by from_debian. debootstrap does not check whether an index has expired.
+download() { debootstrap --download-only --variant=minbase --include="$packages" --keyring="$2" "$suite" "$PWD" "$1"; }
+
 fetch() {
-	say "$1 is not there: fetching $packages with their dependencies of Debian $suite from $mirror (about 90 MB)"
-	debootstrap --download-only --variant=minbase --include="$packages" \
-		"$suite" "$work/packages" "$mirror" >"$work/log" 2>&1 || {
-		tail -n 10 "$work/log" >&2
-		die "the packages of Debian $suite could not be had from $mirror: this needs the network, or MIRROR set to a Debian mirror that can be reached"
-	}
+	[ -e "$debian_keys" ] || die "$debian_keys, which verifies the packages, is missing: install debian-archive-keyring"
+	say "$1 is not there: fetching $packages with their dependencies (about 90 MB)"
+	from_debian "$suite" "$work" download ||
+		die "the packages of Debian $suite could not be had: check the network, or set MIRROR (ARCHIVE_MIRROR for an archived release)"
 	say "$1: unpacking to $dir"
 	mkdir "$work/root"
 	for deb in "$work"/packages/var/cache/apt/archives/*.deb; do
@@ -137,7 +139,6 @@ get() {
 		fetch "$1"
 		wrap_all
 		# The link to what is complete is the last step.
-		rm -f "$work/log"
 		mv "$work" "$dir"
 		trap - EXIT
 	fi

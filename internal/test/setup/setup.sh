@@ -6,6 +6,8 @@
 #                       set those of that version
 #   setup.sh VERSION... those versions; rootfs.sh has the list
 set -eu
+# shellcheck source=mirror.sh
+. "$(dirname "$0")/mirror.sh"
 
 say() { printf 'setup: %s\n' "$*"; }
 die() { printf 'setup: %s\n' "$*" >&2; exit 1; }
@@ -59,7 +61,7 @@ install_with_apt() {
 
 # need_debootstrap installs what gets the packages of other Debian releases.
 need_debootstrap() {
-	if command -v debootstrap >/dev/null 2>&1; then
+	if command -v debootstrap >/dev/null 2>&1 && [ -e "$debian_keys" ]; then
 		return
 	fi
 	if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1; then
