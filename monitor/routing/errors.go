@@ -40,7 +40,6 @@ var (
 )
 
 var (
-	errDriver = errors.New("this version of go-sql-driver/mysql lacks methods that the router needs")
 	// errNetwork leaves out the name, which is a part of the password if an @ is missing.
 	errNetwork = errors.New("the network in the DSN is not tcp, unix or one of mysql.RegisterDialContext: check the @ before it")
 	errRevoked = errors.New("it lost the primary role meanwhile")

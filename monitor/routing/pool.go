@@ -295,12 +295,12 @@ func (p *pool) dial(caller context.Context) (*realConn, error) {
 		}
 		return nil, fmt.Errorf("connect to server %s at %s: %w", n.name, n.address, err)
 	}
-	s, ok := dc.(session)
-	if !ok {
+	s, err := sessionOf(dc)
+	if err != nil {
 		_ = dc.Close()
-		return nil, fmt.Errorf("connect to server %s: %w", n.name, errDriver)
+		return nil, fmt.Errorf("connect to server %s: %w", n.name, err)
 	}
-	c.session, c.socket, c.made = s, socketOf(dc), Now()
+	c.session, c.socket, c.made = s, socketOf(s), Now()
 	c.used, c.serial = c.made, n.r.serials.Add(1)
 	n.r.learnChecker(s)
 	if p.write {

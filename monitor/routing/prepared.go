@@ -33,7 +33,7 @@ func (c *realConn) prepare(ctx context.Context, query string) (*prepared, error)
 	}
 	full, ok := st.(driverStmt)
 	if !ok {
-		return nil, errors.Join(errDriver, st.Close())
+		return nil, errors.Join(errMethods, st.Close())
 	}
 	p := &prepared{driverStmt: full, rc: c, query: query, users: 1}
 	c.mu.Lock()

@@ -87,11 +87,14 @@ func (s *state) writable(now time.Duration) (*Node, string) {
 const expiredReason = "the view has expired: the source has stopped reporting the cluster state; check the monitor"
 
 // Open makes a router and starts to follow the source. It opens no connection to a
-// server; errors are those of the options, all at once.
+// server; errors are those of the options, all at once, or an unsupported version of go-sql-driver/mysql.
 func Open(source Source, o Options) (*Router, error) {
 	opts, base, names, err := o.withDefaults()
 	if err == nil && source == nil {
 		err = errors.New("no source: use FromMonitor, FromURL or FromLocks")
+	}
+	if err == nil {
+		err = dialer.CheckDriver()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("routing: %w", err)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
@@ -244,7 +245,7 @@ func (r *Router) readmit(ctx context.Context, c *realConn) string {
 // worthRepeating reports whether an error of connecting may be gone in a moment.
 // That of an account or database is not.
 func worthRepeating(err error) bool {
-	if errors.Is(err, ErrClosed) || errors.Is(err, errNetwork) {
+	if errors.Is(err, ErrClosed) || errors.Is(err, errNetwork) || errors.Is(err, dialer.ErrDriver) {
 		return false
 	}
 	switch codeOf(err) {

@@ -10,8 +10,8 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// go-sql-driver has no call that returns a registered dial function. If a new version renames its table, this one stays
-// empty, and the SQL driver's TestRegisteredNetwork fails.
+// go-sql-driver has no call that returns a registered dial function. The linker checks neither the names nor the types
+// of these variables, so CheckDriver does.
 
 //go:linkname dials github.com/go-sql-driver/mysql.dials
 var dials map[string]mysql.DialContextFunc
@@ -19,8 +19,11 @@ var dials map[string]mysql.DialContextFunc
 //go:linkname dialsLock github.com/go-sql-driver/mysql.dialsLock
 var dialsLock sync.RWMutex
 
-// Registered returns what mysql.RegisterDialContext was given for a network, or nil.
+// Registered returns what mysql.RegisterDialContext was given for a network, or nil. It finds nothing if CheckDriver fails.
 func Registered(network string) mysql.DialContextFunc {
+	if CheckDriver() != nil {
+		return nil
+	}
 	dialsLock.RLock()
 	defer dialsLock.RUnlock()
 	return dials[network]
@@ -33,6 +36,9 @@ func UsesSystem(cfg *mysql.Config) bool {
 
 // NewConnector is mysql.NewConnector with the addresses of System. TLS still verifies the host name.
 func NewConnector(cfg *mysql.Config) (driver.Connector, error) {
+	if err := CheckDriver(); err != nil {
+		return nil, err
+	}
 	if UsesSystem(cfg) {
 		cfg = cfg.Clone()
 		cfg.DialFunc = dialUnlessRegistered

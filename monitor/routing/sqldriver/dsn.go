@@ -108,6 +108,9 @@ func checkSecrets(text string) error {
 
 // parseDSN returns errors that quote no part of the DSN, which holds a password.
 func parseDSN(text string) (settings, error) {
+	if err := dialer.CheckDriver(); err != nil { // or a registered network would pass for a typing error
+		return settings{}, err
+	}
 	if err := checkSecrets(text); err != nil {
 		return settings{}, err
 	}
