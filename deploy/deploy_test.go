@@ -50,15 +50,17 @@ func TestPackageVersion(t *testing.T) {
 	version := func(described string, committed int) string {
 		return shell(t, "SOURCE_DATE_EPOCH=%d ./version.sh %s", committed, described)
 	}
-	sorted := []string{
-		version("fffffff", 1769903999), version("fffffff-dirty", 1769903999), version("0000000", 1769904000),
-		version("v0.9.0", 0), version("v0.9.0-dirty", 0), version("v0.9.0-9-gfffffff", 0), version("v0.9.0-9-gfffffff-dirty", 0), version("v0.9.0-10-g0000000", 0),
-		version("v1.0.0-beta.1", 0), version("v1.0.0-rc1", 0), version("v1.0.0-rc1-3-g1a2b3c4", 0), version("v1.0.0-rc2", 0), version("v1.0.0", 0),
-		version("v1.0.0-1-g1a2b3c4", 0), version("v1.0.1-rc1", 0), version("v1.0.1", 0),
+	sorted := []string{version("fffffff", 1769903999), version("fffffff-dirty", 1769903999), version("0000000", 1769904000)}
+	for _, described := range []string{ // later than every release
+		"v98.9.0", "v98.9.0-dirty", "v98.9.0-9-gfffffff", "v98.9.0-9-gfffffff-dirty", "v98.9.0-10-g0000000",
+		"v99.0.0-beta.1", "v99.0.0-rc1", "v99.0.0-rc1-3-g1a2b3c4", "v99.0.0-rc2", "v99.0.0",
+		"v99.0.0-1-g1a2b3c4", "v99.0.1-rc1", "v99.0.1",
+	} {
+		sorted = append(sorted, version(described, 0))
 	}
 	releases := buildinfo.Releases()
 	require.Equal(t, releases[len(releases)-1].Number+"+0.git20260131235959.fffffff", sorted[0])
-	require.Equal(t, "1.0.0~rc1+3.g1a2b3c4", sorted[10])
+	require.Equal(t, "99.0.0~rc1+3.g1a2b3c4", sorted[10])
 	for _, v := range sorted {
 		require.Regexp(t, `^[0-9][A-Za-z0-9.+~]*$`, v, "what both deb and rpm allow")
 	}
