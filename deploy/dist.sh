@@ -21,8 +21,9 @@ VERSION=${VERSION:-$(git describe --tags --always --dirty 2>/dev/null || echo un
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}
 export SOURCE_DATE_EPOCH
 PACKAGE_VERSION=$(deploy/version.sh "$VERSION")
-# The tag of an image may have neither ~ nor +.
-PLAIN_VERSION=$(echo "$PACKAGE_VERSION" | tr '~+' '--')
+# The tag of an image may have neither ~ nor +. GitHub may rename a release's file that has one, and SHA256SUMS would then miss it.
+plain() { echo "$1" | tr '~+' '--'; }
+PLAIN_VERSION=$(plain "$PACKAGE_VERSION")
 MAINTAINER=${MAINTAINER:-The Lockstep developers <https://github.com/lockstep-ha/lockstep>}
 PACKAGERS=${PACKAGERS-deb rpm}
 IMAGE=${IMAGE:-$GO run -C deploy/image .}
@@ -65,5 +66,8 @@ for ARCH in $ARCHES; do
 	done
 done
 rm -rf "$out/stage"
+for file in "$out"/*[~+]*; do
+	[ ! -e "$file" ] || mv "$file" "$out/$(plain "${file##*/}")"
+done
 (cd "$out" && sha256sum -- * >SHA256SUMS)
 ls -l "$out"
