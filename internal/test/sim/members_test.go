@@ -200,3 +200,37 @@ func TestAcknowledgerThatReconnectsStays(t *testing.T) {
 		c.w.after(5*time.Second, link.begin) // slowed by a name server
 	}
 }
+
+// TestOwnLateDetachIsUndone: a backup holds up the statements that detach a leaving server, until their monitor has been replaced.
+func TestOwnLateDetachIsUndone(t *testing.T) {
+	t.Parallel()
+	for name, addedFirst := range map[string]bool{"added afterwards": false, "added before": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := changingCluster(1)
+			defer c.end()
+			c.w.run(10 * time.Second)
+			c.change(t, members.Add, "s4")
+			c.change(t, members.Add, "s5")
+			s := c.servers[2]
+			await := func(what string, done func() bool) {
+				for limit := c.w.now + time.Minute; !done(); c.pass(10 * time.Millisecond) {
+					c.requireSound(t, c.w.now < limit, "waiting for %s", what)
+				}
+			}
+			c.backUp(s, time.Hour)
+			c.request(t, members.Remove, s.name)
+			await("the stop", func() bool {
+				return slices.ContainsFunc(s.sorted(), func(ses *session) bool { return ses.current == "STOP SLAVE ''" })
+			})
+			c.kill(c.leader(), false)
+			c.request(t, members.Add, s.name)
+			if c.pass(3 * time.Second); addedFirst {
+				await("the addition", func() bool { m, _ := c.list().Find(s.name); return m.State == members.Joining })
+				c.pass(2 * time.Second)
+			}
+			s.end(s.backup, "the backup is done")
+			await("the rejoin", func() bool { return s.follows(c.servers[0]) && c.hasVote(s) })
+		})
+	}
+}

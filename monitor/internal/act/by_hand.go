@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
@@ -57,7 +58,14 @@ func (l *Leader) worksOn(s *snapshot.Snapshot, sv *topology.Server) bool {
 	case sv.Name == state.Primary, sv.Name == s.Primary.Current:
 		return sv.BinlogClosed || state.Move.Unfinished() && state.Move.From == sv.Name
 	}
-	return l.runner.Involves(sv.Name) || sv.Maintenance
+	return l.runner.Involves(sv.Name) || sv.Maintenance || state.ByHand[sv.Name].Source == "" && mayBeDetaching(sv)
+}
+
+// mayBeDetaching reports whether the removal of a server may have stopped its channel. The statement that removes the channel
+// can wait for a backup, and so outlast both its monitor and the removal. Such a server gets no new baseline.
+func mayBeDetaching(sv *topology.Server) bool {
+	state := members.State(sv.Barred.Code)
+	return (state == members.Leaving || state == members.Joining) && len(sv.Replication) == 1 && sv.Replication[0].IO == "No"
 }
 
 // noteEnd covers an operation that has begun and ended between two probes.
