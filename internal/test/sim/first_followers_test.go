@@ -166,6 +166,7 @@ func TestTargetWhosePromotionIsUnanswered(t *testing.T) {
 			require.True(t, w.acked)
 			require.True(t, c.servers[0].readOnly)
 			require.Equal(t, "s2", c.servers[2].links[0].host)
+			require.True(t, c.servers[2].links[0].io, "a recall has begun")
 			c.net.heal()
 			c.pass(time.Minute)
 			c.whole(t, w)

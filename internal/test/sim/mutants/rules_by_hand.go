@@ -19,6 +19,9 @@ var byHandMutants = []mutant{
 	{"an earlier release's read_only is no operator's", test{sim, ownReadOnly}, []edit{
 		{"monitor/internal/store/by_hand.go", "&& now != r.value.Operations {", "&& false {"},
 	}},
+	{"a removal's late statement is no operator's", test{sim, "TestOwnLateDetachIsUndone"}, []edit{
+		{"monitor/internal/act/by_hand.go", "&& mayBeDetaching(sv)", "&& false"},
+	}},
 	{"a replica that an operator has detached is not rejoined", test{sim, "TestDetachedReplicaKeepsItsData"}, []edit{
 		{"monitor/operation/plan_rejoin.go", "case !j.s.StoppedByHand:", "case true:"},
 	}},
