@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -116,16 +117,28 @@ func (s *server) pause(d time.Duration) {
 // Without a flashback, commits still wait on the abandoned successor when the backup ends.
 func TestWithdrawnIntentRepointsNoReplica(t *testing.T) {
 	t.Parallel()
-	s := read(t, "testdata/repointing_outlives_a_withdrawn_switchover.json")
-	c := newCluster(s.Seed, s.Options, false)
-	defer c.end()
-	for _, f := range s.Faults {
-		c.w.at(f.At, func() { c.inject(f) })
-	}
-	c.w.run(s.Faults[len(s.Faults)-1].At)
-	for _, sv := range c.servers {
-		sv.undoing.obstacle = "a table has no primary key"
-	}
-	c.pass(time.Minute)
+	c := installedCluster(t, "MariaDB")
+	old, next, replica := c.servers[0], c.servers[1], c.servers[2]
+	next.undoing.obstacle = "a table has no primary key"
+	c.backUp(replica, 30*time.Second)
+	c.commitOn(old)
+	c.pass(100 * time.Millisecond)
+	c.command(c.leader(), switchoverTo(next.name))
+	until(t, c, 10*time.Second, time.Millisecond, replica.isStopping)
+	require.True(t, replica.isStopping() && next.writes())
+
+	w := c.commitDirectly(next)
+	c.restartMonitors(0)
+	next.freeze(c.w.now + 20*time.Second)
+	c.pass(20 * time.Second)
+	require.True(t, old.writes(), "the intent was not withdrawn")
+	c.pass(30 * time.Second)
 	require.Nil(t, c.w.failed)
+	require.False(t, w.acked)
+	require.True(t, replica.follows(old))
+}
+
+// isStopping reports whether a session waits for both replication threads to stop.
+func (s *server) isStopping() bool {
+	return slices.ContainsFunc(s.sorted(), func(ses *session) bool { return ses.current == "STOP SLAVE ''" })
 }

@@ -220,9 +220,7 @@ func TestOwnLateDetachIsUndone(t *testing.T) {
 			}
 			c.backUp(s, time.Hour)
 			c.request(t, members.Remove, s.name)
-			await("the stop", func() bool {
-				return slices.ContainsFunc(s.sorted(), func(ses *session) bool { return ses.current == "STOP SLAVE ''" })
-			})
+			await("the stop", s.isStopping)
 			c.kill(c.leader(), false)
 			c.request(t, members.Add, s.name)
 			if c.pass(3 * time.Second); addedFirst {

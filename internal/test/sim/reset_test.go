@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // interruptReset asks for a reset, and calls do after the n-th batch of statements from the first deletion on.
@@ -145,4 +146,25 @@ func TestResetDoesNotOpenAReinstalledServer(t *testing.T) {
 		require.True(t, !s2.readOnly && c.servers[2].follows(s2))
 		require.False(t, s1.follows(s2))
 	}
+}
+
+// The stopped replica is level when the reset is planned, and misses a write just before the primary is read-only.
+func TestResetChecksAStoppedReplicaAgain(t *testing.T) {
+	t.Parallel()
+	c := scripted(t, func(o *Options) { asPrepared(o); o.WriteEvery = 24 * time.Hour })
+	p, stopped := c.servers[0], c.servers[2]
+	stopped.types(t, stopByHand)
+	c.pass(3 * time.Second)
+	var w *write
+	c.onStatement = func(_ *instance, s *server, sql string) {
+		if s == p && strings.Contains(sql, string(operation.ResetReplication)) { // the intent
+			c.onStatement, w = nil, c.commitDirectly(p)
+		}
+	}
+	c.command(c.leader(), monitor.Command{Action: monitor.ActResetReplication})
+	c.pass(2 * time.Minute)
+	require.Nil(t, c.w.failed)
+	require.True(t, w != nil && w.acked)
+	require.Contains(t, c.newestRecord(t, operation.ResetReplication).Detail, "catch up on s3")
+	require.True(t, p.writes() && p.has(w.gtid))
 }

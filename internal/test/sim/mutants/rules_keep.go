@@ -23,7 +23,7 @@ var keepMutants = []mutant{
 	{"a reset deletes no relay log that cannot be applied", test{operation, "TestRefusals"}, []edit{
 		{"monitor/operation/plan_reset.go", "x.checkRelayLogs(s)", ""},
 	}},
-	{"a reset checks a stopped replica again", test{sim, "TestScripts/write_just_before_a_reset_misses_a_stopped_replica"}, []edit{
+	{"a reset checks a stopped replica again", test{sim, "TestResetChecksAStoppedReplicaAgain"}, []edit{
 		{"monitor/operation/plan_reset.go", "mayFallBehind := s.Up() &&", "mayFallBehind := false &&"},
 	}},
 	{"only a probe after a replica's end bounds what it has received", test{evidence, "TestGaps"}, []edit{
