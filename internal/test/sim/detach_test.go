@@ -82,11 +82,18 @@ func TestOperatorMayChooseADetachedReplica(t *testing.T) {
 }
 
 // A secondary reads the state table every ten seconds, so the rule is set at each point of that period.
+// It also reads the table when it loses the primary, so that happens first.
 func TestTakeoverObeysARuleThatItHasJustRead(t *testing.T) {
 	t.Parallel()
 	for delay := time.Duration(0); delay < 10*time.Second; delay += 2 * time.Second {
 		c := idleInstalled(t, false, true)
 		c.w.run(c.w.now + delay)
+		for _, m := range c.monitors {
+			if m != c.leader() {
+				c.cutOff(m, time.Hour, "s1")
+			}
+		}
+		c.pass(c.opt.timing().Notice)
 		c.command(c.leader(), monitor.Command{Action: monitor.ActPromotion, Server: "s2", Value: "must_not"})
 		c.w.run(c.w.now + time.Second)
 		c.freeze(c.leader(), time.Hour)
