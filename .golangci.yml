@@ -48,7 +48,7 @@ linters:
             - "!**/internal/app/onboard/inspect/**"
             - "!**/internal/base/processlist/**"
             - "!**/internal/base/datacopy/**"
-            - "!**/internal/util/dialer/driver.go"
+            - "!**/internal/util/dialer/driver*.go"
             - "!**/internal/test/testdb/**"
             - "!**/internal/test/fakedb/**"
             - "!**/internal/test/suite/**"
