@@ -14,7 +14,7 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 FUZZTIME ?= 20s
 
 # Modules of their own: what they require is nobody's business who uses the packages.
-MODULES = deploy/image deploy/kubernetes examples/gorm integration/web
+MODULES = deploy/image deploy/kubernetes examples/gorm integration/history integration/web
 
 .PHONY: help
 help: ## list the targets

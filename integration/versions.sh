@@ -72,6 +72,7 @@ for version in "$@"; do
 	PATH=${LOCKSTEP_BASEDIR:+$LOCKSTEP_BASEDIR/bin:}$PATH go test -count=1 -v -parallel 4 -timeout "${TESTTIMEOUT:-25m}" \
 		-run "$these" $packages ${TESTFLAGS:-} >"$log" 2>&1 ||
 		result=FAILED
+	grep -o 'history: .* anomalies$' "$log" || true
 	# What ran nothing has shown nothing.
 	if [ "$result" = ok ] && [ "$(count PASS)" = 0 ]; then
 		result="FAILED (no test ran)"

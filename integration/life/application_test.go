@@ -26,6 +26,11 @@ func writerTable(i int) string { return fmt.Sprintf("app.request%d", i) }
 // createShop creates the schema. Each row of a writer is a purchase by one of that writer's own 40 customers.
 func (l *life) createShop(s *testdb.Server) {
 	s.MustExec(l.t, strings.Split(shop, "\n\n")...)
+	replicationStatus := "SLAVE MONITOR"
+	if s.MySQL() {
+		replicationStatus = "REPLICATION CLIENT"
+	}
+	s.MustExec(l.t, "GRANT PROCESS, "+replicationStatus+" ON *.* TO app") // for the driver
 	for i := range 2 {
 		s.MustExec(l.t, testdb.WriterTable(writerTable(i)), fmt.Sprintf(
 			"CREATE DEFINER = app TRIGGER %[1]s AFTER INSERT ON %[1]s FOR EACH ROW CALL app.buy(%d + NEW.id %% 40, 'web')",

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -60,6 +61,8 @@ type life struct {
 	primary *testdb.Server   // as of the last check or failover
 	daemons []*daemon
 	writers []*testdb.Writer
+	clients *clients // nil while they are stopped
+	history history
 	index   *searchIndex // nil while all tables are InnoDB
 	systemd binaries.NotifySocket
 	periods []period // of the events so far
@@ -79,11 +82,14 @@ type life struct {
 func live(t *testing.T, version string, events []event) {
 	t.Helper()
 	l := newLife(t, version)
-	l.undergo(0, event{name: "create", run: (*life).create, calm: true, leaderless: true})
+	l.undergo(0, creation)
 	t.Logf("seed %d on %s", *seedFlag, l.primary.MustQuery(t, "SELECT CONCAT(@@version, ', ', @@version_comment)"))
 	for i, e := range events {
 		l.undergo(i+1, e)
 	}
+	report, err := l.checkHistory()
+	require.NoError(suite.Safety(t), err, report)
+	t.Log(report)
 	for _, d := range l.daemons {
 		l.stop(d) // it runs its remaining hooks first
 	}
@@ -95,6 +101,7 @@ func newLife(t *testing.T, version string) *life {
 	dir, err := os.MkdirTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "lockstep-life-") // /tmp may be in memory
 	require.NoError(t, err)
 	l := &life{t: t, random: rand.New(rand.NewPCG(*seedFlag, 1)), version: version, dir: dir, bin: *binFlag}
+	l.history.began = time.Now()
 	if l.bin == "" {
 		l.bin = binaries.Current(t).Dir()
 	}
@@ -118,7 +125,10 @@ func (l *life) undergo(number int, e event) {
 	require.True(l.t, l.compared || e.calm, "the event has not compared the daemons")
 	expected := l.primary
 	l.awaitHealth()
+	healthyAt := time.Now()
+	l.deployClients()
 	l.requireIntact()
+	l.awaitClients(healthyAt)
 	operations := l.operationsSince(began)
 	if !l.mayFailOver {
 		require.Equal(l.t, expected.Name(), l.primary.Name(), "the primary")
@@ -153,6 +163,7 @@ func (l *life) close() {
 	for len(l.servers) > 0 {
 		l.discard(l.servers[0])
 	}
+	l.stopClients() // last, because a commit can hang on a frozen server
 	if l.t.Failed() {
 		l.t.Logf("seed %d failed; the logs are in %s", *seedFlag, l.dir)
 		return

@@ -27,6 +27,9 @@ type event struct {
 	long bool
 }
 
+// creation begins every life.
+var creation = event{name: "create", run: (*life).create, calm: true, leaderless: true}
+
 // round has every event. A life is a series of rounds, each in another order.
 var round = []event{
 	{name: "crash", run: (*life).crash},

@@ -85,6 +85,7 @@ func (l *life) maintain() {
 
 // rebuild repairs a replica that has silently lost rows.
 func (l *life) rebuild() {
+	l.stopClients() // the driver keeps a session on every server, so the rebuild would need --force
 	s := l.pick(l.replicas())
 	l.ctl("maintenance", "set", s.Name())
 	damage := []string{"SET sql_log_bin=0", "DELETE FROM app.digit"}

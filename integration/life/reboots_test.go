@@ -78,6 +78,7 @@ func (l *life) rebootReplica() {
 // rebootAll leaves the primary's hook no successor that stays. The cluster must return without help.
 func (l *life) rebootAll() {
 	l.index.writer.Stop() // as in shutDown
+	defer l.suspendDirectWrites()()
 	hosts := make([]host, len(l.servers))
 	for i, s := range shuffled(l.random, l.servers) {
 		hosts[i].server = s
