@@ -207,7 +207,7 @@ func (x *rebuildPlanner) checkUnused() {
 	case x.f.Clients < 0:
 		k.doubt("has_clients", "repeat the command", "the check for clients on %s timed out: any clients will be disconnected", t.Name)
 	case x.f.Clients > 0:
-		k.doubt("has_clients", "drain it (lockstepctl drain set "+t.Name+") and wait, or override",
+		k.doubt("has_clients", "drain it (lockstepctl drain set "+t.Name+") and wait; override if only idle sessions remain",
 			"%s has %d client connections: they will be closed", t.Name, x.f.Clients)
 	}
 }
