@@ -13,6 +13,7 @@ const (
 	failedWrite     anomaly = "failed write that was committed"
 	dirtyRead       anomaly = "read of a write that was later undone"
 	fracturedRead   anomaly = "read of part of a transaction"
+	futureRead      anomaly = "read of a write that had not begun"
 	staleRead       anomaly = "read that is older than its limit"
 	missedOwnWrite  anomaly = "read without the client's own write"
 	notSerializable anomaly = "not strictly serializable"
@@ -89,11 +90,13 @@ func (g group) checkReads(t transaction) anomaly {
 		switch v := visibilityIn(t, w); {
 		case v.absent && v.present:
 			return fracturedRead
+		case v.present && w.Call.After(t.Return):
+			return futureRead
 		case v.absent && isOwnWrite && t.Kind == sessionRead:
 			return missedOwnWrite
 		}
 	}
-	if t.MaxAge > 0 && g.staleness(t) > t.MaxAge {
+	if (t.MaxAge > 0 || t.Kind == primaryRead) && g.staleness(t) > t.MaxAge {
 		return staleRead
 	}
 	return ""

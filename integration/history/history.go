@@ -44,7 +44,7 @@ type transaction struct {
 	Outcome      outcome
 	Group        int
 	Call, Return time.Time
-	// MaxAge is how stale a read may be; 0 for no limit.
+	// MaxAge is how stale a read may be. For a replica read, 0 means no limit.
 	MaxAge time.Duration
 	Steps  []step
 	Error  string

@@ -25,7 +25,7 @@ import (
 
 const (
 	interval = time.Second
-	// lease limits the staleness of reads from the primary. It is an interval and two of the daemons' timeouts.
+	// lease limits the staleness of reads from a replaced primary. It is an interval and two of the daemons' timeouts.
 	lease         = interval + 2*3*time.Second
 	replicaMaxAge = 3 * time.Second
 	meanThinkTime = 400 * time.Millisecond
@@ -70,23 +70,23 @@ func (l *life) deployClients() {
 	var urls []string
 	for _, d := range l.daemons {
 		urls = append(urls, d.url())
-		l.startClient(client{name: "write port " + d.name, db: l.connect(d.writes).DB, readKind: "primary", maxAge: lease})
+		l.startClient(client{name: "write port " + d.name, db: l.connect(d.writes).DB, readKind: "primary"})
 		l.startReader(client{name: "read port " + d.name, db: l.connect(d.reads).DB, readKind: "replica"})
 	}
 
 	dsn := fmt.Sprintf("%s:%s@tcp(%%s)/%s", testdb.AppUser, testdb.AppPassword, testdb.AppDatabase)
 	driver, err := sql.Open("lockstep", fmt.Sprintf(dsn, l.clients.addresses))
 	require.NoError(l.t, err)
-	l.startClient(client{name: "driver", db: driver, direct: true, readKind: "primary", maxAge: lease})
+	l.startClient(client{name: "driver", db: driver, direct: true, readKind: "primary"})
 
 	source, err := routing.FromURL(routing.URLConfig{URLs: urls})
 	require.NoError(l.t, err)
 	router, err := routing.Open(source, routing.Options{DSN: fmt.Sprintf(dsn, ""), HoldWrites: requestLimit / 2})
 	require.NoError(l.t, err)
-	l.startClient(client{name: "router", db: router.Primary(), direct: true, retrier: router, readKind: "primary", maxAge: lease})
+	l.startClient(client{name: "router", db: router.Primary(), direct: true, retrier: router, readKind: "primary"})
 
-	// These reads fall back to the primary, whose limit is the wider.
-	splitting := client{name: "splitting", db: router.DB(routing.Eventual(replicaMaxAge)), direct: true, readKind: "replica", maxAge: lease}
+	splitting := client{name: "splitting", db: router.DB(routing.Eventual(replicaMaxAge)), direct: true, readKind: "replica"}
+	splitting.maxAge = replicaMaxAge + interval // lag is accurate to one interval
 	l.startReader(splitting)
 	splitting.readKind = "session"
 	l.startWriter(splitting)
