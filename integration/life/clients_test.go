@@ -38,8 +38,8 @@ type clients struct {
 	loops     []*loop
 	running   sync.WaitGroup
 	stopping  atomic.Bool
-	// directWrites is locked to keep the driver and the router from writing.
-	directWrites sync.RWMutex
+	// These are locked to keep those clients from writing.
+	directWrites, portWrites sync.RWMutex
 }
 
 // loop repeats one kind of request.
@@ -110,12 +110,13 @@ func (l *life) startReader(c client) {
 }
 
 func (l *life) startWriter(c client) {
-	permission := &l.clients.directWrites
+	permission := &l.clients.portWrites
+	if c.direct {
+		permission = &l.clients.directWrites
+	}
 	l.repeat("writer of the "+c.name, func(ctx context.Context, random *rand.Rand) error {
-		if c.direct {
-			permission.RLock()
-			defer permission.RUnlock()
-		}
+		permission.RLock()
+		defer permission.RUnlock()
 		if c.readKind != "session" {
 			return l.history.write(ctx, c, random)
 		}

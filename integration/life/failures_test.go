@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/jmoiron/sqlx"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
@@ -70,11 +71,21 @@ func (l *life) freezeDuringCommit() {
 
 // backUp stops all writes with a global read lock, which only the primary monitor's write probe finds.
 func (l *life) backUp() {
-	backup := l.connectAs("admin", adminPassword, l.primary.Addr())
+	backup := l.takeReadLock()
 	defer backup.Close()
+	l.awaitAgreement(outage("writes_locked"))
+}
+
+// takeReadLock returns a session that holds the primary's global read lock. No transaction of the workload is open meanwhile:
+// on MySQL, the request would wait for a locking read, that read for a transaction, and that transaction for the request.
+func (l *life) takeReadLock() *sqlx.DB {
+	defer l.suspendDirectWrites()()
+	l.clients.portWrites.Lock()
+	defer l.clients.portWrites.Unlock()
+	backup := l.connectAs("admin", adminPassword, l.primary.Addr())
 	_, err := backup.ExecContext(l.t.Context(), "FLUSH TABLES WITH READ LOCK")
 	require.NoError(l.t, err)
-	l.awaitAgreement(outage("writes_locked"))
+	return backup
 }
 
 // loseHost takes the primary and the primary monitor away together.

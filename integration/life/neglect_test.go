@@ -24,10 +24,8 @@ func (l *life) neglectReplica() {
 
 // neglectLock leaves a global read lock on the primary.
 func (l *life) neglectLock() {
-	backup := l.connectAs("admin", adminPassword, l.primary.Addr())
+	backup := l.takeReadLock()
 	defer backup.Close()
-	_, err := backup.ExecContext(l.t.Context(), "FLUSH TABLES WITH READ LOCK")
-	require.NoError(l.t, err)
 	require.Equal(l.t, "writes_locked", l.awaitMail(events.Alarm).Code)
 	l.awaitAgreement(outage("writes_locked"))
 }
