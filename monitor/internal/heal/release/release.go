@@ -54,7 +54,7 @@ type Order struct {
 // Run returns when the server is read-only and has no commit in progress, or when ctx ends. committed is what Committed
 // would have returned before any client could write again.
 func Run(ctx context.Context, o Order) (committed string, err error) {
-	r := &releaser{Order: o, d: dialect.Of(o.Server), closed: map[uint64]bool{}}
+	r := &releaser{Order: o, d: dialect.Of(o.Server), closed: map[uint64]bool{}, waited: map[uint64]bool{}}
 	r.Guard = cmp.Or(r.Guard, "DO 0")
 	err = r.run(ctx)
 	return r.sealedAt, err
@@ -77,7 +77,7 @@ func (r *releaser) run(ctx context.Context) (err error) {
 	granted := make(chan error, 1)
 	go func() { granted <- r.barrier.Exec(readLock) }()
 	for err == nil && len(granted) == 0 {
-		err = r.round()
+		err = r.round(ctx)
 	}
 	if ctx.Err() != nil {
 		return fmt.Errorf("a running statement or a table lock blocks read_only (see SHOW PROCESSLIST): %w", ctx.Err())
@@ -116,6 +116,9 @@ type releaser struct {
 	d                dialect.Dialect
 	// closed are the sessions that were killed here. The process list shows a KILL QUERY in the same way.
 	closed map[uint64]bool
+	// waited are the sessions whose waits should have ended already. waker is nil until such a session waits again.
+	waited map[uint64]bool
+	waker  *wire.Conn
 	// opened is true once a wait has been ended.
 	opened bool
 	// locked is true once the read lock has been granted.
@@ -124,7 +127,7 @@ type releaser struct {
 }
 
 // round disconnects the clients, and ends waits for as long as there are any and new writes queue.
-func (r *releaser) round() error {
+func (r *releaser) round(ctx context.Context) error {
 	// The list is not atomic: only a later one has every session that got past the lock.
 	results, err := r.control.Batch(pause, showSessions, showSessions)
 	if err != nil || !r.blocked(parseSessions(results[1])) {
@@ -137,7 +140,7 @@ func (r *releaser) round() error {
 		if err := r.open(list); err != nil {
 			return err
 		}
-		if list, err = r.endWaits(r.control); err != nil {
+		if list, err = r.wakeAndEndWaits(ctx, list); err != nil {
 			return err
 		}
 	}
