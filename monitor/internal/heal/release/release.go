@@ -54,7 +54,7 @@ type Order struct {
 // Run returns when the server is read-only and has no commit in progress, or when ctx ends. committed is what Committed
 // would have returned before any client could write again.
 func Run(ctx context.Context, o Order) (committed string, err error) {
-	r := &releaser{Order: o, d: dialect.Of(o.Server), closed: map[uint64]bool{}, waited: map[uint64]bool{}}
+	r := &releaser{Order: o, d: dialect.Of(o.Server), closed: map[uint64]bool{}}
 	r.Guard = cmp.Or(r.Guard, "DO 0")
 	err = r.run(ctx)
 	return r.sealedAt, err
@@ -116,14 +116,12 @@ type releaser struct {
 	d                dialect.Dialect
 	// closed are the sessions that were killed here. The process list shows a KILL QUERY in the same way.
 	closed map[uint64]bool
-	// waited are the sessions whose waits should have ended already. waker is nil until such a session waits again.
-	waited map[uint64]bool
-	waker  *wire.Conn
 	// opened is true once a wait has been ended.
 	opened bool
 	// locked is true once the read lock has been granted.
 	locked   bool
 	sealedAt string
+	waker    waker
 }
 
 // round disconnects the clients, and ends waits for as long as there are any and new writes queue.
@@ -140,7 +138,8 @@ func (r *releaser) round(ctx context.Context) error {
 		if err := r.open(list); err != nil {
 			return err
 		}
-		if list, err = r.wakeAndEndWaits(ctx, list); err != nil {
+		r.wakeForgotten(ctx, list)
+		if list, err = r.endWaits(r.control); err != nil {
 			return err
 		}
 	}
