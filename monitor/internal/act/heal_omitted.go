@@ -21,6 +21,7 @@ type healer interface {
 	PlanFlashback(context.Context, *executor.Executor, operation.Request) (operation.Plan, error)
 	ForeseeFlashback(*snapshot.Snapshot, operation.Request) error
 	Faults() []snapshot.Fault
+	AlignRemedies([]snapshot.Fault)
 	Stop()
 }
 
