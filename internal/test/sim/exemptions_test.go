@@ -2,8 +2,8 @@ package sim
 
 import (
 	"fmt"
+	"io"
 	"maps"
-	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -40,17 +40,17 @@ func (t *tally) add(seed uint64, s Stats) {
 	}
 }
 
-// report prints the counts and returns those above their ceilings. A short sweep may need as many as half of the default one.
-func (t *tally) report(w *strings.Builder) (exceeded []string) {
+// report prints the counts, and returns those that their ceilings do not allow in a sweep of so many seeds.
+func (t *tally) report(w io.Writer, swept int) (exceeded []string) {
 	fmt.Fprintf(w, "exemptions in %d runs of %s clusters (see docs/design/guarantees.md):\n", t.runs, t.kind)
 	for _, e := range exemptions {
 		seeds, ceiling := t.seeds[e.String()], t.ceiling(e)
 		if len(seeds) > 0 {
 			fmt.Fprintf(w, "%8d  %-24s seeds %v\n", len(seeds), e, seeds[:min(len(seeds), 3)])
 		}
-		if len(seeds) > int(math.Round(ceiling*float64(max(t.runs, defaultSeeds/2))))/100 {
-			exceeded = append(exceeded,
-				fmt.Sprintf("%s: needed by %d %s clusters, above its ceiling of %g%%", e, len(seeds), t.kind, ceiling))
+		if allowed := allowedRuns(ceiling, t.runs, swept); len(seeds) > allowed {
+			exceeded = append(exceeded, fmt.Sprintf("%s: needed by %d of %d %s clusters, and its ceiling of %g%% allows %d",
+				e, len(seeds), t.runs, t.kind, ceiling, allowed))
 		}
 	}
 	fmt.Fprintf(w, "confirmed writes that the last primary lacks in those runs, by their exemption:\n")

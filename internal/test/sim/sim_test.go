@@ -79,6 +79,7 @@ func sweep(t *testing.T, seeds int) {
 		other     = newTally("other", func(e exemption) float64 { return e.other })
 		broken    []string
 		next      atomic.Uint64
+		swept     atomic.Int64
 		runs      atomic.Uint64
 		wg        sync.WaitGroup
 	)
@@ -90,6 +91,7 @@ func sweep(t *testing.T, seeds int) {
 				if *forFlag == 0 && n >= uint64(seeds) || *forFlag > 0 && time.Since(began) > *forFlag {
 					return
 				}
+				swept.Add(1)
 				s := Expand(*firstFlag + n)
 				if *installedFlag && !s.Options.isInstalled() {
 					continue
@@ -131,7 +133,7 @@ func sweep(t *testing.T, seeds int) {
 			fmt.Fprintf(&b, "%8d  %s\n", m[k], k)
 		}
 	}
-	broken = slices.Concat(broken, other.report(&b), installed.report(&b))
+	broken = slices.Concat(broken, other.report(&b, int(swept.Load())), installed.report(&b, int(swept.Load())))
 	for _, reason := range slices.Sorted(maps.Keys(sum.Unhealed)) {
 		fmt.Fprintf(&b, "%8d  a server was not healed because %s\n", sum.Unhealed[reason], reason)
 	}
