@@ -2,7 +2,7 @@
 // needs only MariaDB, and the extended suite, which 'make test-all' adds.
 // Within a suite, the tests on real servers run after all others.
 //
-// Plain 'go test' runs both.
+// 'go test' runs the core suite, and 'go test -run' runs the matching tests of both suites.
 package suite
 
 import (
@@ -24,8 +24,8 @@ const (
 // needs a program other than MariaDB, needs root, or is slow.
 func Extended(t testing.TB) {
 	t.Helper()
-	if os.Getenv(CoreEnv) != "" {
-		t.Skip("part of 'make test-all'")
+	if os.Getenv(CoreEnv) != "" || Plain(t) {
+		t.Skipf("part of the extended suite: run %s, or 'make test-all' for the whole suite", Command(t))
 	}
 }
 

@@ -29,5 +29,6 @@
 //   - LOCKSTEP_IMAGE=NAME:TAG runs that version from an image of MariaDB;
 //   - LOCKSTEP_BASEDIR=DIR runs that version from an installation directory;
 //   - LOCKSTEP_NO_SERVERS=1 makes [New] and [NewCluster] skip the test when no
-//     server can be had, instead of failing it.
+//     server can be had, instead of failing it. A plain 'go test' outside CI always
+//     does that, and uses Docker only if one of these variables asks for it.
 package testdb

@@ -163,6 +163,11 @@ func (o *Options) backend(ctx context.Context) (Backend, error) {
 	return 0, ErrNoServer
 }
 
+// asksForDocker reports whether the test or the user has chosen that backend, which is otherwise a fallback.
+func (o *Options) asksForDocker() bool {
+	return o.Backend == BackendDocker || os.Getenv("LOCKSTEP_BACKEND") == "docker" || os.Getenv(imageEnv) != ""
+}
+
 // serverArgs are the arguments to mariadbd that all backends have in common.
 func (o *Options) serverArgs() []string {
 	maxConns := o.MaxConnections

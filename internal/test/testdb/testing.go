@@ -14,8 +14,8 @@ import (
 // New starts a server for a test and closes it when the test ends. When the test
 // has failed, the end of the server's log is in its output.
 //
-// Where no server can be had, the test fails, or with LOCKSTEP_NO_SERVERS=1 it
-// is skipped.
+// Where no server can be had, the test fails. It is skipped instead with LOCKSTEP_NO_SERVERS=1,
+// and by a plain 'go test' outside CI.
 func New(t testing.TB, opts Options) *Server {
 	t.Helper()
 	needServer(t, &opts)
@@ -49,9 +49,17 @@ func needServer(t testing.TB, opts *Options) {
 		NeedVersion(t, opts.Version)
 	}
 	suite.Servers(t)
-	switch _, err := opts.backend(t.Context()); {
+	backend, err := opts.backend(t.Context())
+	// A plain 'go test' must not depend on the download of an image that nobody has asked for.
+	if backend == BackendDocker && suite.Plain(t) && !opts.asksForDocker() {
+		err = ErrNoServer
+	}
+	const notInstalled = "MariaDB is not installed: 'make test' installs it and runs this test"
+	switch {
 	case errors.Is(err, ErrNoServer) && os.Getenv("LOCKSTEP_NO_SERVERS") == "1":
-		t.Skipf("testdb: %v", err)
+		t.Skip(notInstalled)
+	case errors.Is(err, ErrNoServer) && suite.Plain(t):
+		suite.Missing(t, notInstalled)
 	case err != nil:
 		t.Fatalf("testdb: %v (or set LOCKSTEP_NO_SERVERS=1 to skip such tests)", err)
 	}

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -36,7 +35,7 @@ func (j job) String() string {
 func (j job) args() []string {
 	var patterns []string
 	for _, name := range j.names {
-		patterns = append(patterns, "^"+strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^")+"$")
+		patterns = append(patterns, suite.Pattern(name))
 	}
 	args := []string{"-test.v", "-test.paniconexit0", "-test.run", strings.Join(patterns, "|")}
 	switch {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // reportEnv names the directory in which the stages of one CI run collect their failed and flaky tests.
@@ -54,7 +55,7 @@ func run() error {
 		return errors.New("PARALLEL must be 1 or more")
 	}
 	if r.core {
-		chosen.tests = map[string][]string{"integration": coreIntegration}
+		chosen.tests = map[string][]string{"integration": suite.CoreIntegration}
 	}
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -11,16 +11,6 @@ import (
 	"strings"
 )
 
-// coreIntegration is the part of package integration that the core suite runs.
-var coreIntegration = []string{
-	"TestFailoverKilledPrimary",
-	"TestFailoverHungPrimary",
-	"TestPowerFailureWaitsForThePrimary",
-	"TestSwitchoverUnderLoad",
-	"TestFollowsAnotherProgram",
-	"TestRoutingKilledPrimary",
-}
-
 // selection says which tests run. The zero value selects all.
 type selection struct {
 	dirs          []string            // directories, which may end in /...
