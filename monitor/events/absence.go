@@ -26,12 +26,15 @@ const (
 
 // absence is what is remembered of a server from when it goes down until it has returned.
 type absence struct {
+	// alarm is that of ReplicaOverdue, and downRaised is true after the immediate ReplicaDown.
 	alarm
+	downRaised    bool
 	since, downAt time.Time
 	// seenBefore is false if the server has been away since the monitor started, and so for an unknown time.
 	seenBefore bool
 	// inherited is true if another primary monitor may have reported the absence, and may stop before it reports the return.
-	inherited bool
+	// downInherited is the same for an absence that can only have had the immediate event.
+	inherited, downInherited bool
 }
 
 // overdue reports whether a server's grace has ended. Repeated announcements do not prolong it.
@@ -47,14 +50,9 @@ func (b *batch) absence(s monitor.ServerView, tell func(name, reason string)) {
 	v, a := &b.v, &b.d.servers[s.Name].absence
 	switch {
 	case has(s, topology.LabelRunning):
-		if b.now.Sub(a.downAt) < steadyAfter {
-			return
+		if b.now.Sub(a.downAt) >= steadyAfter {
+			b.endAbsence(s, a)
 		}
-		if a.raised || a.inherited && v.Monitor.Primary && !s.Restarting {
-			tell(ReplicaReturned, s.Name+" is running again. "+failoverOutlook(v))
-		}
-		mayTakeOver := !v.Monitor.Primary && b.now.Sub(a.downAt) < steadyAfter+takeoverTime(v.Monitor.Timing)
-		*a = absence{seenBefore: true, downAt: a.downAt, inherited: mayTakeOver && (a.raised || a.inherited)}
 	case !has(s, topology.LabelDown): // it refuses the monitor's login, which is a fault
 	case workedOn(v, s):
 		a.since, a.downAt, a.seenBefore = b.now, b.now, true
@@ -65,10 +63,31 @@ func (b *batch) absence(s monitor.ServerView, tell func(name, reason string)) {
 		}
 		if a.due(v) && a.overdue(s, b.now) && s.Name != b.d.primary {
 			a.raise(v)
-			tell(replicaOverdue, fmt.Sprintf("%s has been down for at least %s: %s. %s",
+			tell(ReplicaOverdue, fmt.Sprintf("%s has been down for at least %s: %s. %s",
 				s.Name, human.Duration(b.now.Sub(a.since).Truncate(time.Second)), cmp.Or(s.Detail, s.Evidence), failoverOutlook(v)))
 		}
 	}
+}
+
+// endAbsence reports the return of a server whose absence this monitor has reported, or a former primary monitor may have.
+func (b *batch) endAbsence(s monitor.ServerView, a *absence) {
+	v := &b.v
+	tellReturn := func(code string) {
+		b.add(ReplicaReturned, func(e *Event) {
+			e.Server, e.Code, e.Reason = s.Name, code, s.Name+" is running again. "+failoverOutlook(v)
+		})
+	}
+	switch {
+	case a.raised, v.Monitor.Primary && a.inherited && !s.Restarting:
+		tellReturn("")
+	case a.downRaised, v.Monitor.Primary && (a.inherited || a.downInherited):
+		tellReturn(ReplicaDown)
+	}
+	next := absence{seenBefore: true, downAt: a.downAt}
+	if mayTakeOver := !v.Monitor.Primary && b.now.Sub(a.downAt) < steadyAfter+takeoverTime(v.Monitor.Timing); mayTakeOver {
+		next.inherited, next.downInherited = a.raised || a.inherited, a.downRaised || a.downInherited
+	}
+	*a = next
 }
 
 func ledByAnother(v *monitor.View) bool {

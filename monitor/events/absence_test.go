@@ -1,6 +1,7 @@
 package events
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -9,6 +10,9 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
+
+// earlyReturn is the return of a server that was not overdue.
+const earlyReturn = "replica_returned s3 replica_down"
 
 // restart takes s3 down for a time, and lets it run for a moment.
 func (s *scene) restart(d time.Duration, want ...string) {
@@ -22,7 +26,7 @@ func (s *scene) restart(d time.Duration, want ...string) {
 func TestAbsenceAndReturnAreReportedOnce(t *testing.T) {
 	s := newScene(t)
 	s.restart(50 * time.Second)
-	s.expect(3 * time.Minute)
+	s.expect(3*time.Minute, earlyReturn)
 	s.state(3, "Down")
 	s.v.Readiness = readiness.Blocked(readiness.Blocker{Text: "too few votes"})
 	s.expect(time.Minute, "server_down s3", "replica_down s3")
@@ -41,6 +45,45 @@ func TestCrashLoopIsOneAbsence(t *testing.T) {
 	s.expect(3*time.Minute, "replica_returned s3")
 }
 
+// A program that keeps a pool of replicas needs the return, whatever happens to the server and the monitor in between.
+func TestEveryReportedAbsenceEndsWithAReturn(t *testing.T) {
+	states := [][]string{{"Down"}, {"Down", "Maintenance"}, {"Down", "Rebuilding"}, {"Running"}, {"Replica", "Running"}, {"Auth Error"}}
+	returns := 0
+	for seed := range uint64(30) {
+		draw, s, out := rand.New(rand.NewPCG(seed, 0)), newScene(t), false
+		pass := func(d time.Duration) {
+			for end := s.v.TakenAt.Add(d); s.v.TakenAt.Before(end); s.v.TakenAt = s.v.TakenAt.Add(5 * time.Second) {
+				s.v.Tick++
+				for _, e := range s.d.Next(copyOf(t, s.v), nil) {
+					switch e.Name {
+					case ReplicaDown, ReplicaOverdue:
+						out = true
+					case ReplicaReturned:
+						out, returns = false, returns+1
+					}
+				}
+			}
+		}
+		for range 4 {
+			s.state(3, states[draw.IntN(len(states))]...)
+			s.v.Monitor.Primary, s.v.Servers[2].Restarting = draw.IntN(2) == 0, draw.IntN(4) == 0
+			pass(time.Duration(1+draw.IntN(80)) * time.Second)
+		}
+		s.state(3, "Replica", "Running")
+		pass(time.Minute)
+		require.False(t, out, "seed %d", seed)
+	}
+	require.NotZero(t, returns)
+}
+
+func TestAbsenceThatWasNotReportedHasNoReturn(t *testing.T) {
+	s := newScene(t)
+	s.state(3, "Down", "Maintenance")
+	s.expect(5 * time.Minute)
+	s.state(3, "Replica", "Running")
+	s.expect(3 * time.Minute)
+}
+
 func TestAnnouncedRestart(t *testing.T) {
 	begin := func(t *testing.T) *scene {
 		s := newScene(t)
@@ -53,14 +96,14 @@ func TestAnnouncedRestart(t *testing.T) {
 		s.fault("state_not_kept", "")
 		s.restart(10 * time.Second)
 		s.v.Faults, s.v.Servers[2].Restarting = nil, false
-		s.expect(3 * time.Minute)
+		s.expect(3*time.Minute, earlyReturn)
 	})
 	t.Run("is announced again and again", func(t *testing.T) { begin(t).restart(5*time.Minute, "replica_overdue s3") })
 	t.Run("leaves it stopped", func(t *testing.T) {
 		s := begin(t)
 		s.state(3, "Running")
 		s.fault("not_replicating", "s3")
-		s.expect(2 * time.Minute)
+		s.expect(2*time.Minute, earlyReturn)
 		s.v.Servers[2].Restarting = false
 		s.expect(time.Second, "replication_stopped s3", "fault_raised s3 not_replicating")
 	})
@@ -103,16 +146,19 @@ func TestFaultThatEndsWithATakeoverIsClearedForTheHooksThatGotIt(t *testing.T) {
 
 func TestReturnAroundATakeover(t *testing.T) {
 	down, reported := []string{"server_down s3", "replica_down s3"}, []string{"server_down s3", "replica_down s3", "replica_overdue s3"}
-	returned := []string{"replica_returned s3"}
+	returned, early := []string{"replica_returned s3"}, []string{earlyReturn}
 	for name, tc := range map[string]struct {
 		startsLate, announced             bool
 		away, untilTakeover               time.Duration
 		whileAway, asSecondary, asPrimary []string
 	}{
 		"the monitor missed the start": {startsLate: true, away: 25 * time.Second, asPrimary: returned},
-		"it rebooted with the server":  {startsLate: true, announced: true, away: 25 * time.Second},
+		"it rebooted with the server":  {startsLate: true, announced: true, away: 25 * time.Second, asPrimary: early},
 		"its grace had almost ended":   {away: 59 * time.Second, whileAway: down, asPrimary: returned},
-		"a short absence":              {away: 25 * time.Second, whileAway: down},
+		"a short absence":              {away: 25 * time.Second, whileAway: down, asPrimary: early},
+		"no monitor led at an early return": {away: 25 * time.Second, untilTakeover: steadyAfter,
+			whileAway: down, asSecondary: early, asPrimary: early},
+		"a takeover long after an early return": {away: 25 * time.Second, untilTakeover: time.Minute, whileAway: down, asSecondary: early},
 		"no monitor led at the return": {away: 2 * time.Minute, untilTakeover: steadyAfter,
 			whileAway: reported, asSecondary: returned, asPrimary: returned},
 		"a later takeover": {away: 2 * time.Minute, untilTakeover: time.Minute, whileAway: reported, asSecondary: returned},

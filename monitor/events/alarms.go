@@ -153,6 +153,7 @@ func (b *batch) reachability(s monitor.ServerView, tell func(name, reason string
 	a := b.d.servers[s.Name]
 	replicaDown := func() {
 		tell(ReplicaDown, s.Name+" does not answer: "+cmp.Or(s.Detail, s.Evidence))
+		a.absence.downRaised = true
 		if a.unheardUntil, a.foundDownAt = (time.Time{}), (time.Time{}); !b.v.Monitor.Primary {
 			a.unheardUntil = b.now.Add(takeoverTime(b.v.Monitor.Timing))
 		}

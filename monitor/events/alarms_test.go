@@ -36,7 +36,7 @@ func (s *scene) expect(d time.Duration, want ...string) (events []Event) {
 		events = append(events, s.d.Next(copyOf(s.t, s.v), slices.Clone(s.ops))...)
 	}
 	alarms := []string{Outage, ServerDown, ServerUp, ReplicaDown, ReplicationStopped, ReplicationRuns, FaultRaised, FaultCleared,
-		Alarm, AllClear, OutageEnded, replicaOverdue, ReplicaReturned, "failover_done", "switchover_failed"}
+		Alarm, AllClear, OutageEnded, ReplicaOverdue, ReplicaReturned, "failover_done", "switchover_failed"}
 	events = slices.DeleteFunc(events, func(e Event) bool { return !slices.Contains(alarms, e.Name) })
 	require.Equal(s.t, append([]string{}, want...), short(events))
 	return events
@@ -294,7 +294,7 @@ func TestStoppedThreadIsOneFault(t *testing.T) {
 	s.v.Faults = nil
 	s.expect(5*time.Second, "server_down s3", "replica_down s3")
 	s.state(3, "Replica", "Running")
-	s.expect(3*time.Minute, "server_up s3", "replication_runs s3", "fault_cleared s3 not_joined")
+	s.expect(3*time.Minute, "server_up s3", "replication_runs s3", "fault_cleared s3 not_joined", earlyReturn)
 }
 
 func TestOnlyTheLastSwitchoverOfAStopHookIsAnAlarm(t *testing.T) {

@@ -129,7 +129,7 @@ func TestDerive(t *testing.T) {
 	}, "maintenance_cleared s3", "drain_cleared s3", "replication_stopped s3", "resumed")
 	step("replicates", func() { state(2, "Replica", "Running") }, "replication_runs s3")
 	step("down", func() { state(2, "Down") }, "server_down s3", "replica_down s3")
-	step("up", func() { state(2, "Replica", "Running") }, "server_up s3")
+	step("up", func() { state(2, "Replica", "Running") }, "server_up s3", earlyReturn)
 	step("expired", func() { v.Primary, v.Monitor.Primary, v.Monitor.Role = nil, false, election.Secondary }, "majority_lost", "primary_lost s2 s2>")
 	step("the same again", func() { v.Primary = &monitor.Endpoint{Name: "s2"} }, "primary_found s2 >s2")
 	step("at once", func() { v.Primary = &monitor.Endpoint{Name: "s1"} }, "primary_changed s1 s2>s1")

@@ -29,7 +29,8 @@ const (
 	ServerUp           = "server_up"
 	ServerDown         = "server_down"
 	ReplicaDown        = "replica_down"     // ServerDown of any server but the primary
-	ReplicaReturned    = "replica_returned" // a server runs again after the event "replica_overdue"
+	ReplicaOverdue     = "replica_overdue"  // any server but the current primary has stayed down beyond its grace
+	ReplicaReturned    = "replica_returned" // a server runs steadily again after ReplicaDown or ReplicaOverdue
 	ReplicaLagging     = "replica_lagging"
 	ReplicaCaughtUp    = "replica_caught_up"
 	ReplicationStopped = "replication_stopped"
@@ -46,15 +47,12 @@ const (
 	FailoverUnblocked  = "failover_unblocked"
 )
 
-// replicaOverdue says that any server but the current primary has stayed down beyond its grace.
-const replicaOverdue = "replica_overdue"
-
 // Names returns all names of events, sorted.
 func Names() []string {
 	out := []string{PrimaryFound, PrimaryChanged, PrimaryLost, PrimaryFailed, PrimaryRecovered, MajorityGained, MajorityLost,
 		MonitorSettled, ServerUp, ServerDown, ReplicaLagging, ReplicaCaughtUp, ReplicationStopped, ReplicationRuns, MaintenanceSet,
 		MaintenanceCleared, DrainSet, DrainCleared, FaultRaised, FaultCleared, Paused, Resumed, FailoverBlocked, FailoverUnblocked,
-		Outage, OutageEnded, ReplicaDown, replicaOverdue, ReplicaReturned, Alarm, AllClear}
+		Outage, OutageEnded, ReplicaDown, ReplicaOverdue, ReplicaReturned, Alarm, AllClear}
 	for _, kind := range []string{"failover", "switchover", "rejoin", "reset_replication", "rebuild", "flashback", "relocate", "restart"} {
 		out = append(out, kind+"_started", kind+"_done", kind+"_failed")
 	}
@@ -86,7 +84,7 @@ type Event struct {
 	// Operation is the id of an operation, Outcome how it ended.
 	Operation string `json:"operation,omitempty"`
 	Outcome   string `json:"outcome,omitempty"`
-	// Code is that of a fault, or of the cause of an alarm.
+	// Code is that of a fault, or of the cause of an alarm. In ReplicaReturned, it is ReplicaDown if the server was not overdue.
 	Code   string `json:"code,omitempty"`
 	Reason string `json:"reason"`
 	// Primary is the primary that is offered after the event, nil for none.

@@ -61,6 +61,7 @@ const (
 	ServerUp           = events.ServerUp
 	ServerDown         = events.ServerDown
 	ReplicaDown        = events.ReplicaDown
+	ReplicaOverdue     = events.ReplicaOverdue
 	ReplicaReturned    = events.ReplicaReturned
 	ReplicaLagging     = events.ReplicaLagging
 	ReplicaCaughtUp    = events.ReplicaCaughtUp
@@ -77,8 +78,6 @@ const (
 	FailoverBlocked    = events.FailoverBlocked
 	FailoverUnblocked  = events.FailoverUnblocked
 )
-
-const replicaOverdue = "replica_overdue"
 
 // Names returns all names of events, sorted.
 func Names() []string { return events.Names() }

@@ -23,7 +23,8 @@ type Hook struct {
 	// Secret signs what is posted; "" for no signature.
 	Secret string
 	// Events and Clusters say which events; all where empty. If Events has [ReplicaReturned] and lacks
-	// "replica_overdue", the hook gets that delayed alarm as [ReplicaDown], instead of the immediate event.
+	// [ReplicaOverdue], the hook gets that delayed alarm as [ReplicaDown], instead of the immediate event.
+	// Only a hook that gets the immediate event gets ReplicaReturned for a server that was not overdue.
 	Events, Clusters []string
 	// OnlyPrimaryMonitor leaves events out that another monitor tells too.
 	OnlyPrimaryMonitor bool
@@ -33,21 +34,28 @@ type Hook struct {
 	Retries int
 }
 
+func (h Hook) lists(event string) bool { return len(h.Events) == 0 || slices.Contains(h.Events, event) }
+
 func (h Hook) wants(e Event) bool {
-	return (len(h.Events) == 0 || slices.Contains(h.Events, e.Name)) && (len(h.Clusters) == 0 || slices.Contains(h.Clusters, e.Cluster)) &&
+	return h.lists(e.Name) && (len(h.Clusters) == 0 || slices.Contains(h.Clusters, e.Cluster)) &&
 		(e.PrimaryMonitor || !h.OnlyPrimaryMonitor)
+}
+
+// delaysReplicaDown reports whether the hook may have been written for release 0.8.0, which introduced ReplicaReturned and
+// called the delayed alarm ReplicaDown.
+func (h Hook) delaysReplicaDown() bool {
+	return slices.Contains(h.Events, ReplicaReturned) && !slices.Contains(h.Events, ReplicaOverdue)
 }
 
 // adapt returns an event as the hook knows it, and whether the hook wants it.
 func (h Hook) adapt(e Event) (Event, bool) {
-	// Release 0.8.0 introduced ReplicaReturned, and called the delayed alarm ReplicaDown.
-	if slices.Contains(h.Events, ReplicaReturned) && !slices.Contains(h.Events, replicaOverdue) {
-		switch e.Name {
-		case ReplicaDown:
-			return e, false
-		case replicaOverdue:
-			e.Name = ReplicaDown
-		}
+	switch {
+	case e.Name == ReplicaDown && h.delaysReplicaDown():
+		return e, false
+	case e.Name == ReplicaOverdue && h.delaysReplicaDown():
+		e.Name = ReplicaDown
+	case e.Name == ReplicaReturned && e.Code == ReplicaDown:
+		return e, h.wants(e) && h.lists(ReplicaDown) && !h.delaysReplicaDown()
 	}
 	return e, h.wants(e)
 }

@@ -36,7 +36,7 @@ var logEntries = map[string]logEntry{
 	ServerUp:           {sentence: "$server answers this monitor again", repeats: "server_changed"},
 	ServerDown:         {sentence: "$server has stopped answering this monitor", warn: true, repeats: "server_changed"},
 	ReplicaDown:        {sentence: "$server is down, and is not the primary", repeats: "server_changed"},
-	replicaOverdue:     {sentence: "$server has been down for longer than a restart takes", warn: true},
+	ReplicaOverdue:     {sentence: "$server has been down for longer than a restart takes", warn: true},
 	ReplicaReturned:    {sentence: "$server has returned after it was reported as down"},
 	ReplicaLagging:     {sentence: "the replication lag of $server exceeds lag_limit"},
 	ReplicaCaughtUp:    {sentence: "$server no longer counts as lagging", repeats: "server_changed"},

@@ -64,11 +64,12 @@ func requireDelivered(t *testing.T, want string, events ...string) {
 }
 
 func TestReplicaDownWaitsOnlyForHooksThatNameTheReturn(t *testing.T) {
-	const all = "replica_down@10 replica_down@100 replica_overdue@160 replica_returned@229"
+	const all = "replica_down@10 replica_returned@49 replica_down@100 replica_overdue@160 replica_returned@229"
 	requireDelivered(t, "replica_down@10 replica_down@100", ReplicaDown)
 	requireDelivered(t, "replica_down@160 replica_returned@229", ReplicaDown, ReplicaReturned)
 	requireDelivered(t, "replica_returned@229", ReplicaReturned)
-	requireDelivered(t, all, ReplicaDown, replicaOverdue, ReplicaReturned)
+	requireDelivered(t, "replica_overdue@160 replica_returned@229", ReplicaOverdue, ReplicaReturned)
+	requireDelivered(t, all, ReplicaDown, ReplicaOverdue, ReplicaReturned)
 	requireDelivered(t, all)
 }
 
