@@ -54,6 +54,13 @@ func compareStoredNames(t *testing.T, p pair) {
 		}
 		require.Subset(t, slices.Concat(before...), []string{"settled", "change", "age_ms", "unverified", "displaced"})
 	}
+	if p.since("0.9.0") {
+		for _, name := range []string{"incident", "runs", "disabled events", "errant"} {
+			require.Contains(t, releasedRows, name)
+		}
+		require.Subset(t, slices.Concat(before...), []string{"told", "happened", "start_time", "started_ms", "newest", "disabled",
+			"patience_seconds", "lingering"})
+	}
 	for _, fields := range before {
 		hasAll := func(other []string) bool {
 			return !slices.ContainsFunc(fields, func(field string) bool { return !slices.Contains(other, field) })
