@@ -12,6 +12,9 @@ import (
 
 // Querier runs statements on the dedicated connection of one server. It never
 // reconnects by itself: an error means that the session may be gone.
+//
+// Its result has an internal type, so only Lockstep's own packages can implement it
+// and call [TakeServerLock] or [TakePrimaryLock].
 type Querier interface {
 	// Query sends query, which may hold several statements, in one round trip and
 	// returns their result sets. On an error it returns those that came before it.
@@ -49,6 +52,8 @@ func (n Names) ProbeColumns() []string {
 
 // ParseRow reads what ProbeColumns asked for. session is the id that the
 // connection has; an answer from another one gives ErrSessionChanged.
+//
+// The row has an internal type, so only Lockstep's own packages can call it.
 func ParseRow(server string, session uint64, row sqlrows.Row) (Row, error) {
 	id, ok, err := row.Uint(colSession)
 	if err != nil || !ok {
