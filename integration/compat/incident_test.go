@@ -43,9 +43,10 @@ command = ["/bin/sh", "-c", 'echo "$LOCKSTEP_EVENT" >>"$0"', %q]
 			_, err := os.Stat(alarms)
 			return err == nil && leads(v) && v.Operations.Running == nil
 		})
+		const enabledEvents = "SELECT COALESCE(GROUP_CONCAT(EVENT_NAME),'') FROM information_schema.EVENTS WHERE STATUS='ENABLED'"
 		for _, s := range c.Replicas() {
 			if s.Name() == v.Primary.Name {
-				awaitValue(t, s, "SELECT COALESCE(GROUP_CONCAT(EVENT_NAME),'') FROM information_schema.EVENTS WHERE STATUS='ENABLED'", "runs")
+				awaitValue(t, s, enabledEvents, "runs")
 			}
 		}
 		second.Stop()
