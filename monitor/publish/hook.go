@@ -24,7 +24,8 @@ type Hook struct {
 	Secret string
 	// Events and Clusters say which events; all where empty. If Events has [ReplicaReturned] and lacks
 	// [ReplicaOverdue], the hook gets that delayed alarm as [ReplicaDown], instead of the immediate event.
-	// Only a hook that gets the immediate event gets ReplicaReturned for a server that was not overdue.
+	// ReplicaReturned for a server that was not overdue goes only to a hook that gets the immediate event, or that
+	// names only the return while another hook names only [ReplicaDown].
 	Events, Clusters []string
 	// OnlyPrimaryMonitor leaves events out that another monitor tells too.
 	OnlyPrimaryMonitor bool
@@ -36,9 +37,12 @@ type Hook struct {
 
 func (h Hook) lists(event string) bool { return len(h.Events) == 0 || slices.Contains(h.Events, event) }
 
+func (h Hook) serves(cluster string) bool {
+	return len(h.Clusters) == 0 || slices.Contains(h.Clusters, cluster)
+}
+
 func (h Hook) wants(e Event) bool {
-	return h.lists(e.Name) && (len(h.Clusters) == 0 || slices.Contains(h.Clusters, e.Cluster)) &&
-		(e.PrimaryMonitor || !h.OnlyPrimaryMonitor)
+	return h.lists(e.Name) && h.serves(e.Cluster) && (e.PrimaryMonitor || !h.OnlyPrimaryMonitor)
 }
 
 // delaysReplicaDown reports whether the hook may have been written for release 0.8.0, which introduced ReplicaReturned and
@@ -47,15 +51,26 @@ func (h Hook) delaysReplicaDown() bool {
 	return slices.Contains(h.Events, ReplicaReturned) && !slices.Contains(h.Events, ReplicaOverdue)
 }
 
-// adapt returns an event as the hook knows it, and whether the hook wants it.
-func (h Hook) adapt(e Event) (Event, bool) {
+// endsImmediateDown reports whether ReplicaReturned ends an immediate ReplicaDown for the hook.
+func (h Hook) endsImmediateDown(cluster string, all []Hook) bool {
+	if h.lists(ReplicaDown) || h.lists(ReplicaOverdue) {
+		return h.lists(ReplicaDown) && !h.delaysReplicaDown()
+	}
+	// One hook can take a replica out of a pool, and another put it back.
+	return slices.ContainsFunc(all, func(other Hook) bool {
+		return other.serves(cluster) && other.lists(ReplicaDown) && !other.lists(ReplicaReturned)
+	})
+}
+
+// adapt returns an event as the hook knows it, and whether the hook wants it. The hook is one of all.
+func (h Hook) adapt(e Event, all []Hook) (Event, bool) {
 	switch {
 	case e.Name == ReplicaDown && h.delaysReplicaDown():
 		return e, false
 	case e.Name == ReplicaOverdue && h.delaysReplicaDown():
 		e.Name = ReplicaDown
 	case e.Name == ReplicaReturned && e.Code == ReplicaDown:
-		return e, h.wants(e) && h.lists(ReplicaDown) && !h.delaysReplicaDown()
+		return e, h.wants(e) && h.endsImmediateDown(e.Cluster, all)
 	}
 	return e, h.wants(e)
 }
@@ -130,8 +145,12 @@ func (h *Hooks) Offer(e Event) {
 	h.counters.events.WithLabelValues(e.Cluster, e.Name).Inc()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, w := range h.workers {
-		if adapted, wanted := w.current().adapt(e); wanted {
+	all := make([]Hook, len(h.workers))
+	for i, w := range h.workers {
+		all[i] = w.current()
+	}
+	for i, w := range h.workers {
+		if adapted, wanted := all[i].adapt(e, all); wanted {
 			w.put(adapted)
 		}
 	}

@@ -82,3 +82,30 @@ func TestReleasedMailAndChatHooksIgnoreAShortAbsence(t *testing.T) {
 		requireDelivered(t, "replica_down@160 replica_returned@229", strings.Fields(list)...)
 	}
 }
+
+// In 0.8.0, one hook could take a replica out of a pool, and another put it back.
+func TestPairOfEventsInTwoHooks(t *testing.T) {
+	earlyReturn := Event{Name: ReplicaReturned, Code: ReplicaDown, Cluster: "main"}
+	takesOut := Hook{Events: []string{ReplicaDown}}
+	for name, tc := range map[string]struct {
+		other  Hook
+		events []string
+		want   bool
+	}{
+		"the other hook lacks the return":       {takesOut, []string{ReplicaReturned}, true},
+		"the other hook gets the return itself": {Hook{}, []string{ReplicaReturned}, false},
+		"the other hook waits for the alarm":    {Hook{Events: []string{ReplicaOverdue}}, []string{ReplicaReturned}, false},
+		"the other hook is for another cluster": {Hook{Events: takesOut.Events, Clusters: []string{"b"}}, []string{ReplicaReturned}, false},
+		"the hook has the delayed replica_down": {takesOut, []string{ReplicaDown, ReplicaReturned}, false},
+		"the hook has replica_overdue":          {takesOut, []string{ReplicaOverdue, ReplicaReturned}, false},
+	} {
+		file := filepath.Join(t.TempDir(), "ran")
+		tc.other.Name, tc.other.Command = "out", []string{"/bin/true"}
+		hooks := NewHooks(zerolog.Nop(), nil)
+		hooks.Set([]Hook{{Name: "in", Command: []string{"touch", file}, Events: tc.events}, tc.other})
+		hooks.Offer(earlyReturn)
+		require.NoError(t, hooks.Close(t.Context()))
+		_, err := os.Stat(file)
+		require.Equal(t, tc.want, err == nil, name)
+	}
+}
