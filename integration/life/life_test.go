@@ -98,6 +98,7 @@ func live(t *testing.T, version string, events []event) {
 
 func newLife(t *testing.T, version string) *life {
 	t.Helper()
+	testdb.NeedServer(t, testdb.Options{Version: version, Backend: testdb.BackendProcess})
 	dir, err := os.MkdirTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "lockstep-life-") // /tmp may be in memory
 	require.NoError(t, err)
 	l := &life{t: t, random: rand.New(rand.NewPCG(*seedFlag, 1)), version: version, dir: dir, bin: *binFlag}

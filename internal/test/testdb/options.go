@@ -163,9 +163,14 @@ func (o *Options) backend(ctx context.Context) (Backend, error) {
 	return 0, ErrNoServer
 }
 
-// asksForDocker reports whether the test or the user has chosen that backend, which is otherwise a fallback.
-func (o *Options) asksForDocker() bool {
-	return o.Backend == BackendDocker || os.Getenv("LOCKSTEP_BACKEND") == "docker" || os.Getenv(imageEnv) != ""
+// isAtHand reports whether a backend is installed, or is one that the user has chosen and that therefore must not be skipped.
+// Docker as a fallback is neither, because it would download an image that nobody has asked for.
+func (o *Options) isAtHand(b Backend) bool {
+	if b == BackendDocker {
+		return o.Backend == BackendDocker || os.Getenv("LOCKSTEP_BACKEND") == "docker" || os.Getenv(imageEnv) != ""
+	}
+	_, lack := findPrograms("")
+	return lack == nil || os.Getenv(VersionEnv) != "" || os.Getenv(baseDirEnv) != ""
 }
 
 // serverArgs are the arguments to mariadbd that all backends have in common.

@@ -18,7 +18,7 @@ import (
 // and by a plain 'go test' outside CI.
 func New(t testing.TB, opts Options) *Server {
 	t.Helper()
-	needServer(t, &opts)
+	NeedServer(t, opts)
 	s, err := Start(t.Context(), opts)
 	if err != nil {
 		t.Fatalf("testdb: %v", err)
@@ -31,7 +31,7 @@ func New(t testing.TB, opts Options) *Server {
 // [New] does with one server.
 func NewCluster(t testing.TB, n int, opts ClusterOptions) *Cluster {
 	t.Helper()
-	needServer(t, &opts.Server)
+	NeedServer(t, opts.Server)
 	c, err := StartCluster(t.Context(), n, opts)
 	if err != nil {
 		t.Fatalf("testdb: %v", err)
@@ -42,16 +42,15 @@ func NewCluster(t testing.TB, n int, opts ClusterOptions) *Cluster {
 	return c
 }
 
-// needServer ends the test if there is nothing to run a server with.
-func needServer(t testing.TB, opts *Options) {
+// NeedServer ends the test if there is nothing to run such a server with. A test that uses [Start] must call it first.
+func NeedServer(t testing.TB, opts Options) {
 	t.Helper()
 	if opts.Version != "" {
 		NeedVersion(t, opts.Version)
 	}
 	suite.Servers(t)
 	backend, err := opts.backend(t.Context())
-	// A plain 'go test' must not depend on the download of an image that nobody has asked for.
-	if backend == BackendDocker && suite.Plain(t) && !opts.asksForDocker() {
+	if err == nil && suite.Plain(t) && !opts.isAtHand(backend) {
 		err = ErrNoServer
 	}
 	const notInstalled = "MariaDB is not installed: 'make test' installs it and runs this test"
