@@ -19,7 +19,8 @@ const (
 	maxFirstFollowers = 3
 	// levelLimit is how long writes wait for a first follower to apply its relay log.
 	levelLimit = 500 * time.Millisecond
-	// connectLimit and connectRoundTrips are how long they wait for its connection. A firewall that drops packets causes no error.
+	// connectLimit and connectRoundTrips are how long they wait for its repointing, and then for its connection. A firewall that
+	// drops packets causes no error.
 	connectLimit      = 2 * time.Second
 	connectRoundTrips = 25
 )

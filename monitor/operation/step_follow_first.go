@@ -18,6 +18,13 @@ type firstFollower struct {
 	server string
 	answer Answer
 	sent   time.Duration
+	// pointedAt is when its channel to the target was first seen; zero until then.
+	pointedAt time.Duration
+}
+
+// mayFinish reports whether it is worth waiting for the repointing of a follower that has no channel to the target yet.
+func (f firstFollower) mayFinish(s *topology.Server) bool {
+	return f.answer.Code == 0 && !occupied(s) && s.Evidence != topology.Refused
 }
 
 // channelTo returns the follower's channel to the target once a new probe shows that the repointing has ended; otherwise nil.
@@ -68,11 +75,10 @@ func (l followerLevel) poll(x *execution) result {
 	case !x.late && slices.ContainsFunc(l.replicas, isClose):
 		return waitFor("no other replica has applied its relay log")
 	}
-	to := x.run.Plan.To
-	if known := newPlanner(x.c.withPrimary(x.run.Plan.From), x.run.p).outOfReach(x.c.Index(to)); known.Code != "" {
-		return abort(known.Text + ", and no replica is level to test that again (" + connectionRemedy + ")")
+	if known := x.knownOutOfReach(); known != "" {
+		return abort(known + ", and no replica is level to test that again (" + connectionRemedy + ")")
 	}
-	return done("no replica is level, so the connection to " + to + " is not tested")
+	return done("no replica is level, so the connection to " + x.run.Plan.To + " is not tested")
 }
 
 // followFirst is the kind of step that repoints a first follower.
@@ -94,7 +100,7 @@ func (f followFirst) send(x *execution) result {
 			x.step.Undo = ""
 			return skip(a.Err)
 		}
-		r.firstFollowers = append(r.firstFollowers, firstFollower{server, a, x.s.Now()})
+		r.firstFollowers = append(r.firstFollowers, firstFollower{server: server, answer: a, sent: x.s.Now()})
 		if a.Err != nil {
 			r.repoints.note(server, false, a, x.s.Now())
 			r.Plan.pending = append(slices.Clone(r.Plan.pending), server)
@@ -128,54 +134,82 @@ func (followerConnected) describe() (text, undo string) {
 }
 
 func (followerConnected) poll(x *execution) result {
-	plan := &x.run.Plan
-	var problems []string
-	var unconnected []string
-	undecided := false
-	for _, f := range x.run.firstFollowers {
+	to := x.run.Plan.To
+	var awaited, problems, unconnected []string
+	for k := range x.run.firstFollowers {
+		f := &x.run.firstFollowers[k]
 		s, _ := x.c.server(f.server)
-		switch link := f.channelTo(x.c, plan.To); {
-		case link == nil && (f.answer.Code != 0 || occupied(&s) || s.Evidence == topology.Refused): // that says nothing about the target
-		case link == nil: // a firewall between the two hosts can also stop this monitor's statement
-			unconnected = append(unconnected, f.server)
-			problems, undecided = append(problems, f.server+" has not finished the change of its source"), true
-		case hasConnected(&s, new(x.server()), link):
+		link := f.channelTo(x.c, to)
+		if link == nil { // a statement that fails or is slow says nothing about the target
+			if f.mayFinish(&s) && !x.overdueSince(x.lane.attempt.began) {
+				awaited = append(awaited, f.server+" has not finished the change of its source")
+			}
+			continue
+		}
+		f.pointedAt = cmp.Or(f.pointedAt, x.s.Now())
+		switch target := x.server(); {
+		case hasConnected(&s, &target, link):
+			return x.compareAgain()
+		case link.IOErrno == 0 && !x.overdueSince(f.pointedAt):
+			awaited = append(awaited, notConnected(f.server, to, link))
+		case prepares(&target, link): // it has logged in, and is slow
 			return x.compareAgain()
 		default:
-			unconnected = append(unconnected, f.server)
-			problems, undecided = append(problems, notConnected(f.server, plan.To, link)), undecided || link.IOErrno == 0
+			problems, unconnected = append(problems, notConnected(f.server, to, link)), append(unconnected, f.server)
 		}
 	}
-	why := strings.Join(problems, "; ")
 	switch {
-	case why == "":
-		return x.compareAgain()
-	case undecided && !x.connectionOverdue():
-		return waitFor(why)
+	case len(awaited) > 0:
+		return waitFor(strings.Join(slices.Concat(problems, awaited), "; "))
+	case len(problems) > 0:
+		return x.giveUpConnecting(unconnected, strings.Join(problems, "; "))
+	}
+	if known := x.knownOutOfReach(); known != "" {
+		return abort(known + ", and no replica could test that again (" + connectionRemedy + ")")
+	}
+	return x.compareAgain()
+}
+
+// giveUpConnecting undoes a switchover whose first followers cannot connect. It blames the path only if the target still runs.
+func (x *execution) giveUpConnecting(replicas []string, why string) result {
+	to := x.run.Plan.To
+	if target := x.server(); !target.Up() || x.run.targetRestarted(x.c) {
+		return abort(to + " has failed or restarted, and " + why)
 	}
 	if k, keeps := x.s.(keeper); keeps {
-		for _, replica := range unconnected {
-			k.NoteNoPath(replica, plan.To)
+		for _, replica := range replicas {
+			k.NoteNoPath(replica, to)
 		}
 	}
-	return abort("commits on " + plan.To + " could hang, because " + why + " (" + connectionRemedy + ")")
+	return abort("commits on " + to + " could hang, because " + why + " (" + connectionRemedy + ")")
+}
+
+// knownOutOfReach says which replicas are already known not to reach the target, if its commits need them; otherwise "".
+func (x *execution) knownOutOfReach() string {
+	return newPlanner(x.c.withPrimary(x.run.Plan.From), x.run.p).outOfReach(x.c.Index(x.run.Plan.To)).Text
 }
 
 // hasConnected reports whether a replica has logged in to a source. A distant MariaDB replica then prepares for many more round
 // trips, which may overlap with the promotion.
 func hasConnected(replica, source *topology.Server, link *topology.Replication) bool {
-	prepares := link.IO == "Preparing" && link.IOErrno == 0 && longestProbe(replica, source) >= distant
-	return link.SourceServerID == source.ServerID && (link.IO == "Yes" || prepares)
+	receives := link.SourceServerID == source.ServerID && link.IO == "Yes"
+	return receives || prepares(source, link) && longestProbe(replica, source) >= distant
 }
 
-// connectionOverdue goes by the quickest probes so far, because a single slow one must not prolong the pause of the writes.
-func (x *execution) connectionOverdue() bool {
+// prepares reports whether a MariaDB replica has logged in to a source, and has yet to request its binary log.
+func prepares(source *topology.Server, link *topology.Replication) bool {
+	return link.SourceServerID == source.ServerID && link.IO == "Preparing" && link.IOErrno == 0
+}
+
+// overdueSince reports whether a connection has had enough time. It goes by the quickest probes so far, because a single
+// slow one must not prolong the pause of the writes.
+func (x *execution) overdueSince(began time.Duration) bool {
 	a, roundTrip := &x.lane.attempt, longestProbe(new(x.server()))
 	for _, f := range x.run.firstFollowers {
 		roundTrip = max(roundTrip, longestProbe(&x.c.Servers[x.c.Index(f.server)]))
 	}
 	a.roundTrip = min(cmp.Or(a.roundTrip, roundTrip), roundTrip)
-	return x.late || x.s.Now()-a.began > connectLimit+connectRoundTrips*a.roundTrip
+	return x.late || x.s.Now()-began > connectLimit+connectRoundTrips*a.roundTrip
 }
 
 // compareAgain ends a wait that has followed the target's catch-up.
@@ -184,7 +218,7 @@ func (x *execution) compareAgain() result {
 	switch {
 	case ok:
 		return done("")
-	case x.connectionOverdue():
+	case x.overdueSince(x.lane.attempt.began):
 		return fail(errors.New(why))
 	}
 	return waitFor(why)

@@ -85,6 +85,26 @@ func TestFailedConnectionIsRemembered(t *testing.T) {
 	require.Nil(t, c.w.failed)
 }
 
+// The monitor may learn of the crash before or after the follower's error.
+func TestCrashedTargetIsNoBrokenPath(t *testing.T) {
+	t.Parallel()
+	for _, delay := range []time.Duration{0, time.Second} {
+		onBothFlavors(t, fmt.Sprint(delay), func(t *testing.T, c *cluster) {
+			c.pass(10 * time.Second) // uptime cannot show a restart just after a start
+			c.wallOff(c.servers[1], false)
+			c.command(c.leader(), switchoverTo("s2"))
+			until(t, c, 5*time.Second, time.Millisecond, func() bool { return c.servers[2].links[0].host == "s2" })
+			c.pass(delay)
+			c.crash(c.servers[1], false, 5*time.Second)
+			c.pass(3 * time.Second)
+			c.net.heal()
+			c.pass(time.Minute)
+			require.NotEqual(t, operation.Done, c.newestRecord(t, operation.Switchover).Outcome)
+			require.True(t, c.leader().View().Readiness.Ready, c.leader().View().Readiness)
+		})
+	}
+}
+
 func TestStrandedFirstFollowerWithdrawsReadiness(t *testing.T) {
 	t.Parallel()
 	onBothFlavors(t, "takeover", func(t *testing.T, c *cluster) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -15,11 +16,15 @@ const noPathFor = 10 * time.Minute
 type failedPath struct {
 	replica, source string
 	until           time.Duration
+	// boot is the run of the source. If that has ended, a crash may have caused the failure.
+	boot evidence.Boot
 }
 
 // NoteNoPath remembers that a replica could not connect to a source.
 func (s servers) NoteNoPath(replica, source string) {
-	s.runner.failedPaths = append(s.runner.failedPaths, failedPath{replica, source, s.Now() + noPathFor})
+	if sv := s.Snapshot.Server(source); sv != nil {
+		s.runner.failedPaths = append(s.runner.failedPaths, failedPath{replica, source, s.Now() + noPathFor, evidence.BootOf(sv)})
+	}
 }
 
 // FailedToReach reports whether a replica has recently failed to connect to a server.
@@ -30,7 +35,7 @@ func (r *Runner) FailedToReach(server string) bool {
 func (r *Runner) forgetFailedPaths(s *snapshot.Snapshot) {
 	r.failedPaths = slices.DeleteFunc(r.failedPaths, func(p failedPath) bool {
 		replica, source := s.Index(p.replica), s.Index(p.source)
-		if s.Now >= p.until || replica < 0 || source < 0 {
+		if s.Now >= p.until || replica < 0 || source < 0 || evidence.BootOf(&s.Servers[source]).RestartedSince(p.boot) {
 			return true
 		}
 		link := topology.LinkTo(s.Servers, s.Graph, source, replica)
