@@ -36,7 +36,7 @@ func (p *prober) brief() bool {
 func (p *prober) glance(ctx context.Context, brief bool) ([]sqlrows.Table, error) {
 	last, row := p.snapshot()
 	primary := last.Writable() && last.ReplicationKnown && len(last.Replication) == 0
-	if !brief || !primary || p.deprived || p.sess.extra {
+	if !brief || !primary || p.deprived || p.sess.extra || p.avoidsList() {
 		return nil, nil
 	}
 	var holder uint64 // no connection has the ID 0

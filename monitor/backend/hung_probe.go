@@ -20,8 +20,29 @@ type earlierProbes struct {
 	ruledOut bool
 	// own are the sessions that have timed out.
 	own []uint64
-	// listHangs is true if information_schema.PROCESSLIST has timed out too. It needs a temporary table.
+	// listHangs is true if information_schema.PROCESSLIST has timed out too. It needs a temporary table. The value lasts
+	// until those sessions have ended.
 	listHangs bool
+}
+
+// avoidsList reports whether the probes use SHOW PROCESSLIST instead, so that a primary whose temporary files hang can still
+// fail its write probe, and be replaced. A replica in that state is better left down.
+func (p *prober) avoidsList() bool {
+	last, _ := p.snapshot()
+	return p.earlier.listHangs && len(last.Replication) == 0
+}
+
+// forgetEnded takes in a process list that has at least the sessions that have timed out.
+func (e *earlierProbes) forgetEnded(threads []processlist.Thread) {
+	e.own = slices.DeleteFunc(e.own, func(id uint64) bool {
+		return !slices.ContainsFunc(threads, func(t processlist.Thread) bool { return t.ID == id && t.Executing() })
+	})
+	e.listHangs = e.listHangs && len(e.own) > 0
+}
+
+// readsList reports whether a statement, of which the process list shows only the beginning, is a query of that list.
+func readsList(statement string) bool {
+	return strings.Contains(statement, "information_schema.PROCESSLIST") || statement != "" && strings.HasPrefix(processlist.Columns, statement)
 }
 
 // hungProbeError is the result of a probe that was not sent. It counts as the timeout that the probe would have had.
@@ -50,6 +71,8 @@ var idleState = regexp.MustCompile(`^$|has read all relay log|^Waiting for (work
 func (e *earlierProbes) note(session uint64, err error) {
 	_, withheld := errors.AsType[*hungProbeError](err)
 	switch {
+	case (err == nil || isUnparsed(err)) && e.listHangs:
+		e.ruledOut = true
 	case err == nil, isUnparsed(err):
 		*e = earlierProbes{ruledOut: true}
 	case !withheld && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)):
@@ -90,12 +113,12 @@ func (p *prober) searchHungProbe(ctx context.Context) (*hungProbeError, error) {
 		return nil, err
 	}
 	threads := processlist.Threads(table)
-	e.own = slices.DeleteFunc(e.own, func(id uint64) bool {
-		return !slices.ContainsFunc(threads, func(t processlist.Thread) bool { return t.ID == id && t.Executing() })
-	})
+	e.forgetEnded(threads)
+	avoidsList := p.avoidsList()
 	return findHungProbe(threads, func(t processlist.Thread) bool {
 		status := strings.HasPrefix(t.Statement, p.sess.dialect.ReplicationStatement()) && p.f.trusts(p.srv.User, t.User)
-		return slices.Contains(e.own, t.ID) || status && t.Time >= max(p.f.cfg.Timing.Timeout, time.Second)
+		repeated := slices.Contains(e.own, t.ID) && (!avoidsList || !readsList(t.Statement))
+		return repeated || status && t.Time >= max(p.f.cfg.Timing.Timeout, time.Second)
 	}), nil
 }
 

@@ -2,6 +2,7 @@ package backend
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -78,5 +79,29 @@ func TestFindHungProbe(t *testing.T) {
 		if require.Equal(t, x.hangs, hung != nil, name); x.hangs {
 			require.EqualError(t, hung, `its status query hangs while replication is in the state "`+receiver.State+`"`, name)
 		}
+	}
+}
+
+func TestOnlyAPrimaryIsProbedBesideAHungProcessList(t *testing.T) {
+	t.Parallel()
+	for _, isReplica := range []bool{false, true} {
+		s := fakedb.New(t, fakedb.Options{})
+		if isReplica {
+			s.SetReplication(fakedb.Replication{})
+		}
+		f := impatientFleet(t, s)
+		observeUntil(t, f, topology.Server.Up)
+		release := s.Stall("information_schema.PROCESSLIST")
+		defer release()
+		observeUntil(t, f, func(s topology.Server) bool { return !s.Up() })
+		server := observeUntil(t, f, func(s topology.Server) bool { return s.Up() || strings.Contains(s.Detail, "hangs") })
+		for range 3 {
+			require.Equal(t, !isReplica, server.Up())
+			server = observeUntil(t, f, func(topology.Server) bool { return true })
+		}
+		require.Equal(t, 2, s.Stalled(), "the probe and the first search for it")
+
+		release()
+		observeUntil(t, f, topology.Server.Up)
 	}
 }

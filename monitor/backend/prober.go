@@ -89,6 +89,8 @@ type prober struct {
 	side      sideConn
 	spares    spares
 	copies    allowance.Copies
+	// spaceWatch looks for a full disk beside the lock connection.
+	spaceWatch spaceWatch
 	// stateWrites counts the writes of the state table that are running or queued.
 	stateWrites atomic.Int32
 	// lastCheck is nil unless the session's last answer about the server lock has shown it to be held.
@@ -666,8 +668,11 @@ func (p *prober) identify(ctx context.Context, row *locks.Row) error {
 }
 
 // processes reads from the process list. The server puts it into a temporary table: where
-// that fails it shows the whole list, which needs none.
+// that fails or hangs it shows the whole list, which needs none.
 func (p *prober) processes(ctx context.Context, query string) (sqlrows.Table, error) {
+	if p.avoidsList() {
+		query = processlist.Show
+	}
 	tables, err := p.sess.send(ctx, query)
 	if processlist.NoSpace(err) || processlist.Unconvertible(err) {
 		tables, err = p.sess.send(ctx, processlist.Show)
@@ -677,6 +682,9 @@ func (p *prober) processes(ctx context.Context, query string) (sqlrows.Table, er
 	}
 	if err != nil {
 		return sqlrows.Table{}, fmt.Errorf("read process list: %w", err)
+	}
+	if query == processlist.Show {
+		p.earlier.forgetEnded(processlist.Threads(tables[0]))
 	}
 	return tables[0], nil
 }

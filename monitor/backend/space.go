@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -23,16 +25,54 @@ type diskSpace struct{ waits, relay bool }
 const spaceGuard = "SELECT IF(ID,(SELECT 1 UNION SELECT 2),0) AS waits FROM information_schema.PROCESSLIST WHERE STATE='" +
 	mariadb.WaitsForSpace + "';"
 
+// spaceWatch replaces spaceGuard in the primary monitor's probes of the primary. The guard needs a temporary file, so stalled
+// storage would make the probe time out: the clients would lose a primary that may recover, and one that does not recover
+// would count as alive but unreachable. A server without a relay log needs no guard, so a side connection can ask instead.
+type spaceWatch struct {
+	// active is true for the primary, in the primary monitor. asking is true while a query is in flight.
+	active, asking atomic.Bool
+	// suspects is set if the next probe has to ask for itself.
+	suspects atomic.Bool
+}
+
+// spaceIsWatched reports whether spaceWatch stands in for the guard.
+func (p *prober) spaceIsWatched() bool {
+	last, _ := p.snapshot()
+	hasNoRelayLog := last.ReplicationKnown && len(last.Replication) == 0
+	return p.spaceWatch.active.Load() && last.Flavor == topology.MariaDB && last.Up() && hasNoRelayLog && !last.NoSpace
+}
+
+// watchSpace starts a query, unless the last one is still running. Only a timeout raises no suspicion: if the clients
+// have used up the connections, or the temporary directory is full, the probe can still find out.
+func (p *prober) watchSpace() {
+	w := &p.spaceWatch
+	if !p.spaceIsWatched() || !w.asking.CompareAndSwap(false, true) {
+		return
+	}
+	p.f.wg.Go(func() {
+		defer w.asking.Store(false)
+		tables, err := p.askAside(allowance.For(p.f.ctx, allowance.Safety), mariadb.Waiting, p.f.cfg.Timing.Timeout)
+		switch {
+		case err == nil && len(tables) > 0 && len(tables[0].Rows) > 0:
+			w.suspects.Store(true)
+			p.f.cfg.Wake()
+		case err != nil && classify(err, true) != topology.TimedOut:
+			w.suspects.Store(true)
+		}
+	})
+}
+
 // queryWithStatus sends SQL that ends in a lockStatement, and adds the server's status unless the relay log has no space.
 // A follower leaves that question to the holder of the server lock, for as long as that sends its heartbeat. If the relay
 // log fills up meanwhile, one probe hangs, and the next session asks first.
 func (p *prober) queryWithStatus(ctx context.Context, sql string) (tables []sqlrows.Table, err error) {
 	s := p.sess
-	if s.flavor != topology.MariaDB || p.heartbeat.believed {
+	spared := !p.spaceWatch.suspects.Swap(false) && p.spaceIsWatched()
+	if s.flavor != topology.MariaDB || p.heartbeat.believed || spared {
 		s.space = diskSpace{}
 		return s.Query(ctx, s.withStatus(sql))
 	}
-	if !s.space.waits {
+	if !s.space.waits && !p.avoidsList() {
 		if tables, err = s.Query(ctx, spaceGuard+s.withStatus(sql)); len(tables) > 0 {
 			return tables[1:], err
 		}

@@ -19,8 +19,10 @@ func (f *Fleet) Lead(leads bool, primary string) {
 		if row := p.lockRow(); row.Answered {
 			p.turns.MarkOverdue(f.cfg.Now() - row.SentAt + slowAfter(f.cfg.Timing.Timeout))
 		}
-		if leads && p.srv.Name == primary {
+		watched := leads && p.srv.Name == primary
+		if p.spaceWatch.active.Store(watched); watched {
 			p.watchLogins()
+			p.watchSpace()
 		}
 	}
 }

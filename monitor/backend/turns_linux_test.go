@@ -71,7 +71,7 @@ func TestChecksShareARefusedLogin(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// A full disk stalls the probe, and leaves no space for the temporary table of the process list.
+// A full disk stalls the probe, and the process list fails too.
 func TestWriteProbesGoOnWithoutTheProcessList(t *testing.T) {
 	t.Parallel()
 	const diskFull = 1021
@@ -87,8 +87,8 @@ func TestWriteProbesGoOnWithoutTheProcessList(t *testing.T) {
 	stuck.release()
 	p.hungProbe.Store(&hungProbe{conn: session.net.counted, session: session.id})
 
-	s.Fail("'Killed'", diskFull) // for watchStorage
-	s.Fail("'Killed'", diskFull)
+	s.Fail("SHOW PROCESSLIST", diskFull) // for watchWrite
+	s.Fail("SHOW PROCESSLIST", diskFull)
 	require.NoError(t, f.probeWrite(t.Context(), "s1", ping, ping))
 }
 

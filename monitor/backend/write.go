@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
+	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
 // ErrWriteStalled reports a write that was not done within the timeout although
@@ -99,13 +101,16 @@ func (f *Fleet) probeWrite(ctx context.Context, server, sql, binlog string) (err
 	stalled := func(err error) bool {
 		return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) || write.Err() != nil
 	}
-	stoodStill, stop := f.watchStorage(ctx, server, s.id)
+	watched := f.watchWrite(ctx, server, s.id)
 	_, err = s.Query(write, sql)
-	if err != nil && stalled(err) {
+	switch watched.stop(); {
+	case err == nil:
+	case stalled(err):
 		s.close()
-		return p.noteHung(&hungProbe{conn: s.net.counted, session: s.id}, stoodStill)
-	}
-	if stop(); err != nil {
+		return p.noteHung(&hungProbe{conn: s.net.counted, session: s.id}, watched)
+	case mariadb.GaveUpWaiting(Code(err)):
+		return watched.withLock(err)
+	default:
 		return err
 	}
 	if p.binlogStalled.Load() {
@@ -114,7 +119,7 @@ func (f *Fleet) probeWrite(ctx context.Context, server, sql, binlog string) (err
 	_, err = s.Query(write, binlog)
 	if p.binlogStalled.Store(err != nil); err != nil {
 		if stalled(err) {
-			return p.noteHung(&hungProbe{conn: s.net.counted, session: s.id, binlog: binlog}, nil)
+			return p.noteHung(&hungProbe{conn: s.net.counted, session: s.id, binlog: binlog}, watched)
 		}
 		return fmt.Errorf("%s: %w", binlog, err)
 	}
@@ -132,16 +137,16 @@ type hungProbe struct {
 	binlog string
 }
 
-// noteHung remembers such a probe, and returns its error. stoodStill is from watchStorage.
-func (p *prober) noteHung(h *hungProbe, stoodStill func() bool) error {
+// noteHung remembers such a probe, and returns its error.
+func (p *prober) noteHung(h *hungProbe, watched writeWatch) error {
 	p.hungProbe.Store(h)
 	switch timeout := p.f.cfg.Timing.Timeout; {
 	case h.binlog != "":
 		return fmt.Errorf("%w (%v): %w, %s got no answer", ErrWriteStalled, timeout, ErrBinlogHeld, h.binlog)
-	case stoodStill():
+	case watched.stoodStill():
 		return fmt.Errorf("%w (%v)", ErrStorageStalled, timeout)
 	default:
-		return fmt.Errorf("%w (%v)", ErrWriteStalled, timeout)
+		return watched.withLock(fmt.Errorf("%w (%v)", ErrWriteStalled, timeout))
 	}
 }
 
@@ -152,23 +157,24 @@ func (p *prober) borrowForWrite(ctx context.Context) (*loan, error) {
 	if hung == nil {
 		return p.borrow(ctx, allowance.WriteProbe, true)
 	}
-	stoodStill, stop := p.f.watchStorage(ctx, p.srv.Name, hung.session)
-	defer stop()
+	watched := p.f.watchWrite(ctx, p.srv.Name, hung.session)
+	defer watched.stop()
 	l, err := p.borrow(ctx, allowance.WriteProbe, true)
 	if err == nil {
 		p.hungProbe.Store(nil)
 		return l, nil
 	}
-	switch tables, unknown := p.f.Look(ctx, p.srv.Name, fmt.Sprintf(stillExecuting, hung.session)); {
+	tables, unknown := p.f.Look(ctx, p.srv.Name, processlist.Show)
+	switch _, executing := findExecuting(tables, hung.session); {
 	case errors.Is(unknown, allowance.ErrUsedUp):
 		return nil, err
-	case unknown != nil || len(tables) == 0 || len(tables[0].Rows) == 0:
+	case !executing:
 		// Only a new probe can tell: the connection is dead, or the failed storage breaks the process list too.
 		_ = hung.conn.Cut()
 		p.hungProbe.Store(nil)
 		return p.borrow(ctx, allowance.WriteProbe, true)
 	}
-	return nil, p.noteHung(hung, stoodStill)
+	return nil, p.noteHung(hung, watched)
 }
 
 // maxHungProbes bounds the sessions that wait for the binary log after a KILL or a proxy has closed their connections.

@@ -15,6 +15,8 @@ const Columns = "SELECT ID AS Id, USER AS User, COMMAND AS Command, TIME AS Time
 type Thread struct {
 	ID                   uint64
 	User, Command, State string
+	// Host is empty in the answer to Columns.
+	Host string
 	// Statement is the beginning of the current statement. It can hold secrets.
 	Statement string
 	// Time is how long the thread has been in its command, in whole seconds.
@@ -31,7 +33,7 @@ func Threads(t sqlrows.Table) (out []Thread) {
 		}
 		seconds, _, _ := row.Uint("Time") // it is negative after the clock was set back
 		out = append(out, Thread{ID: id, User: row.String("User"), Command: row.String("Command"), State: row.String("State"),
-			Statement: row.String("Info"), Time: time.Duration(min(seconds, 1<<31)) * time.Second})
+			Host: row.String("Host"), Statement: row.String("Info"), Time: time.Duration(min(seconds, 1<<31)) * time.Second})
 	}
 	return out
 }

@@ -314,6 +314,7 @@ func (ss *session) queries(text string) bool {
 		return true
 	}
 	if t := ss.srv.stalledThreads(text); t != nil {
+		ss.awaitStall(text)
 		ss.reply(t, nil, 0)
 		return true
 	}

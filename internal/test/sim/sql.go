@@ -228,7 +228,9 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 			return 0, nil
 		}
 		return s.stage(ses, "BACKUP STAGE START", out)
-	case strings.HasPrefix(sql, "SET @lockstep_waiting="):
+	case strings.HasPrefix(sql, "SET @lockstep_waiters="):
+		return 0, nil
+	case strings.HasPrefix(sql, "EXECUTE IMMEDIATE CONCAT('SET @lockstep_waiting="):
 		ses.waitingQuery, ses.waitingGroup = s.waitingQuery(), max(len(s.waiting)-1, 1) // MariaDB logs at most two groups
 		return time.Millisecond, nil
 	case strings.HasPrefix(sql, "SELECT @lockstep_waiting "):

@@ -10,19 +10,25 @@ import (
 func TestStalledStorageIsRevoked(t *testing.T) {
 	t.Parallel()
 	const delay = 3 * time.Second
-	for seed := uint64(1); seed <= 10; seed++ {
+	for seed := uint64(1); seed <= 20; seed++ {
 		c := calm(seed, func(o *Options) {
 			o.Interval, o.Timeout, o.Chain, o.ReadOnly, o.WriteProbe = 2*time.Second, 3*time.Second, false, true, true
+			if seed > 10 { // the timing of lockstepctl init
+				o.Interval, o.Timeout = time.Second, 2*time.Second
+			}
 			o.Layout.SilentDelay = delay
 		})
 		c.w.run(settledIn(c.opt) + time.Duration(generator(seed, "when").Int64N(int64(c.opt.Interval))))
 		old, leader := c.check.published, c.leader()
-		old.hang(c.w.now + delay - time.Millisecond)
-		c.w.run(c.w.now + 20*time.Second)
-		require.Empty(t, leader.Operations(), "seed %d: a stall shorter than the delay", seed)
+		old.hang(c.w.now + 5*time.Second)
+		for range 400 {
+			c.w.run(c.w.now + 50*time.Millisecond)
+			require.NotNil(t, leader.View().Primary, "seed %d: the clients lose the primary in a short stall", seed)
+		}
+		require.Empty(t, leader.Operations(), "seed %d: a short stall", seed)
 
 		old.hang(c.w.now + time.Minute)
-		c.w.run(c.w.now + 7500*time.Millisecond)
+		c.w.run(c.w.now + c.opt.Interval + 7*time.Second)
 		require.NotSame(t, old, c.check.published, "seed %d: %s", seed, leader.View().Operations.Pending)
 		c.w.run(c.w.now + 2*time.Minute)
 		require.Nil(t, c.w.failed, "seed %d", seed)

@@ -79,7 +79,7 @@ func (l *Leader) startFailover(ctx context.Context, x *executor.Executor) {
 func (l *Leader) revocationReason(p *topology.Server) string {
 	cause := fmt.Sprintf("neither the monitor nor a replica has heard from %s for %v", p.Name, l.env.Policy.SilentPrimaryDelay)
 	if p.Evidence == topology.WriteFailed {
-		cause = fmt.Sprintf("%s has been unable to commit for %v (%s)", p.Name, l.env.Policy.SilentPrimaryDelay, p.Why())
+		cause = fmt.Sprintf("%s has been unable to commit for at least %v (%s)", p.Name, l.env.Policy.SilentPrimaryDelay, p.Why())
 	}
 	return cause + ", so its acknowledgements are revoked"
 }

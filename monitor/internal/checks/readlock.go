@@ -2,11 +2,14 @@ package checks
 
 import (
 	"context"
+	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 	"github.com/lockstep-ha/lockstep/topology/mysql"
@@ -28,21 +31,58 @@ const (
 const mayReload = "USER<>SUBSTRING_INDEX(USER(),'@',1) AND COMMAND NOT LIKE 'Binlog Dump%'" +
 	" AND USER IN (SELECT SUBSTRING_INDEX(SUBSTRING(GRANTEE,2),'''@''',1) FROM information_schema.USER_PRIVILEGES WHERE PRIVILEGE_TYPE='RELOAD')"
 
-// CodeWritesLocked is the fault of a primary on which a session holds a global read lock.
+// CodeWritesLocked is the fault of a primary on which a session holds or has requested a global read lock.
 const CodeWritesLocked = "writes_locked"
 
-// readLock is a lock with which a session, usually that of a backup, stops all writes on a server.
+// readLock is a lock with which a session, usually that of a backup, keeps the write probe from writing.
 type readLock struct {
 	// holders are the connections that may hold it. The list can be empty.
 	holders []topology.Session
+	// The blockage has a request if the lock has not been granted yet.
+	workload.Blockage
+	flavor topology.Flavor
+	// probeTable is true if only the table of the probe is known to be locked.
+	probeTable bool
 }
 
-// findReadLock returns the lock that a session holds on a server; nil for none, or if that cannot be told. A lock that is
-// only requested does not count: it may be waiting for commits that hang.
-func findReadLock(ctx context.Context, side executor.SideReader, server string, flavor topology.Flavor) *readLock {
+// findLock returns the lock that explains why a write timed out, or nil, and whether a commit is stuck. awaited is what that
+// write was seen to wait for. A lock explains nothing beside a stuck commit, for which a request may itself be waiting.
+//
+// It reads SHOW PROCESSLIST, because information_schema.PROCESSLIST needs a temporary file, which hangs on stalled storage.
+func findLock(ctx context.Context, side executor.SideReader, server string, flavor topology.Flavor, awaited processlist.Lock) (
+	*readLock, workload.Stuck,
+) {
+	var b workload.Blockage
+	if tables, err := side.Look(ctx, server, processlist.Show); err == nil && len(tables) == 1 {
+		b = workload.FindBlockage(flavor, processlist.Threads(tables[0]), awaited)
+	}
+	switch {
+	case !b.Visible:
+		return findHeldLock(ctx, side, server, flavor), workload.NotStuck
+	case b.Commit != workload.NotStuck:
+		return nil, b.Commit
+	case b.Request != nil, awaited == processlist.TableFlush:
+		return &readLock{Blockage: b, flavor: flavor}, workload.NotStuck
+	case awaited == processlist.TableLock:
+		return &readLock{probeTable: true}, workload.NotStuck
+	}
+	lock := findHeldLock(ctx, side, server, flavor)
+	if lock == nil && awaited == processlist.GlobalLock {
+		lock = &readLock{} // the server does not show its holder, or it has just ended
+	}
+	return lock, workload.NotStuck
+}
+
+// requestedWithin reports whether the lock is only requested, and was requested less than some time ago.
+func (l *readLock) requestedWithin(d time.Duration) bool {
+	return l.Request != nil && l.Request.Running < d
+}
+
+// findHeldLock returns the global read lock that a session holds on a server; nil for none, or if that cannot be told.
+func findHeldLock(ctx context.Context, side executor.SideReader, server string, flavor topology.Flavor) *readLock {
 	if flavor == topology.MySQL {
 		if holders := connectionsOf(side.Look(ctx, server, mysqlLockHolders)); len(holders) > 0 {
-			return &readLock{holders}
+			return &readLock{holders: holders}
 		}
 		return nil
 	}
@@ -52,7 +92,7 @@ func findReadLock(ctx context.Context, side executor.SideReader, server string, 
 	if requests, err := side.Look(ctx, server, mariadbLockRequests); err != nil || len(connectionsOf(requests, nil)) > 0 {
 		return nil
 	}
-	return &readLock{connectionsOf(side.Look(ctx, server, mariadbLockSuspects))}
+	return &readLock{holders: connectionsOf(side.Look(ctx, server, mariadbLockSuspects))}
 }
 
 // writesLocked asks a MariaDB server whether a session holds or awaits a lock on all writes.
@@ -70,11 +110,4 @@ func connectionsOf(tables []sqlrows.Table, err error) []topology.Session {
 		return nil
 	}
 	return sessionsOf(tables, 0)
-}
-
-func (l *readLock) report(server string, r *Report) {
-	holder := (&topology.Activity{Holders: l.holders}).Holder()
-	r.fault(CodeWritesLocked, server, "a backup or another session holds a global read lock on "+server+" "+
-		"(FLUSH TABLES WITH READ LOCK or BACKUP STAGE)",
-		"wait for the backup, or kill "+holder)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/util/task"
@@ -17,6 +18,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -32,16 +34,18 @@ type Writes struct {
 	pos      gtid.Position
 	failures int
 	detail   string
-	// sentAt is when the last probe began, and failingSince when the first of the failed ones did.
-	sentAt, failingSince time.Duration
-	search               searchGrace
+	// sentAt is when the last probe began. The first of the failed probes began at failingSince, and ended at failedAt.
+	sentAt, failingSince, failedAt time.Duration
+	search                         searchGrace
+	// patientUntil suspends the verdict on failures that look like a stall of the storage. It is zero for others, and afterwards.
+	patientUntil time.Duration
 	// storage is set if the failures are known to come from the storage, and not from a large commit or a wait for replicas.
 	storage bool
 	// revocable is set once the storage has failed for silent_primary_delay.
 	revocable bool
 	// problem is why the probe itself cannot work.
 	problem string
-	// lock is what kept the last probe from writing; nil unless that was a global read lock.
+	// lock is what kept the last probe from writing; nil unless that was a lock on all tables or on its own.
 	lock *readLock
 	done chan probeResult // buffered; nil while no probe runs
 	// excused is set if progress explained why the last probe timed out.
@@ -56,6 +60,7 @@ type Writes struct {
 type probeResult struct {
 	err      error
 	lock     *readLock
+	commit   workload.Stuck
 	wait     commitWait
 	examined bool
 	// work is what the primary was doing when the probe ended.
@@ -83,10 +88,13 @@ func (c *Checks) ProbeWrites(ctx context.Context, fleet *executor.Fleet, s *snap
 	if w.failures > 0 && c.busy.work.excuses(w.storage) {
 		w.excuse()
 	}
-	if w.done != nil && !c.finishProbe(ctx, fleet, s) {
+	running, logged := w.done != nil && !c.finishProbe(ctx, fleet, s), !p.BinlogPos.Equal(w.pos)
+	if !logged {
+		w.losePatience(e, p)
+	}
+	if running {
 		return
 	}
-	logged := !p.BinlogPos.Equal(w.pos)
 	if w.pos = p.BinlogPos; logged && s.Rows[i].Answered {
 		w.forgetFailures()
 		w.lock = nil
@@ -135,6 +143,14 @@ func (c *Checks) finishProbe(ctx context.Context, fleet *executor.Fleet, s *snap
 	}
 }
 
+// losePatience ends the wait for a stall to pass. It does not wait for the running probe, which would add a timeout to the outage.
+func (w *Writes) losePatience(e *env.Env, p *topology.Server) {
+	if w.patientUntil != 0 && (e.Clock.Now() >= w.patientUntil || p.NoSpace) {
+		w.patientUntil = 0
+		e.Clock.Wake() // this tick has judged the primary already
+	}
+}
+
 // troubled reports whether the last probe did not get through, or the running one is slow.
 func (w *Writes) troubled(s *snapshot.Snapshot) bool {
 	return w.failures > 0 || w.excused || w.done != nil && s.Now-w.sentAt >= s.Timing.Timeout/4
@@ -159,13 +175,14 @@ func (c *Checks) watchReplicas(ctx context.Context, fleet *executor.Fleet, s *sn
 	}
 }
 
-// NextCheck returns how soon the next tick should begin while the primary seems cut off from its replicas; zero otherwise.
+// NextCheck returns how soon the next tick should begin while the primary seems stalled, or cut off from its replicas; zero otherwise.
 func (c *Checks) NextCheck() time.Duration {
-	n := &c.Writes.isolation
+	n, now := &c.Writes.isolation, c.env.Clock.Now()
+	stalled := max(c.Writes.patientUntil-now, 0)
 	if n.waitedAt == 0 || n.certain {
-		return 0
+		return stalled
 	}
-	return max(n.due(c.env.Policy.SilentPrimaryDelay)-c.env.Clock.Now(), env.MinGap)
+	return env.Soonest(stalled, max(n.due(c.env.Policy.SilentPrimaryDelay)-now, env.MinGap))
 }
 
 // CommitsStuck reports whether the commits of a server are known to wait for acknowledgements that do not come.
@@ -186,9 +203,12 @@ func (w *Writes) examine(ctx context.Context, e *env.Env, side executor.SideRead
 	server, done := w.server, w.done
 	task.Go(ctx, func() {
 		result := probeResult{err: err, examined: true}
-		if mariadb.GaveUpWaiting(backend.Code(err)) {
-			result.lock = findReadLock(ctx, side, server, flavor)
-		} else {
+		switch waited, seen := errors.AsType[*processlist.LockWaitError](err); {
+		case seen:
+			result.lock, result.commit = findLock(ctx, side, server, flavor, waited.Lock)
+		case mariadb.GaveUpWaiting(backend.Code(err)):
+			result.lock, result.commit = findLock(ctx, side, server, flavor, processlist.NoLock)
+		default:
 			result.wait = readCommitWait(ctx, side, server, statement)
 		}
 		done <- result
@@ -199,6 +219,9 @@ func (w *Writes) examine(ctx context.Context, e *env.Env, side executor.SideRead
 func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 	err := result.err
 	w.done, w.problem, w.lock, w.excused = nil, "", result.lock, false
+	if w.lock != nil && w.failures > 0 && w.lock.requestedWithin(e.Clock.Now()-w.failedAt) {
+		w.lock = nil // the request is a victim of whatever made the probes fail
+	}
 	w.noteWrittenRow(p, err)
 	if result.wait == waitsForSearch && !w.storage && w.search.excuses(w.sentAt, e.Clock.Now()) {
 		w.failures = 0
@@ -211,21 +234,7 @@ func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 	case timedOut && result.work.excuses(w.storage || errors.Is(err, backend.ErrStorageStalled)):
 		w.excuse()
 	case timedOut || mariadb.StorageFailed(code):
-		if w.failures++; w.failures == 1 {
-			w.failingSince = w.sentAt
-		}
-		w.storage = w.storage || errors.Is(err, backend.ErrStorageStalled) || mariadb.StorageFailed(code) ||
-			p.NoSpace && errors.Is(err, backend.ErrWriteStalled)
-		delay := e.Policy.SilentPrimaryDelay
-		if w.revocable = w.storage && delay > 0 && e.Clock.Now()-w.failingSince >= delay; w.revocable {
-			e.Clock.Wake() // this tick has judged the primary already
-		}
-		w.detail = err.Error()
-		if !w.storage && code == 0 {
-			w.detail += result.blindSpot
-		}
-		e.Log.Warn().Str("event", "write_probe_failed").Str("server", p.Name).Int("failures", w.failures).AnErr("error", err).
-			Msg("the primary cannot commit writes")
+		w.countFailure(e, p, result)
 	case errors.Is(err, allowance.ErrUsedUp): // a skipped probe neither confirms nor refutes a failure
 	case code == 0 || errors.Is(err, backend.ErrShut):
 		w.forgetFailures() // a failed connection says nothing about storage
@@ -235,6 +244,31 @@ func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 		w.forgetFailures()
 		w.problem = fmt.Sprintf("%s: the write probe to %s does not work: %v", p.Name, e.Policy.WriteProbe, err)
 	}
+}
+
+func (w *Writes) countFailure(e *env.Env, p *topology.Server, result probeResult) {
+	err, code := result.err, backend.Code(result.err)
+	if w.failures++; w.failures == 1 {
+		w.failingSince, w.failedAt = w.sentAt, e.Clock.Now()
+	}
+	if w.failures == 1 && result.hangs() {
+		w.patientUntil = w.sentAt + stallPatience(e.Timing.Timeout)
+	}
+	if result.hasLastingCause(p) || e.Clock.Now() >= w.patientUntil {
+		w.patientUntil = 0
+	}
+	w.storage = w.storage || errors.Is(err, backend.ErrStorageStalled) || mariadb.StorageFailed(code) ||
+		p.NoSpace && errors.Is(err, backend.ErrWriteStalled)
+	delay := e.Policy.SilentPrimaryDelay
+	if w.revocable = w.storage && delay > 0 && e.Clock.Now()-w.failingSince >= delay; w.revocable {
+		e.Clock.Wake() // this tick has judged the primary already
+	}
+	w.detail = err.Error()
+	if !w.storage && code == 0 {
+		w.detail += result.blindSpot
+	}
+	e.Log.Warn().Str("event", "write_probe_failed").Str("server", p.Name).Int("failures", w.failures).AnErr("error", err).
+		Msg("the primary cannot commit writes")
 }
 
 // noteWrittenRow withdraws an earlier finding about the storage, which the fsync of a large commit can cause. The failures still count.
@@ -253,17 +287,17 @@ func (w *Writes) forget(server string) {
 
 func (w *Writes) forgetFailures() {
 	w.failures, w.detail, w.storage, w.revocable = 0, "", false, false
-	w.search = searchGrace{}
+	w.search, w.patientUntil = searchGrace{}, 0
 }
 
 func (w *Writes) failed() bool {
-	return w.failures >= writeFailures || w.revocable || w.isolation.certain
+	return w.patientUntil == 0 && (w.failures >= writeFailures || w.revocable) || w.isolation.certain
 }
 
 // Revocable reports whether a server's storage, or the loss of its replicas, has certainly kept it from committing for
 // silent_primary_delay.
 func (w *Writes) Revocable(server string) bool {
-	return w.server == server && (w.revocable || w.isolation.certain)
+	return w.server == server && (w.patientUntil == 0 && w.revocable || w.isolation.certain)
 }
 
 // Stalled returns the position of a server that answers but does not write, or -1.
@@ -282,7 +316,7 @@ func (w *Writes) Stalled(servers []topology.Server) (i int, detail string) {
 
 func (w *Writes) report(e *env.Env, r *Report) {
 	if w.lock != nil {
-		w.lock.report(w.server, r)
+		w.lock.report(w.server, e.Policy.WriteProbe, r)
 	}
 	if w.problem != "" {
 		r.fault("write_probe", w.server, w.problem, "on "+w.server+", the primary: "+probeSetup(e.Policy.WriteProbe))

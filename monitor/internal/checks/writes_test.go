@@ -61,9 +61,10 @@ func TestOnlyFailedStorageIsRevocable(t *testing.T) {
 		probes  []probe
 		want    bool
 	}{
-		"stalled storage":        {3 * second, false, []probe{stalled}, true},
+		"short stall":            {3 * second, false, []probe{stalled}, false},
+		"stalled storage":        {3 * second, false, []probe{stalled, stalled}, true},
 		"without the delay":      {0, false, []probe{stalled, stalled}, false},
-		"shorter than the delay": {5 * second, false, []probe{stalled}, false},
+		"shorter than the delay": {9 * second, false, []probe{stalled, stalled}, false},
 		"behind the first probe": {5 * second, false, []probe{stalled, failed(3*second, lockWait)}, true},
 		"large commit":           {3 * second, false, []probe{slow, slow, slow}, false},
 		"waits for space":        {3 * second, true, []probe{slow}, true},

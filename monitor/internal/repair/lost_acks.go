@@ -24,9 +24,12 @@ const (
 )
 
 // waitingCommit finds a client that waits for an acknowledgement, and only then reads the position, which therefore
-// includes its whole commit group.
-const waitingCommit = "SET @lockstep_waiting=(SELECT MIN(QUERY_ID) FROM information_schema.PROCESSLIST" +
-	" WHERE USER<>'system user' AND STATE LIKE 'Waiting for semi-sync ACK%');" +
+// includes its whole commit group. It opens the process list only if a commit waits: the list needs a temporary file, so
+// a stall of the storage would cost the lock connection.
+const waitingCommit = "SET @lockstep_waiters=(SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS" +
+	" WHERE VARIABLE_NAME='RPL_SEMI_SYNC_MASTER_WAIT_SESSIONS');" +
+	"EXECUTE IMMEDIATE CONCAT('SET @lockstep_waiting=',IF(@lockstep_waiters='0','NULL','(SELECT MIN(QUERY_ID)" +
+	" FROM information_schema.PROCESSLIST WHERE USER<>''system user'' AND STATE LIKE ''Waiting for semi-sync ACK%'')'));" +
 	"SELECT @lockstep_waiting AS query_id, @@global.gtid_binlog_pos AS position"
 
 // releaseCommits ends the wait of commits whose acknowledgements were lost with a connection. A replica that reconnects

@@ -1,0 +1,66 @@
+package checks
+
+import (
+	"testing"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// Each probe takes 2 s, and the last result repeats.
+func TestWhenAPrimaryThatDoesNotWriteHasFailed(t *testing.T) {
+	const second = time.Second
+	lockWait, hangs := &mysql.MySQLError{Number: 1205}, probeResult{err: backend.ErrWriteStalled}
+	stalled, ioError := probeResult{err: backend.ErrStorageStalled}, probeResult{err: &mysql.MySQLError{Number: 1030}}
+	for name, x := range map[string]struct {
+		probes  []probeResult
+		noSpace bool
+		want    time.Duration
+	}{
+		"stalled storage":          {probes: []probeResult{stalled}, want: 6 * second},
+		"no answer":                {probes: []probeResult{hangs}, want: 6 * second},
+		"behind the hung probe":    {probes: []probeResult{stalled, {err: lockWait}}, want: 6 * second},
+		"request behind a commit":  {probes: []probeResult{{err: lockWait, commit: workload.InCommit}}, want: 6 * second},
+		"request behind semi-sync": {probes: []probeResult{{err: lockWait, commit: workload.ForReplica}}, want: 4 * second},
+		"request behind full disk": {probes: []probeResult{{err: lockWait, commit: workload.ForSpace}}, want: 4 * second},
+		"row lock":                 {probes: []probeResult{{err: lockWait}}, want: 4 * second},
+		"full disk":                {probes: []probeResult{stalled}, noSpace: true, want: 4 * second},
+		"I/O error":                {probes: []probeResult{ioError}, want: 4 * second},
+		"stall, then an error":     {probes: []probeResult{stalled, ioError}, want: 4 * second},
+		"error, then a stall":      {probes: []probeResult{ioError, stalled}, want: 4 * second},
+		"cut off":                  {probes: []probeResult{{err: backend.ErrWriteStalled, wait: waitsForReplicas}}, want: 4 * second},
+		"cut off, MySQL":           {probes: []probeResult{{err: errCutOff}}, want: 4 * second},
+		"lost acknowledgements":    {probes: []probeResult{{err: errUnreleased}}, want: 4 * second},
+	} {
+		e, w, now := snapshottest.Env(), Writes{server: "s1"}, snapshottest.Now
+		e.Timing.Timeout, e.Policy.SilentPrimaryDelay = 2*second, 3*second
+		for i := 0; !w.failed() && i < 10; i++ {
+			require.False(t, w.Revocable("s1"), name)
+			w.sentAt, now = now, now+2*second
+			e.Clock = snapshottest.Clock(now)
+			w.record(e, &topology.Server{NoSpace: x.noSpace}, x.probes[min(i, len(x.probes)-1)])
+		}
+		require.Equal(t, x.want, now-snapshottest.Now, name)
+	}
+}
+
+func TestPatienceEndsBetweenTwoProbes(t *testing.T) {
+	for _, x := range []struct {
+		after           time.Duration
+		noSpace, failed bool
+	}{{after: 5900 * time.Millisecond}, {after: 6 * time.Second, failed: true}, {after: 4 * time.Second, noSpace: true, failed: true}} {
+		e, w := snapshottest.Env(), Writes{server: "s1", sentAt: snapshottest.Now}
+		e.Timing.Timeout, e.Policy.SilentPrimaryDelay = 2*time.Second, 3*time.Second
+		e.Clock = snapshottest.Clock(snapshottest.Now + 3*time.Second)
+		w.record(e, &topology.Server{}, probeResult{err: backend.ErrStorageStalled})
+		e.Clock = snapshottest.Clock(snapshottest.Now + x.after)
+		w.losePatience(e, &topology.Server{NoSpace: x.noSpace})
+		require.Equal(t, x.failed, w.Revocable("s1"), "%+v", x)
+	}
+}
