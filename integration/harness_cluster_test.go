@@ -105,6 +105,15 @@ func configured(t testing.TB, c *testdb.Cluster, cfg monitor.Config) *testdb.Clu
 // initConfig loads the file that lockstepctl init --secrets writes for these servers.
 func initConfig(t testing.TB, servers []monitor.ServerConfig) config.Cluster {
 	t.Helper()
+	noEnvironment := func(string) (string, bool) { return "", false }
+	file, err := config.Parse(filepath.Join(t.TempDir(), "lockstep.toml"), []byte(initText(t, servers)), noEnvironment)
+	require.NoError(t, err)
+	return file.Clusters[0]
+}
+
+// initText is the text of that file.
+func initText(t testing.TB, servers []monitor.ServerConfig) string {
+	t.Helper()
 	dir := t.TempDir()
 	withFile := func(user, password string) discover.Account {
 		path := filepath.Join(dir, user)
@@ -119,10 +128,7 @@ func initConfig(t testing.TB, servers []monitor.ServerConfig) config.Cluster {
 	for i, s := range servers {
 		found.Servers[i].Address = s.Address
 	}
-	text := found.Recommend(options).String()
-	file, err := config.Parse(filepath.Join(dir, "lockstep.toml"), []byte(text), func(string) (string, bool) { return "", false })
-	require.NoError(t, err)
-	return file.Clusters[0]
+	return found.Recommend(options).String()
 }
 
 // operated starts unprepared servers on which the monitor's account may operate. They
