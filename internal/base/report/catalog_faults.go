@@ -144,14 +144,14 @@ var Faults = []Group{
 		{Code: "binlog_closed", Verdict: MayBlock,
 			Doc: "The server has [turned its binary log off](../runbooks/replication.md#a-closed-binary-log) after an error"},
 		{Code: "write_probe", Verdict: Harmless, Traits: FollowsOutage,
-			Doc: "The probe itself fails, for example because its table is missing"},
+			Doc: "The probe itself fails, for example because its table is missing or locked"},
 		{Code: "primary_busy", Verdict: MayBlock, Effect: StopsWrites,
 			Offers: []Offer{replacePrimary},
 			Doc: "Commits wait behind a [large commit](../operate/failover.md#large-commits), or for a slow `fsync` of MySQL's " +
 				"binary log"},
 		{Code: "writes_locked", Verdict: MayBlock, Effect: StopsWrites,
 			Means: "The primary has not failed, and is not replaced.",
-			Doc:   "A session holds a [global read lock](../operate/backups.md). Wait, or kill it"},
+			Doc:   "Writes wait for a [global read lock or a table flush](../operate/backups.md#a-backup-that-blocks-writes)"},
 	}},
 	{"Replicas", []Entry{
 		{Code: "not_replicating", Verdict: MayBlock, Effect: KeepsOut, Traits: FollowsLostReplica | MayPass,
