@@ -52,14 +52,18 @@ func TestHarmlessDisturbances(t *testing.T) {
 					require.NoError(t, w.WaitAcked(t.Context(), 100))
 				}
 				require.Equal(t, before, l.failedWrites(), "a client was disconnected")
-				v := l.await(t, "no fault", noFaults)
-				require.True(t, offers("s1")(v))
-				history := binaries.Run(t, binaries.Current(t).Ctl(), "--server", l.daemon.URL, "history")
-				require.Zero(t, history.Code, history.Stderr)
-				require.NotContains(t, history.Stdout, "failover")
+				l.requireUndisturbed(t)
 			}))
 		}
 	})
+}
+
+func (l *loaded) requireUndisturbed(t *testing.T) {
+	t.Helper()
+	require.True(t, offers("s1")(l.await(t, "no fault", noFaults)))
+	history := binaries.Run(t, binaries.Current(t).Ctl(), "--server", l.daemon.URL, "history")
+	require.Zero(t, history.Code, history.Stderr)
+	require.NotContains(t, history.Stdout, "failover")
 }
 
 func (l *loaded) failedWrites() (n int) {
@@ -88,8 +92,8 @@ func (l *loaded) requestLock(t *testing.T) (id uint64, wait func() error) {
 func dumpBesideLongQueries(t *testing.T, l *loaded) {
 	for _, job := range []string{longUpdate(longJob), longSelect("app.job", longJob)} {
 		l.beside(t, job, func() {
-			runProgram(t, testdb.Program(t, "mariadb-dump", "mariadb-client"), "--no-defaults", "--user=root", "--socket="+l.Primary().Socket(),
-				"--lock-all-tables", "--databases", "app", "lockstep")
+			runProgram(t, testdb.Program(t, "mariadb-dump", "mariadb-client"), "--no-defaults", "--user=root",
+				"--socket="+l.Primary().Socket(), "--lock-all-tables", "--databases", "app", "lockstep")
 		})
 	}
 	l.beside(t, longUpdate(longJob), func() { // on MySQL, the dump's FLUSH TABLES has waited for the job instead
@@ -153,7 +157,8 @@ func followLockRemedies(t *testing.T, l *loaded) {
 		l.awaitState(t, job, "sleep")
 		request, requestEnded := l.requestLock(t)
 		f, _ := faultOf(l.await(t, "the request is named", hasFault("writes_locked", "s1")), "writes_locked", "s1")
-		require.Regexp(t, fmt.Sprintf(`READ LOCK of root@\S+ \(connection %d\).* the %s of root@\S+ \(connection %d\)`, request, verb, job), f.Text)
+		const names = `READ LOCK of root@\S+ \(connection %d\).* the %s of root@\S+ \(connection %d\)`
+		require.Regexp(t, fmt.Sprintf(names, request, verb, job), f.Text)
 		kills := printedKill.FindAllString(f.Remedy, -1)
 		require.Len(t, kills, 2)
 
@@ -189,6 +194,20 @@ func (l *loaded) requestLockBehindCommits(t *testing.T) (wait func() error) {
 	t.Helper()
 	_, wait = l.background(t, "DO SLEEP(0.1)", readLock, "UNLOCK TABLES")
 	return wait
+}
+
+// Without clients, no commit shows that the storage has recovered.
+func TestBackupBeginsDuringAShortStall(t *testing.T) {
+	suite.Extended(t)
+	onLoadedClusters(t, func(t *testing.T, l *loaded) {
+		for _, w := range l.writers {
+			w.Stop()
+		}
+		time.AfterFunc(shortStall, l.stall(t, syncStall))
+		_, unlocked := l.background(t, "DO SLEEP(1.5)", readLock, fmt.Sprintf("DO SLEEP(%.0f)", longJob.Seconds()), "UNLOCK TABLES")
+		require.NoError(t, unlocked())
+		l.requireUndisturbed(t)
+	})
 }
 
 func TestLastingStallIsFailedOver(t *testing.T) {

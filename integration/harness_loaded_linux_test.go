@@ -68,7 +68,8 @@ func (l *loaded) startDaemon(t *testing.T, name string) *binaries.Daemon {
 	cfg, port := configOf(l.Cluster), testdb.FreeAddr(t)
 	identity := fmt.Sprintf("[cluster.test]\nmonitor_name = %q\ncluster_id = %q\ncluster_key = %q\nsalvage_dir = %q\n",
 		name, cfg.ClusterID, cfg.ClusterKey, t.TempDir())
-	text := regexp.MustCompile(`(?m)^(cluster_id|cluster_key_file|salvage_dir|read_listen) .*\n`).ReplaceAllString(initText(t, cfg.Servers), "")
+	replaced := regexp.MustCompile(`(?m)^(cluster_id|cluster_key_file|salvage_dir|read_listen) .*\n`)
+	text := replaced.ReplaceAllString(initText(t, cfg.Servers), "")
 	d := binaries.Current(t).Start(t, strings.NewReplacer("[cluster.test]\n", identity, "127.0.0.1:4006", port).Replace(text))
 
 	table := "app." + name

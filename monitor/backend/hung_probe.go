@@ -42,7 +42,8 @@ func (e *earlierProbes) forgetEnded(threads []processlist.Thread) {
 
 // readsList reports whether a statement, of which the process list shows only the beginning, is a query of that list.
 func readsList(statement string) bool {
-	return strings.Contains(statement, "information_schema.PROCESSLIST") || statement != "" && strings.HasPrefix(processlist.Columns, statement)
+	isCutShort := statement != "" && strings.HasPrefix(processlist.Columns, statement)
+	return isCutShort || strings.Contains(statement, "information_schema.PROCESSLIST")
 }
 
 // hungProbeError is the result of a probe that was not sent. It counts as the timeout that the probe would have had.

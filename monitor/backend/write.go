@@ -103,7 +103,8 @@ func (f *Fleet) probeWrite(ctx context.Context, server, sql, binlog string) (err
 	}
 	watched := f.watchWrite(ctx, server, s.id)
 	_, err = s.Query(write, sql)
-	switch watched.stop(); {
+	watched.stop()
+	switch {
 	case err == nil:
 	case stalled(err):
 		s.close()

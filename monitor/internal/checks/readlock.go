@@ -2,7 +2,6 @@ package checks
 
 import (
 	"context"
-	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
@@ -71,11 +70,6 @@ func findLock(ctx context.Context, side executor.SideReader, server string, flav
 		lock = &readLock{} // the server does not show its holder, or it has just ended
 	}
 	return lock, workload.NotStuck
-}
-
-// requestedWithin reports whether the lock is only requested, and was requested less than some time ago.
-func (l *readLock) requestedWithin(d time.Duration) bool {
-	return l.Request != nil && l.Request.Running < d
 }
 
 // findHeldLock returns the global read lock that a session holds on a server; nil for none, or if that cannot be told.

@@ -53,7 +53,7 @@ func (l *readLock) adviseOnWait(server string) string {
 }
 
 func (l *readLock) endRequest() string {
-	return "end the request with " + killQuery(l.flavor, l.Request.ID) + ", which makes its backup fail"
+	return "end the request with " + killQuery(l.flavor, l.Request.ID) + ", which makes it fail"
 }
 
 func (l *readLock) endObstacle() string {

@@ -73,7 +73,8 @@ func TestWhichLocksExcuseAProbe(t *testing.T) {
 	t.Parallel()
 	const global, flush = processlist.GlobalLock, processlist.TableFlush
 	own, idle := threadRow("1", "monitor", "0", "init", "SHOW PROCESSLIST"), threadRow("2", "app", "9", "", "")
-	job, report := threadRow("3", "app", "9", "updating", "UPDATE t SET pw='secret'"), threadRow("3", "app", "9", "executing", "SELECT 'secret'")
+	job := threadRow("3", "app", "9", "updating", "UPDATE t SET pw='secret'")
+	report := threadRow("3", "app", "9", "executing", "SELECT 'secret'")
 	request := func(state string) []*string { return threadRow("4", "dump", "5", state, "FLUSH TABLES WITH READ LOCK") }
 	waits, commit := request("Waiting for global read lock"), threadRow("5", "app", "6", "waiting for handler commit", "COMMIT")
 	for name, x := range map[string]struct {
@@ -85,7 +86,8 @@ func TestWhichLocksExcuseAProbe(t *testing.T) {
 		fault string
 	}{
 		"behind a write": {topology.MariaDB, [][]*string{job, waits}, global, false,
-			`^writes_locked .*dump@host \(connection 4\).*UPDATE of app@host \(connection 3\).*KILL SOFT QUERY 4.*KILL SOFT QUERY 3, unless`},
+			`^writes_locked .*dump@host \(connection 4\).*UPDATE of app@host \(connection 3\)` +
+				`.*KILL SOFT QUERY 4.*KILL SOFT QUERY 3, unless`},
 		"behind a report": {topology.MySQL, [][]*string{report, request("Waiting for table flush")}, global, false,
 			`^writes_locked .*first end the SELECT with KILL QUERY 3\. .*KILL QUERY 4`},
 		"behind LOCK TABLES":     {topology.MySQL, [][]*string{idle, waits}, global, false, `^writes_locked .*LOCK TABLES.*KILL QUERY 4`},

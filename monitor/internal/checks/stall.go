@@ -14,7 +14,7 @@ import (
 const longestStall = 6 * time.Second
 
 // stallPatience is how long writes may hang for no known reason before the primary counts as failed. It is shorter for
-// an operator who has lowered the timeout to fail over sooner.
+// an operator who has lowered the timeout to fail over sooner. Two probes that get no answer take three timeouts.
 func stallPatience(timeout time.Duration) time.Duration { return min(3*timeout, longestStall) }
 
 // hangs reports whether a failed probe got no answer, or waited behind a commit that does not end.
@@ -24,7 +24,8 @@ func (r probeResult) hangs() bool {
 
 // hasLastingCause reports whether a failed probe shows more than a stall, which usually ends by itself.
 func (r probeResult) hasLastingCause(p *topology.Server) bool {
-	lacksReplica := r.wait != waitUnknown || r.commit == workload.ForReplica || errors.Is(r.err, errCutOff) || errors.Is(r.err, errUnreleased)
+	lacksReplica := r.wait != waitUnknown || r.commit == workload.ForReplica ||
+		errors.Is(r.err, errCutOff) || errors.Is(r.err, errUnreleased)
 	storageFails := p.NoSpace || r.commit == workload.ForSpace || mariadb.StorageFailed(backend.Code(r.err))
 	return lacksReplica || storageFails
 }

@@ -50,17 +50,16 @@ func TestWhenAPrimaryThatDoesNotWriteHasFailed(t *testing.T) {
 	}
 }
 
-func TestPatienceEndsBetweenTwoProbes(t *testing.T) {
-	for _, x := range []struct {
-		after           time.Duration
-		noSpace, failed bool
-	}{{after: 5900 * time.Millisecond}, {after: 6 * time.Second, failed: true}, {after: 4 * time.Second, noSpace: true, failed: true}} {
-		e, w := snapshottest.Env(), Writes{server: "s1", sentAt: snapshottest.Now}
+func TestLockAfterAShortStallExcusesTheProbe(t *testing.T) {
+	justRequested := &readLock{Blockage: workload.Blockage{Request: &workload.Statement{}}}
+	for _, lock := range []*readLock{{}, justRequested} {
+		e, w, now := snapshottest.Env(), Writes{server: "s1"}, snapshottest.Now
 		e.Timing.Timeout, e.Policy.SilentPrimaryDelay = 2*time.Second, 3*time.Second
-		e.Clock = snapshottest.Clock(snapshottest.Now + 3*time.Second)
-		w.record(e, &topology.Server{}, probeResult{err: backend.ErrStorageStalled})
-		e.Clock = snapshottest.Clock(snapshottest.Now + x.after)
-		w.losePatience(e, &topology.Server{NoSpace: x.noSpace})
-		require.Equal(t, x.failed, w.Revocable("s1"), "%+v", x)
+		for _, result := range []probeResult{{err: backend.ErrStorageStalled}, {err: &mysql.MySQLError{Number: 1205}, lock: lock}} {
+			w.sentAt, now = now, now+4*time.Second
+			e.Clock = snapshottest.Clock(now)
+			w.record(e, &topology.Server{}, result)
+			require.False(t, w.failed())
+		}
 	}
 }

@@ -37,8 +37,8 @@ type Writes struct {
 	// sentAt is when the last probe began. The first of the failed probes began at failingSince, and ended at failedAt.
 	sentAt, failingSince, failedAt time.Duration
 	search                         searchGrace
-	// patientUntil suspends the verdict on failures that look like a stall of the storage. It is zero for others, and afterwards.
-	patientUntil time.Duration
+	// patient suspends the verdict while the failures look like a stall of the storage that may still pass.
+	patient bool
 	// storage is set if the failures are known to come from the storage, and not from a large commit or a wait for replicas.
 	storage bool
 	// revocable is set once the storage has failed for silent_primary_delay.
@@ -88,13 +88,10 @@ func (c *Checks) ProbeWrites(ctx context.Context, fleet *executor.Fleet, s *snap
 	if w.failures > 0 && c.busy.work.excuses(w.storage) {
 		w.excuse()
 	}
-	running, logged := w.done != nil && !c.finishProbe(ctx, fleet, s), !p.BinlogPos.Equal(w.pos)
-	if !logged {
-		w.losePatience(e, p)
-	}
-	if running {
+	if w.done != nil && !c.finishProbe(ctx, fleet, s) {
 		return
 	}
+	logged := !p.BinlogPos.Equal(w.pos)
 	if w.pos = p.BinlogPos; logged && s.Rows[i].Answered {
 		w.forgetFailures()
 		w.lock = nil
@@ -143,14 +140,6 @@ func (c *Checks) finishProbe(ctx context.Context, fleet *executor.Fleet, s *snap
 	}
 }
 
-// losePatience ends the wait for a stall to pass. It does not wait for the running probe, which would add a timeout to the outage.
-func (w *Writes) losePatience(e *env.Env, p *topology.Server) {
-	if w.patientUntil != 0 && (e.Clock.Now() >= w.patientUntil || p.NoSpace) {
-		w.patientUntil = 0
-		e.Clock.Wake() // this tick has judged the primary already
-	}
-}
-
 // troubled reports whether the last probe did not get through, or the running one is slow.
 func (w *Writes) troubled(s *snapshot.Snapshot) bool {
 	return w.failures > 0 || w.excused || w.done != nil && s.Now-w.sentAt >= s.Timing.Timeout/4
@@ -175,14 +164,13 @@ func (c *Checks) watchReplicas(ctx context.Context, fleet *executor.Fleet, s *sn
 	}
 }
 
-// NextCheck returns how soon the next tick should begin while the primary seems stalled, or cut off from its replicas; zero otherwise.
+// NextCheck returns how soon the next tick should begin while the primary seems cut off from its replicas; zero otherwise.
 func (c *Checks) NextCheck() time.Duration {
-	n, now := &c.Writes.isolation, c.env.Clock.Now()
-	stalled := max(c.Writes.patientUntil-now, 0)
+	n := &c.Writes.isolation
 	if n.waitedAt == 0 || n.certain {
-		return stalled
+		return 0
 	}
-	return env.Soonest(stalled, max(n.due(c.env.Policy.SilentPrimaryDelay)-now, env.MinGap))
+	return max(n.due(c.env.Policy.SilentPrimaryDelay)-c.env.Clock.Now(), env.MinGap)
 }
 
 // CommitsStuck reports whether the commits of a server are known to wait for acknowledgements that do not come.
@@ -219,8 +207,8 @@ func (w *Writes) examine(ctx context.Context, e *env.Env, side executor.SideRead
 func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 	err := result.err
 	w.done, w.problem, w.lock, w.excused = nil, "", result.lock, false
-	if w.lock != nil && w.failures > 0 && w.lock.requestedWithin(e.Clock.Now()-w.failedAt) {
-		w.lock = nil // the request is a victim of whatever made the probes fail
+	if w.lock != nil && w.failedBefore(w.lock, e.Clock.Now()) {
+		w.lock = nil
 	}
 	w.noteWrittenRow(p, err)
 	if result.wait == waitsForSearch && !w.storage && w.search.excuses(w.sentAt, e.Clock.Now()) {
@@ -246,21 +234,23 @@ func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 	}
 }
 
+// failedBefore reports whether a lock was requested only after the probes had failed, and so is not the cause. A short stall
+// does not count: it has passed if a probe waits for the request and no commit is stuck.
+func (w *Writes) failedBefore(l *readLock, now time.Duration) bool {
+	return w.failures > 0 && !w.patient && l.Request != nil && now-l.Request.Running > w.failedAt
+}
+
 func (w *Writes) countFailure(e *env.Env, p *topology.Server, result probeResult) {
 	err, code := result.err, backend.Code(result.err)
 	if w.failures++; w.failures == 1 {
-		w.failingSince, w.failedAt = w.sentAt, e.Clock.Now()
+		w.failingSince, w.failedAt, w.patient = w.sentAt, e.Clock.Now(), result.hangs()
 	}
-	if w.failures == 1 && result.hangs() {
-		w.patientUntil = w.sentAt + stallPatience(e.Timing.Timeout)
-	}
-	if result.hasLastingCause(p) || e.Clock.Now() >= w.patientUntil {
-		w.patientUntil = 0
-	}
+	lasted := e.Clock.Now() - w.failingSince
+	w.patient = w.patient && !result.hasLastingCause(p) && lasted < stallPatience(e.Timing.Timeout)
 	w.storage = w.storage || errors.Is(err, backend.ErrStorageStalled) || mariadb.StorageFailed(code) ||
 		p.NoSpace && errors.Is(err, backend.ErrWriteStalled)
 	delay := e.Policy.SilentPrimaryDelay
-	if w.revocable = w.storage && delay > 0 && e.Clock.Now()-w.failingSince >= delay; w.revocable {
+	if w.revocable = w.storage && delay > 0 && lasted >= delay && !w.patient; w.revocable {
 		e.Clock.Wake() // this tick has judged the primary already
 	}
 	w.detail = err.Error()
@@ -287,17 +277,17 @@ func (w *Writes) forget(server string) {
 
 func (w *Writes) forgetFailures() {
 	w.failures, w.detail, w.storage, w.revocable = 0, "", false, false
-	w.search, w.patientUntil = searchGrace{}, 0
+	w.search, w.patient = searchGrace{}, false
 }
 
 func (w *Writes) failed() bool {
-	return w.patientUntil == 0 && (w.failures >= writeFailures || w.revocable) || w.isolation.certain
+	return w.failures >= writeFailures && !w.patient || w.revocable || w.isolation.certain
 }
 
 // Revocable reports whether a server's storage, or the loss of its replicas, has certainly kept it from committing for
 // silent_primary_delay.
 func (w *Writes) Revocable(server string) bool {
-	return w.server == server && (w.patientUntil == 0 && w.revocable || w.isolation.certain)
+	return w.server == server && (w.revocable || w.isolation.certain)
 }
 
 // Stalled returns the position of a server that answers but does not write, or -1.

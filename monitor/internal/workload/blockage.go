@@ -52,7 +52,8 @@ var lockRequests = []struct {
 		[]processlist.Lock{processlist.NoLock, processlist.GlobalLock, processlist.TableFlush}},
 	{"FLUSH TABLES", regexp.MustCompile(`(?is)^FLUSH\b.*\bTABLES?\b`), []processlist.Lock{processlist.TableFlush}},
 	{"BACKUP STAGE", regexp.MustCompile(`(?i)^BACKUP\s+STAGE\s+(FLUSH|BLOCK)`), []processlist.Lock{processlist.GlobalLock}},
-	{"SET GLOBAL read_only", regexp.MustCompile(`(?i)^SET\b[^'"]*GLOBAL.(super_)?read_only\s*=`), []processlist.Lock{processlist.GlobalLock}},
+	{"SET GLOBAL read_only", regexp.MustCompile(`(?i)^SET\b[^'"]*GLOBAL.(super_)?read_only\s*=`),
+		[]processlist.Lock{processlist.GlobalLock}},
 }
 
 var (

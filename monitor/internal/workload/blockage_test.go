@@ -47,11 +47,12 @@ func TestWhichCommitsAreStuck(t *testing.T) {
 
 func TestRequestAndObstacle(t *testing.T) {
 	const (
-		report, job, queued = "app|90|executing|SELECT 1 FROM t", "app|30|updating|/* nightly */ update t", "app|4|Waiting for backup lock|INSERT t"
-		request             = "dump|5|Waiting for backup lock|FLUSH NO_WRITE_TO_BINLOG TABLES WITH READ LOCK"
-		flushingRequest     = "dump|5|Waiting for table flush|FLUSH TABLES WITH READ LOCK"
-		flush               = "dump|5|Waiting for table flush|FLUSH /*!40101 LOCAL */ TABLES"
-		readLock            = "FLUSH TABLES WITH READ LOCK"
+		report, job     = "app|90|executing|SELECT 1 FROM t", "app|30|updating|/* nightly */ update t"
+		queued          = "app|4|Waiting for backup lock|INSERT t"
+		request         = "dump|5|Waiting for backup lock|FLUSH NO_WRITE_TO_BINLOG TABLES WITH READ LOCK"
+		flushingRequest = "dump|5|Waiting for table flush|FLUSH TABLES WITH READ LOCK"
+		flush           = "dump|5|Waiting for table flush|FLUSH /*!40101 LOCAL */ TABLES"
+		readLock        = "FLUSH TABLES WITH READ LOCK"
 	)
 	for name, x := range map[string]struct {
 		rows              []string
@@ -59,10 +60,11 @@ func TestRequestAndObstacle(t *testing.T) {
 		request, obstacle string
 		flushes           bool
 	}{
-		"behind a write":        {[]string{queued, report, request, job}, processlist.GlobalLock, readLock, "UPDATE", false},
-		"behind a report":       {[]string{report, flushingRequest, queued}, processlist.GlobalLock, readLock, "SELECT", true},
-		"in the same second":    {[]string{request, "app|5|updating|DELETE FROM t"}, processlist.GlobalLock, readLock, "DELETE", false},
-		"behind a locking read": {[]string{request, "app|9|executing|SELECT 1 FOR UPDATE"}, processlist.GlobalLock, readLock, "SELECT", false},
+		"behind a write":     {[]string{queued, report, request, job}, processlist.GlobalLock, readLock, "UPDATE", false},
+		"behind a report":    {[]string{report, flushingRequest, queued}, processlist.GlobalLock, readLock, "SELECT", true},
+		"in the same second": {[]string{request, "app|5|updating|DELETE FROM t"}, processlist.GlobalLock, readLock, "DELETE", false},
+		"behind a locking read": {[]string{request, "app|9|executing|SELECT 1 FOR UPDATE"}, processlist.GlobalLock,
+			readLock, "SELECT", false},
 		"behind LOCK TABLES":    {[]string{report, request, "app|1|updating|UPDATE tmp"}, processlist.GlobalLock, readLock, "", false},
 		"wait was not seen":     {[]string{job, request}, processlist.NoLock, readLock, "UPDATE", false},
 		"table flush":           {[]string{report, flush}, processlist.TableFlush, "FLUSH TABLES", "SELECT", true},
@@ -84,7 +86,8 @@ func TestRequestAndObstacle(t *testing.T) {
 			return s.Name
 		}
 		b := FindBlockage(topology.MariaDB, threadsOf(t, x.rows...), x.awaited)
-		require.Equal(t, []any{true, x.request, x.obstacle, x.flushes}, []any{b.Visible, nameOf(b.Request), nameOf(b.Obstacle), b.Flushes}, name)
+		require.True(t, b.Visible)
+		require.Equal(t, []any{x.request, x.obstacle, x.flushes}, []any{nameOf(b.Request), nameOf(b.Obstacle), b.Flushes}, name)
 	}
 	require.False(t, FindBlockage(topology.MariaDB, threadsOf(t, "monitor|0||"), processlist.GlobalLock).Visible)
 }
