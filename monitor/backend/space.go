@@ -67,7 +67,7 @@ func (p *prober) watchSpace() {
 // log fills up meanwhile, one probe hangs, and the next session asks first.
 func (p *prober) queryWithStatus(ctx context.Context, sql string) (tables []sqlrows.Table, err error) {
 	s := p.sess
-	spared := !p.spaceWatch.suspects.Swap(false) && p.spaceIsWatched()
+	spared := !p.spaceWatch.suspects.Swap(false) && p.spaceIsWatched() && !p.avoidsList() // readSpace sees when the list works again
 	if s.flavor != topology.MariaDB || p.heartbeat.believed || spared {
 		s.space = diskSpace{}
 		return s.Query(ctx, s.withStatus(sql))

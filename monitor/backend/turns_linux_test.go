@@ -71,11 +71,9 @@ func TestChecksShareARefusedLogin(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// A full disk stalls the probe, and the process list fails too.
-func TestWriteProbesGoOnWithoutTheProcessList(t *testing.T) {
-	t.Parallel()
-	const diskFull = 1021
-	s := fakedb.New(t, fakedb.Options{})
+// withHungProbe returns a fleet whose last write probe still has its turn and its connection.
+func withHungProbe(t *testing.T, s *fakedb.Server) *Fleet {
+	t.Helper()
 	f, _ := fleetOf(t, s)
 	f.Lead(true, "s1")
 	p := f.prober("s1")
@@ -83,13 +81,29 @@ func TestWriteProbesGoOnWithoutTheProcessList(t *testing.T) {
 	require.NoError(t, err)
 	session, err := stuck.connect(t.Context())
 	require.NoError(t, err)
-	defer session.close()
+	t.Cleanup(session.close)
 	stuck.release()
 	p.hungProbe.Store(&hungProbe{conn: session.net.counted, session: session.id})
+	return f
+}
 
+// A full disk stalls the probe, and the process list fails too.
+func TestWriteProbesGoOnWithoutTheProcessList(t *testing.T) {
+	t.Parallel()
+	const diskFull = 1021
+	s := fakedb.New(t, fakedb.Options{})
+	f := withHungProbe(t, s)
 	s.Fail("SHOW PROCESSLIST", diskFull) // for watchWrite
 	s.Fail("SHOW PROCESSLIST", diskFull)
 	require.NoError(t, f.probeWrite(t.Context(), "s1", ping, ping))
+}
+
+func TestHungProbeCountsWhileClientsUseUpTheConnections(t *testing.T) {
+	t.Parallel()
+	s := fakedb.New(t, fakedb.Options{})
+	f := withHungProbe(t, s)
+	s.SetMaxConnections(1)
+	require.ErrorIs(t, f.probeWrite(t.Context(), "s1", ping, ping), ErrWriteStalled)
 }
 
 // A slow safety check may take the daemon beyond its allowance, but only on a server that has answered since.

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
+	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/mariadb"
 )
 
@@ -169,6 +170,7 @@ func (p *prober) borrowForWrite(ctx context.Context) (*loan, error) {
 	switch _, executing := findExecuting(tables, hung.session); {
 	case errors.Is(unknown, allowance.ErrUsedUp):
 		return nil, err
+	case unknown != nil && classify(unknown, false) == topology.TooManyConnections: // clients pile up behind a stall
 	case !executing:
 		// Only a new probe can tell: the connection is dead, or the failed storage breaks the process list too.
 		_ = hung.conn.Cut()

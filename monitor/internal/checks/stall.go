@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -20,6 +21,14 @@ func stallPatience(timeout time.Duration) time.Duration { return min(3*timeout, 
 // hangs reports whether a failed probe got no answer, or waited behind a commit that does not end.
 func (r probeResult) hangs() bool {
 	return errors.Is(r.err, backend.ErrWriteStalled) || r.commit != workload.NotStuck
+}
+
+// lockWait is how long a probe may have waited for a lock before it got the lock and hung.
+func (r probeResult) lockWait(timeout time.Duration) time.Duration {
+	if _, waited := errors.AsType[*processlist.LockWaitError](r.err); waited && errors.Is(r.err, backend.ErrWriteStalled) {
+		return timeout
+	}
+	return 0
 }
 
 // hasLastingCause reports whether a failed probe shows more than a stall, which usually ends by itself.

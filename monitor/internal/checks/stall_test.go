@@ -7,6 +7,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
@@ -18,6 +19,8 @@ func TestWhenAPrimaryThatDoesNotWriteHasFailed(t *testing.T) {
 	const second = time.Second
 	lockWait, hangs := &mysql.MySQLError{Number: 1205}, probeResult{err: backend.ErrWriteStalled}
 	stalled, ioError := probeResult{err: backend.ErrStorageStalled}, probeResult{err: &mysql.MySQLError{Number: 1030}}
+	afterALock := probeResult{err: &processlist.LockWaitError{Err: backend.ErrWriteStalled}, commit: workload.InCommit}
+	behindALock := probeResult{err: &processlist.LockWaitError{Err: lockWait}, commit: workload.InCommit}
 	for name, x := range map[string]struct {
 		probes  []probeResult
 		noSpace bool
@@ -26,7 +29,8 @@ func TestWhenAPrimaryThatDoesNotWriteHasFailed(t *testing.T) {
 		"stalled storage":          {probes: []probeResult{stalled}, want: 6 * second},
 		"no answer":                {probes: []probeResult{hangs}, want: 6 * second},
 		"behind the hung probe":    {probes: []probeResult{stalled, {err: lockWait}}, want: 6 * second},
-		"request behind a commit":  {probes: []probeResult{{err: lockWait, commit: workload.InCommit}}, want: 6 * second},
+		"request behind a commit":  {probes: []probeResult{behindALock}, want: 6 * second},
+		"a lock, then a stall":     {probes: []probeResult{afterALock, stalled}, want: 8 * second},
 		"request behind semi-sync": {probes: []probeResult{{err: lockWait, commit: workload.ForReplica}}, want: 4 * second},
 		"request behind full disk": {probes: []probeResult{{err: lockWait, commit: workload.ForSpace}}, want: 4 * second},
 		"row lock":                 {probes: []probeResult{{err: lockWait}}, want: 4 * second},

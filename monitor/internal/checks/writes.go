@@ -37,8 +37,10 @@ type Writes struct {
 	// sentAt is when the last probe began. The first of the failed probes began at failingSince, and ended at failedAt.
 	sentAt, failingSince, failedAt time.Duration
 	search                         searchGrace
-	// patient suspends the verdict while the failures look like a stall of the storage that may still pass.
-	patient bool
+	// patient suspends the verdict while the failures look like a stall of the storage that may still pass. That stall
+	// counts from stalledSince.
+	patient      bool
+	stalledSince time.Duration
 	// storage is set if the failures are known to come from the storage, and not from a large commit or a wait for replicas.
 	storage bool
 	// revocable is set once the storage has failed for silent_primary_delay.
@@ -241,16 +243,16 @@ func (w *Writes) failedBefore(l *readLock, now time.Duration) bool {
 }
 
 func (w *Writes) countFailure(e *env.Env, p *topology.Server, result probeResult) {
-	err, code := result.err, backend.Code(result.err)
+	err, code, now := result.err, backend.Code(result.err), e.Clock.Now()
 	if w.failures++; w.failures == 1 {
-		w.failingSince, w.failedAt, w.patient = w.sentAt, e.Clock.Now(), result.hangs()
+		w.failingSince, w.failedAt = w.sentAt, now
+		w.patient, w.stalledSince = result.hangs(), w.sentAt+result.lockWait(e.Timing.Timeout)
 	}
-	lasted := e.Clock.Now() - w.failingSince
-	w.patient = w.patient && !result.hasLastingCause(p) && lasted < stallPatience(e.Timing.Timeout)
+	w.patient = w.patient && !result.hasLastingCause(p) && now-w.stalledSince < stallPatience(e.Timing.Timeout)
 	w.storage = w.storage || errors.Is(err, backend.ErrStorageStalled) || mariadb.StorageFailed(code) ||
 		p.NoSpace && errors.Is(err, backend.ErrWriteStalled)
 	delay := e.Policy.SilentPrimaryDelay
-	if w.revocable = w.storage && delay > 0 && lasted >= delay && !w.patient; w.revocable {
+	if w.revocable = w.storage && delay > 0 && now-w.failingSince >= delay && !w.patient; w.revocable {
 		e.Clock.Wake() // this tick has judged the primary already
 	}
 	w.detail = err.Error()

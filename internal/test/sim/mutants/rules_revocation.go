@@ -51,7 +51,7 @@ var revocationMutants = []mutant{
 		{"monitor/internal/checks/writes.go", "p.NoSpace && errors.Is", "errors.Is"},
 	}},
 	{"a storage failure has to last for silent_primary_delay", test{"monitor/internal/checks", "TestOnlyFailedStorageIsRevocable"}, []edit{
-		{"monitor/internal/checks/writes.go", " && lasted >= delay", ""},
+		{"monitor/internal/checks/writes.go", " && now-w.failingSince >= delay", ""},
 	}},
 	{"a primary has to be cut off from its replicas for silent_primary_delay", test{"monitor/internal/checks", "TestWhenAPrimaryIsIsolated"}, []edit{
 		{"monitor/internal/checks/isolation.go", "n.since+delay, ", "n.since, "},
