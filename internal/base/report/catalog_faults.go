@@ -151,7 +151,7 @@ var Faults = []Group{
 				"binary log"},
 		{Code: "writes_locked", Verdict: MayBlock, Effect: StopsWrites,
 			Means: "The primary has not failed, and is not replaced.",
-			Doc:   "Writes wait for a [global read lock or a table flush](../operate/backups.md#a-backup-that-blocks-writes)"},
+			Doc:   "Writes wait for a held or requested [global read lock](../operate/backups.md#a-backup-that-blocks-writes)"},
 	}},
 	{"Replicas", []Entry{
 		{Code: "not_replicating", Verdict: MayBlock, Effect: KeepsOut, Traits: FollowsLostReplica | MayPass,

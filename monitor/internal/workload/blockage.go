@@ -61,7 +61,7 @@ var (
 	commitState = regexp.MustCompile(`(?i)^(commit|commit implicit|waiting for handler commit)$`)
 	readVerb    = regexp.MustCompile(`(?i)^\(*(SELECT|WITH|SHOW|DO)\b`)
 	lockingRead = regexp.MustCompile(`(?i)\bFOR\s+UPDATE\b`)
-	tableless   = regexp.MustCompile(`(?i)^(SHOW|DO|FLUSH|BACKUP|SET)\b`)
+	tableless   = regexp.MustCompile(`(?i)^((SHOW|DO|FLUSH|BACKUP|SET)\b|SELECT\s+(SLEEP|GET_LOCK)\([^)]*\)$)`)
 	firstWord   = regexp.MustCompile(`^[A-Za-z]+\b`)
 )
 

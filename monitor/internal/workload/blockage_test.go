@@ -68,6 +68,7 @@ func TestRequestAndObstacle(t *testing.T) {
 		"behind LOCK TABLES":    {[]string{report, request, "app|1|updating|UPDATE tmp"}, processlist.GlobalLock, readLock, "", false},
 		"wait was not seen":     {[]string{job, request}, processlist.NoLock, readLock, "UPDATE", false},
 		"table flush":           {[]string{report, flush}, processlist.TableFlush, "FLUSH TABLES", "SELECT", true},
+		"only a sleeper":        {[]string{"app|99|User sleep|SELECT SLEEP(99)", flush}, processlist.TableFlush, "FLUSH TABLES", "", true},
 		"flush has been killed": {[]string{report}, processlist.TableFlush, "", "SELECT", true},
 		"flush and a row lock":  {[]string{report, flush}, processlist.NoLock, "", "", false},
 		"flush and a held lock": {[]string{report, flush}, processlist.GlobalLock, "", "", false},
