@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -45,19 +46,26 @@ func (f *Fleet) watchWrite(ctx context.Context, server string, session uint64) w
 	})}
 }
 
-// stoodStill reports whether the session is still writing, waits for no lock, and the storage has done nothing since the
-// first reading.
-func (w writeWatch) stoodStill() bool {
-	before := w.first()
-	return before.counters != "" && before.awaits == processlist.NoLock && before == w.read()
+// explainSilence returns the error of a write that has got no answer. The session may have reached a lock only after the
+// first reading, as when a stall has ended and the probe's next statement queues behind a backup.
+func (w writeWatch) explainSilence(timeout time.Duration) error {
+	before, now := w.first(), writeState{}
+	if before.counters != "" {
+		now = w.read()
+	}
+	lock := cmp.Or(now.awaits, before.awaits)
+	if lock == processlist.NoLock && now.counters != "" && now == before {
+		return fmt.Errorf("%w (%v)", ErrStorageStalled, timeout)
+	}
+	return withLock(fmt.Errorf("%w (%v)", ErrWriteStalled, timeout), lock)
 }
 
-// withLock adds the lock for which the session was waiting, if any, to the error of its write.
-func (w writeWatch) withLock(err error) error {
-	if lock := w.first().awaits; lock != processlist.NoLock {
-		return &processlist.LockWaitError{Lock: lock, Err: err}
+// withLock adds the lock for which a session was waiting, if any, to the error of its write.
+func withLock(err error, lock processlist.Lock) error {
+	if lock == processlist.NoLock {
+		return err
 	}
-	return err
+	return &processlist.LockWaitError{Lock: lock, Err: err}
 }
 
 func (f *Fleet) readWriteState(ctx context.Context, server string, session uint64) (state writeState) {

@@ -111,7 +111,7 @@ func (f *Fleet) probeWrite(ctx context.Context, server, sql, binlog string) (err
 		s.close()
 		return p.noteHung(&hungProbe{conn: s.net.counted, session: s.id}, watched)
 	case mariadb.GaveUpWaiting(Code(err)):
-		return watched.withLock(err)
+		return withLock(err, watched.first().awaits)
 	default:
 		return err
 	}
@@ -142,14 +142,11 @@ type hungProbe struct {
 // noteHung remembers such a probe, and returns its error.
 func (p *prober) noteHung(h *hungProbe, watched writeWatch) error {
 	p.hungProbe.Store(h)
-	switch timeout := p.f.cfg.Timing.Timeout; {
-	case h.binlog != "":
+	timeout := p.f.cfg.Timing.Timeout
+	if h.binlog != "" {
 		return fmt.Errorf("%w (%v): %w, %s got no answer", ErrWriteStalled, timeout, ErrBinlogHeld, h.binlog)
-	case watched.stoodStill():
-		return fmt.Errorf("%w (%v)", ErrStorageStalled, timeout)
-	default:
-		return watched.withLock(fmt.Errorf("%w (%v)", ErrWriteStalled, timeout))
 	}
+	return watched.explainSilence(timeout)
 }
 
 // borrowForWrite waits for the previous probe to end. If the server is executing that probe all the while, this probe has

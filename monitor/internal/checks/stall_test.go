@@ -7,6 +7,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
@@ -28,6 +29,7 @@ func TestWhenAPrimaryThatDoesNotWriteHasFailed(t *testing.T) {
 	}{
 		"stalled storage":          {probes: []probeResult{stalled}, want: 6 * second},
 		"no answer":                {probes: []probeResult{hangs}, want: 6 * second},
+		"no further connection":    {probes: []probeResult{stalled, {err: allowance.ErrUsedUp}}, want: 6 * second},
 		"behind the hung probe":    {probes: []probeResult{stalled, {err: lockWait}}, want: 6 * second},
 		"request behind a commit":  {probes: []probeResult{behindALock}, want: 6 * second},
 		"a lock, then a stall":     {probes: []probeResult{afterALock, stalled}, want: 8 * second},

@@ -225,7 +225,9 @@ func (w *Writes) record(e *env.Env, p *topology.Server, result probeResult) {
 		w.excuse()
 	case timedOut || mariadb.StorageFailed(code):
 		w.countFailure(e, p, result)
-	case errors.Is(err, allowance.ErrUsedUp): // a skipped probe neither confirms nor refutes a failure
+	case errors.Is(err, allowance.ErrUsedUp) && w.patient: // the earlier probe still hangs, and the stall may leave no way to ask why
+		w.countFailure(e, p, result)
+	case errors.Is(err, allowance.ErrUsedUp): // any other skipped probe neither confirms nor refutes a failure
 	case code == 0 || errors.Is(err, backend.ErrShut):
 		w.forgetFailures() // a failed connection says nothing about storage
 	case code == sqlcode.OptionPreventsStatement:
