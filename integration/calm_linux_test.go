@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/processlist"
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
@@ -189,11 +192,24 @@ func stallBriefly(t *testing.T, l *loaded) {
 	}
 }
 
-// requestLockBehindCommits cannot watch the process list, which hangs on stalled storage.
+// requestLockBehindCommits requests nothing if the stall has stopped all writes before their commit, as it rarely does. The
+// monitor could not tell those from long statements.
 func (l *loaded) requestLockBehindCommits(t *testing.T) (wait func() error) {
 	t.Helper()
-	_, wait = l.background(t, "DO SLEEP(0.1)", readLock, "UNLOCK TABLES")
-	return wait
+	session := mustConnect(t, l.Primary(), testdb.RootUser)
+	defer session.close()
+	commits := func(thread processlist.Thread) bool {
+		return strings.HasSuffix(strings.ToLower(thread.State), "commit")
+	}
+	for range 10 {
+		time.Sleep(100 * time.Millisecond)
+		if slices.ContainsFunc(processlist.Threads(*session.mustTable(processlist.Show)), commits) {
+			_, wait = l.requestLock(t)
+			return wait
+		}
+	}
+	t.Log("no commit is stuck, so no lock is requested")
+	return func() error { return nil }
 }
 
 // Without clients, no commit shows that the storage has recovered.

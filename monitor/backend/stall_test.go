@@ -24,7 +24,8 @@ func TestWhyAWriteGotNoAnswer(t *testing.T) {
 		"a lock, then a stall": {before: queued, now: writing, lock: true},
 		"a stall, then a lock": {before: writing, now: queued, lock: true},
 	} {
-		err := writeWatch{first: func() writeState { return x.before }, read: func() writeState { return x.now }}.explainSilence(time.Second)
+		watched := writeWatch{first: func() writeState { return x.before }, read: func() writeState { return x.now }}
+		err := watched.explainSilence(time.Second)
 		_, lock := errors.AsType[*processlist.LockWaitError](err)
 		require.ErrorIs(t, err, ErrWriteStalled, name)
 		require.Equal(t, []bool{x.storage, x.lock}, []bool{errors.Is(err, ErrStorageStalled), lock}, name)
