@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 )
 
@@ -34,6 +35,8 @@ type stake struct {
 	replica bool
 	// intact is false if an earlier attempt has begun to replace the data.
 	intact bool
+	// rule says which other replicas the monitor would make acknowledge.
+	rule acks.Rule
 }
 
 // replaceable says why the data of a server must not be deleted now.
@@ -54,11 +57,11 @@ func replaceable(c Cluster, target string, at stake) need {
 		return need{why: noPrimary, patience: math.MaxInt64}
 	case len(behind) > 0:
 		return need{why: c.Servers[behind[0]].Name + " replicates from " + target}
-	case at.replica && c.Servers[i].Up() && c.needsAcknowledger(i) != "":
+	case at.replica && c.Servers[i].Up() && c.needsAcknowledger(i, at.rule) != "":
 		if c.receives(i) {
-			return need{why: c.needsAcknowledger(i), patience: needPatience}
+			return need{why: c.needsAcknowledger(i, at.rule), patience: needPatience}
 		}
-		return need{why: c.needsAcknowledger(i), patience: hangPatience, urgent: true}
+		return need{why: c.needsAcknowledger(i, at.rule), patience: hangPatience, urgent: true}
 	case at.vote && c.NeedsVote != nil:
 		return need{why: c.NeedsVote(i), patience: needPatience}
 	}
@@ -81,19 +84,15 @@ func (c Cluster) aheadOfReplicas(i int) bool {
 	return true
 }
 
-// needsAcknowledger says why commits would hang without server i; "" if they would not. Any connected replica counts,
-// because it can be made to acknowledge.
-func (c Cluster) needsAcknowledger(i int) string {
-	primary, others := &c.Servers[c.Primary], 0
-	for j := range c.Servers {
-		if j != i && c.receives(j) {
-			others++
-		}
-	}
-	if !primary.SemiSync.Waits() || others >= primary.SemiSync.Acknowledgements() {
+// needsAcknowledger says why commits would hang without server i; "" if they would not.
+func (c Cluster) needsAcknowledger(i int, rule acks.Rule) string {
+	primary, name := &c.Servers[c.Primary], c.Servers[i].Name
+	left := acks.Without(name, rule.Standings(c.Servers, c.Graph, c.Primary), primary.SemiSync.Acknowledgements())
+	if !primary.SemiSync.Blocks() || left.Suffices() {
 		return ""
 	}
-	return fmt.Sprintf("%s is needed to acknowledge the commits of %s, which has too few other replicas", c.Servers[i].Name, primary.Name)
+	return fmt.Sprintf("%s is needed to acknowledge the commits of %s, which has too few other semi-sync replicas in service",
+		name, primary.Name)
 }
 
 func (c Cluster) receives(i int) bool {
@@ -106,6 +105,7 @@ func (x *rebuildPlanner) stake() stake {
 	replaced, link := x.f.Begun.replacedData(), x.c.linkFrom(x.i, x.c.Primary)
 	return stake{
 		intact:  !replaced,
+		rule:    x.p.Acknowledgers(x.c.Servers),
 		vote:    !replaced || x.method != ByDump,
 		replica: !replaced && x.t.Up() && link != nil && link.Running() && evidence.MayServe(&x.t, &x.primary, evidence.Copy).OK(),
 	}

@@ -199,8 +199,9 @@ func (x *rebuildPlanner) checkUnused() {
 		k.refuse("has_replicas", "rejoin them to "+x.primary.Name+" first",
 			"%s replicates from %s", strings.Join(replicas, ", "), t.Name)
 	}
-	if why := x.c.needsAcknowledger(x.i); why != "" && x.stake().replica {
-		k.doubt("unacknowledged", "bring another replica back first, turn semi-sync off, or override",
+	at := x.stake()
+	if why := x.c.needsAcknowledger(x.i, at.rule); why != "" && at.replica {
+		k.doubt("unacknowledged", "first bring another semi-sync replica back into service, turn semi-sync off, or override",
 			"%s: writes hang from the deletion until the rebuild ends", why)
 	}
 	switch {
@@ -269,7 +270,7 @@ func (x *rebuildPlanner) copy(donor string) []Step {
 		order.Phase = Replacing
 	}
 	at := x.stake()
-	at.replica = at.replica && x.c.needsAcknowledger(x.i) == "" // or else the operator has overridden that
+	at.replica = at.replica && x.c.needsAcknowledger(x.i, at.rule) == "" // or else the operator has overridden that
 	return []Step{
 		newStep("copy the data", name, order.Limit, name+" has the data of "+donor+", as of a known position",
 			copyData{order, x.p.RebuildCommand, at}),

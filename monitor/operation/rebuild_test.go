@@ -108,6 +108,8 @@ func rebuildRefusals() map[string]refused {
 			1, looked, acknowledges, threads("No", "No"))), to: "s2", text: "no replica acknowledges commits on s1"},
 		"rebuild of the last acknowledger": {kind: Rebuild, code: "unacknowledged", servers: list(server(1, strong), replica(2,
 			1, looked, acknowledges)), to: "s2", text: "s2 is needed to acknowledge", forced: true, plan: true},
+		"rebuild beside a replica that does not acknowledge": {kind: Rebuild, code: "unacknowledged", servers: list(server(1, strong),
+			replica(2, 1, looked, acknowledges), replica(3, 1)), to: "s2", text: "s2 is needed to acknowledge", forced: true, plan: true},
 		"rebuild from nobody": {kind: Rebuild, code: "no_donor", servers: three, to: "s3", from: "s9",
 			text: `"s9" cannot be copied to s3`},
 		"rebuild from itself": {kind: Rebuild, code: "no_donor", servers: three, to: "s3", from: "s3",

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
@@ -237,22 +238,26 @@ func (v view) acknowledgersWithout(name string) string {
 	if primary.SemiSync == nil || !primary.SemiSync.Primary || name == primary.Name {
 		return ""
 	}
-	needed, others := primary.SemiSync.Acknowledgements, 0
+	needed := primary.SemiSync.Acknowledgements
 	if needed == 0 {
 		return "this lockstepd is too old to say which replicas acknowledge commits; upgrade it"
 	}
-	for _, s := range v.Servers {
-		inService := s.Name != name && !has(s, topology.LabelMaintenance)
-		// A replica must go on acknowledging, which it does not if its variable is off when it connects again.
-		if inService && s.Source == primary.Name && s.SemiSync != nil && s.SemiSync.Acknowledges && s.SemiSync.Replica {
-			others++
-		}
-	}
-	if others < needed {
+	if left := acks.Without(name, v.standings(), needed); !left.Seamless() {
 		return fmt.Sprintf("without %s, %d replicas would acknowledge the commits of %s, which waits for %d; turn semi-sync on in another replica of %[3]s",
-			name, others, primary.Name, needed)
+			name, left.Acknowledging, primary.Name, needed)
 	}
 	return ""
+}
+
+// standings describes the direct replicas of the primary. A view does not say which of them the monitor could enlist.
+func (v view) standings() (replicas []acks.Standing) {
+	for _, s := range v.Servers {
+		if s.Source == v.Primary.Name && s.SemiSync != nil {
+			replicas = append(replicas, acks.Standing{Name: s.Name, Acknowledges: s.SemiSync.Acknowledges, Enabled: s.SemiSync.Replica,
+				OutOfService: has(s, topology.LabelMaintenance) || has(s, topology.LabelRebuilding)})
+		}
+	}
+	return replicas
 }
 
 // unrecorded reports a MariaDB successor whose binary log is new and still empty. Once it is promoted, the

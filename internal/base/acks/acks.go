@@ -79,6 +79,11 @@ func (r Rule) Choose(servers []topology.Server, primary, need int, candidates []
 
 // Current is Choose among the replicas that receive from the primary now.
 func (r Rule) Current(servers []topology.Server, g topology.Graph, primary, need int) Wish {
+	return r.Choose(servers, primary, need, receiving(servers, g, primary))
+}
+
+// receiving lists the replicas that receive from the primary, the reserves last.
+func receiving(servers []topology.Server, g topology.Graph, primary int) []Candidate {
 	var sound, reserves []Candidate
 	for _, i := range g.Replicas(primary, false) {
 		s, link := &servers[i], topology.LinkTo(servers, g, primary, i)
@@ -94,7 +99,7 @@ func (r Rule) Current(servers []topology.Server, g topology.Graph, primary, need
 			sound = append(sound, c)
 		}
 	}
-	return r.Choose(servers, primary, need, append(sound, reserves...))
+	return append(sound, reserves...)
 }
 
 // Excluded names the direct replicas on which no monitor turns acknowledging on while the wish holds.

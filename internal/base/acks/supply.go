@@ -23,12 +23,14 @@ func (r Rule) Supply(servers []topology.Server, g topology.Graph, primary int) (
 	if !p.SemiSync.Blocks() || len(active) > p.SemiSync.Acknowledgements() {
 		return u
 	}
-	standIn := false
+	replicas, needed := r.Standings(servers, g, primary), p.SemiSync.Acknowledgements()
 	for i := range servers {
 		s, link := &servers[i], topology.LinkTo(servers, g, primary, i)
 		switch {
 		case slices.Contains(active, i):
-			u.Last = append(u.Last, s.Name)
+			if len(active) == needed && !Without(s.Name, replicas, needed).Suffices() {
+				u.Last = append(u.Last, s.Name)
+			}
 		case i == primary || !r.admits(p, s):
 		case !s.Up():
 			if s.Evidence.Down() && !s.Evidence.Reachable() && !s.Maintenance {
@@ -43,13 +45,9 @@ func (r Rule) Supply(servers []topology.Server, g topology.Graph, primary int) (
 			u.Stopped = append(u.Stopped, s.Name)
 		case link.SQL != "Yes": // reconnecting would discard its relay log
 		case r.CrossSite: // the monitor enlists it when it is needed
-			standIn = true
 		default:
 			u.Off = append(u.Off, s.Name)
 		}
-	}
-	if standIn || len(active) < p.SemiSync.Acknowledgements() {
-		u.Last = nil
 	}
 	return u
 }

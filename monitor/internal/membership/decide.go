@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
@@ -65,9 +66,11 @@ func (s situation) needed(name string) string {
 	if why := s.isSource(name); why != "" {
 		return why
 	}
-	if primary, _ := s.Current(); len(s.acknowledgers(name)) < primary.SemiSync.Acknowledgements() {
-		return fmt.Sprintf("without %s too few replicas would acknowledge the commits of %s; add or repair another semi-sync replica first",
-			name, primary.Name)
+	primary, p := s.Current()
+	replicas := slices.DeleteFunc(acks.Rule{}.Standings(s.Servers, s.Graph, p), func(r acks.Standing) bool { return !s.stays(r.Name) })
+	if !acks.Without(name, replicas, primary.SemiSync.Acknowledgements()).Seamless() {
+		return fmt.Sprintf("without %s too few replicas would acknowledge the commits of %s; "+
+			"first add or repair another semi-sync replica, or end its maintenance", name, primary.Name)
 	}
 	return ""
 }
@@ -98,13 +101,17 @@ func (s situation) isSource(name string) string {
 	return ""
 }
 
-// acknowledgers lists the semi-sync replicas of the primary that stay and that a failover could use, apart from one server.
+// stays reports whether a server remains a member that a failover could use.
+func (s situation) stays(name string) bool {
+	m, _ := s.list.Find(name)
+	return m.State != members.Leaving && !evidence.TaintOf(s.Server(name), nil).Has(evidence.Unusable)
+}
+
+// acknowledgers lists the semi-sync replicas of the primary that stay, apart from one server.
 func (s situation) acknowledgers(except string) []int {
 	_, p := s.Current()
 	return slices.DeleteFunc(topology.Acknowledgers(s.Servers, s.Graph, p), func(j int) bool {
-		sv := &s.Servers[j]
-		m, _ := s.list.Find(sv.Name)
-		return m.Name == except || m.State == members.Leaving || evidence.TaintOf(sv, nil).Has(evidence.Unusable)
+		return s.Servers[j].Name == except || !s.stays(s.Servers[j].Name)
 	})
 }
 

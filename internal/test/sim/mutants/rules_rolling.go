@@ -14,7 +14,7 @@ var rollingMutants = []mutant{
 		{rollingDecide, "!left.Kept() {", "!left.Kept() && false {"},
 	}},
 	{"rolling leaves enough replicas to acknowledge", test{rolling, "TestRefusals"}, []edit{
-		{rollingDecide, "if others < needed {", "if others < needed && false {"},
+		{rollingDecide, "!left.Seamless() {", "!left.Seamless() && false {"},
 	}},
 	{"rolling counts no vote of a server in maintenance", test{rolling, "TestRefusals"}, []edit{
 		{rollingDecide, "locked(s) && !has(s, topology.LabelMaintenance)", "locked(s)"},
