@@ -294,6 +294,8 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 		case i == primary:
 			out = append(out, Fault{CodeNotReplicating, fmt.Sprintf("%s receives nothing from %s, outside the cluster: %s",
 				which, r.Address(), cmp.Or(human.ErrorHead(r.SQLError), r.IOError)), "fix that, then " + stopped})
+		case r.RelayLogUnopened:
+			out = append(out, s.unopenedRelayLog(r, which))
 		case r.SQL != "Yes" && r.SQLErrno != 0:
 			remedy := "compare its data with the primary's, or rebuild it; then " + stopped
 			if r.RelayLogDamaged() && len(s.Replication) == 1 && source == primary {

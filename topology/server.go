@@ -212,6 +212,8 @@ type Replication struct {
 	ReadAhead bool
 	// RelayLogEmpty is set if a MariaDB replica has received nothing since it discarded its relay log.
 	RelayLogEmpty bool
+	// RelayLogUnopened is set if the server could not open the relay log when it started. It then refuses to start or change the channel.
+	RelayLogUnopened bool
 	// Queueing is set while a MariaDB replica has received an event and not written it to its relay log. It waits in that
 	// state for as long as read_binlog_speed_limit requires.
 	Queueing bool

@@ -102,7 +102,7 @@ func (f *Fleet) lengthy(ctx context.Context, a Action, batch *allowance.Batch) O
 	if p.copies.Remove(s.id); o.Result == ResultUnknown {
 		p.copies.Add(sent)
 	} else {
-		batch.Finish(f.cfg.Now())
+		batch.Finish(f.cfg.Now(), Code(o.Err))
 	}
 	return o
 }

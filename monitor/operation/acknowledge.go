@@ -28,7 +28,13 @@ type acknowledgers struct {
 	toFree int
 	// shortage is the zero Fault unless commits would hang.
 	shortage topology.Fault
+	// refusing is how many of the needed replicas have lastingly refused to replicate, and expectedShortage says so.
+	refusing         int
+	expectedShortage topology.Fault
 }
+
+// hang says why commits would hang, or probably would; it is the zero Fault if they would not.
+func (a acknowledgers) hang() topology.Fault { return cmp.Or(a.shortage, a.expectedShortage) }
 
 // semiSyncAfter is the primary side that server i has once it is promoted.
 func (pl planner) semiSyncAfter(i int) topology.SemiSync {
@@ -76,9 +82,9 @@ func (pl planner) candidatesFor(to int) []acks.Candidate {
 	return slices.Concat(ready, slow, spare, leaving, doubtful)
 }
 
-// acknowledgers finds enough servers that will follow server to and acknowledge its commits.
-func (pl planner) acknowledgers(to int) acknowledgers {
-	c, settings, rule, candidates := pl.c, pl.semiSyncAfter(to), pl.rule(), pl.candidatesFor(to)
+// chooseAcknowledgers is acknowledgers for some of the candidates.
+func (pl planner) chooseAcknowledgers(to int, candidates []acks.Candidate) acknowledgers {
+	c, settings, rule := pl.c, pl.semiSyncAfter(to), pl.rule()
 	w := rule.Choose(c.Servers, to, settings.Acknowledgements(), candidates)
 	a := acknowledgers{chosen: w.Chosen, missing: w.Missing}
 	var stuck topology.Fault
@@ -156,7 +162,8 @@ func (pl planner) keepsOtherAccount(i int) bool {
 // goesAsynchronous reports whether a failover leaves semi-sync off on the new primary. A replica that is only busy,
 // or that is about to be rejoined, is waited for.
 func (pl planner) goesAsynchronous(a acknowledgers, to int) bool {
-	return a.shortage.Code != "" && pl.p.NoAcknowledger == NoAcknowledgerAsync && !pl.p.LeaveSemiSync && a.missing > pl.rejoining(to)
+	allowed := pl.p.NoAcknowledger == NoAcknowledgerAsync && !pl.p.LeaveSemiSync
+	return allowed && a.hang().Code != "" && a.missing+a.refusing > pl.rejoining(to)
 }
 
 // rejoining counts the semi-sync servers that the failover does not repoint, and that auto_rejoin attaches to server to afterwards.
@@ -183,6 +190,9 @@ func (pl planner) rejoining(to int) (n int) {
 
 // rejoinsAcknowledging reports whether server i is certain to acknowledge once it is rejoined to server to.
 func (pl planner) rejoinsAcknowledging(i, to int) bool {
+	if pl.refusesToFollow(i) {
+		return false
+	}
 	if s, rule := &pl.c.Servers[i], pl.rule(); rule.CrossSite {
 		return s.SemiSync.Known && (rule.StandIn || !rule.Bars(&pl.c.Servers[to], s))
 	}

@@ -137,12 +137,16 @@ func (f *Forecast) add(server string, fault topology.Fault) {
 func (f *Forecast) addOutcome(sel selector, candidates []candidate, chosen succession) {
 	f.NeedsLogin = f.NeedsLogin || (chosen.donor != chosen.to && !chosen.optional)
 	fault := candidates[chosen.to].fault
-	if a := sel.acknowledgers(chosen.to); fault == a.shortage && sel.goesAsynchronous(a, chosen.to) {
-		f.Asynchronous, fault = true, sel.toleratesMore(chosen.to)
+	to := &sel.c.Servers[chosen.to]
+	if a := sel.acknowledgers(chosen.to); sel.goesAsynchronous(a, chosen.to) {
+		f.Asynchronous = true
+		if fault == a.shortage {
+			fault = sel.toleratesMore(chosen.to)
+		}
 	} else if sel.semiSyncAfter(chosen.to).Blocks() {
 		f.NeedsLogin = true
+		f.add(to.Name, a.expectedShortage)
 	}
-	to := &sel.c.Servers[chosen.to]
 	f.add(to.Name, fault)
 	f.add(to.Name, to.RefusesClients())
 	f.add(to.Name, sel.outOfReach(chosen.to))

@@ -114,8 +114,8 @@ func (f *failoverPlanner) promote(plan Plan, i int, channel string, first ...rec
 			"until they have caught up, another failure loses committed transactions"
 	case semiSync.PrimaryOn && !to.SemiSync.Known:
 		plan.warning = "semi-sync is off on " + to.Name + ", which lacks a plugin for it"
-	case a.shortage.Code != "":
-		plan.Reason = also(plan.Reason, a.shortage.Text)
+	case a.hang().Code != "":
+		plan.Reason = also(plan.Reason, a.hang().Text)
 	}
 	plan.Reason = also(plan.Reason, plan.warning)
 	p := f.pl.promotion(to, semiSync, channel)

@@ -195,7 +195,7 @@ func (w *switchoverPlanner) checkDeparture(i int) {
 	without.detachesPrimary = true
 	if a := without.acknowledgers(i); without.goesAsynchronous(a, i) {
 		w.k.doubt("cannot_commit", "stop the server: unlike a switchover, the failover turns semi-sync off until it is back",
-			"once %s has stopped, %s", w.from.Name, a.shortage.Text)
+			"once %s has stopped, %s", w.from.Name, a.hang().Text)
 	}
 }
 

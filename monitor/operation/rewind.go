@@ -25,7 +25,7 @@ func (pl planner) strandedAcknowledger(to int) topology.Fault {
 	for i := range c.Servers {
 		acknowledges := pl.willFollow(i, to) && (pl.willAcknowledge(i, to) || slices.Contains(planned.enlist, i))
 		switch {
-		case !acknowledges:
+		case !acknowledges || pl.refusesToFollow(i):
 		case pl.mayBeStranded(i, t):
 			stranded = c.Servers[i].Name
 		default:

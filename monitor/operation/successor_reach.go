@@ -32,7 +32,7 @@ func (pl planner) outOfReach(to int) topology.Fault {
 		s := &c.Servers[x.Index]
 		acknowledges := slices.Contains(chosen, x.Index) || x.Acknowledges && !pl.rule().Bars(&c.Servers[to], s)
 		switch {
-		case !acknowledges:
+		case !acknowledges || pl.refusesToFollow(x.Index):
 		case pl.lacksPath(x.Index, to):
 			cut = append(cut, s.Name)
 		case x.Index != c.Primary: // a switchover does not rely on the old primary

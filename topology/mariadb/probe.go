@@ -158,6 +158,7 @@ func ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 		r.HeartbeatPeriod, _ = time.ParseDuration(row.String("Slave_heartbeat_period") + "s")
 		r.ReadFilters(row.String)
 		p.RequireNumbers("Exec_Master_Log_Pos", "Relay_Log_Pos")
+		r.RelayLogUnopened = rowparse.RelayLogUnopened(row, &r)
 		if p.Err != nil {
 			s.ReplicationKnown = false
 			return fmt.Errorf("replication connection %q: %w", r.Name, p.Err)

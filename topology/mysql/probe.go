@@ -230,6 +230,7 @@ func (d Dialect) ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 			ReadPos:        p.Number("Read_" + source + "_Log_Pos"),
 			Applied:        mariadb.Applied(row, source),
 		}
+		r.RelayLogUnopened = rowparse.RelayLogUnopened(row, &r)
 		r.SecondsBehind, r.Seconds = optional.Lag("Seconds_Behind_" + source)
 		optional.Tolerate(s)
 		r.ReadFilters(row.String)

@@ -46,6 +46,8 @@ type Delivery struct {
 	Connection uint64
 	SentAt     time.Duration
 	FinishedAt time.Duration
+	// Error is the code with which the server has ended the batch; zero for none.
+	Error uint16
 }
 
 // Batch is the statements of one round trip.
@@ -158,10 +160,10 @@ func (b *Batch) Drop() {
 }
 
 // Finish notes that the server has answered the batch or a KILL of its connection.
-func (b *Batch) Finish(now time.Duration) {
+func (b *Batch) Finish(now time.Duration, code uint16) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.delivery.Stage == Unanswered {
-		b.delivery.Stage, b.delivery.FinishedAt = Finished, now
+		b.delivery.Stage, b.delivery.FinishedAt, b.delivery.Error = Finished, now, code
 	}
 }

@@ -52,7 +52,7 @@ func TestOutboxForgetsOldBatches(t *testing.T) {
 	Post(ctx, Content{Server: "s1"})
 	old.Depart(7, time.Second)
 	slow.Depart(8, time.Second)
-	slow.Finish(time.Hour)
+	slow.Finish(time.Hour, 0)
 	outbox.Forget(time.Minute)
 	require.Equal(t, []*Batch{slow}, outbox.Departed())
 	require.True(t, outbox.Waiting())

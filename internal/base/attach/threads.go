@@ -1,6 +1,8 @@
 package attach
 
 import (
+	"slices"
+
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -14,6 +16,11 @@ func ReceiveOnly(link *topology.Replication, own statetable.OwnStop) bool {
 	// A change of source resets the server id too, so only the row tells an interrupted one from a restart.
 	ranSinceStart := link.SourceServerID != 0 || link.IO != "No" || link.IOErrno != 0
 	return ranSinceStart || own == statetable.OwnIOStop
+}
+
+// Receives reports whether a server answers, and one of its channels is connected to its source.
+func Receives(s *topology.Server) bool {
+	return s.Up() && slices.ContainsFunc(s.Replication, func(link topology.Replication) bool { return link.IO == "Yes" })
 }
 
 // StartDiscards reports whether starting a thread of a channel would discard transactions that it has only received.

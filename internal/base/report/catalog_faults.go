@@ -194,7 +194,7 @@ var Faults = []Group{
 			Offers: []Offer{
 				{Operation: "rejoin", Optional: true, Text: "%[1]s; to try again, %[2]s"},
 			},
-			Doc: "The last rejoin has failed, and will be repeated. See `lockstepctl history`"},
+			Doc: "The last rejoin has failed. See `lockstepctl history`"},
 		{Code: "errant", Verdict: MayBlock, Effect: KeepsOut, Traits: NeedsRebuild,
 			Causes: []string{"read_only_primary"},
 			Means:  "Its data may differ from the primary's, and it is not promoted.",

@@ -48,7 +48,7 @@ const (
 	MerelyStopped
 	// DamagedRelayLog is a replica of the primary that cannot read its relay log.
 	DamagedRelayLog
-	// OutdatedChannel is a replica that cannot connect with the address, login or TLS options of its channel.
+	// OutdatedChannel is a replica that cannot connect with the address, login or TLS options of its channel, or open its relay log.
 	OutdatedChannel
 	// OwnAddress is a server that is set to replicate from itself.
 	OwnAddress

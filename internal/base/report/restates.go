@@ -11,6 +11,9 @@ const (
 	CodeNoPath            = "no_path"
 )
 
+// CodeRejoinFailed is the cause of the fault not_joined after a failed attempt.
+const CodeRejoinFailed = "rejoin_failed"
+
 // Subject is what identifies a fault or a blocker, however it is worded. Server is "" for the whole cluster.
 type Subject struct{ Code, Server string }
 

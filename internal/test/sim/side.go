@@ -89,7 +89,7 @@ func (c *conn) aside(a backend.Action, batch *allowance.Batch, out func(backend.
 		}
 		arrive := func() {
 			c.runAside(a, ses, beginBy, func(o backend.Outcome) {
-				batch.Finish(m.Now())
+				batch.Finish(m.Now(), backend.Code(o.Err))
 				finish(o)
 			})
 		}

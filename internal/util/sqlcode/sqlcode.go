@@ -109,6 +109,7 @@ const (
 	ReplicaFatalError                   = 13117
 	ReplicaRelayLogReadFailure          = 13121
 	ReplicaRelayLogWriteFailure         = 13122
+	ServerReplicaAMInitRepository       = 13124 // the applier cannot load its position or its relay log
 )
 
 // Errors of the client library (CR_), which a replica shows for the connection to its source.

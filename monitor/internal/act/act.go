@@ -44,6 +44,7 @@ type term struct {
 	x        *executor.Executor
 	attempts repair.Attempts
 	rejoins  repair.Rejoins
+	refusals repair.Refusals
 	renewals renewals
 	healer   healer
 	quieting evidence.Quieting
@@ -93,6 +94,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	if l.term == nil {
 		l.term = &term{attempts: repair.Attempts{}, rejoins: repair.Rejoins{}, healer: newHealer(l.planner), unlogged: map[string][]string{}}
 		l.term.renewals = renewals{endedAt: x.Now(), retryAt: map[string]time.Duration{}}
+		l.term.refusals = repair.Refusals{}
 		l.term.busyAt = map[string]time.Duration{}
 		l.store.Invalidate()
 		l.store.ByHand.Interrupt()
@@ -165,6 +167,7 @@ func (l *Leader) lead(ctx context.Context, x *executor.Executor, serve func()) (
 	l.failover.Record(x.Snapshot, l.planner.Cluster(x.Snapshot))
 	l.heal(ctx, x)
 	again = env.Soonest(again, l.startRejoins(ctx, x))
+	l.recordRefusals(x.Snapshot)
 	l.renewLogin(ctx, x)
 	l.beginPrimaryBaseline(ctx, x)
 	l.store.Service.Record(x.Snapshot)
@@ -275,7 +278,7 @@ func (l *Leader) Faults(s *snapshot.Snapshot) (out []snapshot.Fault) {
 		return append(l.store.Faults(s, l.term != nil), f)
 	}
 	if l.term != nil {
-		out = append(l.term.rejoins.Faults(l.env.Servers), rebuild.OrphanFaults(l.store.Rebuilds.OfMembers(), l.runner.On)...)
+		out = append(l.rejoinFaults(s), rebuild.OrphanFaults(l.store.Rebuilds.OfMembers(), l.runner.On)...)
 		out = append(out, l.term.healer.Faults()...)
 		out = slices.DeleteFunc(out, func(f snapshot.Fault) bool { return f.Server != "" && s.Index(f.Server) < 0 }) // it was removed
 	}

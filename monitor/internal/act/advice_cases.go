@@ -49,12 +49,15 @@ func caseIf(c report.Case, holds bool) report.Case {
 // merelyStopped reports whether an ordinary channel was stopped without an error. Its relay log must be applied,
 // because a rejoin discards it, and with it the second copy of acknowledged commits.
 func merelyStopped(sv *topology.Server, c *topology.Replication) bool {
-	ordinary := c.UsesGTID && !c.Filtered && c.Delay == 0
+	ordinary := c.UsesGTID && !c.Filtered && c.Delay == 0 && !c.RelayLogUnopened
 	return ordinary && c.IO == "No" && c.IOErrno == 0 && c.SQLErrno == 0 && sv.Unapplied(c) == 0
 }
 
-// isOutdated reports whether a channel fails for a reason that a rejoin removes, once the configuration is right.
+// isOutdated reports whether a channel fails for a reason that a rejoin removes, once the operator has done the manual steps.
 func isOutdated(c topology.Replication) bool {
+	if c.RelayLogUnopened {
+		return true
+	}
 	if c.IO == "Yes" || c.SQLErrno != 0 {
 		return false
 	}

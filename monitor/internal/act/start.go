@@ -3,11 +3,14 @@ package act
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/repair"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -126,6 +129,21 @@ func (l *Leader) startRejoins(ctx context.Context, x *executor.Executor) (again 
 		}
 	}
 	return again
+}
+
+// recordRefusals stores which servers lastingly refuse to replicate.
+func (l *Leader) recordRefusals(s *snapshot.Snapshot) {
+	l.term.refusals.Observe(s, l.runner.AnsweredStarts())
+	l.store.Refused.Record(s, func(sv *topology.Server) uint64 { return l.term.refusals.Lasting(sv, l.term.rejoins, s.Timing.Settle) })
+}
+
+// rejoinFaults leaves out a failed rejoin whose cause the probe shows, because the probe's fault has the remedy.
+func (l *Leader) rejoinFaults(s *snapshot.Snapshot) []snapshot.Fault {
+	unopened := func(link topology.Replication) bool { return link.RelayLogUnopened }
+	return slices.DeleteFunc(l.term.rejoins.Faults(l.env.Servers), func(f snapshot.Fault) bool {
+		sv := s.Server(f.Server)
+		return f.Cause == report.CodeRejoinFailed && sv != nil && slices.ContainsFunc(sv.Replication, unopened)
+	})
 }
 
 // mayRejoinDuring reports whether server i may be rejoined while a failover runs. The failover repoints the replicas itself,

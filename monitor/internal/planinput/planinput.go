@@ -70,7 +70,7 @@ func (p *Planner) Cluster(s *snapshot.Snapshot) operation.Cluster {
 		c.Lease = s.Timing.Lease
 		c.NeedsVote = func(i int) string { return NeedsVote(s, i) }
 	}
-	c.Servers = withMeasuredLag(p.Store.State().ByHand.Amend(c.Servers), p.LagBound)
+	c.Servers = withMeasuredLag(p.Store.Refused.Amend(p.Store.State().ByHand.Amend(c.Servers)), p.LagBound)
 	if p.Drain != nil {
 		c.Drain = p.Drain()
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -23,6 +24,8 @@ type rejoin struct {
 	tried startingPoint
 	// refusal is why it is not joined; its code is empty if nothing is known.
 	refusal operation.Refusal
+	// givenUp is true while the server is still where the last attempt started, so that the monitor does not try again.
+	givenUp bool
 }
 
 type startingPoint struct {
@@ -59,6 +62,7 @@ func (r Rejoins) Due(in *Input, c *operation.Cluster, i int, now time.Duration) 
 	name := c.Servers[i].Name
 	j, joining := r[name], slices.Contains(in.Joining, name)
 	defer func() { r[name] = j }()
+	j.givenUp = false
 	reason, mustLast := operation.Stray(*c, i)
 	stray := reason != "" || in.State.LeftBelowTarget(in.Snapshot, i)
 	if !stray || !in.Policy.AutoRejoin && !in.State.Stops.Has(name) {
@@ -71,9 +75,12 @@ func (r Rejoins) Due(in *Input, c *operation.Cluster, i int, now time.Duration) 
 	if joining || now < j.retryAt || (mustLast && now-j.since < in.Timing.Settle) {
 		return false
 	}
-	damaged := slices.ContainsFunc(c.Servers[i].Replication, func(l topology.Replication) bool { return l.RelayLogDamaged() })
+	damaged := slices.ContainsFunc(c.Servers[i].Replication, func(l topology.Replication) bool {
+		return l.RelayLogDamaged() || l.RelayLogUnopened
+	})
 	if (damaged || operation.Halted(*c, i) || operation.LoginOutdated(*c, i)) && j.tried == startingPointOf(c, i) {
-		if j.refusal.Code == "rejoin_failed" {
+		j.givenUp = true
+		if j.refusal.Code == report.CodeRejoinFailed {
 			j.refusal.Remedy = "fix that" // the monitor does not retry
 		}
 		return false
@@ -117,8 +124,8 @@ func (r Rejoins) Ended(rec *operation.Record, retryAt time.Duration) {
 		j.retryAt = retryAt
 	default:
 		j.retryAt, j.refusal = retryAt, operation.Refusal{
-			Code: "rejoin_failed", Text: "the last attempt to rejoin it failed: " + rec.Detail, Remedy: "the monitor will retry; see " +
-				"lockstepctl history",
+			Code: report.CodeRejoinFailed, Text: "the last attempt to rejoin it failed: " + rec.Detail,
+			Remedy: "the monitor will retry; see lockstepctl history",
 		}
 	}
 	r[rec.To] = j

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/workload"
@@ -67,7 +68,7 @@ func (r *Runner) MakeWayForFailover(ctx context.Context, x *executor.Executor, f
 	r.lostKills = 0
 	for i, a := range killBatches(ctx, x, kills) {
 		if a.Known || lost >= killAttempts {
-			unanswered[i].Finish(x.Now())
+			unanswered[i].Finish(x.Now(), sqlcode.ConnectionKilled)
 		} else {
 			r.lostKills = lost
 		}
@@ -81,6 +82,16 @@ func (r *Runner) ChangesAfterProbe(s *snapshot.Snapshot, sv *topology.Server) bo
 		d := batch.Delivery()
 		return d.Server == sv.Name && (d.Stage == allowance.Unanswered || d.FinishedAt > sv.SentAt) && mayRepoint(s, d)
 	})
+}
+
+// AnsweredStarts returns the recent batches that were to start replication, and that their servers have answered.
+func (r *Runner) AnsweredStarts() (out []allowance.Delivery) {
+	for _, batch := range r.outbox.Departed() {
+		if d := batch.Delivery(); d.Stage == allowance.Finished && workload.StartsReplication(d.SQL) {
+			out = append(out, d)
+		}
+	}
+	return out
 }
 
 // killBatches kills this monitor's own batches. Restoring the timeout of a hurried stop needs the lease and the server's lock.

@@ -58,6 +58,7 @@ type Rows struct {
 	Removed  RemovedRow
 	Detached DetachedRow
 	Errant   ErrantRow
+	Refused  RefusedRow
 
 	Rebuilds      RebuildRows
 	Healing       Row[Healing]
@@ -116,6 +117,7 @@ func (r *Rows) register(st *Store) {
 	r.Removed.register(st, "removed", 0, nil)
 	r.Detached.register(st, statetable.DetachedName, premise, nil)
 	r.Errant.register(st, "errant", routine, into(&s.Errant))
+	r.Refused.register(st, "refused rejoins", routine, nil)
 
 	r.Rebuilds.register(st, statetable.RebuildPrefix, earliest|premise, r.Rebuilds.apply)
 	r.Healing.register(st, "healing", 0, withTime(&s.Healing, &s.HealingAt))

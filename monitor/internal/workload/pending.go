@@ -39,6 +39,7 @@ type Pending struct {
 
 var (
 	stopReplica  = regexp.MustCompile(`(?i)^STOP (SLAVE|REPLICA)`)
+	startReplica = regexp.MustCompile(`(?i)^START (SLAVE|REPLICA)`)
 	beforeStart  = regexp.MustCompile(`(?i)^((START|STOP|RESET) (SLAVE|REPLICA)|CHANGE (MASTER|REPLICATION)|SET GLOBAL (rpl_semi_sync|gtid_))`)
 	setReadOnly  = regexp.MustCompile(`(?i)^SET .*GLOBAL (super_)?read_only=(1|IF)`)
 	singleThread = regexp.MustCompile(`^[^;]*\b(IO|SQL)_THREAD\b`)
@@ -47,6 +48,11 @@ var (
 // ChangesReplication reports whether a batch has a statement that would queue behind a pending one, or deadlock with it.
 func ChangesReplication(sql string) bool {
 	return slices.ContainsFunc(strings.Split(sql, ";"), func(statement string) bool { return beforeStart.MatchString(fromVerb(statement)) })
+}
+
+// StartsReplication reports whether a batch starts a replication thread.
+func StartsReplication(sql string) bool {
+	return slices.ContainsFunc(strings.Split(sql, ";"), func(statement string) bool { return startReplica.MatchString(fromVerb(statement)) })
 }
 
 // WritableQuery reads read_only after the monitors' statements, so that a SET shows in one of the two results.
