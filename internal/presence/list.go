@@ -10,10 +10,17 @@ import "strconv"
 //	MARKER_cID_v        it announces the addresses too
 //	MARKER_cID_vDIGEST  the full digest of the list
 //
-// A passive monitor holds them too, without a slot, so that lockstepctl can tell it from an older version.
+// A passive monitor holds them too, without a slot, so that lockstepctl can tell it from an older version, and a rebuild
+// from a client. A monitor's lasting side connection holds only the third.
 
 // FollowsLock is an SQL expression for the name of the third of them, given one for the connection ID.
 func FollowsLock(marker, id string) string { return "CONCAT('" + marker + "_c'," + id + ",'_f')" }
+
+// Watches is an SQL condition on the process list: a monitor keeps this connection to look at the server. That includes the
+// passive monitor of the Go driver, but no connection that carries an application's statements.
+func Watches(marker string) string {
+	return "(IS_USED_LOCK(CONCAT('" + marker + "_c',ID,'_l'))<=>ID OR IS_USED_LOCK(" + FollowsLock(marker, "ID") + ")<=>ID)"
+}
 
 // WorksWith is an SQL condition: the connection with an ID, which is an SQL expression, announces the list with these digests.
 func WorksWith(marker, id, digest, fullDigest string) string {

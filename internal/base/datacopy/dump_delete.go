@@ -12,16 +12,17 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
-// disconnect ends the target's replication and the sessions of its clients. The accounts of monitors keep their
-// sessions, because one of those holds the target's vote.
+// disconnect ends the target's replication and the sessions of its clients. The account that holds the target's vote keeps
+// its sessions. Other monitors keep only those that watch, because the Go driver's monitor has the application's account.
 func (d *Dump) disconnect(ctx context.Context) error {
 	monitors, err := d.target.column(ctx, "SELECT DISTINCT USER FROM information_schema.PROCESSLIST WHERE "+
-		"ID=IS_USED_LOCK("+sqlquote.Binary(d.MarkerLock)+") OR ID=IS_USED_LOCK("+presence.FollowsLock(d.MarkerLock, "ID")+")")
+		"ID=IS_USED_LOCK("+sqlquote.Binary(d.MarkerLock)+")")
 	if err != nil {
 		return err
 	}
 	kept := strings.Join(each(append(monitors, "system user"), sqlquote.Binary), ",")
-	return d.target.exec(ctx, "STOP ALL SLAVES", killSessions("USER NOT IN ("+kept+") AND COMMAND<>'Daemon'"))
+	return d.target.exec(ctx, "STOP ALL SLAVES",
+		killSessions("USER NOT IN ("+kept+") AND COMMAND<>'Daemon' AND NOT "+presence.Watches(d.MarkerLock)))
 }
 
 // ownDirectories names the directories below datadir that the server's settings use, as for relay logs. The server

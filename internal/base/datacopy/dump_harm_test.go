@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
@@ -127,6 +128,7 @@ func TestDumpSparesWhatBelongsToTheHost(t *testing.T) {
 	own, logs := answer(t, p.Target, login), logQueries(t, p.target)
 	monitor := sessionOn(t, Server{Config: Login(p.target.Addr(), "watcher", "", nil, false)}, "DO GET_LOCK('marker', 0)")
 	client := sessionOn(t, p.Target)
+	driver := sessionOn(t, p.Target, "DO GET_LOCK("+presence.FollowsLock("marker", "CONNECTION_ID()")+", 0)") // with the client's account
 
 	require.NoError(t, TryDump(t.Context(), p.Job))
 	d, err := NewDump(t.Context(), p.Job)
@@ -137,6 +139,7 @@ func TestDumpSparesWhatBelongsToTheHost(t *testing.T) {
 	require.Equal(suite.Safety(t), answer(t, p.Donor, contents), answer(t, p.Target, contents))
 	require.Equal(t, own, answer(t, p.Target, login))
 	require.NoError(t, monitor.exec(t.Context(), "DO 0"))
+	require.NoError(t, driver.exec(t.Context(), "DO 0"))
 	require.Error(t, client.exec(t.Context(), "DO 0"))
 	require.FileExists(t, stray)
 	require.DirExists(t, filepath.Join(datadir, "scratch"))

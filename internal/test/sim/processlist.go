@@ -39,6 +39,7 @@ func (s *server) processes(sql string) [][]string {
 		return slices.ContainsFunc(s.links, func(l *source) bool { return l.applying && s.c.w.now-l.busySince >= d })
 	}
 	holdsLock := strings.Contains(sql, "PRIVILEGE_TYPE='RELOAD'") || strings.Contains(sql, "OBJECT_TYPE='GLOBAL'") || strings.Contains(sql, "OBJECT_TYPE='COMMIT'")
+	sql, _, _ = strings.Cut(sql, " AND NOT (IS_USED_LOCK(") // a backup is no monitor
 	switch d := s.c.dialect(); {
 	case holdsLock, sql == d.ClientSessions(nil), sql == d.ApplierBlockers(nil) && waitsFor(0):
 		return [][]string{{uintText(s.backup.id), s.backup.user, s.backup.owner}}

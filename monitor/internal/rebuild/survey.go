@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
@@ -119,7 +120,7 @@ func (a answer) addTo(f *operation.RebuildFacts, sv topology.Server, isTarget bo
 func startSurvey(ctx context.Context, e *env.Env, x *executor.Executor, target string, builtin bool, life time.Duration) *survey {
 	s := &survey{startedAt: x.Now(), answers: map[string]answer{}}
 	ctx, s.cancel = task.WithTimeout(ctx, life)
-	keep, wake := e.Policy.KeepConnections, e.Clock.Wake
+	keep, marker, wake := e.Policy.KeepConnections, e.Locks.Marker, e.Clock.Wake
 	for _, sv := range x.Snapshot.Servers {
 		if !sv.Up() || sv.SameAs != "" {
 			continue
@@ -131,7 +132,7 @@ func startSurvey(ctx context.Context, e *env.Env, x *executor.Executor, target s
 				a.err = a.askPlugin(ctx, look, sv)
 			}
 			if a.err == nil && sv.Name == target {
-				a.err = a.askClients(ctx, look, dialect.Of(sv), keep)
+				a.err = a.askClients(ctx, look, dialect.Of(sv), keep, marker)
 			}
 			if s.set(sv.Name, a); a.err == nil && sv.Name != target {
 				a.scan(ctx, scan, sv, builtin)
@@ -154,7 +155,7 @@ func queryOn(side executor.SideReader, server string) datacopy.Query {
 	return func(ctx context.Context, sql string) ([]sqlrows.Table, error) { return side.Look(ctx, server, sql) }
 }
 
-func (a *answer) askClients(ctx context.Context, look datacopy.Query, d dialect.Dialect, keep []string) error {
+func (a *answer) askClients(ctx context.Context, look datacopy.Query, d dialect.Dialect, keep []string, marker string) error {
 	if a.stuck {
 		waiting, err := acks.ParseWaiting(look(ctx, d.WaitingCommits()))
 		if err != nil {
@@ -162,7 +163,7 @@ func (a *answer) askClients(ctx context.Context, look datacopy.Query, d dialect.
 		}
 		a.stuck = waiting > 0
 	}
-	tables, err := look(ctx, d.ClientSessions(keep))
+	tables, err := look(ctx, d.ClientSessions(keep)+" AND NOT "+presence.Watches(marker))
 	if len(tables) > 0 {
 		a.clients = len(tables[0].Rows)
 	}
