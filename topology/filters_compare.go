@@ -41,8 +41,7 @@ type filterSet []string
 func (f filterSet) coveredBy(o filterSet, rule string) bool {
 	switch option, _, _ := strings.Cut(rule, "="); option {
 	case doDB, ignoreDB:
-		keeps := func(db string) bool { return f.keepsName(doDB, ignoreDB, db) }
-		return f.keepsNamesOf(o, doDB, ignoreDB) && every(f.renamedBy(o), keeps)
+		return f.keepsNamesOf(o, doDB, ignoreDB) && every(f.renamedBy(o), f.keepsName(doDB, ignoreDB))
 	case doDomains, ignoreDomains:
 		return f.keepsNamesOf(o, doDomains, ignoreDomains)
 	case ignoreServers:
@@ -51,7 +50,7 @@ func (f filterSet) coveredBy(o filterSet, rule string) bool {
 		own := f.tables(doTable, wildDoTable)
 		return o.selectsTables() && every(slices.Concat(o.tables(doTable, wildDoTable), f.tablesRenamedBy(o)), own.include)
 	case ignoreTable, wildIgnoreTable:
-		return every(f.tables(option), func(p tablePattern) bool { return f.ignoredBy(o, option, p) })
+		return every(f.tables(option), f.ignoredBy(o, option))
 	}
 	return slices.Contains(o, rule)
 }
@@ -69,20 +68,22 @@ func (f filterSet) items(option string) (items []string) {
 }
 
 // keepsName follows the servers, which disregard an ignore list beside a do list.
-func (f filterSet) keepsName(do, ignore, name string) bool {
+func (f filterSet) keepsName(do, ignore string) func(name string) bool {
 	if selected := f.items(do); len(selected) > 0 {
-		return slices.Contains(selected, name)
+		return among(selected)
 	}
-	return !slices.ContainsFunc(f.items(ignore), func(item string) bool { return strings.EqualFold(item, name) })
+	ignored := f.items(ignore)
+	return func(name string) bool {
+		return !slices.ContainsFunc(ignored, func(item string) bool { return strings.EqualFold(item, name) })
+	}
 }
 
 // keepsNamesOf reports whether f keeps each database or ID that o keeps.
 func (f filterSet) keepsNamesOf(o filterSet, do, ignore string) bool {
 	if selected := o.items(do); len(selected) > 0 {
-		return every(selected, func(name string) bool { return f.keepsName(do, ignore, name) })
+		return every(selected, f.keepsName(do, ignore))
 	}
-	ignored := o.items(ignore)
-	return len(f.items(do)) == 0 && every(f.items(ignore), func(name string) bool { return slices.Contains(ignored, name) })
+	return len(f.items(do)) == 0 && every(f.items(ignore), among(o.items(ignore)))
 }
 
 // renamedBy lists the databases that may escape the filters of o, because it renames them first and f does not.
@@ -113,28 +114,40 @@ func (f filterSet) tables(options ...string) (all tablePatterns) {
 			all = append(all, parseTablePattern(item, option == wildDoTable || option == wildIgnoreTable))
 		}
 	}
+	slices.SortFunc(all, slices.Compare)
 	return all
 }
 
 // ignoredBy reports whether o leaves out the tables that f ignores through p. On a server, the first match decides, in the order
 // do_table, ignore_table, wild_do_table, wild_ignore_table. A table without a match is kept unless there is a do list.
-func (f filterSet) ignoredBy(o filterSet, option string, p tablePattern) bool {
+func (f filterSet) ignoredBy(o filterSet, option string) func(p tablePattern) bool {
 	spared := f.tables(doTable)
 	if option == wildIgnoreTable {
 		spared = f.tables(doTable, wildDoTable)
 	}
-	takes := func(all tablePatterns) bool {
-		return slices.ContainsFunc(all, func(q tablePattern) bool { return p.mayOverlap(q) && !spared.include(q) })
+	unspared := func(all tablePatterns) tablePatterns { return slices.DeleteFunc(all, spared.include) }
+	taken, takenWild := unspared(slices.Concat(f.tablesRenamedBy(o), o.tables(doTable))), unspared(o.tables(wildDoTable))
+	ignored, ignoredWild, selects := o.tables(ignoreTable), o.tables(wildIgnoreTable), o.selectsTables()
+	return func(p tablePattern) bool {
+		switch {
+		case slices.ContainsFunc(taken, p.mayOverlap):
+			return false
+		case ignored.include(p):
+			return true
+		case slices.ContainsFunc(takenWild, p.mayOverlap):
+			return false
+		}
+		return selects || ignoredWild.include(p)
 	}
-	switch {
-	case takes(f.tablesRenamedBy(o)) || takes(o.tables(doTable)):
-		return false
-	case o.tables(ignoreTable).include(p):
-		return true
-	case takes(o.tables(wildDoTable)):
-		return false
+}
+
+// among sorts the names, because a list can have thousands and is compared in every tick.
+func among(names []string) func(name string) bool {
+	slices.Sort(names)
+	return func(name string) bool {
+		_, found := slices.BinarySearch(names, name)
+		return found
 	}
-	return o.selectsTables() || o.tables(wildIgnoreTable).include(p)
 }
 
 func every[T any](all []T, holds func(T) bool) bool {

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -102,5 +103,21 @@ func TestCoveredFilterLacksNoRow(t *testing.T) {
 			db, table, _ := strings.Cut(name, ".")
 			require.False(t, applies(other, db, table) && !applies(own, db, table), "%v lacks %s, unlike %v", own, name, other)
 		}
+	}
+}
+
+// TestLongFiltersAreParsedOnce counts allocations, because a monitor compares the filters in every tick.
+func TestLongFiltersAreParsedOnce(t *testing.T) {
+	const n = 300
+	var names []string
+	for i := range n {
+		names = append(names, "app.t"+strconv.Itoa(1000+i))
+	}
+	for _, option := range []string{ignoreTable, wildIgnoreTable} {
+		all, fewer := []string{option + "=" + strings.Join(names, ",")}, []string{option + "=" + strings.Join(names[:n-1], ",")}
+		require.Less(t, testing.AllocsPerRun(1, func() {
+			require.NotEmpty(t, FilterBeyond(all, fewer))
+			require.Empty(t, FilterBeyond(fewer, all))
+		}), 100.0*n)
 	}
 }

@@ -35,9 +35,10 @@ func parseTablePattern(text string, wild bool) (p tablePattern) {
 	return p
 }
 
-// include reports whether one of the patterns certainly matches all that q matches.
+// include reports whether one of the patterns certainly matches all that q matches. That is quick for an equal one, if they are sorted.
 func (all tablePatterns) include(q tablePattern) bool {
-	return slices.ContainsFunc(all, func(p tablePattern) bool {
+	_, found := slices.BinarySearchFunc(all, q, slices.Compare)
+	return found || slices.ContainsFunc(all, func(p tablePattern) bool {
 		return p.matches(q, func(a, b rune) bool { return a == b || a == anyCharacter && b != anyText })
 	})
 }
