@@ -529,6 +529,9 @@ func (p *prober) look(ctx context.Context) (topology.Server, locks.Row, error) {
 	if relay {
 		return server, row, p.onlyLocks(ctx, &row, errNoSpace)
 	}
+	if perr := p.sess.completeFilters(ctx, tables); perr != nil {
+		return server, row, fmt.Errorf("probe: %w", perr)
+	}
 	if perr := p.parseStatus(&server, tables, err != nil); perr != nil {
 		return server, row, p.onlyLocks(ctx, &row, unparsedError{perr})
 	}

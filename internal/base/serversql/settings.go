@@ -28,6 +28,9 @@ func ReadSettings(
 	flavor topology.Flavor, query func(sql string) ([]sqlrows.Table, error), code func(error) uint16, further ...string,
 ) (Settings, error) {
 	tables, err := query(dialect.SettingsStatement(flavor))
+	if err == nil && len(tables) > 0 {
+		err = CompleteVariables(&tables[0], query)
+	}
 	if err != nil {
 		return Settings{}, err
 	}

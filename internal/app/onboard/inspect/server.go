@@ -35,7 +35,11 @@ type Server struct {
 // Read inspects the server and changes nothing.
 func (c *Conn) Read(ctx context.Context, settings topology.Settings) (Server, error) {
 	s := Server{Server: topology.Server{Settings: settings, Evidence: topology.Answered, EverSeen: true}, Variables: map[string]string{}}
+	batch := func(sql string) ([]sqlrows.Table, error) { return c.Batch(ctx, sql) }
 	variables, err := c.Query(ctx, "SHOW GLOBAL VARIABLES")
+	if err == nil {
+		err = serversql.CompleteVariables(variables, batch)
+	}
 	if err != nil {
 		return s, err
 	}
@@ -55,6 +59,9 @@ func (c *Conn) Read(ctx context.Context, settings topology.Settings) (Server, er
 		return s, err
 	}
 	status, err := c.Query(ctx, d.ReplicationStatement())
+	if err == nil {
+		err = serversql.CompleteChannels(status, batch)
+	}
 	if err != nil {
 		return s, err
 	}
