@@ -11,6 +11,7 @@ import (
 	onboard "github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -45,7 +46,9 @@ func TestLongFilterIsReadWhole(t *testing.T) {
 	require.Equal(t, []string{"replicate_ignore_db=" + list}, seen.Replication[0].Filters)
 
 	c.Servers[1].MustExec(t, "STOP SLAVE SQL_THREAD", "SET GLOBAL replicate_ignore_db='"+list+",zoo'", "START SLAVE SQL_THREAD")
-	until(t, m, time.Minute, "a difference at the end shows", hasFault("filtered", "s2"))
+	until(t, m, time.Minute, "a difference at the end shows", func(v monitor.View) bool {
+		return strings.Contains(fmt.Sprint(v.Servers[1].State), topology.LabelDrained)
+	})
 	until(t, m, time.Minute, "s3 is still ready", readyToFailOver)
 	require.NoError(t, c.Servers[0].Kill())
 	until(t, m, time.Minute, "it has failed over", otherThan("s1"))
