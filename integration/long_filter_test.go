@@ -49,7 +49,7 @@ func TestLongFilterIsReadWhole(t *testing.T) {
 	until(t, m, time.Minute, "a difference at the end shows", func(v monitor.View) bool {
 		return strings.Contains(fmt.Sprint(v.Servers[1].State), topology.LabelDrained)
 	})
-	until(t, m, time.Minute, "s3 is still ready", readyToFailOver)
+	require.NotContains(t, m.View().Servers[2].State, topology.LabelDrained)
 	require.NoError(t, c.Servers[0].Kill())
 	until(t, m, time.Minute, "it has failed over", otherThan("s1"))
 	require.Equal(suite.Safety(t), "s3", endOfLast(t, m, operation.Failover).To)
