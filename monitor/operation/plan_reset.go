@@ -51,6 +51,7 @@ func PlanReset(c Cluster, p Policy, r Request) (Plan, error) {
 		x.check(s)
 		x.checkRelayLogs(s)
 		x.checkLock(s)
+		x.checkReaders(s)
 	}
 	if err := k.err(); err != nil {
 		return Plan{}, err
@@ -60,9 +61,12 @@ func PlanReset(c Cluster, p Policy, r Request) (Plan, error) {
 		plan.From = c.Servers[c.Primary].Name
 	}
 
-	// Stop writes, let the replicas catch up, delete all history, and open the primary.
+	// Stop writes, let the replicas catch up and disconnect them, delete all history, and open the primary.
 	semiSync := x.semiSync()
-	plan.Steps = slices.Concat(x.stopWrites(plan.From), x.applyRelayLogs(), x.catchUp(), x.deleteHistory(), []Step{x.awaitAll(), x.open(semiSync)})
+	disconnect, channels := x.stopReaders()
+	plan.intent.Disconnects = channels
+	plan.Steps = slices.Concat(x.stopWrites(plan.From), x.applyRelayLogs(), x.catchUp("catch up", p.SwitchoverTimeout), disconnect,
+		x.deleteHistory(), []Step{x.awaitAll(), x.open(semiSync)})
 
 	// Make the other servers its replicas.
 	plan, err := b.withDuties(plan, b.primaryDuties(x.to, len(semiSync) > 0), x.joinOthers())
@@ -210,7 +214,7 @@ func (x resetPlanner) stopWrites(oldPrimary string) (steps []Step) {
 
 // catchUp waits until the replicas have all transactions. A stopped replica that has them now is checked again,
 // because the primary takes writes until it is read-only.
-func (x resetPlanner) catchUp() (steps []Step) {
+func (x resetPlanner) catchUp(name string, limit time.Duration) (steps []Step) {
 	source := x.complete.Name
 	for _, s := range x.c.Servers {
 		applies := s.Up() && !isDelayed(s) && slices.ContainsFunc(s.Replication, topology.Replication.Running)
@@ -218,7 +222,7 @@ func (x resetPlanner) catchUp() (steps []Step) {
 		if !applies && !mayFallBehind || !takesPart(s) || s.Name == source || !x.complete.Up() {
 			continue
 		}
-		st := waitStep("catch up", s.Name, "it has applied all that "+source+" has logged", x.b.p.SwitchoverTimeout,
+		st := waitStep(name, s.Name, "it has applied all that "+source+" has logged", limit,
 			s.Name+" lacks nothing that "+source+" has", caughtUp(s.Name, source))
 		st.optional = x.k.force
 		steps = append(steps, st)
@@ -242,7 +246,7 @@ func (x resetPlanner) deleteHistory() (steps []Step) {
 			newStep("delete binary logs and channels", s.Name, resetLimit, s.Name+" has no binary log and no position", deletion{statement{
 				sql:        slices.Concat(first.sql, removeAllChannels(s), dialect.Of(s).ForgetHistory()),
 				async:      true, // RESET MASTER is slow with many binary logs
-				tookEffect: empty, stopsReplica: true, disablesSemiSync: first.disablesSemiSync,
+				tookEffect: empty, stopsReplica: true, setsHistory: true, disablesSemiSync: first.disablesSemiSync,
 			}}))
 	}
 	return steps

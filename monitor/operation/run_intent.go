@@ -70,7 +70,7 @@ func (p Plan) stops(c Cluster) reconcile.Stops {
 		default:
 			stops = stops.With(reconcile.Stops{sv.Name: channels})
 		}
-		if change.receiveOnly {
+		if _, disconnects := st.action.(readerStop); change.receiveOnly || disconnects && channels == nil {
 			stops[statetable.StopKey(sv.Name, true)] = nil
 		}
 	}

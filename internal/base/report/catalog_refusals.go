@@ -196,6 +196,8 @@ var Refusals = []Group{
 			Doc: "A reset would miss a server that is down"},
 		{Code: "data_differ", Verdict: MayBlock, Traits: Forcible,
 			Doc: "A reset would hide a difference between the servers. Compare the data"},
+		{Code: "binlog_in_use", Verdict: MayBlock,
+			Doc: "From MariaDB 12.3, an outside replica or another reader of a binary log prevents a reset. Stop the reader"},
 	}},
 	{"Rebuild and flashback", []Entry{
 		{Code: "no_rebuild_method", Verdict: MayBlock,

@@ -100,7 +100,9 @@ func (p *Planner) Prepare(ctx context.Context, x *executor.Executor, r operation
 		}
 	case operation.Relocate:
 		return p.forRelocation(ctx, x, c, r.From)
-	case operation.Rejoin, operation.Rebuild, operation.ResetReplication, operation.Flashback:
+	case operation.ResetReplication:
+		inspectReaders(ctx, x, &c)
+	case operation.Rejoin, operation.Rebuild, operation.Flashback:
 	}
 	return c
 }

@@ -72,3 +72,13 @@ func listAffected(ctx context.Context, x *executor.Executor, c *operation.Cluste
 	c.Workload.Ended = workload.Clients(ask(ctx, x, sv, killed).Tables)
 	c.Workload.Privileged = workload.Clients(ask(ctx, x, sv, dialect.Of(*sv).PrivilegedSessions(nil)).Tables)
 }
+
+// inspectReaders finds the readers of binary logs that would prevent a reset. The reset's own step notices those that it misses.
+func inspectReaders(ctx context.Context, x *executor.Executor, c *operation.Cluster) {
+	c.Workload.OutsideReaders = map[string][]string{}
+	for i := range c.Servers {
+		if sv := &c.Servers[i]; sv.Up() && workload.ReadersPreventReset(sv) {
+			c.Workload.OutsideReaders[sv.Name] = workload.OutsideReaders(ask(ctx, x, sv, workload.ReadersStatement(sv)).Tables, c.Servers)
+		}
+	}
+}

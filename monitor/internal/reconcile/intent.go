@@ -38,6 +38,8 @@ type Intent struct {
 	Seals bool `json:"seals,omitempty"`
 	// Events is nil unless a switchover has listed the scheduled events of From.
 	Events *Events `json:"events,omitempty"`
+	// Disconnects are the channels whose IO thread a reset-replication stops before the first deletion, by server name.
+	Disconnects map[string][]string `json:"disconnects,omitempty"`
 	// Histories is nil until a reset-replication deletes the first history.
 	Histories Histories `json:"histories,omitempty"`
 	// SameData has the servers of a reset that had their own stamp in the state table. The value is false once a server has shown

@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -84,4 +85,28 @@ func (in Intent) UnfinishedReset(servers []topology.Server) (awaited []string, u
 		}
 	}
 	return awaited, true
+}
+
+// ToReconnect returns the channels of server i whose IO thread a reset has stopped without going on to delete anything.
+func (in Intent) ToReconnect(servers []topology.Server, g topology.Graph, i int) (names []string) {
+	if in.Stage != Planned || len(in.Histories) > 0 {
+		return nil
+	}
+	for _, name := range in.Disconnects[servers[i].Name] {
+		if r := Channel(&servers[i], name); r != nil && receiverHalted(r) && !RisksRelayLog(servers, g, i, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// RisksRelayLog reports whether starting the IO thread of a channel of server i could discard the only copy of a transaction.
+// MariaDB empties the relay log if both threads were stopped.
+func RisksRelayLog(servers []topology.Server, g topology.Graph, i int, channel string) bool {
+	r := Channel(&servers[i], channel)
+	sendsAgain := func(source int) bool {
+		link := topology.LinkTo(servers, g, source, i)
+		return servers[source].Up() && link != nil && link.Name == channel
+	}
+	return r != nil && r.SQL != "Yes" && servers[i].Unapplied(r) > 0 && !slices.ContainsFunc(g.Sources(i), sendsAgain)
 }

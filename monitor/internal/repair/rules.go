@@ -30,6 +30,7 @@ var Rules = []*Rule{
 	moveAcknowledgers,
 	restoreSemiSync,
 	recallFollowers,
+	reconnectAfterReset,
 	makeWritable,
 	removeUnusedChannel,
 	SetReadOnly,

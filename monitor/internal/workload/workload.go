@@ -60,6 +60,8 @@ type Workload struct {
 	UnknownAcknowledgers int
 	// Exposed is true if the primary may have the only copy of a confirmed commit, whatever its settings are now.
 	Exposed bool
+	// OutsideReaders has the result of that function for each server on which they would prevent a reset-replication.
+	OutsideReaders map[string][]string
 }
 
 // CopiesStatement lists the tables of online schema changes, which run no statement between two chunks or while they

@@ -1,0 +1,72 @@
+package operation
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/reconcile"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func (f *fake) firstSent(part string) int {
+	return slices.IndexFunc(f.sent(0), func(sql string) bool { return strings.Contains(sql, part) })
+}
+
+func TestResetRecordsWhatItDisconnects(t *testing.T) {
+	t.Parallel()
+	c := cluster(server(1), replica(2, 1), replica(3, 2), replica(4, 1, threads("No", "No")), replica(5, 1, threads("Yes", "No")))
+	plan, err := PlanReset(c, policy(), Request{Kind: ResetReplication})
+	require.NoError(t, err)
+	require.Equal(t, map[string][]string{"s2": {""}, "s3": {""}, "s5": {""}}, plan.intent.Disconnects)
+	require.Equal(t, reconcile.Stops{"s1": nil, "s2": {""}, "s3": {""}, "receiver s5": nil}, plan.stops(c))
+}
+
+func TestResetKillsDumpThreads(t *testing.T) {
+	t.Parallel()
+	for _, returns := range []bool{false, true} {
+		v := version("12.3.2-MariaDB")
+		f := newFake(t, server(1, strong, v), replica(2, 1, v), replica(3, 1, v, threads("No", "No")))
+		f.sessions["s1"] = []uint64{7}
+		run := f.start(policy(leaveEvents), Request{Kind: ResetReplication})
+		f.drive(run, func() bool { return len(f.sessions["s1"]) == 0 })
+		require.Less(t, f.firstSent("STOP SLAVE '' IO_THREAD"), f.firstSent("KILL"))
+		soon := f.at + resendPause/2
+		if f.drive(run, func() bool { return f.at > soon }); returns {
+			f.sessions["s1"] = []uint64{8}
+		}
+		if f.drive(run, nil); !returns {
+			require.Equal(t, Done, run.Record.Outcome)
+			continue
+		}
+		require.Equal(t, Undone, run.Record.Outcome)
+		require.Contains(t, run.Record.Detail, "connection 8, reads the binary log of s1")
+		require.Negative(t, f.firstSent("RESET"))
+		require.Less(t, f.firstSent("START SLAVE '' IO_THREAD"), f.firstSent("read_only=0"))
+		require.True(t, f.server("s1").Writable() && f.server("s2").Replication[0].Running())
+		require.Equal(t, "No", f.server("s3").Replication[0].IO, "an operator had stopped it")
+	}
+}
+
+func TestResetIsUndoneAfterAWriteThatNoReplicaGets(t *testing.T) {
+	t.Parallel()
+	f := newFake(t, server(1, strong), replica(2, 1))
+	write := func() { f.server("s1").BinlogPos = position("0-1-101") }
+	f.rule(rule{sql: "STOP SLAVE", effect: true, answer: Answer{Known: true}, before: write})
+	run := f.start(policy(), Request{Kind: ResetReplication})
+	f.drive(run, nil)
+	require.Equal(t, Undone, run.Record.Outcome)
+	require.True(t, f.server("s1").SemiSync.PrimaryOn && f.server("s2").Replication[0].Running())
+}
+
+func TestUndoneResetKeepsTheOnlyRelayLog(t *testing.T) {
+	t.Parallel()
+	f := newFake(t, server(1, strong), replica(2, 1, threads("Yes", "No"), applied("0-1-90")))
+	f.rule(rule{sql: "STOP SLAVE", effect: true, answer: Answer{Known: true}, before: func() { f.server("s1").Evidence = topology.Refused }})
+	run := f.start(policy(), Request{Kind: ResetReplication, Force: true})
+	f.drive(run, nil)
+	require.Contains(t, run.Record.Detail, "could discard its relay log")
+	require.Negative(t, f.firstSent("START SLAVE"))
+}
