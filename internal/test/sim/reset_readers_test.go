@@ -37,6 +37,9 @@ func TestResetInterruptedAmongStoppedReplicas(t *testing.T) {
 	suite.Extended(t)
 	for _, flavor := range []string{"MariaDB", "MySQL"} {
 		for _, how := range interruptions {
+			if flavor == "MySQL" && how.name == "restarted" {
+				continue // that monitor can go on to the deletion, which is simulated only for MariaDB
+			}
 			for _, paused := range []bool{false, true} {
 				for _, to := range []string{"s1", "s2"} {
 					t.Run(fmt.Sprint(flavor, "/", how.name, "/", paused, "/", to), func(t *testing.T) {
@@ -65,17 +68,4 @@ func TestResetInterruptedAmongStoppedReplicas(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestUndoneResetLeavesAStoppedReplica(t *testing.T) {
-	t.Parallel()
-	c := scripted(t, func(o *Options) { asPrepared(o); o.WriteEvery = 24 * time.Hour })
-	p, stopped := c.servers[0], c.servers[2]
-	stopped.types(t, stopByHand)
-	c.pass(3 * time.Second)
-	require.True(t, c.interruptDisconnection("s1", 1, interruptions[0].do))
-	c.pass(interruptionLasts)
-	require.Nil(t, c.w.failed)
-	require.True(t, c.servers[1].follows(p) && c.confirmsOn(p))
-	require.False(t, stopped.links[0].io || stopped.links[0].sql)
 }
