@@ -142,3 +142,33 @@ func TestResetWaitsForWhatIsYetToBeApplied(t *testing.T) {
 		require.Equal(suite.Safety(t), "19", s.MustQuery(t, "SELECT COUNT(*) FROM app.t"))
 	}
 }
+
+// The servers only claim to be of release 12.3, so this shows what the monitor does there, and not the server's refusal.
+func TestResetBesideAnOutsideReader(t *testing.T) {
+	t.Parallel()
+	suite.Extended(t)
+	c := preparedWith(t, 3, testdb.Options{ExtraArgs: []string{"--version=12.3.2-MariaDB"}})
+	p, s2, outsider := c.Primary(), c.Servers[1], c.Servers[2]
+	p.MustExec(t, "CREATE TABLE app.t (id INT PRIMARY KEY)")
+	m := leader(t, configOf(c, byHand, func(cfg *monitor.Config) { cfg.Servers = cfg.Servers[:2] }))
+	reset := monitor.Command{Action: monitor.ActResetReplication}
+	require.False(t, refusedAs(t, m, reset, "binlog_in_use", "server_id 3").Force)
+
+	// It connects during the reset, and again when it is killed.
+	outsider.MustExec(t, "STOP SLAVE")
+	suite.Eventually(t, func(t testing.TB) bool {
+		return p.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND='Binlog Dump'") == "1"
+	}, time.Minute, 10*time.Millisecond, "its dump thread ends")
+	release := blockApply(t, c, s2)
+	id := accepted(t, m, reset).ID
+	outsider.MustExec(t, "START SLAVE")
+	require.NoError(t, outsider.WaitReplicating(t.Context()))
+	release()
+	rec := endOf(t, m, id, time.Minute)
+	require.Equal(t, operation.Undone, rec.Outcome, "%+v", rec)
+	require.Contains(t, rec.Detail, "reads the binary log of s1")
+	outsider.MustExec(t, "STOP SLAVE")
+	require.NoError(t, s2.WaitReplicating(t.Context()))
+	require.Equal(suite.Safety(t), "0", p.MustQuery(t, "SELECT @@read_only"))
+	require.Equal(suite.Safety(t), "1", p.MustQuery(t, "SELECT @@rpl_semi_sync_master_enabled"))
+}
