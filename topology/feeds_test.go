@@ -130,3 +130,14 @@ func TestFeedUUIDs(t *testing.T) {
 		})
 	}
 }
+
+// A former primary that applied the rest of its feed would get those rows twice.
+func TestRemediesForAFeedThatASwitchoverLeftBehind(t *testing.T) {
+	t.Parallel()
+	stopped := func(s *Server) { s.Replication[1].Name, s.Replication[1].IO, s.Replication[1].SQL = "feed", "No", "No" }
+	servers := []Server{server(1), replica(2, 1, from(9), stopped)}
+	faults := ClusterFaults(servers, NewGraph(servers), 0)[1]
+	require.Equal(t, []string{"not_replicating", "external_source"}, codes(faults))
+	require.Equal(t, "if a switchover has left the channel behind, set it up on s1; otherwise START SLAVE 'feed' on s2", faults[0].Remedy)
+	require.Contains(t, faults[1].Remedy, "then, run RESET SLAVE 'feed' ALL on s2")
+}

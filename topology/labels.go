@@ -202,10 +202,10 @@ func externalFaults(servers []Server, g Graph, i, primary int) (out []Fault) {
 		case passedOn(servers, i, primary, source):
 			remedy = fmt.Sprintf("%[1]s has the same external channel and relays it: %[2]s would get it twice. Leave the "+
 				"connection of %[2]s stopped, with %[3]s in its my.cnf, or remove it: %[4]s",
-				servers[primary].Name, s.Name, s.skipStart(), s.removeChannel(r))
+				servers[primary].Name, s.Name, s.skipStart(), s.removeFeed(r))
 		case primary >= 0 && i != primary:
 			remedy = fmt.Sprintf("if the cluster needs that external channel, move it to %s: connect it to %s by GTID, and "+
-				"let it catch up; then, %s", servers[primary].Name, source, s.removeChannel(r))
+				"let it catch up; then, %s", servers[primary].Name, source, s.removeFeed(r))
 		}
 		out = append(out, Fault{"external_source",
 			fmt.Sprintf("%s replicates from %s, which is not in the configuration", s.Name, r.Address()), remedy})
@@ -285,6 +285,9 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 			which += " (connection " + r.Name + ")"
 		}
 		stopped := s.startChannel(r, serverAt(servers, source), servers)
+		if source < 0 && r.Name != "" && primary >= 0 && i != primary && r.IO == "No" && r.SQL == "No" {
+			stopped = "if a switchover has left the channel behind, set it up on " + servers[primary].Name + "; otherwise " + stopped
+		}
 		refused := ""
 		// With one connection auto_rejoin does that.
 		if r.IO == "No" && r.IOErrno == sqlcode.MasterFatalErrorReadingBinlog && len(s.Replication) > 1 {

@@ -69,6 +69,15 @@ func (s *Server) removeChannel(r *Replication) string {
 		s.Name, s.channelStatement("STOP", bothThreads, r.Name), reset)
 }
 
+// removeFeed is removeChannel for an external channel that the primary has too. Once it is stopped, its relay log must not be
+// applied any more: the rows would also come from the primary.
+func (s *Server) removeFeed(r *Replication) string {
+	if r.IO == "No" && r.SQL == "No" {
+		return "run " + s.channelStatement("RESET", " ALL", r.Name) + " on " + s.Name
+	}
+	return s.removeChannel(r)
+}
+
 // restartWith is the remedy for a setting that needs a restart, after which a replica has no relay log.
 func (s *Server) restartWith(change string) string {
 	remedy := change + " the my.cnf of " + s.Name + " and restart it"

@@ -94,6 +94,8 @@ type Plan struct {
 	pending []string
 	// warning goes into the record once To is promoted, "" for none.
 	warning string
+	// premise must still hold on the last probes before the promotion; nil for none.
+	premise condition
 	// loss is the zero value unless this is a failover.
 	loss lossAccount
 }

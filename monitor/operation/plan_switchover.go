@@ -39,6 +39,7 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 
 	// Choose the target, and check both servers.
 	w.checkPrimary()
+	w.checkFeeds()
 	i, reason := w.chooseTarget()
 	if i < 0 {
 		return Plan{}, k.err()
@@ -70,6 +71,7 @@ func PlanSwitchover(c Cluster, p Policy, r Request) (Plan, error) {
 	plan := Plan{
 		Kind: Switchover, From: w.from.Name, To: w.to.Name, Reason: reason + w.detachment() + w.b.lateFollowers(w.to),
 		Overrides: k.overrides, Notes: w.notes(), Lossy: k.mayLose, Steps: steps, pending: c.Pending, vacates: w.stopping(),
+		warning: w.feedWarning(), premise: w.feedsUnchanged(),
 	}
 	if w.stopping() {
 		plan.Reason = w.from.Name + " is about to stop; " + plan.Reason
@@ -90,19 +92,6 @@ func (w *switchoverPlanner) checkPrimary() {
 		k.refuse("no_binlog", "", "the primary %s has no binary log", from.Name)
 	}
 	k.object(w.c.facts().MayHandOver()...)
-	external := w.c.Graph.External[w.c.Primary]
-	if len(external) == 0 {
-		return
-	}
-	for _, l := range from.Replication {
-		if l.Name == "" && slices.Contains(external, l.Address()) { // even if it is stopped: the demotion would overwrite it
-			k.refuse("external_default", "let it apply its relay log, then replace it by a channel with a name", "the default replication "+
-				"connection of %s points to %s, outside the cluster: it is needed to replicate from the new primary",
-				from.Name, l.Address())
-		}
-	}
-	k.doubt("external_source", "the connection is left as it is: move it manually",
-		"the primary %s replicates from %s, outside the cluster", from.Name, strings.Join(external, ", "))
 }
 
 // chooseTarget returns the index of the target, or -1 after a refusal.
@@ -304,7 +293,13 @@ func (w *switchoverPlanner) hasPrivilegedWriters() bool {
 
 func (w *switchoverPlanner) catchUp() []Step {
 	from, to := w.from.Name, w.to.Name
-	a := wait{what: "it has applied all that " + from + " has logged, and " + from + " logs nothing more", until: caughtUp(to, from)}
+	feeds := w.feedsUnchanged()
+	a := wait{what: "it has applied all that " + from + " has logged, and " + from + " logs nothing more"}
+	a.until = all(feeds, caughtUp(to, from))
+	a.hopeless = func(c Cluster, since time.Duration) bool {
+		unchanged, _ := feeds(c, since)
+		return !unchanged
+	}
 	if w.hasPrivilegedWriters() {
 		a.keepFenced = &w.from
 	}

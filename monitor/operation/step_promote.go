@@ -73,6 +73,11 @@ func (p promotion) poll(x *execution) result {
 	if res.status == due && x.server().Durability.Relaxed {
 		return abort(x.step.Server + " has not synced its binary log since a failover relaxed sync_binlog there")
 	}
+	if premise := x.run.Plan.premise; res.status == due && premise != nil {
+		if ok, why := premise(x.c, x.lane.sent); !ok {
+			return abort(why)
+		}
+	}
 	return res
 }
 
