@@ -65,7 +65,8 @@ func TestSwitchoverPrintsTheAppliedPositionOfAFeed(t *testing.T) {
 		"no other server has its rows": maria(stoppedFeed("feed"), func(s *topology.Server) { s.LogReplicaWrites = topology.No }),
 
 		"it continues with SOURCE_LOG_FILE='out.000002', SOURCE_LOG_POS=400": mysql(stoppedFeed("feed")),
-		"may have applied later transactions":                                mysql(stoppedFeed("feed", func(r *topology.Replication) { r.SQLErrno = 1062 })),
+		"may have applied later transactions": mysql(
+			stoppedFeed("feed", func(r *topology.Replication) { r.SQLErrno = 1062 })),
 		"it has applied " + outside + ":1-5:7, and continues with SOURCE_AUTO_POSITION=1": mysql(
 			stoppedFeed("feed", byGTID(gtid.PositionOfSet(all)))),
 		"after gtid_executed with SOURCE_AUTO_POSITION=1": mysql(stoppedFeed("feed", byGTID(gtid.Position{}))),

@@ -156,7 +156,8 @@ func TestSwitchoverPlans(t *testing.T) {
 		"switchover_sql":            {servers: list(server(1), replica(2, 1)), policy: sql},
 		"switchover_external":       {servers: list(server(1, stoppedFeed("dc2")), replica(2, 1)), request: Request{Force: true}},
 		// A feed that a person has stopped stays so.
-		"switchover_feeds": {servers: list(server(1, strong, stoppedFeed("old")), replica(2, 1, acknowledges, external("feed"), external("held"), func(s *topology.Server) { s.Replication[2].IO = "No" }),
+		"switchover_feeds": {servers: list(server(1, strong, stoppedFeed("old")),
+			replica(2, 1, acknowledges, external("feed"), external("held"), func(s *topology.Server) { s.Replication[2].IO = "No" }),
 			replica(3, 1, acknowledges, external("feed"), func(s *topology.Server) { s.Replication[1].IO, s.Replication[1].IOErrno = "No", 1595 }), replica(4, 1, external("feed"))), request: Request{To: "s2", Force: true}},
 		// Nothing is sent to servers that do not answer, or are in maintenance.
 		"switchover_others": {servers: list(server(1), replica(2, 1), replica(3, 1, down), replica(4, 1, maintenance), replica(5, 2))},

@@ -77,9 +77,7 @@ func refusals() map[string]refused {
 			}))), text: "s3 has received more from s1 than s2 has", forced: true, plan: true},
 		"failover, more is behind a relay that is down": {kind: Failover, code: "replica_ahead", servers: list(dead, two, replica(3, 1, down), replica(4, 3, lost, received("0-1-105"))), text: "s4 has received more from s1 through s3 than s2 has", forced: true, plan: true},
 		"switchover with an external default":           {kind: Switchover, code: "external_default", servers: list(server(1, external("")), replica(2, 1)), text: "the default replication connection of s1 points to 203.0.113.9:3306"},
-		"switchover with a running feed": {kind: Switchover, code: "external_source", servers: list(server(1, external("dc2")), replica(2, 1)),
-			text: "s1 replicates from 203.0.113.9:3306, outside the cluster"},
-		"failover while another cluster is ahead": {kind: Failover, code: "elsewhere_ahead", servers: list(dead, two, server(4, readOnly, func(s *topology.Server) { s.SlavePos, s.CurrentPos = position("0-4-900"), position("0-4-900") })), text: "s4, which does not replicate from s1, has replicated 0-4-900, which s2 lacks", forced: true, plan: true},
+		"failover while another cluster is ahead":       {kind: Failover, code: "elsewhere_ahead", servers: list(dead, two, server(4, readOnly, func(s *topology.Server) { s.SlavePos, s.CurrentPos = position("0-4-900"), position("0-4-900") })), text: "s4, which does not replicate from s1, has replicated 0-4-900, which s2 lacks", forced: true, plan: true},
 		"failover while another way is ahead": {kind: Failover, code: "elsewhere_ahead", servers: list(server(1, down, func(s *topology.Server) { s.BinlogState = state("0-1-101") }), replica(2, 1, lost, applied("0-1-101"), received("0-1-101"), func(s *topology.Server) { s.BinlogState = state("0-1-101") }),
 			server(3, readOnly, func(s *topology.Server) {
 				s.SlavePos, s.CurrentPos, s.BinlogState = position("0-4-90"), position("0-4-90"), state("0-1-89,0-4-90")
@@ -119,7 +117,6 @@ func refusals() map[string]refused {
 		"switchover without a primary":        {kind: Switchover, code: "no_primary", servers: list(server(1), replica(2, 1)), primary: -1, text: "no primary to switch over from"},
 		"switchover of one that is down":      {kind: Switchover, code: "primary_down", servers: list(server(1, silent), replica(2, 1)), text: "the primary s1 does not answer: timed out"},
 		"switchover without a binary log":     {kind: Switchover, code: "no_binlog", servers: list(server(1, func(s *topology.Server) { s.LogBin = topology.No }), replica(2, 1)), text: "s1 has no binary log"},
-		"switchover of a replica of others":   {kind: Switchover, code: "external_source", servers: list(server(1, stoppedFeed("dc2")), replica(2, 1)), text: "of s1 from 203.0.113.9:3306, outside the cluster", forced: true, plan: true},
 		"switchover to the primary":           {kind: Switchover, code: "is_primary", servers: list(server(1), replica(2, 1)), to: "s1", text: "s1 is the primary already"},
 		"switchover without a candidate":      {kind: Switchover, code: "no_candidate", servers: list(server(1), replica(2, 1, maintenance)), text: "s2: it is in maintenance"},
 		"switchover to one of another source": {kind: Switchover, code: "not_a_replica", servers: list(server(1), replica(2, 1), replica(3, 2)), to: "s3", text: "s3 does not replicate from s1"},
@@ -222,6 +219,11 @@ func refusals() map[string]refused {
 			servers: list(server(1, func(s *topology.Server) { s.ReadOnly = topology.Yes }),
 				replica(2, 1, link(func(r *topology.Replication) { r.Seconds = 11 }))),
 			text: "s2 is 11 s behind, and switchover_timeout is 10s"},
+
+		"switchover with a running feed": {kind: Switchover, code: "external_source", servers: list(server(1, external("dc2")), replica(2, 1)),
+			text: "s1 replicates from 203.0.113.9:3306, outside the cluster"},
+		"switchover with a stopped feed": {kind: Switchover, code: "external_source", servers: list(server(1, stoppedFeed("dc2")), replica(2, 1)),
+			text: "of s1 from 203.0.113.9:3306, outside the cluster", forced: true, plan: true},
 	}
 	maps.Copy(out, rebuildRefusals())
 	maps.Copy(out, keepRefusals())
