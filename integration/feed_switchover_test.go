@@ -86,7 +86,7 @@ func sameFedTable(t *testing.T, source *testdb.Server, servers ...*testdb.Server
 	want := source.MustQuery(t, checksum)
 	for _, s := range servers {
 		var got string
-		for end := time.Now().Add(waitLimit(time.Minute)); got != want && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		for end := time.Now().Add(waitLimit(5 * time.Second)); got != want && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 			got, _ = s.QueryString(t.Context(), checksum)
 		}
 		require.Equal(suite.Safety(t), want, got, "%s and %s", source.Name(), s.Name())
