@@ -20,7 +20,8 @@ func TestRefusalLastsUntilTheServerReceives(t *testing.T) {
 
 	st = successorOf(st)
 	st.Refused.Record(s, nothingNew)
-	require.Equal(t, "s3 cannot start to replicate (error 1201)", st.Refused.Amend(s.Servers)[2].Faults[0].Text)
+	want := []topology.Fault{{Code: "rejoin_failed", Text: "s3 cannot start to replicate (error 1201)"}}
+	require.Equal(t, want, st.Refused.Amend(s.Servers)[2].Faults)
 	require.Empty(t, s.Servers[2].Faults, "the snapshot is not changed")
 
 	link.IO = "Yes"

@@ -41,4 +41,5 @@ var mutants = slices.Concat(coreMutants, reconcileMutants, rollingMutants, revoc
 	exposureMutants,
 	healingMutants, flashbackMutants, undoMutants, maxLossMutants, powerFailureMutants, settlingMutants, siteMutants, crossSiteMutants, busyMutants, memberMutants, recoverMutants,
 	reportMutants,
-	overtimeMutants, portMutants, catchUpMutants, epochMutants, keepMutants, staleMutants, leaderMutants, byHandMutants)
+	overtimeMutants, portMutants, catchUpMutants, epochMutants, keepMutants, staleMutants, leaderMutants, byHandMutants,
+	spareMutants)
