@@ -145,3 +145,35 @@ func (f movedFeed) move(t *testing.T) {
 		return replicates("s1", "s2")(v) && replicates("s3", "s2")(v) && !hasFault("errant", "s1")(v) && !hasFault("errant", "s3")(v)
 	})
 }
+
+// TestUnloggedFeedPositionIsMovedAsPrinted has a MariaDB feed that was seeded in one domain, and ends with a filtered transaction in another.
+func TestUnloggedFeedPositionIsMovedAsPrinted(t *testing.T) {
+	suite.Extended(t)
+	t.Parallel()
+	f, c := movedFeed{}, prepared(t, 3)
+	s1, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
+	if s1.MySQL() {
+		t.Skip("MySQL logs an empty transaction by itself")
+	}
+	outside := testdb.New(t, testdb.Options{Name: "outside", ServerID: 900, ExtraArgs: []string{"--gtid-domain-id=7"}})
+	seed := []string{"CREATE DATABASE fed", "CREATE TABLE fed.t (n INT)", "CREATE TABLE fed.ignored (n INT)"}
+	outside.MustExec(t, append([]string{outside.ResetLogs()}, seed...)...)
+	outside.MustExec(t, "SET SESSION gtid_domain_id=8", "INSERT INTO fed.t VALUES (1)", "SET SESSION gtid_domain_id=DEFAULT")
+	s1.MustExec(t, append(seed, "INSERT INTO fed.t VALUES (1)", "SET GLOBAL gtid_slave_pos=CONCAT(@@gtid_binlog_pos, ',"+
+		outside.MustQuery(t, "SELECT @@gtid_binlog_pos")+"')")...)
+	f.connect(t, s1, outside, "MASTER_USE_GTID=slave_pos")
+	s1.MustExec(t, f.statement("STOP", ""), "SET GLOBAL feed.replicate_ignore_table='fed.ignored'", f.statement("START", ""))
+	outside.MustExec(t, "INSERT INTO fed.t VALUES (2)", "INSERT INTO fed.ignored VALUES (1)")
+	require.NoError(t, s1.WaitGTID(t.Context(), outside.MustQuery(t, "SELECT @@gtid_binlog_pos")))
+	s1.MustExec(t, f.statement("STOP", ""))
+
+	m := patient(t, configOf(c, slower))
+	refusal := refusedAs(t, m, atOnceTo("s2"), "external_source", "without logging that")
+	s1.MustExec(t, strings.Split(printed(t, `run (SET .*) on s1`, refusal.Remedy), "; ")...)
+	rec := ended(t, m, accepted(t, m, atOnceTo("s2")).ID, time.Minute)
+	require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
+
+	f.connect(t, s2, outside, printed(t, `continues with (.*)`, strings.Join(rec.Warnings, "\n")))
+	outside.MustExec(t, "INSERT INTO fed.t VALUES (3)")
+	sameFedTable(t, outside, s2, s1, s3)
+}

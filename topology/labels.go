@@ -204,8 +204,8 @@ func externalFaults(servers []Server, g Graph, i, primary int) (out []Fault) {
 				"connection of %[2]s stopped, with %[3]s in its my.cnf, or remove it: %[4]s",
 				servers[primary].Name, s.Name, s.skipStart(), s.removeFeed(r))
 		case primary >= 0 && i != primary:
-			remedy = fmt.Sprintf("if the cluster needs that external channel, move it to %s: connect it to %s by GTID, and "+
-				"let it catch up; then, %s", servers[primary].Name, source, s.removeFeed(r))
+			remedy = fmt.Sprintf("if the cluster needs that external channel, move it to %s: connect it to %s by GTID, or at the position "+
+				"that a switchover has printed, and let it catch up; then, %s", servers[primary].Name, source, s.removeFeed(r))
 		}
 		out = append(out, Fault{"external_source",
 			fmt.Sprintf("%s replicates from %s, which is not in the configuration", s.Name, r.Address()), remedy})
@@ -285,7 +285,8 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 			which += " (connection " + r.Name + ")"
 		}
 		stopped := s.startChannel(r, serverAt(servers, source), servers)
-		if source < 0 && r.Name != "" && primary >= 0 && i != primary && r.IO == "No" && r.SQL == "No" {
+		leftBehind := source < 0 && r.Name != "" && primary >= 0 && i != primary && r.IO == "No" && r.SQL == "No"
+		if leftBehind {
 			stopped = "if a switchover has left the channel behind, set it up on " + servers[primary].Name + "; otherwise " + stopped
 		}
 		refused := ""
@@ -301,7 +302,9 @@ func replicationFaults(servers []Server, i, primary int) []Fault {
 			out = append(out, s.unopenedRelayLog(r, which))
 		case r.SQL != "Yes" && r.SQLErrno != 0:
 			remedy := "compare its data with the primary's, or rebuild it; then " + stopped
-			if r.RelayLogDamaged() && len(s.Replication) == 1 && source == primary {
+			if leftBehind {
+				remedy = "fix that; " + stopped
+			} else if r.RelayLogDamaged() && len(s.Replication) == 1 && source == primary {
 				remedy = "check its disk and the binary log of the primary"
 			} else if source >= 0 && !s.Version.AtLeast(servers[source].Version.Major, servers[source].Version.Minor, 0) {
 				remedy = fmt.Sprintf("it is older (%d.%d) than %s (%d.%d), and may not understand its events: upgrade it; then %s", s.Version.Major, s.Version.Minor, servers[source].Name, servers[source].Version.Major, servers[source].Version.Minor, stopped)

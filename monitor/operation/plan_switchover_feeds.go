@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -51,16 +52,21 @@ func (c Cluster) feedProgress(i int, r *topology.Replication) string {
 		}
 		return fmt.Sprintf("it has applied %s, and continues with %s_AUTO_POSITION=1", set, source)
 	case r.UsesGTID: // with several domains, the position in the file is not exact
-		own := func(id gtid.GTID) bool {
-			return slices.ContainsFunc(c.Servers, func(o topology.Server) bool { return o.EverSeen && uint32(o.DomainID) == id.Domain })
-		}
-		if applied := s.SlavePos.Except(own, gtid.Set{}); !applied.IsEmpty() {
+		if applied := c.appliedFromOutside(s); !applied.IsEmpty() {
 			return fmt.Sprintf("it has applied %s, and continues with MASTER_USE_GTID=slave_pos", applied)
 		}
 	case r.Applied.File != "":
 		return "it continues with " + fileOptions(s, r, source)
 	}
 	return "it shows no applied position"
+}
+
+// appliedFromOutside is the position of a MariaDB server in the domains in which no member writes.
+func (c Cluster) appliedFromOutside(s *topology.Server) gtid.Position {
+	own := func(id gtid.GTID) bool {
+		return slices.ContainsFunc(c.Servers, func(o topology.Server) bool { return o.EverSeen && uint32(o.DomainID) == id.Domain })
+	}
+	return s.SlavePos.Except(own, gtid.Set{})
 }
 
 func fileOptions(s *topology.Server, r *topology.Replication, source string) string {
@@ -76,8 +82,11 @@ func fileOptions(s *topology.Server, r *topology.Replication, source string) str
 
 // checkFeeds refuses while an external channel of the primary can write.
 func (w *switchoverPlanner) checkFeeds() {
-	k, from := w.k, w.from.Name
-	for _, f := range w.c.feedsOf(from) {
+	k, from, feeds := w.k, w.from.Name, w.c.feedsOf(w.from.Name)
+	if len(feeds) > 0 && !slices.ContainsFunc(feeds, func(f primaryFeed) bool { return f.runs }) {
+		w.checkFeedsAreLogged()
+	}
+	for _, f := range feeds {
 		switch {
 		case f.name == "": // even if it is stopped: the demotion would overwrite it
 			k.refuse("external_default", "let it apply its relay log, then replace it by a channel with a name", "the default replication "+
@@ -94,12 +103,33 @@ func (w *switchoverPlanner) checkFeeds() {
 	}
 }
 
+// checkFeedsAreLogged refuses while a MariaDB primary has a position from outside that its binary log lacks, as after a filtered
+// transaction or a dump. The successor would refuse that position to the old primary, and would itself fetch from an older one.
+func (w *switchoverPlanner) checkFeedsAreLogged() {
+	if w.from.Flavor != topology.MariaDB || w.from.LogReplicaWrites == topology.No {
+		return
+	}
+	var ids, statements []string
+	for applied := range w.c.appliedFromOutside(&w.from).All() {
+		if logged, _ := w.from.BinlogPos.Get(applied.Domain); logged.Seq < applied.Seq {
+			ids, statements = append(ids, applied.String()), append(statements, attach.Placeholder{ID: applied}.ByHand())
+		}
+	}
+	if len(ids) > 0 {
+		w.k.refuse("external_source",
+			fmt.Sprintf("log that position, which changes no data: run %s on %s, and repeat the command", strings.Join(statements, "; "), w.from.Name),
+			"%s has got as far as %s from outside the cluster without logging that, as after a filtered transaction or a dump, "+
+				"so the other servers do not know this position", w.from.Name, strings.Join(ids, ","))
+	}
+}
+
 // feedWarning says what is left to the operator after the promotion; "" for nothing.
 func (w *switchoverPlanner) feedWarning() string {
 	var parts []string
 	for _, f := range w.c.feedsOf(w.from.Name) {
-		parts = append(parts, fmt.Sprintf("set up the channel %s from %s on %s, and remove it from %s without starting it (%s): %s",
-			sqlquote.String(f.name), f.source, w.to.Name, w.from.Name, dialect.Of(w.from).ForgetSource(f.name), f.progress))
+		parts = append(parts, fmt.Sprintf("do not start the channel %s from %s on %s again; set it up on %s, "+
+			"and remove the old channel (%s) when the new one has caught up: %s",
+			sqlquote.String(f.name), f.source, w.from.Name, w.to.Name, dialect.Of(w.from).ForgetSource(f.name), f.progress))
 	}
 	return strings.Join(parts, "; ")
 }

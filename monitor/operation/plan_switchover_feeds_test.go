@@ -41,6 +41,20 @@ func TestRunningFeedRefusesOnlyASwitchover(t *testing.T) {
 	}
 }
 
+func TestUnloggedPositionOfAFeedRefusesASwitchover(t *testing.T) {
+	t.Parallel()
+	for applied, want := range map[string]string{"7-900-8": "gtid_domain_id=7;", "7-900-5,8-900-2": "gtid_domain_id=8;"} {
+		positions := func(s *topology.Server) { s.SlavePos, s.BinlogPos = position(applied), position("0-1-100,7-900-5") }
+		_, err := PlanSwitchover(cluster(server(1, stoppedFeed("feed"), positions), replica(2, 1)), policy(), Request{Force: true})
+		var refused *RefusedError
+		require.ErrorAs(t, err, &refused, applied)
+		require.Contains(t, refused.Refusals[0].Remedy, want)
+
+		_, err = PlanSwitchover(cluster(server(1, positions), replica(2, 1)), policy(), Request{Force: true})
+		require.NoError(t, err, "it has no external channel")
+	}
+}
+
 func TestSwitchoverPrintsTheAppliedPositionOfAFeed(t *testing.T) {
 	t.Parallel()
 	const outside = "99999999-9999-9999-9999-999999999999"
@@ -60,7 +74,9 @@ func TestSwitchoverPrintsTheAppliedPositionOfAFeed(t *testing.T) {
 		"it continues with MASTER_LOG_FILE='out.000002', MASTER_LOG_POS=400, MASTER_USE_GTID=no": maria(stoppedFeed("feed")),
 		"it has applied 7-900-5,8-900-2, and continues with MASTER_USE_GTID=slave_pos": maria(
 			stoppedFeed("feed", byGTID(position("0-2-50,7-900-9,8-900-2"))),
-			func(s *topology.Server) { s.SlavePos = position("0-2-50,7-900-5,8-900-2") }),
+			func(s *topology.Server) {
+				s.SlavePos, s.BinlogPos = position("0-2-50,7-900-5,8-900-2"), position("0-1-100,7-900-5,8-900-2")
+			}),
 		"it shows no applied position": maria(stoppedFeed("feed", func(r *topology.Replication) { r.Applied.File = "" })),
 		"no other server has its rows": maria(stoppedFeed("feed"), func(s *topology.Server) { s.LogReplicaWrites = topology.No }),
 

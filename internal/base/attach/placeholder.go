@@ -59,6 +59,12 @@ func (p Placeholder) Statement() string {
 		" IF why IS NOT NULL THEN SELECT CONCAT('" + p.ID.String() + ": ',why) AS " + failureColumn + "; END IF; END"
 }
 
+// ByHand is what an operator runs to log the placeholder on a primary, which passes it on to its replicas.
+func (p Placeholder) ByHand() string {
+	return fmt.Sprintf("SET SESSION gtid_domain_id=%d; SET STATEMENT server_id=%d, gtid_seq_no=%d FOR EXECUTE IMMEDIATE 'FLUSH QUERY CACHE'; "+
+		"SET SESSION gtid_domain_id=DEFAULT", p.ID.Domain, p.ID.Server, p.ID.Seq)
+}
+
 // PlaceholderFailures says, from the answer to their statements, which placeholders were not logged and why.
 func PlaceholderFailures(answer []sqlrows.Table) (failures []string) {
 	for i := range answer {
