@@ -44,7 +44,7 @@ var remedies = map[string]remedy{
 	"delayed":                 {sql: "CHANGE START STOP", followedBy: printedSQL},
 	"errant":                  {sql: "FLUSH RESET SET START STOP", followedBy: correctionSQL, deletes: "RESET MASTER"},
 	"events_stopped":          {sql: "SET", followedBy: accountsSQL},
-	"external_source":         {sql: "RESET STOP", followedBy: printedSQL},
+	"external_source":         {sql: "FLUSH RESET SET STOP", followedBy: "TestUnloggedFeedPositionIsMovedAsPrinted"},
 	"fence_failed":            {sql: "SET", followedBy: printedSQL},
 	"is_replica":              {sql: "ALTER", followedBy: cloneSQL},
 	"no_acknowledger":         {sql: "SET", followedBy: printedSQL},

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
@@ -40,10 +39,11 @@ func TestRebuildCountsOnlyTheDriversClients(t *testing.T) {
 	accepted := func() {
 		t.Helper()
 		serverSays(t, s3, "SELECT COUNT(*)"+sessions, "1")
-		require.EventuallyWithT(t, func(once *assert.CollectT) {
+		suite.Eventually(t, func(t testing.TB) bool {
 			_, err := m.Command(t.Context(), rebuild)
-			assert.NoError(once, err)
-		}, time.Minute, poll)
+			require.NoError(t, err)
+			return true
+		}, time.Minute, poll, "the rebuild is accepted")
 	}
 	accepted()
 	watcher := s3.MustQuery(t, "SELECT MIN(ID)"+sessions)

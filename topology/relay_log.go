@@ -8,7 +8,8 @@ func (s *Server) unopenedRelayLog(r *Replication, which string) Fault {
 	f := Fault{Code: CodeNotReplicating, Remedy: "follow " + runbook,
 		Text: which + " cannot open its relay log, as after a change of its host name or a deletion of the files"}
 	if len(s.Replication) == 1 && r.Name == "" && r.UsesGTID && r.Delay == 0 {
-		f.Remedy = "copy the relay log files of " + s.Name + " to a safe place, if any are left, and run RESET REPLICA there (" + runbook + ")"
+		f.Remedy = "copy the relay log files of " + s.Name + " to a safe place, if any are left, and run RESET REPLICA there, " +
+			"but not START REPLICA (" + runbook + ")"
 	}
 	return f
 }

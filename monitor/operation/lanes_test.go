@@ -349,7 +349,7 @@ func TestResetRuns(t *testing.T) {
 	require.Equal(t, []string{"s1: " + toReadOnly,
 		"s2: " + brief(strings.Join(stopIO(*f.server("s2"), "").sql, ";")),
 		"s1: SET GLOBAL rpl_semi_sync_master_enabled=0; SET GLOBAL rpl_semi_sync_slave_enabled=1",
-		"s1: SET GLOBAL rpl_semi_sync_master_enabled=0; RESET MASTER; SET GLOBAL gtid_slave_pos=''",
+		"s1: RESET MASTER; SET GLOBAL gtid_slave_pos=''",
 		"s2: STOP SLAVE ''; RESET SLAVE '' ALL; RESET MASTER; SET GLOBAL gtid_slave_pos=''"}, f.sent(0)[:5])
 	require.Equal(t, topology.No, f.server("s2").ReadOnly)
 	require.Equal(t, topology.Yes, f.server("s1").ReadOnly)

@@ -65,8 +65,9 @@ func PlanReset(c Cluster, p Policy, r Request) (Plan, error) {
 	semiSync := x.semiSync()
 	disconnect, channels := x.stopReaders()
 	plan.intent.Disconnects = channels
-	plan.Steps = slices.Concat(x.stopWrites(plan.From), x.applyRelayLogs(), x.catchUp("catch up", p.SwitchoverTimeout), disconnect,
-		x.deleteHistory(), []Step{x.awaitAll(), x.open(semiSync)})
+	catchUp := x.catchUp()
+	plan.Steps = slices.Concat(x.stopWrites(plan.From), x.applyRelayLogs(), catchUp, disconnect, x.suspendSemiSync(),
+		x.checkPosition(catchUp), x.deleteHistory(), []Step{x.awaitAll(), x.open(semiSync)})
 
 	// Make the other servers its replicas.
 	plan, err := b.withDuties(plan, b.primaryDuties(x.to, len(semiSync) > 0), x.joinOthers())
@@ -214,7 +215,7 @@ func (x resetPlanner) stopWrites(oldPrimary string) (steps []Step) {
 
 // catchUp waits until the replicas have all transactions. A stopped replica that has them now is checked again,
 // because the primary takes writes until it is read-only.
-func (x resetPlanner) catchUp(name string, limit time.Duration) (steps []Step) {
+func (x resetPlanner) catchUp() (steps []Step) {
 	source := x.complete.Name
 	for _, s := range x.c.Servers {
 		applies := s.Up() && !isDelayed(s) && slices.ContainsFunc(s.Replication, topology.Replication.Running)
@@ -222,7 +223,7 @@ func (x resetPlanner) catchUp(name string, limit time.Duration) (steps []Step) {
 		if !applies && !mayFallBehind || !takesPart(s) || s.Name == source || !x.complete.Up() {
 			continue
 		}
-		st := waitStep(name, s.Name, "it has applied all that "+source+" has logged", limit,
+		st := waitStep("catch up", s.Name, "it has applied all that "+source+" has logged", x.b.p.SwitchoverTimeout,
 			s.Name+" lacks nothing that "+source+" has", caughtUp(s.Name, source))
 		st.optional = x.k.force
 		steps = append(steps, st)
@@ -230,17 +231,19 @@ func (x resetPlanner) catchUp(name string, limit time.Duration) (steps []Step) {
 	return steps
 }
 
+// deleteHistory begins with the server that has all transactions: what a privileged account writes there afterwards is replicated.
 func (x resetPlanner) deleteHistory() (steps []Step) {
 	empty := func(s topology.Server) bool {
 		return s.BinlogState.IsEmpty() && s.SlavePos.IsEmpty() && len(s.Replication) == 0
 	}
-	for i, s := range x.c.Servers {
+	others := slices.DeleteFunc(slices.Clone(x.c.Servers), func(s topology.Server) bool { return s.Name == x.complete.Name })
+	for _, s := range slices.Insert(others, 0, x.complete) {
 		if !takesPart(s) {
 			continue
 		}
 		first := x.b.demoteSemiSync(s)
-		if i == x.c.Primary && first.disablesSemiSync {
-			steps, first = append(steps, suspendSemiSync(s, first.sql)), preamble{}
+		if x.c.Index(s.Name) == x.c.Primary && first.disablesSemiSync {
+			first = preamble{} // suspendSemiSync has sent it
 		}
 		steps = append(steps,
 			newStep("delete binary logs and channels", s.Name, resetLimit, s.Name+" has no binary log and no position", deletion{statement{
@@ -273,11 +276,19 @@ func awaitsOpening(server string) condition {
 }
 
 // suspendSemiSync is a step of its own, so that a rollback turns semi-sync on before it opens the primary again.
-func suspendSemiSync(s topology.Server, sql []string) Step {
-	return newStep("turn semi-sync off", s.Name, resetLimit, s.Name+" waits for no acknowledgement", statement{
-		sql: sql, undo: dialect.Of(s).SemiSyncLike(s.SemiSync), async: true,
+func (x resetPlanner) suspendSemiSync() []Step {
+	if x.c.Primary < 0 {
+		return nil
+	}
+	s := x.c.Servers[x.c.Primary]
+	off := x.b.demoteSemiSync(s)
+	if !takesPart(s) || !off.disablesSemiSync {
+		return nil
+	}
+	return []Step{newStep("turn semi-sync off", s.Name, resetLimit, s.Name+" waits for no acknowledgement", statement{
+		sql: off.sql, undo: dialect.Of(s).SemiSyncLike(s.SemiSync), async: true,
 		tookEffect: func(now topology.Server) bool { return now.SemiSync.Known && !now.SemiSync.PrimaryOn },
-	})
+	})}
 }
 
 func removeAllChannels(s topology.Server) (sql []string) {

@@ -54,10 +54,38 @@ func (x resetPlanner) stopReaders() (steps []Step, stopped map[string][]string) 
 			steps = append(steps, newStep("disconnect readers", s.Name, asyncLimit, "nothing reads the binary log of "+s.Name, endDumps{}))
 		}
 	}
-	if stopped != nil { // a privileged account can write to a read-only server, and no replica would get that now
-		steps = append(steps, x.catchUp("check position", statementLimit)...)
-	}
 	return steps, stopped
+}
+
+// checkPosition is the last step before the first deletion. A privileged account can write to a read-only server, and no
+// replica gets that any more. Force does not skip the step: it only accepts the replicas that have not caught up at all.
+func (x resetPlanner) checkPosition(catchUp []Step) []Step {
+	if len(catchUp) == 0 {
+		return nil
+	}
+	source := x.complete.Name
+	return []Step{newStep("check position", source, statementLimit, "the replicas lack nothing that "+source+" has", stillLevel{catchUp})}
+}
+
+// stillLevel is the kind of step that compares its server with the replicas whose steps of catching up have succeeded.
+type stillLevel struct{ catchUp []Step }
+
+func (stillLevel) describe() (text, undo string) {
+	return "wait: it has logged nothing that the disconnected replicas lack", ""
+}
+
+func (l stillLevel) poll(x *execution) result {
+	source := x.server()
+	if !source.Up() || source.SentAt < x.lane.sent {
+		return waitFor(source.Name + " has not answered since")
+	}
+	for _, st := range l.catchUp {
+		if replica, _ := x.c.server(st.Server); !x.run.journal.warned(st) && !hasApplied(replica, source.BinlogPos) {
+			return waitFor(fmt.Sprintf("%s has applied %s of %s: a privileged account writes to %s despite read_only; stop that writer, and "+
+				"repeat the command", replica.Name, replica.CurrentPos, source.BinlogPos, source.Name))
+		}
+	}
+	return done("")
 }
 
 // readerStop is the kind of step that stops the IO threads of a replica in a reset.

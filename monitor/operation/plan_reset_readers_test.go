@@ -52,13 +52,16 @@ func TestResetKillsDumpThreads(t *testing.T) {
 
 func TestResetIsUndoneAfterAWriteThatNoReplicaGets(t *testing.T) {
 	t.Parallel()
-	f := newFake(t, server(1, strong), replica(2, 1))
-	write := func() { f.server("s1").BinlogPos = position("0-1-101") }
-	f.rule(rule{sql: "STOP SLAVE", effect: true, answer: Answer{Known: true}, before: write})
-	run := f.start(policy(), Request{Kind: ResetReplication})
-	f.drive(run, nil)
-	require.Equal(t, Undone, run.Record.Outcome)
-	require.True(t, f.server("s1").SemiSync.PrimaryOn && f.server("s2").Replication[0].Running())
+	for _, force := range []bool{false, true} {
+		f := newFake(t, server(1, strong), replica(2, 1))
+		write := func() { f.server("s1").BinlogPos = position("0-1-101") }
+		f.rule(rule{sql: "STOP SLAVE", effect: true, answer: Answer{Known: true}, before: write})
+		run := f.start(policy(), Request{Kind: ResetReplication, Force: force})
+		f.drive(run, nil)
+		require.Equal(t, Undone, run.Record.Outcome, "force: %v", force)
+		require.Contains(t, run.Record.Detail, "a privileged account writes to s1")
+		require.True(t, f.server("s1").SemiSync.PrimaryOn && f.server("s2").Replication[0].Running())
+	}
 }
 
 func TestUndoneResetKeepsTheOnlyRelayLog(t *testing.T) {
