@@ -146,7 +146,8 @@ func (f movedFeed) move(t *testing.T) {
 	})
 }
 
-// TestUnloggedFeedPositionIsMovedAsPrinted has a MariaDB feed that was seeded in one domain, and ends with a filtered transaction in another.
+// TestUnloggedFeedPositionIsMovedAsPrinted has a MariaDB feed that was seeded in one domain, and ends with a filtered
+// transaction in another.
 func TestUnloggedFeedPositionIsMovedAsPrinted(t *testing.T) {
 	suite.Extended(t)
 	t.Parallel()

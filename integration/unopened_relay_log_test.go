@@ -66,7 +66,11 @@ func TestUnopenedRelayLogLetsAFailoverGoAsynchronous(t *testing.T) {
 		s3.MustExec(t, "RESET REPLICA")
 		m.stop()
 		m = start(t, configOf(c, operating, async))
-		until(t, m, time.Minute, "s3 acknowledges", func(v monitor.View) bool { return replicates("s3", "s2")(v) && v.Readiness.Loss == "none" })
-		untilServers(t, m, time.Minute, "s3 has every row", func(t testing.TB) bool { return s3.MustQuery(t, "SELECT COUNT(*) FROM app.t") == "3" })
+		until(t, m, time.Minute, "s3 acknowledges", func(v monitor.View) bool {
+			return replicates("s3", "s2")(v) && v.Readiness.Loss == "none"
+		})
+		untilServers(t, m, time.Minute, "s3 has every row", func(t testing.TB) bool {
+			return s3.MustQuery(t, "SELECT COUNT(*) FROM app.t") == "3"
+		})
 	})
 }

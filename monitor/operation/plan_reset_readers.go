@@ -81,8 +81,8 @@ func (l stillLevel) poll(x *execution) result {
 	}
 	for _, st := range l.catchUp {
 		if replica, _ := x.c.server(st.Server); !x.run.journal.warned(st) && !hasApplied(replica, source.BinlogPos) {
-			return waitFor(fmt.Sprintf("%s has applied %s of %s: a privileged account writes to %s despite read_only; stop that writer, and "+
-				"repeat the command", replica.Name, replica.CurrentPos, source.BinlogPos, source.Name))
+			return waitFor(fmt.Sprintf("%s has applied %s of %s: a privileged account writes to %s despite read_only; "+
+				"stop that writer, and repeat the command", replica.Name, replica.CurrentPos, source.BinlogPos, source.Name))
 		}
 	}
 	return done("")

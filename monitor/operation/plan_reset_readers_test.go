@@ -67,7 +67,8 @@ func TestResetIsUndoneAfterAWriteThatNoReplicaGets(t *testing.T) {
 func TestUndoneResetKeepsTheOnlyRelayLog(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, server(1, strong), replica(2, 1, threads("Yes", "No"), applied("0-1-90")))
-	f.rule(rule{sql: "STOP SLAVE", effect: true, answer: Answer{Known: true}, before: func() { f.server("s1").Evidence = topology.Refused }})
+	crash := func() { f.server("s1").Evidence = topology.Refused }
+	f.rule(rule{sql: "STOP SLAVE", effect: true, answer: Answer{Known: true}, before: crash})
 	run := f.start(policy(), Request{Kind: ResetReplication, Force: true})
 	f.drive(run, nil)
 	require.Contains(t, run.Record.Detail, "could discard its relay log")

@@ -64,7 +64,7 @@ func (c Cluster) feedProgress(i int, r *topology.Replication) string {
 // appliedFromOutside is the position of a MariaDB server in the domains in which no member writes.
 func (c Cluster) appliedFromOutside(s *topology.Server) gtid.Position {
 	own := func(id gtid.GTID) bool {
-		return slices.ContainsFunc(c.Servers, func(o topology.Server) bool { return o.EverSeen && uint32(o.DomainID) == id.Domain })
+		return slices.ContainsFunc(c.Servers, func(o topology.Server) bool { return o.EverSeen && o.DomainID == uint64(id.Domain) })
 	}
 	return s.SlavePos.Except(own, gtid.Set{})
 }
@@ -116,8 +116,8 @@ func (w *switchoverPlanner) checkFeedsAreLogged() {
 		}
 	}
 	if len(ids) > 0 {
-		w.k.refuse("external_source",
-			fmt.Sprintf("log that position, which changes no data: run %s on %s, and repeat the command", strings.Join(statements, "; "), w.from.Name),
+		w.k.refuse("external_source", fmt.Sprintf("log that position, which changes no data: run %s on %s, and repeat the command",
+			strings.Join(statements, "; "), w.from.Name),
 			"%s has got as far as %s from outside the cluster without logging that, as after a filtered transaction or a dump, "+
 				"so the other servers do not know this position", w.from.Name, strings.Join(ids, ","))
 	}

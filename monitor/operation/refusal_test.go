@@ -220,10 +220,12 @@ func refusals() map[string]refused {
 				replica(2, 1, link(func(r *topology.Replication) { r.Seconds = 11 }))),
 			text: "s2 is 11 s behind, and switchover_timeout is 10s"},
 
-		"switchover with a running feed": {kind: Switchover, code: "external_source", servers: list(server(1, external("dc2")), replica(2, 1)),
-			text: "s1 replicates from 203.0.113.9:3306, outside the cluster"},
-		"switchover with a stopped feed": {kind: Switchover, code: "external_source", servers: list(server(1, stoppedFeed("dc2")), replica(2, 1)),
-			text: "of s1 from 203.0.113.9:3306, outside the cluster", forced: true, plan: true},
+		"switchover with a running feed": {kind: Switchover, code: "external_source",
+			servers: list(server(1, external("dc2")), replica(2, 1)),
+			text:    "s1 replicates from 203.0.113.9:3306, outside the cluster"},
+		"switchover with a stopped feed": {kind: Switchover, code: "external_source",
+			servers: list(server(1, stoppedFeed("dc2")), replica(2, 1)),
+			text:    "of s1 from 203.0.113.9:3306, outside the cluster", forced: true, plan: true},
 	}
 	maps.Copy(out, rebuildRefusals())
 	maps.Copy(out, keepRefusals())

@@ -61,8 +61,8 @@ func (p Placeholder) Statement() string {
 
 // ByHand is what an operator runs to log the placeholder on a primary, which passes it on to its replicas.
 func (p Placeholder) ByHand() string {
-	return fmt.Sprintf("SET SESSION gtid_domain_id=%d; SET STATEMENT server_id=%d, gtid_seq_no=%d FOR EXECUTE IMMEDIATE 'FLUSH QUERY CACHE'; "+
-		"SET SESSION gtid_domain_id=DEFAULT", p.ID.Domain, p.ID.Server, p.ID.Seq)
+	return fmt.Sprintf("SET SESSION gtid_domain_id=%d; SET STATEMENT server_id=%d, gtid_seq_no=%d FOR "+
+		"EXECUTE IMMEDIATE 'FLUSH QUERY CACHE'; SET SESSION gtid_domain_id=DEFAULT", p.ID.Domain, p.ID.Server, p.ID.Seq)
 }
 
 // PlaceholderFailures says, from the answer to their statements, which placeholders were not logged and why.

@@ -23,7 +23,8 @@ func TestOnlyLongVariablesAreReadAgain(t *testing.T) {
 				return []sqlrows.Table{{Rows: [][]*string{{new("whole")}}}}, failure
 			}
 			return []sqlrows.Table{
-				{Columns: []string{"Variable_name", "Value"}, Rows: [][]*string{{new("replicate_;"), &cut}, {new("replicate_do_db"), &shown}}},
+				{Columns: []string{"Variable_name", "Value"},
+					Rows: [][]*string{{new("replicate_;"), &cut}, {new("replicate_do_db"), &shown}}},
 				{Columns: []string{topology.UTCOffset}, Rows: [][]*string{{new("0")}}},
 			}, nil
 		}, nil)

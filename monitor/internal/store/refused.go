@@ -34,7 +34,8 @@ func (r *RefusedRow) Record(s *snapshot.Snapshot, lasting func(*topology.Server)
 func (r *RefusedRow) Amend(servers []topology.Server) []topology.Server {
 	for i := range servers {
 		if code := r.value[servers[i].Name]; code != 0 && !attach.Receives(&servers[i]) {
-			f := topology.Fault{Code: report.CodeRejoinFailed, Text: fmt.Sprintf("%s cannot start to replicate (error %d)", servers[i].Name, code)}
+			f := topology.Fault{Code: report.CodeRejoinFailed,
+				Text: fmt.Sprintf("%s cannot start to replicate (error %d)", servers[i].Name, code)}
 			servers = snapshot.Amend(servers, i, func(sv *topology.Server) { sv.Faults = append(slices.Clip(sv.Faults), f) })
 		}
 	}

@@ -52,7 +52,7 @@ func ChangesReplication(sql string) bool {
 
 // StartsReplication reports whether a batch starts a replication thread.
 func StartsReplication(sql string) bool {
-	return slices.ContainsFunc(strings.Split(sql, ";"), func(statement string) bool { return startReplica.MatchString(fromVerb(statement)) })
+	return slices.ContainsFunc(strings.Split(sql, ";"), func(part string) bool { return startReplica.MatchString(fromVerb(part)) })
 }
 
 // WritableQuery reads read_only after the monitors' statements, so that a SET shows in one of the two results.
