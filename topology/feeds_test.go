@@ -141,3 +141,24 @@ func TestRemediesForAFeedThatASwitchoverLeftBehind(t *testing.T) {
 	require.Equal(t, "if a switchover has left the channel behind, set it up on s1; otherwise START SLAVE 'feed' on s2", faults[0].Remedy)
 	require.Contains(t, faults[1].Remedy, "then, run RESET SLAVE 'feed' ALL on s2")
 }
+
+func TestBacklogOfAStoppedFeedDoesNotMakeAServerAhead(t *testing.T) {
+	t.Parallel()
+	for name, x := range map[string]struct {
+		change func(*Replication)
+		ahead  bool
+	}{
+		"left behind by a switchover": {change: func(*Replication) {}},
+		"its applier runs":            {change: func(r *Replication) { r.SQL = "Yes" }, ahead: true},
+		"the default channel":         {change: func(r *Replication) { r.Name = "" }, ahead: true},
+		"a member wrote it":           {change: func(r *Replication) { r.Received = position("0-1-101,7-9-6") }, ahead: true},
+		"a member is its source":      {change: func(r *Replication) { r.Host, r.SourceServerID = "10.0.0.3", 3 }, ahead: true},
+	} {
+		servers := []Server{server(1, readOnly, fed), server(2, fed), replica(3, 2)}
+		servers[1].Replication = nil
+		r := &servers[0].Replication[0]
+		r.Name, r.IO, r.SQL, r.Received = "feed", "No", "No", position("7-9-6")
+		x.change(r)
+		require.Equal(t, x.ahead, Ahead(servers, 1, true) != "", name)
+	}
+}
