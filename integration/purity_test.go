@@ -44,7 +44,7 @@ var purePackages = map[string][]string{
 	"internal/base/statetable": {sqlCode, sqlQuote, "topology", "topology/gtid"},
 	"internal/sqlrows":         nil,
 	"internal/util/syntax":     nil,
-	rowParse:                   {"internal/sqlrows", "topology", "topology/gtid"},
+	rowParse:                   {"internal/sqlrows", sqlCode, "topology", "topology/gtid"},
 	sqlCode:                    nil,
 	sqlQuote:                   nil,
 	sourceTLS:                  {sqlQuote, "topology"},
