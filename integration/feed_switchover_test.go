@@ -115,7 +115,9 @@ func (f movedFeed) move(t *testing.T) {
 	s1.MustExec(t, f.statement("STOP", "SQL_THREAD"))
 	insert(300)
 	s1.MustExec(t, f.statement("START", "SQL_THREAD"))
-	require.Eventually(t, func() bool { return s1.MustQuery(t, "SELECT COUNT(*) > 20 FROM fed.t") == "1" }, time.Minute, time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool {
+		return s1.MustQuery(t, "SELECT COUNT(*) > 20 FROM fed.t") == "1"
+	}, time.Minute, time.Millisecond, "the appliers have begun")
 	s1.MustExec(t, f.statement("STOP", "SQL_THREAD"))
 	insert(20)
 	refusedAs(t, m, atOnceTo("s2"), "external_source")
