@@ -23,6 +23,8 @@ type job struct {
 	testPackage
 	names   []string
 	servers bool
+	// oneThread lets only one goroutine run at a time.
+	oneThread bool
 }
 
 func (j job) String() string {
@@ -72,6 +74,9 @@ func (r *runner) execute(ctx context.Context, j job) (result, error) {
 	if r.core {
 		cmd.Env = append(cmd.Env, suite.CoreEnv+"=1")
 	}
+	if j.oneThread {
+		cmd.Env = append(cmd.Env, "GOMAXPROCS=1")
+	}
 	if !j.servers {
 		cmd.Env = append(cmd.Env, suite.ServersEnv+"="+list)
 	}
@@ -98,7 +103,7 @@ func interpret(j job, output string, deferred []string, exit error) result {
 	res := result{job: j}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(deferred))) {
 		if !hasParentIn(deferred, name) {
-			res.deferred = append(res.deferred, job{j.testPackage, []string{name}, true})
+			res.deferred = append(res.deferred, job{testPackage: j.testPackage, names: []string{name}, servers: true})
 		}
 	}
 	for _, name := range j.names {
