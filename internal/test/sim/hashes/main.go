@@ -1,4 +1,4 @@
-// Command hashes prints what the monitors do in a range of simulation seeds as three hashes per seed.
+// Command hashes prints what the monitors do in a range of simulation seeds as four hashes per seed.
 // Equal output at two commits shows that a refactoring has not changed behavior.
 package main
 
@@ -27,7 +27,7 @@ func main() {
 	}
 	for seed := *first; seed < *first+*seeds; seed++ {
 		h := sim.Hash(sim.Expand(seed), lines)
-		fmt.Fprintf(out, "%d actions=%016x views=%016x events=%016x\n", seed, h.Actions, h.Views, h.Events)
+		fmt.Fprintf(out, "%d actions=%016x views=%016x events=%016x verdicts=%016x\n", seed, h.Actions, h.Views, h.Events, h.Verdicts)
 		if err := out.Flush(); err != nil {
 			log.Fatal(err)
 		}
