@@ -7,10 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
-	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/advertise"
 	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
@@ -123,35 +120,6 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	return v
 }
 
-// addServers adds the servers, and the faults that their probes show.
-func (b *viewBuilder) addServers(v *View, s *snapshot.Snapshot, primary int, took time.Duration) {
-	faults := topology.ClusterFaults(s.Servers, s.Graph, primary)
-	if b.disrupted(s) {
-		for i := range faults {
-			faults[i] = slices.DeleteFunc(faults[i], func(f topology.Fault) bool {
-				return f.Code == topology.CodeNotReplicating || f.Code == topology.CodeCommitsWait
-			})
-		}
-	}
-	for i := range s.Servers {
-		sv, lag := &s.Servers[i], topology.Lag{}
-		if i != primary && len(sv.Replication) > 0 {
-			lag = b.lag.Measure(*sv, took)
-		}
-		v.Servers[i] = b.serverView(s, i, primary, lag)
-		b.addExpected(&v.Servers[i], s, i, primary, took)
-		for _, list := range [...][]topology.Fault{sv.Faults, faults[i]} {
-			for _, f := range list {
-				v.Faults = append(v.Faults, FaultView{Code: f.Code, Server: sv.Name, Text: f.Text, Remedy: f.Remedy})
-			}
-		}
-		if !b.members.MayLag() {
-			v.addPeer(s.Rows[i], sv.Name)
-		}
-		v.Monitor.PrimaryLockHeld = v.Monitor.PrimaryLockHeld || s.Rows[i].PrimaryLock.State == locks.Self
-	}
-}
-
 // addFindings adds the faults and notes of the other parts. The checks come last, because they refute some faults.
 func (b *viewBuilder) addFindings(v *View, s *snapshot.Snapshot, primary int) []snapshot.Fault {
 	report := checks.Report{Notes: v.Notes, Transient: b.disrupted(s), Members: b.list.Servers}
@@ -235,23 +203,6 @@ func (b *viewBuilder) disrupted(s *snapshot.Snapshot) bool {
 	return b.runner.Disrupting() || (s.Election.Role == election.Secondary && (repointing || b.view.Load().Drain != nil))
 }
 
-// addPeer reports a holder of the server lock that runs with other settings, or
-// that is no Lockstep monitor.
-func (v *View) addPeer(r locks.Row, server string) {
-	if !r.ServerLock.Holder.Trusted {
-		return
-	}
-	switch r.Peer {
-	case locks.PeerDisagrees:
-		v.Faults = append(v.Faults, FaultView{Code: "other_configuration", Server: server,
-			Text:   fmt.Sprintf("server %s: the server lock is held by a Lockstep monitor with other settings (%s)", server, r.ServerLock.Holder),
-			Remedy: "give all monitors of the cluster the same servers, votes, quorum, interval, timeout and failcount"})
-	case locks.PeerNoLockstep:
-		v.Notes = append(v.Notes, fmt.Sprintf("server %s: the server lock is held by a program other than Lockstep (%s)", server, r.ServerLock.Holder))
-	case locks.PeerUnknown, locks.PeerAgrees:
-	}
-}
-
 // guarantees says which setting of the primary lets an acknowledged write get
 // lost, where the quorum mode could otherwise rule that out.
 func guarantees(s *topology.Server, mode election.Mode) []string {
@@ -262,103 +213,6 @@ func guarantees(s *topology.Server, mode election.Mode) []string {
 		return []string{"a failover can lose acknowledged writes: on " + s.Name + " " + weak}
 	}
 	return nil
-}
-
-func (b *viewBuilder) serverView(s *snapshot.Snapshot, i, primary int, lag topology.Lag) ServerView {
-	sv, r := &s.Servers[i], &s.Rows[i]
-	v := ServerView{
-		Name: sv.Name, Address: sv.Address, Evidence: sv.Evidence.String(), Detail: sv.Detail,
-		State:    topology.Labels(s.Servers, s.Graph, i, primary, lag, b.cfg.LagLimit),
-		LockHeld: held(r.ServerLock), LockOwner: owner(r.ServerLock, r.Peer),
-		PrimaryLockHeld: held(r.PrimaryLock), PrimaryLockOwner: owner(r.PrimaryLock, locks.PeerUnknown),
-		Votes: sv.Votes, Promotion: string(sv.Promotion), Site: sv.Site, Replication: []ReplicationView{},
-		startedAt: sv.StartedAt, seenAt: sv.SeenAt, everSeen: sv.EverSeen, stalled: sv.Activity.Applying >= topology.LongStatement,
-	}
-	b.addMaintenance(&v, sv, b.servers[i].Settings)
-	if b.rosters != nil {
-		nameOwners(b.rosters[i], v.LockOwner, v.PrimaryLockOwner)
-	}
-	if src := s.Graph.Sources(i); len(src) > 0 {
-		v.Source = s.Servers[src[0]].Name
-	}
-	v.barred, v.Restarting = sv.Barred, b.store.Restarts.Announced(s, sv.Name)
-	if !sv.EverSeen {
-		return v
-	}
-	var reference *topology.Server
-	if primary >= 0 {
-		reference = &s.Servers[primary]
-	}
-	if unfit := evidence.MayServe(sv, reference, evidence.Reads); !unfit.OK() {
-		v.Unfit = unfit[0].Text
-	}
-	v.filter = drainingFilter(evidence.Facts{Servers: s.Servers, Graph: s.Graph, Primary: primary}, i, &b.env.Policy)
-	v.Flavor, v.Version, v.ServerID = sv.Flavor.String(), sv.Version.Text, sv.ServerID
-	v.CurrentPos, v.BinlogPos = sv.CurrentPos.String(), sv.BinlogPos.String()
-	if sv.Up() && sv.ReadOnly != topology.Unknown {
-		ro := sv.ReadOnly == topology.Yes
-		v.ReadOnly = &ro
-	}
-	if sv.Up() && sv.SemiSync.Known {
-		v.SemiSync = &SemiSyncView{Primary: sv.SemiSync.PrimaryOn, Replica: sv.SemiSync.ReplicaOn, Acknowledgements: sv.SemiSync.Acknowledgements()}
-		v.SemiSync.Lossless = sv.SemiSync.Weakness() == ""
-		if src := s.Graph.Sources(i); len(src) > 0 {
-			v.SemiSync.Acknowledges = evidence.Acknowledges(s.Servers, s.Graph, src[0], i)
-		}
-	}
-	if lag.Known {
-		ms := lag.Behind.Milliseconds()
-		v.LagMS, v.LagSource, v.LagAtLeast = &ms, lag.Source, lag.Least
-	}
-	v.Replication = make([]ReplicationView, len(sv.Replication))
-	for k := range sv.Replication {
-		c := &sv.Replication[k]
-		rv := ReplicationView{Name: c.Name, Source: c.Address(), SourceID: c.SourceServerID, IO: c.IO, SQL: c.SQL,
-			Received: c.Received.String(), DelaySeconds: int64(c.Delay), IOError: c.IOError, SQLError: c.SQLError}
-		if sv.Up() && c.SecondsBehind == topology.Yes {
-			n := int64(min(c.Seconds, 1<<62))
-			rv.SecondsBehind = &n
-		}
-		v.Replication[k] = rv
-	}
-	return v
-}
-
-// nameOwners names the other monitors that hold locks on the roster's server.
-func nameOwners(roster presence.Roster, owners ...*OwnerView) {
-	for _, o := range owners {
-		if o != nil && !o.Self {
-			peer, _ := roster.On(o.ConnectionID)
-			o.Monitor = peer.Name
-		}
-	}
-}
-
-func held(l locks.Lock) *bool {
-	if l.State == locks.Unknown {
-		return nil
-	}
-	h := l.State == locks.Self
-	return &h
-}
-
-func owner(l locks.Lock, p locks.Peer) *OwnerView {
-	if l.State != locks.Self && l.State != locks.Other {
-		return nil
-	}
-	h := l.Holder
-	o := &OwnerView{ConnectionID: h.ConnectionID, User: h.User, Host: h.Host, Self: l.State == locks.Self, Trusted: h.Trusted}
-	switch {
-	case o.Self:
-		o.Kind = "this monitor"
-	case p == locks.PeerAgrees:
-		o.Kind = "lockstep"
-	case p == locks.PeerDisagrees:
-		o.Kind = "lockstep, other configuration"
-	case p == locks.PeerNoLockstep:
-		o.Kind = "other program"
-	}
-	return o
 }
 
 // operationsView says what the monitor does on its own.

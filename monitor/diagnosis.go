@@ -215,23 +215,6 @@ func (v *View) failoverOutlook(blockers []readiness.Blocker) string {
 	return "the cluster may not survive a failure of " + primary
 }
 
-func (v *View) blockersWhere(matches func(readiness.Blocker) bool) []readiness.Blocker {
-	return slices.DeleteFunc(slices.Clone(v.Readiness.Blockers), func(b readiness.Blocker) bool { return !matches(b) })
-}
-
-func (v *View) hasFault(server string, codes ...string) bool {
-	return slices.ContainsFunc(v.Faults, func(f FaultView) bool { return f.Server == server && slices.Contains(codes, f.Code) })
-}
-
-// keptOut reports whether a fault keeps a server from being a usable replica.
-func (v *View) keptOut(server string) bool {
-	return slices.ContainsFunc(v.Faults, func(f FaultView) bool { return f.Server == server && f.effect() == report.KeepsOut })
-}
-
-func (v *View) needsRebuild(server string) bool {
-	return slices.ContainsFunc(v.Faults, func(f FaultView) bool { return f.Server == server && report.Is(f.Code, report.NeedsRebuild) })
-}
-
 // command makes a lockstepctl command the remedy.
 func (v *View) command(d *Diagnosis, purpose, command string) {
 	d.Action, d.Command = v.capital(purpose)+v.where()+":", command
@@ -260,12 +243,4 @@ func (v *View) capital(text string) string {
 // sentences joins the texts that are not empty.
 func sentences(texts ...string) string {
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), " ")
-}
-
-// server is nil for an unknown name.
-func (v *View) server(name string) *ServerView {
-	if i := slices.IndexFunc(v.Servers, func(s ServerView) bool { return s.Name == name }); i >= 0 {
-		return &v.Servers[i]
-	}
-	return nil
 }

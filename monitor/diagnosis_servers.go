@@ -176,20 +176,6 @@ func (v *View) lagsInOneTransaction(server string) bool {
 	return s != nil && s.stalled && s.troubles().Has(replica.Lagging)
 }
 
-func (v *View) isPrimary(s *ServerView) bool { return v.Primary != nil && s.Name == v.Primary.Name }
-
-// faultOf returns the first fault of a server.
-func (v *View) faultOf(server string) (FaultView, bool) {
-	if i := slices.IndexFunc(v.Faults, func(f FaultView) bool { return f.Server == server }); i >= 0 {
-		return v.Faults[i], true
-	}
-	return FaultView{}, false
-}
-
-func (s ServerView) silent() bool {
-	return s.Evidence != topology.Answered.String() && s.Evidence != topology.NotAsked.String()
-}
-
 // silence describes a silent server.
 func (s ServerView) silence() string {
 	state := " cannot be used ("
@@ -202,8 +188,16 @@ func (s ServerView) silence() string {
 	return s.Name + state + s.Evidence + ")"
 }
 
-// detached reports a server that answers and should replicate, but does not.
-func (s ServerView) detached() bool {
-	idle := !slices.Contains(s.State, topology.LabelReplica) && s.Promotion != string(topology.MustNot)
-	return s.Evidence == topology.Answered.String() && (idle || s.interrupted())
+// mayBeMeantAsWitness reports whether a server in maintenance is set up as witnesses were before the role existed.
+func (s ServerView) mayBeMeantAsWitness() bool {
+	unattached := !s.silent() && len(s.Replication) == 0
+	return unattached && s.Promotion == string(topology.MustNot) && !slices.Contains(s.State, topology.LabelWitness)
+}
+
+func diagnoseFalseWitness(name string) Diagnosis {
+	return Diagnosis{Code: "maintenance", Happened: name + " is configured as a witness, but replicates or has the cluster's data.",
+		Means: "It is treated as a server in maintenance.",
+		Action: "Empty the server, or remove its key witness. If the stored server list names it as a witness, run lockstepctl " +
+			"server remove " +
+			human.ShellWord(name) + ", and add it again."}
 }

@@ -71,6 +71,3 @@ func lookupBlockers(faults []FaultView, servers []topology.Server) (blockers []r
 	}
 	return blockers
 }
-
-// unresolved reports whether the monitor has no address for a server, and so cannot tell whether the server runs.
-func (s ServerView) unresolved() bool { return s.Evidence == topology.NameResolution.String() }

@@ -19,24 +19,6 @@ import (
 // maxReason bounds Command.Reason, in characters.
 const maxReason = 200
 
-// TermsView is the reason and the time limit of a pause or a maintenance.
-type TermsView struct {
-	// Reason is the operator's text.
-	Reason string `json:"reason,omitempty"`
-	// Until is when the setting ends, by this monitor's clock. It is zero if only an operator ends it.
-	Until time.Time `json:"until,omitzero"`
-	// Text says both, in words that can follow "paused" or "in maintenance".
-	Text string `json:"text"`
-}
-
-// Suffix returns Text after a space, or "" for a nil view.
-func (t *TermsView) Suffix() string {
-	if t == nil {
-		return ""
-	}
-	return " " + t.Text
-}
-
 // termsView returns nil for a setting without terms.
 func (p *parts) termsView(t store.Terms) *TermsView {
 	v := TermsView{Reason: t.Reason}

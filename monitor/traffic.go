@@ -4,33 +4,11 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/lockstep-ha/lockstep/internal/base/replica"
 )
 
 // DrainTime is how long a session may begin new work once a switchover holds new clients. Transactions and statements that are
 // running then may finish, within Policy.SwitchoverTimeout and at most 3 s. A write or a commit that is executing gets at most 10 s.
 const DrainTime = time.Second
-
-// DrainView announces a switchover away from a server. It lasts until the next primary is published or the
-// switchover has been undone.
-type DrainView struct {
-	Server string `json:"server"`
-	// Hold is true once the server must get no new work.
-	Hold bool `json:"hold"`
-}
-
-// Holds reports whether a server must get no new work. The view may be nil.
-func (d *DrainView) Holds(server string) bool { return d != nil && d.Hold && d.Server == server }
-
-// PortView is a write or read port of this daemon.
-type PortView struct {
-	Port    string `json:"port"`
-	Address string `json:"address"`
-	// Connections includes those that are Waiting for a server.
-	Connections int `json:"connections"`
-	Waiting     int `json:"waiting"`
-}
 
 // Traffic is the state of something that sends clients to the servers of a view.
 type Traffic struct {
@@ -88,10 +66,4 @@ func (c *carriers) total() Traffic {
 		}
 	}
 	return sum
-}
-
-// Drained reports whether the server is drained or in maintenance at all daemons, and their ports have no connection
-// to it. The daemons in Uncounted may still have some.
-func (s ServerView) Drained() bool {
-	return replica.FromLabels(s.State).Has(replica.Drained|replica.Maintenance) && len(s.NotFollowing) == 0 && s.Connections == 0
 }

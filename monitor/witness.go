@@ -2,9 +2,7 @@ package monitor
 
 import (
 	"cmp"
-	"slices"
 
-	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -49,30 +47,4 @@ func inMaintenance(sv *topology.Server, o store.Override) bool {
 		return o.OperatorsMaintenance()
 	}
 	return *cmp.Or(o.Maintenance, &sv.Maintenance)
-}
-
-// addMaintenance shows the maintenance that an operator has begun. That of a witness's role is not shown.
-func (b *viewBuilder) addMaintenance(v *ServerView, sv *topology.Server, configured topology.Settings) {
-	o := b.store.State().Overrides[sv.Name]
-	v.falseWitness = configured.Witness && !sv.Witness
-	if sv.Witness && !o.OperatorsMaintenance() {
-		return
-	}
-	if v.Maintenance = b.termsView(o.Terms); sv.Witness {
-		v.State = slices.Insert(v.State, slices.Index(v.State, topology.LabelWitness)+1, topology.LabelMaintenance)
-	}
-}
-
-// mayBeMeantAsWitness reports whether a server in maintenance is set up as witnesses were before the role existed.
-func (s ServerView) mayBeMeantAsWitness() bool {
-	unattached := !s.silent() && len(s.Replication) == 0
-	return unattached && s.Promotion == string(topology.MustNot) && !slices.Contains(s.State, topology.LabelWitness)
-}
-
-func diagnoseFalseWitness(name string) Diagnosis {
-	return Diagnosis{Code: "maintenance", Happened: name + " is configured as a witness, but replicates or has the cluster's data.",
-		Means: "It is treated as a server in maintenance.",
-		Action: "Empty the server, or remove its key witness. If the stored server list names it as a witness, run lockstepctl " +
-			"server remove " +
-			human.ShellWord(name) + ", and add it again."}
 }

@@ -3,10 +3,8 @@ package monitor
 import (
 	"slices"
 
-	"github.com/lockstep-ha/lockstep/internal/base/replica"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // Health sums a view up in one level.
@@ -67,37 +65,18 @@ func (f FaultView) obstructs(primary string) bool {
 	return f.blocksWritesOn(primary) || f.Server == primary && f.effect() == report.BarsClients
 }
 
-// obstacle returns the first such fault; the zero value for none.
-func (v *View) obstacle(primary string) FaultView {
-	if i := slices.IndexFunc(v.Faults, func(f FaultView) bool { return f.obstructs(primary) }); i >= 0 {
-		return v.Faults[i]
-	}
-	return FaultView{}
-}
-
-func (o OperationsView) awaitsAcknowledger() bool { return o.Running != nil && o.Running.commitsWait }
-
-func (s ServerView) needsAttention(primary bool) bool {
-	var tolerated replica.Problems
-	if primary || s.Promotion == string(topology.MustNot) {
-		tolerated = replica.NotReplicating
-	}
-	if !slices.Contains(s.State, topology.LabelMaintenance) {
-		tolerated |= replica.Maintenance // that of a witness
-	}
-	return s.Evidence != topology.Answered.String() || s.interrupted() || !s.troubles().HealthyExcept(tolerated)
-}
-
-func (s ServerView) troubles() replica.Problems { return replica.FromLabels(s.StateWithoutExpected()) }
-
-func (s ServerView) interrupted() bool {
-	return slices.ContainsFunc(s.Replication, func(r ReplicationView) bool { return r.IO != "Yes" || r.SQL != "Yes" })
-}
-
 func (v View) failoverBlocked() bool {
 	o := v.Operations
 	if v.Readiness.State == "" { // a daemon from before the verdict
 		return o.AutoFailover && (o.Paused != "" || o.Blocked != "" || o.Next == "")
 	}
 	return o.AutoFailover && len(v.Readiness.Blockers) > 0
+}
+
+// standbyHealth is the health of a standby, for which the lack of a primary is normal.
+func (v *View) standbyHealth() Health {
+	if len(v.Faults) > 0 || slices.ContainsFunc(v.Servers, func(s ServerView) bool { return s.needsAttention(false) }) {
+		return HealthWarning
+	}
+	return HealthOK
 }

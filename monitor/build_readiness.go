@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -50,23 +49,6 @@ func (v *View) addReadiness(in readiness.Input, gate failover.Gate, unchecked st
 	v.refusal = refusalCode(&forecast)
 }
 
-// weighLosses withdraws the promise that no acknowledged commit is lost if a fault speaks against it. That fault may be another monitor's.
-func (v *View) weighLosses() {
-	r := &v.Readiness
-	i := slices.IndexFunc(v.Faults, func(f FaultView) bool { return report.Lookup(f.Code).Verdict == report.LosesCommits })
-	if i < 0 || r.Loss == "" || r.Loss == readiness.LossUnreplicated {
-		return
-	}
-	detail := "commits that no replica has received (see the fault " + v.Faults[i].Code + ")"
-	if r.Loss != readiness.LossNone {
-		detail += ", and " + r.LossDetail
-	}
-	r.Loss, r.LossDetail = readiness.LossUnreplicated, detail
-	if r.PowerLoss != "" && r.PowerLoss != readiness.LossUnflushed { // a failover can follow a power failure
-		r.PowerLoss, r.PowerLossDetail = r.Loss, detail
-	}
-}
-
 // refusalCode is the code of the first reason why a forecast has no successor; "" for none.
 // The obstacles that name a server are no refusals.
 func refusalCode(f *operation.Forecast) string {
@@ -75,14 +57,6 @@ func refusalCode(f *operation.Forecast) string {
 		return ""
 	}
 	return f.Obstacles[i].Code
-}
-
-// holderName is the name of the primary monitor, "" if it is unknown.
-func (v *View) holderName() string {
-	if i := slices.IndexFunc(v.Monitors, func(p PeerView) bool { return p.Primary }); i >= 0 {
-		return v.Monitors[i].Name
-	}
-	return ""
 }
 
 // pendingReason says why a failed primary is not replaced. A secondary's own countdown would mislead if

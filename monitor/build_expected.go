@@ -8,14 +8,6 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// StateWithoutExpected returns the labels by which to judge the server's health. Routing follows all labels of State.
-func (s ServerView) StateWithoutExpected() []string {
-	if len(s.Expected) == 0 {
-		return s.State
-	}
-	return slices.DeleteFunc(slices.Clone(s.State), func(label string) bool { return slices.Contains(s.Expected, label) })
-}
-
 // addExpected decides which labels of server i only show that it works as it was set up.
 func (b *viewBuilder) addExpected(v *ServerView, s *snapshot.Snapshot, i, primary int, now time.Duration) {
 	if i == primary {

@@ -1,10 +1,8 @@
 package monitor
 
 import (
-	"cmp"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/report"
@@ -31,47 +29,6 @@ type received struct {
 	err    error
 	until  time.Duration
 	recent bool
-}
-
-// ownReport is what a primary monitor with this view tells the others.
-func (v *View) ownReport() report.Report {
-	o := &v.Operations
-	r := report.Report{Joining: o.Joining, Leader: report.Leader(v.leader)}
-	if v.Primary != nil {
-		r.Primary = v.Primary.Name
-	}
-	var explained []FaultView
-	if v.critical() && !v.switchingOver() {
-		var d Diagnosis
-		d, explained = v.outageCause()
-		r.Outage = report.Outage{Problem: report.Problem{Code: d.Code, Server: d.Server, Text: d.Happened, Remedy: d.Action},
-			Means: d.Means, Command: d.Command, Passes: d.passes, Failed: o.Failed, Pending: o.Pending}
-	}
-	if run := o.Running; run != nil {
-		r.Running = report.Running{ID: run.ID, Kind: string(run.Kind), From: run.From, To: run.To,
-			Step: run.Step, Detail: run.Detail, Remedy: run.Remedy}
-	}
-	rank := func(f FaultView) int {
-		return slices.Index([]bool{slices.Contains(explained, f), f.blocksWritesOn(r.Primary),
-			f.effect() == report.KeepsOut, true}, true)
-	}
-	for _, f := range slices.SortedStableFunc(slices.Values(v.Faults), func(a, b FaultView) int { return cmp.Compare(rank(a), rank(b)) }) {
-		r.Faults = append(r.Faults,
-			report.Problem{Code: f.Code, Server: f.Server, Text: f.Text, Remedy: f.Remedy, Explained: slices.Contains(explained, f)})
-	}
-	for _, b := range v.Readiness.Blockers {
-		if report.Is(b.Code, report.Local) {
-			continue
-		}
-		r.Blockers = append(r.Blockers, report.Problem{Code: b.Code, Server: b.Server, Text: b.Text, Remedy: b.Remedy})
-	}
-	for _, b := range o.Rebuilding {
-		if b.Running { // without Text, which is the output of another program
-			r.Rebuilds = append(r.Rebuilds,
-				report.Rebuild{Server: b.Server, Step: b.Step, Doing: b.Doing, Percent: b.Percent, ElapsedMS: b.ElapsedMS})
-		}
-	}
-	return r
 }
 
 // WithReport returns the view that the HTTP API and the metrics show. In a secondary it adds the primary monitor's faults,
@@ -151,41 +108,4 @@ func (v *View) addReportedOperations(r *report.Report) {
 			b.Running, b.Step, b.Doing, b.Percent, b.ElapsedMS = true, p.Step, p.Doing, clonePointer(p.Percent), p.ElapsedMS
 		}
 	}
-}
-
-func (v *View) outageReported() bool { return v.reported != nil && v.reported.Outage.Code != "" }
-
-// reportedCause is the primary monitor's diagnosis of the outage, and the faults that it explains.
-func (v *View) reportedCause() (d Diagnosis, explained []FaultView) {
-	o := v.reported.Outage
-	d = Diagnosis{Code: o.Code, Server: o.Server, Happened: o.Text, Means: o.Means, Action: o.Remedy, Command: o.Command, passes: o.Passes}
-	switch {
-	case o.Command != "":
-		v.command(&d, strings.TrimSuffix(o.Remedy, ":"), o.Command)
-	case !o.Passes && (o.Failed || len(report.Lookup(o.Code).Offers) > 0):
-		d.Action += v.referToHolder("if you need lockstepctl, run it on")
-	}
-	for _, f := range v.Faults {
-		covers := func(p report.Problem) bool { return p.Explained && p.Code == f.Code && p.Server == f.Server }
-		if slices.ContainsFunc(v.reported.Faults, covers) {
-			explained = append(explained, f)
-		}
-	}
-	return d, explained
-}
-
-// uninformed reports whether another monitor leads, and this view lacks its account of an outage.
-func (v *View) uninformed() bool {
-	return v.Report != nil && v.Holder != HolderNone && !v.outageReported()
-}
-
-// outageUnconfirmed reports whether other monitors may be serving a primary although this monitor offers none.
-func (v *View) outageUnconfirmed() bool {
-	return v.Primary == nil && (v.uninformed() || v.hasFault("", codeTooFewServers))
-}
-
-// askPrimaryMonitor completes the diagnosis of an uninformed view.
-func (v *View) askPrimaryMonitor(d *Diagnosis) {
-	d.Means = v.sentence(cmp.Or(v.Report.Reason, "the primary monitor has not reported an outage"))
-	d.Action, d.Command = "Run lockstepctl explain"+cmp.Or(v.where(), " on the primary monitor"), ""
 }

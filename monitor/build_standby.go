@@ -10,13 +10,6 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// StandbyView describes a cluster that only replicates from elsewhere. It has no primary, and no monitor makes a server writable.
-type StandbyView struct {
-	// Server replicates from the address Source, which is outside the cluster. The other servers replicate from Server.
-	Server string `json:"server"`
-	Source string `json:"source"`
-}
-
 // addStandby replaces what the view says about the missing primary, if the cluster is a standby.
 func (b *viewBuilder) addStandby(v *View, s *snapshot.Snapshot) {
 	standby := b.store.Standby.Get()
@@ -40,12 +33,4 @@ func (b *viewBuilder) addStandby(v *View, s *snapshot.Snapshot) {
 				Text: sv.Name + " no longer replicates from " + standby.Source, Remedy: "set its replication up again; " + promote})
 		}
 	}
-}
-
-// standbyHealth is the health of a standby, for which the lack of a primary is normal.
-func (v *View) standbyHealth() Health {
-	if len(v.Faults) > 0 || slices.ContainsFunc(v.Servers, func(s ServerView) bool { return s.needsAttention(false) }) {
-		return HealthWarning
-	}
-	return HealthOK
 }

@@ -4,95 +4,16 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
-	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
-	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
-
-// OutageView describes a cluster whose health is critical.
-type OutageView struct {
-	// Text is the first of View.Diagnoses in one line.
-	Text string `json:"text"`
-	// Since is when this monitor first noticed the outage.
-	Since time.Time `json:"since,omitzero"`
-	// Remedy ends the outage. It is "" if the monitor is already doing so.
-	Remedy string `json:"remedy,omitempty"`
-	// Unconfirmed is true if this monitor offers no primary, and cannot tell whether other monitors do.
-	Unconfirmed bool `json:"unconfirmed,omitempty"`
-}
-
-// outageFacts are what a view needs beside its exported fields to describe an outage.
-type outageFacts struct {
-	// since is when the outage began. If there is none, it is when the view expires.
-	since time.Time
-	// ongoing is set if the view was critical when it was taken; fromStart, if all views of this monitor were.
-	ongoing, fromStart bool
-	// primary is the server that is or was last the primary; "" if that is unknown.
-	primary string
-	// primaryAlive is set if replicas still receive from a primary that this monitor cannot reach.
-	primaryAlive bool
-	// tooEarly is set while even an operator's failover is refused, because the primary might still take writes.
-	tooEarly bool
-	// switchoverIn is how soon a restarted primary stops waiting for a replica; zero if it does not.
-	switchoverIn time.Duration
-}
-
-// trackOutage completes a view that has just been built.
-func (b *viewBuilder) trackOutage(v *View, s *snapshot.Snapshot) {
-	now, verdict := b.env.Clock.Now(), b.failover.Verdict()
-	v.trackSwitchover(b.view.Load(), now, b.env.Policy.SwitchoverTimeout)
-	v.dateOutage(b.view.Load(), now, verdict.Since)
-	v.outage.primary, v.outage.primaryAlive = s.Primary.Current, verdict.Alive
-	if v.hasFault("", codeTooFewServers) { // without a majority there may be no current primary
-		v.outage.primary = b.lastPrimary(s)
-	}
-	v.outage.tooEarly = !verdict.Due(now)
-	if p, _ := s.Current(); p != nil {
-		if at := p.StartedAt + b.env.Policy.FailoverTimeout; at > now && b.failover.RecoveryDue(s, at) && b.leader.SwitchoverEndsWait(s) {
-			v.outage.switchoverIn = at - now
-		}
-	}
-}
-
-// dateOutage carries the beginning of an outage from view to view. failedAt is zero unless the primary has failed.
-func (v *View) dateOutage(previous *View, now, failedAt time.Duration) {
-	switch {
-	case HealthOf(*v) != HealthCritical && !v.gap.open: // if a switchover goes wrong, the outage includes its pause
-		v.outage = outageFacts{since: v.TakenAt.Add(v.deadline - now)}
-	case previous.Tick == 0:
-		v.outage = outageFacts{since: v.TakenAt, ongoing: true, fromStart: true}
-	case previous.outage.ongoing:
-		v.outage = outageFacts{since: previous.outage.since, ongoing: true, fromStart: previous.outage.fromStart}
-	default:
-		v.outage = outageFacts{since: v.TakenAt.Add(cmp.Or(failedAt, now) - now), ongoing: true}
-	}
-}
-
-// presentOutage describes the outage of a view for the history.
-func (b *viewBuilder) presentOutage(v *View, s *snapshot.Snapshot) runner.Outage {
-	if !v.outage.ongoing {
-		return runner.Outage{}
-	}
-	o := runner.Outage{Since: v.outage.since, Undated: v.outage.fromStart}
-	i := s.Index(b.lastPrimary(s))
-	serversAtFault := v.Primary != nil || v.hasFault("", codeTooFewServers) || i >= 0 && !s.Servers[i].Writable()
-	if hasServed := b.store.State().Primary != ""; hasServed && serversAtFault {
-		cause, _ := v.outageCause()
-		o.Cause = cause.Happened
-	}
-	return o
-}
-
-func (v *View) critical() bool {
-	return v.Primary == nil && v.Standby == nil || cmp.Or(v.Health, HealthOf(*v)) == HealthCritical
-}
 
 // OutageOf computes View.Outage. A client needs it only for the view of an older daemon, which lacks that field.
 func OutageOf(v View) *OutageView {
@@ -232,10 +153,6 @@ func (v *View) blockedBy(f FaultView) (Diagnosis, []FaultView) {
 	return d, explained
 }
 
-func (v *View) faultsWith(code string) []FaultView {
-	return slices.DeleteFunc(slices.Clone(v.Faults), func(f FaultView) bool { return f.Code != code })
-}
-
 func (r *RunningView) progress() string {
 	text := fmt.Sprintf("a %s to %s is in progress", r.Kind, r.To)
 	if r.Step != "" {
@@ -290,24 +207,6 @@ func (v *View) awaitFailover(d *Diagnosis) {
 	}
 }
 
-// outdated names the primary if it lacks transactions that a replica has; "" otherwise.
-func (v *View) outdated() string {
-	if i := slices.IndexFunc(v.Servers, func(s ServerView) bool { return s.Evidence == topology.Outdated.String() }); i >= 0 {
-		return v.Servers[i].Name
-	}
-	return ""
-}
-
-// unlessRestored qualifies a remedy that leads to a failover. An operator may have removed the primary's transactions on purpose.
-func (v *View) unlessRestored(remedy string) string {
-	primary := v.outdated()
-	if primary == "" {
-		return remedy
-	}
-	return fmt.Sprintf("if you have restored %s to an earlier time, run lockstepctl recover %[1]s --config FILE --force, "+
-		"because a failover brings the later transactions back; only otherwise, %s", primary, remedy)
-}
-
 // awaitPrimary covers a cluster without a primary in which no primary is known to have failed.
 func (v *View) awaitPrimary(d *Diagnosis) {
 	for _, b := range v.Readiness.Blockers {
@@ -356,18 +255,36 @@ func (v *View) sourceOfPrimary() string {
 	return ""
 }
 
-// where names the monitor that accepts commands, if that is another one.
-func (v *View) where() string { return v.referToHolder("on") }
+// reportedCause is the primary monitor's diagnosis of the outage, and the faults that it explains.
+func (v *View) reportedCause() (d Diagnosis, explained []FaultView) {
+	o := v.reported.Outage
+	d = Diagnosis{Code: o.Code, Server: o.Server, Happened: o.Text, Means: o.Means, Action: o.Remedy, Command: o.Command, passes: o.Passes}
+	switch {
+	case o.Command != "":
+		v.command(&d, strings.TrimSuffix(o.Remedy, ":"), o.Command)
+	case !o.Passes && (o.Failed || len(report.Lookup(o.Code).Offers) > 0):
+		d.Action += v.referToHolder("if you need lockstepctl, run it on")
+	}
+	for _, f := range v.Faults {
+		covers := func(p report.Problem) bool { return p.Explained && p.Code == f.Code && p.Server == f.Server }
+		if slices.ContainsFunc(v.reported.Faults, covers) {
+			explained = append(explained, f)
+		}
+	}
+	return d, explained
+}
 
-// referToHolder is a remark that ends with the primary monitor; "" if that is this monitor, or unknown.
-func (v *View) referToHolder(lead string) string {
-	i := slices.IndexFunc(v.Monitors, func(p PeerView) bool { return p.Primary })
-	if i < 0 || v.Monitors[i].Name == "" || v.Monitor.Primary {
-		return ""
+// askPrimaryMonitor completes the diagnosis of an uninformed view.
+func (v *View) askPrimaryMonitor(d *Diagnosis) {
+	d.Means = v.sentence(cmp.Or(v.Report.Reason, "the primary monitor has not reported an outage"))
+	d.Action, d.Command = "Run lockstepctl explain"+cmp.Or(v.where(), " on the primary monitor"), ""
+}
+
+func (v *View) diagnoseSwitchover() Diagnosis {
+	d := Diagnosis{Code: readiness.CodeNoPrimary, Server: v.gap.from, Happened: "A switchover from " + v.gap.from + " is in progress.",
+		Means: "Writes pause until the next primary is published.", Action: "Wait.", passes: true}
+	if r := v.Operations.Running; r != nil && v.reported == nil { // a reported step is out of date
+		d.Happened = v.sentence(r.progress())
 	}
-	holder := v.Monitors[i]
-	if holder.Host == "" || holder.Host == holder.Name {
-		return " (" + lead + " the primary monitor " + holder.Name + ")"
-	}
-	return " (" + lead + " the primary monitor " + holder.Name + ", host " + holder.Host + ")"
+	return d
 }

@@ -7,22 +7,6 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// BacklogView compares the catch-up that a failover would wait for with Policy.MaxCatchUp. The primary monitor, the
-// write ports and the routers slow the writers by it. It is the zero value if there is no such limit.
-type BacklogView struct {
-	LimitMS int64 `json:"limit_ms"`
-	// Server is the possible successor with the shortest catch-up, "" if none has been measured.
-	Server    string `json:"server"`
-	CatchUpMS int64  `json:"catch_up_ms"`
-	// Throttling is true from when the catch-up exceeds the limit until it has fallen to half of the limit.
-	Throttling bool `json:"throttling"`
-	// WrittenPerSecond counts the transactions of all clients. While Throttling, they are slowed to AllowedPerSecond.
-	WrittenPerSecond float64 `json:"written_per_second"`
-	AllowedPerSecond float64 `json:"allowed_per_second"`
-	// Sample changes with each measurement.
-	Sample int64 `json:"sample"`
-}
-
 // noteThrottling has no figures, because each new text is logged.
 const noteThrottling = "writes are slowed, because the replicas' backlog has exceeded max_catch_up"
 

@@ -12,37 +12,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 )
 
-// HolderAbility says whether the monitor that holds the majority has auto_failover on.
-type HolderAbility string
-
-// Values of View.Holder.
-const (
-	HolderNone           HolderAbility = "none" // no monitor is seen to hold a majority
-	HolderCanFailOver    HolderAbility = "can_fail_over"
-	HolderCannotFailOver HolderAbility = "cannot_fail_over"
-	HolderUnknown        HolderAbility = "unknown" // an older Lockstep, a MaxScale or an untrusted account
-)
-
-// PeerView is one live monitor of the cluster.
-type PeerView struct {
-	Name    string `json:"name"`
-	Version string `json:"version"`
-	// Host is where the servers see it connect from; "" for this monitor.
-	Host string `json:"host"`
-	// Kind has the values of OwnerView.Kind.
-	Kind string `json:"kind"`
-	Self bool   `json:"self"`
-	// Primary is true for the monitor that holds the majority.
-	Primary bool `json:"primary"`
-	// Announced is false for a holder that does not announce itself. Only its Host and Kind are known.
-	Announced    bool `json:"announced"`
-	Passive      bool `json:"passive"`
-	AutoFailover bool `json:"auto_failover"`
-	AutoRejoin   bool `json:"auto_rejoin"`
-	// Operates is true if it has a replication account, so that it can move the primary on command.
-	Operates bool `json:"operates"`
-}
-
 // announcement is what a monitor with this configuration says about itself.
 func (c *Config) announcement(instance uint32) presence.Announcement {
 	a := presence.Announcement{Instance: instance, Name: c.Name, Version: c.Version}
@@ -161,13 +130,4 @@ func holderAbility(monitors []PeerView) HolderAbility {
 		return HolderCanFailOver
 	}
 	return HolderCannotFailOver
-}
-
-// dropMajority marks a copy of a view as that of a monitor without the majority.
-func (v *View) dropMajority(reason string) {
-	v.Monitor.Primary, v.Monitor.Role, v.Monitor.Reason = false, election.Secondary, reason
-	if len(v.Monitors) > 0 && v.Monitors[0].Primary {
-		v.Monitors, v.Holder = slices.Clone(v.Monitors), HolderNone
-		v.Monitors[0].Primary = false
-	}
 }

@@ -1,0 +1,116 @@
+package monitor
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/monitor/internal/act"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// completeRemedies adds to the manual steps of each fault and blocker the operation that the catalog offers and the planner accepts.
+// findings are the faults as their checks have reported them.
+func (v *View) completeRemedies(a act.Adviser, findings []snapshot.Fault) {
+	for i, f := range v.Faults {
+		remedy, offered := a.Advise(v.withCases(f, findings))
+		if offered && !report.Lookup(f.Code).IsCommand(remedy, f.Server) { // a diagnosis says where to run a single command
+			remedy += v.where()
+		}
+		v.Faults[i].Remedy = remedy
+	}
+	for i, b := range v.Readiness.Blockers {
+		problem := v.withCases(FaultView(b), findings)
+		if b.Server == "" && v.awaitsFailover() {
+			problem.Case |= report.FailoverRefused
+		}
+		v.Readiness.Blockers[i].Remedy, _ = a.Advise(problem)
+	}
+	for i := range v.Servers {
+		if s := &v.Servers[i]; !v.Operations.AutoRejoin && v.Primary != nil && !v.isPrimary(s) && s.detached() {
+			if remedy, offered := a.Advise(snapshot.Fault{Code: snapshot.CodeNotJoined, Server: s.Name}); !offered {
+				s.insteadOfRejoin = remedy
+			}
+		}
+	}
+}
+
+// awaitsFailover reports whether the primary has failed, and a monitor could carry out a forced failover.
+func (v *View) awaitsFailover() bool { return v.Operations.Failed && v.Holder != HolderNone }
+
+// withCases returns a problem with the circumstances that its check and the view know.
+func (v *View) withCases(f FaultView, findings []snapshot.Fault) snapshot.Fault {
+	problem := f.finding()
+	if i := slices.IndexFunc(findings, func(found snapshot.Fault) bool { return faultView(found) == f }); i >= 0 {
+		problem = findings[i]
+	}
+	if v.takesCommands() {
+		problem.Case |= report.Commandable
+	}
+	if v.needsRebuild(f.Server) {
+		problem.Case |= report.DataFault
+	}
+	return problem
+}
+
+func (f FaultView) finding() snapshot.Fault {
+	return snapshot.Fault{Code: f.Code, Server: f.Server, Text: f.Text, Remedy: f.Remedy}
+}
+
+func faultView(f snapshot.Fault) FaultView {
+	return FaultView{Code: f.Code, Server: f.Server, Text: f.Text, Remedy: f.Remedy}
+}
+
+// takesCommands reports whether there is a primary monitor that can run operations.
+func (v *View) takesCommands() bool {
+	return slices.ContainsFunc(v.Monitors, func(p PeerView) bool { return p.Primary && p.Operates })
+}
+
+// unlessRestored qualifies a remedy that leads to a failover. An operator may have removed the primary's transactions on purpose.
+func (v *View) unlessRestored(remedy string) string {
+	primary := v.outdated()
+	if primary == "" {
+		return remedy
+	}
+	return fmt.Sprintf("if you have restored %s to an earlier time, run lockstepctl recover %[1]s --config FILE --force, "+
+		"because a failover brings the later transactions back; only otherwise, %s", primary, remedy)
+}
+
+// placeGrants says where the statements belong that give the monitor's account what it
+// lacks: on the primary, from where they reach the others. Where only a replica lacks it,
+// they belong there, and not into its binary log: with transactions of its own it could not
+// replicate any more. What is said can be pasted as it is.
+func placeGrants(faults []FaultView, servers []topology.Server, primary int) {
+	lacks := func(f FaultView) bool {
+		return f.Code == topology.CodeMissingPrivilege || f.Code == topology.CodeCannotOperate
+	}
+	if writable := func(s topology.Server) bool { return s.Writable() }; primary < 0 {
+		primary = slices.IndexFunc(servers, writable) // without the privileges none may be chosen
+		if primary >= 0 && slices.ContainsFunc(servers[primary+1:], writable) {
+			primary = -1
+		}
+	}
+	name := ""
+	if primary >= 0 {
+		name = servers[primary].Name
+	}
+	onPrimary := slices.IndexFunc(faults, func(f FaultView) bool { return lacks(f) && f.Server == name })
+	statements := ""
+	if onPrimary >= 0 {
+		statements = faults[onPrimary].Remedy
+	}
+	for i := range faults {
+		f := &faults[i]
+		switch at := snapshot.Index(servers, f.Server); {
+		case !lacks(*f) || f.Remedy == "" || at < 0:
+		case f.Server == name:
+			f.Remedy += fmt.Sprintf("; -- on %s, the primary: it reaches the others by replication", name)
+		case f.Remedy == statements:
+			f.Remedy = fmt.Sprintf("the same on %s, the primary: it reaches %s by replication", name, f.Server)
+		default:
+			f.Remedy = accounts.Unlogged(f.Remedy, &servers[at])
+		}
+	}
+}

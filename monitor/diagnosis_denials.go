@@ -1,0 +1,55 @@
+package monitor
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/monitor/backend"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// denialOf returns a server's denial, or the one that has its remedy; the zero FaultView for none.
+func (v *View) denialOf(server string) FaultView {
+	denials := map[string]FaultView{}
+	for _, f := range v.faultsWith(codeDenied) {
+		denials[f.Server] = f
+	}
+	if first, shared := strings.CutPrefix(denials[server].Remedy, sameAs); shared && denials[first].Code != "" {
+		return denials[first]
+	}
+	return denials[server]
+}
+
+// followsFromDenial reports whether a fault repeats a denial, or comes from the lack of a second connection.
+func (v *View) followsFromDenial(f FaultView) bool {
+	switch f.Code {
+	case codeDenied:
+		return v.denialOf(f.Server).Server != f.Server
+	case "state_not_kept", "state_not_read", codeReportUnreadable:
+		return strings.Contains(f.Text, backend.ErrShut.Error()) && len(v.faultsWith(codeDenied)) > 0
+	}
+	return false
+}
+
+// denialByPrimary returns the denial that hides the last primary, or the source of a replica; the zero FaultView for none.
+func (v *View) denialByPrimary() FaultView {
+	for _, s := range v.Servers {
+		isSource := slices.ContainsFunc(v.Servers, func(r ServerView) bool { return r.Source == s.Name })
+		if s.Evidence == topology.AccessDenied.String() && (s.Name == v.outage.primary || v.outage.primary == "" && isSource) {
+			return v.denialOf(s.Name)
+		}
+	}
+	return FaultView{}
+}
+
+// lockedOut is the cause of an outage if every server denies the monitor's login. It returns no faults otherwise.
+func (v *View) lockedOut() (Diagnosis, []FaultView) {
+	denials := v.faultsWith(codeDenied)
+	if len(denials) == 0 || !v.deniedEverywhere() {
+		return Diagnosis{}, nil
+	}
+	first := denials[0]
+	explained := slices.DeleteFunc(denials, func(f FaultView) bool { return f != first && f.Remedy != sameAs+first.Server })
+	return Diagnosis{Code: codeDenied, Happened: "Every server denies the monitor's login.", Means: v.sentence(first.Text),
+		Action: v.capital(first.Remedy)}, explained
+}
